@@ -10,7 +10,7 @@ import (
 
 const (
 	// helmVersion is .Capabilities.HelmVersion.
-	helmVersion = "v3.22.0"
+	helmVersion = "v3.22.1"
 	// helmKubeVersion is that Helm version's default Kubernetes version.
 	helmKubeVersion = "v1.37.0"
 )
