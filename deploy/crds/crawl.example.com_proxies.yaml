@@ -619,6 +619,12 @@ spec:
                       rule: self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') &&
                         duration(self) >= duration('0s')
                 type: object
+              rotating:
+                description: |-
+                  rotating declares that each connection to the proxy has another exit address, as at
+                  a residential vendor. Bans and rate limits then cause no cooldown, and the login may
+                  hold placeholders such as {session} and {country}.
+                type: boolean
             type: object
             x-kubernetes-validations:
             - message: 'mode External needs endpoint: set endpoint.host and endpoint.port'

@@ -100,6 +100,12 @@ type ProxySpec struct {
 	// +optional
 	MaxLeases int32 `json:"maxLeases,omitempty"`
 
+	// rotating declares that each connection to the proxy has another exit address, as at
+	// a residential vendor. Bans and rate limits then cause no cooldown, and the login may
+	// hold placeholders such as {session} and {country}.
+	// +optional
+	Rotating bool `json:"rotating,omitempty"`
+
 	// cloudInit is the user data for providers of type gcp and kvm. By default, Squid is
 	// installed. Changing it replaces the instance.
 	// +optional
