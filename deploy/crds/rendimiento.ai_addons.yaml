@@ -88,6 +88,15 @@ spec:
                 description: category groups add-ons for display, for example storage.
                 maxLength: 1024
                 type: string
+              crds:
+                description: |-
+                  crds controls the CustomResourceDefinitions in a chart's crds folders. Apply, the default,
+                  creates and updates them; Create only creates missing ones, as Helm does; Skip ignores them.
+                enum:
+                - Apply
+                - Create
+                - Skip
+                type: string
               createNamespace:
                 description: |-
                   createNamespace creates spec.namespace if it is missing. An existing namespace is not
@@ -115,6 +124,13 @@ spec:
               description:
                 description: description is free text for display.
                 maxLength: 65536
+                type: string
+              helmVersion:
+                description: |-
+                  helmVersion is the version that the chart sees as .Capabilities.HelmVersion, such as v4.0.0.
+                  The template engine and its functions remain those of Helm 3.
+                maxLength: 63
+                pattern: ^(v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?)?$
                 type: string
               hookTimeout:
                 description: hookTimeout is the timeout for each hook, in seconds.
@@ -238,6 +254,22 @@ spec:
                 maxLength: 53
                 pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*)?$
                 type: string
+              remediation:
+                description: remediation controls what happens when an upgrade fails.
+                properties:
+                  rollback:
+                    description: |-
+                      rollback returns to the last healthy release when an upgrade fails or is not healthy within
+                      timeout. The failed upgrade is not retried until the source changes or someone syncs.
+                    type: boolean
+                  timeout:
+                    description: |-
+                      timeout is how long an applied upgrade may take to become healthy, such as 90s or 1h30m.
+                      Defaults to 5m.
+                    maxLength: 18
+                    pattern: ^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$
+                    type: string
+                type: object
               replacePolicy:
                 default: Never
                 description: |-

@@ -34,6 +34,8 @@ var (
 	revisionForm = regexp.MustCompile(`^[^\s-]\S*$`)
 	secretForm   = regexp.MustCompile(`^((https?|oci)://[^/]*|ssh://[^/]*:[^/]*)@`)
 	digestForm   = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+	semverForm   = regexp.MustCompile(`^v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$`)
+	durationForm = regexp.MustCompile(`^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$`)
 	upForm       = regexp.MustCompile(`(^|/)[.][.](/|$)`)
 )
 
@@ -48,17 +50,32 @@ func (p *problems) rules(d *Definition) {
 	p.valuesFrom(d.Spec.ValuesFrom)
 	p.ignoreDifferences(d.Spec.IgnoreDifferences)
 	p.dependsOn(d.Name, d.Spec.DependsOn)
-	switch d.Spec.ReplacePolicy {
-	case "", addons.ReplaceNever, addons.ReplaceOnApproval:
-	default:
-		p.add("replacePolicy", "replacePolicy is %q: set Never or OnApproval", d.Spec.ReplacePolicy)
-	}
+	p.policies(&d.Spec)
 	if t := d.Spec.HookTimeout; t < 0 || t > maxTimeout {
 		p.add("hookTimeout", "hookTimeout is %d: set seconds from 1 to %d, or 0 for 600", t, maxTimeout)
 	}
 	p.atMost("title", d.Spec.Title, maxTitle)
 	p.atMost("category", d.Spec.Category, maxTitle)
 	p.atMost("description", d.Spec.Description, maxText)
+}
+
+func (p *problems) policies(spec *addons.AddonSpec) {
+	switch spec.ReplacePolicy {
+	case "", addons.ReplaceNever, addons.ReplaceOnApproval:
+	default:
+		p.add("replacePolicy", "replacePolicy is %q: set Never or OnApproval", spec.ReplacePolicy)
+	}
+	switch spec.CRDs {
+	case "", addons.CRDsApply, addons.CRDsCreate, addons.CRDsSkip:
+	default:
+		p.add("crds", "crds is %q: set Apply, Create or Skip", spec.CRDs)
+	}
+	if spec.HelmVersion != "" {
+		p.matches("helmVersion", spec.HelmVersion, maxLabel, semverForm, "write a version such as v4.0.0")
+	}
+	if r := spec.Remediation; r != nil && r.Timeout != "" {
+		p.matches("remediation.timeout", r.Timeout, maxLabel, durationForm, "write a duration such as 90s, 5m or 1h30m")
+	}
 }
 
 func (p *problems) label(field, value string) {

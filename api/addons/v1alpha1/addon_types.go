@@ -54,6 +54,32 @@ const (
 	ReplaceOnApproval ReplacePolicy = "OnApproval"
 )
 
+// CRDPolicy controls the CustomResourceDefinitions in a chart's crds folders.
+//
+// +kubebuilder:validation:Enum=Apply;Create;Skip
+type CRDPolicy string
+
+// The CRD policies. The empty policy means CRDsApply.
+const (
+	CRDsApply  CRDPolicy = "Apply"
+	CRDsCreate CRDPolicy = "Create"
+	CRDsSkip   CRDPolicy = "Skip"
+)
+
+// Remediation controls what happens when an upgrade fails.
+type Remediation struct {
+	// rollback returns to the last healthy release when an upgrade fails or is not healthy within
+	// timeout. The failed upgrade is not retried until the source changes or someone syncs.
+	// +optional
+	Rollback bool `json:"rollback,omitempty"`
+	// timeout is how long an applied upgrade may take to become healthy, such as 90s or 1h30m.
+	// Defaults to 5m.
+	// +kubebuilder:validation:MaxLength=18
+	// +kubebuilder:validation:Pattern=`^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$`
+	// +optional
+	Timeout string `json:"timeout,omitempty"`
+}
+
 // AddonSpec is the desired state of an add-on.
 type AddonSpec struct {
 	// namespace is the Helm release namespace and the default for objects that specify none.
@@ -84,6 +110,16 @@ type AddonSpec struct {
 	// skipSchemaValidation skips checking the values against the chart's values.schema.json.
 	// +optional
 	SkipSchemaValidation bool `json:"skipSchemaValidation,omitempty"`
+	// helmVersion is the version that the chart sees as .Capabilities.HelmVersion, such as v4.0.0.
+	// The template engine and its functions remain those of Helm 3.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^(v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?)?$`
+	// +optional
+	HelmVersion string `json:"helmVersion,omitempty"`
+	// crds controls the CustomResourceDefinitions in a chart's crds folders. Apply, the default,
+	// creates and updates them; Create only creates missing ones, as Helm does; Skip ignores them.
+	// +optional
+	CRDs CRDPolicy `json:"crds,omitempty"`
 	// patches are kustomize patches, applied in order to the rendered objects and hooks.
 	// +kubebuilder:validation:MaxItems=64
 	// +listType=atomic
@@ -120,6 +156,10 @@ type AddonSpec struct {
 	// +listMapKey=name
 	// +optional
 	DependsOn []Dependency `json:"dependsOn,omitempty"`
+
+	// remediation controls what happens when an upgrade fails.
+	// +optional
+	Remediation *Remediation `json:"remediation,omitempty"`
 
 	// manualSync requires approval for every change, including drift correction.
 	// +optional

@@ -43,5 +43,8 @@ const (
 // ConditionReady is True while the objects are as the source says, and work.
 const ConditionReady = "Ready"
 
+// DefaultRemediationTimeout is the default of spec.remediation.timeout.
+const DefaultRemediationTimeout = 5 * time.Minute
+
 // DefaultHookTimeout is how long a hook may take unless spec.hookTimeout says otherwise.
 const DefaultHookTimeout = 10 * time.Minute

@@ -30,6 +30,18 @@ func (s *AddonSpec) HookLimit() time.Duration {
 	return time.Duration(s.HookTimeout) * time.Second
 }
 
+// RollbackAfter returns how long an upgrade may take to become healthy before it is rolled back.
+// It is zero if automatic rollback is off.
+func (s *AddonSpec) RollbackAfter() time.Duration {
+	if s.Remediation == nil || !s.Remediation.Rollback {
+		return 0
+	}
+	if d, err := time.ParseDuration(s.Remediation.Timeout); err == nil && d > 0 {
+		return d
+	}
+	return DefaultRemediationTimeout
+}
+
 // Ready says whether the objects are as the source says, and work.
 func (s *AddonStatus) Ready() bool { return meta.IsStatusConditionTrue(s.Conditions, ConditionReady) }
 
