@@ -92,7 +92,7 @@ func fromTemplate(pool *crawl.ProxyPool) *crawl.Proxy {
 	p := &crawl.Proxy{ObjectMeta: ownedBy(pool), Spec: crawl.ProxySpec{
 		Provider: t.Provider, Port: t.Port, AuthSecretRef: t.AuthSecretRef, Attributes: attributes, MaxLeases: t.MaxLeases,
 		CloudInit: t.CloudInit, Kubernetes: t.Kubernetes, GCP: t.GCP, KVM: t.KVM,
-		HealthCheck: t.HealthCheck, Replacement: t.Replacement,
+		HealthCheck: t.HealthCheck, Replacement: t.Replacement, Rotating: t.Rotating,
 	}}
 	// This saves the member's workflow a write. A Managed Proxy would be taken for a restored one.
 	if pool.Spec.List != nil {

@@ -680,6 +680,10 @@ spec:
                               rule: self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$')
                                 && duration(self) >= duration('0s')
                         type: object
+                      rotating:
+                        description: rotating declares that each connection to a member
+                          has another exit address.
+                        type: boolean
                     type: object
                     x-kubernetes-validations:
                     - message: set only one of kubernetes, gcp and kvm

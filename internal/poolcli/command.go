@@ -28,7 +28,9 @@ type importer struct {
 	attributes                  map[string]string
 	maxLeases                   int32
 	dryRun                      bool
-	timeout                     time.Duration
+	// rotating is nil unless the flag is given.
+	rotating *bool
+	timeout  time.Duration
 
 	cluster client.Client
 	out     io.Writer
@@ -37,6 +39,7 @@ type importer struct {
 // Command returns the pool command.
 func Command() *cobra.Command {
 	var i importer
+	var rotating bool
 	cmd := &cobra.Command{
 		Use:   "import NAME FILE",
 		Short: "Create or update a ProxyPool from a list of proxies",
@@ -55,6 +58,9 @@ a header. Invalid lines are reported and skipped.`,
 			if err != nil {
 				return err
 			}
+			if cmd.Flags().Changed("rotating") {
+				i.rotating = &rotating
+			}
 			i.name, i.out = args[0], cmd.OutOrStdout()
 			return i.run(cmd.Context(), data)
 		},
@@ -66,6 +72,7 @@ a header. Invalid lines are reported and skipped.`,
 	f.StringVar(&i.probeURL, "probe-url", "", "`URL` to probe through the proxies (default: the worker's --default-probe-url)")
 	f.StringToStringVar(&i.attributes, "attribute", nil, "`key=value` attribute for every proxy; repeatable")
 	f.Int32Var(&i.maxLeases, "max-leases", 0, "`number` of concurrent leases per proxy (default 10)")
+	f.BoolVar(&rotating, "rotating", false, "each connection has another exit address; logins may hold {session} and {country}")
 	f.BoolVar(&i.dryRun, "dry-run", false, "only parse the list; do not contact the cluster")
 	f.DurationVar(&i.timeout, "timeout", 10*time.Minute, "`time` to wait for the proxies; 0 does not wait")
 	pool := &cobra.Command{Use: "pool", Short: "Manage proxy pools"}

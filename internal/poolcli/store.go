@@ -76,6 +76,7 @@ func (i *importer) writePool(ctx context.Context, c client.Client) (*crawl.Proxy
 		pool.Spec.List.Scheme = cmp.Or(crawl.Scheme(i.scheme), pool.Spec.List.Scheme)
 		t := &pool.Spec.Template.Spec
 		t.MaxLeases, t.Attributes = cmp.Or(i.maxLeases, t.MaxLeases), labels.Merge(t.Attributes, i.attributes)
+		t.Rotating = *cmp.Or(i.rotating, &t.Rotating)
 		if i.probeURL != "" {
 			t.HealthCheck = cmp.Or(t.HealthCheck, &crawl.HealthCheck{})
 			t.HealthCheck.URL, t.HealthCheck.URLs, t.HealthCheck.Quorum = i.probeURL, nil, 0

@@ -19,6 +19,8 @@ var (
 
 	schemePrefix    = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9]*)://`)
 	trailingComment = regexp.MustCompile(`\s+(#|//).*$`)
+	// escapeBraces lets url.Parse accept login placeholders such as {session}.
+	escapeBraces = strings.NewReplacer("{", "%7B", "}", "%7D")
 	// The last label is not numeric, which excludes malformed IPv4 addresses.
 	hostName = regexp.MustCompile(`^([a-z0-9_-]{1,63}\.)*[a-z0-9_-]*[a-z][a-z0-9_-]*$`)
 )
@@ -77,7 +79,7 @@ func parseItem(item string) (Entry, error) {
 }
 
 func parseURL(item string) (Entry, bool) {
-	u, err := url.Parse(item)
+	u, err := url.Parse(escapeBraces.Replace(item))
 	if err != nil || len(u.Path) > 1 || strings.ContainsAny(item, "?#") {
 		return Entry{}, false
 	}

@@ -31,6 +31,11 @@ func TestFormats(t *testing.T) {
 		"b:1:u:p;a:1:u:p;":                       "http://***@a:1 u p|http://***@b:1 u p",
 		"a:1:u:session1\na:1:u:session2":         "http://***@a:1 u session1|http://***@a:1 u session2",
 
+		"http://u-{country=us}:p%40{session}@a.example:80":           "http://***@a.example:80 u-{country=us} p@{session}",
+		"{session}:p_{country}@a.example:80":                         "http://***@a.example:80 {session} p_{country}",
+		"a.example:80:u;sid={session};cc={country=us}:p":             "http://***@a.example:80 u;sid={session};cc={country=us} p",
+		"host,port,user,pass\na.example,80,u-{country=us},{session}": "http://***@a.example:80 u-{country=us} {session}",
+
 		"\ufeff# list\r\n\r\nb:1\r\na:1\rhttp://B:1":                             "http://a:1|http://b:1",
 		"Proxy Address;Port;Login;Password;Country Code\n::1;80;u;\"p;\"\"\";DE": `http://***@[::1]:80 country_code="DE" u p;"`,
 		"ip\tport\ttype\n192.0.2.1\t1080\tSOCKS5":                                `socks5://192.0.2.1:1080 type="SOCKS5"`,

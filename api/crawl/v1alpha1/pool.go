@@ -12,6 +12,8 @@ const (
 	PoolFinalizer = "crawl.example.com/pool"
 	// LabelPool holds the pool's name on its members and their credential Secrets.
 	LabelPool = "crawl.example.com/pool"
+	// LabelBulk "true" marks a member of a long list, whose workflow runs behind other work.
+	LabelBulk = "crawl.example.com/pool-bulk"
 	// AttributePool holds the pool's name among a member's attributes.
 	AttributePool = "pool"
 	// AnnotationRetiredAt is the RFC 3339 time at which a pool began to drain a member.
@@ -25,6 +27,13 @@ const (
 // Retired reports whether p's pool is draining it for removal. A retired proxy keeps its
 // leases and is granted no new ones.
 func (p *Proxy) Retired() bool { return p.Annotations[AnnotationRetiredAt] != "" }
+
+// Bulk reports whether p is a member of a long list.
+func (p *Proxy) Bulk() bool { return p.Labels[LabelBulk] == "true" && p.Spec.Mode == ModeExternal }
+
+// Deferred reports whether p is a bulk member whose workflow has not run yet. Only the starter
+// may start that workflow, because it limits how many start at a time.
+func (p *Proxy) Deferred() bool { return p.Bulk() && p.Status.Sequence == 0 }
 
 // Released reports whether p is deleted and only other controllers' finalizers retain it.
 func (p *ProxyPool) Released() bool {

@@ -152,6 +152,9 @@ type ProxyTemplateSpec struct {
 	// +kubebuilder:validation:Maximum=100000
 	// +optional
 	MaxLeases int32 `json:"maxLeases,omitempty"`
+	// rotating declares that each connection to a member has another exit address.
+	// +optional
+	Rotating bool `json:"rotating,omitempty"`
 	// cloudInit is the user data of new instances.
 	// +optional
 	CloudInit *CloudInit `json:"cloudInit,omitempty"`
