@@ -15,6 +15,7 @@ import (
 
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/probe"
+	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/probestate"
@@ -49,6 +50,8 @@ type ProbeOptions struct {
 	Kubernetes client.Client
 	// Tracer, if set, records a span per probe.
 	Tracer trace.Tracer
+	// Providers, if set, identifies virtual machines, which get a startup grace period by default.
+	Providers *provider.Registry
 }
 
 // Probe probes every Proxy and reports changes until ctx is canceled. Run one at a time.
@@ -95,12 +98,10 @@ func (p *prober) targets(ctx context.Context) ([]probe.Target, error) {
 	targets, listed := make([]probe.Target, 0, len(list.Items)), make([]probed, 0, len(list.Items))
 	for i := range list.Items {
 		proxy := &list.Items[i]
-		t, ok := probe.TargetOf(proxy, p.secrets(ctx, proxy), p.DefaultURL)
+		t, ok := p.target(ctx, proxy)
 		if !ok {
 			continue
 		}
-		t.Requested = proxy.Annotations[probestate.AnnotationRequested]
-		t.Published.Verdict, t.Published.Overridden = publishedVerdict(proxy), probestate.Override(proxy) != nil
 		targets = append(targets, t)
 		listed = append(listed, probed{proxy, &targets[len(targets)-1]})
 	}
@@ -112,20 +113,38 @@ func (p *prober) targets(ctx context.Context) ([]probe.Target, error) {
 	return targets, nil
 }
 
-func (p *prober) secrets(ctx context.Context, proxy *crawl.Proxy) probe.Secrets {
-	login, err := secrets.ForInstance(ctx, p.Cache, proxy)
-	if err != nil {
-		return probe.Secrets{Err: err}
-	}
-	ca, err := secrets.CA(ctx, p.Cache, proxy)
-	if err != nil {
-		return probe.Secrets{Err: err}
-	}
-	s := probe.Secrets{CA: ca}
-	if login != nil {
+func (p *prober) target(ctx context.Context, proxy *crawl.Proxy) (probe.Target, bool) {
+	var s probe.Secrets
+	login, err := secrets.ForInstance(ctx, sharedReader{p.Cache}, proxy)
+	if s.Err = err; login != nil {
 		s.Credentials = url.UserPassword(login.Username, login.Password)
 	}
-	return s
+	s.CA, err = secrets.CA(ctx, sharedReader{p.Cache}, proxy)
+	t, ok := probe.TargetOf(proxy, s, p.DefaultURL)
+	if err != nil && t.Problem == nil {
+		t.Problem = &probe.Result{Verdict: probe.Misconfigured, Message: "not probed: healthCheck.caSecretRef: " + err.Error()}
+	}
+	if p.isVM(proxy) {
+		t.GraceUntil = probe.GraceUntil(proxy, probe.VMStartupGracePeriod)
+	}
+	t.Requested = proxy.Annotations[probestate.AnnotationRequested]
+	t.Published.Verdict, t.Published.Overridden = publishedVerdict(proxy), probestate.Override(proxy) != nil
+	return t, ok
+}
+
+// sharedReader returns the cache's own objects, which must not be modified.
+type sharedReader struct{ client.Reader }
+
+func (r sharedReader) Get(ctx context.Context, key client.ObjectKey, obj client.Object, _ ...client.GetOption) error {
+	return r.Reader.Get(ctx, key, obj, client.UnsafeDisableDeepCopy)
+}
+
+func (p *prober) isVM(proxy *crawl.Proxy) bool {
+	if p.Providers == nil || proxy.Spec.Provider == "" {
+		return false
+	}
+	kind := p.Providers.Type(proxy.Spec.Provider)
+	return kind == "gcp" || kind == "kvm"
 }
 
 // publishedVerdict maps the reason of the Healthy condition back to a verdict.
@@ -133,7 +152,7 @@ func publishedVerdict(proxy *crawl.Proxy) probe.Verdict {
 	c := proxy.Status.Condition(crawl.ConditionHealthy)
 	for _, v := range []probe.Verdict{
 		probe.Healthy, probe.Slow, probe.LeaksClient, probe.Dead, probe.Auth, probe.Forbidden,
-		probe.WrongExit, probe.Blocked, probe.TargetDown, probe.ExitUnknown,
+		probe.WrongExit, probe.Blocked, probe.TargetDown, probe.ExitUnknown, probe.RateLimited, probe.Misconfigured,
 	} {
 		if c != nil && c.Reason == verdictReason(v) {
 			return v

@@ -103,10 +103,11 @@ func (a *Activities) hold(ctx context.Context, p *crawl.Proxy) error {
 	return nil
 }
 
-// banLimit is how many banned reports ask for another address; nil for none.
+// banLimit returns the number of ban reports that triggers a replacement, or nil. A ban of
+// a rotating proxy concerns only one of its exit addresses.
 func banLimit(p *crawl.Proxy) *wire.BanLimit {
 	count, window := p.BanLimit()
-	if count == 0 {
+	if count == 0 || p.Spec.Rotating {
 		return nil
 	}
 	return &wire.BanLimit{Count: count, Window: window}

@@ -76,6 +76,7 @@ func (a *arbiter) probe(ctx context.Context, t Target) Result {
 	if t.Problem != nil {
 		return *t.Problem
 	}
+	t = t.withSession()
 	start := a.clock.Now()
 	attempts := attemptAll(ctx, t)
 	passed := weigh(attempts, t.Check.Quorum).Verdict.OK()

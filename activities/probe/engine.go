@@ -3,6 +3,7 @@ package probe
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math/rand/v2"
 	"sync"
 	"time"
@@ -55,12 +56,14 @@ type Options struct {
 type Engine struct {
 	Options
 
-	// probing and reporting are semaphores.
-	probing, reporting chan struct{}
-	running            sync.WaitGroup
+	// probing, reporting and bulkReporting are semaphores.
+	probing, reporting, bulkReporting chan struct{}
+	running                           sync.WaitGroup
 
 	mu     sync.Mutex
 	states map[key]*state
+	// pacers has an entry for each host of an External proxy.
+	pacers map[string]*pacer
 	// detailAt is when the last detail was reported. The limit is one per second.
 	detailAt time.Time
 }
@@ -90,8 +93,8 @@ func New(o Options) *Engine {
 	}
 	o.Tick, o.Workers = cmp.Or(o.Tick, DefaultTick), cmp.Or(o.Workers, DefaultWorkers)
 	e := &Engine{
-		Options: o, states: map[key]*state{},
-		probing: make(chan struct{}, o.Workers), reporting: make(chan struct{}, maxReporting),
+		Options: o, states: map[key]*state{}, pacers: map[string]*pacer{},
+		probing: make(chan struct{}, o.Workers), reporting: make(chan struct{}, maxReporting), bulkReporting: make(chan struct{}, maxBulkReporting),
 	}
 	if o.Probe == nil {
 		e.Probe = newArbiter(o.Clock, o.OnOutage, e.failingSince).probe
@@ -142,8 +145,12 @@ func (e *Engine) refresh(ctx context.Context) {
 	states, uids := make(map[key]*state, len(targets)), make(map[string]bool, len(targets))
 	for _, t := range targets {
 		s := e.stateOf(t, now)
+		resumed := s.target.Deferred && !t.Deferred
+		s.target = t
 		states[t.key()], uids[t.UID] = s, true
-		if s.contrary(t.Published, now) {
+		if resumed {
+			e.reportChange(ctx, s)
+		} else if !t.Deferred && s.contrary(t.Published, now) {
 			e.startReport(ctx, s)
 		}
 	}
@@ -153,6 +160,22 @@ func (e *Engine) refresh(ctx context.Context) {
 		}
 	}
 	e.states = states
+	e.refreshPacers(targets)
+}
+
+func (e *Engine) refreshPacers(targets []Target) {
+	for _, p := range e.pacers {
+		p.members = 0
+	}
+	for i := range targets {
+		if t := &targets[i]; t.External {
+			if e.pacers[t.Proxy.Host] == nil {
+				e.pacers[t.Proxy.Host] = &pacer{slowdown: 1}
+			}
+			e.pacers[t.Proxy.Host].members++
+		}
+	}
+	maps.DeleteFunc(e.pacers, func(_ string, p *pacer) bool { return p.members == 0 })
 }
 
 func (e *Engine) stateOf(t Target, now time.Time) *state {
@@ -166,7 +189,6 @@ func (e *Engine) stateOf(t Target, now time.Time) *state {
 	case s.target.Requested != t.Requested:
 		s.requested = true
 	}
-	s.target = t
 	return s
 }
 
@@ -176,21 +198,53 @@ func (e *Engine) startDue(ctx context.Context) {
 	now := e.Clock.Now()
 	// Round to the nearest tick, or ticker jitter would add a whole tick to an interval.
 	horizon := now.Add(e.Tick / 2)
-	budget := max(1, e.Tick/startEvery)
+	// Bulk targets have a budget of their own.
+	budget, started := max(1, int(e.Tick/startEvery)), map[bool]int{}
 	for _, s := range e.states {
-		if s.inFlight || !s.due(horizon) {
+		if s.inFlight || !s.due(horizon) || started[s.target.Bulk] == budget {
 			continue
 		}
-		s.started(now)
-		t := s.target
-		e.running.Go(func() { e.probe(ctx, s, t) })
-		if budget--; budget == 0 {
-			return
+		started[s.target.Bulk]++
+		s.inFlight = true
+		if p := e.pacerOf(&s.target); p != nil {
+			p.enqueue(s)
+		} else {
+			e.start(ctx, s, nil)
+		}
+	}
+	for _, p := range e.pacers {
+		e.startPaced(ctx, p)
+	}
+}
+
+// pacerOf returns nil for a target that need not wait for others.
+func (e *Engine) pacerOf(t *Target) *pacer {
+	if p := e.pacers[t.Proxy.Host]; t.External && t.Problem == nil && p.members > 1 {
+		return p
+	}
+	return nil
+}
+
+// startPaced starts the probes that p allows now. The caller holds e.mu.
+func (e *Engine) startPaced(ctx context.Context, p *pacer) {
+	now := e.Clock.Now()
+	for s := p.next(now, e.Tick); s != nil; s = p.next(now, e.Tick) {
+		if e.holds(s) {
+			e.start(ctx, s, p)
+		} else {
+			p.running--
 		}
 	}
 }
 
-func (e *Engine) probe(ctx context.Context, s *state, t Target) {
+func (e *Engine) start(ctx context.Context, s *state, p *pacer) {
+	s.started(e.Clock.Now())
+	t := s.target
+	e.running.Go(func() { e.probe(ctx, s, t, p) })
+}
+
+// probe runs one probe and records its result. p is the pacer that admitted it, or nil.
+func (e *Engine) probe(ctx context.Context, s *state, t Target, p *pacer) {
 	if !acquire(ctx, e.probing) {
 		return
 	}
@@ -200,7 +254,14 @@ func (e *Engine) probe(ctx context.Context, s *state, t Target) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s.inFlight = false
-	if ctx.Err() != nil || !e.holds(s) {
+	if ctx.Err() != nil {
+		return
+	}
+	if p != nil {
+		p.finished(s, r, e.Clock.Now())
+		e.startPaced(ctx, p)
+	}
+	if !e.holds(s) {
 		return
 	}
 	if other := e.sharer(t, r); other != nil {

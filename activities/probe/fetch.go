@@ -36,6 +36,8 @@ type answer struct {
 	fromProxy bool
 	// tunneled is true if the proxy accepted CONNECT.
 	tunneled bool
+	// throttled is true for a 429 outside a tunnel, which the proxy may have sent.
+	throttled bool
 }
 
 // refusal is a response to CONNECT other than 200.
@@ -53,6 +55,7 @@ func fetch(ctx context.Context, t Target, u string) answer {
 	a := getThrough(ctx, t, u)
 	parsed, err := url.Parse(u)
 	if err != nil || parsed.Scheme != "http" || t.Proxy.Scheme == "socks5" {
+		a.throttled = a.fromProxy && a.status == http.StatusTooManyRequests
 		return a // a proxy cannot answer inside a tunnel
 	}
 	if cached(a.header) {
@@ -60,7 +63,9 @@ func fetch(ctx context.Context, t Target, u string) answer {
 		a = getThrough(ctx, t, parsed.String())
 		a.url = u
 	}
-	a.fromProxy = a.err == nil && generatedByProxy(ctx, t, parsed, a)
+	// Finding out who sent a 429 would take another request.
+	a.throttled = a.status == http.StatusTooManyRequests
+	a.fromProxy = a.err == nil && !a.throttled && generatedByProxy(ctx, t, parsed, a)
 	return a
 }
 

@@ -19,6 +19,8 @@ const maxMessage = 512
 func (a answer) judge(c Check) Result {
 	where := origin(a.url)
 	switch {
+	case a.throttled && a.status != c.ExpectedStatus:
+		return a.judgeThrottled()
 	case a.err != nil:
 		return a.judgeError()
 	case a.fromProxy:
@@ -31,6 +33,15 @@ func (a answer) judge(c Check) Result {
 		return failed(Dead, "%s answered without %q in its first 64 KiB", where, c.BodyContains)
 	}
 	return Result{Verdict: Healthy, Latency: a.latency}
+}
+
+func (a answer) judgeThrottled() Result {
+	r := failed(Blocked, "the proxy or %s answered 429; probes of this host are slowed down", origin(a.url))
+	if a.fromProxy {
+		r = failed(RateLimited, "the proxy answered 429; probes of this host are slowed down. If this persists, check the limits of the vendor account")
+	}
+	r.Throttled = true
+	return r
 }
 
 func (a answer) judgeError() Result {

@@ -2,8 +2,15 @@ package probe
 
 import (
 	"fmt"
+	"sync"
 
 	"github.com/prometheus/client_golang/prometheus"
+)
+
+// Each proxy adds 15 series, so those beyond maxLabelled share the label value otherProxies.
+const (
+	maxLabelled  = 500
+	otherProxies = "other"
 )
 
 // Metrics receives the result of every probe, whereas the status only reflects changes.
@@ -23,11 +30,19 @@ func (noMetrics) Forget(string, string)         {}
 type Vectors struct {
 	duration *prometheus.HistogramVec
 	failures *prometheus.CounterVec
+	labelled *labelSet
+}
+
+// labelSet holds the proxies that have series of their own.
+type labelSet struct {
+	mu      sync.Mutex
+	proxies map[string]bool
 }
 
 // NewVectors registers the metrics of probes.
 func NewVectors(r prometheus.Registerer) (*Vectors, error) {
 	v := &Vectors{
+		labelled: &labelSet{proxies: map[string]bool{}},
 		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "healthcheck_duration_seconds", Help: "Time that successful probes took, by proxy.",
 			Buckets: []float64{.01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
@@ -46,18 +61,30 @@ func NewVectors(r prometheus.Registerer) (*Vectors, error) {
 
 // Probed counts r.
 func (v *Vectors) Probed(namespace, name string, r Result) {
-	proxy := namespace + "/" + name
 	switch {
 	case r.Verdict.OK():
-		v.duration.WithLabelValues(proxy).Observe(r.Latency.Seconds())
+		v.duration.WithLabelValues(v.label(namespace + "/" + name)).Observe(r.Latency.Seconds())
 	case !r.Verdict.inconclusive():
-		v.failures.WithLabelValues(proxy).Inc()
+		v.failures.WithLabelValues(v.label(namespace + "/" + name)).Inc()
 	}
 }
 
-// Forget drops the series of a proxy.
+// Forget drops the series of a proxy, which frees its label for another one.
 func (v *Vectors) Forget(namespace, name string) {
 	proxy := namespace + "/" + name
+	v.labelled.mu.Lock()
+	defer v.labelled.mu.Unlock()
+	delete(v.labelled.proxies, proxy)
 	v.duration.DeleteLabelValues(proxy)
 	v.failures.DeleteLabelValues(proxy)
+}
+
+func (v *Vectors) label(proxy string) string {
+	v.labelled.mu.Lock()
+	defer v.labelled.mu.Unlock()
+	if !v.labelled.proxies[proxy] && len(v.labelled.proxies) >= maxLabelled {
+		return otherProxies
+	}
+	v.labelled.proxies[proxy] = true
+	return proxy
 }

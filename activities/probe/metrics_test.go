@@ -1,6 +1,7 @@
 package probe_test
 
 import (
+	"strconv"
 	"testing"
 	"time"
 
@@ -42,4 +43,22 @@ func gather(t *testing.T, registry *prometheus.Registry) map[string]float64 {
 		}
 	}
 	return got
+}
+
+func TestMetricsOfALargeFleetAreBounded(t *testing.T) {
+	registry := prometheus.NewRegistry()
+	metrics, err := probe.NewVectors(registry)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range 20_000 {
+		metrics.Probed("crawl", strconv.Itoa(i), good)
+	}
+	families, err := registry.Gather()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if labels, probes := len(families[0].GetMetric()), gather(t, registry)["healthcheck_duration_seconds"]; labels != 501 || probes != 20_000 {
+		t.Errorf("%d label values count %v probes, want 501 and 20,000", labels, probes)
+	}
 }

@@ -15,7 +15,7 @@ import (
 // Verdict classifies the result of a probe.
 type Verdict string
 
-// The verdicts. Blocked, TargetDown and ExitUnknown count neither for nor against the proxy.
+// The verdicts. Blocked and those after it count neither for nor against the proxy.
 const (
 	Healthy Verdict = "healthy"
 	// Slow is healthy, but slower than Check.SlowAfter.
@@ -36,12 +36,18 @@ const (
 	TargetDown Verdict = "target-down"
 	// ExitUnknown means that the exit address must be checked but could not be determined.
 	ExitUnknown Verdict = "exit-unknown"
+	// RateLimited means that the proxy answered 429.
+	RateLimited Verdict = "rate-limited"
+	// Misconfigured means that the health check cannot be run as configured.
+	Misconfigured Verdict = "misconfigured"
 )
 
 // OK reports whether a proxy with verdict v works.
 func (v Verdict) OK() bool { return v == Healthy || v == Slow || v == LeaksClient }
 
-func (v Verdict) inconclusive() bool { return v == Blocked || v == TargetDown || v == ExitUnknown }
+func (v Verdict) inconclusive() bool {
+	return v == Blocked || v == TargetDown || v == ExitUnknown || v == RateLimited || v == Misconfigured
+}
 
 // Result is the outcome of one probe.
 type Result struct {
@@ -52,6 +58,8 @@ type Result struct {
 	ExitIP string
 	// Message describes the problem. It never contains credentials.
 	Message string
+	// Throttled means that a request got a 429 which may have come from the proxy.
+	Throttled bool
 }
 
 // Probe probes t once, only through the proxy. Unlike an Engine, it reports a probe URL that is
@@ -60,6 +68,7 @@ func Probe(ctx context.Context, t Target) Result {
 	if t.Problem != nil {
 		return *t.Problem
 	}
+	t = t.withSession()
 	r := conclude(ctx, t, attemptAll(ctx, t))
 	if r.Verdict == ExitUnknown {
 		r.Verdict = Blocked
@@ -89,6 +98,7 @@ func attemptAll(ctx context.Context, t Target) []attempt {
 
 func conclude(ctx context.Context, t Target, attempts []attempt) Result {
 	r := weigh(attempts, t.Check.Quorum)
+	r.Throttled = slices.ContainsFunc(attempts, func(a attempt) bool { return a.Throttled })
 	if !r.Verdict.OK() {
 		return r
 	}
@@ -96,7 +106,11 @@ func conclude(ctx context.Context, t Target, attempts []attempt) Result {
 		r.Verdict = Slow
 		r.Message = fmt.Sprintf("answered after %s; healthCheck.slowAfter is %s", r.Latency.Round(time.Millisecond), t.Check.SlowAfter)
 	}
-	return checkExit(ctx, t, r, attempts)
+	r = checkExit(ctx, t, r, attempts)
+	if t.Rotating {
+		r.ExitIP = "" // The next connection has another one.
+	}
+	return r
 }
 
 // severity orders failures by how actionable they are.

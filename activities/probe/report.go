@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// maxReporting limits concurrent calls of Options.Report.
-const maxReporting = 8
+// These limit concurrent calls of Options.Report, for ordinary and for bulk targets.
+const maxReporting, maxBulkReporting = 8, 2
 
 // Transition is a change worth publishing: a first result, a flip between healthy and unhealthy,
 // or a new reason, latency or exit address.
@@ -31,10 +31,12 @@ type Transition struct {
 func (e *Engine) reportChange(ctx context.Context, s *state) {
 	now := e.Clock.Now()
 	switch change := s.news(now); {
+	case s.target.Deferred:
 	case change == flip:
 		e.startReport(ctx, s)
 	case change == detail && !s.reporting && now.Sub(e.detailAt) >= time.Second:
 		e.detailAt = now
+		s.budget().AllowN(now, 1)
 		e.startReport(ctx, s)
 	}
 }
@@ -43,15 +45,19 @@ func (e *Engine) reportChange(ctx context.Context, s *state) {
 func (e *Engine) startReport(ctx context.Context, s *state) {
 	if !s.reporting {
 		s.reporting = true
-		e.running.Go(func() { e.report(ctx, s) })
+		slots := e.reporting
+		if s.target.Bulk {
+			slots = e.bulkReporting
+		}
+		e.running.Go(func() { e.report(ctx, s, slots) })
 	}
 }
 
-func (e *Engine) report(ctx context.Context, s *state) {
-	if !acquire(ctx, e.reporting) {
+func (e *Engine) report(ctx context.Context, s *state, slots chan struct{}) {
+	if !acquire(ctx, slots) {
 		return
 	}
-	defer func() { <-e.reporting }()
+	defer func() { <-slots }()
 	e.mu.Lock()
 	t, current := s.transition(), e.holds(s)
 	e.mu.Unlock()

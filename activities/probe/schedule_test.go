@@ -72,3 +72,28 @@ func TestSilentProxiesAndHungReportsDelayNoVerdict(t *testing.T) {
 		}
 	})
 }
+
+func TestBootingInstanceIsNotDeadDuringItsGracePeriod(t *testing.T) {
+	f := &fleet{results: map[string]probe.Result{"a": dead}}
+	run(t, f, func(t *testing.T) {
+		f.set(func() {
+			f.targets = []probe.Target{target("a", func(t *probe.Target) { t.GraceUntil = time.Now().Add(5 * time.Minute) })}
+		})
+		after(5*time.Minute + 59*time.Second)
+		want(t, f, "failures count only after the grace period")
+		after(3 * time.Second)
+		want(t, f, "three have counted", probe.Dead)
+	})
+}
+
+func TestDeferredTargetIsReportedOnceItsWorkflowRuns(t *testing.T) {
+	a := target("a", func(t *probe.Target) { t.Bulk, t.Deferred = true, true })
+	f := &fleet{targets: []probe.Target{a}, results: map[string]probe.Result{"a": good}}
+	run(t, f, func(t *testing.T) {
+		after(61 * time.Second)
+		want(t, f, "a report would start the workflow")
+		f.set(func() { f.targets[0].Deferred = false })
+		after(time.Second)
+		want(t, f, "without waiting for the next probe", probe.Healthy)
+	})
+}

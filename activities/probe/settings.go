@@ -14,6 +14,7 @@ import (
 	"k8s.io/utils/lru"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/placeholder"
 )
 
 // Health check defaults. They match those of the CRD.
@@ -24,6 +25,9 @@ const (
 	DefaultSuccessThreshold = 1
 	DefaultFailureThreshold = 3
 )
+
+// VMStartupGracePeriod is the default time that a virtual machine gets to boot and install its proxy.
+const VMStartupGracePeriod = 5 * time.Minute
 
 // Target is a proxy to probe.
 type Target struct {
@@ -43,6 +47,26 @@ type Target struct {
 	Requested string
 	// External marks a proxy that Fairlead did not start, and that needs no time to boot.
 	External bool
+	// Rotating marks a proxy with another exit address for each connection. Its login may hold
+	// placeholders.
+	Rotating bool
+	// GraceUntil is when a new instance must have booted. Until then, silence is not a failure.
+	GraceUntil time.Time
+	// Bulk marks a member of a long list, whose probes and reports must not delay others.
+	Bulk bool
+	// Deferred marks a proxy whose workflow has not started. It is probed, but not reported.
+	Deferred bool
+}
+
+// withSession fills the placeholders in the login of a rotating proxy, for one probe.
+func (t Target) withSession() Target {
+	if !t.Rotating || t.Credentials == nil {
+		return t
+	}
+	values := map[string]string{placeholder.Session: placeholder.RandomSessionID()}
+	password, _ := t.Credentials.Password()
+	t.Credentials = url.UserPassword(placeholder.Fill(t.Credentials.Username(), values), placeholder.Fill(password, values))
+	return t
 }
 
 func (t Target) key() key { return key{t.UID, t.Incarnation} }
@@ -111,14 +135,17 @@ type Secrets struct {
 	Err error
 }
 
-// TargetOf says how to probe p. It returns false while there is nothing to probe:
-// no address yet, or the object is being deleted.
+// TargetOf returns the target for p, or false if p has no address or is being deleted.
 func TargetOf(p *crawl.Proxy, s Secrets, defaultURL string) (Target, bool) {
 	t := Target{
 		UID: string(p.UID), Namespace: p.Namespace, Name: p.Name,
 		Proxy:       Endpoint{Scheme: string(p.Scheme()), Host: p.Status.IP, Port: p.Status.Port},
 		Credentials: s.Credentials,
 		Published:   publishedBy(p),
+		Rotating:    p.Spec.Rotating,
+		GraceUntil:  GraceUntil(p, 0),
+		Bulk:        p.Bulk(),
+		Deferred:    p.Deferred(),
 	}
 	if e := p.Spec.Endpoint; e != nil { // an edited endpoint need not wait for the status
 		t.Proxy.Host, t.Proxy.Port, t.External = e.Host, e.Port, true
@@ -134,13 +161,27 @@ func TargetOf(p *crawl.Proxy, s Secrets, defaultURL string) (Target, bool) {
 	}
 	check, err := checkOf(p.Spec.HealthCheck, defaultURL, s.CA)
 	t.Check = check
+	t.Check.Exit.Unique = check.Exit.Unique && !t.Rotating
 	switch {
 	case s.Err != nil:
 		t.Problem = problem(Auth, s.Err)
 	case err != nil:
-		t.Problem = problem(Dead, err)
+		t.Problem = problem(Misconfigured, err)
 	}
 	return t, true
+}
+
+// GraceUntil returns when the startup grace period of p's instance ends, or zero if it has none.
+// fallback is the period for a health check that sets none.
+func GraceUntil(p *crawl.Proxy, fallback time.Duration) time.Time {
+	if h := p.Spec.HealthCheck; h != nil {
+		fallback = crawl.DurationOr(h.StartupGracePeriod, fallback)
+	}
+	up := p.Status.Condition(crawl.ConditionProvisioned)
+	if fallback == 0 || up == nil || p.Spec.Endpoint != nil {
+		return time.Time{}
+	}
+	return up.LastTransitionTime.Add(fallback)
 }
 
 func problem(v Verdict, err error) *Result {

@@ -116,9 +116,9 @@ func TestProblemsAreFoundInsteadOfProbing(t *testing.T) {
 		says    string
 	}{
 		{"a Secret that cannot be read", func(*crawl.Proxy) {}, probe.Secrets{Err: errors.New("Secret crawl/auth does not exist: create it")}, defaultURL, probe.Auth, "create it"},
-		{"a Secret without certificate", func(*crawl.Proxy) {}, probe.Secrets{CA: []byte("no PEM")}, defaultURL, probe.Dead, "no PEM certificate"},
-		{"no URL anywhere", func(*crawl.Proxy) {}, probe.Secrets{}, "", probe.Dead, "--default-probe-url"},
-		{"an exit that is no address", check(crawl.HealthCheck{Exit: &crawl.ExitCheck{Expect: "paris"}}), probe.Secrets{}, defaultURL, probe.Dead, `"paris" is neither`},
+		{"a Secret without certificate", func(*crawl.Proxy) {}, probe.Secrets{CA: []byte("no PEM")}, defaultURL, probe.Misconfigured, "no PEM certificate"},
+		{"no URL anywhere", func(*crawl.Proxy) {}, probe.Secrets{}, "", probe.Misconfigured, "--default-probe-url"},
+		{"an exit that is no address", check(crawl.HealthCheck{Exit: &crawl.ExitCheck{Expect: "paris"}}), probe.Secrets{}, defaultURL, probe.Misconfigured, `"paris" is neither`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

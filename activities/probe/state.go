@@ -1,6 +1,11 @@
 package probe
 
-import "time"
+import (
+	"slices"
+	"time"
+
+	"golang.org/x/time/rate"
+)
 
 const (
 	// startupEvery is the probe interval of a proxy without a verdict, so that a new one does not
@@ -13,8 +18,19 @@ const (
 	// detailEvery and warningEvery are the minimum times between reports that flip nothing.
 	detailEvery  = time.Minute
 	warningEvery = 10 * time.Second
-	// resendAfter is how long the status may contradict a report before it is sent again.
-	resendAfter = 15 * time.Second
+	// Each report costs about five Temporal actions, so after a burst, those that flip nothing
+	// are limited further: one per latencyEvery for latency, and one per reasonEvery for the rest.
+	latencyEvery, latencyBurst = 4 * time.Hour, 2
+	reasonEvery, reasonBurst   = 30 * time.Minute, 8
+	// latencySamples is the number of probes whose median latency is reported.
+	latencySamples = 9
+	// badExits is how many consecutive probes of a rotating proxy must be inconclusive before that
+	// is reported. Some exit addresses are always blocked.
+	badExits = 5
+	// resendAfter is how long the status may contradict a report before it is sent again. It
+	// doubles with each resend, up to maxResendShift times.
+	resendAfter    = 15 * time.Second
+	maxResendShift = 5
 	// A latency change is reported if it exceeds minLatencyChange and half the reported value.
 	minLatencyChange = 20 * time.Millisecond
 )
@@ -38,8 +54,11 @@ type opinion struct {
 
 // state is the probe history of one target. The caller holds the lock and supplies the time.
 type state struct {
-	target              Target
+	target Target
+	// inFlight is set from when a probe is due until it ends.
 	inFlight, reporting bool
+	// throttled is that of the last result.
+	throttled bool
 	// requested is set from a probe request until that probe starts, and confirming from then on
 	// for as long as probes fail.
 	requested, confirming bool
@@ -55,6 +74,8 @@ type state struct {
 	// proof is the latest result that does not contradict the opinion.
 	proof   Result
 	proofAt time.Time
+	// latencies are those of the last passing probes, oldest first.
+	latencies []time.Duration
 
 	// sent, sentResult and sentAt describe the last report, or else the status.
 	sent       opinion
@@ -62,6 +83,9 @@ type state struct {
 	sentAt     time.Time
 	// contraryAt is when the status was first seen to contradict the last report.
 	contraryAt time.Time
+	resends    int
+
+	latencyReports, reasonReports *rate.Limiter
 }
 
 // newState starts from the status. If that has a verdict, the first probe is spread over an
@@ -69,6 +93,7 @@ type state struct {
 func newState(t Target, now time.Time, jitter float64) *state {
 	p := t.Published
 	s := &state{target: t, dueAt: now, sentResult: Result{Verdict: p.Verdict, Latency: p.Latency, ExitIP: p.ExitIP}}
+	s.latencyReports, s.reasonReports = rate.NewLimiter(rate.Every(latencyEvery), latencyBurst), rate.NewLimiter(rate.Every(reasonEvery), reasonBurst)
 	if !p.Known {
 		return s
 	}
@@ -106,23 +131,23 @@ func (s *state) interval() time.Duration {
 }
 
 func (s *state) started(now time.Time) {
-	s.inFlight, s.lastProbe = true, now
+	s.lastProbe = now
 	s.confirming, s.requested = s.confirming || s.requested, false
 }
 
 func (s *state) record(r Result, now time.Time) {
+	s.throttled = r.Throttled
 	if r.Verdict.OK() {
 		s.failingSince, s.confirming = time.Time{}, false
+		r.Latency = s.smooth(r.Latency)
 	} else if s.failingSince.IsZero() {
 		s.failingSince = now
 	}
 	if r.Verdict.inconclusive() {
-		s.inconclusive++
-		r.Latency, r.ExitIP = s.proof.Latency, s.proof.ExitIP
-		s.proof, s.proofAt = r, now
+		s.recordInconclusive(r, now)
 		return
 	}
-	s.count(r.Verdict.OK(), now)
+	s.count(r.Verdict, now)
 	// A proxy that is still starting is expected to be Dead. Other failures need explaining.
 	explains := !s.opinion.known && !r.Verdict.OK() && r.Verdict != Dead
 	if explains || s.opinion == (opinion{known: true, healthy: r.Verdict.OK()}) {
@@ -130,12 +155,32 @@ func (s *state) record(r Result, now time.Time) {
 	}
 }
 
-func (s *state) count(passed bool, now time.Time) {
+func (s *state) recordInconclusive(r Result, now time.Time) {
+	s.inconclusive++
+	if s.target.Rotating && s.opinion.healthy && s.inconclusive < badExits {
+		return
+	}
+	r.Latency, r.ExitIP = s.proof.Latency, s.proof.ExitIP
+	s.proof, s.proofAt = r, now
+}
+
+// smooth adds a sample and returns the median, or the sample itself if there are too few.
+func (s *state) smooth(latency time.Duration) time.Duration {
+	if len(s.latencies) == latencySamples {
+		s.latencies = slices.Delete(s.latencies, 0, 1)
+	}
+	if s.latencies = append(s.latencies, latency); len(s.latencies) < 3 {
+		return latency
+	}
+	return slices.Sorted(slices.Values(s.latencies))[len(s.latencies)/2]
+}
+
+func (s *state) count(v Verdict, now time.Time) {
 	s.inconclusive = 0
 	switch {
-	case passed:
+	case v.OK():
 		s.successes, s.failures = s.successes+1, 0
-	case s.tooSoon(now):
+	case s.tooSoon(now), v == Dead && !s.opinion.known && now.Before(s.target.GraceUntil):
 		s.successes = 0
 	default:
 		s.successes, s.failures, s.lastFailure = 0, s.failures+1, now
@@ -160,12 +205,24 @@ func (s *state) news(now time.Time) news {
 		return nothing
 	case s.opinion != s.sent, !s.opinion.known && s.sentAt.IsZero():
 		return flip
+	case s.budget().TokensAt(now) < 1:
+		return nothing
 	case s.warningChanged() && now.Sub(s.sentAt) >= warningEvery:
 		return detail
 	case s.detailChanged() && now.Sub(s.sentAt) >= detailEvery:
 		return detail
 	}
 	return nothing
+}
+
+// budget returns the limiter for reporting the current details.
+func (s *state) budget() *rate.Limiter {
+	was, is := s.sentResult, s.proof
+	speed := func(v Verdict) bool { return v == Healthy || v == Slow }
+	if was.ExitIP == is.ExitIP && (was.Verdict == is.Verdict || speed(was.Verdict) && speed(is.Verdict)) {
+		return s.latencyReports
+	}
+	return s.reasonReports
 }
 
 func (s *state) warningChanged() bool {
@@ -194,19 +251,22 @@ func (s *state) contrary(p Published, now time.Time) bool {
 		agrees = p.Verdict != ""
 	}
 	if s.proofAt.IsZero() || s.sent != s.opinion || agrees {
-		s.contraryAt = time.Time{}
+		s.contraryAt, s.resends = time.Time{}, 0
 		return false
 	}
 	if s.contraryAt.IsZero() {
 		s.contraryAt = now
 	}
-	return now.Sub(s.contraryAt) >= resendAfter
+	return now.Sub(s.contraryAt) >= resendAfter<<min(s.resends, maxResendShift)
 }
 
 func (s *state) reported(t Transition, now time.Time) {
 	s.sent = opinion{known: !t.Inconclusive, healthy: t.Healthy}
 	s.sentResult = Result{Verdict: t.Verdict, Latency: t.Latency, ExitIP: t.ExitIP, Message: t.Message}
 	s.sentAt = now
+	if !s.contraryAt.IsZero() {
+		s.resends++
+	}
 	s.contraryAt = time.Time{}
 }
 

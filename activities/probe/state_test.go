@@ -49,3 +49,31 @@ func TestDetailsWorthTelling(t *testing.T) {
 		})
 	}
 }
+
+func TestFlappingDetailsAreReportedWithinABudget(t *testing.T) {
+	fast, slow := Result{Verdict: Healthy, Latency: time.Millisecond}, Result{Verdict: Slow, Latency: time.Second}
+	for other, want := range map[Result]int{slow: 7, {Verdict: Blocked}: 55} {
+		now, reports := time.Unix(1, 0), 0
+		s := newState(Target{Check: Check{SuccessThreshold: 1, FailureThreshold: 1}, Published: Published{Known: true, Healthy: true, Verdict: Healthy}}, now, 0)
+		for i := range 24 * 120 {
+			now = now.Add(DefaultInterval)
+			if s.record([]Result{fast, other}[i/7%2], now); s.news(now) == detail && s.budget().AllowN(now, 1) {
+				s.reported(s.transition(), now)
+				reports++
+			}
+		}
+		if reports != want {
+			t.Errorf("alternating with %s caused %d reports in a day, want %d", other.Verdict, reports, want)
+		}
+	}
+}
+
+func TestLatencySpikeIsNotReported(t *testing.T) {
+	now := time.Unix(1, 0)
+	s := newState(Target{Check: Check{SuccessThreshold: 1, FailureThreshold: 1}, Published: Published{Known: true, Healthy: true, Latency: time.Second}}, now, 0)
+	for _, seconds := range []time.Duration{1, 1, 9, 1, 9} {
+		if s.record(Result{Verdict: Healthy, Latency: seconds * time.Second}, now); s.news(now) != nothing {
+			t.Errorf("latencies %v are reported", s.latencies)
+		}
+	}
+}

@@ -55,11 +55,11 @@ func (o *Objects) Sweep(ctx context.Context) (wire.ObjectSweepResult, error) {
 	return result, errors.Join(err, unpruned)
 }
 
-// idle are the objects whose workflow is not in the list of those that run.
+// idle returns the Proxies without a running workflow, except those that the starter has deferred.
 func idle(all []crawl.Proxy, running map[string]bool) []wire.ProxyRef {
 	var refs []wire.ProxyRef
 	for i := range all {
-		if ref := ref.Of(&all[i]); !all[i].Released() && !running[wire.ProxyID(ref)] {
+		if ref := ref.Of(&all[i]); !all[i].Released() && !all[i].Deferred() && !running[wire.ProxyID(ref)] {
 			refs = append(refs, ref)
 		}
 	}

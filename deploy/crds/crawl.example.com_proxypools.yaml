@@ -211,7 +211,7 @@ spec:
                             default: ephemeral
                             description: |-
                               address is the type of external IP address: ephemeral, static (retained across
-                              replacements in the same zone) or none.
+                              replacements in the same zone, except after a ban) or none.
                             enum:
                             - ephemeral
                             - static
@@ -379,6 +379,18 @@ spec:
                                 use the units h, m, s or ms (days are not supported)
                               rule: self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$')
                                 && duration(self) > duration('0s')
+                          startupGracePeriod:
+                            description: |-
+                              startupGracePeriod is how long a new instance may ignore probes before failures
+                              count. Defaults to 5m for virtual machines, and otherwise to 0s.
+                            maxLength: 64
+                            type: string
+                            x-kubernetes-validations:
+                            - message: healthCheck.startupGracePeriod must be between
+                                0s and 24h and use the units h, m, s or ms (days are
+                                not supported)
+                              rule: self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$')
+                                && duration(self) <= duration('24h')
                           successThreshold:
                             default: 1
                             description: successThreshold is the number of consecutive
@@ -669,8 +681,8 @@ spec:
                           unhealthyAfter:
                             description: |-
                               unhealthyAfter replaces an instance that has not responded to probes (reason
-                              Dead) for this long, such as 10m. It must exceed the instance's boot time. If
-                              unset or 0s, an unhealthy instance is not replaced.
+                              Dead) for this long, such as 10m. If unset or 0s, an unhealthy instance is not
+                              replaced. Replacement stops if new instances never pass a probe.
                             maxLength: 64
                             type: string
                             x-kubernetes-validations:

@@ -35,7 +35,7 @@ func (p *runner) addProber(workflows worker.Teller) error {
 	}
 	options := worker.ProbeOptions{
 		Cache: p.mgr.GetClient(), Kubernetes: p.live, Tell: workflows,
-		DefaultURL: p.defaultProbeURL, Metrics: vectors, Log: p.log,
+		DefaultURL: p.defaultProbeURL, Metrics: vectors, Log: p.log, Providers: p.registry,
 	}
 	if p.traceProbes {
 		options.Tracer = otel.Tracer("fairlead")

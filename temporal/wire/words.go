@@ -69,6 +69,8 @@ var verdicts = []struct{ verdict, reason string }{
 	{"target-down", "ProbeTargetDown"},
 	{"exit-unknown", "ExitUnknown"},
 	{"leaks-client", ReasonLeaksClient},
+	{"rate-limited", "RateLimited"},
+	{"misconfigured", "InvalidHealthCheck"},
 }
 
 // Annotations that a message names as the remedy; the API type defines the same.

@@ -59,6 +59,13 @@ type HealthCheck struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) > duration('0s')",message="healthCheck.slowAfter must be positive and use the units h, m, s or ms (days are not supported)"
 	// +optional
 	SlowAfter *metav1.Duration `json:"slowAfter,omitempty"`
+	// startupGracePeriod is how long a new instance may ignore probes before failures
+	// count. Defaults to 5m for virtual machines, and otherwise to 0s.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=64
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) <= duration('24h')",message="healthCheck.startupGracePeriod must be between 0s and 24h and use the units h, m, s or ms (days are not supported)"
+	// +optional
+	StartupGracePeriod *metav1.Duration `json:"startupGracePeriod,omitempty"`
 	// successThreshold is the number of consecutive successes that mark a proxy healthy.
 	// +kubebuilder:default=1
 	// +kubebuilder:validation:Minimum=1
@@ -114,8 +121,8 @@ type Replacement struct {
 	// +optional
 	DrainTimeout *metav1.Duration `json:"drainTimeout,omitempty"`
 	// unhealthyAfter replaces an instance that has not responded to probes (reason
-	// Dead) for this long, such as 10m. It must exceed the instance's boot time. If
-	// unset or 0s, an unhealthy instance is not replaced.
+	// Dead) for this long, such as 10m. If unset or 0s, an unhealthy instance is not
+	// replaced. Replacement stops if new instances never pass a probe.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) >= duration('0s')",message="replacement.unhealthyAfter must be at least 0s and use the units h, m, s or ms (days are not supported: write 7d as 168h)"

@@ -92,6 +92,13 @@ func (p *Proxy) Released() bool {
 	return !p.DeletionTimestamp.IsZero() && !slices.Contains(p.Finalizers, Finalizer) && !p.Foreign()
 }
 
+// Stalled reports whether p is not Ready for a reason that an operator must fix.
+func (p *Proxy) Stalled() bool {
+	c := p.Status.Condition(ConditionReady)
+	return c != nil && c.Status != metav1.ConditionTrue &&
+		(c.Reason == ReasonNeverHealthy || c.Reason == ReasonNoAddress || c.Reason == ReasonInvalidHealthCheck)
+}
+
 // Condition returns the condition of type t, or nil.
 func (s *ProxyStatus) Condition(t string) *metav1.Condition {
 	for i := range s.Conditions {

@@ -31,5 +31,15 @@ const (
 	ConditionReady       = "Ready"
 )
 
+// Reasons of the Ready condition for which replacing the instance would not help.
+const (
+	// ReasonNeverHealthy means that the instance has never passed a probe.
+	ReasonNeverHealthy = "NeverHealthy"
+	// ReasonNoAddress means that the instance got no address in time.
+	ReasonNoAddress = "NoAddress"
+	// ReasonInvalidHealthCheck means that the configuration prevents probing.
+	ReasonInvalidHealthCheck = "InvalidHealthCheck"
+)
+
 // DefaultPort is the port a proxy listens on unless spec.port says otherwise.
 const DefaultPort = 3128

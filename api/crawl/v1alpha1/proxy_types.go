@@ -318,7 +318,7 @@ type GCPSettings struct {
 	// +optional
 	Scopes []string `json:"scopes,omitempty"`
 	// address is the type of external IP address: ephemeral, static (retained across
-	// replacements in the same zone) or none.
+	// replacements in the same zone, except after a ban) or none.
 	// +kubebuilder:default=ephemeral
 	// +optional
 	Address Address `json:"address,omitempty"`

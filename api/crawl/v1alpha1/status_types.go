@@ -83,6 +83,10 @@ type ProxyStatus struct {
 	// +listType=atomic
 	// +optional
 	Recreations []metav1.Time `json:"recreations,omitempty"`
+	// unprovenInstances counts the consecutive instances, including the current one, that
+	// have not passed a probe. Automatic replacement stops at two.
+	// +optional
+	UnprovenInstances int32 `json:"unprovenInstances,omitempty"`
 	// messageHash identifies the content of the condition messages, independent of
 	// their wording.
 	// +optional

@@ -134,6 +134,11 @@ func (in *HealthCheck) DeepCopyInto(out *HealthCheck) {
 		*out = new(v1.Duration)
 		**out = **in
 	}
+	if in.StartupGracePeriod != nil {
+		in, out := &in.StartupGracePeriod, &out.StartupGracePeriod
+		*out = new(v1.Duration)
+		**out = **in
+	}
 	if in.CASecretRef != nil {
 		in, out := &in.CASecretRef, &out.CASecretRef
 		*out = new(LocalSecretRef)

@@ -1,0 +1,79 @@
+package probe
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	// urgentProbes is how many first or requested probes of one host may run at a time without
+	// waiting for its pace. A host that answers quickly is therefore not held back.
+	urgentProbes = 4
+	// maxGap is the longest time between two probes of a host that has not answered 429.
+	maxGap = time.Second
+	// A 429 doubles the gap, up to maxSlowdown times. Each other result shrinks it a little.
+	maxSlowdown = 16
+	speedup     = 0.98
+)
+
+// pacer spaces the probes of External proxies that share a host. Vendors limit the connections
+// of an account, across its logins and ports. The caller holds the engine's lock.
+type pacer struct {
+	members, running int
+	// urgent and routine hold the due targets in the order of their probes.
+	urgent, routine []*state
+	// nextAt is when the pace allows the next probe.
+	nextAt time.Time
+	// slowdown multiplies the gap between probes. slowedAt is when it last grew.
+	slowdown float64
+	slowedAt time.Time
+}
+
+func (p *pacer) enqueue(s *state) {
+	switch first := s.lastProbe.IsZero() && !s.opinion.known; {
+	case s.requested, s.confirming, first && !s.target.Bulk:
+		p.urgent = slices.Insert(p.urgent, 0, s)
+	case first:
+		p.urgent = append(p.urgent, s)
+	default:
+		p.routine = append(p.routine, s)
+	}
+}
+
+// next returns a target whose probe may start, or nil. tick is the time between calls, for
+// which the pace catches up.
+func (p *pacer) next(now time.Time, tick time.Duration) *state {
+	queue := &p.routine
+	switch onPace := !now.Before(p.nextAt); {
+	case len(p.urgent) > 0 && (onPace || p.slowdown == 1 && p.running < urgentProbes):
+		queue = &p.urgent
+	case len(p.routine) == 0 || !onPace:
+		return nil
+	}
+	s := (*queue)[0]
+	*queue = (*queue)[1:]
+	gap := p.gap(s.target.Check.Interval)
+	// Probes that jump the pace delay it, but by no more than one batch.
+	backlog := min(max(p.nextAt.Sub(now), -tick)+gap, urgentProbes*gap)
+	p.nextAt = now.Add(backlog)
+	p.running++
+	return s
+}
+
+// gap lets a round of all members take half an interval, and at most half the default one.
+func (p *pacer) gap(interval time.Duration) time.Duration {
+	gap := min(min(interval, DefaultInterval)/time.Duration(2*max(p.members, 1)), maxGap)
+	return time.Duration(float64(gap) * p.slowdown)
+}
+
+// finished adapts the pace to a result. It must be called before the result is recorded in s.
+func (p *pacer) finished(s *state, r Result, now time.Time) {
+	p.running--
+	switch {
+	case !r.Throttled:
+		p.slowdown = max(1, p.slowdown*speedup)
+	case s.throttled: // One exhausted login must not slow down the others.
+	case !s.lastProbe.Before(p.slowedAt): // Probes that failed together count once.
+		p.slowdown, p.slowedAt = min(2*p.slowdown, maxSlowdown), now
+	}
+}
