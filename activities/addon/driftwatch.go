@@ -3,6 +3,7 @@ package addon
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -191,14 +192,28 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects []string)
 	if !look.Settled(a) {
 		return nil
 	}
-	if a.Status.Phase != addons.PhaseSynced && a.Status.Phase != addons.PhaseError {
+	return w.compare(ctx, a, objects)
+}
+
+func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []string) error {
+	waiting := a.Status.Phase != addons.PhaseSynced && a.Status.Phase != addons.PhaseError
+	if waiting && !healsAutomatically(a) {
 		return w.checkPlan(ctx, a, objects)
 	}
 	d, err := w.Look.Drift(ctx, a, selector(objects))
-	if err != nil || len(d.Changed) == 0 {
+	switch {
+	case err != nil:
 		return err
+	case waiting && len(restorable(a, d)) == 0:
+		return w.checkPlan(ctx, a, objects)
+	case len(d.Changed) > 0 && d.Plan.Err() != nil:
+		return errors.Join(w.report(ctx, a, d.Changed), w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)}))
+	case len(d.Changed) > 0:
+		return w.report(ctx, a, d.Changed)
+	case d.Plan.Err() != nil && a.Status.Phase == addons.PhaseSynced: // a reconcile names the object
+		return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)})
 	}
-	return w.report(ctx, a, d.Changed)
+	return nil
 }
 
 // checkPlan requests a reconcile if changes to objects have outdated the pending plan.

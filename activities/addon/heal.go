@@ -34,23 +34,28 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 		return wire.AddonHealed{Reconcile: true}, nil
 	}
 	d, err := a.Look.Drift(ctx, o, selector(in.Objects))
+	if err == nil {
+		d, err = a.Look.FollowDrift(ctx, o, d)
+	}
 	if err != nil {
 		return wire.AddonHealed{}, judged(err)
 	}
-	objects, summary := restorable(d)
-	// An earlier attempt may have recreated objects without recording their UIDs.
-	out := wire.AddonHealed{Reconcile: len(objects) < len(d.Changed) || attempt(ctx) > 1}
-	if len(objects) == 0 {
-		return out, nil
-	}
-	done, err := (&apply.Applier{Planner: a.Look.Planner()}).Apply(ctx, d.Request, d.Plan, objects)
-	if err != nil {
-		return out, cut(d.Secrets, err)
-	}
-	for _, one := range done {
-		if i := slices.IndexFunc(d.Inventory, func(o plan.Owned) bool { return o.ID == one.ID }); i >= 0 {
-			d.Inventory[i].UID = one.UID
+	return a.heal(ctx, o, d)
+}
+
+func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift) (wire.AddonHealed, error) {
+	restored, summary := a.restore(ctx, o, d)
+	// An earlier attempt may have recreated objects without recording their UIDs, and a pending plan
+	// is outdated by any write.
+	out := wire.AddonHealed{Reconcile: restored < len(d.Changed) || d.Plan.Err() != nil || attempt(ctx) > 1 || hasPendingPlan(o)}
+	if d.Followed != nil {
+		render, err := a.Store.PutRender(ctx, o.Name, *d.Followed)
+		if err != nil {
+			return out, err
 		}
+		out.Reconcile = render != ""
+	} else if restored == 0 {
+		return out, ctx.Err()
 	}
 	inventory, err := a.Store.PutInventory(ctx, o.Name, d.Inventory)
 	if err != nil {
@@ -62,9 +67,37 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 	return out, err
 }
 
-// healsAutomatically is also true in phase Error, as long as the failure wrote nothing.
+// restore writes the restorable objects and records their UIDs in d.Inventory. An object that
+// fails holds up no other; the reconcile that follows retries it and reports the error.
+func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.Drift) (restored int, summary string) {
+	items := map[manifest.ID]plan.Item{}
+	for _, item := range restorable(addon, d) {
+		items[item.ID] = item
+	}
+	objects := slices.DeleteFunc(slices.Clone(d.Request.Set.Objects), func(o manifest.Object) bool { return items[o.ID()].Action == "" })
+	applier := &apply.Applier{Planner: a.Look.Planner()}
+	var words []string
+	for _, stage := range manifest.Stages(objects) {
+		done, _ := applier.Apply(ctx, d.Request, d.Plan, stage)
+		for _, one := range done {
+			words = append(words, describeDrift(items[one.ID]))
+			if i := slices.IndexFunc(d.Inventory, func(o plan.Owned) bool { return o.ID == one.ID }); i >= 0 {
+				d.Inventory[i].UID = one.UID
+			}
+		}
+	}
+	slices.Sort(words)
+	return len(words), text.Head(strings.Join(words, ", "), maxSummary, "…")
+}
+
+// healsAutomatically is also true while the add-on is in Error or waits for a decision, as long as
+// its last sync completed.
 func healsAutomatically(a *addons.Addon) bool {
-	return look.Settled(a) && !a.Spec.ManualSync && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError)
+	return look.Settled(a) && !a.Spec.ManualSync && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError || hasPendingPlan(a))
+}
+
+func hasPendingPlan(a *addons.Addon) bool {
+	return a.Status.Phase == addons.PhaseBlocked || a.Status.Phase == addons.PhaseOutOfSync
 }
 
 // selector matches the objects that a wire.AddonDrift names.
@@ -73,18 +106,22 @@ func selector(names []string) func(manifest.ID) bool {
 	return func(id manifest.ID) bool { return set.HasAny(wire.AllObjects, id.String()) }
 }
 
-// restorable returns the drifted objects that are the add-on's own and can be written as they are.
-func restorable(d *look.Drift) (objects []manifest.Object, summary string) {
-	var words []string
-	ids := map[manifest.ID]bool{}
-	for _, item := range d.Changed {
-		if item.Blocked == "" && !item.Adopts && !plan.IsAddon(item.Owner) {
-			ids[item.ID] = true
-			words = append(words, describeDrift(item))
-		}
+// restorable returns the drifted items that are the add-on's own and need no decision.
+func restorable(a *addons.Addon, d *look.Drift) []plan.Item {
+	return slices.DeleteFunc(slices.Clone(d.Changed), func(item plan.Item) bool {
+		return item.Blocked != "" || item.Approval != "" || item.Adopts || plan.IsAddon(item.Owner) || inPendingPlan(a, item.ID)
+	})
+}
+
+// inPendingPlan reports whether a waiting plan may change the object. Someone may be making that
+// change by hand, such as deleting an object with an immutable field.
+func inPendingPlan(a *addons.Addon, id manifest.ID) bool {
+	p := a.Status.Plan
+	if !hasPendingPlan(a) || p == nil {
+		return false
 	}
-	objects = slices.DeleteFunc(slices.Clone(d.Request.Set.Objects), func(o manifest.Object) bool { return !ids[o.ID()] })
-	return objects, text.Head(strings.Join(words, ", "), maxSummary, "…")
+	truncated := len(p.Items) < int(p.Create+p.Update+p.Replace+p.Prune)
+	return truncated || slices.ContainsFunc(p.Items, func(i addons.PlanItem) bool { return idOf(i.ObjectRef) == id })
 }
 
 func describeDrift(item plan.Item) string {

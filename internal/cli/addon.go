@@ -45,7 +45,7 @@ type rendering struct {
 	file, repo, cacheDir      string
 	chart, release, namespace string
 	values                    []string
-	kubeVersion               string
+	kubeVersion, helmVersion  string
 	apiVersions               []string
 	withHooks, skipSchema     bool
 }
@@ -61,8 +61,8 @@ With --chart, the output equals "helm template NAME CHART --include-crds --no-ho
 Helm 3.22. Dependencies must be in the chart's charts folder.
 
 With -f, the definition's chart is downloaded and rendered with its release name,
-namespace, values and patches. Integers of a million or more stay exact, where Helm
-would print 1e+06.
+namespace, values and patches. Integers of a million or more stay exact where Helm
+would print 1e+06, unless that would change anything else.
 
 A git folder is read from the working copy that contains the definition, or from --repo,
 including uncommitted changes.
@@ -98,6 +98,7 @@ func (r *rendering) addFlags(f *pflag.FlagSet) {
 	f.StringArrayVar(&r.values, flagValues, nil, "values `file`; repeatable, later files take precedence")
 	f.StringVar(&r.kubeVersion, flagKubeVersion, "", "Kubernetes `version` for .Capabilities.KubeVersion (default: Helm's)")
 	f.StringSliceVar(&r.apiVersions, flagAPIVersions, nil, "additional `APIs` for .Capabilities.APIVersions, such as example.com/v1 or example.com/v1/Widget")
+	f.StringVar(&r.helmVersion, "helm-version", "", "`version` for .Capabilities.HelmVersion (default: the definition's helmVersion, or that of the Helm 3 engine)")
 	f.BoolVar(&r.skipSchema, "skip-schema-validation", false, "do not validate values against the chart's values.schema.json")
 	f.BoolVar(&r.withHooks, flagWithHooks, false, "print the hooks too, after the objects")
 }
@@ -148,7 +149,7 @@ func (r *rendering) request() (render.Request, error) {
 	if err != nil {
 		return render.Request{}, fmt.Errorf("--%s: %w", flagKubeVersion, err)
 	}
-	req := render.Request{Release: r.release, Namespace: r.namespace, Capabilities: caps, SkipSchemaValidation: r.skipSchema}
+	req := render.Request{Release: r.release, Namespace: r.namespace, Capabilities: caps, SkipSchemaValidation: r.skipSchema, HelmVersion: r.helmVersion}
 	for _, file := range r.values {
 		text, err := os.ReadFile(file) // #nosec G304 -- the file that was asked for
 		if err != nil {

@@ -71,7 +71,7 @@ func (r *rendering) definedChart(ctx context.Context, d *definition.Definition, 
 	}
 	result, err := render.Chart(ctx, chart, render.Request{
 		Release: cmp.Or(d.Spec.ReleaseName, d.Name), Namespace: d.Spec.Namespace, Values: values, Capabilities: caps,
-		SkipSchemaValidation: r.skipSchema || d.Spec.SkipSchemaValidation,
+		SkipSchemaValidation: r.skipSchema || d.Spec.SkipSchemaValidation, HelmVersion: cmp.Or(r.helmVersion, d.Spec.HelmVersion),
 	})
 	if err != nil {
 		return "", err

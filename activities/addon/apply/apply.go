@@ -45,7 +45,7 @@ type Done struct {
 	UID types.UID
 	// Written is set if it was not as planned already.
 	Written bool
-	// Warns is set if the write found a warning that the plan lacks.
+	// Warns is set if the write found a warning that the plan lacks, or skipped a failed object.
 	Warns bool
 }
 
@@ -82,6 +82,9 @@ func (a *Applier) stage(ctx context.Context, again *plan.Rechecks, of map[manife
 		if !ok {
 			return errNotPlanned
 		}
+		if err := a.deleteBlockers(ctx, again, of, item); err != nil {
+			return err
+		}
 		done, err := a.one(ctx, again, item)
 		if err == nil {
 			mu.Lock()
@@ -91,6 +94,18 @@ func (a *Applier) stage(ctx context.Context, again *plan.Rechecks, of map[manife
 		return err
 	})
 	return all, err
+}
+
+// deleteBlockers prunes the objects that conflict with item, and waits until they are deleted.
+func (a *Applier) deleteBlockers(ctx context.Context, again *plan.Rechecks, of map[manifest.ID]plan.Item, item plan.Item) error {
+	if len(item.After) == 0 {
+		return nil
+	}
+	blockers := &plan.Plan{}
+	for _, id := range item.After {
+		blockers.Items = append(blockers.Items, of[id])
+	}
+	return a.Prune(ctx, again.Request, blockers)
 }
 
 // each does f to objects, some at a time. All are tried, so that all that is wrong is told at
@@ -114,11 +129,23 @@ func each(ctx context.Context, objects []manifest.Object, f func(manifest.Object
 	return failed.err(ctx)
 }
 
-// one has the object of item as planned.
+// one brings the object of item to its planned state.
 func (a *Applier) one(ctx context.Context, again *plan.Rechecks, item plan.Item) (Done, error) {
 	if isDone(item) {
-		return Done{ID: item.ID, UID: item.UID}, nil
+		return Done{ID: item.ID, UID: item.UID, Warns: item.Failed != ""}, nil
 	}
+	if body := again.Creation(item); body != nil {
+		// A failure is diagnosed by the checked write below.
+		if uid, err := a.write(ctx, again.Request, item, body); err == nil {
+			a.tell("%s: %s", item.Action, item.ID)
+			return Done{ID: item.ID, UID: uid, Written: true}, nil
+		}
+	}
+	return a.checkAndWrite(ctx, again, item)
+}
+
+// checkAndWrite plans the object again, and writes it if the outcome is still the reviewed one.
+func (a *Applier) checkAndWrite(ctx context.Context, again *plan.Rechecks, item plan.Item) (Done, error) {
 	for range attempts {
 		fresh, body, err := again.Item(ctx, item)
 		switch {

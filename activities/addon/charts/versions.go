@@ -2,6 +2,7 @@ package charts
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 
@@ -10,7 +11,10 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-var errNoChart = fetch.Permanent("the repository has no such chart: check its name")
+var (
+	errNoChart   = fetch.Permanent("the repository has no such chart: check its name")
+	errNoVersion = errors.New("no version matches")
+)
 
 // pick returns the index of the version that Helm would choose: an exact match, with or without its
 // v, or else the highest in the range.
@@ -29,7 +33,7 @@ func pick(versions []string, want string) (int, error) {
 		return 0, fetch.Permanent("all versions are pre-releases: specify one of %s", newest(versions))
 	}
 	if !found {
-		return 0, fetch.Permanent("no version matches %q: the repository has %s", want, newest(versions))
+		return 0, fetch.Permanent("%w %q: the repository has %s", errNoVersion, want, newest(versions))
 	}
 	return best, nil
 }

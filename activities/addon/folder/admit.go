@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"example.com/fairlead/activities/addon/internal/standin"
 	"example.com/fairlead/activities/addon/manifest"
 )
 
@@ -21,6 +22,9 @@ func (d *disk) admit(name string) error {
 	}
 	data, err := d.tree.file(name)
 	if err != nil {
+		return err
+	}
+	if err := standin.CheckFile(name, data); err != nil {
 		return err
 	}
 	documents, err := manifest.Values(name, data)

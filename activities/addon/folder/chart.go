@@ -18,6 +18,8 @@ import (
 	"helm.sh/helm/v3/pkg/chartutil"
 	"helm.sh/helm/v3/pkg/ignore"
 	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/activities/addon/internal/standin"
 )
 
 // maxChartDepth bounds nested folders and local dependencies, which may form a cycle.
@@ -139,6 +141,9 @@ func (t *tree) chart(dir string, depth int) (ChartFiles, error) {
 	return w.found, err
 }
 
+// loadedByHelm matches the files that every render uses. Others matter only if a template reads them.
+var loadedByHelm = regexp.MustCompile(`(^|/)((templates|crds)/|(Chart|values)\.yaml$|values\.schema\.json$|charts/[^/]+\.tgz$)`)
+
 // chartWalk collects the files below root, following links as Helm does.
 type chartWalk struct {
 	*tree
@@ -158,6 +163,9 @@ func (w chartWalk) visit(name string, depth int) error {
 		return nil
 	case !info.IsDir():
 		w.found[name], err = w.file(at)
+		if loadedByHelm.MatchString(name) && standin.LFS.Pattern.Match(w.found[name]) {
+			return standin.LFS.Err(at)
+		}
 		return err
 	}
 	children, err := w.list(at)

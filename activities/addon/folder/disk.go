@@ -8,6 +8,8 @@ import (
 
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 	"sigs.k8s.io/kustomize/kyaml/openapi"
+
+	"example.com/fairlead/activities/addon/internal/standin"
 )
 
 // mount is where kustomize sees the repository. It is not /, so that escapes can be detected.
@@ -83,6 +85,9 @@ func (d *disk) ReadFile(name string) ([]byte, error) {
 	data, err := d.tree.file(rel)
 	if err != nil {
 		return nil, err
+	}
+	if err := standin.CheckFile(rel, data); err != nil {
+		return nil, d.refuse(err)
 	}
 	if err := d.measure(data); err != nil {
 		return nil, d.refuse(fmt.Errorf("%s: %w", rel, err))

@@ -24,7 +24,8 @@ type Result struct {
 	Objects []manifest.Object
 	// Text is what kustomize build prints. It is nil if the folder has no kustomization.
 	Text []byte
-	// Ignored lists the JSON files and YAML subfolders skipped for lack of a kustomization.
+	// Ignored lists the files and subfolders that may hold manifests and were skipped for lack of a
+	// kustomization.
 	Ignored []string
 }
 

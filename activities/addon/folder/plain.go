@@ -7,11 +7,12 @@ import (
 	"slices"
 	"strings"
 
+	"example.com/fairlead/activities/addon/internal/standin"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/git"
 )
 
-// maxIgnored bounds the search for ignored files, which only feeds a warning.
+// maxIgnored bounds the search for ignored files. What lies beyond counts as ignored.
 const maxIgnored = 1_000
 
 // plain reads a folder's YAML files. Like kubectl, it includes names that start with . or _.
@@ -19,26 +20,17 @@ func plain(t *tree, dir string, names []string) (Result, error) {
 	var result Result
 	for _, name := range names {
 		file := path.Join(dir, name)
-		_, info, err := t.resolve(file)
+		if !isYAML(name) {
+			if mayBeManifest(name) {
+				result.Ignored = append(result.Ignored, file)
+			}
+			continue
+		}
+		objects, err := t.manifests(file)
 		if err != nil {
 			return Result{}, err
 		}
-		switch {
-		case info.IsDir():
-			continue
-		case path.Ext(name) == ".json":
-			result.Ignored = append(result.Ignored, file)
-		case isYAML(name):
-			data, err := t.file(file)
-			if err != nil {
-				return Result{}, err
-			}
-			objects, err := manifest.Parse(file, data)
-			if err != nil {
-				return Result{}, err
-			}
-			result.Objects = append(result.Objects, objects...)
-		}
+		result.Objects = append(result.Objects, objects...)
 	}
 	below, err := ignoredBelow(t, dir)
 	if err != nil {
@@ -48,33 +40,68 @@ func plain(t *tree, dir string, names []string) (Result, error) {
 	return result, nil
 }
 
+func (t *tree) manifests(file string) ([]manifest.Object, error) {
+	if _, info, err := t.resolve(file); err != nil || info.IsDir() {
+		return nil, err
+	}
+	data, err := t.file(file)
+	if err != nil {
+		return nil, err
+	}
+	if err := standin.CheckFile(file, data); err != nil {
+		return nil, err
+	}
+	return manifest.Parse(file, data)
+}
+
 func isYAML(name string) bool {
 	return path.Ext(name) == ".yaml" || path.Ext(name) == ".yml"
 }
 
-// ignoredBelow returns the subfolders of dir that have YAML files.
+// mayBeManifest reports whether kubectl, Flux or Argo CD could read objects from the file.
+func mayBeManifest(name string) bool {
+	return slices.Contains([]string{".yaml", ".yml", ".json", ".jsonnet"}, strings.ToLower(path.Ext(name)))
+}
+
+// ignoredBelow returns the subfolders of dir that may hold manifests.
 func ignoredBelow(t *tree, dir string) ([]string, error) {
 	var ignored []string
 	seen := 0
 	err := fs.WalkDir(t.files, dir, func(name string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, git.ErrSubmodule) {
+			ignored = append(ignored, name)
 			return fs.SkipDir
 		}
-		if err != nil {
+		if err != nil || name == dir {
 			return err
 		}
-		if seen++; seen > maxIgnored {
-			return fs.SkipAll
+		if entry.IsDir() && strings.HasPrefix(entry.Name(), ".git") {
+			return fs.SkipDir // such as .github
 		}
-		switch parent := path.Dir(name); {
-		case entry.IsDir():
-			if name != dir && strings.HasPrefix(entry.Name(), ".") {
-				return fs.SkipDir // such as .git and .github
-			}
-		case parent != dir && isYAML(name) && !slices.Contains(ignored, parent):
-			ignored = append(ignored, parent)
+		if path.Dir(name) != dir {
+			seen++
+		}
+		if folder := t.ignoredFolder(dir, name, entry, seen > maxIgnored); folder != "" && !slices.Contains(ignored, folder) {
+			ignored = append(ignored, folder)
+		}
+		if seen > maxIgnored {
+			return fs.SkipAll
 		}
 		return nil
 	})
 	return ignored, errors.Join(err, t.ctx.Err())
+}
+
+// ignoredFolder returns the folder to report for an entry below dir, or "".
+func (t *tree) ignoredFolder(dir, name string, entry fs.DirEntry, last bool) string {
+	if parent := path.Dir(name); parent != dir && (last || !entry.IsDir() && mayBeManifest(name)) {
+		return parent
+	}
+	if entry.Type()&fs.ModeSymlink == 0 {
+		return ""
+	}
+	if _, info, err := t.resolve(name); err == nil && info.IsDir() || err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return name
+	}
+	return ""
 }

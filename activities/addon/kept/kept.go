@@ -35,6 +35,13 @@ type Render struct {
 	Own Own
 	// Warnings concern the render as a whole, such as a patch that matches nothing.
 	Warnings []string
+	// Unpatched is the encoded output of the chart before the options of the spec. It is nil if Set
+	// differs from that output only in ownership marks.
+	Unpatched []byte
+	// Followed are the fields of Set that were taken from the cluster.
+	Followed []render.Field
+	// Uncertain names the random values that could not be carried over from the previous render.
+	Uncertain string
 }
 
 // Release is the Helm release that a chart was rendered as.
@@ -92,6 +99,10 @@ type storedRender struct {
 	Release  Release         `json:"release,omitzero"`
 	Own      Own             `json:"own,omitzero"`
 	Warnings []string        `json:"warnings,omitempty"`
+
+	Unpatched json.RawMessage `json:"unpatched,omitempty"`
+	Followed  []render.Field  `json:"followed,omitempty"`
+	Uncertain string          `json:"uncertain,omitempty"`
 }
 
 // PutRender keeps a render.
@@ -116,7 +127,7 @@ func (r Render) stored() (storedRender, error) {
 	set, err := manifest.Encode(r.Set)
 	return storedRender{
 		Revision: r.Revision, Version: r.Version, Digest: r.Digest, Content: r.Content, Input: r.Input, Answers: r.Answers, Set: set,
-		Release: r.Release, Own: r.Own, Warnings: r.Warnings,
+		Release: r.Release, Own: r.Own, Warnings: r.Warnings, Unpatched: r.Unpatched, Followed: r.Followed, Uncertain: r.Uncertain,
 	}, err
 }
 
@@ -133,6 +144,7 @@ func (s Store) Render(ctx context.Context, addon string, d setstore.Digest) (Ren
 	return Render{
 		Revision: stored.Revision, Version: stored.Version, Digest: stored.Digest, Content: stored.Content,
 		Input: stored.Input, Answers: stored.Answers, Set: set, Release: stored.Release, Own: stored.Own, Warnings: stored.Warnings,
+		Unpatched: stored.Unpatched, Followed: stored.Followed, Uncertain: stored.Uncertain,
 	}, nil
 }
 

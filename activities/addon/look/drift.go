@@ -9,6 +9,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/setstore"
+	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -23,6 +24,10 @@ type Drift struct {
 	Inventory kept.Inventory
 	Revision  string
 	Secrets   mask.Mask
+	// Followed replaces the applied render if it is not nil. See FollowDrift.
+	Followed *kept.Render
+
+	applied kept.Render
 }
 
 // Settled reports whether the last sync of a completed and its render is still the desired
@@ -39,7 +44,25 @@ func (l *Looker) Drift(ctx context.Context, a *addons.Addon, selected func(manif
 	if err != nil {
 		return nil, err
 	}
-	d := &Drift{Revision: applied.Revision}
+	return l.drift(ctx, a, applied, selected)
+}
+
+// FollowDrift returns d, unless restoring it would revert values that `helm upgrade` preserves.
+// It then compares all objects with a render that has those values.
+func (l *Looker) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift) (*Drift, error) {
+	made := source.Rendered{Render: d.applied}
+	if moved, err := l.follow(ctx, a, &made, d.Plan); !moved {
+		return d, err
+	}
+	d, err := l.drift(ctx, a, made.Render, func(manifest.ID) bool { return true })
+	if err == nil {
+		d.Followed = &made.Render
+	}
+	return d, err
+}
+
+func (l *Looker) drift(ctx context.Context, a *addons.Addon, applied kept.Render, selected func(manifest.ID) bool) (_ *Drift, err error) {
+	d := &Drift{Revision: applied.Revision, applied: applied}
 	if d.Inventory, err = l.Inventory(ctx, a.Name, setstore.Digest(a.Status.Sets.Inventory)); err != nil {
 		return nil, err
 	}
@@ -48,9 +71,15 @@ func (l *Looker) Drift(ctx context.Context, a *addons.Addon, selected func(manif
 		return nil, err
 	}
 	d.Secrets = Mask(applied.Set, secrets)
-	d.Request = l.Request(a, applied, nil, secretsOf(applied.Set, secrets))
+	for _, o := range applied.Set.Objects { // the request lacks the other objects
+		secrets = append(secrets, mask.SecretsOf(o.Unstructured)...)
+	}
+	for _, h := range applied.Set.Hooks {
+		secrets = append(secrets, mask.SecretsOf(h.Unstructured)...)
+	}
+	d.Request = l.Request(a, applied, nil, secrets)
 	d.Request.Prune, d.Request.ReplaceAllowed = false, false
-	d.Request.Set = manifest.Set{Objects: slices.DeleteFunc(applied.Set.Objects, func(o manifest.Object) bool { return !selected(o.ID()) })}
+	d.Request.Set = manifest.Set{Objects: slices.DeleteFunc(slices.Clone(applied.Set.Objects), func(o manifest.Object) bool { return !selected(o.ID()) })}
 	d.Request.Previous = slices.DeleteFunc(slices.Clone(d.Inventory), func(o plan.Owned) bool { return !selected(o.ID) })
 	if d.Plan, err = l.Planner().Plan(ctx, d.Request); err != nil {
 		return nil, err

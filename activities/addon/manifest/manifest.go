@@ -41,6 +41,9 @@ const (
 	PostUpgrade Event = "post-upgrade"
 	PreDelete   Event = "pre-delete"
 	PostDelete  Event = "post-delete"
+
+	PreRollback  Event = "pre-rollback"
+	PostRollback Event = "post-rollback"
 )
 
 // DeletePolicy is a value of the helm.sh/hook-delete-policy annotation.

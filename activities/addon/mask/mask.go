@@ -29,6 +29,10 @@ const (
 type Mask struct {
 	long  *strings.Replacer
 	short []string // words, the longest first
+	// names are object references that stay readable, the longest first.
+	names []string
+	// linked are the long secrets that contain one of names, such as a URL with a password.
+	linked *strings.Replacer
 }
 
 // New returns a Mask for secrets.
@@ -55,11 +59,23 @@ func longestFirst(a, b string) int {
 
 // Text redacts long secrets anywhere, even quoted or encoded, and short ones as whole words.
 func (m Mask) Text(text string) string {
-	text = m.replaceLong(text)
-	for _, word := range m.short {
-		text = replaceWord(text, word)
+	return m.redact(text, func(string) bool { return true })
+}
+
+// redact masks long secrets, and the short ones that pass the filter.
+func (m Mask) redact(text string, filter func(word string) bool) string {
+	if m.linked != nil {
+		text = m.linked.Replace(text)
 	}
-	return text
+	return outside(text, m.names, func(text string) string {
+		text = m.replaceLong(text)
+		for _, word := range m.short {
+			if filter(word) {
+				text = replaceWord(text, word)
+			}
+		}
+		return text
+	})
 }
 
 func (m Mask) replaceLong(text string) string {
@@ -72,13 +88,7 @@ func (m Mask) replaceLong(text string) string {
 // Leaf redacts a value in an object other than a Secret. Short numbers and keywords stay visible, so
 // that a plan can be reviewed.
 func (m Mask) Leaf(text string) string {
-	text = m.replaceLong(text)
-	for _, word := range m.short {
-		if len(word) >= shortSecret && !everyday(word) {
-			text = replaceWord(text, word)
-		}
-	}
-	return text
+	return m.redact(text, func(word string) bool { return len(word) >= shortSecret && !everyday(word) })
 }
 
 func everyday(word string) bool {

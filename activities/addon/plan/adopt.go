@@ -33,10 +33,12 @@ func (s *session) adopts(t *target) bool {
 	return t.live != nil && !t.Shared && t.live.GetLabels()[addons.LabelAddon] != s.Addon && !s.owned[t.live.GetUID()]
 }
 
-// migrate takes the fields out of result, of a dry run, that former managers alone
-// hold. Most of those are defaults, which the API server puts back: it is asked again.
-// If it does not let them go, for one of them cannot be changed, former managers keep
-// them all: t.migrates is not set then.
+// migrate removes from result, of a dry run, the fields that only former managers own. Most are
+// defaults, which the API server restores. If one is immutable, former managers retain them all
+// and t.migrates is false.
+//
+// The outcome is written as an update. Taking the fields over and applying would delete a map
+// that is rendered empty together with its defaults.
 func (s *session) migrate(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	t.migrates = true
 	theirs := fieldsOf(result, Former)
@@ -48,8 +50,8 @@ func (s *session) migrate(ctx context.Context, t *target, result *unstructured.U
 	if reflect.DeepEqual(without, result) {
 		return result, nil
 	}
-	without.SetResourceVersion(t.live.GetResourceVersion())
-	after, err := t.resource.Update(ctx, without, metav1.UpdateOptions{FieldManager: addons.FieldManager, DryRun: []string{metav1.DryRunAll}})
+	without.SetManagedFields(slices.DeleteFunc(without.GetManagedFields(), Former))
+	after, err := t.dryUpdate(ctx, without)
 	switch {
 	case apierrors.IsInvalid(err):
 		t.migrates = false

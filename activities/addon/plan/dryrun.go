@@ -24,6 +24,8 @@ type forecast struct {
 	planned    map[string]any
 	unverified string
 	immutable  []string
+	// after lists the objects to delete first.
+	after []manifest.ID
 }
 
 // foresee asks the API server what applying t would make of it. Where it cannot be
@@ -42,14 +44,22 @@ func (s *session) foresee(ctx context.Context, t *target, doubt string) (forecas
 	if ctx.Err() != nil {
 		return forecast{}, ctx.Err()
 	}
+	if blockers := s.blockers(t, err); len(blockers) > 0 {
+		return s.succession(ctx, t, blockers, err)
+	}
+	return s.interpret(ctx, t, result, err, doubt)
+}
+
+// interpret turns the outcome of a dry run into a forecast.
+func (s *session) interpret(ctx context.Context, t *target, result *unstructured.Unstructured, err error, doubt string) (forecast, error) {
 	switch fields, reason := immutableFields(err), s.excuse(err, t.id, doubt); {
 	case err == nil && t.live == nil:
 		// What the server would add may differ each time, as addresses do.
-		return forecast{planned: desired, unverified: doubt}, nil
+		return forecast{planned: t.Object.Object, unverified: doubt}, nil
 	case err == nil:
 		return forecast{planned: result.Object, unverified: doubt}, nil
 	case t.live != nil && len(fields) > 0:
-		return forecast{planned: s.predict(t), immutable: fields, unverified: doubt}, nil
+		return s.replacement(ctx, t, fields, doubt)
 	case reason != "":
 		return forecast{planned: s.predict(t), unverified: reason}, nil
 	}

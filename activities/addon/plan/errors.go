@@ -63,7 +63,9 @@ func gather(ctx context.Context, ids []manifest.ID, errs []error, m masker) erro
 	for i, err := range errs {
 		if err != nil {
 			id := ids[i]
-			id.Name = m.Text(id.Name) // a template may put anything there
+			if m.Text(id.String()) != id.String() {
+				id.Name = m.Text(id.Name) // a template may put anything there
+			}
 			out = append(out, &ObjectError{ID: id, Err: m.Error(err, shortError)})
 		}
 	}

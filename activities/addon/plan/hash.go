@@ -11,18 +11,19 @@ import (
 // fingerprint is what an item's hash covers. All of it goes through the keyed hash,
 // not the values of Secrets only: a plain hash of a short one can be reversed.
 type fingerprint struct {
-	Object  string
-	Action  Action
-	UID     types.UID
-	Desired map[string]any
-	Changes []change
+	Object   string
+	Action   Action
+	UID      types.UID
+	Desired  map[string]any
+	Changes  []change
+	Approval string `json:",omitempty"`
 }
 
 // itemHash covers the item's identity, action and UID, what is desired, and the live
 // values of what would be changed. Of an unverified item, what would be changed is a
 // guess, which does not count.
 func (p Planner) itemHash(i Item, desired map[string]any, changes []change) string {
-	f := fingerprint{Object: i.ID.String(), Action: i.Action, UID: i.UID, Desired: desired, Changes: changes}
+	f := fingerprint{Object: i.ID.String(), Action: i.Action, UID: i.UID, Desired: desired, Changes: changes, Approval: i.Approval}
 	if i.Unverified != "" {
 		f.Action, f.Changes = "", nil
 	}

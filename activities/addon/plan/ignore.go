@@ -1,32 +1,55 @@
 package plan
 
 import (
+	"fmt"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"example.com/fairlead/activities/addon/manifest"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-func matches(i addons.IgnoredDifference, id manifest.ID) bool {
-	return i.Group == id.Group && i.Kind == id.Kind &&
-		(i.Namespace == "" || i.Namespace == id.Namespace) && (i.Name == "" || i.Name == id.Name)
-}
-
-// pointer is a parsed JSON pointer.
-type pointer []string
-
-func parsePointer(text string) pointer {
-	parts := strings.Split(strings.TrimPrefix(text, "/"), "/")
-	for i, part := range parts {
-		parts[i] = strings.NewReplacer("~1", "/", "~0", "~").Replace(part)
+// UnmatchedRules returns a warning for each ignoreDifferences rule that selects none of objects.
+func UnmatchedRules(rules []addons.IgnoredDifference, objects []manifest.Object) []string {
+	var out []string
+	for i, rule := range rules {
+		selected := func(o manifest.Object) bool { return matches(rule, o.ID()) }
+		if slices.ContainsFunc(objects, selected) {
+			continue
+		}
+		warning := fmt.Sprintf("spec.ignoreDifferences[%d] (kind %s) matches no object", i, rule.Kind)
+		rule.Group = "*"
+		if j := slices.IndexFunc(objects, selected); j >= 0 {
+			warning += fmt.Sprintf(": set group to %q", objects[j].ID().Group)
+		}
+		out = append(out, warning)
 	}
-	return parts
+	return out
 }
 
-// ignored are the fields of t that the add-on leaves as they are.
+func matches(i addons.IgnoredDifference, id manifest.ID) bool {
+	same := func(want, have string) bool { return want == "*" || want == have }
+	return same(i.Group, id.Group) && same(i.Kind, id.Kind) &&
+		(i.Namespace == "" || same(i.Namespace, id.Namespace)) && (i.Name == "" || same(i.Name, id.Name))
+}
+
+// ignored returns the fields of t whose live values are preserved.
 func (s *session) ignored(t *target) []pointer {
+	var out []pointer
+	for _, p := range append(s.rules(t), s.othersFields(t)...) {
+		if p, ok := s.byKey(t, p, t.Object.Object); ok {
+			out = append(out, p)
+		}
+	}
+	return out
+}
+
+func (s *session) rules(t *target) []pointer {
 	var out []pointer
 	for _, i := range s.Ignore {
 		if matches(i, t.id) {
@@ -35,75 +58,78 @@ func (s *session) ignored(t *target) []pointer {
 			}
 		}
 	}
-	return append(out, s.othersFields(t)...)
+	return out
 }
 
-// get is the value at p in tree.
-func (p pointer) get(tree any) (any, bool) {
-	if len(p) == 0 {
-		return tree, true
+// byKey replaces each index in p by the key of that entry of rendered, if Kubernetes has a key
+// for the list. It returns false if the entry is new, and so has no live value to preserve.
+func (s *session) byKey(t *target, p pointer, rendered map[string]any) (pointer, bool) {
+	if t.live == nil || !slices.ContainsFunc(p, isIndex) {
+		return p, true
 	}
-	switch node := tree.(type) {
-	case map[string]any:
-		child, ok := node[p[0]]
-		if !ok {
-			return nil, false
+	p = slices.Clone(p)
+	fields := fieldsOf(t.live, func(metav1.ManagedFieldsEntry) bool { return true })
+	for i := range p {
+		keys := keysIn(fields)
+		if len(keys) == 0 || !isIndex(p[i]) {
+			fields = fields.WithPrefix(fieldpath.FieldNameElement(p[i]))
+			continue
 		}
-		return p[1:].get(child)
-	case []any:
-		i, err := strconv.Atoi(p[0])
-		if err != nil || i < 0 || i >= len(node) {
-			return nil, false
+		entry, isRendered := p[:i+1].get(rendered)
+		if !isRendered { // the index may name an injected entry
+			entry, _ = p[:i+1].get(t.live.Object)
 		}
-		return p[1:].get(node[i])
+		p[i] = selectorOf(entry, keys)
+		_, moved := p[:i+1].get(rendered)
+		if _, exists := p[:i+1].get(t.live.Object); !exists || moved != isRendered {
+			return p, !exists && s.Applied && i == len(p)-1 // someone removed an ignored entry
+		}
+		fields = fieldsBelow(fields, entry)
 	}
-	return nil, false
+	return p, true
 }
 
-// remove takes the value at p out of tree, and the maps that become empty. It gives
-// the tree, which is another slice if an element of a list went.
-func (p pointer) remove(tree any) any {
-	if len(p) == 0 {
+// keysIn returns the key fields of a list, given the managed fields below it.
+func keysIn(fields *fieldpath.Set) (keys listKeys) {
+	for path := range fields.All() {
+		if keys == nil && path[0].Key != nil {
+			for _, field := range *path[0].Key {
+				keys = append(keys, field.Name)
+			}
+		}
+	}
+	return keys
+}
+
+func fieldsBelow(list *fieldpath.Set, entry any) *fieldpath.Set {
+	for path := range list.All() {
+		if is(entry, path[0]) {
+			return list.WithPrefix(path[0])
+		}
+	}
+	return fieldpath.NewSet()
+}
+
+// movedRules returns a warning for each ignored index that names another entry than it did in the
+// applied render.
+func (s *session) movedRules(t *target) []string {
+	before, ok := s.before[t.id]
+	if !ok {
 		return nil
 	}
-	switch node := tree.(type) {
-	case map[string]any:
-		child, ok := node[p[0]]
-		if !ok {
-			return tree
+	var out []string
+	for _, p := range s.rules(t) {
+		was, preserved := s.byKey(t, p, before.Object)
+		if now, _ := s.byKey(t, p, t.Object.Object); preserved && !reflect.DeepEqual(was, now) {
+			out = append(out, fmt.Sprintf("ignoreDifferences pointer %s now names another list entry, so %s is no longer preserved", p, was))
 		}
-		rest := p[1:].remove(child)
-		if m, isMap := rest.(map[string]any); len(p) == 1 || isMap && len(m) == 0 {
-			delete(node, p[0])
-		} else {
-			node[p[0]] = rest
-		}
-	case []any:
-		i, err := strconv.Atoi(p[0])
-		if err != nil || i < 0 || i >= len(node) {
-			return tree
-		}
-		if len(p) == 1 {
-			return slices.Delete(node, i, i+1)
-		}
-		node[i] = p[1:].remove(node[i])
 	}
-	return tree
+	return out
 }
 
-// set puts value at p if what is above it is there.
-func (p pointer) set(tree, value any) {
-	parent, ok := p[:len(p)-1].get(tree)
-	if !ok {
-		return
-	}
-	last := p[len(p)-1]
-	switch node := parent.(type) {
-	case map[string]any:
-		node[last] = value
-	case []any:
-		if i, err := strconv.Atoi(last); err == nil && i >= 0 && i < len(node) {
-			node[i] = value
-		}
-	}
+func isIndex(segment string) bool {
+	_, err := strconv.Atoi(segment)
+	return err == nil
 }
+
+func (p pointer) String() string { return "/" + strings.Join(p, "/") }

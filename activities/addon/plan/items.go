@@ -18,7 +18,7 @@ func (s *session) items(ctx context.Context) ([]Item, error) {
 	changed := map[manifest.ID]bool{}
 	err := s.each(ctx, func(ctx context.Context, i int) (err error) {
 		if t := s.targets[i]; manifest.IsDefinition(t.id.GroupKind) {
-			items[i], err = s.item(ctx, t, "")
+			items[i], err = s.itemOrFailure(ctx, t, "")
 		}
 		return err
 	})
@@ -39,7 +39,7 @@ func (s *session) items(ctx context.Context) ([]Item, error) {
 		if definition, ok := s.crowd.definition(t.id.GroupKind); ok && changed[definition] {
 			doubt = definition.String() + " changes in the same plan"
 		}
-		items[i], err = s.item(ctx, t, doubt)
+		items[i], err = s.itemOrFailure(ctx, t, doubt)
 		return err
 	})
 	return items, err
@@ -48,6 +48,9 @@ func (s *session) items(ctx context.Context) ([]Item, error) {
 // item plans one object. doubt says why the answer of the API server will be another
 // one when the object's turn comes.
 func (s *session) item(ctx context.Context, t *target, doubt string) (Item, error) {
+	if t.drops == nil {
+		t.drops = s.dropped(t)
+	}
 	f, err := s.foresee(ctx, t, doubt)
 	if err != nil {
 		return Item{}, err
@@ -55,7 +58,8 @@ func (s *session) item(ctx context.Context, t *target, doubt string) (Item, erro
 	item := Item{
 		ID: t.id, Version: t.GroupVersionKind().Version,
 		Immutable: f.immutable, Unverified: f.unverified, Shared: t.Shared, Content: s.content(t),
-		Warning: s.warning(t), Rewrites: t.rewrite != nil || len(t.duplicates()) > 0,
+		Warning: s.warning(t, f), Rewrites: t.rewrite != nil || len(t.duplicates()) > 0,
+		After: f.after, Drops: encodeFields(t.drops),
 	}
 	switch {
 	case t.live == nil && item.Content != "" && item.Content == s.previous[t.id].Content:
@@ -74,6 +78,9 @@ func (s *session) item(ctx context.Context, t *target, doubt string) (Item, erro
 			item.Drift = s.mask.Leaf(cmp.Or(changedBy(t.live, &unstructured.Unstructured{Object: f.planned}), firstChange(changes)))
 		} else {
 			item.Regenerated = regenerated(t, changes)
+		}
+		if item.Approval, err = s.narrowing(ctx, t, f.planned); err != nil {
+			return Item{}, err
 		}
 	}
 	if err := s.own(ctx, &item, t); err != nil {

@@ -11,6 +11,7 @@ var (
 	apiServiceKind   = schema.GroupKind{Group: "apiregistration.k8s.io", Kind: "APIService"}
 	namespaceKind    = schema.GroupKind{Kind: "Namespace"}
 	secretKind       = schema.GroupKind{Kind: "Secret"}
+	serviceKind      = schema.GroupKind{Kind: "Service"}
 	claimKind        = schema.GroupKind{Kind: "PersistentVolumeClaim"}
 	volumeKind       = schema.GroupKind{Kind: "PersistentVolume"}
 	storageClassKind = schema.GroupKind{Group: "storage.k8s.io", Kind: "StorageClass"}

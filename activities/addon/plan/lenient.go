@@ -60,9 +60,12 @@ func flawsIn(message string) []flaw {
 	return all
 }
 
-// warning describes the tolerated mistakes in the manifest of t.
-func (s *session) warning(t *target) string {
-	var all []string
+// warning describes the tolerated mistakes in the manifest of t, and additions to its live object.
+func (s *session) warning(t *target, f forecast) string {
+	all := s.movedRules(t)
+	if added := s.addedByHand(t, f.planned); added != "" {
+		all = append(all, added)
+	}
 	if t.Warning != "" {
 		all = append(all, t.Warning)
 	}

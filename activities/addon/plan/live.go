@@ -12,7 +12,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/dynamic"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
 
 	"example.com/fairlead/activities/addon/internal/annotations"
 	"example.com/fairlead/activities/addon/manifest"
@@ -43,6 +45,10 @@ type target struct {
 	strict bool
 	// rewrite is the whole object to create or update if server-side apply cannot be used.
 	rewrite *unstructured.Unstructured
+	// drops are the fields to remove from other managers, or nil.
+	drops *fieldpath.Set
+	// unmapped is set if the object was applied and its kind is no longer served.
+	unmapped error
 }
 
 // session is one comparison: what all of its objects have in common.
@@ -55,6 +61,7 @@ type session struct {
 	crowd     crowd
 	scaled    map[manifest.ID]bool // those whose replicas are an autoscaler's
 	previous  map[manifest.ID]Owned
+	before    map[manifest.ID]manifest.Object
 	owned     map[types.UID]bool
 	mask      masker
 }
@@ -64,6 +71,10 @@ func (p Planner) newSession(r Request) *session {
 	s := &session{Planner: p, Request: r, previous: map[manifest.ID]Owned{}, owned: map[types.UID]bool{}}
 	for _, o := range r.Previous {
 		s.previous[o.ID], s.owned[o.UID] = o, true
+	}
+	s.before = map[manifest.ID]manifest.Object{}
+	for _, o := range r.Before.Objects {
+		s.before[o.ID()] = o
 	}
 	for _, o := range r.Set.Objects {
 		s.targets = append(s.targets, &target{Object: o, id: o.ID()})
@@ -112,19 +123,13 @@ func (s *session) checkDefinitions(ctx context.Context) error {
 // overwritten too.
 func (s *session) learnSecrets() {
 	all := slices.Clone(s.Secrets)
-	for _, o := range s.Set.Objects {
-		all = append(all, mask.SecretsOf(o.Unstructured)...)
-	}
 	for _, t := range s.targets {
 		all = append(all, mask.SecretsOf(t.live)...)
-	}
-	for _, h := range s.Set.Hooks {
-		all = append(all, mask.SecretsOf(h.Unstructured)...)
 	}
 	for _, l := range s.leftovers {
 		all = append(all, mask.SecretsOf(l.live)...)
 	}
-	s.mask = masker{mask.New(all)}
+	s.mask = masker{mask.ForSet(s.Set, all)}
 }
 
 // each does f to all targets, some at a time, and collects what failed.
@@ -162,7 +167,11 @@ func (s *session) find(ctx context.Context, i int) error {
 	case s.crowd.first[t.id] != t:
 		return errTwice
 	}
-	return s.locate(ctx, t)
+	err := s.locate(ctx, t)
+	if t.resource == nil && s.wasApplied(t) && s.stillRendered(t) && (meta.IsNoMatchError(err) || errors.As(err, new(*discovery.ErrGroupDiscoveryFailed))) {
+		t.unmapped, err = err, nil
+	}
+	return err
 }
 
 // locate finds where objects like t are, and reads t there.

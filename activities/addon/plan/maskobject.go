@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"strconv"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
@@ -39,7 +40,19 @@ func (m masker) objects(kind schema.GroupKind, live, planned map[string]any) (be
 	l, p := m.pair(before, after)
 	before, _ = l.(map[string]any)
 	after, _ = p.(map[string]any)
+	m.restoreName(before, live)
+	m.restoreName(after, planned)
 	return before, after
+}
+
+// restoreName shows the name and namespace of a masked object, unless its ID is masked too.
+func (m masker) restoreName(masked, original map[string]any) {
+	id := manifest.IDOf(&unstructured.Unstructured{Object: original})
+	if masked != nil && id.Name != "" && m.Leaf(id.String()) == id.String() {
+		o := unstructured.Unstructured{Object: masked}
+		o.SetName(id.Name)
+		o.SetNamespace(id.Namespace)
+	}
 }
 
 // maskValues hides the values of a Secret on both sides.

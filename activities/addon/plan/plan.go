@@ -87,6 +87,15 @@ type Item struct {
 	Drift string `json:"drift,omitempty"`
 	// Rewrites is set if the object is created or updated whole, without server-side apply.
 	Rewrites bool `json:"rewrites,omitempty"`
+	// Approval is the reason why the action must wait for approval, if there is one.
+	Approval string `json:"approval,omitempty"`
+	// Failed is the error of an Unchanged object that is skipped, because the cluster refused it
+	// before this change too. See Plan.Err.
+	Failed string `json:"failed,omitempty"`
+	// After lists objects to prune before this one is written, because they conflict with it.
+	After []manifest.ID `json:"after,omitempty"`
+	// Drops holds, as managed fields, what is removed although other managers own it.
+	Drops string `json:"drops,omitempty"`
 }
 
 // Warnings returns everything a reviewer should be warned of, or "" if there is nothing.
@@ -129,6 +138,8 @@ type Owned struct {
 	Content string `json:"content,omitempty"`
 	// New is set until it is written for the first time.
 	New bool `json:"new,omitempty"`
+	// Retired marks an object whose prune was approved and waits for a rollout.
+	Retired bool `json:"retired,omitempty"`
 }
 
 // Request is what is to be planned.
@@ -141,6 +152,8 @@ type Request struct {
 	Chart bool
 	// Applied is true if the last completed sync applied this content, so differences are drift.
 	Applied bool
+	// Before is the render of the last completed sync, if any. Only Plan needs it.
+	Before manifest.Set
 	// Previous is the inventory of the last sync.
 	Previous []Owned
 

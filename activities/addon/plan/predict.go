@@ -6,9 +6,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// predict is what applying t would make of t.live, as far as can be told without the
-// API server: it knows no defaults, and takes a list that has another length as it is
-// rendered.
+// predict estimates the result of applying t without the API server. It knows no defaults, and
+// takes the entries of each list from the render.
 func (s *session) predict(t *target) map[string]any {
 	desired := s.body(t).Object
 	if t.id.GroupKind == secretKind {
@@ -41,14 +40,23 @@ func overlay(base, top any) any {
 		}
 		return under
 	case []any:
-		under, ok := base.([]any)
-		if !ok || len(under) != len(top) {
-			return runtime.DeepCopyJSONValue(top)
+		under, _ := base.([]any)
+		merged := make([]any, len(top))
+		for i, entry := range top {
+			merged[i] = overlay(counterpart(under, entry), entry)
 		}
-		for i, value := range top {
-			under[i] = overlay(under[i], value)
-		}
-		return under
+		return merged
 	}
 	return top
+}
+
+// counterpart returns a copy of the entry of list that has the name of entry or, without a name,
+// all of its fields. It returns nil if there is none.
+func counterpart(list []any, entry any) any {
+	for _, live := range list {
+		if _, isMap := live.(map[string]any); isMap && listKeys(nil).resembles(live, entry) {
+			return runtime.DeepCopyJSONValue(live)
+		}
+	}
+	return nil
 }

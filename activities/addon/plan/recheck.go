@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/kubernetes/scheme"
 
 	"example.com/fairlead/activities/addon/manifest"
 )
@@ -47,6 +48,19 @@ func (c *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *un
 	return Item{ID: planned.ID, Action: Unchanged}, nil, nil
 }
 
+// Creation returns the body for an item that only needs to be created, or nil if Item must check
+// it first. The body has a resourceVersion that no object has, so applying it fails with a conflict
+// if the object has appeared since the plan.
+func (c *Rechecks) Creation(planned Item) *unstructured.Unstructured {
+	t := c.session.crowd.first[planned.ID]
+	if t == nil || planned.Action != Create || planned.Shared || planned.Unverified+planned.Warning != "" || !scheme.Scheme.Recognizes(t.GroupVersionKind()) {
+		return nil // an aggregated API server may treat the resourceVersion differently
+	}
+	body := c.session.body(t)
+	body.SetResourceVersion("1")
+	return body
+}
+
 // remember keeps a Secret that was read. It keeps no mask of it: each has the secrets of the
 // whole set, in many forms.
 func (c *Rechecks) remember(id manifest.ID, live *unstructured.Unstructured) {
@@ -67,7 +81,7 @@ func (c *Rechecks) Hidden(id manifest.ID, err error) error {
 }
 
 func (s *session) again(ctx context.Context, t *target, planned Item) (Item, *unstructured.Unstructured, error) {
-	s.targets = []*target{t}
+	s.targets, t.drops = []*target{t}, decodeFields(planned.Drops)
 	fail := func(err error) (Item, *unstructured.Unstructured, error) {
 		return Item{}, nil, gather(ctx, []manifest.ID{t.id}, []error{err}, s.mask)
 	}

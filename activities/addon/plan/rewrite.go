@@ -19,11 +19,11 @@ import (
 // This file covers changes that server-side apply cannot express. They are planned and written
 // as a whole object, in target.rewrite.
 
-// amend corrects the result of a dry-run apply: it removes list entries whose key was edited,
-// which apply would leave next to the restored entry, and restores duplicate entries.
+// amend corrects the result of a dry-run apply. It removes t.drops and list entries whose key was
+// edited, which apply would leave next to the restored entry, and restores duplicate entries.
 func (s *session) amend(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	strays, duplicates := s.strays(t, true), t.duplicates()
-	if len(strays)+len(duplicates) == 0 {
+	if dropped := t.drop(result); !dropped && len(strays)+len(duplicates) == 0 {
 		return result, nil
 	}
 	if t.live == nil {
@@ -39,6 +39,18 @@ func (s *session) amend(ctx context.Context, t *target, result *unstructured.Uns
 	return t.dryUpdate(ctx, result)
 }
 
+// drop removes t.drops from object and reports whether it had any.
+func (t *target) drop(object *unstructured.Unstructured) (found bool) {
+	if t.drops == nil {
+		return false
+	}
+	for path := range t.drops.All() {
+		found = found || valueAt(object.Object, path) != nil
+		removeAt(object.Object, path)
+	}
+	return found
+}
+
 // mergeLikeHelm retries an invalid apply as a strategic merge. That clears the other members of
 // a union, such as the defaulted rollingUpdate of a Deployment that switches to Recreate, and
 // removes fields that the manifest sets to null. If it does not help, it returns invalid.
@@ -47,7 +59,8 @@ func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (
 	for _, entry := range s.strays(t, false) {
 		entry.remove(current.Object)
 	}
-	for _, path := range only(applied(t.live), foreign(t.live)) {
+	t.drop(current)
+	for _, path := range append(only(applied(t.live), foreign(t.live)), s.displacing(t, invalid)...) {
 		if valueAt(desired.Object, path) == nil {
 			removeAt(current.Object, path)
 		}
@@ -70,8 +83,12 @@ func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (
 	return result, err
 }
 
-// strategicMerge merges desired into current. It fails for custom resources.
+// strategicMerge merges desired into current. Custom resources have no merge strategy, and get
+// their lists replaced.
 func strategicMerge(current, desired *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	if !scheme.Scheme.Recognizes(desired.GroupVersionKind()) {
+		return &unstructured.Unstructured{Object: overlay(current.Object, desired.Object).(map[string]any)}, nil
+	}
 	typed, err := scheme.Scheme.New(desired.GroupVersionKind())
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 
 // Digest identifies the inputs of a render.
 type Digest struct {
-	// Content covers the chart, values, release name and namespace.
+	// Content covers the chart, values, release name, namespace and stated Helm version.
 	Content string
 	// Cluster covers the Kubernetes version and the API list.
 	Cluster string
@@ -19,7 +19,11 @@ func (r Request) Digest(source *Source) (Digest, error) { return r.DigestOf(sour
 
 // DigestOf is like Digest, but takes the chart's Source.Digest.
 func (r Request) DigestOf(chart string) (Digest, error) {
-	content, err := r.sum(chart, r.Release, r.Namespace, r.Values)
+	parts := []any{chart, r.Release, r.Namespace, r.Values}
+	if r.HelmVersion != "" {
+		parts = append(parts, r.HelmVersion)
+	}
+	content, err := r.sum(parts...)
 	if err != nil {
 		return Digest{}, fmt.Errorf("digest of the values of release %s: %w", r.Release, err)
 	}

@@ -21,7 +21,7 @@ type Path struct {
 	// Hook marks a hook, and Nth distinguishes hooks with the same ID.
 	Hook bool
 	Nth  int
-	// Fields is empty for the whole object. List elements appear as name=web if their names are unique,
+	// Fields is empty for the whole object. List elements appear by a unique key such as name=web,
 	// and otherwise as an index.
 	Fields []string
 }
@@ -47,9 +47,10 @@ func Random(a, b manifest.Set) ([]Path, error) {
 }
 
 // Keep returns a copy of fresh with the values of stored at the paths that exist in both.
+// If the two were rendered from different inputs, check the paths with Uncertain first.
 func Keep(stored, fresh manifest.Set, paths []Path) manifest.Set {
 	before := placesOf(stored)
-	kept := manifest.Set{Objects: slices.Clone(fresh.Objects), Hooks: slices.Clone(fresh.Hooks)}
+	kept := manifest.Set{Objects: slices.Clone(fresh.Objects), Hooks: slices.Clone(fresh.Hooks), Skipped: fresh.Skipped}
 	byPlace := map[place][]Path{}
 	for _, p := range paths {
 		at := place{hook: p.Hook, id: p.Object, nth: p.Nth}
@@ -155,20 +156,28 @@ func children(v any) (map[string]any, bool) {
 	return nil, false
 }
 
+// mergeKeys identify the entries of Kubernetes' keyed lists.
+var mergeKeys = []string{"name", "mountPath", "devicePath", "containerPort", "port", "ip", "topologyKey", "type"}
+
 // keysOf returns the Path.Fields key of each list element.
 func keysOf(list []any) []string {
-	names, indices := make([]string, len(list)), make([]string, len(list))
-	seen := map[string]bool{}
-	for i, v := range list {
-		element, _ := v.(map[string]any)
-		name, _ := element["name"].(string)
-		seen[name] = true
-		names[i], indices[i] = "name="+name, strconv.Itoa(i)
+	keys := make([]string, len(list))
+	for _, field := range mergeKeys {
+		seen := map[string]bool{}
+		for i, v := range list {
+			if element, _ := v.(map[string]any); element[field] != nil {
+				keys[i] = fmt.Sprint(field, "=", element[field])
+				seen[keys[i]] = true
+			}
+		}
+		if len(seen) == len(list) {
+			return keys
+		}
 	}
-	if len(seen) < len(list) || seen[""] {
-		return indices
+	for i := range keys {
+		keys[i] = strconv.Itoa(i)
 	}
-	return names
+	return keys
 }
 
 func find(v any, fields []string) (any, bool) {

@@ -5,14 +5,13 @@
 //   - A schema reference to another file or host is an error.
 //   - A dependency that is missing or has the wrong version is an error at any depth.
 //   - Undeclared subcharts are ordered by name rather than randomly.
-//   - Large integers in values stay exact; see Values.
+//   - Large integers in values stay exact where only their spelling changes; see Values.
 package render
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
 	"strings"
 
 	"helm.sh/helm/v3/pkg/chart"
@@ -59,14 +58,7 @@ func renderSafely(ctx context.Context, source *Source, req Request) (result *Res
 			result, err = nil, fmt.Errorf("release %s: %w: %v", req.Release, ErrPanic, r)
 		}
 	}()
-	result, err = renderWith(ctx, source, req)
-	if !takesNoIntegers(result, err) {
-		return result, err
-	}
-	if req.Values, err = asFloats(req.Values); err != nil {
-		return nil, fmt.Errorf("release %s: %w", req.Release, err)
-	}
-	return renderWith(ctx, source, req)
+	return renderExactly(ctx, source, req)
 }
 
 func renderWith(ctx context.Context, source *Source, req Request) (*Result, error) {
@@ -97,7 +89,7 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 	recorder := newRecorder(ctx, req)
 	files, err := execute(c, top, recorder)
 	if err != nil {
-		return nil, fmt.Errorf("chart %s: %w", c.Name(), err)
+		return nil, fmt.Errorf("chart %s: %w", c.Name(), explainHelmVersion(err, c, req))
 	}
 	result, err := sorted(c, files)
 	if err != nil {
@@ -112,6 +104,9 @@ func dot(c *chart.Chart, values map[string]any, req Request) (chartutil.Values, 
 	caps, err := req.forHelm()
 	if err != nil {
 		return nil, err
+	}
+	if req.HelmVersion != "" {
+		caps.HelmVersion.Version = "v" + strings.TrimPrefix(req.HelmVersion, "v")
 	}
 	if req.OwnAPIs {
 		caps.APIVersions = append(caps.APIVersions[:len(caps.APIVersions):len(caps.APIVersions)], ownAPIs(c)...)
@@ -167,15 +162,4 @@ func sorted(c *chart.Chart, files map[string]string) (*Result, error) {
 		result.documents = append(result.documents, document{source: m.Name, text: m.Content})
 	}
 	return result, nil
-}
-
-// misprinted matches an integer formatted with a float verb.
-var misprinted = regexp.MustCompile(`%![eEfFgG]\(int64=`)
-
-// takesNoIntegers reports whether the chart relies on all numbers being floats, as in Helm.
-func takesNoIntegers(result *Result, err error) bool {
-	if err != nil {
-		return strings.Contains(err.Error(), "incompatible types for comparison")
-	}
-	return result.contains(misprinted)
 }

@@ -24,6 +24,8 @@ type Request struct {
 	Upgrade bool
 	// SkipSchemaValidation ignores values.schema.json.
 	SkipSchemaValidation bool
+	// HelmVersion overrides .Capabilities.HelmVersion.Version.
+	HelmVersion string
 	// Values override the chart's defaults.
 	Values map[string]any
 	Capabilities

@@ -2,7 +2,6 @@ package render
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -45,7 +44,14 @@ func (r *Result) Text(withHooks bool) string {
 	return text + b.String()
 }
 
-func (r *Result) contains(pattern *regexp.Regexp) bool {
-	return slices.ContainsFunc(r.documents, func(d document) bool { return pattern.MatchString(d.text) }) ||
-		slices.ContainsFunc(r.hooks, func(h *release.Hook) bool { return pattern.MatchString(h.Manifest) })
+// texts returns the output of the templates, by document.
+func (r *Result) texts() []string {
+	var out []string
+	for _, d := range r.documents {
+		out = append(out, d.text)
+	}
+	for _, h := range r.hooks {
+		out = append(out, h.Manifest)
+	}
+	return out
 }

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Set parses the objects and hooks, in Helm's creation order. It omits test and rollback hooks.
+// Set parses the objects and hooks, in Helm's creation order. It omits test hooks.
 func (r *Result) Set() (manifest.Set, error) {
 	set, err := r.set()
 	return set, shown(err, r.secrets)
@@ -74,6 +74,7 @@ func hooksOf(all []*release.Hook) ([]manifest.Hook, error) {
 var events = []manifest.Event{
 	manifest.PreInstall, manifest.PostInstall, manifest.PreUpgrade,
 	manifest.PostUpgrade, manifest.PreDelete, manifest.PostDelete,
+	manifest.PreRollback, manifest.PostRollback,
 }
 
 // policiesOf preserves unknown policies, which suppress the default as they do in Helm.

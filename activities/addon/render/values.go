@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -18,7 +19,7 @@ const exactFrom = 1_000_000
 var errTooLarge = errors.New("a number is out of range: put it in quotes")
 
 // Values parses chart values. Numbers are floats, as in Helm, except that integers from 1,000,000 up
-// stay exact. Chart falls back to floats if a template needs them. The error may quote text.
+// stay exact. Chart uses floats where a template behaves differently. The error may quote text.
 func Values(text []byte) (map[string]any, error) {
 	values := map[string]any{}
 	useNumber := func(d *json.Decoder) *json.Decoder {
@@ -78,28 +79,29 @@ func exactly(v any) (any, error) {
 	return n.Float64()
 }
 
-// asFloats returns a copy of v in which all numbers are floats.
-func asFloats(v map[string]any) (map[string]any, error) {
-	floats, err := each(v, toFloat)
+// asFloats returns a copy of values in which all numbers are floats, except the listed integers.
+func asFloats(values map[string]any, exact []string) (map[string]any, error) {
+	var convert func(any) (any, error)
+	convert = func(v any) (any, error) {
+		switch v.(type) {
+		case int64, json.Number:
+			if slices.Contains(exact, fmt.Sprint(v)) {
+				return v, nil
+			}
+			float, err := json.Number(fmt.Sprint(v)).Float64()
+			if err != nil {
+				return nil, errTooLarge
+			}
+			return float, nil
+		}
+		return each(v, convert)
+	}
+	floats, err := convert(values)
 	if err != nil {
 		return nil, fmt.Errorf("convert values to floats: %w", err)
 	}
 	m, _ := floats.(map[string]any)
 	return m, nil
-}
-
-func toFloat(v any) (any, error) {
-	switch n := v.(type) {
-	case int64:
-		return float64(n), nil
-	case json.Number:
-		float, err := n.Float64()
-		if err != nil {
-			return nil, errTooLarge
-		}
-		return float, nil
-	}
-	return each(v, toFloat)
 }
 
 // each maps f over the elements of a map or list, and returns other values unchanged.

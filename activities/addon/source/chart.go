@@ -2,7 +2,6 @@ package source
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -31,7 +30,7 @@ type Package struct {
 
 // FetchChart downloads the chart that in names, or reads it from the cache.
 func FetchChart(ctx context.Context, fetcher *charts.Fetcher, in *addons.HelmSource, c *fetch.Credentials) (Package, error) {
-	found, err := fetcher.Resolve(ctx, charts.Source{Repo: in.Repo, Chart: in.Chart, Version: in.Version, Pin: in.Digest}, c)
+	found, err := fetcher.ResolveOrRecall(ctx, charts.Source{Repo: in.Repo, Chart: in.Chart, Version: in.Version, Pin: in.Digest}, c)
 	if err != nil {
 		return Package{}, err
 	}
@@ -97,61 +96,56 @@ type rendering struct {
 }
 
 func (s *Sources) chart(ctx context.Context, a *addons.Addon, in inputs, chart Package, known []kept.Render) (Rendered, error) {
-	values, err := in.values(a)
-	if err != nil {
-		return Rendered{}, fetch.Permanent("%w", err)
-	}
-	req := render.Request{
-		Release: a.Release(), Namespace: a.Spec.Namespace, Values: values, Capabilities: in.capabilities,
-		OwnAPIs: true, SkipSchemaValidation: a.Spec.SkipSchemaValidation, Hash: s.Hash, Secrets: in.secrets,
-	}
-	input, err := req.DigestOf(chart.content)
+	r, err := s.newRendering(a, in, chart)
 	if err != nil {
 		return Rendered{}, err
 	}
-	r := rendering{Sources: s, addon: a, chart: chart, req: req, input: input.Content}
-	return r.reuse(ctx, known)
+	out, err := r.reuse(ctx, known)
+	if err == nil && in.partial != "" && r.affectedByDiscovery(ctx) {
+		out.Partial = in.partial
+	}
+	return out, err
 }
 
-// content identifies the desired state, independent of the cluster. A change runs upgrade
-// hooks, so the formula must stay stable for existing add-ons.
-func (r *rendering) content() string {
-	spec := &r.addon.Spec
-	id := fmt.Appendf(nil, "chart %s createNamespace=%t skipHooks=%t", r.input, spec.CreateNamespace, spec.SkipHooks)
-	if len(spec.Patches) > 0 {
-		patches, _ := json.Marshal(spec.Patches) // strings cannot fail
-		id = append(id, patches...)
+func (s *Sources) newRendering(a *addons.Addon, in inputs, chart Package) (*rendering, error) {
+	values, err := in.values(a)
+	if err != nil {
+		return nil, fetch.Permanent("%w", err)
 	}
-	return r.Hash(id)
+	req := render.Request{
+		Release: a.Release(), Namespace: a.Spec.Namespace, Values: values, Capabilities: in.capabilities, HelmVersion: a.Spec.HelmVersion,
+		OwnAPIs: a.Spec.CRDs != addons.CRDsSkip, SkipSchemaValidation: a.Spec.SkipSchemaValidation, Hash: s.Hash, Secrets: in.secrets,
+	}
+	input, err := req.DigestOf(chart.content)
+	return &rendering{Sources: s, addon: a, chart: chart, req: req, input: input.Content}, err
 }
 
 // once renders the chart as a release. base is an earlier render of that release, or zero.
 func (r *rendering) once(ctx context.Context, release kept.Release, base kept.Render) (kept.Render, error) {
-	view := r.newView(base)
+	out, _, err := r.execute(ctx, release, r.newView(base))
+	return out, err
+}
+
+// execute runs the templates. It also returns their output before the options of the spec.
+func (r *rendering) execute(ctx context.Context, release kept.Release, view *view) (kept.Render, manifest.Set, error) {
 	req := r.req
 	req.Revision, req.Upgrade = release.Revision, release.Upgrade
-	req.Lookup, req.APIVersions = view.lookup, visibleAPIs(req.APIVersions, base.Own.APIs)
-	set, answers, _, err := r.Renderer.Chart(ctx, r.chart.Archive, req)
+	req.Lookup, req.APIVersions = view.lookup, visibleAPIs(req.APIVersions, view.base.Own.APIs)
+	output, answers, _, err := r.Renderer.Chart(ctx, r.chart.Archive, req)
 	if err != nil {
-		return kept.Render{}, err
+		return kept.Render{}, output, err
 	}
-	out := kept.Render{Revision: r.chart.revision, Version: r.chart.version, Digest: r.chart.digest, Content: r.content(), Release: release}
-	if out.Set, out.Warnings, err = r.prepare(ctx, r.addon, set); err != nil {
-		return out, err
-	}
-	for i, o := range out.Set.Objects {
-		if !o.CRD && !o.Shared { // Helm marks neither the crds folder nor --create-namespace
-			out.Set.Objects[i] = o.WithHelmMarks(release.Name, release.Namespace)
-		}
+	output = r.place(r.addon, output)
+	out := kept.Render{Revision: r.chart.revision, Version: r.chart.version, Digest: r.chart.digest, Release: release}
+	if err := r.finish(ctx, &out, output); err != nil {
+		return out, output, err
 	}
 	out.Own.APIs = definedAPIs(out.Set, req.APIVersions)
 	if out.Input, err = r.digest(out.Own); err != nil {
-		return out, err
+		return out, output, err
 	}
-	if err := view.record(ctx, &out, answers); err != nil {
-		return out, err
-	}
-	return out, manifest.Check(out.Set)
+	err = view.record(ctx, &out, answers)
+	return out, output, err
 }
 
 // digest identifies the release and the cluster's APIs, apart from those the release defines.

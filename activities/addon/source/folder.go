@@ -10,6 +10,7 @@ import (
 
 	"example.com/fairlead/activities/addon/folder"
 	"example.com/fairlead/activities/addon/internal/annotations"
+	"example.com/fairlead/activities/addon/internal/standin"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
@@ -76,13 +77,16 @@ func (s *Sources) manifests(ctx context.Context, a *addons.Addon, in inputs, c c
 	if err != nil {
 		return Rendered{}, err
 	}
+	if o, kind, found := standin.Find(all); found {
+		return Rendered{}, fmt.Errorf("%s: %w", o.ID(), kind.Err("a value in "+o.Source+" or spec.patches"))
+	}
 	// The content is hashed before hooks are split off, as in Fairlead 0.1.0: a different hash
 	// for the same files would run upgrade hooks.
 	encoded, err := manifest.Encode(all)
 	if err != nil {
 		return Rendered{}, err
 	}
-	r := Rendered{Warning: ignored(found.Ignored), Render: kept.Render{
+	r := Rendered{Warning: ignored(found.Ignored), Unread: text.Head(strings.Join(found.Ignored, ", "), maxWarning/2, "…"), Render: kept.Render{
 		Revision: c.commit, Version: c.commit, Digest: c.commit, Content: s.Hash(encoded),
 		Set: annotations.Split(all.Objects), Warnings: append(warnings, annotations.Unsupported(all.Objects)...),
 		Input: render.Digest{Content: s.Hash(fmt.Appendf(nil, "folder %q of %q at %q beside %q", from.Path, c.url, from.Revision, found.Ignored))},

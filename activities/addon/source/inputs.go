@@ -21,6 +21,8 @@ type inputs struct {
 	credentials  *fetch.Credentials
 	access       git.Access
 	capabilities render.Capabilities
+	// partial describes the API groups that are missing from capabilities.
+	partial string
 	// secrets are all of them that are to be masked.
 	secrets [][]byte
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
@@ -21,6 +22,8 @@ type view struct {
 	base    kept.Render
 	own     map[manifest.ID]bool
 	results map[render.Question]map[string]any
+	// assumed, if set, are the add-on's objects as lookups see them, on top of their live state.
+	assumed []manifest.Object
 }
 
 func (r *rendering) newView(base kept.Render) *view {
@@ -43,6 +46,8 @@ func (v *view) lookup(ctx context.Context, q render.Question) (map[string]any, e
 	own, others := v.partition(q, live)
 	i := slices.IndexFunc(v.base.Own.Lookups, func(l kept.OwnLookup) bool { return l.Question == q })
 	switch {
+	case v.assumed != nil:
+		own = v.assume(q, own)
 	case i >= 0:
 		own = v.base.Own.Lookups[i].Objects
 	case v.base.Release.Revision > 0 && !v.base.Release.Upgrade:
@@ -50,6 +55,26 @@ func (v *view) lookup(ctx context.Context, q render.Question) (map[string]any, e
 	}
 	v.results[q] = resultOf(q, live, slices.Concat(own, others))
 	return v.results[q], nil
+}
+
+// assume returns the add-on's objects that q selects, with their assumed fields.
+func (v *view) assume(q render.Question, live []*unstructured.Unstructured) []*unstructured.Unstructured {
+	for _, o := range v.assumed {
+		if !selects(q, o.ID()) {
+			continue
+		}
+		if i := slices.IndexFunc(live, func(l *unstructured.Unstructured) bool { return manifest.IDOf(l) == o.ID() }); i >= 0 {
+			live[i] = &unstructured.Unstructured{Object: render.Merge(live[i].Object, o.Object)}
+		} else {
+			live = append(live, o.Unstructured)
+		}
+	}
+	return live
+}
+
+func selects(q render.Question, id manifest.ID) bool {
+	return schema.FromAPIVersionAndKind(q.APIVersion, q.Kind).GroupKind() == id.GroupKind &&
+		(q.Name == "" || q.Name == id.Name) && (q.Namespace == "" || id.Namespace == "" || q.Namespace == id.Namespace)
 }
 
 // record stores in out what its templates looked up: own objects in full, others as a digest.

@@ -1,20 +1,17 @@
 package source
 
 import (
-	"cmp"
 	"context"
-	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 )
 
-// reuse returns the stored render of the release while it is current. Otherwise it renders the
-// same release again, or the next release.
+// reuse returns the stored render of the release while it is current. Otherwise it applies changed
+// options to that render, renders the same release again, or renders the next release.
 func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, error) {
 	record, err := r.helmRecord(ctx)
 	if err != nil {
@@ -23,23 +20,47 @@ func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, e
 	if i := r.legacy(known); i >= 0 {
 		return Rendered{Render: known[i], Known: i}, nil
 	}
+	out, err := r.choose(ctx, known, record)
+	// The applied render is last. Only a release that is running has random values to lose.
+	if last := len(known) - 1; out.Known != last && last >= 0 && r.applied(known[last]) && known[last].Input.Content == r.input {
+		out.Regenerates = out.Uncertain
+	}
+	return out, err
+}
+
+func (r *rendering) choose(ctx context.Context, known []kept.Render, record helmRecord) (out Rendered, err error) {
 	var base *kept.Render
+	var unchanged bool
 	for i, k := range known {
 		if !r.sameRelease(k, record) {
 			continue
 		}
-		if current, err := r.current(ctx, k); current || err != nil {
+		current, err := r.current(ctx, k)
+		if current && k.Content == r.content() || err != nil {
 			return Rendered{Render: k, Known: i}, err
 		}
-		base = cmp.Or(base, &known[i])
+		if base == nil || base.Uncertain != "" { // an unapproved render must not pass on its random values
+			base, unchanged = &known[i], current
+		}
 	}
-	out := Rendered{Known: -1}
-	if base != nil {
-		out.Render, err = r.again(ctx, *base)
-	} else {
+	out.Known = -1
+	if base == nil {
 		out.Render, err = r.firstRender(ctx, known, record)
+	} else {
+		out.Render, err = r.update(ctx, *base, unchanged)
 	}
 	return out, err
+}
+
+// update brings a render of the wanted release up to date.
+func (r *rendering) update(ctx context.Context, base kept.Render, sameInputs bool) (kept.Render, error) {
+	if sameInputs {
+		base.Uncertain = ""
+		if out, ok, err := r.repatch(ctx, base); ok || err != nil {
+			return out, err
+		}
+	}
+	return r.again(ctx, base)
 }
 
 // legacy returns the index of the current render if Fairlead 0.1.0 applied it, or -1. It has no
@@ -65,70 +86,13 @@ func (r *rendering) sameRelease(k kept.Render, record helmRecord) bool {
 	return k.Input.Content == r.input && (r.applied(k) || k.Release.Revision > 0 && (r.addon.Status.Adopted || k.Release.Adopts == record.revision))
 }
 
-// current reports whether everything that k depends on, except its own objects, is unchanged.
+// current reports whether the chart would see what it saw for k, apart from its own objects.
 func (r *rendering) current(ctx context.Context, k kept.Render) (bool, error) {
 	input, err := r.digest(k.Own)
-	if err != nil || k.Content != r.content() || k.Input != input {
+	if err != nil || k.Input != input {
 		return false, err
 	}
 	return r.newView(k).unchanged(ctx)
-}
-
-// again renders the release of base once more, preserving its revision and random values.
-// A value counts as random if two renders disagree on it.
-func (r *rendering) again(ctx context.Context, base kept.Render) (kept.Render, error) {
-	release := cmp.Or(base.Release, r.release(1, false))
-	out, err := r.once(ctx, release, base)
-	if err != nil || reflect.DeepEqual(out.Set, base.Set) {
-		return out, err
-	}
-	select { // so that timestamps differ too
-	case <-time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second))):
-	case <-ctx.Done():
-		return out, context.Cause(ctx)
-	}
-	random, err := r.randomPaths(ctx, out, base)
-	if err != nil {
-		return out, err
-	}
-	out.Set = render.Keep(base.Set, out.Set, random)
-	if !r.applied(base) && release.Upgrade {
-		markGenerated(out.Set, random)
-	}
-	return out, nil
-}
-
-// randomPaths renders a second time and returns where the result differs from first. Randomly
-// named objects of first are renamed to their counterparts in base.
-func (r *rendering) randomPaths(ctx context.Context, first, base kept.Render) ([]render.Path, error) {
-	second, err := r.once(ctx, first.Release, base)
-	if err != nil {
-		return nil, err
-	}
-	stored, other := unmatched(base.Set, first.Set), unmatched(second.Set, first.Set)
-	for key, objects := range unmatched(first.Set, second.Set) {
-		for i, o := range objects {
-			if i < len(stored[key]) {
-				o.SetName(stored[key][i].GetName())
-			}
-			if i < len(other[key]) {
-				other[key][i].SetName(o.GetName())
-			}
-		}
-	}
-	return render.Random(first.Set, second.Set)
-}
-
-// unmatched returns the objects and hooks of set that other lacks, by template and kind.
-func unmatched(set, other manifest.Set) map[string][]manifest.Object {
-	shared := idsOf(other)
-	out := map[string][]manifest.Object{}
-	for _, o := range objectsAndHooks(set) {
-		if key := o.Source + " " + o.GetKind(); !shared[o.ID()] {
-			out[key] = append(out[key], o)
-		}
-	}
-	return out
 }
 
 func objectsAndHooks(set manifest.Set) []manifest.Object {
@@ -143,7 +107,7 @@ func objectsAndHooks(set manifest.Set) []manifest.Object {
 func markGenerated(set manifest.Set, random []render.Path) {
 	keys := map[manifest.ID][]string{}
 	for _, p := range random {
-		if len(p.Fields) == 2 && p.Fields[0] == "data" {
+		if len(p.Fields) == 2 && (p.Fields[0] == "data" || p.Fields[0] == "stringData") {
 			keys[p.Object] = append(keys[p.Object], p.Fields[1])
 		}
 	}

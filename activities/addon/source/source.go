@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -14,6 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
+	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -65,9 +67,13 @@ type Rendered struct {
 	Secrets [][]byte
 	// Warning is for people.
 	Warning string
-	// Partial says which kinds of the cluster are not known, so that something may be missing
-	// in Set; empty for none.
+	// Partial describes unavailable API groups that the chart may depend on, so that Set may be
+	// incomplete.
 	Partial string
+	// Unread lists the parts of a folder that may hold manifests and were not read.
+	Unread string
+	// Regenerates is Render.Uncertain until the render has been applied.
+	Regenerates string
 	// Known is which of the known renders this is, or -1. Of a folder that is the same it tells
 	// the commit that it told then: later ones changed something else.
 	Known int
@@ -102,7 +108,7 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in inputs, known 
 	if err != nil {
 		return Rendered{}, err
 	}
-	in.capabilities = caps
+	in.capabilities, in.partial = caps, partial
 	var r Rendered
 	switch {
 	case a.Spec.Source.Helm != nil:
@@ -115,7 +121,8 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in inputs, known 
 	default:
 		err = errNoSource
 	}
-	r.Partial = partial
+	warnings := append([]string{r.Warning}, plan.UnmatchedRules(a.Spec.IgnoreDifferences, r.Set.Objects)...)
+	r.Warning = strings.TrimPrefix(strings.Join(warnings, "; "), "; ")
 	return r, err
 }
 
@@ -125,7 +132,7 @@ func (s *Sources) prepare(ctx context.Context, a *addons.Addon, set manifest.Set
 		set.Hooks = nil
 	}
 	if a.Spec.CreateNamespace {
-		set = manifest.WithNamespace(set, a.Spec.Namespace, "spec.createNamespace")
+		set = manifest.WithNamespace(set, a.Spec.Namespace, createdNamespace)
 	}
 	if set, warnings, err = folder.Patch(ctx, s.place(a, set), a.Spec.Patches); err != nil {
 		return manifest.Set{}, nil, err

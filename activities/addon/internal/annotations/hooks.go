@@ -11,17 +11,19 @@ import (
 
 // hookEvents maps lower-case Argo CD phases and Helm events to the events that run hooks.
 var hookEvents = map[string][]manifest.Event{
-	"presync":      {manifest.PreInstall, manifest.PreUpgrade},
-	"sync":         {manifest.PostInstall, manifest.PostUpgrade},
-	"postsync":     {manifest.PostInstall, manifest.PostUpgrade},
-	"predelete":    {manifest.PreDelete},
-	"postdelete":   {manifest.PostDelete},
-	"pre-install":  {manifest.PreInstall},
-	"post-install": {manifest.PostInstall},
-	"pre-upgrade":  {manifest.PreUpgrade},
-	"post-upgrade": {manifest.PostUpgrade},
-	"pre-delete":   {manifest.PreDelete},
-	"post-delete":  {manifest.PostDelete},
+	"presync":       {manifest.PreInstall, manifest.PreUpgrade},
+	"sync":          {manifest.PostInstall, manifest.PostUpgrade},
+	"postsync":      {manifest.PostInstall, manifest.PostUpgrade},
+	"predelete":     {manifest.PreDelete},
+	"postdelete":    {manifest.PostDelete},
+	"pre-install":   {manifest.PreInstall},
+	"post-install":  {manifest.PostInstall},
+	"pre-upgrade":   {manifest.PreUpgrade},
+	"post-upgrade":  {manifest.PostUpgrade},
+	"pre-delete":    {manifest.PreDelete},
+	"post-delete":   {manifest.PostDelete},
+	"pre-rollback":  {manifest.PreRollback},
+	"post-rollback": {manifest.PostRollback},
 }
 
 // hookOf reads the hook annotations of o. Argo CD's take precedence over Helm's.

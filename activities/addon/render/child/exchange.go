@@ -24,7 +24,7 @@ func (e *exchange) render(ctx context.Context, archive []byte) error {
 	err := send(e.process.stdin, message{Body: archive, Request: &request{
 		Release: e.req.Release, Namespace: e.req.Namespace, Values: e.req.Values, OwnAPIs: e.req.OwnAPIs, Secrets: e.req.Secrets,
 		KubeVersion: e.req.KubeVersion, APIVersions: e.req.APIVersions, Lookup: e.req.Lookup != nil,
-		Revision: e.req.Revision, Upgrade: e.req.Upgrade, SkipSchemaValidation: e.req.SkipSchemaValidation,
+		Revision: e.req.Revision, Upgrade: e.req.Upgrade, SkipSchemaValidation: e.req.SkipSchemaValidation, HelmVersion: e.req.HelmVersion,
 	}})
 	for err == nil && e.reply == nil {
 		err = e.step(ctx)

@@ -40,6 +40,7 @@ type request struct {
 	Values      exact    `json:"values"`
 	KubeVersion string   `json:"kubeVersion"`
 	APIVersions []string `json:"apiVersions"`
+	HelmVersion string   `json:"helmVersion,omitempty"`
 	OwnAPIs     bool     `json:"ownAPIs"`
 	Secrets     [][]byte `json:"secrets"`
 	// Lookup says that the parent answers questions.

@@ -65,7 +65,7 @@ func (s *server) render(r request, archive []byte) ([]byte, []render.Question, e
 	}
 	req := render.Request{
 		Release: r.Release, Namespace: r.Namespace, Values: r.Values, OwnAPIs: r.OwnAPIs, Secrets: r.Secrets,
-		Revision: r.Revision, Upgrade: r.Upgrade, SkipSchemaValidation: r.SkipSchemaValidation,
+		Revision: r.Revision, Upgrade: r.Upgrade, SkipSchemaValidation: r.SkipSchemaValidation, HelmVersion: r.HelmVersion,
 		Capabilities: render.Capabilities{KubeVersion: r.KubeVersion, APIVersions: r.APIVersions},
 		Hash:         func([]byte) string { return "" }, // the key stays with the parent
 	}

@@ -1,0 +1,85 @@
+// Package standin recognizes text that git stores in place of a file's real content: SOPS
+// ciphertext and Git LFS pointers. Applying it would overwrite real data.
+package standin
+
+import (
+	"encoding/base64"
+	"regexp"
+	"slices"
+
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/fetch"
+)
+
+// Kind is one kind of stand-in.
+type Kind struct {
+	Pattern *regexp.Regexp
+	problem string
+}
+
+// The kinds.
+var (
+	SOPS = Kind{
+		regexp.MustCompile(`ENC\[AES256_GCM,`),
+		"is encrypted with SOPS, which Fairlead does not decrypt: move the values to a Secret that valuesFrom names or that an operator manages",
+	}
+	LFS = Kind{
+		regexp.MustCompile(`version https://(git-lfs|hawser)\.github\.com/spec/v1\s+(ext-\S+ \S+\s+)*oid sha256:[0-9a-f]{64}`),
+		"is a Git LFS pointer, and Fairlead does not fetch LFS content: commit the file itself",
+	}
+)
+
+// sopsSecret is the kind of an operator that decrypts in the cluster, so its ciphertext is wanted.
+const sopsSecret = "SopsSecret"
+
+var hasSopsSecret = regexp.MustCompile(`kind"?:\s*["']?` + sopsSecret)
+
+// Err returns the permanent error for a file of this kind.
+func (k Kind) Err(file string) error { return fetch.Permanent("%s %s", file, k.problem) }
+
+// CheckFile rejects a file that is a stand-in.
+func CheckFile(name string, data []byte) error {
+	switch {
+	case LFS.Pattern.Match(data):
+		return LFS.Err(name)
+	case SOPS.Pattern.Match(data) && !hasSopsSecret.Match(data):
+		return SOPS.Err(name)
+	}
+	return nil
+}
+
+// Find returns the first object or hook of set that holds a stand-in.
+func Find(set manifest.Set) (holder manifest.Object, kind Kind, found bool) {
+	objects := slices.Clone(set.Objects)
+	for _, h := range set.Hooks {
+		objects = append(objects, h.Object)
+	}
+	for _, o := range objects {
+		if o.GetKind() == sopsSecret || manifest.IsDefinition(o.ID().GroupKind) {
+			continue
+		}
+		for _, k := range []Kind{SOPS, LFS} {
+			if k.within(o.Object) {
+				return o, k, true
+			}
+		}
+	}
+	return manifest.Object{}, Kind{}, false
+}
+
+func (k Kind) within(value any) bool {
+	switch v := value.(type) {
+	case map[string]any:
+		for _, child := range v {
+			if k.within(child) {
+				return true
+			}
+		}
+	case []any:
+		return slices.ContainsFunc(v, k.within)
+	case string:
+		data, err := base64.StdEncoding.DecodeString(v)
+		return k.Pattern.MatchString(v) || err == nil && k.Pattern.Match(data)
+	}
+	return false
+}

@@ -1,0 +1,36 @@
+package look
+
+import (
+	"context"
+
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/plan"
+	"example.com/fairlead/activities/addon/source"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// follower is implemented by Sources whose renders can follow the cluster. See source.Sources.Follow.
+type follower interface {
+	Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error)
+}
+
+// follow replaces made.Render if p would revert values that `helm upgrade` preserves, and reports
+// whether it did. The caller must then plan again.
+func (l *Looker) follow(ctx context.Context, a *addons.Addon, made *source.Rendered, p *plan.Plan) (bool, error) {
+	var changed []manifest.ID
+	for _, item := range p.Items {
+		if item.Action == plan.Update || item.Action == plan.Replace || item.Failed != "" {
+			changed = append(changed, item.ID)
+		}
+	}
+	sources, ok := l.Sources.(follower)
+	if !ok || len(changed) == 0 || !a.Status.Adopted {
+		return false, nil
+	}
+	followed, moved, err := sources.Follow(ctx, a, made.Render, changed)
+	if moved {
+		made.Render, made.Known = followed, -1
+	}
+	return moved, err
+}

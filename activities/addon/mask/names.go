@@ -1,0 +1,80 @@
+package mask
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+
+	"example.com/fairlead/activities/addon/manifest"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// ForSet returns a Mask for secrets and the values of the Secrets in set. It leaves references to
+// the set's objects readable, even if a value such as a user name equals the release name.
+func ForSet(set manifest.Set, secrets [][]byte) Mask {
+	objects := slices.Clone(set.Objects)
+	for _, h := range set.Hooks {
+		objects = append(objects, h.Object)
+	}
+	secrets = slices.Clone(secrets)
+	for _, o := range objects {
+		secrets = append(secrets, SecretsOf(o.Unstructured)...)
+	}
+	m := New(secrets)
+	if len(secrets) == 0 {
+		return m
+	}
+	// A template may put a real secret into a name, so long values that name nothing stay masked.
+	public := publicWords(objects)
+	secrets = slices.DeleteFunc(secrets, func(s []byte) bool { return public[string(bytes.TrimSpace(s))] })
+	private := New(secrets)
+	for _, o := range objects {
+		if id := o.ID(); m.Text(id.String()) != id.String() && private.replaceLong(id.Name) == id.Name {
+			m.names = append(m.names, references(id)...)
+		}
+	}
+	slices.SortFunc(m.names, longestFirst)
+	m.names = slices.Compact(m.names)
+	m.linked = New(slices.DeleteFunc(secrets, func(s []byte) bool {
+		return !slices.ContainsFunc(m.names, func(name string) bool { return bytes.Contains(s, []byte(name)) })
+	})).long
+	return m
+}
+
+// publicWords returns the names of the add-on, its release, its charts and its objects.
+func publicWords(objects []manifest.Object) map[string]bool {
+	public := map[string]bool{}
+	for _, o := range objects {
+		labels := o.GetLabels()
+		for _, word := range []string{
+			o.GetName(), o.GetNamespace(), o.GetAnnotations()[manifest.HelmReleaseName], labels[addons.LabelAddon], labels["app.kubernetes.io/name"],
+		} {
+			public[word] = true
+		}
+	}
+	return public
+}
+
+// references returns the ways in which messages name an object.
+func references(id manifest.ID) []string {
+	out := []string{id.String(), id.Kind + " " + id.Name}
+	if id.Namespace != "" {
+		out = append(out, id.Namespace+"/"+id.Name)
+	}
+	return out
+}
+
+// outside applies redact to the parts of text between the occurrences of names.
+func outside(text string, names []string, redact func(string) string) string {
+	for i, name := range names {
+		if !strings.Contains(text, name) {
+			continue
+		}
+		parts := strings.Split(text, name)
+		for j, part := range parts {
+			parts[j] = outside(part, names[i+1:], redact)
+		}
+		return strings.Join(parts, name)
+	}
+	return redact(text)
+}

@@ -1,0 +1,106 @@
+package plan
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	apiextensions "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/utils/ptr"
+
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/internal/text"
+)
+
+// narrowing returns the reason why a change to a CRD needs approval: it drops fields or versions
+// while custom resources exist. The API server discards dropped fields at the next write.
+func (s *session) narrowing(ctx context.Context, t *target, planned map[string]any) (string, error) {
+	if !manifest.IsDefinition(t.id.GroupKind) {
+		return "", nil
+	}
+	var before, after apiextensions.CustomResourceDefinition
+	for crd, fields := range map[*apiextensions.CustomResourceDefinition]map[string]any{&before: t.live.Object, &after: planned} {
+		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(fields, crd); err != nil {
+			return "", fmt.Errorf("read its schema: %w", err)
+		}
+	}
+	served := slices.DeleteFunc(before.Spec.Versions, func(v apiextensions.CustomResourceDefinitionVersion) bool { return !v.Served })
+	var dropped []string
+	for _, v := range served {
+		dropped = append(dropped, droppedFrom(v, after.Spec.Versions)...)
+	}
+	if len(dropped) == 0 {
+		return "", nil
+	}
+	// A failing conversion webhook hides the custom resources, so an error counts as "they exist".
+	resource := schema.GroupVersionResource{Group: before.Spec.Group, Version: served[0].Name, Resource: before.Spec.Names.Plural}
+	if list, err := s.Client.Resource(resource).List(ctx, metav1.ListOptions{Limit: 1}); err == nil && len(list.Items) == 0 {
+		return "", nil
+	}
+	what := text.Head(strings.Join(dropped, ", "), maxReason, "…")
+	return fmt.Sprintf("the change drops %s while %s objects exist, which can lose their data", what, before.Spec.Names.Kind), ctx.Err()
+}
+
+// droppedFrom lists what version loses. The storage version must hold its fields too, unless a
+// webhook converts them, which only that version's own comparison can judge.
+func droppedFrom(version apiextensions.CustomResourceDefinitionVersion, after []apiextensions.CustomResourceDefinitionVersion) []string {
+	i := slices.IndexFunc(after, func(v apiextensions.CustomResourceDefinitionVersion) bool { return v.Name == version.Name && v.Served })
+	switch {
+	case i < 0:
+		return []string{"version " + version.Name}
+	case version.Schema == nil || after[i].Schema == nil:
+		return nil
+	}
+	return droppedFields("field "+version.Name+" ", version.Schema.OpenAPIV3Schema, after[i].Schema.OpenAPIV3Schema)
+}
+
+// droppedFields lists the fields below path that before stores and after does not. A nil schema
+// stands for a value that is stored without one.
+func droppedFields(path string, before, after *apiextensions.JSONSchemaProps) []string {
+	switch {
+	case before == nil || after == nil:
+		return nil
+	case retyped(before, after):
+		return []string{path + " (was " + before.Type + ")"}
+	case storesAnyKey(before) && !storesAnyKey(after):
+		return []string{path + ".*"}
+	}
+	out := droppedFields(path+"[]", elementSchema(before), elementSchema(after))
+	for _, name := range slices.Sorted(maps.Keys(before.Properties)) {
+		if next, declared := after.Properties[name]; declared {
+			out = append(out, droppedFields(path+"."+name, new(before.Properties[name]), &next)...)
+		} else if !storesAnyKey(after) && !implicitField(path, name) {
+			out = append(out, path+"."+name)
+		}
+	}
+	return out
+}
+
+func retyped(before, after *apiextensions.JSONSchemaProps) bool {
+	return before.Type != "" && after.Type != "" && before.Type != after.Type && after.Type != "number"
+}
+
+func storesAnyKey(s *apiextensions.JSONSchemaProps) bool {
+	return ptr.Deref(s.XPreserveUnknownFields, false) || s.AdditionalProperties != nil && s.AdditionalProperties.Allows
+}
+
+// elementSchema returns the schema of a list's items or a map's values, or nil.
+func elementSchema(s *apiextensions.JSONSchemaProps) *apiextensions.JSONSchemaProps {
+	switch {
+	case s.Items != nil:
+		return s.Items.Schema
+	case s.AdditionalProperties != nil:
+		return s.AdditionalProperties.Schema
+	}
+	return nil
+}
+
+// implicitField reports whether every object has the field, declared or not.
+func implicitField(path, name string) bool {
+	return strings.HasSuffix(path, " ") && slices.Contains([]string{"apiVersion", "kind", "metadata"}, name)
+}

@@ -1,0 +1,72 @@
+package plan
+
+import (
+	"context"
+	"errors"
+	"net/http"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+)
+
+// Err reports the items that are Failed as an Errors, or returns nil.
+func (p *Plan) Err() error {
+	var all Errors
+	for _, item := range p.Items {
+		if item.Failed != "" {
+			all = append(all, &ObjectError{ID: item.ID, Err: errors.New(item.Failed)})
+		}
+	}
+	if len(all) == 0 {
+		return nil
+	}
+	return all
+}
+
+// itemOrFailure plans one object. If the cluster refuses the object as it was last applied too,
+// the fault is not in this change, and the object is skipped so that it holds up no other. Any
+// other error fails the plan, so that no part of a broken change is applied.
+func (s *session) itemOrFailure(ctx context.Context, t *target, doubt string) (item Item, err error) {
+	if err = t.unmapped; err == nil {
+		if item, err = s.item(ctx, t, doubt); !isRefusal(err) || !s.refusedBefore(ctx, t) {
+			return item, err
+		}
+	}
+	item = Item{ID: t.id, Version: t.GroupVersionKind().Version, Action: Unchanged, Shared: t.Shared}
+	item.UID, item.Content = s.previous[t.id].UID, s.previous[t.id].Content
+	item.Failed = s.mask.Error(err, shortError).Error()
+	item.Warning = "skipped: " + item.Failed
+	item.Hash = s.itemHash(item, nil, nil)
+	return item, nil
+}
+
+// wasApplied reports whether an earlier sync applied t.
+func (s *session) wasApplied(t *target) bool {
+	_, rendered := s.before[t.id]
+	return (rendered || s.Applied) && s.previous[t.id].UID != ""
+}
+
+// stillRendered reports whether t has the API version that was applied.
+func (s *session) stillRendered(t *target) bool {
+	return s.Applied || s.before[t.id].GetAPIVersion() == t.GetAPIVersion()
+}
+
+func (s *session) refusedBefore(ctx context.Context, t *target) bool {
+	if !s.wasApplied(t) || s.Applied {
+		return s.wasApplied(t)
+	}
+	_, err := s.foresee(ctx, &target{Object: s.before[t.id], id: t.id, resource: t.resource, live: t.live}, "")
+	return isRefusal(err)
+}
+
+// isRefusal tells the API server's verdict on an object from an outage.
+func isRefusal(err error) bool {
+	status := apierrors.APIStatus(nil)
+	if !errors.As(err, &status) {
+		return false
+	}
+	switch status.Status().Code {
+	case http.StatusBadRequest, http.StatusForbidden, http.StatusNotFound, http.StatusUnprocessableEntity:
+		return true
+	}
+	return false
+}

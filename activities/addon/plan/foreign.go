@@ -1,0 +1,154 @@
+package plan
+
+import (
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/structured-merge-diff/v6/fieldpath"
+
+	"example.com/fairlead/internal/text"
+)
+
+// This file covers fields that other managers own and the source does not set. Server-side apply
+// leaves all of them in place.
+
+// openMaps hold independent keys, so the source dropping the map does not drop others' keys.
+var openMaps = []string{"metadata", "labels", "annotations", "data", "binaryData"}
+
+// unrendered returns the outermost paths in fields that t does not render or ignore. Lists and
+// openMaps are reported entry by entry.
+func (s *session) unrendered(t *target, fields *fieldpath.Set) []fieldpath.Path {
+	outermost := fieldpath.NewSet()
+	for path := range fields.All() {
+		for n := 1; n <= len(path); n++ {
+			if valueAt(t.Object.Object, path[:n]) == nil && !isCollection(path[:n], within(fields, path[:n])) {
+				outermost.Insert(path[:n].Copy())
+				break
+			}
+		}
+	}
+	var out []fieldpath.Path
+	for path := range outermost.All() {
+		if !s.ignores(t, path) {
+			out = append(out, path.Copy())
+		}
+	}
+	return out
+}
+
+// isCollection reports whether path, with the given fields below it, is a keyed list or open map.
+func isCollection(path fieldpath.Path, below *fieldpath.Set) bool {
+	name := path[len(path)-1].FieldName
+	for child := range below.All() {
+		return child[0].FieldName == nil || name != nil && slices.Contains(openMaps, *name)
+	}
+	return name != nil && slices.Contains(openMaps, *name)
+}
+
+// ignores reports whether removing path from t.live would change an ignored field.
+func (s *session) ignores(t *target, path fieldpath.Path) bool {
+	return slices.ContainsFunc(s.ignored(t), func(p pointer) bool {
+		node := any(t.live.Object)
+		for i := range min(len(p), len(path)) {
+			list, isList := node.([]any)
+			if isList && indexOf(list, p[i]) != slices.IndexFunc(list, func(entry any) bool { return is(entry, path[i]) }) ||
+				!isList && (path[i].FieldName == nil || *path[i].FieldName != p[i]) {
+				return false
+			}
+			node = valueAt(node, path[i:i+1])
+		}
+		return true
+	})
+}
+
+// dropped returns the fields that the applied render had and the source no longer has, but that
+// an apply would leave because someone else also set them. Helm removes these too.
+func (s *session) dropped(t *target) *fieldpath.Set {
+	out := fieldpath.NewSet()
+	before, ok := s.before[t.id]
+	if !ok || t.live == nil || t.Shared {
+		return out
+	}
+	edits := fieldsOf(t.live, func(e metav1.ManagedFieldsEntry) bool { return !ours(e) && e.Subresource == "" })
+	for _, path := range s.unrendered(t, edits) {
+		if valueAt(before.Object, path) != nil && path[0].String() != ".status" {
+			out.Insert(path)
+		}
+	}
+	return out
+}
+
+func encodeFields(fields *fieldpath.Set) string {
+	if fields == nil || fields.Empty() {
+		return ""
+	}
+	data, _ := fields.ToJSON() // the paths were decoded from JSON
+	return string(data)
+}
+
+func decodeFields(encoded string) *fieldpath.Set {
+	fields := fieldpath.NewSet()
+	_ = fields.FromJSON(strings.NewReader(encoded)) // "" is the empty set
+	return fields
+}
+
+var listIndex = regexp.MustCompile(`\[[^\]]*\]`)
+
+// displacing returns the foreign fields that took the place of a rendered field in an object that
+// the API server reports as invalid, such as an env value where the source has valueFrom.
+func (s *session) displacing(t *target, invalid error) []fieldpath.Path {
+	status := apierrors.APIStatus(nil)
+	if !errors.As(invalid, &status) || status.Status().Details == nil {
+		return nil
+	}
+	return slices.DeleteFunc(s.unrendered(t, foreign(t.live)), func(path fieldpath.Path) bool {
+		parent := path[:len(path)-1]
+		where := listIndex.ReplaceAllString(parent.String(), "")
+		blamed := slices.ContainsFunc(status.Status().Details.Causes, func(c metav1.StatusCause) bool {
+			field := "." + listIndex.ReplaceAllString(c.Field, "")
+			return where == field || where == field[:strings.LastIndex(field, ".")]
+		})
+		want, _ := valueAt(t.Object.Object, parent).(map[string]any)
+		have, _ := valueAt(t.live.Object, parent).(map[string]any)
+		return !blamed || len(keysOf(want, have)) == len(have)
+	})
+}
+
+// notAdditions are written by kubectl itself.
+var notAdditions = []string{lastApplied, "kubectl.kubernetes.io/restartedAt", "kubernetes.io/change-cause"}
+
+// addedByHand returns a warning about the fields of planned that were added with kubectl, or "".
+func (s *session) addedByHand(t *target, planned map[string]any) string {
+	if t.live == nil || t.Shared || s.adopts(t) {
+		return ""
+	}
+	edits := fieldsOf(&unstructured.Unstructured{Object: planned}, func(e metav1.ManagedFieldsEntry) bool {
+		return strings.HasPrefix(e.Manager, "kubectl") && e.Subresource != "status"
+	})
+	var added []string
+	for _, path := range s.unrendered(t, edits) {
+		if name := path[len(path)-1].FieldName; name == nil || !slices.Contains(notAdditions, *name) {
+			added = append(added, path.String())
+		}
+	}
+	if len(added) == 0 {
+		return ""
+	}
+	slices.Sort(added)
+	return "added with kubectl and not in the source: " + text.Head(s.mask.Leaf(strings.Join(added, ", ")), maxReason, "…")
+}
+
+// selectorOf formats the key of a list entry as selects expects it.
+func selectorOf(entry any, keys listKeys) string {
+	parts := make([]string, len(keys))
+	for i, name := range keys {
+		parts[i] = name + "=" + strconv.Quote(keyField(entry, name))
+	}
+	return "[" + strings.Join(parts, ",") + "]"
+}

@@ -1,0 +1,91 @@
+package plan
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// pointer is a parsed JSON pointer. A list segment is an index or a key such as [name="web"].
+type pointer []string
+
+func parsePointer(text string) pointer {
+	parts := strings.Split(strings.TrimPrefix(text, "/"), "/")
+	for i, part := range parts {
+		parts[i] = strings.NewReplacer("~1", "/", "~0", "~").Replace(part)
+	}
+	return parts
+}
+
+// indexOf returns the position of the entry that segment names, or -1.
+func indexOf(list []any, segment string) int {
+	for i, entry := range list {
+		if segment == strconv.Itoa(i) || strings.HasPrefix(segment, "[") && selects(segment, i, entry) {
+			return i
+		}
+	}
+	return -1
+}
+
+// get returns the value at p in tree.
+func (p pointer) get(tree any) (any, bool) {
+	if len(p) == 0 {
+		return tree, true
+	}
+	switch node := tree.(type) {
+	case map[string]any:
+		if child, ok := node[p[0]]; ok {
+			return p[1:].get(child)
+		}
+	case []any:
+		if i := indexOf(node, p[0]); i >= 0 {
+			return p[1:].get(node[i])
+		}
+	}
+	return nil, false
+}
+
+// remove deletes the value at p, and any map that becomes empty. It returns the tree, which is a
+// new slice if a list entry was deleted.
+func (p pointer) remove(tree any) any {
+	if len(p) == 0 {
+		return nil
+	}
+	switch node := tree.(type) {
+	case map[string]any:
+		child, ok := node[p[0]]
+		if !ok {
+			return tree
+		}
+		rest := p[1:].remove(child)
+		if m, isMap := rest.(map[string]any); len(p) == 1 || isMap && len(m) == 0 {
+			delete(node, p[0])
+		} else {
+			node[p[0]] = rest
+		}
+	case []any:
+		i := indexOf(node, p[0])
+		if i < 0 {
+			return tree
+		}
+		if len(p) == 1 {
+			return slices.Delete(node, i, i+1)
+		}
+		node[i] = p[1:].remove(node[i])
+	}
+	return tree
+}
+
+// set stores value at p if its parent exists.
+func (p pointer) set(tree, value any) {
+	parent, _ := p[:len(p)-1].get(tree)
+	last := p[len(p)-1]
+	switch node := parent.(type) {
+	case map[string]any:
+		node[last] = value
+	case []any:
+		if i := indexOf(node, last); i >= 0 {
+			node[i] = value
+		}
+	}
+}

@@ -1,0 +1,118 @@
+package plan
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"example.com/fairlead/activities/addon/manifest"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// This file plans objects that can only be written after another one is deleted.
+
+const quotaExceeded = "exceeded quota"
+
+// replacement dry-runs the object that would replace t.live. Validation and admission come before
+// the check for an existing name, so AlreadyExists means that the successor is acceptable.
+func (s *session) replacement(ctx context.Context, t *target, immutable []string, doubt string) (forecast, error) {
+	f := forecast{planned: s.predict(t), immutable: immutable, unverified: doubt}
+	if holdsData(t.id.GroupKind) || !s.ReplaceAllowed {
+		return f, nil // nothing is deleted
+	}
+	body := s.body(t)
+	body.SetUID("")
+	body.SetResourceVersion("")
+	releaseAddresses(body, t.live)
+	_, err := t.resource.Create(ctx, body, metav1.CreateOptions{FieldManager: addons.FieldManager, DryRun: []string{metav1.DryRunAll}})
+	switch {
+	case err == nil, apierrors.IsAlreadyExists(err):
+	case strings.Contains(err.Error(), quotaExceeded):
+		f.unverified = "the object that it replaces still counts against a ResourceQuota"
+	default:
+		if f.unverified = s.excuse(err, t.id, doubt); f.unverified == "" {
+			return forecast{}, fmt.Errorf("its replacement is refused, so it is not deleted: %w", err)
+		}
+	}
+	return f, nil
+}
+
+// succession plans an object that is blocked by objects which the source no longer has. refusal
+// is the result of its dry run, and may be nil: dry runs do not detect every address conflict.
+func (s *session) succession(ctx context.Context, t *target, blockers []*leftover, refusal error) (forecast, error) {
+	f := forecast{planned: s.predict(t)}
+	probe := *t
+	probe.Unstructured = t.DeepCopy()
+	for _, l := range blockers {
+		if item := s.pruned(l); item.Action != Prune {
+			return forecast{}, fmt.Errorf("it conflicts with %s, which is retained (%s): delete that object first", l.ID, item.Note)
+		}
+		f.after = append(f.after, l.ID)
+		releaseAddresses(probe.Unstructured, l.live)
+	}
+	f.unverified = f.after[0].String() + " is deleted first"
+	if refusal == nil || t.id.GroupKind != serviceKind {
+		return f, nil
+	}
+	if _, err := s.dryRun(ctx, &probe); err != nil && !strings.Contains(err.Error(), quotaExceeded) {
+		return forecast{}, refused(err)
+	}
+	return f, nil
+}
+
+// blockers returns the leftovers that t cannot coexist with.
+func (s *session) blockers(t *target, refusal error) []*leftover {
+	return slices.DeleteFunc(slices.Clone(s.leftovers), func(l *leftover) bool {
+		if l.live == nil || l.ID.GroupKind != t.id.GroupKind {
+			return true
+		}
+		return !releaseAddresses(t.DeepCopy(), l.live) && !blames(refusal, l.ID, t.id)
+	})
+}
+
+// blames reports whether the API server refused an object because of another: the message names
+// it, as for a second default PriorityClass or a duplicate Ingress host, or they share a quota.
+func blames(refusal error, other, refused manifest.ID) bool {
+	if refusal == nil {
+		return false
+	}
+	message := refusal.Error()
+	if strings.Contains(message, quotaExceeded) {
+		return other.Namespace == refused.Namespace
+	}
+	return other.Name != refused.Name && strings.Contains(message, "already") && words(message)[other.Name]
+}
+
+// releaseAddresses removes from a Service the node ports and cluster IPs that holder has
+// allocated, and reports whether there were any.
+func releaseAddresses(service, holder *unstructured.Unstructured) (shared bool) {
+	if service.GroupVersionKind().GroupKind() != serviceKind {
+		return false
+	}
+	held := map[string]bool{}
+	visitAddresses(holder, func(parent map[string]any, field string) { held[fmt.Sprint(parent[field])] = true })
+	visitAddresses(service, func(parent map[string]any, field string) {
+		if v := fmt.Sprint(parent[field]); held[v] && !slices.Contains([]string{"<nil>", "", "0", "None", "[None]"}, v) {
+			delete(parent, field)
+			shared = true
+		}
+	})
+	return shared
+}
+
+func visitAddresses(service *unstructured.Unstructured, found func(parent map[string]any, field string)) {
+	spec, _ := service.Object["spec"].(map[string]any)
+	for _, field := range []string{"clusterIP", "clusterIPs", "healthCheckNodePort"} {
+		found(spec, field)
+	}
+	ports, _ := spec["ports"].([]any)
+	for _, entry := range ports {
+		port, _ := entry.(map[string]any)
+		found(port, "nodePort")
+	}
+}

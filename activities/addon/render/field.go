@@ -1,0 +1,88 @@
+package render
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	kjson "sigs.k8s.io/json"
+
+	"example.com/fairlead/activities/addon/manifest"
+)
+
+// Field is the value of a path in the cluster.
+type Field struct {
+	Path Path `json:"path"`
+	// Value is empty if the field is absent.
+	Value json.RawMessage `json:"value,omitempty"`
+}
+
+// Drifted returns the live value of each field of o that differs in live.
+func Drifted(o manifest.Object, live map[string]any) []Field {
+	var out []Field
+	var walk func(at []string, want, have any)
+	walk = func(at []string, want, have any) {
+		wanted, isContainer := children(want)
+		present, isToo := children(have)
+		if _, positional := wanted["0"]; isContainer && isToo && (!positional || len(wanted) == len(present)) {
+			for _, key := range slices.Sorted(maps.Keys(wanted)) {
+				walk(append(at, key), wanted[key], present[key])
+			}
+		} else if value := encode(have); !bytes.Equal(encode(want), value) {
+			out = append(out, Field{Path: Path{Object: o.ID(), Fields: slices.Clone(at)}, Value: value})
+		}
+	}
+	walk(nil, o.Object, live)
+	return out
+}
+
+// FieldAt returns the field of set at p, and whether set has the object.
+func FieldAt(set manifest.Set, p Path) (Field, bool) {
+	i := slices.IndexFunc(set.Objects, func(o manifest.Object) bool { return o.ID() == p.Object })
+	if i < 0 {
+		return Field{}, false
+	}
+	value, _ := find(set.Objects[i].Object, p.Fields)
+	return Field{Path: p, Value: encode(value)}, true
+}
+
+// WithFields returns a copy of set in which the fields that it has are replaced or removed.
+func WithFields(set manifest.Set, fields []Field) manifest.Set {
+	set.Objects = slices.Clone(set.Objects)
+	for _, f := range fields {
+		i := slices.IndexFunc(set.Objects, func(o manifest.Object) bool { return o.ID() == f.Path.Object })
+		if i < 0 {
+			continue
+		}
+		o := set.Objects[i].DeepCopy()
+		var value any
+		if kjson.UnmarshalCaseSensitivePreserveInts(f.Value, &value) == nil {
+			replace(o.Object, f.Path.Fields, value)
+		} else {
+			remove(o.Object, f.Path.Fields)
+		}
+		set.Objects[i].Unstructured = o
+	}
+	return set
+}
+
+func remove(object map[string]any, fields []string) {
+	last := len(fields) - 1
+	switch parent, _ := find(object, fields[:last]); in := parent.(type) {
+	case map[string]any:
+		delete(in, fields[last])
+	case []any:
+		if i := slices.Index(keysOf(in), fields[last]); i >= 0 {
+			replace(object, fields[:last], slices.Delete(in, i, i+1))
+		}
+	}
+}
+
+func encode(value any) json.RawMessage {
+	if value == nil {
+		return nil
+	}
+	data, _ := json.Marshal(value) // objects came from JSON
+	return data
+}

@@ -1,0 +1,145 @@
+package render
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// maxTrials bounds the renders spent on finding the integers that may stay exact.
+const maxTrials = 16
+
+var (
+	// misprinted matches an integer formatted with a float verb.
+	misprinted = regexp.MustCompile(`%![eEfFgG]\(int64=`)
+	// misprintedFloat matches the reverse, which is Helm's output for printf "%d".
+	misprintedFloat = regexp.MustCompile(`%!d\(float64=([^)]*)\)`)
+	inexactNumber   = regexp.MustCompile(`\d(\.\d+)?e\+\d+|\d{16,}`)
+)
+
+// renderExactly renders with exact integers, but only with those that change nothing in Helm's
+// output except their own spelling. Helm has only floats, and charts test for that type.
+func renderExactly(ctx context.Context, source *Source, req Request) (*Result, error) {
+	exact, err := renderWith(ctx, source, req)
+	integers := integersIn(req.Values)
+	if len(integers) == 0 {
+		return exact, err
+	}
+	t := trial{source: source, req: req}
+	helm, helmErr := t.render(ctx, nil)
+	switch {
+	case takesNoIntegers(exact, err), err != nil && helmErr == nil:
+		return helm, helmErr
+	case err != nil, helmErr != nil:
+		return exact, err
+	}
+	if t.samples = []*Result{helm}; t.matchesHelm(ctx, exact) {
+		return exact, nil
+	}
+	return t.mostExact(ctx, integers), nil
+}
+
+// takesNoIntegers reports whether the chart relies on all numbers being floats.
+func takesNoIntegers(result *Result, err error) bool {
+	if err != nil {
+		return strings.Contains(err.Error(), "incompatible types for comparison")
+	}
+	return slices.ContainsFunc(result.texts(), misprinted.MatchString)
+}
+
+// integersIn returns the distinct integers of values, sorted.
+func integersIn(values map[string]any) []string {
+	found := map[string]bool{}
+	var visit func(any) (any, error)
+	visit = func(v any) (any, error) {
+		switch v.(type) {
+		case int64, json.Number:
+			found[fmt.Sprint(v)] = true
+		}
+		return each(v, visit)
+	}
+	_, _ = visit(values) // visit cannot fail
+	return slices.Sorted(maps.Keys(found))
+}
+
+// trial compares renders that have some exact integers with Helm's.
+type trial struct {
+	source *Source
+	req    Request
+	// samples are renders with floats only.
+	samples []*Result
+}
+
+func (t *trial) render(ctx context.Context, exact []string) (_ *Result, err error) {
+	req := t.req
+	if req.Values, err = asFloats(req.Values, exact); err != nil {
+		return nil, fmt.Errorf("release %s: %w", req.Release, err)
+	}
+	return renderWith(ctx, t.source, req)
+}
+
+func (t *trial) mostExact(ctx context.Context, integers []string) *Result {
+	best := t.samples[0]
+	var exact []string
+	for _, n := range integers[:min(len(integers), maxTrials)] {
+		if result, err := t.render(ctx, append(exact, n)); err == nil && t.matchesHelm(ctx, result) {
+			best, exact = result, append(exact, n)
+		}
+	}
+	return best
+}
+
+// matchesHelm takes more samples for as long as random values may explain a difference.
+func (t *trial) matchesHelm(ctx context.Context, result *Result) bool {
+	for !sameButSpelling(result, t.samples) {
+		n := len(t.samples)
+		if n == MaxSamples || n > 1 && slices.Equal(t.samples[0].texts(), t.samples[1].texts()) {
+			return false
+		}
+		sample, err := t.render(ctx, nil)
+		if err != nil {
+			return false
+		}
+		t.samples = append(t.samples, sample)
+	}
+	return true
+}
+
+func sameButSpelling(result *Result, samples []*Result) bool {
+	texts := result.texts()
+	theirs := make([][]string, len(texts))
+	for _, sample := range samples {
+		documents := sample.texts()
+		if len(documents) != len(texts) {
+			return false
+		}
+		for i, text := range documents {
+			if text == texts[i] {
+				theirs[i] = append(theirs[i], "")
+			} else {
+				theirs[i] = append(theirs[i], respelled(text))
+			}
+		}
+	}
+	for i, text := range texts {
+		if !slices.Contains(theirs[i], "") && !fits(respelled(text), theirs[i]) {
+			return false
+		}
+	}
+	return true
+}
+
+// respelled writes all numbers alike, and blanks the checksums that their spelling changes.
+func respelled(text string) string {
+	text = digest.ReplaceAllString(timeless(decoded(text)), "<digest>")
+	text = inexactNumber.ReplaceAllStringFunc(misprintedFloat.ReplaceAllString(text, "$1"), func(number string) string {
+		f, _ := strconv.ParseFloat(number, 64) // out of range is infinity on both sides
+		return strconv.FormatFloat(f, 'f', -1, 64)
+	})
+	return timeless(text) // an expanded number may look like a timestamp, as its exact form does
+}

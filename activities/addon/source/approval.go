@@ -1,0 +1,69 @@
+package source
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"example.com/fairlead/activities/addon/mask"
+	"example.com/fairlead/activities/addon/plan"
+	"example.com/fairlead/activities/addon/render"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// Approvals returns the reasons why p, a plan for r, must wait for approval. They hold no secrets.
+func (r Rendered) Approvals(p *plan.Plan) []string {
+	var reasons []string
+	for _, item := range p.Items {
+		if item.Approval != "" {
+			reasons = append(reasons, item.ID.String()+": "+item.Approval)
+		}
+	}
+	if i := slices.IndexFunc(p.Items, func(i plan.Item) bool { return i.Action == plan.Prune }); i >= 0 && r.Unread != "" {
+		reasons = append(reasons, fmt.Sprintf("%s would be deleted, but it may be defined in files that are not read: %s", p.Items[i].ID, r.Unread))
+	}
+	if r.Regenerates != "" && p.Counts.Changes() > 0 {
+		reasons = append(reasons, "the cluster changed, and the random value of "+r.Regenerates+
+			" cannot be carried over; approving regenerates the chart's random values, as helm upgrade would")
+	}
+	if len(reasons) > 0 {
+		secrets := mask.ForSet(r.Set, r.Secrets)
+		for i := range reasons {
+			reasons[i] = secrets.Leaf(reasons[i])
+		}
+	}
+	return reasons
+}
+
+// affectedByDiscovery reports whether the chart can have asked for an API group that is
+// unavailable. The add-on's own APIServices do not count: removing one is the remedy.
+func (r *rendering) affectedByDiscovery(ctx context.Context) bool {
+	list, err := r.Cluster.Lookup(ctx, render.Question{APIVersion: "apiregistration.k8s.io/v1", Kind: "APIService"})
+	items, _ := list["items"].([]any)
+	items = slices.DeleteFunc(items, isAvailable)
+	if err != nil || len(items) == 0 {
+		return true // the cause is unknown
+	}
+	return slices.ContainsFunc(items, func(item any) bool {
+		service, _ := item.(map[string]any)
+		if (&unstructured.Unstructured{Object: service}).GetLabels()[addons.LabelAddon] == r.addon.Name {
+			return false
+		}
+		group, _, _ := unstructured.NestedString(service, "spec", "group")
+		files, err := render.FilesMatching(r.chart.Archive, regexp.MustCompile(regexp.QuoteMeta(group+"/")))
+		return err != nil || len(files) > 0 || strings.Contains(fmt.Sprint(r.req.Values), group+"/")
+	})
+}
+
+func isAvailable(apiService any) bool {
+	fields, _ := apiService.(map[string]any)
+	conditions, _, _ := unstructured.NestedSlice(fields, "status", "conditions")
+	return slices.ContainsFunc(conditions, func(c any) bool {
+		condition, _ := c.(map[string]any)
+		return condition["type"] == "Available" && condition["status"] == "True"
+	})
+}
