@@ -68,7 +68,7 @@ test-gcp: ## run the provider tests in the real GCP project PROJECT; this create
 soak: ## run the slow, random and timed tests; STAGES, PKG and RUN select
 	@deploy/tools/test.sh $(or $(STAGES),compat soak soak-devserver soak-node race-all chaos chaos-gcp chaos-lease chaos-addon)
 
-compat: ## check the Go API and an upgrade against the last release
+compat: ## check the Go API and an upgrade against each release
 	@deploy/tools/test.sh compat
 
 BENCH ?= .
@@ -108,7 +108,7 @@ chaos-addon: build ## kill the worker before and after each write of an Addon's 
 
 record: ## record workflow histories for the replay tests
 	@deploy/tools/build.sh temporal-devserver
-	go test -count=1 -run '^TestRecord$$' ./workflows/... -record
+	go test -count=1 -run '^TestRecord$$' $$(grep -l 'flag.Bool("record"' workflows/*/*_test.go | xargs dirname | sed 's|^|./|') -record
 
 clean: ## delete .bin and dist; .fairlead and the tool cache are retained
 	rm -rf "$(BIN)" dist

@@ -1,35 +1,57 @@
 #!/bin/bash
-# compat.sh: compares the exported Go API with the last release, and links that release's
-# binary as .bin/fairlead-released for the upgrade test.
+# compat.sh: compares the exported Go API with each release, and links each release's
+# binary as .bin/fairlead-COMMIT for the upgrade tests.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 cd "$root"
-release=34f633d
+releases='34f633d 775fbc1'
 module=example.com/fairlead
+# Both releases build with this one's modules, so that the dependencies compile only once.
+modules_of=775fbc1
+# The releases pin Helm v3.22.0, which is not approved and must never be downloaded.
+helm=helm.sh/helm/v3@v3.22.1
 
 apidiff() { "$bin/apidiff" "$@" 2> >(grep -v "^Ignoring internal package" >&2); }
 
-"$here/build.sh" apidiff
-binary=$cache/fairlead-$release
-api=$cache/api-$release-$({ go env GOVERSION; cat "$here/test/go.mod"; } | digest)
-if [ ! -e "$binary" ] || [ ! -e "$api" ]; then
-  git cat-file -e "$release" || { echo "release $release is not in this clone; run git fetch --unshallow" >&2; exit 1; }
-  lock_cache
-  echo "building release $release ..."
-  git archive "$release" | tar -C "$work" -xf -
-  (
-    cd "$work"
-    [ -e "$binary" ] || { go build -ldflags '-s -w' -o released . && mv released "$binary"; }
-    apidiff -m -w exported "$module"
-    mv exported "$api"
-  )
-fi
-link_into_bin "$binary" fairlead-released
+# build RELEASE BINARY API: compiles the release and exports its Go API.
+build() (
+  echo "building release $1 ..."
+  mkdir "$work/$1"
+  git archive "$1" | tar -C "$work/$1" -xf -
+  git archive "$modules_of" go.mod go.sum | tar -C "$work/$1" -xf -
+  cd "$work/$1"
+  # This must precede every go command that loads modules.
+  go mod edit -require "$helm"
+  cat "$root/go.sum" >> go.sum
+  export GOFLAGS="$GOFLAGS -mod=mod"
+  [ -e "$2" ] || { go build -ldflags '-s -w' -o released . && mv released "$2"; }
+  apidiff -m -w exported "$module"
+  mv exported "$3"
+)
 
-changes=$(apidiff -m -incompatible "$api" "$module")
-# Raising a plan version is how a workflow stays compatible with its recorded histories.
-if grep -vE '^$|^- \./workflows/[a-z]+\.Version: value changed' <<< "$changes"; then
-  echo "FAIL the changes above break programs written against $release" >&2
-  exit 1
-fi
-echo "the Go API is compatible with $release"
+"$here/build.sh" apidiff
+declare -A api
+for release in $releases; do
+  binary=$cache/fairlead-$release-$(digest <<< "$modules_of $helm")
+  api[$release]=$cache/api-$release-$({ go env GOVERSION; cat "$here/test/go.mod"; } | digest)
+  if [ ! -e "$binary" ] || [ ! -e "${api[$release]}" ]; then
+    git cat-file -e "$release" || { echo "release $release is not in this clone; run git fetch --unshallow" >&2; exit 1; }
+    lock_cache
+    build "$release" "$binary" "${api[$release]}"
+  fi
+  link_into_bin "$binary" "fairlead-$release"
+done
+
+apidiff -m -w "$bin/api-current" "$module"
+code=0
+for release in $releases; do
+  changes=$(apidiff -m -incompatible "${api[$release]}" "$bin/api-current")
+  # Raising a plan version is how a workflow stays compatible with its recorded histories.
+  if grep -vE '^$|^- \./workflows/[a-z]+\.Version: value changed' <<< "$changes"; then
+    echo "FAIL the changes above break programs written against $release" >&2
+    code=1
+  else
+    echo "the Go API is compatible with $release"
+  fi
+done
+exit $code

@@ -16,12 +16,21 @@ import (
 	"example.com/fairlead/internal/eventually"
 )
 
-// TestSoakCompatUpgrade opens the state of the last release with the current binary.
-// `make compat` builds the release and runs this test.
+// contents prints the identity and data of each object of a list.
+const contents = `jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.data}{"\n"}{end}`
+
+// TestSoakCompatUpgrade opens the proxies, add-ons and leases of each release with the current
+// binary. `make compat` builds the releases and runs this test.
 func TestSoakCompatUpgrade(t *testing.T) {
+	for _, release := range []string{"34f633d", "775fbc1"} {
+		t.Run(release, func(t *testing.T) { upgradeFrom(t, release) })
+	}
+}
+
+func upgradeFrom(t *testing.T, release string) {
 	s := newStack(t)
 	s.flags = append(s.flags, "--addon-sweep-interval=2s")
-	s.program = localtest.Program(t, "fairlead-released")
+	s.program = localtest.Program(t, "fairlead-"+release)
 	s.start()
 	s.kubectl("apply", "-f", s.example("addon-chart.yaml"), "-f", s.example("addon-folder.yaml"))
 	s.apply("test/e2e/testdata/compat-objects.yaml", "CHART_REPOSITORY", serveCompatChart(t))
@@ -63,12 +72,12 @@ func TestSoakCompatUpgrade(t *testing.T) {
 // upgradeInvariants returns the state that an upgrade must not change.
 func (s *stack) upgradeInvariants() map[string]string {
 	s.t.Helper()
-	const contents = `jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.data}{"\n"}{end}`
 	return map[string]string{
 		"processes":    strings.Join(s.processes(), "\n"),
 		"instance":     s.kubectl("get", "proxy", "demo", "-o", "jsonpath={.status.ip} {.status.specHash} {.status.instances[*].incarnation}"),
 		"workflow":     s.firstRun(s.kubectl("get", "proxy", "demo", "-o", "jsonpath={.metadata.uid}")),
 		"secrets":      s.kubectl("get", "secrets", "generated", "login", "-o", contents),
+		"hook":         s.kubectl("get", "configmap", "hook", "-o", "jsonpath={.metadata.uid} {.data}"),
 		"chart":        s.kubectl("-n", "hello", "get", "configmaps,services", "-o", contents),
 		"folder":       s.kubectl("-n", "team", "get", "configmaps,limitranges", "-o", contents),
 		"sync history": s.kubectl("get", "radd", "hello", "team", "generated", "-o", "jsonpath={.items[*].status.history[*].at}"),
@@ -85,7 +94,7 @@ func (s *stack) patchAndReconcile(object, patch string) {
 	})
 }
 
-// serveCompatChart returns the URL of a repository with a chart that generates a random password.
+// serveCompatChart returns the URL of a repository with a chart that has a random password and a hook.
 func serveCompatChart(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
