@@ -1,176 +1,178 @@
 package bench
 
 import (
-	"bufio"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
-	"net"
-	"net/http"
-	"os"
-	"path/filepath"
-	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"golang.org/x/sync/errgroup"
-
-	"example.com/fairlead/deploy/local/localtest"
 )
 
 var (
-	gatewayRound   = flag.Duration("gateway-round", 3*time.Second, "length of each of BenchmarkGateway's three rounds per front")
+	gatewayRound   = flag.Duration("gateway-round", time.Second, "length of one round of BenchmarkGateway")
+	gatewayRounds  = flag.Int("gateway-rounds", 6, "how many rounds BenchmarkGateway measures per front")
 	gatewayTunnels = flag.Int("tunnels", 5000, "how many tunnels BenchmarkGateway holds open")
+	gatewayHosts   = flag.Int("gateway-hosts", 100_000, "how many hosts BenchmarkGateway visits to measure memory")
+	gatewayProfile = flag.String("gateway-profile", "", "directory for a CPU profile of the gateway in each part of BenchmarkGateway")
 )
 
-// front is a forward proxy in front of the stub upstreams.
-type front struct {
-	*running
-	address, target string
+// frontClients is the number of concurrent clients.
+const frontClients = 64
+
+// load is the work that the clients repeat.
+type load struct {
+	unit    string
+	clients int
+	// open creates a client's connection before the clock starts. It may be nil.
+	open func(front) (*frontConn, error)
+	// op is one unit of work. Its connection is nil without open.
+	op func(front, *frontConn) error
 }
 
-// BenchmarkGateway compares the gateway with Squid as a round-robin front for the same three
-// upstreams. The gateway leases from a real API with a journal on disk. Squid runs one worker,
-// its default, and does not authenticate, cache or log.
+// BenchmarkGateway compares the gateway with other round-robin fronts for the same three upstream
+// proxies. The gateway leases from a real API with a journal on disk. The other fronts do not
+// authenticate, cache or log. Each part starts its own fronts and can run alone.
 func BenchmarkGateway(b *testing.B) {
-	w := newWorld(b)
-	upstreams := []string{w.stubUpstream(), w.stubUpstream(), w.stubUpstream()}
-	api := w.startComponents(upstreams[0])
-	w.importPool("vendor", upstreams)
-	gateway := front{address: w.reserveAddress(), target: upstreams[0]}
-	gateway.running = w.start("gateway", []string{fairlead(b), "gateway", "--gateway-address", gateway.address, "--api-url", api, "--gateway-idle-timeout=1h"})
-	w.awaitListener(gateway.address)
-	fronts := [2]front{gateway, w.startSquidFront(upstreams)}
-
-	b.Run("requests", func(b *testing.B) { w.compareFronts(b, fronts, 64, "req", front.dial, (*frontConn).get) })
-	b.Run("throughput", func(b *testing.B) { w.compareFronts(b, fronts, 4, "MiB", front.tunnel, (*frontConn).download) })
-	b.Run("tunnels", func(b *testing.B) {
-		var opening errgroup.Group
-		opening.SetLimit(64)
-		for range *gatewayTunnels {
-			opening.Go(func() error {
-				c, err := gateway.tunnel()
-				if err != nil {
-					return err
-				}
-				b.Cleanup(func() { _ = c.Close() })
-				return c.download()
-			})
-		}
-		if err := opening.Wait(); err != nil {
-			b.Fatal(err)
-		}
-		b.ReportMetric(0, "ns/op")
-		b.ReportMetric(w.memory(gateway.running).peak, "peak-MiB")
+	rig := newGatewayRig(newWorld(b))
+	for _, hosts := range []int{1, 5000} {
+		var turn atomic.Int64
+		next := func() string { return benchHost(int(turn.Add(1)) % hosts) }
+		b.Run(fmt.Sprint("requests/hosts=", hosts), func(b *testing.B) {
+			rig.in(b).compareWithProxies(b, load{"req", frontClients, front.dial, func(_ front, c *frontConn) error { return c.get(next()) }})
+		})
+		b.Run(fmt.Sprint("tunnels/hosts=", hosts), func(b *testing.B) {
+			rig.in(b).compareWithProxies(b, load{"tunnel", frontClients, nil, func(f front, _ *frontConn) error { return f.getThroughTunnel(next()) }})
+		})
+	}
+	b.Run("throughput", func(b *testing.B) {
+		open := func(f front) (*frontConn, error) { return f.tunnel(benchHost(0), bulkPort) }
+		rig.in(b).compareWithProxies(b, load{"MiB", 4, open, func(_ front, c *frontConn) error { return c.download() }})
 	})
+	b.Run("intercept", func(b *testing.B) {
+		r := rig.in(b)
+		get := func(_ front, c *frontConn) error { return c.request("GET /", benchHost(0)) }
+		r.compare(b, load{"req", frontClients, front.tunnelTLS, get}, r.startInterceptingGateway(), r.startMitmproxy())
+	})
+	b.Run("memory/tunnels", func(b *testing.B) { rig.in(b).holdTunnels(b) })
+	b.Run("memory/hosts", func(b *testing.B) { rig.in(b).visitHosts(b) })
 }
 
-// compareFronts alternates between the gateway and Squid, so that noise affects both.
-func (w *world) compareFronts(b *testing.B, fronts [2]front, connections int, unit string, open func(front) (*frontConn, error), op func(*frontConn) error) {
-	const rounds = 3
-	var done [2]atomic.Int64
-	var cpu [2]time.Duration
-	for turn := range 2 * rounds {
-		i := turn % 2
-		before, end := w.busy(fronts[i].running), time.Now().Add(*gatewayRound)
-		var load errgroup.Group
-		for range connections {
-			load.Go(func() error {
-				c, err := open(fronts[i])
-				if err != nil {
-					return err
-				}
-				for err = op(c); err == nil && time.Now().Before(end); err = op(c) {
-					done[i].Add(1)
-				}
-				return errors.Join(err, c.Close())
-			})
-		}
-		if err := load.Wait(); err != nil {
-			b.Fatal(err)
-		}
-		cpu[i] += w.busy(fronts[i].running) - before
+func (r gatewayRig) compareWithProxies(b *testing.B, l load) {
+	r.compare(b, l, r.startGateway(), r.startSquid(), r.startHAProxy())
+}
+
+// compare reports the rate of each front, and the first front's rate as a multiple of the others'.
+// The fronts take short turns in a rotating order, so that background load affects all alike.
+func (r gatewayRig) compare(b *testing.B, l load, fronts ...front) {
+	totals := make([]struct {
+		ops          float64
+		elapsed, cpu time.Duration
+	}, len(fronts))
+	for _, f := range fronts {
+		_, _, err := l.round(f)
+		r.must("warm up "+f.name, err)
 	}
-	for i, prefix := range []string{"", "squid-"} {
-		n := float64(done[i].Load())
-		b.ReportMetric(n/rounds/gatewayRound.Seconds(), prefix+unit+"/s")
-		b.ReportMetric(float64(cpu[i].Microseconds())/n, prefix+"cpu-us/"+unit)
+	for turn := range *gatewayRounds * len(fronts) {
+		i := (turn + turn/len(fronts)) % len(fronts)
+		before := r.busy(fronts[i].running)
+		ops, elapsed, err := l.round(fronts[i])
+		r.must("load "+fronts[i].name, err)
+		totals[i].ops += float64(ops)
+		totals[i].elapsed += elapsed
+		totals[i].cpu += r.busy(fronts[i].running) - before
+	}
+	rate := func(i int) float64 { return totals[i].ops / totals[i].elapsed.Seconds() }
+	for i, f := range fronts {
+		var prefix string
+		if i > 0 {
+			prefix = f.name + "-"
+			b.ReportMetric(rate(0)/rate(i), "x-"+f.name)
+		}
+		b.ReportMetric(rate(i), prefix+l.unit+"/s")
+		b.ReportMetric(float64(totals[i].cpu.Microseconds())/totals[i].ops, prefix+"cpu-us/"+l.unit)
 	}
 	b.ReportMetric(0, "ns/op")
-	b.ReportMetric(float64(done[0].Load())/float64(done[1].Load()), "x-squid")
 }
 
-func (w *world) startSquidFront(upstreams []string) front {
-	f := front{address: w.reserveAddress(), target: upstreams[0]}
-	config := "http_port " + f.address + `
-http_access allow all
-never_direct allow all
-cache deny all
-access_log none
-cache_log /dev/null
-pid_filename none
-pinger_enable off
-dns_nameservers 127.0.0.1
-udp_incoming_address 127.0.0.1
-visible_hostname bench
-max_filedescriptors 4096
-shutdown_lifetime 0 seconds
-`
-	for i, address := range upstreams {
-		config += fmt.Sprintf("cache_peer %s 0 round-robin no-query no-digest no-netdb-exchange name=p%d\n", strings.Replace(address, ":", " parent ", 1), i)
+// round loads one front. Any failed operation is an error.
+func (l load) round(f front) (ops int64, elapsed time.Duration, err error) {
+	conns := make([]*frontConn, l.clients)
+	for i := 0; l.open != nil && i < l.clients; i++ {
+		if conns[i], err = l.open(f); err != nil {
+			return 0, 0, err
+		}
+		defer func() { err = errors.Join(err, conns[i].Close()) }()
 	}
-	file := filepath.Join(w.tb.TempDir(), "squid.conf")
-	w.must("write squid.conf", os.WriteFile(file, []byte(config), 0o600))
-	f.running = w.start("squid", []string{localtest.Program(w.tb, "squid"), "-N", "-n", fmt.Sprint("bench", os.Getpid()), "-f", file})
-	w.awaitListener(f.address)
-	return f
-}
-
-type frontConn struct {
-	net.Conn
-	reader *bufio.Reader
-	target string
-}
-
-func (f front) dial() (*frontConn, error) {
-	conn, err := net.Dial("tcp", f.address)
-	return &frontConn{conn, bufio.NewReaderSize(conn, 64<<10), f.target}, err
-}
-
-func (f front) tunnel() (*frontConn, error) {
-	c, err := f.dial()
-	if err == nil {
-		_, err = c.request("CONNECT " + f.target)
+	var done atomic.Int64
+	var clients errgroup.Group
+	start := time.Now()
+	for _, c := range conns {
+		clients.Go(func() (err error) {
+			for err == nil && time.Since(start) < *gatewayRound {
+				err = l.op(f, c)
+				done.Add(1)
+			}
+			return err
+		})
 	}
-	return c, err
+	err = clients.Wait()
+	return done.Load(), time.Since(start), err
 }
 
-func (c *frontConn) get() error {
-	resp, err := c.request("GET http://" + c.target + "/")
-	if err == nil {
-		_, err = io.CopyN(io.Discard, resp.Body, 1<<10)
-	}
-	return err
+// holdTunnels reports the gateway's peak memory with open tunnels that have each carried 1 MiB.
+func (r gatewayRig) holdTunnels(b *testing.B) {
+	gateway := r.startGateway()
+	tunnels := make([]*frontConn, *gatewayTunnels)
+	r.must("open the tunnels", concurrently(0, len(tunnels), func(_, i int) (err error) {
+		if tunnels[i], err = gateway.tunnel(benchHost(i), bulkPort); err != nil {
+			return err
+		}
+		b.Cleanup(func() { _ = tunnels[i].Close() })
+		return tunnels[i].download()
+	}))
+	r.must("check that every tunnel is still open", concurrently(0, len(tunnels), func(_, i int) error { return tunnels[i].download() }))
+	b.ReportMetric(r.memory(gateway.running).peak, "peak-MiB")
+	b.ReportMetric(0, "ns/op")
 }
 
-func (c *frontConn) download() error {
-	_, err := c.Write([]byte{0})
-	if err == nil {
-		_, err = c.reader.Discard(1 << 20)
+// visitHosts reports the gateway's memory after each quarter of a crawl that sends one request
+// to every host, and opens a tunnel to every tenth.
+func (r gatewayRig) visitHosts(b *testing.B) {
+	gateway := r.startGateway()
+	conns := make([]*frontConn, frontClients)
+	for i := range conns {
+		c, err := gateway.dial()
+		r.must("connect to the gateway", err)
+		b.Cleanup(func() { _ = c.Close() })
+		conns[i] = c
 	}
-	return err
+	quarter := *gatewayHosts / 4
+	for end := quarter; end <= 4*quarter; end += quarter {
+		r.must("visit the hosts", concurrently(end-quarter, end, func(client, i int) error {
+			if err := conns[client].get(benchHost(i)); err != nil || i%10 != 0 {
+				return err
+			}
+			return gateway.getThroughTunnel(benchHost(i))
+		}))
+		b.ReportMetric(r.memory(gateway.running).resident, fmt.Sprintf("MiB-at-%06d", end))
+	}
+	b.ReportMetric(r.memory(gateway.running).peak, "peak-MiB")
+	b.ReportMetric(0, "ns/op")
 }
 
-func (c *frontConn) request(line string) (*http.Response, error) {
-	const login = "YW55OnRva2Vu" // any:token
-	if _, err := io.WriteString(c, line+" HTTP/1.1\r\nHost: "+c.target+"\r\nProxy-Authorization: Basic "+login+"\r\n\r\n"); err != nil {
-		return nil, err
+// concurrently divides the numbers in [from, to) among the clients.
+func concurrently(from, to int, f func(client, i int) error) error {
+	var clients errgroup.Group
+	for client := range frontClients {
+		clients.Go(func() (err error) {
+			for i := from + client; i < to && err == nil; i += frontClients {
+				err = f(client, i)
+			}
+			return err
+		})
 	}
-	resp, err := http.ReadResponse(c.reader, nil)
-	if err == nil && resp.StatusCode != http.StatusOK {
-		err = fmt.Errorf("%s through %s: %s %v", line, c.RemoteAddr(), resp.Status, resp.Header)
-	}
-	return resp, err
+	return clients.Wait()
 }

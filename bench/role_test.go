@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
@@ -38,7 +39,7 @@ func selfCommand(tb testing.TB, role string, args ...string) []string {
 // playRole plays the role that the arguments name; it plays none when played is
 // false.
 func playRole(args []string) (code int, played bool) {
-	if len(args) < 3 || args[1] != roleProxy && args[1] != roleFleet && args[1] != roleCharts {
+	if len(args) < 3 || !slices.Contains([]string{roleProxy, roleFleet, roleCharts, roleGateway}, args[1]) {
 		return 0, false
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
@@ -50,6 +51,8 @@ func playRole(args []string) (code int, played bool) {
 		err = forwardtest.Run(ctx, args[3:])
 	case args[1] == roleCharts:
 		err = runCharts(ctx, args[3:])
+	case args[1] == roleGateway:
+		err = runProfiledGateway(ctx, args[3:])
 	default:
 		err = runFleet(ctx, args[3:])
 	}
