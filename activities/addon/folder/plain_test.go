@@ -123,3 +123,29 @@ func TestRenderEndsWithItsContext(t *testing.T) {
 		}
 	}
 }
+
+func TestEverythingThatMayHoldManifestsIsReportedAsIgnored(t *testing.T) {
+	dir := repository{
+		"app/a.yaml":         configMap("a"),
+		"app/b.YAML":         configMap("b"),
+		"app/json/c.json":    "{}",
+		"app/.hidden/d.yaml": configMap("d"),
+		"app/linked":         "-> ../shared",
+		"app/README.md":      "-> ../missing.md",
+		"shared/e.yaml":      configMap("e"),
+	}.onDisk(t)
+	got, err := folder.Render(t.Context(), os.DirFS(dir), "app")
+	if diff := cmp.Diff([]string{"app/b.YAML", "app/.hidden", "app/json", "app/linked"}, got.Ignored); diff != "" || err != nil {
+		t.Errorf("error %v; ignored (-want +got):\n%s", err, diff)
+	}
+}
+
+func TestAnEncryptedManifestIsRejectedUnlessAnOperatorDecryptsIt(t *testing.T) {
+	for kind, rejected := range map[string]bool{"Secret": true, "SopsSecret": false} {
+		text := "apiVersion: v1\nkind: " + kind + "\nmetadata: {name: a}\nstringData:\n  v: ENC[AES256_GCM,data:AA==,type:str]\n"
+		_, err := folder.Render(t.Context(), fstest.MapFS{"a.yaml": {Data: []byte(text)}}, ".")
+		if (err != nil) != rejected || rejected && !strings.Contains(err.Error(), "a.yaml is encrypted with SOPS") {
+			t.Errorf("%s: the error is %v", kind, err)
+		}
+	}
+}

@@ -75,6 +75,12 @@ func only(a, b *fieldpath.Set) []fieldpath.Path {
 	return out
 }
 
+// pathsOf lists the members of s. Set.All panics if a loop ends early.
+func pathsOf(s *fieldpath.Set) (paths []fieldpath.Path) {
+	s.Iterate(func(path fieldpath.Path) { paths = append(paths, path.Copy()) })
+	return paths
+}
+
 func within(s *fieldpath.Set, path fieldpath.Path) *fieldpath.Set {
 	for _, element := range path {
 		s = s.WithPrefix(element)

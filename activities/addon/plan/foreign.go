@@ -45,8 +45,8 @@ func (s *session) unrendered(t *target, fields *fieldpath.Set) []fieldpath.Path 
 // isCollection reports whether path, with the given fields below it, is a keyed list or open map.
 func isCollection(path fieldpath.Path, below *fieldpath.Set) bool {
 	name := path[len(path)-1].FieldName
-	for child := range below.All() {
-		return child[0].FieldName == nil || name != nil && slices.Contains(openMaps, *name)
+	if children := pathsOf(below); len(children) > 0 && children[0][0].FieldName == nil {
+		return true
 	}
 	return name != nil && slices.Contains(openMaps, *name)
 }

@@ -102,7 +102,7 @@ func keysIn(fields *fieldpath.Set) (keys listKeys) {
 }
 
 func fieldsBelow(list *fieldpath.Set, entry any) *fieldpath.Set {
-	for path := range list.All() {
+	for _, path := range pathsOf(list) {
 		if is(entry, path[0]) {
 			return list.WithPrefix(path[0])
 		}

@@ -43,6 +43,13 @@ func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path
 // which inputs it depends on.
 func IsDigest(set manifest.Set, p Path) bool { return digest.MatchString(p.text(placesOf(set))) }
 
+// IsToken reports whether a and b both have a single word of the same length at p.
+func IsToken(a, b manifest.Set, p Path) bool {
+	_, inA := p.in(placesOf(a))
+	first, second := p.text(placesOf(a)), p.text(placesOf(b))
+	return inA && len(first) == len(second) && word.FindString(first+second) == first+second
+}
+
 // IsTimestamp reports whether the value at p in set is a time, which two quick renders agree on.
 func IsTimestamp(set manifest.Set, p Path) bool { return timestamp.MatchString(p.text(placesOf(set))) }
 

@@ -14,6 +14,9 @@ import (
 // maxTrials bounds the renders spent on finding the integers that may stay exact.
 const maxTrials = 16
 
+// floatDigits is how many decimal digits a float64 preserves.
+const floatDigits = 15
+
 var (
 	// misprinted matches an integer formatted with a float verb.
 	misprinted = regexp.MustCompile(`%![eEfFgG]\(int64=`)
@@ -136,10 +139,12 @@ func sameButSpelling(result *Result, samples []*Result) bool {
 
 // respelled writes all numbers alike, and blanks the checksums that their spelling changes.
 func respelled(text string) string {
-	text = digest.ReplaceAllString(timeless(decoded(text)), "<digest>")
-	text = inexactNumber.ReplaceAllStringFunc(misprintedFloat.ReplaceAllString(text, "$1"), func(number string) string {
-		f, _ := strconv.ParseFloat(number, 64) // out of range is infinity on both sides
-		return strconv.FormatFloat(f, 'f', -1, 64)
-	})
-	return timeless(text) // an expanded number may look like a timestamp, as its exact form does
+	text = digest.ReplaceAllString(decoded(text), "<digest>")
+	return timeless(inexactNumber.ReplaceAllStringFunc(misprintedFloat.ReplaceAllString(text, "$1"), func(number string) string {
+		if f, err := strconv.ParseFloat(number, 64); err == nil && number[0] != '0' {
+			number = strconv.FormatFloat(f, 'f', -1, 64)
+		}
+		digits := min(len(number), floatDigits)
+		return number[:digits] + strings.Repeat("#", len(number)-digits)
+	}))
 }

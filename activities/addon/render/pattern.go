@@ -17,14 +17,14 @@ import (
 const MaxSamples = 10
 
 var (
-	base64Token = regexp.MustCompile(`[A-Za-z0-9+/]{8,}={0,2}`)
+	base64Token = regexp.MustCompile(`[A-Za-z0-9+/]{6,}={0,2}`)
 	largeNumber = regexp.MustCompile(`\d{7}|\de\+\d\d`)
 	pemBlock    = regexp.MustCompile(`-----BEGIN ([A-Z ]+)-----[^-]*-----END [A-Z ]+-----`)
 	word        = regexp.MustCompile(`[\pL\d]{3,}`)
 	// digest matches a hash, which hides what it was computed from.
 	digest = regexp.MustCompile(`\b[0-9a-f]{32,}\b|\$2[aby]\$`)
 	// timestamp matches the usual formats of `now`, whose leading digits only look fixed.
-	timestamp = regexp.MustCompile(`\d{4}[-/.]?\d\d[-/.]?\d\d[T _-]?\d\d[:.-]?\d\d[:.-]?\d\d(\.\d+)?( ?[+-]\d{4} \w+( m=\+[\d.]+)?)?` +
+	timestamp = regexp.MustCompile(`20\d\d[-/.]?\d\d[-/.]?\d\d[T _-]?\d\d[:.-]?\d\d[:.-]?\d\d(\.\d+)?( ?[+-]\d{4} \w+( m=\+[\d.]+)?)?` +
 		`|\b1[5-9]\d{8}(\d{3}){0,3}\b|\b(Mon|Tue|Wed|Thu|Fri|Sat|Sun)[\w ,-]+\d\d:\d\d:\d\d`)
 )
 

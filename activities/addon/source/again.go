@@ -99,15 +99,22 @@ func (c *carrier) sample(ctx context.Context) error {
 
 // doubts returns the random values that may depend on an input that changed.
 func (c *carrier) doubts(ctx context.Context, random []render.Path) ([]render.Path, error) {
-	doubts := render.Uncertain(c.stored, c.samples, random)
+	sameLookups := slices.Equal(c.base.Answers, c.out.Answers)
+	uncertain := func() []render.Path {
+		// The API list changes often, and a plain password does not depend on it.
+		return slices.DeleteFunc(render.Uncertain(c.stored, c.samples, random), func(p render.Path) bool {
+			return sameLookups && render.IsToken(c.stored, c.samples[0], p)
+		})
+	}
+	doubts := uncertain()
 	for len(doubts) > 0 && len(c.samples) < render.MaxSamples {
 		if err := c.sample(ctx); err != nil {
 			return nil, err
 		}
-		doubts = render.Uncertain(c.stored, c.samples, random)
+		doubts = uncertain()
 	}
 	for _, p := range without(random, doubts) {
-		if !slices.Equal(c.base.Answers, c.out.Answers) && !p.Hook && !isAnnotation(p) && render.IsDigest(c.samples[0], p) {
+		if !sameLookups && !p.Hook && !isAnnotation(p) && render.IsDigest(c.samples[0], p) {
 			doubts = append(doubts, p)
 		}
 	}
