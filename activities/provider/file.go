@@ -12,7 +12,6 @@ import (
 	"strings"
 
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/apimachinery/pkg/util/validation"
 	kjson "sigs.k8s.io/json"
 	"sigs.k8s.io/yaml"
 )
@@ -78,9 +77,6 @@ func parseEntry(fields map[string]json.RawMessage, types []string) (entry, error
 	var e entry
 	if err := text(fields, "name", &e.Name); err != nil {
 		return e, err
-	}
-	if problems := validation.IsDNS1123Label(e.Name); len(problems) > 0 {
-		return e, fmt.Errorf("name %q: %s", e.Name, strings.Join(problems, "; "))
 	}
 	if slices.Contains(reservedNames, e.Name) {
 		return e, fmt.Errorf("name %q is reserved for a sweep: choose another one", e.Name)

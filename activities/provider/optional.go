@@ -1,6 +1,9 @@
 package provider
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // AsyncCreator is implemented by providers whose create operations can outlive
 // the call that started them.
@@ -17,6 +20,21 @@ type AsyncCreator interface {
 type Retainer interface {
 	// DeleteRetaining is like Delete, but retains what the next instance reuses.
 	DeleteRetaining(ctx context.Context, id ID) error
+}
+
+// Reclaimer is implemented by providers whose resources can lose both their instance and
+// their Proxy, such as a static address.
+type Reclaimer interface {
+	// Leftovers lists this cluster's resources that no instance uses.
+	Leftovers(ctx context.Context) ([]Leftover, error)
+	// Reclaim deletes a leftover. It succeeds if the resource is gone, and fails if it is in use.
+	Reclaim(ctx context.Context, id ID) error
+}
+
+// Leftover is an unused resource. It has the name of the instance that it was created for.
+type Leftover struct {
+	ID
+	CreatedAt time.Time
 }
 
 // Field is a field of the Proxy spec that only some providers use.
@@ -49,6 +67,18 @@ func As[T any](p Provider) (T, bool) {
 	}
 	return outer, ok
 }
+
+type settledKey struct{}
+
+// WithSettled returns a context for a Create or Delete whose caller knows the outcome of every
+// earlier Create of the instance.
+func WithSettled(ctx context.Context) context.Context {
+	return context.WithValue(ctx, settledKey{}, true)
+}
+
+// Settled reports whether ctx is from WithSettled. An AsyncCreator then need not search for
+// unfinished operations.
+func Settled(ctx context.Context) bool { return ctx.Value(settledKey{}) != nil }
 
 type progressKey struct{}
 

@@ -103,8 +103,10 @@ type Instance struct {
 	// Message optionally explains State.
 	Message string
 	// Host and Port are the proxy's address. They are set when it is Running.
-	Host      string
-	Port      int32
+	Host string
+	Port int32
+	// ExitIP is the address that targets see, if it is known and differs from Host.
+	ExitIP    string
 	CreatedAt time.Time
 }
 

@@ -226,6 +226,9 @@ func (r *Registry) build(content string) (providers map[string]registered, chang
 		if err != nil {
 			return nil, false, fmt.Errorf("provider %q: %w", e.Name, err)
 		}
+		if label := LabelValue(e.Name); label != e.Name {
+			r.log.Warn("the provider's name is not a DNS label, so a derived name is used where needed", "provider", e.Name, "label", label, "providerHealth", ObjectName(e.Name))
+		}
 		providers[e.Name] = registered{entry: e, provider: p}
 		changed = true
 	}

@@ -111,7 +111,6 @@ func TestLoadRefuses(t *testing.T) {
 		"a key given twice":           {"providers: []\nproviders: []\n", "already set"},
 		"an entry without a name":     {"providers: [{type: process}]", "entry 1: name is missing"},
 		"an entry without a type":     {"providers: [{name: a}]", `provider "a" (entry 1): type is missing`},
-		"a name that is no label":     {"providers: [{name: A_b, type: process}]", "lowercase"},
 		"a name that is no text":      {"providers: [{name: 1, type: process}]", "name must be a string, not 1"},
 		"a name that a sweep has":     {"providers: [{name: objects, type: process}]", "reserved for a sweep"},
 		"an unknown type":             {"providers: [{name: a, type: ec2}]", `unknown type "ec2": the types are kubernetes, process`},

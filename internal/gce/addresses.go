@@ -12,6 +12,8 @@ type address struct {
 	Address  string   `json:"address,omitempty"`
 	Status   string   `json:"status"`
 	Users    []string `json:"users,omitempty"`
+
+	CreationTimestamp string `json:"creationTimestamp"`
 }
 
 func (e *Emulator) insertAddress(r *request) any {
@@ -23,6 +25,7 @@ func (e *Emulator) insertAddress(r *request) any {
 		return invalid("resource.name", a.Name, "Must match "+namePattern.String())
 	}
 	a.SelfLink, a.Region, a.Status = r.link("addresses"), r.scope, "RESERVING"
+	a.CreationTimestamp = timestamp()
 	if e.addresses[a.SelfLink] != nil {
 		return reject(http.StatusConflict, "alreadyExists", describe(a.SelfLink, "already exists"))
 	}

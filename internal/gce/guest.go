@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -42,20 +43,31 @@ func (e *Emulator) boot(vm *instance) *errorDetail {
 		external.NatIP = cmp.Or(external.NatIP, loopbackAddress())
 		ip = external.NatIP
 	}
-	userData, port := cmp.Or(vm.metadata()["user-data"], vm.metadata()["startup-script"]), "3128"
-	if match := portLine.FindStringSubmatch(userData); match != nil {
-		port = match[1]
-	}
-	listener, err := net.Listen("tcp", net.JoinHostPort(ip, port))
-	if err != nil {
+	if err := e.startGuest(vm, ip, nic.NetworkIP); err != nil {
 		return &errorDetail{Code: "INTERNAL_ERROR", Message: err.Error()}
 	}
-	vm.guest = &http.Server{Handler: requireLogin(userData, forwardProxy(ip)), ReadHeaderTimeout: time.Minute}
-	e.workers.Go(func() { _ = vm.guest.Serve(listener) }) // Returns on powerOff.
 	if vm.static != nil {
 		vm.static.Status, vm.static.Users = "IN_USE", []string{vm.SelfLink}
 	}
 	vm.Status = "RUNNING"
+	return nil
+}
+
+// startGuest serves a proxy on both addresses. Its requests come from exit.
+func (e *Emulator) startGuest(vm *instance, exit, internal string) error {
+	userData, port := cmp.Or(vm.metadata()["user-data"], vm.metadata()["startup-script"]), "3128"
+	if match := portLine.FindStringSubmatch(userData); match != nil {
+		port = match[1]
+	}
+	vm.guest = &http.Server{Handler: requireLogin(userData, forwardProxy(exit)), ReadHeaderTimeout: time.Minute}
+	for _, ip := range slices.Compact([]string{exit, internal}) {
+		listener, err := net.Listen("tcp", net.JoinHostPort(ip, port))
+		if err != nil {
+			vm.powerOff()
+			return err
+		}
+		e.workers.Go(func() { _ = vm.guest.Serve(listener) }) // Returns on powerOff.
+	}
 	return nil
 }
 

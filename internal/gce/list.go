@@ -29,6 +29,7 @@ type list[T any] struct {
 
 type scopedList struct {
 	Instances []*instance  `json:"instances,omitempty"`
+	Addresses []*address   `json:"addresses,omitempty"`
 	Warning   *errorDetail `json:"warning,omitempty"`
 }
 
@@ -50,6 +51,19 @@ func (e *Emulator) listInstances(r *request) any {
 			reply.Unreachables = append(reply.Unreachables, "zones/"+zone)
 			reply.Items["zones/"+zone] = scopedList{Warning: &errorDetail{Code: "UNREACHABLE", Message: "The zone is unavailable."}}
 		}
+	}
+	return reply
+}
+
+func (e *Emulator) listAddresses(r *request) any {
+	addresses, next, failure := paginate(r, sorted(e.addresses))
+	if failure != nil {
+		return failure
+	}
+	reply := list[map[string]scopedList]{NextPageToken: next, Items: map[string]scopedList{}}
+	for _, a := range addresses {
+		scope := strings.TrimPrefix(a.Region, linkPrefix)
+		reply.Items[scope] = scopedList{Addresses: append(reply.Items[scope].Addresses, a)}
 	}
 	return reply
 }
@@ -103,6 +117,8 @@ func (vm *instance) field(name string) (string, bool) {
 	}
 	return vm.SelfLink, name == "selfLink"
 }
+
+func (a *address) field(name string) (string, bool) { return a.SelfLink, name == "selfLink" }
 
 func (op *operation) field(name string) (string, bool) {
 	if name == "targetLink" {

@@ -60,6 +60,7 @@ func (e *Emulator) routes() http.Handler {
 	route("instances.aggregatedList", "GET", "aggregated/instances", e.listInstances)
 	route("addresses.insert", "POST", "regions/{region}/addresses", e.insertAddress)
 	route("addresses.delete", "DELETE", "regions/{region}/addresses/{name}", e.deleteAddress)
+	route("addresses.aggregatedList", "GET", "aggregated/addresses", e.listAddresses)
 	route("addresses.get", "GET", "regions/{region}/addresses/{name}", e.getAddress)
 	route("zoneOperations.get", "GET", "zones/{zone}/operations/{name}", e.getOperation)
 	route("zoneOperations.list", "GET", "zones/{zone}/operations", e.listOperations)

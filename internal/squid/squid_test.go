@@ -2,6 +2,7 @@ package squid_test
 
 import (
 	"errors"
+	"net"
 	"net/http"
 	"net/url"
 	"os"
@@ -41,7 +42,7 @@ func TestSquidAdmitsOnlyAllowedClients(t *testing.T) {
 	} {
 		t.Run(cidrs, func(t *testing.T) {
 			t.Parallel()
-			address := start(t, squid.Access{AllowedClients: strings.Fields(cidrs)})
+			address := start(t, squid.Access{AllowedClients: strings.Fields(cidrs)}, os.DevNull)
 			client := &http.Client{Transport: &http.Transport{Proxy: http.ProxyURL(&url.URL{Scheme: "http", Host: address})}}
 			eventually.Until(t, "Squid replies", func() bool {
 				resp, err := client.Get("http://" + address)
@@ -57,7 +58,61 @@ func TestSquidAdmitsOnlyAllowedClients(t *testing.T) {
 	}
 }
 
-func start(t *testing.T, access squid.Access) (address string) {
+func TestSquidLogsRequestsButNotTCPProbes(t *testing.T) {
+	t.Parallel()
+	file, err := os.CreateTemp("", "access.log") // Squid's user cannot enter t.TempDir.
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = os.Remove(file.Name()) })
+	if err := errors.Join(file.Chmod(0o666), file.Close()); err != nil {
+		t.Fatal(err)
+	}
+	if os.Getuid() == 0 { // fs.protected_regular forbids writing to another user's file in /tmp.
+		_ = exec.Command("chown", "proxy", file.Name()).Run()
+	}
+	address := start(t, squid.Access{}, file.Name())
+	eventually.Until(t, "a TCP probe passes", func() bool {
+		conn, err := net.Dial("tcp", address)
+		return err == nil && conn.Close() == nil
+	})
+	client := &http.Client{Transport: &http.Transport{Proxy: http.ProxyURL(&url.URL{Scheme: "http", Host: address})}}
+	resp, err := client.Get("http://" + address + "/page")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_ = resp.Body.Close()
+	var log []byte
+	eventually.Until(t, "the request is logged", func() bool {
+		log, _ = os.ReadFile(file.Name())
+		return strings.Contains(string(log), "/page")
+	})
+	if strings.Count(string(log), "\n") != 1 {
+		t.Errorf("the access log is:\n%s", log)
+	}
+}
+
+func TestInstallScriptRetriesTheGuestAgent(t *testing.T) {
+	t.Parallel()
+	script, err := squid.UserData(provider.Request{}, squid.Access{}, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	root := t.TempDir()
+	// The mirror fails twice. Squid is already in the image.
+	const guest = `cd "$0"; mkdir -p dev/virtio-ports usr/sbin; touch dev/virtio-ports/org.qemu.guest_agent.0; cp /bin/sh usr/sbin/squid
+sleep() { :; }; systemctl() { echo "$@"; }
+apt() { [ "$1" = update ] || [ "$attempt" -gt 2 ] || return 100; [ "$1" = update ] || cp /bin/sh usr/sbin/qemu-ga; }
+`
+	relocated := strings.NewReplacer(" /etc/", " etc/", " /dev/", " dev/", " /usr/", " usr/", "apt-get", "apt").Replace(string(script))
+	out, err := exec.Command("sh", "-c", guest+relocated, root).CombinedOutput()
+	_, missing := os.Stat(root + "/usr/sbin/qemu-ga")
+	if want := "enable squid\nrestart squid\nstart qemu-guest-agent\n"; err != nil || missing != nil || string(out) != want {
+		t.Errorf("the script ended with %v, %v and ran:\n%s", err, missing, out)
+	}
+}
+
+func start(t *testing.T, access squid.Access, accessLog string) (address string) {
 	reserved, err := ports.Reserve(1)
 	if err != nil {
 		t.Fatal(err)
@@ -69,7 +124,7 @@ func start(t *testing.T, access squid.Access) (address string) {
 		t.Fatal(err)
 	}
 	// Squid drops its privileges and could not reopen the test's output.
-	conf = strings.NewReplacer("http_port 0", "http_port 127.0.0.1:"+port, "/dev/stdout", os.DevNull, "/dev/stderr", os.DevNull).Replace(conf)
+	conf = strings.NewReplacer("http_port 0", "http_port 127.0.0.1:"+port, "/dev/stdout", accessLog, "/dev/stderr", os.DevNull).Replace(conf)
 	file := t.TempDir() + "/squid.conf"
 	if err := os.WriteFile(file, []byte(conf), 0o600); err != nil {
 		t.Fatal(err)

@@ -39,7 +39,7 @@ func runGCPExample(t *testing.T, s *stack) {
 	expectVMs(0)
 }
 
-// createAndReplaceVM applies a VM example, uses it, changes its cloud-init Secret,
+// createAndReplaceVM applies a VM example, uses it, changes its Secret,
 // and uses the replacement.
 func (s *stack) createAndReplaceVM(kind, echo string) {
 	s.t.Helper()
@@ -47,7 +47,8 @@ func (s *stack) createAndReplaceVM(kind, echo string) {
 	s.kubectl("apply", "-f", example)
 	s.useVM(kind, echo)
 	first := s.vmIncarnation(kind)
-	s.apply(example, "cache deny all", "cache deny all # changed")
+	setting := map[string]string{"gcp": "change-this-password", "kvm": "cache deny all"}[kind]
+	s.apply(example, setting, setting+map[string]string{"gcp": "-2", "kvm": " # changed"}[kind])
 	eventually.Within(s.t, "the VM is replaced", 5*time.Minute, func() bool { return s.vmIncarnation(kind) != first })
 	s.useVM(kind, echo)
 }

@@ -8,6 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
 )
@@ -18,9 +19,10 @@ const (
 	ManagedBy      = "fairlead"
 )
 
-// Ensure returns the named object. It creates a missing one and adopts an
+// Ensure returns the object of the named provider. It creates a missing one and adopts an
 // unlabelled one.
 func Ensure(ctx context.Context, c client.Client, name string) (*crawl.ProviderHealth, error) {
+	name = provider.ObjectName(name)
 	h := &crawl.ProviderHealth{}
 	err := c.Get(ctx, client.ObjectKey{Name: name}, h)
 	switch {

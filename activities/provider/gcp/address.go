@@ -2,13 +2,20 @@ package gcp
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net/http"
+	"path"
 	"strings"
+	"time"
 
 	"cloud.google.com/go/compute/apiv1/computepb"
 
 	"example.com/fairlead/activities/provider"
 )
+
+// deniedRetry keeps a role without compute.addresses.list from causing a warning in every sweep.
+const deniedRetry = time.Hour
 
 // addressDescription marks the addresses that this cluster reserved. Labels would
 // need a second request, and a crash in between would leak the address.
@@ -63,10 +70,16 @@ func (b *backend) insertAddress(ctx context.Context, t target, req provider.Requ
 // releaseAddress waits until the instance has detached from its static address,
 // if it has one, and deletes the address.
 func (b *backend) releaseAddress(ctx context.Context, t target) error {
-	return ignoreAbsent(poll(ctx, "the release of address "+t.name, func() (bool, error) {
-		if history, err := b.addressInserts(ctx, t); err != nil || history.pending() != nil {
-			return false, err
+	history, err := b.addressInserts(ctx, t)
+	if op := history.pending(); op != nil {
+		if err = b.awaitInsert(ctx, t, op); errors.Is(err, provider.ErrInsertFailed) {
+			err = nil
 		}
+	}
+	if err != nil {
+		return ignoreAbsent(err)
+	}
+	return ignoreAbsent(poll(ctx, "the release of address "+t.name, func() (bool, error) {
 		address, err := b.getAddress(ctx, t)
 		if err != nil || address.GetDescription() != b.addressDescription() || usedElsewhere(address, t) {
 			return true, err
@@ -80,6 +93,39 @@ func (b *backend) releaseAddress(ctx context.Context, t target) error {
 		}
 		return true, b.await(ctx, t, op.Proto())
 	}))
+}
+
+// Leftovers lists this cluster's static addresses that no instance uses. Their place is
+// "project/region".
+func (b *backend) Leftovers(ctx context.Context) ([]provider.Leftover, error) {
+	if time.Since(time.Unix(b.addressesDenied.Load(), 0)) < deniedRetry {
+		return nil, nil
+	}
+	var unused []provider.Leftover
+	project := b.settings.Project
+	for region, err := range b.addresses.AggregatedList(ctx, &computepb.AggregatedListAddressesRequest{Project: project, MaxResults: new(pageSize)}).All() {
+		if asAPIError(err).status == http.StatusForbidden && !hasCode(err, rateLimitCodes) {
+			b.addressesDenied.Store(time.Now().Unix())
+			return nil, fmt.Errorf("grant compute.addresses.list to find leaked static addresses: %w", classify("project "+project, err))
+		}
+		if err != nil {
+			return nil, classify("project "+project, err)
+		}
+		for _, a := range region.Value.GetAddresses() {
+			if a.GetDescription() == b.addressDescription() && a.GetStatus() == "RESERVED" && strings.HasPrefix(a.GetName(), provider.NamePrefix) {
+				created, _ := time.Parse(time.RFC3339, a.GetCreationTimestamp()) // Zero is never old enough.
+				unused = append(unused, provider.Leftover{ID: provider.ID{Place: project + "/" + path.Base(a.GetRegion()), Name: a.GetName()}, CreatedAt: created})
+			}
+		}
+	}
+	return unused, nil
+}
+
+// Reclaim starts releasing an address. Compute Engine refuses if it is in use.
+func (b *backend) Reclaim(ctx context.Context, id provider.ID) error {
+	project, region, _ := strings.Cut(id.Place, "/")
+	_, err := b.addresses.Delete(ctx, &computepb.DeleteAddressRequest{Project: project, Region: region, Address: id.Name})
+	return classify(region, ignoreAbsent(err))
 }
 
 func (b *backend) getAddress(ctx context.Context, t target) (*computepb.Address, error) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"net/http"
 	"os"
@@ -11,6 +12,9 @@ import (
 	"time"
 
 	compute "cloud.google.com/go/compute/apiv1"
+	"go.opentelemetry.io/contrib/instrumentation/net/http/otelhttp"
+	"go.opentelemetry.io/otel/propagation"
+	"go.opentelemetry.io/otel/trace"
 	"golang.org/x/oauth2"
 	"golang.org/x/oauth2/google"
 	"golang.org/x/sync/semaphore"
@@ -93,7 +97,11 @@ func newTransport(s settings) *transport {
 		// All requests share one connection. Without pings, it is reused after it has died.
 		HTTP2: &http.HTTP2Config{SendPingTimeout: requestTimeout},
 	}
-	return &transport{base: base, keyFile: s.CredentialsFile, limiter: limiter}
+	// Trace headers are not sent, and requests outside a trace are not recorded.
+	traced := otelhttp.NewTransport(base, otelhttp.WithPropagators(propagation.NewCompositeTextMapPropagator()),
+		otelhttp.WithFilter(func(r *http.Request) bool { return trace.SpanFromContext(r.Context()).IsRecording() }),
+		otelhttp.WithSpanNameFormatter(func(_ string, r *http.Request) string { return "gcp " + r.Method }))
+	return &transport{base: traced, keyFile: s.CredentialsFile, limiter: limiter}
 }
 
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
@@ -110,11 +118,19 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	req = req.Clone(ctx)
 	token.SetAuthHeader(req)
+	start := time.Now()
 	resp, err := t.base.RoundTrip(req)
-	if err == nil && resp.StatusCode == http.StatusUnauthorized {
+	// Bodies are not logged, because they contain user data.
+	call := []any{"method", req.Method, "url", req.URL.RequestURI(), "duration", time.Since(start)}
+	if err != nil {
+		slog.DebugContext(ctx, "gcp call", append(call, "error", err)...)
+		return nil, err
+	}
+	slog.DebugContext(ctx, "gcp call", append(call, "status", resp.StatusCode)...)
+	if resp.StatusCode == http.StatusUnauthorized {
 		t.cached.CompareAndSwap(token, nil)
 	}
-	return resp, err
+	return resp, nil
 }
 
 func (t *transport) token(ctx context.Context) (*oauth2.Token, error) {

@@ -3,6 +3,7 @@ package gcp
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"cloud.google.com/go/compute/apiv1/computepb"
 
@@ -27,7 +28,10 @@ func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
 		return err
 	}
 	defer release()
-	_, err = b.instanceInserts(ctx, t)
+	// A missing project is also a 404, but does not name the instance.
+	if _, err = b.getInstance(ctx, t); hasCode(err, notFoundCodes) && strings.Contains(asAPIError(err).message, t.name) {
+		return nil
+	}
 	return classify(t.zone, err)
 }
 
@@ -46,10 +50,10 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 		return provider.Instance{}, err
 	}
 	defer release()
-	vm, err := b.ensureInstance(ctx, t, req)
+	vm, err := b.ensureInstance(ctx, t, req, provider.Settled(ctx))
 	if err == nil && vm.GetStatus() != "RUNNING" {
-		// An insert may have started after the operations were listed.
-		vm, err = b.ensureInstance(ctx, t, req)
+		// Another insert may have started in the meantime.
+		vm, err = b.ensureInstance(ctx, t, req, false)
 	}
 	if hasCode(err, stockoutCodes) {
 		b.stockouts.Set(poolOf(req), asAPIError(err).Error(), b.settings.stockoutCooldown())
@@ -63,10 +67,13 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 	return b.observe(t.project, vm), nil
 }
 
-func (b *backend) ensureInstance(ctx context.Context, t target, req provider.Request) (*computepb.Instance, error) {
-	history, err := b.instanceInserts(ctx, t)
-	if err != nil {
-		return nil, err
+// ensureInstance looks for an earlier insert unless settled says that there is none.
+func (b *backend) ensureInstance(ctx context.Context, t target, req provider.Request, settled bool) (vm *computepb.Instance, err error) {
+	var history inserts
+	if !settled {
+		if history, err = b.instanceInserts(ctx, t); err != nil {
+			return nil, err
+		}
 	}
 	// An instance is visible while it is being inserted, and disappears if that fails.
 	if op := history.pending(); op != nil {
@@ -80,7 +87,7 @@ func (b *backend) ensureInstance(ctx context.Context, t target, req provider.Req
 	if err := b.insertInstance(ctx, t, req, history); err != nil {
 		return nil, err
 	}
-	vm, err := b.getInstance(ctx, t)
+	vm, err = b.getInstance(ctx, t)
 	if absent(err) {
 		return nil, fmt.Errorf("%w: the instance was deleted immediately: %w", provider.ErrInsertFailed, provider.ErrTransient)
 	}

@@ -62,8 +62,8 @@ func (b *backend) metadata(req provider.Request) ([]*computepb.Items, error) {
 	}
 	items := []*computepb.Items{{Key: new(metadataName), Value: &req.Owner.Name}}
 	key, value := "user-data", string(data)
-	if req.UserData == nil && strings.Contains(spec.Image, "debian-cloud/") {
-		key = "startup-script" // Google's Debian images do not include cloud-init.
+	if req.UserData == nil {
+		key = "startup-script" // Every image has the guest environment, but not all have cloud-init.
 	}
 	if !utf8.Valid(data) { // for example, gzip
 		value = base64.StdEncoding.EncodeToString(data)

@@ -13,6 +13,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -38,6 +39,7 @@ type settings struct {
 	Project           string           `json:"project"`
 	CredentialsFile   string           `json:"credentialsFile"`
 	Endpoint          string           `json:"endpoint"`
+	InternalAddress   bool             `json:"internalAddress"`
 	RequestsPerSecond float64          `json:"requestsPerSecond"`
 	StockoutCooldown  *metav1.Duration `json:"stockoutCooldown"`
 	AllowedClients    []string         `json:"allowedClients"`
@@ -51,10 +53,13 @@ type backend struct {
 	clusterID string
 	// stockouts maps a capacityPool to the message of its recent stockout.
 	stockouts *cache.Expiring
+	// addressesDenied is when listing addresses was last denied, in Unix seconds.
+	addressesDenied atomic.Int64
 }
 
 var (
 	_ provider.AsyncCreator = (*backend)(nil)
+	_ provider.Reclaimer    = (*backend)(nil)
 	_ provider.Retainer     = (*backend)(nil)
 )
 
@@ -73,7 +78,7 @@ func Builder(clusterID string) provider.Builder {
 		if err != nil {
 			return nil, fmt.Errorf("create the Compute Engine client: %w", err)
 		}
-		return &backend{clients: c, settings: s, name: name, clusterID: clusterID, stockouts: cache.NewExpiring()}, nil
+		return &backend{clients: c, settings: s, name: provider.LabelValue(name), clusterID: clusterID, stockouts: cache.NewExpiring()}, nil
 	}
 }
 

@@ -89,6 +89,9 @@ func (b *backend) observe(project string, vm *computepb.Instance) provider.Insta
 	}
 	if inst.State, inst.Message = state(vm); inst.State == provider.Running {
 		inst.Host, inst.Port = ipAddress(vm), int32(port)
+		if internal := vm.NetworkInterfaces[0].GetNetworkIP(); b.settings.InternalAddress && internal != inst.Host {
+			inst.Host, inst.ExitIP = internal, inst.Host
+		}
 	}
 	return inst
 }

@@ -22,7 +22,8 @@ const (
 
 // inserts are the insert operations that Compute Engine remembers for one
 // resource name. They are how a retry, on any worker, finds an insert whose reply
-// was lost.
+// was lost. Filtered lists have a quota that cannot be raised and that grows
+// tighter with the operations in a zone, so they are read only in that case.
 type inserts []*computepb.Operation
 
 // CreatePending reports whether an insert of the instance is unfinished.
@@ -42,6 +43,9 @@ func (b *backend) instanceInserts(ctx context.Context, t target) (inserts, error
 }
 
 func (b *backend) addressInserts(ctx context.Context, t target) (inserts, error) {
+	if provider.Settled(ctx) {
+		return nil, nil
+	}
 	return collectInserts(b.regionOperations.List(ctx, &computepb.ListRegionOperationsRequest{
 		Project: t.project, Region: t.region(), Filter: new(`targetLink eq ".*/addresses/` + t.name + `"`),
 	}))

@@ -115,7 +115,7 @@ func New(o Options) (*Provider, error) {
 		return nil, fmt.Errorf("kubernetes.namespace %q: %s", o.Namespace, strings.Join(problems, "; "))
 	}
 	return &Provider{
-		name: o.Name, settings: o.Settings, pods: o.Pods, clusterID: o.ClusterID, client: o.Client,
+		name: provider.LabelValue(o.Name), settings: o.Settings, pods: o.Pods, clusterID: o.ClusterID, client: o.Client,
 		cluster: &cluster{client: o.Client, foreign: o.Kubeconfig != ""},
 	}, nil
 }

@@ -62,6 +62,8 @@ func (p *Provider) pod(req provider.Request) (*corev1.Pod, error) {
 		},
 	}
 	pod.Annotations[annotationConf] = conf
+	// The cluster autoscaler does not evict pods of an unknown controller, which would pin their node.
+	pod.Annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"] = "true"
 	for _, name := range p.pods.ImagePullSecrets {
 		pod.Spec.ImagePullSecrets = append(pod.Spec.ImagePullSecrets, corev1.LocalObjectReference{Name: name})
 	}

@@ -96,7 +96,7 @@ func (h *hostSettings) handshake(c *conn, tcp net.Conn, config *ssh.ClientConfig
 	go c.keepalive(client)
 	socket, err := client.Dial("unix", h.Socket)
 	if err == nil {
-		c.libvirt = libvirt.NewWithDialer(dialers.NewAlreadyConnected(&framedConn{Conn: socket, reader: bufio.NewReader(socket), fail: c.close}))
+		c.libvirt = libvirt.NewWithDialer(dialers.NewAlreadyConnected(&framedConn{Conn: socket, reader: bufio.NewReader(socket), fail: c.close, calls: newCallLog(h.Name)}))
 		err = c.libvirt.ConnectToURI(libvirt.QEMUSystem)
 	}
 	if err != nil {
@@ -139,6 +139,12 @@ type framedConn struct {
 	reader    *bufio.Reader
 	remaining int // bytes of the current packet
 	fail      func(error)
+	calls     *callLog
+}
+
+func (c *framedConn) Write(p []byte) (int, error) {
+	c.calls.sent(p)
+	return c.Conn.Write(p)
 }
 
 func (c *framedConn) Read(p []byte) (n int, err error) {
@@ -157,6 +163,9 @@ func (c *framedConn) Read(p []byte) (n int, err error) {
 			return 0, fmt.Errorf("invalid packet length %d", length)
 		}
 		c.remaining = int(length)
+		if header, err := c.reader.Peek(minPacket); err == nil {
+			c.calls.received(header)
+		}
 	}
 	n, err = c.reader.Read(p[:min(len(p), c.remaining)])
 	c.remaining -= n

@@ -104,9 +104,9 @@ func (d domain) definition(h *host, spec crawl.KVMSettings, poolDir string) (str
 	}
 	if spec.Firmware != "bios" {
 		def.OS.Firmware = "efi"
-		def.OS.FirmwareInfo = &libvirtxml.DomainOSFirmwareInfo{Features: []libvirtxml.DomainOSFirmwareFeature{
-			{Name: "secure-boot", Enabled: "no"}, {Name: "enrolled-keys", Enabled: "no"},
-		}}
+		// Without enrolled keys, Secure Boot is off. Also requiring secure-boot=no would exclude the
+		// ordinary firmware on some hosts, and select one for confidential VMs.
+		def.OS.FirmwareInfo = &libvirtxml.DomainOSFirmwareInfo{Features: []libvirtxml.DomainOSFirmwareFeature{{Name: "enrolled-keys", Enabled: "no"}}}
 	}
 	return def.Marshal()
 }
