@@ -8,6 +8,7 @@ import (
 	"time"
 
 	temporalclient "go.temporal.io/sdk/client"
+	"go.temporal.io/sdk/interceptor"
 	"google.golang.org/grpc"
 
 	"example.com/fairlead/api/crawl/ref"
@@ -74,7 +75,7 @@ func BenchmarkFleetDay(b *testing.B) {
 }
 
 // countHeartbeats counts the heartbeats of activities that reach Temporal.
-func (w *world) countHeartbeats() *atomic.Int64 {
+func (w *world) countHeartbeats(interceptors ...interceptor.ClientInterceptor) *atomic.Int64 {
 	w.tb.Helper()
 	var beats atomic.Int64
 	count := func(ctx context.Context, method string, req, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, o ...grpc.CallOption) error {
@@ -84,6 +85,7 @@ func (w *world) countHeartbeats() *atomic.Int64 {
 		return invoke(ctx, method, req, reply, cc, o...)
 	}
 	w.temporal = localtest.DialTemporal(w.tb, w.temporalAddress, w.temporalNamespace, func(o *temporalclient.Options) {
+		o.Interceptors = interceptors
 		o.ConnectionOptions.DialOptions = []grpc.DialOption{grpc.WithChainUnaryInterceptor(count)}
 	})
 	return &beats

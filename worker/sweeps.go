@@ -8,6 +8,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/object"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/sweep"
 	"example.com/fairlead/temporal/wire"
@@ -44,6 +45,7 @@ func registerSweep(w sdkworker.Worker, o Options, name string, p provider.Provid
 		Name: name, Type: o.Providers.Type(name), Provider: p,
 		Cache: o.Sweeps.Cache, Live: o.Kubernetes, Workflows: o.Sweeps.Workflows,
 		Cluster: o.Cluster, Orphans: o.Sweeps.Orphans, Checks: o.Sweeps.Checks, Metrics: o.Sweeps.Metrics, Log: o.Log,
+		OfferTurn: (&object.Activities{Client: o.Kubernetes, Cache: o.Sweeps.Cache, Providers: o.Providers}).OfferTurn,
 	}
 	register(w, wire.ActivitySweep, acts.Sweep)
 	register(w, wire.ActivityDeleteOrphan, acts.DeleteOrphan)

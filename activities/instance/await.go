@@ -46,6 +46,12 @@ func (a *Activities) Vanish(ctx context.Context, in wire.InstanceInput) (wire.In
 }
 
 func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
+	// Listing operations is costly, and pointless while the instance exists.
+	if _, async := provider.As[provider.AsyncCreator](a.Provider); async && !in.Settled {
+		if inst, err := a.find(ctx, in); err == nil {
+			return stillThere(ctx, in, inst)
+		}
+	}
 	for range 2 {
 		// Check operations first: one that finishes in between is then visible to Get.
 		if pending, err := a.createPending(ctx, in); err != nil {
@@ -75,7 +81,7 @@ func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wi
 }
 
 func (a *Activities) createPending(ctx context.Context, in wire.InstanceInput) (bool, error) {
-	if async, ok := provider.As[provider.AsyncCreator](a.Provider); ok {
+	if async, ok := provider.As[provider.AsyncCreator](a.Provider); ok && !in.Settled {
 		return async.CreatePending(ctx, id(in.Entry))
 	}
 	return false, nil

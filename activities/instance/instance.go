@@ -74,6 +74,9 @@ func (a *Activities) Create(ctx context.Context, in wire.InstanceInput) (wire.In
 			return wire.Instance{}, fmt.Errorf("prepare instance %s: %w", in.Entry.Name, err)
 		}
 	}
+	if in.Settled && attempt(ctx) == 1 {
+		call = provider.WithSettled(call)
+	}
 	inst, err := a.Provider.Create(call, req)
 	if err != nil {
 		return wire.Instance{}, fmt.Errorf("create instance %s: %w", in.Entry.Name, err)
@@ -185,6 +188,9 @@ func (a *Activities) Delete(ctx context.Context, in wire.InstanceInput) (wire.In
 	defer heartbeat(ctx)()
 	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
 	defer cancel()
+	if in.Settled {
+		call = provider.WithSettled(call)
+	}
 	remove := a.Provider.Delete
 	if retainer, ok := provider.As[provider.Retainer](a.Provider); ok && in.Retain {
 		remove = retainer.DeleteRetaining
@@ -221,7 +227,7 @@ func attempt(ctx context.Context) int32 { return activity.GetInfo(ctx).Attempt }
 func toWire(ctx context.Context, i provider.Instance) wire.Instance {
 	return wire.Instance{
 		State: string(i.State), Message: i.Message, ProviderID: i.ProviderID, Host: i.Host, Port: i.Port,
-		Hash: i.Hash, Attempt: attempt(ctx),
+		ExitIP: i.ExitIP, Hash: i.Hash, Attempt: attempt(ctx),
 	}
 }
 

@@ -65,6 +65,9 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 		return claim, nil
 	}
 	claim.Problem = unverified
+	if claim.PoolUnproven, err = a.poolUnproven(ctx, p); err != nil {
+		return wire.Claim{}, err
+	}
 	err = a.desire(ctx, p, &claim)
 	return claim, err
 }

@@ -49,6 +49,8 @@ var episodes = []struct {
 	{corev1.EventTypeNormal, wire.ReasonReplacementPending, "replacement is queued", reasonIs(wire.ReasonReplacementPending)},
 	{corev1.EventTypeWarning, eventBanned, "ban limit reached", reasonIs(wire.ReasonBanned)},
 	{corev1.EventTypeWarning, eventSameAddress, "the proxy remains in service", reasonIs(wire.ReasonSameAddress)},
+	{corev1.EventTypeWarning, wire.ReasonNeverHealthy, "the instance is not replaced", reasonIs(wire.ReasonNeverHealthy)},
+	{corev1.EventTypeWarning, wire.ReasonNoAddress, "still waiting for the instance", reasonIs(wire.ReasonNoAddress)},
 	{corev1.EventTypeWarning, eventQuota, "out of quota or capacity", reasonIs(wire.ReasonQuota)},
 	{corev1.EventTypeWarning, eventBudget, "recreation is delayed", reasonIs(wire.ReasonBudget)},
 	{corev1.EventTypeWarning, eventUnavailable, "provider unavailable", reasonIs(wire.ReasonUnavailable)},
@@ -112,11 +114,14 @@ func provisioned(s *crawl.ProxyStatus) metav1.Condition {
 	return metav1.Condition{}
 }
 
+// warnings are the reasons of the Healthy condition that cause an Event without a change of its status.
+var warnings = []string{wire.ReasonLeaksClient, crawl.ReasonInvalidHealthCheck}
+
 // flip returns the Event for a change of the Healthy condition.
 func flip(old, now *crawl.ProxyStatus) []events.Event {
 	was, is := old.Condition(crawl.ConditionHealthy), now.Condition(crawl.ConditionHealthy)
 	switch {
-	case is != nil && is.Reason == wire.ReasonLeaksClient && (was == nil || was.Reason != is.Reason):
+	case is != nil && slices.Contains(warnings, is.Reason) && (was == nil || was.Reason != is.Reason):
 		return []events.Event{events.Warning(is.Reason, is.Message)}
 	case is == nil || was != nil && was.Status == is.Status:
 		return nil

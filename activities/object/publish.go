@@ -5,6 +5,10 @@ import (
 	"fmt"
 	"time"
 
+	"go.opentelemetry.io/otel"
+	"go.opentelemetry.io/otel/attribute"
+	"go.opentelemetry.io/otel/codes"
+	"go.opentelemetry.io/otel/trace"
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -37,7 +41,7 @@ func (a *Activities) Publish(ctx context.Context, in wire.PublishInput) error {
 	}
 	before := p.Status
 	p.Status = status
-	err = a.Client.Status().Update(ctx, p, kube.FieldOwner)
+	err = a.writeStatus(ctx, p)
 	switch {
 	case apierrors.IsNotFound(err):
 		return fmt.Errorf("%w: Proxy %s is gone", outcome.ErrSuperseded, in.Proxy)
@@ -47,7 +51,19 @@ func (a *Activities) Publish(ctx context.Context, in wire.PublishInput) error {
 		return fmt.Errorf("write the status of Proxy %s: %w", in.Proxy, err)
 	}
 	a.Events.Tell(p, append(a.specEvents(p, &before), changes(&before, &status)...)...)
+	a.passTurn(ctx, p, &before)
 	return nil
+}
+
+func (a *Activities) writeStatus(ctx context.Context, p *crawl.Proxy) error {
+	ctx, span := otel.Tracer("example.com/fairlead/activities/object").Start(ctx, "status.patch",
+		trace.WithAttributes(attribute.String("proxy", p.Namespace+"/"+p.Name), attribute.String("phase", string(p.Status.Phase))))
+	defer span.End()
+	err := a.Client.Status().Update(ctx, p, kube.FieldOwner)
+	if err != nil {
+		span.SetStatus(codes.Error, string(apierrors.ReasonForError(err)))
+	}
+	return err
 }
 
 func toStatus(w wire.ProxyStatus) crawl.ProxyStatus {
@@ -67,6 +83,7 @@ func toStatus(w wire.ProxyStatus) crawl.ProxyStatus {
 		ExitIP:              w.ExitIP,
 		InstanceUID:         w.InstanceUID,
 		MessageHash:         w.MessageHash,
+		UnprovenInstances:   w.Unproven,
 	}
 	for _, t := range w.Recreations {
 		s.Recreations = append(s.Recreations, metav1.NewTime(t))
@@ -103,6 +120,7 @@ func fromStatus(s *crawl.ProxyStatus) wire.ProxyStatus {
 		ExitIP:             s.ExitIP,
 		InstanceUID:        s.InstanceUID,
 		MessageHash:        s.MessageHash,
+		Unproven:           s.UnprovenInstances,
 	}
 	for _, t := range s.Recreations {
 		w.Recreations = append(w.Recreations, t.UTC())

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"time"
@@ -18,6 +19,7 @@ import (
 
 	"example.com/fairlead/activities/internal/providerhealth"
 	"example.com/fairlead/activities/outcome"
+	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
 	"example.com/fairlead/temporal/wire"
@@ -51,16 +53,16 @@ func (a *Activities) takeTurn(ctx context.Context, in wire.TurnInput) (bool, err
 	if err != nil {
 		return false, fmt.Errorf("read the replacement turns of provider %s: %w", in.Provider, err)
 	}
-	var proxies crawl.ProxyList
-	if err := cmp.Or[client.Reader](a.Cache, a.Client).List(ctx, &proxies, client.UnsafeDisableDeepCopy); err != nil {
-		return false, fmt.Errorf("list Proxies: %w", err)
+	proxies, err := a.proxies(ctx)
+	if err != nil {
+		return false, err
 	}
-	r, uid := newRollout(health, proxies.Items), types.UID(in.Proxy.UID)
+	r, uid := newRollout(in.Provider, health, proxies), types.UID(in.Proxy.UID)
 	if _, held := r.turns[uid]; !held && len(r.turns) >= a.maxUnavailable(in.Provider, r.total) {
 		if !in.Wait {
 			return false, nil
 		}
-		return false, &outcome.NotYet{After: r.pollInterval(ctx), What: "waiting for " + strings.Join(r.holders[:min(len(r.holders), 10)], ", ")}
+		return false, &outcome.NotYet{After: pollInterval(ctx), What: "waiting for " + strings.Join(r.holders[:min(len(r.holders), 10)], ", ")}
 	}
 	r.turns[uid] = max(r.turns[uid], in.Sequence)
 	value, _ := json.Marshal(r.turns) // Cannot fail for this type.
@@ -69,7 +71,67 @@ func (a *Activities) takeTurn(ctx context.Context, in wire.TurnInput) (bool, err
 	if err := a.Client.Patch(ctx, health, patch, kube.FieldOwner); err != nil {
 		return false, fmt.Errorf("record a replacement turn of provider %s: %w", in.Provider, err)
 	}
+	_ = a.wakeWaiter(ctx, in.Provider, r) // The next sweep tries again.
 	return true, nil
+}
+
+// OfferTurn wakes a Proxy that is waiting for a turn of the provider, if one is free. A Proxy
+// that takes a turn offers the next one. OfferTurn must be called from an activity.
+func (a *Activities) OfferTurn(ctx context.Context, provider string) error {
+	proxies, err := a.proxies(ctx)
+	if err != nil || len(newRollout(provider, &crawl.ProviderHealth{}, proxies).waiting) == 0 {
+		return err
+	}
+	health, err := providerhealth.Ensure(ctx, a.Client, provider)
+	if err != nil {
+		return fmt.Errorf("read the replacement turns of provider %s: %w", provider, err)
+	}
+	return a.wakeWaiter(ctx, provider, newRollout(provider, health, proxies))
+}
+
+// passTurn offers the turn of p, which had the status before, to another Proxy if it has ended.
+func (a *Activities) passTurn(ctx context.Context, p *crawl.Proxy, before *crawl.ProxyStatus) {
+	current := before.Current()
+	// A Proxy that holds a turn is not Ready, and has a replacement or is about to get one.
+	if current == nil || before.Phase == crawl.PhaseReady || current.Incarnation == 1 && before.Phase == crawl.PhaseProvisioning {
+		return
+	}
+	if !turnEnded(p, before.Sequence) && p.DeletionTimestamp.IsZero() {
+		return
+	}
+	// Errors are ignored, because the next sweep offers the turn again.
+	health, err := providerhealth.Ensure(ctx, a.Client, current.Provider)
+	if err != nil || !strings.Contains(health.Annotations[annotationTurns], string(p.UID)) {
+		return
+	}
+	if proxies, err := a.proxies(ctx); err == nil {
+		r := newRollout(current.Provider, health, proxies)
+		delete(r.turns, p.UID) // The cache may not have the new status yet.
+		_ = a.wakeWaiter(ctx, current.Provider, r)
+	}
+}
+
+// wakeWaiter signals one waiting Proxy if a turn is free. It picks at random, so that turns that
+// end together wake different ones.
+func (a *Activities) wakeWaiter(ctx context.Context, provider string, r rollout) error {
+	waiting := slices.DeleteFunc(r.waiting, func(p *crawl.Proxy) bool { _, held := r.turns[p.UID]; return held })
+	if len(waiting) == 0 || len(r.turns) >= a.maxUnavailable(provider, r.total) {
+		return nil
+	}
+	next := ref.Of(waiting[rand.IntN(len(waiting))]) // #nosec G404 -- only spreads signals
+	if err := activity.GetClient(ctx).SignalWorkflow(ctx, wire.ProxyID(next), "", wire.SignalChanged, nil); err != nil {
+		return fmt.Errorf("offer a replacement turn to Proxy %s: %w", next, err)
+	}
+	return nil
+}
+
+// proxies returns the cache's own objects, which must not be modified.
+func (a *Activities) proxies(ctx context.Context) ([]crawl.Proxy, error) {
+	var list crawl.ProxyList
+	if err := cmp.Or[client.Reader](a.Cache, a.Client).List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("list Proxies: %w", err)
+	}
+	return list.Items, nil
 }
 
 func (a *Activities) maxUnavailable(name string, total int) int {
@@ -81,13 +143,14 @@ func (a *Activities) maxUnavailable(name string, total int) int {
 
 // rollout is the state of one provider's voluntary replacements.
 type rollout struct {
-	total, waiting int
+	total   int
+	waiting []*crawl.Proxy
 	// turns are the turns that have not ended, and holders describes their Proxies.
 	turns   map[types.UID]int64
 	holders []string
 }
 
-func newRollout(health *crawl.ProviderHealth, proxies []crawl.Proxy) rollout {
+func newRollout(provider string, health *crawl.ProviderHealth, proxies []crawl.Proxy) rollout {
 	var granted map[types.UID]int64
 	_ = json.Unmarshal([]byte(health.Annotations[annotationTurns]), &granted) // Missing or invalid means none.
 	r := rollout{turns: map[types.UID]int64{}}
@@ -100,11 +163,13 @@ func newRollout(health *crawl.ProviderHealth, proxies []crawl.Proxy) rollout {
 			r.turns[p.UID] = sequence
 			r.holders = append(r.holders, fmt.Sprintf("%s/%s (%s)", p.Namespace, p.Name, p.Status.Phase))
 		}
-		if current := p.Status.Current(); p.Spec.Provider == health.Name || current != nil && current.Provider == health.Name {
+		current := p.Status.Current()
+		runs := current != nil && current.Provider == provider
+		if runs || p.Spec.Provider == provider {
 			r.total++
 		}
-		if awaitsTurn(p) {
-			r.waiting++
+		if runs && awaitsTurn(p) {
+			r.waiting = append(r.waiting, p)
 		}
 	}
 	slices.Sort(r.holders)
@@ -121,9 +186,8 @@ func awaitsTurn(p *crawl.Proxy) bool {
 	return provisioned(&p.Status).Reason == wire.ReasonReplacementPending
 }
 
-// pollInterval backs off to 10 seconds, or longer if that is needed to keep all
-// waiting Proxies together under 10 polls a second.
-func (r rollout) pollInterval(ctx context.Context) time.Duration {
-	backoff := min(time.Duration(activity.GetInfo(ctx).Attempt)*250*time.Millisecond, 10*time.Second)
-	return wait.Jitter(max(backoff, time.Duration(r.waiting)*100*time.Millisecond), 0.5)
+// pollInterval grows from a second to about an hour and a half, because a free turn is signaled
+// and Temporal Cloud bills every attempt. The first polls make up for a stale cache.
+func pollInterval(ctx context.Context) time.Duration {
+	return wait.Jitter(time.Second<<(2*min(activity.GetInfo(ctx).Attempt-1, 6)), 0.5)
 }

@@ -59,7 +59,7 @@ func (p *Provider) Monitor(ctx context.Context) {
 // because they record replacement turns.
 func (p *Provider) clearHealth(ctx context.Context) error {
 	var h crawl.ProviderHealth
-	if err := p.Live.Get(ctx, client.ObjectKey{Name: p.Name}, &h); err != nil || h.Labels[labelManagedBy] != managedBy {
+	if err := p.Live.Get(ctx, client.ObjectKey{Name: provider.ObjectName(p.Name)}, &h); err != nil || h.Labels[labelManagedBy] != managedBy {
 		return err
 	}
 	if len(h.Annotations) == 0 {

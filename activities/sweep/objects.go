@@ -11,6 +11,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/temporal/wire"
@@ -118,7 +119,7 @@ func (o *Objects) prune(ctx context.Context) (pruned []string, err error) {
 	var problems []error
 	for i := range list.Items {
 		h := &list.Items[i]
-		if slices.Contains(names, h.Name) {
+		if slices.ContainsFunc(names, func(name string) bool { return provider.ObjectName(name) == h.Name }) {
 			continue
 		}
 		if err := o.Live.Delete(ctx, h, client.Preconditions{UID: &h.UID}); client.IgnoreNotFound(err) != nil {

@@ -61,6 +61,8 @@ type Provider struct {
 	Checks  Checks
 	Metrics *Metrics
 	Log     *slog.Logger
+	// OfferTurn, if set, wakes a Proxy whose replacement can start, as after maxUnavailable was raised.
+	OfferTurn func(ctx context.Context, provider string) error
 	// Now is the clock; default time.Now.
 	Now func() time.Time
 }
@@ -82,7 +84,10 @@ func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, er
 	var unwoken, unasked error
 	result.Woken, unwoken = each(ctx, v.drifted(), p.Workflows.Observed)
 	result.Aged, unasked = p.replaceAged(ctx, v)
-	if problem := errors.Join(v.unanswered(), unwritten, unwoken, unasked); problem != nil {
+	if p.OfferTurn != nil {
+		unwoken = errors.Join(unwoken, p.OfferTurn(ctx, p.Name))
+	}
+	if problem := errors.Join(v.unanswered(), unwritten, unwoken, unasked, p.reclaim(ctx, v)); problem != nil {
 		result.Problem = cut(conn.Scrub(problem.Error()), maxProblem)
 		p.Log.Warn("sweep incomplete; the next sweep will retry", "provider", p.Name, "error", problem)
 	}

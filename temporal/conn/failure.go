@@ -1,6 +1,7 @@
 package conn
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"regexp"
@@ -13,6 +14,8 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 )
+
+const maxBackOff = 5 * time.Minute
 
 // Class describes an activity error to the workflow.
 type Class struct {
@@ -50,6 +53,9 @@ func (a *activityFailures) ExecuteActivity(ctx context.Context, in *interceptor.
 		return result, err
 	}
 	c, info := a.classify(err), activity.GetInfo(ctx)
+	if info.WorkflowType != nil && info.WorkflowType.Name == wire.WorkflowProxy && !c.NonRetryable {
+		c.After = backOff(c.After, time.Since(info.ScheduledTime))
+	}
 	o := temporal.ApplicationErrorOptions{
 		NonRetryable:   c.NonRetryable,
 		NextRetryDelay: c.After,
@@ -59,6 +65,16 @@ func (a *activityFailures) ExecuteActivity(ctx context.Context, in *interceptor.
 		o.Category = temporal.ApplicationErrorCategoryBenign
 	}
 	return nil, temporal.NewApplicationErrorWithOptions(Scrub(err.Error()), c.Type, o)
+}
+
+// backOff lengthens the delay of a Proxy's activity that has been retried for a long time, since
+// Temporal Cloud bills every attempt of every Proxy. A delay of zero stands for the retry
+// policy's, which is at most a minute.
+func backOff(delay, waited time.Duration) time.Duration {
+	if slow := min(waited/4, maxBackOff); slow > cmp.Or(delay, time.Minute) {
+		return slow
+	}
+	return delay
 }
 
 // cancelled reports whether err results from a requested cancellation. A context canceled for

@@ -58,6 +58,8 @@ type Claim struct {
 	DrainTimeout time.Duration `json:"drainTimeout,omitempty"`
 	// UnhealthyAfter is how long an instance may be unresponsive; 0 for no limit.
 	UnhealthyAfter time.Duration `json:"unhealthyAfter,omitempty"`
+	// PoolUnproven means that the Proxy is in a pool where no member of its revision is healthy.
+	PoolUnproven bool `json:"poolUnproven,omitempty"`
 	// Prepare and Rolling report that the worker serves ActivityPrepare and
 	// ActivityTurn. During an upgrade, a worker of release 0.1.0 does not.
 	Prepare bool `json:"prepare,omitempty"`
@@ -121,6 +123,8 @@ type ProxyStatus struct {
 	Conditions  []Condition `json:"conditions,omitempty"`
 	// InstanceUID is the original UID of a Proxy that was restored from a backup.
 	InstanceUID string `json:"instanceUID,omitempty"`
+	// Unproven counts the consecutive instances that have not passed a probe.
+	Unproven int32 `json:"unproven,omitempty"`
 	// MessageHash is compared instead of the condition messages, if it is set.
 	MessageHash string `json:"messageHash,omitempty"`
 }
@@ -221,6 +225,8 @@ type InstanceInput struct {
 	Prepared bool `json:"prepared,omitempty"`
 	// Retain makes ActivityDelete retain the resources that a replacement reuses.
 	Retain bool `json:"retain,omitempty"`
+	// Settled means that the outcome of every earlier ActivityCreate is known.
+	Settled bool `json:"settled,omitempty"`
 }
 
 // Instance states, as providers tell them.
@@ -241,6 +247,8 @@ type Instance struct {
 	ProviderID string `json:"providerID,omitempty"`
 	Host       string `json:"host,omitempty"`
 	Port       int32  `json:"port,omitempty"`
+	// ExitIP is the address that targets see, if the provider knows that it differs from Host.
+	ExitIP string `json:"exitIP,omitempty"`
 	// Hash as kept on the instance.
 	Hash string `json:"hash,omitempty"`
 	// Attempt is the attempt of the activity that said so; with more than one, an

@@ -49,6 +49,10 @@ const (
 	ReasonBanned = "Banned"
 	// ReasonSameAddress: replacing it gave the banned address again.
 	ReasonSameAddress = "SameAddress"
+	// ReasonNeverHealthy: the instance has never passed a probe, and is not replaced again.
+	ReasonNeverHealthy = "NeverHealthy"
+	// ReasonNoAddress: the instance got no address in time, and is not replaced again.
+	ReasonNoAddress = "NoAddress"
 )
 
 // Reasons of the condition Healthy, beside those of the verdicts.

@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -132,7 +133,7 @@ func (s *State) exit(cur *Record) string {
 	if h := s.healthOf(cur.Incarnation); h != nil && h.ExitIP != "" {
 		return h.ExitIP
 	}
-	return cur.Seen.Host
+	return cmp.Or(cur.Seen.ExitIP, cur.Seen.Host)
 }
 
 // leavesBy says whether address is that of cur. Its exit may not be known yet, so either

@@ -49,6 +49,7 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 			rec.Sent, rec.Unused = true, false
 		}
 		in.Told, in.Patience = rec.Seen.Message, patience(s.Kind, rec.Waits)
+		in.Settled = rec.Tracked && rec.LostUntil.IsZero()
 		in.Prepared = rec.Prepared && !s.Quiet // What was prepared may be lost during a long retry.
 		if r.state.mistaken(rec) {
 			in.Patience = 0 // No deletion is in progress.
@@ -119,10 +120,15 @@ func (r *run) outcome(ctx workflow.Context, s Step, seen wire.Instance, err erro
 		if !r.state.DeadSince.IsZero() { // A restarted instance needs time to boot.
 			r.state.DeadSince = workflow.Now(ctx)
 		}
+		if r.state.v6() && rec.Seen.State == "" && r.state.Health == nil { // Otherwise it was restarted or adopted.
+			r.state.Unproven++
+		}
 		rec.see(seen)
+		rec.trackBoot(workflow.Now(ctx))
 		r.attempted(ctx, s.Entry, wire.FailureDetail{Attempt: seen.Attempt, Run: seen.Run})
 	case Get, Settle:
 		rec.see(seen)
+		rec.trackBoot(workflow.Now(ctx))
 		r.state.Look = false
 		rec.Waits++
 		if seen.State != wire.StateProvisioning && seen.State != wire.StateUnknown {

@@ -40,6 +40,10 @@ type Record struct {
 	// Vacant: the instance is gone, but resources such as its static address remain.
 	// The entry stays until a replacement inherits them or a Delete purges them.
 	Vacant bool `json:"vacant,omitempty"`
+	// Tracked: this chain of runs has sent every Create of the instance.
+	Tracked bool `json:"tracked,omitempty"`
+	// BootingSince is when the instance was first seen waiting for an address, or zero.
+	BootingSince time.Time `json:"bootingSince,omitzero"`
 }
 
 // unite takes an entry into the ledger. A provider knows an instance by place and
@@ -54,7 +58,7 @@ func (s *State) unite(e wire.Entry) {
 		return
 	}
 	r := &s.Ledger[there]
-	r.Unused = false
+	r.Unused, r.Tracked = false, false
 	if e.Incarnation > r.Incarnation {
 		theirs.LostUntil = later(theirs.LostUntil, r.AttemptUntil)
 		*r = theirs
@@ -127,7 +131,7 @@ func (s *State) vanished(r *Record, seen wire.Instance, now time.Time) {
 		s.drop(entry, now)
 		if retained {
 			entry.AttemptUntil = time.Time{}
-			s.Ledger = append(s.Ledger, Record{Entry: entry, Seen: seen, Vacant: true})
+			s.Ledger = append(s.Ledger, Record{Entry: entry, Seen: seen, Vacant: true, Tracked: true})
 		}
 	case s.mistaken(r): // It exists after all, so get its state.
 		r.Seen = wire.Instance{}
@@ -151,7 +155,7 @@ func (s *State) enter(e wire.Entry, want wire.Claim) {
 		return r.Vacant && r.Provider == e.Provider && r.Place == e.Place && r.Name == e.Name
 	})
 	inherits := len(s.Ledger) < before
-	s.Ledger = append(s.Ledger, Record{Entry: e, Fresh: true, Unused: want.Prepare && !inherits && !s.v4()})
+	s.Ledger = append(s.Ledger, Record{Entry: e, Fresh: true, Tracked: true, Unused: want.Prepare && !inherits && !s.v4()})
 	s.DeadSince = time.Time{}
 	s.Health, s.Drain, s.Suspicion, s.ReplaceSeen = nil, nil, nil, want.Replace
 }

@@ -45,6 +45,8 @@ const (
 	msgUnresponsive   messageID = "unresponsive"
 	msgAwaitingTurn   messageID = "awaiting-turn"
 	msgRetryAt        messageID = "retry-at"
+	msgNoAddress      messageID = "no-address"
+	msgNeverHealthy   messageID = "never-healthy"
 )
 
 // wording may be edited without raising Version.
@@ -79,6 +81,8 @@ var wording = map[messageID]string{
 	msgUnresponsive:   "the instance did not respond to probes for %s (replacement.unhealthyAfter)",
 	msgAwaitingTurn:   "waiting for other replacements to become Ready (maxUnavailable of provider %s)",
 	msgRetryAt:        "retrying at %s UTC",
+	msgNoAddress:      "the instance got no address within %s",
+	msgNeverHealthy:   "no new instance has passed a probe, so replacement has stopped; check the firewall between the worker and the proxy's port, and the instance's boot log; to try another instance, set the annotation " + wire.AnnotationReplace,
 }
 
 // message formats a message. Arguments must be data, never another message's text.

@@ -29,6 +29,8 @@ type outside struct {
 	busy bool
 	// inputs of the provider calls, by activity.
 	inputs map[string][]wire.InstanceInput
+	// booting keeps new instances without an address.
+	booting bool
 	// retains makes the provider a Retainer.
 	retains bool
 	// fail, if set, is asked before each call of an activity.
@@ -133,7 +135,9 @@ func (o *outside) register(env registry) {
 	call(wire.ActivityCreate, func(wire.InstanceInput) wire.Instance {
 		if o.instance == nil {
 			o.instance = &wire.Instance{State: wire.StateRunning, ProviderID: "id", Host: "127.64.0.1", Port: 3128, Attempt: 1}
-			if len(o.hosts) > 0 {
+			if o.booting {
+				o.instance = &wire.Instance{State: wire.StateProvisioning, Message: "waiting for DHCP", Attempt: 1}
+			} else if len(o.hosts) > 0 {
 				o.instance.Host, o.hosts = o.hosts[0], o.hosts[1:]
 			}
 		}

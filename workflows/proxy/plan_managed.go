@@ -24,7 +24,8 @@ func decideManaged(s State, want wire.Claim, now time.Time) view {
 		return troubled(s, v)
 	}
 	v := decideCurrent(s, want, cur, now)
-	v.step.Retain = v.step.Kind == Delete && !s.v4()
+	banned := s.v6() && v.reason == wire.ReasonBanned // A retained address would stay banned.
+	v.step.Retain = v.step.Kind == Delete && !s.v4() && !banned
 	return troubled(s, v)
 }
 
@@ -68,13 +69,7 @@ func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) view {
 	case cur.Seen.State == "":
 		return look(s, cur)
 	}
-	v := decideSeen(s, want, cur, now)
-	if deadline := s.unhealthyDeadline(want); v.step.Kind == Park && !deadline.IsZero() {
-		v.step = Step{Kind: Rest, Until: deadline}
-	} else if v.step.Kind == Settle && s.serving(cur) {
-		v.step.Until = deadline
-	}
-	return v
+	return s.withDeadline(decideSeen(s, want, cur, now), want, cur, now)
 }
 
 // still appends to msg what a slow deletion is waiting for.

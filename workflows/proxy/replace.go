@@ -32,7 +32,9 @@ func (s *State) replacementCause(want wire.Claim, cur *Record, now time.Time) (w
 		return s.requestedCause(want), true
 	case cur.Seen.State == wire.StateStopped && cur.Waits == 0:
 		return cause{msg: s.message(msgStopped, cur.Seen.Message)}, false
-	case cur.Unresponsive, s.unresponsive(want, cur, now):
+	case s.addressOverdue(want, cur, now) && (cur.Unresponsive || want.UnhealthyAfter > 0 && !s.futile(want)):
+		return cause{msg: s.message(msgNoAddress, addressTimeout(want).String()), unresponsive: true}, true
+	case cur.Unresponsive, s.unresponsive(want, cur, now) && !s.futile(want):
 		return cause{msg: s.message(msgUnresponsive, want.UnhealthyAfter.String()), unresponsive: true}, true
 	}
 	return cause{msg: s.message(msgDeletingOld)}, false

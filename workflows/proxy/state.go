@@ -9,7 +9,7 @@ import (
 // Version is the plan that new runs follow. A run replays with the version that it
 // started with, so a change to the steps, or to when a status is published, must
 // check State.Version. Message wording is exempt; see message.
-const Version = 5
+const Version = 6
 
 // Input starts the workflow, and each of its runs after the first.
 type Input struct {
@@ -57,6 +57,8 @@ type State struct {
 	Rejections []rejection `json:"rejections,omitempty"`
 	// DeadSince is when the instance stopped responding to probes, or zero.
 	DeadSince time.Time `json:"deadSince,omitzero"`
+	// Unproven counts the consecutive instances that have not passed a probe.
+	Unproven int32 `json:"unproven,omitempty"`
 	// Turn is not carried between runs: requesting it again is idempotent.
 	Turn turn `json:"-"`
 }
@@ -123,6 +125,9 @@ func (s *State) merge(c wire.Claim, now time.Time) {
 	s.heedEdits(c)
 	s.heedLimit(c.Bans)
 	s.trackDead(now)
+	if s.Health != nil && s.Health.Healthy {
+		s.Unproven = 0
+	}
 	if e := c.Endpoint; e != nil && !s.frozen(c) && s.ofEndpoint() {
 		s.heedEndpoint(*e)
 	}
@@ -148,7 +153,8 @@ func (s *State) heedEndpoint(e wire.Endpoint) {
 func (s *State) heedEdits(c wire.Claim) {
 	edited := c.Inputs != s.Stored.ObservedInputs
 	if edited {
-		s.Recreations = nil // somebody acted: the next one is not by itself
+		// The edit may have removed the cause of these failures.
+		s.Recreations, s.Unproven = nil, min(s.Unproven, 1)
 	}
 	if edited || s.Trouble != nil && s.Trouble.Config != c.ProviderConfig {
 		s.Trouble = nil
@@ -171,7 +177,7 @@ func (s *State) takeOver(c wire.Claim, now time.Time) {
 		s.unite(e)
 	}
 	if stored.Sequence > s.Stored.Sequence {
-		s.ReplaceSeen = stored.ObservedReplace
+		s.ReplaceSeen, s.Unproven = stored.ObservedReplace, stored.Unproven
 	}
 	if s.Health == nil {
 		s.Health = healthFrom(stored)
@@ -232,7 +238,9 @@ func (s *State) heed(h wire.Health) bool {
 	if h.Incarnation != incarnation {
 		return false
 	}
-	s.Health = &h
+	if s.Health = &h; h.Healthy {
+		s.Unproven = 0
+	}
 	s.Look = s.Look || !h.Healthy && !h.Inconclusive
 	return true
 }

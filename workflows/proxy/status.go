@@ -24,6 +24,9 @@ func describe(s State, want wire.Claim, v view, now time.Time) wire.ProxyStatus 
 	if !s.v4() {
 		status.MessageHash, status.InstanceUID = v.msg.key, want.InstanceUID
 	}
+	if s.v6() && !want.External {
+		status.Unproven = s.Unproven
+	}
 	var health *wire.Health
 	serving := false
 	cur := s.shown(want)

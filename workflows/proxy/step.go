@@ -56,6 +56,8 @@ type Step struct {
 	Entry wire.Entry
 	// Until is when Drain, Rest and (if set) Settle end at the latest.
 	Until time.Time
+	// Deadline: what happens at Until depends on other Proxies, so it needs a new claim.
+	Deadline bool
 	// Quiet steps were refused before: they wait out the trouble in one activity
 	// that a signal may pre-empt.
 	Quiet bool

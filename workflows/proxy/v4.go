@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"strconv"
 	"strings"
 
 	"go.temporal.io/sdk/workflow"
@@ -13,13 +14,20 @@ const oldestVersion = 4
 
 func (s *State) v4() bool { return s.Version <= oldestVersion }
 
-// upgrade switches a run that was idle during a Fairlead upgrade to version 5 when
-// it wakes. Otherwise the first Secret change would ignore maxUnavailable.
+// v6 reports whether the run stops replacing instances that never worked, and gives up a
+// banned static address.
+func (s *State) v6() bool { return s.Version >= 6 }
+
+// upgrade switches a run that was idle during a Fairlead upgrade to the current version when
+// it wakes. Otherwise its first reconcile would ignore the limits of the newer plans.
 func (r *run) upgrade(ctx workflow.Context) {
-	if r.idleV4 && workflow.GetVersion(ctx, "plan-5", workflow.DefaultVersion, 1) == 1 {
-		r.state.Version = 5
+	for r.upgradable && r.state.Version < Version {
+		if workflow.GetVersion(ctx, "plan-"+strconv.Itoa(r.state.Version+1), workflow.DefaultVersion, 1) != 1 {
+			break
+		}
+		r.state.Version++
 	}
-	r.idleV4 = false
+	r.upgradable = false
 }
 
 // wordingV4 is frozen: version 4 compares message text to decide whether to publish.

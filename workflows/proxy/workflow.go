@@ -64,8 +64,8 @@ type run struct {
 	claimed string
 	// superseded: so was the last thing that this run did.
 	superseded bool
-	// idleV4: the run has version 4 and has not reconciled yet.
-	idleV4 bool
+	// upgradable: the run started idle and has not reconciled yet.
+	upgradable bool
 }
 
 func newRun(ctx workflow.Context, in Input) *run {
@@ -77,7 +77,7 @@ func newRun(ctx workflow.Context, in Input) *run {
 		r.state = *in.State
 	}
 	r.state.Version = max(in.Version, oldestVersion)
-	r.idleV4 = in.Version == oldestVersion && !r.dirty
+	r.upgradable = in.Version >= oldestVersion && !r.dirty
 	return r
 }
 
@@ -140,6 +140,7 @@ func (r *run) act(ctx workflow.Context, claim wire.Claim) (done bool, err error)
 			return done, err
 		}
 		r.inbox.drain(r)
+		r.dirty = r.dirty || step.Deadline && !step.Until.After(workflow.Now(ctx))
 	}
 	return false, nil
 }

@@ -1,0 +1,32 @@
+package object
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+)
+
+// labelPoolRevision is equal among the members of a pool that have the same kind of instance.
+const labelPoolRevision = "crawl.example.com/pool-revision"
+
+// poolUnproven reports whether p is a pool member that has not passed a probe, and no member
+// of its revision is healthy.
+func (a *Activities) poolUnproven(ctx context.Context, p *crawl.Proxy) (bool, error) {
+	pool := p.Labels[crawl.LabelPool]
+	if pool == "" || p.Status.UnprovenInstances == 0 {
+		return false, nil
+	}
+	var members crawl.ProxyList
+	err := cmp.Or[client.Reader](a.Cache, a.Client).List(ctx, &members, client.InNamespace(p.Namespace), client.MatchingLabels{crawl.LabelPool: pool}, client.UnsafeDisableDeepCopy)
+	if err != nil {
+		return false, fmt.Errorf("list the members of pool %s/%s: %w", p.Namespace, pool, err)
+	}
+	return !slices.ContainsFunc(members.Items, func(m crawl.Proxy) bool {
+		return m.Labels[labelPoolRevision] == p.Labels[labelPoolRevision] && m.Status.IsTrue(crawl.ConditionHealthy)
+	}), nil
+}

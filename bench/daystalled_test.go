@@ -1,0 +1,288 @@
+package bench
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	enumspb "go.temporal.io/api/enums/v1"
+	"go.temporal.io/sdk/activity"
+	"go.temporal.io/sdk/interceptor"
+	"go.temporal.io/sdk/temporal"
+	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clocktesting "k8s.io/utils/clock/testing"
+
+	"example.com/fairlead/activities/probe"
+	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/activities/provider/gcp"
+	"example.com/fairlead/api/crawl/ref"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/gce"
+	"example.com/fairlead/starter"
+	"example.com/fairlead/temporal/wire"
+)
+
+const (
+	stalledDayLimit = 40_000
+	// addonSweepsPerDay cost as much each as a sweep of the objects.
+	addonSweepsPerDay = 288
+)
+
+// BenchmarkStalledDay counts the Actions of a day on which 100 VMs on 3 providers get a new
+// login, no replacement becomes Ready, and latencies are noisy. The workflows and activities
+// are real. The day's probe reports come from the engine on a fake clock, and the waits between
+// the attempts of an activity are skipped.
+func BenchmarkStalledDay(b *testing.B) {
+	w, clock := newWorld(b), &skippingClock{}
+	heartbeats := w.countHeartbeats(clock)
+	f, login := w.newCloudFleet()
+	reports := noisyDay(w.ctx, len(f.proxies))
+	before := f.marks()
+	for b.Loop() {
+		attempts := clock.attempts.Load()
+		login.StringData = map[string]string{crawl.SecretKeyPassword: "rotated"}
+		w.must("rotate the login", w.client.Update(w.ctx, login))
+		var waiting, signals atomic.Int64
+		var group errgroup.Group
+		for i, p := range f.proxies {
+			group.Go(func() error {
+				if !f.awaitStall(p) {
+					return f.signalHealth(p, wire.Health{Verdict: string(probe.Dead)})
+				}
+				waiting.Add(1)
+				signals.Add(int64(len(reports[i])))
+				return f.waitOutDay(p, clock, reports[i])
+			})
+		}
+		w.must("simulate the day", group.Wait())
+		own := float64(f.actionsBesideAttempts(before)) + float64(clock.attempts.Load()-attempts+heartbeats.Load())
+		sweeps := f.sweepActions()
+		b.ReportMetric(0, "ns/op")
+		b.ReportMetric(own+sweeps, "actions/day")
+		b.ReportMetric(own, "proxy-actions")
+		b.ReportMetric(float64(waiting.Load()), "waiting")
+		b.ReportMetric(float64(signals.Load()), "latency-reports")
+		if own+sweeps > stalledDayLimit || waiting.Load() != 76 {
+			b.Errorf("%.0f actions with %d waiting proxies, want at most %d with 76", own+sweeps, waiting.Load(), stalledDayLimit)
+		}
+	}
+}
+
+// newCloudFleet creates Ready VMs on the emulator that share a login.
+func (w *world) newCloudFleet() (*fleet, *corev1.Secret) {
+	cloud, err := gce.Start(w.tb.TempDir())
+	w.must("start the emulator", err)
+	w.tb.Cleanup(cloud.Close)
+	f, file := &fleet{world: w, providers: filepath.Join(w.tb.TempDir(), "providers.yaml"), proxies: make([]*crawl.Proxy, fleetSize)}, "providers:\n"
+	for _, name := range fleetProviders {
+		file += fmt.Sprintf("- {name: %s, type: gcp, gcp: %s}\n", name, cloud.Settings())
+	}
+	w.must("write the providers file", os.WriteFile(f.providers, []byte(file), 0o600))
+	f.registry, err = provider.Load(f.providers, map[string]provider.Builder{gcp.Type: gcp.Builder(w.clusterID)}, localtest.Quiet())
+	w.must("read the providers file", err)
+	login := &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "login", Labels: map[string]string{crawl.LabelCloudInit: "true"}},
+		StringData: map[string]string{crawl.SecretKeyUsername: "crawler", crawl.SecretKeyPassword: "first"},
+	}
+	w.must("create the login", w.client.Create(w.ctx, login))
+	w.runFairlead(f.registry, nil)
+	f.each("create a VM", func(i int) error {
+		p := managed(w.namespace, numbered("p", i), fleetProviders[i%len(fleetProviders)])
+		p.Spec.AuthSecretRef, p.Spec.Replacement = &crawl.LocalSecretRef{Name: login.Name}, &crawl.Replacement{DrainTimeout: &metav1.Duration{}}
+		p.Spec.GCP = &crawl.GCPSettings{Zone: "europe-west1-b", MachineType: "e2-micro", Image: gce.Image}
+		if err := w.client.Create(w.ctx, p); err != nil {
+			return err
+		}
+		f.poll("the VM runs", func() bool { return f.get(p).Status.IP != "" })
+		err := f.signalHealth(p, wire.Health{Healthy: true, Verdict: string(probe.Healthy)})
+		f.proxies[i] = f.get(p)
+		return err
+	})
+	return f, login
+}
+
+// poll waits slowly enough for a hundred callers.
+func (f *fleet) poll(what string, done func() bool) {
+	pace := time.Tick(time.Second)
+	eventually.Within(f.tb, what, patience, func() bool { <-pace; return done() })
+}
+
+// signalHealth reports on the current instance of p, and waits until the status has the report.
+func (f *fleet) signalHealth(p *crawl.Proxy, h wire.Health) error {
+	p = f.get(p)
+	h.Incarnation, h.ProbedAt = p.Status.Current().Incarnation, time.Unix(p.Status.Sequence, 0)
+	if err := (&starter.Signaller{Temporal: f.temporal}).Health(f.ctx, ref.Of(p), h); err != nil {
+		return err
+	}
+	f.poll("the report is published", func() bool {
+		return f.get(p).Status.LastHealthCheckTime.Equal(&metav1.Time{Time: h.ProbedAt})
+	})
+	return nil
+}
+
+// awaitStall reports whether p is waiting for its turn. Otherwise it has a new instance.
+func (f *fleet) awaitStall(p *crawl.Proxy) (waiting bool) {
+	f.poll("the rollout stalls", func() bool {
+		now := f.get(p).Status
+		waiting = now.Condition(crawl.ConditionProvisioned).Reason == wire.ReasonReplacementPending
+		return waiting || now.IP != "" && now.SpecHash != p.Status.SpecHash
+	})
+	return waiting
+}
+
+func (f *fleet) waitOutDay(p *crawl.Proxy, clock *skippingClock, reports []probe.Transition) error {
+	wait := clock.of(wire.ProxyID(ref.Of(p)))
+	for _, r := range reports {
+		wait.passUntil(f.tb, time.Duration(r.At.UnixNano()))
+		if err := f.signalHealth(p, wire.Health{Healthy: true, Verdict: string(r.Verdict), LatencyMillis: r.Latency.Milliseconds()}); err != nil {
+			return err
+		}
+	}
+	wait.passUntil(f.tb, day)
+	return nil
+}
+
+// actionsBesideAttempts leaves out activities: the history lacks the attempts of a canceled one.
+func (f *fleet) actionsBesideAttempts(before []mark) (n int) {
+	for i, p := range f.proxies {
+		events, err := since(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)), before[i])
+		f.must("read a history", err)
+		for _, e := range events {
+			if e.GetEventType() != enumspb.EVENT_TYPE_ACTIVITY_TASK_STARTED {
+				n += actionsOfEvent(e)
+			}
+		}
+	}
+	return n
+}
+
+func (f *fleet) sweepActions() float64 {
+	f.run("the Schedules", (&starter.Schedules{Temporal: f.temporal, Providers: f.registry, Every: sweepEvery, Log: localtest.Quiet()}).Start)
+	perRun, every := f.scheduled(wire.SweepObjectsID)
+	total := perRun * float64(day/every+addonSweepsPerDay)
+	for _, name := range fleetProviders {
+		perRun, every = f.scheduled(wire.SweepID(name))
+		total += perRun * float64(day/every)
+	}
+	return total
+}
+
+// noisyDay returns the reports on n healthy proxies in a day that starts at the Unix epoch. Every
+// five minutes, a latency moves to a random level from 50 ms to 2 s; samples vary by half of it.
+func noisyDay(ctx context.Context, n int) [][]probe.Transition {
+	ctx, cancel := context.WithCancel(ctx)
+	clock, reports := clocktesting.NewFakeClock(time.Unix(0, 0)), make([][]probe.Transition, n)
+	targets, draws, levels := make([]probe.Target, n), make([]*rand.Rand, n), make([]float64, n)
+	for i := range targets {
+		draws[i] = rand.New(rand.NewPCG(1, uint64(i))) // #nosec G115 -- not negative
+		targets[i] = probe.Target{
+			UID: strconv.Itoa(i), Incarnation: int64(i), Published: probe.Published{Known: true, Healthy: true, Verdict: probe.Healthy},
+			Check: probe.Check{Interval: probe.DefaultInterval, SuccessThreshold: 1, FailureThreshold: 3},
+		}
+	}
+	var probes atomic.Int64
+	engine := probe.New(probe.Options{
+		Clock: clock, Tick: probe.DefaultInterval, Jitter: func() float64 { return 0 },
+		Targets: func(context.Context) ([]probe.Target, error) { return targets, nil },
+		Probe: func(_ context.Context, t probe.Target) probe.Result {
+			defer probes.Add(1)
+			i := t.Incarnation
+			if clock.Now().Unix()%300 == 0 {
+				levels[i] = float64(50*time.Millisecond) * math.Pow(40, draws[i].Float64())
+			}
+			return probe.Result{Verdict: probe.Healthy, Latency: time.Duration(levels[i] * (0.5 + draws[i].Float64()))}
+		},
+		Report: func(_ context.Context, t probe.Transition) error {
+			reports[t.Incarnation] = append(reports[t.Incarnation], t)
+			return nil
+		},
+	})
+	var running sync.WaitGroup
+	running.Go(func() { engine.Run(ctx) })
+	for range day / probe.DefaultInterval {
+		waitBriefly(func() bool { return probes.CompareAndSwap(int64(n), 0) })
+		probes.Store(0)
+		clock.Step(probe.DefaultInterval)
+	}
+	cancel()
+	running.Wait()
+	return reports
+}
+
+// skippingClock counts the activity attempts of Proxy workflows, and skips the delays between
+// the attempts to get a replacement turn.
+type skippingClock struct {
+	interceptor.InterceptorBase
+	attempts atomic.Int64
+	waits    sync.Map // *turnWait by workflow ID
+}
+
+// turnWait is the simulated time of one workflow. Each denied attempt sends its delay, and is
+// then told whether the retry comes before the next signal.
+type turnWait struct {
+	now    time.Duration
+	delays chan time.Duration
+	retry  chan bool
+}
+
+func (c *skippingClock) of(workflowID string) *turnWait {
+	w, _ := c.waits.LoadOrStore(workflowID, &turnWait{delays: make(chan time.Duration), retry: make(chan bool)})
+	return w.(*turnWait)
+}
+
+func (w *turnWait) passUntil(tb testing.TB, until time.Duration) {
+	for retry := true; retry; w.retry <- retry {
+		select {
+		case delay := <-w.delays:
+			w.now = min(w.now+delay, until)
+			retry = w.now < until
+		case <-time.After(patience):
+			tb.Error("a waiting Proxy does not poll for its turn")
+			return
+		}
+	}
+}
+
+func (c *skippingClock) InterceptActivity(_ context.Context, next interceptor.ActivityInboundInterceptor) interceptor.ActivityInboundInterceptor {
+	return &skippingActivity{next, c}
+}
+
+type skippingActivity struct {
+	interceptor.ActivityInboundInterceptor
+	clock *skippingClock
+}
+
+func (a *skippingActivity) ExecuteActivity(ctx context.Context, in *interceptor.ExecuteActivityInput) (any, error) {
+	info := activity.GetInfo(ctx)
+	if info.WorkflowType.Name == wire.WorkflowProxy {
+		a.clock.attempts.Add(1)
+	}
+	result, err := a.ActivityInboundInterceptor.ExecuteActivity(ctx, in)
+	denied, ok := errors.AsType[*temporal.ApplicationError](err)
+	if !ok || info.ActivityType.Name != wire.ActivityTurn || !strings.Contains(denied.Message(), "waiting for") {
+		return result, err
+	}
+	wait, delay := a.clock.of(info.WorkflowExecution.ID), 12*time.Hour
+	select {
+	case wait.delays <- denied.NextRetryDelay():
+		if <-wait.retry {
+			delay = time.Millisecond
+		}
+	case <-ctx.Done():
+	}
+	return nil, temporal.NewApplicationErrorWithOptions(denied.Message(), denied.Type(), temporal.ApplicationErrorOptions{NextRetryDelay: delay})
+}

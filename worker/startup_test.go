@@ -1,0 +1,77 @@
+package worker_test
+
+import (
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"example.com/fairlead/activities/provider/gcp"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/gce"
+)
+
+func newCloudFleet(t *testing.T) (*fleet, *gce.Emulator) {
+	cloud, err := gce.Start(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(cloud.Close)
+	w := newWorld(t)
+	return newFleet(w, gcp.Builder(w.cluster), cloud.Settings()), cloud
+}
+
+func vmSpec(address crawl.Address) crawl.ProxySpec {
+	return crawl.ProxySpec{
+		GCP:         &crawl.GCPSettings{Zone: "europe-west1-b", MachineType: "e2-micro", Image: gce.Image, Address: address},
+		Replacement: &crawl.Replacement{DrainTimeout: &metav1.Duration{}, UnhealthyAfter: &metav1.Duration{Duration: time.Second}},
+	}
+}
+
+func TestUnreachableAndMisconfiguredVMsAreNotRebuilt(t *testing.T) {
+	t.Parallel()
+	f, cloud := newCloudFleet(t)
+	unreachable := vmSpec("ephemeral") // It listens on another port, which looks like a firewall.
+	unreachable.Provider, unreachable.CloudInit = f.namespace, &crawl.CloudInit{UserData: "http_port 3129"}
+	unreachable.HealthCheck = &crawl.HealthCheck{Interval: &metav1.Duration{Duration: time.Second}}
+	member := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Name: "member", Labels: map[string]string{crawl.LabelPool: "new"}}, Spec: unreachable}
+	misconfigured := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Name: "misconfigured"}, Spec: *unreachable.DeepCopy()}
+	misconfigured.Spec.HealthCheck.CASecretRef = &crawl.LocalSecretRef{Name: "missing"}
+	for _, p := range []*crawl.Proxy{member, misconfigured} {
+		f.create(p)
+		f.wake(p)
+	}
+	f.await(misconfigured, crawl.ReasonInvalidHealthCheck)
+	f.await(member, crawl.ReasonNeverHealthy)
+	f.awaitEvent(corev1.EventTypeWarning, "check the firewall")
+	f.awaitEvent(corev1.EventTypeWarning, "healthCheck.caSecretRef")
+	if inserts := cloud.Calls()["instances.insert"]; inserts != 2 || !member.Stalled() || !misconfigured.Stalled() {
+		t.Errorf("%d inserts, want 2; the statuses are %+v and %+v", inserts, member.Status, misconfigured.Status)
+	}
+}
+
+func TestEditsKeepAVMAndABanChangesItsStaticAddress(t *testing.T) {
+	t.Parallel()
+	f, cloud := newCloudFleet(t)
+	spec := vmSpec("static")
+	spec.Replacement.UnhealthyAfter = nil
+	p := f.add("vm", spec)
+	f.await(p, "Ready")
+	address := p.Status.IP
+
+	f.patch(p, `{"spec":{"maxLeases":50,"attributes":{"region":"eu"},"rotating":true,"healthCheck":{"timeout":"9s"}}}`)
+	f.await(p, "Ready")
+	if inserts := cloud.Calls()["instances.insert"]; inserts != 1 {
+		t.Errorf("%d inserts after an edit, want 1", inserts)
+	}
+
+	f.patch(p, `{"metadata":{"annotations":{"`+crawl.AnnotationReplace+`":"bans/1/`+address+` banned"}}}`)
+	if f.await(p, "Ready"); p.Status.IP == address || len(cloud.Resources()) != 2 {
+		t.Errorf("after a ban of %s, the address is %s and the project has %v", address, p.Status.IP, cloud.Resources())
+	}
+	f.remove(p)
+	if calls := cloud.Calls(); calls["zoneOperations.list"]+calls["regionOperations.list"] > 0 || len(cloud.Resources()) > 0 {
+		t.Errorf("want no operation lists and no resources, got %v and %v", calls, cloud.Resources())
+	}
+}

@@ -1,0 +1,68 @@
+package proxy
+
+import (
+	"time"
+
+	"example.com/fairlead/temporal/wire"
+)
+
+const (
+	// minAddressTimeout is the least time that an instance gets to obtain an address.
+	minAddressTimeout = 10 * time.Minute
+	// maxUnproven allows one replacement of an instance that never worked, since a boot can fail
+	// by chance. A second failure points to the configuration, such as a firewall rule.
+	maxUnproven = 2
+)
+
+// futile reports whether a new instance would probably fail like the current one. While the
+// status says Replacing, the decision has been made.
+func (s *State) futile(want wire.Claim) bool {
+	return s.v6() && s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
+}
+
+// withDeadline ends the wait in v when the instance has been unresponsive or without an
+// address for too long. After that, it explains why the instance was not replaced.
+func (s *State) withDeadline(v view, want wire.Claim, cur *Record, now time.Time) view {
+	deadline := s.unhealthyDeadline(want)
+	if !s.serving(cur) {
+		deadline = s.addressDeadline(want, cur)
+	}
+	switch {
+	case deadline.IsZero(), v.step.Kind != Park && v.step.Kind != Settle:
+	case s.addressOverdue(want, cur, now):
+		v.phase, v.reason = wire.PhaseWaiting, wire.ReasonNoAddress
+		v.msg = s.message(msgNoAddress, addressTimeout(want).String()).join(": ", v.msg)
+	case s.futile(want) && !deadline.After(now):
+		v.reason, v.msg = wire.ReasonNeverHealthy, s.message(msgNeverHealthy)
+	case v.step.Kind == Park:
+		v.step = Step{Kind: Rest, Until: deadline, Deadline: s.v6()}
+	default:
+		v.step.Until, v.step.Deadline = deadline, s.v6()
+	}
+	return v
+}
+
+func (r *Record) trackBoot(now time.Time) {
+	if r.Seen.State != wire.StateProvisioning {
+		r.BootingSince = time.Time{}
+	} else if r.BootingSince.IsZero() {
+		r.BootingSince = now
+	}
+}
+
+// addressDeadline returns when r must have an address, or zero if it is not waiting for one.
+func (s *State) addressDeadline(want wire.Claim, r *Record) time.Time {
+	if !s.v6() || r.BootingSince.IsZero() || r.Seen.State != wire.StateProvisioning || s.Stored.Host != "" {
+		return time.Time{}
+	}
+	return r.BootingSince.Add(addressTimeout(want))
+}
+
+func (s *State) addressOverdue(want wire.Claim, r *Record, now time.Time) bool {
+	deadline := s.addressDeadline(want, r)
+	return !deadline.IsZero() && !deadline.After(now)
+}
+
+func addressTimeout(want wire.Claim) time.Duration {
+	return max(want.UnhealthyAfter, minAddressTimeout)
+}

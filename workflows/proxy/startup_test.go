@@ -1,0 +1,128 @@
+package proxy
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"go.temporal.io/sdk/temporal"
+	"go.temporal.io/sdk/testsuite"
+
+	"example.com/fairlead/temporal/wire"
+)
+
+// startupTales record the steps that plan version 6 added.
+var startupTales = map[string]func(p *player){
+	"never-healthy": func(p *player) {
+		p.claim.UnhealthyAfter, p.claim.PoolUnproven = time.Second, true
+		p.start(nil)
+		p.told(wire.PhaseProvisioning, wire.ReasonCreated)
+		p.verdict(false)
+		p.told(wire.PhaseUnhealthy, wire.ReasonNeverHealthy)
+		p.verdict(true)
+		p.told(wire.PhaseReady, wire.ReasonCreated)
+	},
+	"no-address": func(p *player) {
+		w := aProxy().having(wire.StateProvisioning, func(r *Record) { r.Provider, r.BootingSince = p.Name, now })
+		p.instance = &wire.Instance{State: wire.StateRunning, Host: "127.64.0.1", Port: 3128}
+		refuse(map[string]error{wire.ActivitySettle: failure(wire.FailureNotYet, false)})(p.outside)
+		p.Start(wire.WorkflowProxy, Input{Proxy: ref, Version: Version, State: &w.state, Dirty: true})
+		p.told(wire.PhaseWaiting, wire.ReasonNoAddress)
+		p.change(refuse(nil))
+		p.healthy()
+	},
+}
+
+func TestReplacementStopsWhenNoInstancePassesAProbe(t *testing.T) {
+	for name, tt := range map[string]struct {
+		poolUnproven, passedOnce bool
+		instances                int
+	}{
+		"a single proxy gets a second instance":            {instances: 2},
+		"a pool without a healthy member replaces nothing": {poolUnproven: true, instances: 1},
+		"an instance that worked does not count":           {passedOnce: true, instances: 3},
+	} {
+		o := newOutside()
+		o.claim.UnhealthyAfter, o.claim.PoolUnproven = 10*time.Minute, tt.poolUnproven
+		report := func(state *State, h wire.Health) *State {
+			h.Incarnation = newest(o.claim.Stored.Ledger).Incarnation
+			return o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+				env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalHealth, h) }, time.Minute)
+			})
+		}
+		state := o.episode(t, nil, nil)
+		if tt.passedOnce {
+			state = report(state, wire.Health{Healthy: true, Verdict: "healthy"})
+		}
+		for range 4 {
+			state = report(state, wire.Health{Verdict: "dead"})
+		}
+		o.episode(t, nil, nil) // A terminated workflow does not start over.
+		ready := condition(o.claim.Stored.Conditions, wire.ConditionReady)
+		if got := len(o.inputs[wire.ActivityCreate]); got != tt.instances || ready.Reason != wire.ReasonNeverHealthy {
+			t.Errorf("%s: %d instances and %+v, want %d and NeverHealthy", name, got, ready, tt.instances)
+		}
+	}
+}
+
+func TestInstanceWithoutAnAddressHasADeadline(t *testing.T) {
+	for unhealthyAfter, instances := range map[time.Duration]int{0: 1, time.Minute: 2} {
+		o := newOutside()
+		o.claim.UnhealthyAfter, o.booting = unhealthyAfter, true
+		o.episode(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
+			o.fail = func(activity string) error {
+				if waits := o.inputs[wire.ActivitySettle]; activity == wire.ActivitySettle && o.booting {
+					if until := waits[len(waits)-1].Until; until.IsZero() || env.Now().Before(until) {
+						return temporal.NewApplicationErrorWithOptions("not yet", wire.FailureNotYet, temporal.ApplicationErrorOptions{NextRetryDelay: 5 * time.Minute})
+					}
+				}
+				return nil
+			}
+			env.RegisterDelayedCallback(func() {
+				if o.claim.Stored.Phase != wire.PhaseProvisioning || len(o.inputs[wire.ActivityDelete]) > 0 {
+					t.Errorf("before the deadline: %+v", o.claim.Stored)
+				}
+			}, 9*time.Minute)
+			env.RegisterDelayedCallback(func() {
+				ready := condition(o.claim.Stored.Conditions, wire.ConditionReady)
+				if got := len(o.inputs[wire.ActivityCreate]); got != instances || ready.Message != "the instance got no address within 10m0s: waiting for DHCP" {
+					t.Errorf("%d instances and %+v, want %d and NoAddress", got, ready, instances)
+				}
+				o.booting, o.instance = false, &wire.Instance{State: wire.StateRunning, Host: "127.64.0.1"}
+			}, 42*time.Minute)
+		})
+		if o.claim.Stored.Host == "" {
+			t.Errorf("a late address was not published: %+v", o.claim.Stored)
+		}
+	}
+}
+
+func TestBannedAddressIsNotRetained(t *testing.T) {
+	for request, retain := range map[string]bool{"1 slow": true, "bans/1/127.64.0.1 banned": false} {
+		w := aProxy().having(wire.StateRunning).with(func(_ *State, c *wire.Claim) { c.Replace = request }).published()
+		if got := Next(w.state, w.claim, now); got.Kind != Delete || got.Retain != retain {
+			t.Errorf("%s: %s with Retain %v, want Delete with %v", request, got.Kind, got.Retain, retain)
+		}
+	}
+}
+
+func TestCreateIsSettledOnlyForTheWorkflowThatSentIt(t *testing.T) {
+	for _, terminated := range []bool{false, true} {
+		o := newOutside()
+		state := o.episode(t, nil, nil)
+		if o.claim.Deleting = true; terminated {
+			state = nil
+		}
+		o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, time.Minute)
+		})
+		var got []bool
+		for _, in := range slices.Concat(o.inputs[wire.ActivityCreate], o.inputs[wire.ActivityDelete], o.inputs[wire.ActivityVanished]) {
+			got = append(got, in.Settled)
+		}
+		if diff := cmp.Diff([]bool{true, !terminated, !terminated}, got); diff != "" {
+			t.Errorf("terminated=%v: %s", terminated, diff)
+		}
+	}
+}
