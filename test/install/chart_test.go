@@ -4,10 +4,13 @@ import (
 	"errors"
 	"io"
 	"os/exec"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/sets"
@@ -65,6 +68,72 @@ func TestChartGrantsEveryDeclaredPermission(t *testing.T) {
 			t.Errorf("the chart's files/rbac.yaml lacks these permissions of %s: %q", file, sets.List(missing))
 		}
 	}
+}
+
+func TestInstallGuidePoolIsValidAndHasAProbeURL(t *testing.T) {
+	t.Parallel()
+	kube := localtest.Client(t, localtest.ControlPlane(t))
+	pool := decode[unstructured.Unstructured](t, guidePool(t))[0]
+	pool.SetNamespace("default")
+	check(t, kube.Create(t.Context(), &pool, client.DryRunAll, client.FieldValidation("Strict")))
+	if args := podTemplates(t)["worker"].Spec.Containers[0].Args; !slices.Contains(args, "--default-probe-url=https://checkip.amazonaws.com/") {
+		t.Errorf("the worker's arguments are %q", args)
+	}
+}
+
+func TestOnlyPodsWithoutDataAreSafeToEvict(t *testing.T) {
+	t.Parallel()
+	got := map[string]string{}
+	for name, pod := range podTemplates(t, `--set-json=api.podAnnotations={"cluster-autoscaler.kubernetes.io/safe-to-evict":"false"}`) {
+		got[name] = pod.Annotations["cluster-autoscaler.kubernetes.io/safe-to-evict"]
+	}
+	if diff := cmp.Diff(map[string]string{"starter": "true", "worker": "true", "gateway": "true", "api": "false", "temporal": ""}, got); diff != "" {
+		t.Error(diff)
+	}
+}
+
+func TestWorkerMayManagePodsInAProvidersNamespace(t *testing.T) {
+	t.Parallel()
+	manifests := render(t, "--values", tempFile(t, `
+namespaces: [crawlers]
+providers:
+  - {name: a, type: kubernetes, kubernetes: {namespace: egress}}
+  - {name: b, type: kubernetes, kubernetes: {namespace: egress}}
+  - {name: c, type: kubernetes, kubernetes: {namespace: elsewhere, kubeconfig: /mnt/other}}
+  - {name: d, type: kubernetes}
+`))
+	var namespaces []string
+	for _, role := range decode[rbacv1.Role](t, manifests) {
+		if slices.ContainsFunc(role.Rules, func(r rbacv1.PolicyRule) bool {
+			return slices.Contains(r.Resources, "pods") && slices.Contains(r.Verbs, "create")
+		}) {
+			namespaces = append(namespaces, role.Namespace)
+		}
+	}
+	if diff := cmp.Diff([]string{"crawlers", "egress"}, namespaces); diff != "" {
+		t.Error(diff)
+	}
+}
+
+// guidePool returns the manifest that the install guide applies.
+func guidePool(t *testing.T) string {
+	_, rest, _ := strings.Cut(readFile(t, "../../docs/install.md"), "kubectl apply -f - <<YAML\n")
+	manifest, _, found := strings.Cut(rest, "\nYAML\n")
+	if !found || !strings.Contains(manifest, "kind: ProxyPool") {
+		t.Fatal("docs/install.md applies no ProxyPool")
+	}
+	return manifest
+}
+
+// podTemplates renders the chart and returns its pods by component.
+func podTemplates(t *testing.T, args ...string) map[string]corev1.PodTemplateSpec {
+	pods := map[string]corev1.PodTemplateSpec{}
+	for _, d := range decode[appsv1.Deployment](t, render(t, append(args, "--set=crds.install=false")...)) {
+		if d.Kind == "Deployment" {
+			pods[d.Labels["app.kubernetes.io/component"]] = d.Spec.Template
+		}
+	}
+	return pods
 }
 
 func permissions(t *testing.T, manifests string) sets.Set[string] {

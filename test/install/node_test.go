@@ -27,8 +27,8 @@ import (
 func TestNodeHelmInstallAndUpgrade(t *testing.T) {
 	r := newRelease(t)
 	r.helm("install")
-	r.kubectl("apply", "--namespace=default", "--filename", r.expand("testdata/workload.yaml"))
-	r.kubectl("wait", "--namespace=default", "--for=condition=Ready", "--timeout=3m", "proxy/squid", "proxypool/pool", "radd/hello")
+	r.kubectl("apply", "--namespace=default", "--filename", tempFile(t, guidePool(t)), "--filename", r.expand("testdata/workload.yaml"))
+	r.kubectl("wait", "--namespace=default", "--for=condition=Ready", "--timeout=3m", "proxy/squid", "proxypool/first", "radd/hello")
 	r.kubectl("wait", "--for=jsonpath={.status.conditions[0].reason}=FetchFailed", "--timeout=3m", "gitsync/missing")
 
 	token := r.token("crawler")
@@ -42,6 +42,7 @@ func TestNodeHelmInstallAndUpgrade(t *testing.T) {
 	}
 	gateway := through(&url.URL{Scheme: "http", User: url.UserPassword("any", token), Host: r.vars["GATEWAY"] + ":8091"})
 	awaitOK(t, gateway, r.vars["TARGET"])
+	r.crawlThroughPool(token)
 	r.checkConsole()
 	r.checkMetrics()
 	r.checkPermissions()
@@ -57,7 +58,7 @@ func TestNodeHelmInstallAndUpgrade(t *testing.T) {
 	awaitOK(t, through(lease.Proxy().URL()), r.vars["TARGET"])
 	awaitOK(t, gateway, r.vars["TARGET"])
 	check(t, api.Release(t.Context(), lease.ID()))
-	r.kubectl("delete", "--namespace=default", "--timeout=3m", "--filename", r.expand("testdata/workload.yaml"))
+	r.kubectl("delete", "--namespace=default", "--timeout=3m", "--filename", tempFile(t, guidePool(t)), "--filename", r.expand("testdata/workload.yaml"))
 	r.checkPermissions()
 }
 
@@ -149,10 +150,28 @@ func (r *release) token(scope string) string {
 	return r.kubectl("get", "secret", "fairlead-tokens", "--template={{.data."+scope+" | base64decode}}")
 }
 
+// crawlThroughPool fetches pages with the install guide's gateway login, and expects every member to serve some.
+func (r *release) crawlThroughPool(token string) {
+	gateway := through(&url.URL{Scheme: "http", User: url.UserPassword("pool=first", token), Host: r.vars["GATEWAY"] + ":8091"})
+	awaitOK(r.t, gateway, r.vars["TARGET"])
+	var pages string
+	for range 20 {
+		code, body := get(gateway, r.vars["TARGET"])
+		if code != http.StatusOK {
+			r.t.Fatalf("request through the pool: got %d %s", code, body)
+		}
+		pages += body
+	}
+	members := strings.Fields(r.kubectl("get", "proxies", "--namespace=default", "--selector=crawl.example.com/pool=first", "--output=jsonpath={.items[*].status.ip}"))
+	if len(members) != 2 || !strings.Contains(pages, members[0]) || !strings.Contains(pages, members[1]) {
+		r.t.Errorf("want requests from both members %v, got:\n%s", members, pages)
+	}
+}
+
 func (r *release) checkConsole() {
 	cookie := "fairlead_session=" + r.token("operator")
 	for path, want := range map[string]string{
-		"/proxies/default/squid": "Ready", "/pools/default/pool": "Ready", "/addons/hello": "Synced", "/providers": "Providers", "/git": "missing",
+		"/proxies/default/squid": "Ready", "/pools/default/first": "Ready", "/addons/hello": "Synced", "/providers": "Providers", "/git": "missing",
 	} {
 		code, body := get(http.DefaultClient, "http://"+r.vars["API"]+":8090"+path, "Cookie", cookie)
 		if code != http.StatusOK || !strings.Contains(body, want) || strings.Contains(body, "forbidden") {

@@ -39,6 +39,7 @@ func TestTracing(t *testing.T) {
 
 	p := in.awaitReady(in.createProxy("traced"))
 	created := traces.await(t, "provider.create", "Reconcile Proxy")
+	traces.await(t, "status.patch", "Reconcile Proxy")
 	traces.await(t, "kubernetes GET", "Reconcile Proxy")
 	traces.await(t, "health.probe", "health.probe")
 

@@ -23,6 +23,9 @@ providers:
     type: kubernetes
 # Destinations that proxies refuse, for each provider that sets no denyDestinations of its own.
 denyDestinations: [10.0.0.0/8, 100.64.0.0/10, 172.16.0.0/12, 192.168.0.0/16, "fc00::/7"]
+# Fetched through every proxy whose healthCheck sets no URL, by default every 30 s. It must answer
+# 200. This public service returns the caller's address; use your own for a large fleet.
+defaultProbeURL: https://checkip.amazonaws.com/
 
 log:
   level: info

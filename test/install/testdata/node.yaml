@@ -2,12 +2,13 @@ image: {repository: localhost/fairlead, pullPolicy: Never}
 providers:
   - {name: squid, type: kubernetes, kubernetes: {image: "localhost/squid:dev"}}
 denyDestinations: [192.168.0.0/16] # the test's target is in 10.0.0.0/8
+defaultProbeURL: $TARGET
 temporal:
   evaluation: {image: "localhost/temporal:dev", service: {clusterIP: $TEMPORAL}}
-starter: {extraArgs: [--sweep-interval=5s]}
+# The cluster has no DNS, so the rest stands in for it.
 api: {service: {clusterIP: $API}}
 gateway: {service: {clusterIP: $GATEWAY}}
 podSpec:
-  hostAliases: # the cluster has no DNS
+  hostAliases:
     - {ip: $API, hostnames: [fairlead-api.egress.svc]}
     - {ip: $TEMPORAL, hostnames: [fairlead-temporal.egress.svc]}

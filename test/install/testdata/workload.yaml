@@ -6,16 +6,6 @@ spec:
   attributes: {name: squid}
   healthCheck: {url: "$TARGET", interval: 2s}
 ---
-apiVersion: crawl.example.com/v1alpha1
-kind: ProxyPool
-metadata: {name: pool}
-spec:
-  replicas: 1
-  template:
-    spec:
-      provider: squid
-      healthCheck: {url: "$TARGET", interval: 2s}
----
 apiVersion: rendimiento.ai/v1alpha1
 kind: Addon
 metadata: {name: hello}

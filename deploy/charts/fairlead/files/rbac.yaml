@@ -1,6 +1,7 @@
 # Permissions of each component, by where they apply:
 #   cluster        cluster-wide
 #   proxies        in the watched namespaces
+#   providers      in a kubernetes provider's own namespace, unless that is watched
 #   release        in the release namespace
 #   addonsCluster  cluster-wide, with addons.enabled
 #   addonsRelease  in the release namespace, with addons.enabled
@@ -33,6 +34,8 @@ worker:
     - {apiGroups: [crawl.example.com], resources: [proxies/finalizers, proxypools/finalizers, proxypools/status], verbs: [update]}
     - {apiGroups: [""], resources: [pods], verbs: [get, create, patch, delete]}
     - {apiGroups: [""], resources: [secrets], verbs: [get, list, watch, create, patch, delete]}
+  providers:
+    - {apiGroups: [""], resources: [pods, secrets], verbs: [get, create, patch, delete]}
   release:
     - *election
   addonsCluster:

@@ -20,6 +20,9 @@ args:
   - --system-namespace={{ .Release.Namespace }}
   - --api-url={{ include "fairlead.apiURL" . }}
   - --api-token-file=/mnt/tokens/read
+  {{- with .Values.defaultProbeURL }}
+  - {{ print "--default-probe-url=" . | quote }}
+  {{- end }}
 ports: {metrics: 9102, health: 9103}
 env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
 volumes:

@@ -37,9 +37,8 @@ spec:
   template:
     metadata:
       labels: {{- include "fairlead.labels" $id | nindent 8 }}
-      {{- with $values.podAnnotations }}
-      annotations: {{ toJson . }}
-      {{- end }}
+      {{- /* The emptyDir would otherwise keep the cluster autoscaler from removing the node. */}}
+      annotations: {{ mergeOverwrite (dict "cluster-autoscaler.kubernetes.io/safe-to-evict" "true") ($values.podAnnotations | default dict) | toJson }}
     spec:
       {{- include "fairlead.podSpec" (list $ $values.podSpec) | nindent 6 }}
       serviceAccountName: {{ include "fairlead.name" $ }}-{{ $name }}

@@ -22,6 +22,16 @@ subjects:
 {{- $everywhere := list "" }}
 {{- $release := list .Release.Namespace }}
 {{- $namespaces := dict "cluster" $everywhere "release" $release "proxies" (.Values.namespaces | default $everywhere) }}
+{{- if .Values.namespaces }}
+{{- $own := list }}
+{{- range .Values.providers }}
+{{- $settings := .kubernetes | default dict }}
+{{- if and $settings.namespace (not $settings.kubeconfig) (not (has $settings.namespace $.Values.namespaces)) }}
+{{- $own = append $own $settings.namespace }}
+{{- end }}
+{{- end }}
+{{- $_ := set $namespaces "providers" (uniq $own) }}
+{{- end }}
 {{- if .Values.addons.enabled }}
 {{- $namespaces = merge $namespaces (dict "addonsCluster" $everywhere "addonsRelease" $release) }}
 ---
