@@ -110,7 +110,7 @@ providers:
 			namespaces = append(namespaces, role.Namespace)
 		}
 	}
-	if diff := cmp.Diff([]string{"crawlers", "egress"}, namespaces); diff != "" {
+	if diff := cmp.Diff([]string{"crawlers", "egress"}, slices.Sorted(slices.Values(namespaces))); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -54,7 +54,8 @@ api:
     - {apiGroups: [crawl.example.com], resources: [providerhealth], verbs: [list]}
   proxies:
     - {apiGroups: [crawl.example.com], resources: [proxies], verbs: [get, list, watch, patch]}
-    - {apiGroups: [crawl.example.com], resources: [proxypools], verbs: [get, list]}
+    - {apiGroups: [crawl.example.com], resources: [proxypools], verbs: [get, list, watch]}
+    - {apiGroups: [crawl.example.com], resources: [proxypools/scale], verbs: [update]}
     - {apiGroups: [""], resources: [secrets], verbs: [list, watch]}
     - {apiGroups: [""], resources: [events], verbs: [list]}
   addonsCluster:
