@@ -38,12 +38,14 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	register(w, wire.ActivityAddonApply, acts.Apply)
 	register(w, wire.ActivityAddonSettle, acts.AwaitHealth)
 	register(w, wire.ActivityAddonRelease, acts.Release)
+	register(w, wire.ActivityAddonEject, acts.EjectToHelm)
 	register(w, wire.ActivityAddonAsk, acts.AskForSync)
 	register(w, wire.ActivitySweepAddons, o.Addons.Sweep.SweepAddons)
 
 	waiting := wire.WaitsOf(wire.QueueAddons)
 	waits := sdkworker.New(o.Temporal, waiting, addonWorkerOptions(o, waiting))
 	register(waits, wire.ActivityAddonHook, acts.RunHook)
+	register(waits, wire.ActivityAddonVerify, acts.VerifyUpgrade)
 	register(waits, wire.ActivityAddonTidy, acts.TidyHooks)
 	register(waits, wire.ActivityAddonRemove, acts.RemoveObjects)
 	// Previews that hang on a dead source can fill every slot of the main queue.

@@ -166,8 +166,7 @@ func TestAKeyThatIsLost(t *testing.T) {
 	w.must(w.live.Delete(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.system, Name: setstore.KeySecret}}))
 	key.ResourceVersion, key.UID = "", ""
 	w.must(w.live.Create(t.Context(), key))
-	open()
-	t.Run("with it again", func(t *testing.T) {
+	t.Run("with it again, and without reopening the store", func(t *testing.T) {
 		w := w.with(t)
 		w.run()
 		w.patch(o, noted)

@@ -41,7 +41,7 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 		a.Look.Cluster.Refresh()
 	}
 	if err == nil && in.Part != wire.PartEarly {
-		err = applier.Prune(ctx, w.request, &w.Plan.Plan)
+		err = a.prune(ctx, applier, w)
 	}
 	switch {
 	case err != nil:
@@ -53,6 +53,18 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	}
 	out.Deleted = w.Counts.Prune
 	return out, a.settled(ctx, w, done, before, &out)
+}
+
+// prune deletes what the plan says, except objects that the pods of the previous render need.
+func (a *Activities) prune(ctx context.Context, applier *apply.Applier, w *work) error {
+	if sets := w.addon.Status.Sets; w.Counts.Prune > 0 && sets != nil && w.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
+		previous, err := a.Store.Render(ctx, w.addon.Name, setstore.Digest(sets.Render))
+		if err != nil && !setstore.IsLost(err) {
+			return err
+		}
+		look.Retire(&w.Plan.Plan, previous.Set)
+	}
+	return applier.Prune(ctx, w.request, &w.Plan.Plan)
 }
 
 // work is a plan with all that it takes to do it.
@@ -185,7 +197,7 @@ func (a *Activities) settled(ctx context.Context, w *work, done []apply.Done, be
 	if err != nil {
 		return err
 	}
-	out.Inventory, out.Health = string(d), healthOf(health)
+	out.Inventory, out.Health, out.Retired = string(d), healthOf(health), look.HasRetired(inventory)
 	return nil
 }
 

@@ -23,6 +23,10 @@ const (
 	eventUnhealthy   = "Unhealthy"
 	eventUninstalled = "Uninstalled"
 	eventReleased    = "Released"
+	eventResumed     = "Resumed"
+	eventEjected     = "Ejected"
+	eventRollingBack = "RollingBack"
+	eventRolledBack  = "RolledBack"
 	eventWarning     = "SyncWarning"
 	eventRegenerated = "SecretRegenerated"
 	eventConflict    = "FieldConflict"
@@ -59,9 +63,20 @@ func ended(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event 
 		return nil
 	case end.Outcome == string(addons.OutcomeStopped):
 		return []events.Event{events.Warning(eventStopped, text.Joined(end.Revision, end.Message))}
+	case now.Sync != nil && now.Sync.RollbackTo > 0 && now.Phase == addons.PhaseSyncing:
+		return []events.Event{events.Warning(eventRollingBack, now.Message)}
 	case end.Outcome != string(addons.OutcomeSucceeded):
 		return nil
-	case old.Adopted && old.AppliedHash == now.AppliedHash && end.Approver.Name == "":
+	}
+	return succeeded(old, now, end)
+}
+
+func succeeded(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
+	sync := cmp.Or(old.Sync, &addons.SyncProgress{})
+	switch {
+	case sync.RollbackTo > 0 && now.Rollback != nil:
+		return []events.Event{events.Normal(eventRolledBack, text.Joined(end.Revision, end.Message))}
+	case old.Adopted && old.AppliedHash == now.AppliedHash && end.Approver.Name == "" && sync.Lifecycle == "":
 		return []events.Event{events.Normal(eventHealed, text.Joined("the cluster differed from "+cmp.Or(end.Revision, "the source"), end.Message))}
 	}
 	return []events.Event{events.Normal(eventSynced, text.Joined(end.Revision, end.Message))}

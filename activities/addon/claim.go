@@ -4,12 +4,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/api/addons/approve"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/text"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -34,7 +36,12 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 			return wire.AddonClaim{}, err
 		}
 	}
+	if err := a.resume(ctx, o); err != nil {
+		return wire.AddonClaim{}, err
+	}
 	claim.Generation = o.Generation
+	claim.RollbackRequest, _ = o.RollbackRequest()
+	claim.RollbackAfter, claim.LastHealthy = o.Spec.RollbackAfter(), o.Status.LastHealthy()
 	claim.Uninstall = o.Uninstalls()
 	claim.Suspended = o.Suspended()
 	claim.ManualSync = o.Spec.ManualSync
@@ -45,10 +52,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	claim.HookTimeout = o.Spec.HookLimit()
 	claim.Stored = fromStatus(&o.Status)
 	if claim.Deleting {
-		claim.Inputs = o.Inputs(nil)
-		if claim.Problem = unlisted(o); claim.Problem == "" {
-			claim.Hooks, claim.Problem, err = a.lastHooks(ctx, o)
-		}
+		err = a.claimDeletion(ctx, o, &claim)
 		return claim, err
 	}
 	needs, err := a.dependencies(ctx, o)
@@ -57,6 +61,26 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	}
 	claim.Inputs, claim.Waits, claim.Problem = o.Inputs(needs.ready()), needs.waits(), needs.circle()
 	return claim, nil
+}
+
+// claimDeletion adds what the deletion of o involves.
+func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *wire.AddonClaim) (err error) {
+	claim.Inputs, claim.Eject = o.Inputs(nil), o.Ejects()
+	if claim.Problem = unlisted(o); claim.Problem != "" || !o.Uninstalls() {
+		return nil
+	}
+	dependents, err := a.Look.Neighbours.Dependents(ctx, o.Name)
+	if err != nil {
+		return err
+	}
+	var names []string
+	for _, d := range dependents {
+		names = append(names, d.Name)
+	}
+	slices.Sort(names)
+	claim.Dependents = text.Head(strings.Join(names, ", "), maxSummary, "…")
+	claim.Hooks, claim.Problem, err = a.lastHooks(ctx, o)
+	return err
 }
 
 // unlisted says that an uninstall of o would find nothing to delete, though it has objects:

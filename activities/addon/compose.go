@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/temporal/wire"
 )
@@ -19,11 +20,15 @@ func (a *Activities) compose(ctx context.Context, old *addons.AddonStatus, in wi
 	s := toStatus(in.Status)
 	s.HookRuns = appendRuns(old.HookRuns, in.Ran)
 	s.History = appendEnd(old.History, in.Ended)
+	s.Releases = releases(old, &s, in)
 	s.Conditions = slices.Clone(old.Conditions)
 	setReady(&s, metav1.NewTime(a.Now()))
 	l := &lists{store: a.Store, addon: in.Addon.Name, old: old}
 	if err := l.show(ctx, &s, in); err != nil {
 		return s, nil, fmt.Errorf("read the sets of Addon %s: %w", in.Addon, err)
+	}
+	for _, r := range s.Releases {
+		l.needed = append(l.needed, setstore.Digest(r.Render))
 	}
 	s.Fit()
 	return s, l, nil

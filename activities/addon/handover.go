@@ -21,6 +21,9 @@ func (a *Activities) wake(ctx context.Context, o *addons.Addon, old *addons.Addo
 	if old.Phase == addons.PhaseError && o.Status.Phase != addons.PhaseError {
 		a.resumePrunes(ctx)
 	}
+	if old.Adopted && old.AppliedHash != o.Status.AppliedHash {
+		a.wakeDependents(ctx, o.Name)
+	}
 	if ended || begins {
 		a.handOver(ctx, o.Name)
 	}
@@ -33,6 +36,18 @@ func (a *Activities) wake(ctx context.Context, o *addons.Addon, old *addons.Addo
 	}
 	if err != nil {
 		a.Log.WarnContext(ctx, "failed to recheck a blocked add-on; the next sweep retries", slog.String("addon", o.Name), slog.Any("error", err))
+	}
+}
+
+// wakeDependents wakes the add-ons that may wait for this one to apply a commit. Its readiness
+// may have changed too briefly for the starter to notice.
+func (a *Activities) wakeDependents(ctx context.Context, name string) {
+	dependents, err := a.Look.Neighbours.Dependents(ctx, name)
+	for _, d := range dependents {
+		err = errors.Join(err, a.Workflows.AddonChanged(ctx, addonRef(d)))
+	}
+	if err != nil {
+		a.Log.WarnContext(ctx, "failed to signal dependent add-ons", slog.String("addon", name), slog.Any("error", err))
 	}
 }
 

@@ -40,6 +40,9 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 	if err != nil {
 		return wire.AddonHealed{}, judged(err)
 	}
+	if lost, err := a.Look.NamespaceLost(ctx, o, d.Plan, d.Inventory); lost || err != nil {
+		return wire.AddonHealed{Reconcile: true}, err
+	}
 	return a.heal(ctx, o, d)
 }
 
@@ -53,7 +56,7 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift) (
 		if err != nil {
 			return out, err
 		}
-		out.Reconcile = render != ""
+		out.Render, out.Reconcile = string(render), true
 	} else if restored == 0 {
 		return out, ctx.Err()
 	}
@@ -117,7 +120,7 @@ func restorable(a *addons.Addon, d *look.Drift) []plan.Item {
 // change by hand, such as deleting an object with an immutable field.
 func inPendingPlan(a *addons.Addon, id manifest.ID) bool {
 	p := a.Status.Plan
-	if !hasPendingPlan(a) || p == nil {
+	if !hasPendingPlan(a) || p == nil || look.Held(a) { // after a rollback, the applied render is the desired state
 		return false
 	}
 	truncated := len(p.Items) < int(p.Create+p.Update+p.Replace+p.Prune)

@@ -35,8 +35,27 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 		return wire.AddonPreview{}, judged(err)
 	}
 	out := previewOf(seen)
+	if seen.ToDo() && seen.Lifecycle != look.None && seen.Rollback.Revision == 0 {
+		if out.Waits, err = a.awaitDependencies(ctx, o); err != nil {
+			return wire.AddonPreview{}, judged(err)
+		}
+	}
 	err = judged(a.store(ctx, o.Name, seen, &out))
 	return out, err
+}
+
+// awaitDependencies wakes and names the dependencies that must apply the same commit first.
+func (a *Activities) awaitDependencies(ctx context.Context, o *addons.Addon) (string, error) {
+	behind, err := a.Look.Neighbours.Behind(ctx, o)
+	if len(behind) == 0 {
+		return "", err
+	}
+	for _, d := range behind {
+		if err := a.Workflows.AddonChanged(ctx, addonRef(d)); err != nil {
+			return "", err
+		}
+	}
+	return "waits for " + behind[0].Name + ", which has not applied this commit yet", nil
 }
 
 func previewOf(seen *look.Look) wire.AddonPreview {
@@ -44,6 +63,7 @@ func previewOf(seen *look.Look) wire.AddonPreview {
 		Revision: seen.Render.Revision, Version: seen.Render.Version, Digest: seen.Render.Digest, Hash: seen.Render.Content,
 		Render: string(seen.RenderDigest), Counts: countsOf(seen.Plan.Counts), Writes: seen.Writes, Summary: seen.Summary,
 		Blocked: seen.Blocked, Adopts: seen.Adopts, Mass: seen.Mass, Warning: seen.Warning,
+		Risk: seen.Risk, Rollback: wire.AddonRollback(seen.Rollback), Held: seen.Held, Retired: look.HasRetired(seen.Inventory),
 		Lifecycle: seen.Lifecycle, Health: healthOf(seen.Health), ReleaseRevision: toInt32(seen.Render.Release.Revision),
 	}
 	for _, s := range seen.Hooks {
@@ -82,6 +102,11 @@ func (a *Activities) store(ctx context.Context, name string, seen *look.Look, ou
 			return err
 		}
 		seen.RenderDigest, out.Render = d, string(d)
+	}
+	if seen.Inherited != nil {
+		if _, err := a.Store.PutInventory(ctx, name, seen.Inherited); err != nil {
+			return err
+		}
 	}
 	if seen.InventoryDigest != seen.Previous {
 		if _, err := a.Store.PutInventory(ctx, name, seen.Inventory); err != nil {

@@ -26,12 +26,24 @@ func (a *Activities) Publish(ctx context.Context, in wire.AddonPublishInput) err
 	if !found {
 		return fmt.Errorf("%w: Addon %s is gone", outcome.ErrSuperseded, in.Addon)
 	}
-	if done, err := fenced(o, in); done || err != nil {
+	done, err := fenced(o, in)
+	if err == nil && !done {
+		err = a.publish(ctx, o, in)
+	}
+	if err != nil {
 		return err
 	}
+	return a.endRollbackRequest(ctx, o, in)
+}
+
+func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.AddonPublishInput) error {
 	old := o.Status.DeepCopy() // what is written is read back into o
 	status, sets, err := a.compose(ctx, old, in)
 	if err != nil {
+		return err
+	}
+	// The history goes first, because a retry stops at a status that is stored already.
+	if err := a.saveHistory(ctx, o.Name, old, &status); err != nil {
 		return err
 	}
 	o.Status = *status.DeepCopy()

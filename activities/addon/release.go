@@ -8,6 +8,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -15,38 +16,58 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Release lets the object go: first its sets, then the finalizer. Whatever ends it in
-// between, the object is still there and is released by the next call.
+// Release removes the finalizer. Before that it stores the release history, or deletes it after
+// an uninstall or eject. It may be repeated.
 func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) error {
 	o, found, err := a.get(ctx, in.Addon)
+	if err != nil || !found {
+		return err
+	}
+	if o.DeletionTimestamp.IsZero() {
+		return fmt.Errorf("%w: Addon %s is not being deleted", outcome.ErrSuperseded, in.Addon)
+	}
+	event := farewell(in.Uninstalled || o.Uninstalls(), in.Kept)
+	if o.Ejects() {
+		event = events.Normal(eventEjected, "Helm manages release "+o.Spec.Namespace+"/"+o.Release()+" now")
+	}
+	if in.Uninstalled || o.Uninstalls() || o.Ejects() {
+		err = a.dropHistory(ctx, o)
+	} else {
+		err = a.keepHistory(ctx, o)
+	}
 	if err != nil {
 		return err
 	}
-	if o != nil && !found {
-		return nil // the sets under that name are another object's
-	}
-	if found && o.DeletionTimestamp.IsZero() {
-		return fmt.Errorf("%w: Addon %s is not being deleted", outcome.ErrSuperseded, in.Addon)
-	}
-	uninstalled := found && (o.Uninstalls() || o.Status.Phase == addons.PhaseUninstalling)
-	if found {
-		if err := a.endUninstall(ctx, o); err != nil {
+	return a.letGo(ctx, o, event)
+}
+
+// dropHistory first removes the annotations of a finished uninstall or eject, which would make a
+// later claim look for the deleted render.
+func (a *Activities) dropHistory(ctx context.Context, o *addons.Addon) error {
+	if o.Uninstalls() || o.Ejects() {
+		err := a.patch(ctx, o, "finish the removal of", func() {
+			delete(o.Annotations, addons.AnnotationUninstall)
+			delete(o.Annotations, addons.AnnotationEject)
+		})
+		if err != nil {
 			return err
 		}
 	}
-	if err := a.Store.Drop(ctx, in.Addon.Name); err != nil || !found {
-		return err
-	}
-	return a.letGo(ctx, o, farewell(uninstalled, in.Kept))
+	return a.Store.Drop(ctx, o.Name)
 }
 
-// endUninstall takes the wish for an uninstall off an object that has been uninstalled. A
-// claim would look for the hooks of a render that is about to go.
-func (a *Activities) endUninstall(ctx context.Context, o *addons.Addon) error {
-	if !o.Uninstalls() {
-		return nil
+// keepHistory stores the history for the next Addon of this name, unless its inventory is lost.
+func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
+	if !hasInventory(&o.Status) {
+		return a.Store.Drop(ctx, o.Name)
 	}
-	return a.patch(ctx, o, "end the uninstall of", func() { delete(o.Annotations, addons.AnnotationUninstall) })
+	switch _, err := a.Store.Inventory(ctx, o.Name, setstore.Digest(o.Status.Sets.Inventory)); {
+	case setstore.IsLost(err):
+		return a.Store.Drop(ctx, o.Name)
+	case err != nil:
+		return err
+	}
+	return a.Store.PutStatus(ctx, o.Name, &o.Status)
 }
 
 // letGo takes the finalizer off, and tells people of it.

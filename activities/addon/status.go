@@ -36,6 +36,9 @@ func toStatus(w wire.AddonStatus) addons.AddonStatus {
 	if w.Sets != (wire.AddonSets{}) {
 		s.Sets = &addons.Sets{Plan: w.Sets.Plan, Render: w.Sets.Render, Inventory: w.Sets.Inventory}
 	}
+	if w.Rollback.Revision > 0 {
+		s.Rollback = new(addons.RollbackStatus(w.Rollback))
+	}
 	if w.Health.Status != "" {
 		s.Health = &addons.Health{Status: addons.HealthStatus(w.Health.Status), Message: w.Health.Message}
 	}
@@ -47,7 +50,7 @@ func toPlan(w wire.AddonStatus) *addons.Plan {
 		return nil
 	}
 	return &addons.Plan{
-		Hash: w.PlanHash, Create: w.Counts.Create, Update: w.Counts.Update, Replace: w.Counts.Replace,
+		Hash: w.PlanHash, Risk: w.Risk, Create: w.Counts.Create, Update: w.Counts.Update, Replace: w.Counts.Replace,
 		Prune: w.Counts.Prune, Unchanged: w.Counts.Unchanged, Unverified: w.Counts.Unverified,
 	}
 }
@@ -56,7 +59,12 @@ func toProgress(w *wire.AddonSync) *addons.SyncProgress {
 	if w == nil {
 		return nil
 	}
+	var healthyBy time.Time
+	if w.HealthyBy != 0 {
+		healthyBy = time.Unix(w.HealthyBy, 0)
+	}
 	return &addons.SyncProgress{
+		RollbackTo: w.RollbackTo, HealthyBy: toTime(healthyBy),
 		ID: w.ID, Lifecycle: w.Lifecycle, Hash: w.Hash, PlanHash: w.PlanHash,
 		Who: w.Approver.Name, Verified: w.Approver.Verified,
 		Pre: toInt32(w.Pre), Applied: w.Applied, Post: toInt32(w.Post), Tidied: w.Tidied, Attempt: toInt32(w.Attempt),
@@ -83,7 +91,7 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 		w.Version, w.Digest = s.Resolved.Version, s.Resolved.Digest
 	}
 	if p := s.Plan; p != nil {
-		w.PlanHash = p.Hash
+		w.PlanHash, w.Risk = p.Hash, p.Risk
 		w.Counts = wire.AddonCounts{
 			Create: p.Create, Update: p.Update, Replace: p.Replace,
 			Prune: p.Prune, Unchanged: p.Unchanged, Unverified: p.Unverified,
@@ -91,6 +99,9 @@ func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 	}
 	if s.Sets != nil {
 		w.Sets = wire.AddonSets{Plan: s.Sets.Plan, Render: s.Sets.Render, Inventory: s.Sets.Inventory}
+	}
+	if s.Rollback != nil {
+		w.Rollback = wire.AddonRollback(*s.Rollback)
 	}
 	if s.Health != nil {
 		w.Health = wire.AddonHealth{Status: string(s.Health.Status), Message: s.Health.Message}
@@ -108,7 +119,12 @@ func fromProgress(s *addons.SyncProgress) *wire.AddonSync {
 	if s == nil {
 		return nil
 	}
+	var healthyBy int64
+	if s.HealthyBy != nil {
+		healthyBy = s.HealthyBy.Unix()
+	}
 	return &wire.AddonSync{
+		RollbackTo: s.RollbackTo, HealthyBy: healthyBy,
 		ID: s.ID, Lifecycle: s.Lifecycle, Hash: s.Hash, PlanHash: s.PlanHash,
 		Approver: wire.Approver{Name: s.Who, Verified: s.Verified},
 		Pre:      int(s.Pre), Applied: s.Applied, Post: int(s.Post), Tidied: s.Tidied, Attempt: int(s.Attempt),

@@ -854,6 +854,11 @@ spec:
                     description: replace is the number of objects to delete and recreate.
                     format: int32
                     type: integer
+                  risk:
+                    description: risk explains why the plan needs approval even without
+                      manualSync.
+                    maxLength: 1024
+                    type: string
                   unchanged:
                     description: unchanged is the number of objects that already match.
                     format: int32
@@ -943,6 +948,58 @@ spec:
                   of the last completed sync.
                 format: int32
                 type: integer
+              releases:
+                description: |-
+                  releases lists the revisions that a rollback can restore, oldest first: the last 10, of which
+                  one is always the last healthy revision.
+                items:
+                  description: ReleaseRecord is one revision in the release history.
+                  properties:
+                    at:
+                      description: at is the completion time.
+                      format: date-time
+                      type: string
+                    description:
+                      description: description is what created the revision, such
+                        as "upgrade" or "rollback to 2".
+                      maxLength: 63
+                      type: string
+                    hash:
+                      description: hash identifies the content.
+                      maxLength: 128
+                      type: string
+                    healthy:
+                      description: healthy is true if the revision's objects became
+                        healthy.
+                      type: boolean
+                    number:
+                      description: number identifies the revision. As in Helm, failed
+                        upgrades and rollbacks get a number too.
+                      format: int32
+                      type: integer
+                    outcome:
+                      description: outcome is the result of the sync.
+                      enum:
+                      - Succeeded
+                      - Failed
+                      - Stopped
+                      type: string
+                    render:
+                      description: render is the digest of the stored render.
+                      maxLength: 64
+                      type: string
+                    revision:
+                      description: 'revision is the source revision: chart-version
+                        or a commit.'
+                      maxLength: 512
+                      type: string
+                  required:
+                  - number
+                  - outcome
+                  type: object
+                maxItems: 10
+                type: array
+                x-kubernetes-list-type: atomic
               resolved:
                 description: resolved is the exact source version found by the last
                   reconcile.
@@ -961,6 +1018,31 @@ spec:
                   commit.'
                 maxLength: 512
                 type: string
+              rollback:
+                description: rollback is set from the start of a rollback until the
+                  source changes or is synced again.
+                properties:
+                  automatic:
+                    description: automatic is true if spec.remediation started the
+                      rollback.
+                    type: boolean
+                  reason:
+                    description: reason is the failure that caused an automatic rollback.
+                    maxLength: 1024
+                    type: string
+                  revision:
+                    description: revision is the number in status.releases that was
+                      restored.
+                    format: int32
+                    type: integer
+                  sourceHash:
+                    description: sourceHash identifies the content that was rolled
+                      back. It is applied again only on approval.
+                    maxLength: 128
+                    type: string
+                required:
+                - revision
+                type: object
               sequence:
                 description: sequence orders status writes. A write with a lower value
                   is rejected.
@@ -1000,13 +1082,18 @@ spec:
                     description: hash identifies the content being synced.
                     maxLength: 128
                     type: string
+                  healthyBy:
+                    description: healthyBy is when an applied upgrade is rolled back
+                      unless it is healthy.
+                    format: date-time
+                    type: string
                   id:
                     description: id identifies the sync and its hook runs.
                     maxLength: 64
                     type: string
                   lifecycle:
-                    description: 'lifecycle selects the hooks to run: install, upgrade
-                      or delete. Empty runs none.'
+                    description: 'lifecycle selects the hooks to run: install, upgrade,
+                      rollback or delete. Others run none.'
                     maxLength: 16
                     type: string
                   planHash:
@@ -1019,6 +1106,10 @@ spec:
                     type: integer
                   pre:
                     description: pre is the number of pre hooks that succeeded.
+                    format: int32
+                    type: integer
+                  rollbackTo:
+                    description: rollbackTo is the revision that a rollback restores.
                     format: int32
                     type: integer
                   tidied:

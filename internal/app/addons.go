@@ -90,7 +90,9 @@ func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	if err := checkIdentity(ctx, c.Client, s.identity()); err != nil {
 		return nil, err
 	}
-	sets, err := setstore.Open(ctx, setstore.Options{Client: p.live, Namespace: s.system, Clock: clock.RealClock{}, Random: rand.Reader})
+	sets, err := setstore.Open(ctx, setstore.Options{
+		Client: p.live, Namespace: s.system, Clock: clock.RealClock{}, Random: rand.Reader, CacheFor: cacheSetsFor,
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -110,6 +112,14 @@ func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	})); err != nil {
 		return nil, fmt.Errorf("add the drift watcher: %w", err)
 	}
+	// The add-on identity may watch Secrets and ConfigMaps on every installation.
+	values := &addon.ValuesWatcher{Metadata: c.Metadata, Namespace: s.system, Cache: p.mgr.GetClient(), Workflows: workflows, Log: p.log}
+	if err := p.mgr.Add(anyReplica(func(ctx context.Context) error {
+		values.Run(ctx)
+		return nil
+	})); err != nil {
+		return nil, fmt.Errorf("add the watcher of valuesFrom: %w", err)
+	}
 	return &worker.AddonOptions{
 		Activities: addon.Activities{
 			Client: p.live, Look: looker, Store: store, System: s.system, Workflows: workflows, Log: p.log, Now: time.Now,
@@ -120,6 +130,9 @@ func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 		},
 	}, nil
 }
+
+// cacheSetsFor covers the steps of one sync, and is short enough to notice a deleted Secret.
+const cacheSetsFor = 30 * time.Second
 
 // looksAtATime is how many add-ons a sweep looks at at the same time.
 const looksAtATime = 8

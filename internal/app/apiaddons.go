@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"sync"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/utils/clock"
@@ -53,27 +52,16 @@ func (p *runner) cacheAddons(ctx context.Context) error {
 	return nil
 }
 
-// addonSets is the set store for the HTTP API. It is opened when it is needed: its namespace
-// may be made later than this process.
+// addonSets is the set store for the HTTP API. It is opened for each request, because its
+// namespace may be created, or its key restored, after this process has started.
 type addonSets struct {
 	client    client.Client
 	namespace string
-
-	mu    sync.Mutex
-	store *setstore.Store
 }
 
 func (s *addonSets) open(ctx context.Context) (kept.Store, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.store == nil {
-		store, err := setstore.Open(ctx, setstore.Options{Client: s.client, Namespace: s.namespace, Clock: clock.RealClock{}, Random: rand.Reader})
-		if err != nil {
-			return kept.Store{}, err
-		}
-		s.store = store
-	}
-	return kept.Store{Store: s.store}, nil
+	store, err := setstore.Open(ctx, setstore.Options{Client: s.client, Namespace: s.namespace, Clock: clock.RealClock{}, Random: rand.Reader})
+	return kept.Store{Store: store}, err
 }
 
 // Signer implements server.Sets.

@@ -44,6 +44,8 @@ const (
 	ActivityAddonHook    = "RunHook"
 	ActivityAddonTidy    = "TidyHooks"
 	ActivityAddonSettle  = "AwaitHealth"
+	ActivityAddonVerify  = "VerifyUpgrade"
+	ActivityAddonEject   = "EjectToHelm"
 	ActivityAddonRemove  = "RemoveObjects"
 	ActivityAddonRelease = "ReleaseAddon"
 	ActivityAddonAsk     = "AskForSync"
@@ -68,7 +70,11 @@ type AddonClaim struct {
 	Deleting   bool   `json:"deleting,omitempty"`
 	// Uninstall: the deletion removes the objects too.
 	Uninstall bool `json:"uninstall,omitempty"`
-	Suspended bool `json:"suspended,omitempty"`
+	// Eject is true if the deletion hands the release over to Helm.
+	Eject bool `json:"eject,omitempty"`
+	// Dependents names the add-ons that depend on one that is being uninstalled.
+	Dependents string `json:"dependents,omitempty"`
+	Suspended  bool   `json:"suspended,omitempty"`
 	// Waits says which add-ons must be synced and healthy first; empty for none.
 	Waits string `json:"waits,omitempty"`
 	// Problem says why it cannot be synced or uninstalled at all, as that its dependencies are
@@ -83,6 +89,12 @@ type AddonClaim struct {
 	Approver    Approver `json:"approver,omitzero"`
 	// HookTimeout is how long one hook may take.
 	HookTimeout time.Duration `json:"hookTimeout,omitempty"`
+	// RollbackRequest is the revision that someone asked to roll back to, or zero.
+	RollbackRequest int32 `json:"rollbackRequest,omitempty"`
+	// RollbackAfter is how long an upgrade may take to become healthy; zero disables automatic
+	// rollback. LastHealthy is the revision to return to, or zero.
+	RollbackAfter time.Duration `json:"rollbackAfter,omitempty"`
+	LastHealthy   int32         `json:"lastHealthy,omitempty"`
 	// Hooks of the render that was applied, that an uninstall runs: those of pre-delete,
 	// then those of post-delete. It is told of objects that are being uninstalled.
 	Hooks []AddonHook `json:"hooks,omitempty"`
@@ -121,8 +133,10 @@ type AddonStatus struct {
 	// nothing.
 	PlanHash string      `json:"planHash,omitempty"`
 	Counts   AddonCounts `json:"counts"`
-	Sets     AddonSets   `json:"sets"`
-	Health   AddonHealth `json:"health,omitzero"`
+	// Risk explains why the plan needs approval even without manualSync.
+	Risk   string      `json:"risk,omitempty"`
+	Sets   AddonSets   `json:"sets"`
+	Health AddonHealth `json:"health,omitzero"`
 
 	// Adopted is set by the first completed sync, and stays.
 	Adopted bool `json:"adopted,omitempty"`
@@ -132,6 +146,19 @@ type AddonStatus struct {
 	AppliedSyncRequest int64     `json:"appliedSyncRequest,omitempty"`
 	// Sync is how far an unfinished sync, or uninstall, has got; nil for none.
 	Sync *AddonSync `json:"sync,omitempty"`
+	// Rollback is set from the start of a rollback until the source changes or is synced again.
+	Rollback AddonRollback `json:"rollback,omitzero"`
+}
+
+// AddonRollback describes a rollback. The zero value means none.
+type AddonRollback struct {
+	// Revision is the number of the restored release.
+	Revision int32 `json:"revision,omitempty"`
+	// SourceHash identifies the content that was rolled back.
+	SourceHash string `json:"sourceHash,omitempty"`
+	// Automatic is true for a remediation, and Reason is the failure that caused it.
+	Automatic bool   `json:"automatic,omitempty"`
+	Reason    string `json:"reason,omitempty"`
 }
 
 // AddonCounts are the numbers of objects that a sync would act on.
@@ -164,7 +191,7 @@ type AddonHealth struct {
 type AddonSync struct {
 	// ID tells the hooks of this sync from those of others.
 	ID string `json:"id"`
-	// Lifecycle says which hooks run: install, upgrade, delete, or none if empty.
+	// Lifecycle says which hooks run: install, upgrade, rollback, delete, or none.
 	Lifecycle string `json:"lifecycle,omitempty"`
 	// Hash of the content; another one is another sync.
 	Hash string `json:"hash,omitempty"`
@@ -180,13 +207,20 @@ type AddonSync struct {
 	Tidied string `json:"tidied,omitempty"`
 	// Attempt counts how often hooks of it failed: a run again is another run.
 	Attempt int `json:"attempt,omitempty"`
+	// RollbackTo is the revision that a rollback restores.
+	RollbackTo int32 `json:"rollbackTo,omitempty"`
+	// HealthyBy is the Unix time at which an unhealthy upgrade is rolled back; zero until it is applied.
+	HealthyBy int64 `json:"healthyBy,omitempty"`
 }
 
 // Lifecycles of a sync.
 const (
-	LifecycleInstall = "install"
-	LifecycleUpgrade = "upgrade"
-	LifecycleDelete  = "delete"
+	LifecycleInstall  = "install"
+	LifecycleUpgrade  = "upgrade"
+	LifecycleDelete   = "delete"
+	LifecycleRollback = "rollback"
+	// LifecyclePrune only deletes objects whose approved prune waited for a rollout.
+	LifecyclePrune = "prune"
 )
 
 // Phases of an Addon; the API type lists the same.

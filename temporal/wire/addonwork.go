@@ -37,6 +37,16 @@ type AddonPreview struct {
 	Adopts string `json:"adopts,omitempty"`
 	// Mass says that a sync would remove suspiciously much; empty if not.
 	Mass string `json:"mass,omitempty"`
+	// Risk is any other reason why the plan needs approval.
+	Risk string `json:"risk,omitempty"`
+	// Waits names a dependency that has not applied the same commit yet.
+	Waits string `json:"waits,omitempty"`
+	// Rollback is set if the plan restores a stored release instead of the source.
+	Rollback AddonRollback `json:"rollback,omitzero"`
+	// Held is true if the source still has the content that was rolled back.
+	Held bool `json:"held,omitempty"`
+	// Retired is true if some objects are pruned once the add-on is healthy.
+	Retired bool `json:"retired,omitempty"`
 	// Warning is for people.
 	Warning string `json:"warning,omitempty"`
 	// Lifecycle of a sync now, and its hooks: those before, then those after.
@@ -123,6 +133,8 @@ type AddonApplied struct {
 	Deleted   int    `json:"deleted,omitempty"`
 	// Replan is set if planning again would report more warnings.
 	Replan bool `json:"replan,omitempty"`
+	// Retired is true if some objects are pruned once the add-on is healthy.
+	Retired bool `json:"retired,omitempty"`
 	// Defined: the cluster has other kinds than the render was made for.
 	Defined bool        `json:"defined,omitempty"`
 	Health  AddonHealth `json:"health,omitzero"`
@@ -167,6 +179,14 @@ type AddonSettleInput struct {
 	Told      AddonHealth `json:"told"`
 }
 
+// AddonVerifyInput is the input of ActivityAddonVerify, which returns the objects' health once
+// they have stayed healthy for a moment, or at the deadline.
+type AddonVerifyInput struct {
+	Addon     AddonRef  `json:"addon"`
+	Inventory string    `json:"inventory"`
+	Deadline  time.Time `json:"deadline"`
+}
+
 // AddonRemoveInput is the input of ActivityAddonRemove.
 type AddonRemoveInput struct {
 	Addon     AddonRef `json:"addon"`
@@ -185,6 +205,8 @@ type AddonRemoved struct {
 // AddonReleaseInput is the input of ActivityAddonRelease.
 type AddonReleaseInput struct {
 	Addon AddonRef `json:"addon"`
+	// Uninstalled is true if the add-on's objects were deleted.
+	Uninstalled bool `json:"uninstalled,omitempty"`
 	// Kept is told to people.
 	Kept string `json:"kept,omitempty"`
 }
@@ -231,6 +253,8 @@ type AddonHealed struct {
 	PlanHash  string      `json:"planHash,omitempty"`
 	Inventory string      `json:"inventory,omitempty"`
 	Health    AddonHealth `json:"health,omitzero"`
+	// Render is set if the stored render was updated, for example to follow a rotated password.
+	Render string `json:"render,omitempty"`
 	// Reconcile is set if some drift must pass the gates of a full reconcile.
 	Reconcile bool `json:"reconcile,omitempty"`
 }

@@ -1,6 +1,7 @@
 package addon
 
 import (
+	"fmt"
 	"time"
 
 	"go.temporal.io/sdk/workflow"
@@ -19,10 +20,14 @@ func (r *run) claim(ctx workflow.Context) (claim wire.AddonClaim, err error) {
 func (r *run) preview(ctx workflow.Context, claim wire.AddonClaim) error {
 	in := wire.AddonPreviewInput{Addon: r.addon, Generation: claim.Generation}
 	var p wire.AddonPreview
-	if err := r.long(ctx, claim, withLookOptions(ctx, "render and compare with the cluster"), wire.ActivityAddonPreview, in, &p); err != nil {
+	summary := "render and compare with the cluster"
+	if sync := r.state.Sync; sync != nil && sync.RollbackTo > 0 {
+		summary = fmt.Sprintf("plan the rollback to revision %d", sync.RollbackTo)
+	}
+	if err := r.long(ctx, claim, withLookOptions(ctx, summary), wire.ActivityAddonPreview, in, &p); err != nil {
 		return r.failed(ctx, err, claim)
 	}
-	r.state.Work.Preview = &p
+	r.state.Work.Preview, r.state.Retired = &p, p.Retired
 	return nil
 }
 
@@ -41,6 +46,9 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	if s.Done {
 		r.complete(ctx)
 	}
+	if s.Replan {
+		r.state.Work, r.state.Failure = Work{}, nil
+	}
 	return r.index(ctx, s.Status)
 }
 
@@ -55,10 +63,16 @@ func (r *run) unpublished(ctx workflow.Context, err error) error {
 	return workflow.Sleep(ctx, refusedDelay)
 }
 
-// complete is after the status of a completed sync.
+// complete follows the status of a successful sync, and schedules a reconcile if one is due.
 func (r *run) complete(ctx workflow.Context) {
-	defined := r.state.Work.Defined
-	if w := r.state.Work; w.Applied == nil && w.Preview.Writes > 0 { // what was found to differ is no part of what was approved
+	w := r.state.Work
+	defined := w.Defined
+	switch {
+	case w.Applied == nil && w.Preview.Writes > 0: // these differences were not in the approved plan
+		r.later = true
+	case w.Preview.Rollback.Revision > 0: // plan the way back to the source
+		r.later = true
+	case r.prunesRetired() && w.Preview.Writes > 0:
 		r.later = true
 	}
 	r.state.Work = Work{Done: true}
@@ -70,10 +84,15 @@ func (r *run) complete(ctx workflow.Context) {
 	}
 }
 
+// prunesRetired reports whether the rollout that some prunes waited for has finished.
+func (r *run) prunesRetired() bool {
+	return r.state.Retired && r.state.Stored.Health.Status == wire.Healthy
+}
+
 func (r *run) apply(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 	in := wire.AddonApplyInput{Addon: r.addon, Plan: s.Plan, Part: s.Part, Approved: s.Approved}
 	var applied wire.AddonApplied
-	if err := r.long(ctx, claim, withLongOptions(ctx, applyWords[s.Part], applyWindow), wire.ActivityAddonApply, in, &applied); err != nil {
+	if err := r.long(ctx, claim, withLongOptions(ctx, asRollback(r.state.Work.Preview, applyWords[s.Part]), applyWindow), wire.ActivityAddonApply, in, &applied); err != nil {
 		if failureType(err) == wire.FailureLost { // the next look makes its plan again, and another is to be approved anew
 			r.state.LostPlan = s.Plan
 			r.state.Sync.PlanHash, r.state.Sync.Approver = "", wire.Approver{}
@@ -90,8 +109,32 @@ func (r *run) apply(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 		r.state.Work.Early = true
 	default:
 		r.state.Sync.Applied = true
-		r.state.Work.Applied = &applied
+		r.state.Work.Applied, r.state.Retired = &applied, applied.Retired
 	}
+	return nil
+}
+
+func (r *run) verify(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
+	in := wire.AddonVerifyInput{Addon: r.addon, Inventory: r.state.inventory(), Deadline: s.Until}
+	summary := fmt.Sprintf("wait until the upgrade is healthy, or roll back at %s UTC", s.Until.Format(time.TimeOnly))
+	window := max(s.Until.Sub(workflow.Now(ctx)), 0) + applyWindow
+	var health wire.AddonHealth
+	if err := r.long(ctx, claim, withWaitOptions(ctx, summary, window), wire.ActivityAddonVerify, in, &health); err != nil {
+		return r.failed(ctx, err, claim)
+	}
+	if health.Status != wire.Healthy {
+		r.stumble(ctx, fmt.Sprintf("not healthy within %s: %s", claim.RollbackAfter, joined(health.Status, health.Message)), claim)
+		return nil
+	}
+	r.state.Work.Verified = &health
+	return nil
+}
+
+func (r *run) eject(ctx workflow.Context, claim wire.AddonClaim) error {
+	if err := r.long(ctx, claim, withLookOptions(ctx, "write Helm's release record"), wire.ActivityAddonEject, r.addon, nil); err != nil {
+		return r.failed(ctx, err, claim)
+	}
+	r.state.Work.Ejected = true
 	return nil
 }
 
@@ -129,10 +172,12 @@ func (r *run) remove(ctx workflow.Context, claim wire.AddonClaim) error {
 	return nil
 }
 
-func (r *run) release(ctx workflow.Context) error {
-	in := wire.AddonReleaseInput{Addon: r.addon, Kept: r.state.Work.Kept}
-	err := workflow.ExecuteActivity(withObjectOptions(ctx, "let "+r.addon.String()+" go"), wire.ActivityAddonRelease, in).Get(ctx, nil)
-	return r.again(ctx, err)
+// release removes the finalizer. It reports whether the workflow is done.
+func (r *run) release(ctx workflow.Context, claim wire.AddonClaim) (bool, error) {
+	in := wire.AddonReleaseInput{Addon: r.addon, Uninstalled: claim.Uninstall, Kept: r.state.Work.Kept}
+	err := workflow.ExecuteActivity(withObjectOptions(ctx, "remove the finalizer of "+r.addon.String()), wire.ActivityAddonRelease, in).Get(ctx, nil)
+	err = r.again(ctx, err)
+	return err == nil && !r.dirty, err
 }
 
 // undo says how an uninstall is called off.

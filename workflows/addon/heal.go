@@ -1,6 +1,8 @@
 package addon
 
 import (
+	"cmp"
+
 	"go.temporal.io/sdk/workflow"
 
 	"example.com/fairlead/temporal/wire"
@@ -35,15 +37,20 @@ func (r *run) heal(ctx workflow.Context) error {
 	var healed wire.AddonHealed
 	err := workflow.ExecuteActivity(options, wire.ActivityAddonHeal, in).Get(ctx, &healed)
 	r.dirty = r.dirty || err != nil || healed.Reconcile // a full reconcile reports the cause
-	if healed.Summary == "" {
+	if healed.Summary == "" && healed.Render == "" {
 		return ctx.Err()
 	}
-	now := seconds(workflow.Now(ctx))
-	r.state.Settled = now.Add(settlePatience)
-	status := r.state.Stored
+	step := Step{Status: r.state.Stored}
+	status := &step.Status
 	status.Sequence++
-	status.Sets.Inventory, status.Health, status.LastSynced = healed.Inventory, healthOf(healed.Health), now
-	return r.publish(ctx, Step{Status: status, Ended: &wire.AddonSyncEnd{
-		Revision: healed.Revision, PlanHash: healed.PlanHash, At: now, Outcome: wire.OutcomeSucceeded, Message: clip("healed: " + healed.Summary),
-	}})
+	status.Sets.Render = cmp.Or(healed.Render, status.Sets.Render)
+	if healed.Summary != "" {
+		now := seconds(workflow.Now(ctx))
+		r.state.Settled = now.Add(settlePatience)
+		status.Sets.Inventory, status.Health, status.LastSynced = healed.Inventory, healthOf(healed.Health), now
+		step.Ended = &wire.AddonSyncEnd{
+			Revision: healed.Revision, PlanHash: healed.PlanHash, At: now, Outcome: wire.OutcomeSucceeded, Message: clip("healed: " + healed.Summary),
+		}
+	}
+	return r.publish(ctx, step)
 }

@@ -81,6 +81,10 @@ func (o *outside) look() wire.AddonPreview {
 		Blocked: o.blocked, Adopts: o.adopts, Mass: o.mass, Health: o.health,
 	}
 	st := o.claim.Stored
+	if st.Sync != nil && st.Sync.RollbackTo > 0 {
+		return o.lookAtRollback(st.Rollback)
+	}
+	p.Held = st.Rollback.SourceHash == o.content
 	switch {
 	case st.Sync != nil && st.Sync.Hash == o.content:
 		p.Lifecycle = st.Sync.Lifecycle
@@ -113,6 +117,14 @@ func (o *outside) look() wire.AddonPreview {
 		p.Inventory = "before-" + o.content
 	}
 	return p
+}
+
+// lookAtRollback previews the return to content v1.
+func (o *outside) lookAtRollback(r wire.AddonRollback) wire.AddonPreview {
+	return wire.AddonPreview{
+		Revision: "demo-v1", Hash: "v1", Render: "render-v1", Plan: "stored-rollback", PlanHash: "plan-rollback", Inventory: "before-v1",
+		Writes: 1, Counts: wire.AddonCounts{Update: 1, Unchanged: 3}, Summary: "1 object", Lifecycle: wire.LifecycleRollback, Rollback: r,
+	}
 }
 
 // registry is a worker, or the environment of a test.
@@ -148,6 +160,13 @@ func (o *outside) register(env registry) {
 	})
 	add(wire.ActivityAddonHook, o.runHook)
 	add(wire.ActivityAddonTidy, func(context.Context, wire.AddonTidyInput) error { return o.do(wire.ActivityAddonTidy) })
+	add(wire.ActivityAddonEject, func(context.Context, wire.AddonRef) error { return o.do(wire.ActivityAddonEject) })
+	add(wire.ActivityAddonVerify, func(context.Context, wire.AddonVerifyInput) (wire.AddonHealth, error) {
+		err := o.do(wire.ActivityAddonVerify)
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		return o.health, err
+	})
 	add(wire.ActivityAddonSettle, func(_ context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
 		o.mu.Lock()
 		defer o.mu.Unlock()
@@ -228,6 +247,10 @@ func (o *outside) applied(_ context.Context, in wire.AddonApplyInput) (wire.Addo
 	}
 	if in.Part == wire.PartEarly {
 		return wire.AddonApplied{Written: 1}, nil
+	}
+	if in.Plan == "stored-rollback" {
+		o.live, o.health = "v1", wire.AddonHealth{Status: wire.Healthy}
+		return wire.AddonApplied{Inventory: "exact-v1", Written: 1, Health: o.health}, nil
 	}
 	o.live, o.drifted = o.content, 0
 	return wire.AddonApplied{Inventory: "exact-" + o.content, Written: 4, Health: o.health}, nil

@@ -1,6 +1,7 @@
 package addon
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -21,7 +22,7 @@ func Next(s State, c wire.AddonClaim, now time.Time) Step {
 	case c.Waits != "" && !s.Stored.Adopted:
 		return publishOr(s, s.status(c, wire.AddonPending, c.Waits), Step{Kind: Park})
 	case s.failing(now):
-		return s.park(c)
+		return nextOfFailure(s, c)
 	case s.Work.Done:
 		return Step{Kind: Park}
 	case s.Work.Preview == nil:
@@ -35,56 +36,72 @@ func (s *State) failing(now time.Time) bool {
 	return s.Failure != nil && now.Before(s.Failure.Until)
 }
 
-// park waits for the next try, with the failure told.
+// park publishes the failure and waits for the next retry.
 func (s *State) park(c wire.AddonClaim) Step {
-	status := s.status(c, wire.AddonError, s.Failure.Message)
+	message := s.Failure.Message
+	switch r := s.Stored.Rollback; {
+	case r.Revision == 0:
+	case s.Sync == nil:
+		message = rolledBack(r) + "; " + message
+	case s.Sync.RollbackTo > 0:
+		message = fmt.Sprintf("rollback to revision %d: %s", r.Revision, message)
+	}
+	status := s.status(c, wire.AddonError, message)
 	status.NextTry = seconds(s.Failure.Until)
 	return publishOr(*s, status, Step{Kind: Park, Until: s.Failure.Until})
 }
 
-// nextOfPreview goes through the gates.
+// nextOfPreview passes the previewed plan through the gates.
 func nextOfPreview(s State, c wire.AddonClaim, now time.Time) Step {
 	p := s.Work.Preview
+	waits := cmp.Or(c.Waits, p.Waits)
 	switch {
 	case p.Blocked != "":
-		return publishOr(s, s.planned(c, wire.AddonBlocked, p.Blocked), Step{Kind: Park})
-	case p.Adopts != "" && !c.AllowAdoptChanges && !s.keepsPlan():
+		return publishOr(s, s.planned(c, wire.AddonBlocked, asRollback(p, p.Blocked)), Step{Kind: Park})
+	case p.Adopts != "" && !c.AllowAdoptChanges && s.stage() != stageApproved:
 		return publishOr(s, s.planned(c, wire.AddonBlocked, p.Adopts), Step{Kind: Park})
-	case !s.pending():
+	case !s.pending(c):
 		return nextOfNothing(s, c, now)
-	case c.Waits != "":
-		return publishOr(s, s.planned(c, wire.AddonPending, c.Waits+", then: "+p.Summary), Step{Kind: Park})
+	case waits != "" && s.waitsForDependencies():
+		return publishOr(s, s.planned(c, wire.AddonPending, waits+", then: "+p.Summary), Step{Kind: Park})
 	case !s.approved(c):
 		return nextOfReview(s, c)
 	}
 	return nextOfSync(s, c, now)
 }
 
-// resumes says whether an approved sync of this very content is unfinished.
-func (s *State) resumes() bool {
-	return s.Sync != nil && s.Sync.Lifecycle != wire.LifecycleDelete && s.Sync.Hash == s.Work.Preview.Hash && s.Sync.PlanHash != ""
+// waitsForDependencies is false for a rollback and the health check that may cause one: a broken
+// dependency must not prevent recovery.
+func (s *State) waitsForDependencies() bool {
+	verifying := s.stage() != stageNone && s.Sync.HealthyBy != 0 && s.Work.Preview.Writes == 0
+	return s.Work.Preview.Rollback.Revision == 0 && !verifying
 }
 
-// pending says whether there is something to do.
-func (s *State) pending() bool {
+// pending reports whether a sync has work left.
+func (s *State) pending(c wire.AddonClaim) bool {
 	p := s.Work.Preview
-	if p.Writes > 0 || s.Work.Event != "" { // what ran is told as a sync
+	switch {
+	case p.Writes > 0, s.Work.Event != "", p.Rollback.Revision > 0:
 		return true
-	}
-	if !s.resumes() {
+	case s.stage() == stageNone:
 		return len(p.Hooks) > 0
+	case remediates(c, s.Sync.Lifecycle):
+		return true
 	}
 	pre, post := split(p.Hooks)
 	return s.Sync.Pre < len(pre) || s.Sync.Post < len(post) || len(p.Hooks) > 0 && s.Sync.Tidied != p.Hooks[len(p.Hooks)-1].Event
 }
 
-// approved says whether the plan may be done.
+// approved reports whether the plan may be executed.
 func (s *State) approved(c wire.AddonClaim) bool {
-	p := s.Work.Preview
-	if !c.ManualSync && p.Counts.Replace == 0 && p.Mass == "" {
-		return true
+	return !needsApproval(c, s.Work.Preview) || s.stage() == stageApproved || s.asked(c)
+}
+
+func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
+	if p.Rollback.Automatic || p.Lifecycle == wire.LifecyclePrune { // the upgrade's approval covers these
+		return false
 	}
-	return s.keepsPlan() || s.asked(c)
+	return c.ManualSync || p.Counts.Replace > 0 || risks(p) != "" || p.Held || p.Rollback.Revision > 0
 }
 
 // asked says whether somebody approved this plan: by its hash, or by asking for a sync
@@ -111,10 +128,13 @@ func nextOfNothing(s State, c wire.AddonClaim, now time.Time) Step {
 func nextOfReview(s State, c wire.AddonClaim) Step {
 	p := s.Work.Preview
 	message := fmt.Sprintf("waiting for approval of plan %s: %s", p.PlanHash, p.Summary)
-	if p.Mass != "" {
-		message = p.Mass + "; " + message
+	if why := risks(p); why != "" {
+		message = why + "; " + message
 	}
-	status := s.planned(c, wire.AddonOutOfSync, message)
+	if p.Held {
+		message = fmt.Sprintf("%s; staying there until the source changes or someone syncs; %s", rolledBack(s.Stored.Rollback), message)
+	}
+	status := s.planned(c, wire.AddonOutOfSync, asRollback(p, message))
 	if s.requested(c) { // it approved what the status showed, which this is not
 		status.AppliedSyncRequest = c.SyncRequest
 	}

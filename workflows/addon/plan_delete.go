@@ -6,18 +6,25 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-const removing = "deleting the add-on's objects"
-
 // nextOfDeletion lets the object go, after its objects if that was asked for.
 func nextOfDeletion(s State, c wire.AddonClaim, now time.Time) Step {
-	if !c.Uninstall {
+	switch {
+	case !c.Uninstall && (!c.Eject || s.Work.Ejected):
 		return Step{Kind: Release}
-	}
-	if c.Problem != "" {
+	case c.Problem != "":
 		return publishOr(s, s.status(c, wire.AddonError, c.Problem), Step{Kind: Park})
-	}
-	if s.failing(now) {
+	case s.failing(now):
 		return s.park(c)
+	case c.Eject:
+		return Step{Kind: Eject}
+	}
+	return nextOfUninstall(s, c)
+}
+
+func nextOfUninstall(s State, c wire.AddonClaim) Step {
+	removing := "deleting the add-on's objects"
+	if c.Dependents != "" {
+		removing += ", which are needed by " + c.Dependents
 	}
 	if s.Sync == nil || s.Sync.Lifecycle != wire.LifecycleDelete {
 		return Step{Kind: Begin, Sync: &wire.AddonSync{Lifecycle: wire.LifecycleDelete}}

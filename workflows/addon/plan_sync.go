@@ -8,19 +8,19 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// nextOfSync does what was approved.
+// nextOfSync advances a plan that has passed the gates.
 func nextOfSync(s State, c wire.AddonClaim, now time.Time) Step {
-	switch {
-	case !s.underWay():
+	p := s.Work.Preview
+	switch stage := s.stage(); {
+	case stage < stageUnpublished:
 		return Step{Kind: Begin, Sync: s.begin(c)}
-	case !s.begun(), s.Stored.Phase != wire.AddonSyncing: // another try, which is told too
-		status := s.planned(c, wire.AddonSyncing, s.doing(s.Work.Preview.Hooks, s.Work.Preview.Summary))
-		return publishOr(s, status, Step{Kind: Park})
+	case stage == stageUnpublished, s.Stored.Phase != wire.AddonSyncing: // a retry is published too
+		return publishOr(s, s.planned(c, wire.AddonSyncing, s.doing(p.Hooks, p.Summary)), Step{Kind: Park})
 	}
-	return s.afterProgress(s.nextToDo(c, now), c, wire.AddonSyncing, s.Work.Preview.Hooks, s.Work.Preview.Summary)
+	return s.afterProgress(s.nextToDo(c, now), c, wire.AddonSyncing, p.Hooks, p.Summary)
 }
 
-// nextToDo is the next of a sync that has begun.
+// nextToDo returns the next step of a running sync: pre hooks, apply, post hooks, health check.
 func (s *State) nextToDo(c wire.AddonClaim, now time.Time) Step {
 	if s.Work.HookFailed != "" {
 		return s.afterFailedHook()
@@ -31,6 +31,9 @@ func (s *State) nextToDo(c wire.AddonClaim, now time.Time) Step {
 	}
 	if step, ok := s.nextHook(post, s.Sync.Post); ok {
 		return step
+	}
+	if remediates(c, s.Sync.Lifecycle) && s.Work.Verified == nil {
+		return s.nextToVerify(c, now)
 	}
 	return s.completed(c, now)
 }
@@ -71,15 +74,7 @@ func (s *State) doing(hooks []wire.AddonHook, rest string) string {
 	if s.Failure != nil {
 		words = fmt.Sprintf("try %d: %s", s.Failure.Count+1, words)
 	}
-	return words
-}
-
-// underWay says whether the sync in memory is that of the preview.
-func (s *State) underWay() bool {
-	if s.Sync == nil || s.Sync.Lifecycle == wire.LifecycleDelete || s.Sync.Hash != s.Work.Preview.Hash || s.Sync.PlanHash == "" {
-		return false
-	}
-	return s.keepsPlan() || s.Sync.PlanHash == s.planHash()
+	return asRollback(s.Work.Preview, words)
 }
 
 // nextToApply is the next until the objects are applied: with hooks, what those need comes
@@ -97,28 +92,12 @@ func (s *State) nextToApply(pre []wire.AddonHook, more bool) Step {
 	return s.apply(wire.PartRest)
 }
 
-// keepsPlan says whether the plan that is being applied is one that somebody approved:
-// what is found to differ meanwhile is no part of it. It is not until the object tells of it,
-// with the inventory, nor any more if it is lost.
-func (s *State) keepsPlan() bool {
-	return s.resumes() && s.Sync.Approver != (wire.Approver{}) && s.told() && s.Stored.Sets.Plan != s.LostPlan
-}
-
-// told says whether the object tells of the sync.
-func (s *State) told() bool {
-	st := s.Stored.Sync
-	return st != nil && st.ID == s.Sync.ID && st.PlanHash == s.Sync.PlanHash
-}
-
-// planHash is what is about to be done.
-func (s *State) planHash() string { return cmp.Or(s.Work.Preview.PlanHash, s.Work.Preview.Hash) }
-
 // begin is the sync of the preview. What an unfinished sync of the same content has done
 // counts as done.
 func (s *State) begin(c wire.AddonClaim) *wire.AddonSync {
 	p := s.Work.Preview
-	next := wire.AddonSync{Lifecycle: p.Lifecycle, Hash: p.Hash}
-	if s.Sync != nil && s.Sync.Hash == p.Hash && s.Sync.Lifecycle == p.Lifecycle {
+	next := wire.AddonSync{Lifecycle: p.Lifecycle, Hash: p.Hash, RollbackTo: p.Rollback.Revision}
+	if s.Sync != nil && s.Sync.Hash == p.Hash && s.Sync.Lifecycle == p.Lifecycle && s.Sync.RollbackTo == next.RollbackTo {
 		next = *s.Sync
 	}
 	next.Applied = next.Applied && p.Writes == 0
@@ -132,17 +111,9 @@ func (s *State) begin(c wire.AddonClaim) *wire.AddonSync {
 	return &next
 }
 
-// begun says whether the object tells of the sync: the inventory has what it may make.
-func (s *State) begun() bool {
-	st, p := s.Stored, s.Work.Preview
-	if !s.told() {
-		return false
-	}
-	return s.keepsPlan() || p.Writes == 0 || st.Sets.Plan == p.Plan && (p.Inventory == "" || st.Sets.Inventory == p.Inventory)
-}
-
 func (s *State) apply(part string) Step {
-	return Step{Kind: Apply, Plan: s.Stored.Sets.Plan, Part: part, Approved: s.Sync.Approver != (wire.Approver{})}
+	approved := s.Sync.Approver != (wire.Approver{}) || s.Work.Preview.Rollback.Automatic
+	return Step{Kind: Apply, Plan: s.Stored.Sets.Plan, Part: part, Approved: approved}
 }
 
 // nextHook is the next of the hooks of an event, of which so many are done, or the tidying
@@ -183,23 +154,36 @@ func (s *State) afterFailedHook() Step {
 	return Step{Kind: Stumble, Message: s.Work.HookFailed}
 }
 
-// completed is the status after a sync.
+// completed publishes the result of a sync that has no steps left.
 func (s *State) completed(c wire.AddonClaim, now time.Time) Step {
-	health, inventory := s.Work.Preview.Health, s.Stored.Sets.Inventory
+	p := s.Work.Preview
+	health := p.Health
 	if a := s.Work.Applied; a != nil {
-		health, inventory = a.Health, a.Inventory
+		health = a.Health
 	}
-	status := s.synced(c, health, inventory)
+	status := s.synced(c, *cmp.Or(s.Work.Verified, &health), s.inventory())
+	if r := p.Rollback; r.Revision > 0 {
+		status.Rollback = r
+		status.Phase, status.Message = wire.AddonOutOfSync, clip(rolledBack(r))
+	}
 	return s.finished(status, now)
 }
 
-// finished tells of a sync that has come to its end.
+// inventory returns the digest of the most recent inventory.
+func (s *State) inventory() string {
+	if a := s.Work.Applied; a != nil {
+		return a.Inventory
+	}
+	return s.Stored.Sets.Inventory
+}
+
+// finished publishes status with a history entry for the successful sync.
 func (s *State) finished(status wire.AddonStatus, now time.Time) Step {
 	p := s.Work.Preview
 	status.LastSynced = seconds(now)
 	status.Sequence = s.Stored.Sequence + 1
-	end := s.ended(wire.OutcomeSucceeded, cmp.Or(p.Summary, "no changes"), now)
-	if s.Stored.AppliedHash == p.Hash && p.Writes > 0 && s.Sync != nil && s.Sync.Approver == (wire.Approver{}) {
+	end := s.ended(wire.OutcomeSucceeded, asRollback(p, cmp.Or(p.Summary, "no changes")), now)
+	if s.Stored.AppliedHash == p.Hash && p.Writes > 0 && s.Sync != nil && s.Sync.Approver == (wire.Approver{}) && s.Sync.Lifecycle == "" {
 		end.Message = "healed: " + end.Message
 	}
 	return Step{Kind: Publish, Status: status, Render: p.Render, Ended: &end, Done: true}

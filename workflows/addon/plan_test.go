@@ -77,8 +77,21 @@ func TestNext(t *testing.T) {
 		"an answered request is none": {aNewAddon().with(func(w *world) {
 			w.ManualSync, w.SyncRequest, w.State.Stored.PlanHash, w.State.Stored.AppliedSyncRequest = true, 1, "hash1", 1
 		}), Publish, wire.AddonOutOfSync},
-		"a replacement needs an approval":                      {aNewAddon().with(func(w *world) { w.Work.Preview.Counts.Replace = 1 }), Publish, wire.AddonOutOfSync},
-		"a mass removal too":                                   {aNewAddon().with(func(w *world) { w.Work.Preview.Mass = "all go" }), Publish, wire.AddonOutOfSync},
+		"a replacement needs an approval":  {aNewAddon().with(func(w *world) { w.Work.Preview.Counts.Replace = 1 }), Publish, wire.AddonOutOfSync},
+		"a mass removal too":               {aNewAddon().with(func(w *world) { w.Work.Preview.Mass = "all go" }), Publish, wire.AddonOutOfSync},
+		"a risky plan too":                 {aNewAddon().with(func(w *world) { w.Work.Preview.Risk = "a downgrade" }), Publish, wire.AddonOutOfSync},
+		"and content that was rolled back": {aNewAddon().with(func(w *world) { w.Work.Preview.Held = true }), Publish, wire.AddonOutOfSync},
+		"and a requested rollback":         {aNewAddon().with(func(w *world) { w.Work.Preview.Rollback.Revision = 1 }), Publish, wire.AddonOutOfSync},
+		"an automatic rollback waits for nothing": {aNewAddon().with(func(w *world) {
+			w.ManualSync, w.Waits, w.State.Stored.Adopted = true, "for x", true
+			w.Work.Preview.Rollback, w.Work.Preview.Mass = wire.AddonRollback{Revision: 1, Automatic: true}, "all go"
+		}), Begin, ""},
+		"a postponed prune needs no second approval":           {aNewAddon().with(func(w *world) { w.ManualSync, w.Work.Preview.Lifecycle = true, wire.LifecyclePrune }), Begin, ""},
+		"a failed upgrade is rolled back":                      {aNewAddon().syncing().with(failedUpgrade), Publish, wire.AddonSyncing},
+		"but not without a healthy release":                    {aNewAddon().syncing().with(failedUpgrade).with(func(w *world) { w.LastHealthy = 0 }), Publish, wire.AddonError},
+		"a failed rollback is not rolled back":                 {aNewAddon().syncing().with(failedUpgrade).with(func(w *world) { w.Sync.Lifecycle = wire.LifecycleRollback }), Publish, wire.AddonError},
+		"an applied upgrade is verified":                       {aNewAddon().syncing().with(failedUpgrade).with(func(w *world) { w.Failure, w.Sync.Applied, w.Sync.HealthyBy = nil, true, 1 }), Verify, ""},
+		"an eject precedes the release":                        {aNewAddon().with(func(w *world) { w.Deleting, w.Eject = true, true }), Eject, ""},
 		"an automatic one begins":                              {aNewAddon(), Begin, ""},
 		"and tells so before it writes":                        {aNewAddon().syncing().with(func(w *world) { w.State.Stored.Sync = nil }), Publish, wire.AddonSyncing},
 		"also what it may make":                                {aNewAddon().syncing().with(func(w *world) { w.State.Stored.Sets.Inventory = "" }), Publish, wire.AddonSyncing},
@@ -178,4 +191,10 @@ func TestTextsAreWhatAnObjectTakes(t *testing.T) {
 			t.Errorf("a text of %d bytes has %d", len(text), len(got))
 		}
 	}
+}
+
+func failedUpgrade(w *world) {
+	w.RollbackAfter, w.LastHealthy = time.Minute, 1
+	w.Work.Preview.Lifecycle, w.Sync.Lifecycle = wire.LifecycleUpgrade, wire.LifecycleUpgrade
+	w.Failure = &Failure{Message: "x", Until: now.Add(time.Minute)}
 }

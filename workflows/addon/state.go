@@ -11,7 +11,10 @@ import (
 //	2: Fairlead 0.1.0
 //	3: drift signals are healed from the stored render; the status has a warning field and
 //	   new messages
-const Version = 3
+//	4: rollback, remediation, eject and deferred prunes. Each is triggered by a field of an
+//	   activity result that earlier histories lack, so they need no version check. The
+//	   status has a risk field.
+const Version = 4
 
 // oldestVersion is the oldest plan version that still replays.
 const oldestVersion = 2
@@ -47,6 +50,8 @@ type State struct {
 	Failure *Failure `json:"failure,omitempty"`
 	// Settled is until when a look waits for the objects to be healthy.
 	Settled time.Time `json:"settled,omitzero"`
+	// Retired is true if some objects are pruned once the add-on is healthy.
+	Retired bool `json:"retired,omitempty"`
 }
 
 // Work is what an episode found and did. A new claim drops what was found.
@@ -67,6 +72,10 @@ type Work struct {
 	Defined bool `json:"defined,omitempty"`
 	// Applied is what became of the plan.
 	Applied *wire.AddonApplied `json:"applied,omitempty"`
+	// Verified is the health of an upgrade that became healthy in time.
+	Verified *wire.AddonHealth `json:"verified,omitempty"`
+	// Ejected is true once Helm's release record is written.
+	Ejected bool `json:"ejected,omitempty"`
 	// Kept is what an uninstall left in the cluster.
 	Kept string `json:"kept,omitempty"`
 	// Done: the sync of this episode is published, and nothing is left to do.

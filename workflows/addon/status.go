@@ -31,16 +31,28 @@ func (s *State) planned(c wire.AddonClaim, phase, message string) wire.AddonStat
 	status := s.status(c, phase, message)
 	status.Revision, status.Version, status.Digest = p.Revision, p.Version, p.Digest
 	status.Health = healthOf(p.Health)
-	if s.keepsPlan() {
+	switch {
+	case p.Rollback.Revision > 0 && phase == wire.AddonSyncing:
+		status.Rollback = p.Rollback
+	case p.Rollback.Revision == 0 && (!p.Held || phase == wire.AddonSyncing):
+		status.Rollback = wire.AddonRollback{}
+	}
+	if s.stage() == stageApproved {
 		return status
 	}
 	status.PlanHash, status.Counts, status.Sets.Plan = p.PlanHash, p.Counts, p.Plan
+	if s.Version >= 4 {
+		status.Risk = clip(risks(p))
+	}
 	if phase == wire.AddonSyncing {
 		status.Sets.Inventory = cmp.Or(p.Inventory, status.Sets.Inventory)
 		status.Sets.Render = cmp.Or(status.Sets.Render, p.Render) // an uninstall runs its hooks
 	}
 	return status
 }
+
+// risks joins the reasons why the plan is dangerous.
+func risks(p *wire.AddonPreview) string { return strings.Trim(p.Mass+"; "+p.Risk, "; ") }
 
 // synced is the status of a cluster that is as the source says.
 func (s *State) synced(c wire.AddonClaim, health wire.AddonHealth, inventory string) wire.AddonStatus {
@@ -54,6 +66,7 @@ func (s *State) synced(c wire.AddonClaim, health wire.AddonHealth, inventory str
 	status.Revision, status.Version, status.Digest = p.Revision, p.Version, p.Digest
 	status.Health = healthOf(health)
 	status.PlanHash, status.Sets.Plan, status.Sync = "", "", nil
+	status.Rollback, status.Risk = wire.AddonRollback{}, ""
 	status.Counts = wire.AddonCounts{Unchanged: objects}
 	status.Sets.Render = p.Render
 	if inventory != "" {

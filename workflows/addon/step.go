@@ -25,6 +25,10 @@ const (
 	Hook StepKind = "Hook"
 	// Tidy up after the hooks of an event.
 	Tidy StepKind = "Tidy"
+	// Verify waits for an upgrade to become healthy, until Until.
+	Verify StepKind = "Verify"
+	// Eject writes Helm's release record.
+	Eject StepKind = "Eject"
 	// Stumble takes in, in memory, that the sync failed.
 	Stumble StepKind = "Stumble"
 	// Remove deletes the objects.
@@ -47,6 +51,8 @@ type Step struct {
 	Ended *wire.AddonSyncEnd
 	// Done: there is nothing to do after this status.
 	Done bool
+	// Replan discards the preview and the failure after this status, which starts a rollback.
+	Replan bool
 	// Sync to begin.
 	Sync *wire.AddonSync
 	// Plan to apply, and which part of it.

@@ -159,6 +159,26 @@ var tales = map[string]func(p *player){
 		p.told(wire.AddonSynced)
 		p.sees("health", func(o *outside) bool { return o.claim.Stored.Health.Status == wire.Healthy })
 	},
+	"unhealthy-upgrade-rolled-back": func(p *player) {
+		p.claim.RollbackAfter, p.claim.LastHealthy = time.Minute, 1
+		p.start()
+		p.told(wire.AddonSynced)
+		p.change(func(o *outside) {
+			o.content, o.health = "v2", wire.AddonHealth{Status: "Progressing", Message: "0 of 1"}
+		})
+		p.sees("the rollback, and the plan that waits after it", func(o *outside) bool {
+			st := o.claim.Stored
+			return o.live == "v1" && st.Phase == wire.AddonOutOfSync && st.Rollback.Automatic && st.PlanHash != ""
+		})
+		p.change(func(o *outside) { o.content = "v3" })
+		p.told(wire.AddonSynced)
+	},
+	"ejected": func(p *player) {
+		p.start()
+		p.told(wire.AddonSynced)
+		p.change(func(o *outside) { o.claim.Deleting, o.claim.Eject = true, true })
+		p.Ended()
+	},
 	"uninstalled": func(p *player) {
 		p.start()
 		p.told(wire.AddonSynced)

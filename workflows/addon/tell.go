@@ -57,7 +57,9 @@ func (r *run) nextWords(s Step) string {
 	case Publish:
 		return "publish " + headline(s.Status)
 	case Apply:
-		return applyWords[s.Part]
+		return asRollback(r.state.Work.Preview, applyWords[s.Part])
+	case Verify:
+		return "wait until the upgrade is healthy, or roll back at " + s.Until.Format("15:04:05") + " UTC"
 	case Hook:
 		return "the " + s.Hook.Event + " hook " + s.Hook.Kind + " " + s.Hook.Name
 	}

@@ -61,8 +61,11 @@ func (r *run) tellHealth(ctx workflow.Context) error {
 	status := r.state.Stored
 	status.Health = healthOf(*now)
 	if step := publishOr(r.state, status, Step{Kind: Park}); step.Kind == Publish {
-		return r.publish(ctx, step)
+		if err := r.publish(ctx, step); err != nil {
+			return err
+		}
 	}
+	r.dirty = r.dirty || r.prunesRetired()
 	return nil
 }
 
@@ -77,7 +80,7 @@ func (r *run) watched() time.Time {
 		return time.Time{}
 	case failure != nil:
 		return failure.Until
-	case st.Phase == wire.AddonSynced && st.Health.Status != wire.Healthy:
+	case (st.Phase == wire.AddonSynced || st.Rollback.Revision > 0) && st.Health.Status != wire.Healthy:
 		return r.state.Settled
 	}
 	return time.Time{}
@@ -123,5 +126,6 @@ func (r *run) overtaken(ctx workflow.Context, claim wire.AddonClaim) bool {
 		return false // it is read again when this is over
 	}
 	return now.Gone != claim.Gone || now.Deleting != claim.Deleting || now.Uninstall != claim.Uninstall ||
-		now.Suspended != claim.Suspended || now.Generation != claim.Generation
+		now.Suspended != claim.Suspended || now.Generation != claim.Generation || now.Eject != claim.Eject ||
+		now.RollbackRequest != claim.RollbackRequest && now.RollbackRequest != 0
 }

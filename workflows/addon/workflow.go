@@ -169,11 +169,14 @@ func (r *run) take(ctx workflow.Context, step Step, claim wire.AddonClaim) (done
 		return false, r.hook(ctx, step, claim)
 	case Tidy:
 		return false, r.tidy(ctx, step, claim)
+	case Verify:
+		return false, r.verify(ctx, step, claim)
+	case Eject:
+		return false, r.eject(ctx, claim)
 	case Remove:
 		return false, r.remove(ctx, claim)
 	case Release:
-		err := r.release(ctx)
-		return err == nil && !r.dirty, err
+		return r.release(ctx, claim)
 	}
 	return false, nil
 }

@@ -30,6 +30,7 @@ type Cluster struct {
 	Logs   hooks.Logs
 
 	served *served
+	core   typed.CoreV1Interface
 }
 
 // Open acts as the user identity, or if that is empty as whoever config says. A service
@@ -69,11 +70,10 @@ func open(config *rest.Config) (*Cluster, error) {
 	if c.Client, err = newClient(config, connections, c.Mapper); err != nil {
 		return nil, err
 	}
-	core, err := typed.NewForConfigAndClient(config, connections)
-	if err != nil {
+	if c.core, err = typed.NewForConfigAndClient(config, connections); err != nil {
 		return nil, err
 	}
-	c.Logs = hooks.PodLogs(core)
+	c.Logs = hooks.PodLogs(c.core)
 	return c, nil
 }
 

@@ -6,12 +6,15 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strconv"
 
 	"helm.sh/helm/v3/pkg/release"
+	"helm.sh/helm/v3/pkg/storage"
+	"helm.sh/helm/v3/pkg/storage/driver"
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -21,25 +24,70 @@ const maxRelease = 64 << 20
 
 // HelmRelease returns the newest record that Helm's Secret driver holds of a release, or nil.
 func (c *Cluster) HelmRelease(ctx context.Context, namespace, name string) (*release.Release, error) {
-	var records corev1.SecretList
-	if err := c.Client.List(ctx, &records, client.InNamespace(namespace), client.MatchingLabels{"owner": "helm", "name": name}); err != nil {
+	records, err := c.HelmReleases(ctx, namespace, name)
+	if len(records) == 0 {
+		return nil, err
+	}
+	return records[0], nil
+}
+
+// HelmReleases returns the records of a release from the newest back to the last one that was
+// deployed. Unlike Helm's driver, it fails on a damaged record and bounds the size of each.
+func (c *Cluster) HelmReleases(ctx context.Context, namespace, name string) ([]*release.Release, error) {
+	var secrets corev1.SecretList
+	if err := c.Client.List(ctx, &secrets, client.InNamespace(namespace), client.MatchingLabels{"owner": "helm", "name": name}); err != nil {
 		return nil, fmt.Errorf("list the records of Helm release %s/%s: %w", namespace, name, err)
 	}
-	if len(records.Items) == 0 {
-		return nil, nil
-	}
 	revision := func(s corev1.Secret) int {
-		n, _ := strconv.Atoi(s.Labels["version"]) // a malformed record sorts first
+		n, _ := strconv.Atoi(s.Labels["version"]) // a malformed record sorts last
 		return n
 	}
-	newest := slices.MaxFunc(records.Items, func(a, b corev1.Secret) int { return revision(a) - revision(b) })
-	var out release.Release
-	content, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(newest.Data["release"])))
-	if err == nil {
-		err = json.NewDecoder(io.LimitReader(content, maxRelease)).Decode(&out)
+	slices.SortFunc(secrets.Items, func(a, b corev1.Secret) int { return revision(b) - revision(a) })
+	var records []*release.Release
+	for _, secret := range secrets.Items {
+		record := &release.Release{}
+		content, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(secret.Data["release"])))
+		if err == nil {
+			err = json.NewDecoder(io.LimitReader(content, maxRelease)).Decode(record)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("decode the Helm release in Secret %s/%s: %w", namespace, secret.Name, err)
+		}
+		if record.Info == nil {
+			record.Info = &release.Info{Status: release.StatusUnknown}
+		}
+		if records = append(records, record); record.Info.Status == release.StatusDeployed {
+			break
+		}
 	}
-	if err != nil {
-		return nil, fmt.Errorf("decode the Helm release in Secret %s/%s: %w", namespace, newest.Name, err)
+	return records, nil
+}
+
+// AddHelmRelease stores record as the newest revision of its release, raising its version if
+// necessary, and marks earlier ones as superseded. A record with the same description is not
+// stored twice.
+func (c *Cluster) AddHelmRelease(record *release.Release) error {
+	store := storage.Init(driver.NewSecrets(c.core.Secrets(record.Namespace)))
+	existing, err := store.History(record.Name)
+	if err != nil && !errors.Is(err, driver.ErrReleaseNotFound) {
+		return fmt.Errorf("read the records of Helm release %s: %w", record.Name, err)
 	}
-	return &out, nil
+	for _, old := range existing {
+		if old.Info != nil && old.Info.Description == record.Info.Description {
+			return nil
+		}
+	}
+	for _, old := range existing {
+		record.Version = max(record.Version, old.Version+1)
+		if old.Info != nil && old.Info.Status == release.StatusDeployed {
+			old.Info.Status = release.StatusSuperseded
+			if err := store.Update(old); err != nil {
+				return fmt.Errorf("supersede revision %d of Helm release %s: %w", old.Version, old.Name, err)
+			}
+		}
+	}
+	if err := store.Create(record); err != nil {
+		return fmt.Errorf("write the record of Helm release %s: %w", record.Name, err)
+	}
+	return nil
 }

@@ -19,7 +19,8 @@ import (
 // take says what the inventory is to be, and how what is in it is.
 func (l *Looker) take(ctx context.Context, a *addons.Addon, out *Look, previous kept.Inventory, secrets mask.Mask) error {
 	applied := previous
-	if out.ToDo() {
+	// An unfinished sync with only hooks left has applied everything already.
+	if out.Writes > 0 || out.Blocked != "" || out.ToDo() && a.Status.Sync == nil {
 		out.Inventory = union(previous, out.Plan)
 	} else {
 		out.Inventory = exact(out.Plan)
@@ -32,7 +33,7 @@ func (l *Looker) take(ctx context.Context, a *addons.Addon, out *Look, previous 
 			return err
 		}
 	}
-	if out.ToDo() && out.Previous == "" && !a.Status.Adopted {
+	if out.ToDo() && (out.Previous == "" || out.Inherited != nil) && !a.Status.Adopted {
 		return nil
 	}
 	out.Health, err = l.Health(ctx, applied, secrets)
@@ -50,7 +51,7 @@ func (l *Looker) Health(ctx context.Context, of kept.Inventory, secrets mask.Mas
 func (l *Looker) RawHealth(ctx context.Context, of kept.Inventory) (addons.Health, error) {
 	var objects []health.Owned
 	for _, o := range of {
-		if !o.New {
+		if !o.New && !o.Retired {
 			objects = append(objects, health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""})
 		}
 	}
@@ -70,6 +71,8 @@ func union(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 	for _, item := range p.Items {
 		o, is := all[item.ID]
 		switch {
+		case item.Foreign:
+			delete(all, item.ID)
 		case item.Action == plan.Prune || item.Action == plan.Keep:
 		case !item.Adopts && item.Blocked == "":
 			// Its content is what was applied, not what may come.
@@ -110,7 +113,7 @@ func After(p *plan.Plan, written map[manifest.ID]types.UID) kept.Inventory {
 
 // owned is what the inventory has of an item that is done.
 func owned(item plan.Item, uid types.UID) plan.Owned {
-	return plan.Owned{ID: item.ID, UID: uid, Content: item.Content}
+	return plan.Owned{ID: item.ID, UID: uid, Content: item.Content, Retired: item.Action == plan.Keep && item.Note == retiredNote}
 }
 
 // sorted is the inventory in an order of its own: the same objects have the same digest.

@@ -6,18 +6,19 @@ import (
 	"slices"
 
 	"example.com/fairlead/activities/addon/hooks"
-	"example.com/fairlead/activities/addon/internal/annotations"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/addon/plan"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
 // Lifecycles of a sync, by the words of Helm. None is that of one that runs no hooks.
 const (
-	None    = ""
-	Install = "install"
-	Upgrade = "upgrade"
+	None     = ""
+	Install  = "install"
+	Upgrade  = "upgrade"
+	Rollback = "rollback"
+	// Prune only deletes objects whose approved prune waited for a rollout.
+	Prune = "prune"
 )
 
 // MaxHooks is how many hooks a sync may have: a history has their names.
@@ -33,48 +34,41 @@ type Step struct {
 	Event manifest.Event
 }
 
-// lifecycle of a sync now. One that has begun goes on as what it is: it may have come as far
-// as its last hook.
+// lifecycle selects the hooks of a sync of content. An unfinished sync keeps its lifecycle.
 func lifecycle(a *addons.Addon, content string) string {
 	s := &a.Status
 	switch {
-	case s.Sync != nil && s.Sync.Hash == content:
+	case !s.Adopted:
+		return firstLifecycle(a)
+	case s.Sync != nil && s.Sync.Hash == content && s.Sync.Lifecycle == Rollback: // the source has caught up with it
+		return Upgrade
+	case s.Sync != nil && s.Sync.Hash == content && s.Sync.Lifecycle != Prune:
 		return s.Sync.Lifecycle
-	case !s.Adopted && (!a.Spec.Adopt || s.Sync != nil && s.Sync.Lifecycle == Install):
-		return Install
-	case s.Adopted && s.AppliedHash != "" && s.AppliedHash != content:
+	case s.AppliedHash != "" && s.AppliedHash != content, interrupted(s):
 		return Upgrade
 	}
 	return None
 }
 
+func firstLifecycle(a *addons.Addon) string {
+	switch sync := a.Status.Sync; {
+	case sync != nil && sync.Lifecycle != Rollback:
+		return sync.Lifecycle
+	case a.Spec.Adopt:
+		return None
+	}
+	return Install
+}
+
 // lifecycle treats a move to another release name or namespace as an install, as in Helm.
 func (s *stored) lifecycle(a *addons.Addon, next kept.Render) string {
 	out := lifecycle(a, next.Content)
-	if out == Upgrade && next.Release.Revision > 0 && !next.Release.Upgrade &&
-		!slices.ContainsFunc(s.renders, func(k kept.Render) bool {
-			return k.Content == a.Status.AppliedHash && k.Input.Content == next.Input.Content
-		}) {
+	resumed := a.Status.Sync != nil && a.Status.Sync.Hash == next.Content
+	rerendered := s.applied.Input.Content == next.Input.Content && (a.Status.Sync == nil || a.Status.Sync.Lifecycle != Install)
+	if out == Upgrade && next.Release.Revision > 0 && !next.Release.Upgrade && !rerendered && !resumed {
 		return Install
 	}
 	return out
-}
-
-// adoptsNothing reports whether a first sync with spec.adopt finds nothing running. Objects
-// that survive an uninstall, such as CRDs, do not count unless the add-on has no others.
-func adoptsNothing(a *addons.Addon, l *Look) bool {
-	if a.Status.Adopted || l.Lifecycle != None {
-		return false
-	}
-	existing := map[manifest.ID]bool{}
-	for _, item := range l.Plan.Items {
-		if item.UID != "" && !item.Shared {
-			existing[item.ID] = true
-		}
-	}
-	return len(existing) == 0 || l.Plan.Counts.Create > 0 && !slices.ContainsFunc(l.Render.Set.Objects, func(o manifest.Object) bool {
-		return existing[o.ID()] && !plan.NeverDeleted(o.ID().GroupKind) && annotations.Retained(o, true) == ""
-	})
 }
 
 // events of a lifecycle: before the objects, and after them.

@@ -4,7 +4,7 @@ package look
 
 import (
 	"context"
-	"slices"
+	"fmt"
 	"time"
 
 	"example.com/fairlead/activities/addon/cluster"
@@ -50,6 +50,8 @@ type Look struct {
 
 	// Previous is the inventory that the plan was made with.
 	Previous setstore.Digest
+	// Inherited, if set, is that inventory. It comes from Helm's records and is not stored yet.
+	Inherited kept.Inventory
 	// Inventory is what it has to be from now on. If a sync would do something, that is all
 	// that was and all that may come. If not, it is exact.
 	Inventory kept.Inventory
@@ -62,52 +64,41 @@ type Look struct {
 	// Health of what was applied; its zero value if nothing ever was.
 	Health addons.Health
 
+	// Rollback is set if Render is a stored release that replaces the source.
+	Rollback addons.RollbackStatus
+	// Held is true if the source still has the content that was rolled back.
+	Held bool
+	// Risk explains why the plan needs approval even without manualSync.
+	Risk string
+
 	Facts
 }
 
 // ToDo says whether a sync would do something, or must not.
-func (l *Look) ToDo() bool { return l.Writes > 0 || len(l.Hooks) > 0 || l.Blocked != "" }
+func (l *Look) ToDo() bool {
+	return l.Writes > 0 || len(l.Hooks) > 0 || l.Blocked != "" || l.Rollback.Revision > 0
+}
 
-// Look looks at an add-on.
+// Look renders an add-on, or reads the release that a rollback restores, and plans its sync.
 func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
 	before, err := l.stored(ctx, a)
 	if err != nil {
 		return nil, err
 	}
-	made, err := l.Sources.Render(ctx, a, before.renders...)
-	if err != nil {
+	out := &Look{Previous: before.inventoryDigest, Made: l.Now()}
+	p := &planning{Looker: l, addon: a, before: before, out: out}
+	if p.made, err = l.desired(ctx, a, before, out); err != nil {
 		return nil, err
 	}
-	if len(made.Set.Objects) == 0 && len(before.inventory) > 0 {
+	if len(p.made.Set.Objects) == 0 && len(before.inventory) > 0 {
 		return nil, plan.ErrEmpty
 	}
-	out := &Look{Render: made.Render, Previous: before.inventoryDigest, Made: l.Now()}
-	if out.RenderDigest, err = l.knownDigest(a, before, made); err != nil {
-		return nil, err
+	for _, step := range []func(context.Context) error{p.inherit, p.plan, p.reconsider, p.awaitRollout, p.summarize} {
+		if err := step(ctx); err != nil {
+			return nil, err
+		}
 	}
-	r := l.Request(a, made.Render, before.inventory, made.Secrets)
-	err = l.plan(ctx, a, r, before.lifecycle(a, made.Render), out)
-	if err == nil && adoptsNothing(a, out) {
-		err = l.plan(ctx, a, r, Install, out)
-	}
-	if err != nil {
-		return nil, err
-	}
-	secrets := Mask(made.Set, made.Secrets)
-	out.Facts = factsOf(out.Plan, before.inventory, made, secrets)
-	out.PlanDigest = before.samePlan(out)
-	return out, l.take(ctx, a, out, before.inventory, secrets)
-}
-
-// plan sets the lifecycle, hooks and plan of out.
-func (l *Looker) plan(ctx context.Context, a *addons.Addon, r plan.Request, lifecycle string, out *Look) (err error) {
-	out.Lifecycle = lifecycle
-	if out.Hooks, err = steps(a, r.Set, lifecycle); err != nil {
-		return err
-	}
-	r.Set.Hooks = those(r.Set.Hooks, lifecycle, a.Spec.SkipHooks)
-	out.Plan, err = l.Planner().Plan(ctx, r)
-	return err
+	return out, nil
 }
 
 // Planner compares with the cluster.
@@ -128,22 +119,17 @@ func (l *Looker) Request(a *addons.Addon, render kept.Render, previous kept.Inve
 
 // lastSync tells the last sync from those before it. Its time is of whole seconds.
 func lastSync(a *addons.Addon) string {
-	if a.Status.LastSynced == nil {
+	s := &a.Status
+	if s.LastSynced == nil {
 		return ""
 	}
-	return a.Status.LastSynced.UTC().Format(time.RFC3339) + " " + a.Status.AppliedHash
+	last := s.LastSynced.UTC().Format(time.RFC3339) + " " + s.AppliedHash
+	// An upgrade and its rollback can finish within the second of the sync before them.
+	if n := len(s.Releases); s.Rollback != nil && n > 0 {
+		last += fmt.Sprintf(" %d", s.Releases[n-1].Number)
+	}
+	return last
 }
 
 // Mask hides the secrets of a set, and others.
-func Mask(set manifest.Set, secrets [][]byte) mask.Mask { return mask.New(secretsOf(set, secrets)) }
-
-func secretsOf(set manifest.Set, secrets [][]byte) [][]byte {
-	all := slices.Clone(secrets)
-	for _, o := range set.Objects {
-		all = append(all, mask.SecretsOf(o.Unstructured)...)
-	}
-	for _, h := range set.Hooks {
-		all = append(all, mask.SecretsOf(h.Unstructured)...)
-	}
-	return all
-}
+func Mask(set manifest.Set, secrets [][]byte) mask.Mask { return mask.ForSet(set, secrets) }

@@ -16,7 +16,7 @@ import (
 // ErrNoInventory is that of an inventory which cannot be read.
 var ErrNoInventory = errors.New("the inventory is lost, so nothing can be pruned or uninstalled: " +
 	"restore its Secret; or delete the Addon without the annotation " + addons.AnnotationUninstall +
-	", which leaves its objects running, and recreate it to find its objects by their label")
+	", which leaves its objects running, and recreate it to adopt them")
 
 // stored is what the set store has of an add-on.
 type stored struct {
@@ -26,6 +26,8 @@ type stored struct {
 	// renders are the planned one and the applied one, as far as they are there.
 	renders []kept.Render
 	digests []setstore.Digest
+	// applied is the render in status.sets.render; zero if there is none.
+	applied kept.Render
 
 	inventory       kept.Inventory
 	inventoryDigest setstore.Digest
@@ -53,7 +55,12 @@ func (l *Looker) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
 			wanted = []setstore.Digest{s.plan.Render, wanted[0]}
 		}
 	}
-	return s, s.read(ctx, l.Store, a.Name, wanted)
+	err = s.read(ctx, l.Store, a.Name, wanted)
+	if i := slices.Index(s.digests, setstore.Digest(sets.Render)); i >= 0 {
+		s.applied = s.renders[i]
+	}
+	s.dropSuperseded(a)
+	return s, err
 }
 
 // read reads renders, each once.

@@ -40,8 +40,11 @@ func (s *Store) Evict(ctx context.Context, addon string, keep []Digest) error {
 	return nil
 }
 
-// Drop deletes all sets of an add-on, which is gone itself.
+// Drop deletes the release history and all sets of an add-on.
 func (s *Store) Drop(ctx context.Context, addon string) error {
+	if err := s.Client.Delete(ctx, s.historySecret(addon)); client.IgnoreNotFound(err) != nil {
+		return fmt.Errorf("delete the release history of add-on %s: %w", addon, err)
+	}
 	sets, err := s.list(ctx, addon)
 	if err != nil {
 		return fmt.Errorf("delete the sets of add-on %s: %w", addon, err)

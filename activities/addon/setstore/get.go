@@ -18,6 +18,15 @@ const digestLen = 52
 // which people may edit: that of another add-on's set, or of one of another kind, is found
 // no more than one of nothing.
 func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]byte, error) {
+	cached, _ := s.recent.Get(d)
+	if own, ok := cached.(*set); ok && own.addon == addon && own.kind == kind {
+		return expand(own.gzip)
+	}
+	return s.get(ctx, addon, kind, d)
+}
+
+// get bypasses the cache.
+func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]byte, error) {
 	first, n, err := s.first(ctx, d)
 	if err != nil {
 		return nil, err
@@ -35,8 +44,10 @@ func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 		return nil, s.damaged(d, fmt.Sprintf("%s was altered: %v", where, err))
 	}
 	owner, is := first.Labels[labelAddon], Kind(first.Labels[labelKind])
-	switch {
-	case s.Digest(owner, is, plain) != d:
+	switch sound, err := s.verify(ctx, d, owner, is, plain); {
+	case err != nil:
+		return nil, fmt.Errorf("read Secret %s/%s: %w", s.Namespace, KeySecret, err)
+	case !sound:
 		return nil, s.damaged(d, fmt.Sprintf("%s was altered, or the key in Secret %s was", where, KeySecret))
 	case owner != addon || is != kind:
 		return nil, fmt.Errorf("read %s: %w: it has the %s of add-on %s, not the %s of %s", where, ErrNotFound, is, owner, kind, addon)

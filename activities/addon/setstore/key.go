@@ -68,41 +68,62 @@ func makeKey(ctx context.Context, o Options) error {
 	return nil
 }
 
-// KeepKey puts the key back that this process works with, if somebody has deleted its Secret:
-// the next process would make another one. Another key there is an error: sets that were
-// stored with one cannot be read with the other.
+// KeepKey recreates a deleted key Secret with the key in use, before another process generates
+// a new one. A different key is an error until a stored set proves it right.
 func (s *Store) KeepKey(ctx context.Context) error {
-	o := s.Options
-	o.Random = bytes.NewReader(s.key) // if there is no key, this one is made again
+	o, key := s.Options, s.keys.Load().root
+	o.Random = bytes.NewReader(key)
 	there, err := ensureKey(ctx, o)
-	if err == nil && !hmac.Equal(there, s.key) {
-		err = fmt.Errorf("the key in Secret %s/%s differs from the one in use: restore it, and restart the workers that have started since", s.Namespace, KeySecret)
+	if err == nil && !hmac.Equal(there, key) {
+		err = fmt.Errorf("the key in Secret %s/%s differs from the one in use: restore it if it was replaced by mistake", s.Namespace, KeySecret)
 	}
 	return err
 }
 
-// keys are one for each use: what is equal under one says nothing under another.
-type keys struct{ set, value []byte }
+// verify reports whether d is the digest of a set. If it is only under the key that the Secret
+// holds now, that key was restored from a backup, and the store switches to it.
+func (s *Store) verify(ctx context.Context, d Digest, addon string, kind Kind, data []byte) (bool, error) {
+	if s.Digest(addon, kind, data) == d {
+		return true, nil
+	}
+	var secret corev1.Secret
+	if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: KeySecret}, &secret); err != nil {
+		return false, client.IgnoreNotFound(err)
+	}
+	restored, err := derive(secret.Data[keyField])
+	ok := err == nil && restored.digest(addon, kind, data) == d
+	if ok {
+		s.keys.Store(restored)
+	}
+	return ok, nil
+}
 
-func derive(key []byte) (keys, error) {
+// keys holds the key in the Secret and one derived key for each purpose.
+type keys struct{ root, set, value []byte }
+
+func derive(key []byte) (*keys, error) {
 	set, err := hkdf.Expand(sha256.New, key, "fairlead add-on set v1", keyBytes)
 	if err != nil {
-		return keys{}, fmt.Errorf("derive the key of sets: %w", err)
+		return nil, fmt.Errorf("derive the key of sets: %w", err)
 	}
 	value, err := hkdf.Expand(sha256.New, key, "fairlead secret value v1", keyBytes)
 	if err != nil {
-		return keys{}, fmt.Errorf("derive the key of values: %w", err)
+		return nil, fmt.Errorf("derive the key of values: %w", err)
 	}
-	return keys{set: set, value: value}, nil
+	return &keys{root: key, set: set, value: value}, nil
+}
+
+func (k *keys) digest(addon string, kind Kind, data []byte) Digest {
+	return Digest(mac(k.set, []byte(addon), []byte(kind), data))
 }
 
 // Hash tells whether two secret values are equal, to whoever sees hashes only.
-func (s *Store) Hash(b []byte) string { return mac(s.keys.value, b) }
+func (s *Store) Hash(b []byte) string { return mac(s.keys.Load().value, b) }
 
 // Digest is what Put gives for the set, which need not be stored. It is over the add-on and
 // the kind too, so that no set passes for another's.
 func (s *Store) Digest(addon string, kind Kind, data []byte) Digest {
-	return Digest(mac(s.keys.set, []byte(addon), []byte(kind), data))
+	return s.keys.Load().digest(addon, kind, data)
 }
 
 // mac is the HMAC of parts, as a text that may be a name and a label.

@@ -23,25 +23,27 @@ const maxTries = 8
 // Put stores a set and returns its digest; the same set has the same digest, and is
 // stored once. A Put that fails or is killed leaves no set, and chunks that Evict removes.
 func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (Digest, error) {
-	d := s.Digest(addon, kind, data)
-	if err := s.put(ctx, addon, kind, d, data); err != nil {
+	packed, err := s.compress(data)
+	whole := &set{addon: addon, kind: kind, digest: s.Digest(addon, kind, data), gzip: packed}
+	if err == nil {
+		err = s.put(ctx, whole)
+	}
+	if err != nil {
 		return "", fmt.Errorf("store the %s of add-on %s: %w", kind, addon, err)
 	}
-	return d, nil
+	if s.CacheFor > 0 && whole.chunks() == 1 {
+		s.recent.Set(whole.digest, whole, s.CacheFor)
+	}
+	return whole.digest, nil
 }
 
-func (s *Store) put(ctx context.Context, addon string, kind Kind, d Digest, data []byte) error {
-	packed, err := s.compress(data)
-	if err != nil {
-		return err
-	}
-	whole := &set{addon: addon, kind: kind, digest: d, gzip: packed}
+func (s *Store) put(ctx context.Context, whole *set) error {
 	if whole.chunks() == 1 { // most sets are small and new, and take one request
 		if err := s.Client.Create(ctx, whole.chunk(s.Namespace, 0, s.Clock.Now()), kube.FieldOwner); err == nil {
 			return nil
 		}
 	}
-	if stored, err := s.use(ctx, addon, kind, d); stored || err != nil {
+	if stored, err := s.use(ctx, whole.addon, whole.kind, whole.digest); stored || err != nil {
 		return err
 	}
 	// Chunk 0 is written last and deleted first, so its presence means the set is complete.
@@ -55,7 +57,7 @@ func (s *Store) put(ctx context.Context, addon string, kind Kind, d Digest, data
 
 // use marks a set as used now, if it is there and sound.
 func (s *Store) use(ctx context.Context, addon string, kind Kind, d Digest) (stored bool, err error) {
-	_, err = s.Get(ctx, addon, kind, d)
+	_, err = s.get(ctx, addon, kind, d)
 	if err == nil {
 		err = s.touch(ctx, chunkName(d, 0))
 	}
@@ -111,6 +113,7 @@ func (s *Store) touch(ctx context.Context, name string) error {
 
 // remove deletes a chunk.
 func (s *Store) remove(ctx context.Context, chunk *metav1.ObjectMeta, conditions ...client.DeleteOption) error {
+	s.recent.Delete(Digest(chunk.Labels[labelDigest]))
 	o := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: chunk.Namespace, Name: chunk.Name}}
 	return s.Client.Delete(ctx, o, conditions...)
 }

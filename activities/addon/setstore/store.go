@@ -8,7 +8,10 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
+	"time"
 
+	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
@@ -51,14 +54,19 @@ type Options struct {
 	Clock     clock.PassiveClock
 	// Random makes the key, once.
 	Random io.Reader
+	// CacheFor is how long a set that this process stored is read from memory. Zero disables
+	// the cache.
+	CacheFor time.Duration
 }
 
 // Store keeps sets. It may be used from several goroutines and processes.
 type Store struct {
 	Options
 
-	key  []byte
-	keys keys
+	// keys is replaced when a restored key is found.
+	keys *atomic.Pointer[keys]
+	// recent holds the compressed sets that this process stored last.
+	recent *cache.Expiring
 	// packers has the *gzip.Writer that are not in use: each takes more than a megabyte, and a
 	// set mostly a few kilobytes.
 	packers *sync.Pool
@@ -70,9 +78,11 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the store of add-on sets: %w", err)
 	}
-	keys, err := derive(key)
+	derived, err := derive(key)
 	if err != nil {
 		return nil, fmt.Errorf("open the store of add-on sets: %w", err)
 	}
-	return &Store{Options: o, key: key, keys: keys, packers: &sync.Pool{}}, nil
+	s := &Store{Options: o, keys: &atomic.Pointer[keys]{}, recent: cache.NewExpiring(), packers: &sync.Pool{}}
+	s.keys.Store(derived)
+	return s, nil
 }

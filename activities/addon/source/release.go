@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"helm.sh/helm/v3/pkg/release"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -117,16 +116,11 @@ func (r *rendering) helmRecord(ctx context.Context) (helmRecord, error) {
 	if last == nil || err != nil {
 		return helmRecord{}, err
 	}
-	var set manifest.Set
-	for _, part := range strings.Split("\n"+last.Manifest, "\n---\n# Source: ") {
-		template, _, _ := strings.Cut(part, "\n")
-		objects, err := manifest.ParseHelm(template, strings.TrimPrefix(part, template))
-		if err != nil { // the error may quote a secret
-			return helmRecord{}, fmt.Errorf("revision %d of Helm release %s has an invalid manifest", last.Version, last.Name)
-		}
-		set.Objects = append(set.Objects, objects...)
+	set, err := HelmObjects(last, r.Cluster.Scope())
+	if err != nil {
+		return helmRecord{}, err
 	}
-	set = manifest.SecretData(r.place(r.addon, set))
+	set = manifest.SecretData(set)
 	if running, err := r.running(ctx, set.Objects); !running || err != nil {
 		return helmRecord{}, err // the record outlived its objects
 	}

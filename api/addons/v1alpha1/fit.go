@@ -61,6 +61,9 @@ func (s *AddonStatus) Fit() {
 		e := &s.History[i]
 		e.Revision, e.Who, e.Message = clip(e.Revision, reasonBytes), clip(e.Who, whoBytes), clip(e.Message, messageBytes)
 	}
+	for i := range s.Releases {
+		s.Releases[i].Revision = clip(s.Releases[i].Revision, reasonBytes)
+	}
 	s.History = last(s.History, maxHistory, historyBytes)
 }
 

@@ -41,6 +41,10 @@ type Plan struct {
 	// unverified is the number of changes that could not be checked with a dry run.
 	// +optional
 	Unverified int32 `json:"unverified"`
+	// risk explains why the plan needs approval even without manualSync.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Risk string `json:"risk,omitempty"`
 	// items lists the first 100 objects that would change.
 	// +kubebuilder:validation:MaxItems=100
 	// +listType=atomic

@@ -121,6 +121,15 @@ type AddonStatus struct {
 	// +listType=atomic
 	// +optional
 	History []HistoryEntry `json:"history,omitempty"`
+	// releases lists the revisions that a rollback can restore, oldest first: the last 10, of which
+	// one is always the last healthy revision.
+	// +kubebuilder:validation:MaxItems=10
+	// +listType=atomic
+	// +optional
+	Releases []ReleaseRecord `json:"releases,omitempty"`
+	// rollback is set from the start of a rollback until the source changes or is synced again.
+	// +optional
+	Rollback *RollbackStatus `json:"rollback,omitempty"`
 	// conditions holds Ready, which is True when the add-on is Synced and Healthy.
 	// +kubebuilder:validation:MaxItems=8
 	// +listType=map
@@ -135,7 +144,7 @@ type SyncProgress struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +required
 	ID string `json:"id"`
-	// lifecycle selects the hooks to run: install, upgrade or delete. Empty runs none.
+	// lifecycle selects the hooks to run: install, upgrade, rollback or delete. Others run none.
 	// +kubebuilder:validation:MaxLength=16
 	// +optional
 	Lifecycle string `json:"lifecycle,omitempty"`
@@ -170,6 +179,12 @@ type SyncProgress struct {
 	// attempt is the number of hook failures in this sync.
 	// +optional
 	Attempt int32 `json:"attempt,omitempty"`
+	// rollbackTo is the revision that a rollback restores.
+	// +optional
+	RollbackTo int32 `json:"rollbackTo,omitempty"`
+	// healthyBy is when an applied upgrade is rolled back unless it is healthy.
+	// +optional
+	HealthyBy *metav1.Time `json:"healthyBy,omitempty"`
 }
 
 // Resolved identifies the exact version of a source.

@@ -1,0 +1,177 @@
+package addon
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"k8s.io/apimachinery/pkg/api/equality"
+
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/setstore"
+	"example.com/fairlead/activities/events"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
+)
+
+// resume gives a new Addon the release history that an earlier one of its name left behind.
+func (a *Activities) resume(ctx context.Context, o *addons.Addon) error {
+	if o.Status.Adopted || o.Status.Sync != nil || hasInventory(&o.Status) {
+		return nil
+	}
+	status, ok, err := a.Store.Status(ctx, o.Name)
+	if !ok || err != nil {
+		return err
+	}
+	if current, err := a.stillInstalled(ctx, o, &status); !current || err != nil {
+		return err // the first sync replaces an outdated history
+	}
+	status.Sequence, status.Phase, status.Message = o.Status.Sequence+1, addons.PhasePending, "resuming the release history"
+	o.Status = status
+	if err := a.write(ctx, o, addonRef(o)); err != nil {
+		return err
+	}
+	a.Events.Tell(o, events.Normal(eventResumed, fmt.Sprintf("resumed the release history of %d objects", status.ObjectsTotal)))
+	return nil
+}
+
+func hasInventory(s *addons.AddonStatus) bool { return s.Sets != nil && s.Sets.Inventory != "" }
+
+// stillInstalled reports whether a history still describes the cluster: some of its objects
+// exist, and Helm has not taken the release over.
+func (a *Activities) stillInstalled(ctx context.Context, o *addons.Addon, s *addons.AddonStatus) (bool, error) {
+	inventory, err := a.Store.Inventory(ctx, o.Name, setstore.Digest(s.Sets.Inventory))
+	if setstore.IsLost(err) {
+		return true, nil // a restore may be in progress; the status reports what is missing
+	}
+	if err != nil {
+		return false, err
+	}
+	if taken, err := a.takenByHelm(ctx, o, s); taken || err != nil {
+		return false, err
+	}
+	remains := true
+	for _, owned := range inventory {
+		if owned.ID.Kind == "Namespace" || manifest.IsDefinition(owned.ID.GroupKind) {
+			continue // these outlast any removal
+		}
+		live, err := a.Look.Metadata(ctx, owned.ID)
+		if remains = live.UID != ""; remains || err != nil {
+			return remains, err
+		}
+	}
+	return remains, nil
+}
+
+func (a *Activities) takenByHelm(ctx context.Context, o *addons.Addon, s *addons.AddonStatus) (bool, error) {
+	if s.ReleaseRevision == 0 || s.LastSynced == nil {
+		return false, nil
+	}
+	last, err := a.Look.Cluster.HelmRelease(ctx, o.Spec.Namespace, o.Release())
+	// LastSynced has whole seconds, and an adoption may follow Helm's deployment within one.
+	return last != nil && last.Info != nil && last.Info.LastDeployed.Unix() > s.LastSynced.Unix(), err
+}
+
+// saveHistory stores the release history if the new status changes it. A sync in progress is
+// stored when it ends, or when its Addon is deleted.
+func (a *Activities) saveHistory(ctx context.Context, name string, old, now *addons.AddonStatus) error {
+	if !hasInventory(now) || now.Phase == addons.PhaseSyncing || now.Phase == addons.PhaseUninstalling {
+		return nil
+	}
+	essence := func(s *addons.AddonStatus) addons.AddonStatus {
+		out := addons.AddonStatus{Releases: s.Releases, Rollback: s.Rollback, Sync: s.Sync}
+		if s.Sets != nil {
+			out.Sets = &addons.Sets{Render: s.Sets.Render, Inventory: s.Sets.Inventory}
+		}
+		return out
+	}
+	if old.Phase != addons.PhaseSyncing && equality.Semantic.DeepEqual(essence(old), essence(now)) {
+		return nil
+	}
+	return a.Store.PutStatus(ctx, name, now)
+}
+
+// releases returns status.releases for now, which replaces old.
+func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.ReleaseRecord {
+	all := old.ReleaseHistory()
+	if next, ok := finishedRelease(old, now, in); ok {
+		all = appendRelease(all, next)
+	}
+	if n := len(all); n > 0 && now.Sync == nil && now.Sets != nil && all[n-1].Outcome == addons.OutcomeSucceeded && all[n-1].Hash == now.AppliedHash {
+		current := &all[n-1]
+		current.Render = now.Sets.Render // a release can be rendered again, as after a password rotation
+		current.Healthy = current.Healthy || now.Health != nil && now.Health.Status == addons.HealthHealthy
+	}
+	if len(all) > addons.MaxReleases {
+		oldest := 0
+		if all[0].Healthy && !slices.ContainsFunc(all[1:], func(r addons.ReleaseRecord) bool { return r.Healthy }) {
+			oldest = 1
+		}
+		all = slices.Delete(all, oldest, oldest+1)
+	}
+	return all
+}
+
+// finishedRelease returns the revision that the publication ends, with the lowest number that it
+// may have. Drift correction is not a revision.
+func finishedRelease(old, now *addons.AddonStatus, in wire.AddonPublishInput) (r addons.ReleaseRecord, ok bool) {
+	if in.Ended == nil || in.Render == "" {
+		return r, false
+	}
+	r = addons.ReleaseRecord{Revision: in.Ended.Revision, Outcome: addons.Outcome(in.Ended.Outcome), At: toTime(in.Ended.At), Render: in.Render}
+	switch r.Outcome {
+	case addons.OutcomeSucceeded:
+		r.Number, r.Hash, r.Description = now.ReleaseRevision, now.AppliedHash, describe(old, now.AppliedHash)
+	case addons.OutcomeFailed:
+		if old.Sync != nil && old.Sync.Hash != "" {
+			r.Hash, r.Description = old.Sync.Hash, describe(old, old.Sync.Hash)
+		}
+	}
+	return r, r.Description != ""
+}
+
+// describe names the sync of this content, or returns "" if it only corrects drift.
+func describe(old *addons.AddonStatus, hash string) string {
+	if sync := old.Sync; sync != nil && sync.Hash == hash {
+		switch sync.Lifecycle {
+		case wire.LifecycleRollback:
+			return "rollback to " + strconv.Itoa(int(sync.RollbackTo))
+		case wire.LifecycleInstall, wire.LifecycleUpgrade:
+			return sync.Lifecycle
+		}
+	}
+	switch {
+	case !old.Adopted:
+		return "adoption"
+	case old.AppliedHash != hash, old.Sync != nil && old.Sync.Hash != hash:
+		return wire.LifecycleUpgrade
+	}
+	return ""
+}
+
+// appendRelease numbers next. A retry replaces the failed attempt.
+func appendRelease(all []addons.ReleaseRecord, next addons.ReleaseRecord) []addons.ReleaseRecord {
+	if len(all) == 0 {
+		next.Number = max(next.Number, 1)
+		return append(all, next)
+	}
+	last := &all[len(all)-1]
+	if last.Outcome == addons.OutcomeFailed && last.Hash == next.Hash && last.Description == next.Description {
+		next.Number = max(next.Number, last.Number)
+		*last = next
+		return all
+	}
+	next.Number = max(next.Number, last.Number+1)
+	return append(all, next)
+}
+
+// endRollbackRequest removes the annotation of a rollback that has finished.
+func (a *Activities) endRollbackRequest(ctx context.Context, o *addons.Addon, in wire.AddonPublishInput) error {
+	number, requested := o.RollbackRequest()
+	finished := in.Ended != nil && in.Ended.Outcome == wire.OutcomeSucceeded && in.Render != "" && in.Status.Sync == nil
+	if !requested || !finished || in.Status.Rollback.Revision != number {
+		return nil
+	}
+	return a.patch(ctx, o, "end the rollback of", func() { delete(o.Annotations, addons.AnnotationRollbackTo) })
+}

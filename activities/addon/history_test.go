@@ -1,0 +1,30 @@
+package addon
+
+import (
+	"strconv"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
+)
+
+func TestTheLastHealthyReleaseIsNeverEvicted(t *testing.T) {
+	// The status of an add-on that was synced before revisions were recorded.
+	status := &addons.AddonStatus{
+		Adopted: true, AppliedHash: "good", ReleaseRevision: 4, Sets: &addons.Sets{Render: "good"}, Health: &addons.Health{Status: addons.HealthHealthy},
+	}
+	for i := range 24 { // each upgrade fails twice
+		hash := strconv.Itoa(i / 2)
+		status.Sync = &addons.SyncProgress{Lifecycle: wire.LifecycleUpgrade, Hash: hash}
+		status.Releases = releases(status, status, wire.AddonPublishInput{Render: hash, Ended: &wire.AddonSyncEnd{Outcome: wire.OutcomeFailed}})
+	}
+	var numbers []int32
+	for _, r := range status.Releases {
+		numbers = append(numbers, r.Number)
+	}
+	if diff := cmp.Diff([]int32{4, 8, 9, 10, 11, 12, 13, 14, 15, 16}, numbers); diff != "" || status.LastHealthy() != 4 {
+		t.Errorf("the last healthy revision is %d; revisions (-want +got):\n%s", status.LastHealthy(), diff)
+	}
+}

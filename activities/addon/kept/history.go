@@ -1,0 +1,49 @@
+package kept
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// history is the stored form of a release history.
+type history struct {
+	Status addons.AddonStatus `json:"status"`
+}
+
+// PutStatus stores the part of a status that describes the release, for the next Addon of that
+// name. Approvals, and whatever describes a reconcile of this Addon, are left out.
+func (s Store) PutStatus(ctx context.Context, addon string, from *addons.AddonStatus) error {
+	from = from.DeepCopy()
+	status := addons.AddonStatus{
+		Revision: from.Revision, ReleaseRevision: from.ReleaseRevision, Resolved: from.Resolved, Health: from.Health,
+		Objects: from.Objects, ObjectsTotal: from.ObjectsTotal, Sets: from.Sets, Hooks: from.Hooks, HookRuns: from.HookRuns,
+		Adopted: from.Adopted, AppliedHash: from.AppliedHash, LastSynced: from.LastSynced,
+		History: from.History, Releases: from.ReleaseHistory(), Rollback: from.Rollback,
+	}
+	if sync := from.Sync; sync != nil && sync.Lifecycle != "delete" {
+		sync.PlanHash, sync.Who, sync.Verified = "", "", false
+		status.Sync = sync
+	} else if status.Sets != nil {
+		status.Sets.Plan = ""
+	}
+	data, err := json.Marshal(history{status})
+	if err != nil {
+		return fmt.Errorf("encode the release history of add-on %s: %w", addon, err)
+	}
+	return s.PutHistory(ctx, addon, data)
+}
+
+// Status returns what PutStatus stored. ok is false if there is nothing usable.
+func (s Store) Status(ctx context.Context, addon string) (status addons.AddonStatus, ok bool, err error) {
+	data, err := s.History(ctx, addon)
+	if err != nil {
+		return status, false, err
+	}
+	// Without a readable history, running objects go through the adoption gate, which is safe.
+	var h history
+	ok = json.Unmarshal(data, &h) == nil && h.Status.Sets != nil && h.Status.Sets.Inventory != ""
+	return h.Status, ok, nil
+}

@@ -1,0 +1,129 @@
+package look
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/setstore"
+	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/activities/fetch"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// sourceTimeout bounds how long a rollback waits for the source, which it does not need.
+const sourceTimeout = 15 * time.Second
+
+// Held reports whether a finished rollback keeps a away from its source.
+func Held(a *addons.Addon) bool {
+	_, requested := a.RollbackRequest()
+	return a.Status.Rollback != nil && a.Status.Sync == nil && !requested
+}
+
+// desired renders the source, or reads the release that a rollback restores. It sets
+// out.Rollback and out.Held.
+func (l *Looker) desired(ctx context.Context, a *addons.Addon, before *stored, out *Look) (source.Rendered, error) {
+	s := &a.Status
+	if number, requested := a.RollbackRequest(); requested {
+		out.Rollback = addons.RollbackStatus{Revision: number, SourceHash: sourceHash(s)}
+		return l.restore(ctx, a, out.Rollback)
+	}
+	if remediating(s) && !l.sourceMoved(ctx, a, before) {
+		out.Rollback = *s.Rollback
+		return l.restore(ctx, a, out.Rollback)
+	}
+	made, err := l.Sources.Render(ctx, asSourceSees(a), before.renders...)
+	out.Held = s.Rollback != nil && s.Rollback.SourceHash == made.Content && made.Content != s.AppliedHash
+	return made, err
+}
+
+// sourceHash identifies the content that the source was last known to have.
+func sourceHash(s *addons.AddonStatus) string {
+	switch {
+	case s.Rollback != nil:
+		return s.Rollback.SourceHash
+	case s.Sync != nil:
+		return s.Sync.Hash
+	}
+	return s.AppliedHash
+}
+
+// remediating reports whether an automatic rollback is unfinished.
+func remediating(s *addons.AddonStatus) bool {
+	return s.Rollback != nil && s.Rollback.Automatic && s.Sync != nil && s.Sync.RollbackTo == s.Rollback.Revision
+}
+
+// sourceMoved reports whether new content supersedes an automatic rollback that is stuck.
+func (l *Looker) sourceMoved(ctx context.Context, a *addons.Addon, before *stored) bool {
+	if a.Status.Phase == addons.PhaseSyncing {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
+	defer cancel()
+	made, err := l.Sources.Render(ctx, asSourceSees(a), before.renders...)
+	return err == nil && made.Content != a.Status.Rollback.SourceHash
+}
+
+// restore reads the stored render of a revision.
+func (l *Looker) restore(ctx context.Context, a *addons.Addon, to addons.RollbackStatus) (source.Rendered, error) {
+	const remedy = "`fairlead addon releases` lists the revisions; remove the annotation " + addons.AnnotationRollbackTo + " to cancel"
+	record, ok := a.Status.FindRelease(to.Revision)
+	if !ok {
+		return source.Rendered{}, fetch.Permanent("cannot roll back: there is no revision %.20q; %s", a.Annotations[addons.AnnotationRollbackTo], remedy)
+	}
+	render, err := l.Store.Render(ctx, a.Name, setstore.Digest(record.Render))
+	if setstore.IsLost(err) {
+		err = fetch.Permanent("cannot roll back: the render of revision %d is lost; %s: %w", to.Revision, remedy, err)
+	}
+	if err != nil {
+		return source.Rendered{}, err
+	}
+	// Helm never rolls back the crds folder. An automatic rollback, which nobody reviews, leaves
+	// templated CRDs alone too.
+	for i, o := range render.Set.Objects {
+		if o.CRD || to.Automatic && manifest.IsDefinition(o.GroupVersionKind().GroupKind()) {
+			render.Set.Objects[i].Shared = true
+		}
+	}
+	secrets, err := l.Sources.Secrets(ctx, a)
+	return source.Rendered{Render: render, Secrets: secrets, Known: -1}, err
+}
+
+// interrupted reports whether an unfinished upgrade or rollback may have left the cluster
+// between two releases. Returning to the applied content is then an upgrade, not drift.
+func interrupted(s *addons.AddonStatus) bool {
+	return s.Adopted && s.Sync != nil && s.Sync.Hash != s.AppliedHash && (s.Sync.Lifecycle == Upgrade || s.Sync.Lifecycle == Rollback)
+}
+
+// asSourceSees returns a shallow copy of a with the release state that Helm would see: failed
+// upgrades and rollbacks count as revisions, and an interrupted one is the latest release.
+func asSourceSees(a *addons.Addon) *addons.Addon {
+	view := *a
+	s := &view.Status
+	if n := len(s.Releases); n > 0 && s.ReleaseRevision > 0 {
+		s.ReleaseRevision = max(s.ReleaseRevision, s.Releases[n-1].Number)
+	}
+	if interrupted(s) && s.Sync.Hash != "" {
+		s.AppliedHash = s.Sync.Hash
+	}
+	return &view
+}
+
+// dropSuperseded hides the render that an interrupted sync has replaced, so that a return to its
+// content is rendered as a new upgrade.
+func (s *stored) dropSuperseded(a *addons.Addon) {
+	if !interrupted(&a.Status) || s.applied.Content != a.Status.AppliedHash {
+		return
+	}
+	if i := slices.Index(s.digests, setstore.Digest(a.Status.Sets.Render)); i >= 0 && s.digests[i] != s.plan.Render {
+		s.renders, s.digests = slices.Delete(s.renders, i, i+1), slices.Delete(s.digests, i, i+1)
+	}
+}
+
+// renamed reports whether next has another release name or namespace than applied.
+func renamed(applied, next kept.Render) bool {
+	a, b := applied.Release, next.Release
+	return a.Revision > 0 && b.Revision > 0 && (a.Name != b.Name || a.Namespace != b.Namespace)
+}

@@ -1,0 +1,50 @@
+package look
+
+import (
+	"context"
+	"slices"
+
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/plan"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// NamespaceLost reports whether the add-on's namespace was deleted since the last sync, and none
+// of the planned objects in it has returned. The objects that hooks created are then gone too,
+// so restoring the add-on is an install and not drift correction.
+func (l *Looker) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Plan, inventory kept.Inventory) (bool, error) {
+	namespace := manifest.ID{Name: a.Spec.Namespace}
+	namespace.Kind = "Namespace"
+	if a.Status.LastSynced == nil || !emptied(namespace, p, inventory) {
+		return false, nil
+	}
+	live, err := l.Metadata(ctx, namespace)
+	if err != nil {
+		return false, err
+	}
+	recreated := slices.ContainsFunc(inventory, func(o plan.Owned) bool { return o.ID == namespace && o.UID != "" && o.UID != live.UID })
+	return recreated || live.UID == "" || live.CreationTimestamp.After(a.Status.LastSynced.Time), nil
+}
+
+// emptied reports whether p recreates the namespace or objects in it, and finds none there.
+func emptied(namespace manifest.ID, p *plan.Plan, inventory kept.Inventory) bool {
+	applied := map[manifest.ID]bool{}
+	for _, o := range inventory {
+		applied[o.ID] = !o.New
+	}
+	lost := false
+	for _, item := range p.Items {
+		inside := item.ID.Namespace == namespace.Name
+		if inside && item.UID != "" && !item.Shared && !isDefaultAccount(item.ID) {
+			return false
+		}
+		lost = lost || (inside || item.ID == namespace) && item.Action == plan.Create && applied[item.ID]
+	}
+	return lost
+}
+
+// isDefaultAccount matches the ServiceAccount that Kubernetes creates in every namespace.
+func isDefaultAccount(id manifest.ID) bool {
+	return id.Kind == "ServiceAccount" && id.Name == "default"
+}

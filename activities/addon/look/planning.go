@@ -1,0 +1,132 @@
+package look
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"example.com/fairlead/activities/addon/source"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// planning holds the state of one call of Look. Its methods are the steps, in order.
+type planning struct {
+	*Looker
+	addon  *addons.Addon
+	before *stored
+	made   source.Rendered
+	helm   helmRelease
+	out    *Look
+}
+
+// inherit starts the inventory of an adoption with the objects that only Helm's records list.
+func (p *planning) inherit(ctx context.Context) (err error) {
+	if p.helm, err = p.helmRelease(ctx, p.addon, p.made.Render); err != nil || p.helm.extra == nil {
+		return err
+	}
+	p.before.inventory, p.out.Inherited = p.helm.extra, p.helm.extra
+	p.out.Previous, err = p.Store.InventoryDigest(p.addon.Name, p.helm.extra)
+	return err
+}
+
+// plan plans the sync with the lifecycle that the status implies.
+func (p *planning) plan(ctx context.Context) error {
+	lifecycle := p.before.lifecycle(p.addon, p.made.Render)
+	switch {
+	case p.out.Rollback.Revision > 0:
+		lifecycle = Rollback
+	case p.helm.unfinished != "":
+		lifecycle = Upgrade
+	}
+	if err := p.planAs(ctx, lifecycle); err != nil {
+		return err
+	}
+	if again, err := p.follow(ctx, p.addon, &p.made, p.out.Plan); !again || err != nil {
+		return err
+	}
+	return p.planAs(ctx, lifecycle)
+}
+
+// reconsider plans again if the live objects call for another lifecycle.
+func (p *planning) reconsider(ctx context.Context) error {
+	a, out := p.addon, p.out
+	switch {
+	case runsWithoutHistory(a, out):
+		if out.Lifecycle == Install {
+			if err := p.planAs(ctx, None); err != nil {
+				return err
+			}
+		}
+		adoptLabelled(out.Plan)
+		return nil
+	case adoptsNothing(a, out):
+		return p.planAs(ctx, Install)
+	case out.Lifecycle == Install, out.Lifecycle == Rollback:
+		return nil
+	}
+	if lost, err := p.NamespaceLost(ctx, a, out.Plan, p.before.inventory); !lost || err != nil {
+		return err
+	}
+	return p.planAs(ctx, Install)
+}
+
+// awaitRollout postpones the prune of retired objects until the add-on is healthy and has
+// nothing else to do.
+func (p *planning) awaitRollout(ctx context.Context) error {
+	ids := retired(p.before.inventory)
+	if p.out.Lifecycle == None && prunesOnly(p.out.Plan, ids) {
+		health, err := p.Health(ctx, p.before.inventory, Mask(p.made.Set, p.made.Secrets))
+		if err != nil || health.Status == addons.HealthHealthy {
+			p.out.Lifecycle = Prune
+			return err
+		}
+	}
+	postpone(p.out.Plan, ids)
+	return nil
+}
+
+// summarize derives the gates, warnings, inventory and health from the plan.
+func (p *planning) summarize(ctx context.Context) (err error) {
+	a, before, out := p.addon, p.before, p.out
+	if out.RenderDigest, err = p.knownDigest(a, before, p.made); err != nil {
+		return err
+	}
+	secrets := Mask(p.made.Set, p.made.Secrets)
+	out.Facts = factsOf(out.Plan, before.inventory, p.made, secrets)
+	p.helm.report(out)
+	missing, err := p.missingDependencies(ctx, a)
+	if err != nil {
+		return err
+	}
+	out.Warning = join(missing, out.Warning)
+	if out.ToDo() {
+		out.Risk = join(append(p.made.Approvals(out.Plan), downgrade(a, before.applied, out), abandonedSecrets(before.applied, out))...)
+	} else if err := out.Plan.Err(); err != nil {
+		return err
+	}
+	out.PlanDigest = before.samePlan(out)
+	return p.take(ctx, a, out, before.inventory, secrets)
+}
+
+// planAs sets the render, lifecycle, hooks and plan of the result.
+func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
+	a, out := p.addon, p.out
+	out.Render, out.Lifecycle = p.made.Render, lifecycle
+	if out.Hooks, err = steps(a, p.made.Set, lifecycle); err != nil {
+		return err
+	}
+	r := p.Request(a, p.made.Render, p.before.inventory, p.made.Secrets)
+	r.Before = p.before.applied.Set
+	r.Applied = r.Applied && lifecycle != Upgrade && lifecycle != Rollback
+	r.Set.Hooks = those(r.Set.Hooks, lifecycle, a.Spec.SkipHooks)
+	// An object that became a hook is replaced by that hook, and must not be pruned afterwards.
+	r.Set.Skipped = slices.Clone(r.Set.Skipped)
+	for _, h := range r.Set.Hooks {
+		r.Set.Skipped = append(r.Set.Skipped, h.ID())
+	}
+	if lifecycle == Rollback { // an approval of the source's plan is not one of this plan
+		r.After += fmt.Sprintf(" rollback to %d", out.Rollback.Revision)
+	}
+	out.Plan, err = p.Planner().Plan(ctx, r)
+	return err
+}

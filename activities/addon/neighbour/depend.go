@@ -1,0 +1,45 @@
+package neighbour
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// Dependents returns the add-ons that list name in dependsOn and are not being deleted. The
+// results belong to the cache and must not be modified.
+func (d *Directory) Dependents(ctx context.Context, name string) ([]*addons.Addon, error) {
+	all, err := d.all(ctx)
+	var out []*addons.Addon
+	for i := range all {
+		if b := &all[i]; b.DeletionTimestamp.IsZero() && slices.Contains(b.Spec.DependsOn, addons.Dependency{Name: name}) {
+			out = append(out, b)
+		}
+	}
+	return out, err
+}
+
+// Behind returns the dependencies of a that follow the same git branch and look ready only
+// because they have not noticed its latest commit yet.
+func (d *Directory) Behind(ctx context.Context, a *addons.Addon) ([]*addons.Addon, error) {
+	var out []*addons.Addon
+	for _, dependency := range a.Spec.DependsOn {
+		b, err := d.get(ctx, dependency.Name)
+		if err != nil {
+			return nil, err
+		}
+		if b == nil || !b.ReadyForDependents() || !sameBranch(a, b) {
+			continue
+		}
+		now, err := d.Sources.Render(ctx, b)
+		if err != nil {
+			return nil, fmt.Errorf("dependency %s: %w", b.Name, err)
+		}
+		if now.Content != b.Status.AppliedHash {
+			out = append(out, b)
+		}
+	}
+	return out, nil
+}

@@ -1,0 +1,120 @@
+package source
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"helm.sh/helm/v3/pkg/chart/loader"
+	"helm.sh/helm/v3/pkg/release"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/activities/addon/folder"
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/fetch"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// sourceHeader precedes each template's output in the manifest of a Helm release.
+const sourceHeader = "---\n# Source: "
+
+// Export returns the applied render as a Helm release, without a version or status. It fetches the
+// chart, because Helm needs it for --reuse-values. The result contains secrets.
+func (s *Sources) Export(ctx context.Context, a *addons.Addon, applied kept.Render) (*release.Release, error) {
+	in, err := s.read(ctx, a)
+	if err == nil {
+		var out *release.Release
+		if out, err = s.export(ctx, a, in, applied); err == nil {
+			return out, nil
+		}
+	}
+	return nil, shown(fmt.Errorf("%s: %w", described(a), err), in.secrets)
+}
+
+func (s *Sources) export(ctx context.Context, a *addons.Addon, in inputs, applied kept.Render) (*release.Release, error) {
+	chart, err := s.appliedChart(ctx, a, in, applied)
+	if err != nil {
+		return nil, err
+	}
+	out := &release.Release{Name: a.Release(), Namespace: a.Spec.Namespace}
+	if out.Chart, err = loader.LoadArchive(bytes.NewReader(chart.Archive)); err != nil {
+		return nil, err
+	}
+	if out.Config, err = in.values(a); err != nil {
+		return nil, err
+	}
+	var text strings.Builder
+	for _, o := range applied.Set.Objects {
+		if o.CRD || o.Source == createdNamespace { // `helm uninstall` would delete them
+			continue
+		}
+		body, err := yaml.Marshal(o.Object)
+		if err != nil {
+			return nil, fmt.Errorf("encode %s: %w", o.ID(), err)
+		}
+		text.WriteString(sourceHeader + o.Source + "\n" + string(body))
+	}
+	out.Manifest = text.String()
+	out.Hooks, err = helmHooks(applied.Set.Hooks)
+	return out, err
+}
+
+// appliedChart fetches the exact chart of a render, even if a range or branch has moved on.
+func (s *Sources) appliedChart(ctx context.Context, a *addons.Addon, in inputs, applied kept.Render) (Package, error) {
+	from := a.Spec.Source.DeepCopy()
+	if from.Helm != nil {
+		from.Helm.Version = applied.Version
+		return FetchChart(ctx, s.Charts, from.Helm, in.credentials)
+	}
+	from.Git.Revision = applied.Version
+	c, err := s.checkout(ctx, from.Git, in.access)
+	if err != nil {
+		return Package{}, err
+	}
+	if !folder.IsChart(c.files, from.Git.Path) {
+		return Package{}, fetch.Permanent("it is not a Helm chart")
+	}
+	return PackChart(ctx, s.Charts, c.files, from.Git.Path)
+}
+
+func helmHooks(all []manifest.Hook) ([]*release.Hook, error) {
+	var out []*release.Hook
+	for _, h := range all {
+		body, err := yaml.Marshal(h.Object.Object)
+		if err != nil {
+			return nil, fmt.Errorf("encode hook %s: %w", h.ID(), err)
+		}
+		out = append(out, &release.Hook{
+			Name: h.GetName(), Kind: h.GetKind(), Path: h.Source, Manifest: string(body), Weight: h.Weight,
+			Events:            retyped[release.HookEvent](h.Events),
+			DeletePolicies:    retyped[release.HookDeletePolicy](h.DeletePolicies),
+			OutputLogPolicies: retyped[release.HookOutputLogPolicy](h.LogPolicies),
+		})
+	}
+	return out, nil
+}
+
+func retyped[To, From ~string](in []From) []To {
+	out := slices.Grow([]To(nil), len(in))
+	for _, s := range in {
+		out = append(out, To(s))
+	}
+	return out
+}
+
+// HelmObjects parses the manifest of a Helm release, and gives its objects their namespaces.
+func HelmObjects(record *release.Release, scope manifest.Scope) (manifest.Set, error) {
+	var set manifest.Set
+	for part := range strings.SplitSeq("\n"+record.Manifest, "\n"+sourceHeader) {
+		template, _, _ := strings.Cut(part, "\n")
+		objects, err := manifest.ParseHelm(template, strings.TrimPrefix(part, template))
+		if err != nil { // the error may quote a secret
+			return manifest.Set{}, fmt.Errorf("revision %d of Helm release %s has an invalid manifest", record.Version, record.Name)
+		}
+		set.Objects = append(set.Objects, objects...)
+	}
+	return manifest.Place(set, manifest.Placement{Namespace: record.Namespace, Scope: scope}).Set, nil
+}

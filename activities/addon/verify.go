@@ -1,0 +1,59 @@
+package addon
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/plan"
+	"example.com/fairlead/activities/addon/setstore"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
+)
+
+const (
+	verifyEvery = time.Second
+	// stableFor is how long workloads must stay healthy. A container without a readiness probe
+	// is ready between its crashes.
+	stableFor = 15 * time.Second
+)
+
+// VerifyUpgrade waits until the objects are healthy, and returns their health. It returns an
+// unhealthy result only at the deadline.
+func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
+	report, stop := pulse(ctx)
+	defer stop()
+	o, err := a.present(ctx, in.Addon)
+	if err != nil {
+		return wire.AddonHealth{}, err
+	}
+	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(in.Inventory))
+	if err != nil {
+		return wire.AddonHealth{}, judged(err)
+	}
+	secrets, err := a.secretsOf(ctx, o)
+	if err != nil {
+		return wire.AddonHealth{}, err
+	}
+	var health addons.Health
+	unhealthyAt := a.Now()
+	err = wait.PollUntilContextCancel(ctx, verifyEvery, true, func(ctx context.Context) (done bool, err error) {
+		if health, err = a.Look.Health(ctx, inventory, secrets); err != nil {
+			return false, err
+		}
+		report(string(health.Status) + " " + health.Message)
+		if health.Status == addons.HealthHealthy {
+			return !hasWorkloads(inventory) || a.Now().Sub(unhealthyAt) >= stableFor, nil
+		}
+		unhealthyAt = a.Now()
+		return !unhealthyAt.Before(in.Deadline), nil
+	})
+	return healthOf(health), err
+}
+
+func hasWorkloads(inventory kept.Inventory) bool {
+	return slices.ContainsFunc(inventory, func(o plan.Owned) bool { return o.ID.Group == "apps" || o.ID.Kind == "Pod" })
+}

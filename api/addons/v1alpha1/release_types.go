@@ -1,0 +1,122 @@
+package v1alpha1
+
+import (
+	"slices"
+	"strconv"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
+
+// Annotations that act on an Addon's release. A GitSync preserves them.
+const (
+	// AnnotationRollbackTo requests a rollback to this number in status.releases. The rollback
+	// waits for approval of its plan, and the annotation is removed when it has finished.
+	AnnotationRollbackTo = "rendimiento.ai/rollback-to"
+	// AnnotationEject "true" makes a deletion hand the release over to Helm.
+	AnnotationEject = "rendimiento.ai/eject"
+)
+
+// MaxReleases is the length limit of status.releases.
+const MaxReleases = 10
+
+// ReleaseRecord is one revision in the release history.
+type ReleaseRecord struct {
+	// number identifies the revision. As in Helm, failed upgrades and rollbacks get a number too.
+	// +required
+	Number int32 `json:"number"`
+	// revision is the source revision: chart-version or a commit.
+	// +kubebuilder:validation:MaxLength=512
+	// +optional
+	Revision string `json:"revision,omitempty"`
+	// description is what created the revision, such as "upgrade" or "rollback to 2".
+	// +kubebuilder:validation:MaxLength=63
+	// +optional
+	Description string `json:"description,omitempty"`
+	// outcome is the result of the sync.
+	// +required
+	Outcome Outcome `json:"outcome"`
+	// healthy is true if the revision's objects became healthy.
+	// +optional
+	Healthy bool `json:"healthy,omitempty"`
+	// at is the completion time.
+	// +optional
+	At *metav1.Time `json:"at,omitempty"`
+	// hash identifies the content.
+	// +kubebuilder:validation:MaxLength=128
+	// +optional
+	Hash string `json:"hash,omitempty"`
+	// render is the digest of the stored render.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Render string `json:"render,omitempty"`
+}
+
+// RollbackStatus describes the rollback that keeps an add-on away from its source.
+type RollbackStatus struct {
+	// revision is the number in status.releases that was restored.
+	// +required
+	Revision int32 `json:"revision"`
+	// sourceHash identifies the content that was rolled back. It is applied again only on approval.
+	// +kubebuilder:validation:MaxLength=128
+	// +optional
+	SourceHash string `json:"sourceHash,omitempty"`
+	// automatic is true if spec.remediation started the rollback.
+	// +optional
+	Automatic bool `json:"automatic,omitempty"`
+	// reason is the failure that caused an automatic rollback.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Reason string `json:"reason,omitempty"`
+}
+
+// ReleaseHistory returns a copy of status.releases. For an add-on that last synced before
+// Fairlead recorded revisions, it returns the applied release.
+func (s *AddonStatus) ReleaseHistory() []ReleaseRecord {
+	if len(s.Releases) > 0 || !s.Adopted || s.Sets == nil || s.Sets.Render == "" || s.Sync != nil && s.Sync.Applied {
+		return slices.Clone(s.Releases)
+	}
+	applied := ReleaseRecord{
+		Number: max(s.ReleaseRevision, 1), Outcome: OutcomeSucceeded, At: s.LastSynced, Hash: s.AppliedHash, Render: s.Sets.Render,
+		Healthy: s.Health != nil && s.Health.Status == HealthHealthy,
+	}
+	for _, e := range s.History { // status.revision may be that of a pending plan
+		if e.Outcome == OutcomeSucceeded {
+			applied.Revision = e.Revision
+		}
+	}
+	return []ReleaseRecord{applied}
+}
+
+// FindRelease returns the revision with this number.
+func (s *AddonStatus) FindRelease(number int32) (ReleaseRecord, bool) {
+	for _, r := range s.ReleaseHistory() {
+		if r.Number == number {
+			return r, true
+		}
+	}
+	return ReleaseRecord{}, false
+}
+
+// LastHealthy returns the number of the newest revision that became healthy, or 0.
+func (s *AddonStatus) LastHealthy() int32 {
+	for _, r := range slices.Backward(s.ReleaseHistory()) {
+		if r.Healthy {
+			return r.Number
+		}
+	}
+	return 0
+}
+
+// RollbackRequest returns the revision in AnnotationRollbackTo, which is 0 if that is not a
+// number. requested is false without the annotation.
+func (a *Addon) RollbackRequest() (number int32, requested bool) {
+	text, requested := a.Annotations[AnnotationRollbackTo]
+	n, err := strconv.ParseInt(text, 10, 32)
+	if err != nil {
+		return 0, requested
+	}
+	return int32(n), true
+}
+
+// Ejects reports whether deleting a hands its release over to Helm. An uninstall takes precedence.
+func (a *Addon) Ejects() bool { return a.Annotations[AnnotationEject] == "true" && !a.Uninstalls() }

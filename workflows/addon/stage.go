@@ -1,0 +1,59 @@
+package addon
+
+import (
+	"cmp"
+
+	"example.com/fairlead/temporal/wire"
+)
+
+// stage is how far the sync of the previewed content has advanced. Stages are ordered.
+type stage int
+
+const (
+	// stageNone: no sync of this content has passed the gates.
+	stageNone stage = iota
+	// stageOutdated: a sync of this content began, but the plan has changed since. The new plan
+	// must pass the gates. Hooks that succeeded are not repeated.
+	stageOutdated
+	// stageUnpublished: the plan passed the gates, but the status does not list it and its
+	// inventory yet, so nothing may be written.
+	stageUnpublished
+	// stageRunning: an automatic sync is executing the previewed plan.
+	stageRunning
+	// stageApproved: the sync is executing a plan that someone approved. Later previews do not
+	// replace that plan.
+	stageApproved
+)
+
+// stage requires a preview.
+func (s *State) stage() stage {
+	p, sync := s.Work.Preview, s.Sync
+	if !syncs(sync, p) {
+		return stageNone
+	}
+	stored := s.Stored.Sync
+	published := stored != nil && stored.ID == sync.ID && stored.PlanHash == sync.PlanHash
+	switch {
+	case published && sync.Approver != (wire.Approver{}) && s.Stored.Sets.Plan != s.LostPlan:
+		return stageApproved
+	case sync.PlanHash != s.planHash():
+		return stageOutdated
+	case published && covers(s.Stored.Sets, p):
+		return stageRunning
+	}
+	return stageUnpublished
+}
+
+// syncs reports whether sync has passed the gates with the content of p.
+func syncs(sync *wire.AddonSync, p *wire.AddonPreview) bool {
+	return sync != nil && sync.Lifecycle != wire.LifecycleDelete && sync.PlanHash != "" &&
+		sync.Hash == p.Hash && sync.RollbackTo == p.Rollback.Revision
+}
+
+// covers reports whether the sets in the status list everything that p may write.
+func covers(sets wire.AddonSets, p *wire.AddonPreview) bool {
+	return p.Writes == 0 && p.Rollback.Revision == 0 || sets.Plan == p.Plan && (p.Inventory == "" || sets.Inventory == p.Inventory)
+}
+
+// planHash identifies the previewed plan, or its content if there is nothing to write.
+func (s *State) planHash() string { return cmp.Or(s.Work.Preview.PlanHash, s.Work.Preview.Hash) }
