@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +15,8 @@ import (
 
 // refreshAttempts bounds the refresh requests of a diff. The API waits 10 seconds for each.
 const refreshAttempts = 6
+
+var errReconcileTimeout = errors.New("the reconcile timed out; check that the worker and the starter are running")
 
 func (c commands) diff() *cobra.Command {
 	o := cli.Text
@@ -54,8 +57,16 @@ If there is no plan and the comparison cannot be made, the command fails.`,
 		if o != cli.JSON {
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "no pending plan: add-on %s is %s\n", args[0], how(now.Addon))
 		}
+		printWarning(cmd, now, o == cli.JSON)
 		return err
 	})
+}
+
+// printWarning prints status.warning, unless the printed status message has all of it already.
+func printWarning(cmd *cobra.Command, a client.AddonDetails, asJSON bool) {
+	if a.Warning != "" && (asJSON || !strings.Contains(a.Message, a.Warning)) {
+		cmd.PrintErrln("warning: " + safe(a.Warning))
+	}
 }
 
 // refresh reconciles the add-on, or returns why its status may be out of date.
@@ -69,7 +80,7 @@ func refresh(ctx context.Context, api *client.Client, a client.AddonDetails) err
 			return err
 		}
 	}
-	return errors.New("the reconcile timed out; check that the worker and the starter are running")
+	return errReconcileTimeout
 }
 
 func (c commands) printPlan(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, asJSON bool) error {
@@ -84,11 +95,15 @@ func (c commands) printPlan(ctx context.Context, api *client.Client, cmd *cobra.
 	if err != nil {
 		return err
 	}
+	return c.writePlan(cmd, text)
+}
+
+func (c commands) writePlan(cmd *cobra.Command, text []byte) error {
 	shown := safe(string(text))
 	if c.coloured(cmd.OutOrStdout()) {
 		shown = paint(shown)
 	}
-	_, err = io.WriteString(cmd.OutOrStdout(), shown)
+	_, err := io.WriteString(cmd.OutOrStdout(), shown)
 	return err
 }
 

@@ -100,15 +100,3 @@ func (c commands) revisions() *cobra.Command {
 		return t.Flush()
 	})
 }
-
-func (c commands) rollback() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "rollback NAME COMMIT",
-		Short: "Restore an earlier definition of an add-on, with a new commit",
-		Args:  cli.Needs(2, "name the add-on: fairlead addon rollback NAME COMMIT", "name the commit; fairlead addon revisions NAME lists them"),
-	}
-	return c.connected(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
-		done, err := api.RollbackAddon(ctx, args[0], args[1])
-		return printCommit(cmd, done, err)
-	})
-}

@@ -83,9 +83,17 @@ func (f *following) ended(a client.AddonDetails) (bool, error) {
 	case f.isOld(a):
 		return false, nil
 	}
-	if last := lastOf(a.History); last != f.last && last.PlanHash == f.approved.Plan && last.Outcome != client.SyncSucceeded {
+	switch last := lastOf(a.History); {
+	case last == f.last || last.PlanHash != f.approved.Plan:
+	case last.Outcome != client.SyncSucceeded:
 		return true, fmt.Errorf("the sync of add-on %s %s: %s", f.name, outcome(last.Outcome), safe(last.Message))
+	case a.Rollback != nil: // a rollback does not end in phase Synced
+		return true, nil
 	}
+	return f.endedInPhase(a)
+}
+
+func (f *following) endedInPhase(a client.AddonDetails) (bool, error) {
 	switch a.Phase {
 	case phaseSynced:
 		return true, nil

@@ -57,16 +57,12 @@ func (r *removing) run(ctx context.Context, api *client.Client, cmd *cobra.Comma
 		return err
 	}
 	out := cmd.OutOrStdout()
-	if _, err := fmt.Fprintln(out, r.meaning(a)); err != nil {
+	if _, err := fmt.Fprintln(out, r.meaning(a)+neededBy(a)); err != nil {
 		return err
 	}
 	if !r.yes {
-		sure, err := agreed(ctx, cmd.InOrStdin(), out)
-		if err != nil {
+		if err := confirmed(ctx, cmd); err != nil {
 			return err
-		}
-		if !sure {
-			return errors.New("canceled")
 		}
 	}
 	return r.remove(ctx, api, out, a.Name)
@@ -115,6 +111,23 @@ func (r *removing) meaning(a client.AddonDetails) string {
 		text += "; retained: " + strings.Join(parts, ", ")
 	}
 	return text + "; objects marked to be kept are retained"
+}
+
+// neededBy returns a warning line that names the add-on's dependents, or "".
+func neededBy(a client.AddonDetails) string {
+	if len(a.Dependents) == 0 {
+		return ""
+	}
+	return "\nwarning: these add-ons depend on it: " + safe(strings.Join(a.Dependents, ", "))
+}
+
+// confirmed prompts for confirmation, and returns an error if it is refused.
+func confirmed(ctx context.Context, cmd *cobra.Command) error {
+	sure, err := agreed(ctx, cmd.InOrStdin(), cmd.OutOrStdout())
+	if err == nil && !sure {
+		return errors.New("canceled")
+	}
+	return err
 }
 
 // agreed prompts for confirmation. The default is no.

@@ -68,6 +68,19 @@ type AddonDetails struct {
 	LastSynced   *time.Time `json:"lastSynced"`
 	// History has the last syncs, the newest last.
 	History []AddonSync `json:"history"`
+
+	// Warning lists problems that did not prevent the last sync.
+	Warning string `json:"warning"`
+	// Risk explains why the pending plan needs approval even without manualSync.
+	Risk string `json:"risk"`
+	// Releases has the revisions that a rollback can restore, the newest last.
+	Releases []AddonRelease `json:"releases"`
+	// Rollback is set until the source of a rolled back add-on changes or is synced.
+	Rollback *AddonRollback `json:"rollback"`
+	// RollbackRequest is the revision of a rollback that was requested and has not finished.
+	RollbackRequest int `json:"rollbackRequest"`
+	// Dependents names the add-ons that list this one in dependsOn.
+	Dependents []string `json:"dependents"`
 }
 
 // Object names an object of a cluster.

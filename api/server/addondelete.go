@@ -37,6 +37,11 @@ func (s *server) deleteAddon(w http.ResponseWriter, r *http.Request, a *Addons) 
 	if err != nil {
 		return err
 	}
+	return s.removeAddon(w, r, a, name, uninstall)
+}
+
+// removeAddon deletes the Addon, or its definition in git.
+func (s *server) removeAddon(w http.ResponseWriter, r *http.Request, a *Addons, name string, uninstall bool) error {
 	ctx, cancel := context.WithTimeout(r.Context(), writeObject)
 	defer cancel()
 	one, err := remove.Ask(ctx, a.Objects, name, uninstall)

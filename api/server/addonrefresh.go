@@ -23,19 +23,33 @@ func refreshAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), refreshTimeout)
-	defer cancel()
-	previous := before.Annotations[addons.AnnotationRefresh]
-	if err := gitops.Refresh(ctx, a.Objects, before); err != nil {
-		return err
+	// A reconcile that is already due is only waited for. Requesting another on every attempt
+	// would keep a slow one from ever being current.
+	previous, refreshed := before.Annotations[addons.AnnotationRefresh]
+	due := refreshed && !a.observed(r.Context(), before)
+	if !due {
+		ctx, cancel := context.WithTimeout(r.Context(), writeObject)
+		defer cancel()
+		if err := gitops.Refresh(ctx, a.Objects, before); err != nil {
+			return err
+		}
 	}
-	err = wait.PollUntilContextCancel(ctx, 50*time.Millisecond, false, func(ctx context.Context) (bool, error) {
-		var now addons.Addon
-		err := a.Cache.Get(ctx, client.ObjectKeyFromObject(before), &now)
-		return err == nil && now.Annotations[addons.AnnotationRefresh] != previous && a.observed(ctx, &now), err
+	current := a.awaitReconcile(r.Context(), before, func(now *addons.Addon) bool {
+		return due || now.Annotations[addons.AnnotationRefresh] != previous
 	})
-	answer(w, r, http.StatusOK, map[string]bool{"current": err == nil})
+	answer(w, r, http.StatusOK, map[string]bool{"current": current})
 	return nil
+}
+
+// awaitReconcile reports whether, within refreshTimeout, the cache shows the caller's change and
+// a status that reflects it.
+func (a *Addons) awaitReconcile(ctx context.Context, one *addons.Addon, changed func(*addons.Addon) bool) bool {
+	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, refreshTimeout, false, func(ctx context.Context) (bool, error) {
+		var now addons.Addon
+		err := a.Cache.Get(ctx, client.ObjectKeyFromObject(one), &now)
+		return err == nil && changed(&now) && a.observed(ctx, &now), err
+	})
+	return err == nil
 }
 
 // observed reports whether the status reflects the Addon's current inputs.

@@ -161,6 +161,10 @@ func (s *server) getAddon(w http.ResponseWriter, r *http.Request, a *Addons) err
 	if err != nil {
 		return err
 	}
-	answer(w, r, http.StatusOK, detailsOfAddon(one))
+	details := detailsOfAddon(one)
+	if details.Dependents, err = a.dependents(r.Context(), one.Name); err != nil {
+		return err
+	}
+	answer(w, r, http.StatusOK, details)
 	return nil
 }

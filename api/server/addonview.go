@@ -70,6 +70,16 @@ type addonDetails struct {
 	// History has the newest sync last.
 	History    []addons.HistoryEntry `json:"history"`
 	Conditions []metav1.Condition    `json:"conditions"`
+
+	// Risk explains why the pending plan needs approval even without manualSync.
+	Risk string `json:"risk,omitempty"`
+	// Releases has the newest revision last.
+	Releases []addons.ReleaseRecord `json:"releases"`
+	Rollback *addons.RollbackStatus `json:"rollback,omitempty"`
+	// RollbackRequest is the revision of a rollback that was requested and has not finished.
+	RollbackRequest int32 `json:"rollbackRequest,omitempty"`
+	// Dependents names the add-ons that list this one in dependsOn.
+	Dependents []string `json:"dependents"`
 }
 
 func viewOfAddon(a *addons.Addon) addonView {
@@ -97,6 +107,11 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 		Hooks: listed(a.Status.Hooks), HookRuns: listed(a.Status.HookRuns),
 		LastSynced: a.Status.LastSynced, Sync: a.Status.Sync,
 		History: listed(a.Status.History), Conditions: listed(a.Status.Conditions),
+		Releases: listed(a.Status.ReleaseHistory()), Rollback: a.Status.Rollback,
+	}
+	d.RollbackRequest, _ = a.RollbackRequest()
+	if p := a.Status.Plan; p != nil {
+		d.Risk = p.Risk
 	}
 	return d
 }

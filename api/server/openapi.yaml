@@ -285,6 +285,35 @@ paths:
         "422": {$ref: "#/components/responses/InvalidDefinition"}
         "424": {$ref: "#/components/responses/PushRejected"}
         default: {$ref: "#/components/responses/Problem"}
+    delete:
+      operationId: cancelRollback
+      summary: Withdraw an unfinished rollback to a stored release. Requires the operator scope.
+      responses:
+        "200": {description: "Whether the status reflects the cancellation.", content: {application/json: {schema: {type: object, required: [current], properties: {current: {type: boolean}}}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/addons/{name}/releases/{number}/rollback:
+    parameters:
+      - $ref: "#/components/parameters/AddonName"
+      - {name: number, in: path, required: true, description: A number from the add-on's releases., schema: {type: integer}}
+    post:
+      operationId: planRollback
+      summary: Plan a rollback to a stored release, and wait up to 10 seconds for the plan. Approving it starts the rollback. Idempotent. Requires the operator scope.
+      responses:
+        "200": {description: "Whether the status shows the plan of the rollback.", content: {application/json: {schema: {type: object, required: [current], properties: {current: {type: boolean}}}}}}
+        "404": {description: "`unknown_revision`: the revision is not stored. `unknown_addon`: the add-on does not exist.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "`suspended`, `being_deleted`: the add-on cannot be rolled back in that state.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/addons/{name}/eject:
+    parameters:
+      - $ref: "#/components/parameters/AddonName"
+    post:
+      operationId: ejectAddon
+      summary: Write Helm's release record and delete the add-on without its objects. Requires the operator scope.
+      responses:
+        "202": {description: "The add-on is gone once the record is written.", content: {application/json: {schema: {$ref: "#/components/schemas/AddonRemoval"}}}}
+        "404": {$ref: "#/components/responses/UnknownAddon"}
+        "409": {description: "`not_a_chart`, `not_synced`, `being_deleted`, `managed_in_git`: the add-on cannot be ejected.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/addons/{name}/refresh:
     parameters:
       - $ref: "#/components/parameters/AddonName"
@@ -634,6 +663,11 @@ components:
             sync: {type: object, description: Progress of the current sync or uninstall.}
             history: {type: array, items: {$ref: "#/components/schemas/AddonSync"}, description: "The last 10 syncs, oldest first."}
             conditions: {type: array, items: {type: object}}
+            risk: {type: string, description: Why the pending plan needs approval even without manualSync.}
+            releases: {type: array, items: {type: object}, description: "The revisions that a rollback can restore, oldest first."}
+            rollback: {type: object, description: The rollback that keeps the add-on away from its source.}
+            rollbackRequest: {type: integer, description: The revision of a requested rollback that has not finished.}
+            dependents: {type: array, items: {type: string}, description: The add-ons that list this one in dependsOn.}
     AddonSync:
       type: object
       required: [at, outcome]

@@ -18,7 +18,6 @@ import (
 type addon struct {
 	client.AddonDetails
 	Spec     addons.AddonSpec     `json:"spec"`
-	Warning  string               `json:"warning"`
 	Hooks    []addons.HookRef     `json:"hooks"`
 	HookRuns []addons.HookRun     `json:"hookRuns"`
 	Sync     *addons.SyncProgress `json:"sync"`
@@ -105,6 +104,7 @@ func addonDetail(r *request) error {
 	if a := data.Addon; a != nil {
 		slices.Reverse(a.History)
 		slices.Reverse(a.HookRuns)
+		slices.Reverse(a.Releases)
 		a.Changes, a.PlanError = r.changes(a)
 	}
 	if data.Addon == nil || data.Addon.Definition != "" {
@@ -124,6 +124,12 @@ func approvePlan(r *request) error {
 }
 
 func refreshAddon(r *request) error { return r.act(http.MethodPost, "/refresh", nil, "refreshed") }
+
+func planRollback(r *request) error {
+	return r.act(http.MethodPost, "/releases/"+url.PathEscape(r.PostForm.Get("revision"))+"/rollback", nil, "rollback")
+}
+
+func cancelRollback(r *request) error { return r.act(http.MethodDelete, "/rollback", nil, "canceled") }
 
 func gitSyncList(r *request) error {
 	syncs, err := r.gitSyncs()

@@ -95,6 +95,8 @@ func (c *console) routes() http.Handler {
 		"POST /addons/{name}/edit":     saveEdit,
 		"GET /addons/{name}/revisions": revisionList,
 		"POST /addons/{name}/rollback": rollback,
+		"POST /addons/{name}/restore":  planRollback,
+		"POST /addons/{name}/cancel":   cancelRollback,
 		"GET /addons/{name}/remove":    removeForm,
 		"POST /addons/{name}/remove":   removeAddon,
 		"GET /catalog":                 catalogList,

@@ -41,6 +41,8 @@ var (
 var notices = map[string]string{
 	"approved":  "Plan approved.",
 	"refreshed": "Refresh requested.",
+	"rollback":  "Rollback requested. Review its plan and approve it.",
+	"canceled":  "Rollback canceled.",
 	"unchanged": "Nothing to commit: the definition is unchanged.",
 	"sync":      "Sync requested.",
 	"replace":   "Replacement requested.",

@@ -1,0 +1,161 @@
+package addoncli
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/fairlead/api/cli"
+	"example.com/fairlead/api/client"
+)
+
+const (
+	flagToRevision = "to-revision"
+	flagDryRun     = "dry-run"
+)
+
+// rollingBack holds the flags of `rollback`.
+type rollingBack struct {
+	commands
+	revision    int
+	yes, dryRun bool
+	timeout     time.Duration
+}
+
+func (c commands) releases() *cobra.Command {
+	o := cli.Text
+	cmd := &cobra.Command{Use: "releases NAME", Short: "List the stored revisions that a rollback can restore", Args: named("releases NAME")}
+	return c.formatted(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+		a, err := api.Addon(ctx, args[0])
+		if err != nil {
+			return err
+		}
+		slices.Reverse(a.Releases)
+		if o == cli.JSON {
+			return cli.PrintJSON(cmd.OutOrStdout(), map[string][]client.AddonRelease{"releases": a.Releases})
+		}
+		t := cli.NewTable(cmd.OutOrStdout(), "REVISION", "WHEN", "SOURCE", "OUTCOME", "HEALTHY", "DESCRIPTION")
+		for _, r := range a.Releases {
+			t.Row(strconv.Itoa(r.Number), at(r.At), line(r.Revision), r.Outcome, strconv.FormatBool(r.Healthy), line(r.Description))
+		}
+		return t.Flush()
+	})
+}
+
+func (c commands) rollback() *cobra.Command {
+	r := rollingBack{commands: c}
+	cmd := &cobra.Command{
+		Use:   "rollback NAME (--to-revision N | COMMIT)",
+		Short: "Restore a stored release, or an earlier definition in git",
+		Long: `With --to-revision, restores a release that fairlead addon releases lists. The source is not needed.
+The command prints the plan, asks for confirmation on a terminal, runs the rollback hooks and waits.
+The add-on then stays OutOfSync at that revision until its source changes or someone syncs.
+Without a terminal, a plan that replaces objects or risks data requires --yes.
+
+With COMMIT, restores the definition that fairlead addon revisions lists, with a new commit.`,
+		Example: `  fairlead addon rollback longhorn --to-revision 3
+  fairlead addon rollback longhorn --to-revision 3 --dry-run
+  fairlead addon rollback longhorn 4f2a9c1`,
+		Args: checkRollback,
+	}
+	f := cmd.Flags()
+	f.IntVar(&r.revision, flagToRevision, 0, "`number` of the stored release to restore")
+	f.BoolVarP(&r.yes, flagYes, "y", false, "skip the confirmation prompt")
+	f.BoolVar(&r.dryRun, flagDryRun, false, "print the plan and change nothing")
+	f.DurationVar(&r.timeout, flagTimeout, 30*time.Minute, "maximum `duration` to wait for the rollback")
+	return c.connected(cmd, r.run)
+}
+
+func checkRollback(cmd *cobra.Command, args []string) error {
+	switch stored := cmd.Flags().Changed(flagToRevision); {
+	case stored && len(args) > 1:
+		return fmt.Errorf("pass either --%s or a commit", flagToRevision)
+	case stored:
+		return named("rollback NAME --to-revision N")(cmd, args)
+	case cmd.Flags().Changed(flagDryRun):
+		return fmt.Errorf("--%s requires --%s", flagDryRun, flagToRevision)
+	}
+	return cli.Needs(2, "name the add-on: fairlead addon rollback NAME --to-revision N, or rollback NAME COMMIT",
+		"name the commit; fairlead addon revisions NAME lists them; or pass --to-revision")(cmd, args)
+}
+
+func (r *rollingBack) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	name := args[0]
+	if len(args) == 2 {
+		done, err := api.RollbackAddon(ctx, name, args[1])
+		return printCommit(cmd, done, err)
+	}
+	current, err := api.PlanRollback(ctx, name, r.revision)
+	if err != nil && ctx.Err() == nil {
+		return err
+	}
+	before, err := r.review(ctx, api, cmd, name, current)
+	if err != nil || r.dryRun {
+		// A request that stays behind would pause the add-on's syncs.
+		return errors.Join(err, api.CancelRollback(context.WithoutCancel(ctx), name))
+	}
+	approved, err := api.Sync(ctx, name, before.Plan.Hash)
+	if err != nil {
+		return errors.Join(err, api.CancelRollback(context.WithoutCancel(ctx), name))
+	}
+	f := following{api: api, name: name, approved: approved, poll: r.poll, tell: cmd.PrintErrln, uid: before.UID, last: lastOf(before.History)}
+	if err := f.follow(ctx, r.timeout); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is rolled back to revision %d, and stays there until its source changes or someone syncs\n", name, r.revision)
+	return err
+}
+
+// review waits for the plan, prints it and obtains confirmation.
+func (r *rollingBack) review(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, current bool) (a client.AddonDetails, err error) {
+	for attempt := 1; !current; attempt++ {
+		if attempt == refreshAttempts {
+			return a, errReconcileTimeout
+		}
+		if current, err = api.PlanRollback(ctx, name, r.revision); err != nil {
+			return a, err
+		}
+	}
+	if a, err = api.Addon(ctx, name); err != nil {
+		return a, err
+	}
+	if !r.approvable(a) {
+		return a, fmt.Errorf("cannot roll back: add-on %s is %s", name, how(a.Addon))
+	}
+	text, err := api.PlanText(ctx, name)
+	if err != nil {
+		return a, err
+	}
+	// The last line names the command that approves a plan, which this command does itself.
+	text = text[:bytes.LastIndexByte(bytes.TrimSpace(text), '\n')+1]
+	if err := r.writePlan(cmd, text); err != nil {
+		return a, err
+	}
+	return a, r.confirm(ctx, cmd, a)
+}
+
+// approvable reports whether the pending plan is that of the rollback, or of its failed attempt.
+func (r *rollingBack) approvable(a client.AddonDetails) bool {
+	failed := a.Phase == phaseError && a.Rollback != nil && a.Rollback.Revision == r.revision && a.Plan.Hash != ""
+	return a.RollbackRequest == r.revision && (a.Phase == phaseOutOfSync || failed)
+}
+
+func (r *rollingBack) confirm(ctx context.Context, cmd *cobra.Command, a client.AddonDetails) error {
+	switch {
+	case r.yes, r.dryRun:
+		return nil
+	case r.terminal(cmd.InOrStdin()):
+		return confirmed(ctx, cmd)
+	case a.Risk != "":
+		return fmt.Errorf("%s; cannot prompt for confirmation; pass --%s", safe(a.Risk), flagYes)
+	case a.Plan.Replace > 0:
+		return fmt.Errorf("the rollback deletes and recreates objects; cannot prompt for confirmation; pass --%s", flagYes)
+	}
+	return nil
+}

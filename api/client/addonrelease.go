@@ -1,0 +1,60 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+	"time"
+)
+
+// AddonRelease is one revision in an add-on's release history.
+type AddonRelease struct {
+	Number int `json:"number"`
+	// Revision is the source revision: chart-version or a commit.
+	Revision string `json:"revision"`
+	// Description is what created the revision, such as "upgrade" or "rollback to 2".
+	Description string    `json:"description"`
+	Outcome     string    `json:"outcome"`
+	Healthy     bool      `json:"healthy"`
+	At          time.Time `json:"at"`
+}
+
+// AddonRollback describes the rollback that keeps an add-on away from its source.
+type AddonRollback struct {
+	// Revision is the number of the restored release.
+	Revision int `json:"revision"`
+	// Automatic is true if spec.remediation started the rollback, because of Reason.
+	Automatic bool   `json:"automatic"`
+	Reason    string `json:"reason"`
+}
+
+// PlanRollback requests the plan that restores a stored revision; Sync approves it. current is
+// false if the plan is not ready yet, and the call should then be repeated.
+func (c *Client) PlanRollback(ctx context.Context, name string, revision int) (current bool, err error) {
+	var reply struct {
+		Current bool `json:"current"`
+	}
+	path := addonPath(name) + "/releases/" + strconv.Itoa(revision) + "/rollback"
+	if err = c.doInto(ctx, call{method: http.MethodPost, path: path, limit: gitLimit}, &reply); err != nil {
+		err = fmt.Errorf("plan the rollback of add-on %s: %w", name, err)
+	}
+	return reply.Current, err
+}
+
+// CancelRollback withdraws the request of PlanRollback.
+func (c *Client) CancelRollback(ctx context.Context, name string) error {
+	if _, err := c.do(ctx, call{method: http.MethodDelete, path: addonPath(name) + "/rollback", limit: gitLimit}); err != nil {
+		return fmt.Errorf("cancel the rollback of add-on %s: %w", name, err)
+	}
+	return nil
+}
+
+// EjectAddon starts handing a release over to Helm. The add-on is gone once Helm's record is
+// written. For an add-on defined in git it commits the removal of the definition.
+func (c *Client) EjectAddon(ctx context.Context, name string) (r Removal, err error) {
+	if err = c.doInto(ctx, call{method: http.MethodPost, path: addonPath(name) + "/eject", limit: gitLimit}, &r); err != nil {
+		err = fmt.Errorf("eject add-on %s: %w", name, err)
+	}
+	return r, err
+}

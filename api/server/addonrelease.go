@@ -1,0 +1,122 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/api/kube"
+)
+
+// planRollback requests the plan of a rollback, and reports whether the status showed it in
+// time. Approving that plan starts the rollback.
+func (s *server) planRollback(w http.ResponseWriter, r *http.Request, a *Addons) error {
+	one, err := a.changeable(r, "roll back add-ons")
+	if err != nil {
+		return err
+	}
+	number, err := strconv.ParseInt(pathPart(r, "number"), 10, 32)
+	if _, found := one.Status.FindRelease(int32(number)); err != nil || !found {
+		return &invalid{http.StatusNotFound, "unknown_revision",
+			fmt.Sprintf("add-on %s has no revision %.20q; see fairlead addon releases %[1]s", one.Name, pathPart(r, "number"))}
+	}
+	if one.Suspended() {
+		return &invalid{http.StatusConflict, "suspended", "add-on " + one.Name + " is suspended; resume it before rolling back"}
+	}
+	value := strconv.FormatInt(number, 10)
+	if err := a.annotate(r.Context(), one, addons.AnnotationRollbackTo, &value); err != nil {
+		return err
+	}
+	s.Log.InfoContext(r.Context(), "a rollback was requested", slog.String("addon", one.Name), slog.Int64("revision", number),
+		slog.String("client", callerOf(r).name), slog.String("requestID", requestID(r.Context())))
+	current := a.awaitReconcile(r.Context(), one, func(now *addons.Addon) bool { return now.Annotations[addons.AnnotationRollbackTo] == value })
+	answer(w, r, http.StatusOK, map[string]bool{"current": current})
+	return nil
+}
+
+// cancelRollback withdraws a rollback that has not finished.
+func cancelRollback(w http.ResponseWriter, r *http.Request, a *Addons) error {
+	one, err := a.changeable(r, "roll back add-ons")
+	if err != nil {
+		return err
+	}
+	if err := a.annotate(r.Context(), one, addons.AnnotationRollbackTo, nil); err != nil {
+		return err
+	}
+	current := a.awaitReconcile(r.Context(), one, func(now *addons.Addon) bool {
+		_, requested := now.RollbackRequest()
+		return !requested
+	})
+	answer(w, r, http.StatusOK, map[string]bool{"current": current})
+	return nil
+}
+
+// ejectAddon marks the add-on for a handover to Helm, and deletes it without its objects.
+func (s *server) ejectAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
+	one, err := a.changeable(r, "eject add-ons")
+	if err != nil {
+		return err
+	}
+	switch status := &one.Status; {
+	case status.Adopted && one.Spec.Source.Helm == nil && status.ReleaseRevision == 0:
+		return &invalid{http.StatusConflict, "not_a_chart", "add-on " + one.Name + " is not a Helm chart; to stop managing it, uninstall it with --keep-objects"}
+	case status.Phase != addons.PhaseSynced || status.ObservedGeneration != one.Generation:
+		// Helm's record takes the values from the spec, so they must be the applied ones.
+		return &invalid{http.StatusConflict, "not_synced", "add-on " + one.Name + " must be Synced to be ejected; it is " + phaseOf(one)}
+	}
+	if err := a.annotate(r.Context(), one, addons.AnnotationEject, new("true")); err != nil {
+		return err
+	}
+	if err := s.removeAddon(w, r, a, one.Name, false); err != nil {
+		return errors.Join(err, client.IgnoreNotFound(a.annotate(context.WithoutCancel(r.Context()), one, addons.AnnotationEject, nil)))
+	}
+	return nil
+}
+
+// changeable reads the add-on that an operator's request names, unless it is being deleted.
+func (a *Addons) changeable(r *http.Request, action string) (*addons.Addon, error) {
+	if err := operatorOnly(r, action); err != nil {
+		return nil, err
+	}
+	if err := noParameters(r.URL.Query(), "this route"); err != nil {
+		return nil, err
+	}
+	one, err := readAddon(r, a.Objects)
+	if err == nil && !one.DeletionTimestamp.IsZero() {
+		err = &invalid{http.StatusConflict, "being_deleted", "add-on " + one.Name + " is being deleted"}
+	}
+	return one, err
+}
+
+// annotate sets an annotation, or removes it if value is nil.
+func (a *Addons) annotate(ctx context.Context, one *addons.Addon, key string, value *string) error {
+	ctx, cancel := context.WithTimeout(ctx, writeObject)
+	defer cancel()
+	annotations, err := json.Marshal(map[string]*string{key: value})
+	if err != nil {
+		return err
+	}
+	patch := fmt.Appendf(nil, `{"metadata":{"uid":%q,"annotations":%s}}`, one.UID, annotations)
+	return a.Objects.Patch(ctx, one, client.RawPatch(types.MergePatchType, patch), kube.FieldOwner)
+}
+
+// dependents returns the names of the add-ons that depend on name.
+func (a *Addons) dependents(ctx context.Context, name string) ([]string, error) {
+	all, err := a.list(ctx)
+	names := []string{}
+	for i := range all {
+		if slices.Contains(all[i].Spec.DependsOn, addons.Dependency{Name: name}) {
+			names = append(names, all[i].Name)
+		}
+	}
+	return names, err
+}

@@ -1,0 +1,163 @@
+package addons_test
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"time"
+
+	batchv1 "k8s.io/api/batch/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/eventually"
+)
+
+// operator is an env with the HTTP API and the CLI.
+type operator struct {
+	env
+	apiURL string
+}
+
+// withAPI runs the HTTP API on loopback.
+func (e env) withAPI() operator {
+	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	e.must(err)
+	address := listener.Addr().String()
+	e.must(listener.Close())
+	args := append([]string{"api", "--http-address", address, "--leases", filepath.Join(e.TempDir(), "leases.db")}, e.flags...)
+	cmd := exec.Command(localtest.Fairlead(e), args...)
+	cmd.Stderr = e.Output()
+	e.must(cmd.Start())
+	e.Cleanup(func() {
+		_ = cmd.Process.Signal(os.Interrupt)
+		_ = cmd.Wait()
+	})
+	o := operator{e, "http://" + address}
+	eventually.Within(e, "the API answers", timeout, func() bool {
+		_, err := o.try("list")
+		return err == nil
+	})
+	return o
+}
+
+// try runs `fairlead addon ARGS` without a terminal.
+func (o operator) try(args ...string) (string, error) {
+	cmd := exec.CommandContext(o.Context(), localtest.Fairlead(o), append([]string{"addon"}, args...)...)
+	cmd.Env = []string{"HOME=" + o.home, "FAIRLEAD_API_URL=" + o.apiURL}
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+// cli runs a command on the test's add-on, which must succeed.
+func (o operator) cli(verb string, args ...string) string {
+	o.Helper()
+	out, err := o.try(append([]string{verb, o.name}, args...)...)
+	if err != nil {
+		o.Fatalf("fairlead addon %s %v: %v\n%s", verb, args, err, out)
+	}
+	return out
+}
+
+func (o operator) chart(name, values string) addons.AddonSpec {
+	spec, _ := o.serve("testdata/releases/" + name)
+	spec.Values = values
+	return spec
+}
+
+// field returns a field of a live object such as "Secret.v1.", or "absent".
+func (o operator) field(kind, name string, path ...string) string {
+	o.Helper()
+	gvk, _ := schema.ParseKindArg(kind)
+	live := &unstructured.Unstructured{}
+	live.SetGroupVersionKind(*gvk)
+	err := o.client.Get(o.Context(), client.ObjectKey{Namespace: o.name, Name: name}, live)
+	o.must(client.IgnoreNotFound(err))
+	if value, found, _ := unstructured.NestedFieldNoCopy(live.Object, path...); found {
+		return fmt.Sprint(value)
+	}
+	return "absent"
+}
+
+func (o operator) version(kind, name string) string {
+	o.Helper()
+	return o.field(kind, name, "metadata", "resourceVersion")
+}
+
+func (o operator) app() string { return o.field("ConfigMap.v1.", "app", "data", "v") }
+
+func (o operator) is(what, got, want string) {
+	o.Helper()
+	if got != want {
+		o.Errorf("%s: got %q, want %q", what, got, want)
+	}
+}
+
+func (o operator) values(values string, want addons.Phase) addons.AddonStatus {
+	o.Helper()
+	return o.edit(fmt.Sprintf(`{"spec":{"values":%q}}`, values), want)
+}
+
+// awaitHeld waits until a rollback has finished and the way back to the source is planned.
+func (o operator) awaitHeld() addons.AddonStatus {
+	o.Helper()
+	return o.await("the add-on is rolled back", func(s addons.AddonStatus) bool {
+		return s.Rollback != nil && s.Sync == nil && s.Phase == addons.PhaseOutOfSync && s.Plan.Hash != ""
+	})
+}
+
+// awaitDeleted waits for the deletion that create schedules, so that no Addon outlives its worker.
+func (o operator) awaitDeleted() {
+	eventually.Within(o, "the Addon is deleted", timeout, func() bool {
+		return o.client.Get(context.Background(), client.ObjectKey{Name: o.name}, o.addon()) != nil
+	})
+}
+
+// finishJobs stands in for a node. A Job fails if its image has the tag "fail".
+func (o operator) finishJobs() {
+	const patch = `{"status":{"startTime":%[1]q,"conditions":[{"type":%[2]q,"status":"True"},{"type":%[3]q,"status":"True"}]%[4]s}}`
+	var running sync.WaitGroup
+	o.Cleanup(running.Wait)
+	running.Go(func() {
+		wait.UntilWithContext(o.Context(), func(ctx context.Context) {
+			var jobs batchv1.JobList
+			_ = o.client.List(ctx, &jobs, client.InNamespace(o.name)) // the next poll retries
+			for _, job := range jobs.Items {
+				now := time.Now().Format(time.RFC3339)
+				status := fmt.Appendf(nil, patch, now, "SuccessCriteriaMet", "Complete", fmt.Sprintf(`,"succeeded":1,"completionTime":%q`, now))
+				if strings.HasSuffix(job.Spec.Template.Spec.Containers[0].Image, ":fail") {
+					status = fmt.Appendf(nil, patch, now, "FailureTarget", "Failed", "")
+				}
+				if len(job.Status.Conditions) == 0 {
+					_ = o.client.Status().Patch(ctx, &job, client.RawPatch(types.MergePatchType, status))
+				}
+			}
+		}, 200*time.Millisecond)
+	})
+}
+
+func hookRuns(s addons.AddonStatus) string {
+	var runs []string
+	for _, r := range s.HookRuns {
+		runs = append(runs, r.Event+":"+string(r.Status))
+	}
+	return strings.Join(runs, " ")
+}
+
+func releases(s addons.AddonStatus) string {
+	var all []string
+	for _, r := range s.Releases {
+		all = append(all, fmt.Sprint(r.Number, " ", r.Description, " ", r.Outcome))
+	}
+	return strings.Join(all, ", ")
+}

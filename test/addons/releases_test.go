@@ -1,0 +1,204 @@
+package addons_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/eventually"
+)
+
+// TestReleases covers the release history, rollback and handovers with the real binary.
+func TestReleases(t *testing.T) {
+	e := newEnv(t)
+	e.start(localtest.Fairlead(t))
+	api := e.withAPI().apiURL
+	run := func(name string, parallel bool, scenario func(operator)) {
+		t.Run(name, func(t *testing.T) {
+			if parallel {
+				t.Parallel()
+			}
+			o := operator{e.in(t, "r-"+name), api}
+			t.Cleanup(o.awaitDeleted)
+			o.finishJobs()
+			scenario(o)
+		})
+	}
+	// A stopped repository would make the prunes of other scenarios wait.
+	run("rollback", false, rollsBackWithoutSource)
+	for name, scenario := range map[string]func(operator){
+		"recreated": resumesRecreatedAddon, "no-history": gatesLabelledObjects, "eject": ejectsToHelm,
+		"failed-helm": blocksFailedHelmRelease, "orphans": adoptsHelmOrphans, "namespace": reinstallsDeletedNamespace,
+		"folder": rollsBackFolder, "failed-hook": remediatesFailedHook, "unhealthy": remediatesUnhealthyUpgrade,
+		"revert": revertsWithHooks, "rollout": prunesAfterRollout, "range": gatesRangeDowngrade, "rename": gatesRenamedRelease,
+		"becomes-hook": keepsObjectThatBecomesHook, "values-from": followsValuesFrom, "dependents": ordersAndNamesDependents,
+	} {
+		run(name, true, scenario)
+	}
+}
+
+func resumesRecreatedAddon(o operator) {
+	spec := o.chart("recreated-addon-deletes-pvc", "v: a")
+	first := o.install(spec)
+	versions := func() string {
+		return o.version("PersistentVolumeClaim.v1.", "data") + " " + o.version("Secret.v1.", "plain") + " " + o.version("ConfigMap.v1.", "app")
+	}
+	before := versions()
+	o.remove(false)
+	again := o.install(spec)
+	o.is("resource versions", versions(), before)
+	o.is("hooks", hookRuns(again), hookRuns(first))
+	o.is("releases", releases(o.setValues("v: b")), "1 install Succeeded, 2 upgrade Succeeded")
+	o.is("stored Secrets after an uninstall", fmt.Sprint(o.uninstalledSecrets()), "0")
+}
+
+func (o operator) uninstalledSecrets() (n int) {
+	o.remove(true)
+	for _, label := range []string{"sets.rendimiento.ai/addon", "sets.rendimiento.ai/history"} {
+		var secrets corev1.SecretList
+		o.must(o.client.List(o.Context(), &secrets, client.MatchingLabels{label: o.name}))
+		n += len(secrets.Items)
+	}
+	return n
+}
+
+func gatesLabelledObjects(o operator) {
+	spec := o.chart("recreated-addon-deletes-pvc", "v: a")
+	o.install(spec)
+	claim, password := o.version("PersistentVolumeClaim.v1.", "data"), o.field("Secret.v1.", "plain", "data")
+	o.remove(false)
+	o.delete(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: "addon-history-" + o.name}})
+	o.contains(o.reconciled(o.create(spec), addons.PhaseBlocked).Message, "adoption would change Secret")
+	s := o.edit(`{"spec":{"ignoreDifferences":[{"kind":"Secret","jsonPointers":["/data"]}]}}`, addons.PhaseSynced)
+	o.is("hooks", hookRuns(s), "")
+	o.is("the claim", o.version("PersistentVolumeClaim.v1.", "data"), claim)
+	o.is("the password", o.field("Secret.v1.", "plain", "data"), password)
+}
+
+func ejectsToHelm(o operator) {
+	const chart = "testdata/releases/leaving-for-helm"
+	o.install(o.chart("leaving-for-helm", "v: a\nother: kept"))
+	secrets := func() string { return o.version("Secret.v1.", "key") + o.field("Secret.v1.", "db", "data") }
+	before, web := secrets(), o.version("Deployment.v1.apps", "web")
+	o.contains(o.cli("eject"), "now belongs to Helm")
+	o.is("the Deployment after the eject", o.version("Deployment.v1.apps", "web"), web)
+	o.run("helm", "upgrade", "--install", o.name, chart, "--reuse-values", "--set", "v=b")
+	o.is("Secrets", secrets(), before)
+	o.contains(o.field("Deployment.v1.apps", "web", "spec"), "example.test/w:b")
+	o.is("Helm's record", o.field("Secret.v1.", "sh.helm.release.v1."+o.name+".v2", "metadata", "labels", "status"), "deployed")
+	o.run("helm", "rollback", o.name, "1")
+	o.contains(o.field("Deployment.v1.apps", "web", "spec"), "example.test/w:a")
+	o.run("helm", "uninstall", o.name)
+	o.is("the Deployment after helm uninstall", o.version("Deployment.v1.apps", "web"), "absent")
+}
+
+func blocksFailedHelmRelease(o operator) {
+	const script = `! "$0" install "$1" testdata/releases/adopt-failed-release --set v=fail`
+	o.run("sh", "-c", script, localtest.Program(o, "helm"), o.name)
+	spec := o.chart("adopt-failed-release", "v: fail")
+	spec.Adopt = true
+	o.contains(o.reconciled(o.create(spec), addons.PhaseBlocked).Message, "revision 1 of Helm release "+o.name+" is failed")
+	s := o.edit(`{"spec":{"allowAdoptChanges":true,"values":"v: good"}}`, addons.PhaseSynced)
+	o.is("hooks", hookRuns(s), "post-upgrade:succeeded")
+}
+
+func adoptsHelmOrphans(o operator) {
+	o.run("helm", "install", o.name, "testdata/releases/adopt-leaves-orphans", "--set", "v=a")
+	spec := o.chart("adopt-leaves-orphans", "")
+	spec.Adopt = true
+	o.contains(o.reconciled(o.create(spec), addons.PhaseBlocked).Message, "adoption would delete Deployment.apps "+o.name+"/web")
+	o.contains(o.cli("diff"), "prune Deployment.apps")
+	s := o.edit(`{"spec":{"prune":false}}`, addons.PhaseSynced)
+	o.contains(fmt.Sprint(s.Objects), "Deployment")
+	o.remove(true)
+	o.is("the Deployment after an uninstall", o.version("Deployment.v1.apps", "web"), "absent")
+}
+
+func reinstallsDeletedNamespace(o operator) {
+	spec := o.chart("namespace-deleted", "v: a")
+	spec.CreateNamespace = true
+	o.install(spec)
+	password := o.field("Secret.v1.", "db", "data")
+	// No controller finalizes namespaces here.
+	o.run("kubectl", "delete", "namespace", o.name, "--wait=false")
+	o.run("kubectl", "--namespace", o.name, "delete", "secrets,configmaps,jobs", "--all")
+	namespace := &corev1.Namespace{}
+	o.must(o.client.Get(o.Context(), client.ObjectKey{Name: o.name}, namespace))
+	namespace.Spec.Finalizers = nil
+	o.must(o.client.SubResource("finalize").Update(o.Context(), namespace))
+	s := o.refresh(addons.PhaseSynced)
+	o.is("hooks", hookRuns(s), "pre-install:succeeded post-install:succeeded pre-install:succeeded post-install:succeeded")
+	o.is("the password", o.field("Secret.v1.", "db", "data"), password)
+	o.contains(o.field("Secret.v1.", "key", "data"), "v:")
+}
+
+func keepsObjectThatBecomesHook(o operator) {
+	spec := o.repository("becomes-hook")
+	o.install(spec)
+	o.push(spec, "templates/conf.yaml", "{apiVersion: v1, kind: Secret, metadata: {name: conf, annotations: {helm.sh/hook: pre-upgrade}}}")
+	s := o.awaitUpgrade(2)
+	o.is("health", string(s.Health.Status), "Healthy")
+	o.contains(o.field("Secret.v1.", "conf", "metadata", "annotations"), "pre-upgrade")
+}
+
+// push commits one file and points the add-on at the commit, which bypasses the cache of branches.
+func (o operator) push(spec addons.AddonSpec, file, content string) {
+	dir := spec.Source.Git.Repo
+	o.must(os.WriteFile(filepath.Join(dir, file), []byte(content), 0o600))
+	o.commit(dir)
+	o.run("sh", "-c", `"$0" patch addon "$1" --type=merge -p "{\"spec\":{\"source\":{\"git\":{\"revision\":\"$(git -C "$2" rev-parse HEAD)\"}}}}"`,
+		localtest.Program(o, "kubectl"), o.name, dir)
+}
+
+func (o operator) awaitUpgrade(number int) addons.AddonStatus {
+	o.Helper()
+	return o.await("the upgrade ends", func(s addons.AddonStatus) bool { return len(s.Releases) == number && s.Phase == addons.PhaseSynced })
+}
+
+func followsValuesFrom(o operator) {
+	values := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: o.name}, Data: map[string]string{"values.yaml": "v: a"}}
+	o.must(o.client.Create(o.Context(), values))
+	spec := o.chart("rollback", "")
+	spec.ValuesFrom = []addons.ValuesSource{{ConfigMapRef: &addons.ValuesRef{Name: o.name}}}
+	o.install(spec)
+	values.Data["values.yaml"] = "v: b"
+	o.must(o.client.Update(o.Context(), values))
+	o.awaitUpgrade(2) // sweeps are off
+	o.is("the value", o.app(), "b")
+}
+
+func ordersAndNamesDependents(db operator) {
+	web := operator{db.in(db.T, db.name+"-web"), db.apiURL}
+	db.Cleanup(web.awaitDeleted)
+	spec := db.repository("becomes-hook")
+	db.install(spec)
+	spec.DependsOn = []addons.Dependency{{Name: db.name}}
+	web.create(spec)
+	web.awaitUpgrade(1)
+
+	// Only the dependent hears of a commit that breaks its dependency.
+	broken := fmt.Sprintf(`{apiVersion: v1, kind: ConfigMap, metadata: {name: {{ ternary "NOT_VALID" "app" (eq .Release.Name %q) }}}}`, db.name)
+	db.must(os.WriteFile(filepath.Join(spec.Source.Git.Repo, "templates/app.yaml"), []byte(broken), 0o600))
+	db.commit(spec.Source.Git.Repo)
+	eventually.Within(db, "the dependent notices the commit", timeout, func() bool {
+		web.run("kubectl", "annotate", "addon", web.name, "--overwrite", addons.AnnotationRefresh+"="+web.version("Addon.v1alpha1.rendimiento.ai", web.name))
+		return web.field("Addon.v1alpha1.rendimiento.ai", web.name, "status", "phase") == "Pending" || web.version("ConfigMap.v1.", "app") != "absent"
+	})
+	db.await("the dependency fails", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseError })
+	web.is("the dependent's new object", web.version("ConfigMap.v1.", "app"), "absent")
+
+	db.must(os.Remove(filepath.Join(spec.Source.Git.Repo, "templates/app.yaml")))
+	db.commit(spec.Source.Git.Repo)
+	db.contains(db.cli("uninstall", "--yes"), "these add-ons depend on it: "+web.name)
+	eventually.Within(db, "the dependent warns", timeout, func() bool {
+		web.run("kubectl", "annotate", "addon", web.name, "--overwrite", addons.AnnotationRefresh+"="+web.version("Addon.v1alpha1.rendimiento.ai", web.name))
+		return web.field("Addon.v1alpha1.rendimiento.ai", web.name, "status", "warning") == "depends on "+db.name+", which was removed"
+	})
+}

@@ -1,0 +1,3 @@
+apiVersion: v2
+name: crasher
+version: 1.0.0

@@ -1,0 +1,1 @@
+script: sleep 3600
