@@ -1,140 +1,203 @@
 package proxylist
 
 import (
+	"cmp"
 	"errors"
 	"net/netip"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/net/publicsuffix"
 )
 
 var (
-	errFormat    = errors.New("expected host:port, host:port:user:password, user:password@host:port or a URL; CSV needs a header with host and port")
+	errFormat    = errors.New("expected host:port, host:port:user:password, user:password@host:port or a URL; describe other layouts with --format or list.format")
 	errHost      = errors.New("the host is not a DNS name or an IP address (write IPv6 as [address]:port)")
-	errPort      = errors.New("the port is not a number between 1 and 65535")
-	errAmbiguous = errors.New("the entry is ambiguous: both ends look like host:port; write a URL with a percent-encoded password")
+	errPort      = errors.New("the port is not a number between 1 and 65535, or a range of them")
+	errAmbiguous = errors.New("the entry is ambiguous: both ends look like host:port; give the field order with --format or list.format, such as user:password@host:port")
 
-	schemePrefix    = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9]*)://`)
-	trailingComment = regexp.MustCompile(`\s+(#|//).*$`)
+	schemePrefix = regexp.MustCompile(`^([A-Za-z][A-Za-z0-9]*)://`)
+	protocolName = regexp.MustCompile(`^(?i)(https?|http\(s\)|socks ?(v?[45][ah]?)?)([ ,/|+]+(https?|(socks)?[45][ah]?))*$`)
+	rangeSuffix  = regexp.MustCompile(`:\d+(-\d+)/?$`)
 	// escapeBraces lets url.Parse accept login placeholders such as {session}.
 	escapeBraces = strings.NewReplacer("{", "%7B", "}", "%7D")
 	// The last label is not numeric, which excludes malformed IPv4 addresses.
 	hostName = regexp.MustCompile(`^([a-z0-9_-]{1,63}\.)*[a-z0-9_-]*[a-z][a-z0-9_-]*$`)
 )
 
-// NormalizeScheme maps a vendor's spelling of a protocol to http, https or socks5.
+// item is an entry as it is written, with the ports from Port to lastPort.
+type item struct {
+	Entry
+	lastPort int32
+}
+
+// NormalizeScheme maps a vendor's spelling of a protocol to http, https or socks5. Of several
+// protocols, such as "HTTP, SOCKS5", it chooses http.
 func NormalizeScheme(scheme string) (string, error) {
-	switch scheme = strings.ToLower(scheme); scheme {
-	case "http", "https":
-		return scheme, nil
-	case "http/https", "http(s)":
+	names := strings.FieldsFunc(strings.ToLower(scheme), func(r rune) bool { return strings.ContainsRune(" ,/|+(", r) })
+	has := func(name string) bool { return slices.Contains(names, name) }
+	switch {
+	case has("http"):
 		return "http", nil
-	case "socks", "socks5", "socks5h":
+	case slices.ContainsFunc([]string{"socks5", "socks5h", "socksv5", "5"}, has), has("socks") && !has("4"):
 		return "socks5", nil
+	case has("https"):
+		return "https", nil
 	}
 	return "", errors.New("the scheme is not http, https or socks5")
 }
 
-// splitItems returns the entries on a line. Passwords may contain separators, so a line is
-// split only if at least two of its parts are entries, or if it has no password.
-func splitItems(line string) []string {
-	line = strings.TrimSpace(trailingComment.ReplaceAllString(line, ""))
-	for _, separator := range ";, \t" {
-		if !strings.ContainsRune(line, separator) {
-			continue
-		}
-		parts := strings.FieldsFunc(line, func(r rune) bool { return r == separator })
-		valid := 0
-		for _, part := range parts {
-			if _, err := parseItem(part); err == nil {
-				valid++
-			}
-		}
-		if _, err := parseItem(line); valid > 1 || err != nil && valid == len(parts) {
-			return parts
-		}
-	}
-	return []string{line}
+func isProtocol(s string) bool {
+	return len(s) >= len("http") && strings.ContainsAny(s[:1], "hHsS") && protocolName.MatchString(s)
 }
 
-func parseItem(item string) (Entry, error) {
-	item = strings.TrimSpace(item)
-	if len(item) > 1 && item[0] == '"' && item[len(item)-1] == '"' {
-		item = item[1 : len(item)-1]
+// parseItem parses one entry whose fields are separated by colons and at signs.
+func parseItem(text string) (item, error) {
+	text = strings.TrimSpace(text)
+	if len(text) > 1 && text[0] == '"' && text[len(text)-1] == '"' {
+		text = text[1 : len(text)-1]
 	}
-	prefix := schemePrefix.FindStringSubmatch(item)
+	prefix := schemePrefix.FindStringSubmatch(text)
 	if prefix == nil {
-		return parseBare(item)
+		return parseWithProtocolField(text)
 	}
-	if e, ok := parseURL(item); ok {
+	if e, ok := parseURL(text); ok {
 		return e, nil
 	}
 	// Vendors also put a scheme before the other forms, and leave passwords unescaped.
-	e, err := parseBare(item[len(prefix[0]):])
+	e, err := parseBare(text[len(prefix[0]):])
 	e.Scheme = prefix[1]
 	return e, err
 }
 
-func parseURL(item string) (Entry, bool) {
-	u, err := url.Parse(escapeBraces.Replace(item))
-	if err != nil || len(u.Path) > 1 || strings.ContainsAny(item, "?#") {
-		return Entry{}, false
+func parseURL(text string) (item, bool) {
+	var lastPort string
+	if m := rangeSuffix.FindStringSubmatchIndex(text); m != nil {
+		text, lastPort = text[:m[2]], text[m[2]:m[3]]
 	}
-	e, err := parseAddress(u.Host)
+	u, err := url.Parse(escapeBraces.Replace(text))
+	if err != nil || len(u.Path) > 1 || strings.ContainsAny(text, "?#") {
+		return item{}, false
+	}
+	e, err := parseAddress(u.Host + lastPort)
 	e.Scheme, e.Username = u.Scheme, u.User.Username()
 	e.Password, _ = u.User.Password()
-	return e, err == nil
+	// scheme://host:port@user:1234 is a valid URL too.
+	other, otherErr := newItem(e.Username, e.Password)
+	return e, err == nil && (otherErr != nil || hostRank(other.Host) <= hostRank(e.Host))
 }
 
-// parseBare parses the forms without a scheme. If both the start and the end of item look
-// like an address, the one with a qualified host wins.
-func parseBare(item string) (Entry, error) {
-	first, firstErr := parseAddressFirst(item)
-	at := strings.LastIndex(item, "@")
-	if at < 0 {
-		return first, firstErr
+// parseWithProtocolField accepts a protocol as the first or last field: host:port:socks5.
+func parseWithProtocolField(text string) (item, error) {
+	first, afterFirst, _ := strings.Cut(text, ":")
+	colon := strings.LastIndex(text, ":")
+	for _, split := range [][2]string{{first, afterFirst}, {text[colon+1:], text[:max(0, colon)]}} {
+		if !isProtocol(split[0]) {
+			continue
+		}
+		// In http:password@host:port, the protocol's name is the user.
+		if e, err := parseBare(split[1]); err == nil && (e.Username == "") == (e.Password == "") {
+			e.Scheme = split[0]
+			return e, nil
+		}
 	}
-	last, lastErr := parseAddress(strings.TrimSuffix(item[at+1:], "/"))
-	last.Username, last.Password, _ = strings.Cut(item[:at], ":")
+	return parseBare(text)
+}
+
+// parseBare tries each field order. The reading whose host looks most like one wins, and
+// between bare names the more common order does.
+func parseBare(text string) (item, error) {
+	best, err := parseAddressFirst(text)
+	tied := false
+	for _, split := range splitLogin(text) {
+		e, splitErr := parseAddress(split.address)
+		e.Username, e.Password, _ = strings.Cut(split.login, ":")
+		switch {
+		case splitErr != nil:
+			if err != nil && split.conventional {
+				err = splitErr
+			}
+		case err != nil || hostRank(e.Host) > hostRank(best.Host):
+			best, err, tied = e, nil, false
+		case hostRank(e.Host) == hostRank(best.Host):
+			tied = hostRank(e.Host) > 0
+		}
+	}
+	if tied {
+		return item{}, errAmbiguous
+	}
+	return best, err
+}
+
+type loginSplit struct {
+	address, login string
+	conventional   bool
+}
+
+// splitLogin returns the readings of text as login@address, address@login and login:address.
+func splitLogin(text string) (splits []loginSplit) {
+	if at := strings.LastIndex(text, "@"); at >= 0 {
+		address, login, _ := strings.Cut(text, "@")
+		splits = []loginSplit{{strings.TrimSuffix(text[at+1:], "/"), text[:at], true}, {address: address, login: login}}
+	}
+	end := strings.LastIndex(text, ":[")
+	if end < 0 {
+		end = strings.LastIndex(text[:max(0, strings.LastIndex(text, ":"))], ":")
+	}
+	if end > 0 && strings.Contains(text[:end], ":") && !isBareIPv6(text) {
+		splits = append(splits, loginSplit{address: text[end+1:], login: text[:end]})
+	}
+	return splits
+}
+
+// hostRank rates how likely host is one, rather than a user name.
+func hostRank(host string) int {
+	if _, err := netip.ParseAddr(host); err == nil {
+		return 3
+	}
+	last := host[strings.LastIndex(host, ".")+1:]
+	_, public := publicsuffix.PublicSuffix(host)
 	switch {
-	case firstErr != nil:
-		return last, lastErr
-	case lastErr != nil:
-		return first, nil
-	case qualified(first.Host) == qualified(last.Host):
-		return Entry{}, errAmbiguous
-	case qualified(first.Host):
-		return first, nil
+	case last == host && host != "localhost":
+		return 0
+	case public || slices.Contains([]string{"example", "test", "localhost", "local", "internal", "lan", "svc"}, last):
+		return 2
 	}
-	return last, nil
+	return 1
 }
 
-func qualified(host string) bool { return strings.ContainsAny(host, ".:") }
+// isBareIPv6 detects an address without brackets, whose last group may or may not be a port.
+func isBareIPv6(text string) bool {
+	_, err := netip.ParseAddr(text[:max(0, strings.LastIndex(text, ":"))])
+	return err == nil && strings.Count(text, ":") > 1 || strings.Contains(text, "::") && !strings.ContainsAny(text, "[.")
+}
 
 // parseAddressFirst parses host:port and host:port:user:password.
-func parseAddressFirst(item string) (Entry, error) {
-	if _, err := netip.ParseAddr(item[:max(0, strings.LastIndex(item, ":"))]); err == nil && strings.Count(item, ":") > 1 {
-		return Entry{}, errHost // IPv6 without brackets: the last group may or may not be a port
+func parseAddressFirst(text string) (item, error) {
+	if isBareIPv6(text) {
+		return item{}, errHost
 	}
 	bracket := 0
-	if strings.HasPrefix(item, "[") {
-		bracket = strings.Index(item, "]") + 1
+	if strings.HasPrefix(text, "[") {
+		bracket = strings.Index(text, "]") + 1
 	}
-	fields := strings.SplitN(item[bracket:], ":", 4)
+	fields := strings.SplitN(text[bracket:], ":", 4)
 	if len(fields) != 2 && len(fields) != 4 {
-		return Entry{}, errFormat
+		return item{}, errFormat
 	}
-	e, err := newEntry(item[:bracket]+fields[0], fields[1])
+	e, err := newItem(text[:bracket]+fields[0], fields[1])
 	if len(fields) == 4 {
 		e.Username, e.Password = fields[2], fields[3]
 	}
 	return e, err
 }
 
-func parseAddress(address string) (Entry, error) {
+func parseAddress(address string) (item, error) {
 	e, err := parseAddressFirst(address)
 	if err == nil && e.Username+e.Password != "" {
 		err = errFormat
@@ -142,18 +205,23 @@ func parseAddress(address string) (Entry, error) {
 	return e, err
 }
 
-func newEntry(host, port string) (Entry, error) {
+func newItem(host, ports string) (item, error) {
 	host = strings.ToLower(strings.TrimSuffix(host, "."))
 	if ip, err := netip.ParseAddr(strings.Trim(host, "[]")); err == nil && ip.Zone() == "" {
 		host = ip.Unmap().String()
 	} else if len(host) > 253 || !hostName.MatchString(host) {
-		return Entry{}, errHost
+		return item{}, errHost
 	}
-	n, err := strconv.ParseUint(port, 10, 16)
-	if err != nil || n == 0 {
-		return Entry{}, errPort
+	from, to, isRange := strings.Cut(strings.TrimSuffix(ports, ".0"), "-") // spreadsheets export 8080.0
+	if !isRange {
+		to = from
 	}
-	return Entry{Host: host, Port: int32(n)}, nil
+	first, firstErr := strconv.ParseUint(from, 10, 16)
+	last, lastErr := strconv.ParseUint(to, 10, 16)
+	if cmp.Or(firstErr, lastErr) != nil || first == 0 || last < first {
+		return item{}, errPort
+	}
+	return item{Entry{Host: host, Port: int32(first)}, int32(last)}, nil
 }
 
 func (e Entry) checkCredentials() error {

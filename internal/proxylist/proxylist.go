@@ -22,6 +22,8 @@ import (
 const (
 	maxEntries = 20_000
 	maxBytes   = 8 << 20
+	// maxDuplicates bounds the work that repeated port ranges cause.
+	maxDuplicates = 1_000_000
 	// maxErrors is how many invalid lines are described individually.
 	maxErrors = 20
 )
@@ -55,6 +57,17 @@ type List struct {
 	// Invalid counts the lines that could not be parsed, and Errors describes the first 20.
 	Invalid int
 	Errors  []string
+	// Withheld has the numbers, from 1, of the columns that did not become attributes because
+	// they may hold a credential.
+	Withheld []int
+}
+
+// Warning describes the withheld columns, or returns "".
+func (l *List) Warning() string {
+	if len(l.Withheld) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("columns %v are not attributes, because they may hold a credential; to use one, name it with --format or list.format", l.Withheld)
 }
 
 // Read returns the content of r, or an error if it exceeds the size limit of a list.
@@ -66,10 +79,15 @@ func Read(r io.Reader) ([]byte, error) {
 	return data, err
 }
 
-// Parse parses a list, which may be gzip-compressed. Entries without a scheme get
-// defaultScheme, or http if that is empty. Invalid lines are skipped, but a list without any
-// valid entry is an error.
+// Parse is ParseFormat with the layout detected.
 func Parse(data []byte, defaultScheme string) (*List, error) {
+	return ParseFormat(data, defaultScheme, "")
+}
+
+// ParseFormat parses a list, which may be gzip-compressed. Entries without a scheme get
+// defaultScheme, or http if that is empty. Invalid lines are skipped, but a list without any
+// valid entry is an error. layout names the fields in order, as in "user:password:host:port".
+func ParseFormat(data []byte, defaultScheme, layout string) (*List, error) {
 	text, err := decode(data)
 	if err != nil {
 		return nil, err
@@ -77,10 +95,14 @@ func Parse(data []byte, defaultScheme string) (*List, error) {
 	if strings.HasPrefix(strings.TrimSpace(text), "<") || strings.Contains(strings.ToLower(text), "<html") {
 		return nil, errors.New("the content is an HTML page, not a proxy list")
 	}
-	p := parser{scheme: cmp.Or(defaultScheme, "http")}
-	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)) {
-		p.line++
-		p.parse(line)
+	p := parser{scheme: cmp.Or(defaultScheme, "http"), unit: "line", seen: map[identity]int{}}
+	if p.format, err = parseFormat(layout, p.scheme); err != nil {
+		return nil, err
+	}
+	if !jsonStart.MatchString(text) {
+		p.parseLines(text)
+	} else if err := p.parseJSON(text); err != nil {
+		return nil, err
 	}
 	return p.finish()
 }
@@ -101,26 +123,78 @@ func decode(data []byte) (string, error) {
 type parser struct {
 	list   List
 	scheme string
-	line   int
-	// table is set once a CSV header has been seen.
-	table *table
+	// format is nil if the layout is detected.
+	format *format
+	// unit and position locate the current line or JSON entry.
+	unit     string
+	position int
+	// seen has the index of each entry in the list.
+	seen map[identity]int
+	// table is set once a CSV header has been seen, and tables has those of JSON objects by their keys.
+	table  *table
+	tables map[string]*table
+}
+
+type identity struct {
+	scheme, host, username, password string
+	port                             int32
+}
+
+func (p *parser) parseLines(text string) {
+	for line := range strings.Lines(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)) {
+		p.position++
+		// Concatenated files have several byte order marks, and web pages have no-break spaces.
+		if line = strings.Trim(strings.ReplaceAll(line, "\u00a0", " "), "\ufeff\n"); !isBlankOrComment(line) {
+			p.parse(line)
+		}
+		if p.full() {
+			return
+		}
+	}
 }
 
 func (p *parser) parse(line string) {
-	line = strings.Trim(line, "\ufeff\n") // concatenated files have several byte order marks
-	if isBlankOrComment(line) {
+	if p.format != nil {
+		// Only a header has no digit, since an entry has a port.
+		if strings.ContainsAny(line, "0123456789") || len(p.seen) > 0 {
+			p.add(p.parseText(line))
+		}
 		return
 	}
-	if t := parseHeader(line); t != nil {
+	switch t := parseHeader(line, p.scheme); {
+	case t != nil:
 		p.table = t
-		return
+	case p.table == nil:
+		for _, text := range splitItems(strings.TrimSpace(trailingComment.ReplaceAllString(line, ""))) {
+			p.add(parseLine(text))
+		}
+	case p.table.byProtocol:
+		p.parseByProtocol(splitCells(line, p.table.separator))
+	default:
+		p.add(p.table.parseRow(splitCells(line, p.table.separator), p.withhold))
 	}
-	if p.table != nil {
-		p.add(p.table.parseRow(line))
-		return
+}
+
+func (p *parser) parseText(text string) (item, error) {
+	if p.format != nil {
+		return p.format.parseLine(text, p.withhold)
 	}
-	for _, item := range splitItems(line) {
-		p.add(parseItem(item))
+	return parseLine(text)
+}
+
+func (p *parser) parseByProtocol(cells []string) {
+	for i, cell := range cells {
+		if cell != "" {
+			e, err := parseLine(cell)
+			e.Scheme = cmp.Or(e.Scheme, strings.ReplaceAll(p.table.names[min(i, len(p.table.names)-1)], "_", " "))
+			p.add(e, err)
+		}
+	}
+}
+
+func (p *parser) withhold(column int) {
+	if i, found := slices.BinarySearch(p.list.Withheld, column+1); !found && len(p.list.Withheld) < maxErrors {
+		p.list.Withheld = slices.Insert(p.list.Withheld, i, column+1)
 	}
 }
 
@@ -131,39 +205,53 @@ func isBlankOrComment(line string) bool {
 	})
 }
 
-func (p *parser) add(e Entry, err error) {
+func (p *parser) add(e item, err error) {
 	if err == nil {
 		e.Scheme, err = NormalizeScheme(cmp.Or(e.Scheme, p.scheme))
 	}
 	if err = cmp.Or(err, e.checkCredentials()); err == nil {
-		p.list.Entries = append(p.list.Entries, e)
+		for ; e.Port <= e.lastPort && !p.full(); e.Port++ {
+			p.insert(e.Entry)
+		}
 		return
 	}
 	if p.list.Invalid++; p.list.Invalid <= maxErrors {
-		p.list.Errors = append(p.list.Errors, fmt.Sprintf("line %d: %v", p.line, err))
+		p.list.Errors = append(p.list.Errors, fmt.Sprintf("%s %d: %v", p.unit, p.position, err))
 	}
 }
 
+func (p *parser) insert(e Entry) {
+	id := identity{e.Scheme, e.Host, e.Username, e.Password, e.Port}
+	i, duplicate := p.seen[id]
+	if !duplicate {
+		p.seen[id], p.list.Entries = len(p.list.Entries), append(p.list.Entries, e)
+		return
+	}
+	p.list.Duplicates++
+	// Which of two duplicates is retained must not depend on their order.
+	if first := &p.list.Entries[i]; !maps.Equal(e.Attributes, first.Attributes) && fmt.Sprint(e.Attributes) < fmt.Sprint(first.Attributes) {
+		*first = e
+	}
+}
+
+// full reports whether the list is over its limit, so that reading can stop.
+func (p *parser) full() bool {
+	return len(p.list.Entries) > maxEntries || p.list.Duplicates > maxDuplicates
+}
+
 func (p *parser) finish() (*List, error) {
-	l := &p.list
-	slices.SortFunc(l.Entries, func(a, b Entry) int {
-		if c := compare(a, b); c != 0 {
-			return c
-		}
-		// Which of two duplicates is kept must not depend on their order.
-		return cmp.Compare(fmt.Sprint(a.Attributes), fmt.Sprint(b.Attributes))
-	})
-	total := len(l.Entries)
-	l.Entries = slices.CompactFunc(l.Entries, func(a, b Entry) bool { return compare(a, b) == 0 })
-	l.Duplicates = total - len(l.Entries)
+	l, total := &p.list, len(p.list.Entries)
 	switch {
-	case len(l.Entries) > maxEntries:
-		return nil, fmt.Errorf("the list has %d entries, and the limit is %d; split it into several pools", len(l.Entries), maxEntries)
+	case p.full():
+		return nil, fmt.Errorf("the list has at least %d entries, and the limit is %d; split it into several pools", total+l.Duplicates, maxEntries)
+	case total == 0 && p.tables != nil && l.Invalid == 0:
+		return nil, errors.New("the list has no valid entry (the JSON holds no address; it may be an error message)")
 	case total == 0 && l.Invalid > 0:
 		return nil, fmt.Errorf("the list has no valid entry (%s)", l.Errors[0])
 	case total == 0:
 		return nil, errors.New("the list is empty")
 	}
+	slices.SortFunc(l.Entries, compare)
 	return l, nil
 }
 

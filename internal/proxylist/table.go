@@ -7,72 +7,75 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 	"unicode/utf8"
 )
 
-// maxAttributeBytes is the longest value that a lease selector can match.
-const maxAttributeBytes = 253
+const (
+	// maxAttributeBytes is the longest value that a lease selector can match.
+	maxAttributeBytes = 253
+	// maxCodeBytes is the length of a value, such as a country code, that is too short for a password.
+	maxCodeBytes = 3
+)
 
-// table is the layout of a CSV list. A column index is -1 if the column is absent.
+// table is the layout of a list with named fields. A column index is -1 if the column is absent.
 type table struct {
 	separator                              rune
 	names                                  []string
+	kinds                                  []kind
 	host, port, username, password, scheme int
+	// portScheme is the scheme that the name of the port's column implies.
+	portScheme string
+	// byProtocol means that each column is headed by a protocol and holds whole entries.
+	byProtocol bool
 }
 
-// parseHeader returns nil unless line is a CSV header with a host column.
-func parseHeader(line string) *table {
+// parseHeader returns nil unless line is a CSV header.
+func parseHeader(line, defaultScheme string) *table {
 	if strings.ContainsAny(line, ":@") && !strings.Contains(strings.ToLower(line), ":port") {
 		return nil
 	}
 	for _, separator := range ",;\t|" {
-		t := &table{separator: separator}
-		cells := t.split(line)
+		cells := splitCells(line, separator)
 		if slices.ContainsFunc(cells, func(cell string) bool { return cell != "" && strings.Trim(cell, "0123456789.") == "" }) {
-			continue // a row of data, such as "proxy,3128"
+			return nil // a row of data, such as "proxy,3128"
 		}
-		for _, cell := range cells {
-			t.names = append(t.names, columnName(cell))
+		t := newTable(cells, defaultScheme)
+		t.separator = separator
+		t.byProtocol = len(cells) > 0 && !slices.ContainsFunc(cells, func(cell string) bool { return !isProtocol(cell) || strings.ContainsAny(cell, ",|") })
+		if t.byProtocol || t.host >= 0 && !strings.ContainsAny(cells[t.host], ",;\t|") {
+			return t
 		}
-		t.host = t.find("host", "hostname", "entrypoint", "endpoint", "ip", "ipaddress", "address", "server", "proxy", "url", "hostport", "ipport")
-		if t.host < 0 || strings.ContainsAny(cells[t.host], ",;\t|") {
-			continue
-		}
-		t.port = t.find("port", "portnumber", "httpport", "porthttp")
-		t.username = t.find("username", "user", "login")
-		t.password = t.find("password", "pass", "passwd", "pwd", "pw")
-		t.scheme = t.find("scheme", "protocol", "proto")
-		return t
 	}
 	return nil
 }
 
-// columnName turns "Country Code" into "country_code".
-func columnName(cell string) string {
-	return strings.Join(strings.FieldsFunc(strings.ToLower(cell), func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && r != '-'
-	}), "_")
-}
-
-// find returns the column of the first alias present, with or without the prefix "proxy".
-func (t *table) find(aliases ...string) int {
-	for _, alias := range aliases {
-		for i, name := range t.names {
-			name = strings.ReplaceAll(strings.ReplaceAll(name, "_", ""), "-", "")
-			if name == alias || strings.TrimPrefix(name, "proxy") == alias {
-				return i
-			}
+func newTable(headings []string, defaultScheme string) *table {
+	t := &table{}
+	for _, heading := range headings {
+		t.names, t.kinds = append(t.names, columnName(heading)), append(t.kinds, kindOf(heading))
+	}
+	t.host, t.port = findColumn(t.names, hostColumns), findColumn(t.names, portColumns)
+	t.username, t.password = findColumn(t.names, userColumns), findColumn(t.names, passwordColumns)
+	t.scheme = findColumn(t.names, schemeColumns)
+	if socks := findColumn(t.names, socksPortColumns); socks >= 0 && (t.port < 0 || defaultScheme == "socks5") {
+		t.port, t.portScheme = socks, "socks5"
+	}
+	for _, i := range []int{t.host, t.port, t.username, t.password, t.scheme} {
+		if i >= 0 {
+			t.kinds[i] = ignored
 		}
 	}
-	return -1
+	return t
 }
 
-// split returns the cells of a row, or nil if a quoted cell does not end on this line.
-func (t *table) split(line string) []string {
-	r := csv.NewReader(strings.NewReader(line + "\n"))
-	r.Comma, r.LazyQuotes, r.TrimLeadingSpace = t.separator, true, t.separator != '\t'
-	cells, _ := r.Read() // with LazyQuotes, every non-empty line is a record
+// splitCells returns the cells of a row, or nil if a quoted cell does not end on this line.
+func splitCells(line string, separator rune) []string {
+	cells := strings.Split(line, string(separator))
+	if strings.Contains(line, `"`) {
+		r := csv.NewReader(strings.NewReader(line + "\n"))
+		r.Comma, r.LazyQuotes, r.TrimLeadingSpace = separator, true, separator != '\t'
+		cells, _ = r.Read() // with LazyQuotes, every non-empty line is a record
+	}
 	for i := range cells {
 		if strings.Contains(cells[i], "\n") {
 			return nil
@@ -82,49 +85,106 @@ func (t *table) split(line string) []string {
 	return cells
 }
 
-func (t *table) parseRow(line string) (Entry, error) {
-	cells := t.split(line)
-	if cells == nil {
-		return Entry{}, errors.New("a quoted cell does not end on this line")
+// row is the cells of one entry.
+type row []string
+
+func (r row) cell(i int) string {
+	if i < 0 || i >= len(r) {
+		return ""
 	}
-	if len(cells) > len(t.names) && strings.Join(cells[len(t.names):], "") != "" {
-		return Entry{}, fmt.Errorf("the row has %d columns, but the header has %d", len(cells), len(t.names))
+	return r[i]
+}
+
+// parseRow calls withheld for each column that does not become an attribute although it has a value.
+func (t *table) parseRow(r row, withheld func(column int)) (item, error) {
+	if r == nil {
+		return item{}, errors.New("a quoted cell does not end on this line")
 	}
-	cell := func(i int) string {
-		if i < 0 || i >= len(cells) {
-			return ""
-		}
-		return cells[i]
+	if len(r) > len(t.names) && strings.Join(r[len(t.names):], "") != "" {
+		return item{}, fmt.Errorf("the row has %d columns, but the header has %d", len(r), len(t.names))
 	}
-	e, err := parseItem(cell(t.host))
-	if port := cell(t.port); port != "" {
-		e, err = newEntry(cell(t.host), strings.TrimSuffix(port, ".0")) // spreadsheets export 8080.0
-	}
+	e, err := t.address(r)
 	if err != nil {
-		return Entry{}, err
+		return item{}, err
 	}
-	e.Username, e.Password = cmp.Or(cell(t.username), e.Username), cmp.Or(cell(t.password), e.Password)
-	e.Attributes, err = t.attributes(cell)
-	e.Scheme = cmp.Or(cell(t.scheme), e.Scheme, schemeOfType(e.Attributes["type"]))
+	e.Username, e.Password = cmp.Or(r.cell(t.username), e.Username), cmp.Or(r.cell(t.password), e.Password)
+	if t.password < 0 && strings.Contains(e.Username, ":") {
+		e.Username, e.Password, _ = strings.Cut(e.Username, ":")
+	}
+	e.completeFrom(r)
+	e.Scheme = cmp.Or(r.cell(t.scheme), e.Scheme, t.portScheme, t.impliedScheme(r))
+	loginKnown := e.Password != "" || t.username >= 0 && t.password >= 0
+	if !loginKnown {
+		if err := t.checkNoLoginIsLost(r, e.Username != ""); err != nil {
+			return item{}, err
+		}
+	}
+	e.Attributes, err = t.attributes(r, e.Password, loginKnown, withheld)
 	return e, err
 }
 
-// schemeOfType interprets a column named "type", which holds either a protocol or a kind
-// such as "residential".
-func schemeOfType(value string) string {
-	if value = strings.ToLower(value); strings.HasPrefix(value, "http") || strings.HasPrefix(value, "socks") {
-		return value
+func (t *table) address(r row) (item, error) {
+	if port := r.cell(t.port); port != "" {
+		return hostAndPort(r.cell(t.host), port)
 	}
-	return ""
+	return parseItem(r.cell(t.host))
 }
 
-func (t *table) attributes(cell func(int) string) (map[string]string, error) {
+// completeFrom takes a missing login from a cell that repeats the entry as a connection string.
+func (e *item) completeFrom(r row) {
+	for _, cell := range r {
+		if e.Username != "" || !strings.Contains(cell, ":") {
+			continue
+		}
+		if full, err := parseItem(cell); err == nil && full.Host == e.Host && full.Port == e.Port {
+			e.Scheme, e.Username, e.Password = cmp.Or(e.Scheme, full.Scheme), full.Username, full.Password
+		}
+	}
+}
+
+// impliedScheme finds a protocol in a column of any name, or in flags such as socks5=true.
+func (t *table) impliedScheme(r row) string {
+	var flagged []string
+	for i, name := range t.names {
+		switch value := r.cell(i); {
+		case t.kinds[i] == ignored:
+		case isProtocol(value):
+			return value
+		case name != "https" && isProtocol(name) && slices.Contains([]string{"true", "yes", "1"}, strings.ToLower(value)):
+			flagged = append(flagged, name) // https=yes only says that the proxy supports CONNECT
+		}
+	}
+	return strings.Join(flagged, ",")
+}
+
+// checkNoLoginIsLost refuses a row without a complete login if its other cells could hold one.
+func (t *table) checkNoLoginIsLost(r row, hasUser bool) error {
+	var suspects []int
+	for i, k := range t.kinds {
+		if value := r.cell(i); (k == unrecognized || k == confidential) && value != "" && !isProtocol(value) && !isFlag(value) {
+			suspects = append(suspects, i)
+		}
+	}
+	if len(suspects) == 0 || len(suspects) == 1 && !hasUser && !strings.Contains(r[suspects[0]], ":") {
+		return nil
+	}
+	return fmt.Errorf("column %d is not recognized and may hold a login; rename it, or name the columns with --format or list.format, "+
+		"such as host,port,user,password,country (- skips one)", suspects[0]+1)
+}
+
+func isFlag(value string) bool {
+	return slices.Contains([]string{"true", "false", "yes", "no"}, strings.ToLower(value))
+}
+
+// attributes are visible to every API client. An unrecognized column therefore becomes one only
+// if the login is known to be elsewhere.
+func (t *table) attributes(r row, password string, loginKnown bool, withheld func(int)) (map[string]string, error) {
 	attributes := map[string]string{}
 	for i, name := range t.names {
-		value := cell(i)
-		switch {
-		case name == "" || value == "" || slices.Contains([]int{t.host, t.port, t.username, t.password, t.scheme}, i):
-		case confidential(name, value, cell(t.password)):
+		switch value := r.cell(i); {
+		case name == "" || value == "" || t.kinds[i] == ignored:
+		case t.kinds[i].withholds(value, password, loginKnown):
+			withheld(i)
 		case !utf8.ValidString(value):
 			return nil, errors.New("the row is not UTF-8; save the file as UTF-8")
 		case len(value) > maxAttributeBytes:
@@ -136,14 +196,14 @@ func (t *table) attributes(cell func(int) string) (map[string]string, error) {
 	return attributes, nil
 }
 
-// confidential reports whether a cell may hold a credential. Attributes are visible to every
-// API client, and exports often repeat the login in a connection string.
-func confidential(name, value, password string) bool {
-	if e, err := parseItem(value); err == nil && e.Username != "" {
+// withholds reports whether a value in a column of kind k may be a credential. Exports often
+// repeat the login in a connection string.
+func (k kind) withholds(value, password string, loginKnown bool) bool {
+	switch {
+	case k == confidential, strings.Contains(value, "://"), strings.ContainsAny(value, ":@") && hasLogin(value):
+		return true
+	case len(password) > maxCodeBytes && strings.Contains(value, password), password != "" && strings.Contains(value, ":"+password):
 		return true
 	}
-	return password != "" && strings.Contains(value, ":"+password) || strings.Contains(value, "://") ||
-		slices.ContainsFunc([]string{"pass", "secret", "token", "key", "auth", "credential"}, func(word string) bool {
-			return strings.Contains(name, word)
-		})
+	return k == unrecognized && !loginKnown && len(value) > maxCodeBytes && !isProtocol(value) && !isFlag(value)
 }

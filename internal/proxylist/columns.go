@@ -1,0 +1,81 @@
+package proxylist
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+)
+
+// Column names without separators, in order of preference.
+var (
+	hostColumns = strings.Fields(`host hostname entrypoint endpoint ip ipaddress address server proxy url hostport ipport addr ipaddr
+		adresse ipadresse adresseip hôte serveur servidor dirección direcciónip endereço indirizzo adres хост адрес ipадрес сервер прокси
+		主机 地址 ip地址 服务器 代理 ホスト ipアドレス 호스트`)
+	portColumns      = strings.Fields(`port portnumber httpport porthttp portshttp ports portrange puerto porta poort порт 端口 ポート 포트`)
+	socksPortColumns = strings.Fields(`socks5port socksport portsocks5 portsocks portssocks5`)
+	userColumns      = strings.Fields(`username user login usr userid authuser benutzer benutzername nutzer utilisateur nomdutilisateur identifiant
+		usuario usuário utente gebruiker gebruikersnaam użytkownik логин пользователь имяпользователя 用户名 用户 账号 ユーザー名 ユーザー 사용자 아이디`)
+	passwordColumns = strings.Fields(`password pass passwd pwd pw authpass kennwort passwort motdepasse mdp contraseña contrasena clave senha
+		wachtwoord hasło haslo heslo lösenord salasana şifre parola пароль 密码 密碼 パスワード 비밀번호`)
+	schemeColumns = strings.Fields(`scheme protocol protocols proto protokoll protocole protocolo протокол 协议`)
+
+	// descriptiveWords occur in the names of columns that are known not to hold a login.
+	descriptiveWords = strings.Fields(`country city region state continent location geo zip postal timezone latitude longitude lat lon
+		asn isp org organization carrier provider vendor network datacenter zone subnet ip port type kind category tier plan group tag tags label id
+		anonymity anonymous level latency ping speed timeout time uptime score percent count valid alive active status working verification
+		checked created updated expires expiry expiration date seen google http https ssl socks4 socks5 version rotating
+		land stadt typ pays ville país pais ciudad cidade tipo страна город тип 国家 城市 类型`)
+	credentialWords = []string{"pass", "secret", "token", "key", "auth", "credential"}
+
+	camelHump = regexp.MustCompile(`([a-z])([A-Z])`)
+	compact   = strings.NewReplacer("_", "", "-", "")
+)
+
+// columnName turns "Country Code" into "country_code".
+func columnName(cell string) string { return strings.Join(words(cell, "-"), "_") }
+
+// words splits s into lower-case words of letters, digits and the extra characters.
+func words(s, extra string) []string {
+	return strings.FieldsFunc(strings.ToLower(s), func(r rune) bool {
+		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune(extra, r)
+	})
+}
+
+// findColumn returns the column of the first alias present, with or without the prefix "proxy",
+// or -1.
+func findColumn(names, aliases []string) int {
+	column, rank := -1, len(aliases)
+	for i, name := range names {
+		name = compact.Replace(name)
+		if r := slices.IndexFunc(aliases[:rank], func(a string) bool { return a == name || a == strings.TrimPrefix(name, "proxy") }); r >= 0 {
+			column, rank = i, r
+		}
+	}
+	return column
+}
+
+// kind classifies a column that is not part of the address or the login.
+type kind int
+
+const (
+	unrecognized kind = iota
+	descriptive
+	confidential
+	ignored
+)
+
+func kindOf(heading string) kind {
+	name := words(camelHump.ReplaceAllString(heading, "$1 $2"), "")
+	among := func(list []string) bool {
+		return slices.ContainsFunc(name, func(word string) bool { return slices.Contains(list, word) })
+	}
+	joined := strings.Join(name, "")
+	switch {
+	case among(passwordColumns) || slices.ContainsFunc(credentialWords, func(word string) bool { return strings.Contains(joined, word) }):
+		return confidential
+	case among(descriptiveWords) && !among(userColumns):
+		return descriptive
+	}
+	return unrecognized
+}

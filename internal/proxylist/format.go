@@ -1,0 +1,112 @@
+package proxylist
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	errMismatch = errors.New("the entry does not match the format")
+
+	formatField = regexp.MustCompile(`[\pL\d_]+|-`)
+)
+
+// format is a layout that the user has described, such as "user:password:host:port".
+type format struct {
+	*table
+	// pattern splits a line into the table's columns. It is nil for CSV.
+	pattern *regexp.Regexp
+}
+
+// CheckFormat returns an error unless text is empty, "auto", or a layout that ParseFormat accepts.
+func CheckFormat(text string) error {
+	_, err := parseFormat(text, "")
+	return err
+}
+
+// parseFormat returns nil if the layout is to be detected.
+func parseFormat(text, defaultScheme string) (*format, error) {
+	if text == "" || text == "auto" {
+		return nil, nil
+	}
+	names := formatField.FindAllString(text, -1)
+	isCSV := strings.ContainsAny(text, ",;|\t")
+	if isCSV {
+		names = strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(",;|\t", r) })
+	}
+	f := &format{table: newTable(names, defaultScheme)}
+	if f.host < 0 {
+		return nil, errors.New("the format must be auto, or name the fields in order, such as user:password:host:port or host,port,user,password,country")
+	}
+	for i, name := range f.names {
+		if name == "-" {
+			f.kinds[i] = ignored
+		} else if f.kinds[i] == unrecognized {
+			f.kinds[i] = descriptive
+		}
+	}
+	if !isCSV {
+		f.pattern = f.compile(formatField.Split(text, -1))
+	}
+	return f, nil
+}
+
+// compile builds the pattern from the text before, between and after the fields.
+func (f *format) compile(separators []string) *regexp.Regexp {
+	fields := map[int]string{f.port: `([\d-]+)`, f.password: `(.*)`}
+	if f.port >= 0 {
+		fields[f.host] = `(\[[^\]]+\]|[^\s:@]+)`
+	}
+	var pattern strings.Builder
+	for i, separator := range separators {
+		pattern.WriteString(strings.ReplaceAll(regexp.QuoteMeta(separator), " ", `\s+`))
+		if i < len(f.names) {
+			pattern.WriteString(cmp.Or(fields[i], `(.*?)`))
+		}
+	}
+	return regexp.MustCompile("^" + strings.ToValidUTF8(pattern.String(), "") + "$")
+}
+
+func (f *format) parseLine(line string, withheld func(int)) (item, error) {
+	line = strings.TrimSpace(line)
+	if f.pattern == nil {
+		return f.parseRow(f.split(line), withheld)
+	}
+	var scheme string
+	if prefix := schemePrefix.FindStringSubmatch(line); prefix != nil && f.scheme < 0 {
+		scheme, line = prefix[1], line[len(prefix[0]):]
+	}
+	match := f.pattern.FindStringSubmatch(line)
+	if match == nil {
+		return item{}, errMismatch
+	}
+	e, err := f.parseRow(match[1:], withheld)
+	e.Scheme = cmp.Or(scheme, e.Scheme)
+	return e, err
+}
+
+// split accepts any CSV separator, because a spreadsheet's choice depends on the locale.
+func (f *format) split(line string) row {
+	for _, separator := range ",;\t|" {
+		if cells := splitCells(line, separator); len(cells) > max(f.host, f.port, 1) || len(cells) == len(f.names) {
+			if _, err := f.address(cells); err == nil {
+				return cells
+			}
+		}
+	}
+	return splitCells(line, ',')
+}
+
+// restrict ignores the unrecognized columns of t, except those that f names.
+func (f *format) restrict(t *table) {
+	for i, k := range t.kinds {
+		if k == unrecognized && slices.Contains(f.names, t.names[i]) {
+			t.kinds[i] = descriptive
+		} else if k == unrecognized || k == confidential {
+			t.kinds[i] = ignored
+		}
+	}
+}

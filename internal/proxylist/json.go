@@ -1,0 +1,133 @@
+package proxylist
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// jsonStart excludes lines such as "[::1]:80" and "{session}:password@host:80".
+var jsonStart = regexp.MustCompile(`^\s*(\[\s*(["{\[\]]|$)|\{\s*["}])`)
+
+// parseJSON reads one document, or one per line.
+func (p *parser) parseJSON(text string) error {
+	p.unit, p.tables = "entry", map[string]*table{}
+	d := json.NewDecoder(strings.NewReader(text))
+	d.UseNumber()
+	for !p.full() {
+		var document any
+		if err := d.Decode(&document); errors.Is(err, io.EOF) {
+			break
+		} else if err != nil { // the error may quote the input
+			return errors.New("the list is not valid JSON; it may be cut off")
+		}
+		p.walk(document, Entry{})
+	}
+	return nil
+}
+
+// walk finds the entries in value. outer has the scheme and login that enclosing objects state.
+func (p *parser) walk(value any, outer Entry) {
+	add := func(e item, err error) {
+		e.Scheme = cmp.Or(e.Scheme, outer.Scheme)
+		if e.Username+e.Password == "" {
+			e.Username, e.Password = outer.Username, outer.Password
+		}
+		p.position++
+		p.add(e, err)
+	}
+	switch v := value.(type) {
+	case string:
+		add(p.parseText(v))
+	case []any:
+		for i := 0; i < len(v) && !p.full(); i++ {
+			p.walk(v[i], outer)
+		}
+	case map[string]any:
+		t, r := p.flatten(v)
+		if t.host >= 0 && !holdsRecords(v) {
+			add(t.parseRow(r, p.withhold))
+			return
+		}
+		outer = Entry{
+			Scheme:   cmp.Or(r.cell(t.scheme), t.impliedScheme(r), outer.Scheme),
+			Username: cmp.Or(r.cell(t.username), outer.Username), Password: cmp.Or(r.cell(t.password), outer.Password),
+		}
+		p.walkEnvelope(v, outer)
+	}
+}
+
+// walkEnvelope descends into an object such as {"count": 2, "socks5": […]}.
+func (p *parser) walkEnvelope(object map[string]any, outer Entry) {
+	for _, key := range slices.Sorted(maps.Keys(object)) {
+		inner := outer
+		if isProtocol(key) {
+			inner.Scheme = key
+		}
+		if text, ok := object[key].(string); ok {
+			if e, err := parseItem(text); err != nil || hostRank(e.Host) == 0 {
+				continue // a message or a link
+			}
+		}
+		p.walk(object[key], inner)
+	}
+}
+
+// holdsRecords tells an envelope that states the caller's own IP address from an entry.
+func holdsRecords(object map[string]any) bool {
+	for key, value := range object {
+		list, _ := value.([]any)
+		if len(list) > 0 && slices.Contains([]string{"data", "proxies", "results", "items", "list"}, strings.ToLower(key)) {
+			return true
+		}
+	}
+	return false
+}
+
+// flatten turns an object into a row. {"ports": {"http": 80}} becomes the column ports_http.
+func (p *parser) flatten(object map[string]any) (*table, row) {
+	var names []string
+	var r row
+	for _, key := range slices.Sorted(maps.Keys(object)) {
+		nested, ok := object[key].(map[string]any)
+		if !ok {
+			names, r = append(names, key), append(r, cellOf(object[key]))
+		}
+		for _, leaf := range slices.Sorted(maps.Keys(nested)) {
+			name := key + "_" + leaf
+			if findColumn([]string{columnName(leaf)}, slices.Concat(userColumns, passwordColumns)) == 0 {
+				name = leaf
+			}
+			names, r = append(names, name), append(r, cellOf(nested[leaf]))
+		}
+	}
+	id := strings.Join(names, "\n")
+	if p.tables[id] == nil {
+		p.tables[id] = newTable(names, p.scheme)
+		if p.format != nil {
+			p.format.restrict(p.tables[id])
+		}
+	}
+	return p.tables[id], r
+}
+
+// cellOf formats a scalar, or a short list of them such as ["http", "socks5"].
+func cellOf(value any) string {
+	switch v := value.(type) {
+	case string, json.Number, bool:
+		return strings.TrimSpace(fmt.Sprint(v))
+	case []any:
+		var cells []string
+		for _, element := range v[:min(len(v), 8)] {
+			cells = append(cells, cellOf(element))
+		}
+		return strings.Trim(strings.Join(cells, ","), ",")
+	}
+	return ""
+}

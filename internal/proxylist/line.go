@@ -1,0 +1,142 @@
+package proxylist
+
+import (
+	"cmp"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+var (
+	errExtraFields = errors.New("the fields beside the address are ambiguous, and may hold a login; " +
+		"name them with --format or list.format, such as 'host,port,user,password,country' or 'host:port user password'")
+
+	trailingComment = regexp.MustCompile(`\s+(#|//).*$`)
+	// noteStart matches the first word of a note: a country code as in "DE-H +", a bracket, a
+	// mark, a latency or a level of anonymity.
+	noteStart = regexp.MustCompile(`^([A-Z]{2}(-[A-Z!-]+)?|[(\[].*|[-+!*]+|[\d.]+m?s|(?i:elite|anonymous|transparent))$`)
+)
+
+// splitItems returns the entries on a line. Passwords may contain separators, so a line is
+// split only if at least two of its parts are entries, or if it has no password.
+func splitItems(line string) []string {
+	for _, separator := range ";, \t" {
+		if !strings.ContainsRune(line, separator) {
+			continue
+		}
+		parts := strings.FieldsFunc(line, func(r rune) bool { return r == separator })
+		valid, qualified := 0, 0
+		for _, part := range parts {
+			if e, err := parseItem(part); err == nil {
+				valid, qualified = valid+1, qualified+min(1, hostRank(e.Host))
+			}
+		}
+		// Beside a qualified host, "alice:1234" is a login.
+		if _, err := parseItem(line); valid > 1 && qualified != 1 || err != nil && valid == len(parts) && valid == 1 {
+			return parts
+		}
+	}
+	return []string{line}
+}
+
+// parseLine parses an entry that may have a note, or a row of a table without a header.
+func parseLine(line string) (item, error) {
+	line = strings.TrimSpace(line)
+	e, err := parseItem(line)
+	if err == nil && !strings.ContainsAny(line, " \t,;|") {
+		return e, nil
+	}
+	for _, separator := range ",;|\t" {
+		if cells := splitCells(line, separator); len(cells) > 1 {
+			// If the whole line is an entry, a separator is part of its login, unless it sets off a protocol.
+			if row, found, rowErr := parseCells(cells); found && (err != nil || rowErr == nil && row.Scheme != e.Scheme) {
+				return row, rowErr
+			}
+		}
+	}
+	if words := strings.Fields(line); len(words) > 1 {
+		return parseWords(words, cmp.Or(err, errExtraFields))
+	}
+	return e, err
+}
+
+func hasLogin(text string) bool {
+	e, err := parseItem(text)
+	return err == nil && e.Username != ""
+}
+
+// parseCells reads the cells of a row without a header. It reports whether they hold an address.
+func parseCells(cells []string) (e item, found bool, err error) {
+	e, rest, found := takeAddress(cells)
+	found = found && hostRank(e.Host) > 0 // "Total,250" is not an address
+	rest = slices.DeleteFunc(rest, func(cell string) bool { return cell == "" })
+	if len(rest) == 1 && strings.Contains(rest[0], ":") {
+		rest = strings.SplitN(rest[0], ":", 2)
+	}
+	switch {
+	case len(rest) == 0, len(rest) == 1 && noteStart.MatchString(rest[0]):
+		return e, found, nil
+	case len(rest) == 2 && e.Username == "" && !slices.ContainsFunc(rest, noteStart.MatchString):
+		e.Username, e.Password = rest[0], rest[1]
+		return e, found, nil
+	}
+	return e, found, errExtraFields
+}
+
+// parseWords reads an entry among other words, or returns notFound. Two words may be a login or
+// a note, so they are accepted only in the layout "host port user password".
+func parseWords(words []string, notFound error) (item, error) {
+	e, rest, found := takeAddress(words)
+	switch {
+	case !found || hostRank(e.Host) == 0 || !strings.Contains(strings.ToLower(words[0]), e.Host) && !isProtocol(words[0]):
+		return item{}, notFound
+	case len(rest) == 0, noteStart.MatchString(rest[0]):
+		return e, nil
+	case e.Username != "":
+		return item{}, errExtraFields
+	case len(rest) == 1 && !strings.Contains(rest[0], ":"):
+		return e, nil
+	case len(rest) == 1, slices.Contains(words, e.Host):
+		e, _, err := parseCells(words)
+		return e, err
+	}
+	return item{}, errExtraFields
+}
+
+// takeAddress finds the most plausible address in one cell or two adjacent ones, and the
+// protocol. It returns the other cells.
+func takeAddress(cells []string) (best item, rest []string, found bool) {
+	for i, cell := range cells {
+		end := i + 1
+		e, err := parseItem(cell)
+		if err != nil && end < len(cells) {
+			e, err = hostAndPort(cell, cells[end])
+			end++
+		}
+		if err == nil && (!found || hostRank(e.Host) > hostRank(best.Host)) {
+			best, rest, found = e, slices.Concat(cells[:i], cells[end:]), true
+		}
+	}
+	protocol := func(cell string) string { return strings.Trim(cell, "()[],") }
+	if i := slices.IndexFunc(rest, func(cell string) bool { return isProtocol(protocol(cell)) }); i >= 0 {
+		best.Scheme, rest = cmp.Or(best.Scheme, protocol(rest[i])), slices.Delete(rest, i, i+1)
+	}
+	return best, rest, found
+}
+
+// hostAndPort accepts a scheme, a login or the same port in the host's cell.
+func hostAndPort(host, port string) (item, error) {
+	e, err := newItem(host, port)
+	if !errors.Is(err, errHost) {
+		return e, err
+	}
+	if full, fullErr := parseItem(host); fullErr == nil {
+		e, err = newItem(full.Host, port)
+		e.Scheme, e.Username, e.Password = full.Scheme, full.Username, full.Password
+	} else if prefix := schemePrefix.FindStringSubmatch(host); prefix != nil {
+		e, err = newItem(host[len(prefix[0]):], port)
+		e.Scheme = prefix[1]
+	}
+	return e, err
+}
