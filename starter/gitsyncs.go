@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
+	"sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/temporal/wire"
@@ -21,13 +22,16 @@ import (
 // AddGitSyncs watches GitSyncs once their CRD is installed, and restarts within a minute any
 // workflow that was terminated or lost.
 func AddGitSyncs(mgr manager.Manager, s *Signaller, log *slog.Logger) error {
-	watching := false
+	// Only the elected starter exports the metrics, so that sums across replicas are correct.
+	watching, collector := false, gitSyncMetrics{mgr.GetClient()}
 	check := func(ctx context.Context) error {
 		var list addons.GitSyncList
 		err := mgr.GetAPIReader().List(ctx, &list)
 		if err == nil && !watching {
 			err = add(mgr, gitSyncKind(s))
-			watching = err == nil
+			if watching = err == nil; watching {
+				err = metrics.Registry.Register(collector)
+			}
 		}
 		for i := range list.Items {
 			err = errors.Join(err, s.ensureGitSync(ctx, ofGitSync(keyOf(&list.Items[i]))))
@@ -35,6 +39,7 @@ func AddGitSyncs(mgr manager.Manager, s *Signaller, log *slog.Logger) error {
 		return err
 	}
 	return mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
+		defer metrics.Registry.Unregister(collector)
 		wait.UntilWithContext(ctx, func(ctx context.Context) {
 			if err := check(ctx); err != nil && !meta.IsNoMatchError(err) && ctx.Err() == nil {
 				log.WarnContext(ctx, "cannot check GitSync workflows; retrying in a minute", "error", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -22,27 +23,19 @@ const parallelWrites = 8
 // conflictBackoff outlasts the burst of status writes of an Addon's workflow.
 var conflictBackoff = wait.Backoff{Steps: 9, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.1}
 
-// apply executes the plan and records the outcome in it. One failure does not stop other writes.
+// apply executes the plan and records the outcome in it. A failed write holds back only the
+// Addons that depend on it.
 func (a *Activities) apply(ctx context.Context, p *plan) {
-	errs := make([]error, len(p.writes))
-	var writers errgroup.Group
-	writers.SetLimit(parallelWrites)
-	for i, w := range p.writes {
-		writers.Go(func() error {
-			errs[i] = a.write(ctx, p, w)
-			return nil
-		})
-	}
-	_ = writers.Wait()
-	for i, w := range p.writes {
-		switch err := errs[i]; {
-		case err == nil:
-			p.applied = append(p.applied, w.name)
-		case apierrors.IsInvalid(err), apierrors.IsBadRequest(err):
-			p.invalid = append(p.invalid, addons.InvalidFile{File: w.file, Message: w.file + ": " + err.Error()})
-		default:
-			p.reason, p.err = reasonApplyFailed, fmt.Errorf("apply %s: %w", w.file, err)
+	for _, addon := range p.reverts {
+		if err := a.stopUninstall(ctx, addon); client.IgnoreNotFound(err) != nil {
+			p.reason, p.err = reasonApplyFailed, fmt.Errorf("stop the uninstall of Addon %s: %w", addon.Name, err)
+		} else {
+			p.spared = append(p.spared, addon.Name)
 		}
+	}
+	graph, failed := p.dependencies(), map[string]bool{}
+	for _, wave := range graph.waves(p.writes) {
+		a.writeAll(ctx, p, slices.DeleteFunc(wave, func(w write) bool { return graph.reaches(w.name, failed, map[string]bool{}) }), failed)
 	}
 	for _, r := range p.removals {
 		if err := a.remove(ctx, r); client.IgnoreNotFound(err) != nil {
@@ -51,6 +44,38 @@ func (a *Activities) apply(ctx context.Context, p *plan) {
 			p.removed = append(p.removed, r.addon.Name)
 		}
 	}
+}
+
+// writeAll adds the writes that will be retried to failed.
+func (a *Activities) writeAll(ctx context.Context, p *plan, writes []write, failed map[string]bool) {
+	errs := make([]error, len(writes))
+	var writers errgroup.Group
+	writers.SetLimit(parallelWrites)
+	for i, w := range writes {
+		writers.Go(func() error {
+			errs[i] = a.write(ctx, p, w)
+			return nil
+		})
+	}
+	_ = writers.Wait()
+	for i, w := range writes {
+		switch err := errs[i]; {
+		case err == nil:
+			p.applied = append(p.applied, w.name)
+		case apierrors.IsInvalid(err), apierrors.IsBadRequest(err):
+			p.invalid = append(p.invalid, addons.InvalidFile{File: w.file, Message: w.file + ": " + err.Error()})
+		default:
+			p.reason, p.err, failed[w.name] = reasonApplyFailed, fmt.Errorf("apply %s: %w", w.file, err), true
+		}
+	}
+}
+
+// stopUninstall makes the deletion of an Addon whose file is back retain the remaining objects.
+func (a *Activities) stopUninstall(ctx context.Context, addon *addons.Addon) error {
+	return a.withLatest(ctx, addon, func(live *addons.Addon) error {
+		delete(live.Annotations, addons.AnnotationUninstall)
+		return a.client.Update(ctx, live, kube.FieldOwner)
+	})
 }
 
 func (a *Activities) write(ctx context.Context, p *plan, w write) error {

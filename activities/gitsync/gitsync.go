@@ -2,18 +2,19 @@
 package gitsync
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"sync"
 	"time"
 
 	"go.temporal.io/sdk/activity"
 	"k8s.io/apimachinery/pkg/api/equality"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/events"
+	"example.com/fairlead/activities/internal/heartbeat"
 	"example.com/fairlead/activities/outcome"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/gitops/checkout"
@@ -31,20 +32,25 @@ const (
 
 // Activities are the activities of GitSync workflows.
 type Activities struct {
+	// Events may be nil.
+	Events *events.Recorder
+
 	client  client.Client
 	source  *checkout.Source
 	digests *lru.Cache
+	// plans passes a plan from Fetch to Apply, if one worker runs both.
+	plans *lru.Cache
 }
 
 // New returns the activities. The client must not read from a cache.
 func New(c client.Client, source *checkout.Source) *Activities {
-	return &Activities{client: c, source: source, digests: lru.New(cachedDigests)}
+	return &Activities{client: c, source: source, digests: lru.New(cachedDigests), plans: lru.New(cachedPlans)}
 }
 
-// Sync applies the tip of the branch and writes the status. A git failure or a bad definition is
-// reported there, not returned.
+// Sync is Fetch and Apply in one activity, for runs that predate plan versions. A git failure or
+// a bad definition is reported in the status, not returned.
 func (a *Activities) Sync(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyncResult, error) {
-	defer heartbeat(ctx)()
+	defer heartbeat.Start(ctx, heartbeatEvery)()
 	g, err := a.get(ctx, ref)
 	if g == nil {
 		return wire.GitSyncResult{Gone: err == nil}, err
@@ -56,22 +62,23 @@ func (a *Activities) Sync(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyn
 	return result, a.publish(ctx, g, status)
 }
 
-// AwaitChange completes when Sync has something to write. Until then each attempt is one poll
-// and fails with outcome.NotYet. The first attempt only schedules the second, after delay.
+// AwaitChange completes when a sync has something to write. Until then each attempt is one poll
+// and fails with outcome.NotYet. The first attempt only schedules the second, after delay. A
+// delay of zero selects the one that follows a failure.
 func (a *Activities) AwaitChange(ctx context.Context, ref wire.GitSyncRef, delay time.Duration) error {
+	defer heartbeat.Start(ctx, heartbeatEvery)()
+	g, err := a.get(ctx, ref)
+	if g == nil {
+		return err
+	}
 	if activity.GetInfo(ctx).Attempt > 1 {
-		defer heartbeat(ctx)()
-		g, err := a.get(ctx, ref)
-		if g == nil {
-			return err
-		}
 		p := a.plan(ctx, g)
-		if len(p.writes)+len(p.removals) > 0 || !equality.Semantic.DeepEqual(p.status(time.Now()), g.Status) {
+		if p.hasWork() || !equality.Semantic.DeepEqual(p.status(time.Now()), g.Status) {
 			return nil
 		}
 		delay = p.pollAfter()
 	}
-	return &outcome.NotYet{After: delay, What: "no change in git"}
+	return &outcome.NotYet{After: cmp.Or(delay, min(g.PollInterval(), retryInterval)), What: "no change in git"}
 }
 
 // get returns nil if the GitSync is deleted.
@@ -97,24 +104,10 @@ func (a *Activities) publish(ctx context.Context, read *addons.GitSync, status a
 			return errors.New("another attempt wrote the GitSync status first")
 		}
 		g.Status = status
-		return a.client.Status().Update(ctx, g)
+		if err := a.client.Status().Update(ctx, g); err != nil {
+			return err
+		}
+		a.recordReadiness(g, read.Status)
+		return nil
 	})
-}
-
-// heartbeat reports liveness to Temporal until stop is called.
-func heartbeat(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var running sync.WaitGroup
-	running.Go(func() {
-		_ = wait.PollUntilContextCancel(ctx, heartbeatEvery, false, func(ctx context.Context) (bool, error) {
-			if activity.IsActivity(ctx) {
-				activity.RecordHeartbeat(ctx)
-			}
-			return false, nil
-		})
-	})
-	return func() {
-		cancel()
-		running.Wait()
-	}
 }

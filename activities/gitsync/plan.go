@@ -34,8 +34,11 @@ type plan struct {
 	invalid  []addons.InvalidFile
 	// deleting lists the definitions that wait for their previous Addon to be deleted.
 	deleting []string
+	// reverts are those Addons whose uninstall has to be stopped.
+	reverts []*addons.Addon
 
-	applied, removed []string
+	// applied, removed and spared name the writes, removals and reverts that succeeded.
+	applied, removed, spared []string
 	// reason and err describe a failure of the whole sync.
 	reason string
 	err    error
@@ -78,6 +81,8 @@ func (a *Activities) plan(ctx context.Context, g *addons.GitSync) *plan {
 	return p
 }
 
+func (p *plan) hasWork() bool { return len(p.writes)+len(p.removals)+len(p.reverts) > 0 }
+
 func (p *plan) compare(ctx context.Context) error {
 	p.history = sync.OnceValues(func() (*git.History, error) {
 		h, err := p.tip.Repo.History(ctx, p.tip.Commit)
@@ -95,6 +100,9 @@ func (p *plan) compare(ctx context.Context) error {
 			p.invalid = append(p.invalid, addons.InvalidFile{File: f.Path, Message: err.Error()})
 		case current != nil && !current.DeletionTimestamp.IsZero():
 			p.deleting = append(p.deleting, f.Name)
+			if current.Uninstalls() {
+				p.reverts = append(p.reverts, current)
+			}
 		default:
 			if err := p.planWrite(ctx, f, current); err != nil {
 				return err

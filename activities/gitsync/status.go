@@ -29,19 +29,27 @@ const (
 	maxMessage = 2048
 )
 
-// status returns the GitSync's status after the plan. A failure changes only the condition.
+// status returns the GitSync's status after the plan. A failure does not advance the commit.
 func (p *plan) status(now time.Time) addons.GitSyncStatus {
 	s := *p.sync.Status.DeepCopy()
 	s.ObservedInputs = p.sync.Inputs()
 	meta.SetStatusCondition(&s.Conditions, p.ready())
+	if p.tip == nil {
+		return s
+	}
+	// A partial failure has already started the lists of the commit.
+	resumed := slices.ContainsFunc(p.sync.Status.Conditions, func(c metav1.Condition) bool { return c.Reason == reasonApplyFailed })
+	if s.Commit != p.tip.Commit && !resumed {
+		s.Applied, s.Removed = nil, nil
+	}
+	s.Applied, s.Removed = union(s.Applied, p.applied), union(s.Removed, p.removed)
 	if p.err != nil {
 		return s
 	}
 	if s.Commit != p.tip.Commit {
-		s.Commit, s.SyncedAt, s.Applied, s.Removed = p.tip.Commit, &metav1.Time{Time: now}, nil, nil
+		s.Commit, s.SyncedAt = p.tip.Commit, &metav1.Time{Time: now}
 	}
-	s.Branch, s.Definitions, s.PendingRemoval = p.tip.Branch, len(p.tip.Files)-len(p.invalid), p.pending
-	s.Applied, s.Removed, s.Invalid = union(s.Applied, p.applied), union(s.Removed, p.removed), nil
+	s.Branch, s.Definitions, s.PendingRemoval, s.Invalid = p.tip.Branch, len(p.tip.Files)-len(p.invalid), p.pending, nil
 	for _, f := range p.invalid[:min(len(p.invalid), maxInvalid)] {
 		s.Invalid = append(s.Invalid, addons.InvalidFile{File: fit(f.File), Message: fit(f.Message)})
 	}

@@ -55,17 +55,28 @@ func newWorld(t *testing.T, initial files) *world {
 	return w
 }
 
-// sync runs the activity as a new worker would, and checks the reason of the Ready condition.
+// sync runs the activities as a new worker would, and checks the reason of the Ready condition.
 func (w *world) sync(reason string) addons.GitSyncStatus {
 	w.t.Helper()
-	_, err := gitsync.New(w.client, w.source).Sync(w.t.Context(), wire.GitSyncRef{Name: w.object.Name, UID: string(w.object.UID)})
-	w.must(err)
+	if _, err := w.run(gitsync.New(w.client, w.source)); err != nil && !strings.HasPrefix(err.Error(), reason+": ") {
+		w.t.Fatal(err)
+	}
 	var now addons.GitSync
 	w.must(w.client.Get(w.t.Context(), client.ObjectKeyFromObject(w.object), &now))
 	if ready := now.Status.Conditions[0]; ready.Reason != reason {
 		w.t.Fatalf("Ready is %s (%s), want %s", ready.Reason, ready.Message, reason)
 	}
 	return now.Status
+}
+
+// run calls the activities as the workflow does.
+func (w *world) run(a *gitsync.Activities) (wire.GitSyncReport, error) {
+	ref := wire.GitSyncRef{Name: w.object.Name, UID: string(w.object.UID)}
+	report, err := a.Fetch(w.t.Context(), ref)
+	if err != nil || !report.Pending {
+		return report, err
+	}
+	return a.Apply(w.t.Context(), ref, report.Commit)
 }
 
 func (w *world) addon(name string) *addons.Addon {

@@ -59,9 +59,12 @@ func (p *runner) withConsole(api http.Handler) (http.Handler, error) {
 // gitSyncQueue shares the add-ons' git reader, so that a commit is fetched once.
 func (p *runner) gitSyncQueue(addons *worker.AddonOptions) worker.Queue {
 	sources, _ := addons.Activities.Look.Sources.(*source.Sources) // as addonOptions sets it
-	acts := gitsync.New(p.live, p.gitSource(sources.Git))
-	return worker.Queue{Name: wire.QueueGitSync, Register: func(r sdkworker.Registry, _ *events.Recorder) {
+	return worker.Queue{Name: wire.QueueGitSync, Register: func(r sdkworker.Registry, recorder *events.Recorder) {
+		acts := gitsync.New(p.live, p.gitSource(sources.Git))
+		acts.Events = recorder
 		r.RegisterWorkflowWithOptions(workflows.Workflow, workflow.RegisterOptions{Name: wire.WorkflowGitSync})
+		r.RegisterActivityWithOptions(acts.Fetch, activity.RegisterOptions{Name: wire.ActivityGitFetch})
+		r.RegisterActivityWithOptions(acts.Apply, activity.RegisterOptions{Name: wire.ActivityGitApply})
 		r.RegisterActivityWithOptions(acts.Sync, activity.RegisterOptions{Name: wire.ActivityGitSync})
 		r.RegisterActivityWithOptions(acts.AwaitChange, activity.RegisterOptions{Name: wire.ActivityGitAwait})
 	}}

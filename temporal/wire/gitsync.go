@@ -1,6 +1,9 @@
 package wire
 
-import "time"
+import (
+	"strings"
+	"time"
+)
 
 // WorkflowGitSync reconciles one GitSync.
 const WorkflowGitSync = "GitSync"
@@ -32,4 +35,48 @@ type GitSyncResult struct {
 	Reason string `json:"reason,omitempty"`
 	// PollAfter is the delay before the next poll.
 	PollAfter time.Duration `json:"pollAfter,omitempty"`
+}
+
+// Activities of a GitSync from plan version 1 on. Both return a GitSyncReport.
+const (
+	ActivityGitFetch = "FetchDefinitions"
+	ActivityGitApply = "ApplyDefinitions"
+)
+
+// Names is a list that may be cut short. Count is its full length.
+type Names struct {
+	Count int      `json:"count"`
+	Names []string `json:"names"`
+}
+
+// GitSyncReport names the Addons that a commit changes.
+type GitSyncReport struct {
+	// Gone is true if the GitSync was deleted.
+	Gone   bool   `json:"gone,omitempty"`
+	Commit string `json:"commit,omitempty"`
+	// Pending means that the changes have yet to be applied.
+	Pending bool  `json:"pending,omitempty"`
+	Create  Names `json:"create,omitzero"`
+	Update  Names `json:"update,omitzero"`
+	// Release deletes Addons and leaves their software running.
+	Release       Names `json:"release,omitzero"`
+	Uninstall     Names `json:"uninstall,omitzero"`
+	StopUninstall Names `json:"stopUninstall,omitzero"`
+	// Reason and Message are those of the Ready condition.
+	Reason  string `json:"reason,omitempty"`
+	Message string `json:"message,omitempty"`
+	// PollAfter is the delay before the next poll.
+	PollAfter time.Duration `json:"pollAfter,omitempty"`
+}
+
+// Changes describes the changes, as in "create a, b; uninstall c".
+func (r GitSyncReport) Changes() string {
+	var parts []string
+	verbs := []string{"uninstall", "release", "stop uninstalling", "create", "update"}
+	for i, list := range []Names{r.Uninstall, r.Release, r.StopUninstall, r.Create, r.Update} {
+		if list.Count > 0 {
+			parts = append(parts, verbs[i]+" "+NameList(list.Names, list.Count))
+		}
+	}
+	return strings.Join(parts, "; ")
 }

@@ -1,8 +1,10 @@
-// Package gitsync is the workflow that reconciles a GitSync: it syncs, waits for a change, and
-// continues as new.
+// Package gitsync is the workflow that reconciles a GitSync: it fetches, applies, waits for a
+// change, and continues as new.
 package gitsync
 
 import (
+	"errors"
+	"fmt"
 	"time"
 
 	"go.temporal.io/sdk/temporal"
@@ -10,6 +12,9 @@ import (
 
 	"example.com/fairlead/temporal/wire"
 )
+
+// Version is the plan that new runs follow. A run records it when it starts.
+const Version = 1
 
 // Workflow runs until the GitSync is deleted. Every run starts with a full sync, which covers
 // the signals that the previous run discarded when it continued as new.
@@ -22,18 +27,15 @@ func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 	}
 	drain()
 	defer drain() // the SDK warns about unread signals
-	ctx = workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
-		StartToCloseTimeout: 15 * time.Minute,
-		HeartbeatTimeout:    30 * time.Second,
-		RetryPolicy:         &temporal.RetryPolicy{MaximumInterval: 30 * time.Second},
-	})
-	var result wire.GitSyncResult
-	if err := workflow.ExecuteActivity(ctx, wire.ActivityGitSync, ref).Get(ctx, &result); err != nil || result.Gone {
+	report, err := sync(ctx, ref)
+	if err != nil || report.Gone {
 		return err
 	}
 	if changed.Len() == 0 {
+		state := report.Reason + ": " + report.Message
+		workflow.SetCurrentDetails(ctx, state)
 		// The poll is read-only, so it is safe to abandon. Its retries add no history events.
-		poll := workflow.ExecuteActivity(ctx, wire.ActivityGitAwait, ref, result.PollAfter)
+		poll := workflow.ExecuteActivity(withSummary(ctx, "poll while "+state), wire.ActivityGitAwait, ref, report.PollAfter)
 		workflow.NewSelector(ctx).
 			AddFuture(poll, func(workflow.Future) {}).
 			AddReceive(changed, func(c workflow.ReceiveChannel, _ bool) { c.ReceiveAsync(nil) }).
@@ -43,4 +45,34 @@ func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 		return err
 	}
 	return workflow.NewContinueAsNewError(ctx, wire.WorkflowGitSync, ref)
+}
+
+// sync returns a failed step as a report, since the poll that follows is its retry.
+func sync(ctx workflow.Context, ref wire.GitSyncRef) (report wire.GitSyncReport, err error) {
+	if workflow.GetVersion(ctx, "plan", workflow.DefaultVersion, Version) == workflow.DefaultVersion {
+		// The fields of a wire.GitSyncResult are among those of a report.
+		err = workflow.ExecuteActivity(withSummary(ctx, ""), wire.ActivityGitSync, ref).Get(ctx, &report)
+		return report, err
+	}
+	var planned wire.GitSyncReport
+	err = workflow.ExecuteActivity(withSummary(ctx, "fetch and compare "+ref.Name), wire.ActivityGitFetch, ref).Get(ctx, &planned)
+	if err == nil && planned.Pending {
+		summary := fmt.Sprintf("commit %.7s: %s", planned.Commit, planned.Changes())
+		err = workflow.ExecuteActivity(withSummary(ctx, summary), wire.ActivityGitApply, ref, planned.Commit).Get(ctx, &report)
+	} else {
+		report = planned
+	}
+	if failed, ok := errors.AsType[*temporal.ApplicationError](err); ok {
+		return wire.GitSyncReport{Reason: "failing", Message: failed.Message()}, nil
+	}
+	return report, err
+}
+
+func withSummary(ctx workflow.Context, summary string) workflow.Context {
+	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
+		Summary:             wire.Summary(summary),
+		StartToCloseTimeout: 15 * time.Minute,
+		HeartbeatTimeout:    30 * time.Second,
+		RetryPolicy:         &temporal.RetryPolicy{MaximumInterval: 30 * time.Second},
+	})
 }

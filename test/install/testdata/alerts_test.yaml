@@ -15,6 +15,7 @@ tests:
       - {series: 'proxy_operator_provider_check_timestamp_seconds{job="fairlead",pod="current"}', values: 60+60x30}
       - {series: 'temporal_workflow_task_execution_latency_seconds_count{job="fairlead"}', values: 0+2x30}
       - {series: 'fairlead_addon_phase{job="fairlead",phase="Synced"}', values: 1+0x30}
+      - {series: 'fairlead_gitsync_ready{job="fairlead",gitsync="main"}', values: 1+0x30}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 25m
@@ -33,6 +34,7 @@ tests:
       - {series: 'proxy_operator_provider_check_timestamp_seconds{job="fairlead",pod="current"}', values: 60+60x30}
       - {series: 'temporal_workflow_task_execution_latency_seconds_count{job="fairlead"}', values: 7+0x30}
       - {series: 'fairlead_addon_phase{job="fairlead",phase="Error"}', values: 1+0x30}
+      - {series: 'fairlead_gitsync_ready{job="fairlead",gitsync="main"}', values: 0+0x30}
     promql_expr_test:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 25m
@@ -44,3 +46,4 @@ tests:
           - {labels: '{alertname="FairleadProviderDown"}', value: 1}
           - {labels: '{alertname="FairleadWorkflowsStalled"}', value: 1}
           - {labels: '{alertname="FairleadAddonFailing"}', value: 1}
+          - {labels: '{alertname="FairleadGitSyncFailing"}', value: 1}

@@ -58,3 +58,9 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "An add-on cannot sync. Run `kubectl describe radd {{ $labels.addon }}`."
+      - alert: FairleadGitSyncFailing
+        expr: max by (namespace, gitsync) (fairlead_gitsync_ready{job="fairlead"}) == 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "Add-ons do not match git. Run `kubectl describe gitsync {{ $labels.gitsync }}`."

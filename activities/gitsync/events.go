@@ -1,0 +1,28 @@
+package gitsync
+
+import (
+	"fmt"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"example.com/fairlead/activities/events"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
+)
+
+func (a *Activities) recordChanges(p *plan, r wire.GitSyncReport) {
+	a.Events.Tell(p.sync, events.Normal("AddonsChanged", fmt.Sprintf("commit %.7s: %s", p.tip.Commit, r.Changes())))
+}
+
+// recordReadiness records an Event when the reason changes, or a new commit is still not Ready.
+func (a *Activities) recordReadiness(g *addons.GitSync, before addons.GitSyncStatus) {
+	was, is := meta.FindStatusCondition(before.Conditions, addons.ConditionReady), meta.FindStatusCondition(g.Status.Conditions, addons.ConditionReady)
+	changed := was == nil || was.Reason != is.Reason
+	switch normal := is.Status == metav1.ConditionTrue || is.Reason == reasonDeleting; {
+	case normal && changed:
+		a.Events.Tell(g, events.Normal(is.Reason, is.Message))
+	case !normal && (changed || before.Commit != g.Status.Commit):
+		a.Events.Tell(g, events.Warning(is.Reason, is.Message))
+	}
+}

@@ -1,0 +1,116 @@
+package gitsync
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"example.com/fairlead/activities/internal/heartbeat"
+	"example.com/fairlead/activities/outcome"
+	"example.com/fairlead/temporal/wire"
+)
+
+const (
+	// planValidFor is how long Apply may use the plan of Fetch instead of fetching again.
+	planValidFor = 5 * time.Second
+	cachedPlans  = 8
+	// maxNames bounds each list of names in the history.
+	maxNames = 100
+)
+
+type fetched struct {
+	plan *plan
+	at   time.Time
+}
+
+// Fetch reads the tip of the branch and returns the changes that it calls for. If there are none,
+// it writes the status. A git failure is reported there, and also fails the activity.
+func (a *Activities) Fetch(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyncReport, error) {
+	defer heartbeat.Start(ctx, heartbeatEvery)()
+	g, err := a.get(ctx, ref)
+	if g == nil {
+		return wire.GitSyncReport{Gone: err == nil}, err
+	}
+	p := a.plan(ctx, g)
+	if !p.hasWork() {
+		return a.finish(ctx, p)
+	}
+	a.plans.Add(ref, fetched{p, time.Now()})
+	r := wire.GitSyncReport{Commit: p.tip.Commit, Pending: true}
+	p.describe(&r, func(string) bool { return true })
+	return r, nil
+}
+
+// Apply makes the changes and writes the status. If one fails, so does the activity, with a
+// message that also names those that succeeded.
+func (a *Activities) Apply(ctx context.Context, ref wire.GitSyncRef, commit string) (wire.GitSyncReport, error) {
+	defer heartbeat.Start(ctx, heartbeatEvery)()
+	g, err := a.get(ctx, ref)
+	if g == nil {
+		return wire.GitSyncReport{Gone: err == nil}, err
+	}
+	cached, _ := a.plans.Get(ref)
+	a.plans.Remove(ref)
+	f, ok := cached.(fetched)
+	if !ok || f.plan.tip.Commit != commit || f.plan.sync.ResourceVersion != g.ResourceVersion || time.Since(f.at) > planValidFor {
+		f.plan = a.plan(ctx, g)
+	}
+	a.apply(ctx, f.plan)
+	return a.finish(ctx, f.plan)
+}
+
+// finish publishes the outcome of p.
+func (a *Activities) finish(ctx context.Context, p *plan) (wire.GitSyncReport, error) {
+	status, ready := p.status(time.Now()), p.ready()
+	r := wire.GitSyncReport{Commit: status.Commit, Reason: ready.Reason, Message: ready.Message, PollAfter: p.pollAfter()}
+	done := union(union(p.applied, p.removed), p.spared)
+	p.describe(&r, func(name string) bool {
+		_, found := slices.BinarySearch(done, name)
+		return found
+	})
+	if p.tip != nil && len(done) > 0 {
+		a.recordChanges(p, r)
+	}
+	if err := a.publish(ctx, p.sync, status); err != nil {
+		return r, err
+	}
+	if p.err == nil {
+		return r, nil
+	}
+	message := ready.Reason + ": " + ready.Message
+	if len(done) > 0 {
+		message = fmt.Sprintf("%s: done: %s; failed: %s", ready.Reason, r.Changes(), ready.Message)
+	}
+	return r, &outcome.Failing{Since: status.Conditions[0].LastTransitionTime.Time, Err: errors.New(message)}
+}
+
+// describe adds the planned changes to the included Addons.
+func (p *plan) describe(r *wire.GitSyncReport, include func(name string) bool) {
+	add := func(list *wire.Names, name string) {
+		if !include(name) {
+			return
+		}
+		if list.Count++; list.Count <= maxNames {
+			list.Names = append(list.Names, name)
+		}
+	}
+	for _, w := range p.writes {
+		if w.current == nil {
+			add(&r.Create, w.name)
+		} else {
+			add(&r.Update, w.name)
+		}
+	}
+	for _, removal := range p.removals {
+		if removal.uninstall {
+			add(&r.Uninstall, removal.addon.Name)
+		} else {
+			add(&r.Release, removal.addon.Name)
+		}
+	}
+	for _, addon := range p.reverts {
+		add(&r.StopUninstall, addon.Name)
+	}
+}

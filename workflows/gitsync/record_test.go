@@ -1,0 +1,77 @@
+package gitsync
+
+import (
+	"context"
+	"flag"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"go.temporal.io/sdk/activity"
+	"go.temporal.io/sdk/client"
+	"go.temporal.io/sdk/temporal"
+	"go.temporal.io/sdk/worker"
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/temporal/historytest"
+	"example.com/fairlead/temporal/wire"
+)
+
+var record = flag.Bool("record", false, "record new histories for the replay test, on a real Temporal server")
+
+func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
+
+var recordings = historytest.Recordings{Dir: "../testdata/gitsync", Register: func(w worker.WorkflowRegistry) {
+	w.RegisterWorkflowWithOptions(Workflow, workflow.RegisterOptions{Name: wire.WorkflowGitSync})
+}}
+
+func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
+
+// TestRecord plays a commit and a failed fetch, and checks what their histories say.
+func TestRecord(t *testing.T) {
+	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
+	p := &historytest.Player{T: t, Client: c, Name: "commit"}
+	fetches, polls := make(chan wire.GitSyncReport), make(chan error)
+	w := worker.New(c, p.Name, worker.Options{DeadlockDetectionTimeout: time.Minute})
+	recordings.Register(w)
+	w.RegisterActivityWithOptions(func(context.Context, wire.GitSyncRef) (wire.GitSyncReport, error) {
+		r := <-fetches
+		if r.Reason == "FetchFailed" {
+			return r, temporal.NewNonRetryableApplicationError("FetchFailed: authentication required", wire.FailureTransient, nil)
+		}
+		return r, nil
+	}, activity.RegisterOptions{Name: wire.ActivityGitFetch})
+	w.RegisterActivityWithOptions(func(_ context.Context, _ wire.GitSyncRef, commit string) (wire.GitSyncReport, error) {
+		return wire.GitSyncReport{Commit: commit, Reason: "Synced", Message: "Addons match main", PollAfter: time.Minute}, nil
+	}, activity.RegisterOptions{Name: wire.ActivityGitApply})
+	w.RegisterActivityWithOptions(func(context.Context, wire.GitSyncRef, time.Duration) error { return <-polls },
+		activity.RegisterOptions{Name: wire.ActivityGitAwait})
+	if err := w.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer w.Stop()
+
+	p.Start(wire.WorkflowGitSync, wire.GitSyncRef{Name: "main", UID: "uid"})
+	fetches <- wire.GitSyncReport{
+		Commit: "0123456789", Pending: true,
+		Update: wire.Names{Count: 7, Names: []string{"a", "b", "c", "d", "e", "f", "g"}}, Uninstall: wire.Names{Count: 1, Names: []string{"old"}},
+	}
+	polls <- nil
+	fetches <- wire.GitSyncReport{Reason: "FetchFailed"}
+	polls <- temporal.NewApplicationErrorWithOptions("not yet", wire.FailureNotYet, temporal.ApplicationErrorOptions{NextRetryDelay: time.Hour})
+	p.Signal(wire.SignalChanged, nil)
+	fetches <- wire.GitSyncReport{Gone: true}
+	p.Ended()
+
+	const fetch = "fetch and compare main"
+	if diff := cmp.Diff([][]string{
+		{fetch, "commit 0123456: uninstall old; update a, b, c, d, e and 2 more", "poll while Synced: Addons match main"},
+		{fetch, "poll while failing: FetchFailed: authentication required"},
+		{fetch},
+	}, p.Summaries()); diff != "" {
+		t.Errorf("summaries (-want +got):\n%s", diff)
+	}
+	p.Keep(recordings, Version, *record)
+}
