@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +15,8 @@ import (
 	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/internal/eventually"
 )
+
+const importedMaxLeases = 10_000
 
 var importSize = flag.Int("imported", 500, "how many proxies BenchmarkPoolImport500 imports")
 
@@ -41,27 +42,26 @@ func BenchmarkPoolImport500(b *testing.B) {
 // startComponents runs the worker, starter and API, and returns the API's URL.
 func (w *world) startComponents(probeTarget string) string {
 	providers, _ := w.providersFile("process")
-	api := w.reserveAddress()
-	for name, flags := range map[string][]string{
-		"worker":  {"--providers", providers, "--default-probe-url", "http://" + probeTarget},
-		"starter": {"--providers", providers},
-		"api":     {"--http-address", api, "--leases", filepath.Join(w.tb.TempDir(), "leases.db")},
-	} {
-		w.start(name, append([]string{
-			fairlead(w.tb), name, "--kubeconfig", localtest.Kubeconfig(w.tb, w.rest), "--namespace", w.namespace,
-			"--temporal-address", w.temporalAddress, "--temporal-namespace", w.temporalNamespace, "--log-level=warn",
-		}, flags...))
-	}
-	w.awaitListener(api)
-	return "http://" + api
+	api, _ := w.startPoolComponents(providers, probeTarget)
+	return api
 }
 
 func (w *world) importPool(name string, list []string) {
-	cmd := exec.Command(fairlead(w.tb), "pool", "import", name, "-", "--kubeconfig", localtest.Kubeconfig(w.tb, w.rest), "-n", w.namespace, "--max-leases=10000")
+	if out := w.importList(name, list); !strings.Contains(out, fmt.Sprintf("%d of %[1]d proxies are Ready", len(list))) {
+		w.tb.Fatalf("import:\n%s", out)
+	}
+}
+
+func (w *world) importList(name string, list []string, flags ...string) string {
+	cmd := exec.Command(fairlead(w.tb), append([]string{
+		"pool", "import", name, "-", "--kubeconfig", localtest.Kubeconfig(w.tb, w.rest), "-n", w.namespace, fmt.Sprint("--max-leases=", importedMaxLeases),
+	}, flags...)...)
 	cmd.Stdin = strings.NewReader(strings.Join(list, "\n"))
-	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), fmt.Sprintf("%d of %[1]d proxies are Ready", len(list))) {
+	out, err := cmd.CombinedOutput()
+	if err != nil {
 		w.tb.Fatalf("import: %v\n%s", err, out)
 	}
+	return string(out)
 }
 
 // stubUpstream is a proxy that is its own target, which leaves the CPU to the front under

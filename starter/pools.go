@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/probestate"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/workflows/pool"
 )
@@ -26,6 +27,8 @@ import (
 const (
 	// poolDebounce coalesces the events of a pool's members into one signal.
 	poolDebounce = 500 * time.Millisecond
+	// debouncePerMember extends it for a large pool, since each pass reads every member.
+	debouncePerMember = 500 * time.Microsecond
 	// poolCheckInterval is how often a pool's workflow is checked to be running.
 	poolCheckInterval = time.Minute
 )
@@ -75,8 +78,11 @@ func (w *poolWatch) dependents() handler.TypedEventHandler[client.Object, key] {
 		// Listing from the cache fails only while the manager stops.
 		_ = w.reader.List(ctx, &list, client.InNamespace(o.GetNamespace()), client.UnsafeDisableDeepCopy)
 		for i := range list.Items {
-			if p := &list.Items[i]; p.Name == o.GetLabels()[crawl.LabelPool] || p.ListSecretName() == o.GetName() {
+			switch p := &list.Items[i]; {
+			case p.ListSecretName() == o.GetName():
 				q.AddAfter(keyOf(p), poolDebounce)
+			case p.Name == o.GetLabels()[crawl.LabelPool]:
+				q.AddAfter(keyOf(p), poolDebounce+time.Duration(p.Status.Replicas)*debouncePerMember)
 			}
 		}
 	}
@@ -100,18 +106,24 @@ func pools(s *Signaller) kind[*crawl.ProxyPool] {
 }
 
 func poolInputs(ctx context.Context, cache client.Reader, p *crawl.ProxyPool) (string, error) {
-	secret := SecretMetadata()
+	names := []string{probestate.VerdictsName(p.Name)}
 	if name := p.ListSecretName(); name != "" && p.DeletionTimestamp.IsZero() {
+		names = []string{name, names[0]}
+	}
+	var versions string
+	for _, name := range names {
+		secret := SecretMetadata()
 		if err := cache.Get(ctx, client.ObjectKey{Namespace: p.Namespace, Name: name}, secret); client.IgnoreNotFound(err) != nil {
 			return "", fmt.Errorf("read the version of Secret %s/%s: %w", p.Namespace, name, err)
 		}
+		versions += secret.ResourceVersion
 	}
 	var members crawl.ProxyList
 	err := cache.List(ctx, &members, client.InNamespace(p.Namespace), client.MatchingLabels{crawl.LabelPool: p.Name}, client.UnsafeDisableDeepCopy)
 	if err != nil {
 		return "", fmt.Errorf("list the members of ProxyPool %s/%s: %w", p.Namespace, p.Name, err)
 	}
-	return p.Inputs(secret.ResourceVersion, members.Items), nil
+	return p.Inputs(versions, members.Items), nil
 }
 
 func ofPool(k key) subject {

@@ -2,6 +2,7 @@ package starter
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -52,8 +53,13 @@ func AddProxies(ctx context.Context, mgr manager.Manager, signaller *Signaller) 
 	if err != nil {
 		return fmt.Errorf("index Proxies by Secret: %w", err)
 	}
-	secrets := source.TypedKind(mgr.GetCache(), SecretMetadata(), handler.TypedEnqueueRequestsFromMapFunc(ofSecret(mgr.GetClient())))
-	return add(mgr, proxies(signaller), secrets)
+	single := proxies(signaller)
+	single.selects = func(p *crawl.Proxy) bool { return !p.Bulk() }
+	bulk := &bulkLane{signaller: signaller, cache: mgr.GetClient()}
+	return errors.Join(
+		add(mgr, single, secretsOf(mgr, single)),
+		add(mgr, bulk.kind(), secretsOf(mgr, bulk.kind()), bulk.imports(mgr)),
+	)
 }
 
 func proxies(s *Signaller) kind[*crawl.Proxy] {
@@ -88,18 +94,18 @@ func proxyInputs(ctx context.Context, cache client.Reader, p *crawl.Proxy) (stri
 	return p.Inputs(versions), nil
 }
 
-// ofSecret names the Proxies that refer to a Secret.
-func ofSecret(cache client.Reader) handler.TypedMapFunc[*metav1.PartialObjectMetadata, key] {
-	return func(ctx context.Context, s *metav1.PartialObjectMetadata) []key {
+// secretsOf enqueues the Proxies of kind k that refer to a changed Secret.
+func secretsOf(mgr manager.Manager, k kind[*crawl.Proxy]) source.TypedSource[key] {
+	referrers := func(ctx context.Context, s *metav1.PartialObjectMetadata) (keys []key) {
 		var list crawl.ProxyList
 		// A list from the cache fails only while the manager stops.
-		if err := cache.List(ctx, &list, client.InNamespace(s.Namespace), client.MatchingFields{secretIndex: s.Name}); err != nil {
-			return nil
-		}
-		var keys []key
+		_ = mgr.GetClient().List(ctx, &list, client.InNamespace(s.Namespace), client.MatchingFields{secretIndex: s.Name}, client.UnsafeDisableDeepCopy)
 		for i := range list.Items {
-			keys = append(keys, keyOf(&list.Items[i]))
+			if p := &list.Items[i]; k.selects(p) {
+				keys = append(keys, keyOf(p))
+			}
 		}
 		return keys
 	}
+	return source.TypedKind(mgr.GetCache(), SecretMetadata(), handler.TypedEnqueueRequestsFromMapFunc(referrers))
 }

@@ -67,6 +67,8 @@ type subject struct {
 	id, title, workflow, queue string
 	attributes                 []temporal.SearchAttributeUpdate
 	input                      any
+	// priority applies to the workflow and its activities, if the signal starts it.
+	priority temporal.Priority
 }
 
 func ofProxy(ref wire.ProxyRef) subject {
@@ -98,6 +100,7 @@ func (s *Signaller) wake(ctx context.Context, k subject, signal string, arg any)
 		WorkflowIDReusePolicy:    enumspb.WORKFLOW_ID_REUSE_POLICY_ALLOW_DUPLICATE,
 		WorkflowIDConflictPolicy: enumspb.WORKFLOW_ID_CONFLICT_POLICY_USE_EXISTING,
 		Memo:                     map[string]any{wire.MemoTitle: k.title},
+		Priority:                 k.priority,
 		StaticSummary:            k.title,
 		TypedSearchAttributes:    temporal.NewSearchAttributes(k.attributes...),
 	}, k.workflow, k.input)

@@ -3,6 +3,7 @@
 package starter
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 )
 
@@ -26,14 +28,15 @@ func add[O object](mgr manager.Manager, k kind[O], others ...source.TypedSource[
 	w := &watch[O]{kind: k, reader: mgr.GetClient(), sent: map[key]sent{}, now: realNow}
 	c, err := controller.NewTyped(strings.ToLower(k.name), mgr, controller.TypedOptions[key]{
 		Reconciler:              w,
-		MaxConcurrentReconciles: workers,
+		MaxConcurrentReconciles: cmp.Or(k.workers, workers),
 		// The default backoff grows to 16 minutes, which would prolong a Temporal outage.
 		RateLimiter: workqueue.NewTypedItemExponentialFailureRateLimiter[key](50*time.Millisecond, 15*time.Second),
 	})
 	if err != nil {
 		return fmt.Errorf("set up the watch on objects of kind %s: %w", k.name, err)
 	}
-	own := source.TypedKind(mgr.GetCache(), k.blank(), events[O]())
+	selected := predicate.NewTypedPredicateFuncs(func(o O) bool { return k.selects == nil || k.selects(o) })
+	own := source.TypedKind(mgr.GetCache(), k.blank(), events[O](), selected)
 	for _, s := range append([]source.TypedSource[key]{own}, others...) {
 		if err := c.Watch(s); err != nil {
 			return fmt.Errorf("watch the inputs of kind %s: %w", k.name, err)

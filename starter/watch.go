@@ -48,6 +48,9 @@ type kind[O object] struct {
 	resend time.Duration
 	// changed wakes the workflow, and starts it if it does not run; gone only wakes it.
 	changed, gone func(context.Context, key) error
+	// selects, if set, limits the watch to some objects. workers, if set, replaces the default.
+	selects func(O) bool
+	workers int
 }
 
 // watch signals the workflows of objects whose status is out of date.
@@ -81,6 +84,10 @@ func (w *watch[O]) Reconcile(ctx context.Context, k key) (reconcile.Result, erro
 	if o.Released() {
 		w.forget(k)
 		return reconcile.Result{}, w.gone(ctx, k)
+	}
+	if w.selects != nil && !w.selects(o) {
+		w.forget(k)
+		return reconcile.Result{}, nil
 	}
 	inputs, err := w.inputs(ctx, w.reader, o)
 	if err != nil {

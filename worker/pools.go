@@ -16,6 +16,10 @@ func PoolQueue(o pool.Options) Queue {
 	return Queue{Name: wire.QueuePools, Register: func(r sdkworker.Registry, recorder *events.Recorder) {
 		activities := &pool.Activities{Options: o, Events: recorder}
 		r.RegisterWorkflowWithOptions(poolworkflow.Workflow, workflow.RegisterOptions{Name: wire.WorkflowPool})
+		r.RegisterActivityWithOptions(activities.Plan, activity.RegisterOptions{Name: wire.ActivityPlanPool})
+		for _, name := range pool.Steps() {
+			r.RegisterActivityWithOptions(activities.Step, activity.RegisterOptions{Name: name})
+		}
 		r.RegisterActivityWithOptions(activities.Reconcile, activity.RegisterOptions{Name: wire.ActivityReconcilePool})
 	}}
 }

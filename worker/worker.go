@@ -33,6 +33,8 @@ const (
 	startAgain  = 10 * time.Second
 	// eventsTimeout is how long it waits for what people are told.
 	eventsTimeout = 2 * time.Second
+	// maxHeartbeatDelay replaces the SDK's 80% of the timeout, which a busy worker would overrun.
+	maxHeartbeatDelay = 3 * time.Second
 )
 
 // Options are what the worker works with.
@@ -85,7 +87,9 @@ func serve(ctx context.Context, o Options) error {
 		}
 	}
 	for _, extra := range o.Queues {
-		w := newWorker(o, extra.Name)
+		options := workerOptions(o, extra.Name)
+		options.MaxHeartbeatThrottleInterval = maxHeartbeatDelay
+		w := sdkworker.New(o.Temporal, extra.Name, options)
 		extra.Register(w, recorder)
 		if err := q.start(extra.Name, w); err != nil {
 			return err

@@ -1,9 +1,11 @@
 package pool
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -14,44 +16,79 @@ import (
 
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/text"
 	"example.com/fairlead/temporal/wire"
 )
 
 const (
-	// batchSize bounds each kind of change per reconcile, so that the status shows progress.
-	batchSize        = 250
 	concurrentWrites = 8
+	writeTimeout     = 30 * time.Second
 )
 
-// apply makes the first batch of p's changes. One failure does not stop the other changes.
-func (a *Activities) apply(ctx context.Context, pool *crawl.ProxyPool, p *plan) (wire.PoolResult, error) {
-	var g errgroup.Group
-	g.SetLimit(concurrentWrites)
-	result := wire.PoolResult{
-		Created: batch(ctx, &g, p.create, a.write),
-		Updated: batch(ctx, &g, p.update, a.write),
-		Retired: batch(ctx, &g, p.retire, a.retire),
-		Deleted: batch(ctx, &g, p.remove, func(ctx context.Context, m *crawl.Proxy) error { return a.remove(ctx, m) }),
-	}
-	for _, secret := range p.unusedSecrets {
-		g.Go(func() error { return a.remove(ctx, secret) })
-	}
-	if err := g.Wait(); err != nil {
-		return wire.PoolResult{}, err
-	}
-	if result != (wire.PoolResult{}) {
-		a.Events.Tell(pool, events.Normal("MembersChanged", fmt.Sprintf("%d created, %d updated, %d draining, %d deleted",
-			result.Created, result.Updated, result.Retired, result.Deleted)))
-	}
-	return result, nil
+// change is one write. A created object has its name only afterwards.
+type change struct {
+	object client.Object
+	do     func(context.Context) error
 }
 
-func batch[T member | *crawl.Proxy](ctx context.Context, g *errgroup.Group, items []T, do func(context.Context, T) error) int {
-	items = items[:min(len(items), batchSize)]
-	for _, item := range items {
-		g.Go(func() error { return do(ctx, item) })
+// changes returns the next batch of the step with this activity name.
+func (a *Activities) changes(p *plan, step string) []change {
+	write := func(m member) change {
+		return change{m.proxy, func(ctx context.Context) error { return a.write(ctx, m) }}
 	}
-	return len(items)
+	remove := func(o client.Object) change {
+		return change{o, func(ctx context.Context) error { return a.remove(ctx, o) }}
+	}
+	switch step {
+	case wire.ActivityCreateMembers:
+		return batch(p.create, p.batch, write)
+	case wire.ActivityUpdateMembers:
+		return batch(p.update, p.batch, write)
+	case wire.ActivityDrainMembers:
+		return batch(p.retire, p.batch, func(m *crawl.Proxy) change {
+			return change{m, func(ctx context.Context) error { return a.retire(ctx, m) }}
+		})
+	case wire.ActivityDeleteMembers:
+		return batch(p.remove, p.batch, func(m *crawl.Proxy) change { return remove(m) })
+	case wire.ActivityDeleteLogins:
+		return batch(p.unusedSecrets, p.batch, func(s *corev1.Secret) change { return remove(s) })
+	}
+	return nil
+}
+
+func batch[T member | *crawl.Proxy | *corev1.Secret](items []T, size int, changeOf func(T) change) (changes []change) {
+	for _, item := range items[:min(len(items), size)] {
+		changes = append(changes, changeOf(item))
+	}
+	return changes
+}
+
+// apply makes the changes. One failure does not stop the others.
+func (a *Activities) apply(ctx context.Context, pool *crawl.ProxyPool, step wire.PoolStep, changes []change) (result wire.PoolStepResult) {
+	errs := make([]error, len(changes))
+	var writers errgroup.Group
+	writers.SetLimit(concurrentWrites)
+	for i, c := range changes {
+		writers.Go(func() error {
+			ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+			defer cancel()
+			errs[i] = c.do(ctx)
+			return nil
+		})
+	}
+	_ = writers.Wait()
+	for i, err := range errs {
+		if err != nil {
+			result.Failed, result.Error = result.Failed+1, cmp.Or(result.Error, text.Middle(err.Error(), maxMessageBytes))
+		} else if result.Count++; result.Count <= maxNames {
+			result.Names = append(result.Names, changes[i].object.GetName())
+		}
+	}
+	slices.Sort(result.Names)
+	if result.Count > 0 && step.Activity != wire.ActivityDeleteLogins {
+		a.Events.Tell(pool, events.Normal("MembersChanged", step.Cause+": "+wire.NameList(result.Names, result.Count)))
+	}
+	return result
 }
 
 // write creates or updates a member. The Secret goes first, so the first probe can log in.

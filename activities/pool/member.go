@@ -12,6 +12,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -25,12 +26,20 @@ const (
 	defaultUnhealthyAfter = 10 * time.Minute
 	// maxAttributes is the limit in the Proxy CRD.
 	maxAttributes = 32
+	// bulkAbove is the length of a list whose members' workflows would delay other work.
+	bulkAbove = 32
 )
 
 // member is the desired state of one proxy. secret is nil unless it has its own credentials.
 type member struct {
 	proxy  *crawl.Proxy
 	secret *corev1.Secret
+}
+
+// listed is a list entry and the revision of its member.
+type listed struct {
+	entry    *proxylist.Entry
+	revision string
 }
 
 func managedMember(pool *crawl.ProxyPool) member {
@@ -42,28 +51,37 @@ func managedMember(pool *crawl.ProxyPool) member {
 	return member{proxy: p}
 }
 
+// sameInstance reports whether a member can change from one spec to the other in place.
+func sameInstance(a, b crawl.ProxySpec) bool {
+	for _, spec := range []*crawl.ProxySpec{&a, &b} {
+		spec.Attributes, spec.MaxLeases, spec.Rotating, spec.HealthCheck, spec.Replacement = nil, 0, false, nil, nil
+		spec.Port = spec.ListenPort()
+	}
+	return equality.Semantic.DeepEqual(a, b)
+}
+
 // listMembers returns the members for entries, by name. A name depends on the address and
 // user name, so a new password updates a member in place. Some vendors select the exit by
 // password alone; only then is the password part of the identity.
-func listMembers(pool *crawl.ProxyPool, entries []proxylist.Entry) map[string]member {
+func listMembers(pool *crawl.ProxyPool, entries []proxylist.Entry) map[string]listed {
 	identity := func(e proxylist.Entry) string { return fmt.Sprintln(e.Scheme, e.Host, e.Port, e.Username) }
 	uses := map[string]int{}
 	for _, e := range entries {
 		uses[identity(e)]++
 	}
-	members := make(map[string]member, len(entries))
-	for _, e := range entries {
+	members := make(map[string]listed, len(entries))
+	for i, e := range entries {
 		id := identity(e)
 		if uses[id] > 1 {
 			id += e.Password
 		}
 		name := pool.Name + "-" + revision(id)
-		members[name] = listMember(pool, name, e)
+		members[name] = listed{&entries[i], listMember(pool, name, e, false).proxy.Labels[labelRevision]}
 	}
 	return members
 }
 
-func listMember(pool *crawl.ProxyPool, name string, e proxylist.Entry) member {
+func listMember(pool *crawl.ProxyPool, name string, e proxylist.Entry, bulk bool) member {
 	p := fromTemplate(pool)
 	p.Name, p.Spec.Mode = name, crawl.ModeExternal
 	p.Spec.Endpoint = &crawl.Endpoint{Scheme: crawl.Scheme(e.Scheme), Host: e.Host, Port: e.Port}
@@ -81,24 +99,21 @@ func listMember(pool *crawl.ProxyPool, name string, e proxylist.Entry) member {
 		p.Spec.AuthSecretRef = &crawl.LocalSecretRef{Name: m.secret.Name}
 	}
 	p.Labels[labelRevision] = revision(p.Spec)
+	if bulk { // without a finalizer, its deletion does not wait for its workflow
+		p.Labels[crawl.LabelBulk] = "true"
+	} else {
+		p.Finalizers = []string{crawl.Finalizer}
+	}
 	return m
 }
 
 func fromTemplate(pool *crawl.ProxyPool) *crawl.Proxy {
 	t := pool.Spec.Template.Spec.DeepCopy()
-	attributes := map[string]string{}
-	maps.Copy(attributes, t.Attributes)
-	attributes[crawl.AttributePool] = pool.Name
-	p := &crawl.Proxy{ObjectMeta: ownedBy(pool), Spec: crawl.ProxySpec{
-		Provider: t.Provider, Port: t.Port, AuthSecretRef: t.AuthSecretRef, Attributes: attributes, MaxLeases: t.MaxLeases,
+	return &crawl.Proxy{ObjectMeta: ownedBy(pool), Spec: crawl.ProxySpec{
+		Provider: t.Provider, Port: t.Port, AuthSecretRef: t.AuthSecretRef, Attributes: pool.MemberAttributes(), MaxLeases: t.MaxLeases,
 		CloudInit: t.CloudInit, Kubernetes: t.Kubernetes, GCP: t.GCP, KVM: t.KVM,
 		HealthCheck: t.HealthCheck, Replacement: t.Replacement, Rotating: t.Rotating,
 	}}
-	// This saves the member's workflow a write. A Managed Proxy would be taken for a restored one.
-	if pool.Spec.List != nil {
-		p.Finalizers = []string{crawl.Finalizer}
-	}
-	return p
 }
 
 func ownedBy(pool *crawl.ProxyPool) metav1.ObjectMeta {
@@ -110,7 +125,7 @@ func ownedBy(pool *crawl.ProxyPool) metav1.ObjectMeta {
 }
 
 // revision returns a 50-bit hash that is valid in names and labels. Changing the function
-// would replace the members of every pool.
+// would replace the members of every list.
 func revision[T string | crawl.ProxyTemplate | crawl.ProxySpec | []proxylist.Entry](v T) string {
 	data, _ := json.Marshal(v) // cannot fail for these types
 	sum := sha256.Sum256(data)
@@ -124,5 +139,9 @@ func leaving(p *crawl.Proxy) bool { return p.Retired() || deleting(p) }
 func ready(p *crawl.Proxy) bool { return !leaving(p) && p.Status.IsTrue(crawl.ConditionReady) }
 
 func failing(p *crawl.Proxy) bool {
-	return !leaving(p) && slices.Contains([]crawl.Phase{crawl.PhaseUnhealthy, crawl.PhaseFailed, crawl.PhaseWaiting}, p.Status.Phase)
+	return !leaving(p) && (p.Stalled() || slices.Contains([]crawl.Phase{crawl.PhaseUnhealthy, crawl.PhaseFailed, crawl.PhaseWaiting}, p.Status.Phase))
+}
+
+func retiredAt(p *crawl.Proxy) (time.Time, error) {
+	return time.Parse(time.RFC3339, p.Annotations[crawl.AnnotationRetiredAt])
 }

@@ -1,17 +1,22 @@
 package pool
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/utils/ptr"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/probestate"
+)
+
+// A step changes at least minBatch members, and a large pool takes about batches steps. The
+// status thus shows progress, while the cost of planning stays linear in the pool's size.
+const (
+	minBatch = 250
+	batches  = 10
 )
 
 // plan lists the changes that a snapshot calls for.
@@ -22,10 +27,14 @@ type plan struct {
 	// desired is the pool's target size, and current holds the members that are up to date.
 	desired int
 	current []*crawl.Proxy
+	// outdated counts the Managed members that a rollout has yet to drain.
+	outdated int
+	// batch is the most members that one step changes.
+	batch int
 }
 
 func (s *snapshot) plan() *plan {
-	p := &plan{}
+	p := &plan{batch: max(minBatch, max(len(s.members), len(s.source.wanted), int(s.pool.Size()))/batches)}
 	switch {
 	case deleting(s.pool):
 		s.planDeletion(p)
@@ -62,7 +71,8 @@ func (s *snapshot) planReplicas(p *plan) {
 	// Outdated members count against maxSurge until their instances are gone.
 	outdatedLeaving := 0
 	for _, m := range s.byRemovalOrder() {
-		upToDate := m.Labels[labelRevision] == want.proxy.Labels[labelRevision]
+		sameTemplate := m.Labels[labelRevision] == want.proxy.Labels[labelRevision]
+		upToDate := sameTemplate || sameInstance(m.Spec, want.proxy.Spec)
 		switch {
 		case leaving(m):
 			s.planRemoval(p, m)
@@ -74,19 +84,28 @@ func (s *snapshot) planReplicas(p *plan) {
 		default:
 			outdated = append(outdated, m)
 		}
-		if !leaving(m) && !s.owns(m) { // orphaned, or restored from a backup
-			adopted := m.DeepCopy()
-			adopted.OwnerReferences = want.proxy.OwnerReferences
-			p.update = append(p.update, member{proxy: adopted})
-		}
+		s.planUpdate(p, m, want.proxy, upToDate && !sameTemplate)
 	}
-	p.desired = int(ptr.Deref(s.pool.Spec.Replicas, 0))
+	p.desired, p.outdated = int(s.pool.Size()), len(outdated)
 	surge, unavailable := rolloutLimits(s.pool.Spec, p.desired)
-	for range p.desired - len(p.current) - max(0, len(outdated)+outdatedLeaving-surge) {
+	for range min(p.batch, p.desired-len(p.current)-max(0, len(outdated)+outdatedLeaving-surge)) {
 		p.create = append(p.create, managedMember(s.pool))
 	}
 	excess := max(0, len(p.current)-p.desired)
 	p.retire = slices.Concat(p.current[:excess], replaceable(outdated, p.current[excess:], p.desired, unavailable))
+}
+
+// planUpdate applies an edit in place, and adopts a member that was orphaned or restored.
+func (s *snapshot) planUpdate(p *plan, m, want *crawl.Proxy, edited bool) {
+	if leaving(m) || !edited && s.owns(m) {
+		return
+	}
+	updated := m.DeepCopy()
+	updated.OwnerReferences = want.OwnerReferences
+	if edited {
+		updated.Spec, updated.Labels[labelRevision] = *want.Spec.DeepCopy(), want.Labels[labelRevision]
+	}
+	p.update = append(p.update, member{proxy: updated})
 }
 
 // replaceable returns the outdated members that can be retired now.
@@ -135,41 +154,55 @@ func (s *snapshot) byRemovalOrder() []*crawl.Proxy {
 	return sorted
 }
 
+// planList builds only the members of the next batch.
 func (s *snapshot) planList(p *plan) {
-	wanted := listMembers(s.pool, s.source.list.Entries)
-	p.desired = len(wanted)
-	s.planUnusedSecrets(p, wanted)
+	missing := maps.Clone(s.source.wanted)
+	p.desired = len(missing)
+	s.planUnusedSecrets(p, missing)
+	stale := map[string]listed{}
 	for i := range s.members {
 		m := &s.members[i]
-		want, listed := wanted[m.Name]
-		delete(wanted, m.Name)
+		want, isListed := missing[m.Name]
+		delete(missing, m.Name)
 		switch {
-		case !listed || deleting(m):
+		case !isListed || deleting(m):
 			s.planRemoval(p, m)
 		case s.matches(m, want):
 			p.current = append(p.current, m)
 		default:
-			p.update = append(p.update, want)
+			stale[m.Name] = want
 		}
 	}
-	// Map order is random, so entries that keep failing cannot fill every batch.
-	p.create = slices.Collect(maps.Values(wanted))
+	p.create, p.update = s.build(missing, p.batch), s.build(stale, p.batch)
 }
 
-func (s *snapshot) matches(m *crawl.Proxy, want member) bool {
-	if m.Retired() || !s.owns(m) || m.Labels[labelRevision] != want.proxy.Labels[labelRevision] {
+// build returns up to n members. Map order is random, so entries that keep failing cannot fill
+// every batch.
+func (s *snapshot) build(entries map[string]listed, n int) (members []member) {
+	for name, want := range entries {
+		if len(members) == n {
+			break
+		}
+		members = append(members, listMember(s.pool, name, *want.entry, len(s.source.wanted) > bulkAbove))
+	}
+	return members
+}
+
+func (s *snapshot) matches(m *crawl.Proxy, want listed) bool {
+	if m.Retired() || !s.owns(m) || m.Labels[labelRevision] != want.revision {
 		return false
 	}
-	if want.secret == nil {
+	if want.entry.Username == "" {
 		return true
 	}
-	secret := s.secrets[want.secret.Name]
-	return secret != nil && maps.EqualFunc(secret.Data, want.secret.Data, bytes.Equal)
+	secret := s.secrets[m.Name+secretSuffix]
+	return secret != nil && string(secret.Data[crawl.SecretKeyUsername]) == want.entry.Username &&
+		string(secret.Data[crawl.SecretKeyPassword]) == want.entry.Password
 }
 
 // planRemoval moves m one step along: retire it, wait for its leases, delete it.
 func (s *snapshot) planRemoval(p *plan, m *crawl.Proxy) {
-	since, err := time.Parse(time.RFC3339, m.Annotations[crawl.AnnotationRetiredAt])
+	since, err := retiredAt(m)
 	// A member that the API still considers leasable may be leased at any moment.
 	use, known := s.usage[m.Name]
 	switch {
@@ -181,8 +214,11 @@ func (s *snapshot) planRemoval(p *plan, m *crawl.Proxy) {
 	}
 }
 
-func (s *snapshot) planUnusedSecrets(p *plan, wanted map[string]member) {
+func (s *snapshot) planUnusedSecrets(p *plan, wanted map[string]listed) {
 	unused := maps.Clone(s.secrets)
+	if !deleting(s.pool) {
+		delete(unused, probestate.VerdictsName(s.pool.Name))
+	}
 	for name := range wanted {
 		delete(unused, name+secretSuffix)
 	}

@@ -25,7 +25,14 @@ func managed(replicas, surge, unavailable int32, members string) *snapshot {
 		for state := range strings.SplitSeq(name, "-") {
 			switch state {
 			case "old":
-				m.Labels[labelRevision] = "old"
+				m.Labels[labelRevision], m.Spec.Port = "old", 8080
+			case "edited":
+				m.Labels[labelRevision], m.Spec.Port, m.Spec.MaxLeases, m.Spec.Rotating = "edited", crawl.DefaultPort, 7, true
+				m.Spec.Attributes, m.Spec.HealthCheck, m.Spec.Replacement = nil, &crawl.HealthCheck{URL: "http://a.example"}, nil
+			case "misconfigured":
+				m.Status = crawl.ProxyStatus{Phase: crawl.PhaseProvisioning, Conditions: notReady(crawl.ReasonInvalidHealthCheck)}
+			case "neverhealthy":
+				m.Status = crawl.ProxyStatus{Phase: crawl.PhaseUnhealthy, Conditions: notReady(crawl.ReasonNeverHealthy)}
 			case "pending":
 				m.Status = crawl.ProxyStatus{}
 			case "unhealthy":
@@ -48,29 +55,40 @@ func managed(replicas, surge, unavailable int32, members string) *snapshot {
 	return s
 }
 
+func notReady(reason string) []metav1.Condition {
+	return []metav1.Condition{{Type: crawl.ConditionReady, Status: metav1.ConditionFalse, Reason: reason}}
+}
+
 func TestPlanReplicas(t *testing.T) {
 	for name, tt := range map[string]struct {
 		snapshot *snapshot
 		want     string
 	}{
-		"steady":                  {managed(2, 1, 0, "new new"), "Ready"},
-		"member restarts":         {managed(2, 1, 0, "new pending"), "Progressing"},
-		"scale up":                {managed(3, 1, 0, "new"), "Scaling, create 2"},
-		"scale down":              {managed(1, 1, 0, "busy idle pending unhealthy"), "ProxiesFailing, retire unhealthy, retire pending, retire idle"},
-		"scale to zero":           {managed(0, 0, 0, "new old"), "RollingUpdate, retire new, retire old"},
-		"surge first":             {managed(3, 1, 0, "old old old"), "RollingUpdate, create 1"},
-		"wait for the new proxy":  {managed(3, 1, 0, "old old old pending"), "RollingUpdate"},
-		"replace one":             {managed(3, 1, 0, "old-busy old-idle old-busy new"), "RollingUpdate, retire old-idle"},
-		"drains count as surge":   {managed(3, 1, 0, "old old old-retired-busy new"), "RollingUpdate"},
-		"no surge":                {managed(2, 0, 0, "old old"), "RollingUpdate, retire old"},
-		"stop on failure":         {managed(3, 1, 1, "old old new unhealthy"), "RolloutStalled"},
-		"roll back":               {managed(2, 1, 0, "new new old-unhealthy"), "RollingUpdate, retire old-unhealthy"},
-		"delete only when unused": {managed(0, 1, 0, "retired retired-busy retired-leasable retired-unknown overdue-busy"), "Ready, delete overdue-busy, delete retired"},
+		"steady":                     {managed(2, 1, 0, "new new"), "Ready"},
+		"member restarts":            {managed(2, 1, 0, "new pending"), "Progressing"},
+		"scale up":                   {managed(3, 1, 0, "new"), "Scaling, create 2"},
+		"scale down":                 {managed(1, 1, 0, "busy idle pending unhealthy"), "ProxiesFailing, retire unhealthy, retire pending, retire idle"},
+		"scale to zero":              {managed(0, 0, 0, "new old"), "RollingUpdate, retire new, retire old"},
+		"surge first":                {managed(3, 1, 0, "old old old"), "RollingUpdate, create 1"},
+		"wait for the new proxy":     {managed(3, 1, 0, "old old old pending"), "RollingUpdate"},
+		"replace one":                {managed(3, 1, 0, "old-busy old-idle old-busy new"), "RollingUpdate, retire old-idle"},
+		"drains count as surge":      {managed(3, 1, 0, "old old old-retired-busy new"), "RollingUpdate"},
+		"no surge":                   {managed(2, 0, 0, "old old"), "RollingUpdate, retire old"},
+		"stop on failure":            {managed(3, 1, 1, "old old new unhealthy"), "RolloutStalled"},
+		"edit in place":              {managed(2, 1, 1, "edited new"), "Progressing, update edited"},
+		"no member ever passed":      {managed(2, 1, 1, "dead-unhealthy neverhealthy"), "NeverHealthy"},
+		"invalid health check":       {managed(1, 1, 1, "misconfigured"), "InvalidHealthCheck"},
+		"stop on a misconfiguration": {managed(2, 1, 1, "old old misconfigured"), "RolloutStalled"},
+		"roll back":                  {managed(2, 1, 0, "new new old-unhealthy"), "RollingUpdate, retire old-unhealthy"},
+		"delete only when unused":    {managed(0, 1, 0, "retired retired-busy retired-leasable retired-unknown overdue-busy"), "Ready, delete overdue-busy, delete retired"},
 	} {
 		p := tt.snapshot.plan()
 		got := tt.snapshot.status(p, nil).Conditions[0].Reason
 		if len(p.create) > 0 {
 			got += fmt.Sprint(", create ", len(p.create))
+		}
+		for _, m := range p.update {
+			got += ", update " + m.proxy.Name
 		}
 		for _, m := range p.retire {
 			got += ", retire " + m.Name
@@ -88,6 +106,7 @@ func TestUnlistedMembersDoNotCountAsReady(t *testing.T) {
 	s := managed(0, 0, 0, "unlisted")
 	s.pool.Spec = crawl.ProxyPoolSpec{List: &crawl.PoolListSource{}}
 	s.source.list = &proxylist.List{Entries: []proxylist.Entry{{Scheme: "http", Host: "a.example", Port: 80}}}
+	s.source.wanted = listMembers(s.pool, s.source.list.Entries)
 	if got := s.status(s.plan(), nil); got.ReadyReplicas != 0 || got.DesiredReplicas != 1 {
 		t.Errorf("%d of %d proxies are Ready, want 0 of 1", got.ReadyReplicas, got.DesiredReplicas)
 	}
@@ -108,11 +127,20 @@ func TestIdentitiesAreStable(t *testing.T) {
 	if got := managedMember(pool).proxy.Labels[labelRevision]; got != "mdq5m972ss" {
 		t.Errorf("revision = %s", got)
 	}
+	pool.Spec.Template.Spec = crawl.ProxyTemplateSpec{
+		Provider: "gcp", Port: 8080, MaxLeases: 5, Attributes: map[string]string{"region": "eu"}, AuthSecretRef: &crawl.LocalSecretRef{Name: "login"},
+		GCP:         &crawl.GCPSettings{Zone: "europe-west1-b", MachineType: "e2-micro", Image: "debian-12", Address: "ephemeral"},
+		HealthCheck: &crawl.HealthCheck{URL: "https://a.example", ExpectedStatus: 200}, CloudInit: &crawl.CloudInit{UserData: "#cloud-config"},
+	}
+	if got := managedMember(pool).proxy.Labels[labelRevision]; got != "qdo20h88tp" {
+		t.Errorf("revision of a full template = %s", got)
+	}
+	pool.Spec.Template.Spec = crawl.ProxyTemplateSpec{MaxLeases: 5}
 	a := proxylist.Entry{Scheme: "http", Host: "a.example", Port: 80, Username: "u", Password: "1"}
 	b := a
 	b.Password = "2"
 	for _, e := range []proxylist.Entry{a, b} {
-		if members := listMembers(pool, []proxylist.Entry{e}); members["p-0om0andkp7"].proxy == nil {
+		if members := listMembers(pool, []proxylist.Entry{e}); members["p-0om0andkp7"].revision != "atjobqssce" {
 			t.Errorf("members = %v", members)
 		}
 	}
@@ -125,6 +153,21 @@ func TestTemplateHasEveryProxyField(t *testing.T) {
 	for field := range reflect.TypeFor[crawl.ProxySpec]().Fields() {
 		if _, ok := reflect.TypeFor[crawl.ProxyTemplateSpec]().FieldByName(field.Name); !ok && field.Name != "Endpoint" {
 			t.Errorf("add %s to ProxyTemplateSpec and fromTemplate", field.Name)
+		}
+	}
+}
+
+func TestLongListIsPlannedInTenBatchesOfBulkMembers(t *testing.T) {
+	for size, want := range map[int]string{bulkAbove: "32 false", 300: "250 true", 5000: "500 true"} {
+		s := managed(0, 0, 0, "")
+		s.pool.Spec = crawl.ProxyPoolSpec{List: &crawl.PoolListSource{}}
+		list, err := proxylist.Parse(fmt.Appendf(nil, "a.example:1-%d", size), "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.source = source{list: list, wanted: listMembers(s.pool, list.Entries)}
+		if p := s.plan(); fmt.Sprint(len(p.create), p.create[0].proxy.Bulk()) != want {
+			t.Errorf("%d entries: a batch of %d, want %s", size, len(p.create), want)
 		}
 	}
 }

@@ -5,6 +5,7 @@ package pool
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"example.com/fairlead/activities/outcome"
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/probestate"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -28,7 +30,7 @@ import (
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxies,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch;create;patch;delete
 
-// pollInterval is the time between checks on members that are draining or being deleted.
+// pollInterval is the shortest time between checks on members that are draining or being deleted.
 const pollInterval = 2 * time.Second
 
 // Options are the dependencies of Activities.
@@ -49,14 +51,17 @@ type Activities struct {
 	Options
 	Events *events.Recorder
 
-	// downloads maps a pool's UID to its last *source.
-	downloads sync.Map
+	// sources maps a pool's UID to the last source that this worker read.
+	sources sync.Map
 }
 
 // snapshot is the input of a plan.
 type snapshot struct {
-	pool    *crawl.ProxyPool
+	pool *crawl.ProxyPool
+	// members and secrets may share memory with the cache, and must not be modified.
 	members []crawl.Proxy
+	// inputs is the hash of the objects as they were read.
+	inputs string
 	// source and secrets are set for a pool with a list.
 	source  source
 	secrets map[string]*corev1.Secret
@@ -70,55 +75,78 @@ type usage struct {
 	leasable bool
 }
 
-// Reconcile applies one batch of changes. If there are none but the pool has to be polled,
-// it returns an *outcome.NotYet.
-func (a *Activities) Reconcile(ctx context.Context, ref wire.PoolRef) (wire.PoolResult, error) {
-	pool := &crawl.ProxyPool{}
-	err := a.Client.Get(ctx, client.ObjectKey{Namespace: ref.Namespace, Name: ref.Name}, pool)
-	switch {
-	case apierrors.IsNotFound(err), err == nil && (string(pool.UID) != ref.UID || pool.Released()):
-		a.downloads.Delete(ref.UID)
-		return wire.PoolResult{Gone: true}, nil
-	case err != nil:
-		return wire.PoolResult{}, fmt.Errorf("read ProxyPool %s: %w", ref, err)
-	}
-	if err := a.editFinalizers(ctx, pool, controllerutil.AddFinalizer); err != nil {
-		return wire.PoolResult{}, err
-	}
-	s, err := a.gather(ctx, pool)
-	if err != nil {
-		return wire.PoolResult{}, fmt.Errorf("read the members of ProxyPool %s: %w", ref, err)
-	}
-	p := s.plan()
-	result, err := a.apply(ctx, pool, p)
-	if err = cmp.Or(err, a.publish(ctx, s, p, err)); err != nil || result != (wire.PoolResult{}) {
-		return result, err
-	}
-	return a.settle(ctx, s)
-}
+// loader returns the list of a pool that has these members.
+type loader func(context.Context, *crawl.ProxyPool, []crawl.Proxy) source
 
-func (a *Activities) gather(ctx context.Context, pool *crawl.ProxyPool) (*snapshot, error) {
-	s := &snapshot{pool: pool, now: a.Clock.Now(), secrets: map[string]*corev1.Secret{}}
-	// A list's members are many and have deterministic names, so a stale read is harmless.
-	// Counting replicas and releasing the finalizer need a live one.
-	var reader client.Reader = a.Client
-	if pool.Spec.List != nil && !deleting(pool) {
-		reader, s.source = a.Cache, a.load(ctx, pool)
-	}
-	inPool := []client.ListOption{client.InNamespace(pool.Namespace), client.MatchingLabels{crawl.LabelPool: pool.Name}}
-	var proxies crawl.ProxyList
-	var secrets corev1.SecretList
-	if err := cmp.Or(reader.List(ctx, &proxies, inPool...), reader.List(ctx, &secrets, inPool...)); err != nil {
+// gather returns nil, without an error, if the pool is gone.
+func (a *Activities) gather(ctx context.Context, ref wire.PoolRef, load loader) (*snapshot, error) {
+	pool, err := a.claim(ctx, ref)
+	if pool == nil {
 		return nil, err
 	}
-	s.members = proxies.Items
-	for i := range secrets.Items {
-		s.secrets[secrets.Items[i].Name] = &secrets.Items[i]
+	s := &snapshot{pool: pool, now: a.Clock.Now(), secrets: map[string]*corev1.Secret{}}
+	if err := a.readMembers(ctx, s); err != nil {
+		return nil, fmt.Errorf("read the members of ProxyPool %s: %w", ref, err)
 	}
+	if pool.Spec.List != nil && !deleting(pool) {
+		if s.source = load(ctx, pool, s.members); errors.Is(s.source.err, errSuperseded) {
+			return nil, errors.Join(errSuperseded, &outcome.NotYet{After: handoverDelay, What: "passing the attempt on"})
+		}
+	}
+	s.applyVerdicts()
 	if s.count(leaving) > 0 || pool.Spec.List == nil && len(s.plan().retire) > 0 {
 		s.usage = a.usage(ctx, pool)
 	}
 	return s, nil
+}
+
+// claim reads the pool and adds its finalizer. It returns nil if the pool is gone.
+func (a *Activities) claim(ctx context.Context, ref wire.PoolRef) (*crawl.ProxyPool, error) {
+	pool := &crawl.ProxyPool{}
+	err := a.Client.Get(ctx, client.ObjectKey{Namespace: ref.Namespace, Name: ref.Name}, pool)
+	switch {
+	case apierrors.IsNotFound(err), err == nil && (string(pool.UID) != ref.UID || pool.Released()):
+		a.sources.Delete(ref.UID)
+		return nil, nil
+	case err != nil:
+		return nil, fmt.Errorf("read ProxyPool %s: %w", ref, err)
+	}
+	if err := a.editFinalizers(ctx, pool, controllerutil.AddFinalizer); err != nil {
+		return nil, err
+	}
+	return pool, nil
+}
+
+func (a *Activities) readMembers(ctx context.Context, s *snapshot) error {
+	// A list's members are many and have deterministic names, so a stale read is harmless.
+	// Counting replicas and releasing the finalizer need a live one.
+	var reader client.Reader = a.Client
+	if s.pool.Spec.List != nil && !deleting(s.pool) {
+		reader = a.Cache
+	}
+	inPool := []client.ListOption{client.InNamespace(s.pool.Namespace), client.MatchingLabels{crawl.LabelPool: s.pool.Name}, client.UnsafeDisableDeepCopy}
+	var proxies crawl.ProxyList
+	var secrets corev1.SecretList
+	err := cmp.Or(reader.List(ctx, &proxies, inPool...), reader.List(ctx, &secrets, inPool...))
+	s.members = proxies.Items
+	for i := range secrets.Items {
+		s.secrets[secrets.Items[i].Name] = &secrets.Items[i]
+	}
+	return err
+}
+
+// applyVerdicts hashes the inputs, and then gives the members whose workflow is behind the status
+// that the prober has found.
+func (s *snapshot) applyVerdicts() {
+	secret, versions := s.secrets[probestate.VerdictsName(s.pool.Name)], s.source.secretVersion
+	if secret != nil {
+		versions += secret.ResourceVersion
+	}
+	s.inputs = s.pool.Inputs(versions, s.members)
+	verdicts := probestate.ParseVerdicts(secret)
+	for i := range s.members {
+		s.members[i] = *verdicts.Apply(&s.members[i])
+	}
 }
 
 func (a *Activities) usage(ctx context.Context, pool *crawl.ProxyPool) map[string]usage {
@@ -137,20 +165,6 @@ func (a *Activities) usage(ctx context.Context, pool *crawl.ProxyPool) map[strin
 		}
 	}
 	return byName
-}
-
-// settle decides what follows a reconcile that changed no member.
-func (a *Activities) settle(ctx context.Context, s *snapshot) (wire.PoolResult, error) {
-	switch {
-	case deleting(s.pool) && s.count(func(m *crawl.Proxy) bool { return s.owns(m) }) == 0:
-		a.downloads.Delete(string(s.pool.UID))
-		return wire.PoolResult{Gone: true}, a.editFinalizers(ctx, s.pool, controllerutil.RemoveFinalizer)
-	case s.count(leaving) > 0:
-		return wire.PoolResult{}, &outcome.NotYet{After: pollInterval, What: "members are draining or being deleted"}
-	case !s.source.expires.IsZero():
-		return wire.PoolResult{}, &outcome.NotYet{After: max(time.Second, s.source.expires.Sub(s.now)), What: "waiting to read the list again"}
-	}
-	return wire.PoolResult{}, nil
 }
 
 func (a *Activities) editFinalizers(ctx context.Context, pool *crawl.ProxyPool, edit func(client.Object, string) bool) error {

@@ -1,12 +1,10 @@
 package pool
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/url"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -18,131 +16,125 @@ import (
 )
 
 const (
-	defaultRefresh  = 10 * time.Minute
-	retryInterval   = time.Minute
-	downloadTimeout = 30 * time.Second
-	maxRedirects    = 5
-	// toleratedInvalid is how many bad lines a download may have however few good ones it has.
-	toleratedInvalid = 10
+	defaultRefresh = 10 * time.Minute
+	retryInterval  = time.Minute
+	// A worker without the current download passes an attempt on, up to maxHandovers times in a
+	// row. Downloading at once would never settle if a vendor varies every response.
+	maxHandovers  = 20
+	handoverDelay = 250 * time.Millisecond
+	// handoverGap is the pause after which handovers no longer count as consecutive.
+	handoverGap = 5 * time.Second
 )
 
-// errSuperseded leaves the members as they are. It is not a failure of the list.
-var errSuperseded = errors.New("another worker has downloaded a newer list")
+var errSuperseded = errors.New("another worker has the current download of the list")
 
 // source is the result of reading a pool's list. Either list or err is set.
 type source struct {
 	list *proxylist.List
-	err  error
+	// wanted has the list's members by name. It is computed once per list and generation.
+	wanted map[string]listed
+	err    error
 	// revision identifies the content. secretVersion is also set if parsing failed.
 	revision, secretVersion string
 	// expires is when to read the list again, or zero if an event will announce a change.
 	expires time.Time
-	// generation and replaces are the pool's generation and list revision at the time of a download.
-	generation int64
-	replaces   string
+	// generation and sequence are those of the pool and its status.list when the list was read.
+	generation, sequence int64
+
+	guard guard
+	// handovers counts the consecutive attempts that this worker passed on, the last at handedAt.
+	handovers int
+	handedAt  time.Time
 }
 
-func (a *Activities) load(ctx context.Context, pool *crawl.ProxyPool) source {
-	spec, now := pool.Spec.List, a.Clock.Now()
-	if spec.SecretRef != nil {
+// load returns the pool's list, and downloads it if that is due.
+func (a *Activities) load(ctx context.Context, pool *crawl.ProxyPool, members []crawl.Proxy) source {
+	if pool.Spec.List.SecretRef != nil {
 		return a.loadSecret(ctx, pool)
 	}
-	var applied string
-	if pool.Status.List != nil {
-		applied = pool.Status.List.Revision
+	s, now := a.cached(pool), a.Clock.Now()
+	if s.generation == pool.Generation && now.Before(s.expires) {
+		if s.usableWith(appliedList(pool)) {
+			return s
+		}
+		if now.Sub(s.handedAt) > handoverGap {
+			s.handovers = 0
+		}
+		if s.handovers, s.handedAt = s.handovers+1, now; s.handovers <= maxHandovers {
+			a.sources.Store(string(pool.UID), s)
+			return source{err: errSuperseded}
+		}
 	}
-	cached, _ := a.downloads.Load(string(pool.UID))
-	if last, ok := cached.(*source); ok && last.generation == pool.Generation && now.Before(last.expires) {
-		return last.reuse(applied, now)
-	}
-	interval := crawl.DurationOr(spec.RefreshInterval, defaultRefresh)
-	s := source{generation: pool.Generation, replaces: applied, expires: now.Add(min(interval, retryInterval))}
-	if s.list, s.err = a.download(ctx, spec); s.err == nil {
-		s.revision, s.expires = revision(s.list.Entries), now.Add(interval)
-	} else {
-		s.err = fmt.Errorf("download list.url: %w", withoutURL(s.err))
-	}
-	a.downloads.Store(string(pool.UID), &s)
+	s = a.refresh(ctx, pool, members, s.guard)
+	a.sources.Store(string(pool.UID), s)
 	return s
 }
 
-func (s *source) failed() bool { return s.err != nil && !errors.Is(s.err, errSuperseded) }
-
-// reuse returns a cached download, unless another worker has applied a newer one. Downloading
-// again instead would make workers overwrite each other when a vendor varies every response.
-func (s *source) reuse(applied string, now time.Time) source {
-	if s.err == nil && applied != s.revision && applied != s.replaces {
-		return source{err: errSuperseded, expires: now.Add(pollInterval)}
+// reload returns the revision of the list that a plan was made from. It never downloads.
+func (a *Activities) reload(ctx context.Context, pool *crawl.ProxyPool, revision string) source {
+	switch s := a.cached(pool); {
+	case pool.Spec.List.SecretRef != nil:
+		return a.loadSecret(ctx, pool)
+	case revision == "", pool.Generation != pool.Status.ObservedGeneration, revision != appliedList(pool).Revision:
+		return source{err: errors.New("the list is not loaded")}
+	case s.generation == pool.Generation && s.revision == revision:
+		return s
 	}
-	return *s
+	return source{err: errSuperseded}
+}
+
+func (a *Activities) cached(pool *crawl.ProxyPool) source {
+	stored, _ := a.sources.Load(string(pool.UID))
+	s, _ := stored.(source)
+	return s
+}
+
+func appliedList(pool *crawl.ProxyPool) crawl.PoolListStatus {
+	return *cmp.Or(pool.Status.List, &crawl.PoolListStatus{})
+}
+
+// usableWith reports whether s is the applied list, or was downloaded after it was applied.
+func (s *source) usableWith(applied crawl.PoolListStatus) bool {
+	return s.revision == applied.Revision && s.err == nil || s.sequence == applied.Sequence
+}
+
+func (a *Activities) refresh(ctx context.Context, pool *crawl.ProxyPool, members []crawl.Proxy, g guard) source {
+	spec, now := pool.Spec.List, a.Clock.Now()
+	if g.url != spec.URL {
+		g = guard{url: spec.URL}
+	}
+	d, err := a.download(ctx, spec)
+	if err == nil {
+		err = g.admit(d, members, now)
+	}
+	interval := crawl.DurationOr(spec.RefreshInterval, defaultRefresh)
+	s := source{generation: pool.Generation, sequence: appliedList(pool).Sequence, guard: g}
+	if err != nil {
+		s.err, s.expires = fmt.Errorf("download list.url: %w", err), now.Add(min(interval, retryInterval))
+		return s
+	}
+	s.list, s.wanted, s.revision, s.expires = d.list, listMembers(pool, d.list.Entries), revision(d.list.Entries), now.Add(interval)
+	return s
 }
 
 func (a *Activities) loadSecret(ctx context.Context, pool *crawl.ProxyPool) source {
-	ref := pool.Spec.List.SecretRef
+	spec, ref := pool.Spec.List, pool.Spec.List.SecretRef
 	var secret corev1.Secret
 	err := a.Client.Get(ctx, client.ObjectKey{Namespace: pool.Namespace, Name: ref.Name}, &secret)
-	switch {
+	switch last := a.cached(pool); {
 	case client.IgnoreNotFound(err) != nil:
 		return source{err: fmt.Errorf("read Secret %s: %w", ref.Name, err), expires: a.Clock.Now().Add(retryInterval)}
 	case err != nil || !secrets.Usable(secret.Labels):
 		return source{err: fmt.Errorf("the Secret %s does not exist or lacks the label %s=true", ref.Name, crawl.LabelCloudInit)}
+	case last.generation == pool.Generation && last.secretVersion == secret.ResourceVersion:
+		return last
 	}
-	s := source{revision: secret.ResourceVersion, secretVersion: secret.ResourceVersion}
-	if data, ok := secret.Data[ref.Key]; ok {
-		s.list, s.err = proxylist.Parse(data, string(pool.Spec.List.Scheme))
-	} else {
+	s := source{revision: secret.ResourceVersion, secretVersion: secret.ResourceVersion, generation: pool.Generation}
+	if data, ok := secret.Data[ref.Key]; !ok {
 		s.err = fmt.Errorf("the Secret %s has no key %q", ref.Name, ref.Key)
+	} else if s.list, s.err = proxylist.ParseFormat(data, string(spec.Scheme), spec.Format); s.err == nil {
+		s.wanted = listMembers(pool, s.list.Entries)
 	}
+	a.sources.Store(string(pool.UID), s)
 	return s
-}
-
-func (a *Activities) download(ctx context.Context, spec *crawl.PoolListSource) (*proxylist.List, error) {
-	req, err := http.NewRequestWithContext(ctx, http.MethodGet, spec.URL, http.NoBody)
-	if err != nil {
-		return nil, errors.New("invalid URL")
-	}
-	if err := a.allow(req, nil); err != nil {
-		return nil, err
-	}
-	resp, err := (&http.Client{Timeout: downloadTimeout, CheckRedirect: a.allow}).Do(req)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = resp.Body.Close() }()
-	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("the server returned HTTP %d", resp.StatusCode)
-	}
-	data, err := proxylist.Read(resp.Body)
-	if err != nil {
-		return nil, err
-	}
-	list, err := proxylist.Parse(data, string(spec.Scheme))
-	if err == nil && list.Invalid > max(len(list.Entries), toleratedInvalid) {
-		return nil, fmt.Errorf("most lines are invalid (%d); %s", list.Invalid, list.Errors[0])
-	}
-	return list, err
-}
-
-// allow checks the first request, and each redirect, against the operator's hosts.
-func (a *Activities) allow(req *http.Request, via []*http.Request) error {
-	if len(via) > maxRedirects {
-		return errors.New("too many redirects")
-	}
-	req.Header.Del("Referer") // it would pass on an API key in the previous URL
-	host := strings.ToLower(req.URL.Hostname())
-	for _, pattern := range a.ListHosts {
-		pattern = strings.ToLower(strings.TrimSpace(pattern))
-		if pattern == host || strings.EqualFold(pattern, req.URL.Host) || strings.HasPrefix(pattern, "*.") && strings.HasSuffix(host, pattern[1:]) {
-			return nil
-		}
-	}
-	return fmt.Errorf("host %s is not allowed; add it to the worker's --pool-list-hosts", req.URL.Host)
-}
-
-// withoutURL strips the URL from an HTTP client error, because it often holds an API key.
-func withoutURL(err error) error {
-	if u, ok := errors.AsType[*url.Error](err); ok {
-		return u.Err
-	}
-	return err
 }

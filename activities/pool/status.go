@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxylist"
 	"example.com/fairlead/internal/text"
 )
 
@@ -32,7 +33,13 @@ const (
 const maxMessageBytes = 1024
 
 // warnings are the reasons that are also reported as Warning Events.
-var warnings = []string{reasonRolloutStalled, reasonProxiesFailing, reasonWriteFailed, reasonInvalidLines, reasonListUnavailable}
+var warnings = []string{
+	reasonRolloutStalled, reasonProxiesFailing, reasonWriteFailed, reasonInvalidLines, reasonListUnavailable,
+	crawl.ReasonNeverHealthy, crawl.ReasonNoAddress, crawl.ReasonInvalidHealthCheck,
+}
+
+// inProgress are the reasons of a pool that has not settled.
+var inProgress = []string{reasonScaling, reasonProgressing, reasonRollingUpdate, reasonRolloutStalled, reasonWriteFailed, reasonDeleting}
 
 // publish writes the status if it changed. The pool's resourceVersion fences the write, so
 // a late attempt cannot overwrite a newer status.
@@ -58,13 +65,13 @@ func (a *Activities) publish(ctx context.Context, s *snapshot, p *plan, applyErr
 func (s *snapshot) status(p *plan, applyErr error) crawl.ProxyPoolStatus {
 	status := *s.pool.Status.DeepCopy()
 	status.ObservedGeneration = s.pool.Generation
-	status.ObservedInputs = s.pool.Inputs(s.source.secretVersion, s.members)
+	status.ObservedInputs = s.inputs
 	status.Selector = crawl.LabelPool + "=" + s.pool.Name
 	status.DesiredReplicas, status.UpdatedReplicas = int32(p.desired), int32(len(p.current))
 	status.ReadyReplicas, status.DrainingReplicas = s.count(ready), s.count(leaving)
 	status.Replicas = int32(len(s.members)) - status.DrainingReplicas
 	for _, m := range p.retire {
-		if ready(m) { // this reconcile has just retired it
+		if ready(m) { // the next step retires it
 			status.ReadyReplicas--
 		}
 	}
@@ -79,13 +86,10 @@ func (s *snapshot) status(p *plan, applyErr error) crawl.ProxyPoolStatus {
 		meta.SetStatusCondition(&status.Conditions, c)
 	}
 	if l := s.source.list; l != nil {
-		status.List = &crawl.PoolListStatus{Revision: s.source.revision, Duplicates: int32(l.Duplicates), InvalidLines: int32(l.Invalid), Errors: l.Errors}
-		reason, message := reasonLoaded, fmt.Sprintf("entries: %d", len(l.Entries))
-		if l.Invalid > 0 {
-			reason, message = reasonInvalidLines, fmt.Sprintf("%s, invalid lines: %d; %s", message, l.Invalid, l.Errors[0])
-		}
+		status.List = s.listStatus()
+		reason, message := describeList(l)
 		set(crawl.ConditionListLoaded, true, reason, message)
-	} else if s.source.failed() {
+	} else if s.source.err != nil {
 		set(crawl.ConditionListLoaded, false, reasonListUnavailable, s.source.err.Error())
 	}
 	reason, message := s.readiness(status, p, applyErr)
@@ -93,30 +97,67 @@ func (s *snapshot) status(p *plan, applyErr error) crawl.ProxyPoolStatus {
 	return status
 }
 
+// #nosec G115 -- the counts are bounded by the size of a list
+func (s *snapshot) listStatus() *crawl.PoolListStatus {
+	l, applied := s.source.list, appliedList(s.pool)
+	if applied.Revision != s.source.revision {
+		applied.Sequence++
+	}
+	return &crawl.PoolListStatus{
+		Revision: s.source.revision, Sequence: applied.Sequence, Duplicates: int32(l.Duplicates), InvalidLines: int32(l.Invalid), Errors: l.Errors,
+	}
+}
+
+func describeList(l *proxylist.List) (reason, message string) {
+	reason, message = reasonLoaded, fmt.Sprintf("entries: %d", len(l.Entries))
+	if l.Invalid > 0 {
+		reason, message = reasonInvalidLines, fmt.Sprintf("%s, invalid lines: %d; %s", message, l.Invalid, l.Errors[0])
+	}
+	if warning := l.Warning(); warning != "" {
+		message += "; " + warning
+	}
+	return reason, message
+}
+
 func (s *snapshot) readiness(status crawl.ProxyPoolStatus, p *plan, applyErr error) (reason, message string) {
 	message = fmt.Sprintf("%d of %d proxies are Ready", status.ReadyReplicas, status.DesiredReplicas)
-	failed := slices.IndexFunc(p.current, failing)
-	if failed >= 0 {
-		// The first by name keeps the message stable.
-		m := p.current[failed]
-		for _, other := range p.current {
-			if failing(other) && other.Name < m.Name {
-				m = other
-			}
-		}
-		message += "; " + describeFailure(m)
+	failed := firstFailing(p.current)
+	if failed != nil {
+		message += "; " + describeFailure(failed)
 	}
 	switch {
 	case applyErr != nil:
 		return reasonWriteFailed, applyErr.Error()
 	case deleting(s.pool):
 		return reasonDeleting, fmt.Sprintf("members left to delete: %d", len(s.members))
-	case s.source.failed() && status.Replicas == 0:
+	case s.source.err != nil && status.Replicas == 0:
 		return reasonListUnavailable, s.source.err.Error()
-	case s.pool.Spec.List != nil:
-		return listReason(status, s.count(failing)), message
 	}
-	return replicasReason(status, failed >= 0), message
+	return s.memberReason(status, p, failed), message
+}
+
+func (s *snapshot) memberReason(status crawl.ProxyPoolStatus, p *plan, failed *crawl.Proxy) string {
+	switch {
+	case status.ReadyReplicas == 0 && len(p.update) == 0 && p.outdated == 0 && failed != nil && failed.Stalled():
+		return failed.Status.Condition(crawl.ConditionReady).Reason
+	case s.pool.Spec.List != nil:
+		return listReason(status, s.count(failing))
+	}
+	if reason := replicasReason(status, failed != nil); reason != reasonReady || len(p.update) == 0 {
+		return reason
+	}
+	return reasonProgressing
+}
+
+// firstFailing prefers a member that is no longer being replaced. Sorting by name keeps the
+// message stable.
+func firstFailing(members []*crawl.Proxy) (first *crawl.Proxy) {
+	for _, m := range members {
+		if failing(m) && (first == nil || m.Stalled() && !first.Stalled() || m.Stalled() == first.Stalled() && m.Name < first.Name) {
+			first = m
+		}
+	}
+	return first
 }
 
 func describeFailure(m *crawl.Proxy) string {

@@ -142,6 +142,7 @@ func (b acquireRequest) fingerprint(ttl time.Duration) (string, error) {
 // lend passes over proxies that are locked until somebody mends a Secret: one of
 // them that comes first must not fail its whole pool.
 func (s *server) lend(ctx context.Context, e *lease.Engine, req lease.Request) (granted, error) {
+	s.fleet.noteRequest(req.Selector)
 	deadline := s.Clock.Now().Add(req.Wait)
 	var passedOver *lockedProxy
 	for {

@@ -8,12 +8,14 @@ import (
 	"strings"
 	"sync"
 
+	"k8s.io/apimachinery/pkg/types"
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/probestate"
 )
 
 // Informers is what Watch needs of a cache.
@@ -39,10 +41,19 @@ type fleet struct {
 	byUID  map[string]*crawl.Proxy
 	byName map[client.ObjectKey]*crawl.Proxy
 	synced bool
+	// verdicts are those of each pool by the key of their Secret. awaiting holds the members that
+	// they apply to, as the cache has them.
+	verdicts map[client.ObjectKey]probestate.Verdicts
+	awaiting map[types.UID]*crawl.Proxy
+
+	pools pools
 }
 
 func newFleet(d lender) *fleet {
-	return &fleet{desk: d, byUID: map[string]*crawl.Proxy{}, byName: map[client.ObjectKey]*crawl.Proxy{}}
+	return &fleet{
+		desk: d, byUID: map[string]*crawl.Proxy{}, byName: map[client.ObjectKey]*crawl.Proxy{},
+		verdicts: map[client.ObjectKey]probestate.Verdicts{}, awaiting: map[types.UID]*crawl.Proxy{},
+	}
 }
 
 // watch follows proxies, and returns when all that there are have been seen.
@@ -93,6 +104,12 @@ func (f *fleet) put(obj any) {
 	if former := f.byName[client.ObjectKeyFromObject(p)]; former != nil && former.UID != p.UID { // its deletion was missed
 		f.forget(former)
 	}
+	f.store(p)
+}
+
+// store passes p to the desk and to readers. The caller holds f.mu.
+func (f *fleet) store(p *crawl.Proxy) {
+	p = f.withVerdict(p)
 	if p.DeletionTimestamp.IsZero() {
 		f.desk.Put(candidateOf(p))
 	} else { // its instance is going: so are its leases
@@ -112,6 +129,7 @@ func (f *fleet) remove(p *crawl.Proxy) {
 func (f *fleet) forget(p *crawl.Proxy) {
 	f.desk.Remove(string(p.UID))
 	delete(f.byUID, string(p.UID))
+	delete(f.awaiting, p.UID)
 	if key := client.ObjectKeyFromObject(p); f.byName[key] != nil && f.byName[key].UID == p.UID {
 		delete(f.byName, key)
 	}

@@ -68,9 +68,46 @@ spec:
           spec:
             description: spec is the desired state of the pool.
             properties:
+              autoscale:
+                description: autoscale makes replicas follow the demand for leases.
+                properties:
+                  idleAfter:
+                    description: idleAfter is how long capacity must be unneeded before
+                      it is removed. Defaults to 10m.
+                    maxLength: 64
+                    type: string
+                    x-kubernetes-validations:
+                    - message: autoscale.idleAfter must be at least 1s and use the
+                        units h, m or s
+                      rule: self.matches('^([0-9]+([.][0-9]+)?(h|m|m?s))+$') && duration(self)
+                        >= duration('1s')
+                  max:
+                    description: max is the largest size of the pool.
+                    format: int32
+                    maximum: 20000
+                    minimum: 1
+                    type: integer
+                  min:
+                    description: min is the size of the pool without demand. Defaults
+                      to 0.
+                    format: int32
+                    minimum: 0
+                    type: integer
+                required:
+                - max
+                type: object
+                x-kubernetes-validations:
+                - message: autoscale.min must not exceed autoscale.max
+                  rule: '!has(self.min) || self.min <= self.max'
               list:
                 description: list is the source of a pool of External proxies.
                 properties:
+                  format:
+                    description: |-
+                      format names the fields of each entry in order, such as user:password:host:port or
+                      host,port,user,password,country. A hyphen skips a field. By default, it is detected.
+                    maxLength: 1024
+                    type: string
                   refreshInterval:
                     description: refreshInterval is the time between downloads of
                       url. Defaults to 10m.
@@ -137,7 +174,8 @@ spec:
                 - message: must be a non-negative number or a percentage such as 25%
                   rule: 'type(self) == int ? self >= 0 : self.matches(''^(100|[0-9]{1,2})%$'')'
               replicas:
-                description: replicas is the number of Managed proxies to run.
+                description: replicas is the number of Managed proxies to run. With
+                  autoscale, Fairlead sets it.
                 format: int32
                 maximum: 20000
                 minimum: 0
@@ -145,8 +183,8 @@ spec:
               template:
                 default: {}
                 description: |-
-                  template describes the members. A change replaces Managed members in a rolling
-                  update, and updates External members in place.
+                  template describes the members. A change to the provider, port, login, user data or
+                  provider settings replaces Managed members in a rolling update. Other changes apply in place.
                 properties:
                   spec:
                     default: {}
@@ -704,8 +742,9 @@ spec:
                 type: object
             type: object
             x-kubernetes-validations:
-            - message: set exactly one of replicas and list
-              rule: has(self.replicas) != has(self.list)
+            - message: set exactly one of replicas and list; autoscale can take the
+                place of replicas
+              rule: (has(self.replicas) || has(self.autoscale)) != has(self.list)
             - message: a pool cannot switch between replicas and list; create another
                 pool
               rule: has(self.list) == has(oldSelf.list)
@@ -817,6 +856,12 @@ spec:
                     description: revision is the Secret's resourceVersion, or a digest
                       of the downloaded entries.
                     type: string
+                  sequence:
+                    description: |-
+                      sequence increases whenever the revision changes. It keeps a worker from applying a
+                      download that another worker has superseded.
+                    format: int64
+                    type: integer
                 type: object
               observedGeneration:
                 description: observedGeneration is the metadata.generation that this

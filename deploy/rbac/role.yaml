@@ -63,6 +63,7 @@ rules:
   - providerhealth/status
   - proxies/finalizers
   - proxypools/finalizers
+  - proxypools/scale
   - proxypools/status
   verbs:
   - update

@@ -107,6 +107,9 @@ func (p *runner) addAPI(context.Context) error {
 		return nil
 	}
 	serving := []anyReplica{runDesk, p.serveAPI(api), p.watchProxies(api, d)}
+	if p.manager.managesProxies() {
+		serving = append(serving, p.servePools(api))
+	}
 	if p.manager.managesAddons() {
 		serving = append(serving, p.cacheAddons)
 	}

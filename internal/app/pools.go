@@ -12,6 +12,7 @@ import (
 	"example.com/fairlead/activities/pool"
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/server"
 	"example.com/fairlead/starter"
 	"example.com/fairlead/worker"
 )
@@ -35,9 +36,24 @@ func (p *runner) managePools(work *worker.Options) error {
 	return nil
 }
 
-// watchPools starts the watch once ProxyPools can be listed. A watch on a missing CRD, or one
-// without permission, would stop the other controllers.
 func (p *runner) watchPools(signaller *starter.Signaller) anyReplica {
+	return p.withPools(func(context.Context) error { return starter.AddPools(p.mgr, signaller) })
+}
+
+// servePools gives the API the pools, and runs their autoscaler.
+func (p *runner) servePools(api *server.API) anyReplica {
+	return p.withPools(func(ctx context.Context) error {
+		if err := api.WatchPools(ctx, p.mgr.GetCache()); err != nil && ctx.Err() == nil {
+			return err
+		}
+		api.Autoscale(ctx, p.live)
+		return nil
+	})
+}
+
+// withPools calls run once ProxyPools can be listed. A watch on a missing CRD, or one without
+// permission, would stop the other controllers.
+func (p *runner) withPools(run anyReplica) anyReplica {
 	options := &client.ListOptions{Limit: 1}
 	if len(p.manager.namespaces) > 0 {
 		options.Namespace = p.manager.namespaces[0]
@@ -46,7 +62,7 @@ func (p *runner) watchPools(signaller *starter.Signaller) anyReplica {
 		for first := true; ; first = false {
 			err := p.live.List(ctx, &crawl.ProxyPoolList{}, options)
 			if err == nil {
-				return starter.AddPools(p.mgr, signaller)
+				return run(ctx)
 			}
 			if first && ctx.Err() == nil {
 				p.log.Warn("ProxyPools are not managed until their CRD and RBAC rules are installed", "error", err)

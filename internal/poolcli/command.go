@@ -24,7 +24,7 @@ const maxNameLength = 50
 
 type importer struct {
 	kubeconfig, namespace, name string
-	scheme, probeURL            string
+	scheme, format, probeURL    string
 	attributes                  map[string]string
 	maxLeases                   int32
 	dryRun                      bool
@@ -48,8 +48,8 @@ proxy has been probed. Importing again replaces the list: proxies that it no lon
 contains are drained and removed.
 
 FILE, or - for standard input, has one proxy per line (host:port,
-host:port:user:password, user:password@host:port or a URL), or is a CSV file with
-a header. Invalid lines are reported and skipped.`,
+host:port:user:password, user:password@host:port or a URL), or is a CSV or JSON
+file. Invalid lines are reported and skipped.`,
 		Example: `  fairlead pool import vendor proxies.txt --dry-run
   fairlead pool import vendor proxies.csv --attribute kind=residential --max-leases 50`,
 		Args: cli.Needs(2, "missing pool name", "missing list file"),
@@ -69,6 +69,7 @@ a header. Invalid lines are reported and skipped.`,
 	f.StringVar(&i.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, then ~/.kube/config)")
 	f.StringVarP(&i.namespace, "namespace", "n", "", "`namespace` of the pool (default: the kubeconfig context's)")
 	f.StringVar(&i.scheme, "scheme", "", "`scheme` of entries that state none: http (default), https or socks5")
+	f.StringVar(&i.format, "format", "", "`fields` of each entry in order, such as user:password:host:port or host,port,user,password,country (default auto)")
 	f.StringVar(&i.probeURL, "probe-url", "", "`URL` to probe through the proxies (default: the worker's --default-probe-url)")
 	f.StringToStringVar(&i.attributes, "attribute", nil, "`key=value` attribute for every proxy; repeatable")
 	f.Int32Var(&i.maxLeases, "max-leases", 0, "`number` of concurrent leases per proxy (default 10)")
@@ -96,7 +97,7 @@ func (i *importer) run(ctx context.Context, data []byte) error {
 	if err := i.checkArguments(); err != nil {
 		return err
 	}
-	list, err := proxylist.Parse(data, i.scheme)
+	list, err := proxylist.ParseFormat(data, i.scheme, i.format)
 	if err != nil {
 		return err
 	}
@@ -118,6 +119,9 @@ func (i *importer) checkArguments() (err error) {
 	if len(i.name) > maxNameLength || len(validation.IsDNS1123Subdomain(i.name)) > 0 {
 		return fmt.Errorf("invalid pool name %q: use up to %d lower-case letters, digits and hyphens", i.name, maxNameLength)
 	}
+	if err := proxylist.CheckFormat(i.format); err != nil {
+		return fmt.Errorf("--format: %w", err)
+	}
 	if i.scheme != "" {
 		if i.scheme, err = proxylist.NormalizeScheme(i.scheme); err != nil {
 			return errors.New("--scheme must be http, https or socks5")
@@ -134,6 +138,9 @@ func (i *importer) describe(list *proxylist.List) {
 	}
 	for _, problem := range list.Errors {
 		i.printf("skipped %s", problem)
+	}
+	if warning := list.Warning(); warning != "" {
+		i.printf("%s", warning)
 	}
 	i.printf("proxies: %d, duplicates: %d, invalid lines: %d", len(list.Entries), list.Duplicates, list.Invalid)
 }

@@ -64,7 +64,7 @@ func (i *importer) store(ctx context.Context, data []byte) (string, error) {
 	return secret.ResourceVersion, nil
 }
 
-// writePool changes only the fields whose flags are set.
+// writePool changes only the format and the fields whose flags are set.
 func (i *importer) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPool, error) {
 	pool := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: i.namespace, Name: i.name}}
 	if _, err := controllerutil.CreateOrPatch(ctx, c, pool, func() error {
@@ -74,6 +74,8 @@ func (i *importer) writePool(ctx context.Context, c client.Client) (*crawl.Proxy
 			return errors.New("the pool exists and does not read its list from a Secret; choose another name")
 		}
 		pool.Spec.List.Scheme = cmp.Or(crawl.Scheme(i.scheme), pool.Spec.List.Scheme)
+		// Unlike the other settings, the format describes this file, which has been checked with it.
+		pool.Spec.List.Format = i.format
 		t := &pool.Spec.Template.Spec
 		t.MaxLeases, t.Attributes = cmp.Or(i.maxLeases, t.MaxLeases), labels.Merge(t.Attributes, i.attributes)
 		t.Rotating = *cmp.Or(i.rotating, &t.Rotating)
@@ -105,7 +107,7 @@ func (i *importer) wait(ctx context.Context, revision string) error {
 			last = ready.Message
 			i.printf("%s", last)
 		}
-		if ready.Reason == crawl.ReasonProxiesFailing {
+		if ready.Reason == crawl.ReasonProxiesFailing || ready.Reason == crawl.ReasonInvalidHealthCheck {
 			return false, errors.New("the list is imported, but no proxy has passed its health check yet")
 		}
 		return ready.Status == metav1.ConditionTrue, nil

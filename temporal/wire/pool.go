@@ -31,3 +31,82 @@ type PoolResult struct {
 	// Gone means that the pool no longer exists.
 	Gone bool `json:"gone,omitempty"`
 }
+
+// Activities of a pool from plan version 1 on.
+const (
+	// ActivityPlanPool takes a PoolPlanRequest and returns a PoolPlan.
+	ActivityPlanPool = "PlanPool"
+
+	// The steps take a PoolStepRequest and return a PoolStepResult.
+	ActivityCreateMembers = "CreateMembers"
+	ActivityUpdateMembers = "UpdateMembers"
+	ActivityDrainMembers  = "DrainMembers"
+	ActivityDeleteMembers = "DeleteMembers"
+	ActivityDeleteLogins  = "DeleteLogins"
+)
+
+// PoolPlanRequest asks for a pool's next steps.
+type PoolPlanRequest struct {
+	Pool PoolRef `json:"pool"`
+	// Known, if set, is the State of the last plan. The activity then polls until there is a step
+	// or another state.
+	Known string `json:"known,omitempty"`
+	// Failure is the error of the last steps, for the status.
+	Failure string `json:"failure,omitempty"`
+}
+
+// PoolPlan is the state of a pool and its next steps.
+type PoolPlan struct {
+	// Gone means that the pool no longer exists.
+	Gone bool `json:"gone,omitempty"`
+	// Reason and Message are those of the Ready condition.
+	Reason  string `json:"reason,omitempty"`
+	Message string `json:"message,omitempty"`
+	// ListProblem explains why the list is not applied.
+	ListProblem string `json:"listProblem,omitempty"`
+	// Revision identifies the list that the steps apply.
+	Revision string     `json:"revision,omitempty"`
+	Steps    []PoolStep `json:"steps,omitempty"`
+	// InProgress means that a rollout, resize or drain has not finished.
+	InProgress bool `json:"inProgress,omitempty"`
+	// Poll means that the next step may become due without a signal.
+	Poll bool `json:"poll,omitempty"`
+}
+
+// State changes whenever the history should record a plan without steps.
+func (p PoolPlan) State() string {
+	state := p.Reason
+	if p.InProgress {
+		state += ", in progress"
+	}
+	if p.ListProblem != "" {
+		state += ", list not applied"
+	}
+	return state
+}
+
+// PoolStep is one kind of change to a batch of members.
+type PoolStep struct {
+	Activity string `json:"activity"`
+	Cause    string `json:"cause"`
+	Count    int    `json:"count"`
+	// Names are omitted if they are not chosen yet, or too many.
+	Names []string `json:"names,omitempty"`
+}
+
+// PoolStepRequest is the argument of a step. The step plans again, so it is safe to repeat.
+type PoolStepRequest struct {
+	Pool     PoolRef  `json:"pool"`
+	Revision string   `json:"revision,omitempty"`
+	Step     PoolStep `json:"step"`
+}
+
+// PoolStepResult reports what a step changed, even if a part of it failed.
+type PoolStepResult struct {
+	Count int `json:"count"`
+	// Names are those of the first 250 objects.
+	Names  []string `json:"names,omitempty"`
+	Failed int      `json:"failed,omitempty"`
+	// Error is the first failure.
+	Error string `json:"error,omitempty"`
+}

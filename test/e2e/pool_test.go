@@ -19,6 +19,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/temporal/wire"
 )
 
 const poolTimeout = 3 * time.Minute
@@ -40,7 +41,10 @@ func TestPoolsAndGateway(t *testing.T) {
 	s.checkGatewayClients()
 	s.checkPoolImport()
 	s.checkPoolURL()
+	s.checkPoolBulkImport()
+	s.checkPoolEdit()
 	s.checkPoolRollout()
+	s.checkPoolAutoscale()
 
 	s.kubectl("delete", "proxypools", "--all", "--timeout=3m")
 	if left := s.kubectl("get", "proxies,secrets", "-o", "name"); left != "secret/vendor-list\n" || len(s.processes()) > 0 {
@@ -114,15 +118,17 @@ func (s *stack) checkPoolRollout() {
 	lease, leased := s.borrow(`{"selector": {"pool": "demo"}, "ttlSeconds": 3600}`)
 	s.kubectl("scale", "proxypool/demo", "--replicas=1")
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=0")
+	old := s.members("demo", "{.metadata.name}")[0]
 	s.patchPoolTemplate(`{"provider": "missing"}`)
 	s.awaitPool("demo", "RolloutStalled ready=1 updated=1 draining=0")
-	s.patchPoolTemplate(`{"provider": "process", "maxLeases": 7}`)
+	s.patchPoolTemplate(`{"provider": "process", "port": 3129}`)
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=1")
 	if got := through(s.t, leased, s.echo); got != leased.Hostname() {
 		s.t.Errorf("the leased proxy %s returned %q while draining", leased, got)
 	}
 	s.giveBack(lease)
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=0")
+	s.awaitRun(wire.WorkflowPool, "create to replace outdated members", "RolloutStalled: ", "missing", "drain, outdated: "+old, "delete after the drain: "+old)
 }
 
 func (s *stack) patchPoolTemplate(spec string) {

@@ -1,9 +1,12 @@
-// Package pool is the workflow of one ProxyPool. It serializes and retries reconciles. The
-// plan itself is computed in the activity, because neither 20,000 members nor their
-// credentials belong in a history.
+// Package pool is the workflow of one ProxyPool. It alternates between planning and the planned
+// steps until the pool has settled, so that one run is one rollout. The plan is computed in an
+// activity, because neither 20,000 members nor their credentials belong in a history.
 package pool
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
 	"time"
 
 	"go.temporal.io/sdk/temporal"
@@ -12,47 +15,153 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
+// Version is the plan that new runs follow. A run records it when it wakes.
+const Version = 1
+
+const (
+	heartbeatTimeout = 10 * time.Second
+	planTimeout      = 2 * time.Minute
+	stepTimeout      = 15 * time.Minute
+	// maxBackoff limits the wait after failed steps.
+	maxBackoff = 2 * time.Minute
+	// recheckAfter limits the wait for members. Its timer puts the cause into the history.
+	recheckAfter = time.Hour
+)
+
 // Input is the argument of Workflow.
 type Input struct {
 	Pool wire.PoolRef `json:"pool"`
 	// Idle makes the run wait for a signal before it reconciles.
 	Idle bool `json:"idle,omitempty"`
+	// Known is the state of a settled pool whose list the run polls.
+	Known string `json:"known,omitempty"`
 }
 
-// Workflow reconciles a pool once per run, and continues as new until the pool is deleted.
+// Workflow reconciles a pool until it has settled, and continues as new until it is deleted.
 func Workflow(ctx workflow.Context, in Input) error {
 	changed := workflow.GetSignalChannel(ctx, wire.SignalChanged)
 	if err := workflow.Await(ctx, func() bool { return !in.Idle || changed.Len() > 0 }); err != nil {
 		return err
 	}
-	drain(changed)
-	result, err := reconcile(ctx, in.Pool, changed)
+	if drain(changed) {
+		in.Known = ""
+	}
+	if workflow.GetVersion(ctx, "plan", workflow.DefaultVersion, Version) == workflow.DefaultVersion {
+		return runV0(ctx, in, changed)
+	}
+	r := &run{changed: changed, request: wire.PoolPlanRequest{Pool: in.Pool, Known: in.Known}}
+	plan, settled := r.reconcile(ctx)
 	// Nothing may yield after this drain, or a signal would be lost with the run.
 	signaled := drain(changed)
-	if result.Gone || ctx.Err() != nil {
+	if plan.Gone || ctx.Err() != nil {
 		return ctx.Err()
 	}
-	in.Idle = !signaled && err == nil && result == wire.PoolResult{}
-	return workflow.NewContinueAsNewError(ctx, wire.WorkflowPool, in)
+	next := Input{Pool: in.Pool}
+	if settled && !signaled {
+		next.Idle, next.Known = !plan.Poll, plan.State()
+	}
+	return workflow.NewContinueAsNewError(ctx, wire.WorkflowPool, next)
 }
 
-// reconcile runs the activity, which polls drains and list URLs by asking to be retried, so
-// that waiting adds no events. A signal ends the wait but lets a running attempt finish.
-func reconcile(ctx workflow.Context, pool wire.PoolRef, changed workflow.ReceiveChannel) (wire.PoolResult, error) {
-	activity, cancel := workflow.WithCancel(workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
-		Summary:             "reconcile " + pool.String(),
-		StartToCloseTimeout: 2 * time.Minute,
-		WaitForCancellation: true,
-		RetryPolicy:         &temporal.RetryPolicy{InitialInterval: time.Second, MaximumInterval: 30 * time.Second},
-	}))
-	future := workflow.ExecuteActivity(activity, wire.ActivityReconcilePool, pool)
-	var result wire.PoolResult
-	if err := workflow.Await(ctx, func() bool { return future.IsReady() || changed.Len() > 0 }); err != nil {
-		return result, err
+type run struct {
+	changed workflow.ReceiveChannel
+	request wire.PoolPlanRequest
+	// state describes the last plan.
+	state   string
+	backoff time.Duration
+}
+
+// reconcile returns the plan of the settled pool, or false if the run has to end before that.
+func (r *run) reconcile(ctx workflow.Context) (wire.PoolPlan, bool) {
+	for ctx.Err() == nil && !workflow.GetInfo(ctx).GetContinueAsNewSuggested() {
+		plan, err := r.plan(ctx)
+		r.request.Known = ""
+		if err != nil { // a signal has interrupted the poll
+			continue
+		}
+		r.state = plan.Reason + ": " + plan.Message
+		workflow.SetCurrentDetails(ctx, r.state+"\n\n"+plan.ListProblem)
+		switch {
+		case len(plan.Steps) > 0:
+			r.execute(ctx, plan)
+		case !plan.InProgress:
+			return plan, true
+		case plan.Poll:
+			r.request.Known = plan.State()
+		default:
+			r.wait(ctx, recheckAfter, r.state)
+		}
+	}
+	return wire.PoolPlan{}, false
+}
+
+// plan runs the activity, which polls drains and list URLs by asking to be retried, so that
+// waiting adds no events. A signal ends a poll, but lets a running attempt finish.
+func (r *run) plan(ctx workflow.Context) (plan wire.PoolPlan, err error) {
+	if drain(r.changed) {
+		r.request.Known = ""
+	}
+	summary := "plan " + r.request.Pool.String()
+	if r.request.Known != "" {
+		summary = "poll while " + cmp.Or(r.state, r.request.Known)
+	}
+	activity, cancel := workflow.WithCancel(withOptions(ctx, summary, planTimeout))
+	future := workflow.ExecuteActivity(activity, wire.ActivityPlanPool, r.request)
+	if err := workflow.Await(ctx, func() bool { return future.IsReady() || r.request.Known != "" && r.changed.Len() > 0 }); err != nil {
+		return plan, err
 	}
 	cancel()
-	err := future.Get(ctx, &result)
-	return result, err
+	err = future.Get(ctx, &plan)
+	return plan, err
+}
+
+// execute runs every step, even after a failure, and backs off if none had any effect.
+func (r *run) execute(ctx workflow.Context, plan wire.PoolPlan) {
+	var failure string
+	var changes int
+	for _, step := range plan.Steps {
+		var result wire.PoolStepResult
+		request := wire.PoolStepRequest{Pool: r.request.Pool, Revision: plan.Revision, Step: step}
+		err := workflow.ExecuteActivity(withOptions(ctx, describe(step), stepTimeout), step.Activity, request).Get(ctx, &result)
+		if failed, ok := errors.AsType[*temporal.ApplicationError](err); ok {
+			result.Error = failed.Message()
+		}
+		failure, changes = cmp.Or(failure, result.Error), changes+result.Count
+	}
+	if r.request.Failure = failure; changes > 0 {
+		r.backoff = 0
+		return
+	}
+	// The first repeat is immediate, so that the status reports the failure.
+	if r.backoff > 0 {
+		r.wait(ctx, r.backoff, "retry: "+cmp.Or(failure, "the plan was outdated"))
+	}
+	r.backoff = min(max(time.Second, 2*r.backoff), maxBackoff)
+}
+
+// wait returns at the next signal, or after timeout.
+func (r *run) wait(ctx workflow.Context, timeout time.Duration, why string) {
+	timer, cancel := workflow.WithCancel(ctx)
+	defer cancel()
+	expired := workflow.NewTimerWithOptions(timer, timeout, workflow.TimerOptions{Summary: wire.Summary(why)})
+	_ = workflow.Await(ctx, func() bool { return expired.IsReady() || r.changed.Len() > 0 }) // the caller checks ctx
+}
+
+func describe(step wire.PoolStep) string {
+	if len(step.Names) == 0 {
+		return fmt.Sprintf("%s: %d", step.Cause, step.Count)
+	}
+	return step.Cause + ": " + wire.NameList(step.Names, step.Count)
+}
+
+func withOptions(ctx workflow.Context, summary string, timeout time.Duration) workflow.Context {
+	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
+		Summary:             wire.Summary(summary),
+		StartToCloseTimeout: timeout,
+		HeartbeatTimeout:    heartbeatTimeout,
+		WaitForCancellation: true,
+		RetryPolicy:         &temporal.RetryPolicy{InitialInterval: time.Second, MaximumInterval: 30 * time.Second},
+	})
 }
 
 // drain discards pending signals and reports whether there were any.

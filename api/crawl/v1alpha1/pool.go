@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
+	"maps"
 	"slices"
 )
 
@@ -48,13 +49,36 @@ func (p *ProxyPool) ListSecretName() string {
 	return p.Spec.List.SecretRef.Name
 }
 
-// Inputs hashes the cluster state that a reconcile of p depends on. secretVersion is the
-// resourceVersion of the list's Secret, or "" if there is none.
+// Size returns the number of Managed members that p calls for.
+func (p *ProxyPool) Size() int32 {
+	var n int32
+	if p.Spec.Replicas != nil {
+		n = *p.Spec.Replicas
+	}
+	if a := p.Spec.Autoscale; a != nil {
+		return min(max(n, a.Min), a.Max)
+	}
+	return n
+}
+
+// MemberAttributes returns a new map of the attributes that every member of p gets.
+func (p *ProxyPool) MemberAttributes() map[string]string {
+	attributes := map[string]string{}
+	maps.Copy(attributes, p.Spec.Template.Spec.Attributes)
+	attributes[AttributePool] = p.Name
+	return attributes
+}
+
+// Inputs hashes the cluster state that a reconcile of p depends on. secretVersion joins the
+// resourceVersions of the Secrets that the pool reads, and is "" if there is none.
 func (p *ProxyPool) Inputs(secretVersion string, members []Proxy) string {
 	states := make([]string, len(members))
 	for i := range members {
 		m := &members[i]
 		states[i] = fmt.Sprintln(m.UID, m.Generation, m.Status.Phase, m.Status.IsTrue(ConditionReady), m.Retired())
+		if m.Stalled() {
+			states[i] += m.Status.Condition(ConditionReady).Reason
+		}
 	}
 	slices.Sort(states)
 	sum := sha256.Sum256(fmt.Appendln(nil, p.UID, p.Generation, p.DeletionTimestamp.IsZero(), secretVersion, states))

@@ -43,24 +43,28 @@ type ProxyPoolList struct {
 
 // ProxyPoolSpec is the desired state of a pool.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.replicas) != has(self.list)",message="set exactly one of replicas and list"
+// +kubebuilder:validation:XValidation:rule="(has(self.replicas) || has(self.autoscale)) != has(self.list)",message="set exactly one of replicas and list; autoscale can take the place of replicas"
 // +kubebuilder:validation:XValidation:rule="has(self.list) == has(oldSelf.list)",message="a pool cannot switch between replicas and list; create another pool"
 // +kubebuilder:validation:XValidation:rule="has(self.list) || has(self.template.spec.provider)",message="a pool with replicas requires template.spec.provider"
 // +kubebuilder:validation:XValidation:rule="!has(self.list) || !(has(self.template.spec.provider) || has(self.template.spec.port) || has(self.template.spec.cloudInit) || has(self.template.spec.kubernetes) || has(self.template.spec.gcp) || has(self.template.spec.kvm))",message="provider, port, cloudInit, kubernetes, gcp and kvm do not apply to a pool with a list"
 // +kubebuilder:validation:XValidation:rule="!has(self.template.spec.mode) || (self.template.spec.mode == 'External') == has(self.list)",message="template.spec.mode must be Managed with replicas and External with a list"
 type ProxyPoolSpec struct {
-	// replicas is the number of Managed proxies to run.
+	// replicas is the number of Managed proxies to run. With autoscale, Fairlead sets it.
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=20000
 	// +optional
 	Replicas *int32 `json:"replicas,omitempty"`
 
+	// autoscale makes replicas follow the demand for leases.
+	// +optional
+	Autoscale *PoolAutoscale `json:"autoscale,omitempty"`
+
 	// list is the source of a pool of External proxies.
 	// +optional
 	List *PoolListSource `json:"list,omitempty"`
 
-	// template describes the members. A change replaces Managed members in a rolling
-	// update, and updates External members in place.
+	// template describes the members. A change to the provider, port, login, user data or
+	// provider settings replaces Managed members in a rolling update. Other changes apply in place.
 	// +kubebuilder:default={}
 	// +optional
 	Template ProxyTemplate `json:"template,omitzero"`
@@ -76,6 +80,27 @@ type ProxyPoolSpec struct {
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="must be a non-negative number or a percentage such as 25%"
 	// +optional
 	MaxUnavailable *intstr.IntOrString `json:"maxUnavailable,omitempty"`
+}
+
+// PoolAutoscale sizes a pool so that its members' maxLeases cover the active and waiting leases.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.min) || self.min <= self.max",message="autoscale.min must not exceed autoscale.max"
+type PoolAutoscale struct {
+	// min is the size of the pool without demand. Defaults to 0.
+	// +kubebuilder:validation:Minimum=0
+	// +optional
+	Min int32 `json:"min,omitempty"`
+	// max is the largest size of the pool.
+	// +kubebuilder:validation:Minimum=1
+	// +kubebuilder:validation:Maximum=20000
+	// +required
+	Max int32 `json:"max"`
+	// idleAfter is how long capacity must be unneeded before it is removed. Defaults to 10m.
+	// +kubebuilder:validation:Type=string
+	// +kubebuilder:validation:MaxLength=64
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9]+([.][0-9]+)?(h|m|m?s))+$') && duration(self) >= duration('1s')",message="autoscale.idleAfter must be at least 1s and use the units h, m or s"
+	// +optional
+	IdleAfter *metav1.Duration `json:"idleAfter,omitempty"`
 }
 
 // PoolListSource locates a list of External proxies.
@@ -97,6 +122,11 @@ type PoolListSource struct {
 	// scheme of the entries that do not state one. Defaults to http.
 	// +optional
 	Scheme Scheme `json:"scheme,omitempty"`
+	// format names the fields of each entry in order, such as user:password:host:port or
+	// host,port,user,password,country. A hyphen skips a field. By default, it is detected.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Format string `json:"format,omitempty"`
 }
 
 // PoolListSecretRef names a key of a Secret in the pool's namespace.
@@ -217,6 +247,10 @@ type PoolListStatus struct {
 	// revision is the Secret's resourceVersion, or a digest of the downloaded entries.
 	// +optional
 	Revision string `json:"revision,omitempty"`
+	// sequence increases whenever the revision changes. It keeps a worker from applying a
+	// download that another worker has superseded.
+	// +optional
+	Sequence int64 `json:"sequence,omitempty"`
 	// duplicates is the number of repeated entries that were skipped.
 	// +optional
 	Duplicates int32 `json:"duplicates,omitempty"`

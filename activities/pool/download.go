@@ -1,0 +1,166 @@
+package pool
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/proxylist"
+)
+
+const (
+	downloadTimeout = 30 * time.Second
+	maxRedirects    = 5
+	// toleratedInvalid is how many bad lines a download may have however few good ones it has.
+	toleratedInvalid = 10
+	// maxShrinkPercent of a pool's members may be removed on the evidence of one download.
+	maxShrinkPercent = 30
+	// doubtFor is how long a shrink is held that cannot be told from a cut-off body.
+	doubtFor = time.Hour
+)
+
+var errorWord = regexp.MustCompile(`err|status|code|limit|retry|fail|message`)
+
+// download is a response that parses as a list.
+type download struct {
+	list *proxylist.List
+	body []byte
+	// openEnded means that nothing shows that the body is complete: it has no length, and its
+	// last line no line break.
+	openEnded bool
+}
+
+// guard remembers earlier downloads of a URL, to tell a changed list from a damaged one.
+type guard struct {
+	url      string
+	accepted *download
+	// held is the size of a download that awaits confirmation, first seen at heldSince.
+	held      int
+	heldSince time.Time
+}
+
+func (a *Activities) download(ctx context.Context, spec *crawl.PoolListSource) (*download, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, spec.URL, http.NoBody)
+	if err != nil {
+		return nil, errors.New("invalid URL")
+	}
+	if err := a.allow(req, nil); err != nil {
+		return nil, err
+	}
+	resp, err := (&http.Client{Timeout: downloadTimeout, CheckRedirect: a.allow}).Do(req)
+	if err != nil {
+		return nil, withoutURL(err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("the server returned HTTP %d", resp.StatusCode)
+	}
+	d := &download{}
+	if d.body, err = proxylist.Read(resp.Body); err != nil {
+		return nil, err
+	}
+	if d.list, err = proxylist.ParseFormat(d.body, string(spec.Scheme), spec.Format); err != nil {
+		return nil, err
+	}
+	if l := d.list; l.Invalid > max(len(l.Entries), toleratedInvalid) {
+		return nil, fmt.Errorf("most lines are invalid (%d); %s", l.Invalid, l.Errors[0])
+	}
+	d.openEnded = !framed(resp) && !strings.ContainsRune("\r\n]}", rune(d.body[len(d.body)-1]))
+	return d, nil
+}
+
+// framed reports whether the transport would have noticed a body that ends early.
+func framed(resp *http.Response) bool {
+	return resp.ContentLength >= 0 || len(resp.TransferEncoding) > 0 || resp.Uncompressed || resp.ProtoMajor > 1
+}
+
+// admit returns the reason why d must not be applied to members, if there is one.
+func (g *guard) admit(d *download, members []crawl.Proxy, now time.Time) error {
+	members = slices.DeleteFunc(slices.Clone(members), func(m crawl.Proxy) bool { return leaving(&m) })
+	if isErrorMessage(d.list.Entries, members) {
+		return errors.New("the response looks like an error message, such as error:429, and not like a list")
+	}
+	if g.accepted != nil && d.isCutFrom(g.accepted.body) {
+		return errors.New("the response is cut off: it is the start of the previous list, and ends within a line")
+	}
+	if err := g.confirm(d, len(members), now); err != nil {
+		return err
+	}
+	g.accepted, g.held = &download{body: d.body, openEnded: d.openEnded}, 0
+	return nil
+}
+
+// confirm holds a suspicious download until another has about the same size. It compares sizes
+// and not entries, because vendors may replace every entry at once.
+func (g *guard) confirm(d *download, members int, now time.Time) error {
+	size := len(d.list.Entries)
+	shrinks := (members-size)*100 > members*maxShrinkPercent
+	if !shrinks && (!d.openEnded || g.accepted == nil || g.accepted.openEnded) {
+		return nil
+	}
+	repeated := max(size, g.held)*10 <= min(size, g.held)*11
+	if !repeated {
+		g.held, g.heldSince = size, now
+	}
+	switch {
+	case d.openEnded && g.accepted == nil && now.Sub(g.heldSince) < doubtFor:
+		return fmt.Errorf("the list shrank from %d to %d entries and may be cut off, since it has neither a length nor a final line break; "+
+			"it is applied if it stays so for an hour", members, size)
+	case !repeated:
+		return fmt.Errorf("the list has %d entries for %d members and may be incomplete; it is applied if the next download confirms it", size, members)
+	}
+	return nil
+}
+
+// isCutFrom reports whether d is previous up to the middle of a line. Within the last line, that
+// could also be an edit.
+func (d *download) isCutFrom(previous []byte) bool {
+	rest, isPrefix := bytes.CutPrefix(previous, d.body)
+	if !isPrefix || len(rest) == 0 || bytes.ContainsAny([]byte{d.body[len(d.body)-1], rest[0]}, "\r\n;, ") {
+		return false
+	}
+	return d.openEnded || bytes.ContainsAny(bytes.TrimSpace(rest), "\r\n")
+}
+
+// isErrorMessage detects texts such as "error:429", which parse as host:port.
+func isErrorMessage(entries []proxylist.Entry, members []crawl.Proxy) bool {
+	qualified := func(host string) bool { return strings.ContainsAny(host, ".:") || host == "localhost" }
+	if slices.ContainsFunc(entries, func(e proxylist.Entry) bool { return qualified(e.Host) }) {
+		return false
+	}
+	return slices.ContainsFunc(entries, func(e proxylist.Entry) bool {
+		return errorWord.MatchString(e.Host) || e.Port >= 400 && e.Port < 600 && e.Port != 443
+	}) || slices.ContainsFunc(members, func(m crawl.Proxy) bool { return m.Spec.Endpoint != nil && qualified(m.Spec.Endpoint.Host) })
+}
+
+// allow checks the first request, and each redirect, against the operator's hosts.
+func (a *Activities) allow(req *http.Request, via []*http.Request) error {
+	if len(via) > maxRedirects {
+		return errors.New("too many redirects")
+	}
+	req.Header.Del("Referer") // it would pass on an API key in the previous URL
+	host := strings.ToLower(req.URL.Hostname())
+	for _, pattern := range a.ListHosts {
+		pattern = strings.ToLower(strings.TrimSpace(pattern))
+		if pattern == host || strings.EqualFold(pattern, req.URL.Host) || strings.HasPrefix(pattern, "*.") && strings.HasSuffix(host, pattern[1:]) {
+			return nil
+		}
+	}
+	return fmt.Errorf("host %s is not allowed; add it to the worker's --pool-list-hosts", req.URL.Host)
+}
+
+// withoutURL strips the URL from an HTTP client error, because it often holds an API key.
+func withoutURL(err error) error {
+	if u, ok := errors.AsType[*url.Error](err); ok {
+		return u.Err
+	}
+	return err
+}

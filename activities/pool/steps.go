@@ -1,0 +1,181 @@
+package pool
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"go.temporal.io/sdk/activity"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	"example.com/fairlead/activities/internal/heartbeat"
+	"example.com/fairlead/activities/outcome"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/temporal/wire"
+)
+
+const (
+	heartbeatEvery = 2 * time.Second
+	planTimeout    = time.Minute
+	// maxNames bounds the names of one step in the history.
+	maxNames = 250
+)
+
+// stepOrder adds capacity before it removes any.
+var stepOrder = []string{
+	wire.ActivityCreateMembers, wire.ActivityUpdateMembers, wire.ActivityDrainMembers, wire.ActivityDeleteMembers, wire.ActivityDeleteLogins,
+}
+
+// Steps returns the activity names under which Step must be registered.
+func Steps() []string { return slices.Clone(stepOrder) }
+
+// Plan writes the pool's status and returns its next steps. If there are none, the state is the
+// known one and the pool has to be polled, it returns an *outcome.NotYet.
+func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
+	defer heartbeat.Start(ctx, heartbeatEvery)()
+	// Signals cancel the activity, and frequent ones must not keep a download from finishing.
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), planTimeout)
+	defer cancel()
+	s, err := a.gather(ctx, req.Pool, a.load)
+	if s == nil {
+		return wire.PoolPlan{Gone: err == nil}, err
+	}
+	p := s.plan()
+	steps := a.describe(s, p)
+	var failure error
+	if req.Failure != "" && len(steps) > 0 {
+		failure = errors.New(req.Failure)
+	}
+	if err := a.publish(ctx, s, p, failure); err != nil {
+		return wire.PoolPlan{}, err
+	}
+	if len(steps) == 0 && deleting(s.pool) && s.count(func(m *crawl.Proxy) bool { return s.owns(m) }) == 0 {
+		a.sources.Delete(req.Pool.UID)
+		return wire.PoolPlan{Gone: true}, a.editFinalizers(ctx, s.pool, controllerutil.RemoveFinalizer)
+	}
+	return s.report(steps, req.Known)
+}
+
+// Step plans again, so that a repeated attempt does nothing twice, and makes the changes of one
+// kind. It fails only if all of them do.
+func (a *Activities) Step(ctx context.Context, req wire.PoolStepRequest) (wire.PoolStepResult, error) {
+	defer heartbeat.Start(ctx, heartbeatEvery)()
+	s, err := a.gather(ctx, req.Pool, func(ctx context.Context, pool *crawl.ProxyPool, _ []crawl.Proxy) source {
+		return a.reload(ctx, pool, req.Revision)
+	})
+	if errors.Is(err, errSuperseded) && activity.IsActivity(ctx) && activity.GetInfo(ctx).Attempt > maxHandovers {
+		return wire.PoolStepResult{}, nil // the worker with the download is gone; plan again
+	}
+	if s == nil {
+		return wire.PoolStepResult{}, err
+	}
+	changes := a.changes(s.plan(), req.Step.Activity)
+	if names := req.Step.Names; len(names) > 0 {
+		changes = slices.DeleteFunc(changes, func(c change) bool { return !slices.Contains(names, c.object.GetName()) })
+	}
+	result := a.apply(ctx, s.pool, req.Step, changes[:min(len(changes), req.Step.Count)])
+	if result.Count == 0 && result.Failed > 0 {
+		return result, &outcome.Failing{Since: s.now, Err: errors.New(result.Error)}
+	}
+	return result, nil
+}
+
+// Reconcile plans and applies one batch of changes, for runs that predate plan versions. If there
+// are none but the pool has to be polled, it returns an *outcome.NotYet.
+func (a *Activities) Reconcile(ctx context.Context, ref wire.PoolRef) (wire.PoolResult, error) {
+	plan, err := a.Plan(ctx, wire.PoolPlanRequest{Pool: ref})
+	if err == nil && len(plan.Steps) == 0 && plan.Poll {
+		_, err = a.Plan(ctx, wire.PoolPlanRequest{Pool: ref, Known: plan.State()})
+		return wire.PoolResult{}, cmp.Or[error](err, &outcome.NotYet{After: time.Second, What: "the pool has changed"})
+	}
+	counts := map[string]int{}
+	for _, step := range plan.Steps {
+		result, stepErr := a.Step(ctx, wire.PoolStepRequest{Pool: ref, Revision: plan.Revision, Step: step})
+		// A count makes the workflow go on, in a run of the current version.
+		counts[step.Activity], err = max(1, result.Count), cmp.Or(err, stepErr)
+	}
+	return wire.PoolResult{
+		Created: counts[wire.ActivityCreateMembers], Updated: counts[wire.ActivityUpdateMembers], Retired: counts[wire.ActivityDrainMembers],
+		Deleted: counts[wire.ActivityDeleteMembers] + counts[wire.ActivityDeleteLogins], Gone: plan.Gone,
+	}, err
+}
+
+// describe returns the steps of p.
+func (a *Activities) describe(s *snapshot, p *plan) (steps []wire.PoolStep) {
+	for _, kind := range stepOrder {
+		changes := a.changes(p, kind)
+		if len(changes) == 0 {
+			continue
+		}
+		step := wire.PoolStep{Activity: kind, Cause: s.cause(p, kind), Count: len(changes)}
+		// A full batch is a random sample of the work, which the step draws again.
+		if len(changes) < min(p.batch, maxNames) && changes[0].object.GetName() != "" {
+			for _, c := range changes {
+				step.Names = append(step.Names, c.object.GetName())
+			}
+			slices.Sort(step.Names)
+		}
+		steps = append(steps, step)
+	}
+	return steps
+}
+
+func (s *snapshot) cause(p *plan, kind string) string {
+	create, drain := "create to scale up", "drain to scale down"
+	switch {
+	case deleting(s.pool):
+		return "delete with the pool"
+	case s.pool.Spec.List != nil:
+		create, drain = "create for new list entries", "drain, no longer listed"
+	case p.outdated > 0:
+		create, drain = "create to replace outdated members", "drain, outdated"
+	}
+	return map[string]string{
+		wire.ActivityCreateMembers: create, wire.ActivityUpdateMembers: "update in place", wire.ActivityDrainMembers: drain,
+		wire.ActivityDeleteMembers: "delete after the drain", wire.ActivityDeleteLogins: "delete unused logins",
+	}[kind]
+}
+
+// report returns the plan for the published status.
+func (s *snapshot) report(steps []wire.PoolStep, known string) (wire.PoolPlan, error) {
+	ready := meta.FindStatusCondition(s.pool.Status.Conditions, crawl.ConditionReady)
+	poll := s.nextPoll()
+	plan := wire.PoolPlan{
+		Reason: ready.Reason, Message: ready.Message, Revision: s.source.revision, Steps: steps, Poll: poll != nil,
+		InProgress: s.count(leaving) > 0 || slices.Contains(inProgress, ready.Reason),
+	}
+	if c := meta.FindStatusCondition(s.pool.Status.Conditions, crawl.ConditionListLoaded); c != nil && c.Status == metav1.ConditionFalse {
+		plan.ListProblem = c.Message
+	}
+	if len(steps) == 0 && poll != nil && plan.State() == known {
+		return wire.PoolPlan{}, poll
+	}
+	return plan, nil
+}
+
+// nextPoll returns nil if a signal will announce the next change. Temporal Cloud bills each
+// poll, so those of a drain or a deletion slow down as it ages.
+func (s *snapshot) nextPoll() (next *outcome.NotYet) {
+	consider := func(after time.Duration, what string) {
+		if next == nil || after < next.After {
+			next = &outcome.NotYet{After: after, What: what}
+		}
+	}
+	if !s.source.expires.IsZero() {
+		consider(max(time.Second, s.source.expires.Sub(s.now)), "waiting to read the list again")
+	}
+	for i := range s.members {
+		switch m := &s.members[i]; {
+		case deleting(m):
+			consider(min(max(pollInterval, s.now.Sub(m.DeletionTimestamp.Time)/10), 10*time.Minute), "members are being deleted")
+		case m.Retired():
+			since, _ := retiredAt(m)
+			consider(min(max(pollInterval, s.now.Sub(since)/10), 30*time.Second), "members are draining")
+		}
+	}
+	return next
+}

@@ -1,0 +1,95 @@
+package server
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"golang.org/x/time/rate"
+	autoscalingv1 "k8s.io/api/autoscaling/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/lease"
+)
+
+// +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools/scale,verbs=update
+
+const (
+	autoscaleInterval = 500 * time.Millisecond
+	scaleTimeout      = 10 * time.Second
+	defaultIdleAfter  = 10 * time.Minute
+)
+
+// Autoscale sets the replicas of the pools that have spec.autoscale, until ctx is canceled. Only
+// the replica that grants leases acts. It runs here because polling from a workflow is billed.
+func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstructor) {
+	s, needs, warning := a.server, map[types.UID]need{}, rate.Sometimes{Interval: time.Minute}
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		before, autoscaled := needs, s.fleet.pools.takeAutoscaled()
+		needs = map[types.UID]need{}
+		e, err := s.Desk.Engine()
+		if err != nil || len(autoscaled) == 0 {
+			return
+		}
+		usage, now := e.UsageBy(poolAttribute), s.Clock.Now()
+		for _, known := range autoscaled {
+			pool := known.object
+			var size int32
+			needs[pool.UID], size = before[pool.UID].observe(pool, wanted(pool, usage[pool.Name], known.requested), now)
+			if r := pool.Spec.Replicas; r != nil && *r == size {
+				continue
+			}
+			if err := scale(ctx, c, pool, size); err == nil {
+				s.Log.Info("scaled a pool", "pool", client.ObjectKeyFromObject(pool).String(), "from", pool.Size(), "to", size)
+			} else if !apierrors.IsConflict(err) && ctx.Err() == nil {
+				warning.Do(func() {
+					s.Log.Warn("cannot scale a pool; retrying", "pool", client.ObjectKeyFromObject(pool).String(), "error", err)
+				})
+			}
+		}
+	}, autoscaleInterval)
+}
+
+// wanted returns the number of members that the present demand needs.
+func wanted(pool *crawl.ProxyPool, u lease.Usage, requested bool) int32 {
+	leases, each := max(u.Active, u.Used)+u.Waiting, int(cmp.Or(pool.Spec.Template.Spec.MaxLeases, defaultMaxLeases))
+	if requested {
+		leases = max(leases, 1)
+	}
+	return int32(min((leases+each-1)/each, int(pool.Spec.Autoscale.Max))) // #nosec G115 -- at most Max
+}
+
+// need records when each size was last needed. It is nil for a pool that has not been observed.
+type need map[int32]time.Time
+
+// observe returns the largest size that was needed within idleAfter. A pool's size at the first
+// observation counts as needed, so that a restart of the API removes nothing early.
+func (n need) observe(pool *crawl.ProxyPool, size int32, now time.Time) (need, int32) {
+	if n == nil {
+		n = need{pool.Size(): now}
+	}
+	n[size] = now
+	limits := pool.Spec.Autoscale
+	for earlier, at := range n {
+		if now.Sub(at) >= crawl.DurationOr(limits.IdleAfter, defaultIdleAfter) {
+			delete(n, earlier)
+		} else {
+			size = max(size, earlier)
+		}
+	}
+	return n, min(max(size, limits.Min), limits.Max)
+}
+
+// scale fails with a conflict if the cached pool is stale.
+func scale(ctx context.Context, c client.SubResourceClientConstructor, pool *crawl.ProxyPool, size int32) error {
+	ctx, cancel := context.WithTimeout(ctx, scaleTimeout)
+	defer cancel()
+	id := metav1.ObjectMeta{Namespace: pool.Namespace, Name: pool.Name, UID: pool.UID, ResourceVersion: pool.ResourceVersion}
+	body := &autoscalingv1.Scale{ObjectMeta: id, Spec: autoscalingv1.ScaleSpec{Replicas: size}}
+	return c.SubResource("scale").Update(ctx, &crawl.ProxyPool{ObjectMeta: id}, client.WithSubResourceBody(body))
+}

@@ -1,0 +1,158 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/probestate"
+)
+
+// pools holds the cached ProxyPools. Its zero value has none.
+type pools struct {
+	mu    sync.Mutex
+	byUID map[types.UID]*knownPool
+}
+
+type knownPool struct {
+	object     *crawl.ProxyPool
+	attributes map[string]string
+	// requested means that a lease request has matched the pool since the autoscaler last checked.
+	requested bool
+}
+
+// WatchPools keeps the API up to date with the ProxyPools of a cache, and with the probe verdicts
+// on their bulk members. The ProxyPool CRD must be installed.
+func (a *API) WatchPools(ctx context.Context, informers Informers) error {
+	f := a.server.fleet
+	if err := follow(ctx, informers, &corev1.Secret{}, f.setVerdicts); err != nil {
+		return fmt.Errorf("watch the probe verdicts of pools: %w", err)
+	}
+	if err := follow(ctx, informers, &crawl.ProxyPool{}, f.pools.set); err != nil {
+		return fmt.Errorf("watch ProxyPools: %w", err)
+	}
+	return nil
+}
+
+// follow calls set for each change to an object of the same kind as blank.
+func follow[O client.Object](ctx context.Context, informers Informers, blank O, set func(o O, exists bool)) error {
+	informer, err := informers.GetInformer(ctx, blank)
+	if err != nil {
+		return err
+	}
+	handle := func(obj any, exists bool) {
+		if gone, ok := obj.(toolscache.DeletedFinalStateUnknown); ok {
+			obj = gone.Obj
+		}
+		if o, ok := obj.(O); ok {
+			set(o, exists)
+		}
+	}
+	_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{
+		AddFunc:    func(obj any) { handle(obj, true) },
+		DeleteFunc: func(obj any) { handle(obj, false) },
+		UpdateFunc: func(old, obj any) {
+			if before, ok := old.(O); ok {
+				if after, ok := obj.(O); ok && before.GetUID() != after.GetUID() {
+					set(before, false)
+				}
+			}
+			handle(obj, true)
+		},
+	})
+	return err
+}
+
+func (p *pools) set(pool *crawl.ProxyPool, exists bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !exists || !pool.DeletionTimestamp.IsZero() {
+		delete(p.byUID, pool.UID)
+		return
+	}
+	if p.byUID == nil {
+		p.byUID = map[types.UID]*knownPool{}
+	}
+	before := p.byUID[pool.UID]
+	p.byUID[pool.UID] = &knownPool{object: pool, attributes: pool.MemberAttributes(), requested: before != nil && before.requested}
+}
+
+// takeAutoscaled returns the pools that have spec.autoscale, and resets their requests.
+func (p *pools) takeAutoscaled() (autoscaled []knownPool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, pool := range p.byUID {
+		if pool.object.Spec.Autoscale != nil {
+			autoscaled, pool.requested = append(autoscaled, *pool), false
+		}
+	}
+	return autoscaled
+}
+
+// poolAttributes returns the attributes that each pool's template gives its members, even if it
+// has none. The maps must not be modified.
+func (f *fleet) poolAttributes() (all []map[string]string) {
+	f.pools.mu.Lock()
+	defer f.pools.mu.Unlock()
+	for _, pool := range f.pools.byUID {
+		all = append(all, pool.attributes)
+	}
+	return all
+}
+
+// noteRequest records demand that the lease engine cannot show: a request that does not wait, a
+// short lease, or a selector that matches an empty pool without naming it.
+func (f *fleet) noteRequest(sel map[string]string) {
+	f.pools.mu.Lock()
+	defer f.pools.mu.Unlock()
+	for _, pool := range f.pools.byUID {
+		if pool.object.Spec.Autoscale != nil && !pool.requested {
+			pool.requested = filter{attributes: sel}.matches(&crawl.Proxy{Spec: crawl.ProxySpec{Attributes: pool.attributes}})
+		}
+	}
+}
+
+// setVerdicts updates the members whose verdict has changed.
+func (f *fleet) setVerdicts(secret *corev1.Secret, exists bool) {
+	if secret.Labels[probestate.LabelVerdicts] == "" {
+		return
+	}
+	key, verdicts := client.ObjectKeyFromObject(secret), probestate.ParseVerdicts(secret)
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	before := f.verdicts[key]
+	if !exists {
+		// The prober deletes the Secret once the statuses have caught up, which this cache may not
+		// have seen yet. Each member's next update drops its verdict.
+		delete(f.verdicts, key)
+		return
+	}
+	f.verdicts[key] = verdicts
+	for _, p := range slices.Collect(maps.Values(f.awaiting)) {
+		if verdict := verdicts.Of(p); verdict != "" && verdict != before.Of(p) && verdictsKey(p) == key {
+			f.store(p)
+		}
+	}
+}
+
+// withVerdict returns p as it is to be served. The caller holds f.mu.
+func (f *fleet) withVerdict(p *crawl.Proxy) *crawl.Proxy {
+	if !probestate.AwaitsVerdict(p) {
+		delete(f.awaiting, p.UID)
+		return p
+	}
+	f.awaiting[p.UID] = p
+	return f.verdicts[verdictsKey(p)].Apply(p)
+}
+
+func verdictsKey(p *crawl.Proxy) client.ObjectKey {
+	return client.ObjectKey{Namespace: p.Namespace, Name: probestate.VerdictsName(p.Labels[crawl.LabelPool])}
+}

@@ -1,0 +1,90 @@
+package probestate
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+)
+
+const (
+	// LabelVerdicts marks the Secret that holds a pool's Verdicts.
+	LabelVerdicts = "probe.crawl.example.com/verdicts"
+	// Passed is the verdict on a healthy member. Any other is the reason of a failure.
+	Passed = "Healthy"
+
+	// idLength is the part of a UID that identifies a member. 20,000 of them take 260 KB.
+	idLength = 12
+)
+
+// Verdicts are the probe results of a pool's bulk members whose status has none yet. They make
+// a member leasable long before its workflow runs, at one write per pool instead of per member.
+// They are stored in a Secret only because every component already watches labelled Secrets.
+type Verdicts map[string]string
+
+// VerdictsName returns the name of the Secret that holds the Verdicts of a pool.
+func VerdictsName(pool string) string { return pool + ".probe-verdicts" }
+
+// AwaitsVerdict reports whether Verdicts apply to p.
+func AwaitsVerdict(p *crawl.Proxy) bool {
+	if !p.Bulk() || p.Spec.Endpoint == nil {
+		return false
+	}
+	c := p.Status.Condition(crawl.ConditionHealthy)
+	return c == nil || c.Status == metav1.ConditionUnknown
+}
+
+// ParseVerdicts reads a Secret, which may be nil.
+func ParseVerdicts(secret *corev1.Secret) Verdicts {
+	v := Verdicts{}
+	if secret == nil {
+		return v
+	}
+	for verdict, ids := range secret.Data {
+		for id := range strings.FieldsSeq(string(ids)) {
+			v[id] = verdict
+		}
+	}
+	return v
+}
+
+// Data returns the content of the Secret: the members under the key of their verdict.
+func (v Verdicts) Data() map[string][]byte {
+	data := map[string][]byte{}
+	for _, id := range slices.Sorted(maps.Keys(v)) {
+		data[v[id]] = append(data[v[id]], id+"\n"...)
+	}
+	return data
+}
+
+// Of returns the verdict on p, or "".
+func (v Verdicts) Of(p *crawl.Proxy) string { return v[idOf(p)] }
+
+// Set records a verdict on p.
+func (v Verdicts) Set(p *crawl.Proxy, verdict string) { v[idOf(p)] = verdict }
+
+// Apply returns p, or a shallow copy with the status that its workflow is going to write.
+func (v Verdicts) Apply(p *crawl.Proxy) *crawl.Proxy {
+	verdict := v.Of(p)
+	if verdict == "" || !AwaitsVerdict(p) {
+		return p
+	}
+	ahead := *p
+	phase, healthy := crawl.PhaseReady, metav1.Condition{Type: crawl.ConditionHealthy, Status: metav1.ConditionTrue, Reason: verdict}
+	if verdict != Passed {
+		phase, healthy.Status, healthy.Message = crawl.PhaseUnhealthy, metav1.ConditionFalse, "its probes fail with reason "+verdict
+	}
+	ready := healthy
+	if ready.Type = crawl.ConditionReady; verdict == Passed {
+		ready.Reason = string(phase)
+	}
+	ahead.Status.Phase, ahead.Status.Conditions = phase, []metav1.Condition{healthy, ready}
+	ahead.Status.IP, ahead.Status.Port = p.Spec.Endpoint.Host, p.Spec.Endpoint.Port
+	return &ahead
+}
+
+func idOf(p *crawl.Proxy) string { return string(p.UID[max(0, len(p.UID)-idLength):]) }

@@ -1,0 +1,94 @@
+package starter
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"go.temporal.io/sdk/temporal"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/workqueue"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+	"sigs.k8s.io/controller-runtime/pkg/source"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/temporal/wire"
+)
+
+const (
+	// bulkWorkers is how many workflows of bulk members the starter has in progress.
+	bulkWorkers = 4
+	// bulkPriority is Temporal's lowest. Servers without task priorities ignore it.
+	bulkPriority = 5
+	// importGap is the time without a new bulk member after which an import counts as finished.
+	importGap = 3 * time.Second
+	// bulkWait limits each wait of the lane, so that it always makes progress.
+	bulkWait = 10 * time.Second
+	bulkPoll = 25 * time.Millisecond
+)
+
+// bulkLane signals the members of long lists a few at a time, so that Temporal never has a
+// backlog of them. The members are leasable without their workflows.
+type bulkLane struct {
+	signaller *Signaller
+	cache     client.Reader
+	// lastCreated is when a bulk member last appeared, in Unix nanoseconds.
+	lastCreated atomic.Int64
+}
+
+func (b *bulkLane) kind() kind[*crawl.Proxy] {
+	k := proxies(b.signaller)
+	k.name, k.selects, k.workers, k.changed = "BulkProxy", (*crawl.Proxy).Bulk, bulkWorkers, b.changed
+	k.gone = b.gone
+	return k
+}
+
+// imports notes new members, and enqueues nothing.
+func (b *bulkLane) imports(mgr manager.Manager) source.TypedSource[key] {
+	return source.TypedKind(mgr.GetCache(), &crawl.Proxy{}, handler.TypedFuncs[*crawl.Proxy, key]{
+		CreateFunc: func(_ context.Context, e event.TypedCreateEvent[*crawl.Proxy], _ workqueue.TypedRateLimitingInterface[key]) {
+			if e.Object.Bulk() && !e.IsInInitialList {
+				b.lastCreated.Store(realNow().UnixNano())
+			}
+		},
+	})
+}
+
+// changed yields to an import in progress, signals the workflow, and waits for its status.
+func (b *bulkLane) changed(ctx context.Context, k key) error {
+	await(ctx, func() bool { return realNow().Sub(time.Unix(0, b.lastCreated.Load())) > importGap })
+	workflow := ofProxy(k.proxy())
+	workflow.priority = temporal.Priority{PriorityKey: bulkPriority}
+	if err := b.signaller.wake(ctx, workflow, wire.SignalChanged, nil); err != nil {
+		return err
+	}
+	await(ctx, func() bool {
+		var p crawl.Proxy
+		if b.cache.Get(ctx, k.NamespacedName, &p) != nil || p.UID != k.UID || p.Released() {
+			return true
+		}
+		inputs, err := proxyInputs(ctx, b.cache, &p)
+		return err != nil || inputs == p.Status.ObservedInputs
+	})
+	return nil
+}
+
+// gone waits for the workflow of a deleted member to finish.
+func (b *bulkLane) gone(ctx context.Context, k key) error {
+	if err := b.signaller.Gone(ctx, k.proxy()); err != nil {
+		return err
+	}
+	await(ctx, func() bool {
+		running, err := b.signaller.Running(ctx, k.proxy())
+		return err != nil || !running
+	})
+	return nil
+}
+
+// await returns when done does, or after bulkWait.
+func await(ctx context.Context, done func() bool) {
+	_ = wait.PollUntilContextTimeout(ctx, bulkPoll, bulkWait, true, func(context.Context) (bool, error) { return done(), nil })
+}

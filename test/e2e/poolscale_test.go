@@ -1,0 +1,100 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"go.temporal.io/api/workflowservice/v1"
+
+	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/temporal/historytest"
+)
+
+// checkPoolEdit edits every field that must not replace an instance.
+func (s *stack) checkPoolEdit() {
+	const identity = "{.metadata.uid}/{.status.providerID}/{.status.instances[*].incarnation}"
+	before := s.members("demo", identity)
+	s.patchPoolTemplate(`{"maxLeases": 50, "rotating": true, "attributes": {"tier": "a", "region": null}, "healthCheck": {"interval": "20s"}}`)
+	s.awaitPool("demo", "Ready ready=3 updated=3 draining=0")
+	s.kubectl("wait", "proxies", "-l", "crawl.example.com/pool=demo", "--for=jsonpath={.status.observedGeneration}=2", "--timeout=3m")
+	if after := s.members("demo", identity); !slices.Equal(before, after) {
+		s.t.Errorf("the edit changed the instances from %v to %v", before, after)
+	}
+	specs := s.members("demo", "{.spec.maxLeases},{.spec.rotating},{.spec.attributes},{.spec.healthCheck.interval}")
+	if want := `50,true,{"pool":"demo","tier":"a"},20s`; !slices.Equal(specs, []string{want, want, want}) {
+		s.t.Errorf("members have %v, want %s", specs, want)
+	}
+}
+
+// checkPoolBulkImport imports a list that is long enough for its workflows to be deferred.
+func (s *stack) checkPoolBulkImport() {
+	address, list := s.members("demo", "{.status.ip}:{.status.port}")[0], "password:dead:127.0.0.1:1\n"
+	for i := range 33 {
+		list += fmt.Sprintf("password:user-%d:%s\n", i, address)
+	}
+	file := filepath.Join(s.t.TempDir(), "list.txt")
+	if err := os.WriteFile(file, []byte(list), 0o600); err != nil {
+		s.t.Fatal(err)
+	}
+	out := s.fairlead("pool", "import", "bulk", file, "--format=password:user:host:port", "--rotating", "--kubeconfig", s.kubeconfig, "--timeout=3m")
+	if !strings.Contains(out, "33 of 34 proxies are Ready") {
+		s.t.Errorf("want all but the dead entry Ready:\n%s", out)
+	}
+	lease, leased := s.borrow(`{"selector": {"pool": "bulk"}, "waitSeconds": 30}`)
+	if leased.Host != address {
+		s.t.Errorf("leased %s, want %s", leased, address)
+	}
+	s.giveBack(lease)
+	eventually.Sees(s.t, "the workflows catch up, and the verdicts are deleted", poolTimeout, func() (bool, string) {
+		states := slices.Compact(slices.Sorted(slices.Values(s.members("bulk", "{.status.phase},{.spec.rotating}"))))
+		verdicts := s.kubectl("get", "secret/bulk.probe-verdicts", "--ignore-not-found", "-o", "name")
+		return slices.Equal(states, []string{"Ready,true", "Unhealthy,true"}) && verdicts == "", fmt.Sprint(states, verdicts)
+	})
+	s.kubectl("delete", "proxypool/bulk", "secret/bulk-list", "--timeout=3m")
+}
+
+func (s *stack) checkPoolAutoscale() {
+	s.apply("deploy/examples/pool.yaml", "name: demo", "name: auto", "region: local", "region: auto", "maxLeases: 100", "maxLeases: 1",
+		"replicas: 3", "autoscale: {max: 2, idleAfter: 3s}")
+	s.awaitPool("auto", "Ready ready=0 updated=0 draining=0")
+	// The first request does not name the pool, and the second finds it full.
+	var leases []string
+	for _, selector := range []string{`{"region": "auto"}`, `{"pool": "auto"}`} {
+		eventually.Within(s.t, "a lease for "+selector, poolTimeout, func() bool {
+			var lease struct{ LeaseID string }
+			granted := s.call(http.MethodPost, "/v1/leases", `{"selector": `+selector+`, "waitSeconds": 2}`, &lease) == http.StatusCreated
+			if granted {
+				leases = append(leases, lease.LeaseID)
+			}
+			return granted
+		})
+	}
+	s.awaitPool("auto", "Ready ready=2 updated=2 draining=0")
+	for _, lease := range leases {
+		s.giveBack(lease)
+	}
+	s.awaitPool("auto", "Ready ready=0 updated=0 draining=0")
+}
+
+// awaitRun waits for one run of a workflow type whose summaries contain all of parts.
+func (s *stack) awaitRun(workflowType string, parts ...string) {
+	temporal := s.temporal()
+	eventually.Sees(s.t, fmt.Sprintf("one run says %q", parts), poolTimeout, func() (bool, string) {
+		runs, err := temporal.ListWorkflow(s.t.Context(), &workflowservice.ListWorkflowExecutionsRequest{Query: "WorkflowType = '" + workflowType + "'"})
+		var all string
+		for _, run := range runs.GetExecutions() {
+			h, _ := historytest.Read(s.t.Context(), temporal, run.GetExecution().GetWorkflowId(), run.GetExecution().GetRunId())
+			story := strings.Join(historytest.Summaries(h), "\n")
+			if !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(story, part) }) {
+				s.t.Log("summaries of the run:\n" + story)
+				return true, ""
+			}
+			all += story + "\n\n"
+		}
+		return false, fmt.Sprint(all, err)
+	})
+}

@@ -1,0 +1,80 @@
+package worker
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/probestate"
+)
+
+// writeVerdicts stores, for each pool, the results of the bulk members whose status has none.
+func (p *prober) writeVerdicts(ctx context.Context, listed []probed) error {
+	ctx, cancel := context.WithTimeout(ctx, probeWriteTimeout)
+	defer cancel()
+	awaiting := map[client.ObjectKey][]probed{}
+	for _, item := range listed {
+		if m := item.proxy; probestate.AwaitsVerdict(m) {
+			key := client.ObjectKey{Namespace: m.Namespace, Name: probestate.VerdictsName(m.Labels[crawl.LabelPool])}
+			awaiting[key] = append(awaiting[key], item)
+		}
+	}
+	var secrets corev1.SecretList
+	if err := p.Cache.List(ctx, &secrets, client.HasLabels{probestate.LabelVerdicts}); err != nil {
+		return fmt.Errorf("list the verdicts of pools: %w", err)
+	}
+	var errs []error
+	stored := map[client.ObjectKey]*corev1.Secret{}
+	for i := range secrets.Items {
+		secret := &secrets.Items[i]
+		key := client.ObjectKeyFromObject(secret)
+		if stored[key] = secret; awaiting[key] == nil {
+			errs = append(errs, client.IgnoreNotFound(p.Kubernetes.Delete(ctx, secret)))
+		}
+	}
+	for key, members := range awaiting {
+		if verdicts, changed := p.verdicts(members, probestate.ParseVerdicts(stored[key])); changed {
+			errs = append(errs, p.storeVerdicts(ctx, stored[key], members[0].proxy, verdicts))
+		}
+	}
+	return errors.Join(errs...)
+}
+
+// verdicts returns the latest results, and whether one is new. A member whose status has caught
+// up is not worth a write.
+func (p *prober) verdicts(members []probed, stored probestate.Verdicts) (latest probestate.Verdicts, changed bool) {
+	latest = probestate.Verdicts{}
+	for _, m := range members {
+		verdict := stored.Of(m.proxy) // a previous leader's result stands until there is a new one
+		switch t, ok := p.engine.Latest(*m.target); {
+		case ok && t.Healthy:
+			verdict = probestate.Passed
+		case ok:
+			verdict = cmp.Or(verdictReason(t.Verdict), string(crawl.PhaseUnhealthy))
+		}
+		if verdict != "" {
+			latest.Set(m.proxy, verdict)
+			changed = changed || verdict != stored.Of(m.proxy)
+		}
+	}
+	return latest, changed
+}
+
+func (p *prober) storeVerdicts(ctx context.Context, stored *corev1.Secret, member *crawl.Proxy, verdicts probestate.Verdicts) error {
+	if stored != nil {
+		secret := stored.DeepCopy()
+		secret.Data = verdicts.Data()
+		return client.IgnoreNotFound(p.Kubernetes.Patch(ctx, secret, client.MergeFrom(stored)))
+	}
+	pool := member.Labels[crawl.LabelPool]
+	return client.IgnoreAlreadyExists(p.Kubernetes.Create(ctx, &corev1.Secret{Data: verdicts.Data(), ObjectMeta: metav1.ObjectMeta{
+		Namespace: member.Namespace, Name: probestate.VerdictsName(pool), OwnerReferences: member.DeepCopy().OwnerReferences,
+		Labels: map[string]string{probestate.LabelVerdicts: "true", crawl.LabelCloudInit: "true", crawl.LabelPool: pool},
+	}}))
+}

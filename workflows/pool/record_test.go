@@ -1,0 +1,111 @@
+package pool
+
+import (
+	"context"
+	"flag"
+	"os"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"go.temporal.io/sdk/activity"
+	"go.temporal.io/sdk/client"
+	"go.temporal.io/sdk/temporal"
+	"go.temporal.io/sdk/testsuite"
+	"go.temporal.io/sdk/worker"
+	"go.temporal.io/sdk/workflow"
+
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/temporal/historytest"
+	"example.com/fairlead/temporal/wire"
+)
+
+var record = flag.Bool("record", false, "record new histories for the replay test, on a real Temporal server")
+
+func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
+
+var recordings = historytest.Recordings{Dir: "../testdata/pool", Register: func(w worker.WorkflowRegistry) {
+	w.RegisterWorkflowWithOptions(Workflow, workflow.RegisterOptions{Name: wire.WorkflowPool})
+}}
+
+func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
+
+// TestRecord plays a rollout that fails, stalls and drains, and checks what its history says.
+func TestRecord(t *testing.T) {
+	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
+	p := &historytest.Player{T: t, Client: c, Name: "rollout"}
+	plans, failures := make(chan wire.PoolPlan), make(chan string, 100)
+	w := worker.New(c, p.Name, worker.Options{DeadlockDetectionTimeout: time.Minute})
+	recordings.Register(w)
+	registerActivities(w, p, plans, failures)
+	if err := w.Start(); err != nil {
+		t.Fatal(err)
+	}
+	defer w.Stop()
+	step := func(activity, cause string, names ...string) wire.PoolPlan {
+		return wire.PoolPlan{InProgress: true, Steps: []wire.PoolStep{{Activity: activity, Cause: cause, Count: 1, Names: names}}}
+	}
+
+	p.Start(wire.WorkflowPool, Input{Pool: wire.PoolRef{Namespace: "default", Name: "demo", UID: "uid"}})
+	plans <- step(wire.ActivityCreateMembers, "over quota")
+	plans <- step(wire.ActivityCreateMembers, "over quota")
+	plans <- step(wire.ActivityCreateMembers, "create")
+	plans <- wire.PoolPlan{InProgress: true, Reason: "RolloutStalled", Message: "demo-new is Failed"}
+	p.Idle()
+	p.Signal(wire.SignalChanged, nil)
+	plans <- step(wire.ActivityDrainMembers, "drain", "demo-old")
+	plans <- wire.PoolPlan{InProgress: true, Poll: true, Reason: "Ready", Message: "1 of 1"}
+	plans <- step(wire.ActivityDeleteMembers, "delete", "demo-old")
+	plans <- wire.PoolPlan{Reason: "Ready"}
+	p.Idle()
+	p.Signal(wire.SignalChanged, nil)
+	plans <- wire.PoolPlan{Gone: true}
+	p.Ended()
+
+	const plan = "plan default/demo"
+	want := []string{
+		plan, "over quota: 1", plan, "over quota: 1", "retry: exceeded quota", plan, "create: 1", plan, "RolloutStalled: demo-new is Failed",
+		plan, "drain: demo-old", plan, "poll while Ready: 1 of 1", plan, "delete: demo-old", plan,
+	}
+	if diff := cmp.Diff(want, p.Summaries()[0]); diff != "" {
+		t.Errorf("summaries of the first run (-want +got):\n%s", diff)
+	}
+	if got := []string{<-failures, <-failures, <-failures, <-failures}; !cmp.Equal(got, []string{"", "exceeded quota", "exceeded quota", ""}) {
+		t.Errorf("failures passed to the plans: %q", got)
+	}
+	p.Keep(recordings, Version, *record)
+}
+
+// registerActivities answers each plan from plans, and interrupts each poll with a signal.
+func registerActivities(w worker.Worker, p *historytest.Player, plans <-chan wire.PoolPlan, failures chan<- string) {
+	w.RegisterActivityWithOptions(func(_ context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
+		if req.Known != "" {
+			p.Signal(wire.SignalChanged, nil)
+			return wire.PoolPlan{}, temporal.NewApplicationErrorWithOptions("not yet", wire.FailureNotYet, temporal.ApplicationErrorOptions{NextRetryDelay: time.Hour})
+		}
+		failures <- req.Failure
+		return <-plans, nil
+	}, activity.RegisterOptions{Name: wire.ActivityPlanPool})
+	for _, name := range []string{wire.ActivityCreateMembers, wire.ActivityDrainMembers, wire.ActivityDeleteMembers} {
+		w.RegisterActivityWithOptions(func(_ context.Context, req wire.PoolStepRequest) (wire.PoolStepResult, error) {
+			if req.Step.Cause == "over quota" {
+				return wire.PoolStepResult{}, temporal.NewNonRetryableApplicationError("exceeded quota", wire.FailureTransient, nil)
+			}
+			return wire.PoolStepResult{Count: 1, Names: req.Step.Names}, nil
+		}, activity.RegisterOptions{Name: name})
+	}
+}
+
+func TestPlanHasAHeartbeatTimeout(t *testing.T) {
+	env := new(testsuite.WorkflowTestSuite).NewTestWorkflowEnvironment()
+	var timeout time.Duration
+	env.RegisterActivityWithOptions(func(ctx context.Context, _ wire.PoolPlanRequest) (wire.PoolPlan, error) {
+		timeout = activity.GetInfo(ctx).HeartbeatTimeout
+		return wire.PoolPlan{Gone: true}, nil
+	}, activity.RegisterOptions{Name: wire.ActivityPlanPool})
+	env.SetWorkerOptions(worker.Options{DeadlockDetectionTimeout: time.Minute})
+	env.ExecuteWorkflow(Workflow, Input{})
+	if err := env.GetWorkflowError(); err != nil || timeout != 10*time.Second {
+		t.Errorf("heartbeat timeout %s (%v), want 10s", timeout, err)
+	}
+}
