@@ -2,6 +2,7 @@ package worker
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/url"
@@ -203,7 +204,7 @@ func (p *prober) syncOverrides(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case listed := <-p.listed:
-			if err := p.writeOverrides(ctx, listed); err != nil && ctx.Err() == nil {
+			if err := errors.Join(p.writeVerdicts(ctx, listed), p.writeOverrides(ctx, listed)); err != nil && ctx.Err() == nil {
 				p.patchWarning.Do(func() { p.Log.Warn("cannot pass probe results to the API; retrying", "error", err) })
 			}
 		}
