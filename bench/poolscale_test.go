@@ -24,8 +24,8 @@ import (
 )
 
 var (
-	bulkSize   = flag.Int("bulk", 5000, "how many proxies BenchmarkPoolImport5000 imports")
-	bulkLogins = flag.Bool("bulk-logins", true, "whether each of them has a login")
+	listLength = flag.Int("list-length", 5000, "how many proxies BenchmarkPoolImport5000 imports")
+	listLogins = flag.Bool("list-logins", true, "whether each of them has a login")
 )
 
 const (
@@ -52,9 +52,9 @@ func BenchmarkPoolImport5000(b *testing.B) {
 		start := time.Now()
 		w.importList("vendor", list, "--timeout=0")
 		var during sync.WaitGroup
-		w.awaitLeasable(api, *bulkSize/3)
+		w.awaitLeasable(api, *listLength/3)
 		during.Go(func() { f.timeOthers("import") })
-		w.awaitLeasable(api, *bulkSize)
+		w.awaitLeasable(api, *listLength)
 		took := time.Since(start)
 		during.Wait()
 		w.awaitCatchUp()
@@ -78,13 +78,13 @@ func (w *world) writeBare(upstream string) time.Duration {
 	var writers errgroup.Group
 	writers.SetLimit(bareWriters)
 	start := time.Now()
-	for i := range *bulkSize {
+	for i := range *listLength {
 		writers.Go(func() error {
 			meta := metav1.ObjectMeta{Namespace: namespace, Name: numbered("bare", i), Labels: map[string]string{crawl.LabelPool: "bare"}}
 			p := &crawl.Proxy{ObjectMeta: *meta.DeepCopy(), Spec: crawl.ProxySpec{
 				Mode: crawl.ModeExternal, Endpoint: &crawl.Endpoint{Host: host}, Attributes: map[string]string{crawl.AttributePool: "bare"},
 			}}
-			if *bulkLogins {
+			if *listLogins {
 				p.Spec.AuthSecretRef = &crawl.LocalSecretRef{Name: meta.Name}
 				if err := w.client.Create(w.ctx, &corev1.Secret{ObjectMeta: meta, StringData: map[string]string{"username": meta.Name, "password": "password"}}); err != nil {
 					return err
@@ -101,8 +101,8 @@ func (w *world) writeBare(upstream string) time.Duration {
 func (w *world) bulkList(upstream string) (list []string) {
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 	w.tb.Cleanup(func() { _ = server.Close() })
-	for i := range *bulkSize {
-		if *bulkLogins {
+	for i := range *listLength {
+		if *listLogins {
 			list = append(list, fmt.Sprintf("%s:user-%d:password", upstream, i))
 			continue
 		}
@@ -144,7 +144,7 @@ func (w *world) awaitCatchUp() {
 	watch, err := localtest.Client(w.tb, w.rest).Watch(w.ctx, &crawl.ProxyList{}, client.InNamespace(w.namespace), client.HasLabels{crawl.LabelBulk})
 	w.must("watch the members", err)
 	defer watch.Stop()
-	for ready := map[string]bool{}; len(ready) < min(*bulkSize, 150); {
+	for ready := map[string]bool{}; len(ready) < min(*listLength, 150); {
 		p, ok := (<-watch.ResultChan()).Object.(*crawl.Proxy)
 		if !ok {
 			w.tb.Fatal("the watch on the members has ended")
