@@ -47,28 +47,33 @@ type Request struct {
 	Strategy Strategy
 	// Schemes limits the proxy to some of "http", "https" and "socks5". Empty allows all.
 	Schemes []string
+	// AnyOf names attributes that must have one of the listed values, and NoneOf attributes that
+	// must not. Both ignore letter case.
+	AnyOf, NoneOf map[string][]string
 }
 
 // Strategy selects among matching proxies. The zero value prefers the fewest leases, then the
 // lowest latency.
 type Strategy string
 
-// Rotate prefers the least recently leased proxy.
+// Rotate takes the proxies in turn for each target.
 const Rotate Strategy = "rotate"
 
 // wireRequest is the JSON form of a Request.
 type wireRequest struct {
-	Selector    map[string]string `json:"selector,omitempty"`
-	Target      string            `json:"target,omitempty"`
-	TTLSeconds  int64             `json:"ttlSeconds,omitempty"`
-	Exclusive   bool              `json:"exclusive,omitempty"`
-	Session     string            `json:"session,omitempty"`
-	WaitSeconds int64             `json:"waitSeconds,omitempty"`
-	Priority    int               `json:"priority,omitempty"`
-	Count       int               `json:"count,omitempty"`
-	AtLeast     int               `json:"atLeast,omitempty"`
-	Strategy    Strategy          `json:"strategy,omitempty"`
-	Schemes     []string          `json:"schemes,omitempty"`
+	Selector    map[string]string   `json:"selector,omitempty"`
+	Target      string              `json:"target,omitempty"`
+	TTLSeconds  int64               `json:"ttlSeconds,omitempty"`
+	Exclusive   bool                `json:"exclusive,omitempty"`
+	Session     string              `json:"session,omitempty"`
+	WaitSeconds int64               `json:"waitSeconds,omitempty"`
+	Priority    int                 `json:"priority,omitempty"`
+	Count       int                 `json:"count,omitempty"`
+	AtLeast     int                 `json:"atLeast,omitempty"`
+	Strategy    Strategy            `json:"strategy,omitempty"`
+	Schemes     []string            `json:"schemes,omitempty"`
+	AnyOf       map[string][]string `json:"anyOf,omitempty"`
+	NoneOf      map[string][]string `json:"noneOf,omitempty"`
 }
 
 // Acquire leases a proxy. The lease renews itself until it is closed or lost; see Lease.Done. If
@@ -103,7 +108,7 @@ func (r Request) wire() wireRequest {
 	return wireRequest{
 		Selector: r.Selector, Target: r.Target, TTLSeconds: seconds(r.TTL), Exclusive: r.Exclusive,
 		Session: r.Session, WaitSeconds: seconds(r.Wait / parts), Priority: r.Priority,
-		Strategy: r.Strategy, Schemes: r.Schemes,
+		Strategy: r.Strategy, Schemes: r.Schemes, AnyOf: r.AnyOf, NoneOf: r.NoneOf,
 	}
 }
 

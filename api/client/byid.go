@@ -88,12 +88,25 @@ func (c *Client) renew(ctx context.Context, id string, k call) (Renewal, time.Ti
 
 // Report submits a result for an active or recently expired lease.
 func (c *Client) Report(ctx context.Context, id string, report Report) error {
-	body := wireReport{Result: report.Result, Target: report.Target, RetryAfterSeconds: seconds(min(report.RetryAfter, maxRetryAfter))}
-	_, err := c.do(ctx, call{method: http.MethodPost, path: leasePath(id) + "/report", body: body})
+	_, err := c.do(ctx, call{method: http.MethodPost, path: leasePath(id) + "/report", body: report.wire()})
 	if err != nil {
 		return fmt.Errorf("report %s on lease %s: %w", report.Result, id, err)
 	}
 	return nil
+}
+
+// ReportSession submits a result for the proxy that a session of this token uses. The default
+// target is that of the session's latest lease.
+func (c *Client) ReportSession(ctx context.Context, session string, report Report) error {
+	_, err := c.do(ctx, call{method: http.MethodPost, path: "/v1/sessions/" + url.PathEscape(session) + "/report", body: report.wire()})
+	if err != nil {
+		return fmt.Errorf("report %s on session %s: %w", report.Result, session, err)
+	}
+	return nil
+}
+
+func (r Report) wire() wireReport {
+	return wireReport{Result: r.Result, Target: r.Target, RetryAfterSeconds: seconds(min(r.RetryAfter, maxRetryAfter))}
 }
 
 // Release releases a lease. An expired or unknown lease is not an error.

@@ -1,6 +1,7 @@
 package lease
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,9 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	}
 	w := newWaiter(&req, now)
 	e.try(w, now)
+	if !w.done && req.Wait == 0 && !req.Reservation && e.reclaimable(w) {
+		req.Wait, req.Quota.Waiting = reclaimWait, 0
+	}
 	if !w.done && req.Wait > 0 {
 		e.enqueue(w, now)
 	}
@@ -109,13 +113,13 @@ func (e *Engine) trySession(w *waiter, c *client, now moment) {
 	}
 }
 
-// grant lends proxies, each of which has room, and wakes w.
+// grant leases proxies, each of which has capacity, and wakes w.
 func (e *Engine) grant(w *waiter, proxies []*proxy, now moment) {
 	var records []*record
 	w.grant.Leases = make([]Lease, len(proxies))
 	for i, p := range proxies {
 		r := e.lend(p, w.req, now)
-		e.bind(p, r)
+		w.moved = cmp.Or(e.bind(p, r), w.moved)
 		w.grant.Leases[i] = r.lease(r.ttl, r.grantedAt.Add(r.ttl))
 		if w.req.Key != "" {
 			records = append(records, r)

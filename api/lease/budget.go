@@ -31,6 +31,7 @@ func (e *Engine) SetBudgets(budgets []Budget) {
 		return
 	}
 	now := e.settle()
+	e.feed.reset()
 	kept := map[string]bool{}
 	for _, b := range budgets {
 		kept[b.Target] = true

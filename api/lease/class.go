@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/tidwall/btree"
+
+	"example.com/fairlead/internal/pkg/selector"
 )
 
 const (
@@ -36,8 +38,8 @@ type class struct {
 	suspended int
 	// free has those that can be lent, but for their cooldowns.
 	free *btree.BTreeG[slot]
-	// byTurn indexes the same proxies for StrategyRotate; nil until first used.
-	byTurn *btree.BTreeG[slot]
+	// byTurn and byName index the same proxies for StrategyRotate; nil until first used.
+	byTurn, byName *btree.BTreeG[slot]
 	// waiting requests of the selector; only a class without a target has any.
 	waiting *line
 }
@@ -78,15 +80,20 @@ func (c *class) tally(p *proxy, n int) {
 		c.full += n
 	case c.own && p.rests(c.target):
 		c.resting += n
-	case n > 0:
-		c.free.Set(slotOf(p))
-		if c.byTurn != nil {
-			c.byTurn.Set(slotOf(p))
-		}
 	default:
-		c.free.Delete(slotOf(p))
-		if c.byTurn != nil {
-			c.byTurn.Delete(slotOf(p))
+		c.setFree(slotOf(p), n > 0)
+	}
+}
+
+// setFree adds s to every index of free proxies, or removes it.
+func (c *class) setFree(s slot, free bool) {
+	for _, index := range [...]*btree.BTreeG[slot]{c.free, c.byTurn, c.byName} {
+		switch {
+		case index == nil:
+		case free:
+			index.Set(s)
+		default:
+			index.Delete(s)
 		}
 	}
 }
@@ -134,18 +141,14 @@ func (e *Engine) class(selector map[string]string, own bool, target string) *cla
 	return c
 }
 
-// matching goes through the proxies that a selector matches.
+// matching iterates over the proxies that a selector matches.
 func (f *fleet) matching(selector map[string]string) func(yield func(*proxy) bool) {
 	return func(yield func(*proxy) bool) {
-		if len(selector) == 0 || len(selector) == 1 && selector[schemesKey] != "" {
-			for _, p := range f.proxies {
-				if p.matches(selector) && !yield(p) {
-					return
-				}
-			}
-			return
+		candidates := maps.Values(f.proxies)
+		if few, ok := f.rarest(selector); ok {
+			candidates = maps.Keys(few)
 		}
-		for p := range f.rarest(selector) {
+		for p := range candidates {
 			if p.matches(selector) && !yield(p) {
 				return
 			}
@@ -153,17 +156,16 @@ func (f *fleet) matching(selector map[string]string) func(yield func(*proxy) boo
 	}
 }
 
-// rarest are the proxies with that attribute of the selector that the fewest have.
-func (f *fleet) rarest(selector map[string]string) map[*proxy]struct{} {
-	var few map[*proxy]struct{}
-	begun := false
-	for k, v := range selector {
+// rarest returns the proxies that have the selector's least common attribute. It fails if the
+// index covers no entry of the selector.
+func (f *fleet) rarest(s map[string]string) (few map[*proxy]struct{}, ok bool) {
+	for k, v := range s {
 		have := f.byAttribute[attribute{k, v}]
-		if k != schemesKey && (!begun || len(have) < len(few)) {
-			few, begun = have, true
+		if selector.Exact(k) && f.placeholders[k] == 0 && (!ok || len(have) < len(few)) {
+			few, ok = have, true
 		}
 	}
-	return few
+	return few, ok
 }
 
 // dropOne forgets the class that was not used for longest, of those that nobody waits in.

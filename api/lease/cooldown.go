@@ -151,18 +151,20 @@ func (e *Engine) restUntil(p *proxy, c *cooldown, until, now moment) {
 		e.setResting(c, true)
 	})
 	t.began(c)
+	e.feed.note(p)
 	e.set(&c.alarm, until)
 	e.change(c.change())
 	e.unreserve(p, now)
 	e.rebind(p, func(target string) bool { return target == c.target || c.target == AllTargets }, now)
 }
 
-// setResting is called where p is touched.
+// setResting must be called inside Engine.touch.
 func (e *Engine) setResting(c *cooldown, resting bool) {
 	if c.resting == resting {
 		return
 	}
 	c.resting = resting
+	e.feed.note(c.proxy)
 	if c.proxy.lendable() {
 		e.target(c.target).rests(c.proxy, resting)
 	}
@@ -192,6 +194,7 @@ func (e *Engine) clear(p *proxy, c *cooldown) {
 func (e *Engine) forgetCooldown(c *cooldown) {
 	delete(c.proxy.cooldowns, c.target)
 	e.unset(&c.alarm)
+	e.feed.note(c.proxy)
 	t := e.target(c.target)
 	t.ended(c)
 	e.change(Change{Kind: kindCooldown, Key: cooldownKey(c.proxy.UID, c.target)})

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"k8s.io/utils/clock"
+
+	"example.com/fairlead/internal/pkg/recent"
 )
 
 // Defaults of Options.
@@ -92,6 +94,12 @@ type Engine struct {
 
 	queue   queue
 	notices notices
+
+	// rotations holds the name at which each target continues with StrategyRotate.
+	rotations recent.Map[rotationKey, string]
+	// reserved counts the gateways' leases on each proxy that has any.
+	reserved map[*proxy]int
+	feed     feed
 }
 
 // Open returns an Engine that goes on where the journal ends. It grants nothing before
@@ -102,8 +110,9 @@ func Open(ctx context.Context, j Journal, o Options) (*Engine, error) {
 		ended: make(chan struct{}), wake: make(chan struct{}, 1), dirty: make(chan struct{}, 1),
 		open: newGroup(), fleet: newFleet(),
 		leases: map[string]*record{}, clients: map[string]*client{}, sessions: map[sessionID]*session{}, targets: map[string]*target{},
-		notices: newNotices(),
+		notices: newNotices(), rotations: recent.Map[rotationKey, string]{Limit: maxRotations}, reserved: map[*proxy]int{},
 	}
+	e.feed.reset()
 	if err := e.load(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("load the leases: %w", err), j.Close())
 	}

@@ -20,6 +20,8 @@ var (
 var (
 	// ErrUnknownProxy: the fleet has no such proxy.
 	ErrUnknownProxy = errors.New("unknown proxy")
+	// ErrUnknownSession means that the client has no session with that name.
+	ErrUnknownSession = errors.New("unknown session")
 	// ErrKeyReused: the key was used for another request.
 	ErrKeyReused = errors.New("the key was used for another request")
 	// ErrKeyInUse: a request with the same key waits.

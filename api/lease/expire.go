@@ -9,11 +9,15 @@ func (e *Engine) Expire(_ context.Context, id string, may Holder) error {
 	if err != nil {
 		return err
 	}
+	e.expire(id, may, now)
+	return e.finish()
+}
+
+func (e *Engine) expire(id string, may Holder, now moment) {
 	if r, err := e.held(id, may); err == nil && r.ended == nil {
 		r.expires = now
 		r.ring(e, now)
 	}
-	return e.finish()
 }
 
 // Budgeted reports whether grants for target count against a budget.

@@ -3,6 +3,8 @@ package lease
 import (
 	"slices"
 	"strings"
+
+	"example.com/fairlead/internal/pkg/selector"
 )
 
 // fleet is the proxies, and the classes by which they are found.
@@ -10,7 +12,9 @@ type fleet struct {
 	proxies map[string]*proxy
 	// byAttribute finds those that have an attribute.
 	byAttribute map[attribute]map[*proxy]struct{}
-	classes     map[string]*class
+	// placeholders counts the proxies that accept any value of an attribute.
+	placeholders map[string]int
+	classes      map[string]*class
 	// waited counts the classes that somebody waits in.
 	waited int
 	// uses counts the uses of classes, so that the one that was not used for longest can go.
@@ -26,6 +30,7 @@ type attribute struct{ name, value string }
 func newFleet() fleet {
 	return fleet{
 		proxies: map[string]*proxy{}, byAttribute: map[attribute]map[*proxy]struct{}{}, classes: map[string]*class{},
+		placeholders: map[string]int{},
 	}
 }
 
@@ -75,13 +80,13 @@ func (c Candidate) sameAddress(o Candidate) bool {
 	return c.Host == o.Host && c.Port == o.Port && c.Scheme == o.Scheme
 }
 
-func (c Candidate) matches(selector map[string]string) bool {
-	for k, v := range selector {
+func (c Candidate) matches(s map[string]string) bool {
+	for k, v := range s {
 		if k == schemesKey {
 			if !slices.Contains(strings.Split(v, ","), c.Scheme) {
 				return false
 			}
-		} else if have, ok := c.Attributes[k]; !ok || have != v {
+		} else if !selector.MatchesEntry(k, v, c.Attributes, c.Placeholders) {
 			return false
 		}
 	}
@@ -97,6 +102,9 @@ func newProxy(c Candidate) *proxy {
 // add makes p, which is new or has other attributes, a member of its classes.
 func (f *fleet) add(p *proxy) {
 	f.proxies[p.UID] = p
+	for _, name := range p.Placeholders {
+		f.placeholders[name]++
+	}
 	for k, v := range p.Attributes {
 		a := attribute{k, v}
 		if f.byAttribute[a] == nil {
@@ -114,6 +122,9 @@ func (f *fleet) add(p *proxy) {
 // remove takes p, which counts nowhere, out of everything.
 func (f *fleet) remove(p *proxy) {
 	delete(f.proxies, p.UID)
+	for _, name := range p.Placeholders {
+		f.placeholders[name]--
+	}
 	for k, v := range p.Attributes {
 		a := attribute{k, v}
 		delete(f.byAttribute[a], p)
@@ -146,6 +157,7 @@ func (e *Engine) tallyLendable(p *proxy) {
 		n = 1
 	}
 	e.fleet.lendable += n
+	e.feed.note(p)
 	for name, c := range p.cooldowns {
 		if c.resting {
 			e.target(name).rests(p, n > 0)

@@ -36,6 +36,10 @@ type Candidate struct {
 	Draining      bool
 	LatencyMillis int64
 	Bans          BanLimit
+	// Rotating proxies have another exit address for each connection, so reports cause no cooldown.
+	Rotating bool
+	// Placeholders are the attribute names for which the proxy's login accepts any value.
+	Placeholders []string
 }
 
 // Quota bounds what one client may have at a time; 0 is no bound.
@@ -76,13 +80,20 @@ type Request struct {
 	Strategy Strategy
 	// Schemes, if not empty, lists the proxy schemes that the client can use.
 	Schemes []string
+	// Reservation marks a gateway's lease, which it reuses for other targets and releases on demand.
+	Reservation bool
+	// From is the Key of the preferred proxy. The following ones are tried in name order.
+	From string
+	// Exclude lists the UIDs of proxies to skip. It is not supported with Session or Wait.
+	Exclude []string
 }
 
 // Strategy selects among matching proxies. The zero value prefers the fewest leases, then the
 // lowest latency, then the first name.
 type Strategy string
 
-// StrategyRotate prefers the least recently leased proxy.
+// StrategyRotate takes the proxies in turn for each target. Without a target, it prefers the least
+// recently leased proxy.
 const StrategyRotate Strategy = "rotate"
 
 // AllTargets is the target of a cooldown that applies to every request. Only Engine.Rest and
@@ -118,6 +129,8 @@ type Lease struct {
 	Client  string
 	Target  string
 	Session string
+	// Exit numbers the exit addresses that the session has had on a rotating proxy.
+	Exit int
 	// Exclusive: the proxy has no other lease.
 	Exclusive bool
 	// Trial is the one lease that finds out whether a ban is over.

@@ -47,6 +47,7 @@ func (e *Engine) enqueue(w *waiter, now moment) {
 	c.waiting++
 	c.claimed += w.count
 	e.queue.waiting++
+	e.demandChanged()
 	e.set(&w.alarm, until)
 	e.stand(w)
 	if w.count > 1 {
@@ -91,6 +92,7 @@ func (e *Engine) dequeue(w *waiter) {
 	c.waiting--
 	c.claimed -= w.count
 	e.queue.waiting--
+	e.demandChanged()
 	e.unset(&w.alarm)
 	e.leaveLine(w)
 	if k := c.keys[w.req.Key]; w.req.Key != "" && k != nil && k.waiting > 0 {

@@ -13,6 +13,13 @@ import (
 // rejects control characters in attribute names, so the key cannot collide with one.
 const schemesKey = "\x00schemes"
 
+// maxRotations bounds the rotations that are remembered. A forgotten one restarts with the least
+// recently leased proxy.
+const maxRotations = 1 << 14
+
+// rotationKey identifies the rotation of one target through the proxies of one selector.
+type rotationKey struct{ class, target string }
+
 func withSchemes(selector map[string]string, schemes []string) map[string]string {
 	if len(schemes) == 0 {
 		return selector
@@ -25,45 +32,77 @@ func withSchemes(selector map[string]string, schemes []string) map[string]string
 // pick returns the proxy to grant to w, or nil. When many proxies are cooling down for the
 // target, it switches to a class that excludes them.
 func (e *Engine) pick(w *waiter) *proxy {
+	perTarget := w.req.Strategy == StrategyRotate && w.req.Target != "" && w.req.From == ""
+	key := rotationKey{w.class.key, w.req.Target}
+	if w.from = w.req.From; perTarget {
+		w.from, _ = e.rotations.Get(key)
+	}
 	best, skipped := w.class.pick(w, maxSkips)
 	if best == nil && skipped >= maxSkips {
 		best, _ = e.class(w.class.selector, true, w.req.Target).pick(w, 1)
+	}
+	if best != nil && perTarget {
+		e.rotations.Set(key, best.Key+"\x00") // the least string after the name
 	}
 	return best
 }
 
 // pick gives up after skipping limit proxies that are cooling down for the target.
 func (c *class) pick(w *waiter, limit int) (best *proxy, skipped int) {
-	order, rotate := c.free, w.req.Strategy == StrategyRotate
-	if rotate {
-		order = c.rotation()
-	}
-	order.Scan(func(s slot) bool {
+	rotate := w.req.Strategy == StrategyRotate
+	visit := func(s slot) bool {
 		switch {
 		case w.req.Exclusive && s.load > 0:
 			return rotate // in the default order, no idle proxy follows a busy one
 		case s.proxy.rests(w.req.Target):
 			skipped++
 			return skipped < limit
-		case w.client.avoids(s.proxy):
+		case w.client.avoids(s.proxy), slices.Contains(w.req.Exclude, s.proxy.UID):
 			return true
 		}
 		best = s.proxy
 		return false
-	})
+	}
+	switch {
+	case w.from != "":
+		c.scanFrom(w.from, visit)
+	case rotate:
+		c.rotation().Scan(visit)
+	default:
+		c.free.Scan(visit)
+	}
 	return best, skipped
 }
 
-// rotation returns the free proxies, least recently leased first. The index is built on first
-// use, so that classes without rotating requests do not pay for it.
+// scanFrom visits the free proxies in name order, starting at a name and wrapping around.
+func (c *class) scanFrom(name string, visit func(slot) bool) {
+	if c.byName == nil {
+		c.byName = c.index(nameFirst)
+	}
+	more := true
+	c.byName.Ascend(slot{proxy: &proxy{Candidate: Candidate{Key: name}}}, func(s slot) bool {
+		more = visit(s)
+		return more
+	})
+	c.byName.Scan(func(s slot) bool { return more && s.proxy.Key < name && visit(s) })
+}
+
+// rotation returns the free proxies, least recently leased first.
 func (c *class) rotation() *btree.BTreeG[slot] {
 	if c.byTurn == nil {
-		c.byTurn = btree.NewBTreeGOptions(leastRecent, btree.Options{NoLocks: true})
-		for _, s := range c.free.Items() {
-			c.byTurn.Set(s)
-		}
+		c.byTurn = c.index(leastRecent)
 	}
 	return c.byTurn
+}
+
+// index orders the free proxies. Indexes are built on first use, so that classes without
+// rotating requests do not pay for them.
+func (c *class) index(less func(a, b slot) bool) *btree.BTreeG[slot] {
+	index := btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
+	for _, s := range c.free.Items() {
+		index.Set(s)
+	}
+	return index
 }
 
 func leastRecent(a, b slot) bool {
@@ -72,6 +111,8 @@ func leastRecent(a, b slot) bool {
 	}
 	return first(a, b)
 }
+
+func nameFirst(a, b slot) bool { return first(slot{proxy: a.proxy}, slot{proxy: b.proxy}) }
 
 // takeTurn moves p to the end of the rotation. Call it only inside Engine.touch.
 func (f *fleet) takeTurn(p *proxy) {

@@ -104,7 +104,8 @@ func (e *Engine) put(c Candidate, now moment) {
 		p.Candidate, p.lent = c, nil
 		e.fleet.add(p)
 	})
-	if !p.lendable() || c.MaxLeases < was.MaxLeases || !maps.Equal(was.Attributes, c.Attributes) {
+	e.feed.note(p)
+	if !p.lendable() || c.restricts(was) {
 		e.reconsider(p, now)
 	}
 	if p.Draining != was.Draining || p.Bans != was.Bans {
@@ -112,6 +113,11 @@ func (e *Engine) put(c Candidate, now moment) {
 		e.noticeIfBanned(p, now)
 	}
 	e.offer(p, now)
+}
+
+// restricts reports whether a request that fitted the proxy as it was may no longer fit.
+func (c Candidate) restricts(was Candidate) bool {
+	return c.MaxLeases < was.MaxLeases || !maps.Equal(was.Attributes, c.Attributes) || !slices.Equal(was.Placeholders, c.Placeholders)
 }
 
 // reconsider lets go what counted on p as it was.
@@ -135,6 +141,7 @@ func (e *Engine) leave(p *proxy, now moment) {
 	e.trust(p)
 	e.touch(p, func() { e.fleet.remove(p) })
 	e.notices.forget(p.UID)
+	e.feed.note(p)
 	e.reconsider(p, now)
 }
 

@@ -23,6 +23,9 @@ type record struct {
 	session   string
 	exclusive bool
 	trial     bool
+	// reservation and exit are Request.Reservation and Lease.Exit. They are not journaled.
+	reservation bool
+	exit        int
 	// proxy as it was when it was lent.
 	proxy     *lent
 	ttl       time.Duration
@@ -60,15 +63,15 @@ func (e *Engine) tell(r *record) Lease { return r.lease(r.ttl, e.wall(r.expires)
 // lease is what is told of r; the arguments are what changes while it is active.
 func (r *record) lease(ttl time.Duration, expiresAt time.Time) Lease {
 	return Lease{
-		ID: r.id, Client: r.client, Target: r.target, Session: r.session, Exclusive: r.exclusive, Trial: r.trial,
+		ID: r.id, Client: r.client, Target: r.target, Session: sessionName(r.session), Exit: r.exit, Exclusive: r.exclusive, Trial: r.trial,
 		Proxy: r.proxy.Candidate, TTL: ttl, GrantedAt: r.grantedAt, ExpiresAt: expiresAt,
 	}
 }
 
-// lend makes a lease of p, which has room for it.
+// lend creates a lease on p, which has capacity for it.
 func (e *Engine) lend(p *proxy, req *Request, now moment) *record {
 	r := &record{
-		id: e.NewID(), client: req.Client, target: req.Target, session: req.Session, exclusive: req.Exclusive,
+		id: e.NewID(), client: req.Client, target: req.Target, session: e.bindingName(req.Client, req.Session, req.Target, p), exclusive: req.Exclusive,
 		proxy: p.asLent(), ttl: req.TTL, granted: now, grantedAt: e.Clock.Now(), expires: now + req.TTL, key: req.Key,
 	}
 	r.alarm.rings = r
@@ -78,6 +81,9 @@ func (e *Engine) lend(p *proxy, req *Request, now moment) *record {
 		p.exclusive = r.exclusive
 		e.beginTrial(p, r)
 	})
+	if req.Reservation {
+		e.markReservation(r)
+	}
 	e.leases[r.id] = r
 	e.active++
 	c := e.client(r.client)
@@ -116,7 +122,7 @@ func (e *Engine) end(r *record, why error, now moment) {
 	}
 }
 
-// over takes r, which is active, from all that counts it.
+// over removes the active lease r from every count.
 func (e *Engine) over(r *record, now moment) {
 	e.active--
 	e.client(r.client).active--
@@ -128,6 +134,9 @@ func (e *Engine) over(r *record, now moment) {
 			}
 			e.endTrial(p, r)
 		})
+		if r.reservation {
+			e.unmarkReservation(p)
+		}
 		e.noticeIfDrained(p)
 	}
 	e.sessionLeaseOver(r, now)

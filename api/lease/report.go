@@ -5,10 +5,9 @@ import (
 	"slices"
 )
 
-// Report takes in what the client of a lease has seen, for the report's target, else the
-// lease's, else for leases without a target. A lease that ended lately may still be
-// reported on; when its proxy is gone, so is what the report would rest. Of a proxy's cooldowns
-// beyond 1,000, those nearest to their ends go, bans that still rest last.
+// Report records the result of using a lease, for the report's target, else the lease's, else for
+// leases without a target. A recently expired lease still accepts reports. A report has no effect
+// if the proxy is gone, and causes no cooldown if the proxy is rotating.
 func (e *Engine) Report(_ context.Context, id string, may Holder, rep Report) error {
 	now, err := e.begin()
 	if err != nil {
@@ -29,36 +28,51 @@ func (e *Engine) report(id string, may Holder, rep Report, now moment) error {
 	if rep.Target == "" {
 		rep.Target = r.target
 	}
-	first := rep.Result != ResultOK && rep.Result != ResultUnreachable && !slices.Contains(r.reported, rep.Target)
-	if first && len(r.reported) == maxTargets {
-		return ErrTooManyTargets
+	first, err := e.noteTarget(r, rep)
+	if p := e.fleet.proxies[r.proxy.UID]; err == nil && p != nil && p.sameAddress(r.proxy.Candidate) {
+		e.reportOn(p, r, rep, first || r.reservation && !p.banned(rep.Target), now)
 	}
-	if first {
-		r.reported = append(r.reported, rep.Target)
-		e.change(r.change())
-	}
-	if p := e.fleet.proxies[r.proxy.UID]; p != nil && p.sameAddress(r.proxy.Candidate) {
-		e.reportOn(p, r, rep, first, now)
-	}
-	return nil
+	return err
 }
 
-// reportOn takes in a report; first is set for the first bad one of a lease on a target.
+// noteTarget reports whether rep is the first negative report of r on its target. A reservation
+// serves any number of targets, so they are not recorded.
+func (e *Engine) noteTarget(r *record, rep Report) (first bool, err error) {
+	switch {
+	case r.reservation, rep.Result == ResultOK, rep.Result == ResultUnreachable, slices.Contains(r.reported, rep.Target):
+		return false, nil
+	case len(r.reported) == maxTargets:
+		return false, ErrTooManyTargets
+	}
+	r.reported = append(r.reported, rep.Target)
+	e.change(r.change())
+	return true, nil
+}
+
+// reportOn applies a report. A ban counts toward the proxy's BanLimit only if first is true.
 func (e *Engine) reportOn(p *proxy, r *record, rep Report, first bool, now moment) {
-	switch rep.Result {
-	case ResultOK:
+	switch {
+	case rep.Result == ResultOK:
 		e.passed(p, r, rep.Target, now)
-	case ResultRateLimited:
+	case rep.Result == ResultUnreachable:
+		e.sideline(p, e.client(r.client), now)
+	case p.Rotating:
+		e.nextExit(p, r, rep.Target, now)
+	case rep.Result == ResultRateLimited:
 		if rep.RetryAfter <= 0 {
 			rep.RetryAfter = limitedFor
 		}
 		e.rest(p, rep.Target, rep.RetryAfter, now)
-	case ResultUnreachable:
-		e.sideline(p, e.client(r.client), now)
-	case ResultBanned:
+	case rep.Result == ResultBanned:
 		if first {
 			e.countBan(p, now)
 		}
 		e.ban(p, r, rep.Target, now)
 	}
+}
+
+// banned reports whether p is serving a ban for target whose time is not over.
+func (p *proxy) banned(target string) bool {
+	c := p.cooldowns[target]
+	return c != nil && c.strikes > 0 && c.ends > 0
 }

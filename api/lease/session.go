@@ -1,27 +1,88 @@
 package lease
 
-// sessionID is unique for each client.
+import (
+	"context"
+	"strings"
+)
+
+// targetSeparator joins a session's name and a target. The API rejects control characters in names.
+const targetSeparator = "\x00"
+
+// sessionID identifies a binding. A session that moved for one target has a second binding, whose
+// name includes that target, so that its other targets keep their proxy.
 type sessionID struct{ client, name string }
 
-// session is the proxy that a client comes back to.
+// session binds a client's session name to a proxy.
 type session struct {
 	id sessionID
-	// of is the proxy as it was bound: another address is another proxy.
+	// of is the proxy as it was when bound. A proxy with another address counts as another proxy.
 	of *lent
-	// leases that are active.
+	// exit numbers the exit addresses that the session has had on a rotating proxy.
+	exit int
+	// leases counts the active leases.
 	leases int
-	// idleUntil is when it is forgotten, if it has no leases.
+	// idleUntil is when the binding expires, if it has no leases.
 	idleUntil moment
 	alarm     alarm
+	// latest is the most recent lease, and moved a move that the next grant reports. Neither is journaled.
+	latest *record
+	moved  string
 }
 
-// sessionProxy is the proxy that the session of req is bound to. Moved says why it must
-// have another one; both are empty for a new session.
+// ReportSession is like Report, for the proxy that a client's session uses for rep.Target. The
+// default target is that of the session's latest lease. It returns the proxy, or ErrUnknownSession.
+func (e *Engine) ReportSession(_ context.Context, client, name string, rep Report) (Candidate, error) {
+	now, err := e.begin()
+	if err != nil {
+		return Candidate{}, err
+	}
+	s := e.sessions[sessionID{client, name}]
+	if rep.Target == "" && s != nil && s.latest != nil {
+		rep.Target = s.latest.target
+	}
+	if s = e.binding(client, name, rep.Target); s == nil {
+		e.unlock()
+		return Candidate{}, ErrUnknownSession
+	}
+	r := s.latest
+	if r == nil || r.session != s.id.name {
+		r = &record{client: client, session: s.id.name, proxy: s.of, exit: s.exit}
+	}
+	if p := e.fleet.proxies[s.of.UID]; p != nil && p.sameAddress(s.of.Candidate) {
+		e.reportOn(p, r, rep, !p.banned(rep.Target), now)
+	}
+	return r.proxy.Candidate, e.finish()
+}
+
+// sessionName returns the name that the client gave to a binding.
+func sessionName(binding string) string {
+	name, _, _ := strings.Cut(binding, targetSeparator)
+	return name
+}
+
+// binding returns the binding that applies to a target, or nil for a new session.
+func (e *Engine) binding(client, name, target string) *session {
+	if s := e.sessions[sessionID{client, name + targetSeparator + target}]; s != nil {
+		return s
+	}
+	return e.sessions[sessionID{client, name}]
+}
+
+// sessionProxy returns the proxy that the session of req is bound to, or else why the session must
+// move. Both are empty for a new session.
 func (e *Engine) sessionProxy(req *Request) (p *proxy, moved string) {
-	s := e.sessions[sessionID{req.Client, req.Session}]
+	s := e.binding(req.Client, req.Session, req.Target)
 	if s == nil {
 		return nil, ""
 	}
+	if p, moved = e.boundProxy(s); p != nil && p.rests(req.Target) {
+		return nil, MovedCooldown
+	}
+	return p, moved
+}
+
+// boundProxy returns the proxy of s, or else why it can serve no target.
+func (e *Engine) boundProxy(s *session) (p *proxy, moved string) {
 	p = e.fleet.proxies[s.of.UID]
 	switch {
 	case p == nil || !p.sameAddress(s.of.Candidate):
@@ -30,20 +91,48 @@ func (e *Engine) sessionProxy(req *Request) (p *proxy, moved string) {
 		return nil, MovedDraining
 	case p.rests(AllTargets):
 		return nil, MovedCooldown
-	case !p.lendable(), e.client(req.Client).avoids(p):
+	case !p.lendable(), e.client(s.id.client).avoids(p):
 		return nil, MovedUnhealthy
-	case p.rests(req.Target):
-		return nil, MovedCooldown
 	}
 	return p, ""
 }
 
-// bind has the session of r, if it has one, come back to p.
-func (e *Engine) bind(p *proxy, r *record) {
-	if r.session == "" {
-		return
+// bindingName returns the binding to update when a session uses p for a target. While the
+// session's own proxy can serve other targets, a move concerns this target alone.
+func (e *Engine) bindingName(client, name, target string, p *proxy) string {
+	if name == "" {
+		return ""
 	}
-	id := sessionID{r.client, r.session}
+	s := e.binding(client, name, target)
+	if s == nil {
+		return name
+	}
+	if own, _ := e.boundProxy(s); own != nil && own != p {
+		return name + targetSeparator + target
+	}
+	return s.id.name
+}
+
+// bind binds the session of r, if it has one, to p. It returns a move that is still to be reported.
+func (e *Engine) bind(p *proxy, r *record) (moved string) {
+	if r.session == "" {
+		return ""
+	}
+	s := e.session(sessionID{r.client, r.session})
+	r.before.bound, r.exit = s.of, s.exit
+	e.unset(&s.alarm)
+	s.leases++
+	moved = s.moved
+	s.of, s.idleUntil, s.latest, s.moved = p.asLent(), 0, r, ""
+	if whole := e.sessions[sessionID{r.client, sessionName(r.session)}]; whole != nil {
+		whole.latest = r
+	}
+	e.change(s.change())
+	return moved
+}
+
+// session finds or creates a binding. The caller must set the proxy of a new one.
+func (e *Engine) session(id sessionID) *session {
 	s := e.sessions[id]
 	if s == nil {
 		s = &session{id: id}
@@ -51,20 +140,44 @@ func (e *Engine) bind(p *proxy, r *record) {
 		e.sessions[id] = s
 		e.client(id.client).sessions++
 	}
-	r.before.bound = s.of
-	e.unset(&s.alarm)
-	s.leases++
-	s.of, s.idleUntil = p.asLent(), 0
-	e.change(s.change())
+	return s
 }
 
-// unbind has the session of r, which is over, come back to what it did before r.
+// moveSession binds a session to p without a lease. It returns nil at the client's session limit.
+func (e *Engine) moveSession(id sessionID, p *proxy, now moment) *session {
+	if e.sessions[id] == nil && e.client(id.client).sessions >= maxSessions {
+		return nil
+	}
+	s := e.session(id)
+	s.of, s.latest = p.asLent(), nil
+	if s.leases == 0 {
+		s.idleUntil = now + e.SessionIdle
+		e.set(&s.alarm, s.idleUntil)
+	}
+	e.change(s.change())
+	return s
+}
+
+// nextExit gives the session of r another exit address of a rotating proxy, for one target.
+// Further reports on the same exit change nothing.
+func (e *Engine) nextExit(p *proxy, r *record, target string, now moment) {
+	name := sessionName(r.session)
+	if s := e.binding(r.client, name, target); s == nil || s.exit != r.exit {
+		return
+	}
+	if s := e.moveSession(sessionID{r.client, name + targetSeparator + target}, p, now); s != nil {
+		s.exit, s.moved = r.exit+1, MovedCooldown
+		e.change(s.change())
+	}
+}
+
+// unbind restores the binding that the session had before r, which has ended.
 func (e *Engine) unbind(r *record) {
 	s := e.sessions[sessionID{r.client, r.session}]
 	switch {
-	case r.session == "" || s == nil || s.of != r.proxy: // it has another one since
+	case r.session == "" || s == nil || s.of != r.proxy: // it has moved since
 	case r.before.bound != nil:
-		s.of = r.before.bound
+		s.of, s.latest = r.before.bound, nil
 		e.change(s.change())
 	case s.leases == 0:
 		e.forgetSession(s)
@@ -99,11 +212,17 @@ func (s *session) key() string { return keyOf(s.id.client, s.id.name) }
 func (s *session) change() Change {
 	b := appendText(appendText(newForm(), s.id.client), s.id.name)
 	b = appendNumber(append(b, s.of.form...), int64(s.idleUntil))
+	if s.exit > 0 { // optional, so that other records keep their released form
+		b = appendNumber(b, int64(s.exit))
+	}
 	return Change{Kind: kindSession, Key: s.key(), Value: b}
 }
 
 func readSession(f *form) *session {
 	s := &session{id: sessionID{f.text(), f.text()}, of: readLent(f), idleUntil: f.moment()}
+	if len(f.left) > 0 {
+		s.exit = f.tally()
+	}
 	s.alarm.rings = s
 	return s
 }

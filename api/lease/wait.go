@@ -20,6 +20,8 @@ type waiter struct {
 	number       uint64
 
 	class *class
+	// from is the proxy name at which the current pick starts, or empty for the strategy's order.
+	from string
 	// bound is the proxy of its session, moved why it is another one than before.
 	bound *proxy
 	moved string

@@ -19,6 +19,7 @@ var results = []string{string(client.OK), string(client.RateLimited), string(cli
 
 func (c *connection) reportCommand() *cobra.Command {
 	var r client.Report
+	var session bool
 	cmd := &cobra.Command{
 		Use:   "report LEASE {ok|rate_limited|banned|unreachable}",
 		Short: "Report the result of using a lease",
@@ -26,7 +27,8 @@ func (c *connection) reportCommand() *cobra.Command {
 target. unreachable hides the proxy from this client for 15 seconds and triggers a probe.
 Reports are accepted until the lease is released, or for 10 minutes after it expires.`,
 		Example: `  fairlead lease report "$FAIRLEAD_LEASE" banned
-  fairlead lease report ABC rate_limited --retry-after 2m --target shop.example`,
+  fairlead lease report ABC rate_limited --retry-after 2m --target shop.example
+  fairlead lease report --session cart-1 banned --target shop.example`,
 		Args: cli.Needs(2, "missing lease ID and result: fairlead lease report LEASE {ok|rate_limited|banned|unreachable}"+listed,
 			"missing result: fairlead lease report LEASE {ok|rate_limited|banned|unreachable}"),
 		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
@@ -42,9 +44,13 @@ Reports are accepted until the lease is released, or for 10 minutes after it exp
 					return err
 				}
 			}
+			if session {
+				return api.ReportSession(ctx, args[0], r)
+			}
 			return api.Report(ctx, args[0], r)
 		}),
 	}
+	cmd.Flags().BoolVar(&session, "session", false, "read the first argument as a session name instead of a lease ID")
 	cmd.Flags().StringVar(&r.Target, "target", "", "`host` that the result applies to (default: the lease's target)")
 	cmd.Flags().DurationVar(&r.RetryAfter, flagRetryAfter, 0, "cooldown `duration`, from the target's Retry-After header (default 30s)")
 	return cmd

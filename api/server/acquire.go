@@ -12,6 +12,7 @@ import (
 
 	"example.com/fairlead/api/crawl/secrets"
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/selector"
 )
 
 const (
@@ -31,8 +32,14 @@ type acquireRequest struct {
 	WaitSeconds int               `json:"waitSeconds"`
 	Priority    int               `json:"priority"`
 	// Later fields are omitted when empty, so that stored fingerprints remain valid.
-	Strategy lease.Strategy `json:"strategy,omitempty"`
-	Schemes  []string       `json:"schemes,omitempty"`
+	Strategy lease.Strategy      `json:"strategy,omitempty"`
+	Schemes  []string            `json:"schemes,omitempty"`
+	AnyOf    map[string][]string `json:"anyOf,omitempty"`
+	NoneOf   map[string][]string `json:"noneOf,omitempty"`
+}
+
+func (b acquireRequest) terms() selector.Terms {
+	return selector.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf}
 }
 
 // granted is what a request got, each lease with what its proxy asks for.
@@ -44,7 +51,7 @@ type granted struct {
 
 func (s *server) acquire(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	start := time.Now()
-	req, single, err := s.acquireRequest(r)
+	req, body, err := s.acquireRequest(r)
 	if err != nil {
 		s.metrics.count(err)
 		s.fail(w, r, err)
@@ -63,7 +70,8 @@ func (s *server) acquire(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	if g.Repeated {
 		w.Header().Set(replayedHeader, "true")
 	}
-	if single {
+	s.fillLogins(g, body.terms())
+	if body.Count == nil {
 		answer(w, r, http.StatusCreated, g.answer(0))
 		return
 	}
@@ -76,25 +84,24 @@ func (s *server) acquire(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	answer(w, r, http.StatusCreated, list)
 }
 
-// acquireRequest reads what r asks for; single says whether one lease is, and not a list.
-func (s *server) acquireRequest(r *http.Request) (req lease.Request, single bool, err error) {
-	var body acquireRequest
+// acquireRequest decodes and validates the body of r, and converts it for the engine.
+func (s *server) acquireRequest(r *http.Request) (req lease.Request, body acquireRequest, err error) {
 	if err := decode(r, &body); err != nil {
-		return req, false, err
+		return req, body, err
 	}
 	if err := body.validate(); err != nil {
-		return req, false, err
+		return req, body, err
 	}
 	if body.Target, err = targetOf(body.Target); err != nil {
-		return req, false, err
+		return req, body, err
 	}
 	ttl, err := s.ttl(body.TTLSeconds, s.DefaultLeaseTTL)
 	if err != nil {
-		return req, false, err
+		return req, body, err
 	}
 	who := callerOf(r)
 	req = lease.Request{
-		Selector: body.Selector, Target: body.Target, TTL: ttl, Client: who.name, Quota: who.quota,
+		Selector: body.terms().Selector(), Target: body.Target, TTL: ttl, Client: who.name, Quota: who.quota,
 		Exclusive: body.Exclusive, Session: body.Session, Strategy: body.Strategy, Schemes: body.Schemes,
 		Wait: time.Duration(body.WaitSeconds) * time.Second, Priority: body.Priority,
 	}
@@ -107,7 +114,7 @@ func (s *server) acquireRequest(r *http.Request) (req lease.Request, single bool
 	if req.Key, err = keyOf(r); err == nil && req.Key != "" {
 		req.Fingerprint, err = body.fingerprint(ttl)
 	}
-	return req, body.Count == nil, err
+	return req, body, err
 }
 
 // keyOf is the request's Idempotency-Key, empty if it has none.
@@ -168,13 +175,13 @@ func (s *server) lend(ctx context.Context, e *lease.Engine, req lease.Request) (
 }
 
 // explained adds to a refusal why proxies are unusable.
-func (s *server) explained(err error, passedOver *lockedProxy, selector map[string]string) error {
+func (s *server) explained(err error, passedOver *lockedProxy, selected selector.Selector) error {
 	var none *lease.NoMatchError
 	if !errors.As(err, &none) || none.Unusable == 0 {
 		return err
 	}
 	if passedOver == nil {
-		passedOver = s.locked.why(selector)
+		passedOver = s.locked.why(selected)
 	}
 	return &refusal{none, passedOver}
 }

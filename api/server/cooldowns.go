@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/hostname"
 )
 
 // cooldownView is why a proxy is not lent for a target.
@@ -104,7 +105,7 @@ func onlyTarget(query url.Values) (*string, error) {
 	if values[0] == lease.AllTargets {
 		return &values[0], nil
 	}
-	target, err := hostOf(values[0])
+	target, err := hostname.Normalize(values[0])
 	if err != nil {
 		return nil, badRequest("invalid_query", "target %v", err)
 	}

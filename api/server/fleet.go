@@ -34,6 +34,8 @@ type lender interface {
 // Objects come from a cache: nobody changes them.
 type fleet struct {
 	desk lender
+	// describe converts a Proxy for the desk.
+	describe func(*crawl.Proxy) lease.Candidate
 
 	// mu is held while the desk is told: an object that readers see, be it Draining, is never
 	// newer than what the engine lends by.
@@ -51,7 +53,7 @@ type fleet struct {
 
 func newFleet(d lender) *fleet {
 	return &fleet{
-		desk: d, byUID: map[string]*crawl.Proxy{}, byName: map[client.ObjectKey]*crawl.Proxy{},
+		desk: d, describe: candidateOf, byUID: map[string]*crawl.Proxy{}, byName: map[client.ObjectKey]*crawl.Proxy{},
 		verdicts: map[client.ObjectKey]probestate.Verdicts{}, awaiting: map[types.UID]*crawl.Proxy{},
 	}
 }
@@ -111,7 +113,7 @@ func (f *fleet) put(obj any) {
 func (f *fleet) store(p *crawl.Proxy) {
 	p = f.withVerdict(p)
 	if p.DeletionTimestamp.IsZero() {
-		f.desk.Put(candidateOf(p))
+		f.desk.Put(f.describe(p))
 	} else { // its instance is going: so are its leases
 		f.desk.Remove(string(p.UID))
 	}

@@ -13,12 +13,6 @@ type renewRequest struct {
 	TTLSeconds *int64 `json:"ttlSeconds"`
 }
 
-type reportRequest struct {
-	Result            lease.Result `json:"result"`
-	Target            string       `json:"target"`
-	RetryAfterSeconds *int64       `json:"retryAfterSeconds"`
-}
-
 // leasedProxy is what a client needs to connect. URL has no credentials, so that
 // it can be logged.
 type leasedProxy struct {
@@ -144,36 +138,4 @@ func (s *server) renew(w http.ResponseWriter, r *http.Request, e *lease.Engine) 
 		LeaseID: id, ExpiresAt: renewed.Lease.ExpiresAt.UTC(), TTLSeconds: int64(renewed.Lease.TTL / time.Second),
 		ProxyHealthy: renewed.Healthy, ProxyDraining: renewed.Draining,
 	})
-}
-
-func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	var body reportRequest
-	err := decode(r, &body)
-	var seen lease.Report
-	if err == nil {
-		seen, err = body.report()
-	}
-	if err == nil {
-		err = e.Report(r.Context(), pathPart(r, "id"), callerOf(r).changes, seen)
-	}
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	if seen.Result == lease.ResultUnreachable {
-		s.requestProbe(r, e)
-	}
-	w.WriteHeader(http.StatusNoContent)
-}
-
-func (b reportRequest) report() (lease.Report, error) {
-	target, err := targetOf(b.Target)
-	if err = firstOf(b.validate(), err); err != nil {
-		return lease.Report{}, err
-	}
-	r := lease.Report{Result: b.Result, Target: target}
-	if b.RetryAfterSeconds != nil {
-		r.RetryAfter = time.Duration(*b.RetryAfterSeconds) * time.Second
-	}
-	return r, nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/selector"
 )
 
 // asideFor is how long a proxy is not lent whose credentials cannot be used: a Secret
@@ -79,14 +80,13 @@ func (l *locked) note(p *crawl.Proxy, err *lockedProxy) {
 	l.notes = append(l.notes, lockedNote{p, err, l.clock.Now().Add(asideFor)})
 }
 
-// why returns the reason of one proxy that has the attributes and is set aside, nil if
-// none is known.
-func (l *locked) why(selector map[string]string) *lockedProxy {
+// why returns the reason for which one of the selected proxies is set aside, or nil.
+func (l *locked) why(selected selector.Selector) *lockedProxy {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.forget()
 	for _, n := range l.notes {
-		if (filter{attributes: selector}).matches(n.proxy) {
+		if selector.Matches(selected, n.proxy.Spec.Attributes, nil) {
 			return n.err
 		}
 	}

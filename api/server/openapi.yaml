@@ -191,12 +191,50 @@ paths:
       - $ref: "#/components/parameters/LeaseID"
     post:
       operationId: reportLease
-      summary: Report a result. Accepted until the lease is released, or for 10 minutes after it expires.
+      summary: Report a result. Accepted until the lease is released, or for 10 minutes after it expires. The ID may be a Fairlead-Lease header of the gateway.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/ReportRequest"}}}
       responses:
         "204": {description: The report is recorded.}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/sessions/{name}/report:
+    parameters:
+      - {name: name, in: path, required: true, schema: {type: string}}
+    post:
+      operationId: reportSession
+      summary: Report a result for the proxy that a session of this token uses. The default target is that of the session's latest lease.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/ReportRequest"}}}
+      responses:
+        "204": {description: The report is recorded.}
+        "404": {description: "`unknown_session`: the token has no such session.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/gateway/reserve:
+    post:
+      operationId: gatewayReserve
+      summary: Acquire a lease that the gateway reuses across requests. The gateway routes are not meant for other clients.
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "201": {description: The reservation., content: {application/json: {schema: {type: object}}}}
+        "409": {description: No proxy is available., content: {application/json: {schema: {type: object}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/gateway/sync:
+    post:
+      operationId: gatewaySync
+      summary: Renew and release a gateway's reservations
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: The token's name and quota and the lost reservations., content: {application/json: {schema: {type: object}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/gateway/feed:
+    post:
+      operationId: gatewayFeed
+      summary: Wait up to 5 s for changes of proxies, cooldowns and demand
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "200": {description: The changes since the cursor in the request., content: {application/json: {schema: {type: object}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/addons:
     get:
@@ -519,6 +557,8 @@ components:
       additionalProperties: false
       properties:
         selector: {type: object, additionalProperties: {type: string}, description: Attributes that the proxy must have.}
+        anyOf: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "Attributes that must have one of the listed values, in any letter case."}
+        noneOf: {type: object, additionalProperties: {type: array, items: {type: string}}, description: "Attributes that must be missing or have none of the listed values, in any letter case."}
         ttlSeconds: {type: integer, minimum: 1}
         target: {type: string, maxLength: 253, description: The host name or address to crawl. Cooldowns and budgets apply per target.}
         exclusive: {type: boolean, description: Do not share the proxy with other leases.}
@@ -527,7 +567,7 @@ components:
         atLeast: {type: integer, minimum: 1, description: "Accept fewer than count leases, down to this number."}
         waitSeconds: {type: integer, minimum: 0, maximum: 60, description: How long the request may wait for proxies to become free.}
         priority: {type: integer, minimum: 0, maximum: 9, description: Higher priorities are served first. A waiting request gains one level every 10 s.}
-        strategy: {enum: ["", rotate], description: "rotate selects the least recently leased proxy. The default is the fewest leases, then the lowest latency."}
+        strategy: {enum: ["", rotate], description: "rotate takes the proxies in turn for each target. The default is the fewest leases, then the lowest latency."}
         schemes: {type: array, items: {enum: [http, https, socks5]}, description: The proxy schemes that the client can use. Defaults to all.}
     LeasedProxy:
       type: object

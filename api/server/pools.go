@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/selector"
 	"example.com/fairlead/internal/probestate"
 )
 
@@ -115,7 +116,7 @@ func (f *fleet) noteRequest(sel map[string]string) {
 	defer f.pools.mu.Unlock()
 	for _, pool := range f.pools.byUID {
 		if pool.object.Spec.Autoscale != nil && !pool.requested {
-			pool.requested = filter{attributes: sel}.matches(&crawl.Proxy{Spec: crawl.ProxySpec{Attributes: pool.attributes}})
+			pool.requested = selector.Matches(sel, pool.attributes, nil)
 		}
 	}
 }

@@ -41,6 +41,8 @@ type Options struct {
 	Addons *Addons
 	// Tokens say who may do what; nil lets everybody do everything.
 	Tokens *Tokens
+	// Targets supplies the ban rules that gateways apply. It may be nil.
+	Targets *Targets
 	// Log is required.
 	Log *slog.Logger
 	// MaxLeaseTTL is the longest lease that a client may ask for.
@@ -100,7 +102,7 @@ func New(o Options) (*API, error) {
 		return nil, errors.New("the default lease TTL exceeds the maximum")
 	}
 	s := &server{Options: o, fleet: newFleet(o.Desk), locked: &locked{clock: o.Clock}, failures: newFailures(o.Clock), metrics: newMetrics(), reading: make(chan struct{}, maxReading)}
-	s.forward = s.newForwarder()
+	s.forward, s.fleet.describe = s.newForwarder(), s.candidate
 	if err := s.registerMetrics(); err != nil {
 		return nil, err
 	}
@@ -162,6 +164,7 @@ func (s *server) routes() *chi.Mux {
 		r.Post("/v1/addons/{name}/eject", s.withAddons(s.ejectAddon))
 		r.Get("/v1/whoami", whoami)
 		s.gitRoutes(r)
+		s.gatewayRoutes(r)
 	})
 	return r
 }

@@ -2,6 +2,7 @@ package server
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"math"
@@ -13,6 +14,8 @@ import (
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/hostname"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 // targetsFile is the content of a targets file.
@@ -21,26 +24,27 @@ type targetsFile struct {
 }
 
 type targetEntry struct {
-	Target            string  `yaml:"target"`
-	PerProxyPerMinute float64 `yaml:"perProxyPerMinute"`
+	Target            string     `yaml:"target"`
+	PerProxyPerMinute *float64   `yaml:"perProxyPerMinute"`
+	Bans              []banEntry `yaml:"bans"`
 
 	line int
 }
 
-// UnmarshalYAML is strict: the decoder's own way to be tells people of Go types.
+// UnmarshalYAML rejects unknown fields. The decoder's own strict mode would name Go types.
 func (f *targetsFile) UnmarshalYAML(n *yaml.Node) error {
 	type plain targetsFile
 	return firstOf(onlyFields(n, "the file", "targets"), n.Decode((*plain)(f)))
 }
 
-// UnmarshalYAML is strict, and keeps the line.
+// UnmarshalYAML rejects unknown fields and records the line.
 func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 	type plain targetEntry
 	e.line = n.Line
-	return firstOf(onlyFields(n, "an entry of targets", "target", "perProxyPerMinute"), n.Decode((*plain)(e)))
+	return firstOf(onlyFields(n, "an entry of targets", "target", "perProxyPerMinute", "bans"), n.Decode((*plain)(e)))
 }
 
-// onlyFields refuses what is no object, or has other fields.
+// onlyFields rejects a node that is not a mapping or has other fields.
 func onlyFields(n *yaml.Node, what string, fields ...string) error {
 	known := strings.Join(fields, " and ")
 	if n.Kind != yaml.MappingNode {
@@ -54,59 +58,86 @@ func onlyFields(n *yaml.Node, what string, fields ...string) error {
 	return nil
 }
 
-// Targets are the budgets of a targets file, which is read again when it changes.
+// Targets holds the budgets and ban rules of a targets file, which is reloaded when it changes.
 type Targets struct {
-	file watched[[]lease.Budget]
+	file watched[*targetPolicies]
+}
+
+type targetPolicies struct {
+	budgets []lease.Budget
+	bans    map[string][]reservation.BanRule
 }
 
 // OpenTargets reads the targets file at path.
 func OpenTargets(path string, log *slog.Logger, c clock.PassiveClock) (*Targets, error) {
-	t := &Targets{watched[[]lease.Budget]{kind: "targets file", path: path, parse: parseTargets, log: log, clock: c}}
+	t := &Targets{watched[*targetPolicies]{kind: "targets file", path: path, parse: parseTargets, log: log, clock: c}}
 	return t, t.file.open()
 }
 
-// Follow tells the budgets, and tells them again when they change, until ctx ends.
+// Follow calls tell with the budgets, and again after each change of the file, until ctx is done.
 func (t *Targets) Follow(ctx context.Context, tell func([]lease.Budget)) {
-	look := time.NewTicker(recheckAfter)
-	defer look.Stop()
-	budgets, changed := t.file.current()
-	for told := false; ; budgets, changed = t.file.current() {
-		if changed || !told {
-			told = true
-			tell(budgets)
+	poll := time.NewTicker(recheckAfter)
+	defer poll.Stop()
+	var reported *targetPolicies
+	for {
+		if policies, _ := t.file.current(); policies != reported {
+			reported = policies
+			tell(policies.budgets)
 		}
 		select {
 		case <-ctx.Done():
 			return
-		case <-look.C:
+		case <-poll.C:
 		}
 	}
 }
 
-func parseTargets(data []byte) ([]lease.Budget, error) {
+func (t *Targets) banRules() map[string][]reservation.BanRule {
+	if t == nil {
+		return nil
+	}
+	policies, _ := t.file.current()
+	return policies.bans
+}
+
+func parseTargets(data []byte) (*targetPolicies, error) {
 	var f targetsFile
 	if err := yaml.Unmarshal(data, &f); err != nil {
-		return nil, fmt.Errorf("it must be YAML of the form targets: [{target, perProxyPerMinute}]: %w", err)
+		return nil, fmt.Errorf("it must be YAML of the form targets: [{target, perProxyPerMinute, bans: [{status, header, body}]}]: %w", err)
 	}
-	if len(f.Targets) == 0 { // nothing but comments
-		return nil, nil
-	}
-	budgets := make([]lease.Budget, len(f.Targets))
+	policies := &targetPolicies{bans: map[string][]reservation.BanRule{}}
 	seen := map[string]int{}
-	for i, t := range f.Targets {
-		target, err := hostOf(t.Target)
-		switch before, twice := seen[target]; {
-		case err != nil:
-			return nil, fmt.Errorf("line %d: target %w", t.line, err)
-		case target == "":
-			return nil, fmt.Errorf("line %d: target must be a host, such as shop.example", t.line)
-		case twice:
-			return nil, fmt.Errorf("line %d: target %s has a budget in line %d already: remove one", t.line, target, before)
-		case !(t.PerProxyPerMinute > 0) || math.IsInf(t.PerProxyPerMinute, 1):
-			return nil, fmt.Errorf("line %d: perProxyPerMinute of %s must be a number above 0", t.line, target)
+	for _, t := range f.Targets {
+		target, err := t.validate()
+		if err != nil {
+			return nil, fmt.Errorf("line %d: %w", t.line, err)
+		}
+		if before, twice := seen[target]; twice {
+			return nil, fmt.Errorf("line %d: target %s has an entry in line %d already: remove one", t.line, target, before)
 		}
 		seen[target] = t.line
-		budgets[i] = lease.Budget{Target: target, PerProxyPerMinute: t.PerProxyPerMinute}
+		if t.PerProxyPerMinute != nil {
+			policies.budgets = append(policies.budgets, lease.Budget{Target: target, PerProxyPerMinute: *t.PerProxyPerMinute})
+		}
+		for _, rule := range t.Bans {
+			policies.bans[target] = append(policies.bans[target], reservation.BanRule(rule))
+		}
 	}
-	return budgets, nil
+	return policies, nil
+}
+
+// validate returns the normalized target.
+func (e targetEntry) validate() (string, error) {
+	target, err := hostname.Normalize(e.Target)
+	switch rate := e.PerProxyPerMinute; {
+	case err != nil:
+		return "", fmt.Errorf("target %w", err)
+	case target == "":
+		return "", errors.New("target must be a host, such as shop.example")
+	case rate == nil && len(e.Bans) == 0:
+		return "", fmt.Errorf("perProxyPerMinute of %s must be a number above 0, unless the target has bans", target)
+	case rate != nil && (!(*rate > 0) || math.IsInf(*rate, 1)):
+		return "", fmt.Errorf("perProxyPerMinute of %s must be a number above 0", target)
+	}
+	return target, nil
 }

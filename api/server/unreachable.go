@@ -2,11 +2,9 @@ package server
 
 import (
 	"context"
-	"net/http"
 	"sync"
 	"time"
 
-	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/probestate"
 )
 
@@ -19,14 +17,13 @@ const (
 	probeRequestTimeout = time.Second
 )
 
-// requestProbe triggers a probe of the proxy that r reported as unreachable. A failure is only
+// requestProbe triggers a probe of a proxy that was reported as unreachable. A failure is only
 // logged: the proxy is already sidelined, and its scheduled probes still run.
-func (s *server) requestProbe(r *http.Request, e *lease.Engine) {
-	ctx, cancel := context.WithTimeout(r.Context(), probeRequestTimeout)
+func (s *server) requestProbe(ctx context.Context, uid string) {
+	ctx, cancel := context.WithTimeout(ctx, probeRequestTimeout)
 	defer cancel()
-	leased, err := e.ProxyOf(ctx, pathPart(r, "id"), callerOf(r).changes)
-	p, now := s.fleet.uid(leased.UID), s.Clock.Now()
-	if err != nil || p == nil || !s.probeRequests.allow(leased.UID, now) {
+	p, now := s.fleet.uid(uid), s.Clock.Now()
+	if p == nil || !s.probeRequests.allow(uid, now) {
 		return
 	}
 	if err := probestate.RequestProbe(ctx, s.Objects, p, now); err != nil {

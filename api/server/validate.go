@@ -10,10 +10,8 @@ import (
 )
 
 func (b acquireRequest) validate() error {
-	for name, value := range b.Selector {
-		if err := checkAttribute(name, value); err != nil {
-			return err
-		}
+	if err := checkTerms(b.terms()); err != nil {
+		return err
 	}
 	if b.Strategy != "" && b.Strategy != lease.StrategyRotate {
 		return badRequest("invalid_body", "unknown strategy %q; use %q, or omit it for the least loaded proxy", b.Strategy, lease.StrategyRotate)

@@ -15,6 +15,9 @@ type quietKey struct{}
 func Quiet(ctx context.Context) context.Context { return context.WithValue(ctx, quietKey{}, true) }
 
 func isQuiet(r *http.Request, code int) bool {
+	if isGatewayCall(r) {
+		return code != http.StatusUnauthorized
+	}
 	return code < http.StatusBadRequest && r.Context().Value(quietKey{}) != nil
 }
 

@@ -49,7 +49,7 @@ func (s *apiSettings) addFlags(f *pflag.FlagSet) {
 
 // addLeasePolicyFlags registers the flags shared by the api and dev commands.
 func (s *apiSettings) addLeasePolicyFlags(f *pflag.FlagSet) {
-	f.StringVar(&s.targetsFile, "targets", "", "`file` of per-target rate limits; reloaded when it changes")
+	f.StringVar(&s.targetsFile, "targets", "", "`file` of per-target rate limits and ban rules; reloaded when it changes")
 	f.DurationVar(&s.maxLeaseTTL, "max-lease-ttl", s.maxLeaseTTL, "maximum `duration` of a lease")
 	f.DurationVar(&s.cooldown, "cooldown", s.cooldown, "`duration` for which a proxy is not leased for a target that banned it; doubles with each consecutive ban")
 	f.DurationVar(&s.sessionIdle, "session-idle", s.sessionIdle, "`duration` for which an idle session stays bound to its proxy")
@@ -79,6 +79,10 @@ func (p *runner) addAPI(context.Context) error {
 	if err != nil {
 		return err
 	}
+	targets, err := p.openTargets()
+	if err != nil {
+		return err
+	}
 	var api *server.API
 	d := desk.New(desk.Options{
 		Place:  place,
@@ -93,13 +97,11 @@ func (p *runner) addAPI(context.Context) error {
 		Workflows:   &starter.Signaller{Temporal: p.temporal},
 		Addons:      p.servedAddons(),
 		Tokens:      tokens,
+		Targets:     targets,
 		Log:         p.log,
 		MaxLeaseTTL: p.api.maxLeaseTTL,
 		Metrics:     p.metrics,
 	}); err != nil {
-		return err
-	}
-	if err := p.followTargets(d); err != nil {
 		return err
 	}
 	runDesk := func(ctx context.Context) error {
@@ -109,6 +111,12 @@ func (p *runner) addAPI(context.Context) error {
 	serving := []anyReplica{runDesk, p.serveAPI(api), p.watchProxies(api, d)}
 	if p.manager.managesProxies() {
 		serving = append(serving, p.servePools(api))
+	}
+	if targets != nil {
+		serving = append(serving, func(ctx context.Context) error {
+			targets.Follow(ctx, d.SetBudgets)
+			return nil
+		})
 	}
 	if p.manager.managesAddons() {
 		serving = append(serving, p.cacheAddons)
@@ -121,22 +129,12 @@ func (p *runner) addAPI(context.Context) error {
 	return nil
 }
 
-func (p *runner) followTargets(d *desk.Desk) error {
+// openTargets returns nil if there is no targets file.
+func (p *runner) openTargets() (*server.Targets, error) {
 	if p.api.targetsFile == "" {
-		return nil
+		return nil, nil
 	}
-	targets, err := server.OpenTargets(p.api.targetsFile, p.log, clock.RealClock{})
-	if err != nil {
-		return err
-	}
-	follow := func(ctx context.Context) error {
-		targets.Follow(ctx, d.SetBudgets)
-		return nil
-	}
-	if err := p.mgr.Add(anyReplica(follow)); err != nil {
-		return fmt.Errorf("watch the targets file: %w", err)
-	}
-	return nil
+	return server.OpenTargets(p.api.targetsFile, p.log, clock.RealClock{})
 }
 
 func (p *runner) serveAPI(api *server.API) anyReplica {

@@ -1,4 +1,4 @@
-package server
+package hostname
 
 import (
 	"strings"
@@ -31,11 +31,11 @@ func TestAHostHasOneSpelling(t *testing.T) {
 		{"not ASCII, with other dots", "münchen。example。", "xn--mnchen-3ya.example"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got, err := hostOf(tt.text)
+			got, err := Normalize(tt.text)
 			if err != nil || got != tt.want {
 				t.Fatalf("%q is %q (%v), want %q", tt.text, got, err, tt.want)
 			}
-			if again, err := hostOf(got); again != got || err != nil {
+			if again, err := Normalize(got); again != got || err != nil {
 				t.Errorf("and %q is %q (%v)", got, again, err)
 			}
 		})
@@ -50,7 +50,7 @@ func TestWhatIsNoHostIsRefused(t *testing.T) {
 		"1.2.3", "192.0.2.256", "010.0.2.1", "1.2.3.4.5", "１９２.0.2.1", "℀.example", "a\x00b", "a\nb", "\u202e", "\u200d.example", "\xff", "a%20b",
 		strings.Repeat("a", 64) + ".example", strings.Repeat("a.", 127), strings.Repeat("ü", 100) + ".example",
 	} {
-		if got, err := hostOf(text); err == nil {
+		if got, err := Normalize(text); err == nil {
 			t.Errorf("%q is taken for the host %q", text, got)
 		}
 	}
@@ -61,11 +61,11 @@ func FuzzHosts(f *testing.F) {
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		host, err := hostOf(text)
+		host, err := Normalize(text)
 		if err != nil {
 			return
 		}
-		if again, err := hostOf(host); again != host || err != nil {
+		if again, err := Normalize(host); again != host || err != nil {
 			t.Errorf("%q is %q, and that is %q (%v)", text, host, again, err)
 		}
 	})

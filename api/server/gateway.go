@@ -1,0 +1,151 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/go-chi/chi/v5"
+
+	"example.com/fairlead/api/crawl/secrets"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+const (
+	// orderWait is short, so that the gateway never has to cancel an order and lose its grant.
+	orderWait = time.Second
+	// feedWait must be below forwardTimeout.
+	feedWait = 5 * time.Second
+)
+
+// gatewayRoutes adds the routes of package reservation, and reports by session name.
+func (s *server) gatewayRoutes(r chi.Router) {
+	r.Post(reservation.PathReserve, s.lending(s.reserve))
+	r.Post(reservation.PathSync, s.lending(s.syncReservations))
+	r.Post(reservation.PathFeed, s.lending(s.feed))
+	r.Post("/v1/sessions/{name}/report", s.lending(s.reportSession))
+}
+
+// isGatewayCall reports whether r is one of a gateway's frequent calls, which are not worth a log line.
+func isGatewayCall(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/v1/gateway/") }
+
+func (s *server) reserve(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+	start := time.Now()
+	order, req, err := s.readOrder(r)
+	if err == nil && len(order.Release) > 0 {
+		_, err = e.SyncReservations(r.Context(), req.Client, reservation.Sync{Release: order.Release})
+	}
+	var g granted
+	if err == nil {
+		g, err = s.lend(r.Context(), e, req)
+	}
+	s.metrics.count(err)
+	if err != nil {
+		s.refuseOrder(w, r, order, err)
+		return
+	}
+	s.metrics.observe(g.Waited, time.Since(start))
+	answer(w, r, http.StatusCreated, s.grantOf(r.Context(), g))
+}
+
+func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.Request, err error) {
+	if err := decode(r, &order); err != nil {
+		return order, req, err
+	}
+	if len(order.Exclude) > 0 && (order.Wait || order.Session != "") {
+		return order, req, badRequest("invalid_body", "exclude cannot be combined with wait or session")
+	}
+	target, targetErr := targetOf(order.Target)
+	ttl, ttlErr := s.ttl(&order.TTLSeconds, 0)
+	who := callerOf(r)
+	req = lease.Request{
+		Selector: order.Selector(), Target: target, TTL: ttl, Client: who.name, Quota: who.quota, Session: order.Session,
+		Strategy: lease.StrategyRotate, Reservation: true, From: order.From, Exclude: order.Exclude,
+	}
+	if order.Wait {
+		req.Wait = orderWait
+	}
+	return order, req, firstOf(targetErr, ttlErr, checkTerms(order.Terms), checkName("session", order.Session))
+}
+
+// refuseOrder marks the refusal as final if nothing that exists or can be scaled up matches.
+func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reservation.Order, err error) {
+	none, ok := errors.AsType[*lease.NoMatchError](err)
+	if !ok || none.Considered > 0 {
+		s.fail(w, r, err)
+		return
+	}
+	message := none.Error()
+	if none.SessionProxy == "" {
+		if message = s.explainSelector(order.Terms); message == "" {
+			refuse(w, r, http.StatusConflict, "no_match", "the matching pool has no proxies yet")
+			return
+		}
+	}
+	answer(w, r, http.StatusConflict, reservation.Refusal{Error: "no_match", Message: message, Final: true})
+}
+
+func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
+	l := g.Leases[0]
+	state := l.Proxy.State()
+	grant := reservation.Grant{
+		ID: l.ID, Proxy: state, Endpoint: reservation.Endpoint{Scheme: l.Proxy.Scheme, Address: state.Address},
+		SessionMoved: g.Moved, Trial: l.Trial,
+	}
+	if l.Session != "" {
+		grant.SessionID = sessionIDOf(l)
+	}
+	if c := g.credentials[0]; c != nil {
+		grant.Endpoint.Username, grant.Endpoint.Password = c.Username, c.Password
+	}
+	if p := s.fleet.uid(l.Proxy.UID); p != nil && p.Scheme() == crawl.SchemeHTTPS {
+		// Without the CA the connection fails with a certificate error, and the Proxy's status has the cause.
+		ca, _ := secrets.CA(ctx, s.Secrets, p)
+		grant.Endpoint.CA = string(ca)
+	}
+	return grant
+}
+
+func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+	var sync reservation.Sync
+	err := decode(r, &sync)
+	if m := sync.Move; err == nil && m != nil {
+		m.Target, err = targetOf(m.Target)
+		if err = firstOf(err, checkName("session", m.Session)); m.Session == "" {
+			err = badRequest("invalid_body", "move requires a session")
+		}
+	}
+	who := callerOf(r)
+	synced := reservation.Synced{Client: who.name, Quota: who.quota.Leases}
+	if err == nil {
+		synced.Lost, err = e.SyncReservations(r.Context(), who.name, sync)
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	answer(w, r, http.StatusOK, synced)
+}
+
+func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+	var since reservation.Cursor
+	var update reservation.Update
+	err := decode(r, &since)
+	if err == nil {
+		ctx, cancel := context.WithTimeout(r.Context(), feedWait)
+		defer cancel()
+		update, err = e.Feed(ctx, since)
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	if update.Snapshot {
+		update.Bans = s.Targets.banRules() // a changed file sets the budgets, which causes a snapshot
+	}
+	answer(w, r, http.StatusOK, update)
+}

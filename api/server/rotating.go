@@ -1,0 +1,51 @@
+package server
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"time"
+
+	"example.com/fairlead/api/crawl/secrets"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/placeholder"
+	"example.com/fairlead/internal/pkg/selector"
+)
+
+// loginTimeout bounds a read from the Secret cache, which blocks until it has synced.
+const loginTimeout = 30 * time.Second
+
+// candidate describes p to the engine. For a rotating proxy it reads the placeholders of its login.
+func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
+	c := candidateOf(p)
+	if c.Rotating = p.Spec.Rotating; !c.Rotating {
+		return c
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), loginTimeout)
+	defer cancel()
+	// A proxy whose login is unreadable is not leased, and its status changes once that is fixed.
+	if login, err := secrets.ForProxy(ctx, s.Secrets, p); err == nil && login != nil {
+		c.Placeholders = slices.DeleteFunc(placeholder.Names(login.Username, login.Password), func(name string) bool { return name == placeholder.Session })
+	}
+	return c
+}
+
+// fillLogins replaces the placeholders in the logins of rotating proxies.
+func (s *server) fillLogins(g granted, terms selector.Terms) {
+	for i, l := range g.Leases {
+		// A lease that was loaded from the journal does not know whether its proxy rotates.
+		if p, c := s.fleet.uid(l.Proxy.UID), g.credentials[i]; p != nil && p.Spec.Rotating && c != nil {
+			values := terms.Values(l.Proxy.Attributes, sessionIDOf(l))
+			g.credentials[i] = &secrets.Credentials{Username: placeholder.Fill(c.Username, values), Password: placeholder.Fill(c.Password, values)}
+		}
+	}
+}
+
+// sessionIDOf returns the value of {session}. A lease without a session has an exit address of its own.
+func sessionIDOf(l lease.Lease) string {
+	if l.Session == "" {
+		return placeholder.SessionID(l.ID)
+	}
+	return placeholder.SessionID(l.Client, l.Session, strconv.Itoa(l.Exit))
+}

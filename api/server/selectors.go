@@ -1,0 +1,101 @@
+package server
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"example.com/fairlead/internal/pkg/selector"
+)
+
+const (
+	// maxValues is the limit on the values of one anyOf or noneOf entry.
+	maxValues = 256
+	// maxListed is how many existing names or values a refusal lists.
+	maxListed = 30
+)
+
+func checkTerms(t selector.Terms) error {
+	for name, value := range t.Exact {
+		if err := checkAttribute(name, value); err != nil {
+			return err
+		}
+	}
+	return firstOf(checkLists("anyOf", t.AnyOf), checkLists("noneOf", t.NoneOf))
+}
+
+func checkLists(field string, lists map[string][]string) error {
+	for name, values := range lists {
+		if len(values) == 0 || len(values) > maxValues {
+			return badRequest("invalid_selector", "%s[%q] must list 1 to %d values", field, name, maxValues)
+		}
+		for _, value := range values {
+			if err := checkAttribute(name, value); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// explainSelector lists what can be selected instead of terms, which match no proxy. It returns
+// an empty string if they match a pool, whose proxies may still appear.
+func (s *server) explainSelector(terms selector.Terms) string {
+	var existing inventory
+	for _, attributes := range s.fleet.poolAttributes() {
+		if selector.Matches(terms.Selector(), attributes, nil) {
+			return ""
+		}
+		existing.add(attributes, nil)
+	}
+	proxies := s.fleet.all()
+	for _, p := range proxies {
+		existing.add(p.Spec.Attributes, s.candidate(p).Placeholders)
+	}
+	if len(proxies)+len(existing) == 0 {
+		return "there are no proxies and no pools; create a Proxy or a ProxyPool"
+	}
+	message := "no proxy and no pool matches the options"
+	for _, name := range terms.Names() {
+		if values, ok := existing[name]; ok {
+			message += fmt.Sprintf("; values of %s: %s", name, listOf(values))
+		} else {
+			message += fmt.Sprintf("; no proxy has the attribute %s (attributes: %s)", name, listOf(existing))
+		}
+	}
+	return message
+}
+
+// inventory holds the values of each attribute.
+type inventory map[string]map[string]bool
+
+func (i *inventory) add(attributes map[string]string, placeholders []string) {
+	for name, value := range attributes {
+		i.addValue(name, value)
+	}
+	for _, name := range placeholders {
+		i.addValue(name, "(any value of letters and digits, but no exclusion)")
+	}
+}
+
+func (i *inventory) addValue(name, value string) {
+	if *i == nil {
+		*i = inventory{}
+	}
+	if (*i)[name] == nil {
+		(*i)[name] = map[string]bool{}
+	}
+	(*i)[name][value] = true
+}
+
+func listOf[V any](set map[string]V) string {
+	keys := slices.Sorted(maps.Keys(set))
+	switch {
+	case len(keys) == 0:
+		return "none"
+	case len(keys) > maxListed:
+		return fmt.Sprintf("%s and %d more", strings.Join(keys[:maxListed], ", "), len(keys)-maxListed)
+	}
+	return strings.Join(keys, ", ")
+}

@@ -1,0 +1,160 @@
+// Package reservation defines the messages between the gateway and the lease API.
+//
+// A reservation is a lease that the gateway uses for one request after another, for any target.
+// Capacity and quotas therefore hold across replicas without an API call per request. The gateway
+// follows a feed of proxies and cooldowns to know which reservation may serve which target.
+package reservation
+
+import (
+	"strings"
+
+	"example.com/fairlead/internal/pkg/selector"
+)
+
+// The routes, all POST.
+const (
+	PathReserve = "/v1/gateway/reserve"
+	PathSync    = "/v1/gateway/sync"
+	PathFeed    = "/v1/gateway/feed"
+)
+
+// MaxIDs is how many lease IDs one list may hold, so that a request fits the API's body limit.
+const MaxIDs = 800
+
+// Order requests one reservation.
+type Order struct {
+	selector.Terms
+	Target  string `json:"target"`
+	Session string `json:"session,omitempty"`
+	// From is the namespace/name of the preferred proxy. The following ones are tried in name order.
+	From string `json:"from,omitempty"`
+	// Exclude lists proxy UIDs. It cannot be combined with Session or Wait.
+	Exclude    []string `json:"exclude,omitempty"`
+	TTLSeconds int64    `json:"ttlSeconds"`
+	// Wait queues the order for up to a second.
+	Wait bool `json:"wait,omitempty"`
+	// Release lists reservations to end first, which frees their quota.
+	Release []string `json:"release,omitempty"`
+}
+
+// Grant is a reservation.
+type Grant struct {
+	ID    string `json:"id"`
+	Proxy Proxy  `json:"proxy"`
+	// Endpoint holds the login with its placeholders unfilled.
+	Endpoint Endpoint `json:"endpoint"`
+	// SessionID fills the placeholder {session}.
+	SessionID    string `json:"sessionID,omitempty"`
+	SessionMoved string `json:"sessionMoved,omitempty"`
+	// Trial decides whether a ban is over, and serves only one request.
+	Trial bool `json:"trial,omitempty"`
+}
+
+// Endpoint is how to connect to a proxy.
+type Endpoint struct {
+	Scheme   string `json:"scheme"`
+	Address  string `json:"address"`
+	Username string `json:"username,omitempty"`
+	Password string `json:"password,omitempty"` // #nosec G117 -- the gateway needs it
+	// CA holds PEM certificates that verify an https proxy, besides the system's roots.
+	CA string `json:"ca,omitempty"`
+}
+
+// Refusal holds the fields of an API error that the gateway reads.
+type Refusal struct {
+	Error             string `json:"error"`
+	Message           string `json:"message"`
+	RetryAfterSeconds int64  `json:"retryAfterSeconds,omitempty"`
+	// Final means that the selector matches no proxy and no pool, so waiting cannot help.
+	Final bool `json:"final,omitempty"`
+}
+
+// Sync renews and releases reservations. An empty one only checks the token.
+type Sync struct {
+	Renew   []string `json:"renew,omitempty"`
+	Release []string `json:"release,omitempty"`
+	Move    *Move    `json:"move,omitempty"`
+}
+
+// Move binds a session, for one target, to the proxy of a reservation that served that target
+// after the session's own proxy had failed.
+type Move struct {
+	ID      string `json:"id"`
+	Session string `json:"session"`
+	Target  string `json:"target"`
+}
+
+// Synced is the response to a Sync.
+type Synced struct {
+	// Client is the token's name, and Quota its limit of leases, or 0.
+	Client string `json:"client"`
+	Quota  int    `json:"quota,omitempty"`
+	// Lost lists the reservations that could not be renewed.
+	Lost []string `json:"lost,omitempty"`
+}
+
+// Cursor is a position in the feed. The zero value requests a snapshot.
+type Cursor struct {
+	Epoch    string `json:"epoch,omitempty"`
+	Position int    `json:"position,omitempty"`
+	Pulse    int    `json:"pulse,omitempty"`
+}
+
+// Update holds the changes since a Cursor.
+type Update struct {
+	Cursor Cursor `json:"cursor"`
+	// Snapshot means that Proxies is complete. Only a snapshot has Budgeted and Bans.
+	Snapshot bool     `json:"snapshot,omitempty"`
+	Proxies  []Proxy  `json:"proxies,omitempty"`
+	Removed  []string `json:"removed,omitempty"`
+	// Budgeted lists the targets for which every request needs its own grant.
+	Budgeted []string             `json:"budgeted,omitempty"`
+	Bans     map[string][]BanRule `json:"bans,omitempty"`
+	// Wanted counts, by proxy UID, the requests that wait for capacity that gateways have reserved.
+	Wanted map[string]int `json:"wanted,omitempty"`
+}
+
+// Proxy is the state of a proxy, without its login.
+type Proxy struct {
+	UID string `json:"uid"`
+	// Name is namespace/name.
+	Name         string            `json:"name"`
+	Address      string            `json:"address"`
+	Attributes   map[string]string `json:"attributes,omitempty"`
+	Placeholders []string          `json:"placeholders,omitempty"`
+	MaxLeases    int               `json:"maxLeases"`
+	Rotating     bool              `json:"rotating,omitempty"`
+	// Available is false while the proxy is unhealthy, draining or cooling down for all targets.
+	Available bool                `json:"available,omitempty"`
+	Cooldowns map[string]Cooldown `json:"cooldowns,omitempty"`
+}
+
+// Cooldown is the state of a proxy for one target.
+type Cooldown string
+
+// The states. A target without an entry has no cooldown.
+const (
+	Cooling Cooldown = "cooling"
+	Banned  Cooldown = "banned"
+	// TrialDue means that the API grants one trial lease.
+	TrialDue Cooldown = "trial"
+)
+
+// BanRule recognizes a target's block page. All fields that are set must match.
+type BanRule struct {
+	Status []int `json:"status,omitempty"`
+	// Header is a header name, and Value text in that header.
+	Header string `json:"header,omitempty"`
+	Value  string `json:"value,omitempty"`
+	// Body is text in the first 64 KiB of the decoded body.
+	Body string `json:"body,omitempty"`
+}
+
+// HandleSeparator joins a reservation's ID and a target in the Fairlead-Lease header.
+const HandleSeparator = "@"
+
+// SplitHandle returns the parts of a Fairlead-Lease value. A plain lease ID has no target.
+func SplitHandle(handle string) (id, target string) {
+	id, target, _ = strings.Cut(handle, HandleSeparator)
+	return id, target
+}

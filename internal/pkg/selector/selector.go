@@ -1,0 +1,105 @@
+// Package selector matches proxies by their attributes. The lease engine and the gateway share it.
+package selector
+
+import (
+	"hash/fnv"
+	"maps"
+	"slices"
+	"strings"
+
+	"example.com/fairlead/internal/pkg/placeholder"
+)
+
+// A Selector maps attribute names to required values. Terms other than exact matches are stored
+// under names with a control character, which the API rejects in attribute names. So one map
+// identifies a selection, and can be used as a cache key.
+type Selector = map[string]string
+
+const (
+	anyOfPrefix  = "\x01"
+	noneOfPrefix = "\x02"
+	separator    = "\x00"
+)
+
+// Terms are the parts of a selector. AnyOf and NoneOf ignore letter case.
+type Terms struct {
+	Exact  map[string]string   `json:"selector,omitempty"`
+	AnyOf  map[string][]string `json:"anyOf,omitempty"`
+	NoneOf map[string][]string `json:"noneOf,omitempty"`
+}
+
+// Selector combines the terms.
+func (t Terms) Selector() Selector {
+	if len(t.AnyOf)+len(t.NoneOf) == 0 {
+		return t.Exact
+	}
+	s := Selector{}
+	maps.Copy(s, t.Exact)
+	for name, values := range t.AnyOf {
+		s[anyOfPrefix+name] = strings.Join(values, separator)
+	}
+	for name, values := range t.NoneOf {
+		s[noneOfPrefix+name] = strings.Join(values, separator)
+	}
+	return s
+}
+
+// Exact reports whether the selector entry with this name is an exact match.
+func Exact(name string) bool { return name == "" || name[0] >= ' ' }
+
+// Matches reports whether a proxy satisfies s. placeholders are the names in its login.
+func Matches(s Selector, attributes map[string]string, placeholders []string) bool {
+	for name, value := range s {
+		if !MatchesEntry(name, value, attributes, placeholders) {
+			return false
+		}
+	}
+	return true
+}
+
+// MatchesEntry is Matches for one entry of a selector. A placeholder provides any valid value,
+// but cannot exclude one: the vendor would choose.
+func MatchesEntry(name, value string, attributes map[string]string, placeholders []string) bool {
+	if Exact(name) {
+		have, ok := attributes[name]
+		return ok && have == value || slices.Contains(placeholders, name) && placeholder.Valid(value)
+	}
+	have, ok := attributes[name[1:]]
+	open := slices.Contains(placeholders, name[1:])
+	listed, fillable := false, false
+	for v := range strings.SplitSeq(value, separator) {
+		listed = listed || ok && strings.EqualFold(v, have)
+		fillable = fillable || open && placeholder.Valid(v)
+	}
+	if name[:1] == noneOfPrefix {
+		return !listed && (ok || !open)
+	}
+	return listed || fillable
+}
+
+// Values returns the placeholder values of a proxy that t selected. The session ID decides among
+// several values, so that a session keeps its choice.
+func (t Terms) Values(attributes map[string]string, sessionID string) map[string]string {
+	values := map[string]string{}
+	maps.Copy(values, attributes)
+	hash := fnv.New32a()
+	_, _ = hash.Write([]byte(sessionID)) // a hash cannot fail
+	for name, choices := range t.AnyOf {
+		choices = slices.DeleteFunc(slices.Clone(choices), func(v string) bool {
+			return !placeholder.Valid(v) || slices.ContainsFunc(t.NoneOf[name], func(no string) bool { return strings.EqualFold(no, v) })
+		})
+		if len(choices) > 0 {
+			values[name] = choices[int(hash.Sum32()>>8)%len(choices)]
+		}
+	}
+	maps.Copy(values, t.Exact)
+	values[placeholder.Session] = sessionID
+	return values
+}
+
+// Names returns the sorted attribute names that t refers to.
+func (t Terms) Names() []string {
+	names := slices.AppendSeq(slices.AppendSeq(slices.Collect(maps.Keys(t.Exact)), maps.Keys(t.AnyOf)), maps.Keys(t.NoneOf))
+	slices.Sort(names)
+	return slices.Compact(names)
+}
