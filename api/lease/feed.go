@@ -3,16 +3,24 @@ package lease
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"maps"
 	"net"
 	"slices"
 	"strconv"
+	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
 )
 
 // feedLength is how many changes the feed retains at least. A reader further behind gets a snapshot.
 const feedLength = 8192
+
+const (
+	// readerIdle is how long after its last poll a reader counts as stopped.
+	readerIdle = 10 * time.Second
+	maxReaders = 1024
+)
 
 // feed lists the proxies whose state changed, for gateways. It is not journaled: each engine has
 // its own epoch.
@@ -25,13 +33,24 @@ type feed struct {
 	pulse int
 	// changed is closed at the next pulse. It is nil while no reader waits.
 	changed chan struct{}
+	// readers holds the last poll of each gateway. polled is like changed, for the next poll.
+	readers map[string]reader
+	polled  chan struct{}
+}
+
+type reader struct {
+	position int
+	seen     moment
 }
 
 // Feed returns the changes since a cursor. If there are none, it waits for one until ctx is done.
-func (e *Engine) Feed(ctx context.Context, since reservation.Cursor) (reservation.Update, error) {
-	if _, err := e.begin(); err != nil {
+func (e *Engine) Feed(ctx context.Context, poll reservation.Poll) (reservation.Update, error) {
+	now, err := e.begin()
+	if err != nil {
 		return reservation.Update{}, err
 	}
+	since := poll.Since
+	e.feed.acknowledge(poll, now)
 	if since == e.feed.cursor() {
 		if e.feed.changed == nil {
 			e.feed.changed = make(chan struct{})
@@ -49,6 +68,56 @@ func (e *Engine) Feed(ctx context.Context, since reservation.Cursor) (reservatio
 	}
 	defer e.unlock()
 	return e.update(since), nil
+}
+
+// AwaitGateways returns once every gateway has applied the changes so far, so that a cooldown is in
+// effect when its caller is answered. Gateways that still lag when ctx expires count as stopped.
+func (e *Engine) AwaitGateways(ctx context.Context) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	f := &e.feed
+	position := f.cursor().Position
+	for {
+		now, expired, lagging := e.now(), errors.Is(ctx.Err(), context.DeadlineExceeded), false
+		for name, r := range f.readers {
+			if behind := r.position < position; behind && expired || now-r.seen > readerIdle {
+				delete(f.readers, name)
+			} else if behind {
+				lagging = true
+			}
+		}
+		if !lagging || ctx.Err() != nil {
+			return
+		}
+		e.awaitPoll(ctx)
+	}
+}
+
+func (e *Engine) awaitPoll(ctx context.Context) {
+	if e.feed.polled == nil {
+		e.feed.polled = make(chan struct{})
+	}
+	polled := e.feed.polled
+	e.mu.Unlock()
+	defer e.mu.Lock()
+	select {
+	case <-polled:
+	case <-ctx.Done():
+	}
+}
+
+func (f *feed) acknowledge(poll reservation.Poll, now moment) {
+	if f.readers == nil || len(f.readers) >= maxReaders {
+		f.readers = map[string]reader{}
+	}
+	r := reader{position: -1, seen: now}
+	if poll.Since.Epoch == f.epoch {
+		r.position = poll.Since.Position
+	}
+	if f.readers[poll.Reader] = r; f.polled != nil {
+		close(f.polled)
+		f.polled = nil
+	}
 }
 
 func (e *Engine) update(since reservation.Cursor) reservation.Update {

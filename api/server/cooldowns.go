@@ -59,6 +59,7 @@ func (s *server) rest(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		s.fail(w, r, err)
 		return
 	}
+	awaitGateways(r, e)
 	answer(w, r, http.StatusCreated, cooldownOf(c))
 }
 
@@ -76,6 +77,7 @@ func (s *server) clear(w http.ResponseWriter, r *http.Request, e *lease.Engine) 
 		s.fail(w, r, err)
 		return
 	}
+	awaitGateways(r, e)
 	w.WriteHeader(http.StatusNoContent)
 }
 

@@ -20,6 +20,8 @@ const (
 	orderWait = time.Second
 	// feedWait must be below forwardTimeout.
 	feedWait = 5 * time.Second
+	// propagationWait is how long a new cooldown waits for the gateways to apply it.
+	propagationWait = 2 * time.Second
 )
 
 // gatewayRoutes adds the routes of package reservation, and reports by session name.
@@ -32,6 +34,13 @@ func (s *server) gatewayRoutes(r chi.Router) {
 
 // isGatewayCall reports whether r is one of a gateway's frequent calls, which are not worth a log line.
 func isGatewayCall(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/v1/gateway/") }
+
+// awaitGateways makes a cooldown apply to the caller's next request through any gateway.
+func awaitGateways(r *http.Request, e *lease.Engine) {
+	ctx, cancel := context.WithTimeout(r.Context(), propagationWait)
+	defer cancel()
+	e.AwaitGateways(ctx)
+}
 
 func (s *server) reserve(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	start := time.Now()
@@ -94,10 +103,7 @@ func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
 	state := l.Proxy.State()
 	grant := reservation.Grant{
 		ID: l.ID, Proxy: state, Endpoint: reservation.Endpoint{Scheme: l.Proxy.Scheme, Address: state.Address},
-		SessionMoved: g.Moved, Trial: l.Trial,
-	}
-	if l.Session != "" {
-		grant.SessionID = sessionIDOf(l)
+		SessionMoved: g.Moved, Exit: l.Exit, Trial: l.Trial,
 	}
 	if c := g.credentials[0]; c != nil {
 		grant.Endpoint.Username, grant.Endpoint.Password = c.Username, c.Password
@@ -132,13 +138,13 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 }
 
 func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	var since reservation.Cursor
+	var poll reservation.Poll
 	var update reservation.Update
-	err := decode(r, &since)
-	if err == nil {
+	err := decode(r, &poll)
+	if err = firstOf(err, checkName("reader", poll.Reader)); err == nil {
 		ctx, cancel := context.WithTimeout(r.Context(), feedWait)
 		defer cancel()
-		update, err = e.Feed(ctx, since)
+		update, err = e.Feed(ctx, poll)
 	}
 	if err != nil {
 		s.fail(w, r, err)

@@ -31,6 +31,7 @@ func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine)
 			s.requestProbe(r.Context(), leased.UID)
 		}
 	}
+	awaitGateways(r, e)
 	w.WriteHeader(http.StatusNoContent)
 }
 
@@ -49,6 +50,7 @@ func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.
 	if seen.Result == lease.ResultUnreachable {
 		s.requestProbe(r.Context(), bound.UID)
 	}
+	awaitGateways(r, e)
 	w.WriteHeader(http.StatusNoContent)
 }
 

@@ -3,13 +3,13 @@ package server
 import (
 	"context"
 	"slices"
-	"strconv"
 	"time"
 
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/placeholder"
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/selector"
 )
 
@@ -47,5 +47,5 @@ func sessionIDOf(l lease.Lease) string {
 	if l.Session == "" {
 		return placeholder.SessionID(l.ID)
 	}
-	return placeholder.SessionID(l.Client, l.Session, strconv.Itoa(l.Exit))
+	return reservation.SessionID(l.Client, l.Session, l.Exit)
 }

@@ -25,11 +25,13 @@ import (
 const (
 	flagGatewayAddress = "gateway-address"
 	defaultGatewayPort = ":8091"
+	defaultGatewayTTL  = 12 * time.Second
 )
 
 // gatewaySettings are shared by `fairlead gateway` and `fairlead dev`.
 type gatewaySettings struct {
 	address string
+	files   gatewayFiles
 	options gateway.Options
 }
 
@@ -45,7 +47,7 @@ func NewGateway(f *pflag.FlagSet) *Gateway {
 	g.addFlags(f)
 	g.serving.addServingFlags(f)
 	f.StringVar(&g.options.APIURL, "api-url", cmp.Or(os.Getenv(cli.EnvURL), cli.DefaultURL), "`URL` of the HTTP API; also $"+cli.EnvURL)
-	f.DurationVar(&g.options.LeaseTTL, "gateway-lease-ttl", time.Minute, "TTL of the gateway's leases; at most the API's --max-lease-ttl")
+	f.DurationVar(&g.options.LeaseTTL, "gateway-lease-ttl", defaultGatewayTTL, "`time` for which a crashed gateway holds capacity; at most the API's --max-lease-ttl")
 	g.options.ShutdownGrace = 20 * time.Second
 	return g
 }
@@ -85,7 +87,10 @@ func (c *Combined) GatewayAddress() string { return c.gateway.address }
 func (c *Combined) withGateway(ctx context.Context, env Environment, components func(context.Context) error) error {
 	g := &c.gateway
 	g.options.APIURL, g.options.ShutdownGrace = env.APIURL, time.Second
-	g.options.LeaseTTL = min(time.Minute, c.settings.api.maxLeaseTTL.Truncate(time.Second))
+	g.options.LeaseTTL = min(defaultGatewayTTL, c.settings.api.maxLeaseTTL.Truncate(time.Second))
+	if err := g.files.defaultCA(env.StateDir); err != nil {
+		return err
+	}
 	// The default port gives way to the API and to other processes.
 	const freePort = "127.0.0.1:0"
 	var fallback []string
@@ -110,6 +115,7 @@ func (c *Combined) withGateway(ctx context.Context, env Environment, components 
 
 func (s *gatewaySettings) addFlags(f *pflag.FlagSet) {
 	o := &s.options
+	s.files.addFlags(f)
 	f.StringVar(&s.address, flagGatewayAddress, "127.0.0.1"+defaultGatewayPort, "`host:port` of the gateway, the forward proxy that crawlers use")
 	f.DurationVar(&o.Wait, "gateway-wait", 10*time.Second, "`time` that a request waits for a free proxy before it gets a 503")
 	f.DurationVar(&o.IdleTimeout, "gateway-idle-timeout", 90*time.Second, "`time` without traffic after which the gateway closes a connection or tunnel")
@@ -128,7 +134,7 @@ func (s *gatewaySettings) check() error {
 	case o.LeaseTTL < 0:
 		return errors.New("--gateway-lease-ttl must not be negative")
 	}
-	return nil
+	return s.files.load(&s.options)
 }
 
 // open creates the gateway and listens on its address, or else on the first free fallback.
@@ -138,13 +144,18 @@ func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gatewa
 		return nil, nil, err
 	}
 	s.options.Clock, s.options.Log, s.options.Metrics = clock.RealClock{}, slog.Default(), registry
+	s.options.LeaseTTL = cmp.Or(s.options.LeaseTTL, defaultGatewayTTL)
+	if err := s.files.load(&s.options); err != nil {
+		return nil, nil, err
+	}
 	proxy, err := gateway.New(s.options)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, address := range append([]string{s.address}, fallback...) {
 		var l net.Listener
-		if l, err = new(net.ListenConfig).Listen(ctx, "tcp", address); err == nil {
+		// Idle timeouts make TCP keep-alive unnecessary, and it costs four system calls a connection.
+		if l, err = (&net.ListenConfig{KeepAlive: -1}).Listen(ctx, "tcp", address); err == nil {
 			return proxy, l, nil
 		}
 	}

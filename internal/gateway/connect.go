@@ -1,147 +1,94 @@
 package gateway
 
 import (
-	"bufio"
 	"context"
-	"crypto/tls"
-	"encoding/base64"
-	"errors"
-	"fmt"
-	"io"
 	"net"
-	"net/http"
-	"time"
 
-	"golang.org/x/net/proxy"
-
-	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/gateway/slots"
+	"example.com/fairlead/internal/gateway/upstream"
 	"example.com/fairlead/internal/tunnel"
 )
 
-const (
-	dialTimeout = 5 * time.Second
-	// handshakeTimeout includes the proxy's own connection to the target.
-	handshakeTimeout = 20 * time.Second
-)
+const established = "HTTP/1.1 200 Connection established\r\n"
 
-var (
-	dialer        = &net.Dialer{Timeout: dialTimeout}
-	errProxyLogin = errors.New("the proxy rejected its configured credentials")
-)
-
-// connect serves a CONNECT request. The tunnel holds its lease and ends with it.
-func (g *Gateway) connect(w http.ResponseWriter, r *http.Request) error {
-	var upstream net.Conn
-	l, err := g.withFailover(r.Context(), w, r, func(l *lease) (f *failure) {
-		upstream, f = g.openTunnel(r.Context(), l, r.URL.Host)
-		return f
-	})
+// connect serves a CONNECT request, and reports whether the connection can carry another request.
+func (p *peer) connect(ctx context.Context, t target) bool {
+	p.unread = false // whatever follows belongs to the tunnel
+	if p.login.intercept {
+		if err := p.checkInterception(ctx); err != nil {
+			return p.refuse(err, nil)
+		}
+		// The User-Agent would keep clients from sharing upstream connections.
+		t.header = string(appendFields(nil, &p.request, "Host", "User-Agent"))
+		p.intercept(ctx, t, []byte(established+"\r\n"))
+		return false
+	}
+	t.header = string(appendFields(nil, &p.request, "Host"))
+	f := &failover{peer: p, target: t}
+	conn, err := f.openTunnel(ctx)
 	if err != nil {
-		return err
+		p.unread = p.conn.Buffered()
+		return p.refuse(err, f)
 	}
-	t, err := tunnel.Accept(w, upstream, g.options.IdleTimeout)
-	if err != nil {
-		g.leases.put(l)
-		return context.Canceled // the client has disconnected
-	}
-	t.Sent, t.Received = l.sent, l.received
-	leased, cancel := l.Context(g.leases.ctx)
-	context.AfterFunc(leased, t.Close)
-	g.tunnels.Go(t, func() {
-		cancel()
-		g.leases.put(l)
-	})
-	return nil
+	defer p.slots.Put(f.latest.Slot)
+	reply := f.appendOrigin(appendFields(append(make([]byte, 0, 256), established...), &conn.Established), f.latest)
+	p.relay(f.latest.Slot, conn, append(reply, "\r\n"...), true)
+	return false
 }
 
-func (g *Gateway) openTunnel(ctx context.Context, l *lease, target string) (net.Conn, *failure) {
-	dial := dialer.DialContext
-	if l.url.Scheme == "https" {
-		dial = (&tls.Dialer{NetDialer: dialer, Config: g.options.ProxyTLS}).DialContext
+// openTunnel tries one proxy after another. The caller must put back the slot of f.latest.
+func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
+	for f.attempts < maxAttempts {
+		a, err := f.next(ctx, false)
+		if err != nil {
+			return nil, f.failure(err)
+		}
+		route := f.route(a)
+		route.Target, route.Header = f.target.authority, f.target.header
+		conn, err := f.pool.Dial(ctx, &a.Proxy, route)
+		if err == nil {
+			f.metrics.of(a.Slot).requests.Inc()
+			f.served(ctx, a)
+			return conn, nil
+		}
+		retry := f.fail(ctx, a, err)
+		if f.slots.Put(a.Slot); !retry || f.Gone() {
+			break
+		}
 	}
-	conn, err := dial(ctx, "tcp", l.url.Host)
-	if err != nil {
-		return nil, dialFailure(err)
-	}
-	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-	_ = conn.SetDeadline(time.Now().Add(min(handshakeTimeout, g.options.IdleTimeout))) // the tunnel sets its own
-	var f *failure
-	tunneled := conn
-	if l.url.Scheme == "socks5" {
-		f = socksHandshake(conn, l, target)
-	} else {
-		tunneled, f = connectHandshake(conn, l.Proxy(), target)
-	}
-	if f != nil {
-		_ = conn.Close()
-		// A target that drops packets stalls every proxy, and must not sideline them all.
-		f.unreachable = f.unreachable && !isTimeout(f.err)
-	}
-	return tunneled, f
+	return nil, f.err
 }
 
-func isTimeout(err error) bool {
-	netErr, ok := errors.AsType[net.Error](err)
-	return ok && netErr.Timeout()
+// relay sends a reply, and then copies bytes in both directions until the tunnel ends. It
+// discards conn. If evictable is true, the tunnel makes way for other requests while it is idle.
+func (p *peer) relay(s *slots.Slot, conn *upstream.Conn, reply []byte, evictable bool) {
+	defer p.pool.Discard(conn)
+	early := conn.Detach()
+	if _, err := p.conn.Write(append(reply, early...)); err != nil {
+		return
+	}
+	counters := p.metrics.of(s)
+	counters.received.Add(float64(len(early)))
+	monitor := &monitor{peer: p, upstream: conn.TCP, activity: activity{clock: p.options.Clock, last: p.options.Clock.Now(), pinned: !evictable}}
+	t := tunnel.New(p.conn.Conn, conn.Conn.Conn, p.conn.Detach(), p.options.IdleTimeout)
+	t.Sent, t.Received, t.Monitor = counters.sent, counters.received, monitor
+	p.slots.Attach(s, monitor)
+	t.Run()
 }
 
-func socksHandshake(conn net.Conn, l *lease, target string) *failure {
-	socks, err := proxy.FromURL(l.url, dialed{conn})
-	if err == nil {
-		_, err = socks.Dial("tcp", target)
-	}
-	if err != nil {
-		return dialFailure(err)
-	}
-	return nil
+// monitor connects a tunnel with the broker. It closes the TCP connections directly, because
+// closing a TLS connection can block.
+type monitor struct {
+	activity
+	peer     *peer
+	upstream *net.TCPConn
 }
 
-// dialed is a proxy.Dialer for a connection that is already open.
-type dialed struct{ conn net.Conn }
+// Close implements slots.Tunnel.
+func (m *monitor) Close() { _, _ = m.peer.tcp.Close(), m.upstream.Close() }
 
-func (d dialed) Dial(_, _ string) (net.Conn, error) { return d.conn, nil }
-
-func connectHandshake(conn net.Conn, p client.Proxy, target string) (net.Conn, *failure) {
-	request := "CONNECT " + target + " HTTP/1.1\r\nHost: " + target + "\r\n"
-	if p.Username != "" {
-		request += "Proxy-Authorization: Basic " + base64.StdEncoding.EncodeToString([]byte(p.Username+":"+p.Password)) + "\r\n"
-	}
-	if _, err := io.WriteString(conn, request+"\r\n"); err != nil {
-		return nil, dialFailure(err)
-	}
-	reader := bufio.NewReaderSize(io.LimitReader(conn, maxHeaderBytes), 512)
-	resp, err := http.ReadResponse(reader, &http.Request{Method: http.MethodConnect})
-	switch {
-	case err != nil:
-		return nil, dialFailure(err)
-	case resp.StatusCode == http.StatusProxyAuthRequired, resp.StatusCode == http.StatusUnauthorized:
-		return nil, dialFailure(errProxyLogin)
-	case resp.StatusCode/100 != 2:
-		return nil, &failure{err: fmt.Errorf("CONNECT %s returned HTTP %d", target, resp.StatusCode), retry: resp.StatusCode >= 500}
-	}
-	early, _ := reader.Peek(reader.Buffered())
-	if half, ok := conn.(halfCloser); ok && len(early) > 0 { // the target spoke first
-		return &prefixedConn{halfCloser: half, prefix: early}, nil
-	}
-	return conn, nil
-}
-
-type halfCloser interface {
-	net.Conn
-	CloseWrite() error
-}
-
-// prefixedConn returns bytes that were read ahead before it reads from the connection.
-type prefixedConn struct {
-	halfCloser
-	prefix []byte
-}
-
-func (c *prefixedConn) Read(p []byte) (int, error) {
-	if len(c.prefix) == 0 {
-		return c.halfCloser.Read(p)
-	}
-	n := copy(p, c.prefix)
-	c.prefix = c.prefix[n:]
-	return n, nil
+// Abort implements slots.Tunnel and tunnel.Monitor.
+func (m *monitor) Abort() {
+	m.peer.abort()
+	_ = m.upstream.Close()
 }

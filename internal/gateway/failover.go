@@ -2,66 +2,169 @@ package gateway
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"net/http"
-	"strings"
+	"slices"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/gateway/slots"
+	"example.com/fairlead/internal/gateway/upstream"
+	"example.com/fairlead/internal/pkg/placeholder"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 // maxAttempts is how many proxies a request may try.
 const maxAttempts = 4
 
-// failure is an unsuccessful attempt through one proxy.
-type failure struct {
-	err error
-	// unreachable blames the proxy itself, as opposed to the target or an unknown party.
-	unreachable bool
-	// retry is true if another attempt is safe and may succeed.
-	retry bool
+// proxyError is a failure at or beyond a proxy.
+type proxyError struct {
+	proxy string
+	err   error
 }
 
-// withFailover calls attempt with one lease after another. It returns the lease of the
-// attempt that succeeded, which the caller must put back.
-func (g *Gateway) withFailover(ctx context.Context, w http.ResponseWriter, r *http.Request, attempt func(*lease) *failure) (*lease, error) {
-	key := routeKey{login: r.Header.Get("Proxy-Authorization"), target: r.URL.Hostname()}
-	var last error
-	for range maxAttempts {
-		l, err := g.leases.get(ctx, key)
-		switch {
-		case err != nil && last != nil:
-			return nil, fmt.Errorf("%w; previous attempt: %w", err, last)
-		case err != nil:
-			return nil, err
-		}
-		w.Header()[headerProxy], w.Header()[headerLease] = []string{l.name}, []string{l.ID()}
-		f := attempt(l)
-		if f == nil {
-			l.requests.Inc()
-			return l, nil
-		}
-		if ctx.Err() != nil {
-			g.leases.put(l)
-			return nil, context.Cause(ctx)
-		}
-		l.failures.Inc()
-		if f.unreachable {
-			g.options.Log.InfoContext(ctx, "proxy is unreachable", "proxy", l.name, "error", f.err)
-			g.leases.report(ctx, l, client.Report{Result: client.Unreachable})
-		}
-		g.leases.put(l)
-		if last = fmt.Errorf("proxy %s: %w", l.name, f.err); !f.retry {
-			break
-		}
-	}
-	return nil, last
+func (e *proxyError) Error() string { return "proxy " + e.proxy + ": " + e.err.Error() }
+func (e *proxyError) Unwrap() error { return e.err }
+
+// attempt is one use of a proxy for a request.
+type attempt struct {
+	slots.Use
+	// detour is true if a session's request uses a proxy that the session is not bound to.
+	detour bool
+	// nextExit is true if it tries the session's next exit address on a rotating proxy.
+	nextExit bool
 }
 
-// dialFailure classifies an error that occurred before the request was sent.
-func dialFailure(err error) *failure {
-	// Go's SOCKS client has no type for a negative reply, which concerns the target.
-	if _, reply, ok := strings.Cut(err.Error(), ": unknown error "); ok {
-		return &failure{err: fmt.Errorf("cannot connect to the target: %s", reply)}
+// failover selects one proxy after another for a request, and assigns the blame for failures.
+type failover struct {
+	*peer
+	target   target
+	attempts int
+	latest   attempt
+	tried    []string
+	// stay makes the next attempt use the same rotating proxy, and tryExit its session's next exit.
+	stay, tryExit bool
+	// suspects failed in a way that the target may have caused. forbidden ones got a 403.
+	suspects, forbidden []*slots.Slot
+	// moved is why the session has another proxy, and cause why the latest attempt was given up.
+	moved, cause string
+	err          error
+}
+
+// next returns another attempt. The caller must put its slot back. A session is rebound only once
+// another proxy has succeeded, so a broken URL moves no session.
+func (f *failover) next(ctx context.Context, hurry bool) (attempt, error) {
+	r := f.slotRequest()
+	r.Hurry = hurry
+	var a attempt
+	var err error
+	if f.attempts > 0 && !f.stay {
+		other := r
+		other.Session, other.Exclude, a.detour = "", slices.Clone(f.tried), r.Session != ""
+		a.Use, err = f.slots.Get(ctx, other)
 	}
-	return &failure{err: err, unreachable: true, retry: true}
+	// Another connection to a rotating proxy is as good as another proxy.
+	if f.attempts == 0 || f.stay || errors.Is(err, slots.ErrNoOther) && f.latest.Proxy.Rotating {
+		a = attempt{nextExit: f.tryExit}
+		a.Use, err = f.slots.Get(ctx, r)
+	}
+	if err != nil {
+		return a, err
+	}
+	if a.Moved != "" {
+		f.moved = a.Moved
+	}
+	f.attempts++
+	f.latest, f.stay, f.tryExit = a, false, false
+	return a, nil
+}
+
+func (f *failover) slotRequest() slots.Request {
+	l := f.login
+	return slots.Request{Token: l.token, Selection: l.selection, Session: l.session, Host: f.target.host, Client: f.peer}
+}
+
+// giveUp excludes the proxy of a from further attempts. cause is the reason for moving a session.
+func (f *failover) giveUp(a attempt, cause string) {
+	f.tried, f.cause = append(f.tried, a.Proxy.UID), cause
+}
+
+// fail records an attempt that yielded no response from the target, and reports whether another
+// proxy could help. Only a failure that does not depend on the target is reported to the API.
+func (f *failover) fail(ctx context.Context, a attempt, err error) (retry bool) {
+	f.metrics.of(a.Slot).failures.Inc()
+	f.giveUp(a, client.MovedUnhealthy)
+	f.err = &proxyError{a.Proxy.Name, err}
+	if _, ok := errors.AsType[upstream.CertificateError](err); ok || ctx.Err() != nil {
+		return false
+	}
+	if _, ok := errors.AsType[upstream.UnreachableError](err); ok && !a.Proxy.Rotating {
+		f.options.Log.InfoContext(ctx, "proxy is unreachable", "proxy", a.Proxy.Name, "error", err)
+		f.report(ctx, a.Slot, client.Report{Result: client.Unreachable})
+	} else {
+		f.suspects = append(f.suspects, a.Slot)
+	}
+	return true
+}
+
+// failure returns the error to report after next has failed with err.
+func (f *failover) failure(err error) error {
+	switch {
+	case f.err == nil || errors.Is(err, context.Canceled):
+		return err
+	case err == nil || errors.Is(err, slots.ErrNoOther):
+		return f.err
+	}
+	return fmt.Errorf("%w; no other attempt: %s", f.err, err.Error())
+}
+
+// served records that an attempt reached the target, which is evidence against the earlier ones.
+func (f *failover) served(ctx context.Context, a attempt) {
+	f.slots.Served(a.Slot, f.target.host, f.suspects)
+	for _, s := range f.forbidden {
+		f.report(ctx, s, client.Report{Result: client.Banned})
+	}
+	if a.detour {
+		f.slots.MoveSession(ctx, f.slotRequest(), a.Slot)
+	}
+	if a.detour || a.nextExit {
+		f.moved = f.cause
+	}
+}
+
+func (f *failover) report(ctx context.Context, s *slots.Slot, r client.Report) {
+	r.Target = f.target.host
+	f.slots.Report(ctx, s, r)
+}
+
+// route returns the way to the proxy of a, with the placeholders of its login filled.
+func (f *failover) route(a attempt) upstream.Route {
+	r := upstream.Route{Endpoint: a.Endpoint}
+	if !a.Proxy.Rotating {
+		return r
+	}
+	id := placeholder.RandomSessionID()
+	if exit := a.Exit; f.login.session != "" {
+		if a.nextExit {
+			exit++
+		}
+		id = reservation.SessionID(a.Client, f.login.session, exit)
+		r.Session = a.Client + " " + f.login.session + " " + id
+	}
+	values := f.login.selection.Values(a.Proxy.Attributes, id)
+	r.Username, r.Password = placeholder.Fill(r.Username, values), placeholder.Fill(r.Password, values)
+	return r
+}
+
+// appendOrigin appends the headers that name the proxy of a.
+func (f *failover) appendOrigin(b []byte, a attempt) []byte {
+	b = append(http1.AppendField(b, headerProxy, a.Proxy.Name), headerLease+": "...)
+	b = append(append(append(append(b, a.ID...), reservation.HandleSeparator...), f.target.host...), "\r\n"...)
+	if f.moved != "" {
+		b = http1.AppendField(b, headerMoved, f.moved)
+	}
+	if a.Proxy.Rotating && f.login.session != "" && !slices.Contains(placeholder.Names(a.Endpoint.Username, a.Endpoint.Password), placeholder.Session) {
+		b = http1.AppendField(b, headerWarning, "the login of this rotating proxy has no {session} placeholder, so each new connection has another address")
+	}
+	return b
 }

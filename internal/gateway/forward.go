@@ -4,208 +4,208 @@ import (
 	"context"
 	"errors"
 	"io"
-	"net"
 	"net/http"
-	"net/http/httptrace"
-	"net/url"
+	"os"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/gateway/http1"
 )
 
-const copyBufferSize = 32 << 10
-
-var (
-	copyBuffers = sync.Pool{New: func() any { return new([copyBufferSize]byte) }}
-	errIdle     = &refusal{status: http.StatusGatewayTimeout, code: "timeout", message: "no data was transferred within the idle timeout"}
-	// idempotent lists the methods that RFC 9110 allows a client to repeat.
-	idempotent = []string{http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace, http.MethodPut, http.MethodDelete}
+const (
+	// maxReplay is the largest request body that is buffered for further attempts.
+	maxReplay = 64 << 10
+	// hedgeAfter is how long a repeatable request waits for a response before it also tries another
+	// proxy. A hung proxy and a slow target look the same, so the first attempt continues.
+	hedgeAfter = 15 * time.Second
+	// pollAlone is how often a waiting request checks its client, and pollHedged how long it waits
+	// for each of several attempts.
+	pollAlone  = time.Second
+	pollHedged = 25 * time.Millisecond
 )
 
-// proxyKey is the context key of the *url.URL of a request's upstream proxy.
-type proxyKey struct{}
+// idempotent lists the methods that RFC 9110 allows a client to repeat.
+var idempotent = []string{http.MethodGet, http.MethodHead, http.MethodOptions, http.MethodTrace, http.MethodPut, http.MethodDelete}
 
-func newTransport(o Options) *http.Transport {
-	return &http.Transport{
-		Proxy: func(r *http.Request) (*url.URL, error) {
-			if u, ok := r.Context().Value(proxyKey{}).(*url.URL); ok {
-				return u, nil
-			}
-			return nil, errors.New("no upstream proxy") // a nil URL would connect directly
-		},
-		DialContext:            dialer.DialContext,
-		TLSClientConfig:        o.ProxyTLS,
-		TLSHandshakeTimeout:    dialTimeout,
-		DisableCompression:     true,
-		MaxIdleConns:           2048,
-		MaxIdleConnsPerHost:    256,
-		IdleConnTimeout:        30 * time.Second,
-		MaxResponseHeaderBytes: maxHeaderBytes,
-	}
-}
-
-// exchange is one plain HTTP request and its response.
+// exchange is one HTTP request, with all attempts to obtain its response.
 type exchange struct {
-	in *http.Request
-	// watchdog aborts the exchange when nothing has been transferred for idle.
-	watchdog *time.Timer
-	idle     time.Duration
-	// connected is true if the current attempt obtained a connection, and so may have been sent.
-	connected atomic.Bool
+	failover
+	// body is the buffered request body. A larger one is read from stream, once.
+	body    []byte
+	stream  *http1.Body
+	upgrade bool
+	// upload receives the result of sending stream. It is nil before and after.
+	upload chan error
+	// progress is when the request was first sent or its upload last advanced, in Unix nanoseconds.
+	progress atomic.Int64
+
+	// more is true if another attempt should start.
+	more bool
+	// pending holds the attempts that await a response.
+	pending []*response
+	// final is the response to pass on, and fallback the one to use if no attempt does better.
+	final, fallback *response
 }
 
-// forward serves a plain HTTP request.
-func (g *Gateway) forward(w http.ResponseWriter, r *http.Request) error {
-	ctx, cancel := context.WithCancelCause(r.Context())
-	defer cancel(nil)
-	x := &exchange{in: r, idle: g.options.IdleTimeout}
-	x.watchdog = time.AfterFunc(g.options.Wait+x.idle, func() {
-		if conn, ok := ctx.Value(connKey{}).(net.Conn); ok && ctx.Err() == nil {
-			cancel(errIdle)
-			_ = conn.SetReadDeadline(time.Now())
-			_ = conn.SetWriteDeadline(time.Now().Add(headerTimeout)) // leaves time to send the 504
-		}
-	})
-	defer x.watchdog.Stop()
-	var resp *http.Response
-	l, err := g.withFailover(ctx, w, r, func(l *lease) (f *failure) {
-		resp, f = x.send(ctx, g.transport, l)
-		return f
-	})
-	if err != nil {
+// forward serves a request other than CONNECT, and reports whether the connection can carry another.
+func (p *peer) forward(ctx context.Context, t target) bool {
+	x := &exchange{failover: failover{peer: p, target: t}, more: true}
+	x.upgrade = p.request.Lists("upgrade") && strings.EqualFold(p.request.Get("Upgrade"), "websocket")
+	defer x.cleanUp()
+	err := x.readBody(ctx)
+	if err == nil {
+		err = x.run(ctx)
+	}
+	x.dropPending()
+	if x.final == nil && !errors.Is(err, context.Canceled) {
+		x.final, x.fallback = x.fallback, nil
+	}
+	if x.final == nil {
+		return p.refuse(err, &x.failover)
+	}
+	x.finish(x.fallback)
+	return x.respond(x.final)
+}
+
+func (x *exchange) readBody(ctx context.Context) error {
+	if x.request.Length == 0 {
+		return nil
+	}
+	if err := x.slots.Login(ctx, x.login.token); err != nil {
 		return err
 	}
-	defer g.leases.put(l)
-	defer func() { _ = resp.Body.Close() }()
-	switch {
-	case resp.StatusCode == http.StatusTooManyRequests:
-		g.leases.report(ctx, l, client.Report{Result: client.RateLimited, RetryAfter: client.RetryAfter(resp)})
-	case resp.StatusCode < http.StatusBadRequest && l.Grant().Trial:
-		g.leases.report(ctx, l, client.Report{Result: client.OK})
+	if strings.EqualFold(x.request.Get("Expect"), "100-continue") && !x.request.Old {
+		_, _ = io.WriteString(x.conn, "HTTP/1.1 100 Continue\r\n\r\n") // the read below fails too
 	}
-	if x.respond(w, resp, l) != nil {
-		return context.Canceled // aborts the connection, so a truncated body cannot pass as complete
+	body := x.conn.Body(&x.request)
+	if x.request.Length == http1.Chunked || x.request.Length > maxReplay {
+		x.stream = &body
+		return nil
 	}
+	x.body = make([]byte, x.request.Length)
+	if _, err := io.ReadFull(&body, x.body); errors.Is(err, os.ErrDeadlineExceeded) {
+		return errIdle
+	} else if err != nil {
+		return context.Canceled
+	}
+	x.unread = false
 	return nil
 }
 
-func (x *exchange) send(ctx context.Context, transport *http.Transport, l *lease) (*http.Response, *failure) {
-	x.watchdog.Reset(x.idle)
-	x.connected.Store(true) // a request that is rejected before dialing is not the proxy's fault
-	ctx = httptrace.WithClientTrace(context.WithValue(ctx, proxyKey{}, l.url), &httptrace.ClientTrace{
-		GetConn: func(string) { x.connected.Store(false) },
-		GotConn: func(httptrace.GotConnInfo) { x.connected.Store(true) },
-	})
-	resp, err := transport.RoundTrip(x.outbound(ctx, l))
-	repeatable := x.in.ContentLength == 0 && slices.Contains(idempotent, x.in.Method)
-	switch {
-	case err != nil && !x.connected.Load():
-		return nil, dialFailure(err)
-	case err != nil:
-		return nil, &failure{err: err, retry: repeatable}
-	case resp.StatusCode == http.StatusProxyAuthRequired:
-		_ = resp.Body.Close()
-		return nil, &failure{err: errProxyLogin, unreachable: true, retry: repeatable}
-	case resp.StatusCode < http.StatusOK:
-		_ = resp.Body.Close()
-		return nil, &failure{err: errors.New("unexpected protocol switch")}
-	}
-	return resp, nil
+// repeatable reports whether the request may be sent again after the target may have received it.
+func (x *exchange) repeatable() bool {
+	return x.stream == nil && slices.Contains(idempotent, x.request.Method)
 }
 
-func (x *exchange) outbound(ctx context.Context, l *lease) *http.Request {
-	out := x.in.WithContext(ctx)
-	out.RequestURI, out.Close, out.Trailer = "", false, nil
-	out.Header = make(http.Header, len(x.in.Header)+1)
-	out.Header["User-Agent"] = nil // suppresses Go's default
-	copyHeaders(out.Header, x.in.Header)
-	// Under their canonical names, these headers make http.Transport repeat a POST.
-	for _, name := range []string{"Idempotency-Key", "X-Idempotency-Key"} {
-		if values, ok := out.Header[name]; ok {
-			delete(out.Header, name)
-			out.Header[strings.ToLower(name)] = values
+// run makes attempts until x.final is set, or else returns the error to report.
+func (x *exchange) run(ctx context.Context) error {
+	var noSlot error
+	for x.final == nil {
+		if x.more && x.attempts < maxAttempts {
+			x.more, noSlot = false, nil
+			if a, err := x.next(ctx, len(x.pending) > 0); err == nil {
+				x.send(ctx, &response{attempt: a}, true)
+			} else {
+				noSlot = err
+			}
+			continue
 		}
-	}
-	// Opaque preserves a path that net/url would escape differently.
-	if u := *x.in.URL; u.RawPath != "" {
-		if u.Opaque = u.RawPath; l.url.Scheme != "socks5" || strings.HasPrefix(u.RawPath, "//") {
-			u.Opaque = "//" + u.Host + u.RawPath
+		if len(x.pending) == 0 {
+			return x.failure(noSlot)
 		}
-		out.URL = &u
-	}
-	if x.in.ContentLength != 0 {
-		out.Body = io.NopCloser(upload{x, l}) // a failed dial must not close the client's body
-	}
-	return out
-}
-
-// upload reads the client's request body.
-type upload struct {
-	exchange *exchange
-	lease    *lease
-}
-
-func (u upload) Read(p []byte) (int, error) {
-	n, err := u.exchange.in.Body.Read(p)
-	u.exchange.watchdog.Reset(u.exchange.idle)
-	u.lease.sent.Add(float64(n))
-	return n, err
-}
-
-// respond streams resp to the client.
-func (x *exchange) respond(w http.ResponseWriter, resp *http.Response, l *lease) error {
-	h, control := w.Header(), http.NewResponseController(w)
-	h["Content-Type"] = nil // suppresses sniffing
-	copyHeaders(h, resp.Header)
-	w.WriteHeader(resp.StatusCode)
-	if resp.ContentLength < 0 { // an event stream may send nothing for a while
-		_ = control.Flush()
-	}
-	buffer, _ := copyBuffers.Get().(*[copyBufferSize]byte)
-	defer copyBuffers.Put(buffer)
-	for {
-		n, readErr := resp.Body.Read(buffer[:])
-		l.received.Add(float64(n))
-		_, err := w.Write(buffer[:n])
-		if err = errors.Join(err, control.Flush()); err != nil {
+		if err := x.await(ctx); err != nil {
 			return err
 		}
-		if errors.Is(readErr, io.EOF) {
-			break
-		} else if readErr != nil {
-			return readErr
-		}
-		x.watchdog.Reset(x.idle)
-	}
-	for name, values := range resp.Trailer {
-		h[http.TrailerPrefix+name] = values
 	}
 	return nil
 }
 
-// copyHeaders copies the end-to-end headers, except those that would reveal the client's
-// address or impersonate the gateway.
-func copyHeaders(dst, src http.Header) {
-	var hopByHop []string
-	for _, value := range src["Connection"] {
-		for name := range strings.SplitSeq(value, ",") {
-			hopByHop = append(hopByHop, http.CanonicalHeaderKey(strings.TrimSpace(name)))
+// await returns once an attempt has ended, or it is time to hedge.
+func (x *exchange) await(ctx context.Context) error {
+	poll := pollAlone
+	if len(x.pending) > 1 {
+		poll = pollHedged
+	}
+	for started := time.Now(); !x.poll(ctx, poll); {
+		switch waited := time.Since(started); {
+		case ctx.Err() != nil || !x.uploading() && x.Gone():
+			return context.Canceled
+		case time.Since(time.Unix(0, x.progress.Load())) > x.options.IdleTimeout:
+			return errIdle
+		case x.repeatable() && x.attempts < maxAttempts && waited > min(hedgeAfter, x.options.IdleTimeout/3)<<(len(x.pending)-1):
+			x.giveUp(x.pending[len(x.pending)-1].attempt, client.MovedUnhealthy)
+			x.more = true
+			return nil
 		}
 	}
-	for name, values := range src {
-		switch name {
-		case "Connection", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade", "Expect":
-		case "Proxy-Connection", "Proxy-Authenticate", "Proxy-Authorization":
-		case "Forwarded", "X-Forwarded-For", "X-Real-Ip", "Via":
-		case headerProxy, headerLease, headerError:
-		default:
-			if !slices.Contains(hopByHop, name) {
-				dst[name] = values
-			}
+	return nil
+}
+
+// poll waits for each pending attempt in turn, and reports whether one has ended.
+func (x *exchange) poll(ctx context.Context, timeout time.Duration) bool {
+	for i, r := range x.pending {
+		arrived, err := x.receive(r, timeout)
+		if !arrived && err == nil {
+			continue
 		}
+		if x.pending = slices.Delete(x.pending, i, i+1); err != nil {
+			x.broke(ctx, r, err)
+			return true
+		}
+		for _, hung := range x.pending[:i] {
+			x.suspects = append(x.suspects, hung.Slot)
+		}
+		x.judge(ctx, r)
+		return true
 	}
+	return false
+}
+
+// broke handles a connection that failed after the request may have been sent.
+func (x *exchange) broke(ctx context.Context, r *response, err error) {
+	x.closeUpstream(r)
+	if r.reused && x.repeatable() { // the peer closed an idle connection, which is no one's fault
+		x.send(ctx, r, false)
+		return
+	}
+	x.more = x.fail(ctx, r.attempt, err) && x.repeatable()
+	x.finish(r)
+}
+
+// finish frees the connection and the slot of r, which may be nil.
+func (x *exchange) finish(r *response) {
+	if r == nil || r.finished {
+		return
+	}
+	r.finished = true
+	if r.conn != nil && r.poolable && r.body.Complete() && !r.head.Close && x.uploaded() {
+		x.pool.Put(r.conn)
+		r.conn = nil
+	}
+	x.closeUpstream(r)
+	x.slots.Put(r.Slot)
+}
+
+func (x *exchange) closeUpstream(r *response) {
+	if r.conn != nil {
+		x.pool.Discard(r.conn)
+		r.conn = nil
+	}
+}
+
+func (x *exchange) dropPending() {
+	for _, r := range x.pending {
+		x.finish(r)
+	}
+	x.pending = nil
+}
+
+func (x *exchange) cleanUp() {
+	x.dropPending()
+	x.finish(x.fallback)
+	x.finish(x.final)
+	x.stopUpload()
 }

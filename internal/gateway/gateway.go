@@ -1,30 +1,35 @@
-// Package gateway is a forward proxy in front of leased proxies. It leases a proxy from the
-// HTTP API for each request or tunnel, using the client's own token, and stores nothing.
+// Package gateway is a forward proxy in front of leased proxies. It serves HTTP, CONNECT and
+// SOCKS5 on one port, reserves capacity with each client's own token, and stores nothing.
 package gateway
 
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
+	"runtime/debug"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"k8s.io/utils/clock"
 
-	"example.com/fairlead/internal/tunnel"
+	"example.com/fairlead/internal/gateway/authority"
+	"example.com/fairlead/internal/gateway/slots"
+	"example.com/fairlead/internal/gateway/upstream"
 )
 
 const (
-	headerTimeout  = 10 * time.Second
-	maxHeaderBytes = 64 << 10
+	// headerTimeout limits a client's handshakes and the head of each request.
+	headerTimeout = 10 * time.Second
+	acceptPause   = 50 * time.Millisecond
 )
 
-// Options configure a Gateway. All fields but ProxyTLS are required.
+// Options configure a Gateway.
 type Options struct {
 	APIURL string
 	// Wait is how long a request may wait for a free proxy.
@@ -36,9 +41,15 @@ type Options struct {
 	// ShutdownGrace is how long requests and tunnels may continue during shutdown.
 	ShutdownGrace  time.Duration
 	MaxConnections int
-	// ProxyTLS verifies https proxies. Nil uses the system's roots.
-	ProxyTLS *tls.Config
-	// Clock times the reuse of leases.
+	// TLS, if set, is required of all clients.
+	TLS *tls.Config
+	// Authority, if set, enables interception.
+	Authority *authority.Authority
+	// TargetRoots verifies targets. Nil uses the system's roots.
+	TargetRoots *x509.CertPool
+	// Networks holds the logins of clients that send none.
+	Networks Networks
+	// Clock measures the age of leases and the silence of tunnels.
 	Clock   clock.PassiveClock
 	Metrics prometheus.Registerer
 	Log     *slog.Logger
@@ -46,11 +57,15 @@ type Options struct {
 
 // Gateway serves proxy requests.
 type Gateway struct {
-	options   Options
-	leases    *broker
-	transport *http.Transport
-	tunnels   tunnel.Group
-	metrics   *metrics
+	options Options
+	slots   *slots.Broker
+	pool    *upstream.Pool
+	metrics *metrics
+
+	draining atomic.Bool
+	mu       sync.Mutex
+	peers    map[*peer]struct{}
+	serving  sync.WaitGroup
 }
 
 // New returns a Gateway. It does not contact the API.
@@ -59,99 +74,92 @@ func New(o Options) (*Gateway, error) {
 	if err != nil {
 		return nil, fmt.Errorf("register the gateway's metrics: %w", err)
 	}
-	leases, err := newBroker(o, m)
+	broker, err := slots.New(slots.Options{APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Clock: o.Clock, Waiting: m.waiting, Log: o.Log})
 	if err != nil {
 		return nil, err
 	}
-	return &Gateway{options: o, leases: leases, transport: newTransport(o), metrics: m}, nil
+	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots})
+	return &Gateway{options: o, slots: broker, pool: pool, metrics: m, peers: map[*peer]struct{}{}}, nil
 }
 
-// Serve serves l until ctx is canceled, then drains connections and releases all leases. It
-// closes l and may be called once.
+// Serve serves the TCP listener l until ctx is canceled, then drains connections and releases all
+// leases. It closes l and may be called once.
 func (g *Gateway) Serve(ctx context.Context, l net.Listener) error {
-	defer g.leases.start(ctx)()
-	defer g.transport.CloseIdleConnections()
-	server := &http.Server{
-		Handler:           http.HandlerFunc(g.handle),
-		ReadHeaderTimeout: headerTimeout,
-		IdleTimeout:       g.options.IdleTimeout,
-		MaxHeaderBytes:    maxHeaderBytes,
-		ErrorLog:          slog.NewLogLogger(g.options.Log.Handler(), slog.LevelWarn),
-		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
-	}
-	ctx, cancel := context.WithCancel(ctx)
-	var shutdown sync.WaitGroup
-	shutdown.Go(func() {
-		<-ctx.Done()
-		grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), g.options.ShutdownGrace)
-		defer cancel()
-		_ = server.Shutdown(grace) // Close deals with the requests that outlast the grace period
-		_ = server.Close()
-		g.tunnels.Shutdown(grace)
+	defer g.slots.Start(ctx)()
+	work, abort := context.WithCancel(context.WithoutCancel(ctx))
+	var background sync.WaitGroup
+	defer background.Wait()
+	defer abort()
+	background.Go(func() {
+		g.pool.Run(work)
+		g.closePeers(func(*peer) bool { return true })
 	})
-	err := server.Serve(&limitListener{Listener: l, slots: make(chan struct{}, g.options.MaxConnections), done: ctx.Done(), open: g.metrics.connections})
-	if ctx.Err() != nil {
-		err = nil
-	}
-	cancel()
-	shutdown.Wait()
+	defer context.AfterFunc(ctx, func() { _ = l.Close() })()
+
+	err := g.accept(ctx, work, l)
+	_ = l.Close()
+	g.draining.Store(true)
+	g.closePeers(func(p *peer) bool { return p.idle.Load() })
+	defer time.AfterFunc(g.options.ShutdownGrace, abort).Stop()
+	g.serving.Wait()
 	return err
 }
 
-// connKey is the context key of the client's net.Conn.
-type connKey struct{}
-
-func (g *Gateway) handle(w http.ResponseWriter, r *http.Request) {
-	var err error
-	switch {
-	case r.Method == http.MethodConnect && r.URL.Hostname() != "" && r.URL.Port() != "":
-		err = g.connect(w, r)
-	case r.URL.Scheme == "http" && r.URL.Hostname() != "":
-		err = g.forward(w, r)
-	default:
-		err = &refusal{status: http.StatusBadRequest, code: "invalid_request", message: "this is a forward proxy: request http://host/path, or CONNECT host:port"}
-	}
-	if err != nil && !errors.Is(err, context.Canceled) {
-		g.refuse(w, r, err)
-	} else if err != nil {
-		panic(http.ErrAbortHandler) // returning would send an empty 200
+// accept leaves the connections beyond MaxConnections in the kernel's accept queue.
+func (g *Gateway) accept(ctx, work context.Context, l net.Listener) error {
+	open := make(chan struct{}, g.options.MaxConnections)
+	for {
+		select {
+		case open <- struct{}{}:
+		case <-ctx.Done():
+			return nil
+		}
+		conn, err := l.Accept()
+		if tcp, ok := conn.(*net.TCPConn); ok {
+			p := g.newPeer(tcp)
+			g.serving.Go(func() {
+				defer func() { <-open }()
+				g.serve(work, p)
+			})
+			continue
+		}
+		switch <-open; {
+		case ctx.Err() != nil:
+			return nil
+		case err == nil || errors.Is(err, net.ErrClosed):
+			return fmt.Errorf("accept TCP connections on %s: %w", l.Addr(), err)
+		}
+		g.options.Log.Warn("cannot accept a connection", "error", err) // usually the limit on open files
+		time.Sleep(acceptPause)
 	}
 }
 
-// limitListener leaves connections beyond the limit in the kernel's accept queue. Unlike
-// netutil.LimitListener, it preserves CloseWrite, which tunnels need.
-type limitListener struct {
-	net.Listener
-	slots chan struct{}
-	done  <-chan struct{}
-	open  prometheus.Gauge
+func (g *Gateway) serve(ctx context.Context, p *peer) {
+	g.metrics.connections.Inc()
+	defer func() {
+		if v := recover(); v != nil {
+			g.options.Log.Error("panic while serving", "panic", v, "stack", string(debug.Stack()))
+		}
+		_ = p.tcp.Close()
+		g.metrics.connections.Dec()
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		delete(g.peers, p)
+	}()
+	p.serve(ctx)
+	p.close()
 }
 
-func (l *limitListener) Accept() (net.Conn, error) {
-	select {
-	case l.slots <- struct{}{}:
-	case <-l.done:
-		return nil, net.ErrClosed
+func (g *Gateway) closePeers(matches func(*peer) bool) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for p := range g.peers {
+		switch {
+		case !matches(p):
+		case p.idle.Load():
+			_ = p.tcp.Close()
+		default:
+			p.abort()
+		}
 	}
-	conn, err := l.Listener.Accept()
-	tcp, ok := conn.(*net.TCPConn)
-	if !ok {
-		<-l.slots
-		return conn, err
-	}
-	l.open.Inc()
-	return &limitedConn{TCPConn: tcp, release: sync.OnceFunc(func() {
-		l.open.Dec()
-		<-l.slots
-	})}, nil
-}
-
-type limitedConn struct {
-	*net.TCPConn
-	release func()
-}
-
-func (c *limitedConn) Close() error {
-	defer c.release()
-	return c.TCPConn.Close()
 }

@@ -2,18 +2,26 @@ package gateway
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus/testutil"
+	"k8s.io/utils/clock"
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	engine "example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 func ignoreNotice(context.Context, engine.Notice) error { return nil }
@@ -24,13 +32,17 @@ func TestLoginSelectsProxies(t *testing.T) {
 		w.stub(name, 10)
 	}
 	w.expect(anyProxy, shop, "a", "b", "c", "a")
-	w.expect("pool=test,session=cart-1:crawler-token", shop, "b", "b", "b")
+	w.expect("name=b|c,session=cart-1:crawler-token", shop, "b", "b", "b")
 	w.expect("name=c:crawler-token", shop, "c", "c")
-	w.expectAfterWait("name=none:crawler-token", shop, "503 no_match")
+	w.expect("name=none:crawler-token", shop, "503 no_match")
 	w.expect("eu:crawler-token", shop, "400 invalid_options")
-	w.expect("a=1,a=2:crawler-token", shop, "400 invalid_options")
+	w.expect("session=1,session=2:crawler-token", shop, "400 invalid_options")
 	w.expect(anyProxy, "/", "400 invalid_request")
-	w.expect(anyProxy, "https://shop.example/", "400 invalid_request")
+	w.expect(anyProxy, "ftp://shop.example/", "400 invalid_request")
+	w.expect("name=A|C:crawler-token", shop, "a", "c", "a")
+	w.expect("name=a,name=c:crawler-token", shop, "a", "c", "a")
+	w.expect("name!=a|b:crawler-token", shop, "c", "c")
+	w.expect("pool%3Dtest%2Cname%3Db:crawler-token", shop, "b", "b")
 	for _, login := range []string{"", "any:", "any:wrong", "any:a\nb"} {
 		if w.expect(login, shop, "407 unauthorized").Get("Proxy-Authenticate") == "" {
 			t.Errorf("login %q got no challenge", login)
@@ -52,7 +64,7 @@ func TestBanCanBeReportedAfterTheResponse(t *testing.T) {
 	w.awaitLeases(0)
 	check(w.api.Report(t.Context(), header.Get(headerLease), client.Report{Result: client.Banned}))
 	w.expect(anyProxy, shop, "b", "b", "b")
-	w.expect(anyProxy, "http://other.example/", "a")
+	w.expect("name=a:crawler-token", "http://other.example/", "a")
 }
 
 func TestRateLimitStartsCooldown(t *testing.T) {
@@ -78,7 +90,6 @@ func TestTunnelsHoldCapacityAndQuota(t *testing.T) {
 	w.expectAfterWait(anyProxy, shop, "503 no_match")
 	check(first.Close())
 	w.expect(anyProxy, shop, "a")
-	w.awaitLeases(1)
 	w.stop()
 	if left := must(w.api.List(t.Context())); len(left) > 0 {
 		t.Errorf("leases after shutdown: %v", left)
@@ -87,66 +98,159 @@ func TestTunnelsHoldCapacityAndQuota(t *testing.T) {
 
 func TestAbandonedRequestLeavesTheQueue(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.Wait = time.Hour })
+	w.stub("a", 1)
+	must(w.api.Acquire(t.Context(), client.Request{})).Detach()
 	conn := w.write(anyProxy, http.MethodGet, shop, "\r\n")
 	eventually.Until(t, "the request waits at the API", func() bool { return w.queued() == 1 })
 	check(conn.Close())
-	eventually.Within(t, "nothing waits", 30*time.Second, func() bool { return w.queued() == 0 })
+	eventually.Until(t, "nothing waits", func() bool { return testutil.ToFloat64(w.gateway.metrics.waiting) == 0 && w.queued() == 0 })
 }
 
 func TestTunnelEndsWithItsLease(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.LeaseTTL, o.IdleTimeout = 15*time.Second, time.Hour })
+	w := newWorld(t, func(o *Options) { o.IdleTimeout = time.Hour })
 	p := w.stub("a", 1)
 	resp, _ := w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
 	w.proxies.handler.OnDelete(p)
-	if got, err := io.ReadAll(resp.Body); string(got) != "a" || err != nil {
-		t.Errorf("the tunnel returned %q, %v; want the proxy's early bytes and EOF", got, err)
+	if _, err := io.ReadAll(resp.Body); !errors.Is(err, syscall.ECONNRESET) {
+		t.Errorf("the tunnel ended with %v, want a reset", err)
 	}
 }
 
-func TestBudgetCountsEveryRequestOfABusyRoute(t *testing.T) {
-	w := newWorld(t)
+func TestBudgetCountsEveryRequestAcrossReplicas(t *testing.T) {
+	w := newWorldWith(t, "targets: [{target: shop.example, perProxyPerMinute: 20}]", func(o *Options) { o.Wait = 20 * time.Second })
 	w.stub("a", 100)
-	w.desk.SetBudgets([]engine.Budget{{Target: "shop.example", PerProxyPerMinute: 2 * busyRequests}})
-	w.expect(anyProxy, shop, append(slices.Repeat([]string{"a"}, 2*busyRequests), "503 budget_exceeded")...)
+	w.expect(anyProxy, "http://other.example/", "a") // leaves an idle lease
+	second := w.replica(func(*Options) {})
+	for range 10 {
+		w.expect(anyProxy, shop, "a")
+		second.expect(anyProxy, shop, "a")
+	}
+	w.expect(anyProxy, shop, "503 budget_exceeded")
 }
 
-func TestBusyRouteReusesLeasesUntilTheWindowEnds(t *testing.T) {
+func TestEachHostRotatesWithoutCallingTheAPI(t *testing.T) {
+	w := newWorld(t)
+	names := []string{"a", "b", "c", "d"}
+	for _, name := range names {
+		w.stub(name, 10)
+	}
+	got, want := map[string]int{}, map[string]int{}
+	for round := range 24 {
+		for host := range 4 {
+			name, _ := w.do(anyProxy, http.MethodGet, fmt.Sprintf("http://host%d.test/", host), "\r\n")
+			got[fmt.Sprint(host, name)]++
+			want[fmt.Sprint(host, names[round%4])]++
+		}
+	}
+	equal(t, "requests by host and proxy", got, want)
+	if n := w.calls.Load(); n > 24 {
+		t.Errorf("96 requests caused %d orders", n)
+	}
+}
+
+func TestDrainingProxyLosesItsIdleLeases(t *testing.T) {
 	w := newWorld(t)
 	a := w.stub("a", 100).DeepCopy()
 	w.stub("b", 100)
-	w.expect(anyProxy, shop, slices.Repeat([]string{"a", "b"}, busyRequests/2)...)
-	leases, served := map[string]bool{}, map[string]int{}
-	for range 200 {
-		name, header := w.do(anyProxy, http.MethodGet, shop, "\r\n")
-		leases[header.Get(headerLease)] = true
-		served[name]++
-		w.awaitIdle()
-	}
-	if len(leases) != minSpread || min(served["a"], served["b"]) < 50 {
-		t.Errorf("200 requests used %d leases and the proxies %v", len(leases), served)
-	}
+	w.expect(anyProxy, shop, "a", "b")
 	a.Annotations = map[string]string{crawl.AnnotationRetiredAt: "2026-01-01T00:00:00Z"}
 	w.proxies.handler.OnUpdate(nil, a)
-	w.clock.Step(reuseWindow)
-	w.awaitLeases(0)
+	eventually.Until(t, "only b is leased", func() bool {
+		return !slices.ContainsFunc(must(w.api.List(t.Context())), func(l client.Listed) bool { return l.Proxy.Name == "a" })
+	})
 	w.expect(anyProxy, shop, "b", "b", "b")
 }
 
-func TestBusyRouteRespectsCapacityAndYieldsIdleLeases(t *testing.T) {
-	w := newWorld(t)
+func TestReplicasAndDirectClientsShareCapacity(t *testing.T) {
+	w := newWorld(t, func(o *Options) { o.Clock = clock.RealClock{} })
 	var inFlight atomic.Int32
-	w.add("a", serve(t, func(http.ResponseWriter, *http.Request) {
+	use := func() {
 		defer inFlight.Add(-1)
 		if n := inFlight.Add(1); n > 2 {
-			t.Errorf("%d concurrent requests on a proxy with maxLeases 2", n)
+			t.Errorf("%d concurrent uses of a proxy with maxLeases 2", n)
 		}
-		must(w.api.List(t.Context())) // takes long enough for requests to overlap
-	}).URL, 2)
-	var clients sync.WaitGroup
-	for range 10 {
-		clients.Go(func() { w.expect(anyProxy, shop, make([]string, 20)...) })
+		must(w.api.List(t.Context())) // takes long enough for uses to overlap
 	}
+	w.add("a", serve(t, func(http.ResponseWriter, *http.Request) { use() }).URL, 2)
+	var clients sync.WaitGroup
+	var served atomic.Bool
+	for _, gateway := range []*world{w, w.replica(func(*Options) {})} {
+		for _, login := range []string{anyProxy, anyProxy, anyProxy, oneLease, "session=s:crawler-token"} {
+			clients.Go(func() {
+				for i := 0; i < 10 || !served.Load(); i++ {
+					gateway.expect(login, shop, "")
+				}
+			})
+		}
+	}
+	for range 3 {
+		lease := must(w.api.Acquire(t.Context(), client.Request{Wait: time.Minute}))
+		use()
+		check(lease.Close(t.Context()))
+	}
+	served.Store(true)
 	clients.Wait()
-	w.awaitIdle()
-	w.expect(anyProxy, "http://other.example/", "")
+}
+
+func TestIdleLeaseMakesWayForADirectClient(t *testing.T) {
+	w := newWorld(t)
+	w.stub("a", 1)
+	w.expect(anyProxy, shop, "a")
+	check(must(w.api.Acquire(t.Context(), client.Request{Exclusive: true, Wait: time.Minute})).Close(t.Context()))
+}
+
+func TestTokenAtItsQuotaStillRotates(t *testing.T) {
+	w := newWorld(t)
+	w.stub("a", 10)
+	w.stub("b", 10)
+	served := map[string]int{}
+	for range 20 {
+		name, _ := w.do(oneLease, http.MethodGet, shop, "\r\n")
+		served[name]++
+	}
+	if min(served["a"], served["b"]) < 4 {
+		t.Errorf("requests by proxy: %v", served)
+	}
+}
+
+func TestUnmatchedSelectorNamesTheValuesThatExist(t *testing.T) {
+	w := newWorld(t, func(o *Options) { o.Wait = time.Hour })
+	w.stub("a", 10)
+	w.stub("b", 10)
+	for options, want := range map[string]string{"name=c": "values of name: a, b", "country=de": "attributes: name, pool"} {
+		resp, _ := w.send(options+":crawler-token", http.MethodGet, shop, "\r\n")
+		if body := string(must(io.ReadAll(resp.Body))); resp.Header.Get(headerError) != "no_match" || !strings.Contains(body, want) {
+			t.Errorf("%s: %s %s", options, resp.Status, body)
+		}
+	}
+}
+
+func TestReportAppliesToTheHostOfItsResponse(t *testing.T) {
+	w := newWorld(t)
+	w.stub("a", 1)
+	first := w.expect(anyProxy, shop, "a").Get(headerLease)
+	second := w.expect(anyProxy, "http://Other.example:8080/", "a").Get(headerLease)
+	if id, _ := reservation.SplitHandle(first); !strings.HasPrefix(second, id) {
+		t.Fatalf("the lease was not reused: %s, %s", first, second)
+	}
+	check(w.api.Report(t.Context(), second, client.Report{Result: client.Banned}))
+	equal(t, "cooldowns", w.cooldowns("a"), []string{"a other.example banned"})
+}
+
+func TestSessionMovesOnlyForTheHostThatBannedIt(t *testing.T) {
+	w := newWorld(t)
+	w.stub("a", 10)
+	w.stub("b", 10)
+	const cart, other = "session=cart:crawler-token", "http://other.example/"
+	w.expect(cart, other, "a")
+	w.expect(cart, shop, "a")
+	check(w.api.ReportSession(t.Context(), "cart", client.Report{Result: client.Banned}))
+	equal(t, "cooldowns", w.cooldowns("a", "b"), []string{"a shop.example banned"})
+	equal(t, "moved", w.expect(cart, shop, "b").Get(headerMoved), "cooldown")
+	w.awaitLeases(0)
+	equal(t, "moved again", w.expect(cart, shop, "b").Get(headerMoved), "")
+	equal(t, "moved for the other host", w.expect(cart, other, "a").Get(headerMoved), "")
+	if err := w.api.ReportSession(t.Context(), "none", client.Report{Result: client.Banned}); err == nil || !strings.Contains(err.Error(), "unknown_session") {
+		t.Errorf("a report on an unknown session returned %v", err)
+	}
 }

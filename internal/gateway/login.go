@@ -1,46 +1,125 @@
 package gateway
 
 import (
+	"encoding/base64"
 	"net/http"
+	"net/url"
+	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 
-	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/gateway/slots"
+	"example.com/fairlead/internal/pkg/selector"
 )
 
 const maxLoginBytes = 4096
 
 var (
-	errLogin = &refusal{
-		status: http.StatusProxyAuthRequired, code: "unauthorized",
-		message: `proxy authentication required: use "any" as the user name and an API token as the password`,
-	}
 	// errOptions does not quote the user name, which may be a misplaced token.
-	errOptions = &refusal{
-		status: http.StatusBadRequest, code: "invalid_options",
-		message: `the user name must be "any" or distinct key=value options, such as region=eu,session=cart-1`,
+	errOptions = &slots.Refusal{
+		Status: http.StatusBadRequest, Code: "invalid_options",
+		Message: `the user name must be "any" or options such as region=eu,country=de|fr,kind!=mobile,session=cart-1,intercept`,
 	}
+	// escapedBase64 matches the characters of a base64 token that URL parsers escape.
+	escapedBase64 = regexp.MustCompile(`(?i)%(3D|2F|2B)`)
 )
 
-// parseLogin reads a Proxy-Authorization header. Every option but session selects an attribute.
-func parseLogin(header string) (token string, request client.Request, err error) {
-	user, token, _ := (&http.Request{Header: http.Header{"Authorization": {header}}}).BasicAuth()
-	token = strings.TrimSpace(token)
-	if token == "" || len(header) > maxLoginBytes || strings.ContainsFunc(token, unicode.IsControl) {
-		return "", request, errLogin
+// login is a client's token with the options in its user name.
+type login struct {
+	token, session string
+	intercept      bool
+	selection      *slots.Selection
+}
+
+// authenticate sets p.login from the request's Proxy-Authorization header or the client's address.
+// The token is verified when it is first used.
+func (p *peer) authenticate() (err error) {
+	header := p.request.Get("Proxy-Authorization")
+	if p.login != nil && header == p.authorization {
+		return nil
 	}
-	options := map[string]string{}
+	p.authorization, p.login = header, nil
+	scheme, encoded, _ := strings.Cut(header, " ")
+	decoded, err := base64.StdEncoding.DecodeString(strings.TrimSpace(encoded))
+	if header != "" && (err != nil || !strings.EqualFold(scheme, "Basic") || len(header) > maxLoginBytes) {
+		return slots.ErrLogin
+	}
+	user, token, _ := strings.Cut(string(decoded), ":")
+	p.login, err = p.loginOf(user, token)
+	return err
+}
+
+// loginOf falls back to the login of the client's network if there is no token.
+func (p *peer) loginOf(user, token string) (*login, error) {
+	if token == "" {
+		if l := p.options.Networks.find(p.tcp.RemoteAddr()); l != nil {
+			return l, nil
+		}
+	}
+	// Node.js sends the user name and password of a proxy URL without decoding them.
+	if decoded, err := url.PathUnescape(user); err == nil && !strings.Contains(user, "=") {
+		user = decoded
+	}
+	if strings.Contains(token, "%") {
+		token = escapedBase64.ReplaceAllStringFunc(token, func(escape string) string {
+			decoded, _ := url.PathUnescape(escape)
+			return decoded
+		})
+	}
+	return parseLogin(user, token)
+}
+
+// parseLogin reads the options in a user name. All but session and intercept select attributes.
+func parseLogin(user, token string) (*login, error) {
+	l := &login{token: strings.TrimSpace(token)}
+	if l.token == "" || strings.ContainsFunc(l.token, unicode.IsControl) {
+		return nil, slots.ErrLogin
+	}
+	var terms selector.Terms
 	for option := range strings.SplitSeq(user, ",") {
-		if option = strings.TrimSpace(option); option == "any" || option == "" {
-			continue
+		if !l.addOption(&terms, strings.TrimSpace(option)) {
+			return nil, errOptions
 		}
-		key, value, _ := strings.Cut(option, "=")
-		if key == "" || value == "" || options[key] != "" {
-			return "", request, errOptions
-		}
-		options[key] = value
 	}
-	request = client.Request{Selector: options, Session: options["session"], Strategy: client.Rotate}
-	delete(options, "session")
-	return token, request, nil
+	// A pool without proxies is found, for its metrics and autoscaling, only by its exact name.
+	if pools := terms.AnyOf["pool"]; len(pools) == 1 {
+		terms.Exact = map[string]string{"pool": pools[0]}
+		delete(terms.AnyOf, "pool")
+	}
+	l.selection = slots.NewSelection(terms)
+	return l, nil
+}
+
+// addOption reports whether an option is valid.
+func (l *login) addOption(terms *selector.Terms, option string) bool {
+	name, value, _ := strings.Cut(option, "=")
+	name, excluded := strings.CutSuffix(name, "!")
+	switch {
+	case option == "" || option == "any":
+	case option == "intercept":
+		l.intercept = true
+	case name == "" || value == "" || strings.ContainsFunc(option, unicode.IsControl):
+		return false
+	case name == "session":
+		valid := l.session == "" && !excluded
+		l.session = value
+		return valid
+	case excluded:
+		terms.NoneOf = withValues(terms.NoneOf, name, value)
+	default:
+		terms.AnyOf = withValues(terms.AnyOf, name, value)
+	}
+	return true
+}
+
+// withValues adds the alternatives in value, and value itself: an attribute may contain the separator.
+func withValues(lists map[string][]string, name, value string) map[string][]string {
+	if lists == nil {
+		lists = map[string][]string{}
+	}
+	values := append(slices.AppendSeq(lists[name], strings.FieldsFuncSeq(value, func(r rune) bool { return r == '|' })), value)
+	slices.Sort(values)
+	lists[name] = slices.Compact(values)
+	return lists
 }

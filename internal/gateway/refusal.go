@@ -1,69 +1,79 @@
 package gateway
 
 import (
+	"context"
 	"errors"
 	"math"
 	"net/http"
 	"strconv"
-	"strings"
-	"time"
 
-	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/gateway/slots"
+	"example.com/fairlead/internal/gateway/upstream"
 )
 
-// Response headers.
-const (
-	headerProxy = "Fairlead-Proxy"
-	headerLease = "Fairlead-Lease"
-	// headerError distinguishes the gateway's own responses from a target's.
-	headerError = "Fairlead-Error"
+var (
+	errIdle = &slots.Refusal{Status: http.StatusGatewayTimeout, Code: "timeout", Message: "no data was transferred within the idle timeout"}
+	errNoCA = &slots.Refusal{
+		Status: http.StatusBadRequest, Code: "invalid_options",
+		Message: "interception is not enabled: start the gateway with --gateway-ca-cert and --gateway-ca-key",
+	}
 )
 
-// refusal is an error response of the gateway itself.
-type refusal struct {
-	status        int
-	code, message string
-	retryAfter    time.Duration
+func invalidRequest(message string) *slots.Refusal {
+	return &slots.Refusal{Status: http.StatusBadRequest, Code: "invalid_request", Message: message}
 }
 
-func (r *refusal) Error() string { return r.message }
-
-// leaseRefusal translates an error from the API.
-func leaseRefusal(err error) *refusal {
-	api, ok := errors.AsType[*client.Error](err)
+// refusalOf classifies an error and counts it.
+func (g *Gateway) refusalOf(err error) *slots.Refusal {
+	reason, ok := errors.AsType[*slots.Refusal](err)
+	_, badCertificate := errors.AsType[upstream.CertificateError](err)
+	_, fromUpstream := errors.AsType[*proxyError](err)
 	switch {
-	case errors.Is(err, client.ErrUnauthorized):
-		return errLogin
-	case !ok || api.Code == "":
-		return errAPIUnavailable
-	case api.Status == http.StatusBadRequest || api.Status == http.StatusForbidden:
-		return &refusal{status: api.Status, code: api.Code, message: api.Message}
+	case ok:
+	case badCertificate:
+		reason = &slots.Refusal{Status: http.StatusBadGateway, Code: "bad_certificate"}
+	case fromUpstream:
+		reason = &slots.Refusal{Status: http.StatusBadGateway, Code: "upstream_failed"}
+	case errors.Is(err, http1.ErrTooLarge):
+		reason = &slots.Refusal{Status: http.StatusRequestHeaderFieldsTooLarge, Code: "invalid_request"}
+	default:
+		reason = invalidRequest("")
 	}
-	message := strings.Replace(api.Message, " or set waitSeconds", "", 1) // not an option here
-	return &refusal{status: http.StatusServiceUnavailable, code: api.Code, message: message, retryAfter: api.RetryAfter}
+	g.metrics.errors.WithLabelValues(reason.Code).Inc()
+	return reason
 }
 
-var errAPIUnavailable = &refusal{status: http.StatusServiceUnavailable, code: "api_unavailable", message: "the lease API is unavailable"}
-
-func (g *Gateway) refuse(w http.ResponseWriter, r *http.Request, err error) {
-	reason, ok := errors.AsType[*refusal](err)
-	if !ok {
-		reason = &refusal{status: http.StatusBadGateway, code: "upstream_failed"}
+// refuse sends the gateway's own error response, and reports whether the connection can carry
+// another request. f is nil if no proxy was tried.
+func (p *peer) refuse(err error, f *failover) bool {
+	if errors.Is(err, context.Canceled) {
+		return false
 	}
-	g.metrics.errors.WithLabelValues(reason.code).Inc()
-	h := w.Header()
-	h.Set(headerError, reason.code)
-	switch reason.status {
+	reason, body := p.refusalOf(err), "fairlead gateway: "+err.Error()+"\n"
+	phrase := http.StatusText(reason.Status)
+	// Many clients show nothing but the status line of a failed CONNECT.
+	refused, _ := errors.AsType[*upstream.RefusedError](err)
+	if refused != nil {
+		phrase += " (proxy: " + strconv.Itoa(refused.Head.Status) + " " + refused.Head.Reason + ")"
+	}
+	b := http1.AppendField(http1.AppendStatus(nil, reason.Status, phrase), headerError, reason.Code)
+	if refused != nil {
+		b = appendFields(b, refused.Head, "Content-Type", "Content-Encoding", "WWW-Authenticate")
+	}
+	if f != nil && f.latest.Slot != nil {
+		b = f.appendOrigin(b, f.latest)
+	}
+	switch reason.Status {
 	case http.StatusProxyAuthRequired:
-		h.Set("Proxy-Authenticate", `Basic realm="fairlead", charset="UTF-8"`)
+		b = http1.AppendField(b, "Proxy-Authenticate", `Basic realm="fairlead", charset="UTF-8"`)
 	case http.StatusServiceUnavailable:
-		h.Set("Retry-After", strconv.Itoa(max(1, int(math.Ceil(reason.retryAfter.Seconds())))))
-	case http.StatusGatewayTimeout:
-		h.Set("Connection", "close")
+		b = http1.AppendField(b, "Retry-After", strconv.Itoa(max(1, int(math.Ceil(reason.RetryAfter.Seconds())))))
 	}
-	if r.ContentLength != 0 {
-		// The server discards the rest of the body, and would wait for it indefinitely.
-		_ = http.NewResponseController(w).SetReadDeadline(time.Now().Add(headerTimeout))
+	b = append(b, "Content-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n"...)
+	if b = p.endHead(http1.AppendFraming(b, int64(len(body))), p.closing()); p.request.Method != http.MethodHead {
+		b = append(b, body...)
 	}
-	http.Error(w, "fairlead gateway: "+err.Error(), reason.status)
+	_, err = p.conn.Write(b)
+	return err == nil
 }

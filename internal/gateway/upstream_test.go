@@ -3,6 +3,7 @@ package gateway
 import (
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/pem"
 	"fmt"
 	"io"
 	"net"
@@ -17,12 +18,19 @@ import (
 
 	"github.com/elazarl/goproxy"
 	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/gateway/http1"
 )
 
-const withBody = "Content-Length: 4\r\n\r\nbody"
+const (
+	withBody    = "Content-Length: 4\r\n\r\nbody"
+	chunkedBody = "Transfer-Encoding: chunked\r\n\r\n4\r\nbody\r\n0\r\n\r\n"
+)
 
 // unusedPort returns a reserved port that refuses connections.
 func unusedPort(t *testing.T) string {
@@ -53,9 +61,15 @@ func TestEverySchemeCarriesHTTPAndTLS(t *testing.T) {
 	defer secureTarget.Close()
 	trust := &tls.Config{RootCAs: x509.NewCertPool()}
 	trust.RootCAs.AddCert(secureProxy.Certificate())
-	w := newWorld(t, func(o *Options) { o.ProxyTLS = trust })
+	w := newWorld(t)
+	check(w.secrets.Create(t.Context(), &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "ca", Labels: map[string]string{crawl.LabelCloudInit: "true"}},
+		Data:       map[string][]byte{"ca.crt": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secureProxy.Certificate().Raw})},
+	}))
 	w.add("http", serve(t, direct.ServeHTTP).URL, 10)
-	w.add("https", secureProxy.URL, 10)
+	w.add("https", secureProxy.URL, 10, func(p *crawl.Proxy) {
+		p.Spec.HealthCheck = &crawl.HealthCheck{CASecretRef: &crawl.LocalSecretRef{Name: "ca"}}
+	})
 	w.add("socks5", "socks5://user:p%40ss@"+startMicrosocks(t), 10)
 	body, deadTarget := strings.Repeat("0123456789", 100_000), "127.0.0.1:"+unusedPort(t)
 	w.expect("name=socks5:crawler-token", "http://"+deadTarget, "502 upstream_failed")
@@ -85,19 +99,30 @@ func TestFailover(t *testing.T) {
 	wrongLogin := func(t *testing.T) string {
 		return serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusProxyAuthRequired) }).URL
 	}
+	replying := func(head string) func(*testing.T) string {
+		return func(t *testing.T) string {
+			return serveRaw(t, always("HTTP/1.1 "+head+"\r\nContent-Length: 0\r\n\r\n"))
+		}
+	}
 	wrongSOCKSLogin := func(t *testing.T) string { return "socks5://user:wrong@" + startMicrosocks(t) }
 	for name, tt := range map[string]struct {
 		broken                     func(*testing.T) string
 		method, target, rest, want string
 	}{
-		"unsent POST moves on":     {refusing, "POST", shop, withBody, "body"},
-		"CONNECT moves on":         {refusing, "CONNECT", "shop.example:443", "\r\n", "200"},
-		"sent GET is repeated":     {hangingUp, "GET", shop, "\r\n", ""},
-		"sent POST is not":         {hangingUp, "POST", shop, "\r\n", "502 upstream_failed"},
-		"consumed body is not":     {hangingUp, "PUT", shop, withBody, "502 upstream_failed"},
-		"rejected login":           {wrongLogin, "GET", shop, "\r\n", ""},
-		"rejected login of tunnel": {wrongLogin, "CONNECT", "shop.example:443", "\r\n", "200"},
-		"rejected SOCKS login":     {wrongSOCKSLogin, "POST", shop, withBody, "body"},
+		"unsent POST moves on":      {refusing, "POST", shop, withBody, "body"},
+		"CONNECT moves on":          {refusing, "CONNECT", "shop.example:443", "\r\n", "200"},
+		"sent GET is repeated":      {hangingUp, "GET", shop, "\r\n", ""},
+		"sent POST is not":          {hangingUp, "POST", shop, "\r\n", "502 upstream_failed"},
+		"consumed body is not":      {hangingUp, "PUT", shop, chunkedBody, "502 upstream_failed"},
+		"buffered body is":          {hangingUp, "PUT", shop, withBody, "body"},
+		"refused POST moves on":     {wrongLogin, "POST", shop, withBody, "body"},
+		"refused tunnel moves on":   {replying("403 Forbidden"), "CONNECT", "shop.example:443", "\r\n", "200"},
+		"proxy's 503 moves on":      {replying("503 X\r\nDate: now\r\nX-Squid-Error: ERR_CONNECT_FAIL"), "GET", shop, "\r\n", ""},
+		"vendor's 402 moves on":     {replying("402 X"), "GET", shop, "\r\n", ""},
+		"target's 503 is passed on": {replying("503 X\r\nDate: now"), "GET", shop, "\r\n", "503"},
+		"rejected login":            {wrongLogin, "GET", shop, "\r\n", ""},
+		"rejected login of tunnel":  {wrongLogin, "CONNECT", "shop.example:443", "\r\n", "200"},
+		"rejected SOCKS login":      {wrongSOCKSLogin, "POST", shop, withBody, "body"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -115,6 +140,7 @@ func TestDeadProxyIsReportedAndNeverBypassed(t *testing.T) {
 	w := newWorld(t)
 	w.add("a", "http://127.0.0.1:"+unusedPort(t), 10)
 	target := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("the target was contacted directly") })
+	w.expect(anyProxy, target.URL, "502 upstream_failed")
 	w.expectAfterWait(anyProxy, target.URL, "503 no_match")
 }
 
@@ -130,6 +156,7 @@ func TestUpstreamSeesNeitherTokenNorClientAddress(t *testing.T) {
 	if got != want || header.Get(headerProxy) != "ns/a" {
 		t.Errorf("proxy %q saw\n%s\nwant\n%s", header.Get(headerProxy), got, want)
 	}
+	w.awaitLeases(0)
 	counted := map[string]int{}
 	for _, family := range must(w.metrics.Gather()) {
 		for _, m := range family.GetMetric() {
@@ -172,7 +199,7 @@ func TestBodiesStreamAndStallsAreCut(t *testing.T) {
 func TestHeadersAndConnectionsAreBounded(t *testing.T) {
 	w := newWorld(t, func(o *Options) { o.MaxConnections, o.IdleTimeout = 1, 10*time.Second })
 	w.stub("a", 10)
-	if got, _ := w.do(anyProxy, http.MethodGet, shop, "Cookie: "+strings.Repeat("x", maxHeaderBytes+8192)+"\r\n\r\n"); got != "431" {
+	if got, _ := w.do(anyProxy, http.MethodGet, shop, "Cookie: "+strings.Repeat("x", http1.MaxHead)+"\r\n\r\n"); got != "431 invalid_request" {
 		t.Errorf("oversized headers got %q", got)
 	}
 	_, first := w.send(anyProxy, http.MethodGet, shop, "\r\n")

@@ -16,9 +16,11 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"github.com/prometheus/client_golang/prometheus"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -36,6 +38,7 @@ import (
 	"example.com/fairlead/api/lease/desk/desktest"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/reservation"
 )
 
 const (
@@ -57,9 +60,14 @@ type world struct {
 	clock   *clocktesting.FakeClock
 	metrics *prometheus.Registry
 	stop    func()
+	// calls counts the orders that the API has received.
+	calls atomic.Int32
 }
 
-func newWorld(t *testing.T, edits ...func(*Options)) *world {
+func newWorld(t *testing.T, edits ...func(*Options)) *world { return newWorldWith(t, "", edits...) }
+
+// newWorldWith gives the API a targets file.
+func newWorldWith(t *testing.T, targetsFile string, edits ...func(*Options)) *world {
 	t.Parallel()
 	log := slog.New(slog.DiscardHandler)
 	w := &world{t: t, secrets: fake.NewFakeClient(), clock: clocktesting.NewFakeClock(time.Now()), metrics: prometheus.NewRegistry()}
@@ -69,16 +77,26 @@ func newWorld(t *testing.T, edits ...func(*Options)) *world {
 - {name: limited, sha256: "%x", scopes: [crawler], quota: {leases: 1}}
 `, sha256.Sum256([]byte("crawler-token")), sha256.Sum256([]byte("limited-token"))), 0o600))
 	w.desk = desk.New(desk.Options{Place: desktest.NewPlace(), Log: log, Notify: ignoreNotice})
+	targets := must(server.OpenTargets(writeFile(t, "targets.yaml", targetsFile), log, clock.RealClock{}))
+	done, cancel := context.WithCancel(t.Context())
+	cancel()
+	targets.Follow(done, w.desk.SetBudgets)
 	api := must(server.New(server.Options{
-		Desk: w.desk, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Teller }{}, Log: log,
+		Targets: targets,
+		Desk:    w.desk, Secrets: w.secrets, Objects: w.secrets, Workflows: struct{ server.Teller }{}, Log: log,
 		Tokens: must(server.OpenTokens(tokens, log, clock.RealClock{})),
 	}))
 	check(api.Watch(t.Context(), &w.proxies))
 	desktest.Run(t, w.desk)
-	apiURL := serve(t, api.ServeHTTP).URL
+	apiURL := serve(t, func(rw http.ResponseWriter, r *http.Request) {
+		if r.URL.Path == reservation.PathReserve {
+			w.calls.Add(1)
+		}
+		api.ServeHTTP(rw, r)
+	}).URL
 	w.api = must(client.New(client.Options{URL: apiURL, Token: "crawler-token"}))
 	o := Options{
-		APIURL: apiURL, Wait: 30 * time.Second, IdleTimeout: time.Minute, LeaseTTL: time.Minute, MaxConnections: 100,
+		APIURL: apiURL, Wait: 30 * time.Second, IdleTimeout: time.Minute, LeaseTTL: time.Hour, MaxConnections: 100,
 		Clock: w.clock, Metrics: w.metrics, Log: log,
 	}
 	for _, edit := range edits {
@@ -99,7 +117,7 @@ func (w *world) start(o Options) {
 }
 
 // add registers a Ready proxy with the attribute name.
-func (w *world) add(name, proxyURL string, maxLeases int32) *crawl.Proxy {
+func (w *world) add(name, proxyURL string, maxLeases int32, edits ...func(*crawl.Proxy)) *crawl.Proxy {
 	u := must(url.Parse(proxyURL))
 	port := int32(must(strconv.Atoi(u.Port())))
 	p := &crawl.Proxy{
@@ -118,6 +136,9 @@ func (w *world) add(name, proxyURL string, maxLeases int32) *crawl.Proxy {
 			ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: name, Labels: map[string]string{crawl.LabelCloudInit: "true"}},
 			Data:       map[string][]byte{"username": []byte(u.User.Username()), "password": []byte(password)},
 		}))
+	}
+	for _, edit := range edits {
+		edit(p)
 	}
 	w.proxies.handler.OnAdd(p, false)
 	return p
@@ -169,9 +190,7 @@ func (w *world) expect(login, target string, wanted ...string) (header http.Head
 // gateway with a short wait, and repeats the request if that expired before the API first replied.
 func (w *world) expectAfterWait(login, target, want string) {
 	w.t.Helper()
-	second, o := &world{t: w.t}, w.gateway.options
-	o.Wait, o.Metrics = time.Second, prometheus.NewRegistry()
-	second.start(o)
+	second := w.replica(func(o *Options) { o.Wait = time.Second })
 	var got string
 	eventually.Until(w.t, "the API replies", func() bool {
 		got, _ = second.do(login, http.MethodGet, target, "\r\n")
@@ -184,30 +203,57 @@ func (w *world) expectAfterWait(login, target, want string) {
 	eventually.Until(w.t, "the API's queue is empty", func() bool { return w.queued() == 0 })
 }
 
+// replica starts another gateway on the same API.
+func (w *world) replica(edit func(*Options)) *world {
+	second, o := &world{t: w.t}, w.gateway.options
+	o.Metrics = prometheus.NewRegistry()
+	edit(&o)
+	second.start(o)
+	return second
+}
+
 // queued counts the requests that wait at the API.
 func (w *world) queued() int {
 	_, n := must(w.desk.Engine()).Totals()
 	return n
 }
 
-// awaitIdle waits until no lease is in use. A client sees its response before the lease is put back.
-func (w *world) awaitIdle() {
+// passUntil advances the gateway's clock until a condition holds.
+func (w *world) passUntil(what string, holds func() bool) {
 	w.t.Helper()
-	b := w.gateway.leases
-	eventually.Until(w.t, "all leases are idle", func() bool {
-		b.mu.Lock()
-		defer b.mu.Unlock()
-		idle := 0
-		for r := range b.busy {
-			idle += len(r.idle)
-		}
-		return idle == len(b.held)
+	eventually.Until(w.t, what, func() bool {
+		w.clock.Step(time.Second)
+		return holds()
 	})
 }
 
+// awaitLeases lets idle leases expire until n are left.
 func (w *world) awaitLeases(n int) {
 	w.t.Helper()
-	eventually.Until(w.t, fmt.Sprint(n, " active leases"), func() bool { return len(must(w.api.List(w.t.Context()))) == n })
+	w.passUntil(fmt.Sprint(n, " active leases"), func() bool { return len(must(w.api.List(w.t.Context()))) == n })
+}
+
+// cooldowns lists the cooldowns of proxies as "proxy target result".
+func (w *world) cooldowns(names ...string) (found []string) {
+	for _, name := range names {
+		for _, c := range must(w.api.ProxyDetails(w.t.Context(), "ns", name)).Cooldowns {
+			found = append(found, fmt.Sprint(name, " ", c.Target, " ", c.Result))
+		}
+	}
+	return found
+}
+
+func equal[T any](t *testing.T, what string, got, want T) {
+	t.Helper()
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("%s (-want +got):\n%s", what, diff)
+	}
+}
+
+func writeFile(t *testing.T, name, content string) string {
+	path := filepath.Join(t.TempDir(), name)
+	check(os.WriteFile(path, []byte(content), 0o600))
+	return path
 }
 
 func serve(t *testing.T, h http.HandlerFunc) *httptest.Server {

@@ -28,7 +28,7 @@ func (g *Group) Go(t *Tunnel, done func()) {
 	}
 	g.open[t] = struct{}{}
 	g.wg.Go(func() {
-		t.run()
+		t.Run()
 		done()
 		g.mu.Lock()
 		defer g.mu.Unlock()

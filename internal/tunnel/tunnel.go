@@ -29,6 +29,8 @@ var largeBuffers = sync.Pool{New: func() any { return new([largeBuffer]byte) }}
 type Tunnel struct {
 	// Sent and Received, if set, count the bytes relayed to and from the target.
 	Sent, Received Counter
+	// Monitor, if set, observes the traffic.
+	Monitor Monitor
 
 	client, target net.Conn
 	early          []byte       // sent by the client right after its request
@@ -38,6 +40,23 @@ type Tunnel struct {
 
 // Counter is a metric.
 type Counter interface{ Add(float64) }
+
+// Monitor is called from the goroutines of both directions.
+type Monitor interface {
+	// Writing and Written enclose each write.
+	Writing(toTarget bool, data []byte)
+	Written()
+	// Abort is called if the tunnel ends other than by EOF, before it is closed.
+	Abort()
+}
+
+// New returns a tunnel that closes after idle without traffic. early is what the client has sent already.
+func New(client, target net.Conn, early []byte, idle time.Duration) *Tunnel {
+	t := &Tunnel{client: client, target: target, early: early}
+	t.idle.Store(int64(idle))
+	t.active.Store(time.Now().UnixNano())
+	return t
+}
 
 // Accept takes over the connection of a CONNECT request and responds with 200 and w's
 // headers. The tunnel closes after idle without traffic. On error, Accept closes target.
@@ -51,9 +70,7 @@ func Accept(w http.ResponseWriter, target net.Conn, idle time.Duration) (*Tunnel
 		return nil, errors.Join(err, target.Close())
 	}
 	early, _ := buffered.Peek(buffered.Reader.Buffered())
-	t := &Tunnel{client: client, target: target, early: bytes.Clone(early)}
-	t.idle.Store(int64(idle))
-	t.active.Store(time.Now().UnixNano())
+	t := New(client, target, bytes.Clone(early), idle)
 	if err := t.write(client, response.Bytes(), nil); err != nil {
 		t.Close()
 		return nil, err
@@ -64,8 +81,8 @@ func Accept(w http.ResponseWriter, target net.Conn, idle time.Duration) (*Tunnel
 // Close closes both connections. It may be called at any time.
 func (t *Tunnel) Close() { _, _ = t.client.Close(), t.target.Close() }
 
-// run returns when both directions have ended.
-func (t *Tunnel) run() {
+// Run relays until both directions have ended, and closes the tunnel.
+func (t *Tunnel) Run() {
 	defer t.Close()
 	if t.write(t.target, t.early, t.Sent) != nil {
 		return
@@ -87,6 +104,14 @@ func (t *Tunnel) relay(dst, src net.Conn, count Counter) {
 			err = t.burst(dst, src, count)
 		}
 	}
+	if t.Monitor != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) {
+		t.Monitor.Abort()
+	}
+	t.end(dst, err)
+}
+
+// end passes on the end of one direction.
+func (t *Tunnel) end(dst net.Conn, err error) {
 	half, ok := dst.(interface{ CloseWrite() error })
 	if !errors.Is(err, io.EOF) || !ok || half.CloseWrite() != nil {
 		t.Close()
@@ -121,6 +146,10 @@ func (t *Tunnel) write(dst net.Conn, data []byte, count Counter) error {
 	}
 	if count != nil {
 		count.Add(float64(len(data)))
+	}
+	if t.Monitor != nil {
+		t.Monitor.Writing(dst == t.target, data)
+		defer t.Monitor.Written()
 	}
 	t.active.Store(time.Now().UnixNano())
 	_ = dst.SetWriteDeadline(t.deadline())

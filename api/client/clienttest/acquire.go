@@ -4,10 +4,11 @@ import (
 	"bytes"
 	"fmt"
 	"io"
-	"maps"
 	"net/http"
 	"slices"
 	"time"
+
+	"example.com/fairlead/internal/pkg/selector"
 )
 
 func (a *API) acquire(w http.ResponseWriter, r *http.Request) (int, any, error) {
@@ -109,14 +110,10 @@ func (a *API) grant(b acquireBody) []*lease {
 }
 
 func (a *API) matching(b acquireBody) []*Proxy {
+	selected := selector.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf}.Selector()
 	var matching []*Proxy
 	for _, p := range a.proxies {
-		all := maps.Clone(p.Attributes)
-		if all == nil {
-			all = map[string]string{}
-		}
-		maps.Copy(all, b.Selector)
-		if maps.Equal(all, p.Attributes) && (len(b.Schemes) == 0 || slices.Contains(b.Schemes, p.Scheme)) {
+		if selector.Matches(selected, p.Attributes, nil) && (len(b.Schemes) == 0 || slices.Contains(b.Schemes, p.Scheme)) {
 			matching = append(matching, p)
 		}
 	}

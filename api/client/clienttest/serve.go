@@ -12,17 +12,19 @@ import (
 )
 
 type acquireBody struct {
-	Selector    map[string]string `json:"selector"`
-	Target      string            `json:"target"`
-	TTLSeconds  *int64            `json:"ttlSeconds"`
-	Exclusive   bool              `json:"exclusive"`
-	Session     string            `json:"session"`
-	WaitSeconds int64             `json:"waitSeconds"`
-	Priority    int               `json:"priority"`
-	Count       *int              `json:"count"`
-	AtLeast     *int              `json:"atLeast"`
-	Strategy    string            `json:"strategy"`
-	Schemes     []string          `json:"schemes"`
+	Selector    map[string]string   `json:"selector"`
+	Target      string              `json:"target"`
+	TTLSeconds  *int64              `json:"ttlSeconds"`
+	Exclusive   bool                `json:"exclusive"`
+	Session     string              `json:"session"`
+	WaitSeconds int64               `json:"waitSeconds"`
+	Priority    int                 `json:"priority"`
+	Count       *int                `json:"count"`
+	AtLeast     *int                `json:"atLeast"`
+	Strategy    string              `json:"strategy"`
+	Schemes     []string            `json:"schemes"`
+	AnyOf       map[string][]string `json:"anyOf"`
+	NoneOf      map[string][]string `json:"noneOf"`
 }
 
 type renewBody struct {

@@ -6,8 +6,10 @@
 package reservation
 
 import (
+	"strconv"
 	"strings"
 
+	"example.com/fairlead/internal/pkg/placeholder"
 	"example.com/fairlead/internal/pkg/selector"
 )
 
@@ -43,8 +45,8 @@ type Grant struct {
 	Proxy Proxy  `json:"proxy"`
 	// Endpoint holds the login with its placeholders unfilled.
 	Endpoint Endpoint `json:"endpoint"`
-	// SessionID fills the placeholder {session}.
-	SessionID    string `json:"sessionID,omitempty"`
+	// Exit numbers the exit addresses that the session has had on a rotating proxy.
+	Exit         int    `json:"exit,omitempty"`
 	SessionMoved string `json:"sessionMoved,omitempty"`
 	// Trial decides whether a ban is over, and serves only one request.
 	Trial bool `json:"trial,omitempty"`
@@ -100,6 +102,13 @@ type Cursor struct {
 	Pulse    int    `json:"pulse,omitempty"`
 }
 
+// Poll requests the changes since a cursor, and confirms that the reader has applied those before it.
+type Poll struct {
+	// Reader is a random name of the gateway.
+	Reader string `json:"reader"`
+	Since  Cursor `json:"since"`
+}
+
 // Update holds the changes since a Cursor.
 type Update struct {
 	Cursor Cursor `json:"cursor"`
@@ -148,6 +157,11 @@ type BanRule struct {
 	Value  string `json:"value,omitempty"`
 	// Body is text in the first 64 KiB of the decoded body.
 	Body string `json:"body,omitempty"`
+}
+
+// SessionID returns the value of the placeholder {session} for a client's session.
+func SessionID(client, session string, exit int) string {
+	return placeholder.SessionID(client, session, strconv.Itoa(exit))
 }
 
 // HandleSeparator joins a reservation's ID and a target in the Fairlead-Lease header.

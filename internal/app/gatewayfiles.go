@@ -1,0 +1,108 @@
+package app
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"example.com/fairlead/internal/gateway"
+	"example.com/fairlead/internal/gateway/authority"
+)
+
+// certificateRecheck is how often the listener's certificate is read again.
+const certificateRecheck = 10 * time.Second
+
+// gatewayFiles are the files that enable the gateway's optional features.
+type gatewayFiles struct {
+	caCert, caKey, targetCA, tlsCert, tlsKey, clients string
+}
+
+func (s *gatewayFiles) addFlags(f *pflag.FlagSet) {
+	f.StringVar(&s.caCert, "gateway-ca-cert", "", "PEM `file` of the CA that signs certificates for clients with the option intercept")
+	f.StringVar(&s.caKey, "gateway-ca-key", "", "PEM private key `file` for --gateway-ca-cert")
+	f.StringVar(&s.targetCA, "gateway-target-ca", "", "PEM `file` of certificates that verify intercepted targets, besides the system's roots")
+	f.StringVar(&s.tlsCert, "gateway-tls-cert", "", "PEM certificate chain `file`; makes the gateway require TLS, and is reloaded when it changes")
+	f.StringVar(&s.tlsKey, "gateway-tls-key", "", "PEM private key `file` for --gateway-tls-cert")
+	f.StringVar(&s.clients, "gateway-clients", "", "`file` that maps source networks to a token and options, for clients that send no login")
+}
+
+// defaultCA selects the CA in a state directory, and creates it if necessary, unless one is configured.
+func (s *gatewayFiles) defaultCA(stateDir string) error {
+	if s.caCert != "" {
+		return nil
+	}
+	s.caCert, s.caKey = filepath.Join(stateDir, "gateway-ca.crt"), filepath.Join(stateDir, "gateway-ca.key")
+	if err := authority.Ensure(s.caCert, s.caKey); err != nil {
+		return fmt.Errorf("create the gateway's CA: %w", err)
+	}
+	return nil
+}
+
+func (s *gatewayFiles) load(o *gateway.Options) (err error) {
+	if (s.caCert == "") != (s.caKey == "") {
+		return errors.New("--gateway-ca-cert and --gateway-ca-key must be set together")
+	}
+	if (s.tlsCert == "") != (s.tlsKey == "") {
+		return errors.New("--gateway-tls-cert and --gateway-tls-key must be set together")
+	}
+	for _, file := range []struct {
+		flag, path string
+		load       func()
+	}{
+		{"gateway-ca-cert", s.caCert, func() { o.Authority, err = authority.Load(s.caCert, s.caKey) }},
+		{"gateway-target-ca", s.targetCA, func() { o.TargetRoots, err = systemRootsWith(s.targetCA) }},
+		{"gateway-tls-cert", s.tlsCert, func() { o.TLS, err = reloadingTLS(s.tlsCert, s.tlsKey) }},
+		{"gateway-clients", s.clients, func() { o.Networks, err = gateway.LoadNetworks(s.clients) }},
+	} {
+		if file.path == "" {
+			continue
+		}
+		if file.load(); err != nil {
+			return fmt.Errorf("--%s: %w", file.flag, err)
+		}
+	}
+	return nil
+}
+
+func systemRootsWith(file string) (*x509.CertPool, error) {
+	certificates, err := os.ReadFile(filepath.Clean(file))
+	if err != nil {
+		return nil, err
+	}
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
+	}
+	if !roots.AppendCertsFromPEM(certificates) {
+		return nil, fmt.Errorf("%s contains no PEM certificate", file)
+	}
+	return roots, nil
+}
+
+// reloadingTLS rereads the certificate during handshakes, so it needs no goroutine.
+func reloadingTLS(certFile, keyFile string) (*tls.Config, error) {
+	current, err := tls.LoadX509KeyPair(certFile, keyFile)
+	var mu sync.Mutex
+	read := time.Now()
+	return &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
+		mu.Lock()
+		defer mu.Unlock()
+		if time.Since(read) > certificateRecheck {
+			read = time.Now()
+			if renewed, err := tls.LoadX509KeyPair(certFile, keyFile); err == nil {
+				current = renewed
+			} else {
+				slog.Error("the gateway's certificate is invalid; keeping the previous one", "error", err)
+			}
+		}
+		return new(current), nil
+	}}, err
+}

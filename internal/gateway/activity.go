@@ -1,0 +1,216 @@
+package gateway
+
+import (
+	"bytes"
+	"sync"
+	"time"
+
+	"k8s.io/utils/clock"
+)
+
+// phase is what an opaque tunnel appears to be doing.
+type phase int
+
+const (
+	// unsure covers a tunnel without a request, and one whose only reply may not be the response.
+	unsure phase = iota
+	awaiting
+	answered
+)
+
+// Sizes and types of TLS records.
+const (
+	recordHeader    = 5
+	applicationData = 0x17
+	fullRecord      = 16 << 10
+	// overhead13 is what TLS 1.3 adds to a payload. TLS 1.2 adds 16 or 24 bytes.
+	overhead13 = 17
+	// finishedSHA256 and finishedSHA384 are the sizes of a TLS 1.3 Finished record.
+	finishedSHA256 = 53
+	finishedSHA384 = 69
+	// maxFinished12 bounds the last handshake record of TLS 1.2. A ServerHello of TLS 1.3 is larger.
+	maxFinished12 = 80
+	maxTicket     = 2 << 10
+	// maxSettings bounds the record with which an HTTP/2 server opens a connection.
+	maxSettings = 96
+)
+
+// activity infers from the direction and size of traffic whether a tunnel waits for a response.
+//
+// The side that sent last is not enough. After a client's first request, a TLS 1.3 server sends
+// session tickets and an HTTP/2 server its settings, possibly long before the response. And HTTP/2
+// clients acknowledge data after the response.
+type activity struct {
+	clock clock.PassiveClock
+	// pinned tunnels never count as idle.
+	pinned bool
+
+	mu    sync.Mutex
+	last  time.Time
+	phase phase
+	// writing counts the writes in progress, and pause is the longest silence within the current response.
+	writing int
+	pause   time.Duration
+
+	started, tls, tls13, offersH2 bool
+	up, down                      records
+	// encrypted is true once the client has sent an encrypted record, and requested once it has sent a request.
+	encrypted, requested bool
+	ticketsDone, greeted bool
+	// hello is true if the server's last handshake record is a ServerHello, as in TLS 1.3.
+	hello bool
+	// previous is the size of the server's last record, while that may belong to the handshake.
+	previous int
+}
+
+// Quiet implements slots.Tunnel.
+func (a *activity) Quiet(now time.Time) (quiet time.Duration, sure bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.pinned || a.phase == awaiting || a.writing > 0 || a.down.left > 0 {
+		return -1, false
+	}
+	return now.Sub(a.last) - 3*a.pause, a.phase == answered
+}
+
+// Writing implements tunnel.Monitor.
+func (a *activity) Writing(toTarget bool, data []byte) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.writing++
+	if !a.started {
+		a.started, a.tls = true, toTarget && data[0] == tlsHandshake
+		a.offersH2 = a.tls && bytes.Contains(data, []byte("\x02h2"))
+	}
+	switch {
+	case a.tls && toTarget:
+		a.up.scan(data, a.clientRecord)
+	case a.tls:
+		a.down.scan(data, a.serverRecord)
+	case toTarget:
+		a.request()
+	default:
+		a.reply(answered)
+	}
+}
+
+// Written implements tunnel.Monitor.
+func (a *activity) Written() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.writing--
+	a.last = a.clock.Now()
+}
+
+func (a *activity) request() { a.phase, a.requested, a.pause = awaiting, true, 0 }
+
+func (a *activity) reply(next phase) {
+	if a.phase == answered {
+		a.pause = max(a.pause, a.clock.Since(a.last))
+	}
+	if a.phase = next; !a.requested {
+		a.phase = unsure
+	}
+}
+
+func (a *activity) clientRecord(kind byte, size int) {
+	switch {
+	case kind == tlsHandshake:
+		a.phase = awaiting
+	case kind != applicationData:
+	case a.tls13 && !a.encrypted: // Finished
+		a.encrypted, a.previous = true, 0
+	case !a.requested || !a.isControl(size):
+		a.encrypted = true
+		a.request()
+	}
+}
+
+func (a *activity) serverRecord(kind byte, size int) {
+	switch {
+	case kind != applicationData:
+		a.handshake(kind, size)
+	case a.hello && !a.encrypted: // the handshake of TLS 1.3, which may end with tickets
+		a.ticketsDone = a.previous == finishedSHA256 || a.previous == finishedSHA384 || a.ticketsDone && size == a.previous
+		a.tls13, a.previous = true, size
+	default:
+		a.serverData(size)
+	}
+}
+
+func (a *activity) serverData(size int) {
+	switch {
+	case a.isControl(size), a.isGreeting(size):
+	case a.tls13 && !a.ticketsDone && size < maxTicket:
+		a.possibleTicket(size)
+	case size >= fullRecord: // more is likely to follow
+		a.ticketsDone = true
+		a.reply(unsure)
+	default:
+		a.ticketsDone, a.greeted = true, true
+		a.reply(answered)
+	}
+}
+
+func (a *activity) handshake(kind byte, size int) {
+	if kind == tlsHandshake {
+		a.hello = size > maxFinished12
+	}
+	if !a.requested {
+		a.phase = unsure
+	}
+}
+
+// possibleTicket handles the first two records after a handshake without tickets. Two of the same
+// size are OpenSSL's tickets. A single one may be a ticket or a short response.
+func (a *activity) possibleTicket(size int) {
+	switch a.ticketsDone = a.previous > 0; {
+	case !a.ticketsDone:
+		a.previous = size
+		a.reply(unsure)
+	case size != a.previous:
+		a.reply(answered)
+	case a.requested:
+		a.phase = awaiting
+	}
+}
+
+// isGreeting matches the first small record of a server that may speak HTTP/2.
+func (a *activity) isGreeting(size int) bool {
+	greeting := a.offersH2 && !a.greeted && size <= maxSettings
+	a.greeted = a.greeted || greeting
+	return greeting
+}
+
+// isControl matches the sizes of HTTP/2 acknowledgements, window updates and pings.
+func (a *activity) isControl(size int) bool {
+	control := func(payload int) bool {
+		return payload == 9 || payload == 13 || payload == 17 || payload == 22 || payload == 26
+	}
+	if a.tls13 {
+		return a.offersH2 && control(size-overhead13)
+	}
+	return a.offersH2 && (control(size-16) || control(size-24))
+}
+
+// records finds the record headers in one direction of a TLS stream.
+type records struct {
+	header [recordHeader]byte
+	// filled is how much of header has arrived, and left how much of the record has not.
+	filled, left int
+}
+
+func (r *records) scan(data []byte, visit func(kind byte, size int)) {
+	for len(data) > 0 {
+		if r.left > 0 {
+			n := min(r.left, len(data))
+			r.left, data = r.left-n, data[n:]
+			continue
+		}
+		n := copy(r.header[r.filled:], data)
+		if r.filled, data = r.filled+n, data[n:]; r.filled == recordHeader {
+			r.filled, r.left = 0, int(r.header[3])<<8|int(r.header[4])
+			visit(r.header[0], r.left)
+		}
+	}
+}

@@ -1,0 +1,118 @@
+// Package authority issues the certificates with which the gateway intercepts TLS.
+package authority
+
+import (
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net"
+	"os"
+	"sync"
+	"time"
+
+	"example.com/fairlead/internal/pkg/recent"
+)
+
+const (
+	// maxLeaves bounds the cache, which holds up to twice as many.
+	maxLeaves    = 1024
+	leafLifetime = 7 * 24 * time.Hour
+	caLifetime   = 10 * 365 * 24 * time.Hour
+	// backdate allows for clients whose clocks are behind.
+	backdate = time.Hour
+	// maxCommonName is the limit of X.509.
+	maxCommonName = 64
+)
+
+// Authority is safe for concurrent use.
+type Authority struct {
+	ca tls.Certificate
+	// key is shared by all leaves, since generating one per host adds cost and no protection.
+	key *ecdsa.PrivateKey
+
+	mu     sync.Mutex
+	leaves recent.Map[string, leaf]
+}
+
+type leaf struct {
+	certificate *tls.Certificate
+	issued      time.Time
+}
+
+// Load reads a CA from PEM files. The certificate file may continue with the CA's own chain.
+func Load(certFile, keyFile string) (*Authority, error) {
+	ca, err := tls.LoadX509KeyPair(certFile, keyFile)
+	switch {
+	case err != nil:
+		return nil, err
+	case !ca.Leaf.IsCA || ca.Leaf.KeyUsage != 0 && ca.Leaf.KeyUsage&x509.KeyUsageCertSign == 0:
+		return nil, fmt.Errorf("%s cannot sign certificates: it requires basicConstraints CA:TRUE and keyUsage keyCertSign", certFile)
+	case time.Now().After(ca.Leaf.NotAfter):
+		return nil, fmt.Errorf("%s expired on %s", certFile, ca.Leaf.NotAfter.Format(time.DateOnly))
+	}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	return &Authority{ca: ca, key: key, leaves: recent.Map[string, leaf]{Limit: maxLeaves}}, err
+}
+
+// Ensure creates a self-signed CA unless certFile exists.
+func Ensure(certFile, keyFile string) error {
+	if _, err := os.Stat(certFile); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return err
+	}
+	template := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: "Fairlead gateway CA " + rand.Text()[:8]},
+		NotBefore: time.Now().Add(-backdate), NotAfter: time.Now().Add(caLifetime),
+		IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+	}
+	certificate, certErr := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+	encodedKey, keyErr := x509.MarshalPKCS8PrivateKey(key)
+	if err := errors.Join(certErr, keyErr); err != nil {
+		return err
+	}
+	// The key comes first, so that an interrupted run is repeated.
+	if err := os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encodedKey}), 0o600); err != nil {
+		return err
+	}
+	return os.WriteFile(certFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}), 0o644) // #nosec G306 -- it is public
+}
+
+// Certificate returns a certificate for a host name or IP address.
+func (a *Authority) Certificate(host string) (*tls.Certificate, error) {
+	a.mu.Lock()
+	cached, ok := a.leaves.Get(host)
+	a.mu.Unlock()
+	if ok && time.Since(cached.issued) < leafLifetime/2 {
+		return cached.certificate, nil
+	}
+	now := time.Now()
+	template := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: host[:min(len(host), maxCommonName)]},
+		NotBefore: now.Add(-backdate), NotAfter: now.Add(leafLifetime), BasicConstraintsValid: true,
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
+	}
+	if ip := net.ParseIP(host); ip != nil {
+		template.IPAddresses = []net.IP{ip}
+	} else {
+		template.DNSNames = []string{host}
+	}
+	der, err := x509.CreateCertificate(rand.Reader, template, a.ca.Leaf, a.key.Public(), a.ca.PrivateKey)
+	if err != nil {
+		return nil, fmt.Errorf("issue a certificate for %s: %w", host, err)
+	}
+	certificate := &tls.Certificate{Certificate: append([][]byte{der}, a.ca.Certificate...), PrivateKey: a.key}
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.leaves.Set(host, leaf{certificate, now})
+	return certificate, nil
+}

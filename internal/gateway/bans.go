@@ -1,0 +1,97 @@
+package gateway
+
+import (
+	"bytes"
+	"compress/flate"
+	"compress/gzip"
+	"compress/zlib"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/andybalholm/brotli"
+	"github.com/klauspost/compress/zstd"
+
+	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+const (
+	// searched is how much of a decoded body the ban rules see.
+	searched = 64 << 10
+	// maxEncoded covers a whole Zstandard block, which cannot be decoded in part.
+	maxEncoded = 132 << 10
+	// maxWindow is the largest Zstandard window that RFC 9659 allows in HTTP.
+	maxWindow = 8 << 20
+	// A body is searched as far as it arrives within these times, so that streams still flow.
+	waitKnownLength   = 10 * time.Second
+	waitUnknownLength = 2 * time.Second
+)
+
+// matchesBan reports whether a response matches a ban rule of its target.
+func matchesBan(r *response) bool {
+	var text []byte
+	read := false
+	return slices.ContainsFunc(r.Bans, func(rule reservation.BanRule) bool {
+		if len(rule.Status) > 0 && !slices.Contains(rule.Status, r.head.Status) || rule.Header != "" && !hasHeader(&r.head, rule) {
+			return false
+		}
+		if rule.Body != "" && !read {
+			text, read = decodedStart(r), true
+		}
+		return bytes.Contains(text, []byte(rule.Body))
+	})
+}
+
+func hasHeader(h *http1.Head, rule reservation.BanRule) bool {
+	return slices.ContainsFunc(h.Fields, func(f http1.Field) bool {
+		return f.Is(rule.Header) && strings.Contains(strings.ToLower(f.Value), strings.ToLower(rule.Value))
+	})
+}
+
+// decodedStart returns the start of the decoded body, without consuming the body.
+func decodedStart(r *response) []byte {
+	if strings.HasPrefix(r.head.Get("Content-Type"), "text/event-stream") {
+		return nil
+	}
+	limit, wait, encodings := searched, waitKnownLength, strings.ToLower(r.head.Get("Content-Encoding"))
+	if encodings != "" {
+		limit = maxEncoded
+	}
+	if r.head.Length < 0 {
+		wait = waitUnknownLength
+	}
+	text := r.body.Peek(limit, wait)
+	for _, encoding := range slices.Backward(strings.Split(encodings, ",")) {
+		text = decode(strings.TrimSpace(encoding), text)
+	}
+	return text[:min(len(text), searched)]
+}
+
+// decode returns as much as it can decode, since data is usually the start of a longer body.
+func decode(encoding string, data []byte) []byte {
+	var decoder io.Reader
+	var err error
+	switch encoding {
+	case "gzip", "x-gzip":
+		decoder, err = gzip.NewReader(bytes.NewReader(data))
+	case "deflate":
+		if decoder, err = zlib.NewReader(bytes.NewReader(data)); err != nil { // some servers omit the zlib header
+			decoder, err = flate.NewReader(bytes.NewReader(data)), nil
+		}
+	case "br":
+		decoder = brotli.NewReader(bytes.NewReader(data))
+	case "zstd":
+		var z *zstd.Decoder
+		if z, err = zstd.NewReader(bytes.NewReader(data), zstd.WithDecoderConcurrency(1), zstd.WithDecoderMaxWindow(maxWindow)); err == nil {
+			defer z.Close()
+		}
+		decoder = z
+	}
+	if decoder == nil || err != nil {
+		return data
+	}
+	text, _ := io.ReadAll(io.LimitReader(decoder, searched))
+	return text
+}

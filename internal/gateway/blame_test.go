@@ -1,0 +1,83 @@
+package gateway
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+)
+
+func TestBadTargetHidesNoProxyAndMovesNoSession(t *testing.T) {
+	for name, refusal := range map[string]string{"close": "", "407": page(407, ""), "502": page(502, "")} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			for _, name := range []string{"a", "b"} {
+				w.add(name, serveRaw(t, func(r rawRequest) string {
+					if !strings.HasPrefix(r.head, "CONNECT bad.test") {
+						return page(200, name)
+					}
+					_, _ = io.WriteString(r.conn, refusal)
+					_ = r.conn.Close()
+					return ""
+				}), 10)
+			}
+			const cart = "session=cart:crawler-token"
+			w.expect(cart, shop, "a")
+			for _, login := range []string{anyProxy, cart, anyProxy} {
+				got, _ := w.do(login, http.MethodConnect, "bad.test:443", "\r\n")
+				equal(t, "bad tunnel", got, "502 upstream_failed")
+			}
+			w.expect("name=a:crawler-token", shop, "a")
+			w.expect("name=b:crawler-token", shop, "b")
+			w.expect(cart, "http://bad.test/", "a")
+		})
+	}
+}
+
+func TestUnresolvableProxyIsNotBlamed(t *testing.T) {
+	w := newWorld(t)
+	w.add("a", "http://bad..name:1", 10) // the resolver rejects it without a query
+	w.expect(anyProxy, shop, "502 upstream_failed", "502 upstream_failed")
+}
+
+func TestHungProxyIsPassedOver(t *testing.T) {
+	for _, method := range []string{http.MethodGet, http.MethodConnect} {
+		t.Run(method, func(t *testing.T) {
+			w := newWorld(t, func(o *Options) { o.IdleTimeout = 12 * time.Second })
+			w.add("a", serveRaw(t, always("")), 10)
+			w.stub("b", 10)
+			target := map[string]string{http.MethodGet: shop, http.MethodConnect: "shop.example:443"}[method]
+			for _, moved := range []string{"unhealthy", ""} {
+				_, header := w.do("session=cart:crawler-token", method, target, "\r\n")
+				equal(t, "proxy and move", []string{header.Get(headerProxy), header.Get(headerMoved), header.Get(headerError)}, []string{"ns/b", moved, ""})
+			}
+			w.awaitLeases(0)
+		})
+	}
+}
+
+func TestSlowResponseSurvivesItsHedge(t *testing.T) {
+	w := newWorld(t, func(o *Options) { o.IdleTimeout = 15 * time.Second })
+	hedged := make(chan struct{})
+	w.add("a", serveRaw(t, func(rawRequest) string { <-hedged; return page(200, "a") }), 10)
+	w.add("b", serveRaw(t, func(rawRequest) string { close(hedged); return "" }), 10)
+	equal(t, "moved", w.expect("session=cart:crawler-token", shop, "a").Get(headerMoved), "")
+}
+
+func TestVendorHeadersAndReasonsPass(t *testing.T) {
+	w := newWorld(t)
+	w.add("a", serveRaw(t, func(r rawRequest) string {
+		if !strings.Contains(r.head, "\r\nX-Vendor-Country: de\r\n") {
+			return "HTTP/1.1 402 Traffic limit reached\r\nX-Vendor-Error: plan used up\r\n\r\ntop up your account"
+		}
+		return "HTTP/1.1 200 OK\r\nX-Vendor-Exit: 192.0.2.1\r\n\r\n"
+	}), 10)
+	_, header := w.do(anyProxy, http.MethodConnect, "shop.example:443", "X-Vendor-Country: de\r\n\r\n")
+	equal(t, "exit", header.Get("X-Vendor-Exit"), "192.0.2.1")
+	resp, _ := w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
+	equal(t, "refusal", []string{resp.Status, resp.Header.Get("X-Vendor-Error"), string(must(io.ReadAll(resp.Body)))}, []string{
+		"502 Bad Gateway (proxy: 402 Traffic limit reached)", "plan used up",
+		"fairlead gateway: proxy ns/a: CONNECT returned HTTP 402 Traffic limit reached: top up your account\n",
+	})
+}

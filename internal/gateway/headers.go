@@ -1,0 +1,71 @@
+package gateway
+
+import (
+	"example.com/fairlead/internal/gateway/http1"
+)
+
+// The gateway's response headers.
+const (
+	headerProxy   = "Fairlead-Proxy"
+	headerLease   = "Fairlead-Lease"
+	headerMoved   = "Fairlead-Session-Moved"
+	headerWarning = "Fairlead-Warning"
+	// headerError distinguishes the gateway's own responses from a target's.
+	headerError = "Fairlead-Error"
+)
+
+// dropped holds, by length, the fields that concern one connection, would reveal the client's
+// address, or would impersonate the gateway.
+var dropped = func() (byLength [32][]string) {
+	for _, name := range []string{
+		"Connection", "Keep-Alive", "TE", "Transfer-Encoding", "Upgrade", "Expect",
+		"Proxy-Connection", "Proxy-Authenticate", "Proxy-Authorization",
+		"Forwarded", "X-Forwarded-For", "X-Real-IP", "Via",
+		headerProxy, headerLease, headerMoved, headerWarning, headerError,
+	} {
+		byLength[len(name)] = append(byLength[len(name)], name)
+	}
+	return byLength
+}()
+
+// endToEnd reports whether a field of h is passed on.
+func endToEnd(h *http1.Head, f http1.Field) bool {
+	if len(f.Name) < len(dropped) {
+		for _, name := range dropped[len(f.Name)] {
+			if f.Is(name) {
+				return false
+			}
+		}
+	}
+	return !h.Lists(f.Name)
+}
+
+// appendFields appends the end-to-end fields of h, except Content-Length and those in skip.
+func appendFields(b []byte, h *http1.Head, skip ...string) []byte {
+	for _, f := range h.Fields {
+		keep := endToEnd(h, f) && !f.Is("Content-Length")
+		for _, name := range skip {
+			keep = keep && !f.Is(name)
+		}
+		if keep {
+			b = http1.AppendField(b, f.Name, f.Value)
+		}
+	}
+	return b
+}
+
+// appendUpgrade appends the fields that switch protocols, which endToEnd drops.
+func appendUpgrade(b []byte, h *http1.Head) []byte {
+	return http1.AppendField(append(b, "Connection: Upgrade\r\n"...), "Upgrade", h.Get("Upgrade"))
+}
+
+// endHead announces whether the client's connection remains open, and ends a response head.
+func (p *peer) endHead(b []byte, closing bool) []byte {
+	switch {
+	case closing:
+		b = append(b, "Connection: close\r\n"...)
+	case p.request.Old:
+		b = append(b, "Connection: keep-alive\r\n"...)
+	}
+	return append(b, "\r\n"...)
+}

@@ -1,0 +1,198 @@
+package http1
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"os"
+	"strconv"
+	"sync"
+	"time"
+)
+
+const (
+	bufferSize = 32 << 10
+	// chunkHeader fits the size of a buffer, as four hexadecimal digits and a line end.
+	chunkHeader = 6
+	minRead     = 512
+)
+
+var buffers = sync.Pool{New: func() any { return new([bufferSize]byte) }}
+
+// Body reads the decoded body of one message. A body that breaks off yields an error other than io.EOF.
+type Body struct {
+	// Trailer holds the fields after the last chunk.
+	Trailer []Field
+
+	conn   *Conn
+	length int64
+	// left is what remains of the body, or of the current chunk.
+	left    int64
+	inChunk bool
+	// peeked holds the bytes that Peek has read and Read has not.
+	peeked []byte
+	err    error
+}
+
+// Body returns the body that follows h on c.
+func (c *Conn) Body(h *Head) Body {
+	b := Body{conn: c, length: h.Length, left: max(h.Length, 0)}
+	switch h.Length {
+	case 0:
+		b.err = io.EOF
+	case UntilClose:
+		b.left = math.MaxInt64
+	}
+	return b
+}
+
+// Complete reports whether the whole body has been read from the connection.
+func (b *Body) Complete() bool { return errors.Is(b.err, io.EOF) }
+
+// Peek returns up to limit bytes that arrive within a time, without consuming them.
+func (b *Body) Peek(limit int, within time.Duration) []byte {
+	for deadline := time.Now().Add(within); b.err == nil && len(b.peeked) < limit; {
+		if _, err := b.conn.Await(time.Until(deadline)); errors.Is(err, os.ErrDeadlineExceeded) {
+			break
+		} else if err != nil && !errors.Is(err, io.EOF) { // a reset is reported only once
+			b.err = err
+			break
+		}
+		if len(b.peeked) == cap(b.peeked) {
+			b.peeked = append(make([]byte, 0, min(limit, max(4<<10, 4*len(b.peeked)))), b.peeked...)
+		}
+		b.peeked = b.peeked[:len(b.peeked)+b.read(b.peeked[len(b.peeked):cap(b.peeked)])]
+	}
+	return b.peeked
+}
+
+func (b *Body) Read(p []byte) (n int, err error) {
+	if len(b.peeked) == 0 {
+		n = b.read(p)
+	} else if n = copy(p, b.peeked); n < len(b.peeked) {
+		b.peeked = b.peeked[n:]
+		return n, nil
+	}
+	b.peeked = nil
+	return n, b.err
+}
+
+// read blocks only until it has some data.
+func (b *Body) read(p []byte) (n int) {
+	for b.err == nil && n < len(p) && (n == 0 || b.ready()) {
+		if b.left == 0 {
+			b.err = b.nextChunk()
+			continue
+		}
+		m, err := b.conn.Read(p[n : int64(n)+min(int64(len(p)-n), b.left)])
+		n, b.left = n+m, b.left-int64(m)
+		switch {
+		case b.left == 0 && b.length != Chunked:
+			b.err = io.EOF
+		case b.left == 0 && b.conn.Buffered():
+			b.err = b.endChunk()
+		case b.length == UntilClose:
+			b.err = err
+		default:
+			b.err = unexpected(err)
+		}
+	}
+	return n
+}
+
+// endChunk consumes the line end after a chunk, so that Await sees only new data.
+func (b *Body) endChunk() error {
+	b.inChunk = false
+	end, err := b.conn.reader.ReadSlice('\n')
+	if err == nil && len(bytes.TrimSpace(end)) > 0 {
+		return fmt.Errorf("%w: a chunk exceeds its size", ErrMalformed)
+	}
+	return unexpected(err)
+}
+
+// ready reports whether reading can continue without waiting.
+func (b *Body) ready() bool {
+	if b.left > 0 {
+		return b.conn.Buffered()
+	}
+	buffered, _ := b.conn.reader.Peek(b.conn.reader.Buffered())
+	return bytes.IndexByte(buffered, '\n') >= 0
+}
+
+// nextChunk reads up to the data of the next chunk. It returns io.EOF after the last one.
+func (b *Body) nextChunk() error {
+	if b.inChunk {
+		if err := b.endChunk(); err != nil {
+			return err
+		}
+	}
+	line, err := b.conn.reader.ReadSlice('\n')
+	if err != nil {
+		return unexpected(err)
+	}
+	digits, _, _ := bytes.Cut(line, []byte(";"))
+	size, err := strconv.ParseUint(string(bytes.TrimSpace(digits)), 16, 63)
+	if err != nil {
+		return fmt.Errorf("%w: invalid chunk size", ErrMalformed)
+	}
+	if b.left, b.inChunk = int64(size), true; size > 0 { // #nosec G115 -- it has 63 bits
+		return nil
+	}
+	text, err := b.conn.readLines(false)
+	if err != nil {
+		return err
+	}
+	var trailer Head
+	_ = trailer.parseFields(text, false) // it fails only if strict
+	b.Trailer = trailer.Fields
+	return io.EOF
+}
+
+// Send writes a head and streams b after it, in chunks if chunked is true. It calls progress with
+// the size of each piece of the body. After an error, the message on dst is incomplete.
+func (b *Body) Send(dst io.Writer, head []byte, chunked bool, progress func(int)) error {
+	buffer, _ := buffers.Get().(*[bufferSize]byte)
+	defer buffers.Put(buffer)
+	out := buffer[:0]
+	// The head shares a write with the body only if that does not delay it.
+	if len(head) < bufferSize-minRead && (b.err != nil || len(b.peeked) > 0 || b.conn.Buffered()) {
+		out = append(out, head...)
+	} else if _, err := dst.Write(head); err != nil {
+		return err
+	}
+	for {
+		var readErr error
+		out, readErr = b.appendPiece(out, chunked, progress)
+		if _, err := dst.Write(out); err != nil || errors.Is(readErr, io.EOF) {
+			return err
+		}
+		if out = buffer[:0]; readErr != nil {
+			return readErr
+		}
+	}
+}
+
+// appendPiece reads into the free capacity of out.
+func (b *Body) appendPiece(out []byte, chunked bool, progress func(int)) ([]byte, error) {
+	if !chunked {
+		n, err := b.Read(out[len(out):cap(out)])
+		progress(n)
+		return out[:len(out)+n], err
+	}
+	data := out[len(out)+chunkHeader : cap(out)-len("\r\n0\r\n\r\n")]
+	n, err := b.Read(data)
+	if progress(n); n > 0 {
+		out = append(strconv.AppendInt(out, int64(n), 16), "\r\n"...)
+		out = append(append(out, data[:n]...), "\r\n"...)
+	}
+	if errors.Is(err, io.EOF) {
+		out = append(out, "0\r\n"...)
+		for _, f := range b.Trailer {
+			out = AppendField(out, f.Name, f.Value)
+		}
+		out = append(out, "\r\n"...)
+	}
+	return out, err
+}

@@ -1,0 +1,155 @@
+package http1
+
+import (
+	"bufio"
+	"bytes"
+	"errors"
+	"io"
+	"net"
+	"sync"
+	"time"
+)
+
+var readers = sync.Pool{New: func() any { return bufio.NewReaderSize(nil, 4<<10) }}
+
+// Conn is a buffered connection on which every read and write has a timeout. One goroutine may
+// read while another writes.
+type Conn struct {
+	net.Conn
+
+	reader *bufio.Reader
+	idle   time.Duration
+	// until replaces the idle timeout for reads while it is not zero.
+	until time.Time
+}
+
+// NewConn wraps c. A read or write fails if it makes no progress for idle.
+func NewConn(c net.Conn, idle time.Duration) *Conn {
+	conn := &Conn{Conn: c, idle: idle}
+	conn.reader, _ = readers.Get().(*bufio.Reader)
+	conn.reader.Reset(source{conn})
+	return conn
+}
+
+// source is the unbuffered side of a Conn.
+type source struct{ *Conn }
+
+func (s source) Read(p []byte) (int, error) {
+	deadline := s.until
+	if deadline.IsZero() {
+		deadline = time.Now().Add(s.idle)
+	}
+	_ = s.SetReadDeadline(deadline) // a closed connection fails the read
+	return s.Conn.Conn.Read(p)
+}
+
+func (c *Conn) Read(p []byte) (int, error) { return c.reader.Read(p) }
+
+func (c *Conn) Write(p []byte) (int, error) {
+	_ = c.SetWriteDeadline(time.Now().Add(c.idle)) // a closed connection fails the write
+	return c.Conn.Write(p)
+}
+
+// ReadUntil makes all reads end at a deadline. The zero time restores the idle timeout.
+func (c *Conn) ReadUntil(deadline time.Time) { c.until = deadline }
+
+// Await returns the next byte without consuming it. After a timeout, the connection remains usable.
+func (c *Conn) Await(timeout time.Duration) (byte, error) {
+	if c.reader.Buffered() == 0 {
+		c.until = time.Now().Add(timeout)
+		defer c.ReadUntil(time.Time{})
+	}
+	next, err := c.reader.Peek(1)
+	if err != nil {
+		return 0, err
+	}
+	return next[0], nil
+}
+
+// Buffered reports whether a read would return data at once.
+func (c *Conn) Buffered() bool { return c.reader.Buffered() > 0 }
+
+// Detach frees the buffer and returns the bytes that were read ahead. Afterwards only the
+// underlying connection may be read.
+func (c *Conn) Detach() (early []byte) {
+	if c.reader == nil {
+		return nil
+	}
+	early, _ = c.reader.Peek(c.reader.Buffered())
+	early = bytes.Clone(early)
+	c.reader.Reset(nil)
+	readers.Put(c.reader)
+	c.reader = nil
+	return early
+}
+
+// Unwrap is like Detach, but returns a connection that starts with the bytes read ahead.
+func (c *Conn) Unwrap() net.Conn {
+	if early := c.Detach(); len(early) > 0 {
+		return &prefixed{c.Conn, early}
+	}
+	return c.Conn
+}
+
+type prefixed struct {
+	net.Conn
+	prefix []byte
+}
+
+func (c *prefixed) Read(p []byte) (int, error) {
+	if len(c.prefix) == 0 {
+		return c.Conn.Read(p)
+	}
+	n := copy(p, c.prefix)
+	c.prefix = c.prefix[n:]
+	return n, nil
+}
+
+// ReadRequest reads the head of a request into h, reusing its Fields.
+func (c *Conn) ReadRequest(h *Head) error {
+	text, err := c.readLines(true)
+	if err != nil {
+		return err
+	}
+	return h.parseRequest(text)
+}
+
+// ReadResponse reads the head of a response to method into h, reusing its Fields.
+func (c *Conn) ReadResponse(h *Head, method string) error {
+	text, err := c.readLines(true)
+	if err != nil {
+		return err
+	}
+	return h.parseResponse(text, method)
+}
+
+// readLines reads up to an empty line. If skipEmpty is true, it ignores leading empty lines.
+func (c *Conn) readLines(skipEmpty bool) (string, error) {
+	var usual [2048]byte
+	text, start := usual[:0], 0
+	for total := 0; ; {
+		part, err := c.reader.ReadSlice('\n')
+		if total += len(part); total > MaxHead {
+			return "", ErrTooLarge
+		}
+		text = append(text, part...)
+		switch line := text[start:]; {
+		case errors.Is(err, bufio.ErrBufferFull):
+		case err != nil:
+			return "", unexpected(err)
+		case string(line) != "\r\n" && string(line) != "\n":
+			start = len(text)
+		case start == 0 && skipEmpty:
+			text = text[:0]
+		default:
+			return string(text), nil
+		}
+	}
+}
+
+func unexpected(err error) error {
+	if errors.Is(err, io.EOF) {
+		return io.ErrUnexpectedEOF
+	}
+	return err
+}

@@ -1,0 +1,52 @@
+package gateway
+
+import (
+	"context"
+	"crypto/tls"
+	"net"
+
+	"example.com/fairlead/internal/pkg/hostname"
+)
+
+// checkInterception verifies the login before the tunnel is accepted, since a client cannot be
+// challenged from inside it.
+func (p *peer) checkInterception(ctx context.Context) error {
+	if err := p.slots.Login(ctx, p.login.token); err != nil {
+		return err
+	}
+	if p.options.Authority == nil {
+		return errNoCA
+	}
+	return nil
+}
+
+// intercept accepts a tunnel with reply, and serves the HTTP requests inside it. An idle
+// intercepted tunnel holds no slot.
+func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
+	if _, err := p.conn.Write(reply); err != nil {
+		return
+	}
+	p.intercepted = &t
+	first, ok := p.awaitRequest()
+	if t.secure = first == tlsHandshake; t.secure {
+		config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, GetCertificate: p.certificate, SessionTicketsDisabled: true}
+		if err := p.startTLS(ctx, config); err != nil {
+			p.options.Log.InfoContext(ctx, "TLS handshake with an intercepted client failed; check that it trusts the gateway's CA", "target", t.host, "error", err)
+			return
+		}
+		_, ok = p.awaitRequest()
+	}
+	if ok {
+		p.serveHTTP(ctx)
+	}
+}
+
+// certificate returns the certificate of the intercepted target. A client that resolved the name
+// itself, as SOCKS clients do, reveals it only here.
+func (p *peer) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	t := p.intercepted
+	if name, err := hostname.Normalize(hello.ServerName); err == nil && name != "" && net.ParseIP(t.host) != nil {
+		t.host = name
+	}
+	return p.options.Authority.Certificate(t.host)
+}

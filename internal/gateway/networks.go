@@ -1,0 +1,97 @@
+package gateway
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+)
+
+// Networks maps source addresses to logins, for clients that cannot send a proxy password.
+type Networks []network
+
+type network struct {
+	prefix netip.Prefix
+	login  *login
+}
+
+type networkEntry struct {
+	CIDR      string `json:"cidr"`
+	Token     string `json:"token"`
+	TokenFile string `json:"tokenFile"`
+	Options   string `json:"options"`
+}
+
+// LoadNetworks reads a clients file. A relative tokenFile is relative to that file.
+func LoadNetworks(path string) (Networks, error) {
+	data, err := os.ReadFile(filepath.Clean(path))
+	if err != nil {
+		return nil, err
+	}
+	var file struct {
+		Clients []networkEntry `json:"clients"`
+	}
+	if err := yaml.UnmarshalStrict(data, &file); err != nil {
+		return nil, fmt.Errorf("%s must be YAML of the form clients: [{cidr, token or tokenFile, options}]: %w", path, err)
+	}
+	var networks Networks
+	for i, entry := range file.Clients {
+		n, err := entry.network(filepath.Dir(path))
+		if err == nil && slices.ContainsFunc(networks, func(other network) bool { return other.prefix == n.prefix }) {
+			err = fmt.Errorf("%s is listed twice", n.prefix)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("%s: clients[%d]: %w", path, i, err)
+		}
+		networks = append(networks, n)
+	}
+	slices.SortFunc(networks, func(a, b network) int { return cmp.Compare(b.prefix.Bits(), a.prefix.Bits()) })
+	return networks, nil
+}
+
+func (e networkEntry) network(dir string) (network, error) {
+	prefix, err := netip.ParsePrefix(strings.TrimSpace(e.CIDR))
+	switch {
+	case err != nil:
+		return network{}, fmt.Errorf("cidr %q is not a network such as 10.1.0.0/16 or 10.1.2.3/32", e.CIDR)
+	case prefix.Bits() == 0:
+		return network{}, fmt.Errorf("cidr %s would make the gateway an open proxy", prefix)
+	case (e.Token == "") == (e.TokenFile == ""):
+		return network{}, errors.New("set either token or tokenFile")
+	case e.TokenFile != "":
+		if !filepath.IsAbs(e.TokenFile) {
+			e.TokenFile = filepath.Join(dir, e.TokenFile)
+		}
+		token, err := os.ReadFile(e.TokenFile)
+		if err != nil {
+			return network{}, err
+		}
+		e.Token = strings.TrimPrefix(string(token), "\ufeff")
+	}
+	l, err := parseLogin(e.Options, e.Token)
+	if errors.Is(err, errOptions) {
+		return network{}, fmt.Errorf("options: %w", err)
+	} else if err != nil {
+		return network{}, errors.New("the token is empty or has several lines")
+	}
+	return network{prefix.Masked(), l}, nil
+}
+
+// find returns the login of the smallest network that contains a TCP address, or nil.
+func (n Networks) find(address net.Addr) *login {
+	if tcp, ok := address.(*net.TCPAddr); ok {
+		for _, candidate := range n {
+			if candidate.prefix.Contains(tcp.AddrPort().Addr().Unmap().WithZone("")) {
+				return candidate.login
+			}
+		}
+	}
+	return nil
+}

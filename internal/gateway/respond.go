@@ -1,0 +1,47 @@
+package gateway
+
+import (
+	"net/http"
+
+	"example.com/fairlead/internal/gateway/http1"
+)
+
+// respond streams r to the client, and reports whether the connection can carry another request.
+func (x *exchange) respond(r *response) bool {
+	counters := x.metrics.of(r.Slot)
+	counters.requests.Inc()
+	b := x.appendOrigin(appendFields(http1.AppendStatus(x.scratch[:0], r.head.Status, r.head.Reason), &r.head), r.attempt)
+	if r.head.Status == http.StatusSwitchingProtocols {
+		conn := r.conn
+		if x.uploaded() {
+			r.conn = nil
+			x.relay(r.Slot, conn, append(appendUpgrade(b, &r.head), "\r\n"...), false)
+		}
+		return false
+	}
+	length := x.lengthFor(&r.head)
+	if announced := r.head.Get("Content-Length"); !r.head.Bodyless(x.request.Method) {
+		b = http1.AppendFraming(b, length)
+	} else if announced != "" && r.head.Status != http.StatusNoContent {
+		b = http1.AppendField(b, "Content-Length", announced)
+	}
+	closing := length == http1.UntilClose || x.request.Close || x.draining.Load() || x.unread && !x.uploaded() && !x.uploading()
+	x.scratch, x.response = x.endHead(b, closing), r.head.Fields
+	err := r.body.Send(x.conn, x.scratch, length == http1.Chunked, func(n int) { counters.received.Add(float64(n)) })
+	if err != nil && length == http1.UntilClose {
+		x.abort() // with other framings, the client notices the missing end
+	}
+	return err == nil && !closing
+}
+
+// lengthFor returns the framing of a response toward the client. Chunks let the client tell a
+// complete body from a broken one.
+func (x *exchange) lengthFor(h *http1.Head) int64 {
+	switch {
+	case h.Length >= 0:
+		return h.Length
+	case x.request.Old:
+		return http1.UntilClose
+	}
+	return http1.Chunked
+}

@@ -1,0 +1,92 @@
+package gateway
+
+import (
+	"net/http"
+	"net/url"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+)
+
+// addRotating registers a rotating endpoint with a user name.
+func (w *world) addRotating(user string, reply func(rawRequest) string) {
+	u := must(url.Parse(serveRaw(w.t, reply)))
+	u.User = url.UserPassword(user, "secret")
+	w.add("vendor", u.String(), 1, func(p *crawl.Proxy) { p.Spec.Rotating = true })
+}
+
+func TestRotatingEndpointGetsAConnectionPerRequestOrSession(t *testing.T) {
+	w := newWorld(t)
+	w.addRotating("bob", func(r rawRequest) string {
+		if strings.Contains(r.head, "/busy") || r.connection == 3 {
+			return page(429, "")
+		}
+		return page(200, strconv.Itoa(r.connection))
+	})
+	w.expect(anyProxy, shop, "1", "2", "4")
+	w.expect(anyProxy, shop+"busy", "429")
+	w.expect("session=a:crawler-token", shop, "9", "9")
+	if w.expect("session=b:crawler-token", shop, "10", "10").Get(headerWarning) == "" {
+		t.Error("a session without a placeholder got no warning")
+	}
+	equal(t, "cooldowns", w.cooldowns("vendor"), nil)
+}
+
+func TestPlaceholdersAreFilledFromOptions(t *testing.T) {
+	w := newWorld(t)
+	w.addRotating("bob-country-{country}-session-{session}", func(r rawRequest) string { return page(200, r.login()) })
+	login := func(options, token string) string {
+		got, _ := w.do(options+":"+token, http.MethodGet, shop, "\r\n")
+		return got
+	}
+	cart := login("country=de,session=cart-zone-premium", "crawler-token")
+	if !regexp.MustCompile(`^bob-country-de-session-[0-9a-f]{8}$`).MatchString(cart) {
+		t.Fatalf("the vendor saw %q", cart)
+	}
+	equal(t, "the same session", login("country=de,session=cart-zone-premium", "crawler-token"), cart)
+	seen := map[string]bool{cart: true, login("country=de,session=cart-zone-premium", "limited-token"): true}
+	for range 3 {
+		got := login("any", "crawler-token")
+		if seen[got] = true; !strings.HasPrefix(got, "bob-session-") {
+			t.Errorf("without options, the vendor saw %q", got)
+		}
+	}
+	equal(t, "distinct logins", len(seen), 5)
+	equal(t, "a value with parameters", login("country=de-zone-premium", "crawler-token"), "503 no_match")
+	equal(t, "an option without a placeholder", login("city=berlin", "crawler-token"), "503 no_match")
+
+	w.awaitLeases(0)
+	lease := must(w.api.Acquire(t.Context(), client.Request{Selector: map[string]string{"country": "de"}, Session: "cart-zone-premium"}))
+	equal(t, "the login of a lease", lease.Proxy().Username, cart)
+	check(lease.Close(t.Context()))
+}
+
+func TestBannedSessionGetsAnotherExitForThatHost(t *testing.T) {
+	for _, status := range []int{403, 429} {
+		t.Run(strconv.Itoa(status), func(t *testing.T) {
+			w := newWorld(t)
+			var banned atomic.Value
+			w.addRotating("bob-session-{session}", func(r rawRequest) string {
+				if strings.Contains(r.head, "GET "+shop) && banned.Load() == r.login() {
+					return page(status, "")
+				}
+				return page(200, r.login())
+			})
+			const cart = "session=cart,intercept:crawler-token"
+			first, _ := w.do(cart, http.MethodGet, shop, "\r\n")
+			banned.Store(first)
+			second, header := w.do(cart, http.MethodGet, shop, "\r\n")
+			if !strings.HasPrefix(second, "bob-") || second == first || header.Get(headerMoved) != "cooldown" {
+				t.Fatalf("after the ban of %s: %s, %v", first, second, header)
+			}
+			w.awaitLeases(0)
+			w.expect(cart, shop, second)
+			w.expect(cart, "http://other.example/", first)
+		})
+	}
+}

@@ -1,0 +1,204 @@
+package gateway
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strconv"
+	"time"
+
+	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/gateway/upstream"
+)
+
+// uploadGrace is how long a complete response waits for the end of the upload to be noticed.
+const uploadGrace = 100 * time.Millisecond
+
+// response is an attempt with its connection, and what has arrived on it.
+type response struct {
+	attempt
+	conn *upstream.Conn
+	head http1.Head
+	body http1.Body
+	// tunneled is true if the connection leads to the target, so the proxy cannot respond itself.
+	tunneled bool
+	// reused is true for a pooled connection until it has delivered a byte.
+	reused   bool
+	poolable bool
+	finished bool
+}
+
+// send writes the request for an attempt and adds it to x.pending, unless it fails.
+func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
+	route, err := x.connectFor(ctx, r, mayReuse)
+	if err != nil {
+		x.more = x.fail(ctx, r.attempt, err) && !x.Gone()
+		x.finish(r)
+		return
+	}
+	x.progress.CompareAndSwap(0, time.Now().UnixNano())
+	x.scratch = x.appendRequest(x.scratch[:0], &route)
+	if x.stream != nil {
+		x.startUpload(r, x.scratch)
+		x.scratch = nil
+	} else if _, err := r.conn.Write(append(x.scratch, x.body...)); err != nil && r.reused {
+		x.broke(ctx, r, err)
+		return
+	}
+	// After a failed write, the read finds either an early response or the error.
+	x.metrics.of(r.Slot).sent.Add(float64(len(x.body)))
+	x.pending = append(x.pending, r)
+}
+
+// connectFor sets r.conn.
+func (x *exchange) connectFor(ctx context.Context, r *response, mayReuse bool) (route upstream.Route, err error) {
+	route = x.route(r.attempt)
+	proxyOnly, mustTunnel := route, x.target.secure || route.Scheme == "socks5"
+	if r.tunneled = mustTunnel || x.upgrade; r.tunneled { // most proxies drop an Upgrade header
+		route.Target, route.Header = x.target.address(), x.target.header
+	}
+	if x.target.secure {
+		route.ServerName = x.target.host
+	}
+	// On a rotating proxy, only a new connection has a new address.
+	r.poolable = !x.upgrade && (!r.Proxy.Rotating || route.Session != "")
+	if r.poolable && mayReuse {
+		r.conn = x.pool.Reuse(r.Proxy.UID, &route, !x.repeatable())
+	}
+	if r.reused = r.conn != nil; r.reused {
+		return route, nil
+	}
+	r.conn, err = x.pool.Dial(ctx, &r.Proxy, route)
+	if _, refused := errors.AsType[*upstream.RefusedError](err); refused && !mustTunnel {
+		route, r.tunneled = proxyOnly, false // the proxy may allow CONNECT to port 443 alone
+		r.conn, err = x.pool.Dial(ctx, &r.Proxy, route)
+	}
+	return route, err
+}
+
+// appendRequest appends the request's head, with its fields in their original order and spelling.
+func (x *exchange) appendRequest(b []byte, route *upstream.Route) []byte {
+	b = append(append(b, x.request.Method...), ' ')
+	if route.Target == "" {
+		b = append(append(b, "http://"...), x.target.authority...)
+	}
+	b = x.appendRequestFields(append(append(b, x.target.path...), " HTTP/1.1\r\n"...))
+	if x.upgrade {
+		b = appendUpgrade(b, &x.request)
+	}
+	if login := route.Authorization(); login != "" && route.Target == "" {
+		b = http1.AppendField(b, "Proxy-Authorization", login)
+	}
+	return append(b, "\r\n"...)
+}
+
+func (x *exchange) appendRequestFields(b []byte) []byte {
+	h := &x.request
+	hasHost, framed := h.Get("Host") == "", h.Length == http1.Chunked
+	if hasHost {
+		b = http1.AppendField(b, "Host", x.target.authority)
+	}
+	for _, f := range h.Fields {
+		keep := false
+		switch {
+		case f.Is("Host"):
+			if keep, hasHost = !hasHost, true; x.intercepted == nil {
+				f.Value = x.target.authority // as RFC 9112 requires of a proxy
+			}
+		case f.Is("Content-Length"):
+			keep, framed, f.Value = !framed, true, strconv.FormatInt(h.Length, 10)
+		default:
+			keep = endToEnd(h, f)
+		}
+		if keep {
+			b = http1.AppendField(b, f.Name, f.Value)
+		}
+	}
+	if h.Length == http1.Chunked {
+		b = http1.AppendFraming(b, http1.Chunked)
+	}
+	return b
+}
+
+// receive waits up to timeout for the head of the final response, skipping interim ones.
+func (x *exchange) receive(r *response, timeout time.Duration) (arrived bool, err error) {
+	for {
+		if _, err := r.conn.Await(timeout); errors.Is(err, os.ErrDeadlineExceeded) {
+			return false, nil
+		} else if err != nil {
+			return false, fmt.Errorf("no response: %w", err)
+		}
+		if r.reused = false; r.head.Fields == nil {
+			r.head.Fields, x.response = x.response, nil
+		}
+		switch err := r.conn.ReadResponse(&r.head, x.request.Method); {
+		case err != nil:
+			return false, err
+		case r.head.Status == http.StatusSwitchingProtocols && !x.upgrade:
+			return false, errors.New("unexpected protocol switch")
+		case r.head.Status == http.StatusSwitchingProtocols || r.head.Status >= http.StatusOK:
+			r.body = r.conn.Body(&r.head)
+			return true, nil
+		}
+	}
+}
+
+// startUpload streams the request in the background, since the response may begin before it ends.
+func (x *exchange) startUpload(r *response, head []byte) {
+	result, dst, tcp, sent := make(chan error, 1), r.conn.Conn, r.conn.TCP, x.metrics.of(r.Slot).sent
+	x.upload = result
+	go func() {
+		w := &errorRecorder{Writer: dst}
+		err := x.stream.Send(w, head, x.request.Length == http1.Chunked, func(n int) {
+			sent.Add(float64(n))
+			x.progress.Store(time.Now().UnixNano())
+		})
+		if err != nil && !w.failed { // the client's body broke off, so no response will come
+			_ = tcp.Close()
+		}
+		result <- err
+	}()
+}
+
+// errorRecorder tells write errors from read errors.
+type errorRecorder struct {
+	io.Writer
+	failed bool
+}
+
+func (w *errorRecorder) Write(p []byte) (int, error) {
+	n, err := w.Writer.Write(p)
+	w.failed = err != nil
+	return n, err
+}
+
+// uploading reports whether the upload is still reading from the client.
+func (x *exchange) uploading() bool { return x.upload != nil && len(x.upload) == 0 }
+
+// uploaded reports whether the whole request has been sent.
+func (x *exchange) uploaded() bool {
+	x.awaitUpload(uploadGrace)
+	return !x.unread
+}
+
+func (x *exchange) awaitUpload(timeout time.Duration) {
+	if x.upload == nil {
+		return
+	}
+	select {
+	case err := <-x.upload:
+		x.upload, x.unread = nil, err != nil
+	case <-time.After(timeout):
+	}
+}
+
+// stopUpload waits for the upload, whose upstream connection is closed by now.
+func (x *exchange) stopUpload() {
+	if x.awaitUpload(lingerFor); x.upload != nil {
+		_ = x.tcp.Close()
+		<-x.upload
+	}
+}

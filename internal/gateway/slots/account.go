@@ -1,0 +1,215 @@
+package slots
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+const (
+	sweepEvery = 100 * time.Millisecond
+	// checkEvery is how often a token in use is verified.
+	checkEvery = time.Second
+	// forgetAfter is how long an account without slots outlives its last request.
+	forgetAfter = 30 * time.Second
+	// maxOutage is how long a tunnel continues while its slot cannot be renewed. The API's own
+	// downtime does not count toward the TTL.
+	maxOutage  = time.Minute
+	retryPause = 250 * time.Millisecond
+)
+
+// account holds the slots of one token.
+type account struct {
+	token, name string
+	quota       int
+	slots       map[*Slot]struct{}
+	// ordering counts the orders in flight, and queued, by host, those that wait at the API.
+	ordering int
+	queued   map[string]int
+	// released lists the slots whose release the API has not confirmed.
+	released []string
+	wake     chan struct{}
+	used     time.Time
+}
+
+// Login verifies a token, and returns once the broker can serve it.
+func (b *Broker) Login(ctx context.Context, token string) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	_, err := b.login(ctx, token)
+	return err
+}
+
+// login requires b.mu, and unlocks it while it waits.
+func (b *Broker) login(ctx context.Context, token string) (*account, error) {
+	if a := b.accounts[token]; a != nil && b.fleet.known {
+		return a, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, b.options.Wait)
+	defer cancel()
+	a, err := b.verify(ctx, token)
+	if err != nil {
+		return nil, err
+	}
+	synced := b.followFeed()
+	b.mu.Unlock()
+	defer b.mu.Lock()
+	select {
+	case <-synced:
+		return a, nil
+	case <-ctx.Done():
+		return nil, errUnavailable
+	}
+}
+
+// verify finds or creates the account of a token. An unknown token creates no state.
+func (b *Broker) verify(ctx context.Context, token string) (*account, error) {
+	for b.accounts[token] == nil {
+		b.mu.Unlock()
+		synced, err := post[reservation.Synced](ctx, b.api, token, reservation.PathSync, reservation.Sync{})
+		_, refused := errors.AsType[*Refusal](err)
+		again := err != nil && !refused && sleep(ctx, retryPause)
+		b.mu.Lock()
+		switch {
+		case again:
+		case err != nil:
+			return nil, b.refusal(err)
+		case b.accounts[token] == nil:
+			a := &account{
+				token: token, name: synced.Client, quota: synced.Quota, used: b.options.Clock.Now(),
+				slots: map[*Slot]struct{}{}, queued: map[string]int{}, wake: make(chan struct{}, 1),
+			}
+			b.accounts[token] = a
+			b.tasks.Go(func() { b.maintain(a) })
+		}
+	}
+	return b.accounts[token], nil
+}
+
+func (a *account) atQuota() bool { return a.quota > 0 && len(a.slots)+a.ordering >= a.quota }
+
+func (a *account) idleSlot() *Slot {
+	for s := range a.slots {
+		if !s.busy {
+			return s
+		}
+	}
+	return nil
+}
+
+func (a *account) pendingReleases() []string {
+	return slices.Clone(a.released[:min(len(a.released), reservation.MaxIDs)])
+}
+
+// maintain renews and releases the slots of a, until a is unused or the broker stops.
+func (b *Broker) maintain(a *account) {
+	ticker := time.NewTicker(sweepEvery)
+	defer ticker.Stop()
+	for checked := time.Now(); ; {
+		var renew []*Slot
+		select {
+		case <-b.ctx.Done():
+			b.releaseAll(a)
+			return
+		case <-a.wake:
+		case <-ticker.C:
+			var active bool
+			if renew, active = b.sweep(a); !active {
+				return
+			}
+		}
+		if sent, err := b.sync(b.ctx, a, renew, time.Since(checked) >= checkEvery); err != nil {
+			sleep(b.ctx, retryPause)
+		} else if sent {
+			checked = time.Now()
+		}
+	}
+}
+
+// sweep releases the unused slots of a, and returns those to renew.
+func (b *Broker) sweep(a *account) (renew []*Slot, active bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	now := b.options.Clock.Now()
+	if len(a.slots)+a.ordering+len(a.released) == 0 && now.Sub(a.used) > forgetAfter && b.accounts[a.token] == a {
+		delete(b.accounts, a.token)
+	}
+	for s := range a.slots {
+		if b.sweepSlot(s, now) && len(renew) < reservation.MaxIDs {
+			renew = append(renew, s)
+		}
+	}
+	b.relieve(now)
+	return renew, b.accounts[a.token] == a
+}
+
+// sweepSlot reports whether s is due for renewal.
+func (b *Broker) sweepSlot(s *Slot, now time.Time) (due bool) {
+	switch {
+	case !s.busy && (!b.reusable(s, now) || now.Sub(s.idleSince) > keepIdle && !b.outage()):
+		b.release(s)
+	case now.Sub(s.renewed) > max(maxOutage, b.options.TTL):
+		b.lose(s)
+	default:
+		return s.doubtful || now.Sub(s.renewed) > b.options.TTL/3
+	}
+	return false
+}
+
+// sync sends the renewals and pending releases of a, if there are any or force is true.
+func (b *Broker) sync(ctx context.Context, a *account, renew []*Slot, force bool) (sent bool, err error) {
+	b.mu.Lock()
+	message, now := reservation.Sync{Release: a.pendingReleases()}, b.options.Clock.Now()
+	for _, s := range renew {
+		message.Renew, s.doubtful = append(message.Renew, s.ID), false
+	}
+	b.mu.Unlock()
+	if len(message.Release)+len(renew) == 0 && !force {
+		return false, nil
+	}
+	synced, err := post[reservation.Synced](ctx, b.api, a.token, reservation.PathSync, message)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err != nil {
+		b.failed(a, err)
+		return true, err
+	}
+	a.quota, a.released = synced.Quota, a.released[len(message.Release):]
+	for _, s := range renew {
+		if s.renewed = now; slices.Contains(synced.Lost, s.ID) {
+			b.lose(s)
+		}
+	}
+	return true, nil
+}
+
+// failed handles an error of a call with the token of a. A revoked token loses its slots.
+func (b *Broker) failed(a *account, err error) {
+	if r := b.refusal(err); r != ErrLogin && r.Code != "forbidden" {
+		return
+	}
+	if b.accounts[a.token] == a {
+		delete(b.accounts, a.token)
+	}
+	for s := range a.slots {
+		b.lose(s)
+	}
+}
+
+func (b *Broker) releaseAll(a *account) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(b.ctx), 3*time.Second)
+	defer cancel()
+	b.mu.Lock()
+	for s := range a.slots {
+		b.release(s)
+	}
+	b.mu.Unlock()
+	for sent, err := true, error(nil); sent && err == nil; {
+		if sent, err = b.sync(ctx, a, nil, false); err != nil {
+			b.options.Log.Warn("cannot release leases; they expire with their TTL", "client", a.name, "error", err)
+		}
+	}
+}

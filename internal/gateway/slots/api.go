@@ -1,0 +1,114 @@
+package slots
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+// apiTimeout exceeds the time for which the API holds a feed request.
+const apiTimeout = 10 * time.Second
+
+// Refusal is an error that the gateway reports to its client.
+type Refusal struct {
+	Status int
+	// Code is the value of the Fairlead-Error header.
+	Code, Message string
+	RetryAfter    time.Duration
+
+	// final means that waiting cannot help.
+	final bool
+}
+
+func (r *Refusal) Error() string { return r.Message }
+
+// Error codes of the API.
+const (
+	codeNoMatch = "no_match"
+	codeQuota   = "quota_exceeded"
+	codeBudget  = "budget_exceeded"
+)
+
+var (
+	// ErrLogin is the response to a missing or unknown token.
+	ErrLogin = &Refusal{
+		Status: http.StatusProxyAuthRequired, Code: "unauthorized", final: true,
+		Message: `proxy authentication required: use "any" as the user name and an API token as the password`,
+	}
+	// ErrNoOther means that no proxy is left for another attempt.
+	ErrNoOther = errors.New("no other proxy is available")
+
+	errUnavailable = &Refusal{Status: http.StatusServiceUnavailable, Code: "api_unavailable", Message: "the lease API is unavailable"}
+	errBusy        = &Refusal{Status: http.StatusServiceUnavailable, Code: codeNoMatch, Message: "no proxy is available: all that match are at capacity"}
+)
+
+// api calls the routes of package reservation.
+type api struct {
+	base   string
+	client *http.Client
+}
+
+func newAPI(base string) (*api, error) {
+	if u, err := url.Parse(base); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
+		return nil, fmt.Errorf("invalid API URL %q; use a URL such as http://127.0.0.1:8090", base)
+	}
+	return &api{strings.TrimRight(base, "/"), &http.Client{
+		Transport: &http.Transport{DialContext: new(net.Dialer).DialContext, MaxIdleConnsPerHost: 256, IdleConnTimeout: 30 * time.Second},
+		// Following a redirect could send the token to another server.
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Timeout:       apiTimeout,
+	}}, nil
+}
+
+// post sends a request and decodes the response. The error is a *Refusal if the API refused.
+func post[Out, In any](ctx context.Context, a *api, token, path string, in In) (out Out, err error) {
+	body, err := json.Marshal(in)
+	if err != nil {
+		return out, err
+	}
+	req, err := http.NewRequestWithContext(ctx, http.MethodPost, a.base+path, bytes.NewReader(body))
+	if err != nil {
+		return out, err
+	}
+	req.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
+	resp, err := a.client.Do(req)
+	if err != nil {
+		return out, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	switch body, err = io.ReadAll(resp.Body); {
+	case err != nil || resp.StatusCode == http.StatusNoContent:
+		return out, err
+	case resp.StatusCode >= http.StatusMultipleChoices:
+		return out, refusalOf(resp.StatusCode, body)
+	}
+	return out, json.Unmarshal(body, &out)
+}
+
+func refusalOf(status int, body []byte) error {
+	var r reservation.Refusal
+	switch _ = json.Unmarshal(body, &r); { // another server's error page leaves r empty
+	case r.Error == "unauthorized", r.Error == "too_many_failures":
+		return ErrLogin
+	case r.Error == "forbidden":
+		return &Refusal{Status: status, Code: r.Error, Message: r.Message, final: true}
+	case r.Error != "" && status == http.StatusBadRequest:
+		return &Refusal{Status: status, Code: r.Error, Message: r.Message, final: true}
+	case r.Error == codeNoMatch, r.Error == codeQuota, r.Error == codeBudget, r.Error == "credentials_unavailable":
+		return &Refusal{
+			Status: http.StatusServiceUnavailable, Code: r.Error, RetryAfter: time.Duration(r.RetryAfterSeconds) * time.Second, final: r.Final,
+			Message: strings.Replace(r.Message, " or set waitSeconds", "", 1), // not an option here
+		}
+	}
+	return fmt.Errorf("the API returned HTTP %d: %s", status, r.Message)
+}

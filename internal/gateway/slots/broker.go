@@ -1,0 +1,114 @@
+// Package slots hands out the capacity of proxies to the gateway's requests.
+//
+// A slot is a lease that carries one request or tunnel at a time, so maxLeases and quotas bound
+// concurrency across all gateway replicas. The broker follows the API's feed of proxies and
+// cooldowns, selects a proxy locally, and reuses an idle slot on it. It calls the API only for
+// more capacity, and for every request that counts against a budget or decides a trial.
+package slots
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"k8s.io/utils/clock"
+
+	"example.com/fairlead/internal/pkg/recent"
+)
+
+const (
+	// maxRemembered bounds each table that has an entry per host or session.
+	maxRemembered = 1 << 13
+	// outagePause is how long after a failed API call the broker prefers the slots that it has.
+	outagePause = time.Second
+)
+
+// Options configure a Broker.
+type Options struct {
+	APIURL string
+	// Wait is how long a request may wait for a slot.
+	Wait time.Duration
+	// TTL is how long the slots of a crashed gateway hold capacity.
+	TTL time.Duration
+	// Clock measures the age of slots.
+	Clock clock.PassiveClock
+	// Waiting counts the requests that wait for a slot.
+	Waiting interface{ Add(float64) }
+	Log     *slog.Logger
+}
+
+// Broker is safe for concurrent use.
+type Broker struct {
+	options Options
+	api     *api
+	// ctx is the lifetime of the background tasks, and orders that of the calls that acquire slots.
+	ctx           context.Context
+	tasks, orders sync.WaitGroup
+
+	// mu also guards the mutable fields of every account, proxy, slot and waiter.
+	mu       sync.Mutex
+	stopping bool
+	accounts map[string]*account
+	fleet    fleet
+	// synced is closed once the feed has delivered a snapshot. It is nil while the feed is stopped.
+	synced   chan struct{}
+	bindings recent.Map[bindingKey, *binding]
+	waiters  []*waiter
+	// tunnels holds the slots that carry one.
+	tunnels map[*Slot]struct{}
+	// owed is how many slots to free for the requests that wait at the API.
+	owed        int
+	outageUntil time.Time
+}
+
+// New returns a Broker. It does not contact the API.
+func New(o Options) (*Broker, error) {
+	a, err := newAPI(o.APIURL)
+	return &Broker{
+		options: o, api: a, accounts: map[string]*account{}, fleet: newFleet(), tunnels: map[*Slot]struct{}{},
+		bindings: recent.Map[bindingKey, *binding]{Limit: maxRemembered},
+	}, err
+}
+
+// Start enables the broker. stop releases every slot; call it after the last Put.
+func (b *Broker) Start(ctx context.Context) (stop func()) {
+	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	b.ctx = ctx
+	return func() {
+		b.mu.Lock()
+		b.stopping = true
+		b.mu.Unlock()
+		deadline := time.AfterFunc(2*time.Second, cancel)
+		b.orders.Wait() // canceling an order could lose its grant
+		deadline.Stop()
+		cancel()
+		b.tasks.Wait()
+		b.api.client.CloseIdleConnections()
+	}
+}
+
+// refusal converts an error of an API call, and notes an outage. It requires b.mu.
+func (b *Broker) refusal(err error) *Refusal {
+	if r, ok := errors.AsType[*Refusal](err); ok {
+		return r
+	}
+	if !b.outage() && !b.stopping {
+		b.options.Log.Warn("the lease API is unavailable", "error", err)
+	}
+	b.outageUntil = time.Now().Add(outagePause)
+	return errUnavailable
+}
+
+func (b *Broker) outage() bool { return !b.outageUntil.IsZero() && time.Now().Before(b.outageUntil) }
+
+// sleep reports whether d elapsed before ctx was canceled.
+func sleep(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

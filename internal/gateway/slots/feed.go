@@ -1,0 +1,99 @@
+package slots
+
+import (
+	"crypto/rand"
+	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+// minPoll limits the rate of feed requests while the state changes all the time.
+const minPoll = 5 * time.Millisecond
+
+// followFeed starts the feed unless it runs, and returns b.synced. It requires b.mu.
+func (b *Broker) followFeed() <-chan struct{} {
+	if b.synced == nil {
+		b.synced = make(chan struct{})
+		b.tasks.Go(b.poll)
+	}
+	return b.synced
+}
+
+// poll applies updates while any account exists. The gateway has no token of its own, and every
+// token sees the same feed.
+func (b *Broker) poll() {
+	poll := reservation.Poll{Reader: rand.Text()}
+	for a := b.feedAccount(); a != nil; a = b.feedAccount() {
+		started, pause := time.Now(), minPoll
+		update, err := post[reservation.Update](b.ctx, b.api, a.token, reservation.PathFeed, poll)
+		b.mu.Lock()
+		if err != nil {
+			b.failed(a, err)
+			pause = retryPause
+		} else {
+			poll.Since = update.Cursor
+			b.apply(update)
+		}
+		b.mu.Unlock()
+		if !sleep(b.ctx, pause-time.Since(started)) {
+			return
+		}
+	}
+}
+
+// feedAccount returns any account. Without one, it marks the feed as stopped.
+func (b *Broker) feedAccount() *account {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, a := range b.accounts {
+		return a
+	}
+	b.synced, b.fleet = nil, newFleet()
+	return nil
+}
+
+func (b *Broker) apply(u reservation.Update) {
+	f := &b.fleet
+	if u.Snapshot {
+		u.Removed = f.setTargets(u)
+	}
+	for _, uid := range u.Removed {
+		if p := f.remove(uid); p != nil {
+			b.doubt(p)
+		}
+	}
+	for _, state := range u.Proxies {
+		b.update(state)
+	}
+	b.owed = f.setWanted(u.Wanted)
+	for _, a := range b.accounts {
+		b.owed -= len(a.released)
+	}
+	b.relieve(b.options.Clock.Now())
+	if !f.known {
+		f.known = true
+		close(b.synced)
+	}
+}
+
+// update stores the state of a proxy, and closes its tunnels to the hosts that banned it.
+func (b *Broker) update(state reservation.Proxy) {
+	p := b.fleet.find(state)
+	if p.Address != state.Address || p.Rotating != state.Rotating || p.MaxLeases > state.MaxLeases {
+		b.doubt(p)
+	}
+	b.fleet.set(p, state)
+	for s := range p.slots {
+		if s.tunnel != nil && state.Cooldowns[s.host] == reservation.Banned {
+			b.closeTunnel(s, true)
+		}
+	}
+}
+
+// doubt ends the reuse of the slots on p, and has the next renewal check those in use. The feed
+// alone cannot tell that a slot is lost, because a grant may be newer than an update.
+func (b *Broker) doubt(p *proxy) {
+	for s := range p.slots {
+		s.retired, s.doubtful = true, true
+	}
+}

@@ -1,0 +1,185 @@
+package slots
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"example.com/fairlead/internal/pkg/recent"
+	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/selector"
+)
+
+// maxRings bounds the selectors whose proxies are cached.
+const maxRings = 128
+
+// fleet is the broker's copy of the API's state, with what the gateway has observed itself.
+type fleet struct {
+	// known is true after the first snapshot.
+	known    bool
+	proxies  map[string]*proxy
+	budgeted map[string]bool
+	bans     map[string][]reservation.BanRule
+	wanted   []*proxy
+	// sorted holds all proxies in name order, or is nil if it must be rebuilt.
+	sorted []*proxy
+	rings  recent.Map[string, []*proxy]
+	// turns holds the proxy that each host used last. The empty host stands for new hosts.
+	turns recent.Map[turnKey, *proxy]
+	// avoided holds until when a proxy is a last resort for a host.
+	avoided recent.Map[avoidKey, time.Time]
+}
+
+type turnKey struct{ selector, host string }
+
+type avoidKey struct {
+	proxy *proxy
+	host  string
+}
+
+type proxy struct {
+	reservation.Proxy
+
+	slots map[*Slot]struct{}
+	// idle lists the slots that carry nothing, the most recently used one last.
+	idle []*Slot
+	// ordering counts the orders in flight that prefer this proxy.
+	ordering int
+	// wanted is true while requests wait for this proxy at the API.
+	wanted bool
+	// fullUntil is set when other clients have the remaining capacity.
+	fullUntil time.Time
+	// avoidUntil applies to all hosts, and avoidHostsUntil is the latest entry in fleet.avoided.
+	avoidUntil, avoidHostsUntil time.Time
+	// strikes counts the consecutive requests that failed here and succeeded elsewhere.
+	strikes int
+}
+
+func newFleet() fleet {
+	return fleet{
+		proxies: map[string]*proxy{}, rings: recent.Map[string, []*proxy]{Limit: maxRings},
+		turns: recent.Map[turnKey, *proxy]{Limit: maxRemembered}, avoided: recent.Map[avoidKey, time.Time]{Limit: maxRemembered},
+	}
+}
+
+// find returns the proxy with the UID of state, and creates it from state if it is new.
+func (f *fleet) find(state reservation.Proxy) *proxy {
+	p := f.proxies[state.UID]
+	if p == nil {
+		p = &proxy{Proxy: state, slots: map[*Slot]struct{}{}}
+		f.proxies[state.UID], f.sorted = p, nil
+		f.rings.Clear()
+	}
+	return p
+}
+
+func (f *fleet) set(p *proxy, state reservation.Proxy) {
+	if !maps.Equal(p.Attributes, state.Attributes) || !slices.Equal(p.Placeholders, state.Placeholders) {
+		f.rings.Clear()
+	}
+	p.Proxy = state
+}
+
+func (f *fleet) remove(uid string) *proxy {
+	p := f.proxies[uid]
+	if p != nil {
+		p.Available, f.sorted = false, nil
+		delete(f.proxies, uid)
+		f.rings.Clear()
+	}
+	return p
+}
+
+// setTargets stores the target policies of a snapshot, and returns the UIDs that it lacks.
+func (f *fleet) setTargets(u reservation.Update) (missing []string) {
+	f.bans, f.budgeted = u.Bans, map[string]bool{}
+	for _, target := range u.Budgeted {
+		f.budgeted[target] = true
+	}
+	absent := maps.Clone(f.proxies)
+	for _, state := range u.Proxies {
+		delete(absent, state.UID)
+	}
+	return slices.Collect(maps.Keys(absent))
+}
+
+// setWanted marks the proxies that requests wait for. It returns a lower bound on those requests.
+func (f *fleet) setWanted(waiting map[string]int) (requests int) {
+	for _, p := range f.wanted {
+		p.wanted = false
+	}
+	f.wanted = f.wanted[:0]
+	for uid, n := range waiting {
+		if p := f.proxies[uid]; p != nil {
+			p.wanted, f.wanted, requests = true, append(f.wanted, p), max(requests, n)
+		}
+	}
+	return requests
+}
+
+// ring returns the selected proxies in name order.
+func (f *fleet) ring(s *Selection) []*proxy {
+	ring, ok := f.rings.Get(s.key)
+	if ok {
+		return ring
+	}
+	if f.sorted == nil {
+		f.sorted = slices.SortedFunc(maps.Values(f.proxies), byName)
+	}
+	for _, p := range f.sorted {
+		if selector.Matches(s.selector, p.Attributes, p.Placeholders) {
+			ring = append(ring, p)
+		}
+	}
+	f.rings.Set(s.key, ring)
+	return ring
+}
+
+// turn returns the index in ring at which the rotation of a host continues. New hosts share a
+// rotation, so that a crawl of one page per host is spread too.
+func (f *fleet) turn(ring []*proxy, key turnKey) (index int, isNew bool) {
+	last, known := f.turns.Get(key)
+	if !known {
+		last, _ = f.turns.Get(turnKey{selector: key.selector})
+	}
+	if last == nil {
+		return 0, true
+	}
+	index, found := slices.BinarySearchFunc(ring, last, byName)
+	if found {
+		index++
+	}
+	return index, !known
+}
+
+func (f *fleet) takeTurn(p *proxy, key turnKey, isNew bool) {
+	if isNew {
+		key.host = strings.Clone(key.host) // a substring would retain the request's whole head
+		f.turns.Set(turnKey{selector: key.selector}, p)
+	}
+	f.turns.Set(key, p)
+}
+
+func (f *fleet) avoid(p *proxy, host string, until time.Time) {
+	f.avoided.Set(avoidKey{p, strings.Clone(host)}, until)
+	if until.After(p.avoidHostsUntil) {
+		p.avoidHostsUntil = until
+	}
+}
+
+func (f *fleet) avoids(p *proxy, host string, now time.Time) bool {
+	if now.Before(p.avoidHostsUntil) {
+		if until, _ := f.avoided.Get(avoidKey{p, host}); now.Before(until) {
+			return true
+		}
+	}
+	return now.Before(p.avoidUntil)
+}
+
+// hasCapacity reports whether the API is likely to grant another slot on p.
+func (p *proxy) hasCapacity() bool {
+	return len(p.slots)+p.ordering < p.MaxLeases && !p.wanted && (p.fullUntil.IsZero() || time.Now().After(p.fullUntil))
+}
+
+func byName(a, b *proxy) int { return strings.Compare(a.Name, b.Name) }

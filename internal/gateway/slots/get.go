@@ -1,0 +1,214 @@
+package slots
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/selector"
+)
+
+const (
+	// firstPoll is how long a request waits for one of the gateway's own slots before it queues
+	// at the API. Later polls come every retryPause.
+	firstPoll = 50 * time.Millisecond
+	// slowOrder is how long a request waits for the next proxy in its rotation before it accepts any slot.
+	slowOrder = 500 * time.Millisecond
+)
+
+// Selection is a prepared selector.
+type Selection struct {
+	selector.Terms
+
+	selector selector.Selector
+	key      string
+}
+
+// NewSelection prepares terms, which must not change afterwards.
+func NewSelection(terms selector.Terms) *Selection {
+	s := &Selection{Terms: terms, selector: terms.Selector()}
+	if len(s.selector) > 0 {
+		s.key = fmt.Sprintf("%q", s.selector) // fmt sorts the keys
+	}
+	return s
+}
+
+// Request describes the slot to get.
+type Request struct {
+	Token     string
+	Selection *Selection
+	Session   string
+	// Host is the normalized target.
+	Host string
+	// Exclude lists the UIDs of proxies that were tried. It cannot be combined with Session.
+	Exclude []string
+	// Hurry fails with ErrNoOther instead of waiting for capacity.
+	Hurry bool
+	// Client is polled while the request waits.
+	Client interface{ Gone() bool }
+}
+
+// Use is one use of a slot.
+type Use struct {
+	*Slot
+	// Moved is why the session has another proxy than before, or empty.
+	Moved string
+	// Bans are the ban rules of the target.
+	Bans []reservation.BanRule
+}
+
+type waiter struct {
+	Request
+	account *account
+	// order is the state of the request's call to the API, and orderedAt the start of that call.
+	order     orderState
+	orderedAt time.Time
+	// polled is true once the request has waited for firstPoll.
+	polled bool
+	// refused is why the last order failed, and pausedUntil when the next one may start.
+	refused     *Refusal
+	pausedUntil time.Time
+	evictedAt   time.Time
+
+	// done is closed once use or err is set. It is nil until the request has to wait.
+	done     chan struct{}
+	finished bool
+	use      Use
+	err      error
+}
+
+// Get returns a slot for the caller's exclusive use, which ends with Put. The error is a *Refusal,
+// ErrNoOther or context.Canceled.
+func (b *Broker) Get(ctx context.Context, r Request) (Use, error) {
+	b.mu.Lock()
+	a, err := b.login(ctx, r.Token)
+	if err != nil {
+		b.mu.Unlock()
+		return Use{}, err
+	}
+	w, now := &waiter{Request: r, account: a}, b.options.Clock.Now()
+	a.used = now
+	if b.advance(w, now); w.finished {
+		b.mu.Unlock()
+		return w.use, w.err
+	}
+	w.done, b.waiters = make(chan struct{}), append(b.waiters, w)
+	b.mu.Unlock()
+	b.await(ctx, w)
+	return w.use, w.err
+}
+
+func (b *Broker) await(ctx context.Context, w *waiter) {
+	b.options.Waiting.Add(1)
+	defer b.options.Waiting.Add(-1)
+	deadline, timer := time.Now().Add(b.options.Wait), time.NewTimer(firstPoll)
+	defer timer.Stop()
+	for first := true; ; first = false {
+		select {
+		case <-w.done:
+			return
+		case <-ctx.Done():
+		case <-timer.C:
+		}
+		gone := ctx.Err() != nil || !first && w.Client.Gone()
+		b.mu.Lock()
+		w.polled, w.account.used = true, b.options.Clock.Now()
+		switch {
+		case w.finished:
+		case gone:
+			b.deliver(w, nil, context.Canceled)
+		case time.Now().After(deadline):
+			b.deliver(w, nil, b.timedOut(w))
+		default:
+			b.advance(w, b.options.Clock.Now())
+		}
+		b.mu.Unlock()
+		timer.Reset(min(retryPause, time.Until(deadline)))
+	}
+}
+
+func (b *Broker) timedOut(w *waiter) *Refusal {
+	switch {
+	case w.refused != nil:
+		return w.refused
+	case w.order == ordered || b.outage():
+		return errUnavailable
+	}
+	return errBusy
+}
+
+// deliver finishes w with a slot or an error.
+func (b *Broker) deliver(w *waiter, s *Slot, err error) {
+	w.finished, w.err = true, err
+	if s != nil {
+		w.use = Use{Slot: s, Bans: b.fleet.bans[w.Host]}
+		if s.uses == 0 {
+			w.use.Moved = s.SessionMoved
+		}
+		s.busy, s.host = true, w.Host
+		s.uses++
+	}
+	if w.done == nil {
+		return
+	}
+	if i := slices.Index(b.waiters, w); i == 0 {
+		b.waiters[0], b.waiters = nil, b.waiters[1:]
+	} else {
+		b.waiters = slices.Delete(b.waiters, i, i+1)
+	}
+	close(w.done)
+}
+
+// advance serves w from an idle slot, or takes the next step toward a slot.
+func (b *Broker) advance(w *waiter, now time.Time) {
+	if !w.takesAny(now) {
+		return
+	}
+	mayOrder := w.mayOrder()
+	s, p, usable := b.pick(w, mayOrder && !b.outage() && (!w.account.atQuota() || w.account.idleSlot() != nil), now)
+	switch {
+	case s != nil:
+		b.deliver(w, s, nil)
+	case p != nil:
+		b.freeCapacity(w.account, p)
+		b.order(w, p, false)
+	default:
+		b.lackSlot(w, usable, mayOrder, now)
+	}
+}
+
+// lackSlot handles a request for which the broker sees neither an idle slot nor capacity. usable
+// is true if a proxy could serve it but for its capacity.
+func (b *Broker) lackSlot(w *waiter, usable, mayOrder bool, now time.Time) {
+	retrying := len(w.Exclude) > 0
+	if w.order == notOrdered && (retrying && !b.hasAlternative(w) || w.Hurry && usable) {
+		b.deliver(w, nil, ErrNoOther)
+		return
+	}
+	b.evictFor(w, now)
+	// One of the gateway's own slots is often free before the API could respond.
+	if fresh := w.refused == nil; mayOrder && !(usable && fresh && !w.polled) {
+		b.freeCapacity(w.account, nil)
+		b.order(w, nil, !retrying && (usable || !fresh))
+	}
+}
+
+// takesAny is false while w expects a prompt grant on the next proxy in its rotation.
+func (w *waiter) takesAny(now time.Time) bool {
+	return w.order != ordered || now.Sub(w.orderedAt) > slowOrder
+}
+
+func (w *waiter) mayOrder() bool {
+	return w.order == notOrdered && (w.pausedUntil.IsZero() || time.Now().After(w.pausedUntil))
+}
+
+// needsCapacity reports whether a released slot could let a new order of w succeed.
+func (w *waiter) needsCapacity() bool {
+	return w.order == notOrdered && (w.refused == nil || w.refused.Code == codeQuota || w.refused.Code == codeNoMatch)
+}
+
+func (w *waiter) bindingKey() bindingKey {
+	return bindingKey{w.account, w.Selection.key, w.Session, w.Host}
+}

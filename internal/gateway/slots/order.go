@@ -1,0 +1,110 @@
+package slots
+
+import (
+	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+// maxQueued bounds the orders of one token and host that wait at the API.
+const maxQueued = 32
+
+type orderState int
+
+const (
+	notOrdered orderState = iota
+	// ordered expects a prompt response.
+	ordered
+	// queued waits at the API for up to a second.
+	queued
+)
+
+// order requests a slot for w, preferably on p, which may be nil. An order is never canceled,
+// since its grant could be lost. If w no longer needs the slot, another request gets it.
+func (b *Broker) order(w *waiter, p *proxy, wait bool) {
+	a := w.account
+	if b.stopping || wait && a.queued[w.Host] >= maxQueued {
+		return
+	}
+	order := reservation.Order{
+		Terms: w.Selection.Terms, Target: w.Host, Session: w.Session, Exclude: w.Exclude, Wait: wait,
+		TTLSeconds: int64((b.options.TTL + time.Second - 1) / time.Second), Release: a.pendingReleases(),
+	}
+	sent := b.options.Clock.Now()
+	w.order, w.orderedAt = ordered, sent
+	if p != nil {
+		order.From = p.Name
+	}
+	if wait {
+		w.order = queued
+	}
+	b.countOrder(w, p, 1)
+	b.orders.Go(func() {
+		grant, err := post[reservation.Grant](b.ctx, b.api, a.token, reservation.PathReserve, order)
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.countOrder(w, p, -1)
+		w.order = notOrdered
+		if err != nil {
+			b.refused(w, b.refusal(err), wait)
+			return
+		}
+		if p != nil && p.UID != grant.Proxy.UID {
+			p.fullUntil = time.Now().Add(retryPause)
+		}
+		if s := b.adopt(w, grant, sent); w.finished {
+			b.offer(s, b.options.Clock.Now())
+		} else {
+			b.deliver(w, s, nil)
+		}
+	})
+}
+
+func (b *Broker) countOrder(w *waiter, p *proxy, n int) {
+	a := w.account
+	if a.ordering += n; p != nil {
+		p.ordering += n
+	}
+	if w.order == queued {
+		if a.queued[w.Host] += n; a.queued[w.Host] == 0 {
+			delete(a.queued, w.Host)
+		}
+	}
+}
+
+// refused fails w if waiting cannot help, and otherwise schedules its next step.
+func (b *Broker) refused(w *waiter, r *Refusal, waited bool) {
+	if w.finished {
+		return
+	}
+	if r.final || w.Hurry || r.Code == codeBudget && r.RetryAfter > b.options.Wait {
+		b.deliver(w, nil, r)
+		return
+	}
+	now := time.Now()
+	switch w.refused = r; {
+	case r.Code == codeBudget:
+		w.pausedUntil = now.Add(r.RetryAfter / 2) // the API rounds up to seconds
+	case r.Code != codeNoMatch || len(w.Exclude) > 0:
+		w.pausedUntil = now.Add(retryPause / 2)
+	case !waited:
+		b.markFull(w, now.Add(retryPause))
+	}
+	b.advance(w, b.options.Clock.Now())
+}
+
+// markFull records that the API has no capacity on any proxy that w could use.
+func (b *Broker) markFull(w *waiter, until time.Time) {
+	candidates := b.fleet.ring(w.Selection)
+	if w.Session != "" {
+		candidates = nil
+		if bound, _ := b.bindings.Get(w.bindingKey()); bound != nil {
+			candidates = append(candidates, bound.proxy)
+		}
+	}
+	for _, p := range candidates {
+		if w.allows(p) {
+			p.fullUntil = until
+		}
+	}
+}

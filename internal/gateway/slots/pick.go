@@ -1,0 +1,99 @@
+package slots
+
+import (
+	"slices"
+	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/selector"
+)
+
+// pick finds the next proxy in the rotation of w that has an idle slot or, if mayOrder is true,
+// the capacity for a new one. usable reports whether any proxy could serve w, given capacity.
+func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *proxy, usable bool) {
+	if w.Session != "" {
+		bound, _ := b.bindings.Get(w.bindingKey())
+		if bound == nil {
+			return nil, nil, false
+		}
+		return b.consider(w, bound.proxy, mayOrder, now)
+	}
+	ring, key := b.fleet.ring(w.Selection), turnKey{w.Selection.key, w.Host}
+	start, isNew := b.fleet.turn(ring, key)
+	for i := range ring {
+		s, p, ok := b.consider(w, ring[(start+i)%len(ring)], mayOrder, now)
+		if p != nil {
+			b.fleet.takeTurn(p, key, isNew)
+			return s, p, true
+		}
+		usable = usable || ok
+	}
+	return nil, nil, usable
+}
+
+// consider is pick for one proxy.
+func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*Slot, *proxy, bool) {
+	if !b.suits(w, p, now) {
+		return nil, nil, false
+	}
+	if b.mayReuse(w, p) {
+		for i, s := range slices.Backward(p.idle) {
+			if w.owns(s) && b.reusable(s, now) {
+				p.idle = slices.Delete(p.idle, i, i+1)
+				return s, p, true
+			}
+		}
+	}
+	if mayOrder && (p.hasCapacity() || len(p.idle) > 0) {
+		return nil, p, true
+	}
+	return nil, nil, true
+}
+
+// freeCapacity releases an idle slot if that is what an order for p lacks. p may be nil.
+func (b *Broker) freeCapacity(a *account, p *proxy) {
+	if p != nil && !p.hasCapacity() {
+		b.release(p.idle[0])
+	}
+	if a.atQuota() {
+		if s := a.idleSlot(); s != nil {
+			b.release(s)
+		}
+	}
+}
+
+// accepts reports whether w can take over a slot that has just become free.
+func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
+	return w.owns(s) && b.suits(w, s.proxy, now) && b.mayReuse(w, s.proxy) && w.selects(s.proxy) && w.takesAny(now)
+}
+
+// hasAlternative reports whether a proxy that w has not tried could serve it, even an avoided one.
+func (b *Broker) hasAlternative(w *waiter) bool {
+	return slices.ContainsFunc(b.fleet.ring(w.Selection), w.allows)
+}
+
+func (b *Broker) suits(w *waiter, p *proxy, now time.Time) bool {
+	return w.allows(p) && !b.fleet.avoids(p, w.Host, now)
+}
+
+// mayReuse is false if the API must grant each request: for a budget, or for a trial.
+func (b *Broker) mayReuse(w *waiter, p *proxy) bool {
+	return !b.fleet.budgeted[w.Host] && p.Cooldowns[w.Host] == ""
+}
+
+func (w *waiter) allows(p *proxy) bool {
+	cooldown := p.Cooldowns[w.Host]
+	return p.Available && (cooldown == "" || cooldown == reservation.TrialDue) && !slices.Contains(w.Exclude, p.UID)
+}
+
+func (w *waiter) selects(p *proxy) bool {
+	return selector.Matches(w.Selection.selector, p.Attributes, p.Placeholders)
+}
+
+// owns reports whether s belongs to the token and session of w.
+func (w *waiter) owns(s *Slot) bool {
+	if s.binding == nil {
+		return s.account == w.account && w.Session == ""
+	}
+	return s.binding.key == w.bindingKey()
+}

@@ -1,0 +1,97 @@
+package slots
+
+import (
+	"context"
+	"net/url"
+	"time"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+const (
+	// feedLag is how long a reported proxy is avoided by concurrent requests, until the feed has the cooldown.
+	feedLag = 500 * time.Millisecond
+	// suspectFor is how long a proxy is a last resort after it failed where another succeeded.
+	suspectFor = 30 * time.Second
+	// maxStrikes such failures in a row make it a last resort for all hosts.
+	maxStrikes = 3
+	// unreachableFor matches the time for which the API hides an unreachable proxy.
+	unreachableFor = 15 * time.Second
+	maxRetryAfter  = 24 * time.Hour
+	// reportTimeout is short, because a client is waiting.
+	reportTimeout = 3 * time.Second
+)
+
+type reportBody struct {
+	Result            client.Result `json:"result"`
+	Target            string        `json:"target"`
+	RetryAfterSeconds int64         `json:"retryAfterSeconds,omitempty"`
+}
+
+// Report sends a report on s and waits for it, so that it applies to the client's next request.
+func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
+	if !b.anticipate(s, r) {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	body := reportBody{r.Result, r.Target, int64((min(r.RetryAfter, maxRetryAfter) + time.Second - 1) / time.Second)}
+	if _, err := post[struct{}](ctx, b.api, s.account.token, "/v1/leases/"+url.PathEscape(s.ID)+"/report", body); err != nil {
+		b.options.Log.WarnContext(ctx, "cannot report on a lease", "proxy", s.Proxy.Name, "error", err)
+	}
+	b.unbind(s.binding)
+}
+
+// anticipate applies a report locally. It returns false if the API would ignore the report.
+func (b *Broker) anticipate(s *Slot, r client.Report) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	switch now := b.options.Clock.Now(); {
+	case r.Result == client.OK:
+	case r.Result == client.Unreachable:
+		s.proxy.avoidUntil = now.Add(unreachableFor)
+	case s.Proxy.Rotating:
+		return s.binding != nil
+	default:
+		b.fleet.avoid(s.proxy, r.Target, now.Add(feedLag))
+	}
+	return true
+}
+
+// Served records that s served host after the suspects had failed to. That is evidence against
+// them, but only enough to prefer other proxies: withdrawing a proxy is left to the prober.
+func (b *Broker) Served(s *Slot, host string, suspects []*Slot) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	s.proxy.strikes = 0
+	for _, suspect := range suspects {
+		if p := suspect.proxy; p != s.proxy {
+			until := b.options.Clock.Now().Add(suspectFor)
+			b.fleet.avoid(p, host, until)
+			if p.strikes++; p.strikes >= maxStrikes {
+				p.avoidUntil = until
+			}
+		}
+	}
+}
+
+// MoveSession binds the session of r to the proxy of s, for the host of r.
+func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
+	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
+	defer cancel()
+	move := reservation.Sync{Move: &reservation.Move{ID: s.ID, Session: r.Session, Target: r.Host}}
+	if _, err := post[reservation.Synced](ctx, b.api, r.Token, reservation.PathSync, move); err != nil {
+		b.options.Log.WarnContext(ctx, "cannot move a session", "proxy", s.Proxy.Name, "error", err)
+	}
+	b.unbind(&binding{key: bindingKey{s.account, r.Selection.key, r.Session, r.Host}})
+}
+
+// unbind makes the next request of a session consult the API. bound may be nil.
+func (b *Broker) unbind(bound *binding) {
+	if bound != nil {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.bindings.Set(bound.key, nil)
+	}
+}

@@ -1,0 +1,170 @@
+package slots
+
+import (
+	"slices"
+	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+const (
+	// keepIdle is how long an unused slot holds its capacity if no one else wants it.
+	keepIdle = 2 * time.Second
+	// maxAge bounds the reuse of a slot, and so how late a changed login takes effect.
+	maxAge = 30 * time.Second
+	// briefAge replaces maxAge for sessions, which another replica may move, and for tokens with
+	// a quota, which another replica may need.
+	briefAge = time.Second
+	// contendedAge replaces maxAge while requests wait for the proxy at the API.
+	contendedAge = 250 * time.Millisecond
+	// quotaUses bounds the reuse of a slot by a token at its quota, which can reach another proxy
+	// only by giving up a slot.
+	quotaUses = 4
+	// maxOffers bounds the waiters that are considered for a free slot. The others poll.
+	maxOffers = 128
+)
+
+// Slot is the right to send one request or tunnel at a time through a proxy. Its exported fields
+// do not change, and remain valid for reports after Put.
+type Slot struct {
+	reservation.Grant
+	// Client is the name of the token.
+	Client string
+
+	account *account
+	proxy   *proxy
+	// binding is set if the slot belongs to a session.
+	binding                     *binding
+	granted, renewed, idleSince time.Time
+	uses                        int
+	busy                        bool
+	// retired slots are released after their current use. doubtful ones may be lost.
+	retired, doubtful bool
+	// host is the target of the current use.
+	host   string
+	tunnel Tunnel
+}
+
+// bindingKey identifies the requests that share session slots. It includes the host, because a
+// session can move for one host alone.
+type bindingKey struct {
+	account                 *account
+	selector, session, host string
+}
+
+// binding caches the API's choice for a bindingKey.
+type binding struct {
+	key   bindingKey
+	proxy *proxy
+	exit  int
+}
+
+// Put ends the caller's use of s.
+func (b *Broker) Put(s *Slot) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if s.tunnel != nil {
+		s.tunnel = nil
+		delete(b.tunnels, s)
+	}
+	b.offer(s, b.options.Clock.Now())
+}
+
+// The methods below require b.mu.
+
+// adopt turns a grant for w into a slot, which is busy.
+func (b *Broker) adopt(w *waiter, g reservation.Grant, ordered time.Time) *Slot {
+	a, p := w.account, b.fleet.find(g.Proxy)
+	s := &Slot{
+		Grant: g, Client: a.name, account: a, proxy: p, granted: b.options.Clock.Now(), renewed: ordered,
+		busy: true, retired: g.Trial || b.fleet.budgeted[w.Host],
+	}
+	a.slots[s], p.slots[s] = struct{}{}, struct{}{}
+	if w.Session != "" {
+		key := w.bindingKey()
+		if s.binding, _ = b.bindings.Get(key); s.binding == nil || s.binding.proxy != p || s.binding.exit != g.Exit {
+			s.binding = &binding{key, p, g.Exit}
+			b.bindings.Set(key, s.binding)
+		}
+	}
+	return s
+}
+
+// offer passes a free slot to the oldest waiter that can use it. Otherwise the slot becomes idle
+// or is released.
+func (b *Broker) offer(s *Slot, now time.Time) {
+	waiters := b.waiters[:min(len(b.waiters), maxOffers)]
+	if b.reusable(s, now) {
+		if i := slices.IndexFunc(waiters, func(w *waiter) bool { return b.accepts(w, s, now) }); i >= 0 {
+			b.deliver(waiters[i], s, nil)
+			return
+		}
+		if !s.proxy.wanted {
+			s.busy, s.idleSince, s.proxy.idle = false, now, append(s.proxy.idle, s)
+			return
+		}
+	}
+	b.release(s)
+	if i := slices.IndexFunc(waiters, func(w *waiter) bool { return w.account == s.account && w.needsCapacity() }); i >= 0 {
+		waiters[i].pausedUntil = time.Time{}
+		b.advance(waiters[i], now)
+	}
+}
+
+func (b *Broker) reusable(s *Slot, now time.Time) bool {
+	if s.retired || now.Sub(s.renewed) > b.options.TTL*9/10 {
+		return false
+	}
+	if s.binding != nil {
+		if current, _ := b.bindings.Get(s.binding.key); current != s.binding {
+			return false
+		}
+	}
+	return s.proxy.Available && (now.Sub(s.granted) <= s.maxAge() || b.outage())
+}
+
+func (s *Slot) maxAge() time.Duration {
+	switch {
+	case s.account.atQuota() && s.uses >= quotaUses:
+		return -1
+	case s.proxy.wanted:
+		return contendedAge
+	case s.binding != nil || s.account.quota > 0:
+		return briefAge
+	}
+	return maxAge
+}
+
+// release ends s in the background. The API still accepts reports on it.
+func (b *Broker) release(s *Slot) {
+	if !b.drop(s) {
+		return
+	}
+	s.account.released = append(s.account.released, s.ID)
+	select {
+	case s.account.wake <- struct{}{}:
+	default:
+	}
+}
+
+// lose drops a slot that the API no longer honors, and aborts its tunnel.
+func (b *Broker) lose(s *Slot) {
+	if b.drop(s); s.tunnel != nil {
+		b.closeTunnel(s, true)
+	}
+}
+
+// drop reports whether s was still held.
+func (b *Broker) drop(s *Slot) bool {
+	if _, held := s.account.slots[s]; !held {
+		return false
+	}
+	delete(s.account.slots, s)
+	delete(s.proxy.slots, s)
+	if !s.busy {
+		i := slices.Index(s.proxy.idle, s)
+		s.proxy.idle = slices.Delete(s.proxy.idle, i, i+1)
+	}
+	s.retired = true
+	return true
+}

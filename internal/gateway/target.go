@@ -1,0 +1,96 @@
+package gateway
+
+import (
+	"net"
+	"net/http"
+	"strings"
+
+	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/pkg/hostname"
+)
+
+var errNotProxied = invalidRequest("this is a forward proxy: request http://host/path, or CONNECT host:port")
+
+// target is where a request goes.
+type target struct {
+	// authority is the host and any port as the client wrote them, and host its normalized name.
+	authority, host string
+	// path includes the query.
+	path   string
+	secure bool
+	// header holds the client's CONNECT header lines, for the proxy.
+	header string
+}
+
+// parseTarget reads the target of a request, which may be inside an intercepted tunnel.
+func parseTarget(h *http1.Head, tunnel *target) (target, error) {
+	if h.Method == http.MethodConnect {
+		if tunnel != nil {
+			return target{}, invalidRequest("CONNECT is not supported inside an intercepted tunnel")
+		}
+		return tunnelTarget(h.Target)
+	}
+	t, absolute := splitURL(h.Target)
+	if tunnel != nil {
+		inner := *tunnel
+		if inner.path = h.Target; absolute {
+			inner.path = t.path
+		}
+		return inner, nil
+	}
+	if !absolute {
+		return t, errNotProxied
+	}
+	return t, t.normalize()
+}
+
+func tunnelTarget(address string) (target, error) {
+	t := target{authority: strings.Clone(address)} // a tunnel would otherwise retain its request's head
+	if _, port, _ := net.SplitHostPort(address); port == "" {
+		return t, errNotProxied
+	}
+	return t, t.normalize()
+}
+
+// splitURL leaves the path as it is, since sites accept escapes that net/url rejects.
+func splitURL(text string) (t target, ok bool) {
+	scheme, rest, _ := strings.Cut(text, "://")
+	switch strings.ToLower(scheme) {
+	case "http", "ws":
+	case "https", "wss":
+		t.secure = true
+	default:
+		return t, false
+	}
+	rest, _, _ = strings.Cut(rest, "#")
+	t.authority = rest
+	if i := strings.IndexAny(rest, "/?"); i >= 0 {
+		t.authority, t.path = rest[:i], rest[i:]
+	}
+	t.authority = strings.TrimSuffix(t.authority[strings.LastIndexByte(t.authority, '@')+1:], ":")
+	if !strings.HasPrefix(t.path, "/") {
+		t.path = "/" + t.path
+	}
+	return t, true
+}
+
+func (t *target) normalize() (err error) {
+	if t.host, err = hostname.Normalize(t.authority); err != nil {
+		return invalidRequest("the target " + err.Error())
+	}
+	if t.host == "" {
+		return errNotProxied
+	}
+	return nil
+}
+
+// address returns the host:port to connect to.
+func (t *target) address() string {
+	if _, _, err := net.SplitHostPort(t.authority); err == nil {
+		return t.authority
+	}
+	if t.secure {
+		return net.JoinHostPort(t.host, "443")
+	}
+	return net.JoinHostPort(t.host, "80")
+}

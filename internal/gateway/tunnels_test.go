@@ -1,0 +1,149 @@
+package gateway
+
+import (
+	"bufio"
+	"context"
+	"crypto/tls"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	clocktesting "k8s.io/utils/clock/testing"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/eventually"
+)
+
+func TestIdleTunnelMakesWayButAWaitingOneDoesNot(t *testing.T) {
+	for name, acquire := range map[string]func(*world){
+		"request": func(w *world) { w.expect(anyProxy, "https://shop.example/", "502 bad_certificate") },
+		"session": func(w *world) { w.expect("session=s:crawler-token", "https://shop.example/", "502 bad_certificate") },
+		"lease": func(w *world) {
+			check(must(w.api.Acquire(w.t.Context(), client.Request{Wait: time.Minute})).Close(w.t.Context()))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := newWorld(t)
+			arrived, respond := make(chan struct{}), make(chan struct{})
+			site := httptest.NewTLSServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/slow" {
+					close(arrived)
+					<-respond
+				}
+			}))
+			t.Cleanup(site.Close)
+			w.add("a", tunnelTo(t, site.Listener.Addr().String(), "127.0.0.1", new(atomic.Int32)), 2)
+			request := func(path string) *bufio.Reader {
+				_, conn := w.send(anyProxy, http.MethodConnect, "example.com:443", "\r\n")
+				secure := tls.Client(conn, &tls.Config{InsecureSkipVerify: true})
+				must(fmt.Fprintf(secure, "GET %s HTTP/1.1\r\nHost: example.com\r\n\r\n", path))
+				return bufio.NewReader(secure)
+			}
+			slow := request("/slow")
+			<-arrived
+			w.clock.Step(time.Minute)
+			idle := request("/")
+			must(http.ReadResponse(idle, nil))
+
+			var served atomic.Bool
+			go func() { defer served.Store(true); acquire(w) }()
+			w.passUntil("the waiting client is served", served.Load)
+			if _, err := idle.ReadByte(); err != io.EOF { //nolint:errorlint // a clean end, as opposed to any other
+				t.Errorf("the idle tunnel ended with %v", err)
+			}
+			close(respond)
+			equal(t, "the slow response", must(http.ReadResponse(slow, nil)).StatusCode, http.StatusOK)
+		})
+	}
+}
+
+func TestBanClosesOnlyTheTunnelsToItsHost(t *testing.T) {
+	w := newWorld(t)
+	w.add("a", serveRaw(t, always("HTTP/1.1 200 OK\r\n\r\n")), 10)
+	resp, reported := w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
+	_, same := w.send(oneLease, http.MethodConnect, "shop.example:443", "\r\n")
+	_, other := w.send(anyProxy, http.MethodConnect, "other.example:443", "\r\n")
+	check(w.api.Report(t.Context(), resp.Header.Get(headerLease), client.Report{Result: client.Banned}))
+	for _, conn := range []net.Conn{reported, same} {
+		if _, err := io.ReadAll(conn); !isReset(err) {
+			t.Errorf("a tunnel to the host ended with %v", err)
+		}
+	}
+	must(io.WriteString(other, "\r\n"))
+	must(other.Read(make([]byte, 1)))
+}
+
+// observed feeds the traffic of a client's connection to an activity.
+type observed struct {
+	net.Conn
+	*activity
+}
+
+func (o observed) Read(p []byte) (int, error) {
+	n, err := o.Conn.Read(p)
+	if n > 0 {
+		o.Writing(false, p[:n])
+		o.Written()
+	}
+	return n, err
+}
+
+func (o observed) Write(p []byte) (int, error) {
+	o.Writing(true, p)
+	defer o.Written()
+	return o.Conn.Write(p)
+}
+
+func TestActivityFollowsRealTLSConnections(t *testing.T) {
+	for _, version := range []uint16{tls.VersionTLS12, tls.VersionTLS13} {
+		for _, h2 := range []bool{false, true} {
+			t.Run(fmt.Sprint(tls.VersionName(version), " h2=", h2), func(t *testing.T) {
+				t.Parallel()
+				a := &activity{clock: clocktesting.NewFakeClock(time.Now())}
+				var warm sync.Once
+				site := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+					warm.Do(func() {
+						eventually.Until(t, "the tunnel awaits the response", func() bool { quiet, _ := a.Quiet(a.clock.Now()); return quiet < 0 })
+					})
+					_, _ = w.Write(make([]byte, 500))
+				}))
+				site.EnableHTTP2 = h2
+				site.StartTLS()
+				defer site.Close()
+				transport := site.Client().Transport.(*http.Transport)
+				transport.TLSClientConfig.MaxVersion, transport.TLSClientConfig.ClientSessionCache = version, tls.NewLRUClientSessionCache(1)
+				transport.DialContext = func(_ context.Context, network, address string) (net.Conn, error) {
+					return observed{must(net.Dial(network, address)), a}, nil
+				}
+				fetch(site.Client(), "GET", site.URL, 1)
+				eventually.Until(t, "the tunnel is idle", func() bool { _, sure := a.Quiet(a.clock.Now()); return sure })
+			})
+		}
+	}
+}
+
+// The record sizes are those of Python's ssl module on OpenSSL 3, as client and as server.
+func TestSessionTicketsAreNotAResponse(t *testing.T) {
+	t.Parallel()
+	a := &activity{clock: clocktesting.NewFakeClock(time.Now())}
+	send := func(toTarget bool, kind byte, sizes ...int) phase {
+		for _, size := range sizes {
+			a.Writing(toTarget, append([]byte{kind, 3, 3, byte(size >> 8), byte(size)}, make([]byte, size)...))
+			a.Written()
+		}
+		return a.phase
+	}
+	send(true, tlsHandshake, 512)
+	send(false, tlsHandshake, 122)
+	send(false, applicationData, 23, 811, 281, 69)
+	equal(t, "after the handshake", send(true, applicationData, 69), unsure)
+	equal(t, "after the request", send(true, applicationData, 130), awaiting)
+	equal(t, "after the tickets", send(false, applicationData, 250, 250), awaiting)
+	equal(t, "after the response", send(false, applicationData, 131), answered)
+}

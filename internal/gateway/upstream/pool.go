@@ -1,0 +1,211 @@
+package upstream
+
+import (
+	"context"
+	"crypto/x509"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+	"syscall"
+	"time"
+
+	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/pkg/recent"
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+const (
+	keepIdle        = 30 * time.Second
+	maxIdle         = 2048
+	maxIdlePerProxy = 256
+	// maxRoots bounds the parsed CA bundles.
+	maxRoots = 64
+)
+
+// Options configure a Pool.
+type Options struct {
+	IdleTimeout time.Duration
+	// TargetRoots verifies targets. Nil uses the system's roots.
+	TargetRoots *x509.CertPool
+}
+
+// Pool tracks the connections to each proxy. It closes idle ones so that their total stays within
+// the proxy's maxLeases, because vendors limit open connections. It is safe for concurrent use.
+type Pool struct {
+	options Options
+
+	mu      sync.Mutex
+	proxies map[string]*connections
+	idle    int
+	roots   recent.Map[string, *x509.CertPool]
+}
+
+// connections are those of one proxy.
+type connections struct {
+	open map[*Conn]struct{}
+	// idle has the most recently used connection last.
+	idle []*Conn
+}
+
+// Conn is a connection through a proxy. Its user must call Put or Discard.
+type Conn struct {
+	*http1.Conn
+	TCP *net.TCPConn
+	// Established is the proxy's response to CONNECT.
+	Established http1.Head
+
+	uid       string
+	route     Route
+	idleSince time.Time
+}
+
+// NewPool returns an empty Pool.
+func NewPool(o Options) *Pool {
+	return &Pool{options: o, proxies: map[string]*connections{}, roots: recent.Map[string, *x509.CertPool]{Limit: maxRoots}}
+}
+
+// Dial opens a new connection.
+func (p *Pool) Dial(ctx context.Context, proxy *reservation.Proxy, r Route) (*Conn, error) {
+	for surplus := p.surplus(proxy); surplus != nil; surplus = p.surplus(proxy) {
+		p.Discard(surplus)
+	}
+	tcp, err := dial(ctx, r.Address)
+	if err != nil {
+		return nil, err
+	}
+	c := &Conn{Conn: http1.NewConn(tcp, p.options.IdleTimeout), TCP: tcp, uid: proxy.UID, route: r}
+	p.mu.Lock()
+	if p.proxies[c.uid] == nil {
+		p.proxies[c.uid] = &connections{open: map[*Conn]struct{}{}}
+	}
+	p.proxies[c.uid].open[c] = struct{}{}
+	p.mu.Unlock()
+	if err = ctx.Err(); err == nil {
+		err = p.open(ctx, c)
+	}
+	if err != nil {
+		p.Discard(c)
+		return nil, err
+	}
+	return c, nil
+}
+
+// surplus takes the oldest idle connection of a proxy that is at its limit, or returns nil.
+func (p *Pool) surplus(proxy *reservation.Proxy) *Conn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if all := p.proxies[proxy.UID]; all != nil && len(all.open) >= proxy.MaxLeases && len(all.idle) > 0 {
+		return p.take(all, 0)
+	}
+	return nil
+}
+
+// Reuse returns an idle connection, or nil. The peer may close one at any time, so the caller
+// must be able to repeat its request unless check is true.
+func (p *Pool) Reuse(uid string, r *Route, check bool) *Conn {
+	for {
+		c := p.takeIdle(uid, r)
+		if c == nil || !check && time.Since(c.idleSince) < time.Second || c.silent() {
+			return c
+		}
+		p.Discard(c)
+	}
+}
+
+func (p *Pool) takeIdle(uid string, r *Route) *Conn {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if all := p.proxies[uid]; all != nil {
+		for i, c := range slices.Backward(all.idle) {
+			if c.route == *r {
+				return p.take(all, i)
+			}
+		}
+	}
+	return nil
+}
+
+func (p *Pool) take(all *connections, i int) *Conn {
+	c := all.idle[i]
+	all.idle = slices.Delete(all.idle, i, i+1)
+	p.idle--
+	return c
+}
+
+// silent reports whether the peer has neither closed c nor sent anything, such as a 408.
+func (c *Conn) silent() bool {
+	raw, err := c.TCP.SyscallConn()
+	if err != nil {
+		return false
+	}
+	_ = raw.Control(func(fd uintptr) { // a closed connection leaves err nil
+		_, _, err = syscall.Recvfrom(int(fd), make([]byte, 1), syscall.MSG_PEEK) // #nosec G115 -- a descriptor
+	})
+	return errors.Is(err, syscall.EAGAIN)
+}
+
+// Put makes a connection available to other requests. Its last response must be complete.
+func (p *Pool) Put(c *Conn) {
+	p.mu.Lock()
+	all := p.proxies[c.uid]
+	pooled := !c.Buffered() && p.idle < maxIdle && len(all.idle) < maxIdlePerProxy
+	if pooled {
+		c.idleSince, all.idle = time.Now(), append(all.idle, c)
+		p.idle++
+	}
+	p.mu.Unlock()
+	if !pooled {
+		p.Discard(c)
+	}
+}
+
+// Discard closes a connection that no goroutine reads.
+func (p *Pool) Discard(c *Conn) {
+	_ = c.TCP.Close()
+	c.Detach()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	all := p.proxies[c.uid]
+	if delete(all.open, c); len(all.open) == 0 {
+		delete(p.proxies, c.uid)
+	}
+}
+
+// Run closes idle connections as they expire. Once ctx is canceled, it closes all connections.
+func (p *Pool) Run(ctx context.Context) {
+	ticker := time.NewTicker(keepIdle / 10)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			p.closeAll()
+			return
+		case <-ticker.C:
+			for _, c := range p.expired() {
+				p.Discard(c)
+			}
+		}
+	}
+}
+
+func (p *Pool) expired() (expired []*Conn) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, all := range p.proxies {
+		for len(all.idle) > 0 && time.Since(all.idle[0].idleSince) > keepIdle {
+			expired = append(expired, p.take(all, 0))
+		}
+	}
+	return expired
+}
+
+func (p *Pool) closeAll() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, all := range p.proxies {
+		for c := range all.open {
+			_ = c.TCP.Close()
+		}
+	}
+}
