@@ -14,7 +14,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/testutil"
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/api/client"
@@ -103,7 +102,7 @@ func TestAbandonedRequestLeavesTheQueue(t *testing.T) {
 	conn := w.write(anyProxy, http.MethodGet, shop, "\r\n")
 	eventually.Until(t, "the request waits at the API", func() bool { return w.queued() == 1 })
 	check(conn.Close())
-	eventually.Until(t, "nothing waits", func() bool { return testutil.ToFloat64(w.gateway.metrics.waiting) == 0 && w.queued() == 0 })
+	eventually.Until(t, "nothing waits", func() bool { return w.gauge("fairlead_gateway_waiting_requests") == 0 && w.queued() == 0 })
 }
 
 func TestTunnelEndsWithItsLease(t *testing.T) {

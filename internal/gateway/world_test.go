@@ -218,6 +218,15 @@ func (w *world) queued() int {
 	return n
 }
 
+func (w *world) gauge(name string) float64 {
+	for _, family := range must(w.metrics.Gather()) {
+		if family.GetName() == name {
+			return family.GetMetric()[0].GetGauge().GetValue()
+		}
+	}
+	panic("no metric " + name)
+}
+
 // passUntil advances the gateway's clock until a condition holds.
 func (w *world) passUntil(what string, holds func() bool) {
 	w.t.Helper()
