@@ -5,6 +5,7 @@ package e2e
 import (
 	"fmt"
 	"net/http"
+	"os/exec"
 	"slices"
 	"sync/atomic"
 	"syscall"
@@ -67,5 +68,48 @@ func TestSoakScrapyLosesNoPageWhileAProxyDiesAndThePoolRolls(t *testing.T) {
 	t.Logf("%d pages from %d requests; the rollout ended after request %d", len(exits), served.Load(), during)
 	if len(exits) != 1000 || during >= 1000 || slices.Contains(exits, "127.0.0.1") {
 		t.Error("want 1000 pages, all through proxies, and a rollout that ends during the crawl")
+	}
+}
+
+func TestSoakKilledGatewayReleasesItsCapacity(t *testing.T) {
+	const capacity, limit = 10, 15 * time.Second
+	s := newStack(t)
+	s.flags = append(s.flags, "--only=proxies")
+	s.start()
+	s.apply("deploy/examples/pool.yaml", "replicas: 3", "replicas: 1", "maxLeases: 100", fmt.Sprint("maxLeases: ", capacity))
+	s.awaitPool("demo", "Ready ready=1 updated=1 draining=0")
+	proxy := s.gatewayURL("any")
+	proxy.Host = freeAddresses(t, 1)[0]
+	gateway := exec.CommandContext(t.Context(), program, "gateway", "--gateway-address", proxy.Host, "--api-url", s.http) // #nosec G204 -- the program under test
+	if err := gateway.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = gateway.Wait() }) // It reports the kill.
+	becomes(t, "http://"+proxy.Host, http.StatusBadRequest)
+
+	// Responses that never end fill the proxy.
+	site := s.serveSites(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		_ = http.NewResponseController(w).Flush()
+		<-r.Context().Done()
+	}))[0]
+	client := &http.Client{Transport: &http.Transport{Proxy: http.ProxyURL(proxy), ResponseHeaderTimeout: time.Minute}}
+	for range capacity {
+		resp, err := client.Get(site)
+		if err != nil || resp.StatusCode != http.StatusOK {
+			t.Fatalf("GET through the gateway: %+v, %v", resp, err)
+		}
+		t.Cleanup(func() { _ = resp.Body.Close() })
+	}
+	s.wantNoMatch(`{}`, noMatch{AtCapacity: 1})
+
+	if err := gateway.Process.Kill(); err != nil {
+		t.Fatal(err)
+	}
+	killed := time.Now()
+	s.borrow(`{"exclusive": true}`)
+	held := time.Since(killed)
+	t.Logf("the killed gateway held capacity for %.1f s", held.Seconds())
+	if held > limit {
+		t.Errorf("want at most %s", limit)
 	}
 }

@@ -1,0 +1,80 @@
+//go:build soak
+
+package e2e
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/eventually"
+)
+
+func TestSoakRealCrawlsFinish(t *testing.T) {
+	checkRealCrawls(t, crawlSize{proxies: 20, pages: 1000, pagesPerAddress: 60})
+}
+
+// Scrapy leaves a tunnel open to every host, and five proxies have capacity for only 50.
+func TestSoakBroadCrawlKeepsUpWithSquid(t *testing.T) {
+	const pages = 1000
+	w := newWeb(t)
+	s := startCrawlStack(t, w, 5)
+	proxies := [2]string{s.gatewayURL("any").String(), startSquidFront(t, s.members("demo", "{.status.ip}:{.status.port}"))}
+	var shops []string
+	for range 200 {
+		shops = append(shops, w.serve(t, &shop{limit: pages}))
+	}
+	// The order of the runs cancels out a steady change in background load.
+	var took [2]time.Duration
+	for _, i := range []int{0, 1, 1, 0} {
+		start := time.Now()
+		scrapyProject{proxy: proxies[i]}.wantPages(t, pages, shops...)
+		took[i] += time.Since(start) / 2
+	}
+	ratio := took[0].Seconds() / took[1].Seconds()
+	t.Logf("gateway %.1f s, Squid %.1f s: %.2f times Squid's time", took[0].Seconds(), took[1].Seconds(), ratio)
+	if ratio > 1.2 {
+		t.Error("the crawl took more than 1.2 times Squid's time")
+	}
+}
+
+// startSquidFront returns the URL of a Squid that rotates over the upstream proxies.
+func startSquidFront(t *testing.T, upstreams []string) string {
+	address, dir := freeAddresses(t, 1)[0], t.TempDir()
+	config := "http_port " + address + `
+http_access allow all
+never_direct allow all
+cache deny all
+access_log none
+cache_log /dev/null
+pid_filename none
+pinger_enable off
+dns_nameservers 127.0.0.1
+udp_incoming_address 127.0.0.1
+visible_hostname test
+max_filedescriptors 4096
+`
+	for i, upstream := range upstreams {
+		config += fmt.Sprintf("cache_peer %s 0 round-robin no-query no-digest no-netdb-exchange name=p%d\n", strings.Replace(upstream, ":", " parent ", 1), i)
+	}
+	write(t, dir, map[string]string{"squid.conf": config})
+	cmd := exec.Command(localtest.Program(t, "squid"), "-N", "-n", fmt.Sprint("e2e", os.Getpid()), "-f", filepath.Join(dir, "squid.conf")) // #nosec G204 -- a test server
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		_ = cmd.Process.Kill()
+		_ = cmd.Wait() // It reports the kill.
+	})
+	eventually.Until(t, "Squid accepts connections", func() bool {
+		conn, err := net.Dial("tcp", address)
+		return err == nil && conn.Close() == nil
+	})
+	return "http://" + address
+}

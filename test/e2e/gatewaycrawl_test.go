@@ -1,0 +1,89 @@
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"testing"
+)
+
+// crawlSize scales the crawls. All proxies but one must be enough for the pages.
+type crawlSize struct{ proxies, pages, pagesPerAddress int }
+
+func TestRealCrawlsFinish(t *testing.T) {
+	t.Parallel()
+	checkRealCrawls(t, crawlSize{proxies: 5, pages: 50, pagesPerAddress: 15})
+}
+
+// checkRealCrawls runs the recipes of docs/crawlers.md against a stack with default settings.
+func checkRealCrawls(t *testing.T, size crawlSize) {
+	w := newWeb(t)
+	s := startCrawlStack(t, w, size.proxies)
+	banned := s.members("demo", "{.status.ip}")[0]
+	opaque := recipe(t, "DEFAULT_REQUEST_HEADERS")
+	check := func(name, options, settings string, site *shop) {
+		t.Run(name, func(t *testing.T) {
+			site.limit = size.pagesPerAddress
+			var url string
+			if site.blockPage {
+				url = w.serveOn(t, blockPageHost, site)
+			} else {
+				url = w.serve(t, site)
+			}
+			scrapyProject{s.gatewayURL(options).String(), settings}.wantPages(t, size.pages, url)
+			if site.banned != "" && site.requestsFrom(site.banned) == 0 {
+				t.Error("the banned address was never used")
+			}
+		})
+	}
+	check("limit per address", "any", opaque, &shop{})
+	check("limit per address, intercepted", "any,intercept", "", &shop{})
+	check("banned address, intercepted", "any,intercept", "", &shop{banned: banned})
+	check("block page, intercepted", "any,intercept", "", &shop{banned: banned, blockPage: true})
+	t.Run("browser", func(t *testing.T) {
+		if got := s.loadImages(t, w.gallery(t, 30)); got != "30" {
+			t.Errorf("%s of 30 images loaded", got)
+		}
+	})
+
+	dir := t.TempDir()
+	write(t, dir, map[string]string{"list.txt": startRotatingVendor(t)})
+	s.fairlead("pool", "import", "vendor", filepath.Join(dir, "list.txt"), "--rotating", "--kubeconfig", s.kubeconfig)
+	lease, _ := s.borrow(`{"selector": {"pool": "vendor"}}`)
+	s.giveBack(lease)
+	check("rotating endpoint", "pool=vendor", opaque, &shop{})
+	check("rotating endpoint, intercepted", "pool=vendor,intercept", "", &shop{})
+}
+
+// startCrawlStack starts a stack that trusts w and has a ban rule for blockPageHost, with a
+// pool named demo that has the default capacity.
+func startCrawlStack(t *testing.T, w *web, proxies int) *stack {
+	dir := t.TempDir()
+	write(t, dir, map[string]string{"targets.yaml": `targets:
+  - target: ` + blockPageHost + `
+    bans:
+      - body: "Access denied"
+`})
+	s := newStack(t)
+	s.flags = append(s.flags, "--only=proxies", "--gateway-target-ca", w.caFile, "--targets", filepath.Join(dir, "targets.yaml"))
+	s.start()
+	s.apply("deploy/examples/pool.yaml", "replicas: 3", fmt.Sprint("replicas: ", proxies), "maxLeases: 100", "")
+	s.awaitPool("demo", fmt.Sprintf("Ready ready=%d updated=%[1]d draining=0", proxies))
+	return s
+}
+
+// wantPages crawls n pages, spread over the shops, and checks that each arrives once.
+func (p scrapyProject) wantPages(t *testing.T, n int, shops ...string) {
+	t.Helper()
+	var urls, want []string
+	for i := range n {
+		want = append(want, fmt.Sprintf("/%04d", i))
+		urls = append(urls, shops[i%len(shops)]+want[i])
+	}
+	got := p.crawl(t, urls)
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
+		missing := slices.DeleteFunc(want, func(page string) bool { return slices.Contains(got, page) })
+		t.Errorf("Scrapy accepted %d responses and lacks %d of %d pages: %.200s", len(got), len(missing), n, fmt.Sprint(missing))
+	}
+}
