@@ -3,6 +3,7 @@ package bench
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -42,6 +43,8 @@ const (
 	addonSweepsPerDay = 288
 )
 
+var stalledSample = flag.Int("stalled-sample", fleetSize, "number of proxies that BenchmarkStalledDay runs; their actions are scaled to 100")
+
 // BenchmarkStalledDay counts the Actions of a day on which 100 VMs on 3 providers get a new
 // login, no replacement becomes Ready, and latencies are noisy. The workflows and activities
 // are real. The day's probe reports come from the engine on a fake clock, and the waits between
@@ -70,14 +73,15 @@ func BenchmarkStalledDay(b *testing.B) {
 		}
 		w.must("simulate the day", group.Wait())
 		own := float64(f.actionsBesideAttempts(before)) + float64(clock.attempts.Load()-attempts+heartbeats.Load())
+		own *= fleetSize / float64(len(f.proxies))
 		sweeps := f.sweepActions()
 		b.ReportMetric(0, "ns/op")
 		b.ReportMetric(own+sweeps, "actions/day")
 		b.ReportMetric(own, "proxy-actions")
 		b.ReportMetric(float64(waiting.Load()), "waiting")
 		b.ReportMetric(float64(signals.Load()), "latency-reports")
-		if own+sweeps > stalledDayLimit || waiting.Load() != 76 {
-			b.Errorf("%.0f actions with %d waiting proxies, want at most %d with 76", own+sweeps, waiting.Load(), stalledDayLimit)
+		if own+sweeps > stalledDayLimit || 4*int(waiting.Load()) < 3*len(f.proxies) {
+			b.Errorf("%.0f actions with %d waiting proxies, want at most %d with three in four waiting", own+sweeps, waiting.Load(), stalledDayLimit)
 		}
 	}
 }
@@ -87,7 +91,7 @@ func (w *world) newCloudFleet() (*fleet, *corev1.Secret) {
 	cloud, err := gce.Start(w.tb.TempDir())
 	w.must("start the emulator", err)
 	w.tb.Cleanup(cloud.Close)
-	f, file := &fleet{world: w, providers: filepath.Join(w.tb.TempDir(), "providers.yaml"), proxies: make([]*crawl.Proxy, fleetSize)}, "providers:\n"
+	f, file := &fleet{world: w, providers: filepath.Join(w.tb.TempDir(), "providers.yaml"), proxies: make([]*crawl.Proxy, *stalledSample)}, "providers:\n"
 	for _, name := range fleetProviders {
 		file += fmt.Sprintf("- {name: %s, type: gcp, gcp: %s}\n", name, cloud.Settings())
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"os/exec"
+	"path"
 	"slices"
 	"strings"
 	"testing"
@@ -112,6 +113,36 @@ providers:
 	}
 	if diff := cmp.Diff([]string{"crawlers", "egress"}, slices.Sorted(slices.Values(namespaces))); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestOnlyTheGatewayMountsItsSecrets(t *testing.T) {
+	t.Parallel()
+	pods := podTemplates(t, "--values=testdata/production.yaml")
+	secrets := map[string]string{} // by mount path
+	for _, v := range pods["gateway"].Spec.Volumes {
+		if v.Secret != nil {
+			secrets["/mnt/"+v.Name+"/"] = v.Secret.SecretName
+		}
+	}
+	got := map[string]string{}
+	for _, arg := range pods["gateway"].Spec.Containers[0].Args {
+		flag, value, _ := strings.Cut(arg, "=")
+		if dir, key := path.Split(value); strings.HasPrefix(dir, "/mnt/") {
+			got[flag] = secrets[dir] + "/" + key
+		}
+	}
+	want := map[string]string{
+		"--gateway-ca-cert": "crawl-ca/tls.crt", "--gateway-ca-key": "crawl-ca/tls.key", "--gateway-target-ca": "intranet-ca/ca.crt",
+		"--gateway-tls-cert": "gateway-cert/tls.crt", "--gateway-tls-key": "gateway-cert/tls.key", "--gateway-clients": "selenium/clients.yaml",
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Error(diff)
+	}
+	for name, pod := range pods {
+		if name != "gateway" && slices.ContainsFunc(pod.Spec.Volumes, func(v corev1.Volume) bool { return v.Secret != nil && v.Secret.SecretName == "crawl-ca" }) {
+			t.Errorf("%s mounts the interception CA", name)
+		}
 	}
 }
 

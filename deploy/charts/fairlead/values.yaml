@@ -102,6 +102,19 @@ gateway:
   resources:
     requests: {cpu: 50m, memory: 64Mi}
   service: {} # fields merged into the Service spec
+  intercept:
+    # A kubernetes.io/tls Secret with the CA that signs certificates for clients with the
+    # option intercept. Those clients must trust its tls.crt.
+    caSecret: ""
+    # A Secret whose ca.crt verifies intercepted targets, besides the public roots.
+    targetCASecret: ""
+  tls:
+    # A kubernetes.io/tls Secret. Clients must then connect to the gateway with TLS.
+    secret: ""
+  clients:
+    # A Secret whose clients.yaml maps source CIDRs to a token and options, for clients that
+    # cannot send a login. A tokenFile in it names another key of the Secret.
+    secret: ""
 
 # Exposes the API, the console and the git webhooks.
 ingress:

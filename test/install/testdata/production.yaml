@@ -27,7 +27,11 @@ api:
   targets: [{target: shop.example, perProxyPerMinute: 6}]
   catalog: "entries: []"
   tls: {secret: api-tls}
-gateway: {replicas: 2}
+gateway:
+  replicas: 2
+  intercept: {caSecret: crawl-ca, targetCASecret: intranet-ca}
+  tls: {secret: gateway-cert}
+  clients: {secret: selenium}
 ingress: {enabled: true, className: nginx, host: fairlead.test, tlsSecret: ingress}
 networkPolicy:
   enabled: true

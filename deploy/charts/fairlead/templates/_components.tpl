@@ -75,11 +75,35 @@ volumes:
 {{- end }}
 
 {{- define "fairlead.gateway" -}}
+{{- /* These values are absent after `helm upgrade --reuse-values` from an older chart. */}}
+{{- $ca := dig "intercept" "caSecret" "" .Values.gateway }}
+{{- $targetCA := dig "intercept" "targetCASecret" "" .Values.gateway }}
+{{- $tls := dig "tls" "secret" "" .Values.gateway }}
+{{- $clients := dig "clients" "secret" "" .Values.gateway }}
 args:
   - --api-url={{ include "fairlead.apiURL" . }}
+  {{- if $ca }}
+  - --gateway-ca-cert=/mnt/gateway-ca/tls.crt
+  - --gateway-ca-key=/mnt/gateway-ca/tls.key
+  {{- end }}
+  {{- if $targetCA }}
+  - --gateway-target-ca=/mnt/target-ca/ca.crt
+  {{- end }}
+  {{- if $tls }}
+  - --gateway-tls-cert=/mnt/gateway-tls/tls.crt
+  - --gateway-tls-key=/mnt/gateway-tls/tls.key
+  {{- end }}
+  {{- if $clients }}
+  - --gateway-clients=/mnt/gateway-clients/clients.yaml
+  {{- end }}
 ports: {gateway: 8091, metrics: 9102, health: 9103}
 env: {}
-volumes: {}
+volumes: {
+  {{- with $ca }}gateway-ca: {secret: {secretName: {{ quote . }}}}, {{ end }}
+  {{- with $targetCA }}target-ca: {{ include "fairlead.secretKey" (list . "ca.crt") }}, {{ end }}
+  {{- with $tls }}gateway-tls: {secret: {secretName: {{ quote . }}}}, {{ end }}
+  {{- with $clients }}gateway-clients: {secret: {secretName: {{ quote . }}}}{{ end -}}
+}
 {{- end }}
 
 {{- define "fairlead.scopeArgs" -}}
