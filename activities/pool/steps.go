@@ -30,6 +30,13 @@ var stepOrder = []string{
 	wire.ActivityCreateMembers, wire.ActivityUpdateMembers, wire.ActivityDrainMembers, wire.ActivityDeleteMembers, wire.ActivityDeleteLogins,
 }
 
+// stepError ends a step without a retry, so that the next plan reports it and the workflow backs off.
+type stepError string
+
+func (e stepError) Error() string { return string(e) }
+
+func (stepError) Is(target error) bool { return target == outcome.ErrPermanent }
+
 // Steps returns the activity names under which Step must be registered.
 func Steps() []string { return slices.Clone(stepOrder) }
 
@@ -79,7 +86,7 @@ func (a *Activities) Step(ctx context.Context, req wire.PoolStepRequest) (wire.P
 	}
 	result := a.apply(ctx, s.pool, req.Step, changes[:min(len(changes), req.Step.Count)])
 	if result.Count == 0 && result.Failed > 0 {
-		return result, &outcome.Failing{Since: s.now, Err: errors.New(result.Error)}
+		return result, stepError(result.Error)
 	}
 	return result, nil
 }
