@@ -20,7 +20,7 @@ func (a *Activities) resume(ctx context.Context, o *addons.Addon) error {
 	if o.Status.Adopted || o.Status.Sync != nil || hasInventory(&o.Status) {
 		return nil
 	}
-	status, ok, err := a.Store.Status(ctx, o.Name)
+	status, ok, err := a.Store.Status(ctx, o)
 	if !ok || err != nil {
 		return err
 	}
@@ -75,7 +75,7 @@ func (a *Activities) takenByHelm(ctx context.Context, o *addons.Addon, s *addons
 
 // saveHistory stores the release history if the new status changes it. A sync in progress is
 // stored when it ends, or when its Addon is deleted.
-func (a *Activities) saveHistory(ctx context.Context, name string, old, now *addons.AddonStatus) error {
+func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) error {
 	if !hasInventory(now) || now.Phase == addons.PhaseSyncing || now.Phase == addons.PhaseUninstalling {
 		return nil
 	}
@@ -89,7 +89,7 @@ func (a *Activities) saveHistory(ctx context.Context, name string, old, now *add
 	if old.Phase != addons.PhaseSyncing && equality.Semantic.DeepEqual(essence(old), essence(now)) {
 		return nil
 	}
-	return a.Store.PutStatus(ctx, name, now)
+	return a.Store.PutStatus(ctx, o, now)
 }
 
 // releases returns status.releases for now, which replaces old.

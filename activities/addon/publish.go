@@ -43,7 +43,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 		return err
 	}
 	// The history goes first, because a retry stops at a status that is stored already.
-	if err := a.saveHistory(ctx, o.Name, old, &status); err != nil {
+	if err := a.saveHistory(ctx, o, old, &status); err != nil {
 		return err
 	}
 	o.Status = *status.DeepCopy()

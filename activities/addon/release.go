@@ -67,7 +67,7 @@ func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
 	case err != nil:
 		return err
 	}
-	return a.Store.PutStatus(ctx, o.Name, &o.Status)
+	return a.Store.PutStatus(ctx, o, &o.Status)
 }
 
 // letGo takes the finalizer off, and tells people of it.

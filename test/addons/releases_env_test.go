@@ -123,27 +123,41 @@ func (o operator) awaitDeleted() {
 	})
 }
 
-// finishJobs stands in for a node. A Job fails if its image has the tag "fail".
+// finishJobs stands in for a node until the test ends.
 func (o operator) finishJobs() {
-	const patch = `{"status":{"startTime":%[1]q,"conditions":[{"type":%[2]q,"status":"True"},{"type":%[3]q,"status":"True"}]%[4]s}}`
 	var running sync.WaitGroup
 	o.Cleanup(running.Wait)
 	running.Go(func() {
 		wait.UntilWithContext(o.Context(), func(ctx context.Context) {
-			var jobs batchv1.JobList
-			_ = o.client.List(ctx, &jobs, client.InNamespace(o.name)) // the next poll retries
-			for _, job := range jobs.Items {
-				now := time.Now().Format(time.RFC3339)
-				status := fmt.Appendf(nil, patch, now, "SuccessCriteriaMet", "Complete", fmt.Sprintf(`,"succeeded":1,"completionTime":%q`, now))
-				if strings.HasSuffix(job.Spec.Template.Spec.Containers[0].Image, ":fail") {
-					status = fmt.Appendf(nil, patch, now, "FailureTarget", "Failed", "")
-				}
-				if len(job.Status.Conditions) == 0 {
-					_ = o.client.Status().Patch(ctx, &job, client.RawPatch(types.MergePatchType, status))
+			changes, err := o.client.Watch(ctx, &batchv1.JobList{}, client.InNamespace(o.name))
+			if err != nil {
+				return // the next watch lists every Job again
+			}
+			defer changes.Stop()
+			for event := range changes.ResultChan() {
+				if job, ok := event.Object.(*batchv1.Job); ok && len(job.Status.Conditions) == 0 && client.IgnoreNotFound(o.finishJob(job)) != nil {
+					return
 				}
 			}
-		}, 200*time.Millisecond)
+		}, time.Second)
 	})
+}
+
+// finishJob fails a Job whose image has the tag "fail", and completes any other.
+func (o operator) finishJob(job *batchv1.Job) error {
+	const patch = `{"status":{"startTime":%[1]q,"conditions":[{"type":%[2]q,"status":"True"},{"type":%[3]q,"status":"True"}]%[4]s}}`
+	now := time.Now().Format(time.RFC3339)
+	status := fmt.Appendf(nil, patch, now, "SuccessCriteriaMet", "Complete", fmt.Sprintf(`,"succeeded":1,"completionTime":%q`, now))
+	if strings.HasSuffix(job.Spec.Template.Spec.Containers[0].Image, ":fail") {
+		status = fmt.Appendf(nil, patch, now, "FailureTarget", "Failed", "")
+	}
+	return o.client.Status().Patch(o.Context(), job, client.RawPatch(types.MergePatchType, status))
+}
+
+// patchAddon merge-patches the add-on without waiting for the result.
+func (o operator) patchAddon(patch string) {
+	o.Helper()
+	o.must(o.client.Patch(o.Context(), o.addon(), client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
 func hookRuns(s addons.AddonStatus) string {

@@ -1,10 +1,13 @@
 package addons_test
 
 import (
+	"bytes"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -153,8 +156,13 @@ func (o operator) push(spec addons.AddonSpec, file, content string) {
 	dir := spec.Source.Git.Repo
 	o.must(os.WriteFile(filepath.Join(dir, file), []byte(content), 0o600))
 	o.commit(dir)
-	o.run("sh", "-c", `"$0" patch addon "$1" --type=merge -p "{\"spec\":{\"source\":{\"git\":{\"revision\":\"$(git -C "$2" rev-parse HEAD)\"}}}}"`,
-		localtest.Program(o, "kubectl"), o.name, dir)
+	o.pinHead(dir)
+}
+
+func (o operator) pinHead(dir string) {
+	head, err := exec.CommandContext(o.Context(), "git", "-C", dir, "rev-parse", "HEAD").Output()
+	o.must(err)
+	o.patchAddon(fmt.Sprintf(`{"spec":{"source":{"git":{"revision":"%s"}}}}`, bytes.TrimSpace(head)))
 }
 
 func (o operator) awaitUpgrade(number int) addons.AddonStatus {
@@ -174,6 +182,8 @@ func followsValuesFrom(o operator) {
 	o.is("the value", o.app(), "b")
 }
 
+const addonKind = "Addon.v1alpha1.rendimiento.ai"
+
 func ordersAndNamesDependents(db operator) {
 	web := operator{db.in(db.T, db.name+"-web"), db.apiURL}
 	db.Cleanup(web.awaitDeleted)
@@ -183,22 +193,21 @@ func ordersAndNamesDependents(db operator) {
 	web.create(spec)
 	web.awaitUpgrade(1)
 
+	first := db.TempDir()
+	db.run("git", "clone", spec.Source.Git.Repo, first)
+
 	// Only the dependent hears of a commit that breaks its dependency.
-	broken := fmt.Sprintf(`{apiVersion: v1, kind: ConfigMap, metadata: {name: {{ ternary "NOT_VALID" "app" (eq .Release.Name %q) }}}}`, db.name)
+	broken := fmt.Sprintf(`{apiVersion: v1, kind: ConfigMap, metadata: {name: {{ ternary "NOT_VALID" "app" (eq .Release.Name %q) }}}, data: {v: a}}`, db.name)
 	db.must(os.WriteFile(filepath.Join(spec.Source.Git.Repo, "templates/app.yaml"), []byte(broken), 0o600))
 	db.commit(spec.Source.Git.Repo)
-	eventually.Within(db, "the dependent notices the commit", timeout, func() bool {
-		web.run("kubectl", "annotate", "addon", web.name, "--overwrite", addons.AnnotationRefresh+"="+web.version("Addon.v1alpha1.rendimiento.ai", web.name))
-		return web.field("Addon.v1alpha1.rendimiento.ai", web.name, "status", "phase") == "Pending" || web.version("ConfigMap.v1.", "app") != "absent"
+	eventually.Within(db, "the cached branch expires and the dependency fails", timeout, func() bool {
+		web.patchAddon(fmt.Sprintf(`{"metadata":{"annotations":{%q:"%d"}}}`, addons.AnnotationRefresh, time.Now().Unix()))
+		return db.field(addonKind, db.name, "status", "phase") == "Error" || web.app() != "absent"
 	})
-	db.await("the dependency fails", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseError })
-	web.is("the dependent's new object", web.version("ConfigMap.v1.", "app"), "absent")
+	web.await("the dependent waits", func(s addons.AddonStatus) bool { return s.Phase == addons.PhasePending })
+	web.is("the dependent's new object", web.app(), "absent")
 
-	db.must(os.Remove(filepath.Join(spec.Source.Git.Repo, "templates/app.yaml")))
-	db.commit(spec.Source.Git.Repo)
+	web.pinHead(first)
 	db.contains(db.cli("uninstall", "--yes"), "these add-ons depend on it: "+web.name)
-	eventually.Within(db, "the dependent warns", timeout, func() bool {
-		web.run("kubectl", "annotate", "addon", web.name, "--overwrite", addons.AnnotationRefresh+"="+web.version("Addon.v1alpha1.rendimiento.ai", web.name))
-		return web.field("Addon.v1alpha1.rendimiento.ai", web.name, "status", "warning") == "depends on "+db.name+", which was removed"
-	})
+	web.await("the dependent warns", func(s addons.AddonStatus) bool { return s.Warning == "depends on "+db.name+", which was removed" })
 }

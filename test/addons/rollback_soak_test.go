@@ -6,6 +6,9 @@ import (
 	"os/exec"
 	"testing"
 
+	batchv1 "k8s.io/api/batch/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 )
@@ -32,10 +35,12 @@ func TestSoakRemediationSurvivesWorkerKills(t *testing.T) {
 	spec.Remediation = &addons.Remediation{Rollback: true, Timeout: "20s"}
 	o.install(spec)
 
-	o.run("kubectl", "patch", "addon", o.name, "--type=merge", "-p", `{"spec":{"values":"v: unhealthy"}}`)
+	o.patchAddon(`{"spec":{"values":"v: unhealthy"}}`)
 	finish := func(job string) {
 		o.run("kubectl", "wait", "--for=create", "job/"+job, "--namespace", o.name, "--timeout=3m")
-		o.finishJob(job)
+		live := &batchv1.Job{}
+		o.must(o.client.Get(t.Context(), client.ObjectKey{Namespace: o.name, Name: job}, live))
+		o.must(o.finishJob(live))
 	}
 	finish("post-upgrade")
 	o.await("the upgrade is being verified", func(s addons.AddonStatus) bool { return s.Sync != nil && s.Sync.HealthyBy != nil })
@@ -54,10 +59,4 @@ func TestSoakRemediationSurvivesWorkerKills(t *testing.T) {
 	o.is("hooks", hookRuns(s), "post-upgrade:succeeded pre-rollback:succeeded post-rollback:succeeded")
 	o.is("releases", releases(s), "1 install Succeeded, 2 upgrade Failed, 3 rollback to 1 Succeeded")
 	o.remove(true)
-}
-
-func (o operator) finishJob(name string) {
-	o.run("kubectl", "patch", "job", name, "--namespace", o.name, "--subresource=status", "--type=merge", "-p", `{"status":{"succeeded":1,
-		"startTime":"2026-01-01T00:00:00Z","completionTime":"2026-01-01T00:00:00Z",
-		"conditions":[{"type":"SuccessCriteriaMet","status":"True"},{"type":"Complete","status":"True"}]}}`)
 }

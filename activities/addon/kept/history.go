@@ -10,12 +10,14 @@ import (
 
 // history is the stored form of a release history.
 type history struct {
-	Status addons.AddonStatus `json:"status"`
+	// Release is the release name with its namespace.
+	Release string             `json:"release"`
+	Status  addons.AddonStatus `json:"status"`
 }
 
 // PutStatus stores the part of a status that describes the release, for the next Addon of that
 // name. Approvals, and whatever describes a reconcile of this Addon, are left out.
-func (s Store) PutStatus(ctx context.Context, addon string, from *addons.AddonStatus) error {
+func (s Store) PutStatus(ctx context.Context, a *addons.Addon, from *addons.AddonStatus) error {
 	from = from.DeepCopy()
 	status := addons.AddonStatus{
 		Revision: from.Revision, ReleaseRevision: from.ReleaseRevision, Resolved: from.Resolved, Health: from.Health,
@@ -29,21 +31,24 @@ func (s Store) PutStatus(ctx context.Context, addon string, from *addons.AddonSt
 	} else if status.Sets != nil {
 		status.Sets.Plan = ""
 	}
-	data, err := json.Marshal(history{status})
+	data, err := json.Marshal(history{releaseOf(a), status})
 	if err != nil {
-		return fmt.Errorf("encode the release history of add-on %s: %w", addon, err)
+		return fmt.Errorf("encode the release history of add-on %s: %w", a.Name, err)
 	}
-	return s.PutHistory(ctx, addon, data)
+	return s.PutHistory(ctx, a.Name, data)
 }
 
-// Status returns what PutStatus stored. ok is false if there is nothing usable.
-func (s Store) Status(ctx context.Context, addon string) (status addons.AddonStatus, ok bool, err error) {
-	data, err := s.History(ctx, addon)
+// Status returns what PutStatus stored. ok is false if there is nothing usable. The history of
+// another namespace or release name is not: resuming it would prune that release.
+func (s Store) Status(ctx context.Context, a *addons.Addon) (status addons.AddonStatus, ok bool, err error) {
+	data, err := s.History(ctx, a.Name)
 	if err != nil {
 		return status, false, err
 	}
 	// Without a readable history, running objects go through the adoption gate, which is safe.
 	var h history
-	ok = json.Unmarshal(data, &h) == nil && h.Status.Sets != nil && h.Status.Sets.Inventory != ""
+	ok = json.Unmarshal(data, &h) == nil && h.Release == releaseOf(a) && h.Status.Sets != nil && h.Status.Sets.Inventory != ""
 	return h.Status, ok, nil
 }
+
+func releaseOf(a *addons.Addon) string { return a.Spec.Namespace + "/" + a.Release() }
