@@ -90,6 +90,13 @@ func manageAddonInConsole(t *testing.T, s *stack, b *browser, repo *gittest.Repo
 	b.click("[name=plan]", "Synced")
 	greets("Good evening from greeter")
 
+	b.click("#restore-1", "rollback to revision 1", "+  greeting: Good morning", "Approve and roll back")
+	b.click("[name=plan]", "Rolled back to revision 1", "Approve and sync")
+	greets("Good morning from greeter")
+	b.checkLayout("rolled-back")
+	b.click("[name=plan]", "Synced")
+	greets("Good evening from greeter")
+
 	b.click("#revisions", "Name the owner")
 	b.checkLayout("revisions")
 	b.click("[name=commit]", "+  greeting: Good morning", "Approve and sync")

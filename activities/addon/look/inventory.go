@@ -71,8 +71,6 @@ func union(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 	for _, item := range p.Items {
 		o, is := all[item.ID]
 		switch {
-		case item.Foreign:
-			delete(all, item.ID)
 		case item.Action == plan.Prune || item.Action == plan.Keep:
 		case !item.Adopts && item.Blocked == "":
 			// Its content is what was applied, not what may come.

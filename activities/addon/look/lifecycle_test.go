@@ -27,8 +27,13 @@ func TestLifecycle(t *testing.T) {
 			status: addons.AddonStatus{Adopted: true, AppliedHash: content, Sync: &addons.SyncProgress{Hash: content, Lifecycle: "upgrade"}},
 			want:   wire.LifecycleUpgrade,
 		},
-		"an unfinished sync of other content": {
-			status: addons.AddonStatus{Sync: &addons.SyncProgress{Hash: older}},
+		"an unfinished adoption of other content": {status: addons.AddonStatus{Sync: &addons.SyncProgress{Hash: older}}, want: ""},
+		"a revert of a failed upgrade": {
+			status: addons.AddonStatus{Adopted: true, AppliedHash: content, Sync: &addons.SyncProgress{Hash: older, Lifecycle: "upgrade"}},
+			want:   wire.LifecycleUpgrade,
+		},
+		"an unfinished install of other content": {
+			status: addons.AddonStatus{Sync: &addons.SyncProgress{Hash: older, Lifecycle: "install"}},
 			want:   wire.LifecycleInstall,
 		},
 	} {

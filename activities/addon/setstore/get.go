@@ -18,6 +18,9 @@ const digestLen = 52
 // which people may edit: that of another add-on's set, or of one of another kind, is found
 // no more than one of nothing.
 func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]byte, error) {
+	if !d.valid() {
+		return nil, fmt.Errorf("read set %q: %w: invalid digest", d, ErrNotFound)
+	}
 	cached, _ := s.recent.Get(d)
 	if own, ok := cached.(*set); ok && own.addon == addon && own.kind == kind {
 		return expand(own.gzip)
@@ -57,9 +60,6 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 
 // first reads chunk 0, which says how many chunks there are.
 func (s *Store) first(ctx context.Context, d Digest) (chunk *corev1.Secret, n int, err error) {
-	if !d.valid() {
-		return nil, 0, fmt.Errorf("read set %q: %w: invalid digest", d, ErrNotFound)
-	}
 	chunk, err = s.read(ctx, d, 0)
 	if apierrors.IsNotFound(err) {
 		return nil, 0, fmt.Errorf("read Secret %s/%s: %w: it was never stored, or is evicted", s.Namespace, chunkName(d, 0), ErrNotFound)

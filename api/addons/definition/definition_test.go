@@ -68,6 +68,9 @@ skipSchemaValidation: true
 patches: [{patch: '[{op: remove, path: /spec/replicas}]', target: {kind: Deployment}}]
 skipHooks: true
 hookTimeout: 900
+helmVersion: v4.0.0
+crds: Create
+remediation: {rollback: true, timeout: 1h30m}
 `
 
 // base is a definition that all is well with, to which a test adds lines.
@@ -109,6 +112,7 @@ func TestDefinitionsAreReadAsTheyAreWritten(t *testing.T) {
 			}},
 			DependsOn:  []addons.Dependency{{Name: "longhorn"}, {Name: "umami"}},
 			ManualSync: true, Suspend: true, SkipHooks: true, HookTimeout: 900,
+			HelmVersion: "v4.0.0", CRDs: addons.CRDsCreate, Remediation: &addons.Remediation{Rollback: true, Timeout: "1h30m"},
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
