@@ -21,9 +21,7 @@ func (a *Activities) wake(ctx context.Context, o *addons.Addon, old *addons.Addo
 	if old.Phase == addons.PhaseError && o.Status.Phase != addons.PhaseError {
 		a.resumePrunes(ctx)
 	}
-	if old.Adopted && old.AppliedHash != o.Status.AppliedHash {
-		a.wakeDependents(ctx, o.Name)
-	}
+	a.wakeDependents(ctx, o, old)
 	if ended || begins {
 		a.handOver(ctx, o.Name)
 	}
@@ -41,13 +39,16 @@ func (a *Activities) wake(ctx context.Context, o *addons.Addon, old *addons.Addo
 
 // wakeDependents wakes the add-ons that may wait for this one to apply a commit. Its readiness
 // may have changed too briefly for the starter to notice.
-func (a *Activities) wakeDependents(ctx context.Context, name string) {
-	dependents, err := a.Look.Neighbours.Dependents(ctx, name)
+func (a *Activities) wakeDependents(ctx context.Context, o *addons.Addon, old *addons.AddonStatus) {
+	if !old.Adopted || old.AppliedHash == o.Status.AppliedHash {
+		return
+	}
+	dependents, err := a.Look.Neighbours.Dependents(ctx, o.Name)
 	for _, d := range dependents {
 		err = errors.Join(err, a.Workflows.AddonChanged(ctx, addonRef(d)))
 	}
 	if err != nil {
-		a.Log.WarnContext(ctx, "failed to signal dependent add-ons", slog.String("addon", name), slog.Any("error", err))
+		a.Log.WarnContext(ctx, "failed to signal dependent add-ons", slog.String("addon", o.Name), slog.Any("error", err))
 	}
 }
 

@@ -108,6 +108,8 @@ func (r *rollingBack) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	if err := f.follow(ctx, r.timeout); err != nil {
 		return err
 	}
+	// The next command should find the plan that leads back to the source. The rollback has succeeded either way.
+	_, _ = api.RefreshAddon(ctx, name)
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is rolled back to revision %d, and stays there until its source changes or someone syncs\n", name, r.revision)
 	return err
 }

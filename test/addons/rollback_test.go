@@ -126,7 +126,8 @@ func prunesAfterRollout(o operator) {
 	o.is("the old ConfigMap during the rollout", o.field("ConfigMap.v1.", old, "data", "v"), "1")
 
 	o.run("kubectl", "--namespace", o.name, "patch", "deployment", "web", "--subresource=status", "-p", `{"status":{"observedGeneration":2,
-		"replicas":1,"updatedReplicas":1,"readyReplicas":1,"availableReplicas":1,"conditions":[{"type":"Available","status":"True"}]}}`)
+		"replicas":1,"updatedReplicas":1,"readyReplicas":1,"availableReplicas":1,
+		"conditions":[{"type":"Available","status":"True"},{"type":"Progressing","status":"True","reason":"NewReplicaSetAvailable"}]}}`)
 	s := o.await("the old ConfigMap is pruned without another approval", func(s addons.AddonStatus) bool {
 		return s.Phase == addons.PhaseSynced && s.ObjectsTotal == 2
 	})

@@ -85,14 +85,7 @@ func (o *outside) look() wire.AddonPreview {
 		return o.lookAtRollback(st.Rollback)
 	}
 	p.Held = st.Rollback.SourceHash == o.content
-	switch {
-	case st.Sync != nil && st.Sync.Hash == o.content:
-		p.Lifecycle = st.Sync.Lifecycle
-	case !st.Adopted:
-		p.Lifecycle = wire.LifecycleInstall
-	case st.AppliedHash != o.content:
-		p.Lifecycle = wire.LifecycleUpgrade
-	}
+	p.Lifecycle = o.lifecycle()
 	if p.Lifecycle != "" {
 		for _, h := range o.hooks {
 			h.Event += p.Lifecycle
@@ -117,6 +110,18 @@ func (o *outside) look() wire.AddonPreview {
 		p.Inventory = "before-" + o.content
 	}
 	return p
+}
+
+func (o *outside) lifecycle() string {
+	switch st := o.claim.Stored; {
+	case st.Sync != nil && st.Sync.Hash == o.content:
+		return st.Sync.Lifecycle
+	case !st.Adopted:
+		return wire.LifecycleInstall
+	case st.AppliedHash != o.content:
+		return wire.LifecycleUpgrade
+	}
+	return ""
 }
 
 // lookAtRollback previews the return to content v1.

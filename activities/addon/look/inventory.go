@@ -19,8 +19,7 @@ import (
 // take says what the inventory is to be, and how what is in it is.
 func (l *Looker) take(ctx context.Context, a *addons.Addon, out *Look, previous kept.Inventory, secrets mask.Mask) error {
 	applied := previous
-	// An unfinished sync with only hooks left has applied everything already.
-	if out.Writes > 0 || out.Blocked != "" || out.ToDo() && a.Status.Sync == nil {
+	if applyPending(a, out) {
 		out.Inventory = union(previous, out.Plan)
 	} else {
 		out.Inventory = exact(out.Plan)
@@ -38,6 +37,11 @@ func (l *Looker) take(ctx context.Context, a *addons.Addon, out *Look, previous 
 	}
 	out.Health, err = l.Health(ctx, applied, secrets)
 	return err
+}
+
+// applyPending is false for an unfinished sync that has only hooks left.
+func applyPending(a *addons.Addon, l *Look) bool {
+	return l.Writes > 0 || l.Blocked != "" || l.ToDo() && a.Status.Sync == nil
 }
 
 // Health says how the objects of an inventory are.

@@ -29,6 +29,8 @@ const (
 	messageBytes = 1 << 10
 	reasonBytes  = 512
 	whoBytes     = 253
+	// nameBytes exceeds every hash, digest and description that Fairlead writes.
+	nameBytes = 64
 
 	objectsBytes  = 80 << 10
 	previewBytes  = 64 << 10
@@ -57,18 +59,17 @@ func (s *AddonStatus) Fit() {
 	s.Objects = first(s.Objects, maxObjects, objectsBytes)
 	s.fitPlan()
 	s.fitHooks()
+	s.fitReleases()
 	for i := range s.History {
 		e := &s.History[i]
 		e.Revision, e.Who, e.Message = clip(e.Revision, reasonBytes), clip(e.Who, whoBytes), clip(e.Message, messageBytes)
-	}
-	for i := range s.Releases {
-		s.Releases[i].Revision = clip(s.Releases[i].Revision, reasonBytes)
 	}
 	s.History = last(s.History, maxHistory, historyBytes)
 }
 
 func (s *AddonStatus) fitPlan() {
 	if s.Plan != nil {
+		s.Plan.Risk = clip(s.Plan.Risk, messageBytes)
 		for i := range s.Plan.Items {
 			s.Plan.Items[i].Unverified = clip(s.Plan.Items[i].Unverified, reasonBytes)
 			s.Plan.Items[i].Warning = clip(s.Plan.Items[i].Warning, reasonBytes)
@@ -85,6 +86,17 @@ func (s *AddonStatus) fitPlan() {
 		items[i].Diff = clip(items[i].Diff, min(share, diffBytes))
 	}
 	s.Preview.Items = first(items, maxPreviewItems, previewBytes)
+}
+
+func (s *AddonStatus) fitReleases() {
+	for i := range s.Releases {
+		r := &s.Releases[i]
+		r.Revision, r.Description = clip(r.Revision, whoBytes), clip(r.Description, nameBytes)
+		r.Hash, r.Render = clip(r.Hash, 2*nameBytes), clip(r.Render, nameBytes)
+	}
+	if s.Rollback != nil {
+		s.Rollback.Reason = clip(s.Rollback.Reason, messageBytes)
+	}
 }
 
 func (s *AddonStatus) fitHooks() {
