@@ -88,7 +88,7 @@ func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reser
 		s.fail(w, r, err)
 		return
 	}
-	message := none.Error()
+	message := none.Error() + "; use another session name for these options"
 	if none.SessionProxy == "" {
 		if message = s.explainSelector(order.Terms); message == "" {
 			refuse(w, r, http.StatusConflict, "no_match", "the matching pool has no proxies yet")

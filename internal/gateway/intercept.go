@@ -29,7 +29,7 @@ func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
 	p.intercepted = &t
 	first, ok := p.awaitRequest()
 	if t.secure = first == tlsHandshake; t.secure {
-		config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1"}, GetCertificate: p.certificate, SessionTicketsDisabled: true}
+		config := &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{"http/1.1", "http/1.0"}, GetCertificate: p.certificate, SessionTicketsDisabled: true}
 		if err := p.startTLS(ctx, config); err != nil {
 			p.options.Log.InfoContext(ctx, "TLS handshake with an intercepted client failed; check that it trusts the gateway's CA", "target", t.host, "error", err)
 			return

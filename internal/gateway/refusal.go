@@ -64,10 +64,10 @@ func (p *peer) refuse(err error, f *failover) bool {
 	if f != nil && f.latest.Slot != nil {
 		b = f.appendOrigin(b, f.latest)
 	}
-	switch reason.Status {
-	case http.StatusProxyAuthRequired:
+	switch {
+	case reason.Status == http.StatusProxyAuthRequired:
 		b = http1.AppendField(b, "Proxy-Authenticate", `Basic realm="fairlead", charset="UTF-8"`)
-	case http.StatusServiceUnavailable:
+	case reason.Status == http.StatusServiceUnavailable && !reason.Final:
 		b = http1.AppendField(b, "Retry-After", strconv.Itoa(max(1, int(math.Ceil(reason.RetryAfter.Seconds())))))
 	}
 	b = append(b, "Content-Type: text/plain; charset=utf-8\r\nX-Content-Type-Options: nosniff\r\n"...)

@@ -81,6 +81,7 @@ func (t *target) normalize() (err error) {
 	if t.host == "" {
 		return errNotProxied
 	}
+	t.host = strings.Clone(t.host) // as a key in the broker's tables, a substring would retain the request's head
 	return nil
 }
 

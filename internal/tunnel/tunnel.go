@@ -36,6 +36,7 @@ type Tunnel struct {
 	early          []byte       // sent by the client right after its request
 	active         atomic.Int64 // time of the last transfer in either direction, in Unix nanoseconds
 	idle           atomic.Int64 // idle timeout, in nanoseconds
+	ended          atomic.Bool  // set when the first direction ends
 }
 
 // Counter is a metric.
@@ -113,7 +114,7 @@ func (t *Tunnel) relay(dst, src net.Conn, count Counter) {
 // end passes on the end of one direction.
 func (t *Tunnel) end(dst net.Conn, err error) {
 	half, ok := dst.(interface{ CloseWrite() error })
-	if !errors.Is(err, io.EOF) || !ok || half.CloseWrite() != nil {
+	if t.ended.Swap(true) || !errors.Is(err, io.EOF) || !ok || half.CloseWrite() != nil {
 		t.Close()
 		return
 	}

@@ -26,8 +26,8 @@ type Refusal struct {
 	Code, Message string
 	RetryAfter    time.Duration
 
-	// final means that waiting cannot help.
-	final bool
+	// Final means that waiting cannot help.
+	Final bool
 }
 
 func (r *Refusal) Error() string { return r.Message }
@@ -42,7 +42,7 @@ const (
 var (
 	// ErrLogin is the response to a missing or unknown token.
 	ErrLogin = &Refusal{
-		Status: http.StatusProxyAuthRequired, Code: "unauthorized", final: true,
+		Status: http.StatusProxyAuthRequired, Code: "unauthorized", Final: true,
 		Message: `proxy authentication required: use "any" as the user name and an API token as the password`,
 	}
 	// ErrNoOther means that no proxy is left for another attempt.
@@ -101,12 +101,12 @@ func refusalOf(status int, body []byte) error {
 	case r.Error == "unauthorized", r.Error == "too_many_failures":
 		return ErrLogin
 	case r.Error == "forbidden":
-		return &Refusal{Status: status, Code: r.Error, Message: r.Message, final: true}
+		return &Refusal{Status: status, Code: r.Error, Message: r.Message, Final: true}
 	case r.Error != "" && status == http.StatusBadRequest:
-		return &Refusal{Status: status, Code: r.Error, Message: r.Message, final: true}
+		return &Refusal{Status: status, Code: r.Error, Message: r.Message, Final: true}
 	case r.Error == codeNoMatch, r.Error == codeQuota, r.Error == codeBudget, r.Error == "credentials_unavailable":
 		return &Refusal{
-			Status: http.StatusServiceUnavailable, Code: r.Error, RetryAfter: time.Duration(r.RetryAfterSeconds) * time.Second, final: r.Final,
+			Status: http.StatusServiceUnavailable, Code: r.Error, RetryAfter: time.Duration(r.RetryAfterSeconds) * time.Second, Final: r.Final,
 			Message: strings.Replace(r.Message, " or set waitSeconds", "", 1), // not an option here
 		}
 	}

@@ -155,14 +155,13 @@ func (f *fleet) turn(ring []*proxy, key turnKey) (index int, isNew bool) {
 
 func (f *fleet) takeTurn(p *proxy, key turnKey, isNew bool) {
 	if isNew {
-		key.host = strings.Clone(key.host) // a substring would retain the request's whole head
 		f.turns.Set(turnKey{selector: key.selector}, p)
 	}
 	f.turns.Set(key, p)
 }
 
 func (f *fleet) avoid(p *proxy, host string, until time.Time) {
-	f.avoided.Set(avoidKey{p, strings.Clone(host)}, until)
+	f.avoided.Set(avoidKey{p, host}, until)
 	if until.After(p.avoidHostsUntil) {
 		p.avoidHostsUntil = until
 	}

@@ -77,7 +77,7 @@ func (b *Broker) refused(w *waiter, r *Refusal, waited bool) {
 	if w.finished {
 		return
 	}
-	if r.final || w.Hurry || r.Code == codeBudget && r.RetryAfter > b.options.Wait {
+	if r.Final || w.Hurry || r.Code == codeBudget && r.RetryAfter > b.options.Wait {
 		b.deliver(w, nil, r)
 		return
 	}
