@@ -48,6 +48,8 @@ func TestAddons(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { scenario(e.in(t, "s-"+name)) })
 	}
+	runDisruptiveCases(t, e)
+	runCases(t, e)
 	scenarios := map[string]func(env){
 		"merge-keys": healsMergeKeys, "conflict": backsOffFromConflict, "manual-drift": reportsDriftWhenManual,
 		"argo-hooks": mapsArgoHooks, "adoption": summarizesCleanAdoption, "shared-crd": sharesCRDs,
@@ -59,8 +61,12 @@ func TestAddons(t *testing.T) {
 			scenario(e.in(t, "s-"+name))
 		})
 	}
+	t.Run("sequences", func(t *testing.T) {
+		t.Parallel()
+		e.in(t, "sequences").runSequences("testdata/charts/shop", gateSeeds)
+	})
 	// TestSoakChartsMatchHelm covers every chart in testdata and every kind.
-	for _, name := range []string{"adopt-empty", "final-newline", "is-upgrade", "lookup-flip-flop", "second-look-restart", "sloppy"} {
+	for _, name := range []string{"adopt-empty", "adopt-empty-map", "final-newline", "is-upgrade", "lookup-flip-flop", "second-look-restart", "sloppy"} {
 		t.Run("helm-"+name, func(t *testing.T) {
 			t.Parallel()
 			e.in(t, name).matchesHelm("testdata/charts/"+name, nil)
@@ -133,11 +139,15 @@ func (e env) must(err error) {
 
 func (e env) run(program string, args ...string) {
 	e.Helper()
-	cmd := exec.CommandContext(e.Context(), localtest.Program(e, program), args...)
-	cmd.Env = []string{"HOME=" + e.home, "PATH=" + os.Getenv("PATH"), "KUBECONFIG=" + e.kubeconfig, "HELM_NAMESPACE=" + e.name}
-	if out, err := cmd.CombinedOutput(); err != nil {
+	if out, err := e.command(localtest.Program(e, program), args...).CombinedOutput(); err != nil {
 		e.Fatalf("%s %v: %v\n%s", program, args, err, out)
 	}
+}
+
+func (e env) command(path string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(e.Context(), path, args...)
+	cmd.Env = []string{"HOME=" + e.home, "PATH=" + os.Getenv("PATH"), "KUBECONFIG=" + e.kubeconfig, "HELM_NAMESPACE=" + e.name}
+	return cmd
 }
 
 // serve publishes a chart in a repository on loopback.

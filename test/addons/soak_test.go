@@ -37,6 +37,24 @@ func TestSoakChartsMatchHelm(t *testing.T) {
 	}
 }
 
+// TestSoakSequencesMatchHelm runs 200 sequences of operator actions on a small chart. With $CHARTS,
+// it runs 6 on each chart folder there instead; see profiles for the charts that it can configure.
+func TestSoakSequencesMatchHelm(t *testing.T) {
+	e := newEnv(t)
+	e.start(localtest.Fairlead(t))
+	charts, count := []string{"testdata/charts/shop"}, 200
+	if dir := os.Getenv("CHARTS"); dir != "" {
+		charts, count = e.charts(dir), 6
+	}
+	seeds := make([]uint64, count)
+	for i := range seeds {
+		seeds[i] = uint64(i)
+	}
+	for _, chart := range charts {
+		t.Run(filepath.Base(chart), func(t *testing.T) { e.in(t, "sequences").runSequences(chart, seeds) })
+	}
+}
+
 // TestSoakCompatAddonsAreNotTouched hands add-ons from the released binary to this one.
 func TestSoakCompatAddonsAreNotTouched(t *testing.T) {
 	root := newEnv(t)

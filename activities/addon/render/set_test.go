@@ -97,7 +97,7 @@ func TestHooksAreInTheOrderInWhichHelmRunsThem(t *testing.T) {
 		{"ServiceAccount account", preInstall, 0, []manifest.DeletePolicy{"never-heard-of"}, nil},
 		{"Pod both", []manifest.Event{manifest.PostInstall}, 0, byDefault, nil},
 		{"Job.batch not-a-number", []manifest.Event{manifest.PreInstall, manifest.PostUpgrade}, 0, byDefault, nil},
-		{ID: "Job.batch rollback", Events: []manifest.Event{manifest.PreRollback}, Policies: []manifest.DeletePolicy{manifest.BeforeHookCreation}},
+		{"Job.batch rollback", []manifest.Event{manifest.PreRollback}, 0, byDefault, nil},
 		{"ServiceAccount same", preUpgrade, 0, byDefault, nil},
 		{"ConfigMap same", preUpgrade, 0, byDefault, nil},
 		{"Job.batch same", preUpgrade, 0, byDefault, nil},

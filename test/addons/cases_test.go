@@ -1,0 +1,130 @@
+package addons_test
+
+import (
+	"encoding/base64"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/eventually"
+)
+
+// runCases runs the scenarios whose input is the folder of the same name in testdata/cases.
+func runCases(t *testing.T, e env) {
+	for name, scenario := range map[string]func(env){
+		"added-by-hand":                      warnsOfAdditions,
+		"downgrade-strips-cr-fields":         holdsNarrowedCRD,
+		"env-edited-to-value":                healsSwappedUnionMembers,
+		"go-back-repo-down":                  returnsToCachedVersion,
+		"grown-volume-stops-healing":         skipsRefusedObject,
+		"hotfix-outlives-its-removal":        removesDroppedHotfix,
+		"ignore-rule-matches-nothing":        warnsOfUnmatchedRule,
+		"ignored-field-lands-on-other-entry": ignoresEntriesByKey,
+		"lookup-beside-random-stale":         holdsUncertainRandomValue,
+		"nodeport-rename":                    deletesBlockerFirst,
+		"replace-deletes-then-refused":       dryRunsReplacement,
+		"rotated-password-reverted":          followsRotatedPassword,
+		"unread-file-is-pruned":              holdsPruneBesideUnreadFiles,
+		"webhook-reopened":                   leavesInstallOnlyField,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			scenario(e.in(t, name))
+		})
+	}
+}
+
+// runDisruptiveCases runs, one at a time, the cases that would delay other add-ons.
+func runDisruptiveCases(t *testing.T, e env) {
+	for name, scenario := range map[string]func(env){
+		"broken-api-blocks-its-own-removal": prunesBrokenAPI,
+		"helm-4-chart":                      statesHelmVersion,
+		"lfs-pointer-applied":               rejectsLFSPointer,
+		"sops-ciphertext-applied":           rejectsSOPSCiphertext,
+	} {
+		t.Run(name, func(t *testing.T) {
+			e := e.in(t, name)
+			scenario(e)
+			e.remove(false)
+		})
+	}
+}
+
+func (e env) input(name string) string { return filepath.Join("testdata/cases", e.name, name) }
+
+// serveCase publishes all charts of the case, which must be named c, and selects version 1.0.0.
+func (e env) serveCase(charts ...string) (addons.AddonSpec, *httptest.Server) {
+	dir := e.TempDir()
+	for _, chart := range charts {
+		e.run("helm", "package", e.input(chart), "--destination", dir)
+	}
+	e.run("helm", "repo", "index", dir)
+	server := httptest.NewServer(http.FileServer(http.Dir(dir)))
+	e.Cleanup(server.Close)
+	return addons.AddonSpec{Source: addons.AddonSource{Helm: &addons.HelmSource{Repo: server.URL, Chart: "c", Version: "1.0.0"}}}, server
+}
+
+func (e env) caseChart() addons.AddonSpec {
+	spec, _ := e.serve(e.input("chart"))
+	return spec
+}
+
+// caseFolder returns a repository with the case's first commit.
+func (e env) caseFolder() addons.AddonSpec { return e.repository("../cases/" + e.name + "/commit1") }
+
+// push commits a folder of the case over the repository, and requires the resulting phase.
+func (e env) push(spec addons.AddonSpec, commit string, want addons.Phase) addons.AddonStatus {
+	e.Helper()
+	files, err := os.ReadDir(e.input(commit))
+	e.must(err)
+	for _, f := range files {
+		data, err := os.ReadFile(filepath.Join(e.input(commit), f.Name()))
+		e.must(err)
+		e.must(os.WriteFile(filepath.Join(spec.Source.Git.Repo, f.Name()), data, 0o600))
+	}
+	e.commit(spec.Source.Git.Repo)
+	return e.refresh(want)
+}
+
+func (e env) kubectl(args ...string) {
+	e.Helper()
+	e.run("kubectl", append([]string{"--namespace", e.name}, args...)...)
+}
+
+func (e env) kubectlOutput(args ...string) (string, error) {
+	out, err := e.command(localtest.Program(e, "kubectl"), append([]string{"--namespace", e.name}, args...)...).CombinedOutput()
+	return string(out), err
+}
+
+func (e env) setVersion(version string, want addons.Phase) addons.AddonStatus {
+	e.Helper()
+	return e.edit(fmt.Sprintf(`{"spec":{"source":{"helm":{"version":%q}}}}`, version), want)
+}
+
+func (e env) approve(s addons.AddonStatus) addons.AddonStatus {
+	e.Helper()
+	return e.edit(fmt.Sprintf(`{"spec":{"approve":%q}}`, s.Plan.Hash), addons.PhaseSynced)
+}
+
+// awaitField waits for a live field. An empty value means absent.
+func (e env) awaitField(field, want string) {
+	e.Helper()
+	eventually.Sees(e, field+" is "+want, timeout, func() (bool, string) {
+		got := e.snapshot(nil)[field]
+		return got == want, got
+	})
+}
+
+func encoded(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
+
+func mergePatch(format string, args ...any) client.Patch {
+	return client.RawPatch(types.MergePatchType, fmt.Appendf(nil, format, args...))
+}
