@@ -31,8 +31,8 @@ type Mask struct {
 	short []string // words, the longest first
 	// names are object references that stay readable, the longest first.
 	names []string
-	// linked are the long secrets that contain one of names, such as a URL with a password.
-	linked *strings.Replacer
+	// private are the long secrets that are masked even where they overlap one of names.
+	private *strings.Replacer
 }
 
 // New returns a Mask for secrets.
@@ -64,8 +64,8 @@ func (m Mask) Text(text string) string {
 
 // redact masks long secrets, and the short ones that pass the filter.
 func (m Mask) redact(text string, filter func(word string) bool) string {
-	if m.linked != nil {
-		text = m.linked.Replace(text)
+	if m.private != nil {
+		text = m.private.Replace(text)
 	}
 	return outside(text, m.names, func(text string) string {
 		text = m.replaceLong(text)

@@ -24,20 +24,20 @@ func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	if len(secrets) == 0 {
 		return m
 	}
-	// A template may put a real secret into a name, so long values that name nothing stay masked.
-	public := publicWords(objects)
-	secrets = slices.DeleteFunc(secrets, func(s []byte) bool { return public[string(bytes.TrimSpace(s))] })
-	private := New(secrets)
+	var names []string
 	for _, o := range objects {
-		if id := o.ID(); m.Text(id.String()) != id.String() && private.replaceLong(id.Name) == id.Name {
-			m.names = append(m.names, references(id)...)
+		if id := o.ID(); m.Text(id.String()) != id.String() {
+			names = append(names, references(id)...)
 		}
 	}
-	slices.SortFunc(m.names, longestFirst)
-	m.names = slices.Compact(m.names)
-	m.linked = New(slices.DeleteFunc(secrets, func(s []byte) bool {
-		return !slices.ContainsFunc(m.names, func(name string) bool { return bytes.Contains(s, []byte(name)) })
-	})).long
+	if len(names) == 0 {
+		return m
+	}
+	slices.SortFunc(names, longestFirst)
+	m.names = slices.Compact(names)
+	// A template may put a real secret into a name, so long values that name nothing stay masked.
+	public := publicWords(objects)
+	m.private = New(slices.DeleteFunc(secrets, func(s []byte) bool { return public[string(bytes.TrimSpace(s))] })).long
 	return m
 }
 

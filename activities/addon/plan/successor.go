@@ -83,7 +83,8 @@ func blames(refusal error, other, refused manifest.ID) bool {
 	}
 	message := refusal.Error()
 	if strings.Contains(message, quotaExceeded) {
-		return other.Namespace == refused.Namespace
+		// Only a quota on the number of objects is certain to be freed.
+		return other.Namespace == refused.Namespace && other.Kind != "Pod" && other.GroupKind != claimKind
 	}
 	return other.Name != refused.Name && strings.Contains(message, "already") && words(message)[other.Name]
 }

@@ -50,8 +50,11 @@ func IsToken(a, b manifest.Set, p Path) bool {
 	return inA && len(first) == len(second) && word.FindString(first+second) == first+second
 }
 
-// IsTimestamp reports whether the value at p in set is a time, which two quick renders agree on.
-func IsTimestamp(set manifest.Set, p Path) bool { return timestamp.MatchString(p.text(placesOf(set))) }
+// SameButTime reports whether a and b differ at p only in timestamps, which two quick renders
+// may agree on.
+func SameButTime(a, b manifest.Set, p Path) bool {
+	return timestamp.ReplaceAllString(p.text(placesOf(a)), "") == timestamp.ReplaceAllString(p.text(placesOf(b)), "")
+}
 
 func mayDerive(text string, from []string) bool {
 	opaque := digest.MatchString(text) || pemBlock.MatchString(text)

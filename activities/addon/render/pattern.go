@@ -25,7 +25,7 @@ var (
 	digest = regexp.MustCompile(`\b[0-9a-f]{32,}\b|\$2[aby]\$`)
 	// timestamp matches the usual formats of `now`, whose leading digits only look fixed.
 	timestamp = regexp.MustCompile(`20\d\d[-/.]?\d\d[-/.]?\d\d[T _-]?\d\d[:.-]?\d\d[:.-]?\d\d(\.\d+)?( ?[+-]\d{4} \w+( m=\+[\d.]+)?)?` +
-		`|\b1[5-9]\d{8}(\d{3}){0,3}\b|\b(Mon|Tue|Wed|Thu|Fri|Sat|Sun)[\w ,-]+\d\d:\d\d:\d\d`)
+		`|20\d\d-\d\d-\d\d|\b20\d\d[01]\d[0-3]\d\b|\b1[5-9]\d{8}(\d{3}){0,3}\b|\b(Mon|Tue|Wed|Thu|Fri|Sat|Sun)[\w ,-]+\d\d:\d\d:\d\d`)
 )
 
 // fits reports whether text could be the output of the template that produced samples: it has

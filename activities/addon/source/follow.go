@@ -34,12 +34,13 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 		return k, false, err
 	}
 	var out kept.Render
+	applied := a.Status.AppliedHash == k.Content
 	r, err := s.renderingOf(ctx, a, k)
 	if err == nil {
-		out, err = r.follow(ctx, k, drift, a.Status.AppliedHash == k.Content)
+		out, err = r.follow(ctx, k, drift, applied)
 	}
-	if err != nil {
-		out = provisional(k, slices.DeleteFunc(drift, func(f render.Field) bool { return !isLookedUpData(k, f) }))
+	if err != nil { // in a render that is not applied, the differences are its changes
+		out = provisional(k, slices.DeleteFunc(drift, func(f render.Field) bool { return !applied || !isLookedUpData(k, f) }))
 	}
 	if reflect.DeepEqual(out.Set, k.Set) || ctx.Err() != nil {
 		return k, false, ctx.Err()
@@ -185,7 +186,7 @@ func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.F
 		}
 	}
 	derived := without(differences(renders[0], renders[1]), differences(renders[1], renders[2]))
-	derived = slices.DeleteFunc(derived, func(p render.Path) bool { return render.IsTimestamp(renders[1], p) })
+	derived = slices.DeleteFunc(derived, func(p render.Path) bool { return render.SameButTime(renders[0], renders[1], p) })
 	k.Set, k.Followed = render.WithFields(render.Keep(renders[1], followed, derived), accepted), merged(k.Followed, accepted)
 	return k, nil
 }
