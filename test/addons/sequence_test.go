@@ -23,7 +23,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/eventually"
 )
 
