@@ -23,7 +23,6 @@ func runCases(t *testing.T, e env) {
 		"added-by-hand":                      warnsOfAdditions,
 		"downgrade-strips-cr-fields":         holdsNarrowedCRD,
 		"env-edited-to-value":                healsSwappedUnionMembers,
-		"go-back-repo-down":                  returnsToCachedVersion,
 		"grown-volume-stops-healing":         skipsRefusedObject,
 		"hotfix-outlives-its-removal":        removesDroppedHotfix,
 		"ignore-rule-matches-nothing":        warnsOfUnmatchedRule,
@@ -31,7 +30,6 @@ func runCases(t *testing.T, e env) {
 		"lookup-beside-random-stale":         holdsUncertainRandomValue,
 		"nodeport-rename":                    deletesBlockerFirst,
 		"replace-deletes-then-refused":       dryRunsReplacement,
-		"rotated-password-reverted":          followsRotatedPassword,
 		"unread-file-is-pruned":              holdsPruneBesideUnreadFiles,
 		"webhook-reopened":                   leavesInstallOnlyField,
 	} {
@@ -46,6 +44,8 @@ func runCases(t *testing.T, e env) {
 func runDisruptiveCases(t *testing.T, e env) {
 	for name, scenario := range map[string]func(env){
 		"broken-api-blocks-its-own-removal": prunesBrokenAPI,
+		"go-back-repo-down":                 returnsToCachedVersion,
+		"rotated-password-reverted":         followsRotatedPassword,
 		"helm-4-chart":                      statesHelmVersion,
 		"lfs-pointer-applied":               rejectsLFSPointer,
 		"sops-ciphertext-applied":           rejectsSOPSCiphertext,

@@ -191,7 +191,6 @@ func followsRotatedPassword(e env) {
 	repository.Close()
 	s = e.edit(`{"spec":{"values":"v: other","source":{"helm":{"version":"2.0.0"}}}}`, addons.PhaseError)
 	rotate("fourth")
-	e.remove(false)
 }
 
 func holdsPruneBesideUnreadFiles(e env) {
@@ -229,10 +228,7 @@ func prunesBrokenAPI(e env) {
 	other, _ := chart.serve("testdata/charts/shop")
 	other.Values = "extraObjects: [{apiVersion: v1, kind: ConfigMap, metadata: {name: extra}}]"
 	chart.install(other)
-	eventually.Within(e, "discovery fails", timeout, func() bool {
-		_, err := e.kubectlOutput("api-resources")
-		return err != nil
-	})
+	e.kubectl("wait", "apiservice/v1beta1.metrics.example.test", "--for=condition=Available=False")
 	// A new CRD makes the worker repeat its discovery.
 	chart.setValues(other.Values[:len(other.Values)-1] + `, {apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: bs.broken.test},
   spec: {group: broken.test, scope: Cluster, names: {kind: B, plural: bs}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}]`)
