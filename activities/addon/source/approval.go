@@ -39,16 +39,29 @@ func (r Rendered) Approvals(p *plan.Plan) []string {
 	return reasons
 }
 
-// affectedByDiscovery reports whether the chart can have asked for an API group that is
-// unavailable. The add-on's own APIServices do not count: removing one is the remedy.
-func (r *rendering) affectedByDiscovery(ctx context.Context) bool {
-	list, err := r.Cluster.Lookup(ctx, render.Question{APIVersion: "apiregistration.k8s.io/v1", Kind: "APIService"})
-	items, _ := list["items"].([]any)
-	items = slices.DeleteFunc(items, isAvailable)
-	if err != nil || len(items) == 0 {
-		return true // the cause is unknown
+// unavailableAPIs returns the APIServices that explain in.partial. If there are none, the failure
+// may be over, and it updates in from a new discovery.
+func (s *Sources) unavailableAPIs(ctx context.Context, in *inputs) ([]any, error) {
+	if in.partial == "" {
+		return nil, nil
 	}
-	return slices.ContainsFunc(items, func(item any) bool {
+	list, err := s.Cluster.Lookup(ctx, render.Question{APIVersion: "apiregistration.k8s.io/v1", Kind: "APIService"})
+	if err != nil {
+		return nil, fmt.Errorf("list APIServices: %w", err)
+	}
+	services, _ := list["items"].([]any)
+	services = slices.DeleteFunc(services, isAvailable)
+	if cache, cached := s.Cluster.(interface{ Refresh() }); cached && len(services) == 0 {
+		cache.Refresh()
+		in.capabilities, in.partial, err = s.Cluster.Capabilities(ctx)
+	}
+	return services, err
+}
+
+// dependsOn reports whether the chart can have asked for the group of one of services. The
+// add-on's own APIServices do not count: removing one is the remedy.
+func (r *rendering) dependsOn(services []any) bool {
+	return slices.ContainsFunc(services, func(item any) bool {
 		service, _ := item.(map[string]any)
 		if (&unstructured.Unstructured{Object: service}).GetLabels()[addons.LabelAddon] == r.addon.Name {
 			return false

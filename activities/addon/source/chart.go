@@ -96,12 +96,16 @@ type rendering struct {
 }
 
 func (s *Sources) chart(ctx context.Context, a *addons.Addon, in inputs, chart Package, known []kept.Render) (Rendered, error) {
+	unavailable, err := s.unavailableAPIs(ctx, &in)
+	if err != nil {
+		return Rendered{}, err
+	}
 	r, err := s.newRendering(a, in, chart)
 	if err != nil {
 		return Rendered{}, err
 	}
 	out, err := r.reuse(ctx, known)
-	if err == nil && in.partial != "" && r.affectedByDiscovery(ctx) {
+	if len(unavailable) == 0 || r.dependsOn(unavailable) {
 		out.Partial = in.partial
 	}
 	return out, err
