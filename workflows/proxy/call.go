@@ -116,15 +116,7 @@ func (r *run) outcome(ctx workflow.Context, s Step, seen wire.Instance, err erro
 	case Prepare:
 		rec.Prepared, rec.PreparedWith = true, r.config
 	case Create:
-		rec.Fresh, r.state.Rejections = false, nil
-		if !r.state.DeadSince.IsZero() { // A restarted instance needs time to boot.
-			r.state.DeadSince = workflow.Now(ctx)
-		}
-		if r.state.v6() && rec.Seen.State == "" && r.state.Health == nil { // Otherwise it was restarted or adopted.
-			r.state.Unproven++
-		}
-		rec.see(seen)
-		rec.trackBoot(workflow.Now(ctx))
+		r.state.created(rec, seen, workflow.Now(ctx))
 		r.attempted(ctx, s.Entry, wire.FailureDetail{Attempt: seen.Attempt, Run: seen.Run})
 	case Get, Settle:
 		rec.see(seen)

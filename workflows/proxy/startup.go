@@ -42,6 +42,27 @@ func (s *State) withDeadline(v view, want wire.Claim, cur *Record, now time.Time
 	return v
 }
 
+// created applies the result of a successful Create.
+func (s *State) created(r *Record, seen wire.Instance, now time.Time) {
+	r.Fresh, s.Rejections = false, nil
+	if !s.DeadSince.IsZero() { // A restarted instance needs time to boot.
+		s.DeadSince = now
+	}
+	if s.v6() && r.Seen.State == "" && s.Health == nil { // Otherwise it was restarted or adopted.
+		s.Unproven++
+	}
+	r.see(seen)
+	r.trackBoot(now)
+}
+
+// unprovenFor returns the value of status.unprovenInstances.
+func (s *State) unprovenFor(want wire.Claim) int32 {
+	if !s.v6() || want.External {
+		return 0
+	}
+	return s.Unproven
+}
+
 func (r *Record) trackBoot(now time.Time) {
 	if r.Seen.State != wire.StateProvisioning {
 		r.BootingSince = time.Time{}

@@ -20,12 +20,10 @@ func describe(s State, want wire.Claim, v view, now time.Time) wire.ProxyStatus 
 		ObservedReplace:    s.ReplaceSeen,
 		Ledger:             s.entries(),
 		Recreations:        s.Recreations,
+		Unproven:           s.unprovenFor(want),
 	}
 	if !s.v4() {
 		status.MessageHash, status.InstanceUID = v.msg.key, want.InstanceUID
-	}
-	if s.v6() && !want.External {
-		status.Unproven = s.Unproven
 	}
 	var health *wire.Health
 	serving := false
