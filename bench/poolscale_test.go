@@ -116,7 +116,7 @@ func (w *world) bulkList(upstream string) (list []string) {
 
 // awaitLeasable reads the pool's capacity from the API's metrics, which is cheaper than a list.
 func (w *world) awaitLeasable(api string, n int) {
-	ticker := time.NewTicker(250 * time.Millisecond)
+	ticker := time.NewTicker(500 * time.Millisecond)
 	defer ticker.Stop()
 	for deadline := time.Now().Add(bulkTimeout); w.leasable(api) < n; <-ticker.C {
 		if time.Now().After(deadline) {

@@ -25,9 +25,10 @@ const (
 	bulkPriority = 5
 	// importGap is the time without a new bulk member after which an import counts as finished.
 	importGap = 3 * time.Second
-	// bulkWait limits each wait of the lane, so that it always makes progress.
-	bulkWait = 10 * time.Second
-	bulkPoll = 25 * time.Millisecond
+	// importWait and workflowWait limit the waits of the lane, so that it always makes progress.
+	importWait   = time.Minute
+	workflowWait = 10 * time.Second
+	bulkPoll     = 25 * time.Millisecond
 )
 
 // bulkLane signals the members of long lists a few at a time, so that Temporal never has a
@@ -59,13 +60,13 @@ func (b *bulkLane) imports(mgr manager.Manager) source.TypedSource[key] {
 
 // changed yields to an import in progress, signals the workflow, and waits for its status.
 func (b *bulkLane) changed(ctx context.Context, k key) error {
-	await(ctx, func() bool { return realNow().Sub(time.Unix(0, b.lastCreated.Load())) > importGap })
+	await(ctx, importWait, func() bool { return realNow().Sub(time.Unix(0, b.lastCreated.Load())) > importGap })
 	workflow := ofProxy(k.proxy())
 	workflow.priority = temporal.Priority{PriorityKey: bulkPriority}
 	if err := b.signaller.wake(ctx, workflow, wire.SignalChanged, nil); err != nil {
 		return err
 	}
-	await(ctx, func() bool {
+	await(ctx, workflowWait, func() bool {
 		var p crawl.Proxy
 		if b.cache.Get(ctx, k.NamespacedName, &p) != nil || p.UID != k.UID || p.Released() {
 			return true
@@ -81,14 +82,14 @@ func (b *bulkLane) gone(ctx context.Context, k key) error {
 	if err := b.signaller.Gone(ctx, k.proxy()); err != nil {
 		return err
 	}
-	await(ctx, func() bool {
+	await(ctx, workflowWait, func() bool {
 		running, err := b.signaller.Running(ctx, k.proxy())
 		return err != nil || !running
 	})
 	return nil
 }
 
-// await returns when done does, or after bulkWait.
-func await(ctx context.Context, done func() bool) {
-	_ = wait.PollUntilContextTimeout(ctx, bulkPoll, bulkWait, true, func(context.Context) (bool, error) { return done(), nil })
+// await returns when done does, or after timeout.
+func await(ctx context.Context, timeout time.Duration, done func() bool) {
+	_ = wait.PollUntilContextTimeout(ctx, bulkPoll, timeout, true, func(context.Context) (bool, error) { return done(), nil })
 }
