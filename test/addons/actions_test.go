@@ -19,6 +19,9 @@ import (
 
 var versions = []string{"1.0.0", "2.0.0"}
 
+// extras is the number of ConfigMaps of which each upgrade renders one.
+const extras = 3
+
 // settings are the inputs of a release that the actions vary.
 type settings struct {
 	version string
@@ -73,7 +76,7 @@ func (s *sequence) valuesOf(v settings) string {
   metadata: {name: %s, labels: {sequence: hook}, annotations: {helm.sh/hook: %s, helm.sh/hook-delete-policy: "before-hook-creation,hook-succeeded,hook-failed"}},
   spec: {template: {spec: {restartPolicy: Never, containers: [{name: hook, image: example.test/hook}]}}}}`, name, event))
 	}
-	objects = append(objects, fmt.Sprintf(`{apiVersion: v1, kind: ConfigMap, metadata: {name: extra-%d}, data: {serial: "%d"}}`, v.serial%3, v.serial))
+	objects = append(objects, fmt.Sprintf(`{apiVersion: v1, kind: ConfigMap, metadata: {name: extra-%d}, data: {serial: "%d"}}`, v.serial%extras, v.serial))
 	return fmt.Sprintf(s.values, strings.Join(objects, ", "), fmt.Sprintf(`label-%d: "%d"`, v.serial%2, v.serial))
 }
 
@@ -93,10 +96,18 @@ func (s *sequence) next() settings {
 	if s.sourceDown.Load() {
 		available = s.fetched
 	}
-	return settings{version: available[s.random.IntN(len(available))], serial: s.helmRevision, patched: s.wanted.patched}
+	return settings{version: available[s.random.IntN(len(available))], serial: max(s.wanted.serial+1, s.helmRevision), patched: s.wanted.patched}
 }
 
 func (s *sequence) apply(v settings) {
+	if s.state == failed && s.wanted.fails == "post-upgrade" {
+		// Helm upgrades from its last deployed revision, and would leak what the failed one added.
+		s.helm.run("helm", "rollback", s.chart, fmt.Sprint(s.helmRevision-1), "--no-hooks", "--history-max=0")
+		s.helmRevision++
+		for i := range extras {
+			s.recreated[fmt.Sprintf("ConfigMap extra-%d .metadata.uid", i)] = true
+		}
+	}
 	s.helmUpgrade(v)
 	var patches []addons.Patch
 	if v.patched {
@@ -155,6 +166,11 @@ func (s *sequence) targets() []int32 {
 func (s *sequence) rollBack() {
 	targets := s.targets()
 	target := targets[s.random.IntN(len(targets))]
+	if s.state == failed && s.wanted.fails == "pre-upgrade" {
+		// Helm rolls back from its newest revision, even if nothing of it was applied.
+		s.helm.delete(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: s.helm.name, Name: fmt.Sprintf("sh.helm.release.v1.%s.v%d", s.chart, s.helmRevision)}})
+		s.helmRevision--
+	}
 	s.helm.run("helm", "rollback", s.chart, fmt.Sprint(s.revisions[target]), "--history-max=0")
 	s.helmRevision++
 	s.record(s.ours.rollBack(target))

@@ -68,7 +68,7 @@ type sequence struct {
 	helmRevision int
 	// pairs holds the correspondence of random values, in both directions.
 	pairs map[string]string
-	// recreated matches the UIDs that only Fairlead's side had reason to change.
+	// recreated holds the UID fields that only one side had reason to change.
 	recreated map[string]bool
 }
 
@@ -117,7 +117,7 @@ func (s *sequence) run() {
 	for range actionsPerSequence {
 		possible := slices.DeleteFunc(slices.Clone(actions), func(a action) bool { return !a.possible(s) })
 		next := possible[s.random.IntN(len(possible))]
-		s.ours.Log(next.name)
+		s.ours.Log("action:", next.name)
 		next.do(s)
 		s.compare(next.name)
 	}
