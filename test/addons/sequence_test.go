@@ -32,7 +32,7 @@ const (
 )
 
 // gateSeeds together perform every action.
-var gateSeeds = []uint64{0, 1, 2}
+var gateSeeds = []uint64{5, 9, 16}
 
 // profile tells the actions how to configure a chart. The release is named after the chart.
 type profile struct {
