@@ -43,7 +43,7 @@ const (
 	addonSweepsPerDay = 288
 )
 
-var stalledSample = flag.Int("stalled-sample", fleetSize, "number of proxies that BenchmarkStalledDay runs; their actions are scaled to 100")
+var stalledSample = flag.Int("stalled-sample", 12, "number of proxies that BenchmarkStalledDay runs; their actions are scaled to 100")
 
 // BenchmarkStalledDay counts the Actions of a day on which 100 VMs on 3 providers get a new
 // login, no replacement becomes Ready, and latencies are noisy. The workflows and activities
