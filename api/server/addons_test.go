@@ -136,8 +136,35 @@ func TestAddonsAreListedByName(t *testing.T) {
 	}
 }
 
+func TestRollbackAndEjectAreRefusedWithTheCause(t *testing.T) {
+	stored := func(a *addons.Addon) {
+		a.Status.Releases = []addons.ReleaseRecord{{Number: 1, Outcome: addons.OutcomeSucceeded}}
+	}
+	w, _ := withAddons(t,
+		addon("paused", stored, func(a *addons.Addon) { a.Spec.Suspend, a.Status.Phase = true, addons.PhaseSuspended }),
+		addon("folder", stored, func(a *addons.Addon) {
+			a.Spec.Source, a.Status.Adopted = addons.AddonSource{Git: &addons.GitSource{Repo: "a/b", Path: "."}}, true
+		}))
+	for path, want := range map[string]string{
+		"folder/releases/2/rollback":          "unknown_revision",
+		"folder/releases/4294967297/rollback": "unknown_revision",
+		"folder/releases/one/rollback":        "unknown_revision",
+		"paused/releases/1/rollback":          "suspended",
+		"none/releases/1/rollback":            "unknown_addon",
+		"folder/eject":                        "not_a_chart",
+		"paused/eject":                        "not_synced",
+	} {
+		if r := w.do(http.MethodPost, "/v1/addons/"+path, ""); r.field(t, "error") != want {
+			t.Errorf("%s: %d %s, want %s", path, r.code, r.text, want)
+		}
+	}
+}
+
 func TestAnAddonIsToldWhole(t *testing.T) {
-	w, _ := withAddons(t, addon("demo", whole))
+	w, _ := withAddons(t, addon("demo", whole, func(a *addons.Addon) {
+		a.Annotations[addons.AnnotationRollbackTo] = "1"
+		a.Status.Rollback, a.Status.Plan = &addons.RollbackStatus{Revision: 1}, &addons.Plan{Risk: "a downgrade"}
+	}))
 	r := w.do(http.MethodGet, "/v1/addons/demo", "")
 	got := r.object(t)
 	spec, _ := got["spec"].(map[string]any)

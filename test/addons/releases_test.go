@@ -42,6 +42,7 @@ func TestReleases(t *testing.T) {
 		"folder": rollsBackFolder, "failed-hook": remediatesFailedHook, "unhealthy": remediatesUnhealthyUpgrade,
 		"revert": revertsWithHooks, "rollout": prunesAfterRollout, "range": gatesRangeDowngrade, "rename": gatesRenamedRelease,
 		"becomes-hook": keepsObjectThatBecomesHook, "values-from": followsValuesFrom, "dependents": ordersAndNamesDependents,
+		"git": survivesRevertsInGit,
 	} {
 		run(name, true, scenario)
 	}

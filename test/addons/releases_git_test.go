@@ -1,0 +1,64 @@
+package addons_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/eventually"
+)
+
+// survivesRevertsInGit removes a definition without and with an uninstall, reverts each commit,
+// and finally ejects the add-on.
+func survivesRevertsInGit(o operator) {
+	dir := o.repository("reverted").Source.Git.Repo
+	git := func(args ...string) {
+		o.run("git", append([]string{"-C", dir, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...)
+	}
+	git("config", "receive.denyCurrentBranch", "updateInstead")
+	file := "addons/" + o.name + ".yaml"
+	o.must(os.WriteFile(filepath.Join(dir, file), fmt.Appendf(nil, "name: %[1]s\nnamespace: %[1]s\nprune: true\ngit: {path: apps/db}\n", o.name), 0o600))
+	o.commit(dir)
+	sync := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: o.name}, Spec: addons.GitSyncSpec{Repo: dir}}
+	o.must(o.client.Create(o.Context(), sync))
+	o.Cleanup(func() { _ = o.client.Delete(context.Background(), sync) })
+	until := func(what string, ok func() bool) {
+		o.Helper()
+		eventually.Within(o, what, timeout, func() bool { // branches are cached for a few seconds
+			refresh := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"%d"}}}`, addons.AnnotationRefresh, time.Now().Unix()/2)
+			o.must(o.client.Patch(o.Context(), sync, client.RawPatch(types.MergePatchType, refresh)))
+			return ok()
+		})
+	}
+	phase := func(want string) {
+		until("the phase is "+want, func() bool { return o.field(addonKind, o.name, "status", "phase") == want })
+	}
+	versions := func() string { return o.version("Secret.v1.", "db") + " " + o.version("ConfigMap.v1.", "init") }
+	phase("Synced")
+	before := versions()
+
+	git("rm", file)
+	git("commit", "-m", "Remove it")
+	phase("absent")
+	git("revert", "--no-edit", "HEAD")
+	phase("Synced")
+	o.is("after reverting a removal", versions(), before)
+
+	git("rm", file)
+	git("commit", "-m", "Uninstall it\n\nFairlead-Uninstall: "+o.name)
+	until("the pre-delete hook runs", func() bool { return o.version("Pod.v1.", "backup") != "absent" })
+	git("revert", "--no-edit", "HEAD")
+	phase("Synced")
+	o.is("after reverting an uninstall", versions(), before)
+
+	o.cli("eject")
+	o.run("helm", "status", o.name)
+	o.is("after an eject", versions(), before)
+}
