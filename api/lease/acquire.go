@@ -14,7 +14,7 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	if err := ctx.Err(); err != nil {
 		return Grant{}, fmt.Errorf("acquire a lease: %w", err)
 	}
-	req.Selector = withSchemes(req.Selector, req.Schemes)
+	req.Selector = withOnly(withSchemes(req.Selector, req.Schemes), req.Only)
 	now, err := e.begin()
 	if err != nil {
 		return Grant{}, err

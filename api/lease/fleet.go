@@ -82,11 +82,16 @@ func (c Candidate) sameAddress(o Candidate) bool {
 
 func (c Candidate) matches(s map[string]string) bool {
 	for k, v := range s {
-		if k == schemesKey {
-			if !slices.Contains(strings.Split(v, ","), c.Scheme) {
-				return false
-			}
-		} else if !selector.MatchesEntry(k, v, c.Attributes, c.Placeholders) {
+		var ok bool
+		switch k {
+		case schemesKey:
+			ok = slices.Contains(strings.Split(v, ","), c.Scheme)
+		case onlyKey:
+			ok = c.UID == v
+		default:
+			ok = selector.MatchesEntry(k, v, c.Attributes, c.Placeholders)
+		}
+		if !ok {
 			return false
 		}
 	}

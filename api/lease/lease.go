@@ -36,6 +36,8 @@ type Candidate struct {
 	Draining      bool
 	LatencyMillis int64
 	Bans          BanLimit
+	// Managed proxies are run by Fairlead.
+	Managed bool
 	// Rotating proxies have another exit address for each connection, so reports cause no cooldown.
 	Rotating bool
 	// Placeholders are the attribute names for which the proxy's login accepts any value.
@@ -84,6 +86,8 @@ type Request struct {
 	Reservation bool
 	// From is the Key of the preferred proxy. The following ones are tried in name order.
 	From string
+	// Only, if set, is the UID of the one proxy to consider.
+	Only string
 	// Exclude lists the UIDs of proxies to skip. It is not supported with Session or Wait.
 	Exclude []string
 }

@@ -13,6 +13,9 @@ import (
 // rejects control characters in attribute names, so the key cannot collide with one.
 const schemesKey = "\x00schemes"
 
+// onlyKey is the selector entry that holds Request.Only.
+const onlyKey = "\x00only"
+
 // maxRotations bounds the rotations that are remembered. A forgotten one restarts with the least
 // recently leased proxy.
 const maxRotations = 1 << 14
@@ -25,6 +28,15 @@ func withSchemes(selector map[string]string, schemes []string) map[string]string
 		return selector
 	}
 	merged := map[string]string{schemesKey: strings.Join(slices.Compact(slices.Sorted(slices.Values(schemes))), ",")}
+	maps.Copy(merged, selector)
+	return merged
+}
+
+func withOnly(selector map[string]string, uid string) map[string]string {
+	if uid == "" {
+		return selector
+	}
+	merged := map[string]string{onlyKey: uid}
 	maps.Copy(merged, selector)
 	return merged
 }

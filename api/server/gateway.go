@@ -73,7 +73,7 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 	who := callerOf(r)
 	req = lease.Request{
 		Selector: order.Selector(), Target: target, TTL: ttl, Client: who.name, Quota: who.quota, Session: order.Session,
-		Strategy: lease.StrategyRotate, Reservation: true, From: order.From, Exclude: order.Exclude,
+		Strategy: lease.StrategyRotate, Reservation: true, From: order.From, Only: order.Only, Exclude: order.Exclude,
 	}
 	if order.Wait {
 		req.Wait = orderWait

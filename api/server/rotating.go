@@ -19,6 +19,7 @@ const loginTimeout = 30 * time.Second
 // candidate describes p to the engine. For a rotating proxy it reads the placeholders of its login.
 func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
 	c := candidateOf(p)
+	c.Managed = p.Spec.Mode != crawl.ModeExternal
 	if c.Rotating = p.Spec.Rotating; !c.Rotating {
 		return c
 	}

@@ -9,7 +9,11 @@ import (
 	"example.com/fairlead/internal/tunnel"
 )
 
-const established = "HTTP/1.1 200 Connection established\r\n"
+const (
+	established = "HTTP/1.1 200 Connection established\r\n"
+	// maxAlert is the size of a TLS record that closes or pings a connection, which needs no slot.
+	maxAlert = 39
+)
 
 // connect serves a CONNECT request, and reports whether the connection can carry another request.
 func (p *peer) connect(ctx context.Context, t target) bool {
@@ -30,13 +34,12 @@ func (p *peer) connect(ctx context.Context, t target) bool {
 		p.unread = p.conn.Buffered()
 		return p.refuse(err, f)
 	}
-	defer p.slots.Put(f.latest.Slot)
 	reply := f.appendOrigin(appendFields(append(make([]byte, 0, 256), established...), &conn.Established), f.latest)
-	p.relay(f.latest.Slot, conn, append(reply, "\r\n"...), true)
+	f.relay(ctx, f.latest.Slot, conn, append(reply, "\r\n"...), true)
 	return false
 }
 
-// openTunnel tries one proxy after another. The caller must put back the slot of f.latest.
+// openTunnel tries one proxy after another. The caller must pass the slot of f.latest to relay.
 func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
 	for f.attempts < maxAttempts {
 		a, err := f.next(ctx, false)
@@ -59,9 +62,13 @@ func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
 	return nil, f.err
 }
 
-// relay sends a reply, and then copies bytes in both directions until the tunnel ends. It
-// discards conn. If evictable is true, the tunnel makes way for other requests while it is idle.
-func (p *peer) relay(s *slots.Slot, conn *upstream.Conn, reply []byte, evictable bool) {
+// relay sends a reply, and then copies bytes in both directions until the tunnel ends. It takes
+// over s and conn. If evictable is true, the tunnel makes way for other requests while it is idle.
+func (f *failover) relay(ctx context.Context, s *slots.Slot, conn *upstream.Conn, reply []byte, evictable bool) {
+	p := f.peer
+	m := &monitor{ctx: ctx, peer: p, upstream: conn.TCP, activity: activity{clock: p.options.Clock, last: p.options.Clock.Now(), pinned: !evictable}}
+	m.hold = p.slots.Attach(f.slotRequest(), s, m)
+	defer m.hold.Release()
 	defer p.pool.Discard(conn)
 	early := conn.Detach()
 	if _, err := p.conn.Write(append(reply, early...)); err != nil {
@@ -69,10 +76,8 @@ func (p *peer) relay(s *slots.Slot, conn *upstream.Conn, reply []byte, evictable
 	}
 	counters := p.metrics.of(s)
 	counters.received.Add(float64(len(early)))
-	monitor := &monitor{peer: p, upstream: conn.TCP, activity: activity{clock: p.options.Clock, last: p.options.Clock.Now(), pinned: !evictable}}
 	t := tunnel.New(p.conn.Conn, conn.Conn.Conn, p.conn.Detach(), p.options.IdleTimeout)
-	t.Sent, t.Received, t.Monitor = counters.sent, counters.received, monitor
-	p.slots.Attach(s, monitor)
+	t.Sent, t.Received, t.Monitor = counters.sent, counters.received, m
 	t.Run()
 }
 
@@ -82,6 +87,16 @@ type monitor struct {
 	activity
 	peer     *peer
 	upstream *net.TCPConn
+	ctx      context.Context
+	hold     *slots.Hold
+}
+
+// Writing implements tunnel.Monitor. It delays data on a parked tunnel until that has a slot again.
+func (m *monitor) Writing(toTarget bool, data []byte) {
+	m.activity.Writing(toTarget, data)
+	if (len(data) > maxAlert || !m.tls) && m.hold.Resume(m.ctx) != nil {
+		m.Abort()
+	}
 }
 
 // Close implements slots.Tunnel.

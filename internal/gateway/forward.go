@@ -67,7 +67,7 @@ func (p *peer) forward(ctx context.Context, t target) bool {
 		return p.refuse(err, &x.failover)
 	}
 	x.finish(x.fallback)
-	return x.respond(x.final)
+	return x.respond(ctx, x.final)
 }
 
 func (x *exchange) readBody(ctx context.Context) error {

@@ -1,21 +1,21 @@
 package gateway
 
 import (
+	"context"
 	"net/http"
 
 	"example.com/fairlead/internal/gateway/http1"
 )
 
 // respond streams r to the client, and reports whether the connection can carry another request.
-func (x *exchange) respond(r *response) bool {
+func (x *exchange) respond(ctx context.Context, r *response) bool {
 	counters := x.metrics.of(r.Slot)
 	counters.requests.Inc()
 	b := x.appendOrigin(appendFields(http1.AppendStatus(x.scratch[:0], r.head.Status, r.head.Reason), &r.head), r.attempt)
 	if r.head.Status == http.StatusSwitchingProtocols {
-		conn := r.conn
 		if x.uploaded() {
-			r.conn = nil
-			x.relay(r.Slot, conn, append(appendUpgrade(b, &r.head), "\r\n"...), false)
+			r.finished = true
+			x.relay(ctx, r.Slot, r.conn, append(appendUpgrade(b, &r.head), "\r\n"...), false)
 		}
 		return false
 	}

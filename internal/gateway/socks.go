@@ -47,8 +47,7 @@ func (p *peer) socksConnect(ctx context.Context, address string) error {
 	f := &failover{peer: p, target: t}
 	conn, err := f.openTunnel(ctx)
 	if err == nil {
-		defer p.slots.Put(f.latest.Slot)
-		p.relay(f.latest.Slot, conn, socksReply(socks.Succeeded), true)
+		f.relay(ctx, f.latest.Slot, conn, socksReply(socks.Succeeded), true)
 	}
 	return err
 }

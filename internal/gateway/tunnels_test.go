@@ -14,9 +14,11 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/utils/clock"
 	clocktesting "k8s.io/utils/clock/testing"
 
 	"example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/eventually"
 )
 
@@ -60,6 +62,42 @@ func TestIdleTunnelMakesWayButAWaitingOneDoesNot(t *testing.T) {
 			close(respond)
 			equal(t, "the slow response", must(http.ReadResponse(slow, nil)).StatusCode, http.StatusOK)
 		})
+	}
+}
+
+func TestIdleTunnelsOnAManagedProxyShareOneLease(t *testing.T) {
+	w := newWorld(t)
+	var inFlight atomic.Int32
+	target := serve(t, func(http.ResponseWriter, *http.Request) {
+		defer inFlight.Add(-1)
+		if n := inFlight.Add(1); n > 1 {
+			t.Errorf("%d concurrent requests on a proxy with maxLeases 1", n)
+		}
+		must(w.api.List(t.Context())) // takes long enough for requests to overlap
+	})
+	var opened, finished atomic.Int32
+	w.add("a", tunnelTo(t, target.Listener.Addr().String(), "127.0.0.1", &opened), 1, func(p *crawl.Proxy) { p.Spec.Mode = crawl.ModeManaged })
+	gateway := w.replica(func(o *Options) { o.Clock = clock.RealClock{} })
+	conns, leases := make([]net.Conn, 3), make([]string, 3)
+	for i := range conns {
+		go func() {
+			defer finished.Add(1)
+			resp, conn := gateway.send(anyProxy, http.MethodConnect, "shop.example:80", "\r\n")
+			conns[i], leases[i] = conn, resp.Header.Get(headerLease)
+			for reader, n := bufio.NewReader(conn), 0; n < 3; n++ {
+				must(io.WriteString(conn, "GET / HTTP/1.1\r\nHost: shop.example\r\n\r\n"))
+				must(http.ReadResponse(reader, nil))
+			}
+		}()
+	}
+	eventually.Until(t, "all requests are answered", func() bool { return finished.Load() == 3 })
+	check(must(w.api.Acquire(t.Context(), client.Request{Wait: time.Minute})).Close(t.Context()))
+	equal(t, "tunnels opened", opened.Load(), 3)
+	check(w.api.Report(t.Context(), leases[0], client.Report{Result: client.Banned}))
+	for _, conn := range conns {
+		if _, err := io.ReadAll(conn); err != nil {
+			t.Errorf("after the ban, a parked tunnel ended with %v", err)
+		}
 	}
 }
 

@@ -58,6 +58,8 @@ type Broker struct {
 	waiters  []*waiter
 	// tunnels holds the slots that carry one.
 	tunnels map[*Slot]struct{}
+	// parked holds the tunnels without a slot, by proxy UID.
+	parked map[string]map[*Hold]struct{}
 	// owed is how many slots to free for the requests that wait at the API.
 	owed        int
 	outageUntil time.Time
@@ -68,6 +70,7 @@ func New(o Options) (*Broker, error) {
 	a, err := newAPI(o.APIURL)
 	return &Broker{
 		options: o, api: a, accounts: map[string]*account{}, fleet: newFleet(), tunnels: map[*Slot]struct{}{},
+		parked:   map[string]map[*Hold]struct{}{},
 		bindings: recent.Map[bindingKey, *binding]{Limit: maxRemembered},
 	}, err
 }

@@ -1,13 +1,9 @@
 package slots
 
-import (
-	"time"
-
-	"example.com/fairlead/internal/pkg/reservation"
-)
+import "time"
 
 // A pause within a response looks like the end of one. The more tunnels appear idle, the likelier
-// it is that the quietest one really is, so the required silence is quietShare divided by their
+// it is that the quietest one really is, so the silence before closing one is quietShare divided by their
 // number, within these limits.
 const (
 	quietShare = 10 * time.Second
@@ -15,27 +11,9 @@ const (
 	maxQuiet   = 2 * time.Second
 	// unsureQuiet applies to a tunnel that may not have carried a response yet.
 	unsureQuiet = 5 * time.Second
+	// parkQuiet is short, because a tunnel that was parked too early only waits for a slot.
+	parkQuiet = 20 * time.Millisecond
 )
-
-// Tunnel is a connection that the broker may close. Its methods must not block.
-type Tunnel interface {
-	// Quiet returns how long the tunnel has been idle, or a negative duration while it waits for
-	// a response. sure is true if its last request has evidently been answered.
-	Quiet(now time.Time) (quiet time.Duration, sure bool)
-	// Close ends an idle tunnel, and Abort one that may be in use.
-	Close()
-	Abort()
-}
-
-// Attach registers the tunnel that s carries until Put.
-func (b *Broker) Attach(s *Slot, t Tunnel) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	s.tunnel, b.tunnels[s] = t, struct{}{}
-	if _, held := s.account.slots[s]; !held || !s.Trial && s.proxy.Cooldowns[s.host] == reservation.Banned {
-		b.closeTunnel(s, true)
-	}
-}
 
 // The methods below require b.mu.
 
@@ -47,62 +25,76 @@ func (b *Broker) relieve(now time.Time) {
 			b.owed--
 		}
 	}
-	for b.owed > 0 && b.evict(func(s *Slot) bool { return s.proxy.wanted }, now) {
-		b.owed--
+	for ; b.owed > 0; b.owed-- {
+		victim := b.idlest(func(s *Slot) bool { return s.proxy.wanted }, now)
+		if victim == nil {
+			return
+		}
+		b.evict(victim, now)
 	}
 }
 
-// evictFor closes one idle tunnel whose capacity w could use. While w waits at the API, relieve
-// does that instead.
-func (b *Broker) evictFor(w *waiter, now time.Time) {
-	if len(b.tunnels) == 0 || w.order == queued || time.Since(w.evictedAt) < slowOrder {
-		return
+// evictFor frees the slot of one idle tunnel that w could use, and reports whether it did. While w
+// waits at the API, relieve does that instead.
+func (b *Broker) evictFor(w *waiter, now time.Time) bool {
+	if len(b.tunnels) == 0 || w.order == queued || time.Now().Before(w.evictAfter) {
+		return false
 	}
 	needs := func(s *Slot) bool { return w.Session == "" && b.suits(w, s.proxy, now) && w.selects(s.proxy) }
 	switch {
 	case w.account.atQuota():
 		needs = func(s *Slot) bool { return s.account == w.account }
 	case !w.needsCapacity() || b.outage():
-		return
+		return false
 	}
-	if b.evict(needs, now) {
-		w.evictedAt = time.Now()
+	victim := b.idlest(needs, now)
+	if victim != nil {
+		w.evictAfter = time.Now().Add(retryPause)
+		b.evict(victim, now)
+	}
+	return victim != nil
+}
+
+// evict parks the tunnel of s on a Managed proxy. On others it closes the tunnel, because vendors
+// limit open connections.
+func (b *Broker) evict(s *Slot, now time.Time) {
+	if s.proxy.Managed {
+		s.hold.park(now)
+	} else {
+		s.hold.close(false)
 	}
 }
 
-// evict closes the tunnel that has been idle longest among those that match, if any is idle.
-func (b *Broker) evict(matches func(*Slot) bool, now time.Time) bool {
-	var victim *Slot
-	var longest time.Duration
+// idlest returns the matching slot whose tunnel has been idle longest, or nil if none is idle.
+func (b *Broker) idlest(matches func(*Slot) bool, now time.Time) *Slot {
+	var best [2]struct { // to close, and to park
+		slot  *Slot
+		quiet time.Duration
+	}
 	answered := 0
 	for s := range b.tunnels {
 		if !matches(s) {
 			continue
 		}
-		quiet, sure := s.tunnel.Quiet(now)
+		quiet, sure := s.hold.tunnel.Quiet(now)
 		if sure {
 			answered++
-		} else {
-			quiet -= min(unsureQuiet, b.options.Wait/2) - maxQuiet
+		} else if quiet < min(unsureQuiet, b.options.Wait/2) {
+			continue
 		}
-		if quiet > longest && (sure || quiet >= maxQuiet) {
-			victim, longest = s, quiet
+		candidate := &best[0]
+		if s.proxy.Managed {
+			candidate = &best[1]
+		}
+		if quiet > candidate.quiet {
+			candidate.slot, candidate.quiet = s, quiet
 		}
 	}
-	if victim == nil || longest < min(max(quietShare/time.Duration(max(answered, 1)), minQuiet), maxQuiet, b.options.Wait/2) {
-		return false
+	switch {
+	case best[1].quiet >= parkQuiet:
+		return best[1].slot
+	case best[0].quiet >= min(max(quietShare/time.Duration(max(answered, 1)), minQuiet), maxQuiet, b.options.Wait/2):
+		return best[0].slot
 	}
-	b.closeTunnel(victim, false)
-	return true
-}
-
-// closeTunnel makes the tunnel's owner call Put.
-func (b *Broker) closeTunnel(s *Slot, abort bool) {
-	if abort {
-		s.tunnel.Abort()
-	} else {
-		s.tunnel.Close()
-	}
-	s.tunnel = nil
-	delete(b.tunnels, s)
+	return nil
 }

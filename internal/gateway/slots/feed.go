@@ -60,6 +60,7 @@ func (b *Broker) apply(u reservation.Update) {
 	for _, uid := range u.Removed {
 		if p := f.remove(uid); p != nil {
 			b.doubt(p)
+			b.closeTunnels(p)
 		}
 	}
 	for _, state := range u.Proxies {
@@ -76,18 +77,13 @@ func (b *Broker) apply(u reservation.Update) {
 	}
 }
 
-// update stores the state of a proxy, and closes its tunnels to the hosts that banned it.
 func (b *Broker) update(state reservation.Proxy) {
 	p := b.fleet.find(state)
 	if p.Address != state.Address || p.Rotating != state.Rotating || p.MaxLeases > state.MaxLeases {
 		b.doubt(p)
 	}
 	b.fleet.set(p, state)
-	for s := range p.slots {
-		if s.tunnel != nil && state.Cooldowns[s.host] == reservation.Banned {
-			b.closeTunnel(s, true)
-		}
-	}
+	b.closeTunnels(p)
 }
 
 // doubt ends the reuse of the slots on p, and has the next renewal check those in use. The feed

@@ -46,8 +46,11 @@ type Request struct {
 	Exclude []string
 	// Hurry fails with ErrNoOther instead of waiting for capacity.
 	Hurry bool
-	// Client is polled while the request waits.
+	// Client, if set, is polled while the request waits.
 	Client interface{ Gone() bool }
+
+	// only restricts the request to the proxy with this UID.
+	only string
 }
 
 // Use is one use of a slot.
@@ -70,7 +73,7 @@ type waiter struct {
 	// refused is why the last order failed, and pausedUntil when the next one may start.
 	refused     *Refusal
 	pausedUntil time.Time
-	evictedAt   time.Time
+	evictAfter  time.Time
 
 	// done is closed once use or err is set. It is nil until the request has to wait.
 	done     chan struct{}
@@ -112,7 +115,7 @@ func (b *Broker) await(ctx context.Context, w *waiter) {
 		case <-ctx.Done():
 		case <-timer.C:
 		}
-		gone := ctx.Err() != nil || !first && w.Client.Gone()
+		gone := ctx.Err() != nil || !first && w.Client != nil && w.Client.Gone()
 		b.mu.Lock()
 		w.polled, w.account.used = true, b.options.Clock.Now()
 		switch {
@@ -147,7 +150,7 @@ func (b *Broker) deliver(w *waiter, s *Slot, err error) {
 		if s.uses == 0 {
 			w.use.Moved = s.SessionMoved
 		}
-		s.busy, s.host = true, w.Host
+		s.busy = true
 		s.uses++
 	}
 	if w.done == nil {
@@ -163,7 +166,7 @@ func (b *Broker) deliver(w *waiter, s *Slot, err error) {
 
 // advance serves w from an idle slot, or takes the next step toward a slot.
 func (b *Broker) advance(w *waiter, now time.Time) {
-	if !w.takesAny(now) {
+	if w.finished || !w.takesAny(now) {
 		return
 	}
 	mayOrder := w.mayOrder()
@@ -182,16 +185,18 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 // lackSlot handles a request for which the broker sees neither an idle slot nor capacity. usable
 // is true if a proxy could serve it but for its capacity.
 func (b *Broker) lackSlot(w *waiter, usable, mayOrder bool, now time.Time) {
-	retrying := len(w.Exclude) > 0
-	if w.order == notOrdered && (retrying && !b.hasAlternative(w) || w.Hurry && usable) {
+	if w.order == notOrdered && (w.Hurry && usable || b.isOutOfProxies(w)) {
 		b.deliver(w, nil, ErrNoOther)
 		return
 	}
-	b.evictFor(w, now)
+	if b.evictFor(w, now) {
+		b.advance(w, now)
+		return
+	}
 	// One of the gateway's own slots is often free before the API could respond.
-	if fresh := w.refused == nil; mayOrder && !(usable && fresh && !w.polled) {
+	if expects := usable || w.refused != nil; mayOrder && (w.polled || w.refused != nil || !usable) {
 		b.freeCapacity(w.account, nil)
-		b.order(w, nil, !retrying && (usable || !fresh))
+		b.order(w, nil, expects && len(w.Exclude) == 0)
 	}
 }
 

@@ -27,7 +27,7 @@ func (b *Broker) order(w *waiter, p *proxy, wait bool) {
 		return
 	}
 	order := reservation.Order{
-		Terms: w.Selection.Terms, Target: w.Host, Session: w.Session, Exclude: w.Exclude, Wait: wait,
+		Terms: w.Selection.Terms, Target: w.Host, Session: w.Session, Exclude: w.Exclude, Only: w.only, Wait: wait,
 		TTLSeconds: int64((b.options.TTL + time.Second - 1) / time.Second), Release: a.pendingReleases(),
 	}
 	sent := b.options.Clock.Now()
@@ -98,8 +98,8 @@ func (b *Broker) markFull(w *waiter, until time.Time) {
 	candidates := b.fleet.ring(w.Selection)
 	if w.Session != "" {
 		candidates = nil
-		if bound, _ := b.bindings.Get(w.bindingKey()); bound != nil {
-			candidates = append(candidates, bound.proxy)
+		if p := b.boundProxy(w); p != nil {
+			candidates = append(candidates, p)
 		}
 	}
 	for _, p := range candidates {

@@ -11,12 +11,11 @@ import (
 // pick finds the next proxy in the rotation of w that has an idle slot or, if mayOrder is true,
 // the capacity for a new one. usable reports whether any proxy could serve w, given capacity.
 func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *proxy, usable bool) {
-	if w.Session != "" {
-		bound, _ := b.bindings.Get(w.bindingKey())
-		if bound == nil {
+	if w.Session != "" || w.only != "" {
+		if p = b.boundProxy(w); p == nil {
 			return nil, nil, false
 		}
-		return b.consider(w, bound.proxy, mayOrder, now)
+		return b.consider(w, p, mayOrder, now)
 	}
 	ring, key := b.fleet.ring(w.Selection), turnKey{w.Selection.key, w.Host}
 	start, isNew := b.fleet.turn(ring, key)
@@ -29,6 +28,14 @@ func (b *Broker) pick(w *waiter, mayOrder bool, now time.Time) (s *Slot, p *prox
 		usable = usable || ok
 	}
 	return nil, nil, usable
+}
+
+// boundProxy returns the proxy of a session or a parked tunnel, or nil if it is unknown.
+func (b *Broker) boundProxy(w *waiter) *proxy {
+	if bound, _ := b.bindings.Get(w.bindingKey()); bound != nil {
+		return bound.proxy
+	}
+	return b.fleet.proxies[w.only]
 }
 
 // consider is pick for one proxy.
@@ -67,9 +74,10 @@ func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
 	return w.owns(s) && b.suits(w, s.proxy, now) && b.mayReuse(w, s.proxy) && w.selects(s.proxy) && w.takesAny(now)
 }
 
-// hasAlternative reports whether a proxy that w has not tried could serve it, even an avoided one.
-func (b *Broker) hasAlternative(w *waiter) bool {
-	return slices.ContainsFunc(b.fleet.ring(w.Selection), w.allows)
+// isOutOfProxies reports whether w is restricted to proxies of which none could serve it, not even
+// as a last resort.
+func (b *Broker) isOutOfProxies(w *waiter) bool {
+	return (len(w.Exclude) > 0 || w.only != "") && !slices.ContainsFunc(b.fleet.ring(w.Selection), w.allows)
 }
 
 func (b *Broker) suits(w *waiter, p *proxy, now time.Time) bool {
@@ -83,7 +91,8 @@ func (b *Broker) mayReuse(w *waiter, p *proxy) bool {
 
 func (w *waiter) allows(p *proxy) bool {
 	cooldown := p.Cooldowns[w.Host]
-	return p.Available && (cooldown == "" || cooldown == reservation.TrialDue) && !slices.Contains(w.Exclude, p.UID)
+	return p.Available && (cooldown == "" || cooldown == reservation.TrialDue) && !slices.Contains(w.Exclude, p.UID) &&
+		(w.only == "" || w.only == p.UID)
 }
 
 func (w *waiter) selects(p *proxy) bool {

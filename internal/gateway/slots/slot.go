@@ -40,9 +40,8 @@ type Slot struct {
 	busy                        bool
 	// retired slots are released after their current use. doubtful ones may be lost.
 	retired, doubtful bool
-	// host is the target of the current use.
-	host   string
-	tunnel Tunnel
+	// hold is set while the slot carries a tunnel.
+	hold *Hold
 }
 
 // bindingKey identifies the requests that share session slots. It includes the host, because a
@@ -63,10 +62,6 @@ type binding struct {
 func (b *Broker) Put(s *Slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if s.tunnel != nil {
-		s.tunnel = nil
-		delete(b.tunnels, s)
-	}
 	b.offer(s, b.options.Clock.Now())
 }
 
@@ -149,8 +144,8 @@ func (b *Broker) release(s *Slot) {
 
 // lose drops a slot that the API no longer honors, and aborts its tunnel.
 func (b *Broker) lose(s *Slot) {
-	if b.drop(s); s.tunnel != nil {
-		b.closeTunnel(s, true)
+	if b.drop(s); s.hold != nil {
+		s.hold.close(true)
 	}
 }
 

@@ -30,6 +30,8 @@ type Order struct {
 	Session string `json:"session,omitempty"`
 	// From is the namespace/name of the preferred proxy. The following ones are tried in name order.
 	From string `json:"from,omitempty"`
+	// Only restricts the order to the proxy with this UID.
+	Only string `json:"only,omitempty"`
 	// Exclude lists proxy UIDs. It cannot be combined with Session or Wait.
 	Exclude    []string `json:"exclude,omitempty"`
 	TTLSeconds int64    `json:"ttlSeconds"`
@@ -133,6 +135,8 @@ type Proxy struct {
 	Placeholders []string          `json:"placeholders,omitempty"`
 	MaxLeases    int               `json:"maxLeases"`
 	Rotating     bool              `json:"rotating,omitempty"`
+	// Managed proxies are run by Fairlead, and do not limit open connections.
+	Managed bool `json:"managed,omitempty"`
 	// Available is false while the proxy is unhealthy, draining or cooling down for all targets.
 	Available bool                `json:"available,omitempty"`
 	Cooldowns map[string]Cooldown `json:"cooldowns,omitempty"`

@@ -1,0 +1,131 @@
+package slots
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"example.com/fairlead/internal/pkg/reservation"
+)
+
+// Tunnel is a connection that the broker may close. Its methods must not block.
+type Tunnel interface {
+	// Quiet returns how long the tunnel has been idle, or a negative duration while it waits for
+	// a response. sure is true if its last request has evidently been answered.
+	Quiet(now time.Time) (quiet time.Duration, sure bool)
+	// Close ends an idle tunnel, and Abort one that may be in use.
+	Close()
+	Abort()
+}
+
+// Hold is a tunnel's claim on a proxy. An idle tunnel may be parked: it gives up its slot and
+// remains open, and needs a slot on the same proxy before it carries data again.
+type Hold struct {
+	broker *Broker
+	tunnel Tunnel
+	// request gets another slot.
+	request  Request
+	resuming sync.Mutex
+	parked   atomic.Bool
+	// slot is nil while the tunnel is parked.
+	slot *Slot
+}
+
+// Attach gives a slot that r obtained to a tunnel. The caller must call Release instead of Put.
+func (b *Broker) Attach(r Request, s *Slot, t Tunnel) *Hold {
+	h := &Hold{broker: b, tunnel: t, request: Request{Token: r.Token, Selection: r.Selection, Host: r.Host, only: s.Proxy.UID}}
+	h.attach(s)
+	return h
+}
+
+// Resume waits for a slot if the tunnel is parked. It may be called concurrently.
+func (h *Hold) Resume(ctx context.Context) error {
+	if !h.parked.Load() {
+		return nil
+	}
+	h.resuming.Lock()
+	defer h.resuming.Unlock()
+	if !h.parked.Load() {
+		return nil
+	}
+	use, err := h.broker.Get(ctx, h.request)
+	if err == nil {
+		h.attach(use.Slot)
+	}
+	return err
+}
+
+// Release ends the claim, after the last Resume has returned.
+func (h *Hold) Release() {
+	b := h.broker
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	h.unpark()
+	if s := h.detach(); s != nil {
+		b.offer(s, b.options.Clock.Now())
+	}
+}
+
+func (h *Hold) attach(s *Slot) {
+	b := h.broker
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	h.unpark()
+	h.slot, s.hold, b.tunnels[s] = s, h, struct{}{}
+	if _, held := s.account.slots[s]; !held || !s.Trial && s.proxy.Cooldowns[h.request.Host] == reservation.Banned {
+		h.close(true)
+	}
+}
+
+// The methods below require the broker's mutex.
+
+func (h *Hold) detach() *Slot {
+	s := h.slot
+	if s != nil {
+		h.slot, s.hold = nil, nil
+		delete(h.broker.tunnels, s)
+	}
+	return s
+}
+
+func (h *Hold) park(now time.Time) {
+	b, uid := h.broker, h.request.only
+	if b.parked[uid] == nil {
+		b.parked[uid] = map[*Hold]struct{}{}
+	}
+	b.parked[uid][h] = struct{}{}
+	h.parked.Store(true)
+	b.offer(h.detach(), now)
+}
+
+func (h *Hold) unpark() {
+	if b, uid := h.broker, h.request.only; h.parked.Swap(false) {
+		if delete(b.parked[uid], h); len(b.parked[uid]) == 0 {
+			delete(b.parked, uid)
+		}
+	}
+}
+
+// close makes the tunnel's owner call Release.
+func (h *Hold) close(abort bool) {
+	if delete(h.broker.tunnels, h.slot); abort {
+		h.tunnel.Abort()
+	} else {
+		h.tunnel.Close()
+	}
+}
+
+// closeTunnels closes the tunnels on p to hosts that banned it, and the parked ones that could not resume.
+func (b *Broker) closeTunnels(p *proxy) {
+	for s := range p.slots {
+		if s.hold != nil && p.Cooldowns[s.hold.request.Host] == reservation.Banned {
+			s.hold.close(true)
+		}
+	}
+	for h := range b.parked[p.UID] {
+		if !p.Available || p.Cooldowns[h.request.Host] != "" {
+			h.close(false)
+		}
+	}
+}
