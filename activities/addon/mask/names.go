@@ -59,7 +59,7 @@ func publicWords(objects []manifest.Object) map[string]bool {
 func references(id manifest.ID) []string {
 	out := []string{id.String(), id.Kind + " " + id.Name}
 	if id.Namespace != "" {
-		out = append(out, id.Namespace+"/"+id.Name)
+		out = append(out, id.Namespace+"/"+id.Name, id.Kind+" "+id.Namespace+"/"+id.Name)
 	}
 	return out
 }
