@@ -105,6 +105,18 @@ func (c *Client) ReportSession(ctx context.Context, session string, report Repor
 	return nil
 }
 
+// ClearCooldowns ends the cooldowns of all proxies for a target, and returns their number. It
+// requires the scope operator.
+func (c *Client) ClearCooldowns(ctx context.Context, target string) (int, error) {
+	var result struct {
+		Cleared int `json:"cleared"`
+	}
+	if err := c.doInto(ctx, call{method: http.MethodDelete, path: "/v1/cooldowns?target=" + url.QueryEscape(target)}, &result); err != nil {
+		return 0, fmt.Errorf("clear the cooldowns for %s: %w", target, err)
+	}
+	return result.Cleared, nil
+}
+
 func (r Report) wire() wireReport {
 	return wireReport{Result: r.Result, Target: r.Target, RetryAfterSeconds: seconds(min(r.RetryAfter, maxRetryAfter))}
 }

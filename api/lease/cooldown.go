@@ -78,6 +78,22 @@ func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 	return err
 }
 
+// ClearTarget ends the cooldowns of all proxies for a target, and returns their number.
+func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err error) {
+	now, err := e.begin()
+	if err != nil {
+		return 0, err
+	}
+	for _, p := range e.fleet.proxies {
+		if c := p.cooldowns[target]; c != nil {
+			e.clear(p, c)
+			e.offer(p, now)
+			cleared++
+		}
+	}
+	return cleared, e.finish()
+}
+
 // rest begins or prolongs a cooldown. One that a ban began keeps its strikes.
 func (e *Engine) rest(p *proxy, target string, d time.Duration, now moment) *cooldown {
 	c := p.cooldowns[target]

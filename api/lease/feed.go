@@ -20,6 +20,8 @@ const (
 	// readerIdle is how long after its last poll a reader counts as stopped.
 	readerIdle = 10 * time.Second
 	maxReaders = 1024
+	// maxRejections is how many reports on a rotating proxy can arrive between two polls.
+	maxRejections = 32
 )
 
 // feed lists the proxies whose state changed, for gateways. It is not journaled: each engine has
@@ -154,6 +156,7 @@ func (c Candidate) State() reservation.Proxy {
 
 func (p *proxy) state() reservation.Proxy {
 	s := p.State()
+	s.Rejections = p.rejections
 	s.Available, s.Cooldowns = p.lendable(), make(map[string]reservation.Cooldown, len(p.cooldowns))
 	for target, c := range p.cooldowns {
 		switch {
@@ -179,6 +182,14 @@ func (f *feed) note(p *proxy) {
 	}
 	f.log = append(f.log, p.UID)
 	f.wake()
+}
+
+// reject publishes a report on a rotating proxy.
+func (f *feed) reject(p *proxy, r *record, rep Report) {
+	exit := reservation.SessionID(r.id, r.client, sessionName(r.session), r.exit)
+	latest := p.rejections[max(0, len(p.rejections)+1-maxRejections):]
+	p.rejections = append(slices.Clip(latest), reservation.Rejection{ID: rand.Text(), Target: rep.Target, Exit: exit, Banned: rep.Result == ResultBanned})
+	f.note(p)
 }
 
 // reset makes every reader take a snapshot.

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"example.com/fairlead/internal/pkg/reservation"
 	"example.com/fairlead/internal/pkg/selector"
 )
 
@@ -56,6 +57,8 @@ type proxy struct {
 	cooldowns map[string]*cooldown
 	// bans are when bans were reported, the latest Bans.Count of them.
 	bans []moment
+	// rejections are the latest reports on a rotating proxy. The slice is never modified.
+	rejections []reservation.Rejection
 	// classes that it is a member of.
 	classes []*class
 	// waiting for it are requests of sessions that are bound to it.

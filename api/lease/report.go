@@ -57,6 +57,7 @@ func (e *Engine) reportOn(p *proxy, r *record, rep Report, first bool, now momen
 	case rep.Result == ResultUnreachable:
 		e.sideline(p, e.client(r.client), now)
 	case p.Rotating:
+		e.feed.reject(p, r, rep)
 		e.nextExit(p, r, rep.Target, now)
 	case rep.Result == ResultRateLimited:
 		if rep.RetryAfter <= 0 {

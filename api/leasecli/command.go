@@ -69,6 +69,6 @@ this machine; set --api-url or $` + EnvURL + ` to use another API.`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	c.AddFlags(cmd.PersistentFlags())
-	cmd.AddCommand(c.getCommand(), c.execCommand(), c.listCommand(), c.reportCommand(), c.renewCommand(), c.releaseCommand())
+	cmd.AddCommand(c.getCommand(), c.execCommand(), c.listCommand(), c.reportCommand(), c.renewCommand(), c.releaseCommand(), c.clearCommand())
 	return cmd
 }

@@ -81,6 +81,26 @@ func (s *server) clear(w http.ResponseWriter, r *http.Request, e *lease.Engine) 
 	w.WriteHeader(http.StatusNoContent)
 }
 
+// clearTarget ends the cooldowns of all proxies for one target.
+func (s *server) clearTarget(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+	target, err := onlyTarget(r.URL.Query())
+	if err = firstOf(operatorOnly(r, "clear cooldowns"), err); err == nil && target == nil {
+		err = badRequest("invalid_query", "target is required")
+	}
+	var result struct {
+		Cleared int `json:"cleared"`
+	}
+	if err == nil {
+		result.Cleared, err = e.ClearTarget(r.Context(), *target)
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	awaitGateways(r, e)
+	answer(w, r, http.StatusOK, result)
+}
+
 // uidOf is the UID of the proxy that the path names; empty, which no proxy has, if there
 // is none.
 func (s *server) uidOf(r *http.Request) string {

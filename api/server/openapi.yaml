@@ -113,6 +113,15 @@ paths:
       responses:
         "204": {description: The cooldown is cleared.}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/cooldowns:
+    delete:
+      operationId: clearTarget
+      summary: Clear the cooldowns of all proxies for one target. Idempotent. Requires scope operator.
+      parameters:
+        - {name: target, in: query, required: true, description: "A host, `*`, or empty for leases without a target.", allowEmptyValue: true, schema: {type: string}}
+      responses:
+        "200": {description: The number of cooldowns that were cleared., content: {application/json: {schema: {type: object, properties: {cleared: {type: integer}}}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/leases:
     get:
       operationId: listLeases

@@ -37,16 +37,8 @@ func (s *server) fillLogins(g granted, terms selector.Terms) {
 	for i, l := range g.Leases {
 		// A lease that was loaded from the journal does not know whether its proxy rotates.
 		if p, c := s.fleet.uid(l.Proxy.UID), g.credentials[i]; p != nil && p.Spec.Rotating && c != nil {
-			values := terms.Values(l.Proxy.Attributes, sessionIDOf(l))
+			values := terms.Values(l.Proxy.Attributes, reservation.SessionID(l.ID, l.Client, l.Session, l.Exit))
 			g.credentials[i] = &secrets.Credentials{Username: placeholder.Fill(c.Username, values), Password: placeholder.Fill(c.Password, values)}
 		}
 	}
-}
-
-// sessionIDOf returns the value of {session}. A lease without a session has an exit address of its own.
-func sessionIDOf(l lease.Lease) string {
-	if l.Session == "" {
-		return placeholder.SessionID(l.ID)
-	}
-	return reservation.SessionID(l.Client, l.Session, l.Exit)
 }

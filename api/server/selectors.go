@@ -40,18 +40,18 @@ func checkLists(field string, lists map[string][]string) error {
 }
 
 // explainSelector lists what can be selected instead of terms, which match no proxy. It returns
-// an empty string if they match a pool, whose proxies may still appear.
+// an empty string if they match an empty pool, whose proxies may still appear.
 func (s *server) explainSelector(terms selector.Terms) string {
 	var existing inventory
-	for _, attributes := range s.fleet.poolAttributes() {
-		if selector.Matches(terms.Selector(), attributes, nil) {
-			return ""
-		}
-		existing.add(attributes, nil)
-	}
 	proxies := s.fleet.all()
 	for _, p := range proxies {
 		existing.add(p.Spec.Attributes, s.candidate(p).Placeholders)
+	}
+	for _, attributes := range s.fleet.poolAttributes() {
+		if !existing[poolAttribute][attributes[poolAttribute]] && selector.Matches(terms.Selector(), attributes, nil) {
+			return ""
+		}
+		existing.add(attributes, nil)
 	}
 	if len(proxies)+len(existing) == 0 {
 		return "there are no proxies and no pools; create a Proxy or a ProxyPool"

@@ -147,6 +147,7 @@ func (s *server) routes() *chi.Mux {
 		r.Post("/v1/proxies/{namespace}/{name}/replace", s.replace)
 		r.Post("/v1/proxies/{namespace}/{name}/cooldowns", s.lending(s.rest))
 		r.Delete("/v1/proxies/{namespace}/{name}/cooldowns", s.lending(s.clear))
+		r.Delete("/v1/cooldowns", s.lending(s.clearTarget))
 		r.Get("/v1/leases", s.lending(s.listLeases))
 		r.Post("/v1/leases", s.lending(s.acquire))
 		r.Delete("/v1/leases/{id}", s.lending(s.release))

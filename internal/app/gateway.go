@@ -82,6 +82,9 @@ func (g *Gateway) Run(ctx context.Context) error {
 // GatewayAddress returns the address that the gateway listens on, once OnReady is called.
 func (c *Combined) GatewayAddress() string { return c.gateway.address }
 
+// GatewayCA returns the certificate file that clients with the option intercept must trust.
+func (c *Combined) GatewayCA() string { return c.gateway.files.caCert }
+
 // withGateway runs the gateway beside components. The gateway stops first, because it needs
 // the API to release its leases.
 func (c *Combined) withGateway(ctx context.Context, env Environment, components func(context.Context) error) error {

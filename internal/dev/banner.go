@@ -35,6 +35,7 @@ func (o devOptions) addresses(stack *local.Stack) string {
   HTTP API         http://%s
   operator token   %s%s
   gateway          http://%s (user "any", password: the token)
+  gateway CA       %s (for the user "any,intercept")
   echo target      %s
 
   Try:
@@ -47,7 +48,7 @@ func (o devOptions) addresses(stack *local.Stack) string {
 
   Press Ctrl-C to stop. Proxies keep running, and the next start adopts them.
 `, stack.RESTConfig.Host, quote(absolute(stack.Kubeconfig)), stack.TemporalAddress, ui, dialled(o.HTTPAddress),
-		relative(o.tokenFile()), o.clientEnv(), dialled(o.components.GatewayAddress()), echo, quote(absolute(stack.Kubeconfig)), o.kubectlPath(),
+		relative(o.tokenFile()), o.clientEnv(), dialled(o.components.GatewayAddress()), relative(o.components.GatewayCA()), echo, quote(absolute(stack.Kubeconfig)), o.kubectlPath(),
 		argument(o.example("proxy-process.yaml")), argument(o.tokenFile()), dialled(o.HTTPAddress),
 		argument(o.example("addon-chart.yaml")), argument(o.example("addon-folder.yaml")))
 }

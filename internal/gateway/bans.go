@@ -29,11 +29,11 @@ const (
 	waitUnknownLength = 2 * time.Second
 )
 
-// matchesBan reports whether a response matches a ban rule of its target.
-func matchesBan(r *response) bool {
+// matchBan returns the number, from 1, of the first ban rule that a response matches, or 0.
+func matchBan(r *response) int {
 	var text []byte
 	read := false
-	return slices.ContainsFunc(r.Bans, func(rule reservation.BanRule) bool {
+	return 1 + slices.IndexFunc(r.Bans, func(rule reservation.BanRule) bool {
 		if len(rule.Status) > 0 && !slices.Contains(rule.Status, r.head.Status) || rule.Header != "" && !hasHeader(&r.head, rule) {
 			return false
 		}

@@ -148,7 +148,7 @@ func (f *failover) route(a attempt) upstream.Route {
 		if a.nextExit {
 			exit++
 		}
-		id = reservation.SessionID(a.Client, f.login.session, exit)
+		id = reservation.SessionID(a.ID, a.Client, f.login.session, exit)
 		r.Session = a.Client + " " + f.login.session + " " + id
 	}
 	values := f.login.selection.Values(a.Proxy.Attributes, id)

@@ -174,6 +174,27 @@ func TestBanRulesAndRateLimitsAreRetried(t *testing.T) {
 	}
 }
 
+func TestOverbroadRuleIsNamedAndCanBeUndone(t *testing.T) {
+	s := newSite(t, "targets: [{target: example.com, bans: [{status: 418}, {body: html}]}]", func(w http.ResponseWriter, r *http.Request, _ string) {
+		_, _ = io.WriteString(w, r.URL.Path)
+	})
+	c := s.client("http", "intercept")
+	resp := must(c.Get(secureShop + "html"))
+	equal(t, "warning", resp.Header.Get(headerWarning), "this response matches ban rule 2 of example.com")
+	equal(t, "cleared", must(s.api.WithToken("operator-token").ClearCooldowns(t.Context(), "Example.com")), 3)
+	equal(t, "responses", fetch(c, "GET", secureShop, 3), []string{"200 ns/a", "200 ns/b", "200 ns/c"})
+}
+
+func TestLastRateLimitedProxyReturnsWithinTheWait(t *testing.T) {
+	var requests atomic.Int32
+	s := newSite(t, "", func(w http.ResponseWriter, _ *http.Request, _ string) {
+		if requests.Add(1) <= 3 {
+			w.WriteHeader(http.StatusTooManyRequests)
+		}
+	})
+	equal(t, "responses", fetch(s.client("http", "intercept"), "GET", secureShop, 2), []string{"429 ns/a", "200 ns/c"})
+}
+
 func TestInterceptedStreamsFlowInBothDirections(t *testing.T) {
 	s := newSite(t, "targets: [{target: example.com, bans: [{body: denied}]}]", func(w http.ResponseWriter, r *http.Request, _ string) {
 		if r.URL.Path == "/socket" {

@@ -17,6 +17,8 @@ const (
 	// A response that is set aside frees its slot if this much of it arrives in this time.
 	maxSetAside  = 64 << 10
 	setAsideWait = time.Second
+	// lastProxyCooldown replaces the default cooldown for a rate limit on the last available proxy.
+	lastProxyCooldown = 2 * time.Second
 )
 
 var (
@@ -30,17 +32,17 @@ var (
 // judge decides whether a response is passed on or the request is retried, and reports it.
 func (x *exchange) judge(ctx context.Context, r *response) {
 	status := r.head.Status
-	switch {
+	switch r.rule = matchBan(r); {
 	case status == http.StatusProxyAuthRequired:
 		// The client would take a 407 for a rejection of its own token.
 		x.more = x.fail(ctx, r.attempt, errProxyLogin) && (x.repeatable() || !r.tunneled && x.stream == nil)
 		x.finish(r)
-	case matchesBan(r):
+	case r.rule > 0:
+		x.options.Log.InfoContext(ctx, "a response matches a ban rule", "target", x.target.host, "rule", r.rule, "proxy", r.Proxy.Name)
 		x.rejected(ctx, r, client.Report{Result: client.Banned}, true)
 	case status == http.StatusTooManyRequests:
-		wait := client.RetryAfter(&http.Response{Header: http.Header{"Retry-After": {r.head.Get("Retry-After")}, "Date": {r.head.Get("Date")}}})
-		x.rejected(ctx, r, client.Report{Result: client.RateLimited, RetryAfter: wait}, x.login.intercept || len(r.Bans) > 0 || r.Proxy.Rotating)
-	case status == http.StatusForbidden && x.login.intercept && len(r.Bans) == 0:
+		x.rateLimited(ctx, r)
+	case status == http.StatusForbidden && x.login.intercept:
 		x.forbid(r)
 	case !r.tunneled && fromProxy(&r.head):
 		x.setAside(r, x.fail(ctx, r.attempt, fmt.Errorf("HTTP %d", status)))
@@ -58,6 +60,16 @@ func (x *exchange) accept(ctx context.Context, r *response) {
 	if r.Trial && r.head.Status < http.StatusBadRequest {
 		x.report(ctx, r.Slot, client.Report{Result: client.OK})
 	}
+}
+
+func (x *exchange) rateLimited(ctx context.Context, r *response) {
+	retry := x.login.intercept || len(r.Bans) > 0 || r.Proxy.Rotating
+	wait := client.RetryAfter(&http.Response{Header: http.Header{"Retry-After": {r.head.Get("Retry-After")}, "Date": {r.head.Get("Date")}}})
+	// Retries can cool a whole pool down at once, for longer than clients wait by default.
+	if wait == 0 && retry && x.slots.IsLast(x.slotRequest(), r.Slot) {
+		wait = min(lastProxyCooldown, x.options.Wait/2)
+	}
+	x.rejected(ctx, r, client.Report{Result: client.RateLimited, RetryAfter: wait}, retry)
 }
 
 // rejected reports a ban or a rate limit.

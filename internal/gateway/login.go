@@ -97,7 +97,7 @@ func (l *login) addOption(terms *selector.Terms, option string) bool {
 	name, excluded := strings.CutSuffix(name, "!")
 	switch {
 	case option == "" || option == "any":
-	case option == "intercept":
+	case option == "intercept", option == "intercept=true":
 		l.intercept = true
 	case name == "" || value == "" || strings.ContainsFunc(option, unicode.IsControl):
 		return false

@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"net/http"
+	"strconv"
 
 	"example.com/fairlead/internal/gateway/http1"
 )
@@ -18,6 +19,9 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 			x.relay(ctx, r.Slot, r.conn, append(appendUpgrade(b, &r.head), "\r\n"...), false)
 		}
 		return false
+	}
+	if r.rule > 0 {
+		b = http1.AppendField(b, headerWarning, "this response matches ban rule "+strconv.Itoa(r.rule)+" of "+x.target.host)
 	}
 	length := x.lengthFor(&r.head)
 	if announced := r.head.Get("Content-Length"); !r.head.Bodyless(x.request.Method) {

@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"io"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -64,6 +65,24 @@ func TestPlaceholdersAreFilledFromOptions(t *testing.T) {
 	lease := must(w.api.Acquire(t.Context(), client.Request{Selector: map[string]string{"country": "de"}, Session: "cart-zone-premium"}))
 	equal(t, "the login of a lease", lease.Proxy().Username, cart)
 	check(lease.Close(t.Context()))
+}
+
+func TestReportOnARotatingProxyAppliesAtOnce(t *testing.T) {
+	w := newWorld(t)
+	w.addRotating("bob-session-{session}", func(r rawRequest) string {
+		return "HTTP/1.1 200 OK\r\nX-Login: " + r.login() + "\r\nContent-Length: 0\r\n\r\n"
+	})
+	const cart = "session=cart:crawler-token"
+	first := w.expect(cart, shop, "").Get("X-Login")
+	check(w.api.ReportSession(t.Context(), "cart", client.Report{Result: client.Banned}))
+	resp, conn := w.send(cart, http.MethodConnect, "shop.example:443", "\r\n")
+	if resp.Header.Get("X-Login") == first || resp.Header.Get(headerMoved) != "cooldown" {
+		t.Errorf("after the ban of %s: %v", first, resp.Header)
+	}
+	check(w.api.Report(t.Context(), resp.Header.Get(headerLease), client.Report{Result: client.Banned}))
+	if _, err := io.ReadAll(conn); !isReset(err) {
+		t.Errorf("the banned exit's tunnel ended with %v", err)
+	}
 }
 
 func TestBannedSessionGetsAnotherExitForThatHost(t *testing.T) {

@@ -29,6 +29,8 @@ type response struct {
 	reused   bool
 	poolable bool
 	finished bool
+	// rule is the number of the ban rule that the response matches, or 0.
+	rule int
 }
 
 // send writes the request for an attempt and adds it to x.pending, unless it fails.

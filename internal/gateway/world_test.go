@@ -75,7 +75,8 @@ func newWorldWith(t *testing.T, targetsFile string, edits ...func(*Options)) *wo
 	check(os.WriteFile(tokens, fmt.Appendf(nil, `tokens:
 - {name: crawler, sha256: "%x", scopes: [crawler]}
 - {name: limited, sha256: "%x", scopes: [crawler], quota: {leases: 1}}
-`, sha256.Sum256([]byte("crawler-token")), sha256.Sum256([]byte("limited-token"))), 0o600))
+- {name: operator, sha256: "%x", scopes: [operator]}
+`, sha256.Sum256([]byte("crawler-token")), sha256.Sum256([]byte("limited-token")), sha256.Sum256([]byte("operator-token"))), 0o600))
 	w.desk = desk.New(desk.Options{Place: desktest.NewPlace(), Log: log, Notify: ignoreNotice})
 	targets := must(server.OpenTargets(writeFile(t, "targets.yaml", targetsFile), log, clock.RealClock{}))
 	done, cancel := context.WithCancel(t.Context())

@@ -2,6 +2,7 @@ package slots
 
 import (
 	"crypto/rand"
+	"slices"
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
@@ -82,8 +83,29 @@ func (b *Broker) update(state reservation.Proxy) {
 	if p.Address != state.Address || p.Rotating != state.Rotating || p.MaxLeases > state.MaxLeases {
 		b.doubt(p)
 	}
+	for _, r := range state.Rejections {
+		if !slices.Contains(p.Rejections, r) {
+			b.reject(p, r)
+		}
+	}
 	b.fleet.set(p, state)
 	b.closeTunnels(p)
+}
+
+// reject stops using the exit address of a rotating proxy that a target has rejected.
+func (b *Broker) reject(p *proxy, r reservation.Rejection) {
+	for s := range p.slots {
+		if s.binding != nil && s.binding.key.host == r.Target && s.exit(s.binding.key.session) == r.Exit {
+			s.retired = true
+		}
+		if h := s.hold; h != nil && r.Banned && h.request.Host == r.Target && s.exit(h.session) == r.Exit {
+			h.close(true)
+		}
+	}
+}
+
+func (s *Slot) exit(session string) string {
+	return reservation.SessionID(s.ID, s.Client, session, s.Exit)
 }
 
 // doubt ends the reuse of the slots on p, and has the next renewal check those in use. The feed

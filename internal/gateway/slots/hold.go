@@ -22,8 +22,9 @@ type Tunnel interface {
 // Hold is a tunnel's claim on a proxy. An idle tunnel may be parked: it gives up its slot and
 // remains open, and needs a slot on the same proxy before it carries data again.
 type Hold struct {
-	broker *Broker
-	tunnel Tunnel
+	broker  *Broker
+	tunnel  Tunnel
+	session string
 	// request gets another slot.
 	request  Request
 	resuming sync.Mutex
@@ -34,7 +35,7 @@ type Hold struct {
 
 // Attach gives a slot that r obtained to a tunnel. The caller must call Release instead of Put.
 func (b *Broker) Attach(r Request, s *Slot, t Tunnel) *Hold {
-	h := &Hold{broker: b, tunnel: t, request: Request{Token: r.Token, Selection: r.Selection, Host: r.Host, only: s.Proxy.UID}}
+	h := &Hold{broker: b, tunnel: t, session: r.Session, request: Request{Token: r.Token, Selection: r.Selection, Host: r.Host, only: s.Proxy.UID}}
 	h.attach(s)
 	return h
 }

@@ -76,6 +76,14 @@ func (b *Broker) Served(s *Slot, host string, suspects []*Slot) {
 	}
 }
 
+// IsLast reports whether no proxy but that of s could serve r.
+func (b *Broker) IsLast(r Request, s *Slot) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	r.Exclude = []string{s.Proxy.UID}
+	return b.isOutOfProxies(&waiter{Request: r})
+}
+
 // MoveSession binds the session of r to the proxy of s, for the host of r.
 func (b *Broker) MoveSession(ctx context.Context, r Request, s *Slot) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)

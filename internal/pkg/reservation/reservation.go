@@ -140,6 +140,18 @@ type Proxy struct {
 	// Available is false while the proxy is unhealthy, draining or cooling down for all targets.
 	Available bool                `json:"available,omitempty"`
 	Cooldowns map[string]Cooldown `json:"cooldowns,omitempty"`
+	// Rejections lists the latest reports on a rotating proxy, which has no cooldowns.
+	Rejections []Rejection `json:"rejections,omitempty"`
+}
+
+// Rejection is a ban or rate limit of one exit address of a rotating proxy.
+type Rejection struct {
+	// ID is random.
+	ID     string `json:"id"`
+	Target string `json:"target"`
+	// Exit is the SessionID of the reported lease.
+	Exit   string `json:"exit"`
+	Banned bool   `json:"banned,omitempty"`
 }
 
 // Cooldown is the state of a proxy for one target.
@@ -163,8 +175,12 @@ type BanRule struct {
 	Body string `json:"body,omitempty"`
 }
 
-// SessionID returns the value of the placeholder {session} for a client's session.
-func SessionID(client, session string, exit int) string {
+// SessionID returns the value of the placeholder {session} for a lease. A lease without a session
+// has a value of its own.
+func SessionID(leaseID, client, session string, exit int) string {
+	if session == "" {
+		return placeholder.SessionID(leaseID)
+	}
 	return placeholder.SessionID(client, session, strconv.Itoa(exit))
 }
 
