@@ -10,7 +10,7 @@ import (
 // Column names without separators, in order of preference.
 var (
 	hostColumns = strings.Fields(`host hostname entrypoint endpoint ip ipaddress address server proxy url hostport ipport addr ipaddr
-		adresse ipadresse adresseip hôte serveur servidor dirección direcciónip endereço indirizzo adres хост адрес ipадрес сервер прокси
+		adresse ipadresse adresseip hôte serveur servidor dirección direcciónip endereço indirizzo хост адрес ipадрес сервер прокси
 		主机 地址 ip地址 服务器 代理 ホスト ipアドレス 호스트`)
 	portColumns      = strings.Fields(`port portnumber httpport porthttp portshttp ports portrange puerto porta poort порт 端口 ポート 포트`)
 	socksPortColumns = strings.Fields(`socks5port socksport portsocks5 portsocks portssocks5`)
