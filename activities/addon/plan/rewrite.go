@@ -56,6 +56,7 @@ func (t *target) drop(object *unstructured.Unstructured) (found bool) {
 // removes fields that the manifest sets to null. If it does not help, it returns invalid.
 func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (*unstructured.Unstructured, error) {
 	current, desired := t.live.DeepCopy(), s.body(t)
+	fillNullMetadata(desired)
 	for _, entry := range s.strays(t, false) {
 		entry.remove(current.Object)
 	}
@@ -81,6 +82,19 @@ func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (
 		return nil, invalid
 	}
 	return result, err
+}
+
+// fillNullMetadata makes null labels and annotations empty, as Helm does. A merge would delete them.
+func fillNullMetadata(o *unstructured.Unstructured) {
+	for _, field := range []string{"labels", "annotations"} {
+		value, _ := pointer{"metadata", field}.get(o.Object)
+		entries, _ := value.(map[string]any)
+		for key, text := range entries {
+			if text == nil {
+				entries[key] = ""
+			}
+		}
+	}
 }
 
 // strategicMerge merges desired into current. Custom resources have no merge strategy, and get
