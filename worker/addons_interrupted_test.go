@@ -71,11 +71,7 @@ func TestADeletionInTheMiddleOfASync(t *testing.T) {
 				again := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: o.Name, Labels: w.labels()}, Spec: o.Spec}
 				w.must(w.live.Create(t.Context(), again))
 				w.wake(again)
-				eventually.Until(t, "the hook is run for the new one", func() bool {
-					return w.awaitJob(o, "first").Annotations[addons.AnnotationHookRun] != run
-				})
-				w.endJob(o, "first")
-				w.sees(again, "the new one is Synced", synced)
+				w.finishFirstHook(again, run, left.UID != "")
 				if now := w.configMap(o, "shop"); now.Data["color"] != "blue" || left.UID != "" && now.UID != left.UID {
 					t.Errorf("uninstall %v in %s: there was %v, and is %v", withObjects, event, left, now)
 				}
@@ -96,4 +92,13 @@ func TestAnUninstallStopsAHookThatIsAllThereIs(t *testing.T) {
 	if w.hasJob(o, "first") {
 		t.Error("the hook is left")
 	}
+}
+
+// finishFirstHook completes the install of a recreated Addon. If it found its objects, it must
+// resume the hook run of its predecessor instead of starting another.
+func (w *addonWorld) finishFirstHook(o *addons.Addon, run string, resumes bool) {
+	sameRun := func() bool { return w.awaitJob(o, "first").Annotations[addons.AnnotationHookRun] == run }
+	eventually.Until(w.t, "the new Addon has its hook", func() bool { return sameRun() == resumes })
+	w.endJob(o, "first")
+	w.sees(o, "the new one is Synced", synced) // another run of the hook would never end
 }

@@ -58,9 +58,8 @@ func TestANamespaceIsDeletedUnderAnAddon(t *testing.T) {
 	w.sees(o, "synced", synced)
 	w.must(w.deleteNamespace(o.Name))
 	w.wake(o)
-	now := w.sees(o, "told", failing(""))
-	const begins, refusal = "2 objects cannot be planned: ", ": unable to create new content in namespace "
-	if m := now.Status.Message; !strings.HasPrefix(m, begins) || strings.Count(m, refusal+o.Name) != 2 {
+	now := w.sees(o, "blocked", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseBlocked })
+	if m := now.Status.Message; m != "Namespace "+o.Name+": it is being deleted" {
 		t.Errorf("while the namespace is deleted it says %q", m)
 	}
 	w.finalize(o.Name)
@@ -68,8 +67,11 @@ func TestANamespaceIsDeletedUnderAnAddon(t *testing.T) {
 	if diff := cmp.Diff(want, w.colors(o)); diff != "" {
 		t.Errorf("ConfigMaps (-want +got):\n%s", diff)
 	}
-	if h := now.Status.History; len(h) != 2 || !strings.HasPrefix(h[1].Message, "healed: create") {
+	if h := now.Status.History; len(h) != 2 || !strings.HasPrefix(h[1].Message, "create") {
 		t.Errorf("history %+v", h)
+	}
+	if r := now.Status.Releases; len(r) != 2 || r[1].Description != "install" {
+		t.Errorf("releases %+v, want a second install", r)
 	}
 	w.must(w.deleteNamespace(o.Name))
 	w.uninstall(o)

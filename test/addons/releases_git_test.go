@@ -22,15 +22,17 @@ func survivesRevertsInGit(o operator) {
 	git := func(args ...string) {
 		o.run("git", append([]string{"-C", dir, "-c", "user.name=test", "-c", "user.email=test@example.com"}, args...)...)
 	}
-	git("config", "receive.denyCurrentBranch", "updateInstead")
 	file := "addons/" + o.name + ".yaml"
 	o.must(os.WriteFile(filepath.Join(dir, file), fmt.Appendf(nil, "name: %[1]s\nnamespace: %[1]s\nprune: true\ngit: {path: apps/db}\n", o.name), 0o600))
 	o.commit(dir)
-	sync := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: o.name}, Spec: addons.GitSyncSpec{Repo: dir}}
+	remote := o.TempDir()
+	git("clone", "--bare", ".", remote)
+	sync := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: o.name}, Spec: addons.GitSyncSpec{Repo: remote}}
 	o.must(o.client.Create(o.Context(), sync))
 	o.Cleanup(func() { _ = o.client.Delete(context.Background(), sync) })
 	until := func(what string, ok func() bool) {
 		o.Helper()
+		git("push", remote, "HEAD")
 		eventually.Within(o, what, timeout, func() bool { // branches are cached for a few seconds
 			refresh := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"%d"}}}`, addons.AnnotationRefresh, time.Now().Unix()/2)
 			o.must(o.client.Patch(o.Context(), sync, client.RawPatch(types.MergePatchType, refresh)))
