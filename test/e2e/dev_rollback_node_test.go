@@ -21,15 +21,15 @@ func TestNodeRollsBackACrashingUpgrade(t *testing.T) {
   remediation: {rollback: true, timeout: 10s}, source: {helm: {repo: "` + url + `", chart: crasher, version: 1.0.0}}}}`)
 	s.kubectl("wait", "--for=condition=Ready", "radd/crasher", "--timeout=120s")
 
-	s.kubectl("patch", "radd", "crasher", "--type=merge", `--patch={"spec":{"values":"script: sleep 2; exit 1"}}`)
+	s.kubectl("patch", "radd", "crasher", "--type=merge", `--patch={"spec":{"values":"crash: true"}}`)
 	s.kubectl("wait", "--for=jsonpath={.status.releases[2].healthy}=true", "radd/crasher", "--timeout=180s")
 	got := s.kubectl("get", "radd", "crasher", `-o=jsonpath={.status.phase}{range .status.releases[*]}; {.description} {.outcome}{end}`)
 	if want := "OutOfSync; install Succeeded; upgrade Failed; rollback to 1 Succeeded"; strings.TrimSpace(got) != want {
 		t.Errorf("the status is %q, want %q", got, want)
 	}
-	script := s.kubectl("-n", "crasher", "get", "deployment", "web", "-o=jsonpath={.spec.template.spec.containers[0].command[2]}")
-	if strings.TrimSpace(script) != "sleep 3600" {
-		t.Errorf("the Deployment runs %q", script)
+	image := s.kubectl("-n", "crasher", "get", "deployment", "web", "-o=jsonpath={.spec.template.spec.containers[0].image}")
+	if strings.TrimSpace(image) != "localhost/pause:dev" {
+		t.Errorf("the Deployment runs %q", image)
 	}
 	s.stop()
 }

@@ -1,1 +1,1 @@
-script: sleep 3600
+crash: false

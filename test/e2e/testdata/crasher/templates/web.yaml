@@ -10,7 +10,12 @@ spec:
       securityContext: {runAsNonRoot: true, runAsUser: 65534, seccompProfile: {type: RuntimeDefault}}
       containers:
         - name: web
+          {{- if .Values.crash }}
           image: localhost/squid:dev
+          # The image has no sleep, so the shell counts for a moment before it exits.
+          command: [/bin/sh, -c, "i=0; while [ $i -lt 1000000 ]; do i=$$((i+1)); done; exit 1"]
+          {{- else }}
+          image: localhost/pause:dev
+          {{- end }}
           imagePullPolicy: Never
-          command: [/bin/sh, -c, {{ quote .Values.script }}]
           securityContext: {allowPrivilegeEscalation: false, capabilities: {drop: [ALL]}}
