@@ -2,6 +2,7 @@
 package poolcli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,7 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/placeholder"
 	"example.com/fairlead/internal/proxylist"
 )
 
@@ -30,6 +32,8 @@ type importer struct {
 	dryRun                      bool
 	// rotating is nil unless the flag is given.
 	rotating *bool
+	// ifStatic is the error for a pool that is not rotating, or nil.
+	ifStatic error
 	timeout  time.Duration
 
 	cluster client.Client
@@ -102,6 +106,9 @@ func (i *importer) run(ctx context.Context, data []byte) error {
 		return err
 	}
 	i.describe(list)
+	if i.ifStatic = needsRotating(list); i.ifStatic != nil && i.dryRun && !*cmp.Or(i.rotating, new(false)) {
+		return i.ifStatic
+	}
 	if data, err = fitSecret(data); err != nil || i.dryRun {
 		return err
 	}
@@ -125,6 +132,18 @@ func (i *importer) checkArguments() (err error) {
 	if i.scheme != "" {
 		if i.scheme, err = proxylist.NormalizeScheme(i.scheme); err != nil {
 			return errors.New("--scheme must be http, https or socks5")
+		}
+	}
+	return nil
+}
+
+// needsRotating returns an error if a login has a placeholder, which only a rotating pool fills in.
+func needsRotating(list *proxylist.List) error {
+	for _, e := range list.Entries {
+		for _, name := range placeholder.Names(e.Username, e.Password) {
+			if name == placeholder.Session || name == "country" { // other braces may be part of a password
+				return fmt.Errorf("the login of %s has the placeholder {%s}; pass --rotating", e, name)
+			}
 		}
 	}
 	return nil

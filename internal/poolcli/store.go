@@ -78,7 +78,9 @@ func (i *importer) writePool(ctx context.Context, c client.Client) (*crawl.Proxy
 		pool.Spec.List.Format = i.format
 		t := &pool.Spec.Template.Spec
 		t.MaxLeases, t.Attributes = cmp.Or(i.maxLeases, t.MaxLeases), labels.Merge(t.Attributes, i.attributes)
-		t.Rotating = *cmp.Or(i.rotating, &t.Rotating)
+		if t.Rotating = *cmp.Or(i.rotating, &t.Rotating); !t.Rotating && i.ifStatic != nil {
+			return i.ifStatic
+		}
 		if i.probeURL != "" {
 			t.HealthCheck = cmp.Or(t.HealthCheck, &crawl.HealthCheck{})
 			t.HealthCheck.URL, t.HealthCheck.URLs, t.HealthCheck.Quorum = i.probeURL, nil, 0

@@ -1,0 +1,25 @@
+package poolcli
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+)
+
+func TestPlaceholdersNeedRotating(t *testing.T) {
+	for _, tt := range []struct{ list, flag, want string }{
+		{"a.example:80:u-{session}:p", "--dry-run", "the login of http://***@a.example:80 has the placeholder {session}; pass --rotating"},
+		{"a.example:80:u-{session}:p", "--rotating", "<nil>"},
+		{"a.example:80:u:p{x}", "--dry-run", "<nil>"},
+	} {
+		cmd := Command()
+		cmd.SetArgs([]string{"import", "vendor", "-", "--dry-run", tt.flag})
+		cmd.SetIn(strings.NewReader(tt.list))
+		cmd.SetOut(io.Discard)
+		cmd.SetErr(io.Discard)
+		if got := fmt.Sprint(cmd.Execute()); got != tt.want {
+			t.Errorf("%s %s: got %q, want %q", tt.list, tt.flag, got, tt.want)
+		}
+	}
+}
