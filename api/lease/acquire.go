@@ -21,10 +21,7 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	}
 	w := newWaiter(&req, now)
 	e.try(w, now)
-	if !w.done && req.Wait == 0 && !req.Reservation && e.reclaimable(w) {
-		req.Wait, req.Quota.Waiting = reclaimWait, 0
-	}
-	if !w.done && req.Wait > 0 {
+	if !w.done && e.mayWait(w) {
 		e.enqueue(w, now)
 	}
 	switch {

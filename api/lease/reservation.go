@@ -74,6 +74,15 @@ func (e *Engine) demandChanged() {
 	}
 }
 
+// mayWait reports whether w is queued. It gives a request that did not ask to wait the time to
+// reclaim a reservation.
+func (e *Engine) mayWait(w *waiter) bool {
+	if req := w.req; req.Wait == 0 && !req.Reservation && e.reclaimable(w) {
+		req.Wait, req.Quota.Waiting = reclaimWait, 0
+	}
+	return w.req.Wait > 0
+}
+
 // reclaimable reports whether a gateway could release capacity that w can use.
 func (e *Engine) reclaimable(w *waiter) bool {
 	for p := range e.reserved {

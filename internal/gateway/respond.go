@@ -24,11 +24,7 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 		b = http1.AppendField(b, headerWarning, "this response matches ban rule "+strconv.Itoa(r.rule)+" of "+x.target.host)
 	}
 	length := x.lengthFor(&r.head)
-	if announced := r.head.Get("Content-Length"); !r.head.Bodyless(x.request.Method) {
-		b = http1.AppendFraming(b, length)
-	} else if announced != "" && r.head.Status != http.StatusNoContent {
-		b = http1.AppendField(b, "Content-Length", announced)
-	}
+	b = x.appendFraming(b, &r.head, length)
 	closing := length == http1.UntilClose || x.request.Close || x.draining.Load() || x.unread && !x.uploaded() && !x.uploading()
 	x.scratch, x.response = x.endHead(b, closing), r.head.Fields
 	err := r.body.Send(x.conn, x.scratch, length == http1.Chunked, func(n int) { counters.received.Add(float64(n)) })
@@ -36,6 +32,17 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 		x.abort() // with other framings, the client notices the missing end
 	}
 	return err == nil && !closing
+}
+
+// appendFraming preserves the length that a response to HEAD, or a 304, announces.
+func (x *exchange) appendFraming(b []byte, h *http1.Head, length int64) []byte {
+	if !h.Bodyless(x.request.Method) {
+		return http1.AppendFraming(b, length)
+	}
+	if announced := h.Get("Content-Length"); announced != "" && h.Status != http.StatusNoContent {
+		return http1.AppendField(b, "Content-Length", announced)
+	}
+	return b
 }
 
 // lengthFor returns the framing of a response toward the client. Chunks let the client tell a

@@ -201,6 +201,6 @@ func (x *exchange) awaitUpload(timeout time.Duration) {
 func (x *exchange) stopUpload() {
 	if x.awaitUpload(lingerFor); x.upload != nil {
 		_ = x.tcp.Close()
-		<-x.upload
+		x.unread = <-x.upload != nil
 	}
 }

@@ -61,7 +61,7 @@ func (p *peer) socksLogin(ctx context.Context) bool {
 	if strings.IndexByte(methods, socks.PasswordLogin) < 0 {
 		method := byte(socks.NoLogin)
 		if p.login, err = p.loginOf("", ""); err != nil {
-			p.refusalOf(err)
+			p.options.Log.InfoContext(ctx, "SOCKS client offers no login", "reason", p.refusalOf(err).Code)
 			method = socks.NoMethod
 		}
 		_, writeErr := p.conn.Write([]byte{socks.Version, method})

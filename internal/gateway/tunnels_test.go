@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -56,7 +57,7 @@ func TestIdleTunnelMakesWayButAWaitingOneDoesNot(t *testing.T) {
 			var served atomic.Bool
 			go func() { defer served.Store(true); acquire(w) }()
 			w.passUntil("the waiting client is served", served.Load)
-			if _, err := idle.ReadByte(); err != io.EOF { //nolint:errorlint // a clean end, as opposed to any other
+			if _, err := idle.ReadByte(); !errors.Is(err, io.EOF) {
 				t.Errorf("the idle tunnel ended with %v", err)
 			}
 			close(respond)

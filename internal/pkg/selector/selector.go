@@ -64,6 +64,10 @@ func MatchesEntry(name, value string, attributes map[string]string, placeholders
 		have, ok := attributes[name]
 		return ok && have == value || slices.Contains(placeholders, name) && placeholder.Valid(value)
 	}
+	return matchesList(name, value, attributes, placeholders)
+}
+
+func matchesList(name, value string, attributes map[string]string, placeholders []string) bool {
 	have, ok := attributes[name[1:]]
 	open := slices.Contains(placeholders, name[1:])
 	listed, fillable := false, false
