@@ -91,7 +91,7 @@ func (e env) runSequences(chart string, seeds []uint64) {
 				s := &sequence{
 					ours: e.in(t, fmt.Sprintf("seq-%s-%d-ours", name, seed)), helm: e.in(t, fmt.Sprintf("seq-%s-%d-helm", name, seed)),
 					profile: profiles[name], chart: name, archives: archives, jobs: jobs,
-					random:    rand.New(rand.NewPCG(seed, 0)), //nolint:gosec // reproducible on purpose
+					random:    rand.New(rand.NewPCG(seed, 0)),
 					revisions: map[int32]int{}, pairs: map[string]string{}, recreated: map[string]bool{},
 				}
 				s.run()
