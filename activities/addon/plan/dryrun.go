@@ -92,8 +92,7 @@ func (s *session) dryRun(ctx context.Context, t *target) (*unstructured.Unstruct
 			return t.live, nil
 		}
 		result, err := s.dryWrite(ctx, t)
-		appeared := t.live == nil && (apierrors.IsAlreadyExists(err) || err == nil && result.GetResourceVersion() != "")
-		if !apierrors.IsConflict(err) && !appeared {
+		if !t.outdated(result, err) {
 			return result, err
 		}
 		if err := t.read(ctx); err != nil {
@@ -101,6 +100,12 @@ func (s *session) dryRun(ctx context.Context, t *target) (*unstructured.Unstruct
 		}
 	}
 	return nil, errBusy
+}
+
+// outdated reports whether the outcome of a dry run shows that t.live must be read.
+func (t *target) outdated(result *unstructured.Unstructured, err error) bool {
+	appeared := t.live == nil && (apierrors.IsAlreadyExists(err) || err == nil && result.GetResourceVersion() != "")
+	return appeared || apierrors.IsConflict(err) || err != nil && t.unread
 }
 
 // dryWrite returns the object that writing t would produce.

@@ -47,6 +47,8 @@ type target struct {
 	rewrite *unstructured.Unstructured
 	// drops are the fields to remove from other managers, or nil.
 	drops *fieldpath.Set
+	// unread is set while the object is assumed not to exist; its dry run shows if it does.
+	unread bool
 	// unmapped is set if the object was applied and its kind is no longer served.
 	unmapped error
 }
@@ -167,11 +169,18 @@ func (s *session) find(ctx context.Context, i int) error {
 	case s.crowd.first[t.id] != t:
 		return errTwice
 	}
+	t.unread = s.probablyNew(t)
 	err := s.locate(ctx, t)
 	if t.resource == nil && s.wasApplied(t) && s.stillRendered(t) && (meta.IsNoMatchError(err) || errors.As(err, new(*discovery.ErrGroupDiscoveryFailed))) {
 		t.unmapped, err = err, nil
 	}
 	return err
+}
+
+// probablyNew reports whether reading t can wait for its dry run: this is a first install, and
+// nothing else in the plan depends on a live object of its kind.
+func (s *session) probablyNew(t *target) bool {
+	return s.Chart && !s.Adopt && len(s.Previous) == 0 && t.id.Group == "" && slices.Contains([]string{"ConfigMap", "Service", "ServiceAccount"}, t.id.Kind)
 }
 
 // locate finds where objects like t are, and reads t there.
@@ -184,7 +193,7 @@ func (s *session) locate(ctx context.Context, t *target) error {
 		}
 		return unserved(err)
 	}
-	if t.resource, err = s.resource(mapping, t.id); err != nil {
+	if t.resource, err = s.resource(mapping, t.id); err != nil || t.unread {
 		return err
 	}
 	if err := t.read(ctx); err != nil {
@@ -194,6 +203,7 @@ func (s *session) locate(ctx context.Context, t *target) error {
 }
 
 func (t *target) read(ctx context.Context) error {
+	t.unread = false
 	live, err := t.resource.Get(ctx, t.id.Name, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err):
