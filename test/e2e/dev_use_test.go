@@ -72,8 +72,8 @@ func (s *stack) borrow(request string) (id string, proxy *url.URL) {
 	var granted struct {
 		LeaseID string
 		Proxy   struct {
-			Scheme, Host string
-			Port         int
+			Scheme, Host, Username, Password string
+			Port                             int
 		}
 	}
 	eventually.Sees(s.t, "a lease", seenByAPI, func() (bool, string) {
@@ -86,7 +86,11 @@ func (s *stack) borrow(request string) (id string, proxy *url.URL) {
 		}
 		return true, ""
 	})
-	return granted.LeaseID, &url.URL{Scheme: granted.Proxy.Scheme, Host: fmt.Sprintf("%s:%d", granted.Proxy.Host, granted.Proxy.Port)}
+	proxy = &url.URL{Scheme: granted.Proxy.Scheme, Host: fmt.Sprintf("%s:%d", granted.Proxy.Host, granted.Proxy.Port)}
+	if granted.Proxy.Username != "" {
+		proxy.User = url.UserPassword(granted.Proxy.Username, granted.Proxy.Password)
+	}
+	return granted.LeaseID, proxy
 }
 
 func (s *stack) giveBack(lease string) {
