@@ -27,7 +27,6 @@ func runCases(t *testing.T, e env) {
 		"hotfix-outlives-its-removal":        removesDroppedHotfix,
 		"ignore-rule-matches-nothing":        warnsOfUnmatchedRule,
 		"ignored-field-lands-on-other-entry": ignoresEntriesByKey,
-		"lookup-beside-random-stale":         holdsUncertainRandomValue,
 		"nodeport-rename":                    deletesBlockerFirst,
 		"replace-deletes-then-refused":       dryRunsReplacement,
 		"unread-file-is-pruned":              holdsPruneBesideUnreadFiles,
@@ -40,13 +39,14 @@ func runCases(t *testing.T, e env) {
 	}
 }
 
-// runDisruptiveCases runs, one at a time, the cases that would delay other add-ons.
+// runDisruptiveCases runs, one at a time, the cases that would disturb other add-ons or be disturbed by them.
 func runDisruptiveCases(t *testing.T, e env) {
 	for name, scenario := range map[string]func(env){
 		"broken-api-blocks-its-own-removal": prunesBrokenAPI,
 		"go-back-repo-down":                 returnsToCachedVersion,
 		"rotated-password-reverted":         followsRotatedPassword,
 		"helm-4-chart":                      statesHelmVersion,
+		"lookup-beside-random-stale":        holdsUncertainRandomValue, // another case's CRD would change its pending plan
 		"lfs-pointer-applied":               rejectsLFSPointer,
 		"sops-ciphertext-applied":           rejectsSOPSCiphertext,
 	} {

@@ -21,8 +21,8 @@ func (d *Directory) Dependents(ctx context.Context, name string) ([]*addons.Addo
 	return out, err
 }
 
-// Behind returns the dependencies of a that follow the same git branch and look ready only
-// because they have not noticed its latest commit yet.
+// Behind returns the dependencies of a that follow the same git branch and have not
+// successfully applied its latest commit.
 func (d *Directory) Behind(ctx context.Context, a *addons.Addon) ([]*addons.Addon, error) {
 	var out []*addons.Addon
 	for _, dependency := range a.Spec.DependsOn {
@@ -30,7 +30,11 @@ func (d *Directory) Behind(ctx context.Context, a *addons.Addon) ([]*addons.Addo
 		if err != nil {
 			return nil, err
 		}
-		if b == nil || !b.ReadyForDependents() || !sameBranch(a, b) {
+		if b == nil || !sameBranch(a, b) {
+			continue
+		}
+		if !b.ReadyForDependents() { // it noticed the commit after the caller checked its readiness
+			out = append(out, b)
 			continue
 		}
 		now, err := d.Sources.Render(ctx, b)
