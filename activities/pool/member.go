@@ -17,6 +17,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/proxylist"
+	"example.com/fairlead/temporal/wire"
 )
 
 const (
@@ -139,7 +140,15 @@ func leaving(p *crawl.Proxy) bool { return p.Retired() || deleting(p) }
 func ready(p *crawl.Proxy) bool { return !leaving(p) && p.Status.IsTrue(crawl.ConditionReady) }
 
 func failing(p *crawl.Proxy) bool {
-	return !leaving(p) && (p.Stalled() || slices.Contains([]crawl.Phase{crawl.PhaseUnhealthy, crawl.PhaseFailed, crawl.PhaseWaiting}, p.Status.Phase))
+	return !leaving(p) && (p.Stalled() || inconclusive(p) ||
+		slices.Contains([]crawl.Phase{crawl.PhaseUnhealthy, crawl.PhaseFailed, crawl.PhaseWaiting}, p.Status.Phase))
+}
+
+// inconclusive reports whether the probes of a Managed member neither pass nor fail, as when the
+// probe URL is down. Such a member stays Provisioning, and no deadline replaces it.
+func inconclusive(p *crawl.Proxy) bool {
+	c := p.Status.Condition(crawl.ConditionHealthy)
+	return p.Spec.Mode != crawl.ModeExternal && c != nil && c.Status == metav1.ConditionUnknown && c.Reason != wire.ReasonNotProbed
 }
 
 func retiredAt(p *crawl.Proxy) (time.Time, error) {

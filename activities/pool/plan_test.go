@@ -33,6 +33,11 @@ func managed(replicas, surge, unavailable int32, members string) *snapshot {
 				m.Status = crawl.ProxyStatus{Phase: crawl.PhaseProvisioning, Conditions: notReady(crawl.ReasonInvalidHealthCheck)}
 			case "neverhealthy":
 				m.Status = crawl.ProxyStatus{Phase: crawl.PhaseUnhealthy, Conditions: notReady(crawl.ReasonNeverHealthy)}
+			case "NotProbed", "ProbeTargetDown", "BlockedByTarget", "RateLimited", "ExitUnknown", "InvalidHealthCheck":
+				m.Status = crawl.ProxyStatus{Phase: crawl.PhaseProvisioning, Conditions: append(notReady(state),
+					metav1.Condition{Type: crawl.ConditionHealthy, Status: metav1.ConditionUnknown, Reason: state})}
+			case "NoAddress":
+				m.Status = crawl.ProxyStatus{Phase: crawl.PhaseWaiting, Conditions: notReady(state)}
 			case "pending":
 				m.Status = crawl.ProxyStatus{}
 			case "unhealthy":
@@ -56,7 +61,7 @@ func managed(replicas, surge, unavailable int32, members string) *snapshot {
 }
 
 func notReady(reason string) []metav1.Condition {
-	return []metav1.Condition{{Type: crawl.ConditionReady, Status: metav1.ConditionFalse, Reason: reason}}
+	return []metav1.Condition{{Type: crawl.ConditionReady, Status: metav1.ConditionFalse, Reason: reason, Message: "because of " + reason}}
 }
 
 func TestPlanReplicas(t *testing.T) {
@@ -79,6 +84,9 @@ func TestPlanReplicas(t *testing.T) {
 		"no member ever passed":      {managed(2, 1, 1, "dead-unhealthy neverhealthy"), "NeverHealthy"},
 		"invalid health check":       {managed(1, 1, 1, "misconfigured"), "InvalidHealthCheck"},
 		"stop on a misconfiguration": {managed(2, 1, 1, "old old misconfigured"), "RolloutStalled"},
+		"wait for the first probe":   {managed(2, 1, 0, "old old NotProbed"), "RollingUpdate"},
+		"stop while the URL is down": {managed(2, 1, 1, "old old ProbeTargetDown"), "RolloutStalled"},
+		"new pool, URL down":         {managed(1, 1, 1, "ProbeTargetDown"), "ProxiesFailing"},
 		"roll back":                  {managed(2, 1, 0, "new new old-unhealthy"), "RollingUpdate, retire old-unhealthy"},
 		"delete only when unused":    {managed(0, 1, 0, "retired retired-busy retired-leasable retired-unknown overdue-busy"), "Ready, delete overdue-busy, delete retired"},
 	} {
@@ -98,6 +106,24 @@ func TestPlanReplicas(t *testing.T) {
 		}
 		if got != tt.want {
 			t.Errorf("%s: got %q, want %q", name, got, tt.want)
+		}
+	}
+}
+
+func TestStalledRolloutNamesTheMemberAndItsCause(t *testing.T) {
+	for member, want := range map[string]string{
+		"ProbeTargetDown":    "Provisioning: because of ProbeTargetDown",
+		"BlockedByTarget":    "Provisioning: because of BlockedByTarget",
+		"RateLimited":        "Provisioning: because of RateLimited",
+		"ExitUnknown":        "Provisioning: because of ExitUnknown",
+		"InvalidHealthCheck": "Provisioning: because of InvalidHealthCheck",
+		"NoAddress":          "Waiting: because of NoAddress",
+		"neverhealthy":       "Unhealthy: because of NeverHealthy",
+	} {
+		s := managed(3, 1, 0, "old old old "+member)
+		c := s.status(s.plan(), nil).Conditions[0]
+		if got, want := c.Reason+": "+c.Message, "RolloutStalled: 3 of 3 proxies are Ready; "+member+" is "+want; got != want {
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
