@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -26,8 +25,6 @@ const (
 	// doubtFor is how long a shrink is held that cannot be told from a cut-off body.
 	doubtFor = time.Hour
 )
-
-var errorWord = regexp.MustCompile(`err|status|code|limit|retry|fail|message`)
 
 // download is a response that parses as a list.
 type download struct {
@@ -85,7 +82,7 @@ func framed(resp *http.Response) bool {
 // admit returns the reason why d must not be applied to members, if there is one.
 func (g *guard) admit(d *download, members []crawl.Proxy, now time.Time) error {
 	members = slices.DeleteFunc(slices.Clone(members), func(m crawl.Proxy) bool { return leaving(&m) })
-	if isErrorMessage(d.list.Entries, members) {
+	if d.list.IsErrorMessage(hosts(members)...) {
 		return errors.New("the response looks like an error message, such as error:429, and not like a list")
 	}
 	if g.accepted != nil && d.isCutFrom(g.accepted.body) {
@@ -130,15 +127,13 @@ func (d *download) isCutFrom(previous []byte) bool {
 	return d.openEnded || bytes.ContainsAny(bytes.TrimSpace(rest), "\r\n")
 }
 
-// isErrorMessage detects texts such as "error:429", which parse as host:port.
-func isErrorMessage(entries []proxylist.Entry, members []crawl.Proxy) bool {
-	qualified := func(host string) bool { return strings.ContainsAny(host, ".:") || host == "localhost" }
-	if slices.ContainsFunc(entries, func(e proxylist.Entry) bool { return qualified(e.Host) }) {
-		return false
+func hosts(members []crawl.Proxy) (hosts []string) {
+	for i := range members {
+		if e := members[i].Spec.Endpoint; e != nil {
+			hosts = append(hosts, e.Host)
+		}
 	}
-	return slices.ContainsFunc(entries, func(e proxylist.Entry) bool {
-		return errorWord.MatchString(e.Host) || e.Port >= 400 && e.Port < 600 && e.Port != 443
-	}) || slices.ContainsFunc(members, func(m crawl.Proxy) bool { return m.Spec.Endpoint != nil && qualified(m.Spec.Endpoint.Host) })
+	return hosts
 }
 
 // allow checks the first request, and each redirect, against the operator's hosts.

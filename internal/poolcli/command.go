@@ -101,7 +101,7 @@ func (i *importer) run(ctx context.Context, data []byte) error {
 	if err := i.checkArguments(); err != nil {
 		return err
 	}
-	list, err := proxylist.ParseFormat(data, i.scheme, i.format)
+	list, err := i.parse(data)
 	if err != nil {
 		return err
 	}
@@ -135,6 +135,15 @@ func (i *importer) checkArguments() (err error) {
 		}
 	}
 	return nil
+}
+
+func (i *importer) parse(data []byte) (*proxylist.List, error) {
+	list, err := proxylist.ParseFormat(data, i.scheme, i.format)
+	if err == nil && list.IsErrorMessage() {
+		return nil, errors.New("the file looks like an error message, such as error:429, and not like a list; " +
+			"if it names proxies, use their full DNS names or IP addresses")
+	}
+	return list, err
 }
 
 // needsRotating returns an error if a login has a placeholder, which only a rotating pool fills in.

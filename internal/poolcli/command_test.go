@@ -23,3 +23,16 @@ func TestPlaceholdersNeedRotating(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorMessagesAreNotImported(t *testing.T) {
+	for list, refused := range map[string]bool{"error:429\n": true, "denied:403": true, "squid:3128": false, "error.example:429": false} {
+		cmd := Command()
+		cmd.SetArgs([]string{"import", "vendor", "-", "--dry-run"})
+		cmd.SetIn(strings.NewReader(list))
+		cmd.SetOut(io.Discard)
+		cmd.SetErr(io.Discard)
+		if err := cmd.Execute(); (err != nil) != refused || refused && !strings.Contains(err.Error(), "looks like an error message") {
+			t.Errorf("%q: got %v, want refused = %t", list, err, refused)
+		}
+	}
+}

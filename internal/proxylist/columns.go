@@ -15,9 +15,10 @@ var (
 	portColumns      = strings.Fields(`port portnumber httpport porthttp portshttp ports portrange puerto porta poort порт 端口 ポート 포트`)
 	socksPortColumns = strings.Fields(`socks5port socksport portsocks5 portsocks portssocks5`)
 	userColumns      = strings.Fields(`username user login usr userid authuser benutzer benutzername nutzer utilisateur nomdutilisateur identifiant
-		usuario usuário utente gebruiker gebruikersnaam użytkownik логин пользователь имяпользователя 用户名 用户 账号 ユーザー名 ユーザー 사용자 아이디`)
+		usuario usuário utente gebruiker gebruikersnaam użytkownik uzytkownik kullanıcı kullanici kullanıcıadı kullaniciadi
+		логин пользователь имяпользователя 用户名 用户 账号 ユーザー名 ユーザー 사용자 아이디`)
 	passwordColumns = strings.Fields(`password pass passwd pwd pw authpass kennwort passwort motdepasse mdp contraseña contrasena clave senha
-		wachtwoord hasło haslo heslo lösenord salasana şifre parola пароль 密码 密碼 パスワード 비밀번호`)
+		wachtwoord hasło haslo heslo lösenord salasana losenord şifre sifre parola пароль 密码 密碼 パスワード 비밀번호`)
 	schemeColumns = strings.Fields(`scheme protocol protocols proto protokoll protocole protocolo протокол 协议`)
 
 	// descriptiveWords occur in the names of columns that are known not to hold a login.
@@ -26,7 +27,7 @@ var (
 		anonymity anonymous level latency ping speed timeout time uptime score percent count valid alive active status working verification
 		checked created updated expires expiry expiration date seen google http https ssl socks4 socks5 version rotating
 		land stadt typ pays ville país pais ciudad cidade tipo страна город тип 国家 城市 类型`)
-	credentialWords = []string{"pass", "secret", "token", "key", "auth", "credential"}
+	credentialWords = []string{"pass", "pasw", "psw", "pwd", "secret", "token", "key", "auth", "credential"}
 
 	camelHump = regexp.MustCompile(`([a-z])([A-Z])`)
 	compact   = strings.NewReplacer("_", "", "-", "")
@@ -67,12 +68,17 @@ const (
 
 func kindOf(heading string) kind {
 	name := words(camelHump.ReplaceAllString(heading, "$1 $2"), "")
+	// A second password may be headed "Clave2".
+	isPassword := func(word string) bool {
+		word = strings.TrimRight(word, "0123456789")
+		return word == "pin" || word == "otp" || slices.Contains(passwordColumns, word)
+	}
 	among := func(list []string) bool {
 		return slices.ContainsFunc(name, func(word string) bool { return slices.Contains(list, word) })
 	}
 	joined := strings.Join(name, "")
 	switch {
-	case among(passwordColumns) || slices.ContainsFunc(credentialWords, func(word string) bool { return strings.Contains(joined, word) }):
+	case slices.ContainsFunc(name, isPassword) || slices.ContainsFunc(credentialWords, func(word string) bool { return strings.Contains(joined, word) }):
 		return confidential
 	case among(descriptiveWords) && !among(userColumns):
 		return descriptive

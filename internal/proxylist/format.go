@@ -3,13 +3,14 @@ package proxylist
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 )
 
 var (
-	errMismatch = errors.New("the entry does not match the format")
+	errMismatch = errors.New("the entry does not match the format: it has more or fewer fields, or other separators")
 
 	formatField = regexp.MustCompile(`[\pL\d_]+|-`)
 )
@@ -41,12 +42,8 @@ func parseFormat(text, defaultScheme string) (*format, error) {
 	if f.host < 0 {
 		return nil, errors.New("the format must be auto, or name the fields in order, such as user:password:host:port or host,port,user,password,country")
 	}
-	for i, name := range f.names {
-		if name == "-" {
-			f.kinds[i] = ignored
-		} else if f.kinds[i] == unrecognized {
-			f.kinds[i] = descriptive
-		}
+	if err := f.classify(); err != nil {
+		return nil, err
 	}
 	if !isCSV {
 		f.pattern = f.compile(formatField.Split(text, -1))
@@ -54,11 +51,36 @@ func parseFormat(text, defaultScheme string) (*format, error) {
 	return f, nil
 }
 
+// classify makes the other fields attributes, unless one may be a misspelled password.
+func (f *format) classify() error {
+	for i, name := range f.names {
+		switch k := f.kinds[i]; {
+		case name == "-":
+			f.kinds[i] = ignored
+		case f.username >= 0 && f.password < 0 && (k == unrecognized || k == confidential):
+			return fmt.Errorf("the format has a user but no password, and field %d may be one; name it password, or skip it with -", i+1)
+		case k == unrecognized:
+			f.kinds[i] = descriptive
+		}
+	}
+	return nil
+}
+
 // compile builds the pattern from the text before, between and after the fields.
 func (f *format) compile(separators []string) *regexp.Regexp {
 	fields := map[int]string{f.port: `([\d-]+)`, f.password: `(.*)`}
 	if f.port >= 0 {
 		fields[f.host] = `(\[[^\]]+\]|[^\s:@]+)`
+	}
+	// An attribute cannot contain a separator, so that it does not absorb surplus fields such as a login.
+	attribute := `([^:`
+	for _, r := range strings.Join(separators, "") {
+		attribute += strings.Replace(fmt.Sprintf(`\x{%x}`, r), `\x{20}`, `\s`, 1)
+	}
+	for i, k := range f.kinds {
+		if k != ignored {
+			fields[i] = attribute + `]*?)`
+		}
 	}
 	var pattern strings.Builder
 	for i, separator := range separators {
@@ -70,7 +92,7 @@ func (f *format) compile(separators []string) *regexp.Regexp {
 	return regexp.MustCompile("^" + strings.ToValidUTF8(pattern.String(), "") + "$")
 }
 
-func (f *format) parseLine(line string, withheld func(int)) (item, error) {
+func (f *format) parseLine(line string, withheld func(*table, int)) (item, error) {
 	line = strings.TrimSpace(line)
 	if f.pattern == nil {
 		return f.parseRow(f.split(line), withheld)

@@ -15,6 +15,9 @@ import (
 // jsonStart excludes lines such as "[::1]:80" and "{session}:password@host:80".
 var jsonStart = regexp.MustCompile(`^\s*(\[\s*(["{\[\]]|$)|\{\s*["}])`)
 
+// plainKey matches the keys that messages may quote. Others may be data, such as an entry with its login.
+var plainKey = regexp.MustCompile(`^[\pL\d_ .-]{1,64}$`)
+
 // parseJSON reads one document, or one per line.
 func (p *parser) parseJSON(text string) error {
 	p.unit, p.tables = "entry", map[string]*table{}
@@ -92,29 +95,48 @@ func holdsRecords(object map[string]any) bool {
 
 // flatten turns an object into a row. {"ports": {"http": 80}} becomes the column ports_http.
 func (p *parser) flatten(object map[string]any) (*table, row) {
-	var names []string
+	var names, keys []string
 	var r row
 	for _, key := range slices.Sorted(maps.Keys(object)) {
 		nested, ok := object[key].(map[string]any)
 		if !ok {
-			names, r = append(names, key), append(r, cellOf(object[key]))
+			names, keys, r = append(names, key), append(keys, key), append(r, cellOf(object[key]))
 		}
 		for _, leaf := range slices.Sorted(maps.Keys(nested)) {
 			name := key + "_" + leaf
 			if findColumn([]string{columnName(leaf)}, slices.Concat(userColumns, passwordColumns)) == 0 {
 				name = leaf
 			}
-			names, r = append(names, name), append(r, cellOf(nested[leaf]))
+			names, keys, r = append(names, name), append(keys, key+"."+leaf), append(r, nestedCell(leaf, nested[leaf]))
 		}
 	}
-	id := strings.Join(names, "\n")
+	id := strings.Join(slices.Concat(names, keys), "\n")
 	if p.tables[id] == nil {
 		p.tables[id] = newTable(names, p.scheme)
+		p.tables[id].keys = quoteKeys(keys)
 		if p.format != nil {
 			p.format.restrict(p.tables[id])
 		}
 	}
 	return p.tables[id], r
+}
+
+func quoteKeys(keys []string) []string {
+	quoted := make([]string, len(keys))
+	for i, key := range keys {
+		if quoted[i] = "(name not shown)"; plainKey.MatchString(key) {
+			quoted[i] = `"` + key + `"`
+		}
+	}
+	return quoted
+}
+
+// nestedCell also reads the code of a GeoIP record's country: {"country": {"iso_code": "NL"}}.
+func nestedCell(key string, value any) string {
+	if country, ok := value.(map[string]any); ok && key == "country" {
+		return cmp.Or(cellOf(country["iso_code"]), cellOf(country["code"]))
+	}
+	return cellOf(value)
 }
 
 // cellOf formats a scalar, or a short list of them such as ["http", "socks5"].

@@ -26,6 +26,7 @@ func TestLayoutsAreDetected(t *testing.T) {
 	const plain, login, socks = "http://192.0.2.1:80", "http://192.0.2.1:80 alice s3cret", "socks5://192.0.2.1:80 alice s3cret"
 	for want, inputs := range map[string][]string{
 		plain: {
+			"192.0.2.1:80 -N! + ", "192.0.2.1:80 -H-S - ", "192.0.2.1:80 -A-S! +", `[{"proxy":"http://192.0.2.1:80","protocol":"http","ip":"192.0.2.1","port":80}]`,
 			"192.0.2.1:80 DE-H +", "192.0.2.1:80\tDE", "192.0.2.1:80 (Berlin, fast)", "192.0.2.1:80 Germany", "192.0.2.1 80", "192.0.2.1,80", "192.0.2.1,80,,",
 			`["192.0.2.1:80"]`, `{"ip":"198.51.100.1","data":[{"ip":"192.0.2.1","port":"80"}],"next":"https://a.example/?page=2"}`,
 		},
@@ -34,6 +35,7 @@ func TestLayoutsAreDetected(t *testing.T) {
 			"192.0.2.1|80|alice|s3cret", "192.0.2.1\t80\talice\ts3cret", "192.0.2.1 80 alice s3cret", "alice,s3cret,192.0.2.1,80",
 			"192.0.2.1:80,alice,s3cret", "192.0.2.1:80 alice:s3cret", "192.0.2.1:80|alice:s3cret", "192.0.2.1:80:alice:s3cret DE-H +", "alice:s3cret@192.0.2.1:80 US",
 			"IP;Port;Benutzer;Kennwort\n192.0.2.1;80;alice;s3cret", "Адрес;Порт;Логин;Пароль\n192.0.2.1;80;alice;s3cret",
+			"ip,port,kullanici,sifre\n192.0.2.1,80,alice,s3cret", "ip,port,Kullanıcı Adı,Şifre\n192.0.2.1,80,alice,s3cret",
 			"ip,port,Mot de passe,Nom d'utilisateur\n192.0.2.1,80,s3cret,alice", "host,port,login\n192.0.2.1,80,alice:s3cret",
 			`{"results":[{"proxy_address":"192.0.2.1","port":80,"username":"alice","password":"s3cret"}]}`,
 			`[{"host":"192.0.2.1","ports":{"http":80},"auth":{"user":"alice","pass":"s3cret"}}]`,
@@ -54,6 +56,8 @@ func TestLayoutsAreDetected(t *testing.T) {
 		`socks5://192.0.2.1:1080 proxy_type="socks5" u p`:            {"Proxy Type,Proxy Host,Proxy Port,Proxy User,Proxy Password\nsocks5,192.0.2.1,1080,u,p"},
 		`socks5://192.0.2.1:80 socks5="true"`:                        {`[{"ip":"192.0.2.1","port":80,"socks5":true}]`},
 		`http://192.0.2.1:80 rack="north" alice s3cret|withheld [6]`: {"host,port,user,pass,rack,copy\n192.0.2.1,80,alice,s3cret,north,s3cret"},
+		login + "|withheld [5 6 7]":                                  {"host,port,user,pass,Clave2,sifre,PIN\n192.0.2.1,80,alice,s3cret,other1,other2,1234"},
+		plain + ` geolocation_country="NL"`:                          {`[{"host":"192.0.2.1","port":80,"geolocation":{"country":{"iso_code":"NL","names":{"en":"x"}},"postal":{"code":"1"}}}]`},
 		plain + "|withheld [3]":                                      {"host,port,jelszó\n192.0.2.1,80,s3cret"},
 		"socks5://192.0.2.2:1080|http://192.0.2.3:80|https://192.0.2.4:80|line 2: the scheme is not http, https or socks5": {
 			"SOCKS4,SOCKS5,HTTP,HTTPS\n192.0.2.1:4145,192.0.2.2:1080,192.0.2.3:80,192.0.2.4:80",
@@ -73,6 +77,8 @@ func TestAmbiguousListsNeedAFormat(t *testing.T) {
 		{"host;port;user;jelszó\n192.0.2.1;80;alice;s3cret", "host,port,user,password", "http://192.0.2.1:80 alice s3cret"},
 		{"192.0.2.1,80,alice,s3cret,north,7", "host,port,user,password,rack,-", `http://192.0.2.1:80 rack="north" alice s3cret`},
 		{"192.0.2.1,80,DE,elite", "host,port,country,-", `http://192.0.2.1:80 country="DE"`},
+		{"192.0.2.1:80:United States", "host:port:country", `http://192.0.2.1:80 country="United States"`},
+		{"192.0.2.1,80,alice,DE,7", "host,port,user,country,-", `http://192.0.2.1:80 country="DE" alice`},
 		{"192.0.2.1:80 alice s3cret", "host:port user password", "http://192.0.2.1:80 alice s3cret"},
 		{"192.0.2.1:80:alice:s3cret too", "host:port:user:password", "http://192.0.2.1:80 alice s3cret too"},
 		{"socks5://a.example:80:b.example:81", "user:password:host:port", "socks5://b.example:81 a.example 80"},
@@ -97,6 +103,13 @@ func TestDamagedListsNameTheCause(t *testing.T) {
 		{"192.0.2.1:1-65535", "", "at least 20001 entries"},
 		{strings.Repeat("192.0.2.1:1-9999\n", 200), "", "the limit is 20000"},
 		{"192.0.2.1:80", "user:password:host:port", errMismatch.Error()},
+		{"192.0.2.1:80:alice:s3cret", "host:port:country", errMismatch.Error()},
+		{"192.0.2.1:80 alice\ts3cret", "host:port country", errMismatch.Error()},
+		{"192.0.2.1,80,alice,s3cret", "host,port,user,pasword", "a user but no password, and field 4"},
+		{"192.0.2.1:80:alice:s3cret", "host:port:user:jelszó", "a user but no password, and field 4"},
+		{`[{"ip":"192.0.2.1","port":80,"via":{"x":"alice:s3cret"}}]`, "", `entry 1: key "via.x" is not recognized`},
+		{`[{"ip":"192.0.2.1","port":80,"alice:s3cret":"a:b"}]`, "", `entry 1: key (name not shown) is not recognized`},
+		{`[{"ip":"192.0.2.1","port":80,"city":"` + strings.Repeat("x", 254) + `"}]`, "", `key "city" is longer`},
 		{"192.0.2.1:80", "yaml", "name the fields in order"},
 	} {
 		if got := describe(tt.input, tt.layout); !strings.Contains(got, tt.want) {
@@ -113,5 +126,30 @@ func TestReadingStopsAtTheLimit(t *testing.T) {
 	}
 	if got := describe(csv.String(), ""); !strings.Contains(got, "at least 20001 entries") {
 		t.Errorf("got %.200q, want a refusal at entry 20001", got)
+	}
+}
+
+func TestSuggestedFormatsWork(t *testing.T) {
+	for _, tt := range []struct{ input, layout, want string }{
+		{"http://192.0.2.5:80,CH,Zurich", "host,country,-", `http://192.0.2.5:80 country="CH"`},
+		{"socks5;192.0.2.5;80;US;elite", "scheme,host,port,country,-", `socks5://192.0.2.5:80 country="US"`},
+		{"192.0.2.5:80|France|Nord|Lille", "host,-,-,-", "http://192.0.2.5:80"},
+	} {
+		if got := describe(tt.input, ""); !strings.Contains(got, "such as '"+tt.layout+"'") {
+			t.Errorf("%q: got %q, want the suggestion %s", tt.input, got, tt.layout)
+		}
+		if got := describe(tt.input, tt.layout); got != tt.want {
+			t.Errorf("%q as %s: got %q, want %q", tt.input, tt.layout, got, tt.want)
+		}
+	}
+}
+
+func TestWithheldKeysAreNamed(t *testing.T) {
+	list, err := Parse([]byte(`[{"ip":"192.0.2.1","port":80,"token":"s3cret"}]`), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got := list.Warning(); !strings.HasPrefix(got, `keys "token" are not attributes`) {
+		t.Errorf("got %q", got)
 	}
 }

@@ -3,6 +3,7 @@ package proxylist
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -12,10 +13,11 @@ var (
 	errExtraFields = errors.New("the fields beside the address are ambiguous, and may hold a login; " +
 		"name them with --format or list.format, such as 'host,port,user,password,country' or 'host:port user password'")
 
+	countryCode     = regexp.MustCompile(`^[A-Z]{2}$`)
 	trailingComment = regexp.MustCompile(`\s+(#|//).*$`)
-	// noteStart matches the first word of a note: a country code as in "DE-H +", a bracket, a
-	// mark, a latency or a level of anonymity.
-	noteStart = regexp.MustCompile(`^([A-Z]{2}(-[A-Z!-]+)?|[(\[].*|[-+!*]+|[\d.]+m?s|(?i:elite|anonymous|transparent))$`)
+	// noteStart matches the first word of a note: a country code as in "DE-H +", the same flags
+	// without a country, a bracket, a mark, a latency or a level of anonymity.
+	noteStart = regexp.MustCompile(`^([A-Z]{2}(-[A-Z!-]+)?|-[NAH][S!-]*|[(\[].*|[-+!*]+|[\d.]+m?s|(?i:elite|anonymous|transparent))$`)
 )
 
 // splitItems returns the entries on a line. Passwords may contain separators, so a line is
@@ -51,7 +53,7 @@ func parseLine(line string) (item, error) {
 		if cells := splitCells(line, separator); len(cells) > 1 {
 			// If the whole line is an entry, a separator is part of its login, unless it sets off a protocol.
 			if row, found, rowErr := parseCells(cells); found && (err != nil || rowErr == nil && row.Scheme != e.Scheme) {
-				return row, rowErr
+				return row, suggestFormat(rowErr, cells, row.Host)
 			}
 		}
 	}
@@ -59,6 +61,27 @@ func parseLine(line string) (item, error) {
 		return parseWords(words, cmp.Or(err, errExtraFields))
 	}
 	return e, err
+}
+
+// suggestFormat replaces errExtraFields by an error with a format that fits cells.
+func suggestFormat(err error, cells []string, host string) error {
+	at := slices.IndexFunc(cells, func(cell string) bool { return strings.Contains(strings.ToLower(cell), host) })
+	if !errors.Is(err, errExtraFields) || at < 0 {
+		return err
+	}
+	names := slices.Repeat([]string{"-"}, len(cells))
+	if i := slices.IndexFunc(cells, countryCode.MatchString); i >= 0 {
+		names[i] = "country"
+	}
+	if i := slices.IndexFunc(cells, isProtocol); i >= 0 {
+		names[i] = "scheme"
+	}
+	names[at] = "host"
+	if _, err := parseItem(cells[at]); err != nil && at+1 < len(cells) {
+		names[at+1] = "port"
+	}
+	return fmt.Errorf("the fields beside the address are ambiguous, and may hold a login; name them with --format or list.format, "+
+		"such as '%s', and replace each - (skipped) by user, password or an attribute's name as needed", strings.Join(names, ","))
 }
 
 func hasLogin(text string) bool {

@@ -60,14 +60,20 @@ type List struct {
 	// Withheld has the numbers, from 1, of the columns that did not become attributes because
 	// they may hold a credential.
 	Withheld []int
+	// WithheldKeys has the same for JSON, as quoted keys.
+	WithheldKeys []string
 }
 
 // Warning describes the withheld columns, or returns "".
 func (l *List) Warning() string {
-	if len(l.Withheld) == 0 {
-		return ""
+	const cause = " are not attributes, because they may hold a credential; to use one, name it with --format or list.format"
+	switch {
+	case len(l.WithheldKeys) > 0:
+		return "keys " + strings.Join(l.WithheldKeys, ", ") + cause
+	case len(l.Withheld) > 0:
+		return fmt.Sprint("columns ", l.Withheld, cause)
 	}
-	return fmt.Sprintf("columns %v are not attributes, because they may hold a credential; to use one, name it with --format or list.format", l.Withheld)
+	return ""
 }
 
 // Read returns the content of r, or an error if it exceeds the size limit of a list.
@@ -192,10 +198,20 @@ func (p *parser) parseByProtocol(cells []string) {
 	}
 }
 
-func (p *parser) withhold(column int) {
-	if i, found := slices.BinarySearch(p.list.Withheld, column+1); !found && len(p.list.Withheld) < maxErrors {
-		p.list.Withheld = slices.Insert(p.list.Withheld, i, column+1)
+func (p *parser) withhold(t *table, column int) {
+	if t.keys != nil {
+		p.list.WithheldKeys = insertSorted(p.list.WithheldKeys, t.keys[column])
+	} else {
+		p.list.Withheld = insertSorted(p.list.Withheld, column+1)
 	}
+}
+
+// insertSorted adds v to a sorted set of at most maxErrors elements.
+func insertSorted[T cmp.Ordered](set []T, v T) []T {
+	if i, found := slices.BinarySearch(set, v); !found && len(set) < maxErrors {
+		return slices.Insert(set, i, v)
+	}
+	return set
 }
 
 func isBlankOrComment(line string) bool {

@@ -27,6 +27,8 @@ type table struct {
 	portScheme string
 	// byProtocol means that each column is headed by a protocol and holds whole entries.
 	byProtocol bool
+	// keys has the JSON key of each column, and is nil for other layouts.
+	keys []string
 }
 
 // parseHeader returns nil unless line is a CSV header.
@@ -96,7 +98,7 @@ func (r row) cell(i int) string {
 }
 
 // parseRow calls withheld for each column that does not become an attribute although it has a value.
-func (t *table) parseRow(r row, withheld func(column int)) (item, error) {
+func (t *table) parseRow(r row, withheld func(t *table, column int)) (item, error) {
 	if r == nil {
 		return item{}, errors.New("a quoted cell does not end on this line")
 	}
@@ -115,6 +117,7 @@ func (t *table) parseRow(r row, withheld func(column int)) (item, error) {
 	e.Scheme = cmp.Or(r.cell(t.scheme), e.Scheme, t.portScheme, t.impliedScheme(r))
 	loginKnown := e.Password != "" || t.username >= 0 && t.password >= 0
 	if !loginKnown {
+		t.clearRepeats(r, e)
 		if err := t.checkNoLoginIsLost(r, e.Username != ""); err != nil {
 			return item{}, err
 		}
@@ -138,6 +141,18 @@ func (e *item) completeFrom(r row) {
 		}
 		if full, err := parseItem(cell); err == nil && full.Host == e.Host && full.Port == e.Port {
 			e.Scheme, e.Username, e.Password = cmp.Or(e.Scheme, full.Scheme), full.Username, full.Password
+		}
+	}
+}
+
+// clearRepeats empties the unrecognized cells that only repeat the address of e, and thus hold no login.
+func (t *table) clearRepeats(r row, e item) {
+	for i, k := range t.kinds {
+		if k != unrecognized || !strings.Contains(r.cell(i), ":") {
+			continue
+		}
+		if full, err := parseItem(r[i]); err == nil && full.Host == e.Host && full.Port == e.Port && full.Username+full.Password == "" {
+			r[i] = ""
 		}
 	}
 }
@@ -168,8 +183,23 @@ func (t *table) checkNoLoginIsLost(r row, hasUser bool) error {
 	if len(suspects) == 0 || len(suspects) == 1 && !hasUser && !strings.Contains(r[suspects[0]], ":") {
 		return nil
 	}
-	return fmt.Errorf("column %d is not recognized and may hold a login; rename it, or name the columns with --format or list.format, "+
-		"such as host,port,user,password,country (- skips one)", suspects[0]+1)
+	return t.unrecognizedError(suspects[0])
+}
+
+func (t *table) unrecognizedError(column int) error {
+	remedy := "rename it, or name the columns with --format or list.format, such as host,port,user,password,country (- skips one)"
+	if t.keys != nil {
+		remedy = "rename it to username or password, or set --format or list.format to host,port to ignore unrecognized keys"
+	}
+	return fmt.Errorf("%s is not recognized and may hold a login; %s", t.label(column), remedy)
+}
+
+// label names a column in a message.
+func (t *table) label(column int) string {
+	if t.keys != nil {
+		return "key " + t.keys[column]
+	}
+	return fmt.Sprint("column ", column+1)
 }
 
 func isFlag(value string) bool {
@@ -178,17 +208,17 @@ func isFlag(value string) bool {
 
 // attributes are visible to every API client. An unrecognized column therefore becomes one only
 // if the login is known to be elsewhere.
-func (t *table) attributes(r row, password string, loginKnown bool, withheld func(int)) (map[string]string, error) {
+func (t *table) attributes(r row, password string, loginKnown bool, withheld func(*table, int)) (map[string]string, error) {
 	attributes := map[string]string{}
 	for i, name := range t.names {
 		switch value := r.cell(i); {
 		case name == "" || value == "" || t.kinds[i] == ignored:
 		case t.kinds[i].withholds(value, password, loginKnown):
-			withheld(i)
+			withheld(t, i)
 		case !utf8.ValidString(value):
 			return nil, errors.New("the row is not UTF-8; save the file as UTF-8")
 		case len(value) > maxAttributeBytes:
-			return nil, fmt.Errorf("column %d is longer than %d bytes", i+1, maxAttributeBytes)
+			return nil, fmt.Errorf("%s is longer than %d bytes", t.label(i), maxAttributeBytes)
 		default:
 			attributes[name] = value
 		}
