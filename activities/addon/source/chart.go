@@ -93,6 +93,8 @@ type rendering struct {
 	req   render.Request
 	// input identifies the release: chart, values, release name and namespace.
 	input string
+	// stored answers lookups of own objects that are missing. See upgradeStored.
+	stored []manifest.Object
 }
 
 func (s *Sources) chart(ctx context.Context, a *addons.Addon, in inputs, chart Package, known []kept.Render) (Rendered, error) {

@@ -70,9 +70,9 @@ func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record
 	case !status.Adopted || slices.ContainsFunc(known, r.renames):
 		return r.install(ctx)
 	case status.AppliedHash == r.content(): // the stored render was lost; an install would reset passwords
-		return r.upgrade(ctx, r.release(max(int(status.ReleaseRevision), 1), true))
+		return r.upgradeStored(ctx, r.release(max(int(status.ReleaseRevision), 1), true), known)
 	}
-	return r.upgrade(ctx, r.release(max(int(status.ReleaseRevision), 1)+1, true))
+	return r.upgradeStored(ctx, r.release(max(int(status.ReleaseRevision), 1)+1, true), known)
 }
 
 // renames reports whether k was applied under another release name or namespace.

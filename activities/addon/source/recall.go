@@ -1,0 +1,81 @@
+package source
+
+import (
+	"context"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/render"
+)
+
+// upgradeStored is upgrade with lookups that fall back to the release's stored Secrets and
+// ConfigMaps. Without them, a chart would replace the password of a Secret that was deleted and
+// not healed yet.
+func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known []kept.Render) (kept.Render, error) {
+	r.stored = r.lastKnown(known)
+	out, err := r.upgrade(ctx, next)
+	if err != nil {
+		return out, err
+	}
+	// A chart that omits an object because it exists must see that it is missing.
+	rendered, seen, count := idsOf(out.Set), lookedUpObjects(out), len(r.stored)
+	r.stored = slices.DeleteFunc(r.stored, func(o manifest.Object) bool {
+		return !rendered[o.ID()] && slices.ContainsFunc(seen, func(s manifest.Object) bool { return s.ID() == o.ID() && s.GetUID() == "" })
+	})
+	if len(r.stored) == count {
+		return out, nil
+	}
+	return r.upgrade(ctx, next)
+}
+
+// lastKnown returns the latest stored state of the release's Secrets and ConfigMaps. A pending
+// render, which precedes the applied one in known, contributes only what it saw in the cluster.
+func (r *rendering) lastKnown(known []kept.Render) []manifest.Object {
+	var out []manifest.Object
+	found := map[manifest.ID]bool{}
+	for _, k := range known {
+		set := k.Set
+		if !r.applied(k) {
+			set = render.WithFields(manifest.Set{Objects: lookedUpObjects(k)}, k.Followed)
+		}
+		for _, o := range manifest.SecretData(set).Objects {
+			if found[o.ID()] || !isSecret(o) && (o.GetAPIVersion() != "v1" || o.GetKind() != "ConfigMap") {
+				continue
+			}
+			found[o.ID()] = true
+			o = manifest.Object{Unstructured: o.DeepCopy()}.WithHelmMarks(r.req.Release, r.req.Namespace)
+			o.SetUID("") // distinguishes it from a live object
+			out = append(out, o)
+		}
+	}
+	return out
+}
+
+func lookedUpObjects(k kept.Render) []manifest.Object {
+	var out []manifest.Object
+	for _, l := range k.Own.Lookups {
+		for _, o := range l.Objects {
+			out = append(out, manifest.Object{Unstructured: o})
+		}
+	}
+	return out
+}
+
+// recall adds to live the stored objects that q selects and the cluster lacks, and missing keys.
+func (r *rendering) recall(q render.Question, live []*unstructured.Unstructured) []*unstructured.Unstructured {
+	for _, o := range r.stored {
+		if !selects(q, o.ID()) {
+			continue
+		}
+		i := slices.IndexFunc(live, func(l *unstructured.Unstructured) bool { return manifest.IDOf(l) == o.ID() })
+		if i < 0 {
+			live = append(live, o.Unstructured)
+		} else if data, _ := o.Object["data"].(map[string]any); len(data) > 0 {
+			live[i] = &unstructured.Unstructured{Object: render.Merge(map[string]any{"data": data}, live[i].Object)}
+		}
+	}
+	return live
+}
