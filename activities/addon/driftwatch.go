@@ -138,19 +138,22 @@ func (w *DriftWatcher) suspect(addon string, after time.Duration, objects ...str
 	w.queue.AddAfter(addon, after)
 }
 
-// due removes and returns the suspects of an add-on that are not backing off.
-func (w *DriftWatcher) due(addon string) []string {
+// due removes and returns the suspects of an add-on. Those that are backing off are returned as
+// delayed, and scheduled again.
+func (w *DriftWatcher) due(addon string) (objects, delayed []string) {
 	w.mu.Lock()
 	all := w.suspects[addon].UnsortedList()
 	delete(w.suspects, addon)
 	w.mu.Unlock()
-	return slices.DeleteFunc(all, func(object string) bool {
-		delay := w.backoff.Wait(object, w.Look.Now())
-		if delay > 0 {
+	for _, object := range all {
+		if delay := w.backoff.Wait(object, w.Look.Now()); delay > 0 {
 			w.suspect(addon, delay, object)
+			delayed = append(delayed, object)
+		} else {
+			objects = append(objects, object)
 		}
-		return delay > 0
-	})
+	}
+	return objects, delayed
 }
 
 func (w *DriftWatcher) work(ctx context.Context) {
@@ -159,10 +162,10 @@ func (w *DriftWatcher) work(ctx context.Context) {
 		if stopped {
 			return
 		}
-		objects := w.due(name)
-		if err := w.check(ctx, name, objects); err != nil && ctx.Err() == nil {
+		objects, delayed := w.due(name)
+		if err := w.check(ctx, name, objects, delayed); err != nil && ctx.Err() == nil {
 			w.Log.WarnContext(ctx, "drift check failed; retrying", "addon", name, "error", err)
-			w.suspect(name, w.retries.When(name), objects...)
+			w.suspect(name, w.retries.When(name), slices.Concat(objects, delayed)...)
 		} else {
 			w.retries.Forget(name)
 		}
@@ -170,9 +173,9 @@ func (w *DriftWatcher) work(ctx context.Context) {
 	}
 }
 
-// check signals the add-on's workflow if any of objects has drifted.
-func (w *DriftWatcher) check(ctx context.Context, name string, objects []string) error {
-	if len(objects) == 0 {
+// check signals the add-on's workflow if any of objects has drifted, or any of delayed was rotated.
+func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed []string) error {
+	if len(objects)+len(delayed) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
@@ -185,14 +188,29 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects []string)
 			return client.IgnoreNotFound(err)
 		}
 		if a.Status.Phase == addons.PhaseSyncing {
-			w.suspect(name, driftPoll, objects...)
+			w.suspect(name, driftPoll, slices.Concat(objects, delayed)...)
 			return nil
 		}
 	}
 	if !look.Settled(a) {
 		return nil
 	}
+	if err := w.reportRotation(ctx, a, delayed); err != nil || len(objects) == 0 {
+		return err
+	}
 	return w.compare(ctx, a, objects)
+}
+
+// reportRotation signals a rotated value in objects that are backing off. Until it is stored, the
+// cluster has the only copy.
+func (w *DriftWatcher) reportRotation(ctx context.Context, a *addons.Addon, delayed []string) error {
+	if len(delayed) == 0 {
+		return nil
+	}
+	if rotated, err := w.Look.Rotated(ctx, a, selector(delayed)); !rotated || err != nil {
+		return err
+	}
+	return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a), Objects: delayed})
 }
 
 func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []string) error {
@@ -238,6 +256,10 @@ func (w *DriftWatcher) report(ctx context.Context, a *addons.Addon, changed []pl
 	}
 	if err := w.Signal(ctx, drift); err != nil {
 		return err
+	}
+	// Following a value is not a repair. If the check fails, the backoff applies.
+	if rotated, _ := w.Look.Rotated(ctx, a, selector(drift.Objects)); rotated {
+		return nil
 	}
 	for _, item := range changed {
 		if delay := w.backoff.Repaired(item.ID.String(), w.Look.Now()); delay > 0 && healsAutomatically(a) {

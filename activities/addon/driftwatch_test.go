@@ -5,12 +5,18 @@ import (
 	"fmt"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon"
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/internal/eventually"
@@ -45,5 +51,58 @@ func TestOnlyDriftSignalsTheWorkflow(t *testing.T) {
 			_, ok := signalled.Load("ConfigMap " + w.ns + "/" + name)
 			return ok
 		})
+	}
+}
+
+// readsBack is a source that looks up its ConfigMaps, and follows them once rotated is set.
+type readsBack struct {
+	*texts
+	rotated atomic.Bool
+}
+
+func (s *readsBack) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error) {
+	out, err := s.texts.Render(ctx, a, known...)
+	out.Answers = []render.Answer{{Question: render.Question{APIVersion: "v1", Kind: "ConfigMap"}}}
+	return out, err
+}
+
+func (s *readsBack) Follow(_ context.Context, _ *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error) {
+	return k, len(changed) > 0 && s.rotated.Load(), nil
+}
+
+func TestARotationIsSignalledDuringABackoff(t *testing.T) {
+	object := configMap("first", "blue")
+	w := newWorld(t, addons.AddonSpec{}, object)
+	chart, now := &readsBack{texts: w.source}, time.Now()
+	w.Look.Sources, w.Look.Now = chart, func() time.Time { return now } // a backoff never ends
+	w.synced()
+	w.status(func(s *addons.AddonStatus) { s.Phase = addons.PhaseSynced })
+	var repairs, rotations atomic.Int32
+	watcher := &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Look: w.Look, Log: localtest.Quiet()}
+	watcher.Signal = func(_ context.Context, d wire.AddonDrift) error {
+		switch {
+		case d.Addon != w.ref:
+		case chart.rotated.Load():
+			rotations.Add(1)
+		default:
+			repairs.Add(1)
+		}
+		return nil
+	}
+	var running sync.WaitGroup
+	t.Cleanup(running.Wait)
+	running.Go(func() { watcher.Run(t.Context()) })
+	w.patch(object, `{"data":{"color":"red"}}`)
+	eventually.Until(t, "the object backs off", func() bool {
+		if repairs.Load() > 5 {
+			return true
+		}
+		watcher.Check(w.ref.Name)
+		return false
+	})
+	chart.rotated.Store(true)
+	for i := range int32(2) { // the last Check can cause one signal
+		w.patch(object, fmt.Sprintf(`{"data":{"color":"rotated-%d"}}`, i))
+		eventually.Until(t, "the rotation is signalled", func() bool { return rotations.Load() > i })
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
+	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
@@ -13,6 +14,27 @@ import (
 // follower is implemented by Sources whose renders can follow the cluster. See source.Sources.Follow.
 type follower interface {
 	Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error)
+}
+
+// Rotated reports whether a selected object of a Settled add-on has a new value that its chart
+// reads back with lookup. It renders only if such an object differs from the stored render.
+func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (bool, error) {
+	sources, ok := l.Sources.(follower)
+	if !ok {
+		return false, nil
+	}
+	applied, err := l.Store.Render(ctx, a.Name, setstore.Digest(a.Status.Sets.Render))
+	if err != nil {
+		return false, err
+	}
+	var ids []manifest.ID
+	for _, o := range applied.Set.Objects {
+		if selected(o.ID()) && source.LookedUp(applied, o.ID()) {
+			ids = append(ids, o.ID())
+		}
+	}
+	_, moved, err := sources.Follow(ctx, a, applied, ids)
+	return moved, err
 }
 
 // follow replaces made.Render if p would revert values that `helm upgrade` preserves, and reports

@@ -59,7 +59,7 @@ func (s *Sources) drift(ctx context.Context, a *addons.Addon, k kept.Render, cha
 	installed := applied && k.Release.Revision > 0 && !k.Release.Upgrade
 	var out []render.Field
 	for _, o := range k.Set.Objects {
-		if o.CRD || !slices.Contains(changed, o.ID()) || !installed && !lookedUp(k, o.ID()) {
+		if o.CRD || !slices.Contains(changed, o.ID()) || !installed && !LookedUp(k, o.ID()) {
 			continue
 		}
 		live, err := s.Cluster.Lookup(ctx, render.Question{APIVersion: o.GetAPIVersion(), Kind: o.GetKind(), Namespace: o.GetNamespace(), Name: o.GetName()})
@@ -73,7 +73,8 @@ func (s *Sources) drift(ctx context.Context, a *addons.Addon, k kept.Render, cha
 	return out, nil
 }
 
-func lookedUp(k kept.Render, id manifest.ID) bool {
+// LookedUp reports whether the templates of k looked up the object.
+func LookedUp(k kept.Render, id manifest.ID) bool {
 	return slices.ContainsFunc(k.Answers, func(a render.Answer) bool { return selects(a.Question, id) })
 }
 
@@ -87,7 +88,7 @@ func sawVersion(k kept.Render, live *unstructured.Unstructured) bool {
 }
 
 func isLookedUpData(k kept.Render, f render.Field) bool {
-	return f.Path.Object.Kind == "Secret" && len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil && lookedUp(k, f.Path.Object)
+	return f.Path.Object.Kind == "Secret" && len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil && LookedUp(k, f.Path.Object)
 }
 
 // provisional follows fields unchecked. The cleared digest makes the next render check them.
