@@ -174,19 +174,35 @@ func followsRotatedPassword(e env) {
 	spec, repository := e.serve(e.input("chart"))
 	spec.Source.Helm.Version = "^1.0.0"
 	s := e.install(spec)
-	rotate := func(to string) {
+	follow := func(to string) {
 		before := s.Sets.Render
 		e.kubectl("patch", "secret/db", "-p", fmt.Sprintf(`{"stringData":{"v":%q}}`, to))
 		s = e.await("the render follows", func(s addons.AddonStatus) bool { return s.Sets.Render != before && s.Phase != addons.PhaseSyncing })
 		e.has(snapshot{password: encoded(to)})
+	}
+	rotate := func(to string) {
+		follow(to)
 		e.kubectl("delete", "secret/db")
 		e.awaitField(password, encoded(to))
 	}
+	for i := range 4 { // five repairs would start a backoff
+		follow(fmt.Sprint("rotation-", i))
+	}
 	rotate("second")
+	if e.warned("FieldConflict", "") {
+		e.Error("rotations were counted as repairs")
+	}
 	s = e.edit(`{"spec":{"patches":[{"target":{"kind":"ConfigMap"},"patch":"data: {patched: 'yes'}"}]}}`, addons.PhaseSynced)
 	e.has(snapshot{password: encoded("second"), "ConfigMap app .data.patched": "yes"})
 	s = e.setValues("v: upgraded")
-	rotate("third")
+	follow("third")
+	s = e.edit(fmt.Sprintf(`{"metadata":{"annotations":{%q:"1"}}}`, addons.AnnotationRollbackTo), addons.PhaseOutOfSync)
+	e.contains(s.Plan.Risk, "replaces the current value of key v of Secret")
+	e.edit(fmt.Sprintf(`{"metadata":{"annotations":{%q:null}},"spec":{"manualSync":true}}`, addons.AnnotationRollbackTo), addons.PhaseSynced)
+	e.kubectl("delete", "secret/db")
+	e.approve(e.edit(`{"spec":{"values":"v: without the Secret"}}`, addons.PhaseOutOfSync))
+	e.has(snapshot{password: encoded("third")})
+	e.edit(`{"spec":{"manualSync":false}}`, addons.PhaseSynced)
 
 	repository.Close()
 	s = e.edit(`{"spec":{"values":"v: other","source":{"helm":{"version":"2.0.0"}}}}`, addons.PhaseError)

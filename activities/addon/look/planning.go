@@ -100,7 +100,7 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 	}
 	out.Warning = join(missing, out.Warning)
 	if out.ToDo() {
-		out.Risk = join(append(p.made.Approvals(out.Plan), downgrade(a, before.applied, out), abandonedSecrets(before.applied, out))...)
+		out.Risk = join(append(p.made.Approvals(out.Plan), downgrade(a, before.applied, out), abandonedSecrets(before.applied, out), revertedSecrets(before.applied, out))...)
 	} else if err := out.Plan.Err(); err != nil {
 		return err
 	}

@@ -3,13 +3,17 @@ package look
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/Masterminds/semver/v3"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/plan"
+	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -42,6 +46,31 @@ func abandonedSecrets(applied kept.Render, l *Look) string {
 	}
 	from, to := applied.Release, l.Render.Release
 	return fmt.Sprintf("changing the release from %s/%s to %s/%s deletes %s", from.Namespace, from.Name, to.Namespace, to.Name, some(secrets, ", ", maxSummary))
+}
+
+// revertedSecrets describes the values that a requested rollback replaces in Secrets that the chart
+// reads back. No source has them, and a database may accept only the current one.
+func revertedSecrets(applied kept.Render, l *Look) string {
+	if l.Rollback.Revision == 0 || l.Rollback.Automatic {
+		return ""
+	}
+	var keys []string
+	for _, now := range applied.Set.Objects {
+		id := now.ID()
+		i := slices.IndexFunc(l.Render.Set.Objects, func(o manifest.Object) bool { return o.ID() == id })
+		if i < 0 || id.GroupKind.String() != "Secret" || !source.LookedUp(applied, id) {
+			continue
+		}
+		for _, f := range render.Drifted(now, l.Render.Set.Objects[i].Object) {
+			if len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil {
+				keys = append(keys, f.Path.Fields[1]+" of "+id.String())
+			}
+		}
+	}
+	if len(keys) == 0 {
+		return ""
+	}
+	return "the rollback replaces the current value of key " + some(keys, ", ", maxSummary)
 }
 
 // missingDependencies warns of the dependencies of a running add-on that were deleted.
