@@ -55,15 +55,22 @@ func TestSoakSequencesMatchHelm(t *testing.T) {
 	}
 }
 
-// TestSoakCompatAddonsAreNotTouched hands add-ons from the released binary to this one.
+// TestSoakCompatAddonsAreNotTouched hands add-ons from each released binary to this one.
 func TestSoakCompatAddonsAreNotTouched(t *testing.T) {
+	for _, release := range []string{"34f633d", "775fbc1"} {
+		t.Run(release, func(t *testing.T) { checkUpgradeFrom(t, release) })
+	}
+}
+
+func checkUpgradeFrom(t *testing.T, release string) {
 	root := newEnv(t)
-	stop := root.start(localtest.Program(t, "fairlead-released"))
-	all, before := map[string]env{}, map[string]snapshot{}
+	stop := root.start(localtest.Program(t, "fairlead-"+release))
+	all, before, hooks := map[string]env{}, map[string]snapshot{}, map[string]int{}
 	for _, name := range []string{"is-upgrade", "random-secret", "second-look-restart", "lookup-flip-flop", "final-newline", "argo-hooks"} {
-		e := root.in(t, "old-"+name)
+		e := root.in(t, "old-"+release+"-"+name)
 		if name == "argo-hooks" {
-			e.install(e.repository(name))
+			e.completeJobs()
+			hooks[name] = len(e.install(e.repository(name)).HookRuns)
 		} else {
 			spec, _ := e.serve("testdata/charts/" + name)
 			e.install(spec)
@@ -74,7 +81,7 @@ func TestSoakCompatAddonsAreNotTouched(t *testing.T) {
 	root.start(localtest.Fairlead(t))
 	for name, e := range all {
 		e.refresh(addons.PhaseSynced) // ends the run of the old plan version
-		if s := e.refresh(addons.PhaseSynced); len(s.History) != 1 || len(s.HookRuns) > 0 {
+		if s := e.refresh(addons.PhaseSynced); len(s.History) != 1 || len(s.HookRuns) != hooks[name] {
 			t.Errorf("%s: history %v, hooks %v", name, s.History, s.HookRuns)
 		}
 		e.equal(name, before[name], e.versions(nil))
@@ -84,6 +91,9 @@ func TestSoakCompatAddonsAreNotTouched(t *testing.T) {
 		value := e.snapshot(nil)[field]
 		e.setValues("tag: next")
 		e.has(snapshot{field: value})
+	}
+	for _, e := range all { // the next release must not see add-ons of this version
+		e.remove(false)
 	}
 }
 

@@ -79,6 +79,10 @@ func (p *ProxyPool) Inputs(secretVersion string, members []Proxy) string {
 		if m.Stalled() {
 			states[i] += m.Status.Condition(ConditionReady).Reason
 		}
+		// An inconclusive probe stalls a rollout without changing the member's phase.
+		if c := m.Status.Condition(ConditionHealthy); c != nil && c.Status == "Unknown" && c.Reason != "NotProbed" && m.Spec.Mode != ModeExternal {
+			states[i] += c.Reason
+		}
 	}
 	slices.Sort(states)
 	sum := sha256.Sum256(fmt.Appendln(nil, p.UID, p.Generation, p.DeletionTimestamp.IsZero(), secretVersion, states))
