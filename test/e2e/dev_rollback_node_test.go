@@ -18,7 +18,7 @@ func TestNodeRollsBackACrashingUpgrade(t *testing.T) {
 	s.start()
 	url, _ := chartRepository(t, "test/e2e/testdata/crasher")
 	s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: crasher}, spec: {namespace: crasher, createNamespace: true,
-  remediation: {rollback: true, timeout: 10s}, source: {helm: {repo: %q, chart: crasher, version: 1.0.0}}}}`, url)
+  remediation: {rollback: true, timeout: 10s}, source: {helm: {repo: %q, chart: crasher, version: 1.2.3}}}}`, url)
 	s.kubectl("wait", "--for=condition=Ready", "radd/crasher", "--timeout=120s")
 
 	s.kubectl("patch", "radd", "crasher", "--type=merge", `--patch={"spec":{"values":"crash: true"}}`)
