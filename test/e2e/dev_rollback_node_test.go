@@ -22,7 +22,7 @@ func TestNodeRollsBackACrashingUpgrade(t *testing.T) {
 	s.kubectl("wait", "--for=condition=Ready", "radd/crasher", "--timeout=120s")
 
 	s.kubectl("patch", "radd", "crasher", "--type=merge", `--patch={"spec":{"values":"crash: true"}}`)
-	s.kubectl("wait", "--for=jsonpath={.status.releases[2].healthy}=true", "radd/crasher", "--timeout=180s")
+	s.kubectl("wait", "--for=jsonpath={.status.releases[?(@.number==3)].healthy}=true", "radd/crasher", "--timeout=180s")
 	got := s.kubectl("get", "radd", "crasher", `-o=jsonpath={.status.phase}{range .status.releases[*]}; {.description} {.outcome}{end}`)
 	if want := "OutOfSync; install Succeeded; upgrade Failed; rollback to 1 Succeeded"; strings.TrimSpace(got) != want {
 		t.Errorf("the status is %q, want %q", got, want)
