@@ -44,7 +44,7 @@ func BenchmarkPoolImport5000(b *testing.B) {
 		bare := w.writeBare(upstream)
 		f := w.newAddonFleet(smallCharts(1))
 		providers, _ := w.providersFile("process")
-		b.Cleanup(func() { endInstances(b, w.registry(providers, &calls{})) })
+		b.Cleanup(func() { endInstances(b, w.registry(providers, newCalls())) })
 		api, components := w.startPoolComponents(providers, upstream)
 		f.timeOthers("warm-up")
 
