@@ -22,7 +22,7 @@ const (
 	toleratedInvalid = 10
 	// maxShrinkPercent of a pool's members may be removed on the evidence of one download.
 	maxShrinkPercent = 30
-	// doubtFor is how long a shrink is held that cannot be told from a cut-off body.
+	// doubtFor is how long a shrink is held if it looks like a cut-off body.
 	doubtFor = time.Hour
 )
 

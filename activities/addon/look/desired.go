@@ -80,7 +80,7 @@ func (l *Looker) restore(ctx context.Context, a *addons.Addon, to addons.Rollbac
 	if err != nil {
 		return source.Rendered{}, err
 	}
-	// Helm never rolls back the crds folder. An automatic rollback, which nobody reviews, leaves
+	// Helm never rolls back the crds folder. An automatic rollback, which is not reviewed, leaves
 	// templated CRDs alone too.
 	for i, o := range render.Set.Objects {
 		if o.CRD || to.Automatic && manifest.IsDefinition(o.GroupVersionKind().GroupKind()) {

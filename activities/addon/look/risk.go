@@ -18,7 +18,7 @@ import (
 )
 
 // downgrade describes a version range that now resolves to a lower version although it still
-// allows the applied one, which means that nobody asked for the downgrade.
+// allows the applied one, which means that the downgrade was not requested.
 func downgrade(a *addons.Addon, applied kept.Render, l *Look) string {
 	helm, next := a.Spec.Source.Helm, l.Render
 	if helm == nil || l.Rollback.Revision > 0 || strings.TrimSuffix(applied.Revision, applied.Version) != strings.TrimSuffix(next.Revision, next.Version) {
