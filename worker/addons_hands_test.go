@@ -67,7 +67,7 @@ func TestAStatusThatSomebodyEditedComesRight(t *testing.T) {
 			w.wake(o)
 			after := w.sees(o, "a status takes the place of one with "+what, func(o *addons.Addon) bool { return synced(o) && o.Status.Sequence > edited })
 			lastSync := cmpopts.IgnoreFields(addons.AddonStatus{}, "Sequence", "History", "LastSynced", "Conditions")
-			if what == "other content" || what == "an uninstall that has come far" {
+			if what == "other content" || what == "an uninstall that has come far" || what == "never adopted" {
 				// These edits say that the render is not applied, so applying it is a second revision.
 				after.Status.Releases = after.Status.Releases[:1]
 			}
