@@ -102,6 +102,30 @@ spec:
                   createNamespace creates spec.namespace if it is missing. An existing namespace is not
                   modified.
                 type: boolean
+              decryption:
+                description: decryption decrypts files that SOPS encrypted with age.
+                properties:
+                  secretRef:
+                    description: secretRef names a Secret with age identities, under
+                      any keys.
+                    properties:
+                      name:
+                        description: name of the object.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      namespace:
+                        description: 'namespace of the object; default: the namespace
+                          that Fairlead runs in.'
+                        maxLength: 63
+                        pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
+                        type: string
+                    required:
+                    - name
+                    type: object
+                required:
+                - secretRef
+                type: object
               dependsOn:
                 description: dependsOn names add-ons that must be Synced and healthy
                   before this one syncs.
@@ -125,6 +149,32 @@ spec:
                 description: description is free text for display.
                 maxLength: 65536
                 type: string
+              directory:
+                description: directory selects the files of a folder that has no kustomization.
+                properties:
+                  exclude:
+                    description: exclude skips the files that match one of these patterns.
+                    items:
+                      maxLength: 1024
+                      minLength: 1
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  include:
+                    description: include reads only the files that match one of these
+                      patterns.
+                    items:
+                      maxLength: 1024
+                      minLength: 1
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  recurse:
+                    description: recurse reads subfolders too.
+                    type: boolean
+                type: object
               helmVersion:
                 description: |-
                   helmVersion is the version that the chart sees as .Capabilities.HelmVersion, such as v4.0.0.
@@ -180,6 +230,210 @@ spec:
                 maxItems: 64
                 type: array
                 x-kubernetes-list-type: atomic
+              ignoreMissingValuesFiles:
+                description: ignoreMissingValuesFiles skips the valuesFiles that do
+                  not exist.
+                type: boolean
+              images:
+                description: images replace container images in the rendered objects
+                  and hooks, after patches.
+                items:
+                  description: Image replaces the name, tag or digest of a container
+                    image.
+                  properties:
+                    digest:
+                      description: digest replaces the tag with a digest.
+                      maxLength: 253
+                      type: string
+                    name:
+                      description: name is the image to replace, without its tag.
+                      maxLength: 1024
+                      minLength: 1
+                      type: string
+                    newName:
+                      description: newName replaces the name.
+                      maxLength: 1024
+                      type: string
+                    newTag:
+                      description: newTag replaces the tag.
+                      maxLength: 253
+                      type: string
+                  required:
+                  - name
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
+              kustomize:
+                description: |-
+                  kustomize overrides fields of the folder's kustomization. For a folder without one it
+                  generates one, as Flux does.
+                properties:
+                  commonAnnotations:
+                    additionalProperties:
+                      type: string
+                    description: commonAnnotations are added to objects and templates.
+                    type: object
+                  commonLabels:
+                    additionalProperties:
+                      type: string
+                    description: commonLabels are added to objects, templates and
+                      selectors.
+                    type: object
+                  commonMetadata:
+                    description: commonMetadata is set on the objects only, as in
+                      Flux.
+                    properties:
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: annotations to set.
+                        type: object
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: labels to set.
+                        type: object
+                    type: object
+                  components:
+                    description: components are paths of kustomize components, relative
+                      to the folder.
+                    items:
+                      maxLength: 1024
+                      minLength: 1
+                      type: string
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  ignoreMissingComponents:
+                    description: ignoreMissingComponents skips the components that
+                      do not exist.
+                    type: boolean
+                  images:
+                    description: images are merged into the kustomization's images.
+                    items:
+                      description: Image replaces the name, tag or digest of a container
+                        image.
+                      properties:
+                        digest:
+                          description: digest replaces the tag with a digest.
+                          maxLength: 253
+                          type: string
+                        name:
+                          description: name is the image to replace, without its tag.
+                          maxLength: 1024
+                          minLength: 1
+                          type: string
+                        newName:
+                          description: newName replaces the name.
+                          maxLength: 1024
+                          type: string
+                        newTag:
+                          description: newTag replaces the tag.
+                          maxLength: 253
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: labels are added to objects and templates, but not
+                      to selectors.
+                    type: object
+                  namePrefix:
+                    description: namePrefix is prepended to the names of all objects.
+                    maxLength: 253
+                    type: string
+                  nameSuffix:
+                    description: nameSuffix is appended to the names of all objects.
+                    maxLength: 253
+                    type: string
+                  namespace:
+                    description: namespace moves all objects to this namespace, like
+                      Flux's targetNamespace.
+                    maxLength: 63
+                    pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
+                    type: string
+                  patches:
+                    description: patches are appended to the kustomization's patches.
+                    items:
+                      description: Patch is a kustomize patch.
+                      properties:
+                        patch:
+                          description: patch is a strategic merge patch or a JSON
+                            6902 patch, as YAML or JSON text.
+                          maxLength: 65536
+                          minLength: 1
+                          type: string
+                        target:
+                          description: |-
+                            target selects the objects to patch. A JSON 6902 patch requires it; a strategic merge
+                            patch defaults to the object it names.
+                          properties:
+                            annotationSelector:
+                              description: annotationSelector matches annotations,
+                                in label selector syntax.
+                              maxLength: 1024
+                              type: string
+                            group:
+                              description: group is the API group.
+                              maxLength: 253
+                              type: string
+                            kind:
+                              description: kind is the object kind.
+                              maxLength: 253
+                              type: string
+                            labelSelector:
+                              description: labelSelector is a label selector, such
+                                as app=web.
+                              maxLength: 1024
+                              type: string
+                            name:
+                              description: name is the object name.
+                              maxLength: 253
+                              type: string
+                            namespace:
+                              description: namespace is the object namespace.
+                              maxLength: 253
+                              type: string
+                            version:
+                              description: version is the API version.
+                              maxLength: 253
+                              type: string
+                          type: object
+                      required:
+                      - patch
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  replicas:
+                    description: replicas set the replica counts of workloads.
+                    items:
+                      description: Replica sets the replica count of a workload.
+                      properties:
+                        count:
+                          description: count is the number of replicas.
+                          format: int64
+                          minimum: 0
+                          type: integer
+                        name:
+                          description: name of the workload.
+                          maxLength: 253
+                          minLength: 1
+                          type: string
+                      required:
+                      - count
+                      - name
+                      type: object
+                    maxItems: 64
+                    type: array
+                    x-kubernetes-list-type: atomic
+                type: object
               manualSync:
                 description: manualSync requires approval for every change, including
                   drift correction.
@@ -191,6 +445,90 @@ spec:
                 minLength: 1
                 pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                 type: string
+              namespaceMetadata:
+                description: |-
+                  namespaceMetadata sets labels and annotations on spec.namespace, which the add-on then
+                  creates and manages. The namespace is never deleted.
+                properties:
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: annotations to set.
+                    type: object
+                  labels:
+                    additionalProperties:
+                      type: string
+                    description: labels to set.
+                    type: object
+                type: object
+              omit:
+                description: omit drops matching objects of the folder, such as the
+                  HelmRelease that source.helm replaces.
+                items:
+                  description: |-
+                    PatchTarget selects the objects that match all of its fields. Group, version, kind,
+                    namespace and name are anchored regular expressions.
+                  properties:
+                    annotationSelector:
+                      description: annotationSelector matches annotations, in label
+                        selector syntax.
+                      maxLength: 1024
+                      type: string
+                    group:
+                      description: group is the API group.
+                      maxLength: 253
+                      type: string
+                    kind:
+                      description: kind is the object kind.
+                      maxLength: 253
+                      type: string
+                    labelSelector:
+                      description: labelSelector is a label selector, such as app=web.
+                      maxLength: 1024
+                      type: string
+                    name:
+                      description: name is the object name.
+                      maxLength: 253
+                      type: string
+                    namespace:
+                      description: namespace is the object namespace.
+                      maxLength: 253
+                      type: string
+                    version:
+                      description: version is the API version.
+                      maxLength: 253
+                      type: string
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-type: atomic
+              parameters:
+                description: parameters set single values, as helm --set does. They
+                  override all other values.
+                items:
+                  description: Parameter sets one chart value.
+                  properties:
+                    forceString:
+                      description: forceString reads the value as helm --set-string
+                        does.
+                      type: boolean
+                    name:
+                      description: name is the path of the value, such as image.tag
+                        or hosts[0].
+                      maxLength: 1024
+                      minLength: 1
+                      type: string
+                    value:
+                      description: value is read as by helm --set, except that commas
+                        outside {a,b} need no escaping.
+                      maxLength: 65536
+                      type: string
+                  required:
+                  - name
+                  type: object
+                maxItems: 128
+                type: array
+                x-kubernetes-list-type: atomic
               patches:
                 description: patches are kustomize patches, applied in order to the
                   rendered objects and hooks.
@@ -287,10 +625,11 @@ spec:
                   the chart's values.schema.json.
                 type: boolean
               source:
-                description: source is the chart or git folder to render.
+                description: source is the chart, the git folder, or both.
                 properties:
                   git:
-                    description: git is a folder in a git repository.
+                    description: git is a folder in a git repository. With helm, it
+                      supplies manifests and valuesFiles.
                     properties:
                       credentialsSecretRef:
                         description: |-
@@ -305,10 +644,15 @@ spec:
                         required:
                         - name
                         type: object
+                      manifests:
+                        description: manifests is a folder of manifests that is applied
+                          together with the chart in path.
+                        maxLength: 1024
+                        type: string
                       path:
                         description: |-
                           path is a folder with a kustomization, a Helm chart or plain YAML files. Use "." for the
-                          repository root.
+                          repository root. With source.helm it is an optional folder of manifests.
                         maxLength: 1024
                         minLength: 1
                         type: string
@@ -325,7 +669,6 @@ spec:
                         pattern: ^([^\s-]\S*)?$
                         type: string
                     required:
-                    - path
                     - repo
                     type: object
                     x-kubernetes-validations:
@@ -338,10 +681,13 @@ spec:
                       rule: '!self.repo.matches(''^(https?://[^/]*|ssh://[^/]*:[^/]*)@'')'
                     - message: 'source.git.path must be relative to the top of the
                         repository: take the first slash off'
-                      rule: '!self.path.startsWith(''/'')'
+                      rule: '!has(self.path) || !self.path.startsWith(''/'')'
                     - message: 'source.git.path may not leave the repository: write
                         it without .. parts'
-                      rule: '!self.path.matches(''(^|/)[.][.](/|$)'')'
+                      rule: '!has(self.path) || !self.path.matches(''(^|/)[.][.](/|$)'')'
+                    - message: source.git.manifests must be relative to the top of
+                        the repository, without .. parts
+                      rule: '!has(self.manifests) || !self.manifests.matches(''^/|(^|/)[.][.](/|$)'')'
                   helm:
                     description: helm is a chart in a Helm repository or an OCI registry.
                     properties:
@@ -387,6 +733,13 @@ spec:
                         minLength: 1
                         pattern: ^[-0-9A-Za-z._+*^~<>=!|, ]+$
                         type: string
+                      versionMetadata:
+                        description: |-
+                          versionMetadata replaces the build metadata of .Chart.Version, the part after "+". Flux sets
+                          it to 12 digits of the digest for a chart from an OCIRepository.
+                        maxLength: 63
+                        pattern: ^([-0-9A-Za-z]+(\.[-0-9A-Za-z]+)*)?$
+                        type: string
                     required:
                     - chart
                     - repo
@@ -401,8 +754,79 @@ spec:
                       rule: '!self.repo.matches(''^[a-z]+://[^/]*@'')'
                 type: object
                 x-kubernetes-validations:
-                - message: set exactly one of source.helm and source.git
-                  rule: has(self.helm) != has(self.git)
+                - message: set source.helm, source.git or both
+                  rule: has(self.helm) || has(self.git)
+                - message: source.git.path is required without source.helm
+                  rule: has(self.helm) || !has(self.git) || has(self.git.path)
+                - message: with source.helm, name the folder of manifests in source.git.path
+                  rule: '!has(self.helm) || !has(self.git) || !has(self.git.manifests)'
+              substitute:
+                description: substitute replaces ${VAR} in the folder's objects, values,
+                  valuesFiles and patches.
+                properties:
+                  from:
+                    description: from reads variables from Secrets and ConfigMaps.
+                      Later entries override earlier ones.
+                    items:
+                      description: VariablesSource is a Secret or ConfigMap whose
+                        keys are variables.
+                      properties:
+                        configMapRef:
+                          description: configMapRef names a ConfigMap.
+                          properties:
+                            name:
+                              description: name of the object.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                            namespace:
+                              description: 'namespace of the object; default: the
+                                namespace that Fairlead runs in.'
+                              maxLength: 63
+                              pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
+                              type: string
+                          required:
+                          - name
+                          type: object
+                        optional:
+                          description: optional ignores a missing Secret or ConfigMap.
+                          type: boolean
+                        secretRef:
+                          description: secretRef names a Secret. Its values are masked.
+                          properties:
+                            name:
+                              description: name of the object.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                            namespace:
+                              description: 'namespace of the object; default: the
+                                namespace that Fairlead runs in.'
+                              maxLength: 63
+                              pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
+                              type: string
+                          required:
+                          - name
+                          type: object
+                      type: object
+                      x-kubernetes-validations:
+                      - message: set exactly one of secretRef and configMapRef in
+                          each of substitute.from
+                        rule: has(self.secretRef) != has(self.configMapRef)
+                    maxItems: 16
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  strict:
+                    description: |-
+                      strict rejects an undefined variable that has no default. Otherwise it becomes empty, with a
+                      warning.
+                    type: boolean
+                  values:
+                    additionalProperties:
+                      type: string
+                    description: values are variables. They override those in from.
+                    type: object
+                type: object
               suspend:
                 description: suspend pauses syncing and drift correction. Deletion
                   is still processed.
@@ -424,6 +848,18 @@ spec:
                   folder must contain a Chart.yaml.
                 maxLength: 524288
                 type: string
+              valuesFiles:
+                description: |-
+                  valuesFiles are values files in source.git, relative to the top of the repository. With the
+                  prefix "chart:", a file is read from the chart. Later files override earlier ones, and
+                  valuesFrom and values override them all.
+                items:
+                  maxLength: 1024
+                  minLength: 1
+                  type: string
+                maxItems: 32
+                type: array
+                x-kubernetes-list-type: atomic
               valuesFrom:
                 description: |-
                   valuesFrom reads chart values from Secrets and ConfigMaps. Later entries override earlier
@@ -432,8 +868,7 @@ spec:
                   description: ValuesSource is a key of a Secret or of a ConfigMap.
                   properties:
                     configMapRef:
-                      description: configMapRef names a ConfigMap, in the namespace
-                        that Fairlead runs in.
+                      description: configMapRef names a ConfigMap.
                       properties:
                         key:
                           default: values.yaml
@@ -445,6 +880,13 @@ spec:
                           description: name of the Secret or ConfigMap.
                           maxLength: 253
                           minLength: 1
+                          type: string
+                        namespace:
+                          description: |-
+                            namespace of the Secret or ConfigMap; default: the namespace that Fairlead runs in.
+                            If it is set, an object in the add-on's own folder takes precedence over the cluster's.
+                          maxLength: 63
+                          pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
                           type: string
                         optional:
                           description: optional ignores a missing Secret, ConfigMap
@@ -454,8 +896,7 @@ spec:
                       - name
                       type: object
                     secretRef:
-                      description: secretRef names a Secret, in the namespace that
-                        Fairlead runs in.
+                      description: secretRef names a Secret.
                       properties:
                         key:
                           default: values.yaml
@@ -468,6 +909,13 @@ spec:
                           maxLength: 253
                           minLength: 1
                           type: string
+                        namespace:
+                          description: |-
+                            namespace of the Secret or ConfigMap; default: the namespace that Fairlead runs in.
+                            If it is set, an object in the add-on's own folder takes precedence over the cluster's.
+                          maxLength: 63
+                          pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
+                          type: string
                         optional:
                           description: optional ignores a missing Secret, ConfigMap
                             or key.
@@ -475,6 +923,12 @@ spec:
                       required:
                       - name
                       type: object
+                    targetPath:
+                      description: |-
+                        targetPath sets this one value, such as auth.password, to the content of the key. It has the
+                        syntax of helm --set, and overrides spec.values.
+                      maxLength: 253
+                      type: string
                   type: object
                   x-kubernetes-validations:
                   - message: set exactly one of secretRef and configMapRef in each
@@ -594,6 +1048,15 @@ spec:
                       description: at is the completion time.
                       format: date-time
                       type: string
+                    author:
+                      description: author of the commit, as git records it.
+                      maxLength: 64
+                      type: string
+                    commit:
+                      description: commit is the git commit that caused the sync,
+                        if any.
+                      maxLength: 64
+                      type: string
                     message:
                       description: message summarizes the changes or the error.
                       maxLength: 1024
@@ -609,9 +1072,20 @@ spec:
                       description: planHash identifies the applied plan.
                       maxLength: 80
                       type: string
+                    purpose:
+                      description: purpose is empty for a sync that applied the source.
+                      enum:
+                      - Heal
+                      - Rollback
+                      - Uninstall
+                      type: string
                     revision:
                       description: revision that was applied.
                       maxLength: 512
+                      type: string
+                    subject:
+                      description: subject is the first line of the commit message.
+                      maxLength: 128
                       type: string
                     verified:
                       description: verified is true if the approver authenticated

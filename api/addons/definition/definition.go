@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -42,10 +43,12 @@ type content struct {
 
 // refused are the fields of a spec that no file has, and what to do instead.
 var refused = map[string]string{
-	"apiVersion":  "it is not a Kubernetes manifest; write the fields of the Addon's spec, and name",
-	"source":      "put helm or git at the top level",
-	"approve":     "a plan is approved on the Addon object, not in git",
-	"syncRequest": "a sync is requested on the Addon object, not in git",
+	"apiVersion":        "it is not a Kubernetes manifest; write the fields of the Addon's spec, and name",
+	"source":            "put helm or git at the top level",
+	"plugin":            "config management plugins are not supported; commit the plugin's output",
+	"directory.jsonnet": "Jsonnet is not supported; commit its output",
+	"approve":           "a plan is approved on the Addon object, not in git",
+	"syncRequest":       "a sync is requested on the Addon object, not in git",
 }
 
 // Parse parses and validates a definition. The error lists every problem as file:line: cause.
@@ -67,6 +70,9 @@ func Parse(file string, data []byte) (*Definition, error) {
 	var c content
 	if err := json.Unmarshal(doc.json, &c); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)
+	}
+	if c.Helm != nil && c.Git == nil && slices.ContainsFunc(c.ValuesFiles, inRepository) {
+		c.Git = &addons.GitSource{} // the repository that has the definition
 	}
 	c.Source = addons.AddonSource{Helm: c.Helm, Git: c.Git}
 	if c.AddonSpec.Values, err = yamlOf(c.Values); err != nil {

@@ -29,7 +29,8 @@ func (p *problems) valuesFrom(sources []addons.ValuesSource) {
 		if ref == nil {
 			ref, name = s.ConfigMapRef, ".configMapRef"
 		}
-		p.within(field+name+".name", ref.Name, maxName)
+		p.dataRef(field+name, addons.DataRef{Name: ref.Name, Namespace: ref.Namespace})
+		p.atMost(field+".targetPath", s.TargetPath, maxName)
 		p.atMost(field+name+".key", ref.Key, maxName)
 	}
 }
@@ -52,20 +53,30 @@ func (p *problems) ignoreDifferences(all []addons.IgnoredDifference) {
 	}
 }
 
-func (p *problems) patches(all []addons.Patch) {
-	p.atMostItems("patches", len(all), maxPatches)
-	for i, patch := range all {
-		field := fmt.Sprintf("patches[%d]", i)
+func (p *problems) patches(list string, all []addons.Patch) {
+	eachItem(p, list, all, maxPatches, func(field string, patch addons.Patch) {
 		p.within(field+".patch", patch.Patch, maxText)
-		if t := patch.Target; t != nil {
-			p.atMost(field+".target.group", t.Group, maxName)
-			p.atMost(field+".target.version", t.Version, maxName)
-			p.atMost(field+".target.kind", t.Kind, maxName)
-			p.atMost(field+".target.namespace", t.Namespace, maxName)
-			p.atMost(field+".target.name", t.Name, maxName)
-			p.atMost(field+".target.labelSelector", t.LabelSelector, maxPath)
-			p.atMost(field+".target.annotationSelector", t.AnnotationSelector, maxPath)
+		if patch.Target != nil {
+			p.target(field+".target", *patch.Target)
 		}
+	})
+}
+
+func (p *problems) target(field string, t addons.PatchTarget) {
+	p.atMost(field+".group", t.Group, maxName)
+	p.atMost(field+".version", t.Version, maxName)
+	p.atMost(field+".kind", t.Kind, maxName)
+	p.atMost(field+".namespace", t.Namespace, maxName)
+	p.atMost(field+".name", t.Name, maxName)
+	p.atMost(field+".labelSelector", t.LabelSelector, maxPath)
+	p.atMost(field+".annotationSelector", t.AnnotationSelector, maxPath)
+}
+
+// eachItem checks the length of a list, and each of its items.
+func eachItem[T any](p *problems, list string, items []T, most int, check func(field string, item T)) {
+	p.atMostItems(list, len(items), most)
+	for i, item := range items {
+		check(fmt.Sprintf("%s[%d]", list, i), item)
 	}
 }
 

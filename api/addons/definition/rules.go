@@ -35,6 +35,7 @@ var (
 	secretForm   = regexp.MustCompile(`^((https?|oci)://[^/]*|ssh://[^/]*:[^/]*)@`)
 	digestForm   = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
 	semverForm   = regexp.MustCompile(`^v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$`)
+	metadataForm = regexp.MustCompile(`^[-0-9A-Za-z]+(\.[-0-9A-Za-z]+)*$`)
 	durationForm = regexp.MustCompile(`^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$`)
 	upForm       = regexp.MustCompile(`(^|/)[.][.](/|$)`)
 )
@@ -46,7 +47,8 @@ func (p *problems) rules(d *Definition) {
 	p.source(d)
 	p.releaseName(d)
 	p.atMost("values", d.Spec.Values, maxValues)
-	p.patches(d.Spec.Patches)
+	p.patches("patches", d.Spec.Patches)
+	p.build(&d.Spec)
 	p.valuesFrom(d.Spec.ValuesFrom)
 	p.ignoreDifferences(d.Spec.IgnoreDifferences)
 	p.dependsOn(d.Name, d.Spec.DependsOn)
@@ -90,11 +92,17 @@ func (p *problems) label(field, value string) {
 func (p *problems) source(d *Definition) {
 	helm, git := d.Spec.Source.Helm, d.Spec.Source.Git
 	switch {
-	case (helm == nil) == (git == nil):
-		p.add("git", "set exactly one of helm and git")
-	case helm != nil:
+	case helm == nil && git == nil:
+		p.add("git", "set helm, git or both")
+	case helm == nil && git.Path == "":
+		p.add("git.path", "git.path is missing")
+	case helm != nil && git != nil && git.Manifests != "":
+		p.add("git.manifests", "with helm, name the folder of manifests in git.path")
+	}
+	if helm != nil {
 		p.helm(helm)
-	default:
+	}
+	if git != nil {
 		p.git(git)
 	}
 }
@@ -112,6 +120,9 @@ func (p *problems) helm(s *addons.HelmSource) {
 	if s.Digest != "" {
 		p.matches("helm.digest", s.Digest, maxName, digestForm, "write sha256: and 64 hexadecimal digits")
 	}
+	if s.VersionMetadata != "" {
+		p.matches("helm.versionMetadata", s.VersionMetadata, maxLabel, metadataForm, "use letters, digits and dashes, separated by dots")
+	}
 	p.credentials("helm.credentialsSecretRef", s.CredentialsSecretRef)
 }
 
@@ -123,17 +134,22 @@ func (p *problems) git(s *addons.GitSource) {
 	case secretForm.MatchString(s.Repo):
 		p.add("git.repo", "git.repo may hold no user or password: put them in a Secret and name it in git.credentialsSecretRef")
 	}
-	switch {
-	case !p.within("git.path", s.Path, maxPath):
-	case strings.HasPrefix(s.Path, "/"):
-		p.add("git.path", "git.path must be relative to the top of the repository: take the first slash off")
-	case upForm.MatchString(s.Path):
-		p.add("git.path", "git.path may not leave the repository: write it without .. parts")
-	}
+	p.repositoryPath("git.path", s.Path)
+	p.repositoryPath("git.manifests", s.Manifests)
 	if s.Revision != "" {
 		p.matches("git.revision", s.Revision, maxName, revisionForm, "write a commit, a branch or a tag")
 	}
 	p.credentials("git.credentialsSecretRef", s.CredentialsSecretRef)
+}
+
+func (p *problems) repositoryPath(field, value string) {
+	switch {
+	case !p.atMost(field, value, maxPath):
+	case strings.HasPrefix(value, "/"):
+		p.add(field, "%s must be relative to the top of the repository: take the first slash off", field)
+	case upForm.MatchString(value):
+		p.add(field, "%s may not leave the repository: write it without .. parts", field)
+	}
 }
 
 func (p *problems) credentials(field string, ref *addons.SecretRef) {

@@ -104,6 +104,10 @@ func (p *problems) check(field string, node *yaml3.Node, value any, t reflect.Ty
 		object, ok := value.(map[string]any)
 		is(ok, "must be a map of fields")
 		p.checkFields(field, node, object, t)
+	case t.Kind() == reflect.Map:
+		object, ok := value.(map[string]any)
+		is(ok, "must be a map")
+		p.checkEntries(field, node, object, t.Elem())
 	case t.Kind() == reflect.Slice:
 		list, ok := value.([]any)
 		is(ok, "must be a list")
@@ -137,6 +141,14 @@ func (p *problems) checkFields(field string, node *yaml3.Node, object map[string
 		default:
 			p.check(path, child, object[name], of)
 		}
+	}
+}
+
+func (p *problems) checkEntries(field string, node *yaml3.Node, object map[string]any, t reflect.Type) {
+	for _, name := range slices.Sorted(maps.Keys(object)) {
+		key, child := entry(node, name)
+		p.lines[field+"."+name] = key.Line
+		p.check(field+"."+name, child, object[name], t)
 	}
 }
 

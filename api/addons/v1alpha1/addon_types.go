@@ -88,7 +88,7 @@ type AddonSpec struct {
 	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`
 	// +required
 	Namespace string `json:"namespace"`
-	// source is the chart or git folder to render.
+	// source is the chart, the git folder, or both.
 	// +required
 	Source AddonSource `json:"source"`
 	// values are chart values as YAML text. Use valuesFrom for secrets. With source.git, the
@@ -102,6 +102,23 @@ type AddonSpec struct {
 	// +listType=atomic
 	// +optional
 	ValuesFrom []ValuesSource `json:"valuesFrom,omitempty"`
+	// valuesFiles are values files in source.git, relative to the top of the repository. With the
+	// prefix "chart:", a file is read from the chart. Later files override earlier ones, and
+	// valuesFrom and values override them all.
+	// +kubebuilder:validation:MaxItems=32
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=1024
+	// +listType=atomic
+	// +optional
+	ValuesFiles []string `json:"valuesFiles,omitempty"`
+	// ignoreMissingValuesFiles skips the valuesFiles that do not exist.
+	// +optional
+	IgnoreMissingValuesFiles bool `json:"ignoreMissingValuesFiles,omitempty"`
+	// parameters set single values, as helm --set does. They override all other values.
+	// +kubebuilder:validation:MaxItems=128
+	// +listType=atomic
+	// +optional
+	Parameters []Parameter `json:"parameters,omitempty"`
 	// releaseName is the Helm release name. Defaults to the add-on's name.
 	// +kubebuilder:validation:MaxLength=53
 	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*)?$`
@@ -125,6 +142,29 @@ type AddonSpec struct {
 	// +listType=atomic
 	// +optional
 	Patches []Patch `json:"patches,omitempty"`
+	// images replace container images in the rendered objects and hooks, after patches.
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	Images []Image `json:"images,omitempty"`
+	// directory selects the files of a folder that has no kustomization.
+	// +optional
+	Directory *Directory `json:"directory,omitempty"`
+	// kustomize overrides fields of the folder's kustomization. For a folder without one it
+	// generates one, as Flux does.
+	// +optional
+	Kustomize *Kustomize `json:"kustomize,omitempty"`
+	// omit drops matching objects of the folder, such as the HelmRelease that source.helm replaces.
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	Omit []PatchTarget `json:"omit,omitempty"`
+	// substitute replaces ${VAR} in the folder's objects, values, valuesFiles and patches.
+	// +optional
+	Substitute *Substitute `json:"substitute,omitempty"`
+	// decryption decrypts files that SOPS encrypted with age.
+	// +optional
+	Decryption *Decryption `json:"decryption,omitempty"`
 
 	// adopt allows taking over objects managed by Helm, Argo CD or Flux, provided none of them
 	// would change. With nothing to take over, the first sync is a normal install.
@@ -140,6 +180,10 @@ type AddonSpec struct {
 	// modified.
 	// +optional
 	CreateNamespace bool `json:"createNamespace,omitempty"`
+	// namespaceMetadata sets labels and annotations on spec.namespace, which the add-on then
+	// creates and manages. The namespace is never deleted.
+	// +optional
+	NamespaceMetadata *Metadata `json:"namespaceMetadata,omitempty"`
 	// replacePolicy controls changes to immutable fields. Never blocks the sync; OnApproval
 	// deletes and recreates the object once the plan is approved.
 	// +kubebuilder:default=Never

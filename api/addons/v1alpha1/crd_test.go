@@ -129,8 +129,8 @@ func TestContradictionsAreRefused(t *testing.T) {
 		says   string
 	}{
 		"no source":                         {spec: `{}`, says: "spec.source: Required value"},
-		"neither chart nor folder":          {spec: `source: {}`, says: "set exactly one of source.helm and source.git"},
-		"chart and folder":                  {spec: `source: {git: {repo: a/b, path: c}, helm: {repo: "https://charts.example.com", chart: web, version: 1.0.0}}`, says: "set exactly one of source.helm and source.git"},
+		"neither chart nor folder":          {spec: `source: {}`, says: "set source.helm, source.git or both"},
+		"a repository without a folder":     {spec: `source: {git: {repo: a/b}}`, says: "source.git.path is required without source.helm"},
 		"no namespace":                      {spec: "namespace: ''\n" + chart, says: "spec.namespace"},
 		"a namespace that cannot be":        {spec: "namespace: No_Way\n" + chart, says: "spec.namespace"},
 		"a chart of a git URL":              {spec: helm("git://example.com", "1.0.0"), says: "source.helm.repo must be a URL that begins with https://, http:// or oci://"},

@@ -63,6 +63,7 @@ func (s *AddonStatus) Fit() {
 	for i := range s.History {
 		e := &s.History[i]
 		e.Revision, e.Who, e.Message = clip(e.Revision, reasonBytes), clip(e.Who, whoBytes), clip(e.Message, messageBytes)
+		e.Commit, e.Author, e.Subject = clip(e.Commit, nameBytes), clip(e.Author, nameBytes), clip(e.Subject, 2*nameBytes)
 	}
 	s.History = last(s.History, maxHistory, historyBytes)
 }

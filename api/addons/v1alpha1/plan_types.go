@@ -174,8 +174,35 @@ const (
 	OutcomeStopped Outcome = "Stopped"
 )
 
+// SyncPurpose distinguishes a sync that does not apply a new revision of the source.
+//
+// +kubebuilder:validation:Enum=Heal;Rollback;Uninstall
+type SyncPurpose string
+
+// The purposes.
+const (
+	PurposeHeal      SyncPurpose = "Heal"
+	PurposeRollback  SyncPurpose = "Rollback"
+	PurposeUninstall SyncPurpose = "Uninstall"
+)
+
 // HistoryEntry records one sync.
 type HistoryEntry struct {
+	// purpose is empty for a sync that applied the source.
+	// +optional
+	Purpose SyncPurpose `json:"purpose,omitempty"`
+	// commit is the git commit that caused the sync, if any.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Commit string `json:"commit,omitempty"`
+	// author of the commit, as git records it.
+	// +kubebuilder:validation:MaxLength=64
+	// +optional
+	Author string `json:"author,omitempty"`
+	// subject is the first line of the commit message.
+	// +kubebuilder:validation:MaxLength=128
+	// +optional
+	Subject string `json:"subject,omitempty"`
 	// revision that was applied.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional

@@ -1,13 +1,15 @@
 package v1alpha1
 
-// AddonSource is a Helm chart or a git folder. Set exactly one.
+// AddonSource is a Helm chart, a git folder, or both.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.helm) != has(self.git)",message="set exactly one of source.helm and source.git"
+// +kubebuilder:validation:XValidation:rule="has(self.helm) || has(self.git)",message="set source.helm, source.git or both"
+// +kubebuilder:validation:XValidation:rule="has(self.helm) || !has(self.git) || has(self.git.path)",message="source.git.path is required without source.helm"
+// +kubebuilder:validation:XValidation:rule="!has(self.helm) || !has(self.git) || !has(self.git.manifests)",message="with source.helm, name the folder of manifests in source.git.path"
 type AddonSource struct {
 	// helm is a chart in a Helm repository or an OCI registry.
 	// +optional
 	Helm *HelmSource `json:"helm,omitempty"`
-	// git is a folder in a git repository.
+	// git is a folder in a git repository. With helm, it supplies manifests and valuesFiles.
 	// +optional
 	Git *GitSource `json:"git,omitempty"`
 }
@@ -42,6 +44,12 @@ type HelmSource struct {
 	// +kubebuilder:validation:Pattern=`^(sha256:[0-9a-f]{64})?$`
 	// +optional
 	Digest string `json:"digest,omitempty"`
+	// versionMetadata replaces the build metadata of .Chart.Version, the part after "+". Flux sets
+	// it to 12 digits of the digest for a chart from an OCIRepository.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^([-0-9A-Za-z]+(\.[-0-9A-Za-z]+)*)?$`
+	// +optional
+	VersionMetadata string `json:"versionMetadata,omitempty"`
 	// credentialsSecretRef names a Secret with username and password, token, or .dockerconfigjson,
 	// and optionally ca.crt. Credentials are sent only to the repository and to the token service
 	// that a registry names.
@@ -53,8 +61,9 @@ type HelmSource struct {
 //
 // +kubebuilder:validation:XValidation:rule="self.repo.matches('^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$')",message="source.git.repo must be owner/name, a URL that begins with https://, http:// or file:///, or an absolute path; for SSH, use ssh://user@host/path or user@host:path"
 // +kubebuilder:validation:XValidation:rule="!self.repo.matches('^(https?://[^/]*|ssh://[^/]*:[^/]*)@')",message="source.git.repo may hold no user or password: put them in a Secret and name it in source.git.credentialsSecretRef"
-// +kubebuilder:validation:XValidation:rule="!self.path.startsWith('/')",message="source.git.path must be relative to the top of the repository: take the first slash off"
-// +kubebuilder:validation:XValidation:rule="!self.path.matches('(^|/)[.][.](/|$)')",message="source.git.path may not leave the repository: write it without .. parts"
+// +kubebuilder:validation:XValidation:rule="!has(self.path) || !self.path.startsWith('/')",message="source.git.path must be relative to the top of the repository: take the first slash off"
+// +kubebuilder:validation:XValidation:rule="!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)')",message="source.git.path may not leave the repository: write it without .. parts"
+// +kubebuilder:validation:XValidation:rule="!has(self.manifests) || !self.manifests.matches('^/|(^|/)[.][.](/|$)')",message="source.git.manifests must be relative to the top of the repository, without .. parts"
 type GitSource struct {
 	// repo is owner/name (on github.com), a URL, or the absolute path of a local repository.
 	// +kubebuilder:validation:MinLength=1
@@ -62,11 +71,15 @@ type GitSource struct {
 	// +required
 	Repo string `json:"repo"`
 	// path is a folder with a kustomization, a Helm chart or plain YAML files. Use "." for the
-	// repository root.
+	// repository root. With source.helm it is an optional folder of manifests.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
-	// +required
-	Path string `json:"path"`
+	// +optional
+	Path string `json:"path,omitempty"`
+	// manifests is a folder of manifests that is applied together with the chart in path.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	Manifests string `json:"manifests,omitempty"`
 	// revision is a commit, a branch or a tag; default: the default branch.
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^([^\s-]\S*)?$`
@@ -91,12 +104,17 @@ type SecretRef struct {
 //
 // +kubebuilder:validation:XValidation:rule="has(self.secretRef) != has(self.configMapRef)",message="set exactly one of secretRef and configMapRef in each of valuesFrom"
 type ValuesSource struct {
-	// secretRef names a Secret, in the namespace that Fairlead runs in.
+	// secretRef names a Secret.
 	// +optional
 	SecretRef *ValuesRef `json:"secretRef,omitempty"`
-	// configMapRef names a ConfigMap, in the namespace that Fairlead runs in.
+	// configMapRef names a ConfigMap.
 	// +optional
 	ConfigMapRef *ValuesRef `json:"configMapRef,omitempty"`
+	// targetPath sets this one value, such as auth.password, to the content of the key. It has the
+	// syntax of helm --set, and overrides spec.values.
+	// +kubebuilder:validation:MaxLength=253
+	// +optional
+	TargetPath string `json:"targetPath,omitempty"`
 }
 
 // ValuesRef selects a key that holds values as YAML text.
@@ -106,6 +124,12 @@ type ValuesRef struct {
 	// +kubebuilder:validation:MaxLength=253
 	// +required
 	Name string `json:"name"`
+	// namespace of the Secret or ConfigMap; default: the namespace that Fairlead runs in.
+	// If it is set, an object in the add-on's own folder takes precedence over the cluster's.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$`
+	// +optional
+	Namespace string `json:"namespace,omitempty"`
 	// key that holds the values.
 	// +kubebuilder:default=values.yaml
 	// +kubebuilder:validation:MinLength=1

@@ -1,0 +1,193 @@
+package v1alpha1
+
+// ChartFilePrefix marks an entry of spec.valuesFiles that is read from the chart.
+const ChartFilePrefix = "chart:"
+
+// Parameter sets one chart value.
+type Parameter struct {
+	// name is the path of the value, such as image.tag or hosts[0].
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=1024
+	// +required
+	Name string `json:"name"`
+	// value is read as by helm --set, except that commas outside {a,b} need no escaping.
+	// +kubebuilder:validation:MaxLength=65536
+	// +optional
+	Value string `json:"value,omitempty"`
+	// forceString reads the value as helm --set-string does.
+	// +optional
+	ForceString bool `json:"forceString,omitempty"`
+}
+
+// Directory selects the YAML and JSON manifests of a folder. Patterns match the path below the
+// folder, as in Argo CD: * also matches slashes, and {a,b} matches either.
+type Directory struct {
+	// recurse reads subfolders too.
+	// +optional
+	Recurse bool `json:"recurse,omitempty"`
+	// include reads only the files that match one of these patterns.
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=1024
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	Include []string `json:"include,omitempty"`
+	// exclude skips the files that match one of these patterns.
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=1024
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	Exclude []string `json:"exclude,omitempty"`
+}
+
+// Kustomize overrides or extends the fields of a folder's kustomization.
+type Kustomize struct {
+	// namespace moves all objects to this namespace, like Flux's targetNamespace.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$`
+	// +optional
+	Namespace string `json:"namespace,omitempty"`
+	// namePrefix is prepended to the names of all objects.
+	// +kubebuilder:validation:MaxLength=253
+	// +optional
+	NamePrefix string `json:"namePrefix,omitempty"`
+	// nameSuffix is appended to the names of all objects.
+	// +kubebuilder:validation:MaxLength=253
+	// +optional
+	NameSuffix string `json:"nameSuffix,omitempty"`
+	// components are paths of kustomize components, relative to the folder.
+	// +kubebuilder:validation:items:MinLength=1
+	// +kubebuilder:validation:items:MaxLength=1024
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	Components []string `json:"components,omitempty"`
+	// ignoreMissingComponents skips the components that do not exist.
+	// +optional
+	IgnoreMissingComponents bool `json:"ignoreMissingComponents,omitempty"`
+	// patches are appended to the kustomization's patches.
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	Patches []Patch `json:"patches,omitempty"`
+	// images are merged into the kustomization's images.
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	Images []Image `json:"images,omitempty"`
+	// replicas set the replica counts of workloads.
+	// +kubebuilder:validation:MaxItems=64
+	// +listType=atomic
+	// +optional
+	Replicas []Replica `json:"replicas,omitempty"`
+	// commonLabels are added to objects, templates and selectors.
+	// +optional
+	CommonLabels map[string]string `json:"commonLabels,omitempty"`
+	// commonAnnotations are added to objects and templates.
+	// +optional
+	CommonAnnotations map[string]string `json:"commonAnnotations,omitempty"`
+	// labels are added to objects and templates, but not to selectors.
+	// +optional
+	Labels map[string]string `json:"labels,omitempty"`
+	// commonMetadata is set on the objects only, as in Flux.
+	// +optional
+	CommonMetadata *Metadata `json:"commonMetadata,omitempty"`
+}
+
+// Image replaces the name, tag or digest of a container image.
+type Image struct {
+	// name is the image to replace, without its tag.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=1024
+	// +required
+	Name string `json:"name"`
+	// newName replaces the name.
+	// +kubebuilder:validation:MaxLength=1024
+	// +optional
+	NewName string `json:"newName,omitempty"`
+	// newTag replaces the tag.
+	// +kubebuilder:validation:MaxLength=253
+	// +optional
+	NewTag string `json:"newTag,omitempty"`
+	// digest replaces the tag with a digest.
+	// +kubebuilder:validation:MaxLength=253
+	// +optional
+	Digest string `json:"digest,omitempty"`
+}
+
+// Replica sets the replica count of a workload.
+type Replica struct {
+	// name of the workload.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	// +required
+	Name string `json:"name"`
+	// count is the number of replicas.
+	// +kubebuilder:validation:Minimum=0
+	// +required
+	Count int64 `json:"count"`
+}
+
+// Metadata holds labels and annotations.
+type Metadata struct {
+	// labels to set.
+	// +optional
+	Labels map[string]string `json:"labels,omitempty"`
+	// annotations to set.
+	// +optional
+	Annotations map[string]string `json:"annotations,omitempty"`
+}
+
+// Substitute holds the variables for Flux's ${VAR} substitution. Without any variable, nothing is
+// substituted.
+type Substitute struct {
+	// values are variables. They override those in from.
+	// +optional
+	Values map[string]string `json:"values,omitempty"`
+	// from reads variables from Secrets and ConfigMaps. Later entries override earlier ones.
+	// +kubebuilder:validation:MaxItems=16
+	// +listType=atomic
+	// +optional
+	From []VariablesSource `json:"from,omitempty"`
+	// strict rejects an undefined variable that has no default. Otherwise it becomes empty, with a
+	// warning.
+	// +optional
+	Strict bool `json:"strict,omitempty"`
+}
+
+// VariablesSource is a Secret or ConfigMap whose keys are variables.
+//
+// +kubebuilder:validation:XValidation:rule="has(self.secretRef) != has(self.configMapRef)",message="set exactly one of secretRef and configMapRef in each of substitute.from"
+type VariablesSource struct {
+	// secretRef names a Secret. Its values are masked.
+	// +optional
+	SecretRef *DataRef `json:"secretRef,omitempty"`
+	// configMapRef names a ConfigMap.
+	// +optional
+	ConfigMapRef *DataRef `json:"configMapRef,omitempty"`
+	// optional ignores a missing Secret or ConfigMap.
+	// +optional
+	Optional bool `json:"optional,omitempty"`
+}
+
+// Decryption configures SOPS.
+type Decryption struct {
+	// secretRef names a Secret with age identities, under any keys.
+	// +required
+	SecretRef DataRef `json:"secretRef"`
+}
+
+// DataRef names a Secret or ConfigMap.
+type DataRef struct {
+	// name of the object.
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	// +required
+	Name string `json:"name"`
+	// namespace of the object; default: the namespace that Fairlead runs in.
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$`
+	// +optional
+	Namespace string `json:"namespace,omitempty"`
+}
