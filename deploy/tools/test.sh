@@ -111,14 +111,14 @@ run_stage() {
 
 run_stages() { for stage; do run_stage; done; }
 
-# run_all STAGE...: runs the stages in order, except that race and devserver run beside node,
+# run_all STAGE...: runs the stages in order, except that lint, race and devserver run beside node,
 # which mostly waits. Unlike background jobs, both sides of a pipeline stop on Ctrl-C.
 run_all() {
   local stages
   stages=$(printf '%s\n' "$@" | grep -vx setup)
   grep -qx node <<< "$stages" || { run_stages $stages; return; }
-  run_stages $(grep -vxE 'race|devserver|node' <<< "$stages")
-  run_stages $(grep -xE 'race|devserver' <<< "$stages") &> "$reports/beside-node.log" | run_stages node < /dev/null ||
+  run_stages $(grep -vxE 'lint|race|devserver|node' <<< "$stages")
+  run_stages $(grep -xE 'lint|race|devserver' <<< "$stages") &> "$reports/beside-node.log" | run_stages node < /dev/null ||
     printf ' (a stage was aborted)' >> "$reports/failed"
   cat "$reports/beside-node.log"
 }
