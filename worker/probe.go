@@ -12,6 +12,7 @@ import (
 	"go.opentelemetry.io/otel/trace"
 	"golang.org/x/sync/errgroup"
 	"golang.org/x/time/rate"
+	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/events"
@@ -96,10 +97,14 @@ func (p *prober) targets(ctx context.Context) ([]probe.Target, error) {
 	if err := p.Cache.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("list the Proxies to probe: %w", err)
 	}
+	logins, err := listSecrets(ctx, p.Cache)
+	if err != nil {
+		return nil, err
+	}
 	targets, listed := make([]probe.Target, 0, len(list.Items)), make([]probed, 0, len(list.Items))
 	for i := range list.Items {
 		proxy := &list.Items[i]
-		t, ok := p.target(ctx, proxy)
+		t, ok := p.target(ctx, logins, proxy)
 		if !ok {
 			continue
 		}
@@ -114,13 +119,13 @@ func (p *prober) targets(ctx context.Context) ([]probe.Target, error) {
 	return targets, nil
 }
 
-func (p *prober) target(ctx context.Context, proxy *crawl.Proxy) (probe.Target, bool) {
+func (p *prober) target(ctx context.Context, logins client.Reader, proxy *crawl.Proxy) (probe.Target, bool) {
 	var s probe.Secrets
-	login, err := secrets.ForInstance(ctx, sharedReader{p.Cache}, proxy)
+	login, err := secrets.ForInstance(ctx, logins, proxy)
 	if s.Err = err; login != nil {
 		s.Credentials = url.UserPassword(login.Username, login.Password)
 	}
-	s.CA, err = secrets.CA(ctx, sharedReader{p.Cache}, proxy)
+	s.CA, err = secrets.CA(ctx, logins, proxy)
 	t, ok := probe.TargetOf(proxy, s, p.DefaultURL)
 	if err != nil && t.Problem == nil {
 		t.Problem = &probe.Result{Verdict: probe.Misconfigured, Message: "not probed: healthCheck.caSecretRef: " + err.Error()}
@@ -133,11 +138,32 @@ func (p *prober) target(ctx context.Context, proxy *crawl.Proxy) (probe.Target, 
 	return t, ok
 }
 
-// sharedReader returns the cache's own objects, which must not be modified.
-type sharedReader struct{ client.Reader }
+// listedSecrets serves Secrets from one list, because each Get from the cache looks up a REST
+// mapping. The Secrets share memory with the cache and must not be modified.
+type listedSecrets struct {
+	client.Reader
 
-func (r sharedReader) Get(ctx context.Context, key client.ObjectKey, obj client.Object, _ ...client.GetOption) error {
-	return r.Reader.Get(ctx, key, obj, client.UnsafeDisableDeepCopy)
+	byKey map[client.ObjectKey]*corev1.Secret
+}
+
+func listSecrets(ctx context.Context, cache client.Reader) (listedSecrets, error) {
+	var list corev1.SecretList
+	if err := cache.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
+		return listedSecrets{}, fmt.Errorf("list the logins of the Proxies to probe: %w", err)
+	}
+	r := listedSecrets{cache, make(map[client.ObjectKey]*corev1.Secret, len(list.Items))}
+	for i := range list.Items {
+		r.byKey[client.ObjectKeyFromObject(&list.Items[i])] = &list.Items[i]
+	}
+	return r, nil
+}
+
+func (r listedSecrets) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
+	if secret, ok := obj.(*corev1.Secret); ok && r.byKey[key] != nil {
+		*secret = *r.byKey[key]
+		return nil
+	}
+	return r.Reader.Get(ctx, key, obj, opts...)
 }
 
 func (p *prober) isVM(proxy *crawl.Proxy) bool {

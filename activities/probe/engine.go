@@ -24,6 +24,10 @@ const (
 // startEvery limits the rate of probes, so that many new targets do not connect all at once.
 const startEvery = 500 * time.Microsecond
 
+// refreshPerTarget stretches the time between refreshes of more than 10,000 targets, which bounds
+// their share of the CPU.
+const refreshPerTarget = 100 * time.Microsecond
+
 // Options configure an Engine.
 type Options struct {
 	// Targets lists the proxies to probe. A target that is no longer listed is forgotten. After
@@ -46,7 +50,7 @@ type Options struct {
 	Jitter func() float64
 	// Tick is the resolution of the schedule.
 	Tick time.Duration
-	// Refresh is the time between calls of Targets. The default is every tick.
+	// Refresh is the least time between calls of Targets. The default is every tick.
 	Refresh time.Duration
 	// Workers limits concurrent probes. A silent proxy holds a worker for its whole timeout.
 	Workers int
@@ -107,11 +111,12 @@ func (e *Engine) Run(ctx context.Context) {
 	ticker := e.Clock.NewTicker(e.Tick)
 	defer ticker.Stop()
 	defer e.running.Wait()
-	var refreshed time.Time
+	var nextRefresh time.Time
 	for {
-		if now := e.Clock.Now(); now.Sub(refreshed) >= e.Refresh-e.Tick/2 {
-			refreshed = now
+		if !e.Clock.Now().Before(nextRefresh) {
 			e.refresh(ctx)
+			// The wait starts afterwards, or slow refreshes would leave one tick between them.
+			nextRefresh = e.Clock.Now().Add(e.refreshWait())
 		}
 		e.startDue(ctx)
 		select {
@@ -132,6 +137,16 @@ func (e *Engine) Latest(t Target) (Transition, bool) {
 		return Transition{}, false
 	}
 	return s.transition(), true
+}
+
+// refreshWait is half a tick short, because ticks jitter.
+func (e *Engine) refreshWait() time.Duration {
+	if e.Refresh == 0 {
+		return 0
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return max(e.Refresh, time.Duration(len(e.states))*refreshPerTarget) - e.Tick/2
 }
 
 func (e *Engine) refresh(ctx context.Context) {

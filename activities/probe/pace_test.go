@@ -112,3 +112,26 @@ func TestFirstProbesOfALargeList(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowRefreshesLeaveTimeForProbes(t *testing.T) {
+	f := &fleet{probes: map[string]int{}, results: map[string]probe.Result{}}
+	for i := range 2000 {
+		f.targets = append(f.targets, target(fmt.Sprint(i), func(t *probe.Target) { t.Bulk = true }))
+	}
+	slowly := func(ctx context.Context) ([]probe.Target, error) {
+		select {
+		case <-time.After(2 * time.Second):
+		case <-ctx.Done():
+		}
+		return f.Targets(ctx)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		go probe.New(probe.Options{Targets: slowly, Report: f.Report, Probe: f.Probe, Tick: 100 * time.Millisecond, Refresh: time.Second}).Run(t.Context())
+		after(7 * time.Second)
+		f.set(func() {
+			if len(f.probes) != len(f.targets) {
+				t.Errorf("%d of %d targets were probed", len(f.probes), len(f.targets))
+			}
+		})
+	})
+}
