@@ -77,12 +77,31 @@ install_conda() {
   esac
 }
 
+# install_npm PACKAGE NAME/
+install_npm() {
+  local prefix
+  prefix=$cache/npm-$(digest <<< "$1")
+  [ -e "$prefix/.complete" ] || lock_cache
+  if [ ! -e "$prefix/.complete" ]; then
+    if ! command -v npm > /dev/null; then
+      echo "Some tests require $1 from npm: install Node.js and npm."
+      return
+    fi
+    echo "installing $1 from npm ..."
+    rm -rf "$prefix"
+    mkdir -p "$prefix"
+    npm install --prefix "$prefix" --ignore-scripts --no-audit --no-fund --loglevel error "$1" < /dev/null
+    touch "$prefix/.complete"
+  fi
+  link_into_bin "$prefix/node_modules/${2%/}" "${2%/}"
+}
+
 if [ "${1:-}" = --missing ]; then
   missing "${@:2}"
   exit
 fi
 debian=$(missing "$@" | awk '$1 == "debian" { print $2 }' | sort -u)
 [ -z "$debian" ] || install_debian ${debian//,/ }
-while read -r packages provides; do
-  install_conda "$packages" "$provides"
-done < <(required "$@" | awk '$1 == "conda" { print $2, $3 }' | sort -u)
+while read -r source packages provides; do
+  "install_$source" "$packages" "$provides"
+done < <(required "$@" | awk '$1 == "conda" || $1 == "npm" { print $1, $2, $3 }' | sort -u)
