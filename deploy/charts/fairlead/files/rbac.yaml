@@ -2,6 +2,7 @@
 #   cluster        cluster-wide
 #   proxies        in the watched namespaces
 #   providers      in a kubernetes provider's own namespace, unless that is watched
+#   imports        in the watched namespaces if they are listed, or else in the release namespace
 #   release        in the release namespace
 #   addonsCluster  cluster-wide, with addons.enabled
 #   addonsRelease  in the release namespace, with addons.enabled
@@ -9,12 +10,14 @@
 starter:
   cluster:
     - &clusterID {apiGroups: [""], resources: [namespaces], resourceNames: [kube-system], verbs: [get]}
+    - &providers {apiGroups: [crawl.example.com], resources: [providerhealth], verbs: [list]}
   proxies:
     - {apiGroups: [crawl.example.com], resources: [proxies, proxypools], verbs: [get, list, watch]}
     - {apiGroups: [""], resources: [secrets], verbs: [list, watch]}
   release:
     - &election {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [get, create, update]}
     - &events {apiGroups: [""], resources: [events], verbs: [create, patch]}
+    - &activity {apiGroups: [""], resources: [configmaps], verbs: [get, list, create, update]}
   addonsCluster:
     - {apiGroups: [rendimiento.ai], resources: [addons, gitsyncs], verbs: [get, list, watch]}
 
@@ -38,9 +41,10 @@ worker:
     - {apiGroups: [""], resources: [pods, secrets], verbs: [get, create, patch, delete]}
   release:
     - *election
+    - *activity
   addonsCluster:
     - {apiGroups: [rendimiento.ai], resources: [addons], verbs: [get, list, watch, create, update, patch, delete]}
-    - {apiGroups: [rendimiento.ai], resources: [gitsyncs], verbs: [get, list]}
+    - {apiGroups: [rendimiento.ai], resources: [gitsyncs], verbs: [get, list, patch]}
     - {apiGroups: [rendimiento.ai], resources: [addons/status, gitsyncs/status], verbs: [get, update, patch]}
     - {apiGroups: [rendimiento.ai], resources: [addons/finalizers], verbs: [update]}
   addonsRelease:
@@ -51,13 +55,18 @@ worker:
 api:
   cluster:
     - *clusterID
-    - {apiGroups: [crawl.example.com], resources: [providerhealth], verbs: [list]}
+    - *providers
   proxies:
     - {apiGroups: [crawl.example.com], resources: [proxies], verbs: [get, list, watch, patch]}
     - {apiGroups: [crawl.example.com], resources: [proxypools], verbs: [get, list, watch]}
     - {apiGroups: [crawl.example.com], resources: [proxypools/scale], verbs: [update]}
     - {apiGroups: [""], resources: [secrets], verbs: [list, watch]}
     - {apiGroups: [""], resources: [events], verbs: [list]}
+  imports:
+    - {apiGroups: [crawl.example.com], resources: [proxypools], verbs: [create, patch]}
+    - {apiGroups: [""], resources: [secrets], verbs: [get, create, update]}
+  release:
+    - {apiGroups: [""], resources: [configmaps], verbs: [get, list]}
   addonsCluster:
     - {apiGroups: [rendimiento.ai], resources: [addons], verbs: [get, list, watch, patch, delete]}
     - {apiGroups: [rendimiento.ai], resources: [gitsyncs], verbs: [get, list, patch]}

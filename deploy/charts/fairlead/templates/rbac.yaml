@@ -21,7 +21,7 @@ subjects:
 
 {{- $everywhere := list "" }}
 {{- $release := list .Release.Namespace }}
-{{- $namespaces := dict "cluster" $everywhere "release" $release "proxies" (.Values.namespaces | default $everywhere) }}
+{{- $namespaces := dict "cluster" $everywhere "release" $release "proxies" (.Values.namespaces | default $everywhere) "imports" (.Values.namespaces | default $release) }}
 {{- if .Values.namespaces }}
 {{- $own := list }}
 {{- range .Values.providers }}
@@ -51,6 +51,11 @@ metadata:
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: cluster-admin}
 subjects:
   - {kind: ServiceAccount, name: rendimiento-addons, namespace: {{ quote .Release.Namespace }}}
+{{- end }}
+
+{{- with dig "notifications" "secrets" list .Values.AsMap }}
+{{- $rules := list (dict "apiGroups" (list "") "resources" (list "secrets") "resourceNames" . "verbs" (list "get")) }}
+{{- include "fairlead.grant" (dict "root" $ "component" "worker" "scope" "notifications" "rules" $rules "namespace" $.Release.Namespace) }}
 {{- end }}
 
 {{- range $component, $scopes := .Files.Get "files/rbac.yaml" | fromYaml }}
