@@ -29,6 +29,19 @@ type caller struct {
 	name   string
 	scopes []Scope
 	quota  lease.Quota
+	// person is true after single sign-on, and false for a token.
+	person bool
+}
+
+// crawlerPaths are the prefixes of the routes at which the crawler scope may write.
+var crawlerPaths = []string{leasesPath, "/v1/sessions/", "/v1/gateway/"}
+
+// subject names the caller in a refusal.
+func (c *caller) subject() string {
+	if c.person {
+		return c.name
+	}
+	return "token " + c.name
 }
 
 func (c *caller) has(s Scope) bool { return slices.Contains(c.scopes, s) }
@@ -44,7 +57,7 @@ func (c *caller) changes(client string) bool {
 // operatorOnly returns a 403 error unless the caller has the operator scope.
 func operatorOnly(r *http.Request, what string) error {
 	if who := callerOf(r); !who.has(ScopeOperator) {
-		return &invalid{http.StatusForbidden, "forbidden", "token " + who.name + " may not " + what + ": requires scope operator"}
+		return &invalid{http.StatusForbidden, "forbidden", who.subject() + " may not " + what + ": requires scope operator"}
 	}
 	return nil
 }
@@ -67,11 +80,19 @@ func (s *server) authenticate(next http.Handler) http.Handler {
 		}
 		*who = found
 		if r.Method != http.MethodGet && r.Method != http.MethodHead && !who.has(ScopeOperator) && !who.has(ScopeCrawler) {
-			refuse(w, r, http.StatusForbidden, "forbidden", "token "+who.name+" is read-only: requires scope crawler or operator")
+			refuse(w, r, http.StatusForbidden, "forbidden", who.subject()+" is read-only: requires scope "+writingScopes(r))
 			return
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// writingScopes names the scopes that may write at the request's path.
+func writingScopes(r *http.Request) string {
+	if slices.ContainsFunc(crawlerPaths, func(prefix string) bool { return strings.HasPrefix(r.URL.Path, prefix) }) {
+		return "crawler or operator"
+	}
+	return "operator"
 }
 
 // unauthorized responds with 401, or 429 after repeated failures from one address. Valid tokens

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
@@ -72,6 +73,7 @@ func (s *server) syncGit(w http.ResponseWriter, r *http.Request, a *Addons) erro
 		err = &invalid{http.StatusConflict, "other_removal", "that removal is not pending; review status.pendingRemoval again"}
 	default:
 		g.Spec.ApproveRemoval = pending.Hash
+		metav1.SetMetaDataAnnotation(&g.ObjectMeta, addons.AnnotationApprovedBy, pending.Hash+" "+callerOf(r).name)
 		s.Log.InfoContext(ctx, "approving a mass removal", "gitSync", g.Name, "addons", pending.Addons, "client", callerOf(r).name)
 		err = a.Objects.Patch(ctx, g, client.MergeFrom(&all[i]), kube.FieldOwner)
 	}

@@ -47,6 +47,13 @@ type Tokens struct {
 	file watched[[]entry]
 	// discovery is the entry for DiscoveryTokenEnv, or nil.
 	discovery *entry
+	// sessions may be nil.
+	sessions Sessions
+}
+
+// Sessions recognizes the bearer tokens of people who signed in to the console.
+type Sessions interface {
+	Session(token string) (name string, scopes []Scope, ok bool)
 }
 
 type entry struct {
@@ -92,6 +99,16 @@ func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c cl
 	return t, nil
 }
 
+// WithSessions makes t accept sessions too. t may be nil; authentication is then enabled, and only
+// sessions pass.
+func WithSessions(t *Tokens, sessions Sessions) *Tokens {
+	if t == nil {
+		t = &Tokens{}
+	}
+	t.sessions = sessions
+	return t
+}
+
 // find looks up a token in constant time. An entry in the file overrides the discovery token.
 func (t *Tokens) find(token string) (caller, bool) {
 	hash := sha256.Sum256([]byte(token))
@@ -108,10 +125,14 @@ func (t *Tokens) find(token string) (caller, bool) {
 			found = &entries[i]
 		}
 	}
-	if found == nil {
+	switch {
+	case found != nil:
+		return found.caller, true
+	case t.sessions == nil:
 		return caller{}, false
 	}
-	return found.caller, true
+	name, scopes, ok := t.sessions.Session(token)
+	return caller{name: name, scopes: scopes, person: true}, ok
 }
 
 // trimToken removes the byte order mark and whitespace that editors add.

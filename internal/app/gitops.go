@@ -21,6 +21,7 @@ import (
 	"example.com/fairlead/internal/catalog"
 	"example.com/fairlead/internal/console"
 	"example.com/fairlead/internal/gitops/checkout"
+	"example.com/fairlead/internal/signin"
 	"example.com/fairlead/temporal/wire"
 	"example.com/fairlead/worker"
 	workflows "example.com/fairlead/workflows/gitsync"
@@ -31,12 +32,17 @@ type ConsoleSettings struct {
 	CatalogFile, TemporalUI string
 	// LoginCode, if set, signs one browser in with LoginToken.
 	LoginCode, LoginToken string
+
+	oidc signin.Settings
+	// signIn is set by openTokens, if oidc configures it.
+	signIn *signin.Client
 }
 
 // AddFlags registers the console's flags on f.
 func (s *ConsoleSettings) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.CatalogFile, "catalog", "", "YAML `file` of additional catalog entries; changes take effect immediately")
 	f.StringVar(&s.TemporalUI, "temporal-ui-url", "", "`URL` of the Temporal UI, for the console's workflow links")
+	s.oidc.AddFlags(f)
 }
 
 // withConsole serves the console in front of api.

@@ -31,6 +31,13 @@ func (u user) Operator() bool { return slices.Contains(u.Scopes, server.ScopeOpe
 // Reader reports whether the user may see more than the list of proxies.
 func (u user) Reader() bool { return u.Operator() || slices.Contains(u.Scopes, server.ScopeRead) }
 
+// loginRoutes adds the pages that need no session.
+func (c *console) loginRoutes(mux *http.ServeMux) {
+	mux.Handle("GET /login", c.handle(loginForm))
+	mux.Handle("POST /login", c.handle(login))
+	mux.Handle("POST /logout", c.handle(logout))
+}
+
 // signedIn checks the token on every request, so revoking it ends the session.
 func signedIn(next handler) handler {
 	return func(r *request) error {

@@ -1,0 +1,64 @@
+package signin
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"strings"
+	"time"
+)
+
+// The purpose of a sealed value is its prefix. It is authenticated, so one kind never passes for
+// the other.
+const (
+	purposeAttempt = "attempt."
+	purposeSession = "session."
+)
+
+// sealer encrypts the values that browsers hold.
+type sealer struct {
+	aead cipher.AEAD
+	now  func() time.Time
+}
+
+type envelope[T any] struct {
+	Value   T
+	Expires int64
+}
+
+// newSealer binds the key to the issuer and the client, since another one may reuse group names.
+func newSealer(c Config) (sealer, error) {
+	key, err := hkdf.Key(sha256.New, c.SessionKey, nil, c.Issuer+" "+c.ClientID, sha256.Size)
+	if err != nil {
+		return sealer{}, err
+	}
+	block, err := aes.NewCipher(key)
+	if err != nil {
+		return sealer{}, err
+	}
+	aead, err := cipher.NewGCMWithRandomNonce(block)
+	return sealer{aead, c.Now}, err
+}
+
+func seal[T any](s sealer, purpose string, value T, ttl time.Duration) (string, error) {
+	plain, err := json.Marshal(envelope[T]{value, s.now().Add(ttl).Unix()})
+	return purpose + base64.RawURLEncoding.EncodeToString(s.aead.Seal(nil, nil, plain, []byte(purpose))), err // #nosec G407 -- the AEAD draws the nonce
+}
+
+// unseal returns the zero value and false for a text that is forged or has expired.
+func unseal[T any](s sealer, purpose, sealed string) (none T, ok bool) {
+	encoded, ok := strings.CutPrefix(sealed, purpose)
+	data, err := base64.RawURLEncoding.DecodeString(encoded)
+	if !ok || err != nil {
+		return none, false
+	}
+	var e envelope[T]
+	plain, err := s.aead.Open(nil, nil, data, []byte(purpose))
+	if err != nil || json.Unmarshal(plain, &e) != nil || s.now().Unix() >= e.Expires {
+		return none, false
+	}
+	return e.Value, true
+}

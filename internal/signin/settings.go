@@ -1,0 +1,144 @@
+package signin
+
+import (
+	"bytes"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/pflag"
+
+	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/api/server"
+)
+
+const (
+	defaultGroupsClaim = "groups"
+	defaultSessionTTL  = 12 * time.Hour
+	minSessionKey      = 32
+)
+
+// Settings are the command-line form of a Config.
+type Settings struct {
+	config                                   Config
+	groups                                   []string
+	clientSecretFile, sessionKeyFile, caFile string
+}
+
+// AddFlags registers the flags on f.
+func (s *Settings) AddFlags(f *pflag.FlagSet) {
+	c := &s.config
+	f.StringVar(&c.Issuer, "oidc-issuer", "", "`URL` of an OpenID Connect provider; enables single sign-on for the console")
+	f.StringVar(&c.ClientID, "oidc-client-id", "", "client `ID` registered at the provider")
+	f.StringVar(&s.clientSecretFile, "oidc-client-secret-file", "", "`file` with the client secret; omit it for a public client")
+	f.StringVar(&c.RedirectURL, "oidc-redirect-url", "", "redirect `URL` registered at the provider: the console's address followed by "+CallbackPath)
+	f.StringVar(&s.sessionKeyFile, "oidc-session-key-file", "", "`file` with at least 32 random bytes that encrypt sessions; the same on every replica")
+	f.StringArrayVar(&s.groups, "oidc-group", nil, "grant a group's members a scope, as `GROUP=SCOPE` with operator, read or crawler; repeatable")
+	f.StringVar(&c.GroupsClaim, "oidc-groups-claim", defaultGroupsClaim, "`claim` that lists a person's groups, or a path such as realm_access.roles")
+	f.StringVar(&c.NameClaim, "oidc-name-claim", "", "`claim` that names a person in commits and approvals (default email, then preferred_username, then sub)")
+	f.StringSliceVar(&c.Scopes, "oidc-scopes", nil, "OAuth `scopes` to request besides openid (default profile,email, and groups if the provider supports it)")
+	f.DurationVar(&c.SessionTTL, "oidc-session-ttl", defaultSessionTTL, "`duration` after which a person signs in again, and their groups are read again")
+	f.StringVar(&s.caFile, "oidc-ca-file", "", "`file` of PEM certificates to trust for the provider, besides the system roots")
+}
+
+// Open returns nil if sign-in is not configured.
+func (s *Settings) Open(states *States, now func() time.Time) (*Client, error) {
+	unset := Settings{config: Config{GroupsClaim: defaultGroupsClaim, SessionTTL: defaultSessionTTL}}
+	if reflect.DeepEqual(*s, unset) || reflect.ValueOf(*s).IsZero() {
+		return nil, nil
+	}
+	c := s.config
+	c.States, c.Now = states, now
+	if err := errors.Join(s.check(), s.readGroups(&c), s.readSecrets(&c), s.readCA(&c)); err != nil {
+		return nil, err
+	}
+	return New(c)
+}
+
+func (s *Settings) check() error {
+	switch c := s.config; {
+	case !isSecureURL(c.Issuer):
+		return errors.New("--oidc-issuer must be an https:// URL")
+	case c.ClientID == "":
+		return errors.New("--oidc-client-id is required")
+	case !isSecureURL(c.RedirectURL) || strings.Count(c.RedirectURL, "/") != strings.Count("https://host"+CallbackPath, "/") || !strings.HasSuffix(c.RedirectURL, CallbackPath):
+		return errors.New("--oidc-redirect-url must be https://HOST" + CallbackPath + ", with the console's host")
+	case c.SessionTTL < time.Minute:
+		return fmt.Errorf("--oidc-session-ttl is %s: must be at least 1m", c.SessionTTL)
+	}
+	return nil
+}
+
+// isSecureURL accepts plain HTTP on loopback, as for a port-forward.
+func isSecureURL(address string) bool {
+	u, err := url.Parse(address)
+	return err == nil && u.Host != "" && (u.Scheme == fetch.SchemeHTTPS || u.Scheme == fetch.SchemeHTTP && fetch.IsLoopback(u.Hostname()))
+}
+
+func (s *Settings) readGroups(c *Config) error {
+	if len(s.groups) == 0 {
+		return errors.New("--oidc-group is required, since nobody has access without a mapped group")
+	}
+	c.Groups = map[string][]server.Scope{}
+	for _, mapping := range s.groups {
+		i := strings.LastIndex(mapping, "=") // an LDAP group's name contains some too
+		scope := server.Scope(mapping[i+1:])
+		if i <= 0 || !slices.Contains([]server.Scope{server.ScopeOperator, server.ScopeRead, server.ScopeCrawler}, scope) {
+			return fmt.Errorf("--oidc-group %q must be GROUP=SCOPE, with operator, read or crawler", mapping)
+		}
+		c.Groups[mapping[:i]] = append(c.Groups[mapping[:i]], scope)
+	}
+	return nil
+}
+
+func (s *Settings) readSecrets(c *Config) (err error) {
+	if c.SessionKey, err = readTrimmed(s.sessionKeyFile); err != nil {
+		return fmt.Errorf("--oidc-session-key-file: %w", err)
+	}
+	if len(c.SessionKey) < minSessionKey {
+		return fmt.Errorf("--oidc-session-key-file must name a file of at least %d bytes; create it with `openssl rand -hex 32`", minSessionKey)
+	}
+	secret, err := readTrimmed(s.clientSecretFile)
+	if c.ClientSecret = string(secret); err != nil {
+		return fmt.Errorf("--oidc-client-secret-file: %w", err)
+	}
+	return nil
+}
+
+func (s *Settings) readCA(c *Config) error {
+	if c.HTTP = (&http.Client{Timeout: providerTimeout}); s.caFile == "" {
+		return nil
+	}
+	bundle, err := readTrimmed(s.caFile)
+	if err != nil {
+		return fmt.Errorf("--oidc-ca-file: %w", err)
+	}
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
+	}
+	if !roots.AppendCertsFromPEM(bundle) {
+		return errors.New("--oidc-ca-file contains no PEM certificate")
+	}
+	c.HTTP.Transport = &http.Transport{
+		Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute, TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12},
+	}
+	return nil
+}
+
+// readTrimmed returns nothing for an empty path.
+func readTrimmed(path string) ([]byte, error) {
+	if path == "" {
+		return nil, nil
+	}
+	content, err := os.ReadFile(path) // #nosec G304 -- named by a flag
+	return bytes.TrimSpace(bytes.TrimPrefix(content, []byte("\ufeff"))), err
+}

@@ -1,0 +1,179 @@
+// Package signin signs people in to the console with OpenID Connect, using the authorization code
+// flow with PKCE. Attempts and sessions are encrypted values that the browser holds, so any replica
+// of the API can serve any step.
+package signin
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/coreos/go-oidc/v3/oidc"
+	"golang.org/x/oauth2"
+
+	"example.com/fairlead/api/server"
+)
+
+const (
+	// CallbackPath is the path of the redirect URL.
+	CallbackPath = "/login/callback"
+	// AttemptTTL is how long a person may take at the provider.
+	AttemptTTL = 10 * time.Minute
+	// providerTimeout bounds the requests of one step.
+	providerTimeout = 8 * time.Second
+)
+
+// Error classes of Finish. Any other error is an outage of the provider or of Kubernetes.
+var (
+	ErrStale    = errors.New("this sign-in has expired, was already used, or was started in another browser")
+	ErrRejected = errors.New("sign-in failed")
+	ErrNoAccess = errors.New("no access")
+)
+
+// Config describes the client that is registered at the provider.
+type Config struct {
+	Issuer, ClientID string
+	// ClientSecret is empty for a public client.
+	ClientSecret string // #nosec G117 -- never serialized
+	RedirectURL  string
+	// Scopes are requested besides openid. Nil selects profile and email, and groups if the
+	// provider supports it.
+	Scopes []string
+	// NameClaim is empty for the first of email, preferred_username and sub.
+	NameClaim, GroupsClaim string
+	// Groups maps a group to the API scopes of its members.
+	Groups map[string][]server.Scope
+	// SessionKey is random, secret and the same on all replicas.
+	SessionKey []byte
+	SessionTTL time.Duration
+	States     *States
+	HTTP       *http.Client
+	Now        func() time.Time
+}
+
+// Client runs the flow. It is safe for concurrent use.
+type Client struct {
+	config   Config
+	sealer   sealer
+	provider atomic.Pointer[oidc.Provider]
+}
+
+// Attempt is a sign-in that has been started.
+type Attempt struct {
+	// URL is the provider's page to send the browser to.
+	URL string
+	// State comes back in the callback. Sealed must come back in a cookie.
+	State, Sealed string
+}
+
+// Result is a completed sign-in.
+type Result struct {
+	Name string
+	// Token is a bearer token for the API, which is valid for TTL.
+	Token string
+	TTL   time.Duration
+	// Next is the value that was given to Start.
+	Next string
+}
+
+// pending is the content of Attempt.Sealed.
+type pending struct{ State, Nonce, Verifier, Next string }
+
+// New does not contact the provider, so that its outage cannot keep the API from starting.
+func New(c Config) (*Client, error) {
+	s, err := newSealer(c)
+	return &Client{config: c, sealer: s}, err
+}
+
+// RedirectURL returns the address at which the provider expects the console.
+func (c *Client) RedirectURL() string { return c.config.RedirectURL }
+
+// Start begins a sign-in that leads to the page next.
+func (c *Client) Start(ctx context.Context, next string) (Attempt, error) {
+	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.config.HTTP), providerTimeout)
+	defer cancel()
+	provider, err := c.discover(ctx)
+	if err != nil {
+		return Attempt{}, err
+	}
+	p := pending{State: rand.Text(), Nonce: rand.Text(), Verifier: oauth2.GenerateVerifier(), Next: next}
+	sealed, err := seal(c.sealer, purposeAttempt, p, AttemptTTL)
+	return Attempt{c.oauth(provider).AuthCodeURL(p.State, oidc.Nonce(p.Nonce), oauth2.S256ChallengeOption(p.Verifier)), p.State, sealed}, err
+}
+
+// Finish completes an attempt with the query of the callback. It succeeds at most once per attempt.
+func (c *Client) Finish(ctx context.Context, sealed string, query url.Values) (Result, error) {
+	p, ok := unseal[pending](c.sealer, purposeAttempt, sealed)
+	if !ok || p.State != query.Get("state") {
+		return Result{}, ErrStale
+	}
+	if code := query.Get("error"); code != "" {
+		return Result{}, fmt.Errorf("%w: the provider answered %.100s %.300s", ErrRejected, code, query.Get("error_description"))
+	}
+	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.config.HTTP), providerTimeout)
+	defer cancel()
+	who, err := c.identify(ctx, p, query.Get("code"))
+	if err != nil {
+		return Result{}, err
+	}
+	if err := c.admit(&who); err != nil {
+		return Result{}, err
+	}
+	// The state is recorded last, so that only people with access can cause a write.
+	if err := c.config.States.use(ctx, p.State, c.config.Now()); err != nil {
+		return Result{}, err
+	}
+	token, err := seal(c.sealer, purposeSession, who, c.config.SessionTTL)
+	return Result{Name: who.Name, Token: token, TTL: c.config.SessionTTL, Next: p.Next}, err
+}
+
+// Session returns the person that a token belongs to, and their scopes under the current mapping.
+func (c *Client) Session(token string) (name string, scopes []server.Scope, ok bool) {
+	who, _ := unseal[person](c.sealer, purposeSession, token)
+	for _, group := range who.Groups {
+		scopes = append(scopes, c.config.Groups[group]...)
+	}
+	slices.Sort(scopes)
+	return who.Name, slices.Compact(scopes), len(scopes) > 0
+}
+
+// discover caches the provider's metadata after the first success. Its keys are reloaded on demand.
+func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
+	if provider := c.provider.Load(); provider != nil {
+		return provider, nil
+	}
+	provider, err := oidc.NewProvider(ctx, c.config.Issuer)
+	if err != nil {
+		return nil, fmt.Errorf("read the configuration of the provider %s: %.300s", c.config.Issuer, err.Error())
+	}
+	c.provider.Store(provider)
+	return provider, nil
+}
+
+func (c *Client) oauth(provider *oidc.Provider) *oauth2.Config {
+	var supported struct {
+		Scopes []string `json:"scopes_supported"`
+	}
+	_ = provider.Claims(&supported) // the field is optional
+	scopes := c.config.Scopes
+	if scopes == nil {
+		scopes = []string{"profile", "email"}
+		if slices.Contains(supported.Scopes, "groups") { // Google and Entra ID refuse this scope
+			scopes = append(scopes, "groups")
+		}
+	}
+	endpoint := provider.Endpoint()
+	if c.config.ClientSecret == "" {
+		endpoint.AuthStyle = oauth2.AuthStyleInParams
+	}
+	return &oauth2.Config{
+		ClientID: c.config.ClientID, ClientSecret: c.config.ClientSecret, Endpoint: endpoint, RedirectURL: c.config.RedirectURL,
+		Scopes: append([]string{oidc.ScopeOpenID}, slices.DeleteFunc(slices.Clone(scopes), func(s string) bool { return s == oidc.ScopeOpenID })...),
+	}
+}
