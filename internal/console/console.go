@@ -12,6 +12,8 @@ import (
 
 	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/internal/signin"
 )
 
 //go:embed static templates
@@ -37,7 +39,9 @@ type Options struct {
 	TemporalUI, TemporalNamespace string
 	// LoginCode, if set, signs one browser in with LoginToken at /login?code=LoginCode.
 	LoginCode, LoginToken string
-	Log                   *slog.Logger
+	// SignIn, if set, offers single sign-on. The API must accept its sessions.
+	SignIn *signin.Client
+	Log    *slog.Logger
 }
 
 type console struct {
@@ -81,9 +85,7 @@ func (c *console) routes() http.Handler {
 		w.Header().Set("Cache-Control", "max-age=300")
 		http.FileServerFS(assets).ServeHTTP(w, r)
 	})
-	mux.Handle("GET /login", c.handle(loginForm))
-	mux.Handle("POST /login", c.handle(login))
-	mux.Handle("POST /logout", c.handle(logout))
+	c.loginRoutes(mux)
 	for pattern, h := range map[string]handler{
 		"GET /{$}":                     overview,
 		"GET /addons":                  addonList,
