@@ -4,14 +4,13 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
-	"io/fs"
 	"path"
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/folder"
-	"example.com/fairlead/activities/addon/manifest"
+	pipeline "example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -29,7 +28,7 @@ func (p *plan) pin(ctx context.Context, w *write) error {
 	if source.Revision != "" {
 		return nil
 	}
-	digest := p.digest(ctx, path.Clean(source.Path))
+	digest := p.digest(ctx, &w.spec)
 	source.Revision = p.tip.Commit
 	if w.current != nil {
 		if pinned, same := strings.CutPrefix(w.current.Annotations[annotationPin], digest+"@"); same {
@@ -71,32 +70,23 @@ func (p *plan) onBranch(ctx context.Context, commit string) (bool, error) {
 	return err == nil && h.Reaches(p.tip.Commit, commit), err
 }
 
-// digest identifies what a folder renders to. If that cannot be determined it is the commit, so
-// the pin follows the branch and the Addon reports the error.
-func (p *plan) digest(ctx context.Context, dir string) string {
-	key := p.tip.Commit + ":" + dir
+// digest identifies what the repository contributes to an add-on. If that cannot be determined it
+// is the commit, so the pin follows the branch and the Addon reports any error.
+func (p *plan) digest(ctx context.Context, spec *addons.AddonSpec) string {
+	from := spec.Source.Git
+	// Strings and booleans cannot fail.
+	options, _ := json.Marshal([]any{from.Path, from.Manifests, spec.Source.Helm != nil, spec.ValuesFiles, spec.Directory, spec.Kustomize, spec.Decryption})
+	key := fmt.Sprintf("%s:%x", p.tip.Commit, sha256.Sum256(options))
 	cached, _ := p.digests.Get(key)
 	if digest, ok := cached.(string); ok {
 		return digest
 	}
 	digest := p.tip.Commit
-	if content, err := contentOf(ctx, p.tip.FS, dir); err == nil {
-		digest = fmt.Sprintf("%.16x", sha256.Sum256(append([]byte(dir+"\n"), content...)))
+	if content, err := pipeline.Content(ctx, spec, p.tip.FS); err == nil {
+		digest = fmt.Sprintf("%.16x", sha256.Sum256(append([]byte(path.Clean(from.Path)+"\n"), content...)))
 	}
 	if ctx.Err() == nil {
 		p.digests.Add(key, digest)
 	}
 	return digest
-}
-
-func contentOf(ctx context.Context, files fs.FS, dir string) ([]byte, error) {
-	if folder.IsChart(files, dir) {
-		chart, err := folder.Chart(ctx, files, dir)
-		return []byte(chart.Digest()), err
-	}
-	rendered, err := folder.Render(ctx, files, dir)
-	if err != nil {
-		return nil, err
-	}
-	return manifest.Encode(manifest.Set{Objects: rendered.Objects})
 }

@@ -2,54 +2,15 @@ package cli
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
 
-	"sigs.k8s.io/yaml"
-
-	"example.com/fairlead/activities/addon/folder"
-	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
-
-func (r *rendering) definedFolder(ctx context.Context, d *definition.Definition, warn warner) (text string, err error) {
-	source := d.Spec.Source.Git
-	kept, err := os.MkdirTemp("", "fairlead-git-")
-	if err != nil {
-		return "", err
-	}
-	defer func() { err = errors.Join(err, os.RemoveAll(kept)) }()
-	repository, err := r.repository(ctx, source, &git.Reader{Dir: kept}, warn)
-	if err != nil {
-		return "", err
-	}
-	if folder.IsChart(repository, source.Path) {
-		return r.definedChart(ctx, d, repository, warn)
-	}
-	result, err := folder.Render(ctx, repository, source.Path)
-	if err != nil {
-		return "", err
-	}
-	if len(result.Ignored) > 0 {
-		warn("ignored because the folder has no kustomization: %s", strings.Join(result.Ignored, ", "))
-	}
-	if d.Spec.Values != "" || len(d.Spec.ValuesFrom) > 0 {
-		return "", fmt.Errorf("values and valuesFrom require a Helm chart, and %s is not one; use patches instead", source.Path)
-	}
-	if len(d.Spec.Patches) > 0 {
-		return r.patched(ctx, d, manifest.Set{Objects: result.Objects}, warn)
-	}
-	if result.Text != nil {
-		return string(result.Text), nil
-	}
-	return textOf(result.Objects)
-}
 
 // repository is the files that have the folder: those of a working copy as they are, or
 // those of a commit.
@@ -121,17 +82,4 @@ func workingCopyOf(file string) (string, error) {
 			return "", fmt.Errorf("it has no git.repo and is in no git repository: pass --%s, the directory of a working copy", flagRepo)
 		}
 	}
-}
-
-// textOf is objects as documents, each with its file, as Helm has them.
-func textOf(objects []manifest.Object) (string, error) {
-	var b strings.Builder
-	for _, o := range objects {
-		text, err := yaml.Marshal(o.Object)
-		if err != nil {
-			return "", fmt.Errorf("print %s of %s: %w", o.ID(), o.Source, err)
-		}
-		_, _ = fmt.Fprintf(&b, "---\n# Source: %s\n%s", o.Source, text)
-	}
-	return b.String(), nil
 }

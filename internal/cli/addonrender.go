@@ -3,24 +3,59 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 
-	"k8s.io/apimachinery/pkg/runtime/schema"
-	"sigs.k8s.io/kustomize/kyaml/openapi"
-	kyaml "sigs.k8s.io/kustomize/kyaml/yaml"
+	"github.com/spf13/pflag"
 
 	"example.com/fairlead/activities/addon/charts"
-	"example.com/fairlead/activities/addon/folder"
-	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/activities/git"
 	"example.com/fairlead/api/addons/definition"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
+
+// sourceFlags configure the commands that render definitions without a cluster.
+type sourceFlags struct {
+	remoteHosts []string
+	ageKeyFile  string
+	showSecrets bool
+}
+
+func (s *sourceFlags) addFlags(f *pflag.FlagSet) {
+	f.StringSliceVar(&s.remoteHosts, "allow-remote-hosts", nil, "`hosts` from which kustomizations may fetch bases and files, such as github.com or *.example.com")
+	f.StringVar(&s.ageKeyFile, "age-key-file", "", "`file` with age identities that decrypt SOPS files (default: $SOPS_AGE_KEY_FILE, and $SOPS_AGE_KEY)")
+	f.BoolVar(&s.showSecrets, "show-secrets", false, "print decrypted values instead of masking them")
+}
+
+// offline returns a renderer, and a function that removes its temporary files.
+func (s *sourceFlags) offline(cacheDir string, caps render.Capabilities) (_ *source.Offline, cleanup func(), err error) {
+	keys := []byte(os.Getenv("SOPS_AGE_KEY"))
+	if file := cmp.Or(s.ageKeyFile, os.Getenv("SOPS_AGE_KEY_FILE")); file != "" {
+		text, err := os.ReadFile(file) // #nosec G304 G703 -- the user names the file
+		if err != nil {
+			return nil, nil, fmt.Errorf("read the age keys: %w", err)
+		}
+		keys = append(append(keys, '\n'), text...)
+	}
+	temporary, err := os.MkdirTemp("", "fairlead-git-")
+	if err != nil {
+		return nil, nil, err
+	}
+	if cacheDir == "" {
+		cache, _ := os.UserCacheDir() // without one, charts are cached for this run only
+		cacheDir = filepath.Join(cmp.Or(cache, temporary), "fairlead", "charts")
+	}
+	return &source.Offline{
+		Charts: &charts.Fetcher{Dir: cacheDir}, Git: &git.Reader{Dir: temporary}, RemoteHosts: s.remoteHosts,
+		Capabilities: caps, AgeKeys: keys, ShowSecrets: s.showSecrets,
+	}, func() { _ = os.RemoveAll(temporary) }, nil
+}
 
 func (r *rendering) runDefinition(ctx context.Context, out, errs io.Writer) error {
 	text, err := os.ReadFile(r.file)
@@ -31,13 +66,8 @@ func (r *rendering) runDefinition(ctx context.Context, out, errs io.Writer) erro
 	if err != nil {
 		return err
 	}
-	var rendered string
 	warn := func(format string, args ...any) { _, _ = fmt.Fprintf(errs, "warning: "+format+"\n", args...) }
-	if d.Spec.Source.Helm != nil {
-		rendered, err = r.definedChart(ctx, d, nil, warn)
-	} else {
-		rendered, err = r.definedFolder(ctx, d, warn)
-	}
+	rendered, err := r.renderAddon(ctx, d.Addon(), warn)
 	if err != nil {
 		return fmt.Errorf("%s: %w", r.file, err)
 	}
@@ -45,91 +75,36 @@ func (r *rendering) runDefinition(ctx context.Context, out, errs io.Writer) erro
 	return err
 }
 
-// warner tells what the output lacks.
+// warner reports what the output lacks.
 type warner func(format string, args ...any)
 
-// definedChart renders the chart of a definition. repository is set for a chart in git.
-func (r *rendering) definedChart(ctx context.Context, d *definition.Definition, repository fs.FS, warn warner) (string, error) {
+func (r *rendering) renderAddon(ctx context.Context, a *addons.Addon, warn warner) (string, error) {
 	caps, err := render.Offline(r.kubeVersion, r.apiVersions)
 	if err != nil {
 		return "", fmt.Errorf("--%s: %w", flagKubeVersion, err)
 	}
-	for _, from := range d.Spec.ValuesFrom {
-		if from.SecretRef != nil {
-			warn("valuesFrom: Secret %s is skipped: rendering without a cluster", from.SecretRef.Name)
-		} else {
-			warn("valuesFrom: ConfigMap %s is skipped: rendering without a cluster", from.ConfigMapRef.Name)
+	offline, cleanup, err := new(sourceFlags).offline(r.cacheDir, caps)
+	if err != nil {
+		return "", err
+	}
+	defer cleanup()
+	var repository fs.FS
+	if from := a.Spec.Source.Git; from != nil {
+		if repository, err = r.repository(ctx, from, offline.Git, warn); err != nil {
+			return "", err
 		}
 	}
-	values, err := render.Values([]byte(d.Spec.Values))
-	if err != nil {
-		return "", err
+	a.Spec.SkipSchemaValidation = a.Spec.SkipSchemaValidation || r.skipSchema
+	a.Spec.HelmVersion = cmp.Or(r.helmVersion, a.Spec.HelmVersion)
+	output, err := offline.Render(ctx, a, repository)
+	for _, warning := range output.Warnings {
+		warn("%s", warning)
 	}
-	chart, err := r.fetch(ctx, d.Spec.Source, repository, warn)
-	if err != nil {
-		return "", err
+	if from := a.Spec.Source.Helm; from != nil {
+		withoutCredentials("helm", from.CredentialsSecretRef, warn)
 	}
-	result, err := render.Chart(ctx, chart, render.Request{
-		Release: cmp.Or(d.Spec.ReleaseName, d.Name), Namespace: d.Spec.Namespace, Values: values, Capabilities: caps,
-		SkipSchemaValidation: r.skipSchema || d.Spec.SkipSchemaValidation, HelmVersion: cmp.Or(r.helmVersion, d.Spec.HelmVersion),
-	})
-	if err != nil {
-		return "", err
-	}
-	if len(d.Spec.Patches) == 0 {
-		return result.Text(r.withHooks), nil
-	}
-	set, err := result.Set()
-	if err != nil {
-		return "", err
-	}
-	return r.patched(ctx, d, set, warn)
-}
-
-// patched prints set with the definition's patches applied.
-func (r *rendering) patched(ctx context.Context, d *definition.Definition, set manifest.Set, warn warner) (string, error) {
-	// Patches may select by namespace. Without a cluster, only built-in kinds have a known scope.
-	builtIn := func(k schema.GroupVersionKind) (namespaced, known bool) {
-		return openapi.IsNamespaceScoped(kyaml.TypeMeta{APIVersion: k.GroupVersion().String(), Kind: k.Kind})
-	}
-	placed := manifest.Place(set, manifest.Placement{Namespace: d.Spec.Namespace, Scope: builtIn})
-	set, warnings, err := folder.Patch(ctx, placed.Set, d.Spec.Patches)
-	if err != nil {
-		return "", err
-	}
-	for _, w := range warnings {
-		warn("%s", w)
-	}
-	if r.withHooks {
-		for _, h := range set.Hooks {
-			set.Objects = append(set.Objects, h.Object)
-		}
-	}
-	return textOf(set.Objects)
-}
-
-// fetch gets a chart from its repository, or from the cache.
-func (r *rendering) fetch(ctx context.Context, from addons.AddonSource, repository fs.FS, warn warner) (_ *render.Source, err error) {
-	dir := r.cacheDir
-	if dir == "" {
-		cache, err := os.UserCacheDir()
-		if err != nil {
-			return nil, fmt.Errorf("pass --%s, a directory for charts: %w", flagCacheDir, err)
-		}
-		dir = filepath.Join(cache, "fairlead", "charts")
-	}
-	fetcher := &charts.Fetcher{Dir: dir}
-	var chart source.Package
-	if from.Helm != nil {
-		withoutCredentials("helm", from.Helm.CredentialsSecretRef, warn)
-		chart, err = source.FetchChart(ctx, fetcher, from.Helm, nil)
-	} else {
-		chart, err = source.PackChart(ctx, fetcher, repository, from.Git.Path)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return render.Archive(chart.Archive)
+	text, printErr := output.Text(r.withHooks)
+	return text, errors.Join(err, printErr)
 }
 
 func withoutCredentials(field string, ref *addons.SecretRef, warn warner) {

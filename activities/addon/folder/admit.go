@@ -11,21 +11,13 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/internal/standin"
 	"example.com/fairlead/activities/addon/manifest"
 )
 
 // admit rejects unsupported features of a kustomization before kustomize can fetch or run them.
-func (d *disk) admit(name string) error {
+func (d *disk) admit(t *tree, name string, data []byte) error {
 	if d.builds++; d.builds > maxBuilds {
 		return fmt.Errorf("%s: the build has more than %d kustomizations", name, maxBuilds)
-	}
-	data, err := d.tree.file(name)
-	if err != nil {
-		return err
-	}
-	if err := standin.CheckFile(name, data); err != nil {
-		return err
 	}
 	documents, err := manifest.Values(name, data)
 	if err != nil {
@@ -34,7 +26,7 @@ func (d *disk) admit(name string) error {
 	if len(documents) > 1 {
 		return fmt.Errorf("%s: it has %d documents, kustomize would read the first only", name, len(documents))
 	}
-	in := inspector{disk: d, dir: path.Dir(name)}
+	in := inspector{disk: d, tree: t, dir: path.Dir(name)}
 	for _, document := range documents {
 		if err := in.kustomization(document); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -46,13 +38,14 @@ func (d *disk) admit(name string) error {
 // inspector checks a kustomization whose paths are relative to dir.
 type inspector struct {
 	disk *disk
+	tree *tree
 	dir  string
 }
 
 // charts are the fields that make kustomize run Helm. Field names are case-insensitive.
 var charts = []string{"helmCharts", "helmChartInflationGenerator"}
 
-var errChart = errors.New("charts are not inflated: make the chart an add-on of its own")
+var errChart = errors.New("charts are not inflated in this form: list them under helmCharts, or make each an add-on")
 
 // plugins are the fields that name generators and transformers.
 var plugins = []string{"generators", "transformers", "validators"}
@@ -126,16 +119,22 @@ func (in inspector) field(name string, content any) error {
 // remote matches the paths that kustomize treats as git repositories.
 var remote = regexp.MustCompile(`(?i)^(git::|ssh://|https?://|file://|github\.com[/:]|[a-z][a-z0-9-]*@)`)
 
-// local rejects a path outside the repository. A multi-line string is inline content.
+// local rejects a path outside the kustomization's repository. A multi-line string is inline
+// content.
 func (in inspector) local(name string) error {
-	if remote.MatchString(name) || isURL(name) {
+	switch clean := path.Clean(name); {
+	case isRemote(name):
 		return fmt.Errorf("%s is not in the repository: remote resources are not fetched; commit a copy", name)
+	case strings.HasPrefix(clean, mount+"/"), strings.HasPrefix(clean, remoteMount+"/"):
+	case in.disk.granted[path.Join(in.tree.mount, in.dir, name)], fs.ValidPath(path.Join(in.dir, name)):
+		return nil
+	case strings.Contains(name, "\n") && !strings.HasPrefix(path.Join(in.tree.mount, in.dir, name), mount+"/"):
+		return nil
 	}
-	if !strings.Contains(name, "\n") && !fs.ValidPath(path.Join(in.dir, name)) {
-		return fmt.Errorf("%s: %w", name, errOutside)
-	}
-	return nil
+	return fmt.Errorf("%s: %w", name, errOutside)
 }
+
+func isRemote(name string) bool { return remote.MatchString(name) || isURL(name) }
 
 // isURL mirrors the check in kustomize's file loader.
 func isURL(name string) bool {

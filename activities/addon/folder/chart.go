@@ -45,8 +45,7 @@ func IsChart(repository fs.FS, dir string) bool {
 // Chart reads the chart in dir, without the files in .helmignore and with its file://
 // dependencies. Like Render, it reads nothing outside the repository.
 func Chart(ctx context.Context, repository fs.FS, dir string) (ChartFiles, error) {
-	t := &tree{ctx: ctx, files: repository, read: map[string][]byte{}}
-	files, err := t.chart(path.Clean(dir), 0)
+	files, err := newTree(ctx, repository).chart(path.Clean(dir), 0)
 	if err != nil {
 		return nil, fmt.Errorf("read the chart in %s: %w", dir, err)
 	}
@@ -155,6 +154,8 @@ type chartWalk struct {
 func (w chartWalk) visit(name string, depth int) error {
 	at, info, err := w.resolve(path.Join(w.root, name))
 	switch {
+	case errors.Is(err, fs.ErrNotExist) && name != "." && !loadedByHelm.MatchString(name) && !loadedByHelm.MatchString(name+"/"):
+		return nil // a dangling link, such as a README
 	case err != nil:
 		return err
 	case depth > maxChartDepth:
@@ -162,17 +163,21 @@ func (w chartWalk) visit(name string, depth int) error {
 	case name == ".git" || w.rules.Ignore(name, info):
 		return nil
 	case !info.IsDir():
-		w.found[name], err = w.file(at)
-		if loadedByHelm.MatchString(name) && standin.LFS.Pattern.Match(w.found[name]) {
-			return standin.LFS.Err(at)
-		}
-		return err
+		return w.add(name, at)
 	}
 	children, err := w.list(at)
 	for _, child := range children {
 		if err := w.visit(path.Join(name, child), depth+1); err != nil {
 			return err
 		}
+	}
+	return err
+}
+
+func (w chartWalk) add(name, at string) (err error) {
+	w.found[name], err = w.file(at)
+	if loadedByHelm.MatchString(name) && standin.LFS.Pattern.Match(w.found[name]) {
+		return standin.LFS.Err(at)
 	}
 	return err
 }

@@ -12,15 +12,27 @@ import (
 	"example.com/fairlead/activities/addon/internal/standin"
 )
 
-// mount is where kustomize sees the repository. It is not /, so that escapes can be detected.
-const mount = "/repository"
+// kustomize sees the repository at mount, and remote content below remoteMount. Neither is /, so
+// that escapes can be detected.
+const (
+	mount       = "/repository"
+	remoteMount = "/remote"
+)
 
 // disk exposes the repository to kustomize and inspects each kustomization first. Writes go to the
 // embedded in-memory file system.
 type disk struct {
 	filesys.FileSystem
 
-	tree *tree
+	// trees are the repository and then the remote repositories.
+	trees []*tree
+	// added are the downloaded and generated files, by absolute path.
+	added map[string][]byte
+	// granted are the absolute paths outside of their own tree that kustomizations may name.
+	granted map[string]bool
+	// versions has an entry for each use of a kustomization, in build order: its rewritten text,
+	// or nil. A base can differ between uses, because its charts inherit a namespace.
+	versions map[string][][]byte
 	// refusal fails every later call, because kustomize falls back to git after a file error.
 	refusal error
 	builds  int
@@ -32,16 +44,17 @@ type disk struct {
 // maxBuilds bounds the uses of kustomizations in a build, which can grow exponentially.
 const maxBuilds = 300
 
-// inside converts a kustomize path to a repository path.
-func (d *disk) inside(name string) (string, error) {
+// inside converts a kustomize path to a path in one of the trees.
+func (d *disk) inside(name string) (*tree, string, error) {
 	if d.refusal != nil {
-		return "", d.refusal
+		return nil, "", d.refusal
 	}
-	rel, ok := strings.CutPrefix(name+"/", mount+"/")
-	if !ok {
-		return "", d.refuse(fmt.Errorf("%s: %w", name, errOutside))
+	for _, t := range d.trees {
+		if rel, ok := strings.CutPrefix(name+"/", t.mount+"/"); ok {
+			return t, path.Clean(rel), nil
+		}
 	}
-	return path.Clean(rel), nil
+	return nil, "", d.refuse(fmt.Errorf("%s: %w", name, errOutside))
 }
 
 func (d *disk) refuse(err error) error {
@@ -51,67 +64,86 @@ func (d *disk) refuse(err error) error {
 	return d.refusal
 }
 
-// CleanedAbs resolves a path to a folder and a file name. kustomize calls it before every read,
-// while a symlinked kustomization still has its own name.
+// CleanedAbs resolves a path to a folder and a file name.
 func (d *disk) CleanedAbs(name string) (filesys.ConfirmedDir, string, error) {
-	rel, err := d.inside(name)
+	if _, ok := d.added[name]; ok {
+		return filesys.ConfirmedDir(path.Dir(name)), path.Base(name), nil
+	}
+	t, rel, err := d.inside(name)
 	if err != nil {
 		return "", "", err
 	}
-	at, info, err := d.tree.resolve(rel)
-	if errors.Is(err, errOutside) {
-		return "", "", d.refuse(err)
+	at, info, err := t.resolve(rel)
+	switch {
+	case err != nil:
+		return "", "", d.refuseFatal(err)
+	case info.IsDir():
+		return filesys.ConfirmedDir(path.Join(t.mount, at)), "", nil
 	}
-	if err != nil {
-		return "", "", err
-	}
-	if info.IsDir() {
-		return filesys.ConfirmedDir(path.Join(mount, at)), "", nil
-	}
-	if isKustomization(path.Base(rel)) {
-		if err := d.admit(rel); err != nil {
-			return "", "", d.refuse(err)
-		}
-	}
-	return filesys.ConfirmedDir(path.Join(mount, path.Dir(at))), path.Base(at), nil
+	return filesys.ConfirmedDir(path.Join(t.mount, path.Dir(at))), path.Base(at), nil
 }
 
-// ReadFile reads a file.
+func (d *disk) refuseFatal(err error) error {
+	if errors.Is(err, errOutside) || errors.As(err, &fatalError{}) {
+		return d.refuse(err)
+	}
+	return err
+}
+
+// ReadFile reads a file. A symlinked kustomization arrives under its own name.
 func (d *disk) ReadFile(name string) ([]byte, error) {
-	rel, err := d.inside(name)
+	if data, ok := d.added[name]; ok {
+		return data, nil
+	}
+	t, rel, err := d.inside(name)
 	if err != nil {
 		return nil, err
 	}
-	data, err := d.tree.file(rel)
+	data, err := d.content(t, rel)
 	if err != nil {
-		return nil, err
+		return nil, d.refuseFatal(err)
 	}
-	if err := standin.CheckFile(rel, data); err != nil {
+	if err := d.check(rel, data); err != nil {
 		return nil, d.refuse(err)
 	}
-	if err := d.measure(data); err != nil {
-		return nil, d.refuse(fmt.Errorf("%s: %w", rel, err))
+	if isKustomization(path.Base(rel)) {
+		if err := d.admit(t, rel, data); err != nil {
+			return nil, d.refuse(err)
+		}
 	}
 	return data, nil
 }
 
+// content returns the next rewritten version of a kustomization, or else the file.
+func (d *disk) content(t *tree, rel string) ([]byte, error) {
+	name := path.Join(t.mount, rel)
+	if versions := d.versions[name]; len(versions) > 0 {
+		if d.versions[name] = versions[1:]; versions[0] != nil {
+			return versions[0], nil
+		}
+	}
+	return t.file(rel)
+}
+
+func (d *disk) check(name string, data []byte) error {
+	if err := standin.CheckFile(name, data); err != nil {
+		return err
+	}
+	if err := d.measure(data); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}
+
 // IsDir reports whether name is a folder.
 func (d *disk) IsDir(name string) bool {
-	rel, err := d.inside(name)
-	if err != nil {
-		return false
-	}
-	_, info, err := d.tree.resolve(rel)
-	return err == nil && info.IsDir()
+	_, file, err := d.CleanedAbs(name)
+	return err == nil && file == ""
 }
 
 // Exists reports whether name exists.
 func (d *disk) Exists(name string) bool {
-	rel, err := d.inside(name)
-	if err != nil {
-		return false
-	}
-	_, _, err = d.tree.resolve(rel)
+	_, _, err := d.CleanedAbs(name)
 	return err == nil
 }
 

@@ -1,5 +1,5 @@
 // Package folder reads kustomizations, plain manifests and Helm charts from a git tree, and
-// applies kustomize patches. It never accesses the network.
+// applies kustomize patches. It accesses the network only through Options.
 package folder
 
 import (
@@ -14,7 +14,11 @@ import (
 	"sigs.k8s.io/kustomize/api/konfig"
 
 	"example.com/fairlead/activities/addon/manifest"
+	addons "example.com/fairlead/api/addons/v1alpha1"
 )
+
+// argoSource starts the names of the files that hold Argo CD's parameter overrides.
+const argoSource = ".argocd-source"
 
 // ErrEmpty means that a folder has no objects. An empty render must not prune an add-on.
 var ErrEmpty = errors.New("it has no objects")
@@ -27,6 +31,23 @@ type Result struct {
 	// Ignored lists the files and subfolders that may hold manifests and were skipped for lack of a
 	// kustomization.
 	Ignored []string
+	// Warnings name the settings and files that had no effect.
+	Warnings []string
+}
+
+// Options extend a render. The zero value reads only plain files in the repository.
+type Options struct {
+	Directory *addons.Directory
+	// Kustomize is applied except for CommonMetadata, which follows substitution.
+	Kustomize *addons.Kustomize
+	// Secrets are redacted from errors.
+	Secrets [][]byte
+	// Decrypt returns the plaintext of a file and the secrets in it. It receives every file.
+	Decrypt func(name string, data []byte) (plain []byte, secrets [][]byte, err error)
+	// Remote fetches remote bases and files.
+	Remote Remote
+	// Helm renders helmCharts.
+	Helm Helm
 }
 
 // Render builds the kustomization in dir, a slash-separated path in repository. Without one, it
@@ -35,15 +56,37 @@ type Result struct {
 // The repository must not change during the call, and must implement fs.ReadLinkFS if it has
 // symlinks. Links that leave it are rejected. Errors redact secrets and the values of Secrets.
 func Render(ctx context.Context, repository fs.FS, dir string, secrets ...[]byte) (Result, error) {
-	t := &tree{ctx: ctx, files: repository, read: map[string][]byte{}}
-	result, err := render(t, path.Clean(dir))
+	return Build(ctx, repository, dir, Options{Secrets: secrets})
+}
+
+// Build is Render with options.
+func Build(ctx context.Context, repository fs.FS, dir string, o Options) (Result, error) {
+	t := newTree(ctx, repository)
+	t.decrypt = o.Decrypt
+	result, err := render(t, path.Clean(dir), o)
 	if err != nil {
-		return Result{}, shown(fmt.Errorf("render folder %s: %w", path.Clean(dir), err), t, secrets)
+		return Result{}, shown(fmt.Errorf("render folder %s: %w", path.Clean(dir), err), t, slices.Concat(o.Secrets, t.decrypted))
 	}
 	return result, nil
 }
 
-func render(t *tree, dir string) (Result, error) {
+// ReadFile reads a file with the limits and the confinement of Render.
+func ReadFile(ctx context.Context, repository fs.FS, name string) ([]byte, error) {
+	return newTree(ctx, repository).file(path.Clean(name))
+}
+
+// ArgoOverrides returns a warning for each file in dir that Argo CD would apply to the named app.
+func ArgoOverrides(repository fs.FS, dir, app string) []string {
+	var warnings []string
+	for _, name := range []string{argoSource + ".yaml", argoSource + "-" + app + ".yaml"} {
+		if _, _, err := (&tree{files: repository}).resolve(path.Join(dir, name)); err == nil {
+			warnings = append(warnings, path.Join(dir, name)+" is not applied: move its overrides to parameters, valuesFiles or kustomize, and delete it")
+		}
+	}
+	return warnings
+}
+
+func render(t *tree, dir string, o Options) (Result, error) {
 	at, info, err := t.resolve(dir)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
@@ -53,26 +96,36 @@ func render(t *tree, dir string) (Result, error) {
 	case !info.IsDir():
 		return Result{}, errors.New("it is a file: name the folder that it is in")
 	}
-	names, err := t.list(at)
-	if err != nil {
-		return Result{}, err
-	}
-	var result Result
-	if i := slices.IndexFunc(names, isKustomization); i >= 0 {
-		result, err = kustomize(t, at, names[i])
-	} else {
-		result, err = plain(t, at, names)
-	}
-	if err != nil {
-		return Result{}, err
-	}
-	if len(result.Objects) > 0 {
-		return result, nil
-	}
-	if len(result.Ignored) > 0 {
-		return Result{}, fmt.Errorf("%w of its own: %s would not be read", ErrEmpty, strings.Join(result.Ignored, ", "))
+	result, err := objectsIn(t, at, o)
+	switch {
+	case err != nil || len(result.Objects) > 0:
+		return result, err
+	case slices.ContainsFunc(result.Ignored, isJsonnet):
+		return Result{}, fmt.Errorf("%w: %w", ErrEmpty, errJsonnet)
+	case len(result.Ignored) > 0:
+		return Result{}, fmt.Errorf("%w of its own: %s would not be read; set directory.recurse", ErrEmpty, strings.Join(result.Ignored, ", "))
 	}
 	return Result{}, ErrEmpty
+}
+
+func objectsIn(t *tree, dir string, o Options) (Result, error) {
+	names, err := t.list(dir)
+	i := slices.IndexFunc(names, isKustomization)
+	switch {
+	case err != nil:
+		return Result{}, err
+	case i >= 0:
+		result, err := kustomize(t, dir, names[i], o)
+		if d := o.Directory; d != nil && (d.Recurse || len(d.Include)+len(d.Exclude) > 0) {
+			result.Warnings = append(result.Warnings, "directory is ignored because "+dir+" has a kustomization")
+		}
+		return result, err
+	case o.Kustomize != nil:
+		return kustomize(t, dir, "", o)
+	case o.Directory != nil:
+		return directory(t, dir, o.Directory)
+	}
+	return plain(t, dir, names)
 }
 
 func isKustomization(name string) bool {

@@ -7,6 +7,7 @@ import (
 
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/api/resmap"
+	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
 
 	"example.com/fairlead/activities/addon/manifest"
@@ -15,15 +16,23 @@ import (
 // building serializes kustomize runs, because its merge schema is global.
 var building = make(chan struct{}, 1)
 
-// kustomize renders dir as `kustomize build` does.
-func kustomize(t *tree, dir, file string) (Result, error) {
+// kustomize renders dir as `kustomize build` does. If file is empty, it generates a kustomization.
+func kustomize(t *tree, dir, file string, o Options) (Result, error) {
+	disk := &disk{
+		FileSystem: filesys.MakeFsInMemory(), trees: []*tree{t},
+		added: map[string][]byte{}, granted: map[string]bool{}, versions: map[string][][]byte{},
+	}
+	// Downloads and charts come first, so that a slow host does not block other builds.
+	e := expander{disk: disk, Options: o, repositories: map[remoteBase]*tree{}}
+	if err := e.root(t, dir, file); err != nil {
+		return Result{}, err
+	}
 	select {
 	case building <- struct{}{}:
 		defer func() { <-building }()
 	case <-t.ctx.Done():
 		return Result{}, t.ctx.Err()
 	}
-	disk := &disk{FileSystem: filesys.MakeFsInMemory(), tree: t}
 	defer disk.forgetSchema()
 	text, err := build(disk, path.Join(mount, dir))
 	switch {
@@ -49,7 +58,8 @@ func build(disk *disk, dir string) (text []byte, err error) {
 		}
 	}()
 	options := krusty.MakeDefaultOptions()
-	options.Reorder = krusty.ReorderOptionUnspecified // the CLI's default
+	options.Reorder = krusty.ReorderOptionUnspecified     // the CLI's default
+	options.LoadRestrictions = types.LoadRestrictionsNone // disk confines the build
 	var resources resmap.ResMap
 	if resources, err = krusty.MakeKustomizer(options).Run(disk, dir); err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+	"sigs.k8s.io/kustomize/api/filters/imagetag"
 	"sigs.k8s.io/kustomize/api/filters/patchjson6902"
 	"sigs.k8s.io/kustomize/api/provider"
 	"sigs.k8s.io/kustomize/api/resource"
@@ -30,15 +31,67 @@ const placeholder = "rendimiento.ai/patching"
 
 // Patch applies kustomize patches to the objects and hooks of set, which is not modified.
 // It returns a warning for each patch that matches nothing.
-func Patch(ctx context.Context, set manifest.Set, patches []addons.Patch) (_ manifest.Set, warnings []string, _ error) {
+func Patch(ctx context.Context, set manifest.Set, patches []addons.Patch) (_ manifest.Set, warnings []string, err error) {
 	if len(patches) == 0 {
 		return set, nil, nil
 	}
+	set, err = editAll(ctx, set, func(all []*manifest.Object) error {
+		for i, p := range patches {
+			matched, err := applyPatch(all, p)
+			if err != nil {
+				return fetch.Permanent("spec.patches[%d]: %w", i, err)
+			}
+			if !matched {
+				warnings = append(warnings, fmt.Sprintf("spec.patches[%d] matches no object", i))
+			}
+		}
+		return nil
+	})
+	return set, warnings, err
+}
+
+// Images replaces container images in the objects and hooks of set, as kustomize does.
+func Images(ctx context.Context, set manifest.Set, images []addons.Image) (manifest.Set, error) {
+	if len(images) == 0 {
+		return set, nil
+	}
+	replace := func(target *resource.Resource) (err error) {
+		for _, image := range images {
+			err = errors.Join(err, target.ApplyFilter(imagetag.LegacyFilter{ImageTag: imageOf(image)}))
+		}
+		return err
+	}
+	return editAll(ctx, set, func(all []*manifest.Object) error {
+		for _, o := range all {
+			result, err := editObject(*o, replace)
+			if err != nil {
+				return fetch.Permanent("spec.images: %s: %w", o.ID(), err)
+			}
+			o.Unstructured = result
+		}
+		return nil
+	})
+}
+
+// Omit returns the objects that match none of targets.
+func Omit(objects []manifest.Object, targets []addons.PatchTarget) ([]manifest.Object, error) {
+	for i := range targets {
+		matches, err := matcher(&targets[i], nil)
+		if err != nil {
+			return nil, fetch.Permanent("spec.omit[%d]: %w", i, err)
+		}
+		objects = slices.DeleteFunc(slices.Clone(objects), func(o manifest.Object) bool { return matches(&o) })
+	}
+	return objects, nil
+}
+
+// editAll lets edit replace the objects and hooks in a copy of set. It drops those left nil.
+func editAll(ctx context.Context, set manifest.Set, edit func([]*manifest.Object) error) (manifest.Set, error) {
 	select {
 	case building <- struct{}{}:
 		defer func() { <-building }()
 	case <-ctx.Done():
-		return set, nil, ctx.Err()
+		return set, ctx.Err()
 	}
 	set.Objects, set.Hooks = slices.Clone(set.Objects), slices.Clone(set.Hooks)
 	var all []*manifest.Object
@@ -48,18 +101,12 @@ func Patch(ctx context.Context, set manifest.Set, patches []addons.Patch) (_ man
 	for i := range set.Hooks {
 		all = append(all, &set.Hooks[i].Object)
 	}
-	for i, p := range patches {
-		matched, err := applyPatch(all, p)
-		if err != nil {
-			return set, nil, fetch.Permanent("spec.patches[%d]: %w", i, err)
-		}
-		if !matched {
-			warnings = append(warnings, fmt.Sprintf("spec.patches[%d] matches no object", i))
-		}
+	if err := edit(all); err != nil {
+		return set, err
 	}
 	set.Objects = slices.DeleteFunc(set.Objects, func(o manifest.Object) bool { return o.Unstructured == nil })
 	set.Hooks = slices.DeleteFunc(set.Hooks, func(h manifest.Hook) bool { return h.Unstructured == nil })
-	return set, warnings, nil
+	return set, nil
 }
 
 // applyPatch patches objects in place. A deleted object is left with a nil Unstructured.
@@ -77,7 +124,7 @@ func applyPatch(objects []*manifest.Object, p addons.Patch) (matched bool, err e
 			if o.Unstructured == nil || !matches(o) {
 				continue
 			}
-			result, err := patchObject(*o, document)
+			result, err := editObject(*o, func(target *resource.Resource) error { return patchResource(target, *o, document) })
 			if err != nil {
 				return false, fmt.Errorf("%s: %s", o.ID(), mask.New(mask.SecretsOf(o.Unstructured)).Text(err.Error()))
 			}
@@ -96,9 +143,7 @@ func matcher(t *addons.PatchTarget, document any) (func(*manifest.Object) bool, 
 		}
 		t = &addons.PatchTarget{Group: id.Group, Kind: id.Kind, Namespace: id.Namespace, Name: regexp.QuoteMeta(id.Name)}
 	}
-	names, err := types.NewSelectorRegex(&types.Selector{ResId: resid.ResId{
-		Gvk: resid.Gvk{Group: t.Group, Version: t.Version, Kind: t.Kind}, Namespace: t.Namespace, Name: t.Name,
-	}})
+	names, err := types.NewSelectorRegex(selectorOf(t))
 	byLabel, labelErr := labels.Parse(t.LabelSelector)
 	byAnnotation, annotationErr := labels.Parse(t.AnnotationSelector)
 	if err := errors.Join(err, labelErr, annotationErr); err != nil {
@@ -112,8 +157,8 @@ func matcher(t *addons.PatchTarget, document any) (func(*manifest.Object) bool, 
 	}, nil
 }
 
-// patchObject returns the patched copy of o, or nil if the patch deletes it.
-func patchObject(o manifest.Object, document any) (_ *unstructured.Unstructured, err error) {
+// editObject returns the edited copy of o, or nil if edit deletes it.
+func editObject(o manifest.Object, edit func(*resource.Resource) error) (_ *unstructured.Unstructured, err error) {
 	defer func() {
 		if panicked := recover(); panicked != nil {
 			err = fmt.Errorf("kustomize panicked: %v", panicked)
@@ -123,7 +168,7 @@ func patchObject(o manifest.Object, document any) (_ *unstructured.Unstructured,
 	if err != nil {
 		return nil, err
 	}
-	if err := patchResource(target, o, document); err != nil || target.IsNilOrEmpty() {
+	if err := edit(target); err != nil || target.IsNilOrEmpty() {
 		return nil, err
 	}
 	data, err := target.MarshalJSON()

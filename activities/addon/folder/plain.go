@@ -20,6 +20,9 @@ func plain(t *tree, dir string, names []string) (Result, error) {
 	var result Result
 	for _, name := range names {
 		file := path.Join(dir, name)
+		if strings.HasPrefix(name, argoSource) {
+			continue
+		}
 		if !isYAML(name) {
 			if mayBeManifest(name) {
 				result.Ignored = append(result.Ignored, file)

@@ -23,14 +23,14 @@ func (in inspector) pluginEntry(entry string) error {
 		return fmt.Errorf("%s: %w", entry, errOutside)
 	}
 	name := path.Join(in.dir, entry)
-	at, info, err := in.disk.tree.resolve(name)
+	at, info, err := in.tree.resolve(name)
 	if err != nil {
 		return err
 	}
 	if info.IsDir() {
 		return fmt.Errorf("%s is a folder, whose output cannot be inspected before it runs: name the files", entry)
 	}
-	data, err := in.disk.tree.file(at)
+	data, err := in.tree.file(at)
 	if err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (in inspector) plugin(value any) error {
 		return nil
 	}
 	if fields["apiVersion"] != konfig.BuiltinPluginApiVersion {
-		return fmt.Errorf("%v is a program or container, none is run for a build: only plugins with apiVersion %s are",
+		return fmt.Errorf("%v is a program or container, none is run for a build: kustomize plugins are not supported, only those with apiVersion %s",
 			fields["kind"], konfig.BuiltinPluginApiVersion)
 	}
 	if fields["kind"] == "HelmChartInflationGenerator" {

@@ -23,9 +23,20 @@ var errOutside = errors.New("it is outside of the repository")
 type tree struct {
 	ctx   context.Context // kustomize's file system interface takes none
 	files fs.FS
-	read  map[string][]byte
-	reads int
-	bytes int
+	// mount is where kustomize sees the tree.
+	mount   string
+	decrypt func(name string, data []byte) ([]byte, [][]byte, error)
+	read    map[string][]byte
+	// decrypted are the secrets that decrypt found.
+	decrypted [][]byte
+	*usage
+}
+
+// usage is shared by all trees of a render.
+type usage struct{ reads, bytes int }
+
+func newTree(ctx context.Context, files fs.FS) *tree {
+	return &tree{ctx: ctx, files: files, mount: mount, read: map[string][]byte{}, usage: &usage{}}
 }
 
 // resolve follows symlinks and returns the canonical path of name.
@@ -96,13 +107,35 @@ func (t *tree) file(name string) ([]byte, error) {
 	return data, nil
 }
 
-func (t *tree) load(name string) (data []byte, err error) {
+func (t *tree) load(name string) ([]byte, error) {
 	file, err := t.files.Open(name)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, file.Close()) }()
-	return io.ReadAll(io.LimitReader(file, maxBytes+1))
+	data, err := io.ReadAll(io.LimitReader(file, maxBytes+1))
+	if err = errors.Join(err, file.Close()); err != nil || t.decrypt == nil {
+		return data, err
+	}
+	data, secrets, err := t.decrypt(name, data)
+	if err != nil {
+		return nil, fatalError{err}
+	}
+	t.decrypted = append(t.decrypted, secrets...)
+	return data, nil
+}
+
+// fatalError stops a build. After other errors, kustomize tries the file as a folder.
+type fatalError struct{ error }
+
+func (e fatalError) Unwrap() error { return e.error }
+
+// peek is file without a charge to the limits, for a file that the build reads again.
+func (t *tree) peek(name string) ([]byte, error) {
+	data, err := t.file(name)
+	if err == nil {
+		t.reads, t.bytes = t.reads-1, t.bytes-len(data)
+	}
+	return data, err
 }
 
 // list returns the sorted names in a folder.

@@ -25,7 +25,7 @@ func TestFileThatIsTooLargeIsNotOpened(t *testing.T) {
 		"large": {Data: make([]byte, maxBytes+1)},
 		"other": {Data: make([]byte, maxBytes/2)},
 	}}
-	repository := &tree{ctx: t.Context(), files: files, read: map[string][]byte{}}
+	repository := newTree(t.Context(), files)
 	for _, tt := range []struct {
 		name string
 		fits bool

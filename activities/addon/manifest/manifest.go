@@ -12,6 +12,12 @@ type Set struct {
 	// Skipped are manifests of a folder that annotations exclude from Objects. They are still
 	// in the source, so a live object of the same name is not pruned.
 	Skipped []ID
+	// Sensitive are the decrypted and substituted secrets that went into the set. They are stored
+	// with it, so that they stay masked when their source has changed or is unavailable.
+	Sensitive [][]byte
+	// Inflated caches the output of a kustomization's helmCharts by a digest of their inputs, so
+	// that their random values stay the same.
+	Inflated map[string]string
 }
 
 // Object is a rendered object. Treat it as immutable.
@@ -22,6 +28,8 @@ type Object struct {
 	Source string
 	// CRD marks objects from a chart's crds folder, which Helm installs first.
 	CRD bool
+	// Folder marks objects of a folder beside a chart. They are not part of the Helm release.
+	Folder bool
 	// Shared objects are created if missing and never updated.
 	Shared bool
 	// Warning describes a tolerated mistake in the manifest, such as a duplicate key.

@@ -52,6 +52,17 @@ func Label(set Set, name, value string) Set {
 	return set.each(func(o Object) Object { return o.withMetadata("labels", name, value) })
 }
 
+// WithMetadata returns a copy of o with additional labels and annotations.
+func (o Object) WithMetadata(labels, annotations map[string]string) Object {
+	for name, value := range labels {
+		o = o.withMetadata("labels", name, value)
+	}
+	for name, value := range annotations {
+		o = o.withMetadata("annotations", name, value)
+	}
+	return o
+}
+
 // withMetadata returns a copy of o with one more label or annotation.
 func (o Object) withMetadata(field, name, value string) Object {
 	return o.edit(func(metadata map[string]any) {
@@ -82,7 +93,8 @@ func WithNamespace(set Set, name, source string) Set {
 
 // each returns a copy of s with change applied to every object and hook.
 func (s Set) each(change func(Object) Object) Set {
-	changed := Set{Skipped: s.Skipped}
+	changed := s
+	changed.Objects, changed.Hooks = nil, nil
 	for _, o := range s.Objects {
 		changed.Objects = append(changed.Objects, change(o))
 	}

@@ -14,6 +14,9 @@ type storedSet struct {
 	Objects []storedObject `json:"objects,omitempty"`
 	Hooks   []storedHook   `json:"hooks,omitempty"`
 	Skipped []ID           `json:"skipped,omitempty"`
+
+	Sensitive [][]byte          `json:"sensitive,omitempty"`
+	Inflated  map[string]string `json:"inflated,omitempty"`
 }
 
 type storedObject struct {
@@ -24,6 +27,7 @@ type storedObject struct {
 
 	Warning   string `json:"warning,omitempty"`
 	Generated string `json:"generated,omitempty"`
+	Folder    bool   `json:"folder,omitempty"`
 }
 
 type storedHook struct {
@@ -37,7 +41,7 @@ type storedHook struct {
 
 // Encode serializes a set as deterministic JSON.
 func Encode(set Set) ([]byte, error) {
-	stored := storedSet{Skipped: set.Skipped}
+	stored := storedSet{Skipped: set.Skipped, Sensitive: set.Sensitive, Inflated: set.Inflated}
 	for _, o := range set.Objects {
 		stored.Objects = append(stored.Objects, store(o))
 	}
@@ -62,7 +66,7 @@ func Decode(data []byte) (Set, error) {
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(data, &stored); err != nil {
 		return Set{}, fmt.Errorf("decode a rendered set: %w", err)
 	}
-	set := Set{Skipped: stored.Skipped}
+	set := Set{Skipped: stored.Skipped, Sensitive: stored.Sensitive, Inflated: stored.Inflated}
 	for i, s := range stored.Objects {
 		o, err := s.restore()
 		if err != nil {
@@ -83,7 +87,7 @@ func Decode(data []byte) (Set, error) {
 }
 
 func store(o Object) storedObject {
-	return storedObject{Source: o.Source, CRD: o.CRD, Shared: o.Shared, Object: o.Object, Warning: o.Warning, Generated: o.Generated}
+	return storedObject{Source: o.Source, CRD: o.CRD, Shared: o.Shared, Object: o.Object, Warning: o.Warning, Generated: o.Generated, Folder: o.Folder}
 }
 
 // restore validates the stored object, so that corrupt data cannot cause a prune.
@@ -93,6 +97,6 @@ func (s storedObject) restore() (Object, error) {
 	}
 	return Object{
 		Unstructured: &unstructured.Unstructured{Object: s.Object}, Source: s.Source, CRD: s.CRD, Shared: s.Shared,
-		Warning: s.Warning, Generated: s.Generated,
+		Warning: s.Warning, Generated: s.Generated, Folder: s.Folder,
 	}, nil
 }

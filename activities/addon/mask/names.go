@@ -9,14 +9,15 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// ForSet returns a Mask for secrets and the values of the Secrets in set. It leaves references to
-// the set's objects readable, even if a value such as a user name equals the release name.
+// ForSet returns a Mask for secrets, set.Sensitive and the values of the Secrets in set. It leaves
+// references to the set's objects readable, even if a value such as a user name equals the
+// release name.
 func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	objects := slices.Clone(set.Objects)
 	for _, h := range set.Hooks {
 		objects = append(objects, h.Object)
 	}
-	secrets = slices.Clone(secrets)
+	secrets = slices.Concat(secrets, set.Sensitive)
 	for _, o := range objects {
 		secrets = append(secrets, SecretsOf(o.Unstructured)...)
 	}

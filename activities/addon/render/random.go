@@ -50,7 +50,8 @@ func Random(a, b manifest.Set) ([]Path, error) {
 // If the two were rendered from different inputs, check the paths with Uncertain first.
 func Keep(stored, fresh manifest.Set, paths []Path) manifest.Set {
 	before := placesOf(stored)
-	kept := manifest.Set{Objects: slices.Clone(fresh.Objects), Hooks: slices.Clone(fresh.Hooks), Skipped: fresh.Skipped}
+	kept := fresh
+	kept.Objects, kept.Hooks = slices.Clone(fresh.Objects), slices.Clone(fresh.Hooks)
 	byPlace := map[place][]Path{}
 	for _, p := range paths {
 		at := place{hook: p.Hook, id: p.Object, nth: p.Nth}

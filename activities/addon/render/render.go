@@ -95,7 +95,7 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 	if err != nil {
 		return nil, err
 	}
-	result.Answers, result.secrets = recorder.answers(), mask.New(req.Secrets)
+	result.Answers, result.secrets, result.allHooks = recorder.answers(), mask.New(req.Secrets), req.AllHooks
 	return result, nil
 }
 

@@ -24,6 +24,8 @@ type Request struct {
 	Upgrade bool
 	// SkipSchemaValidation ignores values.schema.json.
 	SkipSchemaValidation bool
+	// AllHooks makes Result.Set include the hooks that never run, such as tests.
+	AllHooks bool
 	// HelmVersion overrides .Capabilities.HelmVersion.Version.
 	HelmVersion string
 	// Values override the chart's defaults.

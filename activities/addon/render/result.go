@@ -20,6 +20,7 @@ type Result struct {
 	crds, documents []document
 	hooks           []*release.Hook
 	secrets         mask.Mask
+	allHooks        bool
 }
 
 // document is one YAML document of a template, or a whole file of the crds folder.

@@ -11,7 +11,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Set parses the objects and hooks, in Helm's creation order. It omits test hooks.
+// Set parses the objects and hooks, in Helm's creation order. It omits test hooks, unless the
+// request sets AllHooks.
 func (r *Result) Set() (manifest.Set, error) {
 	set, err := r.set()
 	return set, shown(err, r.secrets)
@@ -42,11 +43,11 @@ func (r *Result) set() (manifest.Set, error) {
 		}
 	}
 	var err error
-	set.Hooks, err = hooksOf(r.hooks)
+	set.Hooks, err = hooksOf(r.hooks, r.allHooks)
 	return set, err
 }
 
-func hooksOf(all []*release.Hook) ([]manifest.Hook, error) {
+func hooksOf(all []*release.Hook, withTests bool) ([]manifest.Hook, error) {
 	inOrder := slices.Clone(all)
 	slices.SortStableFunc(inOrder, func(a, b *release.Hook) int { // already sorted by kind
 		return cmp.Or(cmp.Compare(a.Weight, b.Weight), cmp.Compare(a.Name, b.Name))
@@ -54,7 +55,7 @@ func hooksOf(all []*release.Hook) ([]manifest.Hook, error) {
 	var hooks []manifest.Hook
 	for _, h := range inOrder {
 		events := slices.DeleteFunc(convert[manifest.Event](h.Events), func(e manifest.Event) bool { return !slices.Contains(events, e) })
-		if len(events) == 0 {
+		if len(events) == 0 && !withTests {
 			continue
 		}
 		objects, err := manifest.ParseHelm(h.Path, h.Manifest)

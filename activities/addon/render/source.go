@@ -86,6 +86,15 @@ func Open(path string) (*Source, error) {
 	return s, nil
 }
 
+// Files returns the chart's files by path, relative to its Chart.yaml.
+func (s *Source) Files() map[string][]byte {
+	files := make(map[string][]byte, len(s.files))
+	for _, f := range s.files {
+		files[f.Name] = f.Data
+	}
+	return files
+}
+
 // ArchiveVersion returns the version in the Chart.yaml of a packaged chart.
 func ArchiveVersion(data []byte) (string, error) {
 	s, err := Archive(data)

@@ -2,6 +2,7 @@ package source
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -30,6 +31,9 @@ type Package struct {
 
 // FetchChart downloads the chart that in names, or reads it from the cache.
 func FetchChart(ctx context.Context, fetcher *charts.Fetcher, in *addons.HelmSource, c *fetch.Credentials) (Package, error) {
+	if fetcher == nil {
+		return Package{}, fmt.Errorf("fetch chart %s: %w", in.Chart, ErrNoNetwork)
+	}
 	found, err := fetcher.ResolveOrRecall(ctx, charts.Source{Repo: in.Repo, Chart: in.Chart, Version: in.Version, Pin: in.Digest}, c)
 	if err != nil {
 		return Package{}, err
@@ -67,6 +71,10 @@ func PackChart(ctx context.Context, fetcher *charts.Fetcher, repository fs.FS, d
 	if err != nil {
 		return Package{}, err
 	}
+	return pack(ctx, fetcher, files)
+}
+
+func pack(ctx context.Context, fetcher *charts.Fetcher, files folder.ChartFiles) (Package, error) {
 	missing, err := files.Missing()
 	if err != nil {
 		return Package{}, err
@@ -89,20 +97,22 @@ func PackChart(ctx context.Context, fetcher *charts.Fetcher, repository fs.FS, d
 type rendering struct {
 	*Sources
 	addon *addons.Addon
-	chart Package
-	req   render.Request
+	*product
+	req render.Request
 	// input identifies the release: chart, values, release name and namespace.
 	input string
+	// additions identifies what the spec adds to the chart's output besides patches. It is usually empty.
+	additions string
 	// stored answers lookups of own objects that are missing. See upgradeStored.
 	stored []manifest.Object
 }
 
-func (s *Sources) chart(ctx context.Context, a *addons.Addon, in inputs, chart Package, known []kept.Render) (Rendered, error) {
-	unavailable, err := s.unavailableAPIs(ctx, &in)
+func (s *Sources) chartRelease(ctx context.Context, a *addons.Addon, in *inputs, p *product, known []kept.Render) (Rendered, error) {
+	unavailable, err := s.unavailableAPIs(ctx, in)
 	if err != nil {
 		return Rendered{}, err
 	}
-	r, err := s.newRendering(a, in, chart)
+	r, err := s.newRendering(a, in, p)
 	if err != nil {
 		return Rendered{}, err
 	}
@@ -113,17 +123,19 @@ func (s *Sources) chart(ctx context.Context, a *addons.Addon, in inputs, chart P
 	return out, err
 }
 
-func (s *Sources) newRendering(a *addons.Addon, in inputs, chart Package) (*rendering, error) {
-	values, err := in.values(a)
-	if err != nil {
-		return nil, fetch.Permanent("%w", err)
-	}
+func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *product) (*rendering, error) {
 	req := render.Request{
-		Release: a.Release(), Namespace: a.Spec.Namespace, Values: values, Capabilities: in.capabilities, HelmVersion: a.Spec.HelmVersion,
+		Release: a.Release(), Namespace: a.Spec.Namespace, Values: p.values, Capabilities: in.capabilities, HelmVersion: a.Spec.HelmVersion,
 		OwnAPIs: a.Spec.CRDs != addons.CRDsSkip, SkipSchemaValidation: a.Spec.SkipSchemaValidation, Hash: s.Hash, Secrets: in.secrets,
 	}
-	input, err := req.DigestOf(chart.content)
-	return &rendering{Sources: s, addon: a, chart: chart, req: req, input: input.Content}, err
+	input, err := req.DigestOf(p.chart.content)
+	r := &rendering{Sources: s, addon: a, product: p, req: req, input: input.Content}
+	if err == nil && (len(p.folder.Objects)+len(p.spec.Images) > 0 || p.spec.NamespaceMetadata != nil) {
+		var id []byte
+		id, err = json.Marshal([]any{p.folder.Objects, p.spec.Images, p.spec.NamespaceMetadata})
+		r.additions = s.Hash(id)
+	}
+	return r, err
 }
 
 // once renders the chart as a release. base is an earlier render of that release, or zero.

@@ -11,10 +11,8 @@ import (
 	"helm.sh/helm/v3/pkg/release"
 	"sigs.k8s.io/yaml"
 
-	"example.com/fairlead/activities/addon/folder"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/activities/fetch"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
@@ -34,21 +32,18 @@ func (s *Sources) Export(ctx context.Context, a *addons.Addon, applied kept.Rend
 	return nil, shown(fmt.Errorf("%s: %w", described(a), err), in.secrets)
 }
 
-func (s *Sources) export(ctx context.Context, a *addons.Addon, in inputs, applied kept.Render) (*release.Release, error) {
-	chart, err := s.appliedChart(ctx, a, in, applied)
+func (s *Sources) export(ctx context.Context, a *addons.Addon, in *inputs, applied kept.Render) (*release.Release, error) {
+	p, err := s.reproduce(ctx, a, in, applied)
 	if err != nil {
 		return nil, err
 	}
-	out := &release.Release{Name: a.Release(), Namespace: a.Spec.Namespace}
-	if out.Chart, err = loader.LoadArchive(bytes.NewReader(chart.Archive)); err != nil {
-		return nil, err
-	}
-	if out.Config, err = in.values(a); err != nil {
+	out := &release.Release{Name: a.Release(), Namespace: a.Spec.Namespace, Config: p.values}
+	if out.Chart, err = loader.LoadArchive(bytes.NewReader(p.chart.Archive)); err != nil {
 		return nil, err
 	}
 	var text strings.Builder
 	for _, o := range applied.Set.Objects {
-		if o.CRD || o.Source == createdNamespace { // `helm uninstall` would delete them
+		if o.CRD || o.Folder || o.Source == createdNamespace { // `helm uninstall` would delete them
 			continue
 		}
 		body, err := yaml.Marshal(o.Object)
@@ -58,26 +53,8 @@ func (s *Sources) export(ctx context.Context, a *addons.Addon, in inputs, applie
 		text.WriteString(sourceHeader + o.Source + "\n" + string(body))
 	}
 	out.Manifest = text.String()
-	out.Hooks, err = helmHooks(applied.Set.Hooks)
+	out.Hooks, err = helmHooks(slices.DeleteFunc(slices.Clone(applied.Set.Hooks), func(h manifest.Hook) bool { return h.Folder }))
 	return out, err
-}
-
-// appliedChart fetches the exact chart of a render, even if a range or branch has moved on.
-func (s *Sources) appliedChart(ctx context.Context, a *addons.Addon, in inputs, applied kept.Render) (Package, error) {
-	from := a.Spec.Source.DeepCopy()
-	if from.Helm != nil {
-		from.Helm.Version = applied.Version
-		return FetchChart(ctx, s.Charts, from.Helm, in.credentials)
-	}
-	from.Git.Revision = applied.Version
-	c, err := s.checkout(ctx, from.Git, in.access)
-	if err != nil {
-		return Package{}, err
-	}
-	if !folder.IsChart(c.files, from.Git.Path) {
-		return Package{}, fetch.Permanent("it is not a Helm chart")
-	}
-	return PackChart(ctx, s.Charts, c.files, from.Git.Path)
 }
 
 func helmHooks(all []manifest.Hook) ([]*release.Hook, error) {

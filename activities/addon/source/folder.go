@@ -4,11 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io/fs"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
 
-	"example.com/fairlead/activities/addon/folder"
 	"example.com/fairlead/activities/addon/internal/annotations"
 	"example.com/fairlead/activities/addon/internal/standin"
 	"example.com/fairlead/activities/addon/kept"
@@ -26,54 +26,31 @@ type checkout struct {
 	files       fs.FS
 }
 
-func (s *Sources) folder(ctx context.Context, a *addons.Addon, in inputs, known []kept.Render) (Rendered, error) {
-	from := a.Spec.Source.Git
-	c, err := s.checkout(ctx, from, in.access)
+func (s *Sources) checkout(ctx context.Context, from *addons.GitSource, access git.Access) (checkout, error) {
+	url, err := s.repository(from.Repo)
 	if err != nil {
-		return Rendered{}, err
+		return checkout{}, err
 	}
-	var r Rendered
-	if folder.IsChart(c.files, from.Path) {
-		var chart Package
-		if chart, err = PackChart(ctx, s.Charts, c.files, from.Path); err == nil {
-			chart.revision, chart.version, chart.digest = c.commit, c.commit, c.commit
-			r, err = s.chart(ctx, a, in, chart, known)
-		}
-	} else {
-		r, err = s.manifests(ctx, a, in, c, known)
-	}
-	if err != nil {
-		return Rendered{}, fmt.Errorf("commit %s: %w", c.commit, err)
-	}
-	return r, nil
+	return open(ctx, s.Git, url, from.Revision, access)
 }
 
-func (s *Sources) checkout(ctx context.Context, from *addons.GitSource, access git.Access) (c checkout, err error) {
-	if c.url, err = s.repository(from.Repo); err != nil {
-		return c, err
-	}
-	repo, err := s.Git.Open(ctx, c.url, access)
+func open(ctx context.Context, reader *git.Reader, url, revision string, access git.Access) (checkout, error) {
+	c := checkout{url: url}
+	repo, err := reader.Open(ctx, url, access)
 	if err != nil {
 		return c, err
 	}
-	if c.commit, err = repo.Resolve(ctx, from.Revision); err != nil {
+	if c.commit, err = repo.Resolve(ctx, revision); err != nil {
 		return c, err
 	}
 	c.files, err = repo.Files(ctx, c.commit)
 	return c, err
 }
 
-// manifests renders a kustomization or a folder of plain manifests.
-func (s *Sources) manifests(ctx context.Context, a *addons.Addon, in inputs, c checkout, known []kept.Render) (Rendered, error) {
+// manifests completes the render of a kustomization or a folder of plain manifests.
+func (s *Sources) manifests(ctx context.Context, a *addons.Addon, p *product, c checkout, known []kept.Render) (Rendered, error) {
 	from := a.Spec.Source.Git
-	found, err := folder.Render(ctx, c.files, from.Path, in.secrets...)
-	if err != nil {
-		return Rendered{}, err
-	}
-	if a.Spec.Values != "" || len(a.Spec.ValuesFrom) > 0 {
-		return Rendered{}, fetch.Permanent("values and valuesFrom require a Helm chart, and %s is not one; use spec.patches instead", from.Path)
-	}
-	all, warnings, err := s.prepare(ctx, a, manifest.Set{Objects: found.Objects})
+	all, warnings, err := s.prepare(ctx, a, p, manifest.Set{})
 	if err != nil {
 		return Rendered{}, err
 	}
@@ -86,10 +63,10 @@ func (s *Sources) manifests(ctx context.Context, a *addons.Addon, in inputs, c c
 	if err != nil {
 		return Rendered{}, err
 	}
-	r := Rendered{Warning: ignored(found.Ignored), Unread: text.Head(strings.Join(found.Ignored, ", "), maxWarning/2, "…"), Render: kept.Render{
+	r := Rendered{Render: kept.Render{
 		Revision: c.commit, Version: c.commit, Digest: c.commit, Content: s.Hash(encoded),
-		Set: annotations.Split(all.Objects), Warnings: append(warnings, annotations.Unsupported(all.Objects)...),
-		Input: render.Digest{Content: s.Hash(fmt.Appendf(nil, "folder %q of %q at %q beside %q", from.Path, c.url, from.Revision, found.Ignored))},
+		Set: p.annotate(annotations.Split(all.Objects)), Warnings: append(warnings, annotations.Unsupported(all.Objects)...),
+		Input: render.Digest{Content: s.Hash(fmt.Appendf(nil, "folder %q of %q at %q beside %q", from.Path, c.url, from.Revision, p.folder.Ignored))},
 	}}
 	// A commit that changes only other folders keeps the stored render and its revision.
 	if r.Known = slices.IndexFunc(known, func(k kept.Render) bool { return sameFolder(k, r.Render) }); r.Known >= 0 {
@@ -99,7 +76,7 @@ func (s *Sources) manifests(ctx context.Context, a *addons.Addon, in inputs, c c
 }
 
 func sameFolder(a, b kept.Render) bool {
-	return a.Content == b.Content && a.Input == b.Input && slices.Equal(a.Warnings, b.Warnings) &&
+	return a.Content == b.Content && a.Input == b.Input && slices.Equal(a.Warnings, b.Warnings) && maps.Equal(a.Set.Inflated, b.Set.Inflated) &&
 		slices.EqualFunc(a.Set.Objects, b.Set.Objects, func(x, y manifest.Object) bool { return x.Shared == y.Shared })
 }
 

@@ -109,40 +109,17 @@ func (s *Sources) renderingOf(ctx context.Context, a *addons.Addon, k kept.Rende
 	if err != nil {
 		return nil, err
 	}
-	if in.capabilities, _, err = s.Cluster.Capabilities(ctx); err != nil {
-		return nil, err
-	}
-	chart, err := s.chartOf(ctx, a, in, k)
+	ctx, cancel := context.WithTimeout(ctx, chartTimeout)
+	defer cancel()
+	p, err := s.reproduce(ctx, a, in, k)
 	if err != nil {
 		return nil, err
 	}
-	r, err := s.newRendering(a, in, chart)
+	r, err := s.newRendering(a, in, p)
 	if err == nil && r.content() != k.Content {
 		return nil, errOtherRelease
 	}
 	return r, err
-}
-
-func (s *Sources) chartOf(ctx context.Context, a *addons.Addon, in inputs, k kept.Render) (Package, error) {
-	if archive, ok := s.Charts.Cached(k.Digest); ok {
-		return Package{Archive: archive, content: k.Digest}, nil
-	}
-	ctx, cancel := context.WithTimeout(ctx, chartTimeout)
-	defer cancel()
-	if from := a.Spec.Source.Helm.DeepCopy(); from != nil {
-		from.Version = k.Version
-		return FetchChart(ctx, s.Charts, from, in.credentials)
-	}
-	from := a.Spec.Source.Git.DeepCopy()
-	if from == nil {
-		return Package{}, errNoSource
-	}
-	from.Revision = k.Version
-	c, err := s.checkout(ctx, from, in.access)
-	if err != nil {
-		return Package{}, err
-	}
-	return PackChart(ctx, s.Charts, c.files, from.Path)
 }
 
 // refollow applies to a new render of a release the fields that its last one followed.

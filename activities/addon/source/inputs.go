@@ -1,40 +1,76 @@
 package source
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/activities/addon/internal/sops"
+	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// inputs are what the spec of an add-on names in the cluster.
+const (
+	kindSecret    = "Secret"
+	kindConfigMap = "ConfigMap"
+
+	// createOrSkip is the remedy for an object that is missing.
+	createOrSkip = "create it, or set optional: true"
+)
+
+// inputs are what the spec of an add-on refers to in the cluster.
 type inputs struct {
 	texts        []valuesText
+	variables    map[string]variable
+	keys         sops.Keys
 	credentials  *fetch.Credentials
 	access       git.Access
 	capabilities render.Capabilities
 	// partial describes the API groups that are missing from capabilities.
 	partial string
-	// secrets are all of them that are to be masked.
+	// secrets are the values to mask.
 	secrets [][]byte
+
+	// skip is set without a cluster. It reports a missing object, which is then not an error.
+	skip func(field, kind, name string)
+	// incomplete is set if a source of variables was skipped.
+	incomplete bool
 }
 
-// valuesText is an entry of spec.valuesFrom.
+// valuesText is a values file or an entry of spec.valuesFrom.
 type valuesText struct {
-	// from names it for people.
+	// from names the text in messages.
 	from string
 	text []byte
+
+	index            int
+	kind, targetPath string
+	ref              addons.ValuesRef
+	// missing is set if the cluster lacks the object or the key.
+	missing error
 }
 
-// missingError is of something that a spec names and that is not there.
+func (t valuesText) secrets() [][]byte {
+	if t.targetPath != "" {
+		value, _ := unquote(string(t.text))
+		return maskable([][]byte{[]byte(value)})
+	}
+	return secretsIn(t.text)
+}
+
+// missingError reports an object or key that a spec refers to and that does not exist.
 type missingError struct{ what, remedy string }
 
 func (e *missingError) Error() string { return e.what + ": " + e.remedy }
@@ -44,124 +80,176 @@ func isMissing(err error) bool {
 	return errors.As(err, &missing)
 }
 
-// read reads all that is there. Its error is a missingError only if there is no other.
-func (s *Sources) read(ctx context.Context, a *addons.Addon) (inputs, error) {
-	var in inputs
-	err := s.readCredentials(ctx, a, &in)
-	for i, from := range a.Spec.ValuesFrom {
-		if err != nil && !isMissing(err) {
-			return in, err
-		}
-		if next := s.readValues(ctx, from, &in); next != nil && (err == nil || !isMissing(next)) {
-			err = fmt.Errorf("spec.valuesFrom[%d]: %w", i, next)
-		}
-	}
-	return in, err
+// dataReader returns the entries of a Secret or ConfigMap, and its name for messages. If the
+// object does not exist, the error is a missingError with the remedy.
+type dataReader func(ctx context.Context, kind string, ref addons.DataRef, remedy string) (what string, data map[string][]byte, err error)
+
+// read reads everything that exists. Its error is a missingError only if there is no other.
+func (s *Sources) read(ctx context.Context, a *addons.Addon) (*inputs, error) {
+	in := &inputs{}
+	return in, gravest(s.readCredentials(ctx, a, in), in.read(ctx, &a.Spec, s.data))
 }
 
-func (s *Sources) readValues(ctx context.Context, from addons.ValuesSource, in *inputs) error {
-	ref := from.ConfigMapRef
-	if from.SecretRef != nil {
-		ref = from.SecretRef
+// gravest returns the first error that is not a missingError, or else the first error.
+func gravest(all ...error) error {
+	if i := slices.IndexFunc(all, func(err error) bool { return err != nil && !isMissing(err) }); i >= 0 {
+		return all[i]
 	}
-	what, data, err := s.data(ctx, from)
-	content, found := data[ref.Key]
+	return cmp.Or(all...)
+}
+
+func (in *inputs) read(ctx context.Context, spec *addons.AddonSpec, get dataReader) (err error) {
+	for i, from := range spec.ValuesFrom {
+		if next := in.readValues(ctx, i, from, get); next != nil {
+			err = gravest(err, fmt.Errorf("spec.valuesFrom[%d]: %w", i, next))
+		}
+	}
+	if spec.Substitute != nil {
+		in.variables = map[string]variable{}
+		for i, from := range spec.Substitute.From {
+			if next := in.readVariables(ctx, from, get); next != nil {
+				err = gravest(err, fmt.Errorf("spec.substitute.from[%d]: %w", i, next))
+			}
+		}
+		for name, value := range spec.Substitute.Values {
+			err = gravest(err, in.define(name, value, false))
+		}
+	}
+	if spec.Decryption != nil {
+		if next := in.readKeys(ctx, spec.Decryption.SecretRef, get); next != nil {
+			err = gravest(err, fmt.Errorf("spec.decryption.secretRef: %w", next))
+		}
+	}
+	return err
+}
+
+func (in *inputs) readValues(ctx context.Context, index int, from addons.ValuesSource, get dataReader) error {
+	t := valuesText{index: index, kind: kindConfigMap, targetPath: from.TargetPath, ref: *cmp.Or(from.SecretRef, from.ConfigMapRef)}
+	if t.ref.Key = cmp.Or(t.ref.Key, "values.yaml"); from.SecretRef != nil {
+		t.kind = kindSecret
+	}
+	what, data, err := get(ctx, t.kind, addons.DataRef{Name: t.ref.Name, Namespace: t.ref.Namespace}, createOrSkip)
+	content, found := data[t.ref.Key]
 	if err == nil && !found {
-		err = &missingError{fmt.Sprintf("%s has no key %s", what, ref.Key), createOrSkip}
+		err = &missingError{fmt.Sprintf("%s has no key %s", what, t.ref.Key), createOrSkip}
 	}
-	if isMissing(err) && ref.Optional {
+	// An object with a namespace may still turn up in the add-on's folder.
+	if tolerated := t.ref.Optional || t.ref.Namespace != "" || in.skip != nil; err != nil && (!tolerated || !isMissing(err)) {
+		return err
+	}
+	t.from, t.text, t.missing = fmt.Sprintf("%s, key %s", what, t.ref.Key), content, err
+	if in.texts = append(in.texts, t); t.kind == kindSecret {
+		in.secrets = append(in.secrets, t.secrets()...)
+	}
+	return nil
+}
+
+func (in *inputs) readVariables(ctx context.Context, from addons.VariablesSource, get dataReader) error {
+	kind, ref := kindConfigMap, cmp.Or(from.SecretRef, from.ConfigMapRef)
+	if from.SecretRef != nil {
+		kind = kindSecret
+	}
+	_, data, err := get(ctx, kind, *ref, createOrSkip)
+	switch {
+	case isMissing(err) && in.skip != nil:
+		in.skip("substitute.from", kind, ref.Name)
+		in.incomplete = true
+		return nil
+	case isMissing(err) && from.Optional:
+		return nil
+	}
+	for _, name := range slices.Sorted(maps.Keys(data)) {
+		err = gravest(err, in.define(name, string(data[name]), kind == kindSecret))
+	}
+	return err
+}
+
+// define sets a variable. As in Flux, line breaks are removed, so that a value cannot add fields.
+func (in *inputs) define(name, value string, secret bool) error {
+	value = strings.ReplaceAll(value, "\n", "")
+	if secret {
+		in.secrets = append(in.secrets, maskable([][]byte{[]byte(value)})...)
+	}
+	if !variableName.MatchString(name) {
+		return &missingError{fmt.Sprintf("%q is not a variable name", name), "use letters, digits and underscores"}
+	}
+	in.variables[name] = variable{value, secret}
+	return nil
+}
+
+func (in *inputs) readKeys(ctx context.Context, ref addons.DataRef, get dataReader) error {
+	what, data, err := get(ctx, kindSecret, ref, "create it with an age identity in the key age.agekey")
+	if isMissing(err) && in.skip != nil {
 		return nil
 	}
 	if err != nil {
 		return err
 	}
-	in.texts = append(in.texts, valuesText{from: fmt.Sprintf("%s, key %s", what, ref.Key), text: content})
-	if from.SecretRef != nil {
-		in.secrets = append(in.secrets, secretsIn(content)...)
+	if err := in.addKeys(slices.Collect(maps.Values(data))...); err != nil {
+		return &missingError{what, err.Error()}
 	}
 	return nil
 }
 
-// createOrSkip is the remedy for values that are missing.
-const createOrSkip = "create it, or set optional: true"
-
-// data is what the object that from names holds.
-func (s *Sources) data(ctx context.Context, from addons.ValuesSource) (what string, data map[string][]byte, err error) {
-	if ref := from.SecretRef; ref != nil {
-		var secret corev1.Secret
-		what, err = s.get(ctx, "Secret", ref.Name, &secret, createOrSkip)
-		return what, secret.Data, err
+func (in *inputs) addKeys(texts ...[]byte) error {
+	var all []byte
+	for _, text := range texts {
+		all = append(append(all, text...), '\n')
 	}
-	var settings corev1.ConfigMap
-	what, err = s.get(ctx, "ConfigMap", from.ConfigMapRef.Name, &settings, createOrSkip)
-	data = make(map[string][]byte, len(settings.Data))
-	for key, value := range settings.Data {
-		data[key] = []byte(value)
-	}
-	return what, data, err
+	keys, err := sops.ParseKeys(all)
+	in.keys, in.secrets = append(in.keys, keys...), append(in.secrets, sops.KeyTexts(all)...)
+	return err
 }
 
-// get reads an object, and names it for people.
-func (s *Sources) get(ctx context.Context, kind, name string, into client.Object, remedy string) (what string, err error) {
-	what = fmt.Sprintf("%s %s/%s", kind, s.Namespace, name)
-	err = s.Client.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: name}, into)
-	if apierrors.IsNotFound(err) {
-		return what, &missingError{what + " does not exist", remedy}
+// data is a dataReader. It reads other namespaces with the permissions of add-ons.
+func (s *Sources) data(ctx context.Context, kind string, ref addons.DataRef, remedy string) (what string, data map[string][]byte, err error) {
+	key := client.ObjectKey{Namespace: cmp.Or(ref.Namespace, s.Namespace), Name: ref.Name}
+	what = kind + " " + key.String()
+	object := &unstructured.Unstructured{}
+	if ref.Namespace != "" && s.Cluster != nil {
+		object.Object, err = s.Cluster.Lookup(ctx, render.Question{APIVersion: "v1", Kind: kind, Namespace: key.Namespace, Name: key.Name})
+	} else {
+		object.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind(kind))
+		err = s.Client.Get(ctx, key, object)
+	}
+	if apierrors.IsNotFound(err) || err == nil && object.Object == nil {
+		return what, nil, &missingError{what + " does not exist", remedy}
 	}
 	if err != nil {
-		return what, fmt.Errorf("read %s: %w", what, err)
+		return what, nil, fmt.Errorf("read %s: %w", what, err)
 	}
-	return what, nil
+	return what, dataOf(manifest.Object{Unstructured: object}), nil
 }
 
-func (s *Sources) readCredentials(ctx context.Context, a *addons.Addon, in *inputs) error {
-	var ref *addons.SecretRef
-	switch source := a.Spec.Source; {
-	case source.Helm != nil:
-		ref = source.Helm.CredentialsSecretRef
-	case source.Git != nil:
-		ref = source.Git.CredentialsSecretRef
+func (s *Sources) readCredentials(ctx context.Context, a *addons.Addon, in *inputs) (err error) {
+	if from := a.Spec.Source.Helm; from != nil {
+		err = s.readLogin(ctx, from.CredentialsSecretRef, func(data map[string][]byte) error {
+			c, err := chartCredentials(data, from.Repo)
+			in.credentials = &c
+			in.secrets = append(in.secrets, slices.DeleteFunc([][]byte{[]byte(c.Password), []byte(c.Token)}, func(s []byte) bool { return len(s) == 0 })...)
+			return err
+		})
 	}
+	if from := a.Spec.Source.Git; from != nil {
+		err = gravest(err, s.readLogin(ctx, from.CredentialsSecretRef, func(data map[string][]byte) (err error) {
+			in.access, err = git.AccessFromSecret(data)
+			in.secrets = append(in.secrets, in.access.Secrets()...)
+			return err
+		}))
+	}
+	return err
+}
+
+func (s *Sources) readLogin(ctx context.Context, ref *addons.SecretRef, parse func(map[string][]byte) error) error {
 	if ref == nil {
 		return nil
 	}
-	var secret corev1.Secret
-	what, err := s.get(ctx, "Secret", ref.Name, &secret, "create it with the keys username and password, or token")
+	what, data, err := s.data(ctx, kindSecret, addons.DataRef{Name: ref.Name}, "create it with the keys username and password, or token")
 	if err != nil {
 		return fmt.Errorf("credentialsSecretRef: %w", err)
 	}
-	if helm := a.Spec.Source.Helm; helm != nil {
-		var c fetch.Credentials
-		c, err = chartCredentials(secret.Data, helm.Repo)
-		in.credentials = &c
-		for _, value := range []string{c.Password, c.Token} {
-			if value != "" {
-				in.secrets = append(in.secrets, []byte(value))
-			}
-		}
-	} else {
-		in.access, err = git.AccessFromSecret(secret.Data)
-		in.secrets = append(in.secrets, in.access.Secrets()...)
-	}
-	if err != nil {
+	if err := parse(data); err != nil {
 		return fmt.Errorf("credentialsSecretRef: %w", &missingError{what + " has no credentials", err.Error()})
 	}
 	return nil
-}
-
-// values are those of spec.values over those of spec.valuesFrom, the later over the earlier.
-func (in inputs) values(a *addons.Addon) (map[string]any, error) {
-	merged := map[string]any{}
-	for _, t := range in.texts {
-		values, err := render.Values(t.text)
-		if err != nil { // which quotes the text
-			return nil, fmt.Errorf("%s is not a map of values: correct the YAML text", t.from)
-		}
-		merged = render.Merge(merged, values)
-	}
-	values, err := render.Values([]byte(a.Spec.Values))
-	if err != nil {
-		return nil, fmt.Errorf("spec.values: %w", err)
-	}
-	return render.Merge(merged, values), nil
 }

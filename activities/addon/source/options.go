@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"example.com/fairlead/activities/addon/internal/annotations"
 	"example.com/fairlead/activities/addon/internal/standin"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
@@ -43,9 +44,9 @@ func withCRDs(set manifest.Set, policy addons.CRDPolicy, selected func(manifest.
 
 // content identifies the desired state, independent of the cluster. A change runs upgrade
 // hooks, so the formula must stay stable for existing add-ons.
-func (r *rendering) content() string { return r.contentWith(&r.addon.Spec) }
+func (r *rendering) content() string { return r.contentWith(&r.spec, r.additions) }
 
-func (r *rendering) contentWith(spec *addons.AddonSpec) string {
+func (r *rendering) contentWith(spec *addons.AddonSpec, additions string) string {
 	id := fmt.Appendf(nil, "chart %s createNamespace=%t skipHooks=%t", r.input, spec.CreateNamespace, spec.SkipHooks)
 	if len(spec.Patches) > 0 {
 		patches, _ := json.Marshal(spec.Patches) // strings cannot fail
@@ -54,12 +55,12 @@ func (r *rendering) contentWith(spec *addons.AddonSpec) string {
 	if spec.CRDs != "" && spec.CRDs != addons.CRDsApply {
 		id = fmt.Appendf(id, " crds=%s", spec.CRDs)
 	}
-	return r.Hash(id)
+	return r.Hash(append(id, additions...))
 }
 
 // unmodified reports whether no option changed or removed an object of k.
 func (r *rendering) unmodified(k kept.Render) bool {
-	return k.Content == r.contentWith(&addons.AddonSpec{}) || k.Content == r.contentWith(&addons.AddonSpec{CreateNamespace: true})
+	return k.Content == r.contentWith(&addons.AddonSpec{}, "") || k.Content == r.contentWith(&addons.AddonSpec{CreateNamespace: true}, "")
 }
 
 // finish fills out with the chart's output after the options of the spec.
@@ -71,19 +72,35 @@ func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifes
 			return err
 		}
 	}
-	if out.Set, out.Warnings, err = r.prepare(ctx, r.addon, output); err != nil {
+	if out.Set, out.Warnings, err = r.prepare(ctx, r.addon, r.product, output); err != nil {
 		return err
 	}
-	for i, o := range out.Set.Objects {
-		if !o.CRD && !o.Shared { // Helm marks neither the crds folder nor --create-namespace
-			out.Set.Objects[i] = o.WithHelmMarks(out.Release.Name, out.Release.Namespace)
-		}
-	}
+	r.assign(out)
 	out.Set = withCRDs(out.Set, r.addon.Spec.CRDs, func(o manifest.Object) bool { return o.CRD })
 	if err := r.checkStandIns(out.Set); err != nil {
 		return err
 	}
 	return manifest.Check(out.Set)
+}
+
+// assign gives the chart's objects Helm's marks, and interprets the annotations of the folder's.
+func (r *rendering) assign(out *kept.Render) {
+	var chart, beside []manifest.Object
+	for _, o := range out.Set.Objects {
+		switch {
+		case o.Folder:
+			beside = append(beside, o)
+		case o.CRD, o.Shared, o.Source == createdNamespace: // Helm marks neither the crds folder nor --create-namespace
+			chart = append(chart, o)
+		default:
+			chart = append(chart, o.WithHelmMarks(out.Release.Name, out.Release.Namespace))
+		}
+	}
+	split := annotations.Split(beside)
+	out.Set = r.annotate(manifest.Set{
+		Objects: append(chart, split.Objects...), Hooks: append(out.Set.Hooks, split.Hooks...), Skipped: slices.Concat(out.Set.Skipped, split.Skipped),
+	})
+	out.Warnings = append(out.Warnings, annotations.Unsupported(beside)...)
 }
 
 // checkStandIns rejects SOPS ciphertext and Git LFS pointers that reached an object.
@@ -169,6 +186,9 @@ func withStringData(stored, shape manifest.Set) manifest.Set {
 // output is lost or the options fail on it; a new render then reports any error.
 func (r *rendering) repatch(ctx context.Context, base kept.Render) (kept.Render, bool, error) {
 	out := base
+	if len(r.folder.Objects) > 0 { // the folder is that of the current commit
+		out.Revision, out.Version, out.Digest = r.chart.revision, r.chart.version, r.chart.digest
+	}
 	output, exact, err := r.outputOf(base)
 	if err != nil || !exact || r.finish(ctx, &out, output) != nil {
 		return out, false, err

@@ -3,6 +3,7 @@ package source
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -12,6 +13,11 @@ import (
 // shortest is how long a value is, at least, that is masked: shorter ones are half of all
 // words.
 const shortest = 4
+
+// maskable returns the secrets that are long enough to mask.
+func maskable(secrets [][]byte) [][]byte {
+	return slices.DeleteFunc(slices.Clone(secrets), func(s []byte) bool { return len(s) < shortest })
+}
 
 // secretsIn are what is to be masked of a text of values: its texts and numbers, as templates
 // print them, and its lines, which errors quote.

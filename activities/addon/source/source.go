@@ -6,17 +6,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/charts"
-	"example.com/fairlead/activities/addon/folder"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/internal/text"
@@ -43,6 +45,9 @@ type Sources struct {
 	Namespace string
 	// GitBase is the URL that a repository called owner/name is below; empty for none.
 	GitBase string
+	// RemoteHosts are the hosts from which kustomizations may fetch bases and files: name,
+	// name:port, *.domain, or * for all.
+	RemoteHosts []string
 	// Hash is keyed: what it is told may hold secrets.
 	Hash func([]byte) string
 }
@@ -88,6 +93,9 @@ func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Ren
 		var r Rendered
 		if r, err = s.render(ctx, a, in, known); err == nil {
 			r.Secrets = in.secrets
+			for _, k := range known { // a plan shows the values that it replaces
+				r.Secrets = append(r.Secrets, k.Set.Sensitive...)
+			}
 			return r, nil
 		}
 	}
@@ -103,38 +111,83 @@ func (s *Sources) Secrets(ctx context.Context, a *addons.Addon) ([][]byte, error
 	return in.secrets, nil
 }
 
-func (s *Sources) render(ctx context.Context, a *addons.Addon, in inputs, known []kept.Render) (Rendered, error) {
-	caps, partial, err := s.Cluster.Capabilities(ctx)
-	if err != nil {
-		return Rendered{}, err
+func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known []kept.Render) (r Rendered, err error) {
+	if in.capabilities, in.partial, err = s.Cluster.Capabilities(ctx); err != nil {
+		return r, err
 	}
-	in.capabilities, in.partial = caps, partial
-	var r Rendered
+	p, c, err := s.produce(ctx, a, in, nil, known)
 	switch {
-	case a.Spec.Source.Helm != nil:
-		var chart Package
-		if chart, err = FetchChart(ctx, s.Charts, a.Spec.Source.Helm, in.credentials); err == nil {
-			r, err = s.chart(ctx, a, in, chart, known)
-		}
-	case a.Spec.Source.Git != nil:
-		r, err = s.folder(ctx, a, in, known)
+	case err != nil:
+	case p.chart != nil:
+		r, err = s.chartRelease(ctx, a, in, p, known)
 	default:
-		err = errNoSource
+		r, err = s.manifests(ctx, a, p, c, known)
 	}
-	warnings := append([]string{r.Warning}, plan.UnmatchedRules(a.Spec.IgnoreDifferences, r.Set.Objects)...)
+	if err != nil && c.commit != "" {
+		return r, fmt.Errorf("commit %s: %w", c.commit, err)
+	}
+	if err != nil {
+		return r, err
+	}
+	r.Unread = text.Head(strings.Join(p.folder.Ignored, ", "), maxWarning/2, "…")
+	warnings := slices.Concat([]string{ignored(p.folder.Ignored)}, p.warnings, plan.UnmatchedRules(a.Spec.IgnoreDifferences, r.Set.Objects))
 	r.Warning = strings.TrimPrefix(strings.Join(warnings, "; "), "; ")
-	return r, err
+	return r, nil
 }
 
-// prepare applies the spec's options to a rendered set and labels its objects.
-func (s *Sources) prepare(ctx context.Context, a *addons.Addon, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
-	if a.Spec.SkipHooks {
+// produce runs the pipeline. chart, if set, stands in for source.helm.
+func (s *Sources) produce(ctx context.Context, a *addons.Addon, in *inputs, chart *Package, known []kept.Render) (_ *product, c checkout, err error) {
+	if from := a.Spec.Source.Git; from != nil {
+		if c, err = s.checkout(ctx, from, in.access); err != nil {
+			return nil, checkout{}, err
+		}
+	}
+	p := &pipeline{
+		product: product{spec: a.Spec, chart: chart}, in: in, repository: c.files, fetcher: s.Charts,
+		remote: remote{hosts: s.RemoteHosts, git: s.Git, own: c.url, access: in.access},
+		helm:   &inflater{renderer: s.Renderer, hash: s.Hash, known: map[string]string{}},
+	}
+	for _, k := range known { // the applied render is last, and wins
+		maps.Copy(p.helm.known, k.Set.Inflated)
+	}
+	if err = p.run(ctx, a.Name); err == nil && p.chart != nil && a.Spec.Source.Helm == nil {
+		p.chart.revision, p.chart.version, p.chart.digest = c.commit, c.commit, c.commit
+	}
+	return &p.product, c, err
+}
+
+// reproduce runs the pipeline for the chart of k, even if a range or branch has moved on.
+func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k kept.Render) (_ *product, err error) {
+	if in.capabilities, _, err = s.Cluster.Capabilities(ctx); err != nil {
+		return nil, err
+	}
+	a = a.DeepCopy()
+	var cached *Package
+	if from := a.Spec.Source; from.Helm != nil {
+		from.Helm.Version = k.Version
+		if archive, ok := s.Charts.Cached(k.Digest); ok {
+			cached = &Package{Archive: archive, content: k.Digest}
+		}
+	} else if from.Git != nil {
+		from.Git.Revision = k.Version
+	}
+	p, _, err := s.produce(ctx, a, in, cached, []kept.Render{k})
+	if err == nil && p.chart == nil {
+		err = fetch.Permanent("it is not a Helm chart")
+	}
+	return p, err
+}
+
+// prepare combines a chart's output with the folder, applies the spec's options, and labels the
+// objects.
+func (s *Sources) prepare(ctx context.Context, a *addons.Addon, p *product, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
+	if set = p.combine(set); a.Spec.SkipHooks {
 		set.Hooks = nil
 	}
 	if a.Spec.CreateNamespace {
 		set = manifest.WithNamespace(set, a.Spec.Namespace, createdNamespace)
 	}
-	if set, warnings, err = folder.Patch(ctx, s.place(a, set), a.Spec.Patches); err != nil {
+	if set, warnings, err = p.patch(ctx, s.place(a, set)); err != nil {
 		return manifest.Set{}, nil, err
 	}
 	return manifest.SecretData(manifest.Label(set, addons.LabelAddon, a.Name)), warnings, nil

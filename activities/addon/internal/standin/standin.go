@@ -21,7 +21,7 @@ type Kind struct {
 var (
 	SOPS = Kind{
 		regexp.MustCompile(`ENC\[AES256_GCM,`),
-		"is encrypted with SOPS, which Fairlead does not decrypt: move the values to a Secret that valuesFrom names or that an operator manages",
+		"is encrypted with SOPS: set decryption.secretRef to a Secret with the age key; it applies to manifests, generator inputs and values files",
 	}
 	LFS = Kind{
 		regexp.MustCompile(`version https://(git-lfs|hawser)\.github\.com/spec/v1\s+(ext-\S+ \S+\s+)*oid sha256:[0-9a-f]{64}`),

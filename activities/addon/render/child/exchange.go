@@ -23,7 +23,7 @@ func (e *exchange) render(ctx context.Context, archive []byte) error {
 	e.answers = map[render.Question]render.Answer{}
 	err := send(e.process.stdin, message{Body: archive, Request: &request{
 		Release: e.req.Release, Namespace: e.req.Namespace, Values: e.req.Values, OwnAPIs: e.req.OwnAPIs, Secrets: e.req.Secrets,
-		KubeVersion: e.req.KubeVersion, APIVersions: e.req.APIVersions, Lookup: e.req.Lookup != nil,
+		KubeVersion: e.req.KubeVersion, APIVersions: e.req.APIVersions, Lookup: e.req.Lookup != nil, AllHooks: e.req.AllHooks,
 		Revision: e.req.Revision, Upgrade: e.req.Upgrade, SkipSchemaValidation: e.req.SkipSchemaValidation, HelmVersion: e.req.HelmVersion,
 	}})
 	for err == nil && e.reply == nil {

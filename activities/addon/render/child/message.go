@@ -48,6 +48,7 @@ type request struct {
 
 	Revision             int  `json:"revision"`
 	Upgrade              bool `json:"upgrade"`
+	AllHooks             bool `json:"allHooks,omitempty"`
 	SkipSchemaValidation bool `json:"skipSchemaValidation"`
 }
 

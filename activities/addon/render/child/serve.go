@@ -64,7 +64,7 @@ func (s *server) render(r request, archive []byte) ([]byte, []render.Question, e
 		return nil, nil, err
 	}
 	req := render.Request{
-		Release: r.Release, Namespace: r.Namespace, Values: r.Values, OwnAPIs: r.OwnAPIs, Secrets: r.Secrets,
+		Release: r.Release, Namespace: r.Namespace, Values: r.Values, OwnAPIs: r.OwnAPIs, Secrets: r.Secrets, AllHooks: r.AllHooks,
 		Revision: r.Revision, Upgrade: r.Upgrade, SkipSchemaValidation: r.SkipSchemaValidation, HelmVersion: r.HelmVersion,
 		Capabilities: render.Capabilities{KubeVersion: r.KubeVersion, APIVersions: r.APIVersions},
 		Hash:         func([]byte) string { return "" }, // the key stays with the parent

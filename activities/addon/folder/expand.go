@@ -1,0 +1,160 @@
+package folder
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"sigs.k8s.io/kustomize/api/konfig"
+	"sigs.k8s.io/kustomize/api/types"
+	"sigs.k8s.io/yaml"
+)
+
+// expander prepares a build. It visits the kustomizations in kustomize's order, and rewrites
+// those with overrides, remote paths or charts so that they name only files on the disk.
+// It leaves malformed kustomizations for the build to report.
+type expander struct {
+	Options
+	disk         *disk
+	repositories map[remoteBase]*tree
+	// parents are the kustomizations being visited, and visits counts all of them.
+	parents []string
+	visits  int
+}
+
+// site is the folder of a kustomization.
+type site struct {
+	*tree
+	dir string
+}
+
+// root expands the kustomization in the folder that is built. An empty file generates one.
+func (e *expander) root(t *tree, dir, file string) error {
+	at := site{t, dir}
+	if e.Kustomize == nil {
+		return e.visit(at, "")
+	}
+	var k types.Kustomization
+	var err error
+	if file == "" {
+		file = konfig.DefaultKustomizationFileName()
+		k.Resources, err = generatedResources(t, dir, e.Directory)
+	} else {
+		err = at.parse(file, &k)
+	}
+	if err != nil {
+		return err
+	}
+	override(&k, e.Kustomize, at)
+	return e.expand(at, file, &k, "", nil)
+}
+
+// visit expands the kustomization at a site, if there is one. Its charts default to namespace.
+func (e *expander) visit(at site, namespace string) error {
+	file, k := at.kustomization()
+	if e.visits++; k == nil || e.visits > maxBuilds || slices.Contains(e.parents, at.absolute(file)) {
+		return nil
+	}
+	original, err := yaml.Marshal(k)
+	if err != nil {
+		return err
+	}
+	return e.expand(at, file, k, namespace, original)
+}
+
+// expand records k as the next version of file, unless it still equals original.
+func (e *expander) expand(at site, file string, k *types.Kustomization, namespace string, original []byte) error {
+	name := at.absolute(file)
+	e.parents = append(e.parents, name)
+	defer func() { e.parents = e.parents[:len(e.parents)-1] }()
+	namespace = cmp.Or(k.Namespace, namespace)
+	for _, list := range [][]string{k.Resources, k.Bases, k.Components} { //nolint:staticcheck // repositories still use bases
+		for i := range list {
+			if err := e.resource(at, file, &list[i], namespace); err != nil {
+				return err
+			}
+		}
+	}
+	err := e.downloadFiles(at, k)
+	if err == nil {
+		err = e.inflateCharts(at, k, namespace)
+	}
+	if err != nil {
+		return fmt.Errorf("%s: %w", path.Join(at.dir, file), err)
+	}
+	text, err := yaml.Marshal(k)
+	if bytes.Equal(text, original) {
+		text = nil
+	}
+	e.disk.versions[name] = append(e.disk.versions[name], text)
+	return err
+}
+
+// resource fetches an entry of resources or components if it is remote, and visits it if it is a
+// folder.
+func (e *expander) resource(at site, file string, entry *string, namespace string) error {
+	base := site{at.tree, path.Join(at.dir, *entry)}
+	if isRemote(*entry) {
+		if e.Remote == nil {
+			return nil
+		}
+		var err error
+		if base, err = e.fetchResource(at, entry); err != nil {
+			return fmt.Errorf("%s: %w", path.Join(at.dir, file), err)
+		}
+	}
+	if base.tree == nil {
+		return nil
+	}
+	if dir, info, err := base.resolve(base.dir); err == nil && info.IsDir() {
+		return e.visit(site{base.tree, dir}, namespace)
+	}
+	return nil
+}
+
+// add puts a file on the disk, and returns its path relative to at.
+func (e *expander) add(at site, name string, data []byte) (string, error) {
+	if at.reads, at.bytes = at.reads+1, at.bytes+len(data); at.reads > maxReads || at.bytes > maxBytes {
+		return "", fmt.Errorf("%s exceeds the size limit: a folder may read %d files and %d MiB, split it", name, maxReads, maxBytes>>20)
+	}
+	if err := e.disk.check(name, data); err != nil {
+		return "", err
+	}
+	target := path.Join(remoteMount, "file"+strconv.Itoa(len(e.disk.added)), name)
+	e.disk.added[target] = data
+	return e.grant(at, target), nil
+}
+
+// grant admits an absolute path, and returns it relative to at, as kustomize requires of bases.
+func (e *expander) grant(at site, target string) string {
+	e.disk.granted[target] = true
+	return strings.Repeat("../", strings.Count(at.absolute("."), "/")) + strings.TrimPrefix(target, "/")
+}
+
+func (s site) absolute(name string) string { return path.Join(s.mount, s.dir, name) }
+
+// kustomization returns the name and content of the site's kustomization, or nil.
+func (s site) kustomization() (string, *types.Kustomization) {
+	for _, file := range konfig.RecognizedKustomizationFileNames() {
+		if k := new(types.Kustomization); s.parse(file, k) == nil {
+			return file, k
+		}
+	}
+	return "", nil
+}
+
+func (s site) parse(file string, k *types.Kustomization) error {
+	name := path.Join(s.dir, file)
+	data, err := s.peek(name)
+	if err != nil {
+		return err
+	}
+	if err := k.Unmarshal(data); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	return nil
+}

@@ -1,0 +1,178 @@
+package folder
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"sigs.k8s.io/kustomize/api/types"
+
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/fetch"
+)
+
+// maxRepositories bounds the remote repositories of one build.
+const maxRepositories = 20
+
+// Remote fetches what kustomizations name by URL. It decides which hosts are allowed.
+type Remote interface {
+	// File downloads at most limit bytes.
+	File(ctx context.Context, url string, limit int64) ([]byte, error)
+	// Repository returns the files at a revision, which is empty for the default branch.
+	Repository(ctx context.Context, url, revision string) (fs.FS, error)
+}
+
+// remoteBase is a revision of a git repository.
+type remoteBase struct{ url, revision string }
+
+var (
+	// gitURL splits a remote path into its host and the rest.
+	gitURL = regexp.MustCompile(`(?i)^((?:https?|ssh)://[^/]+/|[a-z][a-z0-9-]*@[^:/]+[:/]|github\.com[/:])(.+)$`)
+	// surelyGit matches the URLs that need not be tried as a file first.
+	surelyGit = regexp.MustCompile(`[^:]//|\.git($|[/?])|/_git/|[?&](ref|version)=`)
+	// repositoryEnd are the ways to find the end of the repository's path, in kustomize's order.
+	repositoryEnd = []*regexp.Regexp{
+		regexp.MustCompile(`^(.*?_git/[^/]+)(.*)$`),
+		regexp.MustCompile(`^(.*?)//(.*)$`),
+		regexp.MustCompile(`^(.*?\.git)($|/.*)`),
+		regexp.MustCompile(`^([^/]+/[^/]+)(.*)$`),
+	}
+)
+
+// fetchResource replaces a remote entry with its path on the disk. Like kustomize, it tries an
+// HTTP URL as a file and then as a repository. It returns the site of a base, and zero for a file.
+func (e *expander) fetchResource(at site, entry *string) (site, error) {
+	base, dir, isGit := parseRemoteBase(*entry)
+	if !isURL(*entry) && !isGit {
+		return site{}, errors.New("a remote resource must be an HTTP, HTTPS or SSH URL")
+	}
+	if name := urlPath(*entry); isURL(*entry) && (!isGit || mayBeManifest(name) || !surelyGit.MatchString(*entry)) {
+		data, err := e.download(at, *entry)
+		_, malformed := manifest.Parse(name, data)
+		if err == nil && (malformed == nil || !isGit || mayBeManifest(name)) {
+			*entry, err = e.add(at, path.Base(name), data)
+			return site{}, err
+		}
+		if !isGit || mayBeManifest(name) || errors.Is(err, fetch.ErrTemporary) {
+			return site{}, err
+		}
+	}
+	t, err := e.clone(at, base)
+	if err == nil && !fs.ValidPath(dir) {
+		err = fmt.Errorf("%s: %w", dir, errOutside)
+	}
+	if err != nil {
+		return site{}, err
+	}
+	*entry = e.grant(at, path.Join(t.mount, dir))
+	return site{t, dir}, nil
+}
+
+// parseRemoteBase splits kustomize's URL of a folder in a git repository.
+func parseRemoteBase(entry string) (base remoteBase, dir string, ok bool) {
+	address, query, _ := strings.Cut(strings.TrimPrefix(entry, "git::"), "?")
+	parameters, _ := url.ParseQuery(query) // kustomize ignores a malformed query too
+	m := gitURL.FindStringSubmatch(address)
+	if m == nil {
+		return base, "", false
+	}
+	host := m[1]
+	if strings.HasPrefix(strings.ToLower(host), "github.com") {
+		host = "https://github.com/"
+	} else if !strings.Contains(host, "://") {
+		host = host[:len(host)-1] + ":"
+	}
+	for _, form := range repositoryEnd {
+		if parts := form.FindStringSubmatch(m[2]); parts != nil {
+			return remoteBase{host + parts[1], cmp.Or(parameters.Get("ref"), parameters.Get("version"))}, path.Clean(strings.TrimLeft(parts[2], "/")), true
+		}
+	}
+	return base, "", false
+}
+
+// clone mounts a repository. Its files are not decrypted: the keys belong to the add-on's own.
+func (e *expander) clone(at site, base remoteBase) (*tree, error) {
+	if t, ok := e.repositories[base]; ok {
+		return t, nil
+	}
+	if len(e.repositories) == maxRepositories {
+		return nil, fmt.Errorf("the build has more than %d remote repositories", maxRepositories)
+	}
+	files, err := e.Remote.Repository(at.ctx, base.url, base.revision)
+	if err != nil {
+		return nil, err
+	}
+	t := newTree(at.ctx, files)
+	t.mount, t.usage = remoteMount+"/git"+strconv.Itoa(len(e.repositories)), at.usage
+	e.repositories[base], e.disk.trees = t, append(e.disk.trees, t)
+	return t, nil
+}
+
+// downloadFiles replaces the URLs in the fields of k that name single files.
+func (e *expander) downloadFiles(at site, k *types.Kustomization) error {
+	for _, field := range fileFields(k) {
+		key, address := "", *field
+		if name, rest, keyed := strings.Cut(address, "="); keyed && !isURL(address) {
+			key, address = name+"=", rest
+		}
+		if e.Remote == nil || !isURL(address) {
+			continue
+		}
+		data, err := e.download(at, address)
+		if err == nil {
+			address, err = e.add(at, path.Base(urlPath(address)), data)
+		}
+		if err != nil {
+			return err
+		}
+		*field = key + address
+	}
+	return nil
+}
+
+func (e *expander) download(at site, address string) ([]byte, error) {
+	return e.Remote.File(at.ctx, address, maxBytes)
+}
+
+//nolint:staticcheck // repositories still use the deprecated fields
+func fileFields(k *types.Kustomization) []*string {
+	lists := [][]string{k.Crds, k.Configurations}
+	for _, g := range k.ConfigMapGenerator {
+		lists = append(lists, g.FileSources, g.EnvSources)
+	}
+	for _, g := range k.SecretGenerator {
+		lists = append(lists, g.FileSources, g.EnvSources)
+	}
+	var fields []*string
+	for _, list := range lists {
+		for i := range list {
+			fields = append(fields, &list[i])
+		}
+	}
+	for _, list := range [][]types.Patch{k.Patches, k.PatchesJson6902} {
+		for i := range list {
+			fields = append(fields, &list[i].Path)
+		}
+	}
+	for i := range k.PatchesStrategicMerge {
+		fields = append(fields, (*string)(&k.PatchesStrategicMerge[i]))
+	}
+	for i := range k.Replacements {
+		fields = append(fields, &k.Replacements[i].Path)
+	}
+	return fields
+}
+
+// urlPath returns a URL without its query and fragment.
+func urlPath(address string) string {
+	address, _, _ = strings.Cut(address, "#")
+	address, _, _ = strings.Cut(address, "?")
+	return address
+}

@@ -1,0 +1,177 @@
+package sops
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/sha256"
+	"crypto/sha512"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"hash"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"filippo.io/age"
+	"filippo.io/age/armor"
+)
+
+const (
+	dataKeyBytes = 32
+	typeComment  = "comment"
+)
+
+var (
+	valueForm = regexp.MustCompile(`^ENC\[AES256_GCM,data:([^,]*),iv:([^,]+),tag:([^,]+),type:(\w+)\]$`)
+	keyEntry  = regexp.MustCompile(`^(?:key_groups__list_(\d+)__map_)?(\w+?)__list_\d+__map_(\w+)$`)
+
+	errMAC = errors.New("MAC mismatch: the file was changed without sops; restore it, or edit it with sops")
+
+	services = map[string]string{
+		"kms": "AWS KMS", "gcp_kms": "GCP KMS", "azure_kv": "Azure Key Vault", "hc_vault": "HashiCorp Vault", "hckms": "Huawei Cloud KMS", "pgp": "PGP",
+	}
+	placeholders = map[string]string{"int": "0", "float": "0", "bool": "False", "time": "1970-01-01T00:00:00Z", typeComment: ""}
+
+	// publicPaths identify an object, so masking them would garble every message.
+	publicPaths = []string{"apiVersion:", "kind:", "metadata:name:", "metadata:namespace:"}
+)
+
+// metadata is the sops section, with the flat keys of the dotenv format, such as
+// age__list_0__map_enc.
+type metadata map[string]string
+
+// decoder decrypts the values of one file, which must be visited in order.
+type decoder struct {
+	keys    Keys
+	redact  bool
+	secrets [][]byte
+
+	meta  metadata
+	block cipher.Block
+	mac   hash.Hash
+}
+
+// begin unwraps the data key and starts the MAC.
+func (d *decoder) begin(meta metadata) error {
+	d.meta, d.mac = meta, sha512.New()
+	if d.onlyEncrypted() {
+		seed := sha256.Sum256([]byte("sops"))
+		_, _ = d.mac.Write(seed[:]) // a hash accepts everything
+	}
+	if d.redact {
+		return nil
+	}
+	key, err := d.dataKey()
+	if err == nil {
+		d.block, err = aes.NewCipher(key)
+	}
+	return err
+}
+
+func (d *decoder) onlyEncrypted() bool {
+	return strings.EqualFold(d.meta["mac_only_encrypted"], "true")
+}
+
+func (d *decoder) dataKey() ([]byte, error) {
+	var wrapped, recipients, others []string
+	for _, name := range slices.Sorted(maps.Keys(d.meta)) {
+		switch m := keyEntry.FindStringSubmatch(name); {
+		case m == nil:
+		case m[1] != "" && m[1] != "0":
+			return nil, errors.New("several key groups (Shamir sharing) are not supported; encrypt the file for one group")
+		case m[2] != "age":
+			others = append(others, services[m[2]])
+		case m[3] == "enc":
+			wrapped = append(wrapped, d.meta[name])
+		case m[3] == "recipient":
+			recipients = append(recipients, d.meta[name])
+		}
+	}
+	if len(wrapped) == 0 {
+		return nil, fmt.Errorf("it is encrypted for %s, and only age is supported; add an age recipient with `sops updatekeys`", strings.Join(slices.Compact(others), " and "))
+	}
+	if key := d.unwrap(wrapped); key != nil {
+		return key, nil
+	}
+	return nil, fmt.Errorf("no age key matches its recipients %s", strings.Join(recipients, ", "))
+}
+
+func (d *decoder) unwrap(wrapped []string) []byte {
+	for _, text := range wrapped {
+		if plain, err := age.Decrypt(armor.NewReader(strings.NewReader(text)), d.keys...); err == nil {
+			if key, err := io.ReadAll(io.LimitReader(plain, dataKeyBytes+1)); err == nil && len(key) == dataKeyBytes {
+				return key
+			}
+		}
+	}
+	return nil
+}
+
+// value returns the plaintext and type of the value at path, and adds it to the MAC. The type is
+// empty if text is not encrypted.
+func (d *decoder) value(path []string, text string) (plain, kind string, err error) {
+	if !valueForm.MatchString(text) {
+		if !d.onlyEncrypted() {
+			_, _ = io.WriteString(d.mac, text)
+		}
+		return text, "", nil
+	}
+	at := strings.Join(path, ":") + ":"
+	plain, kind, ok := d.open(text, at)
+	switch {
+	case kind == typeComment: // not covered by the MAC
+		return plain, kind, nil
+	case !ok:
+		return "", "", fmt.Errorf("the value of %s was changed or moved without sops", strings.Join(path, "."))
+	}
+	_, _ = io.WriteString(d.mac, plain)
+	if !d.redact && !slices.Contains(publicPaths, at) {
+		d.secrets = append(d.secrets, []byte(plain))
+	}
+	return plain, kind, nil
+}
+
+// comment decrypts a comment that belongs to path or to one of its parents.
+func (d *decoder) comment(path []string, text string) string {
+	for n := len(path); n >= 0; n-- {
+		if plain, _, ok := d.open(text, strings.Join(path[:n], ":")+":"); ok {
+			return plain
+		}
+	}
+	return text
+}
+
+// open decrypts one ENC[…] value, which is bound to its context.
+func (d *decoder) open(text, context string) (plain, kind string, ok bool) {
+	m := valueForm.FindStringSubmatch(text)
+	if m == nil {
+		return "", "", false
+	}
+	if kind = m[4]; d.redact {
+		if plain, typed := placeholders[kind]; typed {
+			return plain, kind, true
+		}
+		return Placeholder, kind, true
+	}
+	data, dataErr := base64.StdEncoding.DecodeString(m[1])
+	nonce, nonceErr := base64.StdEncoding.DecodeString(m[2])
+	tag, tagErr := base64.StdEncoding.DecodeString(m[3])
+	gcm, err := cipher.NewGCMWithNonceSize(d.block, len(nonce))
+	if errors.Join(dataErr, nonceErr, tagErr, err) != nil {
+		return "", kind, false
+	}
+	out, err := gcm.Open(nil, nonce, append(data, tag...), []byte(context))
+	return string(out), kind, err == nil
+}
+
+// verify compares the MAC of the values since begin with the recorded one.
+func (d *decoder) verify() error {
+	want, _, ok := d.open(d.meta["mac"], d.meta["lastmodified"])
+	if !d.redact && (!ok || want != fmt.Sprintf("%X", d.mac.Sum(nil))) {
+		return errMAC
+	}
+	return nil
+}

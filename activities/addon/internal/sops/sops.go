@@ -1,0 +1,85 @@
+// Package sops decrypts files that SOPS encrypted with age, and verifies their MAC. It reads the
+// YAML, JSON, dotenv, INI and binary formats. Errors never contain plaintext.
+package sops
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"regexp"
+
+	"filippo.io/age"
+)
+
+// Placeholder replaces an encrypted string in the output of Redact.
+const Placeholder = "<secret>"
+
+var (
+	identityForm = regexp.MustCompile(`(?m)^\s*AGE-SECRET-KEY-[-0-9A-Z]+`)
+	// The MAC entry tells an encrypted file from one that merely quotes ciphertext.
+	treeMarker   = regexp.MustCompile(`(?m)^sops:|^\s*\{[\s\S]*"sops"\s*:\s*\{`)
+	dotenvMarker = regexp.MustCompile(`(?m)^sops_mac=ENC\[`)
+	iniMarker    = regexp.MustCompile(`(?m)^\[sops\]\r?$`)
+)
+
+// File is the plaintext of a file.
+type File struct {
+	// Data is what `sops decrypt` prints.
+	Data []byte
+	// Secrets are the values that were encrypted.
+	Secrets [][]byte
+}
+
+// Keys are age identities.
+type Keys []age.Identity
+
+// ParseKeys reads the identities in text, such as the output of age-keygen.
+func ParseKeys(text []byte) (Keys, error) {
+	keys, err := age.ParseIdentities(bytes.NewReader(bytes.Join(KeyTexts(text), []byte("\n"))))
+	if err != nil { // it may quote a key
+		return nil, errors.New("found no valid age identity (AGE-SECRET-KEY-…); PGP and cloud keys are not supported")
+	}
+	return keys, nil
+}
+
+// KeyTexts returns the identities in text as they are written, for masking.
+func KeyTexts(text []byte) [][]byte {
+	all := identityForm.FindAll(text, -1)
+	for i := range all {
+		all[i] = bytes.TrimSpace(all[i])
+	}
+	return all
+}
+
+// IsEncrypted reports whether data is a SOPS file.
+func IsEncrypted(data []byte) bool {
+	return bytes.Contains(data, []byte("ENC[AES256_GCM,")) && (dotenvMarker.Match(data) || iniMarker.Match(data) || treeMarker.Match(data))
+}
+
+// Decrypt decrypts a file for which IsEncrypted holds. name tells JSON from the binary format.
+func (k Keys) Decrypt(name string, data []byte) (File, error) {
+	return (&decoder{keys: k}).file(name, data)
+}
+
+// Redact replaces each encrypted value with a placeholder of its type. It needs no key and
+// verifies nothing.
+func Redact(name string, data []byte) ([]byte, error) {
+	file, err := (&decoder{redact: true}).file(name, data)
+	return file.Data, err
+}
+
+func (d *decoder) file(name string, data []byte) (File, error) {
+	var err error
+	switch {
+	case dotenvMarker.Match(data):
+		data, err = d.lines(data, dotenv)
+	case iniMarker.Match(data):
+		data, err = d.lines(data, ini)
+	default:
+		data, err = d.tree(name, data)
+	}
+	if err != nil {
+		return File{}, fmt.Errorf("decrypt %s with SOPS: %w", name, err)
+	}
+	return File{Data: data, Secrets: d.secrets}, nil
+}

@@ -1,0 +1,108 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/kustomize/api/types"
+
+	"example.com/fairlead/activities/addon/folder"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/render"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// inflater renders the helmCharts of kustomizations. It implements folder.Helm.
+type inflater struct {
+	*pipeline
+	renderer Renderer
+	hash     func([]byte) string
+	// known are earlier outputs by the digest of their inputs. Reusing one preserves its random
+	// values; a new render on every reconcile would rotate passwords.
+	known map[string]string
+}
+
+// Pull downloads a chart without credentials.
+func (h *inflater) Pull(ctx context.Context, repo, name, version string) (folder.ChartFiles, error) {
+	chart, err := FetchChart(ctx, h.fetcher, &addons.HelmSource{Repo: repo, Chart: name, Version: version}, nil)
+	if err != nil {
+		return nil, err
+	}
+	unpacked, err := render.Archive(chart.Archive)
+	if err != nil {
+		return nil, err
+	}
+	return unpacked.Files(), nil
+}
+
+// Template renders a chart as `helm template` does, for the cluster's version and APIs.
+func (h *inflater) Template(ctx context.Context, files folder.ChartFiles, values [][]byte, options types.HelmChart) ([]manifest.Object, error) {
+	chart, err := pack(ctx, h.fetcher, files)
+	if err != nil {
+		return nil, err
+	}
+	req, err := h.request(values, options)
+	if err != nil {
+		return nil, err
+	}
+	id, err := json.Marshal([]any{chart.content, req.Values, options})
+	if err != nil {
+		return nil, err
+	}
+	key := h.hash(id)
+	if h.inflated == nil {
+		h.inflated = map[string]string{}
+	}
+	if h.inflated[key] = cmp.Or(h.inflated[key], h.known[key]); h.inflated[key] == "" {
+		set, _, _, err := h.renderer.Chart(ctx, chart.Archive, req)
+		if err != nil {
+			return nil, err
+		}
+		encoded, err := manifest.Encode(manifest.Set{Objects: templateOutput(set, options)})
+		if err != nil {
+			return nil, err
+		}
+		h.inflated[key] = string(encoded)
+	}
+	set, err := manifest.Decode([]byte(h.inflated[key]))
+	return set.Objects, err
+}
+
+func (h *inflater) request(values [][]byte, options types.HelmChart) (render.Request, error) {
+	if strings.Contains(options.NameTemplate, "{{") {
+		return render.Request{}, errors.New("a nameTemplate with actions is not supported: set releaseName")
+	}
+	req := render.Request{
+		Release: cmp.Or(options.NameTemplate, options.ReleaseName, "release-name"), Namespace: cmp.Or(options.Namespace, "default"),
+		Capabilities: h.in.capabilities, HelmVersion: h.spec.HelmVersion, SkipSchemaValidation: h.spec.SkipSchemaValidation,
+		AllHooks: true, Hash: h.hash, Secrets: h.in.secrets,
+	}
+	req.APIVersions = slices.Concat(req.APIVersions, options.ApiVersions)
+	if options.KubeVersion != "" {
+		req.KubeVersion = "v" + strings.TrimPrefix(options.KubeVersion, "v")
+	}
+	for i, text := range values {
+		file, err := render.HelmValues(text)
+		if err != nil { // it may quote a secret
+			return req, fmt.Errorf("values file %d is not a map of values: correct the YAML text", i+1)
+		}
+		req.Values = render.Merge(req.Values, file)
+	}
+	return req, nil
+}
+
+// templateOutput applies the flags --include-crds, --no-hooks and --skip-tests.
+func templateOutput(set manifest.Set, options types.HelmChart) []manifest.Object {
+	objects := slices.DeleteFunc(set.Objects, func(o manifest.Object) bool { return o.CRD && !options.IncludeCRDs })
+	for _, hook := range set.Hooks {
+		if isTest := len(hook.Events) == 0; !options.SkipHooks && (!isTest || !options.SkipTests) {
+			objects = append(objects, hook.Object)
+		}
+	}
+	return objects
+}

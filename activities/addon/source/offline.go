@@ -1,0 +1,241 @@
+package source
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/kustomize/kyaml/openapi"
+	kyaml "sigs.k8s.io/kustomize/kyaml/yaml"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/activities/addon/charts"
+	"example.com/fairlead/activities/addon/internal/standin"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/mask"
+	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/activities/git"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// ErrNoNetwork means that a render needs a download, and has no Fetcher or Reader for it.
+var ErrNoNetwork = errors.New("downloads are disabled")
+
+// Offline renders add-ons without a cluster, with the worker's pipeline. Templates run in this
+// process.
+type Offline struct {
+	// Charts downloads charts, and Git remote bases. Either may be nil.
+	Charts *charts.Fetcher
+	Git    *git.Reader
+	// RemoteHosts is like Sources.RemoteHosts.
+	RemoteHosts []string
+	// Capabilities default to Helm's.
+	Capabilities render.Capabilities
+	// Objects are the Secrets and ConfigMaps that specs refer to. A reference without a namespace
+	// matches in any. A missing object is skipped with a warning.
+	Objects []manifest.Object
+	// AgeKeys are age identities for spec.decryption. Without any key, encrypted values become
+	// placeholders.
+	AgeKeys []byte
+	// ShowSecrets leaves decrypted values, and values from the Secrets in Objects, unmasked.
+	ShowSecrets bool
+}
+
+// Output is an offline render. It has no ownership marks, and a folder's hooks are among the objects.
+type Output struct {
+	Set      manifest.Set
+	Warnings []string
+
+	// verbatim returns the output of Helm or kustomize, if Set is nothing else.
+	verbatim func(withHooks bool) string
+}
+
+// Text returns the objects as YAML documents.
+func (o Output) Text(withHooks bool) (string, error) {
+	if o.verbatim != nil {
+		return o.verbatim(withHooks), nil
+	}
+	objects := o.Set.Objects
+	if withHooks {
+		objects = objectsAndHooks(o.Set)
+	}
+	var b strings.Builder
+	for _, object := range objects {
+		text, err := yaml.Marshal(object.Object)
+		if err != nil {
+			return "", fmt.Errorf("print %s of %s: %w", object.ID(), object.Source, err)
+		}
+		b.WriteString(sourceHeader + object.Source + "\n" + string(text))
+	}
+	return b.String(), nil
+}
+
+// Render renders a. repository holds the files of its git source, if it has one. The warnings are
+// returned with an error too.
+func (o *Offline) Render(ctx context.Context, a *addons.Addon, repository fs.FS) (Output, error) {
+	in := &inputs{capabilities: o.Capabilities}
+	p := &pipeline{
+		product: product{spec: a.Spec}, in: in, repository: repository, fetcher: o.Charts,
+		remote: remote{hosts: o.RemoteHosts, git: o.Git}, helm: &inflater{renderer: inProcess{}, hash: unkeyed},
+	}
+	in.skip = func(field, kind, name string) {
+		p.warn("%s: %s %s is skipped: rendering without a cluster", field, kind, name)
+	}
+	p.redact = func(name string, _ []byte) {
+		p.warn("%s is not decrypted: no age key was given, so its values are placeholders", name)
+	}
+	out, err := o.render(ctx, a, p)
+	if err != nil {
+		return Output{Warnings: p.warnings}, shown(err, in.secrets)
+	}
+	if len(p.folder.Ignored) > 0 {
+		p.warn("ignored because the folder has no kustomization: %s", strings.Join(p.folder.Ignored, ", "))
+	}
+	if out.Warnings = p.warnings; !o.ShowSecrets && len(p.sensitive)+len(in.secrets) > 0 {
+		out.conceal(mask.New(in.secrets))
+	}
+	return out, nil
+}
+
+func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out Output, err error) {
+	if err := o.read(ctx, a, p.in); err != nil {
+		return out, err
+	}
+	if err := p.run(ctx, a.Name); err != nil {
+		return out, err
+	}
+	if p.chart != nil {
+		result, err := template(ctx, p.chart.Archive, render.Request{
+			Release: a.Release(), Namespace: a.Spec.Namespace, Values: p.values, Capabilities: p.in.capabilities,
+			SkipSchemaValidation: a.Spec.SkipSchemaValidation, HelmVersion: a.Spec.HelmVersion, Secrets: p.in.secrets,
+		})
+		if err != nil {
+			return out, err
+		}
+		if out.Set, err = result.Set(); err != nil {
+			return out, err
+		}
+		if len(p.folder.Objects) == 0 {
+			out.verbatim = result.Text
+		}
+	} else if p.folder.Text != nil {
+		out.verbatim = func(bool) string { return string(p.folder.Text) }
+	}
+	err = out.finish(ctx, &p.product)
+	return out, err
+}
+
+func (o *Offline) read(ctx context.Context, a *addons.Addon, in *inputs) (err error) {
+	if in.capabilities.KubeVersion == "" {
+		if in.capabilities, err = render.Offline("", in.capabilities.APIVersions); err != nil {
+			return err
+		}
+	}
+	if len(o.AgeKeys) > 0 && a.Spec.Decryption != nil {
+		if err := in.addKeys(o.AgeKeys); err != nil {
+			return fmt.Errorf("read the age keys: %w", err)
+		}
+	}
+	return in.read(ctx, &a.Spec, o.data)
+}
+
+// data is a dataReader.
+func (o *Offline) data(_ context.Context, kind string, ref addons.DataRef, remedy string) (string, map[string][]byte, error) {
+	what := kind + " " + ref.Name
+	for _, object := range o.Objects {
+		if object.GetKind() == kind && object.GetName() == ref.Name && cmp.Or(ref.Namespace, object.GetNamespace()) == object.GetNamespace() {
+			return what, dataOf(object), nil
+		}
+	}
+	return what, nil, &missingError{what + " does not exist", remedy}
+}
+
+// finish adds the folder and applies the patches.
+func (o *Output) finish(ctx context.Context, p *product) (err error) {
+	if o.Set = p.combine(o.Set); len(p.spec.Patches)+len(p.spec.Images) > 0 || p.spec.NamespaceMetadata != nil {
+		o.verbatim = nil
+	}
+	if len(p.spec.Patches) > 0 {
+		o.Set = manifest.Place(o.Set, manifest.Placement{Namespace: p.spec.Namespace, Scope: builtInScope}).Set
+	}
+	var warnings []string
+	if o.Set, warnings, err = p.patch(ctx, o.Set); err != nil {
+		return err
+	}
+	p.warnings = append(p.warnings, warnings...)
+	if holder, kind, found := standin.Find(o.Set); found {
+		return fmt.Errorf("%s: %w", holder.ID(), kind.Err("a value in "+holder.Source))
+	}
+	return nil
+}
+
+// conceal masks secrets, and all values of Secrets, because short ones cannot be recognized.
+func (o *Output) conceal(secrets mask.Mask) {
+	o.verbatim = nil
+	for _, object := range objectsAndHooks(o.Set) {
+		for _, field := range []string{"data", "stringData"} {
+			if entries, _ := object.Object[field].(map[string]any); isSecret(object) {
+				for key := range entries {
+					entries[key] = mask.Masked
+				}
+			}
+		}
+		maskLeaves(object.Object, secrets)
+	}
+	for i := range o.Warnings {
+		o.Warnings[i] = secrets.Leaf(o.Warnings[i])
+	}
+}
+
+// maskLeaves masks maps and lists in place.
+func maskLeaves(value any, secrets mask.Mask) any {
+	switch v := value.(type) {
+	case map[string]any:
+		for key, child := range v {
+			if key != "apiVersion" && key != "kind" {
+				v[key] = maskLeaves(child, secrets)
+			}
+		}
+	case []any:
+		for i, child := range v {
+			v[i] = maskLeaves(child, secrets)
+		}
+	default:
+		if text := fmt.Sprint(v); secrets.Leaf(text) != text {
+			return secrets.Leaf(text)
+		}
+	}
+	return value
+}
+
+// builtInScope knows the kinds of Kubernetes itself.
+func builtInScope(k schema.GroupVersionKind) (namespaced, known bool) {
+	return openapi.IsNamespaceScoped(kyaml.TypeMeta{APIVersion: k.GroupVersion().String(), Kind: k.Kind})
+}
+
+// unkeyed hashes for a render that is not stored.
+func unkeyed(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
+
+// inProcess is a Renderer that returns only the set.
+type inProcess struct{}
+
+func (inProcess) Chart(ctx context.Context, archive []byte, req render.Request) (set manifest.Set, _ []render.Answer, _ render.Digest, err error) {
+	result, err := template(ctx, archive, req)
+	if err == nil {
+		set, err = result.Set()
+	}
+	return set, nil, render.Digest{}, err
+}
+
+func template(ctx context.Context, archive []byte, req render.Request) (*render.Result, error) {
+	chart, err := render.Archive(archive)
+	if err != nil {
+		return nil, err
+	}
+	return render.Chart(ctx, chart, req)
+}

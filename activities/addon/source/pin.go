@@ -1,0 +1,59 @@
+package source
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"example.com/fairlead/activities/addon/folder"
+	"example.com/fairlead/activities/addon/manifest"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// Content returns bytes that change whenever a change in repository can change what spec renders
+// to. It runs the pipeline up to the build, without a cluster, keys or the network, so it fails
+// for a kustomization with remote resources or helmCharts.
+//
+// Pins are derived from it, so the result for an existing spec must stay the same.
+func Content(ctx context.Context, spec *addons.AddonSpec, repository fs.FS) (content []byte, _ error) {
+	chartDir, dir, err := layout(spec.Source, repository)
+	if err != nil {
+		return nil, err
+	}
+	if chartDir != "" {
+		chart, err := folder.Chart(ctx, repository, chartDir)
+		if err != nil {
+			return nil, err
+		}
+		content = []byte(chart.Digest())
+	}
+	if dir != "" {
+		p := pipeline{product: product{spec: *spec}, in: &inputs{}, repository: repository}
+		p.redact = func(_ string, ciphertext []byte) { content = append(content, ciphertext...) }
+		if err := p.build(ctx, dir); err != nil {
+			return nil, err
+		}
+		objects, err := manifest.Encode(manifest.Set{Objects: p.folder.Objects})
+		if err != nil {
+			return nil, err
+		}
+		content = append(content, objects...)
+	}
+	return appendValuesFiles(ctx, content, spec.ValuesFiles, repository)
+}
+
+func appendValuesFiles(ctx context.Context, content []byte, names []string, repository fs.FS) ([]byte, error) {
+	for _, name := range names {
+		if strings.HasPrefix(name, addons.ChartFilePrefix) {
+			continue
+		}
+		data, err := folder.ReadFile(ctx, repository, name)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+		content = fmt.Appendf(content, "%q %t %d\n%s", name, err == nil, len(data), data)
+	}
+	return content, nil
+}

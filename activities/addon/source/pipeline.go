@@ -1,0 +1,268 @@
+package source
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/activities/addon/charts"
+	"example.com/fairlead/activities/addon/folder"
+	"example.com/fairlead/activities/addon/internal/sops"
+	"example.com/fairlead/activities/addon/internal/standin"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/activities/fetch"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// pipeline runs the stages that the worker, the git pin and offline renders share: fetch,
+// decrypt, build and substitute. The caller renders the chart, and then calls product.patch.
+type pipeline struct {
+	product
+
+	in *inputs
+	// repository is nil without source.git.
+	repository fs.FS
+	// fetcher is nil if charts may not be downloaded.
+	fetcher *charts.Fetcher
+	remote  folder.Remote
+	helm    *inflater
+	// redact is called for each encrypted file that has no key. If it is nil, a key is required.
+	redact func(name string, ciphertext []byte)
+	// substituted counts the bytes that variables have added.
+	substituted int
+}
+
+// product is the output of a pipeline.
+type product struct {
+	// spec is the add-on's, with variables substituted.
+	spec addons.AddonSpec
+	// chart is nil for a folder of manifests alone.
+	chart  *Package
+	values map[string]any
+	// folder has no objects for a chart alone. Its Text is nil once they were modified.
+	folder   folder.Result
+	warnings []string
+	// sensitive and inflated become the fields of manifest.Set.
+	sensitive [][]byte
+	inflated  map[string]string
+}
+
+// run adds the secrets that it finds to p.in.secrets.
+func (p *pipeline) run(ctx context.Context, name string) error {
+	chartDir, dir, err := layout(p.spec.Source, p.repository)
+	if err != nil {
+		return err
+	}
+	if err := p.fetchChart(ctx, chartDir); err != nil {
+		return err
+	}
+	if err := p.build(ctx, dir); err != nil {
+		return err
+	}
+	p.warnOfOverrides(name, chartDir, dir)
+	if err := p.substitute(); err != nil {
+		return err
+	}
+	if err := p.mergeValues(ctx); err != nil {
+		return err
+	}
+	return p.selectObjects()
+}
+
+// layout returns the folders of the chart and of the manifests in the repository, or "".
+func layout(from addons.AddonSource, repository fs.FS) (chart, manifests string, err error) {
+	switch git := from.Git; {
+	case git == nil && from.Helm == nil:
+		return "", "", errNoSource
+	case git == nil || git.Path == "":
+		return "", "", nil
+	case folder.IsChart(repository, git.Path) && from.Helm != nil:
+		return "", "", fetch.Permanent("%s is a chart, and an add-on has only one: remove source.helm or source.git.path", git.Path)
+	case folder.IsChart(repository, git.Path):
+		return git.Path, git.Manifests, nil
+	case git.Manifests != "":
+		return "", "", fetch.Permanent("source.git.manifests requires a Helm chart in path, and %s is not one", git.Path)
+	default:
+		return "", git.Path, nil
+	}
+}
+
+// fetchChart sets p.chart, unless the caller has.
+func (p *pipeline) fetchChart(ctx context.Context, dir string) (err error) {
+	var chart Package
+	from := p.spec.Source.Helm
+	switch {
+	case p.chart != nil:
+		chart = *p.chart
+	case from != nil:
+		chart, err = FetchChart(ctx, p.fetcher, from, p.in.credentials)
+	case dir != "":
+		chart, err = p.packChart(ctx, dir)
+	default:
+		return nil
+	}
+	if err == nil && from != nil && from.VersionMetadata != "" {
+		chart, err = withVersionMetadata(chart, from.VersionMetadata)
+	}
+	p.chart = &chart
+	return err
+}
+
+func (p *pipeline) packChart(ctx context.Context, dir string) (Package, error) {
+	files, err := folder.Chart(ctx, p.repository, dir)
+	if err != nil {
+		return Package{}, err
+	}
+	if values, ok := files["values.yaml"]; ok {
+		if files["values.yaml"], _, err = p.decrypt(path.Join(dir, "values.yaml"), values); err != nil {
+			return Package{}, err
+		}
+	}
+	return pack(ctx, p.fetcher, files)
+}
+
+// withVersionMetadata repackages a chart with other build metadata in its version.
+func withVersionMetadata(chart Package, metadata string) (Package, error) {
+	unpacked, err := render.Archive(chart.Archive)
+	if err != nil {
+		return chart, err
+	}
+	files := folder.ChartFiles(unpacked.Files())
+	var fields map[string]any
+	version, err := render.ArchiveVersion(chart.Archive)
+	if err = errors.Join(err, yaml.Unmarshal(files["Chart.yaml"], &fields)); err != nil {
+		return chart, err
+	}
+	core, _, _ := strings.Cut(version, "+")
+	fields["version"] = core + "+" + metadata
+	if files["Chart.yaml"], err = yaml.Marshal(fields); err != nil {
+		return chart, err
+	}
+	chart.content += "+" + metadata
+	chart.Archive, err = files.Archive()
+	return chart, err
+}
+
+// decrypt returns the plaintext of a SOPS file, and any other file unchanged. Without
+// spec.decryption, a later stage rejects the ciphertext.
+func (p *pipeline) decrypt(name string, data []byte) (plain []byte, secrets [][]byte, err error) {
+	if p.spec.Decryption == nil || !sops.IsEncrypted(data) || standin.CheckFile(name, data) == nil {
+		return data, nil, nil
+	}
+	if p.in.keys == nil && p.redact != nil {
+		p.redact(name, data)
+		plain, err = sops.Redact(name, data)
+		return plain, nil, err
+	}
+	file, err := p.in.keys.Decrypt(name, data)
+	if err != nil {
+		return nil, nil, fetch.Permanent("%w", err)
+	}
+	p.conceal(file.Secrets...)
+	return file.Data, maskable(file.Secrets), nil
+}
+
+// conceal masks secrets in this render's errors, and wherever its objects are shown later.
+func (p *pipeline) conceal(secrets ...[]byte) {
+	p.sensitive = append(p.sensitive, secrets...)
+	p.in.secrets = append(p.in.secrets, maskable(secrets)...)
+}
+
+func (p *pipeline) build(ctx context.Context, dir string) (err error) {
+	if dir == "" {
+		if p.spec.Kustomize != nil || len(p.spec.Omit) > 0 {
+			p.warn("kustomize and omit are ignored because the add-on has no folder of manifests")
+		}
+		return nil
+	}
+	options := folder.Options{Directory: p.spec.Directory, Kustomize: p.spec.Kustomize, Secrets: p.in.secrets, Decrypt: p.decrypt, Remote: p.remote}
+	if p.helm != nil {
+		options.Helm, p.helm.pipeline = p.helm, p
+	}
+	p.folder, err = folder.Build(ctx, p.repository, dir, options)
+	p.warnings = append(p.warnings, p.folder.Warnings...)
+	return err
+}
+
+func (p *pipeline) warnOfOverrides(name string, dirs ...string) {
+	for _, dir := range dirs {
+		if dir != "" {
+			p.warnings = append(p.warnings, folder.ArgoOverrides(p.repository, dir, name)...)
+		}
+	}
+}
+
+// selectObjects applies omit and commonMetadata.
+func (p *pipeline) selectObjects() (err error) {
+	before := len(p.folder.Objects)
+	if p.folder.Objects, err = folder.Omit(p.folder.Objects, p.spec.Omit); err != nil {
+		return err
+	}
+	if len(p.folder.Objects) == 0 && p.chart == nil {
+		return fmt.Errorf("%w after spec.omit", folder.ErrEmpty)
+	}
+	if len(p.folder.Objects) != before {
+		p.folder.Text = nil
+	}
+	if k := p.spec.Kustomize; k != nil && k.CommonMetadata != nil {
+		for i, o := range p.folder.Objects {
+			p.folder.Objects[i] = o.WithMetadata(k.CommonMetadata.Labels, k.CommonMetadata.Annotations)
+		}
+		p.folder.Text = nil
+	}
+	if p.spec.Substitute == nil {
+		p.warnOfVariables()
+	}
+	return nil
+}
+
+func (p *product) warn(format string, args ...any) {
+	if message := fmt.Sprintf(format, args...); !slices.Contains(p.warnings, message) {
+		p.warnings = append(p.warnings, message)
+	}
+}
+
+// combine returns a chart's output, which may be empty, with the folder's objects and the
+// namespace that the add-on manages.
+func (p *product) combine(set manifest.Set) manifest.Set {
+	set.Objects = slices.Clone(set.Objects)
+	for _, o := range p.folder.Objects {
+		o.Folder = p.chart != nil
+		set.Objects = append(set.Objects, o)
+	}
+	m := p.spec.NamespaceMetadata
+	if m == nil {
+		return set
+	}
+	set = manifest.WithNamespace(set, p.spec.Namespace, createdNamespace)
+	for i, o := range set.Objects {
+		if o.GetAPIVersion() == "v1" && o.GetKind() == "Namespace" && o.GetName() == p.spec.Namespace {
+			o.Shared = false
+			set.Objects[i] = o.WithMetadata(m.Labels, m.Annotations)
+		}
+	}
+	return set
+}
+
+// patch is the last stage. Patches may select by namespace, so set must be placed.
+func (p *product) patch(ctx context.Context, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
+	if set, warnings, err = folder.Patch(ctx, set, p.spec.Patches); err != nil {
+		return set, nil, err
+	}
+	set, err = folder.Images(ctx, set, p.spec.Images)
+	return set, warnings, err
+}
+
+// annotate returns set with the data that is stored along with its objects.
+func (p *product) annotate(set manifest.Set) manifest.Set {
+	set.Sensitive, set.Inflated = slices.CompactFunc(slices.SortedFunc(slices.Values(maskable(p.sensitive)), bytes.Compare), bytes.Equal), p.inflated
+	return set
+}

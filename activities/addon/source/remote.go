@@ -1,0 +1,117 @@
+package source
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+
+	"example.com/fairlead/activities/addon/charts"
+	"example.com/fairlead/activities/fetch"
+	"example.com/fairlead/activities/git"
+)
+
+const maxRedirects = 10
+
+// remote fetches the remote bases and files of kustomizations from allowed hosts.
+type remote struct {
+	hosts []string
+	git   *git.Reader
+	// access holds the credentials of the add-on's repository at own. Only that origin gets them.
+	own    string
+	access git.Access
+}
+
+// File implements folder.Remote. A redirect must lead to an allowed host too.
+func (r remote) File(ctx context.Context, address string, limit int64) ([]byte, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
+	if err != nil {
+		return nil, fetch.Permanent("invalid URL: %w", fetch.Bare(err))
+	}
+	if err := r.allow(req.URL); err != nil {
+		return nil, err
+	}
+	data, err := r.get(req, limit)
+	if err != nil && !fetch.HasClass(err) {
+		err = fetch.Temporary("%w", err)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("download %s: %w", fetch.Shown(req.URL), err)
+	}
+	return data, nil
+}
+
+func (r remote) get(req *http.Request, limit int64) (_ []byte, err error) {
+	transport, limits := charts.NewTransport(), charts.DefaultLimits()
+	defer transport.CloseIdleConnections()
+	client := http.Client{
+		Transport: fetch.Listener{Transport: transport, Silence: limits.Silence}, Timeout: limits.Total,
+		CheckRedirect: func(next *http.Request, via []*http.Request) error {
+			if len(via) > maxRedirects || req.URL.Scheme == fetch.SchemeHTTPS && next.URL.Scheme != fetch.SchemeHTTPS {
+				return fetch.Permanent("too many redirects, or one from HTTPS to HTTP")
+			}
+			return r.allow(next.URL)
+		},
+	}
+	resp, err := client.Do(req) // #nosec G704 -- the operator allows the host
+	if err != nil {
+		return nil, fetch.Bare(err)
+	}
+	defer func() { err = errors.Join(err, resp.Body.Close()) }()
+	if fetch.IsTrouble(resp.StatusCode) {
+		return nil, fetch.Temporary("HTTP status %d", resp.StatusCode)
+	}
+	if resp.StatusCode != http.StatusOK {
+		return nil, fetch.Permanent("HTTP status %d", resp.StatusCode)
+	}
+	var body bytes.Buffer
+	err = fetch.Copy(&body, resp.Body, limit)
+	return body.Bytes(), err
+}
+
+// Repository implements folder.Remote.
+func (r remote) Repository(ctx context.Context, address, revision string) (fs.FS, error) {
+	u := repositoryURL(address)
+	if err := r.allow(u); err != nil {
+		return nil, err
+	}
+	if r.git == nil {
+		return nil, fmt.Errorf("fetch %s: %w", fetch.Shown(u), ErrNoNetwork)
+	}
+	var access git.Access
+	if fetch.OriginOf(u) == fetch.OriginOf(repositoryURL(r.own)) {
+		access = r.access
+	}
+	c, err := open(ctx, r.git, address, revision, access)
+	return c.files, err
+}
+
+// repositoryURL parses a URL or user@host:path. An invalid address has no host.
+func repositoryURL(address string) *url.URL {
+	if !strings.Contains(address, "://") {
+		address = "ssh://" + strings.Replace(address, ":", "/", 1)
+	}
+	u, err := url.Parse(address)
+	if err != nil {
+		return &url.URL{}
+	}
+	return u
+}
+
+// allow accepts a host that is listed as name, name:port, *.domain or *.
+func (r remote) allow(u *url.URL) error {
+	o := fetch.OriginOf(u)
+	matches := func(allowed string) bool {
+		allowed = strings.ToLower(allowed)
+		return allowed == "*" || allowed == o.Host || allowed == o.Host+":"+o.Port || strings.HasPrefix(allowed, "*.") && strings.HasSuffix(o.Host, allowed[1:])
+	}
+	if o.Host != "" && slices.ContainsFunc(r.hosts, matches) {
+		return nil
+	}
+	return fetch.Permanent("%s is not fetched because its host is not allowed: add %s to --allow-remote-hosts, or commit a copy", fetch.Shown(u), o.Host)
+}

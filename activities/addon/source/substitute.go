@@ -1,0 +1,170 @@
+package source
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/fluxcd/pkg/envsubst"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/fetch"
+)
+
+const (
+	// substituteKey disables substitution in an object, as a label or an annotation.
+	substituteKey = "kustomize.toolkit.fluxcd.io/substitute"
+	// maxSubstituted bounds the bytes that variables add to a render.
+	maxSubstituted = 16 << 20
+)
+
+var (
+	variableName = regexp.MustCompile(`^[_A-Za-z][_A-Za-z0-9]*$`)
+	// fluxVariable matches what is probably meant for Flux. By convention its variables are upper case.
+	fluxVariable = regexp.MustCompile(`(?:^|[^$])(\$\{[A-Z][_A-Z0-9]*)(?::?[=-][^}]*)?\}`)
+)
+
+// variable is a value for substitution.
+type variable struct {
+	value  string
+	secret bool
+}
+
+// substitute replaces variables in the folder's objects and in the spec.
+func (p *pipeline) substitute() (err error) {
+	if len(p.in.variables) == 0 {
+		return nil
+	}
+	for i, o := range p.folder.Objects {
+		if p.folder.Objects[i], err = p.expandObject(o); err != nil {
+			return fetch.Permanent("substitute variables in %s: %w", o.ID(), err)
+		}
+	}
+	p.spec, p.folder.Text = *p.spec.DeepCopy(), nil
+	fields := map[string]*string{"values": &p.spec.Values}
+	for i := range p.spec.Patches {
+		fields[fmt.Sprintf("patches[%d]", i)] = &p.spec.Patches[i].Patch
+	}
+	for i := range p.spec.Parameters {
+		fields[fmt.Sprintf("parameters[%d]", i)] = &p.spec.Parameters[i].Value
+	}
+	for i := range p.spec.Images {
+		fields[fmt.Sprintf("images[%d].newName", i)] = &p.spec.Images[i].NewName
+		fields[fmt.Sprintf("images[%d].newTag", i)] = &p.spec.Images[i].NewTag
+	}
+	for _, name := range slices.Sorted(maps.Keys(fields)) {
+		if *fields[name], err = p.expand(*fields[name]); err != nil {
+			return fetch.Permanent("substitute variables in spec.%s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+// expandObject substitutes in the YAML text of o, as Flux does, so a variable may change a type.
+func (p *pipeline) expandObject(o manifest.Object) (manifest.Object, error) {
+	if substitutionDisabled(o) {
+		return o, nil
+	}
+	before, err := yaml.Marshal(o.Object)
+	if err != nil {
+		return o, err
+	}
+	after, err := p.expand(string(before))
+	if err != nil || after == string(before) {
+		return o, err
+	}
+	parsed, err := manifest.Parse(o.Source, []byte(after))
+	if err != nil {
+		return o, err
+	}
+	if len(parsed) != 1 {
+		return o, errors.New("the result is not one object")
+	}
+	return parsed[0], nil
+}
+
+func substitutionDisabled(o manifest.Object) bool {
+	return o.GetLabels()[substituteKey] == "disabled" || o.GetAnnotations()[substituteKey] == "disabled"
+}
+
+func (p *pipeline) expand(text string) (string, error) {
+	if len(p.in.variables) == 0 || !strings.Contains(text, "$") {
+		return text, nil
+	}
+	out, undefined := p.evaluate(text, true)
+	if undefined == nil || p.spec.Substitute.Strict && !p.in.incomplete {
+		return out, undefined
+	}
+	out, err := p.evaluate(text, false)
+	if _, name, ok := strings.Cut(undefined.Error(), ": "); ok && err == nil {
+		p.warn("variable %s is not defined and becomes empty; write $${…} to keep it", name)
+	}
+	return out, err
+}
+
+func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
+	defer func() {
+		if recover() != nil { // envsubst does not check the bounds of ${VAR:offset:length}
+			err = errors.New("invalid variable expression")
+		}
+	}()
+	out, err = envsubst.Eval(text, func(name string) (string, bool) {
+		v, defined := p.in.variables[name]
+		if p.substituted += len(v.value); p.substituted > maxSubstituted {
+			return "", true
+		}
+		if v.secret {
+			p.sensitive = append(p.sensitive, []byte(v.value))
+		}
+		return v.value, defined || !strict
+	})
+	if p.substituted > maxSubstituted {
+		return "", fmt.Errorf("variables add more than %d MiB", maxSubstituted>>20)
+	}
+	return out, err
+}
+
+// warnOfVariables reports the first variable that is applied literally.
+func (p *pipeline) warnOfVariables() {
+	for _, o := range p.folder.Objects {
+		if substitutionDisabled(o) || manifest.IsDefinition(o.ID().GroupKind) || isSecret(o) {
+			continue
+		}
+		if name := findVariable(o.Object); name != "" {
+			p.warn("%s contains %s}, which is not substituted: set substitute, or substitute: {} to keep it", o.ID(), name)
+			return
+		}
+	}
+}
+
+// findVariable skips commands and multi-line strings, which are usually scripts.
+func findVariable(value any) string {
+	var children []any
+	switch v := value.(type) {
+	case string:
+		if !strings.Contains(v, "${") || strings.Contains(v, "\n") {
+			return ""
+		}
+		if m := fluxVariable.FindStringSubmatch(v); m != nil {
+			return m[1]
+		}
+	case []any:
+		children = v
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(v)) {
+			if key != "command" && key != "args" {
+				children = append(children, v[key])
+			}
+		}
+	}
+	for _, child := range children {
+		if name := findVariable(child); name != "" {
+			return name
+		}
+	}
+	return ""
+}
