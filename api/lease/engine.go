@@ -83,6 +83,8 @@ type Engine struct {
 	// synced: the fleet is known.
 	synced bool
 	fleet  fleet
+	// legacies are by the Key of the proxy.
+	legacies recent.Map[string, *legacy]
 
 	// leases by id, with those that ended lately.
 	leases map[string]*record
@@ -112,6 +114,7 @@ func Open(ctx context.Context, j Journal, o Options) (*Engine, error) {
 		leases: map[string]*record{}, clients: map[string]*client{}, sessions: map[sessionID]*session{}, targets: map[string]*target{},
 		notices: newNotices(), rotations: recent.Map[rotationKey, string]{Limit: maxRotations}, reserved: map[*proxy]int{},
 	}
+	e.legacies.Limit = maxLegacies
 	e.feed.reset()
 	if err := e.load(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("load the leases: %w", err), j.Close())
@@ -160,19 +163,26 @@ func (e *Engine) stop(why error) {
 	e.refuseAll(why)
 }
 
-// begin locks e for one operation, which ends with a call of finish. It lets the past
-// happen first.
+// begin locks e for one operation, which ends with a call of finish. It first rings the alarms
+// that are due.
 func (e *Engine) begin() (now moment, err error) {
-	e.mu.Lock()
-	switch {
-	case e.err != nil:
-		err = fmt.Errorf("%w: %w", ErrUnavailable, e.err)
-	case !e.synced:
-		err = fmt.Errorf("%w: the fleet is not known yet", ErrUnavailable)
+	if now, err = e.beginWithoutFleet(); err == nil && !e.synced {
+		e.unlock()
+		return 0, fmt.Errorf("%w: %w", ErrUnavailable, ErrFleetUnknown)
 	}
-	if err != nil {
+	return now, err
+}
+
+// beginWithoutFleet is begin for operations on existing leases, which need only the journal.
+// Engine time stands still until the fleet is known, so no lease expires meanwhile.
+func (e *Engine) beginWithoutFleet() (now moment, err error) {
+	e.mu.Lock()
+	if err := e.err; err != nil {
 		e.mu.Unlock()
-		return 0, err
+		return 0, fmt.Errorf("%w: %w", ErrUnavailable, err)
+	}
+	if !e.synced {
+		return e.now(), nil
 	}
 	return e.settle(), nil
 }

@@ -32,6 +32,8 @@ var (
 	ErrTooManyTargets = errors.New("too many targets of one lease")
 	// ErrUnavailable: the engine cannot keep what it would grant, or knows no fleet yet.
 	ErrUnavailable = errors.New("leases are not available")
+	// ErrFleetUnknown is wrapped together with ErrUnavailable until the first Sync.
+	ErrFleetUnknown = errors.New("the fleet is not known yet")
 	// ErrStopped: the engine ended while the request waited.
 	ErrStopped = errors.New("the engine stopped")
 )

@@ -11,6 +11,8 @@ import (
 // fleet is the proxies, and the classes by which they are found.
 type fleet struct {
 	proxies map[string]*proxy
+	// byKey holds the proxies that have an address and are not in doubt.
+	byKey map[string]*proxy
 	// byAttribute finds those that have an attribute.
 	byAttribute map[attribute]map[*proxy]struct{}
 	// placeholders counts the proxies that accept any value of an attribute.
@@ -31,7 +33,7 @@ type attribute struct{ name, value string }
 func newFleet() fleet {
 	return fleet{
 		proxies: map[string]*proxy{}, byAttribute: map[attribute]map[*proxy]struct{}{}, classes: map[string]*class{},
-		placeholders: map[string]int{},
+		placeholders: map[string]int{}, byKey: map[string]*proxy{},
 	}
 }
 

@@ -20,7 +20,7 @@ func (e *Engine) held(id string, may Holder) (*record, error) {
 
 // Release ends a lease. Releasing it again, or one that never was, is no error.
 func (e *Engine) Release(_ context.Context, id string, may Holder) error {
-	now, err := e.begin()
+	now, err := e.beginWithoutFleet()
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (e *Engine) drop(r *record, now moment) {
 // Renew lets an active lease last ttl from now, or its own TTL when ttl is 0; one that
 // lasts longer stays as it is. A lease that is over stays over: its slot may be somebody else's.
 func (e *Engine) Renew(_ context.Context, id string, may Holder, ttl time.Duration) (Renewal, error) {
-	now, err := e.begin()
+	now, err := e.beginWithoutFleet()
 	if err != nil {
 		return Renewal{}, err
 	}
@@ -81,7 +81,8 @@ func (e *Engine) renew(id string, may Holder, ttl time.Duration, now moment) (Re
 	}
 	told := Renewal{Lease: e.tell(r)}
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil {
-		told.Healthy, told.Draining = p.Healthy, p.Draining
+		// Without a fleet nothing is known against the proxy, so its client should continue.
+		told.Healthy, told.Draining = p.Healthy || !e.synced, p.Draining
 	}
 	return told, nil
 }

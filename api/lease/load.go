@@ -113,6 +113,7 @@ func (l *loading) join() {
 		for _, c := range p.cooldowns {
 			e.joinCooldown(c)
 		}
+		e.bequeath(p)
 	}
 	l.joinKeys()
 }

@@ -27,6 +27,7 @@ func (e *Engine) Sync(candidates []Candidate) {
 		case p.doubt != nil:
 			e.beginGrace(p.doubt, now)
 		case !there[uid]:
+			e.bequeath(p)
 			e.leave(p, now)
 		}
 	}
@@ -50,6 +51,7 @@ func (e *Engine) Remove(uid string) {
 	e.mu.Lock()
 	defer e.unlock()
 	if p := e.fleet.proxies[uid]; p != nil && e.err == nil {
+		e.bequeath(p)
 		e.leave(p, e.settle())
 	}
 }
@@ -104,6 +106,7 @@ func (e *Engine) put(c Candidate, now moment) {
 		p.Candidate, p.lent = c, nil
 		e.fleet.add(p)
 	})
+	e.inherit(p, now)
 	e.feed.note(p)
 	if !p.lendable() || c.restricts(was) {
 		e.reconsider(p, now)
@@ -140,6 +143,9 @@ func (e *Engine) leave(p *proxy, now moment) {
 	e.unset(&p.aside)
 	e.trust(p)
 	e.touch(p, func() { e.fleet.remove(p) })
+	if e.fleet.byKey[p.Key] == p {
+		delete(e.fleet.byKey, p.Key)
+	}
 	e.notices.forget(p.UID)
 	e.feed.note(p)
 	e.reconsider(p, now)

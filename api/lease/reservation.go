@@ -19,7 +19,7 @@ const (
 // SyncReservations applies a gateway's renewals, releases and session move, and returns the
 // reservations that could not be renewed. A released reservation still accepts reports.
 func (e *Engine) SyncReservations(_ context.Context, client string, sync reservation.Sync) (lost []string, err error) {
-	now, err := e.begin()
+	now, err := e.beginWithoutFleet()
 	if err != nil {
 		return nil, err
 	}

@@ -48,7 +48,7 @@ func (e *Engine) ReportSession(_ context.Context, client, name string, rep Repor
 	if r == nil || r.session != s.id.name {
 		r = &record{client: client, session: s.id.name, proxy: s.of, exit: s.exit}
 	}
-	if p := e.fleet.proxies[s.of.UID]; p != nil && p.sameAddress(s.of.Candidate) {
+	if p := e.fleet.current(s.of.Candidate); p != nil {
 		e.reportOn(p, r, rep, !p.banned(rep.Target), now)
 	}
 	return r.proxy.Candidate, e.finish()
@@ -83,9 +83,9 @@ func (e *Engine) sessionProxy(req *Request) (p *proxy, moved string) {
 
 // boundProxy returns the proxy of s, or else why it can serve no target.
 func (e *Engine) boundProxy(s *session) (p *proxy, moved string) {
-	p = e.fleet.proxies[s.of.UID]
+	p = e.fleet.current(s.of.Candidate)
 	switch {
-	case p == nil || !p.sameAddress(s.of.Candidate):
+	case p == nil:
 		return nil, MovedGone
 	case p.Draining:
 		return nil, MovedDraining

@@ -24,11 +24,18 @@ type cooldownView struct {
 type restRequest struct {
 	Target  string `json:"target"`
 	Seconds int64  `json:"seconds"`
+	// Strikes, if positive, makes the cooldown the last of so many consecutive bans.
+	Strikes int `json:"strikes"`
 }
+
+const maxStrikes = 1000
 
 func (b restRequest) validate() error {
 	if b.Seconds < 1 || b.Seconds > maxRest {
 		return badRequest("invalid_body", "seconds must be between 1 and %d", maxRest)
+	}
+	if b.Strikes < 0 || b.Strikes > maxStrikes {
+		return badRequest("invalid_body", "strikes must be between 0 and %d", maxStrikes)
 	}
 	return nil
 }
@@ -52,8 +59,12 @@ func (s *server) rest(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		target, err = targetOf(body.Target)
 	}
 	var c lease.Cooldown
-	if err == nil {
-		c, err = e.Rest(r.Context(), s.uidOf(r), target, time.Duration(body.Seconds)*time.Second)
+	switch d := time.Duration(body.Seconds) * time.Second; {
+	case err != nil:
+	case body.Strikes > 0:
+		c, err = e.ResumeBan(r.Context(), s.uidOf(r), target, d, body.Strikes)
+	default:
+		c, err = e.Rest(r.Context(), s.uidOf(r), target, d)
 	}
 	if err != nil {
 		s.fail(w, r, err)

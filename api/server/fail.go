@@ -32,6 +32,7 @@ var known = []struct {
 	{lease.ErrKeyInUse, "key", http.StatusConflict, "key_in_use", "a request with the same Idempotency-Key is still waiting", time.Second},
 	{lease.ErrTooManyKeys, "key", http.StatusTooManyRequests, "too_many_keys", "too many recent Idempotency-Keys; use fewer keys or release leases earlier", time.Minute},
 	{lease.ErrStopped, "unavailable", http.StatusServiceUnavailable, "stopping", "the server is shutting down; retry", time.Second},
+	{lease.ErrFleetUnknown, "unavailable", http.StatusServiceUnavailable, "unavailable", messageNoFleet, time.Second},
 	{lease.ErrUnavailable, "unavailable", http.StatusServiceUnavailable, "unavailable", "lease store unavailable; retry later or see the API log", time.Second},
 }
 

@@ -1,0 +1,28 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// maxCooldown is the longest cooldown that the API starts on request.
+const maxCooldown = 24 * time.Hour
+
+// StartCooldown starts or extends the cooldown of a proxy for cooldown.Target. It lasts until
+// cooldown.Until, but between one second and 24 hours. With Strikes, it is a ban that ends in a
+// trial. It requires scope operator.
+func (c *Client) StartCooldown(ctx context.Context, namespace, name string, cooldown Cooldown) error {
+	body := struct {
+		Target  string `json:"target"`
+		Seconds int64  `json:"seconds"`
+		Strikes int    `json:"strikes,omitempty"`
+	}{cooldown.Target, int64(min(max(time.Until(cooldown.Until), time.Second), maxCooldown) / time.Second), cooldown.Strikes}
+	path := "/v1/proxies/" + url.PathEscape(namespace) + "/" + url.PathEscape(name) + "/cooldowns"
+	if _, err := c.do(ctx, call{method: http.MethodPost, path: path, body: body}); err != nil {
+		return fmt.Errorf("start a cooldown of proxy %s/%s: %w", namespace, name, err)
+	}
+	return nil
+}
