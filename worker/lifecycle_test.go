@@ -110,8 +110,13 @@ func TestRestoredProxyKeepsItsInstance(t *testing.T) {
 		if p.Status.IP != backup.Status.IP || *entry != *backup.Status.Current() {
 			t.Fatalf("restored %+v\nfrom %+v", p.Status, backup.Status)
 		}
+		f.patch(p, `{"metadata":{"annotations":null}}`) // as an earlier release left it
 		swept, err := gc.Sweep(t.Context(), wire.SweepInput{})
 		f.must(err)
+		f.await(p, "Ready")
+		if got, want := p.Annotations[crawl.AnnotationOrigin], backup.Annotations[crawl.AnnotationOrigin]; got != want || !strings.Contains(got, f.cluster) {
+			t.Errorf("the origin after a sweep is %q, want %q", got, want)
+		}
 		outcome, err := gc.DeleteOrphan(t.Context(), wire.OrphanInput{Suspect: wire.Suspect{Place: entry.Place, Name: entry.Name, Incarnation: entry.Incarnation, UID: string(backup.UID)}})
 		if err != nil || len(swept.Suspects) > 0 || !strings.Contains(outcome.Reason, "restored") {
 			t.Errorf("suspects %v, outcome %+v, error %v", swept.Suspects, outcome, err)

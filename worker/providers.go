@@ -15,6 +15,7 @@ import (
 	"example.com/fairlead/api/crawl/ref"
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/origin"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -117,7 +118,9 @@ func (o WakeOptions) concerned(ctx context.Context, p *crawl.Proxy, l look) bool
 	case p.Spec.Mode != crawl.ModeManaged, c == nil:
 		return false // the object itself wakes its workflow
 	case c.Reason == wire.ReasonWrongCluster:
-		return l.first // a former worker said so: this one may be of the right cluster
+		// This worker may have another ID than the one that wrote the status.
+		id := o.Providers.ClusterID()
+		return l.first || id != "" && origin.Of(p).Cluster == id
 	case p.Paused(), !p.DeletionTimestamp.IsZero():
 		return false // the file says nothing that it would act on, or tell
 	}

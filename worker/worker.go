@@ -204,13 +204,14 @@ func (q *queues) reconcile() {
 		if _, ok := q.running[name]; ok {
 			continue
 		}
+		cluster := q.options.Providers.ClusterID()
 		p, err := q.options.Providers.Get(name)
-		if err != nil {
-			continue // it left the file a moment ago
+		if err != nil || !q.options.Providers.Serves(cluster) {
+			continue // the registry has just changed, so reconcile runs again
 		}
 		w := newWorker(q.options, wire.ProviderQueue(name))
 		observed := &instrumented{Provider: p, name: name, metrics: q.options.ProviderMetrics}
-		acts := &instance.Activities{Client: q.options.Kubernetes, Provider: observed}
+		acts := &instance.Activities{Client: q.options.Kubernetes, Provider: observed, ClusterID: cluster}
 		register(w, wire.ActivityPrepare, acts.Prepare)
 		register(w, wire.ActivityCreate, acts.Create)
 		register(w, wire.ActivityGet, acts.Get)

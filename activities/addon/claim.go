@@ -29,10 +29,8 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 		return claim, nil
 	}
 	claim.Deleting = !o.DeletionTimestamp.IsZero()
-	if !claim.Deleting && !slices.Contains(o.Finalizers, addons.Finalizer) {
-		// The lock keeps a deletion that came in between from getting a finalizer.
-		err := a.patch(ctx, o, "add the finalizer to", func() { o.Finalizers = append(o.Finalizers, addons.Finalizer) })
-		if err != nil {
+	if !claim.Deleting {
+		if err := a.hold(ctx, o); err != nil {
 			return wire.AddonClaim{}, err
 		}
 	}

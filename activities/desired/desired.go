@@ -14,16 +14,16 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get
 
-// Cluster is the identity of a cluster as it was given; empty for that which the
-// cluster itself has.
+// Cluster is the value of --cluster-id. If it is empty, the ID is read from the cluster.
 type Cluster string
 
-// ID is the identity: the given one, else that of the cluster which r reads.
+// ID returns the ID that is recorded on instances.
 func (c Cluster) ID(ctx context.Context, r client.Reader) (string, error) {
 	if c != "" {
 		return string(c), nil
 	}
-	return kube.Identity(ctx, r)
+	id, _, err := kube.ClusterID(ctx, r)
+	return id, err
 }
 
 // Request turns p into a request, with its Secrets read and its hash computed, but

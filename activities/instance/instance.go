@@ -35,6 +35,8 @@ type Activities struct {
 	// Client reads the object and its Secrets live.
 	Client   client.Reader
 	Provider provider.Provider
+	// ClusterID is the cluster that Provider was built for, if known.
+	ClusterID string
 }
 
 // Prepare runs the provider's slow preparation. Its progress appears as the
@@ -147,6 +149,9 @@ func (a *Activities) resolve(ctx context.Context, p *crawl.Proxy, in wire.Instan
 // status cannot give access to another Proxy's instance. A name inherited from
 // before a restore is checked against the owner recorded on the instance.
 func (a *Activities) ours(ctx context.Context, in wire.InstanceInput) (bool, error) {
+	if a.ClusterID != "" && in.ClusterID != a.ClusterID { // Provider would report the instance as gone.
+		return false, fmt.Errorf("this worker manages cluster %s, not %s: %w", a.ClusterID, in.ClusterID, provider.ErrTransient)
+	}
 	switch in.Entry.Name {
 	case provider.InstanceName(in.Proxy.UID):
 		return true, nil

@@ -5,18 +5,22 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"go.temporal.io/sdk/activity"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"example.com/fairlead/activities/desired"
 	"example.com/fairlead/activities/events"
 	"example.com/fairlead/activities/internal/bounded"
+	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/replace"
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/origin"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -24,36 +28,36 @@ import (
 // Proxy, so that the object outlives its instances. For a Proxy that is being deleted,
 // it adds no finalizer and reads no Secret.
 func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, error) {
-	id, err := a.Cluster.ID(ctx, a.Client)
+	id, err := a.clusterID(ctx)
 	if err != nil {
 		return wire.Claim{}, err
 	}
 	claim := wire.Claim{ClusterID: id, InstanceName: provider.InstanceName(ref.UID), Run: runID(ctx)}
 	p, found, err := a.get(ctx, ref)
-	if err != nil {
-		return wire.Claim{}, err
-	}
-	if !found {
+	if err != nil || !found {
 		claim.Gone = true
-		return claim, nil
+		return claim, err
 	}
 	claim.Deleting = !p.DeletionTimestamp.IsZero()
 	storedUID := p.Status.InstanceUID
-	unverified := a.restore(ctx, p, id)
+	restored := a.restore(ctx, p, id)
+	if spared, err := a.spareInstance(ctx, p, restored); spared || err != nil {
+		claim.Gone, claim.Origin = true, id // ends the workflow, even in WrongCluster
+		return claim, err
+	}
 	claim.Stored = fromStatus(&p.Status)
 	claim.Stored.InstanceUID = storedUID // The workflow publishes a newly found one.
 	claim.InstanceUID, claim.InstanceName = p.Status.InstanceUID, provider.InstanceName(p.InstanceUID())
-	if p.Spec.Mode == crawl.ModeManaged && !claim.Deleting {
-		if err := a.hold(ctx, p.DeepCopy()); err != nil {
-			return wire.Claim{}, err
-		}
-	}
 	versions := map[string]string{}
 	if !claim.Deleting {
+		if err := a.hold(ctx, p, restored); err != nil {
+			return wire.Claim{}, err
+		}
 		if versions, err = secrets.Versions(ctx, a.Client, p); err != nil {
 			return wire.Claim{}, err
 		}
 	}
+	claim.Origin = origin.Of(p).Cluster
 	claim.Generation = p.Generation
 	claim.Inputs = p.Inputs(versions)
 	claim.Paused = p.Paused()
@@ -64,7 +68,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 		claim.Unserved = a.unserved(claim.Stored.Ledger)
 		return claim, nil
 	}
-	claim.Problem = unverified
+	claim.Problem = restored.problem
 	if claim.PoolUnproven, err = a.poolUnproven(ctx, p); err != nil {
 		return wire.Claim{}, err
 	}
@@ -91,18 +95,31 @@ func runID(ctx context.Context) string {
 	return activity.GetInfo(ctx).WorkflowExecution.RunID
 }
 
-// hold puts the finalizer on p.
-func (a *Activities) hold(ctx context.Context, p *crawl.Proxy) error {
-	if slices.Contains(p.Finalizers, crawl.Finalizer) {
+// clusterID fails until the providers have been rebuilt for a new ID. With the previous one, they
+// would report every restored instance as gone.
+func (a *Activities) clusterID(ctx context.Context) (string, error) {
+	id, err := a.Cluster.ID(ctx, a.Client)
+	if registry, ok := a.Providers.(*provider.Registry); ok && err == nil && !registry.Serves(id) {
+		return "", &outcome.NotYet{After: time.Second, What: "the providers are switching to cluster ID " + id}
+	}
+	return id, err
+}
+
+// hold adds the finalizer to a Managed Proxy and records its origin.
+func (a *Activities) hold(ctx context.Context, p *crawl.Proxy, r restoration) error {
+	if p.Spec.Mode != crawl.ModeManaged {
 		return nil
 	}
-	before := p.DeepCopy()
-	p.Finalizers = append(p.Finalizers, crawl.Finalizer)
-	// The lock keeps a deletion that came in between from getting a finalizer.
-	err := a.Client.Patch(ctx, p, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
+	edited := p.DeepCopy()
+	if recorded := r.record(edited, p); !controllerutil.AddFinalizer(edited, crawl.Finalizer) && !recorded {
+		return nil
+	}
+	// The optimistic lock keeps a concurrent deletion from getting a finalizer.
+	err := a.Client.Patch(ctx, edited, client.MergeFromWithOptions(p, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
 	if err != nil {
 		return fmt.Errorf("add the finalizer to Proxy %s/%s: %w", p.Namespace, p.Name, err)
 	}
+	p.Annotations = edited.Annotations
 	return nil
 }
 

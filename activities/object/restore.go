@@ -5,32 +5,64 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
+
+	"k8s.io/apimachinery/pkg/types"
 
 	"example.com/fairlead/activities/internal/bounded"
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/origin"
 	"example.com/fairlead/temporal/wire"
 )
 
 // providerTimeout lets two provider calls fit in one attempt of Claim.
 const providerTimeout = 5 * time.Second
 
+// restoration is what is known about the origin of a Proxy.
+type restoration struct {
+	// cluster is the ID on the Proxy's instances, or empty if there is no evidence of it.
+	cluster string
+	// foreign means that cluster is not this cluster's ID.
+	foreign bool
+	// problem is set if the instance cannot be verified. The workflow must not create a second one.
+	problem *wire.Problem
+}
+
+// record sets the origin of to, in memory, if that of p is certain.
+func (r restoration) record(to, p *crawl.Proxy) (changed bool) {
+	return r.cluster != "" && !r.foreign && r.problem == nil && origin.Set(to, types.UID(p.InstanceUID()), r.cluster)
+}
+
 // restore recognizes a Proxy that was restored from a backup under a new UID, and
-// records its instance in p.Status, in memory. It returns a problem if the instance
-// cannot be verified, because the workflow would otherwise create a second one.
-func (a *Activities) restore(ctx context.Context, p *crawl.Proxy, clusterID string) *wire.Problem {
+// records its instance in p.Status, in memory.
+func (a *Activities) restore(ctx context.Context, p *crawl.Proxy, clusterID string) restoration {
+	r := restoration{cluster: origin.Of(p).Cluster}
+	if r.foreign = r.cluster != "" && r.cluster != clusterID; r.foreign {
+		return r
+	}
 	candidates, err := a.restoreCandidates(ctx, p)
 	if err != nil {
-		return &wire.Problem{Reason: wire.ReasonUnavailable, Message: fmt.Sprintf("cannot look up the instance of the restored Proxy: %s", err)}
+		r.problem = &wire.Problem{Reason: wire.ReasonUnavailable, Message: fmt.Sprintf("cannot look up the instance of the restored Proxy: %s", err)}
+		return r
 	}
+	// The cluster of an instance that predates origins is unknown until a sweep has listed it.
+	if inherit(p, candidates, clusterID) || len(p.Status.Instances) == 0 && p.Spec.Mode == crawl.ModeManaged {
+		r.cluster = clusterID
+	}
+	return r
+}
+
+// inherit records in p.Status the newest candidate that belonged to the original of p, if any.
+func inherit(p *crawl.Proxy, candidates []provider.Instance, clusterID string) bool {
 	candidates = slices.DeleteFunc(slices.Clone(candidates), func(inst provider.Instance) bool {
 		uid := inst.Owner.UID
 		return uid == string(p.UID) || inst.Name != provider.InstanceName(uid) ||
 			inst.Owner != provider.Owner{Namespace: p.Namespace, Name: p.Name, UID: uid, ClusterID: clusterID}
 	})
 	if len(candidates) == 0 {
-		return nil
+		return false
 	}
 	inst := slices.MaxFunc(candidates, func(a, b provider.Instance) int { return a.CreatedAt.Compare(b.CreatedAt) })
 	p.Status.InstanceUID = inst.Owner.UID
@@ -41,33 +73,65 @@ func (a *Activities) restore(ctx context.Context, p *crawl.Proxy, clusterID stri
 	// Incarnations derive from the sequence and must not repeat under one name.
 	p.Status.Current().Incarnation = max(p.Status.Current().Incarnation, inst.Incarnation)
 	p.Status.Sequence = max(p.Status.Sequence, inst.Incarnation)
-	return nil
+	return true
 }
 
 // restoreCandidates returns instances that may have belonged to the original of p.
 // It calls the provider only if p shows signs of a restore.
 func (a *Activities) restoreCandidates(ctx context.Context, p *crawl.Proxy) ([]provider.Instance, error) {
-	current := p.Status.Current()
-	switch {
+	switch current := p.Status.Current(); {
 	case current != nil && current.Name != provider.InstanceName(p.InstanceUID()):
-		prov, err := a.Providers.Get(current.Provider)
-		if err != nil {
-			return nil, err
-		}
-		inst, err := bounded.Call(ctx, providerTimeout, func(ctx context.Context) (provider.Instance, error) {
-			return prov.Get(ctx, provider.ID{Place: current.Place, Name: current.Name})
-		})
-		if errors.Is(err, provider.ErrNotFound) {
-			return nil, nil
-		}
-		return []provider.Instance{inst}, err
-	case current == nil && p.Status.Sequence == 0 && !p.Foreign() && slices.Contains(p.Finalizers, crawl.Finalizer):
-		// Restored without its status. A retried first Claim looks the same, so a
-		// failed search does not block creation.
+		return a.lookUp(ctx, p, current.Provider, current.Name, current.Place)
+	case current != nil, p.Status.InstanceUID != "", p.Spec.Mode == crawl.ModeExternal:
+		return nil, nil
+	case origin.IsCopy(p):
+		return a.lookUp(ctx, p, p.Spec.Provider, provider.InstanceName(string(origin.Of(p).UID)))
+	case copiedWithoutOrigin(p):
+		// A failed search does not block creation, because the signs are not conclusive.
 		if prov, err := a.Providers.Get(p.Spec.Provider); err == nil {
 			listing, _ := bounded.Call(ctx, providerTimeout, prov.List)
 			return listing.Instances, nil
 		}
 	}
 	return nil, nil
+}
+
+// copiedWithoutOrigin reports whether p looks like a copy from a release that recorded no origin.
+func copiedWithoutOrigin(p *crawl.Proxy) bool {
+	return p.Status.Sequence == 0 && !p.Foreign() && origin.Of(p).UID == "" && slices.Contains(p.Finalizers, crawl.Finalizer)
+}
+
+// lookUp finds the instance with this name. The default places are all that p's spec allows.
+// It fails only if the instance was not found and a place did not respond.
+func (a *Activities) lookUp(ctx context.Context, p *crawl.Proxy, providerName, name string, places ...string) ([]provider.Instance, error) {
+	prov, err := a.Providers.Get(providerName)
+	if err != nil {
+		return nil, err
+	}
+	if len(places) == 0 {
+		places, err = bounded.Call(ctx, providerTimeout, func(ctx context.Context) ([]string, error) { return prov.Places(ctx, p.Namespace, &p.Spec) })
+	}
+	type answer struct {
+		instance provider.Instance
+		err      error
+	}
+	answers := make([]answer, len(places))
+	var calls sync.WaitGroup
+	for i, place := range places {
+		calls.Go(func() {
+			answers[i].instance, answers[i].err = bounded.Call(ctx, providerTimeout, func(ctx context.Context) (provider.Instance, error) {
+				return prov.Get(ctx, provider.ID{Place: place, Name: name})
+			})
+		})
+	}
+	calls.Wait()
+	for _, answer := range answers {
+		if answer.err == nil {
+			return []provider.Instance{answer.instance}, nil
+		}
+		if !errors.Is(answer.err, provider.ErrNotFound) {
+			err = answer.err
+		}
+	}
+	return nil, err
 }

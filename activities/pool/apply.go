@@ -10,8 +10,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/events"
@@ -117,7 +119,13 @@ func (a *Activities) upsert(ctx context.Context, want, stored client.Object, edi
 			return err
 		}
 	}
-	if err := a.Client.Get(ctx, client.ObjectKeyFromObject(want), stored); err != nil {
+	return retry.RetryOnConflict(retry.DefaultBackoff, func() error { return a.update(ctx, want, stored, edit) })
+}
+
+// update never adopts an object that is being deleted: the stale owner reference of a restored
+// member is what saves its instance.
+func (a *Activities) update(ctx context.Context, want, stored client.Object, edit func()) error {
+	if err := a.Client.Get(ctx, client.ObjectKeyFromObject(want), stored); err != nil || deleting(stored) {
 		return err
 	}
 	if stored.GetLabels()[crawl.LabelPool] != want.GetLabels()[crawl.LabelPool] {
@@ -127,6 +135,9 @@ func (a *Activities) upsert(ctx context.Context, want, stored client.Object, edi
 	edit()
 	maps.Copy(stored.GetLabels(), want.GetLabels())
 	stored.SetOwnerReferences(want.GetOwnerReferences())
+	if metav1.GetControllerOfNoCopy(before) != nil && !equality.Semantic.DeepEqual(before.GetOwnerReferences(), want.GetOwnerReferences()) {
+		return a.Client.Patch(ctx, stored, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}))
+	}
 	return a.Client.Patch(ctx, stored, client.MergeFrom(before))
 }
 

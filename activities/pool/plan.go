@@ -88,7 +88,11 @@ func (s *snapshot) planReplicas(p *plan) {
 	}
 	p.desired, p.outdated = int(s.pool.Size()), len(outdated)
 	surge, unavailable := rolloutLimits(s.pool.Spec, p.desired)
-	for range min(p.batch, p.desired-len(p.current)-max(0, len(outdated)+outdatedLeaving-surge)) {
+	missing := p.desired - len(p.current) - max(0, len(outdated)+outdatedLeaving-surge)
+	if s.expectsMembers() {
+		missing = 0
+	}
+	for range min(p.batch, missing) {
 		p.create = append(p.create, managedMember(s.pool))
 	}
 	excess := max(0, len(p.current)-p.desired)

@@ -68,6 +68,8 @@ type snapshot struct {
 	// usage is the API's view of the members by name, or nil if it was not consulted.
 	usage map[string]usage
 	now   time.Time
+	// restoring is set while a restored pool waits for its members.
+	restoring bool
 }
 
 type usage struct {
@@ -87,6 +89,9 @@ func (a *Activities) gather(ctx context.Context, ref wire.PoolRef, load loader) 
 	s := &snapshot{pool: pool, now: a.Clock.Now(), secrets: map[string]*corev1.Secret{}}
 	if err := a.readMembers(ctx, s); err != nil {
 		return nil, fmt.Errorf("read the members of ProxyPool %s: %w", ref, err)
+	}
+	if err := a.awaitRestore(ctx, s); err != nil {
+		return nil, err
 	}
 	if pool.Spec.List != nil && !deleting(pool) {
 		if s.source = load(ctx, pool, s.members); errors.Is(s.source.err, errSuperseded) {
@@ -111,7 +116,7 @@ func (a *Activities) claim(ctx context.Context, ref wire.PoolRef) (*crawl.ProxyP
 	case err != nil:
 		return nil, fmt.Errorf("read ProxyPool %s: %w", ref, err)
 	}
-	if err := a.editFinalizers(ctx, pool, controllerutil.AddFinalizer); err != nil {
+	if err := a.patch(ctx, pool, hold); err != nil {
 		return nil, err
 	}
 	return pool, nil
@@ -165,17 +170,6 @@ func (a *Activities) usage(ctx context.Context, pool *crawl.ProxyPool) map[strin
 		}
 	}
 	return byName
-}
-
-func (a *Activities) editFinalizers(ctx context.Context, pool *crawl.ProxyPool, edit func(client.Object, string) bool) error {
-	patch := client.MergeFromWithOptions(pool.DeepCopy(), client.MergeFromWithOptimisticLock{})
-	if !edit(pool, crawl.PoolFinalizer) {
-		return nil
-	}
-	if err := a.Client.Patch(ctx, pool, patch); err != nil {
-		return fmt.Errorf("update the finalizers of ProxyPool %s: %w", pool.Name, err)
-	}
-	return nil
 }
 
 // owns reports whether o is deleted with the pool. After --cascade=orphan, nothing is.

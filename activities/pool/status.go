@@ -11,6 +11,7 @@ import (
 
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/origin"
 	"example.com/fairlead/internal/proxylist"
 	"example.com/fairlead/internal/text"
 )
@@ -100,12 +101,28 @@ func (s *snapshot) status(p *plan, applyErr error) crawl.ProxyPoolStatus {
 // #nosec G115 -- the counts are bounded by the size of a list
 func (s *snapshot) listStatus() *crawl.PoolListStatus {
 	l, applied := s.source.list, appliedList(s.pool)
+	if at := s.readAt(applied); applied.ReadAt == nil || applied.ReadAt.Before(&at) {
+		applied.ReadAt = &at
+	}
 	if applied.Revision != s.source.revision {
 		applied.Sequence++
 	}
 	return &crawl.PoolListStatus{
 		Revision: s.source.revision, Sequence: applied.Sequence, Duplicates: int32(l.Duplicates), InvalidLines: int32(l.Invalid), Errors: l.Errors,
+		ReadAt: applied.ReadAt,
 	}
+}
+
+// readAt returns when the source was read, in the whole seconds that a status stores. It is
+// stable between downloads and between revisions of a Secret, so that it causes no other writes.
+func (s *snapshot) readAt(applied crawl.PoolListStatus) metav1.Time {
+	switch spec := s.pool.Spec.List; {
+	case spec.SecretRef == nil:
+		return metav1.NewTime(s.source.expires.Add(-crawl.DurationOr(spec.RefreshInterval, defaultRefresh))).Rfc3339Copy()
+	case applied.ReadAt != nil && applied.Revision == s.source.revision:
+		return *applied.ReadAt
+	}
+	return metav1.NewTime(s.now).Rfc3339Copy()
 }
 
 func describeList(l *proxylist.List) (reason, message string) {
@@ -130,6 +147,8 @@ func (s *snapshot) readiness(status crawl.ProxyPoolStatus, p *plan, applyErr err
 		return reasonWriteFailed, applyErr.Error()
 	case deleting(s.pool):
 		return reasonDeleting, fmt.Sprintf("members left to delete: %d", len(s.members))
+	case s.restoring:
+		return reasonScaling, message + "; restored from a backup, and waiting for its members; " + origin.WaitRemedy(s.pool)
 	case s.source.err != nil && status.Replicas == 0:
 		return reasonListUnavailable, s.source.err.Error()
 	}

@@ -10,11 +10,11 @@ import (
 	"go.temporal.io/sdk/activity"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"example.com/fairlead/activities/internal/heartbeat"
 	"example.com/fairlead/activities/outcome"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/origin"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -62,7 +62,7 @@ func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (wire.P
 	}
 	if len(steps) == 0 && deleting(s.pool) && s.count(func(m *crawl.Proxy) bool { return s.owns(m) }) == 0 {
 		a.sources.Delete(req.Pool.UID)
-		return wire.PoolPlan{Gone: true}, a.editFinalizers(ctx, s.pool, controllerutil.RemoveFinalizer)
+		return wire.PoolPlan{Gone: true}, a.patch(ctx, s.pool, release)
 	}
 	return s.report(steps, req.Known)
 }
@@ -171,6 +171,9 @@ func (s *snapshot) nextPoll() (next *outcome.NotYet) {
 		if next == nil || after < next.After {
 			next = &outcome.NotYet{After: after, What: what}
 		}
+	}
+	if s.restoring {
+		consider(origin.Poll, "waiting for restored members")
 	}
 	if !s.source.expires.IsZero() {
 		consider(max(time.Second, s.source.expires.Sub(s.now)), "waiting to read the list again")

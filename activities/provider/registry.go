@@ -44,12 +44,14 @@ type nameOnly struct {
 
 // Registry holds the providers of the providers file.
 type Registry struct {
-	path     string
-	builders map[string]Builder
-	log      *slog.Logger
-	every    time.Duration
+	path  string
+	log   *slog.Logger
+	every time.Duration
 
 	mu          sync.Mutex
+	builders    map[string]Builder
+	clusterID   string // of the builders; empty if unknown
+	applied     string // the last valid content
 	content     string // of the file as last judged
 	verdict     error  // on that content
 	told        string // the problem that was told last; empty for none
@@ -85,6 +87,33 @@ func (r *Registry) Get(name string) (Provider, error) {
 		return nil, fmt.Errorf("%w %q: %s has %s", ErrUnknownProvider, name, r.path, r.known())
 	}
 	return p.provider, nil
+}
+
+// ClusterID returns the ID that was last passed to SetCluster, or "".
+func (r *Registry) ClusterID() string {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.clusterID
+}
+
+// Serves reports whether the providers manage the instances of this cluster, as far as is known.
+func (r *Registry) Serves(clusterID string) bool {
+	own := r.ClusterID()
+	return own == "" || own == clusterID
+}
+
+// SetCluster rebuilds all providers with the builders of a cluster. On failure nothing changes.
+func (r *Registry) SetCluster(id string, builders map[string]Builder) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	next := &Registry{builders: builders, log: r.log}
+	providers, _, err := next.build(r.applied)
+	if err != nil {
+		return fmt.Errorf("providers file %s: %w", r.path, err)
+	}
+	r.clusterID, r.builders, r.providers = id, builders, providers
+	r.notify()
+	return nil
 }
 
 // Config returns a hash of a provider's type and settings, or "" if it is unknown.
@@ -198,17 +227,20 @@ func (r *Registry) apply(content string) error {
 		r.verdict = fmt.Errorf("providers file %s: %w", r.path, err)
 		return r.verdict
 	}
-	r.verdict, r.providers = nil, providers
-	if !changed {
-		return nil
+	r.verdict, r.providers, r.applied = nil, providers, content
+	if changed {
+		r.notify()
 	}
+	return nil
+}
+
+func (r *Registry) notify() {
 	for _, c := range r.subscribers {
 		select {
 		case c <- struct{}{}:
 		default: // one is waiting to be read already
 		}
 	}
-	return nil
 }
 
 func (r *Registry) build(content string) (providers map[string]registered, changed bool, err error) {

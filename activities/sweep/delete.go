@@ -49,8 +49,8 @@ func (p *Provider) DeleteOrphan(ctx context.Context, in wire.OrphanInput) (wire.
 // orphaned looks at everything anew, the instance and its workflow last. reason
 // says why s may not be deleted.
 func (p *Provider) orphaned(ctx context.Context, s wire.Suspect) (inst provider.Instance, reason string, err error) {
-	if p.Orphans.Mode != Delete {
-		return inst, "--orphans is " + string(p.Orphans.Mode), nil
+	if reason, err := p.retention(ctx); reason != "" || err != nil {
+		return inst, reason, err
 	}
 	cluster, err := p.Cluster.ID(ctx, p.Live)
 	if err != nil {

@@ -25,9 +25,9 @@ func (p *Provider) reclaim(ctx context.Context, v view) error {
 	if err != nil || len(leaked) == 0 {
 		return err
 	}
-	if p.Orphans.Mode != Delete {
-		p.Log.Warn("found leaked resources; not deleting them in report mode", "provider", p.Name, "count", len(leaked), "first", leaked[0].Name, "place", leaked[0].Place)
-		return nil
+	if reason, err := p.retention(ctx); reason != "" || err != nil {
+		p.Log.Warn("found leaked resources; not deleting them", "reason", reason, "provider", p.Name, "count", len(leaked), "first", leaked[0].Name, "place", leaked[0].Place)
+		return err
 	}
 	var problems []error
 	for _, l := range leaked[:min(len(leaked), p.Orphans.KillBudget)] {

@@ -87,7 +87,7 @@ func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, er
 	if p.OfferTurn != nil {
 		unwoken = errors.Join(unwoken, p.OfferTurn(ctx, p.Name))
 	}
-	if problem := errors.Join(v.unanswered(), unwritten, unwoken, unasked, p.reclaim(ctx, v)); problem != nil {
+	if problem := errors.Join(v.unanswered(), unwritten, unwoken, unasked, p.reclaim(ctx, v), p.recordOrigins(ctx, v)); problem != nil {
 		result.Problem = cut(conn.Scrub(problem.Error()), maxProblem)
 		p.Log.Warn("sweep incomplete; the next sweep will retry", "provider", p.Name, "error", problem)
 	}

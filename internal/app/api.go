@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"net"
+	"net/http"
 	"os"
 	"time"
 
@@ -68,40 +69,12 @@ func (s *apiSettings) check() error {
 }
 
 func (p *runner) addAPI(context.Context) error {
-	if err := p.api.check(); err != nil {
-		return err
-	}
-	place, err := p.api.leases.place(p.log)
-	if err != nil {
-		return err
-	}
-	tokens, err := server.OpenTokensWithDiscovery(p.api.tokensFile, os.Getenv(server.DiscoveryTokenEnv), p.log, clock.RealClock{})
-	if err != nil {
-		return err
-	}
 	targets, err := p.openTargets()
 	if err != nil {
 		return err
 	}
-	var api *server.API
-	d := desk.New(desk.Options{
-		Place:  place,
-		Engine: lease.Options{Ban: p.api.cooldown, SessionIdle: p.api.sessionIdle},
-		Notify: func(ctx context.Context, n lease.Notice) error { return api.Notify(ctx, n) },
-		Log:    p.log,
-	})
-	if api, err = server.New(server.Options{
-		Desk:        d,
-		Secrets:     p.mgr.GetClient(),
-		Objects:     p.live,
-		Workflows:   &starter.Signaller{Temporal: p.temporal},
-		Addons:      p.servedAddons(),
-		Tokens:      tokens,
-		Targets:     targets,
-		Log:         p.log,
-		MaxLeaseTTL: p.api.maxLeaseTTL,
-		Metrics:     p.metrics,
-	}); err != nil {
+	api, d, err := p.newAPI(server.Options{Secrets: p.mgr.GetClient(), Addons: p.servedAddons(), Targets: targets, Metrics: p.metrics})
+	if err != nil {
 		return err
 	}
 	runDesk := func(ctx context.Context) error {
@@ -129,6 +102,29 @@ func (p *runner) addAPI(context.Context) error {
 	return nil
 }
 
+// newAPI completes o with the options that need no manager, and creates the API and its desk.
+func (p *runner) newAPI(o server.Options) (api *server.API, d *desk.Desk, err error) {
+	if err := p.api.check(); err != nil {
+		return nil, nil, err
+	}
+	place, err := p.api.leases.place(p.log)
+	if err != nil {
+		return nil, nil, err
+	}
+	if o.Tokens, err = server.OpenTokensWithDiscovery(p.api.tokensFile, os.Getenv(server.DiscoveryTokenEnv), p.log, clock.RealClock{}); err != nil {
+		return nil, nil, err
+	}
+	o.Desk = desk.New(desk.Options{
+		Place:  place,
+		Engine: lease.Options{Ban: p.api.cooldown, SessionIdle: p.api.sessionIdle},
+		Notify: func(ctx context.Context, n lease.Notice) error { return api.Notify(ctx, n) },
+		Log:    p.log,
+	})
+	o.Objects, o.Workflows, o.Log, o.MaxLeaseTTL = p.live, &starter.Signaller{Temporal: p.temporal}, p.log, p.api.maxLeaseTTL
+	api, err = server.New(o)
+	return api, o.Desk, err
+}
+
 // openTargets returns nil if there is no targets file.
 func (p *runner) openTargets() (*server.Targets, error) {
 	if p.api.targetsFile == "" {
@@ -147,16 +143,21 @@ func (p *runner) serveAPI(api *server.API) anyReplica {
 		if err != nil {
 			return err
 		}
-		l, err := new(net.ListenConfig).Listen(ctx, "tcp", p.api.address)
-		if err != nil {
-			return fmt.Errorf("serve the HTTP API (--http-address): %w", err)
-		}
-		if secure != nil {
-			l = tls.NewListener(l, secure)
-		}
-		api.SetPeerName(p.api.tls.peerName)
-		return server.Serve(ctx, l, handler, p.log)
+		return p.listen(ctx, api, handler, secure)
 	}
+}
+
+// listen serves handler on the API's address until ctx is canceled. secure is nil for plain HTTP.
+func (p *runner) listen(ctx context.Context, api *server.API, handler http.Handler, secure *tls.Config) error {
+	l, err := new(net.ListenConfig).Listen(ctx, "tcp", p.api.address)
+	if err != nil {
+		return fmt.Errorf("serve the HTTP API (--http-address): %w", err)
+	}
+	if secure != nil {
+		l = tls.NewListener(l, secure)
+	}
+	api.SetPeerName(p.api.tls.peerName)
+	return server.Serve(ctx, l, handler, p.log)
 }
 
 // watchProxies feeds the cached Proxies to the API.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/pflag"
@@ -45,6 +44,8 @@ type settings struct {
 	console ConsoleSettings
 	// onPolling, if set, is called once the worker serves all its queues.
 	onPolling func()
+	// standIn, if set, runs until the Kubernetes API is available for the first time.
+	standIn func(*runner, context.Context) error
 }
 
 func defaultSettings() settings {
@@ -66,7 +67,7 @@ func (s *settings) addTraceFlag(f *pflag.FlagSet) {
 }
 
 func addClusterFlag(f *pflag.FlagSet, cluster *desired.Cluster) {
-	f.StringVar((*string)(cluster), "cluster-id", "", "cluster `ID` recorded on instances (default: the UID of namespace kube-system); pass the previous ID after restoring a backup")
+	f.StringVar((*string)(cluster), "cluster-id", "", "cluster `ID` recorded on instances (default: the ID that was restored, or the UID of namespace kube-system)")
 }
 
 // addLeaseFlags registers the flags with which the worker reaches the API.
@@ -105,7 +106,7 @@ func run(ctx context.Context, s settings, add ...adder) error {
 	if p.live, err = client.New(s.rest, client.Options{Scheme: scheme}); err != nil {
 		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
-	if p.clusterID, err = awaitCluster(ctx, s, p.live); err != nil {
+	if p.clusterID, err = p.connect(ctx); err != nil {
 		return err
 	}
 	if p.mgr, err = newManager(ctx, s, scheme, p.live); err != nil {
@@ -120,30 +121,6 @@ func run(ctx context.Context, s settings, add ...adder) error {
 		return fmt.Errorf("run: %w", err)
 	}
 	return nil
-}
-
-const (
-	apiTimeout    = 5 * time.Second
-	firstAPIPause = 500 * time.Millisecond
-	maxAPIPause   = 15 * time.Second
-)
-
-// awaitCluster returns the cluster ID, retrying until the API server is available.
-func awaitCluster(ctx context.Context, s settings, live client.Reader) (string, error) {
-	for pause := firstAPIPause; ; pause = min(2*pause, maxAPIPause) {
-		attempt, cancel := context.WithTimeout(ctx, apiTimeout)
-		id, err := s.cluster.ID(attempt, live)
-		cancel()
-		if err == nil {
-			return id, nil
-		}
-		s.log.Warn("the Kubernetes API is unavailable; retrying", "address", s.rest.Host, "in", pause, "error", err)
-		select {
-		case <-ctx.Done():
-			return "", fmt.Errorf("connect to the Kubernetes API at %s: %w", s.rest.Host, err)
-		case <-time.After(pause):
-		}
-	}
 }
 
 // anyReplica is a manager.Runnable that runs in every replica, without leader election.

@@ -3,8 +3,6 @@ package app
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -126,8 +124,7 @@ func (p *runner) providerNames() (*provider.Registry, error) {
 	if p.registry != nil {
 		return p.registry, nil
 	}
-	types := slices.Collect(maps.Keys(p.builders()))
-	names, err := provider.Load(p.providersFile, provider.NamesOnly(types...), p.log)
+	names, err := provider.Load(p.providersFile, provider.NamesOnly(p.providerTypes()...), p.log)
 	if err != nil {
 		return nil, err
 	}

@@ -23,6 +23,8 @@ type Claim struct {
 	// Gone: no object with this UID exists any more.
 	Gone      bool   `json:"gone,omitempty"`
 	ClusterID string `json:"clusterID"`
+	// Origin is the cluster that owns the Proxy's instances, if the object records one.
+	Origin string `json:"origin,omitempty"`
 	// Unserved are the providers of the ledger that the providers file does not have. It
 	// is told of objects that are being deleted.
 	Unserved []string `json:"unserved,omitempty"`

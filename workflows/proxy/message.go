@@ -51,7 +51,7 @@ const (
 
 // wording may be edited without raising Version.
 var wording = map[messageID]string{
-	msgWrongCluster:   "this Proxy was managed in cluster %[1]s, but the worker is connected to %[2]s; if the original cluster no longer exists, run fairlead worker --cluster-id=%[1]s",
+	msgWrongCluster:   "this Proxy was managed in cluster %[1]s, but the worker is connected to %[2]s; if the original installation is stopped, run fairlead restore --cluster-id=%[1]s",
 	msgDeleting:       "deleting %s",
 	msgUnserved:       "cannot delete %s: provider %s is not in the providers file; restore it, or abandon the instance with the annotation " + wire.AnnotationSkipCleanup,
 	msgPaused:         "paused by annotation " + wire.AnnotationPaused,

@@ -83,7 +83,11 @@ func nextInWrongCluster(s State, want wire.Claim, now time.Time) Step {
 		return Step{Kind: Release}
 	}
 	v := view{wire.PhaseWaiting, wire.ReasonWrongCluster, s.message(msgWrongCluster, s.ClusterID, want.ClusterID), Step{Kind: Park}}
-	if status := describe(s, want, v, now); !equal(status, s.Stored) {
+	shown := s
+	if want.Origin != "" { // A restored status must not send clients to another cluster's instance.
+		shown.Stored.Host = ""
+	}
+	if status := describe(shown, want, v, now); !equal(status, s.Stored) {
 		status.Sequence = s.Stored.Sequence + 1
 		return Step{Kind: Publish, Status: status}
 	}

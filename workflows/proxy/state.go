@@ -1,6 +1,7 @@
 package proxy
 
 import (
+	"cmp"
 	"time"
 
 	"example.com/fairlead/temporal/wire"
@@ -111,10 +112,9 @@ func (s *State) frozen(want wire.Claim) bool {
 // merge takes in what was read from the object. The ledger becomes the union of
 // both sides: neither can have lost an instance that the other knows of.
 func (s *State) merge(c wire.Claim, now time.Time) {
-	if s.ClusterID == "" {
-		s.ClusterID = c.ClusterID
-	}
-	if c.Gone || c.ClusterID != s.ClusterID {
+	s.ClusterID = cmp.Or(c.Origin, s.ClusterID, c.ClusterID)
+	// With an origin, the object is known to be this workflow's, and its ledger must be retained.
+	if c.Gone || c.ClusterID != s.ClusterID && c.Origin == "" {
 		return
 	}
 	s.recognize(c.Stored)

@@ -37,11 +37,16 @@ func (p *Proxy) Inputs(secretVersions map[string]string) string {
 		Deleting    bool
 		Annotations map[string]string
 		Secrets     map[string]string
+		Copy        string `json:",omitempty"`
 	}{
 		Generation:  p.Generation,
 		Deleting:    !p.DeletionTimestamp.IsZero(),
 		Annotations: map[string]string{},
 		Secrets:     map[string]string{},
+	}
+	// A restored status must not pass for that of the copy.
+	if origin := p.Annotations[AnnotationOrigin]; origin != "" && !strings.Contains(origin, string(p.UID)) {
+		seen.Copy = string(p.UID) + origin
 	}
 	for k, v := range p.Annotations {
 		if strings.HasPrefix(k, GroupVersion.Group+"/") {

@@ -14,6 +14,10 @@ const (
 	AnnotationReplace = "crawl.example.com/replace"
 )
 
+// AnnotationOrigin is written by Fairlead. It identifies the object that a restored one is a copy
+// of, and the cluster that owns a Proxy's instances.
+const AnnotationOrigin = "fairlead.example.com/origin"
+
 // LabelCloudInit "true" marks a Secret that a Proxy may read; only labelled
 // Secrets are watched, so only their rotation is noticed at once.
 const LabelCloudInit = "crawl.example.com/cloud-init"

@@ -251,6 +251,9 @@ type PoolListStatus struct {
 	// download that another worker has superseded.
 	// +optional
 	Sequence int64 `json:"sequence,omitempty"`
+	// readAt is the time of the last accepted download, or when this revision of the Secret was first read.
+	// +optional
+	ReadAt *metav1.Time `json:"readAt,omitempty"`
 	// duplicates is the number of repeated entries that were skipped.
 	// +optional
 	Duplicates int32 `json:"duplicates,omitempty"`

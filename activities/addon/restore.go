@@ -1,0 +1,144 @@
+package addon
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/setstore"
+	"example.com/fairlead/activities/outcome"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/origin"
+)
+
+// hold adds the finalizer and makes o its own origin. A restored Addon first waits for the rest
+// of its backup: without it, a sync would be an install with hooks and new passwords.
+func (a *Activities) hold(ctx context.Context, o *addons.Addon) error {
+	finalized := slices.Contains(o.Finalizers, addons.Finalizer)
+	if finalized && origin.Of(o).UID == o.UID {
+		return nil
+	}
+	restored, err := a.restoredWith(ctx, o)
+	if err != nil {
+		return err
+	}
+	if restored != nil {
+		if err := a.awaitRestore(ctx, o, restored); err != nil {
+			return err
+		}
+	}
+	if err := a.Store.AdoptRestoredKey(ctx); err != nil {
+		return err
+	}
+	// The optimistic lock keeps a concurrent deletion from getting a finalizer.
+	return a.patch(ctx, o, "add the finalizer to", func() {
+		if origin.Set(o, o.UID, ""); !finalized {
+			o.Finalizers = append(o.Finalizers, addons.Finalizer)
+		}
+	})
+}
+
+// restoredWith returns the object whose restore brought o into the cluster: o itself, or the
+// GitSync that has just created it. It returns nil if there is none.
+func (a *Activities) restoredWith(ctx context.Context, o *addons.Addon) (metav1.Object, error) {
+	// The backup of an earlier release has the finalizer, but no origin.
+	if o.Annotations[origin.Annotation] == "" && o.Status.Sequence == 0 && slices.Contains(o.Finalizers, addons.Finalizer) {
+		if err := a.patch(ctx, o, "record the origin of", func() { origin.Set(o, origin.UnknownUID, "") }); err != nil {
+			return nil, err
+		}
+	}
+	name := o.Labels[addons.LabelGitSync]
+	switch {
+	case origin.IsCopy(o):
+		return o, nil
+	case name == "":
+		return nil, nil
+	}
+	var g addons.GitSync
+	if err := a.Client.Get(ctx, client.ObjectKey{Name: name}, &g); err != nil {
+		return nil, client.IgnoreNotFound(err)
+	}
+	if origin.IsCopy(&g) && !hasInventory(&o.Status) && o.CreationTimestamp.Time.Before(origin.WaitEnd(&g)) {
+		return &g, nil
+	}
+	if patch := client.MergeFrom(g.DeepCopy()); origin.Set(&g, g.UID, "") {
+		// Best effort: the RBAC rules of earlier releases forbid it, and the next Addon tries again.
+		_ = a.Client.Patch(ctx, &g, patch, kube.FieldOwner)
+	}
+	return nil, nil
+}
+
+// awaitRestore returns an *outcome.NotYet while a part of o's backup is missing and may still
+// arrive. It then resumes the history even if no object arrived, which retains the passwords.
+func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored metav1.Object) error {
+	status, found := o.Status, hasInventory(&o.Status)
+	if !found {
+		var err error
+		if status, found, err = a.Store.Status(ctx, o); err != nil {
+			return err
+		}
+	}
+	missing := "its release history, Secret addon-history-" + o.Name
+	if found {
+		var err error
+		if missing, err = a.missingPart(ctx, o.Name, status.Sets); missing == "" || err != nil {
+			return err
+		}
+	}
+	switch now := time.Now(); { // not a.Now: the API server set the creation time
+	case origin.MayWait(o, now) && origin.MayWait(restored, now):
+		message := fmt.Sprintf("restored from a backup, and waiting for %s; %s", missing, origin.WaitRemedy(restored))
+		if err := a.writePending(ctx, o, o.Status, message); err != nil {
+			return err
+		}
+		return &outcome.NotYet{After: origin.Poll, What: message}
+	case found && !hasInventory(&o.Status):
+		return a.writePending(ctx, o, status, "resuming the release history")
+	}
+	return nil
+}
+
+// missingPart describes the first stored set or object of a release that does not exist, or
+// returns "".
+func (a *Activities) missingPart(ctx context.Context, addon string, sets *addons.Sets) (string, error) {
+	inventory, err := a.Store.Inventory(ctx, addon, setstore.Digest(sets.Inventory))
+	if err == nil && sets.Render != "" {
+		_, err = a.Store.Render(ctx, addon, setstore.Digest(sets.Render))
+	}
+	switch {
+	case setstore.IsLost(err):
+		return "its Secrets addon-set-… and their key; replace a generated " + setstore.KeySecret + " with `kubectl replace --force`", nil
+	case err != nil:
+		return "", err
+	}
+	return a.missingObject(ctx, inventory)
+}
+
+func (a *Activities) missingObject(ctx context.Context, inventory kept.Inventory) (string, error) {
+	for _, owned := range inventory {
+		if owned.New || owned.Retired || owned.Content != "" { // these need not exist
+			continue
+		}
+		if live, err := a.Look.Metadata(ctx, owned.ID); live.UID == "" {
+			return "its objects, such as " + owned.ID.String(), err
+		}
+	}
+	return "", nil
+}
+
+// writePending stores status as Pending, unless o already has this message.
+func (a *Activities) writePending(ctx context.Context, o *addons.Addon, status addons.AddonStatus, message string) error {
+	if o.Status.Message == message {
+		return nil
+	}
+	status.Sequence, status.Phase, status.Message = o.Status.Sequence+1, addons.PhasePending, message
+	status.Conditions, status.ObservedInputs = nil, ""
+	o.Status = status
+	return a.write(ctx, o, addonRef(o))
+}

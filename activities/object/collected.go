@@ -1,0 +1,99 @@
+package object
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/origin"
+)
+
+// +kubebuilder:rbac:groups=crawl.example.com,resources=proxies,verbs=create
+// +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools,verbs=get
+
+// recreateTimeout bounds the creation of a successor, which outlasts its activity: a later
+// attempt would not find the Proxy to copy.
+const recreateTimeout = 2 * time.Minute
+
+var recreateBackoff = wait.Backoff{Steps: 10, Duration: 100 * time.Millisecond, Factor: 2}
+
+// spareInstance ends the deletion of a restored Proxy without touching its instance, and reports
+// whether it did. That applies to a pool member that the garbage collector deleted for a stale
+// owner reference, and to a copy of another cluster's Proxy.
+func (a *Activities) spareInstance(ctx context.Context, p *crawl.Proxy, r restoration) (bool, error) {
+	restored := origin.IsCopy(p) || p.Status.InstanceUID != "" || r.problem != nil
+	if !restored || p.DeletionTimestamp.IsZero() || p.Released() {
+		return false, nil
+	}
+	collected, err := a.ownerIsStale(ctx, p)
+	switch {
+	case err != nil:
+		return false, err
+	case collected && !p.SkipsCleanup():
+		return true, a.recreate(ctx, p, r)
+	case r.foreign:
+		return true, a.setFinalizers(ctx, p, a.released(p.Finalizers))
+	}
+	return false, nil
+}
+
+// ownerIsStale reports whether p's controller is a ProxyPool that does not exist.
+func (a *Activities) ownerIsStale(ctx context.Context, p *crawl.Proxy) (bool, error) {
+	owner := metav1.GetControllerOf(p)
+	if owner == nil || owner.Kind != "ProxyPool" {
+		return false, nil
+	}
+	var pool crawl.ProxyPool
+	if err := a.Client.Get(ctx, client.ObjectKey{Namespace: p.Namespace, Name: owner.Name}, &pool); client.IgnoreNotFound(err) != nil {
+		return false, fmt.Errorf("read ProxyPool %s/%s: %w", p.Namespace, owner.Name, err)
+	}
+	return pool.UID != owner.UID, nil
+}
+
+// recreate replaces p, whose deletion cannot be undone, by a copy without an owner. Its pool
+// adopts the copy, now or when it is restored.
+func (a *Activities) recreate(ctx context.Context, p *crawl.Proxy, r restoration) error {
+	next := &crawl.Proxy{Spec: p.Spec, ObjectMeta: metav1.ObjectMeta{
+		Namespace: p.Namespace, Name: p.Name, Labels: p.Labels, Annotations: p.Annotations,
+		Finalizers: slices.DeleteFunc(slices.Clone(p.Finalizers), func(f string) bool {
+			return f == metav1.FinalizerDeleteDependents || f == metav1.FinalizerOrphanDependents
+		}),
+	}}
+	r.record(next, p)
+	if err := a.setFinalizers(ctx, p, nil); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recreateTimeout)
+	defer cancel()
+	err := retry.OnError(recreateBackoff, func(err error) bool { return !apierrors.IsAlreadyExists(err) }, func() error {
+		return a.Client.Create(ctx, next, kube.FieldOwner)
+	})
+	if err != nil {
+		return client.IgnoreAlreadyExists(fmt.Errorf("recreate Proxy %s/%s without its stale owner reference: %w", p.Namespace, p.Name, err))
+	}
+	if len(p.Status.Instances) > 0 {
+		next.Status = p.Status
+		next.Status.ObservedInputs = ""
+		// Best effort: without a status, the origin identifies the instance.
+		_ = a.Client.Status().Update(ctx, next, kube.FieldOwner)
+	}
+	return nil
+}
+
+func (a *Activities) setFinalizers(ctx context.Context, p *crawl.Proxy, finalizers []string) error {
+	edited := p.DeepCopy()
+	edited.Finalizers = finalizers
+	if err := a.Client.Patch(ctx, edited, client.MergeFromWithOptions(p, client.MergeFromWithOptimisticLock{}), kube.FieldOwner); err != nil {
+		return fmt.Errorf("remove the finalizer from Proxy %s/%s: %w", p.Namespace, p.Name, err)
+	}
+	return nil
+}

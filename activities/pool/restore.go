@@ -1,0 +1,65 @@
+package pool
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/origin"
+)
+
+// hold adds the finalizer and the origin of a pool. A pool that arrives with the finalizer but
+// without an origin or a status was restored from the backup of an earlier release.
+func hold(pool *crawl.ProxyPool) (changed bool) {
+	changed = controllerutil.AddFinalizer(pool, crawl.PoolFinalizer)
+	switch {
+	case origin.Of(pool).UID != "":
+		return changed
+	case !changed && pool.Status.ObservedGeneration == 0:
+		return origin.Set(pool, origin.UnknownUID, "")
+	}
+	return origin.Set(pool, pool.UID, "")
+}
+
+// awaitRestore decides whether a restored pool still waits for its members, because creating
+// others would duplicate their instances. Once the wait is over, the pool is its own origin.
+func (a *Activities) awaitRestore(ctx context.Context, s *snapshot) error {
+	if !origin.IsCopy(s.pool) || deleting(s.pool) {
+		return nil
+	}
+	arrived := s.count(func(m *crawl.Proxy) bool { return !deleting(m) && s.owns(m) })
+	if s.restoring = s.pool.Spec.List == nil && arrived < s.pool.Size() && origin.MayWait(s.pool, s.now); s.restoring {
+		return nil
+	}
+	return a.patch(ctx, s.pool, func(pool *crawl.ProxyPool) bool { return origin.Set(pool, pool.UID, "") })
+}
+
+// expectsMembers reports whether missing members may still appear. The workflow of a member that
+// was deleted for a stale owner reference recreates it.
+func (s *snapshot) expectsMembers() bool {
+	return s.restoring || slices.ContainsFunc(s.members, func(m crawl.Proxy) bool {
+		owner := metav1.GetControllerOfNoCopy(&m)
+		return deleting(&m) && owner != nil && owner.UID != s.pool.UID
+	})
+}
+
+// patch applies edit, unless it reports no change or the pool has changed since it was read.
+func (a *Activities) patch(ctx context.Context, pool *crawl.ProxyPool, edit func(*crawl.ProxyPool) bool) error {
+	patch := client.MergeFromWithOptions(pool.DeepCopy(), client.MergeFromWithOptimisticLock{})
+	if !edit(pool) {
+		return nil
+	}
+	if err := a.Client.Patch(ctx, pool, patch); err != nil {
+		return fmt.Errorf("update the metadata of ProxyPool %s: %w", pool.Name, err)
+	}
+	return nil
+}
+
+func release(pool *crawl.ProxyPool) bool {
+	return controllerutil.RemoveFinalizer(pool, crawl.PoolFinalizer)
+}

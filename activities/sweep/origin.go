@@ -1,0 +1,53 @@
+package sweep
+
+import (
+	"context"
+	"fmt"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/activities/provider"
+	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/origin"
+)
+
+// maxOrigins bounds the writes of one sweep.
+const maxOrigins = 500
+
+// recordOrigins annotates the Proxies that have an instance but no origin, as after an upgrade or
+// a `kubectl replace`. The listing proves which cluster the instance belongs to.
+func (p *Provider) recordOrigins(ctx context.Context, v view) error {
+	instances, written := v.instances(), 0
+	for _, proxy := range v.managed() {
+		entry := v.current(proxy)
+		if entry == nil || origin.Of(proxy).UID != "" || written == maxOrigins {
+			continue
+		}
+		inst := instances[provider.ID{Place: entry.Place, Name: entry.Name}]
+		if inst == nil || inst.Owner.UID != proxy.InstanceUID() || inst.Owner.ClusterID == "" {
+			continue
+		}
+		annotated := proxy.DeepCopy()
+		origin.Set(annotated, types.UID(inst.Owner.UID), inst.Owner.ClusterID)
+		err := p.Live.Patch(ctx, annotated, client.MergeFromWithOptions(proxy, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
+		if client.IgnoreNotFound(err) != nil && !apierrors.IsConflict(err) {
+			return fmt.Errorf("record the origin of Proxy %s/%s: %w", proxy.Namespace, proxy.Name, err)
+		}
+		written++
+	}
+	return nil
+}
+
+// retention returns why no orphan may be deleted now, or "".
+func (p *Provider) retention(ctx context.Context) (string, error) {
+	if p.Orphans.Mode != Delete {
+		return "--orphans is " + string(p.Orphans.Mode), nil
+	}
+	_, takeover, err := kube.ClusterID(ctx, p.Live)
+	if takeover.HoldsOrphans(p.now()) {
+		return "a restore is unfinished, or finished less than 24 hours ago", nil
+	}
+	return "", err
+}

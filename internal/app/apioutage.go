@@ -1,0 +1,44 @@
+package app
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"example.com/fairlead/api/server"
+)
+
+// serveJournal renews and releases the leases in the journal until ctx is canceled. It stands in
+// for the API while Kubernetes is unavailable at startup, when no manager can be created.
+func (p *runner) serveJournal(ctx context.Context) error {
+	api, d, err := p.newAPI(server.Options{Secrets: p.live})
+	if err != nil {
+		return err
+	}
+	var secure *tls.Config
+	if s := p.api.tls; s.certFile != "" || s.keyFile != "" {
+		certificate, err := tls.LoadX509KeyPair(s.certFile, s.keyFile)
+		if err != nil {
+			return fmt.Errorf("load the certificate (--tls-cert-file, --tls-key-file): %w", err)
+		}
+		secure = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certificate}}
+	}
+	var delay time.Duration
+	if p.api.leases.postgresFile != "" { // a replica with a warm cache is the better leader
+		delay = 2 * p.api.leases.leaderLease
+	}
+	group, ctx := errgroup.WithContext(ctx)
+	group.Go(func() error { return p.listen(ctx, api, api.WithoutKubernetes(), secure) })
+	group.Go(func() error {
+		select {
+		case <-time.After(delay):
+			d.Run(ctx)
+		case <-ctx.Done():
+		}
+		return nil
+	})
+	return group.Wait()
+}
