@@ -14,6 +14,7 @@ import (
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
 	"example.com/fairlead/api/leasecli"
+	"example.com/fairlead/internal/backup"
 	"example.com/fairlead/internal/dev"
 	"example.com/fairlead/internal/poolcli"
 	"example.com/fairlead/internal/telemetry"
@@ -69,6 +70,8 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 		leasecli.StatusCommand(),
 		proxyCommand(),
 		addonCommand(),
+		backup.Command(),
+		backup.RestoreCommand(),
 		renderChildCommand(),
 		versionCommand(version),
 	)

@@ -1,0 +1,197 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"k8s.io/client-go/util/retry"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/origin"
+)
+
+// annotationUnfinished marks an Addon that is paused until all statuses are restored.
+const annotationUnfinished = "fairlead.example.com/restore-unfinished"
+
+// conflictBackoff outlasts the burst of writes with which a worker takes up a new object.
+var conflictBackoff = wait.Backoff{Steps: 12, Duration: 10 * time.Millisecond, Factor: 1.7, Jitter: 0.2}
+
+// apply executes the plan while workers run. Every write leaves a state that is safe for any
+// length of time, and that a new plan continues from.
+func (p *plan) apply(ctx context.Context, c client.Client) error {
+	takesOver := p.liveID != p.ClusterID || p.takeover.ClusterID != "" && p.takeover.Finished.IsZero()
+	if takesOver {
+		if err := kube.TakeOver(ctx, c, p.ClusterID, time.Time{}); err != nil {
+			return err
+		}
+	}
+	if err := p.createNamespaces(ctx, c); err != nil {
+		return err
+	}
+	if err := p.writeObjects(ctx, c); err != nil || !takesOver {
+		return err
+	}
+	return kube.TakeOver(ctx, c, p.ClusterID, time.Now())
+}
+
+func (p *plan) createNamespaces(ctx context.Context, c client.Client) error {
+	for _, o := range p.create {
+		if name := o.GetNamespace(); !p.namespaces[name] {
+			if err := c.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}}); client.IgnoreAlreadyExists(err) != nil {
+				return fmt.Errorf("create namespace %s: %w", name, err)
+			}
+			p.namespaces[name] = true
+		}
+	}
+	return nil
+}
+
+func (p *plan) writeObjects(ctx context.Context, c client.Client) error {
+	// An interrupted run may have created an object without its status.
+	begun := slices.DeleteFunc(slices.Clone(p.retain), func(o *object) bool { return !p.restored(p.live[idOf(o)]) })
+	all := slices.Concat(p.replace, p.create, begun)
+	for _, kind := range restoreOrder {
+		err := each(ctx, ofKind(all, kind), func(ctx context.Context, o *object) error {
+			if err := p.write(ctx, c, o); err != nil {
+				return fmt.Errorf("restore %s: %w", idOf(o), err)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return each(ctx, ofKind(all, kindAddon), func(ctx context.Context, o *object) error {
+		if err := unpause(ctx, c, o); err != nil {
+			return fmt.Errorf("resume %s: %w", idOf(o), err)
+		}
+		return nil
+	})
+}
+
+// write creates or replaces o, unless an earlier run did, and restores its status.
+func (p *plan) write(ctx context.Context, c client.Client, o *object) error {
+	live := p.live[idOf(o)]
+	if !p.restored(live) {
+		replace := live != nil
+		live = p.prepare(o)
+		if err := create(ctx, c, live, replace); err != nil {
+			return err
+		}
+	}
+	if patch := client.MergeFrom(live.DeepCopy()); o.GroupVersionKind() == kindGitSync && origin.Set(live, live.GetUID(), "") {
+		if err := c.Patch(ctx, live, patch, kube.FieldOwner); err != nil {
+			return err
+		}
+	}
+	return restoreStatus(ctx, c, o, live)
+}
+
+// create deletes the existing object first if replace is set: the key Secret is immutable. A
+// worker may recreate it in between.
+func create(ctx context.Context, c client.Client, o *object, replace bool) error {
+	return retry.OnError(conflictBackoff, func(err error) bool { return replace && apierrors.IsAlreadyExists(err) }, func() error {
+		if replace {
+			if err := c.Delete(ctx, o.DeepCopy()); client.IgnoreNotFound(err) != nil {
+				return err
+			}
+		}
+		// Strict, so that an outdated CRD reports a new field instead of dropping it.
+		return c.Create(ctx, o, kube.FieldOwner, client.FieldValidation(metav1.FieldValidationStrict))
+	})
+}
+
+// prepare returns the object to create. It has no owner references, which the garbage collector
+// would find stale; pools adopt their members by label.
+func (p *plan) prepare(o *object) *object {
+	out := o.DeepCopy()
+	delete(out.Object, "metadata")
+	delete(out.Object, "status")
+	out.SetNamespace(o.GetNamespace())
+	out.SetName(o.GetName())
+	out.SetLabels(o.GetLabels())
+	annotations := map[string]string{}
+	maps.Copy(annotations, o.GetAnnotations())
+	annotations[annotationRestored] = p.id
+	delete(annotations, origin.Annotation) // the order of this restore makes waiting unnecessary
+	if o.GroupVersionKind() == kindAddon && annotations[addons.AnnotationPaused] != "true" {
+		annotations[addons.AnnotationPaused], annotations[annotationUnfinished] = "true", "true"
+	}
+	out.SetAnnotations(annotations)
+	if o.GroupVersionKind() == kindProxy && stringAt(o, "spec", "mode") != string(crawl.ModeExternal) && o.GetUID() != "" {
+		recorded := origin.Of(o)
+		uid := cmp.Or(recorded.UID, types.UID(stringAt(o, "status", "instanceUID")), o.GetUID())
+		origin.Set(out, uid, cmp.Or(recorded.Cluster, p.ClusterID))
+		out.SetFinalizers([]string{crawl.Finalizer})
+	}
+	return out
+}
+
+// restoreStatus writes the status of o to live, unless a worker has written a better one.
+func restoreStatus(ctx context.Context, c client.Client, o, live *object) error {
+	status, ok := o.DeepCopy().Object["status"].(map[string]any)
+	if !ok {
+		return nil
+	}
+	// Without these, the starter wakes the workflow.
+	delete(status, "observedInputs")
+	delete(status, "observedGeneration")
+	return retry.RetryOnConflict(conflictBackoff, func() error {
+		if !lacksStatus(live, o) {
+			return nil
+		}
+		if sequence := intAt(o, "status", "sequence"); sequence > 0 {
+			status["sequence"] = max(sequence, intAt(live, "status", "sequence")) + 1
+		}
+		live.Object["status"] = status
+		err := c.Status().Update(ctx, live, kube.FieldOwner)
+		if apierrors.IsConflict(err) {
+			return cmp.Or(c.Get(ctx, client.ObjectKeyFromObject(live), live), err)
+		}
+		return err
+	})
+}
+
+func lacksStatus(live, o *object) bool {
+	hasInstances := func(o *object) bool {
+		instances, _, _ := unstructured.NestedSlice(o.Object, "status", "instances")
+		return len(instances) > 0
+	}
+	if live.GetAnnotations()[annotationUnfinished] != "" {
+		return true
+	}
+	// A worker that finds the instance gone drops it from the status, and makes the Proxy its own origin.
+	return live.Object["status"] == nil || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
+}
+
+func unpause(ctx context.Context, c client.Client, o *object) error {
+	live := o.DeepCopy()
+	if err := c.Get(ctx, client.ObjectKeyFromObject(o), live); err != nil || live.GetAnnotations()[annotationUnfinished] == "" {
+		return err
+	}
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:null,%q:null}}}`, addons.AnnotationPaused, annotationUnfinished)
+	return c.Patch(ctx, live, client.RawPatch(types.MergePatchType, patch), kube.FieldOwner)
+}
+
+func stringAt(o *object, path ...string) string {
+	s, _, _ := unstructured.NestedString(o.Object, path...)
+	return s
+}
+
+func intAt(o *object, path ...string) int64 {
+	n, _, _ := unstructured.NestedInt64(o.Object, path...)
+	return n
+}

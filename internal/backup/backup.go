@@ -1,0 +1,155 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/api/cli"
+	apiclient "example.com/fairlead/api/client"
+	"example.com/fairlead/api/kube"
+)
+
+const (
+	flagRecipient = "age-recipient"
+	flagIdentity  = "age-identity"
+	flagClusterID = "cluster-id"
+
+	requestTimeout = time.Minute
+	// apiRetries is how long an unavailable API is retried.
+	apiRetries = 3 * time.Second
+)
+
+// servers locates the Kubernetes API and Fairlead's own.
+type servers struct {
+	kubeconfig string
+	api        cli.Connection
+}
+
+func (s *servers) addFlags(f *pflag.FlagSet) {
+	f.StringVar(&s.kubeconfig, "kubeconfig", "", "kubeconfig `file` (default: $KUBECONFIG, ~/.kube/config or the in-cluster configuration)")
+	s.api.AddFlags(f)
+	s.api.Patience = apiRetries
+}
+
+// cluster returns a client and the address of the API server.
+func (s *servers) cluster() (client.Client, string, error) {
+	config, err := kube.Load(s.kubeconfig)
+	if err != nil {
+		return nil, "", fmt.Errorf("find the Kubernetes cluster (--kubeconfig): %w", err)
+	}
+	scheme, err := kube.Scheme()
+	if err != nil {
+		return nil, "", err
+	}
+	config.Timeout = requestTimeout
+	c, err := client.New(config, client.Options{Scheme: scheme})
+	return c, config.Host, err
+}
+
+func (s *servers) withAPI(cmd *cobra.Command, do func(context.Context, *apiclient.Client) error) error {
+	return s.api.Runs(func(ctx context.Context, api *apiclient.Client, _ *cobra.Command, _ []string) error {
+		return do(ctx, api)
+	})(cmd, nil)
+}
+
+type backupOptions struct {
+	servers
+	system, clusterID string
+	recipients        []string
+	force             bool
+}
+
+// Command returns the backup command.
+func Command() *cobra.Command {
+	var o backupOptions
+	cmd := &cobra.Command{
+		Use:   "backup FILE",
+		Short: "Save Fairlead's objects, Secrets, release histories and cooldowns to a file",
+		Long: `Saves the Proxies, ProxyPools, Addons and GitSyncs with their status, the Secrets and
+ConfigMaps that they refer to, the release histories and their key, the cluster ID, and
+the cooldowns if the API is reachable. The file holds secrets. It does not include the
+add-ons' own objects or volumes.`,
+		Example: `  fairlead backup fairlead.backup
+  fairlead backup fairlead.backup --age-recipient age1...`,
+		Args: cli.Needs(1, "name the FILE to write"),
+		RunE: func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
+	}
+	f := cmd.Flags()
+	o.addFlags(f)
+	f.StringVar(&o.system, "system-namespace", "fairlead-system", "`namespace` that Fairlead is installed in")
+	f.StringVar(&o.clusterID, flagClusterID, "", "the workers' --cluster-id, if they have one and are older than this command (default: the `ID` in use)")
+	f.StringArrayVar(&o.recipients, flagRecipient, nil, "encrypt the file to this age public `key`; may be repeated")
+	f.BoolVar(&o.force, "force", false, "overwrite FILE if it exists")
+	return cmd
+}
+
+func (o *backupOptions) run(cmd *cobra.Command, path string) error {
+	recipients, err := o.check(path)
+	if err != nil {
+		return err
+	}
+	c, host, err := o.cluster()
+	if err != nil {
+		return err
+	}
+	f, dangling, err := collect(cmd.Context(), c, o.system)
+	if err != nil {
+		return fmt.Errorf("back up %s: %w", host, err)
+	}
+	f.ClusterID = cmp.Or(o.clusterID, f.ClusterID)
+	for _, id := range dangling {
+		cmd.PrintErrf("warning: %s is referenced but does not exist\n", id)
+	}
+	err = o.withAPI(cmd, func(ctx context.Context, api *apiclient.Client) (err error) {
+		f.Cooldowns, err = readCooldowns(ctx, api, f)
+		return err
+	})
+	if err != nil {
+		cmd.PrintErrln("warning: the backup has no cooldowns:", err)
+	}
+	if err := cmp.Or(cmd.Context().Err(), f.checkKey()); err != nil {
+		return err
+	}
+	if err := f.write(path, recipients); err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
+	}
+	protection := "It holds secrets and is not encrypted; see --" + flagRecipient + "."
+	if len(recipients) > 0 {
+		protection = "It holds secrets and is encrypted."
+	}
+	say(cmd, "Wrote %s from %s, cluster ID %s:\n  %s; proxies with cooldowns: %d\n%s\nIt does not include the add-ons' own objects or volumes, or Fairlead's Helm values and API tokens.",
+		path, host, f.ClusterID, count(f.Objects), len(f.Cooldowns), protection)
+	return nil
+}
+
+// check validates the arguments and returns the recipients.
+func (o *backupOptions) check(path string) (recipients []age.Recipient, err error) {
+	switch info, err := os.Lstat(path); {
+	case path == "-", err == nil && !info.Mode().IsRegular():
+		return nil, fmt.Errorf("%s is not a regular file", path)
+	case err == nil && !o.force:
+		return nil, fmt.Errorf("%s exists; choose another name or pass --force", path)
+	}
+	for _, key := range o.recipients {
+		parsed, err := age.ParseRecipients(strings.NewReader(key))
+		if err != nil { // not quoted: it may be a private key
+			return nil, fmt.Errorf("--%s is not an age public key; it starts with age1, and `age-keygen -y KEYFILE` prints it", flagRecipient)
+		}
+		recipients = append(recipients, parsed...)
+	}
+	return recipients, nil
+}
+
+// say prints a line. A closed pipe must not interrupt a restore.
+func say(cmd *cobra.Command, format string, args ...any) {
+	_, _ = fmt.Fprintf(cmd.OutOrStdout(), format+"\n", args...)
+}

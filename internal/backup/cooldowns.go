@@ -1,0 +1,105 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"example.com/fairlead/api/client"
+)
+
+const (
+	// addressWait is how long the API may take to see the address of the next restored proxy.
+	addressWait = time.Minute
+	addressPoll = 250 * time.Millisecond
+)
+
+// readCooldowns returns a slice that is not nil.
+func readCooldowns(ctx context.Context, api *client.Client, f *file) ([]proxyCooldowns, error) {
+	proxies, err := api.Proxies(ctx)
+	if err != nil {
+		return nil, err
+	}
+	own := map[id]bool{}
+	for _, p := range ofKind(f.Objects, kindProxy) {
+		own[idOf(p)] = true
+	}
+	total := len(proxies)
+	proxies = slices.DeleteFunc(proxies, func(p client.ProxyStatus) bool { return !own[id{kindProxy, p.Namespace, p.Name}] })
+	if len(proxies) == 0 && len(own) > 0 {
+		return nil, fmt.Errorf("none of the API's %d proxies is in this cluster; check --api-url", total)
+	}
+	var mu sync.Mutex
+	all := []proxyCooldowns{}
+	err = each(ctx, proxies, func(ctx context.Context, p client.ProxyStatus) error {
+		details, err := api.ProxyDetails(ctx, p.Namespace, p.Name)
+		if len(details.Cooldowns) > 0 && details.Host != "" {
+			mu.Lock()
+			defer mu.Unlock()
+			all = append(all, proxyCooldowns{p.Namespace, p.Name, details.Host, details.Port, details.Cooldowns})
+		}
+		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "unknown_proxy" { // deleted since the list
+			return nil
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	return all, nil
+}
+
+// restoreCooldowns starts the cooldowns of each proxy once the API knows its address, and returns
+// how many proxies have another address now.
+func restoreCooldowns(ctx context.Context, api *client.Client, pending []proxyCooldowns) (moved int, err error) {
+	for deadline := time.Now().Add(addressWait); len(pending) > 0; {
+		same, waiting, err := splitByAddress(ctx, api, pending)
+		if err == nil {
+			err = each(ctx, same, func(ctx context.Context, p proxyCooldowns) error { return p.start(ctx, api) })
+		}
+		switch {
+		case err != nil:
+			return 0, err
+		case len(waiting) < len(pending):
+			deadline = time.Now().Add(addressWait)
+		case time.Now().After(deadline):
+			return 0, fmt.Errorf("%d proxies, such as %s/%s, have no address after %s; check `kubectl get proxies`", len(waiting), waiting[0].Namespace, waiting[0].Name, addressWait)
+		default:
+			time.Sleep(addressPoll)
+		}
+		moved, pending = moved+len(pending)-len(same)-len(waiting), waiting
+	}
+	return moved, nil
+}
+
+// splitByAddress returns the proxies that have their previous address, and those that have none.
+func splitByAddress(ctx context.Context, api *client.Client, all []proxyCooldowns) (same, waiting []proxyCooldowns, err error) {
+	proxies, err := api.Proxies(ctx)
+	live := map[id]client.ProxyStatus{}
+	for _, p := range proxies {
+		live[id{kindProxy, p.Namespace, p.Name}] = p
+	}
+	for _, p := range all {
+		switch now := live[id{kindProxy, p.Namespace, p.Name}]; {
+		case now.Host == "":
+			waiting = append(waiting, p)
+		case now.Host == p.Host && now.Port == p.Port:
+			same = append(same, p)
+		}
+	}
+	return same, waiting, err
+}
+
+// start skips expired cooldowns, except bans, which still require a trial.
+func (p proxyCooldowns) start(ctx context.Context, api *client.Client) (err error) {
+	for _, c := range p.Cooldowns {
+		if c.Strikes > 0 || time.Now().Before(c.Until) {
+			err = cmp.Or(err, api.StartCooldown(ctx, p.Namespace, p.Name, c))
+		}
+	}
+	return err
+}

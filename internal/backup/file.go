@@ -1,0 +1,167 @@
+// Package backup implements `fairlead backup` and `fairlead restore`.
+package backup
+
+import (
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"filippo.io/age"
+	"filippo.io/age/armor"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"example.com/fairlead/api/client"
+)
+
+const (
+	formatName    = "fairlead-backup"
+	formatVersion = 1
+	ageMagic      = "age-encryption.org/"
+	gzipMagic     = "\x1f\x8b"
+	// maxBytes bounds the decompressed file.
+	maxBytes = 4 << 30
+)
+
+// file is a backup. It is stored as gzipped JSON, whose checksum and length reveal damage.
+type file struct {
+	header
+	Created   time.Time `json:"created"`
+	ClusterID string    `json:"clusterID"`
+	// SystemNamespace holds the release histories.
+	SystemNamespace string    `json:"systemNamespace"`
+	Objects         []*object `json:"objects"`
+	// Cooldowns is nil if the API was unavailable.
+	Cooldowns []proxyCooldowns `json:"cooldowns"`
+
+	// id is a digest of the content. It is set when the file is read.
+	id string
+}
+
+type header struct {
+	Format  string `json:"format"`
+	Version int    `json:"version"`
+}
+
+type object = unstructured.Unstructured
+
+// proxyCooldowns apply only while the proxy has this address.
+type proxyCooldowns struct {
+	Namespace string            `json:"namespace"`
+	Name      string            `json:"name"`
+	Host      string            `json:"host"`
+	Port      int               `json:"port"`
+	Cooldowns []client.Cooldown `json:"cooldowns"`
+}
+
+// write replaces path atomically, with mode 0600.
+func (f *file) write(path string, recipients []age.Recipient) error {
+	tmp, err := os.CreateTemp(filepath.Dir(path), "."+filepath.Base(path)+".*")
+	if err != nil {
+		return err
+	}
+	defer func() { _ = os.Remove(tmp.Name()) }() // fails after the rename
+	if err := errors.Join(f.encode(tmp, recipients), tmp.Sync(), tmp.Close()); err != nil {
+		return err
+	}
+	return os.Rename(tmp.Name(), path)
+}
+
+func (f *file) encode(w io.Writer, recipients []age.Recipient) error {
+	if len(recipients) > 0 {
+		encrypted, err := age.Encrypt(w, recipients...)
+		if err != nil {
+			return err
+		}
+		return errors.Join(f.encode(encrypted, nil), encrypted.Close())
+	}
+	compressed := gzip.NewWriter(w)
+	return errors.Join(json.NewEncoder(compressed).Encode(f), compressed.Close())
+}
+
+// decode reads and validates a whole backup.
+func decode(r io.Reader, identities []age.Identity) (*file, error) {
+	data, err := unpack(bufio.NewReader(r), identities)
+	if err != nil {
+		return nil, err
+	}
+	f := &file{id: fmt.Sprintf("%.8x", sha256.Sum256(data))}
+	switch {
+	case json.Unmarshal(data, &f.header) != nil || f.Format != formatName:
+		return nil, errNotBackup
+	case f.Version != formatVersion:
+		return nil, fmt.Errorf("the backup has format version %d, but this release reads version %d; use the release that wrote it", f.Version, formatVersion)
+	}
+	if err := json.Unmarshal(data, f); err != nil {
+		return nil, damaged(err)
+	}
+	return f, f.validate()
+}
+
+var errNotBackup = errors.New("not a Fairlead backup: expected the gzipped or age-encrypted file that `fairlead backup` wrote")
+
+func damaged(cause error) error { return fmt.Errorf("the backup is truncated or damaged: %w", cause) }
+
+// unpack decrypts and decompresses r to its end, which verifies the checksums.
+func unpack(r *bufio.Reader, identities []age.Identity) ([]byte, error) {
+	start, err := r.Peek(len(armor.Header))
+	switch {
+	case err != nil && !errors.Is(err, io.EOF):
+		return nil, err
+	case len(start) == 0:
+		return nil, damaged(errors.New("the file is empty"))
+	case bytes.HasPrefix(start, []byte(armor.Header)):
+		return decrypt(armor.NewReader(r), identities)
+	case bytes.HasPrefix(start, []byte(ageMagic)):
+		return decrypt(r, identities)
+	case !bytes.HasPrefix(start, []byte(gzipMagic)):
+		return nil, errNotBackup
+	}
+	plain, err := gzip.NewReader(r)
+	if err != nil {
+		return nil, damaged(err)
+	}
+	data, err := io.ReadAll(io.LimitReader(plain, maxBytes))
+	if err != nil {
+		return nil, damaged(err)
+	}
+	return data, nil
+}
+
+func decrypt(r io.Reader, identities []age.Identity) ([]byte, error) {
+	if len(identities) == 0 {
+		return nil, errors.New("the backup is encrypted; pass --" + flagIdentity)
+	}
+	plain, err := age.Decrypt(r, identities...)
+	if _, ok := errors.AsType[*age.NoIdentityMatchError](err); ok {
+		return nil, errors.New("no key in --" + flagIdentity + " decrypts the backup")
+	}
+	var data []byte
+	if err == nil {
+		data, err = io.ReadAll(io.LimitReader(plain, maxBytes))
+	}
+	if err != nil {
+		return nil, damaged(err)
+	}
+	return unpack(bufio.NewReader(bytes.NewReader(data)), nil)
+}
+
+func (f *file) validate() error {
+	if f.ClusterID == "" {
+		return damaged(errors.New("it has no cluster ID"))
+	}
+	for i, o := range f.Objects {
+		if o == nil || o.GetName() == "" || !slices.Contains(restoreOrder, o.GroupVersionKind()) {
+			return damaged(fmt.Errorf("object %d has no name or is not of a kind that Fairlead restores", i+1))
+		}
+	}
+	return nil
+}

@@ -1,0 +1,87 @@
+package backup
+
+import (
+	"fmt"
+	"io/fs"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"example.com/fairlead/deploy"
+)
+
+func TestReferencesAreFoundByFieldName(t *testing.T) {
+	got := references(parse(t,
+		`{apiVersion: crawl.example.com/v1alpha1, kind: ProxyPool, metadata: {namespace: crawl, name: a},
+  spec: {list: {secretRef: {name: list}}, template: {spec: {healthCheck: {caSecretRef: {name: ca}}}}}}`,
+		`{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: b}, spec: {values: {secretRef: {name: own}},
+  valuesFrom: [{configMapRef: {name: values}}], decryption: {secretRef: {name: sops, namespace: flux}}}}`,
+	), "system")
+	if diff := cmp.Diff("[ConfigMap system/values Secret crawl/ca Secret crawl/list Secret flux/sops]", fmt.Sprint(sorted(got))); diff != "" {
+		t.Errorf("references (-want +got):\n%s", diff)
+	}
+}
+
+func TestEveryReferenceInTheCRDsHasAKnownName(t *testing.T) {
+	field := regexp.MustCompile(`(?m)^ +(\w*(?i:secret|configmap)\w*):$`)
+	names, _ := fs.Glob(deploy.Files, "crds/*.yaml")
+	var found int
+	for _, name := range names {
+		crd, _ := fs.ReadFile(deploy.Files, name)
+		for _, match := range field.FindAllSubmatch(crd, -1) {
+			ids := map[id]bool{}
+			if addReferences(ids, string(match[1]), map[string]any{"name": "x"}, "y"); len(ids) == 0 {
+				t.Errorf("%s: a backup would miss what field %s names", name, match[1])
+			}
+			found++
+		}
+	}
+	if found == 0 {
+		t.Error("the CRDs have no references")
+	}
+}
+
+func TestPlan(t *testing.T) {
+	secret := func(name, value, extra string) string {
+		return fmt.Sprintf(`{apiVersion: v1, kind: Secret, metadata: {namespace: system, name: %s, %s}, data: {v: %s}}`, name, extra, value)
+	}
+	key := func(value string) string {
+		return strings.Replace(secret("addon-sets-key", value, ""), "kind:", "type: "+storeType+", kind:", 1)
+	}
+	proxy := func(name, extra string) string {
+		return fmt.Sprintf(`{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {namespace: system, name: %s, labels: {crawl.example.com/pool: p}, %s}, spec: {authSecretRef: {name: login}}}`, name, extra)
+	}
+	from := func(backup string) string { return "annotations: {" + annotationRestored + ": " + backup + "}" }
+	const (
+		addon = `{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: db}, spec: {namespace: db}}`
+		pool  = `{apiVersion: crawl.example.com/v1alpha1, kind: ProxyPool, metadata: {namespace: system, name: p, %s}}`
+		owned = `annotations: {fairlead.example.com/origin: '{"name":"system/a","uid":"u","cluster":"new"}'}`
+	)
+	backup := parse(t, key("old"), secret("login", "old", ""), secret("database", "old", ""), proxy("a", ""), fmt.Sprintf(pool, ""), addon)
+	for name, tc := range map[string]struct {
+		live            []string
+		create, replace int
+		conflicts       []string
+	}{
+		"a fresh installation":        {live: []string{key("new"), secret("database", "new", "")}, create: 4, replace: 1},
+		"the key of a live Addon":     {live: []string{key("new"), addon}, create: 4, conflicts: []string{"Secret system/addon-sets-key differs from the backup"}},
+		"another login":               {live: []string{secret("login", "new", "")}, create: 5, conflicts: []string{"Secret system/login differs from the backup"}},
+		"a login of an undone backup": {live: []string{secret("login", "new", from("other"))}, create: 5, replace: 1},
+		"another fleet":               {live: []string{proxy("b", "")}, create: 6, conflicts: []string{"Proxy system/b is not in the backup"}},
+		"the same manifest, applied":  {live: []string{proxy("a", owned)}, create: 5, conflicts: []string{"Proxy system/a has its instance under cluster ID new"}},
+		"a pool that moved on since":  {live: []string{fmt.Sprintf(pool, from("this")), proxy("b", ""), secret("login", "new", from("this"))}, create: 3},
+	} {
+		p := &plan{file: &file{id: "this", ClusterID: "old", SystemNamespace: "system", Objects: backup}, liveID: "new", live: map[id]*object{}}
+		live := parse(t, tc.live...)
+		for _, o := range live {
+			p.live[idOf(o)] = o
+		}
+		p.addOwn(slices.DeleteFunc(live, func(o *object) bool { return o.GroupVersionKind() == kindSecret }))
+		if p.compare(); len(p.create) != tc.create || len(p.replace) != tc.replace || !slices.Equal(p.conflicts, tc.conflicts) {
+			t.Errorf("%s: creates %s, replaces %s, conflicts %q", name, count(p.create), count(p.replace), p.conflicts)
+		}
+	}
+}

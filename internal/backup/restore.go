@@ -1,0 +1,230 @@
+package backup
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"filippo.io/age"
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"example.com/fairlead/activities/addon/setstore"
+	apiclient "example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/kube"
+	"example.com/fairlead/internal/pkg/origin"
+)
+
+const questionStopped = "Two installations must never manage the same instances. Is the old one stopped?"
+
+type restoreOptions struct {
+	servers
+	identityFile, clusterID   string
+	yes, dryRun, newInstances bool
+}
+
+// RestoreCommand returns the restore command.
+func RestoreCommand() *cobra.Command {
+	var o restoreOptions
+	cmd := &cobra.Command{
+		Use:   "restore FILE",
+		Short: "Restore a backup into an installed Fairlead",
+		Long: `Restores a file that fairlead backup wrote, and takes over the running instances.
+Stop the old installation first. Workers of the new one may be running. If the command
+is interrupted, run it again. It refuses a damaged file, and a cluster with different
+live state, before it writes anything.`,
+		Example: `  fairlead restore fairlead.backup --dry-run
+  fairlead restore fairlead.backup
+  fairlead restore fairlead.backup --new-instances  # a staging copy
+  fairlead restore --cluster-id ID                  # after a restore by Velero or kubectl`,
+		Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case (len(args) == 0) == (o.clusterID == ""):
+				return errors.New("name either the FILE to restore or --" + flagClusterID)
+			case len(args) == 0:
+				return o.takeOver(cmd)
+			}
+			return o.restore(cmd, args[0])
+		},
+	}
+	f := cmd.Flags()
+	o.addFlags(f)
+	f.StringVar(&o.identityFile, flagIdentity, "", "`file` with the age private key of an encrypted backup")
+	f.StringVar(&o.clusterID, flagClusterID, "", "restore no file, and only take over the instances of the cluster with this `ID`")
+	f.BoolVar(&o.newInstances, "new-instances", false, "create new instances instead of taking over those of the old installation, which may keep running")
+	f.BoolVarP(&o.yes, "yes", "y", false, "do not ask for confirmation")
+	f.BoolVar(&o.dryRun, "dry-run", false, "check the file and the cluster, print the plan, and write nothing")
+	cmd.MarkFlagsMutuallyExclusive(flagClusterID, "new-instances")
+	return cmd
+}
+
+func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
+	ctx := cmd.Context()
+	f, err := o.read(path)
+	if err != nil {
+		return err
+	}
+	c, host, err := o.cluster()
+	if err != nil {
+		return err
+	}
+	say(cmd, "Restoring %s, a backup of cluster %s from %s, into %s:", path, f.ClusterID, f.Created.Format(time.RFC3339), host)
+	question := questionStopped
+	if o.newInstances {
+		if f.ClusterID, _, err = kube.ClusterID(ctx, c); err != nil {
+			return err
+		}
+		f.dropInstances()
+		question = "Every Managed proxy gets a new instance. Continue?"
+	}
+	p, err := newPlan(ctx, c, f)
+	if err != nil {
+		return err
+	}
+	if err := p.refusal(); err != nil {
+		return err
+	}
+	say(cmd, "%s", p)
+	if proceed, err := o.confirm(cmd, question); !proceed {
+		return err
+	}
+	if err := p.apply(ctx, c); err != nil {
+		return fmt.Errorf("%w; run the command again to continue", err)
+	}
+	say(cmd, "Restored the objects. Follow them with: kubectl get proxypools,proxies,addons,gitsyncs --all-namespaces")
+	return o.restoreCooldowns(cmd, f)
+}
+
+func (o *restoreOptions) restoreCooldowns(cmd *cobra.Command, f *file) error {
+	if f.Cooldowns == nil {
+		say(cmd, "The backup has no cooldowns, so banned proxies will be offered again.")
+	}
+	if len(f.Cooldowns) == 0 {
+		return nil
+	}
+	err := o.withAPI(cmd, func(ctx context.Context, api *apiclient.Client) error {
+		moved, err := restoreCooldowns(ctx, api, f.Cooldowns)
+		if err == nil {
+			say(cmd, "Restored the cooldowns of %d of the proxies; %d had a new address.", len(f.Cooldowns)-moved, moved)
+		}
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("only the cooldowns are not restored; fix this and run the command again: %w", err)
+	}
+	return nil
+}
+
+func (o *restoreOptions) read(path string) (*file, error) {
+	var identities []age.Identity
+	if o.identityFile != "" {
+		keys, err := os.ReadFile(o.identityFile)
+		if err == nil {
+			identities, err = age.ParseIdentities(strings.NewReader(strings.TrimPrefix(string(keys), "\ufeff")))
+		}
+		if err != nil {
+			return nil, fmt.Errorf("read --%s %s: %w", flagIdentity, o.identityFile, err)
+		}
+	}
+	r, err := os.Open(path) // #nosec G304 -- the file that the operator named
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = r.Close() }()
+	f, err := decode(r, identities)
+	if err != nil {
+		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	f.dropUnusedKey()
+	return f, nil
+}
+
+// dropUnusedKey removes a key without stored sets. Workers accept a key only if a set proves it.
+func (f *file) dropUnusedKey() {
+	isKey := func(o *object) bool { return secretType(o) == storeType && o.GetName() == setstore.KeySecret }
+	if !slices.ContainsFunc(f.Objects, func(o *object) bool { return secretType(o) == storeType && !isKey(o) }) {
+		f.Objects = slices.DeleteFunc(f.Objects, isKey)
+	}
+}
+
+// dropInstances removes all that ties the Managed proxies to their instances.
+func (f *file) dropInstances() {
+	dropped := map[id]bool{}
+	f.Objects = slices.DeleteFunc(f.Objects, func(o *object) bool {
+		if o.GroupVersionKind() != kindProxy || stringAt(o, "spec", "mode") == string(crawl.ModeExternal) {
+			return false
+		}
+		dropped[idOf(o)] = true
+		o.SetUID("")
+		delete(o.Object, "status")
+		return o.GetLabels()[crawl.LabelPool] != ""
+	})
+	f.Cooldowns = slices.DeleteFunc(f.Cooldowns, func(p proxyCooldowns) bool { return dropped[id{kindProxy, p.Namespace, p.Name}] })
+}
+
+// takeOver completes a restore by another tool.
+func (o *restoreOptions) takeOver(cmd *cobra.Command) error {
+	ctx := cmd.Context()
+	c, host, err := o.cluster()
+	if err != nil {
+		return err
+	}
+	own, _, err := listOwn(ctx, c)
+	if err != nil {
+		return err
+	}
+	current, _, err := kube.ClusterID(ctx, c)
+	if err != nil {
+		return err
+	}
+	byCluster := map[string]int{}
+	for _, p := range ofKind(own, kindProxy) {
+		byCluster[origin.Of(p).Cluster]++
+	}
+	if n := byCluster[current]; n > 0 && current != o.clusterID {
+		return fmt.Errorf("%d Proxies have their instances under the current cluster ID %s, and would be abandoned; delete them first", n, current)
+	}
+	say(cmd, "Setting the cluster ID of %s to %s, which %d of its Proxies name.", host, o.clusterID, byCluster[o.clusterID])
+	if proceed, err := o.confirm(cmd, questionStopped); !proceed {
+		return err
+	}
+	if err := kube.TakeOver(ctx, c, o.clusterID, time.Now()); err != nil {
+		return err
+	}
+	say(cmd, "Workers adopt the instances within seconds.")
+	return nil
+}
+
+// confirm reports whether to write. A refusal is an error, and a dry run is not.
+func (o *restoreOptions) confirm(cmd *cobra.Command, question string) (bool, error) {
+	switch in, ok := cmd.InOrStdin().(*os.File); {
+	case o.dryRun:
+		say(cmd, "Dry run: nothing was written.")
+		return false, nil
+	case o.yes:
+		return true, nil
+	case ok && !term.IsTerminal(int(in.Fd())): // #nosec G115 -- a descriptor is small
+		return false, errors.New("cannot prompt for confirmation; make sure that the old installation is stopped, and pass --yes")
+	}
+	_, _ = fmt.Fprint(cmd.OutOrStdout(), question, " [y/N] ")
+	answers := make(chan string, 1)
+	go func() { // the read cannot be canceled; it ends with the process
+		line, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
+		answers <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case <-cmd.Context().Done():
+	case answer := <-answers:
+		if answer == "y" || answer == "yes" {
+			return true, nil
+		}
+	}
+	return false, errors.New("canceled; nothing was written")
+}
