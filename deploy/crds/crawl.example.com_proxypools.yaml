@@ -852,6 +852,11 @@ spec:
                       be parsed.
                     format: int32
                     type: integer
+                  readAt:
+                    description: readAt is the time of the last accepted download,
+                      or when this revision of the Secret was first read.
+                    format: date-time
+                    type: string
                   revision:
                     description: revision is the Secret's resourceVersion, or a digest
                       of the downloaded entries.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -111,7 +110,7 @@ func (p *runner) newAPI(o server.Options) (api *server.API, d *desk.Desk, err er
 	if err != nil {
 		return nil, nil, err
 	}
-	if o.Tokens, err = server.OpenTokensWithDiscovery(p.api.tokensFile, os.Getenv(server.DiscoveryTokenEnv), p.log, clock.RealClock{}); err != nil {
+	if o.Tokens, err = p.openTokens(); err != nil {
 		return nil, nil, err
 	}
 	o.Desk = desk.New(desk.Options{

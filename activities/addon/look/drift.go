@@ -77,6 +77,7 @@ func (l *Looker) drift(ctx context.Context, a *addons.Addon, applied kept.Render
 	for _, h := range applied.Set.Hooks {
 		secrets = append(secrets, mask.SecretsOf(h.Unstructured)...)
 	}
+	secrets = append(secrets, applied.Set.Sensitive...)
 	d.Request = l.Request(a, applied, nil, secrets)
 	d.Request.Prune, d.Request.ReplaceAllowed = false, false
 	d.Request.Set = manifest.Set{Objects: slices.DeleteFunc(slices.Clone(applied.Set.Objects), func(o manifest.Object) bool { return !selected(o.ID()) })}
