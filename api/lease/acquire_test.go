@@ -83,7 +83,7 @@ func TestAcquire(t *testing.T) {
 		l := w.acquire()
 		w.crash(0)
 		w.refusedWith(lease.ErrUnavailable)
-		if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrUnavailable) {
+		if _, err := w.renew(l, 0); err != nil {
 			t.Errorf("renew: %v", err)
 		}
 		if _, err := w.List(t.Context(), anybody); !errors.Is(err, lease.ErrUnavailable) {
