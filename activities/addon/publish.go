@@ -42,6 +42,9 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	if err != nil {
 		return err
 	}
+	if in.Ended != nil {
+		a.attribute(ctx, o, old, &status)
+	}
 	// The history goes first, because a retry stops at a status that is stored already.
 	if err := a.saveHistory(ctx, o, old, &status); err != nil {
 		return err

@@ -38,7 +38,7 @@ was made with an API token, because anyone who can edit the Addon can write a na
 		}
 		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "REVISION", "PLAN", "WHO", "OUTCOME", "MESSAGE")
 		for _, h := range a.History {
-			t.Row(at(h.At), line(h.Revision), text.Head(line(h.PlanHash), hashWidth, "…"), who(h), h.Outcome, line(h.Message))
+			t.Row(at(h.At), line(h.Revision), text.Head(line(h.PlanHash), hashWidth, "…"), who(h), h.Outcome, line(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message)))
 		}
 		return t.Flush()
 	})

@@ -59,6 +59,8 @@ type AddonDetails struct {
 	Spec json.RawMessage `json:"spec"`
 	// Definition is the source in git, as file@commit.
 	Definition string `json:"definition"`
+	// GitSync names the GitSync that manages the add-on.
+	GitSync string `json:"gitSync,omitempty"`
 	// MarkedForUninstall means that deleting the Addon also deletes its objects.
 	MarkedForUninstall bool `json:"markedForUninstall"`
 
@@ -110,6 +112,12 @@ type AddonSync struct {
 	At       time.Time `json:"at"`
 	Outcome  string    `json:"outcome"`
 	Message  string    `json:"message"`
+	// Purpose is Heal, Rollback or Uninstall, or empty for a sync that applied the source.
+	Purpose string `json:"purpose,omitempty"`
+	// Commit, Author and Subject describe the git commit that caused the sync, if any.
+	Commit  string `json:"commit,omitempty"`
+	Author  string `json:"author,omitempty"`
+	Subject string `json:"subject,omitempty"`
 }
 
 // Plan is what a sync of an add-on would do. It holds no secret.

@@ -44,7 +44,7 @@ func (s *server) deleteAddon(w http.ResponseWriter, r *http.Request, a *Addons) 
 func (s *server) removeAddon(w http.ResponseWriter, r *http.Request, a *Addons, name string, uninstall bool) error {
 	ctx, cancel := context.WithTimeout(r.Context(), writeObject)
 	defer cancel()
-	one, err := remove.Ask(ctx, a.Objects, name, uninstall)
+	one, err := remove.AskAs(ctx, a.Objects, name, uninstall, callerOf(r).name)
 	switch {
 	case err == nil:
 		s.Log.InfoContext(r.Context(), "deleting an add-on", slog.String("addon", one.Name), slog.Bool("uninstall", uninstall),

@@ -26,6 +26,8 @@ type Addons struct {
 	Objects remove.Client
 	// Sets reads stored plans.
 	Sets Sets
+	// Inspector reads the live objects of add-ons. Without it, their routes answer 503.
+	Inspector Inspector
 
 	// Git commits definitions. Without it, add-ons defined in git cannot be changed.
 	Git gitops.Editor

@@ -56,6 +56,8 @@ type addonDetails struct {
 	Spec               addons.AddonSpec `json:"spec"`
 	// Definition is the source in git, as file@commit.
 	Definition string `json:"definition,omitempty"`
+	// GitSync names the GitSync that manages the add-on.
+	GitSync string `json:"gitSync,omitempty"`
 	// MarkedForUninstall means that deleting the Addon also deletes its objects.
 	MarkedForUninstall bool `json:"markedForUninstall"`
 
@@ -102,7 +104,7 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 	d := addonDetails{
 		addonView: viewOfAddon(a),
 		UID:       string(a.UID), Generation: a.Generation, ObservedGeneration: a.Status.ObservedGeneration, Spec: a.Spec,
-		Definition: a.Annotations[addons.AnnotationSource], MarkedForUninstall: a.Uninstalls(),
+		Definition: a.Annotations[addons.AnnotationSource], GitSync: a.Labels[addons.LabelGitSync], MarkedForUninstall: a.Uninstalls(),
 		Warning: a.Status.Warning, Resolved: a.Status.Resolved, Objects: listed(a.Status.Objects), ObjectsTotal: a.Status.ObjectsTotal,
 		Hooks: listed(a.Status.Hooks), HookRuns: listed(a.Status.HookRuns),
 		LastSynced: a.Status.LastSynced, Sync: a.Status.Sync,

@@ -39,6 +39,10 @@ type addonSettings struct {
 	gitBaseURL string
 	// cacheDir of charts and git; empty for that of the user.
 	cacheDir string
+	// remoteHosts are those from which kustomizations may fetch.
+	remoteHosts []string
+	// workerURL is where the API reads live objects; empty to read them itself.
+	workerURL string
 }
 
 func defaultAddonSettings() addonSettings {
@@ -58,11 +62,16 @@ func (s *addonSettings) addFlags(f *pflag.FlagSet) {
 	s.addSystemFlag(f)
 	f.StringVar(&s.cacheDir, FlagCacheDir, "", "cache `directory` for charts and git repositories; each process needs its own (default: fairlead in the user's cache directory)")
 	s.addGitFlag(f)
+	s.addRemoteHostsFlag(f)
 }
 
-// addSystemFlag is for the worker and the HTTP API, which reads the plans that it made.
+func (s *addonSettings) addRemoteHostsFlag(f *pflag.FlagSet) {
+	f.StringSliceVar(&s.remoteHosts, "allow-remote-hosts", nil, "`hosts` from which kustomizations may fetch bases and files, such as github.com or *.example.com")
+}
+
+// addSystemFlag registers a flag that must be equal on all components.
 func (s *addonSettings) addSystemFlag(f *pflag.FlagSet) {
-	f.StringVar(&s.system, flagSystem, s.system, "`namespace` for stored renders, the Secrets and ConfigMaps that Addons reference, and the add-on service account")
+	f.StringVar(&s.system, flagSystem, s.system, "`namespace` for stored renders, the activity timeline, the Secrets and ConfigMaps that Addons reference, and the add-on service account")
 }
 
 func (s *addonSettings) addGitFlag(f *pflag.FlagSet) {
@@ -97,6 +106,9 @@ func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 		return nil, err
 	}
 	store := kept.Store{Store: sets}
+	if err := p.serveInspector(c, store.Hash); err != nil {
+		return nil, err
+	}
 	sources, err := p.addonSources(c, store)
 	if err != nil {
 		return nil, err
@@ -173,6 +185,8 @@ func (p *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sou
 		Namespace: p.addons.system,
 		GitBase:   p.addons.gitBaseURL,
 		Hash:      store.Hash,
+
+		RemoteHosts: p.addons.remoteHosts,
 	}, nil
 }
 

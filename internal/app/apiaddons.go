@@ -24,10 +24,12 @@ func (p *runner) servedAddons() *server.Addons {
 	if !p.manager.managesAddons() {
 		return nil
 	}
+	sets := &addonSets{client: p.live, namespace: p.addons.system}
 	return &server.Addons{
-		Cache:   p.mgr.GetClient(),
-		Objects: p.live,
-		Sets:    &addonSets{client: p.live, namespace: p.addons.system},
+		Cache:     p.mgr.GetClient(),
+		Objects:   p.live,
+		Sets:      sets,
+		Inspector: p.apiInspector(sets),
 
 		Git:         &editor.Editor{Client: p.live, Source: p.gitSource(p.temporaryGitReader()), Log: p.log},
 		Live:        p.live,

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 
 	"github.com/spf13/pflag"
 )
@@ -42,6 +43,7 @@ func Starter(f *pflag.FlagSet) *Component {
 	s.sweeps.addScheduleFlags(f)
 	s.manager.addServingFlags(f)
 	s.manager.addElectionFlags(f)
+	s.addons.addSystemFlag(f)
 	return c
 }
 
@@ -55,6 +57,7 @@ func API(f *pflag.FlagSet) *Component {
 	s.manager.addOnlyFlag(f)
 	s.addons.addSystemFlag(f)
 	s.addons.addGitFlag(f)
+	s.addons.addWorkerFlag(f)
 	s.console.AddFlags(f)
 	return c
 }
@@ -62,7 +65,7 @@ func API(f *pflag.FlagSet) *Component {
 // Run connects to Kubernetes and Temporal and runs the component until ctx is canceled.
 func (c *Component) Run(ctx context.Context) error {
 	s := c.settings
-	if err := s.manager.check(); err != nil {
+	if err := errors.Join(s.manager.check(), checkHTTPURL(flagWorkerURL, s.addons.workerURL)); err != nil {
 		return err
 	}
 	var err error

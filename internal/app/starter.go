@@ -2,12 +2,16 @@ package app
 
 import (
 	"context"
+	"errors"
 
 	"example.com/fairlead/starter"
 )
 
 func (p *runner) addStarter(ctx context.Context) error {
 	signaller := &starter.Signaller{Temporal: p.temporal}
+	if err := errors.Join(p.addTimeline(), p.addMonitor(signaller, notifySettings{})); err != nil {
+		return err
+	}
 	if p.manager.managesProxies() {
 		if err := p.mgr.Add(p.watchPools(signaller)); err != nil {
 			return err

@@ -22,8 +22,9 @@ type addon struct {
 	HookRuns []addons.HookRun     `json:"hookRuns"`
 	Sync     *addons.SyncProgress `json:"sync"`
 
-	Changes   *changes `json:"-"`
-	PlanError error    `json:"-"`
+	Changes   *changes  `json:"-"`
+	PlanError error     `json:"-"`
+	Inventory inventory `json:"-"`
 }
 
 func (a *addon) WorkflowID() string { return wire.AddonID(wire.AddonRef{Name: a.Name, UID: a.UID}) }
@@ -93,8 +94,8 @@ func addonList(r *request) error {
 
 func addonDetail(r *request) error {
 	var data struct {
-		Addon    *addon
-		GitSyncs []gitSync
+		Addon       *addon
+		GitProblems map[string]string
 	}
 	// An add-on that was just committed does not exist yet. Its page polls until it does.
 	err := r.get("/v1"+r.objectPath(), &data.Addon)
@@ -106,13 +107,28 @@ func addonDetail(r *request) error {
 		slices.Reverse(a.HookRuns)
 		slices.Reverse(a.Releases)
 		a.Changes, a.PlanError = r.changes(a)
+		a.Inventory = r.inventory(a)
 	}
-	if data.Addon == nil || data.Addon.Definition != "" {
-		if data.GitSyncs, err = r.gitSyncs(); err != nil {
-			return err
-		}
+	if data.GitProblems, err = r.gitProblems(data.Addon); err != nil {
+		return err
 	}
 	return r.show("addon", r.PathValue("name"), data, nil)
+}
+
+// gitProblems returns, by GitSync, what keeps the add-on in the URL from following git. Any GitSync
+// may be the cause if the add-on does not exist.
+func (r *request) gitProblems(a *addon) (map[string]string, error) {
+	if a != nil && a.GitSync == "" {
+		return nil, nil
+	}
+	syncs, err := r.gitSyncs()
+	problems := map[string]string{}
+	for _, g := range syncs {
+		if ready := g.Ready(); ready != nil && ready.Status != metav1.ConditionTrue && (a == nil || a.GitSync == g.Name) {
+			problems[g.Name] = ready.Message
+		}
+	}
+	return problems, err
 }
 
 func approvePlan(r *request) error {

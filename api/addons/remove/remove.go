@@ -12,6 +12,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/util/retry"
@@ -20,6 +21,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
 )
+
+// AnnotationBy names who requested an Addon's deletion, for the activity timeline.
+const AnnotationBy = "rendimiento.ai/removed-by"
 
 // Why an add-on is not deleted.
 var (
@@ -51,7 +55,12 @@ type Client interface {
 // object as it was deleted. One that is being deleted in the same way is no error. With
 // ErrDeleting and ErrGit the object is returned too.
 func Ask(ctx context.Context, c Client, name string, uninstall bool) (*addons.Addon, error) {
-	r := removal{client: c, name: name, uninstall: uninstall}
+	return AskAs(ctx, c, name, uninstall, "")
+}
+
+// AskAs is like Ask, and records the requester in AnnotationBy.
+func AskAs(ctx context.Context, c Client, name string, uninstall bool, requester string) (*addons.Addon, error) {
+	r := removal{client: c, name: name, uninstall: uninstall, requester: requester}
 	err := retry.RetryOnConflict(patience(), func() error { return r.attempt(ctx) })
 	if apierrors.IsNotFound(err) {
 		err = ErrGone
@@ -73,6 +82,7 @@ type removal struct {
 	client    Client
 	name      string
 	uninstall bool
+	requester string
 
 	addon addons.Addon
 	// marked: the mark on the object of this UID is ours.
@@ -108,17 +118,17 @@ func (r *removal) attempt(ctx context.Context) error {
 	return r.client.Delete(ctx, &r.addon, client.Preconditions{UID: &r.uid, ResourceVersion: &version})
 }
 
-// mark has the object say what its deletion means.
+// mark annotates the Addon with the requester, and with whether its deletion uninstalls.
 func (r *removal) mark(ctx context.Context) error {
-	if r.addon.Uninstalls() == r.uninstall {
+	if r.addon.Uninstalls() == r.uninstall && (r.requester == "" || r.addon.Annotations[AnnotationBy] == r.requester) {
 		return nil
 	}
 	before := r.addon.DeepCopy()
+	if r.requester != "" {
+		metav1.SetMetaDataAnnotation(&r.addon.ObjectMeta, AnnotationBy, r.requester)
+	}
 	if r.uninstall {
-		if r.addon.Annotations == nil {
-			r.addon.Annotations = map[string]string{}
-		}
-		r.addon.Annotations[addons.AnnotationUninstall] = "true"
+		metav1.SetMetaDataAnnotation(&r.addon.ObjectMeta, addons.AnnotationUninstall, "true")
 	} else {
 		delete(r.addon.Annotations, addons.AnnotationUninstall)
 	}
@@ -145,6 +155,7 @@ func (r *removal) unmark(ctx context.Context) error {
 		}
 		before := a.DeepCopy()
 		delete(a.Annotations, addons.AnnotationUninstall)
+		delete(a.Annotations, AnnotationBy)
 		return r.client.Patch(ctx, &a, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
 	})
 	if client.IgnoreNotFound(err) != nil {

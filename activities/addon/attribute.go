@@ -1,0 +1,55 @@
+package addon
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/temporal/wire"
+)
+
+var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
+
+// attribute adds the purpose and the commit to the history entry of the sync that now ends.
+func (a *Activities) attribute(_ context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
+	e := &now.History[len(now.History)-1]
+	if e.Purpose = purposeOf(old, now, e); e.Purpose != "" {
+		return
+	}
+	e.Commit = causingCommit(o, old, e.Revision)
+	now.Fit()
+}
+
+func purposeOf(old, now *addons.AddonStatus, e *addons.HistoryEntry) addons.SyncPurpose {
+	switch sync := cmp.Or(old.Sync, &addons.SyncProgress{}); {
+	case sync.Lifecycle == wire.LifecycleDelete:
+		return addons.PurposeUninstall
+	case sync.RollbackTo > 0:
+		return addons.PurposeRollback
+	case e.Outcome == addons.OutcomeSucceeded && old.Adopted && old.AppliedHash == now.AppliedHash && e.Who == "" && sync.Lifecycle == "":
+		return addons.PurposeHeal
+	}
+	return ""
+}
+
+// causingCommit returns the commit of the source or of the definition that has not been applied
+// before, or "". A new chart version within a range has neither.
+func causingCommit(o *addons.Addon, old *addons.AddonStatus, revision string) string {
+	applied := func(is func(addons.HistoryEntry) bool) bool {
+		return slices.ContainsFunc(old.History, func(e addons.HistoryEntry) bool { return e.Outcome == addons.OutcomeSucceeded && is(e) })
+	}
+	if commitID.MatchString(revision) && !applied(func(e addons.HistoryEntry) bool { return e.Revision == revision }) {
+		return revision
+	}
+	if commit := definingCommit(o); !applied(func(e addons.HistoryEntry) bool { return e.Commit == commit }) {
+		return commit
+	}
+	return ""
+}
+
+func definingCommit(o *addons.Addon) string {
+	_, commit := o.DefinedIn()
+	return commit
+}

@@ -1,0 +1,28 @@
+package addon
+
+import (
+	"strings"
+	"testing"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+func TestASyncIsAttributedToTheCommitThatIsNew(t *testing.T) {
+	first, second := strings.Repeat("1", 40), strings.Repeat("2", 40)
+	installed := addons.HistoryEntry{Outcome: addons.OutcomeSucceeded, Revision: first, Commit: first}
+	failed := addons.HistoryEntry{Outcome: addons.OutcomeFailed, Revision: second, Commit: second}
+	for name, test := range map[string]struct{ defined, revision, want string }{
+		"the source moved, or is retried": {first, second, second},
+		"the definition changed":          {second, first, second},
+		"a chart's definition changed":    {second, "web-1.1.0", second},
+		"a version range moved":           {first, "web-1.1.0", ""},
+		"not from git":                    {"", "web-1.1.0", ""},
+	} {
+		o := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{addons.AnnotationSource: "web.yaml@" + test.defined}}}
+		if got := causingCommit(o, &addons.AddonStatus{History: []addons.HistoryEntry{installed, failed}}, test.revision); got != test.want {
+			t.Errorf("%s: got %q, want %q", name, got, test.want)
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// Actions in the activity timeline.
+const (
+	ActionSync         = "sync"
+	ActionApproval     = "approval"
+	ActionRollback     = "rollback"
+	ActionHeal         = "heal"
+	ActionRemoval      = "removal"
+	ActionReplacement  = "replacement"
+	ActionNotification = "notification"
+)
+
+// Activity is one entry of the timeline.
+type Activity struct {
+	Time   time.Time `json:"time"`
+	Action string    `json:"action"`
+	// Outcome is Succeeded, Failed or Stopped, or empty for an action without a result.
+	Outcome string `json:"outcome,omitempty"`
+	// Kind is Addon, GitSync, Proxy, ProxyPool or Provider.
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace,omitempty"`
+	// Name is empty if the entry summarizes Count proxies.
+	Name  string `json:"name,omitempty"`
+	Count int    `json:"count,omitempty"`
+	// Pool is the ProxyPool that the proxies belong to.
+	Pool string `json:"pool,omitempty"`
+	// Who is the approver, the requester or the commit's author. It is empty for an automatic action.
+	Who string `json:"who,omitempty"`
+	// Unverified marks an approval that was not made through the API.
+	Unverified bool   `json:"unverified,omitempty"`
+	Message    string `json:"message,omitempty"`
+	Revision   string `json:"revision,omitempty"`
+	PlanHash   string `json:"planHash,omitempty"`
+	// Commit, Author and Subject describe the git commit that caused a sync.
+	Commit  string `json:"commit,omitempty"`
+	Author  string `json:"author,omitempty"`
+	Subject string `json:"subject,omitempty"`
+}
+
+// ActivityPage is a part of the timeline, newest first.
+type ActivityPage struct {
+	Entries []Activity `json:"entries"`
+	// More is true if older entries match too.
+	More bool `json:"more"`
+	// Warning explains why entries may be missing.
+	Warning string `json:"warning,omitempty"`
+}
+
+// ActivityFilter selects timeline entries. Empty fields match everything.
+type ActivityFilter struct {
+	Action, Kind string
+	// Name is the name of an object or of its pool.
+	Name string
+	// Who is a part of the name of whoever caused the entry.
+	Who string
+	// Search lists words that must all occur in the entry.
+	Search string
+	// Since and Until are RFC 3339 times, or ages such as "90m" and "7d".
+	Since, Until string
+	// Limit defaults to 100, and is at most 1000.
+	Limit, Offset int
+}
+
+// Activity returns a page of the timeline.
+func (c *Client) Activity(ctx context.Context, f ActivityFilter) (page ActivityPage, err error) {
+	query := url.Values{}
+	for key, value := range map[string]string{"action": f.Action, "kind": f.Kind, "name": f.Name, "who": f.Who, "q": f.Search, "since": f.Since, "until": f.Until} {
+		if value != "" {
+			query.Set(key, value)
+		}
+	}
+	for key, value := range map[string]int{"limit": f.Limit, "offset": f.Offset} {
+		if value != 0 {
+			query.Set(key, strconv.Itoa(value))
+		}
+	}
+	if err = c.doInto(ctx, call{method: http.MethodGet, path: "/v1/activity?" + query.Encode()}, &page); err != nil {
+		err = fmt.Errorf("read the activity timeline: %w", err)
+	}
+	return page, err
+}

@@ -1,0 +1,70 @@
+package server
+
+import (
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/go-chi/chi/v5"
+	"k8s.io/apimachinery/pkg/api/meta"
+
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/timeline"
+)
+
+// +kubebuilder:rbac:namespace=fairlead-system,groups="",resources=configmaps,verbs=get;list
+
+// ActivityStore holds the timeline entries that are not in an Addon's status.
+type ActivityStore interface {
+	// Entries returns the newest first. With an error, it returns those that it could read.
+	Entries(ctx context.Context) ([]*api.Activity, error)
+}
+
+func (s *server) activityRoutes(r chi.Router, store ActivityStore) {
+	r.Get("/v1/activity", func(w http.ResponseWriter, r *http.Request) { s.listActivity(w, r, store) })
+	r.Get("/v1/addons/{name}/objects", s.withAddons(listObjects))
+	r.Get("/v1/addons/{name}/objects/{kind}/{object}", s.withAddons(getObject))
+}
+
+// listActivity answers with a warning if one of the two sources is unavailable.
+func (s *server) listActivity(w http.ResponseWriter, r *http.Request, store ActivityStore) {
+	if who := callerOf(r); !who.seesAll() {
+		refuse(w, r, http.StatusForbidden, "forbidden", "token "+who.name+" cannot view activity: the read or operator scope is required")
+		return
+	}
+	filter, err := timeline.ParseFilter(r.URL.Query(), s.Clock.Now())
+	if err != nil {
+		refuse(w, r, http.StatusBadRequest, "invalid_query", err.Error())
+		return
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), readAddons)
+	defer cancel()
+	all, err := s.recentSyncs(ctx)
+	if store != nil {
+		stored, storeErr := store.Entries(ctx)
+		all, err = append(all, stored...), errors.Join(err, storeErr)
+	}
+	page := filter.Page(all)
+	if err != nil {
+		page.Warning = "the timeline is incomplete: " + err.Error()
+	}
+	answer(w, r, http.StatusOK, page)
+}
+
+func (s *server) recentSyncs(ctx context.Context) (entries []*api.Activity, err error) {
+	if s.Addons == nil {
+		return nil, nil
+	}
+	all, err := s.Addons.list(ctx)
+	if meta.IsNoMatchError(err) {
+		return nil, nil
+	}
+	for i := range all {
+		syncs := timeline.Syncs(&all[i])
+		for j := range slices.Backward(syncs) {
+			entries = append(entries, &syncs[j])
+		}
+	}
+	return entries, err
+}

@@ -1,0 +1,79 @@
+package server
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	api "example.com/fairlead/api/client"
+)
+
+// inspectTimeout is shorter than the client's timeout, so that the client gets the reason.
+const inspectTimeout = 30 * time.Second
+
+// Inspector reads the live objects of add-ons, and masks their secrets.
+type Inspector interface {
+	// Objects returns the health of each object, unhealthy ones first.
+	Objects(ctx context.Context, addon string) ([]api.ObjectHealth, error)
+	// Object returns nil if no object of the add-on matches.
+	Object(ctx context.Context, addon string, o api.Object) (*api.LiveObject, error)
+}
+
+func listObjects(w http.ResponseWriter, r *http.Request, a *Addons) error {
+	if err := noParameters(r.URL.Query(), "GET /v1/addons/{name}/objects"); err != nil {
+		return err
+	}
+	var objects []api.ObjectHealth
+	err := a.inspect(w, r, func(ctx context.Context, addon string) (err error) {
+		objects, err = a.Inspector.Objects(ctx, addon)
+		return err
+	})
+	if err == nil {
+		answer(w, r, http.StatusOK, map[string][]api.ObjectHealth{"objects": listed(objects)})
+	}
+	return err
+}
+
+func getObject(w http.ResponseWriter, r *http.Request, a *Addons) error {
+	query := r.URL.Query()
+	wanted := api.Object{Namespace: query.Get("namespace"), Name: pathPart(r, "object")}
+	wanted.Kind, wanted.Group, _ = strings.Cut(pathPart(r, "kind"), ".")
+	query.Del("namespace")
+	for key := range query {
+		return badRequest("invalid_query", "unknown parameter %q: use namespace", key)
+	}
+	var live *api.LiveObject
+	err := a.inspect(w, r, func(ctx context.Context, addon string) (err error) {
+		live, err = a.Inspector.Object(ctx, addon, wanted)
+		return err
+	})
+	switch {
+	case err != nil:
+		return err
+	case live == nil:
+		return &invalid{http.StatusNotFound, "unknown_object",
+			fmt.Sprintf("add-on %s has no %s %s; see fairlead addon objects %[1]s", pathPart(r, "name"), wanted.Kind, wanted.Name)}
+	}
+	answer(w, r, http.StatusOK, live)
+	return nil
+}
+
+// inspect calls read if the add-on in the path exists.
+func (a *Addons) inspect(w http.ResponseWriter, r *http.Request, read func(ctx context.Context, addon string) error) error {
+	one, err := a.named(r)
+	if err != nil {
+		return err
+	}
+	if a.Inspector == nil {
+		return &invalid{http.StatusServiceUnavailable, "objects_unavailable", "this API server cannot read the objects of add-ons"}
+	}
+	extendDeadline(w, inspectTimeout)
+	ctx, cancel := context.WithTimeout(r.Context(), inspectTimeout)
+	defer cancel()
+	if err := read(ctx, one.Name); err != nil {
+		return &invalid{http.StatusServiceUnavailable, "objects_unavailable", "cannot read the objects of add-on " + one.Name + ": " + err.Error()}
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package app
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/spf13/pflag"
+	"go.temporal.io/sdk/activity"
+	sdkworker "go.temporal.io/sdk/worker"
+	"go.temporal.io/sdk/workflow"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/manager"
+
+	"example.com/fairlead/activities/events"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/notify"
+	"example.com/fairlead/internal/timeline"
+	"example.com/fairlead/starter"
+	"example.com/fairlead/temporal/wire"
+	"example.com/fairlead/worker"
+	notifyworkflow "example.com/fairlead/workflows/notify"
+)
+
+// notifySettings configure the starter's notifications.
+type notifySettings struct {
+	receivers  []string
+	consoleURL string
+}
+
+func (s *notifySettings) addFlags(f *pflag.FlagSet) {
+	f.StringSliceVar(&s.receivers, "notify", nil, "comma-separated `Secrets` in the system namespace, each with the URL of a webhook or Slack channel to notify")
+	f.StringVar(&s.consoleURL, "console-url", "", "`URL` at which people open the console, for links in notifications (default: the API's local address)")
+}
+
+func (s *notifySettings) check() error {
+	for _, name := range s.receivers {
+		if len(validation.IsDNS1123Subdomain(name)) > 0 { // not quoted, because it may be the webhook's URL
+			return errors.New("--notify takes the names of Secrets; put the URL in a Secret's key url")
+		}
+	}
+	return checkHTTPURL("console-url", s.consoleURL)
+}
+
+func checkHTTPURL(flag, value string) error {
+	if u, err := url.Parse(value); value != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https") {
+		return fmt.Errorf("--%s %q must be an http:// or https:// URL", flag, value)
+	}
+	return nil
+}
+
+func (p *runner) timelineStore() *timeline.Store {
+	return &timeline.Store{Client: p.live, Namespace: p.addons.system, Name: p.manager.scopedName("fairlead-activity")}
+}
+
+// addTimeline records the activity timeline in the elected starter.
+func (p *runner) addTimeline() error {
+	recorder := &timeline.Recorder{Store: p.timelineStore(), Now: time.Now, Log: p.log}
+	runnables := []manager.RunnableFunc{func(ctx context.Context) error {
+		recorder.Run(ctx)
+		return nil
+	}}
+	if p.manager.managesProxies() {
+		runnables = append(runnables, p.record(recorder, &crawl.Proxy{}, &crawl.ProxyList{}), p.record(recorder, &crawl.ProxyPool{}, &crawl.ProxyPoolList{}))
+	}
+	if p.manager.managesAddons() {
+		runnables = append(runnables, p.record(recorder, &addons.Addon{}, &addons.AddonList{}), p.record(recorder, &addons.GitSync{}, &addons.GitSyncList{}))
+	}
+	for _, r := range runnables {
+		if err := p.mgr.Add(r); err != nil {
+			return fmt.Errorf("add the activity timeline: %w", err)
+		}
+	}
+	return nil
+}
+
+// record subscribes the recorder to a kind once it can be listed. Its controller reports why not.
+func (p *runner) record(recorder *timeline.Recorder, kind client.Object, list client.ObjectList) manager.RunnableFunc {
+	options := &client.ListOptions{Limit: 1}
+	if len(p.manager.namespaces) > 0 {
+		options.Namespace = p.manager.namespaces[0] // ignored for a cluster-scoped kind
+	}
+	return func(ctx context.Context) error {
+		_ = wait.PollUntilContextCancel(ctx, poolCRDInterval, true, func(ctx context.Context) (bool, error) { // fails only at shutdown
+			err := p.live.List(ctx, list, options)
+			if err == nil {
+				var informer cache.Informer
+				if informer, err = p.mgr.GetCache().GetInformer(ctx, kind, cache.BlockUntilSynced(false)); err == nil {
+					_, err = informer.AddEventHandler(recorder)
+				}
+			}
+			return err == nil, nil
+		})
+		return nil
+	}
+}
+
+// addMonitor starts notifications from the elected starter.
+func (p *runner) addMonitor(signaller *starter.Signaller, s notifySettings) error {
+	if err := s.check(); err != nil || len(s.receivers) == 0 {
+		return err
+	}
+	m := &notify.Monitor{
+		Objects:   notify.Objects{Live: p.live, Proxies: p.manager.managesProxies(), Namespaces: p.manager.namespaces},
+		State:     client.ObjectKey{Namespace: p.addons.system, Name: p.manager.electionID() + "-alerts"},
+		Receivers: slices.Compact(slices.Sorted(slices.Values(s.receivers))), ConsoleURL: cmp.Or(s.consoleURL, "http://"+p.api.address),
+		Start: signaller.Notify, Now: time.Now, Log: p.log,
+	}
+	if p.manager.managesAddons() {
+		m.Addons = p.mgr.GetClient()
+	}
+	return p.mgr.Add(manager.RunnableFunc(func(ctx context.Context) error {
+		m.Run(ctx)
+		return nil
+	}))
+}
+
+// notificationQueue is separate, so that a slow receiver takes no slot from a reconcile.
+func (p *runner) notificationQueue() worker.Queue {
+	sender := &notify.Sender{Secrets: p.live, Namespace: p.addons.system, Temporal: p.temporal, Record: p.timelineStore().Append, Now: time.Now, Log: p.log}
+	return worker.Queue{Name: wire.QueueNotifications, Register: func(r sdkworker.Registry, _ *events.Recorder) {
+		r.RegisterWorkflowWithOptions(notifyworkflow.Workflow, workflow.RegisterOptions{Name: wire.WorkflowNotify})
+		r.RegisterActivityWithOptions(sender.Deliver, activity.RegisterOptions{Name: wire.ActivityDeliver})
+	}}
+}

@@ -1,0 +1,82 @@
+package console
+
+import (
+	"fmt"
+	"maps"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/timeline"
+)
+
+const activityPerPage = 50
+
+// activity is an entry of the timeline.
+type activity struct{ client.Activity }
+
+// Label names the action, and its outcome unless it succeeded.
+func (a activity) Label() string {
+	if a.Outcome == "" || a.Outcome == client.SyncSucceeded {
+		return a.Action
+	}
+	return a.Action + " " + strings.ToLower(a.Outcome)
+}
+
+func (a activity) Tone() string {
+	switch {
+	case a.Outcome == client.SyncFailed, a.Outcome == client.SyncStopped, a.Action == client.ActionSync:
+		return tone(a.Outcome)
+	case a.Action == client.ActionRollback, a.Action == client.ActionRemoval:
+		return "warn"
+	case a.Action == client.ActionNotification:
+		return "idle"
+	}
+	return "busy"
+}
+
+func (a activity) Object() string {
+	if a.Name == "" {
+		return fmt.Sprintf("%d proxies", a.Count)
+	}
+	return a.Name
+}
+
+// Page returns the object's page, or "" for a removal.
+func (a activity) Page() string {
+	if a.Name == "" || a.Action == client.ActionRemoval {
+		return ""
+	}
+	name := url.PathEscape(a.Namespace) + "/" + url.PathEscape(a.Name)
+	return map[string]string{"Addon": "/addons" + name, "Proxy": "/proxies/" + name, "ProxyPool": "/pools/" + name, "GitSync": "/git", "Provider": "/providers"}[a.Kind]
+}
+
+func activityList(r *request) error {
+	data := struct {
+		Entries               []activity
+		More                  bool
+		Warning, Newer, Older string
+		Actions, Kinds        []string
+	}{Actions: timeline.Actions, Kinds: timeline.Kinds}
+	query := r.URL.Query()
+	at := func(offset int) string {
+		moved := maps.Clone(query)
+		moved.Set("offset", strconv.Itoa(offset))
+		return "/activity?" + moved.Encode()
+	}
+	request := maps.Clone(query)
+	request.Set("limit", strconv.Itoa(activityPerPage))
+	err := r.get("/v1/activity?"+request.Encode(), &data)
+	if err != nil && refusalOf(err).Code != "invalid_query" {
+		return err
+	}
+	offset, _ := strconv.Atoi(query.Get("offset")) // the API has validated it
+	if offset > 0 {
+		data.Newer = at(max(0, offset-activityPerPage))
+	}
+	if data.More {
+		data.Older = at(offset + activityPerPage)
+	}
+	return r.show("activity", "Activity", data, err)
+}

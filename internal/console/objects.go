@@ -1,0 +1,62 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"example.com/fairlead/api/client"
+)
+
+const (
+	// healthTimeout keeps a slow cluster or a missing worker from delaying an add-on's page. The
+	// read goes on, and a later poll shows its result.
+	healthTimeout = 2 * time.Second
+	maxObjects    = 500
+)
+
+// inventory lists an add-on's objects.
+type inventory struct {
+	Objects []client.ObjectHealth
+	Total   int
+	// Err explains why the objects have no health.
+	Err error
+}
+
+// Unhealthy returns the first few objects that need attention.
+func (i inventory) Unhealthy() []client.ObjectHealth {
+	return attention(slices.Clone(i.Objects), func(o client.ObjectHealth) bool { return o.Health != "" && o.Health != "Healthy" })
+}
+
+// inventory falls back to the list in the status.
+func (r *request) inventory(a *addon) (i inventory) {
+	ctx, cancel := context.WithTimeout(r.Context(), healthTimeout)
+	defer cancel()
+	limited := *r
+	limited.Request = r.WithContext(ctx)
+	var list struct{ Objects []client.ObjectHealth }
+	if i.Err = limited.get("/v1"+r.objectPath()+"/objects", &list); i.Err == nil {
+		return inventory{Objects: list.Objects[:min(len(list.Objects), maxObjects)], Total: len(list.Objects)}
+	}
+	if ctx.Err() != nil {
+		i.Err = fmt.Errorf("the health of the objects was not read within %s; retrying", healthTimeout)
+	}
+	for _, o := range a.Objects {
+		i.Objects = append(i.Objects, client.ObjectHealth{Object: o})
+	}
+	i.Total = a.ObjectsTotal
+	return i
+}
+
+func addonObject(r *request) error {
+	wanted := client.Object{Kind: r.PathValue("kind"), Namespace: r.Form.Get("namespace"), Name: r.PathValue("object")}
+	data := struct {
+		Addon  string
+		Object client.LiveObject
+	}{Addon: r.PathValue("name")}
+	if err := r.get("/v1"+r.objectPath()+wanted.Path(), &data.Object); err != nil {
+		return err
+	}
+	return r.show("object", data.Object.Kind+" "+data.Object.Name, data, nil)
+}

@@ -1,0 +1,226 @@
+// Package inspect reads the live objects of add-ons for the console and the CLI: their health,
+// pods, Events and YAML. Everything that it returns has the add-on's secrets masked.
+package inspect
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/singleflight"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/util/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/activities/addon/health"
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/setstore"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/text"
+)
+
+const (
+	readTimeout = 30 * time.Second
+	// A result is reused for cacheFor plus cachePerObject for each object, which limits the
+	// requests that an open page causes.
+	cacheFor       = 3 * time.Second
+	cachePerObject = 20 * time.Millisecond
+	cacheSize      = 64
+	maxMessage     = 1024
+)
+
+// Options configure an Inspector.
+type Options struct {
+	Addons client.Reader
+	// Cluster reads any object, as the add-on service account.
+	Cluster client.Reader
+	Mapper  meta.RESTMapper
+	// OpenStore returns the store of renders and inventories.
+	OpenStore func(context.Context) (kept.Store, error)
+	// Values returns the secrets that an Addon's spec references.
+	Values func(context.Context, *addons.Addon) ([][]byte, error)
+}
+
+// Inspector is safe for concurrent use.
+type Inspector struct {
+	Options
+
+	results, renders *cache.LRUExpireCache
+	reading          singleflight.Group
+}
+
+// member is an object of the inventory, or a hook.
+type member struct {
+	health.Owned
+
+	hook bool
+}
+
+// release is what is stored about an add-on.
+type release struct {
+	addon   *addons.Addon
+	members []member
+	// rendered has the objects of the recent renders. Only Secrets keep more than their metadata.
+	rendered []manifest.Set
+}
+
+// New returns an Inspector.
+func New(o Options) *Inspector {
+	return &Inspector{Options: o, results: cache.NewLRUExpireCache(cacheSize), renders: cache.NewLRUExpireCache(cacheSize)}
+}
+
+// Objects returns the health of an add-on's objects and existing hooks, unhealthy ones first.
+func (i *Inspector) Objects(ctx context.Context, addon string) ([]api.ObjectHealth, error) {
+	return cached(ctx, i, addon, "", func(ctx context.Context, r *release) ([]api.ObjectHealth, int, error) {
+		all, err := i.judge(ctx, r.members)
+		all = slices.DeleteFunc(all, func(o api.ObjectHealth) bool { return o.Hook && o.Health == string(addons.HealthMissing) })
+		if err != nil || !slices.ContainsFunc(all, func(o api.ObjectHealth) bool { return o.Message != "" }) {
+			return all, len(all), err
+		}
+		secrets, err := i.mask(ctx, r)
+		for n := range all {
+			all[n].Message = text.Middle(secrets.Leaf(all[n].Message), maxMessage)
+		}
+		slices.SortStableFunc(all, func(a, b api.ObjectHealth) int { return cmp.Compare(severity(b.Health), severity(a.Health)) })
+		return all, len(all), err
+	})
+}
+
+// Object returns one object, or nil if it does not belong to the add-on. The kind is
+// case-insensitive. An empty group or namespace matches any.
+func (i *Inspector) Object(ctx context.Context, addon string, wanted api.Object) (*api.LiveObject, error) {
+	return cached(ctx, i, addon, wanted.Path(), func(ctx context.Context, r *release) (*api.LiveObject, int, error) {
+		m, found := r.find(wanted)
+		if !found {
+			return nil, 0, nil
+		}
+		live, err := i.describe(ctx, r, m)
+		return live, 1, err
+	})
+}
+
+// cached shares a read between callers, and lets it finish after they have given up. Any change of
+// the Addon invalidates the result.
+func cached[T any](ctx context.Context, i *Inspector, addon, view string, read func(context.Context, *release) (result T, objects int, err error)) (zero T, err error) {
+	var a addons.Addon
+	if err := i.Addons.Get(ctx, client.ObjectKey{Name: addon}, &a); err != nil {
+		return zero, err
+	}
+	key := addon + "@" + a.ResourceVersion + view
+	if hit, ok := i.results.Get(key); ok {
+		result, _ := hit.(T)
+		return result, nil
+	}
+	done := i.reading.DoChan(key, func() (any, error) {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readTimeout)
+		defer cancel()
+		r, err := i.release(ctx, &a)
+		if err != nil {
+			return nil, err
+		}
+		result, objects, err := read(ctx, r)
+		if err != nil {
+			return nil, err // the result may not be masked
+		}
+		i.results.Add(key, result, cacheFor+time.Duration(objects)*cachePerObject)
+		return result, nil
+	})
+	select {
+	case <-ctx.Done():
+		return zero, ctx.Err()
+	case outcome := <-done:
+		result, _ := outcome.Val.(T)
+		return result, outcome.Err
+	}
+}
+
+func (i *Inspector) release(ctx context.Context, a *addons.Addon) (*release, error) {
+	r, sets := &release{addon: a}, cmp.Or(a.Status.Sets, &addons.Sets{})
+	store, err := i.OpenStore(ctx)
+	if err != nil {
+		return nil, err
+	}
+	inventory, err := store.Inventory(ctx, a.Name, setstore.Digest(sets.Inventory))
+	if err != nil {
+		return nil, fmt.Errorf("read the inventory: %w", err)
+	}
+	for _, o := range inventory {
+		// An object that is only planned is listed once a sync may have created it.
+		if !o.New || a.Status.Sync != nil {
+			r.members = append(r.members, member{Owned: health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""}})
+		}
+	}
+	if r.rendered, err = i.recentRenders(ctx, store, a); err != nil {
+		return nil, err
+	}
+	r.addHooks()
+	return r, nil
+}
+
+func (r *release) addHooks() {
+	for _, set := range r.rendered {
+		for _, h := range set.Hooks {
+			if id := h.ID(); id.Name != "" && !slices.ContainsFunc(r.members, func(m member) bool { return m.ID == id }) {
+				r.members = append(r.members, member{Owned: health.Owned{ID: id}, hook: true})
+			}
+		}
+	}
+}
+
+// find prefers an exact match, and then the add-on's namespace.
+func (r *release) find(wanted api.Object) (member, bool) {
+	matches := slices.DeleteFunc(slices.Clone(r.members), func(m member) bool {
+		return m.Name != wanted.Name || !strings.EqualFold(m.Kind, wanted.Kind) ||
+			wanted.Group != "" && m.Group != wanted.Group || wanted.Namespace != "" && m.Namespace != wanted.Namespace
+	})
+	if len(matches) == 0 {
+		return member{}, false
+	}
+	namespace := cmp.Or(wanted.Namespace, r.addon.Spec.Namespace)
+	best := slices.IndexFunc(matches, func(m member) bool { return m.Group == wanted.Group && m.Namespace == namespace })
+	if best < 0 {
+		best = slices.IndexFunc(matches, func(m member) bool { return m.Namespace == namespace })
+	}
+	return matches[max(best, 0)], true
+}
+
+// judge returns messages that are not masked yet.
+func (i *Inspector) judge(ctx context.Context, members []member) ([]api.ObjectHealth, error) {
+	owned := make([]health.Owned, len(members))
+	for n, m := range members {
+		owned[n] = m.Owned
+	}
+	verdicts, err := health.Each(ctx, i.Cluster, i.Mapper, owned)
+	if err != nil {
+		return nil, err
+	}
+	all, versions := make([]api.ObjectHealth, len(members)), map[string]string{}
+	for n, m := range members {
+		if _, known := versions[m.GroupKind.String()]; !known {
+			versions[m.GroupKind.String()] = i.versionOf(m.ID)
+		}
+		all[n] = api.ObjectHealth{
+			Object: api.Object{Group: m.Group, Version: versions[m.GroupKind.String()], Kind: m.Kind, Namespace: m.Namespace, Name: m.Name},
+			Health: string(verdicts[n].Status), Message: verdicts[n].Message, Hook: m.hook,
+		}
+	}
+	return all, nil
+}
+
+// versionOf returns "" if the kind is not served.
+func (i *Inspector) versionOf(id manifest.ID) string {
+	if mapping, err := i.Mapper.RESTMapping(id.GroupKind); err == nil {
+		return mapping.GroupVersionKind.Version
+	}
+	return ""
+}
+
+func severity(status string) int {
+	order := []addons.HealthStatus{addons.HealthHealthy, addons.HealthUnknown, addons.HealthProgressing, addons.HealthMissing, addons.HealthDegraded}
+	return slices.Index(order, addons.HealthStatus(status))
+}

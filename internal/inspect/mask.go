@@ -1,0 +1,146 @@
+package inspect
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/activities/addon/kept"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/mask"
+	"example.com/fairlead/activities/addon/setstore"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/text"
+)
+
+const (
+	maxYAML = 256 << 10
+	// recentReleases covers a failed upgrade and its rollback.
+	recentReleases = 2
+	cacheRenderFor = 5 * time.Minute
+)
+
+var secretKind = schema.GroupKind{Kind: "Secret"}
+
+// recentRenders returns the renders whose objects may be in the cluster, the applied one first.
+func (i *Inspector) recentRenders(ctx context.Context, store kept.Store, a *addons.Addon) (sets []manifest.Set, err error) {
+	var digests []string
+	if a.Status.Sets != nil {
+		digests = append(digests, a.Status.Sets.Render)
+	}
+	for _, r := range a.Status.Releases[max(0, len(a.Status.Releases)-recentReleases):] {
+		digests = append(digests, r.Render)
+	}
+	if a.Status.Sync != nil && a.Status.Sets != nil && a.Status.Sets.Plan != "" { // applied in part, or being verified
+		plan, err := store.Plan(ctx, a.Name, setstore.Digest(a.Status.Sets.Plan))
+		if err != nil && !setstore.IsLost(err) {
+			return nil, fmt.Errorf("read the plan: %w", err)
+		}
+		digests = append(digests, string(plan.Render))
+	}
+	for n, digest := range digests {
+		if digest == "" || slices.Contains(digests[:n], digest) {
+			continue
+		}
+		set, err := i.outline(ctx, store, a.Name, digest)
+		if err != nil {
+			return nil, err
+		}
+		sets = append(sets, set)
+	}
+	return sets, nil
+}
+
+// outline returns a render in which only Secrets have more than their metadata. A lost render is
+// empty.
+func (i *Inspector) outline(ctx context.Context, store kept.Store, addon, digest string) (manifest.Set, error) {
+	key := addon + "/" + digest
+	hit, _ := i.renders.Get(key)
+	if set, ok := hit.(manifest.Set); ok {
+		return set, nil
+	}
+	render, err := store.Render(ctx, addon, setstore.Digest(digest))
+	if setstore.IsLost(err) {
+		return manifest.Set{}, nil
+	} else if err != nil {
+		return manifest.Set{}, fmt.Errorf("read the render: %w", err)
+	}
+	for n, o := range render.Set.Objects {
+		if o.ID().GroupKind != secretKind {
+			render.Set.Objects[n].Unstructured = &unstructured.Unstructured{Object: map[string]any{
+				"apiVersion": o.GetAPIVersion(), "kind": o.GetKind(), "metadata": o.Object["metadata"],
+			}}
+		}
+	}
+	i.renders.Add(key, render.Set, cacheRenderFor)
+	return render.Set, nil
+}
+
+// mask knows the add-on's secret values, and the rendered and live content of its Secrets. Call it
+// after reading what it will mask, so that it includes a secret that was rotated meanwhile.
+func (i *Inspector) mask(ctx context.Context, r *release) (mask.Mask, error) {
+	secrets, err := i.Values(ctx, r.addon)
+	if err != nil {
+		return mask.Mask{}, err
+	}
+	for _, m := range r.members {
+		if m.GroupKind != secretKind {
+			continue
+		}
+		var live corev1.Secret
+		if err := i.Cluster.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: m.Name}, &live); client.IgnoreNotFound(err) != nil {
+			return mask.Mask{}, fmt.Errorf("read %s: %w", m.ID, err)
+		}
+		for _, value := range live.Data {
+			secrets = append(secrets, value)
+		}
+	}
+	var all manifest.Set
+	for _, set := range r.rendered {
+		all.Objects, all.Hooks = append(all.Objects, set.Objects...), append(all.Hooks, set.Hooks...)
+		secrets = append(secrets, set.Sensitive...)
+	}
+	return mask.ForSet(all, secrets), nil
+}
+
+// maskedYAML modifies live.
+func maskedYAML(live *unstructured.Unstructured, secrets mask.Mask) (string, error) {
+	live.SetManagedFields(nil)
+	// This annotation can hold the values of a Secret before it was adopted.
+	unstructured.RemoveNestedField(live.Object, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
+	if live.GroupVersionKind().GroupKind() == secretKind {
+		data, _ := live.Object["data"].(map[string]any)
+		for key := range data {
+			data[key] = mask.Masked
+		}
+	}
+	out, err := yaml.Marshal(maskTree(live.Object, secrets))
+	return text.Head(string(out), maxYAML, "\n# truncated\n"), err
+}
+
+func maskTree(node any, secrets mask.Mask) any {
+	switch v := node.(type) {
+	case map[string]any:
+		for key, child := range v {
+			v[key] = maskTree(child, secrets)
+		}
+	case []any:
+		for n, child := range v {
+			v[n] = maskTree(child, secrets)
+		}
+	case nil, bool:
+	default:
+		plain := fmt.Sprint(v)
+		if masked := secrets.Leaf(plain); masked != plain {
+			return masked
+		}
+	}
+	return node
+}

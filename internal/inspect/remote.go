@@ -1,0 +1,100 @@
+package inspect
+
+import (
+	"context"
+	"crypto/hmac"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	api "example.com/fairlead/api/client"
+)
+
+// Path is where a worker serves its Inspector.
+const Path = "/addon-objects"
+
+const (
+	signatureHeader = "Fairlead-Signature"
+	// signatureLifetime allows for clock skew between nodes.
+	signatureLifetime = 5 * time.Minute
+)
+
+// Remote queries a worker's Inspector, so that the API needs no access to the objects. Requests
+// are signed with the key of the add-on store, which both components can read.
+type Remote struct {
+	// URL is the worker's metrics address.
+	URL    string
+	Client *http.Client
+	Signer func(context.Context) (func([]byte) string, error)
+}
+
+// Objects is like Inspector.Objects.
+func (r *Remote) Objects(ctx context.Context, addon string) (objects []api.ObjectHealth, err error) {
+	err = r.get(ctx, url.Values{"addon": {addon}}, &objects)
+	return objects, err
+}
+
+// Object is like Inspector.Object.
+func (r *Remote) Object(ctx context.Context, addon string, o api.Object) (live *api.LiveObject, err error) {
+	err = r.get(ctx, url.Values{"addon": {addon}, "group": {o.Group}, "kind": {o.Kind}, "namespace": {o.Namespace}, "name": {o.Name}}, &live)
+	return live, err
+}
+
+// Handler serves the requests of a Remote.
+func (i *Inspector) Handler(sign func([]byte) string) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		q := r.URL.Query()
+		expires, _ := strconv.ParseInt(q.Get("expires"), 10, 64)
+		if time.Now().Unix() > expires || !hmac.Equal([]byte(r.Header.Get(signatureHeader)), []byte(signature(sign, r.URL.RawQuery))) {
+			http.Error(w, "invalid or expired signature; the API and the worker need the same --system-namespace and clock", http.StatusUnauthorized)
+			return
+		}
+		var result any
+		var err error
+		if q.Has("kind") {
+			result, err = i.Object(r.Context(), q.Get("addon"), api.Object{Group: q.Get("group"), Kind: q.Get("kind"), Namespace: q.Get("namespace"), Name: q.Get("name")})
+		} else {
+			result, err = i.Objects(r.Context(), q.Get("addon"))
+		}
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusServiceUnavailable)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(result) // the API may have given up
+	})
+}
+
+func (r *Remote) get(ctx context.Context, query url.Values, result any) error {
+	sign, err := r.Signer(ctx)
+	if err != nil {
+		return err
+	}
+	query.Set("expires", strconv.FormatInt(time.Now().Add(signatureLifetime).Unix(), 10))
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, strings.TrimRight(r.URL, "/")+Path+"?"+query.Encode(), nil)
+	if err != nil {
+		return err
+	}
+	req.Header.Set(signatureHeader, signature(sign, req.URL.RawQuery))
+	resp, err := r.Client.Do(req)
+	if err != nil {
+		return fmt.Errorf("the worker at %s (--worker-url) is unavailable: %w", r.URL, errors.Unwrap(err)) // without the query
+	}
+	defer func() { _ = resp.Body.Close() }()
+	if resp.StatusCode != http.StatusOK {
+		body, _ := io.ReadAll(io.LimitReader(resp.Body, maxMessage))
+		return fmt.Errorf("the worker answered %s: %s", resp.Status, strings.TrimSpace(string(body)))
+	}
+	return json.NewDecoder(resp.Body).Decode(result)
+}
+
+// signature has a prefix, because the key also signs approvals.
+func signature(sign func([]byte) string, query string) string {
+	return sign([]byte("fairlead add-on objects v1\n" + query))
+}

@@ -1,0 +1,143 @@
+// Package notify detects the states that need a person's attention, and delivers a notification
+// when one starts or ends. The Monitor runs in the starter, and the Sender in the worker.
+package notify
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/text"
+)
+
+// Alert types.
+const (
+	approvalNeeded = "approval-needed"
+	syncFailed     = "sync-failed"
+	rolledBack     = "rolled-back"
+	gitSyncFailing = "git-sync-failing"
+	poolStalled    = "pool-stalled"
+	providerDown   = "provider-down"
+)
+
+// titles has each type's title while it is active, and once it is resolved.
+var titles = map[string][2]string{
+	approvalNeeded: {"Approval needed", "Approval no longer needed"},
+	syncFailed:     {"Sync failed", "Sync recovered"},
+	rolledBack:     {"Rolled back", "Synced again after a rollback"},
+	gitSyncFailing: {"Git sync failing", "Git sync recovered"},
+	poolStalled:    {"Pool stalled", "Pool recovered"},
+	providerDown:   {"Provider down", "Provider recovered"},
+}
+
+// failingMembersGrace lets a pool replace an unhealthy member without a notification.
+const failingMembersGrace = 2 * time.Minute
+
+// subject is the object of an alert.
+type subject struct {
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace,omitempty"`
+	Name      string `json:"name"`
+}
+
+// finding is the current state of one alert. An alert without a finding is undecided, as during a
+// retry, and keeps its state.
+type finding struct {
+	alert  string
+	active bool
+	// episode distinguishes states that each deserve a notification, such as two plans.
+	episode string
+	message string
+	// grace is how long the alert must be active before it notifies.
+	grace time.Duration
+}
+
+func addonFindings(a *addons.Addon) []finding {
+	s := &a.Status
+	switch {
+	case s.Phase == addons.PhaseError, s.Phase == addons.PhaseBlocked:
+		return []finding{{alert: syncFailed, active: true, message: s.Message}}
+	case s.Phase == addons.PhaseSynced:
+		message := text.Joined("synced", s.Revision)
+		return []finding{{alert: syncFailed, message: message}, {alert: approvalNeeded, message: message}, {alert: rolledBack, message: message}}
+	case s.Phase != addons.PhaseOutOfSync:
+		return nil
+	}
+	if _, requested := a.RollbackRequest(); s.Rollback != nil && !requested {
+		// The pending plan leads back to the source that was rolled back, so it is not announced.
+		message := text.Joined(fmt.Sprintf("rolled back to revision %d", s.Rollback.Revision), s.Rollback.Reason)
+		return []finding{
+			{alert: syncFailed, message: message}, {alert: approvalNeeded, message: message},
+			{alert: rolledBack, active: true, episode: fmt.Sprint(s.Rollback.Revision, s.Rollback.SourceHash), message: message},
+		}
+	}
+	if s.Plan == nil || s.Plan.Hash == "" || s.Plan.Hash == a.Spec.Approve {
+		return nil
+	}
+	return []finding{{alert: syncFailed, message: s.Message}, {alert: approvalNeeded, active: true, episode: s.Plan.Hash, message: s.Message}}
+}
+
+func gitSyncFindings(g *addons.GitSync) []finding {
+	ready := meta.FindStatusCondition(g.Status.Conditions, addons.ConditionReady)
+	if ready == nil {
+		return nil
+	}
+	failing := ready.Status == metav1.ConditionFalse && ready.Reason != "RemovalNeedsApproval" && ready.Reason != "WaitingForDeletion"
+	approval := finding{alert: approvalNeeded, message: ready.Message}
+	if p := g.Status.PendingRemoval; p != nil {
+		approval.active, approval.episode = true, p.Hash
+		approval.message = fmt.Sprintf("removing %d add-ons at once needs approval: %s", len(p.Addons), strings.Join(p.Addons, ", "))
+	}
+	return []finding{{alert: gitSyncFailing, active: failing, message: ready.Message}, approval}
+}
+
+func poolFindings(p *crawl.ProxyPool) []finding {
+	if c := meta.FindStatusCondition(p.Status.Conditions, crawl.ConditionListLoaded); c != nil && c.Status == metav1.ConditionFalse {
+		return []finding{{alert: poolStalled, active: true, message: c.Message}}
+	}
+	ready := meta.FindStatusCondition(p.Status.Conditions, crawl.ConditionReady)
+	if ready == nil || slices.Contains([]string{"Scaling", "Progressing", "RollingUpdate", "Deleting"}, ready.Reason) {
+		return nil
+	}
+	f := finding{alert: poolStalled, active: ready.Status == metav1.ConditionFalse, message: ready.Message}
+	if ready.Reason == crawl.ReasonProxiesFailing && p.Status.ReadyReplicas > 0 {
+		f.grace = failingMembersGrace
+	}
+	return []finding{f}
+}
+
+func providerFindings(h *crawl.ProviderHealth) []finding {
+	if h.Status.Ready != metav1.ConditionTrue && h.Status.Ready != metav1.ConditionFalse {
+		return nil
+	}
+	message := h.Status.Summary + " targets are ready"
+	for _, t := range h.Status.Targets {
+		if !t.Ready {
+			message += "; " + text.Joined(t.Name, cmp.Or(t.Message, t.Reason))
+		}
+	}
+	return []finding{{alert: providerDown, active: h.Status.Ready == metav1.ConditionFalse, message: message}}
+}
+
+// page returns the subject's path in the console.
+func (s subject) page(f finding) string {
+	switch s.Kind {
+	case "Addon":
+		if f.alert == approvalNeeded && f.active {
+			return "/addons/" + s.Name + "#changes"
+		}
+		return "/addons/" + s.Name
+	case "GitSync":
+		return "/git"
+	case "ProxyPool":
+		return "/pools/" + s.Namespace + "/" + s.Name
+	}
+	return "/providers"
+}

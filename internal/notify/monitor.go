@@ -1,0 +1,202 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/internal/text"
+	"example.com/fairlead/temporal/wire"
+)
+
+const (
+	checkInterval = 5 * time.Second
+	checkTimeout  = time.Minute
+	maxMessage    = 1024
+	stateKey      = "alerts.json"
+)
+
+// Monitor compares the objects with the alerts that it has announced. It stores those in a
+// ConfigMap, so that a restart neither repeats nor loses a notification. Only one may run.
+type Monitor struct {
+	Objects
+	// State names the ConfigMap.
+	State client.ObjectKey
+	// Receivers name the Secrets to deliver to.
+	Receivers  []string
+	ConsoleURL string
+	// Start begins a delivery. It must ignore one that it has begun before.
+	Start func(context.Context, wire.Delivery) error
+	Now   func() time.Time
+	Log   *slog.Logger
+
+	state *state
+	// stored is the last state that was read or written.
+	stored *corev1.ConfigMap
+	// activeSince has the alerts that are in their grace period.
+	activeSince map[alertKey]time.Time
+	// last has each subject's newest notification, which orders the next one.
+	last map[subject]string
+}
+
+type alertKey struct {
+	subject
+	Type string `json:"type"`
+}
+
+// announced is an active alert whose notification was started.
+type announced struct {
+	alertKey
+	Episode string `json:"episode,omitempty"`
+	ID      string `json:"id"`
+}
+
+type state struct {
+	// Sequence counts the checks that notified. It makes an alert's next notification differ from
+	// its last, while a check that is repeated after a crash derives the same IDs.
+	Sequence int         `json:"sequence"`
+	Alerts   []announced `json:"alerts"`
+}
+
+// Run checks periodically until ctx is canceled.
+func (m *Monitor) Run(ctx context.Context) {
+	failing := false
+	wait.UntilWithContext(ctx, func(ctx context.Context) {
+		check, cancel := context.WithTimeout(ctx, checkTimeout)
+		defer cancel()
+		err := m.Check(check)
+		if err != nil && !failing && ctx.Err() == nil {
+			m.Log.Warn("cannot check for notifications; retrying", "error", err)
+		}
+		failing = err != nil
+	}, checkInterval)
+}
+
+// Check starts a delivery for each alert that began or ended since the last check. The alerts of a
+// kind that cannot be listed keep their state.
+func (m *Monitor) Check(ctx context.Context) error {
+	if err := m.load(ctx); err != nil {
+		return fmt.Errorf("read ConfigMap %s: %w", m.State, err)
+	}
+	seen, err := m.observe(ctx)
+	changes, started := m.changes(seen), 0
+	for _, c := range changes {
+		if startErr := m.announce(ctx, c); startErr != nil {
+			err = errors.Join(err, startErr)
+			break
+		}
+		started++
+	}
+	if started > 0 {
+		m.state.Sequence++
+	}
+	if saveErr := m.save(ctx); saveErr != nil {
+		err = errors.Join(err, fmt.Errorf("write ConfigMap %s: %w", m.State, saveErr))
+	}
+	return err
+}
+
+type change struct {
+	subject
+	finding
+}
+
+func (m *Monitor) changes(seen observation) (changes []change) {
+	episodes, waiting := map[alertKey]string{}, map[alertKey]time.Time{}
+	for _, a := range m.state.Alerts {
+		episodes[a.alertKey] = a.Episode
+		if _, exists := seen.findings[a.subject]; !exists && seen.listed[a.Kind] {
+			changes = append(changes, change{a.subject, finding{alert: a.Type, message: "it was deleted"}})
+		}
+	}
+	for s, findings := range seen.findings {
+		for _, f := range findings {
+			key := alertKey{s, f.alert}
+			episode, active := episodes[key]
+			if f.active == active && (!active || f.episode == episode) {
+				continue
+			}
+			if since := cmp.Or(m.activeSince[key], m.Now()); m.Now().Sub(since) < f.grace {
+				waiting[key] = since
+				continue
+			}
+			changes = append(changes, change{s, f})
+		}
+	}
+	m.activeSince = waiting
+	slices.SortStableFunc(changes, func(a, b change) int { return cmp.Compare(fmt.Sprint(a.subject), fmt.Sprint(b.subject)) })
+	return changes
+}
+
+func (m *Monitor) announce(ctx context.Context, c change) error {
+	key := alertKey{c.subject, c.alert}
+	n := wire.Notification{
+		ID:   fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendln(nil, m.stored.UID, m.state.Sequence, key, c.active, c.episode))),
+		Type: c.alert, Resolved: !c.active, Time: m.Now().UTC().Truncate(time.Second), Kind: c.Kind, Namespace: c.Namespace, Name: c.Name,
+		Message: text.Middle(c.message, maxMessage), URL: strings.TrimRight(m.ConsoleURL, "/") + c.page(c.finding),
+	}
+	for _, receiver := range m.Receivers {
+		if err := m.Start(ctx, wire.Delivery{Receiver: receiver, Notification: n, After: m.last[c.subject]}); err != nil {
+			return err
+		}
+	}
+	m.last[c.subject] = n.ID
+	m.state.Alerts = slices.DeleteFunc(m.state.Alerts, func(a announced) bool { return a.alertKey == key })
+	if c.active {
+		m.state.Alerts = append(m.state.Alerts, announced{key, c.episode, n.ID})
+	}
+	return nil
+}
+
+// load reads or creates the state, once. Its UID keeps the IDs of a recreated state unique.
+func (m *Monitor) load(ctx context.Context) error {
+	if m.state != nil {
+		return nil
+	}
+	stored := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: m.State.Namespace, Name: m.State.Name}}
+	err := m.Live.Get(ctx, m.State, stored)
+	if apierrors.IsNotFound(err) {
+		err = m.Live.Create(ctx, stored)
+	}
+	if err != nil {
+		return err
+	}
+	var s state
+	if err := json.Unmarshal([]byte(cmp.Or(stored.Data[stateKey], "{}")), &s); err != nil {
+		return fmt.Errorf("it is damaged; delete it: %w", err)
+	}
+	m.state, m.stored, m.last = &s, stored, map[subject]string{}
+	for _, a := range s.Alerts {
+		m.last[a.subject] = a.ID
+	}
+	return nil
+}
+
+// save writes the state if it has changed, whatever the ConfigMap holds.
+func (m *Monitor) save(ctx context.Context) error {
+	data, err := json.Marshal(m.state)
+	if err != nil || string(data) == m.stored.Data[stateKey] {
+		return err
+	}
+	next := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: m.State.Namespace, Name: m.State.Name}, Data: map[string]string{stateKey: string(data)}}
+	if err = m.Live.Update(ctx, next); apierrors.IsNotFound(err) {
+		err = m.Live.Create(ctx, next)
+	}
+	if err == nil {
+		m.stored = next
+	}
+	return err
+}

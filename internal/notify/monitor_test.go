@@ -1,0 +1,168 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/kube"
+	"example.com/fairlead/temporal/wire"
+)
+
+// world runs a Monitor. Like Temporal, it ignores a delivery whose ID it has seen.
+type world struct {
+	t                          *testing.T
+	monitor                    *Monitor
+	cluster                    client.Client
+	now                        time.Time
+	started                    map[string]bool
+	sent                       []wire.Delivery
+	listErr, saveErr, startErr error
+}
+
+func newWorld(t *testing.T, o client.Object) *world {
+	scheme, err := kube.Scheme()
+	if err != nil {
+		t.Fatal(err)
+	}
+	w := &world{t: t, now: time.Unix(1_800_000_000, 0), started: map[string]bool{}, cluster: fake.NewClientBuilder().WithScheme(scheme).WithObjects(o).Build()}
+	w.restart()
+	return w
+}
+
+func (w *world) restart() {
+	live := interceptor.NewClient(w.cluster.(client.WithWatch), interceptor.Funcs{
+		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
+			return errors.Join(w.listErr, c.List(ctx, list, opts...))
+		},
+		Update: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.UpdateOption) error {
+			if w.saveErr != nil {
+				return w.saveErr
+			}
+			return c.Update(ctx, o, opts...)
+		},
+	})
+	w.monitor = &Monitor{
+		Objects: Objects{Live: live, Addons: live, Proxies: true}, State: client.ObjectKey{Namespace: "system", Name: "alerts"},
+		Receivers: []string{"ops"}, ConsoleURL: "https://console/", Now: func() time.Time { return w.now },
+		Start: func(_ context.Context, d wire.Delivery) error {
+			if w.startErr == nil && !w.started[d.Notification.ID] {
+				w.started[d.Notification.ID], w.sent = true, append(w.sent, d)
+			}
+			return w.startErr
+		},
+	}
+}
+
+// notifies stores o unless it is nil, checks twice, and compares the new notifications.
+func (w *world) notifies(o client.Object, want ...string) {
+	w.t.Helper()
+	if o != nil {
+		if err := w.cluster.Update(w.t.Context(), o); err != nil {
+			w.t.Fatal(err)
+		}
+	}
+	before := len(w.sent)
+	for range 2 {
+		if err := w.monitor.Check(w.t.Context()); err != nil && errors.Join(w.listErr, w.saveErr, w.startErr) == nil {
+			w.t.Fatal(err)
+		}
+	}
+	var got []string
+	for _, d := range w.sent[before:] {
+		got = append(got, fmt.Sprint(title(d.Notification), " ", d.Notification.URL))
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		w.t.Errorf("notifications (-want +got):\n%s", diff)
+	}
+}
+
+var named = metav1.ObjectMeta{Name: "web"}
+
+func TestAnAddonNotifiesOncePerStateChange(t *testing.T) {
+	a := &addons.Addon{ObjectMeta: named}
+	w := newWorld(t, a)
+	const page = " https://console/addons/web"
+	plan := func(hash string) *addons.Plan { return &addons.Plan{Hash: hash} }
+	for _, step := range []struct {
+		status addons.AddonStatus
+		want   []string
+	}{
+		{addons.AddonStatus{Phase: addons.PhaseSynced}, nil},
+		{addons.AddonStatus{Phase: addons.PhaseOutOfSync, Plan: plan("1")}, []string{"Approval needed" + page + "#changes"}},
+		{addons.AddonStatus{Phase: addons.PhaseOutOfSync, Plan: plan("2")}, []string{"Approval needed" + page + "#changes"}},
+		{addons.AddonStatus{Phase: addons.PhaseError, Message: "one"}, []string{"Sync failed" + page}},
+		{addons.AddonStatus{Phase: addons.PhaseSyncing}, nil},
+		{addons.AddonStatus{Phase: addons.PhaseError, Message: "two"}, nil},
+		{addons.AddonStatus{Phase: addons.PhaseSynced}, []string{"Sync recovered" + page, "Approval no longer needed" + page}},
+		{addons.AddonStatus{Phase: addons.PhaseOutOfSync, Plan: plan("3"), Rollback: &addons.RollbackStatus{Revision: 1}}, []string{"Rolled back" + page}},
+		{addons.AddonStatus{Phase: addons.PhaseSynced}, []string{"Synced again after a rollback" + page}},
+		{addons.AddonStatus{Phase: addons.PhaseError}, []string{"Sync failed" + page}},
+	} {
+		a.Status = step.status
+		w.notifies(a, step.want...)
+		w.restart()
+		w.notifies(nil)
+	}
+	if err := w.cluster.Delete(t.Context(), a); err != nil {
+		t.Fatal(err)
+	}
+	w.listErr = errors.New("unavailable")
+	w.notifies(nil)
+	w.listErr = nil
+	w.notifies(nil, "Sync recovered"+page)
+	if last := w.sent[len(w.sent)-2:]; last[1].After != last[0].Notification.ID {
+		t.Errorf("the recovery does not wait for the failure: %+v", last)
+	}
+}
+
+func TestOutagesNeitherLoseNorRepeatANotification(t *testing.T) {
+	h := &crawl.ProviderHealth{ObjectMeta: named, Status: crawl.ProviderHealthStatus{Ready: metav1.ConditionFalse}}
+	w := newWorld(t, h)
+	w.startErr = errors.New("Temporal is unavailable")
+	w.notifies(nil)
+	w.startErr, w.saveErr = nil, errors.New("etcd is unavailable")
+	w.notifies(nil, "Provider down https://console/providers")
+	w.saveErr = nil
+	w.restart()
+	w.notifies(nil)
+	h.Status.Ready = metav1.ConditionTrue
+	w.notifies(h, "Provider recovered https://console/providers")
+}
+
+func ready(status metav1.ConditionStatus, reason string) []metav1.Condition {
+	return []metav1.Condition{{Type: "Ready", Status: status, Reason: reason}}
+}
+
+func TestAPoolMayReplaceAMemberBeforeItCountsAsStalled(t *testing.T) {
+	p := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "eu"}}
+	w := newWorld(t, p)
+	p.Status = crawl.ProxyPoolStatus{ReadyReplicas: 2, Conditions: ready(metav1.ConditionFalse, crawl.ReasonProxiesFailing)}
+	w.notifies(p)
+	w.now = w.now.Add(failingMembersGrace)
+	w.notifies(nil, "Pool stalled https://console/pools/crawl/eu")
+	p.Status.Conditions = ready(metav1.ConditionFalse, "Progressing")
+	w.notifies(p)
+	p.Status.Conditions = ready(metav1.ConditionTrue, "Ready")
+	w.notifies(p, "Pool recovered https://console/pools/crawl/eu")
+	p.Status.Conditions = ready(metav1.ConditionFalse, "RolloutStalled")
+	w.notifies(p, "Pool stalled https://console/pools/crawl/eu")
+}
+
+func TestAGitSyncNotifiesOfFailuresAndMassRemovals(t *testing.T) {
+	g := &addons.GitSync{ObjectMeta: named, Status: addons.GitSyncStatus{Conditions: ready(metav1.ConditionFalse, "FetchFailed")}}
+	w := newWorld(t, g)
+	w.notifies(nil, "Git sync failing https://console/git")
+	g.Status = addons.GitSyncStatus{Conditions: ready(metav1.ConditionFalse, "RemovalNeedsApproval"), PendingRemoval: &addons.PendingRemoval{Hash: "1"}}
+	w.notifies(g, "Git sync recovered https://console/git", "Approval needed https://console/git")
+}

@@ -1,0 +1,152 @@
+package notify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+	"time"
+
+	enumspb "go.temporal.io/api/enums/v1"
+	"go.temporal.io/api/serviceerror"
+	"go.temporal.io/sdk/activity"
+	temporalclient "go.temporal.io/sdk/client"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/activities/outcome"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/temporal/wire"
+)
+
+const (
+	postTimeout   = 15 * time.Second
+	recordTimeout = 10 * time.Second
+	maxRetryAfter = time.Hour
+)
+
+// Sender implements the activity that delivers a notification.
+type Sender struct {
+	// Secrets reads the receivers in Namespace on every attempt, so a corrected one applies to retries.
+	Secrets   client.Reader
+	Namespace string
+	Temporal  temporalclient.Client
+	// Record adds the result to the activity timeline.
+	Record func(context.Context, ...api.Activity) error
+	Now    func() time.Time
+	Log    *slog.Logger
+}
+
+// Deliver makes one attempt. Its errors contain no part of the receiver's URL or response body.
+func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
+	if err := s.awaitPrevious(ctx, d); err != nil {
+		return err
+	}
+	r, err := s.receiver(ctx, d.Receiver)
+	if err == nil {
+		if !r.wants(d.Notification) {
+			return nil
+		}
+		err = post(ctx, r, d.Notification, s.Now())
+	}
+	// The heartbeat marks that a failure is in the timeline already.
+	if err == nil || errors.Is(err, outcome.ErrPermanent) || !activity.HasHeartbeatDetails(ctx) {
+		s.record(ctx, d, err)
+	}
+	if err != nil {
+		activity.RecordHeartbeat(ctx, true)
+		return fmt.Errorf("notify %s: %w", d.Receiver, err)
+	}
+	return nil
+}
+
+// awaitPrevious keeps a recovery from overtaking the failure that is still being retried.
+func (s *Sender) awaitPrevious(ctx context.Context, d wire.Delivery) error {
+	if d.After == "" {
+		return nil
+	}
+	previous, err := s.Temporal.DescribeWorkflowExecution(ctx, wire.NotifyID(d.Receiver, d.After), "")
+	var missing *serviceerror.NotFound
+	switch {
+	case errors.As(err, &missing):
+		return nil
+	case err != nil:
+		return fmt.Errorf("check the previous notification: %w", err)
+	case previous.GetWorkflowExecutionInfo().GetStatus() == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING:
+		waited := s.Now().Sub(d.Notification.Time)
+		return &outcome.NotYet{After: min(max(time.Second, waited/10), 5*time.Minute), What: "the previous notification is not delivered"}
+	}
+	return nil
+}
+
+func (s *Sender) receiver(ctx context.Context, name string) (receiver, error) {
+	var secret corev1.Secret
+	key := client.ObjectKey{Namespace: s.Namespace, Name: name}
+	if err := s.Secrets.Get(ctx, key, &secret); err != nil {
+		return receiver{}, fmt.Errorf("read Secret %s: %w", key, err)
+	}
+	r, err := parseReceiver(secret.Data)
+	if err != nil {
+		err = fmt.Errorf("invalid Secret %s: %w", key, err)
+	}
+	return r, err
+}
+
+func post(ctx context.Context, r receiver, n wire.Notification, now time.Time) error {
+	req, err := r.request(ctx, n, now)
+	if err != nil {
+		return withoutURL(err, r.url)
+	}
+	// A redirect would turn the POST into a GET, and report success.
+	c := http.Client{Timeout: postTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	resp, err := c.Do(req)
+	if err != nil {
+		return withoutURL(err, r.url)
+	}
+	_ = resp.Body.Close() // nothing in it is needed
+	if resp.StatusCode/100 == 2 {
+		return nil
+	}
+	answer := fmt.Sprintf("the receiver answered %d %s", resp.StatusCode, http.StatusText(resp.StatusCode))
+	switch resp.StatusCode {
+	case http.StatusGone, http.StatusRequestEntityTooLarge:
+		return fmt.Errorf("%s (%w)", answer, outcome.ErrPermanent)
+	}
+	if seconds, err := strconv.Atoi(resp.Header.Get("Retry-After")); err == nil && seconds > 0 {
+		return &outcome.NotYet{After: time.Duration(min(seconds, int(maxRetryAfter.Seconds()))) * time.Second, What: answer}
+	}
+	return errors.New(answer)
+}
+
+// withoutURL hides the host too, because some services put the token in a subdomain.
+func withoutURL(err error, u *url.URL) error {
+	var failed *url.Error
+	if errors.As(err, &failed) {
+		err = failed.Err
+	}
+	return errors.New(strings.ReplaceAll(err.Error(), u.Hostname(), "<host>"))
+}
+
+// record is best effort: an error would repeat the delivery.
+func (s *Sender) record(ctx context.Context, d wire.Delivery, failure error) {
+	n := d.Notification
+	e := api.Activity{
+		Time: s.Now().UTC().Truncate(time.Second), Action: api.ActionNotification, Outcome: api.SyncSucceeded,
+		Kind: n.Kind, Namespace: n.Namespace, Name: n.Name, Message: fmt.Sprintf("%q was delivered to %s", title(n), d.Receiver),
+	}
+	if failure != nil {
+		e.Outcome, e.Message = api.SyncFailed, fmt.Sprintf("%q was not delivered to %s: %.500s", title(n), d.Receiver, failure)
+		if !errors.Is(failure, outcome.ErrPermanent) {
+			e.Message += "; retrying for up to a day"
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+	defer cancel()
+	if err := s.Record(ctx, e); err != nil {
+		s.Log.WarnContext(ctx, "cannot add a notification to the activity timeline", "error", err)
+	}
+}

@@ -1,0 +1,148 @@
+package timeline
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"example.com/fairlead/api/addons/remove"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/api/crawl/replace"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/temporal/wire"
+)
+
+// direct stands for a user who bypassed Fairlead's API. Only the cluster's audit log has the name.
+const direct = "Kubernetes API"
+
+// Syncs returns the entries for an Addon's status.history, oldest first.
+func Syncs(a *addons.Addon) []api.Activity {
+	actions := map[addons.SyncPurpose]string{addons.PurposeHeal: api.ActionHeal, addons.PurposeRollback: api.ActionRollback, addons.PurposeUninstall: api.ActionRemoval}
+	entries := make([]api.Activity, len(a.Status.History))
+	for i, h := range a.Status.History {
+		entries[i] = api.Activity{
+			Time: h.At.UTC(), Action: cmp.Or(actions[h.Purpose], api.ActionSync), Outcome: string(h.Outcome), Kind: "Addon", Name: a.Name,
+			Who: cmp.Or(h.Who, h.Author), Unverified: h.Who != "" && !h.Verified, Message: h.Message,
+			Revision: h.Revision, PlanHash: h.PlanHash, Commit: h.Commit, Author: h.Author, Subject: h.Subject,
+		}
+	}
+	return entries
+}
+
+// updated returns the entries to store when an object changes.
+func updated(before, after client.Object, now time.Time) []api.Activity {
+	if before.GetUID() != after.GetUID() { // recreated while the watch was interrupted
+		return deleted(before, now)
+	}
+	switch old := before.(type) {
+	case *addons.Addon:
+		if a, ok := after.(*addons.Addon); ok {
+			return append(evictedSyncs(old, a), planApproval(old, a, now)...)
+		}
+	case *addons.GitSync:
+		if g, ok := after.(*addons.GitSync); ok {
+			return removalApproval(old, g, now)
+		}
+	case *crawl.Proxy:
+		if p, ok := after.(*crawl.Proxy); ok && replacing(p) && !replacing(old) {
+			return []api.Activity{replacement(p, now)}
+		}
+	}
+	return nil
+}
+
+// deleted returns the entries to store when an object is gone.
+func deleted(o client.Object, now time.Time) []api.Activity {
+	e := api.Activity{Time: now, Action: api.ActionRemoval, Namespace: o.GetNamespace(), Name: o.GetName(), Who: direct}
+	var history []api.Activity
+	switch o := o.(type) {
+	case *addons.Addon:
+		history = Syncs(o)
+		e.Kind, e.Who, e.Message, e.Revision = "Addon", cmp.Or(o.Annotations[remove.AnnotationBy], direct), describeRemoval(o), o.Status.Revision
+	case *addons.GitSync:
+		e.Kind, e.Message = "GitSync", "its Addons are retained"
+	case *crawl.ProxyPool:
+		e.Kind, e.Message = "ProxyPool", "deleted"
+	case *crawl.Proxy:
+		e.Kind, e.Pool, e.Message = "Proxy", o.Labels[crawl.LabelPool], "deleted"
+		if o.Retired() {
+			e.Who, e.Message = "", "drained and deleted by its pool"
+		}
+	}
+	return append(history, e)
+}
+
+func describeRemoval(a *addons.Addon) string {
+	switch {
+	case a.Uninstalls():
+		return "uninstalled"
+	case a.Ejects():
+		return "handed over to Helm"
+	}
+	return "no longer managed; its objects are retained"
+}
+
+func evictedSyncs(old, a *addons.Addon) []api.Activity {
+	current := Syncs(a)
+	return slices.DeleteFunc(Syncs(old), func(e api.Activity) bool { return slices.Contains(current, e) })
+}
+
+// planApproval reports an approval once the workflow has accepted it. Only the status says whether
+// the approver's name is verified.
+func planApproval(old, a *addons.Addon, now time.Time) []api.Activity {
+	was, is := lastApproval(old, now), lastApproval(a, now)
+	resumed := is.Time.Before(a.CreationTimestamp.Time) && a.Status.Sync == nil // from an earlier Addon's history
+	if is.Who == "" || resumed || is.Who == was.Who && is.PlanHash == was.PlanHash {
+		return nil
+	}
+	is.Action, is.Kind, is.Name, is.Message = api.ActionApproval, "Addon", a.Name, fmt.Sprintf("approved plan %.12s", is.PlanHash)
+	return []api.Activity{is}
+}
+
+func lastApproval(a *addons.Addon, now time.Time) api.Activity {
+	if s := a.Status.Sync; s != nil && s.Who != "" {
+		return api.Activity{Time: now, Who: s.Who, Unverified: !s.Verified, PlanHash: s.PlanHash, Revision: a.Status.Revision}
+	}
+	for _, h := range slices.Backward(a.Status.History) {
+		if h.Who != "" {
+			return api.Activity{Time: h.At.UTC(), Who: h.Who, Unverified: !h.Verified, PlanHash: h.PlanHash, Revision: h.Revision}
+		}
+	}
+	return api.Activity{}
+}
+
+func removalApproval(old, g *addons.GitSync, now time.Time) []api.Activity {
+	pending := old.Status.PendingRemoval
+	if pending == nil || g.Spec.ApproveRemoval != pending.Hash || old.Spec.ApproveRemoval == pending.Hash {
+		return nil
+	}
+	who, ok := strings.CutPrefix(g.Annotations[addons.AnnotationApprovedBy], pending.Hash+" ")
+	if !ok {
+		who = direct
+	}
+	return []api.Activity{{
+		Time: now, Action: api.ActionApproval, Kind: "GitSync", Name: g.Name, Who: who,
+		Message: "approved the removal of " + wire.NameList(pending.Addons, len(pending.Addons)),
+	}}
+}
+
+func replacing(p *crawl.Proxy) bool {
+	return p.DeletionTimestamp.IsZero() && (p.Status.Phase == crawl.PhaseReplacing || p.Status.Phase == crawl.PhaseDraining && !p.Retired())
+}
+
+func replacement(p *crawl.Proxy, now time.Time) api.Activity {
+	e := api.Activity{Time: now, Action: api.ActionReplacement, Kind: "Proxy", Namespace: p.Namespace, Name: p.Name, Pool: p.Labels[crawl.LabelPool]}
+	if c := p.Status.Condition(crawl.ConditionProvisioned); c != nil {
+		e.Message = c.Message
+	}
+	request := p.Annotations[crawl.AnnotationReplace]
+	if request != "" && request != p.Status.ObservedReplace && !strings.HasPrefix(request, wire.BansPrefix) && !strings.HasPrefix(request, wire.MaxAgePrefix) {
+		e.Who = cmp.Or(strings.TrimPrefix(replace.Requester(p), "API client "), direct)
+	}
+	return e
+}

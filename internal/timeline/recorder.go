@@ -1,0 +1,134 @@
+package timeline
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/internal/text"
+	"example.com/fairlead/temporal/wire"
+)
+
+const (
+	flushInterval = 3 * time.Second
+	flushTimeout  = 10 * time.Second
+	// maxSingles is how many similar proxy entries one flush stores individually.
+	maxSingles = 5
+	// maxUnsaved bounds the entries that wait for an unavailable Store.
+	maxUnsaved = 10_000
+	maxWho     = 253
+	maxMessage = 1024
+)
+
+// Recorder is an informer event handler for Addons, GitSyncs, Proxies and ProxyPools. It writes
+// their entries in batches.
+type Recorder struct {
+	Store *Store
+	Now   func() time.Time
+	Log   *slog.Logger
+
+	mu       sync.Mutex
+	observed []api.Activity
+	// unsaved is summarized already, and used only by Flush.
+	unsaved []api.Activity
+}
+
+// OnAdd records nothing, so that an import does not flood the timeline.
+func (*Recorder) OnAdd(any, bool) {}
+
+// OnUpdate implements toolscache.ResourceEventHandler.
+func (r *Recorder) OnUpdate(before, after any) {
+	old, _ := before.(client.Object)
+	if o, ok := after.(client.Object); ok && old != nil {
+		r.add(updated(old, o, r.now()))
+	}
+}
+
+// OnDelete implements toolscache.ResourceEventHandler.
+func (r *Recorder) OnDelete(last any) {
+	if missed, ok := last.(toolscache.DeletedFinalStateUnknown); ok {
+		last = missed.Obj
+	}
+	if o, ok := last.(client.Object); ok {
+		r.add(deleted(o, r.now()))
+	}
+}
+
+// Run flushes periodically, and once more after ctx is canceled.
+func (r *Recorder) Run(ctx context.Context) {
+	tick := time.NewTicker(flushInterval)
+	defer tick.Stop()
+	for failing, stopping := false, false; !stopping; {
+		select {
+		case <-ctx.Done():
+			stopping = true
+		case <-tick.C:
+		}
+		flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
+		err := r.Flush(flush)
+		cancel()
+		if err != nil && !failing {
+			r.Log.Warn("cannot store the activity timeline; retrying. Check --system-namespace and the starter's access to ConfigMaps", "error", err)
+		}
+		failing = err != nil
+	}
+}
+
+// Flush stores the entries observed so far, and retains those it cannot store. It must not be
+// called concurrently.
+func (r *Recorder) Flush(ctx context.Context) error {
+	r.mu.Lock()
+	observed := r.observed
+	r.observed = nil
+	r.mu.Unlock()
+	r.unsaved = append(r.unsaved, summarize(observed)...)
+	r.unsaved = r.unsaved[max(0, len(r.unsaved)-maxUnsaved):]
+	for batch := range slices.Chunk(r.unsaved, appendBatch) {
+		if err := r.Store.Append(ctx, batch...); err != nil {
+			return err
+		}
+		r.unsaved = r.unsaved[len(batch):]
+	}
+	return nil
+}
+
+// now has the resolution of the times in a status.
+func (r *Recorder) now() time.Time { return r.Now().UTC().Truncate(time.Second) }
+
+func (r *Recorder) add(entries []api.Activity) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, e := range entries {
+		e.Who, e.Message = text.Head(e.Who, maxWho, ""), text.Middle(e.Message, maxMessage)
+		r.observed = append(r.observed, e)
+	}
+}
+
+// summarize merges the entries of many proxies that share an action, a pool and a requester.
+func summarize(entries []api.Activity) (out []api.Activity) {
+	groupOf := func(e api.Activity) api.Activity {
+		return api.Activity{Action: e.Action, Kind: e.Kind, Namespace: e.Namespace, Pool: e.Pool, Who: e.Who}
+	}
+	names := map[api.Activity][]string{}
+	for _, e := range entries {
+		if e.Kind == "Proxy" {
+			names[groupOf(e)] = append(names[groupOf(e)], e.Name)
+		}
+	}
+	for _, e := range entries {
+		switch group := names[groupOf(e)]; {
+		case len(group) <= maxSingles:
+			out = append(out, e)
+		case group[0] == e.Name:
+			e.Name, e.Count, e.Message = "", len(group), text.Joined(wire.NameList(group, len(group)), e.Message)
+			out = append(out, e)
+		}
+	}
+	return out
+}

@@ -1,0 +1,199 @@
+package timeline_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
+
+	"example.com/fairlead/api/addons/remove"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	api "example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/timeline"
+)
+
+var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+
+type world struct {
+	*timeline.Recorder
+	t        *testing.T
+	requests int
+	outage   error
+}
+
+func newWorld(t *testing.T) *world {
+	w := &world{t: t}
+	c := fake.NewClientBuilder().WithInterceptorFuncs(interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
+		w.requests++
+		return errors.Join(w.outage, c.List(ctx, list, opts...))
+	}}).Build()
+	w.Recorder = &timeline.Recorder{Store: &timeline.Store{Client: c, Namespace: "system", Name: "activity"}, Now: func() time.Time { return now }, Log: slog.Default()}
+	return w
+}
+
+// page flushes, and returns the matching entries in brief.
+func (w *world) page(query string) (lines []string) {
+	w.t.Helper()
+	flushErr := w.Flush(w.t.Context())
+	stored, err := w.Store.Entries(w.t.Context())
+	values, _ := url.ParseQuery(query)
+	filter, filterErr := timeline.ParseFilter(values, now)
+	if err := errors.Join(flushErr, err, filterErr); err != nil {
+		w.t.Fatal(err)
+	}
+	for _, e := range filter.Page(stored).Entries {
+		lines = append(lines, fmt.Sprintf("%s %s/%s by %q: %s", e.Action, e.Pool, e.Name, e.Who, e.Message))
+	}
+	return lines
+}
+
+func (w *world) want(query string, want ...string) {
+	w.t.Helper()
+	if diff := cmp.Diff(want, w.page(query)); diff != "" {
+		w.t.Errorf("?%s (-want +got):\n%s", query, diff)
+	}
+}
+
+func (w *world) update(a *addons.Addon, change func(*addons.AddonStatus)) {
+	before := a.DeepCopy()
+	change(&a.Status)
+	w.OnUpdate(before, a.DeepCopy())
+}
+
+func synced(age time.Duration, e addons.HistoryEntry) func(*addons.AddonStatus) {
+	return func(s *addons.AddonStatus) {
+		e.At, e.Outcome = metav1.NewTime(now.Add(-age)), addons.OutcomeSucceeded
+		s.Sync, s.History = nil, append(s.History, e)
+		s.Fit()
+	}
+}
+
+func web() *addons.Addon { return &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "web"}} }
+
+func member(name string) *crawl.Proxy {
+	return &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: name, Labels: map[string]string{crawl.LabelPool: "eu"}, Annotations: map[string]string{}}}
+}
+
+func TestAFirstSyncAndAnImportMakeNoRequest(t *testing.T) {
+	w, a := newWorld(t), web()
+	w.OnAdd(a, false)
+	w.update(a, func(s *addons.AddonStatus) { s.Sync = &addons.SyncProgress{ID: "1"} })
+	w.update(a, synced(0, addons.HistoryEntry{}))
+	p := member("a")
+	w.OnAdd(p, false)
+	ready := p.DeepCopy()
+	ready.Status.Phase = crawl.PhaseReady
+	w.OnUpdate(p, ready)
+	if err := w.Flush(t.Context()); err != nil || w.requests != 0 {
+		t.Errorf("%d requests, error %v", w.requests, err)
+	}
+}
+
+func TestSyncsOutliveTheStatusAndTheAddon(t *testing.T) {
+	w, a := newWorld(t), web()
+	w.update(a, synced(30*time.Hour, addons.HistoryEntry{Author: "Ana", Subject: "Add web", Message: "installed"}))
+	for n := range 10 {
+		w.update(a, synced(time.Duration(20-n)*time.Hour, addons.HistoryEntry{Purpose: addons.PurposeHeal, Message: fmt.Sprint(n)}))
+	}
+	w.want("", `sync /web by "Ana": installed`)
+
+	a.Annotations = map[string]string{remove.AnnotationBy: "bo", addons.AnnotationUninstall: "true"}
+	w.OnDelete(a)
+	w.want("limit=2", `removal /web by "bo": uninstalled`, `heal /web by "": 9`)
+	w.OnDelete(a) // as after resuming the history
+	w.want("action=Heal&since=13h&until=2026-03-01T00:00:00Z", `heal /web by "": 8`, `heal /web by "": 7`)
+	w.want("offset=11", `sync /web by "Ana": installed`)
+	w.want("who=ANA&q=add+WEB&since=2d&kind=addon&name=web", `sync /web by "Ana": installed`)
+	w.want("who=ana&since=1d")
+}
+
+func TestAnApprovalIsRecordedOnce(t *testing.T) {
+	w, a := newWorld(t), web()
+	for range 2 {
+		w.update(a, func(s *addons.AddonStatus) { s.Sync = &addons.SyncProgress{Who: "ana", PlanHash: "p1"} })
+	}
+	w.update(a, synced(0, addons.HistoryEntry{Who: "ana", PlanHash: "p1"}))
+	w.update(a, synced(0, addons.HistoryEntry{Purpose: addons.PurposeHeal}))
+	w.update(a, synced(0, addons.HistoryEntry{Who: "bo", PlanHash: "p2"})) // without a status in between
+	resumed := web()
+	resumed.CreationTimestamp = metav1.NewTime(now)
+	w.update(resumed, synced(time.Hour, addons.HistoryEntry{Who: "cy", PlanHash: "p0"}))
+	w.want("", `approval /web by "bo": approved plan p2`, `approval /web by "ana": approved plan p1`)
+}
+
+func TestAReplacementNamesItsCause(t *testing.T) {
+	w := newWorld(t)
+	for _, request := range []string{"max-age/1", "bans/1", "1"} {
+		p := member(request[:1])
+		p.Annotations[crawl.AnnotationReplace] = request
+		for _, phase := range []crawl.Phase{crawl.PhaseDraining, crawl.PhaseReplacing, crawl.PhaseReady} {
+			before := p.DeepCopy()
+			p.Status = crawl.ProxyStatus{Phase: phase, Conditions: []metav1.Condition{{Type: crawl.ConditionProvisioned, Message: "why"}}}
+			w.OnUpdate(before, p.DeepCopy())
+		}
+	}
+	w.want("kind=ProxyPool&name=eu", `replacement eu/1 by "Kubernetes API": why`, `replacement eu/b by "": why`, `replacement eu/m by "": why`)
+}
+
+func TestAMassRemovalIsOneEntryAndSurvivesAnOutage(t *testing.T) {
+	w := newWorld(t)
+	for n := range 5000 {
+		p := member(fmt.Sprint(n))
+		p.Annotations[crawl.AnnotationRetiredAt] = "earlier"
+		w.OnDelete(p)
+	}
+	w.outage = errors.New("unavailable")
+	if err := w.Flush(t.Context()); !errors.Is(err, w.outage) {
+		t.Errorf("Flush returned %v", err)
+	}
+	w.outage = nil
+	w.want("", `removal eu/ by "": 0, 1, 2, 3, 4 and 4995 more: drained and deleted by its pool`)
+}
+
+func TestAFullStoreOverwritesItsOldestSegment(t *testing.T) {
+	w := newWorld(t)
+	const total = 40 // each fills a segment
+	for n := range total {
+		if err := w.Store.Append(t.Context(), api.Activity{Time: now, Count: n, Message: strings.Repeat("a", 512<<10)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	stored, err := w.Store.Entries(t.Context())
+	if err != nil || len(stored) != 32 || stored[0].Count != total-1 || stored[31].Count != total-32 {
+		t.Fatalf("%d entries, error %v", len(stored), err)
+	}
+
+	var newest corev1.ConfigMap
+	getErr := w.Store.Client.Get(t.Context(), client.ObjectKey{Namespace: "system", Name: "activity-7"}, &newest)
+	newest.BinaryData = nil
+	if err := errors.Join(getErr, w.Store.Client.Update(t.Context(), &newest), w.Store.Append(t.Context(), api.Activity{Count: total})); err != nil {
+		t.Fatal(err)
+	}
+	if stored, err = w.Store.Entries(t.Context()); len(stored) != 31 || stored[0].Count != total || err == nil {
+		t.Errorf("with a damaged segment: %d entries, error %v", len(stored), err)
+	}
+}
+
+func TestInvalidFiltersAreRejected(t *testing.T) {
+	for query, want := range map[string]string{
+		"action=deploy": "one of sync", "kind=pod": "one of Addon", "since=yesterday": "such as 90m", "since=-1h": "such as 90m",
+		"limit=0": "from 1 to 1000", "offset=-1": "from 0", "user=ana": "unknown parameter", "name=a&name=b": "2 times",
+	} {
+		values, _ := url.ParseQuery(query)
+		if _, err := timeline.ParseFilter(values, now); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %q", query, err, want)
+		}
+	}
+}

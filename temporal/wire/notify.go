@@ -1,0 +1,39 @@
+package wire
+
+import "time"
+
+// The task queue, workflow and activity that deliver a notification.
+const (
+	QueueNotifications  = "fairlead-notifications"
+	WorkflowNotify      = "Notify"
+	ActivityDeliver = "DeliverNotification"
+)
+
+// Notification reports that an alert started or ended. It is also the body of a JSON webhook.
+type Notification struct {
+	// ID is the same in every attempt to deliver the notification.
+	ID string `json:"id"`
+	// Type names the alert, such as sync-failed.
+	Type string `json:"type"`
+	// Resolved is true when the alert has ended.
+	Resolved  bool      `json:"resolved"`
+	Time      time.Time `json:"time"`
+	Kind      string    `json:"kind"`
+	Namespace string    `json:"namespace,omitempty"`
+	Name      string    `json:"name"`
+	Message   string    `json:"message"`
+	// URL is the object's page in the console.
+	URL string `json:"url"`
+}
+
+// Delivery is the input of WorkflowNotify and its activity.
+type Delivery struct {
+	// Receiver names the Secret that holds the URL.
+	Receiver     string       `json:"receiver"`
+	Notification Notification `json:"notification"`
+	// After is the ID of a notification about the same object that must be delivered first.
+	After string `json:"after,omitempty"`
+}
+
+// NotifyID is the workflow ID of a delivery.
+func NotifyID(receiver, notification string) string { return "notify/" + receiver + "/" + notification }
