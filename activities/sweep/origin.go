@@ -49,5 +49,8 @@ func (p *Provider) retention(ctx context.Context) (string, error) {
 	if takeover.HoldsOrphans(p.now()) {
 		return "a restore is unfinished, or finished less than 24 hours ago", nil
 	}
-	return "", err
+	if p.Cluster != "" && apierrors.IsForbidden(err) { // --cluster-id needs no access to kube-system
+		return "", nil
+	}
+	return "", client.IgnoreNotFound(err)
 }

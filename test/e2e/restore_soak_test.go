@@ -41,8 +41,9 @@ func TestSoakRestore(t *testing.T) {
 	w.export(old, "histories", "-n", "fairlead-system", "secrets", "--field-selector", "metadata.name!=addon-sets-key")
 	old.stop()
 
+	// In the first order, the GitSync creates the Addon, so its copy cannot be restored.
 	for name, order := range map[string]string{
-		"owners first":              "values gitsync pools addons proxies logins histories key app staging id",
+		"owners first":              "values gitsync pools proxies logins histories key app staging id",
 		"members first with status": "logins proxies status addons status staging pools gitsync histories key values app id",
 		"cluster ID first":          "id sweeps app values addons proxies key histories pools logins gitsync",
 	} {
@@ -63,7 +64,9 @@ func (w *site) run(s *stack, script string) {
 // restoreInOrder starts on a copy of the old lease store, and lets the worker act after each step.
 func (w *site) restoreInOrder(t *testing.T, old *stack, steps []string) {
 	s := w.newCluster(t)
-	w.run(s, fmt.Sprintf("mkdir -p %q && cp %q %[1]q", s.dir, filepath.Join(old.dir, "leases.db")))
+	s.start() // creates the state directory
+	s.stop()
+	w.run(s, fmt.Sprintf("cp %q %q", filepath.Join(old.dir, "leases.db"), s.dir))
 	s.start()
 	for i, step := range steps {
 		switch step {
