@@ -52,11 +52,13 @@ func (r *request) inventory(a *addon) (i inventory) {
 func addonObject(r *request) error {
 	wanted := client.Object{Kind: r.PathValue("kind"), Namespace: r.Form.Get("namespace"), Name: r.PathValue("object")}
 	data := struct {
-		Addon  string
-		Object client.LiveObject
+		Addon    string
+		Object   client.LiveObject
+		Warnings []client.Event
 	}{Addon: r.PathValue("name")}
 	if err := r.get("/v1"+r.objectPath()+wanted.Path(), &data.Object); err != nil {
 		return err
 	}
+	data.Warnings = attention(slices.Clone(data.Object.Events), func(e client.Event) bool { return e.Type == "Warning" })
 	return r.show("object", data.Object.Kind+" "+data.Object.Name, data, nil)
 }

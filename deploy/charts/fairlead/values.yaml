@@ -16,6 +16,8 @@ namespaces: []
 addons:
   # Run the add-on controller, which acts as cluster-admin. Enable it in one release per cluster.
   enabled: true
+  # Hosts from which kustomizations may fetch bases and files, such as github.com or "*.example.com".
+  allowRemoteHosts: []
 
 # Entries of the providers file; see docs/providers.md.
 providers:
@@ -84,6 +86,7 @@ worker:
   replicas: 1
   resources:
     requests: {cpu: 200m, memory: 512Mi}
+  service: {} # fields merged into the spec of the Service through which the API reads add-on objects
 
 api:
   replicas: 1
@@ -95,6 +98,17 @@ api:
   tls:
     # A Secret with tls.crt, tls.key and ca.crt, valid for <api Service>.<namespace>.svc.
     secret: ""
+  oidc: # single sign-on for the console; see docs/sign-in.md
+    issuer: ""
+    clientID: ""
+    secret: "" # a Secret with client-secret and session-key
+    groups: {} # maps a group to operator, read or crawler
+    redirectURL: "" # default: the console's URL followed by /login/callback
+    groupsClaim: ""
+    nameClaim: ""
+    scopes: []
+    sessionTTL: ""
+    caSecret: "" # a Secret whose ca.crt verifies the provider
 
 gateway:
   enabled: true
@@ -115,6 +129,14 @@ gateway:
     # A Secret whose clients.yaml maps source CIDRs to a token and options, for clients that
     # cannot send a login. A tokenFile in it names another key of the Secret.
     secret: ""
+
+notifications:
+  # Secrets in the release namespace, each with the URL of a webhook or Slack channel; see
+  # docs/notifications.md.
+  secrets: []
+
+# The URL at which people open the console, for links. Default: that of the ingress.
+consoleURL: ""
 
 # Exposes the API, the console and the git webhooks.
 ingress:

@@ -7,8 +7,10 @@ temporal:
   evaluation: {image: "localhost/temporal:dev", service: {clusterIP: $TEMPORAL}}
 # The cluster has no DNS, so the rest stands in for it.
 api: {service: {clusterIP: $API}}
+worker: {service: {clusterIP: $WORKER}}
 gateway: {service: {clusterIP: $GATEWAY}}
 podSpec:
   hostAliases:
     - {ip: $API, hostnames: [fairlead-api.egress.svc]}
+    - {ip: $WORKER, hostnames: [fairlead-worker.egress.svc]}
     - {ip: $TEMPORAL, hostnames: [fairlead-temporal.egress.svc]}

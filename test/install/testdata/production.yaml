@@ -27,11 +27,23 @@ api:
   targets: [{target: shop.example, perProxyPerMinute: 6}]
   catalog: "entries: []"
   tls: {secret: api-tls}
+  oidc:
+    issuer: https://id.test
+    clientID: fairlead
+    secret: oidc
+    groups: {"cn=sre,dc=test": operator, developers: read}
+    groupsClaim: realm_access.roles
+    nameClaim: name
+    scopes: [profile, roles]
+    sessionTTL: 8h
+    caSecret: id-ca
 gateway:
   replicas: 2
   intercept: {caSecret: crawl-ca, targetCASecret: intranet-ca}
   tls: {secret: gateway-cert}
   clients: {secret: selenium}
+addons: {allowRemoteHosts: ["*.example.com"]}
+notifications: {secrets: [slack, pager]}
 ingress: {enabled: true, className: nginx, host: fairlead.test, tlsSecret: ingress}
 networkPolicy:
   enabled: true

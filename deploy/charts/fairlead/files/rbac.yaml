@@ -6,6 +6,7 @@
 #   release        in the release namespace
 #   addonsCluster  cluster-wide, with addons.enabled
 #   addonsRelease  in the release namespace, with addons.enabled
+#   signIn         in the release namespace, with api.oidc.issuer
 # The gateway has no access to Kubernetes.
 starter:
   cluster:
@@ -73,3 +74,6 @@ api:
     - {apiGroups: [""], resources: [events], verbs: [list]}
   addonsRelease:
     - {apiGroups: [""], resources: [secrets], verbs: [get]}
+  signIn:
+    - {apiGroups: [coordination.k8s.io], resources: [leases], verbs: [create]}
+    - {apiGroups: [coordination.k8s.io], resources: [leases], resourceNames: [fairlead-sign-in], verbs: [get, update]}

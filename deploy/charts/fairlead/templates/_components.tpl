@@ -7,6 +7,7 @@ volumes (a map of volume sources, each mounted at /mnt/<name>).
 args:
   {{- include "fairlead.scopeArgs" . | nindent 2 }}
   - --providers=/mnt/config/providers.yaml
+  - --system-namespace={{ .Release.Namespace }}
   - --leader-elect
 ports: {metrics: 9102, health: 9103}
 env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
@@ -20,6 +21,9 @@ args:
   - --system-namespace={{ .Release.Namespace }}
   - --api-url={{ include "fairlead.apiURL" . }}
   - --api-token-file=/mnt/tokens/read
+  {{- with .Values.addons.allowRemoteHosts }}
+  - {{ print "--allow-remote-hosts=" (join "," .) | quote }}
+  {{- end }}
   {{- with .Values.defaultProbeURL }}
   - {{ print "--default-probe-url=" . | quote }}
   {{- end }}
@@ -32,6 +36,7 @@ volumes:
 
 {{- define "fairlead.api" -}}
 {{- $postgres := .Values.leases.postgres }}
+{{- $oidc := .Values.api.oidc | default dict }}
 {{- if and (gt (int .Values.api.replicas) 1) (not $postgres.secret) }}
 {{- fail "api.replicas above 1 requires leases.postgres.secret" }}
 {{- end }}
@@ -39,6 +44,9 @@ args:
   {{- include "fairlead.scopeArgs" . | nindent 2 }}
   - --system-namespace={{ .Release.Namespace }}
   - --tokens=/mnt/tokens/tokens.yaml
+  {{- if .Values.addons.enabled }}
+  - --worker-url=http://{{ include "fairlead.name" . }}-worker.{{ .Release.Namespace }}.svc:9102
+  {{- end }}
   {{- if .Values.api.targets }}
   - --targets=/mnt/config/targets.yaml
   {{- end }}
@@ -57,6 +65,9 @@ args:
   - --tls-key-file=/mnt/api-tls/tls.key
   - --tls-peer-name={{ include "fairlead.apiHost" . }}
   {{- end }}
+  {{- if $oidc.issuer }}
+  {{- include "fairlead.oidcArgs" . | nindent 2 }}
+  {{- end }}
 ports: {http: 8090}
 env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
 volumes:
@@ -72,6 +83,34 @@ volumes:
   {{- with .Values.api.tls.secret }}
   api-tls: {secret: {secretName: {{ quote . }}}}
   {{- end }}
+  {{- if $oidc.issuer }}
+  oidc: {secret: {secretName: {{ required "api.oidc.issuer requires api.oidc.secret" $oidc.secret | quote }}}}
+  {{- with $oidc.caSecret }}
+  oidc-ca: {{ include "fairlead.secretKey" (list . "ca.crt") }}
+  {{- end }}
+  {{- end }}
+{{- end }}
+
+{{- define "fairlead.oidcArgs" -}}
+{{- $oidc := .Values.api.oidc }}
+{{- $redirect := $oidc.redirectURL | default (print (include "fairlead.consoleURL" .) "/login/callback") }}
+{{- if not (regexMatch "^(https://|http://(localhost|127[.]0[.]0[.]1)[:/])" $redirect) }}
+{{- fail "api.oidc.issuer requires an https:// address for the console: set ingress.tlsSecret or consoleURL" }}
+{{- end }}
+{{- if not $oidc.groups }}{{ fail "api.oidc.issuer requires api.oidc.groups" }}{{ end }}
+{{- $flags := dict "issuer" $oidc.issuer "client-id" (required "api.oidc.issuer requires api.oidc.clientID" $oidc.clientID) "redirect-url" $redirect
+  "groups-claim" $oidc.groupsClaim "name-claim" $oidc.nameClaim "scopes" (join "," $oidc.scopes) "session-ttl" $oidc.sessionTTL -}}
+- --oidc-client-secret-file=/mnt/oidc/client-secret
+- --oidc-session-key-file=/mnt/oidc/session-key
+{{- if $oidc.caSecret }}
+- --oidc-ca-file=/mnt/oidc-ca/ca.crt
+{{- end }}
+{{- range $flag, $value := $flags }}{{ if $value }}
+- {{ printf "--oidc-%s=%s" $flag $value | quote }}
+{{- end }}{{ end }}
+{{- range $group, $scope := $oidc.groups }}
+- {{ printf "--oidc-group=%s=%s" $group $scope | quote }}
+{{- end }}
 {{- end }}
 
 {{- define "fairlead.gateway" -}}
@@ -110,6 +149,13 @@ volumes: {
 - --only=proxies{{ if .Values.addons.enabled }},addons{{ end }}
 {{- with .Values.namespaces }}
 - --namespace={{ join "," . }}
+{{- end }}
+{{- end }}
+
+{{/* Empty if the console is reached only by a port-forward. */}}
+{{- define "fairlead.consoleURL" -}}
+{{- if .Values.consoleURL }}{{ trimSuffix "/" .Values.consoleURL }}
+{{- else if .Values.ingress.enabled }}http{{ if .Values.ingress.tlsSecret }}s{{ end }}://{{ .Values.ingress.host }}
 {{- end }}
 {{- end }}
 

@@ -6,6 +6,19 @@ spec:
   selector: {{- include "fairlead.labels" (list . "api") | nindent 4 }}
   ports:
     - {name: http, port: 8090, targetPort: http, appProtocol: {{ include "fairlead.apiScheme" . }}}
+{{- if .Values.addons.enabled }}
+---
+# The API reads the live objects of add-ons through the worker. The port is not named "metrics",
+# so that the ServiceMonitor does not scrape it twice.
+apiVersion: v1
+kind: Service
+metadata: {{- include "fairlead.metadata" (list . "worker") | nindent 2 }}
+spec:
+  {{- with .Values.worker.service }}{{ toYaml . | nindent 2 }}{{ end }}
+  selector: {{- include "fairlead.labels" (list . "worker") | nindent 4 }}
+  ports:
+    - {name: objects, port: 9102, targetPort: metrics}
+{{- end }}
 {{- if .Values.gateway.enabled }}
 ---
 apiVersion: v1
@@ -58,6 +71,10 @@ spec:
         - podSelector:
             matchLabels: {{- include "fairlead.selector" . | nindent 14 }}
         {{- with .Values.networkPolicy.clients }}{{ toYaml . | nindent 8 }}{{ end }}
+    - ports: [{port: 9102}]
+      from:
+        - podSelector:
+            matchLabels: {{- include "fairlead.labels" (list . "api") | nindent 14 }}
     {{- with .Values.networkPolicy.monitoring }}
     - ports: [{port: 8090}, {port: 9102}]
       from: {{- toYaml . | nindent 8 }}

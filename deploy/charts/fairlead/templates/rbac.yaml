@@ -32,6 +32,7 @@ subjects:
 {{- end }}
 {{- $_ := set $namespaces "providers" (uniq $own) }}
 {{- end }}
+{{- if dig "oidc" "issuer" "" .Values.api }}{{ $_ := set $namespaces "signIn" $release }}{{ end }}
 {{- if .Values.addons.enabled }}
 {{- $namespaces = merge $namespaces (dict "addonsCluster" $everywhere "addonsRelease" $release) }}
 ---
