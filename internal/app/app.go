@@ -41,6 +41,7 @@ type settings struct {
 	api     apiSettings
 	sweeps  sweepSettings
 	addons  addonSettings
+	notify  notifySettings
 	console ConsoleSettings
 	// onPolling, if set, is called once the worker serves all its queues.
 	onPolling func()

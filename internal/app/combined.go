@@ -49,6 +49,8 @@ func NewCombined(f *pflag.FlagSet) *Combined {
 	s.manager.addScopeFlags(f)
 	s.manager.addOnlyFlag(f)
 	s.addons.addGitFlag(f)
+	s.addons.addRemoteHostsFlag(f)
+	s.notify.addFlags(f)
 	s.api.addLeasePolicyFlags(f)
 	return c
 }

@@ -21,6 +21,7 @@ func (p *runner) addWorker(ctx context.Context) error {
 	}
 	work := worker.Options{Temporal: p.temporal, Kubernetes: p.live, Log: p.log, OnPolling: p.onPolling}
 	signaller := &starter.Signaller{Temporal: p.temporal}
+	work.Queues = append(work.Queues, p.notificationQueue())
 	if p.manager.managesProxies() {
 		if err := p.managePools(&work); err != nil {
 			return err

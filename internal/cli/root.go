@@ -13,6 +13,7 @@ import (
 	"k8s.io/klog/v2"
 	ctrllog "sigs.k8s.io/controller-runtime/pkg/log"
 
+	"example.com/fairlead/api/addoncli"
 	"example.com/fairlead/api/leasecli"
 	"example.com/fairlead/internal/backup"
 	"example.com/fairlead/internal/dev"
@@ -70,6 +71,7 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 		leasecli.StatusCommand(),
 		proxyCommand(),
 		addonCommand(),
+		addoncli.ActivityCommand(),
 		backup.Command(),
 		backup.RestoreCommand(),
 		renderChildCommand(),
