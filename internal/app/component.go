@@ -44,6 +44,7 @@ func Starter(f *pflag.FlagSet) *Component {
 	s.manager.addServingFlags(f)
 	s.manager.addElectionFlags(f)
 	s.addons.addSystemFlag(f)
+	s.notify.addFlags(f)
 	return c
 }
 

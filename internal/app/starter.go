@@ -9,7 +9,7 @@ import (
 
 func (p *runner) addStarter(ctx context.Context) error {
 	signaller := &starter.Signaller{Temporal: p.temporal}
-	if err := errors.Join(p.addTimeline(), p.addMonitor(signaller, notifySettings{})); err != nil {
+	if err := errors.Join(p.addTimeline(), p.addMonitor(signaller, p.notify)); err != nil {
 		return err
 	}
 	if p.manager.managesProxies() {

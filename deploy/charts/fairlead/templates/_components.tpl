@@ -9,6 +9,12 @@ args:
   - --providers=/mnt/config/providers.yaml
   - --system-namespace={{ .Release.Namespace }}
   - --leader-elect
+  {{- with dig "notifications" "secrets" list .Values.AsMap }}
+  - --notify={{ join "," . }}
+  {{- end }}
+  {{- with include "fairlead.consoleURL" . }}
+  - {{ print "--console-url=" . | quote }}
+  {{- end }}
 ports: {metrics: 9102, health: 9103}
 env: {{- include "fairlead.temporalEnv" . | nindent 2 }}
 volumes: {{- include "fairlead.controllerVolumes" . | nindent 2 }}
