@@ -12,6 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/api/addoncli"
 	"example.com/fairlead/internal/app"
+	"example.com/fairlead/internal/cli/importer"
 )
 
 const (
@@ -35,7 +36,7 @@ func addonCommand() *cobra.Command {
 		Short: "Inspect, sync and manage add-ons",
 		Long:  `Manage cluster add-ons, which are installed from a Helm chart or a git folder.`,
 	}
-	cmd.AddCommand(renderCommand())
+	cmd.AddCommand(renderCommand(), importer.Command())
 	cmd.AddCommand(addoncli.Commands()...)
 	return cmd
 }
@@ -48,6 +49,7 @@ type rendering struct {
 	kubeVersion, helmVersion  string
 	apiVersions               []string
 	withHooks, skipSchema     bool
+	sources                   sourceFlags
 }
 
 func renderCommand() *cobra.Command {
@@ -67,7 +69,7 @@ would print 1e+06, unless that would change anything else.
 A git folder is read from the working copy that contains the definition, or from --repo,
 including uncommitted changes.
 
-valuesFrom and credentialsSecretRef need a cluster and are skipped with a warning.`,
+Secrets and ConfigMaps in the cluster are skipped with a warning.`,
 		Example: `  fairlead addon render -f addons/longhorn.yaml --kube-version v1.36.1
   fairlead addon render -f addons/umami.yaml --repo ../apps
   fairlead addon render --chart ./longhorn --release longhorn --namespace longhorn-system
@@ -101,6 +103,7 @@ func (r *rendering) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&r.helmVersion, "helm-version", "", "`version` for .Capabilities.HelmVersion (default: the definition's helmVersion, or that of the Helm 3 engine)")
 	f.BoolVar(&r.skipSchema, "skip-schema-validation", false, "do not validate values against the chart's values.schema.json")
 	f.BoolVar(&r.withHooks, flagWithHooks, false, "print the hooks too, after the objects")
+	r.sources.addFlags(f)
 }
 
 // check refuses flags that are not for what is asked for.

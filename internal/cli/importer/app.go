@@ -1,0 +1,194 @@
+// Package importer implements `fairlead addon import`, which converts Argo CD Applications, Flux
+// Kustomizations and HelmReleases, and Helm releases into add-on definitions.
+//
+// An import discovers the apps, converts each one, names and links the add-ons, and writes them.
+// It never changes the cluster and, with files as its input, never uses the network.
+package importer
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	kjson "sigs.k8s.io/json"
+
+	"example.com/fairlead/api/addons/definition"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+const (
+	kindApplication    = "Application"
+	kindApplicationSet = "ApplicationSet"
+	kindKustomization  = "Kustomization"
+	kindHelmRelease    = "HelmRelease"
+	kindRelease        = "Helm release"
+	kindSecret         = "Secret"
+	kindConfigMap      = "ConfigMap"
+	kindGitRepository  = "GitRepository"
+	kindOCIRepository  = "OCIRepository"
+
+	groupArgo      = "argoproj.io"
+	groupKustomize = "kustomize.toolkit.fluxcd.io"
+	groupHelm      = "helm.toolkit.fluxcd.io"
+	groupSource    = "source.toolkit.fluxcd.io"
+	groupArtifacts = "source.extensions.fluxcd.io"
+)
+
+// appGroups maps the kinds that define an app to their API groups.
+var appGroups = map[string]string{
+	kindApplication: groupArgo, kindApplicationSet: groupArgo, kindKustomization: groupKustomize, kindHelmRelease: groupHelm,
+}
+
+// ref identifies an object within a cluster.
+type ref struct{ kind, namespace, name string }
+
+func (r ref) String() string { return r.kind + " " + strings.TrimPrefix(r.namespace+"/"+r.name, "/") }
+
+// object is a Kubernetes object from a file, a render or the cluster.
+type object struct {
+	*unstructured.Unstructured
+	// file is set for an object that was read directly from a file.
+	file location
+	// owner is the app that deploys the object, if that is known.
+	owner *app
+}
+
+func (o object) ref() ref { return ref{o.GetKind(), o.GetNamespace(), o.GetName()} }
+
+func (o object) group() string { return o.GroupVersionKind().Group }
+
+func (o object) isApp() bool { return o.group() != "" && appGroups[o.GetKind()] == o.group() }
+
+// isMachinery reports whether add-on definitions replace the object.
+func (o object) isMachinery() bool {
+	return o.isApp() || o.group() == groupSource || o.group() == groupArtifacts
+}
+
+func (o object) text(fields ...string) string {
+	s, _, _ := unstructured.NestedString(o.Object, fields...)
+	return s
+}
+
+// app is a unit that Argo CD, Flux or Helm deploys.
+type app struct {
+	ref
+	// object has the variables of its owner substituted; raw does not.
+	object, raw object
+	parent      *app
+	children    []*app
+	// cluster names the destination if the input covers several.
+	cluster string
+	// contents are the objects that the app is known to deploy, before substitution.
+	contents []object
+	// variables are those that a Kustomization substitutes; nil if it substitutes nothing.
+	variables *variables
+	// read holds the files that rendering the app opened.
+	read map[location]bool
+
+	addons []*addon
+	// folder is a Kustomization's add-on, even if it was merged or has no objects of its own.
+	folder *addon
+	// mergedInto is the HelmRelease whose add-on includes this Kustomization's folder.
+	mergedInto *app
+	needs      []ref
+	// release is the Helm release whose records the hand-over deletes.
+	release ref
+	// credentials are the Secrets to copy into Fairlead's namespace.
+	credentials []ref
+
+	// selected apps are to be imported. An abandoned one is in the files, but is not deployed.
+	selected, abandoned bool
+	// skipped says why the app needs no add-on; problems say why it cannot have one.
+	skipped         string
+	problems, notes []string
+}
+
+// addon is a definition in the making.
+type addon struct {
+	definition.Definition
+	values map[string]any
+	// private holds the values that belong in a Secret instead of the definition.
+	private map[string]any
+	// checkout has the files of the git source, if they are available.
+	checkout *checkout
+	// chart is set if the source includes a Helm chart, and mayBeChart if that is unknown.
+	chart, mayBeChart bool
+	// contents are the add-on's objects. They are complete only if inspected is set.
+	contents  []object
+	inspected bool
+	// suffix distinguishes the add-ons of one app.
+	suffix string
+	file   string
+	text   []byte
+	// existing is the content of file if an earlier import wrote it.
+	existing []byte
+}
+
+func newAddon(spec addons.AddonSpec) *addon {
+	spec.Adopt = true
+	return &addon{Definition: definition.Definition{Spec: spec}}
+}
+
+func (a *app) refuse(format string, args ...any) {
+	a.problems = appendNew(a.problems, fmt.Sprintf(format, args...))
+}
+
+func (a *app) note(format string, args ...any) {
+	a.notes = appendNew(a.notes, fmt.Sprintf(format, args...))
+}
+
+func (a *app) root() *app {
+	for a.parent != nil {
+		a = a.parent
+	}
+	return a
+}
+
+// tree returns a and its descendants, parents first.
+func (a *app) tree() []*app {
+	all := []*app{a}
+	for i := 0; i < len(all); i++ {
+		all = append(all, all[i].children...)
+	}
+	return all
+}
+
+// imported reports whether add-ons take over all of the app's own objects.
+func (a *app) imported() bool {
+	if a.mergedInto != nil {
+		return a.mergedInto.imported()
+	}
+	return a.selected && len(a.problems) == 0 && len(a.addons) > 0
+}
+
+// decode reads the spec of o. It refuses the app for every field that is neither in spec nor under
+// one of the harmless paths, so that no setting is dropped unnoticed.
+func (a *app) decode(o object, spec any, harmless ...string) {
+	prefix := ""
+	if o.Unstructured != a.object.Unstructured {
+		prefix = o.ref().String() + ": "
+	}
+	var unknown []error
+	text, err := json.Marshal(o.Object["spec"])
+	if err == nil {
+		unknown, err = kjson.UnmarshalStrict(text, spec, kjson.DisallowUnknownFields)
+	}
+	if err != nil {
+		a.refuse("%sinvalid spec: %v", prefix, err)
+	}
+	for _, err := range unknown {
+		path := strings.Trim(strings.TrimPrefix(err.Error(), "unknown field "), `"`)
+		if !slices.ContainsFunc(harmless, func(h string) bool { return path == h || strings.HasSuffix(path, "."+h) }) {
+			a.refuse("%sspec.%s cannot be carried over", prefix, path)
+		}
+	}
+}
+
+func appendNew[T comparable](list []T, item T) []T {
+	if slices.Contains(list, item) {
+		return list
+	}
+	return append(list, item)
+}

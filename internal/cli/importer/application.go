@@ -1,0 +1,173 @@
+package importer
+
+import (
+	"cmp"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+const (
+	argoNamespace  = "argocd"
+	argoSecretType = "argocd.argoproj.io/secret-type" // #nosec G101 -- a label
+)
+
+// jqStep matches one step of a jq path that names a single field or index.
+var jqStep = regexp.MustCompile(`^(?:\.?\["([^"\\]*)"\]|\."([^"\\]*)"|\.?\[([0-9]+)\]|\.([A-Za-z_]\w*))\??`)
+
+// harmlessSyncOptions affect how Argo CD applies objects, but not the result.
+var harmlessSyncOptions = []string{
+	"ServerSideApply", "ApplyOutOfSyncOnly", "PruneLast", "PrunePropagationPolicy", "SkipDryRunOnMissingResource", "Validate", "Delete",
+	"RespectIgnoreDifferences", "FailOnSharedResource", "ClientSideApplyMigration", "DisableClientSideApplyMigration",
+}
+
+type argoSpec struct {
+	Project     string       `json:"project"`
+	Source      *argoSource  `json:"source"`
+	Sources     []argoSource `json:"sources"`
+	Destination struct {
+		Server    string `json:"server"`
+		Name      string `json:"name"`
+		Namespace string `json:"namespace"`
+	} `json:"destination"`
+	SyncPolicy        syncPolicy `json:"syncPolicy"`
+	IgnoreDifferences []struct {
+		addons.IgnoredDifference
+		JQPathExpressions     []string `json:"jqPathExpressions"`
+		ManagedFieldsManagers []string `json:"managedFieldsManagers"`
+	} `json:"ignoreDifferences"`
+}
+
+type syncPolicy struct {
+	Automated *struct {
+		Enabled  *bool `json:"enabled"`
+		Prune    bool  `json:"prune"`
+		SelfHeal bool  `json:"selfHeal"`
+	} `json:"automated"`
+	SyncOptions              []string         `json:"syncOptions"`
+	ManagedNamespaceMetadata *addons.Metadata `json:"managedNamespaceMetadata"`
+}
+
+func (im *importer) convertApplication(a *app) {
+	var spec argoSpec
+	a.decode(a.object, &spec, append(harmlessInSource, "info", "revisionHistoryLimit", "syncPolicy.retry", "allowEmpty")...)
+	if len(spec.Sources) == 0 && spec.Source != nil {
+		spec.Sources = []argoSource{*spec.Source}
+	}
+	if remote := spec.remoteCluster(); remote != "" {
+		a.cluster = remote
+		a.note("it deploys to the cluster %s, which needs a Fairlead of its own", remote)
+	}
+	base := addons.AddonSpec{Namespace: cmp.Or(spec.Destination.Namespace, "default"), IgnoreDifferences: spec.ignores(a)}
+	spec.SyncPolicy.apply(a, &base)
+	for _, source := range spec.Sources {
+		if source.Ref == "" || source.Path+source.Chart != "" {
+			c := sourceConverter{importer: im, app: a, spec: &spec, source: source, addon: newAddon(*base.DeepCopy())}
+			c.convert()
+			a.addons = append(a.addons, c.addon)
+		}
+	}
+	if len(a.addons) == 0 {
+		a.refuse("it has no source")
+	}
+	if len(a.problems) > 0 {
+		a.addons = nil
+	}
+}
+
+// combineSources merges the chart and the folder of an Application that has just these two.
+func (a *app) combineSources() {
+	if a.kind != kindApplication || len(a.addons) != 2 || a.addons[0].chart == a.addons[1].chart {
+		return
+	}
+	chart, folder := a.addons[0], a.addons[1]
+	if folder.chart {
+		chart, folder = folder, chart
+	}
+	if folder.mayBeChart || !sameRepository(chart.Spec.Source.Git, folder.Spec.Source.Git) {
+		return
+	}
+	if chart.Spec.Source.Helm != nil {
+		chart.Spec.Source.Git = nil // it only supplied values files
+	}
+	chart.include(folder)
+	chart.Spec.Directory, chart.Spec.Omit = folder.Spec.Directory, folder.Spec.Omit
+	a.addons = []*addon{chart}
+}
+
+// remoteCluster names the destination, unless it is the cluster that Argo CD runs in.
+func (spec *argoSpec) remoteCluster() string {
+	to := spec.Destination
+	if server, err := url.Parse(to.Server); err == nil && !strings.HasPrefix(server.Hostname(), "kubernetes.default") {
+		to.Name = cmp.Or(to.Name, server.Hostname())
+	}
+	if to.Name == "in-cluster" {
+		return ""
+	}
+	return to.Name
+}
+
+func (p syncPolicy) apply(a *app, spec *addons.AddonSpec) {
+	auto := p.Automated
+	if spec.ManualSync = auto == nil || auto.Enabled != nil && !*auto.Enabled; !spec.ManualSync {
+		if spec.Prune = auto.Prune; !auto.SelfHeal {
+			a.note("selfHeal is off, but the add-on corrects drift; set manualSync to approve each change")
+		}
+	}
+	for _, option := range p.SyncOptions {
+		applySyncOption(a, spec, option)
+	}
+	if spec.CreateNamespace { // Argo CD ignores the metadata otherwise
+		spec.NamespaceMetadata = p.ManagedNamespaceMetadata
+	}
+}
+
+func applySyncOption(a *app, spec *addons.AddonSpec, option string) {
+	switch name, value, _ := strings.Cut(option, "="); {
+	case name == "CreateNamespace":
+		spec.CreateNamespace = value == "true"
+	case name == "Prune":
+		spec.Prune = spec.Prune && value == "true"
+	case option == "Replace=true" || option == "Force=true":
+		spec.ReplacePolicy = addons.ReplaceOnApproval
+	case value != "false" && !slices.Contains(harmlessSyncOptions, name):
+		a.note("the sync option %s is not carried over", option)
+	}
+}
+
+func (spec *argoSpec) ignores(a *app) (all []addons.IgnoredDifference) {
+	for _, rule := range spec.IgnoreDifferences {
+		for _, expression := range rule.JQPathExpressions {
+			if pointer, ok := jqPointer(expression); ok {
+				rule.JSONPointers = append(rule.JSONPointers, pointer)
+			} else {
+				a.note("ignoring %s of %s is not carried over; if the source sets it, add jsonPointers", expression, rule.Kind)
+			}
+		}
+		if len(rule.ManagedFieldsManagers) > 0 {
+			a.note("ignoring the fields of %s is not carried over; if the source sets them, add jsonPointers", strings.Join(rule.ManagedFieldsManagers, ", "))
+		}
+		// Argo CD skips a pointer without a leading slash.
+		rule.JSONPointers = slices.DeleteFunc(rule.JSONPointers, func(p string) bool { return !strings.HasPrefix(p, "/") })
+		if len(rule.JSONPointers) > 0 {
+			all = append(all, rule.IgnoredDifference)
+		}
+	}
+	return all
+}
+
+// jqPointer converts a jq path without wildcards or filters to a JSON pointer.
+func jqPointer(expression string) (pointer string, ok bool) {
+	for rest := strings.TrimSpace(expression); rest != ""; {
+		step := jqStep.FindStringSubmatch(rest)
+		if step == nil {
+			return "", false
+		}
+		pointer += "/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(strings.Join(step[1:], ""))
+		rest = rest[len(step[0]):]
+	}
+	return pointer, pointer != ""
+}

@@ -1,0 +1,134 @@
+// Package appset expands an Argo CD ApplicationSet into Applications, as its controller does.
+// It supports the generators that need no service: list, git, clusters, matrix and merge.
+package appset
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	jsonpatch "github.com/evanphx/json-patch/v5"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/activities/addon/render"
+)
+
+// Inputs are what generators read.
+type Inputs struct {
+	// Repository returns the files of a git repository.
+	Repository func(url string) (fs.FS, error)
+	// Clusters are the clusters that have a Secret in Argo CD. The local cluster is implied.
+	Clusters []Cluster
+}
+
+// Cluster is a destination that is registered in Argo CD.
+type Cluster struct {
+	Name, Server        string
+	Labels, Annotations map[string]string
+}
+
+// params is one set of template parameters.
+type params = map[string]any
+
+type spec struct {
+	GoTemplate        bool             `json:"goTemplate"`
+	GoTemplateOptions []string         `json:"goTemplateOptions"`
+	Generators        []map[string]any `json:"generators"`
+	Template          map[string]any   `json:"template"`
+	TemplatePatch     string           `json:"templatePatch"`
+}
+
+type expansion struct {
+	Inputs
+	spec
+}
+
+// Expand returns the Applications that set generates.
+func Expand(set *unstructured.Unstructured, in Inputs) ([]*unstructured.Unstructured, error) {
+	e := expansion{Inputs: in}
+	if err := convert(set.Object["spec"], &e.spec); err != nil {
+		return nil, fmt.Errorf("spec: %w", err)
+	}
+	var apps []*unstructured.Unstructured
+	for i, generator := range e.Generators {
+		all, err := e.generate(generator)
+		if err != nil {
+			return nil, fmt.Errorf("generator %d: %w", i+1, err)
+		}
+		template := render.Merge(e.Template, ownTemplate(generator))
+		for _, p := range all {
+			app, err := e.application(template, p)
+			if err != nil {
+				return nil, err
+			}
+			app.SetNamespace(set.GetNamespace())
+			apps = append(apps, app)
+		}
+	}
+	return apps, nil
+}
+
+// ownTemplate returns the non-empty fields of a generator's template, which override the set's.
+func ownTemplate(generator map[string]any) map[string]any {
+	for kind := range generator {
+		if template, found, _ := unstructured.NestedMap(generator, kind, "template"); found {
+			return withoutEmpty(template)
+		}
+	}
+	return nil
+}
+
+func withoutEmpty(m map[string]any) map[string]any {
+	for key, value := range m {
+		if nested, ok := value.(map[string]any); ok {
+			withoutEmpty(nested)
+		} else if value == nil || value == "" {
+			delete(m, key)
+		}
+	}
+	return m
+}
+
+func (e *expansion) application(template map[string]any, p params) (*unstructured.Unstructured, error) {
+	object, err := e.renderMap(template, p)
+	if err != nil {
+		return nil, fmt.Errorf("template: %w", err)
+	}
+	if e.TemplatePatch != "" {
+		if object, err = e.patch(object, p); err != nil {
+			return nil, fmt.Errorf("templatePatch: %w", err)
+		}
+	}
+	app := &unstructured.Unstructured{Object: object}
+	app.SetAPIVersion("argoproj.io/v1alpha1")
+	app.SetKind("Application")
+	if app.GetName() == "" {
+		return nil, errors.New("the template has no metadata.name")
+	}
+	return app, nil
+}
+
+// patch applies templatePatch. No list in an Application's spec has a merge key, so Argo CD's
+// strategic merge equals a JSON merge patch.
+func (e *expansion) patch(object map[string]any, p params) (map[string]any, error) {
+	text, err := e.renderText(e.TemplatePatch, p)
+	if err != nil {
+		return nil, err
+	}
+	patch, err := yaml.YAMLToJSON([]byte(text))
+	if err != nil || string(patch) == "null" {
+		return object, err
+	}
+	original, err := json.Marshal(object)
+	if err != nil {
+		return nil, err
+	}
+	patched, err := jsonpatch.MergePatch(original, patch)
+	if err != nil {
+		return nil, err
+	}
+	var out map[string]any
+	return out, convert(json.RawMessage(patched), &out)
+}

@@ -1,0 +1,239 @@
+package appset
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"example.com/fairlead/activities/addon/render"
+)
+
+const localServer = "https://kubernetes.default.svc"
+
+type generator struct {
+	List     *listGenerator        `json:"list"`
+	Git      *gitGenerator         `json:"git"`
+	Clusters *clusterGenerator     `json:"clusters"`
+	Matrix   *combination          `json:"matrix"`
+	Merge    *combination          `json:"merge"`
+	Selector *metav1.LabelSelector `json:"selector"`
+}
+
+type listGenerator struct {
+	Elements     []params `json:"elements"`
+	ElementsYAML string   `json:"elementsYaml"`
+}
+
+type clusterGenerator struct {
+	Selector metav1.LabelSelector `json:"selector"`
+	Values   map[string]string    `json:"values"`
+	FlatList bool                 `json:"flatList"`
+}
+
+type combination struct {
+	Generators []map[string]any `json:"generators"`
+	MergeKeys  []string         `json:"mergeKeys"`
+}
+
+// generate returns the parameter sets of a generator that its selector matches.
+func (e *expansion) generate(raw map[string]any) (all []params, err error) {
+	var g generator
+	if err := convert(raw, &g); err != nil {
+		return nil, err
+	}
+	switch {
+	case g.List != nil:
+		all, err = e.list(g.List)
+	case g.Git != nil:
+		all, err = e.git(g.Git)
+	case g.Clusters != nil:
+		all, err = e.clusters(g.Clusters)
+	case g.Matrix != nil:
+		all, err = e.matrix(g.Matrix)
+	case g.Merge != nil:
+		all, err = e.merge(g.Merge)
+	default:
+		err = fmt.Errorf("%s cannot be expanded from files", strings.Join(slices.Sorted(maps.Keys(raw)), ", "))
+	}
+	if err != nil || g.Selector == nil {
+		return all, err
+	}
+	return slices.DeleteFunc(all, func(p params) bool { return !matches(g.Selector, flat(p)) }), nil
+}
+
+// matches evaluates a selector on parameters, whose values need not be valid label values.
+func matches(selector *metav1.LabelSelector, set labels.Set) bool {
+	for key, want := range selector.MatchLabels {
+		if got, found := set[key]; !found || got != want {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(selector.MatchExpressions, func(r metav1.LabelSelectorRequirement) bool {
+		value, found := set[r.Key]
+		in := found && slices.Contains(r.Values, value)
+		return !map[metav1.LabelSelectorOperator]bool{
+			metav1.LabelSelectorOpIn: in, metav1.LabelSelectorOpNotIn: !in,
+			metav1.LabelSelectorOpExists: found, metav1.LabelSelectorOpDoesNotExist: !found,
+		}[r.Operator]
+	})
+}
+
+func flat(p params) labels.Set {
+	scalars, set := params{}, labels.Set{}
+	flatten(scalars, "", p)
+	for key, value := range scalars {
+		set[key] = fmt.Sprint(value)
+	}
+	return set
+}
+
+// shaped flattens p unless the set uses Go templates.
+func (e *expansion) shaped(p params) params {
+	if e.GoTemplate {
+		return p
+	}
+	out := params{}
+	flatten(out, "", p)
+	return out
+}
+
+// withValues adds a generator's values, which may refer to its other parameters.
+func (e *expansion) withValues(p params, values map[string]string) (_ params, err error) {
+	if len(values) == 0 {
+		return p, nil
+	}
+	rendered := params{}
+	for key, value := range values {
+		if rendered[key], err = e.renderText(value, p); err != nil {
+			return nil, fmt.Errorf("values.%s: %w", key, err)
+		}
+	}
+	maps.Copy(p, e.shaped(params{"values": rendered}))
+	return p, nil
+}
+
+func (e *expansion) list(g *listGenerator) ([]params, error) {
+	more, err := fromYAML[[]params](g.ElementsYAML)
+	if err != nil {
+		return nil, fmt.Errorf("elementsYaml: %w", err)
+	}
+	var all []params
+	for _, element := range g.Elements {
+		all = append(all, e.shaped(element))
+	}
+	return append(all, more...), nil
+}
+
+func (e *expansion) clusters(g *clusterGenerator) ([]params, error) {
+	selects := len(g.Selector.MatchLabels)+len(g.Selector.MatchExpressions) > 0
+	known := slices.Clone(e.Clusters)
+	switch {
+	case g.FlatList:
+		return nil, errors.New("clusters.flatList is not supported")
+	case selects && len(known) == 0:
+		return nil, errors.New("clusters.selector needs Argo CD's cluster Secrets")
+	case !selects && !slices.ContainsFunc(known, func(c Cluster) bool { return c.Server == localServer }):
+		known = append(known, Cluster{Name: "in-cluster", Server: localServer})
+	}
+	var all []params
+	for _, c := range known {
+		if !matches(&g.Selector, c.Labels) {
+			continue
+		}
+		p := params{"name": c.Name, "nameNormalized": normalize(c.Name), "server": c.Server, "project": ""}
+		var metadata params
+		if err := convert(metav1.ObjectMeta{Labels: c.Labels, Annotations: c.Annotations}, &metadata); err != nil {
+			return nil, err
+		}
+		p["metadata"] = metadata
+		p, err := e.withValues(e.shaped(p), g.Values)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, p)
+	}
+	return all, nil
+}
+
+// matrix combines two generators. The second may use the parameters of the first.
+func (e *expansion) matrix(g *combination) ([]params, error) {
+	if len(g.Generators) != 2 {
+		return nil, errors.New("a matrix must have exactly two generators")
+	}
+	rows, err := e.generate(g.Generators[0])
+	if err != nil {
+		return nil, err
+	}
+	var all []params
+	for _, row := range rows {
+		second, err := e.interpolate(g.Generators[1], row)
+		if err != nil {
+			return nil, err
+		}
+		columns, err := e.generate(second)
+		if err != nil {
+			return nil, err
+		}
+		for _, column := range columns {
+			all = append(all, render.Merge(column, row))
+		}
+	}
+	return all, nil
+}
+
+// interpolate renders a generator with the parameters of the preceding one. Its values may also
+// refer to its own parameters, so one that cannot be rendered yet is left for withValues.
+func (e *expansion) interpolate(raw map[string]any, p params) (map[string]any, error) {
+	strict := *e
+	strict.GoTemplateOptions = []string{"missingkey=error"}
+	bare, deferred := maps.Clone(raw), map[string]any{}
+	for _, kind := range []string{"git", "clusters"} {
+		settings, _ := raw[kind].(map[string]any)
+		values, ok := settings["values"].(map[string]any)
+		if !ok {
+			continue
+		}
+		values, settings = maps.Clone(values), maps.Clone(settings)
+		for key, value := range values {
+			if rendered, err := strict.renderValue(value, p); err == nil {
+				values[key] = rendered
+			}
+		}
+		delete(settings, "values")
+		bare[kind], deferred[kind] = settings, map[string]any{"values": values}
+	}
+	rendered, err := e.renderMap(bare, p)
+	return render.Merge(rendered, deferred), err
+}
+
+// merge overrides the parameter sets of the first generator with those of later ones that have
+// the same merge keys.
+func (e *expansion) merge(g *combination) ([]params, error) {
+	if len(g.Generators) < 2 || len(g.MergeKeys) == 0 {
+		return nil, errors.New("a merge must have mergeKeys and at least two generators")
+	}
+	all, err := e.generate(g.Generators[0])
+	if err != nil {
+		return nil, err
+	}
+	for _, raw := range g.Generators[1:] {
+		overrides, err := e.generate(raw)
+		if err != nil {
+			return nil, err
+		}
+		for _, override := range overrides {
+			for i, base := range all {
+				a, b := flat(base), flat(override)
+				if !slices.ContainsFunc(g.MergeKeys, func(key string) bool { return a[key] != b[key] }) {
+					all[i] = render.Merge(base, override)
+				}
+			}
+		}
+	}
+	return all, nil
+}

@@ -1,0 +1,120 @@
+package appset
+
+import (
+	"fmt"
+	"io/fs"
+	"maps"
+	"path"
+	"strings"
+
+	"github.com/gobwas/glob"
+)
+
+type gitGenerator struct {
+	RepoURL         string            `json:"repoURL"`
+	Directories     []pattern         `json:"directories"`
+	Files           []pattern         `json:"files"`
+	PathParamPrefix string            `json:"pathParamPrefix"`
+	Values          map[string]string `json:"values"`
+}
+
+type pattern struct {
+	Path    string `json:"path"`
+	Exclude bool   `json:"exclude"`
+}
+
+func (e *expansion) git(g *gitGenerator) ([]params, error) {
+	files, err := e.Repository(g.RepoURL)
+	if err != nil {
+		return nil, err
+	}
+	var all []params
+	err = fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || name == ".":
+			return err
+		case entry.IsDir() && entry.Name() == ".git":
+			return fs.SkipDir
+		case entry.IsDir() && !hidden(name) && selected(g.Directories, name, matchDirectory):
+			all = append(all, e.pathParams(g, name, ""))
+		case !entry.IsDir() && len(g.Directories) == 0 && selected(g.Files, name, matchFile):
+			found, err := e.fileParams(g, files, name)
+			all = append(all, found...)
+			return err
+		}
+		return nil
+	})
+	for i := 0; i < len(all) && err == nil; i++ {
+		all[i], err = e.withValues(all[i], g.Values)
+	}
+	return all, err
+}
+
+func hidden(name string) bool { return strings.Contains("/"+name, "/.") }
+
+// selected reports whether a pattern includes name and none excludes it.
+func selected(patterns []pattern, name string, match func(pattern, name string) bool) (included bool) {
+	for _, p := range patterns {
+		if match(p.Path, name) {
+			if p.Exclude {
+				return false
+			}
+			included = true
+		}
+	}
+	return included
+}
+
+func matchDirectory(pattern, name string) bool {
+	ok, _ := path.Match(pattern, name) // Argo CD also treats a malformed pattern as no match
+	return ok
+}
+
+// matchFile follows Argo CD's default, git ls-files, in which * also matches a slash.
+func matchFile(pattern, name string) bool {
+	g, err := glob.Compile(path.Clean(pattern))
+	return err == nil && g.Match(name)
+}
+
+// fileParams reads a file that holds one parameter set or a list of them.
+func (e *expansion) fileParams(g *gitGenerator, files fs.FS, name string) ([]params, error) {
+	text, err := fs.ReadFile(files, name)
+	if err != nil {
+		return nil, err
+	}
+	one, err := fromYAML[params](string(text))
+	contents := []params{one}
+	if err != nil {
+		if contents, err = fromYAML[[]params](string(text)); err != nil {
+			return nil, fmt.Errorf("%s: %w", name, err)
+		}
+	}
+	for i, content := range contents {
+		contents[i] = params{}
+		maps.Copy(contents[i], e.shaped(content))
+		maps.Copy(contents[i], e.pathParams(g, path.Dir(name), path.Base(name)))
+	}
+	return contents, nil
+}
+
+func (e *expansion) pathParams(g *gitGenerator, dir, file string) params {
+	p := params{"basename": path.Base(dir), "basenameNormalized": normalize(path.Base(dir))}
+	if file != "" {
+		p["filename"], p["filenameNormalized"] = file, normalize(file)
+	}
+	segments := strings.Split(dir, "/")
+	out := params{"path": p}
+	if e.GoTemplate {
+		p["path"], p["segments"] = dir, segments
+	} else {
+		out = e.shaped(out)
+		out["path"] = dir
+		for i, segment := range segments {
+			out[fmt.Sprintf("path[%d]", i)] = segment
+		}
+	}
+	if g.PathParamPrefix != "" {
+		return e.shaped(params{g.PathParamPrefix: out})
+	}
+	return out
+}

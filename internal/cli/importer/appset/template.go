@@ -1,0 +1,134 @@
+package appset
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+	"text/template"
+
+	"github.com/Masterminds/sprig/v3"
+	kjson "k8s.io/apimachinery/pkg/util/json"
+	"sigs.k8s.io/yaml"
+)
+
+var (
+	placeholder = regexp.MustCompile(`(?s)\{\{.*?\}\}`)
+	notInName   = regexp.MustCompile(`[^-a-z0-9.]`)
+)
+
+// renderMap returns a copy of m with every key and string rendered.
+func (e *expansion) renderMap(m map[string]any, p params) (map[string]any, error) {
+	out := make(map[string]any, len(m))
+	for key, value := range m {
+		name, err := e.renderText(key, p)
+		if err != nil {
+			return nil, err
+		}
+		if out[name], err = e.renderValue(value, p); err != nil {
+			return nil, err
+		}
+	}
+	return out, nil
+}
+
+func (e *expansion) renderValue(value any, p params) (_ any, err error) {
+	switch v := value.(type) {
+	case string:
+		return e.renderText(v, p)
+	case map[string]any:
+		return e.renderMap(v, p)
+	case []any:
+		out := make([]any, len(v))
+		for i := range v {
+			if out[i], err = e.renderValue(v[i], p); err != nil {
+				return nil, err
+			}
+		}
+		return out, nil
+	}
+	return value, nil
+}
+
+// renderText fills in a template. Without goTemplate, an unknown parameter is left as it is.
+func (e *expansion) renderText(text string, p params) (string, error) {
+	if !strings.Contains(text, "{{") {
+		return text, nil
+	}
+	if !e.GoTemplate {
+		return placeholder.ReplaceAllStringFunc(text, func(tag string) string {
+			if value, ok := p[strings.TrimSpace(tag[2:len(tag)-2])].(string); ok {
+				return value
+			}
+			return tag
+		}), nil
+	}
+	t := template.New("").Funcs(functions())
+	for _, option := range e.GoTemplateOptions {
+		switch option {
+		case "missingkey=default", "missingkey=invalid", "missingkey=zero", "missingkey=error":
+			t.Option(option)
+		default:
+			return "", fmt.Errorf("unknown goTemplateOptions entry %q", option)
+		}
+	}
+	if _, err := t.Parse(text); err != nil {
+		return "", err
+	}
+	var out strings.Builder
+	err := t.Execute(&out, p)
+	return out.String(), err
+}
+
+func functions() template.FuncMap {
+	f := sprig.TxtFuncMap()
+	delete(f, "env")
+	delete(f, "expandenv")
+	delete(f, "getHostByName")
+	f["normalize"] = normalize
+	f["toYaml"] = func(v any) (string, error) {
+		text, err := yaml.Marshal(v)
+		return strings.TrimSuffix(string(text), "\n"), err
+	}
+	f["fromYaml"] = fromYAML[map[string]any]
+	f["fromYamlArray"] = fromYAML[[]any]
+	return f
+}
+
+// normalize turns name into a DNS subdomain.
+func normalize(name string) string {
+	name = notInName.ReplaceAllString(strings.ToLower(name), "-")
+	return strings.Trim(name[:min(len(name), 253)], "-.")
+}
+
+// convert decodes the JSON form of from into to. Integers stay exact.
+func convert(from, to any) error {
+	text, err := json.Marshal(from)
+	if err != nil {
+		return err
+	}
+	return kjson.Unmarshal(text, to)
+}
+
+// flatten adds the scalars of value to out, under keys such as a.b.0.
+func flatten(out params, key string, value any) {
+	prefix := strings.TrimPrefix(key+".", ".")
+	switch v := value.(type) {
+	case map[string]any:
+		for name, nested := range v {
+			flatten(out, prefix+name, nested)
+		}
+	case []any:
+		for i, nested := range v {
+			flatten(out, fmt.Sprint(prefix, i), nested)
+		}
+	default:
+		out[key] = fmt.Sprint(v)
+	}
+}
+
+func fromYAML[T any](text string) (T, error) {
+	var value T
+	err := yaml.Unmarshal([]byte(text), &value)
+	return value, err
+}

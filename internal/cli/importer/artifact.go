@@ -1,0 +1,84 @@
+package importer
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"strings"
+)
+
+type generatorSpec struct {
+	Sources []struct {
+		fluxRef
+		Alias string `json:"alias"`
+	} `json:"sources"`
+	Artifacts []struct {
+		Name string         `json:"name"`
+		Copy []artifactCopy `json:"copy"`
+	} `json:"artifacts"`
+}
+
+type artifactCopy struct {
+	From     string   `json:"from"`
+	To       string   `json:"to"`
+	Exclude  []string `json:"exclude"`
+	Strategy string   `json:"strategy"`
+}
+
+// artifact resolves an ExternalArtifact that an ArtifactGenerator cuts out of one GitRepository.
+func (im *importer) artifact(a *app, artifact ref, folder string) (repository, bool) {
+	for _, o := range im.generators(a, artifact.namespace) {
+		var spec generatorSpec
+		(&app{}).decode(o, &spec)
+		for _, candidate := range spec.Artifacts {
+			if candidate.Name != artifact.name {
+				continue
+			}
+			alias, top, _ := strings.Cut(commonOrigin(candidate.Copy), "/")
+			for _, source := range spec.Sources {
+				if "@"+source.Alias == alias {
+					r, ok := im.fluxRepository(a, source.from(artifact.namespace), path.Join(top, folder))
+					r.top = r.top.join(top)
+					return r, ok
+				}
+			}
+			a.refuse("%s is not a plain copy of folders of one GitRepository", artifact)
+			return repository{}, false
+		}
+	}
+	a.refuse("no ArtifactGenerator creates %s", artifact)
+	return repository{}, false
+}
+
+// generators returns the ArtifactGenerators of a namespace, the nearest to a first.
+func (im *importer) generators(a *app, namespace string) []object {
+	var all []object
+	if im.live != nil {
+		all = slices.Collect(maps.Values(im.live.objects))
+	}
+	for _, owner := range a.root().tree() {
+		all = append(all, owner.contents...)
+	}
+	files, from := slices.Clone(im.scan.objects), a.root().object.file
+	slices.SortStableFunc(files, func(x, y object) int { return from.nearness(y.file) - from.nearness(x.file) })
+	return slices.DeleteFunc(append(all, files...), func(o object) bool {
+		return o.GetKind() != "ArtifactGenerator" || o.GetNamespace() != namespace && o.GetNamespace() != ""
+	})
+}
+
+// commonOrigin returns the folder, as @alias/path, that corresponds to the top of the artifact in
+// every copy. It is empty if the copies rearrange or filter files.
+func commonOrigin(copies []artifactCopy) (origin string) {
+	for _, c := range copies {
+		from, to := strings.TrimSuffix(strings.TrimSuffix(c.From, "**"), "/"), strings.TrimPrefix(c.To, "@artifact")
+		if from == c.From && strings.HasSuffix(to, "/") { // a file or folder is copied under its name
+			to += path.Base(from)
+		}
+		top, aligned := strings.CutSuffix(from, strings.TrimSuffix(to, "/"))
+		if !aligned || len(c.Exclude) > 0 || c.Strategy == "Extract" || strings.ContainsAny(from, "*?[{") || origin != "" && origin != top {
+			return ""
+		}
+		origin = top
+	}
+	return origin
+}

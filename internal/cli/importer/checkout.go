@@ -1,0 +1,172 @@
+package importer
+
+import (
+	"cmp"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	gogit "github.com/go-git/go-git/v5"
+	"github.com/go-git/go-git/v5/plumbing"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+var (
+	urlPrefix    = regexp.MustCompile(`^([a-z+]+://)?([^/@]*@)?`)
+	versionRange = regexp.MustCompile(`[*^~<>| ]|^v?[0-9]+(\.[0-9]+)?\.x$`)
+)
+
+// checkout is a working copy, or a plain directory, that holds input files.
+type checkout struct {
+	dir   string
+	files fs.FS
+	// urls name the repository: its remotes, or else the URL that its apps use for it.
+	urls []string
+	// head holds the checked-out branch and commit.
+	head []string
+}
+
+// location is a slash-separated path in a checkout.
+type location struct {
+	in   *checkout
+	path string
+}
+
+func (l location) join(name string) location { return location{l.in, path.Join(l.path, name)} }
+
+func (l location) dir() location { return l.join("..") }
+
+func (l location) exists() bool {
+	if l.in == nil {
+		return false
+	}
+	_, err := fs.Stat(l.in.files, l.path)
+	return err == nil
+}
+
+func (l location) contains(other location) bool {
+	return l.in == other.in && (l.path == "." || strings.HasPrefix(other.path+"/", l.path+"/"))
+}
+
+// nearness counts the directories that the paths of l and other have in common.
+func (l location) nearness(other location) (n int) {
+	a, b := strings.Split(l.path, "/"), strings.Split(other.path, "/")
+	for l.in == other.in && n < min(len(a), len(b))-1 && a[n] == b[n] {
+		n++
+	}
+	return n
+}
+
+func openCheckout(dir string) *checkout {
+	c := &checkout{dir: dir, files: os.DirFS(dir)}
+	repo, err := gogit.PlainOpenWithOptions(dir, &gogit.PlainOpenOptions{EnableDotGitCommonDir: true})
+	if err != nil {
+		return c // a plain directory
+	}
+	if remotes, err := repo.Remotes(); err == nil {
+		for _, remote := range remotes {
+			c.urls = append(c.urls, remote.Config().URLs...)
+		}
+		slices.Sort(c.urls)
+	}
+	if head, err := repo.Head(); err == nil {
+		c.head = []string{head.Name().Short(), head.Hash().String()}
+	}
+	return c
+}
+
+// workingCopy returns the top of the git working copy that contains an absolute path, or "".
+func workingCopy(name string) string {
+	for ; ; name = filepath.Dir(name) {
+		if _, err := os.Stat(filepath.Join(name, ".git")); err == nil {
+			return name
+		}
+		if name == filepath.Dir(name) {
+			return ""
+		}
+	}
+}
+
+func (c *checkout) is(url string) bool {
+	return slices.ContainsFunc(c.urls, func(own string) bool { return canonical(own) == canonical(url) })
+}
+
+// canonical reduces the HTTPS and SSH URLs of a repository to one form.
+func canonical(url string) string {
+	url = strings.Replace(urlPrefix.ReplaceAllString(strings.ToLower(url), ""), ":22/", "/", 1)
+	return strings.TrimSuffix(strings.TrimSuffix(strings.Replace(url, ":", "/", 1), "/"), ".git")
+}
+
+// repository is a git repository at a revision, as an app refers to it.
+type repository struct {
+	url, revision string
+	credentials   ref
+	// top is where the app's paths start. Its checkout is nil if the files are not available.
+	top location
+}
+
+func (im *importer) repository(url, revision string) repository {
+	r := repository{url: url, revision: revision, top: location{path: "."}}
+	if i := slices.IndexFunc(im.checkouts, func(c *checkout) bool { return c.is(url) }); i >= 0 {
+		r.top.in = im.checkouts[i]
+	}
+	return r
+}
+
+// at returns the location of a path in the repository, which may begin with a slash.
+func (r repository) at(name string) location { return r.top.join("./" + name) }
+
+// gitSource refers to a folder of r. It omits the URL if the definitions will be in r themselves.
+func (im *importer) gitSource(a *app, r repository, folder string) *addons.GitSource {
+	source := &addons.GitSource{Repo: r.url, Revision: r.revision}
+	if folder != "" {
+		source.Path = r.at(folder).path
+	}
+	if source.Revision == plumbing.HEAD.String() {
+		source.Revision = ""
+	}
+	if versionRange.MatchString(source.Revision) {
+		a.refuse("the git revision %q is a version range; name a tag, branch or commit", source.Revision)
+	}
+	c := r.top.in
+	if c != nil && !c.shows(source.Revision) {
+		a.note("read from the checkout, although it deploys revision %s", source.Revision)
+	}
+	if c != nil && im.holdsOutput(c) {
+		source.Repo = ""
+		if len(c.head) > 0 && source.Revision == c.head[0] {
+			source.Revision = ""
+		}
+		return source
+	}
+	if c != nil {
+		source.Repo = cmp.Or(append([]string{r.url}, append(slices.Clone(c.urls), c.dir)...)...)
+	}
+	source.CredentialsSecretRef = a.copyCredentials(r.credentials)
+	return source
+}
+
+// shows reports whether the checked-out files may be those of a revision.
+func (c *checkout) shows(revision string) bool {
+	return revision == "" || len(c.head) == 0 || slices.Contains(c.head, revision)
+}
+
+// holdsOutput reports whether the definitions will be committed to c. Output outside any working
+// copy is assumed to be moved into the only checkout.
+func (im *importer) holdsOutput(c *checkout) bool {
+	return im.outputCopy == c.dir || im.outputCopy == "" && len(im.checkouts) == 1
+}
+
+// copyCredentials returns a reference to the copy of a Secret that the hand-over creates.
+func (a *app) copyCredentials(secret ref) *addons.SecretRef {
+	if secret.name == "" {
+		return nil
+	}
+	a.credentials = appendNew(a.credentials, secret)
+	return &addons.SecretRef{Name: credentialsName(secret)}
+}

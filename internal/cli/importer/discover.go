@@ -1,0 +1,194 @@
+package importer
+
+import (
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"example.com/fairlead/internal/cli/importer/appset"
+)
+
+// maxDepth bounds the nesting of apps, which a chart could continue without end.
+const maxDepth = 16
+
+// importer holds the state of one import.
+type importer struct {
+	*options
+	// outputCopy is the working copy that contains --out, if there is one.
+	outputCopy string
+	roots      []*app
+	// remarks are printed before the report.
+	remarks []string
+
+	// With -f: the files, and the places that the arguments name.
+	checkouts []*checkout
+	scan      scan
+	wanted    []location
+
+	// Without -f: the cluster.
+	live *live
+	// indexes are those of the user's Helm repositories, by URL.
+	indexes map[string]index
+}
+
+func newApp(o, raw object, parent *app) *app {
+	a := &app{ref: o.ref(), object: o, raw: raw, parent: parent, read: map[location]bool{}}
+	if a.namespace == "" {
+		a.namespace = map[string]string{groupArgo: argoNamespace, groupKustomize: fluxSystem, groupHelm: "default"}[o.group()]
+		if parent == nil && o.group() != groupArgo {
+			a.note("it has no namespace; %s is assumed", a.namespace)
+		}
+	}
+	if parent != nil {
+		a.cluster = parent.cluster
+		parent.children = append(parent.children, a)
+	}
+	return a
+}
+
+// flatten returns the apps of the trees, parents first.
+func flatten(roots []*app) (all []*app) {
+	for _, root := range roots {
+		all = append(all, root.tree()...)
+	}
+	return all
+}
+
+// expand converts apps from files and finds their descendants, one level at a time so that an app
+// can use the variables and sources that its siblings deploy.
+func (im *importer) expand(ctx context.Context, roots []*app) {
+	seen := map[string]bool{}
+	for _, a := range roots {
+		seen[a.String()] = true
+	}
+	level := roots
+	for depth := 0; len(level) > 0; depth++ {
+		for _, a := range level {
+			if depth == maxDepth {
+				a.refuse("apps are nested more than %d deep", maxDepth)
+				continue
+			}
+			im.convert(ctx, a)
+		}
+		var next []*app
+		for _, a := range level {
+			for _, raw := range a.contents {
+				if !raw.isApp() {
+					continue
+				}
+				// A bootstrap app deploys itself.
+				if o := im.substituted(raw); !seen[o.ref().String()] {
+					seen[o.ref().String()] = true
+					next = append(next, newApp(o, raw, a))
+				}
+			}
+		}
+		level = next
+	}
+}
+
+// convert creates the add-ons of an app that can deploy others, and inspects them. HelmReleases
+// are converted later, when all sources are known.
+func (im *importer) convert(ctx context.Context, a *app) {
+	switch a.kind {
+	case kindApplication:
+		im.convertApplication(a)
+	case kindKustomization:
+		im.convertKustomization(a)
+	case kindApplicationSet:
+		a.skipped = "it only generates other apps"
+		if im.live == nil {
+			im.generate(a)
+		}
+	}
+	for _, d := range a.addons {
+		if im.live == nil {
+			im.inspect(ctx, a, d)
+		}
+	}
+}
+
+func (im *importer) generate(set *app) {
+	generated, err := appset.Expand(set.object.Unstructured, appset.Inputs{
+		Clusters: im.argoClusters(),
+		Repository: func(url string) (fs.FS, error) {
+			if c := im.repository(url, "").top.in; c != nil {
+				return c.files, nil
+			}
+			return nil, errors.New("its repository is not among the -f arguments")
+		},
+	})
+	if err != nil {
+		set.refuse("%v; import from the cluster instead", err)
+	}
+	for _, o := range generated {
+		set.contents = append(set.contents, object{Unstructured: o, owner: set})
+	}
+}
+
+func (im *importer) argoClusters() (all []appset.Cluster) {
+	for _, o := range im.scan.objects {
+		if o.GetKind() == kindSecret && o.GetLabels()[argoSecretType] == "cluster" {
+			data := dataOf(o)
+			all = append(all, appset.Cluster{Name: data["name"], Server: data["server"], Labels: o.GetLabels(), Annotations: o.GetAnnotations()})
+		}
+	}
+	return all
+}
+
+// find returns an object that a refers to, before substitution. It prefers what a's own tree
+// deploys, then other apps of its cluster, then the nearest file.
+func (im *importer) find(a *app, want ref) (object, bool) {
+	if im.live != nil {
+		o, found := im.live.objects[want]
+		return o, found
+	}
+	for _, root := range append([]*app{a.root()}, im.roots...) {
+		if root.cluster != a.root().cluster {
+			continue
+		}
+		for _, owner := range root.tree() {
+			if i := slices.IndexFunc(owner.contents, want.matches); i >= 0 {
+				return owner.contents[i], true
+			}
+		}
+	}
+	files := slices.DeleteFunc(slices.Clone(im.scan.objects), func(o object) bool { return !want.matches(o) })
+	if len(files) == 0 {
+		return object{}, false
+	}
+	from := a.root().object.file
+	return slices.MaxFunc(files, func(x, y object) int { return from.nearness(x.file) - from.nearness(y.file) }), true
+}
+
+// matches allows for a namespace that a kustomization or a variable has yet to set.
+func (r ref) matches(o object) bool {
+	if o.GetKind() != r.kind || o.GetName() != r.name && !variable.MatchString(o.GetName()) {
+		return false
+	}
+	if variable.MatchString(o.GetName() + o.GetNamespace()) {
+		return o.owner != nil && o.owner.variables.apply(o).ref() == r
+	}
+	return o.GetNamespace() == r.namespace || o.GetNamespace() == ""
+}
+
+// dataOf returns the entries of a ConfigMap or Secret.
+func dataOf(o object) map[string]string {
+	data := map[string]string{}
+	for _, field := range []string{"data", "stringData"} {
+		entries, _, _ := unstructured.NestedFieldNoCopy(o.Object, field)
+		m, _ := entries.(map[string]any)
+		for key, value := range m {
+			data[key] = fmt.Sprint(value)
+			if decoded, err := base64.StdEncoding.DecodeString(data[key]); err == nil && field == "data" && o.GetKind() == kindSecret {
+				data[key] = string(decoded)
+			}
+		}
+	}
+	return data
+}

@@ -1,0 +1,143 @@
+package importer
+
+import (
+	"cmp"
+	"encoding/json"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/Masterminds/semver/v3"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// chartSpec is the spec of a HelmChart, or of the template for one in a HelmRelease.
+type chartSpec struct {
+	Chart                    string          `json:"chart"`
+	Version                  string          `json:"version"`
+	SourceRef                fluxRef         `json:"sourceRef"`
+	ReconcileStrategy        string          `json:"reconcileStrategy"`
+	ValuesFiles              []string        `json:"valuesFiles"`
+	IgnoreMissingValuesFiles bool            `json:"ignoreMissingValuesFiles"`
+	Verify                   json.RawMessage `json:"verify"`
+}
+
+// fluxChart sets the source of a HelmRelease's add-on.
+func (im *importer) fluxChart(a *app, d *addon, spec helmReleaseSpec) {
+	if spec.ChartRef == nil {
+		im.helmChart(a, d, spec.Chart.Spec, a.namespace)
+		return
+	}
+	source := spec.ChartRef.from(a.namespace)
+	switch o, found := im.find(a, source); {
+	case source.kind != kindOCIRepository && source.kind != "HelmChart":
+		a.refuse("its chart is in %s; charts must be in a Helm repository, a registry or git", source)
+	case !found:
+		a.refuse("%s was not found", source)
+	case source.kind == kindOCIRepository:
+		d.Spec.Source.Helm = im.ociChart(a, im.substituted(o), source.namespace)
+	default:
+		var chart chartSpec
+		a.decode(im.substituted(o), &chart, "interval", "suspend", "apiVersion")
+		im.helmChart(a, d, chart, source.namespace)
+	}
+}
+
+func (im *importer) helmChart(a *app, d *addon, chart chartSpec, namespace string) {
+	if chart.Verify != nil {
+		a.note("the chart's signature is not verified")
+	}
+	d.Spec.IgnoreMissingValuesFiles = chart.IgnoreMissingValuesFiles
+	if len(chart.ValuesFiles) > 0 && !slices.ContainsFunc(chart.ValuesFiles, func(file string) bool {
+		return path.Clean(file) == "values.yaml" || path.Clean(file) == path.Join(chart.Chart, "values.yaml")
+	}) {
+		a.note("valuesFiles are merged over the chart's values.yaml, which they replace in Flux")
+	}
+	source := chart.SourceRef.from(namespace)
+	if source.kind != "HelmRepository" {
+		im.gitChart(a, d, chart, source)
+		return
+	}
+	o, found := im.find(a, source)
+	if !found {
+		a.refuse("%s was not found", source)
+		return
+	}
+	var access sourceAccess
+	credentials := a.source(im.substituted(o), source.namespace, &access, &access, "type", "passCredentials")
+	d.Spec.Source.Helm = &addons.HelmSource{
+		Repo: access.URL, Chart: chart.Chart, Version: cmp.Or(chart.Version, "*"), CredentialsSecretRef: a.copyCredentials(credentials),
+	}
+	for _, file := range chart.ValuesFiles {
+		d.Spec.ValuesFiles = append(d.Spec.ValuesFiles, addons.ChartFilePrefix+path.Clean(file))
+	}
+	if len(chart.ValuesFiles) > 0 {
+		a.keepVersionMetadata(d.Spec.Source.Helm, "the HelmChart's generation")
+	}
+}
+
+func (im *importer) gitChart(a *app, d *addon, chart chartSpec, source ref) {
+	r, ok := im.fluxRepository(a, source, chart.Chart)
+	if !ok {
+		return
+	}
+	d.Spec.Source.Git, d.checkout = im.gitSource(a, r, cmp.Or(chart.Chart, ".")), r.top.in
+	for _, file := range chart.ValuesFiles {
+		d.Spec.ValuesFiles = append(d.Spec.ValuesFiles, r.at(file).path)
+	}
+	if chart.ReconcileStrategy == "Revision" || len(chart.ValuesFiles) > 0 {
+		a.note("Flux appends to the chart's version, so labels that show it will change, which needs allowAdoptChanges")
+	}
+}
+
+func (im *importer) ociChart(a *app, o object, namespace string) *addons.HelmSource {
+	var spec struct {
+		sourceAccess
+		Ref struct {
+			Digest string `json:"digest"`
+			SemVer string `json:"semver"`
+			Tag    string `json:"tag"`
+		} `json:"ref"`
+	}
+	credentials := a.source(o, namespace, &spec, &spec.sourceAccess, "layerSelector")
+	tag, digest, _ := strings.Cut(spec.Ref.Tag, "@")
+	repo, chart := path.Split(strings.TrimSuffix(spec.URL, "/"))
+	helm := &addons.HelmSource{
+		Repo: strings.TrimSuffix(repo, "/"), Chart: chart, Version: cmp.Or(spec.Ref.SemVer, strings.ReplaceAll(tag, "_", "+")),
+		Digest: cmp.Or(spec.Ref.Digest, digest), CredentialsSecretRef: a.copyCredentials(credentials),
+	}
+	if _, err := semver.NewConstraint(helm.Version); err != nil && !unresolvedVariable.MatchString(helm.Version) {
+		if helm.Version, _, _ = strings.Cut(a.deployedVersion(), "+"); helm.Version == "" {
+			a.refuse("%s names no chart version; set ref.tag or ref.semver to one", o.ref())
+		}
+		a.note("the version is pinned to the deployed one, because %s names none", o.ref())
+	}
+	if !im.scan.noDigests {
+		a.keepVersionMetadata(helm, "a digest")
+	}
+	return helm
+}
+
+// keepVersionMetadata preserves what Flux appends to a chart's version, which charts put in labels.
+func (a *app) keepVersionMetadata(helm *addons.HelmSource, what string) {
+	deployed := a.deployedVersion()
+	if deployed == "" {
+		a.note("Flux appends %s to the chart version; import from the cluster to preserve the labels that show it", what)
+	} else if !strings.Contains(helm.Version, "+") || !strings.HasSuffix(deployed, strings.TrimPrefix(helm.Version, "v")) {
+		_, helm.VersionMetadata, _ = strings.Cut(deployed, "+")
+	}
+}
+
+// deployedVersion returns the chart version in a HelmRelease's status, if it has one.
+func (a *app) deployedVersion() string {
+	history, _, _ := unstructured.NestedSlice(a.object.Object, "status", "history")
+	for _, item := range history {
+		if entry, ok := item.(map[string]any); ok && entry["status"] == "deployed" {
+			version, _ := entry["chartVersion"].(string)
+			return version
+		}
+	}
+	return a.object.text("status", "lastAttemptedRevision")
+}

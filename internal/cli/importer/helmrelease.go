@@ -1,0 +1,175 @@
+package importer
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"fmt"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+const maxReleaseName = 53
+
+type helmReleaseSpec struct {
+	fluxCommon
+	Chart struct {
+		Spec chartSpec `json:"spec"`
+	} `json:"chart"`
+	ChartRef         *fluxRef       `json:"chartRef"`
+	ReleaseName      string         `json:"releaseName"`
+	StorageNamespace string         `json:"storageNamespace"`
+	Install          helmAction     `json:"install"`
+	Upgrade          helmAction     `json:"upgrade"`
+	Values           map[string]any `json:"values"`
+	ValuesFrom       []struct {
+		fluxRef
+		ValuesKey  string `json:"valuesKey"`
+		TargetPath string `json:"targetPath"`
+	} `json:"valuesFrom"`
+	PostRenderers  []postRenderer `json:"postRenderers"`
+	DriftDetection struct {
+		Ignore []ignoreRule `json:"ignore"`
+	} `json:"driftDetection"`
+}
+
+type helmAction struct {
+	Timeout                 string `json:"timeout"`
+	CRDs                    string `json:"crds"`
+	SkipCRDs                bool   `json:"skipCRDs"`
+	CreateNamespace         bool   `json:"createNamespace"`
+	DisableHooks            bool   `json:"disableHooks"`
+	DisableSchemaValidation bool   `json:"disableSchemaValidation"`
+	PreserveValues          bool   `json:"preserveValues"`
+	Strategy                struct {
+		Name string `json:"name"`
+	} `json:"strategy"`
+	Remediation struct {
+		Retries              int    `json:"retries"`
+		RemediateLastFailure bool   `json:"remediateLastFailure"`
+		Strategy             string `json:"strategy"`
+	} `json:"remediation"`
+}
+
+type postRenderer struct {
+	Kustomize struct {
+		Patches   []addons.Patch    `json:"patches"`
+		Images    []addons.Image    `json:"images"`
+		Strategic []json.RawMessage `json:"patchesStrategicMerge"`
+		JSON6902  []struct {
+			Patch  json.RawMessage     `json:"patch"`
+			Target *addons.PatchTarget `json:"target"`
+		} `json:"patchesJson6902"`
+	} `json:"kustomize"`
+}
+
+// harmlessInHelmRelease are the fields that affect how Flux works, but not the resulting objects.
+var harmlessInHelmRelease = []string{
+	"interval", "retryInterval", "maxHistory", "persistentClient", "test", "rollback", "uninstall", "waitStrategy", "healthCheckExprs",
+	"postRenderStrategy", "driftDetection.mode", "chart.metadata", "apiVersion", "readyExpr", "ignoreTestFailures", "disableWait",
+	"disableWaitForJobs", "disableOpenAPIValidation", "disableTakeOwnership", "replace", "force", "cleanupOnFail", "serverSideApply",
+	"chartNameChangeStrategy",
+}
+
+func (im *importer) convertHelmRelease(a *app) {
+	var spec helmReleaseSpec
+	a.decode(a.object, &spec, harmlessInHelmRelease...)
+	a.release = ref{kindRelease, cmp.Or(spec.StorageNamespace, a.namespace), spec.release(a.name)}
+	d := newAddon(addons.AddonSpec{
+		Namespace: cmp.Or(spec.TargetNamespace, a.namespace), ReleaseName: a.release.name, Prune: true,
+		CreateNamespace: spec.Install.CreateNamespace, CRDs: spec.crds(), Remediation: spec.remediation(a),
+		SkipHooks:            spec.Upgrade.DisableHooks,
+		SkipSchemaValidation: spec.Install.DisableSchemaValidation || spec.Upgrade.DisableSchemaValidation,
+		IgnoreDifferences:    a.fluxIgnores(spec.DriftDetection.Ignore),
+	})
+	d.chart = true
+	a.addons = []*addon{d}
+	a.applyCommon(d, spec.fluxCommon)
+	if spec.Upgrade.PreserveValues {
+		a.refuse("with upgrade.preserveValues, the release may have values that the HelmRelease lacks")
+	}
+	if spec.Install.DisableHooks != spec.Upgrade.DisableHooks {
+		a.note("skipHooks follows upgrade.disableHooks, and also applies to an install")
+	}
+	if a.release.namespace != d.Spec.Namespace {
+		a.note("Helm's records are in another namespace, so adoption cannot reuse their random values")
+	}
+	im.fluxChart(a, d, spec)
+	for _, from := range spec.ValuesFrom {
+		source := addons.ValuesSource{TargetPath: from.TargetPath}
+		values := &addons.ValuesRef{Name: from.Name, Namespace: a.namespace, Key: from.ValuesKey, Optional: from.Optional}
+		if from.Kind == kindSecret {
+			source.SecretRef = values
+		} else {
+			source.ConfigMapRef = values
+		}
+		d.Spec.ValuesFrom = append(d.Spec.ValuesFrom, source)
+	}
+	im.attachToParent(a, d, spec)
+}
+
+// setValues copies the fields in which the add-on can substitute variables.
+func (d *addon) setValues(spec helmReleaseSpec) {
+	d.values, d.Spec.Patches, d.Spec.Images = spec.Values, nil, nil
+	add := func(patch any, target *addons.PatchTarget) {
+		text, _ := yaml.Marshal(patch) // it was decoded from JSON
+		d.Spec.Patches = append(d.Spec.Patches, addons.Patch{Patch: string(text), Target: target})
+	}
+	for _, renderer := range spec.PostRenderers {
+		k := renderer.Kustomize
+		for _, patch := range k.Strategic {
+			add(patch, nil)
+		}
+		d.Spec.Patches = append(d.Spec.Patches, k.Patches...)
+		for _, patch := range k.JSON6902 {
+			add(patch.Patch, patch.Target)
+		}
+		d.Spec.Images = append(d.Spec.Images, k.Images...)
+	}
+	if m := spec.CommonMetadata; m != nil && len(m.Labels)+len(m.Annotations) > 0 {
+		type named struct {
+			Name string `json:"name"`
+			*addons.Metadata
+		}
+		add(map[string]any{"apiVersion": "v1", "kind": "Any", "metadata": named{"any", m}}, &addons.PatchTarget{})
+	}
+}
+
+// release returns the name that Flux gives the release.
+func (spec helmReleaseSpec) release(name string) string {
+	name = cmp.Or(spec.ReleaseName, strings.TrimPrefix(spec.TargetNamespace+"-"+name, "-"))
+	if len(name) > maxReleaseName {
+		return fmt.Sprintf("%.40s-%.6x", name, sha256.Sum256([]byte(name)))
+	}
+	return name
+}
+
+func (spec helmReleaseSpec) crds() addons.CRDPolicy {
+	skips := spec.Install.CRDs == "Skip" || spec.Install.CRDs == "" && spec.Install.SkipCRDs
+	switch {
+	case spec.Upgrade.CRDs == "CreateReplace":
+		return ""
+	case skips && spec.Upgrade.CRDs != "Create":
+		return addons.CRDsSkip
+	}
+	return addons.CRDsCreate
+}
+
+func (spec helmReleaseSpec) remediation(a *app) *addons.Remediation {
+	r := spec.Upgrade.Remediation
+	if spec.Upgrade.Strategy.Name == "RetryOnFailure" || r.Retries == 0 && !r.RemediateLastFailure {
+		return nil
+	}
+	if r.Strategy == "uninstall" {
+		a.note("a failed upgrade is rolled back instead of uninstalled")
+	}
+	remediation := &addons.Remediation{Rollback: true}
+	if timeout, err := time.ParseDuration(cmp.Or(spec.Upgrade.Timeout, spec.Timeout)); err == nil && timeout >= time.Second {
+		remediation.Timeout = timeout.Round(time.Second).String()
+	}
+	return remediation
+}

@@ -1,0 +1,268 @@
+package importer_test
+
+import (
+	"flag"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/api/addons/definition"
+	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/cli/importer"
+)
+
+var update = flag.Bool("update", false, "rewrite the golden files")
+
+var fileHeader = regexp.MustCompile(`(?m)^-- (\S+) --\n`)
+
+// repo is a checkout that is the test's working directory.
+type repo struct{ *testing.T }
+
+// checkOut unpacks an archive into a working copy.
+func checkOut(t *testing.T, archive string) repo {
+	t.Chdir(t.TempDir())
+	r := repo{t}
+	r.write(".git/HEAD", "")
+	contents := fileHeader.Split(archive, -1)[1:]
+	for i, header := range fileHeader.FindAllStringSubmatch(archive, -1) {
+		r.write(header[1], contents[i])
+	}
+	return r
+}
+
+func read(t *testing.T, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}
+
+func (r repo) must(err error) {
+	r.Helper()
+	if err != nil {
+		r.Fatal(err)
+	}
+}
+
+func (r repo) write(name, text string) {
+	r.must(os.MkdirAll(filepath.Dir(name), 0o700))
+	r.must(os.WriteFile(name, []byte(text), 0o600))
+}
+
+func (r repo) try(args ...string) (string, error) {
+	var out strings.Builder
+	cmd := importer.Command()
+	cmd.SilenceUsage, cmd.SilenceErrors = true, true
+	cmd.SetArgs(append(args, "--out", "out"))
+	cmd.SetOut(&out)
+	err := cmd.ExecuteContext(r.Context())
+	dir, _ := os.Getwd()
+	return strings.ReplaceAll(out.String(), dir, "CHECKOUT"), err
+}
+
+// imports returns the report, followed by the definitions.
+func (r repo) imports(args ...string) string {
+	r.Helper()
+	out, err := r.try(args...)
+	r.must(err)
+	r.must(filepath.WalkDir("out", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() {
+			out += fmt.Sprintf("-- %s --\n%s", name, read(r.T, name))
+		}
+		return err
+	}))
+	return out
+}
+
+func (r repo) run(program string, args ...string) string {
+	r.Helper()
+	var errs strings.Builder
+	cmd := exec.CommandContext(r.Context(), program, args...)
+	cmd.Env, cmd.Stderr = []string{"HOME=" + r.TempDir(), "KUBECONFIG=/dev/null"}, &errs
+	out, err := cmd.Output()
+	if err != nil {
+		r.Fatalf("%s %v: %v\n%s", program, args, err, &errs)
+	}
+	return string(out)
+}
+
+// renders compares the objects of a definition with YAML text, apart from Flux's ownership labels.
+func (r repo) renders(file, text string) {
+	r.Helper()
+	d, err := definition.Parse(file, []byte(read(r.T, file)))
+	r.must(err)
+	got, err := (&source.Offline{}).Render(r.Context(), d.Addon(), os.DirFS("."))
+	r.must(err)
+	want, err := manifest.Parse("expected", []byte(text))
+	r.must(err)
+	byName := func(objects []manifest.Object) map[string]map[string]any {
+		all := map[string]map[string]any{}
+		for _, o := range objects {
+			labels := o.GetLabels()
+			delete(labels, "kustomize.toolkit.fluxcd.io/name")
+			delete(labels, "kustomize.toolkit.fluxcd.io/namespace")
+			if len(labels) == 0 {
+				labels = nil
+			}
+			o.SetLabels(labels)
+			all[o.GetKind()+"/"+o.GetName()] = o.Object
+		}
+		return all
+	}
+	if diff := cmp.Diff(byName(want), byName(got.Set.Objects)); diff != "" || len(want) == 0 {
+		r.Errorf("%s (-want +got):\n%s", file, diff)
+	}
+}
+
+// golden imports testdata/NAME.txt and compares the result with testdata/NAME.golden.
+func golden(t *testing.T, name string) repo {
+	file, err := filepath.Abs("testdata/" + name + ".golden")
+	r := checkOut(t, read(t, "testdata/"+name+".txt"))
+	r.must(err)
+	got := r.imports("-f", ".")
+	if *update {
+		r.write(file, got)
+	}
+	if diff := cmp.Diff(read(t, file), got); diff != "" {
+		t.Errorf("import (-want +got):\n%s", diff)
+	}
+	if again := r.imports("-f", "."); again != got {
+		t.Errorf("a second import differs:\n%s", cmp.Diff(got, again))
+	}
+	return r
+}
+
+func TestFluxAppsRenderAsFluxBuildsThem(t *testing.T) {
+	flux := localtest.Program(t, "flux")
+	r := golden(t, "flux")
+	r.write("db.yaml", strings.NewReplacer("{name: db}", "{name: db, namespace: flux-system}").Replace(read(t, "apps/db/ks.yaml")))
+	r.renders("out/db.yaml", r.run(flux, "build", "kustomization", "db", "--dry-run", "--path=apps/db/app", "--kustomization-file=db.yaml"))
+	r.renders("out/second.yaml", `{apiVersion: v1, kind: Pod, metadata: {name: second, namespace: flux-system, labels: {team: tools}},
+ spec: {containers: [{name: app, image: "app:v2"}]}}`)
+}
+
+func TestArgoAppsRenderAsHelmAndKustomizeDo(t *testing.T) {
+	helm, kustomize := localtest.Program(t, "helm"), localtest.Program(t, "kustomize")
+	r := golden(t, "argo")
+	r.write("inline.yaml", "{b: inline, c: inline}")
+	r.renders("out/example-web.yaml", r.run(helm, "template", "example.web", "charts/web", "-n", "web",
+		"-f", "env/web.yaml", "-f", "inline.yaml", "--set", `c=example.web\,2`, "--set-string", "d=1"))
+
+	// Argo CD edits the kustomization with these commands.
+	r.must(os.CopyFS("edited", os.DirFS("api")))
+	r.must(os.Chdir("edited"))
+	for _, edit := range []string{"set nameprefix prod-", "set image api=registry.example:5000/api:v2", "set replicas api=4", "add label env:prod"} {
+		r.run(kustomize, strings.Fields("edit "+edit)...)
+	}
+	r.must(os.Chdir(".."))
+	r.renders("out/api.yaml", r.run(kustomize, "build", "edited"))
+}
+
+const plainApp = `
+apiVersion: argoproj.io/v1alpha1
+kind: Application
+metadata: {name: web, namespace: argocd}
+spec: {destination: {namespace: web}, source: {repoURL: "https://charts.example", chart: web, targetRevision: 1.0.0}}
+`
+
+func TestLayoutsAndRefusals(t *testing.T) {
+	flux := read(t, "testdata/flux.txt")
+	file := func(name, text string) string { return "-- " + name + " --\n" + text + "\n" }
+	overlay := func(name string) string {
+		return file(name+"/kustomization.yaml", "resources: [../base]\npatches: [{target: {kind: Application}, "+
+			"patch: '- {op: replace, path: /spec/destination/namespace, value: "+name+"}'}]")
+	}
+	kustomization := func(spec string) string {
+		return file("ks.yaml", "apiVersion: kustomize.toolkit.fluxcd.io/v1\nkind: Kustomization\nmetadata: {name: app, namespace: flux-system}\n"+
+			"spec: {path: ./app, prune: true, sourceRef: {kind: GitRepository, name: flux-system}, "+spec+"}")
+	}
+	for name, c := range map[string]struct {
+		archive, args string
+		has, lacks    []string
+	}{
+		"a folder gets the settings of its parents": {
+			archive: flux, args: "-f apps/db",
+			has: []string{"1 ready, 0 blocked", "prune: true", "Kustomization flux-system/apps is retained"}, lacks: []string{"web"},
+		},
+		"a name selects an app and its children": {
+			archive: flux, args: "-f . flux-system/web",
+			has: []string{"1 ready", "its dependency Kustomization flux-system/db is not imported"}, lacks: []string{"dependsOn"},
+		},
+		"an abandoned app is imported on request": {archive: flux, args: "-f apps/retired/ks.yaml", has: []string{"-- out/retired.yaml --"}},
+		"overlays are separate clusters": {
+			archive: file("base/web.yaml", plainApp) + file("base/kustomization.yaml", "resources: [web.yaml]") + overlay("dev") + overlay("prod"),
+			has:     []string{"2 ready", "out/dev/web.yaml", "namespace: dev", "out/prod/web.yaml", "namespace: prod"},
+		},
+		"equal names are qualified": {
+			archive: file("a.yaml", plainApp+"---"+strings.NewReplacer("argocd}", "team}", "namespace: web", "namespace: shop").Replace(plainApp)),
+			has:     []string{"name: web-web\n", "name: shop-web\n", "releaseName: web\n"},
+		},
+		"the argocd-apps chart needs no download": {
+			archive: file("boot/Chart.yaml", "{apiVersion: v2, name: boot, version: 1.0.0, dependencies: [{name: argocd-apps, version: 2.0.0, repository: 'https://charts.example'}]}") +
+				file("boot/values.yaml", "argocd-apps: {applications: {boot: {source: {repoURL: 'https://git.example/a', path: boot}}}}"),
+			has: []string{"ready    Application argocd/boot", "$patch: delete"},
+		},
+		"remote bases are not fetched": {
+			archive: kustomization("") + file("app/kustomization.yaml", "resources: ['https://git.example/a/b?ref=v1']"),
+			has:     []string{"ready ", "--allow-remote-hosts=git.example"},
+		},
+		"a secret variable outside the values": {
+			archive: kustomization("postBuild: {substituteFrom: [{kind: Secret, name: s}]}") + file("app/web.yaml", strings.Replace(plainApp, "1.0.0", `"${PIN}"`, 1)),
+			has:     []string{"blocked  Application argocd/web", "${PIN}", "no app could be imported"},
+		},
+		"a cloud key": {
+			archive: kustomization("decryption: {provider: sops}") +
+				file("app/s.yaml", "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\nsops: {kms: [{arn: a}], mac: 'ENC[AES256_GCM,data:a]'}"),
+			has: []string{"app/s.yaml is encrypted with PGP or a cloud key service"},
+		},
+		"a malformed file": {
+			archive: file("a.yaml", plainApp) + file("b.yaml", plainApp+"  oops: ["),
+			has:     []string{"1 ready, 1 blocked", "blocked  File b.yaml"},
+		},
+		"another definition is in the way": {
+			archive: file("a.yaml", plainApp) + file("out/mine.yml", "{name: web, namespace: a, git: {path: a}}"),
+			has:     []string{"out/mine.yml already exists"}, lacks: []string{"kubectl"},
+		},
+		"an edited definition is retained": {
+			archive: file("a.yaml", plainApp) + file("out/web.yaml", "# Imported from Application argocd/web.\n{name: web, namespace: edited, git: {path: a}}"),
+			has:     []string{"is not overwritten", "namespace: edited"},
+		},
+		"a name is quoted for the shell": {
+			archive: file("a.yaml", strings.Replace(plainApp, "namespace: argocd", `namespace: "a;b'c"`, 1)), has: []string{`-n 'a;b'\''c' `},
+		},
+		"no apps":         {archive: file("README", ""), has: []string{"found no Argo CD Application"}},
+		"an unknown name": {archive: file("a.yaml", plainApp), args: "-f . shop", has: []string{"no app is named shop"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r, args := checkOut(t, c.archive), strings.Fields(c.args)
+			if len(args) == 0 {
+				args = []string{"-f", "."}
+			}
+			got, err := r.try(args...)
+			if got += fmt.Sprint(err); err == nil {
+				got = r.imports(args...)
+			}
+			for _, want := range c.has {
+				if !strings.Contains(got, want) {
+					t.Errorf("the output lacks %q:\n%s", want, got)
+				}
+			}
+			for _, unwanted := range c.lacks {
+				if strings.Contains(got, unwanted) {
+					t.Errorf("the output has %q:\n%s", unwanted, got)
+				}
+			}
+		})
+	}
+}

@@ -1,0 +1,218 @@
+package importer
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+const fluxSystem = "flux-system"
+
+var literalName = regexp.MustCompile(`^[-A-Za-z0-9.:]*$`)
+
+// fluxRef refers to an object, by default in the referrer's namespace.
+type fluxRef struct {
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	Optional  bool   `json:"optional"`
+}
+
+func (r fluxRef) from(namespace string) ref {
+	return ref{r.Kind, cmp.Or(r.Namespace, namespace), r.Name}
+}
+
+// fluxCommon holds the fields that a Kustomization and a HelmRelease share.
+type fluxCommon struct {
+	TargetNamespace    string           `json:"targetNamespace"`
+	DependsOn          []fluxRef        `json:"dependsOn"`
+	Suspend            bool             `json:"suspend"`
+	Timeout            string           `json:"timeout"`
+	ServiceAccountName string           `json:"serviceAccountName"`
+	CommonMetadata     *addons.Metadata `json:"commonMetadata"`
+}
+
+type ignoreRule struct {
+	Paths  []string           `json:"paths"`
+	Target addons.PatchTarget `json:"target"`
+}
+
+type kustomizationSpec struct {
+	fluxCommon
+	SourceRef               fluxRef        `json:"sourceRef"`
+	Path                    string         `json:"path"`
+	Prune                   bool           `json:"prune"`
+	Force                   bool           `json:"force"`
+	NamePrefix              string         `json:"namePrefix"`
+	NameSuffix              string         `json:"nameSuffix"`
+	Components              []string       `json:"components"`
+	IgnoreMissingComponents bool           `json:"ignoreMissingComponents"`
+	Patches                 []addons.Patch `json:"patches"`
+	Images                  []addons.Image `json:"images"`
+	Ignore                  []ignoreRule   `json:"ignore"`
+	Decryption              *struct {
+		SecretRef fluxRef `json:"secretRef"`
+	} `json:"decryption"`
+	PostBuild struct {
+		Substitute     map[string]string `json:"substitute"`
+		SubstituteFrom []fluxRef         `json:"substituteFrom"`
+	} `json:"postBuild"`
+}
+
+func (im *importer) convertKustomization(a *app) {
+	var spec kustomizationSpec
+	a.decode(a.object, &spec, "interval", "retryInterval", "wait", "healthChecks", "healthCheckExprs", "deletionPolicy",
+		"validation", "decryption.provider", "sourceRef.apiVersion", "readyExpr")
+	d := newAddon(addons.AddonSpec{
+		Namespace: cmp.Or(spec.TargetNamespace, a.namespace),
+		Prune:     spec.Prune,
+		Kustomize: &addons.Kustomize{
+			Namespace: spec.TargetNamespace, NamePrefix: spec.NamePrefix, NameSuffix: spec.NameSuffix,
+			Components: spec.Components, IgnoreMissingComponents: spec.IgnoreMissingComponents,
+			Patches: spec.Patches, Images: spec.Images, CommonMetadata: spec.CommonMetadata,
+		},
+		Substitute:        spec.substitute(a.namespace),
+		IgnoreDifferences: a.fluxIgnores(spec.Ignore),
+	})
+	a.applyCommon(d, spec.fluxCommon)
+	if d.Spec.Substitute != nil {
+		a.variables = &variables{im: im, owner: a, spec: d.Spec.Substitute}
+	}
+	if spec.Force {
+		d.Spec.ReplacePolicy = addons.ReplaceOnApproval
+	}
+	switch {
+	case spec.Decryption == nil:
+	case spec.Decryption.SecretRef.Name != "":
+		d.Spec.Decryption = &addons.Decryption{SecretRef: addons.DataRef{Name: spec.Decryption.SecretRef.Name, Namespace: a.namespace}}
+	case im.live != nil:
+		a.note("decryption names no Secret; if the folder has SOPS files, set decryption.secretRef to one with an age key")
+	}
+	folder := cmp.Or(spec.Path, ".")
+	if r, ok := im.fluxRepository(a, spec.SourceRef.from(a.namespace), folder); ok {
+		d.Spec.Source.Git, d.checkout = im.gitSource(a, r, folder), r.top.in
+		a.addons = []*addon{d}
+	}
+}
+
+func (spec kustomizationSpec) substitute(namespace string) *addons.Substitute {
+	if len(spec.PostBuild.Substitute)+len(spec.PostBuild.SubstituteFrom) == 0 {
+		return nil
+	}
+	s := &addons.Substitute{Values: spec.PostBuild.Substitute}
+	for _, from := range spec.PostBuild.SubstituteFrom {
+		source, data := addons.VariablesSource{Optional: from.Optional}, &addons.DataRef{Name: from.Name, Namespace: namespace}
+		if from.Kind == kindSecret {
+			source.SecretRef = data
+		} else {
+			source.ConfigMapRef = data
+		}
+		s.From = append(s.From, source)
+	}
+	return s
+}
+
+func (a *app) applyCommon(d *addon, spec fluxCommon) {
+	if d.Spec.Suspend = spec.Suspend; spec.Suspend {
+		a.note("it is suspended, and so is the add-on")
+	}
+	if spec.ServiceAccountName != "" {
+		a.note("it is applied with Fairlead's service account instead of %s", spec.ServiceAccountName)
+	}
+	for _, dependency := range spec.DependsOn {
+		dependency.Kind = a.kind
+		a.needs = append(a.needs, dependency.from(a.namespace))
+	}
+}
+
+func (a *app) fluxIgnores(rules []ignoreRule) (all []addons.IgnoredDifference) {
+	for _, rule := range rules {
+		t := rule.Target
+		if t.LabelSelector+t.AnnotationSelector != "" || !literalName.MatchString(t.Group+t.Kind+t.Namespace+t.Name) || slices.Contains(rule.Paths, "") {
+			a.note("the ignore rule for %q is not carried over: it uses a selector or a pattern, or covers whole objects", rule.Paths)
+			continue
+		}
+		all = append(all, addons.IgnoredDifference{
+			Group: cmp.Or(t.Group, "*"), Kind: cmp.Or(t.Kind, "*"), Namespace: t.Namespace, Name: t.Name, JSONPointers: rule.Paths,
+		})
+	}
+	return all
+}
+
+// sourceAccess holds the fields that all of Flux's sources share.
+type sourceAccess struct {
+	URL           string   `json:"url"`
+	SecretRef     fluxRef  `json:"secretRef"`
+	CertSecretRef *fluxRef `json:"certSecretRef"`
+	Provider      string   `json:"provider"`
+}
+
+// source reads the spec of a source, whose shared fields are in access. It returns the Secret with
+// its credentials.
+func (a *app) source(o object, namespace string, spec any, access *sourceAccess, harmless ...string) ref {
+	a.decode(o, spec, append(harmless, "interval", "timeout", "suspend", "accessFrom", "verify", "proxySecretRef", "serviceAccountName", "insecure")...)
+	fields, _ := o.Object["spec"].(map[string]any)
+	for _, field := range []string{"verify", "proxySecretRef", "serviceAccountName", "certSecretRef", "insecure"} {
+		if value := fields[field]; value != nil && value != false {
+			a.note("spec.%s of %s is not carried over", field, o.ref())
+		}
+	}
+	if !slices.Contains([]string{"", "generic", "github"}, access.Provider) {
+		a.note("%s signs in to %s; set credentialsSecretRef instead", o.ref(), access.Provider)
+	}
+	return ref{kindSecret, namespace, access.SecretRef.Name}
+}
+
+// fluxRepository resolves a source that is, or is copied from, a GitRepository.
+func (im *importer) fluxRepository(a *app, source ref, folder string) (repository, bool) {
+	if source.kind == "ExternalArtifact" {
+		return im.artifact(a, source, folder)
+	}
+	o, found := im.find(a, source)
+	if from := a.root().object.file; !found && from.in != nil && (source.name == fluxSystem || source.kind == kindGitRepository) {
+		// The bootstrap source is usually not in the repository. As an artifact, it may be a subfolder.
+		for dir := (location{from.in, "."}); dir.contains(from); dir = dir.join(strings.Split(strings.TrimPrefix(from.path, dir.path+"/"), "/")[0]) {
+			if dir.join("./"+folder).exists() && (source.name == fluxSystem || path.Clean("./"+folder) != ".") {
+				im.remarks = appendNew(im.remarks, source.String()+" is not in the files, and is taken to be "+path.Join(from.in.dir, dir.path))
+				return repository{top: dir}, true
+			}
+		}
+	}
+	switch {
+	case source.kind != kindGitRepository:
+		a.refuse("its source is %s; manifests must be in git", source)
+	case !found:
+		a.refuse("%s was not found", source)
+	default:
+		return im.gitRepository(a, im.substituted(o), source.namespace), true
+	}
+	return repository{}, false
+}
+
+func (im *importer) gitRepository(a *app, o object, namespace string) repository {
+	var spec struct {
+		sourceAccess
+		Ref struct {
+			Branch string `json:"branch"`
+			Tag    string `json:"tag"`
+			SemVer string `json:"semver"`
+			Name   string `json:"name"`
+			Commit string `json:"commit"`
+		} `json:"ref"`
+		Ignore string `json:"ignore"`
+	}
+	credentials := a.source(o, namespace, &spec, &spec.sourceAccess, "gitImplementation", "sparseCheckout", "recurseSubmodules")
+	if spec.Ref.SemVer != "" && spec.Ref.Commit+spec.Ref.Name == "" {
+		a.refuse("%s follows a version range; name a tag, branch or commit", o.ref())
+	}
+	r := im.repository(spec.URL, cmp.Or(spec.Ref.Commit, strings.TrimPrefix(spec.Ref.Name, "refs/heads/"), spec.Ref.Tag, spec.Ref.Branch))
+	r.credentials = credentials
+	if spec.Ignore != "" && a.kind == kindKustomization && !hasKustomization(r.at(a.object.text("spec", "path"))) {
+		a.note("spec.ignore of %s is not carried over; it matters if it hides manifests in a folder without a kustomization", o.ref())
+	}
+	return r
+}

@@ -1,0 +1,37 @@
+package importer
+
+import (
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"helm.sh/helm/v3/pkg/release"
+
+	"example.com/fairlead/activities/addon/render"
+)
+
+func TestSecretValuesAreSplitOff(t *testing.T) {
+	c, err := classifierFor(&release.Release{Manifest: `
+{apiVersion: v1, kind: Secret, metadata: {name: a}, data: {a: aHVudGVyMg==, b: cHJlLWVuY29kZWQ=},
+ stringData: {config: "host: db.internal\nwebhook: https://hooks.example/T0/B0\n"}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, data: {host: db.internal}}`})
+	if err != nil {
+		t.Fatal(err)
+	}
+	parse := func(text string) map[string]any {
+		values, err := render.HelmValues([]byte(text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return values
+	}
+	public := parse(`{host: db.internal, replicas: 2, empty: {}, unset: null, imagePullSecrets: [registry], tolerations: [{key: gpu}],
+ auth: {existingSecret: db, secretName: tls, usePassword: true, token: ""}}`)
+	private := parse(`{auth: {phrase: hunter2, pin: cHJlLWVuY29kZWQ=, adminPassword: 12345678}, alerts: {url: "https://hooks.example/T0/B0"},
+ database: "postgres://app:pw@db/app", env: [{name: MODE, value: fast}, {name: API_TOKEN, value: abc}], extra: {DB_PASSWORD: {value: abc}},
+ args: ["--password=abc"]}`)
+	gotPublic, gotPrivate := c.split(render.Merge(public, private))
+	if diff := cmp.Diff([]map[string]any{public, private}, []map[string]any{gotPublic, gotPrivate}); diff != "" {
+		t.Errorf("public and private values (-want +got):\n%s", diff)
+	}
+}

@@ -1,0 +1,142 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	yaml2 "go.yaml.in/yaml/v2"
+	"helm.sh/helm/v3/pkg/chart"
+	"helm.sh/helm/v3/pkg/helmpath"
+	"helm.sh/helm/v3/pkg/release"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// helmReleases converts the releases that belong to none of the apps.
+func (im *importer) helmReleases(ctx context.Context, apps []*app) (all []*app, err error) {
+	var secrets metav1.PartialObjectMetadataList
+	secrets.APIVersion, secrets.Kind = "v1", "SecretList"
+	if err := im.live.Client.List(ctx, &secrets, client.MatchingLabels{"owner": "helm"}); err != nil {
+		return nil, fmt.Errorf("list Helm's release Secrets: %w", err)
+	}
+	seen := map[ref]bool{}
+	for _, a := range apps {
+		seen[a.release] = true
+	}
+	for _, secret := range secrets.Items {
+		id := ref{kindRelease, secret.Namespace, secret.Labels["name"]}
+		if seen[id] {
+			continue
+		}
+		seen[id] = true
+		a := &app{ref: id, release: id, selected: im.named(id)}
+		all = append(all, a)
+		if !a.selected {
+			continue
+		}
+		if record, err := im.live.HelmRelease(ctx, id.namespace, id.name); err != nil {
+			a.refuse("%v", err)
+		} else if record != nil {
+			im.convertRelease(a, record)
+		}
+	}
+	return all, nil
+}
+
+func (im *importer) convertRelease(a *app, record *release.Release) {
+	switch status := record.Info.Status; {
+	case status == release.StatusUninstalled:
+		a.skipped = "it is uninstalled"
+		return
+	case record.Chart == nil || record.Chart.Metadata == nil:
+		a.refuse("its record has no chart")
+		return
+	case status != release.StatusDeployed:
+		a.refuse("revision %d is %s; repair it with helm", record.Version, status)
+	}
+	secrets, err := classifierFor(record)
+	if err != nil {
+		a.refuse("%v", err)
+	}
+	d := newAddon(addons.AddonSpec{Namespace: a.namespace, ReleaseName: a.name, CreateNamespace: true, Prune: true, CRDs: addons.CRDsCreate})
+	d.chart = true
+	d.values, d.private = secrets.split(record.Config)
+	d.Spec.Source = im.chartSource(a, record.Chart.Metadata)
+	a.addons = []*addon{d}
+}
+
+// chartSource finds where a release's chart is from, which Helm does not record.
+func (im *importer) chartSource(a *app, c *chart.Metadata) addons.AddonSource {
+	url := cmp.Or(im.chartRepos[a.namespace+"/"+a.name], im.chartRepos[a.name], im.chartRepos[c.Name])
+	if url != "" && !strings.Contains(url, "://") {
+		return im.localChart(a, url)
+	}
+	if url == "" {
+		found := im.helmRepositories(c)
+		if url = cmp.Or(append(found, im.chartRepos[""])...); len(found) > 1 {
+			a.refuse("%s %s is in several repositories (%s); pass --%s %s=URL", c.Name, c.Version, strings.Join(found, ", "), flagChartRepo, c.Name)
+		}
+	}
+	if url == "" {
+		a.refuse("Helm does not record where %s %s is from; pass --%s %s=URL, or run helm repo add", c.Name, c.Version, flagChartRepo, c.Name)
+	}
+	if url = strings.TrimSuffix(url, "/"); strings.HasPrefix(url, "oci://") && path.Base(url) == c.Name {
+		url = strings.TrimSuffix(url, "/"+c.Name) // as given to helm install
+	}
+	return addons.AddonSource{Helm: &addons.HelmSource{Repo: url, Chart: c.Name, Version: c.Version}}
+}
+
+// localChart refers to a chart in the working copy that will hold the definitions.
+func (im *importer) localChart(a *app, dir string) addons.AddonSource {
+	absolute, _ := filepath.Abs(dir) // a failure shows as a missing chart
+	relative, err := filepath.Rel(im.outputCopy, absolute)
+	if _, missing := os.Stat(filepath.Join(absolute, chartFile)); missing != nil || err != nil || !filepath.IsLocal(relative) {
+		a.refuse("--%s: %s must be a URL, or an unpacked chart in the git working copy that contains --%s", flagChartRepo, dir, flagOut)
+	}
+	return addons.AddonSource{Git: &addons.GitSource{Path: filepath.ToSlash(relative)}}
+}
+
+// helmRepositories returns the URLs of the user's Helm repositories whose cached index has the chart.
+func (im *importer) helmRepositories(c *chart.Metadata) (urls []string) {
+	if im.indexes == nil {
+		im.indexes = loadIndexes()
+	}
+	for url, index := range im.indexes {
+		if slices.Contains(index.Entries[c.Name], indexEntry{c.Version, c.Description}) {
+			urls = append(urls, url)
+		}
+	}
+	slices.Sort(urls)
+	return urls
+}
+
+// index is the part of a repository's index.yaml that identifies its charts.
+type index struct{ Entries map[string][]indexEntry }
+
+type indexEntry struct{ Version, Description string }
+
+// loadIndexes skips files that are missing or damaged: the user can still name the repository.
+func loadIndexes() map[string]index {
+	read := func(name string, into any) {
+		text, _ := os.ReadFile(name) // #nosec G304 G703 -- the user's Helm configuration
+		_ = yaml2.Unmarshal(text, into)
+	}
+	var config struct{ Repositories []struct{ Name, URL string } }
+	read(cmp.Or(os.Getenv("HELM_REPOSITORY_CONFIG"), helmpath.ConfigPath("repositories.yaml")), &config)
+	cache := cmp.Or(os.Getenv("HELM_REPOSITORY_CACHE"), helmpath.CachePath("repository"))
+	indexes := map[string]index{}
+	for _, repository := range config.Repositories {
+		var cached index
+		read(filepath.Join(cache, helmpath.CacheIndexFile(repository.Name)), &cached)
+		indexes[strings.TrimSuffix(repository.URL, "/")] = cached
+	}
+	return indexes
+}

@@ -1,0 +1,209 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/kustomize/api/konfig"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/activities/addon/manifest"
+)
+
+const (
+	chartFile = "Chart.yaml"
+	// maxScanned bounds a file that is searched for apps, in bytes.
+	maxScanned = 32 << 20
+)
+
+var (
+	relevantKind = regexp.MustCompile(`toolkit\.fluxcd\.io/|extensions\.fluxcd\.io/|argoproj\.io/v1|kind"?:\s*["']?(ConfigMap|Secret)\b`)
+	definesApp   = regexp.MustCompile(`(?m)^(kind:\s*["']?(Application|ApplicationSet|HelmRelease)["']?\s*$|apiVersion:\s*["']?kustomize\.toolkit\.fluxcd\.io/)`)
+	manifestName = regexp.MustCompile(`\.(ya?ml|json)$|(^|/)Kustomization$`)
+)
+
+// scan is what a search of the checkouts finds, before anything is rendered.
+type scan struct {
+	objects []object
+	// includes maps a file or folder to the kustomizations that list it.
+	includes map[location][]location
+	// charts are the Chart.yaml files of the charts that may render apps.
+	charts []location
+	// appFiles mention an app; unreadable holds the errors of those that cannot be parsed.
+	appFiles   []location
+	unreadable map[location]error
+	// noDigests is set if Flux is configured not to add digests to chart versions.
+	noDigests bool
+}
+
+// readFiles scans the whole checkout of each -f argument, because an app's parents, sources and
+// variables may be anywhere in it.
+func (im *importer) readFiles(stdin io.Reader) error {
+	im.scan = scan{includes: map[location][]location{}, unreadable: map[location]error{}}
+	for _, name := range im.files {
+		if err := im.readArgument(name, stdin); err != nil {
+			return fmt.Errorf("-f %s: %w", name, err)
+		}
+	}
+	return nil
+}
+
+func (im *importer) readArgument(name string, stdin io.Reader) error {
+	if name == "-" {
+		return im.readAlone(location{path: "standard input"}, stdin)
+	}
+	name, err := filepath.Abs(name)
+	if err == nil {
+		name, err = filepath.EvalSymlinks(name)
+	}
+	if err != nil {
+		return err
+	}
+	info, err := os.Stat(name)
+	if err != nil {
+		return err
+	}
+	top := workingCopy(name)
+	if top == "" && !info.IsDir() {
+		text, err := os.ReadFile(name) // #nosec G304 -- named on the command line
+		if err != nil {
+			return err
+		}
+		return im.readAlone(location{path: filepath.Base(name)}, strings.NewReader(string(text)))
+	}
+	c, err := im.checkout(cmp.Or(top, name))
+	if err != nil {
+		return err
+	}
+	relative, err := filepath.Rel(c.dir, name)
+	im.wanted = append(im.wanted, location{c, filepath.ToSlash(relative)})
+	return err
+}
+
+// readAlone reads manifests that are in no checkout, such as the output of kubectl get.
+func (im *importer) readAlone(file location, r io.Reader) error {
+	text, err := io.ReadAll(r)
+	if err != nil {
+		return err
+	}
+	im.wanted = append(im.wanted, file)
+	return im.scan.parse(file, text)
+}
+
+// checkout returns the checkout in dir, and scans it on first use.
+func (im *importer) checkout(dir string) (*checkout, error) {
+	if i := slices.IndexFunc(im.checkouts, func(c *checkout) bool { return c.dir == dir }); i >= 0 {
+		return im.checkouts[i], nil
+	}
+	c := openCheckout(dir)
+	im.checkouts = append(im.checkouts, c)
+	return c, fs.WalkDir(c.files, ".", func(name string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && name != "." && (strings.HasPrefix(entry.Name(), ".") || entry.Name() == "node_modules"):
+			return fs.SkipDir
+		case !entry.Type().IsRegular() || !manifestName.MatchString(name):
+			return nil
+		}
+		if info, err := entry.Info(); err != nil || info.Size() > maxScanned {
+			return err
+		}
+		text, err := fs.ReadFile(c.files, name)
+		im.scan.add(location{c, name}, text)
+		return err
+	})
+}
+
+func (s *scan) add(file location, text []byte) {
+	s.noDigests = s.noDigests || strings.Contains(string(text), "DisableChartDigestTracking=true")
+	if isKustomization(file.path) {
+		s.addIncludes(file, text)
+	}
+	hasApp := definesApp.Match(text) && relevantKind.Match(text) && !isKustomization(file.path)
+	if hasApp {
+		s.appFiles = append(s.appFiles, file)
+	}
+	switch chart, isTemplate := chartOf(file); {
+	case isTemplate && hasApp:
+		s.charts = appendNew(s.charts, chart)
+	case path.Base(file.path) == chartFile && strings.Contains(string(text), appsChart):
+		s.charts = appendNew(s.charts, file)
+	case !isTemplate && relevantKind.Match(text):
+		if err := s.parse(file, text); err != nil && hasApp {
+			s.unreadable[file] = err
+		}
+	}
+}
+
+func (s *scan) parse(file location, text []byte) error {
+	objects, err := manifest.ParseHelm(file.path, string(text))
+	for _, o := range objects {
+		s.objects = append(s.objects, object{Unstructured: o.Unstructured, file: file})
+	}
+	return err
+}
+
+func (s *scan) addIncludes(file location, text []byte) {
+	var k struct {
+		Resources, Bases, Components []string
+		PatchesStrategicMerge        []string
+		Patches                      []struct{ Path string }
+	}
+	_ = yaml.Unmarshal(text, &k) // kustomize reports a malformed file if an app uses it
+	names := slices.Concat(k.Resources, k.Bases, k.Components, k.PatchesStrategicMerge)
+	for _, patch := range k.Patches {
+		if patch.Path != "" {
+			names = append(names, patch.Path)
+		}
+	}
+	for _, name := range names {
+		included := file.dir().join(name)
+		s.includes[included] = append(s.includes[included], file)
+	}
+}
+
+// outermost returns the kustomizations that include file and that no other includes, or else file.
+func (s *scan) outermost(file location, seen map[location]bool) (all []location) {
+	if seen[file] {
+		return nil
+	}
+	seen[file] = true
+	including := s.includes[file]
+	if isKustomization(file.path) {
+		including = s.includes[file.dir()]
+	}
+	if len(including) == 0 {
+		return []location{file}
+	}
+	for _, kustomization := range including {
+		all = append(all, s.outermost(kustomization, seen)...)
+	}
+	return all
+}
+
+func isKustomization(name string) bool {
+	return slices.Contains(konfig.RecognizedKustomizationFileNames(), path.Base(name))
+}
+
+func hasKustomization(dir location) bool {
+	return slices.ContainsFunc(konfig.RecognizedKustomizationFileNames(), func(name string) bool { return dir.join(name).exists() })
+}
+
+// chartOf returns the Chart.yaml of the chart that file is a template of.
+func chartOf(file location) (location, bool) {
+	for dir := file.dir(); dir.path != "."; dir = dir.dir() {
+		if chart := dir.dir().join(chartFile); path.Base(dir.path) == "templates" && chart.exists() {
+			return chart, true
+		}
+	}
+	return location{}, false
+}

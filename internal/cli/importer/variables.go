@@ -1,0 +1,181 @@
+package importer
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/fluxcd/pkg/envsubst"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	kjson "k8s.io/apimachinery/pkg/util/json"
+	"sigs.k8s.io/yaml"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+// unresolved stands in for a variable whose value is secret or unknown. No definition may hold it.
+const unresolved = "fairlead0unresolved0"
+
+var (
+	variable           = regexp.MustCompile(`\$\{[^}]*\}`)
+	unresolvedVariable = regexp.MustCompile(`(?i)` + unresolved + `(\w*)`)
+)
+
+// variables resolves a Kustomization's postBuild variables as far as the input allows.
+type variables struct {
+	im    *importer
+	owner *app
+	spec  *addons.Substitute
+	// resolving breaks the cycle when the Kustomization deploys its own variables.
+	resolving bool
+}
+
+// substituted returns an object as its owner applies it.
+func (im *importer) substituted(o object) object {
+	if o.owner == nil || im.live != nil {
+		return o
+	}
+	return o.owner.variables.apply(o)
+}
+
+// appliesTo reports whether Flux substitutes variables in o.
+func (v *variables) appliesTo(o object) bool {
+	const key = groupKustomize + "/substitute"
+	return v != nil && o.GetLabels()[key] != "disabled" && o.GetAnnotations()[key] != "disabled"
+}
+
+// apply substitutes the text of o, as Flux does. If that fails, it returns o: the worker reports it.
+func (v *variables) apply(o object) object {
+	if !v.appliesTo(o) || v.resolving {
+		return o
+	}
+	text, err := yaml.Marshal(o.Object)
+	if err != nil || !strings.Contains(string(text), "$") {
+		return o
+	}
+	known, complete := v.resolve()
+	substituted, err := envsubst.Eval(string(text), func(name string) (string, bool) {
+		if value, found := known[name]; found || complete {
+			return value, true
+		}
+		return unresolved + name, true
+	})
+	if err == nil {
+		text, err = yaml.YAMLToJSON([]byte(substituted))
+	}
+	var fields map[string]any
+	if err != nil || kjson.Unmarshal(text, &fields) != nil {
+		return o
+	}
+	o.Unstructured = &unstructured.Unstructured{Object: fields}
+	return o
+}
+
+// resolve returns the variables, and whether all their sources were found.
+func (v *variables) resolve() (known map[string]string, complete bool) {
+	v.resolving = true
+	defer func() { v.resolving = false }()
+	known, complete = map[string]string{}, true
+	for _, from := range v.spec.From {
+		source := refOfVariables(from)
+		o, found := v.im.find(v.owner, source)
+		if !found {
+			complete = false
+			continue
+		}
+		for name, value := range dataOf(v.im.substituted(o)) {
+			if known[name] = strings.ReplaceAll(value, "\n", ""); source.kind == kindSecret {
+				known[name] = unresolved + name
+			}
+		}
+	}
+	maps.Copy(known, v.spec.Values)
+	return known, complete
+}
+
+func refOfVariables(from addons.VariablesSource) ref {
+	if from.SecretRef != nil {
+		return ref{kindSecret, from.SecretRef.Namespace, from.SecretRef.Name}
+	}
+	return ref{kindConfigMap, from.ConfigMapRef.Namespace, from.ConfigMapRef.Name}
+}
+
+// secrets returns the variables whose effective value is from one of the cluster's Secrets.
+func (v *variables) secrets(a *app) map[string]string {
+	secret := map[string]string{}
+	for _, from := range v.spec.From {
+		source := refOfVariables(from)
+		o, found := v.im.find(v.owner, source)
+		if !found {
+			if source.kind == kindSecret && !from.Optional {
+				a.refuse("%s is missing, so the values that came from it cannot be told from others", source)
+			}
+			continue
+		}
+		for name, value := range dataOf(o) {
+			if secret[name] = strings.ReplaceAll(value, "\n", ""); source.kind != kindSecret {
+				delete(secret, name)
+			}
+		}
+	}
+	maps.DeleteFunc(secret, func(name, value string) bool {
+		_, overridden := v.spec.Values[name]
+		return overridden || value == "" || value == "true" || value == "false"
+	})
+	return secret
+}
+
+// reversal undoes the substitution of secret variables in an object from the cluster.
+type reversal struct {
+	whole    map[string]string
+	embedded *strings.Replacer
+}
+
+// newReversal replaces each secret with what mark returns for its name. The pairs in also are
+// further replacements.
+func newReversal(secrets map[string]string, mark func(name string) string, also ...string) reversal {
+	r := reversal{whole: map[string]string{}}
+	var pairs []string
+	longestFirst := func(a, b string) int { return cmp.Or(len(secrets[b])-len(secrets[a]), strings.Compare(a, b)) }
+	for _, name := range slices.SortedFunc(maps.Keys(secrets), longestFirst) {
+		r.whole[secrets[name]] = mark(name)
+		if len(secrets[name]) >= minEmbedded {
+			pairs = append(pairs, secrets[name], mark(name))
+		}
+	}
+	r.embedded = strings.NewReplacer(append(pairs, also...)...)
+	return r
+}
+
+// in rewrites the field of o at path.
+func (r reversal) in(o object, path ...string) {
+	if value, found, _ := unstructured.NestedFieldNoCopy(o.Object, path...); found {
+		_ = unstructured.SetNestedField(o.Object, r.value(value), path...) // the path exists
+	}
+}
+
+func (r reversal) value(value any) any {
+	switch v := value.(type) {
+	case map[string]any:
+		out := make(map[string]any, len(v))
+		for key, item := range v {
+			out[r.embedded.Replace(key)] = r.value(item)
+		}
+		return out
+	case []any:
+		out := make([]any, len(v))
+		for i, item := range v {
+			out[i] = r.value(item)
+		}
+		return out
+	case string:
+		return cmp.Or(r.whole[v], r.embedded.Replace(v))
+	}
+	if marked, ok := r.whole[fmt.Sprint(value)]; ok {
+		return marked
+	}
+	return value
+}

@@ -1,0 +1,199 @@
+package importer
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	yaml2 "go.yaml.in/yaml/v2"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/api/addons/definition"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+)
+
+const valuesKey = "values.yaml"
+
+// format sets the text of each of a's definitions, and refuses a if one is invalid.
+func (a *app) format() {
+	for _, d := range a.addons {
+		text, err := d.marshal()
+		if err != nil {
+			a.refuse("%v", err)
+			continue
+		}
+		header := comment("Imported from %s.", a) + "\n"
+		for _, note := range a.notes {
+			header += comment("Note: %s.", note) + "\n"
+		}
+		d.text = append([]byte(header), text...)
+		if name := unresolvedVariable.FindSubmatch(d.text); name != nil {
+			a.refuse("a setting outside the chart's values depends on ${%s}, which is secret or not in the input", name[1])
+		} else if _, err := definition.Parse(d.Name+".yaml", d.text); err != nil {
+			a.refuse("the definition would be invalid: %v", err)
+		}
+	}
+}
+
+// marshal writes the fields in the order of the spec, with the values last.
+func (d *addon) marshal() ([]byte, error) {
+	spec := d.Spec.DeepCopy()
+	if spec.ReleaseName == d.Name {
+		spec.ReleaseName = ""
+	}
+	if len(d.private) > 0 {
+		private := &addons.ValuesRef{Name: d.privateName(), Namespace: spec.Namespace}
+		spec.ValuesFrom = append(spec.ValuesFrom, addons.ValuesSource{SecretRef: private})
+	}
+	text, err := json.Marshal(struct {
+		Name      string             `json:"name"`
+		Namespace string             `json:"namespace"`
+		Helm      *addons.HelmSource `json:"helm,omitempty"`
+		Git       *gitFields         `json:"git,omitempty"`
+		*addons.AddonSpec
+		Source *struct{}      `json:"source,omitempty"`
+		Values map[string]any `json:"values,omitempty"`
+	}{Name: d.Name, Namespace: spec.Namespace, Helm: spec.Source.Helm, Git: gitFieldsOf(spec.Source.Git), AddonSpec: spec, Values: d.values})
+	if err != nil {
+		return nil, err
+	}
+	var ordered yaml2.MapSlice
+	if err := yaml2.Unmarshal(text, &ordered); err != nil {
+		return nil, err
+	}
+	return yaml2.Marshal(ordered)
+}
+
+// gitFields is a git source whose repo may be absent.
+type gitFields struct {
+	Repo string `json:"repo,omitempty"`
+	*addons.GitSource
+}
+
+func gitFieldsOf(git *addons.GitSource) *gitFields {
+	if git == nil || *git == (addons.GitSource{}) {
+		return nil
+	}
+	return &gitFields{git.Repo, git}
+}
+
+func (d *addon) privateName() string { return d.Name + "-imported-values" }
+
+// checkFiles refuses a if one of its definitions would replace or duplicate another in dir.
+// Importing again is allowed: a file that an earlier import wrote for the same app is retained.
+func (a *app) checkFiles(dir string, defined map[string]string) {
+	for _, d := range a.addons {
+		d.file = filepath.Join(dir, d.Name+".yaml")
+		if other := defined[d.Name]; other != "" {
+			d.file = other
+		}
+		existing, err := os.ReadFile(d.file)
+		switch first, _, _ := bytes.Cut(d.text, []byte("\n")); {
+		case errors.Is(err, fs.ErrNotExist):
+		case err != nil:
+			a.refuse("%v", err)
+		case !bytes.HasPrefix(existing, first):
+			a.refuse("%s already exists, and is not overwritten", d.file)
+		default:
+			d.existing = existing
+		}
+	}
+}
+
+// definedIn maps the names of the add-ons that dir already defines to their files.
+func definedIn(dir string) map[string]string {
+	defined := map[string]string{}
+	entries, _ := os.ReadDir(dir) // writing reports a directory that cannot be used
+	for _, entry := range entries {
+		file := filepath.Join(dir, entry.Name())
+		if extension := filepath.Ext(file); extension != ".yaml" && extension != ".yml" {
+			continue
+		}
+		text, _ := os.ReadFile(file) // #nosec G304 -- in the output directory
+		if d, err := definition.Parse(file, text); err == nil {
+			defined[d.Name] = file
+		}
+	}
+	return defined
+}
+
+// write creates the definitions that do not exist yet.
+func (a *app) write() error {
+	for _, d := range a.addons {
+		if d.existing != nil {
+			if !bytes.Equal(d.existing, d.text) {
+				a.note("%s differs from this import, and is not overwritten", d.file)
+			}
+			continue
+		}
+		if err := os.MkdirAll(filepath.Dir(d.file), 0o755); err != nil { // #nosec G301 -- for a git repository
+			return err
+		}
+		f, err := os.OpenFile(d.file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644) // #nosec G302 -- it holds no secret
+		if err != nil {
+			return err
+		}
+		_, err = f.Write(d.text)
+		if err := errors.Join(err, f.Close()); err != nil {
+			return errors.Join(err, os.Remove(d.file))
+		}
+	}
+	return nil
+}
+
+// printSecrets prints the Secrets that hold the private values of the imported apps.
+func printSecrets(w io.Writer, apps []*app) error {
+	for _, a := range slices.DeleteFunc(slices.Clone(apps), func(a *app) bool { return !a.imported() }) {
+		for _, d := range a.addons {
+			if len(d.private) == 0 {
+				continue
+			}
+			values, err := yaml.Marshal(d.private)
+			if err != nil {
+				return err
+			}
+			text, err := yaml.Marshal(corev1.Secret{
+				TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: kindSecret},
+				ObjectMeta: metav1.ObjectMeta{Namespace: d.Spec.Namespace, Name: d.privateName()},
+				Data:       map[string][]byte{valuesKey: values},
+			})
+			if err == nil {
+				_, err = fmt.Fprintf(w, "---\n%s", text)
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// notePrivate names the values that are left out of a's definitions.
+func (a *app) notePrivate() {
+	for _, d := range a.addons {
+		if len(d.private) > 0 {
+			a.note("Secret %s/%s must hold the values %s", d.Spec.Namespace, d.privateName(), strings.Join(leafPaths("", d.private), ", "))
+		}
+	}
+}
+
+func leafPaths(prefix string, values map[string]any) (paths []string) {
+	for key, value := range values {
+		if nested, ok := value.(map[string]any); ok {
+			paths = append(paths, leafPaths(prefix+key+".", nested)...)
+		} else {
+			paths = append(paths, prefix+key)
+		}
+	}
+	slices.Sort(paths)
+	return paths
+}
