@@ -1,0 +1,128 @@
+// Command schemagen derives the JSON Schema of definition files from the Addon CRD.
+//
+//	schemagen CRD SCHEMA
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+
+	"sigs.k8s.io/yaml"
+)
+
+// schema is the part of a CRD's schema that is also JSON Schema draft 7.
+type schema struct {
+	Dialect     string             `json:"$schema,omitempty"`
+	Title       string             `json:"title,omitempty"`
+	Description string             `json:"description,omitempty"`
+	Type        types              `json:"type,omitempty"`
+	Enum        []json.RawMessage  `json:"enum,omitempty"`
+	Default     json.RawMessage    `json:"default,omitempty"`
+	Pattern     string             `json:"pattern,omitempty"`
+	MinLength   *int64             `json:"minLength,omitempty"`
+	MaxLength   *int64             `json:"maxLength,omitempty"`
+	Minimum     *int64             `json:"minimum,omitempty"`
+	Maximum     *int64             `json:"maximum,omitempty"`
+	MinItems    *int64             `json:"minItems,omitempty"`
+	MaxItems    *int64             `json:"maxItems,omitempty"`
+	Items       *schema            `json:"items,omitempty"`
+	Required    []string           `json:"required,omitempty"`
+	AnyOf       []*schema          `json:"anyOf,omitempty"`
+	Properties  map[string]*schema `json:"properties,omitempty"`
+	Additional  json.RawMessage    `json:"additionalProperties,omitempty"`
+}
+
+// types is a list of JSON types. A CRD has a single one.
+type types []string
+
+func (t *types) UnmarshalJSON(text []byte) error {
+	*t = make(types, 1)
+	return json.Unmarshal(text, &(*t)[0])
+}
+
+func main() {
+	if err := run(os.Args[1:]); err != nil {
+		_, _ = fmt.Fprintln(os.Stderr, "schemagen:", err)
+		os.Exit(1)
+	}
+}
+
+func run(args []string) error {
+	if len(args) != 2 {
+		return errors.New("usage: schemagen CRD SCHEMA")
+	}
+	crd, err := os.ReadFile(args[0]) // #nosec G304 G703 -- named on the command line
+	if err != nil {
+		return err
+	}
+	text, err := generate(crd)
+	if err != nil {
+		return fmt.Errorf("%s: %w", args[0], err)
+	}
+	return os.WriteFile(args[1], text, 0o644) // #nosec G306 G703 -- a source file
+}
+
+func generate(text []byte) ([]byte, error) {
+	var crd struct {
+		Spec struct {
+			Versions []struct {
+				Schema struct{ OpenAPIV3Schema schema }
+			}
+		}
+	}
+	if err := yaml.Unmarshal(text, &crd); err != nil {
+		return nil, err
+	}
+	if len(crd.Spec.Versions) != 1 {
+		return nil, errors.New("the CRD must have exactly one version")
+	}
+	out, err := json.MarshalIndent(definition(crd.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"]), "", "  ")
+	return append(out, '\n'), err
+}
+
+// definition reshapes an Addon's spec into a file as package definition reads it.
+func definition(s *schema) *schema {
+	s.Dialect, s.Title = "http://json-schema.org/draft-07/schema#", "Fairlead add-on definition"
+	s.Description = "An add-on in a GitSync's folder."
+	maps.Copy(s.Properties, s.Properties["source"].Properties)
+	for _, field := range []string{"source", "approve", "syncRequest"} {
+		delete(s.Properties, field)
+	}
+	name := *s.Properties["namespace"]
+	name.Description = "name of the add-on."
+	s.Properties["name"] = &name
+	s.Properties["values"] = &schema{Type: types{"object"}, Description: "values are chart values. Use valuesFrom for secrets."}
+	s.Required = []string{"name", "namespace"}
+	s.AnyOf = []*schema{{Required: []string{"helm"}}, {Required: []string{"git"}}}
+	adapt(s)
+	return s
+}
+
+// adapt rejects unknown fields, accepts null for optional ones, and lets a git source default to
+// the definition's own repository.
+func adapt(s *schema) {
+	if s.Items != nil {
+		adapt(s.Items)
+	}
+	if s.Properties == nil {
+		return
+	}
+	s.Additional = json.RawMessage("false")
+	if repo := s.Properties["repo"]; repo != nil && s.Properties["chart"] == nil {
+		s.Required = slices.DeleteFunc(s.Required, func(field string) bool { return field == "repo" })
+		repo.Description += "\nDefaults to the repository that holds the definition."
+	}
+	for name, field := range s.Properties {
+		adapt(field)
+		if !slices.Contains(s.Required, name) && field.Type != nil {
+			field.Type = append(field.Type, "null")
+			if field.Enum != nil {
+				field.Enum = append(field.Enum, json.RawMessage("null"))
+			}
+		}
+	}
+}
