@@ -392,6 +392,52 @@ paths:
             Retry-After: {$ref: "#/components/headers/RetryAfter"}
           content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}
         default: {$ref: "#/components/responses/Problem"}
+  /v1/activity:
+    get:
+      operationId: listActivity
+      summary: List syncs, approvals, rollbacks, heals, removals, replacements and notifications, newest first. Requires scope read or operator.
+      parameters:
+        - {name: action, in: query, schema: {enum: [sync, approval, rollback, heal, removal, replacement, notification]}}
+        - {name: kind, in: query, schema: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider]}}
+        - {name: name, in: query, description: An object's name. A pool includes its members., schema: {type: string}}
+        - {name: who, in: query, description: A part of the person's or commit author's name., schema: {type: string}}
+        - {name: q, in: query, description: Words that must all occur in the entry., schema: {type: string}}
+        - {name: since, in: query, description: An RFC 3339 time or an age such as 90m or 7d., schema: {type: string}}
+        - {name: until, in: query, description: Like since., schema: {type: string}}
+        - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
+        - {name: offset, in: query, schema: {type: integer, minimum: 0}}
+      responses:
+        "200": {description: A page of the timeline., content: {application/json: {schema: {$ref: "#/components/schemas/ActivityPage"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/addons/{name}/objects:
+    parameters:
+      - $ref: "#/components/parameters/AddonName"
+    get:
+      operationId: listAddonObjects
+      summary: List the add-on's objects and existing hooks with their current health, unhealthy ones first.
+      responses:
+        "200":
+          description: The objects.
+          content:
+            application/json: {schema: {type: object, required: [objects], properties: {objects: {type: array, items: {$ref: "#/components/schemas/ObjectHealth"}}}}}
+        "404": {$ref: "#/components/responses/UnknownAddon"}
+        "503": {description: "`objects_unavailable`: the worker or the cluster cannot be read.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/addons/{name}/objects/{kind}/{object}:
+    parameters:
+      - $ref: "#/components/parameters/AddonName"
+      - {name: kind, in: path, required: true, description: "Such as Deployment.apps or deployment.", schema: {type: string}}
+      - {name: object, in: path, required: true, schema: {type: string}}
+    get:
+      operationId: getAddonObject
+      summary: Get one object's health, pods, Events and live YAML, with secrets masked.
+      parameters:
+        - {name: namespace, in: query, description: Defaults to the add-on's namespace if several objects match., schema: {type: string}}
+      responses:
+        "200": {description: The object., content: {application/json: {schema: {$ref: "#/components/schemas/LiveObject"}}}}
+        "404": {description: "`unknown_addon`, or `unknown_object`: the add-on has no such object.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "503": {description: "`objects_unavailable`: the worker or the cluster cannot be read.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        default: {$ref: "#/components/responses/Problem"}
   /v1/addons/{name}/sync:
     parameters:
       - $ref: "#/components/parameters/AddonName"
@@ -701,6 +747,7 @@ components:
             observedGeneration: {type: integer, description: The generation that the status describes.}
             spec: {type: object}
             definition: {type: string, description: "Location of the definition in git, as file@commit."}
+            gitSync: {type: string, description: The GitSync that manages the add-on.}
             warning: {type: string}
             markedForUninstall: {type: boolean, description: Deleting the add-on also deletes its objects.}
             resolved: {type: object, description: The exact revision that the source resolved to.}
@@ -727,6 +774,91 @@ components:
         verified: {type: boolean, description: "`who` is the name of an authenticated API token."}
         at: {type: string, format: date-time}
         outcome: {enum: [Succeeded, Failed, Stopped], description: Stopped means that the cluster changed after the plan was reviewed.}
+        message: {type: string}
+        purpose: {enum: [Heal, Rollback, Uninstall], description: Absent for a sync that applied the source.}
+        commit: {type: string, description: The git commit that caused the sync.}
+        author: {type: string}
+        subject: {type: string}
+    ActivityPage:
+      type: object
+      required: [entries, more]
+      properties:
+        entries: {type: array, items: {$ref: "#/components/schemas/Activity"}}
+        more: {type: boolean, description: Older entries match too.}
+        warning: {type: string, description: Why entries may be missing.}
+    Activity:
+      type: object
+      required: [time, action, kind]
+      properties:
+        time: {type: string, format: date-time}
+        action: {enum: [sync, approval, rollback, heal, removal, replacement, notification]}
+        outcome: {enum: [Succeeded, Failed, Stopped]}
+        kind: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider]}
+        namespace: {type: string}
+        name: {type: string, description: Absent if the entry summarizes several proxies.}
+        count: {type: integer, description: The number of summarized proxies.}
+        pool: {type: string}
+        who: {type: string, description: "The approver, requester or commit author; absent for an automatic action."}
+        unverified: {type: boolean, description: The approval was not made through the API.}
+        message: {type: string}
+        revision: {type: string}
+        planHash: {type: string}
+        commit: {type: string}
+        author: {type: string}
+        subject: {type: string}
+    ObjectHealth:
+      allOf:
+        - $ref: "#/components/schemas/ObjectRef"
+        - type: object
+          required: [health]
+          properties:
+            health: {enum: [Healthy, Progressing, Degraded, Missing, Unknown]}
+            message: {type: string}
+            hook: {type: boolean}
+    LiveObject:
+      allOf:
+        - $ref: "#/components/schemas/ObjectHealth"
+        - type: object
+          required: [pods, podsTotal, events, yaml]
+          properties:
+            pods: {type: array, items: {$ref: "#/components/schemas/Pod"}, description: The 50 least healthy pods that the object owns.}
+            podsTotal: {type: integer}
+            events: {type: array, items: {$ref: "#/components/schemas/Event"}, description: The newest 50 Events of the object and of what it owns.}
+            yaml: {type: string, description: Truncated at 256 KiB. Empty if the object cannot be read.}
+    Pod:
+      type: object
+      required: [name, created, health, containers]
+      properties:
+        name: {type: string}
+        node: {type: string}
+        created: {type: string, format: date-time}
+        health: {enum: [Healthy, Progressing, Degraded]}
+        message: {type: string}
+        containers:
+          type: array
+          items:
+            type: object
+            required: [name, image, ready, state, restarts]
+            properties:
+              name: {type: string}
+              image: {type: string}
+              init: {type: boolean}
+              ready: {type: boolean}
+              state: {type: string, description: Running or a reason such as CrashLoopBackOff.}
+              restarts: {type: integer}
+              failing: {type: boolean}
+              message: {type: string, description: The last crash or why the container is waiting.}
+    Event:
+      type: object
+      required: [time, count, type, reason, kind, name, message]
+      properties:
+        time: {type: string, format: date-time}
+        count: {type: integer}
+        type: {type: string}
+        reason: {type: string}
+        kind: {type: string}
+        name: {type: string}
+        container: {type: string}
         message: {type: string}
     ObjectRef:
       type: object

@@ -39,6 +39,8 @@ type Options struct {
 	Workflows Teller
 	// Addons are served if it is not nil.
 	Addons *Addons
+	// Activity supplies the stored part of the activity timeline. It may be nil.
+	Activity ActivityStore
 	// Tokens say who may do what; nil lets everybody do everything.
 	Tokens *Tokens
 	// Targets supplies the ban rules that gateways apply. It may be nil.
@@ -164,6 +166,7 @@ func (s *server) routes() *chi.Mux {
 		r.Delete("/v1/addons/{name}/rollback", s.withAddons(cancelRollback))
 		r.Post("/v1/addons/{name}/eject", s.withAddons(s.ejectAddon))
 		r.Get("/v1/whoami", whoami)
+		s.activityRoutes(r, s.Activity)
 		s.gitRoutes(r)
 		s.gatewayRoutes(r)
 	})

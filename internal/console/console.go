@@ -61,7 +61,7 @@ func New(o Options) (http.Handler, error) {
 	pages := http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(c.routes(), maxForm))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch section(r) {
-		case "", "addons", "catalog", "git", "proxies", "pools", "providers", "login", "logout", "static":
+		case "", "activity", "addons", "catalog", "git", "proxies", "pools", "providers", "login", "logout", "static":
 			h := w.Header()
 			h.Set("Content-Security-Policy", contentSecurityPolicy)
 			h.Set("X-Content-Type-Options", "nosniff")
@@ -106,6 +106,9 @@ func (c *console) routes() http.Handler {
 		"POST /catalog/{id}":           install,
 		"GET /git":                     gitSyncList,
 		"POST /git/{name}/sync":        syncGit,
+
+		"GET /activity": activityList,
+		"GET /addons/{name}/objects/{kind}/{object}": addonObject,
 
 		"GET /proxies":                              proxyList,
 		"GET /proxies/{namespace}/{name}":           proxyDetail,
