@@ -36,7 +36,7 @@ func addonCommand() *cobra.Command {
 		Short: "Inspect, sync and manage add-ons",
 		Long:  `Manage cluster add-ons, which are installed from a Helm chart or a git folder.`,
 	}
-	cmd.AddCommand(renderCommand(), importer.Command())
+	cmd.AddCommand(renderCommand(), checkCommand(), importer.Command())
 	cmd.AddCommand(addoncli.Commands()...)
 	return cmd
 }

@@ -1,0 +1,56 @@
+package cli
+
+import (
+	"fmt"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"example.com/fairlead/activities/addon/render"
+	"example.com/fairlead/api/cli"
+	"example.com/fairlead/internal/cli/checker"
+)
+
+func checkCommand() *cobra.Command {
+	var r rendering
+	var check checker.Check
+	cmd := &cobra.Command{
+		Use:   "check DIR [--against REF]",
+		Short: "Validate and render all definitions in a folder",
+		Long: `Validate and render the add-on definitions in a folder, as a GitSync would read them. No cluster
+is needed, so it suits a pull request's CI. It fails if a definition is invalid or does not render.
+
+Folders are read from the working copy, including uncommitted changes. Charts and other
+repositories are downloaded without credentials.
+
+--against also prints how the rendered objects differ from those of a git revision. The values of
+Secrets are masked, and values that differ in every render are left out.`,
+		Example: `  fairlead addon check addons
+  fairlead addon check addons --against origin/main --kube-version v1.36.1`,
+		Args: cli.Needs(1, "name the folder of definitions: fairlead addon check DIR"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			caps, err := render.Offline(r.kubeVersion, r.apiVersions)
+			if err != nil {
+				return fmt.Errorf("--%s: %w", flagKubeVersion, err)
+			}
+			renderer, cleanup, err := r.sources.offline(r.cacheDir, caps)
+			if err != nil {
+				return err
+			}
+			defer cleanup()
+			if check.Dir, check.Renderer = args[0], renderer; check.Repo == "" {
+				check.Repo, _ = workingCopyOf(filepath.Join(check.Dir, "file")) // charts need none
+			}
+			return check.Run(cmd.Context(), cmd.OutOrStdout())
+		},
+	}
+	f := cmd.Flags()
+	f.StringVar(&check.Against, "against", "", "git `revision` to compare the rendered objects with, such as origin/main or HEAD~1")
+	f.BoolVarP(&check.Recursive, "recursive", "R", false, "read subfolders too, as a GitSync with recursive: true does")
+	f.StringVar(&check.Repo, flagRepo, "", "`directory` of the working copy that has the add-ons' folders (default: the one that contains DIR)")
+	f.StringVar(&r.cacheDir, flagCacheDir, "", "cache `directory` for downloaded charts (default: fairlead/charts in your cache directory)")
+	f.StringVar(&r.kubeVersion, flagKubeVersion, "", "Kubernetes `version` for .Capabilities.KubeVersion (default: Helm's)")
+	f.StringSliceVar(&r.apiVersions, flagAPIVersions, nil, "additional `APIs` for .Capabilities.APIVersions, such as example.com/v1 or example.com/v1/Widget")
+	r.sources.addFlags(f)
+	return cmd
+}

@@ -1,0 +1,156 @@
+package checker
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/aymanbagabas/go-udiff"
+	"sigs.k8s.io/yaml"
+
+	"example.com/fairlead/activities/addon/mask"
+	"example.com/fairlead/activities/addon/source"
+)
+
+const random = "<random>"
+
+// objects are the objects and hooks of a render, by their identity.
+type objects map[string]map[string]any
+
+func objectsOf(a *addon, output source.Output) objects {
+	all := objects{}
+	rendered := slices.Clone(output.Set.Objects)
+	for _, hook := range output.Set.Hooks {
+		rendered = append(rendered, hook.Object)
+	}
+	for _, o := range rendered {
+		// Without a cluster, the scope of a kind is unknown, so the default namespace is shown for all.
+		id := o.ID()
+		name := cmp.Or(id.Namespace, a.Definition.Spec.Namespace) + "/" + cmp.Or(id.Name, o.GetGenerateName())
+		all[id.GroupKind.String()+" "+name] = o.DeepCopy().Object
+	}
+	return all
+}
+
+// printChanges prints a unified diff for each object that differs between the trees.
+func printChanges(ctx context.Context, b *strings.Builder, previous, current *tree) {
+	names := map[string]bool{}
+	for _, a := range slices.Concat(previous.addons, current.addons) {
+		names[a.Name] = true
+	}
+	changed := 0
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if text := current.change(ctx, previous.find(name), current.find(name)); text != "" {
+			changed++
+			_, _ = fmt.Fprintf(b, "\n=== %s: %s", name, text)
+		}
+	}
+	_, _ = fmt.Fprintf(b, "\nadd-ons that differ from %s: %d\n", current.Against, changed)
+}
+
+// change describes how an add-on changed. Either version may be nil.
+func (t *tree) change(ctx context.Context, old, a *addon) string {
+	switch {
+	case a == nil:
+		return "removed; its objects keep running unless the commit has the trailer Fairlead-Uninstall\n"
+	case a.Err != nil:
+		return "not compared, because it fails\n"
+	}
+	before, after, title := objects{}, objectsOf(a, a.output), "added"
+	if old != nil && old.Err != nil {
+		title = "shown in full, because it fails at " + t.Against
+	} else if old != nil {
+		before, title = objectsOf(old, old.output), "changed"
+	}
+	if reflect.DeepEqual(before, after) {
+		return ""
+	}
+	if output, err := t.renderOne(ctx, a); err == nil {
+		for id, again := range objectsOf(a, output) {
+			hideRandom(before[id], after[id], again)
+		}
+	}
+	if text := diff(before, after, t.Renderer.ShowSecrets); text != "" {
+		return title + "\n" + text
+	}
+	return ""
+}
+
+func diff(before, after objects, showSecrets bool) string {
+	ids := maps.Clone(after)
+	maps.Copy(ids, before)
+	var b strings.Builder
+	for _, id := range slices.Sorted(maps.Keys(ids)) {
+		if strings.HasPrefix(id, "Secret ") && !showSecrets {
+			hideSecret(before[id], after[id])
+		}
+		b.WriteString(udiff.Unified(id, id, textOf(before[id]), textOf(after[id])))
+	}
+	return b.String()
+}
+
+func textOf(object map[string]any) string {
+	if object == nil {
+		return ""
+	}
+	text, _ := yaml.Marshal(object) // it was decoded from YAML
+	return string(text)
+}
+
+// hideRandom replaces the values in which two renders of the same input differ, in after and in
+// before. It reports whether after itself is such a value.
+func hideRandom(before, after, again any) bool {
+	switch now := after.(type) {
+	case map[string]any:
+		was, _ := before.(map[string]any)
+		other, _ := again.(map[string]any)
+		for key := range now {
+			if hideRandom(was[key], now[key], other[key]) {
+				if now[key] = random; was[key] != nil {
+					was[key] = random
+				}
+			}
+		}
+		return false
+	case []any:
+		hideRandomItems(before, now, again)
+		return false
+	}
+	return !reflect.DeepEqual(after, again)
+}
+
+func hideRandomItems(before any, now []any, again any) {
+	was, _ := before.([]any)
+	other, _ := again.([]any)
+	for i := range min(len(now), len(other)) {
+		var old any
+		if i < len(was) {
+			old = was[i]
+		}
+		if hideRandom(old, now[i], other[i]) {
+			if now[i] = random; old != nil {
+				was[i] = random
+			}
+		}
+	}
+}
+
+// hideSecret leaves only whether each value of a Secret changes.
+func hideSecret(before, after map[string]any) {
+	for _, field := range []string{"data", "stringData"} {
+		was, _ := before[field].(map[string]any)
+		now, _ := after[field].(map[string]any)
+		for key, value := range now {
+			if now[key] = mask.Masked; was[key] != nil && !reflect.DeepEqual(was[key], value) {
+				now[key] = mask.Masked + " (changed)"
+			}
+		}
+		for key := range was {
+			was[key] = mask.Masked
+		}
+	}
+}

@@ -1,0 +1,92 @@
+package checker_test
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/activities/git"
+	"example.com/fairlead/internal/cli/checker"
+	"example.com/fairlead/internal/gitops/gittest"
+)
+
+func configMap(name, data string) string {
+	return fmt.Sprintf("{apiVersion: v1, kind: ConfigMap, metadata: {name: %s}, data: %s}", name, data)
+}
+
+func definition(name, more string) string {
+	return fmt.Sprintf("name: %s\nnamespace: shop\ngit: {path: %[1]s}\n%s", name, more)
+}
+
+func check(t *testing.T, repo *gittest.Repo, against string) string {
+	top := repo.Git("rev-parse", "--show-toplevel")
+	c := checker.Check{Dir: filepath.Join(top, "addons"), Repo: top, Against: against, Renderer: &source.Offline{Git: &git.Reader{Dir: t.TempDir()}}}
+	var out strings.Builder
+	err := c.Run(t.Context(), &out)
+	return strings.ReplaceAll(fmt.Sprint(out.String(), err), top+"/", "")
+}
+
+func TestEveryProblemIsReported(t *testing.T) {
+	repo := gittest.New(t, map[string]string{
+		"addons/a.yaml":        definition("a", "dependsOn: [{name: b}, {name: elsewhere}]"),
+		"addons/b.yaml":        definition("b", "dependsOn: [{name: a}]"),
+		"addons/copy.yaml":     definition("a", ""),
+		"addons/missing.yaml":  definition("missing", ""),
+		"addons/nested/c.yaml": definition("c", ""),
+		"addons/ok.yaml":       definition("ok", ""),
+		"addons/typo.yaml":     definition("typo", "prun: true"),
+		"a/a.yaml":             configMap("a", "{}"), "b/b.yaml": configMap("b", "{}"), "ok/a.yaml": configMap("a", "{}"),
+	})
+	got := check(t, repo, "")
+	for _, want := range []string{
+		"error    addons/a.yaml: dependsOn has a cycle: a, b, a", "it depends on elsewhere, which is not defined here",
+		"error    addons/copy.yaml: the add-on a is also defined in a.yaml", "error    addons/missing.yaml: render folder missing",
+		"ok       addons/ok.yaml: 1 object\n", "is also in the add-on a", `error    addons/typo.yaml:4: unknown field "prun"`,
+		"warning  addons/nested/c.yaml is not read", "5 of 6 definitions failed",
+	} {
+		if !strings.Contains(got, want) {
+			t.Errorf("the output lacks %q:\n%s", want, got)
+		}
+	}
+	if got := check(t, repo, "nowhere"); !strings.Contains(got, "does not have revision nowhere") {
+		t.Errorf("with an unknown revision: %s", got)
+	}
+}
+
+func TestChangesShowNeitherSecretsNorRandomValues(t *testing.T) {
+	repo := gittest.New(t, map[string]string{
+		"addons/db.yaml":           definition("db", "values: {password: first-canary}"),
+		"addons/old.yaml":          definition("old", ""),
+		"addons/random.yaml":       definition("random", ""),
+		"addons/settings.yaml":     definition("settings", ""),
+		"addons/web.yaml":          definition("web", "substitute: {from: [{configMapRef: {name: settings, namespace: shop}}]}"),
+		"db/Chart.yaml":            "{apiVersion: v2, name: db, version: 1.0.0}",
+		"db/templates/secret.yaml": "{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {password: '{{ .Values.password }}'}}",
+		"random/Chart.yaml":        "{apiVersion: v2, name: random, version: 1.0.0}",
+		"random/templates/a.yaml":  configMap("random", "{a: '{{ randAlphaNum 20 }}'}"),
+		"old/a.yaml":               configMap("old", "{}"),
+		"settings/a.yaml":          configMap("settings", "{HOST: a}"),
+		"web/a.yaml":               configMap("web", "{host: '${HOST}'}"),
+	})
+	repo.Push("Change", map[string]string{
+		"addons/db.yaml": definition("db", "values: {password: second-canary}"), "addons/old.yaml": "", "settings/a.yaml": configMap("settings", "{HOST: b}"),
+	})
+	var changes []string
+	for line := range strings.Lines(check(t, repo, "HEAD~1")) {
+		if strings.HasPrefix(line, "=== ") || strings.HasPrefix(line, "- ") || strings.HasPrefix(line, "+ ") || strings.Contains(line, "canary") {
+			changes = append(changes, strings.TrimSpace(line))
+		}
+	}
+	want := []string{
+		"=== db: changed", "-  password: <secret>", "+  password: <secret> (changed)",
+		"=== old: removed; its objects keep running unless the commit has the trailer Fairlead-Uninstall",
+		"=== settings: changed", "-  HOST: a", "+  HOST: b", "=== web: changed", "-  host: a", "+  host: b",
+	}
+	if diff := cmp.Diff(want, changes); diff != "" {
+		t.Errorf("changes (-want +got):\n%s", diff)
+	}
+}
