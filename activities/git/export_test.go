@@ -18,5 +18,6 @@ func (r *Reader) Held() int {
 // Measure measures a pack.
 func (r *Reader) Measure(ctx context.Context, pack io.ReadSeeker) error {
 	r.once.Do(r.prepare)
-	return r.measure(ctx, pack)
+	_, err := r.measure(ctx, pack)
+	return err
 }

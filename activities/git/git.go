@@ -20,18 +20,20 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// Reader fetches and caches commits. A repository is an https:// or ssh:// URL, user@host:path,
+// Reader fetches commits, transferring only the objects that it has not cached.
+//
+// A repository is an https:// or ssh:// URL, user@host:path,
 // or an absolute path with or without file://. Plain http:// is allowed without credentials and
 // on loopback. A Reader is safe for concurrent use, and concurrent callers share one request.
 type Reader struct {
-	// Dir caches remote commits. Readers must not share it. Unrelated files in it are left alone.
+	// Dir caches a shallow clone of each remote repository. Readers must not share it. Unrelated files in it are left alone.
 	Dir string
 	// MaxPack limits the size of a fetched pack in bytes; default 256 MiB.
 	MaxPack int64
 	// MaxFile limits the size of any file or directory listing in bytes; default 100 MiB.
 	MaxFile int64
-	// MaxKept limits the cache in bytes, not counting commits in use; default 1 GiB. The least
-	// recently used commits are evicted first.
+	// MaxKept limits the cache in bytes, not counting clones in use; default 1 GiB. The least
+	// recently used clones are evicted first.
 	MaxKept int64
 	// Silence is the idle timeout of a connection, default 1 minute. Total is the timeout of
 	// a fetch, default 10 minutes.
@@ -43,20 +45,24 @@ type Reader struct {
 
 	once     sync.Once
 	key      [32]byte
-	flights  fetch.Flights[string, struct{}]
+	flights  fetch.Flights[string, *tree]
 	listings fetch.Flights[string, listing]
 
-	mu   sync.Mutex
-	last map[string]listing
-	held map[string]int
-	apps map[Access]*ghinstallation.Transport
-	tidy bool
+	mu    sync.Mutex
+	last  map[string]listing
+	slots map[string]*slot
+	held  map[string]int
+	apps  map[Access]*ghinstallation.Transport
+	tidy  bool
 }
 
 // Credentials of a repository: of a user, or a token alone. They are sent to its host only.
 type Credentials = fetch.Credentials
 
-var commitForm = regexp.MustCompile(`^[0-9a-f]{40}$`)
+var (
+	commitForm      = regexp.MustCompile(`^[0-9a-f]{40}$`)
+	shortCommitForm = regexp.MustCompile(`^[0-9a-f]{4,39}$`)
+)
 
 // Resolve returns the commit of a branch, a tag, a full commit ID, or HEAD if name is empty.
 // A server's references are cached for 3 seconds.
@@ -112,5 +118,5 @@ func (r *Reader) prepare() {
 		r.Now = time.Now
 	}
 	r.key, r.apps = newKey(), map[Access]*ghinstallation.Transport{}
-	r.last, r.held = map[string]listing{}, map[string]int{}
+	r.last, r.slots, r.held = map[string]listing{}, map[string]*slot{}, map[string]int{}
 }

@@ -37,7 +37,21 @@ func TestResolve(t *testing.T) {
 					t.Errorf("%q is %s, want %s; error %v", name, got, want, err)
 				}
 			}
-			_, err := s.reader(t).Resolve(t.Context(), at.repo, "none", nil)
+			repo, err := s.reader(t).Open(t.Context(), at.repo, git.Access{})
+			must(t, err)
+			for name, want := range map[string]git.Resolved{
+				"v1":                   {Commit: first, Warning: "revision v1 is both a tag and a branch, and the tag is used; write refs/tags/v1 or refs/heads/v1"},
+				"refs/tags/v1":         {Commit: first},
+				strings.ToUpper(first): {Commit: first},
+			} {
+				if got, err := repo.Lookup(t.Context(), name); got != want {
+					t.Errorf("Lookup(%q) = %+v, %v", name, got, err)
+				}
+			}
+			if _, err := repo.Lookup(t.Context(), first[:7]); !strings.Contains(fmt.Sprint(err), "give all 40 digits") {
+				t.Errorf("abbreviated commit: %v", err)
+			}
+			_, err = s.reader(t).Resolve(t.Context(), at.repo, "none", nil)
 			var missing *git.NotFoundError
 			if !errors.As(err, &missing) || !strings.Contains(err.Error(), "has no branch or tag none") {
 				t.Errorf("error %v", err)

@@ -1,10 +1,12 @@
 package git
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/go-git/go-git/v5/plumbing"
@@ -28,6 +30,55 @@ type Revision struct {
 	// Deleted is true if the commit removed the file. Otherwise Content is the new content.
 	Deleted bool
 	Content []byte
+}
+
+// Summary describes a commit.
+type Summary struct {
+	Author, Subject string
+	Time            time.Time
+}
+
+// Removal is how a file came to be absent from the tip.
+type Removal struct {
+	// Commits lack the file although one of their parents has it: the commit that deleted it, and
+	// the merges that brought that commit to the branch. The newest is first.
+	Commits []Revision
+
+	files  *tree // keeps the pack in the cache
+	before []*object.Commit
+}
+
+// Describe returns the author and the first line of a commit's message.
+func (p *Repo) Describe(ctx context.Context, commit string) (Summary, error) {
+	h, err := p.history(ctx, commit, 0)
+	if err != nil {
+		return Summary{}, err
+	}
+	subject, _, _ := strings.Cut(strings.TrimSpace(h.tip.Message), "\n")
+	return Summary{h.tip.Author.Name, strings.TrimSpace(subject), h.tip.Author.When}, nil
+}
+
+// IsAncestor reports whether ancestor is commit or among its last 200 generations. It fetches
+// history in steps, since the answer is usually near. History that is too large counts as unrelated.
+func (p *Repo) IsAncestor(ctx context.Context, ancestor, commit string) (bool, error) {
+	if ancestor == commit || !commitForm.MatchString(ancestor) {
+		return ancestor == commit, nil
+	}
+	for _, depth := range []int{0, 2, 16, historyDepth} {
+		h, err := p.history(ctx, commit, depth)
+		if errors.As(err, new(*TooLargeError)) {
+			break
+		}
+		if err != nil {
+			return false, err
+		}
+		for _, c := range h.commits {
+			if slices.Contains(c.ParentHashes, plumbing.NewHash(ancestor)) {
+				return true, nil
+			}
+		}
+	}
+	return false, nil
 }
 
 // IsParent reports whether parent is a direct parent of commit. It needs no history fetch.
@@ -113,6 +164,57 @@ func (h *History) Log(file string, limit int) ([]Revision, error) {
 		c = parent
 	}
 	return log, nil
+}
+
+// Removal has no commits if the tip has the file, or if it was deleted before the history begins.
+func (h *History) Removal(file string) (Removal, error) {
+	r := Removal{files: h.files}
+	if h.tip == nil {
+		return r, nil
+	}
+	if blob, err := blobAt(h.tip, file); err != nil || !blob.IsZero() {
+		return r, err
+	}
+	for c := h.tip; c != nil; {
+		with, without, err := h.partitionParents(c, file)
+		if err != nil {
+			return r, err
+		}
+		if r.before = append(r.before, with...); len(with) > 0 {
+			r.Commits = append(r.Commits, Revision{Commit: c.Hash.String(), Author: c.Author.Name, Message: c.Message, Time: c.Author.When, Deleted: true})
+		}
+		c = without
+	}
+	return r, nil
+}
+
+// Coexisted reports whether another file was present just before the removal.
+func (r Removal) Coexisted(other string) bool {
+	defer runtime.KeepAlive(r.files)
+	return slices.ContainsFunc(r.before, func(c *object.Commit) bool {
+		blob, _ := blobAt(c, other) // zero after an error
+		return !blob.IsZero()
+	})
+}
+
+// partitionParents returns the parents of c that have the file, and the first one that does not.
+func (h *History) partitionParents(c *object.Commit, file string) (with []*object.Commit, without *object.Commit, err error) {
+	for _, id := range c.ParentHashes {
+		parent := h.commits[id]
+		if parent == nil {
+			continue
+		}
+		blob, err := blobAt(parent, file)
+		if err != nil {
+			return nil, nil, err
+		}
+		if blob.IsZero() {
+			without = cmp.Or(without, parent)
+		} else {
+			with = append(with, parent)
+		}
+	}
+	return with, without, nil
 }
 
 // follow returns the first parent of c in which the file is the same blob, or else the first parent.

@@ -6,78 +6,85 @@ import (
 	"time"
 )
 
-// fresh is how long what a server told of its names is taken again. It is short: whoever has
-// pushed a commit, and wants it looked at, must not be told an older one.
-const fresh = 3 * time.Second
+// listingTTL is how long a server's references are cached. It is short, so that a refresh after a
+// push sees that push.
+const listingTTL = 3 * time.Second
 
-// listing are the commits of all branches and tags of a repository, those of annotated tags
-// with ^{} behind.
+// listing maps the references of a repository to their targets. The commit of an annotated tag is
+// under its name followed by ^{}.
 type listing struct {
 	names map[string]string
-	asked time.Time
+	// requested is when the server was queried.
+	requested time.Time
 }
 
-// commit is what a name stands for; empty if there is none.
-func (l listing) commit(name string) string {
-	for _, full := range []string{name, "refs/" + name, "refs/tags/" + name, "refs/heads/" + name} {
-		for _, form := range []string{full + "^{}", full} { // the commit of an annotated tag, before the tag
-			if commit := l.names[form]; commit != "" {
-				return commit
+// resolve follows the precedence of gitrevisions(7). The commit is empty if there is no such name.
+func (l listing) resolve(name string) Resolved {
+	var r Resolved
+	tag, branch := "refs/tags/"+name, "refs/heads/"+name
+	if l.names[tag] != "" && l.names[branch] != "" {
+		r.Warning = "revision " + name + " is both a tag and a branch, and the tag is used; write " + tag + " or " + branch
+	}
+	for _, full := range []string{name, "refs/" + name, tag, branch} {
+		for _, form := range []string{full + "^{}", full} {
+			if r.Commit = l.names[form]; r.Commit != "" {
+				return r
 			}
 		}
 	}
-	return ""
+	return r
 }
 
-// find is the commit of a name; empty if there is none. A name that was not there a moment ago
-// may have come since.
-func (r *Reader) find(ctx context.Context, at place, name string, c *Credentials) (string, error) {
+// find resolves a name. One that the cached listing lacks may have been pushed since.
+func (r *Reader) find(ctx context.Context, at place, name string, c *Credentials) (Resolved, error) {
 	if at.url == nil {
 		names, err := localNames(at.path)
-		return listing{names: names}.commit(name), classify(err)
+		return listing{names: names}.resolve(name), classify(err)
 	}
 	began := r.Now()
-	for _, since := range []time.Time{began.Add(-fresh), began} {
-		told, err := r.told(ctx, at, c, since)
-		if commit := told.commit(name); commit != "" || err != nil {
-			return commit, err
+	for _, since := range []time.Time{began.Add(-listingTTL), began} {
+		l, err := r.list(ctx, at, c, since)
+		if found := l.resolve(name); found.Commit != "" || err != nil {
+			return found, err
 		}
 	}
-	return "", nil
+	return Resolved{}, nil
 }
 
-// told is what a server told since a time: one that is asked now tells all who wait.
-func (r *Reader) told(ctx context.Context, at place, c *Credentials, since time.Time) (listing, error) {
-	key := r.nameOf(at, c)
+// list returns a listing that was requested no earlier than since.
+func (r *Reader) list(ctx context.Context, at place, c *Credentials, since time.Time) (listing, error) {
+	key := r.cacheKey(at)
 	for {
-		told, err := r.listings.Join(ctx, key, r.Total, func(ctx context.Context) (listing, error) {
-			if last := r.lastTold(key); !last.asked.Before(since) {
+		l, err := r.listings.Join(ctx, key, r.Total, func(ctx context.Context) (listing, error) {
+			if last := r.cachedListing(key); !last.requested.Before(since) {
 				return last, nil
 			}
-			now := listing{asked: r.Now()}
+			now := listing{requested: r.Now()}
 			var err error
 			now.names, err = r.remoteNames(ctx, at, c)
 			if err == nil {
-				r.remember(key, now)
+				r.cacheListing(key, now)
 			}
 			return now, classify(err)
 		})
-		if err != nil || !told.asked.Before(since) {
-			return told, err
-		} // else it is for somebody who takes an older one
+		if err != nil || !l.requested.Before(since) {
+			return l, err
+		} // otherwise it joined a caller that accepts an older listing
 	}
 }
 
-func (r *Reader) lastTold(key string) listing {
+func (r *Reader) cachedListing(key string) listing {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.last[key]
 }
 
-// remember forgets what is not fresh any more.
-func (r *Reader) remember(key string, now listing) {
+// cacheListing also drops the expired listings.
+func (r *Reader) cacheListing(key string, now listing) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.last, func(_ string, l listing) bool { return now.asked.Sub(l.asked) > fresh })
-	r.last[key] = now
+	maps.DeleteFunc(r.last, func(_ string, l listing) bool { return now.requested.Sub(l.requested) > listingTTL })
+	if !now.requested.Before(r.last[key].requested) {
+		r.last[key] = now
+	}
 }

@@ -1,6 +1,7 @@
 package git
 
 import (
+	"cmp"
 	"context"
 	"crypto"
 	"encoding/binary"
@@ -11,6 +12,7 @@ import (
 	"path/filepath"
 
 	"github.com/go-git/go-billy/v5/osfs"
+	"github.com/go-git/go-git/v5/plumbing"
 	"github.com/go-git/go-git/v5/plumbing/cache"
 	"github.com/go-git/go-git/v5/plumbing/format/idxfile"
 	"github.com/go-git/go-git/v5/plumbing/format/packfile"
@@ -50,8 +52,16 @@ func localStore(path string) (*filesystem.Storage, error) {
 		filesystem.Options{LargeObjectThreshold: largeObject}), nil
 }
 
-// keep writes a pack and its index into an empty directory.
-func (r *Reader) keep(ctx context.Context, dir string, from io.Reader) (err error) {
+// packContents is what measure finds in a pack.
+type packContents struct {
+	count uint32
+	// bases are the objects that deltas refer to by ID. A thin pack does not contain them.
+	bases map[plumbing.Hash]bool
+}
+
+// receivePack writes a self-contained pack and its index into an empty directory. It writes nothing
+// for a pack without objects.
+func (r *Reader) receivePack(ctx context.Context, dir string, base *clone, from io.Reader) (err error) {
 	dir = filepath.Join(dir, packs)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fetch.Temporary("create a git cache entry: %w", err)
@@ -61,24 +71,39 @@ func (r *Reader) keep(ctx context.Context, dir string, from io.Reader) (err erro
 		return fetch.Temporary("write a pack: %w", err)
 	}
 	defer func() { err = errors.Join(err, pack.Close()) }()
-	err = fetch.Copy(pack, from, r.MaxPack)
+	if err := r.download(pack, from); err != nil {
+		return err
+	}
+	contents, err := r.measure(ctx, pack)
+	if err != nil {
+		return fmt.Errorf("pack: %w", err)
+	}
+	received := contents.count
+	if received == 0 {
+		return os.Remove(pack.Name())
+	}
+	if err := base.thicken(pack, &contents); err != nil {
+		return fmt.Errorf("complete the thin pack: %w", err)
+	}
+	name, distinct, err := index(dir, pack)
+	if err != nil {
+		return err
+	}
+	if contents.count > received && distinct != int64(contents.count) {
+		return errors.New("the thin pack contains one of its own bases") // its deltas may form a cycle
+	}
+	return os.Rename(pack.Name(), name)
+}
+
+func (r *Reader) download(pack *os.File, from io.Reader) error {
+	err := fetch.Copy(pack, from, r.MaxPack)
 	if large := new(TooLargeError); errors.As(err, &large) {
 		return fmt.Errorf("pack: %w: move the manifests to a smaller repository", err)
 	}
 	if err != nil {
 		return fmt.Errorf("receive the pack: %w", err)
 	}
-	if err := checkSum(pack.Name()); err != nil {
-		return err
-	}
-	if err := r.measure(ctx, pack); err != nil {
-		return fmt.Errorf("pack: %w", err)
-	}
-	name, err := index(dir, pack)
-	if err != nil {
-		return err
-	}
-	return os.Rename(pack.Name(), name)
+	return checkSum(pack.Name())
 }
 
 // checkSum compares a pack or an index with the checksum at its end.
@@ -102,41 +127,41 @@ func checkSum(path string) error {
 	return nil
 }
 
-// measure looks at what the objects of a pack say of their sizes, before anybody makes
-// them: a few bytes can stand for gigabytes.
-func (r *Reader) measure(ctx context.Context, pack io.ReadSeeker) error {
+// measure checks the declared sizes of a pack's objects before any is built, because a few bytes
+// of delta can expand to gigabytes.
+func (r *Reader) measure(ctx context.Context, pack io.ReadSeeker) (contents packContents, err error) {
 	if _, err := pack.Seek(0, io.SeekStart); err != nil {
-		return fetch.Temporary("read the pack: %w", err)
+		return contents, fetch.Temporary("read the pack: %w", err)
 	}
 	scanner := packfile.NewScanner(pack)
-	_, count, err := scanner.Header()
-	if err != nil {
-		return err
+	if _, contents.count, err = scanner.Header(); err != nil {
+		return contents, err
 	}
-	if count > maxObjects {
-		return fetch.Permanent("it has more than %d objects: move the manifests to a smaller repository", maxObjects)
+	if contents.count > maxObjects {
+		return contents, fetch.Permanent("it has more than %d objects: move the manifests to a smaller repository", maxObjects)
 	}
+	contents.bases = map[plumbing.Hash]bool{}
 	left := r.MaxPack * maxInflation
-	for range count {
-		if err := ctx.Err(); err != nil {
-			return err
+	for range contents.count {
+		header, err := scanner.NextObjectHeader()
+		if err := cmp.Or(ctx.Err(), err); err != nil {
+			return contents, err
 		}
-		size, err := r.sizeOfNext(scanner)
+		if header.Type == plumbing.REFDeltaObject {
+			contents.bases[header.Reference] = true
+		}
+		size, err := r.inflatedSize(scanner, header)
 		if err != nil {
-			return err
+			return contents, err
 		}
 		if left -= size; left < 0 {
-			return fmt.Errorf("unpacked content: %w", &TooLargeError{Limit: r.MaxPack * maxInflation})
+			return contents, fmt.Errorf("unpacked content: %w", &TooLargeError{Limit: r.MaxPack * maxInflation})
 		}
 	}
-	return nil
+	return contents, nil
 }
 
-func (r *Reader) sizeOfNext(scanner *packfile.Scanner) (int64, error) {
-	header, err := scanner.NextObjectHeader()
-	if err != nil {
-		return 0, err
-	}
+func (r *Reader) inflatedSize(scanner *packfile.Scanner, header *packfile.ObjectHeader) (int64, error) {
 	tooLarge := fmt.Errorf("file in the commit: %w", &TooLargeError{Limit: r.MaxFile})
 	if header.Length > r.MaxFile {
 		return 0, tooLarge
@@ -172,29 +197,32 @@ func (b *beginning) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// index writes the index of a pack, and returns the name that the pack is to have.
-func index(dir string, pack io.ReadSeeker) (name string, err error) {
+// index writes the index of a pack, and returns the pack's name and its number of distinct objects.
+func index(dir string, pack io.ReadSeeker) (name string, distinct int64, err error) {
 	if _, err := pack.Seek(0, io.SeekStart); err != nil {
-		return "", err
+		return "", 0, err
 	}
 	var entries idxfile.Writer
 	parser, err := packfile.NewParser(packfile.NewScanner(pack), &entries)
 	if err != nil {
-		return "", err
+		return "", 0, err
 	}
 	sum, err := parser.Parse()
 	if err != nil {
-		return "", fmt.Errorf("read the pack: %w", err)
+		return "", 0, fmt.Errorf("read the pack: %w", err)
 	}
 	list, err := entries.Index()
 	if err != nil {
-		return "", err
+		return "", 0, err
+	}
+	if distinct, err = list.Count(); err != nil {
+		return "", 0, err
 	}
 	base := filepath.Join(dir, "pack-"+sum.String())
 	file, err := os.OpenFile(base+".idx", os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600) // #nosec G304 -- it is in Dir
 	if err != nil {
-		return "", err
+		return "", 0, err
 	}
 	_, err = idxfile.NewEncoder(file).Encode(list)
-	return base + ".pack", errors.Join(err, file.Close())
+	return base + ".pack", distinct, errors.Join(err, file.Close())
 }

@@ -18,8 +18,6 @@ type place struct {
 	// sshPath is the argument of the remote command.
 	sshPath string
 	access  Access
-	// ancestors is how many generations to fetch along with a commit.
-	ancestors int
 }
 
 func (p place) String() string {

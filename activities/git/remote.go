@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"net/http"
 	"strings"
 
@@ -92,38 +93,58 @@ func openLocal(path string) (*gogit.Repository, error) {
 	return gogit.PlainOpenWithOptions(path, &gogit.PlainOpenOptions{EnableDotGitCommonDir: true})
 }
 
-// fetchInto makes a shallow fetch of a commit into an empty directory. If the server does not
-// serve arbitrary commits and this one is not a tip, it fetches the full history.
-func (r *Reader) fetchInto(ctx context.Context, dir string, at place, commit string, c *Credentials) error {
+// negotiationError is the failure of an incremental fetch that a full fetch may not have.
+type negotiationError struct{ error }
+
+func (e negotiationError) Unwrap() error { return e.error }
+
+// fetchInto writes a pack with the objects that base lacks into an empty directory.
+func (r *Reader) fetchInto(ctx context.Context, dir string, base *clone, at place, want request, c *Credentials) error {
 	s, err := r.connect(ctx, at, c, transport.UploadPackServiceName)
 	if err != nil {
 		return err
 	}
 	defer s.close()
-	refs := s.refs
-	want := plumbing.NewHash(commit)
-	req := packp.NewUploadPackRequestFromCapabilities(refs.Capabilities)
-	req.Wants = []plumbing.Hash{want}
-	if !gives(refs, want) {
-		req.Wants = everything(refs)
-	} else if refs.Capabilities.Supports(capability.Shallow) {
-		req.Depth = packp.DepthCommits(1 + at.ancestors)
-		if err := req.Capabilities.Set(capability.Shallow); err != nil {
-			return err
-		}
-	}
-	if len(req.Wants) == 0 {
-		return &NotFoundError{Repo: at.String(), What: "commit " + commit + ": it has no branches and tags"}
-	}
-	reply, err := s.upload(ctx, req)
+	req, err := uploadRequest(s.refs, base, want)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = reply.Close() }()
-	return r.keep(ctx, dir, unband(reply, req.Capabilities, nil))
+	if len(req.Wants) == 0 || req.IsEmpty() {
+		return &NotFoundError{Repo: at.String(), What: "commit " + want.commit.String()}
+	}
+	reply, err := s.upload(ctx, req)
+	if err == nil {
+		defer func() { _ = reply.Close() }()
+		err = r.receivePack(ctx, dir, base, unband(reply, req.Capabilities, nil))
+	}
+	if err != nil && len(req.Haves) > 0 && !errors.As(err, new(*TooLargeError)) {
+		return negotiationError{err}
+	}
+	return err
 }
 
-// gives says whether a server gives a commit when it is asked for it alone.
+// uploadRequest is a shallow fetch on top of base. If the server does not serve arbitrary commits
+// and this one is not a tip, it is a fetch of the full history.
+func uploadRequest(refs *packp.AdvRefs, base *clone, want request) (*packp.UploadPackRequest, error) {
+	req := packp.NewUploadPackRequestFromCapabilities(refs.Capabilities)
+	req.Wants, req.Depth = []plumbing.Hash{want.commit}, packp.DepthCommits(1+want.ancestors)
+	req.Haves, req.Shallows = base.frontier()
+	if !gives(refs, want.commit) {
+		req.Wants, req.Depth = everything(refs), packp.DepthCommits(0)
+		if len(req.Shallows) > 0 {
+			req.Depth = packp.DepthCommits(math.MaxInt32) // git fetch --unshallow
+		}
+	}
+	if refs.Capabilities.Supports(capability.Shallow) {
+		return req, req.Capabilities.Set(capability.Shallow)
+	}
+	if req.Depth = packp.DepthCommits(0); len(req.Shallows) > 0 {
+		req.Haves, req.Shallows = nil, nil
+	}
+	return req, nil
+}
+
+// gives reports whether a server accepts a request for the commit alone.
 func gives(refs *packp.AdvRefs, want plumbing.Hash) bool {
 	for _, name := range []capability.Capability{"allow-reachable-sha1-in-want", "allow-any-sha1-in-want"} {
 		if refs.Capabilities.Supports(name) {

@@ -1,6 +1,7 @@
 package git
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io/fs"
@@ -23,6 +24,13 @@ type Repo struct {
 // Tip is a branch and its newest commit.
 type Tip struct{ Branch, Commit string }
 
+// Resolved is the commit that a revision stands for.
+type Resolved struct {
+	Commit string
+	// Warning is a message for the user if the revision is ambiguous.
+	Warning string
+}
+
 // Open validates the location of a repository and obtains a token if access is a GitHub App.
 func (r *Reader) Open(ctx context.Context, repo string, access Access) (*Repo, error) {
 	r.once.Do(r.prepare)
@@ -44,20 +52,28 @@ func (r *Reader) Open(ctx context.Context, repo string, access Access) (*Repo, e
 
 // Resolve is Reader.Resolve for this repository.
 func (p *Repo) Resolve(ctx context.Context, name string) (string, error) {
-	if commitForm.MatchString(name) {
-		return name, nil
+	found, err := p.Lookup(ctx, name)
+	return found.Commit, err
+}
+
+// Lookup is Resolve with a warning for an ambiguous name.
+func (p *Repo) Lookup(ctx context.Context, name string) (Resolved, error) {
+	id := strings.ToLower(name)
+	if commitForm.MatchString(id) {
+		return Resolved{Commit: id}, nil
 	}
-	if name == "" {
-		name = "HEAD"
+	name = cmp.Or(name, "HEAD")
+	found, err := p.reader.find(ctx, p.at, name, p.credentials)
+	switch {
+	case err != nil:
+		return Resolved{}, fmt.Errorf("list the branches of %s: %w", p.at, err)
+	case found.Commit != "":
+		return found, nil
+	case shortCommitForm.MatchString(id):
+		// Servers do not expand abbreviations, and one can become ambiguous later.
+		name += "; to select a commit, give all 40 digits of its ID (git rev-parse " + name + ")"
 	}
-	commit, err := p.reader.find(ctx, p.at, name, p.credentials)
-	if err != nil {
-		return "", fmt.Errorf("list the branches of %s: %w", p.at, err)
-	}
-	if commit == "" {
-		return "", &NotFoundError{Repo: p.at.String(), What: "branch or tag " + name}
-	}
-	return commit, nil
+	return Resolved{}, &NotFoundError{Repo: p.at.String(), What: "branch or tag " + name}
 }
 
 // Files is Reader.Files for this repository.
@@ -102,6 +118,7 @@ func (p *Repo) references(ctx context.Context) (names map[string]string, head pl
 		names, err = localNames(p.at.path)
 		return names, head, err
 	}
+	requested := p.reader.Now()
 	s, err := p.reader.connect(ctx, p.at, p.credentials, transport.UploadPackServiceName)
 	if err != nil {
 		return nil, "", err
@@ -110,7 +127,10 @@ func (p *Repo) references(ctx context.Context) (names map[string]string, head pl
 	if all, err := s.refs.AllReferences(); err == nil && all[plumbing.HEAD] != nil {
 		head = all[plumbing.HEAD].Target()
 	}
-	return namesOf(s.refs), head, nil
+	// An Addon that is woken for this commit must not resolve its revision from an older listing.
+	names = namesOf(s.refs)
+	p.reader.cacheListing(p.reader.cacheKey(p.at), listing{names, requested})
+	return names, head, nil
 }
 
 // tree returns the files of a commit, in a store that also holds that many generations of ancestors.
@@ -122,8 +142,7 @@ func (p *Repo) tree(ctx context.Context, commit string, ancestors int) (*tree, e
 	if at.url == nil {
 		return p.reader.local(at, commit)
 	}
-	at.ancestors = ancestors
-	files, err := p.reader.fetched(ctx, at, commit, p.credentials)
+	files, err := p.reader.fetched(ctx, at, request{plumbing.NewHash(commit), ancestors}, p.credentials)
 	if err != nil {
 		return nil, fmt.Errorf("fetch commit %s of %s: %w", commit, at, err)
 	}

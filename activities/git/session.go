@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"strings"
 
 	"github.com/go-git/go-git/v5/plumbing/protocol/packp"
-	"github.com/go-git/go-git/v5/plumbing/protocol/packp/capability"
 	"github.com/go-git/go-git/v5/plumbing/transport"
 	githttp "github.com/go-git/go-git/v5/plumbing/transport/http"
 
@@ -14,9 +14,9 @@ import (
 )
 
 func init() {
-	// Azure DevOps refuses clients without multi_ack, which go-git hides by default because it
-	// cannot negotiate with it. This package never sends "have" lines, so nothing is negotiated.
-	transport.UnsupportedCapabilities = []capability.Capability{capability.ThinPack}
+	// go-git hides multi_ack and thin-pack by default. Azure DevOps refuses clients without the
+	// first, and without the second git sends a shallow client the whole tree of each commit.
+	transport.UnsupportedCapabilities = nil
 }
 
 // session is one conversation with upload-pack or receive-pack on a server. Only the function
@@ -57,11 +57,11 @@ func authMethods(c Credentials) []transport.AuthMethod {
 }
 
 func (r *Reader) connectHTTP(ctx context.Context, at place, auth transport.AuthMethod, service string) (*session, error) {
-	endpoint, err := transport.NewEndpoint(at.url.String())
+	endpoint, err := transport.NewEndpoint(strings.TrimRight(at.url.String(), "/")) // git http-backend refuses //
 	if err != nil {
 		return nil, err
 	}
-	base, err := r.transport(at.access.ca)
+	base, err := r.transport(at.access.tls)
 	if err != nil {
 		return nil, err
 	}

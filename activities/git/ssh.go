@@ -138,12 +138,11 @@ func startService(client *ssh.Client, command string) (stream, *packp.AdvRefs, e
 	case errors.Is(err, packp.ErrEmptyAdvRefs):
 		err = transport.ErrEmptyRemoteRepository
 	}
-	transport.FilterUnsupportedCapabilities(refs.Capabilities)
 	return stream{in, out}, refs, err
 }
 
 func (s stream) upload(_ context.Context, req *packp.UploadPackRequest) (*packp.UploadPackResponse, error) {
-	if err := errors.Join(req.UploadRequest.Encode(s.in), pktline.NewEncoder(s.in).EncodeString("done\n")); err != nil {
+	if err := errors.Join(req.UploadRequest.Encode(s.in), req.UploadHaves.Encode(s.in, false), pktline.NewEncoder(s.in).EncodeString("done\n")); err != nil {
 		return nil, err
 	}
 	_ = s.in.Close() // the server may have replied and closed first

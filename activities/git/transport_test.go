@@ -4,12 +4,14 @@ import (
 	"bytes"
 	"crypto/rand"
 	"crypto/rsa"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -22,6 +24,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	certutil "k8s.io/client-go/util/cert"
 
 	"example.com/fairlead/activities/git"
 	"example.com/fairlead/internal/gitops/gittest"
@@ -103,21 +107,64 @@ func serveSSH(t *testing.T, r *gittest.Repo) (string, secret) {
 		secret{"identity": identity, "known_hosts": fmt.Appendf(nil, "[127.0.0.1]:%d %s", l.Addr().(*net.TCPAddr).Port, hostPublic)}
 }
 
-func serveGitHubApp(t *testing.T, r *gittest.Repo) (string, secret) {
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	must(t, err)
-	var issued atomic.Int32
-	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/app/installations/2/access_tokens" || !strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ey") || issued.Add(1) > 1 {
-			t.Errorf("unexpected token request %s", r.URL)
+// serveGitHubApp issues tokens that need renewal at once. account is where
+// the App is installed, such as orgs/acme.
+func serveGitHubApp(account string, selector secret) func(*testing.T, *gittest.Repo) (string, secret) {
+	return func(t *testing.T, r *gittest.Repo) (string, secret) {
+		key, err := rsa.GenerateKey(rand.Reader, 2048)
+		must(t, err)
+		var issued atomic.Int32
+		routes := http.NewServeMux()
+		routes.HandleFunc("GET /api/v3/"+account+"/installation", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, `{"id":2}`) })
+		routes.HandleFunc("POST /api/v3/app/installations/2/access_tokens", func(w http.ResponseWriter, _ *http.Request) {
+			_, _ = fmt.Fprintf(w, `{"token":"%s-%d","expires_at":%q}`, password, issued.Add(1), time.Now().Format(time.RFC3339))
+		})
+		api, _ := serveTLS(t, routes, secret{}, func(r *http.Request) bool { return strings.HasPrefix(r.Header.Get("Authorization"), "Bearer ey") })
+		data := secret{
+			"githubAppID": []byte("1"), "githubAppBaseURL": []byte(api + "/api/v3"),
+			"githubAppPrivateKey": pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}),
 		}
-		_, _ = fmt.Fprintf(w, `{"token":%q,"expires_at":%q}`, password, time.Now().Add(time.Hour).Format(time.RFC3339))
-	}))
-	t.Cleanup(api.Close)
-	return serveTLS(t, r.Handler(), secret{
-		"githubAppID": []byte("1"), "githubAppInstallationID": []byte("2\n"), "githubAppBaseURL": []byte(api.URL),
-		"githubAppPrivateKey": pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}),
-	}, basicToken)
+		maps.Copy(data, selector)
+		return serveTLS(t, r.Handler(), data, func(r *http.Request) bool {
+			name, token, _ := r.BasicAuth()
+			return name == "x-access-token" && token == fmt.Sprint(password, "-", issued.Load())
+		})
+	}
+}
+
+// serveMutualTLS requires a client certificate, and returns a Secret with Flux's key names.
+func serveMutualTLS(t *testing.T, r *gittest.Repo) (string, secret) {
+	cert, key, err := certutil.GenerateSelfSignedCertKey("client", nil, nil)
+	must(t, err)
+	s := httptest.NewUnstartedServer(r.Handler())
+	s.TLS = &tls.Config{ClientAuth: tls.RequireAnyClientCert}
+	s.StartTLS()
+	t.Cleanup(s.Close)
+	return s.URL, secret{"caFile": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), "tls.crt": cert, "tls.key": key}
+}
+
+func TestGitHubAppKeepsItsCloneAcrossTokens(t *testing.T) {
+	t.Parallel()
+	remote := gittest.New(t, nil)
+	url, data := serveGitHubApp("users/ada", secret{"githubAppInstallationOwner": []byte("ada")})(t, remote)
+	reader := &git.Reader{Dir: t.TempDir()}
+	openApp := func() (*git.Repo, error) {
+		access, err := git.AccessFromSecret(data)
+		must(t, err)
+		return reader.Open(t.Context(), url, access)
+	}
+	for _, content := range []string{"1", "2"} {
+		repo, err := openApp()
+		must(t, err)
+		matchesGit(t, remote, repo, remote.Push("Change", map[string]string{"a": content}))
+	}
+	if names := kept(t, reader); len(names) != 1 {
+		t.Errorf("the cache has %v, want one clone", names)
+	}
+	data["githubAppInstallationOwner"] = []byte("bob")
+	if _, err := openApp(); !errors.Is(err, git.ErrPermanent) || !strings.Contains(err.Error(), `not installed for "bob"`) {
+		t.Errorf("unknown owner: %v", err)
+	}
 }
 
 func TestEveryTransportFetchesAndPushes(t *testing.T) {
@@ -126,8 +173,10 @@ func TestEveryTransportFetchesAndPushes(t *testing.T) {
 			r.Git("-C", r.Remote, "gc", "-q")
 			return r.Remote, nil
 		},
-		"ssh":        serveSSH,
-		"GitHub App": serveGitHubApp,
+		"ssh":                 serveSSH,
+		"GitHub App":          serveGitHubApp("orgs/acme", secret{"githubAppInstallationID": []byte("2\n")}),
+		"GitHub App by owner": serveGitHubApp("orgs/acme", secret{"githubAppInstallationOwner": []byte("acme")}),
+		"client certificate":  serveMutualTLS,
 		"token as Basic": func(t *testing.T, r *gittest.Repo) (string, secret) {
 			return serveTLS(t, r.Handler(), secret{"token": []byte(password + "\n")}, basicToken)
 		},

@@ -20,7 +20,11 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// tree is the files of a commit. It is safe for concurrent use, which its store is not.
+// ObjectID identifies the content of a file or folder. The Sys method of each fs.FileInfo in a
+// commit returns one.
+type ObjectID [20]byte
+
+// tree is the files of a commit. It is safe for concurrent use, even if its store is not.
 type tree struct {
 	root plumbing.Hash
 	// maxFile is how large a file may be that is read, in bytes.
@@ -147,7 +151,7 @@ func (e *entry) IsDir() bool                { return e.mode == filemode.Dir || e
 func (e *entry) Type() fs.FileMode          { return e.Mode().Type() }
 func (e *entry) Info() (fs.FileInfo, error) { return e, nil }
 func (e *entry) ModTime() time.Time         { return time.Time{} }
-func (e *entry) Sys() any                   { return nil }
+func (e *entry) Sys() any                   { return ObjectID(e.hash) }
 
 // Mode implements fs.FileInfo.
 func (e *entry) Mode() fs.FileMode {

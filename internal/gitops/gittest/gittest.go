@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -99,6 +100,26 @@ func (r *Repo) Serve() *httptest.Server {
 	s := httptest.NewServer(r.Handler())
 	r.t.Cleanup(s.Close)
 	return s
+}
+
+// ServeCounting is Serve with a count of the response bytes.
+func (r *Repo) ServeCounting() (*httptest.Server, *atomic.Int64) {
+	backend, sent := r.Handler(), new(atomic.Int64)
+	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		backend.ServeHTTP(countingWriter{w, sent}, req)
+	}))
+	r.t.Cleanup(s.Close)
+	return s, sent
+}
+
+type countingWriter struct {
+	http.ResponseWriter
+	sent *atomic.Int64
+}
+
+func (w countingWriter) Write(p []byte) (int, error) {
+	w.sent.Add(int64(len(p)))
+	return w.ResponseWriter.Write(p)
 }
 
 func (r *Repo) write(path, text string, mode os.FileMode) {

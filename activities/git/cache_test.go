@@ -32,35 +32,35 @@ func reads(t *testing.T, files fs.FS, want string) {
 	}
 }
 
-func TestRoom(t *testing.T) {
+func awaitUnused(t *testing.T, r *git.Reader) {
+	t.Helper()
+	eventually.Until(t, "no clone is in use", func() bool {
+		runtime.GC()
+		return r.Held() == 0
+	})
+}
+
+func TestOnlyUnusedClonesAreEvicted(t *testing.T) {
 	r := newRepo(t)
-	first := r.commit(map[string]string{"a": "1"})
-	second := r.commit(map[string]string{"a": "2"})
+	commit := r.commit(map[string]string{"a": "1"})
 	s := r.serve(false)
 	reader := s.reader(t)
 	reader.MaxKept = 1
-	files, err := reader.Files(t.Context(), s.repoURL(), first, nil)
-	must(t, err)
-	_, err = reader.Files(t.Context(), s.repoURL(), second, nil)
-	must(t, err)
-	t.Run("is not made of what is in use", func(t *testing.T) {
-		reads(t, files, "1")
-		runtime.KeepAlive(files)
-	})
-	t.Run("is made of what nobody uses any more", func(t *testing.T) {
-		files = nil
-		eventually.Until(t, "nothing is in use", func() bool {
-			runtime.GC()
-			return reader.Held() == 0
-		})
-		_, err := reader.Files(t.Context(), s.repoURL(), first, nil) // is still there
+	cloneAs := func(name string) fs.FS {
+		files, err := reader.Files(t.Context(), s.repoURL(), commit, &git.Credentials{Username: name, Password: password})
 		must(t, err)
-		_, err = reader.Files(t.Context(), s.repoURL(), r.commit(map[string]string{"a": "3"}), nil)
-		must(t, err)
-		if names := kept(t, reader); strings.Contains(strings.Join(names, " "), second) {
-			t.Errorf("%v are kept", names)
-		}
-	})
+		return files
+	}
+	files := cloneAs("first")
+	cloneAs("second")
+	reads(t, files, "1")
+
+	awaitUnused(t, reader)
+	cloneAs("third")
+	if names := kept(t, reader); len(names) != 1 {
+		t.Errorf("the cache has %v, want only the last clone", names)
+	}
+	reads(t, cloneAs("first"), "1")
 }
 
 func TestRestart(t *testing.T) {

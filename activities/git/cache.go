@@ -1,0 +1,256 @@
+package git
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync/atomic"
+
+	"example.com/fairlead/activities/fetch"
+)
+
+// Prefixes of the directories in Dir.
+const (
+	// publicPrefix marks a clone that was fetched anonymously. It outlives the process.
+	publicPrefix = "open-"
+	// privatePrefix marks a clone that was fetched with credentials.
+	privatePrefix = "closed-"
+)
+
+var cloneName = regexp.MustCompile(`^(` + publicPrefix + `|` + privatePrefix + `)[0-9a-f]{32}-[0-9a-f]{40}$`)
+
+// slot holds the current clone of one repository for one set of credentials.
+type slot struct {
+	// fetching is a semaphore. Readers of cached commits do not acquire it.
+	fetching chan struct{}
+	clone    atomic.Pointer[clone]
+	// oversized is the last history that exceeded a limit, so that each add-on of a sync does not
+	// download it again. The semaphore guards both fields.
+	oversized    request
+	oversizedErr error
+}
+
+// fetched returns the files of a commit, and fetches the objects that the cache lacks.
+func (r *Reader) fetched(ctx context.Context, at place, want request, c *Credentials) (*tree, error) {
+	if err := r.begin(); err != nil {
+		return nil, err
+	}
+	key := r.cacheKey(at)
+	if current := r.slot(key).clone.Load(); current != nil && current.has(want) {
+		defer r.hold(current)()
+		if current.intact() {
+			return r.checkout(current, at, want)
+		}
+	}
+	return r.flights.Join(ctx, fmt.Sprint(key, want), r.Total, func(ctx context.Context) (*tree, error) {
+		files, err := r.update(ctx, at, want, c)
+		return files, classify(err)
+	})
+}
+
+// begin removes what an earlier process left and this one cannot use.
+func (r *Reader) begin() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.tidy {
+		return nil
+	}
+	if err := os.MkdirAll(r.Dir, 0o700); err != nil {
+		return fetch.Temporary("create the git cache: %w", err)
+	}
+	entries, err := r.room().List()
+	if err != nil {
+		return fetch.Temporary("list the git cache: %w", err)
+	}
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name, publicPrefix) {
+			continue
+		}
+		if err := os.RemoveAll(filepath.Join(r.Dir, e.Name)); err != nil {
+			return fetch.Temporary("remove a stale git cache entry: %w", err)
+		}
+	}
+	r.tidy = true
+	return nil
+}
+
+// cacheKey covers the credentials, so that a caller cannot read what only another caller's
+// credentials could fetch, and is keyed so that it leaks nothing. A GitHub App's token is not part
+// of it, because it changes every hour.
+func (r *Reader) cacheKey(at place) string {
+	url, a := at.url.String(), at.access
+	if a == (Access{}) {
+		sum := sha256.Sum256([]byte(url))
+		return publicPrefix + hex.EncodeToString(sum[:16])
+	}
+	sum := hmac.New(sha256.New, r.key[:])
+	_, _ = fmt.Fprintf(sum, "%q %#v %#v", []string{url, at.sshPath, a.basic.Username, a.basic.Password, a.basic.Token, a.identity, a.knownHosts}, a.app, a.tls)
+	return privatePrefix + hex.EncodeToString(sum.Sum(nil)[:16])
+}
+
+func (r *Reader) slot(key string) *slot {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.slots[key] == nil {
+		r.slots[key] = &slot{fetching: make(chan struct{}, 1)}
+	}
+	return r.slots[key]
+}
+
+// hold protects a clone from eviction until release is called.
+func (r *Reader) hold(c *clone) (release func()) {
+	name := filepath.Base(c.dir)
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.held[name]++
+	return func() {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if r.held[name]--; r.held[name] == 0 {
+			delete(r.held, name)
+		}
+	}
+}
+
+// checkout returns a commit of a held clone, which stays held while the result is reachable.
+func (r *Reader) checkout(c *clone, at place, want request) (*tree, error) {
+	files, err := r.filesOf(c.objects, at, want.commit.String())
+	if err != nil {
+		return nil, err
+	}
+	runtime.AddCleanup(files, func(release func()) { release() }, r.hold(c))
+	return files, r.room().Use(filepath.Base(c.dir))
+}
+
+// update extends the repository's clone, or replaces it.
+func (r *Reader) update(ctx context.Context, at place, want request, c *Credentials) (*tree, error) {
+	key := r.cacheKey(at)
+	s := r.slot(key)
+	select {
+	case s.fetching <- struct{}{}:
+		defer func() { <-s.fetching }()
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+	current, release := r.usable(s, key)
+	defer release()
+	if current.has(want) {
+		return r.checkout(current, at, want)
+	}
+	if want == s.oversized && s.oversizedErr != nil {
+		return nil, s.oversizedErr
+	}
+	if current.outgrown(r.MaxKept) {
+		current = r.emptyClone(key)
+	}
+	files, err := r.extend(ctx, s, current, at, want, c)
+	if errors.As(err, new(negotiationError)) && ctx.Err() == nil {
+		files, err = r.extend(ctx, s, r.emptyClone(key), at, want, c)
+	}
+	if want.ancestors > 0 && errors.As(err, new(*TooLargeError)) {
+		s.oversized, s.oversizedErr = want, err
+	}
+	return files, err
+}
+
+// usable returns the slot's clone, held. If there is none, or it is damaged, the result is empty.
+func (r *Reader) usable(s *slot, key string) (c *clone, release func()) {
+	if s.clone.Load() == nil {
+		s.clone.Store(r.stored(key))
+	}
+	if c = s.clone.Load(); c != nil {
+		if release = r.hold(c); c.intact() {
+			return c, release
+		}
+		release()
+		s.clone.Store(nil)
+		_ = os.RemoveAll(c.dir) // eviction tries again
+	}
+	return r.emptyClone(key), func() {}
+}
+
+// stored returns the most recently used clone that an earlier process left, or nil.
+func (r *Reader) stored(key string) *clone {
+	room := r.room()
+	room.Owns = func(name string) bool { return strings.HasPrefix(name, key) && cloneName.MatchString(name) }
+	entries, _ := room.List() // without a list, the repository is fetched again
+	for _, e := range slices.Backward(entries) {
+		if !room.Owns(e.Name) {
+			continue
+		}
+		dir := filepath.Join(r.Dir, e.Name)
+		if c, err := openClone(dir); err == nil {
+			return c
+		}
+		_ = os.RemoveAll(dir) // eviction tries again
+	}
+	return nil
+}
+
+func (r *Reader) emptyClone(key string) *clone {
+	suffix := newKey()
+	return &clone{dir: filepath.Join(r.Dir, fmt.Sprintf("%s-%x", key, suffix[:20]))}
+}
+
+// extend fetches what base lacks, and stores the result in the slot.
+func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at place, want request, c *Credentials) (*tree, error) {
+	defer r.hold(base)()
+	incoming, err := os.MkdirTemp(r.Dir, fetch.Unfinished)
+	if err != nil {
+		return nil, fetch.Temporary("create a git cache entry: %w", err)
+	}
+	defer func() { _ = os.RemoveAll(incoming) }() // eviction tries again
+	if err := r.fetchInto(ctx, incoming, base, at, want, c); err != nil {
+		return nil, err
+	}
+	if base.isEmpty() {
+		if _, err := r.filesOf(store(incoming), at, want.commit.String()); err != nil {
+			return nil, err
+		}
+	}
+	next, err := base.with(incoming, want)
+	if err != nil {
+		return nil, fetch.Temporary("add a pack to the git cache: %w", err)
+	}
+	s.clone.Store(next)
+	if err := r.evict(); err != nil {
+		return nil, err
+	}
+	return r.checkout(next, at, want)
+}
+
+// evict deletes the least recently used clones until the cache fits.
+func (r *Reader) evict() error {
+	r.mu.Lock() // no clone becomes held meanwhile
+	defer r.mu.Unlock()
+	err := r.room().Make(func(name string) bool { return r.held[name] > 0 })
+	maps.DeleteFunc(r.slots, func(_ string, s *slot) bool {
+		c := s.clone.Load()
+		if c == nil || len(s.fetching) > 0 {
+			return false
+		}
+		_, err := os.Stat(c.dir)
+		return err != nil
+	})
+	return err
+}
+
+func (r *Reader) room() fetch.Room {
+	return fetch.Room{Dir: r.Dir, Max: r.MaxKept, Now: r.Now, Owns: cloneName.MatchString}
+}
+
+func newKey() (key [32]byte) {
+	_, _ = rand.Read(key[:]) // it does not fail
+	return key
+}

@@ -1,0 +1,125 @@
+package git
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"github.com/bradleyfalzon/ghinstallation/v2"
+
+	"example.com/fairlead/activities/fetch"
+)
+
+// githubApp selects an installation of a GitHub App, by its ID or else by its owner.
+type githubApp struct {
+	id, installation    int64
+	owner, key, baseURL string
+}
+
+func githubAppOf(get func(key string) string) (app githubApp, err error) {
+	if app.key = get("githubAppPrivateKey"); app.key == "" {
+		return app, nil
+	}
+	app.baseURL = strings.TrimRight(cmp.Or(get("githubAppBaseURL"), "https://api.github.com"), "/")
+	if app.id, err = strconv.ParseInt(get("githubAppID"), 10, 64); err != nil {
+		return app, fetch.Permanent("githubAppID must be a number")
+	}
+	installation := get("githubAppInstallationID")
+	if app.owner = get("githubAppInstallationOwner"); installation == "" && app.owner != "" {
+		return app, nil
+	}
+	if app.installation, err = strconv.ParseInt(installation, 10, 64); err != nil {
+		return app, fetch.Permanent("set githubAppInstallationID to a number, or githubAppInstallationOwner to an organization or user")
+	}
+	return app, nil
+}
+
+// appToken returns an installation token, cached until shortly before it expires.
+func (r *Reader) appToken(ctx context.Context, a Access) (string, error) {
+	r.mu.Lock()
+	app := r.apps[a]
+	r.mu.Unlock()
+	if app == nil {
+		var err error
+		if app, err = r.installation(ctx, a); err != nil {
+			return "", err
+		}
+	}
+	token, err := app.Token(ctx)
+	r.mu.Lock()
+	if r.apps[a] = app; err != nil {
+		delete(r.apps, a) // an App that was installed again has another installation ID
+	}
+	r.mu.Unlock()
+	var refused *ghinstallation.HTTPError
+	if errors.As(err, &refused) && refused.Response != nil {
+		_ = refused.Response.Body.Close()
+		if !fetch.IsTrouble(refused.Response.StatusCode) {
+			return "", fetch.Permanent("request a GitHub App token: %s; check the app ID, installation ID and private key", refused.Response.Status)
+		}
+	}
+	if err != nil {
+		return "", fetch.Temporary("request a GitHub App token: %w", err)
+	}
+	return token, nil
+}
+
+func (r *Reader) installation(ctx context.Context, a Access) (*ghinstallation.Transport, error) {
+	if u, err := url.Parse(a.app.baseURL); err != nil || u.Scheme != fetch.SchemeHTTPS && !fetch.IsLoopback(u.Hostname()) {
+		return nil, fetch.Permanent("githubAppBaseURL must be an https:// URL")
+	}
+	base, err := r.transport(a.tls)
+	if err != nil {
+		return nil, err
+	}
+	asApp, err := ghinstallation.NewAppsTransport(fetch.Listener{Transport: base, Silence: r.Silence}, a.app.id, []byte(a.app.key))
+	if err != nil {
+		return nil, fetch.Permanent("githubAppPrivateKey: %w", err)
+	}
+	asApp.BaseURL = a.app.baseURL
+	id := a.app.installation
+	for _, kind := range []string{"orgs", "users"} {
+		if id != 0 {
+			break
+		}
+		if id, err = findInstallation(ctx, asApp, "/"+kind+"/"+url.PathEscape(a.app.owner)); err != nil {
+			return nil, err
+		}
+	}
+	if id == 0 {
+		return nil, fetch.Permanent("GitHub App %d is not installed for %q; check githubAppInstallationOwner", a.app.id, a.app.owner)
+	}
+	return ghinstallation.NewFromAppsTransport(asApp, id), nil
+}
+
+// findInstallation returns 0 if the App is not installed on the account.
+func findInstallation(ctx context.Context, asApp *ghinstallation.AppsTransport, account string) (int64, error) {
+	req, err := http.NewRequestWithContext(ctx, http.MethodGet, asApp.BaseURL+account+"/installation", nil)
+	if err != nil {
+		return 0, fetch.Permanent("find the GitHub App installation: %w", err)
+	}
+	resp, err := asApp.RoundTrip(req) // no redirects: the request carries the App's signature
+	if err != nil {
+		return 0, fetch.Temporary("find the GitHub App installation: %w", err)
+	}
+	defer func() { _ = resp.Body.Close() }()
+	switch {
+	case resp.StatusCode == http.StatusNotFound:
+		return 0, nil
+	case fetch.IsTrouble(resp.StatusCode):
+		return 0, fetch.Temporary("find the GitHub App installation: %s", resp.Status)
+	case resp.StatusCode != http.StatusOK:
+		return 0, fetch.Permanent("find the GitHub App installation: %s; check the app ID and private key", resp.Status)
+	}
+	var found struct{ ID int64 }
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxRefusal)).Decode(&found); err != nil {
+		return 0, fetch.Temporary("find the GitHub App installation: %w", err)
+	}
+	return found.ID, nil
+}

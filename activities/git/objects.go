@@ -1,0 +1,54 @@
+package git
+
+import (
+	"errors"
+	"io"
+	"sync"
+	"sync/atomic"
+
+	"github.com/go-git/go-git/v5/plumbing"
+	"github.com/go-git/go-git/v5/plumbing/storer"
+)
+
+// objects lets all readers of a clone share its pack indexes. Only the two methods below are safe
+// for concurrent use.
+type objects struct {
+	storer.EncodedObjectStorer
+
+	mu sync.Mutex
+	// damaged is set once an object that a tree refers to cannot be read.
+	damaged atomic.Bool
+}
+
+func newObjects(dir string) *objects { return &objects{EncodedObjectStorer: store(dir)} }
+
+// EncodedObject returns an object in memory, because go-git reads large ones lazily through shared
+// state. Their size was limited when they were fetched.
+func (o *objects) EncodedObject(kind plumbing.ObjectType, id plumbing.Hash) (plumbing.EncodedObject, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	found, err := o.EncodedObjectStorer.EncodedObject(kind, id)
+	if _, inMemory := found.(*plumbing.MemoryObject); err != nil || inMemory {
+		return found, err
+	}
+	content, err := found.Reader()
+	if err != nil {
+		return nil, err
+	}
+	loaded := &plumbing.MemoryObject{}
+	loaded.SetType(found.Type())
+	_, err = io.Copy(loaded, content)
+	return loaded, errors.Join(err, content.Close())
+}
+
+// EncodedObjectSize avoids go-git's method of that name, which first looks for a loose object.
+func (o *objects) EncodedObjectSize(id plumbing.Hash) (int64, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	found, err := o.EncodedObjectStorer.EncodedObject(plumbing.AnyObject, id)
+	if err != nil {
+		o.damaged.Store(true)
+		return 0, err
+	}
+	return found.Size(), nil
+}
