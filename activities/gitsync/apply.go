@@ -18,7 +18,11 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-const parallelWrites = 8
+const (
+	parallelWrites = 8
+	// annotationRemovedBy names the author of the commit that deleted a definition.
+	annotationRemovedBy = "rendimiento.ai/removed-by"
+)
 
 // conflictBackoff outlasts the burst of status writes of an Addon's workflow.
 var conflictBackoff = wait.Backoff{Steps: 9, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.1}
@@ -63,7 +67,7 @@ func (a *Activities) writeAll(ctx context.Context, p *plan, writes []write, fail
 		case err == nil:
 			p.applied = append(p.applied, w.name)
 		case apierrors.IsInvalid(err), apierrors.IsBadRequest(err):
-			p.invalid = append(p.invalid, addons.InvalidFile{File: w.file, Message: w.file + ": " + err.Error()})
+			p.invalid = append(p.invalid, addons.InvalidFile{File: w.file, Addon: w.name, Message: w.file + ": " + err.Error()})
 		default:
 			p.reason, p.err, failed[w.name] = reasonApplyFailed, fmt.Errorf("apply %s: %w", w.file, err), true
 		}
@@ -93,14 +97,13 @@ func (a *Activities) write(ctx context.Context, p *plan, w write) error {
 // that version of the Addon.
 func (a *Activities) remove(ctx context.Context, r removal) error {
 	return a.withLatest(ctx, r.addon, func(live *addons.Addon) error {
-		if live.Uninstalls() != r.uninstall {
-			delete(live.Annotations, addons.AnnotationUninstall)
-			if r.uninstall {
-				metav1.SetMetaDataAnnotation(&live.ObjectMeta, addons.AnnotationUninstall, "true")
-			}
-			if err := a.client.Update(ctx, live, kube.FieldOwner); err != nil {
-				return err
-			}
+		delete(live.Annotations, addons.AnnotationUninstall)
+		if r.uninstalls() {
+			metav1.SetMetaDataAnnotation(&live.ObjectMeta, addons.AnnotationUninstall, "true")
+		}
+		metav1.SetMetaDataAnnotation(&live.ObjectMeta, annotationRemovedBy, fitLine(r.author))
+		if err := a.client.Update(ctx, live, kube.FieldOwner); err != nil {
+			return err
 		}
 		return a.client.Delete(ctx, live, client.Preconditions{UID: &live.UID, ResourceVersion: &live.ResourceVersion})
 	})

@@ -2,6 +2,7 @@ package gitsync
 
 import (
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -12,7 +13,13 @@ import (
 )
 
 func (a *Activities) recordChanges(p *plan, r wire.GitSyncReport) {
-	a.Events.Tell(p.sync, events.Normal("AddonsChanged", fmt.Sprintf("commit %.7s: %s", p.tip.Commit, r.Changes())))
+	a.Events.Tell(p.sync, events.Normal("AddonsChanged", fmt.Sprintf("commit %.7s by %s (%s): %s", p.tip.Commit, fitLine(p.commit.Author), fitLine(p.commit.Subject), r.Changes())))
+	for _, removal := range p.removals {
+		if name := removal.addon.Name; removal.intent == intentUnclear && slices.Contains(p.removed, name) {
+			a.Events.Tell(p.sync, events.Warning("UninstallUnclear", "the objects of "+name+" are retained: the squashed commit lists later commits "+
+				"that may have withdrawn its uninstall trailer. To uninstall, restore the definition and delete it in a commit of its own"))
+		}
+	}
 }
 
 // recordReadiness records an Event when the reason changes, or a new commit is still not Ready.

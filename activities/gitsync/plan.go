@@ -19,19 +19,27 @@ import (
 // plan is the difference between a commit and the cluster, and after apply also the result.
 type plan struct {
 	sync     *addons.GitSync
+	source   *checkout.Source
 	tip      *checkout.Checkout
+	commit   git.Summary
 	existing map[string]*addons.Addon
-	// syncs holds the names of all GitSyncs.
-	syncs   map[string]bool
-	digests *lru.Cache
+	// syncs holds all GitSyncs by name.
+	syncs map[string]*addons.GitSync
+	// revisions caches the commits of branches and tags.
+	revisions map[string]string
+	digests   *lru.Cache
 	// history and fastForward fetch from git on first use.
 	history     func() (*git.History, error)
 	fastForward func() (bool, error)
+	// elsewhere searches the commit on first use.
+	elsewhere func() ([]checkout.Unread, error)
 
 	writes   []write
 	removals []removal
 	pending  *addons.PendingRemoval
 	invalid  []addons.InvalidFile
+	// retained and unread are definitions that were not read, with and without an Addon that depends on them.
+	retained, unread []addons.InvalidFile
 	// deleting lists the definitions that wait for their previous Addon to be deleted.
 	deleting []string
 	// reverts are those Addons whose uninstall has to be stopped.
@@ -55,7 +63,8 @@ type write struct {
 
 // plan writes nothing. A plan with an incomplete view of git or the cluster has no steps.
 func (a *Activities) plan(ctx context.Context, g *addons.GitSync) *plan {
-	p := &plan{sync: g, existing: map[string]*addons.Addon{}, syncs: map[string]bool{}, digests: a.digests}
+	p := &plan{sync: g, source: a.source, digests: a.digests}
+	p.existing, p.syncs, p.revisions = map[string]*addons.Addon{}, map[string]*addons.GitSync{}, map[string]string{}
 	// Addons are read before git, so none of them comes from a newer commit than the tip.
 	var all addons.AddonList
 	var syncs addons.GitSyncList
@@ -66,7 +75,7 @@ func (a *Activities) plan(ctx context.Context, g *addons.GitSync) *plan {
 		p.existing[all.Items[i].Name] = &all.Items[i]
 	}
 	for i := range syncs.Items {
-		p.syncs[syncs.Items[i].Name] = true
+		p.syncs[syncs.Items[i].Name] = &syncs.Items[i]
 	}
 	var err error
 	if p.tip, err = a.source.Open(ctx, g); err != nil {
@@ -83,7 +92,11 @@ func (a *Activities) plan(ctx context.Context, g *addons.GitSync) *plan {
 
 func (p *plan) hasWork() bool { return len(p.writes)+len(p.removals)+len(p.reverts) > 0 }
 
-func (p *plan) compare(ctx context.Context) error {
+func (p *plan) compare(ctx context.Context) (err error) {
+	if p.commit, err = p.tip.Repo.Describe(ctx, p.tip.Commit); err != nil {
+		return err
+	}
+	p.elsewhere = sync.OnceValues(p.tip.Elsewhere)
 	p.history = sync.OnceValues(func() (*git.History, error) {
 		h, err := p.tip.Repo.History(ctx, p.tip.Commit)
 		if large := new(git.TooLargeError); errors.As(err, &large) {
@@ -97,7 +110,7 @@ func (p *plan) compare(ctx context.Context) error {
 		current := p.existing[f.Name]
 		switch err := p.admit(f, current); {
 		case err != nil:
-			p.invalid = append(p.invalid, addons.InvalidFile{File: f.Path, Message: err.Error()})
+			p.invalid = append(p.invalid, addons.InvalidFile{File: f.Path, Addon: p.addonOf(f), Message: err.Error()})
 		case current != nil && !current.DeletionTimestamp.IsZero():
 			p.deleting = append(p.deleting, f.Name)
 			if current.Uninstalls() {
@@ -109,7 +122,19 @@ func (p *plan) compare(ctx context.Context) error {
 			}
 		}
 	}
-	return p.planRemovals()
+	err = p.planRemovals()
+	p.listUnread()
+	return err
+}
+
+// addonOf returns the add-on that a skipped file concerns. The name in an invalid file may be lost.
+func (p *plan) addonOf(f *checkout.File) string {
+	for name, a := range p.existing {
+		if file, _ := a.DefinedIn(); f.Err != nil && file == f.Path && p.owns(a) {
+			return name
+		}
+	}
+	return f.Name
 }
 
 // admit returns the reason why a file must be skipped.
@@ -123,7 +148,7 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 		switch owner := current.Labels[addons.LabelGitSync]; {
 		case current.Labels[addons.LabelGitOps] != "true":
 			return fmt.Errorf("%s: Addon %s exists and was not created from git; to hand it over, label it %s=true", f.Path, f.Name, addons.LabelGitOps)
-		case owner != p.sync.Name && p.syncs[owner]:
+		case owner != p.sync.Name && p.syncs[owner] != nil:
 			return fmt.Errorf("%s: Addon %s is managed by GitSync %s", f.Path, f.Name, owner)
 		}
 	}
@@ -136,7 +161,7 @@ func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.Addon) error {
 	w := write{file: f.Path, current: current, name: f.Name, spec: f.Definition.Addon().Spec}
 	setDefaults(&w.spec)
-	if err := p.pin(ctx, &w); err != nil {
+	if err := p.completeSource(ctx, &w); err != nil {
 		return err
 	}
 	if current != nil {
@@ -163,6 +188,7 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	metav1.SetMetaDataLabel(&a.ObjectMeta, addons.LabelGitOps, "true")
 	metav1.SetMetaDataLabel(&a.ObjectMeta, addons.LabelGitSync, p.sync.Name)
 	metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationSource, w.file+"@"+p.tip.Commit)
+	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = fitLine(p.commit.Author), fitLine(p.commit.Subject)
 	if a.Annotations[annotationPin] = w.pin; w.pin == "" {
 		delete(a.Annotations, annotationPin)
 	}

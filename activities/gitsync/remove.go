@@ -5,10 +5,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
+	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/gitops/checkout"
 )
 
 // maxRemovalPercent of a GitSync's Addons may be removed at once without approval.
@@ -16,9 +15,13 @@ const maxRemovalPercent = 30
 
 // removal deletes an Addon whose definition is gone.
 type removal struct {
-	addon     *addons.Addon
-	uninstall bool
+	addon  *addons.Addon
+	intent intent
+	// author is who deleted the definition.
+	author string
 }
+
+func (r removal) uninstalls() bool { return r.intent == intentUninstall }
 
 func (p *plan) planRemovals() error {
 	pending := addons.PendingRemoval{Since: p.sync.Status.Commit}
@@ -27,23 +30,18 @@ func (p *plan) planRemovals() error {
 	}
 	total, sum := 0, sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(p.existing)) {
-		a := p.existing[name]
-		if !p.owns(a) || !a.DeletionTimestamp.IsZero() {
-			continue
+		if a := p.existing[name]; p.owns(a) && a.DeletionTimestamp.IsZero() {
+			total++
+			if err := p.planRemoval(a, pending.Since); err != nil {
+				return err
+			}
 		}
-		total++
-		if file, _ := a.DefinedIn(); p.tip.Find(name, file) != nil {
-			continue
+	}
+	for _, r := range p.removals {
+		if pending.Addons = append(pending.Addons, r.addon.Name); r.uninstalls() {
+			pending.Uninstall = append(pending.Uninstall, r.addon.Name)
 		}
-		uninstall, err := p.uninstallRequested(a, pending.Since)
-		if err != nil {
-			return err
-		}
-		p.removals, pending.Addons = append(p.removals, removal{a, uninstall}), append(pending.Addons, name)
-		if uninstall {
-			pending.Uninstall = append(pending.Uninstall, name)
-		}
-		_, _ = fmt.Fprintln(sum, a.UID, uninstall)
+		_, _ = fmt.Fprintln(sum, r.addon.UID, r.uninstalls())
 	}
 	pending.Hash = fmt.Sprintf("%.8x", sum.Sum(nil))
 	if len(p.removals) > max(1, total*maxRemovalPercent/100) && p.sync.Spec.ApproveRemoval != pending.Hash {
@@ -52,30 +50,58 @@ func (p *plan) planRemovals() error {
 	return nil
 }
 
-// uninstallRequested reports whether the commit that deleted the Addon's file has the trailer.
-// That commit must be newer than the Addon's definition or than since, the last complete sync:
-// a force push can uncover the uninstall of an earlier installation.
-func (p *plan) uninstallRequested(a *addons.Addon, since string) (bool, error) {
+// planRemoval removes an Addon if its definition has left the repository. since is the last
+// complete sync.
+func (p *plan) planRemoval(a *addons.Addon, since string) error {
+	file, _ := a.DefinedIn()
+	if p.tip.Find(a.Name, file) != nil {
+		return nil
+	}
 	h, err := p.history()
 	if err != nil {
-		return false, err
+		return err
 	}
-	file, defined := a.DefinedIn()
-	log, err := h.Log(file, 1)
-	if len(log) == 0 || !log[0].Deleted || !hasTrailer(log[0].Message, a.Name) {
-		return false, err
+	r := removal{addon: a, author: p.commit.Author}
+	var original git.Removal
+	for i, file := range append([]string{file}, p.skippedBefore(a.Name)...) {
+		deleted, err := h.Removal(file)
+		if err != nil {
+			return err
+		}
+		if i == 0 {
+			original = deleted
+		}
+		p.readIntent(&r, h, deleted, since)
 	}
-	deleted := log[0].Commit
-	return h.Reaches(deleted, defined) || h.Reaches(p.tip.Commit, since) && !h.Reaches(since, deleted), nil
+	switch u, err := p.misplaced(r, original); {
+	case err != nil:
+		return err
+	case u != nil:
+		p.retain(u)
+	default:
+		p.removals = append(p.removals, r)
+	}
+	return nil
 }
 
-// hasTrailer accepts the trailer on any line, because squash merges move and indent it.
-func hasTrailer(message, name string) bool {
-	for line := range strings.Lines(message) {
-		key, names, _ := strings.Cut(strings.TrimSpace(line), ":")
-		if strings.EqualFold(key, checkout.UninstallTrailer) && slices.Contains(strings.Fields(strings.ReplaceAll(names, ",", " ")), name) {
-			return true
+// skippedBefore returns the files that the last sync retained an Addon for. Its definition may have
+// moved to one of them.
+func (p *plan) skippedBefore(name string) (files []string) {
+	for _, f := range p.sync.Status.Invalid {
+		if f.Addon == name {
+			files = append(files, f.File)
 		}
 	}
-	return false
+	return files
+}
+
+// readIntent looks for the trailer in the commits that deleted a file. They must be newer than the
+// Addon's definition or than since: a force push can uncover the uninstall of an earlier installation.
+func (p *plan) readIntent(r *removal, h *git.History, deleted git.Removal, since string) {
+	_, defined := r.addon.DefinedIn()
+	for _, c := range deleted.Commits {
+		if h.Reaches(c.Commit, defined) || h.Reaches(p.tip.Commit, since) && !h.Reaches(since, c.Commit) {
+			r.intent, r.author = max(r.intent, intentOf(c.Message, r.addon.Name)), c.Author
+		}
+	}
 }

@@ -16,9 +16,9 @@ import (
 // Reasons of the Ready condition.
 const (
 	reasonSynced       = "Synced"
-	reasonFetchFailed  = "FetchFailed"
-	reasonPathNotFound = "PathNotFound"
-	reasonApplyFailed  = "ApplyFailed"
+	reasonFetchFailed  = addons.GitSyncFetchFailed
+	reasonPathNotFound = addons.GitSyncPathNotFound
+	reasonApplyFailed  = addons.GitSyncApplyFailed
 	reasonInvalid      = "InvalidDefinitions"
 	reasonRemoval      = "RemovalNeedsApproval"
 	reasonDeleting     = "WaitingForDeletion"
@@ -27,6 +27,8 @@ const (
 const (
 	maxInvalid = 100
 	maxMessage = 2048
+	// maxLine bounds a commit's author and subject.
+	maxLine = 200
 )
 
 // status returns the GitSync's status after the plan. A failure does not advance the commit.
@@ -49,31 +51,34 @@ func (p *plan) status(now time.Time) addons.GitSyncStatus {
 	if s.Commit != p.tip.Commit {
 		s.Commit, s.SyncedAt = p.tip.Commit, &metav1.Time{Time: now}
 	}
-	s.Branch, s.Definitions, s.PendingRemoval, s.Invalid = p.tip.Branch, len(p.tip.Files)-len(p.invalid), p.pending, nil
-	for _, f := range p.invalid[:min(len(p.invalid), maxInvalid)] {
-		s.Invalid = append(s.Invalid, addons.InvalidFile{File: fit(f.File), Message: fit(f.Message)})
-	}
+	s.Branch, s.Definitions, s.PendingRemoval = p.tip.Branch, len(p.tip.Files)-len(p.invalid), p.pending
+	s.Invalid, s.Unread = fitFiles(p.skipped()), fitFiles(p.unread)
 	return s
 }
 
 func (p *plan) ready() metav1.Condition {
 	c := metav1.Condition{Type: addons.ConditionReady, Status: metav1.ConditionFalse, ObservedGeneration: p.sync.Generation}
-	switch {
+	switch skipped := p.skipped(); {
 	case p.err != nil:
 		c.Reason, c.Message = p.reason, p.err.Error()
 	case p.pending != nil:
 		c.Reason, c.Message = reasonRemoval, fmt.Sprintf("removing %d add-ons at once needs approval: set spec.approveRemoval to %q, or restore their files", len(p.pending.Addons), p.pending.Hash)
-	case len(p.invalid) > 0:
-		first, _, _ := strings.Cut(p.invalid[0].Message, "\n")
-		c.Reason, c.Message = reasonInvalid, fmt.Sprintf("skipped %d of %d files: %s", len(p.invalid), len(p.tip.Files), first)
+	case len(skipped) > 0:
+		first, _, _ := strings.Cut(skipped[0].Message, "\n")
+		c.Reason, c.Message = reasonInvalid, fmt.Sprintf("skipped %d of %d files: %s", len(skipped), len(p.tip.Files)+len(p.retained), first)
 	case len(p.deleting) > 0:
 		c.Reason, c.Message = reasonDeleting, "waiting for deletion to finish before recreating "+strings.Join(p.deleting, ", ")
 	default:
 		c.Status, c.Reason, c.Message = metav1.ConditionTrue, reasonSynced, fmt.Sprintf("Addons match %s@%.7s", p.tip.Branch, p.tip.Commit)
+		if len(p.unread) > 0 {
+			c.Message += fmt.Sprintf("; status.unread lists %d: %s", len(p.unread), p.unread[0].Message)
+		}
 	}
 	c.Message = fit(c.Message)
 	return c
 }
+
+func (p *plan) skipped() []addons.InvalidFile { return slices.Concat(p.retained, p.invalid) }
 
 func (p *plan) pollAfter() time.Duration {
 	switch interval := p.sync.PollInterval(); {
@@ -87,6 +92,15 @@ func (p *plan) pollAfter() time.Duration {
 }
 
 func fit(s string) string { return text.Head(strings.ToValidUTF8(s, "?"), maxMessage, "…") }
+
+func fitLine(s string) string { return text.Head(strings.ToValidUTF8(s, "?"), maxLine, "…") }
+
+func fitFiles(files []addons.InvalidFile) (fitted []addons.InvalidFile) {
+	for _, f := range files[:min(len(files), maxInvalid)] {
+		fitted = append(fitted, addons.InvalidFile{File: fit(f.File), Message: fit(f.Message), Addon: fitLine(f.Addon)})
+	}
+	return fitted
+}
 
 func union(a, b []string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(a, b))))

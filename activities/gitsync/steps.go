@@ -104,7 +104,7 @@ func (p *plan) describe(r *wire.GitSyncReport, include func(name string) bool) {
 		}
 	}
 	for _, removal := range p.removals {
-		if removal.uninstall {
+		if removal.uninstalls() {
 			add(&r.Uninstall, removal.addon.Name)
 		} else {
 			add(&r.Release, removal.addon.Name)

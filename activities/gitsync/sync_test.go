@@ -20,6 +20,7 @@ func TestOnlyChangedDefinitionsAreWritten(t *testing.T) {
 	status := w.sync("Synced")
 	equal(t, status.Applied, []string{"a"})
 	a.Spec.Prune, a.Annotations[addons.AnnotationSource] = true, "addons/a.yaml@"+commit
+	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = "test", "Prune a"
 	equal(t, w.addon("a").Spec, a.Spec)
 	equal(t, w.addon("a").Annotations, a.Annotations)
 	equal(t, w.addon("b"), b)
@@ -112,6 +113,32 @@ func TestOnlyTheRemovingCommitUninstalls(t *testing.T) {
 			w.Git("switch", "main")
 			w.Git("merge", "--no-ff", "--no-edit", "topic")
 			w.Git("push", "origin", "HEAD")
+		}},
+		"trailer in the merge commit": {"uninstalled", func(w *world) {
+			w.Git("switch", "-c", "topic")
+			w.Push("Remove", remove)
+			w.Git("switch", "main")
+			w.Git("merge", "--no-ff", "--message", uninstall, "topic")
+			w.Push("Later", nil)
+		}},
+		"trailer in a later merge": {"released", func(w *world) {
+			w.Push("Remove", remove)
+			w.Git("switch", "-c", "topic")
+			w.Push("Docs", files{"README.md": "x"})
+			w.Git("switch", "main")
+			w.Git("merge", "--no-ff", "--message", uninstall, "topic")
+			w.Push("Later", nil)
+		}},
+		"squashed uninstall": {"uninstalled", func(w *world) {
+			w.squash(func() {
+				w.Push("Remove", remove)
+				w.Push("Restore", restore)
+				w.Push(uninstall, remove)
+				w.Push("Docs", nil)
+			})
+		}},
+		"squashed and withdrawn": {"released", func(w *world) {
+			w.squash(func() { w.Push(uninstall, remove); w.Push("Restore", restore); w.Push("Remove", remove) })
 		}},
 		"force push back to an earlier uninstall": {"released", func(w *world) {
 			w.patch(w.addon("a"), `{"metadata":{"finalizers":null}}`)

@@ -102,6 +102,16 @@ func (w *world) fate(name string) string {
 	return "released"
 }
 
+// squash pushes the commits that act makes as one, with git's default message.
+func (w *world) squash(act func()) {
+	w.Git("switch", "-c", "topic")
+	act()
+	w.Git("switch", "main")
+	w.Git("merge", "--squash", "topic")
+	w.Git("commit", "--no-edit")
+	w.Git("push", "origin", "HEAD")
+}
+
 func (w *world) patch(o client.Object, patch string) {
 	w.t.Helper()
 	w.must(w.client.Patch(w.t.Context(), o, client.RawPatch(types.MergePatchType, []byte(patch))))

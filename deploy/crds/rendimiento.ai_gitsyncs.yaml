@@ -75,8 +75,9 @@ spec:
               credentialsSecretRef:
                 description: |-
                   credentialsSecretRef names a Secret in Fairlead's namespace with one of: token; username
-                  and password; identity and known_hosts; githubAppID, githubAppInstallationID and
-                  githubAppPrivateKey. It may also hold ca.crt.
+                  and password; identity and known_hosts; githubAppID, githubAppPrivateKey and
+                  githubAppInstallationID or githubAppInstallationOwner. It may also hold ca.crt (or caFile),
+                  and tls.crt with tls.key.
                 properties:
                   name:
                     description: name of the Secret.
@@ -96,14 +97,18 @@ spec:
                   rule: duration(self) >= duration('1s')
               path:
                 default: addons
-                description: path is the folder that holds the definition files. Subfolders
-                  are not read.
+                description: path is the folder that holds the definition files.
                 maxLength: 1024
                 type: string
                 x-kubernetes-validations:
                 - message: path must be relative to the repository root and must not
                     contain ..
                   rule: '!self.matches(''^/|(^|/)[.][.](/|$)'')'
+              recursive:
+                description: |-
+                  recursive also reads the definitions in subfolders of path. Other YAML files there, such as
+                  manifests and values, are ignored.
+                type: boolean
               repo:
                 description: |-
                   repo is an https:// or ssh:// URL, user@host:path, owner/name (on github.com), or the
@@ -218,6 +223,10 @@ spec:
                   description: InvalidFile is a definition file that could not be
                     applied.
                   properties:
+                    addon:
+                      description: addon is the add-on that the file defines, as far
+                        as that can be determined.
+                      type: string
                     file:
                       description: file is the path in the repository.
                       type: string
@@ -278,6 +287,30 @@ spec:
                 description: syncedAt is when that commit was synced.
                 format: date-time
                 type: string
+              unread:
+                description: |-
+                  unread lists the first 100 other definitions below path that are not read, for example
+                  because they are in a subfolder and recursive is not set.
+                items:
+                  description: InvalidFile is a definition file that could not be
+                    applied.
+                  properties:
+                    addon:
+                      description: addon is the add-on that the file defines, as far
+                        as that can be determined.
+                      type: string
+                    file:
+                      description: file is the path in the repository.
+                      type: string
+                    message:
+                      description: message gives the line and the cause.
+                      type: string
+                  required:
+                  - file
+                  - message
+                  type: object
+                type: array
+                x-kubernetes-list-type: atomic
             type: object
         required:
         - spec

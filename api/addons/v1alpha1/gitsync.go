@@ -4,12 +4,28 @@ import (
 	"cmp"
 	"fmt"
 	"path"
+	"slices"
 	"strings"
 	"time"
+
+	"k8s.io/apimachinery/pkg/api/meta"
 )
 
 // LabelGitSync on an Addon names the GitSync that manages it.
 const LabelGitSync = "rendimiento.ai/gitsync"
+
+// Annotations that describe the commit in an Addon's AnnotationSource.
+const (
+	AnnotationCommitAuthor  = "rendimiento.ai/commit-author"
+	AnnotationCommitSubject = "rendimiento.ai/commit-subject"
+)
+
+// Reasons of a GitSync's Ready condition that concern all of its Addons.
+const (
+	GitSyncFetchFailed  = "FetchFailed"
+	GitSyncPathNotFound = "PathNotFound"
+	GitSyncApplyFailed  = "ApplyFailed"
+)
 
 // Inputs identifies the changes to the object that trigger a sync.
 func (g *GitSync) Inputs() string {
@@ -28,6 +44,23 @@ func (g *GitSync) PollInterval() time.Duration {
 		return 3 * time.Minute
 	}
 	return g.Spec.Interval.Duration
+}
+
+// ProblemOf returns what keeps one of the GitSync's Addons from matching git, or "". Problems of
+// other add-ons are left out.
+func (s *GitSyncStatus) ProblemOf(addon string) string {
+	ready := meta.FindStatusCondition(s.Conditions, ConditionReady)
+	if ready == nil {
+		return ""
+	}
+	if slices.Contains([]string{GitSyncFetchFailed, GitSyncPathNotFound, GitSyncApplyFailed}, ready.Reason) ||
+		s.PendingRemoval != nil && slices.Contains(s.PendingRemoval.Addons, addon) {
+		return ready.Message
+	}
+	if i := slices.IndexFunc(s.Invalid, func(f InvalidFile) bool { return f.Addon == addon }); i >= 0 {
+		return s.Invalid[i].Message
+	}
+	return ""
 }
 
 // DefinedIn returns the file and commit that the Addon was last updated from. Both are empty

@@ -51,12 +51,16 @@ type GitSyncSpec struct {
 	// +kubebuilder:validation:Pattern=`^([^\s-]\S*)?$`
 	// +optional
 	Branch string `json:"branch,omitempty"`
-	// path is the folder that holds the definition files. Subfolders are not read.
+	// path is the folder that holds the definition files.
 	// +kubebuilder:default=addons
 	// +kubebuilder:validation:MaxLength=1024
 	// +kubebuilder:validation:XValidation:rule="!self.matches('^/|(^|/)[.][.](/|$)')",message="path must be relative to the repository root and must not contain .."
 	// +optional
 	Path string `json:"path,omitempty"`
+	// recursive also reads the definitions in subfolders of path. Other YAML files there, such as
+	// manifests and values, are ignored.
+	// +optional
+	Recursive bool `json:"recursive,omitempty"`
 	// interval between polls of the repository.
 	// +kubebuilder:default="3m"
 	// +kubebuilder:validation:Type=string
@@ -65,8 +69,9 @@ type GitSyncSpec struct {
 	// +optional
 	Interval *metav1.Duration `json:"interval,omitempty"`
 	// credentialsSecretRef names a Secret in Fairlead's namespace with one of: token; username
-	// and password; identity and known_hosts; githubAppID, githubAppInstallationID and
-	// githubAppPrivateKey. It may also hold ca.crt.
+	// and password; identity and known_hosts; githubAppID, githubAppPrivateKey and
+	// githubAppInstallationID or githubAppInstallationOwner. It may also hold ca.crt (or caFile),
+	// and tls.crt with tls.key.
 	// +optional
 	CredentialsSecretRef *SecretRef `json:"credentialsSecretRef,omitempty"`
 	// webhookSecretRef names a Secret in Fairlead's namespace whose key "token" authenticates
@@ -111,6 +116,11 @@ type GitSyncStatus struct {
 	// +listType=atomic
 	// +optional
 	Invalid []InvalidFile `json:"invalid,omitempty"`
+	// unread lists the first 100 other definitions below path that are not read, for example
+	// because they are in a subfolder and recursive is not set.
+	// +listType=atomic
+	// +optional
+	Unread []InvalidFile `json:"unread,omitempty"`
 	// pendingRemoval is a mass removal that is waiting for approval.
 	// +optional
 	PendingRemoval *PendingRemoval `json:"pendingRemoval,omitempty"`
@@ -127,6 +137,9 @@ type InvalidFile struct {
 	File string `json:"file"`
 	// message gives the line and the cause.
 	Message string `json:"message"`
+	// addon is the add-on that the file defines, as far as that can be determined.
+	// +optional
+	Addon string `json:"addon,omitempty"`
 }
 
 // PendingRemoval is a set of Addon deletions that needs approval.

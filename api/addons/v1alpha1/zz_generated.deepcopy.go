@@ -490,6 +490,11 @@ func (in *GitSyncStatus) DeepCopyInto(out *GitSyncStatus) {
 		*out = make([]InvalidFile, len(*in))
 		copy(*out, *in)
 	}
+	if in.Unread != nil {
+		in, out := &in.Unread, &out.Unread
+		*out = make([]InvalidFile, len(*in))
+		copy(*out, *in)
+	}
 	if in.PendingRemoval != nil {
 		in, out := &in.PendingRemoval, &out.PendingRemoval
 		*out = new(PendingRemoval)

@@ -9,8 +9,10 @@ import (
 	"path"
 	"regexp"
 	"strings"
+	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/git"
@@ -22,10 +24,10 @@ import (
 // along with its definition. Its value is the add-on's name.
 const UninstallTrailer = "Fairlead-Uninstall"
 
-var (
-	shortRepo = regexp.MustCompile(`^[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+$`)
-	nameLine  = regexp.MustCompile(`(?m)^\x{feff}?name:[^\n\w]*([a-z0-9-]+)`)
-)
+// cachedGuesses bounds the files whose kind is remembered between polls.
+const cachedGuesses = 100_000
+
+var nameLine = regexp.MustCompile(`(?m)^\x{feff}?name:[^\n\w]*([a-z0-9-]+)`)
 
 // Source opens the repositories of GitSyncs.
 type Source struct {
@@ -35,17 +37,25 @@ type Source struct {
 	Namespace string
 	// BaseURL is the host of repositories written as owner/name.
 	BaseURL string
+
+	once    sync.Once
+	guesses *lru.Cache
 }
 
 // Checkout is the content of a branch at one commit.
 type Checkout struct {
 	git.Tip
+	Layout
 	Repo *git.Repo
 	FS   fs.FS
 	// FolderMissing is true if the commit lacks the definitions folder.
 	FolderMissing bool
-	// Files are the definition files, sorted by path.
+	// Files are the definition files, in the order of fs.WalkDir.
 	Files []File
+	// Unread are the definitions in or below the folder that the layout excludes.
+	Unread []Unread
+
+	guesses *lru.Cache
 }
 
 // File is a definition file.
@@ -59,18 +69,24 @@ type File struct {
 	Err        error
 }
 
+// LayoutOf returns where a GitSync reads definitions from.
+func LayoutOf(g *addons.GitSync) Layout { return Layout{g.Folder(), g.Spec.Recursive} }
+
+// Read parses the definitions in a folder of files as a GitSync would. The result has no Repo.
+func Read(files fs.FS, folder string, recursive bool) (*Checkout, error) {
+	c := &Checkout{Layout: Layout{path.Clean(folder), recursive}, FS: files, guesses: lru.New(cachedGuesses)}
+	return c, c.read()
+}
+
 // Open fetches the current tip and parses its definitions.
 func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error) {
 	access, err := s.access(ctx, g.Spec.CredentialsSecretRef)
 	if err != nil {
 		return nil, fmt.Errorf("credentialsSecretRef %s/%s: %w", s.Namespace, g.Spec.CredentialsSecretRef.Name, err)
 	}
-	url := g.Spec.Repo
-	if shortRepo.MatchString(url) && s.BaseURL != "" {
-		url = strings.TrimRight(s.BaseURL, "/") + "/" + url
-	}
-	c := &Checkout{}
-	if c.Repo, err = s.Git.Open(ctx, url, access); err != nil {
+	s.once.Do(func() { s.guesses = lru.New(cachedGuesses) })
+	c := &Checkout{Layout: LayoutOf(g), guesses: s.guesses}
+	if c.Repo, err = s.Git.Open(ctx, s.location(g.Spec.Repo), access); err != nil {
 		return nil, err
 	}
 	if c.Tip, err = c.Repo.Tip(ctx, g.Spec.Branch); err != nil {
@@ -79,7 +95,7 @@ func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error)
 	if c.FS, err = c.Repo.Files(ctx, c.Commit); err != nil {
 		return nil, err
 	}
-	return c, c.read(g.Folder())
+	return c, c.read()
 }
 
 // Find returns the file that defines an add-on, or nil. If several do, current wins, which is
@@ -108,23 +124,41 @@ func (s *Source) access(ctx context.Context, ref *addons.SecretRef) (git.Access,
 	return git.AccessFromSecret(secret.Data)
 }
 
-func (c *Checkout) read(folder string) error {
-	entries, err := fs.ReadDir(c.FS, folder)
-	if c.FolderMissing = errors.Is(err, fs.ErrNotExist); err != nil && !c.FolderMissing {
+func (c *Checkout) read() error {
+	_, err := fs.ReadDir(c.FS, c.Folder)
+	if c.FolderMissing = errors.Is(err, fs.ErrNotExist); c.FolderMissing {
+		return nil
+	} else if err != nil {
 		return err
 	}
-	for _, e := range entries {
-		ext := path.Ext(e.Name())
-		if e.IsDir() || strings.HasPrefix(e.Name(), ".") || !strings.EqualFold(ext, ".yaml") && !strings.EqualFold(ext, ".yml") {
-			continue
+	return c.walk(c.Folder, func(file string, e fs.DirEntry) error {
+		reason := c.Excludes(file)
+		if reason == "" && path.Dir(file) == c.Folder {
+			return c.add(file, e)
 		}
-		f := File{Path: path.Join(folder, e.Name()), Name: strings.TrimSuffix(e.Name(), ext)}
-		if f.Text, err = fs.ReadFile(c.FS, f.Path); err != nil {
+		if !dataFile.MatchString(e.Name()) {
+			return nil
+		}
+		// Subfolders often hold manifests and values next to the definitions.
+		switch name, err := c.definedBy(file, e); {
+		case name == "":
 			return err
+		case reason != "":
+			c.Unread = append(c.Unread, Unread{file, name, reason})
+			return nil
 		}
-		f.parse(e.Type())
-		c.Files = append(c.Files, f)
+		return c.add(file, e)
+	})
+}
+
+func (c *Checkout) add(file string, e fs.DirEntry) (err error) {
+	f := File{Path: file, Name: strings.TrimSuffix(e.Name(), path.Ext(file))}
+	// A dangling link in a working copy cannot be read, and parse rejects it.
+	if f.Text, err = fs.ReadFile(c.FS, file); err != nil && e.Type().IsRegular() {
+		return err
 	}
+	f.parse(e.Type())
+	c.Files = append(c.Files, f)
 	return nil
 }
 

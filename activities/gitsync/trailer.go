@@ -1,0 +1,81 @@
+package gitsync
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"example.com/fairlead/internal/gitops/checkout"
+)
+
+// intent is what a commit message says about an add-on's objects.
+type intent int
+
+const (
+	intentRetain intent = iota
+	// intentUnclear is a trailer in a squashed message that later commits may have withdrawn.
+	intentUnclear
+	intentUninstall
+)
+
+// undoCommits is how many commits it takes to withdraw a trailer and still delete the file: one
+// restores the file, and one deletes it again.
+const undoCommits = 2
+
+var (
+	// squashHeader starts each message that git merge --squash lists, newest first and indented.
+	squashHeader = regexp.MustCompile(`^commit [0-9a-f]{40}\b`)
+	// squashBullet starts each message that GitHub, Gitea and Bitbucket list, oldest first.
+	squashBullet = regexp.MustCompile(`^\* `)
+	trailerLine  = regexp.MustCompile(`^\s*([A-Za-z0-9]+(-[A-Za-z0-9]+)+: |-+$|\(cherry picked from )`)
+	revertLine   = regexp.MustCompile(`^\s*(Revert|Reapply) "`)
+)
+
+// intentOf accepts the trailer on any line, because squash merges move and indent it.
+func intentOf(message, name string) intent {
+	lines, found := strings.Split(strings.ReplaceAll(message, "\r\n", "\n"), "\n"), intentRetain
+	for i, line := range lines {
+		key, names, _ := strings.Cut(strings.TrimSpace(line), ":")
+		if !strings.EqualFold(key, checkout.UninstallTrailer) || !slices.Contains(strings.Fields(strings.ReplaceAll(names, ",", " ")), name) {
+			continue
+		}
+		if !mayBeWithdrawn(lines, i) {
+			return intentUninstall
+		}
+		found = intentUnclear
+	}
+	return found
+}
+
+// mayBeWithdrawn reports whether a message lists enough commits after the one with the trailer.
+func mayBeWithdrawn(lines []string, trailer int) bool {
+	above, below := lines[:trailer], lines[trailer+1:]
+	switch {
+	case count(lines, squashHeader) > 0:
+		indented := strings.HasPrefix(lines[trailer], " ") // otherwise the person who squashed added it
+		return indented && count(above, squashHeader)-1 >= undoCommits
+	case count(above, squashBullet) > 0:
+		return count(below, squashBullet) >= undoCommits
+	}
+	// The messages are joined without markers, if at all, and in either order.
+	return count(below, squashBullet) >= undoCommits || paragraphs(lines[trailer:]) >= undoCommits || count(lines[1:], revertLine) > 0
+}
+
+func count(lines []string, pattern *regexp.Regexp) (n int) {
+	for _, line := range lines {
+		if pattern.MatchString(line) {
+			n++
+		}
+	}
+	return n
+}
+
+// paragraphs counts those after the first, except blocks of trailers.
+func paragraphs(lines []string) (n int) {
+	for i := 1; i < len(lines); i++ {
+		if strings.TrimSpace(lines[i-1]) == "" && strings.TrimSpace(lines[i]) != "" && !trailerLine.MatchString(lines[i]) {
+			n++
+		}
+	}
+	return n
+}

@@ -1,0 +1,65 @@
+package gitsync
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"example.com/fairlead/activities/git"
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/gitops/checkout"
+)
+
+// misplaced returns the definition of an Addon that is still in the repository although the sync
+// did not read it, or nil.
+func (p *plan) misplaced(r removal, history git.Removal) (*checkout.Unread, error) {
+	file, _ := r.addon.DefinedIn()
+	_, err := fs.Lstat(p.tip.FS, file)
+	present := fs.ValidPath(file) && !errors.Is(err, fs.ErrNotExist)
+	if present && !p.readByOther(file) && !slices.ContainsFunc(p.tip.Files, func(f checkout.File) bool { return f.Path == file }) {
+		return &checkout.Unread{Path: file, Name: r.addon.Name, Reason: cmp.Or(p.tip.Excludes(file), "it is not recognized as a definition")}, nil
+	}
+	all, err := p.elsewhere()
+	i := slices.IndexFunc(all, func(u checkout.Unread) bool {
+		if u.Name != r.addon.Name || p.readByOther(u.Path) {
+			return false
+		}
+		// A file that was there all along is not the same definition, but for example another cluster's.
+		separate := present || history.Coexisted(u.Path)
+		return !separate || p.tip.Contains(u.Path) && r.intent != intentUninstall
+	})
+	if i < 0 {
+		return nil, err
+	}
+	return &all[i], nil
+}
+
+// retain reports a misplaced definition, whose Addon is left as it is.
+func (p *plan) retain(u *checkout.Unread) {
+	p.retained = append(p.retained, addons.InvalidFile{
+		File: u.Path, Addon: u.Name,
+		Message: fmt.Sprintf("%s is not read: %s. Addon %s is retained until this file is read or deleted", u.Path, u.Reason, u.Name),
+	})
+}
+
+// listUnread reports the other definitions in the folder that no GitSync reads.
+func (p *plan) listUnread() {
+	for _, u := range p.tip.Unread {
+		if !p.readByOther(u.Path) && !slices.ContainsFunc(p.retained, func(f addons.InvalidFile) bool { return f.File == u.Path }) {
+			p.unread = append(p.unread, addons.InvalidFile{File: u.Path, Addon: u.Name, Message: u.Path + " is not read: " + u.Reason})
+		}
+	}
+}
+
+// readByOther reports whether another GitSync reads a file of this branch.
+func (p *plan) readByOther(file string) bool {
+	for name, g := range p.syncs {
+		sameBranch := g.Spec.Branch == p.sync.Spec.Branch || cmp.Or(g.Spec.Branch, g.Status.Branch) == p.tip.Branch
+		if name != p.sync.Name && sameBranch && checkout.LayoutOf(g).Excludes(file) == "" && p.source.SameRepository(g.Spec.Repo, p.sync.Spec.Repo) {
+			return true
+		}
+	}
+	return false
+}

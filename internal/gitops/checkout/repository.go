@@ -1,0 +1,37 @@
+package checkout
+
+import (
+	"cmp"
+	"net/url"
+	"regexp"
+	"strings"
+
+	"example.com/fairlead/activities/fetch"
+)
+
+var (
+	shortRepo = regexp.MustCompile(`^[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+$`)
+	scpRepo   = regexp.MustCompile(`^([A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+):/?`)
+)
+
+// SameRepository reports whether a and b are spellings of one repository with one protocol, so
+// that the credentials of one are meant for the other.
+func (s *Source) SameRepository(a, b string) bool { return s.canonical(a) == s.canonical(b) }
+
+// location expands owner/name.
+func (s *Source) location(repo string) string {
+	if shortRepo.MatchString(repo) && s.BaseURL != "" {
+		return strings.TrimRight(s.BaseURL, "/") + "/" + repo
+	}
+	return repo
+}
+
+func (s *Source) canonical(repo string) string {
+	repo = strings.TrimRight(scpRepo.ReplaceAllString(s.location(repo), "ssh://$1/"), "/")
+	u, err := url.Parse(repo)
+	if err != nil || u.Host == "" {
+		return strings.TrimPrefix(repo, "file://") // on disk, x and x.git are different repositories
+	}
+	o := fetch.OriginOf(u)
+	return strings.Join([]string{o.Scheme, cmp.Or(u.User.Username(), "git"), o.Host, cmp.Or(o.Port, "22"), strings.TrimSuffix(u.Path, ".git")}, " ")
+}
