@@ -1,7 +1,6 @@
 package bench
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"io"
@@ -12,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -41,12 +39,7 @@ func BenchmarkGitSync(b *testing.B) {
 		f.objects = append(f.objects, &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: name}})
 	}
 	repo := gittest.New(b, files)
-	g := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: w.namespace}, Spec: addons.GitSyncSpec{Repo: repo.Serve().URL, WebhookSecretRef: &addons.SecretRef{Name: w.namespace}}}
-	w.must("create the webhook Secret", w.client.Create(w.ctx, &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: systemNamespace, Name: w.namespace}, StringData: map[string]string{"token": "bench"},
-	}))
-	w.must("create the GitSync", w.client.Create(w.ctx, g))
-	b.Cleanup(func() { w.must("delete the GitSync", w.client.Delete(context.Background(), g)) })
+	g := w.createGitSync(repo.Serve().URL)
 	for _, a := range f.objects {
 		w.awaitObject(a, func() bool { return a.Status.Phase == addons.PhaseSuspended })
 	}
