@@ -58,7 +58,7 @@ func (p *runner) withConsole(api http.Handler) (http.Handler, error) {
 	return console.New(console.Options{
 		API: api, Cluster: p.live, Namespaces: p.manager.namespaces, Log: p.log,
 		TemporalUI: s.TemporalUI, TemporalNamespace: p.temporalOptions.Namespace,
-		LoginCode: s.LoginCode, LoginToken: s.LoginToken,
+		LoginCode: s.LoginCode, LoginToken: s.LoginToken, SignIn: s.signIn,
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/signin"
 )
 
 const (
@@ -19,7 +20,7 @@ const (
 // localPath matches redirect targets that cannot leave this site.
 var localPath = regexp.MustCompile(`^/[a-z][^\\\s]*$`)
 
-// user is the owner of a token.
+// user is the owner of a token, or a person who used single sign-on.
 type user struct {
 	Name   string         `json:"name"`
 	Scopes []server.Scope `json:"scopes"`
@@ -35,6 +36,8 @@ func (u user) Reader() bool { return u.Operator() || slices.Contains(u.Scopes, s
 func (c *console) loginRoutes(mux *http.ServeMux) {
 	mux.Handle("GET /login", c.handle(loginForm))
 	mux.Handle("POST /login", c.handle(login))
+	mux.Handle("GET /login/start", c.handle(startSignIn))
+	mux.Handle("GET "+signin.CallbackPath, c.handle(finishSignIn))
 	mux.Handle("POST /logout", c.handle(logout))
 }
 
@@ -59,7 +62,7 @@ func signedIn(next handler) handler {
 func needsRead(next handler) handler {
 	return func(r *request) error {
 		if !r.user.Reader() {
-			return &refusal{status: http.StatusForbidden, Message: "This page requires a token with the read or operator scope."}
+			return &refusal{status: http.StatusForbidden, Message: "This page requires the read or operator scope."}
 		}
 		return next(r)
 	}
@@ -68,10 +71,10 @@ func needsRead(next handler) handler {
 func loginForm(r *request) error {
 	c, code := r.console, r.Form.Get("code")
 	if code == "" {
-		return r.show("login", "Sign in", nil, nil)
+		return r.showLogin(nil)
 	}
 	if subtle.ConstantTimeCompare([]byte(code), []byte(c.LoginCode)) != 1 || c.codeUsed.Swap(true) {
-		return r.show("login", "Sign in", nil, &refusal{status: http.StatusUnauthorized, Message: "This login link is invalid or was already used. Sign in with a token."})
+		return r.showLogin(&refusal{status: http.StatusUnauthorized, Message: "This login link is invalid or was already used. Sign in with a token."})
 	}
 	r.setCookie(c.LoginToken, sessionSeconds)
 	return r.redirect("/")
@@ -84,13 +87,22 @@ func login(r *request) error {
 		if refused.status == http.StatusUnauthorized {
 			refused.Message = "That token is not valid."
 		}
-		return r.show("login", "Sign in", nil, refused)
+		return r.showLogin(refused)
 	}
 	r.setCookie(r.token, sessionSeconds)
+	return r.redirect(r.next())
+}
+
+func (r *request) showLogin(problem error) error {
+	return r.show("login", "Sign in", r.console.startURL(), problem)
+}
+
+// next returns the page to open after signing in.
+func (r *request) next() string {
 	if next := r.Form.Get("next"); localPath.MatchString(next) {
-		return r.redirect(next)
+		return next
 	}
-	return r.redirect("/")
+	return "/"
 }
 
 func logout(r *request) error {
@@ -102,6 +114,15 @@ func (r *request) setCookie(token string, maxAge int) {
 	http.SetCookie(r.w, &http.Cookie{ // #nosec G124 -- Secure would lock out plain HTTP, as in a port-forward
 		Name: cookieName, Value: url.QueryEscape(token), Path: "/", MaxAge: maxAge,
 		HttpOnly: true, SameSite: http.SameSiteLaxMode,
-		Secure: r.TLS != nil || strings.HasPrefix(r.Header.Get("Origin"), "https://"),
+		Secure: r.overTLS(),
 	})
+}
+
+// overTLS reports whether the browser uses HTTPS, which an ingress may have terminated.
+func (r *request) overTLS() bool {
+	origin := r.Header.Get("Origin")
+	if strings.HasPrefix(r.URL.Path, "/login/") { // a navigation has no Origin
+		origin = r.console.startURL()
+	}
+	return r.TLS != nil || strings.HasPrefix(origin, "https://")
 }

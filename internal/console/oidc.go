@@ -1,0 +1,84 @@
+package console
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"example.com/fairlead/internal/signin"
+)
+
+// maxNext keeps the page to return to within the size of a cookie.
+const maxNext = 1024
+
+// startURL is on the host of the callback, which must receive the cookie that it sets. The login
+// page links to it, because the Content-Security-Policy stops a form from redirecting elsewhere.
+func (c *console) startURL() string {
+	if c.SignIn == nil {
+		return ""
+	}
+	return strings.TrimSuffix(c.SignIn.RedirectURL(), signin.CallbackPath) + "/login/start"
+}
+
+func startSignIn(r *request) error {
+	if r.console.SignIn == nil {
+		return errNotFound
+	}
+	next := r.next()
+	if len(next) > maxNext {
+		next = "/"
+	}
+	attempt, err := r.console.SignIn.Start(r.Context(), next)
+	if err != nil {
+		return r.refuseSignIn(err)
+	}
+	r.setAttemptCookie(attempt.State, attempt.Sealed, int(signin.AttemptTTL.Seconds()))
+	return r.redirect(attempt.URL)
+}
+
+func finishSignIn(r *request) error {
+	if r.console.SignIn == nil {
+		return errNotFound
+	}
+	state, sealed := r.Form.Get("state"), ""
+	if cookie, err := r.Cookie(attemptCookie(state)); err == nil {
+		sealed = cookie.Value
+	}
+	r.setAttemptCookie(state, "", -1)
+	done, err := r.console.SignIn.Finish(r.Context(), sealed, r.Form)
+	if err != nil {
+		return r.refuseSignIn(err)
+	}
+	r.console.Log.InfoContext(r.Context(), "signed in", "client", done.Name)
+	r.setCookie(done.Token, int(done.TTL.Seconds()))
+	return r.redirect(done.Next)
+}
+
+func (r *request) refuseSignIn(err error) error {
+	status := http.StatusServiceUnavailable
+	switch {
+	case errors.Is(err, signin.ErrNoAccess):
+		status = http.StatusForbidden
+	case errors.Is(err, signin.ErrStale), errors.Is(err, signin.ErrRejected):
+		status = http.StatusUnauthorized
+	default:
+		err = fmt.Errorf("single sign-on is unavailable: %w", err)
+	}
+	r.console.Log.WarnContext(r.Context(), "single sign-on failed", "error", err)
+	message := err.Error()
+	return r.showLogin(&refusal{status: status, Message: strings.ToUpper(message[:1]) + strings.TrimSpace(message[1:]) + "."})
+}
+
+// attemptCookie is named after the state, so that several tabs can sign in at once.
+func attemptCookie(state string) string {
+	return fmt.Sprintf("fairlead_sign_in_%.6x", sha256.Sum256([]byte(state)))
+}
+
+func (r *request) setAttemptCookie(state, sealed string, maxAge int) {
+	http.SetCookie(r.w, &http.Cookie{ // #nosec G124 -- see setCookie
+		Name: attemptCookie(state), Value: sealed, Path: signin.CallbackPath, MaxAge: maxAge,
+		HttpOnly: true, SameSite: http.SameSiteLaxMode, Secure: r.overTLS(),
+	})
+}
