@@ -53,16 +53,13 @@ func union(base, over map[string]string) map[string]string {
 	return base
 }
 
-// withImage merges image into the entry of the same name.
+// withImage replaces the whole entry of the same name, as Flux 2.8 does.
 func withImage(images []types.Image, image addons.Image) []types.Image {
 	i := slices.IndexFunc(images, func(old types.Image) bool { return old.Name == image.Name })
 	if i < 0 {
 		return append(images, imageOf(image))
 	}
-	images[i].NewName = cmp.Or(image.NewName, images[i].NewName)
-	if image.NewTag != "" || image.Digest != "" {
-		images[i].NewTag, images[i].Digest = image.NewTag, image.Digest
-	}
+	images[i] = imageOf(image)
 	return images
 }
 

@@ -117,7 +117,7 @@ func (s *site) serveFiles(t *testing.T, version string, files map[string]string)
 	files["Chart.yaml"] = "apiVersion: v2\nname: shop\nversion: " + version + "\n"
 	packed := rendertest.Pack(t, "shop", files)
 	s.files["/shop.tgz"] = packed
-	s.files["/index.yaml"] = fmt.Appendf(nil, "entries:\n  shop:\n  - version: %s\n    digest: %x\n    urls: [shop.tgz]\n", version, sha256.Sum256(packed))
+	s.files["/index.yaml"] = fmt.Appendf(nil, "apiVersion: v1\nentries:\n  shop:\n  - name: shop\n    version: %s\n    digest: %x\n    urls: [shop.tgz]\n", version, sha256.Sum256(packed))
 }
 
 // shop is an add-on of the chart shop.

@@ -12,6 +12,8 @@ const (
 	ini
 )
 
+const tripleQuote = `"""`
+
 // line is a line of such a file. Its text is prefix followed by value.
 type line struct {
 	prefix, value string
@@ -49,19 +51,42 @@ func (f lineFormat) parse(text string) (content []line, meta metadata) {
 	if f == ini {
 		section = []string{"DEFAULT"}
 	}
-	for text := range strings.SplitSeq(text, "\n") {
+	for _, text := range f.logicalLines(text) {
 		if name, ok := strings.CutPrefix(text, "["); ok && f == ini {
 			section = []string{strings.TrimSuffix(name, "]")}
+			adoptComments(content, section)
 		}
 		l := f.split(text, section)
 		switch inMetadata := f == ini && section[0] == "sops"; {
 		case l.entry && (inMetadata || f == dotenv && strings.HasPrefix(l.path[0], "sops_")):
-			meta[strings.TrimPrefix(l.path[len(section)], "sops_")] = strings.ReplaceAll(l.value, `\n`, "\n")
+			meta[strings.TrimPrefix(l.path[len(section)], "sops_")] = dotenv.unquote(f.unquote(l.value))
 		case !inMetadata:
 			content = append(content, l)
 		}
 	}
 	return content, meta
+}
+
+// adoptComments assigns the comments above a section's header to that section.
+func adoptComments(above []line, section []string) {
+	for i := len(above) - 1; i >= 0 && !above[i].entry && above[i].prefix != ""; i-- {
+		above[i].path = section
+	}
+}
+
+// logicalLines splits text into lines. In INI, a value in triple quotes may span several.
+func (f lineFormat) logicalLines(text string) (lines []string) {
+	open := false
+	for part := range strings.SplitSeq(text, "\n") {
+		if open {
+			lines[len(lines)-1] += "\n" + part
+			open = !strings.Contains(part, tripleQuote)
+			continue
+		}
+		lines = append(lines, part)
+		open = f == ini && strings.Contains(part, "= "+tripleQuote) && strings.Count(part, tripleQuote) == 1
+	}
+	return lines
 }
 
 func (f lineFormat) split(text string, section []string) line {
@@ -80,7 +105,12 @@ func (f lineFormat) unquote(value string) string {
 	if f == dotenv {
 		return strings.ReplaceAll(value, `\n`, "\n")
 	}
-	return strings.Trim(value, "`")
+	for _, quote := range []string{tripleQuote, "`", `"`} {
+		if len(value) >= 2*len(quote) && strings.HasPrefix(value, quote) && strings.HasSuffix(value, quote) {
+			return value[len(quote) : len(value)-len(quote)]
+		}
+	}
+	return value
 }
 
 func (f lineFormat) quote(value string) string {
@@ -88,7 +118,7 @@ func (f lineFormat) quote(value string) string {
 	case f == dotenv:
 		return strings.ReplaceAll(value, "\n", `\n`)
 	case strings.ContainsAny(value, "\n`"):
-		return `"""` + value + `"""`
+		return tripleQuote + value + tripleQuote
 	case strings.ContainsAny(value, "#;"):
 		return "`" + value + "`"
 	case strings.TrimSpace(value) != value:

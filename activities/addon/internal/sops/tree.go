@@ -29,7 +29,11 @@ func (d *decoder) tree(name string, data []byte) ([]byte, error) {
 	}
 	root := documents[0].Content[0]
 	if len(root.Content) == 2 && root.Content[0].Value == "data" && root.Content[1].Kind == yaml.ScalarNode && path.Ext(name) != ".json" {
-		return []byte(root.Content[1].Value), nil
+		var content string
+		if root.Content[1].Decode(&content) != nil {
+			return nil, errors.New("its data is not a string")
+		}
+		return []byte(content), nil
 	}
 	var out bytes.Buffer
 	err = json.Indent(&out, appendJSON(nil, root), "", "\t")

@@ -1,0 +1,57 @@
+// Package sopstest encrypts test files with the sops program.
+package sopstest
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"testing"
+
+	"filippo.io/age"
+
+	"example.com/fairlead/deploy/local/localtest"
+)
+
+// Key is an age key pair.
+type Key struct{ Identity, Recipient string }
+
+// NewKey generates a key.
+func NewKey(t testing.TB) Key {
+	t.Helper()
+	identity, err := age.GenerateX25519Identity()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return Key{Identity: identity.String(), Recipient: identity.Recipient().String()}
+}
+
+// Encrypt returns the output of `sops encrypt`. The extension of name selects the format.
+func (k Key) Encrypt(t testing.TB, name, text string, flags ...string) string {
+	t.Helper()
+	return k.run(t, name, text, slices.Concat([]string{"--encrypt", "--age", k.Recipient}, flags))
+}
+
+// Decrypt returns the output of `sops decrypt`.
+func (k Key) Decrypt(t testing.TB, name, text string) string {
+	t.Helper()
+	return k.run(t, name, text, []string{"decrypt"})
+}
+
+func (k Key) run(t testing.TB, name, text string, args []string) string {
+	t.Helper()
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var stderr bytes.Buffer
+	cmd := exec.CommandContext(t.Context(), localtest.Program(t, "sops"), append(args, name)...) // #nosec G204 -- a test tool
+	cmd.Dir, cmd.Stderr = dir, &stderr
+	cmd.Env = []string{"HOME=" + dir, "SOPS_AGE_KEY=" + k.Identity, "SOPS_DISABLE_VERSION_CHECK=1"}
+	out, err := cmd.Output()
+	if err != nil {
+		t.Fatalf("sops %v: %v\n%s", args, err, &stderr)
+	}
+	return string(out)
+}

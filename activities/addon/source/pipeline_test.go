@@ -1,0 +1,204 @@
+package source_test
+
+import (
+	"bytes"
+	"encoding/base64"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"example.com/fairlead/activities/addon/folder"
+	"example.com/fairlead/activities/addon/internal/sops/sopstest"
+	"example.com/fairlead/activities/addon/manifest"
+	"example.com/fairlead/activities/addon/mask"
+	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/deploy/local/localtest"
+)
+
+const decryption = "decryption: {secretRef: {name: age}}\n"
+
+func encryptedFiles(t *testing.T, key sopstest.Key) map[string]string {
+	t.Helper()
+	return map[string]string{
+		"app/kustomization.yaml": "resources: [secret.yaml, settings.yaml]\nsecretGenerator: [{name: env, envs: [db.env], options: {disableNameSuffixHash: true}}]\n",
+		"app/db.env":             key.Encrypt(t, "db.env", "PASSWORD="+canary+"-env\nPIN=12\n"),
+		"app/secret.yaml":        key.Encrypt(t, "a.yaml", "apiVersion: v1\nkind: Secret\nmetadata: {name: db}\nstringData: {a: "+canary+"-manifest}\n", "--encrypted-regex", "^stringData$"),
+		"app/settings.yaml":      key.Encrypt(t, "a.yaml", configMapText("settings", "{a: "+canary+"-settings}"), "--encrypted-regex", "^data$"),
+		"values.yaml":            key.Encrypt(t, "a.yaml", "token: "+canary+"-values\n"),
+		"chart/Chart.yaml":       chartYAML, "chart/templates/a.yaml": echoValues,
+	}
+}
+
+func TestDecryptedValuesAreAppliedAndStayMasked(t *testing.T) {
+	w, r, key := newWorld(t), newRepo(t), sopstest.NewKey(t)
+	files := encryptedFiles(t, key)
+	r.commit(files)
+	text := "git: {repo: " + r.dir + ", path: chart, manifests: app}\nvaluesFiles: [values.yaml]\n"
+	w.failsForGood(defined(t, text), "app/secret.yaml is encrypted with SOPS: set decryption")
+	a := defined(t, text+decryption)
+	w.fails(a, "spec.decryption.secretRef: Secret "+w.Namespace+"/age does not exist")
+	w.secret("age", "age.agekey", key.Identity)
+	got := w.rendered(a)
+	encode := func(s string) any { return base64.StdEncoding.EncodeToString([]byte(s)) }
+	if diff := cmp.Diff([]any{encode(canary + "-env"), encode(canary + "-manifest"), canary + "-settings", `{"token":"` + canary + `-values"}`}, []any{
+		value(t, got, "Secret trade/env", "data", "PASSWORD"), value(t, got, "Secret trade/db", "data", "a"),
+		value(t, got, "ConfigMap trade/settings", "data", "a"), value(t, got, "ConfigMap trade/shop", "data", "values"),
+	}); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+
+	stored, err := manifest.Encode(got.Set)
+	w.must(err)
+	set, err := manifest.Decode(stored)
+	w.must(err)
+	if shown := mask.ForSet(set, nil).Leaf(canary + "-settings " + canary + "-values"); shown != "<secret> <secret>" {
+		t.Errorf("the stored render masks only %q", shown)
+	}
+	r.commit(map[string]string{"values.yaml": key.Encrypt(t, "a.yaml", "token: rotated-token\n")})
+	if next := w.rendered(a, got.Render); mask.New(next.Secrets).Leaf(canary+"-values") != mask.Masked {
+		t.Error("the replaced value is not masked")
+	}
+	r.commit(map[string]string{"values.yaml": files["values.yaml"], "chart/templates/a.yaml": "{{ fail .Values.token }}"})
+	w.fails(a, "<secret>")
+	r.commit(map[string]string{"app/secret.yaml": strings.Replace(files["app/secret.yaml"], "name: db", "name: other", 1)})
+	w.failsForGood(a, "decrypt app/secret.yaml with SOPS: MAC mismatch")
+}
+
+func TestOfflineRenderPrintsSecretsOnlyOnRequest(t *testing.T) {
+	r, key := newRepo(t), sopstest.NewKey(t)
+	r.commit(encryptedFiles(t, key))
+	for name, tt := range map[string]struct {
+		offline            source.Offline
+		canaries, warnings int
+	}{
+		"without a key": {warnings: 4},
+		"with a key":    {offline: source.Offline{AgeKeys: []byte(key.Identity)}},
+		"on request":    {offline: source.Offline{AgeKeys: []byte(key.Identity), ShowSecrets: true}, canaries: 3},
+	} {
+		out := r.offline(&tt.offline, "git: {path: chart, manifests: app}\nvaluesFiles: [values.yaml]\n"+decryption)
+		text, err := out.Text(true)
+		if err != nil || len(out.Set.Objects) != 4 || strings.Count(text, canary) != tt.canaries || len(out.Warnings) != tt.warnings ||
+			strings.Contains(text, "PIN: MTI=") != tt.offline.ShowSecrets {
+			t.Errorf("%s: %v, warnings %q\n%s", name, err, out.Warnings, text)
+		}
+	}
+}
+
+func TestFolderBesideAChartIsNotPartOfTheRelease(t *testing.T) {
+	w, r := newWorld(t), newRepo(t)
+	w.charts.serve(t, "1.0.0", echoValues, configMapText("random", "{a: {{ randAlpha 20 }}}"))
+	other := localtest.Namespace(t, w.admin, "flux")
+	w.make("{apiVersion: v1, kind: Secret, metadata: {name: vars, namespace: " + other + "}, stringData: {DOMAIN: " + canary + ", PORT: '1', password: 'a,b'}}")
+	r.commit(map[string]string{
+		"app/kustomization.yaml": "resources: [a.yaml, release.yaml]\nconfigMapGenerator: [{name: values, files: [values.yaml]}]\n",
+		"app/a.yaml":             configMapText("beside", "{host: 'www.${DOMAIN}'}"), "app/values.yaml": "generated: ${PORT}\nport: 0\n",
+		"app/release.yaml": "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: shop}}",
+	})
+	a := defined(t, fmt.Sprintf(`helm: {repo: %q, chart: shop, version: 1.0.0, versionMetadata: 0123abc}
+git: {repo: %s, path: app}
+omit: [{kind: HelmRelease}, {name: "values-.*"}]
+namespaceMetadata: {labels: {tier: web}}
+substitute: {values: {PORT: "8080"}, from: [{secretRef: {name: vars, namespace: %s}}, {configMapRef: {name: absent}, optional: true}]}
+valuesFrom: [{configMapRef: {name: values, namespace: trade}}, {secretRef: {name: vars, namespace: %[3]s, key: password}, targetPath: auth.password}]
+values: {port: "${PORT}", auth: {password: inline}}
+`, w.charts.URL, r.dir, other))
+	first := w.rendered(a)
+	if diff := cmp.Diff([]any{
+		[]string{"Namespace trade", "ConfigMap trade/shop", "ConfigMap trade/random", "ConfigMap trade/beside"}, "web", false, "www." + canary, nil, "1.0.0+0123abc",
+		`{"auth":{"password":"a,b"},"generated":8080,"port":8080}`, [][]byte{[]byte(canary)},
+	}, []any{
+		ids(first.Set), value(t, first, "Namespace trade", "metadata", "labels", "tier"), first.Set.Objects[0].Shared, value(t, first, "ConfigMap trade/beside", "data", "host"),
+		value(t, first, "ConfigMap trade/beside", "metadata", "annotations"), value(t, first, "ConfigMap trade/shop", "data", "version"),
+		value(t, first, "ConfigMap trade/shop", "data", "values"), first.Set.Sensitive,
+	}); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+	if again := w.rendered(a, first.Render); again.Known != 0 {
+		t.Error("the stored render is not reused")
+	}
+
+	r.commit(map[string]string{"app/a.yaml": configMapText("beside", "{host: changed}")})
+	renders := w.renders.n
+	second := w.rendered(a, first.Render)
+	if w.renders.n != renders || second.Content == first.Content || value(t, second, "ConfigMap trade/beside", "data", "host") != "changed" {
+		t.Errorf("a change of the folder took %d renders of the chart, or was missed", w.renders.n-renders)
+	}
+	release, err := w.Export(t.Context(), a, second.Render)
+	w.must(err)
+	if strings.Count(release.Manifest, "kind: ") != 2 || strings.Contains(release.Manifest, "beside") {
+		t.Errorf("the Helm release has other objects than the chart's:\n%s", release.Manifest)
+	}
+}
+
+func TestHelmChartsKeepRandomValuesUntilTheirInputsChange(t *testing.T) {
+	w, r := newWorld(t), newRepo(t)
+	r.commit(map[string]string{
+		"app/kustomization.yaml": "resources: [a.yaml]\nhelmCharts: [{name: mine}]\n", "app/a.yaml": configMapText("a", "{}"),
+		"app/charts/mine/Chart.yaml": chartYAML, "app/charts/mine/templates/a.yaml": configMapText("random", "{a: {{ randAlpha 20 }}}"),
+	})
+	a := defined(t, "git: {repo: "+r.dir+", path: app}\n")
+	first := w.rendered(a)
+	random := func(r source.Rendered) any { return value(t, r, "ConfigMap trade/random", "data", "a") }
+	r.commit(map[string]string{"app/a.yaml": configMapText("a", "{b: c}")})
+	second := w.rendered(a, first.Render)
+	if random(second) != random(first) || second.Content == first.Content || w.rendered(a, second.Render).Known != 0 {
+		t.Error("an unrelated change regenerated the value, or was missed")
+	}
+	r.commit(map[string]string{"app/charts/mine/values.yaml": "a: b\n"})
+	if random(w.rendered(a, second.Render)) == random(first) {
+		t.Error("new values did not render the chart again")
+	}
+}
+
+func TestIgnoredOverridesAreWarnings(t *testing.T) {
+	w, r := newWorld(t), newRepo(t)
+	r.commit(map[string]string{
+		"web/a.yaml": configMapText("a", "{v: 'app.${CLUSTER_DOMAIN}'}"), "script/a.yaml": configMapText("a", `{v: "#!/bin/sh\necho ${HOME}"}`),
+		"api/Chart.yaml": chartYAML, "api/templates/a.yaml": echoValues, "api/.argocd-source-shop.yaml": "helm: {}",
+	})
+	for text, want := range map[string]string{
+		"web}":                               "ConfigMap a contains ${CLUSTER_DOMAIN}, which is not substituted: set substitute, or substitute: {} to keep it",
+		"web}\nsubstitute: {}":               "",
+		"web}\nsubstitute: {values: {A: b}}": `variable "CLUSTER_DOMAIN" is not defined and becomes empty; write $${…} to keep it`,
+		"script}":                            "",
+		"api}":                               "api/.argocd-source-shop.yaml is not applied: move its overrides to parameters, valuesFiles or kustomize, and delete it",
+	} {
+		if got := w.rendered(defined(t, "git: {repo: "+r.dir+", path: "+text)).Warning; got != want {
+			t.Errorf("%s: the warning is %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestContentChangesOnlyWithTheFilesOfTheAddon(t *testing.T) {
+	r, key := newRepo(t), sopstest.NewKey(t)
+	r.commit(encryptedFiles(t, key))
+	content := func(text string) []byte {
+		t.Helper()
+		out, err := source.Content(t.Context(), &defined(t, text).Spec, os.DirFS(r.dir))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return out
+	}
+	text := "git: {path: chart, manifests: app}\nvaluesFiles: [values.yaml, later.yaml]\nkustomize: {components: [../part], ignoreMissingComponents: true}\n" + decryption
+	for name, data := range map[string]string{
+		"plain/a.yaml": configMapText("a", "{}"), "later.yaml": "", "values.yaml": "a: b", "chart/values.yaml": "a: b", "app/db.env": key.Encrypt(t, "db.env", "PASSWORD=new\nPIN=12\n"),
+		"part/kustomization.yaml": "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\nnamePrefix: a-\n",
+	} {
+		before := content(text)
+		r.commit(map[string]string{name: data})
+		if same := bytes.Equal(before, content(text)); same != (name == "plain/a.yaml") {
+			t.Errorf("after a change of %s, the content is the same: %t", name, same)
+		}
+	}
+
+	// Released versions derive their pins from these bytes.
+	chart, chartErr := folder.Chart(t.Context(), os.DirFS(r.dir), "chart")
+	const plain = `{"objects":[{"source":"plain/a.yaml","object":{"apiVersion":"v1","data":{},"kind":"ConfigMap","metadata":{"name":"a"}}}]}` + "\n"
+	if diff := cmp.Diff([]string{chart.Digest(), plain}, []string{string(content("git: {path: chart}")), string(content("git: {path: plain}"))}); diff != "" || chartErr != nil {
+		t.Errorf("%v (-released +now):\n%s", chartErr, diff)
+	}
+}
