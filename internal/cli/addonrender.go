@@ -83,7 +83,7 @@ func (r *rendering) renderAddon(ctx context.Context, a *addons.Addon, warn warne
 	if err != nil {
 		return "", fmt.Errorf("--%s: %w", flagKubeVersion, err)
 	}
-	offline, cleanup, err := new(sourceFlags).offline(r.cacheDir, caps)
+	offline, cleanup, err := r.sources.offline(r.cacheDir, caps)
 	if err != nil {
 		return "", err
 	}
