@@ -9,7 +9,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"strings"
 
@@ -17,6 +16,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing"
 
 	"example.com/fairlead/activities/addon/source"
+	"example.com/fairlead/internal/gitops/checkout"
 )
 
 // Check is one run of the command.
@@ -64,13 +64,13 @@ func (c *Check) workingCopy() (*tree, error) {
 	} else if !info.IsDir() {
 		return nil, fmt.Errorf("%s is not a folder; to check one file, use fairlead addon render -f", c.Dir)
 	}
-	definitions, err := readDefinitions(os.DirFS(c.Dir), ".", c.Recursive)
+	definitions, err := checkout.Read(os.DirFS(c.Dir), ".", c.Recursive)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read %s: %w", c.Dir, err)
 	case len(definitions.Files) > 0:
-	case len(definitions.unread) > 0:
-		return nil, fmt.Errorf("%s has definitions only in subfolders, such as %s; name one of them, or pass --recursive", c.Dir, path.Dir(definitions.unread[0]))
+	case len(definitions.Unread) > 0:
+		return nil, fmt.Errorf("%s has no definition that a GitSync would read: %s: %s", c.Dir, definitions.Unread[0].Path, definitions.Unread[0].Reason)
 	case c.Against == "":
 		return nil, fmt.Errorf("%s has no definitions", c.Dir)
 	}
@@ -98,7 +98,7 @@ func (c *Check) committed(ctx context.Context) (*tree, error) {
 	if err != nil {
 		return nil, err
 	}
-	definitions, err := readDefinitions(files, filepath.ToSlash(folder), c.Recursive)
+	definitions, err := checkout.Read(files, filepath.ToSlash(folder), c.Recursive)
 	if err != nil {
 		return nil, err
 	}
@@ -151,7 +151,7 @@ func (c *Check) report(b *strings.Builder, t *tree) (failed int) {
 		}
 	}
 	for _, unread := range t.unread {
-		line("warning", "%s is not read, because it is in a subfolder", filepath.Join(c.Dir, unread))
+		line("warning", "%s is not read: %s", filepath.Join(c.Dir, unread.Path), unread.Reason)
 	}
 	return failed
 }

@@ -23,7 +23,7 @@ type tree struct {
 	*Check
 	files  fs.FS
 	addons []*addon
-	unread []string
+	unread []checkout.Unread
 	// configMaps are rendered by the add-ons, and supply the variables and values of others.
 	configMaps []manifest.Object
 }
@@ -34,8 +34,8 @@ type addon struct {
 	output source.Output
 }
 
-func (c *Check) newTree(definitions *definitions, files fs.FS) *tree {
-	t := &tree{Check: c, files: files, unread: definitions.unread}
+func (c *Check) newTree(definitions *checkout.Checkout, files fs.FS) *tree {
+	t := &tree{Check: c, files: files, unread: definitions.Unread}
 	for _, file := range definitions.Files {
 		if first := definitions.Find(file.Name, ""); file.Err == nil && first.Path != file.Path {
 			file.Err = fmt.Errorf("the add-on %s is also defined in %s", file.Name, first.Path)
