@@ -5,20 +5,41 @@ import (
 	"context"
 	"regexp"
 	"slices"
+	"time"
 
+	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/temporal/wire"
 )
 
+// describeTimeout is ample for a cached commit, which the render has just read.
+const describeTimeout = 2 * time.Second
+
 var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
 
+// commitDescriber is implemented by source.Sources.
+type commitDescriber interface {
+	DescribeCommit(ctx context.Context, a *addons.Addon, commit string) (git.Summary, error)
+}
+
 // attribute adds the purpose and the commit to the history entry of the sync that now ends.
-func (a *Activities) attribute(_ context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
+func (a *Activities) attribute(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
 	e := &now.History[len(now.History)-1]
 	if e.Purpose = purposeOf(old, now, e); e.Purpose != "" {
 		return
 	}
-	e.Commit = causingCommit(o, old, e.Revision)
+	switch e.Commit = causingCommit(o, old, e.Revision); e.Commit {
+	case "":
+	case definingCommit(o):
+		e.Author, e.Subject = o.Annotations[addons.AnnotationCommitAuthor], o.Annotations[addons.AnnotationCommitSubject]
+	default:
+		if sources, ok := a.Look.Sources.(commitDescriber); ok {
+			ctx, cancel := context.WithTimeout(ctx, describeTimeout)
+			defer cancel()
+			summary, _ := sources.DescribeCommit(ctx, o, e.Commit) // an unavailable repository must not hold up the status
+			e.Author, e.Subject = summary.Author, summary.Subject
+		}
+	}
 	now.Fit()
 }
 

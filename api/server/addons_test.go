@@ -81,6 +81,7 @@ func whole(a *addons.Addon) {
 	waiting(a)
 	at := metav1.NewTime(start)
 	a.Annotations = map[string]string{addons.AnnotationSource: "addons/demo.yaml@1234"}
+	a.Labels = map[string]string{addons.LabelGitSync: "platform"}
 	a.Status.Resolved = &addons.Resolved{Version: "1.2.3", Digest: "sha256:ab"}
 	a.Status.Hooks = []addons.HookRef{{Kind: "Job", Name: "check", Events: []string{"pre-install"}}}
 	a.Status.HookRuns = []addons.HookRun{{Event: "pre-install", Kind: "Job", Name: "check", Status: addons.HookSucceeded, Finished: &at}}

@@ -124,8 +124,8 @@ func (r *request) gitProblems(a *addon) (map[string]string, error) {
 	syncs, err := r.gitSyncs()
 	problems := map[string]string{}
 	for _, g := range syncs {
-		if ready := g.Ready(); ready != nil && ready.Status != metav1.ConditionTrue && (a == nil || a.GitSync == g.Name) {
-			problems[g.Name] = ready.Message
+		if problem := g.Status.ProblemOf(r.PathValue("name")); problem != "" && (a == nil || a.GitSync == g.Name) {
+			problems[g.Name] = problem
 		}
 	}
 	return problems, err

@@ -42,7 +42,7 @@ func updated(before, after client.Object, now time.Time) []api.Activity {
 	switch old := before.(type) {
 	case *addons.Addon:
 		if a, ok := after.(*addons.Addon); ok {
-			return append(evictedSyncs(old, a), planApproval(old, a, now)...)
+			return addonChanges(old, a, now)
 		}
 	case *addons.GitSync:
 		if g, ok := after.(*addons.GitSync); ok {
@@ -59,11 +59,12 @@ func updated(before, after client.Object, now time.Time) []api.Activity {
 // deleted returns the entries to store when an object is gone.
 func deleted(o client.Object, now time.Time) []api.Activity {
 	e := api.Activity{Time: now, Action: api.ActionRemoval, Namespace: o.GetNamespace(), Name: o.GetName(), Who: direct}
-	var history []api.Activity
 	switch o := o.(type) {
 	case *addons.Addon:
-		history = Syncs(o)
-		e.Kind, e.Who, e.Message, e.Revision = "Addon", cmp.Or(o.Annotations[remove.AnnotationBy], direct), describeRemoval(o), o.Status.Revision
+		if o.DeletionTimestamp != nil { // the removal was recorded when it began
+			return Syncs(o)
+		}
+		return append(Syncs(o), addonRemoval(o, now))
 	case *addons.GitSync:
 		e.Kind, e.Message = "GitSync", "its Addons are retained"
 	case *crawl.ProxyPool:
@@ -74,17 +75,30 @@ func deleted(o client.Object, now time.Time) []api.Activity {
 			e.Who, e.Message = "", "drained and deleted by its pool"
 		}
 	}
-	return append(history, e)
+	return []api.Activity{e}
 }
 
-func describeRemoval(a *addons.Addon) string {
+func addonChanges(old, a *addons.Addon, now time.Time) []api.Activity {
+	entries := append(evictedSyncs(old, a), planApproval(old, a, now)...)
+	if old.DeletionTimestamp == nil && a.DeletionTimestamp != nil {
+		entries = append(entries, addonRemoval(a, a.DeletionTimestamp.UTC()))
+	}
+	return entries
+}
+
+// addonRemoval must see the Addon when its deletion begins: the annotations that select an
+// uninstall or an eject are removed before the finalizer.
+func addonRemoval(a *addons.Addon, at time.Time) api.Activity {
+	e := api.Activity{Time: at, Action: api.ActionRemoval, Kind: "Addon", Name: a.Name, Who: cmp.Or(a.Annotations[remove.AnnotationBy], direct)}
 	switch {
 	case a.Uninstalls():
-		return "uninstalled"
+		e.Message = "uninstall requested"
 	case a.Ejects():
-		return "handed over to Helm"
+		e.Message = "handover to Helm requested"
+	default:
+		e.Message = "no longer managed; its objects are retained"
 	}
-	return "no longer managed; its objects are retained"
+	return e
 }
 
 func evictedSyncs(old, a *addons.Addon) []api.Activity {

@@ -10,6 +10,7 @@ import (
 	toolscache "k8s.io/client-go/tools/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	"example.com/fairlead/internal/text"
 	"example.com/fairlead/temporal/wire"
@@ -39,8 +40,13 @@ type Recorder struct {
 	unsaved []api.Activity
 }
 
-// OnAdd records nothing, so that an import does not flood the timeline.
-func (*Recorder) OnAdd(any, bool) {}
+// OnAdd records no creation, so that an import does not flood the timeline. It catches up on an
+// Addon whose deletion began while no Recorder ran.
+func (r *Recorder) OnAdd(o any, _ bool) {
+	if a, ok := o.(*addons.Addon); ok && a.DeletionTimestamp != nil {
+		r.add([]api.Activity{addonRemoval(a, a.DeletionTimestamp.UTC())})
+	}
+}
 
 // OnUpdate implements toolscache.ResourceEventHandler.
 func (r *Recorder) OnUpdate(before, after any) {

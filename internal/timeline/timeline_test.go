@@ -110,8 +110,13 @@ func TestSyncsOutliveTheStatusAndTheAddon(t *testing.T) {
 	w.want("", `sync /web by "Ana": installed`)
 
 	a.Annotations = map[string]string{remove.AnnotationBy: "bo", addons.AnnotationUninstall: "true"}
+	before := a.DeepCopy()
+	a.DeletionTimestamp = new(metav1.NewTime(now))
+	w.OnUpdate(before, a)
+	w.OnAdd(a, true) // as after a restart
+	delete(a.Annotations, addons.AnnotationUninstall)
 	w.OnDelete(a)
-	w.want("limit=2", `removal /web by "bo": uninstalled`, `heal /web by "": 9`)
+	w.want("limit=2", `removal /web by "bo": uninstall requested`, `heal /web by "": 9`)
 	w.OnDelete(a) // as after resuming the history
 	w.want("action=Heal&since=13h&until=2026-03-01T00:00:00Z", `heal /web by "": 8`, `heal /web by "": 7`)
 	w.want("offset=11", `sync /web by "Ana": installed`)

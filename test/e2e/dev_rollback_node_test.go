@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chromedp/chromedp"
+
 	"example.com/fairlead/deploy/local/localtest"
 )
 
@@ -31,5 +33,27 @@ func TestNodeRollsBackACrashingUpgrade(t *testing.T) {
 	if strings.TrimSpace(image) != "localhost/pause:dev" {
 		t.Errorf("the Deployment runs %q", image)
 	}
+	findCrashInConsole(s)
 	s.stop()
+}
+
+// findCrashInConsole goes from the add-on's page to the failing container: first after the rollback
+// has deleted its pod, and then after an upgrade that is not rolled back.
+func findCrashInConsole(s *stack) {
+	b := newBrowser(s.t)
+	b.open(s.loginLink(), "crasher")
+	b.click(`.name[href="/addons/crasher"]`, "Rolled back to revision 1", "container web exited with code 1")
+	b.click(`#inventory [href*="/Deployment.apps/web"]`, "Running", "Live YAML")
+	browse(b, chromedp.Evaluate[bool](`document.getElementById("all-events").open = true`))
+	b.await(`image "localhost/squid:dev"`) // an Event of the deleted pod
+	b.checkLayout("object-rolled-back")
+
+	s.kubectl("patch", "radd", "crasher", "--type=merge", `--patch={"spec":{"remediation":null,"values":"crash: always"}}`)
+	b.open(s.http+"/addons/crasher", "Objects that need attention")
+	b.checkLayout("addon-unhealthy")
+	b.click(`#inventory [href*="/Deployment.apps/web"]`, "Container web exited with code 1", "kubectl -n crasher logs web-")
+	b.checkLayout("object")
+	if out := s.fairlead("addon", "objects", "crasher", "deployment/web"); !strings.Contains(out, "exited with code 1") {
+		s.t.Errorf("the CLI does not show the crash:\n%s", out)
+	}
 }

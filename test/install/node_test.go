@@ -74,7 +74,7 @@ func newRelease(t *testing.T) *release {
 	cluster := localtest.Node(t)
 	services := strings.TrimSuffix(cluster.Node.ServiceCIDR(), "0/24")
 	r := &release{t: t, kubeconfig: localtest.Kubeconfig(t, cluster.Config), vars: map[string]string{
-		"API": services + "11", "GATEWAY": services + "12", "TEMPORAL": services + "13",
+		"API": services + "11", "GATEWAY": services + "12", "TEMPORAL": services + "13", "WORKER": services + "14",
 		"TARGET": serveTarget(t, cluster), "VOLUME": t.TempDir(),
 	}}
 	check(t, os.Chmod(r.vars["VOLUME"], 0o777)) // fsGroup does not apply to hostPath volumes
@@ -172,6 +172,7 @@ func (r *release) checkConsole() {
 	cookie := "fairlead_session=" + r.token("operator")
 	for path, want := range map[string]string{
 		"/proxies/default/squid": "Ready", "/pools/default/first": "Ready", "/addons/hello": "Synced", "/providers": "Providers", "/git": "missing",
+		"/activity": "hello", "/addons/hello/objects/Namespace/hello": "Live YAML",
 	} {
 		code, body := get(http.DefaultClient, "http://"+r.vars["API"]+":8090"+path, "Cookie", cookie)
 		if code != http.StatusOK || !strings.Contains(body, want) || strings.Contains(body, "forbidden") {

@@ -12,6 +12,7 @@ spec:
         - name: web
           {{- if .Values.crash }}
           image: localhost/squid:dev
+          env: [{name: CRASH, value: {{ quote .Values.crash }}}]
           # The image has no sleep, so the shell counts for a moment before it exits.
           command: [/bin/sh, -c, "i=0; while [ $i -lt 1000000 ]; do i=$$((i+1)); done; exit 1"]
           {{- else }}
