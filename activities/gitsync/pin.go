@@ -60,14 +60,7 @@ func (p *plan) fetchable(ctx context.Context, w *write, pinned string) (bool, er
 
 // onBranch reports whether commit is the tip or one of its recent ancestors.
 func (p *plan) onBranch(ctx context.Context, commit string) (bool, error) {
-	if commit == p.tip.Commit {
-		return true, nil
-	}
-	if ok, err := p.tip.Repo.IsParent(ctx, commit, p.tip.Commit); ok || err != nil {
-		return ok, err
-	}
-	h, err := p.history()
-	return err == nil && h.Reaches(p.tip.Commit, commit), err
+	return p.tip.Repo.IsAncestor(ctx, commit, p.tip.Commit)
 }
 
 // digest identifies what the repository contributes to an add-on. If that cannot be determined it

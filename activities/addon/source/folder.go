@@ -24,6 +24,8 @@ import (
 type checkout struct {
 	url, commit string
 	files       fs.FS
+	// warning is set if the revision is ambiguous.
+	warning string
 }
 
 func (s *Sources) checkout(ctx context.Context, from *addons.GitSource, access git.Access) (checkout, error) {
@@ -40,9 +42,11 @@ func open(ctx context.Context, reader *git.Reader, url, revision string, access 
 	if err != nil {
 		return c, err
 	}
-	if c.commit, err = repo.Resolve(ctx, revision); err != nil {
+	found, err := repo.Lookup(ctx, revision)
+	if err != nil {
 		return c, err
 	}
+	c.commit, c.warning = found.Commit, found.Warning
 	c.files, err = repo.Files(ctx, c.commit)
 	return c, err
 }

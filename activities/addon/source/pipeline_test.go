@@ -172,6 +172,19 @@ func TestIgnoredOverridesAreWarnings(t *testing.T) {
 	}
 }
 
+func TestAmbiguousRevisionIsAWarning(t *testing.T) {
+	w, r := newWorld(t), newRepo(t)
+	r.commit(map[string]string{"app/a.yaml": configMapText("a", "{}")})
+	r.git("tag", "v1")
+	r.git("branch", "v1")
+	r.git("symbolic-ref", "HEAD", "refs/heads/v1")
+	r.commit(map[string]string{"app/b.yaml": configMapText("b", "{}")})
+	got := w.rendered(defined(t, "git: {repo: "+r.dir+", path: app, revision: v1}"))
+	if len(got.Set.Objects) != 1 || !strings.Contains(got.Warning, "both a tag and a branch") {
+		t.Errorf("rendered %v with the warning %q", ids(got.Set), got.Warning)
+	}
+}
+
 func TestContentChangesOnlyWithTheFilesOfTheAddon(t *testing.T) {
 	r, key := newRepo(t), sopstest.NewKey(t)
 	r.commit(encryptedFiles(t, key))

@@ -147,6 +147,9 @@ func (s *Sources) produce(ctx context.Context, a *addons.Addon, in *inputs, char
 		remote: remote{hosts: s.RemoteHosts, git: s.Git, own: c.url, access: in.access},
 		helm:   &inflater{renderer: s.Renderer, hash: s.Hash, known: map[string]string{}},
 	}
+	if c.warning != "" {
+		p.warn("%s", c.warning)
+	}
 	for _, k := range known { // the applied render is last, and wins
 		maps.Copy(p.helm.known, k.Set.Inflated)
 	}
