@@ -36,6 +36,7 @@ func TestReleases(t *testing.T) {
 	}
 	// A stopped repository would make the prunes of other scenarios wait.
 	run("rollback", false, rollsBackWithoutSource)
+	run("import", false, importsRunningApps) // before the parallel scenarios, because it adds CRDs
 	for name, scenario := range map[string]func(operator){
 		"recreated": resumesRecreatedAddon, "no-history": gatesLabelledObjects, "eject": ejectsToHelm,
 		"failed-helm": blocksFailedHelmRelease, "orphans": adoptsHelmOrphans, "namespace": reinstallsDeletedNamespace,
