@@ -131,7 +131,7 @@ func (f *addonFleet) forget() {
 func (w *world) empty(namespace string) {
 	w.tb.Helper()
 	for _, kind := range []client.Object{&corev1.ConfigMap{}, &corev1.Secret{}, &corev1.Service{}, &appsv1.Deployment{}} {
-		w.must("delete what a release made", w.client.DeleteAllOf(w.ctx, kind, client.InNamespace(namespace)))
+		w.deleteAll(kind, namespace)
 	}
 }
 

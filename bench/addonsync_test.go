@@ -60,13 +60,15 @@ func firstSyncs(b *testing.B, n int) (*addonFleet, time.Duration) {
 	f := newWorld(b).newAddonFleet(smallCharts(helmReleases))
 	f.sync(f.addon(f.namespace+"-first", numbered("small", 0))) // the worker is up
 	f.memory.reset()
-	before := f.requests(isRequest)
+	before := f.requestCounts()
 	took := f.sync(f.smallAddons(f.namespace, n, helmReleases)...)
+	after := f.requestCounts()
+	b.Log(after.breakdown(before))
 	b.ReportMetric(0, "ns/op") // would include the set-up
 	b.ReportMetric(took.Seconds(), "seconds")
 	b.ReportMetric(f.memory.MiB(), "MiB")
 	b.ReportMetric(f.memory.residentMiB(), "MiB-sum")
-	b.ReportMetric(float64(f.requests(isRequest)-before)/float64(n), "requests/addon")
+	b.ReportMetric(float64(after.sum(isRequest)-before.sum(isRequest))/float64(n), "requests/addon")
 	episodes := f.firstEpisodes(b)
 	b.ReportMetric(float64(episodes.activities), "activities/episode")
 	b.ReportMetric(float64(episodes.largest), "largest-event-bytes")

@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"path"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,46 +15,71 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// writes is how many requests the API server has taken so far that change something: no dry
-// runs, and no Leases, which it has some of its own.
+// requestCounts maps the label sets of apiserver_request_total to their values.
+type requestCounts map[string]int
+
+var requestClass = regexp.MustCompile(`dry_run="([^"]*)".*resource="([^"]*)",scope="[^"]*",subresource="([^"]*)",verb="([^"]*)"`)
+
+// writes counts the API server's writes so far, except dry runs and Leases.
 func (w *world) writes() int {
 	w.tb.Helper()
 	return w.requests(isWrite)
 }
 
-// requests is how many requests of some kind the API server has taken so far.
-func (w *world) requests(of func(labels string) bool) int {
+// requests counts the API server's requests so far whose labels match.
+func (w *world) requests(matches func(labels string) bool) int {
+	w.tb.Helper()
+	return w.requestCounts().sum(matches)
+}
+
+func (w *world) requestCounts() requestCounts {
 	w.tb.Helper()
 	c, err := kubernetes.NewForConfig(w.rest)
 	w.must("open the API server", err)
 	data, err := c.RESTClient().Get().AbsPath("/metrics").DoRaw(w.ctx)
 	w.must("read the metrics of the API server", err)
-	n, err := countRequests(data, of)
+	counts, err := countRequests(data)
 	w.must("read the metrics of the API server", err)
-	return n
+	return counts
 }
 
-func countRequests(metrics []byte, of func(labels string) bool) (int, error) {
-	sum, found := 0, false
+func countRequests(metrics []byte) (requestCounts, error) {
+	counts := requestCounts{}
 	for lines := bufio.NewScanner(bytes.NewReader(metrics)); lines.Scan(); {
 		labels, value, ok := strings.Cut(lines.Text(), "} ")
 		if !ok || !strings.HasPrefix(labels, "apiserver_request_total{") {
 			continue
 		}
-		found = true
-		if !of(labels) {
-			continue
-		}
 		n, err := strconv.ParseFloat(value, 64)
 		if err != nil {
-			return 0, fmt.Errorf("%s has %q: %w", labels, value, err)
+			return nil, fmt.Errorf("%s has %q: %w", labels, value, err)
 		}
-		sum += int(n)
+		counts[labels] = int(n)
 	}
-	if !found {
-		return 0, errors.New("apiserver_request_total is not among them")
+	if len(counts) == 0 {
+		return nil, errors.New("apiserver_request_total is missing")
 	}
-	return sum, nil
+	return counts, nil
+}
+
+func (c requestCounts) sum(matches func(labels string) bool) (sum int) {
+	for labels, n := range c {
+		if matches(labels) {
+			sum += n
+		}
+	}
+	return sum
+}
+
+// breakdown counts the requests since before by verb and resource.
+func (c requestCounts) breakdown(before requestCounts) map[string]int {
+	classes := map[string]int{}
+	for labels, n := range c {
+		if m := requestClass.FindStringSubmatch(labels); m != nil && n > before[labels] && isRequest(labels) {
+			classes[strings.Replace(m[1], "All", "dry-run:", 1)+m[4]+":"+path.Join(m[2], m[3])] += n - before[labels]
+		}
+	}
+	return classes
 }
 
 func isWrite(labels string) bool {
@@ -60,12 +87,12 @@ func isWrite(labels string) bool {
 		!has(labels, "dry_run", "All") && !has(labels, "group", "coordination.k8s.io", "authentication.k8s.io", "authorization.k8s.io")
 }
 
-// isRequest leaves out what lasts, and the Leases of the API server.
+// isRequest excludes long-running requests and Leases.
 func isRequest(labels string) bool {
 	return !has(labels, "verb", "WATCH", "CONNECT") && !has(labels, "group", "coordination.k8s.io")
 }
 
-// has says whether a label has one of some values.
+// has reports whether the label has one of the values.
 func has(labels, name string, values ...string) bool {
 	return slices.ContainsFunc(values, func(v string) bool { return strings.Contains(labels, name+`="`+v+`"`) })
 }
@@ -78,11 +105,11 @@ apiserver_request_total{code="200",dry_run="",group="",resource="secrets",verb="
 apiserver_request_total{code="200",dry_run="",group="coordination.k8s.io",resource="leases",verb="PUT"} 1000
 apiserver_request_total{code="201",dry_run="",group="apps",resource="deployments",verb="POST"} 1.0e+04
 other_total{verb="POST"} 7
-`), isWrite)
-	if err != nil || got != 10_002 {
-		t.Errorf("%d writes, error %v; want 10002", got, err)
+`))
+	if writes := got.sum(isWrite); err != nil || writes != 10_002 {
+		t.Errorf("%d writes, error %v; want 10002", writes, err)
 	}
-	if _, err := countRequests([]byte("other 1\n"), isWrite); err == nil {
-		t.Error("metrics without requests have some")
+	if _, err := countRequests([]byte("other 1\n")); err == nil {
+		t.Error("metrics without request counters are accepted")
 	}
 }

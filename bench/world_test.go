@@ -11,7 +11,9 @@ import (
 
 	temporalclient "go.temporal.io/sdk/client"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
+	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -62,7 +64,15 @@ func (w *world) forget(namespace string) {
 		p.Finalizers = nil
 		w.must("take the finalizers off a Proxy", client.IgnoreNotFound(w.client.Patch(w.ctx, p, client.MergeFrom(before))))
 	}
-	w.must("delete the Proxies", w.client.DeleteAllOf(w.ctx, &crawl.Proxy{}, client.InNamespace(namespace)))
+	w.deleteAll(&crawl.Proxy{}, namespace)
+}
+
+// deleteAll repeats a deletion that outlasts the API server's request timeout, as 20,000 objects do.
+func (w *world) deleteAll(kind client.Object, namespace string) {
+	w.tb.Helper()
+	w.must("delete the objects in "+namespace, retry.OnError(wait.Backoff{Steps: 10}, func(error) bool { return true }, func() error {
+		return w.client.DeleteAllOf(w.ctx, kind, client.InNamespace(namespace))
+	}))
 }
 
 func (w *world) newNamespace() string {

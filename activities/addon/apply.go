@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -13,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/addon/apply"
+	"example.com/fairlead/activities/addon/health"
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/manifest"
@@ -193,11 +193,11 @@ func (a *Activities) settled(ctx context.Context, w *work, done []apply.Done, be
 	if err != nil {
 		return err
 	}
-	health, err := a.Look.Health(ctx, w.withStatus(inventory), w.secrets)
+	state, err := a.Look.Health(ctx, w.withStatus(inventory), w.secrets)
 	if err != nil {
 		return err
 	}
-	out.Inventory, out.Health, out.Retired = string(d), healthOf(health), look.HasRetired(inventory)
+	out.Inventory, out.Health, out.Retired = string(d), healthOf(state), look.HasRetired(inventory)
 	return nil
 }
 
@@ -206,8 +206,7 @@ func (a *Activities) settled(ctx context.Context, w *work, done []apply.Done, be
 func (w *work) withStatus(inventory kept.Inventory) kept.Inventory {
 	healthy := map[manifest.ID]bool{}
 	for _, i := range w.Items {
-		core := i.ID.Group == "" && slices.Contains([]string{"ConfigMap", "Secret", "ServiceAccount"}, i.ID.Kind)
-		healthy[i.ID] = i.Action == plan.Create && (core || i.ID.Group == rbacv1.GroupName)
+		healthy[i.ID] = i.Action == plan.Create && health.Static(i.ID.GroupKind)
 	}
 	return slices.DeleteFunc(slices.Clone(inventory), func(o plan.Owned) bool { return healthy[o.ID] })
 }

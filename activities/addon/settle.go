@@ -5,7 +5,10 @@ import (
 	"context"
 	"time"
 
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	"example.com/fairlead/activities/addon/health"
+	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/look"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/mask"
@@ -15,13 +18,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// wordsAfter is how long after a sync other words are told of a health that is the same.
-const wordsAfter = 15 * time.Second
+// messageAfter is how long after a sync a changed message is reported although the health is the same.
+const messageAfter = 15 * time.Second
 
-// AwaitHealth looks once how the applied objects are, and returns if there is something new to
-// tell.
+// AwaitHealth checks the applied objects once. It returns their health if that differs from the
+// published one, and otherwise an *outcome.NotYet whose delay grows with the age of the sync.
 func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
-	o, err := a.present(ctx, in.Addon)
+	o, err := a.polled(ctx, in)
 	if err != nil {
 		return wire.AddonHealth{}, err
 	}
@@ -29,30 +32,67 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 	if err != nil {
 		return wire.AddonHealth{}, judged(err)
 	}
-	raw, err := a.Look.RawHealth(ctx, inventory)
-	if err != nil {
-		return wire.AddonHealth{}, a.masked(ctx, o, err)
-	}
 	since := a.Now().Sub(cmp.Or(o.Status.LastSynced, &o.CreationTimestamp).Time)
-	words := since >= wordsAfter && attempt(ctx) > 1 // not at once after others
-	news := func(now wire.AddonHealth) bool {
-		return now.Status != in.Told.Status || words && now.Message != in.Told.Message
+	unchanged := &outcome.NotYet{After: min(max(since, time.Second), time.Minute), What: o.Name + " is still " + in.Told.Status}
+	if since < messageAfter && a.hasStatus(ctx, inventory, in.Told.Status) {
+		return wire.AddonHealth{}, unchanged
 	}
-	if news(healthOf(health.Brief(raw, mask.Mask{}.Leaf))) {
-		secrets, err := a.secretsOf(ctx, o)
-		if err != nil {
-			return wire.AddonHealth{}, err
-		}
-		if now := healthOf(health.Brief(raw, secrets.Leaf)); news(now) {
-			return now, nil
-		}
+	// The first attempt follows a publication, so it does not report another message at once.
+	withMessage := since >= messageAfter && attempt(ctx) > 1
+	now, changed, err := a.healthChange(ctx, o, inventory, func(now wire.AddonHealth) bool {
+		return now.Status != in.Told.Status || withMessage && now.Message != in.Told.Message
+	})
+	if err == nil && !changed {
+		return wire.AddonHealth{}, unchanged
 	}
-	// Looks get rarer with the time since the sync.
-	return wire.AddonHealth{}, &outcome.NotYet{After: min(max(since, time.Second), time.Minute), What: o.Name + " is " + in.Told.Status + " still"}
+	return now, err
 }
 
-// secretsOf hides the secrets of what was applied of an add-on. With outcome.ErrLost it knows
-// those of its values only.
+// polled returns the cached Addon if it shows the sync that the poll follows, or else the live one.
+func (a *Activities) polled(ctx context.Context, in wire.AddonSettleInput) (*addons.Addon, error) {
+	o := &addons.Addon{}
+	err := a.Look.Neighbours.Cache.Get(ctx, client.ObjectKey{Name: in.Addon.Name}, o)
+	if err == nil && string(o.UID) == in.Addon.UID && look.Settled(o) && o.Status.Sets.Inventory == in.Inventory && a.justSynced(o) {
+		return o, nil
+	}
+	return a.present(ctx, in.Addon)
+}
+
+func (a *Activities) justSynced(o *addons.Addon) bool {
+	return o.Status.LastSynced != nil && a.Now().Sub(o.Status.LastSynced.Time) < messageAfter
+}
+
+// hasStatus is the cheap check of a rollout. It returns false on an error, which the full check reports.
+func (a *Activities) hasStatus(ctx context.Context, inventory kept.Inventory, status string) bool {
+	var objects []health.Owned
+	for _, o := range inventory {
+		if !o.New && !o.Retired {
+			objects = append(objects, health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""})
+		}
+	}
+	now, err := health.Progress(ctx, a.Look.Cluster.Client, a.Look.Cluster.Mapper, objects)
+	return err == nil && string(now) == status
+}
+
+// healthChange reads the secrets to mask only if the unmasked health differs.
+func (a *Activities) healthChange(ctx context.Context, o *addons.Addon, inventory kept.Inventory, differs func(wire.AddonHealth) bool) (now wire.AddonHealth, changed bool, err error) {
+	raw, err := a.Look.RawHealth(ctx, inventory)
+	if err != nil {
+		return now, false, a.masked(ctx, o, err)
+	}
+	if !differs(healthOf(health.Brief(raw, mask.Mask{}.Leaf))) {
+		return now, false, nil
+	}
+	secrets, err := a.secretsOf(ctx, o)
+	if err != nil {
+		return now, false, err
+	}
+	now = healthOf(health.Brief(raw, secrets.Leaf))
+	return now, differs(now), nil
+}
+
+// secretsOf returns the mask for an add-on's values and applied render. With outcome.ErrLost,
+// the mask covers only the values.
 func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask, error) {
 	values, err := a.Look.Sources.Secrets(ctx, o)
 	if err != nil || o.Status.Sets == nil || o.Status.Sets.Render == "" {
@@ -62,7 +102,7 @@ func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask,
 	return look.Mask(applied.Set, values), lost(err)
 }
 
-// masked is err without the secrets of an add-on. If those cannot be had, it is that error.
+// masked returns err without the add-on's secrets, or the error from reading them.
 func (a *Activities) masked(ctx context.Context, o *addons.Addon, err error) error {
 	secrets, noSecrets := a.secretsOf(ctx, o)
 	if noSecrets != nil {

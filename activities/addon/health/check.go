@@ -3,10 +3,13 @@ package health
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
+	rbacv1 "k8s.io/api/rbac/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -28,14 +31,36 @@ type Owned struct {
 	Ends bool
 }
 
-// Check reads objects and says how they are together: as the worst of them is, in the words of
-// their controllers, which are long at times, and may have secrets in them: see Brief. What cannot be
-// read for want of its API or of a right is Unknown and never Missing; it fails where no answer
-// can be had at all, so that an outage is no bad health.
+// Check returns the health of the least healthy object. Its message comes from the object's
+// controller, so it may be long and contain secrets: see Brief. An object whose API or permission
+// is lacking is Unknown, never Missing. An API server outage is an error, not bad health.
 //
-// Its reader must ask the API server, no cache. Its mapper is asked once for each kind: one
-// that is older than a change of the served versions makes kinds Unknown.
+// reader must not be a cache. mapper is queried once per kind; if it predates a change of the
+// served versions, those kinds are Unknown.
 func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.Health, error) {
+	sum, err := summarize(ctx, reader, mapper, objects)
+	if err != nil {
+		return addons.Health{}, err
+	}
+	return sum.health(waiting(ctx, reader, sum.worst)), nil
+}
+
+// Progress is a cheaper Check for polls. It reads only the objects that can have a status, and
+// no pods.
+func Progress(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.HealthStatus, error) {
+	sum, err := summarize(ctx, reader, mapper, slices.DeleteFunc(slices.Clone(objects), func(o Owned) bool { return Static(o.GroupKind) }))
+	if err != nil {
+		return "", err
+	}
+	return sum.health("").Status, nil
+}
+
+// Static reports whether objects of a kind are healthy as long as they exist.
+func Static(kind schema.GroupKind) bool {
+	return kind.Group == rbacv1.GroupName || kind.Group == "" && slices.Contains([]string{"ConfigMap", "Secret", "ServiceAccount"}, kind.Kind)
+}
+
+func summarize(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (*summary, error) {
 	kinds := mapped(mapper, objects)
 	var sum summary
 	g, each := errgroup.WithContext(ctx)
@@ -50,10 +75,7 @@ func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, ob
 			return nil
 		})
 	}
-	if err := g.Wait(); err != nil {
-		return addons.Health{}, err
-	}
-	return sum.health(waiting(ctx, reader, sum.worst)), nil
+	return &sum, g.Wait()
 }
 
 // finding is the verdict on the object at a place of the inventory.
