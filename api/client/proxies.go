@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -30,6 +31,9 @@ type ProxyStatus struct {
 	ExitIP        string            `json:"exitIP,omitempty"`
 	ActiveLeases  int               `json:"activeLeases"`
 	MaxLeases     int               `json:"maxLeases"`
+	// CoolingDown counts the cooldowns that prevent leases now. ActiveCooldowns has the ten that end last.
+	CoolingDown     int        `json:"coolingDown,omitempty"`
+	ActiveCooldowns []Cooldown `json:"activeCooldowns,omitempty"`
 }
 
 // ProxyDetails adds cooldowns and recent bans to a ProxyStatus.
@@ -54,11 +58,18 @@ type Cooldown struct {
 }
 
 // Proxies lists all proxies, sorted by namespace and name.
-func (c *Client) Proxies(ctx context.Context) ([]ProxyStatus, error) {
+func (c *Client) Proxies(ctx context.Context) ([]ProxyStatus, error) { return c.listProxies(ctx, "") }
+
+// ProxiesCoolingDown lists the proxies that are cooling down for a host, or for anything if host is empty.
+func (c *Client) ProxiesCoolingDown(ctx context.Context, host string) ([]ProxyStatus, error) {
+	return c.listProxies(ctx, "?cooldown="+url.QueryEscape(cmp.Or(host, "true")))
+}
+
+func (c *Client) listProxies(ctx context.Context, query string) ([]ProxyStatus, error) {
 	var list struct {
 		Proxies []ProxyStatus `json:"proxies"`
 	}
-	if err := c.doInto(ctx, call{method: http.MethodGet, path: "/v1/proxies"}, &list); err != nil {
+	if err := c.doInto(ctx, call{method: http.MethodGet, path: "/v1/proxies" + query}, &list); err != nil {
 		return nil, fmt.Errorf("list proxies: %w", err)
 	}
 	return list.Proxies, nil

@@ -3,6 +3,7 @@ package leasecli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -22,12 +23,15 @@ import (
 // StatusCommand returns `fairlead status`.
 func StatusCommand() *cobra.Command {
 	c, output := &cli.Connection{Patience: 2 * time.Second}, cli.Text
+	var coolingDown bool
+	var site string
 	cmd := &cobra.Command{
 		Use:   "status [[NAMESPACE/]NAME]",
 		Short: "Show all proxies, or one proxy with its leases and cooldowns",
 		Long: `Shows the proxies as the HTTP API sees them. Unlike kubectl, it reflects the latest probe
 results even while Temporal is unavailable. A crawler token sees only its own leases.`,
 		Example: `  fairlead status
+  fairlead status --cooling-down-for shop.example
   fairlead status demo
   fairlead status crawl/demo -o json`,
 		Args: cli.Needs(1),
@@ -35,19 +39,27 @@ results even while Temporal is unavailable. A crawler token sees only its own le
 			if err := output.Check(cli.Text, cli.JSON); err != nil {
 				return err
 			}
-			if len(args) == 0 {
-				return showFleet(ctx, api, cmd.OutOrStdout(), output)
+			list := api.Proxies
+			switch filtered := coolingDown || site != ""; {
+			case filtered && len(args) > 0:
+				return errors.New("--cooling-down and --cooling-down-for filter the list; omit the proxy's name")
+			case len(args) > 0:
+				return showProxy(ctx, api, cmd.OutOrStdout(), output, args[0])
+			case filtered:
+				list = func(ctx context.Context) ([]client.ProxyStatus, error) { return api.ProxiesCoolingDown(ctx, site) }
 			}
-			return showProxy(ctx, api, cmd.OutOrStdout(), output, args[0])
+			return showFleet(ctx, list, cmd.OutOrStdout(), output)
 		}),
 	}
 	c.AddFlags(cmd.Flags())
+	cmd.Flags().BoolVar(&coolingDown, "cooling-down", false, "list only the proxies that have a cooldown")
+	cmd.Flags().StringVar(&site, "cooling-down-for", "", "list only the proxies that are cooling down for this `host`")
 	output.AddFlag(cmd.Flags(), cli.Text, cli.JSON)
 	return cmd
 }
 
-func showFleet(ctx context.Context, api *client.Client, w io.Writer, output cli.Output) error {
-	proxies, err := api.Proxies(ctx)
+func showFleet(ctx context.Context, list func(context.Context) ([]client.ProxyStatus, error), w io.Writer, output cli.Output) error {
+	proxies, err := list(ctx)
 	switch {
 	case err != nil:
 		return err
@@ -60,10 +72,10 @@ func showFleet(ctx context.Context, api *client.Client, w io.Writer, output cli.
 		_, err = fmt.Fprintln(w, "No proxies found.")
 		return err
 	}
-	t := cli.NewTable(w, "PROXY", "PHASE", "ADDRESS", "LATENCY", "LEASES", "MESSAGE")
+	t := cli.NewTable(w, "PROXY", "PHASE", "ADDRESS", "LATENCY", "LEASES", "COOLDOWNS", "MESSAGE")
 	ready, leases := 0, 0
 	for _, p := range proxies {
-		t.Row(p.Namespace+"/"+p.Name, p.Phase, address(p), latency(p), load(p), printable(p.Message))
+		t.Row(p.Namespace+"/"+p.Name, p.Phase, address(p), latency(p), load(p), cooldowns(p), printable(p.Message))
 		leases += p.ActiveLeases
 		if p.Lendable {
 			ready++
@@ -159,6 +171,19 @@ func (r proxyReport) print(w io.Writer) error {
 		t.Row(cmp.Or(c.Target, "(no target)"), string(c.Result), strconv.Itoa(c.Strikes), ends)
 	}
 	return t.Flush()
+}
+
+// cooldowns names the cooldown that ends last, and counts the others.
+func cooldowns(p client.ProxyStatus) string {
+	if len(p.ActiveCooldowns) == 0 {
+		return ""
+	}
+	c := p.ActiveCooldowns[0]
+	text := fmt.Sprintf("%s (%s)", cmp.Or(c.Target, "no target"), c.Result)
+	if p.CoolingDown > 1 {
+		text += fmt.Sprintf(" +%d", p.CoolingDown-1)
+	}
+	return text
 }
 
 func address(p client.ProxyStatus) string {

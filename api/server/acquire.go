@@ -69,6 +69,10 @@ func (s *server) acquire(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	s.metrics.observe(g.Waited, time.Since(start))
 	if g.Repeated {
 		w.Header().Set(replayedHeader, "true")
+	} else {
+		for _, l := range g.Leases {
+			s.logLease(r, "acquire", l, "")
+		}
 	}
 	s.fillLogins(g, body.terms())
 	if body.Count == nil {

@@ -103,7 +103,7 @@ func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
 	state := l.Proxy.State()
 	grant := reservation.Grant{
 		ID: l.ID, Proxy: state, Endpoint: reservation.Endpoint{Scheme: l.Proxy.Scheme, Address: state.Address},
-		SessionMoved: g.Moved, Exit: l.Exit, Trial: l.Trial,
+		SessionMoved: g.Moved, Exit: l.Exit, Trial: l.Trial, ExitIP: s.exitIP(l.Proxy),
 	}
 	if c := g.credentials[0]; c != nil {
 		grant.Endpoint.Username, grant.Endpoint.Password = c.Username, c.Password

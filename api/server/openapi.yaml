@@ -66,6 +66,13 @@ paths:
           in: query
           description: Filter by the result of the health check.
           schema: {type: boolean}
+        - {name: namespace, in: query, schema: {type: string}}
+        - {name: phase, in: query, allowEmptyValue: true, description: A Ready proxy that fails its probes counts as Unhealthy., schema: {type: string}}
+        - {name: cooldown, in: query, allowEmptyValue: true, description: "`true`, `false`, or a host that the proxies are cooling down for.", schema: {type: string}}
+        - {name: attention, in: query, description: "Proxies that are Unhealthy, Failed, Waiting or Draining, or have a cooldown.", schema: {type: boolean}}
+        - {name: search, in: query, allowEmptyValue: true, description: "Words in the name, provider, addresses, reason, attributes (as key=value) or cooldowns.", schema: {type: string}}
+        - {name: limit, in: query, description: "The size of a page. With it, the response has a summary.", schema: {type: integer, minimum: 0}}
+        - $ref: "#/components/parameters/Offset"
       responses:
         "200": {description: The matching proxies., content: {application/json: {schema: {$ref: "#/components/schemas/ProxyList"}}}}
         default: {$ref: "#/components/responses/Problem"}
@@ -121,6 +128,80 @@ paths:
         - {name: target, in: query, required: true, description: "A host, `*`, or empty for leases without a target.", allowEmptyValue: true, schema: {type: string}}
       responses:
         "200": {description: The number of cooldowns that were cleared., content: {application/json: {schema: {type: object, properties: {cleared: {type: integer}}}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/pools:
+    get:
+      operationId: listPools
+      summary: List pools, sorted by namespace and name. Requires scope read or operator.
+      responses:
+        "200": {description: The pools., content: {application/json: {schema: {$ref: "#/components/schemas/PoolList"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/pools/{namespace}/{name}/scale:
+    parameters:
+      - {name: namespace, in: path, required: true, schema: {type: string}}
+      - {name: name, in: path, required: true, schema: {type: string}}
+    put:
+      operationId: scalePool
+      summary: Set the replicas of a pool. Requires scope operator.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {type: object, additionalProperties: false, required: [replicas], properties: {replicas: {type: integer, minimum: 0, maximum: 20000}}}}}
+      responses:
+        "200": {description: The scaled pool., content: {application/json: {schema: {$ref: "#/components/schemas/Pool"}}}}
+        "404": {description: "`unknown_pool`: there is no such pool.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        "409": {description: "`not_scalable`: the pool has a list or is autoscaled.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/pools/{namespace}/{name}/list:
+    parameters:
+      - {name: namespace, in: path, required: true, schema: {type: string}}
+      - {name: name, in: path, required: true, schema: {type: string}}
+    put:
+      operationId: importPool
+      summary: Create a pool from a list, or replace its list. The body may have 2 MiB. Requires scope operator.
+      requestBody:
+        required: true
+        content: {application/json: {schema: {$ref: "#/components/schemas/PoolImport"}}}
+      responses:
+        "200": {description: How the list is read., content: {application/json: {schema: {$ref: "#/components/schemas/PoolImportResult"}}}}
+        "422": {description: "`invalid_list`: no entry can be read. `invalid_pool`: the pool or its Secret was rejected. `not_permitted`: the API may not write to the namespace.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/traffic:
+    get:
+      operationId: getTraffic
+      summary: Get a time series of all traffic, or of one pool, proxy or site. Requires scope read or operator.
+      parameters:
+        - $ref: "#/components/parameters/Window"
+        - {name: pool, in: query, description: namespace/name, schema: {type: string}}
+        - {name: proxy, in: query, description: namespace/name, schema: {type: string}}
+        - {name: site, in: query, description: A host., schema: {type: string}}
+      responses:
+        "200": {description: The time series. It is all zero for a name without traffic., content: {application/json: {schema: {$ref: "#/components/schemas/Traffic"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/sites:
+    get:
+      operationId: listSites
+      summary: List sites, those with failing proxies first and then the busiest. Requires scope read or operator.
+      parameters:
+        - $ref: "#/components/parameters/Window"
+        - $ref: "#/components/parameters/SiteSearch"
+        - $ref: "#/components/parameters/SiteLimit"
+        - $ref: "#/components/parameters/Offset"
+      responses:
+        "200": {description: A page of sites., content: {application/json: {schema: {$ref: "#/components/schemas/SiteList"}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/sites/{host}:
+    parameters:
+      - {name: host, in: path, required: true, schema: {type: string}}
+    get:
+      operationId: getSite
+      summary: Get a site with its proxies, the failing ones first. Requires scope read or operator.
+      parameters:
+        - $ref: "#/components/parameters/Window"
+        - $ref: "#/components/parameters/SiteSearch"
+        - $ref: "#/components/parameters/SiteLimit"
+        - $ref: "#/components/parameters/Offset"
+      responses:
+        "200": {description: The site with a page of its proxies., content: {application/json: {schema: {$ref: "#/components/schemas/SiteDetails"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/leases:
     get:
@@ -244,6 +325,16 @@ paths:
       requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
       responses:
         "200": {description: The changes since the cursor in the request., content: {application/json: {schema: {type: object}}}}
+        default: {$ref: "#/components/responses/Problem"}
+  /v1/gateway/traffic/{batch}:
+    parameters:
+      - {name: batch, in: path, required: true, description: A random ID. Repeating it has no effect., schema: {type: string}}
+    put:
+      operationId: gatewayTraffic
+      summary: Add a gateway's traffic counts to the statistics
+      requestBody: {required: true, content: {application/json: {schema: {type: object}}}}
+      responses:
+        "204": {description: The batch is counted.}
         default: {$ref: "#/components/responses/Problem"}
   /v1/addons:
     get:
@@ -499,6 +590,10 @@ components:
     token: {type: http, scheme: bearer}
   parameters:
     AddonName: {name: name, in: path, required: true, schema: {type: string}}
+    Window: {name: window, in: query, schema: {enum: [hour, day], default: hour}}
+    SiteSearch: {name: search, in: query, allowEmptyValue: true, description: "Words in the host, or in a proxy's name or exit address.", schema: {type: string}}
+    SiteLimit: {name: limit, in: query, schema: {type: integer, minimum: 0, default: 100}}
+    Offset: {name: offset, in: query, schema: {type: integer, minimum: 0, default: 0}}
     LeaseID: {name: id, in: path, required: true, schema: {type: string}}
   headers:
     RetryAfter: {description: Seconds to wait before retrying., schema: {type: integer, minimum: 1}}
@@ -566,6 +661,8 @@ components:
         exitIP: {type: string}
         activeLeases: {type: integer}
         maxLeases: {type: integer}
+        coolingDown: {type: integer, description: The number of cooldowns that prevent leases now.}
+        activeCooldowns: {type: array, items: {$ref: "#/components/schemas/Cooldown"}, description: The ten of them that end last.}
     ProxyDetails:
       allOf:
         - $ref: "#/components/schemas/Proxy"
@@ -590,12 +687,155 @@ components:
       properties:
         target: {type: string, maxLength: 253, description: "A host, or `*` for all targets. Omit for leases without a target."}
         seconds: {type: integer, minimum: 1, maximum: 86400}
+        strikes: {type: integer, minimum: 0, maximum: 1000, description: "If positive, the cooldown counts as the last of so many consecutive bans, and a trial follows it."}
     ProxyList:
       type: object
       required: [proxies, count]
       properties:
         proxies: {type: array, items: {$ref: "#/components/schemas/Proxy"}}
         count: {type: integer}
+        summary:
+          type: object
+          description: Set with limit. Except for matches, it covers the proxies selected by namespace, attributes and healthy alone.
+          properties:
+            matches: {type: integer, description: The matching proxies on all pages.}
+            phases: {type: object, additionalProperties: {type: integer}}
+            coolingDown: {type: integer}
+            activeLeases: {type: integer}
+            capacity: {type: integer, description: The sum of maxLeases over the proxies that accept leases.}
+    Pool:
+      type: object
+      required: [namespace, name, desired, ready, updated, draining]
+      properties:
+        namespace: {type: string}
+        name: {type: string}
+        provider: {type: string}
+        list:
+          type: object
+          properties:
+            secret: {type: string}
+            host: {type: string, description: The host of list.url.}
+            readAt: {type: string, format: date-time, description: When the list was last read successfully.}
+            problem: {type: string, description: Why the latest attempt to read it failed.}
+            invalidLines: {type: integer}
+        autoscaled: {type: boolean}
+        desired: {type: integer}
+        ready: {type: integer}
+        updated: {type: integer}
+        draining: {type: integer}
+        reason: {type: string}
+        message: {type: string}
+    PoolList:
+      type: object
+      required: [pools, importNamespace]
+      properties:
+        pools: {type: array, items: {$ref: "#/components/schemas/Pool"}}
+        importNamespace: {type: string, description: The namespace that the console proposes for an import.}
+    PoolImport:
+      type: object
+      additionalProperties: false
+      description: Set list or file. Omitted settings retain the pool's values, except for format.
+      properties:
+        list: {type: string, description: The text of the list.}
+        file: {type: string, description: "A file in base64, which may be UTF-16 or gzip-compressed."}
+        scheme: {type: string, description: "http, https or socks5, for the entries that state none."}
+        format: {type: string, description: "The fields of an entry in order, such as user:password:host:port."}
+        attributes: {type: object, additionalProperties: {type: string}}
+        maxLeases: {type: integer}
+        rotating: {type: boolean}
+        probeURL: {type: string}
+        dryRun: {type: boolean, description: Validate the import and store nothing.}
+    PoolImportResult:
+      type: object
+      required: [created, proxies, entries, added, removed, duplicates, invalidLines]
+      properties:
+        created: {type: boolean, description: The pool did not exist.}
+        proxies: {type: integer}
+        entries:
+          type: array
+          description: The first 100 entries in sorted order, without credentials.
+          items: {type: object, properties: {scheme: {type: string}, host: {type: string}, port: {type: integer}, hasLogin: {type: boolean}, attributes: {type: object, additionalProperties: {type: string}}}}
+        added: {type: integer, description: Entries whose address no member has.}
+        removed: {type: integer, description: Members whose address no entry has.}
+        duplicates: {type: integer}
+        invalidLines: {type: integer}
+        errors: {type: array, items: {type: string}, description: The first 20 invalid lines.}
+        warning: {type: string}
+    TrafficCounts:
+      type: object
+      description: A request counts once for each proxy that a gateway tried, and so does each lease report.
+      required: [requests, succeeded, banned, rateLimited, httpErrors, failed, reported, tunnels, tunnelsFailed, bytesSent, bytesReceived, latencyMillis]
+      properties:
+        requests: {type: integer, description: The sum of the next five fields.}
+        succeeded: {type: integer, description: "A status below 400, and no ban rule matches."}
+        banned: {type: integer, description: "Status 403, or a ban rule matches."}
+        rateLimited: {type: integer, description: Status 429.}
+        httpErrors: {type: integer, description: Any other status of 400 or above from the site.}
+        failed: {type: integer, description: No response from the site.}
+        reported: {type: integer, description: How many of the requests are lease reports.}
+        tunnels: {type: integer, description: Connections without interception. Their requests are not visible.}
+        tunnelsFailed: {type: integer, description: Tunnels that could not be opened.}
+        bytesSent: {type: integer}
+        bytesReceived: {type: integer}
+        latencyMillis: {type: number, description: "The mean time to a response's header or an open tunnel, or 0."}
+    TrafficPeriod:
+      type: object
+      required: [window, from, countingSince]
+      properties:
+        window: {enum: [hour, day]}
+        from: {type: string, format: date-time}
+        countingSince: {type: string, format: date-time, description: When the leader began to count. Earlier traffic is not known.}
+    Traffic:
+      allOf:
+        - $ref: "#/components/schemas/TrafficPeriod"
+        - type: object
+          required: [total, stepSeconds, points]
+          properties:
+            total: {$ref: "#/components/schemas/TrafficCounts"}
+            stepSeconds: {type: integer}
+            points: {type: array, items: {$ref: "#/components/schemas/TrafficCounts"}, description: "One for each step, starting at `from`."}
+    Site:
+      allOf:
+        - $ref: "#/components/schemas/TrafficCounts"
+        - type: object
+          required: [host, failingProxies]
+          properties:
+            host: {type: string}
+            failingProxies: {type: integer, description: Proxies that are failing for the site or cooling down for it.}
+            failing: {type: array, items: {type: string}, description: The first three of them in name order.}
+            failingSince: {type: string, format: date-time, description: The earliest failingSince among them.}
+    SiteList:
+      allOf:
+        - $ref: "#/components/schemas/TrafficPeriod"
+        - type: object
+          required: [sites, matches, other]
+          properties:
+            sites: {type: array, items: {$ref: "#/components/schemas/Site"}}
+            matches: {type: integer, description: The sites on all pages.}
+            other: {$ref: "#/components/schemas/TrafficCounts"}
+    SiteProxy:
+      allOf:
+        - $ref: "#/components/schemas/TrafficCounts"
+        - type: object
+          required: [proxy]
+          properties:
+            proxy: {type: string, description: namespace/name}
+            exitIP: {type: string}
+            deleted: {type: boolean}
+            failingSince: {type: string, format: date-time, description: The first failure since the last success.}
+            failure: {enum: [banned, rate_limited, failed], description: The latest of those failures.}
+            lastSuccess: {type: string, format: date-time}
+            cooldown: {$ref: "#/components/schemas/Cooldown"}
+    SiteDetails:
+      allOf:
+        - $ref: "#/components/schemas/TrafficPeriod"
+        - $ref: "#/components/schemas/Site"
+        - type: object
+          required: [proxies, matches, other]
+          properties:
+            proxies: {type: array, items: {$ref: "#/components/schemas/SiteProxy"}}
+            matches: {type: integer, description: The proxies on all pages.}
+            other: {$ref: "#/components/schemas/TrafficCounts"}
     ReplaceRequest:
       type: object
       additionalProperties: false

@@ -1,15 +1,20 @@
 package server
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
+	"slices"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/probestate"
 )
 
-// proxyView is what lists tell of a proxy: never its credentials.
+// maxListedCooldowns bounds activeCooldowns.
+const maxListedCooldowns = 10
+
+// proxyView is a proxy in a list. It never includes credentials.
 type proxyView struct {
 	Namespace     string            `json:"namespace"`
 	Name          string            `json:"name"`
@@ -28,14 +33,12 @@ type proxyView struct {
 	ExitIP        string            `json:"exitIP,omitempty"`
 	ActiveLeases  int               `json:"activeLeases"`
 	MaxLeases     int               `json:"maxLeases"`
+	// CoolingDown counts the cooldowns that prevent leases now. ActiveCooldowns has those that end last.
+	CoolingDown     int            `json:"coolingDown,omitempty"`
+	ActiveCooldowns []cooldownView `json:"activeCooldowns,omitempty"`
 }
 
-type proxyList struct {
-	Proxies []proxyView `json:"proxies"`
-	Count   int         `json:"count"`
-}
-
-// proxyDetails are what is told of one proxy alone.
+// proxyDetails is the response for a single proxy.
 type proxyDetails struct {
 	proxyView
 
@@ -68,33 +71,23 @@ func viewOf(p *crawl.Proxy, active int) proxyView {
 	return v
 }
 
+// setCooldowns reorders active.
+func (v *proxyView) setCooldowns(active []lease.Cooldown) {
+	slices.SortFunc(active, func(a, b lease.Cooldown) int {
+		return cmp.Or(b.Until.Compare(a.Until), cmp.Compare(a.Target, b.Target))
+	})
+	v.CoolingDown = len(active)
+	for _, c := range active[:min(len(active), maxListedCooldowns)] {
+		v.ActiveCooldowns = append(v.ActiveCooldowns, cooldownOf(c))
+	}
+}
+
 // attributesOf is never null in JSON.
 func attributesOf(m map[string]string) map[string]string {
 	if m == nil {
 		return map[string]string{}
 	}
 	return m
-}
-
-func (s *server) listProxies(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	want, err := parseFilter(r.URL.Query())
-	proxies := s.fleet.sorted() // before the counts: no object is newer than they are
-	var counts map[string]int
-	if err == nil {
-		counts, err = e.Counts(r.Context())
-	}
-	if err != nil {
-		s.fail(w, r, err)
-		return
-	}
-	list := proxyList{Proxies: []proxyView{}}
-	for _, p := range proxies {
-		if want.matches(p) {
-			list.Proxies = append(list.Proxies, viewOf(p, counts[string(p.UID)]))
-		}
-	}
-	list.Count = len(list.Proxies)
-	answer(w, r, http.StatusOK, list)
 }
 
 func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
@@ -113,6 +106,7 @@ func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engin
 	for _, c := range facts.Cooldowns {
 		view.Cooldowns = append(view.Cooldowns, cooldownOf(c))
 	}
+	view.setCooldowns(slices.DeleteFunc(facts.Cooldowns, func(c lease.Cooldown) bool { return !c.Trial && !c.Until.After(s.Clock.Now()) }))
 	answer(w, r, http.StatusOK, view)
 }
 

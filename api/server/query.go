@@ -5,9 +5,10 @@ import (
 	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
-	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/hostname"
 )
 
 // checkQuery refuses what url.URL.Query leaves out: a filter that is dropped answers
@@ -35,42 +36,82 @@ func noParameters(query url.Values, route string) error {
 	return nil
 }
 
-// filter is the query of a list of proxies.
-type filter struct {
-	attributes map[string]string
-	healthy    *bool
+// parameters reads a query. After the first mistake, err is set.
+type parameters struct {
+	url.Values
+	err error
 }
 
-func (f filter) matches(p *crawl.Proxy) bool {
-	for k, v := range f.attributes {
-		if have, ok := p.Spec.Attributes[k]; !ok || have != v {
-			return false
+// parametersOf rejects repeated and unknown parameters. A known name that ends in a dot is a prefix.
+func parametersOf(r *http.Request, known ...string) *parameters {
+	p := &parameters{Values: r.URL.Query()}
+	for _, name := range slices.Sorted(maps.Keys(p.Values)) {
+		if !slices.ContainsFunc(known, func(k string) bool { return name == k || strings.HasSuffix(k, ".") && strings.HasPrefix(name, k) }) {
+			p.reject("unknown parameter %q: use %s", name, strings.ReplaceAll(strings.Join(known, ", "), ".,", ".<name>=<value>,"))
+		}
+		if n := len(p.Values[name]); n > 1 {
+			p.reject("%s is given %d times", name, n)
 		}
 	}
-	return f.healthy == nil || *f.healthy == passesProbes(p)
+	return p
 }
 
-func parseFilter(query url.Values) (filter, error) {
-	f := filter{attributes: map[string]string{}}
-	for _, k := range slices.Sorted(maps.Keys(query)) {
-		values := query[k]
-		if len(values) > 1 {
-			return f, badRequest("invalid_query", "%s is given %d times", k, len(values))
-		}
-		attribute, isAttribute := strings.CutPrefix(k, "attr.")
-		switch {
-		case isAttribute && attribute == "":
-			return f, badRequest("invalid_query", "attr. must be followed by an attribute name, such as attr.region=eu")
-		case isAttribute:
-			f.attributes[attribute] = values[0]
-		case k == "healthy" && (values[0] == "true" || values[0] == "false"):
-			healthy := values[0] == "true"
-			f.healthy = &healthy
-		case k == "healthy":
-			return f, badRequest("invalid_query", "healthy must be true or false")
-		default:
-			return f, badRequest("invalid_query", "unknown parameter %q: use attr.<name>=<value> and healthy=true", k)
-		}
+func (p *parameters) reject(format string, args ...any) {
+	if p.err == nil {
+		p.err = badRequest("invalid_query", format, args...)
 	}
-	return f, nil
+}
+
+// boolean returns nil if the parameter is absent.
+func (p *parameters) boolean(name string) *bool {
+	if !p.Has(name) {
+		return nil
+	}
+	if v := p.Get(name); v != "true" && v != "false" {
+		p.reject("%s must be true or false", name)
+	}
+	return new(p.Get(name) == "true")
+}
+
+func (p *parameters) number(name string, absent int) int {
+	if !p.Has(name) {
+		return absent
+	}
+	n, err := strconv.ParseUint(p.Get(name), 10, 31)
+	if err != nil {
+		p.reject("%s must be a whole number of at least 0", name)
+	}
+	return int(n) // #nosec G115 -- 31 bits
+}
+
+// host normalizes text, the value of the named parameter.
+func (p *parameters) host(name, text string) string {
+	host, err := hostname.Normalize(text)
+	if err != nil {
+		p.reject("%s %v", name, err)
+	}
+	return host
+}
+
+// search reads words that must all occur in a text, in any letter case.
+func (p *parameters) search() search { return strings.Fields(strings.ToLower(p.Get("search"))) }
+
+type search []string
+
+func (s search) matches(text string) bool {
+	text = strings.ToLower(text)
+	return !slices.ContainsFunc(s, func(word string) bool { return !strings.Contains(text, word) })
+}
+
+// paging selects part of a list.
+type paging struct{ offset, limit int }
+
+func (p *parameters) paging(defaultLimit int) paging {
+	return paging{p.number("offset", 0), p.number("limit", defaultLimit)}
+}
+
+// pageOf never returns nil, which JSON would encode as null.
+func pageOf[T any](all []T, p paging) []T {
+	all = all[min(p.offset, len(all)):]
+	return append([]T{}, all[:min(p.limit, len(all))]...)
 }

@@ -7,6 +7,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/traffic"
 )
 
 type reportRequest struct {
@@ -19,6 +20,7 @@ type reportRequest struct {
 func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	id, target := reservation.SplitHandle(pathPart(r, "id"))
 	seen, err := readReport(r, target)
+	leased, _, lookupErr := e.Lookup(r.Context(), id, callerOf(r).changes)
 	if err == nil {
 		err = e.Report(r.Context(), id, callerOf(r).changes, seen)
 	}
@@ -26,10 +28,9 @@ func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine)
 		s.fail(w, r, err)
 		return
 	}
-	if seen.Result == lease.ResultUnreachable {
-		if leased, err := e.ProxyOf(r.Context(), id, callerOf(r).changes); err == nil {
-			s.requestProbe(r.Context(), leased.UID)
-		}
+	if lookupErr == nil {
+		leased.Target = cmp.Or(seen.Target, leased.Target)
+		s.reported(r, e, leased, seen.Result)
 	}
 	awaitGateways(r, e)
 	w.WriteHeader(http.StatusNoContent)
@@ -47,11 +48,24 @@ func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.
 		s.fail(w, r, err)
 		return
 	}
-	if seen.Result == lease.ResultUnreachable {
-		s.requestProbe(r.Context(), bound.UID)
-	}
+	client := callerOf(r).name
+	s.reported(r, e, lease.Lease{Client: client, Session: name, Target: cmp.Or(seen.Target, e.SessionTarget(client, name)), Proxy: bound}, seen.Result)
 	awaitGateways(r, e)
 	w.WriteHeader(http.StatusNoContent)
+}
+
+// reported counts and logs an accepted report on l.Target, and has an unreachable proxy probed.
+func (s *server) reported(r *http.Request, e *lease.Engine, l lease.Lease, result lease.Result) {
+	now, counted := s.Clock.Now(), traffic.Result(result)
+	if result == lease.ResultUnreachable {
+		counted = traffic.Failed
+		s.requestProbe(r.Context(), l.Proxy.UID)
+	}
+	if r.Header.Get(traffic.HeaderCounted) == "" {
+		s.trafficOf(e).Add(&traffic.Event{Key: traffic.Key{Host: l.Target, Proxy: l.Proxy.Key}, At: now, Result: counted, Reported: true})
+	}
+	l.GrantedAt, l.ExpiresAt = now, now
+	s.logLease(r, "report", l, result)
 }
 
 func readReport(r *http.Request, defaultTarget string) (lease.Report, error) {

@@ -19,6 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/api/lease/desk"
+	"example.com/fairlead/internal/pkg/accesslog"
 )
 
 // How long leases last where Options do not say.
@@ -41,6 +42,10 @@ type Options struct {
 	Addons *Addons
 	// Activity supplies the stored part of the activity timeline. It may be nil.
 	Activity ActivityStore
+	// Pools are served if it is not nil.
+	Pools *Pools
+	// AccessLog, if set, gets a line for each grant, renewal, release and report of a lease.
+	AccessLog *accesslog.Log
 	// Tokens say who may do what; nil lets everybody do everything.
 	Tokens *Tokens
 	// Targets supplies the ban rules that gateways apply. It may be nil.
@@ -84,6 +89,7 @@ type server struct {
 	metrics  metrics
 
 	probeRequests probeRequests
+	statistics    statistics
 	// reading has room for as many plans as may be in memory.
 	reading chan struct{}
 }
@@ -152,9 +158,9 @@ func (s *server) routes() *chi.Mux {
 		r.Delete("/v1/cooldowns", s.lending(s.clearTarget))
 		r.Get("/v1/leases", s.lending(s.listLeases))
 		r.Post("/v1/leases", s.lending(s.acquire))
-		r.Delete("/v1/leases/{id}", s.lending(s.release))
-		r.Post("/v1/leases/{id}/renew", s.lending(s.renew))
-		r.Post("/v1/leases/{id}/expire", s.lending(s.expire))
+		r.Delete("/v1/leases/{id}", s.lending(s.loggingRelease(s.release)))
+		r.Post("/v1/leases/{id}/renew", s.lending(s.loggingRenewal(s.renew)))
+		r.Post("/v1/leases/{id}/expire", s.lending(s.loggingRelease(s.expire)))
 		r.Post("/v1/leases/{id}/report", s.lending(s.report))
 		r.Get("/v1/addons", s.withAddons(s.listAddons))
 		r.Get("/v1/addons/{name}", s.withAddons(s.getAddon))
@@ -169,6 +175,8 @@ func (s *server) routes() *chi.Mux {
 		s.activityRoutes(r, s.Activity)
 		s.gitRoutes(r)
 		s.gatewayRoutes(r)
+		s.trafficRoutes(r)
+		s.poolRoutes(r)
 	})
 	return r
 }

@@ -20,6 +20,7 @@ import (
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/gateway"
+	"example.com/fairlead/internal/pkg/accesslog"
 )
 
 const (
@@ -31,8 +32,10 @@ const (
 // gatewaySettings are shared by `fairlead gateway` and `fairlead dev`.
 type gatewaySettings struct {
 	address string
-	files   gatewayFiles
-	options gateway.Options
+	// accessLog is the path of the access log, or "".
+	accessLog string
+	files     gatewayFiles
+	options   gateway.Options
 }
 
 // Gateway is the gateway as a process of its own. It needs neither Kubernetes nor Temporal.
@@ -62,6 +65,7 @@ func (g *Gateway) Run(ctx context.Context) error {
 		return err
 	}
 	proxy, l, err := g.open(ctx)
+	defer g.options.AccessLog.Close()
 	if err != nil {
 		return err
 	}
@@ -104,6 +108,7 @@ func (c *Combined) withGateway(ctx context.Context, env Environment, components 
 		}
 	}
 	proxy, l, err := g.open(ctx, fallback...)
+	defer g.options.AccessLog.Close()
 	if err != nil {
 		return err
 	}
@@ -123,6 +128,8 @@ func (s *gatewaySettings) addFlags(f *pflag.FlagSet) {
 	f.DurationVar(&o.Wait, "gateway-wait", 10*time.Second, "`time` that a request waits for a free proxy before it gets a 503")
 	f.DurationVar(&o.IdleTimeout, "gateway-idle-timeout", 90*time.Second, "`time` without traffic after which the gateway closes a connection or tunnel")
 	f.IntVar(&o.MaxConnections, "gateway-max-connections", 10000, "maximum `number` of client connections to the gateway")
+	f.BoolVar(&o.Statistics, "gateway-statistics", true, "send traffic counts to the API, for the console's charts and Sites page")
+	addAccessLogFlag(f, &s.accessLog)
 }
 
 func (s *gatewaySettings) check() error {
@@ -141,6 +148,7 @@ func (s *gatewaySettings) check() error {
 }
 
 // open creates the gateway and listens on its address, or else on the first free fallback.
+// The caller closes options.AccessLog, also after an error.
 func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gateway.Gateway, net.Listener, error) {
 	registry, err := processMetrics()
 	if err != nil {
@@ -149,6 +157,9 @@ func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gatewa
 	s.options.Clock, s.options.Log, s.options.Metrics = clock.RealClock{}, slog.Default(), registry
 	s.options.LeaseTTL = cmp.Or(s.options.LeaseTTL, defaultGatewayTTL)
 	if err := s.files.load(&s.options); err != nil {
+		return nil, nil, err
+	}
+	if s.options.AccessLog, err = accesslog.Open(s.accessLog, s.options.Log); err != nil {
 		return nil, nil, err
 	}
 	proxy, err := gateway.New(s.options)

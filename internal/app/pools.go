@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -38,6 +39,19 @@ func (p *runner) managePools(work *worker.Options) error {
 
 func (p *runner) watchPools(signaller *starter.Signaller) anyReplica {
 	return p.withPools(func(context.Context) error { return starter.AddPools(p.mgr, signaller) })
+}
+
+func addImportFlag(f *pflag.FlagSet, namespace *string) {
+	f.StringVar(namespace, "import-namespace", "", "`namespace` that the console proposes for an imported pool (default: the first --namespace, or default)")
+}
+
+// servedPools returns nil if this process does not manage proxies.
+func (p *runner) servedPools(importNamespace string) *server.Pools {
+	if !p.manager.managesProxies() {
+		return nil
+	}
+	proposed := cmp.Or(importNamespace, cmp.Or(p.manager.namespaces...), metav1.NamespaceDefault)
+	return &server.Pools{Client: p.live, Namespaces: p.manager.namespaces, ImportNamespace: proposed}
 }
 
 // servePools gives the API the pools, and runs their autoscaler.

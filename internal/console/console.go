@@ -58,10 +58,10 @@ func New(o Options) (http.Handler, error) {
 	if err := c.parseTemplates(); err != nil {
 		return nil, err
 	}
-	pages := http.NewCrossOriginProtection().Handler(http.MaxBytesHandler(c.routes(), maxForm))
+	pages := http.NewCrossOriginProtection().Handler(limitForms(c.routes()))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch section(r) {
-		case "", "activity", "addons", "catalog", "git", "proxies", "pools", "providers", "login", "logout", "static":
+		case "", "activity", "addons", "catalog", "git", "proxies", "pools", "sites", "providers", "login", "logout", "static":
 			h := w.Header()
 			h.Set("Content-Security-Policy", contentSecurityPolicy)
 			h.Set("X-Content-Type-Options", "nosniff")
@@ -72,6 +72,26 @@ func New(o Options) (http.Handler, error) {
 			o.API.ServeHTTP(w, r)
 		}
 	}), nil
+}
+
+func limitForms(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		limit := int64(maxForm)
+		if r.URL.Path == importPath {
+			limit = maxImportForm
+		}
+		http.MaxBytesHandler(next, limit).ServeHTTP(w, r)
+	})
+}
+
+// needsOperator guards the pages whose only purpose is a change.
+func needsOperator(next handler) handler {
+	return func(r *request) error {
+		if !r.user.Operator() {
+			return &refusal{status: http.StatusForbidden, Message: "This page requires the operator scope."}
+		}
+		return next(r)
+	}
 }
 
 func section(r *http.Request) string {
@@ -99,7 +119,7 @@ func (c *console) routes() http.Handler {
 		"POST /addons/{name}/rollback": rollback,
 		"POST /addons/{name}/restore":  planRollback,
 		"POST /addons/{name}/cancel":   cancelRollback,
-		"GET /addons/{name}/remove":    removeForm,
+		"GET /addons/{name}/remove":    needsOperator(removeForm),
 		"POST /addons/{name}/remove":   removeAddon,
 		"GET /catalog":                 catalogList,
 		"GET /catalog/{id}":            installForm,
@@ -117,6 +137,11 @@ func (c *console) routes() http.Handler {
 		"POST /proxies/{namespace}/{name}/clear":    clearCooldown,
 		"GET /pools":                                needsRead(poolList),
 		"GET /pools/{namespace}/{name}":             needsRead(poolDetail),
+		"POST /pools/{namespace}/{name}/scale":      scalePool,
+		"GET " + importPath:                         needsOperator(importForm),
+		"POST " + importPath:                        needsOperator(importPool),
+		"GET /sites":                                siteList,
+		"GET /sites/{name}":                         siteDetail,
 		"GET /providers":                            needsRead(providerList),
 
 		"/": func(*request) error { return errNotFound },

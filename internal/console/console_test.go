@@ -70,7 +70,7 @@ func newSite(t *testing.T) site {
 	).Build()
 	api, apiErr := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: cluster, Objects: cluster, Workflows: site{}, Log: log,
-		Tokens: tokens, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
+		Tokens: tokens, Pools: &server.Pools{Client: cluster}, Addons: &server.Addons{Cache: cluster, Objects: cluster, Live: cluster, Sets: site{}},
 	})
 	h, err := console.New(console.Options{API: api, Cluster: cluster, Log: log})
 	if err := errors.Join(writeErr, tokensErr, schemeErr, apiErr, err); err != nil {
@@ -107,6 +107,14 @@ func TestAccess(t *testing.T) {
 		{"crawler", "GET /addons", nil, 403},
 		{"crawler", "GET /pools", nil, 403},
 		{"crawler", "GET /providers", nil, 403},
+		{"read", "GET /addons/web/remove", nil, 403},
+		{"read", "GET /pools/import", nil, 403},
+		{"read", "POST /pools/import name=a&namespace=b&list=a.example:80", nil, 403},
+		{"read", "POST /pools/default/web/scale replicas=1", nil, 403},
+		{"operator", "POST /pools/default/web/scale replicas=many", nil, 400},
+		{"operator", "POST /pools/import name=a&namespace=b", nil, 400},
+		{"operator", "POST /pools/import name=a&namespace=b&list=a.example:80&attributes=oops", nil, 400},
+		{"operator", "POST /pools/import name=a&namespace=b&list=a.example:80&import=unseen", nil, 409},
 		{"crawler", "POST /addons/web/settings suspend=true", nil, 403},
 		{"read", "POST /git/web/sync", nil, 403},
 		{"read", approve + planHash, nil, 403},
@@ -136,7 +144,7 @@ func TestPagesShowTextAndNoSecret(t *testing.T) {
 	s := newSite(t)
 	for path, want := range map[string]string{
 		"/": "&lt;i&gt;", "/addons?q=" + markup: "&lt;i&gt;", "/addons/web": "diff is truncated", "/git": "Approve the removal",
-		"/providers": "&lt;i&gt;", "/pools": "vendor.example", "/addons/none": "not found",
+		"/pools/import?name=" + markup: "&lt;i&gt;", "/providers": "&lt;i&gt;", "/pools": "vendor.example", "/addons/none": "not found",
 		"/catalog/longhorn": "Replicas per volume", "/catalog/custom-git": "Folder", "/catalog/custom-helm": "Chart repository",
 	} {
 		got := s.do("operator", "GET "+path)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strconv"
 
 	"example.com/fairlead/api/client"
 )
@@ -18,6 +19,8 @@ type phaseBar struct {
 	Page        string
 	Total, Good int
 	Segments    []segment
+	// CoolingDown counts the proxies that have a cooldown.
+	CoolingDown int
 }
 
 type segment struct {
@@ -32,7 +35,14 @@ func barOf[T any](page string, objects []T, phase func(T) string) phaseBar {
 	for _, o := range objects {
 		counts[phase(o)]++
 	}
-	bar, x := phaseBar{Page: page, Total: len(objects), Good: counts["Ready"] + counts["Synced"]}, 0.0
+	return barOfCounts(page, counts)
+}
+
+func barOfCounts(page string, counts map[string]int) phaseBar {
+	bar, x := phaseBar{Page: page, Good: counts["Ready"] + counts["Synced"]}, 0.0
+	for _, n := range counts {
+		bar.Total += n
+	}
 	rank := map[string]int{"good": 0, "busy": 1, "warn": 2, "bad": 3, "idle": 4}
 	for _, p := range slices.SortedFunc(maps.Keys(counts), func(a, b string) int { return cmp.Or(rank[tone(a)]-rank[tone(b)], cmp.Compare(a, b)) }) {
 		width := 100 * float64(counts[p]) / float64(bar.Total)
@@ -47,10 +57,11 @@ func overview(r *request) error {
 	if !r.user.Reader() {
 		return r.redirect("/proxies")
 	}
-	proxies, proxyErr := r.proxies("")
+	proxies, proxyErr := r.getFleet("?attention=true&limit="+strconv.Itoa(maxAttention), "/proxies")
 	all, syncs, addonErr := r.addons()
-	if refusalOf(addonErr).Code == "no_addons" {
-		return r.redirect("/proxies")
+	noAddons := refusalOf(addonErr).Code == "no_addons"
+	if noAddons {
+		addonErr = nil
 	}
 	data := struct {
 		ProxyBar, AddonBar phaseBar
@@ -58,14 +69,13 @@ func overview(r *request) error {
 		Proxies            []proxy
 		Addons             []client.Addon
 		GitSyncs           []gitSync
+		Traffic            trafficCard
+		NoAddons           bool
 		Problem            error
-	}{ProxyBar: proxyBar(proxies), AddonBar: addonBar(all), GitSyncs: syncs, Problem: errors.Join(proxyErr, addonErr)}
-	for _, p := range proxies {
-		if data.Leases += p.ActiveLeases; p.Lendable {
-			data.Capacity += p.MaxLeases
-		}
+	}{
+		ProxyBar: proxies.Bar, Leases: proxies.Summary.ActiveLeases, Capacity: proxies.Summary.Capacity, Proxies: proxies.Proxies,
+		AddonBar: addonBar(all), GitSyncs: syncs, Traffic: r.traffic("", ""), NoAddons: noAddons, Problem: errors.Join(proxyErr, addonErr),
 	}
-	data.Proxies = attention(proxies, func(p proxy) bool { return troubled(p.State()) })
 	data.Addons = attention(all, func(a client.Addon) bool { return troubled(a.Phase) || troubled(a.Health) })
 	return r.show("overview", "Overview", data, nil)
 }

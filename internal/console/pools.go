@@ -1,8 +1,11 @@
 package console
 
 import (
+	"net/http"
 	"net/url"
 	"slices"
+	"strconv"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -17,6 +20,17 @@ type pool struct{ crawl.ProxyPool }
 func (p pool) Ready() *metav1.Condition {
 	return meta.FindStatusCondition(p.Status.Conditions, crawl.ConditionReady)
 }
+
+// ListProblem is why the latest attempt to read the list failed, or "".
+func (p pool) ListProblem() string {
+	if c := meta.FindStatusCondition(p.Status.Conditions, crawl.ConditionListLoaded); c != nil && c.Status == metav1.ConditionFalse {
+		return c.Message
+	}
+	return ""
+}
+
+// Secret is the name of the Secret that holds the list, or "".
+func (p pool) Secret() string { return p.ListSecretName() }
 
 func (p pool) WorkflowID() string {
 	return wire.PoolID(wire.PoolRef{Namespace: p.Namespace, Name: p.Name, UID: string(p.UID)})
@@ -49,16 +63,24 @@ func poolDetail(r *request) error {
 	if err := r.console.Cluster.Get(r.Context(), key, &p.ProxyPool); err != nil {
 		return err
 	}
-	members, err := r.proxies("?attr." + crawl.AttributePool + "=" + url.QueryEscape(p.Name))
+	members, err := r.fleet(url.Values{"namespace": {p.Namespace}, "attr." + crawl.AttributePool: {p.Name}})
 	if err != nil {
 		return err
 	}
-	members = slices.DeleteFunc(members, func(m proxy) bool { return m.Namespace != p.Namespace })
 	return r.show("pool", p.Name, struct {
-		Pool   pool
-		Fleet  fleet
-		Events events
-	}{p, r.fleet(members), r.events(&p.ProxyPool)}, nil)
+		Pool    pool
+		Fleet   fleet
+		Traffic trafficCard
+		Events  events
+	}{p, members, r.traffic("pool", key.String()), r.events(&p.ProxyPool)}, nil)
+}
+
+func scalePool(r *request) error {
+	replicas, err := strconv.Atoi(strings.TrimSpace(r.PostForm.Get("replicas")))
+	if err != nil {
+		return &refusal{status: http.StatusBadRequest, Message: "The number of proxies must be a whole number."}
+	}
+	return r.act(http.MethodPut, "/scale", map[string]int{"replicas": replicas}, "scaled")
 }
 
 func providerList(r *request) error {

@@ -2,7 +2,6 @@ package console
 
 import (
 	"cmp"
-	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -33,12 +32,33 @@ type proxy struct {
 	Port, LatencyMillis             int
 	Attributes                      map[string]string
 	ActiveLeases, MaxLeases, Bans   int
-	Cooldowns                       []struct {
-		Target, Result string
-		Until          time.Time
-		Strikes        int
-	}
+	CoolingDown                     int
+	Cooldowns, ActiveCooldowns      []cooldown
 }
+
+type cooldown struct {
+	Target, Result string
+	Until          time.Time
+	Strikes        int
+}
+
+// Site reports whether the cooldown is for a single host.
+func (c cooldown) Site() bool { return c.Target != "" && c.Target != "*" }
+
+// Label names the cause and the target. An operator's cooldown has the result rate_limited.
+func (c cooldown) Label() string {
+	target := cmp.Or(c.Target, "no target")
+	if target == "*" {
+		target = "all targets"
+	}
+	if c.Result == "banned" {
+		return "Banned: " + target
+	}
+	return "Cooling down: " + target
+}
+
+// MoreCooldowns counts the active cooldowns besides the one that a list shows.
+func (p proxy) MoreCooldowns() int { return max(0, p.CoolingDown-1) }
 
 // State is the phase, corrected by probe results that the status does not reflect yet.
 func (p proxy) State() string {
@@ -55,14 +75,6 @@ func (p proxy) Address() string {
 	return net.JoinHostPort(p.Host, strconv.Itoa(p.Port))
 }
 
-func (p proxy) searchText() string {
-	words := []string{p.Namespace + "/" + p.Name, p.Mode, p.Provider, p.Address(), p.ExitIP, p.Reason}
-	for key, value := range p.Attributes {
-		words = append(words, key+"="+value)
-	}
-	return strings.Join(words, " ")
-}
-
 // lease omits the lease ID, which is what a holder uses to renew and release.
 type lease struct {
 	Proxy                   struct{ Namespace, Name string }
@@ -70,49 +82,43 @@ type lease struct {
 	GrantedAt, ExpiresAt    time.Time
 }
 
-// fleet is one page of filtered proxies.
+// fleet is one page of filtered proxies, with a summary that ignores the filter.
 type fleet struct {
-	Bar                  phaseBar
-	Proxies              []proxy
-	First, Last, Matches int
-	Previous, Next       string
+	Proxies []proxy
+	Summary struct {
+		Phases                                       map[string]int
+		Matches, CoolingDown, ActiveLeases, Capacity int
+	}
+	Bar   phaseBar
+	Pager pager
 }
 
-func (r *request) proxies(query string) ([]proxy, error) {
-	var list struct{ Proxies []proxy }
-	err := r.get("/v1/proxies"+query, &list)
-	return list.Proxies, err
+func (r *request) getFleet(query, page string) (f fleet, err error) {
+	err = r.get("/v1/proxies"+query, &f)
+	f.Bar = barOfCounts(page, f.Summary.Phases)
+	f.Bar.CoolingDown = f.Summary.CoolingDown
+	return f, err
 }
 
-func proxyBar(all []proxy) phaseBar { return barOf("/proxies", all, proxy.State) }
-
-func (r *request) fleet(all []proxy) fleet {
-	f := fleet{Bar: barOf(r.URL.EscapedPath(), all, proxy.State)}
-	all = slices.DeleteFunc(all, func(p proxy) bool { return !r.matches(p.State(), p.searchText) })
-	page, _ := strconv.Atoi(r.Form.Get("page"))
-	page = max(1, min(page, (len(all)+pageSize-1)/pageSize))
-	f.First, f.Last, f.Matches = (page-1)*pageSize+1, min(page*pageSize, len(all)), len(all)
-	f.Proxies = all[f.First-1 : f.Last]
-	link := func(page int) string {
-		query := maps.Clone(r.Form)
-		query.Set("page", strconv.Itoa(page))
-		return "?" + query.Encode()
-	}
-	if page > 1 {
-		f.Previous = link(page - 1)
-	}
-	if f.Last < f.Matches {
-		f.Next = link(page + 1)
-	}
-	return f
+// fleet returns the proxies in scope that match the page's filter.
+func (r *request) fleet(scope url.Values) (f fleet, err error) {
+	scope.Set("search", r.Form.Get("q"))
+	scope.Set("phase", r.Form.Get("phase"))
+	scope.Set("cooldown", r.Form.Get("cooldown"))
+	position, err := r.paged(scope, func(query string) (int, error) {
+		f, err = r.getFleet(query, r.URL.EscapedPath())
+		return f.Summary.Matches, err
+	})
+	f.Pager = position
+	return f, err
 }
 
 func proxyList(r *request) error {
-	all, err := r.proxies("")
+	f, err := r.fleet(url.Values{})
 	if err != nil {
 		return err
 	}
-	return r.show("proxies", "Proxies", r.fleet(all), nil)
+	return r.show("proxies", "Proxies", f, nil)
 }
 
 func proxyDetail(r *request) error {
@@ -121,6 +127,7 @@ func proxyDetail(r *request) error {
 		Leases           []lease
 		Status           crawl.ProxyStatus
 		Events           events
+		Traffic          trafficCard
 		Pool, WorkflowID string
 	}
 	if err := cmp.Or(r.get("/v1"+r.objectPath(), &data.Proxy), r.get("/v1/leases", &data)); err != nil {
@@ -133,7 +140,7 @@ func proxyDetail(r *request) error {
 		if err := r.console.Cluster.Get(r.Context(), key, &object); err != nil {
 			return err
 		}
-		data.Status, data.Events = object.Status, r.events(&object)
+		data.Status, data.Events, data.Traffic = object.Status, r.events(&object), r.traffic("proxy", key.String())
 		data.Pool, data.WorkflowID = object.Labels[crawl.LabelPool], wire.ProxyID(ref.Of(&object))
 	}
 	return r.show("proxy", key.Name, data, nil)

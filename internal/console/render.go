@@ -15,6 +15,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
+	"example.com/fairlead/internal/text"
 	"example.com/fairlead/temporal/wire"
 )
 
@@ -47,15 +48,22 @@ var notices = map[string]string{
 	"sync":      "Sync requested.",
 	"replace":   "Replacement requested.",
 	"cooldown":  "Cooldown started.",
+	"scaled":    "Pool scaled.",
+	"imported":  "List imported. Its proxies can be leased once they pass a probe.",
 	"cleared":   "Cooldown cleared.",
 }
 
 func (c *console) parseTemplates() error {
 	shared, err := template.New("").Funcs(template.FuncMap{
 		"tone": tone, "ago": ago, "short": short, "host": host,
+		"number": number, "bytes": text.Bytes, "millis": text.Millis, "failure": failure,
+		"success":  func(c counts) string { return text.Percent(c.SuccessRate()) },
+		"schemes":  func() []string { return []string{"http", "https", "socks5"} },
+		"sum":      func(a, b int64) int64 { return a + b },
+		"any":      func(c counts) bool { return c != counts{} },
 		"workflow": func(id string) string { return c.temporalURL("workflows", id) },
 		"sweeps":   func(provider string) string { return c.temporalURL("schedules", wire.SweepID(provider)) },
-	}).ParseFS(assets, "templates/layout.html", "templates/parts.html")
+	}).ParseFS(assets, "templates/layout.html", "templates/parts.html", "templates/charts.html")
 	if err != nil {
 		return err
 	}
@@ -108,9 +116,9 @@ func tone(state any) string {
 	switch strings.ToLower(fmt.Sprint(state)) {
 	case "synced", "ready", "healthy", "succeeded", "true", "create":
 		return "good"
-	case "outofsync", "blocked", "waiting", "draining", "stopped", "warning", "replace", "missing":
+	case "outofsync", "blocked", "waiting", "draining", "stopped", "warning", "replace", "missing", "rate-limited":
 		return "warn"
-	case "error", "failed", "unhealthy", "degraded", "false", "not ready", "prune":
+	case "error", "failed", "unhealthy", "degraded", "false", "not ready", "prune", "banned":
 		return "bad"
 	case "syncing", "progressing", "provisioning", "replacing", "uninstalling", "deleting", "update":
 		return "busy"
@@ -132,7 +140,7 @@ func ago(t time.Time) string {
 }
 
 // short abbreviates the commit IDs and plan hashes in a text.
-func short(text string) string { return longHash.ReplaceAllString(text, "$1$2") }
+func short(s string) string { return longHash.ReplaceAllString(s, "$1$2") }
 
 // host hides the rest of a URL, where vendors put API keys.
 func host(address string) string {

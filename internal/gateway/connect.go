@@ -3,9 +3,11 @@ package gateway
 import (
 	"context"
 	"net"
+	"time"
 
 	"example.com/fairlead/internal/gateway/slots"
 	"example.com/fairlead/internal/gateway/upstream"
+	"example.com/fairlead/internal/pkg/traffic"
 	"example.com/fairlead/internal/tunnel"
 )
 
@@ -48,12 +50,17 @@ func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
 		}
 		route := f.route(a)
 		route.Target, route.Header = f.target.authority, f.target.header
+		u := usage{started: time.Now(), result: traffic.TunnelFailed}
 		conn, err := f.pool.Dial(ctx, &a.Proxy, route)
 		if err == nil {
+			u.result, u.latency = traffic.Tunnel, time.Since(u.started)
+			f.count(a.Slot, &u)
 			f.metrics.of(a.Slot).requests.Inc()
 			f.served(ctx, a)
 			return conn, nil
 		}
+		f.count(a.Slot, &u)
+		f.logAccess("tunnel", a.Slot, &u, 0)
 		retry := f.fail(ctx, a, err)
 		if f.slots.Put(a.Slot); !retry || f.Gone() {
 			break
@@ -67,6 +74,8 @@ func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
 func (f *failover) relay(ctx context.Context, s *slots.Slot, conn *upstream.Conn, reply []byte, evictable bool) {
 	p := f.peer
 	m := &monitor{ctx: ctx, peer: p, upstream: conn.TCP, activity: activity{clock: p.options.Clock, last: p.options.Clock.Now(), pinned: !evictable}}
+	m.usage = tunnelUsage{usage: usage{started: time.Now(), result: traffic.Tunnel}, failover: f, slot: s}
+	defer m.usage.finish()
 	m.hold = p.slots.Attach(f.slotRequest(), s, m)
 	defer m.hold.Release()
 	defer p.pool.Discard(conn)
@@ -76,6 +85,7 @@ func (f *failover) relay(ctx context.Context, s *slots.Slot, conn *upstream.Conn
 	}
 	counters := p.metrics.of(s)
 	counters.received.Add(float64(len(early)))
+	m.usage.transfer(false, len(early))
 	t := tunnel.New(p.conn.Conn, conn.Conn.Conn, p.conn.Detach(), p.options.IdleTimeout)
 	t.Sent, t.Received, t.Monitor = counters.sent, counters.received, m
 	t.Run()
@@ -89,11 +99,13 @@ type monitor struct {
 	upstream *net.TCPConn
 	ctx      context.Context
 	hold     *slots.Hold
+	usage    tunnelUsage
 }
 
 // Writing implements tunnel.Monitor. It delays data on a parked tunnel until that has a slot again.
 func (m *monitor) Writing(toTarget bool, data []byte) {
 	m.activity.Writing(toTarget, data)
+	m.usage.transfer(toTarget, len(data))
 	if (len(data) > maxAlert || !m.tls) && m.hold.Resume(m.ctx) != nil {
 		m.Abort()
 	}

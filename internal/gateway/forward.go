@@ -13,6 +13,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/pkg/traffic"
 )
 
 const (
@@ -134,6 +135,9 @@ func (x *exchange) await(ctx context.Context) error {
 		case ctx.Err() != nil || !x.uploading() && x.Gone():
 			return context.Canceled
 		case time.Since(time.Unix(0, x.progress.Load())) > x.options.IdleTimeout:
+			for _, hung := range x.pending {
+				hung.result = traffic.Failed
+			}
 			return errIdle
 		case x.repeatable() && x.attempts < maxAttempts && waited > min(hedgeAfter, x.options.IdleTimeout/3)<<(len(x.pending)-1):
 			x.giveUp(x.pending[len(x.pending)-1].attempt, client.MovedUnhealthy)
@@ -156,7 +160,7 @@ func (x *exchange) poll(ctx context.Context, timeout time.Duration) bool {
 			return true
 		}
 		for _, hung := range x.pending[:i] {
-			x.suspects = append(x.suspects, hung.Slot)
+			x.suspects, hung.result = append(x.suspects, hung.Slot), traffic.Failed
 		}
 		x.judge(ctx, r)
 		return true
@@ -171,8 +175,14 @@ func (x *exchange) broke(ctx context.Context, r *response, err error) {
 		x.send(ctx, r, false)
 		return
 	}
-	x.more = x.fail(ctx, r.attempt, err) && x.repeatable()
+	x.more = x.failRequest(ctx, r, err) && x.repeatable()
 	x.finish(r)
+}
+
+// failRequest is fail for an attempt of an HTTP request.
+func (x *exchange) failRequest(ctx context.Context, r *response, err error) (retry bool) {
+	r.result = traffic.Failed
+	return x.fail(ctx, r.attempt, err)
 }
 
 // finish frees the connection and the slot of r, which may be nil.
@@ -187,6 +197,7 @@ func (x *exchange) finish(r *response) {
 	}
 	x.closeUpstream(r)
 	x.slots.Put(r.Slot)
+	x.recordRequest(r)
 }
 
 func (x *exchange) closeUpstream(r *response) {

@@ -21,6 +21,8 @@ import (
 	"example.com/fairlead/internal/gateway/authority"
 	"example.com/fairlead/internal/gateway/slots"
 	"example.com/fairlead/internal/gateway/upstream"
+	"example.com/fairlead/internal/pkg/accesslog"
+	"example.com/fairlead/internal/pkg/traffic"
 )
 
 const (
@@ -49,6 +51,10 @@ type Options struct {
 	TargetRoots *x509.CertPool
 	// Networks holds the logins of clients that send none.
 	Networks Networks
+	// Statistics sends traffic counts to the API.
+	Statistics bool
+	// AccessLog, if set, gets a line for each attempt and tunnel.
+	AccessLog *accesslog.Log
 	// Clock measures the age of leases and the silence of tunnels.
 	Clock   clock.PassiveClock
 	Metrics prometheus.Registerer
@@ -61,6 +67,8 @@ type Gateway struct {
 	slots   *slots.Broker
 	pool    *upstream.Pool
 	metrics *metrics
+	// meter is nil without statistics.
+	meter *traffic.Meter
 
 	draining atomic.Bool
 	mu       sync.Mutex
@@ -74,12 +82,16 @@ func New(o Options) (*Gateway, error) {
 	if err != nil {
 		return nil, fmt.Errorf("register the gateway's metrics: %w", err)
 	}
-	broker, err := slots.New(slots.Options{APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Clock: o.Clock, Waiting: m.waiting, Log: o.Log})
+	var meter *traffic.Meter
+	if o.Statistics {
+		meter = &traffic.Meter{}
+	}
+	broker, err := slots.New(slots.Options{APIURL: o.APIURL, Wait: o.Wait, TTL: o.LeaseTTL, Clock: o.Clock, Waiting: m.waiting, Traffic: meter, Log: o.Log})
 	if err != nil {
 		return nil, err
 	}
 	pool := upstream.NewPool(upstream.Options{IdleTimeout: o.IdleTimeout, TargetRoots: o.TargetRoots})
-	return &Gateway{options: o, slots: broker, pool: pool, metrics: m, peers: map[*peer]struct{}{}}, nil
+	return &Gateway{options: o, slots: broker, pool: pool, metrics: m, meter: meter, peers: map[*peer]struct{}{}}, nil
 }
 
 // Serve serves the TCP listener l until ctx is canceled, then drains connections and releases all

@@ -32,10 +32,12 @@ var (
 // judge decides whether a response is passed on or the request is retried, and reports it.
 func (x *exchange) judge(ctx context.Context, r *response) {
 	status := r.head.Status
-	switch r.rule = matchBan(r); {
+	r.latency = time.Since(r.started)
+	r.rule = matchBan(r)
+	switch r.result = resultOf(r); {
 	case status == http.StatusProxyAuthRequired:
 		// The client would take a 407 for a rejection of its own token.
-		x.more = x.fail(ctx, r.attempt, errProxyLogin) && (x.repeatable() || !r.tunneled && x.stream == nil)
+		x.more = x.failRequest(ctx, r, errProxyLogin) && (x.repeatable() || !r.tunneled && x.stream == nil)
 		x.finish(r)
 	case r.rule > 0:
 		x.options.Log.InfoContext(ctx, "a response matches a ban rule", "target", x.target.host, "rule", r.rule, "proxy", r.Proxy.Name)
@@ -45,7 +47,7 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	case status == http.StatusForbidden && x.login.intercept:
 		x.forbid(r)
 	case !r.tunneled && fromProxy(&r.head):
-		x.setAside(r, x.fail(ctx, r.attempt, fmt.Errorf("HTTP %d", status)))
+		x.setAside(r, x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status)))
 	default:
 		x.accept(ctx, r)
 	}

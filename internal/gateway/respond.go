@@ -16,6 +16,7 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 	if r.head.Status == http.StatusSwitchingProtocols {
 		if x.uploaded() {
 			r.finished = true
+			x.recordRequest(r)
 			x.relay(ctx, r.Slot, r.conn, append(appendUpgrade(b, &r.head), "\r\n"...), false)
 		}
 		return false
@@ -27,7 +28,10 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 	b = x.appendFraming(b, &r.head, length)
 	closing := length == http1.UntilClose || x.request.Close || x.draining.Load() || x.unread && !x.uploaded() && !x.uploading()
 	x.scratch, x.response = x.endHead(b, closing), r.head.Fields
-	err := r.body.Send(x.conn, x.scratch, length == http1.Chunked, func(n int) { counters.received.Add(float64(n)) })
+	err := r.body.Send(x.conn, x.scratch, length == http1.Chunked, func(n int) {
+		counters.received.Add(float64(n))
+		r.received.Add(int64(n))
+	})
 	if err != nil && length == http1.UntilClose {
 		x.abort() // with other framings, the client notices the missing end
 	}

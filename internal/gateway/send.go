@@ -20,6 +20,7 @@ const uploadGrace = 100 * time.Millisecond
 // response is an attempt with its connection, and what has arrived on it.
 type response struct {
 	attempt
+	usage
 	conn *upstream.Conn
 	head http1.Head
 	body http1.Body
@@ -35,9 +36,10 @@ type response struct {
 
 // send writes the request for an attempt and adds it to x.pending, unless it fails.
 func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
+	r.started = time.Now()
 	route, err := x.connectFor(ctx, r, mayReuse)
 	if err != nil {
-		x.more = x.fail(ctx, r.attempt, err) && !x.Gone()
+		x.more = x.failRequest(ctx, r, err) && !x.Gone()
 		x.finish(r)
 		return
 	}
@@ -52,6 +54,7 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	}
 	// After a failed write, the read finds either an early response or the error.
 	x.metrics.of(r.Slot).sent.Add(float64(len(x.body)))
+	r.sent.Add(int64(len(x.body)))
 	x.pending = append(x.pending, r)
 }
 
@@ -156,6 +159,7 @@ func (x *exchange) startUpload(r *response, head []byte) {
 		w := &errorRecorder{Writer: dst}
 		err := x.stream.Send(w, head, x.request.Length == http1.Chunked, func(n int) {
 			sent.Add(float64(n))
+			r.sent.Add(int64(n))
 			x.progress.Store(time.Now().UnixNano())
 		})
 		if err != nil && !w.failed { // the client's body broke off, so no response will come

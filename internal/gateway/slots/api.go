@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"example.com/fairlead/internal/pkg/reservation"
+	"example.com/fairlead/internal/pkg/traffic"
 )
 
 // apiTimeout exceeds the time for which the API holds a feed request.
@@ -56,9 +57,11 @@ var (
 type api struct {
 	base   string
 	client *http.Client
+	// counting is true if the gateway sends traffic statistics.
+	counting bool
 }
 
-func newAPI(base string) (*api, error) {
+func newAPI(base string, counting bool) (*api, error) {
 	if u, err := url.Parse(base); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
 		return nil, fmt.Errorf("invalid API URL %q; use a URL such as http://127.0.0.1:8090", base)
 	}
@@ -67,20 +70,27 @@ func newAPI(base string) (*api, error) {
 		// Following a redirect could send the token to another server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Timeout:       apiTimeout,
-	}}, nil
+	}, counting}, nil
 }
 
-// post sends a request and decodes the response. The error is a *Refusal if the API refused.
-func post[Out, In any](ctx context.Context, a *api, token, path string, in In) (out Out, err error) {
+func post[Out, In any](ctx context.Context, a *api, token, path string, in In) (Out, error) {
+	return send[Out](ctx, a, http.MethodPost, token, path, in)
+}
+
+// send sends a request and decodes the response. The error is a *Refusal if the API refused.
+func send[Out, In any](ctx context.Context, a *api, method, token, path string, in In) (out Out, err error) {
 	body, err := json.Marshal(in)
 	if err != nil {
 		return out, err
 	}
-	req, err := http.NewRequestWithContext(ctx, http.MethodPost, a.base+path, bytes.NewReader(body))
+	req, err := http.NewRequestWithContext(ctx, method, a.base+path, bytes.NewReader(body))
 	if err != nil {
 		return out, err
 	}
 	req.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}}
+	if a.counting {
+		req.Header.Set(traffic.HeaderCounted, "true")
+	}
 	resp, err := a.client.Do(req)
 	if err != nil {
 		return out, err

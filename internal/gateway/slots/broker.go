@@ -16,6 +16,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"example.com/fairlead/internal/pkg/recent"
+	"example.com/fairlead/internal/pkg/traffic"
 )
 
 const (
@@ -36,6 +37,8 @@ type Options struct {
 	Clock clock.PassiveClock
 	// Waiting counts the requests that wait for a slot.
 	Waiting interface{ Add(float64) }
+	// Traffic, if set, is sent to the API in the background.
+	Traffic *traffic.Meter
 	Log     *slog.Logger
 }
 
@@ -67,7 +70,7 @@ type Broker struct {
 
 // New returns a Broker. It does not contact the API.
 func New(o Options) (*Broker, error) {
-	a, err := newAPI(o.APIURL)
+	a, err := newAPI(o.APIURL, o.Traffic != nil)
 	return &Broker{
 		options: o, api: a, accounts: map[string]*account{}, fleet: newFleet(), tunnels: map[*Slot]struct{}{},
 		parked:   map[string]map[*Hold]struct{}{},
@@ -79,6 +82,9 @@ func New(o Options) (*Broker, error) {
 func (b *Broker) Start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	b.ctx = ctx
+	if b.options.Traffic != nil {
+		b.tasks.Go(b.sendTraffic)
+	}
 	return func() {
 		b.mu.Lock()
 		b.stopping = true

@@ -47,6 +47,8 @@ type Grant struct {
 	Proxy Proxy  `json:"proxy"`
 	// Endpoint holds the login with its placeholders unfilled.
 	Endpoint Endpoint `json:"endpoint"`
+	// ExitIP is the address that the latest probe saw. A rotating proxy has none.
+	ExitIP string `json:"exitIP,omitempty"`
 	// Exit numbers the exit addresses that the session has had on a rotating proxy.
 	Exit         int    `json:"exit,omitempty"`
 	SessionMoved string `json:"sessionMoved,omitempty"`

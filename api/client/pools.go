@@ -1,0 +1,116 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"time"
+)
+
+// Pool is the state of a ProxyPool.
+type Pool struct {
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	// Provider is set for a pool of replicas, and List for one that mirrors a list.
+	Provider   string    `json:"provider,omitempty"`
+	List       *PoolList `json:"list,omitempty"`
+	Autoscaled bool      `json:"autoscaled,omitempty"`
+	Desired    int32     `json:"desired"`
+	Ready      int32     `json:"ready"`
+	Updated    int32     `json:"updated"`
+	Draining   int32     `json:"draining"`
+	// Reason and Message are those of the Ready condition.
+	Reason  string `json:"reason,omitempty"`
+	Message string `json:"message,omitempty"`
+}
+
+// PoolList describes the list of a pool.
+type PoolList struct {
+	// Secret names the Secret that holds the list, or Host the server that it is downloaded from.
+	Secret string `json:"secret,omitempty"`
+	Host   string `json:"host,omitempty"`
+	// ReadAt is when the list was last read successfully, or zero.
+	ReadAt time.Time `json:"readAt,omitzero"`
+	// Problem is why the latest attempt to read it failed.
+	Problem      string `json:"problem,omitempty"`
+	InvalidLines int32  `json:"invalidLines"`
+}
+
+// PoolImport creates or updates a pool from a list. Settings that are not set retain the
+// pool's values, except for Format.
+type PoolImport struct {
+	// List is the text of the list. Alternatively, File is the content of a file, which may be
+	// UTF-16 or gzip-compressed. The request is limited to 2 MiB.
+	List string `json:"list,omitempty"`
+	File []byte `json:"file,omitempty"`
+	// Scheme applies to the entries that state none.
+	Scheme string `json:"scheme,omitempty"`
+	// Format names the fields of an entry in order. By default they are detected.
+	Format     string            `json:"format,omitempty"`
+	Attributes map[string]string `json:"attributes,omitempty"`
+	MaxLeases  int32             `json:"maxLeases,omitempty"`
+	Rotating   *bool             `json:"rotating,omitempty"`
+	ProbeURL   string            `json:"probeURL,omitempty"`
+	// DryRun validates the import and stores nothing.
+	DryRun bool `json:"dryRun,omitempty"`
+}
+
+// PoolImportResult shows how a list is read. It has no credentials.
+type PoolImportResult struct {
+	// Created is true if the pool did not exist.
+	Created bool `json:"created"`
+	// Proxies counts the valid entries, and Entries has the first 100 in sorted order.
+	Proxies int         `json:"proxies"`
+	Entries []PoolEntry `json:"entries"`
+	// Added and Removed compare the entries' addresses with those of the pool's members.
+	Added        int `json:"added"`
+	Removed      int `json:"removed"`
+	Duplicates   int `json:"duplicates"`
+	InvalidLines int `json:"invalidLines"`
+	// Errors describes the first 20 invalid lines.
+	Errors  []string `json:"errors,omitempty"`
+	Warning string   `json:"warning,omitempty"`
+}
+
+// PoolEntry is one proxy of a list.
+type PoolEntry struct {
+	Scheme     string            `json:"scheme"`
+	Host       string            `json:"host"`
+	Port       int32             `json:"port"`
+	HasLogin   bool              `json:"hasLogin"`
+	Attributes map[string]string `json:"attributes,omitempty"`
+}
+
+// Pools lists all pools, sorted by namespace and name. It requires the read or operator scope.
+func (c *Client) Pools(ctx context.Context) ([]Pool, error) {
+	var list struct {
+		Pools []Pool `json:"pools"`
+	}
+	if err := c.doInto(ctx, call{method: http.MethodGet, path: "/v1/pools"}, &list); err != nil {
+		return nil, fmt.Errorf("list pools: %w", err)
+	}
+	return list.Pools, nil
+}
+
+// ScalePool sets the replicas of a pool. It requires the operator scope.
+func (c *Client) ScalePool(ctx context.Context, namespace, name string, replicas int32) (pool Pool, err error) {
+	k := call{method: http.MethodPut, path: poolPath(namespace, name) + "/scale", body: map[string]int32{"replicas": replicas}, limit: writeLimit}
+	if err := c.doInto(ctx, k, &pool); err != nil {
+		return pool, fmt.Errorf("scale pool %s/%s: %w", namespace, name, err)
+	}
+	return pool, nil
+}
+
+// ImportPool replaces the list of a pool, which it creates if necessary. It does not wait for the
+// proxies, and requires the operator scope.
+func (c *Client) ImportPool(ctx context.Context, namespace, name string, i PoolImport) (result PoolImportResult, err error) {
+	if err := c.doInto(ctx, call{method: http.MethodPut, path: poolPath(namespace, name) + "/list", body: i, limit: writeLimit}, &result); err != nil {
+		return result, fmt.Errorf("import pool %s/%s: %w", namespace, name, err)
+	}
+	return result, nil
+}
+
+func poolPath(namespace, name string) string {
+	return "/v1/pools/" + url.PathEscape(namespace) + "/" + url.PathEscape(name)
+}

@@ -1,0 +1,194 @@
+package client
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"time"
+)
+
+// Window is a period that ends now.
+type Window string
+
+// The windows. Their start is rounded down, to five minutes and to an hour.
+const (
+	LastHour Window = "hour"
+	LastDay  Window = "day"
+)
+
+// TrafficCounts sums the traffic of a period. A request that a gateway retries counts once for
+// each proxy that it tried.
+type TrafficCounts struct {
+	// Requests is the sum of the next five fields.
+	Requests int64 `json:"requests"`
+	// Succeeded counts responses with a status below 400 that match no ban rule.
+	Succeeded int64 `json:"succeeded"`
+	// Banned counts responses that have status 403 or match a ban rule.
+	Banned      int64 `json:"banned"`
+	RateLimited int64 `json:"rateLimited"`
+	// HTTPErrors counts the site's other responses with a status of 400 or above.
+	HTTPErrors int64 `json:"httpErrors"`
+	// Failed counts requests that got no response from the site.
+	Failed int64 `json:"failed"`
+	// Reported is how many of Requests are lease reports.
+	Reported int64 `json:"reported"`
+	// Tunnels counts the opaque tunnels that were opened, and TunnelsFailed those that could not
+	// be. The requests inside a tunnel are not visible.
+	Tunnels       int64 `json:"tunnels"`
+	TunnelsFailed int64 `json:"tunnelsFailed"`
+	BytesSent     int64 `json:"bytesSent"`
+	BytesReceived int64 `json:"bytesReceived"`
+	// LatencyMillis is the mean time to a response's header or to an open tunnel. It is 0 if none was timed.
+	LatencyMillis float64 `json:"latencyMillis"`
+}
+
+// SuccessRate returns the fraction of requests that succeeded. It is not known without requests,
+// or if they are all reported failures, since most clients do not report successes.
+func (c TrafficCounts) SuccessRate() (rate float64, known bool) {
+	if c.Succeeded == 0 && c.Requests == c.Reported {
+		return 0, false
+	}
+	return float64(c.Succeeded) / float64(c.Requests), true
+}
+
+// TrafficPeriod is the time that statistics cover.
+type TrafficPeriod struct {
+	Window Window    `json:"window"`
+	From   time.Time `json:"from"`
+	// CountingSince is when the API's leader began to count. Earlier traffic is not known.
+	CountingSince time.Time `json:"countingSince"`
+}
+
+// Traffic is a time series.
+type Traffic struct {
+	TrafficPeriod
+
+	Total       TrafficCounts `json:"total"`
+	StepSeconds int           `json:"stepSeconds"`
+	// Points has an entry for each step since From. The last step is still in progress.
+	Points []TrafficCounts `json:"points"`
+}
+
+// TrafficQuery selects a time series. At most one of Pool, Proxy and Site may be set.
+type TrafficQuery struct {
+	// Window defaults to LastHour.
+	Window Window
+	// Pool and Proxy are namespace/name.
+	Pool, Proxy string
+	Site        string
+}
+
+// Site is the traffic to one host.
+type Site struct {
+	Host string `json:"host"`
+	TrafficCounts
+
+	// FailingProxies counts the proxies that are failing for the site or cooling down for it.
+	FailingProxies int `json:"failingProxies"`
+	// Failing has the namespace/name of the first three of them in name order.
+	Failing []string `json:"failing,omitempty"`
+	// FailingSince is the earliest FailingSince of those proxies, if one is known.
+	FailingSince time.Time `json:"failingSince,omitzero"`
+}
+
+// SiteList is a page of sites: those with failing proxies first, then the busiest.
+type SiteList struct {
+	TrafficPeriod
+
+	Sites []Site `json:"sites"`
+	// Matches counts the sites on all pages.
+	Matches int `json:"matches"`
+	// Other is the traffic that is not attributed to any tracked site.
+	Other TrafficCounts `json:"other"`
+}
+
+// SiteProxy is the traffic to one host through one proxy.
+type SiteProxy struct {
+	// Proxy is namespace/name.
+	Proxy  string `json:"proxy"`
+	ExitIP string `json:"exitIP,omitempty"`
+	// Deleted is true if the proxy no longer exists. It then does not count as failing.
+	Deleted bool `json:"deleted,omitempty"`
+	TrafficCounts
+
+	// FailingSince is the first failure since the last success, or zero if there is none.
+	FailingSince time.Time `json:"failingSince,omitzero"`
+	// Failure is the latest of those failures: banned, rate_limited or failed.
+	Failure     string    `json:"failure,omitempty"`
+	LastSuccess time.Time `json:"lastSuccess,omitzero"`
+	// Cooldown is set while the proxy is not leased for the site.
+	Cooldown *Cooldown `json:"cooldown,omitempty"`
+}
+
+// Failing reports whether the proxy is failing for the site or cooling down for it.
+func (p SiteProxy) Failing() bool { return !p.FailingSince.IsZero() || p.Cooldown != nil }
+
+// SiteDetails is a site with a page of its proxies: the failing ones first, then the busiest.
+type SiteDetails struct {
+	TrafficPeriod
+	Site
+
+	Proxies []SiteProxy `json:"proxies"`
+	// Matches counts the proxies on all pages.
+	Matches int `json:"matches"`
+	// Other is the site's traffic that is not attributed to any tracked proxy.
+	Other TrafficCounts `json:"other"`
+}
+
+// SiteQuery selects a page of sites, or of one site's proxies.
+type SiteQuery struct {
+	// Window defaults to LastHour.
+	Window Window
+	// Search is text that the host, or the proxy's name, must contain.
+	Search string
+	// Limit defaults to 100.
+	Limit, Offset int
+}
+
+// Traffic returns a time series. It requires the read or operator scope.
+func (c *Client) Traffic(ctx context.Context, q TrafficQuery) (t Traffic, err error) {
+	query := encodeQuery(map[string]string{"window": string(q.Window), "pool": q.Pool, "proxy": q.Proxy, "site": q.Site})
+	if err := c.doInto(ctx, call{method: http.MethodGet, path: "/v1/traffic" + query}, &t); err != nil {
+		return t, fmt.Errorf("get the traffic: %w", err)
+	}
+	return t, nil
+}
+
+// Sites lists the hosts that were crawled. It requires the read or operator scope.
+func (c *Client) Sites(ctx context.Context, q SiteQuery) (list SiteList, err error) {
+	if err := c.doInto(ctx, call{method: http.MethodGet, path: "/v1/sites" + q.encode()}, &list); err != nil {
+		return list, fmt.Errorf("list sites: %w", err)
+	}
+	return list, nil
+}
+
+// Site returns how each proxy fares with a host. It requires the read or operator scope.
+func (c *Client) Site(ctx context.Context, host string, q SiteQuery) (site SiteDetails, err error) {
+	if err := c.doInto(ctx, call{method: http.MethodGet, path: "/v1/sites/" + url.PathEscape(host) + q.encode()}, &site); err != nil {
+		return site, fmt.Errorf("get site %s: %w", host, err)
+	}
+	return site, nil
+}
+
+func (q SiteQuery) encode() string {
+	parameters := map[string]string{"window": string(q.Window), "search": q.Search}
+	for name, n := range map[string]int{"limit": q.Limit, "offset": q.Offset} {
+		if n != 0 {
+			parameters[name] = strconv.Itoa(n)
+		}
+	}
+	return encodeQuery(parameters)
+}
+
+// encodeQuery returns a query with its question mark, without the empty parameters.
+func encodeQuery(parameters map[string]string) string {
+	query := url.Values{}
+	for name, value := range parameters {
+		if value != "" {
+			query.Set(name, value)
+		}
+	}
+	return "?" + query.Encode()
+}

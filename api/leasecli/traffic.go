@@ -1,0 +1,181 @@
+package leasecli
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"example.com/fairlead/api/cli"
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/text"
+)
+
+const countingRules = `A request counts once for each proxy that a gateway tried, and so does each lease report.
+HTTPS without interception counts as one tunnel per connection: its requests and bans are
+not visible. The API holds the counts in memory, so a restart or a new leader clears them.`
+
+var countColumns = []string{"REQUESTS", "SUCCESS", "BANNED", "LIMITED", "ERRORS", "FAILED", "TUNNELS", "DATA", "LATENCY"}
+
+// TrafficCommand returns `fairlead traffic`.
+func TrafficCommand() *cobra.Command {
+	var q client.TrafficQuery
+	cmd := statisticsCommand(&q.Window, func(ctx context.Context, api *client.Client, w io.Writer, output cli.Output, _ []string) error {
+		if err := qualify(ctx, api, &q); err != nil {
+			return err
+		}
+		traffic, err := api.Traffic(ctx, q)
+		if err != nil {
+			return err
+		}
+		if output == cli.JSON {
+			return cli.PrintJSON(w, traffic)
+		}
+		t := cli.NewTable(w, append([]string{"TIME"}, countColumns...)...)
+		for i, point := range traffic.Points {
+			if point != (client.TrafficCounts{}) {
+				t.Row(countRow(point, clockTime(traffic.From.Add(time.Duration(i*traffic.StepSeconds)*time.Second)))...)
+			}
+		}
+		t.Row(countRow(traffic.Total, "total")...)
+		return flushWithPeriod(t, traffic.TrafficPeriod)
+	})
+	cmd.Use, cmd.Short, cmd.Args = "traffic", "Show requests, bans, data and latency over the last hour or day", cobra.NoArgs
+	cmd.Example = `  fairlead traffic
+  fairlead traffic --window day --pool vendor`
+	cmd.Flags().StringVar(&q.Pool, "pool", "", "show only this pool, as `[namespace/]name`")
+	cmd.Flags().StringVar(&q.Proxy, "proxy", "", "show only this proxy, as `[namespace/]name`")
+	cmd.Flags().StringVar(&q.Site, "site", "", "show only this `host`")
+	cmd.MarkFlagsMutuallyExclusive("pool", "proxy", "site")
+	return cmd
+}
+
+// SitesCommand returns `fairlead sites`.
+func SitesCommand() *cobra.Command {
+	var q client.SiteQuery
+	cmd := statisticsCommand(&q.Window, func(ctx context.Context, api *client.Client, w io.Writer, output cli.Output, args []string) error {
+		if len(args) == 0 {
+			return showSites(ctx, api, w, output, q)
+		}
+		return showSite(ctx, api, w, output, args[0], q)
+	})
+	cmd.Use, cmd.Short, cmd.Args = "sites [HOST]", "List the crawled sites, or show which proxies fail for one and since when", cli.Needs(1)
+	cmd.Example = `  fairlead sites
+  fairlead sites shop.example --window day`
+	cmd.Flags().StringVar(&q.Search, "search", "", "`text` that the host, or the proxy's name or exit address, must contain")
+	cmd.Flags().IntVar(&q.Limit, "limit", 100, "maximum `number` of rows")
+	return cmd
+}
+
+func statisticsCommand(window *client.Window, run func(context.Context, *client.Client, io.Writer, cli.Output, []string) error) *cobra.Command {
+	c, output := &cli.Connection{Patience: 2 * time.Second}, cli.Text
+	cmd := &cobra.Command{Long: countingRules, RunE: c.Runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+		if err := output.Check(cli.Text, cli.JSON); err != nil {
+			return err
+		}
+		return run(ctx, api, cmd.OutOrStdout(), output, args)
+	})}
+	c.AddFlags(cmd.Flags())
+	output.AddFlag(cmd.Flags(), cli.Text, cli.JSON)
+	cmd.Flags().StringVar((*string)(window), "window", string(client.LastHour), "`period` to show: hour or day")
+	return cmd
+}
+
+// qualify adds the namespace to the pool or proxy of q.
+func qualify(ctx context.Context, api *client.Client, q *client.TrafficQuery) error {
+	name, resolve := &q.Proxy, resolveName
+	if q.Pool != "" {
+		name, resolve = &q.Pool, cli.ResolvePool
+	}
+	if *name == "" {
+		return nil
+	}
+	namespace, short, err := resolve(ctx, api, *name)
+	*name = namespace + "/" + short
+	return err
+}
+
+func showSites(ctx context.Context, api *client.Client, w io.Writer, output cli.Output, q client.SiteQuery) error {
+	list, err := api.Sites(ctx, q)
+	if err != nil {
+		return err
+	}
+	if output == cli.JSON {
+		return cli.PrintJSON(w, list)
+	}
+	t := cli.NewTable(w, append([]string{"SITE", "FAILING PROXIES", "SINCE"}, countColumns...)...)
+	for _, s := range list.Sites {
+		t.Row(countRow(s.TrafficCounts, s.Host, strconv.Itoa(s.FailingProxies), clockTime(s.FailingSince))...)
+	}
+	addRemainder(t, list.Other, list.Matches-len(list.Sites), "", "")
+	return flushWithPeriod(t, list.TrafficPeriod)
+}
+
+func showSite(ctx context.Context, api *client.Client, w io.Writer, output cli.Output, host string, q client.SiteQuery) error {
+	site, err := api.Site(ctx, host, q)
+	if err != nil {
+		return err
+	}
+	if output == cli.JSON {
+		return cli.PrintJSON(w, site)
+	}
+	t := cli.NewTable(w, append([]string{"PROXY", "FAILURE", "SINCE", "COOLDOWN ENDS"}, countColumns...)...)
+	for _, p := range site.Proxies {
+		failure, ends := p.Failure, ""
+		if c := p.Cooldown; c != nil {
+			failure, ends = cmp.Or(failure, string(c.Result)), in(time.Until(c.Until))
+		}
+		t.Row(countRow(p.TrafficCounts, p.Proxy, failure, clockTime(p.FailingSince), ends)...)
+	}
+	t.Row(countRow(site.TrafficCounts, "total", "", "", "")...)
+	addRemainder(t, site.Other, site.Matches-len(site.Proxies), "", "", "")
+	return flushWithPeriod(t, site.TrafficPeriod)
+}
+
+// addRemainder shows what the rows leave out. blanks fills the columns between the name and the counts.
+func addRemainder(t cli.Table, other client.TrafficCounts, hidden int, blanks ...string) {
+	if other != (client.TrafficCounts{}) {
+		t.Row(countRow(other, append([]string{"(other)"}, blanks...)...)...)
+	}
+	if hidden > 0 {
+		t.Row()
+		t.Row(fmt.Sprintf("%d more rows; raise --limit or set --search.", hidden))
+	}
+}
+
+func countRow(c client.TrafficCounts, first ...string) []string {
+	n := func(v int64) string { return strconv.FormatInt(v, 10) }
+	requests, tunnels := n(c.Requests), n(c.Tunnels)
+	if c.Reported > 0 {
+		requests += " (" + n(c.Reported) + " reported)"
+	}
+	if c.TunnelsFailed > 0 {
+		tunnels += " (+" + n(c.TunnelsFailed) + " failed)"
+	}
+	return slices.Concat(first, []string{
+		requests, text.Percent(c.SuccessRate()), n(c.Banned), n(c.RateLimited), n(c.HTTPErrors), n(c.Failed),
+		tunnels, text.Bytes(c.BytesSent + c.BytesReceived), text.Millis(c.LatencyMillis),
+	})
+}
+
+func flushWithPeriod(t cli.Table, p client.TrafficPeriod) error {
+	since := clockTime(p.From)
+	if p.CountingSince.After(p.From) {
+		since = clockTime(p.CountingSince) + ", when the API began to count"
+	}
+	t.Row()
+	t.Row("Traffic since " + since + ". Requests inside tunnels are not visible.")
+	return t.Flush()
+}
+
+func clockTime(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.UTC().Format("2006-01-02 15:04:05Z")
+}

@@ -1,0 +1,70 @@
+package server
+
+import (
+	"net/http"
+
+	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/accesslog"
+)
+
+// leaseHandler serves a request on the replica that grants leases.
+type leaseHandler = func(http.ResponseWriter, *http.Request, *lease.Engine)
+
+// loggingRelease logs the end of the lease in the path, if next ends it.
+func (s *server) loggingRelease(next leaseHandler) leaseHandler {
+	if s.AccessLog == nil {
+		return next
+	}
+	return func(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+		l, active, _ := e.Lookup(r.Context(), pathPart(r, "id"), callerOf(r).changes)
+		if next(w, r, e); active && succeeded(r) {
+			l.ExpiresAt = s.Clock.Now()
+			s.logLease(r, "release", l, "")
+		}
+	}
+}
+
+// loggingRenewal logs the new expiry of the lease in the path, if next renews it.
+func (s *server) loggingRenewal(next leaseHandler) leaseHandler {
+	if s.AccessLog == nil {
+		return next
+	}
+	return func(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+		next(w, r, e)
+		if l, active, _ := e.Lookup(r.Context(), pathPart(r, "id"), callerOf(r).changes); active && succeeded(r) {
+			s.logLease(r, "renew", l, "")
+		}
+	}
+}
+
+func succeeded(r *http.Request) bool {
+	c, ok := r.Context().Value(callKey{}).(*call)
+	return ok && c.status < http.StatusMultipleChoices
+}
+
+func (s *server) logLease(r *http.Request, event string, l lease.Lease, result lease.Result) {
+	if s.AccessLog == nil {
+		return
+	}
+	entry := accesslog.Entry{
+		Event: event, Start: accesslog.Time(l.GrantedAt), End: accesslog.Time(l.ExpiresAt), Client: l.Client, Session: l.Session, Lease: l.ID,
+		Proxy: l.Proxy.Key, Address: l.Proxy.State().Address, ExitIP: s.exitIP(l.Proxy), Host: l.Target, Result: string(result),
+	}
+	if r.Header.Get(forwardedHeader) == "" { // otherwise the address is another replica's
+		entry.Remote = r.RemoteAddr
+	}
+	s.AccessLog.Write(entry)
+}
+
+// exitIP returns the address that targets see, or "" if it is unknown, rotates, or belongs to an
+// instance that has replaced c.
+func (s *server) exitIP(c lease.Candidate) string {
+	p := s.fleet.uid(c.UID)
+	if p == nil || c.Rotating {
+		return ""
+	}
+	if host, _ := addressOf(p); host != c.Host {
+		return ""
+	}
+	return p.Status.ExitIP
+}

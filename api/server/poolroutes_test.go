@@ -1,0 +1,77 @@
+package server_test
+
+import (
+	"net/http"
+	"strings"
+	"testing"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/server"
+)
+
+// TestPoolRoutes leaves the scale subresource, which the fake client lacks, to test/e2e.
+func TestPoolRoutes(t *testing.T) {
+	w, _, as := guarded(t, "crawler", "read", "operator")
+	named := func(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "crawl", Name: name} }
+	for _, o := range []client.Object{
+		&crawl.ProxyPool{ObjectMeta: named("auto"), Spec: crawl.ProxyPoolSpec{Autoscale: &crawl.PoolAutoscale{Max: 3}}},
+		&crawl.ProxyPool{
+			ObjectMeta: named("url"), Spec: crawl.ProxyPoolSpec{List: &crawl.PoolListSource{URL: "https://c4nary@vendor.example/?key=c4nary"}},
+			Status: crawl.ProxyPoolStatus{List: &crawl.PoolListStatus{ReadAt: &metav1.Time{Time: start}}},
+		},
+		&corev1.Secret{ObjectMeta: named("taken-list")},
+		proxy("member", func(p *crawl.Proxy) {
+			p.Labels, p.Spec.Endpoint = map[string]string{crawl.LabelPool: "vendor"}, &crawl.Endpoint{Host: "192.0.2.9", Port: 80}
+		}),
+	} {
+		if err := w.cluster.Create(t.Context(), o); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.options.Pools = &server.Pools{Client: w.cluster, Namespaces: []string{"crawl"}}
+	w.build()
+	const list = `"list":"192.0.2.1:80:user:c4nary\n192.0.2.1:80:user:c4nary\n192.0.2.2:0:user:c4nary"`
+	for _, test := range []struct {
+		who, path, body string
+		code            int
+		want            string
+	}{
+		{"crawler", "", "", 403, "read or operator"},
+		{"read", "", "", 200, `"list":{"host":"vendor.example","readAt":"2026-03-01T12:00:00Z"`},
+		{"crawler", "/crawl/auto/scale", `{"replicas":1}`, 403, "scope operator"},
+		{"crawler", "/crawl/vendor/list", "{" + list + `,"dryRun":true}`, 403, "scope operator"},
+		{"operator", "/crawl/auto/scale", `{"replicas":1}`, 409, "autoscaled"},
+		{"operator", "/crawl/url/scale", `{"replicas":1}`, 409, "change the list"},
+		{"operator", "/crawl/none/scale", `{"replicas":1}`, 404, "not found"},
+		{"operator", "/crawl/auto/scale", `{}`, 400, "between 0 and 20000"},
+		{"operator", "/other/vendor/list", "{" + list + "}", 400, "not watched"},
+		{"operator", "/crawl/Vendor/list", "{" + list + "}", 400, "invalid pool name"},
+		{"operator", "/crawl/vendor/list", `{}`, 400, "one of list and file"},
+		{"operator", "/crawl/vendor/list", `{"list":"error:429"}`, 422, "error message"},
+		{"operator", "/crawl/vendor/list", `{"list":"a.example:80:u-{session}:c4nary"}`, 422, "rotating"},
+		{"operator", "/crawl/url/list", "{" + list + "}", 422, "choose another name"},
+		{"operator", "/crawl/taken/list", "{" + list + "}", 422, "without the label"},
+		{
+			"operator", "/crawl/vendor/list", "{" + list + `,"dryRun":true}`, 200,
+			`{"created":true,"proxies":1,"entries":[{"scheme":"http","host":"192.0.2.1","port":80,"hasLogin":true}],"added":1,"removed":1,"duplicates":1,"invalidLines":1,`,
+		},
+		{"operator", "/crawl/vendor/list", "{" + list + `,"scheme":"socks5"}`, 200, `"created":true`},
+		{"operator", "/crawl/vendor/list", `{"file":"MTkyLjAuMi45Ojgw"}`, 200, `"created":false,"proxies":1,"entries":[{"scheme":"socks5","host":"192.0.2.9","port":80,"hasLogin":false}],"added":0,"removed":0`},
+	} {
+		method := http.MethodPut
+		if test.body == "" {
+			method = http.MethodGet
+		}
+		if r := w.do(method, "/v1/pools"+test.path, test.body, as[test.who]); r.code != test.code || !strings.Contains(r.text, test.want) || strings.Contains(r.text, "c4nary") {
+			t.Errorf("%+v: got %d %s", test, r.code, r.text)
+		}
+	}
+	var secret corev1.Secret
+	if err := w.cluster.Get(t.Context(), client.ObjectKey{Namespace: "crawl", Name: "vendor-list"}, &secret); err != nil || string(secret.Data["list"]) != "192.0.2.9:80" {
+		t.Errorf("the stored list is %q: %v", secret.Data["list"], err)
+	}
+}

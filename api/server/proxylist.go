@@ -1,0 +1,156 @@
+package server
+
+import (
+	"cmp"
+	"math"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/lease"
+)
+
+type proxyList struct {
+	Proxies []proxyView `json:"proxies"`
+	Count   int         `json:"count"`
+	// Summary is set if the request has a limit.
+	Summary *proxySummary `json:"summary,omitempty"`
+}
+
+// proxySummary describes the proxies in a filter's scope.
+type proxySummary struct {
+	// Matches counts the proxies on all pages.
+	Matches      int                 `json:"matches"`
+	Phases       map[crawl.Phase]int `json:"phases"`
+	CoolingDown  int                 `json:"coolingDown"`
+	ActiveLeases int                 `json:"activeLeases"`
+	// Capacity is the sum of maxLeases over the proxies that accept leases.
+	Capacity int `json:"capacity"`
+}
+
+// proxyFilter is the query of a list of proxies.
+type proxyFilter struct {
+	// namespace, attributes and healthy are the scope.
+	namespace  string
+	attributes map[string]string
+	healthy    *bool
+
+	phase crawl.Phase
+	// cooldown is true, false, a host or empty.
+	cooldown  string
+	attention *bool
+	search    search
+	paging
+}
+
+func (s *server) listProxies(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+	want, err := parseProxyFilter(r)
+	proxies := s.fleet.sorted() // before the counts, so that no object is newer than they are
+	var counts map[string]int
+	var cooldowns map[string][]lease.Cooldown
+	if err == nil {
+		counts, err = e.Counts(r.Context())
+	}
+	if err == nil {
+		cooldowns, err = e.ActiveCooldowns(r.Context())
+	}
+	if err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	list := want.list(proxies, counts, cooldowns)
+	if !r.URL.Query().Has("limit") {
+		list.Summary = nil
+	}
+	answer(w, r, http.StatusOK, list)
+}
+
+func parseProxyFilter(r *http.Request) (proxyFilter, error) {
+	p := parametersOf(r, "attr.", "healthy", "namespace", "phase", "cooldown", "attention", "search", "limit", "offset")
+	f := proxyFilter{
+		namespace: p.Get("namespace"), attributes: map[string]string{}, healthy: p.boolean("healthy"), phase: crawl.Phase(p.Get("phase")),
+		cooldown: p.host("cooldown", p.Get("cooldown")), attention: p.boolean("attention"), search: p.search(), paging: p.paging(math.MaxInt32),
+	}
+	for name := range p.Values {
+		if attribute, ok := strings.CutPrefix(name, "attr."); ok {
+			f.attributes[attribute] = p.Get(name)
+		}
+	}
+	if p.Has("attr.") {
+		p.reject("attr. must be followed by an attribute name, such as attr.region=eu")
+	}
+	return f, p.err
+}
+
+func (f proxyFilter) list(proxies []*crawl.Proxy, counts map[string]int, cooldowns map[string][]lease.Cooldown) proxyList {
+	summary := &proxySummary{Phases: map[crawl.Phase]int{}}
+	list := proxyList{Proxies: []proxyView{}, Summary: summary}
+	for _, p := range proxies {
+		if !f.inScope(p) {
+			continue
+		}
+		v, active := viewOf(p, counts[string(p.UID)]), cooldowns[string(p.UID)]
+		summary.Phases[v.state()]++
+		summary.CoolingDown += min(len(active), 1)
+		if summary.ActiveLeases += v.ActiveLeases; v.Lendable {
+			summary.Capacity += v.MaxLeases
+		}
+		if !f.matches(&v, active) {
+			continue
+		}
+		if summary.Matches++; summary.Matches > f.offset && len(list.Proxies) < f.limit {
+			v.setCooldowns(active)
+			list.Proxies = append(list.Proxies, v)
+		}
+	}
+	list.Count = len(list.Proxies)
+	return list
+}
+
+func (f proxyFilter) inScope(p *crawl.Proxy) bool {
+	for k, v := range f.attributes {
+		if have, ok := p.Spec.Attributes[k]; !ok || have != v {
+			return false
+		}
+	}
+	return (f.namespace == "" || f.namespace == p.Namespace) && (f.healthy == nil || *f.healthy == passesProbes(p))
+}
+
+func (f proxyFilter) matches(v *proxyView, active []lease.Cooldown) bool {
+	state := v.state()
+	attention := len(active) > 0 || slices.Contains([]crawl.Phase{crawl.PhaseUnhealthy, crawl.PhaseFailed, crawl.PhaseDraining, crawl.PhaseWaiting}, state)
+	return (f.phase == "" || f.phase == state) && (f.attention == nil || *f.attention == attention) &&
+		f.matchesCooldowns(active) && (len(f.search) == 0 || f.search.matches(v.searchText(active)))
+}
+
+func (f proxyFilter) matchesCooldowns(active []lease.Cooldown) bool {
+	switch f.cooldown {
+	case "":
+		return true
+	case "true", "false":
+		return f.cooldown == strconv.FormatBool(len(active) > 0)
+	}
+	return slices.ContainsFunc(active, func(c lease.Cooldown) bool { return c.Target == f.cooldown || c.Target == lease.AllTargets })
+}
+
+// state is the phase, corrected by probe results that the status does not reflect yet.
+func (v *proxyView) state() crawl.Phase {
+	if v.Phase == crawl.PhaseReady && !v.Healthy {
+		return crawl.PhaseUnhealthy
+	}
+	return cmp.Or(v.Phase, crawl.PhasePending)
+}
+
+func (v *proxyView) searchText(active []lease.Cooldown) string {
+	words := []string{v.Namespace + "/" + v.Name, string(v.Mode), v.Provider, net.JoinHostPort(v.Host, strconv.Itoa(int(v.Port))), v.ExitIP, v.Reason}
+	for key, value := range v.Attributes {
+		words = append(words, key+"="+value)
+	}
+	for _, c := range active {
+		words = append(words, c.Target, string(c.Result))
+	}
+	return strings.Join(words, " ")
+}

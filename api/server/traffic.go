@@ -1,0 +1,244 @@
+package server
+
+import (
+	"cmp"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/go-chi/chi/v5"
+
+	apiclient "example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/api/lease"
+	"example.com/fairlead/internal/pkg/hostname"
+	"example.com/fairlead/internal/pkg/traffic"
+)
+
+const (
+	defaultSites = 100
+	// namedFailing is how many of its failing proxies a site names.
+	namedFailing = 3
+)
+
+// statistics holds the traffic that this replica has counted since it became the leader.
+type statistics struct {
+	mu     sync.Mutex
+	engine *lease.Engine
+	store  *traffic.Store
+}
+
+func (s *server) trafficRoutes(r chi.Router) {
+	r.Put(traffic.PathBatch+"{batch}", s.lending(s.addTraffic))
+	r.Get("/v1/traffic", s.lending(serveTraffic(s, s.getTraffic)))
+	r.Get("/v1/sites", s.lending(serveTraffic(s, s.listSites)))
+	r.Get("/v1/sites/{host}", s.lending(serveTraffic(s, s.getSite)))
+}
+
+// trafficOf starts an empty store for each engine, because another replica may have led in between.
+func (s *server) trafficOf(e *lease.Engine) *traffic.Store {
+	s.statistics.mu.Lock()
+	defer s.statistics.mu.Unlock()
+	if s.statistics.engine != e {
+		s.statistics.engine, s.statistics.store = e, traffic.NewStore(s.Clock.Now(), s.poolOf)
+	}
+	return s.statistics.store
+}
+
+func (s *server) poolOf(proxy string) (pool string, known bool) {
+	p := s.proxyByKey(proxy)
+	if p == nil || p.Spec.Attributes[poolAttribute] == "" {
+		return "", p != nil
+	}
+	return p.Namespace + "/" + p.Spec.Attributes[poolAttribute], true
+}
+
+// proxyByKey returns the proxy with a namespace/name, or nil.
+func (s *server) proxyByKey(key string) *crawl.Proxy {
+	namespace, name, _ := strings.Cut(key, "/")
+	return s.fleet.named(namespace, name)
+}
+
+// addTraffic ignores unknown fields, which a newer gateway may send.
+func (s *server) addTraffic(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+	var batch traffic.Batch
+	id := pathPart(r, "batch")
+	body, err := readBody(r)
+	if err == nil && (json.Unmarshal(body, &batch) != nil || slices.ContainsFunc(batch.Samples, invalidSample)) {
+		err = badRequest("invalid_body", "the body is not a gateway's batch of traffic")
+	}
+	if err = firstOf(err, checkName("the batch ID", id)); err != nil {
+		s.fail(w, r, err)
+		return
+	}
+	s.trafficOf(e).AddBatch(strings.Clone(id), batch, s.Clock.Now())
+	w.WriteHeader(http.StatusNoContent)
+}
+
+func invalidSample(sample traffic.Sample) bool {
+	host, err := hostname.Normalize(sample.Host)
+	return err != nil || host != sample.Host || !sample.Valid()
+}
+
+// serveTraffic hides statistics from crawler tokens, since they reveal other clients' targets.
+func serveTraffic[T any](s *server, view func(*http.Request, *lease.Engine) (T, error)) leaseHandler {
+	return func(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+		var result T
+		err := readerOnly(r, "view traffic")
+		if err == nil {
+			result, err = view(r, e)
+		}
+		if err != nil {
+			s.fail(w, r, err)
+			return
+		}
+		answer(w, r, http.StatusOK, result)
+	}
+}
+
+// readerOnly returns a 403 error unless the caller has the read or operator scope.
+func readerOnly(r *http.Request, what string) error {
+	if who := callerOf(r); !who.seesAll() {
+		return &invalid{http.StatusForbidden, "forbidden", who.subject() + " may not " + what + ": requires scope read or operator"}
+	}
+	return nil
+}
+
+func (p *parameters) window() apiclient.Window {
+	w := cmp.Or(apiclient.Window(p.Get("window")), apiclient.LastHour)
+	if w != apiclient.LastHour && w != apiclient.LastDay {
+		p.reject("window must be hour or day")
+	}
+	return w
+}
+
+func (s *server) getTraffic(r *http.Request, e *lease.Engine) (apiclient.Traffic, error) {
+	p := parametersOf(r, "window", "pool", "proxy", "site")
+	q := apiclient.TrafficQuery{Window: p.window(), Pool: p.Get("pool"), Proxy: p.Get("proxy"), Site: p.host("site", p.Get("site"))}
+	if min(len(q.Pool), 1)+min(len(q.Proxy), 1)+min(len(q.Site), 1) > 1 {
+		p.reject("set at most one of pool, proxy and site")
+	}
+	if name := q.Pool + q.Proxy; name != "" && !strings.Contains(name, "/") {
+		p.reject("%q must be namespace/name", name)
+	}
+	if p.err != nil {
+		return apiclient.Traffic{}, p.err
+	}
+	return s.trafficOf(e).Traffic(q, s.Clock.Now()), nil
+}
+
+// siteCooldowns returns the active cooldowns for single hosts. Unlike statistics, they survive a restart.
+func (s *server) siteCooldowns(r *http.Request, e *lease.Engine) (map[traffic.Key]lease.Cooldown, error) {
+	active, err := e.ActiveCooldowns(r.Context())
+	byKey := map[traffic.Key]lease.Cooldown{}
+	for uid, cooldowns := range active {
+		p := s.fleet.uid(uid)
+		for _, c := range cooldowns {
+			if p != nil && c.Target != "" && c.Target != lease.AllTargets {
+				byKey[traffic.Key{Host: c.Target, Proxy: p.Namespace + "/" + p.Name}] = c
+			}
+		}
+	}
+	return byKey, err
+}
+
+func (s *server) listSites(r *http.Request, e *lease.Engine) (apiclient.SiteList, error) {
+	p := parametersOf(r, "window", "search", "limit", "offset")
+	window, search, page, store := p.window(), p.search(), p.paging(defaultSites), s.trafficOf(e)
+	cooldowns, err := s.siteCooldowns(r, e)
+	if err = firstOf(p.err, err); err != nil {
+		return apiclient.SiteList{}, err
+	}
+	list, failing := store.Sites(window, s.Clock.Now())
+	for key := range cooldowns {
+		failing[key] = store.FailingSince(key)
+	}
+	index := map[string]int{}
+	for i := range list.Sites {
+		index[list.Sites[i].Host] = i
+	}
+	for key, since := range failing {
+		if _, ok := index[key.Host]; !ok {
+			index[key.Host], list.Sites = len(list.Sites), append(list.Sites, apiclient.Site{Host: key.Host})
+		}
+		if s.proxyByKey(key.Proxy) != nil {
+			addFailing(&list.Sites[index[key.Host]], key.Proxy, since)
+		}
+	}
+	sites := slices.DeleteFunc(list.Sites, func(site apiclient.Site) bool { return !search.matches(site.Host) })
+	slices.SortFunc(sites, func(a, b apiclient.Site) int {
+		return cmp.Or(min(b.FailingProxies, 1)-min(a.FailingProxies, 1), busiestFirst(&a.TrafficCounts, &b.TrafficCounts), cmp.Compare(a.Host, b.Host))
+	})
+	list.Matches, list.Sites = len(sites), pageOf(sites, page)
+	return list, nil
+}
+
+func (s *server) getSite(r *http.Request, e *lease.Engine) (apiclient.SiteDetails, error) {
+	p := parametersOf(r, "window", "search", "limit", "offset")
+	host, window, search, page := p.host("the site", pathPart(r, "host")), p.window(), p.search(), p.paging(defaultSites)
+	cooldowns, err := s.siteCooldowns(r, e)
+	if err = firstOf(p.err, err); err != nil {
+		return apiclient.SiteDetails{}, err
+	}
+	site := s.trafficOf(e).Site(host, window, s.Clock.Now())
+	addCooldowns(&site, cooldowns, s.trafficOf(e))
+	for i := range site.Proxies {
+		row := &site.Proxies[i]
+		if proxy := s.proxyByKey(row.Proxy); proxy == nil {
+			row.Deleted, row.FailingSince, row.Failure = true, time.Time{}, ""
+		} else if !proxy.Spec.Rotating {
+			row.ExitIP = proxy.Status.ExitIP
+		}
+		if row.Failing() {
+			addFailing(&site.Site, row.Proxy, row.FailingSince)
+		}
+	}
+	rows := slices.DeleteFunc(site.Proxies, func(row apiclient.SiteProxy) bool { return !search.matches(row.Proxy + " " + row.ExitIP) })
+	slices.SortFunc(rows, failingFirst)
+	site.Matches, site.Proxies = len(rows), pageOf(rows, page)
+	return site, nil
+}
+
+// addCooldowns also adds the proxies that are cooling down for the site but had no traffic.
+func addCooldowns(site *apiclient.SiteDetails, cooldowns map[traffic.Key]lease.Cooldown, store *traffic.Store) {
+	index := map[string]int{}
+	for i := range site.Proxies {
+		index[site.Proxies[i].Proxy] = i
+	}
+	for key, c := range cooldowns {
+		if key.Host != site.Host {
+			continue
+		}
+		i, ok := index[key.Proxy]
+		if !ok {
+			i, site.Proxies = len(site.Proxies), append(site.Proxies, apiclient.SiteProxy{Proxy: key.Proxy, FailingSince: store.FailingSince(key)})
+		}
+		site.Proxies[i].Cooldown = &apiclient.Cooldown{Target: c.Target, Result: apiclient.Result(c.Result), Until: c.Until.UTC(), Strikes: c.Strikes, Trial: c.Trial}
+	}
+}
+
+func addFailing(site *apiclient.Site, proxy string, since time.Time) {
+	site.FailingProxies++
+	i, _ := slices.BinarySearch(site.Failing, proxy)
+	site.Failing = slices.Insert(site.Failing, i, proxy)[:min(site.FailingProxies, namedFailing)]
+	if site.FailingSince.IsZero() || !since.IsZero() && since.Before(site.FailingSince) {
+		site.FailingSince = since
+	}
+}
+
+func failingFirst(a, b apiclient.SiteProxy) int {
+	switch {
+	case a.Failing() == b.Failing():
+		return cmp.Or(busiestFirst(&a.TrafficCounts, &b.TrafficCounts), cmp.Compare(a.Proxy, b.Proxy))
+	case a.Failing():
+		return -1
+	}
+	return 1
+}
+
+func busiestFirst(a, b *apiclient.TrafficCounts) int {
+	return cmp.Compare(b.Requests+b.Tunnels+b.TunnelsFailed, a.Requests+a.Tunnels+a.TunnelsFailed)
+}

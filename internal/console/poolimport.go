@@ -1,0 +1,125 @@
+package console
+
+import (
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strconv"
+	"strings"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/poolimport"
+	"example.com/fairlead/internal/proxylist"
+)
+
+const (
+	importPath = "/pools/import"
+	// maxImportForm fits a list of 8 MiB, beside the list of an earlier preview.
+	maxImportForm = 10 << 20
+)
+
+// importPage is the import form, with the preview once there is one.
+type importPage struct {
+	// Loaded carries the list from one submission to the next, without displaying its logins.
+	Loaded  string
+	Preview *client.PoolImportResult
+	// Previewed identifies the input of Preview. Only that input can be imported.
+	Previewed string
+}
+
+func importForm(r *request) error {
+	var pools struct{ ImportNamespace string }
+	if err := r.get("/v1/pools", &pools); err != nil {
+		return err
+	}
+	if !r.Form.Has("namespace") {
+		r.Form.Set("namespace", pools.ImportNamespace)
+	}
+	return r.show("import", "Import a list", importPage{}, nil)
+}
+
+func importPool(r *request) error {
+	var page importPage
+	i, err := r.readImport()
+	page.Loaded = base64.StdEncoding.EncodeToString(i.File)
+	if err != nil {
+		return r.show("import", "Import a list", page, &refusal{status: http.StatusBadRequest, Message: err.Error()})
+	}
+	path := "/pools/" + url.PathEscape(strings.TrimSpace(r.Form.Get("namespace"))) + "/" + url.PathEscape(strings.TrimSpace(r.Form.Get("name")))
+	input, err := json.Marshal(i)
+	if err != nil {
+		return err
+	}
+	page.Previewed = fmt.Sprintf("%x", sha256.Sum256(append(input, path...)))
+	i.DryRun = r.Form.Get("import") != page.Previewed
+	switch err = r.call(http.MethodPut, "/v1"+path+"/list", i, &page.Preview); {
+	case err == nil && !i.DryRun:
+		return r.redirect(path + "?done=imported")
+	case err == nil && r.Form.Has("import"):
+		err = &refusal{status: http.StatusConflict, Message: "The form changed after the preview, so nothing was imported. Review the new preview."}
+	}
+	return r.show("import", "Import a list", page, err)
+}
+
+// readImport returns the list even if another field is invalid.
+func (r *request) readImport() (i client.PoolImport, err error) {
+	if err := r.ParseMultipartForm(maxImportForm); err != nil && !errors.Is(err, http.ErrNotMultipart) { // #nosec G120 -- the body is limited
+		return i, fmt.Errorf("the form cannot be read; a list is limited to 8 MiB: %w", err)
+	}
+	if i.File, err = r.readList(); err != nil {
+		return client.PoolImport{}, err
+	}
+	field := func(name string) string { return strings.TrimSpace(r.Form.Get(name)) }
+	i.Scheme, i.Format, i.ProbeURL, i.Attributes = field("scheme"), field("format"), field("probeURL"), map[string]string{}
+	if field("name") == "" || field("namespace") == "" {
+		return i, errors.New("enter the pool's name and namespace")
+	}
+	if field("rotating") != "" {
+		i.Rotating = new(field("rotating") == "true")
+	}
+	if text := field("maxLeases"); text != "" {
+		n, err := strconv.ParseInt(text, 10, 32)
+		if i.MaxLeases = int32(n); err != nil || n < 1 {
+			return i, errors.New("leases per proxy must be a whole number of at least 1")
+		}
+	}
+	return i, parseAttributes(field("attributes"), i.Attributes)
+}
+
+func parseAttributes(text string, into map[string]string) error {
+	for pair := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == ',' }) {
+		key, value, ok := strings.Cut(pair, "=")
+		if !ok {
+			return errors.New("attributes must be key=value pairs, separated by commas")
+		}
+		into[strings.TrimSpace(key)] = strings.TrimSpace(value)
+	}
+	return nil
+}
+
+// readList returns the uploaded file, or the pasted text, or else the list of the previous submission.
+func (r *request) readList() (list []byte, err error) {
+	pasted := r.Form.Get("list")
+	file, _, fileErr := r.FormFile("file")
+	switch hasText := strings.TrimSpace(pasted) != ""; {
+	case fileErr == nil && hasText:
+		err = errors.New("either paste a list or choose a file, not both")
+	case fileErr == nil:
+		list, err = proxylist.Read(file) // it is in memory, and needs no Close
+	case hasText:
+		list = []byte(pasted)
+	default:
+		list, err = base64.StdEncoding.DecodeString(r.Form.Get("loaded"))
+	}
+	if err != nil {
+		return nil, err
+	}
+	if len(list) == 0 {
+		return nil, errors.New("paste a list, or choose a file that is not empty")
+	}
+	return poolimport.Fit(list)
+}

@@ -1,0 +1,143 @@
+package console
+
+import (
+	"cmp"
+	"maps"
+	"net/url"
+	"strconv"
+	"time"
+
+	"example.com/fairlead/api/client"
+)
+
+// trafficCard is the charts of a page. Failing to get them does not fail the page.
+type trafficCard struct {
+	client.Traffic
+	Charts []chart
+	// Hour and Day link to the page with that window.
+	Hour, Day string
+	Err       error
+}
+
+// Idle reports whether the window has no traffic.
+func (t trafficCard) Idle() bool { return t.Total == counts{} }
+
+// Restarted reports whether the window starts before the API began to count.
+func (t trafficCard) Restarted() bool { return t.CountingSince.After(t.From) }
+
+// Step is the time that a bar covers.
+func (t trafficCard) Step() string {
+	if minutes := t.StepSeconds / 60; minutes != 1 {
+		return strconv.Itoa(minutes) + " minutes"
+	}
+	return "minute"
+}
+
+// Ticks label the start and the middle of the time axis.
+func (t trafficCard) Ticks() []string {
+	half := time.Duration(len(t.Points)*t.StepSeconds) * time.Second / 2
+	return []string{t.From.Format("15:04"), t.From.Add(half).Format("15:04")}
+}
+
+// traffic returns the charts for a parameter of GET /v1/traffic, or for everything if kind is empty.
+func (r *request) traffic(kind, name string) trafficCard {
+	query := url.Values{"window": {r.window()}}
+	if kind != "" {
+		query.Set(kind, name)
+	}
+	t := trafficCard{Hour: r.link("window", string(client.LastHour)), Day: r.link("window", string(client.LastDay))}
+	if t.Err = r.get("/v1/traffic?"+query.Encode(), &t.Traffic); t.Err == nil && !t.Idle() {
+		for _, m := range metrics {
+			t.Charts = append(t.Charts, m.chart(&t.Traffic))
+		}
+	}
+	return t
+}
+
+func (r *request) window() string {
+	if r.Form.Get("window") == string(client.LastDay) {
+		return string(client.LastDay)
+	}
+	return string(client.LastHour)
+}
+
+// link returns the current page with one parameter changed.
+func (r *request) link(name, value string) string {
+	query := maps.Clone(r.Form)
+	query.Del("done")
+	query.Set(name, value)
+	return "?" + query.Encode()
+}
+
+// pager is the position of a page in a list.
+type pager struct {
+	First, Last, Matches int
+	Previous, Next       string
+}
+
+// paged calls get with the limit and offset of the requested page added to query. get returns the
+// length of the whole list. If the list has shrunk, paged gets its last page instead.
+func (r *request) paged(query url.Values, get func(query string) (matches int, err error)) (pager, error) {
+	requested, _ := strconv.ParseUint(r.Form.Get("page"), 10, 16)
+	for page := max(1, int(requested)); ; { // #nosec G115 -- 16 bits
+		query.Set("limit", strconv.Itoa(pageSize))
+		query.Set("offset", strconv.Itoa((page-1)*pageSize))
+		matches, err := get("?" + query.Encode())
+		if last := max(1, (matches+pageSize-1)/pageSize); err == nil && page > last {
+			page = last
+			continue
+		}
+		p := pager{First: (page-1)*pageSize + 1, Last: min(page*pageSize, matches), Matches: matches}
+		if page > 1 {
+			p.Previous = r.link("page", strconv.Itoa(page-1))
+		}
+		if p.Last < matches {
+			p.Next = r.link("page", strconv.Itoa(page+1))
+		}
+		return p, err
+	}
+}
+
+func (r *request) siteQuery() url.Values {
+	return url.Values{"window": {r.window()}, "search": {r.Form.Get("q")}}
+}
+
+func siteList(r *request) (err error) {
+	data := struct {
+		client.SiteList
+		Pager   pager
+		Traffic trafficCard
+	}{Traffic: r.traffic("", "")}
+	if data.Pager, err = r.paged(r.siteQuery(), func(query string) (int, error) {
+		err := r.get("/v1/sites"+query, &data.SiteList)
+		return data.Matches, err
+	}); err != nil {
+		return err
+	}
+	return r.show("sites", "Sites", data, nil)
+}
+
+func siteDetail(r *request) (err error) {
+	var data struct {
+		client.SiteDetails
+		Pager   pager
+		Traffic trafficCard
+	}
+	if data.Pager, err = r.paged(r.siteQuery(), func(query string) (int, error) {
+		err := r.get("/v1"+r.objectPath()+query, &data.SiteDetails)
+		return data.Matches, err
+	}); err != nil {
+		return err
+	}
+	data.Traffic = r.traffic("site", data.Host)
+	return r.show("site", data.Host, data, nil)
+}
+
+// failure names the latest failure of a proxy for a site, or else the cause of its cooldown.
+func failure(p client.SiteProxy) string {
+	return resultName(cmp.Or(p.Failure, string(cmp.Or(p.Cooldown, &client.Cooldown{}).Result)))
+}
+
+func resultName(result string) string {
+	return map[string]string{"banned": "Banned", "rate_limited": "Rate-limited", "failed": "Failed"}[result]
+}

@@ -1,0 +1,99 @@
+package gateway
+
+import (
+	"cmp"
+	"net/http"
+	"sync/atomic"
+	"time"
+
+	"example.com/fairlead/internal/gateway/slots"
+	"example.com/fairlead/internal/pkg/accesslog"
+	"example.com/fairlead/internal/pkg/traffic"
+)
+
+// tunnelUnit is the number of bytes after which an open tunnel adds to the statistics.
+const tunnelUnit = 256 << 10
+
+// usage is one request or tunnel through one proxy, for the statistics and the access log.
+type usage struct {
+	started time.Time
+	// result is empty for an attempt that was canceled.
+	result traffic.Result
+	// latency is 0 until the target has responded.
+	latency        time.Duration
+	sent, received atomic.Int64
+}
+
+// resultOf classifies a response of the target.
+func resultOf(r *response) traffic.Result {
+	switch status := r.head.Status; {
+	case r.rule > 0:
+		return traffic.Banned
+	case status == http.StatusTooManyRequests:
+		return traffic.RateLimited
+	case status == http.StatusForbidden:
+		return traffic.Banned
+	case status >= http.StatusBadRequest:
+		return traffic.HTTPError
+	}
+	return traffic.OK
+}
+
+// recordRequest counts and logs an attempt that has ended.
+func (x *exchange) recordRequest(r *response) {
+	x.count(r.Slot, &r.usage)
+	x.logAccess("request", r.Slot, &r.usage, r.head.Status)
+}
+
+func (f *failover) count(s *slots.Slot, u *usage) {
+	e := traffic.Event{At: u.started.Add(u.latency), Result: u.result, Latency: u.latency, Sent: u.sent.Load(), Received: u.received.Load()}
+	if u.result == traffic.Failed || u.result == traffic.TunnelFailed {
+		e.At, e.Latency = time.Now(), 0
+	}
+	f.addTraffic(s, &e)
+}
+
+func (f *failover) addTraffic(s *slots.Slot, e *traffic.Event) {
+	if f.meter != nil {
+		e.Key = traffic.Key{Host: f.target.host, Proxy: s.Proxy.Name}
+		f.meter.Add(e)
+	}
+}
+
+func (f *failover) logAccess(event string, s *slots.Slot, u *usage, status int) {
+	if f.options.AccessLog == nil {
+		return
+	}
+	f.options.AccessLog.Write(accesslog.Entry{
+		Event: event, Start: accesslog.Time(u.started), End: accesslog.Time(time.Now()),
+		Client: s.Client, Remote: f.tcp.RemoteAddr().String(), Session: f.login.session,
+		Proxy: s.Proxy.Name, Address: s.Endpoint.Address, ExitIP: s.ExitIP, Host: f.target.host,
+		Status: status, Result: cmp.Or(string(u.result), "canceled"), BytesSent: u.sent.Load(), BytesReceived: u.received.Load(),
+	})
+}
+
+// tunnelUsage counts the bytes of an open tunnel.
+type tunnelUsage struct {
+	usage
+	failover *failover
+	slot     *slots.Slot
+}
+
+// transfer may be called concurrently.
+func (t *tunnelUsage) transfer(toTarget bool, n int) {
+	var e traffic.Event
+	total, field := &t.received, &e.Received
+	if toTarget {
+		total, field = &t.sent, &e.Sent
+	}
+	after := total.Add(int64(n))
+	if *field = (after/tunnelUnit - (after-int64(n))/tunnelUnit) * tunnelUnit; *field > 0 {
+		t.failover.addTraffic(t.slot, &e)
+	}
+}
+
+// finish counts the remaining bytes, and logs the tunnel.
+func (t *tunnelUsage) finish() {
+	t.failover.addTraffic(t.slot, &traffic.Event{Sent: t.sent.Load() % tunnelUnit, Received: t.received.Load() % tunnelUnit})
+	t.failover.logAccess("tunnel", t.slot, &t.usage, 0)
+}

@@ -1,0 +1,60 @@
+package traffic
+
+import "sync"
+
+// These bound a Meter between two calls of Take. Traffic beyond them is not attributed to a site.
+const (
+	// meterHosts does not apply to bans and rate limits.
+	meterHosts   = 2000
+	meterSamples = 20_000
+)
+
+// Meter sums events until they are taken. Its zero value is ready, and safe for concurrent use.
+type Meter struct {
+	mu      sync.Mutex
+	samples []Sample
+	index   map[Key]int
+	hosts   map[string]struct{}
+}
+
+// Add counts an event.
+func (m *Meter) Add(e *Event) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	i, ok := m.index[e.Key]
+	if !ok {
+		i = m.admit(e)
+	}
+	m.samples[i].Add(e)
+}
+
+// Take returns the sums since the previous call.
+func (m *Meter) Take() []Sample {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	samples := m.samples
+	m.samples = make([]Sample, 0, len(samples))
+	clear(m.index)
+	clear(m.hosts)
+	return samples
+}
+
+// admit returns the index of the sample for an event whose key is new.
+func (m *Meter) admit(e *Event) int {
+	if m.index == nil {
+		m.index, m.hosts = map[Key]int{}, map[string]struct{}{}
+	}
+	key := e.Key
+	_, known := m.hosts[key.Host]
+	if len(m.samples) < meterSamples && (known || len(m.hosts) < meterHosts || e.Result == Banned || e.Result == RateLimited) {
+		m.hosts[key.Host] = struct{}{}
+	} else {
+		key.Host = ""
+		if i, ok := m.index[key]; ok {
+			return i
+		}
+	}
+	m.index[key] = len(m.samples)
+	m.samples = append(m.samples, Sample{Key: key})
+	return len(m.samples) - 1
+}

@@ -1,0 +1,126 @@
+package traffic
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"example.com/fairlead/api/client"
+)
+
+// window is a period with the steps at which it is recorded, in seconds. It starts at a multiple
+// of coarse, so that sums agree between series of both resolutions.
+type window struct {
+	name                 client.Window
+	length, fine, coarse int64
+}
+
+var windows = [...]window{
+	{client.LastHour, 60 * 60, 60, 5 * 60},
+	{client.LastDay, 24 * 60 * 60, 15 * 60, 60 * 60},
+}
+
+func (w window) start(now time.Time) int64 { return now.Unix()/w.coarse*w.coarse - w.length }
+
+func (w window) step(fine bool) int64 {
+	if fine {
+		return w.fine
+	}
+	return w.coarse
+}
+
+// series holds, for each window, the steps that had traffic in ascending order.
+type series [len(windows)][]bucket
+
+type bucket struct {
+	// start is in Unix seconds.
+	start int64
+	counts
+}
+
+func (s *series) add(now time.Time, fine bool, c *counts) {
+	for i, w := range windows {
+		buckets, step := s[i], w.step(fine)
+		// If the clock goes back, the latest bucket continues.
+		if start := now.Unix() / step * step; len(buckets) == 0 || buckets[len(buckets)-1].start < start {
+			buckets = slices.Delete(buckets, 0, len(buckets)-len(s.since(i, w.start(now))))
+			if len(buckets) == cap(buckets) { // append would overshoot the largest size
+				buckets = append(make([]bucket, 0, min(2*len(buckets)+1, int((w.length+w.coarse)/step))), buckets...)
+			}
+			buckets = append(buckets, bucket{start: start})
+			s[i] = buckets
+		}
+		buckets[len(buckets)-1].add(c)
+	}
+}
+
+func (s *series) since(window int, start int64) []bucket {
+	first, _ := slices.BinarySearchFunc(s[window], start, func(b bucket, start int64) int { return cmp.Compare(b.start, start) })
+	return s[window][first:]
+}
+
+// entry is what a table tracks for one key.
+type entry struct {
+	series
+	streak
+	weight int64
+}
+
+// table retains the heaviest keys with the Space-Saving algorithm: a new key inherits the weight of
+// those evicted before it, so that it can displace keys that have gone quiet.
+type table[K comparable] struct {
+	// When the table has limit entries, it evicts all but keep of them.
+	keep, limit int
+	// fine selects the resolution of the series.
+	fine    bool
+	entries map[K]*entry
+	floor   int64
+}
+
+func newTable[K comparable](keep, limit int, fine bool) table[K] {
+	return table[K]{keep: keep, limit: limit, fine: fine, entries: map[K]*entry{}}
+}
+
+// add reports whether it evicted other keys.
+func (t *table[K]) add(key K, now time.Time, c *counts) (e *entry, evicted bool) {
+	if e = t.entries[key]; e == nil {
+		if evicted = len(t.entries) >= t.limit; evicted {
+			t.evict()
+		}
+		e = &entry{weight: t.floor}
+		t.entries[key] = e
+	}
+	e.weight += c.weight()
+	e.add(now, t.fine, c)
+	return e, evicted
+}
+
+// evict retains failing entries first.
+func (t *table[K]) evict() {
+	type ranked struct {
+		key             K
+		failing, weight int64
+	}
+	all := make([]ranked, 0, len(t.entries))
+	for key, e := range t.entries {
+		all = append(all, ranked{key, min(e.FailingSince, 1), e.weight})
+	}
+	slices.SortFunc(all, func(a, b ranked) int {
+		return cmp.Or(cmp.Compare(b.failing, a.failing), cmp.Compare(b.weight, a.weight))
+	})
+	t.floor = all[t.keep].weight
+	for _, r := range all[t.keep:] {
+		delete(t.entries, r.key)
+	}
+}
+
+// age halves the weights, and deletes the entries that had no traffic in the longest window.
+func (t *table[K]) age(now time.Time) {
+	const longest = len(windows) - 1
+	t.floor /= 2
+	for key, e := range t.entries {
+		if e.weight /= 2; len(e.since(longest, windows[longest].start(now))) == 0 {
+			delete(t.entries, key)
+		}
+	}
+}

@@ -1,0 +1,227 @@
+// Package traffic counts requests by site, proxy and pool in bounded memory. A gateway sums its
+// traffic in a Meter and sends it in batches to the API's leader, which adds it to a Store.
+package traffic
+
+import (
+	"math"
+	"time"
+
+	"example.com/fairlead/api/client"
+)
+
+const (
+	// PathBatch, followed by an ID, is where a gateway PUTs a Batch. Repeating an ID has no effect.
+	PathBatch = "/v1/gateway/traffic/"
+	// HeaderCounted marks the lease reports of a gateway, whose batches already count them.
+	HeaderCounted = "X-Fairlead-Counted"
+)
+
+// tunnelDoubt is how long after a ban a new tunnel is no evidence that the ban is over.
+const tunnelDoubt = time.Minute
+
+// Result is the outcome of one use of a proxy.
+type Result string
+
+// The results. client.TrafficCounts defines them.
+const (
+	OK           Result = "ok"
+	Banned       Result = "banned"
+	RateLimited  Result = "rate_limited"
+	HTTPError    Result = "http_error"
+	Failed       Result = "failed"
+	Tunnel       Result = "tunnel"
+	TunnelFailed Result = "tunnel_failed"
+)
+
+// Event is one use of a proxy. Without a Result it only adds bytes.
+type Event struct {
+	Key
+	At     time.Time
+	Result Result
+	// Reported is true for a lease report.
+	Reported bool
+	// Latency is 0 if it is unknown.
+	Latency        time.Duration
+	Sent, Received int64
+}
+
+// Key identifies the traffic to one host through one proxy.
+type Key struct {
+	// Host is empty for traffic that is not attributed to a site.
+	Host string `json:"host,omitempty"`
+	// Proxy is namespace/name.
+	Proxy string `json:"proxy"`
+}
+
+// Batch is part of a gateway's traffic.
+type Batch struct {
+	// Now is the gateway's clock in Unix nanoseconds, against which the samples' times are read.
+	Now     int64    `json:"now"`
+	Samples []Sample `json:"samples"`
+}
+
+// Sample sums the events of one Key.
+type Sample struct {
+	Key
+	counts
+	streak
+}
+
+// Add counts an event.
+func (s *Sample) Add(e *Event) {
+	s.Sent += e.Sent
+	s.Received += e.Received
+	if e.Latency > 0 {
+		s.Timed++
+		s.Latency += int64(e.Latency)
+	}
+	if e.Reported {
+		s.Reported++
+	}
+	s.count(e.Result)
+	switch at := e.At.UnixNano(); e.Result {
+	case OK:
+		s.merge(streak{LastSuccess: at})
+	case Tunnel:
+		s.merge(streak{LastTunnel: at})
+	case Banned, RateLimited:
+		s.merge(streak{FailingSince: at, LastFailure: at, Failure: e.Result})
+	case Failed, TunnelFailed:
+		s.merge(streak{FailingSince: at, LastFailure: at, Failure: Failed})
+	}
+}
+
+// Valid reports whether s could have come from a Meter.
+func (s *Sample) Valid() bool {
+	return min(s.Sent, s.Received, s.Latency) >= 0 && (s.Failure == "" || s.Failure == Banned || s.Failure == RateLimited || s.Failure == Failed)
+}
+
+// counts is the compact form of client.TrafficCounts.
+type counts struct {
+	OK            uint32 `json:"ok,omitempty"`
+	Banned        uint32 `json:"banned,omitempty"`
+	RateLimited   uint32 `json:"rateLimited,omitempty"`
+	HTTPErrors    uint32 `json:"httpErrors,omitempty"`
+	Failed        uint32 `json:"failed,omitempty"`
+	Reported      uint32 `json:"-"`
+	Tunnels       uint32 `json:"tunnels,omitempty"`
+	TunnelsFailed uint32 `json:"tunnelsFailed,omitempty"`
+	// Latency is the sum, in nanoseconds, over Timed events.
+	Timed    uint32 `json:"timed,omitempty"`
+	Latency  int64  `json:"latency,omitempty"`
+	Sent     int64  `json:"sent,omitempty"`
+	Received int64  `json:"received,omitempty"`
+}
+
+func (c *counts) count(r Result) {
+	switch r {
+	case OK:
+		c.OK++
+	case Banned:
+		c.Banned++
+	case RateLimited:
+		c.RateLimited++
+	case HTTPError:
+		c.HTTPErrors++
+	case Failed:
+		c.Failed++
+	case Tunnel:
+		c.Tunnels++
+	case TunnelFailed:
+		c.TunnelsFailed++
+	}
+}
+
+func (c *counts) add(o *counts) {
+	c.OK += o.OK
+	c.Banned += o.Banned
+	c.RateLimited += o.RateLimited
+	c.HTTPErrors += o.HTTPErrors
+	c.Failed += o.Failed
+	c.Reported += o.Reported
+	c.Tunnels += o.Tunnels
+	c.TunnelsFailed += o.TunnelsFailed
+	c.Timed += o.Timed
+	c.Latency += o.Latency
+	c.Sent += o.Sent
+	c.Received += o.Received
+}
+
+// weight ranks what is worth tracking. Rejections weigh most, since operators search for them.
+func (c *counts) weight() int64 {
+	const rejection = 10
+	return int64(c.OK) + int64(c.HTTPErrors) + int64(c.Failed) + int64(c.Tunnels) + int64(c.TunnelsFailed) + rejection*(int64(c.Banned)+int64(c.RateLimited))
+}
+
+// sum adds up counts over periods that could overflow them.
+type sum struct {
+	client.TrafficCounts
+	timed   int64
+	latency float64
+}
+
+// add adds c, or subtracts it if sign is -1.
+func (s *sum) add(c *counts, sign int64) {
+	s.Succeeded += sign * int64(c.OK)
+	s.Banned += sign * int64(c.Banned)
+	s.RateLimited += sign * int64(c.RateLimited)
+	s.HTTPErrors += sign * int64(c.HTTPErrors)
+	s.Failed += sign * int64(c.Failed)
+	s.Reported += sign * int64(c.Reported)
+	s.Tunnels += sign * int64(c.Tunnels)
+	s.TunnelsFailed += sign * int64(c.TunnelsFailed)
+	s.BytesSent += sign * c.Sent
+	s.BytesReceived += sign * c.Received
+	s.timed += sign * int64(c.Timed)
+	s.latency += float64(sign * c.Latency)
+}
+
+func (s *sum) view() client.TrafficCounts {
+	v := s.TrafficCounts
+	if v.Requests = v.Succeeded + v.Banned + v.RateLimited + v.HTTPErrors + v.Failed; s.timed > 0 {
+		v.LatencyMillis = math.Round(s.latency/float64(s.timed)/1e3) / 1e3
+	}
+	return v
+}
+
+// streak tracks the failures since the last success. Times are Unix nanoseconds, or 0.
+type streak struct {
+	LastSuccess  int64  `json:"lastSuccess,omitempty"`
+	LastTunnel   int64  `json:"lastTunnel,omitempty"`
+	FailingSince int64  `json:"failingSince,omitempty"`
+	LastFailure  int64  `json:"lastFailure,omitempty"`
+	Failure      Result `json:"failure,omitempty"`
+}
+
+// merge accepts updates in any order, since batches and reports overtake each other. An open
+// tunnel ends a streak of failed connections at once, and one of bans after tunnelDoubt.
+func (s *streak) merge(o streak) {
+	s.LastSuccess, s.LastTunnel = max(s.LastSuccess, o.LastSuccess), max(s.LastTunnel, o.LastTunnel)
+	if s.FailingSince == 0 && o.FailingSince == 0 {
+		return
+	}
+	failures := [...]int64{s.FailingSince, s.LastFailure, o.FailingSince, o.LastFailure}
+	if o.LastFailure >= s.LastFailure {
+		s.LastFailure, s.Failure = o.LastFailure, o.Failure
+	}
+	recovered := max(s.LastSuccess, s.LastTunnel-int64(tunnelDoubt), 1)
+	if s.Failure == Failed {
+		recovered = max(recovered, s.LastTunnel)
+	}
+	s.FailingSince = 0
+	for _, at := range failures {
+		if at >= recovered && (s.FailingSince == 0 || at < s.FailingSince) {
+			s.FailingSince = at
+		}
+	}
+}
+
+// shifted returns s on a clock that is ahead by offset, and no later than now.
+func (s streak) shifted(offset, now int64) streak {
+	for _, at := range [...]*int64{&s.LastSuccess, &s.LastTunnel, &s.FailingSince, &s.LastFailure} {
+		if *at != 0 {
+			*at = min(*at+offset, now)
+		}
+	}
+	return s
+}

@@ -1,0 +1,96 @@
+package poolcli
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/spf13/cobra"
+
+	"example.com/fairlead/api/cli"
+	"example.com/fairlead/api/client"
+)
+
+// apiRetry is how long a command retries an unavailable API.
+const apiRetry = 2 * time.Second
+
+func listCommand() *cobra.Command {
+	c, output := &cli.Connection{Patience: apiRetry}, cli.Text
+	cmd := &cobra.Command{
+		Use:     "ls",
+		Aliases: []string{"list"},
+		Short:   "List pools, with the time at which each list was last read",
+		Example: `  fairlead pool ls
+  fairlead pool ls -o json`,
+		Args: cobra.NoArgs,
+		RunE: c.Runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
+			if err := output.Check(cli.Text, cli.JSON); err != nil {
+				return err
+			}
+			pools, err := api.Pools(ctx)
+			if err != nil {
+				return err
+			}
+			if output == cli.JSON {
+				return cli.PrintJSON(cmd.OutOrStdout(), map[string][]client.Pool{"pools": pools})
+			}
+			t := cli.NewTable(cmd.OutOrStdout(), "POOL", "STATE", "READY", "SOURCE", "LAST READ", "MESSAGE")
+			for _, p := range pools {
+				t.Row(poolRow(p)...)
+			}
+			return t.Flush()
+		}),
+	}
+	c.AddFlags(cmd.Flags())
+	output.AddFlag(cmd.Flags(), cli.Text, cli.JSON)
+	return cmd
+}
+
+func poolRow(p client.Pool) []string {
+	source, read, message := "provider "+p.Provider, "", p.Message
+	if l := p.List; l != nil {
+		if source, read = "secret "+l.Secret, "never"; l.Secret == "" {
+			source = "url " + l.Host
+		}
+		if !l.ReadAt.IsZero() {
+			read = max(0, time.Since(l.ReadAt)).Round(time.Second).String() + " ago"
+		}
+		if l.Problem != "" {
+			message = l.Problem
+		}
+	}
+	message = strings.Join(strings.FieldsFunc(message, unicode.IsControl), " ")
+	return []string{p.Namespace + "/" + p.Name, p.Reason, fmt.Sprintf("%d/%d", p.Ready, p.Desired), source, read, message}
+}
+
+func scaleCommand() *cobra.Command {
+	c := &cli.Connection{Patience: apiRetry}
+	cmd := &cobra.Command{
+		Use:   "scale [NAMESPACE/]NAME REPLICAS",
+		Short: "Set the number of proxies in a pool",
+		Long: `Sets a pool's replicas through the HTTP API, which requires the operator scope. Proxies
+that are removed drain first. A pool with a list or with autoscaling cannot be scaled.`,
+		Example: `  fairlead pool scale demo 5`,
+		Args:    cli.Needs(2, "missing pool name", "missing number of replicas"),
+		RunE: c.Runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+			replicas, err := strconv.ParseInt(args[1], 10, 32)
+			if err != nil {
+				return fmt.Errorf("invalid number of replicas %q", args[1])
+			}
+			namespace, name, err := cli.ResolvePool(ctx, api, args[0])
+			if err != nil {
+				return err
+			}
+			pool, err := api.ScalePool(ctx, namespace, name, int32(replicas))
+			if err == nil {
+				_, err = fmt.Fprintf(cmd.OutOrStdout(), "ProxyPool %s/%s is scaled to %d\n", pool.Namespace, pool.Name, pool.Desired)
+			}
+			return err
+		}),
+	}
+	c.AddFlags(cmd.Flags())
+	return cmd
+}

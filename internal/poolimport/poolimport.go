@@ -1,0 +1,171 @@
+// Package poolimport stores a list of proxies in a Secret, and creates or updates the ProxyPool that
+// reads it. `fairlead pool import` and the HTTP API share it.
+package poolimport
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
+
+	"example.com/fairlead/api/crawl/secrets"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/placeholder"
+	"example.com/fairlead/internal/proxylist"
+)
+
+// maxNameLength is the limit in the ProxyPool CRD.
+const maxNameLength = 50
+
+// RefusedError is an import that conflicts with an existing pool or Secret.
+type RefusedError string
+
+func (e RefusedError) Error() string { return string(e) }
+
+// Import is one import. Settings with a zero value retain the pool's, except for Format.
+type Import struct {
+	Namespace, Name          string
+	Scheme, Format, ProbeURL string
+	Attributes               map[string]string
+	MaxLeases                int32
+	Rotating                 *bool
+	// RotatingRemedy tells the user how to set Rotating.
+	RotatingRemedy string
+
+	data []byte
+	// placeholder describes a login that only a rotating pool can fill in, or is empty.
+	placeholder string
+}
+
+// Stored is the result of Store.
+type Stored struct {
+	// Created is true if the pool did not exist.
+	Created bool
+	// Secret is the name of the list's Secret, and Revision its resourceVersion.
+	Secret, Revision string
+}
+
+// CheckName returns an error unless a pool can have this name.
+func CheckName(name string) error {
+	if len(name) > maxNameLength || len(validation.IsDNS1123Subdomain(name)) > 0 {
+		return fmt.Errorf("invalid pool name %q: use up to %d lower-case letters, digits and hyphens", name, maxNameLength)
+	}
+	return nil
+}
+
+// Fit compresses a list that is too large for a Secret.
+func Fit(data []byte) ([]byte, error) {
+	if len(data) <= corev1.MaxSecretSize {
+		return data, nil
+	}
+	var compressed bytes.Buffer
+	w := gzip.NewWriter(&compressed)
+	_, err := w.Write(data)
+	// A list is decompressed only once, so one that starts with gzip's magic number cannot shrink.
+	if err = errors.Join(err, w.Close()); err == nil && (compressed.Len() > corev1.MaxSecretSize || bytes.HasPrefix(data, compressed.Bytes()[:2])) {
+		err = errors.New("the list exceeds a Secret's 1 MiB even when compressed; split it, or use list.url")
+	}
+	return compressed.Bytes(), err
+}
+
+// Read parses a list, and retains it for Store.
+func (i *Import) Read(data []byte) (list *proxylist.List, err error) {
+	if i.Scheme != "" {
+		if i.Scheme, err = proxylist.NormalizeScheme(i.Scheme); err != nil {
+			return nil, errors.New("the scheme must be http, https or socks5")
+		}
+	}
+	if list, err = proxylist.ParseFormat(data, i.Scheme, i.Format); err != nil {
+		return nil, err
+	}
+	if list.IsErrorMessage() {
+		return nil, errors.New("the file looks like an error message, such as error:429, and not like a list; " +
+			"if it names proxies, use their full DNS names or IP addresses")
+	}
+	i.placeholder = findPlaceholder(list)
+	i.data, err = Fit(data)
+	return list, err
+}
+
+func findPlaceholder(list *proxylist.List) string {
+	for _, e := range list.Entries {
+		for _, name := range placeholder.Names(e.Username, e.Password) {
+			if name == placeholder.Session || name == "country" { // other braces may be part of a password
+				return fmt.Sprintf("the login of %s has the placeholder {%s}", e, name)
+			}
+		}
+	}
+	return ""
+}
+
+// CheckRotating returns a RefusedError if the list needs a rotating pool and rotating is false.
+func (i *Import) CheckRotating(rotating bool) error {
+	if rotating || i.placeholder == "" {
+		return nil
+	}
+	return RefusedError(i.placeholder + "; " + i.RotatingRemedy)
+}
+
+// Store writes the list that Read accepted, and the pool. A dry run only has Kubernetes validate both.
+func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Stored, error) {
+	// The pool is validated first, so that a rejected one leaves the Secret unchanged.
+	pool, result, err := i.writePool(ctx, client.NewDryRunClient(c))
+	if err != nil {
+		return Stored{}, err
+	}
+	if dryRun {
+		c = client.NewDryRunClient(c)
+	}
+	ref := pool.Spec.List.SecretRef
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: i.Namespace, Name: ref.Name}}
+	if _, err := controllerutil.CreateOrUpdate(ctx, c, secret, func() error {
+		if secret.ResourceVersion != "" && !secrets.Usable(secret.Labels) {
+			return RefusedError("it already exists without the label " + crawl.LabelCloudInit + "=true; label it, or choose another pool name")
+		}
+		metav1.SetMetaDataLabel(&secret.ObjectMeta, crawl.LabelCloudInit, "true")
+		if secret.Data == nil {
+			secret.Data = map[string][]byte{}
+		}
+		secret.Data[ref.Key] = i.data
+		return nil
+	}); err != nil {
+		return Stored{}, fmt.Errorf("write Secret %s: %w", ref.Name, err)
+	}
+	_, _, err = i.writePool(ctx, c)
+	return Stored{Created: result == controllerutil.OperationResultCreated, Secret: ref.Name, Revision: secret.ResourceVersion}, err
+}
+
+func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPool, controllerutil.OperationResult, error) {
+	pool := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: i.Namespace, Name: i.Name}}
+	result, err := controllerutil.CreateOrPatch(ctx, c, pool, func() error {
+		if pool.ResourceVersion == "" {
+			pool.Spec.List = &crawl.PoolListSource{SecretRef: &crawl.PoolListSecretRef{Name: i.Name + "-list", Key: "list"}}
+		} else if pool.ListSecretName() == "" {
+			return RefusedError("the pool exists and does not read its list from a Secret; choose another name")
+		}
+		pool.Spec.List.Scheme = cmp.Or(crawl.Scheme(i.Scheme), pool.Spec.List.Scheme)
+		// Unlike the other settings, the format describes this file, which has been checked with it.
+		pool.Spec.List.Format = i.Format
+		t := &pool.Spec.Template.Spec
+		t.MaxLeases, t.Attributes = cmp.Or(i.MaxLeases, t.MaxLeases), labels.Merge(t.Attributes, i.Attributes)
+		t.Rotating = *cmp.Or(i.Rotating, &t.Rotating)
+		if i.ProbeURL != "" {
+			t.HealthCheck = cmp.Or(t.HealthCheck, &crawl.HealthCheck{})
+			t.HealthCheck.URL, t.HealthCheck.URLs, t.HealthCheck.Quorum = i.ProbeURL, nil, 0
+		}
+		return i.CheckRotating(t.Rotating)
+	})
+	if err != nil {
+		return nil, result, fmt.Errorf("write ProxyPool %s: %w", i.Name, err)
+	}
+	return pool, result, nil
+}
