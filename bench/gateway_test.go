@@ -15,7 +15,7 @@ var (
 	gatewayRound   = flag.Duration("gateway-round", time.Second, "length of one round of BenchmarkGateway")
 	gatewayRounds  = flag.Int("gateway-rounds", 6, "how many rounds BenchmarkGateway measures per front")
 	gatewayTunnels = flag.Int("tunnels", 5000, "how many tunnels BenchmarkGateway holds open")
-	gatewayHosts   = flag.Int("gateway-hosts", 100_000, "how many hosts BenchmarkGateway visits to measure memory")
+	gatewayHosts   = flag.Int("gateway-hosts", 100_000, "how many hosts BenchmarkGateway visits to measure memory and statistics")
 	gatewayProfile = flag.String("gateway-profile", "", "directory for a CPU profile of the gateway in each part of BenchmarkGateway")
 )
 
@@ -56,8 +56,28 @@ func BenchmarkGateway(b *testing.B) {
 		get := func(_ front, c *frontConn) error { return c.request("GET /", benchHost(0)) }
 		r.compare(b, load{"req", frontClients, front.tunnelTLS, get}, r.startInterceptingGateway(), r.startMitmproxy())
 	})
+	b.Run("statistics", func(b *testing.B) { rig.measureStatistics(b) })
 	b.Run("memory/tunnels", func(b *testing.B) { rig.in(b).holdTunnels(b) })
 	b.Run("memory/hosts", func(b *testing.B) { rig.in(b).visitHosts(b) })
+}
+
+// measureStatistics compares the gateway with one that counts no traffic.
+func (r gatewayRig) measureStatistics(b *testing.B) {
+	for _, hosts := range []int{1, *gatewayHosts} {
+		var turn atomic.Int64
+		next := func() string { return benchHost(int(turn.Add(1)) % hosts) }
+		for name, l := range map[string]load{
+			"requests": {"req", frontClients, front.dial, func(_ front, c *frontConn) error { return c.get(next()) }},
+			"tunnels":  {"tunnel", frontClients, nil, func(f front, _ *frontConn) error { return f.getThroughTunnel(next()) }},
+		} {
+			b.Run(fmt.Sprint(name, "/hosts=", hosts), func(b *testing.B) {
+				r := r.in(b)
+				off := r.startGateway("--gateway-statistics=false")
+				off.name = "off"
+				r.compare(b, l, r.startGateway(), off)
+			})
+		}
+	}
 }
 
 func (r gatewayRig) compareWithProxies(b *testing.B, l load) {
