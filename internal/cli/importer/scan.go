@@ -127,8 +127,13 @@ func (s *scan) add(file location, text []byte) {
 	s.noDigests = s.noDigests || strings.Contains(string(text), "DisableChartDigestTracking=true")
 	if isKustomization(file.path) {
 		s.addIncludes(file, text)
+	} else {
+		s.addManifest(file, text)
 	}
-	hasApp := definesApp.Match(text) && relevantKind.Match(text) && !isKustomization(file.path)
+}
+
+func (s *scan) addManifest(file location, text []byte) {
+	hasApp := definesApp.Match(text) && relevantKind.Match(text)
 	if hasApp {
 		s.appFiles = append(s.appFiles, file)
 	}

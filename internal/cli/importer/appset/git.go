@@ -28,7 +28,14 @@ func (e *expansion) git(g *gitGenerator) ([]params, error) {
 	if err != nil {
 		return nil, err
 	}
-	var all []params
+	all, err := e.walk(g, files)
+	for i := 0; i < len(all) && err == nil; i++ {
+		all[i], err = e.withValues(all[i], g.Values)
+	}
+	return all, err
+}
+
+func (e *expansion) walk(g *gitGenerator, files fs.FS) (all []params, err error) {
 	err = fs.WalkDir(files, ".", func(name string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil || name == ".":
@@ -44,9 +51,6 @@ func (e *expansion) git(g *gitGenerator) ([]params, error) {
 		}
 		return nil
 	})
-	for i := 0; i < len(all) && err == nil; i++ {
-		all[i], err = e.withValues(all[i], g.Values)
-	}
 	return all, err
 }
 
