@@ -14,15 +14,12 @@ import (
 	"k8s.io/client-go/util/retry"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"example.com/fairlead/api/addons/remove"
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/api/kube"
 )
 
-const (
-	parallelWrites = 8
-	// annotationRemovedBy names the author of the commit that deleted a definition.
-	annotationRemovedBy = "rendimiento.ai/removed-by"
-)
+const parallelWrites = 8
 
 // conflictBackoff outlasts the burst of status writes of an Addon's workflow.
 var conflictBackoff = wait.Backoff{Steps: 9, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.1}
@@ -101,7 +98,7 @@ func (a *Activities) remove(ctx context.Context, r removal) error {
 		if r.uninstalls() {
 			metav1.SetMetaDataAnnotation(&live.ObjectMeta, addons.AnnotationUninstall, "true")
 		}
-		metav1.SetMetaDataAnnotation(&live.ObjectMeta, annotationRemovedBy, fitLine(r.author))
+		metav1.SetMetaDataAnnotation(&live.ObjectMeta, remove.AnnotationBy, fitLine(r.author))
 		if err := a.client.Update(ctx, live, kube.FieldOwner); err != nil {
 			return err
 		}
