@@ -38,6 +38,7 @@ rules:
   - get
   - list
   - patch
+  - update
   - watch
 - apiGroups:
   - coordination.k8s.io
@@ -92,6 +93,7 @@ rules:
   resources:
   - proxypools
   verbs:
+  - create
   - get
   - list
   - patch
