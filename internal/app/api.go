@@ -14,6 +14,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/accesslog"
 	"example.com/fairlead/internal/telemetry"
 	"example.com/fairlead/starter"
 )
@@ -28,6 +29,9 @@ type apiSettings struct {
 	sessionIdle time.Duration
 	leases      leaseSettings
 	tls         tlsSettings
+	// accessLog is the path of the access log, or "".
+	accessLog       string
+	importNamespace string
 	// onReady, if set, is called once the API can grant leases.
 	onReady func()
 }
@@ -42,6 +46,8 @@ func defaultAPISettings() apiSettings {
 func (s *apiSettings) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.address, "http-address", s.address, "`host:port` to listen on")
 	f.StringVar(&s.tokensFile, "tokens", "", "`file` of accepted bearer tokens; without it or $DISCOVERY_TOKEN, authentication is disabled")
+	addAccessLogFlag(f, &s.accessLog)
+	addImportFlag(f, &s.importNamespace)
 	s.tls.addFlags(f)
 	s.leases.addFlags(f)
 	s.addLeasePolicyFlags(f)
@@ -72,7 +78,14 @@ func (p *runner) addAPI(context.Context) error {
 	if err != nil {
 		return err
 	}
-	api, d, err := p.newAPI(server.Options{Secrets: p.mgr.GetClient(), Addons: p.servedAddons(), Targets: targets, Metrics: p.metrics})
+	access, err := accesslog.Open(p.api.accessLog, p.log)
+	if err != nil {
+		return err
+	}
+	api, d, err := p.newAPI(server.Options{
+		Secrets: p.mgr.GetClient(), Addons: p.servedAddons(), Activity: p.timelineStore(), Targets: targets, Metrics: p.metrics,
+		Pools: p.servedPools(p.api.importNamespace), AccessLog: access,
+	})
 	if err != nil {
 		return err
 	}
@@ -80,7 +93,7 @@ func (p *runner) addAPI(context.Context) error {
 		d.Run(ctx)
 		return nil
 	}
-	serving := []anyReplica{runDesk, p.serveAPI(api), p.watchProxies(api, d)}
+	serving := []anyReplica{runDesk, closingAfter(p.serveAPI(api), access), p.watchProxies(api, d)}
 	if p.manager.managesProxies() {
 		serving = append(serving, p.servePools(api))
 	}

@@ -64,7 +64,7 @@ func (c *Combined) Run(ctx context.Context, env Environment) error {
 	s.rest, s.providersFile, s.defaultProbeURL = env.REST, env.ProvidersFile, env.ProbeURL
 	s.addons.cacheDir = filepath.Join(env.StateDir, "addons")
 	s.api.address, s.api.tokensFile = env.HTTPAddress, env.TokensFile
-	s.console = env.Console
+	s.console, s.api.accessLog = env.Console, c.gateway.accessLog
 	s.api.leases.file = filepath.Join(env.StateDir, "leases.db")
 	s.leases.URL, s.leases.TokenFile = env.APIURL, env.APITokenFile
 

@@ -69,6 +69,8 @@ over HTTP. It also installs cluster add-ons from Helm charts and git repositorie
 		poolcli.Command(),
 		leasecli.Command(),
 		leasecli.StatusCommand(),
+		leasecli.TrafficCommand(),
+		leasecli.SitesCommand(),
 		proxyCommand(),
 		addonCommand(),
 		addoncli.ActivityCommand(),
