@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -21,10 +22,10 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 	s := startCrawlStack(t, w, size.proxies)
 	banned := s.members("demo", "{.status.ip}")[0]
 	opaque := recipe(t, "DEFAULT_REQUEST_HEADERS")
-	check := func(name, options, settings string, site *shop) {
+	check := func(name, options, settings string, site *shop) (host string) {
+		var url string
 		t.Run(name, func(t *testing.T) {
 			site.limit = size.pagesPerAddress
-			var url string
 			if site.blockPage {
 				url = w.serveOn(t, blockPageHost, site)
 			} else {
@@ -35,10 +36,15 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 				t.Error("the banned address was never used")
 			}
 		})
+		if host = s.hostOf(url); strings.HasPrefix(options, "any") && !t.Failed() {
+			s.checkStatistics(host, site, strings.HasSuffix(options, "intercept"))
+		}
+		return host
 	}
 	check("limit per address", "any", opaque, &shop{})
 	check("limit per address, intercepted", "any,intercept", "", &shop{})
-	check("banned address, intercepted", "any,intercept", "", &shop{banned: banned})
+	banning := &shop{banned: banned}
+	host := check("banned address, intercepted", "any,intercept", "", banning)
 	check("block page, intercepted", "any,intercept", "", &shop{banned: banned, blockPage: true})
 	t.Run("browser", func(t *testing.T) {
 		if got := s.loadImages(t, w.gallery(t, 30)); got != "30" {
@@ -53,6 +59,10 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 	s.giveBack(lease)
 	check("rotating endpoint", "pool=vendor", opaque, &shop{})
 	check("rotating endpoint, intercepted", "pool=vendor,intercept", "", &shop{})
+
+	b := newBrowser(t)
+	s.findBannedProxy(b, host, banning)
+	s.managePoolsInConsole(b, size.proxies)
 }
 
 // startCrawlStack starts a stack that trusts w and has a ban rule for blockPageHost, with a
@@ -65,7 +75,7 @@ func startCrawlStack(t *testing.T, w *web, proxies int) *stack {
       - body: "Access denied"
 `})
 	s := newStack(t)
-	s.flags = append(s.flags, "--only=proxies", "--gateway-target-ca", w.caFile, "--targets", filepath.Join(dir, "targets.yaml"))
+	s.flags = append(s.flags, "--only=proxies", "--access-log", s.accessLogFile(), "--gateway-target-ca", w.caFile, "--targets", filepath.Join(dir, "targets.yaml"))
 	s.start()
 	s.apply("deploy/examples/pool.yaml", "replicas: 3", fmt.Sprint("replicas: ", proxies), "maxLeases: 100", "")
 	s.awaitPool("demo", fmt.Sprintf("Ready ready=%d updated=%[1]d draining=0", proxies))

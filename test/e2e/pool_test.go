@@ -112,6 +112,9 @@ func (s *stack) checkPoolURL() {
 		eventually.Until(s.t, "three downloads", func() bool { return downloads.Load() >= n+3 })
 		return histories() == before
 	})
+	readAt := func() string { return s.kubectl("get", "proxypool/url", "-o", "jsonpath={.status.list.readAt}") }
+	first := readAt()
+	eventually.Until(s.t, "a download of the same list advances readAt", func() bool { return readAt() > first })
 }
 
 func (s *stack) checkPoolRollout() {

@@ -1,0 +1,152 @@
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chromedp/chromedp"
+	"github.com/google/go-cmp/cmp"
+
+	"example.com/fairlead/api/client"
+	"example.com/fairlead/internal/eventually"
+)
+
+// served counts the pages that a site served to an address, and those that it refused.
+type served struct{ Pages, Refused int64 }
+
+// log returns the site's own counts by address.
+func (s *shop) log() map[string]served {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	log := map[string]served{}
+	for address, n := range s.requests {
+		pages := min(n, s.limit)
+		if address == s.banned {
+			pages = 0
+		}
+		log[address] = served{int64(pages), int64(n - pages)}
+	}
+	return log
+}
+
+func (s *stack) hostOf(site string) string {
+	u, err := url.Parse(site)
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return u.Hostname()
+}
+
+// checkStatistics compares `fairlead sites` and the access log with the site's log. A crawl
+// without interception has one tunnel per request, and no visible requests.
+func (s *stack) checkStatistics(host string, site *shop, intercepted bool) {
+	want := site.log()
+	for address, n := range want {
+		if !intercepted {
+			want[address] = served{Pages: n.Pages + n.Refused}
+		}
+	}
+	eventually.Sees(s.t, "the statistics match the log of "+host, time.Minute, func() (bool, string) {
+		var details client.SiteDetails
+		if err := json.Unmarshal([]byte(s.fairlead("sites", host, "-o", "json")), &details); err != nil {
+			s.t.Fatal(err)
+		}
+		got := map[string]served{}
+		for _, p := range details.Proxies {
+			got[p.ExitIP] = served{p.Succeeded + p.Tunnels, p.Requests - p.Succeeded}
+		}
+		diff := cmp.Diff(want, got) + cmp.Diff(want, s.accessLog(host))
+		return diff == "", diff
+	})
+}
+
+func (s *stack) accessLogFile() string { return filepath.Join(s.dir, "access.log") }
+
+func (s *stack) accessLog(host string) map[string]served {
+	text, err := os.ReadFile(s.accessLogFile())
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	log := map[string]served{}
+	for line := range strings.Lines(string(text)) {
+		var e struct{ Event, ExitIP, Host, Result string }
+		if json.Unmarshal([]byte(line), &e) != nil || e.Host != host || e.Event == "report" { // the last line may be incomplete
+			continue
+		}
+		n := log[e.ExitIP]
+		if e.Result == "banned" {
+			n.Refused++
+		} else {
+			n.Pages++
+		}
+		log[e.ExitIP] = n
+	}
+	return log
+}
+
+// findBannedProxy goes from the overview to the proxy that site has banned.
+func (s *stack) findBannedProxy(b *browser, host string, site *shop) {
+	name := s.members("demo", "{.metadata.name}")[slices.Index(s.members("demo", "{.status.ip}"), site.banned)]
+	b.open(s.loginLink(), "Proxies that need attention", name, "Banned: ", "Success rate")
+	b.checkLayout("overview-traffic")
+	b.click(`nav [href="/sites"]`, host, "default/"+name, "A tunnel is one connection")
+	b.checkLayout("sites")
+	b.click(fmt.Sprintf(`[href^="/sites/%s?"]`, host), "1 failing", "Banned", "since", "cooldown ends")
+	b.checkLayout("site")
+	want := map[string]string{}
+	for address, n := range site.log() {
+		want[address] = fmt.Sprint("OK ", n.Pages+n.Refused, " ", n.Refused)
+	}
+	want[site.banned] = strings.Replace(want[site.banned], "OK", "Banned", 1)
+	got := browse(b, chromedp.Evaluate[map[string]string](`Object.fromEntries([...document.querySelectorAll("#proxies tbody tr")].map(row =>
+		[row.querySelector("small").innerText, [row.querySelector(".badge"), row.cells[2], row.cells[4]].map(e => e.innerText.trim()).join(" ")]))`))
+	if diff := cmp.Diff(want, got); diff != "" {
+		s.t.Errorf("state, requests and bans by address (-site +page):\n%s", diff)
+	}
+	b.click("#proxies .name", name, "Cooldowns", "Mean latency")
+	b.click("#day", "Bars are per 60 minutes")
+	b.checkLayout("proxy-traffic")
+	b.open(s.http+"/proxies?q="+host, "1–1 of 1", name)
+	b.checkLayout("proxies-cooldown")
+	if out := s.fairlead("status", "--cooling-down-for", host); !strings.Contains(out, name) || !strings.Contains(out, "(banned)") || !strings.Contains(out, "of 1.") {
+		s.t.Errorf("want only %s:\n%s", name, out)
+	}
+	if out := s.fairlead("traffic", "--proxy", name); !strings.Contains(out, "total") {
+		s.t.Errorf("traffic of %s:\n%s", name, out)
+	}
+}
+
+// managePoolsInConsole scales the pool demo, and imports its proxies as a vendor's.
+func (s *stack) managePoolsInConsole(b *browser, proxies int) {
+	b.open(s.http+"/pools/default/demo", "Requests and tunnels", "Scale the pool")
+	b.checkLayout("pool-traffic")
+	b.fill("replicas", fmt.Sprint(proxies+1))
+	b.click("#scale", "Pool scaled", fmt.Sprint(proxies+1, " Ready"))
+
+	addresses := s.members("demo", "{.status.ip}:{.status.port}")
+	b.open(s.http+"/pools", "Import a list")
+	b.click("#import", "Or a file")
+	b.fill("name", "pasted")
+	b.fill("list", addresses[0]+":user:c4nary\n"+addresses[1]+"\n192.0.2.1:0:user:c4nary")
+	b.click("#preview", "Creates the pool", "Skipped line 3")
+	b.checkLayout("import")
+	if html := browse(b, chromedp.Evaluate[string](`document.body.outerHTML`)); strings.Contains(html, "c4nary") {
+		s.t.Errorf("the preview shows a password:\n%s", html)
+	}
+	b.fill("attributes", "kind=test")
+	b.click("#import", "nothing was imported")
+	b.click("#import", "List imported", "2 Ready", "kind=test", "List last read\njust now")
+	b.checkLayout("pool-list")
+
+	s.fairlead("pool", "scale", "demo", fmt.Sprint(proxies))
+	eventually.Sees(s.t, "the pools are listed", time.Minute, func() (bool, string) {
+		out := s.fairlead("pool", "ls")
+		return strings.Contains(out, fmt.Sprintf("%d/%[1]d", proxies)) && strings.Contains(out, "secret pasted-list") && strings.Contains(out, "s ago"), out
+	})
+}
