@@ -1,6 +1,7 @@
 package addon
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"slices"
@@ -70,7 +71,7 @@ func (w *ValuesWatcher) signal(ctx context.Context, resource, name string) {
 	}
 	for i := range all.Items {
 		a := &all.Items[i]
-		if !a.DeletionTimestamp.IsZero() || !slices.ContainsFunc(a.Spec.ValuesFrom, func(from addons.ValuesSource) bool { return refersTo(from, resource, name) }) {
+		if !a.DeletionTimestamp.IsZero() || !refersTo(&a.Spec, resource, name) {
 			continue
 		}
 		if err := w.Workflows.AddonMoved(ctx, addonRef(a)); err != nil && ctx.Err() == nil {
@@ -79,10 +80,15 @@ func (w *ValuesWatcher) signal(ctx context.Context, resource, name string) {
 	}
 }
 
-func refersTo(from addons.ValuesSource, resource, name string) bool {
-	ref := from.ConfigMapRef
-	if resource == "secrets" {
-		ref = from.SecretRef
+// refersTo ignores namespaces: a needless reconcile is harmless.
+func refersTo(spec *addons.AddonSpec, resource, name string) bool {
+	secret := resource == "secrets"
+	if secret && spec.Decryption != nil && spec.Decryption.SecretRef.Name == name {
+		return true
 	}
-	return ref != nil && ref.Name == name
+	return slices.ContainsFunc(spec.ValuesFrom, func(from addons.ValuesSource) bool {
+		return secret == (from.SecretRef != nil) && cmp.Or(from.SecretRef, from.ConfigMapRef).Name == name
+	}) || spec.Substitute != nil && slices.ContainsFunc(spec.Substitute.From, func(from addons.VariablesSource) bool {
+		return secret == (from.SecretRef != nil) && cmp.Or(from.SecretRef, from.ConfigMapRef).Name == name
+	})
 }

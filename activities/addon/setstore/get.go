@@ -23,7 +23,11 @@ func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 	}
 	cached, _ := s.recent.Get(d)
 	if own, ok := cached.(*set); ok && own.addon == addon && own.kind == kind {
-		return expand(own.gzip)
+		packed, err := s.unseal(ctx, d, own.gzip)
+		if err != nil {
+			return nil, err
+		}
+		return expand(packed)
 	}
 	return s.get(ctx, addon, kind, d)
 }
@@ -86,7 +90,7 @@ func (s *Store) join(ctx context.Context, d Digest, first *corev1.Secret, n int)
 		}
 		packed = append(packed, next.Data[dataField]...)
 	}
-	return packed, nil
+	return s.unseal(ctx, d, packed)
 }
 
 func (s *Store) read(ctx context.Context, d Digest, i int) (*corev1.Secret, error) {

@@ -24,6 +24,9 @@ const maxTries = 8
 // stored once. A Put that fails or is killed leaves no set, and chunks that Evict removes.
 func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (Digest, error) {
 	packed, err := s.compress(data)
+	if err == nil {
+		packed, err = s.seal(data, packed)
+	}
 	whole := &set{addon: addon, kind: kind, digest: s.Digest(addon, kind, data), gzip: packed}
 	if err == nil {
 		err = s.put(ctx, whole)

@@ -1,0 +1,84 @@
+package setstore
+
+import (
+	"bytes"
+	"context"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/hkdf"
+	"crypto/hmac"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+const (
+	// sealedPrefix starts an encrypted set. A plain one starts with the gzip header.
+	sealedPrefix = "sealed1:"
+	nonceBytes   = 12
+)
+
+// sensitiveField is in a render that holds decrypted or substituted secrets. See manifest.Set.
+var sensitiveField = []byte(`"sensitive":[`)
+
+// seal encrypts packed, the compressed form of data, if data is sensitive. The nonce is derived
+// from the content, because concurrent writers of one set must produce the same chunks.
+func (s *Store) seal(data, packed []byte) ([]byte, error) {
+	if !bytes.Contains(data, sensitiveField) {
+		return packed, nil
+	}
+	aead, nonceKey, err := sealer(s.keys.Load().root)
+	if err != nil {
+		return nil, err
+	}
+	h := hmac.New(sha256.New, nonceKey)
+	_, _ = h.Write(packed) // a hash accepts everything
+	nonce := h.Sum(nil)[:nonceBytes]
+	return aead.Seal(append([]byte(sealedPrefix), nonce...), nonce, packed, nil), nil
+}
+
+// unseal reverses seal. Like verify, it also tries a key that was restored from a backup.
+func (s *Store) unseal(ctx context.Context, d Digest, stored []byte) ([]byte, error) {
+	sealed, ok := bytes.CutPrefix(stored, []byte(sealedPrefix))
+	if !ok || len(sealed) < nonceBytes {
+		return stored, nil
+	}
+	open := func(root []byte) ([]byte, error) {
+		aead, _, err := sealer(root)
+		if err != nil {
+			return nil, err
+		}
+		return aead.Open(nil, sealed[:nonceBytes], sealed[nonceBytes:], nil)
+	}
+	if packed, err := open(s.keys.Load().root); err == nil {
+		return packed, nil
+	}
+	var secret corev1.Secret
+	if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: KeySecret}, &secret); client.IgnoreNotFound(err) != nil {
+		return nil, fmt.Errorf("read Secret %s/%s: %w", s.Namespace, KeySecret, err)
+	}
+	packed, err := open(secret.Data[keyField])
+	if err != nil {
+		return nil, s.damaged(d, "it cannot be decrypted: it was altered, or the key in Secret "+KeySecret+" was")
+	}
+	return packed, nil
+}
+
+func sealer(root []byte) (aead cipher.AEAD, nonceKey []byte, err error) {
+	if len(root) != keyBytes {
+		return nil, nil, errors.New("the key of sets has the wrong length")
+	}
+	derived, err := hkdf.Expand(sha256.New, root, "fairlead sealed set v1", 2*keyBytes)
+	if err != nil {
+		return nil, nil, err
+	}
+	block, err := aes.NewCipher(derived[:keyBytes])
+	if err != nil {
+		return nil, nil, err
+	}
+	aead, err = cipher.NewGCM(block)
+	return aead, derived[keyBytes:], err
+}
