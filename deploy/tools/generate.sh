@@ -1,5 +1,5 @@
 #!/bin/bash
-# generate.sh: generates deepcopy functions, deploy/crds and deploy/rbac from the Go types.
+# generate.sh: generates deepcopy functions, deploy/crds, deploy/rbac and deploy/schema from the Go types.
 # With --check it only reports stale files.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
@@ -11,6 +11,7 @@ generate() (
   "$bin/controller-gen" crd paths=./api/crawl/... paths=./api/addons/... output:crd:dir=deploy/crds
   "$bin/controller-gen" rbac:roleName=fairlead output:rbac:dir=deploy/rbac \
     paths=./starter/... paths=./worker/... paths=./activities/... paths=./api/...
+  go run ./internal/schemagen deploy/crds/rendimiento.ai_addons.yaml deploy/schema/addon-definition.json
 )
 
 "$here/build.sh" controller-gen
@@ -23,7 +24,7 @@ trap 'rm -rf "$copy"' EXIT
 tar -C "$root" --exclude=./.git --exclude=./.bin --exclude=./dist --exclude=./.fairlead -cf - . | tar -C "$copy" -xf -
 generate "$copy"
 stale=0
-for dir in api deploy/crds deploy/rbac; do
+for dir in api deploy/crds deploy/rbac deploy/schema; do
   diff -ru "$root/$dir" "$copy/$dir" || stale=1
 done
 if [ $stale = 1 ]; then
