@@ -1,0 +1,3 @@
+resources: [site.yaml, release.yaml]
+configMapGenerator:
+  - {name: db, envs: [db.env], options: {disableNameSuffixHash: true}}
