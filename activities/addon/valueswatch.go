@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/metadata/metadatainformer"
@@ -16,13 +17,17 @@ import (
 
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
+
+// mayHoldValues excludes the Secrets that come in thousands: sets, Helm's records and pool logins.
+const mayHoldValues = setstore.NotStored + ",owner!=helm,!" + crawl.LabelPool
 
 // ValuesWatcher triggers a reconcile when a Secret or ConfigMap that an Addon refers to changes.
 // It reads only metadata. Changes that it misses are found by the next sweep.
 type ValuesWatcher struct {
 	Metadata metadata.Interface
-	// Namespace is the system namespace.
+	// Namespace is the system namespace. It is the only one watched if the others are forbidden.
 	Namespace string
 	// Cache holds the Addons.
 	Cache     client.Reader
@@ -34,19 +39,33 @@ type ValuesWatcher struct {
 func (w *ValuesWatcher) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	for _, resource := range []string{"secrets", "configmaps"} {
-		informer := metadatainformer.NewFilteredMetadataInformer(w.Metadata, corev1.SchemeGroupVersion.WithResource(resource), w.Namespace, 0, nil,
-			func(o *metav1.ListOptions) { o.LabelSelector = setstore.NotStored }).Informer()
-		// Registration fails only on an informer that has stopped.
+		gvr := corev1.SchemeGroupVersion.WithResource(resource)
+		namespace := metav1.NamespaceAll
+		if _, err := w.Metadata.Resource(gvr).List(ctx, metav1.ListOptions{Limit: 1}); apierrors.IsForbidden(err) {
+			namespace = w.Namespace
+		}
+		informer := metadatainformer.NewFilteredMetadataInformer(w.Metadata, gvr, namespace, 0, nil,
+			func(o *metav1.ListOptions) { o.LabelSelector = mayHoldValues }).Informer()
+		// These fail only on an informer that has started or stopped.
+		_ = informer.SetTransform(onlyIdentity)
 		_, _ = informer.AddEventHandler(w.handler(ctx, resource))
 		running.Go(func() { informer.RunWithContext(ctx) })
 	}
 	running.Wait()
 }
 
+// onlyIdentity drops labels and annotations, which can hold a copy of the data.
+func onlyIdentity(object any) (any, error) {
+	if o, ok := object.(*metav1.PartialObjectMetadata); ok {
+		o.ObjectMeta = metav1.ObjectMeta{Namespace: o.Namespace, Name: o.Name, ResourceVersion: o.ResourceVersion}
+	}
+	return object, nil
+}
+
 func (w *ValuesWatcher) handler(ctx context.Context, resource string) cache.ResourceEventHandler {
 	changed := func(o any) {
 		if name, err := cache.DeletionHandlingObjectToName(o); err == nil {
-			w.signal(ctx, resource, name.Name)
+			w.signal(ctx, resource == "secrets", name)
 		}
 	}
 	return cache.ResourceEventHandlerDetailedFuncs{
@@ -64,14 +83,14 @@ func (w *ValuesWatcher) handler(ctx context.Context, resource string) cache.Reso
 	}
 }
 
-func (w *ValuesWatcher) signal(ctx context.Context, resource, name string) {
+func (w *ValuesWatcher) signal(ctx context.Context, secret bool, name cache.ObjectName) {
 	var all addons.AddonList
 	if err := w.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
 		return // the cache is starting or stopping
 	}
 	for i := range all.Items {
 		a := &all.Items[i]
-		if !a.DeletionTimestamp.IsZero() || !refersTo(&a.Spec, resource, name) {
+		if !a.DeletionTimestamp.IsZero() || !w.refersTo(&a.Spec, secret, name) {
 			continue
 		}
 		if err := w.Workflows.AddonMoved(ctx, addonRef(a)); err != nil && ctx.Err() == nil {
@@ -80,15 +99,19 @@ func (w *ValuesWatcher) signal(ctx context.Context, resource, name string) {
 	}
 }
 
-// refersTo ignores namespaces: a needless reconcile is harmless.
-func refersTo(spec *addons.AddonSpec, resource, name string) bool {
-	secret := resource == "secrets"
-	if secret && spec.Decryption != nil && spec.Decryption.SecretRef.Name == name {
+// refersTo reports whether spec reads the Secret or ConfigMap.
+func (w *ValuesWatcher) refersTo(spec *addons.AddonSpec, secret bool, object cache.ObjectName) bool {
+	is := func(isSecret bool, namespace, name string) bool {
+		return isSecret == secret && object == cache.NewObjectName(cmp.Or(namespace, w.Namespace), name)
+	}
+	if d := spec.Decryption; d != nil && is(true, d.SecretRef.Namespace, d.SecretRef.Name) {
 		return true
 	}
 	return slices.ContainsFunc(spec.ValuesFrom, func(from addons.ValuesSource) bool {
-		return secret == (from.SecretRef != nil) && cmp.Or(from.SecretRef, from.ConfigMapRef).Name == name
+		ref := cmp.Or(from.SecretRef, from.ConfigMapRef)
+		return ref != nil && is(from.SecretRef != nil, ref.Namespace, ref.Name)
 	}) || spec.Substitute != nil && slices.ContainsFunc(spec.Substitute.From, func(from addons.VariablesSource) bool {
-		return secret == (from.SecretRef != nil) && cmp.Or(from.SecretRef, from.ConfigMapRef).Name == name
+		ref := cmp.Or(from.SecretRef, from.ConfigMapRef)
+		return ref != nil && is(from.SecretRef != nil, ref.Namespace, ref.Name)
 	})
 }

@@ -175,13 +175,21 @@ func (o operator) awaitUpgrade(number int) addons.AddonStatus {
 func followsValuesFrom(o operator) {
 	values := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: o.name}, Data: map[string]string{"values.yaml": "v: a"}}
 	o.must(o.client.Create(o.Context(), values))
+	own := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: o.name, Name: "values"}, StringData: map[string]string{"values.yaml": "{}"}}
+	o.must(o.client.Create(o.Context(), own))
 	spec := o.chart("rollback", "")
-	spec.ValuesFrom = []addons.ValuesSource{{ConfigMapRef: &addons.ValuesRef{Name: o.name}}}
+	spec.ValuesFrom = []addons.ValuesSource{
+		{ConfigMapRef: &addons.ValuesRef{Name: o.name}}, {SecretRef: &addons.ValuesRef{Name: own.Name, Namespace: o.name}},
+	}
 	o.install(spec)
 	values.Data["values.yaml"] = "v: b"
 	o.must(o.client.Update(o.Context(), values))
 	o.awaitUpgrade(2) // sweeps are off
 	o.is("the value", o.app(), "b")
+	own.Data["values.yaml"] = []byte("v: from-the-secret")
+	o.must(o.client.Update(o.Context(), own))
+	o.awaitUpgrade(3)
+	o.is("the value", o.app(), "from-the-secret")
 }
 
 const addonKind = "Addon.v1alpha1.rendimiento.ai"

@@ -98,10 +98,15 @@ func asUTF8(text []byte) []byte {
 }
 
 func (t *target) mustExist() error {
-	if t.text == nil {
-		return fmt.Errorf("%w: no file in %s on branch %s defines %s", gitops.ErrNotFound, t.sync.Folder(), t.tip.Branch, t.name)
+	if t.text != nil {
+		return nil
 	}
-	return nil
+	for _, unread := range t.sync.Status.Unread {
+		if unread.Addon == t.name {
+			return fmt.Errorf("%w: %s: %s", gitops.ErrNotFound, unread.File, unread.Message)
+		}
+	}
+	return fmt.Errorf("%w: no file in %s on branch %s defines %s", gitops.ErrNotFound, t.sync.Folder(), t.tip.Branch, t.name)
 }
 
 // with describes the file with the given content.
