@@ -57,6 +57,15 @@ type object struct {
 
 func (o object) ref() ref { return ref{o.GetKind(), o.GetNamespace(), o.GetName()} }
 
+// appRef identifies an app, in its tool's usual namespace if it names none.
+func (o object) appRef() ref {
+	r := o.ref()
+	if r.namespace == "" {
+		r.namespace = map[string]string{groupArgo: argoNamespace, groupKustomize: fluxSystem, groupHelm: "default"}[o.group()]
+	}
+	return r
+}
+
 func (o object) group() string { return o.GroupVersionKind().Group }
 
 func (o object) isApp() bool { return o.group() != "" && appGroups[o.GetKind()] == o.group() }
@@ -78,6 +87,8 @@ type app struct {
 	object, raw object
 	parent      *app
 	children    []*app
+	// deploys and deployers hold every direct relation, including those that the tree cannot.
+	deploys, deployers []*app
 	// cluster names the destination if the input covers several.
 	cluster string
 	// contents are the objects that the app is known to deploy, before substitution.

@@ -148,7 +148,8 @@ func (spec *argoSpec) ignores(a *app) (all []addons.IgnoredDifference) {
 			}
 		}
 		if len(rule.ManagedFieldsManagers) > 0 {
-			a.note("ignoring the fields of %s is not carried over; if the source sets them, add jsonPointers", strings.Join(rule.ManagedFieldsManagers, ", "))
+			a.note("ignoreDifferences.managedFieldsManagers (%s) is not carried over; if the source sets those fields, add jsonPointers",
+				strings.Join(rule.ManagedFieldsManagers, ", "))
 		}
 		// Argo CD skips a pointer without a leading slash.
 		rule.JSONPointers = slices.DeleteFunc(rule.JSONPointers, func(p string) bool { return !strings.HasPrefix(p, "/") })

@@ -37,12 +37,9 @@ type importer struct {
 }
 
 func newApp(o, raw object, parent *app) *app {
-	a := &app{ref: o.ref(), object: o, raw: raw, parent: parent, read: map[location]bool{}}
-	if a.namespace == "" {
-		a.namespace = map[string]string{groupArgo: argoNamespace, groupKustomize: fluxSystem, groupHelm: "default"}[o.group()]
-		if parent == nil && o.group() != groupArgo {
-			a.note("it has no namespace; %s is assumed", a.namespace)
-		}
+	a := &app{ref: o.appRef(), object: o, raw: raw, parent: parent, read: map[location]bool{}}
+	if o.GetNamespace() == "" && parent == nil && o.group() != groupArgo {
+		a.note("it has no namespace; %s is assumed", a.namespace)
 	}
 	if parent != nil {
 		a.cluster = parent.cluster
@@ -82,8 +79,8 @@ func (im *importer) expand(ctx context.Context, roots []*app) {
 					continue
 				}
 				// A bootstrap app deploys itself.
-				if o := im.substituted(raw); !seen[o.ref().String()] {
-					seen[o.ref().String()] = true
+				if o := im.substituted(raw); !seen[o.appRef().String()] {
+					seen[o.appRef().String()] = true
 					next = append(next, newApp(o, raw, a))
 				}
 			}
@@ -108,6 +105,7 @@ func (im *importer) convert(ctx context.Context, a *app) {
 	}
 	for _, d := range a.addons {
 		if im.live == nil {
+			a.noteUnread(d)
 			im.inspect(ctx, a, d)
 		}
 	}

@@ -18,6 +18,9 @@ var resources = map[string]string{
 	kindHelmRelease:    "helmreleases." + groupHelm,
 }
 
+// bootstrap is the Kustomization that flux bootstrap creates.
+var bootstrap = ref{kindKustomization, fluxSystem, fluxSystem}
+
 var plainWord = regexp.MustCompile(`^[-A-Za-z0-9_./=,:@+]+$`)
 
 // handover builds the shell commands that move the imported apps of one cluster to Fairlead.
@@ -35,37 +38,24 @@ func (h *handover) script() string {
 		return ""
 	}
 	h.cluster = h.apps[first].cluster
-	h.addAncestors()
-	step := 0
+	h.apps = withAncestors(h.apps) // a parent may deploy to another cluster than its children
 	section := func(title string, commands []string) {
 		if len(commands) > 0 {
-			step++
-			h.lines = append(append(h.lines, fmt.Sprintf("# %d. %s", step, title)), commands...)
+			h.lines = append(append(h.lines, "# "+title), commands...)
 		}
 	}
-	section("Create the Secrets that the definitions refer to.", h.secrets())
-	section("Pause Argo CD and Flux, parents first. This deletes nothing.", h.pauses())
-	section("Commit the definitions to a GitSync's folder, and wait until every add-on is Synced:", []string{"#    fairlead addon list"})
-	section("Only then remove the old records. Any other way of deleting them can uninstall the software.", h.removals())
+	section("Secrets: create the Secrets that the definitions refer to.", h.secrets())
+	section("Pause: stop Argo CD and Flux from syncing, parents first. This deletes nothing.", h.pauses())
+	section("Commit: add the definitions to a GitSync's folder, and wait until every add-on is Synced:", []string{"#    fairlead addon list"})
+	section("Remove: only then delete the old records. Any other way of deleting them can uninstall the software.", h.removals())
 	return strings.Join(h.lines, "\n") + "\n"
-}
-
-// addAncestors includes the parents of apps that deploy to another cluster than the parents do.
-func (h *handover) addAncestors() {
-	var all []*app
-	for _, a := range h.apps {
-		var line []*app
-		for at := a; at != nil && !slices.Contains(all, at); at = at.parent {
-			line = append(line, at)
-		}
-		slices.Reverse(line)
-		all = append(all, line...)
-	}
-	h.apps = all
 }
 
 // moves reports whether this hand-over imports a.
 func (h *handover) moves(a *app) bool { return a.imported() && a.cluster == h.cluster }
+
+// affects reports whether a is imported, or deploys an imported app directly or not.
+func (h *handover) affects(a *app) bool { return slices.ContainsFunc(a.reach(), h.moves) }
 
 func (h *handover) secrets() (commands []string) {
 	for _, a := range h.apps {
@@ -90,12 +80,18 @@ func credentialsName(secret ref) string { return secret.namespace + "-" + secret
 
 // pauses stops every imported app and its ancestors, which would otherwise undo the pause.
 func (h *handover) pauses() (commands []string) {
-	for _, a := range h.apps {
-		if a.kind == kindRelease || !slices.ContainsFunc(a.tree(), h.moves) {
+	if slices.ContainsFunc(h.apps, func(a *app) bool { return a.kind == kindApplication && h.affects(a) }) {
+		commands = append(commands, comment("Pausing an Application discards its syncPolicy.automated (prune, selfHeal). To be able to go back, save it first."))
+	}
+	if slices.ContainsFunc(h.apps, h.hasUnseenParent) {
+		commands = append(commands, h.suspend(bootstrap))
+	}
+	for i, a := range h.apps {
+		if a.kind == kindRelease || !h.affects(a) {
 			continue
 		}
-		if bootstrap := (ref{kindKustomization, fluxSystem, fluxSystem}); h.hasUnseenParent(a, bootstrap) {
-			commands = appendNew(commands, h.suspend(bootstrap))
+		if j := slices.IndexFunc(a.deployers, func(d *app) bool { return slices.Contains(h.apps[i:], d) }); j >= 0 {
+			commands = append(commands, comment("%s and %s deploy each other. Repeat this step until every command reports no change.", a, a.deployers[j]))
 		}
 		switch a.kind {
 		case kindApplication:
@@ -109,10 +105,10 @@ func (h *handover) pauses() (commands []string) {
 	return commands
 }
 
-// hasUnseenParent reports whether a is presumably deployed by Flux's bootstrap Kustomization,
+// hasUnseenParent reports whether a is affected and presumably deployed by Flux's bootstrap Kustomization,
 // which is often not in the repository.
-func (h *handover) hasUnseenParent(a *app, bootstrap ref) bool {
-	return len(h.files) > 0 && a.parent == nil && a.kind == kindKustomization && a.namespace == fluxSystem &&
+func (h *handover) hasUnseenParent(a *app) bool {
+	return len(h.files) > 0 && a.parent == nil && a.kind == kindKustomization && a.namespace == fluxSystem && h.affects(a) &&
 		!slices.ContainsFunc(h.apps, func(other *app) bool { return other.ref == bootstrap })
 }
 
@@ -128,13 +124,19 @@ func ignoreSyncPolicy(set object) string {
 // removals deletes the apps that are handed over, parents first. Each line disarms the deletion
 // itself, so that it is safe even if the pause was skipped or undone.
 func (h *handover) removals() (commands []string) {
+	if slices.ContainsFunc(h.apps, h.hasUnseenParent) {
+		commands = append(commands, retained(bootstrap, "it is not in the files and may deploy more, such as Flux itself"))
+	}
 	for _, a := range h.apps {
 		switch {
-		case !slices.ContainsFunc(a.tree(), h.moves):
+		case !h.affects(a):
+			commands = append(commands, h.leftRunning(a)...)
 		case a.parent != nil && a.parent.kind == kindApplicationSet && !h.handedOver(a.parent):
 			commands = append(commands, comment("%s stays paused, because %s would create it again.", a, a.parent))
-		case !h.handedOver(a):
-			commands = append(commands, comment("%s is retained for what was not imported. Before it syncs again, remove the imported apps from its source.", a))
+		case slices.ContainsFunc(a.reach()[1:], h.remains):
+			commands = append(commands, retained(a.ref, "it also deploys apps that were not imported"))
+		case h.remains(a):
+			commands = append(commands, retained(a.ref, "its own objects were not imported"))
 		default:
 			commands = append(commands, h.removal(a))
 		}
@@ -142,9 +144,27 @@ func (h *handover) removals() (commands []string) {
 	return commands
 }
 
+func retained(r ref, reason string) string {
+	return comment("%s is retained because %s. It stays paused, or it would recreate the imported apps: remove them from its source before you resume it.", r, reason)
+}
+
+// leftRunning explains why the hand-over has no command for a skipped app.
+func (h *handover) leftRunning(a *app) []string {
+	if !a.selected || a.abandoned || a.kind == kindRelease || a.cluster != h.cluster || h.remains(a) {
+		return nil
+	}
+	return []string{
+		comment("%s is left running because it deploys no imported app. Once nothing needs it, this removes it and retains its objects:", a),
+		"#    " + oneLine(h.removal(a)),
+	}
+}
+
 // handedOver reports whether nothing that a deploys still needs it.
-func (h *handover) handedOver(a *app) bool {
-	return !slices.ContainsFunc(a.tree(), func(a *app) bool { return !h.moves(a) && (a.skipped == "" || len(a.problems) > 0) })
+func (h *handover) handedOver(a *app) bool { return !slices.ContainsFunc(a.reach(), h.remains) }
+
+// remains reports whether a has objects of its own that this hand-over does not import.
+func (h *handover) remains(a *app) bool {
+	return !h.moves(a) && (a.skipped == "" || len(a.problems) > 0)
 }
 
 func (h *handover) removal(a *app) string {

@@ -63,9 +63,11 @@ func (im *importer) discover(ctx context.Context, stdin io.Reader) (apps []*app,
 	if err != nil {
 		return nil, err
 	}
+	im.linkDeployers()
 	apps = flatten(im.roots)
 	im.selectNamed(apps)
 	for _, a := range apps {
+		a.noteFluxOperator()
 		a.trim()
 		a.combineSources()
 		if a.kind == kindHelmRelease && !a.abandoned {
@@ -147,13 +149,7 @@ func (im *importer) report(w io.Writer, apps []*app, clusters map[string][]*app)
 	for _, remark := range im.remarks {
 		b.WriteString("note: " + oneLine(remark) + "\n")
 	}
-	counts := map[string]int{}
-	for _, a := range apps {
-		if state, line := a.summary(); state != "" && a.selected {
-			counts[state]++
-			_, _ = fmt.Fprintf(&b, "%-8s %s\n", state, oneLine(line))
-		}
-	}
+	counts := summarize(&b, apps)
 	_, _ = fmt.Fprintf(&b, "\n%d ready, %d blocked, %d skipped\n", counts["ready"], counts["blocked"], counts["skipped"])
 	for _, dir := range slices.Sorted(maps.Keys(clusters)) {
 		if script := (&handover{options: im.options, apps: clusters[dir]}).script(); script != "" {
@@ -169,8 +165,25 @@ func (im *importer) report(w io.Writer, apps []*app, clusters map[string][]*app)
 	return nil
 }
 
-// summary returns no state for a Kustomization that is reported with its HelmRelease.
-func (a *app) summary() (state, line string) {
+// summarize writes the shared notes and one line per app, and counts the apps in each state.
+func summarize(b *strings.Builder, apps []*app) map[string]int {
+	shared := sharedNotes(apps)
+	for _, note := range slices.Sorted(maps.Keys(shared)) {
+		_, _ = fmt.Fprintf(b, "note for %d apps, repeated in their definitions: %s\n", shared[note], oneLine(note))
+	}
+	counts := map[string]int{}
+	for _, a := range apps {
+		if state, line := a.summary(shared); state != "" && a.selected {
+			counts[state]++
+			_, _ = fmt.Fprintf(b, "%-8s %s\n", state, oneLine(line))
+		}
+	}
+	return counts
+}
+
+// summary returns no state for a Kustomization that is reported with its HelmRelease. It leaves
+// out the shared notes.
+func (a *app) summary(shared map[string]int) (state, line string) {
 	line = a.String()
 	if a.parent != nil && a.parent.mergedInto == a {
 		line += " with " + a.parent.String()
@@ -187,5 +200,6 @@ func (a *app) summary() (state, line string) {
 	for _, d := range a.addons {
 		files = append(files, d.file)
 	}
-	return "ready", strings.Join(append([]string{line + " -> " + strings.Join(files, ", ")}, a.notes...), "; note: ")
+	notes := slices.DeleteFunc(slices.Clone(a.notes), func(note string) bool { return shared[note] > 0 })
+	return "ready", strings.Join(append([]string{line + " -> " + strings.Join(files, ", ")}, notes...), "; note: ")
 }

@@ -1,0 +1,74 @@
+package importer
+
+import "slices"
+
+// linkDeployers records every app that deploys another. The tree of parents is not enough: a root
+// may list itself beside its children, two apps may list the same one, and apps may list each other.
+func (im *importer) linkDeployers() {
+	apps := slices.DeleteFunc(flatten(im.roots), func(a *app) bool { return a.abandoned || a.kind == kindFile })
+	for _, a := range apps {
+		deploys := im.deployedBy(a)
+		for _, b := range apps {
+			if a != b && (b.parent == a || deploys(b)) {
+				a.deploys, b.deployers = append(a.deploys, b), append(b.deployers, a)
+			}
+		}
+	}
+	// An Application that was found beside its parent gets that parent, for sync waves and selection.
+	im.roots = slices.DeleteFunc(im.roots, func(a *app) bool {
+		i := slices.IndexFunc(a.deployers, func(d *app) bool { return d.kind == kindApplication && !slices.Contains(a.tree(), d) })
+		if i < 0 || appGroups[a.kind] != groupArgo {
+			return false
+		}
+		a.parent = a.deployers[i]
+		a.parent.children = append(a.parent.children, a)
+		return true
+	})
+}
+
+// deployedBy returns a test for the apps that a deploys directly.
+func (im *importer) deployedBy(a *app) func(*app) bool {
+	if im.live != nil {
+		return func(b *app) bool { return deploys(a, b) }
+	}
+	listed := map[ref]bool{}
+	for _, raw := range a.contents {
+		if raw.isApp() {
+			listed[im.substituted(raw).appRef()] = true
+		}
+	}
+	return func(b *app) bool { // another cluster may have an app of the same name
+		return listed[b.ref] && (a.root().object.file == b.root().object.file || a.root().cluster == b.root().cluster)
+	}
+}
+
+// reach returns a and every app that it deploys, directly or not.
+func (a *app) reach() []*app {
+	all := []*app{a}
+	for i := 0; i < len(all); i++ {
+		for _, next := range all[i].deploys {
+			all = appendNew(all, next)
+		}
+	}
+	return all
+}
+
+// withAncestors returns the apps and all that deploy them, parents first except within a cycle.
+func withAncestors(apps []*app) (all []*app) {
+	seen := map[*app]bool{}
+	var visit func(*app)
+	visit = func(a *app) {
+		if seen[a] {
+			return
+		}
+		seen[a] = true
+		for _, deployer := range a.deployers {
+			visit(deployer)
+		}
+		all = append(all, a)
+	}
+	for _, a := range apps {
+		visit(a)
+	}
+	return all
+}

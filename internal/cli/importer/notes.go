@@ -1,0 +1,43 @@
+package importer
+
+import (
+	"maps"
+	"slices"
+)
+
+const (
+	groupFluxOperator = "fluxcd.controlplane.io"
+	// minSharedNote is the number of apps from which the report prints their common note only once.
+	minSharedNote = 5
+)
+
+// noteFluxOperator warns of objects that continue to need Flux after the hand-over.
+func (a *app) noteFluxOperator() {
+	for _, o := range a.contents {
+		if o.group() == groupFluxOperator {
+			a.note("it deploys Flux Operator objects, which still need Flux; " +
+				"the apps of a ResourceSet are not followed, and its dependsOn must not name an app that the hand-over deletes")
+		}
+	}
+}
+
+// noteUnread reports a git source whose files are in none of the checkouts.
+func (a *app) noteUnread(d *addon) {
+	if git := d.Spec.Source.Git; d.checkout == nil && git != nil && d.Spec.Source.Helm == nil {
+		a.note("its source %s was not read, so any apps that it deploys are not imported; add a checkout of it with -f", urlPrefix.ReplaceAllString(git.Repo, ""))
+	}
+}
+
+// sharedNotes returns the notes that many of the ready apps have, with the number of those apps.
+func sharedNotes(apps []*app) map[string]int {
+	counts := map[string]int{}
+	for _, a := range apps {
+		if a.imported() && a.mergedInto == nil {
+			for _, note := range slices.Compact(slices.Sorted(slices.Values(a.notes))) {
+				counts[note]++
+			}
+		}
+	}
+	maps.DeleteFunc(counts, func(_ string, n int) bool { return n < minSharedNote })
+	return counts
+}
