@@ -19,7 +19,7 @@ import (
 func TestConsole(t *testing.T) {
 	t.Parallel()
 	s := newStack(t)
-	s.start()
+	receivers := s.startWithReceivers()
 	b, repo := newBrowser(t), gittest.Clone(t, s.example("gitops.git"))
 	signInToConsole(t, s, b)
 
@@ -32,6 +32,7 @@ func TestConsole(t *testing.T) {
 	manageAddonInConsole(t, s, b, repo)
 	manageProxiesInConsole(s, b)
 	reviewPushesInConsole(t, s, b, repo)
+	reviewActivityInConsole(t, s, b, receivers)
 	editFromTheCommandLine(t, s, repo)
 	pollsAddNoHistory(t, s)
 }

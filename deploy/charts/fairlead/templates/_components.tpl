@@ -50,6 +50,7 @@ args:
   {{- include "fairlead.scopeArgs" . | nindent 2 }}
   - --system-namespace={{ .Release.Namespace }}
   - --tokens=/mnt/tokens/tokens.yaml
+  - --import-namespace={{ first (.Values.namespaces | default (list .Release.Namespace)) }}
   {{- if .Values.addons.enabled }}
   - --worker-url=http://{{ include "fairlead.name" . }}-worker.{{ .Release.Namespace }}.svc:9102
   {{- end }}
