@@ -166,15 +166,16 @@ func restoreStatus(ctx context.Context, c client.Client, o, live *object) error 
 }
 
 func lacksStatus(live, o *object) bool {
-	hasInstances := func(o *object) bool {
-		instances, _, _ := unstructured.NestedSlice(o.Object, "status", "instances")
-		return len(instances) > 0
-	}
 	if live.GetAnnotations()[annotationUnfinished] != "" {
 		return true
 	}
 	// A worker that finds the instance gone drops it from the status, and makes the Proxy its own origin.
 	return live.Object["status"] == nil || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
+}
+
+func hasInstances(o *object) bool {
+	instances, _, _ := unstructured.NestedSlice(o.Object, "status", "instances")
+	return len(instances) > 0
 }
 
 func unpause(ctx context.Context, c client.Client, o *object) error {

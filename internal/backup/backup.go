@@ -113,7 +113,9 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 		f.Cooldowns, err = readCooldowns(ctx, api, f)
 		return err
 	})
+	cooldowns := proxyCount(len(f.Cooldowns))
 	if err != nil {
+		cooldowns = "not saved"
 		cmd.PrintErrln("warning: the backup has no cooldowns:", err)
 	}
 	if err := cmp.Or(cmd.Context().Err(), f.checkKey()); err != nil {
@@ -126,8 +128,8 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 	if len(recipients) > 0 {
 		protection = "It holds secrets and is encrypted."
 	}
-	say(cmd, "Wrote %s from %s, cluster ID %s:\n  %s; proxies with cooldowns: %d\n%s\nIt does not include the add-ons' own objects or volumes, or Fairlead's Helm values and API tokens.",
-		path, host, f.ClusterID, count(f.Objects), len(f.Cooldowns), protection)
+	say(cmd, "Wrote %s from %s, cluster ID %s:\n  %s; cooldowns: %s\n%s\nIt does not include the add-ons' own objects or volumes, or Fairlead's Helm values and API tokens.",
+		path, host, f.ClusterID, count(f.Objects), cooldowns, protection)
 	return nil
 }
 

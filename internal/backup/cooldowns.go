@@ -31,7 +31,7 @@ func readCooldowns(ctx context.Context, api *client.Client, f *file) ([]proxyCoo
 	total := len(proxies)
 	proxies = slices.DeleteFunc(proxies, func(p client.ProxyStatus) bool { return !own[id{kindProxy, p.Namespace, p.Name}] })
 	if len(proxies) == 0 && len(own) > 0 {
-		return nil, fmt.Errorf("none of the API's %d proxies is in this cluster; check --api-url", total)
+		return nil, fmt.Errorf("the API lists %s, and none of this cluster; check --api-url", proxyCount(total))
 	}
 	var mu sync.Mutex
 	all := []proxyCooldowns{}
@@ -67,7 +67,7 @@ func restoreCooldowns(ctx context.Context, api *client.Client, pending []proxyCo
 		case len(waiting) < len(pending):
 			deadline = time.Now().Add(addressWait)
 		case time.Now().After(deadline):
-			return 0, fmt.Errorf("%d proxies, such as %s/%s, have no address after %s; check `kubectl get proxies`", len(waiting), waiting[0].Namespace, waiting[0].Name, addressWait)
+			return 0, fmt.Errorf("the API has no address for %s, including %s/%s, after %s (see `kubectl get proxies`)", proxyCount(len(waiting)), waiting[0].Namespace, waiting[0].Name, addressWait)
 		default:
 			time.Sleep(addressPoll)
 		}

@@ -162,6 +162,13 @@ func count(objects []*object) string {
 	return cmp.Or(strings.Join(parts, ", "), "no objects")
 }
 
+func proxyCount(n int) string {
+	if n == 1 {
+		return "1 proxy"
+	}
+	return fmt.Sprintf("%d proxies", n)
+}
+
 func ofKind(objects []*object, kind schema.GroupVersionKind) []*object {
 	return slices.DeleteFunc(slices.Clone(objects), func(o *object) bool { return o.GroupVersionKind() != kind })
 }

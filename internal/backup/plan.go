@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -21,6 +22,7 @@ const (
 	// annotationRestored holds the id of the backup that an object was created from.
 	annotationRestored = "fairlead.example.com/restored-from"
 	maxConflicts       = 20
+	maxFields          = 5
 )
 
 // plan is the difference between a backup and a cluster.
@@ -37,7 +39,9 @@ type plan struct {
 	namespaces map[string]bool
 
 	create, replace, retain []*object
-	conflicts               []string
+	// superseded are the members that their pool has replaced since the backup.
+	superseded          []*object
+	conflicts, warnings []string
 }
 
 // newPlan reads the cluster and writes nothing.
@@ -64,6 +68,7 @@ func newPlan(ctx context.Context, c client.Reader, f *file) (*plan, error) {
 		return nil, err
 	}
 	p.compare()
+	p.checkSecrets(ctx, c)
 	return p, nil
 }
 
@@ -100,11 +105,13 @@ func (p *plan) compare() {
 		inBackup[idOf(o)] = true
 		resumed = resumed || slices.Contains(ownKinds, o.GroupVersionKind()) && p.restored(live)
 		switch {
-		case live == nil && !p.poolRestored(o):
+		case p.replacedByPool(o):
+			p.superseded = append(p.superseded, o)
+		case live == nil:
 			p.create = append(p.create, o)
-		case live != nil && live.GetDeletionTimestamp() != nil:
+		case live.GetDeletionTimestamp() != nil:
 			p.conflict(o, "is being deleted")
-		case live == nil, p.restored(live), sameContent(o, live):
+		case p.restored(live), len(changedFields(o, live)) == 0:
 			p.retain = append(p.retain, o)
 		default:
 			p.resolve(o, live, referenced[idOf(o)])
@@ -121,8 +128,12 @@ func (p *plan) resolve(o, live *object, referenced bool) {
 	case o.GroupVersionKind() == kindSecret && !referenced && o.GetName() != setstore.KeySecret:
 		// A setting of the new installation, or the newer history of a live Addon.
 		p.retain = append(p.retain, o)
+		if addon := o.GetLabels()[setstore.LabelHistory]; addon != "" {
+			p.warn("the release history of Addon %s (%s) differs from the backup and is retained. "+
+				"To restore the saved one, delete the Addon without uninstalling it, and restore again", addon, idOf(o))
+		}
 	default:
-		p.conflict(o, "differs from the backup")
+		p.conflict(o, "differs from the backup in "+strings.Join(abridge(changedFields(o, live), maxFields), ", "))
 	}
 }
 
@@ -132,6 +143,8 @@ func (p *plan) expendable(live *object) bool {
 	switch kind := live.GroupVersionKind(); {
 	case kind == kindGitSync:
 		return !slices.Contains(p.own, live)
+	case live.GetLabels()[setstore.LabelHistory] != "":
+		return p.live[id{kind: kindAddon, name: live.GetLabels()[setstore.LabelHistory]}] == nil
 	case secretType(live) == storeType:
 		return len(ofKind(p.own, kindAddon)) == 0
 	}
@@ -143,7 +156,7 @@ func (p *plan) expendable(live *object) bool {
 func (p *plan) checkLive(inBackup map[id]bool, resumed bool) {
 	for _, live := range p.own {
 		switch cluster := origin.Of(live).Cluster; {
-		case !inBackup[idOf(live)] && !resumed:
+		case !inBackup[idOf(live)] && !resumed && !p.poolContinues(live):
 			p.conflict(live, "is not in the backup")
 		case cluster == p.liveID && p.liveID != p.ClusterID:
 			p.conflict(live, "has its instance under cluster ID "+cluster)
@@ -155,21 +168,70 @@ func (p *plan) conflict(o *object, why string) {
 	p.conflicts = append(p.conflicts, idOf(o).String()+" "+why)
 }
 
+func (p *plan) warn(format string, args ...any) {
+	p.warnings = append(p.warnings, fmt.Sprintf(format, args...))
+}
+
 // restored reports whether an earlier run created live from this backup.
 func (p *plan) restored(live *object) bool {
 	return live != nil && live.GetAnnotations()[annotationRestored] == p.id
 }
 
-// poolRestored reports whether o belongs to a pool that an earlier run restored. That happens
-// after its members, so a missing one has been deleted since.
-func (p *plan) poolRestored(o *object) bool {
-	return p.restored(p.live[id{kindPool, o.GetNamespace(), o.GetLabels()[crawl.LabelPool]}])
+// replacedByPool reports whether o is a member that was deleted, or is being deleted, under its pool.
+func (p *plan) replacedByPool(o *object) bool {
+	live := p.live[idOf(o)]
+	return (live == nil || live.GetDeletionTimestamp() != nil) && p.poolContinues(o)
 }
 
-func sameContent(a, b *object) bool {
-	return !slices.ContainsFunc([]string{"spec", "data", "binaryData"}, func(field string) bool {
-		return !reflect.DeepEqual(a.Object[field], b.Object[field])
+// poolContinues reports whether o is a member of a live pool that has had all saved members: the
+// saved pool itself, or one that an earlier run restored, which happens after its members.
+func (p *plan) poolContinues(o *object) bool {
+	pool := p.live[id{kindPool, o.GetNamespace(), o.GetLabels()[crawl.LabelPool]}]
+	if pool == nil || o.GroupVersionKind() != kindProxy {
+		return false
+	}
+	return p.restored(pool) || pool.GetUID() != "" && slices.ContainsFunc(p.Objects, func(saved *object) bool { return saved.GetUID() == pool.GetUID() })
+}
+
+// cooldowns returns the saved cooldowns without those of superseded members.
+func (p *plan) cooldowns() []proxyCooldowns {
+	return slices.DeleteFunc(slices.Clone(p.Cooldowns), func(c proxyCooldowns) bool {
+		return slices.ContainsFunc(p.superseded, func(o *object) bool { return o.GetName() == c.Name && o.GetNamespace() == c.Namespace })
 	})
+}
+
+// changedFields returns the paths, never the values, at which the content of two objects differs.
+func changedFields(a, b *object) (paths []string) {
+	for _, field := range []string{"spec", "data", "binaryData"} {
+		paths = append(paths, changedPaths(field, a.Object[field], b.Object[field])...)
+	}
+	return paths
+}
+
+func changedPaths(path string, a, b any) (paths []string) {
+	if reflect.DeepEqual(a, b) {
+		return nil
+	}
+	left, _ := a.(map[string]any)
+	right, _ := b.(map[string]any)
+	both := map[string]any{}
+	maps.Copy(both, left)
+	maps.Copy(both, right)
+	for _, key := range slices.Sorted(maps.Keys(both)) {
+		paths = append(paths, changedPaths(path+"."+key, left[key], right[key])...)
+	}
+	if len(paths) == 0 {
+		return []string{path}
+	}
+	return paths
+}
+
+// abridge replaces the items beyond limit with their number.
+func abridge(items []string, limit int) []string {
+	if n := len(items) - limit; n > 0 {
+		return append(items[:limit:limit], fmt.Sprintf("and %d more", n))
+	}
+	return items
 }
 
 // refusal returns an error if there are conflicts.
@@ -177,12 +239,12 @@ func (p *plan) refusal() error {
 	if len(p.conflicts) == 0 {
 		return nil
 	}
-	lines := p.conflicts
-	if n := len(lines) - maxConflicts; n > 0 {
-		lines = append(lines[:maxConflicts:maxConflicts], fmt.Sprintf("and %d more", n))
+	remedy := `To undo an earlier restore, see "Undo a restore"`
+	if p.liveID == p.ClusterID {
+		remedy = `If they are right, revert or delete what differs; see "Restore into the same cluster"`
 	}
 	return fmt.Errorf("the cluster has different live state, so nothing was written:\n  %s\n"+
-		"Check the kubeconfig and the file. To undo an earlier restore, see docs/backup.md", strings.Join(lines, "\n  "))
+		"Check the kubeconfig and the file. %s in docs/backup.md", strings.Join(abridge(p.conflicts, maxConflicts), "\n  "), remedy)
 }
 
 // String describes what apply will do.
@@ -194,11 +256,17 @@ func (p *plan) String() string {
 	if len(p.retain) > 0 {
 		lines = append(lines, "retain   "+count(p.retain)+", which the cluster already has")
 	}
+	for _, o := range p.superseded {
+		lines = append(lines, "skip     "+idOf(o).String()+" and its cooldowns: it was deleted, and its pool has replaced it")
+	}
 	if p.liveID != p.ClusterID {
 		lines = append(lines, "adopt    the instances of cluster "+p.ClusterID)
 	}
-	if len(p.Cooldowns) > 0 {
-		lines = append(lines, fmt.Sprintf("start    the cooldowns of %d of the proxies", len(p.Cooldowns)))
+	if n := len(p.cooldowns()); n > 0 {
+		lines = append(lines, "start    cooldowns for "+proxyCount(n))
+	}
+	if slices.ContainsFunc(ofKind(p.create, kindProxy), hasInstances) {
+		lines = append(lines, "note     a Proxy whose instance no longer exists gets a new address and loses its cooldowns")
 	}
 	for _, a := range ofKind(p.create, kindAddon) {
 		if namespace := stringAt(a, "spec", "namespace"); !p.namespaces[namespace] {

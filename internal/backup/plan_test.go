@@ -44,6 +44,40 @@ func TestEveryReferenceInTheCRDsHasAKnownName(t *testing.T) {
 	}
 }
 
+func TestPlanInTheSameCluster(t *testing.T) {
+	const (
+		pool    = `{apiVersion: crawl.example.com/v1alpha1, kind: ProxyPool, metadata: {namespace: ns, name: p, uid: u}, spec: {replicas: %d}}`
+		member  = `{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {namespace: ns, name: %s, labels: {crawl.example.com/pool: p}}}`
+		addon   = `{apiVersion: rendimiento.ai/v1alpha1, kind: Addon, metadata: {name: %s}}`
+		history = `{apiVersion: v1, kind: Secret, type: ` + storeType + `, metadata: {namespace: ns, name: h, labels: {sets.rendimiento.ai/history: db}}, data: {v: %s}}`
+	)
+	f := fmt.Sprintf
+	backup := parse(t, f(pool, 1), f(member, "a"), f(addon, "db"), f(addon, "web"), f(history, "old"))
+	for name, tc := range map[string]struct {
+		live      []string
+		want      string
+		cooldowns int
+		refused   bool
+	}{
+		"a replaced member":   {live: []string{f(pool, 1), f(member, "b")}, want: "skip     Proxy ns/a and its cooldowns"},
+		"a resized pool":      {live: []string{f(pool, 2), f(member, "a")}, want: "ProxyPool ns/p differs from the backup in spec.replicas\n", cooldowns: 1, refused: true},
+		"a new history":       {live: []string{f(addon, "db"), f(history, "new")}, want: "history of Addon db (Secret ns/h) differs", cooldowns: 1},
+		"a history left over": {live: []string{f(addon, "web"), f(history, "new")}, want: "replace  Secret ns/h", cooldowns: 1},
+	} {
+		p := &plan{file: &file{id: "this", ClusterID: "own", Objects: backup, Cooldowns: []proxyCooldowns{{Namespace: "ns", Name: "a"}}}, liveID: "own", live: map[id]*object{}}
+		live := parse(t, tc.live...)
+		for _, o := range live {
+			p.live[idOf(o)] = o
+		}
+		p.addOwn(slices.DeleteFunc(live, func(o *object) bool { return o.GroupVersionKind() == kindSecret }))
+		p.compare()
+		got := fmt.Sprintln(p, p.warnings, p.refusal())
+		if !strings.Contains(got, tc.want) || strings.Contains(got, "Undo") || len(p.cooldowns()) != tc.cooldowns || (p.refusal() != nil) != tc.refused {
+			t.Errorf("%s: cooldowns for %s, and\n%swant %+v", name, proxyCount(len(p.cooldowns())), got, tc)
+		}
+	}
+}
+
 func TestPlan(t *testing.T) {
 	secret := func(name, value, extra string) string {
 		return fmt.Sprintf(`{apiVersion: v1, kind: Secret, metadata: {namespace: system, name: %s, %s}, data: {v: %s}}`, name, extra, value)
@@ -67,8 +101,8 @@ func TestPlan(t *testing.T) {
 		conflicts       []string
 	}{
 		"a fresh installation":        {live: []string{key("new"), secret("database", "new", "")}, create: 4, replace: 1},
-		"the key of a live Addon":     {live: []string{key("new"), addon}, create: 4, conflicts: []string{"Secret system/addon-sets-key differs from the backup"}},
-		"another login":               {live: []string{secret("login", "new", "")}, create: 5, conflicts: []string{"Secret system/login differs from the backup"}},
+		"the key of a live Addon":     {live: []string{key("new"), addon}, create: 4, conflicts: []string{"Secret system/addon-sets-key differs from the backup in data.v"}},
+		"another login":               {live: []string{secret("login", "new", "")}, create: 5, conflicts: []string{"Secret system/login differs from the backup in data.v"}},
 		"a login of an undone backup": {live: []string{secret("login", "new", from("other"))}, create: 5, replace: 1},
 		"another fleet":               {live: []string{proxy("b", "")}, create: 6, conflicts: []string{"Proxy system/b is not in the backup"}},
 		"the same manifest, applied":  {live: []string{proxy("a", owned)}, create: 5, conflicts: []string{"Proxy system/a has its instance under cluster ID new"}},

@@ -21,7 +21,10 @@ import (
 	"example.com/fairlead/internal/pkg/origin"
 )
 
-const questionStopped = "Two installations must never manage the same instances. Is the old one stopped?"
+const (
+	questionStopped = "Two installations must never manage the same instances. Is the old one stopped?"
+	remedyAPI       = "Set FAIRLEAD_API_URL and FAIRLEAD_TOKEN_FILE to this installation's API and operator token; a new installation has new tokens."
+)
 
 type restoreOptions struct {
 	servers
@@ -91,33 +94,62 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 	if err := p.refusal(); err != nil {
 		return err
 	}
-	say(cmd, "%s", p)
+	o.announce(cmd, p)
 	if proceed, err := o.confirm(cmd, question); !proceed {
 		return err
 	}
 	if err := p.apply(ctx, c); err != nil {
 		return fmt.Errorf("%w; run the command again to continue", err)
 	}
-	say(cmd, "Restored the objects. Follow them with: kubectl get proxypools,proxies,addons,gitsyncs --all-namespaces")
-	return o.restoreCooldowns(cmd, f)
+	if written := slices.Concat(p.create, p.replace); len(written) > 0 {
+		say(cmd, "Restored %s. Follow them with: kubectl get proxypools,proxies,addons,gitsyncs --all-namespaces", count(written))
+	} else {
+		say(cmd, "No objects were created or replaced.")
+	}
+	return o.restoreCooldowns(cmd, p)
 }
 
-func (o *restoreOptions) restoreCooldowns(cmd *cobra.Command, f *file) error {
-	if f.Cooldowns == nil {
+// announce prints the plan and its warnings. An unusable API is only a warning, because the
+// objects can be restored without it.
+func (o *restoreOptions) announce(cmd *cobra.Command, p *plan) {
+	say(cmd, "%s", p)
+	if len(p.cooldowns()) > 0 {
+		err := o.withAPI(cmd, func(ctx context.Context, api *apiclient.Client) error {
+			_, err := api.Proxies(ctx)
+			return err
+		})
+		if err != nil {
+			p.warn("the cooldowns cannot be restored: %v\n%s", err, remedyAPI)
+		}
+	}
+	for _, warning := range p.warnings {
+		cmd.PrintErrln("warning:", warning)
+	}
+}
+
+func (o *restoreOptions) restoreCooldowns(cmd *cobra.Command, p *plan) error {
+	if p.Cooldowns == nil {
 		say(cmd, "The backup has no cooldowns, so banned proxies will be offered again.")
 	}
-	if len(f.Cooldowns) == 0 {
+	pending := p.cooldowns()
+	if len(pending) == 0 {
 		return nil
 	}
-	err := o.withAPI(cmd, func(ctx context.Context, api *apiclient.Client) error {
-		moved, err := restoreCooldowns(ctx, api, f.Cooldowns)
-		if err == nil {
-			say(cmd, "Restored the cooldowns of %d of the proxies; %d had a new address.", len(f.Cooldowns)-moved, moved)
-		}
+	say(cmd, "Waiting for the API to report the address of %s with cooldowns (timeout: %s without progress).", proxyCount(len(pending)), addressWait)
+	var moved int
+	err := o.withAPI(cmd, func(ctx context.Context, api *apiclient.Client) (err error) {
+		moved, err = restoreCooldowns(ctx, api, pending)
 		return err
 	})
 	if err != nil {
-		return fmt.Errorf("only the cooldowns are not restored; fix this and run the command again: %w", err)
+		return fmt.Errorf("the cooldowns were not restored: %w\nAll objects are in place. Fix the cause and run the command again", err)
+	}
+	if moved > 0 {
+		say(cmd, "Skipped cooldowns for %s whose address has changed.", proxyCount(moved))
+	}
+	if n := len(pending) - moved; n > 0 {
+		// The address may come from the restored status, before a worker has checked the instance.
+		say(cmd, "Restored cooldowns for %s. A proxy whose instance turns out to be gone gets a new address and loses them.", proxyCount(n))
 	}
 	return nil
 }
@@ -189,7 +221,7 @@ func (o *restoreOptions) takeOver(cmd *cobra.Command) error {
 		byCluster[origin.Of(p).Cluster]++
 	}
 	if n := byCluster[current]; n > 0 && current != o.clusterID {
-		return fmt.Errorf("%d Proxies have their instances under the current cluster ID %s, and would be abandoned; delete them first", n, current)
+		return fmt.Errorf("the instances of %s have the current cluster ID %s, and would be abandoned; delete those Proxies first", proxyCount(n), current)
 	}
 	say(cmd, "Setting the cluster ID of %s to %s, which %d of its Proxies name.", host, o.clusterID, byCluster[o.clusterID])
 	if proceed, err := o.confirm(cmd, questionStopped); !proceed {
