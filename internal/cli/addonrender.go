@@ -88,6 +88,7 @@ func (r *rendering) renderAddon(ctx context.Context, a *addons.Addon, warn warne
 		return "", err
 	}
 	defer cleanup()
+	offline.Lenient = true
 	var repository fs.FS
 	if from := a.Spec.Source.Git; from != nil {
 		if repository, err = r.repository(ctx, from, offline.Git, warn); err != nil {

@@ -44,6 +44,8 @@ type Offline struct {
 	AgeKeys []byte
 	// ShowSecrets leaves decrypted values, and values from the Secrets in Objects, unmasked.
 	ShowSecrets bool
+	// Lenient makes invalid objects a warning if a chart's output is printed as it is.
+	Lenient bool
 }
 
 // Output is an offline render. It has no ownership marks, and a folder's hooks are among the objects.
@@ -117,8 +119,10 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 		if err != nil {
 			return out, err
 		}
-		if out.Set, err = result.Set(); err != nil {
+		if out.Set, err = result.Set(); err != nil && (!o.Lenient || !p.printsVerbatim()) {
 			return out, err
+		} else if err != nil {
+			p.warn("%v", err)
 		}
 		if len(p.folder.Objects) == 0 {
 			out.verbatim = result.Text
@@ -128,6 +132,11 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 	}
 	err = out.finish(ctx, &p.product)
 	return out, err
+}
+
+// printsVerbatim reports whether nothing is added to, changed in or masked in the chart's output.
+func (p *pipeline) printsVerbatim() bool {
+	return len(p.folder.Objects)+len(p.spec.Patches)+len(p.spec.Images)+len(p.sensitive)+len(p.in.secrets) == 0 && p.spec.NamespaceMetadata == nil
 }
 
 func (o *Offline) read(ctx context.Context, a *addons.Addon, in *inputs) (err error) {
