@@ -64,13 +64,7 @@ func (a *Activities) justSynced(o *addons.Addon) bool {
 
 // hasStatus is the cheap check of a rollout. It returns false on an error, which the full check reports.
 func (a *Activities) hasStatus(ctx context.Context, inventory kept.Inventory, status string) bool {
-	var objects []health.Owned
-	for _, o := range inventory {
-		if !o.New && !o.Retired {
-			objects = append(objects, health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""})
-		}
-	}
-	now, err := health.Progress(ctx, a.Look.Cluster.Client, a.Look.Cluster.Mapper, objects)
+	now, err := a.Look.Progress(ctx, inventory)
 	return err == nil && string(now) == status
 }
 

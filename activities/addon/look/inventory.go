@@ -50,19 +50,28 @@ func (l *Looker) Health(ctx context.Context, of kept.Inventory, secrets mask.Mas
 	return health.Brief(h, secrets.Leaf), secrets.Error(err, func(s string) string { return s })
 }
 
-// RawHealth is Health with what secrets there are in its words. It is empty if nothing was
-// written yet.
+// RawHealth is Health without masking. It is zero if no object has been written yet.
 func (l *Looker) RawHealth(ctx context.Context, of kept.Inventory) (addons.Health, error) {
-	var objects []health.Owned
-	for _, o := range of {
-		if !o.New && !o.Retired {
-			objects = append(objects, health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""})
-		}
-	}
+	objects := inService(of)
 	if len(objects) == 0 && len(of) > 0 {
 		return addons.Health{}, nil
 	}
 	return health.Check(ctx, l.Cluster.Client, l.Cluster.Mapper, objects)
+}
+
+// Progress is a cheaper health check for polls. See health.Progress.
+func (l *Looker) Progress(ctx context.Context, of kept.Inventory) (addons.HealthStatus, error) {
+	return health.Progress(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(of))
+}
+
+// inService returns the objects whose health counts.
+func inService(inventory kept.Inventory) (objects []health.Owned) {
+	for _, o := range inventory {
+		if !o.New && !o.Retired {
+			objects = append(objects, health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""})
+		}
+	}
+	return objects
 }
 
 // union is previous and what comes with p. Of an object that is not the add-on's until it is
