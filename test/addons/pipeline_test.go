@@ -19,7 +19,7 @@ func rendersFluxLayout(e env) {
 	e.must(err)
 	e.kubectl("create", "secret", "generic", "age", "--from-literal=age.agekey="+key.String())
 	e.kubectl("create", "secret", "generic", "variables", "--from-literal=DOMAIN="+domain)
-	spec, _ := e.serve("testdata/charts/drift")
+	spec, _ := e.serve("testdata/charts/random-secret")
 	spec.Source.Git = e.repository("flux-layout").Source.Git
 	dir := spec.Source.Git.Repo
 	encrypt := func(password string) {
@@ -49,7 +49,7 @@ func rendersFluxLayout(e env) {
 	e.approve(waiting)
 	e.has(snapshot{"ConfigMap db .data.PASSWORD": "c4nary-rotated"})
 
-	e.edit(fmt.Sprintf(`{"spec":{"manualSync":false,"adopt":true,"namespaceMetadata":{"labels":{"tier":%q}}}}`, e.name), addons.PhaseSynced)
+	e.edit(fmt.Sprintf(`{"spec":{"manualSync":false,"adopt":true,"allowAdoptChanges":true,"namespaceMetadata":{"labels":{"tier":%q}}}}`, e.name), addons.PhaseSynced)
 	out, _ := e.kubectlOutput("get", "namespace", "--selector=tier="+e.name, "--output=name")
 	e.contains(out, "namespace/"+e.name)
 }
