@@ -228,7 +228,7 @@ linters:
             - {pkg: example.com/fairlead/worker, desc: "starter and worker run apart"}
         product-knows-no-tools:
           list-mode: lax
-          files: ["**/activities/**", "**/api/**", "**/internal/**", "**/starter/**", "**/temporal/conn/**", "**/temporal/wire/**", "**/worker/**", "**/workflows/**", "!**/internal/dev/**", "!$test"]
+          files: ["**/activities/**", "**/api/**", "**/internal/**", "**/starter/**", "**/temporal/conn/**", "**/temporal/wire/**", "**/worker/**", "**/workflows/**", "!**/internal/dev/**", "!**/sopstest/**", "!$test"]
           allow:
             - example.com/fairlead/deploy/local/ports$ # names the process that holds a port
           deny:
@@ -239,6 +239,7 @@ linters:
             - {pkg: example.com/fairlead/api/client/clienttest, desc: "only tests need it"}
             - {pkg: example.com/fairlead/api/lease/desk/desktest, desc: "only tests need it"}
             - {pkg: example.com/fairlead/temporal/historytest, desc: "only tests need it"}
+            - {pkg: example.com/fairlead/activities/addon/internal/sops/sopstest, desc: "only tests need it"}
         definitions-are-only-read:
           list-mode: strict
           files: ["**/api/addons/definition/**", "!$test"]

@@ -69,14 +69,14 @@ func (s *Sender) awaitPrevious(ctx context.Context, d wire.Delivery) error {
 	if d.After == "" {
 		return nil
 	}
-	previous, err := s.Temporal.DescribeWorkflowExecution(ctx, wire.NotifyID(d.Receiver, d.After), "")
+	previous, err := s.Temporal.DescribeWorkflow(ctx, wire.NotifyID(d.Receiver, d.After), "")
 	var missing *serviceerror.NotFound
 	switch {
 	case errors.As(err, &missing):
 		return nil
 	case err != nil:
 		return fmt.Errorf("check the previous notification: %w", err)
-	case previous.GetWorkflowExecutionInfo().GetStatus() == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING:
+	case previous.Status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING:
 		waited := s.Now().Sub(d.Notification.Time)
 		return &outcome.NotYet{After: min(max(time.Second, waited/10), 5*time.Minute), What: "the previous notification is not delivered"}
 	}

@@ -4,9 +4,9 @@ import "time"
 
 // The task queue, workflow and activity that deliver a notification.
 const (
-	QueueNotifications  = "fairlead-notifications"
-	WorkflowNotify      = "Notify"
-	ActivityDeliver = "DeliverNotification"
+	QueueNotifications = "fairlead-notifications"
+	WorkflowNotify     = "Notify"
+	ActivityDeliver    = "DeliverNotification"
 )
 
 // Notification reports that an alert started or ended. It is also the body of a JSON webhook.

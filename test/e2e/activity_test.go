@@ -31,7 +31,7 @@ func (s *stack) startWithReceivers() *receivers {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
 		body, _ := io.ReadAll(req.Body)
 		mac := hmac.New(sha256.New, []byte("c4nary-key"))
-		fmt.Fprintf(mac, "%s.%s.%s", req.Header.Get("Webhook-Id"), req.Header.Get("Webhook-Timestamp"), body)
+		_, _ = fmt.Fprintf(mac, "%s.%s.%s", req.Header.Get("Webhook-Id"), req.Header.Get("Webhook-Timestamp"), body)
 		if req.URL.Path == "/c4nary/json" && req.Header.Get("Webhook-Signature") != "v1,"+base64.StdEncoding.EncodeToString(mac.Sum(nil)) {
 			s.t.Errorf("wrong signature for %s", body)
 		}

@@ -53,14 +53,8 @@ func (e *expander) fetchResource(at site, entry *string) (site, error) {
 	if !isURL(*entry) && !isGit {
 		return site{}, errors.New("a remote resource must be an HTTP, HTTPS or SSH URL")
 	}
-	if name := urlPath(*entry); isURL(*entry) && (!isGit || mayBeManifest(name) || !surelyGit.MatchString(*entry)) {
-		data, err := e.download(at, *entry)
-		_, malformed := manifest.Parse(name, data)
-		if err == nil && (malformed == nil || !isGit || mayBeManifest(name)) {
-			*entry, err = e.add(at, path.Base(name), data)
-			return site{}, err
-		}
-		if !isGit || mayBeManifest(name) || errors.Is(err, fetch.ErrTemporary) {
+	if onlyFile := !isGit || mayBeManifest(urlPath(*entry)); isURL(*entry) && (onlyFile || !surelyGit.MatchString(*entry)) {
+		if done, err := e.tryAsFile(at, entry, onlyFile); done {
 			return site{}, err
 		}
 	}
@@ -73,6 +67,20 @@ func (e *expander) fetchResource(at site, entry *string) (site, error) {
 	}
 	*entry = e.grant(at, path.Join(t.mount, dir))
 	return site{t, dir}, nil
+}
+
+// tryAsFile downloads entry. It returns false if entry should be tried as a repository instead.
+func (e *expander) tryAsFile(at site, entry *string, onlyFile bool) (done bool, err error) {
+	name := urlPath(*entry)
+	data, err := e.download(at, *entry)
+	if err != nil {
+		return onlyFile || errors.Is(err, fetch.ErrTemporary), err
+	}
+	if _, malformed := manifest.Parse(name, data); malformed != nil && !onlyFile {
+		return false, nil
+	}
+	*entry, err = e.add(at, path.Base(name), data)
+	return true, err
 }
 
 // parseRemoteBase splits kustomize's URL of a folder in a git repository.

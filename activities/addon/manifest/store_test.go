@@ -17,12 +17,15 @@ func storable() Set {
 		})},
 		Source:  "chart/templates/a.yaml",
 		CRD:     true,
+		Folder:  true,
 		Shared:  true,
 		Warning: "duplicate key", Generated: "password",
 	}
 	return Set{
-		Objects: []Object{object},
-		Skipped: []ID{object.ID()},
+		Objects:   []Object{object},
+		Skipped:   []ID{object.ID()},
+		Sensitive: [][]byte{[]byte("password")},
+		Inflated:  map[string]string{"digest": "kind: ConfigMap"},
 		Hooks: []Hook{{
 			Object: object, Events: []Event{PreInstall, PostUpgrade}, Weight: -5,
 			DeletePolicies: []DeletePolicy{HookSucceeded}, LogPolicies: []LogPolicy{LogFailed},

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// PathBatch, followed by an ID, is where a gateway PUTs a Batch. Repeating an ID has no effect.
+	// PathBatch is where a gateway PUTs a Batch, followed by its ID. Repeating an ID has no effect.
 	PathBatch = "/v1/gateway/traffic/"
 	// HeaderCounted marks the lease reports of a gateway, whose batches already count them.
 	HeaderCounted = "X-Fairlead-Counted"
