@@ -71,6 +71,17 @@ hookTimeout: 900
 helmVersion: v4.0.0
 crds: Create
 remediation: {rollback: true, timeout: 1h30m}
+git: {path: web}
+valuesFiles: [web/values.yaml]
+ignoreMissingValuesFiles: true
+parameters: [{name: image.tag, value: "1.10", forceString: true}]
+images: [{name: web, newTag: v2}]
+directory: {recurse: true}
+kustomize: {namePrefix: eu-}
+omit: [{kind: HelmRelease}]
+substitute: {values: {DOMAIN: example.com}}
+decryption: {secretRef: {name: age}}
+namespaceMetadata: {labels: {tier: web}}
 `
 
 // base is a definition that all is well with, to which a test adds lines.
@@ -98,8 +109,16 @@ func TestDefinitionsAreReadAsTheyAreWritten(t *testing.T) {
 			Source: addons.AddonSource{Helm: &addons.HelmSource{
 				Repo: "oci://registry.example.com/charts", Chart: "web/front", Version: ">=1.2 <2",
 				CredentialsSecretRef: &addons.SecretRef{Name: "registry"},
-			}},
-			ReleaseName: "web.front", Values: "replicas: 3\n",
+			}, Git: &addons.GitSource{Path: "web"}},
+			ValuesFiles: []string{"web/values.yaml"}, IgnoreMissingValuesFiles: true,
+			Parameters: []addons.Parameter{{Name: "image.tag", Value: "1.10", ForceString: true}},
+			Images:     []addons.Image{{Name: "web", NewTag: "v2"}},
+			Directory:  &addons.Directory{Recurse: true}, Kustomize: &addons.Kustomize{NamePrefix: "eu-"},
+			Omit:              []addons.PatchTarget{{Kind: "HelmRelease"}},
+			Substitute:        &addons.Substitute{Values: map[string]string{"DOMAIN": "example.com"}},
+			Decryption:        &addons.Decryption{SecretRef: addons.DataRef{Name: "age"}},
+			NamespaceMetadata: &addons.Metadata{Labels: map[string]string{"tier": "web"}},
+			ReleaseName:       "web.front", Values: "replicas: 3\n",
 			SkipSchemaValidation: true,
 			Patches:              []addons.Patch{{Patch: "[{op: remove, path: /spec/replicas}]", Target: &addons.PatchTarget{Kind: "Deployment"}}},
 			ValuesFrom: []addons.ValuesSource{
