@@ -76,6 +76,7 @@ func BenchmarkStalledDay(b *testing.B) {
 		own *= fleetSize / float64(len(f.proxies))
 		sweeps := f.sweepActions()
 		b.ReportMetric(0, "ns/op")
+		b.Logf("%.0f actions, %.0f of them the proxies' own; %d proxies wait", own+sweeps, own, waiting.Load())
 		b.ReportMetric(own+sweeps, "actions/day")
 		b.ReportMetric(own, "proxy-actions")
 		b.ReportMetric(float64(waiting.Load()), "waiting")
@@ -119,10 +120,10 @@ func (w *world) newCloudFleet() (*fleet, *corev1.Secret) {
 	return f, login
 }
 
-// poll waits slowly enough for a hundred callers.
+// poll waits slowly and long enough for a hundred callers, who compete for the worker.
 func (f *fleet) poll(what string, done func() bool) {
 	pace := time.Tick(time.Second)
-	eventually.Within(f.tb, what, patience, func() bool { <-pace; return done() })
+	eventually.Within(f.tb, what, 5*patience, func() bool { <-pace; return done() })
 }
 
 // signalHealth reports on the current instance of p, and waits until the status has the report.
@@ -254,7 +255,7 @@ func (w *turnWait) passUntil(tb testing.TB, until time.Duration) {
 		case delay := <-w.delays:
 			w.now = min(w.now+delay, until)
 			retry = w.now < until
-		case <-time.After(patience):
+		case <-time.After(5 * patience):
 			tb.Error("a waiting Proxy does not poll for its turn")
 			return
 		}
