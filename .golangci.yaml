@@ -197,7 +197,7 @@ linters:
           allow:
             - example.com/fairlead/api/cli$
             - example.com/fairlead/api/client$
-            - example.com/fairlead/internal/text$
+            - example.com/fairlead/internal/pkg/text$
           deny:
             - {pkg: example.com/fairlead, desc: "the commands ask the api over HTTP, with api/client"}
         wire-is-the-bottom:

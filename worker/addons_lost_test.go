@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // lose deletes the Secrets of one kind of set of an add-on, and returns them.

@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/probestate"
+	"example.com/fairlead/internal/pkg/probestate"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/probestate"
+	"example.com/fairlead/internal/pkg/probestate"
 )
 
 // writeVerdicts stores, for each pool, the results of the bulk members whose status has none.

@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/outcome"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (

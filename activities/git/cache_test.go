@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // kept are the names in the directory of a reader.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/git"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestCredentials(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // Reasons of the Ready condition.

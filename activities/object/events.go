@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/desired"
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxylist"
+	"example.com/fairlead/internal/pkg/proxylist"
 )
 
 const (

@@ -16,7 +16,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxylist"
+	"example.com/fairlead/internal/pkg/proxylist"
 	"example.com/fairlead/temporal/wire"
 )
 

@@ -9,7 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/probestate"
+	"example.com/fairlead/internal/pkg/probestate"
 )
 
 // A step changes at least minBatch members, and a large pool takes about batches steps. The

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/proxylist"
+	"example.com/fairlead/internal/pkg/proxylist"
 )
 
 // managed builds a snapshot whose members' names describe their state.

@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/activities/events"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/origin"
-	"example.com/fairlead/internal/proxylist"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/proxylist"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // Reasons of a pool's conditions.

@@ -11,7 +11,7 @@ import (
 	"os"
 	"strings"
 
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const maxMessage = 512

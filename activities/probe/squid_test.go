@@ -16,7 +16,7 @@ import (
 
 	"example.com/fairlead/activities/probe"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 const squidConf = `http_port %[1]s

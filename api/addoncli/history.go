@@ -8,7 +8,7 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // hashWidth truncates plan hashes in tables.

@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const yamlOutput cli.Output = "yaml"

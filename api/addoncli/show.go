@@ -7,7 +7,7 @@ import (
 	"unicode"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // maxLine bounds a table cell, in bytes.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // TestNothingIsToldBeforeItIsKept holds the journal up, and sees that whoever has seen what

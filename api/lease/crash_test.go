@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // TestCrashes takes the journal from an engine under load again and again. The next engine

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/reservation"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // TestManyAtOnce lends, waits, goes away, reports and changes the fleet from many sides on

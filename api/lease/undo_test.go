@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // undo takes back what a request was granted, and has nobody lent its proxies for a while.

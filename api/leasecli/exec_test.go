@@ -14,7 +14,7 @@ import (
 
 	"example.com/fairlead/api/client/clienttest"
 	"example.com/fairlead/api/leasecli"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // lines are those of what was printed that name one of the variables.

@@ -13,7 +13,7 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const countingRules = `A request counts once for each proxy that a gateway tried, and so does each lease report.

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 
 	api "example.com/fairlead/api/client"
-	"example.com/fairlead/internal/timeline"
+	"example.com/fairlead/internal/pkg/timeline"
 )
 
 // +kubebuilder:rbac:namespace=fairlead-system,groups="",resources=configmaps,verbs=get;list

@@ -11,8 +11,8 @@ import (
 
 	"github.com/go-chi/chi/v5"
 
-	"example.com/fairlead/internal/catalog"
 	"example.com/fairlead/internal/gitops"
+	"example.com/fairlead/internal/pkg/catalog"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/probestate"
+	"example.com/fairlead/internal/pkg/probestate"
 )
 
 // Informers is what Watch needs of a cache.

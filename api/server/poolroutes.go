@@ -17,8 +17,8 @@ import (
 
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/poolimport"
-	"example.com/fairlead/internal/proxylist"
+	"example.com/fairlead/internal/pkg/poolimport"
+	"example.com/fairlead/internal/pkg/proxylist"
 )
 
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools,verbs=get;list;create;patch

@@ -13,8 +13,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/probestate"
 	"example.com/fairlead/internal/pkg/selector"
-	"example.com/fairlead/internal/probestate"
 )
 
 // pools holds the cached ProxyPools. Its zero value has none.

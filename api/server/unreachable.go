@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"example.com/fairlead/internal/probestate"
+	"example.com/fairlead/internal/pkg/probestate"
 )
 
 const (

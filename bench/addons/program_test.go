@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/bench/internal/dice"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func newProgram(t *testing.T, script string) *program {

@@ -12,7 +12,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/bench/internal/dice"
-	"example.com/fairlead/internal/gce"
+	"example.com/fairlead/internal/dev/gce"
 )
 
 // Faults inside the Compute Engine emulator, in addition to the injector's.

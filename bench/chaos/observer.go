@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/ref"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/gce"
+	"example.com/fairlead/internal/dev/gce"
 	"example.com/fairlead/temporal/wire"
 )
 

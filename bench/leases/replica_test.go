@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func testReplica(t *testing.T, command ...string) (r *replica, ended chan error) {

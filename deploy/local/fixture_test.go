@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 const settleTimeout = 30 * time.Second

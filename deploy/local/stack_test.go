@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // TestStack shares one stack between its steps, which depend on their order.

@@ -17,7 +17,7 @@ import (
 
 	"example.com/fairlead/activities/addon/cluster"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestAnInstallationWithoutWhatAddOnsNeedIsToldTheRemedy(t *testing.T) {

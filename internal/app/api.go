@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/api/lease/desk"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/internal/pkg/accesslog"
-	"example.com/fairlead/internal/telemetry"
+	"example.com/fairlead/internal/pkg/telemetry"
 	"example.com/fairlead/starter"
 )
 

@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/telemetry"
+	"example.com/fairlead/internal/pkg/telemetry"
 	"example.com/fairlead/temporal/conn"
 )
 

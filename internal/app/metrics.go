@@ -7,7 +7,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/manager"
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/telemetry"
+	"example.com/fairlead/internal/pkg/telemetry"
 )
 
 // addAddonMetrics exports the add-on metrics from the elected starter only, so that sums

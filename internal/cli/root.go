@@ -15,10 +15,10 @@ import (
 
 	"example.com/fairlead/api/addoncli"
 	"example.com/fairlead/api/leasecli"
-	"example.com/fairlead/internal/backup"
+	"example.com/fairlead/internal/cli/backup"
+	"example.com/fairlead/internal/cli/poolcli"
 	"example.com/fairlead/internal/dev"
-	"example.com/fairlead/internal/poolcli"
-	"example.com/fairlead/internal/telemetry"
+	"example.com/fairlead/internal/pkg/telemetry"
 )
 
 // Run executes the command named by the process's arguments and returns its exit code.

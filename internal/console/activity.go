@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/timeline"
+	"example.com/fairlead/internal/pkg/timeline"
 )
 
 const activityPerPage = 50

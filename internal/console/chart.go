@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // A chart's SVG has these units, and is stretched to its box. Labels are HTML, so they are not.

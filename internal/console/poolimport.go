@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"example.com/fairlead/api/client"
-	"example.com/fairlead/internal/poolimport"
-	"example.com/fairlead/internal/proxylist"
+	"example.com/fairlead/internal/pkg/poolimport"
+	"example.com/fairlead/internal/pkg/proxylist"
 )
 
 const (

@@ -15,7 +15,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/duration"
 
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 	"example.com/fairlead/temporal/wire"
 )
 

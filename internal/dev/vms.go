@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"example.com/fairlead/internal/gce"
-	"example.com/fairlead/internal/kvmhost"
+	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/internal/dev/kvmhost"
 )
 
 // generatedMark ends the lines of the providers file that each start rewrites.

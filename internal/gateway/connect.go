@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/internal/gateway/slots"
 	"example.com/fairlead/internal/gateway/upstream"
 	"example.com/fairlead/internal/pkg/traffic"
-	"example.com/fairlead/internal/tunnel"
+	"example.com/fairlead/internal/pkg/tunnel"
 )
 
 const (

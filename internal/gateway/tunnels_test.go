@@ -20,7 +20,7 @@ import (
 
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestIdleTunnelMakesWayButAWaitingOneDoesNot(t *testing.T) {

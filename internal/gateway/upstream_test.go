@@ -23,8 +23,8 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/eventually"
 	"example.com/fairlead/internal/gateway/http1"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 const (

@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/setstore"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (

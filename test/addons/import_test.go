@@ -12,8 +12,8 @@ import (
 
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/eventually"
 	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // importedChart has a generated password, a given one, and a checksum of both in its pods.

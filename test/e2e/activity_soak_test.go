@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestSoakActivityAndNotificationsSurviveADeadReceiverAndARestart(t *testing.T) {

@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // receivers has a signed webhook at /json and a Slack one at /slack.

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/bolt"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestAPIServesItsJournalWithoutKubernetes(t *testing.T) {

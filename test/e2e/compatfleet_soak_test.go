@@ -12,7 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/gce"
+	"example.com/fairlead/internal/dev/gce"
 	"example.com/fairlead/internal/gitops/gittest"
 )
 

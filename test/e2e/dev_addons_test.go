@@ -14,7 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // runPrintedExamples runs the commands that the banner suggests, outside the checkout.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // seenByAPI is how long the cache of the API may take to see a proxy, on a busy machine.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // replaceLeasedProxy requests the replacement of a leased proxy. The drain must wait for the

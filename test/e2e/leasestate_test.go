@@ -5,7 +5,7 @@ import (
 	"net/http"
 	"strings"
 
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // leaseState is journal content that must survive a restart. The stack must have one proxy.

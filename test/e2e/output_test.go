@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // output is what the program said so far.

@@ -27,9 +27,9 @@ import (
 	apiclient "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/eventually"
-	"example.com/fairlead/internal/gce"
+	"example.com/fairlead/internal/dev/gce"
 	"example.com/fairlead/internal/gitops/gittest"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 const (

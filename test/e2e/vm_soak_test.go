@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/kvmhost"
+	"example.com/fairlead/internal/dev/kvmhost"
 )
 
 func TestSoakNodeKVMExampleSurvivesAHostReboot(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/provider/kubernetes"
 	"example.com/fairlead/activities/provider/process"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // runGCPExample requires a stack with --gcp-emulator.

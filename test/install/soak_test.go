@@ -25,7 +25,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 	"example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // Each round creates a batch of Proxies and deletes the previous batch. While both are in

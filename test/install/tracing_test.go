@@ -18,7 +18,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestTracing(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 
 	"example.com/fairlead/activities/addon/hooks"
 	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // blind is a client that can list and watch no hooks.

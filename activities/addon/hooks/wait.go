@@ -20,7 +20,7 @@ import (
 
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/pods"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // goneWithin is the timeout for deleting a hook's object.

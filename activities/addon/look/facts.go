@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 	"example.com/fairlead/activities/addon/plan"
 	"example.com/fairlead/activities/addon/source"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (

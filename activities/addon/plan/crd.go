@@ -14,7 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // narrowing returns the reason why a change to a CRD needs approval: it drops fields or versions

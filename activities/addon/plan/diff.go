@@ -5,7 +5,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // MaxDiff bounds the diff of one object.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"example.com/fairlead/activities/addon/manifest"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // ErrEmpty is returned for a set without objects while there are objects to prune:

@@ -2,7 +2,7 @@ package render
 
 import (
 	"example.com/fairlead/activities/addon/mask"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // maxMessage bounds an error; a recursive include lists a thousand templates.

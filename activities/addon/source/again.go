@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/kept"
 	"example.com/fairlead/activities/addon/manifest"
 	"example.com/fairlead/activities/addon/render"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 // again renders the release of base once more, preserving its revision and random values. A value

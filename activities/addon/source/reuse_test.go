@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/activities/addon/source"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // random has a value of its own in each render, one of the cluster and one of the values.

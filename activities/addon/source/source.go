@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 	"example.com/fairlead/activities/git"
 	addons "example.com/fairlead/api/addons/v1alpha1"
-	"example.com/fairlead/internal/text"
+	"example.com/fairlead/internal/pkg/text"
 )
 
 const (

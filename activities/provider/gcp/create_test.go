@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/activities/provider/providertest"
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/eventually"
-	"example.com/fairlead/internal/gce"
+	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func (c *cloud) create(req provider.Request) provider.Instance {

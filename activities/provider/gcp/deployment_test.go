@@ -20,8 +20,8 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/gcp"
 	"example.com/fairlead/activities/provider/providertest"
-	"example.com/fairlead/internal/eventually"
-	"example.com/fairlead/internal/gce"
+	"example.com/fairlead/internal/dev/gce"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestDefaultScriptIsAStartupScriptOnEveryImage(t *testing.T) {

@@ -23,7 +23,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/squid"
+	"example.com/fairlead/internal/pkg/squid"
 )
 
 // Type is the type of this provider in the providers file.

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/activities/provider/gcp"
 	"example.com/fairlead/activities/provider/providertest"
-	"example.com/fairlead/internal/gce"
+	"example.com/fairlead/internal/dev/gce"
 )
 
 func (c *cloud) addOwned(zone, uid, status string) {

@@ -8,7 +8,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/squid"
+	"example.com/fairlead/internal/pkg/squid"
 )
 
 // Names within a pod. The user is Debian's and Ubuntu's "proxy".

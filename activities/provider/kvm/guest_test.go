@@ -15,8 +15,8 @@ import (
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/eventually"
-	"example.com/fairlead/internal/kvmhost"
+	"example.com/fairlead/internal/dev/kvmhost"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // BenchmarkTinyGuestServes measures from Create to the first proxied request.

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/kvmhost"
+	"example.com/fairlead/internal/dev/kvmhost"
 )
 
 func TestNodeHost(t *testing.T) {

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"example.com/fairlead/internal/squid"
+	"example.com/fairlead/internal/pkg/squid"
 )
 
 var (

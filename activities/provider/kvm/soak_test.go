@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/eventually"
-	"example.com/fairlead/internal/kvmhost"
+	"example.com/fairlead/internal/dev/kvmhost"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestSoakNodeDebianGuestRunsTheDefaultUserData(t *testing.T) {

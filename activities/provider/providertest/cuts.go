@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/secrets"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // cuts are when a call is cut off, from at once to about when it ends.

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/provider"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // deleteTimeout allows for a cloud VM, which can take minutes to shut down.

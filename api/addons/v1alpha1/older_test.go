@@ -17,7 +17,7 @@ import (
 
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // TestAnObjectWithALargerStatusIsStillEdited has our definition take the place of one

@@ -9,7 +9,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // TestACrashAnywhereInACompactionLosesNothing opens the file as it is after each transaction.

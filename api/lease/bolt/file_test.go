@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/bbolt"
 
 	"example.com/fairlead/api/lease"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // A file that cannot be used is left as it is, and the error says what to do about it.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // Whoever has a file open that is not at its path any more cannot keep others from lending.

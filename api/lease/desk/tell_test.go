@@ -9,7 +9,7 @@ import (
 
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/desk/desktest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func limited(c *lease.Candidate) { c.Bans = lease.BanLimit{Count: 1, Window: time.Hour} }

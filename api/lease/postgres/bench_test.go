@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/api/lease"
 	local "example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // thingSize is about that of a lease.

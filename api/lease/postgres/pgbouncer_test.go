@@ -12,7 +12,7 @@ import (
 
 	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestLeadershipPassesThroughPgBouncer(t *testing.T) {

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // elected is what Lead gave.

@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // envOwned makes the test program the owner of a server in that directory.

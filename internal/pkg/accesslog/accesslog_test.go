@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestLinesFollowARotatedFile(t *testing.T) {

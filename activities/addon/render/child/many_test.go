@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/addon/render/child"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestManyRendersTakeFewChildrenAndLeaveNothing(t *testing.T) {

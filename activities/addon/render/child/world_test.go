@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 	"example.com/fairlead/activities/addon/render/child"
 	"example.com/fairlead/activities/addon/render/rendertest"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // asChild makes the test program a child.

@@ -22,7 +22,7 @@ import (
 
 	"example.com/fairlead/activities/provider/process/forward"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 const exitAddress = "127.64.9.1"

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"example.com/fairlead/internal/tunnel"
+	"example.com/fairlead/internal/pkg/tunnel"
 )
 
 // tunnelIdle closes a tunnel without traffic in either direction.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"example.com/fairlead/internal/catalog"
+	"example.com/fairlead/internal/pkg/catalog"
 )
 
 func load(t *testing.T, text string) ([]catalog.Entry, error) {

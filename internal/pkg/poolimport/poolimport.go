@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/api/crawl/secrets"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/placeholder"
-	"example.com/fairlead/internal/proxylist"
+	"example.com/fairlead/internal/pkg/proxylist"
 )
 
 // maxNameLength is the limit in the ProxyPool CRD.

@@ -15,8 +15,8 @@ import (
 
 	"example.com/fairlead/api/cli"
 	"example.com/fairlead/api/kube"
-	"example.com/fairlead/internal/poolimport"
-	"example.com/fairlead/internal/proxylist"
+	"example.com/fairlead/internal/pkg/poolimport"
+	"example.com/fairlead/internal/pkg/proxylist"
 )
 
 type importer struct {

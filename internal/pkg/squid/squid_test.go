@@ -13,8 +13,8 @@ import (
 
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/deploy/local/ports"
-	"example.com/fairlead/internal/eventually"
-	"example.com/fairlead/internal/squid"
+	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/internal/pkg/squid"
 )
 
 func TestOwnUserDataIsUnchanged(t *testing.T) {

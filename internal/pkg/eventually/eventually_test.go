@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/internal/eventually"
+	"example.com/fairlead/internal/pkg/eventually"
 )
 
 // failing is a test that keeps why it failed.

@@ -21,7 +21,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/internal/timeline"
+	"example.com/fairlead/internal/pkg/timeline"
 )
 
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
