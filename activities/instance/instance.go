@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"example.com/fairlead/activities/desired"
+	"example.com/fairlead/activities/internal/heartbeat"
 	"example.com/fairlead/activities/outcome"
 	"example.com/fairlead/activities/provider"
 	"example.com/fairlead/api/crawl/secrets"
@@ -47,11 +48,10 @@ func (a *Activities) Prepare(ctx context.Context, in wire.InstanceInput) (wire.I
 		return wire.Instance{}, err
 	}
 	var progress atomic.Pointer[string]
-	beat := func() { activity.RecordHeartbeat(ctx, progress.Load()) }
-	defer repeat(beat)()
+	defer heartbeat.StartWithDetails(ctx, heartbeatEvery, progress.Load)()
 	err = a.Provider.Prepare(provider.WithProgress(ctx, func(message string) {
 		if progress.Swap(&message) == nil {
-			beat()
+			activity.RecordHeartbeat(ctx, progress.Load())
 		}
 	}), req)
 	if err != nil {
@@ -66,7 +66,7 @@ func (a *Activities) Create(ctx context.Context, in wire.InstanceInput) (wire.In
 	if err != nil {
 		return wire.Instance{}, err
 	}
-	defer heartbeat(ctx)()
+	defer heartbeat.Start(ctx, heartbeatEvery)()
 	// An interrupted Create leaves partial resources, so only the deadline in the ledger
 	// stops it, not a cancellation or a worker shutdown.
 	call, cancel := context.WithDeadline(context.WithoutCancel(ctx), attemptDeadline(ctx, in.Entry))
@@ -190,7 +190,7 @@ func (a *Activities) Delete(ctx context.Context, in wire.InstanceInput) (wire.In
 	if ours, err := a.ours(ctx, in); !ours {
 		return wire.Instance{Attempt: attempt(ctx)}, lasting(err)
 	}
-	defer heartbeat(ctx)()
+	defer heartbeat.Start(ctx, heartbeatEvery)()
 	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
 	defer cancel()
 	if in.Settled {
@@ -234,27 +234,4 @@ func toWire(ctx context.Context, i provider.Instance) wire.Instance {
 		State: string(i.State), Message: i.Message, ProviderID: i.ProviderID, Host: i.Host, Port: i.Port,
 		ExitIP: i.ExitIP, Hash: i.Hash, Attempt: attempt(ctx),
 	}
-}
-
-// heartbeat sends heartbeats until stop is called.
-func heartbeat(ctx context.Context) (stop func()) {
-	return repeat(func() { activity.RecordHeartbeat(ctx) })
-}
-
-func repeat(beat func()) (stop func()) {
-	done, stopped := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(stopped)
-		tick := time.NewTicker(heartbeatEvery)
-		defer tick.Stop()
-		for {
-			select {
-			case <-done:
-				return
-			case <-tick.C:
-				beat()
-			}
-		}
-	}()
-	return func() { close(done); <-stopped }
 }
