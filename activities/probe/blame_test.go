@@ -20,6 +20,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"example.com/fairlead/activities/probe"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
@@ -40,7 +41,7 @@ func startDaemon(t *testing.T, address, name string, args ...string) {
 }
 
 func startTinyproxy(t *testing.T, extra string) probe.Endpoint {
-	address, path := freeAddress(t), filepath.Join(t.TempDir(), "tinyproxy.conf")
+	address, path := porttest.Address(t), filepath.Join(t.TempDir(), "tinyproxy.conf")
 	e := endpoint(t, "http://"+address)
 	if err := os.WriteFile(path, fmt.Appendf(nil, "Listen %s\nPort %d\nBasicAuth robot s3cret\n%s\n", e.Host, e.Port, extra), 0o600); err != nil {
 		t.Fatal(err)
@@ -50,7 +51,7 @@ func startTinyproxy(t *testing.T, extra string) probe.Endpoint {
 }
 
 func startMicrosocks(t *testing.T) probe.Endpoint {
-	address := freeAddress(t)
+	address := porttest.Address(t)
 	e := endpoint(t, "socks5://"+address)
 	startDaemon(t, address, "microsocks", "-i", e.Host, "-p", fmt.Sprint(e.Port), "-u", "robot", "-P", "s3cret")
 	return e
@@ -67,7 +68,7 @@ func diagnose(t *testing.T, target probe.Target, want probe.Verdict) {
 
 func TestBlameWithRealProxies(t *testing.T) {
 	t.Parallel()
-	plain, closed := serve(t, echo), freeAddress(t)
+	plain, closed := serve(t, echo), porttest.Address(t)
 	hung := serve(t, func(_ http.ResponseWriter, _ *http.Request) { <-t.Context().Done() })
 	headers := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		_ = json.NewEncoder(w).Encode(map[string]any{"origin": r.RemoteAddr, "headers": r.Header})
@@ -115,7 +116,7 @@ func TestTargets403IsNotMistakenForAConnectRule(t *testing.T) {
 }
 
 func TestBrokenProxiesAreBlamed(t *testing.T) {
-	up, down := serve(t, echo), "http://"+freeAddress(t)
+	up, down := serve(t, echo), "http://"+porttest.Address(t)
 	for status, want := range map[int]probe.Verdict{302: probe.Dead, 401: probe.Auth, 402: probe.Forbidden, 403: probe.Forbidden, 502: probe.Dead} {
 		proxy := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(status) })
 		diagnose(t, targetFor(t, endpoint(t, proxy), up), want)
@@ -207,5 +208,5 @@ func TestTargetOutageFlipsNoProxyAndIsAnnouncedOnce(t *testing.T) {
 
 func TestOtherProxiesVouchForATargetThatTheWorkerCannotReach(t *testing.T) {
 	broken := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) })
-	runEngine(t, "http://"+freeAddress(t), nil, serve(t, echo), broken)("true healthy", "false dead")
+	runEngine(t, "http://"+porttest.Address(t), nil, serve(t, echo), broken)("true healthy", "false dead")
 }

@@ -13,6 +13,7 @@ import (
 
 	"example.com/fairlead/activities/probe"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
 func TestProbe(t *testing.T) {
@@ -21,7 +22,7 @@ func TestProbe(t *testing.T) {
 	t.Cleanup(plain.Close)
 	secure := httptest.NewTLSServer(http.HandlerFunc(echo))
 	t.Cleanup(secure.Close)
-	nobody := "http://" + freeAddress(t)
+	nobody := "http://" + porttest.Address(t)
 	hung := serve(t, func(http.ResponseWriter, *http.Request) { <-t.Context().Done() })
 
 	tests := []struct {
@@ -98,7 +99,7 @@ func TestProbeOfBrokenProxies(t *testing.T) {
 		proxy, says string
 		timeout     *metav1.Duration
 	}{
-		"nothing listens":              {"http://" + freeAddress(t), "cannot use the proxy", long},
+		"nothing listens":              {"http://" + porttest.Address(t), "cannot use the proxy", long},
 		"it accepts and never answers": {"http://" + silent.Addr().String(), "no answer in time", short},
 		"it does not speak HTTP":       {garbage.URL, "malformed", long},
 		"it does not speak SOCKS":      {strings.Replace(garbage.URL, "http", "socks5", 1), "no answer in time", short},

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"example.com/fairlead/activities/probe"
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
@@ -51,7 +51,7 @@ func startSquid(t *testing.T) probe.Endpoint {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	address := freeAddress(t)
+	address := porttest.Address(t)
 	for name, text := range map[string]string{"squid.conf": fmt.Sprintf(squidConf, address, dir), "check-password": checkPassword} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644); err != nil { // #nosec G306 -- Squid reads it as its own user
 			t.Fatal(err)
@@ -93,17 +93,6 @@ func startSquid(t *testing.T) probe.Endpoint {
 	return e
 }
 
-// freeAddress returns a loopback address that refuses connections and that no other test will use.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	free, err := ports.Reserve(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(free.Release)
-	return fmt.Sprintf("127.0.0.1:%d", free.Ports[0])
-}
-
 func waitForListener(t *testing.T, address string, failed func() error) {
 	t.Helper()
 	eventually.Sees(t, "something listens on "+address, time.Minute, func() (bool, string) {
@@ -126,7 +115,7 @@ func TestSquid(t *testing.T) {
 	secure := httptest.NewTLSServer(http.HandlerFunc(echo))
 	t.Cleanup(secure.Close)
 	elsewhere := func(u string) string { return strings.Replace(u, "127.0.0.1", "127.0.0.2", 1) }
-	nobody := freeAddress(t)
+	nobody := porttest.Address(t)
 	good, bad := url.UserPassword("robot", "s3cret"), url.UserPassword("robot", "c4nary")
 
 	tests := []struct {

@@ -17,6 +17,7 @@ import (
 
 	"example.com/fairlead/api/client/clienttest"
 	"example.com/fairlead/api/leasecli"
+	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
 // output collects what is printed.
@@ -244,7 +245,7 @@ func TestWhatCannotBeMeantIsRefused(t *testing.T) {
 }
 
 func TestErrorsNameTheRemedy(t *testing.T) {
-	closed := "http://" + freeAddress(t)
+	closed := "http://" + porttest.Address(t)
 	for name, test := range map[string]struct {
 		arrange func(*shell)
 		args    []string

@@ -1,7 +1,6 @@
 package leasecli_test
 
 import (
-	"fmt"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -10,19 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/deploy/local/ports/porttest"
 )
-
-// freeAddress returns a loopback address that refuses connections and that no other test will use.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	free, err := ports.Reserve(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(free.Release)
-	return fmt.Sprintf("127.0.0.1:%d", free.Ports[0])
-}
 
 func TestAnOutageIsOutlasted(t *testing.T) {
 	for name, test := range map[string]struct {
@@ -35,7 +23,7 @@ func TestAnOutageIsOutlasted(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t)
 			s.patience = test.patience
-			address := freeAddress(t)
+			address := porttest.Address(t)
 			t.Setenv("FAIRLEAD_API_URL", "http://"+address)
 			s.meanwhile("the outage is told", func() bool { return s.err.String() != "" }, func() {
 				l, err := net.Listen("tcp", address)

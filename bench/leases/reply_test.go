@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"sync/atomic"
@@ -10,6 +9,7 @@ import (
 	"time"
 
 	"example.com/fairlead/bench/internal/dice"
+	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
 func TestWhatBecameOfARequest(t *testing.T) {
@@ -44,19 +44,8 @@ func testCaller(urls ...string) *caller {
 	return newCaller(func() time.Duration { return time.Since(start) }, "token", urls, dice.New(1))
 }
 
-// closedAddress is one that nobody listens on.
-func closedAddress(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = l.Close() }()
-	return "http://" + l.Addr().String()
-}
-
 func TestARequestThatReachedNobodyWasNotDone(t *testing.T) {
-	r := testCaller(closedAddress(t)).send(t.Context(), request{method: http.MethodPost, path: "/", body: renewBody{}})
+	r := testCaller("http://"+porttest.Address(t)).send(t.Context(), request{method: http.MethodPost, path: "/", body: renewBody{}})
 	if r.known() || !r.void || r.doubt() {
 		t.Errorf("got %s, want one that was not sent", r)
 	}
@@ -99,7 +88,7 @@ func TestInsistingGoesOnToAnotherReplica(t *testing.T) {
 func TestInsistingEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if r := testCaller(closedAddress(t)).insist(ctx, request{method: http.MethodGet, path: "/"}); r.known() {
+	if r := testCaller("http://"+porttest.Address(t)).insist(ctx, request{method: http.MethodGet, path: "/"}); r.known() {
 		t.Errorf("nobody answered %s", r)
 	}
 }

@@ -19,6 +19,7 @@ import (
 	"example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	engine "example.com/fairlead/api/lease"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/reservation"
 )
@@ -51,7 +52,7 @@ func TestLoginSelectsProxies(t *testing.T) {
 }
 
 func TestUnreachableAPIIsReported(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.APIURL, o.Wait = "http://127.0.0.1:"+unusedPort(t), 3*time.Second })
+	w := newWorld(t, func(o *Options) { o.APIURL, o.Wait = "http://"+porttest.Address(t), 3*time.Second })
 	w.expect(anyProxy, shop, "503 api_unavailable")
 }
 

@@ -4,7 +4,6 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -22,7 +21,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/gateway/http1"
 	"example.com/fairlead/internal/pkg/eventually"
 )
@@ -32,15 +31,8 @@ const (
 	chunkedBody = "Transfer-Encoding: chunked\r\n\r\n4\r\nbody\r\n0\r\n\r\n"
 )
 
-// unusedPort returns a reserved port that refuses connections.
-func unusedPort(t *testing.T) string {
-	reserved := must(ports.Reserve(1))
-	t.Cleanup(reserved.Release)
-	return fmt.Sprint(reserved.Ports[0])
-}
-
 func startMicrosocks(t *testing.T) (address string) {
-	port := unusedPort(t)
+	port := porttest.Port(t)
 	cmd := exec.CommandContext(t.Context(), "microsocks", "-i", "127.0.0.1", "-p", port, "-u", "user", "-P", "p@ss")
 	check(cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() })
@@ -71,7 +63,7 @@ func TestEverySchemeCarriesHTTPAndTLS(t *testing.T) {
 		p.Spec.HealthCheck = &crawl.HealthCheck{CASecretRef: &crawl.LocalSecretRef{Name: "ca"}}
 	})
 	w.add("socks5", "socks5://user:p%40ss@"+startMicrosocks(t), 10)
-	body, deadTarget := strings.Repeat("0123456789", 100_000), "127.0.0.1:"+unusedPort(t)
+	body, deadTarget := strings.Repeat("0123456789", 100_000), porttest.Address(t)
 	w.expect("name=socks5:crawler-token", "http://"+deadTarget, "502 upstream_failed")
 	for _, scheme := range []string{"http", "https", "socks5"} {
 		// A dead target must not sideline the proxy for the requests below.
@@ -92,7 +84,7 @@ func TestEverySchemeCarriesHTTPAndTLS(t *testing.T) {
 }
 
 func TestFailover(t *testing.T) {
-	refusing := func(t *testing.T) string { return "http://127.0.0.1:" + unusedPort(t) }
+	refusing := func(t *testing.T) string { return "http://" + porttest.Address(t) }
 	hangingUp := func(t *testing.T) string {
 		return serve(t, func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }).URL
 	}
@@ -138,7 +130,7 @@ func TestFailover(t *testing.T) {
 
 func TestDeadProxyIsReportedAndNeverBypassed(t *testing.T) {
 	w := newWorld(t)
-	w.add("a", "http://127.0.0.1:"+unusedPort(t), 10)
+	w.add("a", "http://"+porttest.Address(t), 10)
 	target := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("the target was contacted directly") })
 	w.expect(anyProxy, target.URL, "502 upstream_failed")
 	w.expectAfterWait(anyProxy, target.URL, "503 no_match")

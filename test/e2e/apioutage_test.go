@@ -12,11 +12,12 @@ import (
 	"example.com/fairlead/api/lease"
 	"example.com/fairlead/api/lease/bolt"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
 func TestAPIServesItsJournalWithoutKubernetes(t *testing.T) {
-	config, free := localtest.ControlPlane(t), freeAddresses(t, 3)
+	config, free := localtest.ControlPlane(t), porttest.Addresses(t, 3)
 	server, err := url.Parse(config.Host)
 	if err != nil {
 		t.Fatal(err)

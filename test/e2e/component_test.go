@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
@@ -27,7 +27,7 @@ type part struct {
 
 func startPart(t *testing.T, name string, config *rest.Config, temporal, namespace string, args ...string) part {
 	t.Helper()
-	free := freeAddresses(t, 2)
+	free := porttest.Addresses(t, 2)
 	p := part{metrics: free[0], health: free[1]}
 	p.out = launchPart(t, name, config, temporal, namespace, append([]string{"--metrics-address", p.metrics, "--health-address", p.health}, args...)...)
 	return p
@@ -106,19 +106,4 @@ func someProviders(t *testing.T) string {
 		t.Fatal(err)
 	}
 	return file
-}
-
-// freeAddresses are some that nobody else listens on.
-func freeAddresses(t *testing.T, n int) []string {
-	t.Helper()
-	free, err := ports.Reserve(n)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(free.Release)
-	var addresses []string
-	for _, p := range free.Ports {
-		addresses = append(addresses, fmt.Sprintf("127.0.0.1:%d", p))
-	}
-	return addresses
 }

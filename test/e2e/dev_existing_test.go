@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
 // TestStackOnWhatIsThereAlready runs on a control plane, on a Temporal and with a
@@ -46,7 +47,7 @@ func TestStackOnWhatIsThereAlready(t *testing.T) {
 // startProxy runs a forward proxy that nobody manages, until the test ends.
 func startProxy(t *testing.T) *url.URL {
 	t.Helper()
-	address := freeAddresses(t, 1)[0]
+	address := porttest.Address(t)
 	cmd := exec.Command(program, "proxy", "--listen", address) // #nosec G204 -- the program under test
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/echo"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
@@ -79,7 +80,7 @@ func TestSoakKilledGatewayReleasesItsCapacity(t *testing.T) {
 	s.apply("deploy/examples/pool.yaml", "replicas: 3", "replicas: 1", "maxLeases: 100", fmt.Sprint("maxLeases: ", capacity))
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=0")
 	proxy := s.gatewayURL("any")
-	proxy.Host = freeAddresses(t, 1)[0]
+	proxy.Host = porttest.Address(t)
 	gateway := exec.CommandContext(t.Context(), program, "gateway", "--gateway-address", proxy.Host, "--api-url", s.http) // #nosec G204 -- the program under test
 	if err := gateway.Start(); err != nil {
 		t.Fatal(err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
@@ -46,7 +47,7 @@ func TestSoakBroadCrawlKeepsUpWithSquid(t *testing.T) {
 
 // startSquidFront returns the URL of a Squid that rotates over the upstream proxies.
 func startSquidFront(t *testing.T, upstreams []string) string {
-	address, dir := freeAddresses(t, 1)[0], t.TempDir()
+	address, dir := porttest.Address(t), t.TempDir()
 	config := "http_port " + address + `
 http_access allow all
 never_direct allow all

@@ -20,6 +20,7 @@ import (
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/internal/pkg/probestate"
 )
@@ -29,7 +30,7 @@ func TestDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
 	live := localtest.Client(t, config)
 	ns := localtest.Namespace(t, live, "health")
 	temporal, namespace := localtest.Temporal(t)
-	addresses, providers := freeAddresses(t, 2), someProviders(t)
+	addresses, providers := porttest.Addresses(t, 2), someProviders(t)
 	viaRelay, api := addresses[0], addresses[1]
 	link := newRelay(t, viaRelay, temporal)
 	launchPart(t, "api", config, viaRelay, namespace, "--namespace", ns, "--http-address", api, "--leases", filepath.Join(t.TempDir(), "leases.db"))

@@ -19,6 +19,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
@@ -35,7 +36,7 @@ func TestThePartsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 	limited := rest.CopyConfig(config)
 	limited.Impersonate.UserName = "system:serviceaccount:fairlead-system:fairlead"
 	temporal, namespace := localtest.Temporal(t)
-	providers, address := someProviders(t), freeAddresses(t, 1)[0]
+	providers, address := someProviders(t), porttest.Address(t)
 	tokens, token := filepath.Join(t.TempDir(), "tokens.yaml"), filepath.Join(t.TempDir(), "token")
 	if err := server.EnsureOperatorToken(tokens, token); err != nil {
 		t.Fatal(err)

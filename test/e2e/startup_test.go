@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
 func TestPartsWaitForWhatTheyNeed(t *testing.T) {
@@ -19,7 +20,7 @@ func TestPartsWaitForWhatTheyNeed(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			free := freeAddresses(t, 2)
+			free := porttest.Addresses(t, 2)
 			config.Host = "https://" + free[0]
 			p := startPart(t, name, config, free[1], namespace, "--providers", someProviders(t), "--only", "proxies")
 			dependencies := []struct{ name, listen, target string }{
@@ -38,7 +39,7 @@ func TestPartsWaitForWhatTheyNeed(t *testing.T) {
 }
 
 func TestAPIServesWithoutTemporal(t *testing.T) {
-	free := freeAddresses(t, 2)
+	free := porttest.Addresses(t, 2)
 	launchPart(t, "api", localtest.ControlPlane(t), free[0], "default", "--http-address", free[1], "--leases", filepath.Join(t.TempDir(), "leases.db"))
 	for _, path := range []string{"/readyz", "/v1/proxies"} {
 		becomes(t, "http://"+free[1]+path, http.StatusOK)

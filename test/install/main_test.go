@@ -17,7 +17,6 @@ import (
 
 	"example.com/fairlead/deploy/local/child"
 	"example.com/fairlead/deploy/local/localtest"
-	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
@@ -60,14 +59,6 @@ func readFile(t *testing.T, path string) string {
 	data, err := os.ReadFile(path)
 	check(t, err)
 	return string(data)
-}
-
-func freePort(t *testing.T) string {
-	t.Helper()
-	free, err := ports.Reserve(1)
-	check(t, err)
-	t.Cleanup(free.Release)
-	return fmt.Sprint(free.Ports[0])
 }
 
 func loopback(port string) string { return net.JoinHostPort("127.0.0.1", port) }

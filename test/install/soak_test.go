@@ -23,6 +23,7 @@ import (
 	fairlead "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/deploy/local/postgres"
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
 	"example.com/fairlead/internal/pkg/eventually"
@@ -113,7 +114,7 @@ func startReplicated(t *testing.T) (in *installation, restarts []func(), api *fa
 	dsn, token := tempFile(t, database.DSN("postgres")), tempFile(t, apiToken)
 	var apiURL string
 	for range 2 {
-		port := freePort(t)
+		port := porttest.Port(t)
 		apiURL = "https://localhost:" + port
 		for _, c := range []component{
 			in.api(loopback(port), cert, "--leases-postgres", dsn, "--leases-leader-lease=10s",
@@ -141,10 +142,10 @@ func startSecureTemporal(t *testing.T, database *postgrestest.Own) []string {
 	createTemporalSchema(t, database, "visibility", "VisibilityVersion")
 	pg, err := pgx.ParseConfig(database.DSN("postgres"))
 	check(t, err)
-	cert, port := issue(t, t.TempDir(), "temporal.test"), freePort(t)
+	cert, port := issue(t, t.TempDir(), "temporal.test"), porttest.Port(t)
 	config := os.Expand(readFile(t, "testdata/temporal.yaml"), func(name string) string {
 		if name == "PORT" {
-			return freePort(t)
+			return porttest.Port(t)
 		}
 		return map[string]string{
 			"CERT": cert.certFile(), "KEY": cert.keyFile(), "FRONTEND": port,

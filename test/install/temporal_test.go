@@ -21,6 +21,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
 	"example.com/fairlead/temporal/conn"
 	"example.com/fairlead/temporal/wire"
@@ -73,7 +74,7 @@ func TestRunsWithoutTheOperatorService(t *testing.T) {
 // startEmptyTemporal starts an in-memory server that has no search attributes.
 func startEmptyTemporal(t *testing.T) (*daemon, string) {
 	t.Helper()
-	port := freePort(t)
+	port := porttest.Port(t)
 	return startDaemon(t, "temporal", nil, localtest.Program(t, "temporal-devserver"), "--headless", "--ip=127.0.0.1", "--port", port), loopback(port)
 }
 

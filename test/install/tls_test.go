@@ -13,12 +13,14 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
 func TestAPIRequiresDiscoveryTokenAndReloadsItsCertificate(t *testing.T) {
 	t.Parallel()
-	in := newInstallation(t, "TEMPORAL_ADDRESS="+loopback(freePort(t)))
-	cert, address := issue(t, t.TempDir(), "127.0.0.1"), loopback(freePort(t))
+	in := newInstallation(t, "TEMPORAL_ADDRESS="+porttest.Address(t))
+	cert, address := issue(t, t.TempDir(), "127.0.0.1"), porttest.Address(t)
 	api := in.api(address, cert, "--leases", filepath.Join(t.TempDir(), "leases.db"))
 	awaitOK(t, cert.client(), api.readyURL)
 	for token, want := range map[string]int{"": 401, "wrong": 401, apiToken: 200} {

@@ -21,7 +21,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"example.com/fairlead/activities/provider/process/forward"
-	"example.com/fairlead/deploy/local/ports"
+	"example.com/fairlead/deploy/local/ports/porttest"
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
@@ -55,7 +55,7 @@ type running struct {
 
 func start(t *testing.T, o forward.Options) *running {
 	t.Helper()
-	address := freeAddress(t)
+	address := porttest.Address(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	r := &running{address: address, stop: cancel, done: make(chan error, 1), log: &output{}}
 	o.Listen, o.Out = address, r.log
@@ -75,17 +75,6 @@ func start(t *testing.T, o forward.Options) *running {
 		}
 	})
 	return r
-}
-
-// freeAddress returns a loopback address that refuses connections and that no other test will use.
-func freeAddress(t *testing.T) string {
-	t.Helper()
-	free, err := ports.Reserve(1)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(free.Release)
-	return fmt.Sprintf("127.0.0.1:%d", free.Ports[0])
 }
 
 // client speaks through the proxy.
@@ -207,7 +196,7 @@ func TestCredentialsAreAskedFor(t *testing.T) {
 }
 
 func TestUselessRequestsAreToldWhy(t *testing.T) {
-	closed := freeAddress(t)
+	closed := porttest.Address(t)
 	p := start(t, forward.Options{DialFrom: exitAddress})
 	for name, test := range map[string]struct {
 		request, says string
@@ -359,7 +348,7 @@ func TestStopLetsARequestFinish(t *testing.T) {
 // TestAnAddressThatIsFreedIsTaken: the sockets of a process that ended go some moments
 // after its locks.
 func TestAnAddressThatIsFreedIsTaken(t *testing.T) {
-	former, err := net.Listen("tcp", freeAddress(t))
+	former, err := net.Listen("tcp", porttest.Address(t))
 	if err != nil {
 		t.Fatal(err)
 	}
