@@ -8,27 +8,26 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// CountBans says how often an address was reported as banned. An attempt is one look; an
-// api that cannot be asked, or knows another address, is no failure, since the caller
-// bounds the wait. A proxy that the api does not know has no bans.
+// CountBans returns the number of ban reports for an address, or zero if the API does not know the proxy. While
+// the API is unavailable or has a different address, it returns an *outcome.NotYet; the caller limits the wait.
 func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Bans, error) {
-	said, known, err := a.ask(ctx, in.Proxy)
-	switch at := (wire.Endpoint{Host: said.Host, Port: said.Port}); {
+	proxy, known, err := a.query(ctx, in.Proxy)
+	switch at := (wire.Endpoint{Host: proxy.Host, Port: proxy.Port}); {
 	case err != nil || !known:
 		return wire.Bans{}, err
-	case said.Bans == nil:
-		return wire.Bans{}, later("the api at --%s counts no bans yet: it is older than this worker", FlagURL)
+	case proxy.Bans == nil:
+		return wire.Bans{}, notYet("the api at --%s counts no bans yet: it is older than this worker", FlagURL)
 	case at != in.Address:
-		return wire.Bans{}, later("the api knows Proxy %s at %s:%d, not yet at %s:%d", in.Proxy, at.Host, at.Port, in.Address.Host, in.Address.Port)
+		return wire.Bans{}, notYet("the api knows Proxy %s at %s:%d, not yet at %s:%d", in.Proxy, at.Host, at.Port, in.Address.Host, in.Address.Port)
 	}
-	return wire.Bans{Count: *said.Bans, Targets: said.banTargets()}, nil
+	return wire.Bans{Count: *proxy.Bans, Targets: proxy.banTargets()}, nil
 }
 
 // maxTargets leaves space in the replace annotation for the address and the count.
 const maxTargets = 120
 
 // banTargets lists the targets for which the proxy is cooling down after a ban.
-func (a answer) banTargets() string {
+func (a proxyResponse) banTargets() string {
 	var targets []string
 	for _, c := range a.Cooldowns {
 		if c.Result == "banned" && c.Target != "" {

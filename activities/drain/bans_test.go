@@ -25,13 +25,13 @@ func TestCountBans(t *testing.T) {
 	}{
 		{name: "the address was banned", code: 200, body: `{"phase":"Ready","host":"10.0.0.1","port":3128,"activeLeases":2,"bans":7}`, bans: 7},
 		{name: "it was not", code: 200, body: `{"host":"10.0.0.1","port":3128,"activeLeases":0,"bans":0}`},
-		{name: "bans of another host are none", code: 200, body: `{"host":"10.0.0.2","port":3128,"activeLeases":0,"bans":7}`, after: lookEvery, says: "at 10.0.0.2:3128, not yet at 10.0.0.1:3128"},
-		{name: "nor are those of another port", code: 200, body: `{"host":"10.0.0.1","port":3129,"activeLeases":0,"bans":7}`, after: lookEvery, says: "at 10.0.0.1:3129, not yet at 10.0.0.1:3128"},
+		{name: "bans of another host are none", code: 200, body: `{"host":"10.0.0.2","port":3128,"activeLeases":0,"bans":7}`, after: pollInterval, says: "at 10.0.0.2:3128, not yet at 10.0.0.1:3128"},
+		{name: "nor are those of another port", code: 200, body: `{"host":"10.0.0.1","port":3129,"activeLeases":0,"bans":7}`, after: pollInterval, says: "at 10.0.0.1:3129, not yet at 10.0.0.1:3128"},
 		{name: "an unknown proxy has none", code: 404, body: `{"error":"unknown_proxy"}`},
-		{name: "an api that counts no bans proves nothing", code: 200, body: `{"host":"10.0.0.1","port":3128,"activeLeases":0}`, after: lookEvery, says: "older than this worker"},
-		{name: "nor does something else", code: 200, body: `{"bans":7}`, after: lookEvery, says: "--api-url is not a Fairlead API"},
-		{name: "nor an api without a leader", code: 503, body: `{"error":"no_leader"}`, after: lookEvery, says: "503 no_leader"},
-		{name: "the token is not known", code: 401, body: `{"error":"unauthorized"}`, after: lookEvery, says: "--api-token-file"},
+		{name: "an api that counts no bans proves nothing", code: 200, body: `{"host":"10.0.0.1","port":3128,"activeLeases":0}`, after: pollInterval, says: "older than this worker"},
+		{name: "nor does something else", code: 200, body: `{"bans":7}`, after: pollInterval, says: "--api-url is not a Fairlead API"},
+		{name: "nor an api without a leader", code: 503, body: `{"error":"no_leader"}`, after: pollInterval, says: "503 no_leader"},
+		{name: "the token is not known", code: 401, body: `{"error":"unauthorized"}`, after: pollInterval, says: "--api-token-file"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -15,30 +15,30 @@ import (
 
 const (
 	// callTimeout is well under the timeout of an attempt.
-	callTimeout = 10 * time.Second
-	maxAnswer   = 1 << 20
-	// lookEvery is between two looks. The api also signals the last lease's end.
-	lookEvery = 15 * time.Second
-	// seenSoon is when an api whose cache is a moment behind is asked again.
-	seenSoon = 500 * time.Millisecond
+	callTimeout      = 10 * time.Second
+	maxResponseBytes = 1 << 20
+	// pollInterval can be long, because the API also signals the end of the last lease.
+	pollInterval = 15 * time.Second
+	// staleCacheDelay is the retry delay while the API's cache is behind.
+	staleCacheDelay = 500 * time.Millisecond
 )
 
-// Flags that a message names as the remedy.
+// Worker flags that error messages refer to.
 const (
 	FlagURL       = "api-url"
 	FlagTokenFile = "api-token-file" // #nosec G101 -- the name of a flag, not a token
 )
 
-// Options say where the api is.
+// Options configures access to the lease API.
 type Options struct {
-	// URL of the api, such as http://fairlead-api:8090; empty when there is none.
+	// URL is the API's base URL, such as http://fairlead-api:8090, or empty if there is no API.
 	URL string
-	// TokenFile has the token to send, and is read for each call; empty for an api
-	// that asks nobody.
+	// TokenFile holds the bearer token and is read for each request. It is empty if the API requires no
+	// authentication.
 	TokenFile string
 }
 
-// Check refuses a URL that no api can be asked at.
+// Check returns an error if URL is set and is not an HTTP or HTTPS URL.
 func (o Options) Check() error {
 	u, err := url.Parse(o.URL)
 	if o.URL == "" || err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Host != "" {
@@ -47,32 +47,32 @@ func (o Options) Check() error {
 	return fmt.Errorf("--%s must be a URL such as http://127.0.0.1:8090", FlagURL)
 }
 
-// Activities ask the api for leases.
+// Activities queries the lease API.
 type Activities struct {
 	options Options
 	client  *http.Client
 }
 
-// New returns the activities on the api that o names.
+// New returns activities that query the API at o.URL.
 func New(o Options) *Activities {
 	return &Activities{options: o, client: &http.Client{
 		Timeout: callTimeout,
-		// A token goes to the api that it is for, and nowhere else.
+		// Following a redirect could send the token to another server.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}}
 }
 
-// AwaitDrained ends well when the proxy has no lease. An attempt is one look; an api
-// that cannot be asked is no failure, since the caller bounds the wait.
+// AwaitDrained succeeds once the proxy has no active leases. Until then, and while the API is unavailable, it
+// returns an *outcome.NotYet; the caller limits the wait.
 func (a *Activities) AwaitDrained(ctx context.Context, in wire.DrainInput) error {
-	said, known, err := a.ask(ctx, in.Proxy)
+	proxy, known, err := a.query(ctx, in.Proxy)
 	switch {
-	case err != nil || !known: // and nobody has a lease of what is not known
+	case err != nil || !known: // An unknown proxy has no leases.
 		return err
-	case said.Phase != wire.PhaseDraining: // it may still lend
-		return &outcome.NotYet{After: seenSoon, What: fmt.Sprintf("the api has not seen yet that Proxy %s drains", in.Proxy)}
-	case *said.ActiveLeases > 0:
-		return later("instance %d of Proxy %s has leases: %d", in.Incarnation, in.Proxy, *said.ActiveLeases)
+	case proxy.Phase != wire.PhaseDraining: // The API may still grant leases.
+		return &outcome.NotYet{After: staleCacheDelay, What: fmt.Sprintf("the api has not seen yet that Proxy %s drains", in.Proxy)}
+	case *proxy.ActiveLeases > 0:
+		return notYet("instance %d of Proxy %s has leases: %d", in.Incarnation, in.Proxy, *proxy.ActiveLeases)
 	}
 	return nil
 }

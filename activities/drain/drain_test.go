@@ -42,14 +42,14 @@ func TestAwaitDrained(t *testing.T) {
 		says  string
 	}{
 		{name: "no lease is left", code: 200, body: `{"phase":"Draining","activeLeases":0}`},
-		{name: "leases are left", code: 200, body: `{"phase":"Draining","activeLeases":2}`, after: lookEvery, says: "instance 3 of Proxy crawl/demo has leases: 2"},
-		{name: "the api may still lend", code: 200, body: `{"phase":"Ready","activeLeases":0}`, after: seenSoon, says: "has not seen yet"},
+		{name: "leases are left", code: 200, body: `{"phase":"Draining","activeLeases":2}`, after: pollInterval, says: "instance 3 of Proxy crawl/demo has leases: 2"},
+		{name: "the api may still lend", code: 200, body: `{"phase":"Ready","activeLeases":0}`, after: staleCacheDelay, says: "has not seen yet"},
 		{name: "an unknown proxy has no leases", code: 404, body: `{"error":"unknown_proxy"}`},
-		{name: "a 404 of something else proves nothing", code: 404, body: `nginx`, after: lookEvery, says: "404"},
-		{name: "an answer of something else proves nothing", code: 200, body: `{"phase":"Draining"}`, after: lookEvery, says: "--api-url is not a Fairlead API"},
-		{name: "the token is not known", code: 401, body: `{"error":"unauthorized"}`, after: lookEvery, says: "--api-token-file"},
-		{name: "the api is not well", code: 503, body: `{"error":"unavailable"}`, after: lookEvery, says: "503 unavailable"},
-		{name: "a redirection is not followed", code: 302, after: lookEvery, says: "302"},
+		{name: "a 404 of something else proves nothing", code: 404, body: `nginx`, after: pollInterval, says: "404"},
+		{name: "an answer of something else proves nothing", code: 200, body: `{"phase":"Draining"}`, after: pollInterval, says: "--api-url is not a Fairlead API"},
+		{name: "the token is not known", code: 401, body: `{"error":"unauthorized"}`, after: pollInterval, says: "--api-token-file"},
+		{name: "the api is not well", code: 503, body: `{"error":"unavailable"}`, after: pollInterval, says: "503 unavailable"},
+		{name: "a redirection is not followed", code: 302, after: pollInterval, says: "302"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -78,8 +78,8 @@ func TestAwaitDrainedWithoutAnAPI(t *testing.T) {
 		"connection refused":        {URL: gone.URL},
 		"(--api-token-file): open ": {URL: gone.URL, TokenFile: filepath.Join(t.TempDir(), "none")},
 	} {
-		if after, why := looked(t, New(o)); after != lookEvery || !strings.Contains(why, says) {
-			t.Errorf("again after %s, %q; want %s, %q", after, why, lookEvery, says)
+		if after, why := looked(t, New(o)); after != pollInterval || !strings.Contains(why, says) {
+			t.Errorf("again after %s, %q; want %s, %q", after, why, pollInterval, says)
 		}
 	}
 }

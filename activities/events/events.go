@@ -19,34 +19,33 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=events,verbs=create;patch
 
-// reportedBy is who the Events say they are from.
-const reportedBy = "fairlead"
+// component is the source of all Events.
+const component = "fairlead"
 
 const (
 	eventTimeout = 10 * time.Second
-	// maxEvent is what newer versions of the Events API take, in bytes.
+	// maxEvent is the message limit of the events.k8s.io API, in bytes.
 	maxEvent = 1024
 )
 
-// Event is what people read of a change.
+// Event is a Kubernetes Event to record.
 type Event struct {
-	// Kind is corev1.EventTypeNormal or Warning.
+	// Kind is corev1.EventTypeNormal or corev1.EventTypeWarning.
 	Kind, Reason, Message string
 }
 
-// Normal is what was to be expected.
+// Normal returns an Event of type Normal.
 func Normal(reason, message string) Event {
 	return Event{Kind: corev1.EventTypeNormal, Reason: reason, Message: message}
 }
 
-// Warning is what somebody should look at.
+// Warning returns an Event of type Warning.
 func Warning(reason, message string) Event {
 	return Event{Kind: corev1.EventTypeWarning, Reason: reason, Message: message}
 }
 
-// Recorder writes Kubernetes Events in the background: what goes wrong with that is
-// logged, and is nobody else's business. The same Event again only counts up. A nil
-// Recorder tells nothing.
+// Recorder writes Kubernetes Events in the background. Write errors are logged and not returned. A repeated
+// Event increments the count of the existing one. Tell does nothing on a nil Recorder.
 type Recorder struct {
 	recorder    record.EventRecorder
 	broadcaster record.EventBroadcaster
@@ -57,21 +56,21 @@ type Recorder struct {
 func NewRecorder(c client.Client, log *slog.Logger) *Recorder {
 	ctx := logr.NewContext(context.Background(), logr.FromSlogHandler(log.Handler()))
 	r := &Recorder{
-		broadcaster: record.NewBroadcaster(record.WithContext(ctx), record.WithCorrelatorOptions(record.CorrelatorOptions{SpamKeyFunc: floodOf})),
+		broadcaster: record.NewBroadcaster(record.WithContext(ctx), record.WithCorrelatorOptions(record.CorrelatorOptions{SpamKeyFunc: spamKey})),
 		sink:        &eventSink{client: c, flushed: make(chan struct{})},
 	}
 	r.broadcaster.StartRecordingToSink(r.sink)
-	r.recorder = r.broadcaster.NewRecorder(c.Scheme(), corev1.EventSource{Component: reportedBy})
+	r.recorder = r.broadcaster.NewRecorder(c.Scheme(), corev1.EventSource{Component: component})
 	return r
 }
 
-// floodOf says which Events one object may have only so many of: those of one reason. An
-// object that flaps must still be seen to fail, and to be deleted.
-func floodOf(e *corev1.Event) string {
+// spamKey rate-limits Events per object and reason, so that a flapping object cannot suppress its own failure
+// and deletion Events.
+func spamKey(e *corev1.Event) string {
 	return string(e.InvolvedObject.UID) + "/" + e.Reason
 }
 
-// Tell has the events of o be written, in this order. It does not wait for that.
+// Tell queues events for o, in order, and returns without waiting for the writes.
 func (r *Recorder) Tell(o client.Object, events ...Event) {
 	if r == nil {
 		return
@@ -81,12 +80,12 @@ func (r *Recorder) Tell(o client.Object, events ...Event) {
 	}
 }
 
-// lastEvent is about nothing: when the sink gets it, all before it are written.
-var lastEvent = corev1.ObjectReference{Kind: "Flush"}
+// flushMarker refers to no object. When the sink receives its Event, all earlier Events have been written.
+var flushMarker = corev1.ObjectReference{Kind: "Flush"}
 
-// Close waits until what was told is written, or ctx ends.
+// Close waits until the queued Events are written or ctx is done, and stops the Recorder.
 func (r *Recorder) Close(ctx context.Context) {
-	r.recorder.Event(&lastEvent, corev1.EventTypeNormal, lastEvent.Kind, "")
+	r.recorder.Event(&flushMarker, corev1.EventTypeNormal, flushMarker.Kind, "")
 	select {
 	case <-r.sink.flushed:
 	case <-ctx.Done():
@@ -94,7 +93,7 @@ func (r *Recorder) Close(ctx context.Context) {
 	r.broadcaster.Shutdown()
 }
 
-// eventSink is where the recorder writes to, one at a time.
+// eventSink writes Events to the API server. The broadcaster calls it serially.
 type eventSink struct {
 	client  client.Client
 	flushed chan struct{}
@@ -102,7 +101,7 @@ type eventSink struct {
 
 // Create implements record.EventSink.
 func (s *eventSink) Create(e *corev1.Event) (*corev1.Event, error) {
-	if e.InvolvedObject == lastEvent {
+	if e.InvolvedObject == flushMarker {
 		close(s.flushed)
 		return e, nil
 	}

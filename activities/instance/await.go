@@ -15,13 +15,14 @@ import (
 )
 
 const (
-	// betweenLooks is between the two looks that must both find nothing.
-	betweenLooks = 500 * time.Millisecond
-	// tellAfter is how long looks may fail before that is told.
-	tellAfter = time.Minute
+	// confirmDelay separates the two checks that must both find no instance.
+	confirmDelay = 500 * time.Millisecond
+	// reportAfter is how long polls may fail before the failure is reported.
+	reportAfter = time.Minute
 )
 
-// Settle waits until the instance is up, down or gone.
+// Settle polls until the instance is neither Provisioning nor Unknown. It returns earlier to publish a new
+// message after in.Patience, or once in.Until has passed.
 func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return poll(ctx, in, func() (wire.Instance, error) {
 		seen, err := a.Get(ctx, in)
@@ -34,7 +35,7 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 		if !in.Until.IsZero() && activity.GetInfo(ctx).StartedTime.After(in.Until) {
 			return seen, nil
 		}
-		return seen, &outcome.NotYet{After: pause(ctx), What: in.Entry.Name + " is " + seen.State}
+		return seen, &outcome.NotYet{After: pollDelay(ctx), What: in.Entry.Name + " is " + seen.State}
 	})
 }
 
@@ -55,9 +56,9 @@ func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wi
 	for range 2 {
 		// Check operations first: one that finishes in between is then visible to Get.
 		if pending, err := a.createPending(ctx, in); err != nil {
-			return wire.Instance{}, lasting(fmt.Errorf("check the operations of instance %s: %w", in.Entry.Name, err))
+			return wire.Instance{}, retryable(fmt.Errorf("check the operations of instance %s: %w", in.Entry.Name, err))
 		} else if pending {
-			in.Patience = max(in.Patience, tellAfter)
+			in.Patience = max(in.Patience, reportAfter)
 			return stillThere(ctx, in, provider.Instance{Message: "an insert operation is still pending"})
 		}
 		inst, err := a.find(ctx, in)
@@ -65,15 +66,15 @@ func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wi
 		case err == nil:
 			return stillThere(ctx, in, inst)
 		case !errors.Is(err, provider.ErrNotFound):
-			return wire.Instance{}, lasting(fmt.Errorf("confirm the deletion of instance %s: %w", in.Entry.Name, err))
+			return wire.Instance{}, retryable(fmt.Errorf("confirm the deletion of instance %s: %w", in.Entry.Name, err))
 		}
 		if rest := time.Until(in.Entry.AttemptUntil); rest > 0 {
-			return unknown(ctx, ""), &outcome.NotYet{After: min(rest, pause(ctx)), What: "an attempt to create " + in.Entry.Name + " may still be running"}
+			return unknown(ctx, ""), &outcome.NotYet{After: min(rest, pollDelay(ctx)), What: "an attempt to create " + in.Entry.Name + " may still be running"}
 		}
 		select {
 		case <-ctx.Done():
 			return wire.Instance{}, ctx.Err()
-		case <-time.After(betweenLooks):
+		case <-time.After(confirmDelay):
 		}
 	}
 	_, retains := provider.As[provider.Retainer](a.Provider)
@@ -92,23 +93,23 @@ func stillThere(ctx context.Context, in wire.InstanceInput, inst provider.Instan
 	if waited(ctx) > in.Patience {
 		return unknown(ctx, what), nil
 	}
-	return unknown(ctx, what), &outcome.NotYet{After: pause(ctx), What: in.Entry.Name + " is still there: " + what}
+	return unknown(ctx, what), &outcome.NotYet{After: pollDelay(ctx), What: in.Entry.Name + " is still there: " + what}
 }
 
 func unknown(ctx context.Context, message string) wire.Instance {
 	return wire.Instance{State: wire.StateUnknown, Message: message, Attempt: attempt(ctx)}
 }
 
-// waited is how long this step has been under way.
+// waited returns the time since the activity was scheduled, across all its attempts.
 func waited(ctx context.Context) time.Duration {
 	return time.Since(activity.GetInfo(ctx).ScheduledTime)
 }
 
-// poll looks once for a polling step. Looks that have failed for a while end the
-// step, so that the reason can be told; a quiet step, whose reason is told, ends with
-// the first look that does not fail.
-func poll(ctx context.Context, in wire.InstanceInput, look func() (wire.Instance, error)) (wire.Instance, error) {
-	seen, err := look()
+// poll runs one attempt of a polling activity. If attempts have failed for reportAfter, it ends the activity so
+// that the workflow can report the error. With in.Quiet the error is already reported, and the activity instead
+// ends at the first attempt that does not fail.
+func poll(ctx context.Context, in wire.InstanceInput, check func() (wire.Instance, error)) (wire.Instance, error) {
+	seen, err := check()
 	var notYet *outcome.NotYet
 	switch {
 	case err == nil:
@@ -126,14 +127,14 @@ func poll(ctx context.Context, in wire.InstanceInput, look func() (wire.Instance
 	since := failingSince(ctx)
 	if since.IsZero() {
 		activity.RecordHeartbeat(ctx, time.Now())
-	} else if time.Since(since) > tellAfter {
+	} else if time.Since(since) > reportAfter {
 		return seen, &outcome.Failing{Since: since, Err: err}
 	}
 	return seen, err
 }
 
-// failingSince is when the looks of this step began to fail. The attempts of an
-// activity hand it on as the details of their heartbeats.
+// failingSince returns when the attempts of this activity began to fail, or zero. Attempts pass the time on as
+// heartbeat details.
 func failingSince(ctx context.Context) time.Time {
 	var since time.Time
 	if !activity.HasHeartbeatDetails(ctx) || activity.GetHeartbeatDetails(ctx, &since) != nil {
@@ -142,8 +143,8 @@ func failingSince(ctx context.Context) time.Time {
 	return since
 }
 
-// pause grows from a quarter of a second to a quarter of a minute.
-func pause(ctx context.Context) time.Duration {
+// pollDelay doubles with each attempt, from 250 milliseconds to 15 seconds.
+func pollDelay(ctx context.Context) time.Duration {
 	const first, longest = 250 * time.Millisecond, 15 * time.Second
 	shift := min(attempt(ctx)-1, 8)
 	return min(first<<shift, longest)

@@ -31,9 +31,9 @@ const heartbeatEvery = 5 * time.Second
 // callTimeout leaves Create and Delete time to return the provider's error.
 const callTimeout = wire.CreateAttempt - time.Second
 
-// Activities are the activities on the instances of one provider.
+// Activities manages the instances of one provider.
 type Activities struct {
-	// Client reads the object and its Secrets live.
+	// Client reads the Proxy and its Secrets without a cache.
 	Client   client.Reader
 	Provider provider.Provider
 	// ClusterID is the cluster that Provider was built for, if known.
@@ -83,16 +83,16 @@ func (a *Activities) Create(ctx context.Context, in wire.InstanceInput) (wire.In
 	if err != nil {
 		return wire.Instance{}, fmt.Errorf("create instance %s: %w", in.Entry.Name, err)
 	}
-	made := toWire(ctx, inst)
-	made.Run = activity.GetInfo(ctx).WorkflowExecution.RunID
-	return made, nil
+	created := toWire(ctx, inst)
+	created.Run = activity.GetInfo(ctx).WorkflowExecution.RunID
+	return created, nil
 }
 
-// attemptDeadline is when this attempt must have stopped by itself.
+// attemptDeadline returns when this attempt to create e must stop.
 func attemptDeadline(ctx context.Context, e wire.Entry) time.Time {
 	info := activity.GetInfo(ctx)
 	deadline := info.StartedTime.Add(callTimeout)
-	// The slack is for clocks that are apart.
+	// The slack allows for clock skew.
 	if latest := e.AttemptUntil.Add(-wire.AttemptSlack); !e.AttemptUntil.IsZero() && latest.Before(deadline) {
 		return latest
 	}
@@ -180,7 +180,7 @@ func (a *Activities) Get(ctx context.Context, in wire.InstanceInput) (wire.Insta
 	case errors.Is(err, provider.ErrNotFound):
 		return wire.Instance{State: wire.StateGone, Attempt: attempt(ctx)}, nil
 	case err != nil:
-		return wire.Instance{}, lasting(fmt.Errorf("get instance %s: %w", in.Entry.Name, err))
+		return wire.Instance{}, retryable(fmt.Errorf("get instance %s: %w", in.Entry.Name, err))
 	}
 	return toWire(ctx, inst), nil
 }
@@ -188,7 +188,7 @@ func (a *Activities) Get(ctx context.Context, in wire.InstanceInput) (wire.Insta
 // Delete asks the provider to delete the instance.
 func (a *Activities) Delete(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	if ours, err := a.ours(ctx, in); !ours {
-		return wire.Instance{Attempt: attempt(ctx)}, lasting(err)
+		return wire.Instance{Attempt: attempt(ctx)}, retryable(err)
 	}
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
@@ -201,7 +201,7 @@ func (a *Activities) Delete(ctx context.Context, in wire.InstanceInput) (wire.In
 		remove = retainer.DeleteRetaining
 	}
 	if err := remove(call, id(in.Entry)); err != nil {
-		return wire.Instance{}, lasting(fmt.Errorf("delete instance %s: %w", in.Entry.Name, err))
+		return wire.Instance{}, retryable(fmt.Errorf("delete instance %s: %w", in.Entry.Name, err))
 	}
 	return wire.Instance{Attempt: attempt(ctx)}, nil
 }
@@ -209,16 +209,16 @@ func (a *Activities) Delete(ctx context.Context, in wire.InstanceInput) (wire.In
 // Disown removes Fairlead's ownership metadata from the instance.
 func (a *Activities) Disown(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	if ours, err := a.ours(ctx, in); !ours {
-		return wire.Instance{Attempt: attempt(ctx)}, lasting(err)
+		return wire.Instance{Attempt: attempt(ctx)}, retryable(err)
 	}
 	if err := a.Provider.Disown(ctx, id(in.Entry)); err != nil {
-		return wire.Instance{}, lasting(fmt.Errorf("abandon instance %s: %w", in.Entry.Name, err))
+		return wire.Instance{}, retryable(fmt.Errorf("abandon instance %s: %w", in.Entry.Name, err))
 	}
 	return wire.Instance{Attempt: attempt(ctx)}, nil
 }
 
-// lasting makes a permanent error retryable, for calls that must eventually succeed.
-func lasting(err error) error {
+// retryable makes a permanent error retryable, for calls that must eventually succeed.
+func retryable(err error) error {
 	if errors.Is(err, provider.ErrPermanent) {
 		return fmt.Errorf("%w: %s", provider.ErrTransient, err.Error())
 	}

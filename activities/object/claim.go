@@ -50,7 +50,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 	claim.InstanceUID, claim.InstanceName = p.Status.InstanceUID, provider.InstanceName(p.InstanceUID())
 	versions := map[string]string{}
 	if !claim.Deleting {
-		if err := a.hold(ctx, p, restored); err != nil {
+		if err := a.ensureFinalizer(ctx, p, restored); err != nil {
 			return wire.Claim{}, err
 		}
 		if versions, err = secrets.Versions(ctx, a.Client, p); err != nil {
@@ -65,19 +65,19 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 	claim.Replace, claim.ReplaceBy = p.ReplaceAsked(), replace.Requester(p)
 	a.adopt(ctx, p, &claim)
 	if claim.Deleting {
-		claim.Unserved = a.unserved(claim.Stored.Ledger)
+		claim.Unserved = a.unknownProviders(claim.Stored.Ledger)
 		return claim, nil
 	}
 	claim.Problem = restored.problem
 	if claim.PoolUnproven, err = a.poolUnproven(ctx, p); err != nil {
 		return wire.Claim{}, err
 	}
-	err = a.desire(ctx, p, &claim)
+	err = a.fillDesired(ctx, p, &claim)
 	return claim, err
 }
 
-// unserved are the providers of a ledger that nobody knows.
-func (a *Activities) unserved(ledger []wire.Entry) []string {
+// unknownProviders returns the providers in ledger that are not configured.
+func (a *Activities) unknownProviders(ledger []wire.Entry) []string {
 	var names []string
 	for _, e := range ledger {
 		if _, err := a.Providers.Get(e.Provider); err != nil && !slices.Contains(names, e.Provider) {
@@ -87,7 +87,7 @@ func (a *Activities) unserved(ledger []wire.Entry) []string {
 	return names
 }
 
-// runID is the run of the workflow that asks, empty outside an activity.
+// runID returns the run ID of the calling workflow, or "" outside an activity.
 func runID(ctx context.Context) string {
 	if !activity.IsActivity(ctx) {
 		return ""
@@ -105,8 +105,8 @@ func (a *Activities) clusterID(ctx context.Context) (string, error) {
 	return id, err
 }
 
-// hold adds the finalizer to a Managed Proxy and records its origin.
-func (a *Activities) hold(ctx context.Context, p *crawl.Proxy, r restoration) error {
+// ensureFinalizer adds the finalizer to a Managed Proxy and records its origin.
+func (a *Activities) ensureFinalizer(ctx context.Context, p *crawl.Proxy, r restoration) error {
 	if p.Spec.Mode != crawl.ModeManaged {
 		return nil
 	}
@@ -133,8 +133,8 @@ func banLimit(p *crawl.Proxy) *wire.BanLimit {
 	return &wire.BanLimit{Count: count, Window: window}
 }
 
-// desire fills in the desired state, or the problem that prevents determining it.
-func (a *Activities) desire(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) error {
+// fillDesired fills in the desired state, or the problem that prevents determining it.
+func (a *Activities) fillDesired(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) error {
 	claim.DrainTimeout = p.DrainTimeout()
 	claim.Bans = banLimit(p)
 	if p.Spec.Mode == crawl.ModeExternal {

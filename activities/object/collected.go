@@ -41,7 +41,7 @@ func (a *Activities) spareInstance(ctx context.Context, p *crawl.Proxy, r restor
 	case collected && !p.SkipsCleanup():
 		return true, a.recreate(ctx, p, r)
 	case r.foreign:
-		return true, a.setFinalizers(ctx, p, a.released(p.Finalizers))
+		return true, a.setFinalizers(ctx, p, a.otherFinalizers(p.Finalizers))
 	}
 	return false, nil
 }

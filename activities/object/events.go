@@ -36,15 +36,15 @@ const (
 	eventLoginNotSaved = "LoginNotSaved"
 )
 
-// episodes are the states that cause an Event when they begin, and when the message of
+// eventStates are the states that cause an Event when they begin, and when the message of
 // the Provisioned condition changes.
-var episodes = []struct {
-	kind, reason, words string
-	in                  func(phase crawl.Phase, reason string) bool
+var eventStates = []struct {
+	kind, reason, description string
+	in                        func(phase crawl.Phase, reason string) bool
 }{
 	{corev1.EventTypeNormal, eventDraining, "waiting for active leases to end", func(phase crawl.Phase, _ string) bool { return phase == crawl.PhaseDraining }},
 	{corev1.EventTypeNormal, eventReplacing, "replacing the instance", func(phase crawl.Phase, reason string) bool {
-		return phase == crawl.PhaseReplacing && reason == wire.ReasonReplacing // or the message is about something else
+		return phase == crawl.PhaseReplacing && reason == wire.ReasonReplacing // With another reason, the message describes something else.
 	}},
 	{corev1.EventTypeNormal, wire.ReasonReplacementPending, "replacement is queued", reasonIs(wire.ReasonReplacementPending)},
 	{corev1.EventTypeWarning, eventBanned, "ban limit reached", reasonIs(wire.ReasonBanned)},
@@ -62,20 +62,20 @@ func reasonIs(reasons ...string) func(crawl.Phase, string) bool {
 	return func(_ crawl.Phase, reason string) bool { return slices.Contains(reasons, reason) }
 }
 
-// changes returns the Events for a status update.
-func changes(old, now *crawl.ProxyStatus) []events.Event {
+// statusEvents returns the Events for a status update.
+func statusEvents(old, now *crawl.ProxyStatus) []events.Event {
 	var out []events.Event
-	if e := up(now); e != nil && (up(old) == nil || up(old).Incarnation != e.Incarnation) {
-		out = append(out, events.Normal(eventCreated, fmt.Sprintf("%s is running at %s:%d", instanceWords(fromRecord(*e)), now.IP, now.Port)))
+	if e := runningInstance(now); e != nil && (runningInstance(old) == nil || runningInstance(old).Incarnation != e.Incarnation) {
+		out = append(out, events.Normal(eventCreated, fmt.Sprintf("%s is running at %s:%d", describeInstance(fromRecord(*e)), now.IP, now.Port)))
 	}
 	was, is := provisioned(old), provisioned(now)
-	for _, e := range episodes {
+	for _, e := range eventStates {
 		if !e.in(now.Phase, is.Reason) || e.in(old.Phase, was.Reason) && (is.Message == was.Message || is.Message == "") {
 			continue
 		}
-		out = append(out, events.Event{Kind: e.kind, Reason: e.reason, Message: text.Joined(e.words, is.Message)})
+		out = append(out, events.Event{Kind: e.kind, Reason: e.reason, Message: text.Joined(e.description, is.Message)})
 	}
-	return append(out, flip(old, now)...)
+	return append(out, healthEvents(old, now)...)
 }
 
 // specEvents reports a restore, and ignored fields once per generation.
@@ -99,8 +99,8 @@ func (a *Activities) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events
 	return out
 }
 
-// up is the instance that serves, nil when none does.
-func up(s *crawl.ProxyStatus) *crawl.InstanceRecord {
+// runningInstance returns the current instance if it is provisioned, or else nil.
+func runningInstance(s *crawl.ProxyStatus) *crawl.InstanceRecord {
 	if !s.IsTrue(crawl.ConditionProvisioned) {
 		return nil
 	}
@@ -117,8 +117,8 @@ func provisioned(s *crawl.ProxyStatus) metav1.Condition {
 // warnings are the reasons of the Healthy condition that cause an Event without a change of its status.
 var warnings = []string{wire.ReasonLeaksClient, crawl.ReasonInvalidHealthCheck}
 
-// flip returns the Event for a change of the Healthy condition.
-func flip(old, now *crawl.ProxyStatus) []events.Event {
+// healthEvents returns the Event, if any, for a change of the Healthy condition.
+func healthEvents(old, now *crawl.ProxyStatus) []events.Event {
 	was, is := old.Condition(crawl.ConditionHealthy), now.Condition(crawl.ConditionHealthy)
 	switch {
 	case is != nil && slices.Contains(warnings, is.Reason) && (was == nil || was.Reason != is.Reason):
@@ -133,26 +133,26 @@ func flip(old, now *crawl.ProxyStatus) []events.Event {
 	return nil
 }
 
-// farewell returns the Event for the removal of the finalizer.
-func farewell(abandoned []wire.Abandoned) events.Event {
+// releaseEvent returns the Event for the removal of the finalizer.
+func releaseEvent(abandoned []wire.Abandoned) events.Event {
 	if len(abandoned) == 0 {
 		return events.Normal(eventDeleted, "all instances were deleted")
 	}
 	var left []string
 	for _, a := range abandoned {
-		words := instanceWords(a.Entry)
+		description := describeInstance(a.Entry)
 		if a.Marked {
-			words += " (unreachable and still labelled as managed, so the orphan sweep will delete it)"
+			description += " (unreachable and still labelled as managed, so the orphan sweep will delete it)"
 		}
-		left = append(left, words)
+		left = append(left, description)
 	}
 	return events.Warning(eventAbandoned, "not deleted because of the annotation "+crawl.AnnotationSkipCleanup+": "+strings.Join(left, ", "))
 }
 
-func instanceWords(e wire.Entry) string {
-	words := fmt.Sprintf("%s (incarnation %d) on %s", e.Name, e.Incarnation, e.Provider)
+func describeInstance(e wire.Entry) string {
+	description := fmt.Sprintf("%s (incarnation %d) on %s", e.Name, e.Incarnation, e.Provider)
 	if e.Place != "" {
-		words += " at " + e.Place
+		description += " at " + e.Place
 	}
-	return words
+	return description
 }

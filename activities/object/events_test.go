@@ -122,7 +122,7 @@ func TestEvents(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			if diff := cmp.Diff(tt.want, changes(&tt.old, &tt.now)); diff != "" {
+			if diff := cmp.Diff(tt.want, statusEvents(&tt.old, &tt.now)); diff != "" {
 				t.Errorf("events (-want +got):\n%s", diff)
 			}
 		})
@@ -131,7 +131,7 @@ func TestEvents(t *testing.T) {
 
 func TestFarewell(t *testing.T) {
 	gone := events.Normal("Deleted", "all instances were deleted")
-	if diff := cmp.Diff(gone, farewell(nil)); diff != "" {
+	if diff := cmp.Diff(gone, releaseEvent(nil)); diff != "" {
 		t.Errorf("with an empty ledger (-want +got):\n%s", diff)
 	}
 	left := events.Warning("Abandoned",
@@ -140,7 +140,7 @@ func TestFarewell(t *testing.T) {
 		{Entry: wire.Entry{Provider: "gcp", Place: "zone-a", Name: "proxy-x", Incarnation: 1}},
 		{Entry: wire.Entry{Provider: "squid", Name: "proxy-x", Incarnation: 4}, Marked: true},
 	}
-	if diff := cmp.Diff(left, farewell(ledger)); diff != "" {
+	if diff := cmp.Diff(left, releaseEvent(ledger)); diff != "" {
 		t.Errorf("with instances (-want +got):\n%s", diff)
 	}
 }

@@ -9,14 +9,14 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// adopt puts the instance of an object that another operator managed into the
-// ledger. Such a status has a providerID and no sequence. The name of an instance
-// follows from the UID, so that it is found wherever it may live.
+// adopt adds to the ledger the instance of a Proxy that the legacy operator managed. Such a status has a
+// providerID but no sequence and no place. The instance name derives from the UID, so adopt adds an entry for
+// every possible place.
 func (a *Activities) adopt(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) {
 	if !p.Foreign() || p.Spec.Mode == crawl.ModeExternal {
 		return
 	}
-	places := []string{""} // without the provider nothing is deleted, and nothing forgotten
+	places := []string{""} // Without the provider, this entry keeps the instance on record.
 	if prov, err := a.Providers.Get(p.Spec.Provider); err == nil {
 		if known, err := prov.Places(ctx, p.Namespace, &p.Spec); err == nil {
 			places = known
@@ -29,8 +29,8 @@ func (a *Activities) adopt(ctx context.Context, p *crawl.Proxy, claim *wire.Clai
 	}
 }
 
-// released are the finalizers without those that Fairlead takes off.
-func (a *Activities) released(finalizers []string) []string {
+// otherFinalizers returns finalizers without Fairlead's and the legacy operator's.
+func (a *Activities) otherFinalizers(finalizers []string) []string {
 	return slices.DeleteFunc(slices.Clone(finalizers), func(f string) bool {
 		return f == crawl.Finalizer || f == a.LegacyFinalizer
 	})

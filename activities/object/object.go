@@ -33,23 +33,22 @@ type Providers interface {
 	Config(name string) string
 }
 
-// Activities are the activities on Proxy objects.
+// Activities implements the activities on Proxy objects.
 type Activities struct {
-	// Client reads live: a cache may be behind what a workflow has written.
+	// Client must be uncached, because a cache may lag behind a workflow's own writes.
 	Client client.Client
 	// Cache lists Proxies for AwaitTurn. It defaults to Client.
 	Cache     client.Reader
 	Providers Providers
-	// Cluster is that of the objects.
+	// Cluster identifies the cluster that holds the Proxies.
 	Cluster desired.Cluster
-	// LegacyFinalizer of the operator that managed the objects before; it comes off
-	// with ours.
+	// LegacyFinalizer is the previous operator's finalizer. It is removed together with Fairlead's.
 	LegacyFinalizer string
-	// Events tells people what happened; nil tells nobody.
+	// Events records Kubernetes Events. It may be nil.
 	Events *events.Recorder
 }
 
-// get reads the object named by ref; found is false when it, or this UID, is gone.
+// get reads the Proxy. found is false if it does not exist or has a different UID.
 func (a *Activities) get(ctx context.Context, ref wire.ProxyRef) (p *crawl.Proxy, found bool, err error) {
 	p = &crawl.Proxy{}
 	err = a.Client.Get(ctx, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, p)
@@ -62,14 +61,14 @@ func (a *Activities) get(ctx context.Context, ref wire.ProxyRef) (p *crawl.Proxy
 	return p, string(p.UID) == ref.UID, nil
 }
 
-// Release takes the finalizer off the object.
+// Release removes the finalizer from a Proxy that is being deleted.
 func (a *Activities) Release(ctx context.Context, in wire.ReleaseInput) error {
 	ref := in.ProxyRef
 	p, found, err := a.get(ctx, ref)
 	if err != nil || !found {
 		return err
 	}
-	rest := a.released(p.Finalizers)
+	rest := a.otherFinalizers(p.Finalizers)
 	if len(rest) == len(p.Finalizers) {
 		return nil
 	}
@@ -87,6 +86,6 @@ func (a *Activities) Release(ctx context.Context, in wire.ReleaseInput) error {
 	if err != nil {
 		return fmt.Errorf("remove the finalizer from Proxy %s: %w", ref, err)
 	}
-	a.Events.Tell(p, farewell(in.Left))
+	a.Events.Tell(p, releaseEvent(in.Left))
 	return nil
 }

@@ -20,8 +20,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Publish writes a status, fenced by its sequence: a lost reply may make it run
-// twice, and a newer writer may have been here.
+// Publish writes a status, fenced by its sequence number. Repeating a write, as after a lost reply, does
+// nothing. If another writer has stored the same or a higher sequence, Publish returns ErrSuperseded.
 func (a *Activities) Publish(ctx context.Context, in wire.PublishInput) error {
 	p, found, err := a.get(ctx, in.Proxy)
 	if err != nil {
@@ -47,10 +47,10 @@ func (a *Activities) Publish(ctx context.Context, in wire.PublishInput) error {
 		return fmt.Errorf("%w: Proxy %s is gone", outcome.ErrSuperseded, in.Proxy)
 	case apierrors.IsInvalid(err), apierrors.IsRequestEntityTooLargeError(err):
 		return fmt.Errorf("write the status of Proxy %s: %w: %w", in.Proxy, err, provider.ErrPermanent)
-	case err != nil: // a conflict reads again and judges anew
+	case err != nil: // After a conflict, the retry reads the Proxy and compares again.
 		return fmt.Errorf("write the status of Proxy %s: %w", in.Proxy, err)
 	}
-	a.Events.Tell(p, append(a.specEvents(p, &before), changes(&before, &status)...)...)
+	a.Events.Tell(p, append(a.specEvents(p, &before), statusEvents(&before, &status)...)...)
 	a.passTurn(ctx, p, &before)
 	return nil
 }
@@ -147,7 +147,7 @@ func toTime(t time.Time) *metav1.Time {
 	if t.IsZero() {
 		return nil
 	}
-	// The API server keeps seconds; so does what is compared with it.
+	// The API server stores whole seconds, and this value is compared with the stored one.
 	m := metav1.NewTime(t.Truncate(time.Second))
 	return &m
 }

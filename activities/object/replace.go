@@ -26,7 +26,7 @@ func (a *Activities) AskForReplacement(ctx context.Context, in wire.ReplaceInput
 	switch {
 	case errors.Is(err, replace.ErrGone), errors.Is(err, replace.ErrDeleting):
 		return fmt.Errorf("%w: %w", outcome.ErrSuperseded, err)
-	case errors.Is(err, replace.ErrExternal): // whoever asked made a mistake
+	case errors.Is(err, replace.ErrExternal): // The request is invalid, so a retry cannot help.
 		return fmt.Errorf("%w: %w", provider.ErrPermanent, err)
 	}
 	return err

@@ -30,7 +30,7 @@ type restoration struct {
 	problem *wire.Problem
 }
 
-// record sets the origin of to, in memory, if that of p is certain.
+// record copies the origin of p onto to, in memory, if that origin is certain.
 func (r restoration) record(to, p *crawl.Proxy) (changed bool) {
 	return r.cluster != "" && !r.foreign && r.problem == nil && origin.Set(to, types.UID(p.InstanceUID()), r.cluster)
 }

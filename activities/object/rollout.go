@@ -89,7 +89,7 @@ func (a *Activities) OfferTurn(ctx context.Context, provider string) error {
 	return a.wakeWaiter(ctx, provider, newRollout(provider, health, proxies))
 }
 
-// passTurn offers the turn of p, which had the status before, to another Proxy if it has ended.
+// passTurn offers p's turn to another Proxy if the status update has ended it. before is p's previous status.
 func (a *Activities) passTurn(ctx context.Context, p *crawl.Proxy, before *crawl.ProxyStatus) {
 	current := before.Current()
 	// A Proxy that holds a turn is not Ready, and has a replacement or is about to get one.

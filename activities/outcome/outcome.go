@@ -16,8 +16,8 @@ var ErrLost = errors.New("lost")
 // ErrPermanent means that retrying cannot succeed until the input changes.
 var ErrPermanent = errors.New("permanent")
 
-// NotYet ends an attempt of a polling activity: the next one comes after After. It
-// leaves no event in the history.
+// NotYet ends an attempt of a polling activity and schedules the next one after the delay After. It adds no
+// event to the workflow history.
 type NotYet struct {
 	After time.Duration
 	What  string

@@ -18,12 +18,13 @@ import (
 const (
 	downloadTimeout = 30 * time.Second
 	maxRedirects    = 5
-	// toleratedInvalid is how many bad lines a download may have however few good ones it has.
+	// toleratedInvalid is the number of invalid lines that a download may always have, even if they outnumber
+	// the valid ones.
 	toleratedInvalid = 10
 	// maxShrinkPercent of a pool's members may be removed on the evidence of one download.
 	maxShrinkPercent = 30
-	// doubtFor is how long a shrink is held if it looks like a cut-off body.
-	doubtFor = time.Hour
+	// suspectShrinkDelay is how long a shorter list is held back if its body may be truncated.
+	suspectShrinkDelay = time.Hour
 )
 
 // download is a response that parses as a list.
@@ -108,7 +109,7 @@ func (g *guard) confirm(d *download, members int, now time.Time) error {
 		g.held, g.heldSince = size, now
 	}
 	switch {
-	case d.openEnded && g.accepted == nil && now.Sub(g.heldSince) < doubtFor:
+	case d.openEnded && g.accepted == nil && now.Sub(g.heldSince) < suspectShrinkDelay:
 		return fmt.Errorf("the list shrank from %d to %d entries and may be cut off, since it has neither a length nor a final line break; "+
 			"it is applied if it stays so for an hour", members, size)
 	case !repeated:

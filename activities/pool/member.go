@@ -27,7 +27,7 @@ const (
 	defaultUnhealthyAfter = 10 * time.Minute
 	// maxAttributes is the limit in the Proxy CRD.
 	maxAttributes = 32
-	// bulkAbove is the length of a list whose members' workflows would delay other work.
+	// bulkAbove is the list length above which the members' workflows would delay other work.
 	bulkAbove = 32
 )
 

@@ -116,7 +116,7 @@ func (a *Activities) claim(ctx context.Context, ref wire.PoolRef) (*crawl.ProxyP
 	case err != nil:
 		return nil, fmt.Errorf("read ProxyPool %s: %w", ref, err)
 	}
-	if err := a.patch(ctx, pool, hold); err != nil {
+	if err := a.patch(ctx, pool, ensureFinalizer); err != nil {
 		return nil, err
 	}
 	return pool, nil
@@ -140,8 +140,8 @@ func (a *Activities) readMembers(ctx context.Context, s *snapshot) error {
 	return err
 }
 
-// applyVerdicts hashes the inputs, and then gives the members whose workflow is behind the status
-// that the prober has found.
+// applyVerdicts hashes the inputs, and then overlays the prober's verdicts on the members whose workflows have
+// not published them yet.
 func (s *snapshot) applyVerdicts() {
 	secret, versions := s.secrets[probestate.VerdictsName(s.pool.Name)], s.source.secretVersion
 	if secret != nil {

@@ -13,9 +13,9 @@ import (
 	"example.com/fairlead/internal/pkg/origin"
 )
 
-// hold adds the finalizer and the origin of a pool. A pool that arrives with the finalizer but
+// ensureFinalizer adds the finalizer and the origin of a pool. A pool that arrives with the finalizer but
 // without an origin or a status was restored from the backup of an earlier release.
-func hold(pool *crawl.ProxyPool) (changed bool) {
+func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 	changed = controllerutil.AddFinalizer(pool, crawl.PoolFinalizer)
 	switch {
 	case origin.Of(pool).UID != "":

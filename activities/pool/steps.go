@@ -40,8 +40,8 @@ func (stepError) Is(target error) bool { return target == outcome.ErrPermanent }
 // Steps returns the activity names under which Step must be registered.
 func Steps() []string { return slices.Clone(stepOrder) }
 
-// Plan writes the pool's status and returns its next steps. If there are none, the state is the
-// known one and the pool has to be polled, it returns an *outcome.NotYet.
+// Plan writes the pool's status and returns its next steps. It returns an *outcome.NotYet if there are no
+// steps, the state equals req.Known and the pool has to be polled.
 func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	// Signals cancel the activity, and frequent ones must not keep a download from finishing.
@@ -102,7 +102,7 @@ func (a *Activities) Reconcile(ctx context.Context, ref wire.PoolRef) (wire.Pool
 	counts := map[string]int{}
 	for _, step := range plan.Steps {
 		result, stepErr := a.Step(ctx, wire.PoolStepRequest{Pool: ref, Revision: plan.Revision, Step: step})
-		// A count makes the workflow go on, in a run of the current version.
+		// A non-zero count makes the workflow continue as new, with the current plan version.
 		counts[step.Activity], err = max(1, result.Count), cmp.Or(err, stepErr)
 	}
 	return wire.PoolResult{

@@ -165,7 +165,7 @@ func (e *Engine) refresh(ctx context.Context) {
 		states[t.key()], uids[t.UID] = s, true
 		if resumed {
 			e.reportChange(ctx, s)
-		} else if !t.Deferred && s.contrary(t.Published, now) {
+		} else if !t.Deferred && s.reportLost(t.Published, now) {
 			e.startReport(ctx, s)
 		}
 	}
@@ -244,7 +244,7 @@ func (e *Engine) pacerOf(t *Target) *pacer {
 func (e *Engine) startPaced(ctx context.Context, p *pacer) {
 	now := e.Clock.Now()
 	for s := p.next(now, e.Tick); s != nil; s = p.next(now, e.Tick) {
-		if e.holds(s) {
+		if e.isCurrent(s) {
 			e.start(ctx, s, p)
 		} else {
 			p.running--
@@ -276,10 +276,10 @@ func (e *Engine) probe(ctx context.Context, s *state, t Target, p *pacer) {
 		p.finished(s, r, e.Clock.Now())
 		e.startPaced(ctx, p)
 	}
-	if !e.holds(s) {
+	if !e.isCurrent(s) {
 		return
 	}
-	if other := e.sharer(t, r); other != nil {
+	if other := e.exitConflict(t, r); other != nil {
 		r = failed(WrongExit, "exit address %s is also used by %s, but healthCheck.exit.unique is set", r.ExitIP, other.target)
 	}
 	e.Metrics.Probed(t.Namespace, t.Name, r)
@@ -307,11 +307,11 @@ func (e *Engine) failingSince(t Target) time.Time {
 	return time.Time{}
 }
 
-// holds reports whether s is still the state of its target.
-func (e *Engine) holds(s *state) bool { return e.states[s.target.key()] == s }
+// isCurrent reports whether s is still the state of its target.
+func (e *Engine) isCurrent(s *state) bool { return e.states[s.target.key()] == s }
 
-// sharer returns another healthy target with the same exit address, if t requires a unique one.
-func (e *Engine) sharer(t Target, r Result) *state {
+// exitConflict returns another healthy target with the same exit address, if t requires a unique one.
+func (e *Engine) exitConflict(t Target, r Result) *state {
 	if !t.Check.Exit.Unique || !r.Verdict.OK() {
 		return nil
 	}

@@ -34,7 +34,7 @@ func checkExit(ctx context.Context, t Target, r Result, attempts []attempt) Resu
 	switch {
 	case seen.exit.IsValid():
 		r.ExitIP = seen.exit.String()
-	case x.asked():
+	case x.required():
 		return failed(ExitUnknown, "%s", whyUnknown)
 	case x.EchoURL != "" && r.Message == "":
 		r.Message = clean(whyUnknown)

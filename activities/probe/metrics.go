@@ -26,7 +26,7 @@ type noMetrics struct{}
 func (noMetrics) Probed(string, string, Result) {}
 func (noMetrics) Forget(string, string)         {}
 
-// Vectors are the Metrics of Prometheus.
+// Vectors implements Metrics with Prometheus collectors.
 type Vectors struct {
 	duration *prometheus.HistogramVec
 	failures *prometheus.CounterVec
@@ -59,7 +59,7 @@ func NewVectors(r prometheus.Registerer) (*Vectors, error) {
 	return v, nil
 }
 
-// Probed counts r.
+// Probed implements Metrics. It ignores inconclusive results.
 func (v *Vectors) Probed(namespace, name string, r Result) {
 	switch {
 	case r.Verdict.OK():

@@ -30,7 +30,7 @@ type Transition struct {
 // reportChange reports s if it has changed. The caller holds e.mu.
 func (e *Engine) reportChange(ctx context.Context, s *state) {
 	now := e.Clock.Now()
-	switch change := s.news(now); {
+	switch change := s.pendingChange(now); {
 	case s.target.Deferred:
 	case change == flip:
 		e.startReport(ctx, s)
@@ -59,7 +59,7 @@ func (e *Engine) report(ctx context.Context, s *state, slots chan struct{}) {
 	}
 	defer func() { <-slots }()
 	e.mu.Lock()
-	t, current := s.transition(), e.holds(s)
+	t, current := s.transition(), e.isCurrent(s)
 	e.mu.Unlock()
 	if !current {
 		return

@@ -36,7 +36,7 @@ type Target struct {
 	Incarnation     int64
 	Namespace, Name string
 	Proxy           Endpoint
-	// Credentials that the proxy asks for; nil for none.
+	// Credentials is the proxy's login, or nil.
 	Credentials *url.Userinfo
 	Check       Check
 	// Published is the current Healthy condition.
@@ -73,7 +73,7 @@ func (t Target) key() key { return key{t.UID, t.Incarnation} }
 
 func (t Target) String() string { return t.Namespace + "/" + t.Name }
 
-// Endpoint is where a proxy answers.
+// Endpoint is the address of a proxy.
 type Endpoint struct {
 	// Scheme is http, https or socks5.
 	Scheme string
@@ -85,31 +85,31 @@ func (e Endpoint) url(user *url.Userinfo) *url.URL {
 	return &url.URL{Scheme: e.Scheme, Host: net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port))), User: user}
 }
 
-// Check says how to probe.
+// Check holds the settings of a health check.
 type Check struct {
 	URLs           []string
 	Quorum         int
 	ExpectedStatus int
 	BodyContains   string
-	// Roots sign https targets; nil for the system's.
+	// Roots verifies HTTPS probe URLs. Nil means the system roots.
 	Roots *x509.CertPool
-	// ProxyRoots sign https proxies; nil for the system's.
+	// ProxyRoots verifies HTTPS proxies. Nil means the system roots.
 	ProxyRoots                         *x509.CertPool
 	Interval, Timeout, SlowAfter       time.Duration
 	SuccessThreshold, FailureThreshold int
 	Exit                               Exit
 }
 
-// Exit says what address targets must see.
+// Exit configures the check of the exit address, which is the address that targets see.
 type Exit struct {
 	EchoURL string
-	// Expect contains the address; not valid for any.
+	// Expect must contain the exit address. The zero value accepts any address.
 	Expect netip.Prefix
-	// Unique: no other healthy target may leave by the same address.
+	// Unique requires that no other healthy proxy has the same exit address.
 	Unique bool
 }
 
-func (x Exit) asked() bool { return x.Unique || x.Expect.IsValid() }
+func (x Exit) required() bool { return x.Unique || x.Expect.IsValid() }
 
 // Published is the health recorded in the status of a Proxy.
 type Published struct {
@@ -127,11 +127,11 @@ type Published struct {
 
 // Secrets are the contents of the Secrets that a Proxy refers to.
 type Secrets struct {
-	// Credentials of the proxy; nil for none.
+	// Credentials is the proxy's login, or nil.
 	Credentials *url.Userinfo
-	// CA signs https targets, as PEM; empty for the system's.
+	// CA is the PEM bundle that verifies HTTPS probe URLs. Empty means the system roots.
 	CA []byte
-	// Err is why they cannot be read. The proxy is then reported with it.
+	// Err is the error from reading the Secrets. It is reported instead of a probe result.
 	Err error
 }
 
@@ -235,8 +235,7 @@ func checkOf(h *crawl.HealthCheck, defaultURL string, ca []byte) (Check, error) 
 // and the arbiter groups them by the identity of their Roots.
 var certPools = lru.New(1024)
 
-// trust makes ca the only roots of targets, and roots of https proxies beside the
-// system's.
+// trust makes ca the only roots for probe URLs, and adds it to the system roots for HTTPS proxies.
 func (c *Check) trust(ca []byte) error {
 	if len(ca) == 0 {
 		return nil

@@ -35,11 +35,11 @@ const (
 	minLatencyChange = 20 * time.Millisecond
 )
 
-// news classifies what has changed since the last report.
-type news int
+// changeKind classifies what has changed since the last report.
+type changeKind int
 
 const (
-	nothing news = iota
+	noChange changeKind = iota
 	// detail is a new latency, exit address or reason.
 	detail
 	// flip is a first result, or a change between healthy and unhealthy.
@@ -57,7 +57,7 @@ type state struct {
 	target Target
 	// inFlight is set from when a probe is due until it ends.
 	inFlight, reporting bool
-	// throttled is that of the last result.
+	// throttled is the Throttled field of the last result.
 	throttled bool
 	// requested is set from a probe request until that probe starts, and confirming from then on
 	// for as long as probes fail.
@@ -81,8 +81,8 @@ type state struct {
 	sent       opinion
 	sentResult Result
 	sentAt     time.Time
-	// contraryAt is when the status was first seen to contradict the last report.
-	contraryAt time.Time
+	// mismatchAt is when the status was first seen to contradict the last report.
+	mismatchAt time.Time
 	resends    int
 
 	latencyReports, reasonReports *rate.Limiter
@@ -199,20 +199,20 @@ func (s *state) tooSoon(now time.Time) bool {
 	return !s.opinion.known && !s.target.External && s.failures > 0 && interval > startupEvery && now.Sub(s.lastFailure) < interval
 }
 
-func (s *state) news(now time.Time) news {
+func (s *state) pendingChange(now time.Time) changeKind {
 	switch {
 	case s.proofAt.IsZero():
-		return nothing
+		return noChange
 	case s.opinion != s.sent, !s.opinion.known && s.sentAt.IsZero():
 		return flip
 	case s.budget().TokensAt(now) < 1:
-		return nothing
+		return noChange
 	case s.warningChanged() && now.Sub(s.sentAt) >= warningEvery:
 		return detail
 	case s.detailChanged() && now.Sub(s.sentAt) >= detailEvery:
 		return detail
 	}
-	return nothing
+	return noChange
 }
 
 // budget returns the limiter for reporting the current details.
@@ -243,31 +243,31 @@ func (s *state) detailChanged() bool {
 	return (is.Latency - was.Latency).Abs() > max(minLatencyChange, was.Latency/2)
 }
 
-// contrary reports whether the status has contradicted the last report for so long that the
-// report must have been lost.
-func (s *state) contrary(p Published, now time.Time) bool {
+// reportLost reports whether the status has contradicted the last report for so long that the report must have
+// been lost.
+func (s *state) reportLost(p Published, now time.Time) bool {
 	agrees := p.Known && p.Healthy == s.opinion.healthy
 	if !s.opinion.known {
 		agrees = p.Verdict != ""
 	}
 	if s.proofAt.IsZero() || s.sent != s.opinion || agrees {
-		s.contraryAt, s.resends = time.Time{}, 0
+		s.mismatchAt, s.resends = time.Time{}, 0
 		return false
 	}
-	if s.contraryAt.IsZero() {
-		s.contraryAt = now
+	if s.mismatchAt.IsZero() {
+		s.mismatchAt = now
 	}
-	return now.Sub(s.contraryAt) >= resendAfter<<min(s.resends, maxResendShift)
+	return now.Sub(s.mismatchAt) >= resendAfter<<min(s.resends, maxResendShift)
 }
 
 func (s *state) reported(t Transition, now time.Time) {
 	s.sent = opinion{known: !t.Inconclusive, healthy: t.Healthy}
 	s.sentResult = Result{Verdict: t.Verdict, Latency: t.Latency, ExitIP: t.ExitIP, Message: t.Message}
 	s.sentAt = now
-	if !s.contraryAt.IsZero() {
+	if !s.mismatchAt.IsZero() {
 		s.resends++
 	}
-	s.contraryAt = time.Time{}
+	s.mismatchAt = time.Time{}
 }
 
 func (s *state) transition() Transition {

@@ -16,21 +16,21 @@ func TestDetailsWorthTelling(t *testing.T) {
 		before Result
 		now    Result
 		after  time.Duration
-		want   news
+		want   changeKind
 	}{
-		{"jitter between 40 and 60 ms is not", healthy(40 * ms), healthy(60 * ms), time.Hour, nothing},
+		{"jitter between 40 and 60 ms is not", healthy(40 * ms), healthy(60 * ms), time.Hour, noChange},
 		{"more than 20 ms and more than half is", healthy(40 * ms), healthy(61 * ms), time.Hour, detail},
-		{"more than 20 ms, less than half is not", healthy(100 * ms), healthy(149 * ms), time.Hour, nothing},
-		{"half of next to nothing is not", healthy(1 * ms), healthy(20 * ms), time.Hour, nothing},
+		{"more than 20 ms, less than half is not", healthy(100 * ms), healthy(149 * ms), time.Hour, noChange},
+		{"half of next to nothing is not", healthy(1 * ms), healthy(20 * ms), time.Hour, noChange},
 		{"an improvement is", healthy(100 * ms), healthy(40 * ms), time.Hour, detail},
-		{"not within a minute", healthy(40 * ms), healthy(400 * ms), time.Minute - 1, nothing},
+		{"not within a minute", healthy(40 * ms), healthy(400 * ms), time.Minute - 1, noChange},
 		{"a minute later", healthy(40 * ms), healthy(400 * ms), time.Minute, detail},
 		{"slow is a reason", healthy(40 * ms), Result{Verdict: Slow, Latency: 50 * ms, ExitIP: "192.0.2.1"}, time.Hour, detail},
 		{"another exit is", healthy(40 * ms), Result{Verdict: Healthy, Latency: 40 * ms, ExitIP: "192.0.2.2"}, time.Hour, detail},
 		{"another reason to be unhealthy is", Result{Verdict: Dead}, Result{Verdict: Auth}, time.Hour, detail},
-		{"the same reason is not", Result{Verdict: Dead, Message: "a"}, Result{Verdict: Dead, Message: "b"}, time.Hour, nothing},
-		{"latency of an unhealthy proxy is not", Result{Verdict: WrongExit, Latency: 40 * ms}, Result{Verdict: WrongExit, Latency: 400 * ms}, time.Hour, nothing},
-		{"a single failure is not", healthy(40 * ms), Result{Verdict: Dead}, time.Hour, nothing},
+		{"the same reason is not", Result{Verdict: Dead, Message: "a"}, Result{Verdict: Dead, Message: "b"}, time.Hour, noChange},
+		{"latency of an unhealthy proxy is not", Result{Verdict: WrongExit, Latency: 40 * ms}, Result{Verdict: WrongExit, Latency: 400 * ms}, time.Hour, noChange},
+		{"a single failure is not", healthy(40 * ms), Result{Verdict: Dead}, time.Hour, noChange},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -43,7 +43,7 @@ func TestDetailsWorthTelling(t *testing.T) {
 			s.reported(s.transition(), told)
 			now := told.Add(tt.after)
 			s.record(tt.now, now)
-			if got := s.news(now); got != tt.want {
+			if got := s.pendingChange(now); got != tt.want {
 				t.Errorf("got %v, want %v", got, tt.want)
 			}
 		})
@@ -57,7 +57,7 @@ func TestFlappingDetailsAreReportedWithinABudget(t *testing.T) {
 		s := newState(Target{Check: Check{SuccessThreshold: 1, FailureThreshold: 1}, Published: Published{Known: true, Healthy: true, Verdict: Healthy}}, now, 0)
 		for i := range 24 * 120 {
 			now = now.Add(DefaultInterval)
-			if s.record([]Result{fast, other}[i/7%2], now); s.news(now) == detail && s.budget().AllowN(now, 1) {
+			if s.record([]Result{fast, other}[i/7%2], now); s.pendingChange(now) == detail && s.budget().AllowN(now, 1) {
 				s.reported(s.transition(), now)
 				reports++
 			}
@@ -72,7 +72,7 @@ func TestLatencySpikeIsNotReported(t *testing.T) {
 	now := time.Unix(1, 0)
 	s := newState(Target{Check: Check{SuccessThreshold: 1, FailureThreshold: 1}, Published: Published{Known: true, Healthy: true, Latency: time.Second}}, now, 0)
 	for _, seconds := range []time.Duration{1, 1, 9, 1, 9} {
-		if s.record(Result{Verdict: Healthy, Latency: seconds * time.Second}, now); s.news(now) != nothing {
+		if s.record(Result{Verdict: Healthy, Latency: seconds * time.Second}, now); s.pendingChange(now) != noChange {
 			t.Errorf("latencies %v are reported", s.latencies)
 		}
 	}

@@ -29,7 +29,7 @@ type entry struct {
 	MaxUnavailable *intstr.IntOrString
 }
 
-// config is a hash of what a provider is built from.
+// config returns a hash of the provider's type and settings.
 func (e entry) config() string {
 	sum := sha256.Sum256(append([]byte(e.Type+"\n"), e.Settings...))
 	return hex.EncodeToString(sum[:8])
@@ -40,15 +40,15 @@ func (e entry) same(other entry) bool {
 	return e.Type == other.Type && bytes.Equal(e.Settings, other.Settings)
 }
 
-// parseFile reads a providers file. An unknown field is an error: a misspelt
-// setting must not be taken for its default.
+// parseFile parses a providers file. Unknown fields are errors, so that a misspelled setting does not silently
+// get its default.
 func parseFile(data []byte, types []string) ([]entry, error) {
 	asJSON, err := yaml.YAMLToJSONStrict(data)
 	if err != nil {
 		return nil, err
 	}
 	var file struct {
-		// Providers is a pointer because a file cut to nothing is not an empty list.
+		// Providers is a pointer to distinguish a truncated file from an empty list.
 		Providers *[]map[string]json.RawMessage `json:"providers"`
 	}
 	if err := unmarshalStrict(asJSON, &file); err != nil {
@@ -123,7 +123,7 @@ func text(fields map[string]json.RawMessage, field string, into *string) error {
 	return nil
 }
 
-// label names an entry in an error, also one without a usable name.
+// label identifies an entry in an error message, even if it has no valid name.
 func label(i int, fields map[string]json.RawMessage) string {
 	if name, ok := fields["name"]; ok {
 		return fmt.Sprintf("provider %s (entry %d)", name, i+1)

@@ -50,11 +50,11 @@ type Registry struct {
 
 	mu          sync.Mutex
 	builders    map[string]Builder
-	clusterID   string // of the builders; empty if unknown
+	clusterID   string // cluster of the builders; empty if unknown
 	applied     string // the last valid content
-	content     string // of the file as last judged
-	verdict     error  // on that content
-	told        string // the problem that was told last; empty for none
+	content     string // the last content that was parsed
+	contentErr  error  // the result of applying content
+	loggedErr   string // the last error that was logged; empty after a recovery
 	providers   map[string]registered
 	subscribers []chan struct{}
 }
@@ -64,7 +64,7 @@ type registered struct {
 	provider Provider
 }
 
-// Load reads the providers file at path; builders has one Builder for each type.
+// Load reads the providers file at path. builders maps each provider type to its Builder.
 func Load(path string, builders map[string]Builder, log *slog.Logger) (*Registry, error) {
 	r := &Registry{path: path, builders: builders, log: log, every: reloadEvery}
 	content, err := os.ReadFile(path) // #nosec G304 -- the file the operator named
@@ -149,7 +149,7 @@ func (r *Registry) MaxUnavailable(name string, total int) int {
 func (r *Registry) Certain() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.told == ""
+	return r.loggedErr == ""
 }
 
 // Names lists the providers in alphabetical order.
@@ -183,30 +183,30 @@ func (r *Registry) Follow(ctx context.Context) error {
 		}
 		data, err := os.ReadFile(r.path)
 		if err != nil {
-			r.tell(fmt.Errorf("read providers file: %w", err))
+			r.logResult(fmt.Errorf("read providers file: %w", err))
 			continue
 		}
 		content := string(data)
 		// Wait for two identical reads, in case the file is being written.
 		if content == last {
-			r.tell(r.apply(content))
+			r.logResult(r.apply(content))
 		}
 		last = content
 	}
 }
 
-// tell logs a new error, or the recovery from one.
-func (r *Registry) tell(err error) {
+// logResult logs a new error, or the recovery from one.
+func (r *Registry) logResult(err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	problem := ""
 	if err != nil {
 		problem = err.Error()
 	}
-	if problem == r.told {
+	if problem == r.loggedErr {
 		return
 	}
-	r.told = problem
+	r.loggedErr = problem
 	if problem == "" {
 		r.log.Info("the providers file is valid again", "file", r.path)
 		return
@@ -219,15 +219,15 @@ func (r *Registry) apply(content string) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if content == r.content && r.providers != nil {
-		return r.verdict
+		return r.contentErr
 	}
 	r.content = content
 	providers, changed, err := r.build(content)
 	if err != nil {
-		r.verdict = fmt.Errorf("providers file %s: %w", r.path, err)
-		return r.verdict
+		r.contentErr = fmt.Errorf("providers file %s: %w", r.path, err)
+		return r.contentErr
 	}
-	r.verdict, r.providers, r.applied = nil, providers, content
+	r.contentErr, r.providers, r.applied = nil, providers, content
 	if changed {
 		r.notify()
 	}
@@ -238,7 +238,7 @@ func (r *Registry) notify() {
 	for _, c := range r.subscribers {
 		select {
 		case c <- struct{}{}:
-		default: // one is waiting to be read already
+		default: // A notification is already pending.
 		}
 	}
 }

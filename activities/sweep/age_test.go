@@ -80,7 +80,7 @@ func TestAge(t *testing.T) {
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			var got []string
-			for _, p := range see(tt.pairs...).aged() {
+			for _, p := range see(tt.pairs...).expired() {
 				got = append(got, p.Name)
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {
@@ -96,8 +96,8 @@ func TestAgeIsJittered(t *testing.T) {
 	seen := map[time.Time]bool{}
 	for i := range 100 {
 		v := see(aPair(fmt.Sprint(i), maxAge(100*time.Hour), aged(time.Hour)))
-		since := v.dueSince(&v.proxies[0], v.instances())
-		if again := v.dueSince(&v.proxies[0], v.instances()); !since.Equal(again) {
+		since := v.expiresAt(&v.proxies[0], v.instances())
+		if again := v.expiresAt(&v.proxies[0], v.instances()); !since.Equal(again) {
 			t.Fatalf("due at %s, then at %s", since, again)
 		}
 		if age := since.Sub(v.listing.Instances[0].CreatedAt); age < 90*time.Hour || age > 100*time.Hour {
@@ -112,7 +112,7 @@ func TestAgeIsJittered(t *testing.T) {
 	next := see(aPair("a", maxAge(100*time.Hour), func(p *pair) {
 		p.instance.Incarnation, p.proxy.Status.Instances[0].Incarnation = 4, 4
 	}))
-	if v.dueSince(&v.proxies[0], v.instances()).Equal(next.dueSince(&next.proxies[0], next.instances())) {
+	if v.expiresAt(&v.proxies[0], v.instances()).Equal(next.expiresAt(&next.proxies[0], next.instances())) {
 		t.Error("the next incarnation is due after the same age")
 	}
 }

@@ -75,7 +75,7 @@ func (p *Provider) check(ctx context.Context) ([]provider.TargetStatus, error) {
 	defer span.End()
 	start := p.now()
 	targets, err := bounded.Call(ctx, p.Checks.timeout(), func(ctx context.Context) ([]provider.TargetStatus, error) {
-		return unique(p.Provider.Check(ctx)), nil
+		return uniqueTargets(p.Provider.Check(ctx)), nil
 	})
 	if ctx.Err() != nil { // A shutdown says nothing about the backend.
 		return nil, ctx.Err()
@@ -84,7 +84,7 @@ func (p *Provider) check(ctx context.Context) ([]provider.TargetStatus, error) {
 		targets = []provider.TargetStatus{{Name: p.Name, Reason: "Timeout", Message: err.Error()}}
 	}
 	end := p.now()
-	p.Metrics.checked(p.Name, targets, end.Sub(start), end)
+	p.Metrics.recordCheck(p.Name, targets, end.Sub(start), end)
 	return targets, p.publish(ctx, targets, end)
 }
 

@@ -15,22 +15,23 @@ import (
 )
 
 const (
-	// pageSize bounds one answer of the API server.
+	// pageSize is the number of objects per list request.
 	pageSize = 500
-	// deleteTimeout bounds the call that deletes: it is not cut in the middle.
+	// deleteTimeout limits the provider's Delete call, which ignores cancellation so that it is not interrupted
+	// halfway.
 	deleteTimeout = 30 * time.Second
 )
 
-// DeleteOrphan deletes a confirmed orphan, if all that made it one is still true by
-// live reads. Whatever cannot be read, or is otherwise, saves it.
+// DeleteOrphan deletes a confirmed orphan after verifying, with live reads, that it still is one. If any check
+// fails or cannot be made, the instance is retained.
 func (p *Provider) DeleteOrphan(ctx context.Context, in wire.OrphanInput) (wire.OrphanOutcome, error) {
-	inst, reason, err := p.orphaned(ctx, in.Suspect)
+	inst, reason, err := p.recheckOrphan(ctx, in.Suspect)
 	switch {
 	case err != nil:
-		p.Metrics.orphan(p.Name, "failed")
+		p.Metrics.countOrphan(p.Name, "failed")
 		return wire.OrphanOutcome{}, fmt.Errorf("recheck orphan %s: %w", in.Suspect.Name, err)
 	case reason != "":
-		p.Metrics.orphan(p.Name, "left")
+		p.Metrics.countOrphan(p.Name, "left")
 		p.Log.Info("skipped an orphan", "provider", p.Name, "place", in.Suspect.Place, "instance", in.Suspect.Name, "uid", in.Suspect.UID, "reason", reason)
 		return wire.OrphanOutcome{Reason: reason}, nil
 	}
@@ -39,16 +40,16 @@ func (p *Provider) DeleteOrphan(ctx context.Context, in wire.OrphanInput) (wire.
 	call, cancel := context.WithTimeout(context.WithoutCancel(ctx), deleteTimeout)
 	defer cancel()
 	if err := p.Provider.Delete(call, inst.ID); err != nil {
-		p.Metrics.orphan(p.Name, "failed")
+		p.Metrics.countOrphan(p.Name, "failed")
 		return wire.OrphanOutcome{}, fmt.Errorf("delete orphan %s: %w", in.Suspect.Name, err)
 	}
-	p.Metrics.orphan(p.Name, "deleted")
+	p.Metrics.countOrphan(p.Name, "deleted")
 	return wire.OrphanOutcome{Deleted: true}, nil
 }
 
-// orphaned looks at everything anew, the instance and its workflow last. reason
-// says why s may not be deleted.
-func (p *Provider) orphaned(ctx context.Context, s wire.Suspect) (inst provider.Instance, reason string, err error) {
+// recheckOrphan repeats every orphan check, those of the instance and its workflow last. A non-empty reason
+// explains why s must not be deleted.
+func (p *Provider) recheckOrphan(ctx context.Context, s wire.Suspect) (inst provider.Instance, reason string, err error) {
 	if reason, err := p.retention(ctx); reason != "" || err != nil {
 		return inst, reason, err
 	}
@@ -56,7 +57,7 @@ func (p *Provider) orphaned(ctx context.Context, s wire.Suspect) (inst provider.
 	if err != nil {
 		return inst, "", err
 	}
-	if owned, err := p.owned(ctx, s.UID); owned || err != nil {
+	if owned, err := p.proxyExists(ctx, s.UID); owned || err != nil {
 		return inst, "its Proxy exists", err
 	}
 	inst, err = p.Provider.Get(ctx, provider.ID{Place: s.Place, Name: s.Name})
@@ -66,7 +67,7 @@ func (p *Provider) orphaned(ctx context.Context, s wire.Suspect) (inst provider.
 	case err != nil:
 		return inst, "", err
 	}
-	if reason := p.another(inst, s, cluster); reason != "" {
+	if reason := p.mismatch(inst, s, cluster); reason != "" {
 		return inst, reason, nil
 	}
 	reason, err = p.inUse(ctx, inst)
@@ -82,7 +83,7 @@ func (p *Provider) inUse(ctx context.Context, inst provider.Instance) (reason st
 	owner := wire.ProxyRef{Namespace: inst.Owner.Namespace, Name: inst.Owner.Name, UID: inst.Owner.UID}
 	running, err := p.Workflows.Running(ctx, owner)
 	if running && err == nil {
-		// It may sleep: nobody tells it of an object that went while nobody watched.
+		// The workflow may be idle, if the Proxy was deleted while no starter was watching.
 		err = p.Workflows.Observed(ctx, owner)
 	}
 	if running || err != nil {
@@ -91,8 +92,8 @@ func (p *Provider) inUse(ctx context.Context, inst provider.Instance) (reason st
 	return "", nil
 }
 
-// another says how inst is not the orphan that was suspected; empty for it is.
-func (p *Provider) another(inst provider.Instance, s wire.Suspect, cluster string) string {
+// mismatch explains why inst is not the suspected orphan s, or returns "" if it is.
+func (p *Provider) mismatch(inst provider.Instance, s wire.Suspect, cluster string) string {
 	switch o := inst.Owner; {
 	case o.UID != s.UID:
 		return "it belongs to another Proxy now"
@@ -104,27 +105,27 @@ func (p *Provider) another(inst provider.Instance, s wire.Suspect, cluster strin
 		return "it is another incarnation now"
 	case !p.Orphans.oldEnough(inst, p.now()):
 		return "it is not old enough"
-	case o.Namespace == "" || o.Name == "": // its workflow could not be asked
+	case o.Namespace == "" || o.Name == "": // Its workflow cannot be looked up.
 		return "its owner metadata is incomplete"
 	}
 	return ""
 }
 
-// owned says whether any Proxy has this UID, by a live list of all that are ours.
-func (p *Provider) owned(ctx context.Context, uid string) (bool, error) {
+// proxyExists reports whether a Proxy in the watched namespaces has this UID. It bypasses the cache.
+func (p *Provider) proxyExists(ctx context.Context, uid string) (bool, error) {
 	namespaces := p.Orphans.Namespaces
 	if len(namespaces) == 0 {
 		namespaces = []string{metav1.NamespaceAll}
 	}
 	for _, ns := range namespaces {
-		if found, err := p.ownedIn(ctx, ns, uid); found || err != nil {
+		if found, err := p.proxyExistsIn(ctx, ns, uid); found || err != nil {
 			return found, err
 		}
 	}
 	return false, nil
 }
 
-func (p *Provider) ownedIn(ctx context.Context, namespace, uid string) (bool, error) {
+func (p *Provider) proxyExistsIn(ctx context.Context, namespace, uid string) (bool, error) {
 	options := &client.ListOptions{Namespace: namespace, Limit: pageSize}
 	for {
 		var page metav1.PartialObjectMetadataList

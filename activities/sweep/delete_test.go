@@ -194,14 +194,14 @@ func TestEveryPageOfObjectsIsRead(t *testing.T) {
 	})
 	p := &Provider{Live: onePerPage}
 	for _, uid := range uids {
-		if found, err := p.owned(t.Context(), uid); err != nil || !found {
+		if found, err := p.proxyExists(t.Context(), uid); err != nil || !found {
 			t.Errorf("%s is found: %v, error %v", uid, found, err)
 		}
 	}
 	if pages != 1+2+3 {
 		t.Errorf("%d pages were read, want 6", pages)
 	}
-	if found, err := p.owned(t.Context(), "nobody"); err != nil || found {
+	if found, err := p.proxyExists(t.Context(), "nobody"); err != nil || found {
 		t.Errorf("nobody is found: %v, error %v", found, err)
 	}
 }

@@ -7,29 +7,29 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// drifted are the Proxies at rest whose instance is not as their status says. It is
-// a hint: their workflows look for themselves.
+// drifted returns the steady Proxies whose instance is missing or differs from their status. The result is only
+// a hint: each workflow queries the provider itself.
 func (v view) drifted() []wire.ProxyRef {
 	var refs []wire.ProxyRef
-	instances, hidden := v.instances(), v.hidden()
+	instances, maybeUnlisted := v.instances(), v.maybeUnlisted()
 	for _, p := range v.managed() {
 		entry := v.current(p)
 		if entry == nil || !steady(p, wire.ReasonCreated, wire.ReasonSameAddress, wire.ReasonNeverHealthy, wire.ReasonCloudInit, wire.ReasonCredentials, wire.ReasonPermanent) {
 			continue
 		}
 		inst := instances[provider.ID{Place: entry.Place, Name: entry.Name}]
-		missing := inst == nil && !hidden(entry.Place) && v.reaches(p, entry.Place)
-		if missing || inst != nil && !asTold(p, inst) {
+		missing := inst == nil && !maybeUnlisted(entry.Place) && v.isConfigured(p, entry.Place)
+		if missing || inst != nil && !matchesStatus(p, inst) {
 			refs = append(refs, ref.Of(p))
 		}
 	}
 	return refs
 }
 
-// asTold says whether an instance is what the status of its Proxy says. Its workflow
-// knows an instance by place and name: another incarnation, as after a backup was
-// restored, is nothing that it would act on.
-func asTold(p *crawl.Proxy, inst *provider.Instance) bool {
+// matchesStatus reports whether inst is running at the address in p's status. It ignores the incarnation, which
+// can differ after a restore, because the workflow identifies an instance by place and name and would not act
+// on the difference.
+func matchesStatus(p *crawl.Proxy, inst *provider.Instance) bool {
 	return inst.State == provider.Running &&
 		inst.Host == p.Status.IP && inst.Port == p.Status.Port
 }

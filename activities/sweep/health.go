@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/temporal/conn"
 )
 
-// Bounds on a ProviderHealth: the largest is some 700 KiB.
+// These limits keep a ProviderHealth below about 700 KiB.
 const (
 	maxTargets = 256
 	maxName    = 253
@@ -34,15 +34,15 @@ const (
 	managedBy      = providerhealth.ManagedBy
 )
 
-// unique keeps one verdict for each target, the worst, in alphabetical order.
-func unique(targets []provider.TargetStatus) []provider.TargetStatus {
+// uniqueTargets returns one status per target, sorted by name. Among duplicates, one that is not ready wins.
+func uniqueTargets(targets []provider.TargetStatus) []provider.TargetStatus {
 	sorted := slices.SortedStableFunc(slices.Values(targets), func(a, b provider.TargetStatus) int {
 		return cmp.Or(cmp.Compare(a.Name, b.Name), boolOrder(a.Ready, b.Ready))
 	})
 	return slices.CompactFunc(sorted, func(a, b provider.TargetStatus) bool { return a.Name == b.Name })
 }
 
-// boolOrder puts false first.
+// boolOrder sorts false before true.
 func boolOrder(a, b bool) int {
 	switch {
 	case a == b:
@@ -61,9 +61,9 @@ func (p *Provider) publish(ctx context.Context, targets []provider.TargetStatus,
 		if err != nil {
 			return fmt.Errorf("get or create ProviderHealth %s: %w", p.Name, err)
 		}
-		former := h.Status
-		h.Status = healthStatus(former, p.Type, targets, at)
-		p.tellTransitions(former, h.Status)
+		previous := h.Status
+		h.Status = healthStatus(previous, p.Type, targets, at)
+		p.logTransitions(previous, h.Status)
 		if err := p.Live.Status().Update(ctx, h, kube.FieldOwner); err != nil {
 			return fmt.Errorf("write ProviderHealth %s: %w", p.Name, err)
 		}
@@ -71,9 +71,9 @@ func (p *Provider) publish(ctx context.Context, targets []provider.TargetStatus,
 	})
 }
 
-// healthStatus is what the check says, with the times at which targets last came
-// or went.
-func healthStatus(former crawl.ProviderHealthStatus, kind string, targets []provider.TargetStatus, at time.Time) crawl.ProviderHealthStatus {
+// healthStatus builds the status for a check. A target keeps its previous transition time unless its readiness
+// changed.
+func healthStatus(previous crawl.ProviderHealthStatus, kind string, targets []provider.TargetStatus, at time.Time) crawl.ProviderHealthStatus {
 	now := metav1.NewTime(at.Truncate(time.Second))
 	s := crawl.ProviderHealthStatus{Type: kind, LastCheckTime: &now, Ready: metav1.ConditionUnknown}
 	up := 0
@@ -89,10 +89,10 @@ func healthStatus(former crawl.ProviderHealthStatus, kind string, targets []prov
 		}
 	}
 	s.Summary = fmt.Sprintf("%d/%d", up, len(targets))
-	for _, t := range shown(targets) {
+	for _, t := range limitTargets(targets) {
 		h := targetHealth(t)
 		h.LastTransitionTime = &now
-		if was := find(former.Targets, h.Name); was != nil && was.Ready == h.Ready && was.LastTransitionTime != nil {
+		if was := findTarget(previous.Targets, h.Name); was != nil && was.Ready == h.Ready && was.LastTransitionTime != nil {
 			h.LastTransitionTime = was.LastTransitionTime
 		}
 		s.Targets = append(s.Targets, h)
@@ -100,19 +100,19 @@ func healthStatus(former crawl.ProviderHealthStatus, kind string, targets []prov
 	return s
 }
 
-// shown are the targets that fit; those that are down come first.
-func shown(targets []provider.TargetStatus) []provider.TargetStatus {
+// limitTargets returns at most maxTargets targets, preferring those that are not ready.
+func limitTargets(targets []provider.TargetStatus) []provider.TargetStatus {
 	if len(targets) <= maxTargets {
 		return targets
 	}
 	worst := slices.SortedStableFunc(slices.Values(targets), func(a, b provider.TargetStatus) int { return boolOrder(a.Ready, b.Ready) })
-	return unique(worst[:maxTargets])
+	return uniqueTargets(worst[:maxTargets])
 }
 
 func targetHealth(t provider.TargetStatus) crawl.TargetHealth {
 	h := crawl.TargetHealth{
-		Name: cut(t.Name, maxName), Ready: t.Ready,
-		Reason: cut(t.Reason, maxReason), Message: cut(conn.Scrub(t.Message), maxMessage),
+		Name: truncate(t.Name, maxName), Ready: t.Ready,
+		Reason: truncate(t.Reason, maxReason), Message: truncate(conn.Scrub(t.Message), maxMessage),
 	}
 	for _, key := range slices.Sorted(maps.Keys(t.Details)) {
 		if h.Details == nil {
@@ -121,12 +121,12 @@ func targetHealth(t provider.TargetStatus) crawl.TargetHealth {
 		if len(h.Details) == maxDetails {
 			break
 		}
-		h.Details[cut(key, maxReason)] = cut(conn.Scrub(t.Details[key]), maxDetail)
+		h.Details[truncate(key, maxReason)] = truncate(conn.Scrub(t.Details[key]), maxDetail)
 	}
 	return h
 }
 
-func find(targets []crawl.TargetHealth, name string) *crawl.TargetHealth {
+func findTarget(targets []crawl.TargetHealth, name string) *crawl.TargetHealth {
 	for i := range targets {
 		if targets[i].Name == name {
 			return &targets[i]
@@ -135,10 +135,10 @@ func find(targets []crawl.TargetHealth, name string) *crawl.TargetHealth {
 	return nil
 }
 
-// tellTransitions logs what changed since the last check.
-func (p *Provider) tellTransitions(former, now crawl.ProviderHealthStatus) {
+// logTransitions logs the targets that failed or recovered since the last check.
+func (p *Provider) logTransitions(previous, now crawl.ProviderHealthStatus) {
 	for _, t := range now.Targets {
-		was := find(former.Targets, t.Name)
+		was := findTarget(previous.Targets, t.Name)
 		log := p.Log.With("provider", p.Name, "target", t.Name, "reason", t.Reason)
 		switch {
 		case !t.Ready && (was == nil || was.Ready || was.Reason != t.Reason):

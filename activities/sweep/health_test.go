@@ -24,7 +24,7 @@ func TestHealthStatus(t *testing.T) {
 		{Name: "b", Ready: true, LastTransitionTime: &before},
 		{Name: "gone", Ready: true, LastTransitionTime: &before},
 	}}
-	got := healthStatus(former, "kvm", unique([]provider.TargetStatus{
+	got := healthStatus(former, "kvm", uniqueTargets([]provider.TargetStatus{
 		{Name: "b", Reason: "Unreachable", Message: "dial qemu+ssh://root:canary@b/: no route"},
 		{Name: "c", Ready: true, Reason: "Ready", Details: map[string]string{"free": "10 GiB"}},
 		{Name: "a", Ready: true, Reason: "Ready"},
@@ -128,7 +128,7 @@ func TestProviderHealth(t *testing.T) {
 		if n := len(h.Status.Targets); n != maxTargets || h.Status.Summary != "999/1000" {
 			t.Errorf("%d targets, summary %s", n, h.Status.Summary)
 		}
-		if find(h.Status.Targets, "host-999") == nil {
+		if findTarget(h.Status.Targets, "host-999") == nil {
 			t.Error("the one that is down was cut")
 		}
 	})

@@ -36,7 +36,7 @@ func (p *Provider) reclaim(ctx context.Context, v view) error {
 		if err := reclaimer.Reclaim(ctx, l.ID); err != nil {
 			outcome, problems = "failed", append(problems, fmt.Errorf("delete leaked resource %s: %w", l.Name, err))
 		}
-		p.Metrics.orphan(p.Name, outcome)
+		p.Metrics.countOrphan(p.Name, outcome)
 	}
 	return errors.Join(problems...)
 }

@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// Metrics of the sweeps. Each worker tells of the checks that it ran.
+// Metrics holds the Prometheus metrics of sweeps. Each worker exports only the checks that it ran.
 type Metrics struct {
 	up       *prometheus.GaugeVec
 	duration *prometheus.GaugeVec
@@ -18,7 +18,7 @@ type Metrics struct {
 	orphans  *prometheus.CounterVec
 
 	mu sync.Mutex
-	// targets by provider that have series.
+	// targets holds, per provider, the names of the targets that have series.
 	targets map[string]map[string]bool
 }
 
@@ -44,9 +44,8 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 	return m, nil
 }
 
-// checked sets the series of a provider's targets and drops those of targets that
-// are no more.
-func (m *Metrics) checked(name string, targets []provider.TargetStatus, took time.Duration, at time.Time) {
+// recordCheck updates the series of a provider's targets, and drops those of removed targets.
+func (m *Metrics) recordCheck(name string, targets []provider.TargetStatus, took time.Duration, at time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	now := map[string]bool{}
@@ -64,7 +63,7 @@ func (m *Metrics) checked(name string, targets []provider.TargetStatus, took tim
 	m.targets[name] = now
 }
 
-// Forget drops the series of a provider that this worker serves no more.
+// Forget drops the series of a provider that this worker no longer serves.
 func (m *Metrics) Forget(name string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -84,4 +83,4 @@ func (m *Metrics) drop(name string, keep map[string]bool) {
 	}
 }
 
-func (m *Metrics) orphan(name, outcome string) { m.orphans.WithLabelValues(name, outcome).Inc() }
+func (m *Metrics) countOrphan(name, outcome string) { m.orphans.WithLabelValues(name, outcome).Inc() }

@@ -45,7 +45,7 @@ func TestGaugesFollowTheTargets(t *testing.T) {
 		}
 	}
 	check := func(name string, targets ...provider.TargetStatus) {
-		m.checked(name, targets, 500*time.Millisecond, now)
+		m.recordCheck(name, targets, 500*time.Millisecond, now)
 	}
 	want := func(what string, all ...[]string) {
 		t.Helper()

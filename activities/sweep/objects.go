@@ -17,47 +17,48 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Providers are those of the providers file.
+// Providers lists the providers in the providers file.
 type Providers interface {
 	Names() []string
-	// Certain says whether the file could be read well; if not, a name that is
-	// missing proves nothing.
+	// Certain reports whether the file was loaded without errors. If not, a provider that is missing from Names
+	// may still be configured.
 	Certain() bool
 }
 
-// Objects has the activity of the sweep over all objects.
+// Objects implements the activity that sweeps all Proxy objects.
 type Objects struct {
-	// Cache has the Proxies.
+	// Cache lists Proxies.
 	Cache client.Reader
-	// Live reads past the cache, and writes.
+	// Live is used for uncached reads and for writes.
 	Live      client.Client
 	Workflows Workflows
 	Providers Providers
-	// Shared says that others than this installation keep ProviderHealth in the cluster.
+	// Shared disables pruning, because other installations also manage ProviderHealth objects in this cluster.
 	Shared bool
 	Log    *slog.Logger
 }
 
-// Sweep starts the workflow of every object that has none, and removes the
-// ProviderHealth of providers that left the providers file.
+// Sweep starts a workflow for every Proxy that has none, and deletes the ProviderHealth objects of providers
+// that were removed from the providers file.
 func (o *Objects) Sweep(ctx context.Context) (wire.ObjectSweepResult, error) {
-	pruned, unpruned := o.prune(ctx)
+	pruned, pruneErr := o.prune(ctx)
 	result := wire.ObjectSweepResult{Pruned: pruned}
-	all, err := proxies(ctx, o.Cache)
+	all, err := listProxies(ctx, o.Cache)
 	if err != nil {
-		return result, errors.Join(err, unpruned)
+		return result, errors.Join(err, pruneErr)
 	}
 	result.Objects = len(all)
 	running, err := o.Workflows.ListRunning(ctx)
 	if err != nil {
-		return result, errors.Join(err, unpruned)
+		return result, errors.Join(err, pruneErr)
 	}
-	result.Started, err = o.startAll(ctx, idle(all, running))
-	return result, errors.Join(err, unpruned)
+	result.Started, err = o.startAll(ctx, withoutWorkflow(all, running))
+	return result, errors.Join(err, pruneErr)
 }
 
-// idle returns the Proxies without a running workflow, except those that the starter has deferred.
-func idle(all []crawl.Proxy, running map[string]bool) []wire.ProxyRef {
+// withoutWorkflow returns the Proxies without a running workflow, except those that are released or that the
+// starter has deferred.
+func withoutWorkflow(all []crawl.Proxy, running map[string]bool) []wire.ProxyRef {
 	var refs []wire.ProxyRef
 	for i := range all {
 		if ref := ref.Of(&all[i]); !all[i].Released() && !all[i].Deferred() && !running[wire.ProxyID(ref)] {
@@ -67,31 +68,31 @@ func idle(all []crawl.Proxy, running map[string]bool) []wire.ProxyRef {
 	return refs
 }
 
-// startAll looks at each again, because the list of workflows and the cache may
-// both be behind, and starts those that need it.
+// startAll starts the missing workflows. It rechecks each Proxy first, because both the workflow list and the
+// cache may be stale.
 func (o *Objects) startAll(ctx context.Context, refs []wire.ProxyRef) (started int, err error) {
-	begun := make(chan wire.ProxyRef, len(refs))
-	_, err = each(ctx, refs, func(ctx context.Context, ref wire.ProxyRef) error {
-		needed, err := o.needed(ctx, ref)
+	signaled := make(chan wire.ProxyRef, len(refs))
+	_, err = forEach(ctx, refs, func(ctx context.Context, ref wire.ProxyRef) error {
+		needed, err := o.needsWorkflow(ctx, ref)
 		if err != nil || !needed {
 			return err
 		}
 		if err := o.Workflows.Changed(ctx, ref); err != nil {
 			return err
 		}
-		begun <- ref
+		signaled <- ref
 		return nil
 	})
-	close(begun)
-	for ref := range begun {
+	close(signaled)
+	for ref := range signaled {
 		started++
 		o.Log.Info("a Proxy had no workflow: started one", "proxy", ref.String())
 	}
 	return started, err
 }
 
-// needed says whether the object is there and its workflow is not.
-func (o *Objects) needed(ctx context.Context, ref wire.ProxyRef) (bool, error) {
+// needsWorkflow reports whether the Proxy exists and its workflow is not running.
+func (o *Objects) needsWorkflow(ctx context.Context, ref wire.ProxyRef) (bool, error) {
 	running, err := o.Workflows.Running(ctx, ref)
 	if running || err != nil {
 		return false, err
@@ -105,8 +106,8 @@ func (o *Objects) needed(ctx context.Context, ref wire.ProxyRef) (bool, error) {
 	return err == nil && string(m.UID) == ref.UID, nil
 }
 
-// prune removes the ProviderHealth of every provider that is certainly no more.
-// Objects without our label are somebody else's.
+// prune deletes the ProviderHealth of each provider that is known to have been removed. It ignores objects
+// without Fairlead's managed-by label.
 func (o *Objects) prune(ctx context.Context) (pruned []string, err error) {
 	names := o.Providers.Names()
 	if o.Shared || !o.Providers.Certain() {

@@ -39,7 +39,7 @@ func TestIdle(t *testing.T) {
 				running[wire.ProxyID(ref.Of(tt.proxy.proxy))] = true
 			}
 			var got []string
-			for _, ref := range idle([]crawl.Proxy{*tt.proxy.proxy}, running) {
+			for _, ref := range withoutWorkflow([]crawl.Proxy{*tt.proxy.proxy}, running) {
 				got = append(got, ref.Name)
 			}
 			if diff := cmp.Diff(tt.want, got); diff != "" {
@@ -71,7 +71,7 @@ func TestObjectsAreLookedAtAgainBeforeTheyAreStarted(t *testing.T) {
 	}
 	told := &calls{open: map[string]bool{"behind": true}}
 	o := &Objects{Live: live, Workflows: told, Log: localtest.Quiet()}
-	started, err := o.startAll(t.Context(), idle(all.Items, nil))
+	started, err := o.startAll(t.Context(), withoutWorkflow(all.Items, nil))
 	if err != nil || started != 1 {
 		t.Errorf("%d started, error %v", started, err)
 	}
@@ -79,7 +79,7 @@ func TestObjectsAreLookedAtAgainBeforeTheyAreStarted(t *testing.T) {
 		t.Errorf("told (-want +got):\n%s", diff)
 	}
 	told.fail = errors.New("Temporal is away")
-	if started, err := o.startAll(t.Context(), idle(all.Items, nil)); err == nil || started != 0 {
+	if started, err := o.startAll(t.Context(), withoutWorkflow(all.Items, nil)); err == nil || started != 0 {
 		t.Errorf("without Temporal: %d started, error %v", started, err)
 	}
 	if slices.Contains(told.told, "changed gone") {

@@ -14,16 +14,16 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Mode is what is done about orphans.
+// Mode selects how orphaned instances are handled.
 type Mode string
 
-// The modes.
+// The values of --orphans.
 const (
 	// Delete deletes confirmed orphans, within the budget.
 	Delete Mode = "delete"
-	// Report tells of them and deletes nothing.
+	// Report logs orphans and deletes nothing.
 	Report Mode = "report"
-	// Off does not look for them.
+	// Off disables orphan detection.
 	Off Mode = "off"
 )
 
@@ -32,25 +32,27 @@ var modes = []Mode{Delete, Report, Off}
 // MaxKillBudget keeps the result of a sweep small, and its run short.
 const MaxKillBudget = 50
 
-// Orphans says what is done about instances of no object.
+// Orphans configures the handling of instances whose Proxy no longer exists.
 type Orphans struct {
 	Mode Mode
-	// MinAge is how old an instance must be by its provider's clock.
+	// MinAge is the minimum age before an instance counts as orphaned. It is measured from the creation time
+	// that the provider reports.
 	MinAge time.Duration
-	// KillBudget is how many may be deleted in one sweep.
+	// KillBudget is the maximum number of orphans that one sweep deletes.
 	KillBudget int
-	// Namespaces are those of our objects; empty for all. Instances of others are none
-	// of ours: their objects are not looked at.
+	// Namespaces are the watched namespaces; empty means all. Instances of other namespaces are ignored,
+	// because their Proxies are not visible.
 	Namespaces []string
 }
 
-// DefaultOrphans deletes slowly, and nothing that is new.
+// DefaultOrphans returns the default settings: delete at most five orphans per sweep, and none younger than ten
+// minutes.
 func DefaultOrphans() Orphans { return Orphans{Mode: Delete, MinAge: 10 * time.Minute, KillBudget: 5} }
 
-// String is the mode as a flag has it.
+// String implements pflag.Value.
 func (m *Mode) String() string { return string(*m) }
 
-// Set reads the mode from a flag.
+// Set implements pflag.Value.
 func (m *Mode) Set(text string) error {
 	if !slices.Contains(modes, Mode(text)) {
 		return fmt.Errorf("must be one of %s", strings.Trim(fmt.Sprint(modes), "[]"))
@@ -59,20 +61,21 @@ func (m *Mode) Set(text string) error {
 	return nil
 }
 
-// Type names the value of the flag in help texts.
+// Type implements pflag.Value.
 func (m *Mode) Type() string { return "mode" }
 
-// inScope says whether instances of a namespace are ours.
+// inScope reports whether this installation manages the namespace.
 func (o Orphans) inScope(namespace string) bool {
 	return len(o.Namespaces) == 0 || slices.Contains(o.Namespaces, namespace)
 }
 
-// oldEnough says whether an instance cannot be one whose object is only not seen yet.
+// oldEnough reports whether inst has reached MinAge. The Proxy of a younger instance may not be in the cache
+// yet.
 func (o Orphans) oldEnough(inst provider.Instance, now time.Time) bool {
 	return !inst.CreatedAt.IsZero() && now.Sub(inst.CreatedAt) >= o.MinAge
 }
 
-// unowned are the instances that say they are ours and whose object there is none of.
+// unowned returns the instances, in scope and old enough, whose recorded owner does not exist.
 func (v view) unowned(o Orphans) []wire.Suspect {
 	alive := make(map[string]bool, len(v.proxies))
 	byName := make(map[client.ObjectKey]*crawl.Proxy, len(v.proxies))
@@ -104,8 +107,8 @@ func ownerKey(inst provider.Instance) client.ObjectKey {
 	return client.ObjectKey{Namespace: inst.Owner.Namespace, Name: inst.Owner.Name}
 }
 
-// suspects are what the next sweep may confirm, and how many of those that the last
-// one suspected may be deleted now.
+// suspects returns the suspected orphans, for the next sweep to confirm, and how many of the previous sweep's
+// suspects may be deleted now.
 func (p *Provider) suspects(v view) (suspects []wire.Suspect, killBudget int) {
 	if p.Orphans.Mode == Off {
 		return nil, 0

@@ -27,35 +27,35 @@ import (
 // +kubebuilder:rbac:groups=crawl.example.com,resources=providerhealth/status,verbs=update
 
 const (
-	// listTimeout leaves time to act on a slow answer.
+	// listTimeout leaves the activity time to act on a slow listing.
 	listTimeout  = time.Minute
 	checkTimeout = 15 * time.Second
-	// maxProblem bounds the text in a result, in bytes.
+	// maxProblem limits the Problem of a result, in bytes.
 	maxProblem = 500
 )
 
-// Workflows are those of the Proxies.
+// Workflows signals and queries Proxy workflows.
 type Workflows interface {
-	// Observed tells that the instance may differ from what the status says.
+	// Observed signals that the instance may differ from the status.
 	Observed(ctx context.Context, ref wire.ProxyRef) error
-	// Changed wakes the workflow, and starts it if it does not run.
+	// Changed signals the workflow, starting it if necessary.
 	Changed(ctx context.Context, ref wire.ProxyRef) error
-	// Running asks the workflow itself.
+	// Running reports whether the workflow is running. Unlike ListRunning, it is never stale.
 	Running(ctx context.Context, ref wire.ProxyRef) (bool, error)
-	// ListRunning has the ids of all that run, and may be behind.
+	// ListRunning returns the IDs of all running workflows. It is eventually consistent.
 	ListRunning(ctx context.Context) (map[string]bool, error)
 }
 
-// Provider has the activities of the sweep of one provider.
+// Provider implements the activities that sweep one provider.
 type Provider struct {
 	Name, Type string
 	Provider   provider.Provider
-	// Cache has the Proxies.
+	// Cache lists Proxies.
 	Cache client.Reader
-	// Live reads past the cache, and writes.
+	// Live is used for uncached reads and for writes.
 	Live      client.Client
 	Workflows Workflows
-	// Cluster is that of the objects.
+	// Cluster identifies the cluster that holds the Proxies.
 	Cluster desired.Cluster
 	Orphans Orphans
 	Checks  Checks
@@ -63,16 +63,17 @@ type Provider struct {
 	Log     *slog.Logger
 	// OfferTurn, if set, wakes a Proxy whose replacement can start, as after maxUnavailable was raised.
 	OfferTurn func(ctx context.Context, provider string) error
-	// Now is the clock; default time.Now.
+	// Now defaults to time.Now.
 	Now func() time.Time
 }
 
-// Sweep looks at the provider once and acts on what it sees. It fails when it could
-// not see; what else goes wrong is a problem of its result.
+// Sweep lists the provider's instances once, signals drifted Proxies, requests the replacement of expired
+// instances and returns suspected orphans. It fails only if it cannot list the instances or the Proxies; other
+// errors go into the result's Problem.
 func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, error) {
 	ctx, span := p.startSpan(ctx, "gc.sweep")
 	defer span.End()
-	v, unwritten, err := p.look(ctx)
+	v, healthErr, err := p.gather(ctx)
 	if err != nil {
 		return wire.Sweep{}, err
 	}
@@ -81,41 +82,41 @@ func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, er
 		Proxies:   len(v.managed()),
 		Partial:   len(v.listing.Incomplete) > 0,
 	}
-	var unwoken, unasked error
-	result.Woken, unwoken = each(ctx, v.drifted(), p.Workflows.Observed)
-	result.Aged, unasked = p.replaceAged(ctx, v)
+	var signalErr, replaceErr error
+	result.Woken, signalErr = forEach(ctx, v.drifted(), p.Workflows.Observed)
+	result.Aged, replaceErr = p.replaceExpired(ctx, v)
 	if p.OfferTurn != nil {
-		unwoken = errors.Join(unwoken, p.OfferTurn(ctx, p.Name))
+		signalErr = errors.Join(signalErr, p.OfferTurn(ctx, p.Name))
 	}
-	if problem := errors.Join(v.unanswered(), unwritten, unwoken, unasked, p.reclaim(ctx, v), p.recordOrigins(ctx, v)); problem != nil {
-		result.Problem = cut(conn.Scrub(problem.Error()), maxProblem)
+	if problem := errors.Join(v.incompleteError(), healthErr, signalErr, replaceErr, p.reclaim(ctx, v), p.recordOrigins(ctx, v)); problem != nil {
+		result.Problem = truncate(conn.Scrub(problem.Error()), maxProblem)
 		p.Log.Warn("sweep incomplete; the next sweep will retry", "provider", p.Name, "error", problem)
 	}
 	result.Suspects, result.KillBudget = p.suspects(v)
 	return result, nil
 }
 
-// look takes one listing and one check, at the same time, and then reads the
-// objects: an instance is never older than its object. unwritten is why the verdict
-// of the check could not be stored.
-func (p *Provider) look(ctx context.Context) (v view, unwritten, err error) {
-	v = view{provider: p.Name, now: p.now(), reaches: func(proxy *crawl.Proxy, place string) bool {
+// gather lists the instances and checks the provider concurrently. It reads the Proxies afterwards, so that the
+// owner of every listed instance was created before that read. healthErr is the error from storing the check's
+// result.
+func (p *Provider) gather(ctx context.Context) (v view, healthErr, err error) {
+	v = view{provider: p.Name, now: p.now(), isConfigured: func(proxy *crawl.Proxy, place string) bool {
 		places, err := p.Provider.Places(ctx, proxy.Namespace, &proxy.Spec)
 		return err == nil && slices.Contains(places, place)
 	}}
 	var checking sync.WaitGroup
 	if !p.Checks.Separate {
-		checking.Go(func() { v.targets, unwritten = p.check(ctx) })
+		checking.Go(func() { v.targets, healthErr = p.check(ctx) })
 	}
 	v.listing, err = bounded.Call(ctx, listTimeout, p.Provider.List)
 	checking.Wait()
 	if err != nil {
-		return v, unwritten, errors.Join(fmt.Errorf("list the instances of provider %s: %w", p.Name, err), unwritten)
+		return v, healthErr, errors.Join(fmt.Errorf("list the instances of provider %s: %w", p.Name, err), healthErr)
 	}
-	if v.proxies, err = proxies(ctx, p.Cache); err != nil {
-		return v, unwritten, errors.Join(err, unwritten)
+	if v.proxies, err = listProxies(ctx, p.Cache); err != nil {
+		return v, healthErr, errors.Join(err, healthErr)
 	}
-	return v, unwritten, nil
+	return v, healthErr, nil
 }
 
 func (p *Provider) now() time.Time {
@@ -125,9 +126,8 @@ func (p *Provider) now() time.Time {
 	return p.Now()
 }
 
-// proxies reads all Proxies from a cache. They are the cache's own: whoever changes
-// one copies it first.
-func proxies(ctx context.Context, cache client.Reader) ([]crawl.Proxy, error) {
+// listProxies returns the cache's own objects, which must be copied before they are modified.
+func listProxies(ctx context.Context, cache client.Reader) ([]crawl.Proxy, error) {
 	var list crawl.ProxyList
 	if err := cache.List(ctx, &list, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, fmt.Errorf("list Proxies: %w", err)

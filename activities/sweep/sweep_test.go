@@ -143,7 +143,7 @@ func TestAgedInstancesAreAskedToGo(t *testing.T) {
 	p := &Provider{Name: "kvm", Live: live, Log: localtest.Quiet()}
 	ask := func(t *testing.T) int {
 		t.Helper()
-		done, err := p.replaceAged(t.Context(), v)
+		done, err := p.replaceExpired(t.Context(), v)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -11,20 +11,19 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// view is one look at a provider, and at all objects. What follows from it is
-// decided without looking again.
+// view is a snapshot of a provider's instances and of all Proxies. A sweep makes its decisions from one view.
 type view struct {
 	provider string
 	listing  provider.Listing
 	targets  []provider.TargetStatus
 	proxies  []crawl.Proxy
 	now      time.Time
-	// reaches says whether a place of p is one that the provider has by its settings
-	// of today. A listing says nothing about a former one.
-	reaches func(p *crawl.Proxy, place string) bool
+	// isConfigured reports whether the provider's current settings offer place to p. A listing does not cover
+	// places that were removed from the settings.
+	isConfigured func(p *crawl.Proxy, place string) bool
 }
 
-// managed are the Proxies that should have an instance of the provider.
+// managed returns the Proxies that should have an instance on this provider.
 func (v view) managed() []*crawl.Proxy {
 	var own []*crawl.Proxy
 	for i := range v.proxies {
@@ -35,8 +34,8 @@ func (v view) managed() []*crawl.Proxy {
 	return own
 }
 
-// steady says whether p is at rest with one instance that clients use, for one of
-// reasons. Anything else is being looked after already, or must be left alone.
+// steady reports whether p is Ready or Unhealthy, with one of reasons on its Provisioned condition. Any other
+// Proxy is already being reconciled, or is paused or being deleted.
 func steady(p *crawl.Proxy, reasons ...string) bool {
 	up := p.Status.Condition(crawl.ConditionProvisioned)
 	switch p.Status.Phase {
@@ -46,7 +45,7 @@ func steady(p *crawl.Proxy, reasons ...string) bool {
 	return false
 }
 
-// current is the ledger entry of p's instance on the provider, or nil.
+// current returns the record of p's current instance, or nil if it has none on this provider.
 func (v view) current(p *crawl.Proxy) *crawl.InstanceRecord {
 	if c := p.Status.Current(); c != nil && c.Provider == v.provider {
 		return c
@@ -54,7 +53,7 @@ func (v view) current(p *crawl.Proxy) *crawl.InstanceRecord {
 	return nil
 }
 
-// instances finds an instance by where it is.
+// instances indexes the listing by instance ID.
 func (v view) instances() map[provider.ID]*provider.Instance {
 	found := make(map[provider.ID]*provider.Instance, len(v.listing.Instances))
 	for i := range v.listing.Instances {
@@ -63,8 +62,8 @@ func (v view) instances() map[provider.ID]*provider.Instance {
 	return found
 }
 
-// unanswered is an error about the targets that the listing lacks.
-func (v view) unanswered() error {
+// incompleteError describes the targets that could not be listed, or returns nil.
+func (v view) incompleteError() error {
 	var all []error
 	for _, target := range slices.Sorted(maps.Keys(v.listing.Incomplete)) {
 		all = append(all, fmt.Errorf("target %s was not listed: %s", target, v.listing.Incomplete[target]))
@@ -72,12 +71,13 @@ func (v view) unanswered() error {
 	return errors.Join(all...)
 }
 
-// hidden says whether a place may hold instances that the listing lacks.
+// maybeUnlisted returns a function that reports whether a place may hold instances that are missing from the
+// listing.
 //
-// A listing names the targets that did not answer. For some providers targets are
-// places, such as hosts; for others a target is all there is. Only when each of the
-// silent ones is known to be another place was this one listed completely.
-func (v view) hidden() func(place string) bool {
+// A listing names the targets that did not respond. For some providers a target is a place, such as a host; for
+// others one target covers all places. A place was listed completely only if every unresponsive target is known
+// to be a different place.
+func (v view) maybeUnlisted() func(place string) bool {
 	if len(v.listing.Incomplete) == 0 {
 		return func(string) bool { return false }
 	}
@@ -86,9 +86,9 @@ func (v view) hidden() func(place string) bool {
 		targets[t.Name] = true
 	}
 	return func(place string) bool {
-		for silent := range v.listing.Incomplete {
-			elsewhere := places[silent] || targets[place] && targets[silent]
-			if silent == place || !elsewhere {
+		for unlisted := range v.listing.Incomplete {
+			elsewhere := places[unlisted] || targets[place] && targets[unlisted]
+			if unlisted == place || !elsewhere {
 				return true
 			}
 		}
@@ -96,7 +96,7 @@ func (v view) hidden() func(place string) bool {
 	}
 }
 
-// places are those that something is, or should be.
+// places returns the places of all listed and all recorded instances.
 func (v view) places() map[string]bool {
 	places := map[string]bool{}
 	for i := range v.listing.Instances {

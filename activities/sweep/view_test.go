@@ -58,7 +58,7 @@ func reason(r string) change {
 }
 
 func see(pairs ...pair) view {
-	v := view{provider: "kvm", now: now, reaches: func(_ *crawl.Proxy, place string) bool { return place != "former" }}
+	v := view{provider: "kvm", now: now, isConfigured: func(_ *crawl.Proxy, place string) bool { return place != "former" }}
 	for _, p := range pairs {
 		if p.proxy != nil {
 			v.proxies = append(v.proxies, *p.proxy)

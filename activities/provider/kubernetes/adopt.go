@@ -12,18 +12,17 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// legacyUID is the label by which the operator before Fairlead knew its pods.
+// legacyUID is the label with which the legacy operator marked its pods.
 const legacyUID = "proxy-operator-uid"
 
-// adoptable says whether an object is of that operator: the name of an instance
-// follows from the UID, so nobody else's pod has both.
+// adoptable reports whether the legacy operator created o. The name must also derive from the label's UID,
+// which rules out unrelated pods.
 func adoptable(o client.Object) bool {
 	l := o.GetLabels()
 	return l[legacyUID] != "" && l[labelUID] == "" && o.GetName() == provider.InstanceName(l[legacyUID])
 }
 
-// adopt makes the pod of that operator the instance of req. It has no hash: what it
-// was made from is not known.
+// adopt labels a legacy pod as the instance of req. The spec that the pod was created from is unknown.
 func (p *Provider) adopt(ctx context.Context, req provider.Request, pod *corev1.Pod) error {
 	before := pod.DeepCopy()
 	meta := p.objectMeta(req)

@@ -10,11 +10,10 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// targetName is the API server, the only target. Dashboards of the operator before
-// Fairlead know it by this name.
+// targetName names the only target, the API server. Dashboards for the legacy operator depend on this name.
 const targetName = "apiserver"
 
-// Check asks the API server for one pod.
+// Check lists one pod to test access to the API server.
 func (p *Provider) Check(ctx context.Context) []provider.TargetStatus {
 	status := provider.TargetStatus{Name: targetName, Ready: true, Reason: "Ready", Details: map[string]string{
 		"namespace": p.settings.Namespace, "image": p.settings.Image,

@@ -39,8 +39,8 @@ func (p *Provider) Create(ctx context.Context, req provider.Request) (provider.I
 	if err != nil {
 		return provider.Instance{}, classify("create", req.ID, err)
 	}
-	// The pod comes first, so that the Secret can belong to it and vanish with it: the
-	// other way round a call that is cut short would leave the Secret behind.
+	// The pod is created first, so that it can own the Secret. In the opposite order, an interrupted call would
+	// leak the Secret.
 	if err := p.ensureUsers(ctx, req, pod); err != nil {
 		return provider.Instance{}, classify("create the Secret of", req.ID, err)
 	}
@@ -55,11 +55,12 @@ func (p *Provider) checkRequest(req provider.Request) error {
 	return nil
 }
 
-// existing is the pod that has the name already, if it is the instance of req.
+// existing returns the pod that already has the name, adopting a legacy pod. It fails if the pod belongs to
+// another owner.
 func (p *Provider) existing(ctx context.Context, req provider.Request) (*corev1.Pod, error) {
 	var pod corev1.Pod
 	if err := p.client.Get(ctx, key(req.ID), &pod); err != nil {
-		if apierrors.IsNotFound(err) { // it went a moment ago
+		if apierrors.IsNotFound(err) {
 			return nil, fmt.Errorf("the previous pod was just deleted: %w", provider.ErrTransient)
 		}
 		return nil, err
@@ -74,7 +75,7 @@ func (p *Provider) existing(ctx context.Context, req provider.Request) (*corev1.
 	return &pod, nil
 }
 
-// ensureUsers makes the Secret that the pod mounts, if it mounts one.
+// ensureUsers creates the password Secret, if the pod mounts one.
 func (p *Provider) ensureUsers(ctx context.Context, req provider.Request, pod *corev1.Pod) error {
 	if req.Credentials == nil || !pod.DeletionTimestamp.IsZero() || !mountsUsers(pod) {
 		return nil
@@ -86,28 +87,28 @@ func (p *Provider) ensureUsers(ctx context.Context, req provider.Request, pod *c
 	if err = p.client.Create(ctx, s, kube.FieldOwner); !apierrors.IsAlreadyExists(err) {
 		return err
 	}
-	if kept, err := p.clearUsers(ctx, req, pod); kept || err != nil {
+	if current, err := p.deleteStaleUsers(ctx, req, pod); current || err != nil {
 		return err
 	}
 	return p.client.Create(ctx, s, kube.FieldOwner)
 }
 
-// clearUsers makes room for the Secret of pod, unless the one that is there is its
-// own. The garbage collector removes that of a former pod too, at any moment.
-func (p *Provider) clearUsers(ctx context.Context, req provider.Request, pod *corev1.Pod) (kept bool, err error) {
-	var there corev1.Secret
-	err = p.client.Get(ctx, key(req.ID), &there)
+// deleteStaleUsers deletes the Secret of a previous pod, which the garbage collector may delete concurrently.
+// If the Secret belongs to pod, it is retained and current is true.
+func (p *Provider) deleteStaleUsers(ctx context.Context, req provider.Request, pod *corev1.Pod) (current bool, err error) {
+	var stored corev1.Secret
+	err = p.client.Get(ctx, key(req.ID), &stored)
 	switch {
 	case err != nil:
 		return false, client.IgnoreNotFound(err)
-	case !p.owned(&there) || there.Labels[labelUID] != req.Owner.UID:
+	case !p.owned(&stored) || stored.Labels[labelUID] != req.Owner.UID:
 		return false, fmt.Errorf("a Secret %s/%s exists that does not belong to this Proxy: rename or remove it: %w",
-			there.Namespace, there.Name, provider.ErrPermanent)
-	case len(there.OwnerReferences) == 1 && there.OwnerReferences[0].UID == pod.UID:
+			stored.Namespace, stored.Name, provider.ErrPermanent)
+	case len(stored.OwnerReferences) == 1 && stored.OwnerReferences[0].UID == pod.UID:
 		return true, nil
 	}
-	// It may hold former credentials.
-	return false, client.IgnoreNotFound(p.client.Delete(ctx, &there, exactly(there.UID)))
+	// The Secret may hold outdated credentials.
+	return false, client.IgnoreNotFound(p.client.Delete(ctx, &stored, withUID(stored.UID)))
 }
 
 func mountsUsers(pod *corev1.Pod) bool {

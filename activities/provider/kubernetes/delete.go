@@ -10,14 +10,13 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// Delete asks for the end of the pod and of its Secret. Objects of the same name
-// that are not ours stay.
+// Delete starts deleting the pod and its Secret. It ignores objects of the same name that have another owner.
 func (p *Provider) Delete(ctx context.Context, id provider.ID) error {
 	if _, err := p.locate(ctx, id); err != nil {
 		return err
 	}
-	// The Secret belongs to the pod, but a cluster without a garbage collector, or one
-	// that is slow, must not keep it for the next pod of this name.
+	// The pod owns the Secret, but a slow or missing garbage collector would leave the Secret for the next pod
+	// of this name.
 	for _, o := range []client.Object{&corev1.Pod{}, &corev1.Secret{}} {
 		if err := p.deleteOwned(ctx, id, o); err != nil {
 			return classify("delete", id, err)
@@ -36,7 +35,7 @@ func (p *Provider) deleteOwned(ctx context.Context, id provider.ID, o client.Obj
 	case !p.owned(o) && !adoptable(o):
 		return nil
 	}
-	// Also what is being deleted: an API server that was cut off may have marked a pod
-	// that has no node to end it.
-	return client.IgnoreNotFound(p.client.Delete(ctx, o, exactly(o.GetUID())))
+	// Delete even a terminating object: an interrupted request may have marked an unscheduled pod for deletion,
+	// and no kubelet would finish it.
+	return client.IgnoreNotFound(p.client.Delete(ctx, o, withUID(o.GetUID())))
 }

@@ -21,11 +21,11 @@ const quotaRefusal = "exceeded quota"
 var transientRefusal = regexp.MustCompile(`error looking up service account|not yet ready|status unknown for quota`)
 
 // classify wraps an API server error with its error class.
-func classify(doing string, id provider.ID, err error) error {
+func classify(operation string, id provider.ID, err error) error {
 	class := provider.ErrTransient
 	switch {
 	case errors.Is(err, provider.ErrPermanent), errors.Is(err, provider.ErrTransient):
-		return fmt.Errorf("%s pod %s/%s: %w", doing, id.Place, id.Name, err)
+		return fmt.Errorf("%s pod %s/%s: %w", operation, id.Place, id.Name, err)
 	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), quotaRefusal):
 		class = provider.ErrQuotaExceeded
 	case apierrors.IsForbidden(err) && transientRefusal.MatchString(err.Error()):
@@ -34,5 +34,5 @@ func classify(doing string, id provider.ID, err error) error {
 	case apierrors.IsForbidden(err), apierrors.IsInvalid(err), apierrors.IsBadRequest(err):
 		class = provider.ErrPermanent
 	}
-	return fmt.Errorf("%s pod %s/%s: %w: %w", doing, id.Place, id.Name, err, class)
+	return fmt.Errorf("%s pod %s/%s: %w: %w", operation, id.Place, id.Name, err, class)
 }

@@ -31,7 +31,7 @@ const defaultImage = "docker.io/ubuntu/squid:6.6-24.04_beta"
 
 // Settings is the "kubernetes" block of the providers file.
 type Settings struct {
-	// Namespace of all pods; default: each Proxy's own.
+	// Namespace holds all pods. By default, a pod runs in its Proxy's namespace.
 	Namespace string `json:"namespace,omitempty"`
 	// Image is the Squid image, unless the Proxy overrides it; default: ubuntu/squid.
 	Image string `json:"image"`
@@ -53,9 +53,9 @@ type Options struct {
 	Settings
 	// Pods is optional.
 	Pods *PodSettings
-	// Name of the provider: several may use one namespace.
+	// Name is the provider's name. It separates providers that share a namespace.
 	Name string
-	// ClusterID is the cluster whose instances these are.
+	// ClusterID identifies the cluster that owns the instances.
 	ClusterID string
 	// Client reads and writes pods and Secrets live, without a cache.
 	Client client.Client
@@ -101,7 +101,7 @@ func Builder(own *rest.Config, clusterID string) provider.Builder {
 	}
 }
 
-// New checks o and returns its provider. It calls no server.
+// New validates o and returns a Provider. It makes no requests.
 func New(o Options) (*Provider, error) {
 	o.Image = cmp.Or(o.Image, defaultImage)
 	o.Pods = cmp.Or(o.Pods, &PodSettings{})
@@ -130,5 +130,5 @@ func staticMapper() meta.RESTMapper {
 	return mapper
 }
 
-// Prepare has nothing to do: nodes pull images.
+// Prepare does nothing, because nodes pull the image.
 func (p *Provider) Prepare(context.Context, provider.Request) error { return nil }

@@ -11,10 +11,10 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// pageSize bounds one answer of the API server.
+// pageSize is the number of pods per list request.
 const pageSize = 500
 
-// Get looks at one instance. A pod of the same name that is not ours is none.
+// Get returns an instance. It returns ErrNotFound for a pod that this cluster does not own.
 func (p *Provider) Get(ctx context.Context, id provider.ID) (provider.Instance, error) {
 	suffix, err := p.locate(ctx, id)
 	if err != nil {
@@ -31,7 +31,7 @@ func (p *Provider) Get(ctx context.Context, id provider.ID) (provider.Instance, 
 	return observe(&pod, suffix), nil
 }
 
-// List looks at all instances of this cluster, page by page.
+// List returns all of this provider's instances that belong to this cluster.
 func (p *Provider) List(ctx context.Context) (provider.Listing, error) {
 	var l provider.Listing
 	suffix, err := p.cluster.suffix(ctx)
@@ -56,29 +56,28 @@ func (p *Provider) List(ctx context.Context) (provider.Listing, error) {
 	}
 }
 
-// observe reads what a pod is doing.
+// observe converts a pod to an instance, including its state.
 func observe(pod *corev1.Pod, suffix string) provider.Instance {
-	inst := described(pod, suffix)
+	inst := instanceFromMeta(pod, suffix)
 	switch {
 	case !pod.DeletionTimestamp.IsZero():
 		inst.State = provider.Unknown
-		inst.Message = goes(pod)
+		inst.Message = terminatingMessage(pod)
 	case pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded:
 		inst.State = provider.Stopped
-		inst.Message = ended(pod)
+		inst.Message = exitedMessage(pod)
 	case pod.Status.Phase == corev1.PodUnknown:
 		inst.State, inst.Message = provider.Unknown, "the pod's node is unreachable"
 	case condition(pod, corev1.PodReady).Status == corev1.ConditionTrue && pod.Status.PodIP != "":
 		inst.State, inst.Host, inst.Port = provider.Running, pod.Status.PodIP, containerPort(pod)
 	default:
-		inst.State, inst.Message = provider.Provisioning, waitingFor(pod)
+		inst.State, inst.Message = provider.Provisioning, pendingMessage(pod)
 	}
 	return inst
 }
 
-// goes says since when a pod is being deleted, and what may hold that up: only the
-// pod's node can end it.
-func goes(pod *corev1.Pod) string {
+// terminatingMessage describes a terminating pod, and the remedy if its node is down.
+func terminatingMessage(pod *corev1.Pod) string {
 	text := "the pod is being deleted since " + pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04:05 MST")
 	if pod.Spec.NodeName != "" {
 		text += "; its node " + pod.Spec.NodeName + " must stop it. If the node is down, restore it or abandon the pod with the annotation crawl.example.com/skip-cleanup"
@@ -104,8 +103,8 @@ func condition(pod *corev1.Pod, kind corev1.PodConditionType) corev1.PodConditio
 	return corev1.PodCondition{}
 }
 
-// ended says why a pod is over.
-func ended(pod *corev1.Pod) string {
+// exitedMessage explains why a pod has succeeded or failed.
+func exitedMessage(pod *corev1.Pod) string {
 	text := "the pod ended as " + string(pod.Status.Phase)
 	if pod.Status.Reason != "" {
 		text += " (" + pod.Status.Reason + ")"
@@ -116,9 +115,8 @@ func ended(pod *corev1.Pod) string {
 	return text
 }
 
-// waitingFor says what a pod that does not serve is waiting for, the most telling
-// reason first.
-func waitingFor(pod *corev1.Pod) string {
+// pendingMessage returns the most specific reason why a pod is not ready.
+func pendingMessage(pod *corev1.Pod) string {
 	if c := condition(pod, corev1.PodScheduled); c.Status == corev1.ConditionFalse {
 		return c.Reason + ": " + c.Message
 	}

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// Labels by which instances are found.
+// Labels that select instances.
 const (
 	labelManaged   = "crawl.example.com/managed"
 	labelUID       = "crawl.example.com/proxy-operator-uid"
@@ -19,7 +19,7 @@ const (
 	labelProvider  = "crawl.example.com/provider"
 )
 
-// Annotations that hold the rest of what an instance says of itself.
+// Annotations that hold the remaining instance metadata.
 const (
 	annotationNamespace   = "crawl.example.com/proxy-namespace"
 	annotationName        = "crawl.example.com/proxy-name"
@@ -27,7 +27,7 @@ const (
 	annotationHash        = "crawl.example.com/spec-hash"
 )
 
-// objectMeta marks an object as part of the instance of req.
+// objectMeta returns the metadata for the pod and the Secret of req.
 func (p *Provider) objectMeta(req provider.Request) metav1.ObjectMeta {
 	return metav1.ObjectMeta{
 		Namespace: key(req.ID).Namespace,
@@ -47,17 +47,17 @@ func (p *Provider) objectMeta(req provider.Request) metav1.ObjectMeta {
 	}
 }
 
-// owned says whether an object is part of an instance of this cluster. Whatever
-// else has the name is never touched.
+// owned reports whether o is part of an instance of this cluster. Other objects of the same name are never
+// modified, unless they are adoptable.
 func (p *Provider) owned(o client.Object) bool {
 	l := o.GetLabels()
 	return l[labelManaged] == "true" && l[labelUID] != "" && l[labelClusterID] == p.clusterID
 }
 
-// described is what an object says of its instance.
-func described(o client.Object, suffix string) provider.Instance {
+// instanceFromMeta returns the instance that o's metadata describes, without a state.
+func instanceFromMeta(o client.Object, suffix string) provider.Instance {
 	l, a := o.GetLabels(), o.GetAnnotations()
-	incarnation, _ := strconv.ParseInt(a[annotationIncarnation], 10, 64) // 0 when somebody edited it: unknown
+	incarnation, _ := strconv.ParseInt(a[annotationIncarnation], 10, 64) // An invalid value yields 0, which means unknown.
 	return provider.Instance{
 		ID:          provider.ID{Place: o.GetNamespace() + suffix, Name: o.GetName()},
 		ProviderID:  "namespaces/" + o.GetNamespace() + "/pods/" + o.GetName(),
@@ -68,5 +68,5 @@ func described(o client.Object, suffix string) provider.Instance {
 	}
 }
 
-// exactly is the precondition that a write meets the object that was looked at.
-func exactly(uid types.UID) client.Preconditions { return client.Preconditions{UID: &uid} }
+// withUID keeps a deletion from affecting a newer object of the same name.
+func withUID(uid types.UID) client.Preconditions { return client.Preconditions{UID: &uid} }

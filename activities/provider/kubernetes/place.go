@@ -16,14 +16,14 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// identityTimeout keeps a cluster that does not answer from holding up a claim.
+// identityTimeout keeps an unresponsive cluster from blocking the Claim activity.
 const identityTimeout = 5 * time.Second
 
-// clusterMark is between the namespace and the cluster of a place.
-const clusterMark = "@"
+// clusterSeparator separates the namespace from the cluster UID in a place.
+const clusterSeparator = "@"
 
-// cluster is where the pods run. Its identity is the UID of its kube-system
-// namespace, read once; the empty string for the Proxies' own cluster.
+// cluster is the cluster that runs the pods. A foreign cluster, which is not the one that holds the Proxies, is
+// identified by the UID of its kube-system namespace. The UID is read once.
 type cluster struct {
 	client  client.Client
 	foreign bool
@@ -31,13 +31,13 @@ type cluster struct {
 	uid atomic.Pointer[string]
 }
 
-// suffix ends every place of the cluster.
+// suffix returns the suffix of this cluster's places: "@" and the UID, or "" unless the cluster is foreign.
 func (c *cluster) suffix(ctx context.Context) (string, error) {
 	if !c.foreign {
 		return "", nil
 	}
 	if uid := c.uid.Load(); uid != nil {
-		return clusterMark + *uid, nil
+		return clusterSeparator + *uid, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, identityTimeout)
 	defer cancel()
@@ -46,10 +46,10 @@ func (c *cluster) suffix(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("identify the cluster of kubernetes.kubeconfig: %w: %w", err, provider.ErrTransient)
 	}
 	c.uid.Store(&uid)
-	return clusterMark + uid, nil
+	return clusterSeparator + uid, nil
 }
 
-// Places has one place: the namespace, and the cluster unless it is the Proxies'.
+// Places returns one place: the namespace, followed by the cluster UID if kubeconfig is set.
 func (p *Provider) Places(ctx context.Context, namespace string, _ *crawl.ProxySpec) ([]string, error) {
 	suffix, err := p.cluster.suffix(ctx)
 	if err != nil {
@@ -58,8 +58,8 @@ func (p *Provider) Places(ctx context.Context, namespace string, _ *crawl.ProxyS
 	return []string{cmp.Or(p.settings.Namespace, namespace) + suffix}, nil
 }
 
-// locate returns the suffix of the cluster when id can be looked for there. In
-// another cluster than the one it was made in, an instance is not gone.
+// locate validates id and returns the cluster's place suffix. It fails if id was created in a different
+// cluster, where a lookup here would wrongly report it as gone.
 func (p *Provider) locate(ctx context.Context, id provider.ID) (suffix string, err error) {
 	for _, part := range []struct{ what, value string }{{"name", id.Name}, {"namespace", key(id).Namespace}} {
 		if problems := validation.IsDNS1123Label(part.value); len(problems) > 0 {
@@ -72,13 +72,13 @@ func (p *Provider) locate(ctx context.Context, id provider.ID) (suffix string, e
 	}
 	if key(id).Namespace+suffix != id.Place {
 		return "", fmt.Errorf("instance %s is in another cluster (%s) than the one that kubernetes.kubeconfig points to (%s); restore the previous kubeconfig, and add a separate provider for the new cluster: %w",
-			id.Name, id.Place, cmp.Or(strings.TrimPrefix(suffix, clusterMark), "the Proxies' own"), provider.ErrTransient)
+			id.Name, id.Place, cmp.Or(strings.TrimPrefix(suffix, clusterSeparator), "the Proxies' own"), provider.ErrTransient)
 	}
 	return suffix, nil
 }
 
-// key names the pod of an instance.
+// key returns the key of an instance's pod and Secret.
 func key(id provider.ID) client.ObjectKey {
-	namespace, _, _ := strings.Cut(id.Place, clusterMark)
+	namespace, _, _ := strings.Cut(id.Place, clusterSeparator)
 	return client.ObjectKey{Namespace: namespace, Name: id.Name}
 }

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/internal/pkg/squid"
 )
 
-// Names within a pod. The user is Debian's and Ubuntu's "proxy".
+// Names and paths within a pod. squidUser is the UID of "proxy" on Debian and Ubuntu.
 const (
 	containerName  = "squid"
 	squidUser      = 13
@@ -54,7 +54,7 @@ func (p *Provider) pod(req provider.Request) (*corev1.Pod, error) {
 				RunAsNonRoot:   ptr.To(true),
 				RunAsUser:      ptr.To[int64](squidUser),
 				RunAsGroup:     ptr.To[int64](squidUser),
-				FSGroup:        ptr.To[int64](squidUser), // may read the Secret
+				FSGroup:        ptr.To[int64](squidUser), // grants read access to the Secret
 				SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 			},
 			Containers: []corev1.Container{container(image, port, settings.Resources)},
@@ -111,7 +111,7 @@ func usersVolume(secret string) corev1.Volume {
 	}}}
 }
 
-// usersSecret holds the password file of req. It is deleted with its pod.
+// usersSecret builds the Secret with the password file of req. The pod owns it.
 func (p *Provider) usersSecret(req provider.Request, pod *corev1.Pod) (*corev1.Secret, error) {
 	line, err := squid.Users(req.Credentials)
 	if err != nil {

@@ -34,9 +34,9 @@ func parseNetwork(text string) (netip.Prefix, error) {
 	return network, nil
 }
 
-// candidates yields addresses of the network for an instance, the first one by
-// hash, so that a replacement has another address than what it replaces. The
-// first and the last address of the network are left out.
+// candidates yields host addresses of the network for an instance. The starting point is a hash of uid and
+// incarnation, so that a replacement usually gets a new address. The network and broadcast addresses are
+// skipped.
 func candidates(network netip.Prefix, uid string, incarnation int64) func(yield func(netip.Addr) bool) {
 	hosts := uint64(1)<<(32-network.Bits()) - 2
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%d", uid, incarnation))
@@ -54,8 +54,8 @@ func candidates(network netip.Prefix, uid string, incarnation int64) func(yield 
 	}
 }
 
-// chooseAddress finds an address that no instance has and nobody listens on. It is
-// called with the lock of the state directory.
+// chooseAddress returns an address that is neither assigned to an instance nor in use. To assign it, the caller
+// must hold lockAddresses.
 func (p *Provider) chooseAddress(ctx context.Context, req provider.Request, port int32) (netip.Addr, error) {
 	owners, err := p.addressOwners()
 	if err != nil {
@@ -83,7 +83,7 @@ func (p *Provider) chooseAddress(ctx context.Context, req provider.Request, port
 		p.network, port, taken, provider.ErrTransient)
 }
 
-// tryAddress says whether a proxy could listen at the address just now.
+// tryAddress returns an error if a proxy could not listen on the address now.
 func tryAddress(ctx context.Context, at netip.AddrPort) error {
 	var lc net.ListenConfig
 	l, err := lc.Listen(ctx, "tcp", at.String())
@@ -99,11 +99,11 @@ func tryAddress(ctx context.Context, at netip.AddrPort) error {
 	}
 }
 
-// takenError names who holds the address, where that can be seen.
+// takenError adds to err the process that listens on the address, if it can be found.
 func takenError(at netip.AddrPort, err error) error {
-	who, findErr := holder.Find(at.String())
-	if findErr != nil || who == nil {
+	listener, findErr := holder.Find(at.String())
+	if findErr != nil || listener == nil {
 		return err
 	}
-	return fmt.Errorf("%w: process %d (%s) listens there", err, who.PID, who.Command)
+	return fmt.Errorf("%w: process %d (%s) listens there", err, listener.PID, listener.Command)
 }

@@ -13,19 +13,19 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// targetName is this machine, the only target.
+// targetName names the only target, this machine.
 const targetName = "local"
 
-// Reasons of a verdict on the target.
+// Reasons of the target's status.
 const (
-	reasonReady      = "Ready"
-	reasonStateDir   = "StateDirNotWritable"
-	reasonProgram    = "ProgramNotExecutable"
-	reasonNoAddress  = "NoFreeAddress"
-	reasonNoMoreRoom = "InstancesExhausted"
+	reasonReady     = "Ready"
+	reasonStateDir  = "StateDirNotWritable"
+	reasonProgram   = "ProgramNotExecutable"
+	reasonNoAddress = "NoFreeAddress"
+	reasonExhausted = "InstancesExhausted"
 )
 
-// Check says whether one more instance could be created.
+// Check reports whether another instance could be created.
 func (p *Provider) Check(ctx context.Context) []provider.TargetStatus {
 	status := provider.TargetStatus{Name: targetName, Ready: true, Reason: reasonReady, Details: map[string]string{
 		"stateDir": p.stateDir, "network": p.network.String(),
@@ -39,7 +39,7 @@ func (p *Provider) Check(ctx context.Context) []provider.TargetStatus {
 	}{
 		{reasonStateDir, p.checkStateDir},
 		{reasonProgram, p.checkProgram},
-		{reasonNoMoreRoom, func(context.Context) error { return p.checkRoom() }},
+		{reasonExhausted, func(context.Context) error { return p.checkCapacity() }},
 		{reasonNoAddress, p.checkAddresses},
 	} {
 		if err := check.run(ctx); err != nil {
@@ -51,7 +51,7 @@ func (p *Provider) Check(ctx context.Context) []provider.TargetStatus {
 }
 
 func (p *Provider) checkStateDir(context.Context) error {
-	if _, err := p.ensure(); err != nil {
+	if _, err := p.ensureStateDir(); err != nil {
 		return err
 	}
 	f, err := os.CreateTemp(p.stateDir, ".check-")

@@ -18,26 +18,26 @@ import (
 )
 
 const (
-	// startTimeout is how long a process may take until it listens.
+	// startTimeout is how long a process may take to start listening.
 	startTimeout = 10 * time.Second
-	// stopGrace is how long it may take to end after SIGTERM; its connections get
-	// half of it.
+	// stopGrace is how long a process may take to exit after SIGTERM. Its connections get half of that to
+	// finish.
 	stopGrace = 2 * time.Second
 	pollEvery = 5 * time.Millisecond
 )
 
-// child is a process that was started and does not listen yet.
+// child is a process that has been started and is not listening yet.
 type child struct {
-	dir    string
-	life   string
-	exited <-chan string // how it ended; nil when another program started it
+	dir      string
+	lockPath string
+	exited   <-chan string // receives the exit status; nil if another program started the process
 }
 
 // start runs the process of r and waits until it listens.
 func (p *Provider) start(ctx context.Context, dir string, r *record) error {
-	c := &child{dir: dir, life: filepath.Join(dir, r.LifeFile)}
-	// Forget the signs of a former process: from here on, signs are of the new one.
-	release, err := life.Seize(c.life)
+	c := &child{dir: dir, lockPath: filepath.Join(dir, r.LifeFile)}
+	// Clear the lock file, so that the previous process is not mistaken for the new one.
+	release, err := life.Seize(c.lockPath)
 	if err != nil {
 		return err
 	}
@@ -57,12 +57,12 @@ func (p *Provider) start(ctx context.Context, dir string, r *record) error {
 		return err
 	}
 	exited := make(chan string, 1)
-	// Reaps the process. It outlives this call and, if the process does, this program.
+	// This goroutine reaps the process, so it outlives the call. The process may outlive this program.
 	go func() { exited <- exitStatus(cmd.Wait()) }()
 	c.exited = exited
 	err = c.waitListening(ctx)
-	if err != nil { // after the deadline too: nobody would know of it
-		_ = cmd.Process.Kill() // it may have ended by itself
+	if err != nil { // Kill it even after the deadline, or it would run untracked.
+		_ = cmd.Process.Kill() // It may have exited already.
 		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), startTimeout)
 		defer cancel()
 		c.waitExit(end)
@@ -70,8 +70,7 @@ func (p *Provider) start(ctx context.Context, dir string, r *record) error {
 	return err
 }
 
-// spawn starts the process detached: in a session of its own, without this
-// program's environment, which may hold secrets.
+// spawn starts the process in its own session, without this program's environment, which may hold secrets.
 func (p *Provider) spawn(dir string, r *record) (*exec.Cmd, error) {
 	log, err := os.OpenFile(filepath.Join(dir, logFile), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o600) // #nosec G304 -- a path of the state directory
 	if err != nil {
@@ -103,14 +102,14 @@ func (p *Provider) spawn(dir string, r *record) (*exec.Cmd, error) {
 	return cmd, nil
 }
 
-// waitListening returns when the process listens, has ended, or takes too long.
+// waitListening waits until the process listens. It fails if the process exits or startTimeout passes.
 func (c *child) waitListening(ctx context.Context) error {
 	timeout := time.NewTimer(startTimeout)
 	defer timeout.Stop()
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for {
-		s, err := life.Look(c.life)
+		s, err := life.Look(c.lockPath)
 		switch {
 		case err != nil:
 			return err
@@ -122,8 +121,8 @@ func (c *child) waitListening(ctx context.Context) error {
 		select {
 		case how := <-c.exited:
 			c.exited = nil
-			if s, lookErr := life.Look(c.life); lookErr == nil && s.PID != 0 {
-				continue // another process has the instance
+			if s, lookErr := life.Look(c.lockPath); lookErr == nil && s.PID != 0 {
+				continue // Another process is running this instance.
 			}
 			return c.diedError("its process died at once (" + how + ")")
 		case <-timeout.C:
@@ -157,16 +156,16 @@ func exitStatus(err error) string {
 	return err.Error()
 }
 
-// lastLine is the last line of a log that has text.
+// lastLine returns the last non-blank line of a log, or "nothing".
 func lastLine(path string) string {
 	const tail = 2048
 	f, err := os.Open(path) // #nosec G304 -- a path of the state directory
 	if err != nil {
 		return "nothing"
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }()
 	if info, err := f.Stat(); err == nil && info.Size() > tail {
-		_, _ = f.Seek(-tail, io.SeekEnd) // else it is read from the start
+		_, _ = f.Seek(-tail, io.SeekEnd) // On failure, the log is read from the start.
 	}
 	data, err := io.ReadAll(io.LimitReader(f, tail))
 	text := strings.TrimSpace(string(data))

@@ -11,12 +11,11 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// Create starts the process of req and returns once it listens, or returns the
-// instance that is there already; one that died is returned as Stopped, one from
-// before a reboot is started again at the same address. What it cannot start it
-// does not leave behind.
+// Create starts the process of req and returns once it listens. An existing instance is returned as it is, or
+// as Stopped if its process died; one from before a reboot is restarted at the same address. A new instance
+// that fails to start is removed.
 func (p *Provider) Create(ctx context.Context, req provider.Request) (provider.Instance, error) {
-	p, err := p.at(req.Place)
+	p, err := p.forPlace(req.Place)
 	if err != nil {
 		return provider.Instance{}, err
 	}
@@ -46,7 +45,7 @@ func (p *Provider) Create(ctx context.Context, req provider.Request) (provider.I
 		return provider.Instance{}, fmt.Errorf("the name is taken by the instance of Proxy %s/%s with UID %s of cluster %s (%s): %w",
 			r.Owner.Namespace, r.Owner.Name, r.Owner.UID, r.Owner.ClusterID, dir, provider.ErrPermanent)
 	}
-	return p.bringUp(ctx, req.ID, dir, r)
+	return p.ensureRunning(ctx, req.ID, dir, r)
 }
 
 func (p *Provider) checkRequest(req provider.Request) error {
@@ -57,17 +56,17 @@ func (p *Provider) checkRequest(req provider.Request) error {
 	return nil
 }
 
-// prepareDir gives a new instance its directory and its address.
+// prepareDir assigns an address to a new instance and creates its directory.
 func (p *Provider) prepareDir(ctx context.Context, dir string, req provider.Request) (*record, error) {
 	unlock, err := p.lockAddresses(ctx)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
-	if err := p.sweep(); err != nil {
+	if err := p.removeTempDirs(); err != nil {
 		return nil, err
 	}
-	if err := p.checkRoom(); err != nil {
+	if err := p.checkCapacity(); err != nil {
 		return nil, err
 	}
 	r := &record{
@@ -84,10 +83,10 @@ func (p *Provider) prepareDir(ctx context.Context, dir string, req provider.Requ
 	if req.Credentials != nil {
 		r.Auth, auth = true, req.Credentials.Username+":"+req.Credentials.Password
 	}
-	return r, p.place(dir, r, auth)
+	return r, p.writeDir(dir, r, auth)
 }
 
-func (p *Provider) checkRoom() error {
+func (p *Provider) checkCapacity() error {
 	if p.maxInstances == 0 {
 		return nil
 	}
@@ -102,10 +101,10 @@ func (p *Provider) checkRoom() error {
 	return nil
 }
 
-// bringUp starts the process where that is what is missing.
-func (p *Provider) bringUp(ctx context.Context, id provider.ID, dir string, r *record) (provider.Instance, error) {
-	v, err := p.look(dir, r)
-	if errors.Is(err, os.ErrNotExist) { // somebody removed the lock file
+// ensureRunning starts the process if it has never run or was halted by a reboot, and returns the instance.
+func (p *Provider) ensureRunning(ctx context.Context, id provider.ID, dir string, r *record) (provider.Instance, error) {
+	v, err := p.readState(dir, r)
+	if errors.Is(err, os.ErrNotExist) { // The lock file was removed externally.
 		return p.instance(id, dir, r, dead), nil
 	}
 	if err != nil {
@@ -115,13 +114,13 @@ func (p *Provider) bringUp(ctx context.Context, id provider.ID, dir string, r *r
 	switch v {
 	case listening, dead:
 		return p.instance(id, dir, r, v), nil
-	case alive: // a former call was killed while it waited for the process
-		err = (&child{dir: dir, life: lifePath}).waitListening(ctx)
+	case starting: // An earlier call was killed while it waited for the process.
+		err = (&child{dir: dir, lockPath: lifePath}).waitListening(ctx)
 	case halted:
 		err = p.start(ctx, dir, r)
-	case unborn:
+	case notStarted:
 		if err = p.start(ctx, dir, r); err != nil {
-			err = errors.Join(err, p.eraseDead(dir, lifePath))
+			err = errors.Join(err, p.removeUnstarted(dir, lifePath))
 		}
 	}
 	if err != nil {

@@ -13,20 +13,20 @@ import (
 	"example.com/fairlead/activities/provider/process/life"
 )
 
-// Delete ends the process and removes the instance; it is gone when Delete
-// returns. An instance of another cluster is none of ours and stays.
+// Delete stops the process and removes the instance before it returns. It ignores an instance of another
+// cluster.
 func (p *Provider) Delete(ctx context.Context, id provider.ID) error {
 	return p.remove(ctx, id, func(o provider.Owner) bool { return o.ClusterID == p.clusterID })
 }
 
-// DeleteAll ends every instance in the state directory, of whatever cluster, the
-// abandoned ones too: for when the directory itself is to be removed.
+// DeleteAll stops every instance in the state directory, including disowned ones and those of other clusters.
+// Call it before removing the directory.
 func (p *Provider) DeleteAll(ctx context.Context) error {
 	if _, err := os.Stat(p.stateDir); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	stateID, err := readMarker(p.stateDir)
-	if errors.Is(err, os.ErrNotExist) { // of whatever identity: all that is here goes
+	if errors.Is(err, os.ErrNotExist) { // Any identity will do, since everything is deleted.
 		if err = p.create(); err == nil {
 			stateID, err = readMarker(p.stateDir)
 		}
@@ -40,14 +40,14 @@ func (p *Provider) DeleteAll(ctx context.Context) error {
 	}
 	var errs []error
 	for _, name := range names {
-		errs = append(errs, p.remove(ctx, provider.ID{Place: p.stateDir + idMark + stateID, Name: name}, func(provider.Owner) bool { return true }))
+		errs = append(errs, p.remove(ctx, provider.ID{Place: p.stateDir + idSeparator + stateID, Name: name}, func(provider.Owner) bool { return true }))
 	}
 	disowned, err := filepath.Glob(filepath.Join(p.stateDir, disownedPrefix+"*"))
 	if err != nil {
 		return err
 	}
 	for _, dir := range disowned {
-		release, err := endAll(ctx, dir)
+		release, err := stopAll(ctx, dir)
 		if err == nil {
 			release()
 		}
@@ -56,21 +56,21 @@ func (p *Provider) DeleteAll(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// seize is the provider at the place of id, the directory of the instance and the
-// right to change it until unlock is called.
-func (p *Provider) seize(ctx context.Context, id provider.ID) (there *Provider, dir string, unlock func(), err error) {
-	if there, err = p.at(id.Place); err != nil {
+// lockInstance locks an instance until unlock is called. It returns the provider for the instance's place, and
+// the instance's directory.
+func (p *Provider) lockInstance(ctx context.Context, id provider.ID) (scoped *Provider, dir string, unlock func(), err error) {
+	if scoped, err = p.forPlace(id.Place); err != nil {
 		return nil, "", nil, err
 	}
-	if dir, err = there.dir(id); err != nil {
+	if dir, err = scoped.dir(id); err != nil {
 		return nil, "", nil, err
 	}
-	unlock, err = there.lockName(ctx, id.Name)
-	return there, dir, unlock, err
+	unlock, err = scoped.lockName(ctx, id.Name)
+	return scoped, dir, unlock, err
 }
 
 func (p *Provider) remove(ctx context.Context, id provider.ID, ours func(provider.Owner) bool) error {
-	p, dir, unlock, err := p.seize(ctx, id)
+	p, dir, unlock, err := p.lockInstance(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -78,26 +78,26 @@ func (p *Provider) remove(ctx context.Context, id provider.ID, ours func(provide
 	r, err := readRecord(dir)
 	switch {
 	case errors.Is(err, provider.ErrNotFound):
-		return p.gone(nil)
-	case errors.Is(err, errDamaged): // the lock files tell all that is needed
+		return p.confirmAbsent(nil)
+	case errors.Is(err, errDamaged): // The lock files are enough to stop the process.
 	case err != nil:
 		return err
 	case !ours(r.Owner):
 		return nil
 	}
-	// Seized until the directory is gone: a process that was started a moment ago and
-	// has not locked its file yet must not begin to live now.
-	release, err := endAll(ctx, dir)
+	// Hold the lock files until the directory is gone, so that a process that was just started and has not
+	// locked its file yet cannot begin to run.
+	release, err := stopAll(ctx, dir)
 	if err != nil {
 		return fmt.Errorf("stop the process of instance %s: %w", id.Name, err)
 	}
 	defer release()
-	return p.erase(dir)
+	return p.removeDir(dir)
 }
 
-// endAll ends the process of the instance in dir, as end does. There is one lock
-// file, unless somebody tampered with the directory.
-func endAll(ctx context.Context, dir string) (release func(), err error) {
+// stopAll calls stopProcess for each lock file in dir. There is only one, unless the directory was modified
+// externally.
+func stopAll(ctx context.Context, dir string) (release func(), err error) {
 	paths, err := filepath.Glob(filepath.Join(dir, lifePrefix+"*"))
 	if err != nil {
 		return nil, err
@@ -105,11 +105,11 @@ func endAll(ctx context.Context, dir string) (release func(), err error) {
 	var releases []func() error
 	release = func() {
 		for _, r := range releases {
-			_ = r() // closing a file that was only locked
+			_ = r() // Nothing was written that could be lost.
 		}
 	}
 	for _, path := range paths {
-		r, err := end(ctx, path)
+		r, err := stopProcess(ctx, path)
 		if err != nil {
 			release()
 			return nil, err
@@ -119,19 +119,19 @@ func endAll(ctx context.Context, dir string) (release func(), err error) {
 	return release, nil
 }
 
-// eraseDead removes an instance that could not be started.
-func (p *Provider) eraseDead(dir, lifePath string) error {
+// removeUnstarted removes an instance that could not be started.
+func (p *Provider) removeUnstarted(dir, lifePath string) error {
 	release, err := life.Seize(lifePath)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = release() }() // the file is gone
-	return p.erase(dir)
+	return p.removeDir(dir)
 }
 
-// end makes sure that no process lives at path, and none can begin to until
-// release is called.
-func end(ctx context.Context, path string) (release func() error, err error) {
+// stopProcess stops the process that holds the lock file at path, with SIGTERM and then SIGKILL. No process can
+// start on that file until release is called.
+func stopProcess(ctx context.Context, path string) (release func() error, err error) {
 	soft, cancel := context.WithTimeout(ctx, stopGrace)
 	defer cancel()
 	release, err = signalUntilGone(soft, path, syscall.SIGTERM)
@@ -141,8 +141,7 @@ func end(ctx context.Context, path string) (release func() error, err error) {
 	return signalUntilGone(ctx, path, syscall.SIGKILL)
 }
 
-// signalUntilGone signals each process that it finds at path once, and returns
-// when it could seize the file.
+// signalUntilGone signals each holder of the lock file once, and returns when it has seized the file.
 func signalUntilGone(ctx context.Context, path string, sig os.Signal) (release func() error, err error) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
@@ -163,8 +162,8 @@ func signalUntilGone(ctx context.Context, path string, sig os.Signal) (release f
 	}
 }
 
-// signalHolder signals the process that lives at path, unless it was the last one
-// that got the signal, and returns its pid.
+// signalHolder signals the process that holds the lock file, unless its PID is signalled. It returns the PID
+// that was last signaled.
 func signalHolder(path string, sig os.Signal, signalled int) (int, error) {
 	s, err := life.Look(path)
 	if err != nil || s.PID == 0 || s.PID == signalled {
@@ -174,9 +173,9 @@ func signalHolder(path string, sig os.Signal, signalled int) (int, error) {
 	if err != nil {
 		return signalled, fmt.Errorf("find process %d: %w", s.PID, err)
 	}
-	defer func() { _ = process.Release() }() // it is no child of ours to wait for
-	// The handle names one process for good; that it still holds the lock shows that
-	// the pid was not recycled before the handle was made.
+	defer func() { _ = process.Release() }() // The process is not waited for here.
+	// The handle refers to one process permanently. If the PID still holds the lock, it was not reused before
+	// the handle was opened.
 	if again, err := life.Look(path); err != nil || again.PID != s.PID {
 		return signalled, err
 	}

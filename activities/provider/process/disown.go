@@ -9,13 +9,13 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// disownedPrefix begins the directory of an instance that was abandoned. Its process
-// goes on; whoever ends it removes the directory.
+// disownedPrefix marks the directory of a disowned instance. The process keeps running, and Fairlead does not
+// remove the directory.
 const disownedPrefix = ".disowned-"
 
-// Disown puts the instance out of our sight.
+// Disown renames the instance's directory, which hides it from Get and List. The process keeps running.
 func (p *Provider) Disown(ctx context.Context, id provider.ID) error {
-	p, dir, unlock, err := p.seize(ctx, id)
+	p, dir, unlock, err := p.lockInstance(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -23,8 +23,8 @@ func (p *Provider) Disown(ctx context.Context, id provider.ID) error {
 	r, err := readRecord(dir)
 	switch {
 	case errors.Is(err, provider.ErrNotFound):
-		return p.gone(nil)
-	case errors.Is(err, errDamaged): // nobody can say whose it is: it stays
+		return p.confirmAbsent(nil)
+	case errors.Is(err, errDamaged): // The owner is unknown, so leave the instance alone.
 		return nil
 	case err != nil:
 		return err

@@ -17,20 +17,19 @@ import (
 
 const (
 	lockFile = ".lock"
-	// lockPoll is how often a lock that somebody else has is tried again.
+	// lockPoll is the retry interval for a contended lock.
 	lockPoll = 5 * time.Millisecond
 )
 
-// lockName lets one Create or Delete at a time work on an instance, in this and
-// any other program. It is a lock on one byte of a shared file: it leaves nothing
-// behind, and the kernel ends it with its holder.
+// lockName serializes the operations on one instance, across processes. It locks one byte of a shared file, so
+// it leaves no file behind and the kernel releases it when its holder exits.
 func (p *Provider) lockName(ctx context.Context, name string) (unlock func(), err error) {
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(name))                  // a hash never fails
+	_, _ = h.Write([]byte(name))                  // Writing to a hash cannot fail.
 	return p.lockByte(ctx, 1+int64(h.Sum64()>>2)) // #nosec G115 -- 62 bits
 }
 
-// lockAddresses lets one instance at a time choose its address.
+// lockAddresses serializes address allocation.
 func (p *Provider) lockAddresses(ctx context.Context) (unlock func(), err error) {
 	return p.lockByte(ctx, 0)
 }
@@ -43,14 +42,14 @@ func (p *Provider) lockByte(ctx context.Context, at int64) (unlock func(), err e
 	if err := waitLock(ctx, f, at); err != nil {
 		return nil, errors.Join(fmt.Errorf("lock the state directory %s: %w", p.stateDir, err), f.Close())
 	}
-	return func() { _ = f.Close() }, nil // closing ends the lock, whatever it returns
+	return func() { _ = f.Close() }, nil // Close releases the lock even if it fails.
 }
 
 func waitLock(ctx context.Context, f *os.File, at int64) error {
 	tick := time.NewTicker(lockPoll)
 	defer tick.Stop()
 	for {
-		if err := provider.Overdue(ctx); err != nil { // the lock may be free by now
+		if err := provider.Overdue(ctx); err != nil { // Check first: a free lock must not be taken after the deadline.
 			return fmt.Errorf("timed out waiting for the lock: %w: %w", err, provider.ErrTransient)
 		}
 		err := ofd.TryLock(f, at)

@@ -21,30 +21,30 @@ import (
 // Type is the type of this provider in the providers file.
 const Type = "process"
 
-// defaultNetwork is far from what anybody else uses of the loopback network.
+// defaultNetwork avoids the commonly used parts of the loopback network.
 const defaultNetwork = "127.64.0.0/10"
 
-// Settings are the block "process" of the providers file.
+// Settings is the "process" block of the providers file.
 type Settings struct {
-	// StateDir is the directory in which each instance has its own. Required.
+	// StateDir holds one subdirectory per instance. Required.
 	StateDir string `json:"stateDir"`
-	// Network is where instances get their addresses; default 127.64.0.0/10.
+	// Network is the CIDR of instance addresses. It defaults to 127.64.0.0/10.
 	Network string `json:"network,omitempty"`
-	// MaxInstances bounds how many instances there are; 0 is no bound.
+	// MaxInstances limits the number of instances. Zero means unlimited.
 	MaxInstances int `json:"maxInstances,omitempty"`
 }
 
-// Options are what the program gives to a provider.
+// Options configures a Provider.
 type Options struct {
 	Settings
-	// ClusterID is the cluster whose instances these are.
+	// ClusterID identifies the cluster that owns the instances.
 	ClusterID string
-	// Command runs a forward proxy when the flags of package forward follow;
-	// default: this program, with the argument "proxy".
+	// Command runs a forward proxy; the flags of package forward are appended. It defaults to this program with
+	// the argument "proxy".
 	Command []string
-	// Now is the clock; default time.Now.
+	// Now defaults to time.Now.
 	Now func() time.Time
-	// BootID names the time between two boots; default: the kernel's.
+	// BootID returns an ID that changes with every reboot. It defaults to life.BootID.
 	BootID func() (string, error)
 }
 
@@ -52,7 +52,7 @@ type Options struct {
 // state directory at a time.
 type Provider struct {
 	stateDir     string
-	stateID      string // of the place that at was asked for
+	stateID      string // identity of the state directory; set by forPlace
 	network      netip.Prefix
 	maxInstances int
 	clusterID    string
@@ -63,7 +63,7 @@ type Provider struct {
 
 var _ provider.Provider = (*Provider)(nil)
 
-// Builder makes providers of this type from their settings.
+// Builder builds providers of this type.
 func Builder(o Options) provider.Builder {
 	return func(_ string, settings json.RawMessage) (provider.Provider, error) {
 		if runtime.GOOS != "linux" {
@@ -77,7 +77,7 @@ func Builder(o Options) provider.Builder {
 	}
 }
 
-// New checks o and returns its provider. It touches no file.
+// New validates o and returns a Provider. It does not access the state directory.
 func New(o Options) (*Provider, error) {
 	p := &Provider{
 		maxInstances: o.MaxInstances, clusterID: o.ClusterID,
@@ -113,5 +113,5 @@ func New(o Options) (*Provider, error) {
 	return p, nil
 }
 
-// Prepare has nothing to do.
+// Prepare does nothing.
 func (p *Provider) Prepare(context.Context, provider.Request) error { return nil }

@@ -63,7 +63,7 @@ func newBackend(t *testing.T) *backend {
 		ClusterID: providertest.Cluster,
 		Command:   []string{os.Args[0], asProxy},
 	}}
-	t.Cleanup(b.endAll)
+	t.Cleanup(b.stopAll)
 	return b
 }
 
@@ -96,8 +96,8 @@ func (b *backend) open(change ...func(*process.Options)) *process.Provider {
 	return p
 }
 
-// endAll deletes what a test left, so that no process outlives the tests.
-func (b *backend) endAll() {
+// stopAll deletes what a test left, so that no process outlives the tests.
+func (b *backend) stopAll() {
 	for _, path := range b.glob("*/life-*") {
 		if s, err := life.Look(path); err == nil && s.PID != 0 {
 			if err := syscall.Kill(s.PID, syscall.SIGKILL); err != nil {

@@ -24,14 +24,14 @@ const (
 	lifePrefix = "life-"
 )
 
-// Prefixes of directories that are no instances: being made, and being removed.
+// Prefixes of the temporary directories of instances that are being created or removed.
 const (
 	newPrefix  = ".new-"
 	gonePrefix = ".gone-"
 )
 
-// record is what is kept of an instance. The pid is not in it: only the kernel
-// knows which process lives (package life).
+// record is the stored state of an instance. It has no PID, which could be reused; package life gets the PID
+// from the kernel.
 type record struct {
 	Owner       provider.Owner `json:"owner"`
 	Incarnation int64          `json:"incarnation"`
@@ -39,8 +39,8 @@ type record struct {
 	Address     netip.Addr     `json:"address"`
 	Port        int32          `json:"port"`
 	Auth        bool           `json:"auth"`
-	// LifeFile is the lock file of the process. Its name is random: a process that
-	// was started for a former instance of the same name must not take this one's.
+	// LifeFile is the name of the process's lock file. It is random, so that a process started for a previous
+	// instance of the same name cannot lock it.
 	LifeFile  string    `json:"lifeFile"`
 	CreatedAt time.Time `json:"createdAt"`
 }
@@ -49,10 +49,10 @@ func (r *record) addrPort() netip.AddrPort {
 	return netip.AddrPortFrom(r.Address, uint16(r.Port)) // #nosec G115 -- a TCP port
 }
 
-// legalName keeps names from leaving the state directory or meeting its own files.
+// legalName keeps an instance name from escaping the state directory or colliding with its own files.
 var legalName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
-// dir is the directory of an instance.
+// dir validates an instance's name and returns its directory.
 func (p *Provider) dir(id provider.ID) (string, error) {
 	if !legalName.MatchString(id.Name) {
 		return "", fmt.Errorf("instance name %q is not a DNS label: %w", id.Name, provider.ErrPermanent)
@@ -86,9 +86,8 @@ func readRecord(dir string) (*record, error) {
 	return &r, nil
 }
 
-// place puts a whole directory in place at once, so that none is ever seen half
-// made.
-func (p *Provider) place(dir string, r *record, auth string) error {
+// writeDir creates an instance's directory atomically, so that a partial one is never visible.
+func (p *Provider) writeDir(dir string, r *record, auth string) error {
 	tmp, err := os.MkdirTemp(p.stateDir, newPrefix)
 	if err != nil {
 		return diskError("create the directory of an instance", err)
@@ -119,7 +118,7 @@ func fill(dir string, r *record, auth string) error {
 	return nil
 }
 
-// writeSynced writes a file that is there after a power failure too.
+// writeSynced creates a file and syncs it to disk.
 func writeSynced(path, content string) error {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600) // #nosec G304 -- a path of the state directory
 	if err != nil {
@@ -129,8 +128,8 @@ func writeSynced(path, content string) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
-// erase takes a directory out of sight at once and then removes it.
-func (p *Provider) erase(dir string) error {
+// removeDir renames a directory before deleting it, so that the instance disappears atomically.
+func (p *Provider) removeDir(dir string) error {
 	gone := filepath.Join(p.stateDir, gonePrefix+filepath.Base(dir)+"-"+rand.Text())
 	if err := os.Rename(dir, gone); err != nil {
 		return diskError("remove the directory of an instance", err)
@@ -141,9 +140,9 @@ func (p *Provider) erase(dir string) error {
 	return nil
 }
 
-// sweep removes what calls that were killed left behind. It is called with the lock
-// under which new directories are made.
-func (p *Provider) sweep() error {
+// removeTempDirs removes the temporary directories of interrupted calls. The caller holds lockAddresses, so
+// none is being filled.
+func (p *Provider) removeTempDirs() error {
 	for _, prefix := range []string{newPrefix, gonePrefix} {
 		left, err := filepath.Glob(filepath.Join(p.stateDir, prefix+"*"))
 		if err != nil {
@@ -158,7 +157,7 @@ func (p *Provider) sweep() error {
 	return nil
 }
 
-// names lists the instances' directories.
+// names lists the names of the instance directories.
 func (p *Provider) names() ([]string, error) {
 	entries, err := os.ReadDir(p.stateDir)
 	if errors.Is(err, os.ErrNotExist) {
@@ -176,7 +175,7 @@ func (p *Provider) names() ([]string, error) {
 	return names, nil
 }
 
-// addressOwners says which instance has which address, whatever its cluster.
+// addressOwners maps each assigned address to its instance, of any cluster.
 func (p *Provider) addressOwners() (map[netip.Addr]string, error) {
 	names, err := p.names()
 	if err != nil {
@@ -184,7 +183,7 @@ func (p *Provider) addressOwners() (map[netip.Addr]string, error) {
 	}
 	owners := map[netip.Addr]string{}
 	for _, name := range names {
-		// A record that cannot be read hides an address: listening on it will fail.
+		// The address of an unreadable record is missed, but listening on it fails while it is in use.
 		if r, err := readRecord(filepath.Join(p.stateDir, name)); err == nil {
 			owners[r.Address] = name
 		}
@@ -192,10 +191,10 @@ func (p *Provider) addressOwners() (map[netip.Addr]string, error) {
 	return owners, nil
 }
 
-// diskError classes an error of the file system; err names the path.
-func diskError(doing string, err error) error {
+// diskError adds the operation and the error class to a file system error, which already names the path.
+func diskError(operation string, err error) error {
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
-		return fmt.Errorf("%s: %w: free some disk space: %w", doing, err, provider.ErrQuotaExceeded)
+		return fmt.Errorf("%s: %w: free some disk space: %w", operation, err, provider.ErrQuotaExceeded)
 	}
-	return fmt.Errorf("%s: %w: %w", doing, err, provider.ErrTransient)
+	return fmt.Errorf("%s: %w: %w", operation, err, provider.ErrTransient)
 }

@@ -13,41 +13,40 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// markerFile holds the identity of a state directory. Another directory at the same
-// path, such as the mount point of a disk that is not mounted, is another place.
+// markerFile holds the identity of a state directory. A different directory at the same path, such as the mount
+// point of an unmounted disk, is a different place.
 const markerFile = ".identity"
 
-// memorySuffix ends the name of a file beside the state directory that has its identity
-// too, so that a directory that is away, such as a disk that is not mounted, is not
-// taken for a new one.
-const memorySuffix = ".identity"
+// identityCopySuffix names a file next to the state directory that holds a copy of its identity. The copy keeps
+// an unavailable directory, such as an unmounted disk, from being mistaken for a new one.
+const identityCopySuffix = ".identity"
 
-// idMark is between the path and the identity of a place.
-const idMark = "#"
+// idSeparator separates the path from the identity in a place.
+const idSeparator = "#"
 
-// Places has one place: the state directory, which is made if it is not there.
+// Places returns one place, the state directory, and creates the directory if necessary.
 func (p *Provider) Places(context.Context, string, *crawl.ProxySpec) ([]string, error) {
-	id, err := p.ensure()
+	id, err := p.ensureStateDir()
 	if err != nil {
 		return nil, err
 	}
-	return []string{p.stateDir + idMark + id}, nil
+	return []string{p.stateDir + idSeparator + id}, nil
 }
 
-// at is the provider with place as its state directory: instances stay where they
-// were made. A place that is not there any more is an error, never an empty one.
-func (p *Provider) at(place string) (*Provider, error) {
-	i := strings.LastIndex(place, idMark)
+// forPlace returns a copy of p that uses the state directory of place, because instances stay where they were
+// created. A missing or replaced directory is an error, and is never treated as empty.
+func (p *Provider) forPlace(place string) (*Provider, error) {
+	i := strings.LastIndex(place, idSeparator)
 	if i < 0 || !filepath.IsAbs(place) || place[:i] != filepath.Clean(place[:i]) {
 		return nil, fmt.Errorf("place %q is not a state directory: %w", place, provider.ErrPermanent)
 	}
-	there := *p
-	there.stateDir, there.stateID = place[:i], place[i+len(idMark):]
-	return &there, there.present()
+	scoped := *p
+	scoped.stateDir, scoped.stateID = place[:i], place[i+len(idSeparator):]
+	return &scoped, scoped.checkIdentity()
 }
 
-// present says whether the state directory is the one that it was.
-func (p *Provider) present() error {
+// checkIdentity returns an error unless the state directory still has the identity p.stateID.
+func (p *Provider) checkIdentity() error {
 	id, err := readMarker(p.stateDir)
 	if err == nil && id == p.stateID {
 		return nil
@@ -60,59 +59,57 @@ func (p *Provider) present() error {
 		p.stateDir, p.stateID, what, filepath.Join(p.stateDir, markerFile), provider.ErrTransient)
 }
 
-// gone makes sure that what was not found was looked for at the right place.
-func (p *Provider) gone(notFound error) error {
-	if err := p.present(); err != nil {
+// confirmAbsent returns notFound, unless the state directory has since been replaced or become unavailable.
+func (p *Provider) confirmAbsent(notFound error) error {
+	if err := p.checkIdentity(); err != nil {
 		return err
 	}
 	return notFound
 }
 
-// ensure makes the state directory with an identity, or returns that of the one
-// that is there.
-func (p *Provider) ensure() (id string, err error) {
-	known, memoryErr := readIdentity(p.memory())
+// ensureStateDir returns the identity of the state directory, creating both if necessary.
+func (p *Provider) ensureStateDir() (id string, err error) {
+	known, copyErr := readIdentity(p.identityCopyPath())
 	switch id, err = readMarker(p.stateDir); {
 	case err == nil:
-		if memoryErr != nil || known != id { // somebody brought another one, with all that is in it
-			p.remember(id)
+		if copyErr != nil || known != id { // The copy is missing, or the directory was replaced with another state directory.
+			p.saveIdentityCopy(id)
 		}
 		return id, nil
 	case !errors.Is(err, os.ErrNotExist):
 		return "", err
-	case memoryErr == nil:
+	case copyErr == nil:
 		return "", fmt.Errorf("the state directory %s with identity %s is unavailable. Restore it or, if its proxies no longer exist, remove %s: %w",
-			p.stateDir, known, p.memory(), provider.ErrTransient)
+			p.stateDir, known, p.identityCopyPath(), provider.ErrTransient)
 	}
 	if err := p.create(); err != nil {
 		return "", err
 	}
 	if id, err = readMarker(p.stateDir); err == nil {
-		p.remember(id)
+		p.saveIdentityCopy(id)
 	}
 	return id, err
 }
 
-func (p *Provider) memory() string { return p.stateDir + memorySuffix }
+func (p *Provider) identityCopyPath() string { return p.stateDir + identityCopySuffix }
 
-// remember keeps the identity where it can: whoever may write to the state directory
-// only goes without.
-func (p *Provider) remember(id string) {
-	tmp := p.memory() + "-" + rand.Text()
+// saveIdentityCopy is best effort, because the parent of the state directory may not be writable.
+func (p *Provider) saveIdentityCopy(id string) {
+	tmp := p.identityCopyPath() + "-" + rand.Text()
 	if err := writeSynced(tmp, id+"\n"); err != nil {
 		return
 	}
-	if err := os.Rename(tmp, p.memory()); err != nil {
-		_ = os.Remove(tmp) // it is not read by anybody
+	if err := os.Rename(tmp, p.identityCopyPath()); err != nil {
+		_ = os.Remove(tmp) // A leftover temporary file is harmless.
 	}
 }
 
-// create makes the state directory with an identity.
+// create creates the state directory and its identity.
 func (p *Provider) create() error {
 	if err := os.MkdirAll(p.stateDir, 0o700); err != nil {
 		return diskError("create the state directory", err)
 	}
-	// Of several programs the first to link its file wins.
+	// If several processes race, the first to link its file wins.
 	tmp := filepath.Join(p.stateDir, newPrefix+"identity-"+rand.Text())
 	if err := writeSynced(tmp, strings.ToLower(rand.Text()[:12])+"\n"); err != nil {
 		return diskError("give the state directory an identity", err)
@@ -127,7 +124,8 @@ func (p *Provider) create() error {
 	return nil
 }
 
-// readMarker wraps os.ErrNotExist when there is no directory or no identity.
+// readMarker returns the identity of dir. The error wraps os.ErrNotExist if the directory or its identity is
+// missing.
 func readMarker(dir string) (string, error) { return readIdentity(filepath.Join(dir, markerFile)) }
 
 func readIdentity(path string) (string, error) {

@@ -61,7 +61,7 @@ func TestAStateDirectoryThatIsAwayIsNotEmpty(t *testing.T) {
 					}
 				}
 			}
-			b.endAll()
+			b.stopAll()
 			must(t, os.RemoveAll(dir))
 			must(t, os.Rename(away, dir))
 			if diff := cmp.Diff(inst, get(t, p, req)); diff != "" {

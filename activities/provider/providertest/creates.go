@@ -20,7 +20,7 @@ func testCreate(t *testing.T, h Harness) {
 	before := time.Now().Add(-time.Minute)
 	inst := h.create(t, p, req)
 	want := provider.Instance{ID: req.ID, Owner: req.Owner, Incarnation: req.Incarnation, Hash: req.Hash, State: provider.Running}
-	// What the backend chooses only has to be there.
+	// The fields that the backend chooses only have to be set.
 	got := inst
 	got.ProviderID, got.Message, got.Host, got.Port, got.CreatedAt = "", "", "", 0, time.Time{}
 	if diff := cmp.Diff(want, got); diff != "" {

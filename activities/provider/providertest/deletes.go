@@ -32,8 +32,8 @@ func testDelete(t *testing.T, h Harness) {
 	}
 }
 
-// testLateCreate: that an instance was not found proves nothing about an attempt to
-// create it that is still under way.
+// testLateCreate checks that a Create that lands after Get returned ErrNotFound yields an instance that can be
+// found and deleted.
 func testLateCreate(t *testing.T, h Harness) {
 	req, late := h.Request(Cluster, "a"), h.New(Cluster)
 	p := h.New(Cluster)
@@ -58,8 +58,9 @@ func testLateCreate(t *testing.T, h Harness) {
 	}
 }
 
-// testCreateBesideDelete: whichever comes first, the instance is wholly there or gone.
-func testCreateBesideDelete(t *testing.T, h Harness) {
+// testCreateRacingDelete checks that a Create racing with a Delete leaves nothing that another Delete cannot
+// remove.
+func testCreateRacingDelete(t *testing.T, h Harness) {
 	req := h.Request(Cluster, "a")
 	for range 5 {
 		creator, deleter := h.New(Cluster), h.New(Cluster)

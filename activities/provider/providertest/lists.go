@@ -40,23 +40,23 @@ func testCheck(t *testing.T, h Harness) {
 	}
 }
 
-// testSilence: a list that lacks something says so, or what it lacks would be taken
-// for gone.
-func testSilence(t *testing.T, h Harness) {
-	if lacks(t, h.Silence != nil, "Silence", h.HasNoSilence) {
+// testIncompleteList checks that a partial listing is marked incomplete. Otherwise the missing instances would look
+// deleted.
+func testIncompleteList(t *testing.T, h Harness) {
+	if unsupported(t, h.Silence != nil, "Silence", h.HasNoSilence) {
 		return
 	}
-	p, heard, silent := h.New(Cluster), h.Request(Cluster, "heard"), h.Request(Cluster, "silent")
-	h.create(t, p, heard)
-	h.create(t, p, silent)
+	p, listed, hidden := h.New(Cluster), h.Request(Cluster, "heard"), h.Request(Cluster, "silent")
+	h.create(t, p, listed)
+	h.create(t, p, hidden)
 	before := list(t, p)
-	target, speak := h.Silence(t, silent.ID)
+	target, speak := h.Silence(t, hidden.ID)
 	l, err := p.List(t.Context())
 	if err != nil || len(l.Incomplete) != 1 || l.Incomplete[target] == "" {
 		t.Errorf("the list is incomplete about %v, %v, want it to name %q and why", l.Incomplete, err, target)
 	}
 	for _, inst := range l.Instances {
-		if inst.ID == silent.ID {
+		if inst.ID == hidden.ID {
 			t.Errorf("an instance that nothing is known of is listed as %+v", inst)
 		}
 	}

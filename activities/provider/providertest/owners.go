@@ -54,7 +54,7 @@ func testNotOurs(t *testing.T, h Harness) {
 		t.Fatal("the harness puts nothing there that is not ours")
 	}
 	p, req := h.New(Cluster), h.Request(Cluster, "a")
-	there := h.Foreign(t, req.ID)
+	unchanged := h.Foreign(t, req.ID)
 	if _, err := p.Get(t.Context(), req.ID); !errors.Is(err, provider.ErrNotFound) {
 		t.Errorf("get: %v", err)
 	}
@@ -70,7 +70,7 @@ func testNotOurs(t *testing.T, h Harness) {
 	if l := list(t, p); len(l) != 0 {
 		t.Errorf("the list shows %+v", l)
 	}
-	if !there() {
+	if !unchanged() {
 		t.Error("what is not ours was touched")
 	}
 }

@@ -15,42 +15,39 @@ const (
 	OtherCluster = "22222222-2222-4222-8222-222222222222"
 )
 
-// Harness is a fresh, empty backend. What a backend cannot do, its harness says.
+// Harness gives access to a new, empty backend, and declares the faults that the backend cannot simulate.
 type Harness struct {
-	// New makes a provider value for the cluster. Values of one Harness share the
-	// backend: another value for the same cluster is a restart of the program.
+	// New returns a provider for the cluster. All providers of one Harness share the backend, so a second one
+	// for the same cluster simulates a restart.
 	New func(clusterID string) provider.Provider
-	// Place of the instances.
+	// Place is where instances are created.
 	Place string
 	// Spec is the spec of every request, for providers that have required fields.
 	Spec crawl.ProxySpec
-	// Serves, if set, says whether an instance runs, whoever's it is.
+	// Serves, if set, reports whether an instance is running, regardless of its owner.
 	Serves func(provider.Instance) bool
-	// Settle, if set, makes a created instance come up where the backend does not by
-	// itself.
+	// Settle, if set, brings up a created instance, for backends that do not do so by themselves.
 	Settle func(t *testing.T, id provider.ID)
-	// Stop ends an instance by other means than the provider's.
+	// Stop stops an instance without using the provider.
 	Stop func(t *testing.T, id provider.ID)
-	// Halt ends an instance as a reboot of its host does; providers made after it see
-	// the host as it is then. HasNoHalt says why it is not set.
+	// Halt stops an instance as a host reboot would. Providers created afterwards see the rebooted host. If
+	// Halt is nil, HasNoHalt must give the reason.
 	Halt      func(t *testing.T, id provider.ID)
 	HasNoHalt string
-	// Foreign puts something that is not ours where the instance would be, and returns
-	// whether it is still as it was.
+	// Foreign creates an unrelated resource under the instance's name. The returned function reports whether
+	// that resource is unchanged.
 	Foreign func(t *testing.T, id provider.ID) (there func() bool)
-	// Silence keeps a list from learning of the instance until speak is called, and
-	// names the target that the list must tell of. HasNoSilence says why it is not set.
+	// Silence hides the instance from List until speak is called, and returns the target that List must report
+	// as incomplete. If Silence is nil, HasNoSilence must give the reason.
 	Silence      func(t *testing.T, id provider.ID) (target string, speak func())
 	HasNoSilence string
-	// Kill makes the call in a program of the first cluster that is killed after so many
-	// steps, and says whether the call had ended before.
+	// Request returns a request for the instance of a Proxy with this UID.
 	Kill func(t *testing.T, call Call, req provider.Request, steps int) (ended bool)
-	// Left names all that the backend holds for instances, by other means than the
-	// provider's.
+	// Left lists all instance resources on the backend, without using the provider.
 	Left func() []string
 }
 
-// Run tests the provider of the harness that newHarness makes for each test.
+// Run runs the contract tests, each with a new Harness.
 func Run(t *testing.T, newHarness func(*testing.T) Harness) {
 	for name, test := range map[string]func(*testing.T, Harness){
 		"a created instance comes up as it was asked for":             testCreate,
@@ -63,21 +60,21 @@ func Run(t *testing.T, newHarness func(*testing.T) Harness) {
 		"an instance that never was is not found":              testGetUnknown,
 		"a deleted instance is gone and may be deleted again":  testDelete,
 		"a create that lands after the instance was not found": testLateCreate,
-		"a create beside a delete leaves nothing by halves":    testCreateBesideDelete,
+		"a create beside a delete leaves nothing by halves":    testCreateRacingDelete,
 
 		"a disowned instance runs on, out of sight":    testDisown,
 		"an instance of another cluster is left alone": testForeign,
 		"what is not ours is left alone":               testNotOurs,
 
 		"lists show all instances of this cluster and no other": testList,
-		"a list names what does not answer":                     testSilence,
+		"a list names what does not answer":                     testIncompleteList,
 		"a backend that works is ready":                         testCheck,
 
 		"a stopped instance is told, not started": testStopped,
 		"a halted instance is started by create":  testHalted,
 
-		"a create that is cut off anywhere is made good by the next": testCutCreate,
-		"a delete that is cut off anywhere is made good by the next": testCutDelete,
+		"a create that is cut off anywhere is made good by the next": testInterruptedCreate,
+		"a delete that is cut off anywhere is made good by the next": testInterruptedDelete,
 		"a create after its deadline makes nothing":                  testOverdueCreate,
 		"a create whose program is killed is made good by the next":  testKilledCreate,
 		"a create whose program is killed can be deleted":            testKilledCreateDeleted,

@@ -33,7 +33,7 @@ func testStopped(t *testing.T, h Harness) {
 }
 
 func testHalted(t *testing.T, h Harness) {
-	if lacks(t, h.Halt != nil, "Halt", h.HasNoHalt) {
+	if unsupported(t, h.Halt != nil, "Halt", h.HasNoHalt) {
 		return
 	}
 	p, req := h.New(Cluster), h.Request(Cluster, "a")

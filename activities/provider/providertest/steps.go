@@ -32,8 +32,8 @@ func (h Harness) create(t *testing.T, p provider.Provider, req provider.Request)
 	return inst
 }
 
-// testOverdueCreate: after its deadline nobody counts on a create any more. What it makes
-// then would be in no ledger.
+// testOverdueCreate checks that Create does nothing after its deadline, when no ledger would record the
+// instance.
 func testOverdueCreate(t *testing.T, h Harness) {
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now().Add(-time.Millisecond))
 	defer cancel()
@@ -95,9 +95,8 @@ func list(t *testing.T, p provider.Provider) map[string]provider.Instance {
 	return byUID
 }
 
-// lacks says whether a scenario is none for this backend, for a reason that the
-// harness gives.
-func lacks(t *testing.T, set bool, field, reason string) bool {
+// unsupported reports whether the harness lacks an optional hook. It fails the test if no reason is given.
+func unsupported(t *testing.T, set bool, field, reason string) bool {
 	t.Helper()
 	switch {
 	case set:

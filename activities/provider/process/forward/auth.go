@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// credentials are what clients must present, as a digest: comparing digests takes
-// the same time whatever is compared.
+// credentials is the digest of the required login. Digests have a fixed length, so they compare in constant
+// time.
 type credentials [sha256.Size]byte
 
 // readCredentials reads "username:password"; the line may end with a line break.
@@ -32,7 +32,7 @@ func digest(user, password string) credentials {
 	return sha256.Sum256([]byte(user + ":" + password))
 }
 
-// allow says whether a request carries the credentials.
+// allow reports whether r carries the credentials.
 func (c *credentials) allow(r *http.Request) bool {
 	// net/http parses Authorization only.
 	probe := http.Request{Header: http.Header{"Authorization": r.Header["Proxy-Authorization"]}}

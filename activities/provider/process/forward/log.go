@@ -7,8 +7,7 @@ import (
 
 const logFull = "the log is full; further messages are dropped until the proxy restarts\n"
 
-// boundedWriter drops what does not fit: a proxy runs for months and nobody
-// rotates its log.
+// boundedWriter drops output beyond a limit, because a proxy can run for months and its log is never rotated.
 type boundedWriter struct {
 	mu   sync.Mutex
 	to   io.Writer

@@ -19,12 +19,11 @@ type Options struct {
 	DialFrom string
 	// AuthFile holds "username:password" in one line; empty disables authentication.
 	AuthFile string
-	// LockFile must exist; this process locks it for life (package life). Empty for
-	// none.
+	// LockFile, if set, is an existing file that the process locks until it exits; see package life.
 	LockFile string
 	// StopGrace is how long requests and tunnels may continue during shutdown.
 	StopGrace time.Duration
-	// Out gets the log.
+	// Out receives the log.
 	Out io.Writer
 }
 

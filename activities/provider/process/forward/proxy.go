@@ -38,17 +38,17 @@ func newProxy(o Options, errorLog *log.Logger) (*proxy, error) {
 			return nil, err
 		}
 	}
-	// The reverse proxy of the standard library does what RFC 9110 asks of any
-	// intermediary: hop-by-hop headers, among them credentials for proxies, end here.
+	// httputil.ReverseProxy strips hop-by-hop headers, including Proxy-Authorization, as RFC 9110 requires of
+	// every intermediary.
 	p.plain = &httputil.ReverseProxy{
 		Rewrite:       passThrough,
 		FlushInterval: -1, // a stream must not wait for a full buffer
 		ErrorHandler:  badGateway,
 		ErrorLog:      errorLog,
 		Transport: &http.Transport{
-			Proxy:                 nil, // never another proxy, whatever the environment says
+			Proxy:                 nil, // ignore HTTP_PROXY and HTTPS_PROXY
 			DialContext:           d.dial,
-			DisableCompression:    true, // what the client did not ask for it may not understand
+			DisableCompression:    true, // the client may not accept an encoding that it did not request
 			MaxIdleConnsPerHost:   8,
 			IdleConnTimeout:       idleUpstreamTimeout,
 			ResponseHeaderTimeout: responseHeaderTimeout,

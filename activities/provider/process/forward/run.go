@@ -19,7 +19,7 @@ const (
 	maxHeaderBytes    = 64 << 10
 	// maxLogBytes bounds what one proxy writes into its log.
 	maxLogBytes = 1 << 20
-	// addressTimeout is how long an address may be taken by a process that ends.
+	// addressTimeout is how long to wait for an exiting process to release the address.
 	addressTimeout = 2 * time.Second
 	addressPause   = 20 * time.Millisecond
 )
@@ -49,7 +49,7 @@ func run(ctx context.Context, o Options, listening func() error) error {
 	if err != nil {
 		return fmt.Errorf("serve on %s: %w", o.Listen, err)
 	}
-	// Logged first: from the next line on, others may end it and read its log.
+	// Log first: once the process is marked as listening, it may be stopped and its log read.
 	log.Info("proxy listens", "address", o.Listen, "dialFrom", o.DialFrom, "auth", p.auth != nil)
 	if err := listening(); err != nil {
 		return errors.Join(err, listener.Close())

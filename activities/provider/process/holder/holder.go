@@ -22,8 +22,8 @@ type Holder struct {
 	Command string
 }
 
-// Find tells who listens on an address, nil when nobody can be found: the
-// process may belong to another user or live in another pid namespace.
+// Find returns the process that listens on an address, or nil if none is visible. A process of another user or
+// PID namespace is not visible.
 func Find(address string) (*Holder, error) {
 	want, err := netip.ParseAddrPort(address)
 	if err != nil {
@@ -31,8 +31,8 @@ func Find(address string) (*Holder, error) {
 	}
 	want = netip.AddrPortFrom(want.Addr().Unmap(), want.Port())
 	inodes := map[string]bool{}
-	// /proc/net is that of the program's first thread, which may be in another
-	// network namespace than the caller.
+	// /proc/net describes the program's main thread, which may be in a different network namespace than the
+	// caller.
 	for _, table := range []string{"/proc/thread-self/net/tcp", "/proc/thread-self/net/tcp6"} {
 		if err := listening(table, want, inodes); err != nil {
 			return nil, err
@@ -44,12 +44,12 @@ func Find(address string) (*Holder, error) {
 	return ownerOf(inodes)
 }
 
-// listening adds the socket inodes of a table that are in the way of want: on its
-// address and port, or on its port where either is for all addresses.
+// listening adds to inodes the listening sockets in table that conflict with want: they have its port, and
+// either its address or a wildcard on one side.
 func listening(table string, want netip.AddrPort, inodes map[string]bool) error {
 	f, err := os.Open(table) // #nosec G304 -- one of two constant paths
 	if os.IsNotExist(err) {
-		return nil // no IPv6 here
+		return nil // IPv6 is disabled.
 	}
 	if err != nil {
 		return fmt.Errorf("read listening sockets: %w", err)
@@ -75,8 +75,8 @@ func listening(table string, want netip.AddrPort, inodes map[string]bool) error 
 	return nil
 }
 
-// parseHexAddrPort reads the kernel's form: 32-bit words in the machine's byte
-// order (little endian wherever Fairlead runs), then the port.
+// parseHexAddrPort parses the format of /proc/net/tcp: 32-bit words in host byte order (little endian wherever
+// Fairlead runs), then the port.
 func parseHexAddrPort(s string) (netip.AddrPort, error) {
 	host, port, found := strings.Cut(s, ":")
 	raw, err := hex.DecodeString(host)
@@ -94,8 +94,8 @@ func parseHexAddrPort(s string) (netip.AddrPort, error) {
 	return netip.AddrPortFrom(addr.Unmap(), uint16(n)), nil
 }
 
-// ownerOf finds a process that has one of the sockets open. Processes that end
-// meanwhile or may not be looked at are passed over.
+// ownerOf finds a process that has one of the sockets open. It skips processes that exit meanwhile or cannot be
+// inspected.
 func ownerOf(inodes map[string]bool) (*Holder, error) {
 	links, err := filepath.Glob("/proc/[0-9]*/fd/*")
 	if err != nil {
@@ -119,7 +119,7 @@ func ownerOf(inodes map[string]bool) (*Holder, error) {
 	return nil, nil
 }
 
-// commandOf gives the command line of a process, cut to a readable length.
+// commandOf returns the command line of a process, truncated to a readable length.
 func commandOf(pid int) string {
 	const longest = 120
 	data, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "cmdline"))

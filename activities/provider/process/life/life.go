@@ -16,29 +16,27 @@ import (
 	"example.com/fairlead/activities/provider/process/internal/ofd"
 )
 
-// ErrAlive is returned where a living process holds the file.
+// ErrAlive means that a running process holds the lock file.
 var ErrAlive = errors.New("a process holds the lock file")
 
-// The bytes of the file that are locked. The kernel locks ranges whether or not
-// the file has them.
+// Offsets of the locked bytes. A lock may lie beyond the end of the file.
 const (
 	aliveByte = iota
 	listeningByte
 )
 
-// note is what a process writes into the file as its first act.
-type note struct {
+// startRecord is written to the lock file by a process when it starts.
+type startRecord struct {
 	PID     int       `json:"pid"`
 	BootID  string    `json:"bootID"`
 	Started time.Time `json:"started"`
 }
 
-// Life is the lock of a living process.
+// Life is the lock that a running process holds.
 type Life struct{ file *os.File }
 
-// Begin locks the file at path, which must be there, for this process. It fails
-// with ErrAlive when another process holds it. A process may begin one life only
-// once: the kernel drops its locks when it closes any descriptor of the file.
+// Begin locks the existing file at path for this process. It returns ErrAlive if another process holds it. The
+// process must not open the file again, because closing any descriptor of the file releases its locks.
 func Begin(path string) (*Life, error) {
 	f, err := os.OpenFile(path, os.O_RDWR, 0) // #nosec G304 -- the file named on the command line
 	if err != nil {
@@ -55,8 +53,8 @@ func (l *Life) begin(path string) error {
 	if err := l.lock(aliveByte); err != nil {
 		return fmt.Errorf("lock %s: %w", path, err)
 	}
-	// The file may have been removed between open and lock. Whoever removes it
-	// holds the lock, so once this looks right it stays right.
+	// The file may have been removed between opening and locking it. Removal requires the lock, so the result
+	// of this check stays valid.
 	if err := sameFile(l.file, path); err != nil {
 		return err
 	}
@@ -64,7 +62,7 @@ func (l *Life) begin(path string) error {
 	if err != nil {
 		return err
 	}
-	data, err := json.Marshal(note{PID: os.Getpid(), BootID: boot, Started: time.Now()})
+	data, err := json.Marshal(startRecord{PID: os.Getpid(), BootID: boot, Started: time.Now()})
 	if err != nil {
 		return fmt.Errorf("write lock file %s: %w", path, err)
 	}
@@ -77,7 +75,7 @@ func (l *Life) begin(path string) error {
 	return nil
 }
 
-// Listening tells the others that this process now serves.
+// Listening marks this process as ready to serve.
 func (l *Life) Listening() error {
 	if err := l.lock(listeningByte); err != nil {
 		return fmt.Errorf("mark %s as listening: %w", l.file.Name(), err)
@@ -85,12 +83,11 @@ func (l *Life) Listening() error {
 	return nil
 }
 
-// End gives the lock up. Until then l must stay reachable: the garbage collector
-// closes files.
+// End releases the lock. l must stay reachable until then, or the garbage collector closes the file.
 func (l *Life) End() error { return l.file.Close() }
 
-// lock takes a lock of the process: unlike one of the open file, the kernel tells
-// others its pid.
+// lock takes a POSIX record lock. Unlike an open file description lock, it reveals the holder's PID to other
+// processes.
 func (l *Life) lock(at int64) error {
 	lock := unix.Flock_t{Type: unix.F_WRLCK, Whence: io.SeekStart, Start: at, Len: 1}
 	return lockError(unix.FcntlFlock(l.file.Fd(), unix.F_SETLK, &lock))
@@ -108,35 +105,35 @@ func sameFile(f *os.File, path string) error {
 	if err != nil {
 		return fmt.Errorf("stat lock file: %w", err)
 	}
-	there, err := os.Stat(path)
+	current, err := os.Stat(path)
 	if err != nil {
 		return fmt.Errorf("stat lock file: %w", err)
 	}
-	if !os.SameFile(opened, there) {
+	if !os.SameFile(opened, current) {
 		return fmt.Errorf("lock file %s was replaced: %w", path, os.ErrNotExist)
 	}
 	return nil
 }
 
-// Signs are what others see of a process.
+// Signs is the state of a process, as read from its lock file.
 type Signs struct {
-	// PID of the living process; 0 when there is none.
+	// PID identifies the running process, or is 0 if there is none.
 	PID int
-	// Listening says that the living process serves.
+	// Listening is true if the running process is ready to serve.
 	Listening bool
-	// BootID of the machine when the last process began; empty when none ever did.
+	// BootID is the machine's boot ID when the last process started, or empty if none has started.
 	BootID string
-	// Started is when the last process began.
+	// Started is when the last process started.
 	Started time.Time
 }
 
-// Look reads the signs of the process whose lock file is at path.
+// Look returns the state of the process whose lock file is at path.
 func Look(path string) (Signs, error) {
 	f, err := os.Open(path) // #nosec G304 -- a path of the state directory
 	if err != nil {
 		return Signs{}, fmt.Errorf("open lock file: %w", err)
 	}
-	defer func() { _ = f.Close() }() // it was only read
+	defer func() { _ = f.Close() }()
 	pid, err := holder(f, aliveByte)
 	if err != nil {
 		return Signs{}, err
@@ -150,14 +147,14 @@ func Look(path string) (Signs, error) {
 	if err != nil {
 		return Signs{}, fmt.Errorf("read lock file: %w", err)
 	}
-	var n note
-	if json.Unmarshal(data, &n) == nil { // a process may be killed in the middle of writing it
+	var n startRecord
+	if json.Unmarshal(data, &n) == nil { // The process may have been killed while writing.
 		s.BootID, s.Started = n.BootID, n.Started
 	}
 	return s, nil
 }
 
-// holder asks the kernel which process has locked a byte; 0 for none.
+// holder returns the PID of the process that has locked a byte, or 0.
 func holder(f *os.File, at int64) (int, error) {
 	lock := unix.Flock_t{Type: unix.F_WRLCK, Whence: io.SeekStart, Start: at, Len: 1}
 	if err := unix.FcntlFlock(f.Fd(), unix.F_GETLK, &lock); err != nil {
@@ -166,7 +163,7 @@ func holder(f *os.File, at int64) (int, error) {
 	switch {
 	case lock.Type == unix.F_UNLCK:
 		return 0, nil
-	case lock.Pid == -1: // seized: nothing lives here
+	case lock.Pid == -1: // Seize holds the lock, so no process is running.
 		return 0, nil
 	case lock.Pid == 0:
 		return 0, fmt.Errorf("%s is locked by a process of another pid namespace", f.Name())
@@ -174,14 +171,14 @@ func holder(f *os.File, at int64) (int, error) {
 	return int(lock.Pid), nil
 }
 
-// Seize keeps any process from beginning a life at path until release is called;
-// it fails with ErrAlive when one has. What the last process wrote is forgotten.
+// Seize clears the lock file at path and makes Begin fail until release is called. It returns ErrAlive if a
+// process holds the file.
 func Seize(path string) (release func() error, err error) {
 	f, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o600) // #nosec G304 -- a path of the state directory
 	if err != nil {
 		return nil, fmt.Errorf("open lock file: %w", err)
 	}
-	// A lock of the open file survives a Look at the same file by this process.
+	// An open file description lock is not released when this process calls Look on the same file.
 	if err := lockError(ofd.TryLock(f, aliveByte)); err != nil {
 		return nil, errors.Join(fmt.Errorf("seize %s: %w", path, err), f.Close())
 	}
@@ -191,7 +188,7 @@ func Seize(path string) (release func() error, err error) {
 	return f.Close, nil
 }
 
-// BootID names the time between two boots of this machine.
+// BootID returns the kernel's boot ID, which changes with every reboot.
 func BootID() (string, error) {
 	data, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {

@@ -16,8 +16,7 @@ import (
 	"example.com/fairlead/activities/provider/process/forward"
 )
 
-// Main is `fairlead proxy` as a whole program, which ends with SIGTERM. It returns the
-// exit code.
+// Main runs `fairlead proxy` until SIGTERM and returns the exit code.
 func Main(args []string) int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
@@ -38,7 +37,7 @@ func exitCode(err error) int {
 	return 0
 }
 
-// Run reads the flags of `fairlead proxy` and runs one until ctx ends.
+// Run parses the flags of `fairlead proxy` and serves until ctx is done.
 func Run(ctx context.Context, args []string) error {
 	o := forward.Options{Out: os.Stderr}
 	fs := pflag.NewFlagSet("proxy", pflag.ContinueOnError)
@@ -52,8 +51,8 @@ func Run(ctx context.Context, args []string) error {
 // ownerPause is the interval at which the owner is checked.
 const ownerPause = 2 * time.Second
 
-// FollowOwner ends this program soon after the one with the given pid did: proxies
-// outlive whoever started them.
+// FollowOwner exits this program soon after the process with the given PID exits. Otherwise proxies would
+// outlive the test that started them.
 func FollowOwner(pid string) error {
 	owner, err := strconv.Atoi(pid)
 	if err != nil {

@@ -12,16 +12,16 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// atATime is how many calls may be under way.
-const atATime = 8
+// maxConcurrent limits the concurrent calls of forEach.
+const maxConcurrent = 8
 
-// each calls do for every ref, a few at a time, and goes on after a failure. done
-// counts what succeeded; err has the first failure and their number.
-func each(ctx context.Context, refs []wire.ProxyRef, do func(context.Context, wire.ProxyRef) error) (done int, err error) {
+// forEach calls do concurrently for every ref, and continues after failures. done counts the successes; err
+// wraps the first failure and gives the number of failures.
+func forEach(ctx context.Context, refs []wire.ProxyRef, do func(context.Context, wire.ProxyRef) error) (done int, err error) {
 	var mu sync.Mutex
 	var first error
 	var group errgroup.Group
-	group.SetLimit(atATime)
+	group.SetLimit(maxConcurrent)
 	for _, ref := range refs {
 		group.Go(func() error {
 			err := do(ctx, ref)
@@ -35,14 +35,14 @@ func each(ctx context.Context, refs []wire.ProxyRef, do func(context.Context, wi
 			return nil
 		})
 	}
-	_ = group.Wait() // no call returns an error
+	_ = group.Wait() // The goroutines always return nil.
 	if first != nil {
 		return done, fmt.Errorf("%d of %d failed, the first: %w", len(refs)-done, len(refs), first)
 	}
 	return done, nil
 }
 
-// cut makes a text at most size bytes long.
-func cut(s string, size int) string {
+// truncate shortens s to at most size bytes of valid UTF-8.
+func truncate(s string, size int) string {
 	return strings.ToValidUTF8(text.Head(s, size, ""), "")
 }

@@ -12,43 +12,43 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// cuts are when a call is cut off, from at once to about when it ends.
-var cuts = []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond, 80 * time.Millisecond}
+// timeouts interrupt a call at various points, from immediately to about when it finishes.
+var timeouts = []time.Duration{0, time.Millisecond, 5 * time.Millisecond, 20 * time.Millisecond, 80 * time.Millisecond}
 
-func testCutCreate(t *testing.T, h Harness) {
+func testInterruptedCreate(t *testing.T, h Harness) {
 	req := h.Request(Cluster, "a")
-	for _, cut := range cuts {
-		ctx, cancel := context.WithTimeout(t.Context(), cut)
+	for _, timeout := range timeouts {
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		_, err := h.New(Cluster).Create(ctx, req)
 		cancel()
 		if class := provider.Class(err); err != nil && !h.retryable(err) {
-			t.Errorf("a create that is cut off after %s has class %v: %v", cut, class, err)
+			t.Errorf("a create that is cut off after %s has class %v: %v", timeout, class, err)
 		}
-		p := h.New(Cluster) // as after a restart of the program
+		p := h.New(Cluster) // simulates a restart
 		if inst := h.create(t, p, req); inst.Owner != req.Owner {
-			t.Errorf("cut off after %s, the next create returned %+v", cut, inst)
+			t.Errorf("cut off after %s, the next create returned %+v", timeout, inst)
 		}
 		if l := list(t, p); len(l) != 1 {
-			t.Errorf("cut off after %s, there are %d instances: %+v", cut, len(l), l)
+			t.Errorf("cut off after %s, there are %d instances: %+v", timeout, len(l), l)
 		}
 		remove(t, p, req.ID)
 	}
 }
 
-func testCutDelete(t *testing.T, h Harness) {
+func testInterruptedDelete(t *testing.T, h Harness) {
 	req := h.Request(Cluster, "a")
-	for _, cut := range cuts {
+	for _, timeout := range timeouts {
 		p := h.New(Cluster)
 		h.create(t, p, req)
-		ctx, cancel := context.WithTimeout(t.Context(), cut)
+		ctx, cancel := context.WithTimeout(t.Context(), timeout)
 		err := p.Delete(ctx, req.ID)
 		cancel()
 		if class := provider.Class(err); err != nil && !h.retryable(err) {
-			t.Errorf("a delete that is cut off after %s has class %v: %v", cut, class, err)
+			t.Errorf("a delete that is cut off after %s has class %v: %v", timeout, class, err)
 		}
 		remove(t, h.New(Cluster), req.ID)
 		if l := list(t, h.New(Cluster)); len(l) != 0 {
-			t.Errorf("cut off after %s, the list still shows %+v", cut, l)
+			t.Errorf("cut off after %s, the list still shows %+v", timeout, l)
 		}
 	}
 }
@@ -60,7 +60,7 @@ func (h Harness) retryable(err error) bool {
 	return errors.Is(provider.Class(err), provider.ErrTransient) || async && errors.Is(err, provider.ErrBusy)
 }
 
-// Call is one that a program may be killed in.
+// Call is a provider method during which the caller may be killed.
 type Call string
 
 // The calls that consist of several steps.
@@ -69,7 +69,7 @@ const (
 	Delete Call = "delete"
 )
 
-// Make makes the call.
+// Make invokes the method on p.
 func (c Call) Make(ctx context.Context, p provider.Provider, req provider.Request) error {
 	if c == Delete {
 		return p.Delete(ctx, req.ID)
@@ -78,25 +78,23 @@ func (c Call) Make(ctx context.Context, p provider.Provider, req provider.Reques
 	return err
 }
 
-// guarded asks for an instance with credentials, which some backends keep apart from
-// the instance.
-func (h Harness) guarded() provider.Request {
+// requestWithLogin returns a request with credentials, which some backends store separately from the instance.
+func (h Harness) requestWithLogin() provider.Request {
 	req := h.Request(Cluster, "a")
 	req.Credentials = &secrets.Credentials{Username: "crawler", Password: "canary"}
 	return req
 }
 
-// testKilledCreate: a program that was restarted in the middle of a create makes the
-// instance whole.
+// testKilledCreate checks that a Create after a restart completes an interrupted one.
 func testKilledCreate(t *testing.T, h Harness) {
-	req := h.guarded()
+	req := h.requestWithLogin()
 	h.create(t, h.New(Cluster), req)
 	whole := len(h.Left())
 	remove(t, h.New(Cluster), req.ID)
 	for steps, ended := 0, false; !ended; steps++ {
 		ended = h.Kill(t, Create, req, steps)
 		p := h.New(Cluster)
-		eventually.Until(t, "the next create succeeds", func() bool { // what the program left may be coming up just then
+		eventually.Until(t, "the next create succeeds", func() bool { // The killed call's process may still be starting.
 			_, err := p.Create(t.Context(), req)
 			if err != nil && !errors.Is(provider.Class(err), provider.ErrTransient) {
 				t.Fatalf("killed after %d steps, the next create has class %v: %v", steps, provider.Class(err), err)
@@ -113,31 +111,31 @@ func testKilledCreate(t *testing.T, h Harness) {
 			return len(h.Left()) == whole
 		})
 		remove(t, p, req.ID)
-		h.clean(t, steps)
+		h.awaitEmpty(t, steps)
 	}
 }
 
 func testKilledCreateDeleted(t *testing.T, h Harness) {
-	req := h.guarded()
+	req := h.requestWithLogin()
 	for steps, ended := 0, false; !ended; steps++ {
 		ended = h.Kill(t, Create, req, steps)
 		remove(t, h.New(Cluster), req.ID)
-		h.clean(t, steps)
+		h.awaitEmpty(t, steps)
 	}
 }
 
 func testKilledDelete(t *testing.T, h Harness) {
-	req := h.guarded()
+	req := h.requestWithLogin()
 	for steps, ended := 0, false; !ended; steps++ {
 		h.create(t, h.New(Cluster), req)
 		ended = h.Kill(t, Delete, req, steps)
 		remove(t, h.New(Cluster), req.ID)
-		h.clean(t, steps)
+		h.awaitEmpty(t, steps)
 	}
 }
 
-// clean waits until the backend holds nothing of a deleted instance.
-func (h Harness) clean(t *testing.T, steps int) {
+// awaitEmpty waits until the backend holds no resources of a deleted instance.
+func (h Harness) awaitEmpty(t *testing.T, steps int) {
 	t.Helper()
 	eventually.Until(t, fmt.Sprintf("killed after %d steps and deleted, nothing is left", steps), func() bool { return len(h.Left()) == 0 })
 }

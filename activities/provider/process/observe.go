@@ -11,20 +11,20 @@ import (
 	"example.com/fairlead/activities/provider/process/life"
 )
 
-// vitality is how a process is.
-type vitality int
+// processState is the state of an instance's process.
+type processState int
 
 const (
-	unborn    vitality = iota // it was never started, or died before its first act
-	alive                     // it does not listen yet
-	listening                 // it serves
-	dead                      // it ended since the machine booted
-	halted                    // it ended with the machine
+	notStarted processState = iota // never started, or died before it wrote to its lock file
+	starting                       // running, but not listening yet
+	listening                      // serving
+	dead                           // exited since the last boot
+	halted                         // stopped by a reboot
 )
 
-// Get looks at one instance.
+// Get returns an instance. It returns ErrNotFound for an instance of another cluster.
 func (p *Provider) Get(_ context.Context, id provider.ID) (provider.Instance, error) {
-	p, err := p.at(id.Place)
+	p, err := p.forPlace(id.Place)
 	if err != nil {
 		return provider.Instance{}, err
 	}
@@ -32,9 +32,9 @@ func (p *Provider) Get(_ context.Context, id provider.ID) (provider.Instance, er
 	if err != nil {
 		return provider.Instance{}, err
 	}
-	inst, err := p.see(id, dir)
+	inst, err := p.observe(id, dir)
 	if errors.Is(err, provider.ErrNotFound) {
-		return inst, p.gone(err)
+		return inst, p.confirmAbsent(err)
 	}
 	if err == nil && inst.Owner.ClusterID != "" && inst.Owner.ClusterID != p.clusterID {
 		return provider.Instance{}, fmt.Errorf("instance %s of cluster %s: %w", id.Name, p.clusterID, provider.ErrNotFound)
@@ -42,10 +42,10 @@ func (p *Provider) Get(_ context.Context, id provider.ID) (provider.Instance, er
 	return inst, err
 }
 
-// List looks at all instances of this cluster.
+// List returns all instances of this cluster. A damaged record makes the listing incomplete.
 func (p *Provider) List(context.Context) (provider.Listing, error) {
 	stateID, err := readMarker(p.stateDir)
-	if errors.Is(err, os.ErrNotExist) { // nobody made an instance here: what a former one holds is at another place
+	if errors.Is(err, os.ErrNotExist) { // This directory has no instances; those of a previous one have a different place.
 		return provider.Listing{}, nil
 	}
 	if err != nil {
@@ -57,13 +57,13 @@ func (p *Provider) List(context.Context) (provider.Listing, error) {
 	}
 	var l provider.Listing
 	for _, name := range names {
-		id := provider.ID{Place: p.stateDir + idMark + stateID, Name: name}
-		inst, err := p.see(id, filepath.Join(p.stateDir, name))
+		id := provider.ID{Place: p.stateDir + idSeparator + stateID, Name: name}
+		inst, err := p.observe(id, filepath.Join(p.stateDir, name))
 		switch {
-		case errors.Is(err, provider.ErrNotFound): // it went meanwhile
+		case errors.Is(err, provider.ErrNotFound): // It was deleted meanwhile.
 		case err != nil:
 			return provider.Listing{}, err
-		case inst.Owner.UID == "": // nobody can say whose it is
+		case inst.Owner.UID == "": // The record is damaged, so the owner is unknown.
 			l.Incomplete = map[string]string{targetName: inst.Message}
 		case inst.Owner.ClusterID == p.clusterID:
 			l.Instances = append(l.Instances, inst)
@@ -72,8 +72,8 @@ func (p *Provider) List(context.Context) (provider.Listing, error) {
 	return l, nil
 }
 
-// see looks at the instance in dir, whatever its cluster.
-func (p *Provider) see(id provider.ID, dir string) (provider.Instance, error) {
+// observe returns the instance in dir, regardless of its cluster.
+func (p *Provider) observe(id provider.ID, dir string) (provider.Instance, error) {
 	r, err := readRecord(dir)
 	if errors.Is(err, errDamaged) {
 		return damaged(id, err), nil
@@ -81,14 +81,14 @@ func (p *Provider) see(id provider.ID, dir string) (provider.Instance, error) {
 	if err != nil {
 		return provider.Instance{}, err
 	}
-	v, err := p.look(dir, r)
+	v, err := p.readState(dir, r)
 	switch {
 	case err == nil:
 		return p.instance(id, dir, r, v), nil
 	case !errors.Is(err, os.ErrNotExist):
 		return provider.Instance{}, err
 	}
-	// The lock file is missing: the instance went meanwhile, or was tampered with.
+	// The lock file is missing: the instance was deleted meanwhile, or its directory was modified externally.
 	if _, statErr := os.Stat(dir); errors.Is(statErr, os.ErrNotExist) {
 		return provider.Instance{}, fmt.Errorf("instance %s: %w", id.Name, provider.ErrNotFound)
 	}
@@ -97,7 +97,7 @@ func (p *Provider) see(id provider.ID, dir string) (provider.Instance, error) {
 	return inst, nil
 }
 
-func (p *Provider) look(dir string, r *record) (vitality, error) {
+func (p *Provider) readState(dir string, r *record) (processState, error) {
 	s, err := life.Look(filepath.Join(dir, r.LifeFile))
 	if err != nil {
 		return 0, err
@@ -106,9 +106,9 @@ func (p *Provider) look(dir string, r *record) (vitality, error) {
 	case s.Listening:
 		return listening, nil
 	case s.PID != 0:
-		return alive, nil
+		return starting, nil
 	case s.BootID == "":
-		return unborn, nil
+		return notStarted, nil
 	}
 	boot, err := p.bootID()
 	if err != nil {
@@ -120,7 +120,7 @@ func (p *Provider) look(dir string, r *record) (vitality, error) {
 	return dead, nil
 }
 
-func (p *Provider) instance(id provider.ID, dir string, r *record, v vitality) provider.Instance {
+func (p *Provider) instance(id provider.ID, dir string, r *record, v processState) provider.Instance {
 	inst := provider.Instance{
 		ID: id, ProviderID: "processes/" + id.Name,
 		Owner: r.Owner, Incarnation: r.Incarnation, Hash: r.Hash, CreatedAt: r.CreatedAt,
@@ -128,20 +128,20 @@ func (p *Provider) instance(id provider.ID, dir string, r *record, v vitality) p
 	switch v {
 	case listening:
 		inst.State, inst.Host, inst.Port = provider.Running, r.Address.String(), r.Port
-	case alive:
+	case starting:
 		inst.State, inst.Message = provider.Provisioning, "the process is not listening yet"
 	case halted:
 		inst.State, inst.Message = provider.Halted, "the machine was rebooted"
 	case dead:
 		inst.State, inst.Message = provider.Stopped, "the process died; its log says: "+lastLine(filepath.Join(dir, logFile))
-	case unborn:
-		// Provisioning would be a promise that nobody may be keeping.
+	case notStarted:
+		// Not Provisioning, because the call that would start it may have been killed.
 		inst.State, inst.Message = provider.Stopped, "the process was not started"
 	}
 	return inst
 }
 
-// damaged is an instance of which only the directory is known.
+// damaged returns a Stopped instance for a directory whose record is unreadable.
 func damaged(id provider.ID, err error) provider.Instance {
 	return provider.Instance{ID: id, ProviderID: "processes/" + id.Name, State: provider.Stopped, Message: err.Error()}
 }
