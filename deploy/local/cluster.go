@@ -11,23 +11,24 @@ import (
 	"example.com/fairlead/deploy/local/node"
 )
 
-// ClusterOptions say what cluster to start.
+// ClusterOptions configures StartCluster.
 type ClusterOptions struct {
-	// ControlPlane's Prefix, Address and ServiceCIDR are the node's if there is one.
+	// ControlPlane configures the control plane. If Node is set, the node overrides Prefix, Address and
+	// ServiceCIDR.
 	ControlPlane controlplane.Options
 	// Node is nil for a cluster without nodes.
 	Node *node.Options
 }
 
-// Cluster is a running Kubernetes cluster that knows Fairlead's kinds.
+// Cluster is a running Kubernetes cluster with Fairlead's CRDs installed.
 type Cluster struct {
 	*controlplane.ControlPlane
 	// Node is nil in a cluster without nodes.
 	Node *node.Node
 }
 
-// StartCluster runs a cluster as children of group. When it fails, the caller
-// stops the group and then calls Close on the cluster, which is never nil.
+// StartCluster runs a cluster as children of group. The returned cluster is never nil: after an error, the
+// caller must stop the group and then call Close.
 func StartCluster(ctx context.Context, group *child.Group, o ClusterOptions) (*Cluster, error) {
 	c := &Cluster{}
 	if o.Node == nil {
@@ -41,10 +42,10 @@ func StartCluster(ctx context.Context, group *child.Group, o ClusterOptions) (*C
 	o.ControlPlane.Address = c.Node.Address()
 	o.ControlPlane.ServiceCIDR = c.Node.ServiceCIDR()
 
-	parts, partsCtx := errgroup.WithContext(ctx)
-	parts.Go(func() error { return c.Node.StartRuntime(partsCtx, group) })
-	parts.Go(func() error { return c.start(partsCtx, group, o) })
-	if err := parts.Wait(); err != nil {
+	tasks, tasksCtx := errgroup.WithContext(ctx)
+	tasks.Go(func() error { return c.Node.StartRuntime(tasksCtx, group) })
+	tasks.Go(func() error { return c.start(tasksCtx, group, o) })
+	if err := tasks.Wait(); err != nil {
 		return c, err
 	}
 	return c, c.Node.Join(ctx, group, c.ControlPlane)
@@ -64,7 +65,7 @@ func (c *Cluster) start(ctx context.Context, group *child.Group, o ClusterOption
 	return controlplane.Apply(ctx, c.Config, deploy.Files, manifests...)
 }
 
-// Close puts the machine back to what it was, after the group has stopped.
+// Close reverts the node's changes to the host. Call it after the group has stopped.
 func (c *Cluster) Close(ctx context.Context) error {
 	if c.Node == nil {
 		return nil
@@ -72,5 +73,5 @@ func (c *Cluster) Close(ctx context.Context) error {
 	return c.Node.Close(ctx)
 }
 
-// manifests of deploy.Files that every cluster gets.
+// manifests matches the files of deploy.Files that are applied to every cluster.
 var manifests = []string{"crds/*.yaml", "rbac/*.yaml"}

@@ -14,7 +14,7 @@ import (
 
 const lockName = "lock"
 
-// owner is who runs the stack of a state directory.
+// owner describes the process that holds a state directory's lock.
 type owner struct {
 	PID        int       `json:"pid"`
 	Since      time.Time `json:"since"`
@@ -22,14 +22,14 @@ type owner struct {
 	HTTP       string    `json:"http"`
 }
 
-// AlreadyRunningError says that another process runs the stack.
+// AlreadyRunningError reports that another process is using the state directory.
 type AlreadyRunningError struct {
-	// StateDir that both want.
+	// StateDir is the locked directory.
 	StateDir string
 	owner    owner
 }
 
-// Error says who runs since when, and where it answers.
+// Error returns the other process's pid, start time and API addresses.
 func (e *AlreadyRunningError) Error() string {
 	if e.owner.PID == 0 {
 		return fmt.Sprintf("already running on %s (still starting)", e.StateDir)
@@ -42,9 +42,8 @@ func (e *AlreadyRunningError) Error() string {
 	return text
 }
 
-// lock makes this process the only one that uses a state directory, as long as
-// the returned file is open. A directory with other files in it is refused, so
-// that Clean never removes what is not the stack's.
+// lock takes an exclusive lock on a state directory, held until the returned file is closed. It rejects a
+// non-empty directory that has no lock file, so that Clean never deletes unrelated files.
 func lock(dir string, me owner) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create the state directory: %w", err)
@@ -63,7 +62,7 @@ func lock(dir string, me owner) (*os.File, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the lock of the state directory: %w", err)
 	}
-	// The lock ends with the process, whatever ends it.
+	// The kernel releases the lock when the process exits, even after a crash.
 	err = unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)
 	if errors.Is(err, unix.EWOULDBLOCK) {
 		other := readOwner(f)
@@ -78,7 +77,7 @@ func lock(dir string, me owner) (*os.File, error) {
 	return f, nil
 }
 
-// readOwner gives no pid when the owner is only just writing it.
+// readOwner returns the zero value if the owner has not finished writing the file.
 func readOwner(f *os.File) owner {
 	var o owner
 	data, err := io.ReadAll(f)

@@ -12,49 +12,48 @@ import (
 	"example.com/fairlead/deploy/local/temporal"
 )
 
-// Flags that set Options, for error messages; Ports has its own.
+// Names of the flags that set Options, for error messages. See also Ports.Flags.
 const (
 	FlagNodeSubnet  = "node-subnet"
 	FlagHTTPAddress = "http-address"
 )
 
-// loopback is the only address that the stack listens on, except for a node's.
+// loopback is the only address that the stack listens on, apart from the node's address.
 const loopback = "127.0.0.1"
 
-// Options say what to start and where.
+// Options configures the stack.
 type Options struct {
-	// StateDir has everything that outlives a run; see the package comment.
+	// StateDir holds all persistent state; see the package comment.
 	StateDir string
-	// BinDir has the programs, and container images below images.
+	// BinDir contains the executables, and image archives in its subdirectory "images".
 	BinDir string
 	// FindServers, if set, returns the directory to use instead of BinDir. It is called after
 	// the state directory is locked and cleaned.
 	FindServers func(context.Context) (string, error)
 	// Ports to listen on.
 	Ports Ports
-	// HTTPAddress of Fairlead's own API: checked like Ports, and told to whoever
-	// starts a second stack. It may be empty.
+	// HTTPAddress is the optional address of Fairlead's HTTP API. It is checked for conflicts like Ports, and
+	// included in AlreadyRunningError.
 	HTTPAddress string
 	// Node makes this machine a node of the cluster, so that pods run.
 	Node bool
 	// NodeSubnet chooses the node's addresses; see node.Options.
 	NodeSubnet int
-	// Kubeconfig names an existing cluster to use instead of a local one. Its
-	// current context must be allowed to install Fairlead's kinds.
+	// Kubeconfig names an existing cluster to use instead of a local one. Its current context must be allowed
+	// to install Fairlead's CRDs.
 	Kubeconfig string
 	// TemporalAddress names an existing Temporal to use instead of a local one.
 	TemporalAddress string
 	// Clean starts with an empty state directory.
 	Clean bool
-	// BeforeClean is called before the state is removed, to end what hangs on it.
-	// Nothing is removed when it fails. It may be nil.
+	// BeforeClean, if set, is called before the state is deleted, to stop anything that depends on it. If it
+	// fails, nothing is deleted.
 	BeforeClean func(context.Context) error
-	// Progress is told what is being done. It may be nil. It may be called
-	// from several goroutines at a time.
+	// Progress, if set, receives start-up messages. It may be called concurrently.
 	Progress func(message string)
 }
 
-// Ports are those on which the stack listens, all on loopback.
+// Ports holds the loopback ports on which the stack listens.
 type Ports struct {
 	Kubernetes int
 	Etcd       int
@@ -63,7 +62,7 @@ type Ports struct {
 	Echo       int
 }
 
-// DefaultPorts are the well-known ones.
+// DefaultPorts returns each server's conventional port.
 func DefaultPorts() Ports {
 	return Ports{Kubernetes: 6443, Etcd: 2379, Temporal: 7233, TemporalUI: 8233, Echo: 8085}
 }
@@ -75,7 +74,7 @@ type PortFlag struct {
 	Value *int
 }
 
-// Flags are the flags that set the ports; errors about taken ports name them.
+// Flags returns the flags that set the ports. Errors about port conflicts name these flags.
 func (p *Ports) Flags() []PortFlag {
 	return []PortFlag{
 		{"kubernetes-port", "`port` of the Kubernetes API", &p.Kubernetes},
@@ -96,7 +95,7 @@ func (o Options) validate() error {
 	return nil
 }
 
-// check tells what is missing or taken before anything is started.
+// check reports missing executables and address conflicts before anything is started.
 func (o *Options) check() error {
 	var needed []string
 	if o.Kubeconfig == "" {
@@ -135,11 +134,11 @@ func (o *Options) listeners() []listener {
 	return all
 }
 
-// listensOn says whether the port at value, a field of o.Ports, is used at all.
+// listensOn reports whether the stack uses the port at value, which points to a field of o.Ports.
 func (o *Options) listensOn(value *int) bool {
 	switch value {
 	case &o.Ports.Kubernetes, &o.Ports.Etcd:
-		return o.Kubeconfig == "" && !o.Node // a node has addresses of its own
+		return o.Kubeconfig == "" && !o.Node // a node has its own network namespace
 	case &o.Ports.Temporal, &o.Ports.TemporalUI:
 		return o.TemporalAddress == ""
 	}
@@ -148,7 +147,7 @@ func (o *Options) listensOn(value *int) bool {
 
 func address(port int) string { return net.JoinHostPort(loopback, strconv.Itoa(port)) }
 
-// kubernetesAddress is what to tell people about the Kubernetes API.
+// kubernetesAddress describes the location of the Kubernetes API for messages.
 func (o Options) kubernetesAddress() string {
 	switch {
 	case o.Kubeconfig != "":

@@ -39,28 +39,28 @@ import (
 
 // Stack is a running local stack.
 type Stack struct {
-	// RESTConfig is an administrator's way into the cluster.
+	// RESTConfig has administrator credentials for the cluster.
 	RESTConfig *rest.Config
-	// Kubeconfig is the file that says the same.
+	// Kubeconfig is the path of the equivalent kubeconfig file.
 	Kubeconfig string
 	// TemporalAddress of the gRPC frontend.
 	TemporalAddress string
 	// UIAddress is the URL of Temporal's Web UI; empty with an existing Temporal.
 	UIAddress string
-	// EchoURL is the echo target for what runs on this machine.
+	// EchoURL is the echo target's URL for clients on the host.
 	EchoURL string
-	// NodeEchoURL is the echo target for pods; empty without a node.
+	// NodeEchoURL is the echo target's URL for pods; empty without a node.
 	NodeEchoURL string
 
-	options Options
-	lock    *os.File
-	group   *child.Group
-	cluster *Cluster
-	echo    *errgroup.Group
-	endEcho context.CancelFunc
+	options  Options
+	lock     *os.File
+	group    *child.Group
+	cluster  *Cluster
+	echo     *errgroup.Group
+	stopEcho context.CancelFunc
 }
 
-// Start brings the stack up. When it fails, nothing is left running.
+// Start starts the stack. If it fails, nothing is left running.
 func Start(ctx context.Context, o Options) (*Stack, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
@@ -72,7 +72,7 @@ func Start(ctx context.Context, o Options) (*Stack, error) {
 	if o.StateDir, err = filepath.Abs(o.StateDir); err != nil {
 		return nil, fmt.Errorf("find the state directory: %w", err)
 	}
-	s := &Stack{options: o, cluster: &Cluster{}, echo: &errgroup.Group{}, endEcho: func() {}}
+	s := &Stack{options: o, cluster: &Cluster{}, echo: &errgroup.Group{}, stopEcho: func() {}}
 	s.lock, err = lock(o.StateDir, owner{
 		PID: os.Getpid(), Since: time.Now(), Kubernetes: o.kubernetesAddress(), HTTP: o.HTTPAddress,
 	})
@@ -98,16 +98,16 @@ func (s *Stack) start(ctx context.Context) error {
 	if err := s.options.check(); err != nil {
 		return err
 	}
-	parts, partsCtx := errgroup.WithContext(ctx)
-	parts.Go(func() error { return s.startCluster(partsCtx) })
-	parts.Go(func() error { return s.startTemporal(partsCtx) })
-	if err := parts.Wait(); err != nil {
+	tasks, tasksCtx := errgroup.WithContext(ctx)
+	tasks.Go(func() error { return s.startCluster(tasksCtx) })
+	tasks.Go(func() error { return s.startTemporal(tasksCtx) })
+	if err := tasks.Wait(); err != nil {
 		return err
 	}
 	return s.startEcho(ctx)
 }
 
-// clear ends what a former run left behind and, if asked to, removes its state.
+// clear stops anything that a previous run left running, and deletes the state if Options.Clean is set.
 func (s *Stack) clear(ctx context.Context) error {
 	var err error
 	if s.group, err = child.NewGroup(s.options.StateDir); err != nil {
@@ -203,14 +203,14 @@ func (s *Stack) startTemporal(ctx context.Context) error {
 // startEcho serves the echo target and the example charts, to this machine and to any pods.
 func (s *Stack) startEcho(ctx context.Context) error {
 	serve, cancel := context.WithCancel(context.WithoutCancel(ctx)) // ctx only bounds start-up
-	s.endEcho = cancel
+	s.stopEcho = cancel
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", address(s.options.Ports.Echo))
 	if err != nil {
 		return fmt.Errorf("start the echo target: %w", err)
 	}
 	s.EchoURL = "http://" + l.Addr().String()
-	made := samples.Samples{Dir: filepath.Join(s.options.StateDir, "examples"), Files: deploy.Examples, URL: s.EchoURL}
-	charts := echo.Beside{Path: samples.ChartsPath, Handler: http.FileServer(http.Dir(made.ChartsDir()))}
+	examples := samples.Samples{Dir: filepath.Join(s.options.StateDir, "examples"), Files: deploy.Examples, URL: s.EchoURL}
+	charts := echo.Beside{Path: samples.ChartsPath, Handler: http.FileServer(http.Dir(examples.ChartsDir()))}
 	s.echo.Go(func() error { return echo.Serve(serve, l, charts) })
 	if s.cluster.Node != nil {
 		l, err := s.cluster.Node.Listen(s.options.Ports.Echo)
@@ -223,20 +223,19 @@ func (s *Stack) startEcho(ctx context.Context) error {
 	if err := s.writeExamples(); err != nil {
 		return fmt.Errorf("write the examples: %w", err)
 	}
-	return made.Write() // rewrites the examples that refer to the sample repositories
+	return examples.Write() // rewrites the examples that refer to the sample repositories
 }
 
-// Done is closed when a part of the stack ended by itself. The rest should then
-// be stopped.
+// Done returns a channel that is closed when a server exits unexpectedly. The caller should then call Stop.
 func (s *Stack) Done() <-chan struct{} { return s.group.Done() }
 
-// Err says which part ended and why, once Done is closed.
+// Err reports which server exited and why. It returns nil until Done is closed.
 func (s *Stack) Err() error { return s.group.Err() }
 
-// Stop ends everything and puts the machine back to what it was. When ctx ends,
-// what still runs is killed.
+// Stop stops all servers and reverts the changes to the host. When ctx is done, the remaining servers are
+// killed.
 func (s *Stack) Stop(ctx context.Context) error {
-	s.endEcho()
+	s.stopEcho()
 	errs := []error{s.echo.Wait()}
 	if s.group != nil {
 		errs = append(errs, s.group.Stop(ctx))

@@ -47,9 +47,9 @@ func (o devOptions) addresses(stack *local.Stack) string {
     kubectl wait --for=condition=Ready radd/hello radd/team --timeout=60s
 
   Press Ctrl-C to stop. Proxies keep running, and the next start adopts them.
-`, stack.RESTConfig.Host, quote(absolute(stack.Kubeconfig)), stack.TemporalAddress, ui, dialled(o.HTTPAddress),
-		relative(o.tokenFile()), o.clientEnv(), dialled(o.components.GatewayAddress()), relative(o.components.GatewayCA()), echo, quote(absolute(stack.Kubeconfig)), o.kubectlPath(),
-		argument(o.example("proxy-process.yaml")), argument(o.tokenFile()), dialled(o.HTTPAddress),
+`, stack.RESTConfig.Host, quote(absolute(stack.Kubeconfig)), stack.TemporalAddress, ui, dialAddress(o.HTTPAddress),
+		relative(o.tokenFile()), o.clientEnv(), dialAddress(o.components.GatewayAddress()), relative(o.components.GatewayCA()), echo, quote(absolute(stack.Kubeconfig)), o.kubectlPath(),
+		argument(o.example("proxy-process.yaml")), argument(o.tokenFile()), dialAddress(o.HTTPAddress),
 		argument(o.example("addon-chart.yaml")), argument(o.example("addon-folder.yaml")))
 }
 
@@ -69,7 +69,7 @@ func (o devOptions) kubectlPath() string {
 // clientEnv returns the export lines that the CLI needs for a non-default API address or token file.
 func (o devOptions) clientEnv() string {
 	lines := ""
-	if url := "http://" + dialled(o.HTTPAddress); url != cli.DefaultURL {
+	if url := "http://" + dialAddress(o.HTTPAddress); url != cli.DefaultURL {
 		lines += "\n                   export " + cli.EnvURL + "=" + url
 	}
 	if file := o.tokenFile(); relative(file) != cli.DefaultTokenFile {
@@ -93,8 +93,8 @@ func quote(s string) string {
 
 // absolute returns path unchanged if it cannot be resolved.
 func absolute(path string) string {
-	if whole, err := filepath.Abs(path); err == nil {
-		return whole
+	if abs, err := filepath.Abs(path); err == nil {
+		return abs
 	}
 	return path
 }
@@ -118,15 +118,15 @@ type progress struct {
 	start time.Time
 }
 
-func (p *progress) say(message string) {
+func (p *progress) print(message string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// A terminal that is gone is no reason to stop.
+	// A closed terminal must not stop the stack.
 	_, _ = fmt.Fprintf(p.out, "%5.1fs  %s\n", time.Since(p.start).Seconds(), message)
 }
 
-func (p *progress) block(text string) {
-	p.say("Fairlead is ready")
+func (p *progress) printReady(text string) {
+	p.print("Fairlead is ready")
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	_, _ = io.WriteString(p.out, text+"\n")

@@ -105,14 +105,14 @@ func runDev(ctx context.Context, o devOptions, out io.Writer) error {
 	}
 	o.BinDir, o.FindServers = finder.BinDir, finder.Find
 	report := &progress{out: out, start: time.Now()}
-	o.Progress = report.say
-	o.BeforeClean = func(ctx context.Context) error { return endProxies(ctx, o.StateDir) }
+	o.Progress = report.print
+	o.BeforeClean = func(ctx context.Context) error { return stopProxies(ctx, o.StateDir) }
 	stack, err := local.Start(ctx, o.Options)
 	if err != nil {
 		return err
 	}
 	err = o.serve(ctx, stack, report)
-	report.say("stopping; press Ctrl-C again to exit immediately")
+	report.print("stopping; press Ctrl-C again to exit immediately")
 	stop, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
 	return errors.Join(err, stack.Stop(stop))
@@ -168,9 +168,9 @@ func (o devOptions) runComponents(ctx context.Context, stack *local.Stack, repor
 		ProbeURL:          cmp.Or(o.probeURL, stack.EchoURL+"/"),
 		HTTPAddress:       o.HTTPAddress,
 		TokensFile:        filepath.Join(o.StateDir, "tokens.yaml"),
-		APIURL:            "http://" + dialled(o.HTTPAddress),
+		APIURL:            "http://" + dialAddress(o.HTTPAddress),
 		APITokenFile:      o.tokenFile(),
-		OnReady:           func() { report.block(o.consoleBanner() + o.addresses(stack)) },
+		OnReady:           func() { report.printReady(o.consoleBanner() + o.addresses(stack)) },
 	}
 	if env.ProvidersFile == "" {
 		env.ProvidersFile = filepath.Join(o.StateDir, "providers.yaml")
@@ -188,8 +188,8 @@ func (o devOptions) runComponents(ctx context.Context, stack *local.Stack, repor
 	return o.withVMs(ctx, env.ProvidersFile, report, func() error { return o.components.Run(ctx, env) })
 }
 
-// dialled converts a listen address to one that a local client can dial.
-func dialled(address string) string {
+// dialAddress converts a listen address to one that a local client can dial.
+func dialAddress(address string) string {
 	host, port, err := net.SplitHostPort(address)
 	if ip := net.ParseIP(host); err == nil && (host == "" || ip != nil && ip.IsUnspecified()) {
 		return net.JoinHostPort("localhost", port)

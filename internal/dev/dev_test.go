@@ -7,7 +7,7 @@ func TestDialled(t *testing.T) {
 		"127.0.0.1:8090": "127.0.0.1:8090", "api.example:80": "api.example:80", ":8090": "localhost:8090",
 		"0.0.0.0:8090": "localhost:8090", "[::]:8090": "localhost:8090", "nonsense": "nonsense",
 	} {
-		if got := dialled(address); got != want {
+		if got := dialAddress(address); got != want {
 			t.Errorf("%s: %s, want %s", address, got, want)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/provider/process"
 )
 
-// proxiesDir is where instances of the local stack live.
+// proxiesDir returns the state directory of the process provider.
 func proxiesDir(stateDir string) string { return filepath.Join(stateDir, "proxies") }
 
 // writeDefaultProviders creates the providers file unless it exists.
@@ -42,8 +42,8 @@ providers:
 	return nil
 }
 
-// endProxies stops the local proxies before their records are deleted.
-func endProxies(ctx context.Context, stateDir string) error {
+// stopProxies stops the local proxies before their records are deleted.
+func stopProxies(ctx context.Context, stateDir string) error {
 	p, err := process.New(process.Options{Settings: process.Settings{StateDir: proxiesDir(stateDir)}, ClusterID: "any"})
 	if err != nil {
 		return err

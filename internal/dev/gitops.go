@@ -61,5 +61,5 @@ func (o *devOptions) ensureGitSync(ctx context.Context, stack *local.Stack) erro
 // consoleBanner returns the banner's lines about the console and the repository.
 func (o *devOptions) consoleBanner() string {
 	return fmt.Sprintf("\n  Console          http://%s/login?code=%s  (works once)\n  GitOps repo      %s",
-		dialled(o.HTTPAddress), o.console.LoginCode, relative(o.example(samples.GitOpsRepository)))
+		dialAddress(o.HTTPAddress), o.console.LoginCode, relative(o.example(samples.GitOpsRepository)))
 }

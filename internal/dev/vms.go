@@ -42,7 +42,7 @@ func (o devOptions) withVMs(ctx context.Context, providersFile string, report *p
 	var entries []string
 	add := func(name, settings string) {
 		entries = append(entries, fmt.Sprintf("{name: %[1]s, type: %[1]s, %[1]s: %s}", name, settings))
-		report.say("provider " + name + " is available; example: " + relative(o.example("proxy-"+name+".yaml")))
+		report.print("provider " + name + " is available; example: " + relative(o.example("proxy-"+name+".yaml")))
 	}
 	if o.vms.gcp {
 		emulator, err := gce.Start(o.StateDir)
@@ -53,7 +53,7 @@ func (o devOptions) withVMs(ctx context.Context, providersFile string, report *p
 		add("gcp", emulator.Settings())
 	}
 	if o.vms.kvm {
-		report.say("starting the libvirt host; the first start also builds a guest image")
+		report.print("starting the libvirt host; the first start also builds a guest image")
 		image, err := kvmhost.TinyImage(ctx)
 		if err != nil {
 			return err

@@ -12,7 +12,7 @@ import (
 	"sync"
 )
 
-// Group is a set of children that stand or fall together.
+// Group is a set of child processes. The group fails if any of them exits unexpectedly.
 type Group struct {
 	runDir string
 	logDir string
@@ -20,13 +20,12 @@ type Group struct {
 	watch  sync.WaitGroup
 
 	mu       sync.Mutex
-	children []*Process // in the order of their start
+	children []*Process // in start order
 	stopping bool
 	err      error
 }
 
-// NewGroup makes an empty group that keeps its records under dir/run and its
-// logs under dir/log.
+// NewGroup returns an empty group that stores process records in dir/run and logs in dir/log.
 func NewGroup(dir string) (*Group, error) {
 	g := &Group{
 		runDir: filepath.Join(dir, "run"),
@@ -41,7 +40,7 @@ func NewGroup(dir string) (*Group, error) {
 	return g, nil
 }
 
-// Start runs a child. Should it end before Stop is called, the group fails.
+// Start runs a child. The group fails if the child exits before Stop is called.
 func (g *Group) Start(spec Spec) (*Process, error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -57,7 +56,7 @@ func (g *Group) Start(spec Spec) (*Process, error) {
 	return p, nil
 }
 
-// observe waits for a child and fails the group unless the end was wanted.
+// observe waits for a child to exit, and fails the group unless the group is stopping.
 func (g *Group) observe(p *Process) {
 	<-p.Done()
 	g.mu.Lock()
@@ -70,19 +69,18 @@ func (g *Group) observe(p *Process) {
 	close(g.failed)
 }
 
-// Done is closed when a child ended that nobody stopped.
+// Done returns a channel that is closed when a child exits unexpectedly.
 func (g *Group) Done() <-chan struct{} { return g.failed }
 
-// Err says which child ended and why, once Done is closed.
+// Err reports which child exited and why. It returns nil until Done is closed.
 func (g *Group) Err() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	return g.err
 }
 
-// Stop ends the children, the last one started first, each before the next; once
-// one has failed, all at the same time. When ctx ends, the remaining ones are
-// killed. No child is left when it returns.
+// Stop stops the children one at a time in reverse start order, or concurrently if the group has failed. When
+// ctx is done, the remaining children are killed. All children have exited when Stop returns.
 func (g *Group) Stop(ctx context.Context) error {
 	g.mu.Lock()
 	g.stopping = true
@@ -100,8 +98,8 @@ func (g *Group) Stop(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// stopFailed ends what is left of a group. There is no order to keep any more, and
-// that a child hangs on the failed one is no second failure.
+// stopFailed stops the remaining children of a failed group concurrently. Having to kill a child is not an
+// error here, because the child may be blocked on the one that failed.
 func stopFailed(ctx context.Context, children []*Process) error {
 	errs := make([]error, len(children))
 	var stops sync.WaitGroup

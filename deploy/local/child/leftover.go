@@ -18,17 +18,16 @@ const (
 	pollEvery    = 20 * time.Millisecond
 )
 
-// record tells a process from another one that got the same pid later.
+// record identifies a process, even if its pid is reused later.
 type record struct {
 	PID int `json:"pid"`
 	// Started is the start time in clock ticks since boot.
 	Started string `json:"started"`
-	// Boot is the id of the boot that Started counts from.
+	// Boot is the kernel's boot ID.
 	Boot string `json:"boot"`
 }
 
-// EndLeftovers ends the children that a former run of the group left behind,
-// and waits until they are gone.
+// EndLeftovers stops the children that a previous run of the group left running, and waits for them to exit.
 func (g *Group) EndLeftovers(ctx context.Context) error {
 	files, err := filepath.Glob(filepath.Join(g.runDir, "*"+recordSuffix))
 	if err != nil {
@@ -44,7 +43,7 @@ func (g *Group) EndLeftovers(ctx context.Context) error {
 			alive = append(alive, rec)
 		}
 	}
-	if err := endAll(ctx, alive); err != nil {
+	if err := terminateAll(ctx, alive); err != nil {
 		return fmt.Errorf("stop child processes of the previous run: %w", err)
 	}
 	var errs []error
@@ -54,9 +53,9 @@ func (g *Group) EndLeftovers(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// endAll asks all processes to end and kills those that do not. They get little
-// time: what they depend on may be gone already.
-func endAll(ctx context.Context, alive []record) error {
+// terminateAll sends SIGTERM to the processes and kills those that do not exit. The grace period is short
+// because the servers that they depend on may already have exited.
+func terminateAll(ctx context.Context, alive []record) error {
 	for _, rec := range alive {
 		if err := signalGroup(rec.PID, syscall.SIGTERM); err != nil {
 			return err
@@ -65,20 +64,20 @@ func endAll(ctx context.Context, alive []record) error {
 	soft, cancel := context.WithTimeout(ctx, failedGrace)
 	defer cancel()
 	for _, rec := range alive {
-		if rec.waitGone(soft) == nil {
+		if rec.waitExited(soft) == nil {
 			continue
 		}
 		if err := signalGroup(rec.PID, syscall.SIGKILL); err != nil {
 			return err
 		}
-		if err := rec.waitGone(ctx); err != nil {
+		if err := rec.waitExited(ctx); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r record) waitGone(ctx context.Context) error {
+func (r record) waitExited(ctx context.Context) error {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for r.alive() {
@@ -91,13 +90,13 @@ func (r record) waitGone(ctx context.Context) error {
 	return nil
 }
 
-// alive says whether the very process of the record still runs.
+// alive reports whether the recorded process is still running.
 func (r record) alive() bool {
 	now, err := identify(r.PID)
 	return err == nil && now == r
 }
 
-// identify reads what makes a running process unique. A zombie has ended.
+// identify returns the record of a running process. It treats a zombie as exited.
 func identify(pid int) (record, error) {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
@@ -107,8 +106,8 @@ func identify(pid int) (record, error) {
 	if err != nil {
 		return record{}, fmt.Errorf("read state of process %d: %w", pid, err)
 	}
-	// The command in parentheses may hold blanks; the start time is field 22,
-	// the state the first one after the command.
+	// The command in parentheses may contain spaces. The state is the first field after the command, and the
+	// start time is field 22.
 	text := string(stat)
 	fields := strings.Fields(text[strings.LastIndexByte(text, ')')+1:])
 	if len(fields) < 20 {
@@ -120,11 +119,11 @@ func identify(pid int) (record, error) {
 	return record{PID: pid, Started: fields[19], Boot: strings.TrimSpace(string(boot))}, nil
 }
 
-// writeRecord notes a process. One that has ended already needs no note.
+// writeRecord saves the record of a process, unless the process has already exited.
 func writeRecord(path string, pid int) error {
 	rec, err := identify(pid)
 	if err != nil {
-		return nil //nolint:nilerr // whoever waits for it reports its end
+		return nil //nolint:nilerr // Group.observe reports the exit
 	}
 	data, err := json.Marshal(rec)
 	if err != nil {

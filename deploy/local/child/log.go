@@ -13,19 +13,19 @@ const (
 	tailLines = 8
 )
 
-// ExitError is the end of a child that nobody asked for.
+// ExitError reports the unexpected exit of a child.
 type ExitError struct {
 	// Name of the child.
 	Name string
-	// LogFile holds all that the child said.
+	// LogFile is the path of the child's complete output.
 	LogFile string
-	// Cause is how it ended; nil means exit status 0.
+	// Cause is the error from waiting for the process; nil means exit status 0.
 	Cause error
-	// Tail is the last lines of the log, as a person reads them.
+	// Tail holds the last lines of the log, formatted for reading.
 	Tail []string
 }
 
-// Error names the child, how it ended, its log file and the last lines of it.
+// Error returns the child's name, exit status, log file and last log lines.
 func (e *ExitError) Error() string {
 	how := "exit status 0"
 	if e.Cause != nil {
@@ -38,10 +38,10 @@ func (e *ExitError) Error() string {
 		e.Name, how, e.LogFile, strings.Join(e.Tail, "\n  "))
 }
 
-// Unwrap gives the error of the process itself.
+// Unwrap returns Cause.
 func (e *ExitError) Unwrap() error { return e.Cause }
 
-// openLog starts a new log; the one of the run before stays as .1.
+// openLog creates a log file, after renaming the previous run's to path.1.
 func openLog(path string) (*os.File, error) {
 	if err := os.Rename(path, path+".1"); err != nil && !os.IsNotExist(err) {
 		return nil, fmt.Errorf("rotate log: %w", err)
@@ -53,7 +53,7 @@ func openLog(path string) (*os.File, error) {
 	return f, nil
 }
 
-// tail gives the last lines of a log; a log that cannot be read has none.
+// tail returns the last lines of a log, or nil if the log cannot be read.
 func tail(path string) []string {
 	f, err := os.Open(path) // #nosec G304 -- a path of the state directory
 	if err != nil {
@@ -72,8 +72,8 @@ func tail(path string) []string {
 		return nil
 	}
 	text := strings.TrimSpace(string(data))
-	if _, whole, ok := strings.Cut(text, "\n"); cut && ok {
-		text = whole // the first line lacks its beginning
+	if _, rest, ok := strings.Cut(text, "\n"); cut && ok {
+		text = rest // the first line is truncated
 	}
 	if text == "" {
 		return nil
@@ -86,22 +86,21 @@ func tail(path string) []string {
 	return lines
 }
 
-// readable is a line of a log without what only machines want: of a JSON line it
-// keeps level, message and error.
+// readable reduces a JSON log line to its level, message and error. It returns other lines unchanged.
 func readable(line string) string {
-	var said struct {
+	var entry struct {
 		Level, Msg string
 		Error      any
 	}
-	if err := json.Unmarshal([]byte(line), &said); err != nil || said.Msg == "" {
+	if err := json.Unmarshal([]byte(line), &entry); err != nil || entry.Msg == "" {
 		return line
 	}
-	text := said.Msg
-	if said.Level != "" {
-		text = strings.ToLower(said.Level) + ": " + text
+	text := entry.Msg
+	if entry.Level != "" {
+		text = strings.ToLower(entry.Level) + ": " + text
 	}
-	if said.Error != nil {
-		text += fmt.Sprintf(": %v", said.Error)
+	if entry.Error != nil {
+		text += fmt.Sprintf(": %v", entry.Error)
 	}
 	return text
 }

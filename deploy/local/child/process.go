@@ -15,48 +15,48 @@ import (
 )
 
 const (
-	// defaultGrace is how long a child may take to end after SIGTERM.
+	// defaultGrace is how long a child may take to exit after SIGTERM.
 	defaultGrace = 20 * time.Second
-	// failedGrace is the same once another child has failed: kube-apiserver, for
-	// one, does not end while etcd is gone.
+	// failedGrace is the grace period after another child has failed. It is short because some servers then
+	// hang: kube-apiserver does not exit while etcd is down.
 	failedGrace = 2 * time.Second
 )
 
-// Spec says what to run.
+// Spec describes a child process.
 type Spec struct {
-	// Name of the child: unique in its group, and the stem of its log file.
+	// Name must be unique in the group. The log file is named after it.
 	Name string
 	// Command is the program and its arguments.
 	Command []string
 	// Env is added to the inherited environment, which excludes OTEL_* and TEMPORAL_*.
 	Env []string
-	// Grace is how long the child may take to end after SIGTERM; default 20 s.
+	// Grace is how long the child may take to exit after SIGTERM; default 20 s.
 	Grace time.Duration
-	// KeepsNothing makes it no error that the child is killed: after its grace, and at
-	// once when this program dies.
+	// KeepsNothing marks a child that loses no data when it is killed. Killing it after Grace is not an error,
+	// and it receives SIGKILL instead of SIGTERM if this process dies.
 	KeepsNothing bool
 }
 
-// Process is a child that was started.
+// Process is a started child.
 type Process struct {
-	name    string
-	logFile string
-	record  string
-	grace   time.Duration
-	nothing bool // is lost when it is killed
-	pid     int
-	done    chan struct{}
-	waitErr error // valid once done is closed
+	name       string
+	logFile    string
+	record     string
+	grace      time.Duration
+	safeToKill bool // see Spec.KeepsNothing
+	pid        int
+	done       chan struct{}
+	waitErr    error // valid once done is closed
 }
 
 func (g *Group) launch(spec Spec) (*Process, error) {
 	p := &Process{
-		name:    spec.Name,
-		logFile: filepath.Join(g.logDir, spec.Name+".log"),
-		record:  filepath.Join(g.runDir, spec.Name+recordSuffix),
-		grace:   spec.Grace,
-		nothing: spec.KeepsNothing,
-		done:    make(chan struct{}),
+		name:       spec.Name,
+		logFile:    filepath.Join(g.logDir, spec.Name+".log"),
+		record:     filepath.Join(g.runDir, spec.Name+recordSuffix),
+		grace:      spec.Grace,
+		safeToKill: spec.KeepsNothing,
+		done:       make(chan struct{}),
 	}
 	if p.grace == 0 {
 		p.grace = defaultGrace
@@ -71,7 +71,7 @@ func (g *Group) launch(spec Spec) (*Process, error) {
 	cmd.Env = append(inheritedEnv(), spec.Env...)
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = attributes(syscall.SIGTERM)
-	if p.nothing {
+	if p.safeToKill {
 		cmd.SysProcAttr = attributes(syscall.SIGKILL)
 	}
 
@@ -94,8 +94,8 @@ func inheritedEnv() []string {
 	})
 }
 
-// run starts cmd and waits for it on one thread: Pdeathsig is sent when the
-// thread that forked ends, so that thread must live as long as the child.
+// run starts cmd and waits for it on one OS thread. Pdeathsig is sent when the forking thread exits, so that
+// thread must live as long as the child.
 func (p *Process) run(cmd *exec.Cmd, started chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -109,23 +109,22 @@ func (p *Process) run(cmd *exec.Cmd, started chan<- error) {
 	close(p.done)
 }
 
-// PID is the child's process id.
+// PID returns the child's process ID.
 func (p *Process) PID() int { return p.pid }
 
-// Done is closed when the child has ended.
+// Done returns a channel that is closed when the child has exited.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
-// Exit describes how the child ended, with the last lines of its log. It may be
-// called once Done is closed.
+// Exit returns the child's exit status and last log lines. Call it only after Done is closed.
 func (p *Process) Exit() *ExitError {
 	return &ExitError{Name: p.name, LogFile: p.logFile, Cause: p.waitErr, Tail: tail(p.logFile)}
 }
 
-// errKilled is a child that did not end when it was asked to.
+// errKilled reports a child that did not exit after SIGTERM.
 var errKilled = errors.New("the process ignored SIGTERM and was killed")
 
-// stop asks the child to end and kills it after the grace, or at once when ctx
-// ends. The child is gone when stop returns.
+// stop sends SIGTERM to the child, and kills it after grace or when ctx is done. It waits for the child to
+// exit.
 func (p *Process) stop(ctx context.Context, grace time.Duration) error {
 	select {
 	case <-p.done:
@@ -143,7 +142,7 @@ func (p *Process) stop(ctx context.Context, grace time.Duration) error {
 	case <-timer.C:
 	case <-ctx.Done():
 	}
-	if err := p.kill(); err != nil || p.nothing {
+	if err := p.kill(); err != nil || p.safeToKill {
 		return err
 	}
 	return fmt.Errorf("stop %s (log %s): %w", p.name, p.logFile, errKilled)
@@ -157,7 +156,7 @@ func (p *Process) kill() error {
 	return nil
 }
 
-// signalGroup sends a signal to a process group; a group that is gone is fine.
+// signalGroup sends a signal to a process group. It ignores a group that no longer exists.
 func signalGroup(pid int, signal syscall.Signal) error {
 	if err := syscall.Kill(-pid, signal); err != nil && !errors.Is(err, syscall.ESRCH) {
 		return fmt.Errorf("signal process group %d: %w", pid, err)

@@ -18,16 +18,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// fieldOwner is who server-side apply says wrote the objects.
+// fieldOwner is the field manager for server-side apply.
 const fieldOwner = "fairlead-local"
 
 const establishTimeout = time.Minute
 
 var crdKind = schema.GroupKind{Group: apiextensionsv1.GroupName, Kind: "CustomResourceDefinition"}
 
-// Apply writes the objects of the YAML files that match a pattern with
-// server-side apply, CustomResourceDefinitions first, and waits until the kinds
-// they define are served.
+// Apply server-side applies the objects in the YAML files that match a pattern. It applies
+// CustomResourceDefinitions first and waits until their kinds are served.
 func Apply(ctx context.Context, config *rest.Config, files fs.FS, patterns ...string) error {
 	objects, err := readObjects(files, patterns)
 	if err != nil {
@@ -89,7 +88,7 @@ func decode(data []byte) ([]*unstructured.Unstructured, error) {
 			return objects, nil
 		case err != nil:
 			return nil, fmt.Errorf("decode document %d: %w", len(objects)+1, err)
-		case len(o.Object) > 0: // a document of comments only is none
+		case len(o.Object) > 0: // skip documents that contain only comments
 			objects = append(objects, o)
 		}
 	}
@@ -105,8 +104,7 @@ func applyAll(ctx context.Context, c client.Client, objects []*unstructured.Unst
 	return nil
 }
 
-// waitServed waits until a definition is established and its kind can be listed;
-// the second comes a moment after the first.
+// waitServed waits until a CRD is established and its kind can be listed, which takes a moment longer.
 func waitServed(ctx context.Context, c client.Client, applied *unstructured.Unstructured) error {
 	ctx, cancel := context.WithTimeout(ctx, establishTimeout)
 	defer cancel()

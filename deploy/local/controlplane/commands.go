@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/deploy/local/child"
 )
 
-// Names of the children, and of their programs.
+// Executable names, which also name the child processes.
 const (
 	programEtcd              = "etcd"
 	programAPIServer         = "kube-apiserver"
@@ -17,15 +17,15 @@ const (
 	programScheduler         = "kube-scheduler"
 )
 
-// Programs are what Start needs; with a node, ControllerPrograms too.
+// Programs returns the executables that Start requires.
 func Programs() []string { return []string{programEtcd, programAPIServer} }
 
-// ControllerPrograms are what StartControllers and StartScheduler need.
+// ControllerPrograms returns the executables that StartControllers and StartScheduler require.
 func ControllerPrograms() []string { return []string{programControllerManager, programScheduler} }
 
 func (c *ControlPlane) etcd() child.Spec {
 	client := "https://127.0.0.1:" + strconv.Itoa(c.options.EtcdPort)
-	// A single member has no peer: any free port does.
+	// A single member has no peers, so any free port will do.
 	const peer = "https://127.0.0.1:0"
 	args := []string{
 		"--data-dir=" + filepath.Join(c.options.Dir, "etcd"),
@@ -81,15 +81,14 @@ func (c *ControlPlane) apiServer() child.Spec {
 	return child.Spec{
 		Name:    programAPIServer,
 		Command: c.command(programAPIServer, args...),
-		// It waits a minute for whoever watches; all that it keeps is in etcd.
+		// kube-apiserver waits a minute for open watches. Killing it is safe: its state is in etcd.
 		Grace:        3 * time.Second,
 		KeepsNothing: true,
 	}
 }
 
-// StartControllers runs kube-controller-manager with the given controllers ("*"
-// for all that are on by default). Without the namespace controller no namespace
-// ever finishes its deletion.
+// StartControllers runs kube-controller-manager with the given controllers ("*" for the default set). Without
+// the namespace controller, namespace deletion never completes.
 func (c *ControlPlane) StartControllers(controllers ...string) error {
 	config, err := c.IdentityFile(ControllerManager)
 	if err != nil {
@@ -121,8 +120,8 @@ func (c *ControlPlane) StartScheduler() error {
 	return err
 }
 
-// clientFlags are those that the scheduler and the controllers have in common.
-// They serve nothing, so that they need no port.
+// clientFlags returns the flags common to the scheduler and the controller manager. Serving is disabled, so
+// neither needs a port.
 func (c *ControlPlane) clientFlags(kubeconfig string) []string {
 	return []string{
 		"--kubeconfig=" + kubeconfig,
@@ -134,18 +133,17 @@ func (c *ControlPlane) clientFlags(kubeconfig string) []string {
 	}
 }
 
-// IdentityFile writes the kubeconfig of an identity for a program that runs
-// beside the control plane, and returns its path.
+// IdentityFile writes a kubeconfig for an identity into the state directory and returns its path.
 func (c *ControlPlane) IdentityFile(who Identity) (string, error) {
 	path := filepath.Join(c.pkiDir, string(who)+".kubeconfig")
 	return path, c.WriteKubeconfig(path, who)
 }
 
-// AuthorityFile is the certificate of the cluster's authority.
+// AuthorityFile returns the path of the cluster's CA certificate.
 func (c *ControlPlane) AuthorityFile() string { return certFile(c.pkiDir, authorityCluster) }
 
-// EssentialControllers are those that a cluster without nodes needs: they finish
-// the deletion of namespaces and of owned objects.
+// EssentialControllers returns the controllers that a cluster without nodes needs to complete the deletion of
+// namespaces and owned objects.
 func EssentialControllers() []string {
 	return []string{"namespace-controller", "garbage-collector-controller"}
 }

@@ -20,14 +20,13 @@ import (
 // NodeName is the name of the only node that the cluster may have.
 const NodeName = "fairlead"
 
-// defaultServiceCIDR is where Services have their addresses.
 const defaultServiceCIDR = "10.96.0.0/24"
 
-// Options say where the control plane keeps its state and where it listens.
+// Options configures the control plane's state directory and addresses.
 type Options struct {
 	// Dir is the state directory: certificates in pki, data in etcd.
 	Dir string
-	// BinDir has the programs.
+	// BinDir contains the executables.
 	BinDir string
 	// Address that kube-apiserver listens on; default 127.0.0.1. etcd always
 	// listens on 127.0.0.1.
@@ -36,13 +35,13 @@ type Options struct {
 	Port int
 	// EtcdPort is the port of etcd.
 	EtcdPort int
-	// Prefix is put before each command, such as nsenter and its arguments.
+	// Prefix is prepended to each command, for example nsenter and its arguments.
 	Prefix []string
-	// ServiceCIDR is where Services have their addresses; default 10.96.0.0/24.
+	// ServiceCIDR is the range of Service IPs; default 10.96.0.0/24.
 	ServiceCIDR string
-	// Fsync makes etcd's writes survive a power cut; tests do without.
+	// Fsync makes etcd's writes survive a power failure. Tests leave it off.
 	Fsync bool
-	// Progress is told what is waited for. It may be nil.
+	// Progress, if set, receives start-up messages.
 	Progress func(message string)
 }
 
@@ -50,7 +49,7 @@ type Options struct {
 type ControlPlane struct {
 	// URL of the API server.
 	URL string
-	// Config is an administrator's way in.
+	// Config has administrator credentials.
 	Config *rest.Config
 
 	options Options
@@ -58,8 +57,8 @@ type ControlPlane struct {
 	pkiDir  string
 }
 
-// Start runs etcd and kube-apiserver as children of group and waits until the
-// API server is ready. The same directory may be used again after any end.
+// Start runs etcd and kube-apiserver as children of group and waits until the API server is ready. The state
+// directory can be reused after a shutdown or a crash.
 func Start(ctx context.Context, group *child.Group, o Options) (*ControlPlane, error) {
 	o = o.withDefaults()
 	c := &ControlPlane{
@@ -101,18 +100,18 @@ func (o Options) withDefaults() Options {
 	return o
 }
 
-// firstServiceIP is the address that Kubernetes gives to its own Service.
+// firstServiceIP returns the cluster IP of the "kubernetes" Service.
 func (o Options) firstServiceIP() net.IP {
 	ip, _, err := net.ParseCIDR(o.ServiceCIDR)
 	if err != nil {
-		return nil // kube-apiserver refuses it with a better message
+		return nil // kube-apiserver rejects the CIDR with a better message
 	}
 	ip = ip.To4()
 	ip[3]++
 	return ip
 }
 
-// command is the line that runs a program with the prefix.
+// command returns the command line of a program, including Options.Prefix.
 func (c *ControlPlane) command(name string, args ...string) []string {
 	line := append([]string{}, c.options.Prefix...)
 	line = append(line, filepath.Join(c.options.BinDir, name))

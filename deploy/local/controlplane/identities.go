@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Names of certificates, and of the files that hold them.
+// Base names of the certificate and key files.
 const (
 	authorityCluster = "ca"
 	authorityEtcd    = "etcd-ca"
@@ -22,7 +22,7 @@ const (
 	keyServiceAccount = "sa"
 )
 
-// Identity is a client of the API server that has a certificate of its own.
+// Identity names an API server client that has its own certificate.
 type Identity string
 
 // The identities of the local cluster.
@@ -34,7 +34,7 @@ const (
 	KubeProxy         Identity = "kube-proxy"
 )
 
-// ensurePKI makes whatever certificate is missing or no longer good.
+// ensurePKI issues every certificate that is missing or no longer valid.
 func ensurePKI(dir string, o Options, now time.Time) error {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fmt.Errorf("create certificate directory: %w", err)
@@ -43,7 +43,7 @@ func ensurePKI(dir string, o Options, now time.Time) error {
 	if err != nil {
 		return err
 	}
-	// etcd trusts an authority of its own: whoever reaches it is above RBAC.
+	// etcd has a separate CA, because an etcd client bypasses RBAC.
 	etcd, err := openAuthority(dir, authorityEtcd, now)
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func ensurePKI(dir string, o Options, now time.Time) error {
 			return err
 		}
 	}
-	// The service account key never changes: every token in the cluster hangs on it.
+	// The service account key is never rotated: it signed every token in the cluster.
 	if _, err := readPEM(keyFile(dir, keyServiceAccount)); errors.Is(err, os.ErrNotExist) {
 		_, err = writeKey(keyFile(dir, keyServiceAccount))
 		return err
@@ -90,7 +90,7 @@ func clusterLeaves(o Options) []leaf {
 func etcdLeaves() []leaf {
 	loopback := []net.IP{net.IPv4(127, 0, 0, 1)}
 	return []leaf{
-		// A member of etcd is a client of itself and of its peers.
+		// An etcd member also connects as a client, to itself and to its peers.
 		{
 			name: certEtcd, commonName: "etcd", addresses: loopback,
 			usage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},

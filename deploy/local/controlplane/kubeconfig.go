@@ -8,11 +8,11 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// contextName is the cluster, the user and the context of every kubeconfig.
+// contextName names the cluster, the user and the context in every kubeconfig.
 const contextName = "fairlead"
 
-// WriteKubeconfig writes a kubeconfig of an identity with the certificates in
-// it, readable by this user only.
+// WriteKubeconfig writes a kubeconfig for an identity, with embedded certificates. Only the current user can
+// read the file.
 func (c *ControlPlane) WriteKubeconfig(path string, who Identity) error {
 	data, err := c.kubeconfig(who)
 	if err != nil {

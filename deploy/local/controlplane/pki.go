@@ -17,16 +17,15 @@ import (
 )
 
 const (
-	authorityLife = 10 * 365 * 24 * time.Hour
-	leafLife      = 365 * 24 * time.Hour
-	// renewBefore is how long before its end a certificate is made anew.
+	authorityLifetime = 10 * 365 * 24 * time.Hour
+	leafLifetime      = 365 * 24 * time.Hour
+	// renewBefore is how long before its expiry a certificate is reissued.
 	renewBefore = 30 * 24 * time.Hour
-	// clockSlack lets a certificate be used by a clock that is a little behind.
-	clockSlack = time.Hour
+	// clockSkew backdates certificates, for clocks that are slightly behind.
+	clockSkew = time.Hour
 )
 
-// leaf is a certificate that the local cluster needs. Its files are
-// <name>.crt and <name>.key.
+// leaf describes a leaf certificate, stored as <name>.crt and <name>.key.
 type leaf struct {
 	name         string
 	commonName   string
@@ -36,7 +35,7 @@ type leaf struct {
 	addresses    []net.IP
 }
 
-// authority signs certificates.
+// authority is a certificate authority.
 type authority struct {
 	dir  string
 	name string
@@ -45,13 +44,13 @@ type authority struct {
 	now  time.Time
 }
 
-// openAuthority reads the certificate authority of dir, or makes one when there
-// is none or its end is near.
+// openAuthority loads a CA from dir. It creates a new one if none exists or if a new leaf certificate would
+// outlive it.
 func openAuthority(dir, name string, now time.Time) (*authority, error) {
 	a := &authority{dir: dir, name: name, now: now}
 	cert, key, err := readPair(dir, name)
 	switch {
-	case err == nil && now.Before(cert.NotAfter.Add(-leafLife)):
+	case err == nil && now.Before(cert.NotAfter.Add(-leafLifetime)):
 		a.cert, a.key = cert, key
 		return a, nil
 	case err != nil && !errors.Is(err, os.ErrNotExist):
@@ -59,8 +58,8 @@ func openAuthority(dir, name string, now time.Time) (*authority, error) {
 	}
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: "fairlead-" + name},
-		NotBefore:             now.Add(-clockSlack),
-		NotAfter:              now.Add(authorityLife),
+		NotBefore:             now.Add(-clockSkew),
+		NotAfter:              now.Add(authorityLifetime),
 		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature,
 		IsCA:                  true,
 		BasicConstraintsValid: true,
@@ -71,11 +70,11 @@ func openAuthority(dir, name string, now time.Time) (*authority, error) {
 	return a, nil
 }
 
-// ensure keeps the certificate of l when it is still good, and issues it anew
-// when it is missing, ends soon, has another signer or lacks an address.
+// ensure issues the certificate for l if it is missing, expires soon, was signed by another CA or lacks an
+// address.
 func (a *authority) ensure(l leaf) error {
 	cert, _, err := readPair(a.dir, l.name)
-	if err == nil && a.good(cert, l) {
+	if err == nil && a.valid(cert, l) {
 		return nil
 	}
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -83,8 +82,8 @@ func (a *authority) ensure(l leaf) error {
 	}
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: l.commonName, Organization: l.organization},
-		NotBefore:   a.now.Add(-clockSlack),
-		NotAfter:    a.now.Add(leafLife),
+		NotBefore:   a.now.Add(-clockSkew),
+		NotAfter:    a.now.Add(leafLifetime),
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: l.usage,
 		DNSNames:    l.dnsNames,
@@ -94,7 +93,7 @@ func (a *authority) ensure(l leaf) error {
 	return err
 }
 
-func (a *authority) good(cert *x509.Certificate, l leaf) bool {
+func (a *authority) valid(cert *x509.Certificate, l leaf) bool {
 	roots := x509.NewCertPool()
 	roots.AddCert(a.cert)
 	_, err := cert.Verify(x509.VerifyOptions{
@@ -113,7 +112,7 @@ func (a *authority) good(cert *x509.Certificate, l leaf) bool {
 	return true
 }
 
-// issue makes a key and a certificate, self-signed without a parent.
+// issue generates and stores a key and a certificate. The certificate is self-signed if parent is nil.
 func issue(dir, name string, template, parent *x509.Certificate, signer *ecdsa.PrivateKey) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	fail := func(err error) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 		return nil, nil, fmt.Errorf("issue certificate %s: %w", name, err)
@@ -155,8 +154,8 @@ func writeKey(path string) (*ecdsa.PrivateKey, error) {
 	return key, writeFile(path, pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: der}))
 }
 
-// readPair reads a certificate and its key. A pair that a crash left half
-// written, or that does not match, is os.ErrNotExist: it is made anew.
+// readPair reads a certificate and its key. It returns os.ErrNotExist for an incomplete or mismatched pair,
+// which a crash can leave, so that the caller reissues it.
 func readPair(dir, name string) (*x509.Certificate, *ecdsa.PrivateKey, error) {
 	certBlock, err := readPEM(certFile(dir, name))
 	if err != nil {
@@ -192,7 +191,7 @@ func readPEM(path string) ([]byte, error) {
 	return block.Bytes, nil
 }
 
-// writeFile writes a private file whole or not at all.
+// writeFile atomically writes a file that only the current user can read.
 func writeFile(path string, data []byte) error {
 	tmp := path + ".tmp"
 	if err := os.WriteFile(tmp, data, 0o600); err != nil {

@@ -64,7 +64,7 @@ func TestCertificates(t *testing.T) {
 		},
 		{
 			name: "near their end are renewed, authorities and the service account key are not", options: first,
-			later: leafLife - renewBefore + time.Hour,
+			later: leafLifetime - renewBefore + time.Hour,
 			want: map[string]bool{
 				"admin.crt": true, "admin.key": true, "apiserver.crt": true, "apiserver.key": true,
 				"apiserver-etcd-client.crt": true, "apiserver-etcd-client.key": true,
@@ -103,7 +103,7 @@ func TestNewAuthorityReplacesWhatTheOldOneSigned(t *testing.T) {
 	if err := ensurePKI(dir, o, epoch); err != nil {
 		t.Fatal(err)
 	}
-	later := epoch.Add(authorityLife - leafLife + time.Hour)
+	later := epoch.Add(authorityLifetime - leafLifetime + time.Hour)
 	if err := ensurePKI(dir, o, later); err != nil {
 		t.Fatal(err)
 	}

@@ -19,8 +19,7 @@ const (
 	callTimeout  = 5 * time.Second
 )
 
-// waitReady waits until the API server says so and the namespaces that everyone
-// counts on are there.
+// waitReady waits until /readyz succeeds and the default and kube-system namespaces exist.
 func (c *ControlPlane) waitReady(ctx context.Context) error {
 	return c.await(ctx, "the Kubernetes API server to be ready", func(ctx context.Context, k *typed.CoreV1Client) error {
 		if _, err := k.RESTClient().Get().AbsPath("/readyz").DoRaw(ctx); err != nil {
@@ -35,8 +34,8 @@ func (c *ControlPlane) waitReady(ctx context.Context) error {
 	})
 }
 
-// WaitNode waits until the node has reported ready after since, and pods may be
-// created. A report from before is a former run's.
+// WaitNode waits until the node has reported Ready at or after since, and pods can be created. An earlier
+// heartbeat comes from a previous run.
 func (c *ControlPlane) WaitNode(ctx context.Context, since time.Time) error {
 	return c.await(ctx, "the node to be ready", func(ctx context.Context, k *typed.CoreV1Client) error {
 		node, err := k.Nodes().Get(ctx, NodeName, metav1.GetOptions{})
@@ -56,14 +55,14 @@ func (c *ControlPlane) WaitNode(ctx context.Context, since time.Time) error {
 func nodeReady(node *corev1.Node, since time.Time) bool {
 	for _, c := range node.Status.Conditions {
 		if c.Type == corev1.NodeReady {
-			// The API keeps whole seconds.
+			// API timestamps have a resolution of one second.
 			return c.Status == corev1.ConditionTrue && !c.LastHeartbeatTime.Time.Before(since.Truncate(time.Second))
 		}
 	}
 	return false
 }
 
-// await repeats check until it succeeds, a child dies or ctx ends.
+// await polls check until it succeeds, a child exits, ctx is done or startTimeout passes.
 func (c *ControlPlane) await(ctx context.Context, what string, check func(context.Context, *typed.CoreV1Client) error) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()

@@ -18,38 +18,37 @@ const (
 	shutdownTimeout = 3 * time.Second
 )
 
-// seen is what /json answers.
-type seen struct {
+// requestInfo is the response body of /json.
+type requestInfo struct {
 	Address string      `json:"address"`
 	Method  string      `json:"method"`
 	Host    string      `json:"host"`
 	Headers http.Header `json:"headers"`
 }
 
-// Handler answers any path with the caller's IP address and a newline, and /json
-// with what it saw of the request. The address is that of the connection; headers
-// such as X-Forwarded-For are a claim, not an address.
+// Handler responds to /json with details of the request, and to any other path with the client's IP address and
+// a newline. The address comes from the connection; headers such as X-Forwarded-For are not trusted.
 func Handler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("/json", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		// A caller that has gone away needs no answer.
-		_ = json.NewEncoder(w).Encode(seen{Address: caller(r), Method: r.Method, Host: r.Host, Headers: r.Header})
+		// A write error means that the client has disconnected.
+		_ = json.NewEncoder(w).Encode(requestInfo{Address: clientIP(r), Method: r.Method, Host: r.Host, Headers: r.Header})
 	})
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "text/plain; charset=utf-8")
-		_, _ = fmt.Fprintln(w, caller(r)) // #nosec G705 -- an address as plain text
+		_, _ = fmt.Fprintln(w, clientIP(r)) // #nosec G705 -- an address as plain text
 	})
 	return mux
 }
 
-// Beside is what a target has below a path, where it echoes nothing.
+// Beside mounts an additional handler at a path prefix, in place of the echo handler.
 type Beside struct {
 	Path    string
 	Handler http.Handler
 }
 
-// Serve answers on l until ctx ends. It closes l.
+// Serve serves the echo target on l until ctx is done. It closes l.
 func Serve(ctx context.Context, l net.Listener, others ...Beside) error {
 	mux := http.NewServeMux()
 	mux.Handle("/", Handler())
@@ -72,8 +71,8 @@ func Serve(ctx context.Context, l net.Listener, others ...Beside) error {
 	return nil
 }
 
-// caller is the IP address of the peer.
-func caller(r *http.Request) string {
+// clientIP returns the IP address of the connection's peer.
+func clientIP(r *http.Request) string {
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {
 		return r.RemoteAddr

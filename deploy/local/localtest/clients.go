@@ -17,10 +17,10 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// Quiet is a log that nobody reads.
+// Quiet returns a logger that discards its output.
 func Quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// Client gives a client that knows all types of Fairlead.
+// Client returns a Kubernetes client whose scheme includes Fairlead's types.
 func Client(t testing.TB, config *rest.Config) client.WithWatch {
 	t.Helper()
 	scheme, err := kube.Scheme()
@@ -34,8 +34,7 @@ func Client(t testing.TB, config *rest.Config) client.WithWatch {
 	return c
 }
 
-// Namespace makes a namespace of the test's own, and returns its name: the stem and
-// what no other has.
+// Namespace creates a namespace named stem plus a random suffix, and returns its name.
 func Namespace(t testing.TB, c client.Client, stem string) string {
 	t.Helper()
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: stem + "-"}}
@@ -45,7 +44,7 @@ func Namespace(t testing.TB, c client.Client, stem string) string {
 	return ns.Name
 }
 
-// Kubeconfig writes a file that says what config says, for programs.
+// Kubeconfig writes config to a temporary kubeconfig file, for use by subprocesses.
 func Kubeconfig(t testing.TB, config *rest.Config) (path string) {
 	t.Helper()
 	const name = "test"
@@ -65,15 +64,14 @@ func Kubeconfig(t testing.TB, config *rest.Config) (path string) {
 	return path
 }
 
-// TemporalClient gives a client of a Temporal namespace that no other test uses.
+// TemporalClient returns a client for a Temporal namespace that no other test uses.
 func TemporalClient(t testing.TB, edits ...func(*temporalclient.Options)) temporalclient.Client {
 	t.Helper()
 	address, namespace := Temporal(t)
 	return DialTemporal(t, address, namespace, edits...)
 }
 
-// DialTemporal gives a client that is closed when the test ends. Edits change what it
-// is made of.
+// DialTemporal returns a client that is closed when the test ends. Each edit can modify the client's options.
 func DialTemporal(t testing.TB, address, namespace string, edits ...func(*temporalclient.Options)) temporalclient.Client {
 	t.Helper()
 	o := temporalclient.Options{HostPort: address, Namespace: namespace, Logger: log.NewStructuredLogger(Quiet())}

@@ -11,9 +11,8 @@ import (
 	"example.com/fairlead/deploy/local/ports"
 )
 
-// ControlPlane gives an administrator's access to an API server that knows
-// Fairlead's kinds. There is no node, and nothing that ends the deletion of a
-// namespace.
+// ControlPlane returns administrator credentials for a shared API server with Fairlead's CRDs. The cluster has
+// no node and no controllers, so namespace deletion never completes.
 func ControlPlane(t testing.TB) *rest.Config {
 	t.Helper()
 	return rest.CopyConfig(shared.startControlPlane(t).Config)
@@ -34,7 +33,7 @@ func (e *environment) startControlPlane(t testing.TB) *controlplane.ControlPlane
 		if err != nil {
 			return nil, err
 		}
-		ctx := context.Background() // outlives the test that happens to be first
+		ctx := context.Background() // the server outlives the test that starts it
 		c, err := controlplane.Start(ctx, group, controlplane.Options{
 			Dir: dir, BinDir: bin, Port: free.Ports[0], EtcdPort: free.Ports[1],
 		})

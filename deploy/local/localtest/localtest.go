@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// binEnv names another directory of programs than .bin of the module.
+	// binEnv overrides the directory of executables, by default the module's .bin.
 	binEnv = "FAIRLEAD_BIN"
 
 	stopTimeout = time.Minute
@@ -29,24 +29,23 @@ const (
 
 var errNoMain = errors.New("the package's TestMain must call localtest.Main")
 
-// environment holds the parts that were started so far.
+// environment holds the components that have been started so far.
 type environment struct {
 	mu    sync.Mutex
 	dir   string // empty unless Main runs
 	stops []func(context.Context) error
 
-	controlPlane part[*controlplane.ControlPlane]
-	temporal     part[*temporalServer]
-	node         part[*local.Cluster]
-	fairlead     part[string]
+	controlPlane lazy[*controlplane.ControlPlane]
+	temporal     lazy[*temporalServer]
+	node         lazy[*local.Cluster]
+	fairlead     lazy[string]
 }
 
-// shared is what the tests of one test program have in common; a test function
-// has no other way to reach what TestMain made.
+// shared is global because TestMain has no other way to pass state to the tests.
 var shared environment
 
-// Main runs the tests and then ends what they started. Each package that uses
-// localtest has
+// Main runs the tests and then stops the servers that they started. Each package that uses localtest must
+// declare
 //
 //	func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 func Main(m *testing.M) int {
@@ -56,7 +55,7 @@ func Main(m *testing.M) int {
 		return 1
 	}
 	shared.dir = dir
-	log.SetLogger(logr.Discard()) // or controller-runtime complains that nobody did
+	log.SetLogger(logr.Discard()) // controller-runtime warns if no logger is set
 	code := m.Run()
 	if err := shared.stop(); err != nil {
 		fmt.Fprintln(os.Stderr, "stop the local stack:", err)
@@ -69,7 +68,7 @@ func Main(m *testing.M) int {
 	return code
 }
 
-// Dir is the directory that has the programs.
+// Dir returns the directory of server executables: $FAIRLEAD_BIN, or the module's .bin.
 func Dir(t testing.TB) string {
 	t.Helper()
 	if dir := os.Getenv(binEnv); dir != "" {
@@ -88,8 +87,7 @@ func Dir(t testing.TB) string {
 	return ""
 }
 
-// newGroup makes a group of children that ends with the test program, and the
-// directory for what they keep.
+// newGroup returns a process group that Main stops, and the path of its state directory.
 func (e *environment) newGroup(name string) (*child.Group, string, error) {
 	if e.dir == "" {
 		return nil, "", errNoMain
@@ -109,7 +107,7 @@ func (e *environment) onStop(stop func(context.Context) error) {
 	e.stops = append(e.stops, stop)
 }
 
-// stop ends the parts, the last one started first.
+// stop stops the components in reverse start order.
 func (e *environment) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
@@ -122,14 +120,14 @@ func (e *environment) stop() error {
 	return first
 }
 
-// part is started by the first test that needs it.
-type part[T any] struct {
+// lazy holds a component that is started by the first test that needs it.
+type lazy[T any] struct {
 	once  sync.Once
 	value T
 	err   error
 }
 
-func (p *part[T]) get(t testing.TB, start func() (T, error)) T {
+func (p *lazy[T]) get(t testing.TB, start func() (T, error)) T {
 	t.Helper()
 	p.once.Do(func() { p.value, p.err = start() })
 	if p.err != nil {

@@ -17,14 +17,14 @@ import (
 	"example.com/fairlead/deploy/local/node"
 )
 
-// Ports in the node's network, which nobody else uses.
+// These ports are in the node's own network namespace, so they are always free.
 const (
 	nodeAPIPort  = 6443
 	nodeEtcdPort = 2379
 )
 
-// Node gives a cluster with one node, on which pods run. It is not the cluster
-// of ControlPlane. A test that needs it has the build tag node.
+// Node returns a shared single-node cluster that runs pods. It is separate from the cluster of ControlPlane.
+// Tests that call it need the build tag "node".
 func Node(t testing.TB) *local.Cluster {
 	t.Helper()
 	bin := Dir(t)
@@ -45,7 +45,7 @@ func (e *environment) startNode(bin string) (*local.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx := context.Background() // outlives the test that happens to be first
+	ctx := context.Background() // the cluster outlives the test that starts it
 	if err := group.EndLeftovers(ctx); err != nil {
 		return nil, err
 	}
@@ -62,9 +62,8 @@ func (e *environment) startNode(bin string) (*local.Cluster, error) {
 	return c, err
 }
 
-// Alone waits until no other test program has a node, and keeps it so until the
-// test ends: for tests that look at what a node leaves on the machine, and for those
-// that put something there themselves.
+// Alone waits until no other test binary runs a node, and blocks new ones until the test ends. It is for tests
+// that inspect or modify the host state that nodes share.
 func Alone(t testing.TB) {
 	t.Helper()
 	unlock, err := lockNodes(unix.LOCK_EX)
@@ -78,8 +77,8 @@ func Alone(t testing.TB) {
 	})
 }
 
-// lockNodes takes the lock that test programs with nodes share. It is on a
-// directory that is always there, so that no lock file is left behind.
+// lockNodes takes the lock shared by test binaries that run nodes. It locks an existing directory, so that no
+// lock file is left behind.
 func lockNodes(how int) (unlock func() error, err error) {
 	dir, err := os.Open(os.TempDir())
 	if err != nil {
@@ -91,19 +90,19 @@ func lockNodes(how int) (unlock func() error, err error) {
 	return dir.Close, nil
 }
 
-// reserveSubnet finds addresses that no other test program uses. Each has a fixed
-// state directory: what a killed test program left is cleaned up by the next one.
+// reserveSubnet reserves a subnet that no other test binary uses. Each subnet has a fixed state directory, so
+// the next run cleans up after a test binary that was killed.
 func (e *environment) reserveSubnet() (subnet int, dir string, err error) {
 	if e.dir == "" {
 		return 0, "", errNoMain
 	}
 	for subnet := node.MaxSubnet; subnet > 0; subnet-- {
-		// An abstract unix socket is a lock that ends with its process and leaves no file.
-		mark, err := net.Listen("unix", fmt.Sprintf("@fairlead-test-subnet-%d", subnet))
+		// An abstract unix socket is a lock that is released when its process exits and leaves no file.
+		lock, err := net.Listen("unix", fmt.Sprintf("@fairlead-test-subnet-%d", subnet))
 		if err != nil {
 			continue
 		}
-		e.onStop(func(context.Context) error { return mark.Close() })
+		e.onStop(func(context.Context) error { return lock.Close() })
 		dir := filepath.Join(os.TempDir(), fmt.Sprintf("fairlead-test-node-%d", subnet))
 		return subnet, dir, os.MkdirAll(dir, 0o700)
 	}

@@ -11,19 +11,19 @@ import (
 	"example.com/fairlead/deploy/local/temporal"
 )
 
-// namespaceCount is how many namespaces a package's tests may use. They are made
-// before the server starts: a namespace made later takes seconds to be known.
+// namespaceCount is how many namespaces a package's tests may use. They are created before the server starts,
+// because one created later takes seconds to become usable.
 const namespaceCount = 96
 
-// temporalServer is the shared server and the namespaces that no test has yet.
+// temporalServer is the shared server and its unassigned namespaces.
 type temporalServer struct {
 	*temporal.Server
 	mu   sync.Mutex
 	free []string
 }
 
-// Temporal gives the address of a Temporal server that has Fairlead's search
-// attributes, and a namespace that no other test of the package uses.
+// Temporal returns the address of a Temporal server that has Fairlead's search attributes, and a namespace that
+// no other test of the package uses.
 func Temporal(t testing.TB) (address, namespace string) {
 	t.Helper()
 	bin := Dir(t)

@@ -12,12 +12,12 @@ import (
 	"time"
 )
 
-// cgroups are the node's control groups, one in each hierarchy of the machine.
-// Everything that kubelet makes is below them.
+// cgroups returns the node's root cgroup in each hierarchy of the host. kubelet creates all of its cgroups
+// below these.
 func (n *Node) cgroups() []string {
 	hierarchies, err := hierarchies(mountInfo)
 	if err != nil {
-		return nil // makeCgroups has told
+		return nil // makeCgroups reports this error
 	}
 	var dirs []string
 	for _, h := range hierarchies {
@@ -38,8 +38,8 @@ func (n *Node) makeCgroups() error {
 	return nil
 }
 
-// removeCgroups removes the node's control groups, the deepest first. One whose
-// last process has only just ended is busy for a moment.
+// removeCgroups removes the node's cgroups, deepest first. It retries on EBUSY, because a cgroup stays busy for
+// a moment after its last process exits.
 func (n *Node) removeCgroups(ctx context.Context) error {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
@@ -68,13 +68,13 @@ func removeTree(root string) error {
 		if err == nil && entry.IsDir() {
 			dirs = append(dirs, path)
 		}
-		return ignoreGone(err)
+		return ignoreNotExist(err)
 	})
 	if err != nil {
 		return fmt.Errorf("list control groups: %w", err)
 	}
 	for _, dir := range slices.Backward(dirs) {
-		// Rmdir, not Remove: the files in it are the kernel's.
+		// The files in a cgroup belong to the kernel and cannot be unlinked.
 		if err := syscall.Rmdir(dir); err != nil && !errors.Is(err, syscall.ENOENT) {
 			return &fs.PathError{Op: "rmdir", Path: dir, Err: err}
 		}
@@ -82,7 +82,7 @@ func removeTree(root string) error {
 	return nil
 }
 
-// hierarchies are the mount points of cgroup v1 controllers and of cgroup v2.
+// hierarchies returns the mount points of cgroup v1 controllers and of cgroup v2.
 func hierarchies(file string) ([]string, error) {
 	mounts, err := readMounts(file)
 	if err != nil {

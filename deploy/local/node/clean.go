@@ -14,30 +14,30 @@ import (
 
 const cleanTimeout = 30 * time.Second
 
-// runtimeDirs are rebuilt at each start: the objects in the API are the truth,
-// and kubelet makes their pods again.
+// runtimeDirs are deleted and rebuilt at each start. kubelet recreates the pods from the objects in the API
+// server.
 var runtimeDirs = []string{"addresses", "cni", "containerd", "kubelet", "pod-logs", "private", "volume-plugins"}
 
-// clean removes everything of the node but its directory. What is gone already
-// is no error: it also runs after a crash.
+// clean removes the node's processes, cgroups, network and runtimeDirs. It also runs after a crash, so it
+// ignores anything that is already absent.
 func (n *Node) clean(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, cleanTimeout)
 	defer cancel()
-	// Mounts end with the last process in the mount namespace, and control groups
-	// can only be removed when empty: so processes come first.
-	if err := n.endProcesses(ctx); err != nil {
+	// Kill the processes first: mounts disappear with the last process in the mount namespace, and only empty
+	// cgroups can be removed.
+	if err := n.killProcesses(ctx); err != nil {
 		return err
 	}
-	errs := []error{n.removeCgroups(ctx), n.leave(func() error { return n.removeNetwork(ctx) })}
+	errs := []error{n.removeCgroups(ctx), n.unregister(func() error { return n.removeNetwork(ctx) })}
 	for _, dir := range runtimeDirs {
 		errs = append(errs, os.RemoveAll(filepath.Join(n.dir, dir)))
 	}
 	return errors.Join(errs...)
 }
 
-// endProcesses kills what runs in the node's network (containerd's shims) or in
-// its control groups (containers), until nothing does.
-func (n *Node) endProcesses(ctx context.Context) error {
+// killProcesses kills the processes in the node's network namespace (containerd's shims) and in its cgroups
+// (containers), until none is left.
+func (n *Node) killProcesses(ctx context.Context) error {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for {
@@ -61,8 +61,7 @@ func (n *Node) endProcesses(ctx context.Context) error {
 	}
 }
 
-// processes lists the node's processes. Zombies have neither a network nor a
-// control group and are not among them.
+// processes lists the node's processes. Zombies are excluded, because they have no network namespace or cgroup.
 func (n *Node) processes() ([]int, error) {
 	pids, err := n.processesInNetwork()
 	if err != nil {
@@ -71,11 +70,11 @@ func (n *Node) processes() ([]int, error) {
 	for _, dir := range n.cgroups() {
 		err := filepath.WalkDir(dir, func(path string, entry os.DirEntry, err error) error {
 			if err != nil || entry.Name() != "cgroup.procs" {
-				return ignoreGone(err)
+				return ignoreNotExist(err)
 			}
-			data, err := os.ReadFile(path) // #nosec G304 G122 -- a path of the kernel's
+			data, err := os.ReadFile(path) // #nosec G304 G122 -- a cgroup file
 			if err != nil {
-				return ignoreGone(err)
+				return ignoreNotExist(err)
 			}
 			for _, word := range strings.Fields(string(data)) {
 				if pid, err := strconv.Atoi(word); err == nil && pid > 0 {
@@ -107,7 +106,7 @@ func (n *Node) processesInNetwork() ([]int, error) {
 	for _, link := range links {
 		info, err := os.Stat(link)
 		if err != nil || !os.SameFile(info, network) {
-			continue // ended meanwhile, or elsewhere
+			continue // the process has exited or is in another namespace
 		}
 		if pid, err := strconv.Atoi(strings.Split(link, "/")[2]); err == nil && pid != os.Getpid() {
 			pids = append(pids, pid)
@@ -116,7 +115,7 @@ func (n *Node) processesInNetwork() ([]int, error) {
 	return pids, nil
 }
 
-func ignoreGone(err error) error {
+func ignoreNotExist(err error) error {
 	if errors.Is(err, os.ErrNotExist) || errors.Is(err, syscall.ENODEV) {
 		return nil
 	}

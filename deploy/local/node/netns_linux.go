@@ -8,9 +8,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inside calls f on a thread that is in the node's network namespace. The thread
-// is not unlocked, so it ends with the goroutine and nothing else ever runs there.
-// The program's first thread cannot end, and stands for the program in /proc.
+// inside calls f on a thread in the node's network namespace. The thread stays locked, so it exits with the
+// goroutine and runs no other code. The main thread is avoided: it cannot exit, and it represents the process
+// in /proc.
 func (n *Node) inside(f func() error) error {
 	ended := make(chan error, 1)
 	go func() {

@@ -16,26 +16,26 @@ import (
 // namespaceDir is where iproute2 keeps network namespaces.
 const namespaceDir = "/run/netns"
 
-// Address is the node's own address; the API server listens there too.
+// Address returns the node's IP address, on which the API server also listens.
 func (n *Node) Address() string { return fmt.Sprintf("10.200.%d.2", n.options.Subnet) }
 
-// gateway is the machine's address on the link to the node.
+// gateway returns the host's address on the link to the node.
 func (n *Node) gateway() string { return fmt.Sprintf("10.200.%d.1", n.options.Subnet) }
 
 func (n *Node) linkCIDR() string { return fmt.Sprintf("10.200.%d.0/30", n.options.Subnet) }
 
 func (n *Node) podCIDR() string { return fmt.Sprintf("10.244.%d.0/24", n.options.Subnet) }
 
-// ServiceCIDR is where Services have their addresses.
+// ServiceCIDR returns the range of Service IPs.
 func (n *Node) ServiceCIDR() string { return fmt.Sprintf("10.96.%d.0/24", n.options.Subnet) }
 
 func (n *Node) namespaceFile() string { return filepath.Join(namespaceDir, n.name) }
 
-// Prefix makes a command run in the node's network.
+// Prefix returns the command prefix that runs a program in the node's network namespace.
 func (n *Node) Prefix() []string { return []string{"nsenter", "--net=" + n.namespaceFile()} }
 
-// Listen listens on the node's own address, where pods and this machine reach
-// it. The socket stays in the node's network whoever uses it.
+// Listen listens on the node's address, which both pods and the host can reach. The socket stays in the node's
+// network namespace, whichever thread uses it.
 func (n *Node) Listen(port int) (net.Listener, error) {
 	var l net.Listener
 	err := n.inside(func() error {
@@ -49,7 +49,7 @@ func (n *Node) Listen(port int) (net.Listener, error) {
 	return l, nil
 }
 
-// checkSubnet refuses addresses that the machine already uses otherwise.
+// checkSubnet returns an error if the host already has a route within the node's address ranges.
 func (n *Node) checkSubnet(ctx context.Context) error {
 	for _, cidr := range []string{n.linkCIDR(), n.podCIDR(), n.ServiceCIDR()} {
 		routes, err := ip(ctx, "-o", "route", "show", "root", cidr)
@@ -65,8 +65,7 @@ func (n *Node) checkSubnet(ctx context.Context) error {
 	return nil
 }
 
-// makeNetwork makes the namespace, its link to the machine, and the routes to
-// pods and Services.
+// makeNetwork creates the network namespace, its link to the host, and the routes to pods and Services.
 func (n *Node) makeNetwork(ctx context.Context) error {
 	steps := [][]string{
 		{"netns", "add", n.name},
@@ -78,7 +77,7 @@ func (n *Node) makeNetwork(ctx context.Context) error {
 		{"-n", n.name, "link", "set", "eth0", "up"},
 		{"route", "add", n.podCIDR(), "via", n.Address(), "dev", n.name},
 		{"route", "add", n.ServiceCIDR(), "via", n.Address(), "dev", n.name},
-		// Only so that the address of a Service has a route: kube-proxy rewrites it.
+		// Service IPs must be routable, although kube-proxy rewrites the destination.
 		{"-n", n.name, "route", "add", n.ServiceCIDR(), "via", n.gateway()},
 	}
 	for _, args := range steps {
@@ -87,7 +86,7 @@ func (n *Node) makeNetwork(ctx context.Context) error {
 		}
 	}
 	err := n.inside(func() error {
-		return os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0o600) // of that namespace
+		return os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0o600) // applies to that namespace only
 	})
 	if err != nil {
 		return fmt.Errorf("enable IP forwarding on the node: %w", err)
@@ -95,7 +94,7 @@ func (n *Node) makeNetwork(ctx context.Context) error {
 	return nil
 }
 
-// removeNetwork removes the link, which takes its routes along, and the namespace.
+// removeNetwork deletes the link, and with it its routes, and then the network namespace.
 func (n *Node) removeNetwork(ctx context.Context) error {
 	var errs []error
 	if _, err := os.Stat(filepath.Join("/sys/class/net", n.name)); err == nil {

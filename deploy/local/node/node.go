@@ -19,31 +19,31 @@ import (
 // MaxSubnet is the largest Options.Subnet.
 const MaxSubnet = 255
 
-// Options say where the node keeps its state and which addresses it has.
+// Options configures the node's state directory and addresses.
 type Options struct {
-	// Dir is the state directory; all of the node is below node.
+	// Dir is the state directory. The node uses its subdirectory "node".
 	Dir string
-	// BinDir has the programs, and the images below images.
+	// BinDir contains the executables, and image archives in its subdirectory "images".
 	BinDir string
 	// Subnet N gives the node 10.200.N.0/30, its pods 10.244.N.0/24 and its
 	// Services 10.96.N.0/24, so that several nodes fit on a machine.
 	Subnet int
 	// SubnetFlag is the flag that sets Subnet, for error messages.
 	SubnetFlag string
-	// Progress is told what is waited for. It may be nil.
+	// Progress, if set, receives start-up messages.
 	Progress func(message string)
 }
 
-// Node is this machine's place in the cluster.
+// Node is a Kubernetes node on this machine.
 type Node struct {
 	options Options
 	dir     string
-	name    string // of the network namespace, its link and its control group
+	name    string // names the network namespace, its link and its cgroup
 	runtime *child.Process
 }
 
-// Open removes what a former node of the same directory left behind and makes
-// the network namespace. The control plane of a cluster with a node runs in it.
+// Open cleans up after a previous node of the same directory and creates the network namespace. The cluster's
+// control plane must run in that namespace.
 func Open(ctx context.Context, o Options) (*Node, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
@@ -54,7 +54,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	if err := checkRequirements(o.BinDir); err != nil {
 		return nil, err
 	}
-	n, err := find(o)
+	n, err := newNode(o)
 	if err != nil {
 		return nil, err
 	}
@@ -70,30 +70,30 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	return n, nil
 }
 
-// Clean removes what a node of the directory left behind, if there was one. Its
-// children must have ended.
+// Clean cleans up after a previous node of the directory, if there was one. That node's child processes must
+// have exited.
 func Clean(ctx context.Context, o Options) error {
 	if _, err := os.Stat(filepath.Join(o.Dir, "node")); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	n, err := find(o)
+	n, err := newNode(o)
 	if err != nil {
 		return err
 	}
 	return n.clean(ctx)
 }
 
-func find(o Options) (*Node, error) {
+func newNode(o Options) (*Node, error) {
 	dir, err := filepath.Abs(o.Dir)
 	if err != nil {
 		return nil, fmt.Errorf("find the state directory: %w", err)
 	}
-	// Names of links have at most 15 characters.
+	// A network interface name has at most 15 characters.
 	sum := sha256.Sum256([]byte(dir))
 	return &Node{options: o, dir: filepath.Join(dir, "node"), name: "fairlead" + hex.EncodeToString(sum[:3])}, nil
 }
 
-// prepare makes what the machine must have before anything runs.
+// prepare creates the node's directory, cgroups and network.
 func (n *Node) prepare(ctx context.Context) error {
 	if err := os.MkdirAll(n.dir, 0o700); err != nil {
 		return fmt.Errorf("create the node's directory: %w", err)
@@ -101,7 +101,7 @@ func (n *Node) prepare(ctx context.Context) error {
 	if err := n.makeCgroups(); err != nil {
 		return err
 	}
-	return n.join(func() error { return n.makeNetwork(ctx) })
+	return n.register(func() error { return n.makeNetwork(ctx) })
 }
 
 // StartRuntime runs containerd and loads the images.
@@ -116,8 +116,7 @@ func (n *Node) StartRuntime(ctx context.Context, group *child.Group) error {
 	return n.importImages(ctx, group)
 }
 
-// Join makes the machine a node of the cluster and waits until it is ready. The
-// runtime must have been started.
+// Join starts the node's Kubernetes components and waits until the node is ready. Call StartRuntime first.
 func (n *Node) Join(ctx context.Context, group *child.Group, c *controlplane.ControlPlane) error {
 	n.options.Progress("starting the node")
 	if err := c.StartControllers("*"); err != nil {
@@ -136,8 +135,8 @@ func (n *Node) Join(ctx context.Context, group *child.Group, c *controlplane.Con
 	return c.WaitNode(ctx, since)
 }
 
-// Close puts the machine back to what it was: no process, mount, control group,
-// link, route or setting of the node is left. The children must have ended.
+// Close removes the node's processes, mounts, cgroups, link and routes, and restores the host's settings. The
+// child processes must have exited.
 func (n *Node) Close(ctx context.Context) error {
 	if err := n.clean(ctx); err != nil {
 		return fmt.Errorf("take the node down: %w", err)

@@ -22,7 +22,7 @@ var files embed.FS
 
 var templates = template.Must(template.ParseFS(files, "files/*.tmpl"))
 
-// images that pods use; there is no registry.
+// images are preloaded because the cluster has no registry.
 var images = []string{"pause", "squid"}
 
 const (
@@ -30,7 +30,7 @@ const (
 	pollEvery      = 50 * time.Millisecond
 )
 
-// settings fill the templates.
+// settings is the data for the templates.
 type settings struct {
 	Dir             string
 	Name            string
@@ -42,7 +42,7 @@ type settings struct {
 	ProxyKubeconfig string
 }
 
-// writeFiles fills the templates of the given paths below the node's directory.
+// writeFiles renders the template of each path into the node's directory.
 func (n *Node) writeFiles(s settings, paths ...string) error {
 	for _, path := range paths {
 		var text bytes.Buffer
@@ -60,14 +60,13 @@ func (n *Node) writeFiles(s settings, paths ...string) error {
 	return nil
 }
 
-// privateDirs are directories whose place in the file system is fixed in the
-// programs. In the node's mount namespace they are directories of the node, so
-// that it cannot meet, or leave anything to, another user of the machine's own.
+// privateDirs are paths that are hard-coded in the node's programs. In the node's mount namespace they are bind
+// mounts of its state directory, so that the node neither sees nor changes the host's copies.
 var privateDirs = []string{"/run/containerd", "/var/lib/kubelet", "/var/lib/cni", "/var/log/containers"}
 
-// privately runs a command (after the name and the node's directory) where
-// privateDirs are the node's own.
-const privately = `
+// bindMountScript bind-mounts private directories and then runs a command. Its arguments are ROOT DIR... --
+// COMMAND.
+const bindMountScript = `
 set -e
 private=$1
 shift
@@ -79,11 +78,11 @@ shift
 exec "$@"
 `
 
-// startContainerd runs containerd in a new mount namespace, which lives as long
-// as containerd or a container does: no mount can be left behind.
+// startContainerd runs containerd in a new mount namespace. The namespace disappears with containerd and the
+// last container, so no mount can leak.
 func (n *Node) startContainerd(group *child.Group) error {
 	private := filepath.Join(n.dir, "private")
-	command := append(n.Prefix(), "unshare", "--mount", "--propagation=private", "sh", "-c", privately, "privately", private)
+	command := append(n.Prefix(), "unshare", "--mount", "--propagation=private", "sh", "-c", bindMountScript, "privately", private)
 	for _, dir := range privateDirs {
 		if err := os.MkdirAll(filepath.Join(private, dir), 0o700); err != nil {
 			return fmt.Errorf("create private directory: %w", err)
@@ -96,13 +95,13 @@ func (n *Node) startContainerd(group *child.Group) error {
 	return err
 }
 
-// beside makes a command run in the namespaces of containerd.
-func (n *Node) beside(command ...string) []string {
+// inRuntimeNamespaces wraps a command so that it runs in containerd's network and mount namespaces.
+func (n *Node) inRuntimeNamespaces(command ...string) []string {
 	mounts := "--mount=/proc/" + strconv.Itoa(n.runtime.PID()) + "/ns/mnt"
 	return append(append(n.Prefix(), mounts), command...)
 }
 
-// importImages loads the images once containerd answers.
+// importImages waits for containerd's socket and loads the images.
 func (n *Node) importImages(ctx context.Context, group *child.Group) error {
 	ready, cancel := context.WithTimeout(ctx, runtimeTimeout)
 	defer cancel()
@@ -132,7 +131,7 @@ func (n *Node) importImages(ctx context.Context, group *child.Group) error {
 
 // LoadImage imports the image archive at an absolute path into the node's containerd.
 func (n *Node) LoadImage(ctx context.Context, archive string) error {
-	command := n.beside("ctr", "--namespace=k8s.io", "images", "import", archive)
+	command := n.inRuntimeNamespaces("ctr", "--namespace=k8s.io", "images", "import", archive)
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...) // #nosec G204 -- a fixed command and a file name
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("load image %s: %w: %s", archive, err, strings.TrimSpace(string(out)))
@@ -147,7 +146,7 @@ func (n *Node) startKubelet(group *child.Group, c *controlplane.ControlPlane) er
 	if err != nil {
 		return err
 	}
-	// Pods get this file: there is no name service in the cluster.
+	// Pods use this file. The cluster has no DNS service.
 	if err := os.WriteFile(filepath.Join(n.dir, "resolv.conf"), []byte("nameserver 127.0.0.1\n"), 0o600); err != nil {
 		return fmt.Errorf("write resolv.conf of pods: %w", err)
 	}
@@ -155,7 +154,7 @@ func (n *Node) startKubelet(group *child.Group, c *controlplane.ControlPlane) er
 	if err := n.writeFiles(s, "kubelet.yaml"); err != nil {
 		return err
 	}
-	_, err = group.Start(child.Spec{Name: "kubelet", Command: n.beside(
+	_, err = group.Start(child.Spec{Name: "kubelet", Command: n.inRuntimeNamespaces(
 		filepath.Join(n.options.BinDir, "kubelet"),
 		"--config="+filepath.Join(n.dir, "kubelet.yaml"),
 		"--kubeconfig="+kubeconfig,

@@ -12,11 +12,10 @@ import (
 	"example.com/fairlead/deploy/local/controlplane"
 )
 
-// cniPrograms is where Debian has the network plugins.
+// cniPrograms is the directory in which Debian installs the CNI plugins.
 const cniPrograms = "/usr/lib/cni"
 
-// requirements are the programs that the machine must have, with their Debian
-// packages.
+// requirements lists the programs that the host must provide, with their Debian packages.
 var requirements = []struct{ program, pkg string }{
 	{"containerd", "containerd"},
 	{"containerd-shim-runc-v2", "containerd"},
@@ -33,10 +32,10 @@ var requirements = []struct{ program, pkg string }{
 	{"mount", "mount"},
 }
 
-// builtPrograms are those that are not installed.
+// builtPrograms come from Options.BinDir instead of a Debian package.
 var builtPrograms = []string{"kubelet", "kube-proxy"}
 
-// checkRequirements tells everything that is missing at once.
+// checkRequirements reports all missing requirements in one error.
 func checkRequirements(binDir string) error {
 	if os.Geteuid() != 0 {
 		return errors.New("a node needs root: it creates network namespaces and control groups")

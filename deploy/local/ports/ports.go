@@ -14,17 +14,17 @@ import (
 	"example.com/fairlead/activities/provider/process/holder"
 )
 
-// TakenError says that somebody else listens on an address.
+// TakenError reports that an address is already in use.
 type TakenError struct {
-	// Address that was wanted.
+	// Address is the requested address.
 	Address string
-	// Flag that chooses another one.
+	// Flag is the flag that selects a different address.
 	Flag string
-	// Holder listens there; nil when it cannot be told.
+	// Holder is the listening process, or nil if it cannot be identified.
 	Holder *holder.Holder
 }
 
-// Error names the address, who holds it and how to choose another one.
+// Error names the address, the listening process and the flag to change.
 func (e *TakenError) Error() string {
 	who := "by an unknown process"
 	if e.Holder != nil {
@@ -33,23 +33,23 @@ func (e *TakenError) Error() string {
 	return fmt.Sprintf("address %s is in use %s: stop it, or choose another port with %s", e.Address, who, e.Flag)
 }
 
-// A process that was killed is out of sight a moment before the kernel has closed
-// its sockets: a holder that cannot be seen is waited for.
+// A killed process disappears from /proc shortly before the kernel closes its sockets, so Check retries while
+// it cannot identify the holder.
 const (
-	dyingLooks = 25
-	dyingPause = 200 * time.Millisecond
+	holderAttempts   = 25
+	holderRetryDelay = 200 * time.Millisecond
 )
 
-// Check returns a *TakenError when the address cannot be listened on because it
-// is taken. flag is the one that changes the address.
+// Check verifies that address can be listened on, and returns a *TakenError if it is in use. The error names
+// flag as the way to change the address.
 func Check(address, flag string) error {
 	var taken *TakenError
-	for range dyingLooks {
+	for range holderAttempts {
 		err := check(address, flag)
 		if !errors.As(err, &taken) || taken.Holder != nil {
 			return err
 		}
-		time.Sleep(dyingPause)
+		time.Sleep(holderRetryDelay)
 	}
 	return taken
 }
@@ -62,15 +62,15 @@ func check(address, flag string) error {
 	case !errors.Is(err, syscall.EADDRINUSE):
 		return fmt.Errorf("cannot listen on %s (%s): %w", address, flag, err)
 	}
-	who, err := find(address)
+	who, err := findHolder(address)
 	if err != nil {
 		return errors.Join(&TakenError{Address: address, Flag: flag}, err)
 	}
 	return &TakenError{Address: address, Flag: flag, Holder: who}
 }
 
-// find tells who holds an address, which may have the name of a host, or none.
-func find(address string) (*holder.Holder, error) {
+// findHolder returns the process that listens on address, whose host may be a name or empty.
+func findHolder(address string) (*holder.Holder, error) {
 	a, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
 		return nil, fmt.Errorf("find the process listening on %q: %w", address, err)
@@ -81,41 +81,41 @@ func find(address string) (*holder.Holder, error) {
 	return holder.Find(a.AddrPort().String())
 }
 
-// The range lies below the kernel's ephemeral ports, so that no outgoing
-// connection takes a port between its choice and its use.
+// The range lies below the kernel's ephemeral ports, so that an outgoing connection cannot take a port between
+// its reservation and its use.
 const (
 	firstFree = 20000
 	lastFree  = 32000
 )
 
-// Reservation keeps ports from being handed out twice on this machine.
+// Reservation holds ports that no other Reserve call on this machine returns.
 type Reservation struct {
-	// Ports that nobody listens on.
+	// Ports were free when they were reserved.
 	Ports []int
-	// File descriptors: a net.Listener that nobody refers to is closed by the
-	// garbage collector, and with it the port would be anybody's.
-	marks []int
+	// locks are raw file descriptors: the garbage collector would close an unreferenced net.Listener, which
+	// would release the port.
+	locks []int
 }
 
-// Reserve finds n free ports on 127.0.0.1. Until Release, or the end of this
-// process, no other Reserve on the machine returns them.
+// Reserve finds n free ports on 127.0.0.1. No other Reserve call on the machine returns them until Release is
+// called or this process exits.
 func Reserve(n int) (*Reservation, error) {
 	r := &Reservation{}
 	for port := firstFree; port < lastFree && len(r.Ports) < n; port++ {
-		mark, err := markPort(port)
+		fd, err := lockPort(port)
 		if err != nil {
 			r.Release()
 			return nil, err
 		}
-		if mark < 0 {
+		if fd < 0 {
 			continue
 		}
 		if !bindable(port) {
-			_ = unix.Close(mark)
+			_ = unix.Close(fd)
 			continue
 		}
 		r.Ports = append(r.Ports, port)
-		r.marks = append(r.marks, mark)
+		r.locks = append(r.locks, fd)
 	}
 	if len(r.Ports) < n {
 		r.Release()
@@ -138,18 +138,17 @@ func bindable(port int) bool {
 		unix.Bind(fd, &unix.SockaddrInet4{Addr: [4]byte{127, 0, 0, 1}, Port: port}) == nil
 }
 
-// Release lets others have the ports.
+// Release makes the ports available to other Reserve calls.
 func (r *Reservation) Release() {
-	for _, m := range r.marks {
+	for _, m := range r.locks {
 		_ = unix.Close(m)
 	}
-	r.marks = nil
+	r.locks = nil
 }
 
-// markPort gives a descriptor that marks a port as reserved, -1 when another one
-// does. An abstract unix socket is a lock that ends with its process and leaves no
-// file.
-func markPort(port int) (int, error) {
+// lockPort returns a descriptor that reserves a port, or -1 if the port is already reserved. The lock is an
+// abstract unix socket, which is released when its process exits and leaves no file.
+func lockPort(port int) (int, error) {
 	syscall.ForkLock.RLock() // SOCK_CLOEXEC is not portable
 	defer syscall.ForkLock.RUnlock()
 	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM, 0)

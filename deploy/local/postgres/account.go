@@ -10,12 +10,12 @@ import (
 	"syscall"
 )
 
-// serverUser is whom Debian's package makes for the server, which refuses to run as root.
+// serverUser is the user that Debian's package creates. PostgreSQL refuses to run as root.
 const serverUser = "postgres"
 
-// account is as whom the server runs.
+// account is the user that the server runs as.
 type account struct {
-	// uid and gid own its files; -1 when it runs as this program's user.
+	// uid and gid are -1 if the server runs as the current user.
 	uid, gid int
 }
 
@@ -32,8 +32,8 @@ func chooseAccount() (account, error) {
 	return account{uid: uid, gid: gid}, errors.Join(uidErr, gidErr)
 }
 
-// command is the line that runs a program as the account. The change of the user would
-// clear the signal that the program gets when this one dies.
+// command wraps a command line so that it runs as the account. --pdeathsig=keep preserves the parent-death
+// signal, which a change of user would clear.
 func (a account) command(line ...string) []string {
 	if a.uid < 0 {
 		return line
@@ -43,17 +43,17 @@ func (a account) command(line ...string) []string {
 	}, line...)
 }
 
-// own gives a file to the account.
-func (a account) own(path string) error {
+// chown makes the account the owner of path.
+func (a account) chown(path string) error {
 	if err := os.Chown(path, a.uid, a.gid); err != nil {
 		return fmt.Errorf("give %s to the user of PostgreSQL: %w", path, err)
 	}
 	return nil
 }
 
-// checkReach returns an error when a directory above dir is closed to the account: the
-// programs would only say that they have no permission.
-func (a account) checkReach(dir string) error {
+// checkAccess returns an error if the account cannot traverse an ancestor of dir. PostgreSQL's own error would
+// not name that directory.
+func (a account) checkAccess(dir string) error {
 	if a.uid < 0 {
 		return nil
 	}

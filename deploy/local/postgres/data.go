@@ -11,17 +11,17 @@ import (
 	"strings"
 )
 
-// debianPackage has the server.
+// debianPackage provides the server.
 const debianPackage = "postgresql"
 
-// binaries are where Debian keeps each version's programs.
+// binaries matches the server executable of each installed Debian version.
 const binaries = "/usr/lib/postgresql/*/bin/postgres"
 
-// Anyone who knows the password may come from anywhere: the addresses that are listened on
-// decide who reaches the server.
+// hostAccess is pg_hba.conf. It allows password logins from any address; the listen addresses limit who can
+// connect.
 const hostAccess = "host all all all scram-sha-256\n"
 
-// programs is the directory of the newest version's programs.
+// programs returns the bin directory of the newest installed version.
 func programs() (string, error) {
 	found, err := filepath.Glob(binaries)
 	if err != nil {
@@ -41,8 +41,8 @@ func programs() (string, error) {
 	return dir, nil
 }
 
-// ensureData makes the data directory, unless it is there. It gets its name once it is
-// complete.
+// ensureData creates the data directory if it does not exist. It initializes the directory under a temporary
+// name, so that an interrupted start leaves no partial one.
 func ensureData(ctx context.Context, bin string, who account, o Options) error {
 	if _, err := os.Stat(o.data()); err == nil {
 		return nil
@@ -62,11 +62,11 @@ func ensureData(ctx context.Context, bin string, who account, o Options) error {
 		return fmt.Errorf("keep the password of PostgreSQL: %w", err)
 	}
 	for _, path := range []string{o.Dir, fresh, passwordFile(o.Dir)} {
-		if err := who.own(path); err != nil {
+		if err := who.chown(path); err != nil {
 			return err
 		}
 	}
-	if err := who.checkReach(o.Dir); err != nil {
+	if err := who.checkAccess(o.Dir); err != nil {
 		return err
 	}
 	if err := initialize(ctx, bin, who, o.Dir, fresh); err != nil {
@@ -86,7 +86,7 @@ func initialize(ctx context.Context, bin string, who account, dir, data string) 
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("initialize PostgreSQL in %s: %w: %s", data, err, out)
 	}
-	// It replaces a file that the account owns already.
+	// This overwrites an existing file, so the account remains its owner.
 	if err := os.WriteFile(filepath.Join(data, "pg_hba.conf"), []byte(hostAccess), 0o600); err != nil {
 		return fmt.Errorf("open PostgreSQL to those who know the password: %w", err)
 	}

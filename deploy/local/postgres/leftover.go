@@ -13,17 +13,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// memoryLine of postmaster.pid has the key and the id of the shared memory that all
-// processes of a server hold on to.
-const memoryLine = 6
+// shmemLine is the index of the line in postmaster.pid that holds the key and ID of the shared memory segment,
+// to which every process of the server is attached.
+const shmemLine = 6
 
-// Remove removes dir and what a killed server, which must not run any more, left elsewhere.
+// Remove deletes dir and any shared memory that a killed server left. The server must not be running.
 func Remove(ctx context.Context, dir string) error {
 	data := Options{Dir: dir}.data()
-	if err := waitAbandoned(ctx, data); err != nil {
+	if err := waitDetached(ctx, data); err != nil {
 		return err
 	}
-	id, found, err := memory(data)
+	id, found, err := leftoverSegment(data)
 	if err != nil {
 		return err
 	}
@@ -38,15 +38,15 @@ func Remove(ctx context.Context, dir string) error {
 	return nil
 }
 
-// waitAbandoned waits until the sessions of a killed server have ended, which they do by
-// themselves: until then no other one starts on their data.
-func waitAbandoned(ctx context.Context, data string) error {
+// waitDetached waits until the backends of a killed server have exited, which they do on their own. PostgreSQL
+// refuses to start on the data directory before then.
+func waitDetached(ctx context.Context, data string) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for {
-		id, found, err := memory(data)
+		id, found, err := leftoverSegment(data)
 		if err != nil || !found || !attached(id) {
 			return err
 		}
@@ -58,9 +58,9 @@ func waitAbandoned(ctx context.Context, data string) error {
 	}
 }
 
-// memory is the id of the shared memory that a killed server left; one that ended in order
-// removed it, and the file that names it.
-func memory(data string) (id int, found bool, err error) {
+// leftoverSegment returns the ID of the shared memory segment that a killed server left. A clean shutdown
+// removes both the segment and postmaster.pid.
+func leftoverSegment(data string) (id int, found bool, err error) {
 	text, err := os.ReadFile(filepath.Join(data, "postmaster.pid")) // #nosec G304 -- of the data directory
 	if errors.Is(err, os.ErrNotExist) {
 		return 0, false, nil
@@ -69,10 +69,10 @@ func memory(data string) (id int, found bool, err error) {
 		return 0, false, fmt.Errorf("look for a former PostgreSQL server: %w", err)
 	}
 	lines := strings.Split(string(text), "\n")
-	if len(lines) <= memoryLine {
-		return 0, false, nil // it was killed before it had any
+	if len(lines) <= shmemLine {
+		return 0, false, nil // killed before it created the segment
 	}
-	fields := strings.Fields(lines[memoryLine])
+	fields := strings.Fields(lines[shmemLine])
 	if len(fields) != 2 {
 		return 0, false, nil
 	}
@@ -81,7 +81,7 @@ func memory(data string) (id int, found bool, err error) {
 	}
 	var segment unix.SysvShmDesc
 	if _, err := unix.SysvShmCtl(id, unix.IPC_STAT, &segment); err != nil {
-		return 0, false, nil //nolint:nilerr // after a boot there is none, or somebody else's
+		return 0, false, nil //nolint:nilerr // after a reboot the segment is missing or belongs to another user
 	}
 	return id, true, nil
 }

@@ -18,34 +18,33 @@ import (
 
 const (
 	childName = "postgres"
-	// role is the superuser, who has the generated password.
+	// role is the superuser, with a generated password.
 	role = "fairlead"
-	// maintenance is a database that is always there.
+	// maintenance is a database that always exists.
 	maintenance = "postgres"
 
 	loopback = "127.0.0.1"
 
 	startTimeout = time.Minute
-	greetTimeout = 2 * time.Second
+	pingTimeout  = 2 * time.Second
 	pollEvery    = 20 * time.Millisecond
-	// grace is how long the server waits for its clients to leave. It loses nothing when
-	// it is killed after that.
+	// grace is how long the server waits for its clients to disconnect. Killing it after that loses no data.
 	grace = 5 * time.Second
 )
 
-// Options say where the server keeps its state and where it listens.
+// Options configures the server's state directory and addresses.
 type Options struct {
-	// Dir has the data and the password. When this program runs as root, the server runs as
-	// the user postgres, who must be able to reach Dir.
+	// Dir holds the data and the password. When this process runs as root, the server runs as the user
+	// postgres, which needs access to Dir.
 	Dir string
-	// Port that it listens on.
+	// Port is the TCP port to listen on.
 	Port int
-	// Addresses that it listens on besides 127.0.0.1.
+	// Addresses to listen on in addition to 127.0.0.1.
 	Addresses []string
-	// Fsync makes writes survive a power cut; tests do without: what was committed
-	// survives a kill of the server in any case.
+	// Fsync makes writes survive a power failure. Tests leave it off: committed data survives a killed server
+	// either way.
 	Fsync bool
-	// Progress is told what is waited for. It may be nil.
+	// Progress, if set, receives start-up messages.
 	Progress func(message string)
 }
 
@@ -56,8 +55,8 @@ type Server struct {
 	process  *child.Process
 }
 
-// Start runs the server as a child of group and waits until it answers. The same directory
-// may be used again after any end.
+// Start runs the server as a child of group and waits until it accepts connections. The directory can be reused
+// after a shutdown or a crash.
 func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) {
 	if o.Progress == nil {
 		o.Progress = func(string) {}
@@ -77,7 +76,7 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 	if s.password, err = readPassword(o.Dir); err != nil {
 		return nil, err
 	}
-	if err := waitAbandoned(ctx, o.data()); err != nil {
+	if err := waitDetached(ctx, o.data()); err != nil {
 		return nil, err
 	}
 	o.Progress("starting PostgreSQL")
@@ -103,15 +102,15 @@ func (o Options) command(bin string) []string {
 		"-c", "port=" + strconv.Itoa(o.Port),
 		"-c", "unix_socket_directories=",
 		"-c", "fsync=" + fsync,
-		// Otherwise a killed server leaves it behind in /dev/shm.
+		// With the default type, a killed server leaks files in /dev/shm.
 		"-c", "dynamic_shared_memory_type=mmap",
 	}
 }
 
-// DSN is the connection string for a database, with the password.
+// DSN returns the connection string for a database, including the password.
 func (s *Server) DSN(database string) string { return s.DSNAt(loopback, database) }
 
-// DSNAt is the connection string of those who reach the server at another address.
+// DSNAt is like DSN, for clients that reach the server at another address.
 func (s *Server) DSNAt(address, database string) string {
 	u := url.URL{
 		Scheme:   "postgres",
@@ -123,15 +122,15 @@ func (s *Server) DSNAt(address, database string) string {
 	return u.String()
 }
 
-// PID is the server's process id; each of its sessions is a process of its own.
+// PID returns the postmaster's process ID. Each session has its own process.
 func (s *Server) PID() int { return s.process.PID() }
 
-// CreateDatabase makes an empty database.
+// CreateDatabase creates an empty database.
 func (s *Server) CreateDatabase(ctx context.Context, name string) error {
 	return s.maintain(ctx, "CREATE DATABASE "+pgx.Identifier{name}.Sanitize())
 }
 
-// DropDatabase removes a database and ends the sessions in it.
+// DropDatabase drops a database and terminates its sessions.
 func (s *Server) DropDatabase(ctx context.Context, name string) error {
 	return s.maintain(ctx, "DROP DATABASE "+pgx.Identifier{name}.Sanitize()+" WITH (FORCE)")
 }
@@ -141,22 +140,21 @@ func (s *Server) maintain(ctx context.Context, statement string) error {
 	if err != nil {
 		return fmt.Errorf("connect to the local PostgreSQL: %w", err)
 	}
-	defer func() { _ = conn.Close(ctx) }() // there is nothing left to say
+	defer func() { _ = conn.Close(ctx) }() // the statement has already completed
 	if _, err := conn.Exec(ctx, statement); err != nil {
 		return fmt.Errorf("%s: %w", statement, err)
 	}
 	return nil
 }
 
-// waitReady waits until the server answers, which after a kill it does once it has read
-// its log again.
+// waitReady waits until the server accepts connections. After a kill, that includes WAL recovery.
 func (s *Server) waitReady(ctx context.Context, group *child.Group) error {
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	for {
-		err := s.greet(ctx)
+		err := s.ping(ctx)
 		if err == nil {
 			return nil
 		}
@@ -170,9 +168,9 @@ func (s *Server) waitReady(ctx context.Context, group *child.Group) error {
 	}
 }
 
-// greet connects once. Somebody else who has the port may never answer.
-func (s *Server) greet(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, greetTimeout)
+// ping connects once. It has a timeout because another process on the port might never respond.
+func (s *Server) ping(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, pingTimeout)
 	defer cancel()
 	conn, err := pgx.Connect(ctx, s.DSN(maintenance))
 	if err != nil {

@@ -30,7 +30,7 @@ type indexItem struct {
 	Digest     string   `json:"digest"`
 }
 
-// metadata is what of a Chart.yaml goes to the index.
+// metadata holds the Chart.yaml fields that are copied to the index.
 type metadata struct {
 	Name        string `json:"name"`
 	Version     string `json:"version"`
@@ -84,7 +84,7 @@ func (s Samples) writeChart(name string) (indexItem, error) {
 	return item, os.WriteFile(filepath.Join(s.ChartsDir(), file), data, 0o600)
 }
 
-// archive packs a chart to the same bytes each time: a release that changes is suspicious.
+// archive packs a chart reproducibly, so that a published version keeps its digest.
 func archive(name string, files fs.FS) ([]byte, error) {
 	var packed bytes.Buffer
 	zipped := gzip.NewWriter(&packed)

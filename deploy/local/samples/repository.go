@@ -11,7 +11,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// writeRepository makes a repository with one commit, on main.
+// writeRepository creates a repository with one commit on main, unless it exists.
 func (s Samples) writeRepository(dir string) error {
 	main := plumbing.NewBranchReferenceName("main")
 	repository, err := git.PlainInitWithOptions(dir, &git.PlainInitOptions{InitOptions: git.InitOptions{DefaultBranch: main}})

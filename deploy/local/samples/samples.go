@@ -10,20 +10,20 @@ import (
 	"path/filepath"
 )
 
-// ChartsPath is where a web server has the chart repository.
+// ChartsPath is the URL path of the chart repository.
 const ChartsPath = "/charts/"
 
-// Samples are in a directory, and made of Files.
+// Samples generates the samples from Files into Dir.
 type Samples struct {
-	// Dir gets charts, repository and the files of Addon objects.
+	// Dir receives the charts, the git repositories and the Addon manifests.
 	Dir string
-	// Files has examples, as deploy.Examples.
+	// Files has the layout of deploy.Examples.
 	Files fs.FS
-	// URL of the web server.
+	// URL is the base URL of the web server that serves the charts.
 	URL string
 }
 
-// ChartsDir is what the web server has at ChartsPath.
+// ChartsDir returns the directory to serve at ChartsPath.
 func (s Samples) ChartsDir() string { return filepath.Join(s.Dir, "charts") }
 
 // Write creates the samples. Existing git repositories are retained, with the user's commits.
@@ -49,11 +49,11 @@ func (s Samples) Write() error {
 	return nil
 }
 
-// writeAddon writes an example with what is right here.
-func (s Samples) writeAddon(name, example, here string) error {
+// writeAddon copies an example manifest, replacing placeholder with value.
+func (s Samples) writeAddon(name, placeholder, value string) error {
 	text, err := fs.ReadFile(s.Files, "examples/"+name)
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(s.Dir, name), bytes.ReplaceAll(text, []byte(example), []byte(here)), 0o600)
+	return os.WriteFile(filepath.Join(s.Dir, name), bytes.ReplaceAll(text, []byte(placeholder), []byte(value)), 0o600)
 }

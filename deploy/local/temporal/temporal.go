@@ -22,24 +22,24 @@ const Program = "temporal-devserver"
 const (
 	childName = "temporal"
 	host      = "127.0.0.1"
-	// startTimeout is that of the control plane, which starts at the same time.
+	// startTimeout matches that of the control plane, which starts concurrently.
 	startTimeout = 3 * time.Minute
 	pollEvery    = 50 * time.Millisecond
 )
 
-// Options say where the server keeps its state and where it listens.
+// Options configures the server's state directory and ports.
 type Options struct {
-	// Dir has the database.
+	// Dir holds the database.
 	Dir string
-	// BinDir has the program.
+	// BinDir contains the executable.
 	BinDir string
 	// Port of the gRPC frontend.
 	Port int
 	// UIPort of the Web UI; 0 for no UI.
 	UIPort int
-	// Namespaces to have besides default.
+	// Namespaces are created in addition to "default".
 	Namespaces []string
-	// Progress is told what is waited for. It may be nil.
+	// Progress, if set, receives start-up messages.
 	Progress func(message string)
 }
 
@@ -51,7 +51,7 @@ type Server struct {
 	UI string
 }
 
-// Start runs the server as a child of group and waits until it answers.
+// Start runs the server as a child of group and waits until it is ready.
 func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) {
 	if err := os.MkdirAll(o.Dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create directory of Temporal's database: %w", err)

@@ -11,14 +11,14 @@ import (
 	"example.com/fairlead/deploy/local/postgres"
 )
 
-// Own is a server of one test.
+// Own is a server dedicated to one test.
 type Own struct {
 	*postgres.Server
 	options postgres.Options
 	group   *child.Group
 }
 
-// Start starts a server that ends with the test. Options need neither Dir nor Port.
+// Start starts a server that is stopped when the test ends. It overrides o.Dir and o.Port.
 func Start(t testing.TB, o postgres.Options) *Own {
 	t.Helper()
 	dir, err := newDir()
@@ -41,7 +41,7 @@ func Start(t testing.TB, o postgres.Options) *Own {
 	return own
 }
 
-// Start starts the server again, after Kill, with what it has kept.
+// Start restarts the server after Kill, with its existing data.
 func (o *Own) Start(t testing.TB) {
 	t.Helper()
 	group, err := child.NewGroup(o.options.Dir)
@@ -59,7 +59,7 @@ func (o *Own) Start(t testing.TB) {
 	}
 }
 
-// Kill ends the server with SIGKILL.
+// Kill sends SIGKILL to the server and waits for it to exit.
 func (o *Own) Kill(t testing.TB) {
 	t.Helper()
 	if err := syscall.Kill(o.PID(), syscall.SIGKILL); err != nil {

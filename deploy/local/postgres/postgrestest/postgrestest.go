@@ -31,15 +31,14 @@ type environment struct {
 	err error
 
 	mu    sync.Mutex
-	count int // databases so far
+	count int // databases created so far
 }
 
-// shared is what the tests of one test program have in common; a test function
-// has no other way to reach what TestMain made.
+// shared is global because TestMain has no other way to pass state to the tests.
 var shared environment
 
-// Main runs the tests, m being a *testing.M or what wraps it, and then ends the server.
-// Each package that uses postgrestest has
+// Main runs the tests and then stops the server. m is a *testing.M or a wrapper of one. Each package that uses
+// postgrestest must declare
 //
 //	func TestMain(m *testing.M) { os.Exit(postgrestest.Main(m)) }
 func Main(m interface{ Run() int }) int {
@@ -57,19 +56,19 @@ func Main(m interface{ Run() int }) int {
 	return code
 }
 
-// newDir makes a directory that the user of the server may enter.
+// newDir creates a temporary directory that the server's user can traverse.
 func newDir() (string, error) {
 	dir, err := os.MkdirTemp("", "fairlead-postgres-")
 	if err != nil {
 		return "", fmt.Errorf("create directory for PostgreSQL: %w", err)
 	}
-	if err := os.Chmod(dir, 0o711); err != nil { // #nosec G302 -- what is in it is closed
+	if err := os.Chmod(dir, 0o711); err != nil { // #nosec G302 -- its contents are private
 		return "", fmt.Errorf("open directory for PostgreSQL: %w", err)
 	}
 	return dir, nil
 }
 
-// remove removes a directory of newDir and the server's in it.
+// remove deletes a directory from newDir, including the server's data.
 func remove(dir string) error {
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 	defer cancel()
@@ -79,7 +78,7 @@ func remove(dir string) error {
 	return os.RemoveAll(dir)
 }
 
-// Database gives the connection string of an empty database of the shared server.
+// Database returns the connection string of a new, empty database on the shared server.
 func Database(t testing.TB) string {
 	t.Helper()
 	shared.once.Do(shared.start)
@@ -115,7 +114,7 @@ func (e *environment) start() {
 	if e.group, e.err = child.NewGroup(dir); e.err != nil {
 		return
 	}
-	ctx := context.Background() // outlives the test that happens to be first
+	ctx := context.Background() // the server outlives the test that starts it
 	e.Server, e.err = postgres.Start(ctx, e.group, postgres.Options{Dir: dir, Port: free.Ports[0]})
 }
 

@@ -9,19 +9,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// shareDir notes how the machine was before its first node, and which nodes there
-// are: the last one to leave restores what they share. It ends with the boot, as
-// the changes do.
+// shareDir holds the saved host state and one file per running node. The last node to stop restores the host
+// state. A reboot clears both the directory and the changes to the host.
 const shareDir = "/run/fairlead"
 
 var (
-	machineFile = filepath.Join(shareDir, "machine.json")
-	nodesDir    = filepath.Join(shareDir, "nodes")
+	hostStateFile = filepath.Join(shareDir, "machine.json")
+	nodesDir      = filepath.Join(shareDir, "nodes")
 )
 
-// join counts the node among those of the machine and makes its network. Both
-// happen under one lock, so that a node without a network is one that crashed.
-func (n *Node) join(makeNetwork func() error) error {
+// register records the node in shareDir and creates its network. Both happen under one lock, so a registered
+// node without a network must have crashed.
+func (n *Node) register(makeNetwork func() error) error {
 	return locked(func() error {
 		others, err := n.others()
 		if err != nil {
@@ -31,7 +30,7 @@ func (n *Node) join(makeNetwork func() error) error {
 			return fmt.Errorf("register the node: %w", err)
 		}
 		if len(others) == 0 {
-			if err := noteMachine(); err != nil {
+			if err := saveHostState(); err != nil {
 				return err
 			}
 		}
@@ -42,9 +41,9 @@ func (n *Node) join(makeNetwork func() error) error {
 	})
 }
 
-// leave removes the node's network and, after the last node, what nodes changed.
-// It may be called for a node that never joined.
-func (n *Node) leave(removeNetwork func() error) error {
+// unregister removes the node's network and, if no other node is running, restores the host state. It is safe
+// to call for a node that was never registered.
+func (n *Node) unregister(removeNetwork func() error) error {
 	return locked(func() error {
 		if err := removeNetwork(); err != nil {
 			return err
@@ -56,7 +55,7 @@ func (n *Node) leave(removeNetwork func() error) error {
 		if err != nil || len(others) > 0 {
 			return err
 		}
-		if err := restoreMachine(); err != nil {
+		if err := restoreHostState(); err != nil {
 			return err
 		}
 		if err := os.RemoveAll(shareDir); err != nil {
@@ -66,7 +65,7 @@ func (n *Node) leave(removeNetwork func() error) error {
 	})
 }
 
-// others are the other nodes of this machine.
+// others returns the names of the other nodes on this host.
 func (n *Node) others() ([]string, error) {
 	entries, err := os.ReadDir(nodesDir)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -82,8 +81,7 @@ func (n *Node) others() ([]string, error) {
 	return names, nil
 }
 
-// locked calls f while no other process of this machine is in here. The lock is
-// on a directory that is always there, so that no lock file is left behind.
+// locked calls f under a host-wide lock. It locks an existing directory, so that no lock file is left behind.
 func locked(f func() error) error {
 	dir, err := os.Open(filepath.Dir(shareDir))
 	if err != nil {

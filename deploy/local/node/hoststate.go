@@ -12,7 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// kernelSettings are those that kubelet sets for the whole machine.
+// kernelSettings are the host-wide sysctls that kubelet changes.
 var kernelSettings = []string{
 	"kernel/keys/root_maxbytes",
 	"kernel/keys/root_maxkeys",
@@ -22,19 +22,19 @@ var kernelSettings = []string{
 	"vm/panic_on_oom",
 }
 
-// machine is how the machine was before its first node.
-type machine struct {
+// hostState is the state of the host before its first node started.
+type hostState struct {
 	Settings map[string]string `json:"settings"`
-	// MadeDirs did not exist: mount points of privateDirs.
+	// MadeDirs lists the mount points of privateDirs that had to be created.
 	MadeDirs []string `json:"madeDirs"`
-	// NamespaceMount says that namespaceDir was mounted; iproute2 does that, once
-	// and for good, when it makes the first network namespace of the machine.
+	// NamespaceMount is true if namespaceDir was already mounted. iproute2 mounts it when it creates the host's
+	// first network namespace, and never unmounts it.
 	NamespaceMount bool `json:"namespaceMount"`
 }
 
-// noteMachine writes down how the machine is, then makes the mount points.
-func noteMachine() error {
-	m := machine{Settings: map[string]string{}}
+// saveHostState saves the host's state and then creates the mount points.
+func saveHostState() error {
+	m := hostState{Settings: map[string]string{}}
 	for _, name := range kernelSettings {
 		value, err := os.ReadFile(settingFile(name))
 		if errors.Is(err, os.ErrNotExist) {
@@ -58,29 +58,29 @@ func noteMachine() error {
 	if err != nil {
 		return fmt.Errorf("save the host settings: %w", err)
 	}
-	if err := os.WriteFile(machineFile, data, 0o600); err != nil {
+	if err := os.WriteFile(hostStateFile, data, 0o600); err != nil {
 		return fmt.Errorf("save the host settings: %w", err)
 	}
 	for _, dir := range m.MadeDirs {
-		if err := os.MkdirAll(dir, 0o755); err != nil { // #nosec G301 -- what the packages would make
+		if err := os.MkdirAll(dir, 0o755); err != nil { // #nosec G301 -- the mode that the Debian packages use
 			return fmt.Errorf("create mount point: %w", err)
 		}
 	}
 	return nil
 }
 
-// restoreMachine undoes noteMachine and what kubelet set.
-func restoreMachine() error {
-	data, err := os.ReadFile(machineFile)
+// restoreHostState reverts the changes of saveHostState, kubelet and iproute2.
+func restoreHostState() error {
+	data, err := os.ReadFile(hostStateFile)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
 		return fmt.Errorf("read the saved host settings: %w", err)
 	}
-	var m machine
+	var m hostState
 	if err := json.Unmarshal(data, &m); err != nil {
-		return fmt.Errorf("read the saved host settings: %s is corrupt; delete it: %w", machineFile, err)
+		return fmt.Errorf("read the saved host settings: %s is corrupt; delete it: %w", hostStateFile, err)
 	}
 	for name, value := range m.Settings {
 		if err := restoreSetting(name, value); err != nil {
@@ -88,7 +88,7 @@ func restoreMachine() error {
 		}
 	}
 	for _, dir := range m.MadeDirs {
-		// A directory that somebody uses by now stays.
+		// Remove fails, as intended, if the directory is now in use.
 		_ = os.Remove(dir)
 	}
 	if m.NamespaceMount {
@@ -97,8 +97,7 @@ func restoreMachine() error {
 	return unmountNamespaceDir()
 }
 
-// unmountNamespaceDir undoes what iproute2 did, unless others have namespaces
-// there by now.
+// unmountNamespaceDir undoes iproute2's mount, unless other network namespaces now use it.
 func unmountNamespaceDir() error {
 	isMount, err := mounted(namespaceDir)
 	if err != nil || !isMount {
@@ -117,7 +116,7 @@ func unmountNamespaceDir() error {
 	return nil
 }
 
-// mounted says whether something is mounted on a directory.
+// mounted reports whether dir is a mount point.
 func mounted(dir string) (bool, error) {
 	mounts, err := readMounts(mountInfo)
 	if err != nil {
