@@ -19,28 +19,28 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Activities are the activities on Addon objects. Their rights are in
-// deploy/rbac/rendimiento-addons.yaml: a cluster without add-ons gives none.
+// Activities holds the activities for Addon objects. Their RBAC rules are separate, in
+// deploy/rbac/rendimiento-addons.yaml, so that a cluster without add-ons need not grant them.
 type Activities struct {
-	// Client reads live, as the component itself: a cache may be behind what a workflow has
-	// written.
+	// Client uses the component's own identity and must be uncached: a cache may lag behind a workflow's
+	// writes.
 	Client client.Client
-	// Look looks at add-ons, as their identity.
+	// Look renders and plans add-ons, using the add-on identity.
 	Look *look.Looker
-	// Store has the renders, plans and inventories.
+	// Store holds the renders, plans and inventories.
 	Store kept.Store
 	// System is the namespace that Fairlead runs in.
 	System string
-	// Workflows are woken when an add-on hands over objects that theirs wait for.
+	// Workflows signals other add-ons, such as those that wait for a handover of objects.
 	Workflows Workflows
-	// Events tells people what happened; nil tells nobody.
+	// Events records Kubernetes Events. If nil, none are recorded.
 	Events *events.Recorder
 	Log    *slog.Logger
 	Now    func() time.Time
 }
 
-// get reads the object named by ref; found is false when it, or this UID, is gone. Of
-// another object with that name, o is not nil.
+// get reads the Addon that ref names. found is false if it does not exist or has another UID; in the second
+// case o is still set.
 func (a *Activities) get(ctx context.Context, ref wire.AddonRef) (o *addons.Addon, found bool, err error) {
 	o = &addons.Addon{}
 	err = a.Client.Get(ctx, types.NamespacedName{Name: ref.Name}, o)

@@ -24,7 +24,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Apply does a part of a plan. What was done already counts as done, so it may be repeated.
+// Apply applies one part of a plan. It is idempotent: objects that an earlier attempt wrote count as done.
 func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.AddonApplied, error) {
 	tell, stop := pulse(ctx)
 	defer stop()
@@ -55,7 +55,7 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	return out, a.settled(ctx, w, done, before, &out)
 }
 
-// prune deletes what the plan says, except objects that the pods of the previous render need.
+// prune deletes the objects that the plan prunes, except those that pods of the previous render need.
 func (a *Activities) prune(ctx context.Context, applier *apply.Applier, w *work) error {
 	if sets := w.addon.Status.Sets; w.Counts.Prune > 0 && sets != nil && w.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
 		previous, err := a.Store.Render(ctx, w.addon.Name, setstore.Digest(sets.Render))
@@ -67,7 +67,7 @@ func (a *Activities) prune(ctx context.Context, applier *apply.Applier, w *work)
 	return applier.Prune(ctx, w.request, &w.Plan.Plan)
 }
 
-// work is a plan with all that it takes to do it.
+// loadedPlan is a stored plan together with the inputs needed to apply it.
 type work struct {
 	kept.Plan
 
@@ -108,9 +108,8 @@ func (a *Activities) work(ctx context.Context, in wire.AddonApplyInput) (*work, 
 	return w, nil
 }
 
-// planned says why a plan is not that of the sync which the status tells of. A workflow that
-// was reset to an earlier step has a plan whose approval is used up; and somebody may have
-// edited the status.
+// checkCurrentPlan returns an error unless hash is the plan of the sync in the status. They differ if the
+// status was edited, or if the workflow was reset to an earlier step, whose approval is already spent.
 func planned(o *addons.Addon, hash string) error {
 	switch s := o.Status.Sync; {
 	case s == nil:
@@ -121,8 +120,8 @@ func planned(o *addons.Addon, hash string) error {
 	return nil
 }
 
-// lost is err of a plan or a render. Those that are not there any more are made by another
-// look.
+// classifyLost marks the error for a missing plan or render as outcome.ErrLost, so that the workflow plans
+// again.
 func lost(err error) error {
 	if setstore.IsLost(err) {
 		return fmt.Errorf("%w: %w", outcome.ErrLost, err)
@@ -130,7 +129,8 @@ func lost(err error) error {
 	return err
 }
 
-// part is what of the set is to be applied, and what was before it.
+// part returns the objects to apply in the given part, and those that the earlier part applied. The early part
+// has the chart's CRDs and the add-on's Namespace.
 func (w *work) part(which string) (these, before []manifest.Object) {
 	if which == wire.PartAll {
 		return w.set.Objects, nil
@@ -150,8 +150,8 @@ func (w *work) part(which string) (these, before []manifest.Object) {
 	return rest, early
 }
 
-// defines says whether the plan changes the kinds of the cluster by objects. It goes by the
-// plan and not by what was written: an attempt before this one may have written it.
+// changesCRDs reports whether the plan changes a CRD among objects. It consults the plan instead of this
+// attempt's writes, because an earlier attempt may have written the CRD.
 func (w *work) defines(objects []manifest.Object) bool {
 	changes := map[manifest.ID]bool{}
 	for _, item := range w.Items {
@@ -175,7 +175,7 @@ func written(done []apply.Done) int {
 	return n
 }
 
-// settled stores the inventory of a fully applied plan and checks the health of its objects.
+// finishApply stores the inventory of a fully applied plan and checks the health of its objects.
 func (a *Activities) settled(ctx context.Context, w *work, done []apply.Done, before []manifest.Object, out *wire.AddonApplied) error {
 	uids := map[manifest.ID]types.UID{}
 	for _, d := range done {
@@ -211,7 +211,7 @@ func (w *work) withStatus(inventory kept.Inventory) kept.Inventory {
 	return slices.DeleteFunc(slices.Clone(inventory), func(o plan.Owned) bool { return healthy[o.ID] })
 }
 
-// uid of an object that an earlier part has applied; none if it is gone.
+// liveUID returns the UID of an object that an earlier part applied, or "" if it no longer exists.
 func (a *Activities) uid(ctx context.Context, o manifest.Object) (types.UID, error) {
 	live := &metav1.PartialObjectMetadata{}
 	live.SetGroupVersionKind(o.GroupVersionKind())

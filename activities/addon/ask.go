@@ -15,11 +15,11 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// byTemporal is who asks if nothing says who: somebody who reaches the Temporal server.
+// defaultRequester is recorded when the requester is unknown, except that it has access to the Temporal server.
 const byTemporal = "temporal"
 
-// AskForSync approves the plan that waits, on the object, where it survives the workflow
-// that was asked.
+// AskForSync approves the pending plan. The approval is stored on the Addon, so it outlives the workflow that
+// received the request.
 func (a *Activities) AskForSync(ctx context.Context, in wire.SyncInput) error {
 	who := in.Who
 	if who == "" {
@@ -30,14 +30,14 @@ func (a *Activities) AskForSync(ctx context.Context, in wire.SyncInput) error {
 	switch {
 	case errors.Is(err, approve.ErrGone), errors.Is(err, approve.ErrDeleting):
 		return fmt.Errorf("%w: %w", outcome.ErrSuperseded, err)
-	case errors.Is(err, approve.ErrNothing), errors.Is(err, approve.ErrOther), errors.Is(err, approve.ErrSuspended): // whoever asked made a mistake
+	case errors.Is(err, approve.ErrNothing), errors.Is(err, approve.ErrOther), errors.Is(err, approve.ErrSuspended): // the request is invalid
 		return fmt.Errorf("%w: %w", outcome.ErrPermanent, err)
 	}
 	return err
 }
 
-// whoAsked is what the client called itself that asked the workflow of this activity for a sync;
-// empty if the history does not tell, or tells of several.
+// requester returns the identity of the Temporal client that requested a sync from this activity's workflow. It
+// returns "" unless the history names exactly one.
 func whoAsked(ctx context.Context) string {
 	if !activity.IsActivity(ctx) {
 		return ""
@@ -53,7 +53,7 @@ func whoAsked(ctx context.Context) string {
 		if s := event.GetWorkflowExecutionSignaledEventAttributes(); s.GetSignalName() == wire.SignalSync {
 			who = append(who, s.GetIdentity())
 		}
-		if u := event.GetWorkflowExecutionUpdateAcceptedEventAttributes(); u != nil { // it takes no other update
+		if u := event.GetWorkflowExecutionUpdateAcceptedEventAttributes(); u != nil { // sync is the workflow's only update
 			who = append(who, u.GetAcceptedRequest().GetMeta().GetIdentity())
 		}
 	}

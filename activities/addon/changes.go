@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Reasons of the Events that people look for. A phase that is told is its own reason.
+// Event reasons. An Event for a phase uses the phase as its reason.
 const (
 	eventSynced      = "Synced"
 	eventHealed      = "Healed"
@@ -32,8 +32,7 @@ const (
 	eventConflict    = "FieldConflict"
 )
 
-// changes are what there is to tell when a status takes the place of an old one. It looks
-// at nothing but its arguments.
+// statusEvents returns the Events for a change from the old status to the new one. It is a pure function.
 func changes(old, now *addons.AddonStatus, in wire.AddonPublishInput) []events.Event {
 	var out []events.Event
 	for _, r := range in.Ran {
@@ -56,7 +55,8 @@ func regenerated(i plan.Item) events.Event {
 		strings.Join(i.Regenerated, ", "), i.ID))
 }
 
-// ended tells how a sync ended, but for a failure: the phase that follows tells that.
+// syncEndEvents returns the Events for the end of a sync. A failure is left to the Event of the phase that
+// follows.
 func ended(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
 	switch {
 	case end == nil:
@@ -82,7 +82,7 @@ func succeeded(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Ev
 	return []events.Event{events.Normal(eventSynced, text.Joined(end.Revision, end.Message))}
 }
 
-// phase tells of a phase when it begins, and when what there is to say of it changes.
+// phaseEvents returns an Event when a phase begins, or when its plan or message changes.
 func phase(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
 	reason, entered := string(now.Phase), old.Phase != now.Phase
 	switch now.Phase {
@@ -106,8 +106,8 @@ func phase(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event 
 	return nil
 }
 
-// again says whether now is of another try: an uninstall that goes on, or an error that the sync
-// before ended with too.
+// isRetry reports whether now only reflects a retry: an uninstall that resumes after an error, or the error
+// that also ended the previous sync.
 func again(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
 	switch {
 	case now.Phase == addons.PhaseUninstalling:
@@ -126,7 +126,7 @@ func hashOf(s *addons.AddonStatus) string {
 	return s.Plan.Hash
 }
 
-// inWords is a plan in words.
+// describeCounts formats a plan's counts, such as "2 to create, 1 to prune".
 func inWords(p *addons.Plan) string {
 	if p == nil {
 		return ""
@@ -143,7 +143,7 @@ func inWords(p *addons.Plan) string {
 	return strings.Join(words, ", ")
 }
 
-// flip tells when the health of the objects turns. What is on its way is neither.
+// healthEvents returns an Event when the add-on becomes healthy or unhealthy. Progressing is neither.
 func flip(old, now *addons.AddonStatus) []events.Event {
 	if now.Health == nil || old.Health != nil && old.Health.Status == now.Health.Status {
 		return nil
@@ -159,7 +159,7 @@ func flip(old, now *addons.AddonStatus) []events.Event {
 	return nil
 }
 
-// farewell is what there is to tell of an object that was let go.
+// removalEvent returns the Event for the removal of an Addon's finalizer.
 func farewell(uninstalled bool, kept string) events.Event {
 	switch {
 	case !uninstalled:

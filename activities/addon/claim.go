@@ -15,9 +15,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Claim reads the truth about an Addon. The finalizer goes on first, so that nothing is
-// applied for an object that could vanish; an object that is already being deleted gets
-// none.
+// Claim reads the current state of an Addon. It first adds the finalizer, so that nothing is applied for an
+// Addon that could disappear. An Addon that is already being deleted gets no finalizer.
 func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonClaim, error) {
 	var claim wire.AddonClaim
 	o, found, err := a.get(ctx, ref)
@@ -61,7 +60,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	return claim, nil
 }
 
-// claimDeletion adds what the deletion of o involves.
+// claimDeletion fills in the fields of claim that a deletion needs, such as dependents and delete hooks.
 func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *wire.AddonClaim) (err error) {
 	claim.Inputs, claim.Eject = o.Inputs(nil), o.Ejects()
 	if claim.Problem = unlisted(o); claim.Problem != "" || !o.Uninstalls() {
@@ -81,8 +80,8 @@ func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *
 	return err
 }
 
-// unlisted says that an uninstall of o would find nothing to delete, though it has objects:
-// somebody has edited its status.
+// missingInventory returns a message if o is to be uninstalled and has objects but no inventory, which means
+// that its status was edited. Otherwise it returns "".
 func unlisted(o *addons.Addon) string {
 	if !o.Uninstalls() || o.Status.ObjectsTotal == 0 || o.Status.Sets != nil && o.Status.Sets.Inventory != "" {
 		return ""
@@ -91,8 +90,8 @@ func unlisted(o *addons.Addon) string {
 		"or remove the annotation %s to leave the objects in the cluster", o.Status.ObjectsTotal, addons.AnnotationUninstall)
 }
 
-// lastHooks are those that an uninstall of o runs, or why it cannot: a render that is lost
-// may have had some, and to go on without them is for people to decide.
+// uninstallHooks returns the hooks that an uninstall of o runs, or the problem that prevents it. A lost render
+// may have had hooks, and only the user can decide to skip them.
 func (a *Activities) lastHooks(ctx context.Context, o *addons.Addon) (list []wire.AddonHook, problem string, err error) {
 	if !o.Uninstalls() || o.Spec.SkipHooks || o.Status.Sets == nil || o.Status.Sets.Render == "" {
 		return nil, "", nil

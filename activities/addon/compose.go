@@ -14,8 +14,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// compose is the status that in is about, after the old one. It also returns what it read
-// from the set store.
+// compose builds the status that replaces old. It also returns the data that it read from the set store.
 func (a *Activities) compose(ctx context.Context, old *addons.AddonStatus, in wire.AddonPublishInput) (addons.AddonStatus, *lists, error) {
 	s := toStatus(in.Status)
 	s.HookRuns = appendRuns(old.HookRuns, in.Ran)
@@ -34,7 +33,7 @@ func (a *Activities) compose(ctx context.Context, old *addons.AddonStatus, in wi
 	return s, l, nil
 }
 
-// setReady says whether the objects are as the source says, and work.
+// setReady sets the Ready condition, which is true if the add-on is both Synced and Healthy.
 func setReady(s *addons.AddonStatus, now metav1.Time) {
 	c := metav1.Condition{
 		Type: addons.ConditionReady, Status: metav1.ConditionFalse, Reason: string(cmp.Or(s.Phase, addons.PhasePending)),
@@ -51,5 +50,5 @@ func setReady(s *addons.AddonStatus, now metav1.Time) {
 	default:
 		c.Reason, c.Message = string(health.Status), health.Message
 	}
-	meta.SetStatusCondition(&s.Conditions, c) // it keeps the time unless the status turns
+	meta.SetStatusCondition(&s.Conditions, c) // the transition time changes only with the condition's status
 }

@@ -13,17 +13,17 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// maxCircle bounds the names of a circle, in bytes.
+// maxCycle bounds the description of a dependency cycle, in bytes.
 const maxCircle = 1 << 10
 
-// needs are an add-on and all those that it depends on, directly or not, by name: nil for
-// those that do not exist.
+// dependencyGraph holds an add-on and its transitive dependencies, by name. A dependency that does not exist is
+// nil.
 type needs struct {
 	of  *addons.Addon
 	all map[string]*addons.Addon
 }
 
-// dependencies reads what o depends on.
+// dependencies reads the transitive dependencies of o.
 func (a *Activities) dependencies(ctx context.Context, o *addons.Addon) (needs, error) {
 	n := needs{of: o, all: map[string]*addons.Addon{o.Name: o}}
 	queue := []*addons.Addon{o}
@@ -50,7 +50,7 @@ func (a *Activities) dependencies(ctx context.Context, o *addons.Addon) (needs, 
 	return n, nil
 }
 
-// ready says which of the direct dependencies are. Those that do not exist are not in it.
+// ready returns the readiness of each direct dependency that exists.
 func (n needs) ready() map[string]bool {
 	ready := map[string]bool{}
 	for _, d := range n.of.Spec.DependsOn {
@@ -61,7 +61,7 @@ func (n needs) ready() map[string]bool {
 	return ready
 }
 
-// waits names the direct dependencies that are not ready.
+// waitMessage names the direct dependencies that are not ready, or returns "".
 func (n needs) waits() string {
 	var words []string
 	for _, d := range n.of.Spec.DependsOn {
@@ -75,8 +75,8 @@ func (n needs) waits() string {
 	return "waits for " + strings.Join(words, "; ")
 }
 
-// stateOf an add-on that is not ready, in words that stay true: nothing is written again when it
-// moves on to another state that is not ready either.
+// stateOf describes an add-on that is not ready. The descriptions are coarse because its dependents' statuses
+// are not rewritten when it moves between such states.
 func stateOf(o *addons.Addon) string {
 	switch {
 	case o == nil:
@@ -89,7 +89,7 @@ func stateOf(o *addons.Addon) string {
 	return "is not Synced"
 }
 
-// circle says how the add-on depends on itself; empty if it does not.
+// cycle describes a dependency cycle through the root add-on, or returns "".
 func (n needs) circle() string {
 	path := n.pathBack(n.of, map[string]bool{})
 	if path == nil {
@@ -100,8 +100,7 @@ func (n needs) circle() string {
 	return fmt.Sprintf("dependsOn has a cycle: %s; remove one dependency", text.Middle(words, maxCircle))
 }
 
-// pathBack is a way from an add-on to the one that needs are of, the end first; nil for
-// none.
+// pathToRoot returns a dependency path that leads from the given add-on to the root, in reverse order, or nil.
 func (n needs) pathBack(from *addons.Addon, seen map[string]bool) []string {
 	for _, d := range from.Spec.DependsOn {
 		if d.Name == n.of.Name {

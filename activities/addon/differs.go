@@ -5,27 +5,27 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// swept says whether a sweep may have news for the workflow of a. Others are being looked
-// after already, or must be left alone.
+// sweepable reports whether a sweep should check a. The other add-ons are suspended, being deleted or already
+// being reconciled.
 func swept(a *addons.Addon) bool {
 	if !a.DeletionTimestamp.IsZero() || a.Suspended() {
 		return false
 	}
 	switch a.Status.Phase {
-	case addons.PhaseSyncing, addons.PhaseUninstalling, // at work
-		addons.PhasePending, "": // waits for others, whose changes wake it, or for its first look
+	case addons.PhaseSyncing, addons.PhaseUninstalling, // in progress
+		addons.PhasePending, "": // awaits its first reconcile, or dependencies whose changes signal it
 		return false
 	}
 	return true
 }
 
-// mended says whether a, which failed, may go well now, before its next try: another content
-// is rendered than the one that failed, or one at all if no sync had begun.
+// mayRecover reports whether the failed add-on a is worth retrying early, given a successful render: either no
+// sync had started, or the content differs from the one that failed.
 func mended(a *addons.Addon, seen *look.Look) bool {
 	return a.Status.Sync == nil || a.Status.Sync.Hash != seen.Render.Content
 }
 
-// differs says whether a look saw something that the status does not tell.
+// differs reports whether the observed state differs from the add-on's status.
 func differs(a *addons.Addon, seen *look.Look) bool {
 	preview := previewOf(seen)
 	now := addons.AddonStatus{
@@ -34,12 +34,12 @@ func differs(a *addons.Addon, seen *look.Look) bool {
 		Plan:     &addons.Plan{Hash: preview.PlanHash},
 		Health:   &addons.Health{Status: addons.HealthStatus(preview.Health.Status)},
 	}
-	now.Fit() // as the status is
+	now.Fit() // truncate like the stored status
 	return glanceOf(&a.Status) != glanceOf(&now) || contentMoved(&a.Status, preview.Hash) || gateMoved(a.Status.Phase, seen) ||
 		warningMoved(&a.Status, preview.Warning)
 }
 
-// glance is what of a status moves without a sync.
+// statusSummary holds the status fields that can change without a sync.
 type glance struct {
 	revision, version, digest, plan string
 	health                          addons.HealthStatus
@@ -59,19 +59,19 @@ func glanceOf(s *addons.AddonStatus) glance {
 	return g
 }
 
-// contentMoved says whether what was applied is not what is wished for, although nothing has
-// to be done for that. What waits to be applied is told by its plan.
+// contentChanged reports whether a Synced add-on renders other content than was applied, even if no object
+// needs a write. In other phases, the plan hash reveals the change.
 func contentMoved(s *addons.AddonStatus, hash string) bool {
 	return s.Phase == addons.PhaseSynced && s.AppliedHash != hash
 }
 
-// warningMoved reports whether a synced add-on gained its first warning or lost its last.
+// warningChanged reports whether a synced add-on gained its first warning or lost its last.
 func warningMoved(s *addons.AddonStatus, warning string) bool {
 	return s.Phase == addons.PhaseSynced && (s.Warning != "") != (warning != "")
 }
 
-// gateMoved says whether a plan became one that must not be done, or is that no more. The
-// same plan may: whose an object is does not count in its hash.
+// blockedChanged reports whether the plan became blocked or unblocked. The plan hash does not show this,
+// because it does not cover the ownership of objects.
 func gateMoved(phase addons.Phase, seen *look.Look) bool {
 	if phase == addons.PhaseBlocked {
 		return seen.Blocked == "" && seen.Adopts == ""

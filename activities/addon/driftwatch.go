@@ -257,7 +257,7 @@ func (w *DriftWatcher) report(ctx context.Context, a *addons.Addon, changed []pl
 	if err := w.Signal(ctx, drift); err != nil {
 		return err
 	}
-	// Following a value is not a repair. If the check fails, the backoff applies.
+	// Accepting a rotated value is not a repair. If the check fails, the backoff applies.
 	if rotated, _ := w.Look.Rotated(ctx, a, selector(drift.Objects)); rotated {
 		return nil
 	}

@@ -20,7 +20,7 @@ type exporter interface {
 	Export(ctx context.Context, a *addons.Addon, applied kept.Render) (*release.Release, error)
 }
 
-// EjectToHelm writes Helm's record of the applied release. It may be repeated.
+// EjectToHelm writes Helm's record of the applied release. It is idempotent.
 func (a *Activities) EjectToHelm(ctx context.Context, ref wire.AddonRef) error {
 	_, stop := pulse(ctx)
 	defer stop()

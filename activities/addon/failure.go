@@ -23,20 +23,21 @@ import (
 )
 
 const (
-	// maxFailure is how many bytes a failure has in a history.
+	// maxFailure bounds a failure message in a workflow history, in bytes.
 	maxFailure = 2 << 10
-	// patience is how many attempts, in half a minute, an API server may take that answers and
-	// does not do what it is asked: one that starts, or a webhook that comes with the add-on.
+	// maxServerErrorAttempts is how many attempts, about 30 seconds' worth, may get a transient error response
+	// before the sync fails. It covers an API server that is starting, or a webhook that the add-on itself
+	// installs.
 	patience = 6
 )
 
-// permanent is an error that no retry can help, in its own words.
+// permanent marks an error as not retryable without changing its message.
 type permanent struct{ error }
 
 func (p permanent) Is(target error) bool { return target == outcome.ErrPermanent }
 func (p permanent) Unwrap() error        { return p.error }
 
-// judged is err cut for a history, and permanent if somebody has to change something first.
+// classify truncates err for a workflow history, and marks it permanent if it needs a change by the user.
 func judged(err error) error {
 	var several plan.Errors
 	hopeless := errors.Is(err, plan.ErrEmpty) || errors.Is(err, look.ErrNoInventory) ||
@@ -48,16 +49,17 @@ func judged(err error) error {
 	return err
 }
 
-// end is how a piece of work ended that did not go well.
+// failure is the classified error of an apply or removal.
 type end struct {
-	// moved and failed are facts; it makes no sense to do the same again.
+	// moved describes objects that changed since planning, and failed a lasting failure. A retry helps with
+	// neither.
 	moved, failed string
-	// again is an error that says nothing about the add-on.
+	// retry is a transient error that is unrelated to the add-on.
 	again error
 }
 
-// endOf sorts err, which is that of the attempt with this number. People hear of an outage that
-// lasts, unless the API server is not there at all: nobody can be told then.
+// failureOf classifies the error of the given attempt. Persistent error responses become a failure that the
+// user sees. An unreachable API server is always retried, since no status could be written anyway.
 func endOf(err error, secrets mask.Mask, attempt int) end {
 	var out end
 	var moved *apply.MovedError
@@ -94,7 +96,7 @@ func allOutages(several plan.Errors) bool {
 	return true
 }
 
-// allAnswered says whether all are of an API server that was there.
+// allAnswered reports whether every error is a response from the API server.
 func allAnswered(several plan.Errors) bool {
 	for _, one := range several {
 		if status := apierrors.APIStatus(nil); !errors.As(one, &status) {
@@ -104,7 +106,7 @@ func allAnswered(several plan.Errors) bool {
 	return true
 }
 
-// outage says whether err is no answer: to ask again may give one.
+// isTransient reports whether a retry may resolve err.
 func outage(err error) bool {
 	var network net.Error
 	var undiscovered *discovery.ErrGroupDiscoveryFailed
@@ -132,12 +134,12 @@ func neverAccepted(message string) bool {
 	}, func(fault string) bool { return strings.Contains(message, fault) })
 }
 
-// shown is s for people.
+// safeText masks secrets in s and truncates it for display.
 func shown(secrets mask.Mask, s string) string {
 	return text.Head(secrets.Text(s), maxFailure, "… (cut)")
 }
 
-// cut is err for a history.
+// safeError masks secrets in err and truncates it for a workflow history.
 func cut(secrets mask.Mask, err error) error {
 	return secrets.Error(err, func(s string) string { return text.Head(s, maxFailure, "… (cut)") })
 }

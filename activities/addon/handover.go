@@ -11,11 +11,11 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// wake wakes whom the new status of o concerns: those that wait for its objects, after a sync and
-// when it wants others, and o itself when it begins to wait for another one, which may have let
-// go since o looked.
+// wake signals the add-ons that the new status of o affects. Those that wait for its objects are signalled when
+// a sync ends or o becomes blocked. If o is blocked by another add-on, it is signalled too, because that add-on
+// may have released the objects since o was planned.
 func (a *Activities) wake(ctx context.Context, o *addons.Addon, old *addons.AddonStatus, ended bool) {
-	// Not by the plan: its hash may be another at each look.
+	// The plan hash is not compared, because it may differ at each reconcile.
 	same := old.Phase == addons.PhaseBlocked && old.ObservedGeneration == o.Status.ObservedGeneration && old.Revision == o.Status.Revision
 	begins := o.Status.Phase == addons.PhaseBlocked && !same
 	if old.Phase == addons.PhaseError && o.Status.Phase != addons.PhaseError {
@@ -52,8 +52,8 @@ func (a *Activities) wakeDependents(ctx context.Context, o *addons.Addon, old *a
 	}
 }
 
-// handOver wakes those that wait for objects of an add-on, which may have let go of them.
-// Whom it does not reach, the next sweep does.
+// handOver signals the add-ons that wait for objects that the named add-on may have released. The next sweep
+// covers any signal that fails.
 func (a *Activities) handOver(ctx context.Context, name string) {
 	if err := a.wakeWaiting(ctx, name); err != nil {
 		a.Log.WarnContext(ctx, "failed to signal add-ons that wait for a handover; the next sweep retries",

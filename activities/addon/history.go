@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// resume gives a new Addon the release history that an earlier one of its name left behind.
+// resume restores the release history that an earlier Addon of the same name left behind.
 func (a *Activities) resume(ctx context.Context, o *addons.Addon) error {
 	if o.Status.Adopted || o.Status.Sync != nil || hasInventory(&o.Status) {
 		return nil
@@ -73,8 +73,8 @@ func (a *Activities) takenByHelm(ctx context.Context, o *addons.Addon, s *addons
 	return last != nil && last.Info != nil && last.Info.LastDeployed.Unix() > s.LastSynced.Unix(), err
 }
 
-// saveHistory stores the release history if the new status changes it. A sync in progress is
-// stored when it ends, or when its Addon is deleted.
+// saveHistory stores the release history if the new status changes it. A sync in progress is stored when it
+// ends, or when its Addon is deleted.
 func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) error {
 	if !hasInventory(now) || now.Phase == addons.PhaseSyncing || now.Phase == addons.PhaseUninstalling {
 		return nil

@@ -22,14 +22,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// maxHookText is how many bytes are told of why a hook failed, and of what it printed.
+// maxHookText bounds a hook's failure message and its output, in bytes each.
 const maxHookText = 1 << 10
 
-// deletion are the events of an uninstall.
+// deleteEvents are the hook events of an uninstall.
 var deletion = []manifest.Event{manifest.PreDelete, manifest.PostDelete}
 
-// RunHook runs one hook. It may be repeated: the run that has begun goes on, with the time
-// that it has left.
+// RunHook runs one hook. A retry resumes the run in progress, with the time that remains of its timeout.
 func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.AddonHookResult, error) {
 	tell, stop := pulse(ctx)
 	defer stop()
@@ -41,7 +40,7 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 	if err != nil {
 		return wire.AddonHookResult{}, err
 	}
-	// A workflow that was reset to an earlier step may ask for a hook of a sync that is over.
+	// A workflow that was reset to an earlier step may request a hook of a finished sync.
 	if sync, _, _ := strings.Cut(in.Run, "/"); o.Status.Sync == nil || o.Status.Sync.ID != sync {
 		return wire.AddonHookResult{}, fmt.Errorf("%w: sync %s of Addon %s is not in progress", outcome.ErrSuperseded, sync, in.Addon)
 	}
@@ -67,7 +66,8 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 	return wire.AddonHookResult{Output: tail(output)}, nil
 }
 
-// began is when the activity was scheduled, so that a crash gives no hook more time.
+// scheduledTime returns when the activity was scheduled. A hook's timeout counts from then, so a worker crash
+// does not extend it.
 func began(ctx context.Context) time.Time {
 	if !activity.IsActivity(ctx) {
 		return time.Time{}
@@ -75,7 +75,7 @@ func began(ctx context.Context) time.Time {
 	return activity.GetInfo(ctx).ScheduledTime
 }
 
-// TidyHooks deletes what the hooks of an event have left, as their policies say.
+// TidyHooks deletes the hook objects of one event according to their delete policies.
 func (a *Activities) TidyHooks(ctx context.Context, in wire.AddonTidyInput) error {
 	_, stop := pulse(ctx)
 	defer stop()
@@ -103,7 +103,7 @@ func (a *Activities) TidyHooks(ctx context.Context, in wire.AddonTidyInput) erro
 	return cut(e.secrets, err)
 }
 
-// event is one of a render, with its hooks in their order.
+// hookEvent holds a render's hooks for one event, in execution order.
 type event struct {
 	name    string
 	hooks   []manifest.Hook
@@ -132,7 +132,7 @@ func (e *event) ran(number int, run string) (hooks.Ran, error) {
 	return hooks.Ran{Hook: e.hooks[number], Run: run}, nil
 }
 
-// tail is the end of what a hook has printed.
+// tail returns the last maxHookText bytes of a hook's output.
 func tail(output string) string {
 	if len(output) <= maxHookText {
 		return output

@@ -13,12 +13,12 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// lists are what a status shows of the set store.
+// statusLists fills in the lists of a status from the set store.
 type lists struct {
 	store kept.Store
 	addon string
 	old   *addons.AddonStatus
-	// versions of the APIs of objects: an inventory has none.
+	// versions holds each object's API version, which an inventory does not record.
 	versions map[manifest.ID]string
 	// needed are the sets that must not be evicted.
 	needed []setstore.Digest
@@ -29,7 +29,7 @@ type lists struct {
 	lastDigest setstore.Digest
 }
 
-// show gives s its lists: those that the old status has, if they are of the same sets.
+// fill sets the lists of s. It reuses those of the old status if the sets are unchanged.
 func (l *lists) show(ctx context.Context, s *addons.AddonStatus, in wire.AddonPublishInput) error {
 	if err := l.showHooks(ctx, s, setstore.Digest(in.Render)); err != nil {
 		return err
@@ -57,7 +57,7 @@ func (l *lists) show(ctx context.Context, s *addons.AddonStatus, in wire.AddonPu
 	return l.showObjects(ctx, s, setstore.Digest(digests.Inventory))
 }
 
-// carry takes the lists of the old status over.
+// reuseOld copies the lists from the old status.
 func (l *lists) carry(s *addons.AddonStatus) {
 	s.Objects, s.ObjectsTotal = l.old.Objects, l.old.ObjectsTotal
 	if s.Plan == nil || l.old.Plan == nil {
@@ -70,7 +70,7 @@ func (l *lists) carry(s *addons.AddonStatus) {
 	}
 }
 
-// showHooks lists the hooks of a render. Without it they stay as they were listed.
+// fillHooks lists the hooks of render d. Without that render, the old list is retained.
 func (l *lists) showHooks(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
 	s.Hooks = l.old.Hooks
 	if d == "" {
@@ -78,7 +78,7 @@ func (l *lists) showHooks(ctx context.Context, s *addons.AddonStatus, d setstore
 	}
 	r, err := l.render(ctx, d)
 	switch {
-	case setstore.IsLost(err): // a look that finds nothing to do stores nothing
+	case setstore.IsLost(err): // a reconcile with nothing to do stores nothing
 		return nil
 	case err != nil:
 		return err
@@ -106,7 +106,7 @@ func (l *lists) render(ctx context.Context, d setstore.Digest) (kept.Render, err
 	return l.lastRender, nil
 }
 
-// showPlan lists what a plan would change, and how.
+// fillPlan lists the changes of plan d, with their diffs.
 func (l *lists) showPlan(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
 	if s.Plan != nil {
 		s.Preview = newPreview(s.Plan)
@@ -141,16 +141,16 @@ func (l *lists) showPlan(ctx context.Context, s *addons.AddonStatus, d setstore.
 	return nil
 }
 
-// newPreview is a plan in numbers.
+// newPreview returns a Preview with the counts of p and no items.
 func newPreview(p *addons.Plan) *addons.Preview {
 	return &addons.Preview{Create: p.Create, Update: p.Update + p.Replace, Unchanged: p.Unchanged, Prune: p.Prune}
 }
 
-// learn takes the versions of objects from the render that was applied.
+// loadVersions records the API versions of the objects in the applied render.
 func (l *lists) learn(ctx context.Context, d setstore.Digest) error {
 	r, err := l.render(ctx, d)
 	switch {
-	case setstore.IsLost(err): // what the old status has is known all the same
+	case setstore.IsLost(err): // the versions from the old status still apply
 		return nil
 	case err != nil:
 		return err
@@ -161,7 +161,7 @@ func (l *lists) learn(ctx context.Context, d setstore.Digest) error {
 	return nil
 }
 
-// showObjects lists what was applied.
+// fillObjects lists the objects of inventory d.
 func (l *lists) showObjects(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
 	inventory, err := l.store.Inventory(ctx, l.addon, d)
 	switch {
@@ -178,7 +178,7 @@ func (l *lists) showObjects(ctx context.Context, s *addons.AddonStatus, d setsto
 	return nil
 }
 
-// RefOf names an object as statuses do.
+// RefOf converts an object ID to the reference that an Addon's status uses.
 func RefOf(id manifest.ID, version string) addons.ObjectRef {
 	return addons.ObjectRef{Group: id.Group, Version: version, Kind: id.Kind, Namespace: id.Namespace, Name: id.Name}
 }

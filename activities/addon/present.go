@@ -9,7 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// present reads an add-on that is to stay, and may be worked on.
+// getActive reads an Addon. It returns outcome.ErrSuperseded if the Addon is missing, being deleted or
+// suspended.
 func (a *Activities) present(ctx context.Context, ref wire.AddonRef) (*addons.Addon, error) {
 	o, found, err := a.get(ctx, ref)
 	switch {
@@ -25,7 +26,7 @@ func (a *Activities) present(ctx context.Context, ref wire.AddonRef) (*addons.Ad
 	return o, nil
 }
 
-// leaving reads an add-on whose objects are to go.
+// getUninstalling reads an Addon. It returns outcome.ErrSuperseded unless the Addon is being uninstalled.
 func (a *Activities) leaving(ctx context.Context, ref wire.AddonRef) (*addons.Addon, error) {
 	o, found, err := a.get(ctx, ref)
 	switch {

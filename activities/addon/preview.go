@@ -15,11 +15,11 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// maxHookName is how many bytes of a hook's name are in a history.
+// maxHookName bounds a hook's name in a workflow history, in bytes.
 const maxHookName = 63
 
-// Preview says what the source of an add-on renders to, and what a sync of it would do. What
-// a sync needs is stored. Where there is nothing to do, and nothing new, nothing is written.
+// Preview renders an add-on's source, plans its sync, and stores the sets that the sync needs. It writes
+// nothing if the sets are unchanged and there is nothing to do.
 func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wire.AddonPreview, error) {
 	_, stop := pulse(ctx)
 	defer stop()
@@ -77,7 +77,7 @@ func previewOf(seen *look.Look) wire.AddonPreview {
 
 func countsOf(c plan.Counts) wire.AddonCounts {
 	return wire.AddonCounts{
-		Create: int32(c.Create), Update: int32(c.Update), Replace: int32(c.Replace), Prune: int32(c.Prune), //nolint:gosec // a set has no 2^31 objects
+		Create: int32(c.Create), Update: int32(c.Update), Replace: int32(c.Replace), Prune: int32(c.Prune), //nolint:gosec // a set has far fewer than 2^31 objects
 		Unchanged: int32(c.Unchanged), Unverified: int32(c.Unverified), //nolint:gosec // as above
 	}
 }
@@ -94,7 +94,8 @@ func wireHook(event manifest.Event, h manifest.Hook) wire.AddonHook {
 	return wire.AddonHook{Event: string(event), Kind: h.GetKind(), Name: text.Head(name, maxHookName, ""), Works: hooks.Works(h)}
 }
 
-// store keeps what was seen, as far as that is new or to be done.
+// storeSets stores the render, inventory and plan that are not stored yet, and records their digests in out. A
+// plan is stored only if it has work to do.
 func (a *Activities) store(ctx context.Context, name string, seen *look.Look, out *wire.AddonPreview) error {
 	if seen.RenderDigest == "" {
 		d, err := a.Store.PutRender(ctx, name, seen.Render)

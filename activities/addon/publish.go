@@ -16,8 +16,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Publish writes a status, fenced by its sequence: a lost reply may make it run twice, and
-// a newer writer may have been here. Lists come from the set store, and of the one before.
+// Publish writes an Addon's status. The sequence number fences the write, because a lost reply can repeat the
+// activity and a newer status may exist. Lists come from the set store and the previous status.
 func (a *Activities) Publish(ctx context.Context, in wire.AddonPublishInput) error {
 	o, found, err := a.get(ctx, in.Addon)
 	if err != nil {
@@ -37,7 +37,7 @@ func (a *Activities) Publish(ctx context.Context, in wire.AddonPublishInput) err
 }
 
 func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.AddonPublishInput) error {
-	old := o.Status.DeepCopy() // what is written is read back into o
+	old := o.Status.DeepCopy() // the update overwrites o with the response
 	status, sets, err := a.compose(ctx, old, in)
 	if err != nil {
 		return err
@@ -53,7 +53,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	if err := a.write(ctx, o, in.Addon); err != nil {
 		return err
 	}
-	// A status that was stored already has been told.
+	// Only the attempt that stores a status records its Events.
 	a.Events.Tell(o, append(sets.warnings, changes(old, &o.Status, in)...)...)
 	a.wake(ctx, o, old, in.Ended != nil)
 	// Eviction scans the Secrets of all add-ons, so skip it until a sync has superseded some sets.
@@ -62,13 +62,14 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 		return nil
 	}
 	if err := a.Store.Evict(ctx, in.Addon.Name, sets.needed); err != nil {
-		// What is left now, a later change evicts.
+		// A later change evicts the remaining sets.
 		a.Log.WarnContext(ctx, "failed to evict old sets of an add-on", slog.String("addon", in.Addon.Name), slog.Any("error", err))
 	}
 	return nil
 }
 
-// fenced says whether a status is there already, or why it may not be written.
+// checkSequence reports whether the status is already stored, or returns outcome.ErrSuperseded if it must not
+// be written.
 func fenced(o *addons.Addon, in wire.AddonPublishInput) (done bool, err error) {
 	switch sequence := in.Status.Sequence; {
 	case o.Status.Sequence > sequence:
@@ -83,8 +84,8 @@ func fenced(o *addons.Addon, in wire.AddonPublishInput) (done bool, err error) {
 	return false, nil
 }
 
-// overtaken says whether spec.syncRequest was raised since the claim that s is about, and s
-// would show another plan than whoever raised it saw: the request would approve that one.
+// racesWithApproval reports whether spec.syncRequest was raised after the claim that s is based on, and s has
+// another plan than the user saw. Publishing s would make the request approve that unseen plan.
 func overtaken(o *addons.Addon, s wire.AddonStatus) bool {
 	return s.ObservedGeneration != o.Generation && o.Spec.SyncRequest > s.AppliedSyncRequest &&
 		s.PlanHash != "" && s.PlanHash != hashOf(&o.Status)
@@ -97,13 +98,13 @@ func (a *Activities) write(ctx context.Context, o *addons.Addon, ref wire.AddonR
 		return fmt.Errorf("%w: Addon %s is gone", outcome.ErrSuperseded, ref)
 	case apierrors.IsInvalid(err), apierrors.IsRequestEntityTooLargeError(err):
 		return fmt.Errorf("write the status of Addon %s: %w: %w", ref, err, outcome.ErrPermanent)
-	case err != nil: // a conflict reads again and judges anew
+	case err != nil: // after a conflict, the retry reads and checks again
 		return fmt.Errorf("write the status of Addon %s: %w", ref, err)
 	}
 	return nil
 }
 
-// appendRuns returns the ends of hooks with those of now behind them.
+// appendRuns returns old followed by the hook runs that have just finished.
 func appendRuns(old []addons.HookRun, ran []wire.AddonHookRun) []addons.HookRun {
 	out := slices.Clone(old)
 	for _, r := range ran {
@@ -118,7 +119,7 @@ func appendRuns(old []addons.HookRun, ran []wire.AddonHookRun) []addons.HookRun 
 	return out
 }
 
-// appendEnd returns the history with the sync that has ended, if one has.
+// appendEnd returns the sync history with an entry for end, unless end is nil.
 func appendEnd(old []addons.HistoryEntry, end *wire.AddonSyncEnd) []addons.HistoryEntry {
 	if end == nil {
 		return old

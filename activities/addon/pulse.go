@@ -10,15 +10,15 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// PulseEvery is how often the server is told that an attempt is alive. Only in its answer an
-// attempt hears that it was cancelled, which people wait for.
+// PulseEvery is the heartbeat interval of the add-on activities. It is short because an activity learns of its
+// cancellation only from a heartbeat response, and a user waits for that.
 const PulseEvery = 2 * time.Second
 
-// maxProgress is how many bytes of what it does are told.
+// maxProgress bounds the progress message in a heartbeat, in bytes.
 const maxProgress = 512
 
-// pulse tells the server that this attempt is alive, with what tell was given last, until
-// stop is called. Outside of an activity it tells nobody.
+// startHeartbeat sends heartbeats with the last message passed to report, until stop is called. It does nothing
+// outside an activity.
 func pulse(ctx context.Context) (tell func(string), stop func()) {
 	return beat(ctx, PulseEvery)
 }
@@ -47,7 +47,7 @@ func beat(ctx context.Context, every time.Duration) (tell func(string), stop fun
 	return tell, func() { close(done); <-stopped }
 }
 
-// attempt of this activity, from 1.
+// attempt returns the activity's attempt number, starting at 1.
 func attempt(ctx context.Context) int {
 	if !activity.IsActivity(ctx) {
 		return 1

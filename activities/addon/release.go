@@ -16,8 +16,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Release removes the finalizer. Before that it stores the release history, or deletes it after
-// an uninstall or eject. It may be repeated.
+// Release removes the finalizer. Before that it stores the release history, or deletes it after an uninstall or
+// eject. It is idempotent.
 func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) error {
 	o, found, err := a.get(ctx, in.Addon)
 	if err != nil || !found {
@@ -70,7 +70,7 @@ func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
 	return a.Store.PutStatus(ctx, o, &o.Status)
 }
 
-// letGo takes the finalizer off, and tells people of it.
+// removeFinalizer removes the finalizer, records the Event, and signals the add-ons that waited for o.
 func (a *Activities) letGo(ctx context.Context, o *addons.Addon, told events.Event) error {
 	if !slices.Contains(o.Finalizers, addons.Finalizer) {
 		return nil
@@ -90,7 +90,7 @@ func (a *Activities) letGo(ctx context.Context, o *addons.Addon, told events.Eve
 	return nil
 }
 
-// patch writes a change of o, unless another was written since o was read.
+// patch calls change, which mutates o, and patches the Addon with an optimistic lock.
 func (a *Activities) patch(ctx context.Context, o *addons.Addon, what string, change func()) error {
 	before := o.DeepCopy()
 	change()

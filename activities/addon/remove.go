@@ -17,12 +17,11 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// maxKept is how many bytes are told of what is kept.
+// maxRetained bounds the list of retained objects, in bytes.
 const maxKept = 1 << 10
 
-// RemoveObjects deletes the objects of an add-on, in Helm's order but custom resources first,
-// and waits until they are gone. Before them go the hooks of its syncs that have not ended. It
-// may be repeated.
+// RemoveObjects deletes the objects of an add-on, custom resources first and then in Helm's order, and waits
+// for their deletion. It first stops the unfinished hooks of earlier syncs. It is idempotent.
 func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput) (wire.AddonRemoved, error) {
 	tell, stop := pulse(ctx)
 	defer stop()
@@ -35,7 +34,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 		return wire.AddonRemoved{}, judged(err)
 	}
 	secrets, err := a.secretsOf(ctx, o)
-	if err != nil && !errors.Is(err, outcome.ErrLost) { // what is lost for good must hold up nothing
+	if err != nil && !errors.Is(err, outcome.ErrLost) { // a lost render must not block the uninstall
 		return wire.AddonRemoved{}, err
 	}
 	r := plan.Request{Addon: o.Name, Previous: inventory, Prune: true, Others: a.Look.Neighbours.Of(o)}
@@ -55,8 +54,8 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 	return out, nil
 }
 
-// stopHooks deletes what hooks of syncs that were given up have left and has not ended: it
-// would do its work when the add-on is gone.
+// stopHooks deletes the unfinished hooks of abandoned syncs, which would otherwise run after the add-on is
+// removed.
 func (a *Activities) stopHooks(ctx context.Context, o *addons.Addon, secrets mask.Mask) error {
 	begun, err := a.begunHooks(ctx, o)
 	if err != nil {
@@ -75,8 +74,8 @@ func (a *Activities) stopHooks(ctx context.Context, o *addons.Addon, secrets mas
 	return nil
 }
 
-// begunHooks are those that syncs of o may have begun: of the render that was applied, and of
-// that which was about to be. Of a render that is lost nobody knows them.
+// startedHooks returns the hooks that syncs of o may have started: those of the applied render and of the
+// planned one. Lost renders are skipped.
 func (a *Activities) begunHooks(ctx context.Context, o *addons.Addon) ([]manifest.Hook, error) {
 	if o.Status.Sets == nil {
 		return nil, nil
@@ -96,8 +95,8 @@ func (a *Activities) begunHooks(ctx context.Context, o *addons.Addon) ([]manifes
 	return all, nil
 }
 
-// removed is the end of a removal that did not go well. What moved under it is looked at
-// again: nobody reviewed it.
+// removalFailure converts the error of a removal into the activity's result. An object that changed meanwhile
+// causes a retry, which is safe because a removal's plan is not reviewed.
 func removed(ctx context.Context, out wire.AddonRemoved, err error, secrets mask.Mask) (wire.AddonRemoved, error) {
 	e := endOf(err, secrets, attempt(ctx))
 	if out.Failed = e.failed; out.Failed == "" && e.moved != "" {
@@ -106,7 +105,7 @@ func removed(ctx context.Context, out wire.AddonRemoved, err error, secrets mask
 	return out, e.again
 }
 
-// left names what stays in the cluster on purpose.
+// describeRetained lists the objects that p retains, with the reasons.
 func left(p *plan.Plan) string {
 	var all []string
 	for _, item := range p.Items {

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// toStatus is what w says, without lists, which are not in it.
+// toStatus converts w to an API status. The lists are empty, because w does not carry them.
 func toStatus(w wire.AddonStatus) addons.AddonStatus {
 	s := addons.AddonStatus{
 		Phase:              addons.Phase(w.Phase),
@@ -71,7 +71,7 @@ func toProgress(w *wire.AddonSync) *addons.SyncProgress {
 	}
 }
 
-// fromStatus is what toStatus and the API server made of a wire.AddonStatus.
+// fromStatus is the inverse of toStatus.
 func fromStatus(s *addons.AddonStatus) wire.AddonStatus {
 	w := wire.AddonStatus{
 		Sequence:           s.Sequence,
@@ -131,7 +131,7 @@ func fromProgress(s *addons.SyncProgress) *wire.AddonSync {
 	}
 }
 
-// says tells whether a stored status is what w was made into.
+// matchesStored reports whether stored is the result of publishing w.
 func says(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 	was, is := toStatus(fromStatus(stored)), toStatus(w)
 	is.Fit()
@@ -142,7 +142,7 @@ func toTime(t time.Time) *metav1.Time {
 	if t.IsZero() {
 		return nil
 	}
-	// The API server keeps seconds; so does what is compared with it.
+	// The API server stores whole seconds, so truncate for later comparisons.
 	m := metav1.NewTime(t.Truncate(time.Second))
 	return &m
 }

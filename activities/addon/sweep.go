@@ -19,49 +19,48 @@ import (
 )
 
 const (
-	// lookTimeout bounds the look at one add-on, so that one does not take the time of all.
+	// checkTimeout bounds the check of one add-on, so that it cannot use up the whole sweep's time.
 	lookTimeout = 2 * time.Minute
 	// maxProblem bounds the text in a result, in bytes.
 	maxProblem = 500
 )
 
-// Workflows are those of the Addons.
+// Workflows signals and queries the workflows of Addons.
 type Workflows interface {
-	// AddonChanged wakes the workflow, and starts it if it does not run.
+	// AddonChanged signals the workflow, and starts it if it is not running.
 	AddonChanged(ctx context.Context, ref wire.AddonRef) error
-	// AddonMoved has the workflow try again what its source failed.
+	// AddonMoved signals that the add-on's source or values changed, so that a failed add-on retries at once.
 	AddonMoved(ctx context.Context, ref wire.AddonRef) error
-	// AddonRunning asks the workflow itself.
+	// AddonRunning reports whether the workflow is running. Unlike the list, it is never stale.
 	AddonRunning(ctx context.Context, ref wire.AddonRef) (bool, error)
-	// ListAddonsRunning has the ids of all that run, and may be behind.
+	// ListAddonsRunning returns the IDs of the running workflows. The result may be stale.
 	ListAddonsRunning(ctx context.Context) (map[string]bool, error)
 }
 
-// Looker looks at one add-on and changes nothing.
+// Looker renders and plans one add-on without writing anything.
 type Looker interface {
 	Look(ctx context.Context, a *addons.Addon) (*look.Look, error)
 }
 
-// Sweep has the activity that finds what no event tells of: sources that moved, objects that
-// somebody changed, health, and Addons without a workflow. It wakes; what is to be done is
-// decided by the workflow of the add-on, which looks for itself.
+// Sweep holds the periodic activity that detects what watches miss: changed sources, drift, health changes, and
+// Addons without a workflow. It only signals; the add-on's workflow then reconciles and decides what to do.
 type Sweep struct {
-	// Client has the Addons; it may be a cache.
+	// Client reads the Addons. It may be a cache.
 	Client    client.Reader
 	Look      Looker
 	Workflows Workflows
-	// KeepKey puts back the key that sets are stored with, if somebody has deleted it.
+	// KeepKey restores the set store's key if it was deleted.
 	KeepKey func(context.Context) error
 	// CheckDrift, if set, is called for add-ons whose source cannot be rendered, so that they
 	// are still compared with their stored render.
 	CheckDrift func(addon string)
-	// Parallel is how many add-ons are looked at at the same time.
+	// Parallel is how many add-ons are checked concurrently.
 	Parallel int
 	Log      *slog.Logger
 }
 
-// SweepAddons looks at all add-ons once. One that cannot be looked at keeps no other from it:
-// it is a problem of the result.
+// SweepAddons checks every add-on once. A failed check does not stop the others, and is reported in the
+// result's Problem.
 func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) {
 	_, stop := pulse(ctx)
 	defer stop()
@@ -80,14 +79,14 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 	for i := range all.Items {
 		a := &all.Items[i]
 		if a.Released() {
-			continue // others hold it back; our part is done
+			continue // only other controllers' finalizers remain
 		}
 		group.Go(func() error {
 			t.count(s.visit(ctx, a, running[wire.AddonID(addonRef(a))]))
 			return nil
 		})
 	}
-	_ = group.Wait() // no visit returns an error
+	_ = group.Wait() // errors are collected in t
 	result := t.result
 	result.Addons = len(all.Items)
 	if err := t.problem(); err != nil && ctx.Err() == nil {
@@ -99,8 +98,8 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 
 func addonRef(a *addons.Addon) wire.AddonRef { return wire.AddonRef{Name: a.Name, UID: string(a.UID)} }
 
-// visit wakes the workflow of a if there is a reason to. listed says whether it runs, by a
-// list that may be behind.
+// visit starts or signals the workflow of a if necessary. listed is whether the possibly stale list of running
+// workflows includes it.
 func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (started, woken bool, err error) {
 	if !listed {
 		running, err := s.Workflows.AddonRunning(ctx, addonRef(a))
@@ -132,8 +131,8 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (starte
 	return false, true, problem
 }
 
-// news is how the workflow of a is told what a look has seen, or why it could not: nil if there
-// is nothing to tell.
+// signalFor returns the signal to send to the workflow of a after a check, or nil, and the error to report for
+// the sweep.
 func (s *Sweep) news(a *addons.Addon, seen *look.Look, unseen error) (tell func(context.Context, wire.AddonRef) error, problem error) {
 	if a.Status.Phase != addons.PhaseError {
 		if unseen == nil && !differs(a, seen) {
@@ -141,10 +140,10 @@ func (s *Sweep) news(a *addons.Addon, seen *look.Look, unseen error) (tell func(
 		}
 		return s.Workflows.AddonChanged, unseen
 	}
-	switch { // its status says already why it cannot be looked at
+	switch { // the status already reports the error
 	case unseen == nil && mended(a, seen):
 		return s.Workflows.AddonMoved, nil
-	case a.Status.NextTry == nil: // it depends on itself: whatever ends that wakes its neighbours alone
+	case a.Status.NextTry == nil: // a dependency cycle: breaking it signals only adjacent add-ons
 		return s.Workflows.AddonChanged, nil
 	}
 	return nil, nil
@@ -153,7 +152,7 @@ func (s *Sweep) news(a *addons.Addon, seen *look.Look, unseen error) (tell func(
 func (s *Sweep) look(ctx context.Context, a *addons.Addon) (*look.Look, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
 	defer cancel()
-	seen, err := s.Look.Look(ctx, a.DeepCopy()) // a may be the cache's own
+	seen, err := s.Look.Look(ctx, a.DeepCopy()) // a may belong to the cache
 	if err != nil {
 		if s.CheckDrift != nil {
 			s.CheckDrift(a.Name)
@@ -163,7 +162,7 @@ func (s *Sweep) look(ctx context.Context, a *addons.Addon) (*look.Look, error) {
 	return seen, nil
 }
 
-// tally counts what became of the add-ons.
+// tally accumulates the result of a sweep. It is safe for concurrent use.
 type tally struct {
 	mu     sync.Mutex
 	result wire.AddonSweepResult
@@ -188,7 +187,7 @@ func (t *tally) count(started, woken bool, err error) {
 	}
 }
 
-// problem is the first error, and how many there were.
+// problem returns the first error, with the count if there were several.
 func (t *tally) problem() error {
 	if t.failed > 1 {
 		return fmt.Errorf("%d problems, the first: %w", t.failed, t.first)

@@ -22,37 +22,36 @@ import (
 )
 
 const (
-	// parallel is how many objects of a stage are written at a time.
+	// parallel is the number of concurrent writes within a stage.
 	parallel = 8
-	// attempts bounds how often an object is looked at anew because it changed before it
-	// was written.
+	// maxAttempts bounds how often an object is replanned after a write conflict.
 	attempts = 10
 )
 
-// Applier applies plans. Whatever it does may be repeated: what is done counts as done.
+// Applier applies plans. Its methods are idempotent.
 type Applier struct {
 	plan.Planner
 
-	// Progress is told what is written and waited for; nil for nobody.
+	// Progress, if set, receives a message for each write and wait.
 	Progress func(string)
-	// GoneWithin is how long what is deleted may take to be gone; 2 minutes if it is zero.
+	// GoneWithin is the timeout for a deletion to complete. Zero means 2 minutes.
 	GoneWithin time.Duration
 }
 
-// Done is what became of one object.
+// Done is the result of applying one object.
 type Done struct {
 	ID  manifest.ID
 	UID types.UID
-	// Written is set if it was not as planned already.
+	// Written is false if the object was already in the planned state.
 	Written bool
 	// Warns is set if the write found a warning that the plan lacks, or skipped a failed object.
 	Warns bool
 }
 
-// Apply creates, updates and replaces those objects of r's set that are in part, in Helm's
-// order: stages one after the other, the objects of each at the same time. Each is planned
-// again just before it is written. Its error is *MovedError if that gives another plan than
-// the one that was reviewed. What was written until then is returned with any error.
+// Apply creates, updates and replaces the objects in part, a subset of r's set. It follows Helm's order: stages
+// run in sequence, and the objects of a stage concurrently. Each object is replanned just before its write; if
+// the result differs from the reviewed plan, the error is a *MovedError. The completed objects are returned
+// even with an error.
 func (a *Applier) Apply(ctx context.Context, r plan.Request, planned *plan.Plan, part []manifest.Object) ([]Done, error) {
 	of := map[manifest.ID]plan.Item{}
 	for _, item := range planned.Items {
@@ -73,7 +72,7 @@ func (a *Applier) Apply(ctx context.Context, r plan.Request, planned *plan.Plan,
 	return all, nil
 }
 
-// stage applies objects that need nothing of each other.
+// stage concurrently applies objects that do not depend on each other.
 func (a *Applier) stage(ctx context.Context, again *plan.Rechecks, of map[manifest.ID]plan.Item, objects []manifest.Object) ([]Done, error) {
 	var mu sync.Mutex
 	var all []Done
@@ -108,8 +107,8 @@ func (a *Applier) deleteBlockers(ctx context.Context, again *plan.Rechecks, of m
 	return a.Prune(ctx, again.Request, blockers)
 }
 
-// each does f to objects, some at a time. All are tried, so that all that is wrong is told at
-// once.
+// each calls f for every object, with bounded concurrency. It continues after a failure, so that all errors are
+// reported together.
 func each(ctx context.Context, objects []manifest.Object, f func(manifest.Object) error) error {
 	var mu sync.Mutex
 	var failed failures
@@ -129,7 +128,7 @@ func each(ctx context.Context, objects []manifest.Object, f func(manifest.Object
 	return failed.err(ctx)
 }
 
-// one brings the object of item to its planned state.
+// applyItem brings the object of item to its planned state.
 func (a *Applier) one(ctx context.Context, again *plan.Rechecks, item plan.Item) (Done, error) {
 	if isDone(item) {
 		return Done{ID: item.ID, UID: item.UID, Warns: item.Failed != ""}, nil
@@ -170,19 +169,19 @@ func (a *Applier) checkAndWrite(ctx context.Context, again *plan.Rechecks, item 
 	return Done{}, errBusy
 }
 
-// isDone says whether nothing is left to be written.
+// isDone reports whether item needs no write.
 func isDone(item plan.Item) bool {
 	return item.Action == plan.Unchanged && !item.Unmarked && item.Blocked == ""
 }
 
-// follows says whether fresh is what was planned, or what is left of it: an object that is to
-// be replaced may have been deleted already.
+// matchesPlan reports whether fresh is the planned action or its remainder: an object that is to be replaced
+// may already have been deleted.
 func follows(planned, fresh plan.Item) bool {
 	return fresh.Hash == planned.Hash || fresh.Action == plan.Unchanged ||
 		planned.Action == plan.Replace && fresh.Action == plan.Create
 }
 
-// write writes body, on top of the very object that fresh was made from.
+// write writes body. It fails with a conflict if the object changed since fresh was planned.
 func (a *Applier) write(ctx context.Context, r plan.Request, fresh plan.Item, body *unstructured.Unstructured) (types.UID, error) {
 	resource, err := a.resource(fresh.ID, fresh.Version)
 	if err != nil {
@@ -214,7 +213,8 @@ func (a *Applier) write(ctx context.Context, r plan.Request, fresh plan.Item, bo
 	return written.GetUID(), nil
 }
 
-// put applies body, but what is shared it only creates: another add-on may have made it since.
+// put applies body. A new shared object is created instead, which fails if another add-on has created it
+// meanwhile.
 func put(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item, body *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	if fresh.Shared && fresh.Action == plan.Create {
 		return resource.Create(ctx, body, metav1.CreateOptions{FieldManager: addons.FieldManager})
@@ -222,7 +222,7 @@ func put(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Ite
 	return resource.Apply(ctx, fresh.ID.Name, body, metav1.ApplyOptions{FieldManager: addons.FieldManager, Force: true})
 }
 
-// withoutIdentity is body for an object that is made anew.
+// withoutIdentity returns a copy of body without UID and resourceVersion, for recreating the object.
 func withoutIdentity(body *unstructured.Unstructured) *unstructured.Unstructured {
 	body = body.DeepCopy()
 	unstructured.RemoveNestedField(body.Object, "metadata", "uid")

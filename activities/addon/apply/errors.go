@@ -12,10 +12,9 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 )
 
-// MovedError says what is not any more as it was when the plan was reviewed. None of these
-// was written.
+// MovedError reports objects that changed after the plan was reviewed. None of them was written.
 type MovedError struct {
-	// Items as they would be planned now, by ID.
+	// Items are the replanned items, sorted by ID.
 	Items   []plan.Item
 	planned []plan.Item
 }
@@ -38,7 +37,7 @@ func difference(was, now plan.Item) string {
 	return now.ID.String() + " was modified in fields that the plan changes"
 }
 
-// done are actions as what is done to an object.
+// pastTense returns an action's past participle, such as "created".
 func done(a plan.Action) string {
 	switch a {
 	case plan.Keep:
@@ -49,12 +48,12 @@ func done(a plan.Action) string {
 	return strings.TrimSuffix(string(a), "e") + "ed"
 }
 
-// moved is of one object.
+// changedError reports one object that changed after planning.
 type moved struct{ planned, fresh plan.Item }
 
 func (m *moved) Error() string { return difference(m.planned, m.fresh) }
 
-// failures are what went wrong with objects.
+// failures collects the errors of several objects.
 type failures struct {
 	moved []*moved
 	other plan.Errors

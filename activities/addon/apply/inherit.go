@@ -18,16 +18,15 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// inherit makes the fields that former managers hold of an object the add-on's own: those
-// that are not rendered go when it is applied, and those that are belong to nobody else. It
-// returns the resourceVersion to apply on.
+// inherit transfers the fields of former managers to the add-on, so that the apply removes the unrendered ones
+// and solely owns the rest. It returns the resourceVersion for the apply.
 func (a *Applier) inherit(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item) (string, error) {
 	live, err := resource.Get(ctx, fresh.ID.Name, metav1.GetOptions{})
 	if err != nil {
 		return "", err
 	}
 	if live.GetResourceVersion() != fresh.ResourceVersion {
-		return fresh.ResourceVersion, nil // the write finds out, too
+		return fresh.ResourceVersion, nil // the write then fails with a conflict
 	}
 	return takeFields(ctx, resource, live, plan.Former)
 }
@@ -76,7 +75,7 @@ func takeFields(ctx context.Context, resource dynamic.ResourceInterface, live *u
 	return live.GetResourceVersion(), nil
 }
 
-// inherited has one entry of the add-on's instead of those of former managers.
+// mergeManagers merges the matching managedFields entries into the add-on's entry.
 func inherited(entries []metav1.ManagedFieldsEntry, version string, from func(metav1.ManagedFieldsEntry) bool) (after []metav1.ManagedFieldsEntry, changed bool, err error) {
 	all := fieldpath.NewSet()
 	for _, e := range entries {

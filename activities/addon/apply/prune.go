@@ -14,9 +14,9 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 )
 
-// Prune deletes what planned says, in the reverse of the order in which it would be
-// installed, but custom resources first, and waits for each stage until it is gone. Each object
-// is looked at just before that. What it does not delete because it is not as it was is in its *MovedError.
+// Prune deletes the objects that planned prunes: custom resources first, then the rest in reverse install
+// order. It waits for each stage's deletions before it starts the next. Each object is replanned just before
+// its deletion; those that changed are not deleted, and are reported in a *MovedError.
 func (a *Applier) Prune(ctx context.Context, r plan.Request, planned *plan.Plan) error {
 	of := map[manifest.ID]plan.Item{}
 	var objects []manifest.Object
@@ -35,7 +35,7 @@ func (a *Applier) Prune(ctx context.Context, r plan.Request, planned *plan.Plan)
 	return nil
 }
 
-// pruneStage deletes all objects of a stage before it waits for any: one may hold another.
+// pruneStage deletes all objects of a stage before it waits for any, because one may block another's deletion.
 func (a *Applier) pruneStage(ctx context.Context, again *plan.Rechecks, of map[manifest.ID]plan.Item, stage []manifest.Object) error {
 	err := each(ctx, stage, func(o manifest.Object) error { return a.prune(ctx, again, of[o.ID()]) })
 	if err != nil {
@@ -46,7 +46,7 @@ func (a *Applier) pruneStage(ctx context.Context, again *plan.Rechecks, of map[m
 		item := of[o.ID()]
 		resource, err := a.resource(item.ID, item.Version)
 		switch {
-		case meta.IsNoMatchError(err): // its kind went, and all of its objects
+		case meta.IsNoMatchError(err): // the kind was removed, and its objects with it
 			return nil
 		case err != nil:
 			return err
@@ -55,7 +55,7 @@ func (a *Applier) pruneStage(ctx context.Context, again *plan.Rechecks, of map[m
 	})
 }
 
-// named is an object that has a kind and a name, which tell its stage.
+// stubObject returns an object with only the kind and name of item, which determine its stage.
 func named(item plan.Item) manifest.Object {
 	o := &unstructured.Unstructured{Object: map[string]any{}}
 	o.SetGroupVersionKind(item.ID.WithVersion(item.Version))
@@ -70,7 +70,7 @@ func (a *Applier) prune(ctx context.Context, again *plan.Rechecks, item plan.Ite
 		switch {
 		case err != nil:
 			return err
-		case fresh.Action == plan.Unchanged: // it is gone
+		case fresh.Action == plan.Unchanged: // already deleted
 			return nil
 		case fresh.Hash != item.Hash:
 			return &moved{item, fresh}

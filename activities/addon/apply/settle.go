@@ -20,16 +20,16 @@ import (
 )
 
 const (
-	// lookEvery is how often something is looked at that is waited for.
+	// pollInterval is the interval between checks while waiting.
 	lookEvery = 250 * time.Millisecond
-	// servedWithin is how long the API server may take to serve a new kind.
+	// servedTimeout is how long the API server may take to serve a new kind.
 	servedWithin = time.Minute
-	// lastLook is for those that others have left no time to be looked at.
+	// minDeletionWait gives an object time for one check even if others used up the shared deadline.
 	lastLook = time.Second
 )
 
-// settle waits until the kinds that a stage defines are served, and discovery names them, which
-// it does a moment later.
+// waitForCRDs waits until the CRDs of a stage are established and their kinds appear in discovery, which
+// happens slightly later.
 func (a *Applier) settle(ctx context.Context, stage []manifest.Object) error {
 	var kinds []schema.GroupVersionKind
 	for _, o := range stage {
@@ -65,7 +65,7 @@ func (a *Applier) settle(ctx context.Context, stage []manifest.Object) error {
 	return err
 }
 
-// defined are the kinds that a definition has the API server serve.
+// servedKinds returns the served versions of the kind that a CRD defines.
 func defined(o *unstructured.Unstructured) []schema.GroupVersionKind {
 	group, _, _ := unstructured.NestedString(o.Object, "spec", "group")
 	kind, _, _ := unstructured.NestedString(o.Object, "spec", "names", "kind")
@@ -80,7 +80,7 @@ func defined(o *unstructured.Unstructured) []schema.GroupVersionKind {
 	return all
 }
 
-// served returns the definition o as it is once its kind is served.
+// waitEstablished waits until the CRD o is established, and returns the live object.
 func (a *Applier) served(ctx context.Context, o manifest.Object) (live *unstructured.Unstructured, err error) {
 	resource, err := a.resource(o.ID(), o.GroupVersionKind().Version)
 	if err != nil {
@@ -117,8 +117,8 @@ func established(live *unstructured.Unstructured) (ok bool, message string) {
 	return false, message
 }
 
-// removeForReplacement deletes the object that fresh is of, and waits until it is gone. The
-// pods of a StatefulSet stay, and the next one takes them over; those of a Job go with it.
+// removeForReplacement deletes the object of fresh and waits for the deletion. A StatefulSet's pods are
+// orphaned, for its replacement to adopt; other dependents, such as a Job's pods, are deleted.
 func (a *Applier) removeForReplacement(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item) error {
 	policy := metav1.DeletePropagationBackground
 	if fresh.ID.GroupKind == (schema.GroupKind{Group: "apps", Kind: "StatefulSet"}) {
@@ -130,7 +130,7 @@ func (a *Applier) removeForReplacement(ctx context.Context, resource dynamic.Res
 	return a.gone(ctx, resource, fresh.ID, fresh.UID, time.Now().Add(a.goneWithin()))
 }
 
-// remove deletes the object that fresh is of, if it is the same still.
+// remove deletes the object of fresh. It fails with a conflict if the UID or resourceVersion changed.
 func (a *Applier) remove(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item, policy metav1.DeletionPropagation) error {
 	err := resource.Delete(ctx, fresh.ID.Name, metav1.DeleteOptions{
 		Preconditions: &metav1.Preconditions{UID: &fresh.UID, ResourceVersion: &fresh.ResourceVersion}, PropagationPolicy: &policy,
@@ -141,7 +141,7 @@ func (a *Applier) remove(ctx context.Context, resource dynamic.ResourceInterface
 	return err
 }
 
-// gone waits until an object is. What keeps it is told.
+// waitDeleted waits until the deadline for the object's deletion, and reports the finalizers that block it.
 func (a *Applier) gone(ctx context.Context, resource dynamic.ResourceInterface, id manifest.ID, uid types.UID, by time.Time) error {
 	var blockers []string
 	told := false

@@ -19,12 +19,12 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// Cluster is what add-ons are rendered for and applied to. It is safe for concurrent use.
+// Cluster holds the clients for the cluster that add-ons are applied to. It is safe for concurrent use.
 type Cluster struct {
 	Dynamic  dynamic.Interface
 	Metadata metadata.Interface
-	// Mapper asks the API server again for a kind that it does not know, though not at once
-	// each time. The kinds of a group that could not be asked for are an error, not unknown.
+	// Mapper repeats discovery for an unknown kind, at a limited rate. For a group whose discovery failed, it
+	// returns that error instead of "no match".
 	Mapper meta.ResettableRESTMapper
 	Client client.WithWatch
 	Logs   hooks.Logs
@@ -33,12 +33,12 @@ type Cluster struct {
 	core   typed.CoreV1Interface
 }
 
-// Open acts as the user identity, or if that is empty as whoever config says. A service
-// account, as system:serviceaccount:NAMESPACE:NAME, gets its groups from the API server: to
-// name them would take the right to impersonate groups.
+// Open returns clients that impersonate identity, or use config's own identity if that is empty. For a service
+// account (system:serviceaccount:NAMESPACE:NAME), the API server adds the groups; setting them here would
+// require permission to impersonate groups.
 func Open(config *rest.Config, identity string) (*Cluster, error) {
 	config = rest.CopyConfig(config)
-	config.QPS = -1 // the API server's fairness does it better
+	config.QPS = -1 // rely on API Priority and Fairness instead
 	config.WarningHandler = rest.NoWarnings{}
 	if identity != "" {
 		config.Impersonate = rest.ImpersonationConfig{UserName: identity}

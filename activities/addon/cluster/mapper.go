@@ -7,10 +7,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// mapper is a RESTMapper over what the API server has.
+// mapper is a RESTMapper backed by the discovery cache.
 type mapper struct{ served *served }
 
-// Reset has the next question be answered by the API server.
+// Reset invalidates the discovery cache.
 func (m mapper) Reset() { m.served.forget() }
 
 func (m mapper) KindFor(r schema.GroupVersionResource) (schema.GroupVersionKind, error) {
@@ -41,10 +41,10 @@ func (m mapper) ResourceSingularizer(resource string) (string, error) {
 	return answer(m.served, "", func(known meta.RESTMapper) (string, error) { return known.ResourceSingularizer(resource) })
 }
 
-// answer is what ask gets of what is known, and if that is nothing of what is served now.
+// resolve runs query against the cached mapper. If nothing matches, it retries with recent discovery data.
 func answer[T any](s *served, group string, ask func(meta.RESTMapper) (T, error)) (T, error) {
 	var none T
-	ctx := context.Background() // a RESTMapper gets none; the client bounds its requests
+	ctx := context.Background() // RESTMapper has no context; the discovery client has its own timeout
 	known, err := s.any(ctx)
 	if err != nil {
 		return none, err

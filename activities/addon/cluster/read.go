@@ -14,9 +14,8 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// Capabilities are the version of the API server and all that it has. They may be half a
-// minute old. partial says of which groups it could not be told what is in them; empty for
-// none.
+// Capabilities returns the API server's version and APIs, cached for up to 30 seconds. partial describes the
+// groups whose discovery failed, if any.
 func (c *Cluster) Capabilities(ctx context.Context) (caps render.Capabilities, partial string, err error) {
 	now, err := c.served.within(ctx, fresh)
 	if err != nil {
@@ -25,10 +24,10 @@ func (c *Cluster) Capabilities(ctx context.Context) (caps render.Capabilities, p
 	return now.Capabilities, now.partial(), nil
 }
 
-// Refresh has the API server be asked anew: its kinds have changed.
+// Refresh invalidates the discovery cache. Call it after changing the cluster's kinds.
 func (c *Cluster) Refresh() { c.served.forget() }
 
-// Scope says of kinds that the API server has whether they are namespaced.
+// Scope returns a function that reports whether a served kind is namespaced.
 func (c *Cluster) Scope() manifest.Scope {
 	return func(gvk schema.GroupVersionKind) (namespaced, known bool) {
 		mapping, err := c.Mapper.RESTMapping(gvk.GroupKind(), gvk.Version)
@@ -39,8 +38,8 @@ func (c *Cluster) Scope() manifest.Scope {
 	}
 }
 
-// Lookup reads an object, or without a name the list of all. It returns nil if there is none,
-// or no such kind.
+// Lookup reads an object, or lists the kind if q has no name. It returns nil if the object or the kind does not
+// exist.
 func (c *Cluster) Lookup(ctx context.Context, q render.Question) (map[string]any, error) {
 	gv, err := schema.ParseGroupVersion(q.APIVersion)
 	if err != nil {

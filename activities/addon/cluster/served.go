@@ -21,16 +21,15 @@ import (
 )
 
 const (
-	// fresh is how long the API list is taken for what the cluster has: many add-ons are
-	// looked at in a row.
+	// discoveryTTL is how long discovery data is reused, since many add-ons are rendered in a row.
 	fresh = 30 * time.Second
-	// again is how old it must be to be asked for anew because of one unknown kind.
+	// minRefreshAge is how old the data must be before an unknown kind triggers another discovery.
 	again = 5 * time.Second
-	// maxPartial is how long the words for what is missing may be.
+	// maxPartial bounds the description of failed groups, in bytes.
 	maxPartial = 500
 )
 
-// apis is what the API server had to say of itself at one time. It is not changed.
+// apis is an immutable snapshot of API discovery.
 type apis struct {
 	render.Capabilities
 
@@ -39,11 +38,11 @@ type apis struct {
 	at     time.Time
 }
 
-// served asks the API server what it has, and remembers it.
+// discoveryCache caches the result of API discovery.
 type served struct {
 	client *discovery.DiscoveryClient
 	now    func() time.Time
-	// turn is held by who asks, or changes last.
+	// lock guards last and is held during discovery. It is a channel so that waiting can be cancelled.
 	turn chan struct{}
 	last *apis
 }
@@ -52,14 +51,14 @@ func newServed(c *discovery.DiscoveryClient, now func() time.Time) *served {
 	return &served{client: c, now: now, turn: make(chan struct{}, 1)}
 }
 
-// forget has the next one ask again, also if somebody is asking just now.
+// invalidate clears the cache, including the result of a discovery in progress.
 func (s *served) forget() {
 	s.turn <- struct{}{}
 	s.last = nil
 	<-s.turn
 }
 
-// within is what the API server said at most so long ago. Callers at the same time ask once.
+// get returns discovery data no older than age. Concurrent callers share one discovery.
 func (s *served) within(ctx context.Context, age time.Duration) (*apis, error) {
 	select {
 	case s.turn <- struct{}{}:
@@ -78,7 +77,7 @@ func (s *served) within(ctx context.Context, age time.Duration) (*apis, error) {
 	return asked, nil
 }
 
-// any is what the API server said last, whenever that was.
+// cached returns the last discovery data, whatever its age.
 func (s *served) any(ctx context.Context) (*apis, error) {
 	return s.within(ctx, math.MaxInt64)
 }
@@ -101,7 +100,7 @@ func (s *served) ask(ctx context.Context) (*apis, error) {
 	}, nil
 }
 
-// apiVersions are what Helm tells charts: apps/v1, and apps/v1/Deployment.
+// apiVersions returns Helm's .Capabilities.APIVersions, with entries such as apps/v1 and apps/v1/Deployment.
 func apiVersions(groups []*metav1.APIGroup, resources []*metav1.APIResourceList) []string {
 	var all []string
 	for _, group := range groups {
@@ -136,7 +135,7 @@ func grouped(groups []*metav1.APIGroup, resources []*metav1.APIResourceList) []*
 	return all
 }
 
-// partial says which groups are missing, in words; empty for none.
+// partial describes the groups whose discovery failed, or returns "".
 func (a *apis) partial() string {
 	if len(a.failed) == 0 {
 		return ""
@@ -149,7 +148,7 @@ func (a *apis) partial() string {
 	return text.Head("API discovery failed for "+strings.Join(why, ", "), maxPartial, "…")
 }
 
-// failure is the error of the group, if it could not be asked for.
+// failure returns the discovery error for a group, or nil.
 func (a *apis) failure(group string) error {
 	failed := map[schema.GroupVersion]error{}
 	for gv, err := range a.failed {

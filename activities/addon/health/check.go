@@ -24,10 +24,9 @@ const parallelReads = 8
 type Owned struct {
 	manifest.ID
 
-	// UID that it had when it was applied; empty if that is not known, and then any object of
-	// the name will do.
+	// UID is the object's UID when it was applied. If it is empty, any object with the name matches.
 	UID types.UID
-	// Ends is set for what the cluster removes when it has done its work.
+	// Ends is set for an object that the cluster deletes when it completes, such as a Job with a TTL.
 	Ends bool
 }
 
@@ -78,17 +77,17 @@ func summarize(ctx context.Context, reader client.Reader, mapper meta.RESTMapper
 	return &sum, g.Wait()
 }
 
-// finding is the verdict on the object at a place of the inventory.
+// finding is the verdict on one object, with its index in the inventory.
 type finding struct {
 	Verdict
 
 	id manifest.ID
 	at int
-	// selector of its pods; nil if it has none.
+	// selector selects the object's pods. It is nil for other objects than workloads.
 	selector map[string]any
 }
 
-// summary of findings, which come in any order. It keeps one of them.
+// summary counts unhealthy findings and retains the worst. Findings may arrive in any order.
 type summary struct {
 	mu     sync.Mutex
 	worst  finding
@@ -127,7 +126,7 @@ func severity(s addons.HealthStatus) int {
 	}
 }
 
-// health is that of all, with why the worst is as it is, where it does not say so itself.
+// health returns the combined health. cause, if set, is appended to the worst object's message.
 func (s *summary) health(why string) addons.Health {
 	if s.unwell == 0 {
 		return addons.Health{Status: addons.HealthHealthy}

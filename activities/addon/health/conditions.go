@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// conventional is live with nothing in its status that has the name but not the type of the
-// conventions, which kstatus gives up on: Argo Rollouts have an observedGeneration that is text.
+// normalizeStatus returns a copy of live whose observedGeneration and conditions have the conventional types or
+// are removed. kstatus fails on other types, such as the string observedGeneration of Argo Rollouts.
 func conventional(live *unstructured.Unstructured) *unstructured.Unstructured {
 	object := maps.Clone(live.Object)
 	delete(object, "status")
@@ -23,7 +23,7 @@ func conventional(live *unstructured.Unstructured) *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: object}
 }
 
-// keep changes a field to what it is understood as, if it is.
+// convertField replaces a field with its converted value, or deletes it if it cannot be converted.
 func keep(fields map[string]any, name string, understood func(any) (any, bool)) {
 	if value, ok := understood(fields[name]); ok {
 		fields[name] = value
@@ -66,14 +66,14 @@ func conditions(value any) (any, bool) {
 	return kept, len(kept) > 0
 }
 
-// condition of an object, as its controller wrote it.
+// condition is a status condition of an object.
 type condition struct {
 	kind, status, reason, message string
-	// observed is the generation of the object that it speaks of, 0 if it does not tell.
+	// observed is the condition's observedGeneration, or 0 if it has none.
 	observed int64
 }
 
-// conditionOf is the condition of a type in a conventional status.
+// conditionOf returns the condition of the given type from a normalized status.
 func conditionOf(live *unstructured.Unstructured, kind string) (condition, bool) {
 	value, _, _ := unstructured.NestedFieldNoCopy(live.Object, "status", "conditions")
 	list, _ := value.([]any)
@@ -92,7 +92,7 @@ func conditionOf(live *unstructured.Unstructured, kind string) (condition, bool)
 	return condition{}, false
 }
 
-// words are why the condition is as it is.
+// describe returns the condition's reason and message, or else its status.
 func (c condition) words() string {
 	if why := text.Joined(c.reason, c.message); why != "" {
 		return why
@@ -100,7 +100,7 @@ func (c condition) words() string {
 	return "its condition " + c.kind + " is " + c.status
 }
 
-// failure is what kept a controller from making pods, as a quota.
+// replicaFailure returns the reason why a controller cannot create pods, such as a quota, or "".
 func failure(live *unstructured.Unstructured) string {
 	if c, ok := conditionOf(live, "ReplicaFailure"); ok && c.status == "True" {
 		return c.message

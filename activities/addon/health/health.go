@@ -11,15 +11,15 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// Verdict is how one object is.
+// Verdict is the health of one object.
 type Verdict struct {
 	Status addons.HealthStatus
-	// Message says why it is not Healthy.
+	// Message explains a Status other than Healthy.
 	Message string
 }
 
-// Judge says how live is, by what its controller wrote to its status. The rules are those of
-// kstatus, except where byKind and custom know more.
+// Judge assesses the health of live from its status. It uses the rules of kstatus, except where byKind and
+// byConditions override them.
 func Judge(live *unstructured.Unstructured) Verdict {
 	if live.GetDeletionTimestamp() != nil {
 		return deleting(live)
@@ -53,7 +53,7 @@ func deleting(live *unstructured.Unstructured) Verdict {
 	return Verdict{addons.HealthProgressing, message}
 }
 
-// unobserved is the verdict on an object whose status speaks of an older spec.
+// unobserved returns a verdict if the object's status describes an older generation.
 func unobserved(live *unstructured.Unstructured) (Verdict, bool) {
 	seen, ok, _ := unstructured.NestedInt64(live.Object, "status", "observedGeneration")
 	if !ok || live.GetGeneration() == 0 || seen == live.GetGeneration() {
@@ -62,13 +62,13 @@ func unobserved(live *unstructured.Unstructured) (Verdict, bool) {
 	return Verdict{addons.HealthProgressing, "its controller has not observed the latest generation"}, true
 }
 
-// custom is the verdict on what kstatus found nothing wrong with. Where kstatus has no rule
-// for a kind, it looks at neither Available nor the generation of a condition.
+// byConditions checks an object that kstatus considers current. For kinds without built-in rules, kstatus
+// ignores both the Available condition and a condition's observedGeneration.
 func custom(live *unstructured.Unstructured) Verdict {
 	if status.GetLegacyConditionsFn(live) != nil {
 		return Verdict{Status: addons.HealthHealthy}
 	}
-	c, ok := conditionOf(live, "Ready") // the sum of what a controller knows, if it has it
+	c, ok := conditionOf(live, "Ready") // by convention, the summary condition
 	if !ok {
 		c, ok = conditionOf(live, "Available")
 	}

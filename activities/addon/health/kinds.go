@@ -10,8 +10,7 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// byKind has the rules that people expect and kstatus does not have. It says false where
-// those of kstatus are right.
+// byKind applies the per-kind rules that kstatus lacks. It returns false to defer to kstatus.
 func byKind(live *unstructured.Unstructured) (Verdict, bool) {
 	switch live.GroupVersionKind().GroupKind().String() {
 	case "Deployment.apps":
@@ -37,7 +36,8 @@ func byKind(live *unstructured.Unstructured) (Verdict, bool) {
 	}
 }
 
-// deployment: one that is paused waits for a person, not for its pods.
+// deployment treats a paused Deployment with enough available replicas as healthy, because its rollout waits
+// for a user.
 func deployment(live *unstructured.Unstructured) (Verdict, bool) {
 	paused, _, _ := unstructured.NestedBool(live.Object, "spec", "paused")
 	if paused && number(live, ".status.availableReplicas", 0) >= number(live, ".spec.replicas", 1) {
@@ -51,7 +51,7 @@ func scaledToZero(live *unstructured.Unstructured) (Verdict, bool) {
 	return Verdict{Status: addons.HealthHealthy}, zero
 }
 
-// statefulSet: kstatus takes one whose pods people replace for healthy, whatever they do.
+// statefulSet checks ready replicas under the OnDelete strategy, for which kstatus always reports healthy.
 func statefulSet(live *unstructured.Unstructured) (Verdict, bool) {
 	if field(live, ".spec.updateStrategy.type") != "OnDelete" {
 		return scaledToZero(live)
@@ -59,7 +59,8 @@ func statefulSet(live *unstructured.Unstructured) (Verdict, bool) {
 	return enough(number(live, ".status.readyReplicas", 0), number(live, ".spec.replicas", 1), "replicas are ready"), true
 }
 
-// daemonSet: kstatus waits for the pods that people are to replace.
+// daemonSet checks only availability under the OnDelete strategy, for which kstatus would wait until a user
+// replaces the pods.
 func daemonSet(live *unstructured.Unstructured) (Verdict, bool) {
 	want := number(live, ".status.desiredNumberScheduled", -1)
 	if field(live, ".spec.updateStrategy.type") != "OnDelete" || want < 0 {
@@ -75,7 +76,7 @@ func enough(have, want int, what string) Verdict {
 	return Verdict{addons.HealthProgressing, fmt.Sprintf("%d of %d %s", have, want, what)}
 }
 
-// job: one that runs is healthy for kstatus.
+// job treats a running Job as progressing, whereas kstatus reports it as healthy.
 func job(live *unstructured.Unstructured) Verdict {
 	if c, _ := conditionOf(live, "Complete"); c.status == "True" {
 		return Verdict{Status: addons.HealthHealthy}
@@ -93,7 +94,7 @@ func job(live *unstructured.Unstructured) Verdict {
 		number(live, ".status.active", 0), number(live, ".status.succeeded", 0), number(live, ".status.failed", 0))}
 }
 
-// pod: one that failed has ended, which is all that kstatus asks for.
+// pod treats a failed Pod as degraded, whereas kstatus accepts any Pod that has terminated.
 func pod(live *unstructured.Unstructured) (Verdict, bool) {
 	if field(live, ".status.phase") != "Failed" {
 		return Verdict{}, false
@@ -102,7 +103,7 @@ func pod(live *unstructured.Unstructured) (Verdict, bool) {
 	return Verdict{addons.HealthDegraded, text.Joined("failed", why)}, true
 }
 
-// claim: one that is Pending may wait for its first pod, which is no fault.
+// claim treats a Pending claim as progressing, because it may be waiting for its first consumer.
 func claim(live *unstructured.Unstructured) Verdict {
 	switch phase := field(live, ".status.phase"); phase {
 	case "Bound":

@@ -12,10 +12,10 @@ import (
 	"example.com/fairlead/activities/addon/pods"
 )
 
-// maxPods is how many pods of a workload are looked at. Those behind them are not seen.
+// maxPods bounds how many pods of a workload are inspected.
 const maxPods = 100
 
-// selectorOf is that of the pods of a workload.
+// selectorOf returns the pod selector of a workload, or nil.
 func selectorOf(live *unstructured.Unstructured) map[string]any {
 	if live == nil || live.GroupVersionKind().Group != "apps" && live.GroupVersionKind().Group != "batch" {
 		return nil
@@ -25,8 +25,8 @@ func selectorOf(live *unstructured.Unstructured) map[string]any {
 	return selector
 }
 
-// waiting says what the pods of a workload wait for, which the workload itself does not. It
-// is a help, and empty where it cannot be had.
+// podProblem explains why a workload's pods are not running, which the workload's status does not. It is best
+// effort, and returns "" on any error.
 func waiting(ctx context.Context, reader client.Reader, f finding) string {
 	var of metav1.LabelSelector
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(f.selector, &of); err != nil {

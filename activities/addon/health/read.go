@@ -15,14 +15,13 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// kind is where the objects of a kind are served, or why that is not known.
+// kind is the REST mapping of a kind, or the error from resolving it.
 type kind struct {
 	mapping *meta.RESTMapping
 	err     error
 }
 
-// mapped asks once for each kind: mappers ask the API server again and again for what it
-// does not serve.
+// mapKinds resolves each kind once, because mappers repeat discovery at each query for an unserved kind.
 func mapped(mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kind {
 	kinds := map[schema.GroupKind]kind{}
 	for _, o := range objects {
@@ -34,7 +33,7 @@ func mapped(mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kind {
 	return kinds
 }
 
-// look reads one object and judges it. The object is nil where it could not be read.
+// checkObject reads one object and assesses it. The returned object is nil if it is missing or unreadable.
 func look(ctx context.Context, reader client.Reader, k kind, o Owned) (Verdict, *unstructured.Unstructured, error) {
 	if k.err != nil {
 		v, err := unread(k, o, k.err)
@@ -52,8 +51,8 @@ func look(ctx context.Context, reader client.Reader, k kind, o Owned) (Verdict, 
 	}
 }
 
-// read gets an object. Of those that only hold data, which may be secret and large, it gets
-// the metadata.
+// read gets an object. For Secrets and ConfigMaps, whose data may be sensitive or large, it gets only the
+// metadata.
 func read(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind, key client.ObjectKey) (*unstructured.Unstructured, error) {
 	if gvk.Group != "" || gvk.Kind != "Secret" && gvk.Kind != "ConfigMap" {
 		live := &unstructured.Unstructured{}
@@ -69,8 +68,8 @@ func read(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind
 	return &unstructured.Unstructured{Object: object}, err
 }
 
-// unread is the verdict on an object that could not be read. It is err where that says nothing
-// about the object or its kind.
+// readErrorVerdict converts a read error into a verdict. It returns err if that is not specific to the object
+// or its kind.
 func unread(k kind, o Owned, err error) (Verdict, error) {
 	switch {
 	case meta.IsNoMatchError(err), isNotServed(err):
@@ -82,7 +81,7 @@ func unread(k kind, o Owned, err error) (Verdict, error) {
 	case apierrors.IsForbidden(err):
 		return Verdict{addons.HealthUnknown, "no permission to get " + right(k, o)}, nil
 	case extends(o.Group) && isDown(err):
-		// As of an aggregated API whose server is down, or a conversion that fails.
+		// For example, an aggregated API server is down, or a conversion webhook fails.
 		return Verdict{addons.HealthUnknown, "its API is unavailable: " + err.Error()}, nil
 	default:
 		return Verdict{}, err
@@ -99,13 +98,14 @@ func isDown(err error) bool {
 	}
 }
 
-// isNotServed tells the 404 of a path that the API server does not know from that of an
-// object: only the latter is a Status.
+// isNotServed reports whether err is the 404 for an unknown API path. Unlike the 404 for a missing object, its
+// body is not a Status.
 func isNotServed(err error) bool {
 	return apierrors.IsNotFound(err) && apierrors.HasStatusCause(err, metav1.CauseTypeUnexpectedServerResponse)
 }
 
-// extends says whether a group is none of Kubernetes' own, which fail only with all the rest.
+// isExtensionGroup reports whether a group is not built in. Built-in groups fail only when the whole API server
+// does.
 func extends(group string) bool { return !scheme.Scheme.IsGroupRegistered(group) }
 
 func right(k kind, o Owned) string {

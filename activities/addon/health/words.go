@@ -12,10 +12,10 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// maxMessage is how many bytes the words of a health take.
+// maxMessage bounds a health message, in bytes.
 const maxMessage = 600
 
-// explained are the words of kstatus, and those of the controller where they say more.
+// resultMessage returns the kstatus message, followed by the controller's if that differs.
 func explained(result *status.Result) string {
 	words := result.Message
 	if len(result.Conditions) == 0 {
@@ -28,7 +28,7 @@ func explained(result *status.Result) string {
 	return cmp.Or(words, c.Reason, "its controller gives no reason")
 }
 
-// counted turns the counts of kstatus, as Available: 1/2, into a sentence.
+// describeCounts turns a kstatus count, such as "Available: 1/2", into a sentence.
 func counted(kind, message string) string {
 	what, counts, _ := strings.Cut(message, ": ")
 	have, want, ok := strings.Cut(counts, "/")
@@ -45,14 +45,14 @@ func counted(kind, message string) string {
 	return fmt.Sprintf("%s of %s %s are %s", have, want, pods, strings.ToLower(what))
 }
 
-// line is a message on one line, without a full stop, as a status takes it.
+// oneLine formats a message for a status: on one line, without a final period.
 func line(message string) string {
 	words := strings.FieldsFunc(message, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) })
 	return strings.TrimSuffix(strings.Join(words, " "), ".")
 }
 
-// Brief is h with its secrets hidden by mask, and if its message is long without the middle:
-// in this order, for of half a secret nobody knows that it is one.
+// Brief masks the secrets in h's message, and then removes its middle if it is too long. Masking comes first,
+// because a truncated secret would not be recognized.
 func Brief(h addons.Health, mask func(string) string) addons.Health {
 	h.Message = text.Middle(mask(h.Message), maxMessage)
 	return h

@@ -20,7 +20,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// jobKept is the minimum TTL of a hook Job until its result is recorded.
+// minJobTTL is the minimum TTL of a hook Job until its result is recorded.
 const jobKept = time.Hour
 
 // maxName bounds the name of a Job or Pod, and maxBase its generateName prefix.
@@ -103,7 +103,7 @@ func ttlOf(o *unstructured.Unstructured) (int64, bool) {
 	return ttl, ok && isJob(o)
 }
 
-// made reports whether this run created live.
+// created reports whether this run created live.
 func (h Ran) made(live *unstructured.Unstructured) bool {
 	return live.GetAnnotations()[addons.AnnotationHookRun] == h.Run
 }
@@ -122,7 +122,7 @@ func (r *Runner) live(ctx context.Context, o *unstructured.Unstructured) (*unstr
 	return live, nil
 }
 
-// makeWay deletes an existing object with the hook's name, if the delete policy allows it.
+// deleteExisting deletes an existing object with the hook's name, if the delete policy allows it.
 func (r *Runner) makeWay(ctx context.Context, h Ran, live *unstructured.Unstructured) error {
 	owner := live.GetLabels()[addons.LabelAddon]
 	switch {

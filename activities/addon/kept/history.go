@@ -38,8 +38,8 @@ func (s Store) PutStatus(ctx context.Context, a *addons.Addon, from *addons.Addo
 	return s.PutHistory(ctx, a.Name, data)
 }
 
-// Status returns what PutStatus stored. ok is false if there is nothing usable. The history of
-// another namespace or release name is not: resuming it would prune that release.
+// Status returns the status that PutStatus stored. ok is false if there is none, or if it belongs to another
+// namespace or release name: resuming that history would prune the other release.
 func (s Store) Status(ctx context.Context, a *addons.Addon) (status addons.AddonStatus, ok bool, err error) {
 	data, err := s.History(ctx, a.Name)
 	if err != nil {

@@ -15,23 +15,23 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 )
 
-// Render is what the source of an add-on made, once.
+// Render is the output of rendering an add-on's source once.
 type Render struct {
-	// Revision is for people: chart-version, or a commit.
+	// Revision is for display: chart-version, or a commit.
 	Revision string
-	// Version and Digest are what exactly the source was.
+	// Version and Digest identify the exact source.
 	Version, Digest string
-	// Content tells the objects and hooks that were wished for from any others.
+	// Content is a hash that identifies the desired objects and hooks.
 	Content string
-	// Input is the digest of what a chart was rendered from, or of which folder, and Answers are
-	// what templates looked up.
+	// Input is the digest of a chart's render inputs, or identifies the folder. Answers are the results of the
+	// templates' lookups.
 	Input   render.Digest
 	Answers []render.Answer
-	// Set has namespaces and the add-on's label: it is what is applied.
+	// Set is ready to apply: its objects have their namespaces and the add-on's label.
 	Set manifest.Set
 	// Release is zero for a folder of manifests, and for a chart rendered by Fairlead 0.1.0.
 	Release Release
-	// Own is what the templates saw of the add-on's own objects.
+	// Own records the add-on's own objects as the templates saw them.
 	Own Own
 	// Warnings concern the render as a whole, such as a patch that matches nothing.
 	Warnings []string
@@ -68,26 +68,25 @@ type OwnLookup struct {
 	Objects  []*unstructured.Unstructured `json:"objects,omitempty"`
 }
 
-// Plan is what a sync would do.
+// Plan is a stored plan, with the digests of its inputs.
 type Plan struct {
 	plan.Plan
 
-	// Render that it was made of.
+	// Render is the digest of the planned render.
 	Render setstore.Digest `json:"render"`
-	// Previous is the inventory that it was made with.
+	// Previous is the digest of the inventory that the plan is based on.
 	Previous setstore.Digest `json:"previous,omitempty"`
-	// Made is when.
+	// Made is when the plan was computed.
 	Made time.Time `json:"made,omitzero"`
 }
 
-// Inventory is every object that is, or may be, in the cluster. Objects without a UID may
-// be.
+// Inventory lists the add-on's objects in the cluster. An entry without a UID may or may not exist.
 type Inventory []plan.Owned
 
-// Store keeps the renders, plans and inventories of add-ons.
+// Store reads and writes the renders, plans and inventories of add-ons.
 type Store struct{ *setstore.Store }
 
-// storedRender is a Render as it is kept.
+// storedRender is the serialized form of a Render.
 type storedRender struct {
 	Revision string          `json:"revision,omitempty"`
 	Version  string          `json:"version,omitempty"`
@@ -105,7 +104,7 @@ type storedRender struct {
 	Uncertain string          `json:"uncertain,omitempty"`
 }
 
-// PutRender keeps a render.
+// PutRender stores a render and returns its digest.
 func (s Store) PutRender(ctx context.Context, addon string, r Render) (setstore.Digest, error) {
 	stored, err := r.stored()
 	if err != nil {
@@ -114,7 +113,7 @@ func (s Store) PutRender(ctx context.Context, addon string, r Render) (setstore.
 	return s.put(ctx, addon, setstore.Render, stored)
 }
 
-// RenderDigest is what PutRender gives for r, which need not be kept.
+// RenderDigest returns the digest that PutRender would return, without storing r.
 func (s Store) RenderDigest(addon string, r Render) (setstore.Digest, error) {
 	stored, err := r.stored()
 	if err != nil {
@@ -131,7 +130,7 @@ func (r Render) stored() (storedRender, error) {
 	}, err
 }
 
-// Render reads what PutRender kept.
+// Render reads a stored render.
 func (s Store) Render(ctx context.Context, addon string, d setstore.Digest) (Render, error) {
 	var stored storedRender
 	if err := s.get(ctx, addon, setstore.Render, d, &stored); err != nil {
@@ -148,27 +147,27 @@ func (s Store) Render(ctx context.Context, addon string, d setstore.Digest) (Ren
 	}, nil
 }
 
-// PutPlan keeps a plan.
+// PutPlan stores a plan and returns its digest.
 func (s Store) PutPlan(ctx context.Context, addon string, p Plan) (setstore.Digest, error) {
 	return s.put(ctx, addon, setstore.Plan, p)
 }
 
-// Plan reads what PutPlan kept.
+// Plan reads a stored plan.
 func (s Store) Plan(ctx context.Context, addon string, d setstore.Digest) (p Plan, err error) {
 	return p, s.get(ctx, addon, setstore.Plan, d, &p)
 }
 
-// PutInventory keeps an inventory.
+// PutInventory stores an inventory and returns its digest.
 func (s Store) PutInventory(ctx context.Context, addon string, i Inventory) (setstore.Digest, error) {
 	return s.put(ctx, addon, setstore.Inventory, i)
 }
 
-// InventoryDigest is what PutInventory gives for i, which need not be kept.
+// InventoryDigest returns the digest that PutInventory would return, without storing i.
 func (s Store) InventoryDigest(addon string, i Inventory) (setstore.Digest, error) {
 	return s.digest(addon, setstore.Inventory, i)
 }
 
-// Inventory reads what PutInventory kept. No digest is that of an empty one.
+// Inventory reads a stored inventory. An empty digest yields an empty inventory.
 func (s Store) Inventory(ctx context.Context, addon string, d setstore.Digest) (i Inventory, err error) {
 	if d == "" {
 		return nil, nil

@@ -16,7 +16,7 @@ import (
 // sourceTimeout bounds how long a rollback waits for the source, which it does not need.
 const sourceTimeout = 15 * time.Second
 
-// Held reports whether a finished rollback keeps a away from its source.
+// Held reports whether a finished rollback pins a to an earlier release than its source has.
 func Held(a *addons.Addon) bool {
 	_, requested := a.RollbackRequest()
 	return a.Status.Rollback != nil && a.Status.Sync == nil && !requested
@@ -55,7 +55,7 @@ func remediating(s *addons.AddonStatus) bool {
 	return s.Rollback != nil && s.Rollback.Automatic && s.Sync != nil && s.Sync.RollbackTo == s.Rollback.Revision
 }
 
-// sourceMoved reports whether new content supersedes an automatic rollback that is stuck.
+// sourceChanged reports whether new content supersedes an automatic rollback that is stuck.
 func (l *Looker) sourceMoved(ctx context.Context, a *addons.Addon, before *stored) bool {
 	if a.Status.Phase == addons.PhaseSyncing {
 		return false

@@ -13,25 +13,25 @@ import (
 )
 
 const (
-	// maxSummary and maxReason are how many bytes such texts may have.
+	// maxSummary and maxReason bound the length of messages, in bytes.
 	maxSummary, maxReason = 512, 1 << 10
-	// massPrune is how many objects a removal has at least that is called a mass removal.
+	// massPrune is the minimum number of prunes that counts as a mass deletion.
 	massPrune = 3
 )
 
-// Facts are what is to be known of a plan before it is done.
+// Facts summarizes a plan for the decision whether to apply it.
 type Facts struct {
 	// Writes is how many objects a sync would write or delete.
 	Writes int
-	// Summary names the first of them.
+	// Summary lists the first of those objects.
 	Summary string
-	// Blocked says what must not be done, and the remedy; empty for nothing.
+	// Blocked explains why the plan must not be applied, with the remedy. It is empty otherwise.
 	Blocked string
-	// Adopts says what an adoption would change; empty for nothing.
+	// Adopts describes the changes that an adoption would make, if any.
 	Adopts string
-	// Mass says that a sync would delete suspiciously much; empty if not.
+	// Mass is a message if the sync would delete a suspiciously large share of the objects.
 	Mass string
-	// Warning is for people.
+	// Warning describes problems that do not prevent the sync.
 	Warning string
 }
 
@@ -104,7 +104,7 @@ func regenerates(item plan.Item) string {
 	return " (regenerates " + strings.Join(item.Regenerated, ", ") + ")"
 }
 
-// written is what is to be done with an object, in a word; empty for nothing.
+// writeVerb returns the verb for the write that item needs, or "" if it needs none.
 func written(item plan.Item) string {
 	switch {
 	case item.Action == plan.Keep:
@@ -117,7 +117,8 @@ func written(item plan.Item) string {
 	return ""
 }
 
-// mass says that so many of an inventory are more than half of what could be deleted.
+// massDeletion returns a message if prunes is at least massPrune and more than half of the inventory's prunable
+// objects.
 func mass(prunes int, previous kept.Inventory) string {
 	prunable := 0
 	for _, o := range previous {
@@ -135,7 +136,7 @@ func nonEmpty(texts []string) []string {
 	return slices.DeleteFunc(texts, func(s string) bool { return s == "" })
 }
 
-// some are as many of parts as have room, and how many more there are.
+// joinLimited joins as many parts as fit in limit bytes, and appends "and N more" for the rest.
 func some(parts []string, between string, most int) string {
 	var b strings.Builder
 	for i, part := range parts {

@@ -16,7 +16,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// take says what the inventory is to be, and how what is in it is.
+// setInventory sets the next inventory in out, with its digest and the health of the applied objects.
 func (l *Looker) take(ctx context.Context, a *addons.Addon, out *Look, previous kept.Inventory, secrets mask.Mask) error {
 	applied := previous
 	if applyPending(a, out) {
@@ -26,7 +26,7 @@ func (l *Looker) take(ctx context.Context, a *addons.Addon, out *Look, previous 
 		applied = out.Inventory
 	}
 	var err error
-	// One that has nothing but hooks has an inventory too: an uninstall begins with it.
+	// An add-on with only hooks needs an inventory too, because an uninstall starts from it.
 	if len(out.Inventory) > 0 || len(out.Hooks) > 0 || out.Previous != "" {
 		if out.InventoryDigest, err = l.Store.InventoryDigest(a.Name, out.Inventory); err != nil {
 			return err
@@ -44,7 +44,7 @@ func applyPending(a *addons.Addon, l *Look) bool {
 	return l.Writes > 0 || l.Blocked != "" || l.ToDo() && a.Status.Sync == nil
 }
 
-// Health says how the objects of an inventory are.
+// Health returns the combined health of an inventory's objects, with secrets masked.
 func (l *Looker) Health(ctx context.Context, of kept.Inventory, secrets mask.Mask) (addons.Health, error) {
 	h, err := l.RawHealth(ctx, of)
 	return health.Brief(h, secrets.Leaf), secrets.Error(err, func(s string) string { return s })
@@ -74,8 +74,8 @@ func inService(inventory kept.Inventory) (objects []health.Owned) {
 	return objects
 }
 
-// union is previous and what comes with p. Of an object that is not the add-on's until it is
-// written, the inventory has no UID: with it, the next look would take the object as owned.
+// union returns previous plus the objects that p may write. An object that is yet to be adopted gets no UID,
+// because the next plan would then treat it as already owned.
 func union(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, o := range previous {
@@ -86,7 +86,7 @@ func union(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 		switch {
 		case item.Action == plan.Prune || item.Action == plan.Keep:
 		case !item.Adopts && item.Blocked == "":
-			// Its content is what was applied, not what may come.
+			// Content remains that of the applied object, not of the planned one.
 			all[item.ID] = plan.Owned{ID: item.ID, UID: item.UID, Content: o.Content, New: item.UID == "" && (o.New || !is)}
 		case !is:
 			all[item.ID] = plan.Owned{ID: item.ID, New: true}
@@ -95,7 +95,7 @@ func union(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 	return sorted(all)
 }
 
-// exact is what there is if nothing is left to be done of p.
+// exact returns the inventory for a plan that has nothing left to write.
 func exact(p *plan.Plan) kept.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, item := range p.Items {
@@ -106,8 +106,8 @@ func exact(p *plan.Plan) kept.Inventory {
 	return sorted(all)
 }
 
-// After is the inventory when p was done: the objects that were written, and those that stay
-// in the cluster though they are not rendered any more.
+// After returns the inventory after p was applied: the written objects, and those that are retained although
+// they are no longer rendered.
 func After(p *plan.Plan, written map[manifest.ID]types.UID) kept.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, item := range p.Items {
@@ -122,12 +122,12 @@ func After(p *plan.Plan, written map[manifest.ID]types.UID) kept.Inventory {
 	return sorted(all)
 }
 
-// owned is what the inventory has of an item that is done.
+// owned returns the inventory entry for a completed item.
 func owned(item plan.Item, uid types.UID) plan.Owned {
 	return plan.Owned{ID: item.ID, UID: uid, Content: item.Content, Retired: item.Action == plan.Keep && item.Note == retiredNote}
 }
 
-// sorted is the inventory in an order of its own: the same objects have the same digest.
+// sorted returns the entries ordered by ID, so that equal inventories have equal digests.
 func sorted(all map[manifest.ID]plan.Owned) kept.Inventory {
 	out := slices.AppendSeq(make(kept.Inventory, 0, len(all)), maps.Values(all))
 	slices.SortFunc(out, func(a, b plan.Owned) int { return cmp.Compare(a.ID.String(), b.ID.String()) })

@@ -11,7 +11,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Lifecycles of a sync, by the words of Helm. None is that of one that runs no hooks.
+// The lifecycles of a sync, named as in Helm. A sync with None runs no hooks.
 const (
 	None     = ""
 	Install  = "install"
@@ -21,13 +21,13 @@ const (
 	Prune = "prune"
 )
 
-// MaxHooks is how many hooks a sync may have: a history has their names.
+// MaxHooks bounds the hooks of one sync, because their names enter the workflow history.
 const MaxHooks = 200
 
-// ErrTooManyHooks is that of a source with more hooks than a sync may run.
+// ErrTooManyHooks is returned if a sync would run more than MaxHooks hooks.
 var ErrTooManyHooks = errors.New("too many hooks")
 
-// Step is a hook at one of its events.
+// Step is one execution of a hook, for one of its events.
 type Step struct {
 	manifest.Hook
 
@@ -40,7 +40,7 @@ func lifecycle(a *addons.Addon, content string) string {
 	switch {
 	case !s.Adopted:
 		return firstLifecycle(a)
-	case s.Sync != nil && s.Sync.Hash == content && s.Sync.Lifecycle == Rollback: // the source has caught up with it
+	case s.Sync != nil && s.Sync.Hash == content && s.Sync.Lifecycle == Rollback: // the source now has the rollback's content
 		return Upgrade
 	case s.Sync != nil && s.Sync.Hash == content && s.Sync.Lifecycle != Prune:
 		return s.Sync.Lifecycle
@@ -71,7 +71,7 @@ func (s *stored) lifecycle(a *addons.Addon, next kept.Render) string {
 	return out
 }
 
-// events of a lifecycle: before the objects, and after them.
+// events returns the pre and post hook events of a lifecycle.
 func events(lifecycle string) []manifest.Event {
 	if lifecycle == None {
 		return nil
@@ -79,7 +79,7 @@ func events(lifecycle string) []manifest.Event {
 	return []manifest.Event{manifest.Event("pre-" + lifecycle), manifest.Event("post-" + lifecycle)}
 }
 
-// steps are the hooks that a sync runs, in their order.
+// steps returns the hooks that a sync runs, in execution order.
 func steps(a *addons.Addon, set manifest.Set, lifecycle string) ([]Step, error) {
 	var out []Step
 	for _, event := range events(lifecycle) {
@@ -96,7 +96,7 @@ func steps(a *addons.Addon, set manifest.Set, lifecycle string) ([]Step, error) 
 	return out, nil
 }
 
-// those are the hooks of a lifecycle, each once.
+// hooksFor returns the hooks that run in a lifecycle, each once, or nil if skip is set.
 func those(all []manifest.Hook, lifecycle string, skip bool) []manifest.Hook {
 	if skip {
 		return nil

@@ -20,14 +20,13 @@ import (
 
 // Sources renders add-ons.
 type Sources interface {
-	// Render makes what the source of an add-on has. It takes one of known as it is, if that
-	// is the same.
+	// Render renders the add-on's source. It reuses one of known if the inputs are unchanged.
 	Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error)
-	// Secrets are the secret values of an add-on, to be masked, as far as they are there.
+	// Secrets returns the add-on's secret values, for masking. Missing ones are skipped.
 	Secrets(ctx context.Context, a *addons.Addon) ([][]byte, error)
 }
 
-// Looker looks at add-ons. It may be used from several goroutines.
+// Looker renders and plans add-ons and checks their health. It is safe for concurrent use.
 type Looker struct {
 	Sources    Sources
 	Cluster    *cluster.Cluster
@@ -36,32 +35,32 @@ type Looker struct {
 	Now        func() time.Time
 }
 
-// Look is what was seen of an add-on. No secret is in it but for the render.
+// Look is the observed state of an add-on. Only Render contains secrets.
 type Look struct {
 	Render kept.Render
-	// RenderDigest is that of the render in the set store; empty if it is not kept yet.
+	// RenderDigest identifies Render in the set store. It is empty if Render is not stored yet.
 	RenderDigest setstore.Digest
 
 	Plan *plan.Plan
-	// PlanDigest is that of the same plan in the set store; empty if it is not kept yet.
+	// PlanDigest identifies an equal plan in the set store. It is empty if there is none.
 	PlanDigest setstore.Digest
-	// Made is when the plan was.
+	// Made is when the plan was computed.
 	Made time.Time
 
-	// Previous is the inventory that the plan was made with.
+	// Previous is the digest of the inventory that the plan is based on.
 	Previous setstore.Digest
 	// Inherited, if set, is that inventory. It comes from Helm's records and is not stored yet.
 	Inherited kept.Inventory
-	// Inventory is what it has to be from now on. If a sync would do something, that is all
-	// that was and all that may come. If not, it is exact.
+	// Inventory is the inventory to store. If a sync has work to do, it has both the previous objects and the
+	// planned ones. Otherwise it is exact.
 	Inventory kept.Inventory
-	// InventoryDigest may be that of Previous. It is empty for none.
+	// InventoryDigest may equal Previous. It is empty if the add-on has no inventory.
 	InventoryDigest setstore.Digest
 
-	// Lifecycle of a sync now, and the hooks that it runs.
+	// Lifecycle is the kind of sync that is needed, and Hooks are the hooks that it runs.
 	Lifecycle string
 	Hooks     []Step
-	// Health of what was applied; its zero value if nothing ever was.
+	// Health covers the applied objects. It is zero if nothing has been applied.
 	Health addons.Health
 
 	// Rollback is set if Render is a stored release that replaces the source.
@@ -74,7 +73,7 @@ type Look struct {
 	Facts
 }
 
-// ToDo says whether a sync would do something, or must not.
+// ToDo reports whether a sync has work to do or is blocked.
 func (l *Look) ToDo() bool {
 	return l.Writes > 0 || len(l.Hooks) > 0 || l.Blocked != "" || l.Rollback.Revision > 0
 }
@@ -101,13 +100,13 @@ func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
 	return out, nil
 }
 
-// Planner compares with the cluster.
+// Planner returns a planner for the cluster.
 func (l *Looker) Planner() plan.Planner {
 	return plan.Planner{Client: l.Cluster.Dynamic, Mapper: l.Cluster.Mapper, Hash: l.Store.Hash}
 }
 
-// Request is what is planned of an add-on, and done: the same, or what was reviewed is not
-// what is applied.
+// Request builds the request for an add-on. Planning and applying must both use it, so that the reviewed plan
+// is the one that is applied.
 func (l *Looker) Request(a *addons.Addon, render kept.Render, previous kept.Inventory, secrets [][]byte) plan.Request {
 	return plan.Request{
 		Addon: a.Name, Set: render.Set, Previous: previous, Secrets: secrets, Others: l.Neighbours.Of(a),
@@ -117,7 +116,8 @@ func (l *Looker) Request(a *addons.Addon, render kept.Render, previous kept.Inve
 	}
 }
 
-// lastSync tells the last sync from those before it. Its time is of whole seconds.
+// lastSync returns a string that distinguishes the last sync from earlier ones. Its timestamp has a resolution
+// of one second.
 func lastSync(a *addons.Addon) string {
 	s := &a.Status
 	if s.LastSynced == nil {
@@ -131,5 +131,5 @@ func lastSync(a *addons.Addon) string {
 	return last
 }
 
-// Mask hides the secrets of a set, and others.
+// Mask returns a mask for the secrets in set and the additional ones given.
 func Mask(set manifest.Set, secrets [][]byte) mask.Mask { return mask.ForSet(set, secrets) }

@@ -13,17 +13,17 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// ErrNoInventory is that of an inventory which cannot be read.
+// ErrNoInventory is returned if the stored inventory is missing or corrupt.
 var ErrNoInventory = errors.New("the inventory is lost, so nothing can be pruned or uninstalled: " +
 	"restore its Secret; or delete the Addon without the annotation " + addons.AnnotationUninstall +
 	", which leaves its objects running, and recreate it to adopt them")
 
-// stored is what the set store has of an add-on.
+// stored holds an add-on's sets from the set store.
 type stored struct {
 	plan       kept.Plan
 	planDigest setstore.Digest
 
-	// renders are the planned one and the applied one, as far as they are there.
+	// renders are the planned render and the applied one, where they exist.
 	renders []kept.Render
 	digests []setstore.Digest
 	// applied is the render in status.sets.render; zero if there is none.
@@ -63,7 +63,7 @@ func (l *Looker) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
 	return s, err
 }
 
-// read reads renders, each once.
+// read loads the wanted renders, skipping duplicates and lost ones.
 func (s *stored) read(ctx context.Context, store kept.Store, addon string, wanted []setstore.Digest) error {
 	for i, d := range wanted {
 		if d == "" || i > 0 && d == wanted[0] {
@@ -79,8 +79,8 @@ func (s *stored) read(ctx context.Context, store kept.Store, addon string, wante
 	return nil
 }
 
-// Inventory reads an inventory of the add-on: without it nothing can be pruned or
-// uninstalled, so ErrNoInventory is an end to all.
+// Inventory reads an inventory of the add-on. If it is lost, the error is ErrNoInventory, which is permanent:
+// nothing can be pruned or uninstalled without it.
 func (l *Looker) Inventory(ctx context.Context, addon string, d setstore.Digest) (kept.Inventory, error) {
 	i, err := l.Store.Inventory(ctx, addon, d)
 	if setstore.IsLost(err) {
@@ -89,7 +89,7 @@ func (l *Looker) Inventory(ctx context.Context, addon string, d setstore.Digest)
 	return i, err
 }
 
-// ifThere is err, unless it says that a set is not there: one that is damaged is not, too.
+// ignoreLost returns nil if err reports a missing or corrupt set, and otherwise err.
 func ifThere(err error) error {
 	if setstore.IsLost(err) {
 		return nil
@@ -97,7 +97,7 @@ func ifThere(err error) error {
 	return err
 }
 
-// knownDigest is that of the render, if it is kept.
+// knownDigest returns the render's digest if the render is already stored, and otherwise "".
 func (l *Looker) knownDigest(a *addons.Addon, before *stored, made source.Rendered) (setstore.Digest, error) {
 	if made.Known >= 0 {
 		return before.digests[made.Known], nil
@@ -114,7 +114,7 @@ func (l *Looker) knownDigest(a *addons.Addon, before *stored, made source.Render
 	return "", nil
 }
 
-// samePlan is the digest of the plan of l, if it is kept as it is.
+// samePlan returns the stored plan's digest if that plan equals l.Plan, and otherwise "".
 func (s *stored) samePlan(l *Look) setstore.Digest {
 	if s.planDigest != "" && s.plan.Hash == l.Plan.Hash && s.plan.Render == l.RenderDigest && s.plan.Previous == l.Previous &&
 		slices.EqualFunc(s.plan.Items, l.Plan.Items, sameReasons) {
@@ -123,5 +123,5 @@ func (s *stored) samePlan(l *Look) setstore.Digest {
 	return ""
 }
 
-// sameReasons says whether items of plans with one hash tell people the same.
+// sameReasons compares the messages of two items, which the plan hash does not cover.
 func sameReasons(a, b plan.Item) bool { return a.Blocked == b.Blocked && a.Note == b.Note }

@@ -18,51 +18,51 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Sources render add-ons.
+// Sources renders add-ons.
 type Sources interface {
 	Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error)
 }
 
-// Directory has all add-ons. It may be used from several goroutines.
+// Directory answers questions about all add-ons in the cluster. It is safe for concurrent use.
 type Directory struct {
-	// Live reads Addons as they are now, and Cache as they were a moment ago.
+	// Live reads Addons from the API server; Cache may be slightly stale.
 	Live, Cache client.Reader
 	Store       kept.Store
 	Sources     Sources
 
 	mu sync.Mutex
-	// seen has what the sets of add-ons are about that were read last.
+	// summaries caches the last set of each kind that was read for each add-on.
 	seen map[setKey]seen
 }
 
-// setKey is one kind of the sets of an add-on.
+// setKey identifies an add-on and a kind of set.
 type setKey struct {
 	addon string
 	kind  setstore.Kind
 }
 
-// seen is what a set is about, which never changes.
+// cachedSummary is the summary of the set with a digest. Sets are immutable, so it cannot become stale.
 type seen struct {
 	digest setstore.Digest
 	about  extract
 }
 
-// extract is what is remembered of a plan or a render.
+// setSummary holds the ownership information of a plan, a render or an inventory.
 type extract struct {
-	// has are the objects that are its own when it is done.
+	// has are the objects that the add-on owns once the set is applied.
 	has map[manifest.ID]bool
-	// shares are those that it only wants to be there: whoever wants them may have them.
+	// shares are the objects that only have to exist, and that any add-on may own.
 	shares map[manifest.ID]bool
-	// uids are those of an inventory.
+	// uids are the UIDs in an inventory.
 	uids map[manifest.ID]types.UID
-	// owners are those that other programs or add-ons held, as Item has them.
+	// owners are the Item.Owner values of a plan's blocked items.
 	owners map[string]bool
 }
 
-// maxSeen bounds what a Directory remembers, of add-ons that are gone too.
+// maxSummaries bounds the cache, which also has entries for deleted add-ons.
 const maxSeen = 1 << 14
 
-// Waiting are the add-ons that are blocked by objects of another one.
+// Waiting returns the add-ons that are blocked by objects that addon owns.
 func (d *Directory) Waiting(ctx context.Context, addon string) ([]*addons.Addon, error) {
 	all, err := d.all(ctx)
 	if err != nil {
@@ -85,7 +85,7 @@ func (d *Directory) Waiting(ctx context.Context, addon string) ([]*addons.Addon,
 	return out, nil
 }
 
-// Waits says whether a, which is blocked, is so by objects of other add-ons.
+// Waits reports whether a, which is blocked, waits for objects of other add-ons.
 func (d *Directory) Waits(ctx context.Context, a *addons.Addon) (bool, error) {
 	planned, _, err := d.planned(ctx, a)
 	for owner := range planned.owners {
@@ -104,23 +104,22 @@ func (d *Directory) all(ctx context.Context) ([]addons.Addon, error) {
 	return list.Items, nil
 }
 
-// get reads an add-on; nil if it is gone.
+// get reads an Addon live. It returns nil if the Addon is deleted or released.
 func (d *Directory) get(ctx context.Context, name string) (*addons.Addon, error) {
 	a := &addons.Addon{}
 	err := d.Live.Get(ctx, client.ObjectKey{Name: name}, a)
 	switch {
 	case apierrors.IsNotFound(err):
-		return nil, nil //nolint:nilnil // there is none, which is an answer
+		return nil, nil //nolint:nilnil // nil means not found
 	case err != nil:
 		return nil, fmt.Errorf("read Addon %s: %w", name, err)
 	case a.Released():
-		return nil, nil //nolint:nilnil // others hold the object back; the add-on is none any more
+		return nil, nil //nolint:nilnil // only the finalizers of other controllers remain
 	}
 	return a, nil
 }
 
-// planned is what the plan of a that waits is about; ok is false if none does, or if it is
-// lost.
+// planned summarizes the pending plan of a. ok is false if there is none or it is lost.
 func (d *Directory) planned(ctx context.Context, a *addons.Addon) (e extract, ok bool, err error) {
 	if !waits(a) {
 		return extract{}, false, nil
@@ -128,7 +127,7 @@ func (d *Directory) planned(ctx context.Context, a *addons.Addon) (e extract, ok
 	return d.extract(ctx, a.Name, setstore.Plan, a.Status.Sets.Plan, d.fromPlan)
 }
 
-// applied is what the render of a that was applied last is about.
+// applied summarizes the last applied render of a.
 func (d *Directory) applied(ctx context.Context, a *addons.Addon) (e extract, ok bool, err error) {
 	if !a.Status.Adopted || a.Status.Sets == nil || a.Status.Sets.Render == "" {
 		return extract{}, false, nil
@@ -136,7 +135,7 @@ func (d *Directory) applied(ctx context.Context, a *addons.Addon) (e extract, ok
 	return d.extract(ctx, a.Name, setstore.Render, a.Status.Sets.Render, d.fromRender)
 }
 
-// inventory is what a has, as far as its status tells.
+// inventory summarizes the inventory in the status of a.
 func (d *Directory) inventory(ctx context.Context, a *addons.Addon) (e extract, ok bool, err error) {
 	if a.Status.Sets == nil || a.Status.Sets.Inventory == "" {
 		return extract{}, false, nil
@@ -168,7 +167,7 @@ func (d *Directory) extract(ctx context.Context, addon string, kind setstore.Kin
 	return e, true, nil
 }
 
-// reader reads a set of an add-on.
+// reader reads and summarizes one set of an add-on.
 type reader func(ctx context.Context, addon string, digest setstore.Digest) (extract, error)
 
 func (d *Directory) fromPlan(ctx context.Context, addon string, digest setstore.Digest) (extract, error) {

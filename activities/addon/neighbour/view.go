@@ -25,11 +25,11 @@ import (
 const (
 	// maxReason bounds an error quoted in a note, in bytes.
 	maxReason = 256
-	// renderWithin is the total time that one add-on spends rendering its neighbours.
+	// renderBudget is the total time that one add-on spends rendering its neighbours.
 	renderWithin = 10 * time.Second
-	// atATime is the number of concurrent renders.
+	// parallelRenders is the number of concurrent renders.
 	atATime = 16
-	// patience bounds how long a broken add-on can postpone the deletions of others.
+	// maxPostponement bounds how long a broken add-on can postpone the deletions of others.
 	patience = time.Hour
 )
 
@@ -58,7 +58,7 @@ type rendering struct {
 
 func renderingOf(b *addons.Addon) rendering { return rendering{b.Name, b.Generation} }
 
-// wishes holds the objects that an add-on wants, or the error that hides them.
+// desiredObjects holds the objects that an add-on renders, and the error if they are not known for certain.
 type wishes struct {
 	has     map[manifest.ID]bool
 	unknown error
@@ -140,7 +140,7 @@ func takenBy(b *addons.Addon) plan.Taking {
 	return plan.Taking{Note: fmt.Sprintf("the add-on %s takes it over", b.Name)}
 }
 
-// ask renders all and reports which of them wants an object.
+// findTaker renders the given add-ons and reports which of them renders the object.
 func (v *view) ask(ctx context.Context, all []*addons.Addon, id manifest.ID) (plan.Taking, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -181,7 +181,7 @@ func (v *view) all(ctx context.Context) ([]addons.Addon, error) {
 	return slices.Concat(v.begun.Items, now), err
 }
 
-// told returns the objects in b's pending plan; ok is false if b must be rendered instead.
+// trustedPlan returns the objects in b's pending plan; ok is false if b must be rendered instead.
 func (v *view) told(ctx context.Context, b *addons.Addon) (planned extract, ok bool, err error) {
 	if !looked(b) || sameBranch(v.a, b) {
 		return extract{}, false, nil
@@ -196,7 +196,7 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 	fresh := map[rendering]*addons.Addon{}
 	for _, b := range all {
 		key := renderingOf(b)
-		if _, known := v.rendered[key]; !known && fresh[key] == nil { // the live one, which tells of edits
+		if _, known := v.rendered[key]; !known && fresh[key] == nil { // the live copy comes first, and has the latest edits
 			fresh[key] = b
 		}
 	}
@@ -228,7 +228,7 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 func (v *view) wishes(ctx context.Context, b *addons.Addon, within time.Duration) (wishes, error) {
 	bounded, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	r, unknown := v.d.Sources.Render(bounded, b.DeepCopy()) // b may be the cache's own
+	r, unknown := v.d.Sources.Render(bounded, b.DeepCopy()) // b may belong to the cache
 	switch {
 	case ctx.Err() != nil:
 		return wishes{}, ctx.Err()
@@ -298,7 +298,7 @@ func sameBranch(a, b *addons.Addon) bool {
 		return false
 	}
 	p, q := branch(x), branch(y)
-	return p == q || p == "" || q == "" // HEAD may be any
+	return p == q || p == "" || q == "" // HEAD may be any branch
 }
 
 // repository returns the last path element, which all spellings of a repository share.

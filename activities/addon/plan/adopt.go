@@ -16,19 +16,19 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// former are the field managers of tools that an add-on takes objects over from.
+// formerManagers are the field managers of the tools from which an add-on adopts objects.
 var former = []string{
 	"helm", "kubectl", "kubectl-client-side-apply", "kubectl-create", "kubectl-replace",
 	"argocd-controller", "argocd-application-controller", "kustomize-controller", "helm-controller",
 }
 
-// Former is whether the fields of e become the add-on's when it adopts the object: they
-// go if they are not rendered.
+// Former reports whether e belongs to a tool from which add-ons adopt objects. The add-on takes over its
+// fields, so those that are not rendered are removed.
 func Former(e metav1.ManagedFieldsEntry) bool {
 	return e.Subresource == "" && slices.Contains(former, e.Manager)
 }
 
-// adopts is whether t exists, was not the add-on's until now, and becomes it.
+// adopts reports whether t exists and this plan makes it the add-on's for the first time.
 func (s *session) adopts(t *target) bool {
 	return t.live != nil && !t.Shared && t.live.GetLabels()[addons.LabelAddon] != s.Addon && !s.owned[t.live.GetUID()]
 }
@@ -62,7 +62,7 @@ func (s *session) migrate(ctx context.Context, t *target, result *unstructured.U
 	return after, nil
 }
 
-// removeAt takes the value at path out of node, and returns what is left of it.
+// removeAt removes the value at path from node and returns the result.
 func removeAt(node any, path fieldpath.Path) any {
 	last := len(path) == 1
 	switch n := node.(type) {
@@ -92,7 +92,7 @@ func removeAt(node any, path fieldpath.Path) any {
 	return node
 }
 
-// is tells whether element is the one of its list that e names.
+// isElement reports whether e selects the list element.
 func is(element any, e fieldpath.PathElement) bool {
 	switch {
 	case e.Value != nil:
@@ -108,8 +108,8 @@ func is(element any, e fieldpath.PathElement) bool {
 	return true
 }
 
-// toolsMarks are labels that the owner of t gave it, and that are no change when it is
-// adopted, unless they are rendered.
+// toolLabels returns the previous owner's labels that do not count as changes when t is adopted, unless they
+// are rendered.
 func (s *session) toolsMarks(t *target) []pointer {
 	if !s.adopts(t) {
 		return nil

@@ -10,11 +10,11 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// bookkeeping is the metadata that the API server writes.
+// serverMetadata are the metadata fields that the API server writes.
 var bookkeeping = []string{"managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink"}
 
-// normal is a copy of an object with what counts: no status, no bookkeeping, no marks
-// of who owns it, no ignored fields.
+// normalize returns a copy of object for comparison, without status, server metadata, ownership marks and
+// ignored fields.
 func normal(object map[string]any, ignored []pointer) map[string]any {
 	out := runtime.DeepCopyJSON(object)
 	delete(out, "status")
@@ -33,15 +33,14 @@ func normal(object map[string]any, ignored []pointer) map[string]any {
 	return out
 }
 
-// change is a field that would have another value. Live is what it has now, nil where
-// it is not there.
+// change is a field whose value would change. Live is its current value, or nil if it is unset.
 type change struct {
 	Path string
 	Live any
 }
 
-// compare finds the fields by which planned differs from live, sorted. A list whose
-// length differs counts as one field.
+// compare returns the fields in which planned differs from live, sorted. A list whose length differs counts as
+// one field.
 func compare(live, planned map[string]any) []change {
 	var out []change
 	walk("", live, planned, func(c change) { out = append(out, c) })

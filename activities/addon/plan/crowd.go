@@ -11,15 +11,14 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// crowd is what the objects of a set are to each other.
+// setIndex records how the objects of a set relate to each other.
 type crowd struct {
 	first map[manifest.ID]*target
-	// kinds has what defines a kind, by group and kind, and by group and version for
-	// those of an APIService.
+	// kinds maps "Kind.group" to the CRD that defines it, and "group/version" to the APIService that serves it.
 	kinds map[string]manifest.ID
-	// absent are the objects that come into being with the plan.
+	// absent are the objects that the plan creates.
 	absent map[manifest.ID]bool
-	// scaled are those whose replicas an autoscaler of the set decides.
+	// scaled are the objects whose replicas an autoscaler in the set controls.
 	scaled map[manifest.ID]bool
 }
 
@@ -47,7 +46,7 @@ func newCrowd(targets []*target) crowd {
 	return c
 }
 
-// missing notes which targets do not exist.
+// markAbsent records the targets that do not exist.
 func (c crowd) missing(targets []*target) {
 	for _, t := range targets {
 		if t.live == nil {
@@ -56,8 +55,7 @@ func (c crowd) missing(targets []*target) {
 	}
 }
 
-// provides says what of the set makes the cluster serve a kind. It is empty if nothing
-// does.
+// provides returns a message naming the CRD or APIService in the set that adds kind k, or "".
 func (c crowd) provides(k schema.GroupVersionKind) string {
 	for _, key := range []string{k.Kind + "." + k.Group, k.GroupVersion().String()} {
 		if id, ok := c.kinds[key]; ok {
@@ -67,13 +65,13 @@ func (c crowd) provides(k schema.GroupVersionKind) string {
 	return ""
 }
 
-// definition is the CustomResourceDefinition of the set that defines a kind.
+// definition returns the CRD in the set that defines kind k.
 func (c crowd) definition(k schema.GroupKind) (manifest.ID, bool) {
 	id, ok := c.kinds[k.String()]
 	return id, ok && k.Group != ""
 }
 
-// serves is whether a CustomResourceDefinition of the cluster has the version.
+// serves reports whether a live CRD serves the version.
 func serves(definition *unstructured.Unstructured, version string) bool {
 	if definition == nil {
 		return false
@@ -85,8 +83,8 @@ func serves(definition *unstructured.Unstructured, version string) bool {
 	})
 }
 
-// named is the object that comes with the plan and that text, the API server's about
-// another object, says is not there.
+// missingReference returns the object that text reports as not found, if the plan creates that object. text is
+// the API server's error for the object about.
 func (c crowd) named(text string, about manifest.ID) (manifest.ID, bool) {
 	if !strings.Contains(text, "not found") && !strings.Contains(text, " was found") {
 		return manifest.ID{}, false
@@ -106,7 +104,7 @@ func (c crowd) named(text string, about manifest.ID) (manifest.ID, bool) {
 	return slices.MinFunc(found, func(a, b manifest.ID) int { return strings.Compare(a.String(), b.String()) }), true
 }
 
-// words are those of text, without what the API server puts around names.
+// words splits text into words, without the quotes and punctuation around names.
 func words(text string) map[string]bool {
 	out := map[string]bool{}
 	for _, word := range strings.FieldsFunc(text, func(r rune) bool {

@@ -8,11 +8,11 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// MaxDiff bounds the diff of one object.
+// MaxDiff bounds the diff of one object, in bytes.
 const MaxDiff = 64 << 10
 
-// diff shows how an object would change, with its secrets masked. Either side is nil
-// if the object is not there.
+// diff returns a unified diff of an object, with secrets masked. A side is nil if the object does not exist on
+// it.
 func (s *session) diff(id manifest.ID, live, planned map[string]any) string {
 	live, planned = s.mask.objects(id.GroupKind, live, planned)
 	whole := udiff.Unified("live", "planned", toYAML(live), toYAML(planned))

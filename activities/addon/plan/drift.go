@@ -16,7 +16,7 @@ import (
 // autoscalers are read in the version that every supported cluster serves.
 var autoscalers = schema.GroupVersionResource{Group: "autoscaling", Version: "v2", Resource: "horizontalpodautoscalers"}
 
-// pageSize bounds one answer of the API server.
+// pageSize is the number of objects per list request.
 const pageSize = 500
 
 var replicas = pointer{"spec", "replicas"}
@@ -29,10 +29,9 @@ var injectors = []string{
 	"service.beta.openshift.io/inject-cabundle",
 }
 
-// othersFields are the fields of t that other programs write by arrangement, though
-// the set may have values for them: replicas of an autoscaler, rules that are
-// aggregated, injected CA bundles. What the set leaves out needs no word here: the
-// API server keeps what others own.
+// delegatedFields returns the fields of t that other controllers are meant to write even if they are rendered:
+// autoscaled replicas, aggregated rules and injected CA bundles. Unrendered fields need no entry, because
+// server-side apply preserves other managers' fields.
 func (s *session) othersFields(t *target) []pointer {
 	var out []pointer
 	if s.scaled[t.id] {
@@ -63,8 +62,8 @@ func injected(annotations map[string]string) bool {
 	return false
 }
 
-// autoscaled finds the objects whose replicas an autoscaler, of the set or of the cluster,
-// decides. Those of the cluster are read for the targets alone.
+// autoscaled returns the objects whose replicas are controlled by an autoscaler in the set or in the cluster.
+// It lists autoscalers only in namespaces where a target may be rescaled.
 func (s *session) autoscaled(ctx context.Context) (map[manifest.ID]bool, error) {
 	out := maps.Clone(s.crowd.scaled)
 	namespaces := map[string]bool{}
@@ -81,8 +80,8 @@ func (s *session) autoscaled(ctx context.Context) (map[manifest.ID]bool, error) 
 	return out, nil
 }
 
-// rescales is whether applying t may change its replicas: they are rendered, or were, and
-// go back to the default.
+// rescales reports whether applying t may change its replicas: the field is rendered, or was applied earlier
+// and would revert to the default.
 func (t *target) rescales() bool {
 	if t.live == nil {
 		return false

@@ -13,13 +13,12 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// attempts bounds how often an object is read anew because it changed between being
-// read and its dry run.
+// maxAttempts bounds how often an object is reread because it changed between the read and the dry run.
 const attempts = 5
 
 var errBusy = errors.New("repeated dry-run conflicts; another controller keeps changing the object")
 
-// forecast is what the cluster would have after the object was applied.
+// forecast is the predicted state of an object after it is applied.
 type forecast struct {
 	planned    map[string]any
 	unverified string
@@ -28,8 +27,8 @@ type forecast struct {
 	after []manifest.ID
 }
 
-// foresee asks the API server what applying t would make of it. Where it cannot be
-// asked, the forecast is made from what is rendered.
+// simulate predicts the result of applying t with a dry run. If a dry run is not possible, the forecast is
+// based on the render and marked unverified.
 func (s *session) foresee(ctx context.Context, t *target, doubt string) (forecast, error) {
 	desired := t.Object.Object
 	if t.unserved != "" {
@@ -54,7 +53,7 @@ func (s *session) foresee(ctx context.Context, t *target, doubt string) (forecas
 func (s *session) interpret(ctx context.Context, t *target, result *unstructured.Unstructured, err error, doubt string) (forecast, error) {
 	switch fields, reason := immutableFields(err), s.excuse(err, t.id, doubt); {
 	case err == nil && t.live == nil:
-		// What the server would add may differ each time, as addresses do.
+		// Use the render, because values that the server assigns, such as addresses, differ at each dry run.
 		return forecast{planned: t.Object.Object, unverified: doubt}, nil
 	case err == nil:
 		return forecast{planned: result.Object, unverified: doubt}, nil
@@ -66,8 +65,8 @@ func (s *session) interpret(ctx context.Context, t *target, result *unstructured
 	return forecast{}, refused(err)
 }
 
-// refused is the error of a dry run that has no excuse. Where a kind was, the API server
-// answers with a page that is not of Kubernetes.
+// explainRejection adds context to the error of a failed dry run. For a kind that is no longer served, the API
+// server returns a plain 404 page instead of a Status.
 func refused(err error) error {
 	if apierrors.IsNotFound(err) && apierrors.HasStatusCause(err, metav1.CauseTypeUnexpectedServerResponse) {
 		return fmt.Errorf("the cluster does not serve its kind any more: %w", err)
@@ -78,17 +77,17 @@ func refused(err error) error {
 	return fmt.Errorf("dry run: %w", err)
 }
 
-// isOf says whether err is about an object of a resource.
+// isAboutResource reports whether err concerns an object of the given resource.
 func isOf(err error, resource string) bool {
 	status := apierrors.APIStatus(nil)
 	return errors.As(err, &status) && status.Status().Details != nil && status.Status().Details.Kind == resource
 }
 
-// dryRun has the API server apply t without keeping it, on top of the very object
-// that t.live is: it reads it anew if it became another.
+// dryRun dry-runs the write of t against exactly the version in t.live. It rereads the object and retries if
+// that version is outdated.
 func (s *session) dryRun(ctx context.Context, t *target) (*unstructured.Unstructured, error) {
 	for range attempts {
-		if t.Shared && t.live != nil { // to apply it would take off what another add-on has put there
+		if t.Shared && t.live != nil { // an apply would remove the fields that another add-on set
 			return t.live, nil
 		}
 		result, err := s.dryWrite(ctx, t)
@@ -136,9 +135,9 @@ func (s *session) dryApply(ctx context.Context, t *target) (*unstructured.Unstru
 	return t.resource.Apply(ctx, t.id.Name, body, metav1.ApplyOptions{FieldManager: addons.FieldManager, Force: true, DryRun: []string{metav1.DryRunAll}})
 }
 
-// body is what is sent to apply t on top of t.live, and on no other object. Ignored
-// fields have the live value: to leave them out would remove those that the add-on
-// once set, and let the API server put its default.
+// body returns the apply request for t, with preconditions on the UID and resource version of t.live. Ignored
+// fields get their live values: omitting them would remove those that the add-on once set, and the API server
+// would restore its defaults.
 func (s *session) body(t *target) *unstructured.Unstructured {
 	out := t.DeepCopy()
 	t.dropIgnored(out)

@@ -11,15 +11,15 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// ErrEmpty is returned for a set without objects while there are objects to prune:
-// rather a broken source than a wish.
+// ErrEmpty is returned for an empty set while there are objects to prune, which more likely means a broken
+// source than an intended removal.
 var ErrEmpty = errors.New("the source renders no object: nothing is pruned; delete the add-on to remove its objects")
 
-// ErrStale is that of an object whose kind is served in a moment.
+// ErrStale is returned for an object whose CRD exists but is not in API discovery yet. It is transient.
 var ErrStale = errors.New("the cluster has its CustomResourceDefinition, and does not serve its kind yet; retrying discovery")
 
-// ObjectError says why one object cannot be planned. No secret is in its text, nor in
-// those that it wraps.
+// ObjectError is the reason why one object cannot be planned. Secrets are masked in its message and in the
+// errors that it wraps.
 type ObjectError struct {
 	ID  manifest.ID
 	Err error
@@ -29,7 +29,7 @@ func (e *ObjectError) Error() string { return e.ID.String() + ": " + e.Err.Error
 
 func (e *ObjectError) Unwrap() error { return e.Err }
 
-// Errors are all objects that cannot be planned.
+// Errors has one error for each object that cannot be planned.
 type Errors []*ObjectError
 
 func (e Errors) Error() string {
@@ -44,7 +44,7 @@ func (e Errors) Error() string {
 	return what + " cannot be planned: " + strings.Join(texts, "; ")
 }
 
-// Unwrap gives each of them.
+// Unwrap returns the individual errors.
 func (e Errors) Unwrap() []error {
 	out := make([]error, len(e))
 	for i, one := range e {
@@ -53,8 +53,8 @@ func (e Errors) Unwrap() []error {
 	return out
 }
 
-// gather makes one error of those in errs, which are in the order of ids. The end of
-// ctx is no object's fault.
+// collectErrors combines errs, which correspond to ids by index, into an Errors. If ctx has ended, it returns
+// that error instead, since no object is at fault.
 func gather(ctx context.Context, ids []manifest.ID, errs []error, m masker) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("compare with the cluster: %w", err)
@@ -64,7 +64,7 @@ func gather(ctx context.Context, ids []manifest.ID, errs []error, m masker) erro
 		if err != nil {
 			id := ids[i]
 			if m.Text(id.String()) != id.String() {
-				id.Name = m.Text(id.Name) // a template may put anything there
+				id.Name = m.Text(id.Name) // a template may put a secret in a name
 			}
 			out = append(out, &ObjectError{ID: id, Err: m.Error(err, shortError)})
 		}
@@ -75,10 +75,10 @@ func gather(ctx context.Context, ids []manifest.ID, errs []error, m masker) erro
 	return out
 }
 
-// shortError bounds what an object's error says: the API server quotes whole pods.
+// shortError truncates an object's error, because the API server can quote whole pods.
 func shortError(s string) string {
 	return text.Head(unquoted.ReplaceAllString(s, "expected a string, got $1: quote it"), 4<<10, "… (cut)")
 }
 
-// unquoted is how the API server tells of a number or a truth where a text belongs.
+// unquoted matches the API server's error for a number or boolean in a string field.
 var unquoted = regexp.MustCompile(`expected string, got &value\.valueUnstructured\{Value:([^}]*)\}`)

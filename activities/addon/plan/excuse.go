@@ -10,11 +10,11 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// maxReason bounds what a reason quotes: the status of an Addon has no room for more.
+// maxReason bounds the text quoted in a reason, in bytes, so that it fits in an Addon's status.
 const maxReason = 400
 
-// excuse says why a failed dry run tells nothing about the object. It is empty for
-// all other failures, which are errors of the object.
+// unverifiedReason explains why a failed dry run is inconclusive. It returns "" if the failure is an error in
+// the object.
 func (s *session) excuse(err error, about manifest.ID, doubt string) string {
 	status := apierrors.APIStatus(nil)
 	if !errors.As(err, &status) {

@@ -22,9 +22,9 @@ func (p *Plan) Err() error {
 	return all
 }
 
-// itemOrFailure plans one object. If the cluster refuses the object as it was last applied too,
-// the fault is not in this change, and the object is skipped so that it holds up no other. Any
-// other error fails the plan, so that no part of a broken change is applied.
+// itemOrFailure plans one object. If the cluster also rejects the object as it was last applied, this change is
+// not at fault, and the object is skipped so that it does not block the others. Any other error fails the plan,
+// so that no part of a broken change is applied.
 func (s *session) itemOrFailure(ctx context.Context, t *target, doubt string) (item Item, err error) {
 	if err = t.unmapped; err == nil {
 		if item, err = s.item(ctx, t, doubt); !isRefusal(err) || !s.refusedBefore(ctx, t) {
@@ -58,7 +58,7 @@ func (s *session) refusedBefore(ctx context.Context, t *target) bool {
 	return isRefusal(err)
 }
 
-// isRefusal tells the API server's verdict on an object from an outage.
+// isRefusal reports whether err is a rejection of the object, as opposed to an outage.
 func isRefusal(err error) bool {
 	status := apierrors.APIStatus(nil)
 	if !errors.As(err, &status) {

@@ -11,7 +11,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// applied are the fields of live that the add-ons' manager has applied.
+// appliedFields returns the fields of live that the add-on field manager has applied.
 func applied(live *unstructured.Unstructured) *fieldpath.Set {
 	return fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return ours(e) })
 }
@@ -20,7 +20,7 @@ func ours(e metav1.ManagedFieldsEntry) bool {
 	return e.Manager == addons.FieldManager && e.Operation == metav1.ManagedFieldsOperationApply && e.Subresource == ""
 }
 
-// fieldsOf joins the fields of the managers that match.
+// fieldsOf returns the union of the fields of the matching managers.
 func fieldsOf(live *unstructured.Unstructured, match func(metav1.ManagedFieldsEntry) bool) *fieldpath.Set {
 	all := fieldpath.NewSet()
 	for _, e := range live.GetManagedFields() {
@@ -28,7 +28,7 @@ func fieldsOf(live *unstructured.Unstructured, match func(metav1.ManagedFieldsEn
 			continue
 		}
 		var one fieldpath.Set
-		// An entry that cannot be read is nobody's: the API server wrote it.
+		// The API server wrote the entry, so it should parse. If not, treat its fields as unowned.
 		if err := one.FromJSON(e.FieldsV1.GetRawReader()); err == nil {
 			all = all.Union(&one)
 		}
@@ -36,8 +36,8 @@ func fieldsOf(live *unstructured.Unstructured, match func(metav1.ManagedFieldsEn
 	return all
 }
 
-// ownedAt is whether the add-ons' manager has applied the field at p. It knows no
-// fields inside of lists.
+// ownedAt reports whether the add-on field manager has applied the field at p. It does not support fields
+// inside lists.
 func ownedAt(live *unstructured.Unstructured, p pointer) bool {
 	path := make(fieldpath.Path, len(p))
 	for i := range p {
@@ -46,8 +46,8 @@ func ownedAt(live *unstructured.Unstructured, p pointer) bool {
 	return applied(live).Has(path)
 }
 
-// forsaken are the fields of live that the add-ons' manager alone has applied, and
-// that desired has no more: the API server would remove them.
+// abandonedFields returns the fields of live that only the add-on field manager owns and that desired no longer
+// has. Server-side apply would remove them.
 func forsaken(live *unstructured.Unstructured, desired map[string]any) []pointer {
 	others := fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return !ours(e) })
 	var out []pointer
@@ -63,7 +63,7 @@ func forsaken(live *unstructured.Unstructured, desired map[string]any) []pointer
 	return out
 }
 
-// only are the fields of a that b has no part of, those above before those within.
+// exclusiveFields returns the fields of a in which b has no share, parents first.
 func only(a, b *fieldpath.Set) []fieldpath.Path {
 	var out []fieldpath.Path
 	for path := range a.All() {
@@ -88,7 +88,7 @@ func within(s *fieldpath.Set, path fieldpath.Path) *fieldpath.Set {
 	return s
 }
 
-// plainPointer is path as a pointer, if it leads through no list.
+// plainPointer converts path to a pointer. It returns false if path goes through a list.
 func plainPointer(path fieldpath.Path) (pointer, bool) {
 	out := make(pointer, len(path))
 	for i, element := range path {

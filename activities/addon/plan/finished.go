@@ -1,6 +1,6 @@
 package plan
 
-// content is Item.Content of t.
+// content returns Item.Content for t.
 func (s *session) content(t *target) string {
 	if t.id.GroupKind != jobKind {
 		return ""
@@ -11,8 +11,8 @@ func (s *session) content(t *target) string {
 	return s.sum(normal(t.Object.Object, nil))
 }
 
-// finished is item for a Job that the cluster has removed: to make it again would run it
-// again. It is planned as if it were there still, so that its end moves no plan.
+// finishedJob completes the item for a Job that the cluster deleted after its TTL. Recreating the Job would
+// rerun it. It is planned as if it still existed, so that its deletion does not change the plan hash.
 func (s *session) finished(item Item, t *target) Item {
 	item.Action, item.UID, item.Unverified = Unchanged, s.previous[t.id].UID, ""
 	item.Hash = s.itemHash(item, normal(t.Object.Object, s.ignored(t)), nil)

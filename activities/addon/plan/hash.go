@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// fingerprint is what an item's hash covers. All of it goes through the keyed hash,
-// not the values of Secrets only: a plain hash of a short one can be reversed.
+// fingerprint is the input of an item's hash. The hash is keyed throughout, not only for Secrets, because a
+// plain hash of a short secret can be brute-forced.
 type fingerprint struct {
 	Object   string
 	Action   Action
@@ -19,9 +19,8 @@ type fingerprint struct {
 	Approval string `json:",omitempty"`
 }
 
-// itemHash covers the item's identity, action and UID, what is desired, and the live
-// values of what would be changed. Of an unverified item, what would be changed is a
-// guess, which does not count.
+// itemHash hashes the item's ID, action and UID, the desired object, and the live values of the fields that
+// change. The action and changes of an unverified item are estimates, and are left out.
 func (p Planner) itemHash(i Item, desired map[string]any, changes []change) string {
 	f := fingerprint{Object: i.ID.String(), Action: i.Action, UID: i.UID, Desired: desired, Changes: changes, Approval: i.Approval}
 	if i.Unverified != "" {
@@ -40,7 +39,7 @@ func (p Planner) hookHash(h manifest.Hook) string {
 	}{h.ID().String(), h.Events, h.Weight, h.DeletePolicies, h.Object.Object})
 }
 
-// planHash covers the hashes of all items and hooks, in their order, and what they come after.
+// planHash hashes Request.After and the hashes of all items and hooks, in order.
 func (s *session) planHash(all *Plan) string {
 	hashes := make([]string, 0, len(all.Items)+len(all.Hooks)+1)
 	hashes = append(hashes, s.After)

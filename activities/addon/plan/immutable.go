@@ -10,12 +10,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// fixed are the words of the API server for a field that keeps its first value. There
-// is no code for it: each kind's validation has its own text.
+// immutableMessage matches the API server's messages for an immutable field. There is no error code for this,
+// and each kind's validation has its own wording.
 var fixed = regexp.MustCompile(`(?is)immutable|updates to .* are forbidden|(may|must|can) ?not (be )?(change|update)`)
 
-// immutableFields names the fields that err, of a dry run, is about, if all that is
-// wrong is that they cannot be changed.
+// immutableFields returns the fields that a dry run's error reports as immutable. It returns nil if the error
+// has any other cause.
 func immutableFields(err error) []string {
 	status := apierrors.APIStatus(nil)
 	if !apierrors.IsInvalid(err) || !errors.As(err, &status) || status.Status().Details == nil {
@@ -37,7 +37,7 @@ func unchangeable(c metav1.StatusCause) bool {
 	case metav1.CauseTypeForbidden:
 		return fixed.MatchString(c.Message)
 	case metav1.CauseTypeFieldValueInvalid:
-		// What stands before the last colon quotes the value.
+		// The text before the last colon quotes the value, which must not match.
 		return fixed.MatchString(c.Message[strings.LastIndex(c.Message, ": ")+1:])
 	}
 	return false

@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// items plans each object of the set. CustomResourceDefinitions come first: what they
-// become decides what can be known about their custom resources.
+// items plans each object of the set. CRDs come first, because a change to a CRD makes the dry runs of its
+// custom resources unreliable.
 func (s *session) items(ctx context.Context) ([]Item, error) {
 	items := make([]Item, len(s.targets))
 	changed := map[manifest.ID]bool{}
@@ -45,8 +45,8 @@ func (s *session) items(ctx context.Context) ([]Item, error) {
 	return items, err
 }
 
-// item plans one object. doubt says why the answer of the API server will be another
-// one when the object's turn comes.
+// item plans one object. caveat, if set, explains why the API server may respond differently when the object is
+// actually applied.
 func (s *session) item(ctx context.Context, t *target, doubt string) (Item, error) {
 	if t.drops == nil {
 		t.drops = s.dropped(t)
@@ -90,7 +90,7 @@ func (s *session) item(ctx context.Context, t *target, doubt string) (Item, erro
 	return item, nil
 }
 
-// creation is item for an object that is not there.
+// creation completes the item for an object that does not exist.
 func (s *session) creation(item Item, t *target, planned map[string]any) Item {
 	item.Action = Create
 	item.Diff = s.diff(t.id, nil, normal(planned, nil))
@@ -98,8 +98,7 @@ func (s *session) creation(item Item, t *target, planned map[string]any) Item {
 	return item
 }
 
-// desired is what is rendered for t, less what the add-on leaves as it is. A new object
-// gets all of it.
+// desired returns the normalized render of t. Ignored fields are removed, unless the object is new.
 func (s *session) desired(t *target) map[string]any {
 	if t.live == nil {
 		return normal(t.Object.Object, nil)
@@ -117,7 +116,7 @@ func actionOn(f forecast, changes []change) Action {
 	return Update
 }
 
-// hooks says which hooks the sync would run, in the order of the set.
+// hooks returns the hooks that the sync would run, in the order of the set.
 func (s *session) hooks() []Hook {
 	var out []Hook
 	for _, h := range s.Set.Hooks {

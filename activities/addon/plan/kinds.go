@@ -6,7 +6,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// The kinds that are not like others.
+// Kinds that need special handling.
 var (
 	apiServiceKind   = schema.GroupKind{Group: "apiregistration.k8s.io", Kind: "APIService"}
 	namespaceKind    = schema.GroupKind{Kind: "Namespace"}
@@ -20,13 +20,13 @@ var (
 	autoscalerKind   = schema.GroupKind{Group: "autoscaling", Kind: "HorizontalPodAutoscaler"}
 )
 
-// NeverDeleted is whether objects of the kind are never pruned: more goes with them
-// than themselves.
+// NeverDeleted reports whether objects of the kind are never pruned, because deleting one affects other objects
+// or data.
 func NeverDeleted(k schema.GroupKind) bool {
 	return holdsData(k) || k == storageClassKind
 }
 
-// holdsData is whether a kind's objects cannot be made again as they were.
+// holdsData reports whether recreating an object of the kind would lose data.
 func holdsData(k schema.GroupKind) bool {
 	switch k {
 	case namespaceKind, claimKind, volumeKind:

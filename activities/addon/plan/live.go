@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 )
 
-// parallel is how many objects are asked for at a time.
+// parallel is the number of concurrent API requests.
 const parallel = 8
 
 var (
@@ -29,16 +29,16 @@ var (
 	errTwice  = errors.New("it is rendered twice")
 )
 
-// target is an object of the set beside what the cluster has.
+// target is a rendered object paired with its live state.
 type target struct {
 	manifest.Object
 
 	id       manifest.ID
 	resource dynamic.ResourceInterface // nil if the cluster does not serve its kind yet
 	live     *unstructured.Unstructured
-	// unserved says why resource is nil.
+	// unserved is the reason why resource is nil.
 	unserved string
-	// migrates is set if the plan is made for fields that former managers let go.
+	// migrates is set if the plan removes the field ownership of former managers.
 	migrates bool
 	// flaws are the mistakes in the manifest that are tolerated, unless strict is set.
 	flaws  []flaw
@@ -53,7 +53,7 @@ type target struct {
 	unmapped error
 }
 
-// session is one comparison: what all of its objects have in common.
+// session holds the state that all objects of one planning run share.
 type session struct {
 	Planner
 	Request
@@ -61,14 +61,14 @@ type session struct {
 	targets   []*target
 	leftovers []*leftover
 	crowd     crowd
-	scaled    map[manifest.ID]bool // those whose replicas are an autoscaler's
+	scaled    map[manifest.ID]bool // objects whose replicas an autoscaler controls
 	previous  map[manifest.ID]Owned
 	before    map[manifest.ID]manifest.Object
 	owned     map[types.UID]bool
 	mask      masker
 }
 
-// newSession knows the set, and nothing of the cluster yet.
+// newSession indexes the request. It does not read the cluster.
 func (p Planner) newSession(r Request) *session {
 	s := &session{Planner: p, Request: r, previous: map[manifest.ID]Owned{}, owned: map[types.UID]bool{}}
 	for _, o := range r.Previous {
@@ -86,7 +86,7 @@ func (p Planner) newSession(r Request) *session {
 	return s
 }
 
-// look reads all that the set is compared with.
+// loadSession returns a session with the live state that planning needs.
 func (p Planner) look(ctx context.Context, r Request) (*session, error) {
 	if len(r.Set.Objects) == 0 && r.Prune && len(r.Previous) > 0 {
 		return nil, ErrEmpty
@@ -108,8 +108,8 @@ func (p Planner) look(ctx context.Context, r Request) (*session, error) {
 	return s, err
 }
 
-// checkDefinitions refuses what was not looked for because its kind seemed unknown,
-// while the cluster has its definition: it may be there.
+// checkDefinitions returns ErrStale for a target that was not read because discovery lacks its kind, although a
+// live CRD serves that kind. Such an object may exist.
 func (s *session) checkDefinitions(ctx context.Context) error {
 	return s.each(ctx, func(_ context.Context, i int) error {
 		t := s.targets[i]
@@ -121,8 +121,7 @@ func (s *session) checkDefinitions(ctx context.Context) error {
 	})
 }
 
-// learnSecrets makes the mask of all secrets that are known so far, those that will be
-// overwritten too.
+// updateMask rebuilds the mask from all secrets known so far, including live values that will be overwritten.
 func (s *session) learnSecrets() {
 	all := slices.Clone(s.Secrets)
 	for _, t := range s.targets {
@@ -134,7 +133,7 @@ func (s *session) learnSecrets() {
 	s.mask = masker{mask.ForSet(s.Set, all)}
 }
 
-// each does f to all targets, some at a time, and collects what failed.
+// each calls f for every target, with bounded concurrency, and collects the errors.
 func (s *session) each(ctx context.Context, f func(context.Context, int) error) error {
 	ids := make([]manifest.ID, len(s.targets))
 	for i, t := range s.targets {
@@ -183,7 +182,7 @@ func (s *session) probablyNew(t *target) bool {
 	return s.Chart && !s.Adopt && len(s.Previous) == 0 && t.id.Group == "" && slices.Contains([]string{"ConfigMap", "Service", "ServiceAccount"}, t.id.Kind)
 }
 
-// locate finds where objects like t are, and reads t there.
+// locate resolves the API resource of t and reads the live object.
 func (s *session) locate(ctx context.Context, t *target) error {
 	mapping, err := s.Mapper.RESTMapping(t.id.GroupKind, t.GroupVersionKind().Version)
 	if err != nil {
@@ -230,7 +229,7 @@ func (p Planner) resource(mapping *meta.RESTMapping, id manifest.ID) (dynamic.Re
 	return all.Namespace(id.Namespace), nil
 }
 
-// unserved explains err, which came from looking up a kind.
+// explainUnserved adds context to an error from the REST mapper.
 func unserved(err error) error {
 	if meta.IsNoMatchError(err) {
 		return fmt.Errorf("the cluster does not serve its kind, and no CustomResourceDefinition of the set does: %w", err)

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 )
 
-// What stands for the values of a Secret: whether they change, and nothing else.
+// Placeholders for the values of a Secret. They reveal only whether a value changes.
 const (
 	maskedUnchanged = "<unchanged>"
 	maskedOld       = "<changed, old>"
@@ -25,14 +25,14 @@ const (
 // masker hides secrets in objects.
 type masker struct{ mask.Mask }
 
-// objects gives copies of an object before and after, without secrets.
+// objects returns copies of the live and planned object with secrets masked.
 func (m masker) objects(kind schema.GroupKind, live, planned map[string]any) (before, after map[string]any) {
 	before, after = runtime.DeepCopyJSON(live), runtime.DeepCopyJSON(planned)
 	if kind == secretKind {
 		for _, secret := range []map[string]any{before, after} {
 			manifest.FoldStringData(secret)
 			if _, left := secret["stringData"]; left {
-				secret["stringData"] = mask.Masked // it is no map
+				secret["stringData"] = mask.Masked // malformed: not a map
 			}
 		}
 		maskValues(before, after)
@@ -81,8 +81,8 @@ func maskValues(before, after map[string]any) {
 	}
 }
 
-// valuesOf is the data of a Secret to be masked in place. Data of a wrong type is
-// hidden as a whole.
+// valuesOf returns the data of a Secret for masking in place, and whether the field is present. Data that is
+// not a map is masked as a whole.
 func valuesOf(secret map[string]any) (values map[string]any, in bool) {
 	raw, in := secret["data"]
 	if !in {
@@ -96,8 +96,7 @@ func valuesOf(secret map[string]any) (values map[string]any, in bool) {
 	return values, true
 }
 
-// pair hides the secrets in the two values of one field. Either is nil if it is not
-// there.
+// pair masks the live and planned values of one field. A value is nil if the field is unset.
 func (m masker) pair(live, planned any) (before, after any) {
 	if live == nil && planned == nil {
 		return nil, nil
@@ -147,7 +146,7 @@ func (m masker) maps(live, planned any) {
 	}
 }
 
-// lists compares elements that have the same name, or else the same place.
+// lists masks two lists, pairing their elements by name or else by index.
 func (m masker) lists(live, planned any) {
 	l, _ := live.([]any)
 	p, _ := planned.([]any)
@@ -180,8 +179,8 @@ func nameOf(element any, i int) string {
 	return strconv.Itoa(i)
 }
 
-// leaves hides the secrets in two texts or numbers. What a secret takes the place of
-// was probably one too.
+// leaves masks two scalars. A value that is replaced by a secret is masked too, since it was probably a secret
+// as well.
 func (m masker) leaves(live, planned any) (before, after any) {
 	before, liveHidden := m.one(live)
 	after, plannedHidden := m.one(planned)

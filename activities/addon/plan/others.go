@@ -10,45 +10,46 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Others are the other add-ons of the cluster, as far as they share objects with this one.
+// Others answers questions about the other add-ons that share objects with this one.
 type Others interface {
-	// Holds says what the add-on, whose label an object has, has of it.
+	// Holds returns the claim that addon has on an object that carries its label.
 	Holds(ctx context.Context, addon string, id manifest.ID, uid types.UID) (Hold, error)
-	// Takes says which of them takes over an object that this add-on would delete.
+	// Takes reports whether another add-on takes over an object that this add-on would delete.
 	Takes(ctx context.Context, id manifest.ID) (Taking, error)
 }
 
-// Taking says that another add-on takes an object over. It is empty if none does.
+// Taking describes the takeover of an object by another add-on. It is zero if there is none.
 type Taking struct {
 	// Note names the add-on.
 	Note string
-	// Doubt is set if it only may: nobody knows what it wants, for now.
+	// Doubt is set if the takeover is uncertain, because the other add-on's desired objects are not known yet.
 	Doubt bool
 	// Slow is set if the doubt comes from a render that timed out, so a retry may settle it.
 	Slow bool
 }
 
-// Hold is what an add-on has of an object with its label.
+// Hold is an add-on's claim on an object that carries its label.
 type Hold int
 
 const (
-	// Held objects are the add-on's.
+	// Held means that the add-on owns the object.
 	Held Hold = iota
-	// HandedOver is what the add-on has no more, though it keeps it until another one takes it.
+	// HandedOver means that the add-on no longer renders the object, and retains it until another add-on takes
+	// it over.
 	HandedOver
-	// Left is what an add-on that does not exist any more has left behind, or never had.
+	// Left means that the add-on no longer exists, or never owned the object.
 	Left
 )
 
 const ownedBy = "the add-on "
 
-// OwnerOf is how an Item names an add-on as the owner of its object.
+// OwnerOf returns the value of Item.Owner for an object that addon owns.
 func OwnerOf(addon string) string { return ownedBy + addon }
 
-// IsAddon says whether the owner that an Item names is an add-on.
+// IsAddon reports whether an Item.Owner names an add-on.
 func IsAddon(owner string) bool { return strings.HasPrefix(owner, ownedBy) }
 
-// hold is that of the add-on with the label of t.
+// hold returns the claim on t of the add-on that label names.
 func (s *session) hold(ctx context.Context, label string, t *target) (Hold, error) {
 	if s.Others == nil {
 		return Held, nil
@@ -60,7 +61,7 @@ func (s *session) hold(ctx context.Context, label string, t *target) (Hold, erro
 	return h, nil
 }
 
-// ask asks the others about a leftover that would be deleted.
+// checkTakeover records whether another add-on takes over a leftover that would be deleted.
 func (s *session) ask(ctx context.Context, l *leftover) error {
 	if s.Others == nil || l.live == nil || s.disowns(l) != "" || s.keeps(l) != "" {
 		return nil

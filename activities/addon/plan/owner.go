@@ -22,8 +22,8 @@ const (
 	lastApplied   = "kubectl.kubernetes.io/last-applied-configuration"
 )
 
-// Marks say who owns an object, and are never a change. The labels managed-by and
-// instance are none: charts set them by themselves.
+// Ownership marks identify an object's owner and never count as changes. The managed-by and instance labels are
+// not marks, because charts set them themselves.
 var (
 	markLabels = []string{
 		addons.LabelAddon, fluxKustomize + "name", fluxKustomize + "namespace", fluxHelm + "name", fluxHelm + "namespace",
@@ -33,8 +33,7 @@ var (
 	}
 )
 
-// own says in item whose t.live is, and whether that or something else blocks what is
-// to be done with it.
+// checkOwnership records in item who owns t.live, and whether the ownership or anything else blocks the action.
 func (s *session) own(ctx context.Context, item *Item, t *target) error {
 	label := t.live.GetLabels()[addons.LabelAddon]
 	item.Unmarked = s.unmarked(t)
@@ -47,7 +46,7 @@ func (s *session) own(ctx context.Context, item *Item, t *target) error {
 			return err
 		}
 		item.Owner = OwnerOf(label)
-		item.Adopts = item.Adopts && hold == Left // what another add-on hands over was ours already
+		item.Adopts = item.Adopts && hold == Left // a handover between add-ons is not an adoption
 		if hold == Held {
 			item.Blocked = fmt.Sprintf("it belongs to the add-on %s: remove it from one of the two", label)
 		}
@@ -84,7 +83,7 @@ func (s *session) unmarked(t *target) bool {
 	return !t.Shared && (t.live.GetLabels()[addons.LabelAddon] != s.Addon || lacksRelease && !ignored)
 }
 
-// hindrance says why nobody may do what item says, whoever the owner is.
+// blockReason returns the reason why the item's action is not allowed regardless of ownership, or "".
 func (s *session) hindrance(item *Item, t *target) string {
 	switch {
 	case t.live.GetDeletionTimestamp() != nil:
@@ -106,7 +105,7 @@ func waitsFor(live *unstructured.Unstructured) string {
 	return ", and waits for " + strings.Join(live.GetFinalizers(), ", ")
 }
 
-// toolOf is the tool, and its name for what holds live. It is empty if none does.
+// toolOf describes the Helm, Argo CD or Flux resource that owns live, or returns "".
 func toolOf(live *unstructured.Unstructured) string {
 	labels, annotations := live.GetLabels(), live.GetAnnotations()
 	switch {

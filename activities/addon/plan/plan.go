@@ -15,11 +15,10 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Action is what is to be done to an object.
+// Action is the operation that a plan performs on an object.
 type Action string
 
-// The actions. Keep is for objects of the inventory that are in the set no more and
-// stay in the cluster; Item.Note has why.
+// The actions. Keep retains an inventory object that is no longer rendered; Item.Note gives the reason.
 const (
 	Create  = Action(addons.ActionCreate)
 	Update  = Action(addons.ActionUpdate)
@@ -30,54 +29,52 @@ const (
 	Keep      Action = "keep"
 )
 
-// Plan is what is to be done, to be stored and reviewed. It holds no secret.
+// Plan lists the actions of a sync, for storage and review. It contains no secrets.
 type Plan struct {
-	// Hash covers all items; it is what an approval binds.
+	// Hash covers all items. An approval is bound to it.
 	Hash   string `json:"hash"`
 	Items  []Item `json:"items"`
 	Hooks  []Hook `json:"hooks,omitempty"`
 	Counts Counts `json:"counts"`
 }
 
-// Item is what is to be done to one object, and why.
+// Item is the planned action for one object.
 type Item struct {
 	ID      manifest.ID `json:"id"`
 	Version string      `json:"version"`
 	Action  Action      `json:"action"`
-	// UID and ResourceVersion are those of the live object that the item was made
-	// from; both are empty for what is to be created.
+	// UID and ResourceVersion identify the live object that was compared. Both are empty for a creation.
 	UID             types.UID `json:"uid,omitempty"`
 	ResourceVersion string    `json:"resourceVersion,omitempty"`
-	// Hash stays the same until another plan for the object would do something else.
+	// Hash changes only when the planned change to the object does.
 	Hash string `json:"hash"`
-	// Diff is unified, masked and cut at MaxDiff.
+	// Diff is a unified diff, masked and truncated to MaxDiff.
 	Diff string `json:"diff,omitempty"`
 	// Immutable names the fields that only a replacement can change.
 	Immutable []string `json:"immutable,omitempty"`
-	// Unverified says why the API server could not be asked.
+	// Unverified is the reason why no dry run confirmed the item.
 	Unverified string `json:"unverified,omitempty"`
-	// Owner is the tool or add-on that holds the object, as far as its marks tell.
+	// Owner is the tool or add-on that owns the object according to its labels and annotations.
 	Owner string `json:"owner,omitempty"`
-	// Blocked says why the action may not be taken.
+	// Blocked is the reason why the action is not allowed.
 	Blocked string `json:"blocked,omitempty"`
-	// Note says why an object is kept.
+	// Note is the reason why the object is retained.
 	Note string `json:"note,omitempty"`
-	// Undecided is set for an object that is kept until another add-on has told whether it wants it.
+	// Undecided is set if the object is retained until it is known whether another add-on renders it.
 	Undecided bool `json:"undecided,omitempty"`
-	// Foreign is set for an object that is kept because it is not the add-on's any more.
+	// Foreign is set if the object is retained because the add-on no longer owns it.
 	Foreign bool `json:"foreign,omitempty"`
-	// Shared is set for what is only to be there, whoever has it.
+	// Shared is set if the object only has to exist, regardless of its owner.
 	Shared bool `json:"shared,omitempty"`
-	// Adopts is set for an object that exists and was not the add-on's until now.
+	// Adopts is set if the object exists and this plan makes it the add-on's.
 	Adopts bool `json:"adopts,omitempty"`
-	// Content tells what a Job does from what any other does, if the cluster removes it
-	// when it has finished; empty for all else.
+	// Content is a hash of a Job with ttlSecondsAfterFinished. It is empty for all other objects.
 	Content string `json:"content,omitempty"`
-	// Migrates is set if the fields that Former managers hold become the add-on's
-	// before the object is applied: the plan was made for that.
+	// Migrates is set if the plan assumes that the add-on takes over the fields of Former managers before it
+	// applies the object.
 	Migrates bool `json:"migrates,omitempty"`
-	// Unmarked is set if the live object lacks the add-on's label. The label is no
-	// change, and still has to be written.
+	// Unmarked is set if the live object lacks the add-on's label. The label does not count as a change, but
+	// must still be written.
 	Unmarked bool `json:"unmarked,omitempty"`
 	// Warning describes tolerated mistakes in the manifest, such as unknown fields.
 	Warning string `json:"warning,omitempty"`
@@ -114,8 +111,7 @@ type Hook struct {
 	Hash   string           `json:"hash"`
 }
 
-// Counts are the numbers of items. Unverified and Blocked items are counted under
-// their action too.
+// Counts holds the number of items by action. Unverified and Blocked items are also counted under their action.
 type Counts struct {
 	Create     int `json:"create"`
 	Update     int `json:"update"`
@@ -134,19 +130,19 @@ func (c Counts) Changes() int { return c.Create + c.Update + c.Replace + c.Prune
 type Owned struct {
 	ID  manifest.ID `json:"id"`
 	UID types.UID   `json:"uid"`
-	// Content is that of the Item that was applied: if such a Job is gone, it has finished.
+	// Content is the applied Item.Content. A missing Job that has it is considered finished.
 	Content string `json:"content,omitempty"`
-	// New is set until it is written for the first time.
+	// New is set until the object is first written.
 	New bool `json:"new,omitempty"`
 	// Retired marks an object whose prune was approved and waits for a rollout.
 	Retired bool `json:"retired,omitempty"`
 }
 
-// Request is what is to be planned.
+// Request is the input for a plan.
 type Request struct {
 	Addon string
-	// Set is rendered, with namespaces and the add-on's label on each object. Of its
-	// hooks, Plan takes those that the sync would run.
+	// Set is the render, with a namespace and the add-on's label on each object. For Plan, its hooks are those
+	// that the sync would run.
 	Set manifest.Set
 	// Chart is true if Set was rendered from a Helm chart.
 	Chart bool
@@ -157,22 +153,21 @@ type Request struct {
 	// Previous is the inventory of the last sync.
 	Previous []Owned
 
-	// Adopt allows to take objects over from Helm, Argo CD or Flux.
+	// Adopt allows taking over objects from Helm, Argo CD or Flux.
 	Adopt bool
-	// Prune allows to delete what is in Previous and not in Set.
+	// Prune allows deleting objects that are in Previous but not in Set.
 	Prune bool
-	// ReplaceAllowed is whether an object may be deleted and made again.
+	// ReplaceAllowed allows deleting and recreating an object.
 	ReplaceAllowed bool
-	// Ignore names fields that the add-on leaves as they are. The live value counts;
-	// what is rendered is for new objects only.
+	// Ignore names fields whose live values are preserved. Their rendered values apply only to new objects.
 	Ignore []addons.IgnoredDifference
-	// Others are asked about objects of theirs, and about what would be deleted. With nil,
-	// objects with the label of another add-on are that one's, and nobody takes over any.
+	// Others is consulted for objects with another add-on's label, and before a prune. If it is nil, the label
+	// decides ownership and no object is taken over.
 	Others Others
-	// After tells which sync was the last. The same changes after another one are another
-	// plan: an approval that was used is not one for them.
+	// After identifies the last sync. It enters the plan hash, so that a spent approval does not cover the same
+	// changes after a later sync.
 	After string
-	// Secrets are texts to mask besides the values of the Secrets of Set.
+	// Secrets are values to mask in addition to those of the Secrets in Set.
 	Secrets [][]byte
 }
 
@@ -181,12 +176,12 @@ type Planner struct {
 	// Client acts as the add-on identity.
 	Client dynamic.Interface
 	Mapper meta.RESTMapper
-	// Hash is keyed, so that nobody can try out what a Secret holds.
+	// Hash must be keyed, so that secret values cannot be brute-forced from a plan.
 	Hash func([]byte) string
 }
 
-// Plan compares r with the live cluster. Its error is an Errors if objects could not
-// be planned; there is no plan then, for part of one must not be approved.
+// Plan compares r with the live cluster. If some objects cannot be planned, it returns an Errors and no plan,
+// because a partial plan must not be approved.
 func (p Planner) Plan(ctx context.Context, r Request) (*Plan, error) {
 	s, err := p.look(ctx, r)
 	if err != nil {

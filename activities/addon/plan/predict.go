@@ -23,7 +23,7 @@ func (s *session) predict(t *target) map[string]any {
 	return overlay(live, desired).(map[string]any)
 }
 
-// overlay puts top over base, and returns it. It may change base.
+// overlay merges top into base and returns the result. It may modify base.
 func overlay(base, top any) any {
 	switch top := top.(type) {
 	case map[string]any:

@@ -16,18 +16,18 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// leftover is an object of the inventory that the set has no more.
+// leftover is an inventory object that is no longer rendered.
 type leftover struct {
 	Owned
 
 	version string
-	live    *unstructured.Unstructured // nil if it is gone
-	// taken says which add-on takes it over.
+	live    *unstructured.Unstructured // nil if it does not exist
+	// taken records whether another add-on takes it over.
 	taken Taking
 }
 
-// findLeftovers reads what the inventory has and the set has not. What the set has under
-// another API group is none, whether or not the former group can be asked.
+// findLeftovers reads the inventory objects that are not in the set. An object that the set has under another
+// API group is not a leftover, even if its former group is unavailable.
 func (s *session) findLeftovers(ctx context.Context) error {
 	rendered := s.uids()
 	var ids []manifest.ID
@@ -50,7 +50,7 @@ func (s *session) readLeftover(ctx context.Context, l *leftover) error {
 		if id, ok := s.crowd.definition(l.ID.GroupKind); ok && s.crowd.first[id].live != nil {
 			return ErrStale
 		}
-		return nil // the objects of a kind are gone with it
+		return nil // removing a kind deletes its objects
 	case err != nil:
 		return unserved(err)
 	}
@@ -70,8 +70,8 @@ func (s *session) readLeftover(ctx context.Context, l *leftover) error {
 	return s.ask(ctx, l)
 }
 
-// prune plans the deletion of the leftovers. What is gone already is left out, as is
-// what the set has under another API group.
+// prune returns the items for the leftovers. It omits those that no longer exist, and those that the set has
+// under another API group.
 func (s *session) prune() []Item {
 	rendered := s.uids()
 	var out []Item
@@ -83,7 +83,7 @@ func (s *session) prune() []Item {
 	return out
 }
 
-// uids are those of the live objects that the set has.
+// uids returns the UIDs of the set's live objects.
 func (s *session) uids() map[types.UID]bool {
 	out := map[types.UID]bool{}
 	for _, t := range s.targets {
@@ -108,7 +108,7 @@ func (s *session) pruned(l *leftover) Item {
 	return item
 }
 
-// disowns says why the leftover is not the add-on's any more. It is empty if it is.
+// disownReason returns the reason why the leftover no longer belongs to the add-on, or "".
 func (s *session) disowns(l *leftover) string {
 	label := l.live.GetLabels()[addons.LabelAddon]
 	switch {
@@ -124,7 +124,7 @@ func (s *session) disowns(l *leftover) string {
 	return ""
 }
 
-// keeps says why the leftover is not deleted. It is empty if it is.
+// retainReason returns the reason why the leftover must not be deleted, or "".
 func (s *session) keeps(l *leftover) string {
 	switch annotation := annotations.Retained(l.live, len(s.Set.Objects) == 0); {
 	case NeverDeleted(l.ID.GroupKind):

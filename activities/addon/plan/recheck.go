@@ -10,29 +10,29 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Rechecks plan objects of one request again. They may be used from several goroutines.
+// Rechecks replans individual objects of one request. It is safe for concurrent use.
 type Rechecks struct {
 	Request
 
 	session *session
-	secrets sync.Map // the Secrets that were read, as they are in the cluster, by manifest.ID
+	secrets sync.Map // live Secrets that were read, by manifest.ID
 }
 
-// Rechecks reads nothing of the cluster yet.
+// Rechecks returns the Rechecks for r. It does not read the cluster.
 func (p Planner) Rechecks(r Request) *Rechecks {
 	return &Rechecks{Request: r, session: p.newSession(r)}
 }
 
-// Item plans the object of one item again, just before it is written. Nothing that
-// was reviewed has moved if the fresh item has the same Hash; the object is as planned
-// already if its Action is Unchanged, which for one to be pruned means that it is gone.
+// Item replans one object just before it is written. If fresh has the same Hash as planned, the reviewed change
+// still holds. If its Action is Unchanged, the object is already in the planned state; for a prune, that means
+// deleted.
 //
-// Whether it is blocked is no part of the hash: fresh.Blocked tells.
+// The hash does not cover Blocked, so check fresh.Blocked too.
 //
-// body is what to apply: it names the object and the resourceVersion that the fresh
-// item was made from. It is nil for objects that are not in the set.
+// body is the object to apply, with the UID and resourceVersion that fresh is based on. It is nil for objects
+// that are not in the set.
 func (c *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *unstructured.Unstructured, err error) {
-	own := *c.session // what is learned of one object is not for others
+	own := *c.session // a copy, so that concurrent calls share no per-object state
 	if t := own.crowd.first[planned.ID]; t != nil {
 		t := *t
 		fresh, body, err = own.again(ctx, &t, planned)
@@ -61,16 +61,16 @@ func (c *Rechecks) Creation(planned Item) *unstructured.Unstructured {
 	return body
 }
 
-// remember keeps a Secret that was read. It keeps no mask of it: each has the secrets of the
-// whole set, in many forms.
+// remember saves a live Secret for Hidden. It does not save a mask, because each mask holds all of the set's
+// secrets in several encodings.
 func (c *Rechecks) remember(id manifest.ID, live *unstructured.Unstructured) {
 	if id.GroupKind == secretKind && live != nil {
 		c.secrets.Store(id, live)
 	}
 }
 
-// Hidden is err, which came of writing or deleting the object of Item, without secrets: a
-// webhook may quote what the object has now, which nobody rendered.
+// Hidden masks the secrets in err, an error from writing or deleting an object that was passed to Item. A
+// webhook may quote the object's live values, which are not in the render.
 func (c *Rechecks) Hidden(id manifest.ID, err error) error {
 	own := *c.session
 	if live, ok := c.secrets.Load(id); ok {
@@ -92,7 +92,7 @@ func (s *session) again(ctx context.Context, t *target, planned Item) (Item, *un
 		s.learnSecrets()
 	}
 	if planned.Action == Create && planned.Unverified+planned.Warning == "" && t.live == nil {
-		// Another dry run would tell no more than the write itself, which comes next.
+		// Skip the dry run: the write that follows reports the same errors.
 		return s.creation(Item{ID: t.id, Version: t.GroupVersionKind().Version, Shared: t.Shared}, t, t.Object.Object), s.body(t), nil
 	}
 	var err error

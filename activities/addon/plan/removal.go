@@ -7,8 +7,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Removal plans that the objects of r.Previous go, all of them: an uninstall, which is no
-// render without objects. It does not look at r.Set.
+// Removal plans an uninstall, which deletes the objects of r.Previous. It ignores r.Set. Plan cannot be used
+// for this, because it rejects an empty render.
 func (p Planner) Removal(ctx context.Context, r Request) (*Plan, error) {
 	r.Set, r.Prune = manifest.Set{}, true
 	s := p.newSession(r)
@@ -22,8 +22,8 @@ func (p Planner) Removal(ctx context.Context, r Request) (*Plan, error) {
 	return s.planOf(s.prune()), nil
 }
 
-// doubted names an object that another add-on may take over. A prune keeps it until that is
-// known; after an uninstall, nobody would ask again.
+// checkUndecided returns an error if another add-on might take over an object. A prune can retain the object
+// and check again later, but an uninstall has no later reconcile.
 func (s *session) doubted() error {
 	for _, l := range s.leftovers {
 		if l.taken.Slow {

@@ -13,30 +13,30 @@ import (
 )
 
 const (
-	// secretType keeps the Secrets out of views of others.
+	// secretType lets other tools filter out these Secrets.
 	secretType corev1.SecretType = "rendimiento.ai/addon-set" // #nosec G101 -- the name of a type
 
 	labelAddon  = "sets.rendimiento.ai/addon"
 	labelKind   = "sets.rendimiento.ai/kind"
 	labelDigest = "sets.rendimiento.ai/digest"
-	// labelChunk is the number of a chunk, from 0, and labelChunks how many there are.
+	// labelChunk is a chunk's index, from 0, and labelChunks the number of chunks in its set.
 	labelChunk  = "sets.rendimiento.ai/chunk"
 	labelChunks = "sets.rendimiento.ai/chunks"
-	// annotationBytes is what the whole set takes, gzipped.
+	// annotationBytes is the compressed size of the whole set.
 	annotationBytes = "sets.rendimiento.ai/bytes"
-	// annotationUsed is when the set was stored last. It changes the resourceVersion, which
-	// keeps a set from an Evict that thought it old.
+	// annotationUsed is when the set was last stored. Updating it changes the resourceVersion, which protects
+	// the set from a concurrent Evict that listed it as old.
 	annotationUsed = "sets.rendimiento.ai/used"
 
 	dataField = "set.gz"
-	// chunkBytes leaves room in what a Secret may hold, which is 1 MiB.
+	// chunkBytes stays below the 1 MiB limit of a Secret.
 	chunkBytes = 900 << 10
 	maxChunks  = 32
-	// MaxBytes is the most that a set may have, not gzipped.
+	// MaxBytes is the maximum uncompressed size of a set.
 	MaxBytes = 64 << 20
 )
 
-// set is one as it is stored: gzipped, and in how many chunks.
+// set is the stored, compressed form of a set.
 type set struct {
 	addon  string
 	kind   Kind
@@ -46,7 +46,7 @@ type set struct {
 
 func (s *set) chunks() int { return (len(s.gzip) + chunkBytes - 1) / chunkBytes }
 
-// chunk makes the Secret of chunk i.
+// chunk builds the Secret for chunk i.
 func (s *set) chunk(namespace string, i int, now time.Time) *corev1.Secret {
 	fixed := true
 	return &corev1.Secret{
@@ -79,7 +79,7 @@ func (s *Store) compress(data []byte) ([]byte, error) {
 		w = gzip.NewWriter(nil)
 	}
 	defer func() {
-		w.Reset(nil) // or the pool keeps what was packed
+		w.Reset(nil) // so that the pool does not retain the output
 		s.packers.Put(w)
 	}()
 	w.Reset(&out)
@@ -95,7 +95,7 @@ func (s *Store) compress(data []byte) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// expand gunzips no more than a set may have: a small Secret can expand to any size.
+// expand decompresses data up to MaxBytes, because a small Secret can expand to any size.
 func expand(data []byte) ([]byte, error) {
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {

@@ -16,15 +16,15 @@ import (
 )
 
 const (
-	// keepSets and keepBytes (gzipped) are what Evict leaves of an add-on.
+	// keepSets and keepBytes (compressed) are how much Evict retains per add-on.
 	keepSets  = 10
 	keepBytes = 4 << 20
-	// grace is for a Put whose digest nobody wrote down yet, and for one that still runs.
+	// grace protects a set whose Put is in progress, or whose digest is not in a status yet.
 	grace = 10 * time.Minute
 )
 
-// Evict deletes the oldest sets of an add-on beyond ten or 4 MiB, and what killed Puts
-// left. Sets in keep stay, and those that were stored in the last minutes.
+// Evict deletes an add-on's oldest sets beyond 10 sets or 4 MiB, and the chunks of interrupted Puts. It retains
+// the sets in keep and those stored in the last 10 minutes.
 func (s *Store) Evict(ctx context.Context, addon string, keep []Digest) error {
 	sets, err := s.list(ctx, addon)
 	if err != nil {
@@ -61,10 +61,10 @@ func (s *Store) Drop(ctx context.Context, addon string) error {
 	return nil
 }
 
-// listed is a set as a list of its chunks shows it.
+// listedSet describes a set by the metadata of its chunks.
 type listed struct {
 	digest Digest
-	// chunks by number; without number 0, the set is none.
+	// chunks are sorted by index. Without chunk 0, the set is incomplete.
 	chunks []metav1.ObjectMeta
 	bytes  int
 	used   time.Time
@@ -72,7 +72,7 @@ type listed struct {
 
 func (l *listed) whole() bool { return l.chunks[0].Labels[labelChunk] == "0" }
 
-// list reads labels and annotations only: sets are large.
+// list returns an add-on's sets. It reads only metadata, because sets are large.
 func (s *Store) list(ctx context.Context, addon string) ([]*listed, error) {
 	var secrets metav1.PartialObjectMetadataList
 	secrets.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("SecretList"))
@@ -98,7 +98,7 @@ func (s *Store) list(ctx context.Context, addon string) ([]*listed, error) {
 
 func (l *listed) add(chunk metav1.ObjectMeta) {
 	l.chunks = append(l.chunks, chunk)
-	// What is no number or time was altered, and counts as nothing.
+	// Malformed annotations were edited, and are ignored.
 	if bytes, err := strconv.Atoi(chunk.Annotations[annotationBytes]); err == nil {
 		l.bytes = max(l.bytes, bytes)
 	}
@@ -115,8 +115,8 @@ func number(chunk metav1.ObjectMeta) int {
 	return n
 }
 
-// evictable returns the sets that may go: first those that must stay take their room,
-// then the newest.
+// evictable returns the sets to delete. Protected sets count against the limits first, and the newest of the
+// others fill the remainder.
 func evictable(sets []*listed, keep []Digest, now time.Time) []*listed {
 	slices.SortFunc(sets, func(a, b *listed) int {
 		return cmp.Or(b.used.Compare(a.used), cmp.Compare(a.digest, b.digest))
@@ -141,7 +141,7 @@ func evictable(sets []*listed, keep []Digest, now time.Time) []*listed {
 	return gone
 }
 
-// evict deletes the chunks of a set, number 0 first. A set that was used meanwhile stays.
+// evict deletes the chunks of a set, chunk 0 first. It stops if the set was used since it was listed.
 func (s *Store) evict(ctx context.Context, old *listed) error {
 	for i := range old.chunks {
 		err := s.remove(ctx, &old.chunks[i], unused(&old.chunks[i]))

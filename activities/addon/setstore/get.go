@@ -11,12 +11,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// digestLen is that of a SHA-256 in base32.
+// digestLen is the length of a SHA-256 hash in base32.
 const digestLen = 52
 
-// Get returns a set as it was stored, ErrNotFound or ErrDamaged. Digests are in statuses,
-// which people may edit: that of another add-on's set, or of one of another kind, is found
-// no more than one of nothing.
+// Get returns a stored set, or ErrNotFound or ErrDamaged. A digest comes from a status that users can edit, so
+// a set of another add-on or kind yields ErrNotFound.
 func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]byte, error) {
 	if !d.valid() {
 		return nil, fmt.Errorf("read set %q: %w: invalid digest", d, ErrNotFound)
@@ -62,7 +61,7 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 	return plain, nil
 }
 
-// first reads chunk 0, which says how many chunks there are.
+// first reads chunk 0 and returns it with the number of chunks.
 func (s *Store) first(ctx context.Context, d Digest) (chunk *corev1.Secret, n int, err error) {
 	chunk, err = s.read(ctx, d, 0)
 	if apierrors.IsNotFound(err) {
@@ -101,13 +100,13 @@ func (s *Store) read(ctx context.Context, d Digest, i int) (*corev1.Secret, erro
 	return &chunk, nil
 }
 
-// damaged does not advise to delete what is left: with the right key it may be sound, and of
-// an inventory there is no other.
+// damaged builds an ErrDamaged. It does not suggest deleting the set, which may be intact under the right key,
+// and may be the only copy of an inventory.
 func (s *Store) damaged(d Digest, why string) error {
 	return fmt.Errorf("%w: %s: restore it (kubectl get secret -n %s -l %s=%s)", ErrDamaged, why, s.Namespace, labelDigest, d)
 }
 
-// valid keeps a text that people may have edited from naming other Secrets.
+// valid checks the format of d, so that an edited digest cannot name other Secrets.
 func (d Digest) valid() bool {
 	return len(d) == digestLen && strings.Trim(string(d), "0123456789abcdefghijklmnopqrstuv") == ""
 }

@@ -21,8 +21,8 @@ import (
 )
 
 const (
-	// KeySecret is the name of the Secret that has the key. Without it all sets are lost, and
-	// every approval that waits: a worker that knows it puts it back, see KeepKey.
+	// KeySecret is the name of the Secret that holds the store's key. Losing the key invalidates all sets and
+	// pending approvals, so a running worker restores it; see KeepKey.
 	KeySecret = "addon-sets-key" // #nosec G101 -- the name of a Secret
 
 	keyField = "key"
@@ -117,21 +117,21 @@ func (k *keys) digest(addon string, kind Kind, data []byte) Digest {
 	return Digest(mac(k.set, []byte(addon), []byte(kind), data))
 }
 
-// Hash tells whether two secret values are equal, to whoever sees hashes only.
+// Hash returns a keyed hash of b, which allows comparing secret values without revealing them.
 func (s *Store) Hash(b []byte) string { return mac(s.keys.Load().value, b) }
 
-// Digest is what Put gives for the set, which need not be stored. It is over the add-on and
-// the kind too, so that no set passes for another's.
+// Digest returns the digest that Put would return, without storing the set. It covers the add-on and the kind,
+// so that one set cannot be substituted for another.
 func (s *Store) Digest(addon string, kind Kind, data []byte) Digest {
 	return s.keys.Load().digest(addon, kind, data)
 }
 
-// mac is the HMAC of parts, as a text that may be a name and a label.
+// mac returns the HMAC of parts, encoded to be valid in an object name and a label value.
 func mac(key []byte, parts ...[]byte) string {
 	h := hmac.New(sha256.New, key)
 	for _, part := range parts {
-		// With its length in front, a part cannot run into the next.
-		_ = binary.Write(h, binary.BigEndian, uint64(len(part))) // a hash takes all
+		// The length prefix makes the boundaries between parts unambiguous.
+		_ = binary.Write(h, binary.BigEndian, uint64(len(part))) // writing to a hash never fails
 		_, _ = h.Write(part)
 	}
 	return strings.ToLower(base32.HexEncoding.WithPadding(base32.NoPadding).EncodeToString(h.Sum(nil)))

@@ -17,11 +17,11 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// maxTries is how often others may come between, at one chunk.
+// maxTries bounds the attempts to write one chunk when other writers interfere.
 const maxTries = 8
 
-// Put stores a set and returns its digest; the same set has the same digest, and is
-// stored once. A Put that fails or is killed leaves no set, and chunks that Evict removes.
+// Put stores a set and returns its digest. Equal sets have equal digests and are stored once. A failed or
+// interrupted Put leaves no readable set, only chunks that Evict removes.
 func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (Digest, error) {
 	packed, err := s.compress(data)
 	if err == nil {
@@ -58,7 +58,7 @@ func (s *Store) put(ctx context.Context, whole *set) error {
 	return nil
 }
 
-// use marks a set as used now, if it is there and sound.
+// reuse marks a set as recently used, if it is stored and intact.
 func (s *Store) use(ctx context.Context, addon string, kind Kind, d Digest) (stored bool, err error) {
 	_, err = s.get(ctx, addon, kind, d)
 	if err == nil {
@@ -71,8 +71,8 @@ func (s *Store) use(ctx context.Context, addon string, kind Kind, d Digest) (sto
 	return err == nil, err
 }
 
-// ensure has a chunk be stored, whatever a Put that was killed left in its place, and
-// whatever a Put or Evict in another process does meanwhile.
+// ensure stores a chunk. It tolerates leftovers of an interrupted Put, and a concurrent Put or Evict in another
+// process.
 func (s *Store) ensure(ctx context.Context, chunk *corev1.Secret) error {
 	var err error
 	for range maxTries {
@@ -90,8 +90,8 @@ func (s *Store) ensure(ctx context.Context, chunk *corev1.Secret) error {
 	return nil
 }
 
-// takeOver uses the chunk that is there, or deletes it if it is another: then and if it
-// vanishes, the error says NotFound.
+// takeOver reuses the existing chunk if it is identical, and otherwise deletes it. It returns NotFound if the
+// chunk must be created again.
 func (s *Store) takeOver(ctx context.Context, chunk *corev1.Secret) error {
 	var there corev1.Secret
 	if err := s.Client.Get(ctx, client.ObjectKeyFromObject(chunk), &there); err != nil {
@@ -106,7 +106,7 @@ func (s *Store) takeOver(ctx context.Context, chunk *corev1.Secret) error {
 	return apierrors.NewNotFound(corev1.Resource("secrets"), chunk.Name)
 }
 
-// touch tells Evict that a chunk is used.
+// touch updates a chunk's annotationUsed, which protects it from Evict.
 func (s *Store) touch(ctx context.Context, name string) error {
 	o := &metav1.PartialObjectMetadata{ObjectMeta: metav1.ObjectMeta{Namespace: s.Namespace, Name: name}}
 	o.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))
@@ -121,7 +121,7 @@ func (s *Store) remove(ctx context.Context, chunk *metav1.ObjectMeta, conditions
 	return s.Client.Delete(ctx, o, conditions...)
 }
 
-// unused is the condition that a chunk was not used or made anew since it was read.
+// ifUnchanged returns the preconditions that a chunk was neither touched nor recreated since it was read.
 func unused(chunk *metav1.ObjectMeta) client.Preconditions {
 	return client.Preconditions{UID: &chunk.UID, ResourceVersion: &chunk.ResourceVersion}
 }

@@ -35,7 +35,7 @@ func (s *Store) seal(data, packed []byte) ([]byte, error) {
 		return nil, err
 	}
 	h := hmac.New(sha256.New, nonceKey)
-	_, _ = h.Write(packed) // a hash accepts everything
+	_, _ = h.Write(packed) // writing to a hash never fails
 	nonce := h.Sum(nil)[:nonceBytes]
 	return aead.Seal(append([]byte(sealedPrefix), nonce...), nonce, packed, nil), nil
 }

@@ -18,48 +18,48 @@ import (
 
 // +kubebuilder:rbac:namespace=fairlead-system,groups="",resources=secrets,verbs=get;list;create;patch;delete
 
-// The errors of sets.
+// Errors that the store returns.
 var (
-	// ErrNotFound is that of a set which was never stored, not to its end, or is evicted.
+	// ErrNotFound means that a set was never completely stored, or was evicted.
 	ErrNotFound = errors.New("there is no such set")
-	// ErrDamaged is that of a set which is not what was stored.
+	// ErrDamaged means that a stored set is incomplete or does not match its digest.
 	ErrDamaged = errors.New("the stored set is damaged")
-	// ErrTooLarge is that of a set which is more than a store takes.
+	// ErrTooLarge means that a set exceeds the size limit.
 	ErrTooLarge = errors.New("the set is too large")
 )
 
-// IsLost says whether a set is not there to be read, and will not be.
+// IsLost reports whether err means that a set is missing or damaged, so that a retry cannot help.
 func IsLost(err error) bool { return errors.Is(err, ErrNotFound) || errors.Is(err, ErrDamaged) }
 
-// Kind is what a set is.
+// Kind is the type of a set's content.
 type Kind string
 
-// The kinds.
+// The kinds of sets.
 const (
 	Render    Kind = "render"
 	Inventory Kind = "inventory"
 	Plan      Kind = "plan"
 )
 
-// Digest names a set. It is keyed, so that it tells nothing of a secret value in it.
+// Digest identifies a set. It is a keyed hash, so it reveals nothing about the secrets in the set.
 type Digest string
 
-// Options are those of a store.
+// Options configures a Store.
 type Options struct {
-	// Client of the component's own identity. It reads from the API server: the cache of
-	// an informer would hold every set in memory, and a Get miss what a Put just made.
+	// Client uses the component's own identity and must be uncached: an informer would hold every set in
+	// memory, and a Get could miss a preceding Put.
 	Client client.Client
-	// Namespace that the Secrets are in.
+	// Namespace holds the Secrets.
 	Namespace string
 	Clock     clock.PassiveClock
-	// Random makes the key, once.
+	// Random is the source for generating the key.
 	Random io.Reader
 	// CacheFor is how long a set that this process stored is read from memory. Zero disables
 	// the cache.
 	CacheFor time.Duration
 }
 
-// Store keeps sets. It may be used from several goroutines and processes.
+// Store stores sets in Secrets. It is safe for concurrent use, also by several processes.
 type Store struct {
 	Options
 
@@ -67,12 +67,11 @@ type Store struct {
 	keys *atomic.Pointer[keys]
 	// recent holds the compressed sets that this process stored last.
 	recent *cache.Expiring
-	// packers has the *gzip.Writer that are not in use: each takes more than a megabyte, and a
-	// set mostly a few kilobytes.
+	// packers pools *gzip.Writer values: each takes over a megabyte, while most sets take a few kilobytes.
 	packers *sync.Pool
 }
 
-// Open reads the key of the namespace, and makes it the first time.
+// Open returns a Store that uses the namespace's key, which it generates on first use.
 func Open(ctx context.Context, o Options) (*Store, error) {
 	key, err := ensureKey(ctx, o)
 	if err != nil {

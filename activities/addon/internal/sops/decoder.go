@@ -59,7 +59,7 @@ func (d *decoder) begin(meta metadata) error {
 	d.meta, d.mac = meta, sha512.New()
 	if d.onlyEncrypted() {
 		seed := sha256.Sum256([]byte("sops"))
-		_, _ = d.mac.Write(seed[:]) // a hash accepts everything
+		_, _ = d.mac.Write(seed[:]) // writing to a hash never fails
 	}
 	if d.redact {
 		return nil

@@ -16,7 +16,7 @@ const Placeholder = "<secret>"
 
 var (
 	identityForm = regexp.MustCompile(`(?m)^\s*AGE-SECRET-KEY-[-0-9A-Z]+`)
-	// The MAC entry tells an encrypted file from one that merely quotes ciphertext.
+	// The MAC entry distinguishes an encrypted file from one that merely quotes ciphertext.
 	treeMarker   = regexp.MustCompile(`(?m)^sops:|^\s*\{[\s\S]*"sops"\s*:\s*\{`)
 	dotenvMarker = regexp.MustCompile(`(?m)^sops_mac=ENC\[`)
 	iniMarker    = regexp.MustCompile(`(?m)^\[sops\]\r?$`)
@@ -56,7 +56,7 @@ func IsEncrypted(data []byte) bool {
 	return bytes.Contains(data, []byte("ENC[AES256_GCM,")) && (dotenvMarker.Match(data) || iniMarker.Match(data) || treeMarker.Match(data))
 }
 
-// Decrypt decrypts a file for which IsEncrypted holds. name tells JSON from the binary format.
+// Decrypt decrypts a file for which IsEncrypted is true. name distinguishes JSON from the binary format.
 func (k Keys) Decrypt(name string, data []byte) (File, error) {
 	return (&decoder{keys: k}).file(name, data)
 }

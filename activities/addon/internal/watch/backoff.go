@@ -9,7 +9,7 @@ import (
 const (
 	// freeRepairs is how often in a row an object is repaired without delay.
 	freeRepairs = 5
-	// calm is how long a repair must hold for the count to start over.
+	// resetAfter is how long a repair must hold for the count to start over.
 	calm = 30 * time.Second
 
 	firstDelay = 10 * time.Second
