@@ -26,16 +26,16 @@ import (
 
 // Apply applies one part of a plan. It is idempotent: objects that an earlier attempt wrote count as done.
 func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.AddonApplied, error) {
-	tell, stop := pulse(ctx)
+	report, stop := startHeartbeat(ctx)
 	defer stop()
-	w, err := a.work(ctx, in)
+	w, err := a.loadPlan(ctx, in)
 	if err != nil {
 		return wire.AddonApplied{}, err
 	}
-	these, before := w.part(in.Part)
-	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: tell}
-	done, err := applier.Apply(ctx, w.request, &w.Plan.Plan, these)
-	out := wire.AddonApplied{Written: written(done), Defined: w.defines(these)}
+	objects, before := w.part(in.Part)
+	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: report}
+	done, err := applier.Apply(ctx, w.request, &w.Plan.Plan, objects)
+	out := wire.AddonApplied{Written: written(done), Defined: w.changesCRDs(objects)}
 	out.Replan = slices.ContainsFunc(done, func(d apply.Done) bool { return d.Warns })
 	if out.Defined {
 		a.Look.Cluster.Refresh()
@@ -45,18 +45,18 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	}
 	switch {
 	case err != nil:
-		e := endOf(err, w.secrets, attempt(ctx))
+		e := failureOf(err, w.secrets, attempt(ctx))
 		out.Moved, out.Failed = e.moved, e.failed
-		return out, e.again
+		return out, e.retry
 	case in.Part == wire.PartEarly:
 		return out, nil
 	}
 	out.Deleted = w.Counts.Prune
-	return out, a.settled(ctx, w, done, before, &out)
+	return out, a.finishApply(ctx, w, done, before, &out)
 }
 
 // prune deletes the objects that the plan prunes, except those that pods of the previous render need.
-func (a *Activities) prune(ctx context.Context, applier *apply.Applier, w *work) error {
+func (a *Activities) prune(ctx context.Context, applier *apply.Applier, w *loadedPlan) error {
 	if sets := w.addon.Status.Sets; w.Counts.Prune > 0 && sets != nil && w.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
 		previous, err := a.Store.Render(ctx, w.addon.Name, setstore.Digest(sets.Render))
 		if err != nil && !setstore.IsLost(err) {
@@ -68,7 +68,7 @@ func (a *Activities) prune(ctx context.Context, applier *apply.Applier, w *work)
 }
 
 // loadedPlan is a stored plan together with the inputs needed to apply it.
-type work struct {
+type loadedPlan struct {
 	kept.Plan
 
 	addon   *addons.Addon
@@ -77,25 +77,25 @@ type work struct {
 	secrets mask.Mask
 }
 
-func (a *Activities) work(ctx context.Context, in wire.AddonApplyInput) (*work, error) {
-	o, err := a.present(ctx, in.Addon)
+func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*loadedPlan, error) {
+	o, err := a.getActive(ctx, in.Addon)
 	if err != nil {
 		return nil, err
 	}
-	w := &work{addon: o}
+	w := &loadedPlan{addon: o}
 	if w.Plan, err = a.Store.Plan(ctx, o.Name, setstore.Digest(in.Plan)); err != nil {
-		return nil, lost(err)
+		return nil, classifyLost(err)
 	}
-	if err := planned(o, w.Hash); err != nil {
+	if err := checkCurrentPlan(o, w.Hash); err != nil {
 		return nil, err
 	}
 	render, err := a.Store.Render(ctx, o.Name, w.Render)
 	if err != nil {
-		return nil, lost(err)
+		return nil, classifyLost(err)
 	}
 	previous, err := a.Look.Inventory(ctx, o.Name, w.Previous)
 	if err != nil {
-		return nil, judged(err)
+		return nil, classify(err)
 	}
 	secrets, err := a.Look.Sources.Secrets(ctx, o)
 	if err != nil {
@@ -108,9 +108,9 @@ func (a *Activities) work(ctx context.Context, in wire.AddonApplyInput) (*work, 
 	return w, nil
 }
 
-// checkCurrentPlan returns an error unless hash is the plan of the sync in the status. They differ if the
+// planned returns an error unless hash is the plan of the sync in the status. They differ if the
 // status was edited, or if the workflow was reset to an earlier step, whose approval is already spent.
-func planned(o *addons.Addon, hash string) error {
+func checkCurrentPlan(o *addons.Addon, hash string) error {
 	switch s := o.Status.Sync; {
 	case s == nil:
 		return fmt.Errorf("%w: no sync of Addon %s is in progress", outcome.ErrSuperseded, o.Name)
@@ -122,7 +122,7 @@ func planned(o *addons.Addon, hash string) error {
 
 // classifyLost marks the error for a missing plan or render as outcome.ErrLost, so that the workflow plans
 // again.
-func lost(err error) error {
+func classifyLost(err error) error {
 	if setstore.IsLost(err) {
 		return fmt.Errorf("%w: %w", outcome.ErrLost, err)
 	}
@@ -131,14 +131,14 @@ func lost(err error) error {
 
 // part returns the objects to apply in the given part, and those that the earlier part applied. The early part
 // has the chart's CRDs and the add-on's Namespace.
-func (w *work) part(which string) (these, before []manifest.Object) {
+func (w *loadedPlan) part(which string) (objects, before []manifest.Object) {
 	if which == wire.PartAll {
 		return w.set.Objects, nil
 	}
 	var early, rest []manifest.Object
 	for _, o := range w.set.Objects {
-		home := o.GroupVersionKind().GroupKind() == (schema.GroupKind{Kind: "Namespace"}) && o.GetName() == w.addon.Spec.Namespace
-		if o.CRD || home {
+		ownNamespace := o.GroupVersionKind().GroupKind() == (schema.GroupKind{Kind: "Namespace"}) && o.GetName() == w.addon.Spec.Namespace
+		if o.CRD || ownNamespace {
 			early = append(early, o)
 		} else {
 			rest = append(rest, o)
@@ -152,7 +152,7 @@ func (w *work) part(which string) (these, before []manifest.Object) {
 
 // changesCRDs reports whether the plan changes a CRD among objects. It consults the plan instead of this
 // attempt's writes, because an earlier attempt may have written the CRD.
-func (w *work) defines(objects []manifest.Object) bool {
+func (w *loadedPlan) changesCRDs(objects []manifest.Object) bool {
 	changes := map[manifest.ID]bool{}
 	for _, item := range w.Items {
 		changes[item.ID] = item.Action != plan.Unchanged
@@ -176,15 +176,15 @@ func written(done []apply.Done) int {
 }
 
 // finishApply stores the inventory of a fully applied plan and checks the health of its objects.
-func (a *Activities) settled(ctx context.Context, w *work, done []apply.Done, before []manifest.Object, out *wire.AddonApplied) error {
+func (a *Activities) finishApply(ctx context.Context, w *loadedPlan, done []apply.Done, before []manifest.Object, out *wire.AddonApplied) error {
 	uids := map[manifest.ID]types.UID{}
 	for _, d := range done {
 		uids[d.ID] = d.UID
 	}
 	for _, o := range before {
-		uid, err := a.uid(ctx, o)
+		uid, err := a.liveUID(ctx, o)
 		if err != nil {
-			return cut(w.secrets, err)
+			return safeError(w.secrets, err)
 		}
 		uids[o.ID()] = uid
 	}
@@ -203,7 +203,7 @@ func (a *Activities) settled(ctx context.Context, w *work, done []apply.Done, be
 
 // withStatus returns the objects whose health must be read. It omits those that the plan just
 // created and whose kind has no status.
-func (w *work) withStatus(inventory kept.Inventory) kept.Inventory {
+func (w *loadedPlan) withStatus(inventory kept.Inventory) kept.Inventory {
 	healthy := map[manifest.ID]bool{}
 	for _, i := range w.Items {
 		healthy[i.ID] = i.Action == plan.Create && health.Static(i.ID.GroupKind)
@@ -212,7 +212,7 @@ func (w *work) withStatus(inventory kept.Inventory) kept.Inventory {
 }
 
 // liveUID returns the UID of an object that an earlier part applied, or "" if it no longer exists.
-func (a *Activities) uid(ctx context.Context, o manifest.Object) (types.UID, error) {
+func (a *Activities) liveUID(ctx context.Context, o manifest.Object) (types.UID, error) {
 	live := &metav1.PartialObjectMetadata{}
 	live.SetGroupVersionKind(o.GroupVersionKind())
 	err := a.Look.Cluster.Client.Get(ctx, client.ObjectKeyFromObject(o), live)

@@ -29,7 +29,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	}
 	claim.Deleting = !o.DeletionTimestamp.IsZero()
 	if !claim.Deleting {
-		if err := a.hold(ctx, o); err != nil {
+		if err := a.addFinalizer(ctx, o); err != nil {
 			return wire.AddonClaim{}, err
 		}
 	}
@@ -56,14 +56,14 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 	if err != nil {
 		return wire.AddonClaim{}, err
 	}
-	claim.Inputs, claim.Waits, claim.Problem = o.Inputs(needs.ready()), needs.waits(), needs.circle()
+	claim.Inputs, claim.Waits, claim.Problem = o.Inputs(needs.ready()), needs.waitMessage(), needs.cycle()
 	return claim, nil
 }
 
 // claimDeletion fills in the fields of claim that a deletion needs, such as dependents and delete hooks.
 func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *wire.AddonClaim) (err error) {
 	claim.Inputs, claim.Eject = o.Inputs(nil), o.Ejects()
-	if claim.Problem = unlisted(o); claim.Problem != "" || !o.Uninstalls() {
+	if claim.Problem = missingInventory(o); claim.Problem != "" || !o.Uninstalls() {
 		return nil
 	}
 	dependents, err := a.Look.Neighbours.Dependents(ctx, o.Name)
@@ -76,13 +76,13 @@ func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *
 	}
 	slices.Sort(names)
 	claim.Dependents = text.Head(strings.Join(names, ", "), maxSummary, "…")
-	claim.Hooks, claim.Problem, err = a.lastHooks(ctx, o)
+	claim.Hooks, claim.Problem, err = a.uninstallHooks(ctx, o)
 	return err
 }
 
 // missingInventory returns a message if o is to be uninstalled and has objects but no inventory, which means
 // that its status was edited. Otherwise it returns "".
-func unlisted(o *addons.Addon) string {
+func missingInventory(o *addons.Addon) string {
 	if !o.Uninstalls() || o.Status.ObjectsTotal == 0 || o.Status.Sets != nil && o.Status.Sets.Inventory != "" {
 		return ""
 	}
@@ -92,7 +92,7 @@ func unlisted(o *addons.Addon) string {
 
 // uninstallHooks returns the hooks that an uninstall of o runs, or the problem that prevents it. A lost render
 // may have had hooks, and only the user can decide to skip them.
-func (a *Activities) lastHooks(ctx context.Context, o *addons.Addon) (list []wire.AddonHook, problem string, err error) {
+func (a *Activities) uninstallHooks(ctx context.Context, o *addons.Addon) (list []wire.AddonHook, problem string, err error) {
 	if !o.Uninstalls() || o.Spec.SkipHooks || o.Status.Sets == nil || o.Status.Sets.Render == "" {
 		return nil, "", nil
 	}
@@ -104,7 +104,7 @@ func (a *Activities) lastHooks(ctx context.Context, o *addons.Addon) (list []wir
 	case err != nil:
 		return nil, "", fmt.Errorf("read the hooks of Addon %s: %w", o.Name, err)
 	}
-	for _, event := range deletion {
+	for _, event := range deleteEvents {
 		for _, h := range hooks.At(r.Set, event) {
 			list = append(list, wireHook(event, h))
 		}

@@ -15,15 +15,15 @@ import (
 )
 
 // compose builds the status that replaces old. It also returns the data that it read from the set store.
-func (a *Activities) compose(ctx context.Context, old *addons.AddonStatus, in wire.AddonPublishInput) (addons.AddonStatus, *lists, error) {
+func (a *Activities) compose(ctx context.Context, old *addons.AddonStatus, in wire.AddonPublishInput) (addons.AddonStatus, *statusLists, error) {
 	s := toStatus(in.Status)
 	s.HookRuns = appendRuns(old.HookRuns, in.Ran)
 	s.History = appendEnd(old.History, in.Ended)
 	s.Releases = releases(old, &s, in)
 	s.Conditions = slices.Clone(old.Conditions)
 	setReady(&s, metav1.NewTime(a.Now()))
-	l := &lists{store: a.Store, addon: in.Addon.Name, old: old}
-	if err := l.show(ctx, &s, in); err != nil {
+	l := &statusLists{store: a.Store, addon: in.Addon.Name, old: old}
+	if err := l.fill(ctx, &s, in); err != nil {
 		return s, nil, fmt.Errorf("read the sets of Addon %s: %w", in.Addon, err)
 	}
 	for _, r := range s.Releases {

@@ -14,18 +14,18 @@ import (
 )
 
 // maxCycle bounds the description of a dependency cycle, in bytes.
-const maxCircle = 1 << 10
+const maxCycle = 1 << 10
 
 // dependencyGraph holds an add-on and its transitive dependencies, by name. A dependency that does not exist is
 // nil.
-type needs struct {
-	of  *addons.Addon
-	all map[string]*addons.Addon
+type dependencyGraph struct {
+	root *addons.Addon
+	all  map[string]*addons.Addon
 }
 
 // dependencies reads the transitive dependencies of o.
-func (a *Activities) dependencies(ctx context.Context, o *addons.Addon) (needs, error) {
-	n := needs{of: o, all: map[string]*addons.Addon{o.Name: o}}
+func (a *Activities) dependencies(ctx context.Context, o *addons.Addon) (dependencyGraph, error) {
+	n := dependencyGraph{root: o, all: map[string]*addons.Addon{o.Name: o}}
 	queue := []*addons.Addon{o}
 	for len(queue) > 0 {
 		next := queue[0]
@@ -41,7 +41,7 @@ func (a *Activities) dependencies(ctx context.Context, o *addons.Addon) (needs, 
 				continue
 			}
 			if err != nil {
-				return needs{}, fmt.Errorf("read Addon %s, which %s depends on: %w", d.Name, next.Name, err)
+				return dependencyGraph{}, fmt.Errorf("read Addon %s, which %s depends on: %w", d.Name, next.Name, err)
 			}
 			n.all[d.Name] = read
 			queue = append(queue, read)
@@ -51,9 +51,9 @@ func (a *Activities) dependencies(ctx context.Context, o *addons.Addon) (needs, 
 }
 
 // ready returns the readiness of each direct dependency that exists.
-func (n needs) ready() map[string]bool {
+func (n dependencyGraph) ready() map[string]bool {
 	ready := map[string]bool{}
-	for _, d := range n.of.Spec.DependsOn {
+	for _, d := range n.root.Spec.DependsOn {
 		if other := n.all[d.Name]; other != nil {
 			ready[d.Name] = other.ReadyForDependents()
 		}
@@ -62,17 +62,17 @@ func (n needs) ready() map[string]bool {
 }
 
 // waitMessage names the direct dependencies that are not ready, or returns "".
-func (n needs) waits() string {
-	var words []string
-	for _, d := range n.of.Spec.DependsOn {
+func (n dependencyGraph) waitMessage() string {
+	var parts []string
+	for _, d := range n.root.Spec.DependsOn {
 		if other := n.all[d.Name]; other == nil || !other.ReadyForDependents() {
-			words = append(words, d.Name+", which "+stateOf(other))
+			parts = append(parts, d.Name+", which "+stateOf(other))
 		}
 	}
-	if len(words) == 0 {
+	if len(parts) == 0 {
 		return ""
 	}
-	return "waits for " + strings.Join(words, "; ")
+	return "waits for " + strings.Join(parts, "; ")
 }
 
 // stateOf describes an add-on that is not ready. The descriptions are coarse because its dependents' statuses
@@ -90,20 +90,20 @@ func stateOf(o *addons.Addon) string {
 }
 
 // cycle describes a dependency cycle through the root add-on, or returns "".
-func (n needs) circle() string {
-	path := n.pathBack(n.of, map[string]bool{})
+func (n dependencyGraph) cycle() string {
+	path := n.pathToRoot(n.root, map[string]bool{})
 	if path == nil {
 		return ""
 	}
 	slices.Reverse(path)
-	words := strings.Join(append([]string{n.of.Name}, path...), " -> ")
-	return fmt.Sprintf("dependsOn has a cycle: %s; remove one dependency", text.Middle(words, maxCircle))
+	parts := strings.Join(append([]string{n.root.Name}, path...), " -> ")
+	return fmt.Sprintf("dependsOn has a cycle: %s; remove one dependency", text.Middle(parts, maxCycle))
 }
 
 // pathToRoot returns a dependency path that leads from the given add-on to the root, in reverse order, or nil.
-func (n needs) pathBack(from *addons.Addon, seen map[string]bool) []string {
+func (n dependencyGraph) pathToRoot(from *addons.Addon, seen map[string]bool) []string {
 	for _, d := range from.Spec.DependsOn {
-		if d.Name == n.of.Name {
+		if d.Name == n.root.Name {
 			return []string{d.Name}
 		}
 		next := n.all[d.Name]
@@ -111,7 +111,7 @@ func (n needs) pathBack(from *addons.Addon, seen map[string]bool) []string {
 			continue
 		}
 		seen[d.Name] = true
-		if path := n.pathBack(next, seen); path != nil {
+		if path := n.pathToRoot(next, seen); path != nil {
 			return append(path, d.Name)
 		}
 	}

@@ -178,7 +178,7 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed 
 	if len(objects)+len(delayed) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	a := &addons.Addon{}
 	// The live read rules out that a sync which the cache does not show yet made the changes.
@@ -239,8 +239,8 @@ func (w *DriftWatcher) checkPlan(ctx context.Context, a *addons.Addon, objects [
 	for _, object := range objects { // a whole plan is expensive, so busy objects always back off
 		w.backoff.Repaired(object, w.Look.Now())
 	}
-	seen, err := w.Look.Look(ctx, a)
-	if err != nil || !differs(a, seen) {
+	observed, err := w.Look.Look(ctx, a)
+	if err != nil || !differs(a, observed) {
 		return err
 	}
 	return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)})

@@ -22,7 +22,7 @@ type exporter interface {
 
 // EjectToHelm writes Helm's record of the applied release. It is idempotent.
 func (a *Activities) EjectToHelm(ctx context.Context, ref wire.AddonRef) error {
-	_, stop := pulse(ctx)
+	_, stop := startHeartbeat(ctx)
 	defer stop()
 	o, found, err := a.get(ctx, ref)
 	if err != nil {
@@ -32,7 +32,7 @@ func (a *Activities) EjectToHelm(ctx context.Context, ref wire.AddonRef) error {
 		return fmt.Errorf("%w: Addon %s is not being ejected", outcome.ErrSuperseded, ref)
 	}
 	if err := a.eject(ctx, o); err != nil {
-		return judged(fmt.Errorf("eject to Helm: %w; to delete the Addon without a Helm record, remove the annotation %s", err, addons.AnnotationEject))
+		return classify(fmt.Errorf("eject to Helm: %w; to delete the Addon without a Helm record, remove the annotation %s", err, addons.AnnotationEject))
 	}
 	return nil
 }

@@ -28,7 +28,7 @@ const (
 	// maxServerErrorAttempts is how many attempts, about 30 seconds' worth, may get a transient error response
 	// before the sync fails. It covers an API server that is starting, or a webhook that the add-on itself
 	// installs.
-	patience = 6
+	maxServerErrorAttempts = 6
 )
 
 // permanent marks an error as not retryable without changing its message.
@@ -38,58 +38,58 @@ func (p permanent) Is(target error) bool { return target == outcome.ErrPermanent
 func (p permanent) Unwrap() error        { return p.error }
 
 // classify truncates err for a workflow history, and marks it permanent if it needs a change by the user.
-func judged(err error) error {
-	var several plan.Errors
-	hopeless := errors.Is(err, plan.ErrEmpty) || errors.Is(err, look.ErrNoInventory) ||
+func classify(err error) error {
+	var objectErrs plan.Errors
+	isPermanent := errors.Is(err, plan.ErrEmpty) || errors.Is(err, look.ErrNoInventory) ||
 		errors.Is(err, look.ErrTooManyHooks) || errors.Is(err, setstore.ErrTooLarge) || errors.Is(err, fetch.ErrPermanent) ||
-		errors.As(err, &several) && !allOutages(several)
-	if err = cut(mask.Mask{}, err); hopeless {
+		errors.As(err, &objectErrs) && !allTransient(objectErrs)
+	if err = safeError(mask.Mask{}, err); isPermanent {
 		return permanent{err}
 	}
 	return err
 }
 
 // failure is the classified error of an apply or removal.
-type end struct {
+type failure struct {
 	// moved describes objects that changed since planning, and failed a lasting failure. A retry helps with
 	// neither.
 	moved, failed string
 	// retry is a transient error that is unrelated to the add-on.
-	again error
+	retry error
 }
 
 // failureOf classifies the error of the given attempt. Persistent error responses become a failure that the
 // user sees. An unreachable API server is always retried, since no status could be written anyway.
-func endOf(err error, secrets mask.Mask, attempt int) end {
-	var out end
+func failureOf(err error, secrets mask.Mask, attempt int) failure {
+	var out failure
 	var moved *apply.MovedError
 	if errors.As(err, &moved) {
-		out.moved = shown(secrets, moved.Error())
+		out.moved = safeText(secrets, moved.Error())
 	}
-	var several plan.Errors
+	var objectErrs plan.Errors
 	switch {
-	case errors.As(err, &several) && (!allOutages(several) || attempt >= patience && allAnswered(several)):
-		out.failed = shown(secrets, words(several))
+	case errors.As(err, &objectErrs) && (!allTransient(objectErrs) || attempt >= maxServerErrorAttempts && allAnswered(objectErrs)):
+		out.failed = safeText(secrets, joinErrors(objectErrs))
 	case out.moved != "":
-	case several != nil || outage(err):
-		out.again = cut(secrets, err)
+	case objectErrs != nil || isTransient(err):
+		out.retry = safeError(secrets, err)
 	default:
-		out.failed = shown(secrets, err.Error())
+		out.failed = safeText(secrets, err.Error())
 	}
 	return out
 }
 
-func words(several plan.Errors) string {
-	all := make([]string, len(several))
-	for i, one := range several {
+func joinErrors(objectErrs plan.Errors) string {
+	all := make([]string, len(objectErrs))
+	for i, one := range objectErrs {
 		all[i] = one.Error()
 	}
 	return strings.Join(all, "; ")
 }
 
-func allOutages(several plan.Errors) bool {
-	for _, one := range several {
-		if !outage(one) {
+func allTransient(objectErrs plan.Errors) bool {
+	for _, one := range objectErrs {
+		if !isTransient(one) {
 			return false
 		}
 	}
@@ -97,8 +97,8 @@ func allOutages(several plan.Errors) bool {
 }
 
 // allAnswered reports whether every error is a response from the API server.
-func allAnswered(several plan.Errors) bool {
-	for _, one := range several {
+func allAnswered(objectErrs plan.Errors) bool {
+	for _, one := range objectErrs {
 		if status := apierrors.APIStatus(nil); !errors.As(one, &status) {
 			return false
 		}
@@ -107,7 +107,7 @@ func allAnswered(several plan.Errors) bool {
 }
 
 // isTransient reports whether a retry may resolve err.
-func outage(err error) bool {
+func isTransient(err error) bool {
 	var network net.Error
 	var undiscovered *discovery.ErrGroupDiscoveryFailed
 	status := apierrors.APIStatus(nil)
@@ -135,11 +135,11 @@ func neverAccepted(message string) bool {
 }
 
 // safeText masks secrets in s and truncates it for display.
-func shown(secrets mask.Mask, s string) string {
+func safeText(secrets mask.Mask, s string) string {
 	return text.Head(secrets.Text(s), maxFailure, "… (cut)")
 }
 
 // safeError masks secrets in err and truncates it for a workflow history.
-func cut(secrets mask.Mask, err error) error {
+func safeError(secrets mask.Mask, err error) error {
 	return secrets.Error(err, func(s string) string { return text.Head(s, maxFailure, "… (cut)") })
 }

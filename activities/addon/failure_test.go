@@ -62,12 +62,12 @@ func TestEndOf(t *testing.T) {
 		"a worker that ends often":                   {fmt.Errorf("apply: %w", context.Canceled), [2]string{}, true, 100},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := endOf(c.err, secrets, c.attempt)
+			got := failureOf(c.err, secrets, c.attempt)
 			if diff := cmp.Diff(c.want, [2]string{got.moved, got.failed}); diff != "" {
 				t.Errorf("moved and failed (-want +got):\n%s", diff)
 			}
-			if (got.again != nil) != c.again {
-				t.Errorf("to be done again: %v", got.again)
+			if (got.retry != nil) != c.again {
+				t.Errorf("to be done again: %v", got.retry)
 			}
 		})
 	}
@@ -94,7 +94,7 @@ func TestOutage(t *testing.T) {
 		"something unexpected": {errors.New("it is odd"), false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := outage(c.err); got != c.want {
+			if got := isTransient(c.err); got != c.want {
 				t.Errorf("an outage: %v", got)
 			}
 		})
@@ -114,13 +114,13 @@ func TestJudged(t *testing.T) {
 		"a set too large":      {fmt.Errorf("store the render: %w", setstore.ErrTooLarge), true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := judged(c.err)
+			got := classify(c.err)
 			if errors.Is(got, outcome.ErrPermanent) != c.permanent || got.Error() != c.err.Error() {
 				t.Errorf("it is %v", got)
 			}
 		})
 	}
-	if got := judged(errors.New(strings.Repeat("x", 1<<20))); len(got.Error()) > 4<<10 {
+	if got := classify(errors.New(strings.Repeat("x", 1<<20))); len(got.Error()) > 4<<10 {
 		t.Errorf("it has %d bytes", len(got.Error()))
 	}
 }

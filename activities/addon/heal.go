@@ -24,9 +24,9 @@ const maxSummary = 512
 // Heal restores drifted objects from the stored render, without contacting the source. It
 // runs no hooks, deletes nothing, and leaves anything that needs a decision to a full reconcile.
 func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHealed, error) {
-	_, stop := pulse(ctx)
+	_, stop := startHeartbeat(ctx)
 	defer stop()
-	o, err := a.present(ctx, in.Addon)
+	o, err := a.getActive(ctx, in.Addon)
 	if err != nil {
 		return wire.AddonHealed{}, err
 	}
@@ -38,7 +38,7 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 		d, err = a.Look.FollowDrift(ctx, o, d)
 	}
 	if err != nil {
-		return wire.AddonHealed{}, judged(err)
+		return wire.AddonHealed{}, classify(err)
 	}
 	if lost, err := a.Look.NamespaceLost(ctx, o, d.Plan, d.Inventory); lost || err != nil {
 		return wire.AddonHealed{Reconcile: true}, err
@@ -79,18 +79,18 @@ func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.D
 	}
 	objects := slices.DeleteFunc(slices.Clone(d.Request.Set.Objects), func(o manifest.Object) bool { return items[o.ID()].Action == "" })
 	applier := &apply.Applier{Planner: a.Look.Planner()}
-	var words []string
+	var repairs []string
 	for _, stage := range manifest.Stages(objects) {
 		done, _ := applier.Apply(ctx, d.Request, d.Plan, stage)
 		for _, one := range done {
-			words = append(words, describeDrift(items[one.ID]))
+			repairs = append(repairs, describeDrift(items[one.ID]))
 			if i := slices.IndexFunc(d.Inventory, func(o plan.Owned) bool { return o.ID == one.ID }); i >= 0 {
 				d.Inventory[i].UID = one.UID
 			}
 		}
 	}
-	slices.Sort(words)
-	return len(words), text.Head(strings.Join(words, ", "), maxSummary, "…")
+	slices.Sort(repairs)
+	return len(repairs), text.Head(strings.Join(repairs, ", "), maxSummary, "…")
 }
 
 // healsAutomatically is also true while the add-on is in Error or waits for a decision, as long as

@@ -26,15 +26,15 @@ import (
 const maxHookText = 1 << 10
 
 // deleteEvents are the hook events of an uninstall.
-var deletion = []manifest.Event{manifest.PreDelete, manifest.PostDelete}
+var deleteEvents = []manifest.Event{manifest.PreDelete, manifest.PostDelete}
 
 // RunHook runs one hook. A retry resumes the run in progress, with the time that remains of its timeout.
 func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.AddonHookResult, error) {
-	tell, stop := pulse(ctx)
+	report, stop := startHeartbeat(ctx)
 	defer stop()
-	read := a.present
-	if slices.Contains(deletion, manifest.Event(in.Event)) {
-		read = a.leaving
+	read := a.getActive
+	if slices.Contains(deleteEvents, manifest.Event(in.Event)) {
+		read = a.getUninstalling
 	}
 	o, err := read(ctx, in.Addon)
 	if err != nil {
@@ -44,31 +44,31 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 	if sync, _, _ := strings.Cut(in.Run, "/"); o.Status.Sync == nil || o.Status.Sync.ID != sync {
 		return wire.AddonHookResult{}, fmt.Errorf("%w: sync %s of Addon %s is not in progress", outcome.ErrSuperseded, sync, in.Addon)
 	}
-	e, err := a.event(ctx, o, in.Render, in.Event)
+	e, err := a.loadHookEvent(ctx, o, in.Render, in.Event)
 	if err != nil {
 		return wire.AddonHookResult{}, err
 	}
-	h, err := e.ran(in.Number, in.Run)
+	h, err := e.execution(in.Number, in.Run)
 	if err != nil {
 		return wire.AddonHookResult{}, err
 	}
-	h.Began = began(ctx)
+	h.Began = scheduledTime(ctx)
 	e.runner.Stuck = func(why string) { a.Events.Tell(o, events.Warning(eventHookWaits, why)) }
-	output, err := e.runner.Run(ctx, h, in.Timeout, func(progress string) { tell(e.secrets.Text(progress)) })
+	output, err := e.runner.Run(ctx, h, in.Timeout, func(progress string) { report(e.secrets.Text(progress)) })
 	var failed *hooks.FailedError
 	switch {
 	case errors.As(err, &failed):
 		// The runner has masked both.
 		return wire.AddonHookResult{Failed: text.Head(failed.Error(), maxHookText, "… (cut)"), Output: tail(failed.Output)}, nil
 	case err != nil:
-		return wire.AddonHookResult{}, cut(e.secrets, err)
+		return wire.AddonHookResult{}, safeError(e.secrets, err)
 	}
 	return wire.AddonHookResult{Output: tail(output)}, nil
 }
 
 // scheduledTime returns when the activity was scheduled. A hook's timeout counts from then, so a worker crash
 // does not extend it.
-func began(ctx context.Context) time.Time {
+func scheduledTime(ctx context.Context) time.Time {
 	if !activity.IsActivity(ctx) {
 		return time.Time{}
 	}
@@ -77,19 +77,19 @@ func began(ctx context.Context) time.Time {
 
 // TidyHooks deletes the hook objects of one event according to their delete policies.
 func (a *Activities) TidyHooks(ctx context.Context, in wire.AddonTidyInput) error {
-	_, stop := pulse(ctx)
+	_, stop := startHeartbeat(ctx)
 	defer stop()
 	o, found, err := a.get(ctx, in.Addon)
 	if err != nil || !found || len(in.Runs) == 0 {
 		return err
 	}
-	e, err := a.event(ctx, o, in.Render, in.Event)
+	e, err := a.loadHookEvent(ctx, o, in.Render, in.Event)
 	if err != nil {
 		return err
 	}
 	var all []hooks.Ran
 	for i, run := range in.Runs {
-		h, err := e.ran(i, run)
+		h, err := e.execution(i, run)
 		if err != nil {
 			return err
 		}
@@ -100,21 +100,21 @@ func (a *Activities) TidyHooks(ctx context.Context, in wire.AddonTidyInput) erro
 	} else {
 		err = e.runner.Succeeded(ctx, all)
 	}
-	return cut(e.secrets, err)
+	return safeError(e.secrets, err)
 }
 
 // hookEvent holds a render's hooks for one event, in execution order.
-type event struct {
+type hookEvent struct {
 	name    string
 	hooks   []manifest.Hook
 	runner  *hooks.Runner
 	secrets mask.Mask
 }
 
-func (a *Activities) event(ctx context.Context, o *addons.Addon, render, name string) (*event, error) {
+func (a *Activities) loadHookEvent(ctx context.Context, o *addons.Addon, render, name string) (*hookEvent, error) {
 	r, err := a.Store.Render(ctx, o.Name, setstore.Digest(render))
 	if err != nil {
-		return nil, lost(err)
+		return nil, classifyLost(err)
 	}
 	values, err := a.Look.Sources.Secrets(ctx, o)
 	if err != nil {
@@ -122,10 +122,10 @@ func (a *Activities) event(ctx context.Context, o *addons.Addon, render, name st
 	}
 	secrets := look.Mask(r.Set, values)
 	runner := &hooks.Runner{Client: a.Look.Cluster.Client, Logs: a.Look.Cluster.Logs, Mask: secrets.Text, Addon: o.Name}
-	return &event{name: name, hooks: hooks.At(r.Set, manifest.Event(name)), runner: runner, secrets: secrets}, nil
+	return &hookEvent{name: name, hooks: hooks.At(r.Set, manifest.Event(name)), runner: runner, secrets: secrets}, nil
 }
 
-func (e *event) ran(number int, run string) (hooks.Ran, error) {
+func (e *hookEvent) execution(number int, run string) (hooks.Ran, error) {
 	if number < 0 || number >= len(e.hooks) {
 		return hooks.Ran{}, permanent{fmt.Errorf("the render has %d hooks of event %s, and none with the number %d", len(e.hooks), e.name, number)}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // statusLists fills in the lists of a status from the set store.
-type lists struct {
+type statusLists struct {
 	store kept.Store
 	addon string
 	old   *addons.AddonStatus
@@ -30,13 +30,13 @@ type lists struct {
 }
 
 // fill sets the lists of s. It reuses those of the old status if the sets are unchanged.
-func (l *lists) show(ctx context.Context, s *addons.AddonStatus, in wire.AddonPublishInput) error {
-	if err := l.showHooks(ctx, s, setstore.Digest(in.Render)); err != nil {
+func (l *statusLists) fill(ctx context.Context, s *addons.AddonStatus, in wire.AddonPublishInput) error {
+	if err := l.fillHooks(ctx, s, setstore.Digest(in.Render)); err != nil {
 		return err
 	}
 	digests := in.Status.Sets
 	if digests == fromStatus(l.old).Sets && len(l.old.MissingSets) == 0 {
-		l.carry(s)
+		l.reuseOld(s)
 		return nil
 	}
 	for _, d := range []string{digests.Plan, digests.Render, digests.Inventory, in.Render} {
@@ -46,19 +46,19 @@ func (l *lists) show(ctx context.Context, s *addons.AddonStatus, in wire.AddonPu
 	for _, o := range l.old.Objects {
 		l.versions[idOf(o)] = o.Version
 	}
-	if err := l.showPlan(ctx, s, setstore.Digest(digests.Plan)); err != nil {
+	if err := l.fillPlan(ctx, s, setstore.Digest(digests.Plan)); err != nil {
 		return err
 	}
 	if digests.Plan == "" && digests.Render != "" {
-		if err := l.learn(ctx, setstore.Digest(digests.Render)); err != nil {
+		if err := l.loadVersions(ctx, setstore.Digest(digests.Render)); err != nil {
 			return err
 		}
 	}
-	return l.showObjects(ctx, s, setstore.Digest(digests.Inventory))
+	return l.fillObjects(ctx, s, setstore.Digest(digests.Inventory))
 }
 
 // reuseOld copies the lists from the old status.
-func (l *lists) carry(s *addons.AddonStatus) {
+func (l *statusLists) reuseOld(s *addons.AddonStatus) {
 	s.Objects, s.ObjectsTotal = l.old.Objects, l.old.ObjectsTotal
 	if s.Plan == nil || l.old.Plan == nil {
 		return
@@ -71,7 +71,7 @@ func (l *lists) carry(s *addons.AddonStatus) {
 }
 
 // fillHooks lists the hooks of render d. Without that render, the old list is retained.
-func (l *lists) showHooks(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
+func (l *statusLists) fillHooks(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
 	s.Hooks = l.old.Hooks
 	if d == "" {
 		return nil
@@ -95,7 +95,7 @@ func (l *lists) showHooks(ctx context.Context, s *addons.AddonStatus, d setstore
 }
 
 // render reads a stored render, unless the previous call read the same one.
-func (l *lists) render(ctx context.Context, d setstore.Digest) (kept.Render, error) {
+func (l *statusLists) render(ctx context.Context, d setstore.Digest) (kept.Render, error) {
 	if d != l.lastDigest {
 		r, err := l.store.Render(ctx, l.addon, d)
 		if err != nil {
@@ -107,7 +107,7 @@ func (l *lists) render(ctx context.Context, d setstore.Digest) (kept.Render, err
 }
 
 // fillPlan lists the changes of plan d, with their diffs.
-func (l *lists) showPlan(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
+func (l *statusLists) fillPlan(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
 	if s.Plan != nil {
 		s.Preview = newPreview(s.Plan)
 	}
@@ -131,7 +131,7 @@ func (l *lists) showPlan(ctx context.Context, s *addons.AddonStatus, d setstore.
 		ref, action := RefOf(i.ID, i.Version), addons.Action(i.Action)
 		s.Plan.Items = append(s.Plan.Items, addons.PlanItem{ObjectRef: ref, Action: action, Unverified: i.Unverified, Warning: i.Warnings()})
 		if len(i.Regenerated) > 0 && p.Hash != hashOf(l.old) {
-			l.warnings = append(l.warnings, regenerated(i))
+			l.warnings = append(l.warnings, regeneratedEvent(i))
 		}
 		if action == addons.ActionReplace {
 			action = addons.ActionUpdate
@@ -147,7 +147,7 @@ func newPreview(p *addons.Plan) *addons.Preview {
 }
 
 // loadVersions records the API versions of the objects in the applied render.
-func (l *lists) learn(ctx context.Context, d setstore.Digest) error {
+func (l *statusLists) loadVersions(ctx context.Context, d setstore.Digest) error {
 	r, err := l.render(ctx, d)
 	switch {
 	case setstore.IsLost(err): // the versions from the old status still apply
@@ -162,7 +162,7 @@ func (l *lists) learn(ctx context.Context, d setstore.Digest) error {
 }
 
 // fillObjects lists the objects of inventory d.
-func (l *lists) showObjects(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
+func (l *statusLists) fillObjects(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
 	inventory, err := l.store.Inventory(ctx, l.addon, d)
 	switch {
 	case setstore.IsLost(err):

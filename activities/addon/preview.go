@@ -21,26 +21,26 @@ const maxHookName = 63
 // Preview renders an add-on's source, plans its sync, and stores the sets that the sync needs. It writes
 // nothing if the sets are unchanged and there is nothing to do.
 func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wire.AddonPreview, error) {
-	_, stop := pulse(ctx)
+	_, stop := startHeartbeat(ctx)
 	defer stop()
-	o, err := a.present(ctx, in.Addon)
+	o, err := a.getActive(ctx, in.Addon)
 	if err != nil {
 		return wire.AddonPreview{}, err
 	}
 	if o.Generation != in.Generation {
 		return wire.AddonPreview{}, fmt.Errorf("%w: Addon %s has generation %d, not %d", outcome.ErrSuperseded, in.Addon, o.Generation, in.Generation)
 	}
-	seen, err := a.Look.Look(ctx, o)
+	observed, err := a.Look.Look(ctx, o)
 	if err != nil {
-		return wire.AddonPreview{}, judged(err)
+		return wire.AddonPreview{}, classify(err)
 	}
-	out := previewOf(seen)
-	if seen.ToDo() && seen.Lifecycle != look.None && seen.Rollback.Revision == 0 {
+	out := previewOf(observed)
+	if observed.ToDo() && observed.Lifecycle != look.None && observed.Rollback.Revision == 0 {
 		if out.Waits, err = a.awaitDependencies(ctx, o); err != nil {
-			return wire.AddonPreview{}, judged(err)
+			return wire.AddonPreview{}, classify(err)
 		}
 	}
-	err = judged(a.store(ctx, o.Name, seen, &out))
+	err = classify(a.storeSets(ctx, o.Name, observed, &out))
 	return out, err
 }
 
@@ -58,19 +58,19 @@ func (a *Activities) awaitDependencies(ctx context.Context, o *addons.Addon) (st
 	return "waits for " + behind[0].Name + ", which has not applied this commit yet", nil
 }
 
-func previewOf(seen *look.Look) wire.AddonPreview {
+func previewOf(observed *look.Look) wire.AddonPreview {
 	out := wire.AddonPreview{
-		Revision: seen.Render.Revision, Version: seen.Render.Version, Digest: seen.Render.Digest, Hash: seen.Render.Content,
-		Render: string(seen.RenderDigest), Counts: countsOf(seen.Plan.Counts), Writes: seen.Writes, Summary: seen.Summary,
-		Blocked: seen.Blocked, Adopts: seen.Adopts, Mass: seen.Mass, Warning: seen.Warning,
-		Risk: seen.Risk, Rollback: wire.AddonRollback(seen.Rollback), Held: seen.Held, Retired: look.HasRetired(seen.Inventory),
-		Lifecycle: seen.Lifecycle, Health: healthOf(seen.Health), ReleaseRevision: toInt32(seen.Render.Release.Revision),
+		Revision: observed.Render.Revision, Version: observed.Render.Version, Digest: observed.Render.Digest, Hash: observed.Render.Content,
+		Render: string(observed.RenderDigest), Counts: countsOf(observed.Plan.Counts), Writes: observed.Writes, Summary: observed.Summary,
+		Blocked: observed.Blocked, Adopts: observed.Adopts, Mass: observed.Mass, Warning: observed.Warning,
+		Risk: observed.Risk, Rollback: wire.AddonRollback(observed.Rollback), Held: observed.Held, Retired: look.HasRetired(observed.Inventory),
+		Lifecycle: observed.Lifecycle, Health: healthOf(observed.Health), ReleaseRevision: toInt32(observed.Render.Release.Revision),
 	}
-	for _, s := range seen.Hooks {
+	for _, s := range observed.Hooks {
 		out.Hooks = append(out.Hooks, wireHook(s.Event, s.Hook))
 	}
-	if seen.ToDo() {
-		out.PlanHash = seen.Plan.Hash
+	if observed.ToDo() {
+		out.PlanHash = observed.Plan.Hash
 	}
 	return out
 }
@@ -96,35 +96,35 @@ func wireHook(event manifest.Event, h manifest.Hook) wire.AddonHook {
 
 // storeSets stores the render, inventory and plan that are not stored yet, and records their digests in out. A
 // plan is stored only if it has work to do.
-func (a *Activities) store(ctx context.Context, name string, seen *look.Look, out *wire.AddonPreview) error {
-	if seen.RenderDigest == "" {
-		d, err := a.Store.PutRender(ctx, name, seen.Render)
+func (a *Activities) storeSets(ctx context.Context, name string, observed *look.Look, out *wire.AddonPreview) error {
+	if observed.RenderDigest == "" {
+		d, err := a.Store.PutRender(ctx, name, observed.Render)
 		if err != nil {
 			return err
 		}
-		seen.RenderDigest, out.Render = d, string(d)
+		observed.RenderDigest, out.Render = d, string(d)
 	}
-	if seen.Inherited != nil {
-		if _, err := a.Store.PutInventory(ctx, name, seen.Inherited); err != nil {
+	if observed.Inherited != nil {
+		if _, err := a.Store.PutInventory(ctx, name, observed.Inherited); err != nil {
 			return err
 		}
 	}
-	if seen.InventoryDigest != seen.Previous {
-		if _, err := a.Store.PutInventory(ctx, name, seen.Inventory); err != nil {
+	if observed.InventoryDigest != observed.Previous {
+		if _, err := a.Store.PutInventory(ctx, name, observed.Inventory); err != nil {
 			return err
 		}
 	}
-	if !seen.ToDo() {
-		if seen.InventoryDigest != seen.Previous {
-			out.Inventory = string(seen.InventoryDigest)
+	if !observed.ToDo() {
+		if observed.InventoryDigest != observed.Previous {
+			out.Inventory = string(observed.InventoryDigest)
 		}
 		return nil
 	}
-	out.Inventory, out.Plan = string(seen.InventoryDigest), string(seen.PlanDigest)
+	out.Inventory, out.Plan = string(observed.InventoryDigest), string(observed.PlanDigest)
 	if out.Plan != "" {
 		return nil
 	}
-	d, err := a.Store.PutPlan(ctx, name, kept.Plan{Plan: *seen.Plan, Render: seen.RenderDigest, Previous: seen.Previous, Made: seen.Made})
+	d, err := a.Store.PutPlan(ctx, name, kept.Plan{Plan: *observed.Plan, Render: observed.RenderDigest, Previous: observed.Previous, Made: observed.Made})
 	out.Plan = string(d)
 	return err
 }

@@ -26,7 +26,7 @@ func (a *Activities) Publish(ctx context.Context, in wire.AddonPublishInput) err
 	if !found {
 		return fmt.Errorf("%w: Addon %s is gone", outcome.ErrSuperseded, in.Addon)
 	}
-	done, err := fenced(o, in)
+	done, err := checkSequence(o, in)
 	if err == nil && !done {
 		err = a.publish(ctx, o, in)
 	}
@@ -54,7 +54,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 		return err
 	}
 	// Only the attempt that stores a status records its Events.
-	a.Events.Tell(o, append(sets.warnings, changes(old, &o.Status, in)...)...)
+	a.Events.Tell(o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
 	a.wake(ctx, o, old, in.Ended != nil)
 	// Eviction scans the Secrets of all add-ons, so skip it until a sync has superseded some sets.
 	installed := in.Status.Phase == wire.AddonSynced && !old.Adopted
@@ -70,15 +70,15 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 
 // checkSequence reports whether the status is already stored, or returns outcome.ErrSuperseded if it must not
 // be written.
-func fenced(o *addons.Addon, in wire.AddonPublishInput) (done bool, err error) {
+func checkSequence(o *addons.Addon, in wire.AddonPublishInput) (done bool, err error) {
 	switch sequence := in.Status.Sequence; {
 	case o.Status.Sequence > sequence:
 		return false, fmt.Errorf("%w: Addon %s has status %d, this is %d", outcome.ErrSuperseded, in.Addon, o.Status.Sequence, sequence)
-	case o.Status.Sequence == sequence && !says(&o.Status, in.Status):
+	case o.Status.Sequence == sequence && !matchesStored(&o.Status, in.Status):
 		return false, fmt.Errorf("%w: another status %d of Addon %s is stored", outcome.ErrSuperseded, sequence, in.Addon)
 	case o.Status.Sequence == sequence:
 		return true, nil
-	case overtaken(o, in.Status):
+	case racesWithApproval(o, in.Status):
 		return false, fmt.Errorf("%w: a sync of Addon %s was requested during planning", outcome.ErrSuperseded, in.Addon)
 	}
 	return false, nil
@@ -86,7 +86,7 @@ func fenced(o *addons.Addon, in wire.AddonPublishInput) (done bool, err error) {
 
 // racesWithApproval reports whether spec.syncRequest was raised after the claim that s is based on, and s has
 // another plan than the user saw. Publishing s would make the request approve that unseen plan.
-func overtaken(o *addons.Addon, s wire.AddonStatus) bool {
+func racesWithApproval(o *addons.Addon, s wire.AddonStatus) bool {
 	return s.ObservedGeneration != o.Generation && o.Spec.SyncRequest > s.AppliedSyncRequest &&
 		s.PlanHash != "" && s.PlanHash != hashOf(&o.Status)
 }

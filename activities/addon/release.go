@@ -26,7 +26,7 @@ func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) err
 	if o.DeletionTimestamp.IsZero() {
 		return fmt.Errorf("%w: Addon %s is not being deleted", outcome.ErrSuperseded, in.Addon)
 	}
-	event := farewell(in.Uninstalled || o.Uninstalls(), in.Kept)
+	event := removalEvent(in.Uninstalled || o.Uninstalls(), in.Kept)
 	if o.Ejects() {
 		event = events.Normal(eventEjected, "Helm manages release "+o.Spec.Namespace+"/"+o.Release()+" now")
 	}
@@ -38,7 +38,7 @@ func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) err
 	if err != nil {
 		return err
 	}
-	return a.letGo(ctx, o, event)
+	return a.removeFinalizer(ctx, o, event)
 }
 
 // dropHistory first removes the annotations of a finished uninstall or eject, which would make a
@@ -71,7 +71,7 @@ func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
 }
 
 // removeFinalizer removes the finalizer, records the Event, and signals the add-ons that waited for o.
-func (a *Activities) letGo(ctx context.Context, o *addons.Addon, told events.Event) error {
+func (a *Activities) removeFinalizer(ctx context.Context, o *addons.Addon, event events.Event) error {
 	if !slices.Contains(o.Finalizers, addons.Finalizer) {
 		return nil
 	}
@@ -84,7 +84,7 @@ func (a *Activities) letGo(ctx context.Context, o *addons.Addon, told events.Eve
 	if err != nil {
 		return err
 	}
-	a.Events.Tell(o, told)
+	a.Events.Tell(o, event)
 	a.handOver(ctx, o.Name)
 	a.resumePrunes(ctx)
 	return nil

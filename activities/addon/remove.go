@@ -18,37 +18,37 @@ import (
 )
 
 // maxRetained bounds the list of retained objects, in bytes.
-const maxKept = 1 << 10
+const maxRetained = 1 << 10
 
 // RemoveObjects deletes the objects of an add-on, custom resources first and then in Helm's order, and waits
 // for their deletion. It first stops the unfinished hooks of earlier syncs. It is idempotent.
 func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput) (wire.AddonRemoved, error) {
-	tell, stop := pulse(ctx)
+	report, stop := startHeartbeat(ctx)
 	defer stop()
-	o, err := a.leaving(ctx, in.Addon)
+	o, err := a.getUninstalling(ctx, in.Addon)
 	if err != nil {
 		return wire.AddonRemoved{}, err
 	}
 	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(in.Inventory))
 	if err != nil {
-		return wire.AddonRemoved{}, judged(err)
+		return wire.AddonRemoved{}, classify(err)
 	}
 	secrets, err := a.secretsOf(ctx, o)
 	if err != nil && !errors.Is(err, outcome.ErrLost) { // a lost render must not block the uninstall
 		return wire.AddonRemoved{}, err
 	}
 	r := plan.Request{Addon: o.Name, Previous: inventory, Prune: true, Others: a.Look.Neighbours.Of(o)}
-	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: func(s string) { tell(secrets.Text(s)) }}
+	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: func(s string) { report(secrets.Text(s)) }}
 	p, err := applier.Removal(ctx, r)
 	if err != nil {
-		return removed(ctx, wire.AddonRemoved{}, err, secrets)
+		return removalFailure(ctx, wire.AddonRemoved{}, err, secrets)
 	}
-	out := wire.AddonRemoved{Kept: left(p)}
+	out := wire.AddonRemoved{Kept: describeRetained(p)}
 	if err := a.stopHooks(ctx, o, secrets); err != nil {
-		return removed(ctx, out, err, secrets)
+		return removalFailure(ctx, out, err, secrets)
 	}
 	if err := applier.Prune(ctx, r, p); err != nil {
-		return removed(ctx, out, err, secrets)
+		return removalFailure(ctx, out, err, secrets)
 	}
 	out.Deleted = p.Counts.Prune
 	return out, nil
@@ -57,7 +57,7 @@ func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput
 // stopHooks deletes the unfinished hooks of abandoned syncs, which would otherwise run after the add-on is
 // removed.
 func (a *Activities) stopHooks(ctx context.Context, o *addons.Addon, secrets mask.Mask) error {
-	begun, err := a.begunHooks(ctx, o)
+	started, err := a.startedHooks(ctx, o)
 	if err != nil {
 		return err
 	}
@@ -66,7 +66,7 @@ func (a *Activities) stopHooks(ctx context.Context, o *addons.Addon, secrets mas
 		sync, _, _ := strings.Cut(run, "/")
 		return o.Status.Sync != nil && o.Status.Sync.ID == sync
 	}
-	for _, h := range begun {
+	for _, h := range started {
 		if err := runner.Stop(ctx, h, ofUninstall); err != nil {
 			return err
 		}
@@ -76,7 +76,7 @@ func (a *Activities) stopHooks(ctx context.Context, o *addons.Addon, secrets mas
 
 // startedHooks returns the hooks that syncs of o may have started: those of the applied render and of the
 // planned one. Lost renders are skipped.
-func (a *Activities) begunHooks(ctx context.Context, o *addons.Addon) ([]manifest.Hook, error) {
+func (a *Activities) startedHooks(ctx context.Context, o *addons.Addon) ([]manifest.Hook, error) {
 	if o.Status.Sets == nil {
 		return nil, nil
 	}
@@ -97,21 +97,21 @@ func (a *Activities) begunHooks(ctx context.Context, o *addons.Addon) ([]manifes
 
 // removalFailure converts the error of a removal into the activity's result. An object that changed meanwhile
 // causes a retry, which is safe because a removal's plan is not reviewed.
-func removed(ctx context.Context, out wire.AddonRemoved, err error, secrets mask.Mask) (wire.AddonRemoved, error) {
-	e := endOf(err, secrets, attempt(ctx))
+func removalFailure(ctx context.Context, out wire.AddonRemoved, err error, secrets mask.Mask) (wire.AddonRemoved, error) {
+	e := failureOf(err, secrets, attempt(ctx))
 	if out.Failed = e.failed; out.Failed == "" && e.moved != "" {
 		return out, errors.New(e.moved)
 	}
-	return out, e.again
+	return out, e.retry
 }
 
 // describeRetained lists the objects that p retains, with the reasons.
-func left(p *plan.Plan) string {
+func describeRetained(p *plan.Plan) string {
 	var all []string
 	for _, item := range p.Items {
 		if item.Action == plan.Keep {
 			all = append(all, item.ID.String()+" ("+item.Note+")")
 		}
 	}
-	return text.Head(strings.Join(all, ", "), maxKept, "…")
+	return text.Head(strings.Join(all, ", "), maxRetained, "…")
 }

@@ -19,7 +19,7 @@ import (
 
 // addFinalizer adds the finalizer and records o as its own origin. A restored Addon first waits for the rest of
 // its backup: without it, a sync would be an install with hooks and new passwords.
-func (a *Activities) hold(ctx context.Context, o *addons.Addon) error {
+func (a *Activities) addFinalizer(ctx context.Context, o *addons.Addon) error {
 	finalized := slices.Contains(o.Finalizers, addons.Finalizer)
 	if finalized && origin.Of(o).UID == o.UID {
 		return nil

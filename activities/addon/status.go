@@ -132,7 +132,7 @@ func fromProgress(s *addons.SyncProgress) *wire.AddonSync {
 }
 
 // matchesStored reports whether stored is the result of publishing w.
-func says(stored *addons.AddonStatus, w wire.AddonStatus) bool {
+func matchesStored(stored *addons.AddonStatus, w wire.AddonStatus) bool {
 	was, is := toStatus(fromStatus(stored)), toStatus(w)
 	is.Fit()
 	return equality.Semantic.DeepEqual(was, is)

@@ -20,7 +20,7 @@ import (
 
 const (
 	// checkTimeout bounds the check of one add-on, so that it cannot use up the whole sweep's time.
-	lookTimeout = 2 * time.Minute
+	checkTimeout = 2 * time.Minute
 	// maxProblem bounds the text in a result, in bytes.
 	maxProblem = 500
 )
@@ -62,7 +62,7 @@ type Sweep struct {
 // SweepAddons checks every add-on once. A failed check does not stop the others, and is reported in the
 // result's Problem.
 func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) {
-	_, stop := pulse(ctx)
+	_, stop := startHeartbeat(ctx)
 	defer stop()
 	var all addons.AddonList
 	if err := s.Client.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
@@ -114,18 +114,18 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (starte
 			return true, false, nil
 		}
 	}
-	if !swept(a) {
+	if !sweepable(a) {
 		return false, false, nil
 	}
-	seen, unseen := s.look(ctx, a)
+	observed, checkErr := s.check(ctx, a)
 	if ctx.Err() != nil {
-		return false, false, unseen
+		return false, false, checkErr
 	}
-	tell, problem := s.news(a, seen, unseen)
-	if tell == nil {
+	signal, problem := s.signalFor(a, observed, checkErr)
+	if signal == nil {
 		return false, false, nil
 	}
-	if err := tell(ctx, addonRef(a)); err != nil {
+	if err := signal(ctx, addonRef(a)); err != nil {
 		return false, false, errors.Join(problem, err)
 	}
 	return false, true, problem
@@ -133,15 +133,15 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (starte
 
 // signalFor returns the signal to send to the workflow of a after a check, or nil, and the error to report for
 // the sweep.
-func (s *Sweep) news(a *addons.Addon, seen *look.Look, unseen error) (tell func(context.Context, wire.AddonRef) error, problem error) {
+func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) (signal func(context.Context, wire.AddonRef) error, problem error) {
 	if a.Status.Phase != addons.PhaseError {
-		if unseen == nil && !differs(a, seen) {
+		if checkErr == nil && !differs(a, observed) {
 			return nil, nil
 		}
-		return s.Workflows.AddonChanged, unseen
+		return s.Workflows.AddonChanged, checkErr
 	}
 	switch { // the status already reports the error
-	case unseen == nil && mended(a, seen):
+	case checkErr == nil && mayRecover(a, observed):
 		return s.Workflows.AddonMoved, nil
 	case a.Status.NextTry == nil: // a dependency cycle: breaking it signals only adjacent add-ons
 		return s.Workflows.AddonChanged, nil
@@ -149,17 +149,17 @@ func (s *Sweep) news(a *addons.Addon, seen *look.Look, unseen error) (tell func(
 	return nil, nil
 }
 
-func (s *Sweep) look(ctx context.Context, a *addons.Addon) (*look.Look, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookTimeout)
+func (s *Sweep) check(ctx context.Context, a *addons.Addon) (*look.Look, error) {
+	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
-	seen, err := s.Look.Look(ctx, a.DeepCopy()) // a may belong to the cache
+	observed, err := s.Look.Look(ctx, a.DeepCopy()) // a may belong to the cache
 	if err != nil {
 		if s.CheckDrift != nil {
 			s.CheckDrift(a.Name)
 		}
 		return nil, fmt.Errorf("check add-on %s: %w", a.Name, err)
 	}
-	return seen, nil
+	return observed, nil
 }
 
 // tally accumulates the result of a sweep. It is safe for concurrent use.

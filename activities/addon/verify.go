@@ -24,15 +24,15 @@ const (
 // VerifyUpgrade waits until the objects are healthy, and returns their health. It returns an
 // unhealthy result only at the deadline.
 func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
-	report, stop := pulse(ctx)
+	report, stop := startHeartbeat(ctx)
 	defer stop()
-	o, err := a.present(ctx, in.Addon)
+	o, err := a.getActive(ctx, in.Addon)
 	if err != nil {
 		return wire.AddonHealth{}, err
 	}
 	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(in.Inventory))
 	if err != nil {
-		return wire.AddonHealth{}, judged(err)
+		return wire.AddonHealth{}, classify(err)
 	}
 	secrets, err := a.secretsOf(ctx, o)
 	if err != nil {

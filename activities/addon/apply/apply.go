@@ -25,7 +25,7 @@ const (
 	// parallel is the number of concurrent writes within a stage.
 	parallel = 8
 	// maxAttempts bounds how often an object is replanned after a write conflict.
-	attempts = 10
+	maxAttempts = 10
 )
 
 // Applier applies plans. Its methods are idempotent.
@@ -53,17 +53,17 @@ type Done struct {
 // the result differs from the reviewed plan, the error is a *MovedError. The completed objects are returned
 // even with an error.
 func (a *Applier) Apply(ctx context.Context, r plan.Request, planned *plan.Plan, part []manifest.Object) ([]Done, error) {
-	of := map[manifest.ID]plan.Item{}
+	items := map[manifest.ID]plan.Item{}
 	for _, item := range planned.Items {
-		of[item.ID] = item
+		items[item.ID] = item
 	}
-	again := a.Rechecks(r)
+	rechecks := a.Rechecks(r)
 	var all []Done
 	for _, stage := range manifest.Stages(part) {
-		done, err := a.stage(ctx, again, of, stage)
+		done, err := a.stage(ctx, rechecks, items, stage)
 		all = append(all, done...)
 		if err == nil {
-			err = a.settle(ctx, stage)
+			err = a.waitForCRDs(ctx, stage)
 		}
 		if err != nil {
 			return all, err
@@ -73,18 +73,18 @@ func (a *Applier) Apply(ctx context.Context, r plan.Request, planned *plan.Plan,
 }
 
 // stage concurrently applies objects that do not depend on each other.
-func (a *Applier) stage(ctx context.Context, again *plan.Rechecks, of map[manifest.ID]plan.Item, objects []manifest.Object) ([]Done, error) {
+func (a *Applier) stage(ctx context.Context, rechecks *plan.Rechecks, items map[manifest.ID]plan.Item, objects []manifest.Object) ([]Done, error) {
 	var mu sync.Mutex
 	var all []Done
 	err := each(ctx, objects, func(o manifest.Object) error {
-		item, ok := of[o.ID()]
+		item, ok := items[o.ID()]
 		if !ok {
 			return errNotPlanned
 		}
-		if err := a.deleteBlockers(ctx, again, of, item); err != nil {
+		if err := a.deleteBlockers(ctx, rechecks, items, item); err != nil {
 			return err
 		}
-		done, err := a.one(ctx, again, item)
+		done, err := a.applyItem(ctx, rechecks, item)
 		if err == nil {
 			mu.Lock()
 			defer mu.Unlock()
@@ -96,15 +96,15 @@ func (a *Applier) stage(ctx context.Context, again *plan.Rechecks, of map[manife
 }
 
 // deleteBlockers prunes the objects that conflict with item, and waits until they are deleted.
-func (a *Applier) deleteBlockers(ctx context.Context, again *plan.Rechecks, of map[manifest.ID]plan.Item, item plan.Item) error {
+func (a *Applier) deleteBlockers(ctx context.Context, rechecks *plan.Rechecks, items map[manifest.ID]plan.Item, item plan.Item) error {
 	if len(item.After) == 0 {
 		return nil
 	}
 	blockers := &plan.Plan{}
 	for _, id := range item.After {
-		blockers.Items = append(blockers.Items, of[id])
+		blockers.Items = append(blockers.Items, items[id])
 	}
-	return a.Prune(ctx, again.Request, blockers)
+	return a.Prune(ctx, rechecks.Request, blockers)
 }
 
 // each calls f for every object, with bounded concurrency. It continues after a failure, so that all errors are
@@ -129,24 +129,24 @@ func each(ctx context.Context, objects []manifest.Object, f func(manifest.Object
 }
 
 // applyItem brings the object of item to its planned state.
-func (a *Applier) one(ctx context.Context, again *plan.Rechecks, item plan.Item) (Done, error) {
+func (a *Applier) applyItem(ctx context.Context, rechecks *plan.Rechecks, item plan.Item) (Done, error) {
 	if isDone(item) {
 		return Done{ID: item.ID, UID: item.UID, Warns: item.Failed != ""}, nil
 	}
-	if body := again.Creation(item); body != nil {
+	if body := rechecks.Creation(item); body != nil {
 		// A failure is diagnosed by the checked write below.
-		if uid, err := a.write(ctx, again.Request, item, body); err == nil {
-			a.tell("%s: %s", item.Action, item.ID)
+		if uid, err := a.write(ctx, rechecks.Request, item, body); err == nil {
+			a.report("%s: %s", item.Action, item.ID)
 			return Done{ID: item.ID, UID: uid, Written: true}, nil
 		}
 	}
-	return a.checkAndWrite(ctx, again, item)
+	return a.checkAndWrite(ctx, rechecks, item)
 }
 
 // checkAndWrite plans the object again, and writes it if the outcome is still the reviewed one.
-func (a *Applier) checkAndWrite(ctx context.Context, again *plan.Rechecks, item plan.Item) (Done, error) {
-	for range attempts {
-		fresh, body, err := again.Item(ctx, item)
+func (a *Applier) checkAndWrite(ctx context.Context, rechecks *plan.Rechecks, item plan.Item) (Done, error) {
+	for range maxAttempts {
+		fresh, body, err := rechecks.Item(ctx, item)
 		switch {
 		case err != nil:
 			return Done{}, err
@@ -154,16 +154,16 @@ func (a *Applier) checkAndWrite(ctx context.Context, again *plan.Rechecks, item 
 			return Done{ID: item.ID, UID: fresh.UID}, nil
 		case fresh.Blocked != "":
 			return Done{}, errors.New(fresh.Blocked)
-		case !follows(item, fresh):
-			return Done{}, &moved{item, fresh}
+		case !matchesPlan(item, fresh):
+			return Done{}, &changedError{item, fresh}
 		}
-		uid, err := a.write(ctx, again.Request, fresh, body)
+		uid, err := a.write(ctx, rechecks.Request, fresh, body)
 		switch {
 		case err == nil:
-			a.tell("%s: %s", fresh.Action, item.ID)
+			a.report("%s: %s", fresh.Action, item.ID)
 			return Done{ID: item.ID, UID: uid, Written: true, Warns: fresh.Warning != item.Warning}, nil
 		case !apierrors.IsConflict(err) && !apierrors.IsAlreadyExists(err):
-			return Done{}, fmt.Errorf("%s it: %w", fresh.Action, again.Hidden(item.ID, err))
+			return Done{}, fmt.Errorf("%s it: %w", fresh.Action, rechecks.Hidden(item.ID, err))
 		}
 	}
 	return Done{}, errBusy
@@ -176,7 +176,7 @@ func isDone(item plan.Item) bool {
 
 // matchesPlan reports whether fresh is the planned action or its remainder: an object that is to be replaced
 // may already have been deleted.
-func follows(planned, fresh plan.Item) bool {
+func matchesPlan(planned, fresh plan.Item) bool {
 	return fresh.Hash == planned.Hash || fresh.Action == plan.Unchanged ||
 		planned.Action == plan.Replace && fresh.Action == plan.Create
 }
@@ -241,7 +241,7 @@ func (a *Applier) resource(id manifest.ID, version string) (dynamic.ResourceInte
 	return a.Client.Resource(mapping.Resource).Namespace(id.Namespace), nil
 }
 
-func (a *Applier) tell(format string, args ...any) {
+func (a *Applier) report(format string, args ...any) {
 	if a.Progress != nil {
 		a.Progress(fmt.Sprintf(format, args...))
 	}

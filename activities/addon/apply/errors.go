@@ -32,13 +32,13 @@ func difference(was, now plan.Item) string {
 	case was.UID != now.UID && was.UID != "" && now.UID != "":
 		return now.ID.String() + " was deleted and recreated"
 	case was.Action != now.Action:
-		return fmt.Sprintf("%s is to be %s now, not %s", now.ID, done(now.Action), done(was.Action))
+		return fmt.Sprintf("%s is to be %s now, not %s", now.ID, pastTense(now.Action), pastTense(was.Action))
 	}
 	return now.ID.String() + " was modified in fields that the plan changes"
 }
 
 // pastTense returns an action's past participle, such as "created".
-func done(a plan.Action) string {
+func pastTense(a plan.Action) string {
 	switch a {
 	case plan.Keep:
 		return "kept"
@@ -49,23 +49,23 @@ func done(a plan.Action) string {
 }
 
 // changedError reports one object that changed after planning.
-type moved struct{ planned, fresh plan.Item }
+type changedError struct{ planned, fresh plan.Item }
 
-func (m *moved) Error() string { return difference(m.planned, m.fresh) }
+func (m *changedError) Error() string { return difference(m.planned, m.fresh) }
 
 // failures collects the errors of several objects.
 type failures struct {
-	moved []*moved
-	other plan.Errors
+	changed []*changedError
+	other   plan.Errors
 }
 
 func (f *failures) add(id manifest.ID, err error) {
-	var m *moved
+	var m *changedError
 	var one *plan.ObjectError
 	var several plan.Errors
 	switch {
 	case errors.As(err, &m):
-		f.moved = append(f.moved, m)
+		f.changed = append(f.changed, m)
 	case errors.As(err, &several):
 		f.other = append(f.other, several...)
 	case errors.As(err, &one):
@@ -79,12 +79,12 @@ func (f *failures) err(ctx context.Context) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
-	slices.SortFunc(f.moved, func(a, b *moved) int { return cmp.Compare(a.fresh.ID.String(), b.fresh.ID.String()) })
+	slices.SortFunc(f.changed, func(a, b *changedError) int { return cmp.Compare(a.fresh.ID.String(), b.fresh.ID.String()) })
 	slices.SortFunc(f.other, func(a, b *plan.ObjectError) int { return cmp.Compare(a.ID.String(), b.ID.String()) })
 	var all []error
-	if len(f.moved) > 0 {
+	if len(f.changed) > 0 {
 		e := &MovedError{}
-		for _, m := range f.moved {
+		for _, m := range f.changed {
 			e.Items, e.planned = append(e.Items, m.fresh), append(e.planned, m.planned)
 		}
 		all = append(all, e)

@@ -57,7 +57,7 @@ func rewrite(ctx context.Context, resource dynamic.ResourceInterface, fresh plan
 // takeFields moves the fields of the matching managers to the add-on and returns the new
 // resourceVersion. It fails with a conflict if the object is newer than live.
 func takeFields(ctx context.Context, resource dynamic.ResourceInterface, live *unstructured.Unstructured, from func(metav1.ManagedFieldsEntry) bool) (string, error) {
-	entries, changed, err := inherited(live.GetManagedFields(), live.GetAPIVersion(), from)
+	entries, changed, err := mergeManagers(live.GetManagedFields(), live.GetAPIVersion(), from)
 	if err != nil || !changed {
 		return live.GetResourceVersion(), err
 	}
@@ -76,7 +76,7 @@ func takeFields(ctx context.Context, resource dynamic.ResourceInterface, live *u
 }
 
 // mergeManagers merges the matching managedFields entries into the add-on's entry.
-func inherited(entries []metav1.ManagedFieldsEntry, version string, from func(metav1.ManagedFieldsEntry) bool) (after []metav1.ManagedFieldsEntry, changed bool, err error) {
+func mergeManagers(entries []metav1.ManagedFieldsEntry, version string, from func(metav1.ManagedFieldsEntry) bool) (after []metav1.ManagedFieldsEntry, changed bool, err error) {
 	all := fieldpath.NewSet()
 	for _, e := range entries {
 		ours := e.Manager == addons.FieldManager && e.Operation == metav1.ManagedFieldsOperationApply && e.Subresource == ""

@@ -18,17 +18,17 @@ import (
 // order. It waits for each stage's deletions before it starts the next. Each object is replanned just before
 // its deletion; those that changed are not deleted, and are reported in a *MovedError.
 func (a *Applier) Prune(ctx context.Context, r plan.Request, planned *plan.Plan) error {
-	of := map[manifest.ID]plan.Item{}
+	items := map[manifest.ID]plan.Item{}
 	var objects []manifest.Object
 	for _, item := range planned.Items {
 		if item.Action == plan.Prune {
-			of[item.ID] = item
-			objects = append(objects, named(item))
+			items[item.ID] = item
+			objects = append(objects, stubObject(item))
 		}
 	}
-	again := a.Rechecks(r)
+	rechecks := a.Rechecks(r)
 	for _, stage := range manifest.UninstallStages(objects) {
-		if err := a.pruneStage(ctx, again, of, stage); err != nil {
+		if err := a.pruneStage(ctx, rechecks, items, stage); err != nil {
 			return err
 		}
 	}
@@ -36,14 +36,14 @@ func (a *Applier) Prune(ctx context.Context, r plan.Request, planned *plan.Plan)
 }
 
 // pruneStage deletes all objects of a stage before it waits for any, because one may block another's deletion.
-func (a *Applier) pruneStage(ctx context.Context, again *plan.Rechecks, of map[manifest.ID]plan.Item, stage []manifest.Object) error {
-	err := each(ctx, stage, func(o manifest.Object) error { return a.prune(ctx, again, of[o.ID()]) })
+func (a *Applier) pruneStage(ctx context.Context, rechecks *plan.Rechecks, items map[manifest.ID]plan.Item, stage []manifest.Object) error {
+	err := each(ctx, stage, func(o manifest.Object) error { return a.prune(ctx, rechecks, items[o.ID()]) })
 	if err != nil {
 		return err
 	}
-	by := time.Now().Add(a.goneWithin())
+	deadline := time.Now().Add(a.deletionTimeout())
 	return each(ctx, stage, func(o manifest.Object) error {
-		item := of[o.ID()]
+		item := items[o.ID()]
 		resource, err := a.resource(item.ID, item.Version)
 		switch {
 		case meta.IsNoMatchError(err): // the kind was removed, and its objects with it
@@ -51,12 +51,12 @@ func (a *Applier) pruneStage(ctx context.Context, again *plan.Rechecks, of map[m
 		case err != nil:
 			return err
 		}
-		return a.gone(ctx, resource, item.ID, item.UID, by)
+		return a.waitDeleted(ctx, resource, item.ID, item.UID, deadline)
 	})
 }
 
 // stubObject returns an object with only the kind and name of item, which determine its stage.
-func named(item plan.Item) manifest.Object {
+func stubObject(item plan.Item) manifest.Object {
 	o := &unstructured.Unstructured{Object: map[string]any{}}
 	o.SetGroupVersionKind(item.ID.WithVersion(item.Version))
 	o.SetNamespace(item.ID.Namespace)
@@ -64,28 +64,28 @@ func named(item plan.Item) manifest.Object {
 	return manifest.Object{Unstructured: o}
 }
 
-func (a *Applier) prune(ctx context.Context, again *plan.Rechecks, item plan.Item) error {
-	for range attempts {
-		fresh, _, err := again.Item(ctx, item)
+func (a *Applier) prune(ctx context.Context, rechecks *plan.Rechecks, item plan.Item) error {
+	for range maxAttempts {
+		fresh, _, err := rechecks.Item(ctx, item)
 		switch {
 		case err != nil:
 			return err
 		case fresh.Action == plan.Unchanged: // already deleted
 			return nil
 		case fresh.Hash != item.Hash:
-			return &moved{item, fresh}
+			return &changedError{item, fresh}
 		}
 		resource, err := a.resource(fresh.ID, fresh.Version)
 		if err != nil {
 			return err
 		}
-		a.tell("delete %s", item.ID)
+		a.report("delete %s", item.ID)
 		err = a.remove(ctx, resource, fresh, metav1.DeletePropagationBackground)
 		switch {
 		case err == nil:
 			return nil
 		case !apierrors.IsConflict(err):
-			return fmt.Errorf("delete it: %w", again.Hidden(item.ID, err))
+			return fmt.Errorf("delete it: %w", rechecks.Hidden(item.ID, err))
 		}
 	}
 	return errBusy

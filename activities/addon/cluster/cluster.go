@@ -29,8 +29,8 @@ type Cluster struct {
 	Client client.WithWatch
 	Logs   hooks.Logs
 
-	served *served
-	core   typed.CoreV1Interface
+	discovery *discoveryCache
+	core      typed.CoreV1Interface
 }
 
 // Open returns clients that impersonate identity, or use config's own identity if that is empty. For a service
@@ -51,36 +51,36 @@ func Open(config *rest.Config, identity string) (*Cluster, error) {
 }
 
 func open(config *rest.Config) (*Cluster, error) {
-	connections, err := rest.HTTPClientFor(config)
+	httpClient, err := rest.HTTPClientFor(config)
 	if err != nil {
 		return nil, err
 	}
-	found, err := discovery.NewDiscoveryClientForConfigAndClient(config, connections)
+	discoveryClient, err := discovery.NewDiscoveryClientForConfigAndClient(config, httpClient)
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{served: newServed(found, time.Now)}
-	c.Mapper = mapper{c.served}
-	if c.Dynamic, err = dynamic.NewForConfigAndClient(config, connections); err != nil {
+	c := &Cluster{discovery: newDiscoveryCache(discoveryClient, time.Now)}
+	c.Mapper = mapper{c.discovery}
+	if c.Dynamic, err = dynamic.NewForConfigAndClient(config, httpClient); err != nil {
 		return nil, err
 	}
-	if c.Metadata, err = metadata.NewForConfigAndClient(config, connections); err != nil {
+	if c.Metadata, err = metadata.NewForConfigAndClient(config, httpClient); err != nil {
 		return nil, err
 	}
-	if c.Client, err = newClient(config, connections, c.Mapper); err != nil {
+	if c.Client, err = newClient(config, httpClient, c.Mapper); err != nil {
 		return nil, err
 	}
-	if c.core, err = typed.NewForConfigAndClient(config, connections); err != nil {
+	if c.core, err = typed.NewForConfigAndClient(config, httpClient); err != nil {
 		return nil, err
 	}
 	c.Logs = hooks.PodLogs(c.core)
 	return c, nil
 }
 
-func newClient(config *rest.Config, connections *http.Client, m meta.RESTMapper) (client.WithWatch, error) {
+func newClient(config *rest.Config, httpClient *http.Client, m meta.RESTMapper) (client.WithWatch, error) {
 	scheme, err := kube.Scheme()
 	if err != nil {
 		return nil, err
 	}
-	return client.NewWithWatch(config, client.Options{HTTPClient: connections, Scheme: scheme, Mapper: m})
+	return client.NewWithWatch(config, client.Options{HTTPClient: httpClient, Scheme: scheme, Mapper: m})
 }

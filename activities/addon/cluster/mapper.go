@@ -8,55 +8,55 @@ import (
 )
 
 // mapper is a RESTMapper backed by the discovery cache.
-type mapper struct{ served *served }
+type mapper struct{ discovery *discoveryCache }
 
 // Reset invalidates the discovery cache.
-func (m mapper) Reset() { m.served.forget() }
+func (m mapper) Reset() { m.discovery.invalidate() }
 
 func (m mapper) KindFor(r schema.GroupVersionResource) (schema.GroupVersionKind, error) {
-	return answer(m.served, r.Group, func(known meta.RESTMapper) (schema.GroupVersionKind, error) { return known.KindFor(r) })
+	return resolve(m.discovery, r.Group, func(known meta.RESTMapper) (schema.GroupVersionKind, error) { return known.KindFor(r) })
 }
 
 func (m mapper) KindsFor(r schema.GroupVersionResource) ([]schema.GroupVersionKind, error) {
-	return answer(m.served, r.Group, func(known meta.RESTMapper) ([]schema.GroupVersionKind, error) { return known.KindsFor(r) })
+	return resolve(m.discovery, r.Group, func(known meta.RESTMapper) ([]schema.GroupVersionKind, error) { return known.KindsFor(r) })
 }
 
 func (m mapper) ResourceFor(r schema.GroupVersionResource) (schema.GroupVersionResource, error) {
-	return answer(m.served, r.Group, func(known meta.RESTMapper) (schema.GroupVersionResource, error) { return known.ResourceFor(r) })
+	return resolve(m.discovery, r.Group, func(known meta.RESTMapper) (schema.GroupVersionResource, error) { return known.ResourceFor(r) })
 }
 
 func (m mapper) ResourcesFor(r schema.GroupVersionResource) ([]schema.GroupVersionResource, error) {
-	return answer(m.served, r.Group, func(known meta.RESTMapper) ([]schema.GroupVersionResource, error) { return known.ResourcesFor(r) })
+	return resolve(m.discovery, r.Group, func(known meta.RESTMapper) ([]schema.GroupVersionResource, error) { return known.ResourcesFor(r) })
 }
 
 func (m mapper) RESTMapping(k schema.GroupKind, versions ...string) (*meta.RESTMapping, error) {
-	return answer(m.served, k.Group, func(known meta.RESTMapper) (*meta.RESTMapping, error) { return known.RESTMapping(k, versions...) })
+	return resolve(m.discovery, k.Group, func(known meta.RESTMapper) (*meta.RESTMapping, error) { return known.RESTMapping(k, versions...) })
 }
 
 func (m mapper) RESTMappings(k schema.GroupKind, versions ...string) ([]*meta.RESTMapping, error) {
-	return answer(m.served, k.Group, func(known meta.RESTMapper) ([]*meta.RESTMapping, error) { return known.RESTMappings(k, versions...) })
+	return resolve(m.discovery, k.Group, func(known meta.RESTMapper) ([]*meta.RESTMapping, error) { return known.RESTMappings(k, versions...) })
 }
 
 func (m mapper) ResourceSingularizer(resource string) (string, error) {
-	return answer(m.served, "", func(known meta.RESTMapper) (string, error) { return known.ResourceSingularizer(resource) })
+	return resolve(m.discovery, "", func(known meta.RESTMapper) (string, error) { return known.ResourceSingularizer(resource) })
 }
 
 // resolve runs query against the cached mapper. If nothing matches, it retries with recent discovery data.
-func answer[T any](s *served, group string, ask func(meta.RESTMapper) (T, error)) (T, error) {
+func resolve[T any](s *discoveryCache, group string, query func(meta.RESTMapper) (T, error)) (T, error) {
 	var none T
 	ctx := context.Background() // RESTMapper has no context; the discovery client has its own timeout
-	known, err := s.any(ctx)
+	known, err := s.cached(ctx)
 	if err != nil {
 		return none, err
 	}
-	got, err := ask(known.mapper)
+	got, err := query(known.mapper)
 	if !meta.IsNoMatchError(err) {
 		return got, err
 	}
-	if known, err = s.within(ctx, again); err != nil {
+	if known, err = s.get(ctx, minRefreshAge); err != nil {
 		return none, err
 	}
-	got, err = ask(known.mapper)
+	got, err = query(known.mapper)
 	if failure := known.failure(group); meta.IsNoMatchError(err) && failure != nil {
 		return none, failure
 	}

@@ -17,7 +17,7 @@ import (
 // Capabilities returns the API server's version and APIs, cached for up to 30 seconds. partial describes the
 // groups whose discovery failed, if any.
 func (c *Cluster) Capabilities(ctx context.Context) (caps render.Capabilities, partial string, err error) {
-	now, err := c.served.within(ctx, fresh)
+	now, err := c.discovery.get(ctx, discoveryTTL)
 	if err != nil {
 		return render.Capabilities{}, "", err
 	}
@@ -25,7 +25,7 @@ func (c *Cluster) Capabilities(ctx context.Context) (caps render.Capabilities, p
 }
 
 // Refresh invalidates the discovery cache. Call it after changing the cluster's kinds.
-func (c *Cluster) Refresh() { c.served.forget() }
+func (c *Cluster) Refresh() { c.discovery.invalidate() }
 
 // Scope returns a function that reports whether a served kind is namespaced.
 func (c *Cluster) Scope() manifest.Scope {

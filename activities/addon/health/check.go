@@ -41,7 +41,7 @@ func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, ob
 	if err != nil {
 		return addons.Health{}, err
 	}
-	return sum.health(waiting(ctx, reader, sum.worst)), nil
+	return sum.health(podProblem(ctx, reader, sum.worst)), nil
 }
 
 // Progress is a cheaper Check for polls. It reads only the objects that can have a status, and
@@ -60,17 +60,17 @@ func Static(kind schema.GroupKind) bool {
 }
 
 func summarize(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (*summary, error) {
-	kinds := mapped(mapper, objects)
+	kinds := mapKinds(mapper, objects)
 	var sum summary
 	g, each := errgroup.WithContext(ctx)
 	g.SetLimit(parallelReads)
 	for i, o := range objects {
 		g.Go(func() error {
-			v, live, err := look(each, reader, kinds[o.GroupKind], o)
+			v, live, err := checkObject(each, reader, kinds[o.GroupKind], o)
 			if err != nil {
 				return fmt.Errorf("check the health of %s: %w", o.ID, err)
 			}
-			sum.add(finding{Verdict: v, id: o.ID, at: i, selector: selectorOf(live)})
+			sum.add(finding{Verdict: v, id: o.ID, index: i, selector: selectorOf(live)})
 			return nil
 		})
 	}
@@ -81,17 +81,17 @@ func summarize(ctx context.Context, reader client.Reader, mapper meta.RESTMapper
 type finding struct {
 	Verdict
 
-	id manifest.ID
-	at int
+	id    manifest.ID
+	index int
 	// selector selects the object's pods. It is nil for other objects than workloads.
 	selector map[string]any
 }
 
 // summary counts unhealthy findings and retains the worst. Findings may arrive in any order.
 type summary struct {
-	mu     sync.Mutex
-	worst  finding
-	unwell int
+	mu        sync.Mutex
+	worst     finding
+	unhealthy int
 }
 
 func (s *summary) add(f finding) {
@@ -100,15 +100,15 @@ func (s *summary) add(f finding) {
 	if f.Status == addons.HealthHealthy {
 		return
 	}
-	s.unwell++
-	if s.unwell == 1 || f.worseThan(s.worst) {
+	s.unhealthy++
+	if s.unhealthy == 1 || f.worseThan(s.worst) {
 		s.worst = f
 	}
 }
 
 func (f finding) worseThan(other finding) bool {
 	a, b := severity(f.Status), severity(other.Status)
-	return a > b || a == b && f.at < other.at
+	return a > b || a == b && f.index < other.index
 }
 
 func severity(s addons.HealthStatus) int {
@@ -127,21 +127,21 @@ func severity(s addons.HealthStatus) int {
 }
 
 // health returns the combined health. cause, if set, is appended to the worst object's message.
-func (s *summary) health(why string) addons.Health {
-	if s.unwell == 0 {
+func (s *summary) health(cause string) addons.Health {
+	if s.unhealthy == 0 {
 		return addons.Health{Status: addons.HealthHealthy}
 	}
-	message := fmt.Sprintf("%s %s: %s", s.worst.id.Kind, place(s.worst.id), line(s.worst.Message))
-	if why != "" {
-		message += "; " + line(why)
+	message := fmt.Sprintf("%s %s: %s", s.worst.id.Kind, qualifiedName(s.worst.id), oneLine(s.worst.Message))
+	if cause != "" {
+		message += "; " + oneLine(cause)
 	}
-	if others := s.unwell - 1; others > 0 {
+	if others := s.unhealthy - 1; others > 0 {
 		message += fmt.Sprintf("; and %d more", others)
 	}
 	return addons.Health{Status: s.worst.Status, Message: message}
 }
 
-func place(id manifest.ID) string {
+func qualifiedName(id manifest.ID) string {
 	if id.Namespace == "" {
 		return id.Name
 	}

@@ -11,21 +11,21 @@ import (
 
 // normalizeStatus returns a copy of live whose observedGeneration and conditions have the conventional types or
 // are removed. kstatus fails on other types, such as the string observedGeneration of Argo Rollouts.
-func conventional(live *unstructured.Unstructured) *unstructured.Unstructured {
+func normalizeStatus(live *unstructured.Unstructured) *unstructured.Unstructured {
 	object := maps.Clone(live.Object)
 	delete(object, "status")
 	if old, ok := live.Object["status"].(map[string]any); ok {
 		fields := maps.Clone(old)
-		keep(fields, "observedGeneration", generation)
-		keep(fields, "conditions", conditions)
+		convertField(fields, "observedGeneration", generation)
+		convertField(fields, "conditions", conditions)
 		object["status"] = fields
 	}
 	return &unstructured.Unstructured{Object: object}
 }
 
 // convertField replaces a field with its converted value, or deletes it if it cannot be converted.
-func keep(fields map[string]any, name string, understood func(any) (any, bool)) {
-	if value, ok := understood(fields[name]); ok {
+func convertField(fields map[string]any, name string, convert func(any) (any, bool)) {
+	if value, ok := convert(fields[name]); ok {
 		fields[name] = value
 	} else {
 		delete(fields, name)
@@ -93,7 +93,7 @@ func conditionOf(live *unstructured.Unstructured, kind string) (condition, bool)
 }
 
 // describe returns the condition's reason and message, or else its status.
-func (c condition) words() string {
+func (c condition) describe() string {
 	if why := text.Joined(c.reason, c.message); why != "" {
 		return why
 	}
@@ -101,7 +101,7 @@ func (c condition) words() string {
 }
 
 // replicaFailure returns the reason why a controller cannot create pods, such as a quota, or "".
-func failure(live *unstructured.Unstructured) string {
+func replicaFailure(live *unstructured.Unstructured) string {
 	if c, ok := conditionOf(live, "ReplicaFailure"); ok && c.status == "True" {
 		return c.message
 	}

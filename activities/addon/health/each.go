@@ -13,17 +13,17 @@ import (
 
 // Each is like Check, but returns one verdict per object. Its messages may contain secrets.
 func Each(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) ([]Verdict, error) {
-	kinds, verdicts := mapped(mapper, objects), make([]Verdict, len(objects))
+	kinds, verdicts := mapKinds(mapper, objects), make([]Verdict, len(objects))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(parallelReads)
 	for i, o := range objects {
 		g.Go(func() error {
-			v, live, err := look(ctx, reader, kinds[o.GroupKind], o)
+			v, live, err := checkObject(ctx, reader, kinds[o.GroupKind], o)
 			if err != nil {
 				return fmt.Errorf("check the health of %s: %w", o.ID, err)
 			}
 			if v.Status != addons.HealthHealthy {
-				if cause := waiting(ctx, reader, finding{id: o.ID, selector: selectorOf(live)}); cause != "" {
+				if cause := podProblem(ctx, reader, finding{id: o.ID, selector: selectorOf(live)}); cause != "" {
 					v.Message += "; " + cause
 				}
 			}

@@ -24,7 +24,7 @@ func Judge(live *unstructured.Unstructured) Verdict {
 	if live.GetDeletionTimestamp() != nil {
 		return deleting(live)
 	}
-	live = conventional(live)
+	live = normalizeStatus(live)
 	if v, ok := unobserved(live); ok {
 		return v
 	}
@@ -37,11 +37,11 @@ func Judge(live *unstructured.Unstructured) Verdict {
 	}
 	switch result.Status {
 	case status.CurrentStatus:
-		return custom(live)
+		return byConditions(live)
 	case status.FailedStatus:
-		return Verdict{addons.HealthDegraded, explained(result)}
+		return Verdict{addons.HealthDegraded, resultMessage(result)}
 	default:
-		return Verdict{addons.HealthProgressing, text.Joined(counted(live.GetKind(), explained(result)), failure(live))}
+		return Verdict{addons.HealthProgressing, text.Joined(describeCounts(live.GetKind(), resultMessage(result)), replicaFailure(live))}
 	}
 }
 
@@ -64,7 +64,7 @@ func unobserved(live *unstructured.Unstructured) (Verdict, bool) {
 
 // byConditions checks an object that kstatus considers current. For kinds without built-in rules, kstatus
 // ignores both the Available condition and a condition's observedGeneration.
-func custom(live *unstructured.Unstructured) Verdict {
+func byConditions(live *unstructured.Unstructured) Verdict {
 	if status.GetLegacyConditionsFn(live) != nil {
 		return Verdict{Status: addons.HealthHealthy}
 	}
@@ -76,7 +76,7 @@ func custom(live *unstructured.Unstructured) Verdict {
 	case ok && c.observed > 0 && c.observed < live.GetGeneration():
 		return Verdict{addons.HealthProgressing, "its condition " + c.kind + " does not reflect the latest generation"}
 	case ok && c.status != "True":
-		return Verdict{addons.HealthProgressing, c.words()}
+		return Verdict{addons.HealthProgressing, c.describe()}
 	default:
 		return Verdict{Status: addons.HealthHealthy}
 	}

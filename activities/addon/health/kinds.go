@@ -82,7 +82,7 @@ func job(live *unstructured.Unstructured) Verdict {
 		return Verdict{Status: addons.HealthHealthy}
 	}
 	if c, _ := conditionOf(live, "Failed"); c.status == "True" {
-		return Verdict{addons.HealthDegraded, text.Joined("failed", c.words())}
+		return Verdict{addons.HealthDegraded, text.Joined("failed", c.describe())}
 	}
 	if suspended, _, _ := unstructured.NestedBool(live.Object, "spec", "suspend"); suspended {
 		return Verdict{Status: addons.HealthHealthy}
@@ -131,7 +131,7 @@ func apiService(live *unstructured.Unstructured) Verdict {
 	case c.status == "True":
 		return Verdict{Status: addons.HealthHealthy}
 	default:
-		return Verdict{addons.HealthDegraded, text.Joined("is not available", c.words())}
+		return Verdict{addons.HealthDegraded, text.Joined("is not available", c.describe())}
 	}
 }
 

@@ -27,7 +27,7 @@ func selectorOf(live *unstructured.Unstructured) map[string]any {
 
 // podProblem explains why a workload's pods are not running, which the workload's status does not. It is best
 // effort, and returns "" on any error.
-func waiting(ctx context.Context, reader client.Reader, f finding) string {
+func podProblem(ctx context.Context, reader client.Reader, f finding) string {
 	var of metav1.LabelSelector
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(f.selector, &of); err != nil {
 		return ""

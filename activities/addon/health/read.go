@@ -22,7 +22,7 @@ type kind struct {
 }
 
 // mapKinds resolves each kind once, because mappers repeat discovery at each query for an unserved kind.
-func mapped(mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kind {
+func mapKinds(mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kind {
 	kinds := map[schema.GroupKind]kind{}
 	for _, o := range objects {
 		if _, ok := kinds[o.GroupKind]; !ok {
@@ -34,15 +34,15 @@ func mapped(mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kind {
 }
 
 // checkObject reads one object and assesses it. The returned object is nil if it is missing or unreadable.
-func look(ctx context.Context, reader client.Reader, k kind, o Owned) (Verdict, *unstructured.Unstructured, error) {
+func checkObject(ctx context.Context, reader client.Reader, k kind, o Owned) (Verdict, *unstructured.Unstructured, error) {
 	if k.err != nil {
-		v, err := unread(k, o, k.err)
+		v, err := readErrorVerdict(k, o, k.err)
 		return v, nil, err
 	}
 	live, err := read(ctx, reader, k.mapping.GroupVersionKind, client.ObjectKey{Namespace: o.Namespace, Name: o.Name})
 	switch {
 	case err != nil:
-		v, err := unread(k, o, err)
+		v, err := readErrorVerdict(k, o, err)
 		return v, nil, err
 	case o.UID != "" && live.GetUID() != o.UID:
 		return Verdict{addons.HealthMissing, "was deleted and recreated"}, nil, nil
@@ -70,7 +70,7 @@ func read(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind
 
 // readErrorVerdict converts a read error into a verdict. It returns err if that is not specific to the object
 // or its kind.
-func unread(k kind, o Owned, err error) (Verdict, error) {
+func readErrorVerdict(k kind, o Owned, err error) (Verdict, error) {
 	switch {
 	case meta.IsNoMatchError(err), isNotServed(err):
 		return Verdict{addons.HealthUnknown, "its API is not served: " + o.GroupKind.String()}, nil
@@ -79,8 +79,8 @@ func unread(k kind, o Owned, err error) (Verdict, error) {
 	case apierrors.IsNotFound(err):
 		return Verdict{addons.HealthMissing, "does not exist"}, nil
 	case apierrors.IsForbidden(err):
-		return Verdict{addons.HealthUnknown, "no permission to get " + right(k, o)}, nil
-	case extends(o.Group) && isDown(err):
+		return Verdict{addons.HealthUnknown, "no permission to get " + permission(k, o)}, nil
+	case isExtensionGroup(o.Group) && isDown(err):
 		// For example, an aggregated API server is down, or a conversion webhook fails.
 		return Verdict{addons.HealthUnknown, "its API is unavailable: " + err.Error()}, nil
 	default:
@@ -106,9 +106,9 @@ func isNotServed(err error) bool {
 
 // isExtensionGroup reports whether a group is not built in. Built-in groups fail only when the whole API server
 // does.
-func extends(group string) bool { return !scheme.Scheme.IsGroupRegistered(group) }
+func isExtensionGroup(group string) bool { return !scheme.Scheme.IsGroupRegistered(group) }
 
-func right(k kind, o Owned) string {
+func permission(k kind, o Owned) string {
 	what := o.GroupKind.String()
 	if k.mapping != nil {
 		what = k.mapping.Resource.GroupResource().String()

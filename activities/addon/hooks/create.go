@@ -21,7 +21,7 @@ import (
 )
 
 // minJobTTL is the minimum TTL of a hook Job until its result is recorded.
-const jobKept = time.Hour
+const minJobTTL = time.Hour
 
 // maxName bounds the name of a Job or Pod, and maxBase its generateName prefix.
 const maxName, maxBase = 63, 55
@@ -43,10 +43,10 @@ func (r *Runner) ensure(ctx context.Context, h Ran) (*unstructured.Unstructured,
 	}
 	switch {
 	case live == nil:
-	case !h.made(live):
-		err, live = r.makeWay(ctx, h, live), nil
-	case live.GetDeletionTimestamp() != nil && !works(live): // terminating
-		err, live = r.untilGone(ctx, live), nil
+	case !h.created(live):
+		err, live = r.deleteExisting(ctx, h, live), nil
+	case live.GetDeletionTimestamp() != nil && !runsToCompletion(live): // terminating
+		err, live = r.waitDeleted(ctx, live), nil
 	}
 	if err != nil {
 		return nil, err
@@ -60,7 +60,7 @@ func (r *Runner) ensure(ctx context.Context, h Ran) (*unstructured.Unstructured,
 func (r *Runner) create(ctx context.Context, h Ran, o *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	err := r.Client.Create(ctx, o, client.FieldOwner(addons.FieldManager))
 	if apierrors.IsAlreadyExists(err) { // an earlier attempt may have succeeded
-		if live, lookErr := r.live(ctx, o); lookErr == nil && live != nil && h.made(live) {
+		if live, readErr := r.live(ctx, o); readErr == nil && live != nil && h.created(live) {
 			return live, nil
 		}
 	}
@@ -86,9 +86,9 @@ func (h Ran) object() (*unstructured.Unstructured, error) {
 	annotations := map[string]string{}
 	maps.Copy(annotations, o.GetAnnotations())
 	annotations[addons.AnnotationHookRun] = h.Run
-	if ttl, ok := ttlOf(o); ok && ttl < int64(jobKept.Seconds()) {
+	if ttl, ok := ttlOf(o); ok && ttl < int64(minJobTTL.Seconds()) {
 		annotations[addons.AnnotationHookTTL] = strconv.FormatInt(ttl, 10)
-		if err := unstructured.SetNestedField(o.Object, int64(jobKept.Seconds()), "spec", ttlField); err != nil {
+		if err := unstructured.SetNestedField(o.Object, int64(minJobTTL.Seconds()), "spec", ttlField); err != nil {
 			return nil, fmt.Errorf("hook %s: %w", h.ID(), err)
 		}
 	}
@@ -104,7 +104,7 @@ func ttlOf(o *unstructured.Unstructured) (int64, bool) {
 }
 
 // created reports whether this run created live.
-func (h Ran) made(live *unstructured.Unstructured) bool {
+func (h Ran) created(live *unstructured.Unstructured) bool {
 	return live.GetAnnotations()[addons.AnnotationHookRun] == h.Run
 }
 
@@ -123,7 +123,7 @@ func (r *Runner) live(ctx context.Context, o *unstructured.Unstructured) (*unstr
 }
 
 // deleteExisting deletes an existing object with the hook's name, if the delete policy allows it.
-func (r *Runner) makeWay(ctx context.Context, h Ran, live *unstructured.Unstructured) error {
+func (r *Runner) deleteExisting(ctx context.Context, h Ran, live *unstructured.Unstructured) error {
 	owner := live.GetLabels()[addons.LabelAddon]
 	switch {
 	case owner != "" && owner != r.Addon:
@@ -136,9 +136,9 @@ func (r *Runner) makeWay(ctx context.Context, h Ran, live *unstructured.Unstruct
 }
 
 // Works reports whether h is a Job or a Pod, which run to completion.
-func Works(h manifest.Hook) bool { return works(h.Unstructured) }
+func Works(h manifest.Hook) bool { return runsToCompletion(h.Unstructured) }
 
-func works(o *unstructured.Unstructured) bool { return isJob(o) || isPod(o) }
+func runsToCompletion(o *unstructured.Unstructured) bool { return isJob(o) || isPod(o) }
 
 func isJob(o *unstructured.Unstructured) bool {
 	return o.GroupVersionKind().GroupKind().String() == "Job.batch"

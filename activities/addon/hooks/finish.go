@@ -45,7 +45,7 @@ func (r *Runner) finish(ctx context.Context, h Ran, policy manifest.DeletePolicy
 	}
 	live, err := r.live(ctx, o)
 	switch {
-	case err != nil || live == nil || !h.made(live):
+	case err != nil || live == nil || !h.created(live):
 		return err
 	case slices.Contains(h.DeletePolicies, policy) && !manifest.IsDefinition(live.GroupVersionKind().GroupKind()):
 		return r.remove(ctx, live)
@@ -82,7 +82,7 @@ func (r *Runner) remove(ctx context.Context, live *unstructured.Unstructured) er
 	if err != nil {
 		return fmt.Errorf("delete hook %s: %w", id, err)
 	}
-	if err := r.untilGone(ctx, live); err != nil {
+	if err := r.waitDeleted(ctx, live); err != nil {
 		return fmt.Errorf("wait for the deletion of hook %s: %w", id, err)
 	}
 	return nil

@@ -67,14 +67,14 @@ func (r *Runner) output(ctx context.Context, o *unstructured.Unstructured) strin
 				b.WriteString("(and more)\n")
 				return b.String()
 			}
-			fmt.Fprintf(&b, "== pod %s, container %s:\n%s\n", pod.Name, c.Name, r.printed(ctx, pod, c.Name))
+			fmt.Fprintf(&b, "== pod %s, container %s:\n%s\n", pod.Name, c.Name, r.containerLog(ctx, pod, c.Name))
 		}
 	}
 	return b.String()
 }
 
-// printed returns the redacted end of a container's log.
-func (r *Runner) printed(ctx context.Context, pod corev1.Pod, container string) string {
+// containerLog returns the redacted end of a container's log.
+func (r *Runner) containerLog(ctx context.Context, pod corev1.Pod, container string) string {
 	raw, err := r.Logs(ctx, pod.Namespace, pod.Name, container, maxRead)
 	if err != nil {
 		return r.Mask(fmt.Sprintf("(cannot read logs: %v)", err))

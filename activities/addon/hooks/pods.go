@@ -14,19 +14,19 @@ import (
 	"example.com/fairlead/activities/addon/pods"
 )
 
-// lookEvery is the interval between checks for stuck pods.
-const lookEvery = 10 * time.Second
+// pollInterval is the interval between checks for stuck pods.
+const pollInterval = 10 * time.Second
 
 // pods lists the pods of a Job, or the Pod itself.
 func (r *Runner) pods(ctx context.Context, o *unstructured.Unstructured) ([]corev1.Pod, error) {
-	of := []client.ListOption{client.InNamespace(o.GetNamespace())}
+	opts := []client.ListOption{client.InNamespace(o.GetNamespace())}
 	if isPod(o) {
-		of = append(of, client.MatchingFields{"metadata.name": o.GetName()})
+		opts = append(opts, client.MatchingFields{"metadata.name": o.GetName()})
 	} else {
-		of = append(of, client.MatchingLabels{"batch.kubernetes.io/controller-uid": string(o.GetUID())})
+		opts = append(opts, client.MatchingLabels{"batch.kubernetes.io/controller-uid": string(o.GetUID())})
 	}
 	var list corev1.PodList
-	err := r.Client.List(ctx, &list, of...)
+	err := r.Client.List(ctx, &list, opts...)
 	return list.Items, err
 }
 
@@ -36,17 +36,17 @@ func (r *Runner) watchPods(ctx context.Context, o *unstructured.Unstructured) (s
 		return func() {}
 	}
 	ctx, cancel := context.WithCancel(ctx)
-	var looks sync.WaitGroup
-	looks.Go(func() { r.tellStuck(ctx, o) })
-	return func() { cancel(); looks.Wait() }
+	var poller sync.WaitGroup
+	poller.Go(func() { r.reportStuck(ctx, o) })
+	return func() { cancel(); poller.Wait() }
 }
 
-// tellStuck reports each distinct reason once, until ctx ends.
-func (r *Runner) tellStuck(ctx context.Context, o *unstructured.Unstructured) {
-	told := map[string]bool{"": true}
-	_ = wait.PollUntilContextCancel(ctx, lookEvery, false, func(ctx context.Context) (bool, error) {
-		if why := r.stuck(ctx, o); !told[why] {
-			told[why] = true
+// reportStuck reports each distinct reason once, until ctx ends.
+func (r *Runner) reportStuck(ctx context.Context, o *unstructured.Unstructured) {
+	reported := map[string]bool{"": true}
+	_ = wait.PollUntilContextCancel(ctx, pollInterval, false, func(ctx context.Context) (bool, error) {
+		if why := r.stuck(ctx, o); !reported[why] {
+			reported[why] = true
 			r.Stuck(r.Mask("hook " + manifest.IDOf(o).String() + " has not finished yet" + why))
 		}
 		return false, nil
@@ -58,18 +58,18 @@ func (r *Runner) stuck(ctx context.Context, o *unstructured.Unstructured) string
 	return r.ofPods(ctx, o, pods.Waiting)
 }
 
-// broken returns a message suffix that explains why the pods of a Job failed.
-func (r *Runner) broken(ctx context.Context, o *unstructured.Unstructured) string {
+// failureCause returns a message suffix that explains why the pods of a Job failed.
+func (r *Runner) failureCause(ctx context.Context, o *unstructured.Unstructured) string {
 	if !isJob(o) {
 		return ""
 	}
 	return r.ofPods(ctx, o, pods.Failure)
 }
 
-func (r *Runner) ofPods(ctx context.Context, o *unstructured.Unstructured, say func([]corev1.Pod) string) string {
+func (r *Runner) ofPods(ctx context.Context, o *unstructured.Unstructured, explain func([]corev1.Pod) string) string {
 	all, err := r.pods(ctx, o)
-	if words := say(all); err == nil && words != "" {
-		return "; " + words
+	if message := explain(all); err == nil && message != "" {
+		return "; " + message
 	}
 	return ""
 }

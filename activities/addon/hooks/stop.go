@@ -14,7 +14,7 @@ import (
 
 // Stop deletes the unfinished Jobs and Pods of h, except those of spared runs. It is idempotent.
 func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run string) bool) error {
-	if !works(h.Unstructured) {
+	if !runsToCompletion(h.Unstructured) {
 		return nil
 	}
 	var all unstructured.UnstructuredList
@@ -26,7 +26,7 @@ func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run stri
 	}
 	for i := range all.Items {
 		live := &all.Items[i]
-		if !hangs(live) || !madeBySome(h, live) || spared(live.GetAnnotations()[addons.AnnotationHookRun]) {
+		if !unfinished(live) || !createdByAnyRun(h, live) || spared(live.GetAnnotations()[addons.AnnotationHookRun]) {
 			continue
 		}
 		if err := r.remove(ctx, live); err != nil {
@@ -36,14 +36,14 @@ func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run stri
 	return nil
 }
 
-// madeBySome reports whether any run of h created live.
-func madeBySome(h manifest.Hook, live *unstructured.Unstructured) bool {
+// createdByAnyRun reports whether any run of h created live.
+func createdByAnyRun(h manifest.Hook, live *unstructured.Unstructured) bool {
 	o, err := Ran{Hook: h, Run: live.GetAnnotations()[addons.AnnotationHookRun]}.object()
 	return err == nil && o.GetName() == live.GetName()
 }
 
-// hangs reports whether a Job or Pod is unfinished, even if it is terminating.
-func hangs(live *unstructured.Unstructured) bool {
+// unfinished reports whether a Job or Pod is unfinished, even if it is terminating.
+func unfinished(live *unstructured.Unstructured) bool {
 	done, _, err := ended(live)
 	return !done && (err == nil || errors.Is(err, errGone))
 }

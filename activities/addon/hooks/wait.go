@@ -23,46 +23,46 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// goneWithin is the timeout for deleting a hook's object.
-const goneWithin = 5 * time.Minute
+// deletionTimeout is the timeout for deleting a hook's object.
+const deletionTimeout = 5 * time.Minute
 
-// lastLook bounds the final read after a hook times out.
-const lastLook = 10 * time.Second
+// finalReadTimeout bounds the final read after a hook times out.
+const finalReadTimeout = 10 * time.Second
 
 var errGone = errors.New("was deleted before it finished")
 
 // wait blocks until a Job or Pod finishes. A timeout counts as a hook failure only if a final read
 // confirms that the object is unfinished.
 func (r *Runner) wait(ctx context.Context, o *unstructured.Unstructured, began time.Time, timeout time.Duration, progress func(string)) error {
-	if !works(o) {
+	if !runsToCompletion(o) {
 		return nil
 	}
 	if began.IsZero() {
 		began = time.Now()
 	}
-	patience, cancel := context.WithDeadline(ctx, began.Add(timeout))
+	bounded, cancel := context.WithDeadline(ctx, began.Add(timeout))
 	defer cancel()
-	defer r.watchPods(patience, o)()
+	defer r.watchPods(bounded, o)()
 	var last string
-	look := func(live *unstructured.Unstructured) (bool, error) {
+	check := func(live *unstructured.Unstructured) (bool, error) {
 		if live == nil || live.GetUID() != o.GetUID() {
 			return false, errGone
 		}
-		done, words, err := ended(live)
-		if words != last && words != "" {
-			last = words
-			progress(words)
+		done, message, err := ended(live)
+		if message != last && message != "" {
+			last = message
+			progress(message)
 		}
 		return done, err
 	}
-	err := r.until(patience, o, look)
-	if patience.Err() != nil && ctx.Err() == nil {
-		err = r.late(ctx, o, look, err, timeout)
+	err := r.until(bounded, o, check)
+	if bounded.Err() != nil && ctx.Err() == nil {
+		err = r.checkAfterTimeout(ctx, o, check, err, timeout)
 	}
-	var why *reason
+	var why *runFailure
 	switch {
 	case errors.As(err, &why):
-		return r.failure(manifest.IDOf(o), why.words+r.broken(ctx, o))
+		return r.failure(manifest.IDOf(o), why.message+r.failureCause(ctx, o))
 	case errors.Is(err, errGone):
 		return r.failure(manifest.IDOf(o), errGone.Error())
 	case err != nil:
@@ -71,41 +71,41 @@ func (r *Runner) wait(ctx context.Context, o *unstructured.Unstructured, began t
 	return nil
 }
 
-// late reads o after the timeout, in case the watch missed its completion.
-func (r *Runner) late(ctx context.Context, o *unstructured.Unstructured, look func(*unstructured.Unstructured) (bool, error), waited error, timeout time.Duration) error {
-	ctx, cancel := context.WithTimeout(ctx, lastLook)
+// checkAfterTimeout reads o after the timeout, in case the watch missed its completion.
+func (r *Runner) checkAfterTimeout(ctx context.Context, o *unstructured.Unstructured, check func(*unstructured.Unstructured) (bool, error), waited error, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, finalReadTimeout)
 	defer cancel()
 	live, err := r.live(ctx, o)
 	if err != nil {
 		return errors.Join(err, waited)
 	}
-	done, err := look(live)
+	done, err := check(live)
 	if done || err != nil {
 		return err
 	}
-	_, words, _ := ended(live)
-	return &reason{fmt.Sprintf("timed out after %s: %s%s", timeout, words, r.stuck(ctx, o))}
+	_, message, _ := ended(live)
+	return &runFailure{fmt.Sprintf("timed out after %s: %s%s", timeout, message, r.stuck(ctx, o))}
 }
 
-// reason is the failure of a Job or Pod.
-type reason struct{ words string }
+// runFailure is the failure of a Job or Pod.
+type runFailure struct{ message string }
 
-func (r *reason) Error() string { return r.words }
+func (r *runFailure) Error() string { return r.message }
 
 // ended returns the completion and progress of a Job or Pod. A failure is a *reason.
-func ended(live *unstructured.Unstructured) (done bool, words string, err error) {
+func ended(live *unstructured.Unstructured) (done bool, message string, err error) {
 	if isPod(live) {
-		done, words, err = podEnded(live)
+		done, message, err = podEnded(live)
 	} else {
-		done, words, err = jobEnded(live)
+		done, message, err = jobEnded(live)
 	}
 	if !done && err == nil && live.GetDeletionTimestamp() != nil {
 		err = errGone
 	}
-	return done, words, err
+	return done, message, err
 }
 
-func podEnded(live *unstructured.Unstructured) (done bool, words string, err error) {
+func podEnded(live *unstructured.Unstructured) (done bool, message string, err error) {
 	var pod corev1.Pod
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(live.Object, &pod); err != nil {
 		return false, "", err
@@ -114,12 +114,12 @@ func podEnded(live *unstructured.Unstructured) (done bool, words string, err err
 	case corev1.PodSucceeded:
 		return true, "", nil
 	case corev1.PodFailed:
-		return false, "", &reason{"failed: " + text.Joined(pod.Status.Reason, pods.Failure([]corev1.Pod{pod}))}
+		return false, "", &runFailure{"failed: " + text.Joined(pod.Status.Reason, pods.Failure([]corev1.Pod{pod}))}
 	}
 	return false, "pod is " + string(pod.Status.Phase), nil
 }
 
-func jobEnded(live *unstructured.Unstructured) (done bool, words string, err error) {
+func jobEnded(live *unstructured.Unstructured) (done bool, message string, err error) {
 	var job batchv1.Job
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(live.Object, &job); err != nil {
 		return false, "", err
@@ -130,7 +130,7 @@ func jobEnded(live *unstructured.Unstructured) (done bool, words string, err err
 		case c.Type == batchv1.JobComplete:
 			return true, "", nil
 		case c.Type == batchv1.JobFailed:
-			return false, "", &reason{"failed: " + text.Joined(c.Reason, c.Message)}
+			return false, "", &runFailure{"failed: " + text.Joined(c.Reason, c.Message)}
 		}
 	}
 	if ptr.Deref(job.Spec.Suspend, false) {
@@ -177,7 +177,7 @@ func (r *Runner) watch(o *unstructured.Unstructured, stop context.CancelCauseFun
 		l.SetGroupVersionKind(o.GroupVersionKind())
 		return l
 	}
-	look := func(err error) error {
+	check := func(err error) error {
 		if apierrors.IsForbidden(err) {
 			stop(err)
 		}
@@ -187,21 +187,21 @@ func (r *Runner) watch(o *unstructured.Unstructured, stop context.CancelCauseFun
 	return &toolscache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, raw metav1.ListOptions) (runtime.Object, error) {
 			l := list()
-			return l, look(r.Client.List(ctx, l, append(only, &client.ListOptions{Raw: &raw})...))
+			return l, check(r.Client.List(ctx, l, append(only, &client.ListOptions{Raw: &raw})...))
 		},
 		WatchFuncWithContext: func(ctx context.Context, raw metav1.ListOptions) (watch.Interface, error) {
 			w, err := r.Client.Watch(ctx, list(), append(only, &client.ListOptions{Raw: &raw})...)
-			return w, look(err)
+			return w, check(err)
 		},
 	}
 }
 
-// untilGone waits until o is deleted or replaced.
-func (r *Runner) untilGone(ctx context.Context, o *unstructured.Unstructured) error {
-	patience, cancel := context.WithTimeout(ctx, goneWithin)
+// waitDeleted waits until o is deleted or replaced.
+func (r *Runner) waitDeleted(ctx context.Context, o *unstructured.Unstructured) error {
+	bounded, cancel := context.WithTimeout(ctx, deletionTimeout)
 	defer cancel()
 	finalizers := o.GetFinalizers()
-	err := r.until(patience, o, func(live *unstructured.Unstructured) (bool, error) {
+	err := r.until(bounded, o, func(live *unstructured.Unstructured) (bool, error) {
 		if live == nil || live.GetUID() != o.GetUID() {
 			return true, nil
 		}

@@ -104,11 +104,11 @@ func (h helmRelease) report(out *Look) {
 		}
 	}
 	if len(pruned) > 0 {
-		out.Adopts = join(out.Adopts, "adoption would delete "+some(pruned, ", ", maxSummary)+
+		out.Adopts = join(out.Adopts, "adoption would delete "+joinLimited(pruned, ", ", maxSummary)+
 			", which Helm's release has and the render lacks: set allowAdoptChanges, or match Helm's values")
 	}
 	if len(retained) > 0 {
-		out.Warning = join(out.Warning, "in Helm's release but not in the render, and retained: "+some(retained, ", ", maxSummary))
+		out.Warning = join(out.Warning, "in Helm's release but not in the render, and retained: "+joinLimited(retained, ", ", maxSummary))
 	}
 	if h.unfinished != "" {
 		out.Adopts = join(h.unfinished+": repair it with helm, or set allowAdoptChanges to continue it with an upgrade and its hooks", out.Adopts)

@@ -30,13 +30,13 @@ func (l *Looker) desired(ctx context.Context, a *addons.Addon, before *stored, o
 		out.Rollback = addons.RollbackStatus{Revision: number, SourceHash: sourceHash(s)}
 		return l.restore(ctx, a, out.Rollback)
 	}
-	if remediating(s) && !l.sourceMoved(ctx, a, before) {
+	if remediating(s) && !l.sourceChanged(ctx, a, before) {
 		out.Rollback = *s.Rollback
 		return l.restore(ctx, a, out.Rollback)
 	}
-	made, err := l.Sources.Render(ctx, asSourceSees(a), before.renders...)
-	out.Held = s.Rollback != nil && s.Rollback.SourceHash == made.Content && made.Content != s.AppliedHash
-	return made, err
+	rendered, err := l.Sources.Render(ctx, asSourceSees(a), before.renders...)
+	out.Held = s.Rollback != nil && s.Rollback.SourceHash == rendered.Content && rendered.Content != s.AppliedHash
+	return rendered, err
 }
 
 // sourceHash identifies the content that the source was last known to have.
@@ -56,14 +56,14 @@ func remediating(s *addons.AddonStatus) bool {
 }
 
 // sourceChanged reports whether new content supersedes an automatic rollback that is stuck.
-func (l *Looker) sourceMoved(ctx context.Context, a *addons.Addon, before *stored) bool {
+func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *stored) bool {
 	if a.Status.Phase == addons.PhaseSyncing {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
-	made, err := l.Sources.Render(ctx, asSourceSees(a), before.renders...)
-	return err == nil && made.Content != a.Status.Rollback.SourceHash
+	rendered, err := l.Sources.Render(ctx, asSourceSees(a), before.renders...)
+	return err == nil && rendered.Content != a.Status.Rollback.SourceHash
 }
 
 // restore reads the stored render of a revision.

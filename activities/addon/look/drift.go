@@ -50,13 +50,13 @@ func (l *Looker) Drift(ctx context.Context, a *addons.Addon, selected func(manif
 // FollowDrift returns d, unless restoring it would revert values that `helm upgrade` preserves.
 // It then compares all objects with a render that has those values.
 func (l *Looker) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift) (*Drift, error) {
-	made := source.Rendered{Render: d.applied}
-	if moved, err := l.follow(ctx, a, &made, d.Plan); !moved {
+	rendered := source.Rendered{Render: d.applied}
+	if moved, err := l.follow(ctx, a, &rendered, d.Plan); !moved {
 		return d, err
 	}
-	d, err := l.drift(ctx, a, made.Render, func(manifest.ID) bool { return true })
+	d, err := l.drift(ctx, a, rendered.Render, func(manifest.ID) bool { return true })
 	if err == nil {
-		d.Followed = &made.Render
+		d.Followed = &rendered.Render
 	}
 	return d, err
 }
@@ -85,6 +85,6 @@ func (l *Looker) drift(ctx context.Context, a *addons.Addon, applied kept.Render
 	if d.Plan, err = l.Planner().Plan(ctx, d.Request); err != nil {
 		return nil, err
 	}
-	d.Changed = slices.DeleteFunc(slices.Clone(d.Plan.Items), func(item plan.Item) bool { return written(item) == "" })
+	d.Changed = slices.DeleteFunc(slices.Clone(d.Plan.Items), func(item plan.Item) bool { return writeVerb(item) == "" })
 	return d, nil
 }

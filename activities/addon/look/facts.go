@@ -35,10 +35,10 @@ type Facts struct {
 	Warning string
 }
 
-func factsOf(p *plan.Plan, previous kept.Inventory, made source.Rendered, secrets mask.Mask) Facts {
+func factsOf(p *plan.Plan, previous kept.Inventory, rendered source.Rendered, secrets mask.Mask) Facts {
 	var writes, blocked, adopts, prunes []string
 	for _, item := range p.Items {
-		if word := written(item); word != "" {
+		if word := writeVerb(item); word != "" {
 			writes = append(writes, word+" "+item.ID.String()+regenerates(item))
 		}
 		if item.Blocked != "" {
@@ -52,17 +52,17 @@ func factsOf(p *plan.Plan, previous kept.Inventory, made source.Rendered, secret
 		}
 	}
 	f := Facts{Writes: len(writes), Summary: summary(p, writes)}
-	if len(prunes) > 0 && made.Partial != "" {
+	if len(prunes) > 0 && rendered.Partial != "" {
 		blocked = append(blocked, fmt.Sprintf("%d objects would be deleted, including %s, but the render may be incomplete (%s); fix or remove that API",
-			len(prunes), prunes[0], secrets.Leaf(made.Partial)))
+			len(prunes), prunes[0], secrets.Leaf(rendered.Partial)))
 	}
-	f.Blocked = some(blocked, "; ", maxReason)
+	f.Blocked = joinLimited(blocked, "; ", maxReason)
 	if len(adopts) > 0 {
 		const remedy = ": set allowAdoptChanges, or change the values until nothing differs; fields that no value can set, such as a random password, go into ignoreDifferences"
-		f.Adopts = "adoption would change " + some(adopts, ", ", maxSummary) + remedy
+		f.Adopts = "adoption would change " + joinLimited(adopts, ", ", maxSummary) + remedy
 	}
-	f.Mass = mass(len(prunes), previous)
-	f.Warning = warnings(p, made, secrets)
+	f.Mass = massDeletion(len(prunes), previous)
+	f.Warning = warnings(p, rendered, secrets)
 	return f
 }
 
@@ -72,11 +72,11 @@ func summary(p *plan.Plan, writes []string) string {
 	if len(writes) > 1 && !changes && slices.ContainsFunc(p.Items, func(i plan.Item) bool { return i.Adopts }) {
 		return fmt.Sprintf("adopt %d objects, 0 changed", len(writes))
 	}
-	return some(writes, ", ", maxSummary)
+	return joinLimited(writes, ", ", maxSummary)
 }
 
 // warnings joins the problems that do not prevent a sync.
-func warnings(p *plan.Plan, made source.Rendered, secrets mask.Mask) string {
+func warnings(p *plan.Plan, rendered source.Rendered, secrets mask.Mask) string {
 	var all []string
 	for _, item := range p.Items {
 		if item.Undecided {
@@ -86,15 +86,15 @@ func warnings(p *plan.Plan, made source.Rendered, secrets mask.Mask) string {
 			all = append(all, item.ID.String()+": "+item.Warning)
 		}
 	}
-	for _, h := range made.Set.Hooks {
+	for _, h := range rendered.Set.Hooks {
 		if h.Warning != "" {
 			all = append(all, h.ID().String()+": "+secrets.Leaf(h.Warning))
 		}
 	}
-	for _, w := range append([]string{made.Warning, made.Partial}, made.Warnings...) {
+	for _, w := range append([]string{rendered.Warning, rendered.Partial}, rendered.Warnings...) {
 		all = append(all, secrets.Leaf(w))
 	}
-	return some(nonEmpty(all), "; ", maxReason)
+	return joinLimited(nonEmpty(all), "; ", maxReason)
 }
 
 func regenerates(item plan.Item) string {
@@ -105,7 +105,7 @@ func regenerates(item plan.Item) string {
 }
 
 // writeVerb returns the verb for the write that item needs, or "" if it needs none.
-func written(item plan.Item) string {
+func writeVerb(item plan.Item) string {
 	switch {
 	case item.Action == plan.Keep:
 		return ""
@@ -119,7 +119,7 @@ func written(item plan.Item) string {
 
 // massDeletion returns a message if prunes is at least massPrune and more than half of the inventory's prunable
 // objects.
-func mass(prunes int, previous kept.Inventory) string {
+func massDeletion(prunes int, previous kept.Inventory) string {
 	prunable := 0
 	for _, o := range previous {
 		if !plan.NeverDeleted(o.ID.GroupKind) {
@@ -137,17 +137,17 @@ func nonEmpty(texts []string) []string {
 }
 
 // joinLimited joins as many parts as fit in limit bytes, and appends "and N more" for the rest.
-func some(parts []string, between string, most int) string {
+func joinLimited(parts []string, sep string, limit int) string {
 	var b strings.Builder
 	for i, part := range parts {
 		rest := fmt.Sprintf(" and %d more", len(parts)-i)
-		if i > 0 && b.Len()+len(between)+len(part)+len(rest) > most {
+		if i > 0 && b.Len()+len(sep)+len(part)+len(rest) > limit {
 			return b.String() + rest
 		}
 		if i > 0 {
-			b.WriteString(between)
+			b.WriteString(sep)
 		}
-		b.WriteString(text.Head(part, most-2*len(rest), "…"))
+		b.WriteString(text.Head(part, limit-2*len(rest), "…"))
 	}
 	return b.String()
 }

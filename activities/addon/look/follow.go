@@ -39,7 +39,7 @@ func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(man
 
 // follow replaces made.Render if p would revert values that `helm upgrade` preserves, and reports
 // whether it did. The caller must then plan again.
-func (l *Looker) follow(ctx context.Context, a *addons.Addon, made *source.Rendered, p *plan.Plan) (bool, error) {
+func (l *Looker) follow(ctx context.Context, a *addons.Addon, rendered *source.Rendered, p *plan.Plan) (bool, error) {
 	var changed []manifest.ID
 	for _, item := range p.Items {
 		if item.Action == plan.Update || item.Action == plan.Replace || item.Failed != "" {
@@ -50,9 +50,9 @@ func (l *Looker) follow(ctx context.Context, a *addons.Addon, made *source.Rende
 	if !ok || len(changed) == 0 || !a.Status.Adopted {
 		return false, nil
 	}
-	followed, moved, err := sources.Follow(ctx, a, made.Render, changed)
+	followed, moved, err := sources.Follow(ctx, a, rendered.Render, changed)
 	if moved {
-		made.Render, made.Known = followed, -1
+		rendered.Render, rendered.Known = followed, -1
 	}
 	return moved, err
 }

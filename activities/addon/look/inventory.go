@@ -17,7 +17,7 @@ import (
 )
 
 // setInventory sets the next inventory in out, with its digest and the health of the applied objects.
-func (l *Looker) take(ctx context.Context, a *addons.Addon, out *Look, previous kept.Inventory, secrets mask.Mask) error {
+func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, previous kept.Inventory, secrets mask.Mask) error {
 	applied := previous
 	if applyPending(a, out) {
 		out.Inventory = union(previous, out.Plan)
@@ -45,23 +45,23 @@ func applyPending(a *addons.Addon, l *Look) bool {
 }
 
 // Health returns the combined health of an inventory's objects, with secrets masked.
-func (l *Looker) Health(ctx context.Context, of kept.Inventory, secrets mask.Mask) (addons.Health, error) {
-	h, err := l.RawHealth(ctx, of)
+func (l *Looker) Health(ctx context.Context, inventory kept.Inventory, secrets mask.Mask) (addons.Health, error) {
+	h, err := l.RawHealth(ctx, inventory)
 	return health.Brief(h, secrets.Leaf), secrets.Error(err, func(s string) string { return s })
 }
 
 // RawHealth is Health without masking. It is zero if no object has been written yet.
-func (l *Looker) RawHealth(ctx context.Context, of kept.Inventory) (addons.Health, error) {
-	objects := inService(of)
-	if len(objects) == 0 && len(of) > 0 {
+func (l *Looker) RawHealth(ctx context.Context, inventory kept.Inventory) (addons.Health, error) {
+	objects := inService(inventory)
+	if len(objects) == 0 && len(inventory) > 0 {
 		return addons.Health{}, nil
 	}
 	return health.Check(ctx, l.Cluster.Client, l.Cluster.Mapper, objects)
 }
 
 // Progress is a cheaper health check for polls. See health.Progress.
-func (l *Looker) Progress(ctx context.Context, of kept.Inventory) (addons.HealthStatus, error) {
-	return health.Progress(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(of))
+func (l *Looker) Progress(ctx context.Context, inventory kept.Inventory) (addons.HealthStatus, error) {
+	return health.Progress(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(inventory))
 }
 
 // inService returns the objects whose health counts.
@@ -82,13 +82,13 @@ func union(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 		all[o.ID] = o
 	}
 	for _, item := range p.Items {
-		o, is := all[item.ID]
+		o, ok := all[item.ID]
 		switch {
 		case item.Action == plan.Prune || item.Action == plan.Keep:
 		case !item.Adopts && item.Blocked == "":
 			// Content remains that of the applied object, not of the planned one.
-			all[item.ID] = plan.Owned{ID: item.ID, UID: item.UID, Content: o.Content, New: item.UID == "" && (o.New || !is)}
-		case !is:
+			all[item.ID] = plan.Owned{ID: item.ID, UID: item.UID, Content: o.Content, New: item.UID == "" && (o.New || !ok)}
+		case !ok:
 			all[item.ID] = plan.Owned{ID: item.ID, New: true}
 		}
 	}
@@ -111,9 +111,9 @@ func exact(p *plan.Plan) kept.Inventory {
 func After(p *plan.Plan, written map[manifest.ID]types.UID) kept.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, item := range p.Items {
-		uid, is := written[item.ID]
+		uid, ok := written[item.ID]
 		switch {
-		case is:
+		case ok:
 			all[item.ID] = owned(item, uid)
 		case item.Action == plan.Keep && !item.Foreign:
 			all[item.ID] = owned(item, item.UID)

@@ -97,7 +97,7 @@ func steps(a *addons.Addon, set manifest.Set, lifecycle string) ([]Step, error) 
 }
 
 // hooksFor returns the hooks that run in a lifecycle, each once, or nil if skip is set.
-func those(all []manifest.Hook, lifecycle string, skip bool) []manifest.Hook {
+func hooksFor(all []manifest.Hook, lifecycle string, skip bool) []manifest.Hook {
 	if skip {
 		return nil
 	}

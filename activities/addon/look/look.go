@@ -86,10 +86,10 @@ func (l *Looker) Look(ctx context.Context, a *addons.Addon) (*Look, error) {
 	}
 	out := &Look{Previous: before.inventoryDigest, Made: l.Now()}
 	p := &planning{Looker: l, addon: a, before: before, out: out}
-	if p.made, err = l.desired(ctx, a, before, out); err != nil {
+	if p.rendered, err = l.desired(ctx, a, before, out); err != nil {
 		return nil, err
 	}
-	if len(p.made.Set.Objects) == 0 && len(before.inventory) > 0 {
+	if len(p.rendered.Set.Objects) == 0 && len(before.inventory) > 0 {
 		return nil, plan.ErrEmpty
 	}
 	for _, step := range []func(context.Context) error{p.inherit, p.plan, p.reconsider, p.awaitRollout, p.summarize} {

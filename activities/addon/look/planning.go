@@ -12,16 +12,16 @@ import (
 // planning holds the state of one call of Look. Its methods are the steps, in order.
 type planning struct {
 	*Looker
-	addon  *addons.Addon
-	before *stored
-	made   source.Rendered
-	helm   helmRelease
-	out    *Look
+	addon    *addons.Addon
+	before   *stored
+	rendered source.Rendered
+	helm     helmRelease
+	out      *Look
 }
 
 // inherit starts the inventory of an adoption with the objects that only Helm's records list.
 func (p *planning) inherit(ctx context.Context) (err error) {
-	if p.helm, err = p.helmRelease(ctx, p.addon, p.made.Render); err != nil || p.helm.extra == nil {
+	if p.helm, err = p.helmRelease(ctx, p.addon, p.rendered.Render); err != nil || p.helm.extra == nil {
 		return err
 	}
 	p.before.inventory, p.out.Inherited = p.helm.extra, p.helm.extra
@@ -31,7 +31,7 @@ func (p *planning) inherit(ctx context.Context) (err error) {
 
 // plan plans the sync with the lifecycle that the status implies.
 func (p *planning) plan(ctx context.Context) error {
-	lifecycle := p.before.lifecycle(p.addon, p.made.Render)
+	lifecycle := p.before.lifecycle(p.addon, p.rendered.Render)
 	switch {
 	case p.out.Rollback.Revision > 0:
 		lifecycle = Rollback
@@ -41,7 +41,7 @@ func (p *planning) plan(ctx context.Context) error {
 	if err := p.planAs(ctx, lifecycle); err != nil {
 		return err
 	}
-	if again, err := p.follow(ctx, p.addon, &p.made, p.out.Plan); !again || err != nil {
+	if again, err := p.follow(ctx, p.addon, &p.rendered, p.out.Plan); !again || err != nil {
 		return err
 	}
 	return p.planAs(ctx, lifecycle)
@@ -75,7 +75,7 @@ func (p *planning) reconsider(ctx context.Context) error {
 func (p *planning) awaitRollout(ctx context.Context) error {
 	ids := retired(p.before.inventory)
 	if p.out.Lifecycle == None && prunesOnly(p.out.Plan, ids) {
-		health, err := p.Health(ctx, p.before.inventory, Mask(p.made.Set, p.made.Secrets))
+		health, err := p.Health(ctx, p.before.inventory, Mask(p.rendered.Set, p.rendered.Secrets))
 		if err != nil || health.Status == addons.HealthHealthy {
 			p.out.Lifecycle = Prune
 			return err
@@ -88,11 +88,11 @@ func (p *planning) awaitRollout(ctx context.Context) error {
 // summarize derives the gates, warnings, inventory and health from the plan.
 func (p *planning) summarize(ctx context.Context) (err error) {
 	a, before, out := p.addon, p.before, p.out
-	if out.RenderDigest, err = p.knownDigest(a, before, p.made); err != nil {
+	if out.RenderDigest, err = p.knownDigest(a, before, p.rendered); err != nil {
 		return err
 	}
-	secrets := Mask(p.made.Set, p.made.Secrets)
-	out.Facts = factsOf(out.Plan, before.inventory, p.made, secrets)
+	secrets := Mask(p.rendered.Set, p.rendered.Secrets)
+	out.Facts = factsOf(out.Plan, before.inventory, p.rendered, secrets)
 	p.helm.report(out)
 	missing, err := p.missingDependencies(ctx, a)
 	if err != nil {
@@ -100,25 +100,25 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 	}
 	out.Warning = join(missing, out.Warning)
 	if out.ToDo() {
-		out.Risk = join(append(p.made.Approvals(out.Plan), downgrade(a, before.applied, out), abandonedSecrets(before.applied, out), revertedSecrets(before.applied, out))...)
+		out.Risk = join(append(p.rendered.Approvals(out.Plan), downgrade(a, before.applied, out), abandonedSecrets(before.applied, out), revertedSecrets(before.applied, out))...)
 	} else if err := out.Plan.Err(); err != nil {
 		return err
 	}
 	out.PlanDigest = before.samePlan(out)
-	return p.take(ctx, a, out, before.inventory, secrets)
+	return p.setInventory(ctx, a, out, before.inventory, secrets)
 }
 
 // planAs sets the render, lifecycle, hooks and plan of the result.
 func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 	a, out := p.addon, p.out
-	out.Render, out.Lifecycle = p.made.Render, lifecycle
-	if out.Hooks, err = steps(a, p.made.Set, lifecycle); err != nil {
+	out.Render, out.Lifecycle = p.rendered.Render, lifecycle
+	if out.Hooks, err = steps(a, p.rendered.Set, lifecycle); err != nil {
 		return err
 	}
-	r := p.Request(a, p.made.Render, p.before.inventory, p.made.Secrets)
+	r := p.Request(a, p.rendered.Render, p.before.inventory, p.rendered.Secrets)
 	r.Before = p.before.applied.Set
 	r.Applied = r.Applied && lifecycle != Upgrade && lifecycle != Rollback
-	r.Set.Hooks = those(r.Set.Hooks, lifecycle, a.Spec.SkipHooks)
+	r.Set.Hooks = hooksFor(r.Set.Hooks, lifecycle, a.Spec.SkipHooks)
 	// An object that became a hook is replaced by that hook, and must not be pruned afterwards.
 	r.Set.Skipped = slices.Clone(r.Set.Skipped)
 	for _, h := range r.Set.Hooks {

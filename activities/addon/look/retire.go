@@ -87,7 +87,7 @@ func retired(inventory kept.Inventory) map[manifest.ID]bool {
 // prunesOnly reports whether p writes nothing but prunes of ids, and at least one.
 func prunesOnly(p *plan.Plan, ids map[manifest.ID]bool) bool {
 	return p.Counts.Prune > 0 && !slices.ContainsFunc(p.Items, func(item plan.Item) bool {
-		return written(item) != "" && (item.Action != plan.Prune || !ids[item.ID])
+		return writeVerb(item) != "" && (item.Action != plan.Prune || !ids[item.ID])
 	})
 }
 

@@ -45,7 +45,7 @@ func abandonedSecrets(applied kept.Render, l *Look) string {
 		return ""
 	}
 	from, to := applied.Release, l.Render.Release
-	return fmt.Sprintf("changing the release from %s/%s to %s/%s deletes %s", from.Namespace, from.Name, to.Namespace, to.Name, some(secrets, ", ", maxSummary))
+	return fmt.Sprintf("changing the release from %s/%s to %s/%s deletes %s", from.Namespace, from.Name, to.Namespace, to.Name, joinLimited(secrets, ", ", maxSummary))
 }
 
 // revertedSecrets describes the values that a requested rollback replaces in Secrets that the chart
@@ -70,7 +70,7 @@ func revertedSecrets(applied kept.Render, l *Look) string {
 	if len(keys) == 0 {
 		return ""
 	}
-	return "the rollback replaces the current value of key " + some(keys, ", ", maxSummary)
+	return "the rollback replaces the current value of key " + joinLimited(keys, ", ", maxSummary)
 }
 
 // missingDependencies warns of the dependencies of a running add-on that were deleted.

@@ -47,7 +47,7 @@ func (l *Looker) stored(ctx context.Context, a *addons.Addon) (*stored, error) {
 	wanted := []setstore.Digest{setstore.Digest(sets.Render)}
 	if sets.Plan != "" {
 		s.plan, err = l.Store.Plan(ctx, a.Name, setstore.Digest(sets.Plan))
-		if err := ifThere(err); err != nil {
+		if err := ignoreLost(err); err != nil {
 			return nil, err
 		}
 		if err == nil {
@@ -72,7 +72,7 @@ func (s *stored) read(ctx context.Context, store kept.Store, addon string, wante
 		r, err := store.Render(ctx, addon, d)
 		if err == nil {
 			s.renders, s.digests = append(s.renders, r), append(s.digests, d)
-		} else if err := ifThere(err); err != nil {
+		} else if err := ignoreLost(err); err != nil {
 			return err
 		}
 	}
@@ -90,7 +90,7 @@ func (l *Looker) Inventory(ctx context.Context, addon string, d setstore.Digest)
 }
 
 // ignoreLost returns nil if err reports a missing or corrupt set, and otherwise err.
-func ifThere(err error) error {
+func ignoreLost(err error) error {
 	if setstore.IsLost(err) {
 		return nil
 	}
@@ -98,11 +98,11 @@ func ifThere(err error) error {
 }
 
 // knownDigest returns the render's digest if the render is already stored, and otherwise "".
-func (l *Looker) knownDigest(a *addons.Addon, before *stored, made source.Rendered) (setstore.Digest, error) {
-	if made.Known >= 0 {
-		return before.digests[made.Known], nil
+func (l *Looker) knownDigest(a *addons.Addon, before *stored, rendered source.Rendered) (setstore.Digest, error) {
+	if rendered.Known >= 0 {
+		return before.digests[rendered.Known], nil
 	}
-	d, err := l.Store.RenderDigest(a.Name, made.Render)
+	d, err := l.Store.RenderDigest(a.Name, rendered.Render)
 	if err != nil {
 		return "", err
 	}

@@ -32,7 +32,7 @@ type Directory struct {
 
 	mu sync.Mutex
 	// summaries caches the last set of each kind that was read for each add-on.
-	seen map[setKey]seen
+	summaries map[setKey]cachedSummary
 }
 
 // setKey identifies an add-on and a kind of set.
@@ -42,13 +42,13 @@ type setKey struct {
 }
 
 // cachedSummary is the summary of the set with a digest. Sets are immutable, so it cannot become stale.
-type seen struct {
-	digest setstore.Digest
-	about  extract
+type cachedSummary struct {
+	digest  setstore.Digest
+	summary setSummary
 }
 
 // setSummary holds the ownership information of a plan, a render or an inventory.
-type extract struct {
+type setSummary struct {
 	// has are the objects that the add-on owns once the set is applied.
 	has map[manifest.ID]bool
 	// shares are the objects that only have to exist, and that any add-on may own.
@@ -60,7 +60,7 @@ type extract struct {
 }
 
 // maxSummaries bounds the cache, which also has entries for deleted add-ons.
-const maxSeen = 1 << 14
+const maxSummaries = 1 << 14
 
 // Waiting returns the add-ons that are blocked by objects that addon owns.
 func (d *Directory) Waiting(ctx context.Context, addon string) ([]*addons.Addon, error) {
@@ -120,59 +120,59 @@ func (d *Directory) get(ctx context.Context, name string) (*addons.Addon, error)
 }
 
 // planned summarizes the pending plan of a. ok is false if there is none or it is lost.
-func (d *Directory) planned(ctx context.Context, a *addons.Addon) (e extract, ok bool, err error) {
-	if !waits(a) {
-		return extract{}, false, nil
+func (d *Directory) planned(ctx context.Context, a *addons.Addon) (e setSummary, ok bool, err error) {
+	if !hasPendingPlan(a) {
+		return setSummary{}, false, nil
 	}
-	return d.extract(ctx, a.Name, setstore.Plan, a.Status.Sets.Plan, d.fromPlan)
+	return d.summarize(ctx, a.Name, setstore.Plan, a.Status.Sets.Plan, d.fromPlan)
 }
 
 // applied summarizes the last applied render of a.
-func (d *Directory) applied(ctx context.Context, a *addons.Addon) (e extract, ok bool, err error) {
+func (d *Directory) applied(ctx context.Context, a *addons.Addon) (e setSummary, ok bool, err error) {
 	if !a.Status.Adopted || a.Status.Sets == nil || a.Status.Sets.Render == "" {
-		return extract{}, false, nil
+		return setSummary{}, false, nil
 	}
-	return d.extract(ctx, a.Name, setstore.Render, a.Status.Sets.Render, d.fromRender)
+	return d.summarize(ctx, a.Name, setstore.Render, a.Status.Sets.Render, d.fromRender)
 }
 
 // inventory summarizes the inventory in the status of a.
-func (d *Directory) inventory(ctx context.Context, a *addons.Addon) (e extract, ok bool, err error) {
+func (d *Directory) inventory(ctx context.Context, a *addons.Addon) (e setSummary, ok bool, err error) {
 	if a.Status.Sets == nil || a.Status.Sets.Inventory == "" {
-		return extract{}, false, nil
+		return setSummary{}, false, nil
 	}
-	return d.extract(ctx, a.Name, setstore.Inventory, a.Status.Sets.Inventory, d.fromInventory)
+	return d.summarize(ctx, a.Name, setstore.Inventory, a.Status.Sets.Inventory, d.fromInventory)
 }
 
-func (d *Directory) extract(ctx context.Context, addon string, kind setstore.Kind, stored string, read reader) (extract, bool, error) {
+func (d *Directory) summarize(ctx context.Context, addon string, kind setstore.Kind, stored string, read reader) (setSummary, bool, error) {
 	key, digest := setKey{addon, kind}, setstore.Digest(stored)
 	d.mu.Lock()
-	last, known := d.seen[key]
+	last, known := d.summaries[key]
 	d.mu.Unlock()
 	if known && last.digest == digest {
-		return last.about, true, nil
+		return last.summary, true, nil
 	}
 	e, err := read(ctx, addon, digest)
 	switch {
 	case setstore.IsLost(err):
-		return extract{}, false, nil
+		return setSummary{}, false, nil
 	case err != nil:
-		return extract{}, false, err
+		return setSummary{}, false, err
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.seen == nil || len(d.seen) >= maxSeen {
-		d.seen = map[setKey]seen{}
+	if d.summaries == nil || len(d.summaries) >= maxSummaries {
+		d.summaries = map[setKey]cachedSummary{}
 	}
-	d.seen[key] = seen{digest, e}
+	d.summaries[key] = cachedSummary{digest, e}
 	return e, true, nil
 }
 
 // reader reads and summarizes one set of an add-on.
-type reader func(ctx context.Context, addon string, digest setstore.Digest) (extract, error)
+type reader func(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error)
 
-func (d *Directory) fromPlan(ctx context.Context, addon string, digest setstore.Digest) (extract, error) {
+func (d *Directory) fromPlan(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	p, err := d.Store.Plan(ctx, addon, digest)
-	e := extract{has: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, owners: map[string]bool{}}
+	e := setSummary{has: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, owners: map[string]bool{}}
 	for _, item := range p.Items {
 		switch {
 		case item.Shared:
@@ -187,22 +187,22 @@ func (d *Directory) fromPlan(ctx context.Context, addon string, digest setstore.
 	return e, err
 }
 
-func (d *Directory) fromRender(ctx context.Context, addon string, digest setstore.Digest) (extract, error) {
+func (d *Directory) fromRender(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	r, err := d.Store.Render(ctx, addon, digest)
-	return extractOf(r.Set), err
+	return summarizeSet(r.Set), err
 }
 
-func (d *Directory) fromInventory(ctx context.Context, addon string, digest setstore.Digest) (extract, error) {
+func (d *Directory) fromInventory(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	i, err := d.Store.Inventory(ctx, addon, digest)
-	e := extract{uids: map[manifest.ID]types.UID{}}
+	e := setSummary{uids: map[manifest.ID]types.UID{}}
 	for _, o := range i {
 		e.uids[o.ID] = o.UID
 	}
 	return e, err
 }
 
-func extractOf(set manifest.Set) extract {
-	e := extract{has: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}}
+func summarizeSet(set manifest.Set) setSummary {
+	e := setSummary{has: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}}
 	for _, o := range set.Objects {
 		if o.Shared {
 			e.shares[o.ID()] = true

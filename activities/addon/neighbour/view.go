@@ -26,16 +26,16 @@ const (
 	// maxReason bounds an error quoted in a note, in bytes.
 	maxReason = 256
 	// renderBudget is the total time that one add-on spends rendering its neighbours.
-	renderWithin = 10 * time.Second
+	renderBudget = 10 * time.Second
 	// parallelRenders is the number of concurrent renders.
-	atATime = 16
+	parallelRenders = 16
 	// maxPostponement bounds how long a broken add-on can postpone the deletions of others.
-	patience = time.Hour
+	maxPostponement = time.Hour
 )
 
 // Of returns the other add-ons as seen from a.
 func (d *Directory) Of(a *addons.Addon) plan.Others {
-	return &view{d: d, a: a, rendered: map[rendering]wishes{}, left: renderWithin}
+	return &view{d: d, a: a, rendered: map[rendering]desiredObjects{}, left: renderBudget}
 }
 
 // view caches the Directory for one plan or sync of one add-on.
@@ -44,8 +44,8 @@ type view struct {
 	a *addons.Addon
 
 	mu       sync.Mutex
-	rendered map[rendering]wishes
-	begun    *addons.AddonList
+	rendered map[rendering]desiredObjects
+	liveList *addons.AddonList
 	// left is the remaining render budget.
 	left time.Duration
 }
@@ -59,7 +59,7 @@ type rendering struct {
 func renderingOf(b *addons.Addon) rendering { return rendering{b.Name, b.Generation} }
 
 // desiredObjects holds the objects that an add-on renders, and the error if they are not known for certain.
-type wishes struct {
+type desiredObjects struct {
 	has     map[manifest.ID]bool
 	unknown error
 }
@@ -74,7 +74,7 @@ func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid type
 	if other == nil {
 		return plan.Left, nil
 	}
-	planned, waits, err := v.d.planned(ctx, other)
+	planned, pending, err := v.d.planned(ctx, other)
 	if err != nil {
 		return plan.Held, err
 	}
@@ -84,7 +84,7 @@ func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid type
 		return plan.Held, err
 	case planned.shares[id], applied.shares[id]:
 		return plan.HandedOver, nil
-	case !ok, planned.has[id], applied.has[id] && (!waits || !letsGo(other)):
+	case !ok, planned.has[id], applied.has[id] && (!pending || !releasesObjects(other)):
 		return plan.Held, nil
 	}
 	had, _, err := v.d.inventory(ctx, other)
@@ -97,9 +97,9 @@ func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid type
 	return plan.Left, nil
 }
 
-// letsGo reports whether a releases the objects missing from its pending plan without
+// releasesObjects reports whether a releases the objects missing from its pending plan without
 // approval. Waiting for that plan would deadlock two add-ons that swap objects.
-func letsGo(a *addons.Addon) bool {
+func releasesObjects(a *addons.Addon) bool {
 	if a.Spec.ManualSync || a.Suspended() || !a.DeletionTimestamp.IsZero() || a.Status.ObservedGeneration != a.Generation {
 		return false
 	}
@@ -117,23 +117,23 @@ func (v *view) Takes(ctx context.Context, id manifest.ID) (plan.Taking, error) {
 	if err != nil {
 		return plan.Taking{}, err
 	}
-	var untold []*addons.Addon
+	var toRender []*addons.Addon
 	for i := range all {
 		b := &all[i]
 		if b.Name == v.a.Name || !b.DeletionTimestamp.IsZero() {
 			continue
 		}
-		planned, told, err := v.told(ctx, b)
+		planned, trusted, err := v.trustedPlan(ctx, b)
 		switch {
 		case err != nil:
 			return plan.Taking{}, err
-		case !told:
-			untold = append(untold, b)
+		case !trusted:
+			toRender = append(toRender, b)
 		case planned.has[id]:
 			return takenBy(b), nil
 		}
 	}
-	return v.ask(ctx, untold, id)
+	return v.findTaker(ctx, toRender, id)
 }
 
 func takenBy(b *addons.Addon) plan.Taking {
@@ -141,7 +141,7 @@ func takenBy(b *addons.Addon) plan.Taking {
 }
 
 // findTaker renders the given add-ons and reports which of them renders the object.
-func (v *view) ask(ctx context.Context, all []*addons.Addon, id manifest.ID) (plan.Taking, error) {
+func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.ID) (plan.Taking, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if err := v.render(ctx, all); err != nil {
@@ -170,24 +170,24 @@ func (v *view) ask(ctx context.Context, all []*addons.Addon, id manifest.ID) (pl
 func (v *view) all(ctx context.Context) ([]addons.Addon, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	if v.begun == nil {
-		begun := &addons.AddonList{}
-		if err := v.d.Live.List(ctx, begun); err != nil {
+	if v.liveList == nil {
+		list := &addons.AddonList{}
+		if err := v.d.Live.List(ctx, list); err != nil {
 			return nil, fmt.Errorf("list Addons: %w", err)
 		}
-		v.begun = begun
+		v.liveList = list
 	}
 	now, err := v.d.all(ctx)
-	return slices.Concat(v.begun.Items, now), err
+	return slices.Concat(v.liveList.Items, now), err
 }
 
 // trustedPlan returns the objects in b's pending plan; ok is false if b must be rendered instead.
-func (v *view) told(ctx context.Context, b *addons.Addon) (planned extract, ok bool, err error) {
-	if !looked(b) || sameBranch(v.a, b) {
-		return extract{}, false, nil
+func (v *view) trustedPlan(ctx context.Context, b *addons.Addon) (planned setSummary, ok bool, err error) {
+	if !statusCurrent(b) || sameBranch(v.a, b) {
+		return setSummary{}, false, nil
 	}
 	planned, ok, err = v.d.planned(ctx, b)
-	return planned, ok || !waits(b), err
+	return planned, ok || !hasPendingPlan(b), err
 }
 
 // render renders the add-ons that are not cached. Each gets a share of the budget, so that one
@@ -200,16 +200,16 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 			fresh[key] = b
 		}
 	}
-	share := v.left / time.Duration(1+len(fresh)/atATime)
+	share := v.left / time.Duration(1+len(fresh)/parallelRenders)
 	began := time.Now()
-	made := map[rendering]*wishes{}
+	made := map[rendering]*desiredObjects{}
 	var group errgroup.Group
-	group.SetLimit(atATime)
+	group.SetLimit(parallelRenders)
 	for key, b := range fresh {
-		w := &wishes{}
+		w := &desiredObjects{}
 		made[key] = w
 		group.Go(func() (err error) {
-			*w, err = v.wishes(ctx, b, share)
+			*w, err = v.desired(ctx, b, share)
 			return err
 		})
 	}
@@ -224,40 +224,40 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 	return nil
 }
 
-// wishes renders b. If that fails or times out, it falls back to b's last plan.
-func (v *view) wishes(ctx context.Context, b *addons.Addon, within time.Duration) (wishes, error) {
+// desired renders b. If that fails or times out, it falls back to b's last plan.
+func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duration) (desiredObjects, error) {
 	bounded, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
 	r, unknown := v.d.Sources.Render(bounded, b.DeepCopy()) // b may belong to the cache
 	switch {
 	case ctx.Err() != nil:
-		return wishes{}, ctx.Err()
+		return desiredObjects{}, ctx.Err()
 	case unknown == nil:
-		return wishes{has: extractOf(r.Set).has}, nil
+		return desiredObjects{has: summarizeSet(r.Set).has}, nil
 	case b.Suspended() || !v.mayWant(b):
 		unknown = nil
 	case bounded.Err() != nil:
 		unknown = bounded.Err()
 	}
 	planned, _, err := v.d.planned(ctx, b)
-	return wishes{has: planned.has, unknown: unknown}, err
+	return desiredObjects{has: planned.has, unknown: unknown}, err
 }
 
 // mayWant reports whether b, which cannot be rendered, changed recently enough to be waited
 // for. An uninstall waits only until b has been reconciled.
 func (v *view) mayWant(b *addons.Addon) bool {
-	leaving := v.a.DeletionTimestamp
+	deleted := v.a.DeletionTimestamp
 	switch {
-	case leaving != nil:
-		return !observed(b) && time.Since(leaving.Time) < patience
-	case !observed(b), time.Since(edited(b)) < patience:
+	case deleted != nil:
+		return !observed(b) && time.Since(deleted.Time) < maxPostponement
+	case !observed(b), time.Since(lastEdit(b)) < maxPostponement:
 		return true
 	}
-	return sameBranch(v.a, b) && time.Since(broken(b)) < patience
+	return sameBranch(v.a, b) && time.Since(notReadySince(b)) < maxPostponement
 }
 
-// edited returns the time of the last edit of b.
-func edited(b *addons.Addon) time.Time {
+// lastEdit returns the time of the last edit of b.
+func lastEdit(b *addons.Addon) time.Time {
 	at := b.CreationTimestamp.Time
 	for _, e := range b.ManagedFields {
 		if e.Subresource == "" && e.Time != nil && e.Time.After(at) {
@@ -267,8 +267,8 @@ func edited(b *addons.Addon) time.Time {
 	return at
 }
 
-// broken returns when b stopped being ready, or now if it is ready.
-func broken(b *addons.Addon) time.Time {
+// notReadySince returns when b stopped being ready, or now if it is ready.
+func notReadySince(b *addons.Addon) time.Time {
 	ready := meta.FindStatusCondition(b.Status.Conditions, addons.ConditionReady)
 	if ready == nil || ready.Status == metav1.ConditionTrue {
 		return time.Now()
@@ -282,14 +282,14 @@ func observed(b *addons.Addon) bool {
 	return s.Phase != "" && s.ObservedGeneration == b.Generation && (s.Phase != addons.PhasePending || s.Adopted)
 }
 
-// looked reports whether b's status reflects its source. The plan of a failed or suspended
+// statusCurrent reports whether b's status reflects its source. The plan of a failed or suspended
 // add-on may be outdated.
-func looked(b *addons.Addon) bool {
+func statusCurrent(b *addons.Addon) bool {
 	return observed(b) && b.Status.Phase != addons.PhaseError && b.Status.Phase != addons.PhaseSuspended && !b.Suspended()
 }
 
-// waits reports whether b has a pending plan.
-func waits(b *addons.Addon) bool { return b.Status.Sets != nil && b.Status.Sets.Plan != "" }
+// hasPendingPlan reports whether b has a pending plan.
+func hasPendingPlan(b *addons.Addon) bool { return b.Status.Sets != nil && b.Status.Sets.Plan != "" }
 
 // sameBranch reports whether one commit could change both add-ons.
 func sameBranch(a, b *addons.Addon) bool {

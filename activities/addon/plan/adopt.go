@@ -17,7 +17,7 @@ import (
 )
 
 // formerManagers are the field managers of the tools from which an add-on adopts objects.
-var former = []string{
+var formerManagers = []string{
 	"helm", "kubectl", "kubectl-client-side-apply", "kubectl-create", "kubectl-replace",
 	"argocd-controller", "argocd-application-controller", "kustomize-controller", "helm-controller",
 }
@@ -25,7 +25,7 @@ var former = []string{
 // Former reports whether e belongs to a tool from which add-ons adopt objects. The add-on takes over its
 // fields, so those that are not rendered are removed.
 func Former(e metav1.ManagedFieldsEntry) bool {
-	return e.Subresource == "" && slices.Contains(former, e.Manager)
+	return e.Subresource == "" && slices.Contains(formerManagers, e.Manager)
 }
 
 // adopts reports whether t exists and this plan makes it the add-on's for the first time.
@@ -44,7 +44,7 @@ func (s *session) migrate(ctx context.Context, t *target, result *unstructured.U
 	theirs := fieldsOf(result, Former)
 	kept := fieldsOf(result, func(e metav1.ManagedFieldsEntry) bool { return !Former(e) })
 	without := result.DeepCopy()
-	for _, path := range only(theirs, kept) {
+	for _, path := range exclusiveFields(theirs, kept) {
 		removeAt(without.Object, path)
 	}
 	if reflect.DeepEqual(without, result) {
@@ -80,7 +80,7 @@ func removeAt(node any, path fieldpath.Path) any {
 			n[name] = removeAt(child, path[1:])
 		}
 	case []any:
-		i := slices.IndexFunc(n, func(element any) bool { return is(element, path[0]) })
+		i := slices.IndexFunc(n, func(element any) bool { return isElement(element, path[0]) })
 		switch {
 		case i < 0:
 		case last:
@@ -93,7 +93,7 @@ func removeAt(node any, path fieldpath.Path) any {
 }
 
 // isElement reports whether e selects the list element.
-func is(element any, e fieldpath.PathElement) bool {
+func isElement(element any, e fieldpath.PathElement) bool {
 	switch {
 	case e.Value != nil:
 		return reflect.DeepEqual(element, (*e.Value).Unstructured())
@@ -110,7 +110,7 @@ func is(element any, e fieldpath.PathElement) bool {
 
 // toolLabels returns the previous owner's labels that do not count as changes when t is adopted, unless they
 // are rendered.
-func (s *session) toolsMarks(t *target) []pointer {
+func (s *session) toolLabels(t *target) []pointer {
 	if !s.adopts(t) {
 		return nil
 	}

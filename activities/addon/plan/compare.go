@@ -11,14 +11,14 @@ import (
 )
 
 // serverMetadata are the metadata fields that the API server writes.
-var bookkeeping = []string{"managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink"}
+var serverMetadata = []string{"managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink"}
 
 // normalize returns a copy of object for comparison, without status, server metadata, ownership marks and
 // ignored fields.
-func normal(object map[string]any, ignored []pointer) map[string]any {
+func normalize(object map[string]any, ignored []pointer) map[string]any {
 	out := runtime.DeepCopyJSON(object)
 	delete(out, "status")
-	for _, name := range bookkeeping {
+	for _, name := range serverMetadata {
 		pointer{"metadata", name}.remove(out)
 	}
 	for _, label := range markLabels {

@@ -8,7 +8,7 @@ import (
 
 func TestNormal(t *testing.T) {
 	type object = map[string]any
-	got := normal(object{
+	got := normalize(object{
 		"kind": "Thing",
 		"metadata": object{
 			"name": "a", "uid": "u", "resourceVersion": "1", "generation": int64(2), "creationTimestamp": "now", "selfLink": "/a", "managedFields": []any{},

@@ -14,7 +14,7 @@ import (
 )
 
 // maxAttempts bounds how often an object is reread because it changed between the read and the dry run.
-const attempts = 5
+const maxAttempts = 5
 
 var errBusy = errors.New("repeated dry-run conflicts; another controller keeps changing the object")
 
@@ -29,16 +29,16 @@ type forecast struct {
 
 // simulate predicts the result of applying t with a dry run. If a dry run is not possible, the forecast is
 // based on the render and marked unverified.
-func (s *session) foresee(ctx context.Context, t *target, doubt string) (forecast, error) {
+func (s *session) simulate(ctx context.Context, t *target, caveat string) (forecast, error) {
 	desired := t.Object.Object
-	if t.unserved != "" {
-		return forecast{planned: desired, unverified: t.unserved}, nil
+	if t.unservedReason != "" {
+		return forecast{planned: desired, unverified: t.unservedReason}, nil
 	}
 	namespace := manifest.ID{GroupKind: namespaceKind, Name: t.id.Namespace}
-	if t.live == nil && s.crowd.absent[namespace] {
+	if t.live == nil && s.index.absent[namespace] {
 		return forecast{planned: desired, unverified: namespace.String() + " is created by the same plan"}, nil
 	}
-	t.strict = doubt != "" // the CRD in this plan may declare what is unknown now
+	t.strict = caveat != "" // the CRD in this plan may declare what is unknown now
 	result, err := s.dryRun(ctx, t)
 	if ctx.Err() != nil {
 		return forecast{}, ctx.Err()
@@ -46,39 +46,39 @@ func (s *session) foresee(ctx context.Context, t *target, doubt string) (forecas
 	if blockers := s.blockers(t, err); len(blockers) > 0 {
 		return s.succession(ctx, t, blockers, err)
 	}
-	return s.interpret(ctx, t, result, err, doubt)
+	return s.interpret(ctx, t, result, err, caveat)
 }
 
 // interpret turns the outcome of a dry run into a forecast.
-func (s *session) interpret(ctx context.Context, t *target, result *unstructured.Unstructured, err error, doubt string) (forecast, error) {
-	switch fields, reason := immutableFields(err), s.excuse(err, t.id, doubt); {
+func (s *session) interpret(ctx context.Context, t *target, result *unstructured.Unstructured, err error, caveat string) (forecast, error) {
+	switch fields, reason := immutableFields(err), s.unverifiedReason(err, t.id, caveat); {
 	case err == nil && t.live == nil:
 		// Use the render, because values that the server assigns, such as addresses, differ at each dry run.
-		return forecast{planned: t.Object.Object, unverified: doubt}, nil
+		return forecast{planned: t.Object.Object, unverified: caveat}, nil
 	case err == nil:
-		return forecast{planned: result.Object, unverified: doubt}, nil
+		return forecast{planned: result.Object, unverified: caveat}, nil
 	case t.live != nil && len(fields) > 0:
-		return s.replacement(ctx, t, fields, doubt)
+		return s.replacement(ctx, t, fields, caveat)
 	case reason != "":
 		return forecast{planned: s.predict(t), unverified: reason}, nil
 	}
-	return forecast{}, refused(err)
+	return forecast{}, explainRejection(err)
 }
 
 // explainRejection adds context to the error of a failed dry run. For a kind that is no longer served, the API
 // server returns a plain 404 page instead of a Status.
-func refused(err error) error {
+func explainRejection(err error) error {
 	if apierrors.IsNotFound(err) && apierrors.HasStatusCause(err, metav1.CauseTypeUnexpectedServerResponse) {
 		return fmt.Errorf("the cluster does not serve its kind any more: %w", err)
 	}
-	if apierrors.IsNotFound(err) && isOf(err, "namespaces") {
+	if apierrors.IsNotFound(err) && isAboutResource(err, "namespaces") {
 		return fmt.Errorf("%w: set createNamespace, or create the namespace", err)
 	}
 	return fmt.Errorf("dry run: %w", err)
 }
 
 // isAboutResource reports whether err concerns an object of the given resource.
-func isOf(err error, resource string) bool {
+func isAboutResource(err error, resource string) bool {
 	status := apierrors.APIStatus(nil)
 	return errors.As(err, &status) && status.Status().Details != nil && status.Status().Details.Kind == resource
 }
@@ -86,7 +86,7 @@ func isOf(err error, resource string) bool {
 // dryRun dry-runs the write of t against exactly the version in t.live. It rereads the object and retries if
 // that version is outdated.
 func (s *session) dryRun(ctx context.Context, t *target) (*unstructured.Unstructured, error) {
-	for range attempts {
+	for range maxAttempts {
 		if t.Shared && t.live != nil { // an apply would remove the fields that another add-on set
 			return t.live, nil
 		}

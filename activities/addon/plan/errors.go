@@ -55,7 +55,7 @@ func (e Errors) Unwrap() []error {
 
 // collectErrors combines errs, which correspond to ids by index, into an Errors. If ctx has ended, it returns
 // that error instead, since no object is at fault.
-func gather(ctx context.Context, ids []manifest.ID, errs []error, m masker) error {
+func collectErrors(ctx context.Context, ids []manifest.ID, errs []error, m masker) error {
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("compare with the cluster: %w", err)
 	}

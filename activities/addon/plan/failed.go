@@ -25,9 +25,9 @@ func (p *Plan) Err() error {
 // itemOrFailure plans one object. If the cluster also rejects the object as it was last applied, this change is
 // not at fault, and the object is skipped so that it does not block the others. Any other error fails the plan,
 // so that no part of a broken change is applied.
-func (s *session) itemOrFailure(ctx context.Context, t *target, doubt string) (item Item, err error) {
+func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (item Item, err error) {
 	if err = t.unmapped; err == nil {
-		if item, err = s.item(ctx, t, doubt); !isRefusal(err) || !s.refusedBefore(ctx, t) {
+		if item, err = s.item(ctx, t, caveat); !isRefusal(err) || !s.refusedBefore(ctx, t) {
 			return item, err
 		}
 	}
@@ -54,7 +54,7 @@ func (s *session) refusedBefore(ctx context.Context, t *target) bool {
 	if !s.wasApplied(t) || s.Applied {
 		return s.wasApplied(t)
 	}
-	_, err := s.foresee(ctx, &target{Object: s.before[t.id], id: t.id, resource: t.resource, live: t.live}, "")
+	_, err := s.simulate(ctx, &target{Object: s.before[t.id], id: t.id, resource: t.resource, live: t.live}, "")
 	return isRefusal(err)
 }
 

@@ -12,7 +12,7 @@ import (
 )
 
 // appliedFields returns the fields of live that the add-on field manager has applied.
-func applied(live *unstructured.Unstructured) *fieldpath.Set {
+func appliedFields(live *unstructured.Unstructured) *fieldpath.Set {
 	return fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return ours(e) })
 }
 
@@ -43,15 +43,15 @@ func ownedAt(live *unstructured.Unstructured, p pointer) bool {
 	for i := range p {
 		path[i] = fieldpath.FieldNameElement(p[i])
 	}
-	return applied(live).Has(path)
+	return appliedFields(live).Has(path)
 }
 
 // abandonedFields returns the fields of live that only the add-on field manager owns and that desired no longer
 // has. Server-side apply would remove them.
-func forsaken(live *unstructured.Unstructured, desired map[string]any) []pointer {
+func abandonedFields(live *unstructured.Unstructured, desired map[string]any) []pointer {
 	others := fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return !ours(e) })
 	var out []pointer
-	for _, path := range only(applied(live), others) {
+	for _, path := range exclusiveFields(appliedFields(live), others) {
 		p, ok := plainPointer(path)
 		if !ok {
 			continue
@@ -64,7 +64,7 @@ func forsaken(live *unstructured.Unstructured, desired map[string]any) []pointer
 }
 
 // exclusiveFields returns the fields of a in which b has no share, parents first.
-func only(a, b *fieldpath.Set) []fieldpath.Path {
+func exclusiveFields(a, b *fieldpath.Set) []fieldpath.Path {
 	var out []fieldpath.Path
 	for path := range a.All() {
 		if !b.Has(path) && within(b, path).Empty() {
@@ -113,7 +113,7 @@ func changedBy(live, planned *unstructured.Unstructured) string {
 			continue
 		}
 		same := func(other metav1.ManagedFieldsEntry) bool { return other.Manager == e.Manager }
-		if lost := only(fieldsOf(live, same), fieldsOf(planned, same)); len(lost) > 0 {
+		if lost := exclusiveFields(fieldsOf(live, same), fieldsOf(planned, same)); len(lost) > 0 {
 			return fmt.Sprintf("%s changed by %s", lost[0], e.Manager)
 		}
 	}

@@ -8,13 +8,13 @@ func (s *session) content(t *target) string {
 	if ttl, _ := (pointer{"spec", "ttlSecondsAfterFinished"}).get(t.Object.Object); ttl == nil {
 		return ""
 	}
-	return s.sum(normal(t.Object.Object, nil))
+	return s.sum(normalize(t.Object.Object, nil))
 }
 
 // finishedJob completes the item for a Job that the cluster deleted after its TTL. Recreating the Job would
 // rerun it. It is planned as if it still existed, so that its deletion does not change the plan hash.
-func (s *session) finished(item Item, t *target) Item {
+func (s *session) finishedJob(item Item, t *target) Item {
 	item.Action, item.UID, item.Unverified = Unchanged, s.previous[t.id].UID, ""
-	item.Hash = s.itemHash(item, normal(t.Object.Object, s.ignored(t)), nil)
+	item.Hash = s.itemHash(item, normalize(t.Object.Object, s.ignored(t)), nil)
 	return item
 }

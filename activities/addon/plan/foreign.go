@@ -57,7 +57,7 @@ func (s *session) ignores(t *target, path fieldpath.Path) bool {
 		node := any(t.live.Object)
 		for i := range min(len(p), len(path)) {
 			list, isList := node.([]any)
-			if isList && indexOf(list, p[i]) != slices.IndexFunc(list, func(entry any) bool { return is(entry, path[i]) }) ||
+			if isList && indexOf(list, p[i]) != slices.IndexFunc(list, func(entry any) bool { return isElement(entry, path[i]) }) ||
 				!isList && (path[i].FieldName == nil || *path[i].FieldName != p[i]) {
 				return false
 			}

@@ -41,7 +41,7 @@ func matches(i addons.IgnoredDifference, id manifest.ID) bool {
 // ignored returns the fields of t whose live values are preserved.
 func (s *session) ignored(t *target) []pointer {
 	var out []pointer
-	for _, p := range append(s.rules(t), s.othersFields(t)...) {
+	for _, p := range append(s.rules(t), s.delegatedFields(t)...) {
 		if p, ok := s.byKey(t, p, t.Object.Object); ok {
 			out = append(out, p)
 		}
@@ -103,7 +103,7 @@ func keysIn(fields *fieldpath.Set) (keys listKeys) {
 
 func fieldsBelow(list *fieldpath.Set, entry any) *fieldpath.Set {
 	for _, path := range pathsOf(list) {
-		if is(entry, path[0]) {
+		if isElement(entry, path[0]) {
 			return list.WithPrefix(path[0])
 		}
 	}

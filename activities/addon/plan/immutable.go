@@ -12,7 +12,7 @@ import (
 
 // immutableMessage matches the API server's messages for an immutable field. There is no error code for this,
 // and each kind's validation has its own wording.
-var fixed = regexp.MustCompile(`(?is)immutable|updates to .* are forbidden|(may|must|can) ?not (be )?(change|update)`)
+var immutableMessage = regexp.MustCompile(`(?is)immutable|updates to .* are forbidden|(may|must|can) ?not (be )?(change|update)`)
 
 // immutableFields returns the fields that a dry run's error reports as immutable. It returns nil if the error
 // has any other cause.
@@ -35,10 +35,10 @@ func immutableFields(err error) []string {
 func unchangeable(c metav1.StatusCause) bool {
 	switch c.Type {
 	case metav1.CauseTypeForbidden:
-		return fixed.MatchString(c.Message)
+		return immutableMessage.MatchString(c.Message)
 	case metav1.CauseTypeFieldValueInvalid:
 		// The text before the last colon quotes the value, which must not match.
-		return fixed.MatchString(c.Message[strings.LastIndex(c.Message, ": ")+1:])
+		return immutableMessage.MatchString(c.Message[strings.LastIndex(c.Message, ": ")+1:])
 	}
 	return false
 }

@@ -35,11 +35,11 @@ func (s *session) items(ctx context.Context) ([]Item, error) {
 		if manifest.IsDefinition(t.id.GroupKind) {
 			return nil
 		}
-		doubt := ""
-		if definition, ok := s.crowd.definition(t.id.GroupKind); ok && changed[definition] {
-			doubt = definition.String() + " changes in the same plan"
+		caveat := ""
+		if definition, ok := s.index.definition(t.id.GroupKind); ok && changed[definition] {
+			caveat = definition.String() + " changes in the same plan"
 		}
-		items[i], err = s.itemOrFailure(ctx, t, doubt)
+		items[i], err = s.itemOrFailure(ctx, t, caveat)
 		return err
 	})
 	return items, err
@@ -47,11 +47,11 @@ func (s *session) items(ctx context.Context) ([]Item, error) {
 
 // item plans one object. caveat, if set, explains why the API server may respond differently when the object is
 // actually applied.
-func (s *session) item(ctx context.Context, t *target, doubt string) (Item, error) {
+func (s *session) item(ctx context.Context, t *target, caveat string) (Item, error) {
 	if t.drops == nil {
 		t.drops = s.dropped(t)
 	}
-	f, err := s.foresee(ctx, t, doubt)
+	f, err := s.simulate(ctx, t, caveat)
 	if err != nil {
 		return Item{}, err
 	}
@@ -63,13 +63,13 @@ func (s *session) item(ctx context.Context, t *target, doubt string) (Item, erro
 	}
 	switch {
 	case t.live == nil && item.Content != "" && item.Content == s.previous[t.id].Content:
-		return s.finished(item, t), nil
+		return s.finishedJob(item, t), nil
 	case t.live == nil:
 		return s.creation(item, t, f.planned), nil
 	}
-	ignored := append(s.ignored(t), s.toolsMarks(t)...)
+	ignored := append(s.ignored(t), s.toolLabels(t)...)
 	item.UID, item.ResourceVersion = t.live.GetUID(), t.live.GetResourceVersion()
-	live, planned := normal(t.live.Object, ignored), normal(f.planned, ignored)
+	live, planned := normalize(t.live.Object, ignored), normalize(f.planned, ignored)
 	changes := compare(live, planned)
 	item.Action = actionOn(f, changes)
 	if item.Action != Unchanged {
@@ -83,7 +83,7 @@ func (s *session) item(ctx context.Context, t *target, doubt string) (Item, erro
 			return Item{}, err
 		}
 	}
-	if err := s.own(ctx, &item, t); err != nil {
+	if err := s.checkOwnership(ctx, &item, t); err != nil {
 		return Item{}, err
 	}
 	item.Hash = s.itemHash(item, s.desired(t), changes)
@@ -93,7 +93,7 @@ func (s *session) item(ctx context.Context, t *target, doubt string) (Item, erro
 // creation completes the item for an object that does not exist.
 func (s *session) creation(item Item, t *target, planned map[string]any) Item {
 	item.Action = Create
-	item.Diff = s.diff(t.id, nil, normal(planned, nil))
+	item.Diff = s.diff(t.id, nil, normalize(planned, nil))
 	item.Hash = s.itemHash(item, s.desired(t), nil)
 	return item
 }
@@ -101,9 +101,9 @@ func (s *session) creation(item Item, t *target, planned map[string]any) Item {
 // desired returns the normalized render of t. Ignored fields are removed, unless the object is new.
 func (s *session) desired(t *target) map[string]any {
 	if t.live == nil {
-		return normal(t.Object.Object, nil)
+		return normalize(t.Object.Object, nil)
 	}
-	return normal(t.Object.Object, s.ignored(t))
+	return normalize(t.Object.Object, s.ignored(t))
 }
 
 func actionOn(f forecast, changes []change) Action {

@@ -59,7 +59,7 @@ func valueAt(node any, path fieldpath.Path) any {
 	for _, element := range path {
 		fields, _ := node.(map[string]any)
 		list, _ := node.([]any)
-		switch i := slices.IndexFunc(list, func(entry any) bool { return is(entry, element) }); {
+		switch i := slices.IndexFunc(list, func(entry any) bool { return isElement(entry, element) }); {
 		case element.FieldName != nil:
 			node = fields[*element.FieldName]
 		case i >= 0:

@@ -25,8 +25,8 @@ import (
 const parallel = 8
 
 var (
-	errNoName = errors.New("it has no name: only a hook may leave the name to the API server")
-	errTwice  = errors.New("it is rendered twice")
+	errNoName    = errors.New("it has no name: only a hook may leave the name to the API server")
+	errDuplicate = errors.New("it is rendered twice")
 )
 
 // target is a rendered object paired with its live state.
@@ -36,8 +36,8 @@ type target struct {
 	id       manifest.ID
 	resource dynamic.ResourceInterface // nil if the cluster does not serve its kind yet
 	live     *unstructured.Unstructured
-	// unserved is the reason why resource is nil.
-	unserved string
+	// unservedReason is the reason why resource is nil.
+	unservedReason string
 	// migrates is set if the plan removes the field ownership of former managers.
 	migrates bool
 	// flaws are the mistakes in the manifest that are tolerated, unless strict is set.
@@ -60,7 +60,7 @@ type session struct {
 
 	targets   []*target
 	leftovers []*leftover
-	crowd     crowd
+	index     setIndex
 	scaled    map[manifest.ID]bool // objects whose replicas an autoscaler controls
 	previous  map[manifest.ID]Owned
 	before    map[manifest.ID]manifest.Object
@@ -81,13 +81,13 @@ func (p Planner) newSession(r Request) *session {
 	for _, o := range r.Set.Objects {
 		s.targets = append(s.targets, &target{Object: o, id: o.ID()})
 	}
-	s.crowd = newCrowd(s.targets)
-	s.learnSecrets()
+	s.index = newSetIndex(s.targets)
+	s.updateMask()
 	return s
 }
 
 // loadSession returns a session with the live state that planning needs.
-func (p Planner) look(ctx context.Context, r Request) (*session, error) {
+func (p Planner) loadSession(ctx context.Context, r Request) (*session, error) {
 	if len(r.Set.Objects) == 0 && r.Prune && len(r.Previous) > 0 {
 		return nil, ErrEmpty
 	}
@@ -98,8 +98,8 @@ func (p Planner) look(ctx context.Context, r Request) (*session, error) {
 	if err := s.findLeftovers(ctx); err != nil {
 		return nil, err
 	}
-	s.learnSecrets()
-	s.crowd.missing(s.targets)
+	s.updateMask()
+	s.index.markAbsent(s.targets)
 	if err := s.checkDefinitions(ctx); err != nil {
 		return nil, err
 	}
@@ -113,8 +113,8 @@ func (p Planner) look(ctx context.Context, r Request) (*session, error) {
 func (s *session) checkDefinitions(ctx context.Context) error {
 	return s.each(ctx, func(_ context.Context, i int) error {
 		t := s.targets[i]
-		definition, ok := s.crowd.definition(t.id.GroupKind)
-		if t.unserved != "" && ok && serves(s.crowd.first[definition].live, t.GroupVersionKind().Version) {
+		definition, ok := s.index.definition(t.id.GroupKind)
+		if t.unservedReason != "" && ok && serves(s.index.first[definition].live, t.GroupVersionKind().Version) {
 			return ErrStale
 		}
 		return nil
@@ -122,7 +122,7 @@ func (s *session) checkDefinitions(ctx context.Context) error {
 }
 
 // updateMask rebuilds the mask from all secrets known so far, including live values that will be overwritten.
-func (s *session) learnSecrets() {
+func (s *session) updateMask() {
 	all := slices.Clone(s.Secrets)
 	for _, t := range s.targets {
 		all = append(all, mask.SecretsOf(t.live)...)
@@ -139,7 +139,7 @@ func (s *session) each(ctx context.Context, f func(context.Context, int) error) 
 	for i, t := range s.targets {
 		ids[i] = t.id
 	}
-	return gather(ctx, ids, inParallel(ctx, len(ids), f), s.mask)
+	return collectErrors(ctx, ids, inParallel(ctx, len(ids), f), s.mask)
 }
 
 func inParallel(ctx context.Context, n int, f func(context.Context, int) error) []error {
@@ -165,8 +165,8 @@ func (s *session) find(ctx context.Context, i int) error {
 	switch {
 	case t.id.Name == "":
 		return errNoName
-	case s.crowd.first[t.id] != t:
-		return errTwice
+	case s.index.first[t.id] != t:
+		return errDuplicate
 	}
 	t.unread = s.probablyNew(t)
 	err := s.locate(ctx, t)
@@ -186,11 +186,11 @@ func (s *session) probablyNew(t *target) bool {
 func (s *session) locate(ctx context.Context, t *target) error {
 	mapping, err := s.Mapper.RESTMapping(t.id.GroupKind, t.GroupVersionKind().Version)
 	if err != nil {
-		t.unserved = s.crowd.provides(t.GroupVersionKind())
-		if meta.IsNoMatchError(err) && t.unserved != "" {
+		t.unservedReason = s.index.provides(t.GroupVersionKind())
+		if meta.IsNoMatchError(err) && t.unservedReason != "" {
 			return nil
 		}
-		return unserved(err)
+		return explainUnserved(err)
 	}
 	if t.resource, err = s.resource(mapping, t.id); err != nil || t.unread {
 		return err
@@ -230,7 +230,7 @@ func (p Planner) resource(mapping *meta.RESTMapping, id manifest.ID) (dynamic.Re
 }
 
 // explainUnserved adds context to an error from the REST mapper.
-func unserved(err error) error {
+func explainUnserved(err error) error {
 	if meta.IsNoMatchError(err) {
 		return fmt.Errorf("the cluster does not serve its kind, and no CustomResourceDefinition of the set does: %w", err)
 	}

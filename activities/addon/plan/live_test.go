@@ -54,7 +54,7 @@ func TestProvides(t *testing.T) {
 	for _, o := range []manifest.Object{defines("example.com", "Thing"), service} {
 		targets = append(targets, &target{Object: o, id: o.ID()})
 	}
-	c := newCrowd(targets)
+	c := newSetIndex(targets)
 	tests := map[string]struct {
 		kind schema.GroupVersionKind
 		want string

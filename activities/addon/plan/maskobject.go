@@ -182,8 +182,8 @@ func nameOf(element any, i int) string {
 // leaves masks two scalars. A value that is replaced by a secret is masked too, since it was probably a secret
 // as well.
 func (m masker) leaves(live, planned any) (before, after any) {
-	before, liveHidden := m.one(live)
-	after, plannedHidden := m.one(planned)
+	before, liveHidden := m.leafValue(live)
+	after, plannedHidden := m.leafValue(planned)
 	if live == nil || planned == nil || reflect.DeepEqual(live, planned) {
 		return before, after
 	}
@@ -196,7 +196,7 @@ func (m masker) leaves(live, planned any) (before, after any) {
 	return before, after
 }
 
-func (m masker) one(leaf any) (shown any, hidden bool) {
+func (m masker) leafValue(leaf any) (shown any, hidden bool) {
 	switch leaf.(type) {
 	case nil, bool:
 		return leaf, false

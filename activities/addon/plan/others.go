@@ -62,8 +62,8 @@ func (s *session) hold(ctx context.Context, label string, t *target) (Hold, erro
 }
 
 // checkTakeover records whether another add-on takes over a leftover that would be deleted.
-func (s *session) ask(ctx context.Context, l *leftover) error {
-	if s.Others == nil || l.live == nil || s.disowns(l) != "" || s.keeps(l) != "" {
+func (s *session) checkTakeover(ctx context.Context, l *leftover) error {
+	if s.Others == nil || l.live == nil || s.disownReason(l) != "" || s.retainReason(l) != "" {
 		return nil
 	}
 	var err error

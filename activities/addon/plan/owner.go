@@ -34,7 +34,7 @@ var (
 )
 
 // checkOwnership records in item who owns t.live, and whether the ownership or anything else blocks the action.
-func (s *session) own(ctx context.Context, item *Item, t *target) error {
+func (s *session) checkOwnership(ctx context.Context, item *Item, t *target) error {
 	label := t.live.GetLabels()[addons.LabelAddon]
 	item.Unmarked = s.unmarked(t)
 	item.Adopts, item.Migrates = s.adopts(t), t.migrates
@@ -56,7 +56,7 @@ func (s *session) own(ctx context.Context, item *Item, t *target) error {
 			item.Blocked = fmt.Sprintf("it belongs to %s: set adopt to take it over", tool)
 		}
 	}
-	item.Blocked = cmp.Or(item.Blocked, s.hindrance(item, t))
+	item.Blocked = cmp.Or(item.Blocked, s.blockReason(item, t))
 	return nil
 }
 
@@ -84,7 +84,7 @@ func (s *session) unmarked(t *target) bool {
 }
 
 // blockReason returns the reason why the item's action is not allowed regardless of ownership, or "".
-func (s *session) hindrance(item *Item, t *target) string {
+func (s *session) blockReason(item *Item, t *target) string {
 	switch {
 	case t.live.GetDeletionTimestamp() != nil:
 		return "it is being deleted" + waitsFor(t.live)

@@ -183,7 +183,7 @@ type Planner struct {
 // Plan compares r with the live cluster. If some objects cannot be planned, it returns an Errors and no plan,
 // because a partial plan must not be approved.
 func (p Planner) Plan(ctx context.Context, r Request) (*Plan, error) {
-	s, err := p.look(ctx, r)
+	s, err := p.loadSession(ctx, r)
 	if err != nil {
 		return nil, err
 	}

@@ -17,7 +17,7 @@ func (s *session) predict(t *target) map[string]any {
 		return desired
 	}
 	live := t.live.DeepCopy().Object
-	for _, p := range forsaken(t.live, desired) {
+	for _, p := range abandonedFields(t.live, desired) {
 		p.remove(live)
 	}
 	return overlay(live, desired).(map[string]any)

@@ -32,7 +32,7 @@ func (s *session) findLeftovers(ctx context.Context) error {
 	rendered := s.uids()
 	var ids []manifest.ID
 	for _, o := range s.Previous {
-		if s.crowd.first[o.ID] == nil && !rendered[o.UID] {
+		if s.index.first[o.ID] == nil && !rendered[o.UID] {
 			s.leftovers = append(s.leftovers, &leftover{Owned: o})
 			ids = append(ids, o.ID)
 		}
@@ -40,19 +40,19 @@ func (s *session) findLeftovers(ctx context.Context) error {
 	errs := inParallel(ctx, len(ids), func(ctx context.Context, i int) error {
 		return s.readLeftover(ctx, s.leftovers[i])
 	})
-	return gather(ctx, ids, errs, s.mask)
+	return collectErrors(ctx, ids, errs, s.mask)
 }
 
 func (s *session) readLeftover(ctx context.Context, l *leftover) error {
 	mapping, err := s.Mapper.RESTMapping(l.ID.GroupKind)
 	switch {
 	case meta.IsNoMatchError(err):
-		if id, ok := s.crowd.definition(l.ID.GroupKind); ok && s.crowd.first[id].live != nil {
+		if id, ok := s.index.definition(l.ID.GroupKind); ok && s.index.first[id].live != nil {
 			return ErrStale
 		}
 		return nil // removing a kind deletes its objects
 	case err != nil:
-		return unserved(err)
+		return explainUnserved(err)
 	}
 	l.version = mapping.GroupVersionKind.Version
 	resource, err := s.resource(mapping, l.ID)
@@ -67,7 +67,7 @@ func (s *session) readLeftover(ctx context.Context, l *leftover) error {
 	case err != nil:
 		return err
 	}
-	return s.ask(ctx, l)
+	return s.checkTakeover(ctx, l)
 }
 
 // prune returns the items for the leftovers. It omits those that no longer exist, and those that the set has
@@ -96,20 +96,20 @@ func (s *session) uids() map[types.UID]bool {
 
 func (s *session) pruned(l *leftover) Item {
 	item := Item{ID: l.ID, Version: l.version, UID: l.live.GetUID(), ResourceVersion: l.live.GetResourceVersion(), Action: Prune}
-	if item.Note = s.disowns(l); item.Note != "" {
+	if item.Note = s.disownReason(l); item.Note != "" {
 		item.Action, item.Foreign = Keep, true
-	} else if item.Note = s.keeps(l); item.Note != "" {
+	} else if item.Note = s.retainReason(l); item.Note != "" {
 		item.Action, item.Undecided = Keep, l.taken.Doubt
 	}
 	if item.Action == Prune {
-		item.Diff = s.diff(l.ID, normal(l.live.Object, nil), nil)
+		item.Diff = s.diff(l.ID, normalize(l.live.Object, nil), nil)
 	}
 	item.Hash = s.itemHash(item, nil, nil)
 	return item
 }
 
 // disownReason returns the reason why the leftover no longer belongs to the add-on, or "".
-func (s *session) disowns(l *leftover) string {
+func (s *session) disownReason(l *leftover) string {
 	label := l.live.GetLabels()[addons.LabelAddon]
 	switch {
 	case label != "" && label != s.Addon:
@@ -125,7 +125,7 @@ func (s *session) disowns(l *leftover) string {
 }
 
 // retainReason returns the reason why the leftover must not be deleted, or "".
-func (s *session) keeps(l *leftover) string {
+func (s *session) retainReason(l *leftover) string {
 	switch annotation := annotations.Retained(l.live, len(s.Set.Objects) == 0); {
 	case NeverDeleted(l.ID.GroupKind):
 		return fmt.Sprintf("a %s is never pruned", l.ID.Kind)

@@ -32,16 +32,16 @@ func (p Planner) Rechecks(r Request) *Rechecks {
 // body is the object to apply, with the UID and resourceVersion that fresh is based on. It is nil for objects
 // that are not in the set.
 func (c *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *unstructured.Unstructured, err error) {
-	own := *c.session // a copy, so that concurrent calls share no per-object state
-	if t := own.crowd.first[planned.ID]; t != nil {
+	s := *c.session // a copy, so that concurrent calls share no per-object state
+	if t := s.index.first[planned.ID]; t != nil {
 		t := *t
-		fresh, body, err = own.again(ctx, &t, planned)
+		fresh, body, err = s.replan(ctx, &t, planned)
 		c.remember(t.id, t.live)
 		return fresh, body, err
 	}
-	if o, ok := own.previous[planned.ID]; ok {
+	if o, ok := s.previous[planned.ID]; ok {
 		l := &leftover{Owned: o}
-		fresh, err = own.leftAgain(ctx, l)
+		fresh, err = s.replanLeftover(ctx, l)
 		c.remember(o.ID, l.live)
 		return fresh, nil, err
 	}
@@ -52,7 +52,7 @@ func (c *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *un
 // it first. The body has a resourceVersion that no object has, so applying it fails with a conflict
 // if the object has appeared since the plan.
 func (c *Rechecks) Creation(planned Item) *unstructured.Unstructured {
-	t := c.session.crowd.first[planned.ID]
+	t := c.session.index.first[planned.ID]
 	if t == nil || planned.Action != Create || planned.Shared || planned.Unverified+planned.Warning != "" || !scheme.Scheme.Recognizes(t.GroupVersionKind()) {
 		return nil // an aggregated API server may treat the resourceVersion differently
 	}
@@ -72,24 +72,24 @@ func (c *Rechecks) remember(id manifest.ID, live *unstructured.Unstructured) {
 // Hidden masks the secrets in err, an error from writing or deleting an object that was passed to Item. A
 // webhook may quote the object's live values, which are not in the render.
 func (c *Rechecks) Hidden(id manifest.ID, err error) error {
-	own := *c.session
+	s := *c.session
 	if live, ok := c.secrets.Load(id); ok {
-		own.targets = []*target{{live: live.(*unstructured.Unstructured)}}
-		own.learnSecrets()
+		s.targets = []*target{{live: live.(*unstructured.Unstructured)}}
+		s.updateMask()
 	}
-	return own.mask.Error(err, shortError)
+	return s.mask.Error(err, shortError)
 }
 
-func (s *session) again(ctx context.Context, t *target, planned Item) (Item, *unstructured.Unstructured, error) {
+func (s *session) replan(ctx context.Context, t *target, planned Item) (Item, *unstructured.Unstructured, error) {
 	s.targets, t.drops = []*target{t}, decodeFields(planned.Drops)
 	fail := func(err error) (Item, *unstructured.Unstructured, error) {
-		return Item{}, nil, gather(ctx, []manifest.ID{t.id}, []error{err}, s.mask)
+		return Item{}, nil, collectErrors(ctx, []manifest.ID{t.id}, []error{err}, s.mask)
 	}
 	if err := s.locate(ctx, t); err != nil {
 		return fail(err)
 	}
 	if t.id.GroupKind == secretKind {
-		s.learnSecrets()
+		s.updateMask()
 	}
 	if planned.Action == Create && planned.Unverified+planned.Warning == "" && t.live == nil {
 		// Skip the dry run: the write that follows reports the same errors.
@@ -111,12 +111,12 @@ func (s *session) again(ctx context.Context, t *target, planned Item) (Item, *un
 	return fresh, s.payload(t, fresh), nil
 }
 
-func (s *session) leftAgain(ctx context.Context, l *leftover) (Item, error) {
+func (s *session) replanLeftover(ctx context.Context, l *leftover) (Item, error) {
 	if err := s.readLeftover(ctx, l); err != nil {
-		return Item{}, gather(ctx, []manifest.ID{l.ID}, []error{err}, s.mask)
+		return Item{}, collectErrors(ctx, []manifest.ID{l.ID}, []error{err}, s.mask)
 	}
 	s.leftovers = []*leftover{l}
-	s.learnSecrets()
+	s.updateMask()
 	if items := s.prune(); len(items) == 1 {
 		return items[0], nil
 	}

@@ -15,16 +15,16 @@ func (p Planner) Removal(ctx context.Context, r Request) (*Plan, error) {
 	if err := s.findLeftovers(ctx); err != nil {
 		return nil, err
 	}
-	if err := s.doubted(); err != nil {
+	if err := s.checkUndecided(); err != nil {
 		return nil, err
 	}
-	s.learnSecrets()
+	s.updateMask()
 	return s.planOf(s.prune()), nil
 }
 
 // checkUndecided returns an error if another add-on might take over an object. A prune can retain the object
 // and check again later, but an uninstall has no later reconcile.
-func (s *session) doubted() error {
+func (s *session) checkUndecided() error {
 	for _, l := range s.leftovers {
 		if l.taken.Slow {
 			return fmt.Errorf("%s: %s: %w", l.ID, l.taken.Note, context.DeadlineExceeded)

@@ -61,7 +61,7 @@ func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (
 		entry.remove(current.Object)
 	}
 	t.drop(current)
-	for _, path := range append(only(applied(t.live), foreign(t.live)), s.displacing(t, invalid)...) {
+	for _, path := range append(exclusiveFields(appliedFields(t.live), foreign(t.live)), s.displacing(t, invalid)...) {
 		if valueAt(desired.Object, path) == nil {
 			removeAt(current.Object, path)
 		}
@@ -145,7 +145,7 @@ type stray struct {
 func (s stray) remove(object map[string]any) {
 	last := len(s.path) - 1
 	list, _ := valueAt(object, s.path[:last]).([]any)
-	i := slices.IndexFunc(list, func(entry any) bool { return is(entry, s.path[last]) })
+	i := slices.IndexFunc(list, func(entry any) bool { return isElement(entry, s.path[last]) })
 	j := slices.IndexFunc(list, func(entry any) bool { return s.keys.same(entry, s.original) })
 	if i >= 0 && j >= 0 {
 		list[i], list[j] = list[j], list[i]

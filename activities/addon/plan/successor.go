@@ -20,8 +20,8 @@ const quotaExceeded = "exceeded quota"
 
 // replacement dry-runs the object that would replace t.live. Validation and admission come before
 // the check for an existing name, so AlreadyExists means that the successor is acceptable.
-func (s *session) replacement(ctx context.Context, t *target, immutable []string, doubt string) (forecast, error) {
-	f := forecast{planned: s.predict(t), immutable: immutable, unverified: doubt}
+func (s *session) replacement(ctx context.Context, t *target, immutable []string, caveat string) (forecast, error) {
+	f := forecast{planned: s.predict(t), immutable: immutable, unverified: caveat}
 	if holdsData(t.id.GroupKind) || !s.ReplaceAllowed {
 		return f, nil // nothing is deleted
 	}
@@ -35,7 +35,7 @@ func (s *session) replacement(ctx context.Context, t *target, immutable []string
 	case strings.Contains(err.Error(), quotaExceeded):
 		f.unverified = "the object that it replaces still counts against a ResourceQuota"
 	default:
-		if f.unverified = s.excuse(err, t.id, doubt); f.unverified == "" {
+		if f.unverified = s.unverifiedReason(err, t.id, caveat); f.unverified == "" {
 			return forecast{}, fmt.Errorf("its replacement is refused, so it is not deleted: %w", err)
 		}
 	}
@@ -60,7 +60,7 @@ func (s *session) succession(ctx context.Context, t *target, blockers []*leftove
 		return f, nil
 	}
 	if _, err := s.dryRun(ctx, &probe); err != nil && !strings.Contains(err.Error(), quotaExceeded) {
-		return forecast{}, refused(err)
+		return forecast{}, explainRejection(err)
 	}
 	return f, nil
 }

@@ -17,10 +17,10 @@ func Waiting(all []corev1.Pod) string { return first(all, waits) }
 // Failure explains the first failed pod, or returns "".
 func Failure(all []corev1.Pod) string { return first(all, failed) }
 
-func first(all []corev1.Pod, says func(*corev1.Pod) string) string {
+func first(all []corev1.Pod, explain func(*corev1.Pod) string) string {
 	for i := range all {
-		if words := says(&all[i]); words != "" {
-			return words
+		if message := explain(&all[i]); message != "" {
+			return message
 		}
 	}
 	return ""
@@ -28,8 +28,8 @@ func first(all []corev1.Pod, says func(*corev1.Pod) string) string {
 
 func waits(pod *corev1.Pod) string {
 	for _, c := range containers(pod) {
-		if words := crashed(c); words != "" && !c.Ready {
-			return words
+		if message := crashed(c); message != "" && !c.Ready {
+			return message
 		}
 		switch w := c.State.Waiting; {
 		case w == nil, w.Reason == "PodInitializing": // the init containers have the cause
@@ -49,8 +49,8 @@ func waits(pod *corev1.Pod) string {
 
 func failed(pod *corev1.Pod) string {
 	for _, c := range containers(pod) {
-		if words := crashed(c); words != "" {
-			return words
+		if message := crashed(c); message != "" {
+			return message
 		}
 	}
 	return pod.Status.Message

@@ -48,7 +48,7 @@ func (s *set) chunks() int { return (len(s.gzip) + chunkBytes - 1) / chunkBytes 
 
 // chunk builds the Secret for chunk i.
 func (s *set) chunk(namespace string, i int, now time.Time) *corev1.Secret {
-	fixed := true
+	immutable := true
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: namespace,
@@ -62,7 +62,7 @@ func (s *set) chunk(namespace string, i int, now time.Time) *corev1.Secret {
 			},
 		},
 		Type:      secretType,
-		Immutable: &fixed,
+		Immutable: &immutable,
 		Data:      map[string][]byte{dataField: s.gzip[i*chunkBytes : min((i+1)*chunkBytes, len(s.gzip))]},
 	}
 }

@@ -62,7 +62,7 @@ func (s *Store) Drop(ctx context.Context, addon string) error {
 }
 
 // listedSet describes a set by the metadata of its chunks.
-type listed struct {
+type listedSet struct {
 	digest Digest
 	// chunks are sorted by index. Without chunk 0, the set is incomplete.
 	chunks []metav1.ObjectMeta
@@ -70,22 +70,22 @@ type listed struct {
 	used   time.Time
 }
 
-func (l *listed) whole() bool { return l.chunks[0].Labels[labelChunk] == "0" }
+func (l *listedSet) complete() bool { return l.chunks[0].Labels[labelChunk] == "0" }
 
 // list returns an add-on's sets. It reads only metadata, because sets are large.
-func (s *Store) list(ctx context.Context, addon string) ([]*listed, error) {
+func (s *Store) list(ctx context.Context, addon string) ([]*listedSet, error) {
 	var secrets metav1.PartialObjectMetadataList
 	secrets.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("SecretList"))
 	if err := s.Client.List(ctx, &secrets, client.InNamespace(s.Namespace), client.MatchingLabels{labelAddon: addon}); err != nil {
 		return nil, fmt.Errorf("list Secrets of namespace %s: %w", s.Namespace, err)
 	}
-	byDigest := map[Digest]*listed{}
-	var sets []*listed
+	byDigest := map[Digest]*listedSet{}
+	var sets []*listedSet
 	for i := range secrets.Items {
 		chunk := secrets.Items[i].ObjectMeta
 		d := Digest(chunk.Labels[labelDigest])
 		if byDigest[d] == nil {
-			byDigest[d] = &listed{digest: d}
+			byDigest[d] = &listedSet{digest: d}
 			sets = append(sets, byDigest[d])
 		}
 		byDigest[d].add(chunk)
@@ -96,7 +96,7 @@ func (s *Store) list(ctx context.Context, addon string) ([]*listed, error) {
 	return sets, nil
 }
 
-func (l *listed) add(chunk metav1.ObjectMeta) {
+func (l *listedSet) add(chunk metav1.ObjectMeta) {
 	l.chunks = append(l.chunks, chunk)
 	// Malformed annotations were edited, and are ignored.
 	if bytes, err := strconv.Atoi(chunk.Annotations[annotationBytes]); err == nil {
@@ -117,34 +117,34 @@ func number(chunk metav1.ObjectMeta) int {
 
 // evictable returns the sets to delete. Protected sets count against the limits first, and the newest of the
 // others fill the remainder.
-func evictable(sets []*listed, keep []Digest, now time.Time) []*listed {
-	slices.SortFunc(sets, func(a, b *listed) int {
+func evictable(sets []*listedSet, keep []Digest, now time.Time) []*listedSet {
+	slices.SortFunc(sets, func(a, b *listedSet) int {
 		return cmp.Or(b.used.Compare(a.used), cmp.Compare(a.digest, b.digest))
 	})
-	var free, gone []*listed
+	var free, doomed []*listedSet
 	count, bytes := 0, 0
 	for _, each := range sets {
 		switch {
 		case slices.Contains(keep, each.digest), now.Sub(each.used) < grace:
 			count, bytes = count+1, bytes+each.bytes
-		case !each.whole():
-			gone = append(gone, each)
+		case !each.complete():
+			doomed = append(doomed, each)
 		default:
 			free = append(free, each)
 		}
 	}
 	for i, each := range free {
 		if count, bytes = count+1, bytes+each.bytes; count > keepSets || bytes > keepBytes {
-			return append(gone, free[i:]...)
+			return append(doomed, free[i:]...)
 		}
 	}
-	return gone
+	return doomed
 }
 
 // evict deletes the chunks of a set, chunk 0 first. It stops if the set was used since it was listed.
-func (s *Store) evict(ctx context.Context, old *listed) error {
+func (s *Store) evict(ctx context.Context, old *listedSet) error {
 	for i := range old.chunks {
-		err := s.remove(ctx, &old.chunks[i], unused(&old.chunks[i]))
+		err := s.remove(ctx, &old.chunks[i], ifUnchanged(&old.chunks[i]))
 		if apierrors.IsConflict(err) {
 			return nil
 		}

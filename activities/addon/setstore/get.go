@@ -49,14 +49,14 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 	if err != nil {
 		return nil, s.damaged(d, fmt.Sprintf("%s was altered: %v", where, err))
 	}
-	owner, is := first.Labels[labelAddon], Kind(first.Labels[labelKind])
-	switch sound, err := s.verify(ctx, d, owner, is, plain); {
+	owner, storedKind := first.Labels[labelAddon], Kind(first.Labels[labelKind])
+	switch intact, err := s.verify(ctx, d, owner, storedKind, plain); {
 	case err != nil:
 		return nil, fmt.Errorf("read Secret %s/%s: %w", s.Namespace, KeySecret, err)
-	case !sound:
+	case !intact:
 		return nil, s.damaged(d, fmt.Sprintf("%s was altered, or the key in Secret %s was", where, KeySecret))
-	case owner != addon || is != kind:
-		return nil, fmt.Errorf("read %s: %w: it has the %s of add-on %s, not the %s of %s", where, ErrNotFound, is, owner, kind, addon)
+	case owner != addon || storedKind != kind:
+		return nil, fmt.Errorf("read %s: %w: it has the %s of add-on %s, not the %s of %s", where, ErrNotFound, storedKind, owner, kind, addon)
 	}
 	return plain, nil
 }

@@ -35,7 +35,7 @@ func ensureKey(ctx context.Context, o Options) ([]byte, error) {
 	var s corev1.Secret
 	err := o.Client.Get(ctx, name, &s)
 	if apierrors.IsNotFound(err) {
-		if err := makeKey(ctx, o); err != nil {
+		if err := createKey(ctx, o); err != nil {
 			return nil, err
 		}
 		err = o.Client.Get(ctx, name, &s)
@@ -50,16 +50,16 @@ func ensureKey(ctx context.Context, o Options) ([]byte, error) {
 	return s.Data[keyField], nil
 }
 
-func makeKey(ctx context.Context, o Options) error {
+func createKey(ctx context.Context, o Options) error {
 	key := make([]byte, keyBytes)
 	if _, err := io.ReadFull(o.Random, key); err != nil {
 		return fmt.Errorf("draw the key of add-on sets: %w", err)
 	}
-	fixed := true
+	immutable := true
 	s := &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: o.Namespace, Name: KeySecret},
 		Type:       secretType,
-		Immutable:  &fixed,
+		Immutable:  &immutable,
 		Data:       map[string][]byte{keyField: key},
 	}
 	if err := o.Client.Create(ctx, s, kube.FieldOwner); err != nil && !apierrors.IsAlreadyExists(err) {
@@ -73,8 +73,8 @@ func makeKey(ctx context.Context, o Options) error {
 func (s *Store) KeepKey(ctx context.Context) error {
 	o, key := s.Options, s.keys.Load().root
 	o.Random = bytes.NewReader(key)
-	there, err := ensureKey(ctx, o)
-	if err == nil && !hmac.Equal(there, key) {
+	stored, err := ensureKey(ctx, o)
+	if err == nil && !hmac.Equal(stored, key) {
 		err = fmt.Errorf("the key in Secret %s/%s differs from the one in use: restore it if it was replaced by mistake", s.Namespace, KeySecret)
 	}
 	return err

@@ -46,7 +46,7 @@ func (s *Store) put(ctx context.Context, whole *set) error {
 			return nil
 		}
 	}
-	if stored, err := s.use(ctx, whole.addon, whole.kind, whole.digest); stored || err != nil {
+	if stored, err := s.reuse(ctx, whole.addon, whole.kind, whole.digest); stored || err != nil {
 		return err
 	}
 	// Chunk 0 is written last and deleted first, so its presence means the set is complete.
@@ -59,7 +59,7 @@ func (s *Store) put(ctx context.Context, whole *set) error {
 }
 
 // reuse marks a set as recently used, if it is stored and intact.
-func (s *Store) use(ctx context.Context, addon string, kind Kind, d Digest) (stored bool, err error) {
+func (s *Store) reuse(ctx context.Context, addon string, kind Kind, d Digest) (stored bool, err error) {
 	_, err = s.get(ctx, addon, kind, d)
 	if err == nil {
 		err = s.touch(ctx, chunkName(d, 0))
@@ -93,14 +93,14 @@ func (s *Store) ensure(ctx context.Context, chunk *corev1.Secret) error {
 // takeOver reuses the existing chunk if it is identical, and otherwise deletes it. It returns NotFound if the
 // chunk must be created again.
 func (s *Store) takeOver(ctx context.Context, chunk *corev1.Secret) error {
-	var there corev1.Secret
-	if err := s.Client.Get(ctx, client.ObjectKeyFromObject(chunk), &there); err != nil {
+	var existing corev1.Secret
+	if err := s.Client.Get(ctx, client.ObjectKeyFromObject(chunk), &existing); err != nil {
 		return err
 	}
-	if bytes.Equal(there.Data[dataField], chunk.Data[dataField]) && maps.Equal(there.Labels, chunk.Labels) {
+	if bytes.Equal(existing.Data[dataField], chunk.Data[dataField]) && maps.Equal(existing.Labels, chunk.Labels) {
 		return s.touch(ctx, chunk.Name)
 	}
-	if err := s.remove(ctx, &there.ObjectMeta, unused(&there.ObjectMeta)); err != nil {
+	if err := s.remove(ctx, &existing.ObjectMeta, ifUnchanged(&existing.ObjectMeta)); err != nil {
 		return err
 	}
 	return apierrors.NewNotFound(corev1.Resource("secrets"), chunk.Name)
@@ -122,6 +122,6 @@ func (s *Store) remove(ctx context.Context, chunk *metav1.ObjectMeta, conditions
 }
 
 // ifUnchanged returns the preconditions that a chunk was neither touched nor recreated since it was read.
-func unused(chunk *metav1.ObjectMeta) client.Preconditions {
+func ifUnchanged(chunk *metav1.ObjectMeta) client.Preconditions {
 	return client.Preconditions{UID: &chunk.UID, ResourceVersion: &chunk.ResourceVersion}
 }

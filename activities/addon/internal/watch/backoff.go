@@ -10,7 +10,7 @@ const (
 	// freeRepairs is how often in a row an object is repaired without delay.
 	freeRepairs = 5
 	// resetAfter is how long a repair must hold for the count to start over.
-	calm = 30 * time.Second
+	resetAfter = 30 * time.Second
 
 	firstDelay = 10 * time.Second
 	maxDelay   = 5 * time.Minute
@@ -35,7 +35,7 @@ func (b *Backoff) Repaired(object string, now time.Time) time.Duration {
 	if b.objects == nil {
 		b.objects = map[string]streak{}
 	}
-	maps.DeleteFunc(b.objects, func(_ string, s streak) bool { return now.Sub(s.next) > calm })
+	maps.DeleteFunc(b.objects, func(_ string, s streak) bool { return now.Sub(s.next) > resetAfter })
 	repairs := b.objects[object].repairs + 1
 	var delay time.Duration
 	if repairs >= freeRepairs {

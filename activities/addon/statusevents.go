@@ -33,31 +33,31 @@ const (
 )
 
 // statusEvents returns the Events for a change from the old status to the new one. It is a pure function.
-func changes(old, now *addons.AddonStatus, in wire.AddonPublishInput) []events.Event {
+func statusEvents(old, now *addons.AddonStatus, in wire.AddonPublishInput) []events.Event {
 	var out []events.Event
 	for _, r := range in.Ran {
 		if r.Failed {
 			out = append(out, events.Warning(eventHookFailed, text.Joined(fmt.Sprintf("%s %s %s failed", r.Event, r.Kind, r.Name), r.Message)))
 		}
 	}
-	out = append(out, ended(old, now, in.Ended)...)
-	if !again(old, now, in.Ended) {
-		out = append(out, phase(old, now, in.Ended)...)
+	out = append(out, syncEndEvents(old, now, in.Ended)...)
+	if !isRetry(old, now, in.Ended) {
+		out = append(out, phaseEvents(old, now, in.Ended)...)
 	}
 	if now.Warning != "" && now.Warning != old.Warning {
 		out = append(out, events.Warning(eventWarning, now.Warning))
 	}
-	return append(out, flip(old, now)...)
+	return append(out, healthEvents(old, now)...)
 }
 
-func regenerated(i plan.Item) events.Event {
+func regeneratedEvent(i plan.Item) events.Event {
 	return events.Warning(eventRegenerated, fmt.Sprintf("this upgrade regenerates the random value of %s in %s; to preserve a value, set it in the values or list it in ignoreDifferences",
 		strings.Join(i.Regenerated, ", "), i.ID))
 }
 
 // syncEndEvents returns the Events for the end of a sync. A failure is left to the Event of the phase that
 // follows.
-func ended(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
+func syncEndEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
 	switch {
 	case end == nil:
 		return nil
@@ -83,7 +83,7 @@ func succeeded(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Ev
 }
 
 // phaseEvents returns an Event when a phase begins, or when its plan or message changes.
-func phase(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
+func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
 	reason, entered := string(now.Phase), old.Phase != now.Phase
 	switch now.Phase {
 	case addons.PhaseSynced:
@@ -92,7 +92,7 @@ func phase(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event 
 		}
 	case addons.PhaseOutOfSync:
 		if entered || hashOf(old) != hashOf(now) {
-			return []events.Event{events.Normal(reason, text.Joined(inWords(now.Plan), now.Message))}
+			return []events.Event{events.Normal(reason, text.Joined(describeCounts(now.Plan), now.Message))}
 		}
 	case addons.PhaseBlocked, addons.PhaseError:
 		if entered || old.Message != now.Message {
@@ -108,7 +108,7 @@ func phase(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event 
 
 // isRetry reports whether now only reflects a retry: an uninstall that resumes after an error, or the error
 // that also ended the previous sync.
-func again(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
+func isRetry(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
 	switch {
 	case now.Phase == addons.PhaseUninstalling:
 		return old.Phase == addons.PhaseError && old.Sync != nil && now.Sync != nil && old.Sync.ID == now.Sync.ID
@@ -127,24 +127,24 @@ func hashOf(s *addons.AddonStatus) string {
 }
 
 // describeCounts formats a plan's counts, such as "2 to create, 1 to prune".
-func inWords(p *addons.Plan) string {
+func describeCounts(p *addons.Plan) string {
 	if p == nil {
 		return ""
 	}
-	var words []string
+	var parts []string
 	for _, c := range []struct {
 		n    int32
 		what string
 	}{{p.Create, "create"}, {p.Update, "update"}, {p.Replace, "replace"}, {p.Prune, "prune"}} {
 		if c.n > 0 {
-			words = append(words, fmt.Sprintf("%d to %s", c.n, c.what))
+			parts = append(parts, fmt.Sprintf("%d to %s", c.n, c.what))
 		}
 	}
-	return strings.Join(words, ", ")
+	return strings.Join(parts, ", ")
 }
 
 // healthEvents returns an Event when the add-on becomes healthy or unhealthy. Progressing is neither.
-func flip(old, now *addons.AddonStatus) []events.Event {
+func healthEvents(old, now *addons.AddonStatus) []events.Event {
 	if now.Health == nil || old.Health != nil && old.Health.Status == now.Health.Status {
 		return nil
 	}
@@ -160,7 +160,7 @@ func flip(old, now *addons.AddonStatus) []events.Event {
 }
 
 // removalEvent returns the Event for the removal of an Addon's finalizer.
-func farewell(uninstalled bool, kept string) events.Event {
+func removalEvent(uninstalled bool, kept string) events.Event {
 	switch {
 	case !uninstalled:
 		return events.Normal(eventReleased, text.Joined("no longer managed; all objects are retained", kept))

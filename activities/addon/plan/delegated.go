@@ -32,7 +32,7 @@ var injectors = []string{
 // delegatedFields returns the fields of t that other controllers are meant to write even if they are rendered:
 // autoscaled replicas, aggregated rules and injected CA bundles. Unrendered fields need no entry, because
 // server-side apply preserves other managers' fields.
-func (s *session) othersFields(t *target) []pointer {
+func (s *session) delegatedFields(t *target) []pointer {
 	var out []pointer
 	if s.scaled[t.id] {
 		out = append(out, replicas)
@@ -65,7 +65,7 @@ func injected(annotations map[string]string) bool {
 // autoscaled returns the objects whose replicas are controlled by an autoscaler in the set or in the cluster.
 // It lists autoscalers only in namespaces where a target may be rescaled.
 func (s *session) autoscaled(ctx context.Context) (map[manifest.ID]bool, error) {
-	out := maps.Clone(s.crowd.scaled)
+	out := maps.Clone(s.index.scaled)
 	namespaces := map[string]bool{}
 	for _, t := range s.targets {
 		if !out[t.id] && t.rescales() {

@@ -22,9 +22,9 @@ import (
 
 const (
 	// discoveryTTL is how long discovery data is reused, since many add-ons are rendered in a row.
-	fresh = 30 * time.Second
+	discoveryTTL = 30 * time.Second
 	// minRefreshAge is how old the data must be before an unknown kind triggers another discovery.
-	again = 5 * time.Second
+	minRefreshAge = 5 * time.Second
 	// maxPartial bounds the description of failed groups, in bytes.
 	maxPartial = 500
 )
@@ -39,50 +39,50 @@ type apis struct {
 }
 
 // discoveryCache caches the result of API discovery.
-type served struct {
+type discoveryCache struct {
 	client *discovery.DiscoveryClient
 	now    func() time.Time
 	// lock guards last and is held during discovery. It is a channel so that waiting can be cancelled.
-	turn chan struct{}
+	lock chan struct{}
 	last *apis
 }
 
-func newServed(c *discovery.DiscoveryClient, now func() time.Time) *served {
-	return &served{client: c, now: now, turn: make(chan struct{}, 1)}
+func newDiscoveryCache(c *discovery.DiscoveryClient, now func() time.Time) *discoveryCache {
+	return &discoveryCache{client: c, now: now, lock: make(chan struct{}, 1)}
 }
 
 // invalidate clears the cache, including the result of a discovery in progress.
-func (s *served) forget() {
-	s.turn <- struct{}{}
+func (s *discoveryCache) invalidate() {
+	s.lock <- struct{}{}
 	s.last = nil
-	<-s.turn
+	<-s.lock
 }
 
 // get returns discovery data no older than age. Concurrent callers share one discovery.
-func (s *served) within(ctx context.Context, age time.Duration) (*apis, error) {
+func (s *discoveryCache) get(ctx context.Context, age time.Duration) (*apis, error) {
 	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
+	case s.lock <- struct{}{}:
+		defer func() { <-s.lock }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 	if s.last != nil && s.now().Sub(s.last.at) < age {
 		return s.last, nil
 	}
-	asked, err := s.ask(ctx)
+	discovered, err := s.discover(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("discover the API server's version and kinds: %w", err)
 	}
-	s.last = asked
-	return asked, nil
+	s.last = discovered
+	return discovered, nil
 }
 
 // cached returns the last discovery data, whatever its age.
-func (s *served) any(ctx context.Context) (*apis, error) {
-	return s.within(ctx, math.MaxInt64)
+func (s *discoveryCache) cached(ctx context.Context) (*apis, error) {
+	return s.get(ctx, math.MaxInt64)
 }
 
-func (s *served) ask(ctx context.Context) (*apis, error) {
+func (s *discoveryCache) discover(ctx context.Context) (*apis, error) {
 	version, err := s.client.ServerVersionWithContext(ctx)
 	if err != nil {
 		return nil, err

@@ -27,7 +27,7 @@ func TestHeartbeatCarriesTheLatestProgress(t *testing.T) {
 	})
 	// The SDK throttles heartbeats and drops the pending one on success, so the activity waits.
 	env.RegisterActivityWithOptions(func(ctx context.Context) error {
-		report, stop := beat(ctx, 100*time.Millisecond)
+		report, stop := heartbeatEvery(ctx, 100*time.Millisecond)
 		defer stop()
 		report("first")
 		report("second")

@@ -16,20 +16,20 @@ import (
 const maxMessage = 600
 
 // resultMessage returns the kstatus message, followed by the controller's if that differs.
-func explained(result *status.Result) string {
-	words := result.Message
+func resultMessage(result *status.Result) string {
+	message := result.Message
 	if len(result.Conditions) == 0 {
-		return words
+		return message
 	}
 	c := result.Conditions[0]
-	if c.Message != words {
-		words = text.Joined(words, c.Message)
+	if c.Message != message {
+		message = text.Joined(message, c.Message)
 	}
-	return cmp.Or(words, c.Reason, "its controller gives no reason")
+	return cmp.Or(message, c.Reason, "its controller gives no reason")
 }
 
 // describeCounts turns a kstatus count, such as "Available: 1/2", into a sentence.
-func counted(kind, message string) string {
+func describeCounts(kind, message string) string {
 	what, counts, _ := strings.Cut(message, ": ")
 	have, want, ok := strings.Cut(counts, "/")
 	if !ok || strings.Trim(have+want, "0123456789") != "" {
@@ -46,7 +46,7 @@ func counted(kind, message string) string {
 }
 
 // oneLine formats a message for a status: on one line, without a final period.
-func line(message string) string {
+func oneLine(message string) string {
 	words := strings.FieldsFunc(message, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) })
 	return strings.TrimSuffix(strings.Join(words, " "), ".")
 }

@@ -11,7 +11,7 @@ import (
 
 // getActive reads an Addon. It returns outcome.ErrSuperseded if the Addon is missing, being deleted or
 // suspended.
-func (a *Activities) present(ctx context.Context, ref wire.AddonRef) (*addons.Addon, error) {
+func (a *Activities) getActive(ctx context.Context, ref wire.AddonRef) (*addons.Addon, error) {
 	o, found, err := a.get(ctx, ref)
 	switch {
 	case err != nil:
@@ -27,7 +27,7 @@ func (a *Activities) present(ctx context.Context, ref wire.AddonRef) (*addons.Ad
 }
 
 // getUninstalling reads an Addon. It returns outcome.ErrSuperseded unless the Addon is being uninstalled.
-func (a *Activities) leaving(ctx context.Context, ref wire.AddonRef) (*addons.Addon, error) {
+func (a *Activities) getUninstalling(ctx context.Context, ref wire.AddonRef) (*addons.Addon, error) {
 	o, found, err := a.get(ctx, ref)
 	switch {
 	case err != nil:

@@ -12,7 +12,7 @@ import (
 )
 
 // setIndex records how the objects of a set relate to each other.
-type crowd struct {
+type setIndex struct {
 	first map[manifest.ID]*target
 	// kinds maps "Kind.group" to the CRD that defines it, and "group/version" to the APIService that serves it.
 	kinds map[string]manifest.ID
@@ -22,8 +22,8 @@ type crowd struct {
 	scaled map[manifest.ID]bool
 }
 
-func newCrowd(targets []*target) crowd {
-	c := crowd{
+func newSetIndex(targets []*target) setIndex {
+	c := setIndex{
 		first: map[manifest.ID]*target{}, kinds: map[string]manifest.ID{},
 		absent: map[manifest.ID]bool{}, scaled: map[manifest.ID]bool{},
 	}
@@ -47,7 +47,7 @@ func newCrowd(targets []*target) crowd {
 }
 
 // markAbsent records the targets that do not exist.
-func (c crowd) missing(targets []*target) {
+func (c setIndex) markAbsent(targets []*target) {
 	for _, t := range targets {
 		if t.live == nil {
 			c.absent[t.id] = true
@@ -56,7 +56,7 @@ func (c crowd) missing(targets []*target) {
 }
 
 // provides returns a message naming the CRD or APIService in the set that adds kind k, or "".
-func (c crowd) provides(k schema.GroupVersionKind) string {
+func (c setIndex) provides(k schema.GroupVersionKind) string {
 	for _, key := range []string{k.Kind + "." + k.Group, k.GroupVersion().String()} {
 		if id, ok := c.kinds[key]; ok {
 			return id.String() + " is created by the same plan"
@@ -66,7 +66,7 @@ func (c crowd) provides(k schema.GroupVersionKind) string {
 }
 
 // definition returns the CRD in the set that defines kind k.
-func (c crowd) definition(k schema.GroupKind) (manifest.ID, bool) {
+func (c setIndex) definition(k schema.GroupKind) (manifest.ID, bool) {
 	id, ok := c.kinds[k.String()]
 	return id, ok && k.Group != ""
 }
@@ -85,16 +85,16 @@ func serves(definition *unstructured.Unstructured, version string) bool {
 
 // missingReference returns the object that text reports as not found, if the plan creates that object. text is
 // the API server's error for the object about.
-func (c crowd) named(text string, about manifest.ID) (manifest.ID, bool) {
+func (c setIndex) missingReference(text string, about manifest.ID) (manifest.ID, bool) {
 	if !strings.Contains(text, "not found") && !strings.Contains(text, " was found") {
 		return manifest.ID{}, false
 	}
-	said := words(text)
+	mentioned := words(text)
 	kinds := strings.ToLower(text)
 	var found []manifest.ID
 	for id := range c.absent {
 		near := id.Namespace == "" || id.Namespace == about.Namespace
-		if id != about && near && said[id.Name] && strings.Contains(kinds, strings.ToLower(id.Kind)) {
+		if id != about && near && mentioned[id.Name] && strings.Contains(kinds, strings.ToLower(id.Kind)) {
 			found = append(found, id)
 		}
 	}

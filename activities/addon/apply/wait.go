@@ -21,33 +21,33 @@ import (
 
 const (
 	// pollInterval is the interval between checks while waiting.
-	lookEvery = 250 * time.Millisecond
+	pollInterval = 250 * time.Millisecond
 	// servedTimeout is how long the API server may take to serve a new kind.
-	servedWithin = time.Minute
+	servedTimeout = time.Minute
 	// minDeletionWait gives an object time for one check even if others used up the shared deadline.
-	lastLook = time.Second
+	minDeletionWait = time.Second
 )
 
 // waitForCRDs waits until the CRDs of a stage are established and their kinds appear in discovery, which
 // happens slightly later.
-func (a *Applier) settle(ctx context.Context, stage []manifest.Object) error {
+func (a *Applier) waitForCRDs(ctx context.Context, stage []manifest.Object) error {
 	var kinds []schema.GroupVersionKind
 	for _, o := range stage {
 		if !manifest.IsDefinition(o.GroupVersionKind().GroupKind()) {
 			continue
 		}
-		a.tell("wait until %s is served", o.ID())
-		live, err := a.served(ctx, o)
+		a.report("wait until %s is served", o.ID())
+		live, err := a.waitEstablished(ctx, o)
 		if err != nil {
 			return err
 		}
-		kinds = append(kinds, defined(live)...)
+		kinds = append(kinds, servedKinds(live)...)
 	}
 	if len(kinds) == 0 {
 		return nil
 	}
 	var missing error
-	err := wait.PollUntilContextTimeout(ctx, lookEvery, servedWithin, true, func(context.Context) (bool, error) {
+	err := wait.PollUntilContextTimeout(ctx, pollInterval, servedTimeout, true, func(context.Context) (bool, error) {
 		meta.MaybeResetRESTMapper(a.Mapper)
 		for _, k := range kinds {
 			switch _, missing = a.Mapper.RESTMapping(k.GroupKind(), k.Version); {
@@ -60,13 +60,13 @@ func (a *Applier) settle(ctx context.Context, stage []manifest.Object) error {
 		return true, nil
 	})
 	if wait.Interrupted(err) && ctx.Err() == nil {
-		return fmt.Errorf("a new kind is not found after %s: %w", servedWithin, missing)
+		return fmt.Errorf("a new kind is not found after %s: %w", servedTimeout, missing)
 	}
 	return err
 }
 
 // servedKinds returns the served versions of the kind that a CRD defines.
-func defined(o *unstructured.Unstructured) []schema.GroupVersionKind {
+func servedKinds(o *unstructured.Unstructured) []schema.GroupVersionKind {
 	group, _, _ := unstructured.NestedString(o.Object, "spec", "group")
 	kind, _, _ := unstructured.NestedString(o.Object, "spec", "names", "kind")
 	versions, _, _ := unstructured.NestedSlice(o.Object, "spec", "versions")
@@ -81,24 +81,24 @@ func defined(o *unstructured.Unstructured) []schema.GroupVersionKind {
 }
 
 // waitEstablished waits until the CRD o is established, and returns the live object.
-func (a *Applier) served(ctx context.Context, o manifest.Object) (live *unstructured.Unstructured, err error) {
+func (a *Applier) waitEstablished(ctx context.Context, o manifest.Object) (live *unstructured.Unstructured, err error) {
 	resource, err := a.resource(o.ID(), o.GroupVersionKind().Version)
 	if err != nil {
 		return nil, err
 	}
-	said := "it has no conditions yet"
-	err = wait.PollUntilContextTimeout(ctx, lookEvery, servedWithin, true, func(ctx context.Context) (bool, error) {
+	lastMessage := "it has no conditions yet"
+	err = wait.PollUntilContextTimeout(ctx, pollInterval, servedTimeout, true, func(ctx context.Context) (bool, error) {
 		if live, err = resource.Get(ctx, o.GetName(), metav1.GetOptions{}); err != nil {
 			return false, err
 		}
 		ok, message := established(live)
 		if message != "" {
-			said = message
+			lastMessage = message
 		}
 		return ok, nil
 	})
 	if wait.Interrupted(err) && ctx.Err() == nil {
-		err = fmt.Errorf("%s is not served after %s: %s", o.ID(), servedWithin, said)
+		err = fmt.Errorf("%s is not served after %s: %s", o.ID(), servedTimeout, lastMessage)
 	}
 	return live, err
 }
@@ -127,7 +127,7 @@ func (a *Applier) removeForReplacement(ctx context.Context, resource dynamic.Res
 	if err := a.remove(ctx, resource, fresh, policy); err != nil {
 		return err
 	}
-	return a.gone(ctx, resource, fresh.ID, fresh.UID, time.Now().Add(a.goneWithin()))
+	return a.waitDeleted(ctx, resource, fresh.ID, fresh.UID, time.Now().Add(a.deletionTimeout()))
 }
 
 // remove deletes the object of fresh. It fails with a conflict if the UID or resourceVersion changed.
@@ -142,10 +142,10 @@ func (a *Applier) remove(ctx context.Context, resource dynamic.ResourceInterface
 }
 
 // waitDeleted waits until the deadline for the object's deletion, and reports the finalizers that block it.
-func (a *Applier) gone(ctx context.Context, resource dynamic.ResourceInterface, id manifest.ID, uid types.UID, by time.Time) error {
+func (a *Applier) waitDeleted(ctx context.Context, resource dynamic.ResourceInterface, id manifest.ID, uid types.UID, deadline time.Time) error {
 	var blockers []string
-	told := false
-	err := wait.PollUntilContextTimeout(ctx, lookEvery, max(time.Until(by), lastLook), true, func(ctx context.Context) (bool, error) {
+	reported := false
+	err := wait.PollUntilContextTimeout(ctx, pollInterval, max(time.Until(deadline), minDeletionWait), true, func(ctx context.Context) (bool, error) {
 		live, err := resource.Get(ctx, id.Name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) || err == nil && live.GetUID() != uid {
 			return true, nil
@@ -153,16 +153,16 @@ func (a *Applier) gone(ctx context.Context, resource dynamic.ResourceInterface, 
 		if err != nil {
 			return false, err
 		}
-		if blockers = live.GetFinalizers(); !told && len(blockers) > 0 {
-			told = true
-			a.tell("%s is being deleted; waiting for finalizers %q", id, blockers)
+		if blockers = live.GetFinalizers(); !reported && len(blockers) > 0 {
+			reported = true
+			a.report("%s is being deleted; waiting for finalizers %q", id, blockers)
 		}
 		return false, nil
 	})
 	if wait.Interrupted(err) && ctx.Err() == nil {
-		return fmt.Errorf("still terminating after %s, blocked by finalizers %q", a.goneWithin(), blockers)
+		return fmt.Errorf("still terminating after %s, blocked by finalizers %q", a.deletionTimeout(), blockers)
 	}
 	return err
 }
 
-func (a *Applier) goneWithin() time.Duration { return cmp.Or(a.GoneWithin, 2*time.Minute) }
+func (a *Applier) deletionTimeout() time.Duration { return cmp.Or(a.GoneWithin, 2*time.Minute) }

@@ -15,7 +15,7 @@ const maxReason = 400
 
 // unverifiedReason explains why a failed dry run is inconclusive. It returns "" if the failure is an error in
 // the object.
-func (s *session) excuse(err error, about manifest.ID, doubt string) string {
+func (s *session) unverifiedReason(err error, about manifest.ID, caveat string) string {
 	status := apierrors.APIStatus(nil)
 	if !errors.As(err, &status) {
 		return ""
@@ -23,18 +23,18 @@ func (s *session) excuse(err error, about manifest.ID, doubt string) string {
 	message := status.Status().Message
 	switch {
 	case strings.Contains(message, "does not support dry run"):
-		return "an admission webhook refuses dry runs: " + s.told(message)
+		return "an admission webhook refuses dry runs: " + s.quote(message)
 	case strings.Contains(message, "failed calling webhook"):
-		return "an admission webhook is unavailable: " + s.told(message)
-	case doubt != "":
-		return doubt
+		return "an admission webhook is unavailable: " + s.quote(message)
+	case caveat != "":
+		return caveat
 	}
-	if id, ok := s.crowd.named(message, about); ok {
+	if id, ok := s.index.missingReference(message, about); ok {
 		return id.String() + " is created by the same plan"
 	}
 	return ""
 }
 
-func (s *session) told(message string) string {
+func (s *session) quote(message string) string {
 	return text.Head(s.mask.Text(message), maxReason, "… (cut)")
 }

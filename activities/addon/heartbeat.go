@@ -19,11 +19,11 @@ const maxProgress = 512
 
 // startHeartbeat sends heartbeats with the last message passed to report, until stop is called. It does nothing
 // outside an activity.
-func pulse(ctx context.Context) (tell func(string), stop func()) {
-	return beat(ctx, PulseEvery)
+func startHeartbeat(ctx context.Context) (report func(string), stop func()) {
+	return heartbeatEvery(ctx, PulseEvery)
 }
 
-func beat(ctx context.Context, every time.Duration) (tell func(string), stop func()) {
+func heartbeatEvery(ctx context.Context, every time.Duration) (report func(string), stop func()) {
 	if !activity.IsActivity(ctx) {
 		return func(string) {}, func() {}
 	}
@@ -43,8 +43,8 @@ func beat(ctx context.Context, every time.Duration) (tell func(string), stop fun
 			}
 		}
 	}()
-	tell = func(progress string) { last.Store(text.Head(progress, maxProgress, "…")) }
-	return tell, func() { close(done); <-stopped }
+	report = func(progress string) { last.Store(text.Head(progress, maxProgress, "…")) }
+	return report, func() { close(done); <-stopped }
 }
 
 // attempt returns the activity's attempt number, starting at 1.

@@ -34,8 +34,8 @@ func TestExcuse(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := &session{crowd: crowd{absent: map[manifest.ID]bool{absent: true, about: true}}}
-			if got := s.excuse(test.err, about, ""); got != test.want {
+			s := &session{index: setIndex{absent: map[manifest.ID]bool{absent: true, about: true}}}
+			if got := s.unverifiedReason(test.err, about, ""); got != test.want {
 				t.Errorf("the excuse is %q, want %q", got, test.want)
 			}
 		})

@@ -7,7 +7,7 @@ import (
 
 // sweepable reports whether a sweep should check a. The other add-ons are suspended, being deleted or already
 // being reconciled.
-func swept(a *addons.Addon) bool {
+func sweepable(a *addons.Addon) bool {
 	if !a.DeletionTimestamp.IsZero() || a.Suspended() {
 		return false
 	}
@@ -21,13 +21,13 @@ func swept(a *addons.Addon) bool {
 
 // mayRecover reports whether the failed add-on a is worth retrying early, given a successful render: either no
 // sync had started, or the content differs from the one that failed.
-func mended(a *addons.Addon, seen *look.Look) bool {
-	return a.Status.Sync == nil || a.Status.Sync.Hash != seen.Render.Content
+func mayRecover(a *addons.Addon, observed *look.Look) bool {
+	return a.Status.Sync == nil || a.Status.Sync.Hash != observed.Render.Content
 }
 
 // differs reports whether the observed state differs from the add-on's status.
-func differs(a *addons.Addon, seen *look.Look) bool {
-	preview := previewOf(seen)
+func differs(a *addons.Addon, observed *look.Look) bool {
+	preview := previewOf(observed)
 	now := addons.AddonStatus{
 		Revision: preview.Revision,
 		Resolved: &addons.Resolved{Version: preview.Version, Digest: preview.Digest},
@@ -35,18 +35,18 @@ func differs(a *addons.Addon, seen *look.Look) bool {
 		Health:   &addons.Health{Status: addons.HealthStatus(preview.Health.Status)},
 	}
 	now.Fit() // truncate like the stored status
-	return glanceOf(&a.Status) != glanceOf(&now) || contentMoved(&a.Status, preview.Hash) || gateMoved(a.Status.Phase, seen) ||
-		warningMoved(&a.Status, preview.Warning)
+	return summarizeStatus(&a.Status) != summarizeStatus(&now) || contentChanged(&a.Status, preview.Hash) || blockedChanged(a.Status.Phase, observed) ||
+		warningChanged(&a.Status, preview.Warning)
 }
 
 // statusSummary holds the status fields that can change without a sync.
-type glance struct {
+type statusSummary struct {
 	revision, version, digest, plan string
 	health                          addons.HealthStatus
 }
 
-func glanceOf(s *addons.AddonStatus) glance {
-	g := glance{revision: s.Revision}
+func summarizeStatus(s *addons.AddonStatus) statusSummary {
+	g := statusSummary{revision: s.Revision}
 	if s.Resolved != nil {
 		g.version, g.digest = s.Resolved.Version, s.Resolved.Digest
 	}
@@ -61,20 +61,20 @@ func glanceOf(s *addons.AddonStatus) glance {
 
 // contentChanged reports whether a Synced add-on renders other content than was applied, even if no object
 // needs a write. In other phases, the plan hash reveals the change.
-func contentMoved(s *addons.AddonStatus, hash string) bool {
+func contentChanged(s *addons.AddonStatus, hash string) bool {
 	return s.Phase == addons.PhaseSynced && s.AppliedHash != hash
 }
 
 // warningChanged reports whether a synced add-on gained its first warning or lost its last.
-func warningMoved(s *addons.AddonStatus, warning string) bool {
+func warningChanged(s *addons.AddonStatus, warning string) bool {
 	return s.Phase == addons.PhaseSynced && (s.Warning != "") != (warning != "")
 }
 
 // blockedChanged reports whether the plan became blocked or unblocked. The plan hash does not show this,
 // because it does not cover the ownership of objects.
-func gateMoved(phase addons.Phase, seen *look.Look) bool {
+func blockedChanged(phase addons.Phase, observed *look.Look) bool {
 	if phase == addons.PhaseBlocked {
-		return seen.Blocked == "" && seen.Adopts == ""
+		return observed.Blocked == "" && observed.Adopts == ""
 	}
-	return seen.Blocked != ""
+	return observed.Blocked != ""
 }

@@ -30,7 +30,7 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 	}
 	inventory, err := a.Look.Inventory(ctx, o.Name, setstore.Digest(in.Inventory))
 	if err != nil {
-		return wire.AddonHealth{}, judged(err)
+		return wire.AddonHealth{}, classify(err)
 	}
 	since := a.Now().Sub(cmp.Or(o.Status.LastSynced, &o.CreationTimestamp).Time)
 	unchanged := &outcome.NotYet{After: min(max(since, time.Second), time.Minute), What: o.Name + " is still " + in.Told.Status}
@@ -55,7 +55,7 @@ func (a *Activities) polled(ctx context.Context, in wire.AddonSettleInput) (*add
 	if err == nil && string(o.UID) == in.Addon.UID && look.Settled(o) && o.Status.Sets.Inventory == in.Inventory && a.justSynced(o) {
 		return o, nil
 	}
-	return a.present(ctx, in.Addon)
+	return a.getActive(ctx, in.Addon)
 }
 
 func (a *Activities) justSynced(o *addons.Addon) bool {
@@ -93,14 +93,14 @@ func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask,
 		return look.Mask(manifest.Set{}, values), err
 	}
 	applied, err := a.Store.Render(ctx, o.Name, setstore.Digest(o.Status.Sets.Render))
-	return look.Mask(applied.Set, values), lost(err)
+	return look.Mask(applied.Set, values), classifyLost(err)
 }
 
 // masked returns err without the add-on's secrets, or the error from reading them.
 func (a *Activities) masked(ctx context.Context, o *addons.Addon, err error) error {
-	secrets, noSecrets := a.secretsOf(ctx, o)
-	if noSecrets != nil {
-		return noSecrets
+	secrets, readErr := a.secretsOf(ctx, o)
+	if readErr != nil {
+		return readErr
 	}
-	return cut(secrets, err)
+	return safeError(secrets, err)
 }

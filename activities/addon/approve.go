@@ -16,14 +16,14 @@ import (
 )
 
 // defaultRequester is recorded when the requester is unknown, except that it has access to the Temporal server.
-const byTemporal = "temporal"
+const defaultRequester = "temporal"
 
 // AskForSync approves the pending plan. The approval is stored on the Addon, so it outlives the workflow that
 // received the request.
 func (a *Activities) AskForSync(ctx context.Context, in wire.SyncInput) error {
 	who := in.Who
 	if who == "" {
-		who = cmp.Or(whoAsked(ctx), byTemporal)
+		who = cmp.Or(requester(ctx), defaultRequester)
 	}
 	r := approve.Request{Plan: in.Plan, Who: who}
 	_, err := approve.Ask(ctx, a.Client, in.Addon.Name, in.Addon.UID, r)
@@ -38,7 +38,7 @@ func (a *Activities) AskForSync(ctx context.Context, in wire.SyncInput) error {
 
 // requester returns the identity of the Temporal client that requested a sync from this activity's workflow. It
 // returns "" unless the history names exactly one.
-func whoAsked(ctx context.Context) string {
+func requester(ctx context.Context) string {
 	if !activity.IsActivity(ctx) {
 		return ""
 	}

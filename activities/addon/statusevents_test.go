@@ -91,7 +91,7 @@ func TestChanges(t *testing.T) {
 		{"they are on their way", in(addons.PhaseSynced, "", healthy("Healthy", "")), in(addons.PhaseSynced, "", healthy("Progressing", "")), wire.AddonPublishInput{}, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if diff := cmp.Diff(tt.want, changes(&tt.old, &tt.now, tt.in)); diff != "" {
+			if diff := cmp.Diff(tt.want, statusEvents(&tt.old, &tt.now, tt.in)); diff != "" {
 				t.Errorf("events (-want +got):\n%s", diff)
 			}
 		})
@@ -109,7 +109,7 @@ func TestFarewell(t *testing.T) {
 		"deleted without uninstall": {false, "", events.Normal("Released", "no longer managed; all objects are retained")},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(tt.want, farewell(tt.uninstalled, tt.kept)); diff != "" {
+			if diff := cmp.Diff(tt.want, removalEvent(tt.uninstalled, tt.kept)); diff != "" {
 				t.Errorf("event (-want +got):\n%s", diff)
 			}
 		})
