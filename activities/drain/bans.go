@@ -16,9 +16,9 @@ func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Ban
 	case err != nil || !known:
 		return wire.Bans{}, err
 	case proxy.Bans == nil:
-		return wire.Bans{}, notYet("the api at --%s counts no bans yet: it is older than this worker", FlagURL)
+		return wire.Bans{}, notYet("the API at --%s does not count bans: it is older than this worker", FlagURL)
 	case at != in.Address:
-		return wire.Bans{}, notYet("the api knows Proxy %s at %s:%d, not yet at %s:%d", in.Proxy, at.Host, at.Port, in.Address.Host, in.Address.Port)
+		return wire.Bans{}, notYet("the API has Proxy %s at %s:%d, not yet at %s:%d", in.Proxy, at.Host, at.Port, in.Address.Host, in.Address.Port)
 	}
 	return wire.Bans{Count: *proxy.Bans, Targets: proxy.banTargets()}, nil
 }

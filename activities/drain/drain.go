@@ -70,9 +70,9 @@ func (a *Activities) AwaitDrained(ctx context.Context, in wire.DrainInput) error
 	case err != nil || !known: // An unknown proxy has no leases.
 		return err
 	case proxy.Phase != wire.PhaseDraining: // The API may still grant leases.
-		return &outcome.NotYet{After: staleCacheDelay, What: fmt.Sprintf("the api has not seen yet that Proxy %s drains", in.Proxy)}
+		return &outcome.NotYet{After: staleCacheDelay, What: fmt.Sprintf("the API has not yet observed that Proxy %s is draining", in.Proxy)}
 	case *proxy.ActiveLeases > 0:
-		return notYet("instance %d of Proxy %s has leases: %d", in.Incarnation, in.Proxy, *proxy.ActiveLeases)
+		return notYet("instance %d of Proxy %s has active leases: %d", in.Incarnation, in.Proxy, *proxy.ActiveLeases)
 	}
 	return nil
 }

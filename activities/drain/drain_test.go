@@ -42,8 +42,8 @@ func TestAwaitDrained(t *testing.T) {
 		says  string
 	}{
 		{name: "no lease is left", code: 200, body: `{"phase":"Draining","activeLeases":0}`},
-		{name: "leases are left", code: 200, body: `{"phase":"Draining","activeLeases":2}`, after: pollInterval, says: "instance 3 of Proxy crawl/demo has leases: 2"},
-		{name: "the api may still lend", code: 200, body: `{"phase":"Ready","activeLeases":0}`, after: staleCacheDelay, says: "has not seen yet"},
+		{name: "leases are left", code: 200, body: `{"phase":"Draining","activeLeases":2}`, after: pollInterval, says: "instance 3 of Proxy crawl/demo has active leases: 2"},
+		{name: "the api may still lend", code: 200, body: `{"phase":"Ready","activeLeases":0}`, after: staleCacheDelay, says: "has not yet observed"},
 		{name: "an unknown proxy has no leases", code: 404, body: `{"error":"unknown_proxy"}`},
 		{name: "a 404 of something else proves nothing", code: 404, body: `nginx`, after: pollInterval, says: "404"},
 		{name: "an answer of something else proves nothing", code: 200, body: `{"phase":"Draining"}`, after: pollInterval, says: "--api-url is not a Fairlead API"},

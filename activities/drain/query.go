@@ -74,7 +74,7 @@ func parseResponse(ref wire.ProxyRef, code int, body []byte) (proxy proxyRespons
 	case code == http.StatusUnauthorized:
 		return proxy, false, notYet("the API rejected the worker's token: check --%s", FlagTokenFile)
 	case code != http.StatusOK:
-		return proxy, false, notYet("the api answers %d %s when asked about Proxy %s", code, proxy.Error, ref)
+		return proxy, false, notYet("the API returned %d %s for Proxy %s", code, proxy.Error, ref)
 	case !readable || proxy.ActiveLeases == nil:
 		return proxy, false, notYet("--%s is not a Fairlead API", FlagURL)
 	}

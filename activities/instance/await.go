@@ -93,7 +93,7 @@ func stillThere(ctx context.Context, in wire.InstanceInput, inst provider.Instan
 	if waited(ctx) > in.Patience {
 		return unknown(ctx, what), nil
 	}
-	return unknown(ctx, what), &outcome.NotYet{After: pollDelay(ctx), What: in.Entry.Name + " is still there: " + what}
+	return unknown(ctx, what), &outcome.NotYet{After: pollDelay(ctx), What: in.Entry.Name + " still exists: " + what}
 }
 
 func unknown(ctx context.Context, message string) wire.Instance {

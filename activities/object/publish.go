@@ -33,9 +33,9 @@ func (a *Activities) Publish(ctx context.Context, in wire.PublishInput) error {
 	status := toStatus(in.Status)
 	switch {
 	case p.Status.Sequence > status.Sequence:
-		return fmt.Errorf("%w: Proxy %s has status %d, this is %d", outcome.ErrSuperseded, in.Proxy, p.Status.Sequence, status.Sequence)
+		return fmt.Errorf("%w: Proxy %s has status sequence %d, which is newer than %d", outcome.ErrSuperseded, in.Proxy, p.Status.Sequence, status.Sequence)
 	case p.Status.Sequence == status.Sequence && !equality.Semantic.DeepEqual(p.Status, status):
-		return fmt.Errorf("%w: another status %d of Proxy %s is stored", outcome.ErrSuperseded, status.Sequence, in.Proxy)
+		return fmt.Errorf("%w: a different status with sequence %d is stored for Proxy %s", outcome.ErrSuperseded, status.Sequence, in.Proxy)
 	case p.Status.Sequence == status.Sequence:
 		return nil
 	}

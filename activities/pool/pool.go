@@ -95,7 +95,7 @@ func (a *Activities) gather(ctx context.Context, ref wire.PoolRef, load loader) 
 	}
 	if pool.Spec.List != nil && !deleting(pool) {
 		if s.source = load(ctx, pool, s.members); errors.Is(s.source.err, errSuperseded) {
-			return nil, errors.Join(errSuperseded, &outcome.NotYet{After: handoverDelay, What: "passing the attempt on"})
+			return nil, errors.Join(errSuperseded, &outcome.NotYet{After: handoverDelay, What: "retrying on another worker"})
 		}
 	}
 	s.applyVerdicts()

@@ -44,11 +44,11 @@ func NewVectors(r prometheus.Registerer) (*Vectors, error) {
 	v := &Vectors{
 		labelled: &labelSet{proxies: map[string]bool{}},
 		duration: prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: "healthcheck_duration_seconds", Help: "Time that successful probes took, by proxy.",
+			Name: "healthcheck_duration_seconds", Help: "Duration of successful probes, by proxy.",
 			Buckets: []float64{.01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
 		}, []string{"proxy"}),
 		failures: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "healthcheck_failures_total", Help: "Probes that found a proxy not working, by proxy.",
+			Name: "healthcheck_failures_total", Help: "Failed probes, excluding inconclusive ones, by proxy.",
 		}, []string{"proxy"}),
 	}
 	for _, c := range []prometheus.Collector{v.duration, v.failures} {

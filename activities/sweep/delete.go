@@ -98,11 +98,11 @@ func (p *Provider) mismatch(inst provider.Instance, s wire.Suspect, cluster stri
 	case o.UID != s.UID:
 		return "it belongs to another Proxy now"
 	case o.ClusterID != cluster:
-		return fmt.Sprintf("it belongs to cluster %q, this is %q", o.ClusterID, cluster)
+		return fmt.Sprintf("it belongs to cluster %q, not %q", o.ClusterID, cluster)
 	case !p.Orphans.inScope(o.Namespace):
-		return fmt.Sprintf("its Proxy is of namespace %q, which is not ours (--namespace)", o.Namespace)
+		return fmt.Sprintf("its Proxy's namespace %q is not watched (--namespace)", o.Namespace)
 	case inst.Incarnation != s.Incarnation:
-		return "it is another incarnation now"
+		return "its incarnation has changed"
 	case !p.Orphans.oldEnough(inst, p.now()):
 		return "it is not old enough"
 	case o.Namespace == "" || o.Name == "": // Its workflow cannot be looked up.

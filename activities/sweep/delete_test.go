@@ -117,12 +117,12 @@ func TestDeleteOrphan(t *testing.T) {
 		"not if its workflow cannot be seen": {suspect: m.make("unseen", "u-unseen", old), change: func(_ *Provider, c *calls, _ *wire.Suspect) { c.fail = errors.New("Temporal is away") }, fails: "Temporal is away"},
 		"not if the objects cannot be read":  {suspect: m.make("blind", "u-blind", old), change: func(p *Provider, _ *calls, _ *wire.Suspect) { p.Live = unreadable }, fails: "list all Proxies: etcd is away"},
 		"not if it is new":                   {suspect: m.make("new", "u-new", 9*time.Minute), reason: "it is not old enough"},
-		"not another incarnation":            {suspect: m.make("again", "u-again", old), change: func(_ *Provider, _ *calls, s *wire.Suspect) { s.Incarnation = 2 }, reason: "it is another incarnation now"},
+		"not another incarnation":            {suspect: m.make("again", "u-again", old), change: func(_ *Provider, _ *calls, s *wire.Suspect) { s.Incarnation = 2 }, reason: "its incarnation has changed"},
 		"not another owner's":                {suspect: m.make("taken", "u-taken", old), change: func(_ *Provider, _ *calls, s *wire.Suspect) { s.UID = "u-former" }, reason: "it belongs to another Proxy now"},
 		"not one that hides its owner":       {suspect: m.make("", "u-nameless", old), reason: "its owner metadata is incomplete"},
 		"not while only reporting":           {suspect: m.make("reported", "u-reported", old), change: func(p *Provider, _ *calls, _ *wire.Suspect) { p.Orphans.Mode = Report }, reason: "--orphans is report"},
 		"of a namespace of ours":             {suspect: m.make("ours", "u-ours", old), change: func(p *Provider, _ *calls, _ *wire.Suspect) { p.Orphans.Namespaces = []string{ns, "crawlers"} }},
-		"not of another's namespace":         {suspect: m.make("theirs", "u-theirs", old), change: func(p *Provider, _ *calls, _ *wire.Suspect) { p.Orphans.Namespaces = []string{ns} }, reason: `its Proxy is of namespace "crawlers", which is not ours (--namespace)`},
+		"not of another's namespace":         {suspect: m.make("theirs", "u-theirs", old), change: func(p *Provider, _ *calls, _ *wire.Suspect) { p.Orphans.Namespaces = []string{ns} }, reason: `its Proxy's namespace "crawlers" is not watched (--namespace)`},
 		"of the cluster that was given": {
 			suspect: m.make("restored", "u-restored", old, func(o *process.Options) { o.ClusterID = "former" }),
 			change: func(p *Provider, _ *calls, _ *wire.Suspect) {
@@ -139,7 +139,7 @@ func TestDeleteOrphan(t *testing.T) {
 			change: func(p *Provider, _ *calls, _ *wire.Suspect) {
 				p.Provider = m.open(func(o *process.Options) { o.ClusterID = "former" })
 			},
-			reason: `it belongs to cluster "former", this is "` + id + `"`,
+			reason: `it belongs to cluster "former", not "` + id + `"`,
 		},
 	}
 	for name, tt := range tests {

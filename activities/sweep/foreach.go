@@ -37,7 +37,7 @@ func forEach(ctx context.Context, refs []wire.ProxyRef, do func(context.Context,
 	}
 	_ = group.Wait() // The goroutines always return nil.
 	if first != nil {
-		return done, fmt.Errorf("%d of %d failed, the first: %w", len(refs)-done, len(refs), first)
+		return done, fmt.Errorf("%d of %d failed; first error: %w", len(refs)-done, len(refs), first)
 	}
 	return done, nil
 }

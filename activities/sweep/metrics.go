@@ -28,8 +28,8 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 		return prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, []string{"provider", "target"})
 	}
 	m := &Metrics{
-		up:       gauge("proxy_operator_provider_target_up", "1 when the target of the provider could be reached at the last check, else 0."),
-		duration: gauge("proxy_operator_provider_check_duration_seconds", "Time that the last check of the provider took."),
+		up:       gauge("proxy_operator_provider_target_up", "Whether the provider's target was ready at the last check (1 or 0)."),
+		duration: gauge("proxy_operator_provider_check_duration_seconds", "Duration of the provider's last check."),
 		at:       gauge("proxy_operator_provider_check_timestamp_seconds", "Unix time of the last check of the provider."),
 		orphans: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "proxy_operator_orphans_total", Help: "Confirmed orphans, by provider and by outcome: deleted, left or failed.",

@@ -86,7 +86,7 @@ func (o *Objects) startAll(ctx context.Context, refs []wire.ProxyRef) (started i
 	close(signaled)
 	for ref := range signaled {
 		started++
-		o.Log.Info("a Proxy had no workflow: started one", "proxy", ref.String())
+		o.Log.Info("started the missing workflow of a Proxy", "proxy", ref.String())
 	}
 	return started, err
 }
@@ -124,7 +124,7 @@ func (o *Objects) prune(ctx context.Context) (pruned []string, err error) {
 			continue
 		}
 		if err := o.Live.Delete(ctx, h, client.Preconditions{UID: &h.UID}); client.IgnoreNotFound(err) != nil {
-			problems = append(problems, fmt.Errorf("remove ProviderHealth %s, whose provider left the providers file: %w", h.Name, err))
+			problems = append(problems, fmt.Errorf("delete ProviderHealth %s of a removed provider: %w", h.Name, err))
 			continue
 		}
 		pruned = append(pruned, h.Name)

@@ -94,7 +94,7 @@ func TestSweep(t *testing.T) {
 		p, _, told := inMemory(t, aPair("a", noInstance), aPair("b", noInstance), aPair("stray", noProxy))
 		told.fail = errors.New("Temporal is away " + strings.Repeat("x", 4000))
 		r, err := p.Sweep(t.Context(), wire.SweepInput{})
-		if err != nil || r.Woken != 0 || len(r.Suspects) != 1 || !strings.HasPrefix(r.Problem, "2 of 2 failed, the first: Temporal is away") || len(r.Problem) > maxProblem {
+		if err != nil || r.Woken != 0 || len(r.Suspects) != 1 || !strings.HasPrefix(r.Problem, "2 of 2 failed; first error: Temporal is away") || len(r.Problem) > maxProblem {
 			t.Errorf("result %+v, error %v", r, err)
 		}
 	})

@@ -32,7 +32,7 @@ func (p *Provider) adopt(ctx context.Context, req provider.Request, pod *corev1.
 	}
 	maps.Copy(pod.Annotations, meta.Annotations)
 	if err := p.client.Patch(ctx, pod, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner); err != nil {
-		return fmt.Errorf("put labels on pod %s/%s: %w", pod.Namespace, pod.Name, err)
+		return fmt.Errorf("adopt pod %s/%s: %w", pod.Namespace, pod.Name, err)
 	}
 	return nil
 }

@@ -78,7 +78,7 @@ func observe(pod *corev1.Pod, suffix string) provider.Instance {
 
 // terminatingMessage describes a terminating pod, and the remedy if its node is down.
 func terminatingMessage(pod *corev1.Pod) string {
-	text := "the pod is being deleted since " + pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04:05 MST")
+	text := "the pod has been terminating since " + pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04:05 MST")
 	if pod.Spec.NodeName != "" {
 		text += "; its node " + pod.Spec.NodeName + " must stop it. If the node is down, restore it or abandon the pod with the annotation crawl.example.com/skip-cleanup"
 	}
@@ -105,7 +105,7 @@ func condition(pod *corev1.Pod, kind corev1.PodConditionType) corev1.PodConditio
 
 // exitedMessage explains why a pod has succeeded or failed.
 func exitedMessage(pod *corev1.Pod) string {
-	text := "the pod ended as " + string(pod.Status.Phase)
+	text := "the pod is in phase " + string(pod.Status.Phase)
 	if pod.Status.Reason != "" {
 		text += " (" + pod.Status.Reason + ")"
 	}

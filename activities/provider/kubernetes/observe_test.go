@@ -35,8 +35,8 @@ func TestStateFollowsThePod(t *testing.T) {
 		"no node has room": {corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{{
 			Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: "Unschedulable", Message: "0/1 nodes are available",
 		}}}, provider.Provisioning, "Unschedulable: 0/1 nodes are available"},
-		"evicted":   {corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: "low on memory"}, provider.Stopped, "the pod ended as Failed (Evicted): low on memory"},
-		"succeeded": {corev1.PodStatus{Phase: corev1.PodSucceeded}, provider.Stopped, "the pod ended as Succeeded"},
+		"evicted":   {corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: "low on memory"}, provider.Stopped, "the pod is in phase Failed (Evicted): low on memory"},
+		"succeeded": {corev1.PodStatus{Phase: corev1.PodSucceeded}, provider.Stopped, "the pod is in phase Succeeded"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b.setStatus(t, req.ID, test.status)
@@ -71,7 +71,7 @@ func TestAPodThatIsBeingDeletedIsStillThere(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if inst := b.get(req.ID); inst.State != provider.Unknown || !strings.Contains(inst.Message, "being deleted since") {
+	if inst := b.get(req.ID); inst.State != provider.Unknown || !strings.Contains(inst.Message, "terminating since") {
 		t.Errorf("the instance is %+v", inst)
 	}
 	if inst := b.create(req); inst.State != provider.Unknown {

@@ -105,5 +105,5 @@ func takenError(at netip.AddrPort, err error) error {
 	if findErr != nil || listener == nil {
 		return err
 	}
-	return fmt.Errorf("%w: process %d (%s) listens there", err, listener.PID, listener.Command)
+	return fmt.Errorf("%w: held by process %d (%s)", err, listener.PID, listener.Command)
 }

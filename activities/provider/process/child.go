@@ -126,7 +126,7 @@ func (c *child) waitListening(ctx context.Context) error {
 			}
 			return c.diedError("its process died at once (" + how + ")")
 		case <-timeout.C:
-			return c.diedError("its process does not listen after " + startTimeout.String())
+			return c.diedError("its process is not listening after " + startTimeout.String())
 		case <-ctx.Done():
 			return fmt.Errorf("the process is not listening yet: %w: %w", ctx.Err(), provider.ErrTransient)
 		case <-tick.C:

@@ -33,7 +33,7 @@ func (p *Provider) Disown(ctx context.Context, id provider.ID) error {
 	}
 	err = os.Rename(dir, filepath.Join(p.stateDir, disownedPrefix+id.Name))
 	if err != nil {
-		return diskError("put an instance out of sight", err)
+		return diskError("rename the directory of a disowned instance", err)
 	}
 	return nil
 }

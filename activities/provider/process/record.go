@@ -96,7 +96,7 @@ func (p *Provider) writeDir(dir string, r *record, auth string) error {
 		return errors.Join(err, os.RemoveAll(tmp))
 	}
 	if err := os.Rename(tmp, dir); err != nil {
-		return errors.Join(diskError("put the directory of an instance in place", err), os.RemoveAll(tmp))
+		return errors.Join(diskError("rename the directory of a new instance", err), os.RemoveAll(tmp))
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func (p *Provider) checkIdentity() error {
 	if err == nil && id == p.stateID {
 		return nil
 	}
-	what := "is another one now"
+	what := "was replaced by a different directory"
 	if err != nil {
 		what = "cannot be read: " + err.Error()
 	}
@@ -112,14 +112,14 @@ func (p *Provider) create() error {
 	// If several processes race, the first to link its file wins.
 	tmp := filepath.Join(p.stateDir, newPrefix+"identity-"+rand.Text())
 	if err := writeSynced(tmp, strings.ToLower(rand.Text()[:12])+"\n"); err != nil {
-		return diskError("give the state directory an identity", err)
+		return diskError("write the identity of the state directory", err)
 	}
 	err := os.Link(tmp, filepath.Join(p.stateDir, markerFile))
 	if err != nil && !errors.Is(err, os.ErrExist) {
-		return errors.Join(diskError("give the state directory an identity", err), os.Remove(tmp))
+		return errors.Join(diskError("write the identity of the state directory", err), os.Remove(tmp))
 	}
 	if err := os.Remove(tmp); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return diskError("give the state directory an identity", err)
+		return diskError("write the identity of the state directory", err)
 	}
 	return nil
 }

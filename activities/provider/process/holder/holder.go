@@ -27,7 +27,7 @@ type Holder struct {
 func Find(address string) (*Holder, error) {
 	want, err := netip.ParseAddrPort(address)
 	if err != nil {
-		return nil, fmt.Errorf("find who listens on %q: %w", address, err)
+		return nil, fmt.Errorf("find the listener on %q: %w", address, err)
 	}
 	want = netip.AddrPortFrom(want.Addr().Unmap(), want.Port())
 	inodes := map[string]bool{}
