@@ -19,8 +19,9 @@ import (
 
 var demo = wire.DrainInput{Proxy: wire.ProxyRef{Namespace: "crawl", Name: "demo", UID: "u"}, Incarnation: 3}
 
-// looked returns when to look again and why, zero for a proxy without leases.
-func looked(t *testing.T, a *Activities) (time.Duration, string) {
+// pollOnce runs AwaitDrained and returns the retry delay and its reason, or zero values if the proxy is
+// drained.
+func pollOnce(t *testing.T, a *Activities) (time.Duration, string) {
 	t.Helper()
 	err := a.AwaitDrained(t.Context(), demo)
 	var notYet *outcome.NotYet
@@ -28,28 +29,28 @@ func looked(t *testing.T, a *Activities) (time.Duration, string) {
 	case err == nil:
 		return 0, ""
 	case !errors.As(err, &notYet):
-		t.Fatalf("error = %v, want one that is no failure", err)
+		t.Fatalf("error = %v, want NotYet", err)
 	}
 	return notYet.After, notYet.What
 }
 
 func TestAwaitDrained(t *testing.T) {
 	tests := []struct {
-		name  string
-		code  int
-		body  string
-		after time.Duration
-		says  string
+		name        string
+		code        int
+		body        string
+		after       time.Duration
+		wantMessage string
 	}{
 		{name: "no lease is left", code: 200, body: `{"phase":"Draining","activeLeases":0}`},
-		{name: "leases are left", code: 200, body: `{"phase":"Draining","activeLeases":2}`, after: pollInterval, says: "instance 3 of Proxy crawl/demo has active leases: 2"},
-		{name: "the api may still lend", code: 200, body: `{"phase":"Ready","activeLeases":0}`, after: staleCacheDelay, says: "has not yet observed"},
+		{name: "leases are left", code: 200, body: `{"phase":"Draining","activeLeases":2}`, after: pollInterval, wantMessage: "instance 3 of Proxy crawl/demo has active leases: 2"},
+		{name: "the API may still grant leases", code: 200, body: `{"phase":"Ready","activeLeases":0}`, after: staleCacheDelay, wantMessage: "has not yet observed"},
 		{name: "an unknown proxy has no leases", code: 404, body: `{"error":"unknown_proxy"}`},
-		{name: "a 404 of something else proves nothing", code: 404, body: `nginx`, after: pollInterval, says: "404"},
-		{name: "an answer of something else proves nothing", code: 200, body: `{"phase":"Draining"}`, after: pollInterval, says: "--api-url is not a Fairlead API"},
-		{name: "the token is not known", code: 401, body: `{"error":"unauthorized"}`, after: pollInterval, says: "--api-token-file"},
-		{name: "the api is not well", code: 503, body: `{"error":"unavailable"}`, after: pollInterval, says: "503 unavailable"},
-		{name: "a redirection is not followed", code: 302, after: pollInterval, says: "302"},
+		{name: "a 404 from another service is retried", code: 404, body: `nginx`, after: pollInterval, wantMessage: "404"},
+		{name: "a response from another service is retried", code: 200, body: `{"phase":"Draining"}`, after: pollInterval, wantMessage: "--api-url is not a Fairlead API"},
+		{name: "the token is rejected", code: 401, body: `{"error":"unauthorized"}`, after: pollInterval, wantMessage: "--api-token-file"},
+		{name: "the API is unavailable", code: 503, body: `{"error":"unavailable"}`, after: pollInterval, wantMessage: "503 unavailable"},
+		{name: "a redirection is not followed", code: 302, after: pollInterval, wantMessage: "302"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -62,9 +63,9 @@ func TestAwaitDrained(t *testing.T) {
 				_, _ = io.WriteString(w, tt.body)
 			}))
 			defer api.Close()
-			after, why := looked(t, New(Options{URL: api.URL + "/"}))
-			if after != tt.after || !strings.Contains(why, tt.says) {
-				t.Errorf("again after %s, %q; want %s, %q", after, why, tt.after, tt.says)
+			after, why := pollOnce(t, New(Options{URL: api.URL + "/"}))
+			if after != tt.after || !strings.Contains(why, tt.wantMessage) {
+				t.Errorf("retry after %s, %q; want %s, %q", after, why, tt.after, tt.wantMessage)
 			}
 		})
 	}
@@ -73,13 +74,13 @@ func TestAwaitDrained(t *testing.T) {
 func TestAwaitDrainedWithoutAnAPI(t *testing.T) {
 	gone := httptest.NewServer(http.NotFoundHandler())
 	gone.Close()
-	for says, o := range map[string]Options{
+	for wantMessage, o := range map[string]Options{
 		"--api-url":                 {},
 		"connection refused":        {URL: gone.URL},
 		"(--api-token-file): open ": {URL: gone.URL, TokenFile: filepath.Join(t.TempDir(), "none")},
 	} {
-		if after, why := looked(t, New(o)); after != pollInterval || !strings.Contains(why, says) {
-			t.Errorf("again after %s, %q; want %s, %q", after, why, pollInterval, says)
+		if after, why := pollOnce(t, New(o)); after != pollInterval || !strings.Contains(why, wantMessage) {
+			t.Errorf("retry after %s, %q; want %s, %q", after, why, pollInterval, wantMessage)
 		}
 	}
 }
@@ -97,8 +98,8 @@ func TestTheTokenIsReadForEachCall(t *testing.T) {
 		if err := os.WriteFile(file, []byte(token+"\n"), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if _, why := looked(t, a); strings.Contains(why, token) {
-			t.Errorf("the text tells the token: %s", why)
+		if _, why := pollOnce(t, a); strings.Contains(why, token) {
+			t.Errorf("the message leaks the token: %s", why)
 		}
 	}
 	if diff := cmp.Diff([]string{"Bearer first", "Bearer second"}, sent); diff != "" {

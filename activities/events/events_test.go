@@ -19,14 +19,14 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// heard is what people see of an Event.
-type heard struct {
+// storedEvent holds the user-visible fields of an Event.
+type storedEvent struct {
 	Kind, Name, UID, Type, Reason, Message string
 	Count                                  int32
 }
 
-// listen returns the Events of ns, once all that was told is written.
-func listen(t *testing.T, r *events.Recorder, c client.Client, ns string) []heard {
+// flushEvents closes r and returns the Events in ns.
+func flushEvents(t *testing.T, r *events.Recorder, c client.Client, ns string) []storedEvent {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -38,17 +38,17 @@ func listen(t *testing.T, r *events.Recorder, c client.Client, ns string) []hear
 	if err := c.List(t.Context(), &list, client.InNamespace(ns)); err != nil {
 		t.Fatal(err)
 	}
-	out := make([]heard, len(list.Items))
-	for i, e := range list.Items { // sorted by name, which ends in the time
-		out[i] = heard{e.InvolvedObject.Kind, e.InvolvedObject.Name, string(e.InvolvedObject.UID), e.Type, e.Reason, e.Message, e.Count}
+	out := make([]storedEvent, len(list.Items))
+	for i, e := range list.Items { // sorted by name, which ends in a timestamp
+		out[i] = storedEvent{e.InvolvedObject.Kind, e.InvolvedObject.Name, string(e.InvolvedObject.UID), e.Type, e.Reason, e.Message, e.Count}
 	}
 	return out
 }
 
-// object is something to tell of.
+// object creates an object to record Events on.
 func object(t *testing.T, c client.Client) *corev1.ConfigMap {
 	t.Helper()
-	o := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: localtest.Namespace(t, c, "events"), Name: "told"}}
+	o := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: localtest.Namespace(t, c, "events"), Name: "demo"}}
 	if err := c.Create(t.Context(), o); err != nil {
 		t.Fatal(err)
 	}
@@ -62,17 +62,16 @@ func TestWhatIsTold(t *testing.T) {
 	r.Tell(o, events.Normal("Created", "it is up"), events.Warning("Failed", strings.Repeat("ä", 2000)))
 	r.Tell(o, events.Normal("Created", "it is up"))
 	r.Tell(o)
-	want := []heard{
-		{"ConfigMap", "told", string(o.UID), "Normal", "Created", "it is up", 2},
-		{"ConfigMap", "told", string(o.UID), "Warning", "Failed", strings.Repeat("ä", 512), 1},
+	want := []storedEvent{
+		{"ConfigMap", "demo", string(o.UID), "Normal", "Created", "it is up", 2},
+		{"ConfigMap", "demo", string(o.UID), "Warning", "Failed", strings.Repeat("ä", 512), 1},
 	}
-	if diff := cmp.Diff(want, listen(t, r, c, o.Namespace)); diff != "" {
+	if diff := cmp.Diff(want, flushEvents(t, r, c, o.Namespace)); diff != "" {
 		t.Errorf("events (-want +got):\n%s", diff)
 	}
 }
 
-// TestAnObjectThatFlapsIsStillSeenToBeDeleted: only so many Events of one reason are
-// written, and those of the others all the same.
+// Events are rate-limited per reason, so flapping must not suppress other reasons.
 func TestAnObjectThatFlapsIsStillSeenToBeDeleted(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	o := object(t, c)
@@ -81,9 +80,9 @@ func TestAnObjectThatFlapsIsStillSeenToBeDeleted(t *testing.T) {
 		r.Tell(o, events.Normal("Healthy", "probes get through"), events.Warning("Unhealthy", "probes fail"))
 	}
 	r.Tell(o, events.Normal("Deleted", "nothing is left of it"))
-	told := listen(t, r, c, o.Namespace)
-	if !slices.ContainsFunc(told, func(h heard) bool { return h.Reason == "Deleted" }) {
-		t.Errorf("the deletion is not told: %+v", told)
+	stored := flushEvents(t, r, c, o.Namespace)
+	if !slices.ContainsFunc(stored, func(h storedEvent) bool { return h.Reason == "Deleted" }) {
+		t.Errorf("the deletion was not recorded: %+v", stored)
 	}
 }
 
@@ -92,17 +91,16 @@ func TestNobodyIsTold(_ *testing.T) {
 	r.Tell(&corev1.ConfigMap{}, events.Normal("Created", "it is up"))
 }
 
-// mute is a Kubernetes API that takes everything but Events: whoever waits for those
-// waits until the test ends.
-type mute struct {
+// hangingClient blocks every Create until the test ends.
+type hangingClient struct {
 	client.Client
-	asked chan struct{}
-	end   <-chan struct{}
+	called chan struct{}
+	end    <-chan struct{}
 }
 
-func (m mute) Create(ctx context.Context, _ client.Object, _ ...client.CreateOption) error {
+func (m hangingClient) Create(ctx context.Context, _ client.Object, _ ...client.CreateOption) error {
 	select {
-	case m.asked <- struct{}{}:
+	case m.called <- struct{}{}:
 	case <-m.end:
 	}
 	<-m.end
@@ -111,11 +109,11 @@ func (m mute) Create(ctx context.Context, _ client.Object, _ ...client.CreateOpt
 
 func TestAnEventThatIsNotTakenHoldsUpNothing(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
-	deaf := mute{Client: c, asked: make(chan struct{}), end: t.Context().Done()}
-	r := events.NewRecorder(deaf, localtest.Quiet())
+	hanging := hangingClient{Client: c, called: make(chan struct{}), end: t.Context().Done()}
+	r := events.NewRecorder(hanging, localtest.Quiet())
 	r.Tell(object(t, c), events.Warning("Failed", "no such image"))
-	<-deaf.asked
-	over, cancel := context.WithCancel(t.Context())
+	<-hanging.called
+	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
-	r.Close(over)
+	r.Close(canceled)
 }

@@ -15,37 +15,36 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// looks is a provider that answers Get from a list, the last answer for ever.
-type looks struct {
+// scriptedProvider answers Get from a list, and then repeats the last answer.
+type scriptedProvider struct {
 	provider.Provider
-	answers []look
+	answers []getResult
 	calls   int
 	message string
 }
 
-type look struct {
+type getResult struct {
 	state provider.State
 	err   error
 }
 
-func (l *looks) Get(context.Context, provider.ID) (provider.Instance, error) {
+func (l *scriptedProvider) Get(context.Context, provider.ID) (provider.Instance, error) {
 	a := l.answers[min(l.calls, len(l.answers)-1)]
 	l.calls++
 	return provider.Instance{State: a.state, Message: l.message}, a.err
 }
 
-func (l *looks) Delete(context.Context, provider.ID) error {
+func (l *scriptedProvider) Delete(context.Context, provider.ID) error {
 	return fmt.Errorf("delete: %w", provider.ErrPermanent)
 }
 
-// call runs an activity once, and returns its error as it was before its way
-// through Temporal.
+// call runs an activity once and returns its error as it was before Temporal converted it.
 func call(t *testing.T, fn func(context.Context, wire.InstanceInput) (wire.Instance, error), e wire.Entry) (seen wire.Instance, err error) {
 	t.Helper()
 	return callAfter(t, fn, wire.InstanceInput{Entry: e, Patience: time.Minute}, time.Time{})
 }
 
-// callAfter runs an activity once whose looks have failed since a time.
+// callAfter runs one attempt of an activity whose attempts have failed since failing, unless that is zero.
 func callAfter(t *testing.T, fn func(context.Context, wire.InstanceInput) (wire.Instance, error), in wire.InstanceInput, failing time.Time) (seen wire.Instance, err error) {
 	t.Helper()
 	var suite testsuite.WorkflowTestSuite
@@ -73,32 +72,32 @@ func isNotYet(err error) bool {
 }
 
 func TestVanish(t *testing.T) {
-	gone := look{err: fmt.Errorf("proxy-x: %w", provider.ErrNotFound)}
-	there := look{state: provider.Running}
+	gone := getResult{err: fmt.Errorf("proxy-x: %w", provider.ErrNotFound)}
+	running := getResult{state: provider.Running}
 	tests := []struct {
 		name    string
-		answers []look
-		until   time.Duration // of an attempt that may still run
-		want    string        // the state that is returned
+		answers []getResult
+		until   time.Duration // remaining time of a create attempt
+		want    string        // the returned state
 		notYet  bool
-		looked  int
+		gets    int
 	}{
-		{name: "two looks must find nothing", answers: []look{gone}, want: wire.StateGone, looked: 2},
-		{name: "an instance that is still there is waited for", answers: []look{there}, want: wire.StateUnknown, notYet: true, looked: 1},
-		{name: "an instance that comes up between the looks is not gone", answers: []look{gone, there}, want: wire.StateUnknown, notYet: true, looked: 2},
-		{name: "nothing is proved while an attempt to create may still run", answers: []look{gone}, until: time.Hour, want: wire.StateUnknown, notYet: true, looked: 1},
+		{name: "two checks must find no instance", answers: []getResult{gone}, want: wire.StateGone, gets: 2},
+		{name: "an instance that is still there is waited for", answers: []getResult{running}, want: wire.StateUnknown, notYet: true, gets: 1},
+		{name: "an instance that appears between the checks is not gone", answers: []getResult{gone, running}, want: wire.StateUnknown, notYet: true, gets: 2},
+		{name: "absence is not confirmed while a create may be running", answers: []getResult{gone}, until: time.Hour, want: wire.StateUnknown, notYet: true, gets: 1},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			p := &looks{answers: tt.answers}
+			p := &scriptedProvider{answers: tt.answers}
 			a := &Activities{Provider: p}
 			var e wire.Entry
 			if tt.until > 0 {
 				e.AttemptUntil = time.Now().Add(tt.until)
 			}
 			seen, err := call(t, a.Vanish, e)
-			if notYet := isNotYet(err); notYet != tt.notYet || seen.State != tt.want || p.calls != tt.looked {
-				t.Errorf("state %q, error %v, after %d looks; want %q, not yet %v, %d looks", seen.State, err, p.calls, tt.want, tt.notYet, tt.looked)
+			if notYet := isNotYet(err); notYet != tt.notYet || seen.State != tt.want || p.calls != tt.gets {
+				t.Errorf("state %q, error %v, after %d calls; want %q, not yet %v, %d calls", seen.State, err, p.calls, tt.want, tt.notYet, tt.gets)
 			}
 		})
 	}
@@ -109,7 +108,7 @@ func TestSettle(t *testing.T) {
 		provider.Provisioning: false, provider.Unknown: false, provider.Running: true, provider.Stopped: true, provider.Halted: true,
 	} {
 		t.Run(string(state), func(t *testing.T) {
-			a := &Activities{Provider: &looks{answers: []look{{state: state}}}}
+			a := &Activities{Provider: &scriptedProvider{answers: []getResult{{state: state}}}}
 			seen, err := call(t, a.Settle, wire.Entry{})
 			if settled && (err != nil || seen.State != string(state)) || !settled && !isNotYet(err) {
 				t.Errorf("state %q, error %v; want settled %v", seen.State, err, settled)
@@ -119,7 +118,7 @@ func TestSettle(t *testing.T) {
 }
 
 func TestPermanentFailuresOfALookOrADeleteAreRetried(t *testing.T) {
-	a := &Activities{Provider: &looks{answers: []look{{err: fmt.Errorf("forbidden: %w", provider.ErrPermanent)}}}}
+	a := &Activities{Provider: &scriptedProvider{answers: []getResult{{err: fmt.Errorf("forbidden: %w", provider.ErrPermanent)}}}}
 	for name, fn := range map[string]func(context.Context, wire.InstanceInput) (wire.Instance, error){"get": a.Get, "vanish": a.Vanish, "delete": a.Delete} {
 		t.Run(name, func(t *testing.T) {
 			if _, err := call(t, fn, wire.Entry{}); !errors.Is(provider.Class(err), provider.ErrTransient) {
@@ -129,10 +128,9 @@ func TestPermanentFailuresOfALookOrADeleteAreRetried(t *testing.T) {
 	}
 }
 
-// TestAnEntryOfAnotherProxyReachesNothing: whoever may write one status must not delete
-// by it what another one tells of.
+// Permission to write one Proxy's status must not allow deleting another Proxy's instance.
 func TestAnEntryOfAnotherProxyReachesNothing(t *testing.T) {
-	p := &looks{answers: []look{{state: provider.Running}}}
+	p := &scriptedProvider{answers: []getResult{{state: provider.Running}}}
 	a := &Activities{Provider: p}
 	others := wire.InstanceInput{Proxy: wire.ProxyRef{UID: "u2"}, Entry: wire.Entry{Name: provider.InstanceName("u1")}}
 	for name, want := range map[string]struct {
@@ -147,21 +145,21 @@ func TestAnEntryOfAnotherProxyReachesNothing(t *testing.T) {
 }
 
 func TestPollsTellWhatFailsForLong(t *testing.T) {
-	refused := look{err: fmt.Errorf("dial tcp 10.0.0.1:443: connection refused: %w", provider.ErrTransient)}
-	up := look{state: provider.Provisioning}
+	refused := getResult{err: fmt.Errorf("dial tcp 10.0.0.1:443: connection refused: %w", provider.ErrTransient)}
+	up := getResult{state: provider.Provisioning}
 	long, short := time.Now().Add(-2*time.Minute), time.Now().Add(-10*time.Second)
 	tests := []struct {
-		name    string
-		answer  look
-		quiet   bool
-		failing time.Time
-		told    bool
-		retried bool // the next attempt looks again
+		name     string
+		answer   getResult
+		quiet    bool
+		failing  time.Time
+		reported bool
+		retried  bool // another attempt follows
 	}{
 		{name: "a first failure is retried", answer: refused, retried: true},
 		{name: "failures for a short time are retried", answer: refused, failing: short, retried: true},
-		{name: "failures for a long time are told", answer: refused, failing: long, told: true},
-		{name: "what was told is retried", answer: refused, quiet: true, failing: long, retried: true},
+		{name: "lasting failures are reported", answer: refused, failing: long, reported: true},
+		{name: "a reported failure is retried", answer: refused, quiet: true, failing: long, retried: true},
 		{name: "a backend that answers again ends a quiet step", answer: up, quiet: true},
 		{name: "a backend that answers is polled", answer: up, failing: long, retried: true},
 	}
@@ -170,12 +168,12 @@ func TestPollsTellWhatFailsForLong(t *testing.T) {
 			for what, fn := range map[string]func(*Activities, context.Context, wire.InstanceInput) (wire.Instance, error){
 				"settle": (*Activities).Settle, "vanish": (*Activities).Vanish,
 			} {
-				a := &Activities{Provider: &looks{answers: []look{tt.answer}}}
+				a := &Activities{Provider: &scriptedProvider{answers: []getResult{tt.answer}}}
 				poll := func(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) { return fn(a, ctx, in) }
 				_, err := callAfter(t, poll, wire.InstanceInput{Quiet: tt.quiet, Patience: time.Minute}, tt.failing)
 				var failing *outcome.Failing
-				if told := errors.As(err, &failing); told != tt.told || (err != nil && !told) != tt.retried {
-					t.Errorf("%s: %v; want told %v, retried %v", what, err, tt.told, tt.retried)
+				if reported := errors.As(err, &failing); reported != tt.reported || (err != nil && !reported) != tt.retried {
+					t.Errorf("%s: %v; want told %v, retried %v", what, err, tt.reported, tt.retried)
 				}
 			}
 		})
@@ -183,21 +181,21 @@ func TestPollsTellWhatFailsForLong(t *testing.T) {
 }
 
 func TestAWaitWithoutPatienceReturnsWhatItSees(t *testing.T) {
-	p := &looks{answers: []look{{state: provider.Provisioning}}}
+	p := &scriptedProvider{answers: []getResult{{state: provider.Provisioning}}}
 	a := &Activities{Provider: p}
 	p.message = "ImagePullBackOff: no such image"
 	for name, tt := range map[string]struct {
-		told   string
-		wait   func(context.Context, wire.InstanceInput) (wire.Instance, error)
-		notYet bool
-		want   wire.Instance
+		reported string
+		wait     func(context.Context, wire.InstanceInput) (wire.Instance, error)
+		notYet   bool
+		want     wire.Instance
 	}{
-		"something new is told":              {"", a.Settle, false, wire.Instance{State: wire.StateProvisioning, Message: p.message, Attempt: 1}},
-		"what was told is waited for":        {p.message, a.Settle, true, wire.Instance{State: wire.StateProvisioning, Message: p.message, Attempt: 1}},
-		"a deletion that takes long is told": {"", a.Vanish, false, wire.Instance{State: wire.StateUnknown, Message: p.message, Attempt: 1}},
+		"a new message is returned":        {"", a.Settle, false, wire.Instance{State: wire.StateProvisioning, Message: p.message, Attempt: 1}},
+		"a reported message keeps polling": {p.message, a.Settle, true, wire.Instance{State: wire.StateProvisioning, Message: p.message, Attempt: 1}},
+		"a slow deletion is reported":      {"", a.Vanish, false, wire.Instance{State: wire.StateUnknown, Message: p.message, Attempt: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			seen, err := callAfter(t, tt.wait, wire.InstanceInput{Told: tt.told, Patience: time.Nanosecond}, time.Time{})
+			seen, err := callAfter(t, tt.wait, wire.InstanceInput{Told: tt.reported, Patience: time.Nanosecond}, time.Time{})
 			if diff := cmp.Diff(tt.want, seen); diff != "" || isNotYet(err) != tt.notYet {
 				t.Errorf("error %v, seen (-want +got):\n%s", err, diff)
 			}
@@ -205,19 +203,19 @@ func TestAWaitWithoutPatienceReturnsWhatItSees(t *testing.T) {
 	}
 }
 
-type asyncLooks struct {
-	looks
+type asyncProvider struct {
+	scriptedProvider
 	pending bool
 	err     error
 }
 
-func (l *asyncLooks) CreatePending(context.Context, provider.ID) (bool, error) {
+func (l *asyncProvider) CreatePending(context.Context, provider.ID) (bool, error) {
 	return l.pending, l.err
 }
 
 func TestVanishWaitsForPendingInsert(t *testing.T) {
-	for _, p := range []*asyncLooks{{pending: true}, {err: provider.ErrTransient}, {}} {
-		p.answers = []look{{err: provider.ErrNotFound}}
+	for _, p := range []*asyncProvider{{pending: true}, {err: provider.ErrTransient}, {}} {
+		p.answers = []getResult{{err: provider.ErrNotFound}}
 		seen, err := call(t, (&Activities{Provider: p}).Vanish, wire.Entry{})
 		if gone, want := seen.State == wire.StateGone, !p.pending && p.err == nil; gone != want {
 			t.Errorf("pending %t, error %v: got %+v, %v", p.pending, p.err, seen, err)

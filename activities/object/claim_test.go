@@ -41,7 +41,7 @@ func TestClaim(t *testing.T) {
 			t.Errorf("places (-want +got):\n%s", diff)
 		}
 	})
-	t.Run("a given cluster is the cluster", func(t *testing.T) {
+	t.Run("--cluster-id overrides the cluster ID", func(t *testing.T) {
 		ref := create(t, a, managed(ns, "restored"))
 		own := claim(t, ref).ClusterID
 		a.Cluster = "former"
@@ -67,7 +67,7 @@ func TestClaim(t *testing.T) {
 			t.Errorf("finalizers (-want +got):\n%s", diff)
 		}
 	})
-	t.Run("the limit of bans, with the window of the CRD", func(t *testing.T) {
+	t.Run("the ban limit gets the CRD's default window", func(t *testing.T) {
 		p, unlimited := managed(ns, "limited"), managed(ns, "unlimited")
 		p.Spec.Replacement = &crawl.Replacement{Bans: &crawl.BanLimit{Count: 3}}
 		unlimited.Spec.Replacement = &crawl.Replacement{}
@@ -93,7 +93,7 @@ func TestClaim(t *testing.T) {
 			t.Errorf("problem (-want +got):\n%s", diff)
 		}
 	})
-	t.Run("credentials that no proxy can ask for are a problem, not another shape", func(t *testing.T) {
+	t.Run("invalid credentials are a problem and yield no hash", func(t *testing.T) {
 		p := managed(ns, "guarded")
 		p.Spec.AuthSecretRef = &crawl.LocalSecretRef{Name: "auth"}
 		s := &corev1.Secret{
@@ -139,7 +139,7 @@ func TestClaim(t *testing.T) {
 			t.Errorf("problems (-want +got):\n%s", diff)
 		}
 		if missing.Inputs != unlabelled.Inputs {
-			t.Error("an unlabelled Secret changes the inputs, but nobody watches it")
+			t.Error("an unlabelled Secret changes the inputs, although it is not watched")
 		}
 		if unlabelled.Inputs == repaired.Inputs || repaired.Inputs == rotated.Inputs || repaired.Hash == rotated.Hash {
 			t.Error("a repaired or rotated Secret does not change inputs and hash")

@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// told is a status: a phase, what the condition Provisioned says, and more.
-func told(phase crawl.Phase, status metav1.ConditionStatus, reason, message string, edits ...func(*crawl.ProxyStatus)) crawl.ProxyStatus {
+// statusWith returns a status with this phase and Provisioned condition.
+func statusWith(phase crawl.Phase, status metav1.ConditionStatus, reason, message string, edits ...func(*crawl.ProxyStatus)) crawl.ProxyStatus {
 	s := crawl.ProxyStatus{
 		Phase:     phase,
 		Instances: []crawl.InstanceRecord{{Provider: "process", Place: "/a", Name: "proxy-x", Incarnation: 2}},
@@ -40,17 +40,17 @@ func verdict(status metav1.ConditionStatus, reason, message string) func(*crawl.
 func TestEvents(t *testing.T) {
 	const yes, no = metav1.ConditionTrue, metav1.ConditionFalse
 	at := func(s *crawl.ProxyStatus) { s.IP, s.Port = "127.64.0.1", 3128 }
-	creating := told(crawl.PhaseProvisioning, no, wire.ReasonProvisioning, "creating proxy-x")
-	up := told(crawl.PhaseProvisioning, yes, wire.ReasonCreated, "", at)
-	ready := told(crawl.PhaseReady, yes, wire.ReasonCreated, "", at, verdict(yes, "Healthy", ""))
-	sick := told(crawl.PhaseUnhealthy, yes, wire.ReasonCreated, "", at, verdict(no, "Dead", "connection refused"))
-	draining := told(crawl.PhaseDraining, yes, wire.ReasonDraining, "the spec changed", at, verdict(yes, "Healthy", ""))
-	replacing := told(crawl.PhaseReplacing, no, wire.ReasonReplacing, "the spec changed", verdict(yes, "Healthy", ""))
-	quota := told(crawl.PhaseWaiting, no, wire.ReasonQuota, "no room in zone-a")
+	creating := statusWith(crawl.PhaseProvisioning, no, wire.ReasonProvisioning, "creating proxy-x")
+	up := statusWith(crawl.PhaseProvisioning, yes, wire.ReasonCreated, "", at)
+	ready := statusWith(crawl.PhaseReady, yes, wire.ReasonCreated, "", at, verdict(yes, "Healthy", ""))
+	unhealthy := statusWith(crawl.PhaseUnhealthy, yes, wire.ReasonCreated, "", at, verdict(no, "Dead", "connection refused"))
+	draining := statusWith(crawl.PhaseDraining, yes, wire.ReasonDraining, "the spec changed", at, verdict(yes, "Healthy", ""))
+	replacing := statusWith(crawl.PhaseReplacing, no, wire.ReasonReplacing, "the spec changed", verdict(yes, "Healthy", ""))
+	quota := statusWith(crawl.PhaseWaiting, no, wire.ReasonQuota, "no capacity in zone-a")
 	const bans, again, gone = "127.64.0.1 was banned: 5 reports within 10m0s", "the provider gave 127.64.0.1 again", "the provider gives the same address again"
-	banned := told(crawl.PhaseDraining, yes, wire.ReasonBanned, bans, at, verdict(yes, "Healthy", ""))
-	bannedGoes := told(crawl.PhaseReplacing, no, wire.ReasonBanned, bans)
-	same := told(crawl.PhaseReady, yes, wire.ReasonSameAddress, gone, at, verdict(yes, "Healthy", ""))
+	banned := statusWith(crawl.PhaseDraining, yes, wire.ReasonBanned, bans, at, verdict(yes, "Healthy", ""))
+	bannedReplacing := statusWith(crawl.PhaseReplacing, no, wire.ReasonBanned, bans)
+	same := statusWith(crawl.PhaseReady, yes, wire.ReasonSameAddress, gone, at, verdict(yes, "Healthy", ""))
 	external := crawl.ProxyStatus{Phase: crawl.PhaseProvisioning, Conditions: []metav1.Condition{
 		{Type: crawl.ConditionProvisioned, Status: yes, Reason: wire.ReasonExternal},
 	}}
@@ -60,65 +60,65 @@ func TestEvents(t *testing.T) {
 		old, now crawl.ProxyStatus
 		want     []events.Event
 	}{
-		{"a first status tells nothing yet", crawl.ProxyStatus{}, creating, nil},
+		{"the first status causes no Event", crawl.ProxyStatus{}, creating, nil},
 		{"the instance is up", creating, up, []events.Event{normal("Created", "proxy-x (incarnation 2) on process at /a is running at 127.64.0.1:3128")}},
-		{"and healthy", up, ready, []events.Event{normal("Healthy", "health check passed")}},
-		{"both at once", creating, ready, []events.Event{
+		{"the instance becomes healthy", up, ready, []events.Event{normal("Healthy", "health check passed")}},
+		{"created and healthy at once", creating, ready, []events.Event{
 			normal("Created", "proxy-x (incarnation 2) on process at /a is running at 127.64.0.1:3128"), normal("Healthy", "health check passed"),
 		}},
 		{"nothing new", ready, ready, nil},
-		{"another latency", ready, told(crawl.PhaseReady, yes, wire.ReasonCreated, "", at, verdict(yes, "Slow", "900 ms")), nil},
-		{"a look that fails", ready, told(crawl.PhaseReady, yes, wire.ReasonTransient, "timeout", at, verdict(yes, "Healthy", "")), nil},
-		{"probes fail", ready, sick, []events.Event{warning("Unhealthy", "health check failed: Dead: connection refused")}},
-		{"probes fail from the start", up, sick, []events.Event{warning("Unhealthy", "health check failed: Dead: connection refused")}},
-		{"they fail in another way", sick, told(crawl.PhaseUnhealthy, yes, wire.ReasonCreated, "", at, verdict(no, "AuthenticationRequired", "")), nil},
-		{"health check passed again", sick, ready, []events.Event{normal("Healthy", "health check passed")}},
-		{"the last lease is waited for", ready, draining, []events.Event{normal("Draining", "waiting for active leases to end: the spec changed")}},
-		{"a replacement after that", draining, replacing, []events.Event{normal("Replacing", "replacing the instance: the spec changed")}},
-		{"its deletion goes on", replacing, told(crawl.PhaseReplacing, no, wire.ReasonReplacing, ""), nil},
-		{"its deletion is refused", replacing, told(crawl.PhaseReplacing, no, wire.ReasonTransient, "timeout"), nil},
-		{"another instance has to go, too", replacing, told(crawl.PhaseReplacing, no, wire.ReasonReplacing, "the proxy lives elsewhere now"), []events.Event{
-			normal("Replacing", "replacing the instance: the proxy lives elsewhere now"),
+		{"another latency", ready, statusWith(crawl.PhaseReady, yes, wire.ReasonCreated, "", at, verdict(yes, "Slow", "900 ms")), nil},
+		{"a transient provider error", ready, statusWith(crawl.PhaseReady, yes, wire.ReasonTransient, "timeout", at, verdict(yes, "Healthy", "")), nil},
+		{"probes fail", ready, unhealthy, []events.Event{warning("Unhealthy", "health check failed: Dead: connection refused")}},
+		{"probes fail from the start", up, unhealthy, []events.Event{warning("Unhealthy", "health check failed: Dead: connection refused")}},
+		{"they fail in another way", unhealthy, statusWith(crawl.PhaseUnhealthy, yes, wire.ReasonCreated, "", at, verdict(no, "AuthenticationRequired", "")), nil},
+		{"health check passed again", unhealthy, ready, []events.Event{normal("Healthy", "health check passed")}},
+		{"draining starts", ready, draining, []events.Event{normal("Draining", "waiting for active leases to end: the spec changed")}},
+		{"replacement starts after the drain", draining, replacing, []events.Event{normal("Replacing", "replacing the instance: the spec changed")}},
+		{"the deletion continues", replacing, statusWith(crawl.PhaseReplacing, no, wire.ReasonReplacing, ""), nil},
+		{"its deletion is refused", replacing, statusWith(crawl.PhaseReplacing, no, wire.ReasonTransient, "timeout"), nil},
+		{"a replacement for a different cause", replacing, statusWith(crawl.PhaseReplacing, no, wire.ReasonReplacing, "the placement changed"), []events.Event{
+			normal("Replacing", "replacing the instance: the placement changed"),
 		}},
-		{"the next one is up", ready, told(crawl.PhaseProvisioning, yes, wire.ReasonCreated, "", at, incarnation(9)), []events.Event{
+		{"the next one is up", ready, statusWith(crawl.PhaseProvisioning, yes, wire.ReasonCreated, "", at, incarnation(9)), []events.Event{
 			normal("Created", "proxy-x (incarnation 9) on process at /a is running at 127.64.0.1:3128"),
 		}},
-		{"out of quota or capacity", creating, quota, []events.Event{warning("QuotaExceeded", "out of quota or capacity: no room in zone-a")}},
-		{"and still has none", quota, quota, nil},
-		{"nor in another zone", quota, told(crawl.PhaseWaiting, no, wire.ReasonQuota, "no room in zone-b"), []events.Event{
-			warning("QuotaExceeded", "out of quota or capacity: no room in zone-b"),
+		{"out of quota or capacity", creating, quota, []events.Event{warning("QuotaExceeded", "out of quota or capacity: no capacity in zone-a")}},
+		{"still out of quota", quota, quota, nil},
+		{"out of quota in another zone", quota, statusWith(crawl.PhaseWaiting, no, wire.ReasonQuota, "no capacity in zone-b"), []events.Event{
+			warning("QuotaExceeded", "out of quota or capacity: no capacity in zone-b"),
 		}},
-		{"too many were lost", ready, told(crawl.PhaseWaiting, no, wire.ReasonBudget, "the next at noon"), []events.Event{
+		{"too many were lost", ready, statusWith(crawl.PhaseWaiting, no, wire.ReasonBudget, "the next at noon"), []events.Event{
 			warning("CreationBudget", "recreation is delayed: the next at noon"),
 		}},
-		{"provider unavailable", creating, told(crawl.PhaseWaiting, no, wire.ReasonUnavailable, "is it in the providers file?"), []events.Event{
+		{"provider unavailable", creating, statusWith(crawl.PhaseWaiting, no, wire.ReasonUnavailable, "is it in the providers file?"), []events.Event{
 			warning("WaitingForProvider", "provider unavailable: is it in the providers file?"),
 		}},
-		{"nobody serves it while it is deleted", ready, told(crawl.PhaseDeleting, no, wire.ReasonUnavailable, "is it in the providers file?"), []events.Event{
+		{"provider unavailable during deletion", ready, statusWith(crawl.PhaseDeleting, no, wire.ReasonUnavailable, "is it in the providers file?"), []events.Event{
 			warning("WaitingForProvider", "provider unavailable: is it in the providers file?"),
 		}},
-		{"another cluster", ready, told(crawl.PhaseWaiting, yes, wire.ReasonWrongCluster, "this is c2", at), []events.Event{
+		{"another cluster", ready, statusWith(crawl.PhaseWaiting, yes, wire.ReasonWrongCluster, "this is c2", at), []events.Event{
 			warning("WrongCluster", "reconciliation is suspended: this is c2"),
 		}},
-		{"a permanent failure", creating, told(crawl.PhaseFailed, no, wire.ReasonPermanent, "no such image"), []events.Event{
+		{"a permanent failure", creating, statusWith(crawl.PhaseFailed, no, wire.ReasonPermanent, "no such image"), []events.Event{
 			warning("Failed", "not retrying until the configuration changes: no such image"),
 		}},
-		{"a Secret that is missing while the instance serves", ready, told(crawl.PhaseReady, yes, wire.ReasonCloudInit, "no Secret x", at, verdict(yes, "Healthy", "")), []events.Event{
+		{"a Secret that is missing while the instance serves", ready, statusWith(crawl.PhaseReady, yes, wire.ReasonCloudInit, "no Secret x", at, verdict(yes, "Healthy", "")), []events.Event{
 			warning("Failed", "not retrying until the configuration changes: no Secret x"),
 		}},
 		{"the address was banned, and drains", ready, banned, []events.Event{
 			normal("Draining", "waiting for active leases to end: "+bans), warning("Banned", "ban limit reached: "+bans),
 		}},
-		{"its instance goes", banned, bannedGoes, nil},
-		{"one that serves nobody goes at once", sick, bannedGoes, []events.Event{warning("Banned", "ban limit reached: "+bans)}},
-		{"the next one has the same address", creating, told(crawl.PhaseReplacing, no, wire.ReasonBanned, again), []events.Event{warning("Banned", "ban limit reached: "+again)}},
-		{"which stays in the end", up, same, []events.Event{warning("SameAddress", "the proxy remains in service: "+gone), normal("Healthy", "health check passed")}},
-		{"and is told once", same, same, nil},
-		{"an endpoint of somebody else was banned", external, told(crawl.PhaseProvisioning, yes, wire.ReasonBanned, bans, func(s *crawl.ProxyStatus) { s.Instances = nil }), []events.Event{
+		{"the banned instance is deleted", banned, bannedReplacing, nil},
+		{"an unhealthy banned instance is replaced without a drain", unhealthy, bannedReplacing, []events.Event{warning("Banned", "ban limit reached: "+bans)}},
+		{"the next one has the same address", creating, statusWith(crawl.PhaseReplacing, no, wire.ReasonBanned, again), []events.Event{warning("Banned", "ban limit reached: "+again)}},
+		{"the same address is finally accepted", up, same, []events.Event{warning("SameAddress", "the proxy remains in service: "+gone), normal("Healthy", "health check passed")}},
+		{"the same address is reported once", same, same, nil},
+		{"an External proxy was banned", external, statusWith(crawl.PhaseProvisioning, yes, wire.ReasonBanned, bans, func(s *crawl.ProxyStatus) { s.Instances = nil }), []events.Event{
 			warning("Banned", "ban limit reached: "+bans),
 		}},
-		{"an endpoint of somebody else is not created", crawl.ProxyStatus{}, external, nil},
-		{"nor is an instance that is deleted", ready, told(crawl.PhaseDeleting, no, wire.ReasonDeleting, "deleting proxy-x"), nil},
+		{"an External proxy has no Created Event", crawl.ProxyStatus{}, external, nil},
+		{"a deleted instance has no Created Event", ready, statusWith(crawl.PhaseDeleting, no, wire.ReasonDeleting, "deleting proxy-x"), nil},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// onePlace is a provider of which only Places is asked.
+// onePlace is a provider that implements only Places.
 type onePlace struct{ provider.Provider }
 
 func (onePlace) Places(context.Context, string, *crawl.ProxySpec) ([]string, error) {

@@ -31,7 +31,7 @@ func TestPublish(t *testing.T) {
 	if err := publish(status(5, wire.PhaseReady)); err != nil {
 		t.Fatal(err)
 	}
-	t.Run("what is published is what is claimed", func(t *testing.T) {
+	t.Run("Claim returns the published status", func(t *testing.T) {
 		c, err := a.Claim(t.Context(), ref)
 		if err != nil {
 			t.Fatal(err)
@@ -40,12 +40,12 @@ func TestPublish(t *testing.T) {
 			t.Errorf("status (-published +claimed):\n%s", diff)
 		}
 	})
-	t.Run("the same status again is stored already", func(t *testing.T) {
+	t.Run("repeating a write succeeds", func(t *testing.T) {
 		if err := publish(status(5, wire.PhaseReady)); err != nil {
 			t.Error(err)
 		}
 	})
-	t.Run("a status that the API server will never take is permanent", func(t *testing.T) {
+	t.Run("an invalid status is a permanent error", func(t *testing.T) {
 		if err := publish(status(6, "NoSuchPhase")); !errors.Is(err, provider.ErrPermanent) {
 			t.Errorf("error = %v, want ErrPermanent", err)
 		}

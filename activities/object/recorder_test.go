@@ -16,15 +16,14 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// heard is what people see of an Event.
-type heard struct {
+// storedEvent holds the user-visible fields of an Event.
+type storedEvent struct {
 	Kind, Name, UID, Type, Reason, Message, From, Controller string
 	Count                                                    int32
 }
 
-// listen returns the Events of ns, in the order in which they came, once all that
-// was told is written.
-func listen(t *testing.T, a *object.Activities, ns string) []heard {
+// flushEvents closes the recorder and returns the Events in ns, oldest first.
+func flushEvents(t *testing.T, a *object.Activities, ns string) []storedEvent {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -36,9 +35,9 @@ func listen(t *testing.T, a *object.Activities, ns string) []heard {
 	if err := a.Client.List(t.Context(), &list, client.InNamespace(ns)); err != nil {
 		t.Fatal(err)
 	}
-	events := make([]heard, len(list.Items))
-	for i, e := range list.Items { // sorted by name, which ends in the time
-		events[i] = heard{
+	events := make([]storedEvent, len(list.Items))
+	for i, e := range list.Items { // sorted by name, which ends in a timestamp
+		events[i] = storedEvent{
 			e.InvolvedObject.Kind, e.InvolvedObject.Name, string(e.InvolvedObject.UID),
 			e.Type, e.Reason, e.Message, e.Source.Component, e.ReportingController, e.Count,
 		}
@@ -66,7 +65,7 @@ func TestEventsAreWritten(t *testing.T) {
 			up = wire.True
 		}
 		s.Conditions = []wire.Condition{{Type: wire.ConditionProvisioned, Status: up, Reason: reason, Message: message, Since: since}}
-		for range 2 { // as after a reply that was lost
+		for range 2 { // simulates a retry after a lost reply
 			if err := a.Publish(t.Context(), wire.PublishInput{Proxy: ref, Status: s}); err != nil {
 				t.Fatal(err)
 			}
@@ -87,16 +86,16 @@ func TestEventsAreWritten(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	of := func(kind, reason, message string, count int32) heard {
-		return heard{"Proxy", "demo", ref.UID, kind, reason, message, "fairlead", "fairlead", count}
+	of := func(kind, reason, message string, count int32) storedEvent {
+		return storedEvent{"Proxy", "demo", ref.UID, kind, reason, message, "fairlead", "fairlead", count}
 	}
-	want := []heard{
+	want := []storedEvent{
 		of("Warning", "QuotaExceeded", "out of quota or capacity: 5 of 5", 2),
 		of("Normal", "Created", "proxy-x (incarnation 1) on known at zone-a is running at 127.64.0.1:3128", 1),
 		of("Normal", "Replacing", "replacing the instance: the spec changed", 1),
 		of("Warning", "Abandoned", "not deleted because of the annotation "+crawl.AnnotationSkipCleanup+": proxy-x (incarnation 1) on known at zone-a", 1),
 	}
-	if diff := cmp.Diff(want, listen(t, a, ns)); diff != "" {
+	if diff := cmp.Diff(want, flushEvents(t, a, ns)); diff != "" {
 		t.Errorf("events (-want +got):\n%s", diff)
 	}
 }

@@ -22,7 +22,7 @@ func TestRelease(t *testing.T) {
 			t.Errorf("error = %v, want outcome.ErrSuperseded", err)
 		}
 	})
-	t.Run("a deleted object goes, and releasing it again is no error", func(t *testing.T) {
+	t.Run("a deleted object is released, idempotently", func(t *testing.T) {
 		if err := a.Client.Delete(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}

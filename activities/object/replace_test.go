@@ -50,7 +50,7 @@ func TestAskForReplacement(t *testing.T) {
 			t.Errorf("annotations = %v", had)
 		}
 	})
-	t.Run("another object of the same name is not asked", func(t *testing.T) {
+	t.Run("another object of the same name is not annotated", func(t *testing.T) {
 		other := ref
 		other.UID = "gone"
 		if err := ask(other, "third"); !errors.Is(err, outcome.ErrSuperseded) {
@@ -67,8 +67,8 @@ func TestAskForReplacement(t *testing.T) {
 			t.Errorf("error = %v, want ErrPermanent", err)
 		}
 	})
-	t.Run("an object that is going, or gone, gets no new instance", func(t *testing.T) {
-		if _, err := a.Claim(t.Context(), ref); err != nil { // the finalizer goes on
+	t.Run("a terminating or deleted object gets no new instance", func(t *testing.T) {
+		if _, err := a.Claim(t.Context(), ref); err != nil { // adds the finalizer
 			t.Fatal(err)
 		}
 		if err := a.Client.Delete(t.Context(), p); err != nil {

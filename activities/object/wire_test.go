@@ -9,8 +9,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestWords holds the words of the wire package to those of the packages that it must
-// not know.
+// TestWords checks the constants that package wire duplicates from packages it must not import.
 func TestWords(t *testing.T) {
 	pairs := [][2]string{
 		{wire.PhasePending, string(crawl.PhasePending)},
@@ -41,7 +40,7 @@ func TestWords(t *testing.T) {
 	}
 }
 
-// TestVerdicts holds the verdicts of probes to the reasons that the wire package gives.
+// TestVerdicts checks that package wire maps each probe verdict to its condition reason.
 func TestVerdicts(t *testing.T) {
 	for verdict, want := range map[probe.Verdict]string{
 		probe.Healthy:   wire.ReasonHealthy,

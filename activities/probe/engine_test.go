@@ -20,7 +20,7 @@ func TestNewTargetIsProbedAtOnce(t *testing.T) {
 			UID: "a", Incarnation: 1, Namespace: "crawl", Name: "a", Verdict: probe.Healthy, Healthy: true,
 			Latency: 40 * time.Millisecond, ExitIP: "192.0.2.1", At: time.Now(),
 		}}
-		if diff := cmp.Diff(told, f.told); diff != "" {
+		if diff := cmp.Diff(told, f.reported); diff != "" {
 			t.Error(diff)
 		}
 		f.set(func() { f.targets[0] = target("a", published(true)) })
@@ -43,7 +43,7 @@ func TestRestartSpreadsProbes(t *testing.T) {
 		if f.probed("a") != 1 {
 			t.Error("not probed in time")
 		}
-		want(t, f, "the object tells the verdict already")
+		want(t, f, "the status already has the verdict")
 	})
 }
 
@@ -51,7 +51,7 @@ func TestFlips(t *testing.T) {
 	f := &fleet{targets: []probe.Target{target("a", published(true))}, results: map[string]probe.Result{"a": dead}}
 	run(t, f, func(t *testing.T) {
 		after(15*time.Second + 59*time.Second)
-		want(t, f, "two failures are no verdict")
+		want(t, f, "two failures are below the threshold")
 		after(time.Second)
 		want(t, f, "three are", probe.Dead)
 		f.set(func() {
@@ -59,8 +59,8 @@ func TestFlips(t *testing.T) {
 		})
 		after(2 * time.Minute)
 		want(t, f, "blocked is explained once", probe.Blocked)
-		if f.told[0].Healthy || f.told[0].Inconclusive {
-			t.Errorf("blocked changed the health state: %+v", f.told[0])
+		if f.reported[0].Healthy || f.reported[0].Inconclusive {
+			t.Errorf("blocked changed the health state: %+v", f.reported[0])
 		}
 		f.set(func() { f.results["a"] = good })
 		after(30 * time.Second)
@@ -72,10 +72,10 @@ func TestNewProxyMayStartLate(t *testing.T) {
 	f := &fleet{targets: []probe.Target{target("a")}, results: map[string]probe.Result{"a": dead}}
 	run(t, f, func(t *testing.T) {
 		after(59 * time.Second)
-		want(t, f, "quick looks do not make it dead before its time")
+		want(t, f, "fast startup probes do not declare it dead early")
 		f.set(func() { f.results["a"] = good })
 		after(time.Second)
-		want(t, f, "but find it up at once", probe.Healthy)
+		want(t, f, "fast startup probes detect that it is up", probe.Healthy)
 	})
 	f = &fleet{targets: []probe.Target{target("a")}, results: map[string]probe.Result{"a": dead}}
 	run(t, f, func(t *testing.T) {
@@ -85,11 +85,11 @@ func TestNewProxyMayStartLate(t *testing.T) {
 }
 
 func TestReportThatFailsIsMadeAgain(t *testing.T) {
-	f := &fleet{targets: []probe.Target{target("a")}, results: map[string]probe.Result{"a": good}, refuse: errors.New("no Temporal")}
+	f := &fleet{targets: []probe.Target{target("a")}, results: map[string]probe.Result{"a": good}, reportErr: errors.New("no Temporal")}
 	run(t, f, func(t *testing.T) {
 		after(29 * time.Second)
 		want(t, f, "nobody listens")
-		f.set(func() { f.refuse = nil })
+		f.set(func() { f.reportErr = nil })
 		after(time.Second)
 		want(t, f, "with the next probe", probe.Healthy)
 	})
@@ -108,13 +108,13 @@ func TestVerdictIsToldAgainWhileTheObjectTellsOtherwise(t *testing.T) {
 		want(t, f, "the object agrees")
 		f.set(func() { f.targets[0] = target("a", published(false)) })
 		after(17 * time.Second)
-		want(t, f, "the object tells the opposite", probe.Healthy)
+		want(t, f, "the status has the opposite verdict", probe.Healthy)
 	})
 }
 
 func TestStateEndsWithItsTarget(t *testing.T) {
 	for name, change := range map[string]func(f *fleet){
-		"a replaced instance proves itself anew": func(f *fleet) { f.targets[0].Incarnation = 2 },
+		"a replacement starts without a verdict": func(f *fleet) { f.targets[0].Incarnation = 2 },
 		"an edited endpoint is another proxy":    func(f *fleet) { f.targets[0].Proxy.Host = "10.0.0.2" },
 		"an object of the same name is another":  func(f *fleet) { f.targets[0].UID = "b" },
 	} {
@@ -145,9 +145,9 @@ func TestStateEndsWithItsTarget(t *testing.T) {
 		f := &fleet{targets: []probe.Target{target("a", published(true))}, results: map[string]probe.Result{"a": good}}
 		run(t, f, func(t *testing.T) {
 			after(15 * time.Second)
-			f.set(func() { f.broken, f.targets = errors.New("cache is not ready"), nil })
+			f.set(func() { f.listErr, f.targets = errors.New("cache is not ready"), nil })
 			after(time.Minute)
-			f.set(func() { f.broken, f.targets = nil, []probe.Target{target("a", published(true))} })
+			f.set(func() { f.listErr, f.targets = nil, []probe.Target{target("a", published(true))} })
 			after(time.Second)
 			want(t, f, "the verdict stands")
 			if len(f.forgot) != 0 {

@@ -12,23 +12,23 @@ import (
 	"example.com/fairlead/activities/probe"
 )
 
-// fleet stands in for the proxies and for the objects that tell of them, so that
-// each moment can be chosen; how proxies are probed is tested on real ones.
+// fleet fakes the proxies and their Proxy objects, so that a test controls the timing. Other tests probe real
+// proxies.
 type fleet struct {
-	mu      sync.Mutex
-	targets []probe.Target
-	broken  error
-	results map[string]probe.Result
-	probes  map[string]int
-	told    []probe.Transition
-	refuse  error
-	forgot  []string
+	mu        sync.Mutex
+	targets   []probe.Target
+	listErr   error
+	results   map[string]probe.Result
+	probes    map[string]int
+	reported  []probe.Transition
+	reportErr error
+	forgot    []string
 }
 
 func (f *fleet) Targets(context.Context) ([]probe.Target, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	return append([]probe.Target(nil), f.targets...), f.broken
+	return append([]probe.Target(nil), f.targets...), f.listErr
 }
 
 func (f *fleet) Probe(_ context.Context, t probe.Target) probe.Result {
@@ -41,10 +41,10 @@ func (f *fleet) Probe(_ context.Context, t probe.Target) probe.Result {
 func (f *fleet) Report(_ context.Context, t probe.Transition) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.refuse == nil {
-		f.told = append(f.told, t)
+	if f.reportErr == nil {
+		f.reported = append(f.reported, t)
 	}
-	return f.refuse
+	return f.reportErr
 }
 
 func (f *fleet) Probed(string, string, probe.Result) {}
@@ -62,26 +62,26 @@ func (f *fleet) probed(uid string) int {
 	return f.probes[uid]
 }
 
-// set changes the world, and forgets what was told before.
+// set applies change under the lock and clears the recorded transitions.
 func (f *fleet) set(change func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.told = nil
+	f.reported = nil
 	change()
 }
 
-// verdicts are the verdicts told since the last set.
+// verdicts returns the verdicts reported since the last set.
 func (f *fleet) verdicts() []probe.Verdict {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var vs []probe.Verdict
-	for _, t := range f.told {
+	for _, t := range f.reported {
 		vs = append(vs, t.Verdict)
 	}
 	return vs
 }
 
-// run runs an engine in fake time: 30 s pass at once.
+// run runs an engine with a fake clock.
 func run(t *testing.T, f *fleet, test func(t *testing.T)) {
 	t.Helper()
 	f.probes = map[string]int{}
@@ -103,7 +103,7 @@ func run(t *testing.T, f *fleet, test func(t *testing.T)) {
 	})
 }
 
-// after lets d pass and the engine come to rest.
+// after advances the fake clock by d and waits until the engine is idle.
 func after(d time.Duration) {
 	<-time.After(d)
 	synctest.Wait()

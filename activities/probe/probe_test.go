@@ -22,7 +22,7 @@ func TestProbe(t *testing.T) {
 	t.Cleanup(plain.Close)
 	secure := httptest.NewTLSServer(http.HandlerFunc(echo))
 	t.Cleanup(secure.Close)
-	nobody := "http://" + porttest.Address(t)
+	closed := "http://" + porttest.Address(t)
 	hung := serve(t, func(http.ResponseWriter, *http.Request) { <-t.Context().Done() })
 
 	tests := []struct {
@@ -32,9 +32,9 @@ func TestProbe(t *testing.T) {
 		exit  string
 		says  string
 	}{
-		{"an answer as expected is healthy and tells the exit", func(*crawl.HealthCheck) {}, probe.Healthy, "127.0.0.1", ""},
+		{"the expected response is healthy and reveals the exit", func(*crawl.HealthCheck) {}, probe.Healthy, "127.0.0.1", ""},
 		{"an https target is reached by CONNECT", func(h *crawl.HealthCheck) { h.URL = secure.URL }, probe.Healthy, "127.0.0.1", ""},
-		{"a redirect is an answer, not a way to go", func(h *crawl.HealthCheck) { h.URL += "/status/302" }, probe.Dead, "", "answered 302"},
+		{"a redirect is not followed", func(h *crawl.HealthCheck) { h.URL += "/status/302" }, probe.Dead, "", "answered 302"},
 		{"a redirect may be the expected answer", func(h *crawl.HealthCheck) { h.URL += "/status/302"; h.ExpectedStatus = 302 }, probe.Healthy, "", ""},
 		{"another status is dead", func(h *crawl.HealthCheck) { h.URL += "/status/500" }, probe.Dead, "", "answered 500, expected 200"},
 		{"401 of the target is blocked", func(h *crawl.HealthCheck) { h.URL += "/status/401" }, probe.Blocked, "", "answered 401"},
@@ -44,23 +44,23 @@ func TestProbe(t *testing.T) {
 		{"only 64 KiB of the body are read", func(h *crawl.HealthCheck) { h.URL += "/large"; h.BodyContains = "late" }, probe.Dead, "", "64 KiB"},
 		{"a late answer is slow", func(h *crawl.HealthCheck) { h.URL += "/slow"; h.SlowAfter = milliseconds(20) }, probe.Slow, "127.0.0.1", "slowAfter is 20ms"},
 		{"no answer in time is dead", func(h *crawl.HealthCheck) { h.URL, h.Timeout = hung, milliseconds(20) }, probe.Dead, "", "no answer in time"},
-		{"a majority of the targets is enough", func(h *crawl.HealthCheck) { h.URL, h.URLs = "", []string{nobody, plain.URL, secure.URL} }, probe.Healthy, "127.0.0.1", ""},
-		{"less than the quorum is dead", func(h *crawl.HealthCheck) { h.URL, h.URLs, h.Quorum = "", []string{nobody, plain.URL}, 2 }, probe.Dead, "", "1 of 2 probe URLs passed, 2 required"},
+		{"a majority of the targets is enough", func(h *crawl.HealthCheck) { h.URL, h.URLs = "", []string{closed, plain.URL, secure.URL} }, probe.Healthy, "127.0.0.1", ""},
+		{"less than the quorum is dead", func(h *crawl.HealthCheck) { h.URL, h.URLs, h.Quorum = "", []string{closed, plain.URL}, 2 }, probe.Dead, "", "1 of 2 probe URLs passed, 2 required"},
 		{"blocked targets leave a quorum open", func(h *crawl.HealthCheck) {
-			h.URL, h.URLs = "", []string{nobody, plain.URL, plain.URL + "/status/403"}
+			h.URL, h.URLs = "", []string{closed, plain.URL, plain.URL + "/status/403"}
 		}, probe.Blocked, "", "answered 403"},
 		{"the exit is asked of the echo URL", func(h *crawl.HealthCheck) {
 			h.URL += "/text"
 			h.Exit = &crawl.ExitCheck{EchoURL: plain.URL, Expect: "127.0.0.0/8"}
 		}, probe.Healthy, "127.0.0.1", ""},
 		{"another exit is wrong", func(h *crawl.HealthCheck) { h.Exit = &crawl.ExitCheck{Expect: "192.0.2.1"} }, probe.WrongExit, "127.0.0.1", "expected 192.0.2.1"},
-		{"an echo URL that is out of order proves nothing", func(h *crawl.HealthCheck) {
+		{"a failing echo URL is inconclusive", func(h *crawl.HealthCheck) {
 			h.Exit = &crawl.ExitCheck{EchoURL: plain.URL + "/status/500", Expect: "127.0.0.1"}
 		}, probe.Blocked, "", "exit address unknown"},
-		{"an echo URL that is out of order is no matter when nothing is expected", func(h *crawl.HealthCheck) {
-			h.Exit = &crawl.ExitCheck{EchoURL: nobody}
+		{"a failing echo URL is ignored if no exit is expected", func(h *crawl.HealthCheck) {
+			h.Exit = &crawl.ExitCheck{EchoURL: closed}
 		}, probe.Healthy, "", ""},
-		{"an exit that nobody tells is unknown", func(h *crawl.HealthCheck) {
+		{"an exit that no response reveals is unknown", func(h *crawl.HealthCheck) {
 			h.URL += "/text"
 			h.Exit = &crawl.ExitCheck{Expect: "127.0.0.1"}
 		}, probe.Blocked, "", "set healthCheck.exit.echoURL"},
@@ -93,7 +93,7 @@ func TestProbeOfBrokenProxies(t *testing.T) {
 	}))
 	t.Cleanup(garbage.Close)
 
-	// What must be found out has time to be, on a busy machine too.
+	// Cases that must not time out get a long timeout, which allows for a busy machine.
 	short, long := milliseconds(300), milliseconds(60_000)
 	for name, tt := range map[string]struct {
 		proxy, says string
@@ -152,7 +152,7 @@ func TestProbeThroughHTTPSProxy(t *testing.T) {
 	t.Cleanup(proxy.Close)
 	plain := httptest.NewServer(http.HandlerFunc(echo))
 	t.Cleanup(plain.Close)
-	secure := httptest.NewTLSServer(http.HandlerFunc(echo)) // httptest signs all with one certificate
+	secure := httptest.NewTLSServer(http.HandlerFunc(echo)) // All httptest servers share one certificate.
 	t.Cleanup(secure.Close)
 	for _, u := range []string{plain.URL, secure.URL} {
 		if r := probe.Probe(t.Context(), targetFor(t, endpoint(t, proxy.URL), u, trusting(proxy))); r.Verdict != probe.Healthy {
@@ -173,11 +173,11 @@ func TestProbeThroughSOCKS5(t *testing.T) {
 		url, password string
 		want          probe.Verdict
 	}{
-		"the right password is healthy":           {plain.URL, "s3cret", probe.Healthy},
-		"a wrong password is auth":                {plain.URL, "c4nary", probe.Auth},
-		"no password is auth":                     {plain.URL, "", probe.Auth},
-		"a target against its rules is forbidden": {"http://127.0.0.1:9", "s3cret", probe.Forbidden},
-		"what the target says is not the proxy's": {plain.URL + "/status/407", "s3cret", probe.Dead},
+		"the right password is healthy":                {plain.URL, "s3cret", probe.Healthy},
+		"a wrong password is auth":                     {plain.URL, "c4nary", probe.Auth},
+		"no password is auth":                          {plain.URL, "", probe.Auth},
+		"a target against its rules is forbidden":      {"http://127.0.0.1:9", "s3cret", probe.Forbidden},
+		"a 407 from the target is not an auth failure": {plain.URL + "/status/407", "s3cret", probe.Dead},
 	} {
 		t.Run(name, func(t *testing.T) {
 			target := targetFor(t, socks, tt.url)

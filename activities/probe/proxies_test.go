@@ -23,7 +23,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// echo answers with the caller's address, /status/N with that status, /slow late.
+// echo responds with the caller's address. /status/N returns that status, and /slow responds after a delay.
 func echo(w http.ResponseWriter, r *http.Request) {
 	if status, err := strconv.Atoi(strings.TrimPrefix(r.URL.Path, "/status/")); err == nil {
 		w.Header().Set("Location", "/")
@@ -74,7 +74,7 @@ func endpoint(t *testing.T, raw string) probe.Endpoint {
 	return probe.Endpoint{Scheme: u.Scheme, Host: u.Hostname(), Port: int32(port)}
 }
 
-// targetFor is a Target as the engine gets it for an External proxy.
+// targetFor returns the Target of an External proxy.
 func targetFor(t *testing.T, proxy probe.Endpoint, u string, edits ...func(*crawl.Proxy, *probe.Secrets)) probe.Target {
 	t.Helper()
 	p := &crawl.Proxy{
@@ -110,8 +110,7 @@ func milliseconds(ms int) *metav1.Duration {
 	return &metav1.Duration{Duration: time.Duration(ms) * time.Millisecond}
 }
 
-// startSOCKS runs a SOCKS5 proxy (RFC 1928, 1929) that asks for robot's password
-// and refuses any target port but allowed.
+// startSOCKS runs a SOCKS5 proxy (RFC 1928, 1929) that requires password and connects only to the port allowed.
 func startSOCKS(t *testing.T, password, allowed string) probe.Endpoint {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -184,7 +183,7 @@ func serveSOCKS(conn net.Conn, password, allowed string) error {
 	return err
 }
 
-// readSOCKS reads a version byte and a counted block.
+// readSOCKS reads a version byte and a length-prefixed block.
 func readSOCKS(r io.Reader, version int) ([]byte, error) {
 	if _, err := io.ReadFull(r, make([]byte, version)); err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ func TestInconclusiveProbeOfANewProxyIsExplained(t *testing.T) {
 		run(t, f, func(t *testing.T) {
 			after(10 * time.Second)
 			want(t, f, "once", v)
-			if got := f.told[0]; !got.Inconclusive || got.Message != "why" {
+			if got := f.reported[0]; !got.Inconclusive || got.Message != "why" {
 				t.Errorf("got %+v", got)
 			}
 		})

@@ -69,13 +69,13 @@ func TestTargetOf(t *testing.T) {
 				Exit: probe.Exit{EchoURL: "http://echo", Expect: netip.MustParsePrefix("192.0.2.0/24"), Unique: true},
 			}
 		}},
-		{"the verdict is what the condition tells", managed(func(p *crawl.Proxy) {
+		{"the verdict comes from the Healthy condition", managed(func(p *crawl.Proxy) {
 			p.Status.Conditions = []metav1.Condition{{Type: crawl.ConditionHealthy, Status: metav1.ConditionFalse}}
 			p.Status.LatencyMillis, p.Status.ExitIP = 12, "192.0.2.1"
 		}), func(t *probe.Target) {
 			t.Published = probe.Published{Known: true, Latency: 12 * time.Millisecond, ExitIP: "192.0.2.1"}
 		}},
-		{"an unknown condition tells nothing", managed(func(p *crawl.Proxy) {
+		{"an Unknown condition gives no verdict", managed(func(p *crawl.Proxy) {
 			p.Status.Conditions = []metav1.Condition{{Type: crawl.ConditionHealthy, Status: metav1.ConditionUnknown}}
 		}), func(*probe.Target) {}},
 	}
@@ -118,7 +118,7 @@ func TestProblemsAreFoundInsteadOfProbing(t *testing.T) {
 		{"a Secret that cannot be read", func(*crawl.Proxy) {}, probe.Secrets{Err: errors.New("Secret crawl/auth does not exist: create it")}, defaultURL, probe.Auth, "create it"},
 		{"a Secret without certificate", func(*crawl.Proxy) {}, probe.Secrets{CA: []byte("no PEM")}, defaultURL, probe.Misconfigured, "no PEM certificate"},
 		{"no URL anywhere", func(*crawl.Proxy) {}, probe.Secrets{}, "", probe.Misconfigured, "--default-probe-url"},
-		{"an exit that is no address", check(crawl.HealthCheck{Exit: &crawl.ExitCheck{Expect: "paris"}}), probe.Secrets{}, defaultURL, probe.Misconfigured, `"paris" is neither`},
+		{"an invalid expected exit", check(crawl.HealthCheck{Exit: &crawl.ExitCheck{Expect: "paris"}}), probe.Secrets{}, defaultURL, probe.Misconfigured, `"paris" is neither`},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {

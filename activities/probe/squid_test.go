@@ -43,7 +43,7 @@ const checkPassword = `while read -r line; do
 done
 `
 
-// startSquid runs Debian's Squid on a loopback port and returns where.
+// startSquid runs Debian's Squid on a loopback port and returns its endpoint.
 func startSquid(t *testing.T) probe.Endpoint {
 	t.Helper()
 	dir, err := os.MkdirTemp("", "probe-squid-")
@@ -115,7 +115,7 @@ func TestSquid(t *testing.T) {
 	secure := httptest.NewTLSServer(http.HandlerFunc(echo))
 	t.Cleanup(secure.Close)
 	elsewhere := func(u string) string { return strings.Replace(u, "127.0.0.1", "127.0.0.2", 1) }
-	nobody := porttest.Address(t)
+	closed := porttest.Address(t)
 	good, bad := url.UserPassword("robot", "s3cret"), url.UserPassword("robot", "c4nary")
 
 	tests := []struct {
@@ -134,8 +134,8 @@ func TestSquid(t *testing.T) {
 		{"a CONNECT that Squid denies is forbidden", elsewhere(secure.URL), good, probe.Forbidden},
 		{"a target that refuses a GET is blocked", plain.URL + "/status/403", good, probe.Blocked},
 		{"a target that refuses within a tunnel is blocked", secure.URL + "/status/429", good, probe.Blocked},
-		{"a GET to nobody is dead", "http://" + nobody, good, probe.Dead},
-		{"a CONNECT to nobody is dead", "https://" + nobody, good, probe.Dead},
+		{"a GET to a closed port is dead", "http://" + closed, good, probe.Dead},
+		{"a CONNECT to a closed port is dead", "https://" + closed, good, probe.Dead},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -150,7 +150,7 @@ func TestSquid(t *testing.T) {
 			}
 			for _, secret := range []string{"s3cret", "c4nary"} {
 				if strings.Contains(r.Message, secret) {
-					t.Errorf("message tells the password: %s", r.Message)
+					t.Errorf("message leaks the password: %s", r.Message)
 				}
 			}
 		})

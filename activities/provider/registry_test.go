@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// named is a provider that only knows what it was built from.
+// named is a provider that only records its name and settings.
 type named struct {
 	Provider
 	name, settings string
@@ -106,13 +106,13 @@ func TestNamesNeedNoSettings(t *testing.T) {
 func TestLoadRefuses(t *testing.T) {
 	for name, test := range map[string]struct{ content, says string }{
 		"an empty file":               {"", `no list "providers"`},
-		"a file that is no YAML":      {"providers: [", "yaml"},
+		"invalid YAML":                {"providers: [", "yaml"},
 		"an unknown field at the top": {"providers: []\nfoo: 1\n", `"foo"`},
 		"a key given twice":           {"providers: []\nproviders: []\n", "already set"},
 		"an entry without a name":     {"providers: [{type: process}]", "entry 1: name is missing"},
 		"an entry without a type":     {"providers: [{name: a}]", `provider "a" (entry 1): type is missing`},
-		"a name that is no text":      {"providers: [{name: 1, type: process}]", "name must be a string, not 1"},
-		"a name that a sweep has":     {"providers: [{name: objects, type: process}]", "reserved for a sweep"},
+		"a name that is not a string": {"providers: [{name: 1, type: process}]", "name must be a string, not 1"},
+		"a reserved name":             {"providers: [{name: objects, type: process}]", "reserved for a sweep"},
 		"an unknown type":             {"providers: [{name: a, type: ec2}]", `unknown type "ec2": the types are kubernetes, process`},
 		"a duplicate name":            {"providers: [{name: a, type: process}, {name: a, type: kubernetes}]", "(entry 2): the name is used twice"},
 		"the block of another type":   {"providers: [{name: a, type: process, kubernetes: {}}]", `unknown field "kubernetes": a provider of type process has the fields name, type, process`},
@@ -133,19 +133,19 @@ func TestLoadRefuses(t *testing.T) {
 	}
 }
 
-// logbook collects what is logged.
-type logbook struct {
+// logBuffer collects log output. It is safe for concurrent use.
+type logBuffer struct {
 	mu sync.Mutex
 	bytes.Buffer
 }
 
-func (l *logbook) Write(p []byte) (int, error) {
+func (l *logBuffer) Write(p []byte) (int, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.Buffer.Write(p)
 }
 
-func (l *logbook) count(what string) int {
+func (l *logBuffer) count(what string) int {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return strings.Count(l.String(), what)
@@ -153,7 +153,7 @@ func (l *logbook) count(what string) int {
 
 func TestFollow(t *testing.T) {
 	path := providersFile(t, twoProviders)
-	var log logbook
+	var log logBuffer
 	r, err := Load(path, builders(), slog.New(slog.NewTextHandler(&log, nil)))
 	if err != nil {
 		t.Fatal(err)
@@ -175,33 +175,33 @@ func TestFollow(t *testing.T) {
 	}
 
 	write(t, path, "providers: [{name: a, type: ec2}]")
-	eventually.Until(t, "an invalid file is told", func() bool { return log.count("unknown type") > 0 })
+	eventually.Until(t, "an invalid file is logged", func() bool { return log.count("unknown type") > 0 })
 	if diff := cmp.Diff([]string{"local", "squid"}, r.Names()); diff != "" {
 		t.Errorf("an invalid file changed the providers (-want +got):\n%s", diff)
 	}
 	if r.Certain() {
-		t.Error("an invalid file is taken for certain")
+		t.Error("Certain is true for an invalid file")
 	}
 
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Until(t, "a file that is gone is told", func() bool { return log.count("read providers file") > 0 })
+	eventually.Until(t, "a missing file is logged", func() bool { return log.count("read providers file") > 0 })
 	if r.Certain() {
-		t.Error("a file that is gone is taken for certain")
+		t.Error("Certain is true for a missing file")
 	}
 
 	write(t, path, "# a comment changes nothing\n"+twoProviders)
-	eventually.Until(t, "a mended file is told", func() bool { return log.count("valid again") > 0 })
+	eventually.Until(t, "a fixed file is logged", func() bool { return log.count("valid again") > 0 })
 	if !r.Certain() {
-		t.Error("a mended file is not taken for certain")
+		t.Error("Certain is false for a fixed file")
 	}
 	if n := log.count("unknown type"); n != 1 {
-		t.Errorf("the invalid file was told %d times", n)
+		t.Errorf("the invalid file was logged %d times", n)
 	}
 	select {
 	case <-changed:
-		t.Error("a file with the same providers was told as a change")
+		t.Error("a file with the same providers caused a change notification")
 	default:
 	}
 

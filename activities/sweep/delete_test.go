@@ -23,8 +23,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// machine is a state directory of the process provider, in which a test makes
-// instances of any age.
+// machine is a state directory of the process provider, in which a test creates instances of any age.
 type machine struct {
 	t       *testing.T
 	dir     string
@@ -47,8 +46,8 @@ func (m *machine) open(change ...func(*process.Options)) *process.Provider {
 	return p
 }
 
-// make runs an instance of the object with this name and UID.
-func (m *machine) make(name, uid string, age time.Duration, change ...func(*process.Options)) wire.Suspect {
+// create starts an instance for the Proxy with this name and UID.
+func (m *machine) create(name, uid string, age time.Duration, change ...func(*process.Options)) wire.Suspect {
 	m.t.Helper()
 	p := m.open(append(change, func(o *process.Options) { o.Now = func() time.Time { return time.Now().Add(-age) } })...)
 	places, err := p.Places(m.t.Context(), "", nil)
@@ -102,41 +101,41 @@ func TestDeleteOrphan(t *testing.T) {
 	const old = time.Hour
 	unreadable := interceptor.NewClient(live, interceptor.Funcs{
 		List: func(context.Context, client.WithWatch, client.ObjectList, ...client.ListOption) error {
-			return errors.New("etcd is away")
+			return errors.New("etcd is unavailable")
 		},
 	})
 	tests := map[string]struct {
 		suspect wire.Suspect
-		change  func(*Provider, *calls, *wire.Suspect)
-		reason  string // why it is left alone; empty for deleted
+		change  func(*Provider, *fakeWorkflows, *wire.Suspect)
+		reason  string // why the instance is retained; empty if it is deleted
 		fails   string
 	}{
-		"an orphan goes":                     {suspect: m.make("stray", "u-stray", old)},
-		"not if its object exists":           {suspect: m.make("owner", string(owner.UID), old), reason: "its Proxy exists"},
-		"not if its workflow is open":        {suspect: m.make("open", "u-open", old), change: func(_ *Provider, c *calls, _ *wire.Suspect) { c.open = map[string]bool{"open": true} }, reason: "its workflow is open"},
-		"not if its workflow cannot be seen": {suspect: m.make("unseen", "u-unseen", old), change: func(_ *Provider, c *calls, _ *wire.Suspect) { c.fail = errors.New("Temporal is away") }, fails: "Temporal is away"},
-		"not if the objects cannot be read":  {suspect: m.make("blind", "u-blind", old), change: func(p *Provider, _ *calls, _ *wire.Suspect) { p.Live = unreadable }, fails: "list all Proxies: etcd is away"},
-		"not if it is new":                   {suspect: m.make("new", "u-new", 9*time.Minute), reason: "it is not old enough"},
-		"not another incarnation":            {suspect: m.make("again", "u-again", old), change: func(_ *Provider, _ *calls, s *wire.Suspect) { s.Incarnation = 2 }, reason: "its incarnation has changed"},
-		"not another owner's":                {suspect: m.make("taken", "u-taken", old), change: func(_ *Provider, _ *calls, s *wire.Suspect) { s.UID = "u-former" }, reason: "it belongs to another Proxy now"},
-		"not one that hides its owner":       {suspect: m.make("", "u-nameless", old), reason: "its owner metadata is incomplete"},
-		"not while only reporting":           {suspect: m.make("reported", "u-reported", old), change: func(p *Provider, _ *calls, _ *wire.Suspect) { p.Orphans.Mode = Report }, reason: "--orphans is report"},
-		"of a namespace of ours":             {suspect: m.make("ours", "u-ours", old), change: func(p *Provider, _ *calls, _ *wire.Suspect) { p.Orphans.Namespaces = []string{ns, "crawlers"} }},
-		"not of another's namespace":         {suspect: m.make("theirs", "u-theirs", old), change: func(p *Provider, _ *calls, _ *wire.Suspect) { p.Orphans.Namespaces = []string{ns} }, reason: `its Proxy's namespace "crawlers" is not watched (--namespace)`},
-		"of the cluster that was given": {
-			suspect: m.make("restored", "u-restored", old, func(o *process.Options) { o.ClusterID = "former" }),
-			change: func(p *Provider, _ *calls, _ *wire.Suspect) {
+		"an orphan is deleted":                 {suspect: m.create("stray", "u-stray", old)},
+		"retained if its Proxy exists":         {suspect: m.create("owner", string(owner.UID), old), reason: "its Proxy exists"},
+		"retained if its workflow is open":     {suspect: m.create("open", "u-open", old), change: func(_ *Provider, c *fakeWorkflows, _ *wire.Suspect) { c.open = map[string]bool{"open": true} }, reason: "its workflow is open"},
+		"retained if Temporal is unavailable":  {suspect: m.create("unseen", "u-unseen", old), change: func(_ *Provider, c *fakeWorkflows, _ *wire.Suspect) { c.fail = errors.New("Temporal is unavailable") }, fails: "Temporal is unavailable"},
+		"retained if Proxies cannot be listed": {suspect: m.create("blind", "u-blind", old), change: func(p *Provider, _ *fakeWorkflows, _ *wire.Suspect) { p.Live = unreadable }, fails: "list all Proxies: etcd is unavailable"},
+		"retained if it is too new":            {suspect: m.create("new", "u-new", 9*time.Minute), reason: "it is not old enough"},
+		"retained if its incarnation changed":  {suspect: m.create("again", "u-again", old), change: func(_ *Provider, _ *fakeWorkflows, s *wire.Suspect) { s.Incarnation = 2 }, reason: "its incarnation has changed"},
+		"retained if its owner changed":        {suspect: m.create("taken", "u-taken", old), change: func(_ *Provider, _ *fakeWorkflows, s *wire.Suspect) { s.UID = "u-former" }, reason: "it belongs to another Proxy now"},
+		"retained if its owner has no name":    {suspect: m.create("", "u-nameless", old), reason: "its owner metadata is incomplete"},
+		"retained in report mode":              {suspect: m.create("reported", "u-reported", old), change: func(p *Provider, _ *fakeWorkflows, _ *wire.Suspect) { p.Orphans.Mode = Report }, reason: "--orphans is report"},
+		"deleted in a watched namespace":       {suspect: m.create("ours", "u-ours", old), change: func(p *Provider, _ *fakeWorkflows, _ *wire.Suspect) { p.Orphans.Namespaces = []string{ns, "crawlers"} }},
+		"retained in an unwatched namespace":   {suspect: m.create("theirs", "u-theirs", old), change: func(p *Provider, _ *fakeWorkflows, _ *wire.Suspect) { p.Orphans.Namespaces = []string{ns} }, reason: `its Proxy's namespace "crawlers" is not watched (--namespace)`},
+		"deleted under --cluster-id": {
+			suspect: m.create("restored", "u-restored", old, func(o *process.Options) { o.ClusterID = "former" }),
+			change: func(p *Provider, _ *fakeWorkflows, _ *wire.Suspect) {
 				p.Cluster = "former"
 				p.Provider = m.open(func(o *process.Options) { o.ClusterID = "former" })
 			},
 		},
-		"not another cluster's": {
-			suspect: m.make("foreign", "u-foreign", old, func(o *process.Options) { o.ClusterID = "elsewhere" }),
-			reason:  "it is gone", // to this cluster
+		"retained if another cluster owns it": {
+			suspect: m.create("foreign", "u-foreign", old, func(o *process.Options) { o.ClusterID = "elsewhere" }),
+			reason:  "it is gone", // invisible to this cluster
 		},
-		"not with a wrong kubeconfig": {
-			suspect: m.make("wrong", "u-wrong", old, func(o *process.Options) { o.ClusterID = "former" }),
-			change: func(p *Provider, _ *calls, _ *wire.Suspect) {
+		"retained with a wrong kubeconfig": {
+			suspect: m.create("wrong", "u-wrong", old, func(o *process.Options) { o.ClusterID = "former" }),
+			change: func(p *Provider, _ *fakeWorkflows, _ *wire.Suspect) {
 				p.Provider = m.open(func(o *process.Options) { o.ClusterID = "former" })
 			},
 			reason: `it belongs to cluster "former", not "` + id + `"`,
@@ -144,13 +143,13 @@ func TestDeleteOrphan(t *testing.T) {
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			told, s := &calls{}, tt.suspect
+			workflows, s := &fakeWorkflows{}, tt.suspect
 			p := &Provider{
 				Name: "local", Type: process.Type, Provider: m.open(), Cache: live, Live: live,
-				Workflows: told, Orphans: DefaultOrphans(), Metrics: newMetrics(t), Log: localtest.Quiet(),
+				Workflows: workflows, Orphans: DefaultOrphans(), Metrics: newMetrics(t), Log: localtest.Quiet(),
 			}
 			if tt.change != nil {
-				tt.change(p, told, &s)
+				tt.change(p, workflows, &s)
 			}
 			got, err := p.DeleteOrphan(t.Context(), wire.OrphanInput{Provider: "local", Suspect: s})
 			if tt.fails != "" {
@@ -164,17 +163,17 @@ func TestDeleteOrphan(t *testing.T) {
 			if diff := cmp.Diff(wire.OrphanOutcome{Deleted: deleted, Reason: tt.reason}, got); diff != "" {
 				t.Errorf("outcome (-want +got):\n%s", diff)
 			}
-			if woken := slices.Contains(told.told, "observed open"); woken != (tt.reason == "its workflow is open") {
+			if woken := slices.Contains(workflows.signals, "observed open"); woken != (tt.reason == "its workflow is open") {
 				t.Errorf("its workflow was woken: %v", woken)
 			}
 			if m.alive(tt.suspect) == deleted {
-				t.Errorf("the instance is there: %v", m.alive(tt.suspect))
+				t.Errorf("the instance exists: %v", m.alive(tt.suspect))
 			}
 		})
 	}
 }
 
-// TestEveryPageOfObjectsIsRead: the owner may be on the last one.
+// The owner may be on the last page.
 func TestEveryPageOfObjectsIsRead(t *testing.T) {
 	live, ns := apiServer(t)
 	var uids []string
@@ -202,6 +201,6 @@ func TestEveryPageOfObjectsIsRead(t *testing.T) {
 		t.Errorf("%d pages were read, want 6", pages)
 	}
 	if found, err := p.proxyExists(t.Context(), "nobody"); err != nil || found {
-		t.Errorf("nobody is found: %v, error %v", found, err)
+		t.Errorf("an unknown UID is found: %v, error %v", found, err)
 	}
 }

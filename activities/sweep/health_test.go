@@ -19,16 +19,16 @@ import (
 
 func TestHealthStatus(t *testing.T) {
 	before, at := metav1.NewTime(now.Add(-time.Hour)), metav1.NewTime(now)
-	former := crawl.ProviderHealthStatus{Targets: []crawl.TargetHealth{
+	previous := crawl.ProviderHealthStatus{Targets: []crawl.TargetHealth{
 		{Name: "a", Ready: true, LastTransitionTime: &before},
 		{Name: "b", Ready: true, LastTransitionTime: &before},
 		{Name: "gone", Ready: true, LastTransitionTime: &before},
 	}}
-	got := healthStatus(former, "kvm", uniqueTargets([]provider.TargetStatus{
+	got := healthStatus(previous, "kvm", uniqueTargets([]provider.TargetStatus{
 		{Name: "b", Reason: "Unreachable", Message: "dial qemu+ssh://root:canary@b/: no route"},
 		{Name: "c", Ready: true, Reason: "Ready", Details: map[string]string{"free": "10 GiB"}},
 		{Name: "a", Ready: true, Reason: "Ready"},
-		{Name: "b", Ready: true, Reason: "Ready"}, // told twice: the worse counts
+		{Name: "b", Ready: true, Reason: "Ready"}, // a duplicate; the failure wins
 	}), now)
 	want := crawl.ProviderHealthStatus{
 		Type: "kvm", Ready: metav1.ConditionFalse, Summary: "2/3", LastCheckTime: &at,
@@ -41,10 +41,10 @@ func TestHealthStatus(t *testing.T) {
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("status (-want +got):\n%s", diff)
 	}
-	if got := healthStatus(former, "kvm", nil, now); got.Ready != metav1.ConditionUnknown || got.Summary != "0/0" {
+	if got := healthStatus(previous, "kvm", nil, now); got.Ready != metav1.ConditionUnknown || got.Summary != "0/0" {
 		t.Errorf("without targets: ready %s, summary %s", got.Ready, got.Summary)
 	}
-	if got := healthStatus(former, "kvm", []provider.TargetStatus{{Name: "a", Ready: true}}, now); got.Ready != metav1.ConditionTrue || got.Summary != "1/1" {
+	if got := healthStatus(previous, "kvm", []provider.TargetStatus{{Name: "a", Ready: true}}, now); got.Ready != metav1.ConditionTrue || got.Summary != "1/1" {
 		t.Errorf("with all targets ready: ready %s, summary %s", got.Ready, got.Summary)
 	}
 }
@@ -54,7 +54,7 @@ func TestProviderHealth(t *testing.T) {
 	b := &backend{targets: []provider.TargetStatus{{Name: "host-a", Ready: true, Reason: "Ready"}, {Name: "host-b", Reason: "Unreachable", Message: "no route"}}}
 	at := now
 	p := &Provider{
-		Name: "ph-" + ns, Type: "kvm", Provider: b, Cache: within{live, ns}, Live: live, Workflows: &calls{},
+		Name: "ph-" + ns, Type: "kvm", Provider: b, Cache: within{live, ns}, Live: live, Workflows: &fakeWorkflows{},
 		Orphans: DefaultOrphans(), Metrics: newMetrics(t), Log: localtest.Quiet(), Now: func() time.Time { return at },
 	}
 	sweep := func(t *testing.T) (*crawl.ProviderHealth, wire.Sweep, error) {
@@ -73,7 +73,7 @@ func TestProviderHealth(t *testing.T) {
 		}
 		return strings.Join(all, ", ")
 	}
-	t.Run("the first sweep makes it", func(t *testing.T) {
+	t.Run("the first sweep creates it", func(t *testing.T) {
 		h, r, err := sweep(t)
 		if err != nil || r.Problem != "" {
 			t.Fatal(err, r.Problem)
@@ -85,7 +85,7 @@ func TestProviderHealth(t *testing.T) {
 			t.Errorf("transitions %q, want %q", got, want)
 		}
 	})
-	t.Run("a steady target keeps its time, one that comes back has a new one", func(t *testing.T) {
+	t.Run("only a recovered target gets a new transition time", func(t *testing.T) {
 		at = now.Add(time.Minute)
 		b.targets[1] = provider.TargetStatus{Name: "host-b", Ready: true}
 		h, _, err := sweep(t)
@@ -99,7 +99,7 @@ func TestProviderHealth(t *testing.T) {
 			t.Errorf("status = %+v", h.Status)
 		}
 	})
-	t.Run("a failed listing is told by the check all the same", func(t *testing.T) {
+	t.Run("the check is stored even if the listing fails", func(t *testing.T) {
 		at = now.Add(2 * time.Minute)
 		b.targets = b.targets[:1]
 		b.targets[0].Ready, b.fail = false, errors.New("unreachable")
@@ -129,10 +129,10 @@ func TestProviderHealth(t *testing.T) {
 			t.Errorf("%d targets, summary %s", n, h.Status.Summary)
 		}
 		if findTarget(h.Status.Targets, "host-999") == nil {
-			t.Error("the one that is down was cut")
+			t.Error("the target that is down was dropped")
 		}
 	})
-	t.Run("one without a label becomes ours", func(t *testing.T) {
+	t.Run("an unlabelled one is adopted", func(t *testing.T) {
 		b.targets = b.targets[:1]
 		h, _, err := sweep(t)
 		if err != nil {
@@ -151,7 +151,7 @@ func TestProviderHealth(t *testing.T) {
 			t.Errorf("labels (-want +got):\n%s", diff)
 		}
 	})
-	t.Run("one with somebody else's keeps it", func(t *testing.T) {
+	t.Run("another manager's label is preserved", func(t *testing.T) {
 		theirs := &crawl.ProviderHealth{ObjectMeta: metav1.ObjectMeta{Name: "theirs-" + ns, Labels: map[string]string{labelManagedBy: "somebody"}}}
 		if err := live.Create(t.Context(), theirs); err != nil {
 			t.Fatal(err)
@@ -165,9 +165,9 @@ func TestProviderHealth(t *testing.T) {
 			t.Errorf("error %v, labels %v", err, theirs.Labels)
 		}
 	})
-	t.Run("it goes when its provider has certainly left the file", func(t *testing.T) {
-		file := &names{uncertain: true}
-		o := &Objects{Cache: within{live, ns}, Live: live, Workflows: &calls{}, Providers: file, Log: localtest.Quiet()}
+	t.Run("it is pruned once its provider is known to be removed", func(t *testing.T) {
+		file := &fakeProviders{uncertain: true}
+		o := &Objects{Cache: within{live, ns}, Live: live, Workflows: &fakeWorkflows{}, Providers: file, Log: localtest.Quiet()}
 		if r, err := o.Sweep(t.Context()); err != nil || len(r.Pruned) > 0 {
 			t.Errorf("with an unreadable file: pruned %v, error %v", r.Pruned, err)
 		}
@@ -177,7 +177,7 @@ func TestProviderHealth(t *testing.T) {
 		}
 		file.names, o.Shared = []string{"other"}, true
 		if r, err := o.Sweep(t.Context()); err != nil || len(r.Pruned) > 0 {
-			t.Errorf("where others keep theirs too: pruned %v, error %v", r.Pruned, err)
+			t.Errorf("in a shared cluster: pruned %v, error %v", r.Pruned, err)
 		}
 		o.Shared = false
 		unlabelled := &crawl.ProviderHealth{ObjectMeta: metav1.ObjectMeta{Name: "unlabelled-" + ns}}
@@ -194,11 +194,11 @@ func TestProviderHealth(t *testing.T) {
 	})
 }
 
-// names is a providers file.
-type names struct {
+// fakeProviders implements Providers.
+type fakeProviders struct {
 	names     []string
 	uncertain bool
 }
 
-func (n *names) Names() []string { return n.names }
-func (n *names) Certain() bool   { return !n.uncertain }
+func (n *fakeProviders) Names() []string { return n.names }
+func (n *fakeProviders) Certain() bool   { return !n.uncertain }

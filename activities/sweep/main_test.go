@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	os.Exit(localtest.Main(m))
 }
 
-// apiServer is a live client of the real API server, and a namespace.
+// apiServer returns an uncached client of the real API server, and a new namespace.
 func apiServer(t *testing.T) (live client.WithWatch, namespace string) {
 	t.Helper()
 	live = localtest.Client(t, localtest.ControlPlane(t))
@@ -42,36 +42,40 @@ func (w within) List(ctx context.Context, list client.ObjectList, options ...cli
 	return w.Reader.List(ctx, list, append(options, client.InNamespace(w.namespace))...)
 }
 
-// calls are the Workflows of a test: they record who was told what.
-type calls struct {
+// fakeWorkflows implements Workflows and records the signals.
+type fakeWorkflows struct {
 	mu      sync.Mutex
-	told    []string
+	signals []string
 	open    map[string]bool // by name
 	running map[string]bool // by id, as listed
 	fail    error
 }
 
-func (c *calls) tell(what string, ref wire.ProxyRef) error {
+func (c *fakeWorkflows) record(what string, ref wire.ProxyRef) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.fail == nil {
-		c.told = append(c.told, what+" "+ref.Name)
+		c.signals = append(c.signals, what+" "+ref.Name)
 	}
 	return c.fail
 }
 
-func (c *calls) Observed(_ context.Context, ref wire.ProxyRef) error { return c.tell("observed", ref) }
-func (c *calls) Changed(_ context.Context, ref wire.ProxyRef) error  { return c.tell("changed", ref) }
+func (c *fakeWorkflows) Observed(_ context.Context, ref wire.ProxyRef) error {
+	return c.record("observed", ref)
+}
+func (c *fakeWorkflows) Changed(_ context.Context, ref wire.ProxyRef) error {
+	return c.record("changed", ref)
+}
 
-func (c *calls) Running(_ context.Context, ref wire.ProxyRef) (bool, error) {
+func (c *fakeWorkflows) Running(_ context.Context, ref wire.ProxyRef) (bool, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.open[ref.Name], c.fail
 }
 
-func (c *calls) ListRunning(context.Context) (map[string]bool, error) { return c.running, nil }
+func (c *fakeWorkflows) ListRunning(context.Context) (map[string]bool, error) { return c.running, nil }
 
-// backend is a provider whose answers a test sets.
+// backend is a provider with canned results.
 type backend struct {
 	provider.Provider
 	listing provider.Listing

@@ -21,14 +21,14 @@ func TestIdle(t *testing.T) {
 		running bool
 		want    []string
 	}{
-		"one that runs":                  {proxy: aPair("a"), running: true},
-		"one that does not":              {proxy: aPair("a"), want: []string{"a"}},
-		"an External one":                {proxy: aPair("a", proxied(func(p *crawl.Proxy) { p.Spec.Mode = crawl.ModeExternal })), want: []string{"a"}},
-		"one of an unknown provider":     {proxy: aPair("a", proxied(func(p *crawl.Proxy) { p.Spec.Provider = "unknown" })), want: []string{"a"}},
-		"a paused one":                   {proxy: aPair("a", annotated(crawl.AnnotationPaused, "true")), want: []string{"a"}},
-		"one that is being deleted":      {proxy: aPair("a", deleting), want: []string{"a"}},
-		"one that only others hold back": {proxy: aPair("a", deleting, proxied(func(p *crawl.Proxy) { p.Finalizers = []string{"example.com/other"} }))},
-		"one that another operator managed last": {proxy: aPair("a", deleting, proxied(func(p *crawl.Proxy) {
+		"one that runs":                    {proxy: aPair("a"), running: true},
+		"one that does not":                {proxy: aPair("a"), want: []string{"a"}},
+		"an External one":                  {proxy: aPair("a", editProxy(func(p *crawl.Proxy) { p.Spec.Mode = crawl.ModeExternal })), want: []string{"a"}},
+		"one of an unknown provider":       {proxy: aPair("a", editProxy(func(p *crawl.Proxy) { p.Spec.Provider = "unknown" })), want: []string{"a"}},
+		"a paused one":                     {proxy: aPair("a", annotated(crawl.AnnotationPaused, "true")), want: []string{"a"}},
+		"one that is being deleted":        {proxy: aPair("a", deleting), want: []string{"a"}},
+		"one with only foreign finalizers": {proxy: aPair("a", deleting, editProxy(func(p *crawl.Proxy) { p.Finalizers = []string{"example.com/other"} }))},
+		"one that another operator managed last": {proxy: aPair("a", deleting, editProxy(func(p *crawl.Proxy) {
 			p.Finalizers, p.Status = []string{"example.com/former"}, crawl.ProxyStatus{ProviderID: "x"}
 		})), want: []string{"a"}},
 	}
@@ -69,20 +69,20 @@ func TestObjectsAreLookedAtAgainBeforeTheyAreStarted(t *testing.T) {
 			p.UID = "of-a-former-object"
 		}
 	}
-	told := &calls{open: map[string]bool{"behind": true}}
-	o := &Objects{Live: live, Workflows: told, Log: localtest.Quiet()}
+	workflows := &fakeWorkflows{open: map[string]bool{"behind": true}}
+	o := &Objects{Live: live, Workflows: workflows, Log: localtest.Quiet()}
 	started, err := o.startAll(t.Context(), withoutWorkflow(all.Items, nil))
 	if err != nil || started != 1 {
 		t.Errorf("%d started, error %v", started, err)
 	}
-	if diff := cmp.Diff([]string{"changed idle"}, told.told); diff != "" {
-		t.Errorf("told (-want +got):\n%s", diff)
+	if diff := cmp.Diff([]string{"changed idle"}, workflows.signals); diff != "" {
+		t.Errorf("signals (-want +got):\n%s", diff)
 	}
-	told.fail = errors.New("Temporal is away")
+	workflows.fail = errors.New("Temporal is unavailable")
 	if started, err := o.startAll(t.Context(), withoutWorkflow(all.Items, nil)); err == nil || started != 0 {
 		t.Errorf("without Temporal: %d started, error %v", started, err)
 	}
-	if slices.Contains(told.told, "changed gone") {
+	if slices.Contains(workflows.signals, "changed gone") {
 		t.Error("an object that is gone was started")
 	}
 }

@@ -26,16 +26,16 @@ func TestSuspects(t *testing.T) {
 		"an instance without":                   {pairs: []pair{stray("a")}, want: []wire.Suspect{a}, kill: 5},
 		"one just old enough":                   {pairs: []pair{stray("a", aged(10*time.Minute))}, want: []wire.Suspect{a}, kill: 5},
 		"one that is too new":                   {pairs: []pair{stray("a", aged(10*time.Minute-time.Second))}, kill: 5},
-		"one whose age nobody knows":            {pairs: []pair{stray("a", inst(func(i *provider.Instance) { i.CreatedAt = time.Time{} }))}, kill: 5},
-		"one that does not say whose it is":     {pairs: []pair{stray("a", inst(func(i *provider.Instance) { i.Owner.UID = "" }))}, kill: 5},
+		"one of unknown age":                    {pairs: []pair{stray("a", inst(func(i *provider.Instance) { i.CreatedAt = time.Time{} }))}, kill: 5},
+		"one without an owner":                  {pairs: []pair{stray("a", inst(func(i *provider.Instance) { i.Owner.UID = "" }))}, kill: 5},
 		"an object that is being deleted":       {pairs: []pair{aPair("a", deleting)}, kill: 5},
-		"an object that is External now":        {pairs: []pair{aPair("a", proxied(func(p *crawl.Proxy) { p.Spec.Mode = crawl.ModeExternal }))}, kill: 5},
-		"an object that has another provider":   {pairs: []pair{aPair("a", proxied(func(p *crawl.Proxy) { p.Spec.Provider = "gcp" }))}, kill: 5},
-		"an object of the same name":            {pairs: []pair{aPair("a", proxied(func(p *crawl.Proxy) { p.UID = "other" }))}, want: []wire.Suspect{a}, kill: 5},
+		"an object that is External now":        {pairs: []pair{aPair("a", editProxy(func(p *crawl.Proxy) { p.Spec.Mode = crawl.ModeExternal }))}, kill: 5},
+		"an object that has another provider":   {pairs: []pair{aPair("a", editProxy(func(p *crawl.Proxy) { p.Spec.Provider = "gcp" }))}, kill: 5},
+		"an object of the same name":            {pairs: []pair{aPair("a", editProxy(func(p *crawl.Proxy) { p.UID = "other" }))}, want: []wire.Suspect{a}, kill: 5},
 		"reporting has no budget":               {pairs: []pair{stray("a")}, mode: Report, want: []wire.Suspect{a}},
-		"one of a namespace of ours":            {pairs: []pair{stray("a")}, ours: []string{"others", "crawlers"}, want: []wire.Suspect{a}, kill: 5},
-		"one of another's namespace":            {pairs: []pair{stray("a")}, ours: []string{"others"}, kill: 5},
-		"off suspects nobody":                   {pairs: []pair{stray("a")}, mode: Off},
+		"one in a watched namespace":            {pairs: []pair{stray("a")}, ours: []string{"others", "crawlers"}, want: []wire.Suspect{a}, kill: 5},
+		"one in an unwatched namespace":         {pairs: []pair{stray("a")}, ours: []string{"others"}, kill: 5},
+		"mode off has no suspects":              {pairs: []pair{stray("a")}, mode: Off},
 		"the order does not depend on the list": {pairs: []pair{stray("b"), stray("a")}, want: []wire.Suspect{a, {Place: "host-a", Name: "proxy-b", Incarnation: 3, UID: "uid-b"}}, kill: 5},
 	}
 	for name, tt := range tests {
@@ -45,7 +45,7 @@ func TestSuspects(t *testing.T) {
 			if tt.mode != "" {
 				p.Orphans.Mode = tt.mode
 			}
-			got, kill := p.suspects(see(tt.pairs...))
+			got, kill := p.suspects(viewOf(tt.pairs...))
 			if diff := cmp.Diff(tt.want, got); diff != "" {
 				t.Errorf("suspects (-want +got):\n%s", diff)
 			}

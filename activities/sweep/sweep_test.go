@@ -21,8 +21,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// inMemory is a provider's sweep over pairs, without an API server.
-func inMemory(t *testing.T, pairs ...pair) (*Provider, *backend, *calls) {
+// inMemory returns a Provider that sweeps pairs without an API server.
+func inMemory(t *testing.T, pairs ...pair) (*Provider, *backend, *fakeWorkflows) {
 	t.Helper()
 	scheme, err := kube.Scheme()
 	if err != nil {
@@ -36,16 +36,16 @@ func inMemory(t *testing.T, pairs ...pair) (*Provider, *backend, *calls) {
 	}
 	live := fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).
 		WithStatusSubresource(&crawl.ProviderHealth{}).Build()
-	b := &backend{listing: see(pairs...).listing, targets: []provider.TargetStatus{{Name: "host-a", Ready: true}}}
-	told := &calls{}
+	b := &backend{listing: viewOf(pairs...).listing, targets: []provider.TargetStatus{{Name: "host-a", Ready: true}}}
+	workflows := &fakeWorkflows{}
 	return &Provider{
-		Name: "kvm", Type: "kvm", Provider: b, Cache: live, Live: live, Workflows: told,
+		Name: "kvm", Type: "kvm", Provider: b, Cache: live, Live: live, Workflows: workflows,
 		Orphans: DefaultOrphans(), Metrics: newMetrics(t), Log: localtest.Quiet(), Now: func() time.Time { return now },
-	}, b, told
+	}, b, workflows
 }
 
 func TestSweep(t *testing.T) {
-	t.Run("of a thousand instances is one list", func(t *testing.T) {
+	t.Run("a thousand instances need one list call", func(t *testing.T) {
 		var pairs []pair
 		for i := range 1000 {
 			p := aPair(fmt.Sprintf("p%03d", i))
@@ -54,7 +54,7 @@ func TestSweep(t *testing.T) {
 			}
 			pairs = append(pairs, p)
 		}
-		p, b, told := inMemory(t, pairs...)
+		p, b, workflows := inMemory(t, pairs...)
 		start := time.Now()
 		r, err := p.Sweep(t.Context(), wire.SweepInput{})
 		if err != nil {
@@ -64,45 +64,45 @@ func TestSweep(t *testing.T) {
 		if diff := cmp.Diff(wire.Sweep{Instances: 1000, Proxies: 1000, Woken: 10, KillBudget: 5}, r); diff != "" {
 			t.Errorf("result (-want +got):\n%s", diff)
 		}
-		if b.lists != 1 || len(told.told) != 10 {
-			t.Errorf("%d lists, told %v", b.lists, told.told)
+		if b.lists != 1 || len(workflows.signals) != 10 {
+			t.Errorf("%d lists, signals %v", b.lists, workflows.signals)
 		}
 	})
-	t.Run("wakes only whom it concerns, and suspects what belongs to nobody", func(t *testing.T) {
-		p, _, told := inMemory(t, aPair("good"), aPair("lost", noInstance), aPair("stray", noProxy))
+	t.Run("signals only drifted Proxies and suspects unowned instances", func(t *testing.T) {
+		p, _, workflows := inMemory(t, aPair("good"), aPair("lost", noInstance), aPair("stray", noProxy))
 		r, err := p.Sweep(t.Context(), wire.SweepInput{})
 		want := wire.Sweep{Instances: 2, Proxies: 2, Woken: 1, KillBudget: 5, Suspects: []wire.Suspect{{Place: "host-a", Name: "proxy-stray", Incarnation: 3, UID: "uid-stray"}}}
 		if diff := cmp.Diff(want, r); diff != "" || err != nil {
 			t.Errorf("error %v, result (-want +got):\n%s", err, diff)
 		}
-		if diff := cmp.Diff([]string{"observed lost"}, told.told); diff != "" {
-			t.Errorf("told (-want +got):\n%s", diff)
+		if diff := cmp.Diff([]string{"observed lost"}, workflows.signals); diff != "" {
+			t.Errorf("signals (-want +got):\n%s", diff)
 		}
 	})
-	t.Run("a partial look says so", func(t *testing.T) {
-		p, b, told := inMemory(t, aPair("lost", noInstance), aPair("stray", noProxy))
+	t.Run("a partial listing is reported", func(t *testing.T) {
+		p, b, workflows := inMemory(t, aPair("lost", noInstance), aPair("stray", noProxy))
 		b.listing.Incomplete = map[string]string{"host-a": "dial qemu+ssh://root:canary@host-a"}
 		r, err := p.Sweep(t.Context(), wire.SweepInput{})
-		if err != nil || !r.Partial || len(told.told) > 0 {
-			t.Errorf("result %+v, error %v, told %v", r, err, told.told)
+		if err != nil || !r.Partial || len(workflows.signals) > 0 {
+			t.Errorf("result %+v, error %v, signals %v", r, err, workflows.signals)
 		}
 		if !strings.Contains(r.Problem, "target host-a was not listed") || strings.Contains(r.Problem, "canary") {
 			t.Errorf("problem %q", r.Problem)
 		}
 	})
-	t.Run("signals that fail are a problem, not the end", func(t *testing.T) {
-		p, _, told := inMemory(t, aPair("a", noInstance), aPair("b", noInstance), aPair("stray", noProxy))
-		told.fail = errors.New("Temporal is away " + strings.Repeat("x", 4000))
+	t.Run("failed signals are reported without failing the sweep", func(t *testing.T) {
+		p, _, workflows := inMemory(t, aPair("a", noInstance), aPair("b", noInstance), aPair("stray", noProxy))
+		workflows.fail = errors.New("Temporal is unavailable " + strings.Repeat("x", 4000))
 		r, err := p.Sweep(t.Context(), wire.SweepInput{})
-		if err != nil || r.Woken != 0 || len(r.Suspects) != 1 || !strings.HasPrefix(r.Problem, "2 of 2 failed; first error: Temporal is away") || len(r.Problem) > maxProblem {
+		if err != nil || r.Woken != 0 || len(r.Suspects) != 1 || !strings.HasPrefix(r.Problem, "2 of 2 failed; first error: Temporal is unavailable") || len(r.Problem) > maxProblem {
 			t.Errorf("result %+v, error %v", r, err)
 		}
 	})
-	t.Run("objects that cannot be read fail it", func(t *testing.T) {
+	t.Run("fails if Proxies cannot be listed", func(t *testing.T) {
 		p, _, _ := inMemory(t, aPair("stray", noProxy))
-		p.Cache = fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build() // knows no Proxies
+		p.Cache = fake.NewClientBuilder().WithScheme(runtime.NewScheme()).Build() // The scheme lacks Proxy, so listing fails.
 		if r, err := p.Sweep(t.Context(), wire.SweepInput{}); err == nil {
-			t.Errorf("it ended well: %+v", r)
+			t.Errorf("the sweep succeeded: %+v", r)
 		}
 	})
 }
@@ -111,21 +111,21 @@ func TestAgedInstancesAreAskedToGo(t *testing.T) {
 	live, ns := apiServer(t)
 	create := func(t *testing.T, name string, changes ...func(*crawl.Proxy)) *crawl.Proxy {
 		t.Helper()
-		made := aPair(name, maxAge(time.Hour)).proxy
-		p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: name}, Spec: made.Spec}
+		template := aPair(name, maxAge(time.Hour)).proxy
+		p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: name}, Spec: template.Spec}
 		for _, c := range changes {
 			c(p)
 		}
 		if err := live.Create(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
-		p.Status = made.Status
+		p.Status = template.Status
 		if err := live.Status().Update(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
 		return p
 	}
-	wish := func(t *testing.T, p *crawl.Proxy) string {
+	replaceValue := func(t *testing.T, p *crawl.Proxy) string {
 		t.Helper()
 		if err := live.Get(t.Context(), client.ObjectKeyFromObject(p), p); err != nil {
 			t.Fatal(err)
@@ -141,7 +141,7 @@ func TestAgedInstancesAreAskedToGo(t *testing.T) {
 		v.listing.Instances = append(v.listing.Instances, *instance)
 	}
 	p := &Provider{Name: "kvm", Live: live, Log: localtest.Quiet()}
-	ask := func(t *testing.T) int {
+	replaceExpired := func(t *testing.T) int {
 		t.Helper()
 		done, err := p.replaceExpired(t.Context(), v)
 		if err != nil {
@@ -149,29 +149,29 @@ func TestAgedInstancesAreAskedToGo(t *testing.T) {
 		}
 		return done
 	}
-	t.Run("on the object, the oldest first", func(t *testing.T) {
-		if done := ask(t); done != 1 || wish(t, first) != "max-age/3" || wish(t, second) != "" {
-			t.Errorf("%d asked; wishes %q and %q", done, wish(t, first), wish(t, second))
+	t.Run("the oldest Proxy is annotated first", func(t *testing.T) {
+		if done := replaceExpired(t); done != 1 || replaceValue(t, first) != "max-age/3" || replaceValue(t, second) != "" {
+			t.Errorf("%d requested; annotations %q and %q", done, replaceValue(t, first), replaceValue(t, second))
 		}
 		if !slices.ContainsFunc(first.ManagedFields, func(m metav1.ManagedFieldsEntry) bool { return m.Manager == string(kube.FieldOwner) }) {
 			t.Error("another field manager wrote it")
 		}
 	})
-	t.Run("but never over a wish that came meanwhile", func(t *testing.T) {
+	t.Run("a concurrent request is not overwritten", func(t *testing.T) {
 		first.Annotations[crawl.AnnotationReplace] = "by hand"
 		if err := live.Update(t.Context(), first); err != nil {
 			t.Fatal(err)
 		}
-		if done := ask(t); done != 0 || wish(t, first) != "by hand" {
-			t.Errorf("%d asked; the wish is %q", done, wish(t, first))
+		if done := replaceExpired(t); done != 0 || replaceValue(t, first) != "by hand" {
+			t.Errorf("%d requested; the annotation is %q", done, replaceValue(t, first))
 		}
 	})
-	t.Run("and not of an object that went meanwhile", func(t *testing.T) {
+	t.Run("a concurrently deleted Proxy is skipped", func(t *testing.T) {
 		if err := live.Delete(t.Context(), first); err != nil {
 			t.Fatal(err)
 		}
-		if done := ask(t); done != 0 {
-			t.Errorf("%d asked", done)
+		if done := replaceExpired(t); done != 0 {
+			t.Errorf("%d requested", done)
 		}
 	})
 }

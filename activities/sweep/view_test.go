@@ -19,7 +19,7 @@ var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
 const cluster = "c1"
 
-// pair is a Proxy at rest and its instance on provider "kvm", as they should be.
+// pair is a Ready Proxy and its matching instance on provider "kvm".
 type pair struct {
 	proxy    *crawl.Proxy
 	instance *provider.Instance
@@ -54,10 +54,10 @@ func provisioned(reason string) []metav1.Condition {
 }
 
 func reason(r string) change {
-	return proxied(func(p *crawl.Proxy) { p.Status.Conditions = provisioned(r) })
+	return editProxy(func(p *crawl.Proxy) { p.Status.Conditions = provisioned(r) })
 }
 
-func see(pairs ...pair) view {
+func viewOf(pairs ...pair) view {
 	v := view{provider: "kvm", now: now, isConfigured: func(_ *crawl.Proxy, place string) bool { return place != "former" }}
 	for _, p := range pairs {
 		if p.proxy != nil {
@@ -75,7 +75,7 @@ func (v view) with(change func(*view)) view {
 	return v
 }
 
-func silent(targets ...string) func(*view) {
+func unlistedTargets(targets ...string) func(*view) {
 	return func(v *view) {
 		v.listing.Incomplete = map[string]string{}
 		for _, t := range targets {
@@ -84,7 +84,7 @@ func silent(targets ...string) func(*view) {
 	}
 }
 
-func checked(names ...string) func(*view) {
+func checkedTargets(names ...string) func(*view) {
 	return func(v *view) {
 		for _, n := range names {
 			v.targets = append(v.targets, provider.TargetStatus{Name: n})
@@ -95,11 +95,11 @@ func checked(names ...string) func(*view) {
 func noInstance(p *pair) { p.instance = nil }
 func noProxy(p *pair)    { p.proxy = nil }
 
-func proxied(change func(*crawl.Proxy)) change    { return func(p *pair) { change(p.proxy) } }
+func editProxy(change func(*crawl.Proxy)) change  { return func(p *pair) { change(p.proxy) } }
 func inst(change func(*provider.Instance)) change { return func(p *pair) { change(p.instance) } }
-func phase(ph crawl.Phase) change                 { return proxied(func(p *crawl.Proxy) { p.Status.Phase = ph }) }
+func phase(ph crawl.Phase) change                 { return editProxy(func(p *crawl.Proxy) { p.Status.Phase = ph }) }
 func annotated(key, value string) change {
-	return proxied(func(p *crawl.Proxy) { p.Annotations[key] = value })
+	return editProxy(func(p *crawl.Proxy) { p.Annotations[key] = value })
 }
 func aged(age time.Duration) change {
 	return inst(func(i *provider.Instance) { i.CreatedAt = now.Add(-age) })
@@ -107,7 +107,7 @@ func aged(age time.Duration) change {
 func deleting(p *pair) { p.proxy.DeletionTimestamp = &metav1.Time{Time: now} }
 
 func maxAge(d time.Duration) change {
-	return proxied(func(p *crawl.Proxy) { p.Spec.Replacement = &crawl.Replacement{MaxAge: &metav1.Duration{Duration: d}} })
+	return editProxy(func(p *crawl.Proxy) { p.Spec.Replacement = &crawl.Replacement{MaxAge: &metav1.Duration{Duration: d}} })
 }
 
 func place(place string) change {
@@ -133,41 +133,41 @@ func TestDrift(t *testing.T) {
 		view view
 		want []string
 	}{
-		"everything is as told":         {view: see(aPair("a"), aPair("b", phase(crawl.PhaseUnhealthy)))},
-		"an instance vanished":          {view: see(aPair("a", noInstance)), want: []string{"a"}},
-		"one of an unhealthy proxy too": {view: see(aPair("a", noInstance, phase(crawl.PhaseUnhealthy))), want: []string{"a"}},
-		"an instance stopped":           {view: see(aPair("a", inst(func(i *provider.Instance) { i.State = provider.Stopped }))), want: []string{"a"}},
-		"another address":               {view: see(aPair("a", inst(func(i *provider.Instance) { i.Host = "10.0.0.2" }))), want: []string{"a"}},
-		"another port":                  {view: see(aPair("a", inst(func(i *provider.Instance) { i.Port = 1 }))), want: []string{"a"}},
-		"another incarnation":           {view: see(aPair("a", inst(func(i *provider.Instance) { i.Incarnation = 4 })))},
-		"a place of former settings":    {view: see(aPair("a", noInstance, place("former")))},
-		"another place":                 {view: see(aPair("a", inst(func(i *provider.Instance) { i.Place = "host-b" }))), want: []string{"a"}},
-		"a Proxy that is being deleted": {view: see(aPair("a", noInstance, deleting))},
-		"a paused Proxy":                {view: see(aPair("a", noInstance, annotated(crawl.AnnotationPaused, "true")))},
-		"one that is waited for":        {view: see(aPair("a", noInstance, reason(wire.ReasonProvisioning)))},
-		"one without its Secret":        {view: see(aPair("a", noInstance, reason(wire.ReasonCloudInit))), want: []string{"a"}},
-		"one at a banned address":       {view: see(aPair("a", noInstance, reason(wire.ReasonSameAddress))), want: []string{"a"}},
-		"a Proxy of another provider":   {view: see(aPair("a", noInstance, proxied(func(p *crawl.Proxy) { p.Spec.Provider = "gcp" })))},
-		"an External Proxy":             {view: see(aPair("a", noInstance, proxied(func(p *crawl.Proxy) { p.Spec.Mode = crawl.ModeExternal })))},
-		"a Proxy that is moving":        {view: see(aPair("a", noInstance, proxied(func(p *crawl.Proxy) { p.Status.Instances[0].Provider = "gcp" })))},
-		"a Proxy without a ledger":      {view: see(aPair("a", noInstance, proxied(func(p *crawl.Proxy) { p.Status.Instances = nil })))},
-		"only the newest entry counts": {view: see(aPair("a", proxied(func(p *crawl.Proxy) {
+		"all instances match their status":     {view: viewOf(aPair("a"), aPair("b", phase(crawl.PhaseUnhealthy)))},
+		"an instance vanished":                 {view: viewOf(aPair("a", noInstance)), want: []string{"a"}},
+		"one of an unhealthy proxy too":        {view: viewOf(aPair("a", noInstance, phase(crawl.PhaseUnhealthy))), want: []string{"a"}},
+		"an instance stopped":                  {view: viewOf(aPair("a", inst(func(i *provider.Instance) { i.State = provider.Stopped }))), want: []string{"a"}},
+		"another address":                      {view: viewOf(aPair("a", inst(func(i *provider.Instance) { i.Host = "10.0.0.2" }))), want: []string{"a"}},
+		"another port":                         {view: viewOf(aPair("a", inst(func(i *provider.Instance) { i.Port = 1 }))), want: []string{"a"}},
+		"another incarnation":                  {view: viewOf(aPair("a", inst(func(i *provider.Instance) { i.Incarnation = 4 })))},
+		"a place that is no longer configured": {view: viewOf(aPair("a", noInstance, place("former")))},
+		"another place":                        {view: viewOf(aPair("a", inst(func(i *provider.Instance) { i.Place = "host-b" }))), want: []string{"a"}},
+		"a Proxy that is being deleted":        {view: viewOf(aPair("a", noInstance, deleting))},
+		"a paused Proxy":                       {view: viewOf(aPair("a", noInstance, annotated(crawl.AnnotationPaused, "true")))},
+		"one that is provisioning":             {view: viewOf(aPair("a", noInstance, reason(wire.ReasonProvisioning)))},
+		"one without its Secret":               {view: viewOf(aPair("a", noInstance, reason(wire.ReasonCloudInit))), want: []string{"a"}},
+		"one at a banned address":              {view: viewOf(aPair("a", noInstance, reason(wire.ReasonSameAddress))), want: []string{"a"}},
+		"a Proxy of another provider":          {view: viewOf(aPair("a", noInstance, editProxy(func(p *crawl.Proxy) { p.Spec.Provider = "gcp" })))},
+		"an External Proxy":                    {view: viewOf(aPair("a", noInstance, editProxy(func(p *crawl.Proxy) { p.Spec.Mode = crawl.ModeExternal })))},
+		"a Proxy that is moving":               {view: viewOf(aPair("a", noInstance, editProxy(func(p *crawl.Proxy) { p.Status.Instances[0].Provider = "gcp" })))},
+		"a Proxy without a ledger":             {view: viewOf(aPair("a", noInstance, editProxy(func(p *crawl.Proxy) { p.Status.Instances = nil })))},
+		"only the newest entry counts": {view: viewOf(aPair("a", editProxy(func(p *crawl.Proxy) {
 			p.Status.Instances = append(p.Status.Instances, crawl.InstanceRecord{Provider: "kvm", Place: "host-b", Name: "proxy-a", Incarnation: 2})
 		})))},
 
-		"a silent host hides what is on it": {view: see(aPair("a", noInstance)).with(silent("host-a")).with(checked("host-a", "host-b"))},
-		"but nothing on another host": {
-			view: see(aPair("a", noInstance), aPair("b", noInstance, place("host-b"))).with(silent("host-b")).with(checked("host-a", "host-b")),
+		"an unlisted host may hold the instance": {view: viewOf(aPair("a", noInstance)).with(unlistedTargets("host-a")).with(checkedTargets("host-a", "host-b"))},
+		"an unlisted host does not affect other hosts": {
+			view: viewOf(aPair("a", noInstance), aPair("b", noInstance, place("host-b"))).with(unlistedTargets("host-b")).with(checkedTargets("host-a", "host-b")),
 			want: []string{"a"},
 		},
-		"a silent zone is known by what is in it": {
-			view: see(aPair("a", noInstance), aPair("b", noInstance, place("zone-b"))).with(silent("zone-b")).with(checked("project")),
+		"an unlisted zone is recognized from instance records": {
+			view: viewOf(aPair("a", noInstance), aPair("b", noInstance, place("zone-b"))).with(unlistedTargets("zone-b")).with(checkedTargets("project")),
 			want: []string{"a"},
 		},
-		"a silence that is nowhere may hide everything": {view: see(aPair("a", noInstance)).with(silent("local")).with(checked("local"))},
-		"one such silence among others too":             {view: see(aPair("a", noInstance)).with(silent("host-b", "elsewhere")).with(checked("host-a", "host-b"))},
-		"what is seen in a partial listing counts all the same": {
-			view: see(aPair("a", inst(func(i *provider.Instance) { i.State = provider.Halted }))).with(silent("local")),
+		"an unlisted target that is not a place covers all places":  {view: viewOf(aPair("a", noInstance)).with(unlistedTargets("local")).with(checkedTargets("local"))},
+		"one unknown target among unlisted hosts covers all places": {view: viewOf(aPair("a", noInstance)).with(unlistedTargets("host-b", "elsewhere")).with(checkedTargets("host-a", "host-b"))},
+		"instances in a partial listing are still compared": {
+			view: viewOf(aPair("a", inst(func(i *provider.Instance) { i.State = provider.Halted }))).with(unlistedTargets("local")),
 			want: []string{"a"},
 		},
 	}
@@ -175,7 +175,7 @@ func TestDrift(t *testing.T) {
 		tests[fmt.Sprintf("a Proxy in phase %q", ph)] = struct {
 			view view
 			want []string
-		}{view: see(aPair("a", noInstance, phase(ph)))}
+		}{view: viewOf(aPair("a", noInstance, phase(ph)))}
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

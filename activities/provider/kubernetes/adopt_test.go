@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/provider/providertest"
 )
 
-// legacy makes a pod as the operator before Fairlead did.
+// legacy creates a pod as the legacy operator did.
 func (b *backend) legacy(name, uid string) {
 	b.t.Helper()
 	pod := &corev1.Pod{
@@ -30,12 +30,12 @@ func TestAPodOfTheOperatorBeforeIsAdopted(t *testing.T) {
 	if inst, err := p.Get(t.Context(), req.ID); err != nil || inst.Hash != "" {
 		t.Fatalf("get before the adoption: %+v, %v", inst, err)
 	}
-	made := b.pod(req.ID).UID
+	originalUID := b.pod(req.ID).UID
 	if _, err := p.Create(t.Context(), req); err != nil {
 		t.Fatal(err)
 	}
-	if b.pod(req.ID).UID != made {
-		t.Error("the pod was made anew")
+	if b.pod(req.ID).UID != originalUID {
+		t.Error("the pod was recreated")
 	}
 	l, err := p.List(t.Context())
 	if err != nil || len(l.Instances) != 1 || l.Instances[0].Owner != req.Owner || l.Instances[0].Hash != req.Hash {
@@ -43,8 +43,7 @@ func TestAPodOfTheOperatorBeforeIsAdopted(t *testing.T) {
 	}
 }
 
-// TestADisownedPodIsNotAdoptedAgain: neither one that was adopted, nor one that was
-// only going to be.
+// Disown applies to a legacy pod whether or not it has been adopted yet.
 func TestADisownedPodIsNotAdoptedAgain(t *testing.T) {
 	for name, adopted := range map[string]bool{"one that was adopted": true, "one that was not": false} {
 		t.Run(name, func(t *testing.T) {
@@ -64,7 +63,7 @@ func TestADisownedPodIsNotAdoptedAgain(t *testing.T) {
 				t.Fatal(err)
 			}
 			if pod := b.pod(req.ID); !pod.DeletionTimestamp.IsZero() {
-				t.Errorf("the pod goes since %s", pod.DeletionTimestamp)
+				t.Errorf("the pod is terminating since %s", pod.DeletionTimestamp)
 			}
 		})
 	}
@@ -85,7 +84,7 @@ func TestAPodOfTheOperatorBeforeIsDeleted(t *testing.T) {
 func TestAPodWithAnothersUIDIsNotAdopted(t *testing.T) {
 	b := newBackend(t)
 	p, req := b.open(providertest.Cluster), b.request("a")
-	b.legacy(req.Name, "b") // its name does not follow from its UID
+	b.legacy(req.Name, "b") // The name does not derive from this UID.
 	if _, err := p.Create(t.Context(), req); !errors.Is(err, provider.ErrPermanent) {
 		t.Errorf("create: %v", err)
 	}

@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// backend is a namespace of one test on the real API server. No node runs there:
-// tests write the status that a kubelet would.
+// backend is one test's namespace on the real API server. There is no node, so tests write the status that a
+// kubelet would.
 type backend struct {
 	t         *testing.T
 	client    client.Client
@@ -26,7 +26,7 @@ func newBackend(t *testing.T) *backend {
 	t.Helper()
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	namespace := localtest.Namespace(t, c, "pods")
-	// Without its controller, the default service account has to be made.
+	// No controller runs that would create the default ServiceAccount.
 	sa := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "default"}}
 	if err := c.Create(t.Context(), sa); err != nil && !apierrors.IsAlreadyExists(err) {
 		t.Fatal(err)

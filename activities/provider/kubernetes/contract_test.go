@@ -25,8 +25,8 @@ func TestContract(t *testing.T) {
 	})
 }
 
-// harness is what all backends of pods that no node runs have. open makes a provider
-// with the client of a backend.
+// harness returns a Harness that writes pod statuses in place of a kubelet. open builds a provider on a
+// backend's client.
 func (b *backend) harness(open func(b *backend, clusterID string) provider.Provider) providertest.Harness {
 	return providertest.Harness{
 		New:    func(clusterID string) provider.Provider { return open(b, clusterID) },
@@ -42,18 +42,18 @@ func (b *backend) harness(open func(b *backend, clusterID string) provider.Provi
 	}
 }
 
-// What pods cannot do.
+// Reasons why pods cannot simulate these faults.
 const (
-	noHalt    = "after a reboot a node starts its pods itself, or they are ended for good"
+	noHalt    = "after a reboot a node starts its pods itself, or they fail permanently"
 	noSilence = "the API server lists all pods, or the list fails"
 )
 
-// foreign makes a pod of that name which somebody else runs.
-func (b *backend) foreign(t *testing.T, id provider.ID) (there func() bool) {
+// foreign creates an unrelated pod with the instance's name.
+func (b *backend) foreign(t *testing.T, id provider.ID) (unchanged func() bool) {
 	t.Helper()
 	pod := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: b.namespace, Name: id.Name, Labels: map[string]string{"app": "thesis"}},
-		Spec: corev1.PodSpec{ // as the namespaces of the tests on a node ask for
+		Spec: corev1.PodSpec{ // The node tests enforce the restricted Pod Security Standard.
 			SecurityContext: &corev1.PodSecurityContext{
 				RunAsNonRoot: ptr.To(true), RunAsUser: ptr.To[int64](13),
 				SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
@@ -66,14 +66,14 @@ func (b *backend) foreign(t *testing.T, id provider.ID) (there func() bool) {
 	if err := b.client.Create(t.Context(), pod); err != nil {
 		t.Fatal(err)
 	}
-	return func() bool { // a node may write its status meanwhile
+	return func() bool { // Ignore the status, which a kubelet may update.
 		now := b.pod(id)
 		return now.UID == pod.UID && now.DeletionTimestamp.IsZero() &&
 			cmp.Equal(now.Labels, pod.Labels) && cmp.Equal(now.Annotations, pod.Annotations)
 	}
 }
 
-// left names the pods and the Secrets.
+// left lists the pods and Secrets in the namespace.
 func (b *backend) left() []string {
 	b.t.Helper()
 	var all []string
@@ -93,12 +93,11 @@ func (b *backend) left() []string {
 	return all
 }
 
-// killer is the Kill of a harness. A step is a write: what dies between two has done
-// the first and not the second.
+// killer returns a Harness.Kill function that counts each write as one step.
 func (b *backend) killer(open func(*backend, string) provider.Provider) func(*testing.T, providertest.Call, provider.Request, int) bool {
 	return func(t *testing.T, call providertest.Call, req provider.Request, steps int) (ended bool) {
 		t.Helper()
-		program := &backend{t: t, client: &mortal{Client: b.client, writes: steps}, namespace: b.namespace}
+		program := &backend{t: t, client: &crashingClient{Client: b.client, writes: steps}, namespace: b.namespace}
 		err := call.Make(t.Context(), open(program, providertest.Cluster), req)
 		if err != nil && !errors.Is(err, errKilled) {
 			t.Fatalf("%s: %v", call, err)
@@ -109,13 +108,13 @@ func (b *backend) killer(open func(*backend, string) provider.Provider) func(*te
 
 var errKilled = errors.New("the program was killed")
 
-// mortal is the client of a program that is killed when it has written so often.
-type mortal struct {
+// crashingClient simulates a caller that is killed after a number of writes.
+type crashingClient struct {
 	client.Client
 	writes int
 }
 
-func (m *mortal) write(do func() error) error {
+func (m *crashingClient) write(do func() error) error {
 	if m.writes == 0 {
 		return errKilled
 	}
@@ -123,14 +122,14 @@ func (m *mortal) write(do func() error) error {
 	return do()
 }
 
-func (m *mortal) Create(ctx context.Context, o client.Object, opts ...client.CreateOption) error {
+func (m *crashingClient) Create(ctx context.Context, o client.Object, opts ...client.CreateOption) error {
 	return m.write(func() error { return m.Client.Create(ctx, o, opts...) })
 }
 
-func (m *mortal) Patch(ctx context.Context, o client.Object, patch client.Patch, opts ...client.PatchOption) error {
+func (m *crashingClient) Patch(ctx context.Context, o client.Object, patch client.Patch, opts ...client.PatchOption) error {
 	return m.write(func() error { return m.Client.Patch(ctx, o, patch, opts...) })
 }
 
-func (m *mortal) Delete(ctx context.Context, o client.Object, opts ...client.DeleteOption) error {
+func (m *crashingClient) Delete(ctx context.Context, o client.Object, opts ...client.DeleteOption) error {
 	return m.write(func() error { return m.Client.Delete(ctx, o, opts...) })
 }

@@ -18,7 +18,7 @@ import (
 
 func TestRefusalsHaveTheirClass(t *testing.T) {
 	b := newBackend(t)
-	t.Run("a name of a selector that is no label is permanent", func(t *testing.T) {
+	t.Run("an invalid node selector is permanent", func(t *testing.T) {
 		req := b.request("invalid")
 		req.Spec.Kubernetes = &crawl.KubernetesSettings{NodeSelector: map[string]string{"a b": "c"}}
 		_, err := b.open(providertest.Cluster).Create(t.Context(), req)
@@ -49,16 +49,16 @@ func TestRefusalsHaveTheirClass(t *testing.T) {
 		}
 	})
 	t.Run("a namespace whose ServiceAccount is not there yet is transient", func(t *testing.T) {
-		young := newBackend(t)
-		account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: young.namespace, Name: "default"}}
-		if err := young.client.Delete(t.Context(), account); err != nil {
+		fresh := newBackend(t)
+		account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: fresh.namespace, Name: "default"}}
+		if err := fresh.client.Delete(t.Context(), account); err != nil {
 			t.Fatal(err)
 		}
 		eventually.Until(t, "the missing account refuses", func() bool {
-			req := young.request("young")
-			_, err := young.open(providertest.Cluster).Create(t.Context(), req)
+			req := fresh.request("young")
+			_, err := fresh.open(providertest.Cluster).Create(t.Context(), req)
 			if err == nil { // the admission plugin had not seen it yet
-				if err := young.client.Delete(t.Context(), young.pod(req.ID), client.GracePeriodSeconds(0)); err != nil {
+				if err := fresh.client.Delete(t.Context(), fresh.pod(req.ID), client.GracePeriodSeconds(0)); err != nil {
 					t.Fatal(err)
 				}
 				return false
@@ -69,7 +69,7 @@ func TestRefusalsHaveTheirClass(t *testing.T) {
 			return true
 		})
 	})
-	t.Run("a full quota is a quota", func(t *testing.T) {
+	t.Run("an exhausted ResourceQuota is a quota error", func(t *testing.T) {
 		full := newBackend(t)
 		quota := &corev1.ResourceQuota{
 			ObjectMeta: metav1.ObjectMeta{Namespace: full.namespace, Name: "none"},
@@ -92,7 +92,7 @@ func TestRefusalsHaveTheirClass(t *testing.T) {
 			}
 			return errors.Is(err, provider.ErrTransient)
 		})
-		// What the quota controller would write.
+		// Write the usage in place of the quota controller.
 		quota.Status = corev1.ResourceQuotaStatus{Hard: quota.Spec.Hard, Used: quota.Spec.Hard}
 		if err := full.client.Status().Update(t.Context(), quota); err != nil {
 			t.Fatal(err)
@@ -108,12 +108,12 @@ func TestRefusalsHaveTheirClass(t *testing.T) {
 			return errors.Is(err, provider.ErrQuotaExceeded)
 		})
 	})
-	t.Run("a namespace that is going is transient", func(t *testing.T) {
-		going := newBackend(t)
-		if err := going.client.Delete(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: going.namespace}}); err != nil {
+	t.Run("a terminating namespace is transient", func(t *testing.T) {
+		terminating := newBackend(t)
+		if err := terminating.client.Delete(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: terminating.namespace}}); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := going.open(providertest.Cluster).Create(t.Context(), going.request("a")); !errors.Is(provider.Class(err), provider.ErrTransient) {
+		if _, err := terminating.open(providertest.Cluster).Create(t.Context(), terminating.request("a")); !errors.Is(provider.Class(err), provider.ErrTransient) {
 			t.Error(err)
 		}
 	})

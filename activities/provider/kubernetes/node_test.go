@@ -30,7 +30,7 @@ import (
 
 const nodeImage = "localhost/squid:dev"
 
-// nodeBackend is a namespace of the cluster whose pods run.
+// nodeBackend returns a namespace and a provider in a cluster that runs real pods.
 func nodeBackend(t *testing.T) (*local.Cluster, string, provider.Provider) {
 	t.Helper()
 	cluster := localtest.Node(t)
@@ -44,7 +44,7 @@ func nodeBackend(t *testing.T) (*local.Cluster, string, provider.Provider) {
 	if err := c.Create(t.Context(), ns); err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { // with all pods: the node is small
+	t.Cleanup(func() { // Free the pods' resources, because the node is small.
 		if err := c.Delete(context.Background(), ns); err != nil {
 			t.Error(err)
 		}
@@ -63,7 +63,7 @@ func nodeBackend(t *testing.T) (*local.Cluster, string, provider.Provider) {
 	return cluster, ns.Name, p
 }
 
-// run makes an instance and waits until it serves.
+// run creates an instance and waits until it is Running.
 func run(t *testing.T, p provider.Provider, req provider.Request) provider.Instance {
 	t.Helper()
 	inst, err := p.Create(t.Context(), req)
@@ -79,7 +79,7 @@ func run(t *testing.T, p provider.Provider, req provider.Request) provider.Insta
 	return inst
 }
 
-// serveInNode answers the caller's address from inside the node's network.
+// serveInNode starts a server in the node's network that echoes the caller's address and proxy headers.
 func serveInNode(t *testing.T, cluster *local.Cluster) string {
 	t.Helper()
 	listener, err := cluster.Node.Listen(0)
@@ -95,8 +95,8 @@ func serveInNode(t *testing.T, cluster *local.Cluster) string {
 	return "http://" + listener.Addr().String()
 }
 
-// ask sends a request through the instance.
-func ask(t *testing.T, inst provider.Instance, user *url.Userinfo, target string) (int, string) {
+// getThrough fetches target through the instance.
+func getThrough(t *testing.T, inst provider.Instance, user *url.Userinfo, target string) (int, string) {
 	t.Helper()
 	proxy := &url.URL{Scheme: "http", User: user, Host: net.JoinHostPort(inst.Host, fmt.Sprint(inst.Port))}
 	c := &http.Client{Timeout: time.Minute, Transport: &http.Transport{Proxy: http.ProxyURL(proxy), DisableKeepAlives: true}}
@@ -133,14 +133,14 @@ func TestNodePodContract(t *testing.T) {
 		})
 		h.Place, h.Settle = namespace, nil
 		h.Stop = func(t *testing.T, id provider.ID) {
-			overrun(t, c, client.ObjectKey{Namespace: namespace, Name: id.Name})
+			expirePod(t, c, client.ObjectKey{Namespace: namespace, Name: id.Name})
 		}
 		return h
 	})
 }
 
-// overrun makes the kubelet end a pod for good.
-func overrun(t *testing.T, c client.Client, key client.ObjectKey) {
+// expirePod makes the kubelet stop a pod permanently, by setting a deadline that has passed.
+func expirePod(t *testing.T, c client.Client, key client.ObjectKey) {
 	t.Helper()
 	var pod corev1.Pod
 	if err := c.Get(t.Context(), key, &pod); err != nil {
@@ -157,10 +157,10 @@ func TestNodePodProxiesAndSaysNothingOfItself(t *testing.T) {
 	cluster, namespace, p := nodeBackend(t)
 	inst := run(t, p, providertest.Harness{Place: namespace}.Request(providertest.Cluster, "a"))
 	want := inst.Host + " via= for= auth="
-	if status, body := ask(t, inst, nil, serveInNode(t, cluster)); status != http.StatusOK || body != want {
+	if status, body := getThrough(t, inst, nil, serveInNode(t, cluster)); status != http.StatusOK || body != want {
 		t.Errorf("through the pod the target answered %d %q, want %q", status, body, want)
 	}
-	if status, _ := ask(t, inst, nil, "http://127.0.0.1:3128/"); status != http.StatusForbidden {
+	if status, _ := getThrough(t, inst, nil, "http://127.0.0.1:3128/"); status != http.StatusForbidden {
 		t.Errorf("of its own loopback address the pod answered %d", status)
 	}
 }
@@ -181,7 +181,7 @@ func TestNodePodAsksForCredentials(t *testing.T) {
 		"a wrong password": {url.UserPassword("Crawler", "p"), http.StatusProxyAuthRequired},
 	} {
 		t.Run(name, func(t *testing.T) {
-			status, body := ask(t, inst, test.user, target)
+			status, body := getThrough(t, inst, test.user, target)
 			if status != test.status {
 				t.Errorf("the pod answered %d %q", status, body)
 			}

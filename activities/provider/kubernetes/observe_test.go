@@ -32,7 +32,7 @@ func TestStateFollowsThePod(t *testing.T) {
 		"ready":                          {readyStatus(), provider.Running, ""},
 		"running but not ready":          {notReady, provider.Provisioning, "the pod is waiting to be scheduled"},
 		"an image that cannot be pulled": {waiting("ImagePullBackOff", "no such image"), provider.Provisioning, "ImagePullBackOff: no such image"},
-		"no node has room": {corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{{
+		"unschedulable": {corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{{
 			Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: "Unschedulable", Message: "0/1 nodes are available",
 		}}}, provider.Provisioning, "Unschedulable: 0/1 nodes are available"},
 		"evicted":   {corev1.PodStatus{Phase: corev1.PodFailed, Reason: "Evicted", Message: "low on memory"}, provider.Stopped, "the pod is in phase Failed (Evicted): low on memory"},

@@ -14,8 +14,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// abroad is a provider with a kubeconfig, which leads to the same API server.
-func (b *backend) abroad(name, clusterID string) provider.Provider {
+// openRemote returns a provider that has a kubeconfig setting but uses the same API server.
+func (b *backend) openRemote(name, clusterID string) provider.Provider {
 	b.t.Helper()
 	p, err := kubernetes.New(kubernetes.Options{
 		Settings:  kubernetes.Settings{Namespace: b.namespace, Image: "localhost/squid:dev", Kubeconfig: "elsewhere"},
@@ -41,15 +41,15 @@ func (b *backend) place(p provider.Provider) string {
 func TestContractInAnotherCluster(t *testing.T) {
 	providertest.Run(t, func(t *testing.T) providertest.Harness {
 		b := newBackend(t)
-		h := b.harness(func(b *backend, clusterID string) provider.Provider { return b.abroad("pods", clusterID) })
-		h.Place = b.place(b.abroad("pods", providertest.Cluster))
+		h := b.harness(func(b *backend, clusterID string) provider.Provider { return b.openRemote("pods", clusterID) })
+		h.Place = b.place(b.openRemote("pods", providertest.Cluster))
 		return h
 	})
 }
 
 func TestAnInstanceOfAnotherClusterIsNotGone(t *testing.T) {
 	b := newBackend(t)
-	p := b.abroad("pods", providertest.Cluster)
+	p := b.openRemote("pods", providertest.Cluster)
 	var ns corev1.Namespace
 	if err := b.client.Get(t.Context(), client.ObjectKey{Name: "kube-system"}, &ns); err != nil {
 		t.Fatal(err)
@@ -58,7 +58,7 @@ func TestAnInstanceOfAnotherClusterIsNotGone(t *testing.T) {
 		t.Errorf("the place is %q, want %q", got, want)
 	}
 	req := b.request("a")
-	req.Place = b.namespace + "@" + providertest.OtherCluster // where the kubeconfig led to before
+	req.Place = b.namespace + "@" + providertest.OtherCluster // the kubeconfig's previous cluster
 	_, getErr := p.Get(t.Context(), req.ID)
 	for what, err := range map[string]error{"get": getErr, "delete": p.Delete(t.Context(), req.ID)} {
 		if !errors.Is(provider.Class(err), provider.ErrTransient) || !strings.Contains(err.Error(), "kubernetes.kubeconfig") {
@@ -69,7 +69,7 @@ func TestAnInstanceOfAnotherClusterIsNotGone(t *testing.T) {
 
 func TestProvidersOfOneNamespaceListTheirOwn(t *testing.T) {
 	b := newBackend(t)
-	one, other := b.abroad("one", providertest.Cluster), b.abroad("other", providertest.Cluster)
+	one, other := b.openRemote("one", providertest.Cluster), b.openRemote("other", providertest.Cluster)
 	req := b.request("a")
 	req.Place = b.place(one)
 	if _, err := one.Create(t.Context(), req); err != nil {

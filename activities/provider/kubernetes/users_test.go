@@ -38,7 +38,7 @@ func TestCredentialsAreInTheSecretOnlyAndHashed(t *testing.T) {
 		t.Errorf("the owners of the Secret are %v", s.OwnerReferences)
 	}
 
-	// A call that was cut short after the pod is made good by the next one.
+	// A retry completes a Create that was interrupted after it created the pod.
 	if err := b.client.Delete(t.Context(), &s); err != nil {
 		t.Fatal(err)
 	}
@@ -46,7 +46,7 @@ func TestCredentialsAreInTheSecretOnlyAndHashed(t *testing.T) {
 	if err := b.client.Get(t.Context(), key, &s); err != nil {
 		t.Error(err)
 	}
-	// A Secret of a former pod is not used.
+	// The Secret of a previous pod is not reused.
 	if err := b.client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)); err != nil {
 		t.Fatal(err)
 	}
@@ -64,7 +64,7 @@ func TestCredentialsAreInTheSecretOnlyAndHashed(t *testing.T) {
 	}
 }
 
-// The garbage collector removes the Secret of a former pod while a call replaces it.
+// The garbage collector may delete the previous pod's Secret while Create replaces it.
 func TestAFormerSecretThatVanishesMeanwhileIsReplaced(t *testing.T) {
 	remove := func(ctx context.Context, c client.Client, o client.Object) {
 		secret := &corev1.Secret{}
@@ -74,7 +74,7 @@ func TestAFormerSecretThatVanishesMeanwhileIsReplaced(t *testing.T) {
 		}
 	}
 	for when, funcs := range map[string]interceptor.Funcs{
-		"before it is looked at": {Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
+		"before it is read": {Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption) error {
 			if _, ok := o.(*corev1.Secret); ok {
 				o.SetNamespace(key.Namespace)
 				o.SetName(key.Name)
@@ -108,7 +108,7 @@ func TestAFormerSecretThatVanishesMeanwhileIsReplaced(t *testing.T) {
 			pod := b.pod(req.ID)
 			var s corev1.Secret
 			if err := b.client.Get(t.Context(), client.ObjectKeyFromObject(pod), &s); err != nil {
-				t.Fatalf("the pod waits for ever for its Secret: %v", err)
+				t.Fatalf("the pod's Secret is missing: %v", err)
 			}
 			if len(s.OwnerReferences) != 1 || s.OwnerReferences[0].UID != pod.UID {
 				t.Errorf("the owners of the Secret are %v", s.OwnerReferences)

@@ -15,10 +15,10 @@ import (
 	"example.com/fairlead/activities/provider/providertest"
 )
 
-// begins is what that program says before its call.
-const begins = "\n"
+// startMarker is what runCall prints just before it makes the call.
+const startMarker = "\n"
 
-// runCall makes a call as another program that uses the state directory.
+// runCall is the main function of a subprocess that makes one call on the state directory.
 func runCall(call providertest.Call, stateDir, network, request string) int {
 	var req provider.Request
 	err := json.Unmarshal([]byte(request), &req)
@@ -31,7 +31,7 @@ func runCall(call providertest.Call, stateDir, network, request string) int {
 		})
 	}
 	if err == nil {
-		_, err = os.Stdout.WriteString(begins)
+		_, err = os.Stdout.WriteString(startMarker)
 	}
 	if err == nil {
 		err = call.Make(context.Background(), p, req)
@@ -43,11 +43,11 @@ func runCall(call providertest.Call, stateDir, network, request string) int {
 	return 0
 }
 
-// firstKill is shorter than the parts of a call, which the kills walk through.
+// firstKill is shorter than any step of a call, so that successive kills hit each step.
 const firstKill = time.Millisecond
 
-// killAfter is how long a call goes on before the kill with this number: each time a
-// quarter longer, so that a slow machine takes only some more of them.
+// killAfter returns the delay before the kill with this number. It grows by a quarter each time, so a slow
+// machine needs only a few more kills.
 func killAfter(steps int) time.Duration {
 	after := firstKill
 	for range steps {
@@ -56,24 +56,24 @@ func killAfter(steps int) time.Duration {
 	return after
 }
 
-// killIn runs a call in another program and kills that after so many steps.
+// killIn runs a call in a subprocess and kills the subprocess after killAfter(steps).
 func (b *backend) killIn(t *testing.T, call providertest.Call, req provider.Request, steps int) (ended bool) {
 	t.Helper()
 	data, err := json.Marshal(req)
 	must(t, err)
-	var told strings.Builder
+	var stderr strings.Builder
 	program := exec.Command(os.Args[0], string(call), b.options.StateDir, b.options.Network, string(data))
-	program.Stderr = &told
+	program.Stderr = &stderr
 	out, err := program.StdoutPipe()
 	must(t, err)
 	must(t, program.Start())
-	if _, err := out.Read(make([]byte, len(begins))); err != nil {
-		t.Errorf("the program does not begin: %v", err)
+	if _, err := out.Read(make([]byte, len(startMarker))); err != nil {
+		t.Errorf("the subprocess did not start: %v", err)
 	}
-	kill := time.AfterFunc(killAfter(steps), func() { _ = program.Process.Kill() }) // it may have ended
+	kill := time.AfterFunc(killAfter(steps), func() { _ = program.Process.Kill() }) // It may have exited already.
 	err = program.Wait()
 	if kill.Stop() && err != nil {
-		t.Fatalf("%s: %v: %s", call, err, told.String())
+		t.Fatalf("%s: %v: %s", call, err, stderr.String())
 	}
 	return err == nil
 }

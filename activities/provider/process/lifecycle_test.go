@@ -18,17 +18,17 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// rebooted makes the machine look as if it had been booted since.
+// rebooted simulates a reboot by changing the boot ID.
 func rebooted(o *process.Options) {
 	o.BootID = func() (string, error) { return "another boot", nil }
 }
 
-// program makes instances run another program.
+// program sets the command that instances run.
 func program(command ...string) func(*process.Options) {
 	return func(o *process.Options) { o.Command = command }
 }
 
-// network makes instances live in another network.
+// network sets the network of instance addresses.
 func network(cidr string) func(*process.Options) {
 	return func(o *process.Options) { o.Network = cidr }
 }
@@ -89,11 +89,10 @@ func TestAHaltedInstanceWhoseAddressIsTakenWaits(t *testing.T) {
 	}
 }
 
-// A call that is killed leaves what it had done so far; each of these is one
-// moment of Create or Delete at which it may be.
+// Each case reproduces the files that Create or Delete leaves when it is killed at one point.
 func TestCreateConvergesFromAnyMoment(t *testing.T) {
 	for name, interrupt := range map[string]func(t *testing.T, b *backend){
-		"while the directory was being made": func(t *testing.T, b *backend) {
+		"while the directory was being created": func(t *testing.T, b *backend) {
 			if err := os.Rename(b.glob("proxy-*")[0], filepath.Join(b.options.StateDir, ".new-1")); err != nil {
 				t.Fatal(err)
 			}
@@ -103,7 +102,7 @@ func TestCreateConvergesFromAnyMoment(t *testing.T) {
 				t.Fatal(err)
 			}
 		},
-		"while the process wrote its note": func(t *testing.T, b *backend) {
+		"while the process wrote its lock file": func(t *testing.T, b *backend) {
 			if err := os.Truncate(b.glob("*/life-*")[0], 7); err != nil {
 				t.Fatal(err)
 			}
@@ -155,9 +154,9 @@ func TestAnInstanceThatWasNotStartedIsStopped(t *testing.T) {
 
 func TestDeleteEndsAProcessWhateverIsLeftOfItsDirectory(t *testing.T) {
 	for name, damage := range map[string]func(string) error{
-		"the record is gone":   os.Remove,
-		"the record is cut":    func(path string) error { return os.Truncate(path, 10) },
-		"the record is no use": func(path string) error { return os.WriteFile(path, []byte(`{}`), 0o600) },
+		"the record is gone":       os.Remove,
+		"the record is truncated":  func(path string) error { return os.Truncate(path, 10) },
+		"the record is incomplete": func(path string) error { return os.WriteFile(path, []byte(`{}`), 0o600) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newBackend(t)
@@ -177,7 +176,7 @@ func TestDeleteEndsAProcessWhateverIsLeftOfItsDirectory(t *testing.T) {
 			if err := p.Delete(t.Context(), req.ID); err != nil {
 				t.Fatal(err)
 			}
-			eventually.Until(t, "the process has ended", func() bool { return ended(pid) })
+			eventually.Until(t, "the process has ended", func() bool { return exited(pid) })
 			if left := b.glob("[^.]*"); len(left) != 0 {
 				t.Errorf("the state directory holds %v", left)
 			}
@@ -195,7 +194,7 @@ func TestDeleteAllEndsTheProcessesOfAllClusters(t *testing.T) {
 	if err := b.open(func(o *process.Options) { o.ClusterID = providertest.OtherCluster }).DeleteAll(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Until(t, "no process runs", func() bool { return proxies(t, b.options.StateDir) == 0 })
+	eventually.Until(t, "no process runs", func() bool { return countProxies(t, b.options.StateDir) == 0 })
 	if left := b.glob("[^.]*"); len(left) != 0 {
 		t.Errorf("the state directory holds %v", left)
 	}
@@ -209,5 +208,5 @@ func TestDeleteKillsAProcessThatIgnoresSIGTERM(t *testing.T) {
 	if err := p.Delete(t.Context(), req.ID); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Until(t, "the process has ended", func() bool { return ended(pid) })
+	eventually.Until(t, "the process has ended", func() bool { return exited(pid) })
 }

@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// ended says whether a process is gone or waits to be reaped.
-func ended(pid int) bool {
+// exited reports whether a process is gone or a zombie.
+func exited(pid int) bool {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
 		return true
@@ -18,7 +18,7 @@ func ended(pid int) bool {
 	return strings.HasPrefix(string(stat[strings.LastIndexByte(string(stat), ')'):]), ") Z")
 }
 
-// fullDisk mounts a file system without room.
+// fullDisk mounts a small file system, calls before, and then fills the file system.
 func fullDisk(t *testing.T, before func(dir string)) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -43,8 +43,8 @@ func fullDisk(t *testing.T, before func(dir string)) string {
 	}
 }
 
-// proxies counts the processes that were started for a state directory.
-func proxies(t *testing.T, stateDir string) int {
+// countProxies counts the processes that were started for a state directory.
+func countProxies(t *testing.T, stateDir string) int {
 	t.Helper()
 	commands, err := filepath.Glob("/proc/[0-9]*/cmdline")
 	if err != nil {

@@ -96,7 +96,7 @@ func (b *backend) open(change ...func(*process.Options)) *process.Provider {
 	return p
 }
 
-// stopAll deletes what a test left, so that no process outlives the tests.
+// stopAll kills the remaining proxies, so that none outlives the test.
 func (b *backend) stopAll() {
 	for _, path := range b.glob("*/life-*") {
 		if s, err := life.Look(path); err == nil && s.PID != 0 {
@@ -116,7 +116,7 @@ func (b *backend) glob(pattern string) []string {
 	return paths
 }
 
-// pid of the only process.
+// pid returns the PID of the only instance's process, or 0 if it has exited.
 func (b *backend) pid() int {
 	b.t.Helper()
 	paths := b.glob("*/life-*")
@@ -130,7 +130,7 @@ func (b *backend) pid() int {
 	return s.PID
 }
 
-// kill ends the only process and waits until it is dead.
+// kill kills the only process and waits until it has exited.
 func (b *backend) kill() {
 	b.t.Helper()
 	if err := syscall.Kill(b.pid(), syscall.SIGKILL); err != nil {
@@ -143,7 +143,7 @@ func (b *backend) request(uid string) provider.Request {
 	return request(b.t.Context(), b.open(), uid)
 }
 
-// request is for an instance at the place of p; the zero value when there is none.
+// request returns a request for p's place, or the zero value if p has none.
 func request(ctx context.Context, p provider.Provider, uid string) provider.Request {
 	places, err := p.Places(ctx, "crawlers", &crawl.ProxySpec{})
 	if err != nil {
@@ -191,8 +191,8 @@ func TestContract(t *testing.T) {
 	})
 }
 
-// foreign makes an instance of that name which another cluster runs for another Proxy.
-func (b *backend) foreign(t *testing.T, id provider.ID) (there func() bool) {
+// foreign creates an instance with this name for a Proxy of another cluster.
+func (b *backend) foreign(t *testing.T, id provider.ID) (unchanged func() bool) {
 	t.Helper()
 	p := b.open(func(o *process.Options) { o.ClusterID = providertest.OtherCluster })
 	req := b.request("a")
@@ -201,8 +201,8 @@ func (b *backend) foreign(t *testing.T, id provider.ID) (there func() bool) {
 	return func() bool { return cmp.Equal(made, get(t, p, req)) && listens(made) }
 }
 
-// silence damages the record of an instance: nobody can say whose it is.
-func (b *backend) silence(t *testing.T, id provider.ID) (target string, speak func()) {
+// silence corrupts the record of an instance, so that its owner is unknown.
+func (b *backend) silence(t *testing.T, id provider.ID) (target string, repair func()) {
 	t.Helper()
 	path := filepath.Join(b.options.StateDir, id.Name, "instance.json")
 	record, err := os.ReadFile(path)
@@ -211,9 +211,9 @@ func (b *backend) silence(t *testing.T, id provider.ID) (target string, speak fu
 	return "local", func() { must(t, os.WriteFile(path, record, 0o600)) }
 }
 
-// left names the instances' directories and counts their processes.
+// left lists the instance directories, plus one entry per running process.
 func (b *backend) left() []string {
-	return append(b.glob("proxy-*"), slices.Repeat([]string{"process"}, proxies(b.t, b.options.StateDir))...)
+	return append(b.glob("proxy-*"), slices.Repeat([]string{"process"}, countProxies(b.t, b.options.StateDir))...)
 }
 
 func listens(inst provider.Instance) bool {
@@ -224,7 +224,7 @@ func listens(inst provider.Instance) bool {
 	return c.Close() == nil
 }
 
-// through asks target through the instance.
+// through fetches target through the instance.
 func through(t *testing.T, inst provider.Instance, user *url.Userinfo, target string) (int, string) {
 	t.Helper()
 	proxy := &url.URL{Scheme: "http", User: user, Host: net.JoinHostPort(inst.Host, fmt.Sprint(inst.Port))}
@@ -282,7 +282,7 @@ func TestCredentialsReachTheProcessByAFileOnly(t *testing.T) {
 			t.Fatal(err)
 		}
 		if strings.Contains(string(data), "canary") {
-			t.Errorf("%s of the process tells the password: %q", name, data)
+			t.Errorf("%s of the process leaks the password: %q", name, data)
 		}
 	}
 	for _, path := range b.glob("*/*") {

@@ -26,7 +26,7 @@ func TestAProcessThatCannotServeIsAnErrorAndLeavesNothing(t *testing.T) {
 		says    []string
 	}{
 		"it dies at once":          {[]string{"/bin/sh", "-c", "echo first; echo last words; exit 7"}, provider.ErrTransient, []string{"exit status 7", "last words"}},
-		"it dies without a word":   {[]string{"/bin/false"}, provider.ErrTransient, []string{"exit status 1", "nothing"}},
+		"it dies without output":   {[]string{"/bin/false"}, provider.ErrTransient, []string{"exit status 1", "nothing"}},
 		"there is no such program": {[]string{"/nowhere/fairlead", "proxy"}, provider.ErrPermanent, []string{"/nowhere/fairlead"}},
 		"it cannot be executed":    {[]string{text, "proxy"}, provider.ErrPermanent, []string{text, "permission denied"}},
 	} {
@@ -87,7 +87,7 @@ func TestNoMoreInstancesThanAllowed(t *testing.T) {
 		t.Errorf("create: %v", err)
 	}
 	if inst := create(t, p, b.request("a")); inst.State != provider.Running {
-		t.Errorf("the one there is came back as %+v", inst)
+		t.Errorf("the existing instance was returned as %+v", inst)
 	}
 	if s := p.Check(t.Context())[0]; s.Ready || s.Reason != "InstancesExhausted" {
 		t.Errorf("the verdict is %+v", s)

@@ -29,16 +29,15 @@ func TestAnInstanceStaysInTheStateDirectoryItWasMadeIn(t *testing.T) {
 	}
 }
 
-// TestAStateDirectoryThatIsAwayIsNotEmpty: whatever is at its path meanwhile proves
-// nothing about the instances in it.
+// While a state directory is unavailable, the contents of its path say nothing about its instances.
 func TestAStateDirectoryThatIsAwayIsNotEmpty(t *testing.T) {
 	for name, meanwhile := range map[string]func(t *testing.T, b *backend, dir string){
 		"nothing":               func(*testing.T, *backend, string) {},
 		"an empty directory":    func(t *testing.T, _ *backend, dir string) { must(t, os.Mkdir(dir, 0o700)) },
 		"one that was checked":  func(t *testing.T, b *backend, _ string) { b.open().Check(t.Context()) },
-		"a new state directory": func(t *testing.T, b *backend, dir string) { forget(t, dir); b.request("b") },
+		"a new state directory": func(t *testing.T, b *backend, dir string) { removeIdentityCopy(t, dir); b.request("b") },
 		"one with an instance": func(t *testing.T, b *backend, dir string) {
-			forget(t, dir)
+			removeIdentityCopy(t, dir)
 			create(t, b.open(), b.request("b"))
 		},
 	} {
@@ -71,14 +70,13 @@ func TestAStateDirectoryThatIsAwayIsNotEmpty(t *testing.T) {
 	}
 }
 
-// TestAListIsOfOnePlace: a directory that is new has nothing, which says nothing about
-// the one that was at its path before.
+// A new state directory lists no instances, and is a different place than its predecessor at the same path.
 func TestAListIsOfOnePlace(t *testing.T) {
 	b := newBackend(t)
 	old := b.request("a")
 	create(t, b.open(), old)
 	must(t, os.Rename(b.options.StateDir, b.options.StateDir+".away"))
-	forget(t, b.options.StateDir)
+	removeIdentityCopy(t, b.options.StateDir)
 	l, err := b.open().List(t.Context())
 	if err != nil || len(l.Instances)+len(l.Incomplete) > 0 {
 		t.Errorf("the list is %+v, %v", l, err)
@@ -90,7 +88,7 @@ func TestAListIsOfOnePlace(t *testing.T) {
 	must(t, os.Rename(b.options.StateDir+".away", b.options.StateDir))
 }
 
-// TestInstancesThatAreGoneForGoodCanBeForgotten as the error says.
+// This test follows the remedy that the error for a missing state directory gives.
 func TestInstancesThatAreGoneForGoodCanBeForgotten(t *testing.T) {
 	b := newBackend(t)
 	p, req := b.open(), b.request("a")
@@ -105,8 +103,7 @@ func TestInstancesThatAreGoneForGoodCanBeForgotten(t *testing.T) {
 	}
 }
 
-// TestNoOtherPlaceIsOfferedWhileTheDirectoryIsAway: the instances in it would be taken to
-// live elsewhere, and all be replaced.
+// Offering a different place would cause every instance to be replaced.
 func TestNoOtherPlaceIsOfferedWhileTheDirectoryIsAway(t *testing.T) {
 	b := newBackend(t)
 	dir, away := b.options.StateDir, b.options.StateDir+".away"
@@ -128,28 +125,27 @@ func TestNoOtherPlaceIsOfferedWhileTheDirectoryIsAway(t *testing.T) {
 		t.Errorf("after it came back, the place is %s, was %s", got, place)
 	}
 	must(t, os.RemoveAll(dir))
-	forget(t, dir)
+	removeIdentityCopy(t, dir)
 	if got := b.request("a").Place; got == place || got == "" {
 		t.Errorf("after it was given up, the place is %q, was %s", got, place)
 	}
 }
 
-// TestWhatIsLeftOfADirectoryCanBeEnded: whoever removes a state directory need not know
-// that somebody emptied it before.
+// DeleteAll must succeed on a state directory that was emptied externally.
 func TestWhatIsLeftOfADirectoryCanBeEnded(t *testing.T) {
 	b := newBackend(t)
-	b.request("a") // has its directory made
+	b.request("a") // creates the state directory
 	must(t, os.RemoveAll(b.options.StateDir))
 	must(t, os.Mkdir(b.options.StateDir, 0o700))
 	if err := b.open().DeleteAll(t.Context()); err != nil {
 		t.Error(err)
 	}
 	must(t, os.RemoveAll(b.options.StateDir))
-	forget(t, b.options.StateDir)
+	removeIdentityCopy(t, b.options.StateDir)
 }
 
-// forget gives up what a state directory held.
-func forget(t *testing.T, dir string) {
+// removeIdentityCopy allows a new state directory to be created at dir.
+func removeIdentityCopy(t *testing.T, dir string) {
 	t.Helper()
 	must(t, os.Remove(dir+".identity"))
 }

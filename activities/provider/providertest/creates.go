@@ -27,7 +27,7 @@ func testCreate(t *testing.T, h Harness) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	if inst.ProviderID == "" || inst.Host == "" || inst.Port == 0 || inst.CreatedAt.Before(before) {
-		t.Errorf("a running instance lacks something: %+v", inst)
+		t.Errorf("a running instance has unset fields: %+v", inst)
 	}
 }
 

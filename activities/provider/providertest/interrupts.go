@@ -22,14 +22,14 @@ func testInterruptedCreate(t *testing.T, h Harness) {
 		_, err := h.New(Cluster).Create(ctx, req)
 		cancel()
 		if class := provider.Class(err); err != nil && !h.retryable(err) {
-			t.Errorf("a create that is cut off after %s has class %v: %v", timeout, class, err)
+			t.Errorf("a create that is interrupted after %s has class %v: %v", timeout, class, err)
 		}
 		p := h.New(Cluster) // simulates a restart
 		if inst := h.create(t, p, req); inst.Owner != req.Owner {
-			t.Errorf("cut off after %s, the next create returned %+v", timeout, inst)
+			t.Errorf("interrupted after %s, the next create returned %+v", timeout, inst)
 		}
 		if l := list(t, p); len(l) != 1 {
-			t.Errorf("cut off after %s, there are %d instances: %+v", timeout, len(l), l)
+			t.Errorf("interrupted after %s, there are %d instances: %+v", timeout, len(l), l)
 		}
 		remove(t, p, req.ID)
 	}
@@ -44,11 +44,11 @@ func testInterruptedDelete(t *testing.T, h Harness) {
 		err := p.Delete(ctx, req.ID)
 		cancel()
 		if class := provider.Class(err); err != nil && !h.retryable(err) {
-			t.Errorf("a delete that is cut off after %s has class %v: %v", timeout, class, err)
+			t.Errorf("a delete that is interrupted after %s has class %v: %v", timeout, class, err)
 		}
 		remove(t, h.New(Cluster), req.ID)
 		if l := list(t, h.New(Cluster)); len(l) != 0 {
-			t.Errorf("cut off after %s, the list still shows %+v", timeout, l)
+			t.Errorf("interrupted after %s, the list still shows %+v", timeout, l)
 		}
 	}
 }
@@ -107,7 +107,7 @@ func testKilledCreate(t *testing.T, h Harness) {
 		if l := list(t, p); len(l) != 1 {
 			t.Errorf("killed after %d steps, there are %d instances: %+v", steps, len(l), l)
 		}
-		eventually.Until(t, fmt.Sprintf("killed after %d steps and made good, there is as much as after a create", steps), func() bool {
+		eventually.Until(t, fmt.Sprintf("killed after %d steps and retried, the backend has all resources of one instance", steps), func() bool {
 			return len(h.Left()) == whole
 		})
 		remove(t, p, req.ID)

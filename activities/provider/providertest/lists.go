@@ -57,7 +57,7 @@ func testIncompleteList(t *testing.T, h Harness) {
 	}
 	for _, inst := range l.Instances {
 		if inst.ID == hidden.ID {
-			t.Errorf("an instance that nothing is known of is listed as %+v", inst)
+			t.Errorf("a hidden instance is listed as %+v", inst)
 		}
 	}
 	speak()

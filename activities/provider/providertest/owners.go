@@ -51,7 +51,7 @@ func testForeign(t *testing.T, h Harness) {
 
 func testNotOurs(t *testing.T, h Harness) {
 	if h.Foreign == nil {
-		t.Fatal("the harness puts nothing there that is not ours")
+		t.Fatal("the harness must set Foreign")
 	}
 	p, req := h.New(Cluster), h.Request(Cluster, "a")
 	unchanged := h.Foreign(t, req.ID)
@@ -71,6 +71,6 @@ func testNotOurs(t *testing.T, h Harness) {
 		t.Errorf("the list shows %+v", l)
 	}
 	if !unchanged() {
-		t.Error("what is not ours was touched")
+		t.Error("the unrelated resource was modified")
 	}
 }

@@ -50,35 +50,35 @@ type Harness struct {
 // Run runs the contract tests, each with a new Harness.
 func Run(t *testing.T, newHarness func(*testing.T) Harness) {
 	for name, test := range map[string]func(*testing.T, Harness){
-		"a created instance comes up as it was asked for":             testCreate,
-		"creating it again returns it, whatever its hash":             testCreateAgain,
-		"a deleted name can be created again":                         testRecreate,
-		"a restarted program finds its instances":                     testRestart,
-		"concurrent creates of one name make one instance":            testConcurrentCreates,
-		"names and places that the backend could not take are errors": testBadNames,
+		"a created instance matches its request":           testCreate,
+		"creating it again returns it, whatever its hash":  testCreateAgain,
+		"a deleted name can be created again":              testRecreate,
+		"a restarted program finds its instances":          testRestart,
+		"concurrent creates of one name make one instance": testConcurrentCreates,
+		"invalid names and places are errors":              testBadNames,
 
-		"an instance that never was is not found":              testGetUnknown,
+		"an unknown instance is not found":                     testGetUnknown,
 		"a deleted instance is gone and may be deleted again":  testDelete,
 		"a create that lands after the instance was not found": testLateCreate,
-		"a create beside a delete leaves nothing by halves":    testCreateRacingDelete,
+		"a create racing with a delete leaks nothing":          testCreateRacingDelete,
 
-		"a disowned instance runs on, out of sight":    testDisown,
+		"a disowned instance keeps running, unlisted":  testDisown,
 		"an instance of another cluster is left alone": testForeign,
-		"what is not ours is left alone":               testNotOurs,
+		"an unrelated resource is left alone":          testNotOurs,
 
 		"lists show all instances of this cluster and no other": testList,
-		"a list names what does not answer":                     testIncompleteList,
+		"a list names the unresponsive targets":                 testIncompleteList,
 		"a backend that works is ready":                         testCheck,
 
-		"a stopped instance is told, not started": testStopped,
-		"a halted instance is started by create":  testHalted,
+		"a stopped instance is reported, not started": testStopped,
+		"a halted instance is started by create":      testHalted,
 
-		"a create that is cut off anywhere is made good by the next": testInterruptedCreate,
-		"a delete that is cut off anywhere is made good by the next": testInterruptedDelete,
-		"a create after its deadline makes nothing":                  testOverdueCreate,
-		"a create whose program is killed is made good by the next":  testKilledCreate,
-		"a create whose program is killed can be deleted":            testKilledCreateDeleted,
-		"a delete whose program is killed is finished by the next":   testKilledDelete,
+		"an interrupted create is completed by a retry": testInterruptedCreate,
+		"an interrupted delete is completed by a retry": testInterruptedDelete,
+		"a create after its deadline creates nothing":   testOverdueCreate,
+		"a killed create is completed by a retry":       testKilledCreate,
+		"a killed create can be deleted":                testKilledCreateDeleted,
+		"a killed delete is completed by a retry":       testKilledDelete,
 	} {
 		t.Run(name, func(t *testing.T) { test(t, newHarness(t)) })
 	}

@@ -77,7 +77,7 @@ func start(t *testing.T, o forward.Options) *running {
 	return r
 }
 
-// client speaks through the proxy.
+// client returns an HTTP client that uses the proxy.
 func (r *running) client(user *url.Userinfo, target *httptest.Server) *http.Client {
 	transport := target.Client().Transport.(*http.Transport).Clone()
 	transport.Proxy = http.ProxyURL(&url.URL{Scheme: "http", User: user, Host: r.address})
@@ -99,7 +99,7 @@ func get(t *testing.T, c *http.Client, address string) (int, string) {
 	return resp.StatusCode, string(body)
 }
 
-// caller answers who called.
+// caller responds with the client's IP address.
 var caller = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
 	_, _ = io.WriteString(w, host)
@@ -268,7 +268,7 @@ func listen(t *testing.T, serve func(*net.TCPConn)) string {
 
 const established = "HTTP/1.1 200 Connection established\r\n\r\n"
 
-// open makes a tunnel; early goes out together with the request.
+// open establishes a tunnel. It sends early in the same write as the CONNECT request.
 func open(t *testing.T, p *running, target, early string) *net.TCPConn {
 	t.Helper()
 	conn := dial(t, p.address)
@@ -284,7 +284,7 @@ func open(t *testing.T, p *running, target, early string) *net.TCPConn {
 
 func TestTunnelPassesOnTheEndOfOneDirection(t *testing.T) {
 	target := listen(t, func(c *net.TCPConn) {
-		all, _ := io.ReadAll(c) // ends only when the client's end arrives
+		all, _ := io.ReadAll(c) // returns only when the client's EOF arrives
 		_, _ = fmt.Fprintf(c, "got %s", all)
 	})
 	conn := open(t, start(t, forward.Options{}), target, "early ")
@@ -345,8 +345,7 @@ func TestStopLetsARequestFinish(t *testing.T) {
 	}
 }
 
-// TestAnAddressThatIsFreedIsTaken: the sockets of a process that ended go some moments
-// after its locks.
+// An exiting process releases its sockets shortly after its locks, so its successor must wait for the address.
 func TestAnAddressThatIsFreedIsTaken(t *testing.T) {
 	former, err := net.Listen("tcp", porttest.Address(t))
 	if err != nil {
@@ -374,7 +373,7 @@ func TestRunRefuses(t *testing.T) {
 		says    string
 	}{
 		"a taken address":                   {forward.Options{Listen: taken}, "serve on " + taken},
-		"a source that is no address":       {forward.Options{DialFrom: "here"}, "address to dial from"},
+		"an invalid source address":         {forward.Options{DialFrom: "here"}, "address to dial from"},
 		"credentials that are not there":    {forward.Options{AuthFile: "/nowhere"}, "read credentials"},
 		"credentials without a password":    {forward.Options{AuthFile: noColon}, "username:password"},
 		"a lock file that is not there":     {forward.Options{LockFile: "/nowhere"}, "open lock file"},

@@ -27,8 +27,8 @@ func TestNodeNetworkIsLookedAtFromWithin(t *testing.T) {
 	})
 }
 
-// inOwnNetwork calls f on a thread that ends with its network. The program's
-// first thread cannot end.
+// inOwnNetwork calls f in a new network namespace, on a thread that exits afterwards. It avoids the main
+// thread, which cannot exit.
 func inOwnNetwork(t *testing.T, f func()) {
 	done := make(chan struct{})
 	go func() {

@@ -13,39 +13,39 @@ import (
 	"example.com/fairlead/activities/provider/process/life"
 )
 
-// liveEnv makes this test program a process that begins a life at the named file.
-const liveEnv = "LIFE_TEST_FILE"
+// lockFileEnv makes this test binary run holdLock on the named file.
+const lockFileEnv = "LIFE_TEST_FILE"
 
 func TestMain(m *testing.M) {
-	if path := os.Getenv(liveEnv); path != "" {
-		os.Exit(live(path))
+	if path := os.Getenv(lockFileEnv); path != "" {
+		os.Exit(holdLock(path))
 	}
 	os.Exit(m.Run())
 }
 
-// live says how far it came after each line that it reads.
-func live(path string) int {
+// holdLock locks path, and then advances one state per line of input. It prints each state.
+func holdLock(path string) int {
 	l, err := life.Begin(path)
 	if err != nil {
-		say(err.Error())
+		printLine(err.Error())
 		return 3
 	}
 	defer func() { _ = l.End() }()
-	say("alive")
+	printLine("alive")
 	in := bufio.NewScanner(os.Stdin)
 	in.Scan()
 	if err := l.Listening(); err != nil {
-		say(err.Error())
+		printLine(err.Error())
 		return 4
 	}
-	say("listening")
+	printLine("listening")
 	in.Scan()
 	return 0
 }
 
-func say(line string) { _, _ = fmt.Fprintln(os.Stdout, line) } // a test that hears nothing fails
+func printLine(line string) { _, _ = fmt.Fprintln(os.Stdout, line) } // The parent fails if a line is missing.
 
-// process is a living test program.
+// process is a subprocess that runs holdLock.
 type process struct {
 	*exec.Cmd
 	in  io.Writer
@@ -55,7 +55,7 @@ type process struct {
 func start(t *testing.T, path string) *process {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])
-	cmd.Env = append(os.Environ(), liveEnv+"="+path)
+	cmd.Env = append(os.Environ(), lockFileEnv+"="+path)
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -74,7 +74,7 @@ func start(t *testing.T, path string) *process {
 	return &process{cmd, in, bufio.NewScanner(out)}
 }
 
-func (p *process) says(t *testing.T) string {
+func (p *process) readLine(t *testing.T) string {
 	t.Helper()
 	if !p.out.Scan() {
 		t.Fatalf("the process ended: %v", p.out.Err())
@@ -91,7 +91,7 @@ func lockFile(t *testing.T) string {
 	return path
 }
 
-func look(t *testing.T, path string) life.Signs {
+func readSigns(t *testing.T, path string) life.Signs {
 	t.Helper()
 	s, err := life.Look(path)
 	if err != nil {
@@ -102,41 +102,41 @@ func look(t *testing.T, path string) life.Signs {
 
 func TestSignsFollowTheProcess(t *testing.T) {
 	path := lockFile(t)
-	if s := look(t, path); s != (life.Signs{}) {
-		t.Errorf("before any process the signs are %+v", s)
+	if s := readSigns(t, path); s != (life.Signs{}) {
+		t.Errorf("before any process: signs = %+v", s)
 	}
 	p := start(t, path)
-	p.says(t)
+	p.readLine(t)
 	boot, err := life.BootID()
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := look(t, path)
+	s := readSigns(t, path)
 	if s.PID != p.Process.Pid || s.Listening || s.BootID != boot || s.Started.IsZero() {
-		t.Errorf("of a process that does not listen yet the signs are %+v", s)
+		t.Errorf("starting process: signs = %+v", s)
 	}
 	if _, err := fmt.Fprintln(p.in); err != nil {
 		t.Fatal(err)
 	}
-	p.says(t)
-	if s := look(t, path); s.PID != p.Process.Pid || !s.Listening {
-		t.Errorf("of a process that listens the signs are %+v", s)
+	p.readLine(t)
+	if s := readSigns(t, path); s.PID != p.Process.Pid || !s.Listening {
+		t.Errorf("listening process: signs = %+v", s)
 	}
 	if err := p.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	_, _ = p.Process.Wait()
-	if s := look(t, path); s.PID != 0 || s.Listening || s.BootID != boot {
-		t.Errorf("of a killed process the signs are %+v", s)
+	if s := readSigns(t, path); s.PID != 0 || s.Listening || s.BootID != boot {
+		t.Errorf("killed process: signs = %+v", s)
 	}
 }
 
 func TestOnlyOneProcessLives(t *testing.T) {
 	path := lockFile(t)
 	first := start(t, path)
-	first.says(t)
-	if got := start(t, path).says(t); got == "alive" {
-		t.Error("a second process lives beside the first")
+	first.readLine(t)
+	if got := start(t, path).readLine(t); got == "alive" {
+		t.Error("two processes hold the lock")
 	}
 	if _, err := life.Seize(path); !errors.Is(err, life.ErrAlive) {
 		t.Errorf("seizing the file of a living process gave %v", err)
@@ -149,16 +149,16 @@ func TestSeizedFileLetsNobodyBegin(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s := look(t, path); s.PID != 0 { // must not give the lock away either
+	if s := readSigns(t, path); s.PID != 0 { // Look must not release the lock either.
 		t.Errorf("a seized file shows process %d", s.PID)
 	}
-	if got := start(t, path).says(t); got == "alive" {
-		t.Error("a process lives at a seized file")
+	if got := start(t, path).readLine(t); got == "alive" {
+		t.Error("a process locked a seized file")
 	}
 	if err := release(); err != nil {
 		t.Fatal(err)
 	}
-	if got := start(t, path).says(t); got != "alive" {
+	if got := start(t, path).readLine(t); got != "alive" {
 		t.Errorf("after the release a process says %q", got)
 	}
 }
@@ -168,10 +168,10 @@ func TestNoFileNoLife(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	if got := start(t, path).says(t); got == "alive" {
-		t.Error("a process lives without its file")
+	if got := start(t, path).readLine(t); got == "alive" {
+		t.Error("a process started without a lock file")
 	}
 	if _, err := life.Look(path); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("looking at no file gave %v", err)
+		t.Errorf("Look on a missing file returned %v", err)
 	}
 }
