@@ -99,7 +99,7 @@ func addonDetail(r *request) error {
 	}
 	// An add-on that was just committed does not exist yet. Its page polls until it does.
 	err := r.get("/v1"+r.objectPath(), &data.Addon)
-	if err != nil && refusalOf(err).Code != "unknown_addon" {
+	if err != nil && httpErrorOf(err).Code != "unknown_addon" {
 		return err
 	}
 	if a := data.Addon; a != nil {
@@ -115,8 +115,8 @@ func addonDetail(r *request) error {
 	return r.show("addon", r.PathValue("name"), data, nil)
 }
 
-// gitProblems returns, by GitSync, what keeps the add-on in the URL from following git. Any GitSync
-// may be the cause if the add-on does not exist.
+// gitProblems returns the errors that prevent the add-on in the URL from syncing with git, keyed by GitSync
+// name. If the add-on does not exist, any GitSync may be the cause.
 func (r *request) gitProblems(a *addon) (map[string]string, error) {
 	if a != nil && a.GitSync == "" {
 		return nil, nil
@@ -134,7 +134,7 @@ func (r *request) gitProblems(a *addon) (map[string]string, error) {
 func approvePlan(r *request) error {
 	plan := r.PostForm.Get("plan")
 	if plan == "" { // the API would approve whichever plan is pending
-		return &refusal{status: http.StatusBadRequest, Message: "The form does not name a plan."}
+		return &httpError{status: http.StatusBadRequest, Message: "The form does not name a plan."}
 	}
 	return r.act(http.MethodPost, "/sync", map[string]string{"plan": plan}, "approved")
 }

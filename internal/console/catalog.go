@@ -84,7 +84,7 @@ func install(r *request) error {
 	} else if err = r.commit(http.MethodPut, path, put, path); err == nil {
 		return nil
 	}
-	if refused := refusalOf(err); refused.Current != nil {
+	if refused := httpErrorOf(err); refused.Current != nil {
 		refused.Message = refused.Current.File + " already defines this add-on. Choose another name, or edit the existing one."
 	}
 	return r.show("install", in.Title, in, err)

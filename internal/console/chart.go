@@ -11,7 +11,8 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// A chart's SVG has these units, and is stretched to its box. Labels are HTML, so they are not.
+// Dimensions of a chart in SVG units. The SVG is stretched to fit its box; labels are HTML, so they are not
+// distorted.
 const (
 	chartHeight = 100
 	columnWidth = 10

@@ -88,7 +88,7 @@ func limitForms(next http.Handler) http.Handler {
 func needsOperator(next handler) handler {
 	return func(r *request) error {
 		if !r.user.Operator() {
-			return &refusal{status: http.StatusForbidden, Message: "This page requires the operator scope."}
+			return &httpError{status: http.StatusForbidden, Message: "This page requires the operator scope."}
 		}
 		return next(r)
 	}

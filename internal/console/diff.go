@@ -42,7 +42,7 @@ func (r *request) changes(a *addon) (*changes, error) {
 		return c, nil
 	}
 	var plan client.Plan
-	if err := r.get("/v1"+r.objectPath()+"/plan", &plan); refusalOf(err).Code == "no_plan" {
+	if err := r.get("/v1"+r.objectPath()+"/plan", &plan); httpErrorOf(err).Code == "no_plan" {
 		return nil, nil
 	} else if err != nil {
 		return nil, err

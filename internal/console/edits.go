@@ -53,7 +53,7 @@ func saveEdit(r *request) error {
 	if err == nil {
 		return nil
 	}
-	if refused := refusalOf(err); refused.Current != nil {
+	if refused := httpErrorOf(err); refused.Current != nil {
 		e.Version, e.Conflict = refused.Current.Version, diffOf(refused.Current.YAML, e.YAML)
 		refused.Message = "The file changed in git while you were editing, so nothing was committed. Merge the changes below into your text, then commit again."
 	}
@@ -95,7 +95,7 @@ func (r *request) showRemoveForm(problem error) error {
 func removeAddon(r *request) error {
 	uninstall := r.PostForm.Has("confirm")
 	if name := r.PathValue("name"); uninstall && r.PostForm.Get("confirm") != name {
-		return r.showRemoveForm(&refusal{status: http.StatusUnprocessableEntity, Message: "Type " + name + " to confirm the uninstall."})
+		return r.showRemoveForm(&httpError{status: http.StatusUnprocessableEntity, Message: "Type " + name + " to confirm the uninstall."})
 	}
 	var done client.Removal
 	if err := r.call(http.MethodDelete, "/v1"+r.objectPath()+"?uninstall="+strconv.FormatBool(uninstall), nil, &done); err != nil {

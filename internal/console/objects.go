@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// healthTimeout keeps a slow cluster or a missing worker from delaying an add-on's page. The
-	// read goes on, and a later poll shows its result.
+	// healthTimeout keeps a slow cluster or a missing worker from delaying an add-on's page. The read continues
+	// in the background, and a later poll shows its result.
 	healthTimeout = 2 * time.Second
 	maxObjects    = 500
 )
@@ -26,10 +26,11 @@ type inventory struct {
 
 // Unhealthy returns the first few objects that need attention.
 func (i inventory) Unhealthy() []client.ObjectHealth {
-	return attention(slices.Clone(i.Objects), func(o client.ObjectHealth) bool { return o.Health != "" && o.Health != "Healthy" })
+	return firstMatching(slices.Clone(i.Objects), func(o client.ObjectHealth) bool { return o.Health != "" && o.Health != "Healthy" })
 }
 
-// inventory falls back to the list in the status.
+// inventory returns the add-on's objects with their health. If health cannot be read, it falls back to the
+// object list in the status.
 func (r *request) inventory(a *addon) (i inventory) {
 	ctx, cancel := context.WithTimeout(r.Context(), healthTimeout)
 	defer cancel()
@@ -59,6 +60,6 @@ func addonObject(r *request) error {
 	if err := r.get("/v1"+r.objectPath()+wanted.Path(), &data.Object); err != nil {
 		return err
 	}
-	data.Warnings = attention(slices.Clone(data.Object.Events), func(e client.Event) bool { return e.Type == "Warning" })
+	data.Warnings = firstMatching(slices.Clone(data.Object.Events), func(e client.Event) bool { return e.Type == "Warning" })
 	return r.show("object", data.Object.Kind+" "+data.Object.Name, data, nil)
 }

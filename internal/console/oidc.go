@@ -10,11 +10,12 @@ import (
 	"example.com/fairlead/internal/signin"
 )
 
-// maxNext keeps the page to return to within the size of a cookie.
+// maxNext limits the length of the post-login redirect path, which must fit in a cookie.
 const maxNext = 1024
 
-// startURL is on the host of the callback, which must receive the cookie that it sets. The login
-// page links to it, because the Content-Security-Policy stops a form from redirecting elsewhere.
+// startURL returns the URL that starts single sign-on, or "" if it is disabled. The URL is on the callback's
+// host, so that the callback receives the attempt cookie. The login page uses a link, because the
+// Content-Security-Policy stops a form from redirecting to another origin.
 func (c *console) startURL() string {
 	if c.SignIn == nil {
 		return ""
@@ -68,7 +69,7 @@ func (r *request) refuseSignIn(err error) error {
 	}
 	r.console.Log.WarnContext(r.Context(), "single sign-on failed", "error", err)
 	message := err.Error()
-	return r.showLogin(&refusal{status: status, Message: strings.ToUpper(message[:1]) + strings.TrimSpace(message[1:]) + "."})
+	return r.showLogin(&httpError{status: status, Message: strings.ToUpper(message[:1]) + strings.TrimSpace(message[1:]) + "."})
 }
 
 // attemptCookie is named after the state, so that several tabs can sign in at once.

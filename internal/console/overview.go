@@ -52,14 +52,14 @@ func barOfCounts(page string, counts map[string]int) phaseBar {
 	return bar
 }
 
-// overview shows each half even if the other is unavailable.
+// overview shows proxies and add-ons. Each section renders even if the other is unavailable.
 func overview(r *request) error {
 	if !r.user.Reader() {
 		return r.redirect("/proxies")
 	}
 	proxies, proxyErr := r.getFleet("?attention=true&limit="+strconv.Itoa(maxAttention), "/proxies")
 	all, syncs, addonErr := r.addons()
-	noAddons := refusalOf(addonErr).Code == "no_addons"
+	noAddons := httpErrorOf(addonErr).Code == "no_addons"
 	if noAddons {
 		addonErr = nil
 	}
@@ -76,13 +76,14 @@ func overview(r *request) error {
 		ProxyBar: proxies.Bar, Leases: proxies.Summary.ActiveLeases, Capacity: proxies.Summary.Capacity, Proxies: proxies.Proxies,
 		AddonBar: addonBar(all), GitSyncs: syncs, Traffic: r.traffic("", ""), NoAddons: noAddons, Problem: errors.Join(proxyErr, addonErr),
 	}
-	data.Addons = attention(all, func(a client.Addon) bool { return troubled(a.Phase) || troubled(a.Health) })
+	data.Addons = firstMatching(all, func(a client.Addon) bool { return needsAttention(a.Phase) || needsAttention(a.Health) })
 	return r.show("overview", "Overview", data, nil)
 }
 
-func troubled(state string) bool { return tone(state) == "bad" || tone(state) == "warn" }
+func needsAttention(state string) bool { return tone(state) == "bad" || tone(state) == "warn" }
 
-func attention[T any](objects []T, needed func(T) bool) []T {
+// firstMatching returns up to maxAttention objects for which needed is true. It modifies objects.
+func firstMatching[T any](objects []T, needed func(T) bool) []T {
 	objects = slices.DeleteFunc(objects, func(o T) bool { return !needed(o) })
 	return objects[:min(len(objects), maxAttention)]
 }

@@ -18,7 +18,7 @@ import (
 
 const (
 	importPath = "/pools/import"
-	// maxImportForm fits a list of 8 MiB, beside the list of an earlier preview.
+	// maxImportForm fits an 8 MiB list plus the list carried over from an earlier preview.
 	maxImportForm = 10 << 20
 )
 
@@ -47,7 +47,7 @@ func importPool(r *request) error {
 	i, err := r.readImport()
 	page.Loaded = base64.StdEncoding.EncodeToString(i.File)
 	if err != nil {
-		return r.show("import", "Import a list", page, &refusal{status: http.StatusBadRequest, Message: err.Error()})
+		return r.show("import", "Import a list", page, &httpError{status: http.StatusBadRequest, Message: err.Error()})
 	}
 	path := "/pools/" + url.PathEscape(strings.TrimSpace(r.Form.Get("namespace"))) + "/" + url.PathEscape(strings.TrimSpace(r.Form.Get("name")))
 	input, err := json.Marshal(i)
@@ -60,7 +60,7 @@ func importPool(r *request) error {
 	case err == nil && !i.DryRun:
 		return r.redirect(path + "?done=imported")
 	case err == nil && r.Form.Has("import"):
-		err = &refusal{status: http.StatusConflict, Message: "The form changed after the preview, so nothing was imported. Review the new preview."}
+		err = &httpError{status: http.StatusConflict, Message: "The form changed after the preview, so nothing was imported. Review the new preview."}
 	}
 	return r.show("import", "Import a list", page, err)
 }

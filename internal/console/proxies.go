@@ -75,7 +75,7 @@ func (p proxy) Address() string {
 	return net.JoinHostPort(p.Host, strconv.Itoa(p.Port))
 }
 
-// lease omits the lease ID, which is what a holder uses to renew and release.
+// lease is a lease as the console shows it. It omits the ID, which holders use to renew and release.
 type lease struct {
 	Proxy                   struct{ Namespace, Name string }
 	Client, Target, Session string

@@ -81,7 +81,7 @@ func (c *console) parseTemplates() error {
 
 // show renders a page. A problem, if not nil, appears above it and sets the status code.
 func (r *request) show(name, title string, data any, problem error) error {
-	refused, done := refusalOf(problem), r.URL.Query().Get("done")
+	refused, done := httpErrorOf(problem), r.URL.Query().Get("done")
 	p := page{
 		Title: title, Section: section(r.Request), URL: r.URL.RequestURI(), User: r.user,
 		Notice: notices[done], Error: refused.Message, Form: r.Form, Data: data,
@@ -107,7 +107,7 @@ func (r *request) show(name, title string, data any, problem error) error {
 	}
 	r.w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	r.w.WriteHeader(cmp.Or(refused.status, http.StatusOK))
-	_, _ = out.WriteTo(r.w) // the browser may have gone
+	_, _ = out.WriteTo(r.w) // the browser may have disconnected
 	return nil
 }
 
@@ -142,7 +142,7 @@ func ago(t time.Time) string {
 // short abbreviates the commit IDs and plan hashes in a text.
 func short(s string) string { return longHash.ReplaceAllString(s, "$1$2") }
 
-// host hides the rest of a URL, where vendors put API keys.
+// host returns only the host of a URL, because vendors put API keys in the other components.
 func host(address string) string {
 	if u, err := url.Parse(address); err == nil {
 		return u.Host

@@ -26,8 +26,8 @@ type request struct {
 // handler writes a response, or returns the error to show instead.
 type handler func(*request) error
 
-// refusal is an error response, usually the API's.
-type refusal struct {
+// httpError is an error response, usually from the API.
+type httpError struct {
 	status  int
 	Code    string `json:"error"`
 	Message string `json:"message"`
@@ -35,22 +35,22 @@ type refusal struct {
 	Current *client.Definition `json:"current"`
 }
 
-func (e *refusal) Error() string { return e.Message }
+func (e *httpError) Error() string { return e.Message }
 
-var errNotFound = &refusal{status: http.StatusNotFound, Message: "This page does not exist. The object may have been deleted."}
+var errNotFound = &httpError{status: http.StatusNotFound, Message: "This page does not exist. The object may have been deleted."}
 
-// refusalOf returns the zero refusal for a nil error.
-func refusalOf(err error) *refusal {
-	var r *refusal
+// httpErrorOf converts err to an httpError. It returns the zero httpError for a nil error.
+func httpErrorOf(err error) *httpError {
+	var r *httpError
 	switch {
 	case err == nil:
-		return &refusal{}
+		return &httpError{}
 	case errors.As(err, &r):
 		return r
 	case apierrors.IsNotFound(err):
 		return errNotFound
 	}
-	return &refusal{status: http.StatusServiceUnavailable, Message: err.Error()}
+	return &httpError{status: http.StatusServiceUnavailable, Message: err.Error()}
 }
 
 func (c *console) handle(h handler) http.HandlerFunc {
@@ -58,14 +58,14 @@ func (c *console) handle(h handler) http.HandlerFunc {
 		r := &request{Request: raw, w: w, console: c}
 		err := r.ParseForm()
 		if err != nil {
-			err = &refusal{status: http.StatusBadRequest, Message: "The form cannot be read: " + err.Error()}
+			err = &httpError{status: http.StatusBadRequest, Message: "The form cannot be read: " + err.Error()}
 		} else if err = h(r); err == nil {
 			return
 		}
-		if r.isPoll() && refusalOf(err).status == http.StatusNotFound {
+		if r.isPoll() && httpErrorOf(err).status == http.StatusNotFound {
 			w.Header().Set("HX-Refresh", "true") // the object was deleted
 		}
-		if err := r.show("error", http.StatusText(refusalOf(err).status), nil, err); err != nil {
+		if err := r.show("error", http.StatusText(httpErrorOf(err).status), nil, err); err != nil {
 			c.Log.ErrorContext(r.Context(), "cannot render the error page", "error", err)
 			http.Error(w, "internal error", http.StatusInternalServerError)
 		}
@@ -98,7 +98,7 @@ func (r *request) call(method, path string, body, result any) error {
 	reply := &recorder{header: http.Header{}, status: http.StatusOK, outer: http.NewResponseController(r.w)}
 	r.console.API.ServeHTTP(reply, req)
 	if reply.status >= http.StatusBadRequest {
-		refused := &refusal{status: reply.status, Message: http.StatusText(reply.status)}
+		refused := &httpError{status: reply.status, Message: http.StatusText(reply.status)}
 		_ = json.Unmarshal(reply.Bytes(), refused) // the status text remains if it is not JSON
 		return refused
 	}

@@ -52,7 +52,7 @@ func signedIn(next handler) handler {
 		}
 		if r.Method != http.MethodGet {
 			// A redirect would discard what the user typed.
-			return &refusal{status: http.StatusUnauthorized, Message: "Your session has ended. Sign in from another tab, then reload this page to submit the form again."}
+			return &httpError{status: http.StatusUnauthorized, Message: "Your session has ended. Sign in from another tab, then reload this page to submit the form again."}
 		}
 		return r.redirect("/login?next=" + url.QueryEscape(r.URL.RequestURI()))
 	}
@@ -62,7 +62,7 @@ func signedIn(next handler) handler {
 func needsRead(next handler) handler {
 	return func(r *request) error {
 		if !r.user.Reader() {
-			return &refusal{status: http.StatusForbidden, Message: "This page requires the read or operator scope."}
+			return &httpError{status: http.StatusForbidden, Message: "This page requires the read or operator scope."}
 		}
 		return next(r)
 	}
@@ -74,7 +74,7 @@ func loginForm(r *request) error {
 		return r.showLogin(nil)
 	}
 	if subtle.ConstantTimeCompare([]byte(code), []byte(c.LoginCode)) != 1 || c.codeUsed.Swap(true) {
-		return r.showLogin(&refusal{status: http.StatusUnauthorized, Message: "This login link is invalid or was already used. Sign in with a token."})
+		return r.showLogin(&httpError{status: http.StatusUnauthorized, Message: "This login link is invalid or was already used. Sign in with a token."})
 	}
 	r.setCookie(c.LoginToken, sessionSeconds)
 	return r.redirect("/")
@@ -83,7 +83,7 @@ func loginForm(r *request) error {
 func login(r *request) error {
 	r.token = strings.TrimSpace(r.PostForm.Get("token"))
 	if err := r.get("/v1/whoami", nil); err != nil {
-		refused := refusalOf(err)
+		refused := httpErrorOf(err)
 		if refused.status == http.StatusUnauthorized {
 			refused.Message = "That token is not valid."
 		}
