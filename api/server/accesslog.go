@@ -10,13 +10,13 @@ import (
 // leaseHandler serves a request on the replica that grants leases.
 type leaseHandler = func(http.ResponseWriter, *http.Request, *lease.Engine)
 
-// loggingRelease logs the end of the lease in the path, if next ends it.
+// loggingRelease wraps next and writes an access log entry if next releases the lease in the path.
 func (s *server) loggingRelease(next leaseHandler) leaseHandler {
 	if s.AccessLog == nil {
 		return next
 	}
 	return func(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-		l, active, _ := e.Lookup(r.Context(), pathPart(r, "id"), callerOf(r).changes)
+		l, active, _ := e.Lookup(r.Context(), pathParam(r, "id"), callerOf(r).canModify)
 		if next(w, r, e); active && succeeded(r) {
 			l.ExpiresAt = s.Clock.Now()
 			s.logLease(r, "release", l, "")
@@ -24,14 +24,14 @@ func (s *server) loggingRelease(next leaseHandler) leaseHandler {
 	}
 }
 
-// loggingRenewal logs the new expiry of the lease in the path, if next renews it.
+// loggingRenewal wraps next and logs the new expiry if next renews the lease in the path.
 func (s *server) loggingRenewal(next leaseHandler) leaseHandler {
 	if s.AccessLog == nil {
 		return next
 	}
 	return func(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		next(w, r, e)
-		if l, active, _ := e.Lookup(r.Context(), pathPart(r, "id"), callerOf(r).changes); active && succeeded(r) {
+		if l, active, _ := e.Lookup(r.Context(), pathParam(r, "id"), callerOf(r).canModify); active && succeeded(r) {
 			s.logLease(r, "renew", l, "")
 		}
 	}
@@ -59,7 +59,7 @@ func (s *server) logLease(r *http.Request, event string, l lease.Lease, result l
 // exitIP returns the address that targets see, or "" if it is unknown, rotates, or belongs to an
 // instance that has replaced c.
 func (s *server) exitIP(c lease.Candidate) string {
-	p := s.fleet.uid(c.UID)
+	p := s.fleet.get(c.UID)
 	if p == nil || c.Rotating {
 		return ""
 	}

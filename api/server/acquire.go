@@ -42,7 +42,7 @@ func (b acquireRequest) terms() selector.Terms {
 	return selector.Terms{Exact: b.Selector, AnyOf: b.AnyOf, NoneOf: b.NoneOf}
 }
 
-// granted is what a request got, each lease with what its proxy asks for.
+// granted is a grant together with the proxy credentials for each of its leases.
 type granted struct {
 	lease.Grant
 
@@ -60,7 +60,7 @@ func (s *server) acquire(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	if req.Wait > 0 {
 		extendDeadline(w, req.Wait)
 	}
-	g, err := s.lend(r.Context(), e, req)
+	g, err := s.acquireWithCredentials(r.Context(), e, req)
 	s.metrics.count(err)
 	if err != nil {
 		s.fail(w, r, err)
@@ -76,16 +76,16 @@ func (s *server) acquire(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	}
 	s.fillLogins(g, body.terms())
 	if body.Count == nil {
-		answer(w, r, http.StatusCreated, g.answer(0))
+		respond(w, r, http.StatusCreated, g.response(0))
 		return
 	}
-	list := batchAnswer{Leases: make([]leaseAnswer, len(g.Leases)), Count: len(g.Leases)}
+	list := batchResponse{Leases: make([]leaseResponse, len(g.Leases)), Count: len(g.Leases)}
 	budgeted := e.Budgeted(req.Target)
 	for i := range g.Leases {
-		list.Leases[i] = g.answer(i)
+		list.Leases[i] = g.response(i)
 		list.Leases[i].Client, list.Leases[i].Budgeted = req.Client, budgeted
 	}
-	answer(w, r, http.StatusCreated, list)
+	respond(w, r, http.StatusCreated, list)
 }
 
 // acquireRequest decodes and validates the body of r, and converts it for the engine.
@@ -121,7 +121,7 @@ func (s *server) acquireRequest(r *http.Request) (req lease.Request, body acquir
 	return req, body, err
 }
 
-// keyOf is the request's Idempotency-Key, empty if it has none.
+// keyOf returns the request's Idempotency-Key, or "" if it has none.
 func keyOf(r *http.Request) (string, error) {
 	values := r.Header[keyHeader]
 	if len(values) == 0 {
@@ -133,8 +133,8 @@ func keyOf(r *http.Request) (string, error) {
 	return values[0], checkKey(values[0])
 }
 
-// fingerprint tells b, with its target in one spelling, from every other request, however it
-// was written and whether or not it gives what is the default.
+// fingerprint hashes b in canonical form, so that equivalent requests match regardless of JSON formatting or an
+// explicit default TTL. The caller must have normalized b.Target.
 func (b acquireRequest) fingerprint(ttl time.Duration) (string, error) {
 	seconds := int64(ttl / time.Second)
 	b.TTLSeconds = &seconds
@@ -150,53 +150,53 @@ func (b acquireRequest) fingerprint(ttl time.Duration) (string, error) {
 	return string(sum[:]), nil
 }
 
-// lend passes over proxies that are locked until somebody mends a Secret: one of
-// them that comes first must not fail its whole pool.
-func (s *server) lend(ctx context.Context, e *lease.Engine, req lease.Request) (granted, error) {
+// acquireWithCredentials acquires leases and reads their credentials. It skips proxies whose credentials are
+// unusable, so that one broken Secret does not fail requests for a whole pool.
+func (s *server) acquireWithCredentials(ctx context.Context, e *lease.Engine, req lease.Request) (granted, error) {
 	s.fleet.noteRequest(req.Selector)
 	deadline := s.Clock.Now().Add(req.Wait)
-	var passedOver *lockedProxy
+	var skipped *credentialsError
 	for {
 		g, err := e.Acquire(ctx, req)
 		if err != nil {
-			return granted{}, s.explained(err, passedOver, req.Selector)
+			return granted{}, s.explainUnusable(err, skipped, req.Selector)
 		}
-		credentials, err := s.unlock(ctx, e, g.Leases)
+		credentials, err := s.readCredentials(ctx, e, g.Leases)
 		if err == nil {
 			return granted{g, credentials}, nil
 		}
-		if g.Repeated { // it is its client's, usable or not
+		if g.Repeated { // the client already holds a replayed grant, so it must not be undone
 			return granted{}, err
 		}
-		if undone := e.Undo(context.WithoutCancel(ctx), req, g); undone != nil { // it must hold no slot
-			return granted{}, undone
+		if undoErr := e.Undo(context.WithoutCancel(ctx), req, g); undoErr != nil { // frees the capacity even if the request was canceled
+			return granted{}, undoErr
 		}
-		if errors.As(err, &passedOver) && passedOver.passing() {
+		if errors.As(err, &skipped) && skipped.transient() {
 			return granted{}, err
 		}
 		req.Wait = max(0, deadline.Sub(s.Clock.Now()))
 	}
 }
 
-// explained adds to a refusal why proxies are unusable.
-func (s *server) explained(err error, passedOver *lockedProxy, selected selector.Selector) error {
+// explainUnusable adds a credentials error to a NoMatchError that counts unusable proxies. It returns other
+// errors unchanged.
+func (s *server) explainUnusable(err error, skipped *credentialsError, selected selector.Selector) error {
 	var none *lease.NoMatchError
 	if !errors.As(err, &none) || none.Unusable == 0 {
 		return err
 	}
-	if passedOver == nil {
-		passedOver = s.locked.why(selected)
+	if skipped == nil {
+		skipped = s.skipped.find(selected)
 	}
-	return &refusal{none, passedOver}
+	return &unusableError{none, skipped}
 }
 
-// refusal is a lease that nothing can be lent for, with the reason of one proxy that is
-// locked.
-type refusal struct {
+// unusableError is a NoMatchError with the credentials error of one skipped proxy, if known.
+type unusableError struct {
 	*lease.NoMatchError
 
-	locked *lockedProxy
+	cause *credentialsError
 }
 
-// Unwrap makes a refusal what it explains.
-func (r *refusal) Unwrap() error { return r.NoMatchError }
+// Unwrap returns the NoMatchError.
+func (r *unusableError) Unwrap() error { return r.NoMatchError }

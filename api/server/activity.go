@@ -27,18 +27,19 @@ func (s *server) activityRoutes(r chi.Router, store ActivityStore) {
 	r.Get("/v1/addons/{name}/objects/{kind}/{object}", s.withAddons(getObject))
 }
 
-// listActivity answers with a warning if one of the two sources is unavailable.
+// listActivity serves the timeline. If the Addons or the store cannot be read, the response is partial and has
+// a warning.
 func (s *server) listActivity(w http.ResponseWriter, r *http.Request, store ActivityStore) {
-	if who := callerOf(r); !who.seesAll() {
-		refuse(w, r, http.StatusForbidden, "forbidden", "token "+who.name+" cannot view activity: the read or operator scope is required")
+	if who := callerOf(r); !who.canViewAll() {
+		respondError(w, r, http.StatusForbidden, "forbidden", "token "+who.name+" cannot view activity: the read or operator scope is required")
 		return
 	}
 	filter, err := timeline.ParseFilter(r.URL.Query(), s.Clock.Now())
 	if err != nil {
-		refuse(w, r, http.StatusBadRequest, "invalid_query", err.Error())
+		respondError(w, r, http.StatusBadRequest, "invalid_query", err.Error())
 		return
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), readAddons)
+	ctx, cancel := context.WithTimeout(r.Context(), addonReadTimeout)
 	defer cancel()
 	all, err := s.recentSyncs(ctx)
 	if store != nil {
@@ -49,7 +50,7 @@ func (s *server) listActivity(w http.ResponseWriter, r *http.Request, store Acti
 	if err != nil {
 		page.Warning = "the timeline is incomplete: " + err.Error()
 	}
-	answer(w, r, http.StatusOK, page)
+	respond(w, r, http.StatusOK, page)
 }
 
 func (s *server) recentSyncs(ctx context.Context) (entries []*api.Activity, err error) {

@@ -18,10 +18,10 @@ type removal struct {
 	Name string `json:"name"`
 	// Uninstall is true if the add-on's objects are deleted too.
 	Uninstall bool `json:"uninstall"`
-	// ObjectsTotal is how many it has.
+	// ObjectsTotal is the number of objects that the add-on manages.
 	ObjectsTotal int32  `json:"objectsTotal"`
 	UID          string `json:"uid"`
-	// Commit deleted the definition, if the add-on is defined in git.
+	// Commit is the commit that deleted the definition, if the add-on is defined in git.
 	Commit string `json:"commit,omitempty"`
 }
 
@@ -42,20 +42,20 @@ func (s *server) deleteAddon(w http.ResponseWriter, r *http.Request, a *Addons) 
 
 // removeAddon deletes the Addon, or its definition in git.
 func (s *server) removeAddon(w http.ResponseWriter, r *http.Request, a *Addons, name string, uninstall bool) error {
-	ctx, cancel := context.WithTimeout(r.Context(), writeObject)
+	ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
 	defer cancel()
 	one, err := remove.AskAs(ctx, a.Objects, name, uninstall, callerOf(r).name)
 	switch {
 	case err == nil:
 		s.Log.InfoContext(r.Context(), "deleting an add-on", slog.String("addon", one.Name), slog.Bool("uninstall", uninstall),
 			slog.String("client", callerOf(r).name), slog.String("requestID", requestID(r.Context())))
-		answer(w, r, http.StatusAccepted, removal{one.Name, uninstall, one.Status.ObjectsTotal, string(one.UID), ""})
+		respond(w, r, http.StatusAccepted, removal{one.Name, uninstall, one.Status.ObjectsTotal, string(one.UID), ""})
 	case errors.Is(err, remove.ErrGone):
 		return errUnknownAddon
 	case errors.Is(err, remove.ErrGit):
 		return a.removeFromGit(w, r, one, uninstall)
 	case errors.Is(err, remove.ErrDeleting):
-		refuse(w, r, http.StatusConflict, "being_deleted", "add-on "+name+" is already being deleted, and "+deletionOf(one))
+		respondError(w, r, http.StatusConflict, "being_deleted", "add-on "+name+" is already being deleted, and "+deletionOf(one))
 	default:
 		return err
 	}
@@ -66,7 +66,7 @@ func (s *server) removeAddon(w http.ResponseWriter, r *http.Request, a *Addons, 
 // uninstall annotation behind.
 func (a *Addons) removeFromGit(w http.ResponseWriter, r *http.Request, one *addons.Addon, uninstall bool) error {
 	if a.Git == nil || one.Labels[addons.LabelGitSync] == "" {
-		return &invalid{http.StatusConflict, "managed_in_git", "add-on " + one.Name + " is defined in git (" +
+		return &httpError{http.StatusConflict, "managed_in_git", "add-on " + one.Name + " is defined in git (" +
 			cmp.Or(one.Annotations[addons.AnnotationSource], "unknown file") + ", annotation " + addons.AnnotationSource +
 			") but no GitSync manages it: delete its definition there"}
 	}
@@ -75,7 +75,7 @@ func (a *Addons) removeFromGit(w http.ResponseWriter, r *http.Request, one *addo
 	defer cancel()
 	done, err := a.Git.Remove(ctx, gitops.Request{Name: one.Name, Who: callerOf(r).name}, uninstall)
 	if err == nil {
-		answer(w, r, http.StatusAccepted, removal{one.Name, uninstall, one.Status.ObjectsTotal, string(one.UID), done.Commit})
+		respond(w, r, http.StatusAccepted, removal{one.Name, uninstall, one.Status.ObjectsTotal, string(one.UID), done.Commit})
 	}
 	return err
 }

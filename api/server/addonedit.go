@@ -84,7 +84,7 @@ func inGit[T any](h func(*http.Request, *Addons, gitops.Request) (T, error)) add
 		defer cancel()
 		result, err := h(r.WithContext(ctx), a, gitops.Request{Name: name, Who: callerOf(r).name})
 		if err == nil {
-			answer(w, r, http.StatusOK, result)
+			respond(w, r, http.StatusOK, result)
 		}
 		return err
 	}
@@ -96,7 +96,7 @@ func getDefinition(r *http.Request, a *Addons, req gitops.Request) (gitops.Defin
 
 func getRevisions(r *http.Request, a *Addons, req gitops.Request) (map[string][]gitops.Revision, error) {
 	revisions, err := a.Git.Revisions(r.Context(), req.Name)
-	return map[string][]gitops.Revision{"revisions": listed(revisions)}, err
+	return map[string][]gitops.Revision{"revisions": orEmpty(revisions)}, err
 }
 
 func putAddon(r *http.Request, a *Addons, req gitops.Request) (done gitops.Commit, err error) {
@@ -149,7 +149,7 @@ func rollbackAddon(r *http.Request, a *Addons, req gitops.Request) (gitops.Commi
 func getCatalog(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	entries, err := a.catalog()
 	if err == nil {
-		answer(w, r, http.StatusOK, map[string][]catalog.Entry{"entries": entries})
+		respond(w, r, http.StatusOK, map[string][]catalog.Entry{"entries": entries})
 	}
 	return err
 }
@@ -157,7 +157,7 @@ func getCatalog(w http.ResponseWriter, r *http.Request, a *Addons) error {
 func (a *Addons) catalog() ([]catalog.Entry, error) {
 	entries, err := catalog.Load(a.CatalogFile)
 	if err != nil {
-		return nil, &invalid{http.StatusInternalServerError, "invalid_catalog", err.Error()}
+		return nil, &httpError{http.StatusInternalServerError, "invalid_catalog", err.Error()}
 	}
 	return entries, nil
 }
@@ -165,7 +165,7 @@ func (a *Addons) catalog() ([]catalog.Entry, error) {
 // refuseGit responds if err is an error of the gitops package.
 func refuseGit(w http.ResponseWriter, r *http.Request, err error) bool {
 	if conflict := new(gitops.ConflictError); errors.As(err, &conflict) {
-		answer(w, r, http.StatusConflict, struct {
+		respond(w, r, http.StatusConflict, struct {
 			problem
 			Current gitops.Definition `json:"current"`
 		}{problem{Error: "conflict", Message: err.Error(), RequestID: requestID(r.Context())}, conflict.Current})
@@ -187,7 +187,7 @@ func refuseGit(w http.ResponseWriter, r *http.Request, err error) bool {
 	} {
 		if errors.Is(err, class.err) {
 			// Clients print the code, so the message need not repeat it.
-			refuse(w, r, class.status, class.code, strings.TrimPrefix(err.Error(), strings.ReplaceAll(class.code, "_", " ")+": "))
+			respondError(w, r, class.status, class.code, strings.TrimPrefix(err.Error(), strings.ReplaceAll(class.code, "_", " ")+": "))
 			return true
 		}
 	}

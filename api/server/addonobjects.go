@@ -31,15 +31,15 @@ func listObjects(w http.ResponseWriter, r *http.Request, a *Addons) error {
 		return err
 	})
 	if err == nil {
-		answer(w, r, http.StatusOK, map[string][]api.ObjectHealth{"objects": listed(objects)})
+		respond(w, r, http.StatusOK, map[string][]api.ObjectHealth{"objects": orEmpty(objects)})
 	}
 	return err
 }
 
 func getObject(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	query := r.URL.Query()
-	wanted := api.Object{Namespace: query.Get("namespace"), Name: pathPart(r, "object")}
-	wanted.Kind, wanted.Group, _ = strings.Cut(pathPart(r, "kind"), ".")
+	wanted := api.Object{Namespace: query.Get("namespace"), Name: pathParam(r, "object")}
+	wanted.Kind, wanted.Group, _ = strings.Cut(pathParam(r, "kind"), ".")
 	query.Del("namespace")
 	for key := range query {
 		return badRequest("invalid_query", "unknown parameter %q: use namespace", key)
@@ -53,10 +53,10 @@ func getObject(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	case err != nil:
 		return err
 	case live == nil:
-		return &invalid{http.StatusNotFound, "unknown_object",
-			fmt.Sprintf("add-on %s has no %s %s; see fairlead addon objects %[1]s", pathPart(r, "name"), wanted.Kind, wanted.Name)}
+		return &httpError{http.StatusNotFound, "unknown_object",
+			fmt.Sprintf("add-on %s has no %s %s; see fairlead addon objects %[1]s", pathParam(r, "name"), wanted.Kind, wanted.Name)}
 	}
-	answer(w, r, http.StatusOK, live)
+	respond(w, r, http.StatusOK, live)
 	return nil
 }
 
@@ -67,13 +67,13 @@ func (a *Addons) inspect(w http.ResponseWriter, r *http.Request, read func(ctx c
 		return err
 	}
 	if a.Inspector == nil {
-		return &invalid{http.StatusServiceUnavailable, "objects_unavailable", "this API server cannot read the objects of add-ons"}
+		return &httpError{http.StatusServiceUnavailable, "objects_unavailable", "this API server cannot read the objects of add-ons"}
 	}
 	extendDeadline(w, inspectTimeout)
 	ctx, cancel := context.WithTimeout(r.Context(), inspectTimeout)
 	defer cancel()
 	if err := read(ctx, one.Name); err != nil {
-		return &invalid{http.StatusServiceUnavailable, "objects_unavailable", "cannot read the objects of add-on " + one.Name + ": " + err.Error()}
+		return &httpError{http.StatusServiceUnavailable, "objects_unavailable", "cannot read the objects of add-on " + one.Name + ": " + err.Error()}
 	}
 	return nil
 }

@@ -14,24 +14,23 @@ import (
 )
 
 const (
-	// maxReading is how many plans may be in memory: one of a large chart is 60 MB.
-	maxReading = 2
-	// sendPlan is how long a plan may take to be sent.
-	sendPlan = 2 * time.Minute
+	// maxPlanDownloads limits the plans held in memory at once. A large chart's plan is 60 MB.
+	maxPlanDownloads = 2
+	// planWriteTimeout is the extra time allowed for sending a plan.
+	planWriteTimeout = 2 * time.Minute
 )
 
-// Plan is what a sync of an add-on would do. It holds no secret.
+// Plan describes the changes that a sync of an add-on would make. It contains no secrets.
 type Plan struct {
 	Hash   string     `json:"hash"`
 	Made   time.Time  `json:"made,omitzero"`
 	Counts PlanCounts `json:"counts"`
 	Hooks  []PlanHook `json:"hooks"`
-	// Items are left out of the JSON: they are written one by one.
+	// Items is omitted by json.Marshal because the handler streams the items one at a time.
 	Items []PlanItem `json:"-"`
 }
 
-// PlanCounts are the numbers of items. Unverified and blocked ones are counted under their
-// action too.
+// PlanCounts counts the items of a plan. Unverified and blocked items are also counted under their action.
 type PlanCounts struct {
 	Create     int `json:"create"`
 	Update     int `json:"update"`
@@ -49,17 +48,17 @@ type PlanItem struct {
 
 	// Action is create, update, replace, prune, unchanged or keep.
 	Action string `json:"action"`
-	// Diff is unified and masked.
+	// Diff is a unified diff with secrets masked.
 	Diff string `json:"diff,omitempty"`
 	// Immutable names the fields that only a replacement can change.
 	Immutable []string `json:"immutable,omitempty"`
-	// Unverified says why no dry run could be made.
+	// Unverified is the reason why the change could not be checked with a dry run.
 	Unverified string `json:"unverified,omitempty"`
 	// Blocked is the reason why the change is not allowed.
 	Blocked string `json:"blocked,omitempty"`
-	// Owner is the tool or add-on that holds the object.
+	// Owner is the tool or add-on that currently manages the object.
 	Owner string `json:"owner,omitempty"`
-	// Note says why an object is kept.
+	// Note is the reason why the object is retained.
 	Note string `json:"note,omitempty"`
 	// Adopts is true if an existing object is taken over.
 	Adopts bool `json:"adopts,omitempty"`
@@ -85,26 +84,26 @@ func (s *server) getPlan(w http.ResponseWriter, r *http.Request, a *Addons) erro
 		return err
 	}
 	if one.Status.Plan == nil || one.Status.Plan.Hash == "" {
-		refuse(w, r, http.StatusNotFound, "no_plan", "no pending plan: add-on "+one.Name+" is "+phaseOf(one))
+		respondError(w, r, http.StatusNotFound, "no_plan", "no pending plan: add-on "+one.Name+" is "+phaseOf(one))
 		return nil
 	}
 	select {
-	case s.reading <- struct{}{}:
-		defer func() { <-s.reading }()
+	case s.planDownloads <- struct{}{}:
+		defer func() { <-s.planDownloads }()
 	default:
 		retryAfter(w, time.Second)
-		refuse(w, r, http.StatusServiceUnavailable, "busy", fmt.Sprintf("the limit of %d concurrent plan downloads is reached; retry shortly", maxReading))
+		respondError(w, r, http.StatusServiceUnavailable, "busy", fmt.Sprintf("the limit of %d concurrent plan downloads is reached; retry shortly", maxPlanDownloads))
 		return nil
 	}
 	p, err := a.Sets.Plan(r.Context(), one)
 	switch {
 	case errors.Is(err, ErrNoPlan), err == nil && p.Hash != one.Status.Plan.Hash:
-		refuse(w, r, http.StatusGone, "plan_gone", "plan "+one.Status.Plan.Hash+" of add-on "+one.Name+" is no longer stored; the next reconcile recreates it")
+		respondError(w, r, http.StatusGone, "plan_gone", "plan "+one.Status.Plan.Hash+" of add-on "+one.Name+" is no longer stored; the next reconcile recreates it")
 		return nil
 	case err != nil:
 		return err
 	}
-	extendDeadline(w, sendPlan)
+	extendDeadline(w, planWriteTimeout)
 	if text {
 		writeAs(w, "text/plain; charset=utf-8", func(out *bufio.Writer) error { return p.writeText(out, one) })
 	} else {
@@ -127,7 +126,7 @@ func wantsText(query url.Values) (bool, error) {
 	return query.Get("format") == "text", nil
 }
 
-// phaseOf says how an add-on is, and why.
+// phaseOf returns the add-on's phase followed by its status message, if any.
 func phaseOf(a *addons.Addon) string {
 	v := viewOfAddon(a)
 	if v.Message == "" {
@@ -142,21 +141,21 @@ func writeAs(w http.ResponseWriter, contentType string, write func(*bufio.Writer
 	w.Header()["Cache-Control"] = noStore
 	w.WriteHeader(http.StatusOK)
 	out := bufio.NewWriterSize(w, 64<<10)
-	// A client that has gone away needs no answer.
+	// A write error means that the client has disconnected.
 	if write(out) == nil {
 		_ = out.Flush()
 	}
 }
 
-// writeJSON writes the items last and one by one, so that the whole is never there twice.
+// writeJSON streams the items last, one at a time, to avoid a second copy of the plan in memory.
 func (p *Plan) writeJSON(out *bufio.Writer) error {
 	head := *p
-	head.Hooks = listed(p.Hooks)
+	head.Hooks = orEmpty(p.Hooks)
 	text, err := json.Marshal(head)
 	if err != nil {
 		return err
 	}
-	if _, err := out.Write(text[:len(text)-1]); err != nil { // all but the brace
+	if _, err := out.Write(text[:len(text)-1]); err != nil { // omit the closing brace
 		return err
 	}
 	if _, err := io.WriteString(out, `,"items":[`); err != nil {

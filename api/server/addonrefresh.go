@@ -23,12 +23,12 @@ func refreshAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	if err != nil {
 		return err
 	}
-	// A reconcile that is already due is only waited for. Requesting another on every attempt
-	// would keep a slow one from ever being current.
+	// If a requested reconcile is still pending, only wait for it. Requesting another on every attempt would
+	// keep the status of a slow add-on from ever becoming current.
 	previous, refreshed := before.Annotations[addons.AnnotationRefresh]
 	due := refreshed && !a.observed(r.Context(), before)
 	if !due {
-		ctx, cancel := context.WithTimeout(r.Context(), writeObject)
+		ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
 		defer cancel()
 		if err := gitops.Refresh(ctx, a.Objects, before); err != nil {
 			return err
@@ -37,7 +37,7 @@ func refreshAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	current := a.awaitReconcile(r.Context(), before, func(now *addons.Addon) bool {
 		return due || now.Annotations[addons.AnnotationRefresh] != previous
 	})
-	answer(w, r, http.StatusOK, map[string]bool{"current": current})
+	respond(w, r, http.StatusOK, map[string]bool{"current": current})
 	return nil
 }
 

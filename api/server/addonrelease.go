@@ -24,13 +24,13 @@ func (s *server) planRollback(w http.ResponseWriter, r *http.Request, a *Addons)
 	if err != nil {
 		return err
 	}
-	number, err := strconv.ParseInt(pathPart(r, "number"), 10, 32)
+	number, err := strconv.ParseInt(pathParam(r, "number"), 10, 32)
 	if _, found := one.Status.FindRelease(int32(number)); err != nil || !found {
-		return &invalid{http.StatusNotFound, "unknown_revision",
-			fmt.Sprintf("add-on %s has no revision %.20q; see fairlead addon releases %[1]s", one.Name, pathPart(r, "number"))}
+		return &httpError{http.StatusNotFound, "unknown_revision",
+			fmt.Sprintf("add-on %s has no revision %.20q; see fairlead addon releases %[1]s", one.Name, pathParam(r, "number"))}
 	}
 	if one.Suspended() {
-		return &invalid{http.StatusConflict, "suspended", "add-on " + one.Name + " is suspended; resume it before rolling back"}
+		return &httpError{http.StatusConflict, "suspended", "add-on " + one.Name + " is suspended; resume it before rolling back"}
 	}
 	value := strconv.FormatInt(number, 10)
 	if err := a.annotate(r.Context(), one, addons.AnnotationRollbackTo, &value); err != nil {
@@ -39,7 +39,7 @@ func (s *server) planRollback(w http.ResponseWriter, r *http.Request, a *Addons)
 	s.Log.InfoContext(r.Context(), "a rollback was requested", slog.String("addon", one.Name), slog.Int64("revision", number),
 		slog.String("client", callerOf(r).name), slog.String("requestID", requestID(r.Context())))
 	current := a.awaitReconcile(r.Context(), one, func(now *addons.Addon) bool { return now.Annotations[addons.AnnotationRollbackTo] == value })
-	answer(w, r, http.StatusOK, map[string]bool{"current": current})
+	respond(w, r, http.StatusOK, map[string]bool{"current": current})
 	return nil
 }
 
@@ -56,7 +56,7 @@ func cancelRollback(w http.ResponseWriter, r *http.Request, a *Addons) error {
 		_, requested := now.RollbackRequest()
 		return !requested
 	})
-	answer(w, r, http.StatusOK, map[string]bool{"current": current})
+	respond(w, r, http.StatusOK, map[string]bool{"current": current})
 	return nil
 }
 
@@ -68,10 +68,10 @@ func (s *server) ejectAddon(w http.ResponseWriter, r *http.Request, a *Addons) e
 	}
 	switch status := &one.Status; {
 	case status.Adopted && one.Spec.Source.Helm == nil && status.ReleaseRevision == 0:
-		return &invalid{http.StatusConflict, "not_a_chart", "add-on " + one.Name + " is not a Helm chart; to stop managing it, uninstall it with --keep-objects"}
+		return &httpError{http.StatusConflict, "not_a_chart", "add-on " + one.Name + " is not a Helm chart; to stop managing it, uninstall it with --keep-objects"}
 	case status.Phase != addons.PhaseSynced || status.ObservedGeneration != one.Generation:
 		// Helm's record takes the values from the spec, so they must be the applied ones.
-		return &invalid{http.StatusConflict, "not_synced", "add-on " + one.Name + " must be Synced to be ejected; it is " + phaseOf(one)}
+		return &httpError{http.StatusConflict, "not_synced", "add-on " + one.Name + " must be Synced to be ejected; it is " + phaseOf(one)}
 	}
 	if err := a.annotate(r.Context(), one, addons.AnnotationEject, new("true")); err != nil {
 		return err
@@ -82,7 +82,8 @@ func (s *server) ejectAddon(w http.ResponseWriter, r *http.Request, a *Addons) e
 	return nil
 }
 
-// changeable reads the add-on that an operator's request names, unless it is being deleted.
+// changeable requires the operator scope and returns the Addon in the path, bypassing the cache. It fails if
+// the Addon is being deleted.
 func (a *Addons) changeable(r *http.Request, action string) (*addons.Addon, error) {
 	if err := operatorOnly(r, action); err != nil {
 		return nil, err
@@ -92,14 +93,14 @@ func (a *Addons) changeable(r *http.Request, action string) (*addons.Addon, erro
 	}
 	one, err := readAddon(r, a.Objects)
 	if err == nil && !one.DeletionTimestamp.IsZero() {
-		err = &invalid{http.StatusConflict, "being_deleted", "add-on " + one.Name + " is being deleted"}
+		err = &httpError{http.StatusConflict, "being_deleted", "add-on " + one.Name + " is being deleted"}
 	}
 	return one, err
 }
 
 // annotate sets an annotation, or removes it if value is nil.
 func (a *Addons) annotate(ctx context.Context, one *addons.Addon, key string, value *string) error {
-	ctx, cancel := context.WithTimeout(ctx, writeObject)
+	ctx, cancel := context.WithTimeout(ctx, kubeWriteTimeout)
 	defer cancel()
 	annotations, err := json.Marshal(map[string]*string{key: value})
 	if err != nil {

@@ -22,7 +22,7 @@ import (
 type Addons struct {
 	// Cache reads Addon objects.
 	Cache client.Reader
-	// Objects reads and writes them without a cache.
+	// Objects reads and writes Addon objects without a cache.
 	Objects remove.Client
 	// Sets reads stored plans.
 	Sets Sets
@@ -49,20 +49,21 @@ type Sets interface {
 // ErrNoPlan means that the plan in the status is no longer stored.
 var ErrNoPlan = errors.New("the plan is no longer stored")
 
-// errUnknownAddon: there is no such object.
+// errUnknownAddon means that the Addon in the path does not exist.
 var errUnknownAddon = errors.New("there is no such add-on")
 
-// readAddons bounds a read from a cache that may not have synced yet.
-const readAddons = 5 * time.Second
+// addonReadTimeout bounds a read from a cache that may not have synced yet.
+const addonReadTimeout = 5 * time.Second
 
-// addonHandler answers for a caller that may see add-ons.
+// addonHandler serves a caller that may view add-ons. It writes a response or returns an error.
 type addonHandler func(w http.ResponseWriter, r *http.Request, a *Addons) error
 
-// withAddons is the handler of a route of add-ons: h answers, or returns why it did not.
+// withAddons adapts h to an HTTP handler. It checks the caller's scope and that add-ons are enabled, and
+// converts an error from h to a response.
 func (s *server) withAddons(h addonHandler) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		if who := callerOf(r); !who.seesAll() {
-			refuse(w, r, http.StatusForbidden, "forbidden", "token "+who.name+" cannot view add-ons: the read or operator scope is required")
+		if who := callerOf(r); !who.canViewAll() {
+			respondError(w, r, http.StatusForbidden, "forbidden", "token "+who.name+" cannot view add-ons: the read or operator scope is required")
 			return
 		}
 		if s.Addons == nil {
@@ -79,7 +80,7 @@ func (s *server) failAddon(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
 	case refuseGit(w, r, err):
 	case errors.Is(err, errUnknownAddon):
-		refuse(w, r, http.StatusNotFound, "unknown_addon", "add-on "+pathPart(r, "name")+" not found; see fairlead addon list or GET /v1/addons")
+		respondError(w, r, http.StatusNotFound, "unknown_addon", "add-on "+pathParam(r, "name")+" not found; see fairlead addon list or GET /v1/addons")
 	case meta.IsNoMatchError(err):
 		noAddons(w, r, "the Addon CRD is not installed; apply deploy/crds")
 	default:
@@ -88,15 +89,15 @@ func (s *server) failAddon(w http.ResponseWriter, r *http.Request, err error) {
 }
 
 func noAddons(w http.ResponseWriter, r *http.Request, message string) {
-	refuse(w, r, http.StatusServiceUnavailable, "no_addons", message)
+	respondError(w, r, http.StatusServiceUnavailable, "no_addons", message)
 }
 
-// list are all add-ons by name. They are the cache's own: nobody changes them.
+// list returns all Addons, sorted by name. They share memory with the cache and must not be modified.
 func (a *Addons) list(ctx context.Context) ([]addons.Addon, error) {
-	ctx, cancel := context.WithTimeout(ctx, readAddons)
+	ctx, cancel := context.WithTimeout(ctx, addonReadTimeout)
 	defer cancel()
 	var l addons.AddonList
-	// A copy of all of them takes some 100 KB each.
+	// A deep copy would cost about 100 KB per Addon.
 	if err := a.Cache.List(ctx, &l, client.UnsafeDisableDeepCopy); err != nil {
 		return nil, err
 	}
@@ -104,12 +105,12 @@ func (a *Addons) list(ctx context.Context) ([]addons.Addon, error) {
 	return l.Items, nil
 }
 
-// named is the add-on that the path names.
+// named returns the Addon in the path from the cache.
 func (a *Addons) named(r *http.Request) (*addons.Addon, error) {
 	return readAddon(r, a.Cache)
 }
 
-// getter reads objects, live or not.
+// getter is a cached or uncached object reader.
 type getter interface {
 	Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error
 }
@@ -119,7 +120,7 @@ func readAddon(r *http.Request, from getter) (*addons.Addon, error) {
 	if err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), readAddons)
+	ctx, cancel := context.WithTimeout(r.Context(), addonReadTimeout)
 	defer cancel()
 	var one addons.Addon
 	if err := from.Get(ctx, client.ObjectKey{Name: name}, &one); apierrors.IsNotFound(err) {
@@ -130,9 +131,9 @@ func readAddon(r *http.Request, from getter) (*addons.Addon, error) {
 	return &one, nil
 }
 
-// addonName is that of the path, if an object can have it.
+// addonName returns the name in the path, or errUnknownAddon if it is not a valid object name.
 func addonName(r *http.Request) (string, error) {
-	name := pathPart(r, "name")
+	name := pathParam(r, "name")
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {
 		return "", errUnknownAddon
 	}
@@ -151,7 +152,7 @@ func (s *server) listAddons(w http.ResponseWriter, r *http.Request, a *Addons) e
 	for i := range all {
 		list.Addons[i] = viewOfAddon(&all[i])
 	}
-	answer(w, r, http.StatusOK, list)
+	respond(w, r, http.StatusOK, list)
 	return nil
 }
 
@@ -167,6 +168,6 @@ func (s *server) getAddon(w http.ResponseWriter, r *http.Request, a *Addons) err
 	if details.Dependents, err = a.dependents(r.Context(), one.Name); err != nil {
 		return err
 	}
-	answer(w, r, http.StatusOK, details)
+	respond(w, r, http.StatusOK, details)
 	return nil
 }

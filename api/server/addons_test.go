@@ -232,17 +232,19 @@ func TestWhoMaySeeAndChangeAddons(t *testing.T) {
 	}
 }
 
-// failing is a cache, or a Kubernetes API, that does not work.
-type failing struct {
+// addrLimiter is a cache, or a Kubernetes API, that does not work.
+type addrLimiter struct {
 	client.Client
 	err error
 }
 
-func (f failing) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
+func (f addrLimiter) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
 	return f.err
 }
 
-func (f failing) List(context.Context, client.ObjectList, ...client.ListOption) error { return f.err }
+func (f addrLimiter) List(context.Context, client.ObjectList, ...client.ListOption) error {
+	return f.err
+}
 
 func TestAddonsThatCannotBeServed(t *testing.T) {
 	noKind := &meta.NoKindMatchError{GroupKind: schema.GroupKind{Group: "rendimiento.ai", Kind: "Addon"}}
@@ -253,10 +255,10 @@ func TestAddonsThatCannotBeServed(t *testing.T) {
 	}{
 		"started without them": {func(client.Client) *server.Addons { return nil }, "no_addons", "add-ons are disabled"},
 		"a cluster without the kind": {func(c client.Client) *server.Addons {
-			return &server.Addons{Cache: failing{c, fmt.Errorf("get informer: %w", noKind)}, Objects: failing{c, noKind}, Sets: &sets{}}
+			return &server.Addons{Cache: addrLimiter{c, fmt.Errorf("get informer: %w", noKind)}, Objects: addrLimiter{c, noKind}, Sets: &sets{}}
 		}, "no_addons", "apply deploy/crds"},
 		"a cluster that is away": {func(c client.Client) *server.Addons {
-			return &server.Addons{Cache: failing{c, refused}, Objects: failing{c, refused}, Sets: &sets{}}
+			return &server.Addons{Cache: addrLimiter{c, refused}, Objects: addrLimiter{c, refused}, Sets: &sets{}}
 		}, "unavailable", "log of the API"},
 	} {
 		t.Run(name, func(t *testing.T) {

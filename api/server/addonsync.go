@@ -13,71 +13,72 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// goodPlanHash is what spec.approve takes.
-var goodPlanHash = regexp.MustCompile(`^[0-9a-v]{52}$`)
+// planHashPattern matches the values that spec.approve accepts.
+var planHashPattern = regexp.MustCompile(`^[0-9a-v]{52}$`)
 
 type syncRequest struct {
-	// Plan is the hash to approve; empty for the one that the status shows.
+	// Plan is the hash of the plan to approve. Empty means the plan in the status.
 	Plan string `json:"plan"`
 }
 
 func (b syncRequest) validate() error {
-	if b.Plan != "" && !goodPlanHash.MatchString(b.Plan) {
+	if b.Plan != "" && !planHashPattern.MatchString(b.Plan) {
 		return badRequest("invalid_body", "plan is not a valid plan hash; GET /v1/addons/{name} returns the pending one")
 	}
 	return nil
 }
 
-// approval says which plan was approved, and where the sync can be followed.
+// approval identifies the approved plan and the workflow that applies it.
 type approval struct {
 	Plan string `json:"plan"`
-	// Generation of the object: the status reflects the approval from that
-	// observedGeneration on.
+	// Generation is the Addon's generation after the approval. The status reflects the approval once
+	// observedGeneration reaches it.
 	Generation int64  `json:"generation"`
 	WorkflowID string `json:"workflowID"`
 }
 
 func (s *server) syncAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
-	one, asked, err := approved(r, a)
+	one, requested, err := approvePlan(r, a)
 	switch {
 	case err == nil:
 		s.Log.InfoContext(r.Context(), "a plan was approved", slog.String("addon", one.Name), slog.String("plan", one.Spec.Approve),
 			slog.String("client", callerOf(r).name), slog.String("requestID", requestID(r.Context())))
-		answer(w, r, http.StatusAccepted, approval{one.Spec.Approve, one.Generation, wire.AddonID(wire.AddonRef{Name: one.Name, UID: string(one.UID)})})
+		respond(w, r, http.StatusAccepted, approval{one.Spec.Approve, one.Generation, wire.AddonID(wire.AddonRef{Name: one.Name, UID: string(one.UID)})})
 		return nil
 	case errors.Is(err, approve.ErrGone):
 		return errUnknownAddon
 	case errors.Is(err, approve.ErrDeleting):
-		refuse(w, r, http.StatusConflict, "being_deleted", "add-on "+pathPart(r, "name")+" is being deleted and cannot be synced")
+		respondError(w, r, http.StatusConflict, "being_deleted", "add-on "+pathParam(r, "name")+" is being deleted and cannot be synced")
 		return nil
 	case errors.Is(err, approve.ErrSuspended):
-		refuse(w, r, http.StatusConflict, "suspended", "add-on "+pathPart(r, "name")+" is suspended: set spec.suspend to false and remove the annotation "+
+		respondError(w, r, http.StatusConflict, "suspended", "add-on "+pathParam(r, "name")+" is suspended: set spec.suspend to false and remove the annotation "+
 			addons.AnnotationPaused+", then retry")
 		return nil
 	case errors.Is(err, approve.ErrNothing), errors.Is(err, approve.ErrOther):
-		return refuseApproval(w, r, a, asked, errors.Is(err, approve.ErrOther))
+		return refuseApproval(w, r, a, requested, errors.Is(err, approve.ErrOther))
 	}
 	return err
 }
 
-// refuseApproval says what the status shows instead.
-func refuseApproval(w http.ResponseWriter, r *http.Request, a *Addons, asked string, other bool) error {
-	now, err := readAddon(r, a.Objects) // not the cache, which the refusal may be ahead of
+// refuseApproval responds with 409, and names the pending plan or the add-on's current phase.
+func refuseApproval(w http.ResponseWriter, r *http.Request, a *Addons, requested string, other bool) error {
+	now, err := readAddon(r, a.Objects) // the cache may be older than the state that caused the refusal
 	if err != nil {
 		return err
 	}
 	path := "/v1/addons/" + now.Name
 	if p := now.Status.Plan; other && p != nil && p.Hash != "" {
-		refuse(w, r, http.StatusConflict, "other_plan", "plan "+asked+" of add-on "+now.Name+" is not pending; the pending plan is "+p.Hash+
+		respondError(w, r, http.StatusConflict, "other_plan", "plan "+requested+" of add-on "+now.Name+" is not pending; the pending plan is "+p.Hash+
 			": review it with `fairlead addon diff "+now.Name+"` or GET "+path+"/plan before approving")
 		return nil
 	}
-	refuse(w, r, http.StatusConflict, "no_plan", "add-on "+now.Name+" has no plan to approve: it is "+phaseOf(now)+cmp.Or(approve.Remedy(now), ": GET "+path+" has details"))
+	respondError(w, r, http.StatusConflict, "no_plan", "add-on "+now.Name+" has no plan to approve: it is "+phaseOf(now)+cmp.Or(approve.Remedy(now), ": GET "+path+" has details"))
 	return nil
 }
 
-// approved writes the approval on the object. It returns which plan was asked for, too.
-func approved(r *http.Request, a *Addons) (*addons.Addon, string, error) {
+// approvePlan validates the request and records the approval on the Addon. It also returns the plan hash that
+// the request named.
+func approvePlan(r *http.Request, a *Addons) (*addons.Addon, string, error) {
 	if err := operatorOnly(r, "sync add-ons"); err != nil {
 		return nil, "", err
 	}
@@ -95,7 +96,7 @@ func approved(r *http.Request, a *Addons) (*addons.Addon, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), writeObject)
+	ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
 	defer cancel()
 	sign, err := a.Sets.Signer(ctx)
 	if err != nil {

@@ -15,7 +15,7 @@ type addonView struct {
 	Phase     addons.Phase `json:"phase"`
 	Message   string       `json:"message"`
 	Revision  string       `json:"revision"`
-	// Health of what was applied; empty before anything was.
+	// Health is the health of the applied objects. It is empty before the first sync.
 	Health        addons.HealthStatus `json:"health"`
 	HealthMessage string              `json:"healthMessage"`
 	Plan          addonPlan           `json:"plan"`
@@ -105,11 +105,11 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 		addonView: viewOfAddon(a),
 		UID:       string(a.UID), Generation: a.Generation, ObservedGeneration: a.Status.ObservedGeneration, Spec: a.Spec,
 		Definition: a.Annotations[addons.AnnotationSource], GitSync: a.Labels[addons.LabelGitSync], MarkedForUninstall: a.Uninstalls(),
-		Warning: a.Status.Warning, Resolved: a.Status.Resolved, Objects: listed(a.Status.Objects), ObjectsTotal: a.Status.ObjectsTotal,
-		Hooks: listed(a.Status.Hooks), HookRuns: listed(a.Status.HookRuns),
+		Warning: a.Status.Warning, Resolved: a.Status.Resolved, Objects: orEmpty(a.Status.Objects), ObjectsTotal: a.Status.ObjectsTotal,
+		Hooks: orEmpty(a.Status.Hooks), HookRuns: orEmpty(a.Status.HookRuns),
 		LastSynced: a.Status.LastSynced, Sync: a.Status.Sync,
-		History: listed(a.Status.History), Conditions: listed(a.Status.Conditions),
-		Releases: listed(a.Status.ReleaseHistory()), Rollback: a.Status.Rollback,
+		History: orEmpty(a.Status.History), Conditions: orEmpty(a.Status.Conditions),
+		Releases: orEmpty(a.Status.ReleaseHistory()), Rollback: a.Status.Rollback,
 	}
 	d.RollbackRequest, _ = a.RollbackRequest()
 	if p := a.Status.Plan; p != nil {
@@ -118,8 +118,8 @@ func detailsOfAddon(a *addons.Addon) addonDetails {
 	return d
 }
 
-// listed is never null in JSON.
-func listed[T any](l []T) []T {
+// orEmpty replaces a nil slice with an empty one, so that JSON has [] instead of null.
+func orEmpty[T any](l []T) []T {
 	if l == nil {
 		return []T{}
 	}

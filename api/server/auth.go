@@ -9,22 +9,22 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// Scope is what a token may do.
+// Scope is a set of permissions granted to a token.
 type Scope string
 
-// The scopes.
+// The scopes that a token can have.
 const (
-	// ScopeCrawler sees proxies, and sees and changes its own leases.
+	// ScopeCrawler allows viewing proxies, and viewing and changing the token's own leases.
 	ScopeCrawler Scope = "crawler"
-	// ScopeOperator may do everything.
+	// ScopeOperator allows every request.
 	ScopeOperator Scope = "operator"
-	// ScopeRead sees everything and changes nothing.
+	// ScopeRead allows viewing everything, but no changes.
 	ScopeRead Scope = "read"
 )
 
 var scopes = []Scope{ScopeCrawler, ScopeOperator, ScopeRead}
 
-// caller is who makes a request.
+// caller is the authenticated identity behind a request.
 type caller struct {
 	name   string
 	scopes []Scope
@@ -36,7 +36,7 @@ type caller struct {
 // crawlerPaths are the prefixes of the routes at which the crawler scope may write.
 var crawlerPaths = []string{leasesPath, "/v1/sessions/", "/v1/gateway/"}
 
-// subject names the caller in a refusal.
+// subject names the caller in an error message.
 func (c *caller) subject() string {
 	if c.person {
 		return c.name
@@ -46,18 +46,18 @@ func (c *caller) subject() string {
 
 func (c *caller) has(s Scope) bool { return slices.Contains(c.scopes, s) }
 
-// seesAll says whether c sees the leases of others.
-func (c *caller) seesAll() bool { return c.has(ScopeOperator) || c.has(ScopeRead) }
+// canViewAll reports whether c may view everything, including the leases of other clients.
+func (c *caller) canViewAll() bool { return c.has(ScopeOperator) || c.has(ScopeRead) }
 
-// changes says whether c may end, renew and report on a lease of client.
-func (c *caller) changes(client string) bool {
+// canModify reports whether c may release, renew and report on the leases of client.
+func (c *caller) canModify(client string) bool {
 	return c.has(ScopeOperator) || c.has(ScopeCrawler) && c.name == client
 }
 
 // operatorOnly returns a 403 error unless the caller has the operator scope.
 func operatorOnly(r *http.Request, what string) error {
 	if who := callerOf(r); !who.has(ScopeOperator) {
-		return &invalid{http.StatusForbidden, "forbidden", who.subject() + " may not " + what + ": requires scope operator"}
+		return &httpError{http.StatusForbidden, "forbidden", who.subject() + " may not " + what + ": requires scope operator"}
 	}
 	return nil
 }
@@ -80,7 +80,7 @@ func (s *server) authenticate(next http.Handler) http.Handler {
 		}
 		*who = found
 		if r.Method != http.MethodGet && r.Method != http.MethodHead && !who.has(ScopeOperator) && !who.has(ScopeCrawler) {
-			refuse(w, r, http.StatusForbidden, "forbidden", who.subject()+" is read-only: requires scope "+writingScopes(r))
+			respondError(w, r, http.StatusForbidden, "forbidden", who.subject()+" is read-only: requires scope "+writingScopes(r))
 			return
 		}
 		next.ServeHTTP(w, r)
@@ -98,13 +98,13 @@ func writingScopes(r *http.Request) string {
 // unauthorized responds with 401, or 429 after repeated failures from one address. Valid tokens
 // are never throttled.
 func (s *server) unauthorized(w http.ResponseWriter, r *http.Request) {
-	if wait := s.failures.another(r.RemoteAddr); wait > 0 {
-		answer(w, r, http.StatusTooManyRequests, problem{
+	if wait := s.authFailures.record(r.RemoteAddr); wait > 0 {
+		respond(w, r, http.StatusTooManyRequests, problem{
 			"too_many_failures", fmt.Sprintf("more than %d failed authentications per minute; check the token and retry later", failuresPerMinute),
 			requestID(r.Context()), retryAfter(w, wait),
 		})
 		return
 	}
 	w.Header().Set("WWW-Authenticate", `Bearer realm="fairlead"`)
-	refuse(w, r, http.StatusUnauthorized, "unauthorized", "missing or invalid token; send Authorization: Bearer <token>")
+	respondError(w, r, http.StatusUnauthorized, "unauthorized", "missing or invalid token; send Authorization: Bearer <token>")
 }

@@ -28,10 +28,10 @@ const (
 // Autoscale sets the replicas of the pools that have spec.autoscale, until ctx is canceled. Only
 // the replica that grants leases acts. It runs here because polling from a workflow is billed.
 func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstructor) {
-	s, needs, warning := a.server, map[types.UID]need{}, rate.Sometimes{Interval: time.Minute}
+	s, needs, warning := a.server, map[types.UID]sizeHistory{}, rate.Sometimes{Interval: time.Minute}
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
 		before, autoscaled := needs, s.fleet.pools.takeAutoscaled()
-		needs = map[types.UID]need{}
+		needs = map[types.UID]sizeHistory{}
 		e, err := s.Desk.Engine()
 		if err != nil || len(autoscaled) == 0 {
 			return
@@ -40,7 +40,7 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 		for _, known := range autoscaled {
 			pool := known.object
 			var size int32
-			needs[pool.UID], size = before[pool.UID].observe(pool, wanted(pool, usage[pool.Name], known.requested), now)
+			needs[pool.UID], size = before[pool.UID].observe(pool, desiredSize(pool, usage[pool.Name], known.requested), now)
 			if r := pool.Spec.Replicas; r != nil && *r == size {
 				continue
 			}
@@ -55,8 +55,8 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 	}, autoscaleInterval)
 }
 
-// wanted returns the number of members that the present demand needs.
-func wanted(pool *crawl.ProxyPool, u lease.Usage, requested bool) int32 {
+// desiredSize returns the number of members that the current demand requires.
+func desiredSize(pool *crawl.ProxyPool, u lease.Usage, requested bool) int32 {
 	leases, each := max(u.Active, u.Used)+u.Waiting, int(cmp.Or(pool.Spec.Template.Spec.MaxLeases, defaultMaxLeases))
 	if requested {
 		leases = max(leases, 1)
@@ -64,14 +64,14 @@ func wanted(pool *crawl.ProxyPool, u lease.Usage, requested bool) int32 {
 	return int32(min((leases+each-1)/each, int(pool.Spec.Autoscale.Max))) // #nosec G115 -- at most Max
 }
 
-// need records when each size was last needed. It is nil for a pool that has not been observed.
-type need map[int32]time.Time
+// sizeHistory records when each size was last needed. It is nil for a pool that has not been observed.
+type sizeHistory map[int32]time.Time
 
 // observe returns the largest size that was needed within idleAfter. A pool's size at the first
 // observation counts as needed, so that a restart of the API removes nothing early.
-func (n need) observe(pool *crawl.ProxyPool, size int32, now time.Time) (need, int32) {
+func (n sizeHistory) observe(pool *crawl.ProxyPool, size int32, now time.Time) (sizeHistory, int32) {
 	if n == nil {
-		n = need{pool.Size(): now}
+		n = sizeHistory{pool.Size(): now}
 	}
 	n[size] = now
 	limits := pool.Spec.Autoscale
@@ -85,7 +85,7 @@ func (n need) observe(pool *crawl.ProxyPool, size int32, now time.Time) (need, i
 	return n, min(max(size, limits.Min), limits.Max)
 }
 
-// scale fails with a conflict if the cached pool is stale.
+// scale sets the pool's replicas. It fails with a conflict if the cached pool is stale.
 func scale(ctx context.Context, c client.SubResourceClientConstructor, pool *crawl.ProxyPool, size int32) error {
 	ctx, cancel := context.WithTimeout(ctx, scaleTimeout)
 	defer cancel()

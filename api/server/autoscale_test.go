@@ -14,7 +14,7 @@ func TestPoolGrowsAtOnceAndShrinksAfterIdleAfter(t *testing.T) {
 	pool := &crawl.ProxyPool{Spec: crawl.ProxyPoolSpec{
 		Replicas: new(int32(2)), Autoscale: &crawl.PoolAutoscale{Max: 4, IdleAfter: &metav1.Duration{Duration: time.Minute}},
 	}}
-	var n need
+	var n sizeHistory
 	for _, step := range []struct {
 		second    int64
 		usage     lease.Usage
@@ -32,7 +32,7 @@ func TestPoolGrowsAtOnceAndShrinksAfterIdleAfter(t *testing.T) {
 		{second: 183, want: 0},
 	} {
 		var size int32
-		if n, size = n.observe(pool, wanted(pool, step.usage, step.requested), time.Unix(step.second, 0)); size != step.want {
+		if n, size = n.observe(pool, desiredSize(pool, step.usage, step.requested), time.Unix(step.second, 0)); size != step.want {
 			t.Errorf("second %d: %d replicas, want %d", step.second, size, step.want)
 		}
 	}

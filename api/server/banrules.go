@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/internal/pkg/reservation"
 )
 
-// maxBanText is far below the 64 KiB of a body that are searched.
+// maxBanText limits a rule's body text. It is far below the 64 KiB of a response body that are searched.
 const maxBanText = 1024
 
 // banEntry is one rule in the bans of a targets file.

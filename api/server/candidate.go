@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// candidateOf is what the engine has to know of p.
+// candidateOf converts p to the lease engine's view of a proxy.
 func candidateOf(p *crawl.Proxy) lease.Candidate {
 	host, port := addressOf(p)
 	bans, window := p.BanLimit()
@@ -22,7 +22,7 @@ func candidateOf(p *crawl.Proxy) lease.Candidate {
 	}
 }
 
-// refOf is the proxy that c stands for.
+// refOf returns a reference to the Proxy behind c.
 func refOf(c lease.Candidate) wire.ProxyRef {
 	namespace, name, _ := strings.Cut(c.Key, "/")
 	return wire.ProxyRef{Namespace: namespace, Name: name, UID: c.UID}
@@ -52,12 +52,12 @@ func passesProbes(p *crawl.Proxy) bool {
 
 func draining(p *crawl.Proxy) bool { return p.Status.Phase == crawl.PhaseDraining || p.Retired() }
 
-// lendable says whether new leases of p may be granted.
+// lendable reports whether p accepts new leases.
 func lendable(p *crawl.Proxy) bool {
 	return serving(p) && !draining(p) && p.DeletionTimestamp.IsZero()
 }
 
-// addressOf is where clients of p connect to.
+// addressOf returns the host and port that clients of p connect to.
 func addressOf(p *crawl.Proxy) (string, int32) {
 	if p.Status.Port == 0 {
 		return p.Status.IP, crawl.DefaultPort
@@ -65,7 +65,7 @@ func addressOf(p *crawl.Proxy) (string, int32) {
 	return p.Status.IP, p.Status.Port
 }
 
-// defaultMaxLeases is the CRD's, for objects that were written before it had one.
+// defaultMaxLeases repeats the CRD's default, for objects stored before the CRD had one.
 const defaultMaxLeases = 10
 
 func maxLeasesOf(p *crawl.Proxy) int {

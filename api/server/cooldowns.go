@@ -11,9 +11,9 @@ import (
 	"example.com/fairlead/internal/pkg/hostname"
 )
 
-// cooldownView is why a proxy is not lent for a target.
+// cooldownView is a cooldown in a response. It excludes a proxy from leases for one target.
 type cooldownView struct {
-	// Target is empty for leases without one.
+	// Target is empty if the cooldown applies to leases that name no target.
 	Target  string       `json:"target"`
 	Result  lease.Result `json:"result"`
 	Until   time.Time    `json:"until"`
@@ -21,18 +21,18 @@ type cooldownView struct {
 	Trial   bool         `json:"trial"`
 }
 
-type restRequest struct {
+type cooldownRequest struct {
 	Target  string `json:"target"`
 	Seconds int64  `json:"seconds"`
-	// Strikes, if positive, makes the cooldown the last of so many consecutive bans.
+	// Strikes, if positive, records the cooldown as a ban that is the last of this many in a row.
 	Strikes int `json:"strikes"`
 }
 
 const maxStrikes = 1000
 
-func (b restRequest) validate() error {
-	if b.Seconds < 1 || b.Seconds > maxRest {
-		return badRequest("invalid_body", "seconds must be between 1 and %d", maxRest)
+func (b cooldownRequest) validate() error {
+	if b.Seconds < 1 || b.Seconds > maxCooldownSeconds {
+		return badRequest("invalid_body", "seconds must be between 1 and %d", maxCooldownSeconds)
 	}
 	if b.Strikes < 0 || b.Strikes > maxStrikes {
 		return badRequest("invalid_body", "strikes must be between 0 and %d", maxStrikes)
@@ -44,9 +44,9 @@ func cooldownOf(c lease.Cooldown) cooldownView {
 	return cooldownView{Target: c.Target, Result: c.Result, Until: c.Until.UTC(), Strikes: c.Strikes, Trial: c.Trial}
 }
 
-// rest starts a cooldown for one target, or for all.
-func (s *server) rest(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	var body restRequest
+// startCooldown starts a cooldown on one proxy, for one target or for all.
+func (s *server) startCooldown(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+	var body cooldownRequest
 	err := operatorOnly(r, "start cooldowns")
 	if err == nil {
 		err = decode(r, &body)
@@ -71,11 +71,11 @@ func (s *server) rest(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		return
 	}
 	awaitGateways(r, e)
-	answer(w, r, http.StatusCreated, cooldownOf(c))
+	respond(w, r, http.StatusCreated, cooldownOf(c))
 }
 
-// clear ends cooldowns: that of one target, or all.
-func (s *server) clear(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
+// clearCooldowns clears the cooldowns of one proxy, for one target or for all.
+func (s *server) clearCooldowns(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	var target *string
 	err := operatorOnly(r, "clear cooldowns")
 	if err == nil {
@@ -92,7 +92,7 @@ func (s *server) clear(w http.ResponseWriter, r *http.Request, e *lease.Engine) 
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// clearTarget ends the cooldowns of all proxies for one target.
+// clearTarget clears the cooldowns of all proxies for one target.
 func (s *server) clearTarget(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	target, err := onlyTarget(r.URL.Query())
 	if err = firstOf(operatorOnly(r, "clear cooldowns"), err); err == nil && target == nil {
@@ -109,19 +109,18 @@ func (s *server) clearTarget(w http.ResponseWriter, r *http.Request, e *lease.En
 		return
 	}
 	awaitGateways(r, e)
-	answer(w, r, http.StatusOK, result)
+	respond(w, r, http.StatusOK, result)
 }
 
-// uidOf is the UID of the proxy that the path names; empty, which no proxy has, if there
-// is none.
+// uidOf returns the UID of the proxy in the path. If there is none it returns "", which matches no proxy.
 func (s *server) uidOf(r *http.Request) string {
-	if p := s.fleet.named(pathPart(r, "namespace"), pathPart(r, "name")); p != nil {
+	if p := s.fleet.named(pathParam(r, "namespace"), pathParam(r, "name")); p != nil {
 		return string(p.UID)
 	}
 	return ""
 }
 
-// onlyTarget reads the one parameter that there is.
+// onlyTarget returns the normalized target parameter, or nil if it is absent. It rejects any other parameter.
 func onlyTarget(query url.Values) (*string, error) {
 	for _, k := range slices.Sorted(maps.Keys(query)) {
 		if k != "target" {

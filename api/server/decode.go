@@ -21,21 +21,21 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// invalid is a request that its client has to correct.
-type invalid struct {
-	code    int
-	word    string
+// httpError is an error that is sent to the client as is, with an HTTP status and an error code.
+type httpError struct {
+	status  int
+	code    string
 	message string
 }
 
-func (e *invalid) Error() string { return e.message }
+func (e *httpError) Error() string { return e.message }
 
-func badRequest(word, format string, args ...any) *invalid {
-	return &invalid{http.StatusBadRequest, word, fmt.Sprintf(format, args...)}
+func badRequest(code, format string, args ...any) *httpError {
+	return &httpError{http.StatusBadRequest, code, fmt.Sprintf(format, args...)}
 }
 
-// decode reads the JSON body of r into v: strictly, since a misspelt field that is
-// ignored grants another lease than was asked for.
+// decode reads the JSON body of r into v. It rejects unknown fields, because ignoring a misspelled one would
+// grant a different lease than the client intended.
 func decode(r *http.Request, v any) error {
 	body, err := readBody(r)
 	if err != nil {
@@ -44,8 +44,8 @@ func decode(r *http.Request, v any) error {
 	return decodeAs(contentTypeOf(r), body, v)
 }
 
-// decodeIfAny leaves v alone when there is no body. Only reading tells: one that
-// comes in chunks has no length.
+// decodeIfAny is like decode, but leaves v unchanged if the body is empty. It has to read the body to find out,
+// because a chunked request has no Content-Length.
 func decodeIfAny(r *http.Request, v any) error {
 	body, err := readBody(r)
 	if err != nil || len(body) == 0 {
@@ -66,13 +66,13 @@ func readBody(r *http.Request) ([]byte, error) {
 	return body, nil
 }
 
-// usualBody is as long as nearly no body is.
-const usualBody = 4 << 10
+// maxPreallocatedBody is larger than almost every request body.
+const maxPreallocatedBody = 4 << 10
 
-// readAll takes no more memory than a short body, that says how long it is. A long one takes
-// it as it comes: many clients may announce one that never does.
+// readAll reads the body. A short body of known length gets a buffer of exactly that size. Other buffers grow
+// as data arrives, so that clients cannot exhaust memory by announcing large bodies that they never send.
 func readAll(r *http.Request) ([]byte, error) {
-	if r.ContentLength < 0 || r.ContentLength > usualBody {
+	if r.ContentLength < 0 || r.ContentLength > maxPreallocatedBody {
 		return io.ReadAll(r.Body)
 	}
 	body := make([]byte, r.ContentLength)
@@ -80,8 +80,8 @@ func readAll(r *http.Request) ([]byte, error) {
 	return body, err
 }
 
-func bodyTooLarge(err *http.MaxBytesError) *invalid {
-	return &invalid{http.StatusRequestEntityTooLarge, "body_too_large", fmt.Sprintf("the body exceeds the limit of %d bytes", err.Limit)}
+func bodyTooLarge(err *http.MaxBytesError) *httpError {
+	return &httpError{http.StatusRequestEntityTooLarge, "body_too_large", fmt.Sprintf("the body exceeds the limit of %d bytes", err.Limit)}
 }
 
 const mediaType = "application/json"
@@ -101,12 +101,12 @@ func contentTypeOf(r *http.Request) string {
 }
 
 func decodeAs(contentType string, body []byte, v any) error {
-	if contentType == mediaType { // as nearly all send it
+	if contentType == mediaType { // fast path for the common case
 		return decodeJSON(body, v)
 	}
 	kind, _, err := mime.ParseMediaType(contentType)
 	if err != nil || kind != mediaType {
-		return &invalid{http.StatusUnsupportedMediaType, "unsupported_media_type", "send JSON, with the header Content-Type: application/json"}
+		return &httpError{http.StatusUnsupportedMediaType, "unsupported_media_type", "send JSON, with the header Content-Type: application/json"}
 	}
 	return decodeJSON(body, v)
 }
@@ -132,7 +132,7 @@ func decodeJSON(body []byte, v any) error {
 	case err != nil:
 		return badRequest("invalid_body", "the body is not JSON: %v", err)
 	case len(strict) > 0:
-		return badRequest("invalid_body", "%v", misspelt(strict, v))
+		return badRequest("invalid_body", "%v", explainUnknownFields(strict, v))
 	}
 	return nil
 }
@@ -174,11 +174,11 @@ func fieldOr(field string) string {
 	return field
 }
 
-// pathPart is a parameter of the route as its client meant it: of a path with
-// unusual escapes, chi hands over the parts as they came.
-func pathPart(r *http.Request, name string) string {
+// pathParam returns a decoded route parameter. chi leaves parameters escaped if the path uses a non-default
+// encoding.
+func pathParam(r *http.Request, name string) string {
 	raw := chi.URLParam(r, name)
-	if r.URL.RawPath == "" { // decoded already
+	if r.URL.RawPath == "" { // already decoded
 		return raw
 	}
 	if part, err := url.PathUnescape(raw); err == nil {
@@ -189,7 +189,7 @@ func pathPart(r *http.Request, name string) string {
 
 const maxName = 253
 
-// checkName refuses what no attribute and no session can be.
+// checkName validates an attribute or session name.
 func checkName(field, value string) error {
 	switch {
 	case len(value) > maxName:

@@ -30,16 +30,16 @@ func (e *events) AddEventHandler(h toolscache.ResourceEventHandler) (toolscache.
 	for i := range list.Items {
 		h.OnAdd(&list.Items[i], true)
 	}
-	return listed{}, nil
+	return orEmpty{}, nil
 }
 
-// listed says that all there was has been handed over.
-type listed struct{}
+// orEmpty says that all there was has been handed over.
+type orEmpty struct{}
 
-func (listed) HasSynced() bool                          { return true }
-func (listed) HasSyncedChecker() toolscache.DoneChecker { return listed{} }
-func (listed) Name() string                             { return "Proxies" }
-func (listed) Done() <-chan struct{} {
+func (orEmpty) HasSynced() bool                          { return true }
+func (orEmpty) HasSyncedChecker() toolscache.DoneChecker { return orEmpty{} }
+func (orEmpty) Name() string                             { return "Proxies" }
+func (orEmpty) Done() <-chan struct{} {
 	done := make(chan struct{})
 	close(done)
 	return done

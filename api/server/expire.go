@@ -8,7 +8,7 @@ import (
 
 // expire is like release, but the lease still accepts reports.
 func (s *server) expire(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	if err := e.Expire(r.Context(), pathPart(r, "id"), callerOf(r).changes); err != nil {
+	if err := e.Expire(r.Context(), pathParam(r, "id"), callerOf(r).canModify); err != nil {
 		s.fail(w, r, err)
 		return
 	}

@@ -10,22 +10,22 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// misspelt adds to what a strict decoder found in a v which fields there are.
-func misspelt(found []error, v any) error {
-	told := make([]error, len(found))
+// explainUnknownFields joins the errors from strictly decoding v, and adds the valid field names to each
+// unknown-field error.
+func explainUnknownFields(found []error, v any) error {
+	explained := make([]error, len(found))
 	for i, err := range found {
-		told[i] = err
+		explained[i] = err
 		var field kjson.FieldError
 		if errors.As(err, &field) && strings.HasPrefix(err.Error(), "unknown field") {
-			told[i] = fmt.Errorf("%w: the fields are %s", err, strings.Join(fieldsBeside(reflect.TypeOf(v), field.FieldPath()), ", "))
+			explained[i] = fmt.Errorf("%w: the fields are %s", err, strings.Join(siblingFields(reflect.TypeOf(v), field.FieldPath()), ", "))
 		}
 	}
-	return errors.Join(told...)
+	return errors.Join(explained...)
 }
 
-// fieldsBeside are the fields of the object in t whose field has this path, such as
-// tokens[0].scope.
-func fieldsBeside(t reflect.Type, path string) []string {
+// siblingFields returns the sorted field names of the object in t that contains path, such as tokens[0].scope.
+func siblingFields(t reflect.Type, path string) []string {
 	names := strings.Split(path, ".")
 	for _, name := range names[:len(names)-1] {
 		name, _, _ = strings.Cut(name, "[")
@@ -41,8 +41,7 @@ func fieldsBeside(t reflect.Type, path string) []string {
 	return known
 }
 
-// fieldsOf are the types of the fields of a struct, or of what t points to or is a list of, by
-// their names in JSON.
+// fieldsOf returns the field types of a struct by JSON name. It dereferences pointers and slices first.
 func fieldsOf(t reflect.Type) map[string]reflect.Type {
 	for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
 		t = t.Elem()

@@ -18,47 +18,48 @@ import (
 	"example.com/fairlead/internal/pkg/probestate"
 )
 
-// Informers is what Watch needs of a cache.
+// Informers is the part of a controller-runtime cache that Watch needs.
 type Informers interface {
 	GetInformer(ctx context.Context, obj client.Object, opts ...cache.InformerGetOption) (cache.Informer, error)
 }
 
-// lender is told of the proxies that may be lent. It must not ask the fleet meanwhile.
-type lender interface {
+// candidateSink receives changes to the set of leasable proxies. Its methods must not call back into the fleet,
+// which holds its lock during Put and Remove.
+type candidateSink interface {
 	Put(lease.Candidate)
 	Remove(uid string)
 	Synced()
 }
 
-// fleet follows the Proxies, and keeps the desk up to date with those that may be lent.
-// Objects come from a cache: nobody changes them.
+// fleet indexes the Proxies from an informer and passes their changes to the lease desk. The objects belong to
+// the cache and must not be modified.
 type fleet struct {
-	desk lender
+	desk candidateSink
 	// describe converts a Proxy for the desk.
 	describe func(*crawl.Proxy) lease.Candidate
 
-	// mu is held while the desk is told: an object that readers see, be it Draining, is never
-	// newer than what the engine lends by.
+	// mu is held while the desk is updated, so that readers never see an object, such as a Draining one, that
+	// is newer than the engine's view.
 	mu     sync.RWMutex
 	byUID  map[string]*crawl.Proxy
 	byName map[client.ObjectKey]*crawl.Proxy
 	synced bool
-	// verdicts are those of each pool by the key of their Secret. awaiting holds the members that
-	// they apply to, as the cache has them.
+	// verdicts holds each pool's probe verdicts, keyed by their Secret. awaiting holds the unmodified cache
+	// objects of the members that the verdicts apply to.
 	verdicts map[client.ObjectKey]probestate.Verdicts
 	awaiting map[types.UID]*crawl.Proxy
 
 	pools pools
 }
 
-func newFleet(d lender) *fleet {
+func newFleet(d candidateSink) *fleet {
 	return &fleet{
 		desk: d, describe: candidateOf, byUID: map[string]*crawl.Proxy{}, byName: map[client.ObjectKey]*crawl.Proxy{},
 		verdicts: map[client.ObjectKey]probestate.Verdicts{}, awaiting: map[types.UID]*crawl.Proxy{},
 	}
 }
 
-// watch follows proxies, and returns when all that there are have been seen.
+// watch registers f with the Proxy informer, and returns once the initial list is processed.
 func (f *fleet) watch(ctx context.Context, proxies Informers) error {
 	informer, err := proxies.GetInformer(ctx, &crawl.Proxy{})
 	if err != nil {
@@ -103,8 +104,8 @@ func (f *fleet) put(obj any) {
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if former := f.byName[client.ObjectKeyFromObject(p)]; former != nil && former.UID != p.UID { // its deletion was missed
-		f.forget(former)
+	if former := f.byName[client.ObjectKeyFromObject(p)]; former != nil && former.UID != p.UID { // the informer missed the deletion
+		f.removeLocked(former)
 	}
 	f.store(p)
 }
@@ -114,7 +115,7 @@ func (f *fleet) store(p *crawl.Proxy) {
 	p = f.withVerdict(p)
 	if p.DeletionTimestamp.IsZero() {
 		f.desk.Put(f.describe(p))
-	} else { // its instance is going: so are its leases
+	} else { // the instance is being deleted, so its leases end too
 		f.desk.Remove(string(p.UID))
 	}
 	f.byName[client.ObjectKeyFromObject(p)] = p
@@ -124,11 +125,11 @@ func (f *fleet) store(p *crawl.Proxy) {
 func (f *fleet) remove(p *crawl.Proxy) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.forget(p)
+	f.removeLocked(p)
 }
 
-// forget takes p out, with mu held.
-func (f *fleet) forget(p *crawl.Proxy) {
+// removeLocked removes p from the desk and the indexes. The caller holds f.mu.
+func (f *fleet) removeLocked(p *crawl.Proxy) {
 	f.desk.Remove(string(p.UID))
 	delete(f.byUID, string(p.UID))
 	delete(f.awaiting, p.UID)
@@ -137,29 +138,29 @@ func (f *fleet) forget(p *crawl.Proxy) {
 	}
 }
 
-// known says whether all proxies have been seen.
-func (f *fleet) known() bool {
+// hasSynced reports whether the initial list of Proxies has been processed.
+func (f *fleet) hasSynced() bool {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return f.synced
 }
 
-// uid returns the proxy with that UID, nil if it is gone.
-func (f *fleet) uid(uid string) *crawl.Proxy {
+// get returns the proxy with the given UID, or nil.
+func (f *fleet) get(uid string) *crawl.Proxy {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return f.byUID[uid]
 }
 
-// named returns the proxy of that name, nil if there is none.
+// named returns the proxy with the given namespace and name, or nil.
 func (f *fleet) named(namespace, name string) *crawl.Proxy {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	return f.byName[client.ObjectKey{Namespace: namespace, Name: name}]
 }
 
-// sharing returns the UIDs of the proxies that use the Secret of p under the same rules.
-func (f *fleet) sharing(p *crawl.Proxy) []string {
+// sharingSecret returns the UIDs of p and of the proxies with the same auth Secret, mode and scheme.
+func (f *fleet) sharingSecret(p *crawl.Proxy) []string {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
 	uids := []string{string(p.UID)}
@@ -182,7 +183,7 @@ func (f *fleet) all() []*crawl.Proxy {
 	return slices.Collect(maps.Values(f.byUID))
 }
 
-// sorted returns the proxies by namespace and name.
+// sorted returns the proxies sorted by namespace and name.
 func (f *fleet) sorted() []*crawl.Proxy {
 	return slices.SortedFunc(slices.Values(f.all()), func(a, b *crawl.Proxy) int {
 		if c := strings.Compare(a.Namespace, b.Namespace); c != 0 {

@@ -26,8 +26,8 @@ const (
 	forwardedHeader = "X-Fairlead-Forwarded"
 	// dialTimeout limits the wait for an unreachable leader.
 	dialTimeout = time.Second
-	// forwardIdle is below the idle timeout of the server at the other end, so that a
-	// connection is not used while that end closes it.
+	// forwardIdle is below the leader's idle timeout, so that a connection is not reused just as the leader
+	// closes it.
 	forwardIdle  = idleTimeout / 2
 	forwardConns = 256
 	// forwardTimeout limits the wait for a response, because a frozen leader keeps its connections
@@ -59,26 +59,26 @@ func (s *server) newForwarder() forwarder {
 			DisableCompression:  true,
 		},
 		ModifyResponse: func(r *http.Response) error {
-			r.Header.Del(requestIDHeader) // it is set already
+			r.Header.Del(requestIDHeader) // this replica has already set it
 			if e, ok := r.Request.Context().Value(forwardingKey{}).(forwarding); ok {
-				e.answered()
+				e.stopWatch()
 			}
 			return nil
 		},
 		ErrorHandler: s.forwardFailed,
-		ErrorLog:     log.New(io.Discard, "", 0), // an answer that breaks off is in the log of requests
+		ErrorLog:     log.New(io.Discard, "", 0), // the request log already shows truncated responses
 	}
 	return forwarder{proxy, s.Desk, peers}
 }
 
-// forwarding is one request on its way to the leader.
+// forwarding is the state of one request that is being forwarded to the leader.
 type forwarding struct {
 	leader *url.URL
-	// answered ends the watch over the leader.
-	answered func()
+	// stopWatch stops watching for a leader change or a timeout. It is called when the response headers arrive.
+	stopWatch func()
 }
 
-// forwardingKey is where a request's context has its forwarding.
+// forwardingKey is the context key of a request's forwarding.
 type forwardingKey struct{}
 
 func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request) {
@@ -87,19 +87,19 @@ func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request) {
 		noLeader(w, r, "the leader's URL is invalid: set --advertise-url on every replica")
 		return
 	}
-	extendDeadline(w, maxWait) // whatever the request waits for
-	ctx, end := context.WithCancelCause(r.Context())
-	watched, answered := context.WithTimeout(ctx, responseTimeout(r))
+	extendDeadline(w, maxWait) // the request may be a long poll
+	ctx, cancel := context.WithCancelCause(r.Context())
+	watched, stopWatch := context.WithTimeout(ctx, responseTimeout(r))
 	var watch sync.WaitGroup
 	defer watch.Wait()
-	defer end(nil)
-	defer answered()
+	defer cancel(nil)
+	defer stopWatch()
 	watch.Go(func() {
 		if err := f.desk.Follow(watched, leader); !errors.Is(err, context.Canceled) {
-			end(err)
+			cancel(err)
 		}
 	})
-	f.proxy.ServeHTTP(w, withValue(r.WithContext(ctx), forwardingKey{}, forwarding{target, answered}))
+	f.proxy.ServeHTTP(w, withValue(r.WithContext(ctx), forwardingKey{}, forwarding{target, stopWatch}))
 }
 
 // responseTimeout allows a lease request the maximum wait, since only the leader parses its body.
@@ -114,16 +114,16 @@ func rewrite(p *httputil.ProxyRequest) {
 	if e, ok := p.In.Context().Value(forwardingKey{}).(forwarding); ok {
 		p.SetURL(e.leader)
 	}
-	// A client that lists the key in its Connection header means no request without one.
+	// Restore the key if the client listed it in its Connection header, which strips it as hop-by-hop. The
+	// request must not lose its idempotency.
 	if key, ok := p.In.Header[keyHeader]; ok {
 		p.Out.Header[keyHeader] = key
 	}
 	propagation.TraceContext{}.Inject(p.In.Context(), propagation.HeaderCarrier(p.Out.Header))
 	p.Out.Header.Set(forwardedHeader, "1")
 	p.Out.Header.Set(requestIDHeader, requestID(p.In.Context()))
-	// net/http sends requests again on another connection if it takes them for harmless:
-	// those without a body, and those with an Idempotency-Key. It does not while there is a
-	// body that it cannot read again.
+	// net/http retries requests that it considers idempotent on a new connection: those without a body and
+	// those with an Idempotency-Key. A body that cannot be rewound prevents the retry.
 	p.Out.GetBody = nil
 	if p.Out.Body == nil || p.Out.Body == http.NoBody {
 		p.Out.Body = io.NopCloser(strings.NewReader(""))
@@ -134,9 +134,9 @@ func rewrite(p *httputil.ProxyRequest) {
 func (s *server) forwardFailed(w http.ResponseWriter, r *http.Request, err error) {
 	switch cause := context.Cause(r.Context()); {
 	case errors.Is(cause, context.Canceled):
-		return // nobody waits for the answer
+		return // the client has disconnected
 	case errors.Is(cause, lease.ErrStopped):
-		unanswered(w, r, "stopping", "this replica began shutting down")
+		outcomeUnknown(w, r, "stopping", "this replica began shutting down")
 		return
 	case cause != nil:
 		err = cause
@@ -150,17 +150,17 @@ func (s *server) forwardFailed(w http.ResponseWriter, r *http.Request, err error
 	case errors.As(err, &dial) && dial.Op == "dial":
 		noLeader(w, r, "the leader is unreachable and the request was not processed; retry")
 	default:
-		unanswered(w, r, "leader_lost", "the connection to the leader was lost")
+		outcomeUnknown(w, r, "leader_lost", "the connection to the leader was lost")
 	}
 }
 
-func unanswered(w http.ResponseWriter, r *http.Request, word, why string) {
+func outcomeUnknown(w http.ResponseWriter, r *http.Request, code, why string) {
 	retryAfter(w, time.Second)
-	refuse(w, r, http.StatusServiceUnavailable, word,
+	respondError(w, r, http.StatusServiceUnavailable, code,
 		why+" before a response arrived, so the outcome is unknown: retry with the same Idempotency-Key, or check GET "+leasesPath)
 }
 
 func noLeader(w http.ResponseWriter, r *http.Request, message string) {
 	retryAfter(w, time.Second)
-	refuse(w, r, http.StatusServiceUnavailable, "no_leader", message)
+	respondError(w, r, http.StatusServiceUnavailable, "no_leader", message)
 }

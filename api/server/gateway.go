@@ -26,16 +26,17 @@ const (
 
 // gatewayRoutes adds the routes of package reservation, and reports by session name.
 func (s *server) gatewayRoutes(r chi.Router) {
-	r.Post(reservation.PathReserve, s.lending(s.reserve))
-	r.Post(reservation.PathSync, s.lending(s.syncReservations))
-	r.Post(reservation.PathFeed, s.lending(s.feed))
-	r.Post("/v1/sessions/{name}/report", s.lending(s.reportSession))
+	r.Post(reservation.PathReserve, s.onLeader(s.reserve))
+	r.Post(reservation.PathSync, s.onLeader(s.syncReservations))
+	r.Post(reservation.PathFeed, s.onLeader(s.feed))
+	r.Post("/v1/sessions/{name}/report", s.onLeader(s.reportSession))
 }
 
-// isGatewayCall reports whether r is one of a gateway's frequent calls, which are not worth a log line.
+// isGatewayCall reports whether r is one of a gateway's frequent calls, which are logged at debug level.
 func isGatewayCall(r *http.Request) bool { return strings.HasPrefix(r.URL.Path, "/v1/gateway/") }
 
-// awaitGateways makes a cooldown apply to the caller's next request through any gateway.
+// awaitGateways waits up to propagationWait for the gateways to apply new cooldowns, so that they affect the
+// caller's next request.
 func awaitGateways(r *http.Request, e *lease.Engine) {
 	ctx, cancel := context.WithTimeout(r.Context(), propagationWait)
 	defer cancel()
@@ -50,7 +51,7 @@ func (s *server) reserve(w http.ResponseWriter, r *http.Request, e *lease.Engine
 	}
 	var g granted
 	if err == nil {
-		g, err = s.lend(r.Context(), e, req)
+		g, err = s.acquireWithCredentials(r.Context(), e, req)
 	}
 	s.metrics.count(err)
 	if err != nil {
@@ -58,7 +59,7 @@ func (s *server) reserve(w http.ResponseWriter, r *http.Request, e *lease.Engine
 		return
 	}
 	s.metrics.observe(g.Waited, time.Since(start))
-	answer(w, r, http.StatusCreated, s.grantOf(r.Context(), g))
+	respond(w, r, http.StatusCreated, s.grantOf(r.Context(), g))
 }
 
 func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.Request, err error) {
@@ -81,7 +82,8 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 	return order, req, firstOf(targetErr, ttlErr, checkTerms(order.Terms), checkName("session", order.Session))
 }
 
-// refuseOrder marks the refusal as final if nothing that exists or can be scaled up matches.
+// refuseOrder writes the error response for an order. It marks the refusal as final if no proxy matches and no
+// pool could scale up to match.
 func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reservation.Order, err error) {
 	none, ok := errors.AsType[*lease.NoMatchError](err)
 	if !ok || none.Considered > 0 {
@@ -91,11 +93,11 @@ func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reser
 	message := none.Error() + "; use another session name for these options"
 	if none.SessionProxy == "" {
 		if message = s.explainSelector(order.Terms); message == "" {
-			refuse(w, r, http.StatusConflict, "no_match", "the matching pool has no proxies yet")
+			respondError(w, r, http.StatusConflict, "no_match", "the matching pool has no proxies yet")
 			return
 		}
 	}
-	answer(w, r, http.StatusConflict, reservation.Refusal{Error: "no_match", Message: message, Final: true})
+	respond(w, r, http.StatusConflict, reservation.Refusal{Error: "no_match", Message: message, Final: true})
 }
 
 func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
@@ -108,7 +110,7 @@ func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
 	if c := g.credentials[0]; c != nil {
 		grant.Endpoint.Username, grant.Endpoint.Password = c.Username, c.Password
 	}
-	if p := s.fleet.uid(l.Proxy.UID); p != nil && p.Scheme() == crawl.SchemeHTTPS {
+	if p := s.fleet.get(l.Proxy.UID); p != nil && p.Scheme() == crawl.SchemeHTTPS {
 		// Without the CA the connection fails with a certificate error, and the Proxy's status has the cause.
 		ca, _ := secrets.CA(ctx, s.Secrets, p)
 		grant.Endpoint.CA = string(ca)
@@ -134,7 +136,7 @@ func (s *server) syncReservations(w http.ResponseWriter, r *http.Request, e *lea
 		s.fail(w, r, err)
 		return
 	}
-	answer(w, r, http.StatusOK, synced)
+	respond(w, r, http.StatusOK, synced)
 }
 
 func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
@@ -153,5 +155,5 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	if update.Snapshot {
 		update.Bans = s.Targets.banRules() // a changed file sets the budgets, which causes a snapshot
 	}
-	answer(w, r, http.StatusOK, update)
+	respond(w, r, http.StatusOK, update)
 }

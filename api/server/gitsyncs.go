@@ -26,12 +26,12 @@ type gitSyncRequest struct {
 	ApproveRemoval string `json:"approveRemoval"`
 }
 
-// gitSyncs returns none if the CRD is not installed.
+// gitSyncs lists the GitSyncs. The list is empty if the CRD is not installed.
 func (a *Addons) gitSyncs(ctx context.Context) ([]addons.GitSync, error) {
 	if a.Live == nil {
 		return nil, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, readAddons)
+	ctx, cancel := context.WithTimeout(ctx, addonReadTimeout)
 	defer cancel()
 	var list addons.GitSyncList
 	if err := a.Live.List(ctx, &list); err != nil && !meta.IsNoMatchError(err) {
@@ -49,7 +49,7 @@ func listGitSyncs(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	for i, g := range all {
 		views[i] = gitSyncView{g.Name, string(g.UID), g.Spec, g.Status}
 	}
-	answer(w, r, http.StatusOK, map[string][]gitSyncView{"gitSyncs": views})
+	respond(w, r, http.StatusOK, map[string][]gitSyncView{"gitSyncs": views})
 	return nil
 }
 
@@ -58,19 +58,19 @@ func (s *server) syncGit(w http.ResponseWriter, r *http.Request, a *Addons) erro
 	if err := cmp.Or(operatorOnly(r, "sync from git"), decodeIfAny(r, &body)); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), writeObject)
+	ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
 	defer cancel()
 	all, err := a.gitSyncs(ctx)
-	i := slices.IndexFunc(all, func(g addons.GitSync) bool { return g.Name == pathPart(r, "name") })
+	i := slices.IndexFunc(all, func(g addons.GitSync) bool { return g.Name == pathParam(r, "name") })
 	if i < 0 {
-		return cmp.Or[error](err, &invalid{http.StatusNotFound, "unknown_gitsync", "GitSync " + pathPart(r, "name") + " not found"})
+		return cmp.Or[error](err, &httpError{http.StatusNotFound, "unknown_gitsync", "GitSync " + pathParam(r, "name") + " not found"})
 	}
 	g := all[i].DeepCopy()
 	switch pending := g.Status.PendingRemoval; {
 	case body.ApproveRemoval == "":
 		err = gitops.Refresh(ctx, a.Objects, g)
 	case pending == nil || pending.Hash != body.ApproveRemoval:
-		err = &invalid{http.StatusConflict, "other_removal", "that removal is not pending; review status.pendingRemoval again"}
+		err = &httpError{http.StatusConflict, "other_removal", "that removal is not pending; review status.pendingRemoval again"}
 	default:
 		g.Spec.ApproveRemoval = pending.Hash
 		metav1.SetMetaDataAnnotation(&g.ObjectMeta, addons.AnnotationApprovedBy, pending.Hash+" "+callerOf(r).name)
@@ -78,7 +78,7 @@ func (s *server) syncGit(w http.ResponseWriter, r *http.Request, a *Addons) erro
 		err = a.Objects.Patch(ctx, g, client.MergeFrom(&all[i]), kube.FieldOwner)
 	}
 	if err == nil {
-		answer(w, r, http.StatusAccepted, status{"requested"})
+		respond(w, r, http.StatusAccepted, status{"requested"})
 	}
 	return err
 }

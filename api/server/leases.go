@@ -13,8 +13,7 @@ type renewRequest struct {
 	TTLSeconds *int64 `json:"ttlSeconds"`
 }
 
-// leasedProxy is what a client needs to connect. URL has no credentials, so that
-// it can be logged.
+// leasedProxy holds the connection details of a proxy. URL has no credentials, so it is safe to log.
 type leasedProxy struct {
 	Namespace  string            `json:"namespace"`
 	Name       string            `json:"name"`
@@ -28,29 +27,29 @@ type leasedProxy struct {
 	Password *string `json:"password,omitempty"` // #nosec G117 -- the leaseholder needs it
 }
 
-type leaseAnswer struct {
+type leaseResponse struct {
 	LeaseID    string      `json:"leaseID"`
 	Proxy      leasedProxy `json:"proxy"`
 	ExpiresAt  time.Time   `json:"expiresAt"`
 	TTLSeconds int64       `json:"ttlSeconds"`
 	Session    string      `json:"session,omitempty"`
 	Exclusive  bool        `json:"exclusive,omitempty"`
-	// Trial: the report on this lease decides whether a ban is over.
+	// Trial means that the report on this lease decides whether a ban ends.
 	Trial bool `json:"trial,omitempty"`
-	// SessionMoved says why the session has another proxy than before.
+	// SessionMoved is the reason why the session was moved to a different proxy.
 	SessionMoved string `json:"sessionMoved,omitempty"`
 	// Client and Budgeted are set in batches, for callers that lease on behalf of others.
 	Client   string `json:"client,omitempty"`
 	Budgeted bool   `json:"budgeted,omitempty"`
 }
 
-type batchAnswer struct {
-	Leases []leaseAnswer `json:"leases"`
-	Count  int           `json:"count"`
+type batchResponse struct {
+	Leases []leaseResponse `json:"leases"`
+	Count  int             `json:"count"`
 }
 
 type leaseView struct {
-	leaseAnswer
+	leaseResponse
 
 	Client    string    `json:"client"`
 	Target    string    `json:"target,omitempty"`
@@ -62,7 +61,7 @@ type leaseList struct {
 	Count  int         `json:"count"`
 }
 
-type renewAnswer struct {
+type renewResponse struct {
 	LeaseID       string    `json:"leaseID"`
 	ExpiresAt     time.Time `json:"expiresAt"`
 	TTLSeconds    int64     `json:"ttlSeconds"`
@@ -70,9 +69,9 @@ type renewAnswer struct {
 	ProxyDraining bool      `json:"proxyDraining"`
 }
 
-// answer is the i-th lease, as its holder may see it.
-func (g granted) answer(i int) leaseAnswer {
-	a := answerOf(g.Leases[i])
+// response returns lease i, including the credentials for its holder.
+func (g granted) response(i int) leaseResponse {
+	a := responseOf(g.Leases[i])
 	a.SessionMoved = g.Moved
 	if c := g.credentials[i]; c != nil {
 		a.Proxy.Username, a.Proxy.Password = c.Username, &c.Password
@@ -80,10 +79,10 @@ func (g granted) answer(i int) leaseAnswer {
 	return a
 }
 
-func answerOf(l lease.Lease) leaseAnswer {
+func responseOf(l lease.Lease) leaseResponse {
 	ref := refOf(l.Proxy)
 	address := net.JoinHostPort(l.Proxy.Host, strconv.Itoa(int(l.Proxy.Port)))
-	return leaseAnswer{
+	return leaseResponse{
 		LeaseID: l.ID, ExpiresAt: l.ExpiresAt.UTC(), TTLSeconds: int64(l.TTL / time.Second),
 		Session: l.Session, Exclusive: l.Exclusive, Trial: l.Trial,
 		Proxy: leasedProxy{
@@ -98,7 +97,7 @@ func (s *server) listLeases(w http.ResponseWriter, r *http.Request, e *lease.Eng
 	who := callerOf(r)
 	var leases []lease.Lease
 	if err == nil {
-		leases, err = e.List(r.Context(), func(client string) bool { return who.seesAll() || client == who.name })
+		leases, err = e.List(r.Context(), func(client string) bool { return who.canViewAll() || client == who.name })
 	}
 	if err != nil {
 		s.fail(w, r, err)
@@ -106,15 +105,15 @@ func (s *server) listLeases(w http.ResponseWriter, r *http.Request, e *lease.Eng
 	}
 	list := leaseList{Leases: make([]leaseView, len(leases)), Count: len(leases)}
 	for i, l := range leases {
-		list.Leases[i] = leaseView{leaseAnswer: answerOf(l), Client: l.Client, Target: l.Target, GrantedAt: l.GrantedAt.UTC()}
+		list.Leases[i] = leaseView{leaseResponse: responseOf(l), Client: l.Client, Target: l.Target, GrantedAt: l.GrantedAt.UTC()}
 	}
-	answer(w, r, http.StatusOK, list)
+	respond(w, r, http.StatusOK, list)
 }
 
-// release answers 204 whatever became of the lease before: whoever releases it wants it
-// to be over, and it is. A lease of somebody else is not theirs to know of.
+// release is idempotent: it responds with 204 even if the lease has already ended. It also does so for another
+// client's lease, to avoid revealing that the lease exists.
 func (s *server) release(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	if err := e.Release(r.Context(), pathPart(r, "id"), callerOf(r).changes); err != nil {
+	if err := e.Release(r.Context(), pathParam(r, "id"), callerOf(r).canModify); err != nil {
 		s.fail(w, r, err)
 		return
 	}
@@ -122,19 +121,19 @@ func (s *server) release(w http.ResponseWriter, r *http.Request, e *lease.Engine
 }
 
 func (s *server) renew(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	id := pathPart(r, "id")
+	id := pathParam(r, "id")
 	var body renewRequest
 	err := decodeIfAny(r, &body)
 	ttl, ttlErr := s.ttl(body.TTLSeconds, 0)
 	var renewed lease.Renewal
 	if err = firstOf(err, ttlErr); err == nil {
-		renewed, err = e.Renew(r.Context(), id, callerOf(r).changes, ttl)
+		renewed, err = e.Renew(r.Context(), id, callerOf(r).canModify, ttl)
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
-	answer(w, r, http.StatusOK, renewAnswer{
+	respond(w, r, http.StatusOK, renewResponse{
 		LeaseID: id, ExpiresAt: renewed.Lease.ExpiresAt.UTC(), TTLSeconds: int64(renewed.Lease.TTL / time.Second),
 		ProxyHealthy: renewed.Healthy, ProxyDraining: renewed.Draining,
 	})

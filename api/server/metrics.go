@@ -15,10 +15,10 @@ var (
 	waitingDesc = prometheus.NewDesc("lease_waiting", "Requests waiting for a lease. Exported by the leader only.", nil, nil)
 )
 
-// metrics are those of requests for leases.
+// metrics holds the metrics of lease requests.
 type metrics struct {
 	requests *prometheus.CounterVec
-	// granted is the one of requests that is counted most.
+	// granted caches the most frequently incremented child of requests.
 	granted prometheus.Counter
 	wait    prometheus.Histogram
 	grant   prometheus.Histogram
@@ -55,7 +55,7 @@ func (s *server) registerMetrics() error {
 	return nil
 }
 
-// count counts a request for a lease that was answered with err.
+// count records the outcome of a lease request. A nil err means that it was granted.
 func (m *metrics) count(err error) {
 	if err == nil {
 		m.granted.Inc()
@@ -64,13 +64,13 @@ func (m *metrics) count(err error) {
 	m.requests.WithLabelValues(outcomeOf(err)).Inc()
 }
 
-// observe takes in how long a grant took.
+// observe records the latency of a grant. took includes waited, the time spent waiting for a free proxy.
 func (m *metrics) observe(waited, took time.Duration) {
 	m.wait.Observe(waited.Seconds())
 	m.grant.Observe(max(0, took-waited).Seconds())
 }
 
-// collector reads the truth at each scrape: gauges that are kept up to date drift.
+// collector computes gauges from the current state at each scrape, because incrementally updated gauges drift.
 type collector struct{ server *server }
 
 // Describe implements prometheus.Collector.
@@ -85,7 +85,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	phases := map[crawl.Phase]int{}
 	for _, p := range c.server.fleet.all() {
 		phase := p.Status.Phase
-		if phase == "" { // nobody has looked at it yet
+		if phase == "" { // not reconciled yet
 			phase = crawl.PhasePending
 		}
 		phases[phase]++

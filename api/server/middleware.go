@@ -20,7 +20,7 @@ const (
 	requestIDHeader = "X-Request-Id"
 )
 
-var goodRequestID = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
+var requestIDPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
 // call records the caller and response of one request.
 type call struct {
@@ -52,14 +52,14 @@ func (c *call) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// Unwrap is for http.ResponseController.
+// Unwrap lets http.ResponseController reach the underlying writer.
 func (c *call) Unwrap() http.ResponseWriter { return c.ResponseWriter }
 
 // identify assigns a request ID, reusing the client's if it is well-formed.
 func identify(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := &call{ResponseWriter: w, id: r.Header.Get(requestIDHeader)}
-		if c.id == "" || !goodRequestID.MatchString(c.id) {
+		if c.id == "" || !requestIDPattern.MatchString(c.id) {
 			c.id = rand.Text()
 		}
 		w.Header().Set(requestIDHeader, c.id)
@@ -116,7 +116,8 @@ func (s *server) logRequests(next http.Handler) http.Handler {
 	})
 }
 
-// levelOf logs probes and scrapes at the debug level.
+// levelOf returns the log level of a request: warn for server errors, debug for probes, scrapes and quiet
+// requests, and otherwise info.
 func levelOf(r *http.Request, code int) slog.Level {
 	switch {
 	case code >= http.StatusInternalServerError:
@@ -131,19 +132,19 @@ func levelOf(r *http.Request, code int) slog.Level {
 func (s *server) recoverPanics(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
-			what := recover()
-			if what == nil {
+			value := recover()
+			if value == nil {
 				return
 			}
-			if err, ok := what.(error); ok && errors.Is(err, http.ErrAbortHandler) {
-				panic(what)
+			if err, ok := value.(error); ok && errors.Is(err, http.ErrAbortHandler) {
+				panic(value)
 			}
-			s.Log.ErrorContext(r.Context(), "panic while serving", "panic", what, "path", r.URL.Path,
+			s.Log.ErrorContext(r.Context(), "panic while serving", "panic", value, "path", r.URL.Path,
 				"requestID", requestID(r.Context()), "stack", string(debug.Stack()))
 			if c, ok := w.(*call); ok && c.status != 0 {
-				panic(http.ErrAbortHandler) // half an answer must not look like a whole one
+				panic(http.ErrAbortHandler) // abort, so that a partial response does not look complete
 			}
-			refuse(w, r, http.StatusInternalServerError, "internal", "internal error; search the API log for this request ID")
+			respondError(w, r, http.StatusInternalServerError, "internal", "internal error; search the API log for this request ID")
 		}()
 		next.ServeHTTP(w, r)
 	})
@@ -151,7 +152,7 @@ func (s *server) recoverPanics(next http.Handler) http.Handler {
 
 func limitBody(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.ContentLength < 0 || r.ContentLength > maxBody { // else net/http gives no more than it says
+		if r.ContentLength < 0 || r.ContentLength > maxBody { // net/http already limits other bodies to their Content-Length
 			r.Body = http.MaxBytesReader(w, r.Body, bodyLimit(r))
 		}
 		next.ServeHTTP(w, r)

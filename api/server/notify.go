@@ -7,15 +7,15 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Teller tells the workflow of a Proxy that its leases have changed.
+// Teller signals a Proxy's workflow that the proxy's leases have changed.
 type Teller interface {
 	Lease(ctx context.Context, ref wire.ProxyRef) error
 }
 
-// Notify tells the workflow of a proxy what the engine noticed. That a last lease ended
-// matters only while the proxy drains.
+// Notify forwards an event from the lease engine to the proxy's workflow. Bans are always forwarded; the end of
+// the last lease is forwarded only while the proxy is draining.
 func (a *API) Notify(ctx context.Context, n lease.Notice) error {
-	if p := a.server.fleet.uid(n.Proxy.UID); p == nil || !n.Banned && !draining(p) {
+	if p := a.server.fleet.get(n.Proxy.UID); p == nil || !n.Banned && !draining(p) {
 		return nil
 	}
 	return a.server.Workflows.Lease(ctx, refOf(n.Proxy))

@@ -71,7 +71,7 @@ paths:
         - {name: cooldown, in: query, allowEmptyValue: true, description: "`true`, `false`, or a host that the proxies are cooling down for.", schema: {type: string}}
         - {name: attention, in: query, description: "Proxies that are Unhealthy, Failed, Waiting or Draining, or have a cooldown.", schema: {type: boolean}}
         - {name: search, in: query, allowEmptyValue: true, description: "Words in the name, provider, addresses, reason, attributes (as key=value) or cooldowns.", schema: {type: string}}
-        - {name: limit, in: query, description: "The size of a page. With it, the response has a summary.", schema: {type: integer, minimum: 0}}
+        - {name: limit, in: query, description: "The page size. If set, the response includes a summary.", schema: {type: integer, minimum: 0}}
         - $ref: "#/components/parameters/Offset"
       responses:
         "200": {description: The matching proxies., content: {application/json: {schema: {$ref: "#/components/schemas/ProxyList"}}}}
@@ -157,12 +157,12 @@ paths:
       - {name: name, in: path, required: true, schema: {type: string}}
     put:
       operationId: importPool
-      summary: Create a pool from a list, or replace its list. The body may have 2 MiB. Requires scope operator.
+      summary: Create a pool from a list, or replace its list. The body is limited to 2 MiB. Requires scope operator.
       requestBody:
         required: true
         content: {application/json: {schema: {$ref: "#/components/schemas/PoolImport"}}}
       responses:
-        "200": {description: How the list is read., content: {application/json: {schema: {$ref: "#/components/schemas/PoolImportResult"}}}}
+        "200": {description: The parsed list and its effect on the pool., content: {application/json: {schema: {$ref: "#/components/schemas/PoolImportResult"}}}}
         "422": {description: "`invalid_list`: no entry can be read. `invalid_pool`: the pool or its Secret was rejected. `not_permitted`: the API may not write to the namespace.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/traffic:
@@ -425,7 +425,7 @@ paths:
         default: {$ref: "#/components/responses/Problem"}
     delete:
       operationId: cancelRollback
-      summary: Withdraw an unfinished rollback to a stored release. Requires the operator scope.
+      summary: Cancel an unfinished rollback to a stored release. Requires the operator scope.
       responses:
         "200": {description: "Whether the status reflects the cancellation.", content: {application/json: {schema: {type: object, required: [current], properties: {current: {type: boolean}}}}}}
         default: {$ref: "#/components/responses/Problem"}
@@ -448,7 +448,7 @@ paths:
       operationId: ejectAddon
       summary: Write Helm's release record and delete the add-on without its objects. Requires the operator scope.
       responses:
-        "202": {description: "The add-on is gone once the record is written.", content: {application/json: {schema: {$ref: "#/components/schemas/AddonRemoval"}}}}
+        "202": {description: "The Addon is deleted once the record is written.", content: {application/json: {schema: {$ref: "#/components/schemas/AddonRemoval"}}}}
         "404": {$ref: "#/components/responses/UnknownAddon"}
         "409": {description: "`not_a_chart`, `not_synced`, `being_deleted`, `managed_in_git`: the add-on cannot be ejected.", content: {application/json: {schema: {$ref: "#/components/schemas/Problem"}}}}
         default: {$ref: "#/components/responses/Problem"}
@@ -494,7 +494,7 @@ paths:
         - {name: who, in: query, description: A part of the person's or commit author's name., schema: {type: string}}
         - {name: q, in: query, description: Words that must all occur in the entry., schema: {type: string}}
         - {name: since, in: query, description: An RFC 3339 time or an age such as 90m or 7d., schema: {type: string}}
-        - {name: until, in: query, description: Like since., schema: {type: string}}
+        - {name: until, in: query, description: The end of the time range in the same format as since., schema: {type: string}}
         - {name: limit, in: query, schema: {type: integer, minimum: 1, maximum: 1000, default: 100}}
         - {name: offset, in: query, schema: {type: integer, minimum: 0}}
       responses:
@@ -566,7 +566,7 @@ paths:
       requestBody:
         content: {application/json: {schema: {type: object, properties: {approveRemoval: {type: string}}}}}
       responses:
-        "202": {description: "Requested.", content: {application/json: {schema: {type: object, properties: {status: {type: string}}}}}}
+        "202": {description: "The sync was requested.", content: {application/json: {schema: {type: object, properties: {status: {type: string}}}}}}
         default: {$ref: "#/components/responses/Problem"}
   /v1/webhooks/{host}:
     parameters:
@@ -662,7 +662,7 @@ components:
         activeLeases: {type: integer}
         maxLeases: {type: integer}
         coolingDown: {type: integer, description: The number of cooldowns that prevent leases now.}
-        activeCooldowns: {type: array, items: {$ref: "#/components/schemas/Cooldown"}, description: The ten of them that end last.}
+        activeCooldowns: {type: array, items: {$ref: "#/components/schemas/Cooldown"}, description: The ten active cooldowns that end last.}
     ProxyDetails:
       allOf:
         - $ref: "#/components/schemas/Proxy"
@@ -676,7 +676,7 @@ components:
       required: [target, result, until, strikes, trial]
       properties:
         target: {type: string, description: "A host, `*` for all targets, or empty for leases without a target."}
-        result: {enum: [rate_limited, banned], description: The report that started the cooldown; rate_limited for an operator's.}
+        result: {enum: [rate_limited, banned], description: The report that started the cooldown; rate_limited if an operator started it.}
         until: {type: string, format: date-time, description: "When the cooldown ends. After a ban, a trial lease follows."}
         strikes: {type: integer, description: Consecutive bans.}
         trial: {type: boolean, description: A trial lease is testing whether the ban is over.}
@@ -687,7 +687,7 @@ components:
       properties:
         target: {type: string, maxLength: 253, description: "A host, or `*` for all targets. Omit for leases without a target."}
         seconds: {type: integer, minimum: 1, maximum: 86400}
-        strikes: {type: integer, minimum: 0, maximum: 1000, description: "If positive, the cooldown counts as the last of so many consecutive bans, and a trial follows it."}
+        strikes: {type: integer, minimum: 0, maximum: 1000, description: "If positive, the cooldown counts as the last of this many consecutive bans, and a trial follows it."}
     ProxyList:
       type: object
       required: [proxies, count]
@@ -696,7 +696,7 @@ components:
         count: {type: integer}
         summary:
           type: object
-          description: Set with limit. Except for matches, it covers the proxies selected by namespace, attributes and healthy alone.
+          description: Present if limit is set. Except for matches, it covers the proxies selected by namespace, attributes and healthy alone.
           properties:
             matches: {type: integer, description: The matching proxies on all pages.}
             phases: {type: object, additionalProperties: {type: integer}}
@@ -716,7 +716,7 @@ components:
             secret: {type: string}
             host: {type: string, description: The host of list.url.}
             readAt: {type: string, format: date-time, description: When the list was last read successfully.}
-            problem: {type: string, description: Why the latest attempt to read it failed.}
+            problem: {type: string, description: Why the latest attempt to read the list failed.}
             invalidLines: {type: integer}
         autoscaled: {type: boolean}
         desired: {type: integer}
@@ -738,7 +738,7 @@ components:
       properties:
         list: {type: string, description: The text of the list.}
         file: {type: string, description: "A file in base64, which may be UTF-16 or gzip-compressed."}
-        scheme: {type: string, description: "http, https or socks5, for the entries that state none."}
+        scheme: {type: string, description: "http, https or socks5, for entries that do not specify a scheme."}
         format: {type: string, description: "The fields of an entry in order, such as user:password:host:port."}
         attributes: {type: object, additionalProperties: {type: string}}
         maxLeases: {type: integer}
@@ -755,8 +755,8 @@ components:
           type: array
           description: The first 100 entries in sorted order, without credentials.
           items: {type: object, properties: {scheme: {type: string}, host: {type: string}, port: {type: integer}, hasLogin: {type: boolean}, attributes: {type: object, additionalProperties: {type: string}}}}
-        added: {type: integer, description: Entries whose address no member has.}
-        removed: {type: integer, description: Members whose address no entry has.}
+        added: {type: integer, description: Entries whose address matches no existing member.}
+        removed: {type: integer, description: Members whose address is not in the new list.}
         duplicates: {type: integer}
         invalidLines: {type: integer}
         errors: {type: array, items: {type: string}, description: The first 20 invalid lines.}
@@ -802,8 +802,8 @@ components:
           properties:
             host: {type: string}
             failingProxies: {type: integer, description: Proxies that are failing for the site or cooling down for it.}
-            failing: {type: array, items: {type: string}, description: The first three of them in name order.}
-            failingSince: {type: string, format: date-time, description: The earliest failingSince among them.}
+            failing: {type: array, items: {type: string}, description: The first three failing proxies in name order.}
+            failingSince: {type: string, format: date-time, description: The earliest failingSince of the failing proxies.}
     SiteList:
       allOf:
         - $ref: "#/components/schemas/TrafficPeriod"
@@ -873,7 +873,7 @@ components:
         scheme: {enum: [http, https, socks5]}
         host: {type: string}
         port: {type: integer}
-        url: {type: string, description: Without credentials.}
+        url: {type: string, description: The proxy URL without credentials.}
         attributes: {type: object, additionalProperties: {type: string}}
         username: {type: string, description: Returned only when a lease is acquired.}
         password: {type: string, description: Returned with username. May be empty.}
@@ -1001,7 +1001,7 @@ components:
             conditions: {type: array, items: {type: object}}
             risk: {type: string, description: Why the pending plan needs approval even without manualSync.}
             releases: {type: array, items: {type: object}, description: "The revisions that a rollback can restore, oldest first."}
-            rollback: {type: object, description: The rollback that keeps the add-on away from its source.}
+            rollback: {type: object, description: The rollback that makes the add-on differ from its source.}
             rollbackRequest: {type: integer, description: The revision of a requested rollback that has not finished.}
             dependents: {type: array, items: {type: string}, description: The add-ons that list this one in dependsOn.}
     AddonSync:
@@ -1063,7 +1063,7 @@ components:
           properties:
             pods: {type: array, items: {$ref: "#/components/schemas/Pod"}, description: The 50 least healthy pods that the object owns.}
             podsTotal: {type: integer}
-            events: {type: array, items: {$ref: "#/components/schemas/Event"}, description: The newest 50 Events of the object and of what it owns.}
+            events: {type: array, items: {$ref: "#/components/schemas/Event"}, description: The newest 50 Events of the object and of the objects that it owns.}
             yaml: {type: string, description: Truncated at 256 KiB. Empty if the object cannot be read.}
     Pod:
       type: object
@@ -1165,7 +1165,7 @@ components:
       properties:
         plan: {type: string}
         generation: {type: integer, description: The status reflects the approval once observedGeneration reaches this value.}
-        workflowID: {type: string, description: The Temporal workflow that syncs it.}
+        workflowID: {type: string, description: The Temporal workflow that syncs the add-on.}
     Definition:
       type: object
       required: [gitSync, file, version, yaml]

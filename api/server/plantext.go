@@ -8,8 +8,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// writeText writes the plan of a for people: what it would do in all, then each object with
-// its diff, the hooks, and how to approve it.
+// writeText writes the plan in human-readable form: a summary, each object with its diff, the hooks, and the
+// next step.
 func (p *Plan) writeText(out *bufio.Writer, a *addons.Addon) error {
 	_, _ = fmt.Fprintf(out, "add-on %s is %s\nplan %s: %s\n", a.Name, phaseOf(a), p.Hash, p.Counts)
 	for i := range p.Items {
@@ -21,12 +21,12 @@ func (p *Plan) writeText(out *bufio.Writer, a *addons.Addon) error {
 	for _, h := range p.Hooks {
 		_, _ = fmt.Fprintf(out, "  %s %s, weight %d\n", strings.Join(h.Events, ","), nameOf(h.ObjectRef), h.Weight)
 	}
-	_, err := fmt.Fprintf(out, "\n%s\n", next(a, p.Hash))
-	return err // it is that of the first write that failed
+	_, err := fmt.Fprintf(out, "\n%s\n", nextStep(a, p.Hash))
+	return err // bufio.Writer returns the first write error again
 }
 
-// next says what a person can do about a plan.
-func next(a *addons.Addon, plan string) string {
+// nextStep tells the user what to do about the plan, given the add-on's phase.
+func nextStep(a *addons.Addon, plan string) string {
 	switch a.Status.Phase {
 	case addons.PhaseOutOfSync:
 		return fmt.Sprintf("approve it with: fairlead addon sync %s --plan %s", a.Name, plan)
@@ -43,7 +43,7 @@ func (i *PlanItem) writeText(out *bufio.Writer) {
 		return
 	}
 	_, _ = fmt.Fprintf(out, "\n%s %s\n", i.Action, nameOf(i.ObjectRef))
-	for _, remark := range []struct{ word, text string }{
+	for _, remark := range []struct{ label, text string }{
 		{"blocked", i.Blocked},
 		{"unverified", i.Unverified},
 		{"cannot be changed in place", strings.Join(i.Immutable, ", ")},
@@ -52,7 +52,7 @@ func (i *PlanItem) writeText(out *bufio.Writer) {
 		{"warning", i.Warning},
 	} {
 		if remark.text != "" {
-			_, _ = fmt.Fprintf(out, "  %s: %s\n", remark.word, remark.text)
+			_, _ = fmt.Fprintf(out, "  %s: %s\n", remark.label, remark.text)
 		}
 	}
 	if i.Adopts {
@@ -63,7 +63,7 @@ func (i *PlanItem) writeText(out *bufio.Writer) {
 	}
 }
 
-// nameOf is an object for people, as Deployment.apps shop/web.
+// nameOf formats an object reference, such as "Deployment.apps shop/web".
 func nameOf(o addons.ObjectRef) string {
 	kind, name := o.Kind, o.Name
 	if o.Group != "" {
@@ -75,7 +75,7 @@ func nameOf(o addons.ObjectRef) string {
 	return kind + " " + name
 }
 
-// String names the numbers that are not 0.
+// String lists the non-zero counts.
 func (c PlanCounts) String() string {
 	var parts []string
 	for _, n := range []struct {

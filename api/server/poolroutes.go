@@ -54,7 +54,7 @@ func (s *server) poolRoutes(r chi.Router) {
 // servePool checks the scope, and the namespace and name in the path. Any replica can serve pools.
 func servePool[T any](s *server, h func(*http.Request) (T, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		ctx, cancel := context.WithTimeout(r.Context(), writeObject)
+		ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
 		defer cancel()
 		var result T
 		err := s.checkPoolRequest(r)
@@ -65,7 +65,7 @@ func servePool[T any](s *server, h func(*http.Request) (T, error)) http.HandlerF
 			s.fail(w, r, poolError(err))
 			return
 		}
-		answer(w, r, http.StatusOK, result)
+		respond(w, r, http.StatusOK, result)
 	}
 }
 
@@ -75,11 +75,11 @@ func (s *server) checkPoolRequest(r *http.Request) error {
 	if writes {
 		err = operatorOnly(r, "change pools")
 	}
-	switch namespace := pathPart(r, "namespace"); {
+	switch namespace := pathParam(r, "namespace"); {
 	case err != nil:
 		return err
 	case s.Pools == nil:
-		return &invalid{http.StatusNotFound, "no_pools", "pools are disabled on this API server; see --only"}
+		return &httpError{http.StatusNotFound, "no_pools", "pools are disabled on this API server; see --only"}
 	case !writes:
 		return noParameters(r.URL.Query(), "GET /v1/pools")
 	case len(validation.IsDNS1123Label(namespace)) > 0:
@@ -87,22 +87,22 @@ func (s *server) checkPoolRequest(r *http.Request) error {
 	case len(s.Pools.Namespaces) > 0 && !slices.Contains(s.Pools.Namespaces, namespace):
 		return badRequest("invalid_pool", "namespace %s is not watched; use one of %q", namespace, s.Pools.Namespaces)
 	}
-	if err := poolimport.CheckName(pathPart(r, "name")); err != nil {
+	if err := poolimport.CheckName(pathParam(r, "name")); err != nil {
 		return badRequest("invalid_pool", "%v", err)
 	}
 	return nil
 }
 
-// poolError passes on the errors of Kubernetes that the caller can fix.
+// poolError converts the Kubernetes errors that the caller can fix to 4xx responses.
 func poolError(err error) error {
 	_, refused := errors.AsType[poolimport.RefusedError](err)
 	switch {
 	case refused, apierrors.IsInvalid(err), apierrors.IsNotFound(err), meta.IsNoMatchError(err):
-		return &invalid{http.StatusUnprocessableEntity, "invalid_pool", err.Error()}
+		return &httpError{http.StatusUnprocessableEntity, "invalid_pool", err.Error()}
 	case apierrors.IsConflict(err), apierrors.IsAlreadyExists(err):
-		return &invalid{http.StatusConflict, "conflict", "the pool or its list changed at the same time; retry"}
+		return &httpError{http.StatusConflict, "conflict", "the pool or its list changed at the same time; retry"}
 	case apierrors.IsForbidden(err):
-		return &invalid{http.StatusUnprocessableEntity, "not_permitted", err.Error() + "; choose a namespace that the API may write to, or use your own kubeconfig"}
+		return &httpError{http.StatusUnprocessableEntity, "not_permitted", err.Error() + "; choose a namespace that the API may write to, or use your own kubeconfig"}
 	}
 	return err
 }
@@ -162,16 +162,16 @@ func (s *server) scalePool(r *http.Request) (view apiclient.Pool, err error) {
 	if body.Replicas == nil || *body.Replicas < 0 || *body.Replicas > maxReplicas {
 		return view, badRequest("invalid_body", "replicas must be between 0 and %d", maxReplicas)
 	}
-	pool, key := &crawl.ProxyPool{}, client.ObjectKey{Namespace: pathPart(r, "namespace"), Name: pathPart(r, "name")}
+	pool, key := &crawl.ProxyPool{}, client.ObjectKey{Namespace: pathParam(r, "namespace"), Name: pathParam(r, "name")}
 	switch err := s.Pools.Client.Get(r.Context(), key, pool); {
 	case apierrors.IsNotFound(err):
-		return view, &invalid{http.StatusNotFound, "unknown_pool", "pool " + key.String() + " not found; see GET /v1/pools"}
+		return view, &httpError{http.StatusNotFound, "unknown_pool", "pool " + key.String() + " not found; see GET /v1/pools"}
 	case err != nil:
 		return view, err
 	case pool.Spec.List != nil:
-		return view, &invalid{http.StatusConflict, "not_scalable", "pool " + key.String() + " has a member for each entry of its list; change the list instead"}
+		return view, &httpError{http.StatusConflict, "not_scalable", "pool " + key.String() + " has a member for each entry of its list; change the list instead"}
 	case pool.Spec.Autoscale != nil:
-		return view, &invalid{http.StatusConflict, "not_scalable", "pool " + key.String() + " is autoscaled; change spec.autoscale.min or max instead"}
+		return view, &httpError{http.StatusConflict, "not_scalable", "pool " + key.String() + " is autoscaled; change spec.autoscale.min or max instead"}
 	}
 	pool.ResourceVersion = "" // status updates must not make the request fail
 	if err := scale(r.Context(), s.Pools.Client, pool, *body.Replicas); err != nil {
@@ -191,7 +191,7 @@ func (s *server) importPool(r *http.Request) (result apiclient.PoolImportResult,
 		return result, badRequest("invalid_body", "set exactly one of list and file")
 	}
 	i := poolimport.Import{
-		Namespace: pathPart(r, "namespace"), Name: pathPart(r, "name"), Scheme: body.Scheme, Format: body.Format,
+		Namespace: pathParam(r, "namespace"), Name: pathParam(r, "name"), Scheme: body.Scheme, Format: body.Format,
 		ProbeURL: body.ProbeURL, Attributes: body.Attributes, MaxLeases: body.MaxLeases, Rotating: body.Rotating,
 		RotatingRemedy: "import it as a rotating pool",
 	}
@@ -202,7 +202,7 @@ func (s *server) importPool(r *http.Request) (result apiclient.PoolImportResult,
 	}
 	list, err := i.Read(append(body.File, body.List...))
 	if err != nil {
-		return result, &invalid{http.StatusUnprocessableEntity, "invalid_list", err.Error()}
+		return result, &httpError{http.StatusUnprocessableEntity, "invalid_list", err.Error()}
 	}
 	result = s.previewImport(&i, list)
 	stored, err := i.Store(r.Context(), s.Pools.Client, body.DryRun)

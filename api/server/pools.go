@@ -34,17 +34,17 @@ type knownPool struct {
 // on their bulk members. The ProxyPool CRD must be installed.
 func (a *API) WatchPools(ctx context.Context, informers Informers) error {
 	f := a.server.fleet
-	if err := follow(ctx, informers, &corev1.Secret{}, f.setVerdicts); err != nil {
+	if err := watchObjects(ctx, informers, &corev1.Secret{}, f.setVerdicts); err != nil {
 		return fmt.Errorf("watch the probe verdicts of pools: %w", err)
 	}
-	if err := follow(ctx, informers, &crawl.ProxyPool{}, f.pools.set); err != nil {
+	if err := watchObjects(ctx, informers, &crawl.ProxyPool{}, f.pools.set); err != nil {
 		return fmt.Errorf("watch ProxyPools: %w", err)
 	}
 	return nil
 }
 
-// follow calls set for each change to an object of the same kind as blank.
-func follow[O client.Object](ctx context.Context, informers Informers, blank O, set func(o O, exists bool)) error {
+// watchObjects calls set for each change to an object of the same kind as blank.
+func watchObjects[O client.Object](ctx context.Context, informers Informers, blank O, set func(o O, exists bool)) error {
 	informer, err := informers.GetInformer(ctx, blank)
 	if err != nil {
 		return err
@@ -144,7 +144,7 @@ func (f *fleet) setVerdicts(secret *corev1.Secret, exists bool) {
 	}
 }
 
-// withVerdict returns p as it is to be served. The caller holds f.mu.
+// withVerdict returns p with its pool's probe verdict applied, if p awaits one. The caller holds f.mu.
 func (f *fleet) withVerdict(p *crawl.Proxy) *crawl.Proxy {
 	if !probestate.AwaitsVerdict(p) {
 		delete(f.awaiting, p.UID)

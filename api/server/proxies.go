@@ -33,7 +33,8 @@ type proxyView struct {
 	ExitIP        string            `json:"exitIP,omitempty"`
 	ActiveLeases  int               `json:"activeLeases"`
 	MaxLeases     int               `json:"maxLeases"`
-	// CoolingDown counts the cooldowns that prevent leases now. ActiveCooldowns has those that end last.
+	// CoolingDown counts the cooldowns that currently prevent leases. ActiveCooldowns lists the ones that end
+	// last.
 	CoolingDown     int            `json:"coolingDown,omitempty"`
 	ActiveCooldowns []cooldownView `json:"activeCooldowns,omitempty"`
 }
@@ -43,7 +44,7 @@ type proxyDetails struct {
 	proxyView
 
 	Cooldowns []cooldownView `json:"cooldowns"`
-	// Bans that were reported of its address lately.
+	// Bans counts the recent bans reported for the proxy's address.
 	Bans int `json:"bans"`
 }
 
@@ -71,7 +72,7 @@ func viewOf(p *crawl.Proxy, active int) proxyView {
 	return v
 }
 
-// setCooldowns reorders active.
+// setCooldowns fills in CoolingDown and ActiveCooldowns. It sorts active in place.
 func (v *proxyView) setCooldowns(active []lease.Cooldown) {
 	slices.SortFunc(active, func(a, b lease.Cooldown) int {
 		return cmp.Or(b.Until.Compare(a.Until), cmp.Compare(a.Target, b.Target))
@@ -82,7 +83,7 @@ func (v *proxyView) setCooldowns(active []lease.Cooldown) {
 	}
 }
 
-// attributesOf is never null in JSON.
+// attributesOf replaces a nil map with an empty one, so that JSON has {} instead of null.
 func attributesOf(m map[string]string) map[string]string {
 	if m == nil {
 		return map[string]string{}
@@ -91,14 +92,14 @@ func attributesOf(m map[string]string) map[string]string {
 }
 
 func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	namespace, name := pathPart(r, "namespace"), pathPart(r, "name")
+	namespace, name := pathParam(r, "namespace"), pathParam(r, "name")
 	p := s.fleet.named(namespace, name)
 	if p == nil {
 		unknownProxy(w, r, namespace, name)
 		return
 	}
 	facts, err := e.Facts(r.Context(), string(p.UID))
-	if err != nil && !errors.Is(err, lease.ErrUnknownProxy) { // one that is being deleted is lent no more
+	if err != nil && !errors.Is(err, lease.ErrUnknownProxy) { // the engine has already dropped a proxy that is being deleted
 		s.fail(w, r, err)
 		return
 	}
@@ -107,9 +108,9 @@ func (s *server) getProxy(w http.ResponseWriter, r *http.Request, e *lease.Engin
 		view.Cooldowns = append(view.Cooldowns, cooldownOf(c))
 	}
 	view.setCooldowns(slices.DeleteFunc(facts.Cooldowns, func(c lease.Cooldown) bool { return !c.Trial && !c.Until.After(s.Clock.Now()) }))
-	answer(w, r, http.StatusOK, view)
+	respond(w, r, http.StatusOK, view)
 }
 
 func unknownProxy(w http.ResponseWriter, r *http.Request, namespace, name string) {
-	refuse(w, r, http.StatusNotFound, "unknown_proxy", "proxy "+namespace+"/"+name+" not found; see GET /v1/proxies")
+	respondError(w, r, http.StatusNotFound, "unknown_proxy", "proxy "+namespace+"/"+name+" not found; see GET /v1/proxies")
 }

@@ -33,7 +33,8 @@ type proxySummary struct {
 
 // proxyFilter is the query of a list of proxies.
 type proxyFilter struct {
-	// namespace, attributes and healthy are the scope.
+	// namespace, attributes and healthy define the scope, which the summary covers. The other fields only
+	// filter the list.
 	namespace  string
 	attributes map[string]string
 	healthy    *bool
@@ -48,7 +49,7 @@ type proxyFilter struct {
 
 func (s *server) listProxies(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	want, err := parseProxyFilter(r)
-	proxies := s.fleet.sorted() // before the counts, so that no object is newer than they are
+	proxies := s.fleet.sorted() // read before the counts, so that no object is newer than its count
 	var counts map[string]int
 	var cooldowns map[string][]lease.Cooldown
 	if err == nil {
@@ -65,7 +66,7 @@ func (s *server) listProxies(w http.ResponseWriter, r *http.Request, e *lease.En
 	if !r.URL.Query().Has("limit") {
 		list.Summary = nil
 	}
-	answer(w, r, http.StatusOK, list)
+	respond(w, r, http.StatusOK, list)
 }
 
 func parseProxyFilter(r *http.Request) (proxyFilter, error) {

@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/internal/pkg/hostname"
 )
 
-// checkQuery refuses what url.URL.Query leaves out: a filter that is dropped answers
-// more than was asked for.
+// checkQuery rejects a malformed query. url.URL.Query would silently drop the malformed filter, and the
+// response would include more than the client requested.
 func checkQuery(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.RawQuery == "" {
@@ -20,7 +20,7 @@ func checkQuery(next http.Handler) http.Handler {
 			return
 		}
 		if _, err := url.ParseQuery(r.URL.RawQuery); err != nil {
-			refuse(w, r, http.StatusBadRequest, "invalid_query",
+			respondError(w, r, http.StatusBadRequest, "invalid_query",
 				"invalid query: "+err.Error()+"; join parameters with & and escape other special characters as %XX")
 			return
 		}
@@ -28,7 +28,7 @@ func checkQuery(next http.Handler) http.Handler {
 	})
 }
 
-// noParameters is the check of a route whose query must be empty.
+// noParameters returns an error if query is not empty.
 func noParameters(query url.Values, route string) error {
 	for _, k := range slices.Sorted(maps.Keys(query)) {
 		return badRequest("invalid_query", "unknown parameter %q: %s takes none", k, route)
@@ -36,7 +36,7 @@ func noParameters(query url.Values, route string) error {
 	return nil
 }
 
-// parameters reads a query. After the first mistake, err is set.
+// parameters parses query parameters and keeps the first error in err.
 type parameters struct {
 	url.Values
 	err error
@@ -93,7 +93,7 @@ func (p *parameters) host(name, text string) string {
 	return host
 }
 
-// search reads words that must all occur in a text, in any letter case.
+// search returns the words of the search parameter. A text matches if it contains them all, ignoring case.
 func (p *parameters) search() search { return strings.Fields(strings.ToLower(p.Get("search"))) }
 
 type search []string
@@ -110,7 +110,7 @@ func (p *parameters) paging(defaultLimit int) paging {
 	return paging{p.number("offset", 0), p.number("limit", defaultLimit)}
 }
 
-// pageOf never returns nil, which JSON would encode as null.
+// pageOf returns the page p of all. It never returns nil, which JSON would encode as null.
 func pageOf[T any](all []T, p paging) []T {
 	all = all[min(p.offset, len(all)):]
 	return append([]T{}, all[:min(p.limit, len(all))]...)

@@ -18,30 +18,30 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Objects is all that the API does to Proxy objects past the cache: it reads one,
-// and patches its annotation.
+// Objects is the uncached client that the API uses to read a Proxy and patch its annotations.
 type Objects interface {
 	Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error
 	Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error
 }
 
 const (
-	// valueTime and valueChars make the part of a value that never was.
+	// valueTime and valueChars define the unique prefix of a replace annotation value: a timestamp and random
+	// characters.
 	valueTime  = "20060102T150405Z-"
-	valueChars = 8 // of 5 random bits
-	// maxReason is what the value has room for after that and a space, in bytes.
+	valueChars = 8 // 5 random bits each
+	// maxReason is the number of bytes left for the reason after the prefix and a space.
 	maxReason = crawl.MaxReplaceValue - len(valueTime) - valueChars - len(" ")
-	// writeObject bounds a write to the Kubernetes API.
-	writeObject = 10 * time.Second
+	// kubeWriteTimeout bounds a write to the Kubernetes API.
+	kubeWriteTimeout = 10 * time.Second
 )
 
 type replaceRequest struct {
 	Reason string `json:"reason"`
 }
 
-// replaceAnswer says where the replacement can be followed, and by which value of
-// the annotation it is known in status.observedReplace.
-type replaceAnswer struct {
+// replaceResponse names the workflow that performs the replacement, and the annotation value that will appear
+// in status.observedReplace.
+type replaceResponse struct {
 	WorkflowID string `json:"workflowID"`
 	Replace    string `json:"replace"`
 }
@@ -57,23 +57,23 @@ func (b replaceRequest) validate() error {
 }
 
 func (s *server) replace(w http.ResponseWriter, r *http.Request) {
-	namespace, name := pathPart(r, "namespace"), pathPart(r, "name")
-	p, value, err := s.replaced(r, namespace, name)
+	namespace, name := pathParam(r, "namespace"), pathParam(r, "name")
+	p, value, err := s.requestReplacement(r, namespace, name)
 	switch {
 	case err == nil:
-		answer(w, r, http.StatusAccepted, replaceAnswer{WorkflowID: wire.ProxyID(ref.Of(p)), Replace: value})
+		respond(w, r, http.StatusAccepted, replaceResponse{WorkflowID: wire.ProxyID(ref.Of(p)), Replace: value})
 	case errors.Is(err, replace.ErrGone):
 		unknownProxy(w, r, namespace, name)
 	case errors.Is(err, replace.ErrDeleting):
-		refuse(w, r, http.StatusConflict, "being_deleted", "proxy "+namespace+"/"+name+" is being deleted and cannot be replaced")
+		respondError(w, r, http.StatusConflict, "being_deleted", "proxy "+namespace+"/"+name+" is being deleted and cannot be replaced")
 	case errors.Is(err, replace.ErrExternal):
-		refuse(w, r, http.StatusConflict, "not_managed", "proxy "+namespace+"/"+name+" is External; only Managed proxies can be replaced")
+		respondError(w, r, http.StatusConflict, "not_managed", "proxy "+namespace+"/"+name+" is External; only Managed proxies can be replaced")
 	default:
 		s.fail(w, r, err)
 	}
 }
 
-func (s *server) replaced(r *http.Request, namespace, name string) (*crawl.Proxy, string, error) {
+func (s *server) requestReplacement(r *http.Request, namespace, name string) (*crawl.Proxy, string, error) {
 	if err := operatorOnly(r, "replace proxies"); err != nil {
 		return nil, "", err
 	}
@@ -85,17 +85,17 @@ func (s *server) replaced(r *http.Request, namespace, name string) (*crawl.Proxy
 		return nil, "", err
 	}
 	if len(validation.IsDNS1123Label(namespace)) > 0 || len(validation.IsDNS1123Subdomain(name)) > 0 {
-		return nil, "", replace.ErrGone // no object can have such a name
+		return nil, "", replace.ErrGone // not a valid object name
 	}
 	value := strings.TrimSpace(newReplaceValue(time.Now()) + " " + body.Reason)
-	ctx, cancel := context.WithTimeout(r.Context(), writeObject)
+	ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
 	defer cancel()
 	p, err := replace.AskAs(ctx, s.Objects, client.ObjectKey{Namespace: namespace, Name: name}, "", value, "API client "+callerOf(r).name)
 	return p, value, err
 }
 
-// newReplaceValue is one that never was: two who ask in the same second both get
-// what they asked for.
+// newReplaceValue returns a unique annotation value. The random suffix keeps two requests in the same second
+// distinct.
 func newReplaceValue(now time.Time) string {
 	return now.UTC().Format(valueTime) + strings.ToLower(rand.Text()[:valueChars])
 }

@@ -18,19 +18,19 @@ type reportRequest struct {
 
 // report accepts a lease ID, or the gateway's Fairlead-Lease header, which also names the target.
 func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	id, target := reservation.SplitHandle(pathPart(r, "id"))
-	seen, err := readReport(r, target)
-	leased, _, lookupErr := e.Lookup(r.Context(), id, callerOf(r).changes)
+	id, target := reservation.SplitHandle(pathParam(r, "id"))
+	report, err := readReport(r, target)
+	leased, _, lookupErr := e.Lookup(r.Context(), id, callerOf(r).canModify)
 	if err == nil {
-		err = e.Report(r.Context(), id, callerOf(r).changes, seen)
+		err = e.Report(r.Context(), id, callerOf(r).canModify, report)
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
 	if lookupErr == nil {
-		leased.Target = cmp.Or(seen.Target, leased.Target)
-		s.reported(r, e, leased, seen.Result)
+		leased.Target = cmp.Or(report.Target, leased.Target)
+		s.recordReport(r, e, leased, report.Result)
 	}
 	awaitGateways(r, e)
 	w.WriteHeader(http.StatusNoContent)
@@ -38,24 +38,25 @@ func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine)
 
 // reportSession serves clients that cannot read the headers of a CONNECT response.
 func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
-	name := pathPart(r, "name")
-	seen, err := readReport(r, "")
+	name := pathParam(r, "name")
+	report, err := readReport(r, "")
 	var bound lease.Candidate
 	if err = firstOf(err, checkName("the session name", name)); err == nil {
-		bound, err = e.ReportSession(r.Context(), callerOf(r).name, name, seen)
+		bound, err = e.ReportSession(r.Context(), callerOf(r).name, name, report)
 	}
 	if err != nil {
 		s.fail(w, r, err)
 		return
 	}
 	client := callerOf(r).name
-	s.reported(r, e, lease.Lease{Client: client, Session: name, Target: cmp.Or(seen.Target, e.SessionTarget(client, name)), Proxy: bound}, seen.Result)
+	s.recordReport(r, e, lease.Lease{Client: client, Session: name, Target: cmp.Or(report.Target, e.SessionTarget(client, name)), Proxy: bound}, report.Result)
 	awaitGateways(r, e)
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// reported counts and logs an accepted report on l.Target, and has an unreachable proxy probed.
-func (s *server) reported(r *http.Request, e *lease.Engine, l lease.Lease, result lease.Result) {
+// recordReport counts and logs an accepted report on l.Target, and requests a probe if the proxy was
+// unreachable.
+func (s *server) recordReport(r *http.Request, e *lease.Engine, l lease.Lease, result lease.Result) {
 	now, counted := s.Clock.Now(), traffic.Result(result)
 	if result == lease.ResultUnreachable {
 		counted = traffic.Failed
@@ -77,9 +78,9 @@ func readReport(r *http.Request, defaultTarget string) (lease.Report, error) {
 	if err = firstOf(body.validate(), err); err != nil {
 		return lease.Report{}, err
 	}
-	seen := lease.Report{Result: body.Result, Target: target}
+	report := lease.Report{Result: body.Result, Target: target}
 	if body.RetryAfterSeconds != nil {
-		seen.RetryAfter = time.Duration(*body.RetryAfterSeconds) * time.Second
+		report.RetryAfter = time.Duration(*body.RetryAfterSeconds) * time.Second
 	}
-	return seen, nil
+	return report, nil
 }

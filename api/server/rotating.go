@@ -36,7 +36,7 @@ func (s *server) candidate(p *crawl.Proxy) lease.Candidate {
 func (s *server) fillLogins(g granted, terms selector.Terms) {
 	for i, l := range g.Leases {
 		// A lease that was loaded from the journal does not know whether its proxy rotates.
-		if p, c := s.fleet.uid(l.Proxy.UID), g.credentials[i]; p != nil && p.Spec.Rotating && c != nil {
+		if p, c := s.fleet.get(l.Proxy.UID), g.credentials[i]; p != nil && p.Spec.Rotating && c != nil {
 			values := terms.Values(l.Proxy.Attributes, reservation.SessionID(l.ID, l.Client, l.Session, l.Exit))
 			g.credentials[i] = &secrets.Credentials{Username: placeholder.Fill(c.Username, values), Password: placeholder.Fill(c.Password, values)}
 		}

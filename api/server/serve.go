@@ -21,7 +21,7 @@ const (
 
 // extendDeadline adds wait to the write timeout of a long-polling request.
 func extendDeadline(w http.ResponseWriter, wait time.Duration) {
-	// A writer without deadlines has none that could be too short.
+	// The error is ignored: a writer that does not support deadlines cannot time out.
 	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(wait + writeTimeout))
 }
 
@@ -33,21 +33,21 @@ func Serve(ctx context.Context, l net.Listener, h http.Handler, log *slog.Logger
 		MaxHeaderBytes: maxHeader,
 		ErrorLog:       slog.NewLogLogger(log.Handler(), slog.LevelWarn),
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- s.Serve(l) }()
+	served := make(chan error, 1)
+	go func() { served <- s.Serve(l) }()
 	select {
-	case err := <-ended:
+	case err := <-served:
 		return fmt.Errorf("serve the API on %s: %w", l.Addr(), err)
 	case <-ctx.Done():
 	}
 	s.SetKeepAlivesEnabled(false) // clients reconnect to another replica
-	soft, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	drain, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
 	defer cancel()
-	err := s.Shutdown(soft)
+	err := s.Shutdown(drain)
 	if err != nil {
 		err = errors.Join(fmt.Errorf("requests to the API were cut off after %s: %w", stopTimeout, err), s.Close())
 	}
-	if e := <-ended; !errors.Is(e, http.ErrServerClosed) {
+	if e := <-served; !errors.Is(e, http.ErrServerClosed) {
 		err = errors.Join(err, e)
 	}
 	return err

@@ -22,44 +22,44 @@ import (
 	"example.com/fairlead/internal/pkg/accesslog"
 )
 
-// How long leases last where Options do not say.
+// Defaults for Options.MaxLeaseTTL and Options.DefaultLeaseTTL.
 const (
 	DefaultMaxLeaseTTL = time.Hour
 	DefaultLeaseTTL    = 5 * time.Minute
 )
 
-// Options of the API.
+// Options configures the API.
 type Options struct {
-	// Desk lends, or knows who does. Required.
+	// Desk provides the lease engine on the leader, and the leader's URL on other replicas. Required.
 	Desk *desk.Desk
-	// Secrets reads the proxies' credentials at answer time. Required.
+	// Secrets reads proxy credentials when a response needs them. Required.
 	Secrets client.Reader
-	// Objects is where a wish for a new instance is written. Required.
+	// Objects writes replacement and probe requests to Proxies. Required.
 	Objects Objects
-	// Workflows are told what happened to the leases of a proxy. Required.
+	// Workflows signals a proxy's workflow about changes to its leases. Required.
 	Workflows Teller
-	// Addons are served if it is not nil.
+	// Addons enables the add-on routes. It may be nil.
 	Addons *Addons
 	// Activity supplies the stored part of the activity timeline. It may be nil.
 	Activity ActivityStore
-	// Pools are served if it is not nil.
+	// Pools enables the pool routes. It may be nil.
 	Pools *Pools
 	// AccessLog, if set, gets a line for each grant, renewal, release and report of a lease.
 	AccessLog *accesslog.Log
-	// Tokens say who may do what; nil lets everybody do everything.
+	// Tokens authenticates and authorizes requests. Nil disables authentication.
 	Tokens *Tokens
 	// Targets supplies the ban rules that gateways apply. It may be nil.
 	Targets *Targets
 	// Log is required.
 	Log *slog.Logger
-	// MaxLeaseTTL is the longest lease that a client may ask for.
+	// MaxLeaseTTL is the longest TTL that a client may request.
 	MaxLeaseTTL time.Duration
-	// DefaultLeaseTTL is what a client gets that does not ask; at most MaxLeaseTTL.
+	// DefaultLeaseTTL applies to requests without a TTL. It must not exceed MaxLeaseTTL.
 	DefaultLeaseTTL time.Duration
-	// Clock is the wall clock if nil.
+	// Clock defaults to the real clock.
 	Clock clock.PassiveClock
-	// Metrics is where the API's metrics are registered and served from; nil for a
-	// registry of its own.
+	// Metrics is the registry that the API registers its metrics with and serves. It defaults to a new
+	// registry.
 	Metrics *prometheus.Registry
 }
 
@@ -82,25 +82,25 @@ func (o Options) withDefaults() Options {
 type server struct {
 	Options
 
-	fleet    *fleet
-	locked   *locked
-	failures *failures
-	forward  forwarder
-	metrics  metrics
+	fleet        *fleet
+	skipped      *skippedProxies
+	authFailures *authFailures
+	forward      forwarder
+	metrics      metrics
 
 	probeRequests probeRequests
 	statistics    statistics
-	// reading has room for as many plans as may be in memory.
-	reading chan struct{}
+	// planDownloads is a semaphore that limits the plans held in memory.
+	planDownloads chan struct{}
 }
 
-// API is the handler of the whole API.
+// API is the HTTP handler for all API routes.
 type API struct {
 	*chi.Mux
 	server *server
 }
 
-// New returns the API. It knows no proxies before Watch.
+// New returns the API. It has no proxies until Watch is called.
 func New(o Options) (*API, error) {
 	if o.Desk == nil || o.Secrets == nil || o.Objects == nil || o.Workflows == nil || o.Log == nil {
 		return nil, errors.New("the API needs a Desk, a Secrets reader, Objects, Workflows and a Log")
@@ -109,7 +109,7 @@ func New(o Options) (*API, error) {
 	if o.DefaultLeaseTTL > o.MaxLeaseTTL {
 		return nil, errors.New("the default lease TTL exceeds the maximum")
 	}
-	s := &server{Options: o, fleet: newFleet(o.Desk), locked: &locked{clock: o.Clock}, failures: newFailures(o.Clock), metrics: newMetrics(), reading: make(chan struct{}, maxReading)}
+	s := &server{Options: o, fleet: newFleet(o.Desk), skipped: &skippedProxies{clock: o.Clock}, authFailures: newAuthFailures(o.Clock), metrics: newMetrics(), planDownloads: make(chan struct{}, maxPlanDownloads)}
 	s.forward, s.fleet.describe = s.newForwarder(), s.candidate
 	if err := s.registerMetrics(); err != nil {
 		return nil, err
@@ -120,8 +120,7 @@ func New(o Options) (*API, error) {
 	return &API{s.routes(), s}, nil
 }
 
-// Watch keeps the API up to date with the Proxies of a cache. It returns when it knows
-// them all.
+// Watch keeps the API up to date with the Proxies in a cache. It returns once the initial list is processed.
 func (a *API) Watch(ctx context.Context, proxies Informers) error {
 	if err := a.server.fleet.watch(ctx, proxies); err != nil {
 		return fmt.Errorf("watch the Proxies: %w", err)
@@ -129,7 +128,7 @@ func (a *API) Watch(ctx context.Context, proxies Informers) error {
 	return nil
 }
 
-// Mount adds routes of somebody else, for which the API asks for a token as for its own.
+// Mount adds the caller's routes behind the API's authentication.
 func (a *API) Mount(routes func(chi.Router)) {
 	a.Group(func(r chi.Router) {
 		r.Use(a.server.authenticate)
@@ -143,25 +142,25 @@ func (s *server) routes() *chi.Mux {
 	r.NotFound(notFound)
 	r.MethodNotAllowed(methodNotAllowed(r))
 
-	r.Get("/healthz", func(w http.ResponseWriter, r *http.Request) { answer(w, r, http.StatusOK, status{"ok"}) })
+	r.Get("/healthz", func(w http.ResponseWriter, r *http.Request) { respond(w, r, http.StatusOK, status{"ok"}) })
 	r.Get("/readyz", s.readyz)
 	r.Get("/openapi.yaml", openAPI)
 	r.Method(http.MethodPost, "/v1/webhooks/{host}", &webhooks{server: s})
 	r.Group(func(r chi.Router) {
 		r.Use(s.authenticate)
 		r.Method(http.MethodGet, "/metrics", promhttp.HandlerFor(s.Metrics, promhttp.HandlerOpts{}))
-		r.Get("/v1/proxies", s.lending(s.listProxies))
-		r.Get("/v1/proxies/{namespace}/{name}", s.lending(s.getProxy))
+		r.Get("/v1/proxies", s.onLeader(s.listProxies))
+		r.Get("/v1/proxies/{namespace}/{name}", s.onLeader(s.getProxy))
 		r.Post("/v1/proxies/{namespace}/{name}/replace", s.replace)
-		r.Post("/v1/proxies/{namespace}/{name}/cooldowns", s.lending(s.rest))
-		r.Delete("/v1/proxies/{namespace}/{name}/cooldowns", s.lending(s.clear))
-		r.Delete("/v1/cooldowns", s.lending(s.clearTarget))
-		r.Get("/v1/leases", s.lending(s.listLeases))
-		r.Post("/v1/leases", s.lending(s.acquire))
-		r.Delete("/v1/leases/{id}", s.lending(s.loggingRelease(s.release)))
-		r.Post("/v1/leases/{id}/renew", s.lending(s.loggingRenewal(s.renew)))
-		r.Post("/v1/leases/{id}/expire", s.lending(s.loggingRelease(s.expire)))
-		r.Post("/v1/leases/{id}/report", s.lending(s.report))
+		r.Post("/v1/proxies/{namespace}/{name}/cooldowns", s.onLeader(s.startCooldown))
+		r.Delete("/v1/proxies/{namespace}/{name}/cooldowns", s.onLeader(s.clearCooldowns))
+		r.Delete("/v1/cooldowns", s.onLeader(s.clearTarget))
+		r.Get("/v1/leases", s.onLeader(s.listLeases))
+		r.Post("/v1/leases", s.onLeader(s.acquire))
+		r.Delete("/v1/leases/{id}", s.onLeader(s.loggingRelease(s.release)))
+		r.Post("/v1/leases/{id}/renew", s.onLeader(s.loggingRenewal(s.renew)))
+		r.Post("/v1/leases/{id}/expire", s.onLeader(s.loggingRelease(s.expire)))
+		r.Post("/v1/leases/{id}/report", s.onLeader(s.report))
 		r.Get("/v1/addons", s.withAddons(s.listAddons))
 		r.Get("/v1/addons/{name}", s.withAddons(s.getAddon))
 		r.Delete("/v1/addons/{name}", s.withAddons(s.deleteAddon))
@@ -185,18 +184,18 @@ type status struct {
 	Status string `json:"status"`
 }
 
-// readyz says what is not ready, so that a person need not guess.
+// readyz serves the readiness probe. A 503 response includes the reason.
 func (s *server) readyz(w http.ResponseWriter, r *http.Request) {
 	if err := s.ready(); err != nil {
-		refuse(w, r, http.StatusServiceUnavailable, "not_ready", err.Error())
+		respondError(w, r, http.StatusServiceUnavailable, "not_ready", err.Error())
 		return
 	}
-	answer(w, r, http.StatusOK, status{"ready"})
+	respond(w, r, http.StatusOK, status{"ready"})
 }
 
-// ready says whether requests can be answered, be it by the process that leads.
+// ready returns nil if this replica can serve requests, directly or by forwarding them to the leader.
 func (s *server) ready() error {
-	if !s.fleet.known() {
+	if !s.fleet.hasSynced() {
 		return errors.New("the object cache has not synced yet")
 	}
 	_, err := s.Desk.Engine()
@@ -207,14 +206,14 @@ func (s *server) ready() error {
 	case errors.As(err, &notLeading):
 		return notLeading
 	case err != nil:
-		return fmt.Errorf("lease store unavailable: %s", publicly(err))
+		return fmt.Errorf("lease store unavailable: %s", publicMessage(err))
 	}
 	return nil
 }
 
-// publicly is what everybody may know of err: whoever asks whether the API is ready needs no
-// token, and most errors name paths and addresses.
-func publicly(err error) string {
+// publicMessage returns the part of err that is safe to show without authentication. /readyz needs no token,
+// and most errors contain paths or addresses.
+func publicMessage(err error) string {
 	var public interface{ Public() string }
 	if errors.As(err, &public) {
 		return public.Public()

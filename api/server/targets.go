@@ -50,7 +50,7 @@ func onlyFields(n *yaml.Node, what string, fields ...string) error {
 	if n.Kind != yaml.MappingNode {
 		return fmt.Errorf("line %d: %s has the fields %s", n.Line, what, known)
 	}
-	for i := 0; i < len(n.Content); i += 2 { // keys, and values between them
+	for i := 0; i < len(n.Content); i += 2 { // keys and values alternate
 		if key := n.Content[i]; !slices.Contains(fields, key.Value) {
 			return fmt.Errorf("line %d: unknown field %q: %s has %s", key.Line, key.Value, what, known)
 		}
@@ -74,15 +74,15 @@ func OpenTargets(path string, log *slog.Logger, c clock.PassiveClock) (*Targets,
 	return t, t.file.open()
 }
 
-// Follow calls tell with the budgets, and again after each change of the file, until ctx is done.
-func (t *Targets) Follow(ctx context.Context, tell func([]lease.Budget)) {
+// Follow calls apply with the budgets, and again after each change to the file, until ctx is done.
+func (t *Targets) Follow(ctx context.Context, apply func([]lease.Budget)) {
 	poll := time.NewTicker(recheckAfter)
 	defer poll.Stop()
 	var reported *targetPolicies
 	for {
 		if policies, _ := t.file.current(); policies != reported {
 			reported = policies
-			tell(policies.budgets)
+			apply(policies.budgets)
 		}
 		select {
 		case <-ctx.Done():

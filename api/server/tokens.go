@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-var goodTokenName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,62}$`)
+var tokenNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,62}$`)
 
 // tokensFile is the file's content. Hashes of random tokens need no salt.
 type tokensFile struct {
@@ -159,8 +159,8 @@ func parseTokens(data []byte) (tokensFile, error) {
 		return f, nil
 	}
 	if err := yaml.UnmarshalStrict(data, &f); err != nil {
-		if misspelt := misspeltIn(data, &f); misspelt != nil {
-			err = misspelt
+		if unknown := unknownFieldsIn(data, &f); unknown != nil {
+			err = unknown
 		}
 		return f, fmt.Errorf("it must be YAML of the form tokens: [{name, sha256, scopes, quota: {leases, waiting}}]: %w", err)
 	}
@@ -177,8 +177,8 @@ func parseTokens(data []byte) (tokensFile, error) {
 	return f, nil
 }
 
-// misspeltIn returns an error that names the unknown fields in data, or nil if there are none.
-func misspeltIn(data []byte, v any) error {
+// unknownFieldsIn returns an error that names the unknown fields in data, or nil if there are none.
+func unknownFieldsIn(data []byte, v any) error {
 	text, err := yaml.YAMLToJSONStrict(data)
 	if err != nil {
 		return nil // the caller reports syntax errors
@@ -187,12 +187,12 @@ func misspeltIn(data []byte, v any) error {
 	if err != nil || len(strict) == 0 {
 		return nil
 	}
-	return misspelt(strict, v)
+	return explainUnknownFields(strict, v)
 }
 
 func (e tokenEntry) validate() error {
 	switch {
-	case !goodTokenName.MatchString(e.Name):
+	case !tokenNamePattern.MatchString(e.Name):
 		return fmt.Errorf("name %q: use 1 to 63 letters, digits and ._@-", e.Name)
 	case len(e.hash()) != sha256.Size:
 		return fmt.Errorf("sha256 of %s must be the 64 hexadecimal digits of the token's SHA-256", e.Name)
@@ -210,7 +210,7 @@ func (e tokenEntry) validate() error {
 	return nil
 }
 
-// hash is nil when it is not hexadecimal.
+// hash returns the decoded SHA256 field, or nil if it is not hexadecimal.
 func (e tokenEntry) hash() []byte {
 	h, err := hex.DecodeString(e.SHA256)
 	if err != nil {

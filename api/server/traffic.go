@@ -20,8 +20,8 @@ import (
 
 const (
 	defaultSites = 100
-	// namedFailing is how many of its failing proxies a site names.
-	namedFailing = 3
+	// maxNamedFailing limits the failing proxies that are listed by name for a site.
+	maxNamedFailing = 3
 )
 
 // statistics holds the traffic that this replica has counted since it became the leader.
@@ -32,10 +32,10 @@ type statistics struct {
 }
 
 func (s *server) trafficRoutes(r chi.Router) {
-	r.Put(traffic.PathBatch+"{batch}", s.lending(s.addTraffic))
-	r.Get("/v1/traffic", s.lending(serveTraffic(s, s.getTraffic)))
-	r.Get("/v1/sites", s.lending(serveTraffic(s, s.listSites)))
-	r.Get("/v1/sites/{host}", s.lending(serveTraffic(s, s.getSite)))
+	r.Put(traffic.PathBatch+"{batch}", s.onLeader(s.addTraffic))
+	r.Get("/v1/traffic", s.onLeader(serveTraffic(s, s.getTraffic)))
+	r.Get("/v1/sites", s.onLeader(serveTraffic(s, s.listSites)))
+	r.Get("/v1/sites/{host}", s.onLeader(serveTraffic(s, s.getSite)))
 }
 
 // trafficOf starts an empty store for each engine, because another replica may have led in between.
@@ -56,16 +56,16 @@ func (s *server) poolOf(proxy string) (pool string, known bool) {
 	return p.Namespace + "/" + p.Spec.Attributes[poolAttribute], true
 }
 
-// proxyByKey returns the proxy with a namespace/name, or nil.
+// proxyByKey returns the proxy with the given namespace/name key, or nil.
 func (s *server) proxyByKey(key string) *crawl.Proxy {
 	namespace, name, _ := strings.Cut(key, "/")
 	return s.fleet.named(namespace, name)
 }
 
-// addTraffic ignores unknown fields, which a newer gateway may send.
+// addTraffic records a gateway's batch of traffic. It ignores unknown fields, which a newer gateway may send.
 func (s *server) addTraffic(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	var batch traffic.Batch
-	id := pathPart(r, "batch")
+	id := pathParam(r, "batch")
 	body, err := readBody(r)
 	if err == nil && (json.Unmarshal(body, &batch) != nil || slices.ContainsFunc(batch.Samples, invalidSample)) {
 		err = badRequest("invalid_body", "the body is not a gateway's batch of traffic")
@@ -95,14 +95,14 @@ func serveTraffic[T any](s *server, view func(*http.Request, *lease.Engine) (T, 
 			s.fail(w, r, err)
 			return
 		}
-		answer(w, r, http.StatusOK, result)
+		respond(w, r, http.StatusOK, result)
 	}
 }
 
 // readerOnly returns a 403 error unless the caller has the read or operator scope.
 func readerOnly(r *http.Request, what string) error {
-	if who := callerOf(r); !who.seesAll() {
-		return &invalid{http.StatusForbidden, "forbidden", who.subject() + " may not " + what + ": requires scope read or operator"}
+	if who := callerOf(r); !who.canViewAll() {
+		return &httpError{http.StatusForbidden, "forbidden", who.subject() + " may not " + what + ": requires scope read or operator"}
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (s *server) siteCooldowns(r *http.Request, e *lease.Engine) (map[traffic.Ke
 	active, err := e.ActiveCooldowns(r.Context())
 	byKey := map[traffic.Key]lease.Cooldown{}
 	for uid, cooldowns := range active {
-		p := s.fleet.uid(uid)
+		p := s.fleet.get(uid)
 		for _, c := range cooldowns {
 			if p != nil && c.Target != "" && c.Target != lease.AllTargets {
 				byKey[traffic.Key{Host: c.Target, Proxy: p.Namespace + "/" + p.Name}] = c
@@ -178,7 +178,7 @@ func (s *server) listSites(r *http.Request, e *lease.Engine) (apiclient.SiteList
 
 func (s *server) getSite(r *http.Request, e *lease.Engine) (apiclient.SiteDetails, error) {
 	p := parametersOf(r, "window", "search", "limit", "offset")
-	host, window, search, page := p.host("the site", pathPart(r, "host")), p.window(), p.search(), p.paging(defaultSites)
+	host, window, search, page := p.host("the site", pathParam(r, "host")), p.window(), p.search(), p.paging(defaultSites)
 	cooldowns, err := s.siteCooldowns(r, e)
 	if err = firstOf(p.err, err); err != nil {
 		return apiclient.SiteDetails{}, err
@@ -223,7 +223,7 @@ func addCooldowns(site *apiclient.SiteDetails, cooldowns map[traffic.Key]lease.C
 func addFailing(site *apiclient.Site, proxy string, since time.Time) {
 	site.FailingProxies++
 	i, _ := slices.BinarySearch(site.Failing, proxy)
-	site.Failing = slices.Insert(site.Failing, i, proxy)[:min(site.FailingProxies, namedFailing)]
+	site.Failing = slices.Insert(site.Failing, i, proxy)[:min(site.FailingProxies, maxNamedFailing)]
 	if site.FailingSince.IsZero() || !since.IsZero() && since.Before(site.FailingSince) {
 		site.FailingSince = since
 	}

@@ -22,7 +22,7 @@ const (
 func (s *server) requestProbe(ctx context.Context, uid string) {
 	ctx, cancel := context.WithTimeout(ctx, probeRequestTimeout)
 	defer cancel()
-	p, now := s.fleet.uid(uid), s.Clock.Now()
+	p, now := s.fleet.get(uid), s.Clock.Now()
 	if p == nil || !s.probeRequests.allow(uid, now) {
 		return
 	}

@@ -41,10 +41,10 @@ func checkAttribute(name, value string) error {
 const (
 	maxWait  = time.Minute
 	maxCount = 100
-	// maxKey is the longest Idempotency-Key.
+	// maxKey is the maximum length of an Idempotency-Key.
 	maxKey = 255
-	// maxRest is the longest cooldown that somebody asks for, in seconds.
-	maxRest = 24 * 60 * 60
+	// maxCooldownSeconds is the longest cooldown that a client may request.
+	maxCooldownSeconds = 24 * 60 * 60
 )
 
 func (b acquireRequest) validateNumbers() error {
@@ -83,13 +83,13 @@ func (b reportRequest) validate() error {
 	case b.RetryAfterSeconds == nil:
 	case b.Result != lease.ResultRateLimited:
 		return badRequest("invalid_body", "retryAfterSeconds is only valid with result %s", lease.ResultRateLimited)
-	case *b.RetryAfterSeconds < 1 || *b.RetryAfterSeconds > maxRest:
-		return badRequest("invalid_body", "retryAfterSeconds must be between 1 and %d", maxRest)
+	case *b.RetryAfterSeconds < 1 || *b.RetryAfterSeconds > maxCooldownSeconds:
+		return badRequest("invalid_body", "retryAfterSeconds must be between 1 and %d", maxCooldownSeconds)
 	}
 	return nil
 }
 
-// checkKey refuses an Idempotency-Key that is none.
+// checkKey validates an Idempotency-Key.
 func checkKey(key string) error {
 	if key == "" || len(key) > maxKey || strings.ContainsFunc(key, func(r rune) bool { return r < ' ' || r > '~' }) {
 		return badRequest("invalid_key", "%s must have 1 to %d printable ASCII characters", keyHeader, maxKey)
@@ -97,8 +97,8 @@ func checkKey(key string) error {
 	return nil
 }
 
-// ttl refuses what is too long instead of cutting it: a client that asks for a week
-// should find out.
+// ttl converts seconds to a duration, or returns fallback if seconds is nil. It rejects an excessive TTL
+// instead of clamping it, so that the client does not assume a longer lease than it has.
 func (s *server) ttl(seconds *int64, fallback time.Duration) (time.Duration, error) {
 	if seconds == nil {
 		return fallback, nil

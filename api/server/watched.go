@@ -13,11 +13,11 @@ import (
 	"k8s.io/utils/clock"
 )
 
-// recheckAfter is how often a file is looked at.
+// recheckAfter is the minimum interval between checks of a file for changes.
 const recheckAfter = time.Second
 
-// watched is what a file holds; it is read again when the file changes. One that became
-// invalid or is gone keeps what it held last: a slip must change nothing.
+// watched holds the parsed content of a file and reloads it when the file changes. If the file becomes invalid
+// or is deleted, the last valid content stays in effect, so that a bad edit changes nothing.
 type watched[T any] struct {
 	// kind names the file in messages, such as "tokens file".
 	kind, path string
@@ -31,23 +31,22 @@ type watched[T any] struct {
 	checked time.Time
 }
 
-// fileVersion tells whether a file has changed.
+// fileVersion is the metadata that is compared to detect a change.
 type fileVersion struct {
 	modified time.Time
 	size     int64
 	failed   bool
 }
 
-// open reads the file for the first time. One that is missing is an error, lest a typing
-// mistake go unnoticed.
+// open loads the file for the first time. A missing file is an error, so that a mistyped path is noticed.
 func (w *watched[T]) open() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.load()
 }
 
-// current looks at the file at most once a second. Changed says whether it was read
-// again.
+// current returns the content and whether this call reloaded it. It checks the file at most once per
+// recheckAfter.
 func (w *watched[T]) current() (value T, changed bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,7 +74,7 @@ func (w *watched[T]) version() fileVersion {
 }
 
 func (w *watched[T]) load() error {
-	w.seen = w.version() // before reading: a change in between is seen next time
+	w.seen = w.version() // stat first, so that a change during the read is detected by the next check
 	w.checked = w.clock.Now()
 	data, err := os.ReadFile(filepath.Clean(w.path))
 	if errors.Is(err, fs.ErrNotExist) {

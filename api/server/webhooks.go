@@ -22,9 +22,10 @@ import (
 )
 
 const (
-	// maxWebhookBody is GitHub's limit.
+	// maxWebhookBody is GitHub's limit on a payload.
 	maxWebhookBody = 25 << 20
-	// webhookSecretTTL keeps unauthenticated requests from loading the Kubernetes API.
+	// webhookSecretTTL is how long webhook secrets are cached, so that unauthenticated requests cannot overload
+	// the Kubernetes API.
 	webhookSecretTTL = time.Second
 )
 
@@ -58,13 +59,13 @@ type webhookSecret struct {
 }
 
 func (h *webhooks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	proof, known := webhookProofs[pathPart(r, "host")]
+	proof, known := webhookProofs[pathParam(r, "host")]
 	if !known || h.server.Addons == nil {
 		notFound(w, r)
 		return
 	}
 	names, err := h.verify(r, proof)
-	ctx, cancel := context.WithTimeout(r.Context(), writeObject)
+	ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
 	defer cancel()
 	for _, name := range names {
 		g := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: name}}
@@ -74,9 +75,9 @@ func (h *webhooks) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case err != nil:
 		h.server.fail(w, r, err)
 	case len(names) == 0:
-		refuse(w, r, http.StatusUnauthorized, "bad_signature", proof.header+` does not match the key "token" of any GitSync's webhookSecretRef`)
+		respondError(w, r, http.StatusUnauthorized, "bad_signature", proof.header+` does not match the key "token" of any GitSync's webhookSecretRef`)
 	default:
-		answer(w, r, http.StatusAccepted, map[string][]string{"gitSyncs": names})
+		respond(w, r, http.StatusAccepted, map[string][]string{"gitSyncs": names})
 	}
 }
 
@@ -116,7 +117,7 @@ func (h *webhooks) cachedSecrets(ctx context.Context) ([]webhookSecret, error) {
 	defer h.mu.Unlock()
 	if h.server.Clock.Since(h.read) >= webhookSecretTTL {
 		// The result is shared, so one caller hanging up must not fail it.
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), readAddons)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), addonReadTimeout)
 		defer cancel()
 		h.secrets, h.err = h.server.Addons.webhookSecrets(ctx)
 		h.read = h.server.Clock.Now()

@@ -23,7 +23,7 @@ func isQuiet(r *http.Request, code int) bool {
 
 func whoami(w http.ResponseWriter, r *http.Request) {
 	who := callerOf(r)
-	answer(w, r, http.StatusOK, struct {
+	respond(w, r, http.StatusOK, struct {
 		Name   string  `json:"name"`
 		Scopes []Scope `json:"scopes"`
 	}{who.name, who.scopes})

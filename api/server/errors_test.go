@@ -14,7 +14,7 @@ func TestAQuotaThatAllShareIsNotRaised(t *testing.T) {
 	err := &lease.QuotaError{What: "selectors that requests wait for", Limit: 7, Shared: true}
 	w := httptest.NewRecorder()
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, leasesPath, http.NoBody)
-	if !refuseNow(w, r, err) || w.Code != http.StatusTooManyRequests {
+	if !refuseLease(w, r, err) || w.Code != http.StatusTooManyRequests {
 		t.Fatalf("%d", w.Code)
 	}
 	want := "the shared limit of 7 selectors that requests wait for has been reached; retry shortly or use another selector"
@@ -33,7 +33,7 @@ func TestAQuotaErrorNamesItsRemedy(t *testing.T) {
 			w := httptest.NewRecorder()
 			ctx := context.WithValue(t.Context(), callKey{}, &call{caller: caller{name: "crawler-1"}})
 			r := httptest.NewRequestWithContext(ctx, http.MethodPost, leasesPath, http.NoBody)
-			if !refuseNow(w, r, &lease.QuotaError{What: what, Limit: 7}) || w.Code != http.StatusTooManyRequests {
+			if !refuseLease(w, r, &lease.QuotaError{What: what, Limit: 7}) || w.Code != http.StatusTooManyRequests {
 				t.Fatalf("%d", w.Code)
 			}
 			if named := "client crawler-1 has reached its limit of 7 " + what; !strings.Contains(w.Body.String(), named) {

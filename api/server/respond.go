@@ -11,18 +11,16 @@ import (
 	"github.com/go-chi/chi/v5"
 )
 
-// problem is the answer to a request that was refused. Message says what is wrong
-// and what to do.
+// problem is the body of an error response. Message gives the cause and the remedy.
 type problem struct {
 	Error     string `json:"error"`
 	Message   string `json:"message"`
 	RequestID string `json:"requestID,omitempty"`
-	// RetryAfterSeconds is when something is known to change; the header says it too.
+	// RetryAfterSeconds repeats the Retry-After header. It is set if a later retry may succeed.
 	RetryAfterSeconds int64 `json:"retryAfterSeconds,omitempty"`
 }
 
-// noMatch is the problem of a lease that nothing can be lent for; the other five
-// counts sum up to Considered.
+// noMatch is the error response when no proxy can be leased. Considered is the sum of the other five counts.
 type noMatch struct {
 	problem
 
@@ -34,28 +32,29 @@ type noMatch struct {
 	Unusable   int `json:"unusable"`
 }
 
-// Set as they are sent: canonical, and shared by all answers.
+// Header values shared by all responses. Assigning them by canonical key avoids an allocation.
 var (
 	contentJSON = []string{"application/json"}
 	noStore     = []string{"no-store"}
 )
 
-func answer(w http.ResponseWriter, _ *http.Request, code int, body any) {
+func respond(w http.ResponseWriter, _ *http.Request, code int, body any) {
 	h := w.Header()
 	h["Content-Type"] = contentJSON
-	h["Cache-Control"] = noStore // a lease carries credentials
+	h["Cache-Control"] = noStore // lease responses contain credentials
 	w.WriteHeader(code)
 	encoder := json.NewEncoder(w)
-	encoder.SetEscapeHTML(false) // nobody puts these answers into a page
-	// A client that has gone away needs no answer.
+	encoder.SetEscapeHTML(false) // responses are never embedded in HTML
+	// A write error means that the client has disconnected.
 	_ = encoder.Encode(body)
 }
 
-func refuse(w http.ResponseWriter, r *http.Request, code int, word, message string) {
-	answer(w, r, code, problem{Error: word, Message: message, RequestID: requestID(r.Context())})
+func respondError(w http.ResponseWriter, r *http.Request, status int, code, message string) {
+	respond(w, r, status, problem{Error: code, Message: message, RequestID: requestID(r.Context())})
 }
 
-// retryAfter sets the header of that name, and returns its seconds.
+// retryAfter sets the Retry-After header to d, rounded up, and returns the seconds. It sets nothing if d is not
+// positive.
 func retryAfter(w http.ResponseWriter, d time.Duration) int64 {
 	if d <= 0 {
 		return 0
@@ -66,15 +65,15 @@ func retryAfter(w http.ResponseWriter, d time.Duration) int64 {
 }
 
 func notFound(w http.ResponseWriter, r *http.Request) {
-	refuse(w, r, http.StatusNotFound, "not_found", "no route for "+r.URL.Path+"; see GET /openapi.yaml")
+	respondError(w, r, http.StatusNotFound, "not_found", "no route for "+r.URL.Path+"; see GET /openapi.yaml")
 }
 
-// methodNotAllowed names the methods that are: chi's own answer does, but not in
-// JSON. A method that chi does not know comes here whatever the path.
+// methodNotAllowed replaces chi's 405 handler with one that lists the allowed methods in JSON. chi also calls
+// it for an unknown method on any path, so it may respond with 404.
 func methodNotAllowed(routes chi.Routes) http.HandlerFunc {
 	methods := []string{http.MethodGet, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete}
 	return func(w http.ResponseWriter, r *http.Request) {
-		path := cmp.Or(r.URL.RawPath, r.URL.Path) // which chi routes by
+		path := cmp.Or(r.URL.RawPath, r.URL.Path) // the path that chi routes on
 		var allowed []string
 		for _, m := range methods {
 			if !routes.Match(chi.NewRouteContext(), m, path) {
@@ -91,6 +90,6 @@ func methodNotAllowed(routes chi.Routes) http.HandlerFunc {
 		}
 		allow := strings.Join(allowed, ", ")
 		w.Header().Set("Allow", allow)
-		refuse(w, r, http.StatusMethodNotAllowed, "method_not_allowed", r.Method+" is not allowed for "+r.URL.Path+"; use "+allow)
+		respondError(w, r, http.StatusMethodNotAllowed, "method_not_allowed", r.Method+" is not allowed for "+r.URL.Path+"; use "+allow)
 	}
 }

@@ -12,13 +12,13 @@ import (
 	"example.com/fairlead/api/lease/desk"
 )
 
-// known are the errors whose answer has nothing of its own but, in braces, parameters of the
-// route; the first that matches counts. The outcome is what the metric of requests for leases calls it.
-var known = []struct {
+// knownErrors maps sentinel errors to responses; the first match wins. Braces in a message are replaced with
+// route parameters. outcome is the label value in lease_requests_total.
+var knownErrors = []struct {
 	err           error
 	outcome       string
-	code          int
-	word, message string
+	status        int
+	code, message string
 	retry         time.Duration
 }{
 	{context.Canceled, "cancelled", http.StatusServiceUnavailable, "cancelled", "the client canceled the request", 0},
@@ -36,71 +36,70 @@ var known = []struct {
 	{lease.ErrUnavailable, "unavailable", http.StatusServiceUnavailable, "unavailable", "lease store unavailable; retry later or see the API log", time.Second},
 }
 
-// fail answers with what err is to the client; what is none of its business is
-// logged.
+// fail writes the error response for err. Internal details are logged instead of being sent to the client.
 func (s *server) fail(w http.ResponseWriter, r *http.Request, err error) {
-	var bad *invalid
-	var locked *lockedProxy
+	var bad *httpError
+	var credErr *credentialsError
 	var notLeading *desk.NotLeadingError
 	switch {
 	case errors.As(err, &bad):
-		refuse(w, r, bad.code, bad.word, bad.message)
+		respondError(w, r, bad.status, bad.code, bad.message)
 		return
-	case errors.As(err, &locked):
+	case errors.As(err, &credErr):
 		s.Log.ErrorContext(r.Context(), "request failed", "error", err, "requestID", requestID(r.Context()))
 		retryAfter(w, time.Second)
-		refuse(w, r, http.StatusServiceUnavailable, "credentials_unavailable",
-			"the credentials of proxy "+locked.proxy+" cannot be read; retry later or search the log of the API for this request ID")
+		respondError(w, r, http.StatusServiceUnavailable, "credentials_unavailable",
+			"the credentials of proxy "+credErr.proxy+" cannot be read; retry later or search the log of the API for this request ID")
 		return
 	case errors.As(err, &notLeading):
 		noLeader(w, r, "no API replica is the leader; retry shortly")
 		return
-	case refuseNow(w, r, err):
+	case refuseLease(w, r, err):
 		return
 	}
-	for _, k := range known {
+	for _, k := range knownErrors {
 		if errors.Is(err, k.err) {
-			answer(w, r, k.code, problem{k.word, filled(r, k.message), requestID(r.Context()), retryAfter(w, k.retry)})
+			respond(w, r, k.status, problem{k.code, expandParams(r, k.message), requestID(r.Context()), retryAfter(w, k.retry)})
 			return
 		}
 	}
 	s.Log.ErrorContext(r.Context(), "request failed", "error", err, "requestID", requestID(r.Context()))
 	retryAfter(w, time.Second)
-	refuse(w, r, http.StatusServiceUnavailable, "unavailable", "the request failed; retry later or search the log of the API for this request ID")
+	respondError(w, r, http.StatusServiceUnavailable, "unavailable", "the request failed; retry later or search the log of the API for this request ID")
 }
 
-// filled is message with the parameters of the route.
-func filled(r *http.Request, message string) string {
+// expandParams replaces the placeholders in message with the route parameters.
+func expandParams(r *http.Request, message string) string {
 	if !strings.Contains(message, "{") {
 		return message
 	}
-	return strings.NewReplacer("{id}", pathPart(r, "id"), "{namespace}", pathPart(r, "namespace"), "{name}", pathPart(r, "name")).Replace(message)
+	return strings.NewReplacer("{id}", pathParam(r, "id"), "{namespace}", pathParam(r, "namespace"), "{name}", pathParam(r, "name")).Replace(message)
 }
 
-// refuseNow answers if err says that a lease cannot be granted now.
-func refuseNow(w http.ResponseWriter, r *http.Request, err error) bool {
+// refuseLease responds and returns true if err means that no lease can be granted at the moment.
+func refuseLease(w http.ResponseWriter, r *http.Request, err error) bool {
 	var none *lease.NoMatchError
 	var budget *lease.BudgetError
 	var quota *lease.QuotaError
 	switch id := requestID(r.Context()); {
 	case errors.As(err, &none):
-		var why *refusal
+		var why *unusableError
 		message := none.Error() + "; retry later or set waitSeconds"
 		if none.Considered == 0 {
 			message = none.Error() + "; GET /v1/proxies lists the available attributes and schemes"
 		}
 		if errors.As(err, &why) {
-			message += why.locked.remedy()
+			message += why.cause.remedy()
 		}
-		answer(w, r, http.StatusConflict, noMatch{
+		respond(w, r, http.StatusConflict, noMatch{
 			problem:    problem{"no_match", message, id, retryAfter(w, none.RetryAfter)},
 			Considered: none.Considered, AtCapacity: none.AtCapacity, InCooldown: none.InCooldown,
 			Unhealthy: none.Unhealthy, Draining: none.Draining, Unusable: none.Unusable,
 		})
 	case errors.As(err, &budget):
-		answer(w, r, http.StatusTooManyRequests, problem{"budget_exceeded", budget.Error(), id, retryAfter(w, max(budget.RetryAfter, time.Second))})
+		respond(w, r, http.StatusTooManyRequests, problem{"budget_exceeded", budget.Error(), id, retryAfter(w, max(budget.RetryAfter, time.Second))})
 	case errors.As(err, &quota):
-		refuse(w, r, http.StatusTooManyRequests, "quota_exceeded", quotaMessage(callerOf(r).name, quota))
+		respondError(w, r, http.StatusTooManyRequests, "quota_exceeded", quotaMessage(callerOf(r).name, quota))
 	default:
 		return false
 	}
@@ -108,27 +107,27 @@ func refuseNow(w http.ResponseWriter, r *http.Request, err error) bool {
 }
 
 func quotaMessage(client string, err *lease.QuotaError) string {
-	if err.Shared { // a quota would not help
+	if err.Shared { // the limit is server-wide, so raising a quota would not help
 		return err.Error() + "; retry shortly or use another selector"
 	}
 	return fmt.Sprintf("client %s has reached its limit of %d %s; %s", client, err.Limit, err.What, quotaRemedy(err))
 }
 
-// quotaRemedy is what a client can do that has all it may have.
+// quotaRemedy returns advice for a client that has reached a limit.
 func quotaRemedy(err *lease.QuotaError) string {
 	switch err.What {
 	case "leases":
 		return "release some, or raise quota.leases in the tokens file"
 	case "waiting requests":
 		return "wait for them to finish, or raise quota.waiting in the tokens file"
-	default: // the same for everybody
+	default: // the session limit is the same for every client
 		return "reuse existing sessions, or wait for idle ones to expire (--session-idle)"
 	}
 }
 
-// outcomeOf is what the metric calls the refusal of a lease.
+// outcomeOf returns the outcome label in lease_requests_total for a request that failed with err.
 func outcomeOf(err error) string {
-	var bad *invalid
+	var bad *httpError
 	var none *lease.NoMatchError
 	var quota *lease.QuotaError
 	var budget *lease.BudgetError
@@ -142,7 +141,7 @@ func outcomeOf(err error) string {
 	case errors.As(err, &budget):
 		return "budget"
 	}
-	for _, k := range known {
+	for _, k := range knownErrors {
 		if errors.Is(err, k.err) {
 			return k.outcome
 		}

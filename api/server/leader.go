@@ -8,9 +8,9 @@ import (
 	"example.com/fairlead/api/lease/desk"
 )
 
-// lending is the handler of a route that needs the leases: where this process lends, h
-// answers, else the process that does.
-func (s *server) lending(h func(http.ResponseWriter, *http.Request, *lease.Engine)) http.HandlerFunc {
+// onLeader wraps a handler that needs the lease engine. The leader calls h, and other replicas forward the
+// request to the leader.
+func (s *server) onLeader(h func(http.ResponseWriter, *http.Request, *lease.Engine)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		e, err := s.Desk.Engine()
 		if err == nil {
@@ -18,8 +18,8 @@ func (s *server) lending(h func(http.ResponseWriter, *http.Request, *lease.Engin
 			return
 		}
 		var notLeading *desk.NotLeadingError
-		// What was forwarded is not forwarded again: two that each take the other for the
-		// leader would do so for ever.
+		// A request is forwarded at most once. Otherwise two replicas that each consider the other the leader
+		// would forward it in a loop.
 		if errors.As(err, &notLeading) && notLeading.URL != "" && r.Header.Get(forwardedHeader) == "" {
 			s.forward.to(notLeading.URL, w, r)
 			return

@@ -1,0 +1,99 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"k8s.io/utils/clock"
+
+	"example.com/fairlead/api/crawl/secrets"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/selector"
+)
+
+// skipDuration is how long a proxy with unusable credentials is excluded from leasing. A fixed Secret takes
+// effect after at most this long.
+const skipDuration = 5 * time.Second
+
+// credentialsError means that a proxy cannot be leased because its credentials are unavailable.
+type credentialsError struct {
+	proxy string
+	err   error
+}
+
+func (e *credentialsError) Error() string {
+	return "proxy " + e.proxy + " cannot be leased: " + e.err.Error()
+}
+
+func (e *credentialsError) Unwrap() error { return e.err }
+
+// errRotated resolves itself when the instance is replaced, unless the Proxy is paused.
+var errRotated = errors.New("its Secret changed, and the credentials of the running instance are unavailable until it is replaced")
+
+// credentialsCurrent reports whether the running instance of p accepts c. The credentials of an External proxy
+// are managed elsewhere and assumed to be current.
+func credentialsCurrent(p *crawl.Proxy, c *secrets.Credentials) bool {
+	return c == nil || p.Spec.Mode == crawl.ModeExternal || c.Version == p.Status.CredentialsVersion
+}
+
+// transient reports whether the Secret merely could not be read. That is no evidence against the proxy, so the
+// request fails instead of skipping the proxy.
+func (e *credentialsError) transient() bool {
+	return !errors.Is(e, secrets.ErrUnusable) && !errors.Is(e, errRotated)
+}
+
+// remedy returns a message suffix that explains how to fix the skipped proxy, or "" if e is nil.
+func (e *credentialsError) remedy() string {
+	if e == nil {
+		return ""
+	}
+	if errors.Is(e, errRotated) {
+		return "; " + e.Error()
+	}
+	return fmt.Sprintf(`; %v; its authSecretRef must name a Secret with the label %s: "true" and the keys %s and %s`,
+		e, crawl.LabelCloudInit, crawl.SecretKeyUsername, crawl.SecretKeyPassword)
+}
+
+// skippedProxies records why proxies are being skipped, to explain requests that match only such proxies.
+type skippedProxies struct {
+	clock clock.PassiveClock
+
+	mu      sync.Mutex
+	entries []skippedProxy
+}
+
+type skippedProxy struct {
+	proxy *crawl.Proxy
+	err   *credentialsError
+	until time.Time
+}
+
+// add records err for skipDuration. Proxies that share a Secret get a single entry, so the list stays short.
+func (l *skippedProxies) add(p *crawl.Proxy, err *credentialsError) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.prune()
+	l.entries = append(l.entries, skippedProxy{p, err, l.clock.Now().Add(skipDuration)})
+}
+
+// find returns the error of one skipped proxy that matches selected, or nil.
+func (l *skippedProxies) find(selected selector.Selector) *credentialsError {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.prune()
+	for _, n := range l.entries {
+		if selector.Matches(selected, n.proxy.Spec.Attributes, nil) {
+			return n.err
+		}
+	}
+	return nil
+}
+
+func (l *skippedProxies) prune() {
+	now := l.clock.Now()
+	for len(l.entries) > 0 && !now.Before(l.entries[0].until) {
+		l.entries = l.entries[1:]
+	}
+}
