@@ -82,7 +82,8 @@ func (p *runner) addTimeline() error {
 	return nil
 }
 
-// record subscribes the recorder to a kind once it can be listed. Its controller reports why not.
+// record subscribes the recorder to a kind once the kind can be listed. It logs no errors, because the kind's
+// controller reports them.
 func (p *runner) record(recorder *timeline.Recorder, kind client.Object, list client.ObjectList) manager.RunnableFunc {
 	options := &client.ListOptions{Limit: 1}
 	if len(p.manager.namespaces) > 0 {
@@ -123,7 +124,8 @@ func (p *runner) addMonitor(signaller *starter.Signaller, s notifySettings) erro
 	}))
 }
 
-// notificationQueue is separate, so that a slow receiver takes no slot from a reconcile.
+// notificationQueue returns a separate task queue, so that a slow receiver cannot occupy the slots of
+// reconciles.
 func (p *runner) notificationQueue() worker.Queue {
 	sender := &notify.Sender{Secrets: p.live, Namespace: p.addons.system, Temporal: p.temporal, Record: p.timelineStore().Append, Now: time.Now, Log: p.log}
 	return worker.Queue{Name: wire.QueueNotifications, Register: func(r sdkworker.Registry, _ *events.Recorder) {

@@ -10,8 +10,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// openCache makes the directory for charts and git repositories, and keeps other processes
-// out of it: they would take away what this one reads.
+// openCache creates and locks the cache directory for charts and git repositories. Another process that shared
+// it could evict files that this one is reading.
 func (p *runner) openCache() (dir string, err error) {
 	if dir = p.addons.cacheDir; dir == "" {
 		user, err := os.UserCacheDir()
@@ -34,11 +34,11 @@ func (p *runner) openCache() (dir string, err error) {
 	return dir, nil
 }
 
-// errCacheInUse is that of a directory that another process has.
+// errCacheInUse means that another process holds the lock on the cache directory.
 var errCacheInUse = errors.New("another process uses it: give each its own")
 
-// lockCache locks a directory for as long as the file is open. It ends with the process,
-// whatever ends that.
+// lockCache creates dir and locks it until the returned file is closed. The kernel releases the lock when the
+// process exits, even after a crash.
 func lockCache(dir string) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err

@@ -32,16 +32,16 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// addonSettings are those of the part that keeps add-ons.
+// addonSettings configure the add-on controller.
 type addonSettings struct {
-	// system is the namespace of what add-ons need beside their objects.
+	// system is the namespace of stored renders, referenced Secrets and the add-on service account.
 	system     string
 	gitBaseURL string
-	// cacheDir of charts and git; empty for that of the user.
+	// cacheDir caches charts and git repositories. Empty selects the user's cache directory.
 	cacheDir string
-	// remoteHosts are those from which kustomizations may fetch.
+	// remoteHosts are the hosts that kustomizations may fetch from.
 	remoteHosts []string
-	// workerURL is where the API reads live objects; empty to read them itself.
+	// workerURL is the worker that reads live objects for the API. If it is empty, the API reads them itself.
 	workerURL string
 }
 
@@ -78,15 +78,15 @@ func (s *addonSettings) addGitFlag(f *pflag.FlagSet) {
 	f.StringVar(&s.gitBaseURL, "git-base-url", s.gitBaseURL, "base `URL` for git repositories written as owner/name; empty disables the short form")
 }
 
-// identity is who acts for add-ons.
+// identity returns the user name of the service account that is impersonated to manage add-ons.
 func (s *addonSettings) identity() string {
 	return fmt.Sprintf("system:serviceaccount:%s:%s", s.system, addons.ServiceAccount)
 }
 
-// remedy is for an installation that lacks what add-ons need.
+// remedy is the advice when the add-on namespace or RBAC rules are missing.
 const remedy = "kubectl apply -f deploy/rbac, or leave add-ons out with --only " + onlyProxies
 
-// addonOptions are for the worker.
+// addonOptions builds the worker's add-on activities and adds their watchers to the manager.
 func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller) (*worker.AddonOptions, error) {
 	s := p.addons
 	if err := checkSystemNamespace(ctx, p.live, s.system); err != nil {
@@ -138,7 +138,7 @@ func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 		},
 		Sweep: &addon.Sweep{
 			Client: p.mgr.GetClient(), Look: looker, Workflows: workflows, KeepKey: store.KeepKey, CheckDrift: drift.Check,
-			Parallel: looksAtATime, Log: p.log,
+			Parallel: sweepConcurrency, Log: p.log,
 		},
 	}, nil
 }
@@ -146,10 +146,11 @@ func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 // cacheSetsFor covers the steps of one sync, and is short enough to notice a deleted Secret.
 const cacheSetsFor = 30 * time.Second
 
-// looksAtATime is how many add-ons a sweep looks at at the same time.
-const looksAtATime = 8
+// sweepConcurrency is the number of add-ons that a sweep checks in parallel.
+const sweepConcurrency = 8
 
-// runningProgram prefers /proc, which still names this binary after it was replaced on disk.
+// runningProgram returns the path of this binary. It prefers /proc, which still works after the file was
+// replaced on disk.
 func runningProgram() (string, error) {
 	const self = "/proc/self/exe"
 	if _, err := os.Stat(self); err == nil {
@@ -158,7 +159,7 @@ func runningProgram() (string, error) {
 	return os.Executable()
 }
 
-// addonSources fetch and render. The children that render end with this process.
+// addonSources sets up fetching and rendering. The render child processes stop with the manager.
 func (p *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sources, error) {
 	dir, err := p.openCache()
 	if err != nil {
@@ -195,10 +196,10 @@ func checkSystemNamespace(ctx context.Context, live client.Reader, name string) 
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("start the add-on controller: there is no namespace %q (--%s): %s", name, flagSystem, remedy)
 	}
-	return nil // whoever may not read namespaces may still use them
+	return nil // other errors are ignored: using a namespace needs no permission to read it
 }
 
-// checkIdentity asks the API server, through as, who it is.
+// checkIdentity verifies that the client as may impersonate identity, by sending a SelfSubjectReview.
 func checkIdentity(ctx context.Context, as client.Client, identity string) error {
 	err := as.Create(ctx, &authenticationv1.SelfSubjectReview{})
 	switch {

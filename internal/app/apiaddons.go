@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/internal/gitops/editor"
 )
 
-// servedAddons is what the HTTP API needs for add-ons; nil if it serves none.
+// servedAddons returns the dependencies of the API's add-on routes, or nil if add-ons are disabled.
 func (p *runner) servedAddons() *server.Addons {
 	if !p.manager.managesAddons() {
 		return nil
@@ -38,8 +38,8 @@ func (p *runner) servedAddons() *server.Addons {
 	}
 }
 
-// cacheAddons fills the cache before the first request for an add-on. A cluster without
-// the kind may get it later.
+// cacheAddons warms the Addon cache before the first request. A missing CRD is not an error, because it may be
+// installed later.
 func (p *runner) cacheAddons(ctx context.Context) error {
 	_, err := p.mgr.GetCache().GetInformer(ctx, &addons.Addon{})
 	switch {
@@ -91,29 +91,29 @@ func (s *addonSets) Plan(ctx context.Context, a *addons.Addon) (server.Plan, err
 	if err != nil {
 		return server.Plan{}, fmt.Errorf("read the plan of add-on %s: %w", a.Name, err)
 	}
-	return shownPlan(stored), nil
+	return apiPlan(stored), nil
 }
 
-// shownPlan is a plan as the API tells it: without what only a sync needs.
-func shownPlan(p kept.Plan) server.Plan {
-	shown := server.Plan{Hash: p.Hash, Made: p.Made, Counts: server.PlanCounts(p.Counts), Items: make([]server.PlanItem, len(p.Items))}
+// apiPlan converts a stored plan to its API form, omitting the data that only a sync needs.
+func apiPlan(p kept.Plan) server.Plan {
+	out := server.Plan{Hash: p.Hash, Made: p.Made, Counts: server.PlanCounts(p.Counts), Items: make([]server.PlanItem, len(p.Items))}
 	for i := range p.Items {
 		item := &p.Items[i]
-		shown.Items[i] = server.PlanItem{
+		out.Items[i] = server.PlanItem{
 			ObjectRef: addon.RefOf(item.ID, item.Version), Action: string(item.Action), Diff: item.Diff, Immutable: item.Immutable,
 			Unverified: item.Unverified, Blocked: item.Blocked, Owner: item.Owner, Note: item.Note, Adopts: item.Adopts, Warning: item.Warnings(),
 		}
 	}
 	for _, h := range p.Hooks {
-		shown.Hooks = append(shown.Hooks, shownHook(h))
+		out.Hooks = append(out.Hooks, apiHook(h))
 	}
-	return shown
+	return out
 }
 
-func shownHook(h plan.Hook) server.PlanHook {
-	shown := server.PlanHook{ObjectRef: addon.RefOf(h.ID, ""), Weight: h.Weight}
+func apiHook(h plan.Hook) server.PlanHook {
+	out := server.PlanHook{ObjectRef: addon.RefOf(h.ID, ""), Weight: h.Weight}
 	for _, e := range h.Events {
-		shown.Events = append(shown.Events, string(e))
+		out.Events = append(out.Events, string(e))
 	}
-	return shown
+	return out
 }

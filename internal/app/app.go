@@ -84,9 +84,9 @@ type runner struct {
 	// live bypasses the cache.
 	live      client.Client
 	clusterID string
-	// metrics of this process.
+	// metrics is the Prometheus registry of this process.
 	metrics *prometheus.Registry
-	// registry is loaded on first use.
+	// registry holds the providers. It is loaded on first use.
 	registry *provider.Registry
 }
 

@@ -98,7 +98,7 @@ func (c *Combined) withGateway(ctx context.Context, env Environment, components 
 	if err := g.files.defaultCA(env.StateDir); err != nil {
 		return err
 	}
-	// The default port gives way to the API and to other processes.
+	// If the API or another process uses the default port, fall back to a free one.
 	const freePort = "127.0.0.1:0"
 	var fallback []string
 	if !c.flags.Changed(flagGatewayAddress) {

@@ -26,7 +26,7 @@ func (p *runner) apiInspector(sets *addonSets) server.Inspector {
 	}
 	c, err := cluster.Open(p.rest, p.addons.identity())
 	if err != nil {
-		p.log.Error("the API cannot show the live objects of add-ons", "error", err) // it still leases
+		p.log.Error("the API cannot show the live objects of add-ons", "error", err) // the API can still serve leases
 		return nil
 	}
 	return p.inspector(c)

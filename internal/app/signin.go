@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/internal/signin"
 )
 
-// openTokens returns what the API accepts: its tokens, and the sessions of people who signed in.
+// openTokens returns the API's credentials: bearer tokens and, if configured, single sign-on sessions.
 func (p *runner) openTokens() (*server.Tokens, error) {
 	tokens, err := server.OpenTokensWithDiscovery(p.api.tokensFile, os.Getenv(server.DiscoveryTokenEnv), p.log, clock.RealClock{})
 	if err != nil {

@@ -78,7 +78,7 @@ func validateChecks(c sweep.Checks) error {
 	return nil
 }
 
-// sweepOptions are for the worker.
+// sweepOptions builds the worker's options for provider sweeps.
 func (p *runner) sweepOptions(workflows sweep.Workflows) (*worker.SweepOptions, error) {
 	if err := p.sweeps.check(); err != nil {
 		return nil, err
@@ -96,7 +96,7 @@ func (p *runner) sweepOptions(workflows sweep.Workflows) (*worker.SweepOptions, 
 	return &worker.SweepOptions{Cache: p.mgr.GetClient(), Workflows: workflows, Orphans: orphans, Checks: p.sweeps.checks, Metrics: metrics}, nil
 }
 
-// addSchedules is the starter's share of the sweeps.
+// addSchedules makes the starter maintain the Temporal Schedules that trigger sweeps.
 func (p *runner) addSchedules() error {
 	if err := p.sweeps.check(); err != nil {
 		return err
@@ -118,8 +118,8 @@ func (p *runner) addSchedules() error {
 	return nil
 }
 
-// providerNames follows the names in the providers file. A starter alone reads no
-// settings: it has no access to the backends.
+// providerNames returns a registry that tracks the names in the providers file. A standalone starter does not
+// load the provider settings, because it has no access to the backends.
 func (p *runner) providerNames() (*provider.Registry, error) {
 	if p.registry != nil {
 		return p.registry, nil

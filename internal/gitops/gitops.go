@@ -31,7 +31,7 @@ var (
 	ErrGit       = errors.New("git request failed")
 )
 
-// Request identifies the definition to change and who asked.
+// Request identifies the definition to change and the requester.
 type Request struct {
 	Name, Who string
 	// GitSync selects the repository of a new add-on. It may be empty if there is only one.

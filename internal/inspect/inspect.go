@@ -61,7 +61,7 @@ type member struct {
 	hook bool
 }
 
-// release is what is stored about an add-on.
+// release holds the stored inventory and renders of an add-on.
 type release struct {
 	addon   *addons.Addon
 	members []member
@@ -77,7 +77,7 @@ func New(o Options) *Inspector {
 // Objects returns the health of an add-on's objects and existing hooks, unhealthy ones first.
 func (i *Inspector) Objects(ctx context.Context, addon string) ([]api.ObjectHealth, error) {
 	return cached(ctx, i, addon, "", func(ctx context.Context, r *release) ([]api.ObjectHealth, int, error) {
-		all, err := i.judge(ctx, r.members)
+		all, err := i.assessHealth(ctx, r.members)
 		all = slices.DeleteFunc(all, func(o api.ObjectHealth) bool { return o.Hook && o.Health == string(addons.HealthMissing) })
 		if err != nil || !slices.ContainsFunc(all, func(o api.ObjectHealth) bool { return o.Message != "" }) {
 			return all, len(all), err
@@ -104,8 +104,8 @@ func (i *Inspector) Object(ctx context.Context, addon string, wanted api.Object)
 	})
 }
 
-// cached shares a read between callers, and lets it finish after they have given up. Any change of
-// the Addon invalidates the result.
+// cached shares one read between concurrent callers, and lets it finish even if they cancel. Any change to the
+// Addon invalidates the result.
 func cached[T any](ctx context.Context, i *Inspector, addon, view string, read func(context.Context, *release) (result T, objects int, err error)) (zero T, err error) {
 	var a addons.Addon
 	if err := i.Addons.Get(ctx, client.ObjectKey{Name: addon}, &a); err != nil {
@@ -172,7 +172,7 @@ func (r *release) addHooks() {
 	}
 }
 
-// find prefers an exact match, and then the add-on's namespace.
+// find returns the member that matches wanted. It prefers an exact match, and then the add-on's namespace.
 func (r *release) find(wanted api.Object) (member, bool) {
 	matches := slices.DeleteFunc(slices.Clone(r.members), func(m member) bool {
 		return m.Name != wanted.Name || !strings.EqualFold(m.Kind, wanted.Kind) ||
@@ -189,8 +189,8 @@ func (r *release) find(wanted api.Object) (member, bool) {
 	return matches[max(best, 0)], true
 }
 
-// judge returns messages that are not masked yet.
-func (i *Inspector) judge(ctx context.Context, members []member) ([]api.ObjectHealth, error) {
+// assessHealth returns the health of each member. The messages are not masked yet.
+func (i *Inspector) assessHealth(ctx context.Context, members []member) ([]api.ObjectHealth, error) {
 	owned := make([]health.Owned, len(members))
 	for n, m := range members {
 		owned[n] = m.Owned

@@ -83,8 +83,8 @@ func (i *Inspector) outline(ctx context.Context, store kept.Store, addon, digest
 	return render.Set, nil
 }
 
-// mask knows the add-on's secret values, and the rendered and live content of its Secrets. Call it
-// after reading what it will mask, so that it includes a secret that was rotated meanwhile.
+// mask returns a mask for the add-on's secret values and for the rendered and live content of its Secrets. Call
+// it after reading the data to be masked, so that it includes a secret that was rotated meanwhile.
 func (i *Inspector) mask(ctx context.Context, r *release) (mask.Mask, error) {
 	secrets, err := i.Values(ctx, r.addon)
 	if err != nil {
@@ -110,7 +110,7 @@ func (i *Inspector) mask(ctx context.Context, r *release) (mask.Mask, error) {
 	return mask.ForSet(all, secrets), nil
 }
 
-// maskedYAML modifies live.
+// maskedYAML returns live as YAML with secrets masked. It modifies live.
 func maskedYAML(live *unstructured.Unstructured, secrets mask.Mask) (string, error) {
 	live.SetManagedFields(nil)
 	// This annotation can hold the values of a Secret before it was adopted.

@@ -37,7 +37,7 @@ var controllers = []schema.GroupVersionKind{
 	{Group: "apps", Version: "v1", Kind: "ReplicaSetList"},
 }
 
-// family is an object and what it owns.
+// family is an object and its dependents, by owner reference.
 type family struct {
 	// names has the object, its controllers and its pods.
 	names map[types.UID]string
@@ -45,11 +45,11 @@ type family struct {
 }
 
 func (i *Inspector) describe(ctx context.Context, r *release, m member) (*api.LiveObject, error) {
-	judged, err := i.judge(ctx, []member{m})
+	assessed, err := i.assessHealth(ctx, []member{m})
 	if err != nil {
 		return nil, err
 	}
-	out := &api.LiveObject{ObjectHealth: judged[0]}
+	out := &api.LiveObject{ObjectHealth: assessed[0]}
 	live := &unstructured.Unstructured{}
 	live.SetGroupVersionKind(m.WithVersion(out.Version))
 	// For an Unknown object, the message says why it cannot be read.
@@ -146,7 +146,7 @@ func isPodSuffix(s string) bool {
 	return len(s) == 5 && strings.Trim(s, "bcdfghjklmnpqrstvwxz2456789") == "" || s != "" && strings.Trim(s, "0123456789") == ""
 }
 
-// events returns messages that are not masked yet.
+// events returns the newest Events of m and its family. The messages are not masked yet.
 func (i *Inspector) events(ctx context.Context, m member, f family) ([]api.Event, error) {
 	options := []client.ListOption{client.InNamespace(m.Namespace), client.Limit(maxListed)}
 	if len(f.names) == 0 {

@@ -67,7 +67,7 @@ func (i *Inspector) Handler(sign func([]byte) string) http.Handler {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(result) // the API may have given up
+		_ = json.NewEncoder(w).Encode(result) // the API may have disconnected
 	})
 }
 
@@ -94,7 +94,7 @@ func (r *Remote) get(ctx context.Context, query url.Values, result any) error {
 	return json.NewDecoder(resp.Body).Decode(result)
 }
 
-// signature has a prefix, because the key also signs approvals.
+// signature signs a query. The prefix separates it from approvals, which use the same key.
 func signature(sign func([]byte) string, query string) string {
 	return sign([]byte("fairlead add-on objects v1\n" + query))
 }

@@ -185,7 +185,7 @@ func (m *Monitor) load(ctx context.Context) error {
 	return nil
 }
 
-// save writes the state if it has changed, whatever the ConfigMap holds.
+// save writes the state if it has changed, overwriting any other edit of the ConfigMap.
 func (m *Monitor) save(ctx context.Context) error {
 	data, err := json.Marshal(m.state)
 	if err != nil || string(data) == m.stored.Data[stateKey] {

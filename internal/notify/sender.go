@@ -53,7 +53,7 @@ func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 		}
 		err = post(ctx, r, d.Notification, s.Now())
 	}
-	// The heartbeat marks that a failure is in the timeline already.
+	// Heartbeat details mean that an earlier attempt has already recorded a failure in the timeline.
 	if err == nil || errors.Is(err, outcome.ErrPermanent) || !activity.HasHeartbeatDetails(ctx) {
 		s.record(ctx, d, err)
 	}
@@ -64,7 +64,8 @@ func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 	return nil
 }
 
-// awaitPrevious keeps a recovery from overtaking the failure that is still being retried.
+// awaitPrevious returns a retryable error while the subject's previous notification is being delivered, so that
+// a recovery cannot arrive before its failure.
 func (s *Sender) awaitPrevious(ctx context.Context, d wire.Delivery) error {
 	if d.After == "" {
 		return nil
@@ -122,7 +123,8 @@ func post(ctx context.Context, r receiver, n wire.Notification, now time.Time) e
 	return errors.New(answer)
 }
 
-// withoutURL hides the host too, because some services put the token in a subdomain.
+// withoutURL removes the receiver's URL from err, including the host, because some services put the token in a
+// subdomain.
 func withoutURL(err error, u *url.URL) error {
 	var failed *url.Error
 	if errors.As(err, &failed) {

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// maxName leaves room in the 253 characters of an approver's name.
+// maxName keeps a name well within the 253 characters allowed for an approver.
 const maxName = 200
 
 // person is the content of a session.
@@ -25,7 +25,7 @@ type person struct {
 	Groups []string
 }
 
-// claims are those of an ID token or of the UserInfo endpoint.
+// claims holds the claims of an ID token or of a UserInfo response.
 type claims map[string]json.RawMessage
 
 // identify redeems an authorization code.
@@ -86,7 +86,8 @@ func (c *Client) verify(ctx context.Context, provider *oidc.Provider, token *oau
 	return found, nil
 }
 
-// admit keeps only the mapped groups, since all of them may not fit in a cookie.
+// admit returns ErrNoAccess unless who is in a mapped group. It drops the other groups, which might not fit in
+// a cookie.
 func (c *Client) admit(who *person) error {
 	total := len(who.Groups)
 	who.Groups = slices.DeleteFunc(who.Groups, func(group string) bool { return len(c.config.Groups[group]) == 0 })
@@ -118,10 +119,10 @@ func (c claims) addUserInfo(ctx context.Context, provider *oidc.Provider, token 
 	return err
 }
 
-// name is safe as the author of a commit, and on one line of its message.
+// name returns the person's name, sanitized for use as a commit author and on one line of a commit message.
 func (c claims) name(claim string) string {
 	name := c.text(claim)
-	// Anyone can enter another person's address.
+	// An unverified email address could be anyone's.
 	if unverified := strings.Trim(string(c["email_verified"]), `"`) == "false"; claim == "" && !unverified {
 		name = c.text("email")
 	}

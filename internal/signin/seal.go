@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// The purpose of a sealed value is its prefix. It is authenticated, so one kind never passes for
-// the other.
+// A sealed value starts with its purpose. The prefix is authenticated, so an attempt cannot be used as a
+// session or vice versa.
 const (
 	purposeAttempt = "attempt."
 	purposeSession = "session."

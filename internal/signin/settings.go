@@ -89,7 +89,7 @@ func (s *Settings) readGroups(c *Config) error {
 	}
 	c.Groups = map[string][]server.Scope{}
 	for _, mapping := range s.groups {
-		i := strings.LastIndex(mapping, "=") // an LDAP group's name contains some too
+		i := strings.LastIndex(mapping, "=") // an LDAP group name also contains "="
 		scope := server.Scope(mapping[i+1:])
 		if i <= 0 || !slices.Contains([]server.Scope{server.ScopeOperator, server.ScopeRead, server.ScopeCrawler}, scope) {
 			return fmt.Errorf("--oidc-group %q must be GROUP=SCOPE, with operator, read or crawler", mapping)

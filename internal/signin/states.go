@@ -23,7 +23,7 @@ const (
 	statePrefix = "sign-in.rendimiento.ai/"
 )
 
-// conflictBackoff outlasts a team that signs in at once.
+// conflictBackoff retries long enough for a whole team to sign in at once.
 var conflictBackoff = wait.Backoff{Steps: 12, Duration: 10 * time.Millisecond, Factor: 1.4, Jitter: 1}
 
 // States records the states of recent sign-ins on one Kubernetes Lease, so that every replica

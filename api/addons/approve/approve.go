@@ -17,38 +17,39 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// Why a plan cannot be approved.
+// Reasons why a plan cannot be approved.
 var (
-	// ErrGone: there is no such object.
+	// ErrGone means that the Addon does not exist.
 	ErrGone = errors.New("the add-on does not exist")
-	// ErrDeleting: the object is being deleted.
+	// ErrDeleting means that the Addon is being deleted.
 	ErrDeleting = errors.New("the add-on is being deleted")
-	// ErrSuspended: nothing is applied for now.
+	// ErrSuspended means that the Addon is suspended or paused.
 	ErrSuspended = errors.New("the add-on is suspended")
-	// ErrNothing: no plan waits.
+	// ErrNothing means that no plan is waiting for approval.
 	ErrNothing = errors.New("no plan waits for approval")
-	// ErrOther: the plan that waits is another one.
+	// ErrOther means that the pending plan differs from the requested one.
 	ErrOther = errors.New("a different plan is pending")
 )
 
-// Client reads live, and writes.
+// Client reads and patches Addons. It must bypass the cache.
 type Client interface {
 	Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error
 	Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error
 }
 
-// Request is who approves what.
+// Request identifies the plan to approve and the approver.
 type Request struct {
-	// Plan is the hash of the plan; empty for the one that the status shows.
+	// Plan is the hash of the plan. Empty means the plan in the status.
 	Plan string
-	// Who approves it, for the history.
+	// Who is the approver's name, which is recorded in the history.
 	Who string
-	// Sign is a keyed hash, and set if Who is proved. What it signs is verified.
+	// Sign computes a keyed hash. Set it only if Who is authenticated: a signed approval is recorded as
+	// verified.
 	Sign func([]byte) string
 }
 
-// Ask writes the approval on the add-on, unless it is there, and returns the object. To approve
-// again what has failed is to try it at once. With a uid, another object of the same name is none.
+// Ask records the approval on the Addon, unless it is already recorded, and returns the Addon. Approving a
+// failed plan again triggers an immediate retry. If uid is set, an Addon with a different UID yields ErrGone.
 func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Addon, error) {
 	var a addons.Addon
 	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error {
@@ -57,7 +58,7 @@ func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Ad
 			return err
 		}
 		plan, err := choose(&a, uid, r.Plan)
-		if err != nil || approved(&a, plan, r) && !failed(&a) {
+		if err != nil || alreadyApproved(&a, plan, r) && !failed(&a) {
 			return err
 		}
 		return write(ctx, c, &a, plan, r)
@@ -72,10 +73,10 @@ func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Ad
 }
 
 // choose returns the hash of the plan to approve.
-func choose(a *addons.Addon, uid, asked string) (string, error) {
-	waiting := ""
+func choose(a *addons.Addon, uid, requested string) (string, error) {
+	pending := ""
 	if a.Status.Plan != nil {
-		waiting = a.Status.Plan.Hash
+		pending = a.Status.Plan.Hash
 	}
 	switch {
 	case uid != "" && string(a.UID) != uid:
@@ -84,19 +85,19 @@ func choose(a *addons.Addon, uid, asked string) (string, error) {
 		return "", ErrDeleting
 	case a.Suspended():
 		return "", fmt.Errorf("%w: set spec.suspend to false, and remove the annotation %s", ErrSuspended, addons.AnnotationPaused)
-	case asked != "" && asked == a.Spec.Approve && waiting == "":
-		return asked, nil // a repeated call, after the plan was applied
-	case waiting == "", a.Status.Phase == addons.PhaseBlocked:
-		how := strings.TrimSuffix(string(cmp.Or(a.Status.Phase, addons.PhasePending))+": "+a.Status.Message, ": ")
-		return "", fmt.Errorf("%w: it is %s%s", ErrNothing, how, Remedy(a))
-	case asked != "" && asked != waiting:
-		return "", fmt.Errorf("%w: it is %s, not %s: review it with `fairlead addon diff %s` and approve that plan", ErrOther, waiting, asked, a.Name)
+	case requested != "" && requested == a.Spec.Approve && pending == "":
+		return requested, nil // a repeated call, after the plan was applied
+	case pending == "", a.Status.Phase == addons.PhaseBlocked:
+		state := strings.TrimSuffix(string(cmp.Or(a.Status.Phase, addons.PhasePending))+": "+a.Status.Message, ": ")
+		return "", fmt.Errorf("%w: it is %s%s", ErrNothing, state, Remedy(a))
+	case requested != "" && requested != pending:
+		return "", fmt.Errorf("%w: it is %s, not %s: review it with `fairlead addon diff %s` and approve that plan", ErrOther, pending, requested, a.Name)
 	}
-	return waiting, nil
+	return pending, nil
 }
 
-// Remedy says what to do instead about an add-on of which no plan waits for approval; it is empty
-// if there is nothing.
+// Remedy returns a message suffix with advice for an add-on that has no plan to approve, or "" if there is no
+// advice.
 func Remedy(a *addons.Addon) string {
 	switch a.Status.Phase {
 	case addons.PhaseBlocked:
@@ -107,37 +108,37 @@ func Remedy(a *addons.Addon) string {
 	return ""
 }
 
-// failed says whether the last try failed, with all that a asks for.
+// failed reports whether the last attempt to sync the current generation failed.
 func failed(a *addons.Addon) bool {
 	return a.Status.Phase == addons.PhaseError && a.Status.ObservedGeneration == a.Generation
 }
 
-// approved says whether somebody's word is there already: whoever approves first is kept, and
-// a word that is verified goes over one that is not.
-func approved(a *addons.Addon, plan string, r Request) bool {
+// alreadyApproved reports whether plan has an approval that r must not overwrite. The first approver is
+// retained, except that a verified approval replaces an unverified one.
+func alreadyApproved(a *addons.Addon, plan string, r Request) bool {
 	if a.Spec.Approve != plan {
 		return false
 	}
 	if r.Sign == nil {
 		return true
 	}
-	said, _ := readMark(a)
-	return said.Plan == plan && said.verified(a, r.Sign)
+	recorded, _ := readRecord(a)
+	return recorded.Plan == plan && recorded.verified(a, r.Sign)
 }
 
 func write(ctx context.Context, c Client, a *addons.Addon, plan string, r Request) error {
 	before := a.DeepCopy()
 	if a.Spec.Approve == plan && failed(a) {
-		a.Spec.SyncRequest++ // or nothing of the spec would change
+		a.Spec.SyncRequest++ // the spec must change to trigger a retry
 	}
-	if !approved(a, plan, r) {
-		mark, err := newMark(a, plan, r)
+	if !alreadyApproved(a, plan, r) {
+		annotation, err := newRecord(a, plan, r)
 		if err != nil {
 			return err
 		}
-		metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationApprovedBy, mark)
+		metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationApprovedBy, annotation)
 	}
 	a.Spec.Approve = plan
-	// The lock keeps it from approving what came in between.
+	// The optimistic lock prevents approving on the basis of an Addon that has changed since it was read.
 	return c.Patch(ctx, a, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
 }

@@ -22,12 +22,12 @@ var variableForm = regexp.MustCompile(`^[_A-Za-z][_A-Za-z0-9]*$`)
 // build checks the fields that control how a source is rendered.
 func (p *problems) build(spec *addons.AddonSpec) {
 	eachItem(p, "valuesFiles", spec.ValuesFiles, maxValuesFiles, func(field, file string) {
-		if p.within(field, file, maxPath) {
+		if p.required(field, file, maxPath) {
 			p.repositoryPath(field, strings.TrimPrefix(file, addons.ChartFilePrefix))
 		}
 	})
 	eachItem(p, "parameters", spec.Parameters, maxParameters, func(field string, v addons.Parameter) {
-		p.within(field+".name", v.Name, maxPath)
+		p.required(field+".name", v.Name, maxPath)
 		p.atMost(field+".value", v.Value, maxText)
 	})
 	eachItem(p, "images", spec.Images, maxItems, p.image)
@@ -59,7 +59,7 @@ func (p *problems) kustomize(k *addons.Kustomize) {
 	eachItem(p, "kustomize.components", k.Components, maxItems, p.pathText)
 	eachItem(p, "kustomize.images", k.Images, maxItems, p.image)
 	eachItem(p, "kustomize.replicas", k.Replicas, maxItems, func(field string, r addons.Replica) {
-		p.within(field+".name", r.Name, maxName)
+		p.required(field+".name", r.Name, maxName)
 		if r.Count < 0 {
 			p.add(field+".count", "%s.count must not be negative", field)
 		}
@@ -85,7 +85,7 @@ func (p *problems) substitute(s *addons.Substitute) {
 }
 
 func (p *problems) image(field string, image addons.Image) {
-	p.within(field+".name", image.Name, maxPath)
+	p.required(field+".name", image.Name, maxPath)
 	p.atMost(field+".newName", image.NewName, maxPath)
 	p.atMost(field+".newTag", image.NewTag, maxName)
 	p.atMost(field+".digest", image.Digest, maxName)
@@ -103,13 +103,13 @@ func (p *problems) metadata(field string, m *addons.Metadata) {
 }
 
 func (p *problems) dataRef(field string, ref addons.DataRef) {
-	p.within(field+".name", ref.Name, maxName)
+	p.required(field+".name", ref.Name, maxName)
 	if ref.Namespace != "" {
 		p.label(field+".namespace", ref.Namespace)
 	}
 }
 
-func (p *problems) pathText(field, value string) { p.within(field, value, maxPath) }
+func (p *problems) pathText(field, value string) { p.required(field, value, maxPath) }
 
 func inRepository(valuesFile string) bool {
 	return !strings.HasPrefix(valuesFile, addons.ChartFilePrefix)

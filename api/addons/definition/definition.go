@@ -12,16 +12,16 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Definition is a file that defines an add-on.
+// Definition is a parsed add-on definition file.
 type Definition struct {
-	// Name of the add-on.
+	// Name is the name of the add-on.
 	Name string
-	// Spec is that of its Addon object. Source.Git.Repo is empty for a folder of the
-	// repository that has the file: an Addon needs it, so whoever knows it sets it.
+	// Spec is the spec of the Addon. Source.Git.Repo is empty if the source is in the same repository as the
+	// definition; the caller must then set it, because an Addon requires it.
 	Spec addons.AddonSpec
 }
 
-// Addon is the object that is defined. It shares nothing with d.
+// Addon returns the Addon object that d defines. It shares no memory with d.
 func (d *Definition) Addon() *addons.Addon {
 	return &addons.Addon{
 		TypeMeta:   metav1.TypeMeta{APIVersion: addons.GroupVersion.String(), Kind: "Addon"},
@@ -30,8 +30,8 @@ func (d *Definition) Addon() *addons.Addon {
 	}
 }
 
-// content is what may be in a file: every field of the spec, but for its source, which is
-// helm or git here, its values, which are a map, and what is refused.
+// content is the schema of a definition file. It has the fields of AddonSpec, except that helm and git replace
+// source, values is a map, and unsupportedFields are rejected.
 type content struct {
 	Name   string             `json:"name"`
 	Helm   *addons.HelmSource `json:"helm"`
@@ -41,8 +41,8 @@ type content struct {
 	addons.AddonSpec `json:",inline"`
 }
 
-// refused are the fields of a spec that no file has, and what to do instead.
-var refused = map[string]string{
+// unsupportedFields maps the fields that a definition must not have to advice for the user.
+var unsupportedFields = map[string]string{
 	"apiVersion":        "it is not a Kubernetes manifest; write the fields of the Addon's spec, and name",
 	"source":            "put helm or git at the top level",
 	"plugin":            "config management plugins are not supported; commit the plugin's output",
@@ -72,7 +72,7 @@ func Parse(file string, data []byte) (*Definition, error) {
 		return nil, fmt.Errorf("%s: %w", file, err)
 	}
 	if c.Helm != nil && c.Git == nil && slices.ContainsFunc(c.ValuesFiles, inRepository) {
-		c.Git = &addons.GitSource{} // the repository that has the definition
+		c.Git = &addons.GitSource{} // the repository that holds the definition
 	}
 	c.Source = addons.AddonSource{Helm: c.Helm, Git: c.Git}
 	if c.AddonSpec.Values, err = yamlOf(c.Values); err != nil {

@@ -13,11 +13,11 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// maxBytes bounds a file: an object that is larger cannot be stored.
+// maxBytes limits the size of a file, because Kubernetes cannot store a larger object.
 const maxBytes = 1 << 20
 
-// document is a file in two forms: its values as Helm and kubectl read them, with YAML 1.1
-// words such as yes, and its nodes, which know their lines.
+// document is a file parsed twice: into values as Helm and kubectl read them, with YAML 1.1 booleans such as
+// yes, and into nodes that carry line numbers.
 type document struct {
 	json  []byte
 	value any
@@ -40,7 +40,7 @@ func read(data []byte) (*document, error) {
 	return doc, err
 }
 
-// onlyNode is the content of the file's document.
+// onlyNode returns the root node of the file's single YAML document.
 func onlyNode(data []byte) (*yaml3.Node, error) {
 	decoder := yaml3.NewDecoder(bytes.NewReader(data))
 	var first, next yaml3.Node
@@ -62,7 +62,7 @@ func onlyNode(data []byte) (*yaml3.Node, error) {
 	}
 }
 
-// decode reads JSON with numbers as they are.
+// decode parses JSON and keeps numbers as json.Number, so that they lose no precision.
 func decode(data []byte) (any, error) {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
@@ -71,8 +71,8 @@ func decode(data []byte) (any, error) {
 	return value, err
 }
 
-// yamlOf is a map as YAML text, its keys in order, so that two files that say the same make
-// the same object. It is empty if the map is.
+// yamlOf converts a JSON object to YAML with sorted keys, so that equivalent files produce the same Addon. It
+// returns "" for an empty object.
 func yamlOf(raw json.RawMessage) (string, error) {
 	if len(raw) == 0 {
 		return "", nil
@@ -85,20 +85,20 @@ func yamlOf(raw json.RawMessage) (string, error) {
 	if len(values) == 0 {
 		return "", nil
 	}
-	text, err := yaml2.Marshal(native(values))
+	text, err := yaml2.Marshal(nativeNumbers(values))
 	return string(text), err
 }
 
-// native is v with numbers that YAML has.
-func native(v any) any {
+// nativeNumbers replaces each json.Number in v with a Go number, in place, so that YAML encodes it as a number.
+func nativeNumbers(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
 		for key, value := range v {
-			v[key] = native(value)
+			v[key] = nativeNumbers(value)
 		}
 	case []any:
 		for i, value := range v {
-			v[i] = native(value)
+			v[i] = nativeNumbers(value)
 		}
 	case json.Number:
 		return number(v)
@@ -113,6 +113,6 @@ func number(n json.Number) any {
 	if u, err := strconv.ParseUint(n.String(), 10, 64); err == nil {
 		return u
 	}
-	f, _ := n.Float64() // it was one
+	f, _ := n.Float64() // the JSON decoder has validated it
 	return f
 }

@@ -40,7 +40,7 @@ func (p *problems) ignoreDifferences(all []addons.IgnoredDifference) {
 	for i, d := range all {
 		field := fmt.Sprintf("ignoreDifferences[%d]", i)
 		p.atMost(field+".group", d.Group, maxName)
-		p.within(field+".kind", d.Kind, maxLabel)
+		p.required(field+".kind", d.Kind, maxLabel)
 		p.atMost(field+".namespace", d.Namespace, maxLabel)
 		p.atMost(field+".name", d.Name, maxName)
 		if len(d.JSONPointers) == 0 {
@@ -55,7 +55,7 @@ func (p *problems) ignoreDifferences(all []addons.IgnoredDifference) {
 
 func (p *problems) patches(list string, all []addons.Patch) {
 	eachItem(p, list, all, maxPatches, func(field string, patch addons.Patch) {
-		p.within(field+".patch", patch.Patch, maxText)
+		p.required(field+".patch", patch.Patch, maxText)
 		if patch.Target != nil {
 			p.target(field+".target", *patch.Target)
 		}
@@ -86,7 +86,7 @@ func (p *problems) dependsOn(name string, all []addons.Dependency) {
 	for i, d := range all {
 		field := fmt.Sprintf("dependsOn[%d].name", i)
 		switch {
-		case !p.within(field, d.Name, maxLabel):
+		case !p.required(field, d.Name, maxLabel):
 		case d.Name == name:
 			p.add(field, "an add-on cannot depend on itself: take its own name off dependsOn")
 		case seen[d.Name]:

@@ -9,8 +9,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// The rules are those of the schema of an Addon, in its words, with the fields as a file has
-// them. Fields that a list of an Addon may have are in lists.go.
+// These rules mirror the validation of the Addon CRD and its messages, using the field paths of a definition
+// file. The rules for lists are in lists.go.
 
 const (
 	maxLabel   = 63
@@ -25,22 +25,22 @@ const (
 )
 
 var (
-	labelForm    = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`)
-	releaseForm  = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`)
-	chartForm    = regexp.MustCompile(`^[A-Za-z0-9._-]+(/[A-Za-z0-9._-]+)*$`)
-	versionForm  = regexp.MustCompile(`^[-0-9A-Za-z._+*^~<>=!|, ]+$`)
-	helmRepoForm = regexp.MustCompile(`^(https?|oci)://[^/]`)
-	gitRepoForm  = regexp.MustCompile(`^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$`)
-	revisionForm = regexp.MustCompile(`^[^\s-]\S*$`)
-	secretForm   = regexp.MustCompile(`^((https?|oci)://[^/]*|ssh://[^/]*:[^/]*)@`)
-	digestForm   = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
-	semverForm   = regexp.MustCompile(`^v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$`)
-	metadataForm = regexp.MustCompile(`^[-0-9A-Za-z]+(\.[-0-9A-Za-z]+)*$`)
-	durationForm = regexp.MustCompile(`^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$`)
-	upForm       = regexp.MustCompile(`(^|/)[.][.](/|$)`)
+	labelForm       = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?$`)
+	releaseForm     = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`)
+	chartForm       = regexp.MustCompile(`^[A-Za-z0-9._-]+(/[A-Za-z0-9._-]+)*$`)
+	versionForm     = regexp.MustCompile(`^[-0-9A-Za-z._+*^~<>=!|, ]+$`)
+	helmRepoForm    = regexp.MustCompile(`^(https?|oci)://[^/]`)
+	gitRepoForm     = regexp.MustCompile(`^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$`)
+	revisionForm    = regexp.MustCompile(`^[^\s-]\S*$`)
+	credentialsForm = regexp.MustCompile(`^((https?|oci)://[^/]*|ssh://[^/]*:[^/]*)@`)
+	digestForm      = regexp.MustCompile(`^sha256:[0-9a-f]{64}$`)
+	semverForm      = regexp.MustCompile(`^v?[0-9]+\.[0-9]+\.[0-9]+([-+][-+.0-9A-Za-z]+)?$`)
+	metadataForm    = regexp.MustCompile(`^[-0-9A-Za-z]+(\.[-0-9A-Za-z]+)*$`)
+	durationForm    = regexp.MustCompile(`^([0-9]{1,5}h)?([0-9]{1,5}m)?([0-9]{1,5}s)?$`)
+	parentDirForm   = regexp.MustCompile(`(^|/)[.][.](/|$)`)
 )
 
-// rules finds what the fields say and may not.
+// rules validates the field values of d.
 func (p *problems) rules(d *Definition) {
 	p.label("name", d.Name)
 	p.label("namespace", d.Spec.Namespace)
@@ -109,10 +109,10 @@ func (p *problems) source(d *Definition) {
 
 func (p *problems) helm(s *addons.HelmSource) {
 	switch {
-	case !p.within("helm.repo", s.Repo, maxURL):
+	case !p.required("helm.repo", s.Repo, maxURL):
 	case !helmRepoForm.MatchString(s.Repo):
 		p.add("helm.repo", "helm.repo must be a URL that begins with https://, http:// or oci://")
-	case secretForm.MatchString(s.Repo):
+	case credentialsForm.MatchString(s.Repo):
 		p.add("helm.repo", "helm.repo may hold no user or password: put them in a Secret and name it in helm.credentialsSecretRef")
 	}
 	p.matches("helm.chart", s.Chart, maxName, chartForm, "the name of a chart has letters, digits, dots, dashes and underscores")
@@ -128,10 +128,10 @@ func (p *problems) helm(s *addons.HelmSource) {
 
 func (p *problems) git(s *addons.GitSource) {
 	switch {
-	case s.Repo == "" || !p.within("git.repo", s.Repo, maxURL):
+	case s.Repo == "" || !p.required("git.repo", s.Repo, maxURL):
 	case !gitRepoForm.MatchString(s.Repo):
 		p.add("git.repo", "git.repo must be owner/name, a URL that begins with https://, http:// or file:///, or an absolute path; for SSH, use ssh://user@host/path or user@host:path")
-	case secretForm.MatchString(s.Repo):
+	case credentialsForm.MatchString(s.Repo):
 		p.add("git.repo", "git.repo may hold no user or password: put them in a Secret and name it in git.credentialsSecretRef")
 	}
 	p.repositoryPath("git.path", s.Path)
@@ -147,14 +147,14 @@ func (p *problems) repositoryPath(field, value string) {
 	case !p.atMost(field, value, maxPath):
 	case strings.HasPrefix(value, "/"):
 		p.add(field, "%s must be relative to the top of the repository: take the first slash off", field)
-	case upForm.MatchString(value):
+	case parentDirForm.MatchString(value):
 		p.add(field, "%s may not leave the repository: write it without .. parts", field)
 	}
 }
 
 func (p *problems) credentials(field string, ref *addons.SecretRef) {
 	if ref != nil {
-		p.within(field+".name", ref.Name, maxName)
+		p.required(field+".name", ref.Name, maxName)
 	}
 }
 
@@ -167,15 +167,15 @@ func (p *problems) releaseName(d *Definition) {
 	}
 }
 
-// matches finds a value that is missing, too long, or not of its form.
+// matches reports a value that is missing, too long or does not match form.
 func (p *problems) matches(field, value string, most int, form *regexp.Regexp, remedy string) {
-	if p.within(field, value, most) && !form.MatchString(value) {
+	if p.required(field, value, most) && !form.MatchString(value) {
 		p.add(field, "%s is %s: %s", field, quoted(value), remedy)
 	}
 }
 
-// within finds a value that is missing or too long.
-func (p *problems) within(field, value string, most int) bool {
+// required reports a value that is missing or too long. It returns true if the value is neither.
+func (p *problems) required(field, value string, most int) bool {
 	if value == "" {
 		p.add(field, "%s is missing", field)
 		return false
@@ -191,7 +191,7 @@ func (p *problems) atMost(field, value string, most int) bool {
 	return n <= most
 }
 
-// quoted is a value as an error shows it.
+// quoted quotes a value for an error message, and truncates a long one.
 func quoted(value string) string {
 	if r := []rune(value); len(r) > maxLabel {
 		value = string(r[:maxLabel]) + "…"

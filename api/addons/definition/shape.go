@@ -14,10 +14,10 @@ import (
 	yaml3 "go.yaml.in/yaml/v3"
 )
 
-// problems are what is wrong with a file.
+// problems collects the validation errors of a file.
 type problems struct {
 	file  string
-	lines map[string]int // by field, as git.path or dependsOn[0].name
+	lines map[string]int // line numbers by field path, such as git.path or dependsOn[0].name
 	found []problem
 }
 
@@ -26,7 +26,7 @@ type problem struct {
 	text string
 }
 
-// add tells what is wrong with a field, at its line or at that of what should have it.
+// add records an error at the field's line. For a missing field, it uses the line of the nearest parent.
 func (p *problems) add(field, format string, args ...any) {
 	line, known := p.lines[field]
 	for !known && field != "" {
@@ -36,7 +36,7 @@ func (p *problems) add(field, format string, args ...any) {
 	p.found = append(p.found, problem{line, fmt.Sprintf(format, args...)})
 }
 
-// err is all that was found, in the order of the file.
+// err joins all recorded errors in line order. It returns nil if there are none.
 func (p *problems) err() error {
 	slices.SortStableFunc(p.found, func(a, b problem) int { return a.line - b.line })
 	all := make([]error, 0, len(p.found))
@@ -46,7 +46,7 @@ func (p *problems) err() error {
 	return errors.Join(all...)
 }
 
-// duplicates finds keys that are twice in a map, of values too.
+// duplicates reports duplicate keys in every mapping, including chart values.
 func (p *problems) duplicates(node *yaml3.Node) {
 	if node.Kind == yaml3.MappingNode {
 		seen := map[string]int{}
@@ -64,7 +64,7 @@ func (p *problems) duplicates(node *yaml3.Node) {
 	}
 }
 
-// nameOf is a key as it is in JSON: yes, on and true are one.
+// nameOf returns a key as it appears after conversion to JSON, where yes, on and true are the same key.
 func nameOf(key *yaml3.Node) string {
 	var value any
 	if key.Kind != yaml3.ScalarNode || key.Style != 0 || yaml2.Unmarshal([]byte(key.Value), &value) != nil || value == nil {
@@ -73,7 +73,7 @@ func nameOf(key *yaml3.Node) string {
 	return fmt.Sprint(value)
 }
 
-// shape finds fields that there are not, and values of another type than their field.
+// shape reports unknown fields and values of the wrong type.
 func (p *problems) shape(doc *document) {
 	p.lines[""] = doc.node.Line
 	if doc.value == nil {
@@ -83,13 +83,13 @@ func (p *problems) shape(doc *document) {
 	p.check("", doc.node, doc.value, reflect.TypeFor[content]())
 }
 
-// check compares value, which node says, with the type that the field has. Null is like no
-// value. As types end, so does this, whatever the aliases lead to.
+// check validates value against the field's type t; node supplies line numbers. Null counts as absent. The
+// recursion follows t, so cyclic YAML aliases cannot make it loop.
 func (p *problems) check(field string, node *yaml3.Node, value any, t reflect.Type) {
 	if value == nil {
 		return
 	}
-	is := func(ok bool, want string) {
+	expect := func(ok bool, want string) {
 		if !ok {
 			p.add(field, "%s", strings.TrimPrefix(field+" ", " ")+want)
 		}
@@ -97,31 +97,31 @@ func (p *problems) check(field string, node *yaml3.Node, value any, t reflect.Ty
 	switch {
 	case t == reflect.TypeFor[json.RawMessage]():
 		_, ok := value.(map[string]any)
-		is(ok, "must be a map: write nested YAML, not a string")
+		expect(ok, "must be a map: write nested YAML, not a string")
 	case t.Kind() == reflect.Pointer:
 		p.check(field, node, value, t.Elem())
 	case t.Kind() == reflect.Struct:
 		object, ok := value.(map[string]any)
-		is(ok, "must be a map of fields")
+		expect(ok, "must be a map of fields")
 		p.checkFields(field, node, object, t)
 	case t.Kind() == reflect.Map:
 		object, ok := value.(map[string]any)
-		is(ok, "must be a map")
+		expect(ok, "must be a map")
 		p.checkEntries(field, node, object, t.Elem())
 	case t.Kind() == reflect.Slice:
 		list, ok := value.([]any)
-		is(ok, "must be a list")
+		expect(ok, "must be a list")
 		p.checkItems(field, node, list, t.Elem())
 	case t.Kind() == reflect.String:
 		_, ok := value.(string)
-		is(ok, "must be a string: put it in quotes")
+		expect(ok, "must be a string: put it in quotes")
 	case t.Kind() == reflect.Bool:
 		_, ok := value.(bool)
-		is(ok, "must be true or false")
+		expect(ok, "must be true or false")
 	default:
 		n, _ := value.(json.Number)
 		_, err := strconv.ParseInt(n.String(), 10, t.Bits())
-		is(err == nil, "must be a whole number")
+		expect(err == nil, "must be a whole number")
 	}
 }
 
@@ -131,15 +131,15 @@ func (p *problems) checkFields(field string, node *yaml3.Node, object map[string
 		key, child := entry(node, name)
 		path := strings.TrimPrefix(field+"."+name, ".")
 		p.lines[path] = key.Line
-		of, ok := known[name]
-		why, no := refused[path]
+		fieldType, ok := known[name]
+		advice, unsupported := unsupportedFields[path]
 		switch {
-		case no:
-			p.add(path, "a definition has no %s: %s", path, why)
+		case unsupported:
+			p.add(path, "a definition has no %s: %s", path, advice)
 		case !ok:
 			p.add(path, "unknown field %q", path)
 		default:
-			p.check(path, child, object[name], of)
+			p.check(path, child, object[name], fieldType)
 		}
 	}
 }
@@ -155,7 +155,7 @@ func (p *problems) checkEntries(field string, node *yaml3.Node, object map[strin
 func (p *problems) checkItems(field string, node *yaml3.Node, list []any, t reflect.Type) {
 	for i, value := range list {
 		path, child := fmt.Sprintf("%s[%d]", field, i), node
-		if node := target(node); i < len(node.Content) {
+		if node := resolveAlias(node); i < len(node.Content) {
 			child = node.Content[i]
 		}
 		p.lines[path] = child.Line
@@ -163,10 +163,10 @@ func (p *problems) checkItems(field string, node *yaml3.Node, list []any, t refl
 	}
 }
 
-// entry is the key and the value at name in a map, or the map itself if it has them from another
-// by a merge.
+// entry returns the key and value nodes for name in a mapping. If the entry comes from a YAML merge, it returns
+// node for both.
 func entry(node *yaml3.Node, name string) (key, value *yaml3.Node) {
-	in := target(node)
+	in := resolveAlias(node)
 	if in.Kind == yaml3.MappingNode {
 		for i := 0; i+1 < len(in.Content); i += 2 {
 			if nameOf(in.Content[i]) == name {
@@ -177,15 +177,14 @@ func entry(node *yaml3.Node, name string) (key, value *yaml3.Node) {
 	return node, node
 }
 
-func target(node *yaml3.Node) *yaml3.Node {
+func resolveAlias(node *yaml3.Node) *yaml3.Node {
 	if node.Kind == yaml3.AliasNode {
 		return node.Alias
 	}
 	return node
 }
 
-// fieldsOf are the fields of a struct by their names in JSON, those of the struct itself over
-// those of one in it.
+// fieldsOf returns the field types of a struct by JSON name. The struct's own fields override embedded ones.
 func fieldsOf(t reflect.Type) map[string]reflect.Type {
 	fields := map[string]reflect.Type{}
 	for i := range t.NumField() {

@@ -19,7 +19,7 @@ var (
 	oddInScalar = regexp.MustCompile(`^(-|[\w./-]+:)?` + oddSpace + `|` + oddSpace + `(#|$)`)
 )
 
-// indentation looks for the invisible causes of a syntax error.
+// indentation reports invisible causes of a syntax error: tabs and non-ASCII spaces.
 func (p *problems) indentation(data []byte) {
 	for i, line := range strings.Split(string(data), "\n") {
 		switch {
@@ -31,7 +31,7 @@ func (p *problems) indentation(data []byte) {
 	}
 }
 
-// oddSpaces finds the same characters where they parse, but silently become part of a key or value.
+// oddSpaces reports non-ASCII spaces that parse, but silently become part of a key or value.
 func (p *problems) oddSpaces(node *yaml3.Node) {
 	if node.Kind == yaml3.ScalarNode && node.Style == 0 && oddInScalar.MatchString(node.Value) {
 		p.found = append(p.found, problem{node.Line, oddSpaceMessage})

@@ -25,35 +25,35 @@ import (
 // AnnotationBy names who requested an Addon's deletion, for the activity timeline.
 const AnnotationBy = "rendimiento.ai/removed-by"
 
-// Why an add-on is not deleted.
+// Reasons why an Addon cannot be deleted.
 var (
-	// ErrGone: there is no such object.
+	// ErrGone means that the Addon does not exist.
 	ErrGone = errors.New("the add-on does not exist")
-	// ErrDeleting: it is being deleted already, with the other answer to what becomes of its
-	// objects.
+	// ErrDeleting means that the Addon is already being deleted with the opposite uninstall setting.
 	ErrDeleting = errors.New("the add-on is being deleted already")
-	// ErrGit: its definition is in git, from where it would come back.
+	// ErrGit means that the Addon is defined in git, so the next sync would recreate it.
 	ErrGit = errors.New("the add-on is defined in git")
 )
 
-// takeOff bounds how long the mark is tried to be taken off an object that was not deleted.
-const takeOff = 5 * time.Second
+// unmarkTimeout bounds the removal of the uninstall annotation after a failed deletion.
+const unmarkTimeout = 5 * time.Second
 
-// patience outlasts the writes of a workflow that saw the mark: some 2 s.
-func patience() wait.Backoff {
+// conflictBackoff retries for about 2 s, which outlasts the status writes that the annotation triggers in the
+// workflow.
+func conflictBackoff() wait.Backoff {
 	return wait.Backoff{Steps: 9, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.1}
 }
 
-// Client reads live, and writes.
+// Client reads, patches and deletes Addons. It must bypass the cache.
 type Client interface {
 	Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error
 	Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error
 	Delete(ctx context.Context, obj client.Object, opts ...client.DeleteOption) error
 }
 
-// Ask deletes the add-on of that name, and its objects too if uninstall; it returns the
-// object as it was deleted. One that is being deleted in the same way is no error. With
-// ErrDeleting and ErrGit the object is returned too.
+// Ask deletes the named Addon and, if uninstall is true, its objects. It returns the Addon as it was when
+// deleted, and succeeds if the same kind of deletion is already in progress. It also returns the Addon with
+// ErrDeleting and ErrGit.
 func Ask(ctx context.Context, c Client, name string, uninstall bool) (*addons.Addon, error) {
 	return AskAs(ctx, c, name, uninstall, "")
 }
@@ -61,7 +61,7 @@ func Ask(ctx context.Context, c Client, name string, uninstall bool) (*addons.Ad
 // AskAs is like Ask, and records the requester in AnnotationBy.
 func AskAs(ctx context.Context, c Client, name string, uninstall bool, requester string) (*addons.Addon, error) {
 	r := removal{client: c, name: name, uninstall: uninstall, requester: requester}
-	err := retry.RetryOnConflict(patience(), func() error { return r.attempt(ctx) })
+	err := retry.RetryOnConflict(conflictBackoff(), func() error { return r.attempt(ctx) })
 	if apierrors.IsNotFound(err) {
 		err = ErrGone
 	}
@@ -85,20 +85,20 @@ type removal struct {
 	requester string
 
 	addon addons.Addon
-	// marked: the mark on the object of this UID is ours.
+	// marked is true if this removal may have set the uninstall annotation on the Addon with uid.
 	marked bool
 	uid    types.UID
 }
 
-// attempt marks the object as it is now and deletes it as it is then. A conflict says that
-// somebody wrote in between: its workflow does when it sees the mark.
+// attempt reads, annotates and deletes the Addon. It returns a conflict if the Addon changes in between, which
+// is common because the workflow reacts to the annotation.
 func (r *removal) attempt(ctx context.Context) error {
 	r.addon = addons.Addon{}
 	if err := r.client.Get(ctx, client.ObjectKey{Name: r.name}, &r.addon); err != nil {
 		return err
 	}
 	if r.uid != "" && r.addon.UID != r.uid {
-		return ErrGone // another one of the same name is not what was asked for
+		return ErrGone // the Addon was deleted and recreated
 	}
 	r.uid = r.addon.UID
 	switch {
@@ -112,8 +112,8 @@ func (r *removal) attempt(ctx context.Context) error {
 	if err := r.mark(ctx); err != nil {
 		return err
 	}
-	// The resourceVersion is that of the object with the right mark: another writer can
-	// neither change what this deletion means, nor can it come late, after the mark is off.
+	// The precondition pins the version with the intended annotation. Another writer cannot change whether this
+	// deletion uninstalls, and a delayed request cannot take effect after unmark.
 	version := r.addon.ResourceVersion
 	return r.client.Delete(ctx, &r.addon, client.Preconditions{UID: &r.uid, ResourceVersion: &version})
 }
@@ -132,7 +132,7 @@ func (r *removal) mark(ctx context.Context) error {
 	} else {
 		delete(r.addon.Annotations, addons.AnnotationUninstall)
 	}
-	// Whether it was written is not known if there is no answer: then it may be ours.
+	// Set before the patch: a request without a response may still have been applied.
 	r.marked = r.marked || r.uninstall
 	err := r.client.Patch(ctx, &r.addon, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
 	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {
@@ -141,11 +141,11 @@ func (r *removal) mark(ctx context.Context) error {
 	return err
 }
 
-// unmark takes our mark off the object if it is not being deleted.
+// unmark removes the annotations that mark set, unless the Addon is being deleted.
 func (r *removal) unmark(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, takeOff)
+	ctx, cancel := context.WithTimeout(ctx, unmarkTimeout)
 	defer cancel()
-	err := retry.RetryOnConflict(patience(), func() error {
+	err := retry.RetryOnConflict(conflictBackoff(), func() error {
 		var a addons.Addon
 		if err := r.client.Get(ctx, client.ObjectKey{Name: r.name}, &a); err != nil {
 			return client.IgnoreNotFound(err)

@@ -46,11 +46,11 @@ type AddonList struct {
 // +kubebuilder:validation:Enum=Never;OnApproval
 type ReplacePolicy string
 
-// The policies.
+// The replace policies.
 const (
-	// ReplaceNever shows the replacement in the plan and does not do it.
+	// ReplaceNever shows the replacement in the plan and blocks the sync.
 	ReplaceNever ReplacePolicy = "Never"
-	// ReplaceOnApproval deletes the object and makes it anew once the plan was approved.
+	// ReplaceOnApproval deletes and recreates the object once the plan is approved.
 	ReplaceOnApproval ReplacePolicy = "OnApproval"
 )
 
@@ -247,24 +247,24 @@ type AddonSpec struct {
 
 // IgnoredDifference selects fields whose live values are preserved.
 type IgnoredDifference struct {
-	// group of the objects; empty for the core group.
+	// group is the API group of the objects. It is empty for the core group.
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	Group string `json:"group,omitempty"`
-	// kind of the objects.
+	// kind is the kind of the objects, such as Deployment.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	// +required
 	Kind string `json:"kind"`
-	// namespace of the objects; default: any.
+	// namespace limits the rule to one namespace. By default, all namespaces match.
 	// +kubebuilder:validation:MaxLength=63
 	// +optional
 	Namespace string `json:"namespace,omitempty"`
-	// name of the object; default: any.
+	// name limits the rule to objects with this name. By default, all names match.
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	Name string `json:"name,omitempty"`
-	// jsonPointers to the fields, such as /spec/replicas.
+	// jsonPointers are the JSON pointers of the fields to ignore, such as /spec/replicas.
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=32
 	// +kubebuilder:validation:items:MaxLength=1024
@@ -276,7 +276,7 @@ type IgnoredDifference struct {
 
 // Dependency refers to another add-on.
 type Dependency struct {
-	// name of the add-on.
+	// name is the name of the Addon to wait for.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	// +required

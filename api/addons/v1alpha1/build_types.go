@@ -118,7 +118,7 @@ type Image struct {
 
 // Replica sets the replica count of a workload.
 type Replica struct {
-	// name of the workload.
+	// name is the name of the workload.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +required
@@ -131,10 +131,10 @@ type Replica struct {
 
 // Metadata holds labels and annotations.
 type Metadata struct {
-	// labels to set.
+	// labels are the labels to set.
 	// +optional
 	Labels map[string]string `json:"labels,omitempty"`
-	// annotations to set.
+	// annotations are the annotations to set.
 	// +optional
 	Annotations map[string]string `json:"annotations,omitempty"`
 }
@@ -142,7 +142,7 @@ type Metadata struct {
 // Substitute holds the variables for Flux's ${VAR} substitution. Without any variable, nothing is
 // substituted.
 type Substitute struct {
-	// values are variables. They override those in from.
+	// values maps variable names to values. They override the variables in from.
 	// +optional
 	Values map[string]string `json:"values,omitempty"`
 	// from reads variables from Secrets and ConfigMaps. Later entries override earlier ones.
@@ -180,12 +180,12 @@ type Decryption struct {
 
 // DataRef names a Secret or ConfigMap.
 type DataRef struct {
-	// name of the object.
+	// name is the name of the Secret or ConfigMap.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +required
 	Name string `json:"name"`
-	// namespace of the object; default: the namespace that Fairlead runs in.
+	// namespace is the namespace of the Secret or ConfigMap. Defaults to the namespace that Fairlead runs in.
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$`
 	// +optional

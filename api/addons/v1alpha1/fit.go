@@ -6,10 +6,10 @@ import (
 	"unicode/utf8"
 )
 
-// MaxStatusBytes is what a status that Fit has cut is below, as JSON.
+// MaxStatusBytes is the upper bound on the JSON size of a status after Fit.
 const MaxStatusBytes = 256 << 10
 
-// The most that each list of a status holds. The schema has the same numbers.
+// Maximum lengths of the lists in a status. They must match the CRD schema.
 const (
 	maxObjects      = 500
 	maxPlanItems    = 100
@@ -21,14 +21,14 @@ const (
 	maxConditions   = 8
 )
 
-// The most that a text or list of a status takes, in bytes of JSON. A character may
-// need six of them, so that the schema, which counts characters, cannot bound a status.
+// Maximum sizes of the strings and lists in a status, in bytes of JSON. The schema cannot bound the size,
+// because it counts characters and an escaped character takes up to six bytes.
 const (
-	diffBytes    = 3000
-	whyBytes     = 4 << 10
-	messageBytes = 1 << 10
-	reasonBytes  = 512
-	whoBytes     = 253
+	diffBytes        = 3000
+	longMessageBytes = 4 << 10
+	messageBytes     = 1 << 10
+	reasonBytes      = 512
+	whoBytes         = 253
 	// nameBytes exceeds every hash, digest and description that Fairlead writes.
 	nameBytes = 64
 
@@ -40,20 +40,20 @@ const (
 	historyBytes  = 14 << 10
 )
 
-// Cut ends a text that is not whole.
+// Cut is the suffix of a truncated string.
 const Cut = " … (cut)"
 
-// Fit cuts s to what a status may hold: the first objects and items, the newest runs
-// and syncs, and the beginnings of texts. Counts stay those of the whole.
+// Fit truncates s to the status size limits. It retains the first objects and plan items, the newest hook runs
+// and syncs, and the start of each string. Counts still reflect the full lists.
 func (s *AddonStatus) Fit() {
-	s.Message = clip(s.Message, whyBytes)
-	s.Warning = clip(s.Warning, whyBytes)
-	s.Revision = clip(s.Revision, reasonBytes)
+	s.Message = truncate(s.Message, longMessageBytes)
+	s.Warning = truncate(s.Warning, longMessageBytes)
+	s.Revision = truncate(s.Revision, reasonBytes)
 	if s.Health != nil {
-		s.Health.Message = clip(s.Health.Message, messageBytes)
+		s.Health.Message = truncate(s.Health.Message, messageBytes)
 	}
 	for i := range s.Conditions {
-		s.Conditions[i].Message = clip(s.Conditions[i].Message, messageBytes)
+		s.Conditions[i].Message = truncate(s.Conditions[i].Message, messageBytes)
 	}
 	s.Conditions = s.Conditions[:min(len(s.Conditions), maxConditions)]
 	s.Objects = first(s.Objects, maxObjects, objectsBytes)
@@ -62,18 +62,18 @@ func (s *AddonStatus) Fit() {
 	s.fitReleases()
 	for i := range s.History {
 		e := &s.History[i]
-		e.Revision, e.Who, e.Message = clip(e.Revision, reasonBytes), clip(e.Who, whoBytes), clip(e.Message, messageBytes)
-		e.Commit, e.Author, e.Subject = clip(e.Commit, nameBytes), clip(e.Author, nameBytes), clip(e.Subject, 2*nameBytes)
+		e.Revision, e.Who, e.Message = truncate(e.Revision, reasonBytes), truncate(e.Who, whoBytes), truncate(e.Message, messageBytes)
+		e.Commit, e.Author, e.Subject = truncate(e.Commit, nameBytes), truncate(e.Author, nameBytes), truncate(e.Subject, 2*nameBytes)
 	}
 	s.History = last(s.History, maxHistory, historyBytes)
 }
 
 func (s *AddonStatus) fitPlan() {
 	if s.Plan != nil {
-		s.Plan.Risk = clip(s.Plan.Risk, messageBytes)
+		s.Plan.Risk = truncate(s.Plan.Risk, messageBytes)
 		for i := range s.Plan.Items {
-			s.Plan.Items[i].Unverified = clip(s.Plan.Items[i].Unverified, reasonBytes)
-			s.Plan.Items[i].Warning = clip(s.Plan.Items[i].Warning, reasonBytes)
+			s.Plan.Items[i].Unverified = truncate(s.Plan.Items[i].Unverified, reasonBytes)
+			s.Plan.Items[i].Warning = truncate(s.Plan.Items[i].Warning, reasonBytes)
 		}
 		s.Plan.Items = first(s.Plan.Items, maxPlanItems, planBytes)
 	}
@@ -82,9 +82,9 @@ func (s *AddonStatus) fitPlan() {
 	}
 	items := s.Preview.Items[:min(len(s.Preview.Items), maxPreviewItems)]
 	for i := range items {
-		// A large diff in front leaves room for those behind it.
+		// Each diff gets an equal share, so that a large one does not crowd out later items.
 		share := previewBytes/len(items) - size(items[i].ObjectRef) - 64
-		items[i].Diff = clip(items[i].Diff, min(share, diffBytes))
+		items[i].Diff = truncate(items[i].Diff, min(share, diffBytes))
 	}
 	s.Preview.Items = first(items, maxPreviewItems, previewBytes)
 }
@@ -92,11 +92,11 @@ func (s *AddonStatus) fitPlan() {
 func (s *AddonStatus) fitReleases() {
 	for i := range s.Releases {
 		r := &s.Releases[i]
-		r.Revision, r.Description = clip(r.Revision, whoBytes), clip(r.Description, nameBytes)
-		r.Hash, r.Render = clip(r.Hash, 2*nameBytes), clip(r.Render, nameBytes)
+		r.Revision, r.Description = truncate(r.Revision, whoBytes), truncate(r.Description, nameBytes)
+		r.Hash, r.Render = truncate(r.Hash, 2*nameBytes), truncate(r.Render, nameBytes)
 	}
 	if s.Rollback != nil {
-		s.Rollback.Reason = clip(s.Rollback.Reason, messageBytes)
+		s.Rollback.Reason = truncate(s.Rollback.Reason, messageBytes)
 	}
 }
 
@@ -106,12 +106,12 @@ func (s *AddonStatus) fitHooks() {
 	}
 	s.Hooks = first(s.Hooks, maxHooks, hooksBytes)
 	for i := range s.HookRuns {
-		s.HookRuns[i].Message = clip(s.HookRuns[i].Message, messageBytes)
+		s.HookRuns[i].Message = truncate(s.HookRuns[i].Message, messageBytes)
 	}
 	s.HookRuns = last(s.HookRuns, maxHookRuns, hookRunsBytes)
 }
 
-// first returns the items at the front that fit.
+// first returns the longest prefix of items that has at most most items and fits in bytes of JSON.
 func first[T any](items []T, most, bytes int) []T {
 	for i := range items {
 		if bytes -= size(items[i]) + 1; bytes < 0 || i == most {
@@ -121,7 +121,7 @@ func first[T any](items []T, most, bytes int) []T {
 	return items
 }
 
-// last returns the items at the end that fit.
+// last is like first, but returns a suffix.
 func last[T any](items []T, most, bytes int) []T {
 	for i := len(items); i > 0; i-- {
 		if bytes -= size(items[i-1]) + 1; bytes < 0 || len(items)-i == most {
@@ -131,8 +131,8 @@ func last[T any](items []T, most, bytes int) []T {
 	return items
 }
 
-// clip returns text, or its beginning, such that it takes bytes of JSON at most.
-func clip(text string, bytes int) string {
+// truncate shortens text to fit in the given number of bytes of JSON, and marks a shortened text with Cut.
+func truncate(text string, bytes int) string {
 	if size(text) <= bytes {
 		return text
 	}
@@ -147,7 +147,7 @@ func clip(text string, bytes int) string {
 	return text
 }
 
-// escapedLen is how many bytes of JSON a character takes.
+// escapedLen returns the number of bytes that r takes in a JSON string.
 func escapedLen(r rune) int {
 	switch {
 	case strings.ContainsRune("\"\\\b\f\n\r\t", r):
@@ -158,9 +158,9 @@ func escapedLen(r rune) int {
 	return utf8.RuneLen(r)
 }
 
-// size of v as JSON, in bytes.
+// size returns the JSON size of v, in bytes.
 func size(v any) int {
-	// None of the types of a status can fail to be marshalled.
+	// Marshal cannot fail for the status types.
 	data, _ := json.Marshal(v)
 	return len(data)
 }

@@ -46,8 +46,8 @@ func (g *GitSync) PollInterval() time.Duration {
 	return g.Spec.Interval.Duration
 }
 
-// ProblemOf returns what keeps one of the GitSync's Addons from matching git, or "". Problems of
-// other add-ons are left out.
+// ProblemOf returns the error that prevents the named Addon from matching git, or "". It ignores errors that
+// affect only other add-ons.
 func (s *GitSyncStatus) ProblemOf(addon string) string {
 	ready := meta.FindStatusCondition(s.Conditions, ConditionReady)
 	if ready == nil {

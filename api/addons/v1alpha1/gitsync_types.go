@@ -46,7 +46,7 @@ type GitSyncSpec struct {
 	// +kubebuilder:validation:XValidation:rule="!self.matches('^(https?://[^/]*|ssh://[^/]*:[^/]*)@')",message="repo must not contain credentials; use credentialsSecretRef"
 	// +required
 	Repo string `json:"repo"`
-	// branch to follow and commit to. Defaults to the repository's default branch.
+	// branch is the branch to follow and commit to. Defaults to the repository's default branch.
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^([^\s-]\S*)?$`
 	// +optional
@@ -61,7 +61,7 @@ type GitSyncSpec struct {
 	// manifests and values, are ignored.
 	// +optional
 	Recursive bool `json:"recursive,omitempty"`
-	// interval between polls of the repository.
+	// interval is the time between polls of the repository.
 	// +kubebuilder:default="3m"
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=32
@@ -92,13 +92,13 @@ type GitSyncStatus struct {
 	// sequence increases with every status write, and fences stale writers.
 	// +optional
 	Sequence int64 `json:"sequence,omitempty"`
-	// branch that was read.
+	// branch is the branch that was read.
 	// +optional
 	Branch string `json:"branch,omitempty"`
-	// commit that was last synced.
+	// commit is the commit that was last synced.
 	// +optional
 	Commit string `json:"commit,omitempty"`
-	// syncedAt is when that commit was synced.
+	// syncedAt is the time at which status.commit was synced.
 	// +optional
 	SyncedAt *metav1.Time `json:"syncedAt,omitempty"`
 	// definitions is the number of valid definition files.
@@ -124,7 +124,7 @@ type GitSyncStatus struct {
 	// pendingRemoval is a mass removal that is waiting for approval.
 	// +optional
 	PendingRemoval *PendingRemoval `json:"pendingRemoval,omitempty"`
-	// conditions: Ready.
+	// conditions holds the Ready condition.
 	// +listType=map
 	// +listMapKey=type
 	// +optional
@@ -146,10 +146,10 @@ type InvalidFile struct {
 type PendingRemoval struct {
 	// hash identifies this set of deletions. Copy it to spec.approveRemoval to approve them.
 	Hash string `json:"hash"`
-	// addons that would be deleted.
+	// addons lists the Addons that would be deleted.
 	// +listType=atomic
 	Addons []string `json:"addons"`
-	// uninstall lists those whose objects would be deleted as well.
+	// uninstall lists the Addons whose objects would be deleted as well.
 	// +listType=atomic
 	// +optional
 	Uninstall []string `json:"uninstall,omitempty"`

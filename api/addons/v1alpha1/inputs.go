@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// Inputs is a hash over all that a workflow acts on besides the outside world: generation,
-// deletion, the annotations of rendimiento.ai, which of spec.dependsOn exist, and which of
-// these are ready. What Secrets and sources hold is the outside world: sweeps look at it.
+// Inputs hashes everything that triggers a reconcile: the generation, the deletion state, the rendimiento.ai
+// annotations, and the existence and readiness of each dependency. ready has an entry for each dependency that
+// exists. The content of Secrets and sources is not included; sweeps detect those changes.
 func (a *Addon) Inputs(ready map[string]bool) string {
-	seen := struct {
+	inputs := struct {
 		Generation  int64
 		Deleting    bool
 		Annotations map[string]string
@@ -25,24 +25,24 @@ func (a *Addon) Inputs(ready map[string]bool) string {
 	}
 	for k, v := range a.Annotations {
 		if strings.HasPrefix(k, GroupVersion.Group+"/") {
-			seen.Annotations[k] = v
+			inputs.Annotations[k] = v
 		}
 	}
-	if !seen.Deleting { // a deletion waits for nobody
+	if !inputs.Deleting { // a deletion does not wait for dependencies
 		for _, d := range a.Spec.DependsOn {
-			if is, exists := ready[d.Name]; exists {
-				seen.Ready[d.Name] = is
+			if isReady, exists := ready[d.Name]; exists {
+				inputs.Ready[d.Name] = isReady
 			}
 		}
 	}
-	// Maps are marshalled with sorted keys, and none of these types can fail.
-	data, _ := json.Marshal(seen)
+	// Marshal sorts map keys, and cannot fail for these types.
+	data, _ := json.Marshal(inputs)
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:8])
 }
 
-// Released says whether a is only kept by others' finalizers: its workflow has ended for
-// good.
+// Released reports whether a is being deleted and only other controllers' finalizers remain. Its workflow has
+// then finished permanently.
 func (a *Addon) Released() bool {
 	return !a.DeletionTimestamp.IsZero() && !slices.Contains(a.Finalizers, Finalizer)
 }

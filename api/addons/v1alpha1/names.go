@@ -2,49 +2,50 @@ package v1alpha1
 
 import "time"
 
-// Finalizer keeps an Addon until its objects are gone, or left alone as was asked.
+// Finalizer blocks the deletion of an Addon until its objects are uninstalled or, if so requested, left in
+// place.
 const Finalizer = "rendimiento.ai/addon"
 
-// FieldManager is who server-side apply says wrote the objects of an add-on.
+// FieldManager is the server-side apply field manager for the objects of add-ons.
 const FieldManager = "rendimiento-addons"
 
 // ServiceAccount is the identity that reads and writes the objects of add-ons.
 const ServiceAccount = "rendimiento-addons"
 
-// Labels.
+// Labels that Fairlead sets.
 const (
-	// LabelAddon, on every applied object, names its add-on.
+	// LabelAddon holds the add-on's name on every applied object.
 	LabelAddon = "rendimiento.ai/addon"
-	// LabelGitOps "true" marks an Addon that was made from a definition in git.
+	// LabelGitOps set to "true" marks an Addon that was created from a definition in git.
 	LabelGitOps = "rendimiento.ai/gitops"
 )
 
-// Annotations of an Addon.
+// Annotations on Addons and their hooks.
 const (
-	// AnnotationSource is the definition that it was made from, as file@commit.
+	// AnnotationSource identifies the Addon's definition, as file@commit.
 	AnnotationSource = "rendimiento.ai/source"
-	// AnnotationUninstall "true" has a deletion remove the objects too.
+	// AnnotationUninstall set to "true" makes deleting the Addon delete its objects too.
 	AnnotationUninstall = "rendimiento.ai/uninstall"
-	// AnnotationApprovedBy says who wrote spec.approve, as package approve reads it.
+	// AnnotationApprovedBy records who set spec.approve. Package approve defines the format.
 	AnnotationApprovedBy = "rendimiento.ai/approved-by"
-	// AnnotationHookRun tells on the object of a hook which run of it made it.
+	// AnnotationHookRun on a hook's object identifies the hook run that created it.
 	AnnotationHookRun = "rendimiento.ai/hook-run"
-	// AnnotationHookTTL is the ttlSecondsAfterFinished that the Job of a hook gets back when
-	// its outcome was seen.
+	// AnnotationHookTTL on a hook's Job holds its original ttlSecondsAfterFinished, which is restored once the
+	// Job's outcome has been observed.
 	AnnotationHookTTL = "rendimiento.ai/hook-ttl"
-	// AnnotationRefresh with another value has the add-on looked at, and tried again, at once: any
-	// annotation of this group does, and this one does nothing else.
+	// AnnotationRefresh triggers an immediate reconcile, or retry, when its value changes. Any annotation in
+	// this group does so, but this one has no other effect.
 	AnnotationRefresh = "rendimiento.ai/refresh"
-	// AnnotationPaused "true" stops everything but deletion, as spec.suspend does; what
-	// comes from git never touches it.
+	// AnnotationPaused set to "true" suspends all actions except deletion, like spec.suspend. A GitSync never
+	// changes it.
 	AnnotationPaused = "rendimiento.ai/paused"
 )
 
-// ConditionReady is True while the objects are as the source says, and work.
+// ConditionReady is True while the objects match the source and are healthy.
 const ConditionReady = "Ready"
 
 // DefaultRemediationTimeout is the default of spec.remediation.timeout.
 const DefaultRemediationTimeout = 5 * time.Minute
 
-// DefaultHookTimeout is how long a hook may take unless spec.hookTimeout says otherwise.
+// DefaultHookTimeout is the default of spec.hookTimeout.
 const DefaultHookTimeout = 10 * time.Minute

@@ -9,7 +9,7 @@ import (
 // +kubebuilder:validation:Enum=create;update;replace;prune
 type Action string
 
-// The actions.
+// The actions in a plan.
 const (
 	ActionCreate  Action = "create"
 	ActionUpdate  Action = "update"
@@ -56,7 +56,7 @@ type Plan struct {
 type PlanItem struct {
 	ObjectRef `json:",inline"`
 
-	// action on the object.
+	// action is what the sync would do to the object.
 	// +required
 	Action Action `json:"action"`
 	// unverified explains why no dry run was possible. The dry run is repeated before the object
@@ -95,7 +95,7 @@ type Preview struct {
 type PreviewItem struct {
 	ObjectRef `json:",inline"`
 
-	// action on the object; a replacement is an update here.
+	// action is what the sync would do to the object. A replacement is listed as an update.
 	// +kubebuilder:validation:Enum=create;update;prune
 	// +required
 	Action Action `json:"action"`
@@ -107,15 +107,15 @@ type PreviewItem struct {
 
 // HookRef is a hook defined by the source.
 type HookRef struct {
-	// name of the object.
+	// name is the name of the hook's object.
 	// +kubebuilder:validation:MaxLength=253
 	// +required
 	Name string `json:"name"`
-	// kind of the object.
+	// kind is the kind of the hook's object, such as Job.
 	// +kubebuilder:validation:MaxLength=63
 	// +required
 	Kind string `json:"kind"`
-	// events that trigger the hook, such as pre-install.
+	// events are the events that trigger the hook, such as pre-install.
 	// +kubebuilder:validation:MaxItems=16
 	// +kubebuilder:validation:items:MaxLength=63
 	// +listType=atomic
@@ -128,7 +128,7 @@ type HookRef struct {
 // +kubebuilder:validation:Enum=succeeded;failed
 type HookRunStatus string
 
-// The ends of a hook.
+// The results of a hook.
 const (
 	HookSucceeded HookRunStatus = "succeeded"
 	HookFailed    HookRunStatus = "failed"
@@ -136,15 +136,15 @@ const (
 
 // HookRun records a finished hook.
 type HookRun struct {
-	// event that triggered the hook.
+	// event is the event that triggered the hook, such as pre-install.
 	// +kubebuilder:validation:MaxLength=63
 	// +required
 	Event string `json:"event"`
-	// name of the object.
+	// name is the name of the hook's object.
 	// +kubebuilder:validation:MaxLength=253
 	// +required
 	Name string `json:"name"`
-	// kind of the object.
+	// kind is the kind of the hook's object, such as Job.
 	// +kubebuilder:validation:MaxLength=63
 	// +required
 	Kind string `json:"kind"`
@@ -165,12 +165,11 @@ type HookRun struct {
 // +kubebuilder:validation:Enum=Succeeded;Failed;Stopped
 type Outcome string
 
-// The ends of a sync.
+// The results of a sync.
 const (
 	OutcomeSucceeded Outcome = "Succeeded"
 	OutcomeFailed    Outcome = "Failed"
-	// OutcomeStopped is that of a sync which found that the cluster is no longer what was
-	// reviewed.
+	// OutcomeStopped means that the sync stopped because the cluster no longer matched the reviewed plan.
 	OutcomeStopped Outcome = "Stopped"
 )
 
@@ -179,7 +178,7 @@ const (
 // +kubebuilder:validation:Enum=Heal;Rollback;Uninstall
 type SyncPurpose string
 
-// The purposes.
+// The purposes of a sync.
 const (
 	PurposeHeal      SyncPurpose = "Heal"
 	PurposeRollback  SyncPurpose = "Rollback"
@@ -188,14 +187,15 @@ const (
 
 // HistoryEntry records one sync.
 type HistoryEntry struct {
-	// purpose is empty for a sync that applied the source.
+	// purpose is Heal for a drift correction, Rollback or Uninstall. It is empty for a sync that applied the
+	// source.
 	// +optional
 	Purpose SyncPurpose `json:"purpose,omitempty"`
 	// commit is the git commit that caused the sync, if any.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Commit string `json:"commit,omitempty"`
-	// author of the commit, as git records it.
+	// author is the author of the commit, as git records it.
 	// +kubebuilder:validation:MaxLength=64
 	// +optional
 	Author string `json:"author,omitempty"`
@@ -203,7 +203,7 @@ type HistoryEntry struct {
 	// +kubebuilder:validation:MaxLength=128
 	// +optional
 	Subject string `json:"subject,omitempty"`
-	// revision that was applied.
+	// revision is the source revision that was applied.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Revision string `json:"revision,omitempty"`

@@ -12,7 +12,7 @@ const (
 	// AnnotationRollbackTo requests a rollback to this number in status.releases. The rollback
 	// waits for approval of its plan, and the annotation is removed when it has finished.
 	AnnotationRollbackTo = "rendimiento.ai/rollback-to"
-	// AnnotationEject "true" makes a deletion hand the release over to Helm.
+	// AnnotationEject set to "true" makes a deletion hand the release over to Helm.
 	AnnotationEject = "rendimiento.ai/eject"
 )
 
@@ -41,7 +41,7 @@ type ReleaseRecord struct {
 	// at is the completion time.
 	// +optional
 	At *metav1.Time `json:"at,omitempty"`
-	// hash identifies the content.
+	// hash identifies the content of the revision.
 	// +kubebuilder:validation:MaxLength=128
 	// +optional
 	Hash string `json:"hash,omitempty"`
@@ -51,7 +51,7 @@ type ReleaseRecord struct {
 	Render string `json:"render,omitempty"`
 }
 
-// RollbackStatus describes the rollback that keeps an add-on away from its source.
+// RollbackStatus describes the rollback that makes an add-on differ from its source.
 type RollbackStatus struct {
 	// revision is the number in status.releases that was restored.
 	// +required

@@ -80,7 +80,7 @@ type GitSource struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	Manifests string `json:"manifests,omitempty"`
-	// revision is a commit, a branch or a tag; default: the default branch.
+	// revision is a commit, a branch or a tag. Defaults to the repository's default branch.
 	// +kubebuilder:validation:MaxLength=253
 	// +kubebuilder:validation:Pattern=`^([^\s-]\S*)?$`
 	// +optional
@@ -93,7 +93,7 @@ type GitSource struct {
 
 // SecretRef names a Secret in the namespace that Fairlead runs in.
 type SecretRef struct {
-	// name of the Secret.
+	// name is the name of the Secret.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +required
@@ -119,18 +119,18 @@ type ValuesSource struct {
 
 // ValuesRef selects a key that holds values as YAML text.
 type ValuesRef struct {
-	// name of the Secret or ConfigMap.
+	// name is the name of the Secret or ConfigMap.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +required
 	Name string `json:"name"`
-	// namespace of the Secret or ConfigMap; default: the namespace that Fairlead runs in.
+	// namespace is the namespace of the Secret or ConfigMap. Defaults to the namespace that Fairlead runs in.
 	// If it is set, an object in the add-on's own folder takes precedence over the cluster's.
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$`
 	// +optional
 	Namespace string `json:"namespace,omitempty"`
-	// key that holds the values.
+	// key is the key that holds the values.
 	// +kubebuilder:default=values.yaml
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253

@@ -9,7 +9,7 @@ import (
 // +kubebuilder:validation:Enum=Pending;Synced;OutOfSync;Blocked;Error;Suspended;Syncing;Uninstalling
 type Phase string
 
-// The phases.
+// The phases of an Addon.
 const (
 	PhasePending      Phase = "Pending"
 	PhaseSynced       Phase = "Synced"
@@ -67,7 +67,7 @@ type AddonStatus struct {
 	// preview is the plan with masked, truncated diffs.
 	// +optional
 	Preview *Preview `json:"preview,omitempty"`
-	// health of the objects that were applied.
+	// health is the aggregate health of the applied objects.
 	// +optional
 	Health *Health `json:"health,omitempty"`
 
@@ -152,7 +152,7 @@ type SyncProgress struct {
 	// +kubebuilder:validation:MaxLength=128
 	// +optional
 	Hash string `json:"hash,omitempty"`
-	// planHash of the plan that was approved.
+	// planHash identifies the plan that was approved.
 	// +kubebuilder:validation:MaxLength=80
 	// +optional
 	PlanHash string `json:"planHash,omitempty"`
@@ -163,13 +163,13 @@ type SyncProgress struct {
 	// verified is true if the approver authenticated with an API token.
 	// +optional
 	Verified bool `json:"verified,omitempty"`
-	// pre is the number of pre hooks that succeeded.
+	// pre is the number of pre hooks, such as pre-install, that have succeeded.
 	// +optional
 	Pre int32 `json:"pre,omitempty"`
 	// applied is true once the objects have been applied or deleted.
 	// +optional
 	Applied bool `json:"applied,omitempty"`
-	// post is the number of post hooks that succeeded.
+	// post is the number of post hooks, such as post-install, that have succeeded.
 	// +optional
 	Post int32 `json:"post,omitempty"`
 	// tidied is the last hook event whose delete policies were processed.
@@ -189,11 +189,11 @@ type SyncProgress struct {
 
 // Resolved identifies the exact version of a source.
 type Resolved struct {
-	// version of the chart, or the commit.
+	// version is the chart version, or the commit for a git source.
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	Version string `json:"version,omitempty"`
-	// digest of the chart's archive, or the commit.
+	// digest is the digest of the chart archive, or the commit for a git source.
 	// +kubebuilder:validation:MaxLength=253
 	// +optional
 	Digest string `json:"digest,omitempty"`
@@ -204,7 +204,7 @@ type Resolved struct {
 // +kubebuilder:validation:Enum=Healthy;Progressing;Degraded;Missing;Unknown
 type HealthStatus string
 
-// The words for health.
+// The health statuses.
 const (
 	HealthHealthy     HealthStatus = "Healthy"
 	HealthProgressing HealthStatus = "Progressing"
@@ -234,15 +234,15 @@ type ObjectRef struct {
 	// +kubebuilder:validation:MaxLength=63
 	// +required
 	Version string `json:"version"`
-	// kind of the object.
+	// kind is the kind of the object.
 	// +kubebuilder:validation:MaxLength=63
 	// +required
 	Kind string `json:"kind"`
-	// namespace of the object; empty if it is cluster-scoped.
+	// namespace is the namespace of the object. It is empty for a cluster-scoped object.
 	// +kubebuilder:validation:MaxLength=63
 	// +optional
 	Namespace string `json:"namespace,omitempty"`
-	// name of the object.
+	// name is the name of the object.
 	// +kubebuilder:validation:MaxLength=253
 	// +required
 	Name string `json:"name"`

@@ -6,7 +6,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Of is what histories call p.
+// Of returns the reference that identifies p in workflow inputs and histories.
 func Of(p *crawl.Proxy) wire.ProxyRef {
 	return wire.ProxyRef{Namespace: p.Namespace, Name: p.Name, UID: string(p.UID)}
 }

@@ -17,22 +17,22 @@ import (
 
 // Reasons why a replacement cannot be requested.
 var (
-	// ErrGone: there is no such object.
+	// ErrGone means that the Proxy does not exist.
 	ErrGone = errors.New("the proxy does not exist")
-	// ErrDeleting: the object is being deleted, and its instance with it.
+	// ErrDeleting means that the Proxy and its instance are being deleted.
 	ErrDeleting = errors.New("the proxy is being deleted")
-	// ErrExternal: the instance is somebody else's.
+	// ErrExternal means that the Proxy is External, so Fairlead has no instance to replace.
 	ErrExternal = errors.New("the proxy is External: Fairlead does not run it")
 )
 
-// Client must bypass the cache.
+// Client reads and patches Proxies. It must bypass the cache.
 type Client interface {
 	Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error
 	Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error
 }
 
-// Ask sets the annotation to value and returns the updated Proxy. If uid is set, a
-// Proxy with another UID counts as missing.
+// Ask requests a replacement by setting the replace annotation to value, and returns the updated Proxy. If uid
+// is set, a Proxy with a different UID yields ErrGone.
 func Ask(ctx context.Context, c Client, key client.ObjectKey, uid, value string) (*crawl.Proxy, error) {
 	return AskAs(ctx, c, key, uid, value, "")
 }
@@ -74,7 +74,7 @@ func write(ctx context.Context, c Client, p *crawl.Proxy, value, requester strin
 	if requester != "" {
 		p.Annotations[annotationRequester] = requestDigest(value) + requester
 	}
-	// The lock prevents overwriting a newer request or patching a recreated Proxy.
+	// The optimistic lock prevents overwriting a newer request or patching a recreated Proxy.
 	return c.Patch(ctx, p, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
 }
 

@@ -12,11 +12,12 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// Credentials are a proxy's own user name and password.
+// Credentials are the user name and password that a proxy requires.
 type Credentials struct {
 	Username string
 	Password string
-	// Version of the Secret that they were read from; it shapes nothing.
+	// Version is the resourceVersion of the source Secret. It is excluded from JSON so that it never affects an
+	// instance's spec hash.
 	Version string `json:"-"`
 }
 

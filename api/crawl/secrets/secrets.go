@@ -16,20 +16,19 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// ErrUnusable is wrapped by errors that only a change of a Secret or of the Proxy
-// can mend.
+// ErrUnusable is wrapped by errors that persist until the Secret or the Proxy is changed.
 var ErrUnusable = errors.New("secret cannot be used")
 
-// ErrCredentials is wrapped by those of them that are about authSecretRef.
+// ErrCredentials is the ErrUnusable for the Secret in authSecretRef.
 var ErrCredentials = fmt.Errorf("credentials of the proxy: %w", ErrUnusable)
 
 // CAKey is the key of the Secret that healthCheck.caSecretRef names.
 const CAKey = "ca.crt"
 
-// Usable says whether a Proxy may read the Secret with these labels.
+// Usable reports whether a Proxy may read a Secret with these labels.
 func Usable(labels map[string]string) bool { return labels[crawl.LabelCloudInit] == "true" }
 
-// UserData returns the resolved cloud-init user data of p, nil when it has none.
+// UserData returns the cloud-init user data of p, inline or from its Secret, or nil if it has none.
 func UserData(ctx context.Context, r client.Reader, p *crawl.Proxy) ([]byte, error) {
 	c := p.Spec.CloudInit
 	switch {
@@ -41,8 +40,7 @@ func UserData(ctx context.Context, r client.Reader, p *crawl.Proxy) ([]byte, err
 	return value(ctx, r, p.Namespace, c.SecretRef.Name, c.SecretRef.Key)
 }
 
-// CA returns the PEM certificates that sign p's https probe targets, nil for the
-// system's own.
+// CA returns the PEM CA certificates for p's HTTPS probe targets, or nil to use the system roots.
 func CA(ctx context.Context, r client.Reader, p *crawl.Proxy) ([]byte, error) {
 	h := p.Spec.HealthCheck
 	if h == nil || h.CASecretRef == nil {
@@ -51,8 +49,7 @@ func CA(ctx context.Context, r client.Reader, p *crawl.Proxy) ([]byte, error) {
 	return value(ctx, r, p.Namespace, h.CASecretRef.Name, CAKey)
 }
 
-// Versions returns the resourceVersion of each usable Secret that p refers to, as
-// Proxy.Inputs takes them.
+// Versions returns the resourceVersion of each usable Secret that p references, by name, for Proxy.Inputs.
 func Versions(ctx context.Context, r client.Reader, p *crawl.Proxy) (map[string]string, error) {
 	versions := map[string]string{}
 	for _, name := range p.SecretNames() {
@@ -76,7 +73,7 @@ func value(ctx context.Context, r client.Reader, namespace, name, k string) ([]b
 	return key(s, k, ErrUnusable)
 }
 
-// read wraps unusable when only a change of the Secret or of its label can help.
+// read returns a Secret. If it is missing or lacks the label, the error wraps unusable.
 func read(ctx context.Context, r client.Reader, namespace, name string, unusable error) (*corev1.Secret, error) {
 	var s corev1.Secret
 	err := r.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, &s)
@@ -84,8 +81,8 @@ func read(ctx context.Context, r client.Reader, namespace, name string, unusable
 	case err != nil && !apierrors.IsNotFound(err):
 		return nil, fmt.Errorf("read Secret %s/%s: %w", namespace, name, err)
 	case err != nil || !Usable(s.Labels):
-		// One text for both: a cache has labelled Secrets only, and nobody hears of one
-		// that is made without the label.
+		// Both cases share a message: the cache holds only labelled Secrets, so it cannot distinguish an
+		// unlabelled Secret from a missing one.
 		return nil, fmt.Errorf(`%w: Secret %s/%s does not exist or lacks the label %s: "true"`, unusable, namespace, name, crawl.LabelCloudInit)
 	}
 	return &s, nil

@@ -38,14 +38,14 @@ type HealthCheck struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	BodyContains string `json:"bodyContains,omitempty"`
-	// interval between probes, such as 30s; from 1s to 24h.
+	// interval is the time between probes, such as 30s. It must be between 1s and 24h.
 	// +kubebuilder:default="30s"
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) >= duration('1s') && duration(self) <= duration('24h')",message="healthCheck.interval must be between 1s and 24h and use the units h, m, s or ms (days are not supported)"
 	// +optional
 	Interval *metav1.Duration `json:"interval,omitempty"`
-	// timeout of one probe, such as 10s; from 100ms to 5m.
+	// timeout is the time limit of one probe, such as 10s. It must be between 100ms and 5m.
 	// +kubebuilder:default="10s"
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
@@ -82,15 +82,15 @@ type HealthCheck struct {
 	// probe targets.
 	// +optional
 	CASecretRef *LocalSecretRef `json:"caSecretRef,omitempty"`
-	// exit checks the address that targets see.
+	// exit configures checks of the exit address, which is the IP address that targets see.
 	// +optional
 	Exit *ExitCheck `json:"exit,omitempty"`
 }
 
 // ExitCheck verifies the exit address of a proxy.
 type ExitCheck struct {
-	// echoURL returns the caller's IP address as plain text or JSON. If it also echoes
-	// request headers, they are checked for a leaked client address.
+	// echoURL is a URL that returns the caller's IP address as plain text or JSON. If it also echoes request
+	// headers, they are checked for a leaked client address.
 	// +kubebuilder:validation:MaxLength=2048
 	// +kubebuilder:validation:Pattern=`^https?://[^\s]+$`
 	// +optional

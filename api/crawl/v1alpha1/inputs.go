@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// SecretNames returns the names of the Secrets that p refers to, sorted, each once.
+// SecretNames returns the sorted, deduplicated names of the Secrets that p references.
 func (p *Proxy) SecretNames() []string {
 	names := map[string]bool{}
 	if c := p.Spec.CloudInit; c != nil && c.SecretRef != nil {
@@ -32,7 +32,7 @@ func (p *Proxy) SecretNames() []string {
 // state, Fairlead's annotations and the versions of the referenced Secrets.
 // secretVersions maps each labelled Secret's name to its resourceVersion.
 func (p *Proxy) Inputs(secretVersions map[string]string) string {
-	seen := struct {
+	inputs := struct {
 		Generation  int64
 		Deleting    bool
 		Annotations map[string]string
@@ -44,28 +44,28 @@ func (p *Proxy) Inputs(secretVersions map[string]string) string {
 		Annotations: map[string]string{},
 		Secrets:     map[string]string{},
 	}
-	// A restored status must not pass for that of the copy.
+	// A Proxy restored from a backup must hash differently, so that its restored status does not look current.
 	if origin := p.Annotations[AnnotationOrigin]; origin != "" && !strings.Contains(origin, string(p.UID)) {
-		seen.Copy = string(p.UID) + origin
+		inputs.Copy = string(p.UID) + origin
 	}
 	for k, v := range p.Annotations {
 		if strings.HasPrefix(k, GroupVersion.Group+"/") {
-			seen.Annotations[k] = v
+			inputs.Annotations[k] = v
 		}
 	}
-	if !seen.Deleting { // no Secret is read for an object that is being deleted
+	if !inputs.Deleting { // no Secret is read for an object that is being deleted
 		for _, name := range p.SecretNames() {
-			seen.Secrets[name] = secretVersions[name]
+			inputs.Secrets[name] = secretVersions[name]
 		}
 	}
-	// Maps are marshalled with sorted keys, and none of these types can fail.
-	data, _ := json.Marshal(seen)
+	// Marshal sorts map keys, and cannot fail for these types.
+	data, _ := json.Marshal(inputs)
 	sum := sha256.Sum256(data)
 	return hex.EncodeToString(sum[:8])
 }
 
-// MaxReplaceValue bounds the value of the replace annotation, in bytes. Package wire
-// has the same number for workflows.
+// MaxReplaceValue is the maximum length of the replace annotation, in bytes. Package wire repeats the value for
+// workflows.
 const MaxReplaceValue = 256
 
 // ReplaceAsked returns the replace annotation as status.observedReplace records it. A
@@ -81,14 +81,14 @@ func (p *Proxy) ReplaceAsked() string {
 
 // ReplacePending reports whether a replacement request has not been handled yet.
 func (p *Proxy) ReplacePending() bool {
-	asked := p.ReplaceAsked()
-	return asked != "" && asked != p.Status.ObservedReplace
+	requested := p.ReplaceAsked()
+	return requested != "" && requested != p.Status.ObservedReplace
 }
 
 // Paused reports whether all actions except deletion are suspended.
 func (p *Proxy) Paused() bool { return p.Annotations[AnnotationPaused] == "true" }
 
-// SkipsCleanup says whether the instances are abandoned when p is deleted.
+// SkipsCleanup reports whether deleting p abandons its instances instead of deleting them.
 func (p *Proxy) SkipsCleanup() bool { return p.Annotations[AnnotationSkipCleanup] == "true" }
 
 // Released reports whether p is being deleted and only other controllers' finalizers
@@ -114,13 +114,13 @@ func (s *ProxyStatus) Condition(t string) *metav1.Condition {
 	return nil
 }
 
-// IsTrue says whether the condition of type t is True.
+// IsTrue reports whether the condition of type t is True.
 func (s *ProxyStatus) IsTrue(t string) bool {
 	c := s.Condition(t)
 	return c != nil && c.Status == metav1.ConditionTrue
 }
 
-// ListenPort is the port that an instance listens on.
+// ListenPort returns the port that an instance listens on: spec.port, or DefaultPort.
 func (s *ProxySpec) ListenPort() int32 {
 	if s.Port == 0 {
 		return DefaultPort
@@ -142,8 +142,8 @@ func (p *Proxy) Foreign() bool {
 	return p.Status.Sequence == 0 && len(p.Status.Instances) == 0 && p.Status.ProviderID != ""
 }
 
-// Current is the newest entry of the ledger, the instance that clients use, or
-// nil for an External proxy and before the first Create.
+// Current returns the newest entry of status.instances, which is the instance that clients use. It returns nil
+// for an External proxy and before the first instance is recorded.
 func (s *ProxyStatus) Current() *InstanceRecord {
 	var newest *InstanceRecord
 	for i := range s.Instances {
@@ -154,10 +154,10 @@ func (s *ProxyStatus) Current() *InstanceRecord {
 	return newest
 }
 
-// DefaultDrainTimeout is the CRD's, for objects without a replacement block.
+// DefaultDrainTimeout repeats the CRD's default, for objects without spec.replacement.
 const DefaultDrainTimeout = 5 * time.Minute
 
-// DrainTimeout is how long a replacement waits for the last lease.
+// DrainTimeout returns how long a replacement waits for active leases to end.
 func (p *Proxy) DrainTimeout() time.Duration {
 	if p.Spec.Replacement == nil {
 		return DefaultDrainTimeout
@@ -165,7 +165,7 @@ func (p *Proxy) DrainTimeout() time.Duration {
 	return DurationOr(p.Spec.Replacement.DrainTimeout, DefaultDrainTimeout)
 }
 
-// defaultBanWindow is the CRD's, for objects that were written before it had one.
+// defaultBanWindow repeats the CRD's default, for objects stored before the CRD had one.
 const defaultBanWindow = 10 * time.Minute
 
 // BanLimit returns how many ban reports within window trigger a replacement. A count

@@ -1,16 +1,15 @@
 package v1alpha1
 
-// Finalizer keeps a Proxy until its instances are gone.
+// Finalizer blocks the deletion of a Proxy until its instances are deleted.
 const Finalizer = "crawl.example.com/proxy"
 
-// Annotations that people set on a Proxy.
+// Annotations that users set on a Proxy.
 const (
-	// AnnotationSkipCleanup "true" abandons the instances of a Proxy that is being
-	// deleted and lets the object go.
+	// AnnotationSkipCleanup set to "true" lets a Proxy be deleted without deleting its instances.
 	AnnotationSkipCleanup = "crawl.example.com/skip-cleanup"
-	// AnnotationPaused "true" stops everything but deletion.
+	// AnnotationPaused set to "true" suspends all actions except deletion.
 	AnnotationPaused = "crawl.example.com/paused"
-	// AnnotationReplace asks for a new instance each time its value changes.
+	// AnnotationReplace requests a new instance each time its value changes.
 	AnnotationReplace = "crawl.example.com/replace"
 )
 
@@ -18,8 +17,8 @@ const (
 // of, and the cluster that owns a Proxy's instances.
 const AnnotationOrigin = "fairlead.example.com/origin"
 
-// LabelCloudInit "true" marks a Secret that a Proxy may read; only labelled
-// Secrets are watched, so only their rotation is noticed at once.
+// LabelCloudInit set to "true" marks a Secret that a Proxy may read. Only labelled Secrets are watched for
+// changes.
 const LabelCloudInit = "crawl.example.com/cloud-init"
 
 // Keys of the Secret that authSecretRef names.
@@ -45,5 +44,5 @@ const (
 	ReasonInvalidHealthCheck = "InvalidHealthCheck"
 )
 
-// DefaultPort is the port a proxy listens on unless spec.port says otherwise.
+// DefaultPort is the default of spec.port.
 const DefaultPort = 3128

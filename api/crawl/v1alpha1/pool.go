@@ -13,7 +13,7 @@ const (
 	PoolFinalizer = "crawl.example.com/pool"
 	// LabelPool holds the pool's name on its members and their credential Secrets.
 	LabelPool = "crawl.example.com/pool"
-	// LabelBulk "true" marks a member of a long list, whose workflow runs behind other work.
+	// LabelBulk set to "true" marks a member of a long list. Its workflow has a lower priority than other work.
 	LabelBulk = "crawl.example.com/pool-bulk"
 	// AttributePool holds the pool's name among a member's attributes.
 	AttributePool = "pool"
@@ -49,7 +49,7 @@ func (p *ProxyPool) ListSecretName() string {
 	return p.Spec.List.SecretRef.Name
 }
 
-// Size returns the number of Managed members that p calls for.
+// Size returns the desired number of Managed members: spec.replicas, clamped to the autoscale limits.
 func (p *ProxyPool) Size() int32 {
 	var n int32
 	if p.Spec.Replicas != nil {

@@ -55,7 +55,7 @@ type ProxyPoolSpec struct {
 	// +optional
 	Replicas *int32 `json:"replicas,omitempty"`
 
-	// autoscale makes replicas follow the demand for leases.
+	// autoscale adjusts replicas to the demand for leases.
 	// +optional
 	Autoscale *PoolAutoscale `json:"autoscale,omitempty"`
 
@@ -110,7 +110,7 @@ type PoolListSource struct {
 	// secretRef names the Secret key that holds the list.
 	// +optional
 	SecretRef *PoolListSecretRef `json:"secretRef,omitempty"`
-	// url to download the list from. The worker's --pool-list-hosts must allow its host.
+	// url is the address to download the list from. The worker's --pool-list-hosts must allow its host.
 	// +kubebuilder:validation:MaxLength=2048
 	// +kubebuilder:validation:Pattern=`^https?://[^\s]+$`
 	// +optional
@@ -119,7 +119,7 @@ type PoolListSource struct {
 	// +kubebuilder:validation:XValidation:rule="duration(self) >= duration('1s')",message="list.refreshInterval must be at least 1s"
 	// +optional
 	RefreshInterval *metav1.Duration `json:"refreshInterval,omitempty"`
-	// scheme of the entries that do not state one. Defaults to http.
+	// scheme is the proxy protocol of entries that do not specify one. Defaults to http.
 	// +optional
 	Scheme Scheme `json:"scheme,omitempty"`
 	// format names the fields of each entry in order, such as user:password:host:port or
@@ -131,12 +131,12 @@ type PoolListSource struct {
 
 // PoolListSecretRef names a key of a Secret in the pool's namespace.
 type PoolListSecretRef struct {
-	// name of the Secret, which must have the label crawl.example.com/cloud-init: "true".
+	// name is the name of the Secret, which must have the label crawl.example.com/cloud-init: "true".
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +required
 	Name string `json:"name"`
-	// key within the Secret.
+	// key is the Secret key that holds the list.
 	// +kubebuilder:default=list
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
@@ -156,7 +156,7 @@ type ProxyTemplate struct {
 //
 // +kubebuilder:validation:XValidation:rule="(has(self.kubernetes) ? 1 : 0) + (has(self.gcp) ? 1 : 0) + (has(self.kvm) ? 1 : 0) <= 1",message="set only one of kubernetes, gcp and kvm"
 type ProxyTemplateSpec struct {
-	// mode follows from the pool and can be omitted: Managed with replicas, External with a list.
+	// mode can be omitted. It must be Managed for a pool with replicas, and External for a pool with a list.
 	// +optional
 	Mode Mode `json:"mode,omitempty"`
 	// provider is the name of a provider in the providers file. Required with replicas.
@@ -173,7 +173,8 @@ type ProxyTemplateSpec struct {
 	// own credentials take precedence.
 	// +optional
 	AuthSecretRef *LocalSecretRef `json:"authSecretRef,omitempty"`
-	// attributes are what leases select by. The attribute pool is always the pool's name.
+	// attributes are key-value pairs that lease selectors match. The attribute "pool" is always set to the
+	// pool's name.
 	// +kubebuilder:validation:MaxProperties=31
 	// +optional
 	Attributes map[string]string `json:"attributes,omitempty"`
@@ -182,7 +183,7 @@ type ProxyTemplateSpec struct {
 	// +kubebuilder:validation:Maximum=100000
 	// +optional
 	MaxLeases int32 `json:"maxLeases,omitempty"`
-	// rotating declares that each connection to a member has another exit address.
+	// rotating declares that each connection to a member has a different exit address.
 	// +optional
 	Rotating bool `json:"rotating,omitempty"`
 	// cloudInit is the user data of new instances.
@@ -220,10 +221,10 @@ type ProxyPoolStatus struct {
 	// replicas is the number of members that are not being removed.
 	// +optional
 	Replicas int32 `json:"replicas"`
-	// readyReplicas is how many of those members are Ready.
+	// readyReplicas is the number of members that are Ready and not being removed.
 	// +optional
 	ReadyReplicas int32 `json:"readyReplicas"`
-	// updatedReplicas is how many of those members match the current template.
+	// updatedReplicas is the number of members that match the current template and are not being removed.
 	// +optional
 	UpdatedReplicas int32 `json:"updatedReplicas"`
 	// drainingReplicas is the number of members that are draining or being deleted.
@@ -232,7 +233,7 @@ type ProxyPoolStatus struct {
 	// selector is the label selector of the members.
 	// +optional
 	Selector string `json:"selector,omitempty"`
-	// list describes the last list that loaded.
+	// list describes the last list that loaded successfully.
 	// +optional
 	List *PoolListStatus `json:"list,omitempty"`
 	// conditions are Ready and, for a pool with a list, ListLoaded.
@@ -260,7 +261,7 @@ type PoolListStatus struct {
 	// invalidLines is the number of lines that could not be parsed.
 	// +optional
 	InvalidLines int32 `json:"invalidLines,omitempty"`
-	// errors gives the number and the problem of the first 20 invalid lines.
+	// errors gives the line number and the error for each of the first 20 invalid lines.
 	// +listType=atomic
 	// +optional
 	Errors []string `json:"errors,omitempty"`

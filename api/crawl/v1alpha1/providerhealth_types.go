@@ -35,7 +35,7 @@ type ProviderHealthList struct {
 
 // ProviderHealthStatus is the result of the last check of a provider.
 type ProviderHealthStatus struct {
-	// type of the provider.
+	// type is the provider's type, such as gcp or kvm.
 	// +optional
 	Type string `json:"type,omitempty"`
 	// ready is True if all targets are ready.
@@ -56,7 +56,7 @@ type ProviderHealthStatus struct {
 
 // TargetHealth is the health of one target of a provider, such as a KVM host.
 type TargetHealth struct {
-	// name of the target.
+	// name identifies the target within the provider.
 	Name string `json:"name"`
 	// ready is true if the target passed the check.
 	Ready bool `json:"ready"`

@@ -45,7 +45,7 @@ type ProxyList struct {
 // +kubebuilder:validation:Enum=Managed;External
 type Mode string
 
-// The modes.
+// The modes of a Proxy.
 const (
 	// ModeManaged proxies are created, watched, replaced and deleted by Fairlead.
 	ModeManaged Mode = "Managed"
@@ -100,9 +100,9 @@ type ProxySpec struct {
 	// +optional
 	MaxLeases int32 `json:"maxLeases,omitempty"`
 
-	// rotating declares that each connection to the proxy has another exit address, as at
-	// a residential vendor. Bans and rate limits then cause no cooldown, and the login may
-	// hold placeholders such as {session} and {country}.
+	// rotating declares that each connection to the proxy has a different exit address, as with residential
+	// proxy vendors. Bans and rate limits then cause no cooldown, and the login may contain placeholders such
+	// as {session} and {country}.
 	// +optional
 	Rotating bool `json:"rotating,omitempty"`
 
@@ -137,7 +137,7 @@ type ProxySpec struct {
 // +kubebuilder:validation:Enum=http;https;socks5
 type Scheme string
 
-// The schemes.
+// The supported proxy protocols.
 const (
 	SchemeHTTP   Scheme = "http"
 	SchemeHTTPS  Scheme = "https"
@@ -167,7 +167,7 @@ type Endpoint struct {
 
 // LocalSecretRef names a Secret in the object's own namespace.
 type LocalSecretRef struct {
-	// name of the Secret.
+	// name is the name of the Secret.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +required
@@ -176,12 +176,12 @@ type LocalSecretRef struct {
 
 // SecretKeyRef names a key of a Secret in the object's own namespace.
 type SecretKeyRef struct {
-	// name of the Secret, which must carry the label crawl.example.com/cloud-init: "true".
+	// name is the name of the Secret, which must have the label crawl.example.com/cloud-init: "true".
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	// +required
 	Name string `json:"name"`
-	// key within the Secret.
+	// key is the Secret key that holds the data.
 	// +kubebuilder:default=userData
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
@@ -209,13 +209,13 @@ type KubernetesSettings struct {
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Image string `json:"image,omitempty"`
-	// resources of the proxy container.
+	// resources are the resource requests and limits of the proxy container.
 	// +optional
 	Resources corev1.ResourceRequirements `json:"resources,omitempty"`
-	// nodeSelector of the pod.
+	// nodeSelector restricts the pod to nodes with these labels.
 	// +optional
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
-	// tolerations of the pod.
+	// tolerations are the pod's tolerations.
 	// +optional
 	Tolerations []corev1.Toleration `json:"tolerations,omitempty"`
 }
@@ -268,7 +268,7 @@ type Address string
 //
 // +kubebuilder:validation:XValidation:rule="!(has(self.zone) && has(self.zones))",message="set gcp.zone or gcp.zones, not both"
 type GCPSettings struct {
-	// zone to create the instance in.
+	// zone is the zone to create the instance in. It cannot be combined with zones.
 	// +kubebuilder:validation:MaxLength=63
 	// +optional
 	Zone string `json:"zone,omitempty"`
@@ -299,7 +299,7 @@ type GCPSettings struct {
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Subnetwork string `json:"subnetwork,omitempty"`
-	// tags are network tags.
+	// tags are the VM's network tags, which firewall rules match.
 	// +kubebuilder:validation:MaxItems=64
 	// +listType=atomic
 	// +optional

@@ -9,7 +9,7 @@ import (
 // +kubebuilder:validation:Enum=Pending;Provisioning;Ready;Unhealthy;Draining;Replacing;Deleting;Waiting;Failed
 type Phase string
 
-// The phases.
+// The phases of a Proxy.
 const (
 	PhasePending      Phase = "Pending"
 	PhaseProvisioning Phase = "Provisioning"
@@ -54,7 +54,7 @@ type ProxyStatus struct {
 	// ip is the address or host that clients connect to.
 	// +optional
 	IP string `json:"ip,omitempty"`
-	// port that clients connect to.
+	// port is the TCP port that clients connect to.
 	// +optional
 	Port int32 `json:"port,omitempty"`
 	// specHash is a hash of the configuration that the current instance was created with.
@@ -106,7 +106,7 @@ type InstanceRecord struct {
 	// place is the instance's zone, host, namespace or state directory.
 	// +optional
 	Place string `json:"place,omitempty"`
-	// name of the instance.
+	// name is the name of the instance at the provider.
 	Name string `json:"name"`
 	// incarnation increases with each new instance of this Proxy.
 	// +kubebuilder:validation:Maximum=9007199254740991

@@ -24,17 +24,17 @@ var (
 // Unread is a definition that a sync does not read.
 type Unread struct {
 	Path, Name string
-	// Reason says why, and what to do.
+	// Reason explains why the file is not read, and how to fix that.
 	Reason string
 }
 
-// Layout says where definitions are read from.
+// Layout specifies where definitions are read from.
 type Layout struct {
 	Folder    string
 	Recursive bool
 }
 
-// guess is what the content of a file suggests.
+// guess is the classification of a file by its content.
 type guess struct {
 	// name is the add-on's name, if the file has one.
 	name string
@@ -47,7 +47,7 @@ func (l Layout) Contains(file string) bool {
 	return l.Folder == "." || strings.HasPrefix(file, l.Folder+"/")
 }
 
-// Excludes returns why a file's path keeps it from being read, or "".
+// Excludes returns the reason why the layout excludes a file, or "" if the file is read.
 func (l Layout) Excludes(file string) string {
 	below := strings.TrimPrefix(file, l.Folder+"/")
 	switch ext := strings.ToLower(path.Ext(file)); {

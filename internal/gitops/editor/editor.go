@@ -34,8 +34,8 @@ type Editor struct {
 	Source *checkout.Source
 	Log    *slog.Logger
 
-	// turns holds a semaphore per GitSync, so that this process does not race with itself.
-	turns sync.Map
+	// locks holds a semaphore per GitSync, so that this process does not race with itself.
+	locks sync.Map
 }
 
 // edit is the new text of a definition, or nil to delete it, and the parts of the commit message.
@@ -133,11 +133,11 @@ func (e *Editor) commit(ctx context.Context, r gitops.Request, change func(*targ
 	if err != nil {
 		return done, err
 	}
-	stored, _ := e.turns.LoadOrStore(t.sync.Name, make(chan struct{}, 1))
-	turn, _ := stored.(chan struct{})
+	stored, _ := e.locks.LoadOrStore(t.sync.Name, make(chan struct{}, 1))
+	lock, _ := stored.(chan struct{})
 	select {
-	case turn <- struct{}{}:
-		defer func() { <-turn }()
+	case lock <- struct{}{}:
+		defer func() { <-lock }()
 	case <-ctx.Done():
 		return done, fmt.Errorf("%w: wait for earlier commits: %w", gitops.ErrGit, ctx.Err())
 	}

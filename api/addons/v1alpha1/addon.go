@@ -6,15 +6,15 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 )
 
-// Suspended says whether everything but deletion is to stop.
+// Suspended reports whether all actions except deletion are suspended, by the spec or by annotation.
 func (a *Addon) Suspended() bool {
 	return a.Spec.Suspend || a.Annotations[AnnotationPaused] == "true"
 }
 
-// Uninstalls says whether a deletion of a removes its objects too.
+// Uninstalls reports whether deleting a also deletes its objects.
 func (a *Addon) Uninstalls() bool { return a.Annotations[AnnotationUninstall] == "true" }
 
-// Release is the name of the Helm release.
+// Release returns the name of the Helm release.
 func (a *Addon) Release() string {
 	if a.Spec.ReleaseName != "" {
 		return a.Spec.ReleaseName
@@ -22,7 +22,7 @@ func (a *Addon) Release() string {
 	return a.Name
 }
 
-// HookLimit is how long one hook may take.
+// HookLimit returns the timeout of one hook.
 func (s *AddonSpec) HookLimit() time.Duration {
 	if s.HookTimeout == 0 {
 		return DefaultHookTimeout
@@ -42,10 +42,10 @@ func (s *AddonSpec) RollbackAfter() time.Duration {
 	return DefaultRemediationTimeout
 }
 
-// Ready says whether the objects are as the source says, and work.
+// Ready reports whether the objects match the source and are healthy.
 func (s *AddonStatus) Ready() bool { return meta.IsStatusConditionTrue(s.Conditions, ConditionReady) }
 
-// ReadyForDependents says whether add-ons that depend on a may be synced.
+// ReadyForDependents reports whether add-ons that depend on a may be synced.
 func (a *Addon) ReadyForDependents() bool {
 	return a.DeletionTimestamp.IsZero() && a.Status.Phase == PhaseSynced && a.Status.Ready() &&
 		a.Status.ObservedGeneration == a.Generation

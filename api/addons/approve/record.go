@@ -1,0 +1,114 @@
+package approve
+
+import (
+	"crypto/hmac"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	addons "example.com/fairlead/api/addons/v1alpha1"
+	"example.com/fairlead/internal/pkg/text"
+)
+
+// maxWho is the maximum length of an approver's name in the history, in bytes.
+const maxWho = 253
+
+// signaturePurpose starts every signed message. It separates approvals from the key's other uses.
+const signaturePurpose = "fairlead add-on approval v1"
+
+// record is the value of the approved-by annotation. Anyone who may edit the Addon can write it, but only a
+// holder of the key can sign it.
+type record struct {
+	Plan string `json:"plan"`
+	Who  string `json:"who,omitempty"`
+	MAC  string `json:"mac,omitempty"`
+}
+
+func newRecord(a *addons.Addon, plan string, r Request) (string, error) {
+	m := record{Plan: plan, Who: text.Head(strings.ToValidUTF8(r.Who, ""), maxWho, "")}
+	if r.Sign != nil {
+		m.MAC = m.sign(a, r.Sign)
+	}
+	data, err := json.Marshal(m)
+	if err != nil {
+		return "", fmt.Errorf("say who approved plan %s: %w", plan, err)
+	}
+	return string(data), nil
+}
+
+// readRecord parses the annotation. ok is false unless it refers to the plan in spec.approve.
+func readRecord(a *addons.Addon) (m record, ok bool) {
+	err := json.Unmarshal([]byte(a.Annotations[addons.AnnotationApprovedBy]), &m)
+	if err != nil || m.Plan == "" || m.Plan != a.Spec.Approve {
+		return record{}, false
+	}
+	return m, true
+}
+
+// sign returns the MAC of m. It covers the Addon's UID, so that an approval cannot be copied to another Addon
+// with the same plan.
+func (m record) sign(a *addons.Addon, sign func([]byte) string) string {
+	// A JSON list of strings is unambiguous, and cannot fail to marshal.
+	data, _ := json.Marshal([]string{signaturePurpose, string(a.UID), m.Plan, m.Who})
+	return sign(data)
+}
+
+func (m record) verified(a *addons.Addon, sign func([]byte) string) bool {
+	return m.MAC != "" && hmac.Equal([]byte(m.MAC), []byte(m.sign(a, sign)))
+}
+
+// Approver returns who approved the sync that the spec of a requests, and whether a valid signature proves it.
+// Without an annotation, who is the field manager that wrote the request.
+func Approver(a *addons.Addon, sign func([]byte) string) (who string, verified bool) {
+	if bySyncRequest(a) {
+		return manager(a, "f:syncRequest"), false
+	}
+	if m, ok := readRecord(a); ok {
+		return text.Head(m.Who, maxWho, ""), m.verified(a, sign)
+	}
+	if a.Spec.Approve == "" {
+		return "", false
+	}
+	return manager(a, "f:approve"), false
+}
+
+// bySyncRequest reports whether spec.syncRequest triggered the sync. If so, the author of an older spec.approve
+// is not the approver.
+func bySyncRequest(a *addons.Addon) bool {
+	approvesPending := a.Status.Plan != nil && a.Status.Plan.Hash != "" && a.Status.Plan.Hash == a.Spec.Approve
+	return a.Spec.SyncRequest > a.Status.AppliedSyncRequest && !approvesPending
+}
+
+// manager returns the field manager that most recently wrote a field of the spec, or "".
+func manager(a *addons.Addon, field string) string {
+	entries := slices.Clone(a.ManagedFields)
+	slices.SortStableFunc(entries, func(a, b metav1.ManagedFieldsEntry) int { return writtenAt(b).Compare(writtenAt(a)) })
+	for _, e := range entries {
+		if e.Subresource == "" && owns(e.FieldsV1, field) {
+			return text.Head(e.Manager, maxWho, "")
+		}
+	}
+	return ""
+}
+
+func writtenAt(e metav1.ManagedFieldsEntry) time.Time {
+	if e.Time == nil {
+		return time.Time{}
+	}
+	return e.Time.Time
+}
+
+func owns(fields *metav1.FieldsV1, field string) bool {
+	if fields == nil {
+		return false
+	}
+	var owned struct {
+		Spec map[string]json.RawMessage `json:"f:spec"`
+	}
+	// An entry with invalid JSON owns no field.
+	return json.Unmarshal(fields.GetRawBytes(), &owned) == nil && owned.Spec[field] != nil
+}
