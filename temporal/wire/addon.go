@@ -2,36 +2,36 @@ package wire
 
 import "time"
 
-// QueueAddons is the task queue of the workflows and activities of add-ons: their worker
-// has rights that others need not have, and can run apart.
+// QueueAddons is the task queue of add-on workflows and activities. Their worker needs broader permissions than
+// the others, and can run separately.
 const QueueAddons = "fairlead-addons"
 
-// WaitsOf is the task queue, beside one of workflows, of the activities that mostly wait: they
-// must not take the places of those that do not.
+// WaitsOf returns the companion of queue for activities that mostly wait, so that they do not occupy the slots
+// of the other activities.
 func WaitsOf(queue string) string { return queue + "-waits" }
 
 // Workflow types of add-ons.
 const (
-	// WorkflowAddon keeps one Addon.
+	// WorkflowAddon manages one Addon.
 	WorkflowAddon = "Addon"
-	// WorkflowAddonSweep looks at all add-ons once.
+	// WorkflowAddonSweep checks all add-ons once.
 	WorkflowAddonSweep = "AddonSweep"
 )
 
-// SweepAddonsID is the Schedule of WorkflowAddonSweep. No provider has the name.
+// SweepAddonsID is the Schedule ID of WorkflowAddonSweep. No provider may use this name.
 const SweepAddonsID = SweepPrefix + "addons"
 
-// AddonID is the workflow id of an Addon.
+// AddonID returns the workflow ID of an Addon.
 func AddonID(ref AddonRef) string { return "addon/" + ref.Name + "/" + ref.UID }
 
-// SignalMoved tells an Addon workflow that its source is not the one any more that failed: it is
-// tried at once.
+// SignalMoved notifies an Addon workflow that its source has changed since the last failure, so that it retries
+// immediately.
 const SignalMoved = "moved"
 
-// SignalSync asks an Addon workflow for a sync; its payload is a SyncInput, or nothing.
+// SignalSync requests a sync of an Addon. Its payload is an optional SyncInput.
 const SignalSync = "sync"
 
-// UpdateSync does the same, and answers when it was written on the object.
+// UpdateSync requests a sync, and returns once the request is written to the Addon.
 const UpdateSync = "sync"
 
 // Activities of add-ons, as the Temporal UI lists them.
@@ -52,7 +52,7 @@ const (
 	ActivitySweepAddons  = "SweepAddons"
 )
 
-// AddonRef names one Addon object for good.
+// AddonRef identifies an Addon across deletion and recreation.
 type AddonRef struct {
 	Name string `json:"name"`
 	UID  string `json:"uid"`
@@ -60,25 +60,24 @@ type AddonRef struct {
 
 func (r AddonRef) String() string { return r.Name }
 
-// AddonClaim is the truth about an Addon, read once.
+// AddonClaim is a snapshot of an Addon's desired state and status, as read by ActivityAddonClaim.
 type AddonClaim struct {
-	// Gone: no object with this UID exists any more.
+	// Gone means that no object with this UID exists.
 	Gone bool `json:"gone,omitempty"`
 
 	Generation int64  `json:"generation,omitempty"`
 	Inputs     string `json:"inputs,omitempty"`
 	Deleting   bool   `json:"deleting,omitempty"`
-	// Uninstall: the deletion removes the objects too.
+	// Uninstall is true if the deletion also removes the add-on's objects.
 	Uninstall bool `json:"uninstall,omitempty"`
 	// Eject is true if the deletion hands the release over to Helm.
 	Eject bool `json:"eject,omitempty"`
 	// Dependents names the add-ons that depend on one that is being uninstalled.
 	Dependents string `json:"dependents,omitempty"`
 	Suspended  bool   `json:"suspended,omitempty"`
-	// Waits says which add-ons must be synced and healthy first; empty for none.
+	// Waits names the dependencies that must be synced and healthy first, if any.
 	Waits string `json:"waits,omitempty"`
-	// Problem says why it cannot be synced or uninstalled at all, as that its dependencies are
-	// a circle.
+	// Problem explains why the add-on cannot be synced or uninstalled, such as a dependency cycle.
 	Problem string `json:"problem,omitempty"`
 
 	ManualSync        bool `json:"manualSync,omitempty"`
@@ -87,7 +86,7 @@ type AddonClaim struct {
 	Approve     string   `json:"approve,omitempty"`
 	SyncRequest int64    `json:"syncRequest,omitempty"`
 	Approver    Approver `json:"approver,omitzero"`
-	// HookTimeout is how long one hook may take.
+	// HookTimeout limits each hook.
 	HookTimeout time.Duration `json:"hookTimeout,omitempty"`
 	// RollbackRequest is the revision that someone asked to roll back to, or zero.
 	RollbackRequest int32 `json:"rollbackRequest,omitempty"`
@@ -95,22 +94,22 @@ type AddonClaim struct {
 	// rollback. LastHealthy is the revision to return to, or zero.
 	RollbackAfter time.Duration `json:"rollbackAfter,omitempty"`
 	LastHealthy   int32         `json:"lastHealthy,omitempty"`
-	// Hooks of the render that was applied, that an uninstall runs: those of pre-delete,
-	// then those of post-delete. It is told of objects that are being uninstalled.
+	// Hooks lists the pre-delete and then the post-delete hooks of the applied render. It is set only during an
+	// uninstall.
 	Hooks []AddonHook `json:"hooks,omitempty"`
 
 	Stored AddonStatus `json:"stored"`
 }
 
-// Approver is who asked for a sync.
+// Approver identifies the user who requested a sync.
 type Approver struct {
 	Name string `json:"name,omitempty"`
-	// Verified by a token of the HTTP API.
+	// Verified is true if the HTTP API authenticated the user with a token.
 	Verified bool `json:"verified,omitempty"`
 }
 
-// AddonStatus is what a workflow publishes of an Addon. Lists and differences are not in
-// it: the activity that publishes reads them from the set store.
+// AddonStatus is the part of an Addon's status that its workflow publishes. The publishing activity adds object
+// lists and diffs from the set store.
 type AddonStatus struct {
 	Sequence           int64  `json:"sequence"`
 	Phase              string `json:"phase,omitempty"`
@@ -119,18 +118,17 @@ type AddonStatus struct {
 	ObservedInputs     string `json:"observedInputs,omitempty"`
 	// Warning lists problems that did not prevent the last sync.
 	Warning string `json:"warning,omitempty"`
-	// NextTry is when what failed is tried again, in whole seconds; zero if it is not.
+	// NextTry is the time of the next retry, in whole seconds, or zero if none is scheduled.
 	NextTry time.Time `json:"nextTry,omitzero"`
 
 	Revision string `json:"revision,omitempty"`
 	// ReleaseRevision is the Helm revision of the last completed sync.
 	ReleaseRevision int32 `json:"releaseRevision,omitempty"`
-	// Version and Digest are what exactly the source was.
+	// Version and Digest identify the exact source.
 	Version string `json:"version,omitempty"`
 	Digest  string `json:"digest,omitempty"`
 
-	// PlanHash and Counts are of what a sync would do. The hash is empty if it would do
-	// nothing.
+	// PlanHash and Counts describe the pending plan. The hash is empty if there are no changes.
 	PlanHash string      `json:"planHash,omitempty"`
 	Counts   AddonCounts `json:"counts"`
 	// Risk explains why the plan needs approval even without manualSync.
@@ -138,13 +136,13 @@ type AddonStatus struct {
 	Sets   AddonSets   `json:"sets"`
 	Health AddonHealth `json:"health,omitzero"`
 
-	// Adopted is set by the first completed sync, and stays.
+	// Adopted is set by the first completed sync, and never cleared.
 	Adopted bool `json:"adopted,omitempty"`
-	// AppliedHash is the content that the last completed sync applied.
+	// AppliedHash identifies the content that the last completed sync applied.
 	AppliedHash        string    `json:"appliedHash,omitempty"`
 	LastSynced         time.Time `json:"lastSynced,omitzero"`
 	AppliedSyncRequest int64     `json:"appliedSyncRequest,omitempty"`
-	// Sync is how far an unfinished sync, or uninstall, has got; nil for none.
+	// Sync is the progress of an unfinished sync or uninstall, or nil.
 	Sync *AddonSync `json:"sync,omitempty"`
 	// Rollback is set from the start of a rollback until the source changes or is synced again.
 	Rollback AddonRollback `json:"rollback,omitzero"`
@@ -173,39 +171,39 @@ type AddonCounts struct {
 
 // AddonSets are digests in the set store.
 type AddonSets struct {
-	// Plan that waits to be applied, or is being applied.
+	// Plan is the plan that is pending or being applied.
 	Plan string `json:"plan,omitempty"`
-	// Render that was applied last.
+	// Render is the last applied render.
 	Render string `json:"render,omitempty"`
-	// Inventory is every object that is, or may be, in the cluster.
+	// Inventory lists every object that is, or may be, in the cluster.
 	Inventory string `json:"inventory,omitempty"`
 }
 
-// AddonHealth is how the applied objects are together.
+// AddonHealth is the aggregate health of the applied objects.
 type AddonHealth struct {
 	Status  string `json:"status,omitempty"`
 	Message string `json:"message,omitempty"`
 }
 
-// AddonSync is an unfinished sync. What it counts as done is not done again.
+// AddonSync is the progress of an unfinished sync. Steps recorded here are not repeated.
 type AddonSync struct {
-	// ID tells the hooks of this sync from those of others.
+	// ID distinguishes the hook runs of this sync from those of other syncs.
 	ID string `json:"id"`
-	// Lifecycle says which hooks run: install, upgrade, rollback, delete, or none.
+	// Lifecycle selects the hooks to run: install, upgrade, rollback, delete, or none.
 	Lifecycle string `json:"lifecycle,omitempty"`
-	// Hash of the content; another one is another sync.
+	// Hash identifies the content. Different content starts a new sync.
 	Hash string `json:"hash,omitempty"`
-	// PlanHash that was approved; empty while nothing is.
+	// PlanHash identifies the approved plan; empty until one is approved.
 	PlanHash string   `json:"planHash,omitempty"`
 	Approver Approver `json:"approver,omitzero"`
-	// Pre and Post are how many hooks of the first and second event have succeeded.
+	// Pre and Post count the pre and post hooks that have succeeded.
 	Pre  int `json:"pre,omitempty"`
 	Post int `json:"post,omitempty"`
-	// Applied: the objects are written, or deleted, and only the second event is left.
+	// Applied is true once the objects are written or deleted, and only the post hooks remain.
 	Applied bool `json:"applied,omitempty"`
-	// Tidied is the event whose hooks were tidied up after, the last one.
+	// Tidied is the last event whose hooks were cleaned up.
 	Tidied string `json:"tidied,omitempty"`
-	// Attempt counts how often hooks of it failed: a run again is another run.
+	// Attempt counts hook failures. It is part of a hook's run ID, so that a retry is a new run.
 	Attempt int `json:"attempt,omitempty"`
 	// RollbackTo is the revision that a rollback restores.
 	RollbackTo int32 `json:"rollbackTo,omitempty"`
@@ -223,7 +221,7 @@ const (
 	LifecyclePrune = "prune"
 )
 
-// Phases of an Addon; the API type lists the same.
+// Phases of an Addon. They match those of the API type.
 const (
 	AddonPending      = "Pending"
 	AddonSynced       = "Synced"
@@ -235,12 +233,12 @@ const (
 	AddonUninstalling = "Uninstalling"
 )
 
-// Outcomes of a sync; the API type lists the same.
+// Outcomes of a sync. They match those of the API type.
 const (
 	OutcomeSucceeded = "Succeeded"
 	OutcomeFailed    = "Failed"
 	OutcomeStopped   = "Stopped"
 )
 
-// Healthy is the health of add-ons whose objects all work.
+// Healthy is the health status of an add-on whose objects are all healthy.
 const Healthy = "Healthy"

@@ -5,37 +5,37 @@ import "time"
 // AddonPreviewInput is the input of ActivityAddonPreview.
 type AddonPreviewInput struct {
 	Addon AddonRef `json:"addon"`
-	// Generation of the claim: another one by now is another claim's.
+	// Generation is the claimed generation. The preview is superseded if the Addon has changed since.
 	Generation int64 `json:"generation"`
 }
 
-// AddonPreview is what the source renders to, and what a sync of it would do.
+// AddonPreview describes the rendered source and the plan to sync it.
 type AddonPreview struct {
 	Revision string `json:"revision,omitempty"`
 	Version  string `json:"version,omitempty"`
 	Digest   string `json:"digest,omitempty"`
-	// Hash of the content: another one after any change of what is rendered.
+	// Hash identifies the rendered content.
 	Hash string `json:"hash"`
 	// ReleaseRevision is the Helm revision of the render; zero for a folder of manifests.
 	ReleaseRevision int32 `json:"releaseRevision,omitempty"`
-	// Render, and if there is something to do Plan, are stored.
+	// Render and Plan are digests in the set store. Plan is empty if there is nothing to do.
 	Render string `json:"render"`
 	Plan   string `json:"plan,omitempty"`
-	// Inventory is stored if there is something to do: what may be there from now on. It is
-	// set too if there is nothing to do and the one of the status was not exact.
+	// Inventory is the digest of the objects that may exist once the sync starts. It is set if there is
+	// something to do, or if the inventory in the status is not exact.
 	Inventory string      `json:"inventory,omitempty"`
 	PlanHash  string      `json:"planHash,omitempty"`
 	Counts    AddonCounts `json:"counts"`
-	// Writes is how many objects a sync would write or delete. It is more than the counts
-	// tell if objects have their content and lack our marks.
+	// Writes is the number of objects that a sync would write or delete. It exceeds Counts if objects match the
+	// source but lack Fairlead's ownership metadata.
 	Writes int `json:"writes,omitempty"`
-	// Summary names the first of them.
+	// Summary names the first few of those objects.
 	Summary string `json:"summary,omitempty"`
-	// Blocked says what must not be done, and the remedy; empty for nothing.
+	// Blocked explains why the plan must not be applied, and the remedy, or is empty.
 	Blocked string `json:"blocked,omitempty"`
-	// Adopts says what an adoption would change; empty for nothing.
+	// Adopts describes the changes that adopting existing objects would make, if any.
 	Adopts string `json:"adopts,omitempty"`
-	// Mass says that a sync would remove suspiciously much; empty if not.
+	// Mass is set if the sync would delete a suspiciously large share of the objects.
 	Mass string `json:"mass,omitempty"`
 	// Risk is any other reason why the plan needs approval.
 	Risk string `json:"risk,omitempty"`
@@ -47,23 +47,23 @@ type AddonPreview struct {
 	Held bool `json:"held,omitempty"`
 	// Retired is true if some objects are pruned once the add-on is healthy.
 	Retired bool `json:"retired,omitempty"`
-	// Warning is for people.
+	// Warning describes problems that do not prevent the sync.
 	Warning string `json:"warning,omitempty"`
-	// Lifecycle of a sync now, and its hooks: those before, then those after.
+	// Lifecycle is that of a sync started now. Hooks lists its pre hooks, then its post hooks.
 	Lifecycle string      `json:"lifecycle,omitempty"`
 	Hooks     []AddonHook `json:"hooks,omitempty"`
-	// Health of what was applied.
+	// Health is that of the applied objects.
 	Health AddonHealth `json:"health,omitzero"`
 }
 
 // AddonHook is a hook that a sync runs.
 type AddonHook struct {
-	// Event as Helm has it, as pre-install.
+	// Event is the Helm hook event, such as pre-install.
 	Event string `json:"event"`
 	Kind  string `json:"kind"`
-	// Name of the object, cut at 63 bytes.
+	// Name is the object's name, truncated to 63 bytes.
 	Name string `json:"name"`
-	// Works is set if it has an end, as that of a Job: it is not run again then.
+	// Works is true if the hook runs to completion, like a Job. It is not repeated once it has succeeded.
 	Works bool `json:"works,omitempty"`
 }
 
@@ -71,15 +71,15 @@ type AddonHook struct {
 type AddonPublishInput struct {
 	Addon  AddonRef    `json:"addon"`
 	Status AddonStatus `json:"status"`
-	// Render that the status speaks of: its hooks are listed. Empty leaves them.
+	// Render is the digest of the render whose hooks the status lists. If it is empty, the list is unchanged.
 	Render string `json:"render,omitempty"`
-	// Ran are the hooks that ended since the last status.
+	// Ran lists the hooks that finished since the last status.
 	Ran []AddonHookRun `json:"ran,omitempty"`
-	// Ended is the sync that ended since then.
+	// Ended is the sync that finished since the last status.
 	Ended *AddonSyncEnd `json:"ended,omitempty"`
 }
 
-// AddonHookRun is the end of a hook.
+// AddonHookRun records a finished hook.
 type AddonHookRun struct {
 	Event   string    `json:"event"`
 	Kind    string    `json:"kind"`
@@ -89,7 +89,7 @@ type AddonHookRun struct {
 	At      time.Time `json:"at"`
 }
 
-// AddonSyncEnd is the end of a sync.
+// AddonSyncEnd records a finished sync.
 type AddonSyncEnd struct {
 	Revision string    `json:"revision,omitempty"`
 	PlanHash string    `json:"planHash,omitempty"`
@@ -102,32 +102,31 @@ type AddonSyncEnd struct {
 
 // Parts of a plan.
 const (
-	// PartEarly is the CustomResourceDefinitions of crds folders and the namespace of the
-	// add-on: hooks need them.
+	// PartEarly is what hooks need: the CustomResourceDefinitions in crds folders, and the add-on's namespace.
 	PartEarly = "early"
-	// PartRest is all else; then it prunes.
+	// PartRest is all other objects, followed by the prune.
 	PartRest = "rest"
-	// PartAll is both.
+	// PartAll is both parts.
 	PartAll = "all"
 )
 
 // AddonApplyInput is the input of ActivityAddonApply.
 type AddonApplyInput struct {
 	Addon AddonRef `json:"addon"`
-	// Plan in the set store, and which part of it.
+	// Plan is a digest in the set store, and Part selects the part to apply.
 	Plan string `json:"plan"`
 	Part string `json:"part"`
-	// Approved plans may replace objects.
+	// Approved allows the plan to replace objects.
 	Approved bool `json:"approved,omitempty"`
 }
 
-// AddonApplied is what became of a plan.
+// AddonApplied is the result of ActivityAddonApply.
 type AddonApplied struct {
-	// Moved says what was not any more as it was reviewed; empty for nothing.
+	// Moved describes the objects that changed after the plan was computed, if any.
 	Moved string `json:"moved,omitempty"`
-	// Failed says what could not be done; empty for nothing.
+	// Failed describes the changes that failed, if any.
 	Failed string `json:"failed,omitempty"`
-	// Inventory is exact now; empty if the plan was not done whole.
+	// Inventory is the digest of the exact inventory. It is empty unless the whole plan was applied.
 	Inventory string `json:"inventory,omitempty"`
 	Written   int    `json:"written,omitempty"`
 	Deleted   int    `json:"deleted,omitempty"`
@@ -135,7 +134,7 @@ type AddonApplied struct {
 	Replan bool `json:"replan,omitempty"`
 	// Retired is true if some objects are pruned once the add-on is healthy.
 	Retired bool `json:"retired,omitempty"`
-	// Defined: the cluster has other kinds than the render was made for.
+	// Defined means that the cluster's kinds now differ from those that the render assumed.
 	Defined bool        `json:"defined,omitempty"`
 	Health  AddonHealth `json:"health,omitzero"`
 }
@@ -145,34 +144,34 @@ type AddonHookInput struct {
 	Addon  AddonRef `json:"addon"`
 	Render string   `json:"render"`
 	Event  string   `json:"event"`
-	// Number of the hook among those of the event, from 0.
+	// Number is the hook's zero-based index among the event's hooks.
 	Number int `json:"number"`
-	// Run tells it from all others.
+	// Run is the unique ID of this run of the hook.
 	Run     string        `json:"run"`
 	Timeout time.Duration `json:"timeout"`
 }
 
-// AddonHookResult is how a hook ended.
+// AddonHookResult is the result of ActivityAddonHook.
 type AddonHookResult struct {
-	// Failed says why; empty if it succeeded.
+	// Failed is the error, or empty if the hook succeeded.
 	Failed string `json:"failed,omitempty"`
-	// Output is the end of what it printed, if it asks for that.
+	// Output is the tail of the hook's log, if the hook requests that.
 	Output string `json:"output,omitempty"`
 }
 
-// AddonTidyInput is the input of ActivityAddonTidy: what the hooks of an event have left is
-// deleted as their policies say.
+// AddonTidyInput is the input of ActivityAddonTidy, which deletes the hook objects of an event according to
+// their delete policies.
 type AddonTidyInput struct {
 	Addon  AddonRef `json:"addon"`
 	Render string   `json:"render"`
 	Event  string   `json:"event"`
-	// Runs of the first hooks of the event, by number; the last of them failed if Failed.
+	// Runs holds the run IDs of the event's hooks that ran, in order. If Failed is true, the last one failed.
 	Runs   []string `json:"runs"`
 	Failed bool     `json:"failed,omitempty"`
 }
 
-// AddonSettleInput is the input of ActivityAddonSettle, which returns when there is
-// more to tell of the health than Told.
+// AddonSettleInput is the input of ActivityAddonSettle, which returns when the health has changed from Told,
+// the published health.
 type AddonSettleInput struct {
 	Addon     AddonRef    `json:"addon"`
 	Inventory string      `json:"inventory"`
@@ -193,12 +192,12 @@ type AddonRemoveInput struct {
 	Inventory string   `json:"inventory"`
 }
 
-// AddonRemoved is what became of the objects of an add-on.
+// AddonRemoved is the result of ActivityAddonRemove.
 type AddonRemoved struct {
 	Deleted int `json:"deleted,omitempty"`
-	// Kept names what is left in the cluster on purpose.
+	// Kept names the objects that were deliberately retained.
 	Kept string `json:"kept,omitempty"`
-	// Failed says what could not be deleted; empty for nothing.
+	// Failed describes the deletions that failed, if any.
 	Failed string `json:"failed,omitempty"`
 }
 
@@ -207,7 +206,7 @@ type AddonReleaseInput struct {
 	Addon AddonRef `json:"addon"`
 	// Uninstalled is true if the add-on's objects were deleted.
 	Uninstalled bool `json:"uninstalled,omitempty"`
-	// Kept is told to people.
+	// Kept names the retained objects, for reporting to the user.
 	Kept string `json:"kept,omitempty"`
 }
 
@@ -215,19 +214,20 @@ type AddonReleaseInput struct {
 // and UpdateSync.
 type SyncInput struct {
 	Addon AddonRef `json:"addon,omitzero"`
-	// Plan is the hash to approve; empty for the one that the status shows.
+	// Plan is the hash to approve. Empty means the plan in the status.
 	Plan string `json:"plan,omitempty"`
-	// Who asks, for the history.
+	// Who names the requester in the sync history.
 	Who string `json:"who,omitempty"`
 }
 
 // AddonSweepResult is the result of WorkflowAddonSweep and ActivitySweepAddons.
 type AddonSweepResult struct {
 	Addons int `json:"addons"`
-	// Started is how many had no workflow, Woken how many differ from their status.
+	// Started counts the Addons that had no workflow. Woken counts those signalled because their status was out
+	// of date.
 	Started int `json:"started,omitempty"`
 	Woken   int `json:"woken,omitempty"`
-	// Problem is what could not be looked at.
+	// Problem describes the checks that failed.
 	Problem string `json:"problem,omitempty"`
 }
 

@@ -2,29 +2,29 @@ package wire
 
 import "time"
 
-// Failure types: the type of the application failure that an activity ends in.
+// Types of the application failures that activities return.
 const (
 	FailureNotFound  = "NotFound"
 	FailureTransient = "Transient"
 	FailureQuota     = "QuotaExceeded"
 	FailurePermanent = "Permanent"
 	FailureBusy      = "Busy"
-	// FailureSuperseded: the caller's view is old; claim again.
+	// FailureSuperseded means that the caller's view is outdated, so it must claim again.
 	FailureSuperseded = "Superseded"
-	// FailureLost: what was stored for the caller is there no more; make it again.
+	// FailureLost means that data stored for the caller is missing and must be computed again.
 	FailureLost = "Lost"
-	// FailureNotYet ends an attempt of a polling activity; it is no error.
+	// FailureNotYet requests another attempt of a polling activity. It is not an error.
 	FailureNotYet = "NotYet"
-	// FailureProviderUnavailable: this worker does not serve the provider.
+	// FailureProviderUnavailable means that this worker does not serve the provider.
 	FailureProviderUnavailable = "ProviderUnavailable"
 	// FailureInsertPrefix precedes one of the types above when a cloud's insert
 	// operation failed. Retrying requires a new Entry.InsertNumber.
 	FailureInsertPrefix = "Insert"
 )
 
-// Bounds on creating an instance. An attempt stops by itself at its deadline, so
-// that after CreateAttempt + AttemptSlack since its start it cannot be running,
-// with clocks of worker and server AttemptSlack apart.
+// Time limits for creating an instance. An attempt stops at its own deadline, so it cannot be running
+// CreateAttempt + AttemptSlack after its start, provided that the clock skew between worker and server is at
+// most AttemptSlack.
 const (
 	CreateAttempt = time.Minute
 	AttemptSlack  = 30 * time.Second
@@ -32,8 +32,8 @@ const (
 
 // FailureDetail is the detail of an application failure.
 type FailureDetail struct {
-	// Attempt that failed.
+	// Attempt is the number of the failed attempt.
 	Attempt int32 `json:"attempt"`
-	// Run of the workflow that the attempt belongs to.
+	// Run is the ID of the workflow run that scheduled the attempt.
 	Run string `json:"run,omitempty"`
 }

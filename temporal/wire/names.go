@@ -15,20 +15,20 @@ func ProviderQueue(provider string) string { return providerQueuePrefix + provid
 
 // Workflow types.
 const (
-	// WorkflowProxy keeps one Proxy.
+	// WorkflowProxy manages one Proxy.
 	WorkflowProxy = "Proxy"
-	// WorkflowSweep looks at one provider once.
+	// WorkflowSweep checks the instances of one provider once.
 	WorkflowSweep = "Sweep"
-	// WorkflowObjectSweep looks once for objects without a workflow.
+	// WorkflowObjectSweep checks once for objects without a workflow.
 	WorkflowObjectSweep = "ObjectSweep"
 )
 
-// ProxyID is the workflow id of a Proxy.
+// ProxyID returns the workflow ID of a Proxy.
 func ProxyID(ref ProxyRef) string {
 	return "proxy/" + ref.Namespace + "/" + ref.Name + "/" + ref.UID
 }
 
-// Signals. All but health are wake-ups without data.
+// Signals of a Proxy workflow. Only SignalHealth has a payload.
 const (
 	SignalChanged  = "changed"
 	SignalObserved = "observed"
@@ -36,7 +36,7 @@ const (
 	SignalLease    = "lease"
 )
 
-// UpdateReplace asks a Proxy workflow for a new instance.
+// UpdateReplace requests a new instance from a Proxy workflow.
 const UpdateReplace = "replace"
 
 // Activities, as the Temporal UI lists them.
@@ -77,7 +77,7 @@ var (
 	KeyHealthy       = temporal.NewSearchAttributeKeyBool("Healthy")
 )
 
-// SearchAttributes are the keys that a Temporal namespace must know.
+// SearchAttributes returns the keys to register in the Temporal namespace.
 func SearchAttributes() []temporal.SearchAttributeKey {
 	return []temporal.SearchAttributeKey{KeyProxyPhase, KeyAddonPhase, KeyProvider, KeyKubeNamespace, KeyKubeName, KeyReason, KeyHealthy}
 }

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// ProxyRef names one Proxy object for good: another object of the same name has
-// another UID.
+// ProxyRef identifies a Proxy across deletion and recreation.
 type ProxyRef struct {
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
@@ -17,18 +16,17 @@ type ProxyRef struct {
 
 func (r ProxyRef) String() string { return r.Namespace + "/" + r.Name }
 
-// Claim is the truth about a Proxy, read once: what it should be, what its status
-// says, and in which cluster.
+// Claim is a snapshot of a Proxy's desired state, status and cluster, as read by ActivityClaim.
 type Claim struct {
-	// Gone: no object with this UID exists any more.
+	// Gone means that no object with this UID exists.
 	Gone      bool   `json:"gone,omitempty"`
 	ClusterID string `json:"clusterID"`
 	// Origin is the cluster that owns the Proxy's instances, if the object records one.
 	Origin string `json:"origin,omitempty"`
-	// Unserved are the providers of the ledger that the providers file does not have. It
-	// is told of objects that are being deleted.
+	// Unserved lists the providers that are in the ledger but not in the providers file. It is set only during
+	// a deletion.
 	Unserved []string `json:"unserved,omitempty"`
-	// Run of the workflow that read it: another one after a reset.
+	// Run is the ID of the workflow run that read the claim. It changes after a reset.
 	Run string `json:"run,omitempty"`
 
 	Generation  int64  `json:"generation,omitempty"`
@@ -36,7 +34,7 @@ type Claim struct {
 	Deleting    bool   `json:"deleting,omitempty"`
 	Paused      bool   `json:"paused,omitempty"`
 	SkipCleanup bool   `json:"skipCleanup,omitempty"`
-	// Replace is the value of the annotation that asks for a new instance.
+	// Replace is the value of the annotation that requests a new instance.
 	Replace string `json:"replace,omitempty"`
 	// ReplaceBy is who set that value, if known.
 	ReplaceBy string `json:"replaceBy,omitempty"`
@@ -47,14 +45,14 @@ type Claim struct {
 	Endpoint *Endpoint `json:"endpoint,omitempty"`
 
 	Provider string `json:"provider,omitempty"`
-	// ProviderConfig is a hash of what the providers file says of the provider.
+	// ProviderConfig is a hash of the provider's entry in the providers file.
 	ProviderConfig string `json:"providerConfig,omitempty"`
-	// Places where the instance may live, best first.
+	// Places lists the zones or hosts where the instance may run, best first.
 	Places []string `json:"places,omitempty"`
 	// InstanceName is the name of every instance of this Proxy.
 	InstanceName string `json:"instanceName,omitempty"`
 	Hash         string `json:"hash,omitempty"`
-	// CredentialsVersion is that of the Secret with the proxy's own credentials.
+	// CredentialsVersion is the version of the Secret that holds the proxy's credentials.
 	CredentialsVersion string `json:"credentialsVersion,omitempty"`
 	// DrainTimeout is how long a replacement waits for the last lease.
 	DrainTimeout time.Duration `json:"drainTimeout,omitempty"`
@@ -66,27 +64,27 @@ type Claim struct {
 	// ActivityTurn. During an upgrade, a worker of release 0.1.0 does not.
 	Prepare bool `json:"prepare,omitempty"`
 	Rolling bool `json:"rolling,omitempty"`
-	// Bans is the limit of banned reports; nil for none.
+	// Bans is the limit on ban reports, or nil.
 	Bans *BanLimit `json:"bans,omitempty"`
-	// Problem keeps the desired state from being acted on until something changes.
+	// Problem explains why the desired state cannot be acted on until something changes.
 	Problem *Problem `json:"problem,omitempty"`
 
 	Stored ProxyStatus `json:"stored"`
 }
 
-// Endpoint is where clients connect to.
+// Endpoint is the address that clients connect to.
 type Endpoint struct {
 	Host string `json:"host"`
 	Port int32  `json:"port"`
 }
 
-// Problem is a reason in one word and a message with a remedy.
+// Problem is a condition reason and a message that includes the remedy.
 type Problem struct {
 	Reason  string `json:"reason"`
 	Message string `json:"message"`
 }
 
-// Entry is one entry of the ledger: an instance that exists or may exist.
+// Entry records an instance that exists or may exist. The ledger, status.instances, lists all of them.
 type Entry struct {
 	Provider     string `json:"provider"`
 	Place        string `json:"place,omitempty"`
@@ -94,12 +92,11 @@ type Entry struct {
 	Incarnation  int64  `json:"incarnation"`
 	Hash         string `json:"hash,omitempty"`
 	InsertNumber int64  `json:"insertNumber,omitempty"`
-	// AttemptUntil is the time until which an attempt to create it may still run;
-	// zero when none can.
+	// AttemptUntil is the latest time at which a create attempt may still be running, or zero if none can be.
 	AttemptUntil time.Time `json:"attemptUntil,omitzero"`
 }
 
-// Same says whether e and o are about the same instance.
+// Same reports whether e and o identify the same instance.
 func (e Entry) Same(o Entry) bool {
 	return e.Provider == o.Provider && e.Place == o.Place && e.Name == o.Name && e.Incarnation == o.Incarnation
 }
@@ -120,7 +117,7 @@ type ProxyStatus struct {
 	LatencyMillis      int64     `json:"latencyMillis,omitempty"`
 	ProbedAt           time.Time `json:"probedAt,omitzero"`
 	ExitIP             string    `json:"exitIP,omitempty"`
-	// Recreations are the last times at which the instance was lost by itself.
+	// Recreations holds the most recent times at which an instance was lost unexpectedly.
 	Recreations []time.Time `json:"recreations,omitempty"`
 	Conditions  []Condition `json:"conditions,omitempty"`
 	// InstanceUID is the original UID of a Proxy that was restored from a backup.
@@ -140,7 +137,7 @@ func HashMessage(parts ...string) string {
 	return hex.EncodeToString(hash.Sum(nil)[:8])
 }
 
-// Condition of a Proxy.
+// Condition is a status condition of a Proxy.
 type Condition struct {
 	Type string `json:"type"`
 	// Status is True, False or Unknown.
@@ -159,22 +156,23 @@ type PublishInput struct {
 // ReplaceInput is the input of ActivityReplace.
 type ReplaceInput struct {
 	Proxy ProxyRef `json:"proxy"`
-	// Value of the replace annotation.
+	// Value is the new value of the replace annotation.
 	Value string `json:"value"`
 }
 
-// ReleaseInput is the input of ActivityRelease. It was a ProxyRef alone: its fields stay
-// at the top.
+// ReleaseInput is the input of ActivityRelease. ProxyRef is embedded because older histories have a bare
+// ProxyRef as the input.
 type ReleaseInput struct {
 	ProxyRef
-	// Left are the instances that are abandoned.
+	// Left lists the abandoned instances.
 	Left []Abandoned `json:"left,omitempty"`
 }
 
-// Abandoned is an instance that is left behind.
+// Abandoned is an instance that is not deleted with its Proxy.
 type Abandoned struct {
 	Entry
-	// Marked: it could not be reached to take our marks off, by which a sweep may find it.
+	// Marked means that the instance still has Fairlead's ownership labels, so a sweep may treat it as an
+	// orphan.
 	Marked bool `json:"marked,omitempty"`
 }
 
@@ -182,7 +180,7 @@ type Abandoned struct {
 type Health struct {
 	Incarnation int64 `json:"incarnation,omitempty"`
 	Healthy     bool  `json:"healthy"`
-	// Verdict in one word: healthy, slow, dead, auth, forbidden, blocked, wrong-exit.
+	// Verdict is the probe result, such as healthy, slow, dead, auth, forbidden, blocked or wrong-exit.
 	Verdict       string    `json:"verdict"`
 	Message       string    `json:"message,omitempty"`
 	LatencyMillis int64     `json:"latencyMillis,omitempty"`
@@ -201,7 +199,7 @@ const (
 // Reason is the condition reason of the verdict.
 func (h Health) Reason() string {
 	for _, v := range verdicts {
-		if h.Verdict == v.verdict || h.Verdict == v.reason { // or read back from a status
+		if h.Verdict == v.verdict || h.Verdict == v.reason { // a verdict restored from a status is already a reason
 			return v.reason
 		}
 	}
@@ -213,10 +211,10 @@ type InstanceInput struct {
 	Proxy     ProxyRef `json:"proxy"`
 	ClusterID string   `json:"clusterID"`
 	Entry     Entry    `json:"entry"`
-	// Quiet calls wait out a trouble that was told already.
+	// Quiet marks the long retry of a failure that is already in the status.
 	Quiet bool `json:"quiet,omitempty"`
-	// Patience of a wait: after it, an instance that says something else than Told, or
-	// is still there, is returned as it is.
+	// Patience is how long a wait runs before it may return early: with an instance whose message differs from
+	// Told, the last one seen, or with one that is not deleted yet.
 	Patience time.Duration `json:"patience,omitempty"`
 	Told     string        `json:"told,omitempty"`
 	// InstanceUID is the original UID of a Proxy that was restored from a backup.
@@ -231,18 +229,18 @@ type InstanceInput struct {
 	Settled bool `json:"settled,omitempty"`
 }
 
-// Instance states, as providers tell them.
+// Instance states, as providers report them.
 const (
 	StateProvisioning = "Provisioning"
 	StateRunning      = "Running"
 	StateStopped      = "Stopped"
 	StateHalted       = "Halted"
 	StateUnknown      = "Unknown"
-	// StateGone: the provider does not have the instance.
+	// StateGone means that the instance does not exist.
 	StateGone = "Gone"
 )
 
-// Instance is what a provider said of an instance.
+// Instance is an instance as its provider reported it.
 type Instance struct {
 	State      string `json:"state"`
 	Message    string `json:"message,omitempty"`
@@ -251,13 +249,13 @@ type Instance struct {
 	Port       int32  `json:"port,omitempty"`
 	// ExitIP is the address that targets see, if the provider knows that it differs from Host.
 	ExitIP string `json:"exitIP,omitempty"`
-	// Hash as kept on the instance.
+	// Hash is the spec hash that is stored on the instance.
 	Hash string `json:"hash,omitempty"`
-	// Attempt is the attempt of the activity that said so; with more than one, an
-	// earlier one may still be running somewhere.
+	// Attempt is the number of the activity attempt that returned this result. If it is above 1, an earlier
+	// attempt may still be running.
 	Attempt int32 `json:"attempt,omitempty"`
 	// Retains means that the provider may hold resources of an instance that is gone.
 	Retains bool `json:"retains,omitempty"`
-	// Run of the workflow that made it; only a Create says so.
+	// Run is the ID of the workflow run that created the instance. Only ActivityCreate sets it.
 	Run string `json:"run,omitempty"`
 }

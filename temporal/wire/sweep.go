@@ -1,15 +1,14 @@
 package wire
 
-// Ids of the Schedules; Temporal appends the time to those of their workflows.
+// Schedule IDs. Temporal appends a timestamp to form the workflow IDs.
 const (
-	// SweepPrefix begins the id of every Schedule that the starter keeps.
+	// SweepPrefix begins the ID of every Schedule that the starter manages.
 	SweepPrefix = "sweep/"
-	// SweepObjectsID is the Schedule of WorkflowObjectSweep. No provider has the
-	// name: the providers file refuses it.
+	// SweepObjectsID is the Schedule ID of WorkflowObjectSweep. No provider may use this name.
 	SweepObjectsID = SweepPrefix + "objects"
 )
 
-// SweepID is the Schedule of WorkflowSweep for a provider.
+// SweepID returns the Schedule ID of a provider's WorkflowSweep.
 func SweepID(provider string) string { return SweepPrefix + provider }
 
 // SweepInput is the input of WorkflowSweep and ActivitySweep.
@@ -17,8 +16,7 @@ type SweepInput struct {
 	Provider string `json:"provider"`
 }
 
-// Suspect is an instance that no object was found for. Who it belonged to is
-// written on the instance itself.
+// Suspect is an instance for which no Proxy was found. UID is the owner recorded on the instance.
 type Suspect struct {
 	Place       string `json:"place,omitempty"`
 	Name        string `json:"name"`
@@ -26,17 +24,16 @@ type Suspect struct {
 	UID         string `json:"uid"`
 }
 
-// Bounds of a list of suspects, so that the result of a sweep stays far below the
-// limit of an event.
+// Limits on a list of suspects, which keep a sweep's result far below Temporal's payload limit.
 const (
 	maxSuspects     = 200
 	maxSuspectBytes = 24 << 10
-	// suspectFrame is more than the JSON around the texts of one suspect.
+	// suspectFrame is an upper bound on the JSON overhead of one suspect, in bytes.
 	suspectFrame = 80
 )
 
-// BoundSuspects cuts a list to size. The order decides who stays, so it should be
-// the same in each sweep.
+// BoundSuspects returns the longest prefix of all that is within the limits. Callers should use the same order
+// in each sweep, so that the same suspects are retained.
 func BoundSuspects(all []Suspect) []Suspect {
 	size := 0
 	for i, s := range all {
@@ -48,34 +45,34 @@ func BoundSuspects(all []Suspect) []Suspect {
 	return all
 }
 
-// Sweep is the result of ActivitySweep: what one look at a provider found and did.
+// Sweep is the result of ActivitySweep.
 type Sweep struct {
 	Instances int `json:"instances"`
 	Proxies   int `json:"proxies"`
-	// Woken is how many Proxies were told that their instance differs.
+	// Woken counts the Proxies that were signalled because their instance differs from their status.
 	Woken int `json:"woken,omitempty"`
-	// Aged is how many Proxies were asked to replace an instance that is too old.
+	// Aged counts the Proxies for which a replacement was requested because the instance is too old.
 	Aged int `json:"aged,omitempty"`
-	// Partial: not all of the provider answered. Such a look neither makes nor
-	// confirms a suspect.
+	// Partial means that the provider's list was incomplete. A partial sweep neither adds nor confirms
+	// suspects.
 	Partial bool `json:"partial,omitempty"`
-	// Problem is what went wrong beside the look.
+	// Problem describes errors that did not fail the sweep.
 	Problem  string    `json:"problem,omitempty"`
 	Suspects []Suspect `json:"suspects,omitempty"`
 	// KillBudget is how many confirmed orphans may be deleted now.
 	KillBudget int `json:"killBudget,omitempty"`
 }
 
-// SweepResult is the result of WorkflowSweep. The next run begins with its
-// suspects; the rest is for people.
+// SweepResult is the result of WorkflowSweep. The next run reads its suspects; the other fields are
+// informational.
 type SweepResult struct {
 	Sweep
-	// Orphans is how many suspects this look confirmed.
+	// Orphans counts the suspects that this sweep confirmed.
 	Orphans int    `json:"orphans,omitempty"`
 	Kills   []Kill `json:"kills,omitempty"`
 }
 
-// Kill is what became of one confirmed orphan.
+// Kill is the outcome of deleting one confirmed orphan.
 type Kill struct {
 	Name    string `json:"name"`
 	Outcome string `json:"outcome"`
@@ -90,16 +87,16 @@ type OrphanInput struct {
 // OrphanOutcome is the result of ActivityDeleteOrphan.
 type OrphanOutcome struct {
 	Deleted bool `json:"deleted"`
-	// Reason why it was left alone.
+	// Reason explains why the instance was not deleted.
 	Reason string `json:"reason,omitempty"`
 }
 
 // ObjectSweepResult is the result of WorkflowObjectSweep and ActivitySweepObjects.
 type ObjectSweepResult struct {
 	Objects int `json:"objects"`
-	// Started is how many objects had no workflow.
+	// Started counts the objects that had no workflow.
 	Started int `json:"started,omitempty"`
-	// Pruned names the providers that left the file and whose ProviderHealth was
-	// removed.
+	// Pruned names the providers whose ProviderHealth was deleted because they are no longer in the providers
+	// file.
 	Pruned []string `json:"pruned,omitempty"`
 }

@@ -9,12 +9,12 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// refusedDelay is how long a status is left alone that the API server refused.
-const refusedDelay = time.Minute
+// rejectedDelay is the wait after the API server permanently rejects a status.
+const rejectedDelay = time.Minute
 
 func (r *run) claim(ctx workflow.Context) (claim wire.AddonClaim, err error) {
 	err = workflow.ExecuteActivity(withObjectOptions(ctx, "read "+r.addon.String()), wire.ActivityAddonClaim, r.addon).Get(ctx, &claim)
-	return claim, r.again(ctx, err)
+	return claim, r.reclaim(ctx, err)
 }
 
 func (r *run) preview(ctx workflow.Context, claim wire.AddonClaim) error {
@@ -24,7 +24,7 @@ func (r *run) preview(ctx workflow.Context, claim wire.AddonClaim) error {
 	if sync := r.state.Sync; sync != nil && sync.RollbackTo > 0 {
 		summary = fmt.Sprintf("plan the rollback to revision %d", sync.RollbackTo)
 	}
-	if err := r.long(ctx, claim, withLookOptions(ctx, summary), wire.ActivityAddonPreview, in, &p); err != nil {
+	if err := r.runLong(ctx, claim, withPreviewOptions(ctx, summary), wire.ActivityAddonPreview, in, &p); err != nil {
 		return r.failed(ctx, err, claim)
 	}
 	r.state.Work.Preview, r.state.Retired = &p, p.Retired
@@ -38,10 +38,10 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	in := wire.AddonPublishInput{Addon: r.addon, Status: s.Status, Render: s.Render, Ran: r.state.Work.Ran, Ended: r.state.Work.Ended}
 	err := workflow.ExecuteActivity(withObjectOptions(ctx, headline(s.Status)), wire.ActivityAddonPublish, in).Get(ctx, nil)
 	if err != nil {
-		return r.unpublished(ctx, err)
+		return r.publishFailed(ctx, err)
 	}
-	r.inbox.drainSyncs(r) // who asked until now has not seen this status
-	r.state.Stored, r.state.Sync, r.superseded = s.Status, copied(s.Status.Sync), false
+	r.inbox.drainSyncs(r) // Earlier sync requests refer to the previous status, so receive them first.
+	r.state.Stored, r.state.Sync, r.superseded = s.Status, cloneSync(s.Status.Sync), false
 	r.state.Work.Ran, r.state.Work.Ended = nil, nil
 	if s.Done {
 		r.complete(ctx)
@@ -52,15 +52,14 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	return r.index(ctx, s.Status)
 }
 
-// unpublished is after a status that was not written. One that the API server will never
-// take is not sent at once again.
-func (r *run) unpublished(ctx workflow.Context, err error) error {
+// publishFailed handles a failed status write. After a permanent rejection, it waits before the next attempt.
+func (r *run) publishFailed(ctx workflow.Context, err error) error {
 	if ctx.Err() != nil || failureType(err) != wire.FailurePermanent {
-		return r.again(ctx, err)
+		return r.reclaim(ctx, err)
 	}
 	workflow.GetLogger(ctx).Error("the API server refuses the status", "error", err)
 	r.dirty = true
-	return workflow.Sleep(ctx, refusedDelay)
+	return workflow.Sleep(ctx, rejectedDelay)
 }
 
 // complete follows the status of a successful sync, and schedules a reconcile if one is due.
@@ -69,18 +68,18 @@ func (r *run) complete(ctx workflow.Context) {
 	defined := w.Defined
 	switch {
 	case w.Applied == nil && w.Preview.Writes > 0: // these differences were not in the approved plan
-		r.later = true
+		r.reclaimLater = true
 	case w.Preview.Rollback.Revision > 0: // plan the way back to the source
-		r.later = true
+		r.reclaimLater = true
 	case r.prunesRetired() && w.Preview.Writes > 0:
-		r.later = true
+		r.reclaimLater = true
 	}
 	r.state.Work = Work{Done: true}
 	r.state.Failure = nil
-	r.state.Settled = workflow.Now(ctx).Add(settlePatience)
-	// Once is enough: a definition that somebody else changes back is for sweeps.
-	if defined && !r.defined {
-		r.defined, r.later = true, true
+	r.state.Settled = workflow.Now(ctx).Add(settleTimeout)
+	// Render again only once per run. If another writer keeps reverting a CRD, the sweep detects that.
+	if defined && !r.definedKinds {
+		r.definedKinds, r.reclaimLater = true, true
 	}
 }
 
@@ -92,8 +91,8 @@ func (r *run) prunesRetired() bool {
 func (r *run) apply(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 	in := wire.AddonApplyInput{Addon: r.addon, Plan: s.Plan, Part: s.Part, Approved: s.Approved}
 	var applied wire.AddonApplied
-	if err := r.long(ctx, claim, withLongOptions(ctx, asRollback(r.state.Work.Preview, applyWords[s.Part]), applyWindow), wire.ActivityAddonApply, in, &applied); err != nil {
-		if failureType(err) == wire.FailureLost { // the next look makes its plan again, and another is to be approved anew
+	if err := r.runLong(ctx, claim, withLongOptions(ctx, asRollback(r.state.Work.Preview, applySummaries[s.Part]), applyWindow), wire.ActivityAddonApply, in, &applied); err != nil {
+		if failureType(err) == wire.FailureLost { // The next preview stores the plan again. A different plan needs a new approval.
 			r.state.LostPlan = s.Plan
 			r.state.Sync.PlanHash, r.state.Sync.Approver = "", wire.Approver{}
 		}
@@ -102,9 +101,9 @@ func (r *run) apply(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 	r.state.Work.Defined = r.state.Work.Defined || applied.Defined || applied.Replan
 	switch {
 	case applied.Moved != "":
-		r.moved(ctx, joined(applied.Moved, applied.Failed), claim)
+		r.replan(ctx, joined(applied.Moved, applied.Failed), claim)
 	case applied.Failed != "":
-		r.stumble(ctx, applied.Failed, claim)
+		r.recordFailure(ctx, applied.Failed, claim)
 	case s.Part == wire.PartEarly:
 		r.state.Work.Early = true
 	default:
@@ -119,11 +118,11 @@ func (r *run) verify(ctx workflow.Context, s Step, claim wire.AddonClaim) error 
 	summary := fmt.Sprintf("wait until the upgrade is healthy, or roll back at %s UTC", s.Until.Format(time.TimeOnly))
 	window := max(s.Until.Sub(workflow.Now(ctx)), 0) + applyWindow
 	var health wire.AddonHealth
-	if err := r.long(ctx, claim, withWaitOptions(ctx, summary, window), wire.ActivityAddonVerify, in, &health); err != nil {
+	if err := r.runLong(ctx, claim, withWaitOptions(ctx, summary, window), wire.ActivityAddonVerify, in, &health); err != nil {
 		return r.failed(ctx, err, claim)
 	}
 	if health.Status != wire.Healthy {
-		r.stumble(ctx, fmt.Sprintf("not healthy within %s: %s", claim.RollbackAfter, joined(health.Status, health.Message)), claim)
+		r.recordFailure(ctx, fmt.Sprintf("not healthy within %s: %s", claim.RollbackAfter, joined(health.Status, health.Message)), claim)
 		return nil
 	}
 	r.state.Work.Verified = &health
@@ -131,41 +130,41 @@ func (r *run) verify(ctx workflow.Context, s Step, claim wire.AddonClaim) error 
 }
 
 func (r *run) eject(ctx workflow.Context, claim wire.AddonClaim) error {
-	if err := r.long(ctx, claim, withLookOptions(ctx, "write Helm's release record"), wire.ActivityAddonEject, r.addon, nil); err != nil {
+	if err := r.runLong(ctx, claim, withPreviewOptions(ctx, "write Helm's release record"), wire.ActivityAddonEject, r.addon, nil); err != nil {
 		return r.failed(ctx, err, claim)
 	}
 	r.state.Work.Ejected = true
 	return nil
 }
 
-// maxStopped is how often one episode begins anew because the cluster moved.
+// maxStopped is how often one reconcile plans again because objects changed after the preview.
 const maxStopped = 3
 
-// moved is after a sync that found the cluster another than it was reviewed: the plan is
-// used up, and another look says what there is to do now.
-func (r *run) moved(ctx workflow.Context, what string, claim wire.AddonClaim) {
+// replan handles a sync that stopped because objects changed after the preview. It discards the plan and its
+// approval, so that the next step is a new preview.
+func (r *run) replan(ctx workflow.Context, changes string, claim wire.AddonClaim) {
 	r.state.Work.Stopped++
 	if r.state.Work.Stopped > maxStopped {
-		r.stumble(ctx, what, claim)
+		r.recordFailure(ctx, changes, claim)
 		return
 	}
-	end := r.state.ended(wire.OutcomeStopped, what, workflow.Now(ctx))
+	end := r.state.ended(wire.OutcomeStopped, changes, workflow.Now(ctx))
 	r.state.Sync.PlanHash, r.state.Sync.Approver = "", wire.Approver{}
 	r.state.Work = Work{Stopped: r.state.Work.Stopped, Ran: r.state.Work.Ran, Ended: &end}
 }
 
 func (r *run) remove(ctx workflow.Context, claim wire.AddonClaim) error {
-	if r.state.Stored.Sets.Inventory == "" { // it never had anything
+	if r.state.Stored.Sets.Inventory == "" { // nothing was ever applied
 		r.state.Sync.Applied = true
 		return nil
 	}
 	in := wire.AddonRemoveInput{Addon: r.addon, Inventory: r.state.Stored.Sets.Inventory}
 	var removed wire.AddonRemoved
-	if err := r.long(ctx, claim, withWaitOptions(ctx, "remove its objects", applyWindow), wire.ActivityAddonRemove, in, &removed); err != nil {
+	if err := r.runLong(ctx, claim, withWaitOptions(ctx, "remove its objects", applyWindow), wire.ActivityAddonRemove, in, &removed); err != nil {
 		return r.failed(ctx, err, claim)
 	}
 	if removed.Failed != "" {
-		r.stumble(ctx, "uninstalling: "+removed.Failed+"; "+undo(r.addon), claim)
+		r.recordFailure(ctx, "uninstalling: "+removed.Failed+"; "+cancelUninstallHint(r.addon), claim)
 		return nil
 	}
 	r.state.Sync.Applied, r.state.Work.Kept = true, removed.Kept
@@ -176,11 +175,11 @@ func (r *run) remove(ctx workflow.Context, claim wire.AddonClaim) error {
 func (r *run) release(ctx workflow.Context, claim wire.AddonClaim) (bool, error) {
 	in := wire.AddonReleaseInput{Addon: r.addon, Uninstalled: claim.Uninstall, Kept: r.state.Work.Kept}
 	err := workflow.ExecuteActivity(withObjectOptions(ctx, "remove the finalizer of "+r.addon.String()), wire.ActivityAddonRelease, in).Get(ctx, nil)
-	err = r.again(ctx, err)
+	err = r.reclaim(ctx, err)
 	return err == nil && !r.dirty, err
 }
 
-// undo says how an uninstall is called off.
-func undo(addon wire.AddonRef) string {
+// cancelUninstallHint tells the user how to cancel an uninstall.
+func cancelUninstallHint(addon wire.AddonRef) string {
 	return "to retain its objects instead: kubectl annotate addon " + addon.Name + " rendimiento.ai/uninstall-"
 }

@@ -8,10 +8,10 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// awake reports whether a signal is waiting to be acted on.
-func (r *run) awake() bool { return r.dirty || len(r.drifted) > 0 }
+// hasWork reports whether a signal is waiting to be acted on.
+func (r *run) hasWork() bool { return r.dirty || len(r.drifted) > 0 }
 
-// receiveChange takes one SignalChanged. If it names drifted objects, only those are healed.
+// receiveChange receives one SignalChanged. If it names drifted objects, only those are healed.
 func (r *run) receiveChange(c workflow.ReceiveChannel) {
 	var drift wire.AddonDrift
 	if r.state.Version >= 3 {
@@ -25,15 +25,15 @@ func (r *run) receiveChange(c workflow.ReceiveChannel) {
 	}
 }
 
-// heal restores the drifted objects from the stored render and records that in the history of
-// syncs. The phase stays, so an add-on whose source is down heals and remains in Error.
+// heal restores the drifted objects from the stored render and records that in the sync history. The phase does
+// not change, so an add-on whose source is down heals and remains in Error.
 func (r *run) heal(ctx workflow.Context) error {
-	if len(r.drifted) == 0 || r.blind {
+	if len(r.drifted) == 0 || r.neverClaimed {
 		return nil
 	}
 	in := wire.AddonDrift{Addon: r.addon, Objects: r.drifted}
 	r.drifted = nil
-	options := workflow.WithTaskQueue(withLookOptions(ctx, "restore drifted objects"), wire.WaitsOf(workflow.GetInfo(ctx).TaskQueueName))
+	options := workflow.WithTaskQueue(withPreviewOptions(ctx, "restore drifted objects"), wire.WaitsOf(workflow.GetInfo(ctx).TaskQueueName))
 	var healed wire.AddonHealed
 	err := workflow.ExecuteActivity(options, wire.ActivityAddonHeal, in).Get(ctx, &healed)
 	r.dirty = r.dirty || err != nil || healed.Reconcile // a full reconcile reports the cause
@@ -46,7 +46,7 @@ func (r *run) heal(ctx workflow.Context) error {
 	status.Sets.Render = cmp.Or(healed.Render, status.Sets.Render)
 	if healed.Summary != "" {
 		now := seconds(workflow.Now(ctx))
-		r.state.Settled = now.Add(settlePatience)
+		r.state.Settled = now.Add(settleTimeout)
 		status.Sets.Inventory, status.Health, status.LastSynced = healed.Inventory, healthOf(healed.Health), now
 		step.Ended = &wire.AddonSyncEnd{
 			Revision: healed.Revision, PlanHash: healed.PlanHash, At: now, Outcome: wire.OutcomeSucceeded, Message: clip("healed: " + healed.Summary),

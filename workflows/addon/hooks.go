@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// renderOfHooks is the stored render that has the hooks of what is under way.
+// renderOfHooks returns the digest of the render that holds the hooks of the current sync or uninstall.
 func (r *run) renderOfHooks() string {
 	if p := r.state.Work.Preview; p != nil {
 		return p.Render
@@ -21,7 +21,7 @@ func (r *run) hook(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 	if w.Event != s.Hook.Event {
 		w.Event, w.Runs, w.Tidied = s.Hook.Event, nil, false
 	}
-	if s.Run == "" { // it has succeeded before
+	if s.Run == "" { // the hook has already succeeded
 		w.Runs = append(w.Runs, r.state.runOf(s.Hook.Event, s.Number))
 		return nil
 	}
@@ -30,7 +30,7 @@ func (r *run) hook(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 	}
 	var result wire.AddonHookResult
 	summary := fmt.Sprintf("%s hook: %s %s", s.Hook.Event, s.Hook.Kind, s.Hook.Name)
-	if err := r.long(ctx, claim, withWaitOptions(ctx, summary, claim.HookTimeout+hookSlack), wire.ActivityAddonHook, in, &result); err != nil {
+	if err := r.runLong(ctx, claim, withWaitOptions(ctx, summary, claim.HookTimeout+hookSlack), wire.ActivityAddonHook, in, &result); err != nil {
 		return r.failed(ctx, err, claim)
 	}
 	w.Runs = append(w.Runs, s.Run)
@@ -39,10 +39,10 @@ func (r *run) hook(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 		ran.Failed, ran.Message = true, clip(joined(result.Failed, result.Output))
 		w.HookFailed = result.Failed
 		if claim.Deleting {
-			w.HookFailed += "; " + undo(r.addon)
+			w.HookFailed += "; " + cancelUninstallHint(r.addon)
 		}
 	} else {
-		r.state.count(s.Hook.Event, s.Number)
+		r.state.countHook(s.Hook.Event, s.Number)
 	}
 	w.Ran = append(w.Ran, ran)
 	return nil
@@ -51,13 +51,13 @@ func (r *run) hook(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 func (r *run) tidy(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 	w := &r.state.Work
 	in := wire.AddonTidyInput{Addon: r.addon, Render: r.renderOfHooks(), Event: s.Hook.Event, Runs: w.Runs, Failed: w.HookFailed != ""}
-	if w.Event != s.Hook.Event { // they ran in another episode
+	if w.Event != s.Hook.Event { // the hooks ran in an earlier reconcile
 		in.Runs = nil
 		for i := range s.Number {
 			in.Runs = append(in.Runs, r.state.runOf(s.Hook.Event, i))
 		}
 	}
-	if err := r.long(ctx, claim, withWaitOptions(ctx, "clean up after the "+s.Hook.Event+" hooks", applyWindow), wire.ActivityAddonTidy, in, nil); err != nil {
+	if err := r.runLong(ctx, claim, withWaitOptions(ctx, "clean up after the "+s.Hook.Event+" hooks", applyWindow), wire.ActivityAddonTidy, in, nil); err != nil {
 		return r.failed(ctx, err, claim)
 	}
 	if in.Failed {

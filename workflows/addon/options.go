@@ -10,29 +10,29 @@ import (
 )
 
 const (
-	// objectWindow is how long an activity on the object is tried before it is read again.
+	// objectWindow is how long an activity on the Addon object is retried before the workflow claims again.
 	objectWindow = 10 * time.Minute
-	// lookWindow bounds a look at the source and the cluster, applyWindow the writing of all
-	// objects, which may wait for finalizers of each.
-	lookWindow  = 10 * time.Minute
-	applyWindow = time.Hour
-	// hookSlack is what the run of a hook may take beside the hook itself: to delete the
-	// object of a former run, and to be taken over by another worker.
+	// previewWindow limits a preview. applyWindow limits an apply, which may wait for the finalizers of each
+	// object.
+	previewWindow = 10 * time.Minute
+	applyWindow   = time.Hour
+	// hookSlack is added to a hook's timeout, to allow for deleting the object of a previous run and for
+	// failover to another worker.
 	hookSlack = 10 * time.Minute
-	// beat is after how long without a sign of life a worker counts as dead.
-	beat = 30 * time.Second
+	// heartbeatTimeout is how long an activity may go without a heartbeat before its worker is considered dead.
+	heartbeatTimeout = 30 * time.Second
 	// lowestPriority is the last of Temporal's five default task priorities.
 	lowestPriority = 5
 )
 
-// applyWords are what a part of a plan is called.
-var applyWords = map[string]string{
+// applySummaries describes each part of a plan for the Temporal UI.
+var applySummaries = map[string]string{
 	wire.PartEarly: "apply CRDs and the namespace",
 	wire.PartRest:  "apply the rest, and prune",
 	wire.PartAll:   "apply, and prune",
 }
 
-// withObjectOptions are the options of an activity on the object.
+// withObjectOptions configures an activity that reads or writes the Addon object.
 func withObjectOptions(ctx workflow.Context, summary string) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    30 * time.Second,
@@ -42,8 +42,9 @@ func withObjectOptions(ctx workflow.Context, summary string) workflow.Context {
 	})
 }
 
-// withAskOptions are the options of the write that an update waits for.
-func withAskOptions(ctx workflow.Context) workflow.Context {
+// withSyncRequestOptions configures the write of a sync request. Its timeouts are short because an update may
+// be waiting for it.
+func withSyncRequestOptions(ctx workflow.Context) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    15 * time.Second,
 		ScheduleToCloseTimeout: time.Minute,
@@ -52,42 +53,42 @@ func withAskOptions(ctx workflow.Context) workflow.Context {
 	})
 }
 
-// withLookOptions are the options of a look. Its failures come back soon, so that the
-// reason can be told; the workflow tries again.
-func withLookOptions(ctx workflow.Context, summary string) workflow.Context {
+// withPreviewOptions configures a preview or a similar short activity. It allows few attempts, so that a
+// failure reaches the status soon; the workflow retries later.
+func withPreviewOptions(ctx workflow.Context, summary string) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
-		StartToCloseTimeout:    lookWindow,
-		ScheduleToCloseTimeout: lookWindow,
-		HeartbeatTimeout:       beat,
+		StartToCloseTimeout:    previewWindow,
+		ScheduleToCloseTimeout: previewWindow,
+		HeartbeatTimeout:       heartbeatTimeout,
 		WaitForCancellation:    true,
 		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 2, MaximumAttempts: 3},
 		Summary:                summary,
 	})
 }
 
-// withLongOptions are the options of what writes. A failure that is an outage is retried
-// for all of the window; there is never more than one of it: a cancellation waits.
+// withLongOptions configures an activity that writes to the cluster. Transient failures are retried for the
+// whole window. Cancellation waits for the activity, so that two never run at once.
 func withLongOptions(ctx workflow.Context, summary string, window time.Duration) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    window,
 		ScheduleToCloseTimeout: window,
-		HeartbeatTimeout:       beat,
+		HeartbeatTimeout:       heartbeatTimeout,
 		WaitForCancellation:    true,
 		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 2, MaximumInterval: 30 * time.Second},
 		Summary:                summary,
 	})
 }
 
-// withWaitOptions are the options of what writes little, and waits for what others do.
+// withWaitOptions is withLongOptions on the task queue for activities that mostly wait.
 func withWaitOptions(ctx workflow.Context, summary string, window time.Duration) workflow.Context {
 	return workflow.WithTaskQueue(withLongOptions(ctx, summary, window), wire.WaitsOf(workflow.GetInfo(ctx).TaskQueueName))
 }
 
 // withSettleOptions configures the health poll, which yields to syncs when the queue has a backlog.
-func withSettleOptions(ctx workflow.Context, rest time.Duration) workflow.Context {
+func withSettleOptions(ctx workflow.Context, remaining time.Duration) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    time.Minute,
-		ScheduleToCloseTimeout: max(rest, time.Second),
+		ScheduleToCloseTimeout: max(remaining, time.Second),
 		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 2, MaximumInterval: time.Minute},
 		Summary:                "wait for a health change",
 		Priority:               temporal.Priority{PriorityKey: lowestPriority},

@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Next says what to do in a state. It is pure.
+// Next returns the next step. It is a pure function.
 func Next(s State, c wire.AddonClaim, now time.Time) Step {
 	switch {
 	case c.Gone:
@@ -31,7 +31,7 @@ func Next(s State, c wire.AddonClaim, now time.Time) Step {
 	return nextOfPreview(s, c, now)
 }
 
-// failing says whether the next try is later.
+// failing reports whether the add-on is backing off after a failure.
 func (s *State) failing(now time.Time) bool {
 	return s.Failure != nil && now.Before(s.Failure.Until)
 }
@@ -61,7 +61,7 @@ func nextOfPreview(s State, c wire.AddonClaim, now time.Time) Step {
 	case p.Adopts != "" && !c.AllowAdoptChanges && s.stage() != stageApproved:
 		return publishOr(s, s.planned(c, wire.AddonBlocked, p.Adopts), Step{Kind: Park})
 	case !s.pending(c):
-		return nextOfNothing(s, c, now)
+		return nextOfNoChanges(s, c, now)
 	case waits != "" && s.waitsForDependencies():
 		return publishOr(s, s.planned(c, wire.AddonPending, waits+", then: "+p.Summary), Step{Kind: Park})
 	case !s.approved(c):
@@ -94,7 +94,7 @@ func (s *State) pending(c wire.AddonClaim) bool {
 
 // approved reports whether the plan may be executed.
 func (s *State) approved(c wire.AddonClaim) bool {
-	return !needsApproval(c, s.Work.Preview) || s.stage() == stageApproved || s.asked(c)
+	return !needsApproval(c, s.Work.Preview) || s.stage() == stageApproved || s.approvedByUser(c)
 }
 
 func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
@@ -104,24 +104,24 @@ func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
 	return c.ManualSync || p.Counts.Replace > 0 || risks(p) != "" || p.Held || p.Rollback.Revision > 0
 }
 
-// asked says whether somebody approved this plan: by its hash, or by asking for a sync
+// approvedByUser reports whether a user approved the previewed plan, either by its hash or by requesting a sync
 // while the status showed it.
-func (s *State) asked(c wire.AddonClaim) bool {
+func (s *State) approvedByUser(c wire.AddonClaim) bool {
 	hash := s.Work.Preview.PlanHash
 	return hash != "" && (c.Approve == hash || s.requested(c) && s.Stored.PlanHash == hash)
 }
 
-// requested says whether a sync was asked for that was not answered yet.
+// requested reports whether a sync request has not been handled yet.
 func (s *State) requested(c wire.AddonClaim) bool { return c.SyncRequest > s.Stored.AppliedSyncRequest }
 
-// nextOfNothing is where the cluster is as the source says.
-func nextOfNothing(s State, c wire.AddonClaim, now time.Time) Step {
+// nextOfNoChanges handles a cluster that already matches the source.
+func nextOfNoChanges(s State, c wire.AddonClaim, now time.Time) Step {
 	p := s.Work.Preview
 	status := s.synced(c, p.Health, p.Inventory)
 	if s.Stored.Adopted && s.Stored.AppliedHash == p.Hash && s.Sync == nil {
 		return publishOr(s, status, Step{Kind: Park})
 	}
-	return s.finished(status, now) // the first sync, or another content, that needs no write
+	return s.finished(status, now) // a first sync, or new content, that needs no writes
 }
 
 // nextOfReview waits for an approval.
@@ -135,17 +135,18 @@ func nextOfReview(s State, c wire.AddonClaim) Step {
 		message = fmt.Sprintf("%s; staying there until the source changes or someone syncs; %s", rolledBack(s.Stored.Rollback), message)
 	}
 	status := s.planned(c, wire.AddonOutOfSync, asRollback(p, message))
-	if s.requested(c) { // it approved what the status showed, which this is not
+	if s.requested(c) { // the request approved an earlier plan, so mark it as handled
 		status.AppliedSyncRequest = c.SyncRequest
 	}
 	return publishOr(s, status, Step{Kind: Park})
 }
 
-// publishOr publishes a status that differs from the stored one, or has news beside it.
+// publishOr returns a Publish step if status differs from the stored one, or if hook or sync results are
+// unpublished. If not, it returns otherwise.
 func publishOr(s State, status wire.AddonStatus, otherwise Step) Step {
-	news := len(s.Work.Ran) > 0 || s.Work.Ended != nil
+	hasResults := len(s.Work.Ran) > 0 || s.Work.Ended != nil
 	status.Sequence = s.Stored.Sequence
-	if equal(status, s.Stored) && !news {
+	if equal(status, s.Stored) && !hasResults {
 		return otherwise
 	}
 	status.Sequence++
@@ -156,15 +157,15 @@ func publishOr(s State, status wire.AddonStatus, otherwise Step) Step {
 	return step
 }
 
-// split parts hooks into those before the objects and those after.
+// split separates the hooks that run before the objects are applied from those that run after.
 func split(hooks []wire.AddonHook) (pre, post []wire.AddonHook) {
 	for i, h := range hooks {
-		if h.Event != hooks[0].Event || !before(h.Event) {
+		if h.Event != hooks[0].Event || !isPreEvent(h.Event) {
 			return hooks[:i], hooks[i:]
 		}
 	}
 	return hooks, nil
 }
 
-// before says whether hooks of an event run before the objects.
-func before(event string) bool { return len(event) > 4 && event[:4] == "pre-" }
+// isPreEvent reports whether the hooks of event run before the objects are applied or deleted.
+func isPreEvent(event string) bool { return len(event) > 4 && event[:4] == "pre-" }

@@ -6,7 +6,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// nextOfDeletion lets the object go, after its objects if that was asked for.
+// nextOfDeletion removes the finalizer, after an uninstall or eject if one was requested.
 func nextOfDeletion(s State, c wire.AddonClaim, now time.Time) Step {
 	switch {
 	case !c.Uninstall && (!c.Eject || s.Work.Ejected):
@@ -30,13 +30,13 @@ func nextOfUninstall(s State, c wire.AddonClaim) Step {
 		return Step{Kind: Begin, Sync: &wire.AddonSync{Lifecycle: wire.LifecycleDelete}}
 	}
 	if st := s.Stored.Sync; st == nil || st.ID != s.Sync.ID || s.Stored.Phase != wire.AddonUninstalling {
-		status := s.status(c, wire.AddonUninstalling, s.doing(c.Hooks, removing))
+		status := s.status(c, wire.AddonUninstalling, s.progressMessage(c.Hooks, removing))
 		return publishOr(s, status, Step{Kind: Park})
 	}
 	return s.afterProgress(s.nextToRemove(c), c, wire.AddonUninstalling, c.Hooks, removing)
 }
 
-// nextToRemove is the next of an uninstall that has begun.
+// nextToRemove returns the next step of a running uninstall: pre hooks, removal, post hooks, release.
 func (s *State) nextToRemove(c wire.AddonClaim) Step {
 	if s.Work.HookFailed != "" {
 		return s.afterFailedHook()

@@ -50,7 +50,7 @@ func (s *State) nextToVerify(c wire.AddonClaim, now time.Time) Step {
 // rolledBack describes a finished rollback.
 func rolledBack(r wire.AddonRollback) string {
 	if r.Automatic {
-		return fmt.Sprintf("rolled back to revision %d after the upgrade failed (%s)", r.Revision, short(r.Reason))
+		return fmt.Sprintf("rolled back to revision %d after the upgrade failed (%s)", r.Revision, truncateSummary(r.Reason))
 	}
 	return fmt.Sprintf("rolled back to revision %d", r.Revision)
 }

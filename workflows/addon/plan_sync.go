@@ -15,7 +15,7 @@ func nextOfSync(s State, c wire.AddonClaim, now time.Time) Step {
 	case stage < stageUnpublished:
 		return Step{Kind: Begin, Sync: s.begin(c)}
 	case stage == stageUnpublished, s.Stored.Phase != wire.AddonSyncing: // a retry is published too
-		return publishOr(s, s.planned(c, wire.AddonSyncing, s.doing(p.Hooks, p.Summary)), Step{Kind: Park})
+		return publishOr(s, s.planned(c, wire.AddonSyncing, s.progressMessage(p.Hooks, p.Summary)), Step{Kind: Park})
 	}
 	return s.afterProgress(s.nextToDo(c, now), c, wire.AddonSyncing, p.Hooks, p.Summary)
 }
@@ -38,49 +38,49 @@ func (s *State) nextToDo(c wire.AddonClaim, now time.Time) Step {
 	return s.completed(c, now)
 }
 
-// afterProgress tells first how far a sync with hooks has got, where there is more to do:
-// whoever takes over does not begin anew.
+// afterProgress returns next, unless a sync with hooks has unpublished progress. Then it publishes that first,
+// so that a restarted workflow does not repeat finished hooks.
 func (s *State) afterProgress(next Step, c wire.AddonClaim, phase string, hooks []wire.AddonHook, rest string) Step {
-	more := next.Kind == Hook || next.Kind == Tidy || next.Kind == Apply || next.Kind == Remove
-	if !more || len(hooks) == 0 || sameSync(s.Stored.Sync, s.Sync) {
+	hasMore := next.Kind == Hook || next.Kind == Tidy || next.Kind == Apply || next.Kind == Remove
+	if !hasMore || len(hooks) == 0 || sameSync(s.Stored.Sync, s.Sync) {
 		return next
 	}
-	status := s.status(c, phase, s.doing(hooks, rest))
+	status := s.status(c, phase, s.progressMessage(hooks, rest))
 	if s.Work.Preview != nil {
 		status = s.planned(c, phase, status.Message)
 	}
 	return publishOr(*s, status, Step{Kind: Park})
 }
 
-// doing says what a sync, or uninstall, is about to do: its next hook, and the rest of it.
-func (s *State) doing(hooks []wire.AddonHook, rest string) string {
-	words := rest
+// progressMessage describes what remains of a sync or uninstall: the next hook, and rest.
+func (s *State) progressMessage(hooks []wire.AddonHook, rest string) string {
+	text := rest
 	done := s.Sync.Pre + s.Sync.Post
 	if s.Sync.Applied {
-		words = fmt.Sprintf("%d hooks have run", done)
+		text = fmt.Sprintf("%d hooks have run", done)
 	}
 	if done < len(hooks) {
 		next := hooks[done]
 		hook := fmt.Sprintf("hook %d of %d, %s %s %s", done+1, len(hooks), next.Event, next.Kind, next.Name)
 		switch {
-		case rest == "", s.Sync.Applied && !before(next.Event):
-			words = hook
-		case before(next.Event):
-			words = hook + "; then " + rest
+		case rest == "", s.Sync.Applied && !isPreEvent(next.Event):
+			text = hook
+		case isPreEvent(next.Event):
+			text = hook + "; then " + rest
 		default:
-			words = rest + "; then " + hook
+			text = rest + "; then " + hook
 		}
 	}
 	if s.Failure != nil {
-		words = fmt.Sprintf("try %d: %s", s.Failure.Count+1, words)
+		text = fmt.Sprintf("try %d: %s", s.Failure.Count+1, text)
 	}
-	return asRollback(s.Work.Preview, words)
+	return asRollback(s.Work.Preview, text)
 }
 
-// nextToApply is the next until the objects are applied: with hooks, what those need comes
-// first.
-func (s *State) nextToApply(pre []wire.AddonHook, more bool) Step {
-	if len(pre) == 0 && !more {
+// nextToApply returns the next step until the objects are applied. If there are hooks, the CRDs and the
+// namespace that they need are applied first.
+func (s *State) nextToApply(pre []wire.AddonHook, hasPost bool) Step {
+	if len(pre) == 0 && !hasPost {
 		return s.apply(wire.PartAll)
 	}
 	if !s.Work.Early {
@@ -92,8 +92,8 @@ func (s *State) nextToApply(pre []wire.AddonHook, more bool) Step {
 	return s.apply(wire.PartRest)
 }
 
-// begin is the sync of the preview. What an unfinished sync of the same content has done
-// counts as done.
+// begin returns the sync record for the preview. It retains the progress of an unfinished sync of the same
+// content.
 func (s *State) begin(c wire.AddonClaim) *wire.AddonSync {
 	p := s.Work.Preview
 	next := wire.AddonSync{Lifecycle: p.Lifecycle, Hash: p.Hash, RollbackTo: p.Rollback.Revision}
@@ -102,7 +102,7 @@ func (s *State) begin(c wire.AddonClaim) *wire.AddonSync {
 	}
 	next.Applied = next.Applied && p.Writes == 0
 	next.PlanHash, next.Approver = s.planHash(), wire.Approver{}
-	if s.asked(c) {
+	if s.approvedByUser(c) {
 		next.Approver = c.Approver
 		if next.Approver.Name == "" {
 			next.Approver.Name = "unknown"
@@ -116,8 +116,8 @@ func (s *State) apply(part string) Step {
 	return Step{Kind: Apply, Plan: s.Stored.Sets.Plan, Part: part, Approved: approved}
 }
 
-// nextHook is the next of the hooks of an event, of which so many are done, or the tidying
-// up after all.
+// nextHook returns the step that runs the next of one event's hooks, or cleans up after the last. done is the
+// number that have succeeded. It returns false if the event is finished.
 func (s *State) nextHook(hooks []wire.AddonHook, done int) (Step, bool) {
 	if len(hooks) == 0 {
 		return Step{}, false
@@ -129,10 +129,10 @@ func (s *State) nextHook(hooks []wire.AddonHook, done int) (Step, bool) {
 	switch {
 	case done >= len(hooks) && s.Sync.Tidied == event:
 		return Step{}, false
-	case ran < len(hooks) && (done < len(hooks) || ran > 0): // or all ran in another episode
+	case ran < len(hooks) && (done < len(hooks) || ran > 0): // otherwise all ran, possibly in an earlier reconcile
 		step := Step{Kind: Hook, Hook: hooks[ran], Number: ran, Run: s.runOf(event, ran)}
-		// What has an end and has come to it is not run again. What has none may have been
-		// deleted when a later one failed, which needs it.
+		// A hook that ran to completion, such as a Job, is not repeated. Other hook objects are applied again:
+		// a later hook may need them, and its failure may have deleted them.
 		if ran < done && hooks[ran].Works {
 			step.Run = ""
 		}
@@ -141,12 +141,12 @@ func (s *State) nextHook(hooks []wire.AddonHook, done int) (Step, bool) {
 	return Step{Kind: Tidy, Hook: hooks[0], Number: len(hooks)}, true
 }
 
-// runOf names a run of a hook.
+// runOf returns the ID of one run of a hook.
 func (s *State) runOf(event string, number int) string {
 	return fmt.Sprintf("%s/%s/%d/%d", s.Sync.ID, event, number, s.Sync.Attempt)
 }
 
-// afterFailedHook tidies up, and then takes the failure in.
+// afterFailedHook cleans up the hooks, and then records the failure.
 func (s *State) afterFailedHook() Step {
 	if !s.Work.Tidied {
 		return Step{Kind: Tidy, Hook: wire.AddonHook{Event: s.Work.Event}}
@@ -189,22 +189,22 @@ func (s *State) finished(status wire.AddonStatus, now time.Time) Step {
 	return Step{Kind: Publish, Status: status, Render: p.Render, Ended: &end, Done: true}
 }
 
-// ended is the end of the sync under way.
+// ended returns the sync history entry for the current sync.
 func (s *State) ended(outcome, message string, now time.Time) wire.AddonSyncEnd {
 	end := wire.AddonSyncEnd{At: seconds(now), Outcome: outcome, Message: clip(message)}
 	p := s.Work.Preview
 	if p != nil {
 		end.Revision = p.Revision
 	}
-	if s.Sync != nil && (p == nil || s.Sync.Hash == p.Hash) { // not one of another content, which was given up
+	if s.Sync != nil && (p == nil || s.Sync.Hash == p.Hash) { // ignore an abandoned sync of other content
 		end.PlanHash, end.Approver = s.Sync.PlanHash, s.Sync.Approver
 	}
 	return end
 }
 
-// count takes in that a hook has succeeded.
-func (s *State) count(event string, number int) {
-	if before(event) {
+// countHook records that a hook has succeeded.
+func (s *State) countHook(event string, number int) {
+	if isPreEvent(event) {
 		s.Sync.Pre = max(s.Sync.Pre, number+1)
 	} else {
 		s.Sync.Post = max(s.Sync.Post, number+1)

@@ -184,7 +184,7 @@ func TestWhatASyncIsAboutToDo(t *testing.T) {
 		{1, true, "1 object", "hook 2 of 2, post-install Job seed"},
 	} {
 		s := State{Version: Version, Sync: &wire.AddonSync{Pre: c.done, Applied: c.applied}}
-		if got := s.doing(hooks, c.rest); got != c.want {
+		if got := s.progressMessage(hooks, c.rest); got != c.want {
 			t.Errorf("%+v: got %q", c, got)
 		}
 	}

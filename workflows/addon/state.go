@@ -19,96 +19,95 @@ const Version = 4
 // oldestVersion is the oldest plan version that still replays.
 const oldestVersion = 2
 
-// Input starts the workflow, and each of its runs after the first.
+// Input is the argument of Workflow, for the first run and for each continue-as-new.
 type Input struct {
 	Addon wire.AddonRef `json:"addon"`
-	// Version of the plan.
+	// Version is the plan version of the run.
 	Version int `json:"version,omitempty"`
-	// State is what the run before left; nil for the first run.
+	// State is carried over from the previous run; nil for the first run.
 	State *State `json:"state,omitempty"`
-	// Dirty: the run before had not acted on its last signals yet. Asks are the requests to
-	// sync among them.
+	// Dirty means that the previous run had unhandled signals. Asks holds the sync requests among them.
 	Dirty bool             `json:"dirty,omitempty"`
 	Asks  []wire.SyncInput `json:"asks,omitempty"`
 	// Drifted names the objects that the previous run had not healed yet.
 	Drifted []string `json:"drifted,omitempty"`
 }
 
-// State is what the workflow carries from run to run. What matters of it is on the object
-// too: a terminated workflow loses nothing but the patience of its retries.
+// State is carried from run to run. The essential parts are also in the Addon's status, so terminating the
+// workflow only resets the retry backoff.
 type State struct {
 	Version int `json:"version"`
-	// Stored is the status that is known to be on the object.
+	// Stored is the last status known to be on the Addon.
 	Stored wire.AddonStatus `json:"stored"`
-	// Sync is how far the sync, or uninstall, under way has got.
+	// Sync is the progress of the current sync or uninstall.
 	Sync *wire.AddonSync `json:"sync,omitempty"`
-	// LostPlan is one that the set store has no more: what was approved of it is made anew.
+	// LostPlan is the digest of a plan that is missing from the set store and must be computed again.
 	LostPlan string `json:"lostPlan,omitempty"`
-	// Work is what this episode found and did.
+	// Work holds the results of the current reconcile.
 	Work Work `json:"work,omitzero"`
-	// Failure is why the last try failed, and when the next one is.
+	// Failure describes the last failed attempt, or is nil.
 	Failure *Failure `json:"failure,omitempty"`
-	// Settled is until when a look waits for the objects to be healthy.
+	// Settled is when the workflow stops waiting for the applied objects to become healthy.
 	Settled time.Time `json:"settled,omitzero"`
 	// Retired is true if some objects are pruned once the add-on is healthy.
 	Retired bool `json:"retired,omitempty"`
 }
 
-// Work is what an episode found and did. A new claim drops what was found.
+// Work holds the results of one reconcile. A new claim discards all but Stopped, Ran and Ended.
 type Work struct {
 	Preview *wire.AddonPreview `json:"preview,omitempty"`
-	// Stopped counts the syncs of this episode that found the cluster moved.
+	// Stopped counts the syncs of this reconcile that stopped because objects changed after the preview.
 	Stopped int `json:"stopped,omitempty"`
-	// Early: what hooks need is applied.
+	// Early is true once the objects that hooks need (wire.PartEarly) are applied.
 	Early bool `json:"early,omitempty"`
-	// Runs are the hooks of Event that ran, by number. Tidied: they are tidied up after,
-	// though the last one failed.
+	// Runs holds the run IDs of the hooks of Event, in order. Tidied is true once they are cleaned up after a
+	// failure.
 	Event  string   `json:"event,omitempty"`
 	Runs   []string `json:"runs,omitempty"`
 	Tidied bool     `json:"tidied,omitempty"`
-	// HookFailed is why a hook of Event failed, the last of Runs.
+	// HookFailed is the error of the last hook in Runs, if it failed.
 	HookFailed string `json:"hookFailed,omitempty"`
-	// Defined: kinds were defined, so that another look may render something else.
+	// Defined means that the sync changed the cluster's kinds, so a new preview may render differently.
 	Defined bool `json:"defined,omitempty"`
-	// Applied is what became of the plan.
+	// Applied is the result of applying the plan.
 	Applied *wire.AddonApplied `json:"applied,omitempty"`
 	// Verified is the health of an upgrade that became healthy in time.
 	Verified *wire.AddonHealth `json:"verified,omitempty"`
 	// Ejected is true once Helm's release record is written.
 	Ejected bool `json:"ejected,omitempty"`
-	// Kept is what an uninstall left in the cluster.
+	// Kept names the objects that an uninstall retained.
 	Kept string `json:"kept,omitempty"`
-	// Done: the sync of this episode is published, and nothing is left to do.
+	// Done is true once the result of the sync is published.
 	Done bool `json:"done,omitempty"`
 
-	// Ran and Ended are told with the next status.
+	// Ran and Ended are the hook and sync results to publish with the next status.
 	Ran   []wire.AddonHookRun `json:"ran,omitempty"`
 	Ended *wire.AddonSyncEnd  `json:"ended,omitempty"`
 }
 
-// Failure is why the last try failed.
+// Failure describes the last failed attempt and its retry.
 type Failure struct {
 	Message string `json:"message"`
-	// Count of tries that failed, one after the other.
+	// Count is the number of consecutive failures.
 	Count int `json:"count"`
-	// Until is when the next one is.
+	// Until is the time of the next retry.
 	Until time.Time `json:"until"`
-	// Inputs that it failed with: others are tried at once.
+	// Inputs fingerprints the desired state that failed. A change triggers an immediate retry.
 	Inputs string `json:"inputs,omitempty"`
 }
 
-// The first and the longest wait after a failure.
+// The retry delay doubles from firstRetry up to lastRetry.
 const (
 	firstRetry = time.Minute
 	lastRetry  = 15 * time.Minute
 )
 
-// fail plans the next try. The same failure again is told once.
-func (s *State) fail(message, inputs string, now time.Time) (again bool) {
+// fail records a failure and schedules the retry. It reports whether the failure repeats the previous one.
+func (s *State) fail(message, inputs string, now time.Time) (repeated bool) {
 	f := Failure{Message: clip(message), Count: 1, Inputs: inputs}
 	if s.Failure != nil && s.Failure.Inputs == inputs {
 		f.Count = s.Failure.Count + 1
-		again = s.Failure.Message == f.Message
+		repeated = s.Failure.Message == f.Message
 	}
 	wait := firstRetry
 	for i := 1; i < f.Count && wait < lastRetry; i++ {
@@ -116,25 +115,25 @@ func (s *State) fail(message, inputs string, now time.Time) (again bool) {
 	}
 	f.Until = now.Add(min(wait, lastRetry))
 	s.Failure = &f
-	return again
+	return repeated
 }
 
-// merge takes in what was read from the object, and drops what was found before.
+// merge updates the state from a claim, and discards the previous preview.
 func (s *State) merge(c wire.AddonClaim) {
 	s.Work = Work{Ran: s.Work.Ran, Ended: s.Work.Ended, Stopped: s.Work.Stopped}
 	if c.Gone {
 		return
 	}
-	if !equal(c.Stored, s.Stored) { // another workflow wrote it, or somebody restored it
-		newer := c.Stored.Sequence > s.Stored.Sequence // than all that this workflow remembers, as after a reset
+	if !equal(c.Stored, s.Stored) { // written by another workflow, or restored from a backup
+		newer := c.Stored.Sequence > s.Stored.Sequence // as after a workflow reset
 		c.Stored.Sequence = max(c.Stored.Sequence, s.Stored.Sequence)
 		s.Stored = c.Stored
 		if s.Sync == nil || newer {
-			s.Sync = copied(c.Stored.Sync)
+			s.Sync = cloneSync(c.Stored.Sync)
 		}
 	}
 	if s.Failure != nil && s.Failure.Inputs != c.Inputs {
-		s.Failure = nil // somebody acted: it is tried at once
+		s.Failure = nil // the inputs changed, so retry now
 	}
 }
 
@@ -148,8 +147,8 @@ func equal(a, b wire.AddonStatus) bool {
 	return same && a == b && sameSync(as, bs)
 }
 
-// copied is a sync that can be changed: what is stored stays what it is.
-func copied(sync *wire.AddonSync) *wire.AddonSync {
+// cloneSync copies sync, so that changing it does not affect the stored status.
+func cloneSync(sync *wire.AddonSync) *wire.AddonSync {
 	if sync == nil {
 		return nil
 	}

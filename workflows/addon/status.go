@@ -9,23 +9,23 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// maxMessage bounds the texts of a status, in bytes: what the object takes as it is can be
-// compared with what was sent.
+// maxMessage limits the texts in a status, in bytes. The workflow truncates them itself, so that the stored
+// status equals the one that it sent.
 const maxMessage = 1000
 
-// status is the stored one with another phase.
+// status returns the stored status with a new phase and message.
 func (s *State) status(c wire.AddonClaim, phase, message string) wire.AddonStatus {
 	status := s.Stored
 	status.Phase, status.Message, status.NextTry = phase, clip(message), time.Time{}
 	status.ObservedGeneration, status.ObservedInputs = c.Generation, c.Inputs
-	status.Sync = copied(s.Sync)
-	if a := s.Work.Applied; a != nil && a.Inventory != "" { // whatever comes after it fails
+	status.Sync = cloneSync(s.Sync)
+	if a := s.Work.Applied; a != nil && a.Inventory != "" { // record what was applied, even if a later step fails
 		status.Sets.Inventory, status.Sets.Render = a.Inventory, s.Work.Preview.Render
 	}
 	return status
 }
 
-// planned is the status with what the preview found.
+// planned returns the status with the results of the preview.
 func (s *State) planned(c wire.AddonClaim, phase, message string) wire.AddonStatus {
 	p := s.Work.Preview
 	status := s.status(c, phase, message)
@@ -46,7 +46,7 @@ func (s *State) planned(c wire.AddonClaim, phase, message string) wire.AddonStat
 	}
 	if phase == wire.AddonSyncing {
 		status.Sets.Inventory = cmp.Or(p.Inventory, status.Sets.Inventory)
-		status.Sets.Render = cmp.Or(status.Sets.Render, p.Render) // an uninstall runs its hooks
+		status.Sets.Render = cmp.Or(status.Sets.Render, p.Render) // an uninstall reads its hooks from this render
 	}
 	return status
 }
@@ -54,7 +54,7 @@ func (s *State) planned(c wire.AddonClaim, phase, message string) wire.AddonStat
 // risks joins the reasons why the plan is dangerous.
 func risks(p *wire.AddonPreview) string { return strings.Trim(p.Mass+"; "+p.Risk, "; ") }
 
-// synced is the status of a cluster that is as the source says.
+// synced returns the status of a cluster that matches the source.
 func (s *State) synced(c wire.AddonClaim, health wire.AddonHealth, inventory string) wire.AddonStatus {
 	p := s.Work.Preview
 	objects := p.Counts.Unchanged + p.Counts.Create + p.Counts.Update + p.Counts.Replace
@@ -101,7 +101,7 @@ func healthOf(h wire.AddonHealth) wire.AddonHealth {
 	return h
 }
 
-// clip is a text as a status takes it.
+// clip replaces control characters with spaces and truncates text to maxMessage.
 func clip(text string) string {
 	text = strings.Map(func(r rune) rune {
 		if r < ' ' {
@@ -115,5 +115,5 @@ func clip(text string) string {
 	return strings.ToValidUTF8(text[:maxMessage], "") + " … (cut)"
 }
 
-// seconds is a time as the API server keeps it.
+// seconds truncates t to the precision that the API server stores.
 func seconds(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }

@@ -6,62 +6,62 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// StepKind is what to do next.
+// StepKind identifies the action of a Step.
 type StepKind string
 
-// The steps.
+// Step kinds.
 const (
-	// Park: nothing, until a signal comes, or until Until if that is set.
+	// Park waits for a signal, or until Until if that is set.
 	Park StepKind = "Park"
-	// Preview looks at the source and the cluster.
+	// Preview renders the source and compares it with the cluster.
 	Preview StepKind = "Preview"
-	// Begin a sync, in memory.
+	// Begin starts a sync, in memory only.
 	Begin StepKind = "Begin"
-	// Publish the status.
+	// Publish writes the status.
 	Publish StepKind = "Publish"
-	// Apply a part of the plan.
+	// Apply applies a part of the plan.
 	Apply StepKind = "Apply"
 	// Hook runs one hook.
 	Hook StepKind = "Hook"
-	// Tidy up after the hooks of an event.
+	// Tidy cleans up after the hooks of an event.
 	Tidy StepKind = "Tidy"
 	// Verify waits for an upgrade to become healthy, until Until.
 	Verify StepKind = "Verify"
 	// Eject writes Helm's release record.
 	Eject StepKind = "Eject"
-	// Stumble takes in, in memory, that the sync failed.
+	// Stumble records, in memory only, that the sync failed.
 	Stumble StepKind = "Stumble"
-	// Remove deletes the objects.
+	// Remove deletes the add-on's objects.
 	Remove StepKind = "Remove"
-	// Release takes the finalizer off the object.
+	// Release removes the Addon's finalizer.
 	Release StepKind = "Release"
-	// End the workflow: there is nothing left to keep.
+	// End completes the workflow, because the Addon no longer exists.
 	End StepKind = "End"
 )
 
-// Step is the next thing to do.
+// Step is one action that Next chose, with its arguments.
 type Step struct {
 	Kind StepKind
-	// Until is when Park ends at the latest; zero for never.
+	// Until is the deadline of Park or Verify; zero for none.
 	Until time.Time
-	// Status to publish, and the render that it speaks of.
+	// Status is the status to publish, and Render is the digest of the render that it describes.
 	Status wire.AddonStatus
 	Render string
-	// Ended is the sync that came to its end.
+	// Ended is the sync history entry to publish with the status.
 	Ended *wire.AddonSyncEnd
-	// Done: there is nothing to do after this status.
+	// Done means that this status completes the sync.
 	Done bool
 	// Replan discards the preview and the failure after this status, which starts a rollback.
 	Replan bool
-	// Sync to begin.
+	// Sync is the sync to begin.
 	Sync *wire.AddonSync
-	// Plan to apply, and which part of it.
+	// Plan is the digest of the plan to apply, and Part selects a part of it.
 	Plan, Part string
 	Approved   bool
-	// Hook to run, or the event to tidy up after.
+	// Hook is the hook to run. Tidy uses only its event.
 	Hook   wire.AddonHook
 	Number int
 	Run    string
-	// Message says why it failed.
+	// Message is the failure that Stumble records.
 	Message string
 }

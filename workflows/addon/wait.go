@@ -8,14 +8,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// settlePatience is how long what was applied is waited for to be healthy. After that,
-// sweeps look at it.
-const settlePatience = time.Hour
+// settleTimeout is how long the workflow polls applied objects until they are healthy. After that, the sweep
+// checks them.
+const settleTimeout = time.Hour
 
-// sleep waits for a signal, for the time of the next try, or for news of the health of what
-// was applied.
+// sleep waits for a signal, the next retry, or a change in the health of the applied objects.
 func (r *run) sleep(ctx workflow.Context) error {
-	if r.awake() {
+	if r.hasWork() {
 		return nil
 	}
 	wait, cancel := workflow.WithCancel(ctx)
@@ -25,22 +24,22 @@ func (r *run) sleep(ctx workflow.Context) error {
 		timer := workflow.NewTimerWithOptions(wait, f.Until.Sub(now), workflow.TimerOptions{Summary: "until the next try"})
 		selector.AddFuture(timer, func(workflow.Future) { r.dirty = true })
 	}
-	if until := r.watched(); until.After(now) {
+	if until := r.healthPollDeadline(); until.After(now) {
 		in := wire.AddonSettleInput{Addon: r.addon, Inventory: r.state.Stored.Sets.Inventory, Told: r.state.Stored.Health}
 		health := workflow.ExecuteActivity(withSettleOptions(wait, until.Sub(now)), wire.ActivityAddonSettle, in)
 		selector.AddFuture(health, func(f workflow.Future) {
 			var now wire.AddonHealth
 			switch err := f.Get(ctx, &now); {
 			case err != nil && r.state.Failure == nil:
-				r.state.Settled = time.Time{} // a sweep sees it
-			case err != nil: // the next try sees it
+				r.state.Settled = time.Time{} // leave it to the sweep
+			case err != nil: // the next retry checks the health
 			default:
 				r.health = &now
 			}
 		})
 	}
 	r.inbox.add(selector, r)
-	for !r.awake() && r.health == nil && !r.full(ctx) {
+	for !r.hasWork() && r.health == nil && !r.historyFull(ctx) {
 		selector.Select(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -50,9 +49,9 @@ func (r *run) sleep(ctx workflow.Context) error {
 	return nil
 }
 
-// tellHealth publishes what sleep has heard of the health. If more has changed, the episode that
-// follows sees it all.
-func (r *run) tellHealth(ctx workflow.Context) error {
+// publishHealth publishes the health change that sleep received. If a reconcile is due, it leaves that to the
+// reconcile.
+func (r *run) publishHealth(ctx workflow.Context) error {
 	now := r.health
 	r.health = nil
 	if now == nil || r.dirty {
@@ -69,9 +68,10 @@ func (r *run) tellHealth(ctx workflow.Context) error {
 	return nil
 }
 
-// watched is until when the health of what was applied is watched: until that is healthy, and
-// while nothing else can be seen, for no look at the add-on goes well.
-func (r *run) watched() time.Time {
+// healthPollDeadline returns when to stop polling the health of the applied objects, or zero for no poll.
+// Health is polled after a sync until the objects are healthy, and between failed attempts, which cannot report
+// it.
+func (r *run) healthPollDeadline() time.Time {
 	st, failure := r.state.Stored, r.state.Failure
 	switch {
 	case st.Sets.Inventory == "" || st.Health.Status == "":
@@ -86,9 +86,9 @@ func (r *run) watched() time.Time {
 	return time.Time{}
 }
 
-// long waits for an activity that may take its time. A signal does not end it, unless the
-// object is another one by then: a deletion, a pause or an edit need not wait.
-func (r *run) long(ctx workflow.Context, claim wire.AddonClaim, options workflow.Context, name string, in, out any) error {
+// runLong runs a long activity. A signal cancels it only if the desired state has changed, so that a deletion,
+// suspension or edit does not have to wait.
+func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workflow.Context, name string, in, out any) error {
 	wait, cancel := workflow.WithCancel(options)
 	defer cancel()
 	future := workflow.ExecuteActivity(wait, name, in)
@@ -107,8 +107,8 @@ func (r *run) long(ctx workflow.Context, claim wire.AddonClaim, options workflow
 		if future.IsReady() || !r.dirty {
 			continue
 		}
-		r.dirty, r.later = false, true
-		if r.overtaken(ctx, claim) {
+		r.dirty, r.reclaimLater = false, true
+		if r.claimOutdated(ctx, claim) {
 			r.dirty = true
 			cancel()
 			break
@@ -118,12 +118,12 @@ func (r *run) long(ctx workflow.Context, claim wire.AddonClaim, options workflow
 	return future.Get(ctx, out)
 }
 
-// overtaken says whether the object is not any more what claim told.
-func (r *run) overtaken(ctx workflow.Context, claim wire.AddonClaim) bool {
+// claimOutdated reads the Addon again and reports whether its desired state differs from claim.
+func (r *run) claimOutdated(ctx workflow.Context, claim wire.AddonClaim) bool {
 	var now wire.AddonClaim
 	err := workflow.ExecuteActivity(withObjectOptions(ctx, "read "+r.addon.String()+", which changed"), wire.ActivityAddonClaim, r.addon).Get(ctx, &now)
 	if err != nil {
-		return false // it is read again when this is over
+		return false // the Addon is claimed again after the activity
 	}
 	return now.Gone != claim.Gone || now.Deleting != claim.Deleting || now.Uninstall != claim.Uninstall ||
 		now.Suspended != claim.Suspended || now.Generation != claim.Generation || now.Eject != claim.Eject ||

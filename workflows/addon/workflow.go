@@ -13,35 +13,34 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// againDelay is the pause after an activity that failed for no reason of the add-on's.
-const againDelay = 10 * time.Second
+// reclaimDelay is the wait after an activity failure that is unrelated to the add-on.
+const reclaimDelay = 10 * time.Second
 
-// Workflow keeps one Addon until its finalizer is off. Each of its runs is one episode: it
-// wakes up, does what there is to do, and continues as new.
+// Workflow manages one Addon until its finalizer is removed. Each run waits for a signal, reconciles, and
+// continues as new.
 func Workflow(ctx workflow.Context, in Input) error {
 	r := newRun(ctx, in)
 	if err := r.handleSync(ctx); err != nil {
 		return err
 	}
 	if in.State != nil {
-		r.tell(ctx, Step{Kind: Park})
+		r.setDetails(ctx, Step{Kind: Park})
 	}
 	for {
 		if err := r.sleep(ctx); err != nil {
 			return err
 		}
-		if err := r.tellHealth(ctx); err != nil {
+		if err := r.publishHealth(ctx); err != nil {
 			return err
 		}
-		done, err := r.episode(ctx)
+		done, err := r.reconcile(ctx)
 		if err != nil {
 			return err
 		}
 		if err := workflow.Await(ctx, func() bool { return workflow.AllHandlersFinished(ctx) }); err != nil {
 			return err
 		}
-		// Nothing may yield between this drain and the return: a signal that came between
-		// would be lost with the run.
+		// Nothing may yield between this drain and the return, or a signal would be lost with the run.
 		r.inbox.drain(r)
 		if done {
 			return nil
@@ -49,8 +48,8 @@ func Workflow(ctx workflow.Context, in Input) error {
 		if err := ctx.Err(); err != nil { // continuing as new would drop the cancellation
 			return err
 		}
-		if !r.dirty || r.full(ctx) {
-			next := Input{Addon: in.Addon, Version: Version, State: &r.state, Dirty: r.dirty, Asks: r.asks, Drifted: r.drifted}
+		if !r.dirty || r.historyFull(ctx) {
+			next := Input{Addon: in.Addon, Version: Version, State: &r.state, Dirty: r.dirty, Asks: r.syncRequests, Drifted: r.drifted}
 			return workflow.NewContinueAsNewError(ctx, Workflow, next)
 		}
 	}
@@ -61,28 +60,28 @@ type run struct {
 	addon wire.AddonRef
 	state State
 	inbox inbox
-	// dirty: something changed since the last claim. later: it did, and what is under way
-	// goes on nevertheless.
-	dirty, later bool
-	// defined: a sync of this run has defined kinds.
-	defined bool
-	// superseded: so was the last thing that this run did.
+	// dirty means that the Addon must be claimed again before the next step. reclaimLater means the same, but
+	// only after the current steps have finished.
+	dirty, reclaimLater bool
+	// definedKinds is true once a sync in this run has changed the cluster's kinds.
+	definedKinds bool
+	// superseded is true if an activity failed as superseded or lost since the last published status.
 	superseded bool
-	// blind: the object was never read.
-	blind bool
-	// asks are requests to sync that came as signals.
-	asks []wire.SyncInput
+	// neverClaimed is true until the workflow has read the Addon for the first time.
+	neverClaimed bool
+	// syncRequests are the signalled sync requests that are not written to the Addon yet.
+	syncRequests []wire.SyncInput
 	// drifted names the objects to heal.
 	drifted []string
-	// health of what was applied that is not published yet.
+	// health is a polled health change that is not published yet.
 	health *wire.AddonHealth
 }
 
 func newRun(ctx workflow.Context, in Input) *run {
-	if in.Version > Version { // the task fails, and waits for a worker that can do it
+	if in.Version > Version { // The workflow task fails, and is retried until a newer worker takes it.
 		panic(fmt.Sprintf("this worker is too old for the run: it follows plans up to version %d, and the run is of %d", Version, in.Version))
 	}
-	r := &run{addon: in.Addon, inbox: newInbox(ctx), dirty: in.State == nil || in.Dirty, blind: in.State == nil, asks: in.Asks}
+	r := &run{addon: in.Addon, inbox: newInbox(ctx), dirty: in.State == nil || in.Dirty, neverClaimed: in.State == nil, syncRequests: in.Asks}
 	if in.State != nil {
 		r.state = *in.State
 	}
@@ -91,74 +90,73 @@ func newRun(ctx workflow.Context, in Input) *run {
 	return r
 }
 
-// episode claims and acts until there is nothing left to do. It is done when the object is
-// released.
-func (r *run) episode(ctx workflow.Context) (done bool, err error) {
+// reconcile claims the Addon and runs steps until none is left. It reports whether the workflow is done.
+func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 	if err := r.heal(ctx); err != nil {
 		return false, err
 	}
-	for r.dirty && !r.full(ctx) {
+	for r.dirty && !r.historyFull(ctx) {
 		r.inbox.drain(r)
-		r.dirty, r.later = false, false
-		if err := r.answer(ctx); err != nil {
+		r.dirty, r.reclaimLater = false, false
+		if err := r.writeSyncRequests(ctx); err != nil {
 			return false, err
 		}
 		claim, err := r.claim(ctx)
 		if err != nil {
 			return false, err
 		}
-		if r.dirty { // it could not be read
+		if r.dirty { // the claim failed
 			continue
 		}
 		r.state.merge(claim)
-		r.blind = false
+		r.neverClaimed = false
 		if done, err := r.act(ctx, claim); done || err != nil {
 			return done, err
 		}
-		r.dirty = r.dirty || r.later
+		r.dirty = r.dirty || r.reclaimLater
 	}
 	return false, nil
 }
 
-// full says whether this run's history is as long as it should get.
-func (r *run) full(ctx workflow.Context) bool {
+// historyFull reports whether Temporal suggests continuing as new.
+func (r *run) historyFull(ctx workflow.Context) bool {
 	return workflow.GetInfo(ctx).GetContinueAsNewSuggested()
 }
 
 // act runs steps until the plan parks or another claim is needed.
 func (r *run) act(ctx workflow.Context, claim wire.AddonClaim) (done bool, err error) {
 	for !r.dirty {
-		if r.full(ctx) {
-			r.dirty = true // the next run goes on
+		if r.historyFull(ctx) {
+			r.dirty = true // the next run continues
 			break
 		}
 		step := Next(r.state, claim, workflow.Now(ctx))
-		r.tell(ctx, step)
+		r.setDetails(ctx, step)
 		switch step.Kind {
 		case Park:
 			if step.Until.IsZero() {
-				r.state.Failure = nil // nothing is tried again by itself
+				r.state.Failure = nil // no retry is scheduled
 			}
 			r.state.Work = Work{}
 			return false, nil
 		case End:
 			return true, nil
 		}
-		if done, err := r.take(ctx, step, claim); done || err != nil {
+		if done, err := r.runStep(ctx, step, claim); done || err != nil {
 			return done, err
 		}
 	}
 	return false, nil
 }
 
-// take runs one step. It is done when the object is released.
-func (r *run) take(ctx workflow.Context, step Step, claim wire.AddonClaim) (done bool, err error) {
+// runStep runs one step. It reports whether the finalizer was removed.
+func (r *run) runStep(ctx workflow.Context, step Step, claim wire.AddonClaim) (done bool, err error) {
 	switch step.Kind {
 	case Begin:
 		r.begin(ctx, *step.Sync)
 	case Stumble:
 		r.state.Sync.Attempt++
-		r.stumble(ctx, step.Message, claim)
+		r.recordFailure(ctx, step.Message, claim)
 	case Preview:
 		return false, r.preview(ctx, claim)
 	case Publish:
@@ -188,11 +186,11 @@ func (r *run) begin(ctx workflow.Context, sync wire.AddonSync) {
 	r.state.Sync = &sync
 }
 
-// stumble takes in that a try failed. Next parks then.
-func (r *run) stumble(ctx workflow.Context, message string, claim wire.AddonClaim) {
+// recordFailure records a failed attempt, so that Next backs off or rolls back.
+func (r *run) recordFailure(ctx workflow.Context, message string, claim wire.AddonClaim) {
 	now := workflow.Now(ctx)
-	if again := r.state.fail(message, claim.Inputs, now); again {
-		return // it is told already
+	if repeated := r.state.fail(message, claim.Inputs, now); repeated {
+		return // the sync history already has this failure
 	}
 	if r.state.Sync != nil && (r.state.Work.Preview != nil || claim.Deleting) {
 		end := r.state.ended(wire.OutcomeFailed, message, now)
@@ -200,34 +198,34 @@ func (r *run) stumble(ctx workflow.Context, message string, claim wire.AddonClai
 	}
 }
 
-// failed turns the failure of an activity into what is next: another claim where the world
-// has moved on, a failed try where the activity told a reason.
+// failed handles an activity's error. A cancellation or an outdated view leads to a new claim. An application
+// error or a timeout counts as a failed attempt.
 func (r *run) failed(ctx workflow.Context, err error, claim wire.AddonClaim) error {
 	var app *temporal.ApplicationError
-	var late *temporal.TimeoutError
+	var timeout *temporal.TimeoutError
 	switch {
 	case err == nil:
 		return nil
 	case ctx.Err() != nil:
 		return err
-	case temporal.IsCanceledError(err): // a signal has cut it
+	case temporal.IsCanceledError(err): // interrupted by a signal
 		r.dirty = true
 		return nil
 	case errors.As(err, &app) && app.Type() != wire.FailureSuperseded && app.Type() != wire.FailureLost:
-		r.stumble(ctx, app.Message(), claim)
+		r.recordFailure(ctx, app.Message(), claim)
 		return nil
-	case app == nil && errors.As(err, &late):
-		// Not the text of err: it counts events, and the same failure is told once.
-		why := " (" + late.TimeoutType().String() + ")"
-		r.stumble(ctx, "the step timed out or no worker was available"+why, claim)
+	case app == nil && errors.As(err, &timeout):
+		// The text of err contains event IDs, which would make each repeat look like a new failure.
+		why := " (" + timeout.TimeoutType().String() + ")"
+		r.recordFailure(ctx, "the step timed out or no worker was available"+why, claim)
 		return nil
 	}
-	return r.again(ctx, err)
+	return r.reclaim(ctx, err)
 }
 
-// again asks for another claim after a failure that says nothing about the add-on. Only
-// the end of the workflow itself is an error.
-func (r *run) again(ctx workflow.Context, err error) error {
+// reclaim schedules a new claim after a failure that is unrelated to the add-on. It returns an error only if
+// the workflow is cancelled.
+func (r *run) reclaim(ctx workflow.Context, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -235,12 +233,12 @@ func (r *run) again(ctx workflow.Context, err error) error {
 		return err
 	}
 	r.dirty = true
-	if old := failureType(err); (old == wire.FailureSuperseded || old == wire.FailureLost) && !r.superseded {
-		r.superseded = true // once may be a race, twice in a row is a quarrel
+	if kind := failureType(err); (kind == wire.FailureSuperseded || kind == wire.FailureLost) && !r.superseded {
+		r.superseded = true // Retry a race at once. A repeated conflict backs off.
 		return nil
 	}
 	workflow.GetLogger(ctx).Warn("activity failed, claiming again", "error", err)
-	return workflow.Sleep(ctx, againDelay)
+	return workflow.Sleep(ctx, reclaimDelay)
 }
 
 // failureType is the type of the application failure in err, or the empty string.

@@ -10,31 +10,30 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// maxBanTries bounds how often a banned address is replaced where the provider gives it
-// again.
+// maxBanTries limits the replacements when the provider keeps reassigning a banned address.
 const maxBanTries = 3
 
-// Suspicion is that the address was banned: a signal hints at it, the api knows.
+// Suspicion tracks a possible ban of the address. A lease signal raises it, and the API's count of ban reports
+// confirms it.
 type Suspicion struct {
-	// Until is when the api has been asked for long enough; zero before it is asked.
+	// Until is when to stop querying the API; zero before the first query.
 	Until time.Time `json:"until,omitzero"`
-	// Again: another hint came while the api was asked.
+	// Again means that another lease signal arrived during the query.
 	Again bool `json:"again,omitempty"`
-	// Counted are the bans of the address, once they are as many as the limit says.
+	// Counted is the number of ban reports, once that has reached the limit.
 	Counted int `json:"counted,omitempty"`
 	// Targets names the targets that banned the address.
 	Targets string `json:"targets,omitempty"`
 }
 
-// heedLease takes in that the api has something to say of the leases, and says whether
-// anything is to be done about it.
-func (s *State) heedLease() bool {
+// recordLeaseSignal records a lease signal from the API, and reports whether it requires a reconcile.
+func (s *State) recordLeaseSignal() bool {
 	switch {
 	case s.Stored.Phase == wire.PhaseDraining:
 		return true
-	case s.Bans == nil, s.bansTold():
+	case s.Bans == nil, s.bansPublished():
 		return false
-	case s.Suspicion != nil: // whatever keeps it from being followed up ends with a wake-up
+	case s.Suspicion != nil: // Whatever delays the count triggers a reconcile when it ends.
 		s.Suspicion.Again = true
 		return false
 	}
@@ -42,15 +41,14 @@ func (s *State) heedLease() bool {
 	return true
 }
 
-// bansTold says whether the bans of the address are in the status already.
-func (s *State) bansTold() bool {
+// bansPublished reports whether the status already shows the ban.
+func (s *State) bansPublished() bool {
 	c := condition(s.Stored.Conditions, wire.ConditionProvisioned)
 	return c != nil && (c.Reason == wire.ReasonBanned || c.Reason == wire.ReasonSameAddress)
 }
 
-// heedLimit takes in the limit of bans. What was counted held for the world as it was
-// claimed before.
-func (s *State) heedLimit(limit *wire.BanLimit) {
+// setBanLimit stores the claimed limit, and discards a count that was based on the previous claim.
+func (s *State) setBanLimit(limit *wire.BanLimit) {
 	s.Bans = limit
 	switch {
 	case limit == nil:
@@ -60,8 +58,8 @@ func (s *State) heedLimit(limit *wire.BanLimit) {
 	}
 }
 
-// count takes in the bans of the address.
-func (s *State) count(bans int) {
+// recordBans applies the API's count of ban reports.
+func (s *State) recordBans(bans int) {
 	switch sus := s.Suspicion; {
 	case bans >= s.Bans.Count:
 		sus.Counted = bans
@@ -72,27 +70,26 @@ func (s *State) count(bans int) {
 	}
 }
 
-// ban is what the value of the replace annotation says of a banned address. There it
-// survives a terminated workflow, and so does status.observedReplace, which keeps the
-// successor from being taken for the answer when it has the same address.
+// ban is a banned address, as encoded in the replace annotation. The annotation and status.observedReplace
+// survive a terminated workflow, so a replacement that got the same address is still recognized as banned.
 type ban struct {
-	// tries to replace the address, the one that is asked for included.
+	// tries counts the replacements for this address, including the requested one.
 	tries   int
 	address string
-	words   string
+	summary string
 }
 
 func (b ban) value() string {
-	return wire.BansPrefix + strconv.Itoa(b.tries) + "/" + b.address + " " + b.words
+	return wire.BansPrefix + strconv.Itoa(b.tries) + "/" + b.address + " " + b.summary
 }
 
-// banIn reads a value; found is false for one that somebody else wrote.
-func (s *State) banIn(value string) (b ban, found bool) {
+// parseBan decodes a value of the replace annotation. found is false if the value is not a ban.
+func (s *State) parseBan(value string) (b ban, found bool) {
 	rest, ours := strings.CutPrefix(value, wire.BansPrefix)
-	head, words, _ := strings.Cut(rest, " ")
+	head, summary, _ := strings.Cut(rest, " ")
 	tries, address, _ := strings.Cut(head, "/")
 	n, err := strconv.Atoi(tries)
-	return ban{n, address, words}, ours && err == nil && address != ""
+	return ban{n, address, summary}, ours && err == nil && address != ""
 }
 
 // banSummary describes the counted bans.
@@ -104,17 +101,17 @@ func (s *State) banSummary(want wire.Claim) string {
 	return s.message(msgBanTargets, count, window, s.Suspicion.Targets).text
 }
 
-// decideUp is an instance that runs: it stays unless its address was banned.
+// decideUp retains a running instance, unless its address was banned.
 func decideUp(s State, want wire.Claim, cur *Record) view {
 	v := view{healthPhase(s.healthOf(cur.Incarnation)), wire.ReasonCreated, message{}, Step{Kind: Park}}
 	if want.Bans == nil {
 		return v
 	}
-	b, banned := s.banIn(s.ReplaceSeen)
-	switch again := banned && s.leavesBy(cur, b.address); {
+	b, banned := s.parseBan(s.ReplaceSeen)
+	switch again := banned && s.hasAddress(cur, b.address); {
 	case again && b.tries >= maxBanTries:
 		v.reason = wire.ReasonSameAddress
-		v.msg = s.message(msgSameAddress, b.address, b.words, strconv.Itoa(b.tries))
+		v.msg = s.message(msgSameAddress, b.address, b.summary, strconv.Itoa(b.tries))
 	case again:
 		b.tries++
 		v.step = Step{Kind: Condemn, Entry: cur.Entry, Value: b.value()}
@@ -128,7 +125,7 @@ func decideUp(s State, want wire.Claim, cur *Record) view {
 	return v
 }
 
-// exit is the address that targets see, as far as is known.
+// exit returns the best known address that targets see.
 func (s *State) exit(cur *Record) string {
 	if h := s.healthOf(cur.Incarnation); h != nil && h.ExitIP != "" {
 		return h.ExitIP
@@ -136,23 +133,23 @@ func (s *State) exit(cur *Record) string {
 	return cmp.Or(cur.Seen.ExitIP, cur.Seen.Host)
 }
 
-// leavesBy says whether address is that of cur. Its exit may not be known yet, so either
-// proves it.
-func (s *State) leavesBy(cur *Record, address string) bool {
+// hasAddress reports whether address is cur's host or exit address. Either counts, because the exit address may
+// not be known yet.
+func (s *State) hasAddress(cur *Record, address string) bool {
 	return address == cur.Seen.Host || address == s.exit(cur)
 }
 
-// decideEndpoint is somebody else's proxy: its bans are told, once for each address.
+// decideEndpoint handles an External proxy. It reports a ban once per address.
 func decideEndpoint(s State, want wire.Claim, now time.Time) view {
 	v := view{healthPhase(s.healthOf(0)), wire.ReasonExternal, message{}, Step{Kind: Park}}
 	if want.Bans == nil {
 		return v
 	}
-	told := condition(s.Stored.Conditions, wire.ConditionProvisioned)
+	published := condition(s.Stored.Conditions, wire.ConditionProvisioned)
 	at := wire.Endpoint{Host: s.Stored.Host, Port: s.Stored.Port}
 	switch {
-	case told != nil && told.Reason == wire.ReasonBanned && at == *want.Endpoint:
-		v.reason, v.msg = told.Reason, message{string(msgExternalBanned), told.Message}
+	case published != nil && published.Reason == wire.ReasonBanned && at == *want.Endpoint:
+		v.reason, v.msg = published.Reason, message{string(msgExternalBanned), published.Message}
 	case s.Suspicion == nil:
 	case s.Suspicion.Counted >= want.Bans.Count:
 		v.reason = wire.ReasonBanned

@@ -161,7 +161,7 @@ func TestHintsOfTheAPI(t *testing.T) {
 		"an External one that was told not":      {in: external().with(limited).published().with(counted(5)).published().with(func(s *State, _ *wire.Claim) { s.Suspicion = nil })},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := tt.in.state.heedLease(); got != tt.wakes {
+			if got := tt.in.state.recordLeaseSignal(); got != tt.wakes {
 				t.Errorf("wakes %v, want %v", got, tt.wakes)
 			}
 			if diff := cmp.Diff(tt.want, tt.in.state.Suspicion); diff != "" {
@@ -196,7 +196,7 @@ func TestATerminatedWorkflowGoesOnReplacingABannedAddress(t *testing.T) {
 		claim.Stored = w.state.Stored
 		s := State{Version: Version}
 		s.merge(claim, now)
-		s.Ledger[0].see(wire.Instance{State: wire.StateRunning, ProviderID: "id", Host: "127.64.0.1", Port: 3128})
+		s.Ledger[0].observe(wire.Instance{State: wire.StateRunning, ProviderID: "id", Host: "127.64.0.1", Port: 3128})
 		return Next(s, claim, now)
 	}
 	up := func() *world { return aProxy().draining().having(wire.StateRunning).healthy(true).with(limited) }
@@ -215,7 +215,7 @@ func TestATerminatedWorkflowGoesOnReplacingABannedAddress(t *testing.T) {
 	told.claim.Stored = told.state.Stored
 	s := State{Version: Version}
 	s.merge(told.claim, now)
-	if got := Next(s, told.claim, now.Add(time.Hour)); got.Kind != Park || s.heedLease() {
+	if got := Next(s, told.claim, now.Add(time.Hour)); got.Kind != Park || s.recordLeaseSignal() {
 		t.Errorf("step = %+v of an External proxy whose bans were told, want nothing", got)
 	}
 }

@@ -12,21 +12,21 @@ import (
 )
 
 const (
-	// claimWindow bounds an activity on the object; what outlasts it starts over.
+	// claimWindow is how long an activity on the Proxy object is retried before the workflow claims again.
 	claimWindow = 24 * time.Hour
-	// againDelay keeps a failure that comes back at once from spinning.
-	againDelay = 10 * time.Second
-	// refusedDelay is between two tries to write a status that was refused for good.
-	refusedDelay = 5 * time.Minute
+	// retryDelay prevents a busy loop on a failure that recurs immediately.
+	retryDelay = 10 * time.Second
+	// rejectedDelay is the wait after the API server permanently rejects a status.
+	rejectedDelay = 5 * time.Minute
 	// prepareAttempt bounds one attempt of Prepare.
 	prepareAttempt = 2 * time.Hour
-	// noWorker is how long a call may wait for a worker that serves the provider.
-	noWorker = 90 * time.Second
-	// A wait for an instance that comes up is told what it waits for; one for an
-	// instance that goes asks for that again.
+	// scheduleToStart is how long a call may wait for a worker that serves the provider.
+	scheduleToStart = 90 * time.Second
+	// Bounds on waitInterval. After the interval, Settle may report the instance's progress, and Vanish returns
+	// so that the deletion is repeated.
 	firstSettle, longestSettle = 10 * time.Second, 15 * time.Minute
 	firstVanish, longestVanish = time.Minute, time.Hour
-	// firstAttempts with the back-off of firstRetry are about a minute.
+	// firstAttempts limits the attempts of a first call, which take about a minute with backoff.
 	firstAttempts = 6
 )
 
@@ -48,10 +48,10 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 		if s.Kind == Create {
 			rec.Sent, rec.Unused = true, false
 		}
-		in.Told, in.Patience = rec.Seen.Message, patience(s.Kind, rec.Waits)
+		in.Told, in.Patience = rec.Seen.Message, waitInterval(s.Kind, rec.Waits)
 		in.Settled = rec.Tracked && rec.LostUntil.IsZero()
 		in.Prepared = rec.Prepared && !s.Quiet // What was prepared may be lost during a long retry.
-		if r.state.mistaken(rec) {
+		if r.state.unconfirmedGone(rec) {
 			in.Patience = 0 // No deletion is in progress.
 		}
 	}
@@ -60,10 +60,10 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 	if s.Kind == Prepare || s.Kind == Settle || s.Kind == Vanish || s.Quiet && s.Kind != Disown {
 		wait, cancel := workflow.WithCancel(ctx)
 		future := workflow.ExecuteActivity(withCallOptions(wait, s), stepActivities[s.Kind], in)
-		r.race(wait, future, cancel)
+		r.awaitOrCancel(wait, future, cancel)
 		err := future.Get(wait, &seen)
 		if temporal.IsCanceledError(err) {
-			return r.cut(ctx, s)
+			return r.interrupted(ctx, s)
 		}
 		return r.outcome(ctx, s, seen, err)
 	}
@@ -71,8 +71,9 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 	return r.outcome(ctx, s, seen, err)
 }
 
-// patience of a wait grows with those that ended without what was waited for.
-func patience(k StepKind, waits int) time.Duration {
+// waitInterval returns how long Settle or Vanish waits before it may return early. It doubles with each
+// unsuccessful wait.
+func waitInterval(k StepKind, waits int) time.Duration {
 	switch k {
 	case Settle:
 		return min(firstSettle<<min(waits, 10), longestSettle)
@@ -82,8 +83,8 @@ func patience(k StepKind, waits int) time.Duration {
 	return 0
 }
 
-// race waits for future, or cancels it when a signal comes first.
-func (r *run) race(ctx workflow.Context, future workflow.Future, cancel workflow.CancelFunc) {
+// awaitOrCancel waits for future, or cancels it if a signal requires a new claim first.
+func (r *run) awaitOrCancel(ctx workflow.Context, future workflow.Future, cancel workflow.CancelFunc) {
 	selector := workflow.NewSelector(ctx).AddFuture(future, func(workflow.Future) {})
 	r.inbox.add(selector, r)
 	for !future.IsReady() && !r.dirty && ctx.Err() == nil {
@@ -94,13 +95,13 @@ func (r *run) race(ctx workflow.Context, future workflow.Future, cancel workflow
 	}
 }
 
-// cut is after a wait that a signal ended.
-func (r *run) cut(ctx workflow.Context, s Step) error {
+// interrupted handles the cancellation of a provider call.
+func (r *run) interrupted(ctx workflow.Context, s Step) error {
 	if !r.dirty { // the workflow itself is being cancelled
 		return ctx.Err()
 	}
 	if s.Kind == Create {
-		r.bound(ctx, s.Entry)
+		r.boundLostAttempt(ctx, s.Entry)
 	}
 	return nil
 }
@@ -119,7 +120,7 @@ func (r *run) outcome(ctx workflow.Context, s Step, seen wire.Instance, err erro
 		r.state.created(rec, seen, workflow.Now(ctx))
 		r.attempted(ctx, s.Entry, wire.FailureDetail{Attempt: seen.Attempt, Run: seen.Run})
 	case Get, Settle:
-		rec.see(seen)
+		rec.observe(seen)
 		rec.trackBoot(workflow.Now(ctx))
 		r.state.Look = false
 		rec.Waits++
@@ -146,14 +147,14 @@ func (r *run) failed(ctx workflow.Context, s Step, err error) error {
 		r.attempted(ctx, s.Entry, failedAttempt(err))
 	}
 	if failureType(err) == wire.FailureSuperseded {
-		return r.again(ctx, err)
+		return r.reclaim(ctx, err)
 	}
-	if s.Kind == Disown { // it was to be done where it can be done
+	if s.Kind == Disown { // Disown is best effort.
 		rec := r.state.find(s.Entry)
 		rec.Disowned, rec.Marked = true, true
 		return nil
 	}
-	return r.retry(ctx, s, r.state.trouble(s, err))
+	return r.retry(ctx, s, r.state.classifyFailure(s, err))
 }
 
 // retry records a provider failure for the plan to report and retry.
@@ -166,7 +167,7 @@ func (r *run) retry(ctx workflow.Context, s Step, t Trouble) error {
 	}
 	if s.Quiet && !r.dirty && r.state.Trouble.same(t) {
 		// It came back at once with what is known already: do not spin.
-		if err := workflow.Sleep(ctx, againDelay); err != nil {
+		if err := workflow.Sleep(ctx, retryDelay); err != nil {
 			return err
 		}
 	}
@@ -174,11 +175,11 @@ func (r *run) retry(ctx workflow.Context, s Step, t Trouble) error {
 	return nil
 }
 
-// attempted notes that a Create has ended. When it took one attempt, and this run was
-// not reset before it, no other can still be running.
+// attempted records that a Create has ended. If it took one attempt, and the run was not reset since the claim,
+// no other attempt of it can still be running.
 func (r *run) attempted(ctx workflow.Context, e wire.Entry, by wire.FailureDetail) {
-	if by.Attempt != 1 || by.Run != r.claimed {
-		r.bound(ctx, e)
+	if by.Attempt != 1 || by.Run != r.claimedBy {
+		r.boundLostAttempt(ctx, e)
 		return
 	}
 	if rec := r.state.find(e); rec != nil {
@@ -189,15 +190,15 @@ func (r *run) attempted(ctx workflow.Context, e wire.Entry, by wire.FailureDetai
 	}
 }
 
-// bound limits how long an attempt that was lost on the way may still run.
-func (r *run) bound(ctx workflow.Context, e wire.Entry) {
+// boundLostAttempt records the deadline of a Create attempt whose result will not be received.
+func (r *run) boundLostAttempt(ctx workflow.Context, e wire.Entry) {
 	if rec := r.state.find(e); rec != nil {
-		rec.lose(workflow.Now(ctx))
+		rec.loseAttempt(workflow.Now(ctx))
 		rec.AttemptUntil = rec.LostUntil
 	}
 }
 
-// failedAttempt is the attempt that failed, the zero value when that is not known.
+// failedAttempt returns the attempt that caused err, or the zero value if that is unknown.
 func failedAttempt(err error) wire.FailureDetail {
 	var app *temporal.ApplicationError
 	var detail wire.FailureDetail
@@ -207,7 +208,7 @@ func failedAttempt(err error) wire.FailureDetail {
 	return wire.FailureDetail{}
 }
 
-func (s *State) trouble(step Step, err error) Trouble {
+func (s *State) classifyFailure(step Step, err error) Trouble {
 	var timeout *temporal.TimeoutError
 	var app *temporal.ApplicationError
 	class, msg := wire.FailureTransient, message{text: err.Error()}

@@ -29,8 +29,8 @@ func (r *run) index(ctx workflow.Context, status wire.ProxyStatus) error {
 		wire.KeyHealthy.ValueSet(healthy))
 }
 
-// tell keeps the current details, what a person sees first in the Temporal UI.
-func (r *run) tell(ctx workflow.Context, next Step) {
+// setDetails updates the workflow's current details in the Temporal UI.
+func (r *run) setDetails(ctx workflow.Context, next Step) {
 	st := r.state.Stored
 	var b strings.Builder
 	row := func(k, v string) {
@@ -52,11 +52,11 @@ func (r *run) tell(ctx workflow.Context, next Step) {
 	if t := r.state.Trouble; t != nil {
 		row("last error", t.Type+": "+t.Message)
 	}
-	row("next", nextWords(next))
+	row("next", describeStep(next))
 	workflow.SetCurrentDetails(ctx, b.String())
 }
 
-func nextWords(s Step) string {
+func describeStep(s Step) string {
 	switch s.Kind {
 	case Park:
 		return "nothing until something changes"
@@ -75,7 +75,7 @@ func nextWords(s Step) string {
 	return strings.ToLower(string(s.Kind))
 }
 
-// headline is a status in a few words.
+// headline summarizes a status in one line.
 func headline(st wire.ProxyStatus) string {
 	c := condition(st.Conditions, wire.ConditionReady)
 	if c == nil || c.Reason == st.Phase {

@@ -7,102 +7,102 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Record is a ledger entry with what was seen of its instance.
+// Record is a ledger entry together with the observed state of its instance.
 type Record struct {
 	wire.Entry
-	// Fresh: its Create may run now; the entry is written or about to be.
+	// Fresh means that a Create is due. The entry is published, or is about to be.
 	Fresh bool `json:"fresh,omitempty"`
-	// Sent: a Create was sent to the provider.
+	// Sent means that a Create was sent to the provider.
 	Sent bool `json:"sent,omitempty"`
-	// LostUntil is the time until which an attempt may still run that nobody waits for
-	// any more; no later attempt says anything about it.
+	// LostUntil is the latest time at which an abandoned Create attempt may still be running. The result of a
+	// later attempt does not shorten it.
 	LostUntil time.Time `json:"lostUntil,omitzero"`
-	// Waits counts the waits for it that ended without what was waited for.
+	// Waits counts the Settle and Vanish steps that ended before the awaited state.
 	Waits int `json:"waits,omitempty"`
-	// Seen is the provider's last word; State is empty before the first look.
+	// Seen is the provider's last report. Its State is empty before the first one.
 	Seen wire.Instance `json:"seen"`
-	// Deleting: the provider accepted the deletion.
+	// Deleting means that the provider accepted the deletion.
 	Deleting bool `json:"deleting,omitempty"`
-	// Disowned: the provider was asked to take our marks off it.
+	// Disowned means that the provider was asked to remove Fairlead's ownership labels.
 	Disowned bool `json:"disowned,omitempty"`
-	// Marked: it could not.
+	// Marked means that removing the labels failed.
 	Marked bool `json:"marked,omitempty"`
-	// Prepared: Prepare has succeeded, with the provider settings PreparedWith.
+	// Prepared means that Prepare has succeeded, with the provider settings PreparedWith.
 	Prepared     bool   `json:"prepared,omitempty"`
 	PreparedWith string `json:"preparedWith,omitempty"`
-	// Unused: no Create can have been sent, and no resources were inherited, so the
-	// entry can be removed even if its place is unreachable or does not exist.
+	// Unused means that no Create can have been sent and no resources were inherited, so the entry can be
+	// removed even if its place is unreachable or does not exist.
 	Unused bool `json:"unused,omitempty"`
-	// Unresponsive: the instance was deleted because of replacement.unhealthyAfter.
+	// Unresponsive means that the instance was deleted because of replacement.unhealthyAfter.
 	Unresponsive bool `json:"unresponsive,omitempty"`
-	// Purged: the last Delete retained nothing for a replacement.
+	// Purged means that the last Delete retained nothing for a replacement.
 	Purged bool `json:"purged,omitempty"`
-	// Vacant: the instance is gone, but resources such as its static address remain.
-	// The entry stays until a replacement inherits them or a Delete purges them.
+	// Vacant means that the instance is gone, but resources such as its static address remain. The entry is
+	// retained until a replacement inherits them or a Delete purges them.
 	Vacant bool `json:"vacant,omitempty"`
-	// Tracked: this chain of runs has sent every Create of the instance.
+	// Tracked means that this chain of runs has sent every Create of the instance.
 	Tracked bool `json:"tracked,omitempty"`
 	// BootingSince is when the instance was first seen waiting for an address, or zero.
 	BootingSince time.Time `json:"bootingSince,omitzero"`
 }
 
-// unite takes an entry into the ledger. A provider knows an instance by place and
-// name: of two entries about the same one, the newer incarnation is it.
-func (s *State) unite(e wire.Entry) {
-	there := slices.IndexFunc(s.Ledger, func(r Record) bool {
+// mergeEntry adds an entry from the stored status to the ledger. A provider identifies an instance by place and
+// name, so if two entries share those, the newer incarnation wins.
+func (s *State) mergeEntry(e wire.Entry) {
+	i := slices.IndexFunc(s.Ledger, func(r Record) bool {
 		return r.Provider == e.Provider && r.Place == e.Place && r.Name == e.Name
 	})
-	theirs := Record{Entry: e, Sent: true, LostUntil: e.AttemptUntil}
-	if there < 0 {
-		s.Ledger = append(s.Ledger, theirs)
+	incoming := Record{Entry: e, Sent: true, LostUntil: e.AttemptUntil}
+	if i < 0 {
+		s.Ledger = append(s.Ledger, incoming)
 		return
 	}
-	r := &s.Ledger[there]
+	r := &s.Ledger[i]
 	r.Unused, r.Tracked = false, false
 	if e.Incarnation > r.Incarnation {
-		theirs.LostUntil = later(theirs.LostUntil, r.AttemptUntil)
-		*r = theirs
+		incoming.LostUntil = later(incoming.LostUntil, r.AttemptUntil)
+		*r = incoming
 	} else {
 		r.LostUntil = later(r.LostUntil, e.AttemptUntil)
 	}
 	r.AttemptUntil = later(r.AttemptUntil, r.LostUntil)
 }
 
-// lostAttemptEnds is when an attempt that began before now must have ended.
+// lostAttemptEnds returns the time by which any attempt that began before now must have ended.
 func lostAttemptEnds(now time.Time) time.Time {
 	return now.Add(wire.CreateAttempt + wire.AttemptSlack + time.Second).Truncate(time.Second)
 }
 
-// see takes in what the provider said. The hash is the one that the instance was
-// made with, whatever the ledger had hoped for; one of another version proves no
-// difference.
-func (r *Record) see(i wire.Instance) {
+// observe records the provider's report. The hash on the instance overrides the ledger's, unless their hash
+// versions differ, which makes them incomparable.
+func (r *Record) observe(i wire.Instance) {
 	r.Seen = i
 	if i.Hash != "" && (r.Hash == "" || hashVersion(i.Hash) == hashVersion(r.Hash)) {
 		r.Hash = i.Hash
 	}
 }
 
-// unserved says whether no provider can be asked about r.
+// unserved reports whether r's provider is missing from the providers file.
 func (s *State) unserved(r *Record, want wire.Claim) bool {
 	return slices.Contains(want.Unserved, r.Provider)
 }
 
-// mistaken says whether r, should the provider know it, was only once not found.
-func (s *State) mistaken(r *Record) bool {
+// unconfirmedGone reports whether r was not found although it was not deleted. A second check may still find
+// it.
+func (s *State) unconfirmedGone(r *Record) bool {
 	return !r.Deleting && r.Seen.State == wire.StateGone
 }
 
-// lose records that a Create may be running whose result will not be received.
-func (r *Record) lose(now time.Time) {
+// loseAttempt records that a Create may be running whose result will not be received.
+func (r *Record) loseAttempt(now time.Time) {
 	r.Unused = false
 	r.LostUntil = later(r.LostUntil, earlier(r.AttemptUntil, lostAttemptEnds(now)))
 }
 
-// lose notes that for every instance.
-func (s *State) lose(now time.Time) {
+// loseAttempts calls loseAttempt for every record.
+func (s *State) loseAttempts(now time.Time) {
 	for i := range s.Ledger {
-		s.Ledger[i].lose(now)
+		s.Ledger[i].loseAttempt(now)
 	}
 }
 
@@ -115,10 +115,10 @@ func (s *State) find(e wire.Entry) *Record {
 	return nil
 }
 
-// drop forgets an instance that the provider confirmed to be gone.
+// drop removes e from the ledger. An unexpected loss counts against the creation budget.
 func (s *State) drop(e wire.Entry, now time.Time) {
 	if r := s.find(e); r != nil && !r.Vacant && (r.Unresponsive || r.Seen.State == wire.StateStopped || r.Seen.State == wire.StateGone) {
-		s.lost(now)
+		s.recordLoss(now)
 	}
 	s.Ledger = slices.DeleteFunc(s.Ledger, func(r Record) bool { return r.Same(e) })
 }
@@ -133,7 +133,7 @@ func (s *State) vanished(r *Record, seen wire.Instance, now time.Time) {
 			entry.AttemptUntil = time.Time{}
 			s.Ledger = append(s.Ledger, Record{Entry: entry, Seen: seen, Vacant: true, Tracked: true})
 		}
-	case s.mistaken(r): // It exists after all, so get its state.
+	case s.unconfirmedGone(r): // It exists after all, so get its state.
 		r.Seen = wire.Instance{}
 	default: // It still exists or was created late, so delete it again.
 		r.Deleting = false
@@ -142,8 +142,7 @@ func (s *State) vanished(r *Record, seen wire.Instance, now time.Time) {
 	}
 }
 
-// enter writes e into the ledger of the state, from where it is published before
-// its Create may run.
+// enter adds or renews e in the in-memory ledger. The entry must be published before its Create may run.
 func (s *State) enter(e wire.Entry, want wire.Claim) {
 	if r := s.find(e); r != nil {
 		r.Entry, r.Fresh = e, !e.AttemptUntil.IsZero()
@@ -160,8 +159,8 @@ func (s *State) enter(e wire.Entry, want wire.Claim) {
 	s.Health, s.Drain, s.Suspicion, s.ReplaceSeen = nil, nil, nil, want.Replace
 }
 
-// current is the newest record that lives where want says a proxy should live; at
-// its provider, when the places there cannot be known.
+// current returns the newest record in one of the desired places, or at the desired provider if the places are
+// unknown.
 func (s *State) current(want wire.Claim) *Record {
 	var cur *Record
 	for i := range s.Ledger {
@@ -173,7 +172,7 @@ func (s *State) current(want wire.Claim) *Record {
 	return cur
 }
 
-// stray is a record that is not cur: left behind by an edit of provider or place.
+// stray returns a record other than cur, such as one left by a change of provider or placement.
 func (s *State) stray(cur *Record) *Record {
 	for i := range s.Ledger {
 		if r := &s.Ledger[i]; r != cur {
@@ -183,7 +182,7 @@ func (s *State) stray(cur *Record) *Record {
 	return nil
 }
 
-// entries are the entries to publish.
+// entries returns the ledger entries to publish.
 func (s *State) entries() []wire.Entry {
 	var out []wire.Entry
 	for _, r := range s.Ledger {
@@ -202,8 +201,8 @@ func newest(ledger []wire.Entry) *wire.Entry {
 	return n
 }
 
-// shown is the record whose instance clients use. As long as nothing may be done about
-// it, that is also one that should live elsewhere.
+// shown returns the record of the instance that clients use. While the Proxy is paused or has a problem, that
+// may be an instance outside the desired places.
 func (s *State) shown(want wire.Claim) *Record {
 	cur := s.current(want)
 	if n := newest(s.entries()); cur == nil && n != nil && (want.Problem != nil || s.frozen(want)) {

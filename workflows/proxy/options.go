@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// withObjectOptions are the options of an activity on the object.
+// withObjectOptions configures an activity that reads or writes the Proxy object.
 func withObjectOptions(ctx workflow.Context, summary string) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    15 * time.Second,
@@ -20,7 +20,7 @@ func withObjectOptions(ctx workflow.Context, summary string) workflow.Context {
 	})
 }
 
-// withReplaceOptions are the options of the write that an update waits for.
+// withReplaceOptions configures the annotation write that an update waits for.
 func withReplaceOptions(ctx workflow.Context) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    15 * time.Second,
@@ -30,33 +30,33 @@ func withReplaceOptions(ctx workflow.Context) workflow.Context {
 	})
 }
 
-// withDrainOptions are the options of the wait for the last lease.
-func withDrainOptions(ctx workflow.Context, rest time.Duration) workflow.Context {
+// withDrainOptions configures the wait for the last lease.
+func withDrainOptions(ctx workflow.Context, remaining time.Duration) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    15 * time.Second,
-		ScheduleToCloseTimeout: max(rest, time.Second),
+		ScheduleToCloseTimeout: max(remaining, time.Second),
 		RetryPolicy:            quietRetry(),
 		Summary:                "wait for the last lease",
 	})
 }
 
-// withBansOptions are the options of a look at the bans.
-func withBansOptions(ctx workflow.Context, at wire.Endpoint, rest time.Duration) workflow.Context {
+// withBansOptions configures the query for ban reports.
+func withBansOptions(ctx workflow.Context, at wire.Endpoint, remaining time.Duration) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    15 * time.Second,
-		ScheduleToCloseTimeout: max(rest, time.Second),
+		ScheduleToCloseTimeout: max(remaining, time.Second),
 		RetryPolicy:            quietRetry(),
 		Summary:                fmt.Sprintf("count the bans of %s:%d", at.Host, at.Port),
 	})
 }
 
-// withCallOptions are the options of a step on the provider. A first call comes
-// back within minutes, so that the reason can be told; a quiet one waits.
+// withCallOptions configures a provider call. A first call fails within minutes, so that the status can report
+// the error. A Quiet call retries for up to a day.
 func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 	o := workflow.ActivityOptions{
 		TaskQueue:              wire.ProviderQueue(s.Entry.Provider),
 		StartToCloseTimeout:    15 * time.Second,
-		ScheduleToStartTimeout: noWorker,
+		ScheduleToStartTimeout: scheduleToStart,
 		ScheduleToCloseTimeout: createWindow,
 		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 2, MaximumAttempts: firstAttempts, NonRetryableErrorTypes: []string{wire.FailureQuota}},
 		Summary:                stepVerbs[s.Kind] + " " + s.Entry.Name + " on " + where(s.Entry),
@@ -67,13 +67,13 @@ func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 		o.HeartbeatTimeout = 20 * time.Second
 	case Create, Delete:
 		o.StartToCloseTimeout = wire.CreateAttempt
-		o.HeartbeatTimeout = 20 * time.Second // a worker that died is noticed before its attempt would time out
+		o.HeartbeatTimeout = 20 * time.Second // detects a dead worker before the attempt times out
 		o.WaitForCancellation = true
 	case Settle, Vanish:
 		o.ScheduleToCloseTimeout = quietWindow
 		o.RetryPolicy = quietRetry()
 	}
-	if s.Kind == Disown { // where that can be done: a worker that is being replaced comes back
+	if s.Kind == Disown { // Best effort, but long enough for a worker to restart.
 		o.ScheduleToStartTimeout = 45 * time.Second
 		o.ScheduleToCloseTimeout = 75 * time.Second
 	} else if s.Quiet {

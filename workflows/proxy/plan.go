@@ -7,8 +7,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// How long attempts of a Create may go on: a first call comes back soon, a quiet
-// one waits for a day.
+// How long a Create may be retried: createWindow for a first call, and quietWindow for a Quiet one.
 const (
 	createWindow = 3 * time.Minute
 	quietWindow  = 24 * time.Hour
@@ -20,8 +19,8 @@ func Next(s State, want wire.Claim, now time.Time) Step {
 		return nextInWrongCluster(s, want, now)
 	}
 	if want.Gone {
-		// The finalizer was stripped by hand. Deleting what is left counts against the
-		// kill budget of the orphan sweep, which finds it once this workflow has ended.
+		// The finalizer was removed manually. The orphan sweep finds the remaining instances once this workflow
+		// has ended, and deletes them within its kill budget.
 		return Step{Kind: End}
 	}
 	v := decide(s, want, now)
@@ -73,13 +72,13 @@ func decide(s State, want wire.Claim, now time.Time) view {
 	}
 }
 
-// nextInWrongCluster leaves everything as it is: a wrong kubeconfig or a restored
-// backup must not delete a fleet.
+// nextInWrongCluster changes no instance, because a wrong kubeconfig or a restored backup must not delete a
+// fleet.
 func nextInWrongCluster(s State, want wire.Claim, now time.Time) Step {
 	switch {
 	case want.Gone:
 		return Step{Kind: Park}
-	case want.Deleting && want.SkipCleanup: // it deletes no instance
+	case want.Deleting && want.SkipCleanup: // safe, because it deletes no instance
 		return Step{Kind: Release}
 	}
 	v := view{wire.PhaseWaiting, wire.ReasonWrongCluster, s.message(msgWrongCluster, s.ClusterID, want.ClusterID), Step{Kind: Park}}
@@ -102,11 +101,11 @@ func decideDeleting(s State, want wire.Claim, now time.Time) view {
 		return view{wire.PhaseDeleting, wire.ReasonDeleting, message{}, Step{Kind: Release}}
 	}
 	r := &s.Ledger[0]
-	v := view{wire.PhaseDeleting, wire.ReasonDeleting, s.still(r, s.message(msgDeleting, r.Name), now), removal(s, r)}
+	v := view{wire.PhaseDeleting, wire.ReasonDeleting, s.withDeletionWait(r, s.message(msgDeleting, r.Name), now), removal(s, r)}
 	switch {
 	case s.Trouble != nil:
 		v.reason, v.msg = reasonOf(s.Trouble), s.Trouble.message()
-	case v.step.Kind == Delete && s.unserved(r, want): // once it is accepted, somebody serves it
+	case v.step.Kind == Delete && s.unserved(r, want): // an accepted deletion shows that a worker serves the provider
 		v.reason = wire.ReasonUnavailable
 		v.msg = s.message(msgUnserved, r.Name, r.Provider)
 		v.step.Quiet = true
@@ -114,8 +113,8 @@ func decideDeleting(s State, want wire.Claim, now time.Time) view {
 	return v
 }
 
-// decideAbandon lets the object go, whatever there is. Our marks come off first,
-// where that can be done, or a sweep would take the instances for orphans.
+// decideAbandon removes the finalizer without deleting the instances. It first tries to remove their ownership
+// labels, or a sweep would delete them as orphans.
 func decideAbandon(s State, want wire.Claim) view {
 	v := view{wire.PhaseDeleting, wire.ReasonDeleting, s.message(msgAbandoning), Step{Kind: Release}}
 	for i := range s.Ledger {
@@ -127,7 +126,7 @@ func decideAbandon(s State, want wire.Claim) view {
 	return v
 }
 
-// decidePaused does nothing, and says how the proxy is doing all the same.
+// decidePaused takes no action, but still reports the proxy's health.
 func decidePaused(s State, want wire.Claim) view {
 	v := view{wire.PhasePending, wire.ReasonPaused, s.message(msgPaused), Step{Kind: Park}}
 	cur := s.shown(want)
@@ -171,7 +170,7 @@ func where(e wire.Entry) string {
 
 func clock(t time.Time) string { return t.UTC().Format(time.TimeOnly) }
 
-// hashVersion is the version of a hash.
+// hashVersion returns the version prefix of a spec hash.
 func hashVersion(hash string) string {
 	version, _, _ := strings.Cut(hash, ":")
 	return version

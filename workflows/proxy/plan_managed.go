@@ -15,18 +15,18 @@ func decideManaged(s State, want wire.Claim, now time.Time) view {
 		return view{wire.PhaseFailed, wire.ReasonPermanent, s.Trouble.message(), Step{Kind: Park}}
 	}
 	if r := s.stray(cur); r != nil {
-		return troubled(s, retire(s, want, r, now, cause{msg: s.message(msgMoved, r.Name, where(r.Entry))}))
+		return withProviderError(s, retire(s, want, r, now, cause{msg: s.message(msgMoved, r.Name, where(r.Entry))}))
 	}
 	if cur == nil || cur.Vacant {
 		return decideNew(s, want, cur, now)
 	}
 	if v, ok := decideRejected(s, want, cur, now); ok {
-		return troubled(s, v)
+		return withProviderError(s, v)
 	}
 	v := decideCurrent(s, want, cur, now)
 	banned := s.v6() && v.reason == wire.ReasonBanned // A retained address would stay banned.
 	v.step.Retain = v.step.Kind == Delete && !s.v4() && !banned
-	return troubled(s, v)
+	return withProviderError(s, v)
 }
 
 // decideProblem keeps a running instance in service while the desired state
@@ -67,13 +67,13 @@ func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) view {
 	case cur.Fresh:
 		return decideCreate(s, want, cur, now)
 	case cur.Seen.State == "":
-		return look(s, cur)
+		return refresh(s, cur)
 	}
 	return s.withDeadline(decideSeen(s, want, cur, now), want, cur, now)
 }
 
-// still appends to msg what a slow deletion is waiting for.
-func (s *State) still(r *Record, msg message, now time.Time) message {
+// withDeletionWait appends to msg what a slow deletion is waiting for.
+func (s *State) withDeletionWait(r *Record, msg message, now time.Time) message {
 	switch {
 	case r.Deleting && s.attemptUntil(r).After(now):
 		return msg.join("; ", s.message(msgCreateInFlight, clock(s.attemptUntil(r))))
@@ -83,7 +83,7 @@ func (s *State) still(r *Record, msg message, now time.Time) message {
 	return msg
 }
 
-// attemptUntil is how long a deletion of r has to wait for an attempt.
+// attemptUntil returns the time until which a deletion of r must wait for a Create attempt.
 func (s *State) attemptUntil(r *Record) time.Time {
 	if r.Fresh {
 		return r.LostUntil
@@ -100,7 +100,7 @@ func decideCreate(s State, want wire.Claim, cur *Record, now time.Time) view {
 	if last := s.rejectionAt(cur.Place); !last.RetryAt.IsZero() { // Keep showing the error during a retry.
 		v = last.explain(v)
 	}
-	if s.serving(cur) { // adopted, or started again
+	if s.serving(cur) { // adopted or restarted
 		v.phase = healthPhase(s.healthOf(cur.Incarnation))
 	}
 	if cur.AttemptUntil.Sub(now) < window(v.step.Quiet) {
@@ -113,7 +113,7 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) view {
 	switch cur.Seen.State {
 	case wire.StateRunning:
 		if s.Look {
-			return look(s, cur)
+			return refresh(s, cur)
 		}
 		return decideUp(s, want, cur)
 	case wire.StateStopped:
@@ -121,20 +121,20 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) view {
 	case wire.StateHalted:
 		return view{step: Step{Kind: Enter, Entry: renewed(cur.Entry, false, now)}}
 	case wire.StateGone:
-		if cur.AttemptUntil.After(now) { // a lost attempt may still land: the same name, so the same instance
+		if cur.AttemptUntil.After(now) { // A lost Create may still succeed. Repeating it with the same name yields the same instance.
 			return view{step: Step{Kind: Enter, Entry: renewed(cur.Entry, false, now)}}
 		}
 		return view{wire.PhaseReplacing, wire.ReasonReplacing, s.message(msgVanished), step(s, Vanish, cur)}
 	default:
 		v := view{wire.PhaseProvisioning, wire.ReasonProvisioning, verbatim(cur.Seen.Message), step(s, Settle, cur)}
-		if s.serving(cur) { // it may serve all the same: its probes tell
+		if s.serving(cur) { // the instance may still be serving, so rely on its probes
 			v.phase = healthPhase(s.healthOf(cur.Incarnation))
 		}
 		return v
 	}
 }
 
-// removal deletes an instance and waits until it is gone. One delete is in flight
+// removal returns the next step to delete an instance and confirm that it is gone. Only one Delete is in flight
 // at a time.
 func removal(s State, r *Record) Step {
 	if r.Unused {
@@ -151,8 +151,8 @@ func removal(s State, r *Record) Step {
 	return step(s, Delete, r)
 }
 
-// look gets the instance's state without taking it out of service.
-func look(s State, cur *Record) view {
+// refresh gets the instance's state without taking it out of service.
+func refresh(s State, cur *Record) view {
 	v := view{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgChecking, cur.Name), step(s, Get, cur)}
 	if s.serving(cur) {
 		v.phase, v.reason = healthPhase(s.healthOf(cur.Incarnation)), wire.ReasonCreated
@@ -164,8 +164,8 @@ func step(s State, k StepKind, r *Record) Step {
 	return Step{Kind: k, Entry: r.Entry, Quiet: s.Trouble != nil}
 }
 
-// troubled reports the provider's last failure while the call is retried.
-func troubled(s State, v view) view {
+// withProviderError reports the provider's last failure while the call is retried.
+func withProviderError(s State, v view) view {
 	switch v.step.Kind {
 	case Enter, Park, Drain, Rest, Count, Condemn, AwaitTurn: // These do not call the provider.
 		return v

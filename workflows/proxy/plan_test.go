@@ -126,7 +126,7 @@ func TestLostAttempt(t *testing.T) {
 	claim := aProxy().claim
 	claim.Stored = wire.ProxyStatus{Sequence: 1, Ledger: []wire.Entry{{Provider: "p", Name: "proxy-x", Incarnation: 1, Hash: "v1:aa", AttemptUntil: lost}}}
 	s.merge(claim, now)
-	s.Ledger[0].see(wire.Instance{State: wire.StateGone})
+	s.Ledger[0].observe(wire.Instance{State: wire.StateGone})
 	step := Next(s, claim, now)
 	if step.Kind != Enter {
 		t.Fatalf("step = %+v, want room for another Create", step)

@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Recreations of instances that were lost by themselves: over the budget, something
-// kills them faster than recreating helps.
+// The creation budget limits how often unexpectedly lost instances are recreated. Above that rate, the cause is
+// persistent and recreating does not help.
 const (
 	maxRecreations   = 5
 	recreationWindow = time.Hour
@@ -43,13 +43,13 @@ func (s *State) replacementCause(want wire.Claim, cur *Record, now time.Time) (w
 // requestedCause explains the replace annotation. Text after the first space of
 // its value is the requester's reason.
 func (s *State) requestedCause(want wire.Claim) cause {
-	b, banned := s.banIn(want.Replace)
+	b, banned := s.parseBan(want.Replace)
 	msg := s.message(msgRequested)
 	switch {
 	case banned && b.tries > 1:
-		return cause{msg: s.message(msgBannedAgain, b.address, b.words), banned: true}
+		return cause{msg: s.message(msgBannedAgain, b.address, b.summary), banned: true}
 	case banned:
-		return cause{msg: s.message(msgBanned, b.address, b.words), banned: true}
+		return cause{msg: s.message(msgBanned, b.address, b.summary), banned: true}
 	case strings.HasPrefix(want.Replace, wire.MaxAgePrefix):
 		return cause{msg: s.message(msgMaxAge)}
 	case want.ReplaceBy != "" && !s.v4():
@@ -66,7 +66,7 @@ func retire(s State, want wire.Claim, r *Record, now time.Time, why cause) view 
 	if s.needsTurn(want, r, why) {
 		return decideTurn(s, r, why)
 	}
-	v := view{wire.PhaseReplacing, wire.ReasonReplacing, s.still(r, why.msg, now), removal(s, r)}
+	v := view{wire.PhaseReplacing, wire.ReasonReplacing, s.withDeletionWait(r, why.msg, now), removal(s, r)}
 	v.step.Unresponsive = why.unresponsive
 	if until := s.drainUntil(r, want, now); until.After(now) {
 		v = view{wire.PhaseDraining, wire.ReasonDraining, why.msg, Step{Kind: Drain, Entry: r.Entry, Until: until}}
@@ -77,8 +77,8 @@ func retire(s State, want wire.Claim, r *Record, now time.Time, why cause) view 
 	return v
 }
 
-// drainUntil is until when the leases of r are waited for; zero when they are not,
-// or no longer. A dead instance has none that matter.
+// drainUntil returns the deadline for draining r, or zero if r needs no drain. Only a healthy, serving instance
+// is drained.
 func (s *State) drainUntil(r *Record, want wire.Claim, now time.Time) time.Time {
 	if h := s.healthOf(r.Incarnation); !s.serving(r) || h == nil || !h.Healthy {
 		return time.Time{}
@@ -91,12 +91,12 @@ func (s *State) drainUntil(r *Record, want wire.Claim, now time.Time) time.Time 
 	case d.Done:
 		return time.Time{}
 	case !d.Since.IsZero():
-		return d.Since.Add(want.DrainTimeout) // it may be edited meanwhile
+		return d.Since.Add(want.DrainTimeout) // the timeout may have been edited
 	}
 	return d.Until
 }
 
-// resumeDrain goes on with the wait that a former chain of runs had begun.
+// resumeDrain continues a drain that a previous chain of runs started.
 func (s *State) resumeDrain(c wire.Claim) {
 	ready, n := condition(c.Stored.Conditions, wire.ConditionReady), newest(c.Stored.Ledger)
 	if s.Drain == nil && c.Stored.Phase == wire.PhaseDraining && ready != nil && n != nil {
@@ -104,15 +104,15 @@ func (s *State) resumeDrain(c wire.Claim) {
 	}
 }
 
-// lost notes that the instance was lost by itself.
-func (s *State) lost(now time.Time) {
+// recordLoss counts an unexpectedly lost instance against the creation budget.
+func (s *State) recordLoss(now time.Time) {
 	s.Recreations = append(s.Recreations, now.Truncate(time.Second))
 	if more := len(s.Recreations) - maxRecreations - 1; more > 0 {
 		s.Recreations = slices.Delete(s.Recreations, 0, more)
 	}
 }
 
-// budgetUntil is when the next instance may be made.
+// budgetUntil returns the earliest time at which the creation budget allows a new instance.
 func (s *State) budgetUntil(now time.Time) time.Time {
 	if len(s.Recreations) <= maxRecreations {
 		return now

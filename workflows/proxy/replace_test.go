@@ -114,7 +114,7 @@ func TestATerminatedWorkflowGoesOnDraining(t *testing.T) {
 func lostAt(minutes ...int) func(*State, *wire.Claim) {
 	return func(s *State, _ *wire.Claim) {
 		for _, m := range minutes {
-			s.lost(now.Add(-time.Duration(m) * time.Minute))
+			s.recordLoss(now.Add(-time.Duration(m) * time.Minute))
 		}
 	}
 }
@@ -188,7 +188,7 @@ func TestAdoption(t *testing.T) {
 	}
 	r := &w.state.Ledger[0]
 	r.Fresh = false
-	r.see(wire.Instance{State: wire.StateRunning, Hash: "v0:zz", ProviderID: "id", Host: "127.64.0.1", Port: 3128})
+	r.observe(wire.Instance{State: wire.StateRunning, Hash: "v0:zz", ProviderID: "id", Host: "127.64.0.1", Port: 3128})
 	if r.Hash != "v1:aa" {
 		t.Errorf("hash = %s after a look, want what was adopted", r.Hash)
 	}

@@ -68,7 +68,7 @@ func open(t *testing.T, file string) io.Reader {
 // statusWords are the phases and reasons that temporal/wire declares.
 func statusWords(t *testing.T) map[string][]string {
 	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), "../../temporal/wire/words.go", nil, 0)
+	file, err := parser.ParseFile(token.NewFileSet(), "../../temporal/wire/status.go", nil, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -43,14 +43,14 @@ func (r *run) awaitTurn(ctx workflow.Context, s Step) error {
 	in := wire.TurnInput{Proxy: r.proxy, Provider: s.Entry.Provider, Sequence: r.state.Stored.Sequence, Wait: s.Quiet}
 	wait, cancel := workflow.WithCancel(ctx)
 	future := workflow.ExecuteActivity(withObjectOptions(wait, "wait for maxUnavailable of provider "+in.Provider), wire.ActivityTurn, in)
-	r.race(wait, future, cancel)
+	r.awaitOrCancel(wait, future, cancel)
 	var granted bool
 	err := future.Get(wait, &granted)
 	if temporal.IsCanceledError(err) {
 		return ctx.Err()
 	}
 	r.state.Turn = turn{in.Sequence, granted}
-	return r.again(ctx, err)
+	return r.reclaim(ctx, err)
 }
 
 // trackDead records since when the instance has not responded to probes. Other

@@ -9,62 +9,62 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// inbox holds the signals. All but health are wake-ups: they make the run dirty,
-// and what follows reads the truth.
+// inbox holds the signal channels. Only health signals carry data. The others mark the run dirty, so that it
+// reads the current state.
 type inbox struct {
-	health  workflow.ReceiveChannel
-	looks   workflow.ReceiveChannel
-	changes workflow.ReceiveChannel
-	leases  workflow.ReceiveChannel
+	health       workflow.ReceiveChannel
+	observations workflow.ReceiveChannel
+	changes      workflow.ReceiveChannel
+	leases       workflow.ReceiveChannel
 }
 
 func newInbox(ctx workflow.Context) inbox {
 	return inbox{
-		health:  workflow.GetSignalChannel(ctx, wire.SignalHealth),
-		looks:   workflow.GetSignalChannel(ctx, wire.SignalObserved),
-		changes: workflow.GetSignalChannel(ctx, wire.SignalChanged),
-		leases:  workflow.GetSignalChannel(ctx, wire.SignalLease),
+		health:       workflow.GetSignalChannel(ctx, wire.SignalHealth),
+		observations: workflow.GetSignalChannel(ctx, wire.SignalObserved),
+		changes:      workflow.GetSignalChannel(ctx, wire.SignalChanged),
+		leases:       workflow.GetSignalChannel(ctx, wire.SignalLease),
 	}
 }
 
-// drain takes all signals that are there, without yielding.
+// drain receives all pending signals without yielding.
 func (in inbox) drain(r *run) {
 	for {
 		var h wire.Health
 		if !in.health.ReceiveAsync(&h) {
 			break
 		}
-		r.hear(h)
+		r.onHealth(h)
 	}
-	for in.looks.ReceiveAsync(nil) {
-		r.look()
+	for in.observations.ReceiveAsync(nil) {
+		r.onObserved()
 	}
 	for in.changes.ReceiveAsync(nil) {
 		r.dirty = true
 	}
 	for in.leases.ReceiveAsync(nil) {
-		r.hearLease()
+		r.onLease()
 	}
 }
 
-// wait blocks until a signal is there or the workflow is cancelled.
+// wait blocks until a signal arrives or the workflow is cancelled.
 func (in inbox) wait(ctx workflow.Context, r *run) {
 	selector := workflow.NewSelector(ctx).AddReceive(ctx.Done(), func(workflow.ReceiveChannel, bool) {})
 	in.add(selector, r).Select(ctx)
 }
 
-// add makes s wake up on every signal, and take it. A signal that cannot be decoded
-// is dropped: waiting for the next one of its kind here would leave the others unheard.
+// add registers a handler for each signal with s. A signal that cannot be decoded is dropped: a blocking
+// Receive would wait for the next one on that channel and starve the others.
 func (in inbox) add(s workflow.Selector, r *run) workflow.Selector {
 	s.AddReceive(in.health, func(c workflow.ReceiveChannel, _ bool) {
 		var h wire.Health
 		if c.ReceiveAsync(&h) {
-			r.hear(h)
+			r.onHealth(h)
 		}
 	})
-	s.AddReceive(in.looks, func(c workflow.ReceiveChannel, _ bool) {
+	s.AddReceive(in.observations, func(c workflow.ReceiveChannel, _ bool) {
 		c.ReceiveAsync(nil)
-		r.look()
+		r.onObserved()
 	})
 	s.AddReceive(in.changes, func(c workflow.ReceiveChannel, _ bool) {
 		c.ReceiveAsync(nil)
@@ -72,33 +72,32 @@ func (in inbox) add(s workflow.Selector, r *run) workflow.Selector {
 	})
 	s.AddReceive(in.leases, func(c workflow.ReceiveChannel, _ bool) {
 		c.ReceiveAsync(nil)
-		r.hearLease()
+		r.onLease()
 	})
 	return s
 }
 
-// hear takes a verdict; old news wakes nobody.
-func (r *run) hear(h wire.Health) {
-	if r.state.heed(h) {
+// onHealth handles a probe result. A stale one does not trigger a reconcile.
+func (r *run) onHealth(h wire.Health) {
+	if r.state.recordHealth(h) {
 		r.dirty = true
 	}
 }
 
-// hearLease takes a hint of the api; one that nothing follows from wakes nobody.
-func (r *run) hearLease() {
-	if r.state.heedLease() {
+// onLease handles a lease signal from the API. An irrelevant one does not trigger a reconcile.
+func (r *run) onLease() {
+	if r.state.recordLeaseSignal() {
 		r.dirty = true
 	}
 }
 
-func (r *run) look() {
+func (r *run) onObserved() {
 	r.state.Look = true
 	r.dirty = true
 }
 
-// handleReplace serves the update that asks for a new instance. It is written on
-// the object first, so that it survives this workflow; the change of the object then
-// wakes the loop.
+// handleReplace registers the handler of UpdateReplace. The handler writes the request to the Proxy, where it
+// survives this workflow, and that change triggers the reconcile.
 func (r *run) handleReplace(ctx workflow.Context) error {
 	handle := func(ctx workflow.Context, value string) (string, error) {
 		if value == "" {

@@ -51,7 +51,7 @@ func (s *State) created(r *Record, seen wire.Instance, now time.Time) {
 	if s.v6() && r.Seen.State == "" && s.Health == nil { // Otherwise it was restarted or adopted.
 		s.Unproven++
 	}
-	r.see(seen)
+	r.observe(seen)
 	r.trackBoot(now)
 }
 

@@ -12,47 +12,45 @@ import (
 // check State.Version. Message wording is exempt; see message.
 const Version = 6
 
-// Input starts the workflow, and each of its runs after the first.
+// Input is the argument of Workflow, for the first run and for each continue-as-new.
 type Input struct {
 	Proxy wire.ProxyRef `json:"proxy"`
-	// Version of the plan. Values below 4 mean 4.
+	// Version is the plan version of the run. Values below 4 mean 4.
 	Version int `json:"version,omitempty"`
-	// State is what the run before left; nil for the first run.
+	// State is carried over from the previous run; nil for the first run.
 	State *State `json:"state,omitempty"`
-	// Dirty: the run before had not acted on its last signals yet.
+	// Dirty means that the previous run had unhandled signals.
 	Dirty bool `json:"dirty,omitempty"`
 }
 
-// State is what the workflow carries from run to run. All of it that matters can
-// be had again from the object and the provider: a terminated workflow loses
-// nothing.
+// State is carried from run to run. The essential parts can be recovered from the Proxy and the provider, so
+// terminating the workflow loses nothing.
 type State struct {
-	// Version of the plan that this run follows.
+	// Version is the plan version of this run.
 	Version   int    `json:"version"`
 	ClusterID string `json:"clusterID,omitempty"`
-	// Stored is the status that is known to be on the object.
+	// Stored is the last status known to be on the Proxy.
 	Stored wire.ProxyStatus `json:"stored"`
 	// Ledger holds every instance that exists or may exist.
 	Ledger []Record `json:"ledger,omitempty"`
-	// ReplaceSeen is the value of the replace annotation that the newest instance
-	// answers to.
+	// ReplaceSeen is the value that the replace annotation had when the newest instance entered the ledger.
 	ReplaceSeen string       `json:"replaceSeen,omitempty"`
 	Health      *wire.Health `json:"health,omitempty"`
 	Trouble     *Trouble     `json:"trouble,omitempty"`
 	// Drain is the wait for the last lease of an instance that is to be replaced.
 	Drain *DrainWait `json:"drain,omitempty"`
-	// Recreations are the last times at which the instance was lost by itself.
+	// Recreations holds the most recent times at which an instance was lost unexpectedly.
 	Recreations []time.Time `json:"recreations,omitempty"`
-	// Sent is the status that was sent last: an answer that was lost, or not waited for, does
-	// not make it another writer's.
+	// Sent is the last status whose write is unconfirmed. If a claim returns it, it is not mistaken for another
+	// writer's.
 	Sent *wire.ProxyStatus `json:"sent,omitempty"`
-	// Refused is the status that the API server refused for good.
+	// Refused is the last status that the API server permanently rejected.
 	Refused *wire.ProxyStatus `json:"refused,omitempty"`
-	// Bans is the limit of banned reports, as last claimed; nil for none.
+	// Bans is the claimed limit on ban reports, or nil.
 	Bans *wire.BanLimit `json:"bans,omitempty"`
-	// Suspicion that the address was banned; nil for none.
+	// Suspicion is a possible ban of the address, or nil.
 	Suspicion *Suspicion `json:"suspicion,omitempty"`
-	// Look asks for a look at the instance: something hinted that it changed.
+	// Look requests a Get, because a signal suggested that the instance has changed.
 	Look bool `json:"look,omitempty"`
 	// Rejections are the places that failed to create the instance, oldest first.
 	Rejections []rejection `json:"rejections,omitempty"`
@@ -69,15 +67,15 @@ type DrainWait struct {
 	Incarnation int64     `json:"incarnation"`
 	Since       time.Time `json:"since,omitzero"`
 	Until       time.Time `json:"until"`
-	// Done: the last lease ended before that.
+	// Done means that the last lease ended before Until.
 	Done bool `json:"done,omitempty"`
 }
 
-// Trouble is why the last call to a provider failed.
+// Trouble describes the last failed provider call.
 type Trouble struct {
 	Type    string `json:"type"`
 	Message string `json:"message,omitempty"`
-	// Config of the provider that failed.
+	// Config is the hash of the provider's settings at the time of the failure.
 	Config string `json:"config,omitempty"`
 	// Key is the message's key if the workflow wrote Message, and empty otherwise.
 	Key string `json:"key,omitempty"`
@@ -99,18 +97,18 @@ func (t *Trouble) explain(v view) view {
 	return v
 }
 
-// ofEndpoint says whether the verdict may be about somebody else's proxy.
-func (s *State) ofEndpoint() bool {
+// healthMayBeExternal reports whether the probe result is absent or belongs to an External proxy.
+func (s *State) healthMayBeExternal() bool {
 	return s.Health == nil || s.Health.Incarnation == 0
 }
 
-// frozen says whether everything is to stay as it is.
+// frozen reports whether the Proxy is paused. A deletion overrides the pause.
 func (s *State) frozen(want wire.Claim) bool {
 	return want.Paused && !want.Deleting
 }
 
-// merge takes in what was read from the object. The ledger becomes the union of
-// both sides: neither can have lost an instance that the other knows of.
+// merge updates the state from a claim. The ledger becomes the union of both sides, so that no instance known
+// to either is lost.
 func (s *State) merge(c wire.Claim, now time.Time) {
 	s.ClusterID = cmp.Or(c.Origin, s.ClusterID, c.ClusterID)
 	// With an origin, the object is known to be this workflow's, and its ledger must be retained.
@@ -118,39 +116,38 @@ func (s *State) merge(c wire.Claim, now time.Time) {
 		return
 	}
 	s.recognize(c.Stored)
-	// Not what this workflow wrote: another one did, or a backup was restored.
+	// The status was written by another workflow, or restored from a backup.
 	if c.Stored.Sequence != s.Stored.Sequence || !equal(c.Stored, s.Stored) {
 		s.takeOver(c, now)
 	}
-	s.heedEdits(c)
-	s.heedLimit(c.Bans)
+	s.noteEdits(c)
+	s.setBanLimit(c.Bans)
 	s.trackDead(now)
 	if s.Health != nil && s.Health.Healthy {
 		s.Unproven = 0
 	}
-	if e := c.Endpoint; e != nil && !s.frozen(c) && s.ofEndpoint() {
-		s.heedEndpoint(*e)
+	if e := c.Endpoint; e != nil && !s.frozen(c) && s.healthMayBeExternal() {
+		s.noteEndpoint(*e)
 	}
 }
 
-// recognize takes a status for its own that was sent without hearing an answer.
+// recognize accepts stored as this workflow's own status if it matches the unconfirmed write.
 func (s *State) recognize(stored wire.ProxyStatus) {
 	if s.Sent != nil && s.Sent.Sequence == stored.Sequence && equal(*s.Sent, stored) {
 		s.Stored = *s.Sent
 	}
 }
 
-// heedEndpoint: another proxy has no verdict yet; that of a new one may come before its
-// first status.
-func (s *State) heedEndpoint(e wire.Endpoint) {
+// noteEndpoint discards the probe result if an External proxy's endpoint has changed. It retains a result that
+// arrives before the first status.
+func (s *State) noteEndpoint(e wire.Endpoint) {
 	if s.Stored.Host != "" && (e.Host != s.Stored.Host || e.Port != s.Stored.Port) {
 		s.Health = nil
 	}
 }
 
-// heedEdits forgets what held for former inputs, or for a provider with other
-// settings.
-func (s *State) heedEdits(c wire.Claim) {
+// noteEdits clears the failures that predate a change to the inputs or the provider's settings.
+func (s *State) noteEdits(c wire.Claim) {
 	edited := c.Inputs != s.Stored.ObservedInputs
 	if edited {
 		// The edit may have removed the cause of these failures.
@@ -164,17 +161,17 @@ func (s *State) heedEdits(c wire.Claim) {
 	}
 }
 
-// takeOver makes a status that this chain of runs did not write its own.
+// takeOver adopts a status that this chain of runs did not write.
 func (s *State) takeOver(c wire.Claim, now time.Time) {
 	stored := c.Stored
 	if p := condition(stored.Conditions, wire.ConditionProvisioned); s.Trouble == nil && p != nil && stored.Phase == wire.PhaseFailed && p.Reason == wire.ReasonPermanent {
 		s.Trouble = &Trouble{Type: wire.FailurePermanent, Message: p.Message, Config: c.ProviderConfig}
 	}
 	for _, e := range stored.Ledger {
-		// Whatever its writer had under way began before now: a former chain of runs, or
-		// this run before it was reset.
+		// The writer was a previous chain of runs, or this run before a reset, so its attempts began before
+		// now.
 		e.AttemptUntil = earlier(e.AttemptUntil, lostAttemptEnds(now))
-		s.unite(e)
+		s.mergeEntry(e)
 	}
 	if stored.Sequence > s.Stored.Sequence {
 		s.ReplaceSeen, s.Unproven = stored.ObservedReplace, stored.Unproven
@@ -204,7 +201,7 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// healthFrom seeds the verdict from a status that another chain of runs wrote.
+// healthFrom restores the probe result from a status that another chain of runs wrote.
 func healthFrom(st wire.ProxyStatus) *wire.Health {
 	c := condition(st.Conditions, wire.ConditionHealthy)
 	if c == nil || c.Status == wire.Unknown {
@@ -220,7 +217,7 @@ func healthFrom(st wire.ProxyStatus) *wire.Health {
 	return h
 }
 
-// healthOf is the verdict on this incarnation, nil when there is none yet.
+// healthOf returns the probe result of an incarnation, or nil if there is none yet.
 func (s *State) healthOf(incarnation int64) *wire.Health {
 	if s.Health == nil || s.Health.Incarnation != incarnation {
 		return nil
@@ -228,9 +225,8 @@ func (s *State) healthOf(incarnation int64) *wire.Health {
 	return s.Health
 }
 
-// heed takes in a verdict, and says whether it did. A verdict on an instance that
-// is not the newest is old news.
-func (s *State) heed(h wire.Health) bool {
+// recordHealth stores a probe result. It ignores one that is not for the newest instance, and returns false.
+func (s *State) recordHealth(h wire.Health) bool {
 	var incarnation int64
 	if n := newest(s.entries()); n != nil {
 		incarnation = n.Incarnation

@@ -196,7 +196,7 @@ func TestHeed(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			s := base()
 			before := *s.Health
-			s.heed(tt.h)
+			s.recordHealth(tt.h)
 			if taken := *s.Health != before; taken != tt.want || s.Look != tt.wantToCheck {
 				t.Errorf("taken %v, look %v; want %v, %v", taken, s.Look, tt.want, tt.wantToCheck)
 			}

@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// describe builds the status that says v of s and want. Sequence is left as it
-// is: a status that says nothing new is not published.
+// describe builds the status for view v. It does not increment Sequence, because an unchanged status is not
+// published.
 func describe(s State, want wire.Claim, v view, now time.Time) wire.ProxyStatus {
 	status := wire.ProxyStatus{
 		Sequence:           s.Stored.Sequence,
@@ -29,7 +29,7 @@ func describe(s State, want wire.Claim, v view, now time.Time) wire.ProxyStatus 
 	serving := false
 	cur := s.shown(want)
 	if v.phase == wire.PhaseDraining || v.step.Kind == AwaitTurn {
-		cur = s.find(v.step.Entry) // whose leases go on, wherever the next one will live
+		cur = s.find(v.step.Entry) // its leases continue, even if the replacement goes elsewhere
 	}
 	if e := s.endpoint(want, v, cur); e != nil {
 		status.Host, status.Port = e.Host, e.Port
@@ -45,13 +45,13 @@ func describe(s State, want wire.Claim, v view, now time.Time) wire.ProxyStatus 
 		health = nil
 	}
 	if health != nil {
-		status.LatencyMillis, status.ExitIP, status.ProbedAt = health.LatencyMillis, fit(health.ExitIP), health.ProbedAt.Truncate(time.Second)
+		status.LatencyMillis, status.ExitIP, status.ProbedAt = health.LatencyMillis, truncateMessage(health.ExitIP), health.ProbedAt.Truncate(time.Second)
 	}
 	status.Conditions = s.conditions(now, v.phase, provisioned(serving, v), healthy(health))
 	return status
 }
 
-// endpoint is that of somebody else's proxy, nil for one of our own.
+// endpoint returns the endpoint of an External proxy, or nil for a managed one.
 func (s *State) endpoint(want wire.Claim, v view, cur *Record) *wire.Endpoint {
 	switch {
 	case v.phase == wire.PhaseDraining, s.frozen(want) && cur != nil:
@@ -64,8 +64,8 @@ func (s *State) endpoint(want wire.Claim, v view, cur *Record) *wire.Endpoint {
 	return nil
 }
 
-// serving says whether clients can be sent to cur: the provider says so, or said so
-// before and has no word against it.
+// serving reports whether clients can be sent to cur: the provider reports it as running, or did so before and
+// has not reported it down since.
 func (s *State) serving(cur *Record) bool {
 	if cur == nil || cur.Deleting {
 		return false
@@ -73,7 +73,7 @@ func (s *State) serving(cur *Record) bool {
 	switch cur.Seen.State {
 	case wire.StateRunning:
 		return true
-	case wire.StateProvisioning, wire.StateUnknown: // a node that is silent for a while
+	case wire.StateProvisioning, wire.StateUnknown: // for example, a node that is briefly unreachable
 		return s.Stored.Host != ""
 	case "":
 		return !cur.Fresh && s.Stored.Host != ""
@@ -81,14 +81,14 @@ func (s *State) serving(cur *Record) bool {
 	return false
 }
 
-// locate writes where the serving instance answers.
+// locate sets the address, spec hash and credentials version of the serving instance.
 func (s *State) locate(status *wire.ProxyStatus, want wire.Claim, cur *Record) {
 	status.ProviderID, status.Host, status.Port = cur.Seen.ProviderID, cur.Seen.Host, cur.Seen.Port
 	if cur.Seen.State != wire.StateRunning {
 		status.ProviderID, status.Host, status.Port = s.Stored.ProviderID, s.Stored.Host, s.Stored.Port
 	}
 	status.SpecHash = cur.Hash
-	// An instance asks for what it was made with, until it is made anew.
+	// An instance requires the credentials that it was created with, until it is replaced.
 	status.CredentialsVersion = s.Stored.CredentialsVersion
 	if want.Hash == cur.Hash {
 		status.CredentialsVersion = want.CredentialsVersion
@@ -118,31 +118,31 @@ func healthy(h *wire.Health) wire.Condition {
 	return c
 }
 
-// ready sums the others up. Where something else than the instance itself is the matter,
-// such as what the proxy waits for, that is the reason. One that drains serves its
-// leaseholders and nobody new. Bans matter only while nothing is wrong with the probes.
-func (s *State) ready(phase string, up, well wire.Condition) wire.Condition {
-	matter := up.Reason != wire.ReasonCreated && up.Reason != wire.ReasonExternal
-	bans := up.Reason == wire.ReasonBanned || up.Reason == wire.ReasonSameAddress
+// ready derives the Ready condition from the Provisioned (prov) and Healthy (health) conditions. A notable
+// Provisioned reason, such as a wait, takes precedence, except that a failing probe outranks a ban. A draining
+// proxy is not Ready, because it accepts no new leases.
+func (s *State) ready(phase string, prov, health wire.Condition) wire.Condition {
+	notable := prov.Reason != wire.ReasonCreated && prov.Reason != wire.ReasonExternal
+	bans := prov.Reason == wire.ReasonBanned || prov.Reason == wire.ReasonSameAddress
 	because := func(c wire.Condition, status string) wire.Condition {
 		return wire.Condition{Type: wire.ConditionReady, Status: status, Reason: c.Reason, Message: c.Message}
 	}
 	switch {
-	case up.Status != wire.True, phase == wire.PhaseDraining, well.Status != wire.True && matter && !bans:
-		return because(up, wire.False)
-	case well.Status != wire.True:
-		return because(well, wire.False)
-	case matter:
-		return because(up, wire.True)
+	case prov.Status != wire.True, phase == wire.PhaseDraining, health.Status != wire.True && notable && !bans:
+		return because(prov, wire.False)
+	case health.Status != wire.True:
+		return because(health, wire.False)
+	case notable:
+		return because(prov, wire.True)
 	}
 	return wire.Condition{Type: wire.ConditionReady, Status: wire.True, Reason: wire.PhaseReady}
 }
 
-// conditions keeps the time since when each has had its state.
-func (s *State) conditions(now time.Time, phase string, up, well wire.Condition) []wire.Condition {
-	cs := []wire.Condition{up, well, s.ready(phase, up, well)}
+// conditions returns all conditions, preserving the transition time of each whose status is unchanged.
+func (s *State) conditions(now time.Time, phase string, prov, health wire.Condition) []wire.Condition {
+	cs := []wire.Condition{prov, health, s.ready(phase, prov, health)}
 	for i := range cs {
-		cs[i].Message = fit(cs[i].Message)
+		cs[i].Message = truncateMessage(cs[i].Message)
 		cs[i].Since = now.Truncate(time.Second)
 		if o := condition(s.Stored.Conditions, cs[i].Type); o != nil && o.Status == cs[i].Status {
 			cs[i].Since = o.Since
@@ -151,10 +151,10 @@ func (s *State) conditions(now time.Time, phase string, up, well wire.Condition)
 	return cs
 }
 
-// maxMessage keeps a message well under what the API server takes, in bytes.
+// maxMessage limits a message, in bytes, to well below the API server's limit.
 const maxMessage = 1024
 
-func fit(msg string) string {
+func truncateMessage(msg string) string {
 	return strings.ToValidUTF8(msg[:min(len(msg), maxMessage)], "")
 }
 
@@ -167,14 +167,14 @@ func condition(cs []wire.Condition, t string) *wire.Condition {
 	return nil
 }
 
-// equal says whether two statuses say the same. Times go through the API server,
-// which keeps seconds and another location.
+// equal compares two statuses, ignoring Sequence and wording. Times are compared as instants, because the API
+// server changes their location.
 func equal(a, b wire.ProxyStatus) bool {
 	a.Conditions, b.Conditions = withoutWording(a), withoutWording(b)
 	if !slices.EqualFunc(a.Ledger, b.Ledger, sameEntry) || !slices.EqualFunc(a.Recreations, b.Recreations, time.Time.Equal) || !slices.EqualFunc(a.Conditions, b.Conditions, sameCondition) || !a.ProbedAt.Equal(b.ProbedAt) {
 		return false
 	}
-	for _, s := range []*wire.ProxyStatus{&a, &b} { // what is left compares field by field
+	for _, s := range []*wire.ProxyStatus{&a, &b} { // compare the remaining fields directly
 		s.Sequence, s.ProbedAt, s.Ledger, s.Recreations, s.Conditions = 0, time.Time{}, nil, nil, nil
 	}
 	return reflect.DeepEqual(a, b)
@@ -202,7 +202,7 @@ func sameCondition(a, b wire.Condition) bool {
 	return a == b
 }
 
-// healthPhase is the phase of a proxy that is up.
+// healthPhase returns the phase of a running proxy.
 func healthPhase(h *wire.Health) string {
 	switch {
 	case h == nil, h.Inconclusive:
@@ -214,7 +214,7 @@ func healthPhase(h *wire.Health) string {
 	}
 }
 
-// reasonOf is the reason that people read of a failure.
+// reasonOf returns the condition reason for a provider failure.
 func reasonOf(t *Trouble) string {
 	switch t.Type {
 	case wire.FailureQuota:

@@ -6,70 +6,70 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// StepKind is what to do next.
+// StepKind identifies the action of a Step.
 type StepKind string
 
-// The steps.
+// Step kinds.
 const (
-	// Park: nothing, until a signal comes.
+	// Park waits for a signal.
 	Park StepKind = "Park"
-	// Enter a new or renewed entry into the ledger, in memory.
+	// Enter adds or renews a ledger entry, in memory only.
 	Enter StepKind = "Enter"
 	// Forget removes an unused entry from the ledger without calling the provider.
 	Forget StepKind = "Forget"
-	// Publish the status.
+	// Publish writes the status.
 	Publish StepKind = "Publish"
 	// Prepare runs the provider's slow work before Create, such as an image upload.
 	Prepare StepKind = "Prepare"
 	// AwaitTurn requests permission to start a voluntary replacement.
 	AwaitTurn StepKind = "AwaitTurn"
-	// Create the instance of Record, whose entry is published.
+	// Create creates the instance of an entry that is already published.
 	Create StepKind = "Create"
-	// Get looks at the instance once.
+	// Get reads the instance's state once.
 	Get StepKind = "Get"
-	// Settle waits until the instance is up, or down, or gone.
+	// Settle waits until the instance is running, stopped or gone.
 	Settle StepKind = "Settle"
 	// Delete asks the provider to delete the instance.
 	Delete StepKind = "Delete"
 	// Vanish waits until the provider confirms that the instance is gone.
 	Vanish StepKind = "Vanish"
-	// Drain waits until the last lease of the instance ended, or Until.
+	// Drain waits for the instance's last lease to end, until Until.
 	Drain StepKind = "Drain"
-	// Rest does nothing until Until.
+	// Rest waits until Until.
 	Rest StepKind = "Rest"
-	// Count asks the api how often the address was banned.
+	// Count queries the API for the number of ban reports.
 	Count StepKind = "Count"
-	// Condemn writes on the object that the address was banned, as Value says.
+	// Condemn requests a new address by writing Value to the replace annotation.
 	Condemn StepKind = "Condemn"
-	// Disown takes our marks off an instance that is abandoned.
+	// Disown removes Fairlead's ownership labels from an abandoned instance.
 	Disown StepKind = "Disown"
-	// Release takes the finalizer off the object.
+	// Release removes the Proxy's finalizer.
 	Release StepKind = "Release"
-	// End the workflow: there is nothing left to keep.
+	// End completes the workflow, because the Proxy no longer exists.
 	End StepKind = "End"
 )
 
-// Step is the next thing to do.
+// Step is one action that Next chose, with its arguments.
 type Step struct {
 	Kind StepKind
-	// Entry that the steps on an instance are about.
+	// Entry identifies the instance that the step acts on.
 	Entry wire.Entry
 	// Until is when Drain, Rest and (if set) Settle end at the latest.
 	Until time.Time
-	// Deadline: what happens at Until depends on other Proxies, so it needs a new claim.
+	// Deadline means that the action at Until depends on other Proxies, so it needs a new claim.
 	Deadline bool
-	// Quiet steps were refused before: they wait out the trouble in one activity
-	// that a signal may pre-empt.
+	// Quiet marks the retry of a step that failed or was denied. It retries within one activity, which adds no
+	// history events and which a signal can interrupt.
 	Quiet bool
-	// Value of the replace annotation to write.
+	// Value is the replace annotation that Condemn writes.
 	Value string
-	// Status to publish.
+	// Status is the status to publish.
 	Status wire.ProxyStatus
 
-	// Movable: another place can be tried if this one has no capacity.
+	// Movable means that another place can be tried if this one has no capacity.
 	Movable bool
-	// Retain: the deleted instance will be recreated in the same place.
+	// Retain means that the deleted instance will be recreated in the same place.
 	Retain bool
-	// Unresponsive: the deletion counts against the creation budget.
+	// Unresponsive means that the deletion counts against the creation budget.
 	Unresponsive bool
 }

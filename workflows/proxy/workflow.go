@@ -20,31 +20,30 @@ func Workflow(ctx workflow.Context, in Input) error {
 	if err := r.handleReplace(ctx); err != nil {
 		return err
 	}
-	if in.State != nil { // what this run waits for is told before anything wakes it
-		r.tell(ctx, Step{Kind: Park})
+	if in.State != nil { // show the details while the run is idle
+		r.setDetails(ctx, Step{Kind: Park})
 	}
 	for {
 		if err := r.sleep(ctx); err != nil {
 			return err
 		}
 		r.upgrade(ctx)
-		done, err := r.episode(ctx)
+		done, err := r.reconcile(ctx)
 		if err != nil {
 			return err
 		}
 		if err := workflow.Await(ctx, func() bool { return workflow.AllHandlersFinished(ctx) }); err != nil {
 			return err
 		}
-		// Nothing may yield between this drain and the return: a signal that came
-		// between would be lost with the run.
+		// Nothing may yield between this drain and the return, or a signal would be lost with the run.
 		r.inbox.drain(r)
-		if done { // whatever woke it last, there is nothing left to keep
+		if done { // the Proxy is released, so pending signals do not matter
 			return nil
 		}
 		if err := ctx.Err(); err != nil { // continuing as new would drop the cancellation
 			return err
 		}
-		if !r.dirty || r.full(ctx) {
+		if !r.dirty || r.historyFull(ctx) {
 			return workflow.NewContinueAsNewError(ctx, Workflow, Input{Proxy: in.Proxy, Version: Version, State: &r.state, Dirty: r.dirty})
 		}
 	}
@@ -55,21 +54,21 @@ type run struct {
 	proxy wire.ProxyRef
 	state State
 	inbox inbox
-	// dirty: something changed since the last claim.
+	// dirty means that the Proxy must be claimed again before the next step.
 	dirty bool
-	// config of the provider, as last claimed.
+	// config is the claimed hash of the provider's settings.
 	config string
-	// claimed is the run, of this one and of those that were reset to become it, that
-	// the last claim belongs to.
-	claimed string
-	// superseded: so was the last thing that this run did.
+	// claimedBy is the ID of the run that made the last claim. After a reset, it is the original run's ID until
+	// the next claim.
+	claimedBy string
+	// superseded is true if an activity failed as superseded since the last published status.
 	superseded bool
-	// upgradable: the run started idle and has not reconciled yet.
+	// upgradable is true if the run started idle and has not reconciled yet.
 	upgradable bool
 }
 
 func newRun(ctx workflow.Context, in Input) *run {
-	if in.Version > Version { // the task fails, and waits for a worker that can do it
+	if in.Version > Version { // The workflow task fails, and is retried until a newer worker takes it.
 		panic(fmt.Sprintf("this worker is too old for the run: it follows plans up to version %d, and the run is of %d", Version, in.Version))
 	}
 	r := &run{proxy: in.Proxy, inbox: newInbox(ctx), dirty: in.State == nil || in.Dirty}
@@ -83,7 +82,7 @@ func newRun(ctx workflow.Context, in Input) *run {
 
 // sleep waits for a relevant signal, or until irrelevant ones have filled the history.
 func (r *run) sleep(ctx workflow.Context) error {
-	for !r.dirty && !r.full(ctx) {
+	for !r.dirty && !r.historyFull(ctx) {
 		r.inbox.wait(ctx, r)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -92,10 +91,9 @@ func (r *run) sleep(ctx workflow.Context) error {
 	return nil
 }
 
-// episode claims and acts until there is nothing left to do. It is done when the
-// object is released.
-func (r *run) episode(ctx workflow.Context) (done bool, err error) {
-	for r.dirty && !r.full(ctx) {
+// reconcile claims the Proxy and runs steps until none is left. It reports whether the workflow is done.
+func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
+	for r.dirty && !r.historyFull(ctx) {
 		r.inbox.drain(r)
 		r.dirty = false
 		claim, err := r.claim(ctx)
@@ -103,10 +101,10 @@ func (r *run) episode(ctx workflow.Context) (done bool, err error) {
 			return false, err
 		}
 		r.config = claim.ProviderConfig
-		if r.claimed != "" && claim.Run != r.claimed { // reset: what was under way goes on, and nobody waits for it
-			r.state.lose(workflow.Now(ctx))
+		if r.claimedBy != "" && claim.Run != r.claimedBy { // After a reset, the original run's activities may still be running.
+			r.state.loseAttempts(workflow.Now(ctx))
 		}
-		r.claimed = claim.Run
+		r.claimedBy = claim.Run
 		r.state.merge(claim, workflow.Now(ctx))
 		if done, err := r.act(ctx, claim); done || err != nil {
 			return done, err
@@ -115,20 +113,20 @@ func (r *run) episode(ctx workflow.Context) (done bool, err error) {
 	return false, nil
 }
 
-// full says whether this run's history is as long as it should get.
-func (r *run) full(ctx workflow.Context) bool {
+// historyFull reports whether Temporal suggests continuing as new.
+func (r *run) historyFull(ctx workflow.Context) bool {
 	return workflow.GetInfo(ctx).GetContinueAsNewSuggested()
 }
 
-// act runs steps until the plan parks or a signal asks for another claim.
+// act runs steps until the plan parks or a signal requires a new claim.
 func (r *run) act(ctx workflow.Context, claim wire.Claim) (done bool, err error) {
 	for !r.dirty {
-		if r.full(ctx) {
-			r.dirty = true // the next run goes on
+		if r.historyFull(ctx) {
+			r.dirty = true // the next run continues
 			break
 		}
 		step := Next(r.state, claim, workflow.Now(ctx))
-		r.tell(ctx, step)
+		r.setDetails(ctx, step)
 		switch step.Kind {
 		case Park:
 			r.state.Drain = nil
@@ -136,7 +134,7 @@ func (r *run) act(ctx workflow.Context, claim wire.Claim) (done bool, err error)
 		case End:
 			return true, nil
 		}
-		if done, err := r.take(ctx, step, claim); done || err != nil {
+		if done, err := r.runStep(ctx, step, claim); done || err != nil {
 			return done, err
 		}
 		r.inbox.drain(r)
@@ -145,8 +143,8 @@ func (r *run) act(ctx workflow.Context, claim wire.Claim) (done bool, err error)
 	return false, nil
 }
 
-// take runs one step. It is done when the object is released.
-func (r *run) take(ctx workflow.Context, step Step, claim wire.Claim) (done bool, err error) {
+// runStep runs one step. It reports whether the finalizer was removed.
+func (r *run) runStep(ctx workflow.Context, step Step, claim wire.Claim) (done bool, err error) {
 	switch step.Kind {
 	case Enter:
 		r.state.enter(step.Entry, claim)
@@ -161,11 +159,11 @@ func (r *run) take(ctx workflow.Context, step Step, claim wire.Claim) (done bool
 	case Drain:
 		return false, r.drain(ctx, step)
 	case Rest:
-		return false, r.rest(ctx, step.Until, "wait before creating or replacing the instance")
+		return false, r.sleepUntil(ctx, step.Until, "wait before creating or replacing the instance")
 	case Count:
-		return false, r.count(ctx)
+		return false, r.countBans(ctx)
 	case Condemn:
-		return false, r.condemn(ctx, step)
+		return false, r.requestNewAddress(ctx, step)
 	case Release:
 		err := r.release(ctx)
 		return err == nil && !r.dirty, err
@@ -177,7 +175,7 @@ func (r *run) take(ctx workflow.Context, step Step, claim wire.Claim) (done bool
 func (r *run) claim(ctx workflow.Context) (wire.Claim, error) {
 	var claim wire.Claim
 	err := workflow.ExecuteActivity(withObjectOptions(ctx, "read "+r.proxy.String()), wire.ActivityClaim, r.proxy).Get(ctx, &claim)
-	return claim, r.again(ctx, err)
+	return claim, r.reclaim(ctx, err)
 }
 
 func (r *run) publish(ctx workflow.Context, s Step) error {
@@ -185,31 +183,31 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	r.state.Sent = &s.Status
 	wait, cancel := workflow.WithCancel(ctx)
 	future := workflow.ExecuteActivity(withObjectOptions(wait, headline(s.Status)), wire.ActivityPublish, in)
-	r.race(wait, future, cancel) // a status that cannot be written must not keep a deletion waiting
+	r.awaitOrCancel(wait, future, cancel) // a failing status write must not block a deletion
 	err := future.Get(wait, nil)
 	switch {
 	case temporal.IsCanceledError(err):
 		return ctx.Err()
 	case failureType(err) == wire.FailurePermanent:
-		return r.refused(ctx, s.Status, err)
+		return r.statusRejected(ctx, s.Status, err)
 	case err != nil:
-		return r.again(ctx, err)
+		return r.reclaim(ctx, err)
 	}
 	r.state.Stored, r.state.Refused, r.state.Sent = s.Status, nil, nil
 	r.superseded = false
 	return r.index(ctx, s.Status)
 }
 
-// refused is after a status that the API server will never take. Only a deletion
-// goes on without it: nothing is created that is not in the ledger.
-func (r *run) refused(ctx workflow.Context, status wire.ProxyStatus, err error) error {
+// statusRejected handles a status that the API server permanently rejected. Only a deletion proceeds without
+// it, because an instance must not be created before its entry is published.
+func (r *run) statusRejected(ctx workflow.Context, status wire.ProxyStatus, err error) error {
 	workflow.GetLogger(ctx).Error("the API server rejected the status", "error", err)
-	again := r.state.Refused != nil && equal(*r.state.Refused, status)
+	repeated := r.state.Refused != nil && equal(*r.state.Refused, status)
 	r.state.Refused = &status
-	if !again && status.Phase == wire.PhaseDeleting {
+	if !repeated && status.Phase == wire.PhaseDeleting {
 		return nil
 	}
-	err = r.rest(ctx, workflow.Now(ctx).Add(refusedDelay), "wait before retrying the status update")
+	err = r.sleepUntil(ctx, workflow.Now(ctx).Add(rejectedDelay), "wait before retrying the status update")
 	r.dirty = true
 	return err
 }
@@ -220,13 +218,12 @@ func (r *run) release(ctx workflow.Context) error {
 		in.Left = append(in.Left, wire.Abandoned{Entry: left.Entry, Marked: left.Marked || !left.Disowned})
 	}
 	err := workflow.ExecuteActivity(withObjectOptions(ctx, "remove the finalizer of "+r.proxy.String()), wire.ActivityRelease, in).Get(ctx, nil)
-	return r.again(ctx, err)
+	return r.reclaim(ctx, err)
 }
 
-// again turns the failure of an activity on the object into another claim: it
-// retried for as long as it made sense, so the world has moved on. Only the end of
-// the workflow itself is an error.
-func (r *run) again(ctx workflow.Context, err error) error {
+// reclaim schedules a new claim after an activity on the Proxy object has exhausted its retries or was
+// superseded. It returns an error only if the workflow is cancelled.
+func (r *run) reclaim(ctx workflow.Context, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -235,11 +232,11 @@ func (r *run) again(ctx workflow.Context, err error) error {
 	}
 	r.dirty = true
 	if failureType(err) == wire.FailureSuperseded && !r.superseded {
-		r.superseded = true // once may be a race, twice in a row is a quarrel
+		r.superseded = true // Retry a race at once. A repeated conflict backs off.
 		return nil
 	}
 	workflow.GetLogger(ctx).Warn("activity failed, claiming again", "error", err)
-	return workflow.Sleep(ctx, againDelay)
+	return workflow.Sleep(ctx, retryDelay)
 }
 
 // failureType is the type of the application failure in err, or the empty string.

@@ -6,31 +6,30 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// verdict on the suspects of two sweeps.
+// verdict is the result of comparing the suspects of two consecutive sweeps.
 type verdict struct {
-	// orphans is how many of them both sweeps saw.
+	// orphans counts the suspects that both sweeps found.
 	orphans int
-	// kill are those that may be deleted now.
+	// kill lists the orphans to delete now.
 	kill []wire.Suspect
-	// suspects go to the next sweep.
+	// suspects are passed to the next sweep.
 	suspects []wire.Suspect
 }
 
-// judge confirms what was suspected before and is still there. What is tried now
-// has to be suspected anew before it is tried again, so that a few that cannot be
-// deleted never use up the budget of the others.
-func judge(former []wire.Suspect, look wire.Sweep) verdict {
-	if look.Partial {
-		return verdict{suspects: wire.BoundSuspects(former)}
+// judge confirms the previous suspects that the current sweep found again. An orphan chosen for deletion must
+// be confirmed again before another attempt, so that undeletable ones cannot use up the budget of every sweep.
+func judge(previous []wire.Suspect, current wire.Sweep) verdict {
+	if current.Partial {
+		return verdict{suspects: wire.BoundSuspects(previous)}
 	}
 	var v verdict
-	for _, s := range wire.BoundSuspects(look.Suspects) {
-		if !slices.Contains(former, s) {
+	for _, s := range wire.BoundSuspects(current.Suspects) {
+		if !slices.Contains(previous, s) {
 			v.suspects = append(v.suspects, s)
 			continue
 		}
 		v.orphans++
-		if len(v.kill) < look.KillBudget {
+		if len(v.kill) < current.KillBudget {
 			v.kill = append(v.kill, s)
 		} else {
 			v.suspects = append(v.suspects, s)

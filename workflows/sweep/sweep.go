@@ -12,35 +12,34 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Version of the workflows, for the names of their recordings: a run lasts for seconds,
-// but one may be under way while they change.
+// Version names the recorded histories. A run lasts only seconds, but may be in progress during an upgrade.
 const Version = 1
 
 const (
-	// noWorker is how long a task may wait: the next run comes soon.
-	noWorker = 50 * time.Second
-	// lookTime bounds one look, killTime one deletion.
-	lookTime = 2 * time.Minute
-	killTime = time.Minute
-	// addonsTime bounds the look at all add-ons, which renders each: less than its
-	// Schedule gives a run. Without a sign of life for addonsSilence its worker is gone.
-	addonsTime    = 9 * time.Minute
-	addonsSilence = time.Minute
-	// maxOutcome bounds the text about one orphan, in bytes.
+	// scheduleToStart limits the wait for a worker. It is short because the next run follows soon.
+	scheduleToStart = 50 * time.Second
+	// sweepTimeout limits one sweep, and deleteTimeout one deletion.
+	sweepTimeout  = 2 * time.Minute
+	deleteTimeout = time.Minute
+	// addonsTimeout limits the add-on sweep, which renders every add-on. It is below the Schedule's run
+	// timeout. addonsHeartbeat is the sweep's heartbeat timeout.
+	addonsTimeout   = 9 * time.Minute
+	addonsHeartbeat = time.Minute
+	// maxOutcome limits the reported outcome for one orphan, in bytes.
 	maxOutcome = 200
 )
 
-// Provider looks at one provider once. Nothing is tried again: the next run does
-// that. A run that fails leaves the suspects of the last one that did not.
+// Provider sweeps one provider and deletes confirmed orphans. It does not retry, because the next run does.
+// After a failed run, the next one uses the suspects of the last successful run.
 func Provider(ctx workflow.Context, in wire.SweepInput) (wire.SweepResult, error) {
-	former := formerSuspects(ctx)
-	var look wire.Sweep
-	looking := withOptions(ctx, wire.ProviderQueue(in.Provider), lookTime, "look at "+in.Provider)
-	if err := workflow.ExecuteActivity(looking, wire.ActivitySweep, in).Get(ctx, &look); err != nil {
+	previous := previousSuspects(ctx)
+	var current wire.Sweep
+	activityCtx := withOptions(ctx, wire.ProviderQueue(in.Provider), sweepTimeout, "look at "+in.Provider)
+	if err := workflow.ExecuteActivity(activityCtx, wire.ActivitySweep, in).Get(ctx, &current); err != nil {
 		return wire.SweepResult{}, err
 	}
-	v := judge(former, look)
-	result := wire.SweepResult{Sweep: look, Orphans: v.orphans}
+	v := judge(previous, current)
+	result := wire.SweepResult{Sweep: current, Orphans: v.orphans}
 	result.Suspects = v.suspects
 	for _, s := range v.kill {
 		outcome, err := deleteOrphan(ctx, in.Provider, s)
@@ -52,8 +51,8 @@ func Provider(ctx workflow.Context, in wire.SweepInput) (wire.SweepResult, error
 	return result, nil
 }
 
-// formerSuspects are those of the last run that completed.
-func formerSuspects(ctx workflow.Context) []wire.Suspect {
+// previousSuspects returns the suspects of the last completed run.
+func previousSuspects(ctx workflow.Context) []wire.Suspect {
 	if !workflow.HasLastCompletionResult(ctx) {
 		return nil
 	}
@@ -65,51 +64,51 @@ func formerSuspects(ctx workflow.Context) []wire.Suspect {
 	return last.Suspects
 }
 
-// deleteOrphan says what became of s. Only the end of the workflow is an error.
+// deleteOrphan deletes s and describes the outcome. It returns an error only if the workflow is cancelled.
 func deleteOrphan(ctx workflow.Context, provider string, s wire.Suspect) (string, error) {
-	killing := withOptions(ctx, wire.ProviderQueue(provider), killTime, "delete orphan "+s.Name)
+	activityCtx := withOptions(ctx, wire.ProviderQueue(provider), deleteTimeout, "delete orphan "+s.Name)
 	var o wire.OrphanOutcome
-	err := workflow.ExecuteActivity(killing, wire.ActivityDeleteOrphan, wire.OrphanInput{Provider: provider, Suspect: s}).Get(ctx, &o)
+	err := workflow.ExecuteActivity(activityCtx, wire.ActivityDeleteOrphan, wire.OrphanInput{Provider: provider, Suspect: s}).Get(ctx, &o)
 	switch {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
 	case err != nil:
-		return cut("failed: " + err.Error()), nil
+		return truncate("failed: " + err.Error()), nil
 	case !o.Deleted:
-		return cut("left alone: " + o.Reason), nil
+		return truncate("left alone: " + o.Reason), nil
 	}
 	return "deleted", nil
 }
 
-// Objects looks for objects without a workflow once.
+// Objects starts the workflows of objects that have none.
 func Objects(ctx workflow.Context) (wire.ObjectSweepResult, error) {
 	var result wire.ObjectSweepResult
-	looking := withOptions(ctx, wire.QueueMain, lookTime, "look for objects without a workflow")
-	err := workflow.ExecuteActivity(looking, wire.ActivitySweepObjects).Get(ctx, &result)
+	activityCtx := withOptions(ctx, wire.QueueMain, sweepTimeout, "look for objects without a workflow")
+	err := workflow.ExecuteActivity(activityCtx, wire.ActivitySweepObjects).Get(ctx, &result)
 	return result, err
 }
 
-// Addons looks at all add-ons once, and wakes those that differ from their status.
+// Addons checks all add-ons once, and signals those whose status is out of date.
 func Addons(ctx workflow.Context) (wire.AddonSweepResult, error) {
 	var result wire.AddonSweepResult
-	looking := withOptions(ctx, wire.QueueAddons, addonsTime, "look at all add-ons")
-	looking = workflow.WithHeartbeatTimeout(looking, addonsSilence)
-	err := workflow.ExecuteActivity(looking, wire.ActivitySweepAddons).Get(ctx, &result)
+	activityCtx := withOptions(ctx, wire.QueueAddons, addonsTimeout, "look at all add-ons")
+	activityCtx = workflow.WithHeartbeatTimeout(activityCtx, addonsHeartbeat)
+	err := workflow.ExecuteActivity(activityCtx, wire.ActivitySweepAddons).Get(ctx, &result)
 	return result, err
 }
 
 func withOptions(ctx workflow.Context, queue string, attempt time.Duration, summary string) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		TaskQueue:              queue,
-		ScheduleToStartTimeout: noWorker,
+		ScheduleToStartTimeout: scheduleToStart,
 		StartToCloseTimeout:    attempt,
-		ScheduleToCloseTimeout: noWorker + attempt,
+		ScheduleToCloseTimeout: scheduleToStart + attempt,
 		RetryPolicy:            &temporal.RetryPolicy{MaximumAttempts: 1},
 		Summary:                summary,
 	})
 }
 
-func cut(text string) string {
+func truncate(text string) string {
 	if len(text) > maxOutcome {
 		text = text[:maxOutcome]
 	}

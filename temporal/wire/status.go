@@ -1,6 +1,6 @@
 package wire
 
-// Phases of a Proxy; the API type lists the same.
+// Phases of a Proxy. They match those of the API type.
 const (
 	PhasePending      = "Pending"
 	PhaseProvisioning = "Provisioning"
@@ -44,24 +44,24 @@ const (
 	ReasonUnavailable  = "ProviderUnavailable"
 	ReasonWrongCluster = "WrongCluster"
 	ReasonPaused       = "Paused"
-	// ReasonBanned: the instance is being replaced because its address was banned; of an
-	// External proxy, that it should be.
+	// ReasonBanned means that the instance is being replaced because its address was banned. An External proxy
+	// only reports the ban.
 	ReasonBanned = "Banned"
-	// ReasonSameAddress: replacing it gave the banned address again.
+	// ReasonSameAddress means that the replacements got the banned address again.
 	ReasonSameAddress = "SameAddress"
-	// ReasonNeverHealthy: the instance has never passed a probe, and is not replaced again.
+	// ReasonNeverHealthy means that the instance has never passed a probe, and is not replaced again.
 	ReasonNeverHealthy = "NeverHealthy"
-	// ReasonNoAddress: the instance got no address in time, and is not replaced again.
+	// ReasonNoAddress means that the instance got no address in time, and is not replaced again.
 	ReasonNoAddress = "NoAddress"
 )
 
-// Reasons of the condition Healthy, beside those of the verdicts.
+// Reasons of the Healthy condition, in addition to those in verdicts.
 const (
 	ReasonNotProbed = "NotProbed"
 	ReasonHealthy   = "Healthy"
 )
 
-// verdicts of a probe, with their condition reasons.
+// verdicts maps probe verdicts to condition reasons.
 var verdicts = []struct{ verdict, reason string }{
 	{"healthy", ReasonHealthy},
 	{"slow", "Slow"},
@@ -77,7 +77,7 @@ var verdicts = []struct{ verdict, reason string }{
 	{"misconfigured", "InvalidHealthCheck"},
 }
 
-// Annotations that a message names as the remedy; the API type defines the same.
+// Annotations that status messages name as a remedy. They match those of the API type.
 const (
 	AnnotationPaused      = "crawl.example.com/paused"
 	AnnotationReplace     = "crawl.example.com/replace"
@@ -85,8 +85,7 @@ const (
 )
 
 const (
-	// MaxReplaceValue bounds the value of the replace annotation, in bytes; the API type
-	// defines the same.
+	// MaxReplaceValue limits the value of the replace annotation, in bytes. It matches the API type's limit.
 	MaxReplaceValue = 256
 	// MaxAgePrefix begins that value when a sweep found the instance too old.
 	MaxAgePrefix = "max-age/"

@@ -16,8 +16,8 @@ func (r *run) index(ctx workflow.Context, status wire.AddonStatus) error {
 		wire.KeyHealthy.ValueSet(status.Health.Status == wire.Healthy))
 }
 
-// tell keeps the current details, what a person sees first in the Temporal UI.
-func (r *run) tell(ctx workflow.Context, next Step) {
+// setDetails updates the workflow's current details in the Temporal UI.
+func (r *run) setDetails(ctx workflow.Context, next Step) {
 	st := r.state.Stored
 	var b strings.Builder
 	row := func(k, v string) {
@@ -29,17 +29,17 @@ func (r *run) tell(ctx workflow.Context, next Step) {
 	row("phase", st.Phase)
 	row("revision", st.Revision)
 	row("message", st.Message)
-	row("plan", planWords(st))
+	row("plan", describePlan(st))
 	row("health", strings.TrimSuffix(st.Health.Status+": "+st.Health.Message, ": "))
 	if f := r.state.Failure; f != nil {
 		row("last error", f.Message)
 	}
-	row("next", r.nextWords(next))
+	row("next", r.describeStep(next))
 	workflow.SetCurrentDetails(ctx, b.String())
 }
 
-// planWords are what a sync would do.
-func planWords(st wire.AddonStatus) string {
+// describePlan summarizes the pending plan, if there is one.
+func describePlan(st wire.AddonStatus) string {
 	if st.PlanHash == "" {
 		return ""
 	}
@@ -47,7 +47,7 @@ func planWords(st wire.AddonStatus) string {
 	return fmt.Sprintf("%d to create, %d to update, %d to replace, %d to prune, %d unchanged (%s)", c.Create, c.Update, c.Replace, c.Prune, c.Unchanged, st.PlanHash)
 }
 
-func (r *run) nextWords(s Step) string {
+func (r *run) describeStep(s Step) string {
 	switch s.Kind {
 	case Park:
 		if f := r.state.Failure; f != nil {
@@ -57,7 +57,7 @@ func (r *run) nextWords(s Step) string {
 	case Publish:
 		return "publish " + headline(s.Status)
 	case Apply:
-		return asRollback(r.state.Work.Preview, applyWords[s.Part])
+		return asRollback(r.state.Work.Preview, applySummaries[s.Part])
 	case Verify:
 		return "wait until the upgrade is healthy, or roll back at " + s.Until.Format("15:04:05") + " UTC"
 	case Hook:
@@ -66,15 +66,15 @@ func (r *run) nextWords(s Step) string {
 	return strings.ToLower(string(s.Kind))
 }
 
-// headline is a status in a few words.
+// headline summarizes a status in one line.
 func headline(st wire.AddonStatus) string {
-	return strings.TrimSuffix("status "+st.Phase+": "+short(st.Message), ": ")
+	return strings.TrimSuffix("status "+st.Phase+": "+truncateSummary(st.Message), ": ")
 }
 
 // maxHeadline bounds a message in the summary of an activity, in runes.
 const maxHeadline = 120
 
-func short(message string) string {
+func truncateSummary(message string) string {
 	if runes := []rune(message); len(runes) > maxHeadline {
 		return string(runes[:maxHeadline]) + "…"
 	}
