@@ -16,11 +16,11 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// dependencyIndex finds the Addons that wait for another one.
+// dependencyIndex indexes Addons by their dependencies.
 const dependencyIndex = "spec.dependsOn"
 
-// AddAddons puts the watch on Addons on mgr. The rights that it needs are in
-// deploy/rbac/rendimiento-addons.yaml: who has no add-ons gives none.
+// AddAddons registers the Addon watch with mgr. Its permissions are in deploy/rbac/rendimiento-addons.yaml,
+// which installations without add-ons can omit.
 func AddAddons(ctx context.Context, mgr manager.Manager, signaller *Signaller) error {
 	err := mgr.GetFieldIndexer().IndexField(ctx, &addons.Addon{}, dependencyIndex, func(o client.Object) []string {
 		a, ok := o.(*addons.Addon)
@@ -42,7 +42,7 @@ func AddAddons(ctx context.Context, mgr manager.Manager, signaller *Signaller) e
 
 func addonKind(s *Signaller) kind[*addons.Addon] {
 	return kind[*addons.Addon]{
-		resend:   10 * time.Minute, // a thousand at once take their time
+		resend:   10 * time.Minute, // a backlog of a thousand add-ons takes minutes
 		name:     "Addon",
 		blank:    func() *addons.Addon { return &addons.Addon{} },
 		inputs:   addonInputs,
@@ -70,7 +70,7 @@ func addonInputs(ctx context.Context, cache client.Reader, a *addons.Addon) (str
 	return a.Inputs(ready), nil
 }
 
-// dependents names the Addons that wait for another one.
+// dependents maps an Addon to the Addons that depend on it.
 func dependents(cache client.Reader) handler.TypedMapFunc[*addons.Addon, key] {
 	return func(ctx context.Context, a *addons.Addon) []key {
 		var list addons.AddonList

@@ -61,9 +61,9 @@ func gitSyncKind(s *Signaller) kind[*addons.GitSync] {
 	}
 }
 
-func ofGitSync(k key) subject {
+func ofGitSync(k key) workflowSpec {
 	ref := wire.GitSyncRef{Name: k.Name, UID: string(k.UID)}
-	return subject{
+	return workflowSpec{
 		id: wire.GitSyncID(ref), title: "GitSync " + k.Name, workflow: wire.WorkflowGitSync, queue: wire.QueueGitSync,
 		attributes: []temporal.SearchAttributeUpdate{wire.KeyKubeName.ValueSet(k.Name)},
 		input:      ref,
@@ -71,7 +71,7 @@ func ofGitSync(k key) subject {
 }
 
 // ensureGitSync starts a workflow unless it is running. Unlike a signal, this adds no event.
-func (s *Signaller) ensureGitSync(ctx context.Context, k subject) error {
+func (s *Signaller) ensureGitSync(ctx context.Context, k workflowSpec) error {
 	_, err := s.Temporal.ExecuteWorkflow(ctx, temporalclient.StartWorkflowOptions{
 		ID: k.id, TaskQueue: k.queue,
 		WorkflowIDConflictPolicy: enumspb.WORKFLOW_ID_CONFLICT_POLICY_USE_EXISTING,

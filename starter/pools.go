@@ -126,9 +126,9 @@ func poolInputs(ctx context.Context, cache client.Reader, p *crawl.ProxyPool) (s
 	return p.Inputs(versions, members.Items), nil
 }
 
-func ofPool(k key) subject {
+func ofPool(k key) workflowSpec {
 	ref := wire.PoolRef{Namespace: k.Namespace, Name: k.Name, UID: string(k.UID)}
-	return subject{
+	return workflowSpec{
 		id: wire.PoolID(ref), title: "ProxyPool " + ref.String(), workflow: wire.WorkflowPool, queue: wire.QueuePools,
 		attributes: []temporal.SearchAttributeUpdate{wire.KeyKubeNamespace.ValueSet(ref.Namespace), wire.KeyKubeName.ValueSet(ref.Name)},
 		input:      pool.Input{Pool: ref},

@@ -23,10 +23,10 @@ import (
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxies,verbs=get;list;watch
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch
 
-// secretIndex finds the Proxies that refer to a Secret.
+// secretIndex indexes Proxies by the Secrets that they refer to.
 const secretIndex = "spec.secrets"
 
-// SecretMetadata is the type under which Secrets are cached: without their data.
+// SecretMetadata returns the metadata-only type under which Secrets are cached.
 func SecretMetadata() *metav1.PartialObjectMetadata {
 	m := &metav1.PartialObjectMetadata{}
 	m.SetGroupVersionKind(metav1.SchemeGroupVersion.WithKind("Secret"))
@@ -41,7 +41,7 @@ func CacheByObject() map[client.Object]cache.ByObject {
 	}
 }
 
-// AddProxies puts the watch on Proxies, and on the Secrets that they refer to, on mgr.
+// AddProxies registers the watches on Proxies and their Secrets with mgr.
 func AddProxies(ctx context.Context, mgr manager.Manager, signaller *Signaller) error {
 	err := mgr.GetFieldIndexer().IndexField(ctx, &crawl.Proxy{}, secretIndex, func(o client.Object) []string {
 		p, ok := o.(*crawl.Proxy)

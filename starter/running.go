@@ -36,7 +36,7 @@ func (s *Signaller) ListAddonsRunning(ctx context.Context) (map[string]bool, err
 	return s.listRunning(ctx, wire.WorkflowAddon)
 }
 
-func (s *Signaller) running(ctx context.Context, k subject) (bool, error) {
+func (s *Signaller) running(ctx context.Context, k workflowSpec) (bool, error) {
 	run, err := s.Temporal.DescribeWorkflow(ctx, k.id, "")
 	var notFound *serviceerror.NotFound
 	if errors.As(err, &notFound) {
@@ -51,7 +51,7 @@ func (s *Signaller) running(ctx context.Context, k subject) (bool, error) {
 		enumspb.WORKFLOW_EXECUTION_STATUS_TIMED_OUT:
 		return false, nil
 	}
-	return true, nil // paused too, and whatever a later server may add
+	return true, nil // includes paused, and any status that a later server adds
 }
 
 func (s *Signaller) listRunning(ctx context.Context, workflow string) (map[string]bool, error) {

@@ -20,7 +20,7 @@ const (
 	objectsEvery = time.Minute
 	// catchUp limits how late a sweep starts after an outage; the next one covers it.
 	catchUp = time.Minute
-	// runTimeout ends a run that hangs; until then, the next ones are skipped.
+	// runTimeout stops a hung run, which would otherwise cause all later runs to be skipped.
 	runTimeout = 10 * time.Minute
 )
 
@@ -57,9 +57,9 @@ func (s *Schedules) wanted() []temporalclient.ScheduleOptions {
 	return all
 }
 
-// concerns reports whether this starter manages the Schedule. A starter with another --only value
-// may manage the rest.
-func (s *Schedules) concerns(id string) bool {
+// manages reports whether this starter manages the Schedule. A starter with another --only value may manage the
+// rest.
+func (s *Schedules) manages(id string) bool {
 	if id == wire.SweepAddonsID {
 		return s.AddonsEvery > 0
 	}
@@ -74,57 +74,57 @@ func schedule(every time.Duration, action temporalclient.ScheduleWorkflowAction)
 		Action:             &action,
 		Overlap:            enumspb.SCHEDULE_OVERLAP_POLICY_SKIP,
 		CatchupWindow:      catchUp,
-		TriggerImmediately: true, // when it is made
-		Memo:               map[string]any{memoKeeper: keeper},
+		TriggerImmediately: true, // on creation
+		Memo:               map[string]any{memoOwnerKey: memoOwner},
 	}
 }
 
-// offset spreads the Schedules over the interval, each at a time that stays its own.
-// Temporal counts in whole seconds.
+// offset spreads the Schedules over the interval by a stable hash of their IDs. Temporal's resolution is one
+// second.
 func offset(id string, every time.Duration) time.Duration {
 	seconds := uint64(every / time.Second) // #nosec G115 -- the flag is checked to be at least a second
 	if seconds == 0 {
 		return 0
 	}
 	h := fnv.New64a()
-	_, _ = h.Write([]byte(id))                            // a hash takes everything
+	_, _ = h.Write([]byte(id))                            // writing to a hash cannot fail
 	return time.Duration(h.Sum64()%seconds) * time.Second // #nosec G115 -- less than the interval
 }
 
-// kept reports whether the memo marks a Schedule as Fairlead's.
-func kept(m *commonpb.Memo) bool {
+// ownedByFairlead reports whether the memo marks a Schedule as Fairlead's.
+func ownedByFairlead(m *commonpb.Memo) bool {
 	var by string
-	p := m.GetFields()[memoKeeper]
-	return p != nil && converter.GetDefaultDataConverter().FromPayload(p, &by) == nil && by == keeper
+	p := m.GetFields()[memoOwnerKey]
+	return p != nil && converter.GetDefaultDataConverter().FromPayload(p, &by) == nil && by == memoOwner
 }
 
 // sameSchedule reports whether a Schedule matches o, ignoring whether it is paused.
-func sameSchedule(is temporalclient.Schedule, o temporalclient.ScheduleOptions) bool {
-	got, ok := is.Action.(*temporalclient.ScheduleWorkflowAction)
+func sameSchedule(actual temporalclient.Schedule, o temporalclient.ScheduleOptions) bool {
+	got, ok := actual.Action.(*temporalclient.ScheduleWorkflowAction)
 	want, wanted := o.Action.(*temporalclient.ScheduleWorkflowAction)
 	policy := temporalclient.SchedulePolicies{Overlap: o.Overlap, CatchupWindow: o.CatchupWindow}
-	return ok && wanted && is.Spec != nil && is.Policy != nil &&
-		sameSpec(*is.Spec, o.Spec) && *is.Policy == policy && sameAction(got, want)
+	return ok && wanted && actual.Spec != nil && actual.Policy != nil &&
+		sameSpec(*actual.Spec, o.Spec) && *actual.Policy == policy && sameAction(got, want)
 }
 
-func sameSpec(is, want temporalclient.ScheduleSpec) bool {
-	return slices.Equal(is.Intervals, want.Intervals) &&
-		len(is.Calendars)+len(is.CronExpressions)+len(is.Skip) == 0 && is.Jitter == 0
+func sameSpec(actual, want temporalclient.ScheduleSpec) bool {
+	return slices.Equal(actual.Intervals, want.Intervals) &&
+		len(actual.Calendars)+len(actual.CronExpressions)+len(actual.Skip) == 0 && actual.Jitter == 0
 }
 
-func sameAction(is, want *temporalclient.ScheduleWorkflowAction) bool {
-	provider, _ := is.TypedSearchAttributes.GetKeyword(wire.KeyProvider)
+func sameAction(actual, want *temporalclient.ScheduleWorkflowAction) bool {
+	provider, _ := actual.TypedSearchAttributes.GetKeyword(wire.KeyProvider)
 	wanted, _ := want.TypedSearchAttributes.GetKeyword(wire.KeyProvider)
-	return is.ID == want.ID && is.Workflow == want.Workflow && is.TaskQueue == want.TaskQueue &&
-		is.StaticSummary == want.StaticSummary && provider == wanted &&
-		is.WorkflowRunTimeout == want.WorkflowRunTimeout && is.WorkflowExecutionTimeout == 0 &&
-		sameInput(is.Args, want.Args)
+	return actual.ID == want.ID && actual.Workflow == want.Workflow && actual.TaskQueue == want.TaskQueue &&
+		actual.StaticSummary == want.StaticSummary && provider == wanted &&
+		actual.WorkflowRunTimeout == want.WorkflowRunTimeout && actual.WorkflowExecutionTimeout == 0 &&
+		sameInput(actual.Args, want.Args)
 }
 
-// sameInput compares what Temporal has, encoded, with what is wanted.
-func sameInput(is, want []any) bool {
-	return slices.EqualFunc(is, want, func(is, want any) bool {
-		got, ok := is.(*commonpb.Payload)
+// sameInput compares the encoded arguments from Temporal with the desired ones.
+func sameInput(actual, want []any) bool {
+	return slices.EqualFunc(actual, want, func(actual, want any) bool {
+		got, ok := actual.(*commonpb.Payload)
 		p, err := converter.GetDefaultDataConverter().ToPayload(want)
 		return ok && err == nil && bytes.Equal(got.GetData(), p.GetData())
 	})

@@ -26,13 +26,13 @@ const (
 	lastRetry  = time.Minute
 )
 
-// memoKeeper marks the Schedules that are ours to change and to delete.
+// The memo entry that marks the Schedules that Fairlead may update and delete.
 const (
-	memoKeeper = "keeper"
-	keeper     = "fairlead"
+	memoOwnerKey = "keeper"
+	memoOwner    = "fairlead"
 )
 
-// Providers are the names in the providers file.
+// Providers lists the names in the providers file, and reports changes to it.
 type Providers interface {
 	Names() []string
 	Changed() <-chan struct{}
@@ -42,7 +42,7 @@ type Providers interface {
 // the elected replica.
 type Schedules struct {
 	Temporal temporalclient.Client
-	// Providers is nil for no sweeps of Proxies.
+	// Providers is nil to disable the Proxy sweeps.
 	Providers Providers
 	// Every is the time between two sweeps of one provider.
 	Every time.Duration
@@ -50,8 +50,8 @@ type Schedules struct {
 	AddonsEvery time.Duration
 	Log         *slog.Logger
 
-	// made are those that this process made or found: the list may be behind.
-	made map[string]bool
+	// known holds the IDs of the Schedules that this process has reconciled, because Temporal's list can lag.
+	known map[string]bool
 }
 
 // NeedLeaderElection makes the manager start it in one replica only.
@@ -107,8 +107,8 @@ func (s *Schedules) lost(ctx context.Context) bool {
 
 // sync creates, updates and deletes Schedules, continuing past individual failures.
 func (s *Schedules) sync(ctx context.Context) error {
-	if s.made == nil {
-		s.made = map[string]bool{}
+	if s.known == nil {
+		s.known = map[string]bool{}
 	}
 	wanted := map[string]bool{}
 	var problems []error
@@ -118,7 +118,7 @@ func (s *Schedules) sync(ctx context.Context) error {
 			problems = append(problems, fmt.Errorf("reconcile Schedule %s: %w", o.ID, err))
 			continue
 		}
-		s.made[o.ID] = true
+		s.known[o.ID] = true
 	}
 	return errors.Join(append(problems, s.deleteOthers(ctx, wanted))...)
 }
@@ -129,16 +129,16 @@ func (s *Schedules) ensure(ctx context.Context, o temporalclient.ScheduleOptions
 	updated := false
 	err := client.GetHandle(ctx, o.ID).Update(ctx, temporalclient.ScheduleUpdateOptions{
 		DoUpdate: func(in temporalclient.ScheduleUpdateInput) (*temporalclient.ScheduleUpdate, error) {
-			if !kept(in.Description.Memo) {
+			if !ownedByFairlead(in.Description.Memo) {
 				return nil, errors.New("not created by Fairlead: delete it, or use another Temporal namespace (--temporal-namespace)")
 			}
-			is := in.Description.Schedule
-			if sameSchedule(is, o) {
+			actual := in.Description.Schedule
+			if sameSchedule(actual, o) {
 				return nil, temporal.ErrSkipScheduleUpdate
 			}
 			updated = true
 			return &temporalclient.ScheduleUpdate{Schedule: &temporalclient.Schedule{
-				Action: o.Action, Spec: &o.Spec, State: is.State,
+				Action: o.Action, Spec: &o.Spec, State: actual.State,
 				Policy: &temporalclient.SchedulePolicies{Overlap: o.Overlap, CatchupWindow: o.CatchupWindow},
 			}}, nil
 		},
@@ -156,10 +156,10 @@ func (s *Schedules) ensure(ctx context.Context, o temporalclient.ScheduleOptions
 	return err
 }
 
-// deleteOthers deletes our Schedules that are not wanted any more.
+// deleteOthers deletes Fairlead's Schedules that are no longer wanted.
 func (s *Schedules) deleteOthers(ctx context.Context, wanted map[string]bool) error {
 	ours, err := s.list(ctx)
-	maps.Copy(ours, s.made)
+	maps.Copy(ours, s.known)
 	problems := []error{err}
 	for id := range ours {
 		if wanted[id] {
@@ -171,7 +171,7 @@ func (s *Schedules) deleteOthers(ctx context.Context, wanted map[string]bool) er
 			problems = append(problems, fmt.Errorf("delete Schedule %s: %w", id, err))
 			continue
 		}
-		delete(s.made, id)
+		delete(s.known, id)
 		if err == nil {
 			s.Log.Info("deleted a Schedule: its provider left the providers file", "schedule", id)
 		}
@@ -179,8 +179,8 @@ func (s *Schedules) deleteOthers(ctx context.Context, wanted map[string]bool) er
 	return errors.Join(problems...)
 }
 
-// list has the ids of the Schedules with our mark that concern this starter, as far as it
-// got.
+// list returns the IDs of the Fairlead Schedules that this starter manages. On error, it returns those listed
+// so far.
 func (s *Schedules) list(ctx context.Context) (map[string]bool, error) {
 	ours := map[string]bool{}
 	all, err := s.Temporal.ScheduleClient().List(ctx, temporalclient.ScheduleListOptions{})
@@ -192,7 +192,7 @@ func (s *Schedules) list(ctx context.Context) (map[string]bool, error) {
 		if err != nil {
 			return ours, fmt.Errorf("list Schedules: %w", err)
 		}
-		if strings.HasPrefix(e.ID, wire.SweepPrefix) && s.concerns(e.ID) && kept(e.Memo) {
+		if strings.HasPrefix(e.ID, wire.SweepPrefix) && s.manages(e.ID) && ownedByFairlead(e.Memo) {
 			ours[e.ID] = true
 		}
 	}

@@ -16,54 +16,54 @@ import (
 	"example.com/fairlead/workflows/proxy"
 )
 
-// Signaller sends signals to workflows of Proxies and of Addons.
+// Signaller starts and signals the workflows of Kubernetes objects.
 type Signaller struct {
 	Temporal temporalclient.Client
 }
 
-// Changed wakes the workflow of ref, and starts it if it does not run.
+// Changed signals the workflow of ref, and starts it if it is not running.
 func (s *Signaller) Changed(ctx context.Context, ref wire.ProxyRef) error {
 	return s.wake(ctx, ofProxy(ref), wire.SignalChanged, nil)
 }
 
-// Observed tells the workflow of ref that its instance may differ from its status.
+// Observed notifies the workflow of ref that its instance may differ from its status.
 func (s *Signaller) Observed(ctx context.Context, ref wire.ProxyRef) error {
 	return s.wake(ctx, ofProxy(ref), wire.SignalObserved, nil)
 }
 
-// Health tells the workflow of ref a verdict. One that does not run is started: an
-// idle proxy whose workflow was terminated has no other event to start it.
+// Health sends a probe result to the workflow of ref. It also starts the workflow, because an idle proxy whose
+// workflow was terminated gets no other event.
 func (s *Signaller) Health(ctx context.Context, ref wire.ProxyRef, h wire.Health) error {
 	return s.wake(ctx, ofProxy(ref), wire.SignalHealth, h)
 }
 
-// Gone wakes the workflow of an object that vanished, if it still runs.
+// Gone signals the workflow of a deleted Proxy, if it is still running.
 func (s *Signaller) Gone(ctx context.Context, ref wire.ProxyRef) error {
 	return s.wakeRunning(ctx, ofProxy(ref), wire.SignalChanged)
 }
 
-// Lease wakes the workflow of ref, if it runs: its leases have changed.
+// Lease notifies the workflow of ref, if it is running, that its leases have changed.
 func (s *Signaller) Lease(ctx context.Context, ref wire.ProxyRef) error {
 	return s.wakeRunning(ctx, ofProxy(ref), wire.SignalLease)
 }
 
-// AddonChanged wakes the workflow of ref, and starts it if it does not run.
+// AddonChanged signals the workflow of ref, and starts it if it is not running.
 func (s *Signaller) AddonChanged(ctx context.Context, ref wire.AddonRef) error {
 	return s.wake(ctx, ofAddon(ref), wire.SignalChanged, nil)
 }
 
-// AddonMoved tells the workflow of ref that its source is another than the one that failed.
+// AddonMoved notifies the workflow of ref that its source has changed since the last failure.
 func (s *Signaller) AddonMoved(ctx context.Context, ref wire.AddonRef) error {
 	return s.wake(ctx, ofAddon(ref), wire.SignalMoved, nil)
 }
 
-// AddonGone wakes the workflow of an Addon that vanished, if it still runs.
+// AddonGone signals the workflow of a deleted Addon, if it is still running.
 func (s *Signaller) AddonGone(ctx context.Context, ref wire.AddonRef) error {
 	return s.wakeRunning(ctx, ofAddon(ref), wire.SignalChanged)
 }
 
-// subject is the workflow that keeps one object.
-type subject struct {
+// workflowSpec describes how to start the workflow of one object.
+type workflowSpec struct {
 	id, title, workflow, queue string
 	attributes                 []temporal.SearchAttributeUpdate
 	input                      any
@@ -71,8 +71,8 @@ type subject struct {
 	priority temporal.Priority
 }
 
-func ofProxy(ref wire.ProxyRef) subject {
-	return subject{
+func ofProxy(ref wire.ProxyRef) workflowSpec {
+	return workflowSpec{
 		id: wire.ProxyID(ref), title: "Proxy " + ref.String(), workflow: wire.WorkflowProxy, queue: wire.QueueMain,
 		attributes: []temporal.SearchAttributeUpdate{
 			wire.KeyKubeNamespace.ValueSet(ref.Namespace),
@@ -83,8 +83,8 @@ func ofProxy(ref wire.ProxyRef) subject {
 	}
 }
 
-func ofAddon(ref wire.AddonRef) subject {
-	return subject{
+func ofAddon(ref wire.AddonRef) workflowSpec {
+	return workflowSpec{
 		id: wire.AddonID(ref), title: "Add-on " + ref.String(), workflow: wire.WorkflowAddon, queue: wire.QueueAddons,
 		attributes: []temporal.SearchAttributeUpdate{
 			wire.KeyKubeName.ValueSet(ref.Name),
@@ -94,7 +94,7 @@ func ofAddon(ref wire.AddonRef) subject {
 	}
 }
 
-func (s *Signaller) wake(ctx context.Context, k subject, signal string, arg any) error {
+func (s *Signaller) wake(ctx context.Context, k workflowSpec, signal string, arg any) error {
 	_, err := s.Temporal.SignalWithStartWorkflow(ctx, k.id, signal, arg, temporalclient.StartWorkflowOptions{
 		TaskQueue:                k.queue,
 		WorkflowIDReusePolicy:    enumspb.WORKFLOW_ID_REUSE_POLICY_ALLOW_DUPLICATE,
@@ -110,7 +110,7 @@ func (s *Signaller) wake(ctx context.Context, k subject, signal string, arg any)
 	return nil
 }
 
-func (s *Signaller) wakeRunning(ctx context.Context, k subject, signal string) error {
+func (s *Signaller) wakeRunning(ctx context.Context, k workflowSpec, signal string) error {
 	err := s.Temporal.SignalWorkflow(ctx, k.id, "", signal, nil)
 	var notFound *serviceerror.NotFound
 	if err != nil && !errors.As(err, &notFound) {

@@ -52,7 +52,7 @@ func events[O object]() handler.TypedEventHandler[O, key] {
 	return handler.TypedFuncs[O, key]{
 		CreateFunc: func(_ context.Context, e event.TypedCreateEvent[O], q queue) { q.Add(keyOf(e.Object)) },
 		UpdateFunc: func(_ context.Context, e event.TypedUpdateEvent[O], q queue) {
-			q.Add(keyOf(e.ObjectOld)) // the same one, unless the UID is another
+			q.Add(keyOf(e.ObjectOld)) // differs only if the object was recreated
 			q.Add(keyOf(e.ObjectNew))
 		},
 		DeleteFunc: func(_ context.Context, e event.TypedDeleteEvent[O], q queue) { q.Add(keyOf(e.Object)) },

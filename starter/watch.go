@@ -34,7 +34,7 @@ type key struct {
 func keyOf(o client.Object) key { return key{client.ObjectKeyFromObject(o), o.GetUID()} }
 
 func (k key) String() string {
-	return strings.TrimPrefix(k.NamespacedName.String(), string(types.Separator)) // of no namespace
+	return strings.TrimPrefix(k.NamespacedName.String(), string(types.Separator)) // cluster-scoped objects have no namespace
 }
 
 // kind adapts one Kubernetes kind to the watch.
@@ -46,7 +46,7 @@ type kind[O object] struct {
 	observed func(O) string
 	// resend is how long a signal has to show in the object's status before it is sent again.
 	resend time.Duration
-	// changed wakes the workflow, and starts it if it does not run; gone only wakes it.
+	// changed signals the workflow and starts it if needed; gone only signals a running one.
 	changed, gone func(context.Context, key) error
 	// selects, if set, limits the watch to some objects. workers, if set, replaces the default.
 	selects func(O) bool
@@ -60,8 +60,8 @@ type watch[O object] struct {
 	now    func() time.Time
 
 	mu sync.Mutex
-	// sent holds what was signalled and is not in the status yet, so that the
-	// workflow's own writes do not wake it again.
+	// sent holds the signalled inputs that the status does not reflect yet, so that the workflow's own writes
+	// do not trigger another signal.
 	sent map[key]sent
 }
 
@@ -114,7 +114,7 @@ func (w *watch[O]) signal(ctx context.Context, k key) error {
 	return w.changed(ctx, k)
 }
 
-// pending is how long the signal about these inputs still has to take effect.
+// pending returns the time until the signal for these inputs may be sent again.
 func (w *watch[O]) pending(k key, inputs string) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -11,24 +11,23 @@ import (
 	"example.com/fairlead/workflows/sweep"
 )
 
-// addonsAtATime is how many activities of add-ons may be under way: each dry-runs or writes
-// whole sets of objects, so that a thousand add-ons at once would be too much for an API
-// server.
-const addonsAtATime = 16
+// maxAddonActivities limits concurrent add-on activities. Each dry-runs or writes a whole set of objects, so a
+// thousand at once would overload the API server.
+const maxAddonActivities = 16
 
-// AddonOptions are what add-ons are kept with.
+// AddonOptions configure the add-on workers.
 type AddonOptions struct {
-	// Activities on Addons; Events is the worker's own.
+	// Activities implements the add-on activities. The worker sets its Events field.
 	Activities addon.Activities
 	Sweep      *addon.Sweep
 }
 
-// addonWorkers are those of all that is about add-ons: one that does, and one that waits.
+// addonWorkers returns the add-on workers by task queue: the main one, and one for activities that mostly wait.
 func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Worker {
 	acts := o.Addons.Activities
 	acts.Events = recorder
 	options := addonWorkerOptions(o, wire.QueueAddons)
-	options.MaxConcurrentActivityExecutionSize = addonsAtATime
+	options.MaxConcurrentActivityExecutionSize = maxAddonActivities
 	w := sdkworker.New(o.Temporal, wire.QueueAddons, options)
 	w.RegisterWorkflowWithOptions(workflows.Workflow, workflow.RegisterOptions{Name: wire.WorkflowAddon})
 	w.RegisterWorkflowWithOptions(sweep.Addons, workflow.RegisterOptions{Name: wire.WorkflowAddonSweep})
@@ -53,9 +52,9 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	return map[string]sdkworker.Worker{wire.QueueAddons: w, waiting: waits}
 }
 
-// addonWorkerOptions let each pulse of an attempt through: the SDK would hold them back for 80%
-// of the heartbeat timeout, and with them the news of a cancellation. There is at most one such
-// attempt of an add-on, and none while nothing is done for it.
+// addonWorkerOptions sends every heartbeat. By default the SDK throttles them to 80% of the heartbeat timeout,
+// which delays cancellation. The cost is low, because an add-on has at most one such activity, and none while
+// idle.
 func addonWorkerOptions(o Options, name string) sdkworker.Options {
 	options := workerOptions(o, name)
 	options.MaxHeartbeatThrottleInterval = addon.PulseEvery

@@ -11,13 +11,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// How long to wait before the next attempt of a call that was refused.
+// Retry delays after a provider rejects a call.
 const (
 	quotaRetry = 5 * time.Minute
 	busyRetry  = 2 * time.Second
 )
 
-// classify gives each error class its failure.
+// classify maps an activity error to its failure type and retry behaviour.
 func classify(err error) conn.Class {
 	var notYet *outcome.NotYet
 	var failing *outcome.Failing

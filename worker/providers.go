@@ -19,8 +19,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// The pauses between the looks that follow a change of the providers file: they
-// double.
+// The interval between checks after a change of the providers file doubles from firstWake up to lastWake.
 const (
 	firstWake = 5 * time.Second
 	lastWake  = 10 * time.Minute
@@ -31,36 +30,36 @@ type Waker interface {
 	Changed(ctx context.Context, ref wire.ProxyRef) error
 }
 
-// WakeOptions are what WakeMoved works with.
+// WakeOptions configure WakeMoved.
 type WakeOptions struct {
-	// Cache has the Proxies.
+	// Cache holds the Proxies.
 	Cache     client.Reader
 	Wake      Waker
 	Providers *provider.Registry
 	Log       *slog.Logger
-	// After is the clock's; default time.After.
+	// After defaults to time.After.
 	After func(time.Duration) <-chan time.Time
 }
 
-// WakeMoved wakes the Proxies that a change of the providers file concerns, until
-// ctx ends. It belongs to the worker, whose claims answer by the same file.
+// WakeMoved signals the Proxies that are affected by changes to the providers file, until ctx is canceled. It
+// runs in the worker, so that it sees the same file as the claim activity.
 func WakeMoved(ctx context.Context, o WakeOptions) {
 	if o.After == nil {
 		o.After = time.After
 	}
 	changed := o.Providers.Changed()
-	// No status tells what settings a provider had before this worker: a restart wakes
-	// nobody for having others, or it would wake all that wait at every restart.
-	l := look{former: o.configs(), first: true}
+	// The status does not record a provider's previous settings. Assume that they are unchanged, or every
+	// restart would signal every waiting Proxy.
+	l := scan{previous: o.configs(), first: true}
 	for pause := firstWake; ; pause = min(2*pause, lastWake) {
 		l.configs = o.configs()
 		if err := o.wake(ctx, l); err != nil {
 			o.Log.Warn("cannot signal all Proxies of the changed providers, trying again", "in", pause, "error", err)
 		} else {
-			l = look{former: l.configs}
+			l = scan{previous: l.configs}
 		}
-		// A claim from before the change may be published after it, and a backend may be
-		// out of reach for long: look again.
+		// Check again later: a status based on an older claim may still be published, and a backend may be
+		// unreachable for a long time.
 		select {
 		case <-ctx.Done():
 			return
@@ -71,11 +70,11 @@ func WakeMoved(ctx context.Context, o WakeOptions) {
 	}
 }
 
-// look is one look at the Proxies. The configs are hashes of what the file says, by
-// provider: now, and as the Proxies were last woken for.
-type look struct {
-	configs, former map[string]string
-	// first: nobody was woken since this worker started.
+// scan is one pass over the Proxies. It holds the hash of each provider's settings, now and at the last
+// successful pass.
+type scan struct {
+	configs, previous map[string]string
+	// first is true until a pass has succeeded in this process.
 	first bool
 }
 
@@ -87,7 +86,7 @@ func (o WakeOptions) configs() map[string]string {
 	return configs
 }
 
-func (o WakeOptions) wake(ctx context.Context, l look) error {
+func (o WakeOptions) wake(ctx context.Context, l scan) error {
 	var list crawl.ProxyList
 	if err := o.Cache.List(ctx, &list); err != nil {
 		return fmt.Errorf("list Proxies: %w", err)
@@ -95,7 +94,7 @@ func (o WakeOptions) wake(ctx context.Context, l look) error {
 	var errs []error
 	for i := range list.Items {
 		p := &list.Items[i]
-		if wake := o.concerned(ctx, p, l) || l.first && o.lacksLoginCopy(ctx, p); !wake {
+		if wake := o.affected(ctx, p, l) || l.first && o.lacksLoginCopy(ctx, p); !wake {
 			continue
 		}
 		errs = append(errs, o.Wake.Changed(ctx, ref.Of(p)))
@@ -110,19 +109,19 @@ func (o WakeOptions) lacksLoginCopy(ctx context.Context, p *crawl.Proxy) bool {
 	return p.Status.CredentialsVersion != "" && apierrors.IsNotFound(o.Cache.Get(ctx, client.ObjectKeyFromObject(login), login))
 }
 
-// concerned says whether the providers file has something new for p: its provider
-// came or went, has other settings after it refused p, or lives elsewhere.
-func (o WakeOptions) concerned(ctx context.Context, p *crawl.Proxy, l look) bool {
+// affected reports whether the providers file requires a reconcile of p: its provider was added or removed, was
+// reconfigured after rejecting p, or no longer offers p's place.
+func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, l scan) bool {
 	c := p.Status.Condition(crawl.ConditionProvisioned)
 	switch {
 	case p.Spec.Mode != crawl.ModeManaged, c == nil:
-		return false // the object itself wakes its workflow
+		return false // the starter signals these
 	case c.Reason == wire.ReasonWrongCluster:
 		// This worker may have another ID than the one that wrote the status.
 		id := o.Providers.ClusterID()
 		return l.first || id != "" && origin.Of(p).Cluster == id
 	case p.Paused(), !p.DeletionTimestamp.IsZero():
-		return false // the file says nothing that it would act on, or tell
+		return false // the workflow would ignore the change
 	}
 	prov, err := o.Providers.Get(p.Spec.Provider)
 	switch missing := err != nil; {
@@ -131,15 +130,15 @@ func (o WakeOptions) concerned(ctx context.Context, p *crawl.Proxy, l look) bool
 	case missing:
 		return false
 	case c.Reason == wire.ReasonPermanent, c.Reason == wire.ReasonQuota:
-		// Its place may show other settings, which free it; or it is one that is away,
-		// which does not: that is asked once.
-		edited := l.configs[p.Spec.Provider] != l.former[p.Spec.Provider]
+		// A missing place may mean that the settings changed before this worker started, which clears the
+		// failure. It may also be merely unavailable, so check only once.
+		edited := l.configs[p.Spec.Provider] != l.previous[p.Spec.Provider]
 		return edited || l.first && moved(ctx, prov, p)
 	}
 	return moved(ctx, prov, p)
 }
 
-// moved says whether the instance of p is where prov has no place for it any more.
+// moved reports whether p's instance is in a place that prov no longer offers.
 func moved(ctx context.Context, prov provider.Provider, p *crawl.Proxy) bool {
 	current := p.Status.Current()
 	places, err := prov.Places(ctx, p.Namespace, &p.Spec)

@@ -9,22 +9,21 @@ import (
 )
 
 var (
-	// errNotStarted is the end of a worker that Temporal did not take: it may do so
-	// later.
+	// errNotStarted means that a task queue worker could not start. Run retries it.
 	errNotStarted = errors.New("the worker does not start")
-	// errFatal is the end of a queue that the SDK gave up on.
+	// errFatal means that the SDK stopped a task queue worker permanently.
 	errFatal = errors.New("a task queue worker failed permanently")
 )
 
-// stopAllTimeout bounds the end of all workers, with eventsTimeout to less than the
-// process has. The SDK grants stopTimeout to each kind of task of a worker, one after
-// the other, and asks Temporal first.
+// stopAllTimeout limits the shutdown of all workers. Together with eventsTimeout, it must fit in the process's
+// grace period. stopTimeout alone is no limit, because the SDK first calls Temporal and then applies it to each
+// task type in turn.
 const stopAllTimeout = stopTimeout + 2*time.Second
 
-// Run serves all queues until ctx ends, or until one of them can be served no more.
+// Run serves all task queues until ctx is canceled or one of them fails permanently.
 func Run(ctx context.Context, o Options) error { return run(ctx, o, serve) }
 
-// run calls serve until ctx ends or an error is there to stay.
+// run calls serve, and retries startup failures until ctx is canceled.
 func run(ctx context.Context, o Options, serve func(context.Context, Options) error) error {
 	ctx, end := context.WithCancelCause(ctx)
 	defer end(nil)
@@ -41,18 +40,18 @@ func run(ctx context.Context, o Options, serve func(context.Context, Options) er
 		if !errors.Is(err, errNotStarted) || ctx.Err() != nil {
 			return err
 		}
-		o.Log.Warn("cannot start the Temporal worker, trying again", "in", startAgain, "error", err)
+		o.Log.Warn("cannot start the Temporal worker, trying again", "in", startRetry, "error", err)
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(startAgain):
+		case <-time.After(startRetry):
 		}
 	}
 }
 
-// waited says whether the group was done in time. What is not goes on alone, to the
-// end of the process.
-func waited(group *sync.WaitGroup, within time.Duration) bool {
+// waitTimeout waits for group, and reports whether it finished in time. Unfinished goroutines keep running
+// until the process exits.
+func waitTimeout(group *sync.WaitGroup, within time.Duration) bool {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)

@@ -15,9 +15,9 @@ import (
 	workflows "example.com/fairlead/workflows/sweep"
 )
 
-// SweepOptions are what the sweeps work with beside the rest of the worker.
+// SweepOptions configure the sweeps.
 type SweepOptions struct {
-	// Cache has the Proxies.
+	// Cache holds the Proxies.
 	Cache     client.Reader
 	Workflows sweep.Workflows
 	Orphans   sweep.Orphans
@@ -25,7 +25,7 @@ type SweepOptions struct {
 	Metrics   *sweep.Metrics
 }
 
-// registerSweeps makes main run the workflows of all sweeps, and look at objects.
+// registerSweeps registers the provider and object sweep workflows, and the object sweep's activity, with main.
 func registerSweeps(main sdkworker.Worker, o Options) {
 	if o.Sweeps == nil {
 		return
@@ -52,7 +52,7 @@ func registerSweep(w sdkworker.Worker, o Options, name string, p provider.Provid
 	return acts.Monitor
 }
 
-// forget drops what metrics say of a provider that is not served any more.
+// forget deletes the metrics of a provider that is no longer served.
 func (o *SweepOptions) forget(name string) {
 	if o != nil {
 		o.Metrics.Forget(name)

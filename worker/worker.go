@@ -28,33 +28,33 @@ import (
 )
 
 const (
-	// stopTimeout is how long a stopping worker waits for attempts under way.
+	// stopTimeout is how long a stopping worker waits for running activities.
 	stopTimeout = 20 * time.Second
-	startAgain  = 10 * time.Second
-	// eventsTimeout is how long it waits for what people are told.
+	startRetry  = 10 * time.Second
+	// eventsTimeout is how long a stopping worker waits for queued Events to be written.
 	eventsTimeout = 2 * time.Second
 	// maxHeartbeatDelay replaces the SDK's 80% of the timeout, which a busy worker would overrun.
 	maxHeartbeatDelay = 3 * time.Second
 )
 
-// Options are what the worker works with.
+// Options configure Run.
 type Options struct {
 	Temporal temporalclient.Client
-	// Kubernetes reads and writes live.
+	// Kubernetes is an uncached client.
 	Kubernetes client.Client
-	// Providers is nil for no Proxies.
+	// Providers is nil to disable Proxies.
 	Providers *provider.Registry
 	// ProviderMetrics counts provider calls. It may be nil.
 	ProviderMetrics *ProviderMetrics
-	// API knows the leases.
+	// API configures the client that queries leases and ban reports.
 	API drain.Options
-	// Cluster is that of the objects.
+	// Cluster identifies the cluster that holds the objects.
 	Cluster desired.Cluster
-	// LegacyFinalizer comes off the objects with ours; empty for none.
+	// LegacyFinalizer, if set, is removed together with Fairlead's finalizer.
 	LegacyFinalizer string
-	// Sweeps is nil for none.
+	// Sweeps is nil to disable the Proxy sweeps.
 	Sweeps *SweepOptions
-	// Addons is nil for none.
+	// Addons is nil to disable add-ons.
 	Addons *AddonOptions
 	// Queues are additional task queues to serve.
 	Queues []Queue
@@ -73,12 +73,12 @@ type Queue struct {
 	Register func(sdkworker.Registry, *events.Recorder)
 }
 
-// serve serves all queues until ctx ends.
+// serve serves all task queues until ctx is canceled.
 func serve(ctx context.Context, o Options) error {
 	recorder := events.NewRecorder(o.Kubernetes, o.Log)
 	defer closeEvents(recorder)
 	q := queues{options: o, running: map[string]queue{}}
-	defer q.stopAll(stopAllTimeout) // all at once, in the time that the process has
+	defer q.stopAll(stopAllTimeout) // concurrently, to fit in the grace period
 	if o.Addons != nil {
 		for name, w := range addonWorkers(o, recorder) {
 			if err := q.start(name, w); err != nil {
@@ -106,7 +106,7 @@ func serve(ctx context.Context, o Options) error {
 	return q.follow(ctx)
 }
 
-// newMainWorker is the worker of Proxies and of the sweeps.
+// newMainWorker returns the worker for Proxies and their sweeps.
 func newMainWorker(o Options, recorder *events.Recorder) sdkworker.Worker {
 	main := newWorker(o, wire.QueueMain)
 	main.RegisterWorkflowWithOptions(proxy.Workflow, workflow.RegisterOptions{Name: wire.WorkflowProxy})
@@ -126,7 +126,7 @@ func newMainWorker(o Options, recorder *events.Recorder) sdkworker.Worker {
 	return main
 }
 
-// closeEvents gives what was told last a moment to be written.
+// closeEvents flushes queued Events for up to eventsTimeout.
 func closeEvents(recorder *events.Recorder) {
 	ctx, cancel := context.WithTimeout(context.Background(), eventsTimeout)
 	defer cancel()
@@ -151,13 +151,13 @@ func register(w sdkworker.Worker, name string, fn any) {
 	w.RegisterActivityWithOptions(fn, activity.RegisterOptions{Name: name})
 }
 
-// queues keeps one worker for each provider of the providers file.
+// queues runs the task queue workers, including one per provider in the providers file.
 type queues struct {
 	options Options
 	running map[string]queue
 	// others are the workers that do not depend on that file.
 	others []sdkworker.Worker
-	// stopping waits for the workers that were told to stop.
+	// stopping tracks the workers that are shutting down.
 	stopping sync.WaitGroup
 }
 
@@ -178,7 +178,7 @@ func (q *queues) start(name string, w sdkworker.Worker) error {
 // follow starts and stops workers as the providers file changes.
 func (q *queues) follow(ctx context.Context) error {
 	changed := q.options.Providers.Changed()
-	again := time.NewTicker(startAgain) // for a worker that did not start
+	again := time.NewTicker(startRetry) // retries workers that failed to start
 	defer again.Stop()
 	for {
 		q.reconcile()
@@ -235,7 +235,7 @@ func (q *queues) stopAll(within time.Duration) {
 	for _, r := range q.running {
 		q.stopping.Go(r.worker.Stop)
 	}
-	if !waited(&q.stopping, within) {
+	if !waitTimeout(&q.stopping, within) {
 		q.options.Log.Warn("activities are still running at shutdown; Temporal will retry them", "after", within)
 	}
 }

@@ -89,7 +89,7 @@ func (o Options) client() (client.Options, *attributes) {
 	}
 	attrs := &attributes{namespace: o.Namespace, log: o.Log}
 	options.HostPort, options.Namespace, options.Identity = o.Address, o.Namespace, o.Identity
-	options.Logger = log.NewStructuredLogger(slog.New(calm{o.Log.Handler()}))
+	options.Logger = log.NewStructuredLogger(slog.New(demotingHandler{o.Log.Handler()}))
 	if c := &options.ConnectionOptions; c.GrpcCompression == nil && c.TLS == nil && options.Credentials == nil {
 		// Without TLS the server is nearby, where gzip saves less than it costs.
 		c.GrpcCompression = &client.GrpcCompressionNone{}

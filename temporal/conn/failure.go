@@ -24,7 +24,7 @@ type Class struct {
 	NonRetryable bool
 	// After is when to try again; zero leaves it to the retry policy.
 	After time.Duration
-	// Benign failures are expected: no warning in the log, no error metric.
+	// Benign failures are expected, so they cause no log warning or error metric.
 	Benign bool
 }
 
@@ -107,5 +107,5 @@ func Scrub(msg string) string {
 	if len(msg) > maxMessage {
 		msg = msg[:maxMessage] + " (cut)"
 	}
-	return strings.ToValidUTF8(msg, "") // or the failure could not be sent
+	return strings.ToValidUTF8(msg, "") // protobuf rejects invalid UTF-8
 }

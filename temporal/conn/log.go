@@ -9,10 +9,10 @@ import (
 // routine, and are reported in the object's status and Events.
 const activityFailed = "Activity error."
 
-// calm lowers activityFailed to the info level.
-type calm struct{ slog.Handler }
+// demotingHandler lowers activityFailed to the info level.
+type demotingHandler struct{ slog.Handler }
 
-func (c calm) Handle(ctx context.Context, r slog.Record) error {
+func (c demotingHandler) Handle(ctx context.Context, r slog.Record) error {
 	if r.Message == activityFailed {
 		if r.Level = slog.LevelInfo; !c.Enabled(ctx, r.Level) {
 			return nil
@@ -21,6 +21,10 @@ func (c calm) Handle(ctx context.Context, r slog.Record) error {
 	return c.Handler.Handle(ctx, r)
 }
 
-func (c calm) WithAttrs(attrs []slog.Attr) slog.Handler { return calm{c.Handler.WithAttrs(attrs)} }
+func (c demotingHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return demotingHandler{c.Handler.WithAttrs(attrs)}
+}
 
-func (c calm) WithGroup(name string) slog.Handler { return calm{c.Handler.WithGroup(name)} }
+func (c demotingHandler) WithGroup(name string) slog.Handler {
+	return demotingHandler{c.Handler.WithGroup(name)}
+}

@@ -18,7 +18,7 @@ func TestFailuresOfActivitiesAreInformation(t *testing.T) {
 			}
 			return a
 		}})
-		log := slog.New(calm{text}).With("part", "temporal")
+		log := slog.New(demotingHandler{text}).With("part", "temporal")
 		log.Error("Activity error.")
 		log.Error("other")
 		if out.String() != want {

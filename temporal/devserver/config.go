@@ -11,11 +11,11 @@ import (
 const (
 	clusterName = "active"
 	storeName   = "sqlite"
-	// shards is fixed for a database's life.
+	// shards cannot change once the database exists.
 	shards = 1
 )
 
-// serverConfig is that of a single server on one database, without archival.
+// serverConfig configures a single server on one database, without archival.
 func serverConfig(o options, db *config.SQL) (*config.Config, error) {
 	services, err := services(o)
 	if err != nil {
@@ -50,8 +50,8 @@ func serverConfig(o options, db *config.SQL) (*config.Config, error) {
 	return cfg, nil
 }
 
-// services gives the frontend the address of the command line, and the others
-// free ports on loopback.
+// services binds the frontend to the address from the command line, and the other services to free loopback
+// ports.
 func services(o options) (map[string]config.Service, error) {
 	inner := []primitives.ServiceName{primitives.HistoryService, primitives.MatchingService, primitives.WorkerService}
 	ports, err := reservePorts(len(inner))

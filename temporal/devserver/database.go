@@ -19,7 +19,7 @@ import (
 	sqliteschema "go.temporal.io/server/schema/sqlite"
 )
 
-// databaseConfig names the database of the command line.
+// databaseConfig selects the database file from the command line, or an in-memory database.
 func databaseConfig(o options) *config.SQL {
 	db := &config.SQL{
 		PluginName:        sqlite.PluginName,
@@ -36,17 +36,16 @@ func databaseConfig(o options) *config.SQL {
 	return db
 }
 
-// uriPath escapes what has a meaning in the URI that SQLite opens.
+// uriPath escapes the characters that are special in a SQLite URI.
 func uriPath(file string) string {
 	return strings.NewReplacer("%", "%25", "?", "%3f", "#", "%23").Replace(file)
 }
 
-// prepareDatabase makes the database if there is none, and the namespaces and
-// search attributes that it lacks. That is done before the server starts, which
-// would take seconds to notice.
+// prepareDatabase creates the database, namespaces and search attributes that are missing. It runs before the
+// server starts, because a running server takes seconds to notice them.
 func prepareDatabase(ctx context.Context, o options, cfg *config.SQL) error {
 	if o.DBFilename != "" {
-		if err := makeFile(o.DBFilename, cfg); err != nil {
+		if err := createDatabaseFile(o.DBFilename, cfg); err != nil {
 			return err
 		}
 	}
@@ -62,9 +61,9 @@ func prepareDatabase(ctx context.Context, o options, cfg *config.SQL) error {
 	return db.Close()
 }
 
-// makeFile fills a new database next to its place and moves it there, so that a
-// crash leaves either none or a whole one.
-func makeFile(file string, cfg *config.SQL) error {
+// createDatabaseFile sets up a missing database in a temporary file and renames it, so that a crash cannot
+// leave a partial one.
+func createDatabaseFile(file string, cfg *config.SQL) error {
 	_, err := os.Stat(file)
 	if err == nil {
 		return nil
@@ -80,7 +79,7 @@ func makeFile(file string, cfg *config.SQL) error {
 	draft.DatabaseName = uriPath(draftFile)
 	// Without a write-ahead log the draft is one file.
 	draft.ConnectAttributes = map[string]string{"mode": "rwc"}
-	// A log of a database that is gone would be played into the new one.
+	// SQLite would replay a deleted database's log into the new one.
 	for _, old := range []string{draftFile, draftFile + "-journal", file + "-wal", file + "-shm", file + "-journal"} {
 		if err := os.RemoveAll(old); err != nil {
 			return fmt.Errorf("remove what is left of an older database: %w", err)
@@ -95,8 +94,8 @@ func makeFile(file string, cfg *config.SQL) error {
 	return nil
 }
 
-// closeDatabase empties the write-ahead log into the file, so that the file alone
-// is the database. The server's own connection pool never closes.
+// closeDatabase checkpoints the write-ahead log, so that the database file is self-contained. The server never
+// closes its own connection pool.
 func closeDatabase(cfg *config.SQL) error {
 	db, err := sql.NewSQLAdminDB(sqlplugin.DbKindUnknown, cfg, resolver.NewNoopResolver(), log.NewNoopLogger(), metrics.NoopMetricsHandler)
 	if err != nil {

@@ -59,10 +59,10 @@ func parse(args []string) (options, error) {
 	return o.complete()
 }
 
-// flags are the flags that set o, whose present values are their defaults.
+// flags returns the flag set that fills o. The current values of o are the defaults.
 func (o *options) flags() *flag.FlagSet {
 	f := flag.NewFlagSet("temporal-devserver", flag.ContinueOnError)
-	f.SetOutput(io.Discard) // the caller tells about errors
+	f.SetOutput(io.Discard) // the caller reports errors
 	f.StringVar(&o.IP, "ip", o.IP, "`address` to serve gRPC on")
 	f.IntVar(&o.Port, "port", o.Port, "`port` to serve gRPC on")
 	f.StringVar(&o.UIIP, "ui-ip", o.UIIP, "`address` to serve the Web UI on (default that of --ip)")
@@ -115,7 +115,7 @@ func (o *options) addPragma(s string) error {
 	return nil
 }
 
-// never is a level above all that are logged.
+// never is a log level that suppresses all records.
 const never = slog.Level(100)
 
 func (o *options) setLogLevel(s string) error {

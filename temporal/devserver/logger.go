@@ -25,7 +25,7 @@ func (l logger) Info(msg string, tags ...tag.Tag)  { l.put(slog.LevelInfo, msg, 
 func (l logger) Warn(msg string, tags ...tag.Tag)  { l.put(slog.LevelWarn, msg, tags) }
 func (l logger) Error(msg string, tags ...tag.Tag) { l.put(slog.LevelError, msg, tags) }
 
-// DPanic, Panic and Fatal keep their contract: the server relies on not going on.
+// DPanic only logs. Panic and Fatal must not return, because the server relies on that.
 func (l logger) DPanic(msg string, tags ...tag.Tag) { l.put(slog.LevelError, msg, tags) }
 
 func (l logger) Panic(msg string, tags ...tag.Tag) {

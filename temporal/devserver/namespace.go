@@ -16,15 +16,14 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 )
 
-// prepareNamespace makes the namespace, or adds to it the search attributes that
-// it lacks. The retention of one that exists is its own affair.
+// prepareNamespace creates the namespace, or adds its missing search attributes. It does not change the
+// retention of an existing namespace.
 func prepareNamespace(ctx context.Context, db sqlplugin.DB, name string, o options) error {
 	rows, err := db.SelectFromNamespace(ctx, sqlplugin.NamespaceFilter{Name: &name})
 	if err == nil && len(rows) == 1 {
 		return updateNamespace(ctx, db, rows[0], o.SearchAttributes)
 	}
-	// The plugin answers a missing row with an error of no particular kind: a broken
-	// database is told by the insertion.
+	// The plugin returns an untyped error for a missing row, so rely on the insert to report a broken database.
 	return createNamespace(ctx, db, name, o)
 }
 
@@ -72,8 +71,8 @@ func updateNamespace(ctx context.Context, db sqlplugin.DB, row sqlplugin.Namespa
 	return err
 }
 
-// addAliases gives each wanted search attribute a column of its type that is not
-// used yet. Aliases go from the column to the attribute's name.
+// addAliases assigns each wanted search attribute an unused column of its type. The map goes from column to
+// attribute name. It also reports whether anything was added.
 func addAliases(have map[string]string, want map[string]enumspb.IndexedValueType) (map[string]string, bool, error) {
 	columns := sadefs.GetDBIndexSearchAttributes(nil).CustomSearchAttributes
 	aliases := maps.Clone(have)

@@ -18,7 +18,7 @@ const (
 	uiPortOffset = 1000
 )
 
-// options are the command line.
+// options holds the parsed command line.
 type options struct {
 	IP               string
 	Port             int
@@ -49,25 +49,24 @@ func defaults() options {
 	}
 }
 
-// tuned is the dynamic configuration that --dynamic-config-value starts from.
+// tuned returns the default dynamic configuration, which --dynamic-config-value overrides.
 func tuned() map[string]any {
 	values := map[string]any{
-		"frontend.enableServerVersionCheck": false, // it calls home
-		// The default of 10 lists a second is for a cluster that many share.
+		"frontend.enableServerVersionCheck": false, // it contacts Temporal's servers
+		// The default of 10 list requests per second is meant for a shared cluster.
 		"frontend.namespaceRPS.visibility": 1000,
 	}
-	// The default rate is 20 a shard, and there is one shard: every task would wait
-	// in steps of 50 ms.
+	// The default is 20 polls per second and shard. With one shard, that delays every task by up to 50 ms.
 	for _, queue := range []string{"transfer", "timer", "visibility", "outbound"} {
 		values["history."+queue+"ProcessorMaxPollRPS"] = 2000
 	}
 	return values
 }
 
-// complete fills in what depends on other flags, and refuses what cannot work.
+// complete fills in the defaults that depend on other flags, and validates the options.
 func (o options) complete() (options, error) {
 	if o.IP == "localhost" {
-		o.IP = loopback // the SDKs pass on what their callers say
+		o.IP = loopback // the SDKs pass their caller's host through unchanged
 	}
 	if o.UIIP == "" {
 		o.UIIP = o.IP
@@ -124,17 +123,17 @@ func (o *options) addNamespace(name string) error {
 	return nil
 }
 
-// address is where clients, the UI among them, reach the frontend.
+// address returns the frontend address for clients, including the Web UI.
 func (o options) address() string {
 	return net.JoinHostPort(reachable(o.IP), strconv.Itoa(o.Port))
 }
 
-// uiAddress is where the Web UI is reached.
+// uiAddress returns the address of the Web UI.
 func (o options) uiAddress() string {
 	return net.JoinHostPort(reachable(o.UIIP), strconv.Itoa(o.UIPort))
 }
 
-// reachable is an address that can be called, for one that is listened on.
+// reachable converts a listen address to one that clients can dial.
 func reachable(ip string) string {
 	if net.ParseIP(ip).IsUnspecified() {
 		return loopback

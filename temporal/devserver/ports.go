@@ -11,15 +11,15 @@ import (
 // loopback is the only address that the server's own services listen on.
 const loopback = "127.0.0.1"
 
-// The range lies below the kernel's ephemeral ports, so that no outgoing
-// connection takes a port between its choice and its use.
+// The range is below the kernel's ephemeral ports, so that no outgoing connection takes a port between its
+// selection and its use.
 const (
 	firstFree = 20000
 	lastFree  = 32000
 )
 
-// reservePorts finds n free ports on loopback. Servers that start at the same time
-// get different ones: each port is marked for as long as this process lives.
+// reservePorts finds n free loopback ports. Each stays reserved until this process exits, so servers that start
+// at the same time get different ports.
 func reservePorts(n int) ([]int, error) {
 	var ports []int
 	for port := firstFree; port < lastFree && len(ports) < n; port++ {
@@ -42,10 +42,10 @@ func reservePorts(n int) ([]int, error) {
 	return ports, nil
 }
 
-// markPort gives a descriptor that marks a port as reserved, -1 when another one
-// does; deploy/local/ports marks in the same way. An abstract unix socket is a lock
-// that ends with its process and leaves no file. A net.Listener that nobody refers
-// to would be closed by the garbage collector, a descriptor is not.
+// markPort reserves a port and returns the descriptor that holds the lock, or -1 if the port is already
+// reserved. deploy/local/ports uses the same lock: an abstract unix socket, which leaves no file and is
+// released when its process exits. It uses a raw descriptor because the garbage collector would close an
+// unreferenced net.Listener.
 func markPort(port int) (int, error) {
 	fd, err := syscall.Socket(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_CLOEXEC, 0)
 	if err != nil {
@@ -62,8 +62,7 @@ func markPort(port int) (int, error) {
 	return -1, fmt.Errorf("reserve port %d: %w", port, err)
 }
 
-// checkPorts turns a taken port into an error that names it: the server itself
-// would panic.
+// checkPorts returns an error that names any port in use. The server itself would panic.
 func checkPorts(o options) error {
 	err := flagged("--port", checkFree(o.IP, o.Port))
 	if o.Headless {

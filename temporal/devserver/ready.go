@@ -53,7 +53,7 @@ func waitReady(ctx context.Context, o options) error {
 	return nil
 }
 
-// retry calls f until it succeeds or ctx ends; then the error is f's last one.
+// retry calls f until it succeeds or ctx is canceled, and returns f's last error.
 func retry(ctx context.Context, f func() error) error {
 	tick := time.NewTicker(readyPoll)
 	defer tick.Stop()
@@ -70,7 +70,7 @@ func retry(ctx context.Context, f func() error) error {
 	}
 }
 
-// writeReadyFile writes the frontend's address, whole or not at all.
+// writeReadyFile atomically writes the frontend's address.
 func writeReadyFile(o options) error {
 	if o.ReadyFile == "" {
 		return nil
@@ -95,7 +95,7 @@ func removeReadyFile(o options) error {
 	return nil
 }
 
-// silent is a logger of the SDK that says nothing: start-up is full of refusals.
+// silent discards the SDK's log, because connection errors are expected during startup.
 type silent struct{}
 
 func (silent) Debug(string, ...any) {}

@@ -15,7 +15,7 @@ import (
 	"go.temporal.io/server/temporal"
 )
 
-// run serves until ctx ends.
+// run serves until ctx is canceled.
 func run(ctx context.Context, o options) error {
 	if err := errors.Join(checkPorts(o), removeReadyFile(o)); err != nil {
 		return err
@@ -35,7 +35,7 @@ func run(ctx context.Context, o options) error {
 	return errors.Join(err, server.Stop(), closeDatabase(db))
 }
 
-// serve has the started server ready, with its Web UI, until ctx ends.
+// serve starts the Web UI, signals readiness, and blocks until ctx is canceled.
 func serve(ctx context.Context, o options) error {
 	if !o.Headless {
 		defer startUI(o)()
@@ -50,7 +50,7 @@ func serve(ctx context.Context, o options) error {
 	return removeReadyFile(o)
 }
 
-// unlessStopped drops an error that only says that the server was asked to end.
+// unlessStopped returns err unless shutdown was requested.
 func unlessStopped(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		return nil
@@ -87,7 +87,7 @@ func newServer(o options, db *config.SQL) (temporal.Server, error) {
 	)
 }
 
-// hosts take the place of a membership protocol: every service has one member.
+// hosts returns a static membership in which each service has one member.
 func hosts(cfg *config.Config) map[primitives.ServiceName]static.Hosts {
 	all := map[primitives.ServiceName]static.Hosts{}
 	for name, s := range cfg.Services {

@@ -8,8 +8,8 @@ import (
 	uioptions "github.com/temporalio/ui-server/v2/server/server_options"
 )
 
-// startUI serves the Web UI until the returned function is called. Should it not
-// be able to listen, it says so and ends the process itself.
+// startUI serves the Web UI until the returned function is called. If the UI server cannot listen, it logs the
+// error and exits the process.
 func startUI(o options) (stop func()) {
 	ui := uiserver.NewServer(uioptions.WithConfigProvider(&uiconfig.Config{
 		Host:                o.UIIP,
@@ -17,14 +17,14 @@ func startUI(o options) (stop func()) {
 		TemporalGRPCAddress: o.address(),
 		EnableUI:            true,
 		HideLogs:            true,
-		DisableNewsFetch:    true, // it calls home
+		DisableNewsFetch:    true, // it contacts Temporal's servers
 		RefreshInterval:     time.Minute,
 		CORS:                uiconfig.CORS{CookieInsecure: true}, // plain HTTP on loopback
 	}))
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		_ = ui.Start() // nil, or it does not return
+		_ = ui.Start() // exits the process instead of returning an error
 	}()
 	return func() {
 		ui.Stop()

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 )
 
-// Read gives the whole history of a run, as far as it is by now.
+// Read returns all events that a run has recorded so far.
 func Read(ctx context.Context, c client.Client, id, run string) (*historypb.History, error) {
 	events := c.GetWorkflowHistory(ctx, id, run, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 	history := &historypb.History{}
@@ -31,9 +31,9 @@ func Read(ctx context.Context, c client.Client, id, run string) (*historypb.Hist
 	return history, nil
 }
 
-// Recordings are kept histories of some workflows.
+// Recordings is a directory of recorded workflow histories.
 type Recordings struct {
-	// Dir has a JSON file for each.
+	// Dir holds one JSON file per history.
 	Dir string
 	// Register registers the workflows as a worker does.
 	Register func(worker.WorkflowRegistry)
@@ -57,7 +57,7 @@ func (r Recordings) replayer() (worker.WorkflowReplayer, error) {
 	return replayer, err
 }
 
-// Keep writes a history.
+// Keep writes h to Dir as name.json.
 func (r Recordings) Keep(name string, h *historypb.History) error {
 	data, err := protojson.Marshal(h)
 	if err != nil {
@@ -66,8 +66,7 @@ func (r Recordings) Keep(name string, h *historypb.History) error {
 	return os.WriteFile(filepath.Join(r.Dir, name+".json"), data, 0o600)
 }
 
-// ReplayAll replays all that are kept: a change of a workflow must not break what is
-// under way.
+// ReplayAll replays every history in Dir, to check that the current code does not break running workflows.
 func (r Recordings) ReplayAll(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(r.Dir, "*.json"))
 	if err != nil || len(files) == 0 {

@@ -13,14 +13,14 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// Player plays a workflow on a real server.
+// Player drives a workflow on a real server.
 type Player struct {
 	T      *testing.T
 	Client client.Client
-	// Name is the id of the workflow, and its task queue.
+	// Name is both the workflow ID and its task queue.
 	Name string
 
-	first string // run
+	first string // ID of the first run
 }
 
 // Start starts the workflow.
@@ -41,7 +41,7 @@ func (p *Player) Signal(name string, arg any) {
 	}
 }
 
-// Ended waits for the end of the workflow.
+// Ended waits for the workflow to complete.
 func (p *Player) Ended() {
 	p.T.Helper()
 	if err := p.Client.GetWorkflow(p.T.Context(), p.Name, "").Get(p.T.Context(), nil); err != nil {
@@ -49,7 +49,7 @@ func (p *Player) Ended() {
 	}
 }
 
-// Idle waits until the workflow has nothing under way.
+// Idle waits until the workflow has no pending task or activity.
 func (p *Player) Idle() {
 	p.T.Helper()
 	eventually.Until(p.T, "the workflow is idle", func() bool {
@@ -62,10 +62,10 @@ func (p *Player) Idle() {
 	})
 }
 
-// toTell is how many events the history of a run has that did more than wait.
-const toTell = 8
+// minEvents is the history length below which a run only waited, and is not worth recording.
+const minEvents = 8
 
-// Keep replays the histories of all runs, and writes them to r where record says so.
+// Keep replays the histories of all runs. If record is true, it also writes them to r.
 func (p *Player) Keep(r Recordings, version int, record bool) {
 	p.T.Helper()
 	p.Idle()
@@ -73,7 +73,7 @@ func (p *Player) Keep(r Recordings, version int, record bool) {
 	for i := 1; run != ""; i++ {
 		history := p.history(run)
 		run = history.GetEvents()[len(history.GetEvents())-1].GetWorkflowExecutionContinuedAsNewEventAttributes().GetNewExecutionRunId()
-		if len(history.GetEvents()) < toTell {
+		if len(history.GetEvents()) < minEvents {
 			continue
 		}
 		if err := r.Replay(history); err != nil {

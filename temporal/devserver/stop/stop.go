@@ -14,9 +14,9 @@ var signals = make(chan os.Signal, 1)
 
 func init() { signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM) }
 
-// Context ends when a signal comes, or has come already. Later signals are
-// swallowed: a terminal sends Ctrl-C to a parent and its children, and the parent
-// sends its own.
+// Context returns a context that is canceled by the first signal, even one that has already arrived. Later
+// signals are ignored, because a terminal sends Ctrl-C to both parent and child, and the parent then sends its
+// own.
 func Context() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
