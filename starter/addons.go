@@ -34,7 +34,7 @@ func AddAddons(ctx context.Context, mgr manager.Manager, signaller *Signaller) e
 		return names
 	})
 	if err != nil {
-		return fmt.Errorf("index Addons by what they depend on: %w", err)
+		return fmt.Errorf("index Addons by dependency: %w", err)
 	}
 	dependencies := source.TypedKind(mgr.GetCache(), &addons.Addon{}, handler.TypedEnqueueRequestsFromMapFunc(dependents(mgr.GetClient())))
 	return add(mgr, addonKind(signaller), dependencies)

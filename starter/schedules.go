@@ -173,7 +173,7 @@ func (s *Schedules) deleteOthers(ctx context.Context, wanted map[string]bool) er
 		}
 		delete(s.known, id)
 		if err == nil {
-			s.Log.Info("deleted a Schedule: its provider left the providers file", "schedule", id)
+			s.Log.Info("deleted the Schedule of a provider that is no longer in the providers file", "schedule", id)
 		}
 	}
 	return errors.Join(problems...)

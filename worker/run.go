@@ -10,7 +10,7 @@ import (
 
 var (
 	// errNotStarted means that a task queue worker could not start. Run retries it.
-	errNotStarted = errors.New("the worker does not start")
+	errNotStarted = errors.New("cannot start the worker for task queue")
 	// errFatal means that the SDK stopped a task queue worker permanently.
 	errFatal = errors.New("a task queue worker failed permanently")
 )

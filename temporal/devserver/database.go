@@ -82,14 +82,14 @@ func createDatabaseFile(file string, cfg *config.SQL) error {
 	// SQLite would replay a deleted database's log into the new one.
 	for _, old := range []string{draftFile, draftFile + "-journal", file + "-wal", file + "-shm", file + "-journal"} {
 		if err := os.RemoveAll(old); err != nil {
-			return fmt.Errorf("remove what is left of an older database: %w", err)
+			return fmt.Errorf("remove stale database files: %w", err)
 		}
 	}
 	if err := sqliteschema.SetupSchema(&draft); err != nil {
 		return fmt.Errorf("set up the database %s: %w", draftFile, err)
 	}
 	if err := os.Rename(draftFile, file); err != nil {
-		return fmt.Errorf("put the new database in its place: %w", err)
+		return fmt.Errorf("rename the new database: %w", err)
 	}
 	return nil
 }

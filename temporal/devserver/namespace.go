@@ -39,11 +39,11 @@ func createNamespace(ctx context.Context, db sqlplugin.DB, name string, o option
 	}
 	blob, err := serialization.NewSerializer().NamespaceDetailToBlob(ns.Detail)
 	if err != nil {
-		return fmt.Errorf("encode it: %w", err)
+		return fmt.Errorf("encode the namespace: %w", err)
 	}
 	id, err := primitives.ParseUUID(ns.Detail.GetInfo().GetId())
 	if err != nil {
-		return fmt.Errorf("name it: %w", err)
+		return fmt.Errorf("parse the namespace ID: %w", err)
 	}
 	_, err = db.InsertIntoNamespace(ctx, &sqlplugin.NamespaceRow{
 		ID: id, Name: name, Data: blob.GetData(), DataEncoding: blob.GetEncodingType().String(),
@@ -55,7 +55,7 @@ func updateNamespace(ctx context.Context, db sqlplugin.DB, row sqlplugin.Namespa
 	serializer := serialization.NewSerializer()
 	detail, err := serializer.NamespaceDetailFromBlob(persistence.NewDataBlob(row.Data, row.DataEncoding))
 	if err != nil {
-		return fmt.Errorf("decode it: %w", err)
+		return fmt.Errorf("decode the namespace: %w", err)
 	}
 	aliases, changed, err := addAliases(detail.GetConfig().GetCustomSearchAttributeAliases(), want)
 	if err != nil || !changed {
@@ -64,7 +64,7 @@ func updateNamespace(ctx context.Context, db sqlplugin.DB, row sqlplugin.Namespa
 	detail.Config.CustomSearchAttributeAliases = aliases
 	blob, err := serializer.NamespaceDetailToBlob(detail)
 	if err != nil {
-		return fmt.Errorf("encode it: %w", err)
+		return fmt.Errorf("encode the namespace: %w", err)
 	}
 	row.Data, row.DataEncoding = blob.GetData(), blob.GetEncodingType().String()
 	_, err = db.UpdateNamespace(ctx, &row)
@@ -87,7 +87,7 @@ func addAliases(have map[string]string, want map[string]enumspb.IndexedValueType
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		if is, known := typeOf[name]; known {
 			if is != want[name] {
-				return nil, false, fmt.Errorf("search attribute %s is a %s already and cannot become a %s", name, is, want[name])
+				return nil, false, fmt.Errorf("search attribute %s has type %s and cannot be changed to %s", name, is, want[name])
 			}
 			continue
 		}

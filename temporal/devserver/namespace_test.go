@@ -53,7 +53,7 @@ func TestAddAliases(t *testing.T) {
 	}
 	t.Run("another type is refused", func(t *testing.T) {
 		_, _, err := addAliases(map[string]string{"Keyword01": "A"}, attributes{"A": boolean})
-		if err == nil || !strings.Contains(err.Error(), "search attribute A is a Keyword already and cannot become a Bool") {
+		if err == nil || !strings.Contains(err.Error(), "search attribute A has type Keyword and cannot be changed to Bool") {
 			t.Errorf("error is %v", err)
 		}
 	})

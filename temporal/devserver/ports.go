@@ -85,7 +85,7 @@ func checkFree(ip string, port int) error {
 		return fmt.Errorf("address %s is taken by another process", address)
 	}
 	if err != nil {
-		return fmt.Errorf("address %s cannot be listened on: %w", address, err)
+		return fmt.Errorf("listen on %s: %w", address, err)
 	}
 	return l.Close()
 }

@@ -57,7 +57,7 @@ func (r *run) publishFailed(ctx workflow.Context, err error) error {
 	if ctx.Err() != nil || failureType(err) != wire.FailurePermanent {
 		return r.reclaim(ctx, err)
 	}
-	workflow.GetLogger(ctx).Error("the API server refuses the status", "error", err)
+	workflow.GetLogger(ctx).Error("the API server rejected the status", "error", err)
 	r.dirty = true
 	return workflow.Sleep(ctx, rejectedDelay)
 }
@@ -160,7 +160,7 @@ func (r *run) remove(ctx workflow.Context, claim wire.AddonClaim) error {
 	}
 	in := wire.AddonRemoveInput{Addon: r.addon, Inventory: r.state.Stored.Sets.Inventory}
 	var removed wire.AddonRemoved
-	if err := r.runLong(ctx, claim, withWaitOptions(ctx, "remove its objects", applyWindow), wire.ActivityAddonRemove, in, &removed); err != nil {
+	if err := r.runLong(ctx, claim, withWaitOptions(ctx, "delete the add-on's objects", applyWindow), wire.ActivityAddonRemove, in, &removed); err != nil {
 		return r.failed(ctx, err, claim)
 	}
 	if removed.Failed != "" {

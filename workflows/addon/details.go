@@ -51,9 +51,9 @@ func (r *run) describeStep(s Step) string {
 	switch s.Kind {
 	case Park:
 		if f := r.state.Failure; f != nil {
-			return "retry at " + f.Until.UTC().Format("15:04:05") + " UTC, or when something changes"
+			return "retry at " + f.Until.UTC().Format("15:04:05") + " UTC, or at the next change"
 		}
-		return "nothing until something changes"
+		return "wait for a change"
 	case Publish:
 		return "publish " + headline(s.Status)
 	case Apply:

@@ -28,8 +28,8 @@ const (
 // applySummaries describes each part of a plan for the Temporal UI.
 var applySummaries = map[string]string{
 	wire.PartEarly: "apply CRDs and the namespace",
-	wire.PartRest:  "apply the rest, and prune",
-	wire.PartAll:   "apply, and prune",
+	wire.PartRest:  "apply the remaining objects and prune",
+	wire.PartAll:   "apply and prune",
 }
 
 // withObjectOptions configures an activity that reads or writes the Addon object.
@@ -49,7 +49,7 @@ func withSyncRequestOptions(ctx workflow.Context) workflow.Context {
 		StartToCloseTimeout:    15 * time.Second,
 		ScheduleToCloseTimeout: time.Minute,
 		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: 200 * time.Millisecond, BackoffCoefficient: 2, MaximumInterval: 5 * time.Second},
-		Summary:                "approve a plan on the object",
+		Summary:                "record the sync request on the Addon",
 	})
 }
 

@@ -109,7 +109,7 @@ func (r *run) writeSyncRequests(ctx workflow.Context) error {
 			return ctx.Err()
 		}
 		if err != nil {
-			workflow.GetLogger(ctx).Warn("a request to sync is not granted", "plan", req.Plan, "error", err)
+			workflow.GetLogger(ctx).Warn("cannot record the sync request", "plan", req.Plan, "error", err)
 		}
 	}
 	r.syncRequests = nil
@@ -122,18 +122,18 @@ func (r *run) handleSync(ctx workflow.Context) error {
 	handle := func(ctx workflow.Context, req wire.SyncInput) error {
 		req.Addon, req.Plan = r.addon, r.requestedPlan(req)
 		if req.Plan == "" && !r.neverClaimed {
-			return temporal.NewNonRetryableApplicationError("no plan waits for approval: it is "+cmp.Or(r.state.Stored.Phase, wire.AddonPending), wire.FailurePermanent, nil)
+			return temporal.NewNonRetryableApplicationError("no plan waits for approval: the add-on is "+cmp.Or(r.state.Stored.Phase, wire.AddonPending), wire.FailurePermanent, nil)
 		}
 		return workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonAsk, req).Get(ctx, nil)
 	}
 	validate := func(req wire.SyncInput) error {
 		if len(req.Plan) > maxRequestField || len(req.Who) > maxRequestField {
-			return temporal.NewApplicationError(fmt.Sprintf("a plan and a name may have %d bytes each", maxRequestField), wire.FailurePermanent)
+			return temporal.NewApplicationError(fmt.Sprintf("plan and who must be at most %d bytes each", maxRequestField), wire.FailurePermanent)
 		}
 		return nil
 	}
 	return workflow.SetUpdateHandlerWithOptions(ctx, wire.UpdateSync, handle, workflow.UpdateHandlerOptions{
 		Validator:   validate,
-		Description: `Approves a plan: {"plan": its hash, "who": your name}; without a hash, the plan that the status shows`,
+		Description: `Approves a plan. Takes {"plan": "<hash>", "who": "<your name>"}; the hash defaults to the plan in the status`,
 	})
 }

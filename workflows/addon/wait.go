@@ -21,7 +21,7 @@ func (r *run) sleep(ctx workflow.Context) error {
 	selector := workflow.NewSelector(ctx).AddReceive(ctx.Done(), func(workflow.ReceiveChannel, bool) {})
 	now := workflow.Now(ctx)
 	if f := r.state.Failure; f != nil {
-		timer := workflow.NewTimerWithOptions(wait, f.Until.Sub(now), workflow.TimerOptions{Summary: "until the next try"})
+		timer := workflow.NewTimerWithOptions(wait, f.Until.Sub(now), workflow.TimerOptions{Summary: "wait before retrying"})
 		selector.AddFuture(timer, func(workflow.Future) { r.dirty = true })
 	}
 	if until := r.healthPollDeadline(); until.After(now) {
@@ -121,7 +121,7 @@ func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workf
 // claimOutdated reads the Addon again and reports whether its desired state differs from claim.
 func (r *run) claimOutdated(ctx workflow.Context, claim wire.AddonClaim) bool {
 	var now wire.AddonClaim
-	err := workflow.ExecuteActivity(withObjectOptions(ctx, "read "+r.addon.String()+", which changed"), wire.ActivityAddonClaim, r.addon).Get(ctx, &now)
+	err := workflow.ExecuteActivity(withObjectOptions(ctx, "check "+r.addon.String()+" for changes"), wire.ActivityAddonClaim, r.addon).Get(ctx, &now)
 	if err != nil {
 		return false // the Addon is claimed again after the activity
 	}

@@ -79,7 +79,7 @@ type run struct {
 
 func newRun(ctx workflow.Context, in Input) *run {
 	if in.Version > Version { // The workflow task fails, and is retried until a newer worker takes it.
-		panic(fmt.Sprintf("this worker is too old for the run: it follows plans up to version %d, and the run is of %d", Version, in.Version))
+		panic(fmt.Sprintf("this worker supports plan versions up to %d, but the run uses version %d; upgrade the worker", Version, in.Version))
 	}
 	r := &run{addon: in.Addon, inbox: newInbox(ctx), dirty: in.State == nil || in.Dirty, neverClaimed: in.State == nil, syncRequests: in.Asks}
 	if in.State != nil {
@@ -237,7 +237,7 @@ func (r *run) reclaim(ctx workflow.Context, err error) error {
 		r.superseded = true // Retry a race at once. A repeated conflict backs off.
 		return nil
 	}
-	workflow.GetLogger(ctx).Warn("activity failed, claiming again", "error", err)
+	workflow.GetLogger(ctx).Warn("activity failed; reading the object again", "error", err)
 	return workflow.Sleep(ctx, reclaimDelay)
 }
 

@@ -59,7 +59,7 @@ func (r *run) setDetails(ctx workflow.Context, next Step) {
 func describeStep(s Step) string {
 	switch s.Kind {
 	case Park:
-		return "nothing until something changes"
+		return "wait for a change"
 	case Publish:
 		return "publish " + headline(s.Status)
 	case Count:

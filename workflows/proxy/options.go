@@ -36,7 +36,7 @@ func withDrainOptions(ctx workflow.Context, remaining time.Duration) workflow.Co
 		StartToCloseTimeout:    15 * time.Second,
 		ScheduleToCloseTimeout: max(remaining, time.Second),
 		RetryPolicy:            quietRetry(),
-		Summary:                "wait for the last lease",
+		Summary:                "wait for active leases to end",
 	})
 }
 
@@ -46,7 +46,7 @@ func withBansOptions(ctx workflow.Context, at wire.Endpoint, remaining time.Dura
 		StartToCloseTimeout:    15 * time.Second,
 		ScheduleToCloseTimeout: max(remaining, time.Second),
 		RetryPolicy:            quietRetry(),
-		Summary:                fmt.Sprintf("count the bans of %s:%d", at.Host, at.Port),
+		Summary:                fmt.Sprintf("count ban reports for %s:%d", at.Host, at.Port),
 	})
 }
 
@@ -100,6 +100,6 @@ var stepVerbs = map[StepKind]string{
 	Settle:    "wait for",
 	Delete:    "delete",
 	Vanish:    "wait for the deletion of",
-	Drain:     "wait for the last lease of",
+	Drain:     "drain",
 	Disown:    "abandon",
 }

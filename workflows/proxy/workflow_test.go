@@ -305,7 +305,7 @@ func TestASleepingProxyTellsWhatItWaitsFor(t *testing.T) {
 			if err == nil {
 				err = answer.Get(&metadata)
 			}
-			for _, want := range []string{"default/demo", "127.64.0.1:3128", "nothing until something changes"} {
+			for _, want := range []string{"default/demo", "127.64.0.1:3128", "wait for a change"} {
 				if err != nil || !strings.Contains(metadata.GetCurrentDetails(), want) {
 					t.Errorf("details %q, %v; want %q in them", metadata.GetCurrentDetails(), err, want)
 				}

@@ -34,7 +34,7 @@ const (
 func Provider(ctx workflow.Context, in wire.SweepInput) (wire.SweepResult, error) {
 	previous := previousSuspects(ctx)
 	var current wire.Sweep
-	activityCtx := withOptions(ctx, wire.ProviderQueue(in.Provider), sweepTimeout, "look at "+in.Provider)
+	activityCtx := withOptions(ctx, wire.ProviderQueue(in.Provider), sweepTimeout, "check the instances of provider "+in.Provider)
 	if err := workflow.ExecuteActivity(activityCtx, wire.ActivitySweep, in).Get(ctx, &current); err != nil {
 		return wire.SweepResult{}, err
 	}
@@ -58,7 +58,7 @@ func previousSuspects(ctx workflow.Context) []wire.Suspect {
 	}
 	var last wire.SweepResult
 	if err := workflow.GetLastCompletionResult(ctx, &last); err != nil {
-		workflow.GetLogger(ctx).Warn("the result of the last sweep cannot be read: no suspect is confirmed", "error", err)
+		workflow.GetLogger(ctx).Warn("cannot read the previous sweep's result; no orphans will be deleted in this run", "error", err)
 		return nil
 	}
 	return last.Suspects
@@ -83,7 +83,7 @@ func deleteOrphan(ctx workflow.Context, provider string, s wire.Suspect) (string
 // Objects starts the workflows of objects that have none.
 func Objects(ctx workflow.Context) (wire.ObjectSweepResult, error) {
 	var result wire.ObjectSweepResult
-	activityCtx := withOptions(ctx, wire.QueueMain, sweepTimeout, "look for objects without a workflow")
+	activityCtx := withOptions(ctx, wire.QueueMain, sweepTimeout, "find objects without a workflow")
 	err := workflow.ExecuteActivity(activityCtx, wire.ActivitySweepObjects).Get(ctx, &result)
 	return result, err
 }
@@ -91,7 +91,7 @@ func Objects(ctx workflow.Context) (wire.ObjectSweepResult, error) {
 // Addons checks all add-ons once, and signals those whose status is out of date.
 func Addons(ctx workflow.Context) (wire.AddonSweepResult, error) {
 	var result wire.AddonSweepResult
-	activityCtx := withOptions(ctx, wire.QueueAddons, addonsTimeout, "look at all add-ons")
+	activityCtx := withOptions(ctx, wire.QueueAddons, addonsTimeout, "check all add-ons")
 	activityCtx = workflow.WithHeartbeatTimeout(activityCtx, addonsHeartbeat)
 	err := workflow.ExecuteActivity(activityCtx, wire.ActivitySweepAddons).Get(ctx, &result)
 	return result, err
