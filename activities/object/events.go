@@ -36,8 +36,7 @@ const (
 	eventLoginNotSaved = "LoginNotSaved"
 )
 
-// eventStates are the states that cause an Event when they begin, and when the message of
-// the Provisioned condition changes.
+// eventStates are the states that cause an Event when they begin, and when their cause changes.
 var eventStates = []struct {
 	kind, reason, description string
 	in                        func(phase crawl.Phase, reason string) bool
@@ -70,12 +69,25 @@ func statusEvents(old, now *crawl.ProxyStatus) []events.Event {
 	}
 	was, is := provisioned(old), provisioned(now)
 	for _, e := range eventStates {
-		if !e.in(now.Phase, is.Reason) || e.in(old.Phase, was.Reason) && (is.Message == was.Message || is.Message == "") {
+		if !e.in(now.Phase, is.Reason) || e.in(old.Phase, was.Reason) && (is.Message == "" || sameCause(old, now)) {
 			continue
 		}
 		out = append(out, events.Event{Kind: e.kind, Reason: e.reason, Message: text.Joined(e.description, is.Message)})
 	}
 	return append(out, healthEvents(old, now)...)
+}
+
+// sameCause reports whether two statuses have the same cause. It ignores the message text, which
+// can change with a release or contain per-request details. MessageHash identifies the workflow's
+// own messages. An error passed on verbatim has none, and is identified by its reason, the
+// Proxy's inputs and the place of the instance.
+func sameCause(old, now *crawl.ProxyStatus) bool {
+	if old.MessageHash != "" || now.MessageHash != "" {
+		return old.MessageHash == now.MessageHash
+	}
+	was, is := old.Current(), now.Current()
+	moved := was != nil && is != nil && (was.Provider != is.Provider || was.Place != is.Place)
+	return !moved && provisioned(old).Reason == provisioned(now).Reason && old.ObservedInputs == now.ObservedInputs
 }
 
 // specEvents reports a restore, and ignored fields once per generation.

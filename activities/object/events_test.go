@@ -31,6 +31,10 @@ func incarnation(n int64) func(*crawl.ProxyStatus) {
 	return func(s *crawl.ProxyStatus) { s.Instances[0].Incarnation = n }
 }
 
+func messageHash(hash string) func(*crawl.ProxyStatus) {
+	return func(s *crawl.ProxyStatus) { s.MessageHash = hash }
+}
+
 func verdict(status metav1.ConditionStatus, reason, message string) func(*crawl.ProxyStatus) {
 	return func(s *crawl.ProxyStatus) {
 		s.Conditions[1].Status, s.Conditions[1].Reason, s.Conditions[1].Message = status, reason, message
@@ -40,12 +44,14 @@ func verdict(status metav1.ConditionStatus, reason, message string) func(*crawl.
 func TestEvents(t *testing.T) {
 	const yes, no = metav1.ConditionTrue, metav1.ConditionFalse
 	at := func(s *crawl.ProxyStatus) { s.IP, s.Port = "127.64.0.1", 3128 }
+	inZoneB := func(s *crawl.ProxyStatus) { s.Instances[0].Place = "zone-b" }
+	edited := func(s *crawl.ProxyStatus) { s.ObservedInputs = "edited" }
 	creating := statusWith(crawl.PhaseProvisioning, no, wire.ReasonProvisioning, "creating proxy-x")
 	up := statusWith(crawl.PhaseProvisioning, yes, wire.ReasonCreated, "", at)
 	ready := statusWith(crawl.PhaseReady, yes, wire.ReasonCreated, "", at, verdict(yes, "Healthy", ""))
 	unhealthy := statusWith(crawl.PhaseUnhealthy, yes, wire.ReasonCreated, "", at, verdict(no, "Dead", "connection refused"))
 	draining := statusWith(crawl.PhaseDraining, yes, wire.ReasonDraining, "the spec changed", at, verdict(yes, "Healthy", ""))
-	replacing := statusWith(crawl.PhaseReplacing, no, wire.ReasonReplacing, "the spec changed", verdict(yes, "Healthy", ""))
+	replacing := statusWith(crawl.PhaseReplacing, no, wire.ReasonReplacing, "the spec changed", messageHash("changed"), verdict(yes, "Healthy", ""))
 	quota := statusWith(crawl.PhaseWaiting, no, wire.ReasonQuota, "no capacity in zone-a")
 	const bans, again, gone = "127.64.0.1 was banned: 5 reports within 10m0s", "the provider gave 127.64.0.1 again", "the provider gives the same address again"
 	banned := statusWith(crawl.PhaseDraining, yes, wire.ReasonBanned, bans, at, verdict(yes, "Healthy", ""))
@@ -77,7 +83,7 @@ func TestEvents(t *testing.T) {
 		{"replacement starts after the drain", draining, replacing, []events.Event{normal("Replacing", "replacing the instance: the spec changed")}},
 		{"the deletion continues", replacing, statusWith(crawl.PhaseReplacing, no, wire.ReasonReplacing, ""), nil},
 		{"its deletion is refused", replacing, statusWith(crawl.PhaseReplacing, no, wire.ReasonTransient, "timeout"), nil},
-		{"a replacement for a different cause", replacing, statusWith(crawl.PhaseReplacing, no, wire.ReasonReplacing, "the placement changed"), []events.Event{
+		{"a replacement for a different cause", replacing, statusWith(crawl.PhaseReplacing, no, wire.ReasonReplacing, "the placement changed", messageHash("moved")), []events.Event{
 			normal("Replacing", "replacing the instance: the placement changed"),
 		}},
 		{"the next one is up", ready, statusWith(crawl.PhaseProvisioning, yes, wire.ReasonCreated, "", at, incarnation(9)), []events.Event{
@@ -85,8 +91,16 @@ func TestEvents(t *testing.T) {
 		}},
 		{"out of quota or capacity", creating, quota, []events.Event{warning("QuotaExceeded", "out of quota or capacity: no capacity in zone-a")}},
 		{"still out of quota", quota, quota, nil},
-		{"out of quota in another zone", quota, statusWith(crawl.PhaseWaiting, no, wire.ReasonQuota, "no capacity in zone-b"), []events.Event{
+		{"out of quota in another zone", quota, statusWith(crawl.PhaseWaiting, no, wire.ReasonQuota, "no capacity in zone-b", inZoneB), []events.Event{
 			warning("QuotaExceeded", "out of quota or capacity: no capacity in zone-b"),
+		}},
+		{"a reworded message with the same hash", replacing, statusWith(crawl.PhaseReplacing, no, wire.ReasonReplacing, "the spec was edited", messageHash("changed")), nil},
+		{"a provider error with different details", quota, statusWith(crawl.PhaseWaiting, no, wire.ReasonQuota, "no capacity in zone-a (request 2)"), nil},
+		{"the same provider error after an edit", quota, statusWith(crawl.PhaseWaiting, no, wire.ReasonQuota, "no capacity in zone-a", edited), []events.Event{
+			warning("QuotaExceeded", "out of quota or capacity: no capacity in zone-a"),
+		}},
+		{"a failure with another reason", statusWith(crawl.PhaseFailed, no, wire.ReasonCloudInit, "no Secret x"), statusWith(crawl.PhaseFailed, no, wire.ReasonCredentials, "no Secret x"), []events.Event{
+			warning("Failed", "not retrying until the configuration changes: no Secret x"),
 		}},
 		{"too many were lost", ready, statusWith(crawl.PhaseWaiting, no, wire.ReasonBudget, "the next at noon"), []events.Event{
 			warning("CreationBudget", "recreation is delayed: the next at noon"),
