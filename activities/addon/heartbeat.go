@@ -7,6 +7,7 @@ import (
 
 	"go.temporal.io/sdk/activity"
 
+	"example.com/fairlead/activities/internal/heartbeat"
 	"example.com/fairlead/internal/pkg/text"
 )
 
@@ -24,27 +25,10 @@ func startHeartbeat(ctx context.Context) (report func(string), stop func()) {
 }
 
 func heartbeatEvery(ctx context.Context, every time.Duration) (report func(string), stop func()) {
-	if !activity.IsActivity(ctx) {
-		return func(string) {}, func() {}
-	}
 	var last atomic.Value
 	last.Store("")
-	done, stopped := make(chan struct{}), make(chan struct{})
-	go func() {
-		defer close(stopped)
-		tick := time.NewTicker(every)
-		defer tick.Stop()
-		for {
-			select {
-			case <-done:
-				return
-			case <-tick.C:
-				activity.RecordHeartbeat(ctx, last.Load())
-			}
-		}
-	}()
 	report = func(progress string) { last.Store(text.Head(progress, maxProgress, "…")) }
-	return report, func() { close(done); <-stopped }
+	return report, heartbeat.StartWithDetails(ctx, every, last.Load)
 }
 
 // attempt returns the activity's attempt number, starting at 1.
