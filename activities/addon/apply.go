@@ -115,7 +115,7 @@ func checkCurrentPlan(o *addons.Addon, hash string) error {
 	case s == nil:
 		return fmt.Errorf("%w: no sync of Addon %s is in progress", outcome.ErrSuperseded, o.Name)
 	case s.PlanHash != hash:
-		return fmt.Errorf("%w: the sync of Addon %s is of plan %s, and the plan in status.sets is %s", outcome.ErrLost, o.Name, s.PlanHash, hash)
+		return fmt.Errorf("%w: Addon %s is syncing plan %s, but status.sets has plan %s", outcome.ErrLost, o.Name, s.PlanHash, hash)
 	}
 	return nil
 }

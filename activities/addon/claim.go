@@ -86,7 +86,7 @@ func missingInventory(o *addons.Addon) string {
 	if !o.Uninstalls() || o.Status.ObjectsTotal == 0 || o.Status.Sets != nil && o.Status.Sets.Inventory != "" {
 		return ""
 	}
-	return fmt.Sprintf("it has %d objects, and its status names no inventory to delete them by: restore status.sets.inventory, "+
+	return fmt.Sprintf("cannot delete %d objects because the status has no inventory: restore status.sets.inventory, "+
 		"or remove the annotation %s to leave the objects in the cluster", o.Status.ObjectsTotal, addons.AnnotationUninstall)
 }
 

@@ -35,7 +35,7 @@ func (a *Activities) getUninstalling(ctx context.Context, ref wire.AddonRef) (*a
 	case !found:
 		return nil, fmt.Errorf("%w: Addon %s is gone", outcome.ErrSuperseded, ref)
 	case o.DeletionTimestamp.IsZero() || !o.Uninstalls():
-		return nil, fmt.Errorf("%w: Addon %s is not to be uninstalled", outcome.ErrSuperseded, ref)
+		return nil, fmt.Errorf("%w: Addon %s is not being uninstalled", outcome.ErrSuperseded, ref)
 	}
 	return o, nil
 }

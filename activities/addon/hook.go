@@ -127,7 +127,7 @@ func (a *Activities) loadHookEvent(ctx context.Context, o *addons.Addon, render,
 
 func (e *hookEvent) execution(number int, run string) (hooks.Ran, error) {
 	if number < 0 || number >= len(e.hooks) {
-		return hooks.Ran{}, permanent{fmt.Errorf("the render has %d hooks of event %s, and none with the number %d", len(e.hooks), e.name, number)}
+		return hooks.Ran{}, permanent{fmt.Errorf("hook index %d is out of range: the render has %d %s hooks", number, len(e.hooks), e.name)}
 	}
 	return hooks.Ran{Hook: e.hooks[number], Run: run}, nil
 }

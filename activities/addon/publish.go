@@ -73,9 +73,9 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 func checkSequence(o *addons.Addon, in wire.AddonPublishInput) (done bool, err error) {
 	switch sequence := in.Status.Sequence; {
 	case o.Status.Sequence > sequence:
-		return false, fmt.Errorf("%w: Addon %s has status %d, this is %d", outcome.ErrSuperseded, in.Addon, o.Status.Sequence, sequence)
+		return false, fmt.Errorf("%w: Addon %s has status sequence %d, newer than %d", outcome.ErrSuperseded, in.Addon, o.Status.Sequence, sequence)
 	case o.Status.Sequence == sequence && !matchesStored(&o.Status, in.Status):
-		return false, fmt.Errorf("%w: another status %d of Addon %s is stored", outcome.ErrSuperseded, sequence, in.Addon)
+		return false, fmt.Errorf("%w: a different status with sequence %d is stored for Addon %s", outcome.ErrSuperseded, sequence, in.Addon)
 	case o.Status.Sequence == sequence:
 		return true, nil
 	case racesWithApproval(o, in.Status):

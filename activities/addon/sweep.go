@@ -91,7 +91,7 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 	result.Addons = len(all.Items)
 	if err := t.problem(); err != nil && ctx.Err() == nil {
 		result.Problem = text.Head(conn.Scrub(err.Error()), maxProblem, "")
-		s.Log.Warn("a sweep of the add-ons had problems; the next one tries again", "error", err)
+		s.Log.Warn("add-on sweep had errors; the next sweep retries", "error", err)
 	}
 	return result, ctx.Err()
 }
@@ -110,7 +110,7 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (starte
 			if err := s.Workflows.AddonChanged(ctx, addonRef(a)); err != nil {
 				return false, false, err
 			}
-			s.Log.Info("an Addon had no workflow: started one", "addon", a.Name)
+			s.Log.Info("started the missing workflow of an Addon", "addon", a.Name)
 			return true, false, nil
 		}
 	}
@@ -190,7 +190,7 @@ func (t *tally) count(started, woken bool, err error) {
 // problem returns the first error, with the count if there were several.
 func (t *tally) problem() error {
 	if t.failed > 1 {
-		return fmt.Errorf("%d problems, the first: %w", t.failed, t.first)
+		return fmt.Errorf("%d errors; first: %w", t.failed, t.first)
 	}
 	return t.first
 }

@@ -249,7 +249,7 @@ func TestOneThatCannotBeLookedAtIsWokenAndKeepsNoOtherFromIt(t *testing.T) {
 	if diff := cmp.Diff([]string{"a", "b", "d"}, w.took()); diff != "" {
 		t.Errorf("woken (-want +got):\n%s", diff)
 	}
-	want := wire.AddonSweepResult{Addons: 4, Woken: 3, Problem: "2 problems, the first: check add-on a: its repository is https://***@charts.example.com"}
+	want := wire.AddonSweepResult{Addons: 4, Woken: 3, Problem: "2 errors; first: check add-on a: its repository is https://***@charts.example.com"}
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("the result (-want +got):\n%s", diff)
 	}

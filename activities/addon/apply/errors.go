@@ -32,7 +32,7 @@ func difference(was, now plan.Item) string {
 	case was.UID != now.UID && was.UID != "" && now.UID != "":
 		return now.ID.String() + " was deleted and recreated"
 	case was.Action != now.Action:
-		return fmt.Sprintf("%s is to be %s now, not %s", now.ID, pastTense(now.Action), pastTense(was.Action))
+		return fmt.Sprintf("%s would now be %s instead of %s", now.ID, pastTense(now.Action), pastTense(was.Action))
 	}
 	return now.ID.String() + " was modified in fields that the plan changes"
 }

@@ -60,7 +60,7 @@ func (a *Applier) waitForCRDs(ctx context.Context, stage []manifest.Object) erro
 		return true, nil
 	})
 	if wait.Interrupted(err) && ctx.Err() == nil {
-		return fmt.Errorf("a new kind is not found after %s: %w", servedTimeout, missing)
+		return fmt.Errorf("a new kind is still missing from API discovery after %s: %w", servedTimeout, missing)
 	}
 	return err
 }

@@ -45,7 +45,7 @@ func Open(config *rest.Config, identity string) (*Cluster, error) {
 	}
 	c, err := open(config)
 	if err != nil {
-		return nil, fmt.Errorf("open the cluster for add-ons: %w", err)
+		return nil, fmt.Errorf("create the Kubernetes clients for add-ons: %w", err)
 	}
 	return c, nil
 }

@@ -50,7 +50,7 @@ func (c *Cluster) Lookup(ctx context.Context, q render.Question) (map[string]any
 		return nil, nil
 	}
 	if err != nil {
-		return nil, fmt.Errorf("which resource %s %s is: %w", q.APIVersion, q.Kind, err)
+		return nil, fmt.Errorf("resolve the resource of %s %s: %w", q.APIVersion, q.Kind, err)
 	}
 	var resource dynamic.ResourceInterface = c.Dynamic.Resource(mapping.Resource)
 	if isNamespaced(mapping) && q.Namespace != "" {

@@ -91,7 +91,7 @@ func steps(a *addons.Addon, set manifest.Set, lifecycle string) ([]Step, error) 
 	case a.Spec.SkipHooks:
 		return nil, nil
 	case len(out) > MaxHooks:
-		return nil, fmt.Errorf("%w: a sync would run %d, but the limit is %d: set skipHooks, or have fewer in the chart", ErrTooManyHooks, len(out), MaxHooks)
+		return nil, fmt.Errorf("%w: a sync would run %d, but the limit is %d: set skipHooks, or remove hooks from the chart", ErrTooManyHooks, len(out), MaxHooks)
 	}
 	return out, nil
 }

@@ -25,7 +25,7 @@ import (
 const parallel = 8
 
 var (
-	errNoName    = errors.New("it has no name: only a hook may leave the name to the API server")
+	errNoName    = errors.New("it has no name: only hooks may use generateName")
 	errDuplicate = errors.New("it is rendered twice")
 )
 

@@ -71,7 +71,7 @@ func chunkName(d Digest, i int) string { return fmt.Sprintf("addon-set-%s-%d", d
 
 func (s *Store) compress(data []byte) ([]byte, error) {
 	if len(data) > MaxBytes {
-		return nil, fmt.Errorf("%w: it has %d MiB, but the limit is %d", ErrTooLarge, len(data)>>20, MaxBytes>>20)
+		return nil, fmt.Errorf("%w: %d MiB uncompressed, but the limit is %d MiB", ErrTooLarge, len(data)>>20, MaxBytes>>20)
 	}
 	var out bytes.Buffer
 	w, ok := s.packers.Get().(*gzip.Writer)
@@ -90,7 +90,7 @@ func (s *Store) compress(data []byte) ([]byte, error) {
 		return nil, fmt.Errorf("gzip: %w", err)
 	}
 	if out.Len() > maxChunks*chunkBytes {
-		return nil, fmt.Errorf("%w: gzipped it has %d MiB, but the limit is %d", ErrTooLarge, out.Len()>>20, maxChunks*chunkBytes>>20)
+		return nil, fmt.Errorf("%w: %d MiB compressed, but the limit is %d MiB", ErrTooLarge, out.Len()>>20, maxChunks*chunkBytes>>20)
 	}
 	return out.Bytes(), nil
 }

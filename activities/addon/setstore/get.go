@@ -65,7 +65,7 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 func (s *Store) first(ctx context.Context, d Digest) (chunk *corev1.Secret, n int, err error) {
 	chunk, err = s.read(ctx, d, 0)
 	if apierrors.IsNotFound(err) {
-		return nil, 0, fmt.Errorf("read Secret %s/%s: %w: it was never stored, or is evicted", s.Namespace, chunkName(d, 0), ErrNotFound)
+		return nil, 0, fmt.Errorf("read Secret %s/%s: %w: it was never stored, or was evicted", s.Namespace, chunkName(d, 0), ErrNotFound)
 	}
 	if err != nil {
 		return nil, 0, err

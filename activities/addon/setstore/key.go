@@ -45,7 +45,7 @@ func ensureKey(ctx context.Context, o Options) ([]byte, error) {
 	}
 	if got := len(s.Data[keyField]); got != keyBytes {
 		return nil, fmt.Errorf("the key %q of Secret %s has %d bytes, not %d: "+
-			"restore the Secret; or delete it: a worker that runs puts the right one back, and without one all stored sets are lost", keyField, name, got, keyBytes)
+			"restore the Secret, or delete it so that a running worker recreates it; deleting it while no worker is running loses all stored sets", keyField, name, got, keyBytes)
 	}
 	return s.Data[keyField], nil
 }
@@ -53,7 +53,7 @@ func ensureKey(ctx context.Context, o Options) ([]byte, error) {
 func createKey(ctx context.Context, o Options) error {
 	key := make([]byte, keyBytes)
 	if _, err := io.ReadFull(o.Random, key); err != nil {
-		return fmt.Errorf("draw the key of add-on sets: %w", err)
+		return fmt.Errorf("generate the key of add-on sets: %w", err)
 	}
 	immutable := true
 	s := &corev1.Secret{
