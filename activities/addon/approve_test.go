@@ -12,14 +12,14 @@ import (
 )
 
 func TestAskForSync(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	planA, planB := strings.Repeat("a", 52), strings.Repeat("b", 52)
 	ref := o.create("asked")
 	ask := func(plan, who string) error {
 		return o.AskForSync(t.Context(), wire.SyncInput{Addon: ref, Plan: plan, Who: who})
 	}
 	if err := ask("", "alice"); !errors.Is(err, outcome.ErrPermanent) {
-		t.Errorf("where nothing waits: %v", err)
+		t.Errorf("without a pending plan: %v", err)
 	}
 	o.publish(wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{Sequence: 1, Phase: "OutOfSync", PlanHash: planA}})
 	if err := ask(planB, "alice"); !errors.Is(err, outcome.ErrPermanent) {
@@ -37,10 +37,10 @@ func TestAskForSync(t *testing.T) {
 	}
 	o.delete(ref)
 	if err := ask("", "alice"); !errors.Is(err, outcome.ErrSuperseded) {
-		t.Errorf("of one that is being deleted: %v", err)
+		t.Errorf("for an Addon that is being deleted: %v", err)
 	}
 	ref.UID = "other"
 	if err := ask("", "alice"); !errors.Is(err, outcome.ErrSuperseded) {
-		t.Errorf("of another object: %v", err)
+		t.Errorf("for another UID: %v", err)
 	}
 }

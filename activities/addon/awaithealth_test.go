@@ -41,7 +41,7 @@ func TestAwaitHealthReturnsWhenItIsAnother(t *testing.T) {
 	}
 }
 
-// TestAwaitHealthTellsOtherWordsAfterAWhile, once, and no secret.
+// A changed message is reported once, after a delay, and with secrets masked.
 func TestAwaitHealthTellsOtherWordsAfterAWhile(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, operator)
 	w.source.secrets = [][]byte{[]byte(canary)}
@@ -54,15 +54,15 @@ func TestAwaitHealthTellsOtherWordsAfterAWhile(t *testing.T) {
 	in := wire.AddonSettleInput{Addon: w.ref, Inventory: done.Inventory, Told: done.Health}
 	synced := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	w.status(func(s *addons.AddonStatus) { s.LastSynced = &metav1.Time{Time: synced} })
-	looks := 0
+	attempts := 0
 	await := func(after time.Duration) (now wire.AddonHealth, err error) {
 		w.Now = func() time.Time { return synced.Add(after) }
 		env := (&testsuite.WorkflowTestSuite{}).NewTestWorkflowEnvironment()
 		env.SetTestTimeout(time.Minute)
 		env.SetWorkerOptions(worker.Options{DeadlockDetectionTimeout: time.Minute})
-		looks = 0
+		attempts = 0
 		env.RegisterActivityWithOptions(func(ctx context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
-			looks++
+			attempts++
 			return w.AwaitHealth(ctx, in)
 		}, activity.RegisterOptions{Name: wire.ActivityAddonSettle})
 		env.ExecuteWorkflow(func(ctx workflow.Context) (now wire.AddonHealth, err error) {
@@ -77,16 +77,16 @@ func TestAwaitHealthTellsOtherWordsAfterAWhile(t *testing.T) {
 		return now, err
 	}
 	if now, err := await(8 * time.Second); err == nil {
-		t.Errorf("so soon after the sync it tells %+v", now)
+		t.Errorf("reported too soon after the sync: %+v", now)
 	}
 	now, err := await(20 * time.Second)
 	w.must(err)
-	if now.Status != "Progressing" || !strings.HasSuffix(now.Message, "no quota for <secret>") || looks != 2 {
-		t.Errorf("after %d looks: %+v", looks, now)
+	if now.Status != "Progressing" || !strings.HasSuffix(now.Message, "no quota for <secret>") || attempts != 2 {
+		t.Errorf("after %d attempts: %+v", attempts, now)
 	}
 	in.Told = now
-	if now, err := await(time.Hour); err == nil || looks != 3 {
-		t.Errorf("the same is told again: %+v", now)
+	if now, err := await(time.Hour); err == nil || attempts != 3 {
+		t.Errorf("the same health was reported again: %+v", now)
 	}
 	for after, pause := range map[time.Duration]time.Duration{
 		-time.Hour:      time.Second, // a clock that is behind
@@ -96,7 +96,7 @@ func TestAwaitHealthTellsOtherWordsAfterAWhile(t *testing.T) {
 		_, err := w.AwaitHealth(t.Context(), in)
 		var notYet *outcome.NotYet
 		if !errors.As(err, &notYet) || notYet.After != pause {
-			t.Errorf("after %s: %v, want another look after %s", after, err, pause)
+			t.Errorf("after %s: %v, want a retry after %s", after, err, pause)
 		}
 	}
 }

@@ -23,7 +23,7 @@ func TestSecretsAreNowhereButInTheRender(t *testing.T) {
 	p := w.preview()
 	stored, err := w.Store.Plan(t.Context(), w.ref.Name, setstore.Digest(p.Plan))
 	w.must(err)
-	w.quiet(stored)
+	w.assertNoSecret(stored)
 	w.synced()
 	w.source.all = []string{configMap("a", "red-"+canary)}
 	w.source.secrets = [][]byte{[]byte(canary)}
@@ -41,8 +41,8 @@ func TestSecretsAreNotInFailures(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "<secret>") {
 		t.Fatalf("an invalid object: %v", err)
 	}
-	w.quiet(err.Error())
-	// It is invalid only once it is written: the dry run cannot be made before there is a namespace.
+	w.assertNoSecret(err.Error())
+	// The object fails only when it is written, because no dry run is possible before its namespace exists.
 	home := "apiVersion: v1\nkind: Namespace\nmetadata: {name: NS-new}\n"
 	w.source.all = []string{home, strings.ReplaceAll(secret, "NS", "NS-new"), strings.ReplaceAll(w.source.all[1], "NS", "NS-new")}
 	p := w.preview()

@@ -18,8 +18,8 @@ import (
 )
 
 func TestClaim(t *testing.T) {
-	o := newOffice(t)
-	t.Run("what the object says, and the finalizer on it", func(t *testing.T) {
+	o := newAddonFixture(t)
+	t.Run("returns the spec and adds the finalizer", func(t *testing.T) {
 		ref := o.create("whole")
 		o.edit(ref, func(a *addons.Addon) {
 			a.Spec.ManualSync, a.Spec.AllowAdoptChanges, a.Spec.Suspend = true, true, true
@@ -79,7 +79,7 @@ func TestClaim(t *testing.T) {
 }
 
 func TestDependencies(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	status := func(ref wire.AddonRef, phase addons.Phase, health addons.HealthStatus) {
 		t.Helper()
 		a := o.read(ref)
@@ -108,7 +108,7 @@ func TestDependencies(t *testing.T) {
 	status(db, addons.PhaseSynced, addons.HealthHealthy)
 	ready := claimed("")
 	if first.Inputs == ready.Inputs {
-		t.Error("what it depends on became ready, and the inputs are the same")
+		t.Error("the inputs did not change when the dependencies became ready")
 	}
 	both := map[string]bool{db.Name: true, dns.Name: true}
 	if got := o.read(web).Inputs(both); got != ready.Inputs {
@@ -122,7 +122,7 @@ func TestDependencies(t *testing.T) {
 }
 
 func TestACircleIsAProblemOfThoseInIt(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	a, b := o.create("a", "b", "d"), o.create("b", "c")
 	c, d := o.create("c", "missing", "a"), o.create("d", "b")
 	outside := o.create("outside", "a")
@@ -137,9 +137,9 @@ func TestACircleIsAProblemOfThoseInIt(t *testing.T) {
 }
 
 func TestHooksOfAnUninstall(t *testing.T) {
-	o := newOffice(t)
-	// doomed is an add-on that is being uninstalled, and what it was rendered to.
-	doomed := func(t *testing.T, name string, hooks map[string]manifest.Event, change func(*addons.Addon)) (wire.AddonRef, string) {
+	o := newAddonFixture(t)
+	// uninstalling returns an add-on that is being uninstalled, and the digest of its render.
+	uninstalling := func(t *testing.T, name string, hooks map[string]manifest.Event, change func(*addons.Addon)) (wire.AddonRef, string) {
 		t.Helper()
 		ref := o.create(name)
 		o.claim(ref)
@@ -154,8 +154,8 @@ func TestHooksOfAnUninstall(t *testing.T) {
 	}
 	long := strings.Repeat("n", 80)
 	some := map[string]manifest.Event{"bye": manifest.PostDelete, long: manifest.PreDelete, "hello": manifest.PreInstall}
-	t.Run("those before, then those after", func(t *testing.T) {
-		ref, _ := doomed(t, "hooked", some, func(*addons.Addon) {})
+	t.Run("pre-delete hooks precede post-delete hooks", func(t *testing.T) {
+		ref, _ := uninstalling(t, "hooked", some, func(*addons.Addon) {})
 		want := []wire.AddonHook{
 			{Event: "pre-delete", Kind: "Job", Name: long[:63], Works: true},
 			{Event: "post-delete", Kind: "Job", Name: "bye", Works: true},
@@ -165,8 +165,8 @@ func TestHooksOfAnUninstall(t *testing.T) {
 			t.Errorf("uninstall: %v, hooks (-want +got):\n%s", c.Uninstall, diff)
 		}
 	})
-	t.Run("a render that is lost is not one without hooks", func(t *testing.T) {
-		ref, render := doomed(t, "lost", nil, func(*addons.Addon) {})
+	t.Run("a lost render blocks the uninstall", func(t *testing.T) {
+		ref, render := uninstalling(t, "lost", nil, func(*addons.Addon) {})
 		o.lose(render)
 		if c := o.claim(ref); c.Hooks != nil || !strings.Contains(c.Problem, "remove the annotation rendimiento.ai/uninstall") {
 			t.Fatalf("the problem is %q", c.Problem)
@@ -176,8 +176,8 @@ func TestHooksOfAnUninstall(t *testing.T) {
 			t.Errorf("without the annotation: %+v", c)
 		}
 	})
-	t.Run("none are run where none are wanted", func(t *testing.T) {
-		ref, render := doomed(t, "skipped", some, func(a *addons.Addon) { a.Spec.SkipHooks = true })
+	t.Run("skipHooks needs no render", func(t *testing.T) {
+		ref, render := uninstalling(t, "skipped", some, func(a *addons.Addon) { a.Spec.SkipHooks = true })
 		o.lose(render)
 		if c := o.claim(ref); c.Hooks != nil {
 			t.Errorf("hooks: %v", c.Hooks)
@@ -188,7 +188,7 @@ func TestHooksOfAnUninstall(t *testing.T) {
 		for i := range look.MaxHooks + 1 {
 			many[fmt.Sprint("hook-", i)] = manifest.PreDelete
 		}
-		ref, _ := doomed(t, "many", many, func(*addons.Addon) {})
+		ref, _ := uninstalling(t, "many", many, func(*addons.Addon) {})
 		if c := o.claim(ref); c.Hooks != nil || !strings.Contains(c.Problem, "spec.skipHooks") {
 			t.Errorf("the problem is %q", c.Problem)
 		}

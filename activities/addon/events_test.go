@@ -15,16 +15,16 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestEventsAreWritten: each change once, although each call is repeated.
+// Each change records one Event, although every call is repeated.
 func TestEventsAreWritten(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	o.Events = events.NewRecorder(o.Client, localtest.Quiet())
 	ref := o.create("told")
 	o.claim(ref)
 	publish := func(in wire.AddonPublishInput) {
 		t.Helper()
 		in.Addon = ref
-		for range 2 { // as after a reply that was lost
+		for range 2 { // as after a lost reply
 			o.publish(in)
 		}
 	}
@@ -45,17 +45,17 @@ func TestEventsAreWritten(t *testing.T) {
 	}
 	var list corev1.EventList
 	o.must(o.Client.List(t.Context(), &list))
-	type heard struct {
+	type recorded struct {
 		Type, Reason, Message string
 		Count                 int32
 	}
-	var got []heard
+	var got []recorded
 	for _, e := range list.Items { // sorted by name, which ends in the time
 		if string(e.InvolvedObject.UID) == ref.UID {
-			got = append(got, heard{e.Type, e.Reason, e.Message, e.Count})
+			got = append(got, recorded{e.Type, e.Reason, e.Message, e.Count})
 		}
 	}
-	want := []heard{
+	want := []recorded{
 		{"Normal", "OutOfSync", "2 to create", 1}, {"Normal", "Synced", "demo-1.0.0: 2 created", 1},
 		{"Normal", "Uninstalled", "retained: Namespace demo", 1},
 	}

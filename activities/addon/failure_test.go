@@ -30,8 +30,8 @@ var (
 	errMoved   = &apply.MovedError{}
 )
 
-// of are errors of objects a, b and so on.
-func of(errs ...error) plan.Errors {
+// objectErrors assigns errs to the objects a, b and so on.
+func objectErrors(errs ...error) plan.Errors {
 	var out plan.Errors
 	for i, err := range errs {
 		out = append(out, &plan.ObjectError{ID: manifest.ID{GroupKind: schema.GroupKind{Kind: "Pod"}, Name: string(rune('a' + i))}, Err: err})
@@ -48,18 +48,18 @@ func TestEndOf(t *testing.T) {
 		again   bool
 		attempt int
 	}{
-		"an object that is refused":                  {of(errInvalid), [2]string{"", "Pod a: the color <secret> is no color"}, false, 1},
-		"an API server that is down":                 {of(fmt.Errorf("dry run: %w", errDown)), [2]string{}, true, 1},
-		"an API server that is down for one":         {of(errDown, errInvalid), [2]string{"", "Pod a: dial: connection refused; Pod b: the color <secret> is no color"}, false, 1},
+		"an object that is refused":                  {objectErrors(errInvalid), [2]string{"", "Pod a: the color <secret> is no color"}, false, 1},
+		"an API server that is down":                 {objectErrors(fmt.Errorf("dry run: %w", errDown)), [2]string{}, true, 1},
+		"an API server that is down for one":         {objectErrors(errDown, errInvalid), [2]string{"", "Pod a: dial: connection refused; Pod b: the color <secret> is no color"}, false, 1},
 		"something moved":                            {errMoved, [2]string{moved, ""}, false, 1},
-		"something moved, and the API server failed": {errors.Join(errMoved, of(errDown)), [2]string{moved, ""}, false, 1},
-		"something moved, and another was refused":   {errors.Join(errMoved, of(errInvalid)), [2]string{moved, "Pod a: the color <secret> is no color"}, false, 1},
-		"a worker that ends":                         {fmt.Errorf("apply: %w", context.Canceled), [2]string{}, true, 1},
-		"all else":                                   {errors.New("it is not served"), [2]string{"", "it is not served"}, false, 1},
-		"a webhook that is late":                     {of(errWebhook), [2]string{}, true, 5},
-		"a webhook that does not come":               {of(errWebhook), [2]string{"", "Pod a: Internal error occurred: failed calling webhook of <secret>"}, false, 6},
-		"an API server that does not come":           {of(errWebhook, errDown), [2]string{}, true, 100},
-		"a worker that ends often":                   {fmt.Errorf("apply: %w", context.Canceled), [2]string{}, true, 100},
+		"something moved, and the API server failed": {errors.Join(errMoved, objectErrors(errDown)), [2]string{moved, ""}, false, 1},
+		"something moved, and another was refused":   {errors.Join(errMoved, objectErrors(errInvalid)), [2]string{moved, "Pod a: the color <secret> is no color"}, false, 1},
+		"a worker that shuts down":                   {fmt.Errorf("apply: %w", context.Canceled), [2]string{}, true, 1},
+		"any other error":                            {errors.New("it is not served"), [2]string{"", "it is not served"}, false, 1},
+		"a webhook that is starting":                 {objectErrors(errWebhook), [2]string{}, true, 5},
+		"a webhook that stays unavailable":           {objectErrors(errWebhook), [2]string{"", "Pod a: Internal error occurred: failed calling webhook of <secret>"}, false, 6},
+		"an API server that stays unreachable":       {objectErrors(errWebhook, errDown), [2]string{}, true, 100},
+		"repeated worker shutdowns":                  {fmt.Errorf("apply: %w", context.Canceled), [2]string{}, true, 100},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := failureOf(c.err, secrets, c.attempt)
@@ -67,7 +67,7 @@ func TestEndOf(t *testing.T) {
 				t.Errorf("moved and failed (-want +got):\n%s", diff)
 			}
 			if (got.retry != nil) != c.again {
-				t.Errorf("to be done again: %v", got.retry)
+				t.Errorf("retry error: %v", got.retry)
 			}
 		})
 	}
@@ -87,9 +87,9 @@ func TestOutage(t *testing.T) {
 		"unavailable":          {apierrors.NewServiceUnavailable("starting"), true},
 		"server timeout":       {apierrors.NewServerTimeout(pods, "get", 1), true},
 		"unknown groups":       {fmt.Errorf("find: %w", &discovery.ErrGroupDiscoveryFailed{}), true},
-		"kind not served yet":  {of(plan.ErrStale)[0], true},
+		"kind not served yet":  {objectErrors(plan.ErrStale)[0], true},
 		"expired credentials":  {apierrors.NewUnauthorized("expired"), true},
-		"no right":             {apierrors.NewForbidden(pods, "a", errors.New("no")), false},
+		"forbidden":            {apierrors.NewForbidden(pods, "a", errors.New("no")), false},
 		"invalid object":       {errInvalid, false},
 		"something unexpected": {errors.New("it is odd"), false},
 	} {
@@ -106,12 +106,12 @@ func TestJudged(t *testing.T) {
 		err       error
 		permanent bool
 	}{
-		"refused objects":      {of(errInvalid), true},
-		"an outage":            {of(errDown), false},
-		"a source that is odd": {fmt.Errorf("chart: %w", fetch.ErrPermanent), true},
-		"a source that rests":  {fmt.Errorf("chart: %w", fetch.ErrTemporary), false},
-		"an empty source":      {plan.ErrEmpty, true},
-		"a set too large":      {fmt.Errorf("store the render: %w", setstore.ErrTooLarge), true},
+		"refused objects":          {objectErrors(errInvalid), true},
+		"an outage":                {objectErrors(errDown), false},
+		"a permanent source error": {fmt.Errorf("chart: %w", fetch.ErrPermanent), true},
+		"a temporary source error": {fmt.Errorf("chart: %w", fetch.ErrTemporary), false},
+		"an empty source":          {plan.ErrEmpty, true},
+		"a set too large":          {fmt.Errorf("store the render: %w", setstore.ErrTooLarge), true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := classify(c.err)

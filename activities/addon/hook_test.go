@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// job is a hook.
+// job returns the manifest of a hook Job.
 func job(name, events string) string {
 	return `
 apiVersion: batch/v1
@@ -45,7 +45,7 @@ const (
   {type: Failed, status: "True", reason: BackoffLimitExceeded, message: it said ` + canary + `, lastProbeTime: ` + now + `, lastTransitionTime: ` + now + `}]}`
 )
 
-// finish gives the Job of a hook a status, as its controller does, once it is there.
+// finish waits for a hook's object and sets its status, as its controller would.
 func (w *world) finish(text, run, status string) {
 	w.t.Helper()
 	var s map[string]any
@@ -59,7 +59,7 @@ func (w *world) finish(text, run, status string) {
 	w.must(w.admin.Status().Update(w.t.Context(), live))
 }
 
-// run runs the first hook of an event, and ends it with a status.
+// run runs the first hook of an event and finishes it with the given status.
 func (w *world) run(p wire.AddonPreview, text, event, run, status string) wire.AddonHookResult {
 	w.t.Helper()
 	type end struct {
@@ -75,7 +75,7 @@ func (w *world) run(p wire.AddonPreview, text, event, run, status string) wire.A
 	w.finish(text, run, status)
 	e := <-ended
 	w.must(e.err)
-	w.quiet(e.result)
+	w.assertNoSecret(e.result)
 	return e.result
 }
 
@@ -129,13 +129,13 @@ func TestFailedHookTellsWhyAndNoSecret(t *testing.T) {
 	}
 	w.must(w.TidyHooks(t.Context(), wire.AddonTidyInput{Addon: w.ref, Render: p.Render, Event: "pre-install", Runs: []string{"1"}, Failed: true}))
 	if w.live(pre) == nil {
-		t.Error("the hook that failed is gone, and has no such policy")
+		t.Error("the failed hook was deleted without a hook-failed policy")
 	}
 }
 
 func TestWhatWasNeverWrittenIsNotMissing(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"), job("before", "pre-install"))
-	w.begin(w.preview()) // and the hook fails
+	w.begin(w.preview()) // as if the hook then failed
 	if again := w.preview(); again.Health.Status != "" {
 		t.Errorf("before anything is applied, its health is %+v", again.Health)
 	}
@@ -145,7 +145,7 @@ func TestWhatWasWrittenAndDeletedIsMissing(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"), configMap("b", "blue"))
 	w.synced()
 	w.must(w.admin.Delete(t.Context(), w.live(configMap("a", ""))))
-	w.begin(w.preview()) // and what heals it fails
+	w.begin(w.preview()) // as if the repair then failed
 	if again := w.preview(); again.Health.Status != "Missing" {
 		t.Errorf("its health is %+v", again.Health)
 	}
@@ -183,16 +183,16 @@ func TestHooksOfAnotherLifeAreSuperseded(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, job("bye", "pre-delete"))
 	_, err := w.RunHook(t.Context(), wire.AddonHookInput{Addon: w.ref, Event: "pre-delete", Run: "1", Timeout: time.Minute})
 	if !errors.Is(err, outcome.ErrSuperseded) {
-		t.Errorf("a pre-delete hook of an add-on that stays: %v", err)
+		t.Errorf("a pre-delete hook of an add-on that is not being deleted: %v", err)
 	}
 	w.uninstall()
 	_, err = w.RunHook(t.Context(), wire.AddonHookInput{Addon: w.ref, Event: "pre-install", Run: "1", Timeout: time.Minute})
 	if !errors.Is(err, outcome.ErrSuperseded) {
-		t.Errorf("a pre-install hook of an add-on that goes: %v", err)
+		t.Errorf("a pre-install hook of an add-on that is being deleted: %v", err)
 	}
 }
 
-// account is what pods need, and no controller makes here.
+// account creates the default ServiceAccount, which pods need and no controller creates here.
 func (w *world) account() {
 	w.t.Helper()
 	a := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: "default"}}

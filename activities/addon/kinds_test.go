@@ -2,7 +2,7 @@ package addon_test
 
 import "strings"
 
-// definition of a kind that only this test has.
+// definition returns a CRD in an API group that is unique to the test.
 func (w *world) definition(kind string) string {
 	plural := strings.ToLower(kind) + "s"
 	return `

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// item is one of a plan, on a Deployment in apps/v1.
+// item returns a plan item for a Deployment in apps/v1.
 func item(action plan.Action, name, diff, unverified string) plan.Item {
 	i := plan.Item{Version: "v1", Action: action, Hash: "h", Diff: diff, Unverified: unverified}
 	i.ID.Group, i.ID.Kind, i.ID.Namespace, i.ID.Name = "apps", "Deployment", "default", name
@@ -28,7 +28,7 @@ func deployment(name string) addons.ObjectRef {
 }
 
 func TestAPlanIsShown(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	ref := o.create("planned")
 	render := o.rendered(ref, "", map[string]manifest.Event{"migrate": manifest.PreUpgrade, "hello": manifest.PostInstall})
 	digest := o.planned(ref, render,
@@ -67,7 +67,7 @@ func TestAPlanIsShown(t *testing.T) {
 		t.Errorf("shown (-want +got):\n%s", diff)
 	}
 
-	// What is shown of the same sets is not read again, so that it stays.
+	// Unchanged sets are not read again, so their lists survive the loss of the sets.
 	o.lose(digest)
 	o.lose(render)
 	in.Status.Sequence = 2
@@ -78,7 +78,7 @@ func TestAPlanIsShown(t *testing.T) {
 }
 
 func TestALostPlanIsTold(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	ref := o.create("lost")
 	render := o.rendered(ref, "", nil)
 	digest := o.planned(ref, render, item(plan.Create, "new", "+new", ""))
@@ -86,7 +86,7 @@ func TestALostPlanIsTold(t *testing.T) {
 	in := wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{
 		Sequence: 1, Phase: "OutOfSync", Message: "wants approval", PlanHash: "plan", Counts: wire.AddonCounts{Create: 1}, Sets: wire.AddonSets{Plan: digest},
 	}}
-	for range 2 { // it is the same status the second time, too
+	for range 2 { // a retry recognizes the stored status
 		o.publish(in)
 	}
 	s := o.read(ref).Status
@@ -110,7 +110,7 @@ func TestALostPlanIsTold(t *testing.T) {
 }
 
 func TestObjectsAreShown(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	ref := o.create("objects")
 	render := o.rendered(ref, "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web, namespace: default}\n", nil)
 	var one plan.Owned
@@ -138,7 +138,7 @@ func TestObjectsAreShown(t *testing.T) {
 }
 
 func TestAStatusIsSmall(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	ref := o.create("large")
 	var items []plan.Item
 	hooks := map[string]manifest.Event{}
@@ -163,7 +163,7 @@ func TestAStatusIsSmall(t *testing.T) {
 }
 
 func TestOldSetsGoWhenOthersCome(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	ref := o.create("evicted")
 	applied, planned := o.rendered(ref, "", map[string]manifest.Event{"a": manifest.PreInstall}), o.rendered(ref, "", nil)
 	sets := wire.AddonSets{Render: applied, Plan: o.planned(ref, planned), Inventory: o.inventory(ref, 1)}
@@ -186,7 +186,7 @@ func TestOldSetsGoWhenOthersCome(t *testing.T) {
 		t.Errorf("%d of 15 old sets are left by a status of the same sets", got)
 	}
 	o.publish(wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{Sequence: 2, Phase: "OutOfSync", Sets: sets}})
-	if got := left(); got != 6 { // ten in all
+	if got := left(); got != 6 { // ten sets in total
 		t.Errorf("%d old sets are left, want 6", got)
 	}
 	for _, render := range []string{applied, planned} {

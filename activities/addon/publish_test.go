@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// fullStatus says all that a workflow can say, but for sets.
+// fullStatus returns a status with most fields populated, but without sets.
 func fullStatus(sequence int64) wire.AddonStatus {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	return wire.AddonStatus{
@@ -37,7 +37,7 @@ func fullStatus(sequence int64) wire.AddonStatus {
 }
 
 func TestPublish(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	ref := o.create("published")
 	at := time.Date(2026, 1, 2, 3, 4, 5, 6, time.UTC)
 	in := wire.AddonPublishInput{
@@ -52,7 +52,7 @@ func TestPublish(t *testing.T) {
 			t.Errorf("status (-published +claimed):\n%s", diff)
 		}
 	})
-	t.Run("the ends of hooks and syncs are in it", func(t *testing.T) {
+	t.Run("hook runs and sync results are recorded", func(t *testing.T) {
 		seconds := metav1.NewTime(at.Truncate(time.Second))
 		runs := []addons.HookRun{{Event: "pre-install", Kind: "Job", Name: "migrate", Status: addons.HookFailed, Message: "exit 1", Finished: &seconds}}
 		history := []addons.HistoryEntry{{Revision: "demo-1.0.0", PlanHash: "plan", Who: "alice", Verified: true, At: seconds, Outcome: addons.OutcomeFailed, Message: "a hook failed"}}
@@ -75,7 +75,7 @@ func TestPublish(t *testing.T) {
 			t.Errorf("error = %v, want ErrPermanent", err)
 		}
 	})
-	t.Run("a plan is not shown over the one that somebody asks for since the claim", func(t *testing.T) {
+	t.Run("a new plan is not published after a concurrent sync request", func(t *testing.T) {
 		to := o.create("edited")
 		o.edit(to, func(a *addons.Addon) { a.Spec.SyncRequest = 1 })
 		stale := wire.AddonStatus{Sequence: 1, Phase: "OutOfSync", ObservedGeneration: 1, PlanHash: "unseen"}
@@ -108,7 +108,7 @@ func TestPublish(t *testing.T) {
 		o.publish(in)
 		o.publish(in)
 	})
-	t.Run("the last runs and syncs stay", func(t *testing.T) {
+	t.Run("only the latest hook runs and syncs are retained", func(t *testing.T) {
 		for i := range 30 {
 			in.Status = wire.AddonStatus{Sequence: int64(i) + 8, Phase: "Error"}
 			in.Ran[0].Message, in.Ended.Message = fmt.Sprint(i), fmt.Sprint(i)
@@ -122,7 +122,7 @@ func TestPublish(t *testing.T) {
 }
 
 func TestPublishKeepsThePlanThatARequestSaw(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	ref := o.create("asked")
 	status := func(sequence, generation int64, plan string) wire.AddonPublishInput {
 		return wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{
@@ -143,12 +143,13 @@ func TestPublishKeepsThePlanThatARequestSaw(t *testing.T) {
 	if got := o.read(ref).Status.Plan.Hash; got != "seen" {
 		t.Errorf("the status shows plan %s", got)
 	}
-	o.publish(status(3, asked.Generation, "other")) // its claim has seen the request
+	o.publish(status(3, asked.Generation, "other")) // this status is based on a claim made after the request
 }
 
-// TestWhoBeginsToWaitForAnotherOneLooksAgain: that may have let go since its look.
+// An add-on that becomes blocked by another is signalled, because the other may have released the object since
+// planning.
 func TestWhoBeginsToWaitForAnotherOneLooksAgain(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	ref, woken := o.create("blocked"), o.Workflows.(*workflows)
 	held := func(owner string) string {
 		item := plan.Item{Action: plan.Update, Owner: owner, Blocked: "it is held"}
@@ -162,21 +163,21 @@ func TestWhoBeginsToWaitForAnotherOneLooksAgain(t *testing.T) {
 	}{
 		{"OutOfSync", "1", byAddon, nil}, {"Blocked", "1", byHelm, nil}, {"Synced", "1", "", nil},
 		{"Blocked", "1", byAddon, []string{ref.Name}},
-		{"Blocked", "1", byOther, nil},                // a plan may be another at each look
-		{"Blocked", "2", byOther, []string{ref.Name}}, // the new one may let go of something
+		{"Blocked", "1", byOther, nil},                // the plan may differ at each reconcile
+		{"Blocked", "2", byOther, []string{ref.Name}}, // the new revision may release an object
 	} {
 		status := wire.AddonStatus{Sequence: int64(i + 1), Phase: c.phase, Revision: c.revision, PlanHash: "of " + c.plan}
 		status.Sets.Plan = c.plan
 		o.publish(wire.AddonPublishInput{Addon: ref, Status: status})
-		if diff := cmp.Diff(c.want, woken.took()); diff != "" {
+		if diff := cmp.Diff(c.want, woken.drain()); diff != "" {
 			t.Errorf("status %d, %s, wakes (-want +got):\n%s", i+1, c.phase, diff)
 		}
 	}
 }
 
-// TestPublishesAtOnce: whoever is told that it published has, once, and nobody else.
+// A concurrent Publish succeeds if and only if its status was stored, and it is stored once.
 func TestPublishesAtOnce(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	race := func(t *testing.T, ref wire.AddonRef, statuses []wire.AddonStatus) []error {
 		t.Helper()
 		ends := make([]error, len(statuses))
@@ -184,7 +185,7 @@ func TestPublishesAtOnce(t *testing.T) {
 		for i, s := range statuses {
 			all.Go(func() {
 				in := wire.AddonPublishInput{Addon: ref, Status: s, Ran: []wire.AddonHookRun{{Event: "pre-install", Kind: "Job", Name: s.Message, At: o.Now()}}}
-				for ends[i] = errConflict; apierrors.IsConflict(ends[i]); { // as Temporal tries again
+				for ends[i] = errConflict; apierrors.IsConflict(ends[i]); { // retry as Temporal would
 					ends[i] = o.Publish(context.WithoutCancel(t.Context()), in)
 				}
 			})
@@ -231,7 +232,7 @@ func TestPublishesAtOnce(t *testing.T) {
 			}
 		}
 		if diff := cmp.Diff([]string{o.read(ref).Status.Message}, won); diff != "" {
-			t.Errorf("winners (-stored +told):\n%s", diff)
+			t.Errorf("winners (-stored +succeeded):\n%s", diff)
 		}
 	})
 }
@@ -239,7 +240,7 @@ func TestPublishesAtOnce(t *testing.T) {
 var errConflict = apierrors.NewConflict(addons.GroupVersion.WithResource("addons").GroupResource(), "", nil)
 
 func TestReady(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	ref := o.create("ready")
 	start := o.Now()
 	for i, step := range []struct {
@@ -265,10 +266,9 @@ func TestReady(t *testing.T) {
 	}
 }
 
-// TestNoSecretIsPublished: renders and plans have secrets, and a status shows of them what
-// is masked.
+// Renders contain secrets, which must not reach the status or the claim.
 func TestNoSecretIsPublished(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	ref := o.create("secretive")
 	render := o.rendered(ref, "apiVersion: v1\nkind: Secret\nmetadata: {name: s, namespace: default}\nstringData: {password: "+canary+"}\n", map[string]manifest.Event{"hook": manifest.PreInstall})
 	o.publish(wire.AddonPublishInput{Addon: ref, Render: render, Status: wire.AddonStatus{Sequence: 1, Phase: "Synced", Sets: wire.AddonSets{Render: render}}})
@@ -277,6 +277,6 @@ func TestNoSecretIsPublished(t *testing.T) {
 		t.Errorf("hooks: %v", a.Status.Hooks)
 	}
 	if strings.Contains(asJSON(t, a), canary) || strings.Contains(asJSON(t, o.claim(ref)), canary) {
-		t.Error("the canary is out")
+		t.Error("the canary leaked")
 	}
 }

@@ -18,15 +18,15 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// breaking is a client whose patches fail from the nth on.
-type breaking struct {
+// failingClient fails every patch after the first left patches.
+type failingClient struct {
 	client.Client
 	left int
 }
 
 var errBroken = errors.New("the connection broke")
 
-func (b *breaking) Patch(ctx context.Context, o client.Object, p client.Patch, opts ...client.PatchOption) error {
+func (b *failingClient) Patch(ctx context.Context, o client.Object, p client.Patch, opts ...client.PatchOption) error {
 	if b.left--; b.left < 0 {
 		return errBroken
 	}
@@ -34,11 +34,11 @@ func (b *breaking) Patch(ctx context.Context, o client.Object, p client.Patch, o
 }
 
 func TestRelease(t *testing.T) {
-	o := newOffice(t)
+	o := newAddonFixture(t)
 	uninstall := func(a *addons.Addon) {
 		metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationUninstall, "true")
 	}
-	// held is an add-on with the finalizer and a render.
+	// held creates an add-on with the finalizer and a render.
 	held := func(name string) (wire.AddonRef, string) {
 		ref := o.create(name)
 		o.claim(ref)
@@ -64,7 +64,7 @@ func TestRelease(t *testing.T) {
 			t.Errorf("sets are there: %v, finalizers (-want +got):\n%s", has(ref, render), diff)
 		}
 	})
-	t.Run("a deleted object goes with its sets, and releasing it again is no error", func(t *testing.T) {
+	t.Run("an uninstall deletes the sets, and Release is idempotent", func(t *testing.T) {
 		ref, render := held("deleted")
 		others, other := held("other")
 		o.edit(ref, uninstall)
@@ -93,13 +93,13 @@ func TestRelease(t *testing.T) {
 			t.Errorf("finalizers (-want +got):\n%s", diff)
 		}
 	})
-	t.Run("whatever ends an uninstall in between, the next claim goes on", func(t *testing.T) {
+	t.Run("an interrupted uninstall resumes at the next claim", func(t *testing.T) {
 		for patches := range 2 {
 			ref, _ := held([]string{"broken-early", "broken-late"}[patches])
 			o.edit(ref, uninstall)
 			o.delete(ref)
 			whole := o.Client
-			o.Client = &breaking{Client: whole, left: patches}
+			o.Client = &failingClient{Client: whole, left: patches}
 			err := release(ref)
 			o.Client = whole
 			if !errors.Is(err, errBroken) {

@@ -28,7 +28,7 @@ spec:
     spec: {containers: [{name: main, image: example/none}]}
 `
 
-// uninstall deletes the add-on together with its objects.
+// uninstall sets the uninstall annotation and deletes the Addon.
 func (w *world) uninstall() {
 	w.t.Helper()
 	o := w.object()
@@ -41,12 +41,11 @@ func (w *world) remove() wire.AddonRemoved {
 	w.t.Helper()
 	got, err := w.RemoveObjects(w.t.Context(), wire.AddonRemoveInput{Addon: w.ref, Inventory: w.object().Status.Sets.Inventory})
 	w.must(err)
-	w.quiet(got)
+	w.assertNoSecret(got)
 	return got
 }
 
-// operate takes the finalizer off the object of text when it is deleted, as long as the
-// operator is there.
+// operate simulates an operator: while its Deployment exists, it removes the finalizer from the deleted object.
 func (w *world) operate(ctx context.Context, text string) {
 	for ctx.Err() == nil {
 		o := w.live(text)
@@ -121,8 +120,7 @@ func TestRemovalIsForAddonsThatAreUninstalled(t *testing.T) {
 	}
 }
 
-// TestRemovalForgetsNothingThatMayBeTakenOver has another add-on, of which nobody knows whether
-// it takes the object over: it is new, and cannot be rendered.
+// The other add-on is new and cannot be rendered, so it is unknown whether it takes over the object.
 func TestRemovalForgetsNothingThatMayBeTakenOver(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
 	w.synced()
@@ -138,13 +136,13 @@ func TestRemovalForgetsNothingThatMayBeTakenOver(t *testing.T) {
 		t.Errorf("removed (-want +got):\n%s", diff)
 	}
 	other.Status = addons.AddonStatus{Phase: addons.PhaseError, ObservedGeneration: other.Generation}
-	w.must(w.admin.Status().Update(t.Context(), other)) // its first look has failed
+	w.must(w.admin.Status().Update(t.Context(), other)) // its first reconcile failed
 	if got := w.remove(); got != (wire.AddonRemoved{Deleted: 1}) || w.live(configMap("a", "")) != nil {
 		t.Errorf("then it removes %+v", got)
 	}
 }
 
-// TestRemovalStopsHooksThatHang has one of an upgrade whose name the render before it did not have.
+// One of the hooks belongs to an unfinished upgrade, and is not in the applied render.
 func TestRemovalStopsHooksThatHang(t *testing.T) {
 	first, ended, next, last := job("first", "pre-install"), job("ended", "pre-install"), job("next", "pre-upgrade"), job("last", "pre-delete")
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"), first, ended, last)
@@ -167,7 +165,7 @@ func TestRemovalStopsHooksThatHang(t *testing.T) {
 		w.remove()
 		for text, stays := range map[string]bool{first: false, ended: true, next: false, last: true} {
 			if got := w.live(text) != nil; got != stays {
-				t.Errorf("there is %v, want %v: %s", got, stays, text)
+				t.Errorf("exists: %v, want %v: %s", got, stays, text)
 			}
 		}
 	}
@@ -188,7 +186,7 @@ func TestRemovalWithoutTheRenderStopsNoHook(t *testing.T) {
 	}
 }
 
-// hang begins a hook, and gives it up when its Job is there.
+// hang starts a hook and abandons it once its Job exists.
 func (w *world) hang(p wire.AddonPreview, text, event string, number int, run string) {
 	w.t.Helper()
 	ctx, giveUp := context.WithCancel(w.t.Context())

@@ -46,13 +46,13 @@ func TestChanges(t *testing.T) {
 		want     []events.Event
 	}{
 		{"nothing", synced, synced, wire.AddonPublishInput{}, nil},
-		{"a new add-on is looked at", addons.AddonStatus{}, in(addons.PhasePending, ""), wire.AddonPublishInput{}, nil},
+		{"a new add-on is pending", addons.AddonStatus{}, in(addons.PhasePending, ""), wire.AddonPublishInput{}, nil},
 		{"a sync begins", synced, syncing, wire.AddonPublishInput{}, nil},
 		{"it ends", syncing, in(addons.PhaseSynced, "", applied), wire.AddonPublishInput{Ended: end("Succeeded", "3 created, 1 deleted")},
 			[]events.Event{normal("Synced", "demo-1.0.0: 3 created, 1 deleted")}},
 		{"the same content was put back", syncing, synced, wire.AddonPublishInput{Ended: end("Succeeded", "1 updated")},
 			[]events.Event{normal("Healed", "the cluster differed from demo-1.0.0: 1 updated")}},
-		{"somebody approved that", syncing, synced, wire.AddonPublishInput{Ended: byAlice}, []events.Event{normal("Synced", "demo-1.0.0: 1 updated")}},
+		{"a user approved the repair", syncing, synced, wire.AddonPublishInput{Ended: byAlice}, []events.Event{normal("Synced", "demo-1.0.0: 1 updated")}},
 		{"a difference went away by itself", in(addons.PhaseOutOfSync, "", planned("p1")), synced, wire.AddonPublishInput{},
 			[]events.Event{normal("Synced", "the cluster matches the source: demo-1.0.0")}},
 		{"a plan waits", synced, in(addons.PhaseOutOfSync, "wants approval", planned("p1")), wire.AddonPublishInput{},
@@ -61,7 +61,7 @@ func TestChanges(t *testing.T) {
 			wire.AddonPublishInput{}, nil},
 		{"a different plan is pending", in(addons.PhaseOutOfSync, "", planned("p1")), in(addons.PhaseOutOfSync, "", planned("p2")), wire.AddonPublishInput{},
 			[]events.Event{normal("OutOfSync", "3 to create, 1 to prune")}},
-		{"somebody else's object", synced, in(addons.PhaseBlocked, "it is Helm's"), wire.AddonPublishInput{}, []events.Event{warning("Blocked", "it is Helm's")}},
+		{"an object with another owner", synced, in(addons.PhaseBlocked, "it is Helm's"), wire.AddonPublishInput{}, []events.Event{warning("Blocked", "it is Helm's")}},
 		{"an error", synced, in(addons.PhaseError, "no such chart"), wire.AddonPublishInput{}, []events.Event{warning("Error", "no such chart")}},
 		{"the same error", in(addons.PhaseError, "no such chart"), in(addons.PhaseError, "no such chart"), wire.AddonPublishInput{}, nil},
 		{"another error", in(addons.PhaseError, "no such chart"), in(addons.PhaseError, "no such host"), wire.AddonPublishInput{},
@@ -74,8 +74,8 @@ func TestChanges(t *testing.T) {
 				},
 			},
 			[]events.Event{warning("HookFailed", "pre-upgrade Job migrate failed: exit 1"), warning("Error", "hook migrate failed")}},
-		{"another try fails alike", in(addons.PhaseSyncing, "", failedBefore), in(addons.PhaseError, "hook migrate failed"), wire.AddonPublishInput{}, nil},
-		{"another try fails otherwise", in(addons.PhaseSyncing, "", failedBefore), in(addons.PhaseError, "no such host"), wire.AddonPublishInput{},
+		{"a retry fails with the same error", in(addons.PhaseSyncing, "", failedBefore), in(addons.PhaseError, "hook migrate failed"), wire.AddonPublishInput{}, nil},
+		{"a retry fails with a different error", in(addons.PhaseSyncing, "", failedBefore), in(addons.PhaseError, "no such host"), wire.AddonPublishInput{},
 			[]events.Event{warning("Error", "no such host")}},
 		{"a sync stopped", syncing, in(addons.PhaseOutOfSync, "", planned("p2")), wire.AddonPublishInput{Ended: end("Stopped", "Deployment web moved")},
 			[]events.Event{warning("SyncStopped", "demo-1.0.0: Deployment web moved"), normal("OutOfSync", "3 to create, 1 to prune")}},
@@ -88,7 +88,7 @@ func TestChanges(t *testing.T) {
 		{"and are repaired", in(addons.PhaseSynced, "", healthy("Degraded", "web crashes")), in(addons.PhaseSynced, "", healthy("Healthy", "")), wire.AddonPublishInput{},
 			[]events.Event{normal("Healthy", "all objects are healthy")}},
 		{"they are healthy from the start", synced, in(addons.PhaseSynced, "", healthy("Healthy", "")), wire.AddonPublishInput{}, nil},
-		{"they are on their way", in(addons.PhaseSynced, "", healthy("Healthy", "")), in(addons.PhaseSynced, "", healthy("Progressing", "")), wire.AddonPublishInput{}, nil},
+		{"they are progressing", in(addons.PhaseSynced, "", healthy("Healthy", "")), in(addons.PhaseSynced, "", healthy("Progressing", "")), wire.AddonPublishInput{}, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if diff := cmp.Diff(tt.want, statusEvents(&tt.old, &tt.now, tt.in)); diff != "" {
@@ -104,9 +104,9 @@ func TestFarewell(t *testing.T) {
 		kept        string
 		want        events.Event
 	}{
-		"uninstalled":               {true, "", events.Normal("Uninstalled", "all objects were deleted")},
-		"uninstalled, and not all":  {true, "Namespace demo", events.Normal("Uninstalled", "retained: Namespace demo")},
-		"deleted without uninstall": {false, "", events.Normal("Released", "no longer managed; all objects are retained")},
+		"uninstalled":                       {true, "", events.Normal("Uninstalled", "all objects were deleted")},
+		"uninstalled with retained objects": {true, "Namespace demo", events.Normal("Uninstalled", "retained: Namespace demo")},
+		"deleted without uninstall":         {false, "", events.Normal("Released", "no longer managed; all objects are retained")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if diff := cmp.Diff(tt.want, removalEvent(tt.uninstalled, tt.kept)); diff != "" {

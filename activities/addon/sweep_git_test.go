@@ -14,7 +14,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// push commits a file to the repository in dir, which it makes if there is none.
+// push commits a file to the repository in dir, which it initializes if necessary.
 func push(t *testing.T, dir, name, content string) {
 	t.Helper()
 	file := filepath.Join(dir, name)
@@ -25,7 +25,7 @@ func push(t *testing.T, dir, name, content string) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"init", "--quiet"}, {"add", "--all"}, {"commit", "--quiet", "--message=change"}} {
-		cmd := exec.CommandContext(t.Context(), "git", args...) // #nosec G204 -- of the test
+		cmd := exec.CommandContext(t.Context(), "git", args...) // #nosec G204 -- fixed test arguments
 		cmd.Dir = dir
 		cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL=/dev/null", "GIT_CONFIG_SYSTEM=/dev/null",
 			"GIT_AUTHOR_NAME=a", "GIT_AUTHOR_EMAIL=a@example.com", "GIT_COMMITTER_NAME=a", "GIT_COMMITTER_EMAIL=a@example.com")
@@ -45,9 +45,9 @@ func TestAPushWakesTheAddonsWhoseFoldersItChanges(t *testing.T) {
 		push(t, repo, name+"/all.yaml", object(name, "red"))
 	}
 	for _, name := range []string{"shop", "web"} {
-		a := told(name)
+		a := syncedAddon(name)
 		a.Spec = addons.AddonSpec{Namespace: namespace, Source: addons.AddonSource{Git: &addons.GitSource{Repo: repo, Path: name}}}
-		write(t, l, a)
+		recordObserved(t, l, a)
 		all = append(all, a)
 	}
 	s, w := sweepOf(t, l, all)
@@ -63,7 +63,7 @@ func TestAPushWakesTheAddonsWhoseFoldersItChanges(t *testing.T) {
 			if got := run(t, s); got.Problem != "" || got.Woken != len(step.woken) {
 				t.Errorf("the result is %+v", got)
 			}
-			if diff := cmp.Diff(step.woken, w.took()); diff != "" {
+			if diff := cmp.Diff(step.woken, w.drain()); diff != "" {
 				t.Errorf("woken (-want +got):\n%s", diff)
 			}
 		})

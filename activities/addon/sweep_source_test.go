@@ -29,13 +29,13 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// repository serves versions of one chart, and remembers how it was asked for them.
+// repository serves versions of one chart and records the requests.
 type repository struct {
 	*httptest.Server
 
-	mu    sync.Mutex
-	files map[string][]byte
-	asked []string
+	mu       sync.Mutex
+	files    map[string][]byte
+	requests []string
 }
 
 func newRepository(t *testing.T, versions ...string) *repository {
@@ -54,7 +54,7 @@ func (r *repository) ServeHTTP(w http.ResponseWriter, in *http.Request) {
 	if in.Header.Get("If-None-Match") != "" {
 		how = "if changed"
 	}
-	r.asked = append(r.asked, strings.TrimPrefix(in.URL.Path, "/")+" "+how)
+	r.requests = append(r.requests, strings.TrimPrefix(in.URL.Path, "/")+" "+how)
 	r.mu.Unlock()
 	if !is {
 		http.NotFound(w, in)
@@ -81,16 +81,16 @@ func (r *repository) publish(t *testing.T, versions ...string) {
 	r.files["/index.yaml"] = []byte(index)
 }
 
-// took are the requests since the last call.
-func (r *repository) took() []string {
+// drain returns the requests since the last call.
+func (r *repository) drain() []string {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	asked := r.asked
-	r.asked = nil
-	return asked
+	requests := r.requests
+	r.requests = nil
+	return requests
 }
 
-// looker is a real one, for a namespace of its own. now is the clock of what it fetches.
+// looker returns a real Looker and a new namespace. now is the chart fetcher's clock.
 func looker(t *testing.T, now func() time.Time) (l *look.Looker, namespace string) {
 	t.Helper()
 	config := localtest.ControlPlane(t)
@@ -115,8 +115,8 @@ func looker(t *testing.T, now func() time.Time) (l *look.Looker, namespace strin
 	}, namespace
 }
 
-// write makes the status of an add-on tell what is to be seen of it, which is kept.
-func write(t *testing.T, l *look.Looker, a *addons.Addon) {
+// recordObserved stores an add-on's render and sets its status to the observed state.
+func recordObserved(t *testing.T, l *look.Looker, a *addons.Addon) {
 	t.Helper()
 	now, err := l.Look(t.Context(), a)
 	if err != nil {
@@ -135,37 +135,37 @@ func write(t *testing.T, l *look.Looker, a *addons.Addon) {
 
 func TestASweepAsksARepositoryOnceForAllThatShareIt(t *testing.T) {
 	shop := newRepository(t, "1.0.0")
-	now := time.Now() // it stands still: what was fetched stays fresh however long a step takes
+	now := time.Now() // frozen, so that cached downloads stay fresh however long a step takes
 	l, namespace := looker(t, func() time.Time { return now })
 	var all []*addons.Addon
 	for i := range 10 {
-		a := told(fmt.Sprintf("web-%d", i))
+		a := syncedAddon(fmt.Sprintf("web-%d", i))
 		version := "1.0.0"
 		if i < 3 {
 			version = "^1.0.0"
 		}
 		a.Spec = addons.AddonSpec{Namespace: namespace, Source: addons.AddonSource{Helm: &addons.HelmSource{Repo: shop.URL, Chart: "web", Version: version}}}
-		write(t, l, a)
+		recordObserved(t, l, a)
 		all = append(all, a)
 	}
-	if diff := cmp.Diff([]string{"index.yaml whole", "web-1.0.0.tgz whole"}, shop.took()); diff != "" {
+	if diff := cmp.Diff([]string{"index.yaml whole", "web-1.0.0.tgz whole"}, shop.drain()); diff != "" {
 		t.Fatalf("asked for (-want +got):\n%s", diff)
 	}
 	s, w := sweepOf(t, l, all)
 	for _, step := range []struct {
-		what         string
-		do           func()
-		woken, asked []string
+		what            string
+		do              func()
+		woken, requests []string
 	}{
-		{what: "nothing moved", asked: []string{"index.yaml if changed"}},
+		{what: "nothing moved", requests: []string{"index.yaml if changed"}},
 		{
-			what:  "a version came that three of them want",
-			do:    func() { shop.publish(t, "1.0.0", "1.1.0") },
-			woken: []string{"web-0", "web-1", "web-2"},
-			asked: []string{"index.yaml if changed", "web-1.1.0.tgz whole"},
+			what:     "a new version matches three ranges",
+			do:       func() { shop.publish(t, "1.0.0", "1.1.0") },
+			woken:    []string{"web-0", "web-1", "web-2"},
+			requests: []string{"index.yaml if changed", "web-1.1.0.tgz whole"},
 		},
 		{
-			what: "somebody made an object that is planned",
+			what: "a planned object was created externally",
 			do: func() {
 				shop.publish(t, "1.0.0")
 				o := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "web-7"}}
@@ -173,22 +173,22 @@ func TestASweepAsksARepositoryOnceForAllThatShareIt(t *testing.T) {
 					t.Fatal(err)
 				}
 			},
-			woken: []string{"web-7"},
-			asked: []string{"index.yaml if changed"},
+			woken:    []string{"web-7"},
+			requests: []string{"index.yaml if changed"},
 		},
 	} {
 		t.Run(step.what, func(t *testing.T) {
-			now = now.Add(time.Minute) // so that what was fetched is not fresh
+			now = now.Add(time.Minute) // expire the cached downloads
 			if step.do != nil {
 				step.do()
 			}
 			if got := run(t, s); got.Problem != "" || got.Woken != len(step.woken) {
 				t.Errorf("the result is %+v", got)
 			}
-			if diff := cmp.Diff(step.woken, w.took()); diff != "" {
+			if diff := cmp.Diff(step.woken, w.drain()); diff != "" {
 				t.Errorf("woken (-want +got):\n%s", diff)
 			}
-			if diff := cmp.Diff(step.asked, shop.took()); diff != "" {
+			if diff := cmp.Diff(step.requests, shop.drain()); diff != "" {
 				t.Errorf("asked for (-want +got):\n%s", diff)
 			}
 		})

@@ -25,7 +25,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// workflows are those of a test: they record whose was woken.
+// workflows is a fake that records which workflows were signalled.
 type workflows struct {
 	mu     sync.Mutex
 	woken  []string
@@ -59,8 +59,8 @@ func (w *workflows) ListAddonsRunning(context.Context) (map[string]bool, error) 
 	return w.listed, nil
 }
 
-// took are the names of those that were woken since the last call.
-func (w *workflows) took() []string {
+// drain returns the names of the add-ons that were signalled since the last call.
+func (w *workflows) drain() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	woken := w.woken
@@ -69,26 +69,26 @@ func (w *workflows) took() []string {
 	return woken
 }
 
-// looks answers by the name of the add-on; by default it sees what seen says.
-type looks struct {
+// fakeLooker returns a result by add-on name. The default is observed().
+type fakeLooker struct {
 	mu     sync.Mutex
 	at     []string
 	fail   map[string]error
 	others map[string]*look.Look
 }
 
-func (l *looks) Look(_ context.Context, a *addons.Addon) (*look.Look, error) {
+func (l *fakeLooker) Look(_ context.Context, a *addons.Addon) (*look.Look, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.at = append(l.at, a.Name)
 	if other, ok := l.others[a.Name]; ok {
 		return other, nil
 	}
-	return seen(), l.fail[a.Name]
+	return observed(), l.fail[a.Name]
 }
 
-// seen is a look at an add-on with nothing to do.
-func seen(change ...func(*look.Look)) *look.Look {
+// observed returns the Look of an add-on with nothing to do.
+func observed(change ...func(*look.Look)) *look.Look {
 	l := &look.Look{
 		Render: kept.Render{Revision: "web-1.0.0", Version: "1.0.0", Digest: "sha256:1", Content: "c1"},
 		Plan:   &plan.Plan{Hash: "h1"},
@@ -100,8 +100,8 @@ func seen(change ...func(*look.Look)) *look.Look {
 	return l
 }
 
-// told is an add-on whose status tells what seen saw.
-func told(name string, change ...func(*addons.Addon)) *addons.Addon {
+// syncedAddon returns an add-on whose status matches observed().
+func syncedAddon(name string, change ...func(*addons.Addon)) *addons.Addon {
 	a := &addons.Addon{
 		ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name), Finalizers: []string{addons.Finalizer}},
 		Status: addons.AddonStatus{
@@ -120,15 +120,15 @@ func in(p addons.Phase) func(*addons.Addon) {
 	return func(a *addons.Addon) { a.Status.Phase = p }
 }
 
-// retried is an add-on that is tried again.
+// retried puts an add-on into Error with a scheduled retry.
 func retried(a *addons.Addon) {
 	a.Status.Phase, a.Status.NextTry = addons.PhaseError, &metav1.Time{Time: metav1.Now().Add(time.Minute)}
 }
 
-// begun is of an add-on that failed in a sync.
-func begun(a *addons.Addon) { a.Status.Sync = &addons.SyncProgress{ID: "s", Hash: "c1"} }
+// midSync gives an add-on an unfinished sync.
+func midSync(a *addons.Addon) { a.Status.Sync = &addons.SyncProgress{ID: "s", Hash: "c1"} }
 
-// sweepOf looks at the objects, whose workflows run but for those named in idle.
+// sweepOf returns a Sweep over objects. Their workflows are listed as running, except those named in idle.
 func sweepOf(t *testing.T, l addon.Looker, objects []*addons.Addon, idle ...string) (*addon.Sweep, *workflows) {
 	t.Helper()
 	scheme, err := kube.Scheme()
@@ -158,16 +158,16 @@ func run(t *testing.T, s *addon.Sweep) wire.AddonSweepResult {
 
 func TestASweepLooksAtThoseThatItMayHaveNewsFor(t *testing.T) {
 	deleted := func(a *addons.Addon) { a.DeletionTimestamp = &metav1.Time{Time: metav1.Now().Time} }
-	l := &looks{}
+	l := &fakeLooker{}
 	s, w := sweepOf(t, l, []*addons.Addon{
-		told("synced"), told("out-of-sync", in(addons.PhaseOutOfSync)), told("blocked", in(addons.PhaseBlocked)),
-		told("syncing", in(addons.PhaseSyncing)), told("uninstalling", in(addons.PhaseUninstalling), deleted),
-		told("error", retried, begun), told("pending", in(addons.PhasePending)), told("new", in("")),
-		told("deleted", deleted),
-		told("suspended", func(a *addons.Addon) { a.Spec.Suspend = true }),
-		told("paused", func(a *addons.Addon) { a.Annotations = map[string]string{addons.AnnotationPaused: "true"} }),
-		told("idle"), told("just-begun", in("")), told("just-parked"),
-		told("released", deleted, func(a *addons.Addon) { a.Finalizers = []string{"example.com/hold"} }),
+		syncedAddon("synced"), syncedAddon("out-of-sync", in(addons.PhaseOutOfSync)), syncedAddon("blocked", in(addons.PhaseBlocked)),
+		syncedAddon("syncing", in(addons.PhaseSyncing)), syncedAddon("uninstalling", in(addons.PhaseUninstalling), deleted),
+		syncedAddon("error", retried, midSync), syncedAddon("pending", in(addons.PhasePending)), syncedAddon("new", in("")),
+		syncedAddon("deleted", deleted),
+		syncedAddon("suspended", func(a *addons.Addon) { a.Spec.Suspend = true }),
+		syncedAddon("paused", func(a *addons.Addon) { a.Annotations = map[string]string{addons.AnnotationPaused: "true"} }),
+		syncedAddon("idle"), syncedAddon("just-begun", in("")), syncedAddon("just-parked"),
+		syncedAddon("released", deleted, func(a *addons.Addon) { a.Finalizers = []string{"example.com/hold"} }),
 	}, "idle", "just-begun", "just-parked", "released")
 	w.open = map[string]bool{"just-begun": true, "just-parked": true}
 	got := run(t, s)
@@ -176,10 +176,10 @@ func TestASweepLooksAtThoseThatItMayHaveNewsFor(t *testing.T) {
 	}
 	slices.Sort(l.at)
 	if diff := cmp.Diff([]string{"blocked", "error", "just-parked", "out-of-sync", "synced"}, l.at); diff != "" {
-		t.Errorf("looked at (-want +got):\n%s", diff)
+		t.Errorf("checked (-want +got):\n%s", diff)
 	}
-	// Nothing blocks the one that says so.
-	if diff := cmp.Diff([]string{"blocked", "idle"}, w.took()); diff != "" {
+	// The add-on named "blocked" is signalled because it is no longer blocked.
+	if diff := cmp.Diff([]string{"blocked", "idle"}, w.drain()); diff != "" {
 		t.Errorf("woken (-want +got):\n%s", diff)
 	}
 }
@@ -191,47 +191,47 @@ func TestASweepWakesThoseThatDiffer(t *testing.T) {
 	warns := func(a *addons.Addon) { a.Status.Warning = " ConfigMap a is not deleted yet" }
 	planned := func(a *addons.Addon) { a.Status.Phase, a.Status.Plan.Hash = addons.PhaseOutOfSync, "h1" }
 	for name, test := range map[string]struct {
-		status func(*addons.Addon)
-		seen   *look.Look
-		woken  bool
+		status   func(*addons.Addon)
+		observed *look.Look
+		woken    bool
 	}{
-		"nothing moved":                        {seen: seen()},
-		"a warning came":                       {seen: seen(warned), woken: true},
-		"it stands":                            {status: warns, seen: seen(warned)},
-		"it went":                              {status: warns, seen: seen(), woken: true},
-		"words about health moved":             {seen: seen(func(l *look.Look) { l.Health.Message = "as ever" })},
-		"there is something to do":             {seen: seen(toDo), woken: true},
-		"the plan that waits is the same":      {status: planned, seen: seen(toDo)},
-		"the plan that waits is another":       {status: planned, seen: seen(toDo, func(l *look.Look) { l.Plan.Hash = "h2" }), woken: true},
-		"the plan that waits has been done":    {status: planned, seen: seen(), woken: true},
-		"the source has another revision":      {seen: seen(func(l *look.Look) { l.Render.Revision = "web-1.0.1" }), woken: true},
-		"a version has another archive":        {seen: seen(func(l *look.Look) { l.Render.Digest = "sha256:2" }), woken: true},
-		"other content needs no write":         {seen: seen(func(l *look.Look) { l.Render.Content = "c2" }), woken: true},
-		"other content waits with its plan":    {status: planned, seen: seen(toDo, func(l *look.Look) { l.Render.Content = "c2" })},
-		"health moved":                         {seen: seen(func(l *look.Look) { l.Health.Status = addons.HealthDegraded }), woken: true},
-		"an object has become somebody else's": {status: planned, seen: seen(toDo, blocked), woken: true},
-		"it is still blocked":                  {status: func(a *addons.Addon) { planned(a); in(addons.PhaseBlocked)(a) }, seen: seen(toDo, blocked)},
+		"nothing moved":                        {observed: observed()},
+		"a warning appeared":                   {observed: observed(warned), woken: true},
+		"the warning persists":                 {status: warns, observed: observed(warned)},
+		"the warning was resolved":             {status: warns, observed: observed(), woken: true},
+		"only the health message changed":      {observed: observed(func(l *look.Look) { l.Health.Message = "as ever" })},
+		"there is something to do":             {observed: observed(toDo), woken: true},
+		"the pending plan is unchanged":        {status: planned, observed: observed(toDo)},
+		"the pending plan changed":             {status: planned, observed: observed(toDo, func(l *look.Look) { l.Plan.Hash = "h2" }), woken: true},
+		"the pending plan is no longer needed": {status: planned, observed: observed(), woken: true},
+		"the source has another revision":      {observed: observed(func(l *look.Look) { l.Render.Revision = "web-1.0.1" }), woken: true},
+		"a version has another archive":        {observed: observed(func(l *look.Look) { l.Render.Digest = "sha256:2" }), woken: true},
+		"other content needs no write":         {observed: observed(func(l *look.Look) { l.Render.Content = "c2" }), woken: true},
+		"other content waits with its plan":    {status: planned, observed: observed(toDo, func(l *look.Look) { l.Render.Content = "c2" })},
+		"health moved":                         {observed: observed(func(l *look.Look) { l.Health.Status = addons.HealthDegraded }), woken: true},
+		"an object has another owner now":      {status: planned, observed: observed(toDo, blocked), woken: true},
+		"it is still blocked":                  {status: func(a *addons.Addon) { planned(a); in(addons.PhaseBlocked)(a) }, observed: observed(toDo, blocked)},
 		"it still waits for its adoption": {
-			status: func(a *addons.Addon) { planned(a); in(addons.PhaseBlocked)(a) },
-			seen:   seen(toDo, func(l *look.Look) { l.Adopts = "it changes one" }),
+			status:   func(a *addons.Addon) { planned(a); in(addons.PhaseBlocked)(a) },
+			observed: observed(toDo, func(l *look.Look) { l.Adopts = "it changes one" }),
 		},
-		"nothing blocks it any more": {status: func(a *addons.Addon) { planned(a); in(addons.PhaseBlocked)(a) }, seen: seen(toDo), woken: true},
+		"nothing blocks it any more": {status: func(a *addons.Addon) { planned(a); in(addons.PhaseBlocked)(a) }, observed: observed(toDo), woken: true},
 		"a revision longer than a status holds": {
 			status: func(a *addons.Addon) {
 				a.Status.Revision = strings.Repeat("r", 1000)
 				a.Status.Fit()
 			},
-			seen: seen(func(l *look.Look) { l.Render.Revision = strings.Repeat("r", 1000) }),
+			observed: observed(func(l *look.Look) { l.Render.Revision = strings.Repeat("r", 1000) }),
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := told("web")
+			a := syncedAddon("web")
 			if test.status != nil {
 				test.status(a)
 			}
-			s, w := sweepOf(t, &looks{others: map[string]*look.Look{"web": test.seen}}, []*addons.Addon{a})
+			s, w := sweepOf(t, &fakeLooker{others: map[string]*look.Look{"web": test.observed}}, []*addons.Addon{a})
 			got := run(t, s)
-			if woken := len(w.took()) == 1; woken != test.woken || got.Woken == 1 != test.woken {
+			if woken := len(w.drain()) == 1; woken != test.woken || got.Woken == 1 != test.woken {
 				t.Errorf("woken: %v, result %+v, want woken: %v", woken, got, test.woken)
 			}
 		})
@@ -239,14 +239,14 @@ func TestASweepWakesThoseThatDiffer(t *testing.T) {
 }
 
 func TestOneThatCannotBeLookedAtIsWokenAndKeepsNoOtherFromIt(t *testing.T) {
-	l := &looks{
+	l := &fakeLooker{
 		fail:   map[string]error{"a": errors.New("its repository is https://user:secret@charts.example.com"), "b": errors.New("no")},
-		others: map[string]*look.Look{"d": seen(func(l *look.Look) { l.Writes = 1 })},
+		others: map[string]*look.Look{"d": observed(func(l *look.Look) { l.Writes = 1 })},
 	}
-	s, w := sweepOf(t, l, []*addons.Addon{told("a"), told("b"), told("c"), told("d")})
+	s, w := sweepOf(t, l, []*addons.Addon{syncedAddon("a"), syncedAddon("b"), syncedAddon("c"), syncedAddon("d")})
 	s.Parallel = 1
 	got := run(t, s)
-	if diff := cmp.Diff([]string{"a", "b", "d"}, w.took()); diff != "" {
+	if diff := cmp.Diff([]string{"a", "b", "d"}, w.drain()); diff != "" {
 		t.Errorf("woken (-want +got):\n%s", diff)
 	}
 	want := wire.AddonSweepResult{Addons: 4, Woken: 3, Problem: "2 errors; first: check add-on a: its repository is https://***@charts.example.com"}
@@ -256,41 +256,41 @@ func TestOneThatCannotBeLookedAtIsWokenAndKeepsNoOtherFromIt(t *testing.T) {
 }
 
 func TestASweepWakesWhatDependsOnItself(t *testing.T) {
-	circled := in(addons.PhaseError) // which is not tried again by itself
-	l := &looks{fail: map[string]error{"d": errors.New("no")}}
-	s, w := sweepOf(t, l, []*addons.Addon{told("a", retried, begun), told("b", circled, begun), told("c"), told("d", circled)})
+	inCycle := in(addons.PhaseError) // no retry is scheduled
+	l := &fakeLooker{fail: map[string]error{"d": errors.New("no")}}
+	s, w := sweepOf(t, l, []*addons.Addon{syncedAddon("a", retried, midSync), syncedAddon("b", inCycle, midSync), syncedAddon("c"), syncedAddon("d", inCycle)})
 	got := run(t, s)
-	if diff := cmp.Diff([]string{"b", "d"}, w.took()); diff != "" || got.Problem != "" {
+	if diff := cmp.Diff([]string{"b", "d"}, w.drain()); diff != "" || got.Problem != "" {
 		t.Errorf("problem %q, woken (-want +got):\n%s", got.Problem, diff)
 	}
 }
 
 func TestASweepHasFailuresTriedAgainThatMayGoWellNow(t *testing.T) {
-	l := &looks{
+	l := &fakeLooker{
 		fail: map[string]error{"unseen": errors.New("the chart has no version 9"), "begun-unseen": errors.New("file x, line 3")},
 		others: map[string]*look.Look{
-			"committed": seen(func(l *look.Look) { l.Render.Content = "c2" }),
-			"reworded":  seen(func(l *look.Look) { l.Render.Revision, l.Render.Digest = "web-1.0.1", "sha256:2" }),
-			"half-done": seen(func(l *look.Look) { l.Writes = 2 }),
+			"committed": observed(func(l *look.Look) { l.Render.Content = "c2" }),
+			"reworded":  observed(func(l *look.Look) { l.Render.Revision, l.Render.Digest = "web-1.0.1", "sha256:2" }),
+			"half-done": observed(func(l *look.Look) { l.Writes = 2 }),
 		},
 	}
 	s, w := sweepOf(t, l, []*addons.Addon{
-		told("seen-again", retried), told("unseen", retried), told("begun-unseen", retried, begun),
-		told("committed", retried, begun), told("reworded", retried, begun), told("half-done", retried, begun),
+		syncedAddon("seen-again", retried), syncedAddon("unseen", retried), syncedAddon("begun-unseen", retried, midSync),
+		syncedAddon("committed", retried, midSync), syncedAddon("reworded", retried, midSync), syncedAddon("half-done", retried, midSync),
 	})
 	got := run(t, s)
 	slices.Sort(w.moved)
 	if diff := cmp.Diff([]string{"committed", "seen-again"}, w.moved); diff != "" {
 		t.Errorf("tried again (-want +got):\n%s", diff)
 	}
-	// The others say themselves what is wrong.
-	if diff := cmp.Diff(wire.AddonSweepResult{Addons: 6, Woken: 2}, got); diff != "" || len(w.took()) > 0 {
+	// The other add-ons report their errors in their own statuses.
+	if diff := cmp.Diff(wire.AddonSweepResult{Addons: 6, Woken: 2}, got); diff != "" || len(w.drain()) > 0 {
 		t.Errorf("woken %v, the result (-want +got):\n%s", w.woken, diff)
 	}
 }
 
 func TestASweepKeepsTheKey(t *testing.T) {
-	s, _ := sweepOf(t, &looks{}, []*addons.Addon{told("a")})
+	s, _ := sweepOf(t, &fakeLooker{}, []*addons.Addon{syncedAddon("a")})
 	s.KeepKey = func(context.Context) error { return errors.New("it has another key") }
 	if diff := cmp.Diff(wire.AddonSweepResult{Addons: 1, Problem: "it has another key"}, run(t, s)); diff != "" {
 		t.Errorf("the result (-want +got):\n%s", diff)
@@ -298,24 +298,24 @@ func TestASweepKeepsTheKey(t *testing.T) {
 }
 
 func TestASweepThatIsEndedWakesNobody(t *testing.T) {
-	s, w := sweepOf(t, &looks{fail: map[string]error{"a": context.Canceled}}, []*addons.Addon{told("a")})
+	s, w := sweepOf(t, &fakeLooker{fail: map[string]error{"a": context.Canceled}}, []*addons.Addon{syncedAddon("a")})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	s.Client = ignorant{s.Client}
-	if _, err := s.SweepAddons(ctx); !errors.Is(err, context.Canceled) || len(w.took()) > 0 {
+	s.Client = uncancellableReader{s.Client}
+	if _, err := s.SweepAddons(ctx); !errors.Is(err, context.Canceled) || len(w.drain()) > 0 {
 		t.Errorf("it ended with %v", err)
 	}
 }
 
-// ignorant is a cache: it answers whether or not it is waited for.
-type ignorant struct{ client.Reader }
+// uncancellableReader ignores cancellation, like a cache.
+type uncancellableReader struct{ client.Reader }
 
-func (i ignorant) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+func (i uncancellableReader) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	return i.Reader.List(context.WithoutCancel(ctx), list, options...)
 }
 
 func TestWhatTemporalRefusesIsAProblem(t *testing.T) {
-	s, w := sweepOf(t, &looks{}, []*addons.Addon{told("a")}, "a")
+	s, w := sweepOf(t, &fakeLooker{}, []*addons.Addon{syncedAddon("a")}, "a")
 	w.fail = errors.New("not now")
 	if got := run(t, s); got.Started != 0 || !strings.Contains(got.Problem, "not now") {
 		t.Errorf("the result is %+v", got)

@@ -42,7 +42,7 @@ func TestFirstSyncAndAResyncThatWritesNothing(t *testing.T) {
 		t.Errorf("second preview (-want +got):\n%s", diff)
 	}
 	if n := w.writes.Load(); n != 0 {
-		t.Errorf("a look that finds nothing to do made %d writes", n)
+		t.Errorf("a preview with nothing to do made %d writes", n)
 	}
 }
 
@@ -91,7 +91,7 @@ func TestCrashAfterTheUnionOrphansNothing(t *testing.T) {
 	w.source.all = append(w.source.all, configMap("b", "red"))
 	p := w.preview()
 	w.begin(p)
-	w.apply(p, wire.PartAll) // and nobody hears of it
+	w.apply(p, wire.PartAll) // the result is lost, as in a crash
 	w.source.all = w.source.all[:1]
 	p, done := w.synced()
 	if done.Deleted != 1 || w.live(configMap("b", "")) != nil {
@@ -274,7 +274,7 @@ func TestPlanThatWaitsIsStoredOnce(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{ManualSync: true}, configMap("a", "blue"))
 	first := w.preview()
 	w.status(func(s *addons.AddonStatus) { s.Sets.Plan, s.Sets.Inventory = first.Plan, first.Inventory })
-	second := w.preview() // of another inventory
+	second := w.preview() // based on a different inventory
 	if second.PlanHash != first.PlanHash || second.Inventory != first.Inventory {
 		t.Fatalf("first %+v, second %+v", first, second)
 	}

@@ -32,10 +32,10 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// canary is in Secrets and values, and must be nowhere else.
+// canary is a secret value that must never leak from Secrets and values.
 const canary = "c4nary-in-a-cage"
 
-// world is an add-on on the real API server, whose source is texts.
+// world is an add-on on a real API server, with a fake source.
 type world struct {
 	*addon.Activities
 
@@ -44,7 +44,7 @@ type world struct {
 	ns     string
 	ref    wire.AddonRef
 	source *texts
-	// writes counts the requests that keep something.
+	// writes counts write requests, excluding dry runs.
 	writes *atomic.Int64
 }
 
@@ -75,7 +75,7 @@ func newWorld(t *testing.T, spec addons.AddonSpec, rendered ...string) *world {
 	}
 	spec.Source = addons.AddonSource{Git: &addons.GitSource{Repo: "https://git.test/shop", Path: "shop"}}
 	o := &addons.Addon{Spec: spec}
-	o.Name = w.ns // cluster-scoped, and this test's own
+	o.Name = w.ns // cluster-scoped, so unique to this test
 	o.Finalizers = []string{addons.Finalizer}
 	w.must(w.admin.Create(t.Context(), o))
 	w.ref = wire.AddonRef{Name: o.Name, UID: string(o.UID)}
@@ -93,7 +93,7 @@ func (w *world) release() {
 	}
 }
 
-// counter counts writes that are no dry runs.
+// counter counts write requests, excluding dry runs.
 type counter struct {
 	http.RoundTripper
 
@@ -107,13 +107,13 @@ func (c *counter) RoundTrip(r *http.Request) (*http.Response, error) {
 	return c.RoundTripper.RoundTrip(r)
 }
 
-// texts are a source. NS stands for the namespace of the test.
+// texts is a fake source that renders fixed manifests. NS stands for the test's namespace.
 type texts struct {
 	addon, ns string
 	all       []string
 	secrets   [][]byte
 	partial   string
-	// broken is another add-on, which cannot be rendered.
+	// broken names another add-on, whose render fails.
 	broken string
 }
 
@@ -125,7 +125,7 @@ func (s *texts) Render(_ context.Context, a *addons.Addon, known ...kept.Render)
 	case s.broken:
 		return source.Rendered{}, errors.New("no such chart")
 	default:
-		return source.Rendered{}, nil // of another test
+		return source.Rendered{}, nil // another test's add-on
 	}
 	sum := sha256.Sum256([]byte(strings.Join(s.all, "\n---\n")))
 	out := source.Rendered{Secrets: s.secrets, Partial: s.partial, Known: -1}
@@ -200,7 +200,7 @@ func (w *world) preview() wire.AddonPreview {
 	w.t.Helper()
 	p, err := w.Preview(w.t.Context(), wire.AddonPreviewInput{Addon: w.ref, Generation: w.object().Generation})
 	w.must(err)
-	w.quiet(p)
+	w.assertNoSecret(p)
 	return p
 }
 
@@ -217,7 +217,7 @@ func (w *world) apply(p wire.AddonPreview, part string) wire.AddonApplied {
 	w.t.Helper()
 	done, err := w.Apply(w.t.Context(), wire.AddonApplyInput{Addon: w.ref, Plan: p.Plan, Part: part})
 	w.must(err)
-	w.quiet(done)
+	w.assertNoSecret(done)
 	return done
 }
 
@@ -233,7 +233,7 @@ func (w *world) end(p wire.AddonPreview, done wire.AddonApplied) {
 	})
 }
 
-// synced does a whole sync without hooks.
+// synced runs a complete sync without hooks.
 func (w *world) synced() (wire.AddonPreview, wire.AddonApplied) {
 	w.t.Helper()
 	p := w.preview()
@@ -243,17 +243,17 @@ func (w *world) synced() (wire.AddonPreview, wire.AddonApplied) {
 	return p, done
 }
 
-// quiet fails the test if the canary is in v.
-func (w *world) quiet(v any) {
+// assertNoSecret fails the test if v contains the canary.
+func (w *world) assertNoSecret(v any) {
 	w.t.Helper()
 	text, err := json.Marshal(v)
 	w.must(err)
 	if strings.Contains(string(text), canary) {
-		w.t.Errorf("it tells a secret: %s", text)
+		w.t.Errorf("a secret leaked: %s", text)
 	}
 }
 
-// live is the object of text, nil if there is none.
+// live returns the live object for a manifest, or nil.
 func (w *world) live(text string) *unstructured.Unstructured {
 	w.t.Helper()
 	objects, err := manifest.Parse("test.yaml", []byte(strings.ReplaceAll(text, "NS", w.ns)))
@@ -268,7 +268,7 @@ func (w *world) live(text string) *unstructured.Unstructured {
 	return o
 }
 
-// make creates the object of text as somebody else.
+// make creates an object as another field manager.
 func (w *world) make(text string) {
 	w.t.Helper()
 	objects, err := manifest.Parse("test.yaml", []byte(strings.ReplaceAll(text, "NS", w.ns)))
@@ -276,7 +276,7 @@ func (w *world) make(text string) {
 	w.must(w.admin.Create(w.t.Context(), objects[0].Unstructured, client.FieldOwner("somebody")))
 }
 
-// patch changes the object of text as somebody else.
+// patch patches an object as another field manager.
 func (w *world) patch(text, json string) {
 	w.t.Helper()
 	w.must(w.admin.Patch(w.t.Context(), w.live(text), client.RawPatch(types.MergePatchType, []byte(json)), client.FieldOwner("somebody")))
@@ -289,7 +289,7 @@ func (w *world) must(err error) {
 	}
 }
 
-// configMap with one value.
+// configMap returns the manifest of a ConfigMap with one value.
 func configMap(name, value string) string {
 	return `
 apiVersion: v1

@@ -34,7 +34,7 @@ func TestApply(t *testing.T) {
 			t.Errorf("unchanged: %s", diff)
 		}
 	})
-	t.Run("an interrupted sync goes on by the same plan", func(t *testing.T) {
+	t.Run("an interrupted sync resumes with the same plan", func(t *testing.T) {
 		w := newWorld(t, blue, other)
 		p := w.plan()
 		_, err := w.Apply(t.Context(), w.Request, p, w.Set.Objects[:1])
@@ -45,7 +45,7 @@ func TestApply(t *testing.T) {
 			t.Error(diff)
 		}
 	})
-	t.Run("what moved is not written, and told", func(t *testing.T) {
+	t.Run("a changed object is reported and not written", func(t *testing.T) {
 		w := newWorld(t, blue, other)
 		w.synced()
 		w.render(green, other)
@@ -60,7 +60,7 @@ func TestApply(t *testing.T) {
 			t.Errorf("color %v", got)
 		}
 	})
-	t.Run("what was made meanwhile is not taken", func(t *testing.T) {
+	t.Run("an object created after planning is not overwritten", func(t *testing.T) {
 		w := newWorld(t, blue)
 		p := w.plan()
 		theirs := strings.Replace(blue, "blue", "red", 1)
@@ -94,14 +94,14 @@ func TestApply(t *testing.T) {
 		w := newWorld(t, kind, gadget)
 		t.Cleanup(func() { w.must(client.IgnoreNotFound(w.c.Delete(context.Background(), newWorldObject(w, kind)))) })
 		p := w.plan()
-		w.Mapper = &behind{ResettableRESTMapper: w.Mapper.(meta.ResettableRESTMapper), kind: "Gadget", resets: 3}
+		w.Mapper = &laggingMapper{ResettableRESTMapper: w.Mapper.(meta.ResettableRESTMapper), kind: "Gadget", resets: 3}
 		_, err := w.sync(p)
 		w.must(err)
 		if w.live(gadget) == nil {
 			t.Error("there is no gadget")
 		}
 	})
-	t.Run("a refused object is told by name, and the others of its stage are written", func(t *testing.T) {
+	t.Run("a rejected object is named, and the rest of its stage is written", func(t *testing.T) {
 		w := newWorld(t, blue, other)
 		p := w.plan()
 		w.render(strings.Replace(blue, "blue", "{no: string}", 1), other)
@@ -112,20 +112,20 @@ func TestApply(t *testing.T) {
 	})
 }
 
-// behind does not find a kind until it was reset some times.
-type behind struct {
+// laggingMapper does not find a kind until it has been reset a number of times.
+type laggingMapper struct {
 	meta.ResettableRESTMapper
 
 	kind   string
 	resets int
 }
 
-func (b *behind) Reset() {
+func (b *laggingMapper) Reset() {
 	b.resets--
 	b.ResettableRESTMapper.Reset()
 }
 
-func (b *behind) RESTMapping(gk schema.GroupKind, versions ...string) (*meta.RESTMapping, error) {
+func (b *laggingMapper) RESTMapping(gk schema.GroupKind, versions ...string) (*meta.RESTMapping, error) {
 	if gk.Kind == b.kind && b.resets > 0 {
 		return nil, &meta.NoKindMatchError{GroupKind: gk, SearchedVersions: versions}
 	}
@@ -142,7 +142,7 @@ func newWorldObject(w *world, text string) *unstructured.Unstructured {
 	return o
 }
 
-// TestRaces has somebody change things between review and apply.
+// TestRaces modifies objects between planning and applying.
 func TestRaces(t *testing.T) {
 	const races = 100
 	text := func(i int, color string) string {
@@ -179,7 +179,7 @@ spec:
 		}
 		all.Wait()
 	}
-	t.Run("what the plan would change has moved: all are refused", func(t *testing.T) {
+	t.Run("changes to planned fields fail every object", func(t *testing.T) {
 		w, p := prepare(t)
 		each(func(i int) { w.patch(text(i, ""), `{"metadata":{"annotations":{"color":"red"}}}`) })
 		_, err := w.sync(p)
@@ -193,7 +193,7 @@ spec:
 			}
 		})
 	})
-	t.Run("status and others' marks have moved: all are applied", func(t *testing.T) {
+	t.Run("changes to status and unrelated metadata fail no object", func(t *testing.T) {
 		w, p := prepare(t)
 		each(func(i int) {
 			w.patch(text(i, ""), `{"metadata":{"labels":{"seen-by":"somebody"},"annotations":{"note":"hello"}}}`)

@@ -16,7 +16,7 @@ import (
 )
 
 func TestPrune(t *testing.T) {
-	t.Run("what is rendered no more goes", func(t *testing.T) {
+	t.Run("an object that is no longer rendered is deleted", func(t *testing.T) {
 		w := newWorld(t, blue, other)
 		w.synced()
 		w.render(other)
@@ -25,7 +25,7 @@ func TestPrune(t *testing.T) {
 			t.Errorf("settings %v, other %v", w.live(blue), w.live(other))
 		}
 	})
-	t.Run("what was made anew meanwhile stays", func(t *testing.T) {
+	t.Run("an object recreated after planning is retained", func(t *testing.T) {
 		w := newWorld(t, blue, other)
 		w.synced()
 		w.render(other)
@@ -37,20 +37,20 @@ func TestPrune(t *testing.T) {
 			t.Errorf("error %v, live %v", err, w.live(blue))
 		}
 	})
-	t.Run("what keeps it from going is told", func(t *testing.T) {
+	t.Run("a blocking finalizer is reported", func(t *testing.T) {
 		w := newWorld(t, blue, other)
 		w.synced()
 		w.patch(blue, `{"metadata":{"finalizers":["example.com/wait"]}}`)
 		w.render(other)
-		told := make(chan string, 100)
-		w.Progress = func(words string) { told <- words }
+		progress := make(chan string, 100)
+		w.Progress = func(message string) { progress <- message }
 		p := w.plan()
 		failed := make(chan error, 1)
 		go func() { failed <- w.Applier.Prune(t.Context(), w.Request, p) }()
-		eventually.Until(t, "the finalizer is told of", func() bool {
+		eventually.Until(t, "the finalizer is reported", func() bool {
 			select {
-			case words := <-told:
-				return strings.Contains(words, "example.com/wait")
+			case message := <-progress:
+				return strings.Contains(message, "example.com/wait")
 			case <-time.After(10 * time.Millisecond):
 				return false
 			}
@@ -100,7 +100,7 @@ spec:
     spec: {restartPolicy: Never, containers: [{name: once, image: "once:1"}]}
 `
 	newer := strings.Replace(job, "once:1", "once:2", 1)
-	t.Run("not without leave", func(t *testing.T) {
+	t.Run("requires replacePolicy", func(t *testing.T) {
 		w := newWorld(t, job)
 		w.synced()
 		w.render(newer)
@@ -109,7 +109,7 @@ spec:
 			t.Errorf("error %v", err)
 		}
 	})
-	t.Run("deletes and makes it again", func(t *testing.T) {
+	t.Run("deletes and recreates the object", func(t *testing.T) {
 		w := newWorld(t, job)
 		w.synced()
 		before := w.live(job).GetUID()
@@ -126,20 +126,21 @@ spec:
 		before := w.live(database).GetUID()
 		w.render(strings.Replace(database, "storage: 1Gi", "storage: 2Gi", 1))
 		w.ReplaceAllowed = true
-		// The finalizer has the garbage collector take the pods' owner off. There is none here.
+		// The orphan finalizer asks the garbage collector to release the pods. None runs here, so the test
+		// removes it.
 		orphans := false
-		w.Progress = func(words string) {
-			if strings.Contains(words, metav1.FinalizerOrphanDependents) {
+		w.Progress = func(message string) {
+			if strings.Contains(message, metav1.FinalizerOrphanDependents) {
 				orphans = true
 				w.patch(database, `{"metadata":{"finalizers":null}}`)
 			}
 		}
 		w.synced()
 		if live := w.live(database); !orphans || live == nil || live.GetUID() == before {
-			t.Errorf("its pods stay: %v; live %v", orphans, live)
+			t.Errorf("pods orphaned: %v; live %v", orphans, live)
 		}
 	})
-	t.Run("goes on after it was deleted", func(t *testing.T) {
+	t.Run("resumes after the deletion", func(t *testing.T) {
 		w := newWorld(t, job)
 		w.synced()
 		w.render(newer)
@@ -148,7 +149,7 @@ spec:
 		w.delete(job)
 		eventually.Until(t, "the Job is gone", func() bool {
 			live := w.live(job)
-			if live != nil && len(live.GetFinalizers()) > 0 { // no controller takes them off here
+			if live != nil && len(live.GetFinalizers()) > 0 { // no controller removes them here
 				w.patch(job, `{"metadata":{"finalizers":null}}`)
 			}
 			return live == nil
@@ -194,7 +195,7 @@ func TestAdopt(t *testing.T) {
 	var live corev1.ConfigMap
 	w.must(w.c.Get(t.Context(), client.ObjectKey{Namespace: w.ns, Name: "settings"}, &live))
 	if live.Data["old"] != "" || live.Data["color"] != "blue" || live.Labels[addons.LabelAddon] != "shop" {
-		t.Errorf("what Helm had set and nobody renders is there still: %v, labels %v", live.Data, live.Labels)
+		t.Errorf("Helm's unrendered field was not removed: %v, labels %v", live.Data, live.Labels)
 	}
 	for _, e := range live.ManagedFields {
 		if e.Manager == "helm" {

@@ -23,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// world is a namespace of the real API server, and what an add-on is to have in it.
+// world is a namespace on a real API server, with an add-on's request for it.
 type world struct {
 	*apply.Applier
 	plan.Request
@@ -53,7 +53,7 @@ func newWorld(t *testing.T, texts ...string) *world {
 	return w
 }
 
-// render has the source render something else. NS stands for the namespace.
+// render replaces the rendered objects. NS stands for the namespace.
 func (w *world) render(texts ...string) {
 	w.t.Helper()
 	w.Set = manifest.Set{}
@@ -79,7 +79,7 @@ func (w *world) plan() *plan.Plan {
 	return p
 }
 
-// sync does all of p, and keeps the inventory.
+// sync applies and prunes p, and records the inventory.
 func (w *world) sync(p *plan.Plan) ([]apply.Done, error) {
 	done, err := w.Apply(w.t.Context(), w.Request, p, w.Set.Objects)
 	if err == nil {
@@ -94,7 +94,7 @@ func (w *world) sync(p *plan.Plan) ([]apply.Done, error) {
 	return done, err
 }
 
-// synced plans and does it.
+// synced plans and syncs.
 func (w *world) synced() []apply.Done {
 	w.t.Helper()
 	done, err := w.sync(w.plan())
@@ -102,7 +102,7 @@ func (w *world) synced() []apply.Done {
 	return done
 }
 
-// written are the names of those that were, in no order.
+// written returns the names of the objects that were written.
 func written(done []apply.Done) map[string]bool {
 	names := map[string]bool{}
 	for _, d := range done {
@@ -113,7 +113,7 @@ func written(done []apply.Done) map[string]bool {
 	return names
 }
 
-// live is the object of text as it is, nil if there is none.
+// live returns the live object for a manifest, or nil.
 func (w *world) live(text string) *unstructured.Unstructured {
 	w.t.Helper()
 	objects, err := manifest.Parse("test.yaml", []byte(strings.ReplaceAll(text, "NS", w.ns)))
@@ -128,7 +128,7 @@ func (w *world) live(text string) *unstructured.Unstructured {
 	return o
 }
 
-// patch changes the object of text as somebody else.
+// patch patches an object as another field manager.
 func (w *world) patch(text, json string, status ...bool) {
 	w.t.Helper()
 	o, p := w.live(text), client.RawPatch(types.MergePatchType, []byte(json))

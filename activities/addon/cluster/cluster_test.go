@@ -46,7 +46,7 @@ func TestTheAPIServerSeesTheIdentity(t *testing.T) {
 		t.Errorf("the dynamic client is (-want +got):\n%s", diff)
 	}
 	if w.config.Impersonate.UserName != "" {
-		t.Error("the access that was handed over acts as the identity now")
+		t.Error("Open modified the caller's config")
 	}
 }
 
@@ -66,13 +66,13 @@ func TestChartsAreToldWhatHelmTellsThem(t *testing.T) {
 	if err != nil || partial != "" {
 		t.Fatalf("partial %q, %v", partial, err)
 	}
-	if diff := cmp.Diff(helmTells(t, w.config), caps); diff != "" {
+	if diff := cmp.Diff(helmCapabilities(t, w.config), caps); diff != "" {
 		t.Errorf("(-Helm +here):\n%s", diff)
 	}
 }
 
-// helmTells has a chart print what Helm tells it of the cluster.
-func helmTells(t *testing.T, config *rest.Config) render.Capabilities {
+// helmCapabilities returns the capabilities that the helm program passes to a chart.
+func helmCapabilities(t *testing.T, config *rest.Config) render.Capabilities {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range map[string]string{
@@ -100,9 +100,9 @@ data: {told: {{ dict "kubeVersion" .Capabilities.KubeVersion.Version "apiVersion
 	if err := yaml.Unmarshal(out, &printed); err != nil {
 		t.Fatal(err)
 	}
-	var told render.Capabilities
-	if err := json.Unmarshal([]byte(printed.Data["told"]), &told); err != nil {
+	var caps render.Capabilities
+	if err := json.Unmarshal([]byte(printed.Data["told"]), &caps); err != nil {
 		t.Fatal(err)
 	}
-	return told
+	return caps
 }

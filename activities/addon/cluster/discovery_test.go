@@ -19,7 +19,7 @@ import (
 
 func TestTheAPIListIsAskedForOnceInHalfAMinute(t *testing.T) {
 	w := newWorld(t)
-	look := func() {
+	discover := func() {
 		if _, _, err := w.Capabilities(t.Context()); err != nil {
 			t.Error(err)
 		}
@@ -32,7 +32,7 @@ func TestTheAPIListIsAskedForOnceInHalfAMinute(t *testing.T) {
 		{"many at once", func() {
 			var all sync.WaitGroup
 			for range 100 {
-				all.Go(look)
+				all.Go(discover)
 			}
 			all.Wait()
 		}, 1},
@@ -42,9 +42,9 @@ func TestTheAPIListIsAskedForOnceInHalfAMinute(t *testing.T) {
 		{"a reset of the mapper", w.Mapper.Reset, 4},
 	} {
 		step.do()
-		look()
-		if got := w.asked.Load(); got != step.want {
-			t.Errorf("after %s it was asked for %d times, want %d", step.after, got, step.want)
+		discover()
+		if got := w.discoveries.Load(); got != step.want {
+			t.Errorf("after %s: %d discoveries, want %d", step.after, got, step.want)
 		}
 	}
 }
@@ -69,7 +69,7 @@ func TestUnknownKindsAreLookedForAgain(t *testing.T) {
 			t.Fatalf("a kind that does not exist gave %v", err)
 		}
 	}
-	if got := w.asked.Load(); got != 1 {
+	if got := w.discoveries.Load(); got != 1 {
 		t.Errorf("1,000 questions for an unknown kind asked the API server %d times, want 1", got)
 	}
 	w.define("Lookedfor")
@@ -95,7 +95,7 @@ func TestAResetFindsANewKindAtOnce(t *testing.T) {
 	caps, _, err := w.Capabilities(t.Context())
 	w.must(err)
 	if !strings.Contains(fmt.Sprint(caps.APIVersions), "cluster.example.com/v1/Reset") {
-		t.Error("the mapper knows a kind that charts are not told of")
+		t.Error("the mapper has a kind that the capabilities lack")
 	}
 }
 
@@ -114,15 +114,15 @@ spec:
   service: {name: nobody, namespace: default}
 `)
 	partial := ""
-	look := func() string {
+	discover := func() string {
 		w.Refresh()
 		_, now, err := w.Capabilities(t.Context())
 		w.must(err)
 		return now
 	}
-	eventually.Until(t, "the API list is partial", func() bool { partial = look(); return partial != "" })
+	eventually.Until(t, "the API list is partial", func() bool { partial = discover(); return partial != "" })
 	if !strings.Contains(partial, "broken.example.com/v1") {
-		t.Errorf("the words %q do not name the group", partial)
+		t.Errorf("the message %q does not name the group", partial)
 	}
 	_, err := w.Mapper.RESTMapping(schema.GroupKind{Group: "broken.example.com", Kind: "Any"}, "v1")
 	if _, ok := discovery.GroupDiscoveryFailedErrorGroups(err); !ok {
@@ -136,5 +136,5 @@ spec:
 	}
 
 	w.must(client.IgnoreNotFound(w.admin.Delete(t.Context(), service)))
-	eventually.Until(t, "the API list is whole again", func() bool { return look() == "" })
+	eventually.Until(t, "the API list is whole again", func() bool { return discover() == "" })
 }

@@ -2,5 +2,5 @@ package cluster
 
 import "time"
 
-// SetClock has c see the time that now tells.
+// SetClock replaces the clock of the discovery cache.
 func (c *Cluster) SetClock(now func() time.Time) { c.discovery.now = now }

@@ -46,7 +46,7 @@ func TestLookupReadsWhatHelmWould(t *testing.T) {
 			}
 		})
 	}
-	t.Run("words that are no version of an API", func(t *testing.T) {
+	t.Run("a malformed API version", func(t *testing.T) {
 		if _, err := w.Lookup(t.Context(), render.Question{APIVersion: "a/b/c", Kind: "Secret"}); err == nil {
 			t.Error("no error")
 		}
@@ -58,7 +58,7 @@ func TestLookupReadsAsTheIdentity(t *testing.T) {
 	as, err := cluster.Open(w.config, "nobody-at-all")
 	w.must(err)
 	if _, err := as.Lookup(t.Context(), render.Question{APIVersion: "v1", Kind: "Secret", Namespace: "default"}); err == nil {
-		t.Error("one without any rights has read Secrets")
+		t.Error("a user without permissions read Secrets")
 	}
 }
 

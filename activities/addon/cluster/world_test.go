@@ -20,16 +20,16 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// world is the real API server, and a Cluster whose clock stands unless the test moves it.
+// world is a real API server and a Cluster with a fake clock.
 type world struct {
 	*cluster.Cluster
 
 	t      *testing.T
 	config *rest.Config
 	admin  client.Client
-	// asked counts the requests for the list of all kinds.
-	asked atomic.Int64
-	now   atomic.Int64
+	// discoveries counts the discovery requests.
+	discoveries atomic.Int64
+	now         atomic.Int64
 }
 
 func newWorld(t *testing.T) *world {
@@ -37,7 +37,7 @@ func newWorld(t *testing.T) *world {
 	w := &world{t: t, config: localtest.ControlPlane(t)}
 	w.admin = localtest.Client(t, w.config)
 	counted := rest.CopyConfig(w.config)
-	counted.Wrap(func(next http.RoundTripper) http.RoundTripper { return &counter{next, &w.asked} })
+	counted.Wrap(func(next http.RoundTripper) http.RoundTripper { return &counter{next, &w.discoveries} })
 	var err error
 	w.Cluster, err = cluster.Open(counted, "")
 	w.must(err)
@@ -51,17 +51,17 @@ func (w *world) forward(d time.Duration) { w.now.Add(int64(d)) }
 type counter struct {
 	http.RoundTripper
 
-	asked *atomic.Int64
+	discoveries *atomic.Int64
 }
 
 func (c *counter) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.URL.Path == "/apis" {
-		c.asked.Add(1)
+		c.discoveries.Add(1)
 	}
 	return c.RoundTripper.RoundTrip(r)
 }
 
-// make creates what text says, until the test ends.
+// make creates an object, and deletes it when the test ends.
 func (w *world) make(text string) *unstructured.Unstructured {
 	w.t.Helper()
 	o := &unstructured.Unstructured{}
@@ -75,7 +75,7 @@ func (w *world) make(text string) *unstructured.Unstructured {
 	return o
 }
 
-// define makes a kind, and waits until it is served.
+// define creates a CRD. It does not wait until the kind is served.
 func (w *world) define(kind string) {
 	w.t.Helper()
 	plural := strings.ToLower(kind) + "s"

@@ -41,17 +41,17 @@ status: {observedGeneration: 1, replicas: 2, updatedReplicas: 2, unavailableRepl
 		"nothing was applied":                     {nil, addons.Health{Status: addons.HealthHealthy}},
 		"all is well":                             {[]health.Owned{config}, addons.Health{Status: addons.HealthHealthy}},
 		"one removed itself when it had finished": {[]health.Owned{config, finished}, addons.Health{Status: addons.HealthHealthy}},
-		"one that is not well": {[]health.Owned{config, deploy},
+		"one unhealthy object": {[]health.Owned{config, deploy},
 			addons.Health{Status: addons.HealthProgressing, Message: "Deployment " + in + "/web: 1 of 2 replicas are available"}},
-		"of equals, the first": {[]health.Owned{config, deploy, service, data},
+		"the first object wins a tie": {[]health.Owned{config, deploy, service, data},
 			addons.Health{Status: addons.HealthProgressing, Message: "Deployment " + in + "/web: 1 of 2 replicas are available; and 2 more"}},
-		"what is unknown is less than what progresses": {[]health.Owned{unknown, data},
+		"Progressing outranks Unknown": {[]health.Owned{unknown, data},
 			addons.Health{Status: addons.HealthProgressing, Message: "PersistentVolumeClaim " + in + "/data: is not bound to a volume yet; and 1 more"}},
-		"what is degraded is more": {[]health.Owned{unknown, data, late}, addons.Health{
+		"Degraded outranks Progressing": {[]health.Owned{unknown, data, late}, addons.Health{
 			Status:  addons.HealthDegraded,
 			Message: "Deployment " + in + `/late: Progress deadline exceeded: ReplicaSet "late-5d4" has timed out progressing; and 2 more`,
 		}},
-		"what is missing is the most": {[]health.Owned{unknown, data, late, gone},
+		"Missing outranks all": {[]health.Owned{unknown, data, late, gone},
 			addons.Health{Status: addons.HealthMissing, Message: "ConfigMap " + in + "/gone: does not exist; and 3 more"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -124,15 +124,15 @@ func TestASecretIsHiddenBeforeAMessageIsCut(t *testing.T) {
 	}
 }
 
-// wire records what comes from the API server.
-type wire struct {
+// responseRecorder records the API server's response bodies.
+type responseRecorder struct {
 	http.RoundTripper
 
 	mu   sync.Mutex
 	seen strings.Builder
 }
 
-func (w *wire) RoundTrip(req *http.Request) (*http.Response, error) {
+func (w *responseRecorder) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := w.RoundTripper.RoundTrip(req)
 	if err != nil {
 		return nil, err
@@ -144,7 +144,7 @@ func (w *wire) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, nil
 }
 
-func (w *wire) Write(p []byte) (int, error) {
+func (w *responseRecorder) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.seen.Write(p)
@@ -154,7 +154,7 @@ func TestTheContentOfSecretsIsNotRead(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	secret := w.make("apiVersion: v1\nkind: Secret\nmetadata: {name: key, finalizers: [example.com/hold]}\nstringData: {password: hunter2}\n")
-	seen := &wire{}
+	seen := &responseRecorder{}
 	recorded := w.client(func(c *rest.Config) {
 		c.Wrap(func(rt http.RoundTripper) http.RoundTripper { seen.RoundTripper = rt; return seen })
 	})
@@ -197,7 +197,7 @@ func TestAnOutageIsNoHealth(t *testing.T) {
 	ended, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := health.Check(ended, w.Client, w.mapper(), []health.Owned{config}); !errors.Is(err, context.Canceled) {
-		t.Errorf("after its end: %v, want %v", err, context.Canceled)
+		t.Errorf("with a cancelled context: %v, want %v", err, context.Canceled)
 	}
 }
 

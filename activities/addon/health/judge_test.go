@@ -12,7 +12,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// object has numbers as the API server's JSON gives them.
+// object parses YAML, with the number types that decoding the API server's JSON yields.
 func object(t *testing.T, text string) *unstructured.Unstructured {
 	t.Helper()
 	data, err := yaml.YAMLToJSON([]byte(text))
@@ -36,12 +36,12 @@ func verdictOf(s addons.HealthStatus) func(string) health.Verdict {
 	return func(message string) health.Verdict { return health.Verdict{Status: s, Message: message} }
 }
 
-type judged struct {
+type judgeCase struct {
 	name, live string
 	want       health.Verdict
 }
 
-func judge(t *testing.T, cases []judged) {
+func judge(t *testing.T, cases []judgeCase) {
 	t.Helper()
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -63,7 +63,7 @@ func TestClusterParts(t *testing.T) {
 	const service = "apiVersion: v1\nkind: Service\nmetadata: {name: web}\n"
 	const crd = "apiVersion: apiextensions.k8s.io/v1\nkind: CustomResourceDefinition\nmetadata: {name: boats.example.com, generation: 1}\n"
 	const api = "apiVersion: apiregistration.k8s.io/v1\nkind: APIService\nmetadata: {name: v1beta1.metrics.k8s.io}\n"
-	judge(t, []judged{
+	judge(t, []judgeCase{
 		{"claim that is bound", claim + "spec: {volumeName: pv}\nstatus: {phase: Bound}\n", healthy},
 		{"claim that waits for its first pod", claim + "status: {phase: Pending}\n", progressing("is not bound to a volume yet")},
 		{"claim that lost its volume", claim + "spec: {volumeName: pv-7}\nstatus: {phase: Lost}\n", degraded("its volume pv-7 is lost")},
@@ -93,14 +93,14 @@ status: {conditions: [{type: Available, status: "False", reason: MissingEndpoint
 func TestCustomResources(t *testing.T) {
 	t.Parallel()
 	const boat = "apiVersion: example.com/v1\nkind: Boat\nmetadata: {name: one, generation: 2}\n"
-	judge(t, []judged{
+	judge(t, []judgeCase{
 		{"no status", boat, healthy},
 		{"no conditions", boat + "status: {crew: 3}\n", healthy},
 		{"ready", boat + "status: {observedGeneration: 2, conditions: [{type: Ready, status: \"True\"}]}\n", healthy},
 		{"not ready", boat + `
 status: {conditions: [{type: Ready, status: "False", reason: DoesNotExist, message: Issuing certificate as Secret does not exist}]}
 `, progressing("Issuing certificate as Secret does not exist")},
-		{"not ready, without a word why", boat + "status: {conditions: [{type: Ready, status: \"False\"}]}\n", progressing("its controller gives no reason")},
+		{"not ready, without a reason", boat + "status: {conditions: [{type: Ready, status: \"False\"}]}\n", progressing("its controller gives no reason")},
 		{"ready, but not for the last change", boat + `
 status: {conditions: [{type: Ready, status: "True", observedGeneration: 1}]}
 `, progressing("its condition Ready does not reflect the latest generation")},

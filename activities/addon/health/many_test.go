@@ -22,18 +22,18 @@ import (
 const (
 	many       = 500
 	largeBytes = 40 << 10
-	// fewBytes are much more than 8 objects take, and much less than all.
+	// fewBytes is far more than 8 objects need, and far less than all of them.
 	fewBytes = 8 << 20
 )
 
-// flights counts requests that are under way.
-type flights struct {
+// requestCounter counts requests, in total and in flight.
+type requestCounter struct {
 	http.RoundTripper
 
 	now, most, all atomic.Int64
 }
 
-func (f *flights) RoundTrip(req *http.Request) (*http.Response, error) {
+func (f *requestCounter) RoundTrip(req *http.Request) (*http.Response, error) {
 	defer f.now.Add(-1)
 	f.all.Add(1)
 	for n := f.now.Add(1); ; {
@@ -44,22 +44,22 @@ func (f *flights) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 }
 
-// Not parallel: it looks at the memory of the process.
+// Not parallel, because it measures the process's memory.
 func TestSoakManyObjectsTakeLittle(t *testing.T) {
 	w := newWorld(t)
 	objects := w.makeMany()
-	f := &flights{}
+	f := &requestCounter{}
 	c := w.client(func(c *rest.Config) {
 		c.Wrap(func(rt http.RoundTripper) http.RoundTripper { f.RoundTripper = rt; return f })
 	})
 	mapper := w.mapper()
-	w.checkAs(c, mapper, objects[0]) // discovery is not what is measured
+	w.checkAs(c, mapper, objects[0]) // warm up discovery, which is not measured
 
 	f.all.Store(0)
 	base := heapBytes()
 	heap := &peak{}
 	began := time.Now()
-	got := w.checkAs(reader{c, heap.look}, mapper, objects...)
+	got := w.checkAs(reader{c, heap.sample}, mapper, objects...)
 	t.Logf("%d objects of %d KiB: %s, %d requests, at most %d at a time, %d KiB of heap at most",
 		many, largeBytes>>10, time.Since(began).Round(time.Millisecond), f.all.Load(), f.most.Load(), (heap.bytes-base)>>10)
 
@@ -100,17 +100,17 @@ func (w *world) makeMany() []health.Owned {
 	return objects
 }
 
-// peak is the most memory that was in use at some looks.
+// peak records the largest heap size, sampled at every 50th call.
 type peak struct {
 	mu    sync.Mutex
-	looks int
+	calls int
 	bytes int64
 }
 
-func (p *peak) look() {
+func (p *peak) sample() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.looks++; p.looks%50 == 0 {
+	if p.calls++; p.calls%50 == 0 {
 		p.bytes = max(p.bytes, heapBytes())
 	}
 }

@@ -86,7 +86,7 @@ spec: {group: away.example.com, version: v1, groupPriorityMinimum: 100, versionP
 `)
 	owned := w.create(service)
 	t.Cleanup(func() { _ = w.Delete(context.WithoutCancel(t.Context()), service) })
-	eventually.Until(t, "the API is found to be away", func() bool { return w.check(owned).Status == addons.HealthDegraded })
+	eventually.Until(t, "the API is reported as unavailable", func() bool { return w.check(owned).Status == addons.HealthDegraded })
 	if got := w.check(owned).Message; !strings.HasPrefix(got, "APIService v1.away.example.com: is not available: ServiceNotFound: ") {
 		t.Errorf("message of the APIService: %q", got)
 	}

@@ -18,7 +18,7 @@ func TestDeployments(t *testing.T) {
 	const complete = `{type: Progressing, status: "True", reason: NewReplicaSetAvailable, message: ReplicaSet "web-5d4" has successfully progressed.}`
 	const unavailable = `{type: Available, status: "False", reason: MinimumReplicasUnavailable, message: Deployment does not have minimum availability.}`
 	const late = `{type: Progressing, status: "False", reason: ProgressDeadlineExceeded, message: ReplicaSet "web-5d4" has timed out progressing.}`
-	judge(t, []judged{
+	judge(t, []judgeCase{
 		{"all replicas are available", deployment + `
 spec: {replicas: 2, progressDeadlineSeconds: 600}
 status: {observedGeneration: 2, replicas: 2, updatedReplicas: 2, readyReplicas: 2, availableReplicas: 2, conditions: [` + available + `, ` + complete + `]}
@@ -27,7 +27,7 @@ status: {observedGeneration: 2, replicas: 2, updatedReplicas: 2, readyReplicas: 
 spec: {replicas: 2, progressDeadlineSeconds: 600}
 status: {observedGeneration: 2, replicas: 2, updatedReplicas: 2, readyReplicas: 1, availableReplicas: 1, unavailableReplicas: 1, conditions: [` + unavailable + `]}
 `, progressing("1 of 2 replicas are available")},
-		{"a rollout is on its way", deployment + `
+		{"a rollout is in progress", deployment + `
 spec: {replicas: 3, progressDeadlineSeconds: 600}
 status: {observedGeneration: 2, replicas: 4, updatedReplicas: 1, readyReplicas: 3, availableReplicas: 3, conditions: [` + available + `]}
 `, progressing("1 of 3 replicas are updated")},
@@ -50,7 +50,7 @@ status: {observedGeneration: 2, unavailableReplicas: 2, conditions: [` + unavail
 spec: {replicas: 0, progressDeadlineSeconds: 600}
 status: {observedGeneration: 2}
 `, healthy},
-		{"scaled to zero, and pods still end", deployment + `
+		{"scaled to zero, with terminating pods", deployment + `
 spec: {replicas: 0, progressDeadlineSeconds: 600}
 status: {observedGeneration: 2, replicas: 1, updatedReplicas: 1, conditions: [` + available + `, ` + complete + `]}
 `, progressing("Pending termination: 1")},
@@ -76,7 +76,7 @@ func TestOtherWorkloads(t *testing.T) {
 	const daemons = "apiVersion: apps/v1\nkind: DaemonSet\nmetadata: {name: agent, generation: 1}\n"
 	const job = "apiVersion: batch/v1\nkind: Job\nmetadata: {name: load, generation: 1}\n"
 	const pod = "apiVersion: v1\nkind: Pod\nmetadata: {name: one, creationTimestamp: \"2026-01-01T00:00:00Z\"}\n"
-	judge(t, []judged{
+	judge(t, []judgeCase{
 		{"StatefulSet that runs", set + `
 spec: {replicas: 2, updateStrategy: {type: RollingUpdate, rollingUpdate: {partition: 0}}}
 status: {observedGeneration: 1, replicas: 2, readyReplicas: 2, availableReplicas: 2, currentReplicas: 2, updatedReplicas: 2, currentRevision: a, updateRevision: a}
@@ -85,11 +85,11 @@ status: {observedGeneration: 1, replicas: 2, readyReplicas: 2, availableReplicas
 spec: {replicas: 3}
 status: {observedGeneration: 1, replicas: 3, readyReplicas: 1, currentReplicas: 3, updatedReplicas: 3}
 `, progressing("1 of 3 replicas are ready")},
-		{"StatefulSet whose pods people replace, and one is not ready", set + `
+		{"OnDelete StatefulSet with an unready pod", set + `
 spec: {replicas: 2, updateStrategy: {type: OnDelete}}
 status: {observedGeneration: 1, replicas: 2, readyReplicas: 1, currentReplicas: 2}
 `, progressing("1 of 2 replicas are ready")},
-		{"StatefulSet whose pods people are to replace", set + `
+		{"OnDelete StatefulSet with outdated pods", set + `
 spec: {replicas: 2, updateStrategy: {type: OnDelete}}
 status: {observedGeneration: 1, replicas: 2, readyReplicas: 2, currentReplicas: 1, updatedReplicas: 1, currentRevision: a, updateRevision: b}
 `, healthy},
@@ -103,7 +103,7 @@ status: {observedGeneration: 1, desiredNumberScheduled: 0, currentNumberSchedule
 		{"DaemonSet that starts", daemons + `
 status: {observedGeneration: 1, desiredNumberScheduled: 2, currentNumberScheduled: 2, updatedNumberScheduled: 2, numberReady: 1, numberAvailable: 1, numberUnavailable: 1, numberMisscheduled: 0}
 `, progressing("1 of 2 pods are available")},
-		{"DaemonSet whose pods people are to replace", daemons + `
+		{"OnDelete DaemonSet with outdated pods", daemons + `
 spec: {updateStrategy: {type: OnDelete}}
 status: {observedGeneration: 1, desiredNumberScheduled: 2, currentNumberScheduled: 2, updatedNumberScheduled: 0, numberReady: 2, numberAvailable: 2, numberMisscheduled: 0}
 `, healthy},

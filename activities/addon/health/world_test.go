@@ -36,7 +36,7 @@ func newWorld(t *testing.T) *world {
 	return &world{Client: c, t: t, config: config, namespace: localtest.Namespace(t, c, "health")}
 }
 
-// mapper knows what is served now.
+// mapper returns a new RESTMapper, with current discovery data.
 func (w *world) mapper() meta.RESTMapper {
 	w.t.Helper()
 	h, err := rest.HTTPClientFor(w.config)
@@ -46,7 +46,7 @@ func (w *world) mapper() meta.RESTMapper {
 	return m
 }
 
-// make creates what text says, with the status in it.
+// make creates an object, including its status.
 func (w *world) make(text string) health.Owned {
 	w.t.Helper()
 	o := object(w.t, text)
@@ -97,7 +97,7 @@ func (w *world) must(err error) {
 	}
 }
 
-// client of the same API server, by a changed configuration.
+// client returns a client for the same API server with a modified config.
 func (w *world) client(change func(*rest.Config)) client.Client {
 	w.t.Helper()
 	config := rest.CopyConfig(w.config)

@@ -18,60 +18,60 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// blind is a client that can list and watch no hooks.
-type blind struct {
+// noListClient fails to list and watch hooks.
+type noListClient struct {
 	client.WithWatch
 
 	why error
 }
 
-func (b *blind) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
+func (b *noListClient) List(ctx context.Context, list client.ObjectList, opts ...client.ListOption) error {
 	if _, ok := list.(*unstructured.UnstructuredList); ok {
 		return b.why
 	}
 	return b.WithWatch.List(ctx, list, opts...)
 }
 
-func (b *blind) Watch(context.Context, client.ObjectList, ...client.ListOption) (watch.Interface, error) {
+func (b *noListClient) Watch(context.Context, client.ObjectList, ...client.ListOption) (watch.Interface, error) {
 	return nil, b.why
 }
 
-// deaf is one that cannot read either.
-type deaf struct{ blind }
+// noReadClient also fails to get them.
+type noReadClient struct{ noListClient }
 
-func (d *deaf) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
+func (d *noReadClient) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
 	return d.why
 }
 
 func TestOutage(t *testing.T) {
 	t.Parallel()
-	away := errors.New("connection refused")
+	unreachable := errors.New("connection refused")
 	forbidden := apierrors.NewForbidden(schema.GroupResource{Group: "batch", Resource: "jobs"}, "migrate", errors.New("no such right"))
-	t.Run("one that has ended meanwhile has not failed", func(t *testing.T) {
+	t.Run("a hook that completes during a watch outage succeeds", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.job("migrate")
-		w.Client = &blind{w.Client, away}
+		w.Client = &noListClient{w.Client, unreachable}
 		r := w.run(h, "1", 10*time.Second)
 		eventually.Until(t, "the Job is there", func() bool { return w.live(h) != nil })
 		w.status(h, completed)
 		_, err := r.result()
 		w.must(err)
 	})
-	t.Run("what cannot be looked at has not failed", func(t *testing.T) {
+	t.Run("a read error is not a hook failure", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.job("migrate")
 		w.must(w.Client.Create(t.Context(), h.DeepCopy()))
-		w.Client = &deaf{blind{w.Client, away}}
+		w.Client = &noReadClient{noListClient{w.Client, unreachable}}
 		_, err := w.run(h, "1", time.Second).result()
 		var failed *hooks.FailedError
-		if err == nil || errors.As(err, &failed) || !errors.Is(err, away) {
+		if err == nil || errors.As(err, &failed) || !errors.Is(err, unreachable) {
 			t.Errorf("error %v", err)
 		}
 	})
-	t.Run("a missing right is told at once", func(t *testing.T) {
+	t.Run("a missing permission is reported at once", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.job("migrate")
-		w.Client = &blind{w.Client, forbidden}
+		w.Client = &noListClient{w.Client, forbidden}
 		_, err := w.run(h, "1", time.Minute).result()
 		var failed *hooks.FailedError
 		if !apierrors.IsForbidden(err) || errors.As(err, &failed) {
@@ -101,7 +101,7 @@ func TestOddHooks(t *testing.T) {
 		})
 		w.failed(w.run(h, "1", 10*time.Second), "timed out after 10s", "suspended")
 	})
-	t.Run("one that somebody deletes is made again when the run goes on", func(t *testing.T) {
+	t.Run("a resumed run recreates a deleted hook", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.hook("{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, finalizers: [example.com/wait]}}")
 		_, err := w.run(h, "1", time.Minute).result()

@@ -16,7 +16,7 @@ import (
 )
 
 func TestResume(t *testing.T) {
-	t.Run("a run that goes on waits for the Job that it has made", func(t *testing.T) {
+	t.Run("a resumed run waits for its existing Job", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.job("migrate")
 		dead, kill := context.WithCancel(t.Context())
@@ -25,11 +25,11 @@ func TestResume(t *testing.T) {
 			_, err := w.Run(dead, hooks.Ran{Hook: h, Run: "1"}, time.Minute, func(string) {})
 			first <- err
 		}()
-		w.start(h, "1") // at the same time, as after a worker that only seemed dead
+		w.start(h, "1") // concurrently, as when a worker is wrongly presumed dead
 		uid := w.live(h).GetUID()
 		kill()
 		if err := <-first; err == nil {
-			t.Error("a run that was given up says that it is done")
+			t.Error("a cancelled run reported success")
 		}
 		w.status(h, completed)
 		_, err := w.run(h, "1", time.Minute).result()
@@ -38,7 +38,7 @@ func TestResume(t *testing.T) {
 			t.Error("the hook has run again")
 		}
 	})
-	t.Run("the next run makes another one", func(t *testing.T) {
+	t.Run("the next run creates a new Job", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.job("migrate")
 		r := w.start(h, "1")
@@ -48,7 +48,7 @@ func TestResume(t *testing.T) {
 		uid := w.live(h).GetUID()
 		r = w.start(h, "2")
 		if w.live(h).GetUID() == uid {
-			t.Error("it is that of the run before")
+			t.Error("the previous run's Job was reused")
 		}
 		w.status(h, completed)
 		_, err = r.result()
@@ -67,10 +67,10 @@ func TestResume(t *testing.T) {
 		w.must(err)
 		w.must(w.Succeeded(t.Context(), []hooks.Ran{{Hook: first, Run: "1/pre-install/0"}, {Hook: second, Run: "1/pre-install/1"}}))
 		if w.live(second) != nil {
-			t.Error("the second one's policy has nothing deleted")
+			t.Error("the second hook's delete policy was not applied")
 		}
 	})
-	t.Run("what is in the way stays without the policy", func(t *testing.T) {
+	t.Run("an existing object is retained without before-hook-creation", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.job("migrate", policies(manifest.HookSucceeded))
 		w.must(w.Client.Create(t.Context(), h.DeepCopy()))
@@ -79,7 +79,7 @@ func TestResume(t *testing.T) {
 			t.Error("it was deleted")
 		}
 	})
-	t.Run("what belongs to another add-on stays", func(t *testing.T) {
+	t.Run("another add-on's object is retained", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.job("migrate")
 		theirs := h.DeepCopy()
@@ -101,7 +101,7 @@ func TestTTL(t *testing.T) {
 	h := w.job("migrate", ttl(0))
 	r := w.start(h, "1")
 	if got := seconds(w.live(h)); got < 3600 {
-		t.Errorf("the Job goes %d s after it has ended: its outcome may not be seen", got)
+		t.Errorf("the Job's TTL is %d s, so its result could be missed", got)
 	}
 	w.status(h, completed)
 	_, err := r.result()
@@ -117,7 +117,7 @@ func TestTTL(t *testing.T) {
 	}
 }
 
-// ran are hooks as they were run.
+// ran returns the executions of hooks in one run.
 func ran(run string, all ...manifest.Hook) []hooks.Ran {
 	var done []hooks.Ran
 	for _, h := range all {
@@ -127,7 +127,7 @@ func ran(run string, all ...manifest.Hook) []hooks.Ran {
 }
 
 func TestTidy(t *testing.T) {
-	// done is hooks of the policies that have run.
+	// done runs one hook for each list of policies.
 	done := func(w *world, all ...[]manifest.DeletePolicy) []manifest.Hook {
 		var ran []manifest.Hook
 		for i, p := range all {
@@ -152,44 +152,44 @@ func TestTidy(t *testing.T) {
 	always := []manifest.DeletePolicy{manifest.HookSucceeded, manifest.HookFailed}
 	before := []manifest.DeletePolicy{manifest.BeforeHookCreation}
 
-	t.Run("nothing goes before all have run", func(t *testing.T) {
+	t.Run("nothing is deleted before all hooks have run", func(t *testing.T) {
 		w := newWorld(t)
 		if left := stays(w, done(w, succeeded, always)); left != "ab" {
-			t.Errorf("%q stay", left)
+			t.Errorf("remaining: %q", left)
 		}
 	})
-	t.Run("after all have succeeded, those go that say so", func(t *testing.T) {
+	t.Run("success deletes the hooks with hook-succeeded", func(t *testing.T) {
 		w := newWorld(t)
 		all := done(w, succeeded, failed, always, before)
 		for range 2 {
 			w.must(w.Succeeded(t.Context(), ran("1", all...)))
 		}
 		if left := stays(w, all); left != "bd" {
-			t.Errorf("%q stay", left)
+			t.Errorf("remaining: %q", left)
 		}
 	})
-	t.Run("after a failure, it goes by its policy and those before it by theirs", func(t *testing.T) {
+	t.Run("a failure applies hook-failed to the hook and hook-succeeded to earlier ones", func(t *testing.T) {
 		w := newWorld(t)
 		all := done(w, succeeded, failed, before, always)
 		w.must(w.Failed(t.Context(), ran("1", all...)[3], ran("1", all[:3]...)))
 		if left := stays(w, all); left != "bc" {
-			t.Errorf("%q stay", left)
+			t.Errorf("remaining: %q", left)
 		}
 		all = done(w, succeeded)
 		w.must(w.Failed(t.Context(), ran("1", all...)[0], nil))
 		if left := stays(w, all); left != "a" {
-			t.Errorf("%q stay of one that failed and goes when it succeeds", left)
+			t.Errorf("remaining after the failure of a hook-succeeded hook: %q", left)
 		}
 	})
-	t.Run("what another run has made stays", func(t *testing.T) {
+	t.Run("another run's object is retained", func(t *testing.T) {
 		w := newWorld(t)
 		all := done(w, succeeded)
 		w.must(w.Succeeded(t.Context(), ran("another", all...)))
 		if left := stays(w, all); left != "a" {
-			t.Errorf("%q stay", left)
+			t.Errorf("remaining: %q", left)
 		}
 	})
-	t.Run("a definition never goes", func(t *testing.T) {
+	t.Run("a CRD is never deleted", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.hook(`
 apiVersion: apiextensions.k8s.io/v1

@@ -43,15 +43,15 @@ func TestAt(t *testing.T) {
 
 func TestRun(t *testing.T) {
 	t.Parallel()
-	t.Run("a Job is waited for, and told of", func(t *testing.T) {
+	t.Run("a Job is awaited and its progress reported", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.job("migrate")
 		r := w.start(h, "1")
 		w.status(h, `{active: 1, startTime: `+now+`}`)
-		eventually.Until(t, "the active pod is told of", func() bool {
+		eventually.Until(t, "the active pod is reported", func() bool {
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			return strings.Contains(strings.Join(w.told, "\n"), "1 active")
+			return strings.Contains(strings.Join(w.progress, "\n"), "1 active")
 		})
 		w.status(h, completed)
 		_, err := r.result()
@@ -64,7 +64,7 @@ func TestRun(t *testing.T) {
 		w.status(h, failed)
 		w.failed(r, "Job.batch "+w.namespace+"/migrate", "BackoffLimitExceeded: Job has reached the specified backoff limit")
 	})
-	t.Run("a Job that fails says which container has", func(t *testing.T) {
+	t.Run("a failed Job names the failed container", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.job("migrate")
 		r := w.start(h, "1")
@@ -84,14 +84,14 @@ func TestRun(t *testing.T) {
 		_, err := r.result()
 		w.must(err)
 	})
-	t.Run("a Pod that fails says which container has", func(t *testing.T) {
+	t.Run("a failed Pod names the failed container", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.pod("check")
 		r := w.start(h, "1")
 		w.status(h, `{phase: Failed, containerStatuses: [{name: main, image: i, imageID: i, ready: false, restartCount: 0, state: {terminated: {exitCode: 3}}}]}`)
 		w.failed(r, "Pod "+w.namespace+"/check", "container main exited with code 3")
 	})
-	t.Run("what does no work is done when it is there", func(t *testing.T) {
+	t.Run("other kinds succeed once created", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.hook("{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {a: b}}")
 		_, err := w.run(h, "1", time.Minute).result()
@@ -100,7 +100,7 @@ func TestRun(t *testing.T) {
 			t.Error("it does not exist")
 		}
 	})
-	t.Run("one that does not end fails, and says what its pod waits for", func(t *testing.T) {
+	t.Run("a timeout reports why the pod is waiting", func(t *testing.T) {
 		t.Parallel()
 		w := newWorld(t)
 		h := w.pod("check")
@@ -109,18 +109,18 @@ func TestRun(t *testing.T) {
 		w.status(h, `{phase: Pending, containerStatuses: [{name: main, image: i, imageID: "", ready: false, restartCount: 0, state: {waiting: {reason: ImagePullBackOff, message: no such image}}}]}`)
 		w.failed(r, "timed out after 10s", "container main waits: ImagePullBackOff: no such image")
 	})
-	t.Run("what its pod waits for is told before its time is over", func(t *testing.T) {
+	t.Run("a stuck pod is reported before the timeout", func(t *testing.T) {
 		t.Parallel()
 		w := newWorld(t)
-		told := make(chan string, 9)
-		w.Stuck = func(why string) { told <- why }
+		reported := make(chan string, 9)
+		w.Stuck = func(why string) { reported <- why }
 		h := w.pod("check")
 		r := w.start(h, "1")
 		w.status(h, `{phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: no nodes available for c4nary}]}`)
 		want := "hook Pod " + w.namespace + "/check has not finished yet; a pod is not scheduled: Unschedulable: no nodes available for ***"
-		eventually.Until(t, "it is told", func() bool { return len(told) > 0 })
-		if got := <-told; got != want {
-			t.Errorf("told %q, want %q", got, want)
+		eventually.Until(t, "the stuck pod is reported", func() bool { return len(reported) > 0 })
+		if got := <-reported; got != want {
+			t.Errorf("reported %q, want %q", got, want)
 		}
 		w.status(h, `{phase: Succeeded}`)
 		_, err := r.result()
@@ -145,7 +145,7 @@ func TestRun(t *testing.T) {
 	t.Run("one without a name gets one", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.hook("{apiVersion: v1, kind: ConfigMap, metadata: {generateName: once-xxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxxx-}}")
-		for range 2 { // of one run there is one
+		for range 2 { // a repeated run creates one object
 			_, err := w.run(h, "1", time.Minute).result()
 			w.must(err)
 		}
@@ -164,7 +164,7 @@ func TestRun(t *testing.T) {
 }
 
 func TestOutput(t *testing.T) {
-	t.Run("of the pods of one that asks for it", func(t *testing.T) {
+	t.Run("is returned if the log policy requests it", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.pod("check", logged(manifest.LogSucceeded))
 		r := w.start(h, "1")
@@ -225,7 +225,7 @@ func TestOutput(t *testing.T) {
 			}
 		}
 	})
-	t.Run("is nobody's who does not ask", func(t *testing.T) {
+	t.Run("is empty unless the log policy requests it", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.pod("check", logged(manifest.LogFailed))
 		r := w.start(h, "1")
@@ -248,7 +248,7 @@ spec:
 `, change...)
 }
 
-// failed says that the hook itself has, in certain words.
+// failed asserts that the run ends with a FailedError that contains the given substrings.
 func (w *world) failed(r *running, words ...string) {
 	w.t.Helper()
 	_, err := r.result()

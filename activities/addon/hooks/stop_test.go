@@ -41,7 +41,7 @@ spec: {restartPolicy: Never, containers: [{name: main, image: example/none}]}
 	w.must(w.Client.Create(t.Context(), theirs.DeepCopy()))
 	w.must(w.Client.Create(t.Context(), somebodys.DeepCopy()))
 
-	all := map[*manifest.Hook]bool{ // whether it stays
+	all := map[*manifest.Hook]bool{ // whether the object is retained
 		&hangs: false, &pod: false, &succeeds: true, &fails: true, &goesOn: true, &settings: true, &theirs: true, &somebodys: true,
 	}
 	for range 2 {
@@ -51,7 +51,7 @@ spec: {restartPolicy: Never, containers: [{name: main, image: example/none}]}
 	}
 	for h, stays := range all {
 		if got := w.live(*h) != nil; got != stays {
-			t.Errorf("there is %v, want %v: %s", got, stays, h.ID())
+			t.Errorf("exists: %v, want %v: %s", got, stays, h.ID())
 		}
 	}
 }
@@ -76,6 +76,6 @@ func TestStopFindsWhatARunHasNamed(t *testing.T) {
 		t.Errorf("%d Jobs are left", left)
 	}
 	if _, err := running.result(); err == nil {
-		t.Error("the run says that it is done")
+		t.Error("the stopped run reported success")
 	}
 }

@@ -23,14 +23,14 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// world is a namespace in which hooks run. There is no node: tests say how Jobs end.
+// world is a namespace in which hooks run. There is no node, so tests set the statuses of Jobs.
 type world struct {
 	*hooks.Runner
 
 	t         *testing.T
 	namespace string
 	mu        sync.Mutex
-	told      []string
+	progress  []string
 }
 
 func newWorld(t *testing.T) *world {
@@ -40,7 +40,7 @@ func newWorld(t *testing.T) *world {
 		return "printed by " + container + " of " + pod + "\n", nil
 	}
 	namespace := localtest.Namespace(t, c, "hooks")
-	// Pods need it, and no controller makes one here.
+	// Pods need the default ServiceAccount, and no controller creates it here.
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "default"}}
 	if err := c.Create(t.Context(), account); err != nil {
 		t.Fatal(err)
@@ -53,7 +53,7 @@ func newWorld(t *testing.T) *world {
 
 func masked(text string) string { return strings.ReplaceAll(text, "c4nary", "***") }
 
-// job is the hook of a Job, changed by what is given.
+// job returns a Job hook with the given changes.
 func (w *world) job(name string, change ...func(*manifest.Hook)) manifest.Hook {
 	return w.hook(`
 apiVersion: batch/v1
@@ -110,7 +110,7 @@ type running struct {
 	done   chan struct{}
 }
 
-// start runs h, and returns when its object is there.
+// start runs h and returns once its object exists.
 func (w *world) start(h manifest.Hook, run string) *running {
 	w.t.Helper()
 	r := w.run(h, run, time.Minute)
@@ -128,7 +128,7 @@ func (w *world) run(h manifest.Hook, run string, timeout time.Duration) *running
 		r.output, r.err = w.Run(w.t.Context(), hooks.Ran{Hook: h, Run: run}, timeout, func(words string) {
 			w.mu.Lock()
 			defer w.mu.Unlock()
-			w.told = append(w.told, words)
+			w.progress = append(w.progress, words)
 		})
 	}()
 	return r
@@ -139,7 +139,7 @@ func (r *running) result() (string, error) {
 	return r.output, r.err
 }
 
-// live is what there is of h, nil if there is nothing.
+// live returns the live object of h, or nil.
 func (w *world) live(h manifest.Hook) *unstructured.Unstructured {
 	w.t.Helper()
 	o := &unstructured.Unstructured{}
@@ -154,7 +154,7 @@ func (w *world) live(h manifest.Hook) *unstructured.Unstructured {
 	return o
 }
 
-// status gives the object of h a status, as a controller does.
+// status sets the status of h's object, as a controller would.
 func (w *world) status(h manifest.Hook, status string) {
 	w.t.Helper()
 	var s map[string]any

@@ -20,7 +20,7 @@ func id(kind, name string) manifest.ID {
 	return manifest.ID{GroupKind: schema.GroupKind{Kind: kind}, Namespace: "shop", Name: name}
 }
 
-// items are those of an action, with one-letter names from the letter on.
+// items returns n items with one-letter names, starting at from.
 func items(action plan.Action, from rune, n int) []plan.Item {
 	var out []plan.Item
 	for i := range n {
@@ -48,7 +48,7 @@ func TestFacts(t *testing.T) {
 		"nothing to do": {
 			items: append(items(plan.Unchanged, 'a', 2), items(plan.Keep, 'c', 1)...),
 		},
-		"what another add-on may want is told": {
+		"an undecided prune is a warning": {
 			items: []plan.Item{{ID: id("Secret", "s"), Action: plan.Keep, Undecided: true, Note: "the add-on b may take it over"}},
 			made:  source.Rendered{Warning: "not read: a"},
 			want:  Facts{Warning: "Secret shop/s is not deleted yet: the add-on b may take it over; not read: a"},
@@ -57,7 +57,7 @@ func TestFacts(t *testing.T) {
 			items: []plan.Item{{ID: id("Secret", "s"), Action: plan.Unchanged, Unmarked: true}},
 			want:  Facts{Writes: 1, Summary: "mark Secret shop/s"},
 		},
-		"what is another's is not": {
+		"another add-on's objects are not written": {
 			items: []plan.Item{foreign},
 			want:  Facts{Blocked: "Secret shop/s: it belongs to the add-on other"},
 		},
@@ -137,12 +137,12 @@ func TestInventories(t *testing.T) {
 		{ID: id("ConfigMap", "stays"), UID: "5"}, {ID: id("Job", "once"), UID: "7", Content: "old"},
 	}
 	if diff := cmp.Diff(want, union(previous, p)); diff != "" {
-		t.Errorf("what may be there (-want +got):\n%s", diff)
+		t.Errorf("inventory before the sync (-want +got):\n%s", diff)
 	}
 	want = kept.Inventory{
 		{ID: id("ConfigMap", "ours"), UID: "9"}, {ID: id("ConfigMap", "stays"), UID: "5"}, {ID: id("Job", "once"), UID: "7", Content: "new"},
 	}
 	if diff := cmp.Diff(want, After(p, map[manifest.ID]types.UID{id("ConfigMap", "ours"): "9", id("Job", "once"): "7"})); diff != "" {
-		t.Errorf("what is there then (-want +got):\n%s", diff)
+		t.Errorf("inventory after the sync (-want +got):\n%s", diff)
 	}
 }

@@ -18,11 +18,11 @@ func TestLifecycle(t *testing.T) {
 		status addons.AddonStatus
 		want   string
 	}{
-		"the first sync":                            {want: wire.LifecycleInstall},
-		"the first sync of what runs already":       {adopt: true, want: ""},
-		"other content":                             {status: addons.AddonStatus{Adopted: true, AppliedHash: older}, want: wire.LifecycleUpgrade},
-		"the same content":                          {status: addons.AddonStatus{Adopted: true, AppliedHash: content}, want: ""},
-		"content that an older program did not say": {status: addons.AddonStatus{Adopted: true}, want: ""},
+		"the first sync":                      {want: wire.LifecycleInstall},
+		"the first sync of what runs already": {adopt: true, want: ""},
+		"other content":                       {status: addons.AddonStatus{Adopted: true, AppliedHash: older}, want: wire.LifecycleUpgrade},
+		"the same content":                    {status: addons.AddonStatus{Adopted: true, AppliedHash: content}, want: ""},
+		"a status without an applied hash":    {status: addons.AddonStatus{Adopted: true}, want: ""},
 		"an unfinished upgrade": {
 			status: addons.AddonStatus{Adopted: true, AppliedHash: content, Sync: &addons.SyncProgress{Hash: content, Lifecycle: "upgrade"}},
 			want:   wire.LifecycleUpgrade,

@@ -22,14 +22,14 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// one renders the same for each add-on, and counts how often.
-type one struct {
+// fixedSource renders the same objects for every add-on, and counts the renders.
+type fixedSource struct {
 	text  string
 	fail  error
 	times int
 }
 
-func (s *one) Render(context.Context, *addons.Addon, ...kept.Render) (out source.Rendered, err error) {
+func (s *fixedSource) Render(context.Context, *addons.Addon, ...kept.Render) (out source.Rendered, err error) {
 	s.times++
 	out.Set.Objects, err = manifest.Parse("all.yaml", []byte(s.text))
 	return out, errors.Join(err, s.fail)
@@ -39,7 +39,7 @@ const settings = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: settings, na
 
 var settingsID = manifest.ID{GroupKind: schema.GroupKind{Kind: "ConfigMap"}, Namespace: "prod", Name: "settings"}
 
-// addonOf is an add-on that was looked at, of the folder of a branch.
+// addonOf returns a reconciled add-on whose source is a folder on the given branch.
 func addonOf(name, branch string, change ...func(*addons.Addon)) *addons.Addon {
 	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: name, Generation: 2, Finalizers: []string{addons.Finalizer}}}
 	a.Spec.Source.Git = &addons.GitSource{Repo: "https://git.test/all", Revision: branch, Path: name}
@@ -55,7 +55,7 @@ func others(t *testing.T, s neighbour.Sources, others ...*addons.Addon) plan.Oth
 	return othersOf(t, addonOf("shop", "main"), s, others...)
 }
 
-// othersOf are those of me, as it sees them.
+// othersOf returns the other add-ons as seen from me.
 func othersOf(t *testing.T, me *addons.Addon, s neighbour.Sources, others ...*addons.Addon) plan.Others {
 	t.Helper()
 	scheme, err := kube.Scheme()
@@ -71,8 +71,7 @@ func othersOf(t *testing.T, me *addons.Addon, s neighbour.Sources, others ...*ad
 	return d.Of(me)
 }
 
-// TestWhoTakesOver has another add-on that renders the object. It is asked for that only as
-// long as its own look has not told.
+// The other add-on's source has the object. It is rendered only if its status may be outdated.
 func TestWhoTakesOver(t *testing.T) {
 	inError := func(a *addons.Addon) { a.Status.Phase = addons.PhaseError }
 	suspended := func(a *addons.Addon) { a.Spec.Suspend, a.Status.Phase = true, addons.PhaseSuspended }
@@ -87,9 +86,9 @@ func TestWhoTakesOver(t *testing.T) {
 		other *addons.Addon
 		takes bool
 	}{
-		"one that was looked at has what it wants": {other: addonOf("web", "next")},
-		"one whose folder is on the same branch":   {other: addonOf("web", "main"), takes: true},
-		"one whose branch HEAD may name":           {other: addonOf("web", ""), takes: true},
+		"a reconciled one is not rendered":       {other: addonOf("web", "next")},
+		"one whose folder is on the same branch": {other: addonOf("web", "main"), takes: true},
+		"one whose branch HEAD may name":         {other: addonOf("web", ""), takes: true},
 		"one that spells the branch otherwise": {other: addonOf("web", "refs/heads/main", func(a *addons.Addon) {
 			a.Spec.Source.Git.Repo = "ssh://git@git.test/All.git/"
 		}), takes: true},
@@ -98,15 +97,15 @@ func TestWhoTakesOver(t *testing.T) {
 		"one that waits for its dependencies":     {other: addonOf("web", "next", waits), takes: true},
 		"one that waits for them with a plan":     {other: addonOf("web", "next", hasWaited)},
 		"one whose plan may be behind":            {other: addonOf("web", "main", hasWaited), takes: true},
-		"one in error, which the commit may mend": {other: addonOf("web", "next", inError), takes: true},
-		"one that is suspended, until it is not":  {other: addonOf("web", "next", suspended), takes: true},
+		"one in error, which the commit may fix":  {other: addonOf("web", "next", inError), takes: true},
+		"one that is suspended":                   {other: addonOf("web", "next", suspended), takes: true},
 		"one that was suspended until now":        {other: addonOf("web", "next", resumed), takes: true},
 		"one whose plan is lost":                  {other: addonOf("web", "next", lost), takes: true},
 		"one that is being deleted wants nothing": {other: addonOf("web", "main", func(a *addons.Addon) { now := metav1.Now(); a.DeletionTimestamp = &now })},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			s := &one{text: settings}
+			s := &fixedSource{text: settings}
 			o := others(t, s, test.other)
 			for range 2 {
 				got, err := o.Takes(t.Context(), settingsID)
@@ -119,19 +118,19 @@ func TestWhoTakesOver(t *testing.T) {
 				}
 			}
 			if s.times > 1 {
-				t.Errorf("it was rendered %d times in one look", s.times)
+				t.Errorf("rendered %d times for one plan", s.times)
 			}
 		})
 	}
 	t.Run("one that renders something else", func(t *testing.T) {
-		s := &one{text: strings.Replace(settings, "settings", "others", 1)}
+		s := &fixedSource{text: strings.Replace(settings, "settings", "others", 1)}
 		if got, err := others(t, s, addonOf("web", "main")).Takes(t.Context(), settingsID); got != (plan.Taking{}) || err != nil {
 			t.Errorf("%+v, %v", got, err)
 		}
 	})
 }
 
-// inErrorFor is of an add-on that could not be looked at for so long.
+// inErrorFor makes an add-on one that has been in Error for d.
 func inErrorFor(d time.Duration) func(*addons.Addon) {
 	return func(a *addons.Addon) {
 		a.Status.Phase = addons.PhaseError
@@ -139,7 +138,7 @@ func inErrorFor(d time.Duration) func(*addons.Addon) {
 	}
 }
 
-// TestNobodyKnowsWhatAnAddonWants has another add-on that cannot be rendered.
+// The other add-on cannot be rendered.
 func TestNobodyKnowsWhatAnAddonWants(t *testing.T) {
 	edited := func(a *addons.Addon) { a.Generation = 3 }
 	elsewhere := func(a *addons.Addon) { a.Spec.Source.Git.Repo = "https://git.test/other" }
@@ -159,25 +158,25 @@ func TestNobodyKnowsWhatAnAddonWants(t *testing.T) {
 		me    func(*addons.Addon)
 		doubt bool
 	}{
-		"before its first look":                               {other: []func(*addons.Addon){func(a *addons.Addon) { a.Status = addons.AddonStatus{} }}, doubt: true},
-		"before it is looked at again":                        {other: []func(*addons.Addon){edited}, doubt: true},
-		"edited, and in error since":                          {other: []func(*addons.Addon){elsewhere, inErrorFor(2 * time.Hour), editedAgo(time.Minute)}, doubt: true},
-		"there was time to mend that":                         {other: []func(*addons.Addon){elsewhere, inErrorFor(2 * time.Hour), editedAgo(2 * time.Hour)}},
-		"no edit, and no commit of both, can have changed it": {other: []func(*addons.Addon){elsewhere, inErrorFor(time.Minute)}},
-		"a commit of both may have":                           {other: []func(*addons.Addon){inErrorFor(time.Minute)}, doubt: true},
-		"also if it is not in error yet":                      {doubt: true},
-		"there was time to mend that too":                     {other: []func(*addons.Addon){inErrorFor(2 * time.Hour)}},
-		"it is suspended, which may last":                     {other: []func(*addons.Addon){edited, func(a *addons.Addon) { a.Spec.Suspend = true }}},
-		"an uninstall waits for its first look":               {other: []func(*addons.Addon){edited}, me: deleted(time.Minute), doubt: true},
-		"but not for good":                                    {other: []func(*addons.Addon){edited}, me: deleted(2 * time.Hour)},
-		"and for no other":                                    {other: []func(*addons.Addon){inErrorFor(time.Minute), editedAgo(time.Minute)}, me: deleted(time.Minute)},
+		"before its first reconcile":                      {other: []func(*addons.Addon){func(a *addons.Addon) { a.Status = addons.AddonStatus{} }}, doubt: true},
+		"edited and not yet reconciled":                   {other: []func(*addons.Addon){edited}, doubt: true},
+		"edited, and in error since":                      {other: []func(*addons.Addon){elsewhere, inErrorFor(2 * time.Hour), editedAgo(time.Minute)}, doubt: true},
+		"edited long ago":                                 {other: []func(*addons.Addon){elsewhere, inErrorFor(2 * time.Hour), editedAgo(2 * time.Hour)}},
+		"unedited and in another repository":              {other: []func(*addons.Addon){elsewhere, inErrorFor(time.Minute)}},
+		"recently broken on the same branch":              {other: []func(*addons.Addon){inErrorFor(time.Minute)}, doubt: true},
+		"on the same branch and not yet in error":         {doubt: true},
+		"long broken on the same branch":                  {other: []func(*addons.Addon){inErrorFor(2 * time.Hour)}},
+		"suspended":                                       {other: []func(*addons.Addon){edited, func(a *addons.Addon) { a.Spec.Suspend = true }}},
+		"an uninstall waits for its reconcile":            {other: []func(*addons.Addon){edited}, me: deleted(time.Minute), doubt: true},
+		"an uninstall stops waiting after an hour":        {other: []func(*addons.Addon){edited}, me: deleted(2 * time.Hour)},
+		"an uninstall does not wait for a reconciled one": {other: []func(*addons.Addon){inErrorFor(time.Minute), editedAgo(time.Minute)}, me: deleted(time.Minute)},
 	} {
 		t.Run(name, func(t *testing.T) {
 			me := addonOf("shop", "main")
 			if test.me != nil {
 				test.me(me)
 			}
-			got, err := othersOf(t, me, &one{fail: errors.New("no such chart")}, addonOf("web", "main", test.other...)).Takes(t.Context(), settingsID)
+			got, err := othersOf(t, me, &fixedSource{fail: errors.New("no such chart")}, addonOf("web", "main", test.other...)).Takes(t.Context(), settingsID)
 			want := plan.Taking{}
 			if test.doubt {
 				want = plan.Taking{Doubt: true, Note: "the add-on web may take it over, and cannot be rendered (fix, suspend or delete that add-on): no such chart"}
@@ -189,10 +188,10 @@ func TestNobodyKnowsWhatAnAddonWants(t *testing.T) {
 	}
 }
 
-// silent are sources of which only those of the add-on web answer.
-type silent struct{ web one }
+// hangingSource blocks on every render except those of the add-on web.
+type hangingSource struct{ web fixedSource }
 
-func (s *silent) Render(ctx context.Context, a *addons.Addon, _ ...kept.Render) (source.Rendered, error) {
+func (s *hangingSource) Render(ctx context.Context, a *addons.Addon, _ ...kept.Render) (source.Rendered, error) {
 	if a.Name == "web" {
 		return s.web.Render(ctx, a)
 	}
@@ -210,11 +209,11 @@ func TestWhatAnotherAddonHas(t *testing.T) {
 		want   plan.Hold
 	}{
 		"nothing, if there is none of the name":      {want: plan.Left},
-		"nothing, if only others hold it back":       {others: []*addons.Addon{addonOf("web", "main", released)}, want: plan.Left},
+		"nothing, if only other finalizers remain":   {others: []*addons.Addon{addonOf("web", "main", released)}, want: plan.Left},
 		"all with its label, if it never was synced": {others: []*addons.Addon{addonOf("web", "main")}, want: plan.Held},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got, err := others(t, &one{}, test.others...).Holds(t.Context(), "web", settingsID, "u1")
+			got, err := others(t, &fixedSource{}, test.others...).Holds(t.Context(), "web", settingsID, "u1")
 			if got != test.want || err != nil {
 				t.Errorf("%v, %v; want %v", got, err, test.want)
 			}
@@ -229,7 +228,7 @@ func TestSilentRepositoriesHoldNobodyUpForLong(t *testing.T) {
 		for i := range 100 {
 			all = append(all, addonOf(fmt.Sprintf("silent-%d", i), "main", inError))
 		}
-		o := others(t, &silent{web: one{text: settings}}, all...)
+		o := others(t, &hangingSource{web: fixedSource{text: settings}}, all...)
 		began := time.Now()
 		for id, want := range map[manifest.ID]string{settingsID: "the add-on web takes it over", {}: ""} {
 			if got, err := o.Takes(t.Context(), id); got.Note != want || err != nil {
@@ -244,7 +243,7 @@ func TestSilentRepositoriesHoldNobodyUpForLong(t *testing.T) {
 
 func TestASlowNeighbourIsWaitedFor(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		got, err := others(t, &silent{}, addonOf("slow", "main")).Takes(t.Context(), settingsID)
+		got, err := others(t, &hangingSource{}, addonOf("slow", "main")).Takes(t.Context(), settingsID)
 		want := plan.Taking{Doubt: true, Slow: true, Note: "waiting for add-on slow to render, in case it takes over the object"}
 		if got != want || err != nil {
 			t.Errorf("%+v, %v; want %+v", got, err, want)

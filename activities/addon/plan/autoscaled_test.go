@@ -10,11 +10,10 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// scaledByChart is what a chart renders that leaves the replicas to its autoscaler.
+// scaledByChart is a Deployment that leaves its replicas to an autoscaler.
 var scaledByChart = strings.Replace(deployment, "replicas: 2", "", 1)
 
-// TestAutoscalerThatComesWithAChange has the autoscaler in the set and not yet in the cluster,
-// as it is when the turn of its Deployment comes.
+// The autoscaler is in the set but not yet in the cluster, as is the case when its Deployment is applied.
 func TestAutoscalerThatComesWithAChange(t *testing.T) {
 	for name, text := range map[string]string{"replicas are rendered still": deployment, "replicas are rendered no more": scaledByChart} {
 		t.Run(name, func(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 )
 
-// The canaries: no byte of a plan, and no text of an error, may have one of them.
+// Secret values that must not appear in any plan or error.
 const (
 	liveCanary   = "canary-of-the-live-secret"
 	newCanary    = "canary-of-the-new-secret"
@@ -59,7 +59,7 @@ func TestNoSecretInPlans(t *testing.T) {
 	old := c.rendered(withSecrets(strings.Replace(secretText, "NAME", "kept", 1)), withSecrets(configText), withSecrets(goneSecret))
 	c.apply(old)
 	kept, gone := old.Set.Objects[0], old.Set.Objects[2]
-	// What kubectl apply leaves behind.
+	// The annotation that kubectl apply leaves behind.
 	annotation, err := json.Marshal(map[string]any{"metadata": map[string]any{"annotations": map[string]string{
 		"kubectl.kubernetes.io/last-applied-configuration": `{"data":{"password":"` + base64.StdEncoding.EncodeToString([]byte(liveCanary)) + `"}}`,
 	}}})
@@ -87,10 +87,10 @@ func TestNoSecretInPlans(t *testing.T) {
 	}
 	wantNoCanary(t, "the plan", string(encoded))
 	if i := itemOf(t, p, "leaky"); !strings.Contains(i.Diff, "-  dropped: <secret> and <secret>") {
-		t.Errorf("the diff does not tell what goes:\n%s", i.Diff)
+		t.Errorf("the diff does not show the removal:\n%s", i.Diff)
 	}
 	if i := itemOf(t, p, "kept"); !strings.Contains(i.Diff, "-  password: <changed, old>") || !strings.Contains(i.Diff, "+  password: <changed, new>") || !strings.Contains(i.Diff, "pin: <unchanged>") {
-		t.Errorf("the diff does not tell what changed:\n%s", i.Diff)
+		t.Errorf("the diff does not show the change:\n%s", i.Diff)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestNoSecretInErrors(t *testing.T) {
 	c := newCluster(t)
 	secret := withSecrets(strings.Replace(secretText, "NAME", "kept", 1))
 	r := c.rendered(secret,
-		// The API server quotes the value of what it refuses.
+		// The API server quotes the values that it rejects.
 		withSecrets(strings.Replace(deployment, "image: web:1", `image: web:1, imagePullPolicy: "LIVE SHORT VALUES"`, 1)),
 		withSecrets("apiVersion: v1\nkind: Service\nmetadata: {name: front, namespace: NS}\nspec: {type: LIVE, ports: [{port: 80}]}\n"),
 		strings.Replace(secret, "stringData:", "immutable: "+liveCanary+"\nstringData:", 1),
@@ -113,13 +113,13 @@ func TestNoSecretInErrors(t *testing.T) {
 	}
 }
 
-// unwrapped are err and all that it wraps.
+// unwrapped iterates over err and every error that it wraps.
 func unwrapped(err error) func(func(error) bool) {
 	return func(yield func(error) bool) {
 		if err == nil || !yield(err) {
 			return
 		}
-		switch wrapped := err.(type) { //nolint:errorlint // the chain itself is looked at
+		switch wrapped := err.(type) { //nolint:errorlint // the test walks the chain itself
 		case interface{ Unwrap() error }:
 			unwrapped(wrapped.Unwrap())(yield)
 		case interface{ Unwrap() []error }:

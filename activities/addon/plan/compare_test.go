@@ -34,13 +34,13 @@ func TestCompare(t *testing.T) {
 		live, planned object
 		want          []change
 	}{
-		"nothing":               {live: object{"a": "x"}, planned: object{"a": "x"}},
-		"a field":               {live: object{"a": object{"b": "x", "c": "y"}}, planned: object{"a": object{"b": "z", "c": "y"}}, want: []change{{"/a/b", "x"}}},
-		"a field that comes":    {live: object{}, planned: object{"a": "x"}, want: []change{{"/a", nil}}},
-		"a field that goes":     {live: object{"a": "x"}, planned: object{}, want: []change{{"/a", "x"}}},
-		"an element":            {live: object{"a": []any{"x", "y"}}, planned: object{"a": []any{"x", "z"}}, want: []change{{"/a/1", "y"}}},
-		"a list of more":        {live: object{"a": []any{"x"}}, planned: object{"a": []any{"x", "z"}}, want: []change{{"/a", []any{"x"}}}},
-		"another kind of thing": {live: object{"a": []any{"x"}}, planned: object{"a": "x"}, want: []change{{"/a", []any{"x"}}}},
+		"nothing":         {live: object{"a": "x"}, planned: object{"a": "x"}},
+		"a field":         {live: object{"a": object{"b": "x", "c": "y"}}, planned: object{"a": object{"b": "z", "c": "y"}}, want: []change{{"/a/b", "x"}}},
+		"an added field":  {live: object{}, planned: object{"a": "x"}, want: []change{{"/a", nil}}},
+		"a removed field": {live: object{"a": "x"}, planned: object{}, want: []change{{"/a", "x"}}},
+		"an element":      {live: object{"a": []any{"x", "y"}}, planned: object{"a": []any{"x", "z"}}, want: []change{{"/a/1", "y"}}},
+		"a longer list":   {live: object{"a": []any{"x"}}, planned: object{"a": []any{"x", "z"}}, want: []change{{"/a", []any{"x"}}}},
+		"another type":    {live: object{"a": []any{"x"}}, planned: object{"a": "x"}, want: []change{{"/a", []any{"x"}}}},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -56,17 +56,17 @@ var converted = strings.Replace(strings.Replace(named("converted", widgets),
     strategy: Webhook
     webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1/"}}`, 1)
 
-// bundle is a certificate that somebody injects.
+// bundle returns a CA bundle to inject.
 func bundle(t *testing.T) string {
 	return base64.StdEncoding.EncodeToString(localtest.ControlPlane(t).CAData)
 }
 
-// TestNoDrift has what other programs write by arrangement into objects of an add-on.
+// Fields that other controllers are meant to write are not drift.
 func TestNoDrift(t *testing.T) {
 	tests := map[string]struct {
 		rendered, live []string
 		patch          string
-		unset          string // what is taken out of what is rendered
+		unset          string // text to remove from the render
 	}{
 		"replicas that an autoscaler of the set decides": {
 			rendered: []string{deployment, autoscaler}, patch: `{"spec":{"replicas":5}}`,
@@ -185,7 +185,7 @@ func TestIgnoredField(t *testing.T) {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
-	t.Run("that is rendered no more, and nobody but us applied, stays", func(t *testing.T) {
+	t.Run("is retained when it is no longer rendered and has no other manager", func(t *testing.T) {
 		c := newCluster(t)
 		c.apply(c.rendered(configMap))
 		r := c.rendered(strings.Replace(configMap, "color: blue, size: small", "size: large", 1))

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 )
 
-// widgets defines a kind of the test's own.
+// widgets is a CRD template; each test substitutes its own KIND.
 const widgets = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -46,7 +46,7 @@ spec: {size: small, shape: round}
 
 func named(kind, text string) string { return strings.ReplaceAll(text, "KIND", kind) }
 
-// established applies a definition, and waits until its kind is served and discovered.
+// established applies a CRD and waits until its kind is served and discovered.
 func (c *cluster) established(definition string) {
 	c.t.Helper()
 	r := c.rendered(definition)
@@ -73,7 +73,7 @@ func (c *cluster) established(definition string) {
 func TestUnverified(t *testing.T) {
 	tests := map[string]struct {
 		before, set []string
-		object      string // whose item is looked at
+		object      string // the name of the item to check
 		reason      string
 	}{
 		"the namespace is created by the same plan": {
@@ -158,7 +158,7 @@ func TestUnverifiedUnchanged(t *testing.T) {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
-	t.Run("a field that is rendered no more goes", func(t *testing.T) {
+	t.Run("a field that is no longer rendered is removed", func(t *testing.T) {
 		less := c.rendered(strings.Replace(text, ", size: small", "", 1))
 		i := itemOf(t, eventuallyPlanned(c, less, "hooked"), "hooked")
 		if i.Action != plan.Update || !strings.Contains(i.Diff, "-  size: small") {
@@ -167,7 +167,7 @@ func TestUnverifiedUnchanged(t *testing.T) {
 	})
 }
 
-// webhook is asked about ConfigMaps named hooked, and does not answer.
+// webhook intercepts ConfigMaps named hooked, and is unreachable.
 const webhook = `
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -213,8 +213,7 @@ func TestObjectErrors(t *testing.T) {
 	})
 }
 
-// A mapper that was made before the definition came would let one believe that no
-// custom resource is there.
+// A mapper that predates the CRD would wrongly suggest that the custom resource does not exist.
 func TestStaleDiscovery(t *testing.T) {
 	c := newCluster(t)
 	stale := newStaleMapper(t)

@@ -13,9 +13,9 @@ func TestAJobThatIsGone(t *testing.T) {
 		applied, rendered string
 		want              plan.Action
 	}{
-		"has finished, if it has a TTL":   {ending, ending, plan.Unchanged},
-		"is made again if it has none":    {job, job, plan.Create},
-		"is made anew with other content": {ending, strings.Replace(ending, "job:1", "job:2", 1), plan.Create},
+		"has finished, if it has a TTL":       {ending, ending, plan.Unchanged},
+		"is recreated if it has none":         {job, job, plan.Create},
+		"is recreated if its content changed": {ending, strings.Replace(ending, "job:1", "job:2", 1), plan.Create},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t)

@@ -8,8 +8,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// TestHash moves something between two plans: the hash tells whether the second would
-// do something else.
+// TestHash changes something between two plans. The hash must differ exactly if the planned change does.
 func TestHash(t *testing.T) {
 	const widened = `{"spec":{"replicas":2,"selector":{"matchLabels":{"app":"web"}}}}`
 	tests := map[string]struct {
@@ -74,10 +73,10 @@ func TestHash(t *testing.T) {
 	}
 }
 
-// hashed is a Deployment whose fields the cases of TestHash move.
+// hashed is the Deployment that the cases of TestHash modify.
 var hashed = strings.Replace(deployment, "replicas: 2", "replicas: 2\n  minReadySeconds: 1\n  revisionHistoryLimit: 3", 1)
 
-// set changes what is rendered for the only object of r.
+// set replaces text in the render of r's only object.
 func set(c *cluster, r *plan.Request, from, to string) {
 	text := hashed
 	if strings.HasPrefix(from, "replicas: 3") || strings.HasPrefix(from, "minReady") {
@@ -94,7 +93,7 @@ func TestHashOfCreate(t *testing.T) {
 	service := "apiVersion: v1\nkind: Service\nmetadata: {name: web, namespace: NS}\nspec: {ports: [{port: 80}]}\n"
 	first, second := c.must(c.rendered(service)), c.must(c.rendered(service))
 	if first.Hash != second.Hash {
-		t.Error("what the API server would draw, an address, is in the hash")
+		t.Error("the server-assigned address is in the hash")
 	}
 	if other := c.must(c.rendered(strings.Replace(service, "80", "81", 1))); other.Hash == first.Hash {
 		t.Error("the desired port is not in the hash")

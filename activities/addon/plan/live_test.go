@@ -24,9 +24,9 @@ func TestPartialDiscovery(t *testing.T) {
 		"apiVersion": "example.com/v1", "kind": "Thing", "metadata": map[string]any{"name": "a", "namespace": "shop"},
 	}}}
 	tests := map[string]Request{
-		"of what is rendered":          {Set: manifest.Set{Objects: []manifest.Object{thing}}},
-		"of what is rendered no more":  {Previous: []Owned{{ID: thing.ID(), UID: "u"}}},
-		"though a definition would do": {Set: manifest.Set{Objects: []manifest.Object{thing, defines("example.com", "Thing")}}},
+		"for a rendered object":        {Set: manifest.Set{Objects: []manifest.Object{thing}}},
+		"for a leftover":               {Previous: []Owned{{ID: thing.ID(), UID: "u"}}},
+		"although the set has the CRD": {Set: manifest.Set{Objects: []manifest.Object{thing, defines("example.com", "Thing")}}},
 	}
 	for name, r := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -27,7 +27,7 @@ func TestMaskObjects(t *testing.T) {
 		"a new Secret with stringData": {
 			secretKind: true,
 			planned:    object{"kind": "Secret", "stringData": object{"a": "new"}},
-			// What is not there has no object, and no data.
+			// The side that does not exist stays nil.
 			wantPlanned: secret(object{"a": "<added>"}),
 		},
 		"a Secret whose data is a text": {
@@ -50,11 +50,11 @@ func TestMaskObjects(t *testing.T) {
 		"a number that is a known secret": {
 			secrets: []string{"1234567890"}, planned: object{"pin": int64(1234567890)}, wantPlanned: object{"pin": "<secret>"},
 		},
-		"what a short secret has in common with everything": {
+		"short secrets do not mask common values": {
 			secrets: []string{"true", "8080", "abc"}, planned: object{"a": true, "b": "true", "c": int64(8080), "d": "abc"},
 			wantPlanned: object{"a": true, "b": "true", "c": int64(8080), "d": "abc"},
 		},
-		"a field that becomes another kind of thing": {
+		"a field that changes type": {
 			secrets: []string{"canary-canary"}, live: object{"a": []any{"canary-canary"}}, planned: object{"a": object{"b": "canary-canary"}},
 			wantLive: object{"a": []any{"<secret>"}}, wantPlanned: object{"a": object{"b": "<secret>"}},
 		},

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 )
 
-// others are another add-on, which the test speaks for.
+// others is a plan.Others with fixed answers.
 type others struct {
 	hold  plan.Hold
 	takes plan.Taking
@@ -24,8 +24,8 @@ func (o others) Holds(context.Context, string, manifest.ID, types.UID) (plan.Hol
 }
 func (o others) Takes(context.Context, manifest.ID) (plan.Taking, error) { return o.takes, o.err }
 
-// TestTakingOverFromAnotherAddon has an object with the label of another add-on, and another
-// value. Only what an add-on that is gone has left behind is an adoption.
+// The object has another add-on's label and a different value. Taking it over is an adoption only if that
+// add-on no longer exists.
 func TestTakingOverFromAnotherAddon(t *testing.T) {
 	c := newCluster(t)
 	o := c.object(configMap)
@@ -48,7 +48,7 @@ func TestTakingOverFromAnotherAddon(t *testing.T) {
 	}
 }
 
-// TestPruneLeavesWhatAnotherAddonTakes has the other one turn up after the plan was made, too.
+// The other add-on may also appear after the plan was computed.
 func TestPruneLeavesWhatAnotherAddonTakes(t *testing.T) {
 	c := newCluster(t)
 	old := c.rendered(configMap)

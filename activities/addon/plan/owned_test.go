@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 )
 
-// An inventory that lost its UIDs would have what somebody else made anew pruned.
+// An inventory that lost its UIDs could prune an object that someone else recreated.
 func TestAnInventoryComesBackFromJSON(t *testing.T) {
 	inventory := []plan.Owned{{
 		ID:  manifest.ID{GroupKind: schema.GroupKind{Group: "apps", Kind: "Deployment"}, Namespace: "shop", Name: "web"},

@@ -15,7 +15,7 @@ func TestOwners(t *testing.T) {
 	tests := map[string]struct {
 		marks   string // of the live object
 		owner   string
-		tool    bool // adopt lets us take it over
+		tool    bool // spec.adopt allows the takeover
 		blocked bool
 	}{
 		"of another add-on": {
@@ -37,10 +37,10 @@ func TestOwners(t *testing.T) {
 			marks: `{"labels":{"helm.toolkit.fluxcd.io/name":"web","helm.toolkit.fluxcd.io/namespace":"prod"}}`,
 			owner: "the Flux HelmRelease prod/web", tool: true, blocked: true,
 		},
-		"of nobody, with labels that any chart sets": {
+		"unowned, with labels that any chart sets": {
 			marks: `{"labels":{"app.kubernetes.io/managed-by":"Helm","app.kubernetes.io/instance":"web"}}`,
 		},
-		"ours since long, and once Helm's": {
+		"already adopted from Helm": {
 			marks: `{"labels":{"rendimiento.ai/addon":"shop"},"annotations":{"meta.helm.sh/release-name":"web","meta.helm.sh/release-namespace":"prod"}}`,
 			owner: "the Helm release prod/web",
 		},
@@ -76,7 +76,7 @@ func TestAdoption(t *testing.T) {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
-	t.Run("and what would change is said", func(t *testing.T) {
+	t.Run("its changes are shown", func(t *testing.T) {
 		i := c.only(c.rendered(strings.Replace(configMap, "blue", "red", 1)))
 		if !i.Adopts || i.Action != plan.Update || strings.Contains(i.Diff, addons.LabelAddon) {
 			t.Errorf("it is planned as %+v", i)
@@ -110,8 +110,8 @@ func TestBeingDeleted(t *testing.T) {
 	c.patch(o, `{"metadata":{"finalizers":null}}`)
 }
 
-// TestAdoptionMigratesFields has an object of another tool that has more than is
-// rendered: it goes when the add-on takes the tool's fields over, and must be shown.
+// Another tool's object has fields that are not rendered. Taking over that tool's fields removes them, which
+// the diff must show.
 func TestAdoptionMigratesFields(t *testing.T) {
 	const more = `
 apiVersion: apps/v1
@@ -136,12 +136,12 @@ spec:
 		action        plan.Action
 		diff          []string
 	}{
-		"nothing but defaults and marks is more": {
+		"only defaults and ownership marks are extra": {
 			manager: "helm", action: plan.Unchanged,
 			text: strings.NewReplacer("  minReadySeconds: 7\n", "", ", env: [{name: A, value: a}, {name: B, value: b}]", "").Replace(more),
 		},
-		"Helm has more":     {manager: "helm", text: more, action: plan.Update, diff: []string{"-  minReadySeconds: 7", "-        - name: B"}},
-		"somebody has more": {manager: "somebody", text: more, action: plan.Unchanged},
+		"Helm owns extra fields":               {manager: "helm", text: more, action: plan.Update, diff: []string{"-  minReadySeconds: 7", "-        - name: B"}},
+		"an unknown manager owns extra fields": {manager: "somebody", text: more, action: plan.Unchanged},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -165,8 +165,8 @@ spec:
 	}
 }
 
-// TestAdoptionOfWhatTheServerMade has objects with fields that the API server made up
-// for their creator: they are no change, whether they can be let go or not.
+// Fields that the API server defaulted for an object's creator are not changes, whether or not they can be
+// migrated.
 func TestAdoptionOfWhatTheServerMade(t *testing.T) {
 	tests := map[string]struct {
 		text, more string
@@ -175,13 +175,13 @@ func TestAdoptionOfWhatTheServerMade(t *testing.T) {
 		"the address of a Service": {
 			text: "apiVersion: v1\nkind: Service\nmetadata: {name: web, namespace: NS}\nspec: {type: NodePort, ports: [{port: 80}]}\n", migrates: true,
 		},
-		"the selector of a Job":                   {text: job, migrates: true},
-		"the claims of a StatefulSet":             {text: statefulSet, migrates: true},
-		"the finalizer of a claim":                {text: claim, migrates: true},
-		"the policies of a StorageClass":          {text: storageClass, migrates: true},
-		"the subjects of a RoleBinding":           {text: binding, migrates: true},
-		"the tolerations of a Pod":                {text: pod, migrates: true},
-		"a field more, which can never be let go": {text: configMap, more: "immutable: true\n"},
+		"the selector of a Job":            {text: job, migrates: true},
+		"the claims of a StatefulSet":      {text: statefulSet, migrates: true},
+		"the finalizer of a claim":         {text: claim, migrates: true},
+		"the policies of a StorageClass":   {text: storageClass, migrates: true},
+		"the subjects of a RoleBinding":    {text: binding, migrates: true},
+		"the tolerations of a Pod":         {text: pod, migrates: true},
+		"an extra field that is immutable": {text: configMap, more: "immutable: true\n"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -201,8 +201,8 @@ func TestAdoptionOfWhatTheServerMade(t *testing.T) {
 	}
 }
 
-// TestNamespaceThatIsOnlyToBeThere has createNamespace find the namespace: it is left as it
-// is, whoever made it, as `helm install --create-namespace` does.
+// createNamespace leaves an existing namespace unchanged, whatever its owner, like `helm install
+// --create-namespace`.
 func TestNamespaceThatIsOnlyToBeThere(t *testing.T) {
 	for name, marks := range map[string]string{
 		"by nobody in particular": `{"labels":{"pod-security.kubernetes.io/enforce":"privileged"}}`,

@@ -29,7 +29,7 @@ func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 const addon = "shop"
 
-// cluster is a namespace of the real API server, and a planner on it.
+// cluster is a namespace on a real API server, with a planner.
 type cluster struct {
 	plan.Planner
 
@@ -60,7 +60,7 @@ func keyed(text []byte) string {
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// object parses YAML, and puts it into the namespace of the test where it says NS.
+// object parses YAML, replacing NS with the test's namespace.
 func (c *cluster) object(text string) manifest.Object {
 	c.t.Helper()
 	var content map[string]any
@@ -70,7 +70,7 @@ func (c *cluster) object(text string) manifest.Object {
 	return manifest.Object{Unstructured: &unstructured.Unstructured{Object: content}}
 }
 
-// rendered are objects with the add-on's label.
+// rendered returns a request for the objects, with the add-on's label on each.
 func (c *cluster) rendered(texts ...string) plan.Request {
 	c.t.Helper()
 	r := plan.Request{Addon: addon}
@@ -91,7 +91,7 @@ func mark(o *unstructured.Unstructured, name string) {
 	o.SetLabels(labels)
 }
 
-// resource is where objects like o are.
+// resource returns the client for o's kind and namespace.
 func (c *cluster) resource(o *unstructured.Unstructured) dynamic.ResourceInterface {
 	c.t.Helper()
 	k := o.GroupVersionKind()
@@ -124,7 +124,7 @@ func (c *cluster) applyAs(manager string, o *unstructured.Unstructured) {
 	}
 }
 
-// delete removes o, and whatever keeps it from going.
+// delete deletes o without a grace period.
 func (c *cluster) delete(o *unstructured.Unstructured) {
 	c.t.Helper()
 	none, policy := int64(0), metav1.DeletePropagationBackground
@@ -135,7 +135,7 @@ func (c *cluster) delete(o *unstructured.Unstructured) {
 	}
 }
 
-// patch changes o as somebody else.
+// patch patches o as another field manager.
 func (c *cluster) patch(o *unstructured.Unstructured, json string, subresources ...string) {
 	c.t.Helper()
 	options := metav1.PatchOptions{FieldManager: "somebody"}
@@ -144,7 +144,7 @@ func (c *cluster) patch(o *unstructured.Unstructured, json string, subresources 
 	}
 }
 
-// update writes o as it is, as somebody else.
+// update updates o as another field manager.
 func (c *cluster) update(o *unstructured.Unstructured) {
 	c.t.Helper()
 	if _, err := c.resource(o).Update(c.t.Context(), o, metav1.UpdateOptions{FieldManager: "somebody"}); err != nil {
@@ -163,7 +163,7 @@ func (c *cluster) live(o *unstructured.Unstructured) *unstructured.Unstructured 
 
 func (c *cluster) uid(o *unstructured.Unstructured) types.UID { return c.live(o).GetUID() }
 
-// must plans r.
+// must plans r and fails the test on an error.
 func (c *cluster) must(r plan.Request) *plan.Plan {
 	c.t.Helper()
 	p, err := c.Plan(c.t.Context(), r)
@@ -173,7 +173,7 @@ func (c *cluster) must(r plan.Request) *plan.Plan {
 	return p
 }
 
-// only plans r and gives its only item.
+// only plans r and returns its only item.
 func (c *cluster) only(r plan.Request) plan.Item {
 	c.t.Helper()
 	p := c.must(r)
@@ -240,7 +240,7 @@ func TestPlan(t *testing.T) {
 		}
 	})
 
-	t.Run("a field that is rendered no more goes", func(t *testing.T) {
+	t.Run("a field that is no longer rendered is removed", func(t *testing.T) {
 		i := c.only(c.rendered(strings.Replace(configMap, ", size: small", "", 1)))
 		if i.Action != plan.Update || !strings.Contains(i.Diff, "-  size: small\n") {
 			t.Errorf("it is planned as %+v", i)

@@ -21,10 +21,10 @@ func TestPrune(t *testing.T) {
 		action plan.Action // empty for no item
 		note   string
 	}{
-		"what is rendered no more":    {action: plan.Prune},
-		"nothing if prune is not set": {change: func(_ *cluster, r *plan.Request, _ manifest.Object) { r.Prune = false }, action: plan.Keep, note: "spec.prune is false"},
-		"nothing that is gone":        {change: func(c *cluster, _ *plan.Request, o manifest.Object) { c.delete(o.Unstructured) }},
-		"nothing that was made again": {
+		"an object that is no longer rendered": {action: plan.Prune},
+		"nothing if prune is not set":          {change: func(_ *cluster, r *plan.Request, _ manifest.Object) { r.Prune = false }, action: plan.Keep, note: "spec.prune is false"},
+		"nothing that is gone":                 {change: func(c *cluster, _ *plan.Request, o manifest.Object) { c.delete(o.Unstructured) }},
+		"nothing that was recreated": {
 			change: func(c *cluster, _ *plan.Request, o manifest.Object) {
 				c.delete(o.Unstructured)
 				c.apply(c.rendered(configMap))
@@ -43,7 +43,7 @@ func TestPrune(t *testing.T) {
 			},
 			action: plan.Keep, note: "helm.sh/resource-policy is keep",
 		},
-		"nothing that Helm's policy keeps, in any letters": {
+		"nothing that Helm's policy keeps, in any case": {
 			change: func(c *cluster, _ *plan.Request, o manifest.Object) {
 				c.patch(o.Unstructured, `{"metadata":{"annotations":{"helm.sh/resource-policy":" Keep "}}}`)
 			},
@@ -112,7 +112,7 @@ func TestPruneNothingOfAnEmptySet(t *testing.T) {
 	}
 }
 
-// An Event is one object under two API groups, as an Ingress was once.
+// An Event is served under two API groups, as Ingress once was.
 func TestMovedAPIGroup(t *testing.T) {
 	c := newCluster(t)
 	old := c.rendered(`
@@ -138,9 +138,9 @@ type: Normal
 		known  types.UID
 		mapper meta.RESTMapper
 	}{
-		"that is served still":                                 {uid, all},
-		"that is served still, and the inventory has no UID":   {"", all},
-		"whose former name is in a group that cannot be asked": {uid, without{all, former.Group}},
+		"that is served still":                               {uid, all},
+		"that is served still, and the inventory has no UID": {"", all},
+		"whose former group fails discovery":                 {uid, without{all, former.Group}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.Mapper, r.Previous = test.mapper, []plan.Owned{{ID: former, UID: test.known}}

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// transport does something at each request.
+// transport calls at before each request, and its result afterwards.
 type transport struct {
 	http.RoundTripper
 	at func(*http.Request) (done func())
@@ -26,7 +26,7 @@ func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
 	return t.RoundTripper.RoundTrip(r)
 }
 
-// watched is a planner like c whose requests at is told of.
+// watched returns a copy of c's planner that calls at for each request.
 func (c *cluster) watched(at func(*http.Request) func()) plan.Planner {
 	c.t.Helper()
 	config := localtest.ControlPlane(c.t)
@@ -48,10 +48,10 @@ func TestMovedBetweenReadAndDryRun(t *testing.T) {
 		move func(c *cluster, r plan.Request)
 		want plan.Action
 	}{
-		"made again":                 {func(c *cluster, r plan.Request) { c.delete(r.Set.Objects[0].Unstructured); c.apply(r) }, plan.Unchanged},
-		"deleted":                    {func(c *cluster, r plan.Request) { c.delete(r.Set.Objects[0].Unstructured) }, plan.Create},
-		"changed from what it was":   {func(c *cluster, r plan.Request) { c.recolor(r, "green") }, plan.Update},
-		"changed, but nothing of us": {func(c *cluster, r plan.Request) { c.patch(r.Set.Objects[0].Unstructured, `{"data":{"more":"x"}}`) }, plan.Unchanged},
+		"recreated":                      {func(c *cluster, r plan.Request) { c.delete(r.Set.Objects[0].Unstructured); c.apply(r) }, plan.Unchanged},
+		"deleted":                        {func(c *cluster, r plan.Request) { c.delete(r.Set.Objects[0].Unstructured) }, plan.Create},
+		"changed from what it was":       {func(c *cluster, r plan.Request) { c.recolor(r, "green") }, plan.Update},
+		"changed in an unrendered field": {func(c *cluster, r plan.Request) { c.patch(r.Set.Objects[0].Unstructured, `{"data":{"more":"x"}}`) }, plan.Unchanged},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -20,7 +20,7 @@ func TestRecheck(t *testing.T) {
 		"what would change": {move: func(c *cluster, r plan.Request) { c.recolor(r, "green") }, action: plan.Update},
 		"it is as planned":  {move: func(c *cluster, r plan.Request) { c.recolor(r, "red") }, action: plan.Unchanged},
 		"it was deleted":    {move: func(c *cluster, r plan.Request) { c.delete(r.Set.Objects[0].Unstructured) }, action: plan.Create},
-		"another's bookkeeping": {move: func(c *cluster, r plan.Request) {
+		"an unrelated annotation": {move: func(c *cluster, r plan.Request) {
 			c.patch(r.Set.Objects[0].Unstructured, `{"metadata":{"annotations":{"a":"b"}}}`)
 		}, same: true, action: plan.Update},
 		"another add-on took it": {move: func(c *cluster, r plan.Request) {
@@ -106,7 +106,7 @@ func TestRecheckOfACreation(t *testing.T) {
 		dry    int32
 	}{
 		"nothing moved, and the write itself comes next": {move: func(*cluster, plan.Request) {}, same: true, action: plan.Create},
-		"somebody made another":                          {move: func(c *cluster, r plan.Request) { c.apply(r); c.recolor(r, "green") }, action: plan.Update, dry: 1},
+		"it was created with other content":              {move: func(c *cluster, r plan.Request) { c.apply(r); c.recolor(r, "green") }, action: plan.Update, dry: 1},
 		"it was made":                                    {move: func(c *cluster, r plan.Request) { c.apply(r) }, action: plan.Unchanged, dry: 1},
 	}
 	for name, test := range tests {

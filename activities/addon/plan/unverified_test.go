@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// TestExcuse has the answers that no API server of the tests gives: webhooks with side
-// effects are of clusters that were once older.
+// TestExcuse covers responses that the test API server cannot produce: webhooks with side effects exist only in
+// clusters upgraded from old versions.
 func TestExcuse(t *testing.T) {
 	absent := manifest.ID{GroupKind: secretKind, Namespace: "shop", Name: "keys"}
 	about := manifest.ID{GroupKind: schema.GroupKind{Kind: "Pod"}, Namespace: "shop", Name: "web"}
@@ -36,7 +36,7 @@ func TestExcuse(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := &session{index: setIndex{absent: map[manifest.ID]bool{absent: true, about: true}}}
 			if got := s.unverifiedReason(test.err, about, ""); got != test.want {
-				t.Errorf("the excuse is %q, want %q", got, test.want)
+				t.Errorf("the reason is %q, want %q", got, test.want)
 			}
 		})
 	}

@@ -28,8 +28,8 @@ func eventually(t *testing.T, done func() bool) {
 	}
 }
 
-// eventuallyPlanned plans r until the item of name is unverified: the API server takes
-// a moment to know a webhook.
+// eventuallyPlanned plans r until the named item is unverified, because the API server takes a moment to
+// register a webhook.
 func eventuallyPlanned(c *cluster, r plan.Request, name string) (p *plan.Plan) {
 	c.t.Helper()
 	eventually(c.t, func() bool {
@@ -59,7 +59,7 @@ func newMapper(t *testing.T) meta.RESTMapper {
 	return restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(apis))
 }
 
-// newStaleMapper knows the APIs of now, and never others.
+// newStaleMapper returns a mapper that never refreshes its discovery data.
 func newStaleMapper(t *testing.T) meta.RESTMapper {
 	t.Helper()
 	apis, err := discovery.NewDiscoveryClientForConfig(localtest.ControlPlane(t))

@@ -30,7 +30,7 @@ func TestWords(t *testing.T) {
 			statuses: []string{`{containerStatuses: [{name: main, state: {waiting: {reason: CrashLoopBackOff, message: back-off 10s}}, lastState: {terminated: {exitCode: 3}}}]}`},
 			waits:    "container main exited with code 3", failures: "container main exited with code 3",
 		},
-		"one that ends well again and again": {
+		"one that keeps exiting with code 0": {
 			statuses: []string{`{containerStatuses: [{name: main, state: {waiting: {reason: CrashLoopBackOff, message: back-off 10s}}, lastState: {terminated: {exitCode: 0}}}]}`},
 			waits:    "container main waits: CrashLoopBackOff",
 		},
@@ -38,7 +38,7 @@ func TestWords(t *testing.T) {
 			statuses: []string{`{containerStatuses: [{name: main, state: {terminated: {exitCode: 3}}}]}`},
 			waits:    "container main exited with code 3", failures: "container main exited with code 3",
 		},
-		"one that runs again, for how long": {
+		"one that restarted and is not ready": {
 			statuses: []string{`{containerStatuses: [{name: main, state: {running: {}}, lastState: {terminated: {exitCode: 3}}}]}`},
 			waits:    "container main exited with code 3", failures: "container main exited with code 3",
 		},
@@ -50,7 +50,7 @@ func TestWords(t *testing.T) {
 			statuses: []string{`{initContainerStatuses: [{name: first, state: {terminated: {exitCode: 1}}}], containerStatuses: [{name: main, state: {waiting: {reason: PodInitializing}}}]}`},
 			waits:    "container first exited with code 1", failures: "container first exited with code 1",
 		},
-		"one that its node threw out": {statuses: []string{`{phase: Failed, reason: Evicted, message: the node was low on memory}`}, failures: "the node was low on memory"},
+		"one that was evicted": {statuses: []string{`{phase: Failed, reason: Evicted, message: the node was low on memory}`}, failures: "the node was low on memory"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var all []corev1.Pod

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/activities/addon/setstore"
 )
 
-// replace has another Secret be where s was.
+// replace recreates the immutable Secret s with an edit.
 func (f *fixture) replace(s corev1.Secret, edit func(s *corev1.Secret)) {
 	f.Helper()
 	if err := f.client.Delete(f.Context(), &s); err != nil {
@@ -49,7 +49,7 @@ func TestDamageIsToldAndMended(t *testing.T) {
 	flip := func(s *corev1.Secret) { s.Data["set.gz"][len(s.Data["set.gz"])/2] ^= 1 }
 	for name, test := range map[string]struct {
 		data []byte
-		// chunk that becomes another.
+		// chunk is the index of the chunk to edit.
 		chunk int
 		edit  func(s *corev1.Secret)
 		says  string
@@ -97,7 +97,7 @@ func packed(t *testing.T, text string) []byte {
 	return out.Bytes()
 }
 
-// damaged fails the test unless d is, with an error that says what and what to do.
+// damaged asserts that reading d fails with ErrDamaged, and that the message has the cause and the remedy.
 func (f *fixture) damaged(d setstore.Digest, says string) {
 	f.Helper()
 	_, err := f.get(d)
@@ -156,7 +156,7 @@ func TestAPutThatIsKilledLeavesNoSet(t *testing.T) {
 		if garbage != written {
 			t.Fatalf("there are %d Secrets, want %d", garbage, written)
 		}
-		// Another may still run.
+		// The chunks are recent, so their Put could still be in progress.
 		f.evict()
 		if n := len(f.chunks()); n != garbage {
 			t.Errorf("of %d Secrets that were just written, %d are left", garbage, n)

@@ -21,7 +21,7 @@ func (f *fixture) evict(keep ...setstore.Digest) {
 	}
 }
 
-// puts stores n sets of some bytes, a second apart.
+// puts stores n sets of the given size, one second apart.
 func (f *fixture) puts(n, bytes int) []setstore.Digest {
 	f.Helper()
 	var all []setstore.Digest
@@ -32,7 +32,7 @@ func (f *fixture) puts(n, bytes int) []setstore.Digest {
 	return all
 }
 
-// left says which of sets are there, by number.
+// left returns the indexes of the sets that still exist.
 func (f *fixture) left(sets []setstore.Digest) (there []int) {
 	f.Helper()
 	for i, d := range sets {
@@ -100,7 +100,7 @@ func TestEvictLeavesWhatWasStoredJustNow(t *testing.T) {
 	}
 }
 
-// A set may be stored again while another process finds it too old.
+// A set may be stored again while another process is evicting it.
 func TestASetThatIsStoredWhileItIsEvictedIsThere(t *testing.T) {
 	data := random(t, 2<<20)
 	for nth := range 3 {
@@ -135,7 +135,7 @@ func TestDropLeavesNothingOfAnAddOn(t *testing.T) {
 	others := f.put("db", setstore.Render, []byte("of another add-on"))
 	d := f.put(web, setstore.Render, random(t, 2<<20))
 	f.put(web, setstore.Inventory, []byte("a"))
-	for range 2 { // it may run again
+	for range 2 { // Drop is idempotent
 		if err := f.store.Drop(t.Context(), web); err != nil {
 			t.Fatal(err)
 		}

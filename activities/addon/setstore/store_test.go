@@ -37,7 +37,7 @@ type fixture struct {
 	store  *setstore.Store
 	clock  *clocktesting.FakePassiveClock
 	mu     sync.Mutex
-	// of says whose, and of which kind, what was put is.
+	// of records the add-on and kind of each stored set.
 	of map[setstore.Digest]owner
 }
 
@@ -83,7 +83,7 @@ func (f *fixture) get(d setstore.Digest) ([]byte, error) {
 
 func (f *fixture) later(d time.Duration) { f.clock.SetTime(f.clock.Now().Add(d)) }
 
-// has fails the test unless d is the set data.
+// has asserts that the set d contains data.
 func (f *fixture) has(d setstore.Digest, data []byte) {
 	f.Helper()
 	got, err := f.get(d)
@@ -92,7 +92,7 @@ func (f *fixture) has(d setstore.Digest, data []byte) {
 	}
 }
 
-// chunks are the Secrets of sets, in the order of their names.
+// chunks returns the Secrets of all sets, sorted by name.
 func (f *fixture) chunks() []corev1.Secret {
 	f.Helper()
 	var secrets corev1.SecretList
@@ -102,7 +102,7 @@ func (f *fixture) chunks() []corev1.Secret {
 	return slices.DeleteFunc(secrets.Items, func(s corev1.Secret) bool { return s.Name == setstore.KeySecret })
 }
 
-// random is what no gzip makes smaller.
+// random returns incompressible data.
 func random(t *testing.T, size int) []byte {
 	t.Helper()
 	data := make([]byte, size)
@@ -136,7 +136,7 @@ func TestASetIsReadAsItWasStored(t *testing.T) {
 					t.Errorf("Secret %s has %d bytes; immutable: %v", chunk.Name, n, chunk.Immutable)
 				}
 			}
-			// Another process finds it.
+			// Another process can read the set.
 			f.store = f.open(f.client, f.store.Namespace)
 			f.has(d, test.data)
 		})
@@ -242,7 +242,7 @@ func TestAKeyIsPutBackByWhoeverKnowsIt(t *testing.T) {
 	read := func() error {
 		return f.client.Get(t.Context(), client.ObjectKey{Namespace: f.store.Namespace, Name: setstore.KeySecret}, key)
 	}
-	for range 2 { // also with nothing to do
+	for range 2 { // the first call has nothing to restore
 		if err := f.store.KeepKey(t.Context()); err != nil || read() != nil {
 			t.Fatal(err)
 		}
@@ -264,7 +264,7 @@ func TestAKeyIsPutBackByWhoeverKnowsIt(t *testing.T) {
 	if err := f.client.Delete(t.Context(), key); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := setstore.Open(t.Context(), f.store.Options); err != nil { // makes another one
+	if _, err := setstore.Open(t.Context(), f.store.Options); err != nil { // generates a different key
 		t.Fatal(err)
 	}
 	if err := f.store.KeepKey(t.Context()); err == nil || !strings.Contains(err.Error(), f.store.Namespace+"/"+setstore.KeySecret+" differs from the one in use") {
@@ -296,13 +296,13 @@ func TestWhatIsSecretIsInTheDataOnly(t *testing.T) {
 	for _, s := range f.chunks() {
 		s.Data, s.ManagedFields = nil, nil
 		if text := s.String(); strings.Contains(text, "canary") {
-			t.Errorf("the Secret's metadata tells it: %s", text)
+			t.Errorf("the Secret's metadata reveals the value: %s", text)
 		}
 	}
 	plain := sha256.Sum256([]byte(canary))
 	for what, text := range map[string]string{"digest": string(d), "hash": hash} {
 		if text == hex.EncodeToString(plain[:]) || strings.EqualFold(text, base32.HexEncoding.WithPadding(base32.NoPadding).EncodeToString(plain[:])) {
-			t.Errorf("whoever guesses the value can check it by its %s", what)
+			t.Errorf("the %s is an unkeyed hash of the value", what)
 		}
 	}
 	if hash == string(d) || hash != f.store.Hash([]byte(canary)) || hash == f.store.Hash([]byte("other")) {

@@ -28,16 +28,16 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// office is where Addon objects are read and written: nothing is looked at in the cluster.
-type office struct {
+// addonFixture tests the activities that read and write Addons. It does not render or plan.
+type addonFixture struct {
 	*addon.Activities
 	*testing.T
 
-	// now is what the clock says.
+	// now is the fake clock.
 	now *clocktesting.FakePassiveClock
 }
 
-func newOffice(t *testing.T) *office {
+func newAddonFixture(t *testing.T) *addonFixture {
 	t.Helper()
 	config := localtest.ControlPlane(t)
 	config.QPS = -1
@@ -49,7 +49,7 @@ func newOffice(t *testing.T) *office {
 		t.Fatal(err)
 	}
 	store := kept.Store{Store: sets}
-	return &office{
+	return &addonFixture{
 		Activities: &addon.Activities{
 			Client: c, Store: store, System: system, Workflows: &workflows{}, Log: localtest.Quiet(), Now: now.Now,
 			Look: &look.Looker{Neighbours: &neighbour.Directory{Live: c, Cache: c, Store: store}},
@@ -58,8 +58,8 @@ func newOffice(t *testing.T) *office {
 	}
 }
 
-// create makes an add-on that depends on others.
-func (o *office) create(name string, dependsOn ...string) wire.AddonRef {
+// create creates an Addon with the given dependencies.
+func (o *addonFixture) create(name string, dependsOn ...string) wire.AddonRef {
 	o.Helper()
 	a := &addons.Addon{
 		ObjectMeta: metav1.ObjectMeta{Name: o.System + "-" + name},
@@ -75,47 +75,47 @@ func (o *office) create(name string, dependsOn ...string) wire.AddonRef {
 	return wire.AddonRef{Name: a.Name, UID: string(a.UID)}
 }
 
-func (o *office) must(err error) {
+func (o *addonFixture) must(err error) {
 	o.Helper()
 	if err != nil {
 		o.Fatal(err)
 	}
 }
 
-func (o *office) read(ref wire.AddonRef) *addons.Addon {
+func (o *addonFixture) read(ref wire.AddonRef) *addons.Addon {
 	o.Helper()
 	var a addons.Addon
 	o.must(o.Client.Get(o.Context(), client.ObjectKey{Name: ref.Name}, &a))
 	return &a
 }
 
-// edit changes an add-on as its owner does.
-func (o *office) edit(ref wire.AddonRef, change func(*addons.Addon)) {
+// edit updates an Addon as a user would.
+func (o *addonFixture) edit(ref wire.AddonRef, change func(*addons.Addon)) {
 	o.Helper()
 	a := o.read(ref)
 	change(a)
 	o.must(o.Client.Update(o.Context(), a, client.FieldOwner("owner")))
 }
 
-func (o *office) delete(ref wire.AddonRef) {
+func (o *addonFixture) delete(ref wire.AddonRef) {
 	o.Helper()
 	o.must(o.Client.Delete(o.Context(), o.read(ref)))
 }
 
-func (o *office) claim(ref wire.AddonRef) wire.AddonClaim {
+func (o *addonFixture) claim(ref wire.AddonRef) wire.AddonClaim {
 	o.Helper()
 	c, err := o.Claim(o.Context(), ref)
 	o.must(err)
 	return c
 }
 
-func (o *office) publish(in wire.AddonPublishInput) {
+func (o *addonFixture) publish(in wire.AddonPublishInput) {
 	o.Helper()
 	o.must(o.Publish(o.Context(), in))
 }
 
-// rendered keeps a render with objects, as YAML, and hooks: Jobs at the events.
-func (o *office) rendered(ref wire.AddonRef, objects string, hooks map[string]manifest.Event) string {
+// rendered stores a render with the given YAML objects and one Job for each hook, and returns its digest.
+func (o *addonFixture) rendered(ref wire.AddonRef, objects string, hooks map[string]manifest.Event) string {
 	o.Helper()
 	r := kept.Render{Revision: "demo-1.0.0", Content: "content"}
 	var err error
@@ -137,8 +137,8 @@ func (o *office) rendered(ref wire.AddonRef, objects string, hooks map[string]ma
 	return string(d)
 }
 
-// inventory keeps one of so many ConfigMaps with long names.
-func (o *office) inventory(ref wire.AddonRef, count int) string {
+// inventory stores an inventory of count ConfigMaps with long names, and returns its digest.
+func (o *addonFixture) inventory(ref wire.AddonRef, count int) string {
 	o.Helper()
 	var all kept.Inventory
 	for i := range count {
@@ -152,8 +152,8 @@ func (o *office) inventory(ref wire.AddonRef, count int) string {
 	return string(d)
 }
 
-// planned keeps a plan.
-func (o *office) planned(ref wire.AddonRef, render string, items ...plan.Item) string {
+// planned stores a plan and returns its digest.
+func (o *addonFixture) planned(ref wire.AddonRef, render string, items ...plan.Item) string {
 	o.Helper()
 	p := kept.Plan{Plan: plan.Plan{Hash: "plan", Items: items}, Render: setstore.Digest(render)}
 	d, err := o.Store.PutPlan(o.Context(), ref.Name, p)
@@ -162,7 +162,7 @@ func (o *office) planned(ref wire.AddonRef, render string, items ...plan.Item) s
 }
 
 // lose deletes a set.
-func (o *office) lose(digest string) {
+func (o *addonFixture) lose(digest string) {
 	o.Helper()
 	first := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: o.System, Name: "addon-set-" + digest + "-0"}}
 	o.must(o.Client.Delete(o.Context(), first))
