@@ -108,7 +108,7 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 	return w, nil
 }
 
-// planned returns an error unless hash is the plan of the sync in the status. They differ if the
+// checkCurrentPlan returns an error unless hash is the plan of the sync in the status. They differ if the
 // status was edited, or if the workflow was reset to an earlier step, whose approval is already spent.
 func checkCurrentPlan(o *addons.Addon, hash string) error {
 	switch s := o.Status.Sync; {
