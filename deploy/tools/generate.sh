@@ -1,6 +1,6 @@
 #!/bin/bash
-# generate.sh: generates deepcopy functions, deploy/crds, deploy/rbac and deploy/schema from the Go types.
-# With --check it only reports stale files.
+# generate.sh: generates deepcopy functions, deploy/crds, deploy/rbac, deploy/schema and
+# docs/reference from the Go code. With --check it only reports stale files.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 
@@ -12,6 +12,8 @@ generate() (
   "$bin/controller-gen" rbac:roleName=fairlead output:rbac:dir=deploy/rbac \
     paths=./starter/... paths=./worker/... paths=./activities/... paths=./api/...
   go run ./internal/schemagen deploy/crds/rendimiento.ai_addons.yaml deploy/schema/addon-definition.json
+  # docgen links the whole program, which is faster without debug information.
+  go run -ldflags '-s -w' ./internal/docgen docs/reference deploy/crds/*.yaml
 )
 
 "$here/build.sh" controller-gen
@@ -22,9 +24,10 @@ fi
 copy=$(mktemp -d)
 trap 'rm -rf "$copy"' EXIT
 tar -C "$root" --exclude=./.git --exclude=./.bin --exclude=./dist --exclude=./.fairlead -cf - . | tar -C "$copy" -xf -
+rm -f "$copy"/docs/reference/*.md # so that a page without a source is reported
 generate "$copy"
 stale=0
-for dir in api deploy/crds deploy/rbac deploy/schema; do
+for dir in api deploy/crds deploy/rbac deploy/schema docs/reference; do
   diff -ru "$root/$dir" "$copy/$dir" || stale=1
 done
 if [ $stale = 1 ]; then

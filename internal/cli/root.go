@@ -23,13 +23,14 @@ import (
 
 // Run executes the command named by the process's arguments and returns its exit code.
 func Run(ctx context.Context, version string) int {
-	if err := rootCommand(version).ExecuteContext(ctx); err != nil {
+	if err := NewCommand(version).ExecuteContext(ctx); err != nil {
 		return failed(os.Stderr, err)
 	}
 	return 0
 }
 
-func rootCommand(version string) *cobra.Command {
+// NewCommand returns the root of the command tree.
+func NewCommand(version string) *cobra.Command {
 	var level, format string
 	root := &cobra.Command{
 		Use:   "fairlead",
