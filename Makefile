@@ -1,5 +1,5 @@
 .DEFAULT_GOAL := help
-.PHONY: help build install dist image dev tools lint generate test test-unit test-gcp soak compat bench chaos chaos-gcp chaos-lease chaos-addon record clean
+.PHONY: help build install dist image publish publish-image publish-chart publish-archives dev tools lint vulncheck generate test test-unit test-gcp soak compat bench chaos chaos-gcp chaos-lease chaos-addon record clean
 
 BIN ?= $(CURDIR)/.bin
 VERSION := $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
@@ -11,7 +11,7 @@ export CGO_ENABLED := 0
 export GOFLAGS := -buildvcs=false -trimpath
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-11s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-16s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
 
 build: ## build .bin/fairlead
 	go build -ldflags '-s -w -X main.version=$(VERSION)' -o "$(BIN)/fairlead" .
@@ -40,6 +40,19 @@ image: ## build the container image as .bin/images/fairlead.tar, without Docker;
 	@GOOS=linux $(MAKE) --no-print-directory build BIN="$(BIN)/images"
 	deploy/image.sh "$(BIN)/images/fairlead" $(IMAGE) "$(BIN)/images/fairlead.tar"
 
+# The GitHub release comes last, because it announces the other two.
+publish: ## publish the image, the chart and the archives of make dist; REGISTRY=host/path
+	@$(MAKE) --no-print-directory -j1 publish-image publish-chart publish-archives
+
+publish-image: ## push the Linux binaries in dist/ as the multi-architecture image REGISTRY/fairlead
+	@deploy/tools/publish.sh image '$(VERSION)' '$(REGISTRY)'
+
+publish-chart: ## push the chart to oci://REGISTRY/charts/fairlead
+	@deploy/tools/publish.sh chart '$(VERSION)' '$(REGISTRY)'
+
+publish-archives: ## create a GitHub release with the archives in dist/
+	@deploy/tools/publish.sh archives '$(VERSION)'
+
 tools: ## compile the pinned servers and tools, and as root the node's images
 	@deploy/tools/build.sh $$(deploy/tools/build.sh --list)
 	@[ "$$(id -u)" != 0 ] || deploy/images/build.sh
@@ -47,7 +60,10 @@ tools: ## compile the pinned servers and tools, and as root the node's images
 lint: ## run the static checks
 	@deploy/tools/lint.sh
 
-generate: ## generate deepcopy functions, CRDs and RBAC from the Go types
+vulncheck: ## check the code against the Go vulnerability database (requires Internet access)
+	go run golang.org/x/vuln/cmd/govulncheck@v1.10.0 ./...
+
+generate: ## generate deepcopy functions, CRDs, RBAC and docs/reference from the Go code
 	@deploy/tools/generate.sh
 
 # Keep make from expanding a $ in these regular expressions.

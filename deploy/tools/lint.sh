@@ -6,6 +6,7 @@ set -euo pipefail
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-8GiB}
 
 "$here/build.sh" golangci-lint workflowcheck
+"$here/setup.sh" lint
 failed=()
 
 # check WHAT COMMAND...: continues after a failure, so that one run reports everything.
@@ -15,7 +16,7 @@ check() {
   echo "lint: $1 ($((SECONDS - started)) s)"
 }
 
-# in_module DIR: golangci-lint looks at one module at a time.
+# in_module DIR: golangci-lint checks one module at a time.
 in_module() (
   cd "$root/$1"
   "$bin/golangci-lint" run --allow-parallel-runners --config "$root/.golangci.yaml" ./...
@@ -24,6 +25,18 @@ in_module() (
 workflows() (
   cd "$root"
   "$bin/workflowcheck" -config "$here/workflowcheck.yaml" ./workflows/...
+)
+
+# github_workflows: shellcheck and pyflakes are disabled, so that the result does not depend on what is installed.
+github_workflows() (
+  cd "$root"
+  PATH=$bin:$PATH
+  if ! command -v actionlint > /dev/null; then
+    echo 'lint: .github was not checked: actionlint is not installed'
+    [ "${CI:-}" != true ]
+    exit
+  fi
+  actionlint -shellcheck= -pyflakes= .github/workflows/*.yaml
 )
 
 scripts() {
@@ -50,6 +63,7 @@ test_names() {
 check 'the module' in_module .
 check 'temporal/devserver' in_module temporal/devserver
 check 'determinism of workflows/' workflows
+check 'GitHub workflows' github_workflows
 check 'shell scripts' scripts
 check 'test names match build tags' test_names
 check 'generated files are up to date' "$here/generate.sh" --check

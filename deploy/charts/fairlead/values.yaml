@@ -1,5 +1,5 @@
 image:
-  # Required. No image is published: build one with `make image` or the Dockerfile.
+  # Required. A published chart sets it; otherwise build an image with `make image` or the Dockerfile.
   repository: ""
   tag: "" # default: the chart's appVersion
   pullPolicy: IfNotPresent

@@ -1,0 +1,34 @@
+name: Test
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_call:
+permissions:
+  contents: read
+jobs:
+  test:
+    runs-on: ubuntu-24.04
+    # The tests install Debian packages, and run pods and virtual machines as root.
+    container:
+      image: golang:1.26-bookworm
+      # containerd cannot use overlayfs on the container's own file system, so /tmp is a volume.
+      options: --privileged --init --volume /tmp
+    env:
+      # The checkout belongs to the runner's user, not to root.
+      GIT_CONFIG_COUNT: 1
+      GIT_CONFIG_KEY_0: safe.directory
+      GIT_CONFIG_VALUE_0: "*"
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: ./.github/actions/setup
+      - run: make test
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: test-reports
+          path: .bin/test-reports
+          include-hidden-files: true
