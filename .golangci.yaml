@@ -7,7 +7,7 @@ run:
   timeout: 15m
 
 issues:
-  # All of them: a cut list hides what the next run will find.
+  # Report every issue, so that one run is enough to fix them all.
   max-issues-per-linter: 0
   max-same-issues: 0
 
@@ -15,23 +15,23 @@ formatters:
   enable: [gofmt, goimports]
   settings:
     goimports:
-      # The standard library, then others, then our own.
+      # Import groups: the standard library, third parties, this module.
       local-prefixes: [example.com/fairlead]
 
 linters:
   default: none
   enable:
-    - depguard    # who may import whom: the layers of the design
-    - errcheck    # an error that nobody looks at
+    - depguard    # import rules between the layers in docs/architecture.md
+    - errcheck    # unchecked errors
     - errorlint   # a wrapped error keeps its class only with errors.Is, errors.As and %w
     - forbidigo   # calls that break replay, and output that belongs in a log
-    - gocyclo     # a function that no longer fits a head
-    - gosec       # files open to all, commands from input, weak randomness
-    - govet       # what the compiler lets through
-    - ineffassign # a value that is never read
-    - misspell    # words that people search for
-    - nolintlint  # a silenced rule names itself and says why
-    - revive      # exported names have comments, contexts come first, errors are named alike
+    - gocyclo     # overly complex functions
+    - gosec       # loose file permissions, command injection, weak randomness
+    - govet       # suspicious constructs that compile
+    - ineffassign # assignments that are never read
+    - misspell    # misspellings, which break searches
+    - nolintlint  # a nolint directive must name the linter and give a reason
+    - revive      # doc comments on exported names, context first, error naming
     - staticcheck # bugs and deprecated calls
     - unused      # dead code
 
@@ -42,14 +42,14 @@ linters:
       require-explanation: true
       require-specific: true
     staticcheck:
-      # All but ST1000 and ST1020 to ST1022: revive asks for comments in its own words.
+      # All but ST1000 and ST1020 to ST1022: revive already checks doc comments.
       checks: [all, -ST1000, -ST1020, -ST1021, -ST1022]
 
     forbidigo:
       analyze-types: true
       exclude-godoc-examples: false
       forbid:
-        # Messages with "replay" count in workflows only; see exclusions.
+        # Rules whose message contains "replay" apply only to workflows; see exclusions.
         - pattern: ^time\.(Now|Sleep|Since|Until|After|AfterFunc|Tick|NewTimer|NewTicker)$
           pkg: ^time$
           msg: "the wall clock differs on replay: use workflow.Now, workflow.Sleep or workflow.NewTimer"
@@ -62,7 +62,7 @@ linters:
         - pattern: ^workflow\.(MutableSideEffect|ExecuteLocalActivity)$
           pkg: ^go\.temporal\.io/sdk/workflow$
           msg: "it makes histories that nobody can read on replay: use an activity"
-        # In libraries.
+        # These apply to library code.
         - pattern: ^fmt\.Print(f|ln)?$
           pkg: ^fmt$
           msg: "standard output belongs to main and the local stack: return it or log it"
@@ -72,8 +72,8 @@ linters:
 
     depguard:
       rules:
-        # A strict list allows what it names and nothing else; entries are prefixes,
-        # and a $ ends them.
+        # A strict list allows only the packages that it names. Entries are prefixes,
+        # unless they end with $.
         workflows-only-decide:
           list-mode: strict
           files: ["**/workflows/**", "!$test"]
@@ -87,12 +87,12 @@ linters:
             - fmt$
             - maps$
             - math$
-            - reflect$ # of values, which are the same on replay
+            - reflect$ # reflection on values is deterministic
             - slices$
             - sort$
             - strconv$
             - strings$
-            - time$ # durations and instants; forbidigo keeps the clock out
+            - time$ # for its types; forbidigo rejects reading the clock
           deny:
             - {pkg: example.com/fairlead/activities, desc: "a workflow names activities by their words in temporal/wire"}
             - {pkg: example.com/fairlead/api, desc: "what reaches a history is a struct of temporal/wire"}
@@ -277,22 +277,22 @@ linters:
             - {pkg: "math/rand$", desc: "math/rand/v2"}
 
   exclusions:
-    # Generated code is not ours to change.
+    # Skip generated code.
     generated: strict
     rules:
       - linters: [forbidigo]
         path-except: ^workflows/
         text: replay
-      - linters: [forbidigo] # tests of workflows read recorded histories, and wait
+      - linters: [forbidigo] # workflow tests read recorded histories and use the wall clock
         path: ^workflows/.*_test\.go$
         text: replay
-      - linters: [forbidigo] # the commands, and what people see of the local stack
+      - linters: [forbidigo] # commands and the local stack print to standard output
         path: ^([^/]+\.go|deploy/local/.*|temporal/devserver/main\.go)$
         text: standard output
-      - linters: [gosec] # tests run programs, write files and serve on loopback as they please
+      - linters: [gosec] # tests run programs, write files and listen on loopback
         path: _test\.go$
       - linters: [gocyclo] # all subtests of a test count as one function
         path: _test\.go$
-      - linters: [revive] # a blank import, an unused parameter of a fake
+      - linters: [revive] # tests use blank imports, and fakes have unused parameters
         path: _test\.go$
         text: unused-parameter|blank-imports

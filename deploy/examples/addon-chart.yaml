@@ -1,6 +1,6 @@
-# An add-on of a Helm chart. `fairlead dev` serves this chart at this address, from
-# deploy/examples/charts; with another --echo-port, apply .fairlead/examples/addon-chart.yaml,
-# which has the right one. docs/addons.md tells what all the fields do.
+# An add-on from a Helm chart. `fairlead dev` serves deploy/examples/charts at the URL below.
+# With another --echo-port, apply .fairlead/examples/addon-chart.yaml, which has the actual URL.
+# docs/reference/addon.md describes every field.
 #
 #   kubectl apply -f deploy/examples/addon-chart.yaml
 #   kubectl wait --for=condition=Ready radd/hello --timeout=60s
@@ -17,11 +17,11 @@ spec:
     helm:
       repo: http://127.0.0.1:8085/charts
       chart: hello
-      version: ^1.0 # the newest that fits; status.resolved says which
+      version: ^1.0 # the newest match; see status.resolved
   values: |
     greeting: Good morning
-  # Delete what the chart makes no more.
+  # Delete objects that the chart no longer renders.
   prune: true
-  # With this, a change waits in phase OutOfSync until somebody approves it:
+  # Uncomment to hold each change in phase OutOfSync until it is approved:
   # fairlead addon diff hello; fairlead addon sync hello
   # manualSync: true

@@ -66,7 +66,7 @@ ldflags() {
   echo "$flags"
 }
 
-# built_as NAME: the file name that go build gives it.
+# built_as NAME: prints the name of the tool's binary as go build writes it.
 built_as() {
   local package
   package=$(field "$1" 3)
@@ -74,7 +74,7 @@ built_as() {
   sed -E 's|/v[0-9]+$||; s|.*/||' <<< "$package"
 }
 
-# duration SECONDS: in words.
+# duration SECONDS: prints a duration in seconds or minutes.
 duration() { if [ "$1" -lt 90 ]; then echo "$1 s"; else echo "$((($1 + 30) / 60)) min"; fi; }
 
 # show_progress: runs until terminated. A leftover sleep would keep the output open.

@@ -1,4 +1,4 @@
-# The allocator may start the collector, which has goroutines: without this line
+# The allocator may start the garbage collector, which starts goroutines. Without this entry,
 # every allocation, and so all of fmt, would count as non-deterministic.
 decls:
   runtime.mallocgc: false

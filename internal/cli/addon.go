@@ -41,7 +41,7 @@ func addonCommand() *cobra.Command {
 	return cmd
 }
 
-// rendering is what `fairlead addon render` is asked for: a definition or a chart.
+// rendering holds the flags of `fairlead addon render`, which renders a definition or a chart.
 type rendering struct {
 	file, repo, cacheDir      string
 	chart, release, namespace string
@@ -106,7 +106,7 @@ func (r *rendering) addFlags(f *pflag.FlagSet) {
 	r.sources.addFlags(f)
 }
 
-// check refuses flags that are not for what is asked for.
+// check rejects missing flags, and flags that do not apply to the chosen kind of input.
 func (r *rendering) check(f *pflag.FlagSet) error {
 	if r.file != "" {
 		for _, name := range []string{flagChart, flagRelease, flagNamespace, flagValues} {
@@ -154,7 +154,7 @@ func (r *rendering) request() (render.Request, error) {
 	}
 	req := render.Request{Release: r.release, Namespace: r.namespace, Capabilities: caps, SkipSchemaValidation: r.skipSchema, HelmVersion: r.helmVersion}
 	for _, file := range r.values {
-		text, err := os.ReadFile(file) // #nosec G304 -- the file that was asked for
+		text, err := os.ReadFile(file) // #nosec G304 -- named on the command line
 		if err != nil {
 			return render.Request{}, fmt.Errorf("--%s: %w", flagValues, err)
 		}

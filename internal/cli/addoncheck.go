@@ -39,7 +39,7 @@ Secrets are masked, and values that differ in every render are left out.`,
 			}
 			defer cleanup()
 			if check.Dir, check.Renderer = args[0], renderer; check.Repo == "" {
-				check.Repo, _ = workingCopyOf(filepath.Join(check.Dir, "file")) // charts need none
+				check.Repo, _ = workingCopyOf(filepath.Join(check.Dir, "file")) // charts need no working copy
 			}
 			return check.Run(cmd.Context(), cmd.OutOrStdout())
 		},

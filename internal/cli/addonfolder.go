@@ -12,8 +12,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// repository is the files that have the folder: those of a working copy as they are, or
-// those of a commit.
+// repository returns the files of the repository that holds the add-on's folder: a working copy with its
+// uncommitted changes, or else a commit.
 func (r *rendering) repository(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
 	dir := r.repo
 	switch {
@@ -22,7 +22,7 @@ func (r *rendering) repository(ctx context.Context, source *addons.GitSource, re
 		if err != nil {
 			return nil, err
 		}
-		files, err := committed(ctx, reader, path, source.Revision)
+		files, err := filesAtRevision(ctx, reader, path, source.Revision)
 		if err != nil {
 			return nil, fmt.Errorf("--%s must be the top of a working copy, or a bare repository: %w", flagRepo, err)
 		}
@@ -33,7 +33,7 @@ func (r *rendering) repository(ctx context.Context, source *addons.GitSource, re
 			return nil, err
 		}
 	case dir == "":
-		return r.elsewhere(ctx, source, reader, warn)
+		return r.namedRepository(ctx, source, reader, warn)
 	}
 	if source.Revision != "" {
 		warn("git.revision %s is ignored: reading the working copy in %s", source.Revision, dir)
@@ -41,20 +41,20 @@ func (r *rendering) repository(ctx context.Context, source *addons.GitSource, re
 	return os.DirFS(dir), nil
 }
 
-// elsewhere is the repository that the definition names.
-func (r *rendering) elsewhere(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
+// namedRepository returns the files of git.repo at git.revision.
+func (r *rendering) namedRepository(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
 	if !filepath.IsAbs(source.Repo) && !strings.Contains(source.Repo, "://") {
 		return nil, fmt.Errorf("git.repo %s is not fetched here: pass --%s, the directory of a working copy of it", source.Repo, flagRepo)
 	}
 	withoutCredentials("git", source.CredentialsSecretRef, warn)
-	files, err := committed(ctx, reader, source.Repo, source.Revision)
+	files, err := filesAtRevision(ctx, reader, source.Repo, source.Revision)
 	if err != nil {
 		return nil, fmt.Errorf("git.repo cannot be read (if you have a working copy of it, pass --%s): %w", flagRepo, err)
 	}
 	return files, nil
 }
 
-func committed(ctx context.Context, reader *git.Reader, repo, revision string) (fs.FS, error) {
+func filesAtRevision(ctx context.Context, reader *git.Reader, repo, revision string) (fs.FS, error) {
 	commit, err := reader.Resolve(ctx, repo, revision, nil)
 	if err != nil {
 		return nil, err
@@ -62,13 +62,13 @@ func committed(ctx context.Context, reader *git.Reader, repo, revision string) (
 	return reader.Files(ctx, repo, commit, nil)
 }
 
-// isWorkingCopy says whether dir is the top of one. Of a second one, .git is a file.
+// isWorkingCopy reports whether dir is the root of a git working copy. In a linked worktree, .git is a file.
 func isWorkingCopy(dir string) bool {
 	_, err := os.Stat(filepath.Join(dir, ".git"))
 	return err == nil
 }
 
-// workingCopyOf is the top of the working copy that has a file.
+// workingCopyOf returns the root of the git working copy that contains file.
 func workingCopyOf(file string) (string, error) {
 	file, err := filepath.Abs(file)
 	if err != nil {

@@ -75,7 +75,7 @@ func (r *rendering) runDefinition(ctx context.Context, out, errs io.Writer) erro
 	return err
 }
 
-// warner reports what the output lacks.
+// warner prints a warning about something that the rendered output omits.
 type warner func(format string, args ...any)
 
 func (r *rendering) renderAddon(ctx context.Context, a *addons.Addon, warn warner) (string, error) {

@@ -26,7 +26,7 @@ import (
 // annotationUnfinished marks an Addon that is paused until all statuses are restored.
 const annotationUnfinished = "fairlead.example.com/restore-unfinished"
 
-// conflictBackoff outlasts the burst of writes with which a worker takes up a new object.
+// conflictBackoff outlasts the burst of writes that a worker makes to a new object.
 var conflictBackoff = wait.Backoff{Steps: 12, Duration: 10 * time.Millisecond, Factor: 1.7, Jitter: 0.2}
 
 // apply executes the plan while workers run. Every write leaves a state that is safe for any

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/internal/pkg/origin"
 )
 
-// collect reads everything but the cooldowns. It also returns the references that lead nowhere.
+// collect reads everything but the cooldowns. It also returns the references to missing objects.
 // Secrets are read last, so that they include every stored set that a status names.
 func collect(ctx context.Context, c client.Reader, system string) (f *file, dangling []id, err error) {
 	f = &file{header: header{formatName, formatVersion}, Created: time.Now().UTC().Truncate(time.Second), SystemNamespace: system}

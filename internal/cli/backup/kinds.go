@@ -36,8 +36,8 @@ var (
 	kindAddon     = addons.GroupVersion.WithKind("Addon")
 	kindGitSync   = addons.GroupVersion.WithKind("GitSync")
 
-	// ownKinds has members before their pool, and Addons before their GitSync. The other way
-	// round, workers would create the missing objects.
+	// ownKinds has members before their pool, and Addons before their GitSync. In the reverse
+	// order, workers would create the missing objects.
 	ownKinds     = []schema.GroupVersionKind{kindProxy, kindPool, kindAddon, kindGitSync}
 	restoreOrder = slices.Concat([]schema.GroupVersionKind{kindSecret, kindConfigMap}, ownKinds)
 )
@@ -107,7 +107,7 @@ func listData(ctx context.Context, c client.Reader, ids []id) (map[id]*object, e
 	return found, nil
 }
 
-// references returns the Secrets and ConfigMaps that the specs of objects name. It goes by field
+// references returns the Secrets and ConfigMaps that the specs of objects name. It matches field
 // names, so that a new reference in a CRD cannot be forgotten here.
 func references(objects []*object, system string) map[id]bool {
 	found := map[id]bool{}

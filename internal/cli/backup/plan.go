@@ -120,7 +120,7 @@ func (p *plan) compare() {
 	p.checkLive(inBackup, resumed)
 }
 
-// resolve decides about an object that differs from the live one.
+// resolve plans the action for a saved object that differs from the live one.
 func (p *plan) resolve(o, live *object, referenced bool) {
 	switch {
 	case p.expendable(live):

@@ -186,7 +186,7 @@ func (f *file) dropUnusedKey() {
 	}
 }
 
-// dropInstances removes all that ties the Managed proxies to their instances.
+// dropInstances removes the fields that link the Managed proxies to their instances.
 func (f *file) dropInstances() {
 	dropped := map[id]bool{}
 	f.Objects = slices.DeleteFunc(f.Objects, func(o *object) bool {
@@ -242,7 +242,7 @@ func (o *restoreOptions) confirm(cmd *cobra.Command, question string) (bool, err
 		return false, nil
 	case o.yes:
 		return true, nil
-	case ok && !term.IsTerminal(int(in.Fd())): // #nosec G115 -- a descriptor is small
+	case ok && !term.IsTerminal(int(in.Fd())): // #nosec G115 -- a file descriptor fits an int
 		return false, errors.New("cannot prompt for confirmation; make sure that the old installation is stopped, and pass --yes")
 	}
 	_, _ = fmt.Fprint(cmd.OutOrStdout(), question, " [y/N] ")

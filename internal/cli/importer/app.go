@@ -70,7 +70,7 @@ func (o object) group() string { return o.GroupVersionKind().Group }
 
 func (o object) isApp() bool { return o.group() != "" && appGroups[o.GetKind()] == o.group() }
 
-// isMachinery reports whether add-on definitions replace the object.
+// isMachinery reports whether o is an Argo CD or Flux object that add-on definitions replace.
 func (o object) isMachinery() bool {
 	return o.isApp() || o.group() == groupSource || o.group() == groupArtifacts
 }
@@ -116,7 +116,7 @@ type app struct {
 	problems, notes []string
 }
 
-// addon is a definition in the making.
+// addon is a definition under construction.
 type addon struct {
 	definition.Definition
 	values map[string]any

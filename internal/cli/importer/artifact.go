@@ -25,7 +25,7 @@ type artifactCopy struct {
 	Strategy string   `json:"strategy"`
 }
 
-// artifact resolves an ExternalArtifact that an ArtifactGenerator cuts out of one GitRepository.
+// artifact resolves an ExternalArtifact that an ArtifactGenerator extracts from one GitRepository.
 func (im *importer) artifact(a *app, artifact ref, folder string) (repository, bool) {
 	for _, o := range im.generators(a, artifact.namespace) {
 		var spec generatorSpec

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/internal/cli/importer/appset"
 )
 
-// maxDepth bounds the nesting of apps, which a chart could continue without end.
+// maxDepth bounds the nesting of apps, which a chart could otherwise extend indefinitely.
 const maxDepth = 16
 
 // importer holds the state of one import.

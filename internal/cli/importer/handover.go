@@ -121,7 +121,7 @@ func ignoreSyncPolicy(set object) string {
 	return string(text)
 }
 
-// removals deletes the apps that are handed over, parents first. Each line disarms the deletion
+// removals deletes the apps that are handed over, parents first. Each command disables the cascade
 // itself, so that it is safe even if the pause was skipped or undone.
 func (h *handover) removals() (commands []string) {
 	if slices.ContainsFunc(h.apps, h.hasUnseenParent) {

@@ -64,7 +64,7 @@ func assignNames(apps []*app) {
 	}
 }
 
-// link sets dependsOn. It leaves out add-ons that will not exist, which would block for ever.
+// link sets dependsOn. It leaves out add-ons that will not exist, which would block it permanently.
 func link(apps []*app) {
 	for _, a := range apps {
 		if !a.imported() {
