@@ -79,7 +79,7 @@ func workingCopyOf(file string) (string, error) {
 			return dir, nil
 		}
 		if dir == filepath.Dir(dir) {
-			return "", fmt.Errorf("it has no git.repo and is in no git repository: pass --%s, the directory of a working copy", flagRepo)
+			return "", fmt.Errorf("the definition has no git.repo and is not in a git working copy; pass --%s with the directory of one", flagRepo)
 		}
 	}
 }
