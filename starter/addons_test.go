@@ -28,7 +28,7 @@ func (w *world) createAddon(name string, change ...func(*addons.Addon)) *addons.
 	w.t.Cleanup(func() {
 		ctx := context.WithoutCancel(w.t.Context())
 		if w.client.Get(ctx, client.ObjectKeyFromObject(a), a) != nil {
-			return // it is gone
+			return // already deleted
 		}
 		a.Finalizers = nil
 		if err := w.client.Update(ctx, a); err != nil {
@@ -41,7 +41,7 @@ func (w *world) createAddon(name string, change ...func(*addons.Addon)) *addons.
 	return a
 }
 
-// observeAddon makes the status speak of all inputs, as the workflow would.
+// observeAddon marks the current inputs as observed, as the workflow would.
 func (w *world) observeAddon(a *addons.Addon, ready map[string]bool, change ...func(*addons.AddonStatus)) {
 	w.t.Helper()
 	a.Status.ObservedInputs, a.Status.ObservedGeneration = a.Inputs(ready), a.Generation
@@ -54,7 +54,7 @@ func (w *world) observeAddon(a *addons.Addon, ready map[string]bool, change ...f
 	}
 }
 
-// synced is the status of an add-on that works.
+// synced sets the status of a ready add-on.
 func synced(s *addons.AddonStatus) {
 	s.Phase = addons.PhaseSynced
 	meta.SetStatusCondition(&s.Conditions, metav1.Condition{Type: addons.ConditionReady, Status: metav1.ConditionTrue, Reason: "Synced"})
@@ -72,7 +72,7 @@ func TestStarterOfAddOns(t *testing.T) {
 	w := newWorld(t)
 	stop := w.run()
 	defer func() { stop() }()
-	// By the time that a new one is seen, all that was before it was seen too.
+	// Once a new Addon is signalled, the starter has seen all earlier events.
 	seenAll := func(marker string) {
 		t.Helper()
 		w.signalled("marker", w.createAddon(marker), 1)
@@ -101,7 +101,7 @@ func TestStarterOfAddOns(t *testing.T) {
 		}
 		w.signalled("edit", a, 2)
 	})
-	t.Run("one is looked at when what it depends on is made, becomes ready, or is gone", func(t *testing.T) {
+	t.Run("an add-on is signalled when a dependency is created, becomes ready, or is deleted", func(t *testing.T) {
 		user := w.createAddon("starter-user", dependsOn("starter-base", "starter-never"))
 		w.signalled("new object", user, 1)
 		w.observeAddon(user, nil)
@@ -128,9 +128,9 @@ func TestStarterOfAddOns(t *testing.T) {
 			t.Fatal(err)
 		}
 		w.signalled("the dependency is gone", user, 4)
-		w.signalled("its own workflow is told", base, 2)
+		w.signalled("the deleted add-on is signalled", base, 2)
 	})
-	t.Run("one that only others hold back starts no workflow, and wakes one that runs", func(t *testing.T) {
+	t.Run("a deletion held only by foreign finalizers signals a running workflow but starts none", func(t *testing.T) {
 		held := w.createAddon("starter-held", func(a *addons.Addon) { a.Finalizers = []string{"example.com/hold"} })
 		w.signalled("new object", held, 1)
 		stop()
@@ -144,7 +144,7 @@ func TestStarterOfAddOns(t *testing.T) {
 		w.signalled("the deletion", held, 2)
 		seenAll("starter-marker-3")
 		if got := w.signals(unknown); got != -1 {
-			t.Errorf("the workflow of the other one has %d signals, want none to be there", got)
+			t.Errorf("the workflow of the other one has %d signals, want no workflow", got)
 		}
 	})
 }

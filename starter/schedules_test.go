@@ -43,23 +43,23 @@ func (f *file) edit(names ...string) {
 	f.changed <- struct{}{}
 }
 
-// calendar is a Temporal namespace whose Schedules a test looks at.
-type calendar struct {
+// namespace is a Temporal namespace whose Schedules a test inspects.
+type namespace struct {
 	t *testing.T
 	temporalclient.Client
 }
 
-func newCalendar(t *testing.T) *calendar {
+func newNamespace(t *testing.T) *namespace {
 	t.Helper()
-	return &calendar{t, localtest.TemporalClient(t)}
+	return &namespace{t, localtest.TemporalClient(t)}
 }
 
-// keep runs the part of a starter without add-ons until stop is called.
-func (c *calendar) keep(f *file, every time.Duration) (stop func()) {
+// runForProviders runs Schedules without add-ons until stop is called.
+func (c *namespace) runForProviders(f *file, every time.Duration) (stop func()) {
 	return c.start(&starter.Schedules{Providers: f, Every: every})
 }
 
-func (c *calendar) start(s *starter.Schedules) (stop func()) {
+func (c *namespace) start(s *starter.Schedules) (stop func()) {
 	s.Temporal, s.Log = c.Client, localtest.Quiet()
 	ctx, cancel := context.WithCancel(c.t.Context())
 	ended := make(chan error, 1)
@@ -72,12 +72,12 @@ func (c *calendar) start(s *starter.Schedules) (stop func()) {
 	}
 }
 
-func (c *calendar) handle(id string) temporalclient.ScheduleHandle {
+func (c *namespace) handle(id string) temporalclient.ScheduleHandle {
 	return c.ScheduleClient().GetHandle(c.t.Context(), id)
 }
 
-// describe returns nil for a Schedule that is not there.
-func (c *calendar) describe(id string) *temporalclient.ScheduleDescription {
+// describe returns nil if the Schedule does not exist.
+func (c *namespace) describe(id string) *temporalclient.ScheduleDescription {
 	c.t.Helper()
 	d, err := c.handle(id).Describe(c.t.Context())
 	var notFound *serviceerror.NotFound
@@ -90,15 +90,15 @@ func (c *calendar) describe(id string) *temporalclient.ScheduleDescription {
 	return d
 }
 
-func (c *calendar) there(ids ...string) {
+func (c *namespace) awaitExists(ids ...string) {
 	c.t.Helper()
 	for _, id := range ids {
-		eventually.Until(c.t, id+" is there", func() bool { return c.describe(id) != nil })
+		eventually.Until(c.t, id+" exists", func() bool { return c.describe(id) != nil })
 	}
 }
 
-// listed waits until the list has a Schedule, which it is behind with.
-func (c *calendar) listed(id string) {
+// listed waits until the Schedule appears in the list, which lags.
+func (c *namespace) listed(id string) {
 	c.t.Helper()
 	eventually.Until(c.t, id+" is listed", func() bool {
 		all, err := c.ScheduleClient().List(c.t.Context(), temporalclient.ScheduleListOptions{})
@@ -112,8 +112,8 @@ func (c *calendar) listed(id string) {
 	})
 }
 
-// make makes a Schedule as somebody else would.
-func (c *calendar) make(id string) {
+// createForeign creates a Schedule that Fairlead does not own.
+func (c *namespace) createForeign(id string) {
 	c.t.Helper()
 	_, err := c.ScheduleClient().Create(c.t.Context(), temporalclient.ScheduleOptions{
 		ID: id, Action: &temporalclient.ScheduleWorkflowAction{ID: id, Workflow: "Other", TaskQueue: "other"},
@@ -126,10 +126,10 @@ func (c *calendar) make(id string) {
 
 func TestSchedulesAreMade(t *testing.T) {
 	t.Parallel()
-	c := newCalendar(t)
-	stop := c.keep(aFile("kvm", "gcp"), time.Minute)
+	c := newNamespace(t)
+	stop := c.runForProviders(aFile("kvm", "gcp"), time.Minute)
 	defer stop()
-	c.there("sweep/kvm", "sweep/gcp", "sweep/objects")
+	c.awaitExists("sweep/kvm", "sweep/gcp", "sweep/objects")
 	offsets := map[time.Duration]bool{}
 	for _, id := range []string{"sweep/kvm", "sweep/gcp", "sweep/objects"} {
 		d := c.describe(id)
@@ -156,42 +156,42 @@ func TestSchedulesAreMade(t *testing.T) {
 
 func TestSchedulesFollowTheFile(t *testing.T) {
 	t.Parallel()
-	c := newCalendar(t)
-	c.make("sweep/of-somebody-else")
-	c.make("other")
+	c := newNamespace(t)
+	c.createForeign("sweep/of-somebody-else")
+	c.createForeign("other")
 	f := aFile("kvm", "gcp")
-	stop := c.keep(f, time.Minute)
-	c.there("sweep/kvm", "sweep/gcp", "sweep/objects")
+	stop := c.runForProviders(f, time.Minute)
+	c.awaitExists("sweep/kvm", "sweep/gcp", "sweep/objects")
 
-	t.Run("one whose provider left goes, others' stay", func(t *testing.T) {
+	t.Run("a removed provider's Schedule is deleted, and others remain", func(t *testing.T) {
 		f.edit("kvm", "new")
-		c.there("sweep/new")
+		c.awaitExists("sweep/new")
 		c.listed("sweep/new") // a restarted starter finds obsolete Schedules only in the list
-		eventually.Until(t, "sweep/gcp goes", func() bool { return c.describe("sweep/gcp") == nil })
-		c.there("sweep/kvm", "sweep/objects", "sweep/of-somebody-else", "other")
+		eventually.Until(t, "sweep/gcp is deleted", func() bool { return c.describe("sweep/gcp") == nil })
+		c.awaitExists("sweep/kvm", "sweep/objects", "sweep/of-somebody-else", "other")
 	})
-	t.Run("one that comes back is made again", func(t *testing.T) {
+	t.Run("a restored provider's Schedule is recreated", func(t *testing.T) {
 		f.edit("kvm", "new", "gcp")
-		c.there("sweep/gcp")
+		c.awaitExists("sweep/gcp")
 	})
-	t.Run("somebody else's is not taken over, and holds up nobody", func(t *testing.T) {
+	t.Run("a foreign Schedule is not adopted and blocks no other", func(t *testing.T) {
 		f.edit("kvm", "of-somebody-else", "zoo")
-		c.there("sweep/zoo")
-		eventually.Until(t, "sweep/gcp goes", func() bool { return c.describe("sweep/gcp") == nil })
+		c.awaitExists("sweep/zoo")
+		eventually.Until(t, "sweep/gcp is deleted", func() bool { return c.describe("sweep/gcp") == nil })
 		if a := c.describe("sweep/of-somebody-else").Schedule.Action.(*temporalclient.ScheduleWorkflowAction); a.Workflow != "Other" {
 			t.Errorf("it starts %v now", a.Workflow)
 		}
 	})
 	stop()
 
-	t.Run("a restart changes nothing that is right, and mends the rest", func(t *testing.T) {
+	t.Run("a restart repairs only the Schedules that differ", func(t *testing.T) {
 		before := c.describe("sweep/zoo")
 		if err := c.handle("sweep/kvm").Delete(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		defer c.keep(aFile("kvm", "zoo"), time.Minute)()
-		c.there("sweep/kvm")
-		eventually.Until(t, "sweep/new goes", func() bool { return c.describe("sweep/new") == nil }) // the last thing that is done
+		defer c.runForProviders(aFile("kvm", "zoo"), time.Minute)()
+		c.awaitExists("sweep/kvm")
+		eventually.Until(t, "sweep/new is deleted", func() bool { return c.describe("sweep/new") == nil }) // the last step of a sync
 		if after := c.describe("sweep/zoo"); !after.Info.LastUpdateAt.Equal(before.Info.LastUpdateAt) {
 			t.Errorf("sweep/zoo was updated at %s", after.Info.LastUpdateAt)
 		}
@@ -200,7 +200,7 @@ func TestSchedulesFollowTheFile(t *testing.T) {
 		if err := c.handle("sweep/zoo").Pause(t.Context(), temporalclient.SchedulePauseOptions{Note: "a person's"}); err != nil {
 			t.Fatal(err)
 		}
-		defer c.keep(aFile("kvm", "zoo"), 5*time.Minute)()
+		defer c.runForProviders(aFile("kvm", "zoo"), 5*time.Minute)()
 		eventually.Until(t, "sweep/zoo is every 5 min", func() bool { return c.describe("sweep/zoo").Schedule.Spec.Intervals[0].Every == 5*time.Minute })
 		if s := c.describe("sweep/zoo").Schedule.State; !s.Paused || s.Note != "a person's" {
 			t.Errorf("its state is %+v", s)
@@ -213,9 +213,9 @@ func TestSchedulesFollowTheFile(t *testing.T) {
 
 func TestAStarterOfAddOnsAndOneOfProxiesKeepTheirOwnSchedules(t *testing.T) {
 	t.Parallel()
-	c := newCalendar(t)
+	c := newNamespace(t)
 	stop := c.start(&starter.Schedules{AddonsEvery: 5 * time.Minute})
-	c.there("sweep/addons")
+	c.awaitExists("sweep/addons")
 	stop()
 	d := c.describe("sweep/addons")
 	a := d.Schedule.Action.(*temporalclient.ScheduleWorkflowAction)
@@ -223,34 +223,34 @@ func TestAStarterOfAddOnsAndOneOfProxiesKeepTheirOwnSchedules(t *testing.T) {
 		t.Errorf("every %s it runs %v on %s", d.Schedule.Spec.Intervals[0].Every, a.Workflow, a.TaskQueue)
 	}
 	if c.describe("sweep/objects") != nil {
-		t.Error("a starter of add-ons keeps sweep/objects")
+		t.Error("an add-on starter created sweep/objects")
 	}
 
-	stop = c.keep(aFile("kvm", "old"), time.Minute)
-	c.there("sweep/objects", "sweep/kvm", "sweep/old")
+	stop = c.runForProviders(aFile("kvm", "old"), time.Minute)
+	c.awaitExists("sweep/objects", "sweep/kvm", "sweep/old")
 	stop()
 	c.listed("sweep/old")
-	stop = c.keep(aFile("kvm"), time.Minute)
-	eventually.Until(t, "sweep/old goes", func() bool { return c.describe("sweep/old") == nil }) // the last thing that is done
+	stop = c.runForProviders(aFile("kvm"), time.Minute)
+	eventually.Until(t, "sweep/old is deleted", func() bool { return c.describe("sweep/old") == nil }) // the last step of a sync
 	stop()
-	c.there("sweep/addons")
+	c.awaitExists("sweep/addons")
 
 	if err := c.handle("sweep/addons").Delete(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	stop = c.start(&starter.Schedules{AddonsEvery: time.Hour})
-	c.there("sweep/addons")
+	c.awaitExists("sweep/addons")
 	stop()
-	c.there("sweep/objects", "sweep/kvm")
+	c.awaitExists("sweep/objects", "sweep/kvm")
 
 	defer c.start(&starter.Schedules{Providers: aFile("kvm"), Every: time.Minute, AddonsEvery: time.Hour})()
-	c.there("sweep/addons", "sweep/objects", "sweep/kvm")
+	c.awaitExists("sweep/addons", "sweep/objects", "sweep/kvm")
 }
 
-// TestSchedulesAreKeptAgainstEdits edits each part by hand.
+// TestSchedulesAreKeptAgainstEdits checks that a manual edit of each field is reverted.
 func TestSchedulesAreKeptAgainstEdits(t *testing.T) {
 	t.Parallel()
-	c := newCalendar(t)
+	c := newNamespace(t)
 	edits := map[string]func(*temporalclient.Schedule, *temporalclient.ScheduleWorkflowAction){
 		"interval": func(s *temporalclient.Schedule, _ *temporalclient.ScheduleWorkflowAction) {
 			s.Spec.Intervals = []temporalclient.ScheduleIntervalSpec{{Every: time.Hour}}
@@ -264,8 +264,8 @@ func TestSchedulesAreKeptAgainstEdits(t *testing.T) {
 			a.Args = []any{wire.SweepInput{Provider: "other"}}
 		},
 	}
-	stop := c.keep(aFile("kvm"), time.Minute)
-	c.there("sweep/kvm")
+	stop := c.runForProviders(aFile("kvm"), time.Minute)
+	c.awaitExists("sweep/kvm")
 	stop()
 	want := shown(c.describe("sweep/kvm"))
 	for name, edit := range edits {
@@ -281,8 +281,8 @@ func TestSchedulesAreKeptAgainstEdits(t *testing.T) {
 				t.Fatal(err)
 			}
 			eventually.Until(t, "it is edited", func() bool { return shown(c.describe("sweep/kvm")) != want })
-			defer c.keep(aFile("kvm"), time.Minute)()
-			eventually.Until(t, "it is mended", func() bool { return shown(c.describe("sweep/kvm")) == want })
+			defer c.runForProviders(aFile("kvm"), time.Minute)()
+			eventually.Until(t, "the edit is reverted", func() bool { return shown(c.describe("sweep/kvm")) == want })
 		})
 	}
 }

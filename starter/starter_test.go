@@ -30,14 +30,13 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// world is a cluster and a Temporal namespace without workers, so that signals
-// stay to be counted.
+// world is a cluster and a Temporal namespace without workers, so that signals accumulate and can be counted.
 type world struct {
 	t         *testing.T
 	client    client.Client
 	temporal  temporalclient.Client
 	namespace string
-	// cached is what the starter that was run last sees.
+	// cached is the cache of the most recently started starter.
 	cached client.Reader
 }
 
@@ -91,7 +90,7 @@ func (w *world) create(name string, change ...func(*crawl.Proxy)) *crawl.Proxy {
 	return p
 }
 
-// observe makes the status speak of all inputs, as the workflow would.
+// observe marks the current inputs as observed, as the workflow would.
 func (w *world) observe(p *crawl.Proxy, versions map[string]string) {
 	w.t.Helper()
 	p.Status.ObservedInputs = p.Inputs(versions)
@@ -102,7 +101,7 @@ func (w *world) observe(p *crawl.Proxy, versions map[string]string) {
 	}
 }
 
-// workflowOf is the id of the workflow of o.
+// workflowOf returns the workflow ID of o.
 func workflowOf(o client.Object) string {
 	if p, ok := o.(*crawl.Proxy); ok {
 		return wire.ProxyID(ref.Of(p))
@@ -110,7 +109,7 @@ func workflowOf(o client.Object) string {
 	return wire.AddonID(wire.AddonRef{Name: o.GetName(), UID: string(o.GetUID())})
 }
 
-// signals counts those that the workflow of o has got; -1 when there is none.
+// signals counts the signals of o's workflow, or returns -1 if it has no workflow.
 func (w *world) signals(o client.Object) int {
 	w.t.Helper()
 	events := w.temporal.GetWorkflowHistory(w.t.Context(), workflowOf(o), "", false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
@@ -127,7 +126,7 @@ func (w *world) signals(o client.Object) int {
 	return count
 }
 
-// signalled waits until the workflow of o has got so many signals.
+// signalled waits until o's workflow has received want signals.
 func (w *world) signalled(what string, o client.Object, want int) {
 	w.t.Helper()
 	eventually.Sees(w.t, fmt.Sprintf("%s: %d signals", what, want), time.Minute, func() (bool, string) {
@@ -139,14 +138,14 @@ func (w *world) signalled(what string, o client.Object, want int) {
 func TestStarter(t *testing.T) {
 	w := newWorld(t)
 	stop := w.run()
-	t.Run("a new object starts its workflow, and is signalled once while that has not answered", func(t *testing.T) {
+	t.Run("a new object starts its workflow, and is signalled once until its status is written", func(t *testing.T) {
 		p := w.create("new")
 		w.signalled("new object", p, 1)
 		p.Labels = map[string]string{"note": "no-input-of-the-workflow"}
 		if err := w.client.Update(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
-		marker := w.create("marker") // by the time that this one is seen, the update was seen too
+		marker := w.create("marker") // once this one is signalled, the starter has seen the update
 		w.signalled("marker", marker, 1)
 		if got := w.signals(p); got != 1 {
 			t.Errorf("%d signals, want 1", got)
@@ -160,7 +159,7 @@ func TestStarter(t *testing.T) {
 		if err := w.client.Create(t.Context(), secret); err != nil {
 			t.Fatal(err)
 		}
-		// One that it sees after the Proxy is a change of its inputs, and another signal.
+		// If the starter saw the Secret after the Proxy, it would send a second signal.
 		eventually.Until(t, "the starter sees the Secret", func() bool {
 			return w.cached.Get(t.Context(), client.ObjectKeyFromObject(secret), starter.SecretMetadata()) == nil
 		})
@@ -188,7 +187,7 @@ func TestStarter(t *testing.T) {
 		}
 		w.signalled("removed label", p, 4)
 	})
-	t.Run("a restart signals only objects with inputs that their status does not speak of", func(t *testing.T) {
+	t.Run("a restart signals only objects whose status is out of date", func(t *testing.T) {
 		var quiet []*crawl.Proxy
 		for i := range 20 {
 			p := w.create(fmt.Sprintf("quiet-%d", i))

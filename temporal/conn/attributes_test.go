@@ -18,7 +18,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// attribute is one that Fairlead needs, in a namespace of its own.
+// attribute manipulates one of Fairlead's search attributes in a dedicated namespace.
 type attribute struct {
 	t       *testing.T
 	client  client.Client
@@ -45,8 +45,8 @@ func (a attribute) dial() client.Client {
 
 var name = wire.KeyProvider.GetName()
 
-// become gives the attribute another type, or none, and waits for the server's cache.
-func (a attribute) become(kind enumspb.IndexedValueType) {
+// setType changes the attribute's type or removes it, and waits for the server's cache.
+func (a attribute) setType(kind enumspb.IndexedValueType) {
 	a.t.Helper()
 	operator, namespace := a.client.OperatorService(), a.options.Namespace
 	if _, err := operator.RemoveSearchAttributes(a.t.Context(), &operatorservice.RemoveSearchAttributesRequest{
@@ -54,7 +54,7 @@ func (a attribute) become(kind enumspb.IndexedValueType) {
 	}); err != nil {
 		a.t.Fatal(err)
 	}
-	a.becomes(enumspb.INDEXED_VALUE_TYPE_UNSPECIFIED)
+	a.awaitType(enumspb.INDEXED_VALUE_TYPE_UNSPECIFIED)
 	if kind == enumspb.INDEXED_VALUE_TYPE_UNSPECIFIED {
 		return
 	}
@@ -63,10 +63,10 @@ func (a attribute) become(kind enumspb.IndexedValueType) {
 	}); err != nil {
 		a.t.Fatal(err)
 	}
-	a.becomes(kind)
+	a.awaitType(kind)
 }
 
-func (a attribute) becomes(want enumspb.IndexedValueType) {
+func (a attribute) awaitType(want enumspb.IndexedValueType) {
 	a.t.Helper()
 	eventually.Sees(a.t, name+" becomes "+want.String(), time.Minute, func() (bool, string) {
 		have, err := a.client.OperatorService().ListSearchAttributes(a.t.Context(), &operatorservice.ListSearchAttributesRequest{Namespace: a.options.Namespace})
@@ -80,15 +80,15 @@ func (a attribute) becomes(want enumspb.IndexedValueType) {
 func TestMissingSearchAttributeIsAdded(t *testing.T) {
 	t.Parallel()
 	a := newAttribute(t)
-	a.become(enumspb.INDEXED_VALUE_TYPE_UNSPECIFIED)
+	a.setType(enumspb.INDEXED_VALUE_TYPE_UNSPECIFIED)
 	a.dial()
-	a.becomes(wire.KeyProvider.GetValueType())
+	a.awaitType(wire.KeyProvider.GetValueType())
 }
 
 func TestSearchAttributeOfAnotherTypeIsNotWaitedFor(t *testing.T) {
 	t.Parallel()
 	a := newAttribute(t)
-	a.become(enumspb.INDEXED_VALUE_TYPE_INT)
+	a.setType(enumspb.INDEXED_VALUE_TYPE_INT)
 	_, err := conn.Dial(t.Context(), a.options)
 	for _, want := range []string{name, a.options.Namespace, "has type Int, Fairlead needs Keyword", "--temporal-namespace"} {
 		if err == nil || !strings.Contains(err.Error(), want) {

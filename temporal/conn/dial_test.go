@@ -22,19 +22,18 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// shaky stands in for a Temporal that answers, but whose operator service comes up
-// later than the rest.
-type shaky struct {
+// slowStartServer fakes a Temporal whose operator service starts later than the rest.
+type slowStartServer struct {
 	workflowservice.UnimplementedWorkflowServiceServer
 	operatorservice.UnimplementedOperatorServiceServer
 	refusals atomic.Int32
 }
 
-func (*shaky) GetSystemInfo(context.Context, *workflowservice.GetSystemInfoRequest) (*workflowservice.GetSystemInfoResponse, error) {
+func (*slowStartServer) GetSystemInfo(context.Context, *workflowservice.GetSystemInfoRequest) (*workflowservice.GetSystemInfoResponse, error) {
 	return &workflowservice.GetSystemInfoResponse{}, nil
 }
 
-func (s *shaky) ListSearchAttributes(context.Context, *operatorservice.ListSearchAttributesRequest) (*operatorservice.ListSearchAttributesResponse, error) {
+func (s *slowStartServer) ListSearchAttributes(context.Context, *operatorservice.ListSearchAttributesRequest) (*operatorservice.ListSearchAttributesResponse, error) {
 	if s.refusals.Add(-1) >= 0 {
 		return nil, status.Error(codes.Unavailable, "still starting")
 	}
@@ -45,7 +44,7 @@ func (s *shaky) ListSearchAttributes(context.Context, *operatorservice.ListSearc
 	return &operatorservice.ListSearchAttributesResponse{CustomAttributes: all}, nil
 }
 
-func (s *shaky) serve(t *testing.T) (address string) {
+func (s *slowStartServer) serve(t *testing.T) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -67,7 +66,7 @@ func (s *shaky) serve(t *testing.T) (address string) {
 
 func TestUnavailableSearchAttributesAreWaitedFor(t *testing.T) {
 	t.Parallel()
-	s := &shaky{}
+	s := &slowStartServer{}
 	s.refusals.Store(1)
 	var log bytes.Buffer
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -92,6 +91,6 @@ func TestLazyClientNeedsNoServerUntilItIsUsed(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if err := c.SignalWorkflow(ctx, "id", "", "signal", nil); err == nil {
-		t.Error("a signal to nobody was accepted")
+		t.Error("a signal succeeded without a server")
 	}
 }

@@ -16,24 +16,24 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// ending ends the context of each activity, as the SDK does when the worker stops or a
-// cancellation arrives, and keeps the error that the activity ended with.
-type ending struct {
+// canceler cancels each activity's context, as the SDK does on worker shutdown or cancellation, and records the
+// activity's error.
+type canceler struct {
 	interceptor.WorkerInterceptorBase
 	cause error
 	ended error
 }
 
-func (e *ending) InterceptActivity(_ context.Context, next interceptor.ActivityInboundInterceptor) interceptor.ActivityInboundInterceptor {
-	return &endingActivity{interceptor.ActivityInboundInterceptorBase{Next: next}, e}
+func (e *canceler) InterceptActivity(_ context.Context, next interceptor.ActivityInboundInterceptor) interceptor.ActivityInboundInterceptor {
+	return &canceledActivity{interceptor.ActivityInboundInterceptorBase{Next: next}, e}
 }
 
-type endingActivity struct {
+type canceledActivity struct {
 	interceptor.ActivityInboundInterceptorBase
-	of *ending
+	of *canceler
 }
 
-func (a *endingActivity) ExecuteActivity(ctx context.Context, in *interceptor.ExecuteActivityInput) (any, error) {
+func (a *canceledActivity) ExecuteActivity(ctx context.Context, in *interceptor.ExecuteActivityInput) (any, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	cancel(a.of.cause)
 	result, err := a.Next.ExecuteActivity(ctx, in)
@@ -41,8 +41,7 @@ func (a *endingActivity) ExecuteActivity(ctx context.Context, in *interceptor.Ex
 	return result, err
 }
 
-// TestAnActivityWhoseContextEnds: only a cancellation that was asked for leaves its
-// error as it is, and Temporal then keeps no text of it.
+// Only a requested cancellation leaves the error unclassified. Temporal does not store that error's text.
 func TestAnActivityWhoseContextEnds(t *testing.T) {
 	cutOff := func(ctx context.Context) error {
 		<-ctx.Done()
@@ -53,23 +52,23 @@ func TestAnActivityWhoseContextEnds(t *testing.T) {
 		activity   func(context.Context) error
 		classified bool
 	}{
-		"the worker stops":                   {cause: errors.New("worker is shutting down"), activity: cutOff, classified: true},
-		"the context ends without a cause":   {activity: cutOff, classified: true},
-		"its cancellation was asked for":     {cause: temporal.NewCanceledError(), activity: cutOff},
-		"it says so itself":                  {cause: temporal.NewCanceledError(), activity: func(context.Context) error { return temporal.NewCanceledError() }},
-		"it says so and nobody asked":        {cause: errors.New("worker is shutting down"), activity: func(context.Context) error { return temporal.NewCanceledError() }, classified: true},
-		"it was cancelled but failed anyhow": {cause: temporal.NewCanceledError(), activity: func(context.Context) error { return errors.New("https://bob:canary@host") }, classified: true},
+		"the worker stops":                 {cause: errors.New("worker is shutting down"), activity: cutOff, classified: true},
+		"the context ends without a cause": {activity: cutOff, classified: true},
+		"cancellation was requested":       {cause: temporal.NewCanceledError(), activity: cutOff},
+		"CanceledError after a request":    {cause: temporal.NewCanceledError(), activity: func(context.Context) error { return temporal.NewCanceledError() }},
+		"CanceledError without a request":  {cause: errors.New("worker is shutting down"), activity: func(context.Context) error { return temporal.NewCanceledError() }, classified: true},
+		"another error after a request":    {cause: temporal.NewCanceledError(), activity: func(context.Context) error { return errors.New("https://bob:canary@host") }, classified: true},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			outer := &ending{cause: tt.cause}
+			outer := &canceler{cause: tt.cause}
 			classify := func(error) conn.Class { return conn.Class{Type: wire.FailureTransient} }
 			var suite testsuite.WorkflowTestSuite
 			env := suite.NewTestActivityEnvironment()
 			env.SetWorkerOptions(sdkworker.Options{Interceptors: []interceptor.WorkerInterceptor{outer, conn.Failures(classify)}})
 			env.RegisterActivity(tt.activity)
 			if _, err := env.ExecuteActivity(tt.activity); err == nil {
-				t.Fatal("the activity ended well")
+				t.Fatal("the activity succeeded, want an error")
 			}
 			var app *temporal.ApplicationError
 			if got := errors.As(outer.ended, &app); got != tt.classified {

@@ -21,7 +21,7 @@ import (
 	"go.temporal.io/sdk/workflow"
 )
 
-// server is a running program.
+// server is a running devserver process.
 type server struct {
 	address   string
 	readyFile string
@@ -52,13 +52,13 @@ func launch(t *testing.T, args ...string) *server {
 	}()
 	t.Cleanup(func() {
 		_ = s.cmd.Process.Kill()
-		for range s.done { // until it has ended
+		for range s.done { // wait for the exit
 		}
 	})
 	return s
 }
 
-// start is launch until the server is ready.
+// start launches the server and waits until it is ready.
 func start(t *testing.T, args ...string) *server {
 	t.Helper()
 	s := launch(t, args...)
@@ -74,14 +74,14 @@ func start(t *testing.T, args ...string) *server {
 	return s
 }
 
-// worked is how long the server has had a processor.
-func (s *server) worked(t *testing.T) time.Duration {
+// cpuTime returns the CPU time that the server has used.
+func (s *server) cpuTime(t *testing.T) time.Duration {
 	t.Helper()
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", s.cmd.Process.Pid))
 	if err != nil {
 		t.Fatal(err)
 	}
-	// What follows the name of the program is in proc_pid_stat(5), from the third field on.
+	// The fields after the program name are those of proc_pid_stat(5), starting at the third.
 	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:]))
 	var ticks time.Duration
 	for _, field := range fields[11:13] { // utime, stime
@@ -105,7 +105,7 @@ func (s *server) wait(t *testing.T) error {
 	}
 }
 
-// interrupt asks the server to end, which must be no failure.
+// interrupt sends SIGINT and expects a clean exit.
 func (s *server) interrupt(t *testing.T) {
 	t.Helper()
 	if err := s.cmd.Process.Signal(syscall.SIGINT); err != nil {
@@ -134,7 +134,7 @@ func (s *server) dial(t *testing.T, namespace string) client.Client {
 	return c
 }
 
-// runWorkflow runs one to its end, which needs every service of the server.
+// runWorkflow runs a workflow to completion, which exercises every service of the server.
 func runWorkflow(t *testing.T, c client.Client, id string, attribute temporal.SearchAttributeUpdate) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
@@ -156,7 +156,7 @@ func runWorkflow(t *testing.T, c client.Client, id string, attribute temporal.Se
 	}
 }
 
-// waitFound waits until a query over search attributes gives the workflow.
+// waitFound waits until a visibility query returns the workflow.
 func waitFound(t *testing.T, c client.Client, query, id string) {
 	t.Helper()
 	eventually(t, query+" finds "+id, func() bool {
@@ -181,7 +181,7 @@ func eventually(t *testing.T, what string, is func() bool) {
 	for !is() {
 		select {
 		case <-deadline:
-			t.Fatalf("never: %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		case <-tick.C:
 		}
 	}

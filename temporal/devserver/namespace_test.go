@@ -26,13 +26,13 @@ func TestAddAliases(t *testing.T) {
 			aliases: map[string]string{"Keyword01": "A", "Keyword02": "B", "Bool01": "C"},
 			changed: true,
 		},
-		"what is there keeps its column": {
+		"an existing attribute keeps its column": {
 			have:    map[string]string{"Keyword02": "B"},
 			want:    attributes{"A": keyword, "B": keyword, "C": keyword},
 			aliases: map[string]string{"Keyword01": "A", "Keyword02": "B", "Keyword03": "C"},
 			changed: true,
 		},
-		"what nobody asks for any more stays": {
+		"an attribute that is no longer wanted is retained": {
 			have:    map[string]string{"Keyword01": "Old"},
 			aliases: map[string]string{"Keyword01": "Old"},
 		},

@@ -39,7 +39,7 @@ func TestParse(t *testing.T) {
 			args: "--ui-ip=127.0.0.8 --ui-port=1234",
 			want: func(o *options) { o.UIIP, o.UIPort = "127.0.0.8", 1234 },
 		},
-		"namespaces add up and are there once": {
+		"namespaces accumulate without duplicates": {
 			args: "--namespace=b --namespace=a --namespace=b --namespace=default",
 			want: func(o *options) { o.Namespaces = []string{"default", "b", "a"} },
 		},
@@ -80,7 +80,7 @@ func TestParse(t *testing.T) {
 			args: "--ready-file=r --retention=24h",
 			want: func(o *options) { o.ReadyFile, o.Retention = "r", 24*time.Hour },
 		},
-		"a port of the Web UI that does not exist is no matter without one": {
+		"an invalid UI port is ignored when headless": {
 			args: "--headless --port=65000",
 			want: func(o *options) { o.Headless, o.Port, o.UIPort = true, 65000, 66000 },
 		},
@@ -110,14 +110,14 @@ func TestParseRefuses(t *testing.T) {
 		"a UI port out of range":          {"--port=65000", "--ui-port 66000 is not between 1 and 65535"},
 		"one port for two":                {"--port=8000 --ui-port=8000", "--ui-port must differ from --port"},
 		"a search attribute without type": {"--search-attribute=A", "want Name=Type"},
-		"a type that is none":             {"--search-attribute=A=Number", `type "Number" must be one of Text, Keyword`},
+		"an unknown type":                 {"--search-attribute=A=Number", `type "Number" must be one of Text, Keyword`},
 		"the unspecified type":            {"--search-attribute=A=Unspecified", `type "Unspecified" must be one of Text, Keyword`},
-		"a value that is no JSON":         {"--dynamic-config-value=a=b", "value of a is not JSON (a string needs quotes)"},
+		"a value that is not JSON":        {"--dynamic-config-value=a=b", "value of a is not JSON (a string needs quotes)"},
 		"a pragma without value":          {"--sqlite-pragma=foreign_keys", "want name=value"},
 		"an unknown level":                {"--log-level=loud", "want debug, info, warn, error or never"},
 		"an unknown format":               {"--log-format=xml", "want text or json"},
 		"a namespace without name":        {"--namespace=", "want a name"},
-		"a retention of nothing":          {"--retention=0s", "--retention 0s is not positive"},
+		"zero retention":                  {"--retention=0s", "--retention 0s is not positive"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

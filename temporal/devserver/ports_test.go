@@ -18,7 +18,7 @@ func TestReservedPortsAreNotHandedOutAgain(t *testing.T) {
 			}
 			given[p] = true
 		}
-		runtime.GC() // closes what nobody refers to
+		runtime.GC() // would close an unreferenced listener
 		runtime.GC()
 	}
 }

@@ -34,8 +34,8 @@ func TestSoakStopsGracefullyDuringStartup(t *testing.T) {
 	for _, work := range []time.Duration{50, 150, 300, 600} {
 		t.Run(fmt.Sprint(work*time.Millisecond), func(t *testing.T) {
 			s := launch(t, "--db-filename="+filepath.Join(t.TempDir(), "temporal.db"))
-			// How far it is by then depends on no other process.
-			eventually(t, "server has worked for so long", func() bool { return s.worked(t) >= work*time.Millisecond })
+			// CPU time measures startup progress regardless of other load.
+			eventually(t, "server has used the CPU time", func() bool { return s.cpuTime(t) >= work*time.Millisecond })
 			s.interrupt(t)
 		})
 	}

@@ -33,7 +33,7 @@ func testMain(m *testing.M) int {
 	}
 	defer func() { _ = os.RemoveAll(dir) }()
 	program = filepath.Join(dir, "temporal-devserver")
-	// The flags of deploy/tools/build.sh: with others, all of Temporal would be compiled again.
+	// Use the flags of deploy/tools/build.sh, or all of Temporal would be recompiled.
 	build := exec.Command("go", "build", "-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", program, ".")
 	build.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off")
 	if out, err := build.CombinedOutput(); err != nil {
@@ -44,13 +44,13 @@ func testMain(m *testing.M) int {
 }
 
 func TestServerKeepsWhatItWasToldAcrossRestarts(t *testing.T) {
-	// Characters that mean something in the URI that SQLite opens.
+	// The path has characters that are special in a SQLite URI.
 	db := filepath.Join(t.TempDir(), "a b#c%3f", "temporal.db")
 	first := start(t, "--db-filename="+db, "--namespace=one", "--search-attribute=Phase=Keyword", "--retention=48h")
 	runWorkflow(t, first.dial(t, "one"), "before", temporal.NewSearchAttributeKeyKeyword("Phase").ValueSet("Ready"))
 	first.interrupt(t)
 	if log, err := os.Stat(db + "-wal"); err == nil && log.Size() > 0 {
-		t.Errorf("write-ahead log still has %d bytes after a stop in order", log.Size())
+		t.Errorf("write-ahead log still has %d bytes after a graceful stop", log.Size())
 	}
 
 	second := start(t, "--db-filename="+db, "--namespace=two", "--search-attribute=Phase=Keyword", "--search-attribute=Alive=Bool")

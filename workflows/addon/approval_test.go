@@ -9,11 +9,11 @@ import (
 )
 
 func TestARequestIsForThePlanThatWasShownWhenItCame(t *testing.T) {
-	moving := func(t *testing.T, asks func(env *testsuite.TestWorkflowEnvironment)) *outside {
+	moving := func(t *testing.T, asks func(env *testsuite.TestWorkflowEnvironment)) *fake {
 		t.Helper()
-		o := newOutside()
+		o := newFake()
 		o.claim.ManualSync = true
-		state := o.episode(t, nil, nil)
+		state := o.runOnce(t, nil, nil)
 		o.content = "v2"
 		var env *testsuite.TestWorkflowEnvironment
 		o.fail = func(name string) error {
@@ -23,10 +23,10 @@ func TestARequestIsForThePlanThatWasShownWhenItCame(t *testing.T) {
 			}
 			return nil
 		}
-		o.episode(t, state, func(e *testsuite.TestWorkflowEnvironment) { env = e; wake(e) })
+		o.runOnce(t, state, func(e *testsuite.TestWorkflowEnvironment) { env = e; wake(e) })
 		o.phase(t, wire.AddonOutOfSync)
 		if o.live != "" {
-			t.Errorf("%s was applied, which nobody saw", o.live)
+			t.Errorf("%s was applied without review", o.live)
 		}
 		return o
 	}
@@ -38,8 +38,8 @@ func TestARequestIsForThePlanThatWasShownWhenItCame(t *testing.T) {
 			t.Errorf("approved is %q, want %q", o.claim.Approve, want)
 		}
 	})
-	t.Run("a signal while nothing was shown", func(t *testing.T) {
-		o := newOutside()
+	t.Run("a signal before any plan is published", func(t *testing.T) {
+		o := newFake()
 		o.claim.ManualSync = true
 		var env *testsuite.TestWorkflowEnvironment
 		o.fail = func(name string) error {
@@ -49,7 +49,7 @@ func TestARequestIsForThePlanThatWasShownWhenItCame(t *testing.T) {
 			}
 			return nil
 		}
-		o.episode(t, nil, func(e *testsuite.TestWorkflowEnvironment) { env = e })
+		o.runOnce(t, nil, func(e *testsuite.TestWorkflowEnvironment) { env = e })
 		o.phase(t, wire.AddonOutOfSync)
 		if o.claim.Approve != "" || o.live != "" {
 			t.Errorf("approved %q, applied %q", o.claim.Approve, o.live)
@@ -57,12 +57,12 @@ func TestARequestIsForThePlanThatWasShownWhenItCame(t *testing.T) {
 	})
 }
 
-// approved is a world whose first sync was just approved.
-func approved(t *testing.T) (*outside, *State) {
+// approved returns a fake whose first sync was just approved.
+func approved(t *testing.T) (*fake, *State) {
 	t.Helper()
-	o := newOutside()
+	o := newFake()
 	o.claim.ManualSync = true
-	state := o.episode(t, nil, nil)
+	state := o.runOnce(t, nil, nil)
 	o.approve(o.claim.Stored.PlanHash, "ann")
 	return o, state
 }
@@ -75,7 +75,7 @@ func TestTheInventoryOfAnApprovedSyncIsPublishedBeforeAnythingIsWritten(t *testi
 		}
 		return nil
 	}
-	o.episode(t, state, wake)
+	o.runOnce(t, state, wake)
 	o.phase(t, wire.AddonSynced)
 }
 
@@ -83,13 +83,13 @@ func TestAnApprovedPlanThatIsLostIsMadeAnew(t *testing.T) {
 	o, state := approved(t)
 	o.fail = func(name string) error {
 		if name == applied+wire.PartAll && o.lost == "" {
-			o.lost = o.claim.Stored.Sets.Plan // while it is applied
+			o.lost = o.claim.Stored.Sets.Plan // lose the plan during the apply
 		}
 		return nil
 	}
-	o.episode(t, state, wake)
+	o.runOnce(t, state, wake)
 	o.phase(t, wire.AddonSynced)
 	if last := o.history[len(o.history)-1]; last.Approver.Name != "ann" {
-		t.Errorf("the history says %+v", last)
+		t.Errorf("last history entry = %+v", last)
 	}
 }

@@ -12,9 +12,9 @@ import (
 )
 
 func TestARequestOutlivesARunWhoseHistoryIsFull(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.claim.ManualSync = true
-	state := o.episode(t, nil, nil)
+	state := o.runOnce(t, nil, nil)
 
 	env := environment()
 	o.register(env)

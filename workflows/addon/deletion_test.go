@@ -12,9 +12,9 @@ import (
 )
 
 func TestUninstall(t *testing.T) {
-	synced := func() (*outside, *State) {
-		o := newOutside()
-		state := o.episode(t, nil, nil)
+	synced := func() (*fake, *State) {
+		o := newFake()
+		state := o.runOnce(t, nil, nil)
 		o.claim.Deleting, o.claim.Inputs = true, "in2"
 		return o, state
 	}
@@ -22,9 +22,9 @@ func TestUninstall(t *testing.T) {
 		{Event: "pre-delete", Kind: "Job", Name: "safe", Works: true},
 		{Event: "post-delete", Kind: "Job", Name: "bye", Works: true},
 	}
-	t.Run("is not what a plain deletion does", func(t *testing.T) {
+	t.Run("a plain deletion retains the objects", func(t *testing.T) {
 		o, state := synced()
-		if o.episode(t, state, wake) != nil || !o.released || o.removed {
+		if o.runOnce(t, state, wake) != nil || !o.released || o.removed {
 			t.Errorf("released %v, removed %v", o.released, o.removed)
 		}
 		o.called(t, claimed, wire.ActivityAddonRelease)
@@ -32,25 +32,25 @@ func TestUninstall(t *testing.T) {
 	t.Run("runs hooks around the removal", func(t *testing.T) {
 		o, state := synced()
 		o.claim.Uninstall, o.claim.Hooks = true, hooks
-		if o.episode(t, state, wake) != nil || !o.released || !o.removed || o.kept == "" {
+		if o.runOnce(t, state, wake) != nil || !o.released || !o.removed || o.kept == "" {
 			t.Errorf("released %v, removed %v, kept %q", o.released, o.removed, o.kept)
 		}
 		o.called(t, claimed, published, hooked+"pre-delete/0", published, tidied, published,
 			wire.ActivityAddonRemove, published, hooked+"post-delete/0", published, tidied, wire.ActivityAddonRelease)
 	})
-	t.Run("stops at a pre-delete hook that fails, and can be called off", func(t *testing.T) {
+	t.Run("stops at a pre-delete hook that fails, and can be cancelled", func(t *testing.T) {
 		o, state := synced()
 		o.claim.Uninstall, o.claim.Hooks = true, hooks
 		o.hook = func(wire.AddonHookInput) wire.AddonHookResult {
 			return wire.AddonHookResult{Failed: "volumes are in use"}
 		}
-		state = o.episode(t, state, wake)
+		state = o.runOnce(t, state, wake)
 		o.phase(t, wire.AddonError)
 		if msg := o.claim.Stored.Message; o.removed || !strings.Contains(msg, "volumes are in use") || !strings.Contains(msg, "rendimiento.ai/uninstall-") {
 			t.Errorf("removed %v, message %q", o.removed, msg)
 		}
 		o.claim.Uninstall, o.claim.Inputs = false, "in3"
-		if o.episode(t, state, wake) != nil || !o.released || o.removed {
+		if o.runOnce(t, state, wake) != nil || !o.released || o.removed {
 			t.Errorf("released %v, removed %v", o.released, o.removed)
 		}
 	})
@@ -63,20 +63,20 @@ func TestUninstall(t *testing.T) {
 			}
 			return wire.AddonHookResult{}
 		}
-		state = o.episode(t, state, wake)
+		state = o.runOnce(t, state, wake)
 		o.hook = nil
-		if o.episode(t, state, nil) != nil || !o.released {
+		if o.runOnce(t, state, nil) != nil || !o.released {
 			t.Errorf("released %v", o.released)
 		}
-		if diff := cmp.Diff([]string{wire.AddonUninstalling + ": try 2: hook 2 of 2, post-delete Job bye", wire.AddonUninstalling + ": try 2: 2 hooks have run"}, o.told); diff != "" {
-			t.Errorf("told (-want +got):\n%s", diff)
+		if diff := cmp.Diff([]string{wire.AddonUninstalling + ": try 2: hook 2 of 2, post-delete Job bye", wire.AddonUninstalling + ": try 2: 2 hooks have run"}, o.statuses); diff != "" {
+			t.Errorf("statuses (-want +got):\n%s", diff)
 		}
 		o.called(t, claimed, published, hooked+"post-delete/0", published, tidied, wire.ActivityAddonRelease)
 	})
 }
 
 func TestADeletionDoesNotWaitForAHook(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.hooks = jobs
 	o.hook = func(wire.AddonHookInput) wire.AddonHookResult { return wire.AddonHookResult{} }
 	var env *testsuite.TestWorkflowEnvironment
@@ -89,11 +89,11 @@ func TestADeletionDoesNotWaitForAHook(t *testing.T) {
 		}
 		return nil
 	}
-	state := o.episode(t, nil, func(e *testsuite.TestWorkflowEnvironment) { env = e })
+	state := o.runOnce(t, nil, func(e *testsuite.TestWorkflowEnvironment) { env = e })
 	if state != nil || !o.released || o.live != "" {
 		t.Errorf("released %v, applied %q", o.released, o.live)
 	}
 	if slices.Contains(o.calls, hooked+"pre-install/2") {
-		t.Errorf("it went on: %v", o.calls)
+		t.Errorf("hooks ran after the deletion: %v", o.calls)
 	}
 }

@@ -7,7 +7,7 @@ import (
 )
 
 func TestAKindThatComesBeforeHooksIsLookedForToo(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.hooks = jobs
 	o.apply = func(in wire.AddonApplyInput) *wire.AddonApplied {
 		if in.Part == wire.PartEarly {
@@ -15,19 +15,19 @@ func TestAKindThatComesBeforeHooksIsLookedForToo(t *testing.T) {
 		}
 		return nil
 	}
-	o.episode(t, nil, nil)
+	o.runOnce(t, nil, nil)
 	if got := o.calls[len(o.calls)-3:]; got[0] != published || got[1] != claimed || got[2] != previewed {
-		t.Errorf("activities end with %v, want another look after the sync", got)
+		t.Errorf("activities end with %v, want another preview after the sync", got)
 	}
 }
 
 func TestAKindThatSomebodyChangesBackIsNotFoughtFor(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.apply = func(wire.AddonApplyInput) *wire.AddonApplied {
 		o.live, o.drifted = o.content, 1
 		return &wire.AddonApplied{Inventory: "exact-" + o.content, Written: 1, Defined: true, Health: o.health}
 	}
-	o.episode(t, nil, nil)
+	o.runOnce(t, nil, nil)
 	once := []string{claimed, previewed, published, applied + wire.PartAll, published}
 	o.called(t, append(once, once...)...)
 }

@@ -7,8 +7,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// world is a state and a claim. It starts as a new object whose source would make four
-// objects.
+// world is a state and a claim. It starts as a new Addon whose source renders four objects.
 type world struct {
 	State           `json:"-"`
 	wire.AddonClaim `json:"-"`
@@ -24,7 +23,7 @@ func aNewAddon() *world {
 	return w
 }
 
-// syncing has the sync of the preview told to the object.
+// syncing starts the previewed sync and marks it as published.
 func (w *world) syncing() *world {
 	w.Sync = &wire.AddonSync{ID: "s", Lifecycle: w.Work.Preview.Lifecycle, Hash: "v1", PlanHash: "hash1"}
 	w.State.Stored = wire.AddonStatus{
@@ -39,7 +38,7 @@ func (w *world) with(change func(*world)) *world {
 	return w
 }
 
-// done has nothing to do, as far as the preview says.
+// done makes the preview report no changes.
 func (w *world) done() *world {
 	p := w.Work.Preview
 	p.Writes, p.Counts, p.Plan, p.PlanHash, p.Inventory = 0, wire.AddonCounts{Unchanged: 4}, "", "", ""
@@ -51,78 +50,78 @@ func TestNext(t *testing.T) {
 	for name, test := range map[string]struct {
 		world *world
 		kind  StepKind
-		// phase that is published, or part that is applied, or event of a hook.
+		// what is the published phase, the applied part, or the hook's event.
 		what string
 	}{
-		"a vanished object ends it":               {aNewAddon().with(func(w *world) { w.Gone = true }), End, ""},
-		"a deletion releases":                     {aNewAddon().with(func(w *world) { w.Deleting = true }), Release, ""},
-		"an uninstall begins":                     {aNewAddon().with(func(w *world) { w.Deleting, w.Uninstall = true, true }), Begin, ""},
-		"and ends the sync under way":             {aNewAddon().syncing().with(func(w *world) { w.Deleting, w.Uninstall = true, true }), Begin, ""},
-		"a suspension is told":                    {aNewAddon().with(func(w *world) { w.Suspended = true }), Publish, wire.AddonSuspended},
-		"in the middle of a sync too":             {aNewAddon().syncing().with(func(w *world) { w.Suspended = true }), Publish, wire.AddonSuspended},
-		"a deletion of a suspended one goes on":   {aNewAddon().with(func(w *world) { w.Suspended, w.Deleting = true, true }), Release, ""},
-		"a circle is an error":                    {aNewAddon().with(func(w *world) { w.Problem = "circle" }), Publish, wire.AddonError},
-		"dependencies are waited for":             {aNewAddon().with(func(w *world) { w.Waits = "for x" }), Publish, wire.AddonPending},
-		"nothing is known yet":                    {aNewAddon().with(func(w *world) { w.Work.Preview = nil }), Preview, ""},
-		"what is blocked is told":                 {aNewAddon().with(func(w *world) { w.Work.Preview.Blocked = "x" }), Publish, wire.AddonBlocked},
-		"an adoption that changes is blocked":     {aNewAddon().with(func(w *world) { w.Work.Preview.Adopts = "x" }), Publish, wire.AddonBlocked},
-		"and if it may, begins":                   {aNewAddon().with(func(w *world) { w.Work.Preview.Adopts, w.AllowAdoptChanges = "x", true }), Begin, ""},
-		"also when something moved in the middle": {aNewAddon().syncing().with(func(w *world) { w.Work.Preview.Adopts, w.Work.Preview.PlanHash = "x", "hash2" }), Publish, wire.AddonBlocked},
-		"but an approved plan goes on":            {aNewAddon().syncing().with(func(w *world) { w.Work.Preview.Adopts, w.Sync.Approver.Name = "x", "ann" }), Apply, wire.PartAll},
-		"a manual one waits":                      {aNewAddon().with(func(w *world) { w.ManualSync = true }), Publish, wire.AddonOutOfSync},
-		"another approval is none":                {aNewAddon().with(func(w *world) { w.ManualSync, w.Approve = true, "other" }), Publish, wire.AddonOutOfSync},
-		"its approval begins":                     {aNewAddon().with(func(w *world) { w.ManualSync, w.Approve = true, "hash1" }), Begin, ""},
-		"a request approves what is shown":        {aNewAddon().with(func(w *world) { w.ManualSync, w.SyncRequest, w.State.Stored.PlanHash = true, 1, "hash1" }), Begin, ""},
-		"and nothing else":                        {aNewAddon().with(func(w *world) { w.ManualSync, w.SyncRequest, w.State.Stored.PlanHash = true, 1, "old" }), Publish, wire.AddonOutOfSync},
-		"an answered request is none": {aNewAddon().with(func(w *world) {
+		"a deleted Addon ends the workflow":              {aNewAddon().with(func(w *world) { w.Gone = true }), End, ""},
+		"a deletion removes the finalizer":               {aNewAddon().with(func(w *world) { w.Deleting = true }), Release, ""},
+		"an uninstall begins":                            {aNewAddon().with(func(w *world) { w.Deleting, w.Uninstall = true, true }), Begin, ""},
+		"an uninstall replaces a running sync":           {aNewAddon().syncing().with(func(w *world) { w.Deleting, w.Uninstall = true, true }), Begin, ""},
+		"a suspension is published":                      {aNewAddon().with(func(w *world) { w.Suspended = true }), Publish, wire.AddonSuspended},
+		"a suspension interrupts a sync":                 {aNewAddon().syncing().with(func(w *world) { w.Suspended = true }), Publish, wire.AddonSuspended},
+		"a suspended Addon can be deleted":               {aNewAddon().with(func(w *world) { w.Suspended, w.Deleting = true, true }), Release, ""},
+		"a dependency cycle is an error":                 {aNewAddon().with(func(w *world) { w.Problem = "circle" }), Publish, wire.AddonError},
+		"unready dependencies keep it pending":           {aNewAddon().with(func(w *world) { w.Waits = "for x" }), Publish, wire.AddonPending},
+		"a preview comes first":                          {aNewAddon().with(func(w *world) { w.Work.Preview = nil }), Preview, ""},
+		"a blocked plan is published":                    {aNewAddon().with(func(w *world) { w.Work.Preview.Blocked = "x" }), Publish, wire.AddonBlocked},
+		"an adoption with changes is blocked":            {aNewAddon().with(func(w *world) { w.Work.Preview.Adopts = "x" }), Publish, wire.AddonBlocked},
+		"an allowed adoption begins":                     {aNewAddon().with(func(w *world) { w.Work.Preview.Adopts, w.AllowAdoptChanges = "x", true }), Begin, ""},
+		"an adoption that appears mid-sync is blocked":   {aNewAddon().syncing().with(func(w *world) { w.Work.Preview.Adopts, w.Work.Preview.PlanHash = "x", "hash2" }), Publish, wire.AddonBlocked},
+		"an approved plan continues despite an adoption": {aNewAddon().syncing().with(func(w *world) { w.Work.Preview.Adopts, w.Sync.Approver.Name = "x", "ann" }), Apply, wire.PartAll},
+		"manual sync waits for approval":                 {aNewAddon().with(func(w *world) { w.ManualSync = true }), Publish, wire.AddonOutOfSync},
+		"approval of another plan is ignored":            {aNewAddon().with(func(w *world) { w.ManualSync, w.Approve = true, "other" }), Publish, wire.AddonOutOfSync},
+		"approval by hash begins the sync":               {aNewAddon().with(func(w *world) { w.ManualSync, w.Approve = true, "hash1" }), Begin, ""},
+		"a sync request approves the published plan":     {aNewAddon().with(func(w *world) { w.ManualSync, w.SyncRequest, w.State.Stored.PlanHash = true, 1, "hash1" }), Begin, ""},
+		"a sync request does not approve a newer plan":   {aNewAddon().with(func(w *world) { w.ManualSync, w.SyncRequest, w.State.Stored.PlanHash = true, 1, "old" }), Publish, wire.AddonOutOfSync},
+		"a handled sync request is ignored": {aNewAddon().with(func(w *world) {
 			w.ManualSync, w.SyncRequest, w.State.Stored.PlanHash, w.State.Stored.AppliedSyncRequest = true, 1, "hash1", 1
 		}), Publish, wire.AddonOutOfSync},
-		"a replacement needs an approval":  {aNewAddon().with(func(w *world) { w.Work.Preview.Counts.Replace = 1 }), Publish, wire.AddonOutOfSync},
-		"a mass removal too":               {aNewAddon().with(func(w *world) { w.Work.Preview.Mass = "all go" }), Publish, wire.AddonOutOfSync},
-		"a risky plan too":                 {aNewAddon().with(func(w *world) { w.Work.Preview.Risk = "a downgrade" }), Publish, wire.AddonOutOfSync},
-		"and content that was rolled back": {aNewAddon().with(func(w *world) { w.Work.Preview.Held = true }), Publish, wire.AddonOutOfSync},
-		"and a requested rollback":         {aNewAddon().with(func(w *world) { w.Work.Preview.Rollback.Revision = 1 }), Publish, wire.AddonOutOfSync},
-		"an automatic rollback waits for nothing": {aNewAddon().with(func(w *world) {
+		"a replacement needs approval":        {aNewAddon().with(func(w *world) { w.Work.Preview.Counts.Replace = 1 }), Publish, wire.AddonOutOfSync},
+		"a mass removal needs approval":       {aNewAddon().with(func(w *world) { w.Work.Preview.Mass = "all go" }), Publish, wire.AddonOutOfSync},
+		"a risky plan needs approval":         {aNewAddon().with(func(w *world) { w.Work.Preview.Risk = "a downgrade" }), Publish, wire.AddonOutOfSync},
+		"rolled-back content needs approval":  {aNewAddon().with(func(w *world) { w.Work.Preview.Held = true }), Publish, wire.AddonOutOfSync},
+		"a requested rollback needs approval": {aNewAddon().with(func(w *world) { w.Work.Preview.Rollback.Revision = 1 }), Publish, wire.AddonOutOfSync},
+		"an automatic rollback skips approval and dependencies": {aNewAddon().with(func(w *world) {
 			w.ManualSync, w.Waits, w.State.Stored.Adopted = true, "for x", true
 			w.Work.Preview.Rollback, w.Work.Preview.Mass = wire.AddonRollback{Revision: 1, Automatic: true}, "all go"
 		}), Begin, ""},
-		"a postponed prune needs no second approval":           {aNewAddon().with(func(w *world) { w.ManualSync, w.Work.Preview.Lifecycle = true, wire.LifecyclePrune }), Begin, ""},
-		"a failed upgrade is rolled back":                      {aNewAddon().syncing().with(failedUpgrade), Publish, wire.AddonSyncing},
-		"but not without a healthy release":                    {aNewAddon().syncing().with(failedUpgrade).with(func(w *world) { w.LastHealthy = 0 }), Publish, wire.AddonError},
-		"a failed rollback is not rolled back":                 {aNewAddon().syncing().with(failedUpgrade).with(func(w *world) { w.Sync.Lifecycle = wire.LifecycleRollback }), Publish, wire.AddonError},
-		"an applied upgrade is verified":                       {aNewAddon().syncing().with(failedUpgrade).with(func(w *world) { w.Failure, w.Sync.Applied, w.Sync.HealthyBy = nil, true, 1 }), Verify, ""},
-		"an eject precedes the release":                        {aNewAddon().with(func(w *world) { w.Deleting, w.Eject = true, true }), Eject, ""},
-		"an automatic one begins":                              {aNewAddon(), Begin, ""},
-		"and tells so before it writes":                        {aNewAddon().syncing().with(func(w *world) { w.State.Stored.Sync = nil }), Publish, wire.AddonSyncing},
-		"also what it may make":                                {aNewAddon().syncing().with(func(w *world) { w.State.Stored.Sets.Inventory = "" }), Publish, wire.AddonSyncing},
-		"then it applies":                                      {aNewAddon().syncing(), Apply, wire.PartAll},
-		"with hooks, what they need first":                     {aNewAddon().syncing().with(hooked0), Apply, wire.PartEarly},
-		"then the hooks":                                       {aNewAddon().syncing().with(hooked0).with(func(w *world) { w.Work.Early = true }), Hook, "pre-install"},
-		"then the rest":                                        {aNewAddon().syncing().with(hooked0).with(early), Apply, wire.PartRest},
-		"then the other hooks":                                 {aNewAddon().syncing().with(hooked0).with(early).with(func(w *world) { w.Sync.Applied = true }), Hook, "post-install"},
-		"another content is another sync":                      {aNewAddon().syncing().with(func(w *world) { w.Work.Preview.Hash = "v2" }), Begin, ""},
-		"another plan of an automatic one too":                 {aNewAddon().syncing().with(func(w *world) { w.Work.Preview.PlanHash = "hash2" }), Begin, ""},
-		"an approved one keeps its plan":                       {aNewAddon().syncing().with(func(w *world) { w.Work.Preview.PlanHash, w.Sync.Approver.Name = "hash2", "ann" }), Apply, wire.PartAll},
-		"nothing to do on the first look":                      {aNewAddon().done(), Publish, wire.AddonSynced},
-		"a failure waits":                                      {aNewAddon().with(func(w *world) { w.Failure = &Failure{Message: "x", Until: now.Add(time.Second)} }), Publish, wire.AddonError},
-		"and is over":                                          {aNewAddon().with(func(w *world) { w.Failure = &Failure{Message: "x", Until: now} }), Begin, ""},
-		"another try is told":                                  {aNewAddon().syncing().with(again), Publish, wire.AddonSyncing},
-		"of an uninstall too":                                  {aNewAddon().with(uninstalling).with(again), Publish, wire.AddonUninstalling},
-		"a failed hook is tidied up after":                     {aNewAddon().syncing().with(hooked0).with(func(w *world) { w.Work.Early, w.Work.Event, w.Work.HookFailed = true, "pre-install", "x" }), Tidy, "pre-install"},
-		"then it is a failure":                                 {aNewAddon().syncing().with(hooked0).with(func(w *world) { w.Work.Event, w.Work.HookFailed, w.Work.Tidied = "pre-install", "x", true }), Stumble, ""},
-		"an uninstall removes what it has":                     {aNewAddon().with(uninstalling), Remove, ""},
-		"what it must know is not lost":                        {aNewAddon().with(uninstalling).with(func(w *world) { w.Problem = "the hooks are lost" }), Publish, wire.AddonError},
-		"then lets go":                                         {aNewAddon().with(uninstalling).with(func(w *world) { w.Sync.Applied = true }), Release, ""},
-		"what failed in it waits":                              {aNewAddon().with(uninstalling).with(func(w *world) { w.Failure = &Failure{Until: now.Add(1)} }), Publish, wire.AddonError},
-		"nobody's word is needed for its hooks":                {aNewAddon().with(uninstalling).with(func(w *world) { w.Hooks = []wire.AddonHook{{Event: "pre-delete"}} }), Hook, "pre-delete"},
-		"a finished hook of an earlier try is tidied up after": {aNewAddon().with(uninstalling).with(func(w *world) { w.Hooks, w.Sync.Pre = []wire.AddonHook{{Event: "pre-delete"}}, 1 }), Tidy, "pre-delete"},
-		"once": {aNewAddon().with(uninstalling).with(func(w *world) {
+		"a postponed prune needs no second approval":   {aNewAddon().with(func(w *world) { w.ManualSync, w.Work.Preview.Lifecycle = true, wire.LifecyclePrune }), Begin, ""},
+		"a failed upgrade is rolled back":              {aNewAddon().syncing().with(failedUpgrade), Publish, wire.AddonSyncing},
+		"no rollback without a healthy release":        {aNewAddon().syncing().with(failedUpgrade).with(func(w *world) { w.LastHealthy = 0 }), Publish, wire.AddonError},
+		"a failed rollback is not rolled back":         {aNewAddon().syncing().with(failedUpgrade).with(func(w *world) { w.Sync.Lifecycle = wire.LifecycleRollback }), Publish, wire.AddonError},
+		"an applied upgrade is verified":               {aNewAddon().syncing().with(failedUpgrade).with(func(w *world) { w.Failure, w.Sync.Applied, w.Sync.HealthyBy = nil, true, 1 }), Verify, ""},
+		"an eject precedes the release":                {aNewAddon().with(func(w *world) { w.Deleting, w.Eject = true, true }), Eject, ""},
+		"an automatic sync begins":                     {aNewAddon(), Begin, ""},
+		"the sync is published before the apply":       {aNewAddon().syncing().with(func(w *world) { w.State.Stored.Sync = nil }), Publish, wire.AddonSyncing},
+		"the inventory is published before the apply":  {aNewAddon().syncing().with(func(w *world) { w.State.Stored.Sets.Inventory = "" }), Publish, wire.AddonSyncing},
+		"a published sync is applied":                  {aNewAddon().syncing(), Apply, wire.PartAll},
+		"CRDs and the namespace precede hooks":         {aNewAddon().syncing().with(withHooks), Apply, wire.PartEarly},
+		"pre hooks follow the early part":              {aNewAddon().syncing().with(withHooks).with(func(w *world) { w.Work.Early = true }), Hook, "pre-install"},
+		"the rest follows the pre hooks":               {aNewAddon().syncing().with(withHooks).with(preHooksDone), Apply, wire.PartRest},
+		"post hooks follow the apply":                  {aNewAddon().syncing().with(withHooks).with(preHooksDone).with(func(w *world) { w.Sync.Applied = true }), Hook, "post-install"},
+		"new content starts a new sync":                {aNewAddon().syncing().with(func(w *world) { w.Work.Preview.Hash = "v2" }), Begin, ""},
+		"a new plan restarts an automatic sync":        {aNewAddon().syncing().with(func(w *world) { w.Work.Preview.PlanHash = "hash2" }), Begin, ""},
+		"an approved sync keeps its plan":              {aNewAddon().syncing().with(func(w *world) { w.Work.Preview.PlanHash, w.Sync.Approver.Name = "hash2", "ann" }), Apply, wire.PartAll},
+		"a first preview without changes is Synced":    {aNewAddon().done(), Publish, wire.AddonSynced},
+		"a failure backs off":                          {aNewAddon().with(func(w *world) { w.Failure = &Failure{Message: "x", Until: now.Add(time.Second)} }), Publish, wire.AddonError},
+		"an expired backoff retries":                   {aNewAddon().with(func(w *world) { w.Failure = &Failure{Message: "x", Until: now} }), Begin, ""},
+		"a sync retry is published":                    {aNewAddon().syncing().with(retryDue), Publish, wire.AddonSyncing},
+		"an uninstall retry is published":              {aNewAddon().with(uninstalling).with(retryDue), Publish, wire.AddonUninstalling},
+		"a failed hook is cleaned up":                  {aNewAddon().syncing().with(withHooks).with(func(w *world) { w.Work.Early, w.Work.Event, w.Work.HookFailed = true, "pre-install", "x" }), Tidy, "pre-install"},
+		"the hook failure is recorded after cleanup":   {aNewAddon().syncing().with(withHooks).with(func(w *world) { w.Work.Event, w.Work.HookFailed, w.Work.Tidied = "pre-install", "x", true }), Stumble, ""},
+		"an uninstall removes the objects":             {aNewAddon().with(uninstalling), Remove, ""},
+		"a problem blocks an uninstall":                {aNewAddon().with(uninstalling).with(func(w *world) { w.Problem = "the hooks are lost" }), Publish, wire.AddonError},
+		"a finished uninstall removes the finalizer":   {aNewAddon().with(uninstalling).with(func(w *world) { w.Sync.Applied = true }), Release, ""},
+		"a failed uninstall backs off":                 {aNewAddon().with(uninstalling).with(func(w *world) { w.Failure = &Failure{Until: now.Add(1)} }), Publish, wire.AddonError},
+		"uninstall hooks need no approval":             {aNewAddon().with(uninstalling).with(func(w *world) { w.Hooks = []wire.AddonHook{{Event: "pre-delete"}} }), Hook, "pre-delete"},
+		"a hook from an earlier attempt is cleaned up": {aNewAddon().with(uninstalling).with(func(w *world) { w.Hooks, w.Sync.Pre = []wire.AddonHook{{Event: "pre-delete"}}, 1 }), Tidy, "pre-delete"},
+		"hooks are cleaned up only once": {aNewAddon().with(uninstalling).with(func(w *world) {
 			w.Hooks, w.Sync.Pre, w.Sync.Tidied = []wire.AddonHook{{Event: "pre-delete"}}, 1, "pre-delete"
 		}), Remove, ""},
-		"what has run is told before more runs": {aNewAddon().syncing().with(hooked0).with(early).with(func(w *world) {
+		"hook progress is published before the next step": {aNewAddon().syncing().with(withHooks).with(preHooksDone).with(func(w *world) {
 			w.State.Stored.Sync = &wire.AddonSync{ID: "s", Lifecycle: "install", Hash: "v1", PlanHash: "hash1"}
 		}), Publish, wire.AddonSyncing},
-		"dependencies of a synced one are waited for when there is something to do": {aNewAddon().with(func(w *world) { w.Waits, w.State.Stored.Adopted = "for x", true }), Publish, wire.AddonPending},
+		"an adopted add-on with changes waits for dependencies": {aNewAddon().with(func(w *world) { w.Waits, w.State.Stored.Adopted = "for x", true }), Publish, wire.AddonPending},
 	} {
 		t.Run(name, func(t *testing.T) {
 			step := Next(test.world.State, test.world.AddonClaim, now)
@@ -134,17 +133,17 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// again is after a failure.
-func again(w *world) {
+// retryDue sets a failure whose retry is due.
+func retryDue(w *world) {
 	w.Failure = &Failure{Message: "x", Count: 1, Until: now}
 	w.State.Stored.Phase = wire.AddonError
 }
 
-func hooked0(w *world) {
+func withHooks(w *world) {
 	w.Work.Preview.Hooks = []wire.AddonHook{{Event: "pre-install", Kind: "Job", Works: true}, {Event: "post-install", Kind: "Job", Works: true}}
 }
 
-func early(w *world) {
+func preHooksDone(w *world) {
 	w.Work.Early, w.Work.Event, w.Work.Runs = true, "pre-install", []string{"r"}
 	w.Sync.Pre, w.Sync.Tidied = 1, "pre-install"
 }
@@ -170,8 +169,8 @@ func TestWhatIsPublishedTwiceIsNot(t *testing.T) {
 				t.Fatalf("step = %+v, want Publish", step)
 			}
 			w.State.Stored, w.Sync = step.Status, step.Status.Sync
-			if again := Next(w.State, w.AddonClaim, now); again.Kind != Park {
-				t.Errorf("step = %+v, want Park", again)
+			if next := Next(w.State, w.AddonClaim, now); next.Kind != Park {
+				t.Errorf("step = %+v, want Park", next)
 			}
 		})
 	}
@@ -185,7 +184,7 @@ func TestTextsAreWhatAnObjectTakes(t *testing.T) {
 	for _, text := range []string{string(long), "a\x00b\nc", "ä" + string(make([]rune, 3000))} {
 		got := clip(text)
 		if clip(got) != got && len(got) <= maxMessage {
-			t.Errorf("%q is cut again to %q", got, clip(got))
+			t.Errorf("clip is not idempotent: %q became %q", got, clip(got))
 		}
 		if len(got) > maxMessage+len(" … (cut)") {
 			t.Errorf("a text of %d bytes has %d", len(text), len(got))

@@ -30,12 +30,11 @@ var recordings = historytest.Recordings{Dir: "../testdata/addon", Register: func
 
 func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
 
-// TestRecordingsHaveEveryPhase: a state that was never recorded is one that a change may
-// break unseen.
+// A state without a recorded history could break on replay unnoticed.
 func TestRecordingsHaveEveryPhase(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(recordings.Dir, fmt.Sprintf("v%d-*.json", Version)))
 	if err != nil || len(files) == 0 {
-		t.Fatalf("nothing is recorded of version %d (%v): run make record", Version, err)
+		t.Fatalf("no recorded histories for version %d (%v): run make record", Version, err)
 	}
 	var all strings.Builder
 	for _, f := range files {
@@ -59,29 +58,28 @@ func TestRecordingsHaveEveryPhase(t *testing.T) {
 	}
 }
 
-// TestRecord plays each tale on a real server, which must accept every command of it, and
-// replays what the server recorded. With -record the histories are kept.
+// TestRecord runs each scenario on a real server and replays the history. With -record, it also saves the
+// histories.
 func TestRecord(t *testing.T) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
-	for name, tell := range tales {
+	for name, play := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			p := newPlayer(t, c, name)
-			tell(p)
+			play(p)
 			p.Keep(recordings, Version, *record)
 		})
 	}
 }
 
-// player plays one tale: a workflow on a real server, and the outside world in the hands of
-// the tale.
+// player runs one scenario: a real workflow with fake activities.
 type player struct {
-	*outside
+	*fake
 	*historytest.Player
 }
 
 func newPlayer(t *testing.T, c client.Client, name string) *player {
-	p := &player{outside: newOutside(), Player: &historytest.Player{T: t, Client: c, Name: name}}
+	p := &player{fake: newFake(), Player: &historytest.Player{T: t, Client: c, Name: name}}
 	for _, queue := range []string{name, wire.WaitsOf(name)} {
 		w := sdkworker.New(c, queue, sdkworker.Options{DeadlockDetectionTimeout: time.Minute, MaxHeartbeatThrottleInterval: time.Second})
 		recordings.Register(w)
@@ -99,31 +97,31 @@ func (p *player) start() {
 	p.Start(wire.WorkflowAddon, Input{Addon: ref, Version: Version})
 }
 
-// change changes the world and, like the starter, tells the workflow.
-func (p *player) change(how func(o *outside)) {
+// change edits the fake and signals the workflow, as the starter would.
+func (p *player) change(how func(o *fake)) {
 	p.T.Helper()
 	p.mu.Lock()
-	how(p.outside)
+	how(p.fake)
 	p.claim.Generation++
 	p.claim.Inputs = fmt.Sprintf("in%d", p.claim.Generation)
 	p.mu.Unlock()
 	p.Signal(wire.SignalChanged, nil)
 }
 
-// told waits for a phase of the newest inputs.
-func (p *player) told(phase string) {
+// awaitPhase waits until phase is published for the latest inputs.
+func (p *player) awaitPhase(phase string) {
 	p.T.Helper()
-	p.sees("phase "+phase, func(o *outside) bool {
+	p.until("phase "+phase, func(o *fake) bool {
 		return o.claim.Stored.Phase == phase && o.claim.Stored.ObservedInputs == o.claim.Inputs
 	})
 }
 
-// sees waits until the world is as ok says.
-func (p *player) sees(what string, ok func(o *outside) bool) {
+// until waits until ok returns true.
+func (p *player) until(what string, ok func(o *fake) bool) {
 	p.T.Helper()
 	eventually.Sees(p.T, what, time.Minute, func() (bool, string) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		return ok(p.outside), fmt.Sprintf("the status %+v, the calls %v", p.claim.Stored, p.calls)
+		return ok(p.fake), fmt.Sprintf("the status %+v, the calls %v", p.claim.Stored, p.calls)
 	})
 }

@@ -22,16 +22,16 @@ func failing(name, kind string) func(string) error {
 }
 
 func TestFailuresAreToldOnceAndTriedAgain(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.fail = failing(previewed, wire.FailurePermanent)
-	state := o.episode(t, nil, nil)
+	state := o.runOnce(t, nil, nil)
 	waits := []time.Duration{}
 	for range 6 {
 		began := state.Failure.Until
-		state = o.episode(t, state, nil)
-		o.called(t, claimed, previewed, published) // when the next try is
+		state = o.runOnce(t, state, nil)
+		o.called(t, claimed, previewed, published) // publishes the next retry time
 		if got := o.claim.Stored.NextTry; !got.Equal(state.Failure.Until.Truncate(time.Second)) {
-			t.Errorf("the status has the next try at %s, and it is at %s", got, state.Failure.Until)
+			t.Errorf("NextTry = %s, want %s", got, state.Failure.Until)
 		}
 		waits = append(waits, state.Failure.Until.Sub(began).Round(time.Second))
 	}
@@ -40,26 +40,26 @@ func TestFailuresAreToldOnceAndTriedAgain(t *testing.T) {
 		t.Errorf("waits (-want +got):\n%s", diff)
 	}
 
-	t.Log("nothing new is tried when it is due")
-	state = o.episode(t, state, wake)
+	t.Log("a signal without a change does not retry early")
+	state = o.runOnce(t, state, wake)
 	o.called(t, claimed)
 
-	t.Log("an edit is tried at once")
+	t.Log("an edit retries immediately")
 	o.fail, o.claim.Inputs = nil, "in2"
-	o.episode(t, state, wake)
+	o.runOnce(t, state, wake)
 	o.phase(t, wire.AddonSynced)
 	if got := o.claim.Stored.NextTry; !got.IsZero() {
-		t.Errorf("it is synced, and tried again at %s", got)
+		t.Errorf("NextTry = %s after a successful sync, want zero", got)
 	}
 }
 
 func TestAnotherSourceIsTriedAtOnce(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.apply = func(wire.AddonApplyInput) *wire.AddonApplied { return &wire.AddonApplied{Failed: "a webhook refuses"} }
-	state := o.episode(t, nil, nil)
+	state := o.runOnce(t, nil, nil)
 	o.phase(t, wire.AddonError)
 	o.apply, o.content = nil, "v2"
-	o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalMoved, nil) }, time.Second)
 	})
 	o.phase(t, wire.AddonSynced)
@@ -69,22 +69,22 @@ func TestAnotherSourceIsTriedAtOnce(t *testing.T) {
 }
 
 func TestATimeoutIsToldOnceInWordsOfItsOwn(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.fail = func(name string) error {
 		if name == previewed {
 			return temporal.NewHeartbeatTimeoutError()
 		}
 		return nil
 	}
-	state := o.episode(t, nil, nil)
+	state := o.runOnce(t, nil, nil)
 	o.phase(t, wire.AddonError)
-	said := o.claim.Stored
-	if want := "the step timed out or no worker was available (Heartbeat)"; said.Message != want {
-		t.Errorf("the message is %q, want %q", said.Message, want)
+	stored := o.claim.Stored
+	if want := "the step timed out or no worker was available (Heartbeat)"; stored.Message != want {
+		t.Errorf("the message is %q, want %q", stored.Message, want)
 	}
-	o.episode(t, state, nil)
-	if got := o.claim.Stored; got.Message != said.Message || len(o.history) > 0 {
-		t.Errorf("it is told again: %q, history %+v", got.Message, o.history)
+	o.runOnce(t, state, nil)
+	if got := o.claim.Stored; got.Message != stored.Message || len(o.history) > 0 {
+		t.Errorf("the failure was reported again: %q, history %+v", got.Message, o.history)
 	}
 }
 
@@ -97,29 +97,29 @@ func TestAFailedHookIsRetriedAlone(t *testing.T) {
 			return wire.AddonHookResult{}
 		}
 	}
-	t.Run("after the objects", func(t *testing.T) {
-		o := newOutside()
+	t.Run("a post hook", func(t *testing.T) {
+		o := newFake()
 		o.hooks, o.hook = jobs, failing("post-install", 1)
-		state := o.episode(t, nil, nil)
+		state := o.runOnce(t, nil, nil)
 		o.phase(t, wire.AddonError)
 		if o.claim.Stored.Adopted || o.history[0].Outcome != wire.OutcomeFailed {
 			t.Errorf("adopted %v, history %+v", o.claim.Stored.Adopted, o.history)
 		}
 		o.hook = nil
-		o.episode(t, state, nil) // wakes up by itself
+		o.runOnce(t, state, nil) // the retry timer fires
 		o.called(t, claimed, previewed, published, hooked+"post-install/1", published, tidied, published)
 		o.phase(t, wire.AddonSynced)
 	})
-	t.Run("before the objects, with what it needs", func(t *testing.T) {
-		o := newOutside()
+	t.Run("a pre hook, with the hook objects that it needs", func(t *testing.T) {
+		o := newFake()
 		o.hooks, o.hook = jobs, failing("pre-install", 2)
-		state := o.episode(t, nil, nil)
+		state := o.runOnce(t, nil, nil)
 		o.phase(t, wire.AddonError)
 		if o.live != "" {
-			t.Errorf("%q was applied after a hook that failed before", o.live)
+			t.Errorf("%q was applied although a pre hook failed", o.live)
 		}
 		o.hook = nil
-		o.episode(t, state, nil)
+		o.runOnce(t, state, nil)
 		want := []string{
 			"Syncing: try 2: hook 3 of 5, pre-install Job check; then 4 objects",
 			"Syncing: try 2: 4 objects; then hook 4 of 5, post-install Job seed",
@@ -129,18 +129,18 @@ func TestAFailedHookIsRetriedAlone(t *testing.T) {
 			"Syncing: try 2: 5 hooks have run",
 			"Synced: 4 objects match demo-v1",
 		}
-		if diff := cmp.Diff(want, o.told); diff != "" {
-			t.Errorf("told (-want +got):\n%s", diff)
+		if diff := cmp.Diff(want, o.statuses); diff != "" {
+			t.Errorf("statuses (-want +got):\n%s", diff)
 		}
 		o.called(t, claimed, previewed, published, applied+wire.PartEarly, hooked+"pre-install/0", hooked+"pre-install/2", published, tidied, published,
 			applied+wire.PartRest, published, hooked+"post-install/0", published, hooked+"post-install/1", published, tidied, published)
 		first, again := o.ran[2], o.ran[4]
 		if first == again {
-			t.Errorf("the second run of the hook is %s again, which has failed", again)
+			t.Errorf("the retry reused the failed run ID %s", again)
 		}
 	})
-	t.Run("whoever terminates the workflow before it is over", func(t *testing.T) {
-		o := newOutside()
+	t.Run("the workflow is terminated before the apply", func(t *testing.T) {
+		o := newFake()
 		o.hooks = jobs
 		o.apply = func(in wire.AddonApplyInput) *wire.AddonApplied {
 			if in.Part == wire.PartRest {
@@ -148,20 +148,20 @@ func TestAFailedHookIsRetriedAlone(t *testing.T) {
 			}
 			return nil
 		}
-		o.episode(t, nil, nil)
+		o.runOnce(t, nil, nil)
 		o.apply = nil
-		o.claim.Stored.Phase = wire.AddonSyncing // as it was while it was under way
-		o.episode(t, nil, nil)
+		o.claim.Stored.Phase = wire.AddonSyncing // as if terminated during the sync
+		o.runOnce(t, nil, nil)
 		o.called(t, claimed, previewed, applied+wire.PartEarly, applied+wire.PartRest, published,
 			hooked+"post-install/0", published, hooked+"post-install/1", published, tidied, published)
 		o.phase(t, wire.AddonSynced)
 	})
-	t.Run("whoever terminates the workflow in between", func(t *testing.T) {
-		o := newOutside()
+	t.Run("the workflow is terminated after the apply", func(t *testing.T) {
+		o := newFake()
 		o.hooks, o.hook = jobs, failing("post-install", 0)
-		o.episode(t, nil, nil)
+		o.runOnce(t, nil, nil)
 		o.hook = nil
-		o.episode(t, nil, nil)
+		o.runOnce(t, nil, nil)
 		if slices.Contains(o.calls, hooked+"pre-install/1") {
 			t.Errorf("the new workflow ran %v", o.calls)
 		}

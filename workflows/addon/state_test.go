@@ -9,8 +9,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestWhichSyncCountsWhenTheObjectTellsAnother has a workflow that remembers sync a, approved
-// by ann, while the object tells of another status.
+// The workflow's state has sync a, approved by ann, while the Addon has a different status.
 func TestWhichSyncCountsWhenTheObjectTellsAnother(t *testing.T) {
 	stored := func(sequence int64, sync string) wire.AddonClaim {
 		c := wire.AddonClaim{Stored: wire.AddonStatus{Sequence: sequence, Message: "another"}}
@@ -21,15 +20,15 @@ func TestWhichSyncCountsWhenTheObjectTellsAnother(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		claim    wire.AddonClaim
-		forgets  bool // what it remembered of a sync
+		forgets  bool // the state has no sync
 		want     string
 		sequence int64
 	}{
-		"an older one was restored: it goes on with its own":         {stored(3, ""), false, "a", 5},
-		"one of the same age was edited: it goes on with its own":    {stored(5, "b"), false, "a", 5},
-		"a newer one has no sync: its own is over, as after a reset": {stored(7, ""), false, "", 7},
-		"a newer one has another sync: that is the one":              {stored(7, "b"), false, "b", 7},
-		"an older one has a sync, and it remembers none":             {stored(3, "b"), true, "b", 5},
+		"an older status does not replace the sync":  {stored(3, ""), false, "a", 5},
+		"an edited status does not replace the sync": {stored(5, "b"), false, "a", 5},
+		"a newer status without a sync clears it":    {stored(7, ""), false, "", 7},
+		"a newer status replaces the sync":           {stored(7, "b"), false, "b", 7},
+		"an older status supplies a missing sync":    {stored(3, "b"), true, "b", 5},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := State{Version: Version, Stored: wire.AddonStatus{Sequence: 5}, Sync: &wire.AddonSync{ID: "a", Approver: wire.Approver{Name: "ann"}}}
@@ -51,7 +50,7 @@ func TestWhichSyncCountsWhenTheObjectTellsAnother(t *testing.T) {
 func TestARunOfANewerPlanWaitsForANewerWorker(t *testing.T) {
 	env := environment()
 	env.ExecuteWorkflow(Workflow, Input{Addon: ref, Version: Version + 1})
-	var panicked *temporal.PanicError // which fails the task, and not the workflow
+	var panicked *temporal.PanicError // a panic fails the workflow task, not the workflow
 	if err := env.GetWorkflowError(); !errors.As(err, &panicked) {
 		t.Errorf("it ended with %v", err)
 	}

@@ -18,18 +18,17 @@ import (
 func environment() *testsuite.TestWorkflowEnvironment {
 	var suite testsuite.WorkflowTestSuite
 	env := suite.NewTestWorkflowEnvironment()
-	env.SetTestTimeout(time.Minute) // a busy machine looks idle for a while
+	env.SetTestTimeout(time.Minute) // the default mistakes a stalled process for a stuck workflow
 	env.SetWorkerOptions(worker.Options{DeadlockDetectionTimeout: time.Minute})
 	return env
 }
 
-// episode runs one run of the workflow and returns the state it left, nil when the
-// workflow ended.
-func (o *outside) episode(t *testing.T, state *State, signals func(*testsuite.TestWorkflowEnvironment)) *State {
+// runOnce executes one workflow run and returns the state for the next, or nil if the workflow completed.
+func (o *fake) runOnce(t *testing.T, state *State, signals func(*testsuite.TestWorkflowEnvironment)) *State {
 	t.Helper()
 	env := environment()
 	o.register(env)
-	o.calls, o.told = nil, nil
+	o.calls, o.statuses = nil, nil
 	if signals != nil {
 		signals(env)
 	}
@@ -53,14 +52,14 @@ func wake(env *testsuite.TestWorkflowEnvironment) {
 	env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, time.Second)
 }
 
-func (o *outside) called(t *testing.T, want ...string) {
+func (o *fake) called(t *testing.T, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, o.calls); diff != "" {
 		t.Errorf("activities (-want +got):\n%s", diff)
 	}
 }
 
-func (o *outside) phase(t *testing.T, want string) {
+func (o *fake) phase(t *testing.T, want string) {
 	t.Helper()
 	if st := o.claim.Stored; st.Phase != want {
 		t.Errorf("phase = %s (%s), want %s", st.Phase, st.Message, want)
@@ -77,8 +76,8 @@ const (
 )
 
 func TestASyncWithoutHooksIsFiveActivities(t *testing.T) {
-	o := newOutside()
-	state := o.episode(t, nil, nil)
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
 	o.called(t, claimed, previewed, published, applied+wire.PartAll, published)
 	o.phase(t, wire.AddonSynced)
 	st := o.claim.Stored
@@ -89,49 +88,49 @@ func TestASyncWithoutHooksIsFiveActivities(t *testing.T) {
 		t.Errorf("the history is %+v", o.history)
 	}
 
-	t.Log("a wake-up without a change is a claim and a look, and writes nothing")
-	state = o.episode(t, state, wake)
+	t.Log("a signal without a change claims and previews, and writes nothing")
+	state = o.runOnce(t, state, wake)
 	o.called(t, claimed, previewed)
 
-	t.Log("drift is healed, and told")
+	t.Log("drift is healed and recorded in the history")
 	o.drifted = 2
-	o.episode(t, state, wake)
+	o.runOnce(t, state, wake)
 	o.called(t, claimed, previewed, published, applied+wire.PartAll, published)
 	if last := o.history[len(o.history)-1]; !strings.HasPrefix(last.Message, "healed: ") {
-		t.Errorf("the history says %+v", last)
+		t.Errorf("last history entry = %+v", last)
 	}
 }
 
 func TestTheInventoryIsPublishedBeforeAnythingIsWritten(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.apply = func(wire.AddonApplyInput) *wire.AddonApplied {
 		if got := o.claim.Stored.Sets.Inventory; got != "before-v1" {
 			t.Errorf("the inventory of the object is %q while objects are written", got)
 		}
 		return nil
 	}
-	o.episode(t, nil, nil)
+	o.runOnce(t, nil, nil)
 }
 
 func TestHooksRunInTheirPlaces(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.hooks = jobs
-	o.episode(t, nil, nil)
+	o.runOnce(t, nil, nil)
 	o.called(t, claimed, previewed, published, applied+wire.PartEarly,
 		hooked+"pre-install/0", published, hooked+"pre-install/1", published, hooked+"pre-install/2", published, tidied, published,
 		applied+wire.PartRest, published,
 		hooked+"post-install/0", published, hooked+"post-install/1", published, tidied, published)
 	o.phase(t, wire.AddonSynced)
 	if len(o.hookRuns) != 5 {
-		t.Errorf("%d ends of hooks are told, want 5", len(o.hookRuns))
+		t.Errorf("%d hook results were published, want 5", len(o.hookRuns))
 	}
 }
 
 func TestManualSyncAppliesWhatWasReviewed(t *testing.T) {
-	manual := func() (*outside, *State) {
-		o := newOutside()
+	manual := func() (*fake, *State) {
+		o := newFake()
 		o.claim.ManualSync = true
-		state := o.episode(t, nil, nil)
+		state := o.runOnce(t, nil, nil)
 		o.called(t, claimed, previewed, published)
 		o.phase(t, wire.AddonOutOfSync)
 		return o, state
@@ -139,53 +138,53 @@ func TestManualSyncAppliesWhatWasReviewed(t *testing.T) {
 	t.Run("by its hash", func(t *testing.T) {
 		o, state := manual()
 		o.approve(o.claim.Stored.PlanHash, "ann")
-		o.episode(t, state, wake)
+		o.runOnce(t, state, wake)
 		o.phase(t, wire.AddonSynced)
 		if last := o.history[len(o.history)-1]; last.Approver.Name != "ann" || last.PlanHash != "plan-v1-over--0" {
-			t.Errorf("the history says %+v", last)
+			t.Errorf("last history entry = %+v", last)
 		}
 	})
 	t.Run("by a sync request", func(t *testing.T) {
 		o, state := manual()
 		o.claim.SyncRequest, o.claim.Inputs = 1, "in2"
-		o.episode(t, state, wake)
+		o.runOnce(t, state, wake)
 		o.phase(t, wire.AddonSynced)
 		if got := o.claim.Stored.AppliedSyncRequest; got != 1 {
 			t.Errorf("appliedSyncRequest = %d, want 1", got)
 		}
 	})
-	t.Run("but not what came after the review", func(t *testing.T) {
+	t.Run("does not apply a change made after the review", func(t *testing.T) {
 		o, state := manual()
 		o.content = "v2"
 		o.claim.SyncRequest, o.claim.Inputs = 1, "in2"
-		state = o.episode(t, state, wake)
+		state = o.runOnce(t, state, wake)
 		o.called(t, claimed, previewed, published)
 		o.phase(t, wire.AddonOutOfSync)
 		if st := o.claim.Stored; st.AppliedSyncRequest != 1 || st.PlanHash != "plan-v2-over--0" {
 			t.Errorf("the status is %+v", st)
 		}
 		o.approve("plan-v1-over--0", "ann")
-		o.episode(t, state, wake)
+		o.runOnce(t, state, wake)
 		o.phase(t, wire.AddonOutOfSync)
 		if o.live != "" {
 			t.Errorf("%s was applied", o.live)
 		}
 	})
-	t.Run("and stops where the cluster moves under it", func(t *testing.T) {
+	t.Run("stops if objects change during the apply", func(t *testing.T) {
 		o, state := manual()
 		o.approve(o.claim.Stored.PlanHash, "ann")
 		o.apply = func(wire.AddonApplyInput) *wire.AddonApplied {
 			o.apply, o.live, o.drifted = nil, "v0", 3
 			return &wire.AddonApplied{Moved: "ConfigMap a has other values"}
 		}
-		o.episode(t, state, wake)
+		o.runOnce(t, state, wake)
 		o.phase(t, wire.AddonOutOfSync)
 		last := o.history[len(o.history)-1]
 		if last.Outcome != wire.OutcomeStopped || !strings.Contains(last.Message, "ConfigMap a") || o.live != "v0" {
-			t.Errorf("the history says %+v, live is %s", last, o.live)
+			t.Errorf("last history entry = %+v, live is %s", last, o.live)
 		}
 	})
-	t.Run("and goes on with the approved plan after a failure", func(t *testing.T) {
+	t.Run("resumes the approved plan after a failure", func(t *testing.T) {
 		o, state := manual()
 		approved := o.claim.Stored.Sets.Plan
 		o.approve(o.claim.Stored.PlanHash, "ann")
@@ -193,7 +192,7 @@ func TestManualSyncAppliesWhatWasReviewed(t *testing.T) {
 			o.live = "half"
 			return &wire.AddonApplied{Failed: "a webhook refuses Deployment b"}
 		}
-		state = o.episode(t, state, wake)
+		state = o.runOnce(t, state, wake)
 		o.phase(t, wire.AddonError)
 		o.apply = func(in wire.AddonApplyInput) *wire.AddonApplied {
 			if in.Plan != approved || !in.Approved {
@@ -201,23 +200,23 @@ func TestManualSyncAppliesWhatWasReviewed(t *testing.T) {
 			}
 			return nil
 		}
-		o.episode(t, state, nil)
+		o.runOnce(t, state, nil)
 		o.phase(t, wire.AddonSynced)
 	})
 }
 
 func TestWhatWasGivenUpIsNotInTheHistory(t *testing.T) {
-	o := newOutside()
-	state := o.episode(t, nil, nil)
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
 	o.claim.ManualSync, o.content = true, "v2"
-	state = o.episode(t, state, wake)
+	state = o.runOnce(t, state, wake)
 	o.approve(o.claim.Stored.PlanHash, "ann")
 	o.fail = failing(applied+wire.PartAll, wire.FailurePermanent)
-	state = o.episode(t, state, wake)
+	state = o.runOnce(t, state, wake)
 	o.phase(t, wire.AddonError)
 
 	o.fail, o.content, o.claim.Inputs = nil, "v1", "back"
-	o.episode(t, state, wake)
+	o.runOnce(t, state, wake)
 	o.phase(t, wire.AddonSynced)
 	want := wire.AddonSyncEnd{Revision: "demo-v1", Outcome: wire.OutcomeSucceeded, Message: "no changes"}
 	got := o.history[len(o.history)-1]
@@ -229,27 +228,27 @@ func TestWhatWasGivenUpIsNotInTheHistory(t *testing.T) {
 
 func TestGates(t *testing.T) {
 	for name, test := range map[string]struct {
-		world func(*outside)
+		world func(*fake)
 		phase string
 		says  string
 	}{
-		"another's object":          {func(o *outside) { o.blocked = "it belongs to x" }, wire.AddonBlocked, "belongs to x"},
-		"an adoption that changes":  {func(o *outside) { o.adopts = "changes y" }, wire.AddonBlocked, "changes y"},
-		"one that may":              {func(o *outside) { o.adopts, o.claim.AllowAdoptChanges = "changes y", true }, wire.AddonSynced, ""},
-		"a replacement":             {func(o *outside) { o.live, o.replace = "v0", 1 }, wire.AddonOutOfSync, "approval"},
-		"a mass removal":            {func(o *outside) { o.live, o.mass = "v0", "9 of 10 objects go" }, wire.AddonOutOfSync, "9 of 10"},
-		"suspended":                 {func(o *outside) { o.claim.Suspended = true }, wire.AddonSuspended, ""},
-		"a circle":                  {func(o *outside) { o.claim.Problem = "a -> b -> a" }, wire.AddonError, "a -> b"},
-		"dependencies not ready":    {func(o *outside) { o.claim.Waits = "waits for c" }, wire.AddonPending, "for c"},
-		"nothing to do, but adopt":  {func(o *outside) { o.live = "v1" }, wire.AddonSynced, ""},
-		"a source that cannot be":   {func(o *outside) { o.fail = failing(previewed, wire.FailurePermanent) }, wire.AddonError, "why"},
-		"an outage of the source":   {func(o *outside) { o.fail = failing(previewed, wire.FailureTransient) }, wire.AddonError, "why"},
-		"a write that is forbidden": {func(o *outside) { o.fail = failing(applied+wire.PartAll, wire.FailurePermanent) }, wire.AddonError, "why"},
+		"object owned by another add-on": {func(o *fake) { o.blocked = "it belongs to x" }, wire.AddonBlocked, "belongs to x"},
+		"adoption with changes":          {func(o *fake) { o.adopts = "changes y" }, wire.AddonBlocked, "changes y"},
+		"allowed adoption":               {func(o *fake) { o.adopts, o.claim.AllowAdoptChanges = "changes y", true }, wire.AddonSynced, ""},
+		"a replacement":                  {func(o *fake) { o.live, o.replace = "v0", 1 }, wire.AddonOutOfSync, "approval"},
+		"a mass removal":                 {func(o *fake) { o.live, o.mass = "v0", "9 of 10 objects go" }, wire.AddonOutOfSync, "9 of 10"},
+		"suspended":                      {func(o *fake) { o.claim.Suspended = true }, wire.AddonSuspended, ""},
+		"dependency cycle":               {func(o *fake) { o.claim.Problem = "a -> b -> a" }, wire.AddonError, "a -> b"},
+		"dependencies not ready":         {func(o *fake) { o.claim.Waits = "waits for c" }, wire.AddonPending, "for c"},
+		"adoption without changes":       {func(o *fake) { o.live = "v1" }, wire.AddonSynced, ""},
+		"invalid source":                 {func(o *fake) { o.fail = failing(previewed, wire.FailurePermanent) }, wire.AddonError, "why"},
+		"source outage":                  {func(o *fake) { o.fail = failing(previewed, wire.FailureTransient) }, wire.AddonError, "why"},
+		"forbidden write":                {func(o *fake) { o.fail = failing(applied+wire.PartAll, wire.FailurePermanent) }, wire.AddonError, "why"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := newOutside()
+			o := newFake()
 			test.world(o)
-			o.episode(t, nil, nil)
+			o.runOnce(t, nil, nil)
 			o.phase(t, test.phase)
 			if !strings.Contains(o.claim.Stored.Message, test.says) {
 				t.Errorf("the message is %q, want one that says %q", o.claim.Stored.Message, test.says)
@@ -262,12 +261,12 @@ func TestGates(t *testing.T) {
 }
 
 func TestHealthIsWaitedForInARunOfItsOwn(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.health = wire.AddonHealth{Status: "Progressing", Message: "Deployment a: 0 of 1"}
-	state := o.episode(t, nil, nil)
+	state := o.runOnce(t, nil, nil)
 	o.called(t, claimed, previewed, published, applied+wire.PartAll, published)
-	o.healsAfter = 3 // looks
-	state = o.episode(t, state, nil)
+	o.healsAfter = 3 // polls
+	state = o.runOnce(t, state, nil)
 	o.called(t, published)
 	if got := o.claim.Stored.Health.Status; got != wire.Healthy || state == nil {
 		t.Errorf("health = %s, want Healthy", got)
@@ -275,27 +274,27 @@ func TestHealthIsWaitedForInARunOfItsOwn(t *testing.T) {
 }
 
 func TestHealthIsWatchedWhileTheSourceFails(t *testing.T) {
-	o := newOutside()
-	state := o.episode(t, nil, nil)
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
 	o.phase(t, wire.AddonSynced)
 	o.fail = failing(previewed, wire.FailureTransient)
-	state = o.episode(t, state, wake)
+	state = o.runOnce(t, state, wake)
 	o.phase(t, wire.AddonError)
-	said := o.claim.Stored
+	stored := o.claim.Stored
 	o.calls, o.health = nil, wire.AddonHealth{Status: "Missing", Message: "Service a: does not exist"}
-	o.episode(t, state, nil)
+	o.runOnce(t, state, nil)
 	o.called(t, published)
-	said.Health, said.Sequence = o.health, said.Sequence+1
-	if diff := cmp.Diff(said, o.claim.Stored); diff != "" {
+	stored.Health, stored.Sequence = o.health, stored.Sequence+1
+	if diff := cmp.Diff(stored, o.claim.Stored); diff != "" {
 		t.Errorf("the status (-want +got):\n%s", diff)
 	}
 }
 
 func TestARequestBySignalIsWrittenOnTheObject(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.claim.ManualSync = true
-	state := o.episode(t, nil, nil)
-	o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+	state := o.runOnce(t, nil, nil)
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, wire.SyncInput{Who: "ann"}) }, time.Second)
 	})
 	o.called(t, wire.ActivityAddonAsk, claimed, previewed, published, applied+wire.PartAll, published)

@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestTheAddressStays while nothing says that the instance is gone: an address that goes
-// away ends every lease.
+// The address must stay published until the instance is known to be gone, because withdrawing it ends every
+// lease.
 func TestTheAddressStays(t *testing.T) {
 	seen := func(state string) func(*State, *wire.Claim) {
 		return func(s *State, _ *wire.Claim) {
@@ -26,42 +26,42 @@ func TestTheAddressStays(t *testing.T) {
 	hinted := func(s *State, _ *wire.Claim) { s.Look = true }
 	toExternal := func(_ *State, c *wire.Claim) { *c = external().claim; c.Inputs = "in2" }
 	ready := func() *world { return aProxy().having(wire.StateRunning).healthy(true).published() }
-	ofOthers := func() *world {
+	readyExternal := func() *world {
 		w := external().healthy(true)
 		w.state.Health.Incarnation = 0
 		return w.published()
 	}
-	const address, theirs = "127.64.0.1", "10.0.0.9"
+	const address, externalAddress = "127.64.0.1", "10.0.0.9"
 	tests := []struct {
 		name string
 		in   *world
-		// phase, host, Ready and its reason
+		// want is the phase, the host, and the Ready condition's status and reason.
 		want []string
 		then StepKind
 	}{
-		{"an instance that is not ready for a while", ready().with(seen(wire.StateProvisioning)), []string{"Ready", address, "True", "Provisioning"}, Settle},
-		{"an instance that cannot be judged", ready().with(seen(wire.StateUnknown)), []string{"Ready", address, "True", "Provisioning"}, Settle},
-		{"one whose probes fail too", ready().with(seen(wire.StateUnknown)).healthy(false), []string{"Unhealthy", address, "False", "Provisioning"}, Settle},
-		{"not one that stopped", ready().with(seen(wire.StateStopped)), []string{"Replacing", "", "False", "Replacing"}, Delete},
-		{"not one that comes up for the first time", aProxy().having(wire.StateProvisioning), []string{"Provisioning", "", "False", "Provisioning"}, Settle},
-		{"of a provider that nobody knows", ready().with(problem(wire.ReasonUnavailable)).with(typo), []string{"Waiting", address, "True", "ProviderUnavailable"}, Park},
-		{"without the Secret", ready().with(problem(wire.ReasonCloudInit)), []string{"Ready", address, "True", "CloudInitError"}, Park},
-		{"without the Secret, when something hints at a change", ready().with(problem(wire.ReasonCredentials)).with(hinted), []string{"Ready", address, "True", "CredentialsError"}, Get},
-		{"not without the Secret once it stopped", ready().with(problem(wire.ReasonCloudInit)).with(seen(wire.StateStopped)), []string{"Failed", "", "False", "CloudInitError"}, Park},
-		{"not without the Secret once it is gone", ready().with(problem(wire.ReasonCloudInit)).with(seen(wire.StateGone)), []string{"Failed", "", "False", "CloudInitError"}, Park},
-		{"paused, and the provider edited", ready().with(paused).with(moved), []string{"Ready", address, "True", "Paused"}, Park},
-		{"paused, and the place moved", ready().with(paused).with(func(_ *State, c *wire.Claim) { c.Places = []string{"z2"} }), []string{"Ready", address, "True", "Paused"}, Park},
-		{"paused, and made External", ready().with(toExternal).with(paused), []string{"Ready", address, "True", "Paused"}, Park},
-		{"paused, and taken in from others", ofOthers().with(func(_ *State, c *wire.Claim) { *c = aProxy().claim }).with(paused), []string{"Ready", theirs, "True", "Paused"}, Park},
-		{"paused, and the endpoint edited", ofOthers().with(func(_ *State, c *wire.Claim) { c.Endpoint = &wire.Endpoint{Host: "10.0.0.10", Port: 1} }).with(paused), []string{"Ready", theirs, "True", "Paused"}, Park},
-		{"not of a paused proxy that is deleted", ready().with(paused).with(beingDeleted), []string{"Deleting", "", "False", "Deleting"}, Delete},
+		{"kept while briefly not ready", ready().with(seen(wire.StateProvisioning)), []string{"Ready", address, "True", "Provisioning"}, Settle},
+		{"kept while the state is unknown", ready().with(seen(wire.StateUnknown)), []string{"Ready", address, "True", "Provisioning"}, Settle},
+		{"kept while unknown and unhealthy", ready().with(seen(wire.StateUnknown)).healthy(false), []string{"Unhealthy", address, "False", "Provisioning"}, Settle},
+		{"withdrawn when stopped", ready().with(seen(wire.StateStopped)), []string{"Replacing", "", "False", "Replacing"}, Delete},
+		{"absent during the first boot", aProxy().having(wire.StateProvisioning), []string{"Provisioning", "", "False", "Provisioning"}, Settle},
+		{"kept with an unknown provider", ready().with(problem(wire.ReasonUnavailable)).with(typo), []string{"Waiting", address, "True", "ProviderUnavailable"}, Park},
+		{"kept with a missing Secret", ready().with(problem(wire.ReasonCloudInit)), []string{"Ready", address, "True", "CloudInitError"}, Park},
+		{"kept with a missing Secret during a Get", ready().with(problem(wire.ReasonCredentials)).with(hinted), []string{"Ready", address, "True", "CredentialsError"}, Get},
+		{"withdrawn when stopped with a missing Secret", ready().with(problem(wire.ReasonCloudInit)).with(seen(wire.StateStopped)), []string{"Failed", "", "False", "CloudInitError"}, Park},
+		{"withdrawn when gone with a missing Secret", ready().with(problem(wire.ReasonCloudInit)).with(seen(wire.StateGone)), []string{"Failed", "", "False", "CloudInitError"}, Park},
+		{"kept while paused after a provider edit", ready().with(paused).with(moved), []string{"Ready", address, "True", "Paused"}, Park},
+		{"kept while paused after a placement edit", ready().with(paused).with(func(_ *State, c *wire.Claim) { c.Places = []string{"z2"} }), []string{"Ready", address, "True", "Paused"}, Park},
+		{"kept while paused after a switch to External", ready().with(toExternal).with(paused), []string{"Ready", address, "True", "Paused"}, Park},
+		{"kept while paused after a switch to Managed", readyExternal().with(func(_ *State, c *wire.Claim) { *c = aProxy().claim }).with(paused), []string{"Ready", externalAddress, "True", "Paused"}, Park},
+		{"kept while paused after an endpoint edit", readyExternal().with(func(_ *State, c *wire.Claim) { c.Endpoint = &wire.Endpoint{Host: "10.0.0.10", Port: 1} }).with(paused), []string{"Ready", externalAddress, "True", "Paused"}, Park},
+		{"withdrawn when a paused proxy is deleted", ready().with(paused).with(beingDeleted), []string{"Deleting", "", "False", "Deleting"}, Delete},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.in.claimed()
 			step := Next(tt.in.state, tt.in.claim, now)
 			got := step.Status
-			if step.Kind != Publish { // a look is not told
+			if step.Kind != Publish { // a Get does not publish a status first
 				got = describe(tt.in.state, tt.in.claim, decide(tt.in.state, tt.in.claim, now), now)
 			}
 			ready := condition(got.Conditions, wire.ConditionReady)

@@ -10,27 +10,27 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// limited proxies are replaced after five bans in ten minutes.
+// limited sets a limit of five ban reports in ten minutes.
 func limited(s *State, c *wire.Claim) {
 	c.Bans = &wire.BanLimit{Count: 5, Window: 10 * time.Minute}
 	s.Bans = c.Bans
 }
 
-// counted is after the api was asked; 0 bans stand for before.
+// counted sets a suspicion with the API's count. Zero means that the API was not queried yet.
 func counted(bans int) func(*State, *wire.Claim) {
 	return func(s *State, _ *wire.Claim) { s.Suspicion = &Suspicion{Counted: bans} }
 }
 
-// asked is a wish that is on the object, seen one that the instance answers to.
-func asked(value string) func(*State, *wire.Claim) {
+// requested sets a pending replace annotation; handled, below, sets one that was already acted on.
+func requested(value string) func(*State, *wire.Claim) {
 	return func(_ *State, c *wire.Claim) { c.Replace, c.Inputs = value, value }
 }
 
-func seen(value string) func(*State, *wire.Claim) {
+func handled(value string) func(*State, *wire.Claim) {
 	return func(s *State, c *wire.Claim) { c.Replace, s.ReplaceSeen = value, value }
 }
 
-func leavingBy(exit string) func(*State, *wire.Claim) {
+func withExitIP(exit string) func(*State, *wire.Claim) {
 	return func(s *State, _ *wire.Claim) { s.Health.ExitIP = exit }
 }
 
@@ -45,7 +45,7 @@ func TestBans(t *testing.T) {
 	up := func() *world { return aProxy().draining().having(wire.StateRunning).healthy(true).with(limited) }
 	unlimited := func(s *State, c *wire.Claim) { c.Bans, s.Bans = nil, nil }
 	paused := func(_ *State, c *wire.Claim) { c.Paused = true }
-	theirs := func() *world {
+	externalProxy := func() *world {
 		w := external().with(limited).healthy(true)
 		w.state.Health.Incarnation = 0
 		return w.published()
@@ -57,42 +57,42 @@ func TestBans(t *testing.T) {
 		name          string
 		in            *world
 		want          StepKind
-		phase, reason string // of a step Publish
-		value         string // of a step Condemn
+		phase, reason string // of a Publish step
+		value         string // of a Condemn step
 	}{
-		{name: "without a hint nobody is asked", in: up().published(), want: Park},
-		{name: "after a hint the api is asked", in: up().published().with(counted(0)), want: Count},
-		{name: "an unhealthy proxy may be banned, too", in: up().healthy(false).published().with(counted(0)), want: Count},
-		{name: "one that cannot be judged is asked about later", in: up().published().with(counted(0)).with(func(s *State, _ *wire.Claim) { s.Ledger[0].Seen.State = wire.StateUnknown }).published(), want: Settle},
-		{name: "fewer bans than the limit, after an edit of it", in: up().published().with(counted(4)), want: Count},
-		{name: "as many are written on the object", in: up().published().with(counted(5)), want: Condemn, value: firstBan},
-		{name: "by the exit address, where that is known", in: up().with(leavingBy("203.0.113.7")).published().with(counted(5)), want: Condemn, value: "bans/1/203.0.113.7 banned: 5 reports within 10m0s"},
-		{name: "which drains a healthy proxy", in: up().published().with(asked(firstBan)), want: Publish, phase: wire.PhaseDraining, reason: wire.ReasonBanned},
-		{name: "its leases are waited for", in: up().with(asked(firstBan)).published(), want: Drain},
-		{name: "before it goes", in: up().with(asked(firstBan)).published().with(waited(time.Minute, true)), want: Publish, phase: wire.PhaseReplacing, reason: wire.ReasonBanned},
-		{name: "an unhealthy one goes at once", in: up().healthy(false).with(asked(firstBan)).published(), want: Delete},
-		{name: "the reason stays while it goes", in: up().healthy(false).with(asked(firstBan)).published().with(func(s *State, _ *wire.Claim) { s.Ledger[0].Deleting = true }), want: Vanish},
-		{name: "an edit of the spec is the reason, if that came too", in: up().with(asked(firstBan)).with(edited), want: Publish, phase: wire.PhaseDraining, reason: wire.ReasonDraining},
-		{name: "another address is the answer", in: up().with(seen(otherBan)), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonCreated},
-		{name: "the same address is replaced again", in: aProxy().having(wire.StateRunning).with(limited).with(seen(firstBan)), want: Condemn, value: secondBan},
-		{name: "and again", in: aProxy().having(wire.StateRunning).with(limited).with(seen(secondBan)), want: Condemn, value: lastBan},
-		{name: "then it stays", in: aProxy().having(wire.StateRunning).with(limited).with(seen(lastBan)), want: Publish, phase: wire.PhaseProvisioning, reason: wire.ReasonSameAddress},
-		{name: "and serves", in: up().with(seen(lastBan)), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonSameAddress},
-		{name: "in peace", in: up().with(seen(lastBan)).published(), want: Park},
-		{name: "until somebody asks", in: up().healthy(false).with(seen(lastBan)).with(asked("now")).published(), want: Delete},
-		{name: "the same exit behind another address is the same", in: up().with(leavingBy("127.64.0.9")).with(seen(otherBan)), want: Condemn, value: strings.Replace(otherBan, "/1/", "/2/", 1)},
-		{name: "without the limit the same address is good enough", in: up().with(seen(firstBan)).with(unlimited).published(), want: Park},
-		{name: "a wish of somebody else says nothing of an address", in: up().with(seen("bans/many")).published(), want: Park},
-		{name: "a paused proxy waits", in: up().with(paused).published().with(counted(0)), want: Park},
-		{name: "and is not replaced", in: up().with(paused).with(counted(5)).with(asked(firstBan)).published(), want: Park},
+		{name: "no count without a lease signal", in: up().published(), want: Park},
+		{name: "a lease signal triggers a count", in: up().published().with(counted(0)), want: Count},
+		{name: "an unhealthy proxy is counted too", in: up().healthy(false).published().with(counted(0)), want: Count},
+		{name: "an unknown state defers the count", in: up().published().with(counted(0)).with(func(s *State, _ *wire.Claim) { s.Ledger[0].Seen.State = wire.StateUnknown }).published(), want: Settle},
+		{name: "a count below a raised limit is repeated", in: up().published().with(counted(4)), want: Count},
+		{name: "reaching the limit requests a new address", in: up().published().with(counted(5)), want: Condemn, value: firstBan},
+		{name: "the ban names the exit address if known", in: up().with(withExitIP("203.0.113.7")).published().with(counted(5)), want: Condemn, value: "bans/1/203.0.113.7 banned: 5 reports within 10m0s"},
+		{name: "a banned healthy proxy drains", in: up().published().with(requested(firstBan)), want: Publish, phase: wire.PhaseDraining, reason: wire.ReasonBanned},
+		{name: "the drain waits for leases", in: up().with(requested(firstBan)).published(), want: Drain},
+		{name: "a drained proxy is replaced", in: up().with(requested(firstBan)).published().with(waited(time.Minute, true)), want: Publish, phase: wire.PhaseReplacing, reason: wire.ReasonBanned},
+		{name: "an unhealthy proxy is deleted without a drain", in: up().healthy(false).with(requested(firstBan)).published(), want: Delete},
+		{name: "the reason persists during the deletion", in: up().healthy(false).with(requested(firstBan)).published().with(func(s *State, _ *wire.Claim) { s.Ledger[0].Deleting = true }), want: Vanish},
+		{name: "a spec edit takes precedence as the reason", in: up().with(requested(firstBan)).with(edited), want: Publish, phase: wire.PhaseDraining, reason: wire.ReasonDraining},
+		{name: "a new address resolves the ban", in: up().with(handled(otherBan)), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonCreated},
+		{name: "the same address is replaced again", in: aProxy().having(wire.StateRunning).with(limited).with(handled(firstBan)), want: Condemn, value: secondBan},
+		{name: "the same address is replaced a third time", in: aProxy().having(wire.StateRunning).with(limited).with(handled(secondBan)), want: Condemn, value: lastBan},
+		{name: "replacement stops after three tries", in: aProxy().having(wire.StateRunning).with(limited).with(handled(lastBan)), want: Publish, phase: wire.PhaseProvisioning, reason: wire.ReasonSameAddress},
+		{name: "the proxy serves with the same address", in: up().with(handled(lastBan)), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonSameAddress},
+		{name: "the proxy then stays idle", in: up().with(handled(lastBan)).published(), want: Park},
+		{name: "a manual request replaces it again", in: up().healthy(false).with(handled(lastBan)).with(requested("now")).published(), want: Delete},
+		{name: "the same exit behind a new host is replaced", in: up().with(withExitIP("127.64.0.9")).with(handled(otherBan)), want: Condemn, value: strings.Replace(otherBan, "/1/", "/2/", 1)},
+		{name: "without a limit the same address is accepted", in: up().with(handled(firstBan)).with(unlimited).published(), want: Park},
+		{name: "a request that is not a ban is ignored", in: up().with(handled("bans/many")).published(), want: Park},
+		{name: "a paused proxy is not counted", in: up().with(paused).published().with(counted(0)), want: Park},
+		{name: "a paused proxy is not replaced", in: up().with(paused).with(counted(5)).with(requested(firstBan)).published(), want: Park},
 		{name: "a deletion comes first", in: up().with(counted(0)).with(beingDeleted).published(), want: Delete},
 		{name: "an edit comes first", in: up().healthy(false).with(counted(0)).with(edited).published(), want: Delete},
-		{name: "a look comes first", in: up().published().with(counted(0)).with(func(s *State, _ *wire.Claim) { s.Look = true }), want: Get},
-		{name: "an External proxy is asked about", in: theirs().with(counted(0)), want: Count},
-		{name: "its bans are told", in: theirs().with(counted(5)), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonBanned},
-		{name: "once", in: theirs().with(counted(5)).published().with(counted(0)), want: Park},
-		{name: "for each endpoint", in: theirs().with(counted(5)).published().with(elsewhere).claimed(), want: Publish, phase: wire.PhaseProvisioning, reason: wire.ReasonExternal},
-		{name: "and not without the limit", in: theirs().with(counted(5)).published().with(unlimited), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonExternal},
+		{name: "a pending Get comes first", in: up().published().with(counted(0)).with(func(s *State, _ *wire.Claim) { s.Look = true }), want: Get},
+		{name: "an External proxy is counted", in: externalProxy().with(counted(0)), want: Count},
+		{name: "an External proxy reports its ban", in: externalProxy().with(counted(5)), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonBanned},
+		{name: "an External ban is reported once", in: externalProxy().with(counted(5)).published().with(counted(0)), want: Park},
+		{name: "a new endpoint clears the ban", in: externalProxy().with(counted(5)).published().with(elsewhere).claimed(), want: Publish, phase: wire.PhaseProvisioning, reason: wire.ReasonExternal},
+		{name: "removing the limit clears the ban", in: externalProxy().with(counted(5)).published().with(unlimited), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonExternal},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -107,29 +107,29 @@ func TestBans(t *testing.T) {
 	}
 }
 
-// TestBansAreTold states what people read, and whether the proxy is lent.
+// TestBansAreTold checks the Ready condition, which decides whether the proxy can be leased.
 func TestBansAreTold(t *testing.T) {
 	up := func() *world { return aProxy().draining().having(wire.StateRunning).healthy(true).with(limited) }
-	theirs := func() *world {
+	externalProxy := func() *world {
 		w := external().with(limited).healthy(true)
 		w.state.Health.Incarnation = 0
 		return w.published().with(counted(7))
 	}
-	theirsDead := func(s *State, _ *wire.Claim) { s.Health.Healthy, s.Health.Verdict = false, "dead" }
+	dead := func(s *State, _ *wire.Claim) { s.Health.Healthy, s.Health.Verdict = false, "dead" }
 	const banned = "127.64.0.1 was banned: 5 reports within 10m0s"
 	for name, tt := range map[string]struct {
 		in *world
-		// Ready, its reason and message
+		// want is the Ready condition's status, reason and message.
 		want []string
 	}{
-		"while it drains":    {up().with(asked(firstBan)), []string{"False", "Banned", banned}},
-		"while it goes":      {up().healthy(false).with(asked(firstBan)), []string{"False", "Banned", banned}},
-		"the second time":    {up().with(asked(secondBan)), []string{"False", "Banned", "the provider reassigned 127.64.0.1, which was banned: 5 reports within 10m0s"}},
-		"when it stays":      {up().with(seen(lastBan)), []string{"True", "SameAddress", "the address is still 127.64.0.1 after 3 replacements (banned: 5 reports within 10m0s); to retry, set the annotation crawl.example.com/replace"}},
-		"unless it is dead":  {up().healthy(false).with(seen(lastBan)), []string{"False", "Dead", ""}},
-		"an External one":    {theirs(), []string{"True", "Banned", "10.0.0.9:8080 was banned: 7 reports within 10m0s, at 2026-03-01 12:00 UTC; an External proxy cannot be replaced, so request a new address from its operator"}},
-		"or that is dead":    {theirs().published().with(theirsDead), []string{"False", "Dead", ""}},
-		"and when it is not": {theirs().published(), nil},
+		"draining":                       {up().with(requested(firstBan)), []string{"False", "Banned", banned}},
+		"deleting":                       {up().healthy(false).with(requested(firstBan)), []string{"False", "Banned", banned}},
+		"second replacement":             {up().with(requested(secondBan)), []string{"False", "Banned", "the provider reassigned 127.64.0.1, which was banned: 5 reports within 10m0s"}},
+		"same address":                   {up().with(handled(lastBan)), []string{"True", "SameAddress", "the address is still 127.64.0.1 after 3 replacements (banned: 5 reports within 10m0s); to retry, set the annotation crawl.example.com/replace"}},
+		"same address and dead":          {up().healthy(false).with(handled(lastBan)), []string{"False", "Dead", ""}},
+		"External":                       {externalProxy(), []string{"True", "Banned", "10.0.0.9:8080 was banned: 7 reports within 10m0s, at 2026-03-01 12:00 UTC; an External proxy cannot be replaced, so request a new address from its operator"}},
+		"External and dead":              {externalProxy().published().with(dead), []string{"False", "Dead", ""}},
+		"External and already published": {externalProxy().published(), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			step := Next(tt.in.state, tt.in.claim, now)
@@ -151,14 +151,14 @@ func TestHintsOfTheAPI(t *testing.T) {
 		wakes bool
 		want  *Suspicion
 	}{
-		"without a limit nothing follows":        {in: up().published()},
-		"with one there is a suspicion":          {in: up().with(limited).published(), wakes: true, want: &Suspicion{}},
-		"one is enough":                          {in: up().with(limited).published().with(counted(0)), want: &Suspicion{Again: true}},
-		"a draining proxy is looked at":          {in: up().with(edited).published(), wakes: true},
-		"one whose limit has been reached, too":  {in: up().with(limited).with(asked(firstBan)).published(), wakes: true},
-		"one that is being replaced by then not": {in: up().with(limited).healthy(false).with(asked(firstBan)).published()},
-		"one whose address stays the same not":   {in: up().with(limited).with(seen(lastBan)).published()},
-		"an External one that was told not":      {in: external().with(limited).published().with(counted(5)).published().with(func(s *State, _ *wire.Claim) { s.Suspicion = nil })},
+		"ignored without a limit":                     {in: up().published()},
+		"raises a suspicion with a limit":             {in: up().with(limited).published(), wakes: true, want: &Suspicion{}},
+		"a second signal only marks the suspicion":    {in: up().with(limited).published().with(counted(0)), want: &Suspicion{Again: true}},
+		"wakes a draining proxy":                      {in: up().with(edited).published(), wakes: true},
+		"wakes a proxy that drains after a ban":       {in: up().with(limited).with(requested(firstBan)).published(), wakes: true},
+		"ignored while a banned proxy is replaced":    {in: up().with(limited).healthy(false).with(requested(firstBan)).published()},
+		"ignored after SameAddress":                   {in: up().with(limited).with(handled(lastBan)).published()},
+		"ignored after an External ban was published": {in: external().with(limited).published().with(counted(5)).published().with(func(s *State, _ *wire.Claim) { s.Suspicion = nil })},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := tt.in.state.recordLeaseSignal(); got != tt.wakes {
@@ -189,7 +189,7 @@ func TestASuspicionEnds(t *testing.T) {
 	}
 }
 
-// TestATerminatedWorkflowGoesOnReplacingABannedAddress: all that it knew is on the object.
+// A restarted workflow recovers the state of a ban from the Proxy.
 func TestATerminatedWorkflowGoesOnReplacingABannedAddress(t *testing.T) {
 	restarted := func(w *world) Step {
 		claim := w.claim
@@ -200,22 +200,22 @@ func TestATerminatedWorkflowGoesOnReplacingABannedAddress(t *testing.T) {
 		return Next(s, claim, now)
 	}
 	up := func() *world { return aProxy().draining().having(wire.StateRunning).healthy(true).with(limited) }
-	if got := restarted(up().with(asked(firstBan)).published()); got.Kind != Drain {
-		t.Errorf("step = %+v, want to go on draining", got)
+	if got := restarted(up().with(requested(firstBan)).published()); got.Kind != Drain {
+		t.Errorf("step = %+v, want Drain", got)
 	}
-	answered := up().published().with(seen(secondBan))
+	answered := up().published().with(handled(secondBan))
 	answered.state.Stored.ObservedReplace = secondBan
 	if got := restarted(answered); got.Kind != Condemn || got.Value != lastBan {
 		t.Errorf("step = %+v, want the last try", got)
 	}
-	if got := restarted(up().with(seen(lastBan)).published()); got.Kind != Park {
+	if got := restarted(up().with(handled(lastBan)).published()); got.Kind != Park {
 		t.Errorf("step = %+v, want no more tries", got)
 	}
-	told := external().with(limited).published().with(counted(7)).published()
-	told.claim.Stored = told.state.Stored
+	reported := external().with(limited).published().with(counted(7)).published()
+	reported.claim.Stored = reported.state.Stored
 	s := State{Version: Version}
-	s.merge(told.claim, now)
-	if got := Next(s, told.claim, now.Add(time.Hour)); got.Kind != Park || s.recordLeaseSignal() {
-		t.Errorf("step = %+v of an External proxy whose bans were told, want nothing", got)
+	s.merge(reported.claim, now)
+	if got := Next(s, reported.claim, now.Add(time.Hour)); got.Kind != Park || s.recordLeaseSignal() {
+		t.Errorf("step = %+v of an External proxy whose ban was published, want Park", got)
 	}
 }

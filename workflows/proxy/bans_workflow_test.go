@@ -15,34 +15,34 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// bannable is a proxy that is up at 127.64.0.1 and healthy, with a limit of five bans;
-// the instances after it are at hosts.
-func bannable(t *testing.T, hosts ...string) (*outside, *State) {
+// bannable returns a healthy proxy at 127.64.0.1 with a limit of five ban reports. Its replacements get the
+// addresses in hosts.
+func bannable(t *testing.T, hosts ...string) (*fake, *State) {
 	t.Helper()
-	o := newOutside()
+	o := newFake()
 	o.hosts = append([]string{"127.64.0.1"}, hosts...)
 	o.claim.Bans = &wire.BanLimit{Count: 5, Window: 10 * time.Minute}
-	state := o.episode(t, nil, nil)
-	return o, o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+	state := o.runOnce(t, nil, nil)
+	return o, o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		h := wire.Health{Incarnation: state.Ledger[0].Incarnation, Healthy: true, Verdict: "healthy", ProbedAt: now}
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalHealth, h) }, time.Minute)
 	})
 }
 
-// hint makes the api tell that it has something to say of the leases.
-func hint(env *testsuite.TestWorkflowEnvironment) {
+// signalLease sends the API's lease signal after a minute.
+func signalLease(env *testsuite.TestWorkflowEnvironment) {
 	env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalLease, nil) }, time.Minute)
 }
 
-// checked compares the calls of an episode.
-func (o *outside) checked(t *testing.T, want ...string) {
+// expectCalls checks the activities of the last run.
+func (o *fake) expectCalls(t *testing.T, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, o.calls); diff != "" {
 		t.Errorf("activities (-want +got):\n%s", diff)
 	}
 }
 
-func (o *outside) toldReason() string {
+func (o *fake) provisionedReason() string {
 	return condition(o.claim.Stored.Conditions, wire.ConditionProvisioned).Reason
 }
 
@@ -50,50 +50,50 @@ func TestABannedAddressIsReplaced(t *testing.T) {
 	o, state := bannable(t, "127.64.0.2")
 	o.claim.DrainTimeout = time.Minute
 	o.bans = 4
-	state = o.episode(t, state, hint)
-	o.checked(t, wire.ActivityClaim, wire.ActivityBans)
+	state = o.runOnce(t, state, signalLease)
+	o.expectCalls(t, wire.ActivityClaim, wire.ActivityBans)
 	o.bans = 5
-	o.episode(t, state, hint)
-	o.checked(t,
+	o.runOnce(t, state, signalLease)
+	o.expectCalls(t,
 		wire.ActivityClaim, wire.ActivityBans, wire.ActivityReplace, wire.ActivityClaim,
 		wire.ActivityPublish, wire.ActivityDrained,
 		wire.ActivityPublish, wire.ActivityDelete, wire.ActivityVanished,
 		wire.ActivityPublish, wire.ActivityCreate, wire.ActivityPublish)
-	got := []string{o.claim.Replace, o.claim.Stored.ObservedReplace, o.claim.Stored.Host, o.toldReason()}
+	got := []string{o.claim.Replace, o.claim.Stored.ObservedReplace, o.claim.Stored.Host, o.provisionedReason()}
 	if diff := cmp.Diff([]string{firstBan, firstBan, "127.64.0.2", wire.ReasonCreated}, got); diff != "" {
 		t.Errorf("annotation, observed, host and reason (-want +got):\n%s", diff)
 	}
 }
 
 func TestTheSameAddressIsReplacedThreeTimes(t *testing.T) {
-	t.Run("where the provider has no other", func(t *testing.T) {
+	t.Run("the provider has no other address", func(t *testing.T) {
 		o, state := bannable(t)
 		o.bans = 5
-		state = o.episode(t, state, hint)
-		if deletions := count(o.calls, wire.ActivityDelete); deletions != 3 || o.toldReason() != wire.ReasonSameAddress || o.claim.Stored.Host != "127.64.0.1" {
+		state = o.runOnce(t, state, signalLease)
+		if deletions := count(o.calls, wire.ActivityDelete); deletions != 3 || o.provisionedReason() != wire.ReasonSameAddress || o.claim.Stored.Host != "127.64.0.1" {
 			t.Errorf("%d deletions, status %+v", deletions, o.claim.Stored)
 		}
-		o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
-			hint(env)
+		o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+			signalLease(env)
 			env.RegisterDelayedCallback(func() {
-				o.checked(t) // nothing
+				o.expectCalls(t) // no activities
 				env.SignalWorkflow(wire.SignalChanged, nil)
 			}, time.Hour)
 		})
 	})
-	t.Run("or until it has", func(t *testing.T) {
+	t.Run("the provider assigns a new address on the second try", func(t *testing.T) {
 		o, state := bannable(t, "127.64.0.1", "127.64.0.2")
 		o.bans = 5
-		o.episode(t, state, hint)
-		if deletions := count(o.calls, wire.ActivityDelete); deletions != 2 || o.toldReason() != wire.ReasonCreated || o.claim.Stored.Host != "127.64.0.2" {
+		o.runOnce(t, state, signalLease)
+		if deletions := count(o.calls, wire.ActivityDelete); deletions != 2 || o.provisionedReason() != wire.ReasonCreated || o.claim.Stored.Host != "127.64.0.2" {
 			t.Errorf("%d deletions, status %+v", deletions, o.claim.Stored)
 		}
 	})
-	t.Run("so is the same exit, once a probe has seen it", func(t *testing.T) {
+	t.Run("a probe finds the same exit address", func(t *testing.T) {
 		o, state := bannable(t, "127.64.0.2", "127.64.0.3")
 		state.Health.ExitIP, o.bans = "203.0.113.7", 5
-		state = o.episode(t, state, hint)
-		o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		state = o.runOnce(t, state, signalLease)
+		o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 			h := wire.Health{Incarnation: state.Ledger[0].Incarnation, Healthy: true, Verdict: "healthy", ExitIP: "203.0.113.7", ProbedAt: now}
 			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalHealth, h) }, time.Minute)
 		})
@@ -113,20 +113,20 @@ func count(calls []string, name string) (n int) {
 }
 
 func TestAHintThatNothingFollowsFromCostsNoActivity(t *testing.T) {
-	o := newOutside()
-	state := o.episode(t, nil, nil)
-	o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
-		hint(env)
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		signalLease(env)
 		env.RegisterDelayedCallback(func() {
-			o.checked(t)
+			o.expectCalls(t)
 			env.SignalWorkflow(wire.SignalChanged, nil)
 		}, time.Hour)
 	})
 }
 
-// TestAnAPIThatDoesNotAnswer keeps nothing from going on, and is given up.
+// An unresponsive API must not block other work, and the workflow eventually stops querying it.
 func TestAnAPIThatDoesNotAnswer(t *testing.T) {
-	away := func(o *outside) {
+	unavailable := func(o *fake) {
 		o.bans = 5
 		o.fail = func(name string) error {
 			if name == wire.ActivityBans {
@@ -135,45 +135,45 @@ func TestAnAPIThatDoesNotAnswer(t *testing.T) {
 			return nil
 		}
 	}
-	t.Run("it is given up until the next hint", func(t *testing.T) {
+	t.Run("the workflow gives up until the next lease signal", func(t *testing.T) {
 		o, state := bannable(t, "127.64.0.2")
-		away(o)
-		state = o.episode(t, state, hint)
+		unavailable(o)
+		state = o.runOnce(t, state, signalLease)
 		if state.Suspicion != nil || slices.Contains(o.calls, wire.ActivityReplace) {
 			t.Errorf("suspicion %+v after calls %v", state.Suspicion, o.calls)
 		}
 		o.fail = nil
-		o.episode(t, state, hint)
+		o.runOnce(t, state, signalLease)
 		if o.claim.Stored.Host != "127.64.0.2" {
-			t.Errorf("status %+v after the next hint", o.claim.Stored)
+			t.Errorf("status %+v after the next lease signal", o.claim.Stored)
 		}
 	})
-	t.Run("a verdict is told meanwhile, and the api asked on", func(t *testing.T) {
+	t.Run("a probe result is published and the query resumes", func(t *testing.T) {
 		o, state := bannable(t, "127.64.0.2")
-		away(o)
-		var told string
-		o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
-			hint(env)
+		unavailable(o)
+		var phase string
+		o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+			signalLease(env)
 			h := wire.Health{Incarnation: state.Ledger[0].Incarnation, Verdict: "dead", ProbedAt: now}
 			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalHealth, h) }, 80*time.Second)
 			env.RegisterDelayedCallback(func() {
 				o.mu.Lock()
 				defer o.mu.Unlock()
-				told, o.fail = o.claim.Stored.Phase, nil
+				phase, o.fail = o.claim.Stored.Phase, nil
 			}, 2*time.Minute)
 		})
-		if told != wire.PhaseUnhealthy || o.claim.Stored.Host != "127.64.0.2" {
-			t.Errorf("told %s, status %+v", told, o.claim.Stored)
+		if phase != wire.PhaseUnhealthy || o.claim.Stored.Host != "127.64.0.2" {
+			t.Errorf("phase %s, status %+v", phase, o.claim.Stored)
 		}
 	})
-	t.Run("a deletion goes on", func(t *testing.T) {
+	t.Run("a deletion proceeds", func(t *testing.T) {
 		o, state := bannable(t)
-		away(o)
+		unavailable(o)
 		var clock *testsuite.TestWorkflowEnvironment
 		var deleted time.Time
-		state = o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		state = o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 			clock = env
-			hint(env)
+			signalLease(env)
 			env.RegisterDelayedCallback(func() {
 				o.mu.Lock()
 				defer o.mu.Unlock()
@@ -190,15 +190,15 @@ func TestAnAPIThatDoesNotAnswer(t *testing.T) {
 func TestAHintThatComesWhileTheAPIAnswersIsFollowedUp(t *testing.T) {
 	o, state := bannable(t, "127.64.0.2")
 	o.bans = 4
-	o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
-		hint(env)
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		signalLease(env)
 		env.SetOnActivityStartedListener(func(info *activity.Info, _ context.Context, _ converter.EncodedValues) {
 			if info.ActivityType.Name == wire.ActivityBans && count(o.calls, wire.ActivityBans) == 0 {
 				env.SignalWorkflow(wire.SignalLease, nil)
 			}
 		})
 		env.SetOnActivityCompletedListener(func(info *activity.Info, _ converter.EncodedValue, _ error) {
-			if info.ActivityType.Name == wire.ActivityBans { // with an answer from before the fifth ban
+			if info.ActivityType.Name == wire.ActivityBans { // the result predates the fifth report
 				o.bans = 5
 			}
 		})
@@ -209,17 +209,17 @@ func TestAHintThatComesWhileTheAPIAnswersIsFollowedUp(t *testing.T) {
 	}
 }
 
-// TestARunThatManyHintsComeToIsNotTooLong: each hint is an event, whatever follows from it.
+// Every lease signal adds a history event, even if it is ignored.
 func TestARunThatManyHintsComeToIsNotTooLong(t *testing.T) {
-	o := newOutside()
-	state := o.episode(t, nil, nil)
-	after := o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
+	after := o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() {
 			env.SetContinueAsNewSuggested(true)
 			env.SignalWorkflow(wire.SignalLease, nil)
 		}, time.Minute)
 	})
-	o.checked(t)
+	o.expectCalls(t)
 	if diff := cmp.Diff(state, after); diff != "" {
 		t.Errorf("the state of the next run (-want +got):\n%s", diff)
 	}

@@ -10,9 +10,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// withBrokenPlace returns an outside in which every call to the place "broken" fails.
-func withBrokenPlace(class string, places ...string) *outside {
-	o := newOutside()
+// withBrokenPlace returns a fake in which every call to the place "broken" fails.
+func withBrokenPlace(class string, places ...string) *fake {
+	o := newFake()
 	o.claim.Places, o.claim.Prepare = places, true
 	o.fail = func(name string) error {
 		if in := o.inputs[name]; len(in) > 0 && in[len(in)-1].Entry.Place == "broken" {
@@ -31,7 +31,7 @@ func signalOnce(signal string) func(*testsuite.TestWorkflowEnvironment) {
 	}
 }
 
-func (o *outside) expectRunningIn(t *testing.T, place string) {
+func (o *fake) expectRunningIn(t *testing.T, place string) {
 	t.Helper()
 	if s := o.claim.Stored; s.Host == "" || len(s.Ledger) != 1 || s.Ledger[0].Place != place {
 		t.Errorf("status = %+v, want one instance in %s", s, place)
@@ -40,15 +40,15 @@ func (o *outside) expectRunningIn(t *testing.T, place string) {
 
 func TestMistypedPlaceCanBeCorrected(t *testing.T) {
 	o := withBrokenPlace(wire.FailurePermanent, "broken")
-	state := o.episode(t, nil, nil)
+	state := o.runOnce(t, nil, nil)
 	o.claim.Places, o.claim.Inputs = []string{"good"}, "in2"
-	o.episode(t, state, signalOnce(wire.SignalChanged))
+	o.runOnce(t, state, signalOnce(wire.SignalChanged))
 	o.expectRunningIn(t, "good")
 }
 
 func TestUnreachablePlaceIsSkipped(t *testing.T) {
 	o := withBrokenPlace(wire.FailureTransient, "broken", "good")
-	o.episode(t, nil, signalOnce(wire.SignalChanged))
+	o.runOnce(t, nil, signalOnce(wire.SignalChanged))
 	o.expectRunningIn(t, "good")
 }
 
@@ -62,20 +62,20 @@ func TestOnlyAnUnusedEntryIsRemovedWithoutTheProvider(t *testing.T) {
 		"inherited resources": {failing: wire.ActivityPrepare, replaced: true, expected: true},
 		"another writer":      {failing: wire.ActivityPrepare, otherWriter: true, expected: true},
 	} {
-		o := newOutside()
+		o := newFake()
 		o.claim.Prepare, o.retains = true, true
 		var state *State
 		if tt.replaced {
-			state = o.episode(t, nil, nil)
+			state = o.runOnce(t, nil, nil)
 			o.claim.Hash, o.claim.Inputs = "v1:bb", "in2"
 		}
-		refuse(map[string]error{tt.failing: failure(wire.FailurePermanent, true)})(o)
-		state = o.episode(t, state, signalOnce(wire.SignalChanged))
+		failActivities(map[string]error{tt.failing: failure(wire.FailurePermanent, true)})(o)
+		state = o.runOnce(t, state, signalOnce(wire.SignalChanged))
 		if tt.otherWriter {
 			o.claim.Stored.Sequence++
 		}
 		o.claim.Deleting = true
-		o.episode(t, state, signalOnce(wire.SignalChanged))
+		o.runOnce(t, state, signalOnce(wire.SignalChanged))
 		if !o.released || slices.Contains(o.calls, wire.ActivityDelete) != tt.expected {
 			t.Errorf("%s: calls = %v, want a Delete: %t", name, o.calls, tt.expected)
 		}
@@ -84,9 +84,9 @@ func TestOnlyAnUnusedEntryIsRemovedWithoutTheProvider(t *testing.T) {
 
 // A new base image cannot be uploaded within the minute that Create has.
 func TestRestartPreparesAgainAfterASettingsChange(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.claim.Prepare = true
-	state := o.episode(t, nil, nil)
+	state := o.runOnce(t, nil, nil)
 	o.instance.State, o.claim.ProviderConfig = wire.StateHalted, "new image"
 	o.fail = func(name string) error {
 		if name == wire.ActivityCreate {
@@ -94,7 +94,7 @@ func TestRestartPreparesAgainAfterASettingsChange(t *testing.T) {
 		}
 		return nil
 	}
-	o.episode(t, state, signalOnce(wire.SignalObserved))
+	o.runOnce(t, state, signalOnce(wire.SignalObserved))
 	if !slices.Contains(o.calls, wire.ActivityPrepare) {
 		t.Errorf("calls = %v", o.calls)
 	}

@@ -22,32 +22,31 @@ var record = flag.Bool("record", false, "record new histories for the replay tes
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// TestRecord plays each tale on a real server, which must accept every command of
-// it, and replays what the server recorded. With -record the histories are kept.
+// TestRecord runs each scenario on a real server and replays the history. With -record, it also saves the
+// histories.
 func TestRecord(t *testing.T) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
-	for _, some := range []map[string]func(*player){tales, troubles, banTales, rolloutTales, startupTales} {
-		for name, tell := range some {
+	for _, some := range []map[string]func(*player){scenarios, failureScenarios, banScenarios, rolloutScenarios, startupScenarios} {
+		for name, play := range some {
 			t.Run(name, func(t *testing.T) {
 				t.Parallel()
 				p := newPlayer(t, c, name)
-				tell(p)
+				play(p)
 				p.Keep(recordings, Version, *record)
 			})
 		}
 	}
 }
 
-// player plays one tale: a workflow on a real server, and the outside world in the
-// hands of the tale.
+// player runs one scenario: a real workflow with fake activities.
 type player struct {
-	*outside
+	*fake
 	*historytest.Player
 }
 
 func newPlayer(t *testing.T, c client.Client, name string) *player {
-	p := &player{outside: newOutside(), Player: &historytest.Player{T: t, Client: c, Name: name}}
-	p.claim.Provider = name // a queue of its own
+	p := &player{fake: newFake(), Player: &historytest.Player{T: t, Client: c, Name: name}}
+	p.claim.Provider = name // gives each scenario its own provider queue
 	main := sdkworker.New(c, name, sdkworker.Options{DeadlockDetectionTimeout: time.Minute})
 	recordings.Register(main)
 	p.register(main)
@@ -62,30 +61,29 @@ func newPlayer(t *testing.T, c client.Client, name string) *player {
 	return p
 }
 
-// start starts the workflow with what a former run left; nil for a new object.
+// start starts the workflow with the state of a previous run, or nil for a new Proxy.
 func (p *player) start(state *State) {
 	p.T.Helper()
 	p.Start(wire.WorkflowProxy, Input{Proxy: ref, Version: Version, State: state})
 }
 
-// change changes the world and, like the starter, tells the workflow.
-func (p *player) change(how func(o *outside)) {
+// change edits the fake and signals the workflow, as the starter would.
+func (p *player) change(how func(o *fake)) {
 	p.T.Helper()
 	p.mu.Lock()
-	how(p.outside)
+	how(p.fake)
 	p.mu.Unlock()
 	p.Signal(wire.SignalChanged, nil)
 }
 
-// cut wakes the workflow, and returns once it has asked for the activity that is
-// running to be cancelled.
-func (p *player) cut() {
+// interrupt signals the workflow, and returns once it has requested cancellation of the running activity.
+func (p *player) interrupt() {
 	p.T.Helper()
 	if err := p.Client.SignalWorkflow(p.T.Context(), p.Name, "", wire.SignalChanged, nil); err != nil {
 		p.T.Error(err)
 		return
 	}
-	// Not eventually.Until, which must not fail a test from the goroutine of an activity.
+	// This runs in an activity's goroutine, where eventually.Until must not fail the test.
 	for deadline := time.Now().Add(time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
 		answer, err := p.Client.DescribeWorkflow(p.T.Context(), p.Name, "")
 		if err != nil {
@@ -98,23 +96,23 @@ func (p *player) cut() {
 			}
 		}
 	}
-	p.T.Error("the activity is not to be cancelled after a minute")
+	p.T.Error("no cancellation was requested within a minute")
 }
 
-// until waits until the world is as ok says.
-func (p *player) until(what string, ok func(o *outside) bool) {
+// until waits until ok returns true.
+func (p *player) until(what string, ok func(o *fake) bool) {
 	p.T.Helper()
 	eventually.Sees(p.T, what, time.Minute, func() (bool, string) {
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		return ok(p.outside), fmt.Sprintf("the status %+v, the calls %v", p.claim.Stored, p.calls)
+		return ok(p.fake), fmt.Sprintf("the status %+v, the calls %v", p.claim.Stored, p.calls)
 	})
 }
 
-// told waits for a phase and the reason of its Provisioned condition.
-func (p *player) told(phase, reason string) {
+// awaitStatus waits for a phase and the reason of its Provisioned condition.
+func (p *player) awaitStatus(phase, reason string) {
 	p.T.Helper()
-	p.until(phase+"/"+reason, func(o *outside) bool {
+	p.until(phase+"/"+reason, func(o *fake) bool {
 		c := condition(o.claim.Stored.Conditions, wire.ConditionProvisioned)
 		return o.claim.Stored.Phase == phase && c != nil && c.Reason == reason
 	})
@@ -123,20 +121,20 @@ func (p *player) told(phase, reason string) {
 // healthy makes the proxy Ready.
 func (p *player) healthy() {
 	p.T.Helper()
-	p.told(wire.PhaseProvisioning, wire.ReasonCreated)
+	p.awaitStatus(wire.PhaseProvisioning, wire.ReasonCreated)
 	p.verdict(true)
-	p.told(wire.PhaseReady, wire.ReasonCreated)
+	p.awaitStatus(wire.PhaseReady, wire.ReasonCreated)
 }
 
-// verdict is what a probe says.
+// verdict signals a probe result.
 func (p *player) verdict(healthy bool) {
 	p.T.Helper()
 	h := wire.Health{Incarnation: p.incarnation(), Healthy: healthy, Verdict: map[bool]string{true: "healthy", false: "dead"}[healthy], LatencyMillis: 7, ProbedAt: now}
 	p.Signal(wire.SignalHealth, h)
 }
 
-// seen makes a sweep see the instance in another state.
-func (p *player) seen(state string) {
+// setInstanceState changes the instance's state and signals the workflow, as a sweep would.
+func (p *player) setInstanceState(state string) {
 	p.T.Helper()
 	p.mu.Lock()
 	p.instance.State = state
@@ -150,13 +148,13 @@ func (p *player) incarnation() int64 {
 	return newest(p.claim.Stored.Ledger).Incarnation
 }
 
-// refuse makes activities fail by name.
-func refuse(failures map[string]error) func(*outside) {
-	return func(o *outside) { o.fail = func(activity string) error { return failures[activity] } }
+// failActivities makes activities fail by name.
+func failActivities(failures map[string]error) func(*fake) {
+	return func(o *fake) { o.fail = func(activity string) error { return failures[activity] } }
 }
 
-func failure(kind string, lasting bool) error {
+func failure(kind string, nonRetryable bool) error {
 	return temporal.NewApplicationErrorWithOptions("why: "+kind, kind, temporal.ApplicationErrorOptions{
-		NonRetryable: lasting, NextRetryDelay: 200 * time.Millisecond, Details: []any{wire.FailureDetail{Attempt: 1}},
+		NonRetryable: nonRetryable, NextRetryDelay: 200 * time.Millisecond, Details: []any{wire.FailureDetail{Attempt: 1}},
 	})
 }

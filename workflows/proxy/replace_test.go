@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// draining gives the leases of instances some time.
+// draining sets a drain timeout of five minutes.
 func (w *world) draining() *world {
 	w.claim.DrainTimeout = 5 * time.Minute
 	return w
@@ -30,7 +30,7 @@ func TestDraining(t *testing.T) {
 		name  string
 		in    *world
 		want  StepKind
-		phase string // of a step Publish
+		phase string // of a Publish step
 	}{
 		{name: "an edit drains a healthy instance first", in: up().published().with(edited), want: Publish, phase: wire.PhaseDraining},
 		{name: "its leases are waited for", in: up().with(edited).published(), want: Drain},
@@ -42,15 +42,15 @@ func TestDraining(t *testing.T) {
 		}).published(), want: Delete},
 		{name: "the timeout ends the wait", in: up().with(edited).with(waited(0, false)).published(), want: Delete},
 		{name: "a wait for another incarnation does not count", in: up().with(edited).with(func(s *State, _ *wire.Claim) { s.Drain = &DrainWait{Incarnation: 9, Done: true} }), want: Publish, phase: wire.PhaseDraining},
-		{name: "an edit that is taken back keeps the instance", in: up().with(edited).published().with(func(_ *State, c *wire.Claim) { c.Hash = "v1:aa" }), want: Publish, phase: wire.PhaseReady},
+		{name: "a reverted edit keeps the instance", in: up().with(edited).published().with(func(_ *State, c *wire.Claim) { c.Hash = "v1:aa" }), want: Publish, phase: wire.PhaseReady},
 		{name: "an unhealthy instance does not drain", in: up().healthy(false).with(edited).published(), want: Delete},
-		{name: "an instance without a verdict was never lent", in: aProxy().draining().having(wire.StateRunning).with(edited).published(), want: Delete},
+		{name: "an instance without a verdict does not drain", in: aProxy().draining().having(wire.StateRunning).with(edited).published(), want: Delete},
 		{name: "a stopped instance does not drain", in: aProxy().draining().having(wire.StateStopped).healthy(true).with(edited).published(), want: Delete},
-		{name: "a drain timeout of nothing does not drain", in: aProxy().having(wire.StateRunning).healthy(true).with(edited).published(), want: Delete},
+		{name: "a zero drain timeout does not drain", in: aProxy().having(wire.StateRunning).healthy(true).with(edited).published(), want: Delete},
 		{name: "deletion does not drain", in: up().with(func(_ *State, c *wire.Claim) { c.Deleting = true }).published(), want: Delete},
 		{name: "deletion ends a wait", in: up().with(edited).with(waited(time.Minute, false)).with(func(_ *State, c *wire.Claim) { c.Deleting = true }).published(), want: Delete},
 		{name: "replace drains", in: up().with(func(_ *State, c *wire.Claim) { c.Replace = "now" }).published(), want: Drain},
-		{name: "an instance at the old provider drains before the new one is made", in: up(elsewhere).published(), want: Drain},
+		{name: "an instance at the old provider drains before the new one is created", in: up(elsewhere).published(), want: Drain},
 		{name: "an instance at a place that is no longer allowed drains", in: up(func(r *Record) { r.Place = "z9" }).published(), want: Drain},
 		{name: "a proxy that became External drains its instance", in: external().draining().having(wire.StateRunning).healthy(true).published(), want: Drain},
 	}
@@ -75,7 +75,7 @@ func TestTheReasonOfAReplacementIsTold(t *testing.T) {
 	} {
 		w := aProxy().having(wire.StateRunning).with(func(_ *State, c *wire.Claim) { c.Replace = value })
 		if got := condition(Next(w.state, w.claim, now).Status.Conditions, wire.ConditionProvisioned); got.Message != want {
-			t.Errorf("%q is told as %q, want %q", value, got.Message, want)
+			t.Errorf("message for %q = %q, want %q", value, got.Message, want)
 		}
 	}
 }
@@ -110,7 +110,7 @@ func TestATerminatedWorkflowGoesOnDraining(t *testing.T) {
 	}
 }
 
-// lostAt notes that an instance was lost so many minutes ago.
+// lostAt records instance losses at the given minutes before now.
 func lostAt(minutes ...int) func(*State, *wire.Claim) {
 	return func(s *State, _ *wire.Claim) {
 		for _, m := range minutes {
@@ -120,7 +120,7 @@ func lostAt(minutes ...int) func(*State, *wire.Claim) {
 }
 
 func TestCreationBudget(t *testing.T) {
-	t.Run("five recreations an hour are made", func(t *testing.T) {
+	t.Run("five recreations an hour are allowed", func(t *testing.T) {
 		w := aProxy().with(lostAt(40, 30, 20, 10, 0))
 		if got := Next(w.state, w.claim, now); got.Kind != Enter {
 			t.Errorf("step = %+v, want a new entry", got)
@@ -128,10 +128,10 @@ func TestCreationBudget(t *testing.T) {
 	})
 	t.Run("the sixth waits until the first is an hour old", func(t *testing.T) {
 		w := aProxy().with(lostAt(50, 40, 30, 20, 10, 0))
-		told := Next(w.state, w.claim, now)
-		c := condition(told.Status.Conditions, wire.ConditionProvisioned)
-		if told.Kind != Publish || told.Status.Phase != wire.PhaseWaiting || c.Reason != wire.ReasonBudget {
-			t.Fatalf("step = %+v, want Waiting/CreationBudget", told)
+		next := Next(w.state, w.claim, now)
+		c := condition(next.Status.Conditions, wire.ConditionProvisioned)
+		if next.Kind != Publish || next.Status.Phase != wire.PhaseWaiting || c.Reason != wire.ReasonBudget {
+			t.Fatalf("step = %+v, want Waiting/CreationBudget", next)
 		}
 		w.published()
 		if got := Next(w.state, w.claim, now); got.Kind != Rest || !got.Until.Equal(now.Add(10*time.Minute)) {
@@ -151,7 +151,7 @@ func TestCreationBudget(t *testing.T) {
 			t.Errorf("step = %+v, want to rest", got)
 		}
 	})
-	t.Run("an edit or a new value of the annotation goes on at once", func(t *testing.T) {
+	t.Run("an edit or a new value of the annotation resets the budget", func(t *testing.T) {
 		w := aProxy().with(lostAt(50, 40, 30, 20, 10, 0)).published()
 		claim := w.claim
 		claim.Stored, claim.Inputs = w.state.Stored, "in2"
@@ -177,19 +177,19 @@ func TestAdoption(t *testing.T) {
 	w := aProxy().having(wire.StateRunning, func(r *Record) { r.Hash = "" }).healthy(true)
 	step := Next(w.state, w.claim, now)
 	if step.Kind != Enter || step.Entry.Hash != "v1:aa" || step.Entry.AttemptUntil.IsZero() {
-		t.Fatalf("step = %+v, want an entry with the hash and room for a Create", step)
+		t.Fatalf("step = %+v, want an entry with the hash and a Create deadline", step)
 	}
 	w.state.enter(step.Entry, w.claim)
-	if told := Next(w.state, w.claim, now); told.Kind != Publish || told.Status.Phase != wire.PhaseReady || told.Status.Host == "" {
-		t.Errorf("step = %+v, want the proxy to stay Ready while it is adopted", told)
+	if next := Next(w.state, w.claim, now); next.Kind != Publish || next.Status.Phase != wire.PhaseReady || next.Status.Host == "" {
+		t.Errorf("step = %+v, want the proxy to stay Ready while it is adopted", next)
 	}
 	if got := Next(w.published().state, w.claim, now); got.Kind != Create {
-		t.Errorf("step = %+v, want the Create that makes it ours", got)
+		t.Errorf("step = %+v, want the Create that adopts it", got)
 	}
 	r := &w.state.Ledger[0]
 	r.Fresh = false
 	r.observe(wire.Instance{State: wire.StateRunning, Hash: "v0:zz", ProviderID: "id", Host: "127.64.0.1", Port: 3128})
 	if r.Hash != "v1:aa" {
-		t.Errorf("hash = %s after a look, want what was adopted", r.Hash)
+		t.Errorf("hash = %s after a Get, want the adopted hash", r.Hash)
 	}
 }

@@ -28,12 +28,11 @@ var recordings = historytest.Recordings{Dir: "../testdata/proxy", Register: func
 
 func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
 
-// TestRecordingsHaveEveryWord: a state that was never recorded is one that a change may
-// break unseen.
+// A phase or reason without a recorded history could break on replay unnoticed.
 func TestRecordingsHaveEveryWord(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(recordings.Dir, fmt.Sprintf("v%d-*.json", Version)))
 	if err != nil || len(files) == 0 {
-		t.Fatalf("nothing is recorded of version %d (%v): run make record", Version, err)
+		t.Fatalf("no recorded histories for version %d (%v): run make record", Version, err)
 	}
 	var all []byte
 	for _, f := range files {
@@ -65,7 +64,7 @@ func open(t *testing.T, file string) io.Reader {
 	return bytes.NewReader(data)
 }
 
-// statusWords are the phases and reasons that temporal/wire declares.
+// statusWords returns the phases and reasons that temporal/wire declares.
 func statusWords(t *testing.T) map[string][]string {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), "../../temporal/wire/status.go", nil, 0)

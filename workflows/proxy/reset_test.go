@@ -12,23 +12,23 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// attemptLimit is how long an attempt that is not waited for may run at most.
+// attemptLimit is the longest that an abandoned attempt can run.
 const attemptLimit = wire.CreateAttempt + wire.AttemptSlack + time.Second
 
-// A reset puts another run in the place of one that may have a Create under way:
-// the attempt goes on, and its run is not there to hear of it.
+// A reset replaces a run that may have a Create in progress. The attempt continues, but no run receives its
+// result.
 func TestReset(t *testing.T) {
-	t.Run("a Create that took one attempt says nothing of the run before", func(t *testing.T) {
-		o := newOutside()
+	t.Run("a successful Create does not rule out the original run's attempt", func(t *testing.T) {
+		o := newFake()
 		o.claim.Run = "before"
 		o.instance = &wire.Instance{State: wire.StateRunning, Attempt: 1, Run: "after"}
-		state := o.episode(t, nil, nil)
+		state := o.runOnce(t, nil, nil)
 		if r := state.Ledger[0]; r.AttemptUntil.IsZero() || !r.AttemptUntil.Equal(r.LostUntil) {
 			t.Errorf("the entry is %+v, want one with an attempt to wait for", r)
 		}
 	})
-	t.Run("nor does one that failed", func(t *testing.T) {
-		o := newOutside()
+	t.Run("a failed Create does not rule out the original run's attempt", func(t *testing.T) {
+		o := newFake()
 		o.claim.Run = "before"
 		o.fail = func(name string) error {
 			if name == wire.ActivityCreate {
@@ -36,25 +36,25 @@ func TestReset(t *testing.T) {
 			}
 			return nil
 		}
-		state := o.episode(t, nil, nil)
+		state := o.runOnce(t, nil, nil)
 		if r := state.Ledger[0]; r.AttemptUntil.IsZero() {
 			t.Errorf("the entry is %+v, want one with an attempt to wait for", r)
 		}
 	})
-	t.Run("what has room to run may be running", func(t *testing.T) {
+	t.Run("a Create that was due is assumed to be running", func(t *testing.T) {
 		w := aProxy().having("", func(r *Record) { r.Fresh, r.AttemptUntil = true, now.Add(24*time.Hour) }).with(func(_ *State, c *wire.Claim) { c.Deleting = true }).published()
 		w.state.loseAttempts(now)
 		if got := Next(w.state, w.claim, now); got.Kind != Delete || !got.Entry.AttemptUntil.Equal(now.Add(attemptLimit)) {
-			t.Errorf("step = %+v, want Delete that knows of an attempt until %s", got, now.Add(attemptLimit))
+			t.Errorf("step = %+v, want a Delete that waits for an attempt until %s", got, now.Add(attemptLimit))
 		}
 	})
-	t.Run("a deletion waits for what the run before may have sent", func(t *testing.T) {
-		o := newOutside()
+	t.Run("a deletion waits for the original run's attempt", func(t *testing.T) {
+		o := newFake()
 		o.claim.Run = "before"
 		var waited time.Duration
-		o.episode(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
+		o.runOnce(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
 			env.SetOnActivityCompletedListener(func(info *activity.Info, _ converter.EncodedValue, _ error) {
-				if info.ActivityType.Name == wire.ActivityPublish { // the reset comes right before the Create
+				if info.ActivityType.Name == wire.ActivityPublish { // reset just before the Create
 					o.claim.Run, o.claim.Deleting, o.claim.Inputs = "after", true, "in2"
 					env.SignalWorkflow(wire.SignalChanged, nil)
 				}

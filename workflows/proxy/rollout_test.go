@@ -12,15 +12,15 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// rolloutTales record the steps that plan version 5 added.
-var rolloutTales = map[string]func(p *player){
+// rolloutScenarios record the steps that plan version 5 added.
+var rolloutScenarios = map[string]func(p *player){
 	"awaits-its-turn": func(p *player) {
 		p.claim.Prepare, p.claim.Rolling, p.busy, p.retains = true, true, true, true
 		p.start(nil)
 		p.healthy()
-		p.change(func(o *outside) { o.claim.Replace, o.claim.ReplaceBy, o.claim.Inputs = "1 slow", "ci", "in2" })
-		p.told(wire.PhaseReady, wire.ReasonReplacementPending)
-		p.change(func(o *outside) { o.busy = false })
+		p.change(func(o *fake) { o.claim.Replace, o.claim.ReplaceBy, o.claim.Inputs = "1 slow", "ci", "in2" })
+		p.awaitStatus(wire.PhaseReady, wire.ReasonReplacementPending)
+		p.change(func(o *fake) { o.busy = false })
 		p.healthy()
 	},
 	"upgraded-while-idle": func(p *player) {
@@ -28,19 +28,19 @@ var rolloutTales = map[string]func(p *player){
 		w.claim.Provider, w.state.Version = p.Name, 4
 		p.claim.Stored, p.claim.Rolling, p.busy = w.published().state.Stored, true, true
 		p.Start(wire.WorkflowProxy, Input{Proxy: ref, Version: 4, State: &w.state})
-		p.change(func(o *outside) { o.claim.Hash, o.claim.Inputs = "v1:bb", "in2" })
-		p.told(wire.PhaseReady, wire.ReasonReplacementPending)
-		p.change(func(o *outside) { o.claim.Hash, o.claim.Inputs = "v1:aa", "in3" })
-		p.told(wire.PhaseReady, wire.ReasonCreated)
+		p.change(func(o *fake) { o.claim.Hash, o.claim.Inputs = "v1:bb", "in2" })
+		p.awaitStatus(wire.PhaseReady, wire.ReasonReplacementPending)
+		p.change(func(o *fake) { o.claim.Hash, o.claim.Inputs = "v1:aa", "in3" })
+		p.awaitStatus(wire.PhaseReady, wire.ReasonCreated)
 	},
 	"stockout": func(p *player) {
 		p.claim.Places, p.claim.Prepare = []string{"a", "b"}, true
-		refuse(map[string]error{wire.ActivityCreate: stockout})(p.outside)
+		failActivities(map[string]error{wire.ActivityCreate: stockout})(p.fake)
 		p.start(nil)
-		p.until("both zones were tried", func(o *outside) bool {
+		p.until("both zones were tried", func(o *fake) bool {
 			return len(o.inputs[wire.ActivityCreate]) == 2 && o.claim.Stored.Phase == wire.PhaseWaiting
 		})
-		p.change(func(o *outside) { o.fail, o.claim.Inputs = nil, "in2" })
+		p.change(func(o *fake) { o.fail, o.claim.Inputs = nil, "in2" })
 		p.healthy()
 	},
 	"unresponsive": func(p *player) {
@@ -65,10 +65,10 @@ func TestRewordingDoesNotBreakReplay(t *testing.T) {
 
 func TestLastingStockoutCostsTwelveInsertsPerZoneAndHour(t *testing.T) {
 	for _, want := range []map[string]int{{"a": 12}, {"a": 12, "b": 12, "c": 12}} {
-		o, got := newOutside(), map[string]int{}
+		o, got := newFake(), map[string]int{}
 		o.claim.Places, o.claim.Prepare = slices.Sorted(maps.Keys(want)), true
-		refuse(map[string]error{wire.ActivityCreate: stockout})(o)
-		o.episode(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
+		failActivities(map[string]error{wire.ActivityCreate: stockout})(o)
+		o.runOnce(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
 			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, 7*time.Minute)
 			env.RegisterDelayedCallback(func() {
 				operations := map[[2]int64]bool{}
@@ -97,9 +97,9 @@ func TestUnhealthyAfter(t *testing.T) {
 		limit   time.Duration
 		losses  int
 	}{{"dead", 10 * time.Minute, 1}, {"dead", 0, 0}, {"auth", 10 * time.Minute, 0}, {"target-down", 10 * time.Minute, 0}} {
-		o := newOutside()
+		o := newFake()
 		o.claim.UnhealthyAfter, o.claim.Rolling = tt.limit, true
-		state := o.episode(t, o.episode(t, nil, nil), func(env *testsuite.TestWorkflowEnvironment) {
+		state := o.runOnce(t, o.runOnce(t, nil, nil), func(env *testsuite.TestWorkflowEnvironment) {
 			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalHealth, wire.Health{Incarnation: 1, Verdict: tt.verdict}) }, time.Minute)
 			env.RegisterDelayedCallback(func() {
 				if o.claim.Stored.Phase != wire.PhaseUnhealthy {
@@ -114,11 +114,11 @@ func TestUnhealthyAfter(t *testing.T) {
 }
 
 func TestDeletionDuringReplacementPurgesRetainedResources(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.retains = true
-	state := o.episode(t, nil, nil)
+	state := o.runOnce(t, nil, nil)
 	o.instance.State = wire.StateStopped
-	o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		state.Recreations = slices.Repeat([]time.Time{env.Now()}, maxRecreations) // Delays the replacement.
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalObserved, nil) }, time.Minute)
 		env.RegisterDelayedCallback(func() {

@@ -12,24 +12,24 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// startupTales record the steps that plan version 6 added.
-var startupTales = map[string]func(p *player){
+// startupScenarios record the steps that plan version 6 added.
+var startupScenarios = map[string]func(p *player){
 	"never-healthy": func(p *player) {
 		p.claim.UnhealthyAfter, p.claim.PoolUnproven = time.Second, true
 		p.start(nil)
-		p.told(wire.PhaseProvisioning, wire.ReasonCreated)
+		p.awaitStatus(wire.PhaseProvisioning, wire.ReasonCreated)
 		p.verdict(false)
-		p.told(wire.PhaseUnhealthy, wire.ReasonNeverHealthy)
+		p.awaitStatus(wire.PhaseUnhealthy, wire.ReasonNeverHealthy)
 		p.verdict(true)
-		p.told(wire.PhaseReady, wire.ReasonCreated)
+		p.awaitStatus(wire.PhaseReady, wire.ReasonCreated)
 	},
 	"no-address": func(p *player) {
 		w := aProxy().having(wire.StateProvisioning, func(r *Record) { r.Provider, r.BootingSince = p.Name, now })
 		p.instance = &wire.Instance{State: wire.StateRunning, Host: "127.64.0.1", Port: 3128}
-		refuse(map[string]error{wire.ActivitySettle: failure(wire.FailureNotYet, false)})(p.outside)
+		failActivities(map[string]error{wire.ActivitySettle: failure(wire.FailureNotYet, false)})(p.fake)
 		p.Start(wire.WorkflowProxy, Input{Proxy: ref, Version: Version, State: &w.state, Dirty: true})
-		p.told(wire.PhaseWaiting, wire.ReasonNoAddress)
-		p.change(refuse(nil))
+		p.awaitStatus(wire.PhaseWaiting, wire.ReasonNoAddress)
+		p.change(failActivities(nil))
 		p.healthy()
 	},
 }
@@ -43,22 +43,22 @@ func TestReplacementStopsWhenNoInstancePassesAProbe(t *testing.T) {
 		"a pool without a healthy member replaces nothing": {poolUnproven: true, instances: 1},
 		"an instance that worked does not count":           {passedOnce: true, instances: 3},
 	} {
-		o := newOutside()
+		o := newFake()
 		o.claim.UnhealthyAfter, o.claim.PoolUnproven = 10*time.Minute, tt.poolUnproven
 		report := func(state *State, h wire.Health) *State {
 			h.Incarnation = newest(o.claim.Stored.Ledger).Incarnation
-			return o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+			return o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 				env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalHealth, h) }, time.Minute)
 			})
 		}
-		state := o.episode(t, nil, nil)
+		state := o.runOnce(t, nil, nil)
 		if tt.passedOnce {
 			state = report(state, wire.Health{Healthy: true, Verdict: "healthy"})
 		}
 		for range 4 {
 			state = report(state, wire.Health{Verdict: "dead"})
 		}
-		o.episode(t, nil, nil) // A terminated workflow does not start over.
+		o.runOnce(t, nil, nil) // A terminated workflow does not start over.
 		ready := condition(o.claim.Stored.Conditions, wire.ConditionReady)
 		if got := len(o.inputs[wire.ActivityCreate]); got != tt.instances || ready.Reason != wire.ReasonNeverHealthy {
 			t.Errorf("%s: %d instances and %+v, want %d and NeverHealthy", name, got, ready, tt.instances)
@@ -68,9 +68,9 @@ func TestReplacementStopsWhenNoInstancePassesAProbe(t *testing.T) {
 
 func TestInstanceWithoutAnAddressHasADeadline(t *testing.T) {
 	for unhealthyAfter, instances := range map[time.Duration]int{0: 1, time.Minute: 2} {
-		o := newOutside()
+		o := newFake()
 		o.claim.UnhealthyAfter, o.booting = unhealthyAfter, true
-		o.episode(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
+		o.runOnce(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
 			o.fail = func(activity string) error {
 				if waits := o.inputs[wire.ActivitySettle]; activity == wire.ActivitySettle && o.booting {
 					if until := waits[len(waits)-1].Until; until.IsZero() || env.Now().Before(until) {
@@ -109,12 +109,12 @@ func TestBannedAddressIsNotRetained(t *testing.T) {
 
 func TestCreateIsSettledOnlyForTheWorkflowThatSentIt(t *testing.T) {
 	for _, terminated := range []bool{false, true} {
-		o := newOutside()
-		state := o.episode(t, nil, nil)
+		o := newFake()
+		state := o.runOnce(t, nil, nil)
 		if o.claim.Deleting = true; terminated {
 			state = nil
 		}
-		o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, time.Minute)
 		})
 		var got []bool

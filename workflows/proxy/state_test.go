@@ -32,10 +32,10 @@ func TestMerge(t *testing.T) {
 			t.Errorf("state = %+v", s)
 		}
 		if got := Next(s, claim, now); got.Kind != Get {
-			t.Errorf("step = %+v, want a look at the instance", got)
+			t.Errorf("step = %+v, want Get", got)
 		}
 	})
-	t.Run("a status whose answer was not waited for is its own", func(t *testing.T) {
+	t.Run("an unconfirmed status write is recognized", func(t *testing.T) {
 		w := aProxy()
 		w.state.enter(Next(w.state, w.claim, now).Entry, w.claim)
 		status := Next(w.state, w.claim, now).Status
@@ -68,7 +68,7 @@ func TestMerge(t *testing.T) {
 			t.Errorf("attemptUntil = %s, want at most %s", s.Ledger[0].AttemptUntil, latest)
 		}
 	})
-	t.Run("so does one of a run before it was reset, however often it is claimed", func(t *testing.T) {
+	t.Run("repeated claims do not extend the deadline of an attempt from before a reset", func(t *testing.T) {
 		s := State{Version: Version, ClusterID: "c1", Stored: wire.ProxyStatus{Sequence: 1}}
 		claim := wire.Claim{ClusterID: "c1", Stored: wire.ProxyStatus{Sequence: 2, Ledger: []wire.Entry{entry(2, now.Add(24*time.Hour))}}}
 		latest := now.Add(wire.CreateAttempt + wire.AttemptSlack + time.Second)
@@ -79,7 +79,7 @@ func TestMerge(t *testing.T) {
 			}
 		}
 	})
-	t.Run("of one instance the newer incarnation counts, and attempts of both", func(t *testing.T) {
+	t.Run("duplicate entries merge to the newer incarnation and the later deadline", func(t *testing.T) {
 		soon, late := now.Add(time.Minute), now.Add(80*time.Second)
 		for _, tt := range []struct{ ours, theirs wire.Entry }{{entry(3, late), entry(4, soon)}, {entry(4, soon), entry(3, late)}} {
 			s := State{Version: Version, ClusterID: "c1", Ledger: []Record{{Entry: tt.ours}}, Stored: wire.ProxyStatus{Sequence: 3}}
@@ -96,7 +96,7 @@ func TestMerge(t *testing.T) {
 			t.Errorf("state = %+v, want nothing of another cluster", s)
 		}
 	})
-	t.Run("new inputs and new settings of the provider free a trouble", func(t *testing.T) {
+	t.Run("new inputs and new settings of the provider clear a failure", func(t *testing.T) {
 		for _, tt := range []struct {
 			inputs, config string
 			freed          bool
@@ -131,7 +131,7 @@ func TestMerge(t *testing.T) {
 }
 
 func TestMergeOfWhatOthersWrote(t *testing.T) {
-	t.Run("a failure whose own status was not confirmed keeps the settings that it was about", func(t *testing.T) {
+	t.Run("new provider settings clear a failure whose status write was unconfirmed", func(t *testing.T) {
 		w := aProxy().having("", func(r *Record) { r.Fresh = true }).with(func(s *State, _ *wire.Claim) {
 			s.Trouble = &Trouble{Type: wire.FailurePermanent, Message: "m", Config: "a"}
 		})
@@ -148,7 +148,7 @@ func TestMergeOfWhatOthersWrote(t *testing.T) {
 		claim := w.claim
 		claim.Stored = wire.ProxyStatus{Sequence: 4, Phase: wire.PhaseProvisioning, Ledger: []wire.Entry{{Provider: "p", Name: "proxy-x", Incarnation: 0}}}
 		w.state.merge(claim, now)
-		// The provider knows one instance by that name, the one that runs.
+		// The provider has only one instance with that name: the running one.
 		if len(w.state.Ledger) != 1 || w.state.Ledger[0].Incarnation != 1 || w.state.Ledger[0].Seen.State != wire.StateRunning {
 			t.Errorf("ledger = %+v, want the newer instance alone", w.state.Ledger)
 		}
@@ -185,12 +185,12 @@ func TestHeed(t *testing.T) {
 	tests := []struct {
 		name        string
 		h           wire.Health
-		want        bool // the verdict is taken in
+		want        bool // the result is stored
 		wantToCheck bool
 	}{
 		{"a verdict on the newest instance counts", wire.Health{Incarnation: 1, Healthy: true}, true, false},
-		{"a bad verdict asks for a look", wire.Health{Incarnation: 1}, true, true},
-		{"a verdict on another incarnation is old news", wire.Health{Incarnation: 2}, false, false},
+		{"a failed probe requests a Get", wire.Health{Incarnation: 1}, true, true},
+		{"a verdict on another incarnation is ignored", wire.Health{Incarnation: 2}, false, false},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -207,7 +207,7 @@ func TestHeed(t *testing.T) {
 func TestARunOfANewerPlanWaitsForANewerWorker(t *testing.T) {
 	env := environment()
 	env.ExecuteWorkflow(Workflow, Input{Proxy: ref, Version: Version + 1})
-	var panicked *temporal.PanicError // which fails the task, and not the workflow
+	var panicked *temporal.PanicError // a panic fails the workflow task, not the workflow
 	if err := env.GetWorkflowError(); !errors.As(err, &panicked) {
 		t.Errorf("it ended with %v", err)
 	}

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestStatus states whole statuses.
+// TestStatus checks the content of published statuses.
 func TestStatus(t *testing.T) {
 	t.Run("a healthy proxy", func(t *testing.T) {
 		w := aProxy().having(wire.StateRunning).healthy(true)
@@ -47,7 +47,7 @@ func TestStatus(t *testing.T) {
 			t.Errorf("status = %+v", got)
 		}
 	})
-	t.Run("a message that the API server would refuse is made to fit", func(t *testing.T) {
+	t.Run("a message that the API server would reject is truncated", func(t *testing.T) {
 		w := aProxy().having(wire.StateProvisioning)
 		w.state.Trouble = &Trouble{Type: wire.FailureTransient, Message: strings.Repeat("é", 40_000) + "\xff"}
 		got := condition(Next(w.state, w.claim, now).Status.Conditions, wire.ConditionProvisioned).Message
@@ -55,26 +55,26 @@ func TestStatus(t *testing.T) {
 			t.Errorf("message has %d bytes, valid UTF-8 %v", len(got), utf8.ValidString(got))
 		}
 	})
-	t.Run("the credentials are those that the instance was made with", func(t *testing.T) {
+	t.Run("the credentials are those that the instance was created with", func(t *testing.T) {
 		w := aProxy().having(wire.StateRunning).healthy(true).with(func(_ *State, c *wire.Claim) { c.CredentialsVersion = "7" }).published()
 		w.claim.CredentialsVersion, w.claim.Hash, w.claim.Inputs = "8", "v1:bb", "in2"
 		w.claim.Paused = true
 		if got := Next(w.state, w.claim, now).Status; got.CredentialsVersion != "7" {
-			t.Errorf("a paused proxy whose Secret was rotated tells version %q, want 7", got.CredentialsVersion)
+			t.Errorf("a paused proxy whose Secret was rotated reports version %q, want 7", got.CredentialsVersion)
 		}
 		w.claim.Hash = "v1:aa" // an edit of the Secret that changes nothing
 		if got := Next(w.state, w.claim, now).Status; got.CredentialsVersion != "8" {
-			t.Errorf("after an edit without a change it tells version %q, want 8", got.CredentialsVersion)
+			t.Errorf("after an edit without a change it reports version %q, want 8", got.CredentialsVersion)
 		}
 	})
-	t.Run("what waits for something says for what, whatever its health", func(t *testing.T) {
+	t.Run("the reason for a wait outranks a failing probe", func(t *testing.T) {
 		w := aProxy().having(wire.StateRunning).healthy(false).with(func(_ *State, c *wire.Claim) { c.ClusterID = "c2" })
 		got := condition(Next(w.state, w.claim, now).Status.Conditions, wire.ConditionReady)
 		if got.Status != wire.False || got.Reason != wire.ReasonWrongCluster {
 			t.Errorf("Ready = %+v", got)
 		}
 	})
-	t.Run("what was found out about an instance that goes is not told of the proxy", func(t *testing.T) {
+	t.Run("probe results of a stopped instance are not published", func(t *testing.T) {
 		w := aProxy().having(wire.StateStopped).healthy(true)
 		w.state.Health.ExitIP = "127.64.0.1"
 		got := Next(w.state, w.claim, now).Status

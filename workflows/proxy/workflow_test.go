@@ -29,9 +29,8 @@ func environment() *testsuite.TestWorkflowEnvironment {
 	return env
 }
 
-// episode runs one run of the workflow and returns the state it left, nil when
-// the workflow ended.
-func (o *outside) episode(t *testing.T, state *State, signals func(*testsuite.TestWorkflowEnvironment)) *State {
+// runOnce executes one workflow run and returns the state for the next, or nil if the workflow completed.
+func (o *fake) runOnce(t *testing.T, state *State, signals func(*testsuite.TestWorkflowEnvironment)) *State {
 	t.Helper()
 	env := environment()
 	o.register(env)
@@ -56,7 +55,7 @@ func (o *outside) episode(t *testing.T, state *State, signals func(*testsuite.Te
 }
 
 func TestWorkflowStories(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	wake := func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, time.Minute)
 	}
@@ -68,18 +67,18 @@ func TestWorkflowStories(t *testing.T) {
 	}
 
 	t.Log("a new object is created with the ledger written ahead")
-	state := o.episode(t, nil, nil)
+	state := o.runOnce(t, nil, nil)
 	check(wire.ActivityClaim, wire.ActivityPublish, wire.ActivityCreate, wire.ActivityPublish)
 	if !state.Ledger[0].AttemptUntil.IsZero() {
 		t.Errorf("attemptUntil = %s after a Create that took one attempt, want none", state.Ledger[0].AttemptUntil)
 	}
 
 	t.Log("a wake-up without a change costs one claim")
-	state = o.episode(t, state, wake)
+	state = o.runOnce(t, state, wake)
 	check(wire.ActivityClaim)
 
 	t.Log("a verdict is published")
-	state = o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+	state = o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		h := wire.Health{Incarnation: state.Ledger[0].Incarnation, Healthy: true, Verdict: "healthy", LatencyMillis: 5, ProbedAt: now}
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalHealth, h) }, time.Minute)
 	})
@@ -91,7 +90,7 @@ func TestWorkflowStories(t *testing.T) {
 	t.Log("a spec edit replaces: delete, confirm gone, create")
 	o.claim.Hash, o.claim.Inputs = "v1:bb", "in2"
 	first := state.Ledger[0].Incarnation
-	state = o.episode(t, state, wake)
+	state = o.runOnce(t, state, wake)
 	check(wire.ActivityClaim, wire.ActivityPublish, wire.ActivityDelete, wire.ActivityVanished, wire.ActivityPublish, wire.ActivityCreate, wire.ActivityPublish)
 	if len(state.Ledger) != 1 || state.Ledger[0].Incarnation <= first {
 		t.Errorf("ledger = %+v, want one entry after incarnation %d", state.Ledger, first)
@@ -99,7 +98,7 @@ func TestWorkflowStories(t *testing.T) {
 
 	t.Log("deletion ends the workflow with the ledger empty")
 	o.claim.Deleting, o.claim.Inputs = true, "in3"
-	if state = o.episode(t, state, wake); state != nil {
+	if state = o.runOnce(t, state, wake); state != nil {
 		t.Errorf("workflow goes on with %+v", state)
 	}
 	if o.instance != nil || !o.released || len(o.left) > 0 {
@@ -112,27 +111,27 @@ func TestWorkflowOnFailures(t *testing.T) {
 		return temporal.NewApplicationErrorWithOptions("why", kind, temporal.ApplicationErrorOptions{NonRetryable: once, Details: []any{wire.FailureDetail{Attempt: 1}}})
 	}
 	t.Run("a permanent refusal fails, and an edit tries again", func(t *testing.T) {
-		o := newOutside()
+		o := newFake()
 		o.fail = func(a string) error {
 			if a == wire.ActivityCreate {
 				return appError(wire.FailurePermanent, true)
 			}
 			return nil
 		}
-		state := o.episode(t, nil, nil)
+		state := o.runOnce(t, nil, nil)
 		if got := o.claim.Stored.Phase; got != wire.PhaseFailed {
 			t.Fatalf("phase = %s, want Failed", got)
 		}
 		o.fail, o.claim.Inputs = nil, "in2"
-		o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, time.Minute)
 		})
 		if got := o.claim.Stored.ProviderID; got != "id" {
 			t.Errorf("providerID = %q after the edit, want id", got)
 		}
 	})
-	t.Run("quota is told, waited out quietly, and a deletion pre-empts the wait", func(t *testing.T) {
-		o := newOutside()
+	t.Run("a quota error is reported and retried until a deletion interrupts it", func(t *testing.T) {
+		o := newFake()
 		o.fail = func(a string) error {
 			if a == wire.ActivityCreate {
 				return appError(wire.FailureQuota, false)
@@ -140,7 +139,7 @@ func TestWorkflowOnFailures(t *testing.T) {
 			return nil
 		}
 		var phase string
-		state := o.episode(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
+		state := o.runOnce(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
 			env.RegisterDelayedCallback(func() {
 				o.mu.Lock()
 				defer o.mu.Unlock()
@@ -154,23 +153,23 @@ func TestWorkflowOnFailures(t *testing.T) {
 		}
 	})
 	t.Run("a superseded status claims again", func(t *testing.T) {
-		o := newOutside()
+		o := newFake()
 		refuse := true
 		o.fail = func(a string) error {
 			if a == wire.ActivityPublish && refuse {
 				refuse = false
-				o.claim.Stored.Sequence = 7 // somebody else wrote
+				o.claim.Stored.Sequence = 7 // another writer
 				return appError(wire.FailureSuperseded, true)
 			}
 			return nil
 		}
-		state := o.episode(t, nil, nil)
+		state := o.runOnce(t, nil, nil)
 		if state.Stored.Sequence <= 7 || len(state.Ledger) != 1 {
 			t.Errorf("state = %+v, want a sequence over 7 and one instance", state)
 		}
 	})
 	t.Run("an instance that is slow to come up is waited for", func(t *testing.T) {
-		o := newOutside()
+		o := newFake()
 		o.instance = &wire.Instance{State: wire.StateProvisioning, Attempt: 1}
 		polls := 0
 		o.fail = func(a string) error {
@@ -183,16 +182,16 @@ func TestWorkflowOnFailures(t *testing.T) {
 			o.instance.State, o.instance.Host = wire.StateRunning, "127.64.0.1"
 			return nil
 		}
-		o.episode(t, nil, nil)
+		o.runOnce(t, nil, nil)
 		if o.claim.Stored.Host != "127.64.0.1" || polls != 8 {
 			t.Errorf("host %q after %d polls", o.claim.Stored.Host, polls)
 		}
 	})
 	t.Run("an instance that stopped is replaced when a probe finds it dead", func(t *testing.T) {
-		o := newOutside()
-		state := o.episode(t, nil, nil)
+		o := newFake()
+		state := o.runOnce(t, nil, nil)
 		o.instance.State = wire.StateStopped
-		o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 			h := wire.Health{Incarnation: state.Ledger[0].Incarnation, Verdict: "dead", ProbedAt: now}
 			env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalHealth, h) }, time.Minute)
 		})
@@ -203,7 +202,7 @@ func TestWorkflowOnFailures(t *testing.T) {
 }
 
 func TestACreateThatAnswersSaysNothingOfAnEarlierOne(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	first := true
 	o.fail = func(a string) error {
 		if a != wire.ActivityCreate || !first {
@@ -212,16 +211,16 @@ func TestACreateThatAnswersSaysNothingOfAnEarlierOne(t *testing.T) {
 		first = false // the second attempt of one activity: the first may still be running
 		return temporal.NewApplicationErrorWithOptions("why", wire.FailureSuperseded, temporal.ApplicationErrorOptions{NonRetryable: true, Details: []any{wire.FailureDetail{Attempt: 2}}})
 	}
-	state := o.episode(t, nil, nil)
+	state := o.runOnce(t, nil, nil)
 	if r := state.Ledger[0]; r.LostUntil.IsZero() || !r.AttemptUntil.Equal(r.LostUntil) {
 		t.Errorf("record = %+v, want the lost attempt in the ledger", r)
 	}
 }
 
 func TestAVerdictThatSaysNothingNewCostsNothing(t *testing.T) {
-	o := newOutside()
-	state := o.episode(t, nil, nil)
-	o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		stale := wire.Health{Incarnation: state.Ledger[0].Incarnation + 1, Healthy: true, Verdict: "healthy"}
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalHealth, stale) }, time.Minute)
 		env.RegisterDelayedCallback(func() {
@@ -234,11 +233,11 @@ func TestAVerdictThatSaysNothingNewCostsNothing(t *testing.T) {
 }
 
 func TestASignalThatCannotBeDecodedIsDropped(t *testing.T) {
-	o := newOutside()
-	state := o.episode(t, nil, nil)
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
 	for _, garbage := range []any{"garbage{", 7, []string{"x"}, nil} {
 		o.claim.Deleting, o.claim.Inputs = false, "in1"
-		after := o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+		after := o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 			for i, name := range []string{wire.SignalHealth, wire.SignalObserved, wire.SignalChanged, wire.SignalLease} {
 				if name == wire.SignalHealth || garbage != nil {
 					env.RegisterDelayedCallback(func() { env.SignalWorkflow(name, garbage) }, time.Duration(i+1)*time.Minute)
@@ -253,8 +252,8 @@ func TestASignalThatCannotBeDecodedIsDropped(t *testing.T) {
 }
 
 func TestADeletionGoesOnWithoutAStatusThatIsRefused(t *testing.T) {
-	o := newOutside()
-	state := o.episode(t, nil, nil)
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
 	o.fail = func(a string) error {
 		if a != wire.ActivityPublish {
 			return nil
@@ -262,7 +261,7 @@ func TestADeletionGoesOnWithoutAStatusThatIsRefused(t *testing.T) {
 		return temporal.NewApplicationErrorWithOptions("status is invalid", wire.FailurePermanent, temporal.ApplicationErrorOptions{NonRetryable: true})
 	}
 	o.claim.Deleting, o.claim.Inputs = true, "in2"
-	state = o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+	state = o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, time.Minute)
 	})
 	if state != nil || !o.released || o.instance != nil {
@@ -271,14 +270,14 @@ func TestADeletionGoesOnWithoutAStatusThatIsRefused(t *testing.T) {
 }
 
 func TestNothingIsCreatedWithoutTheStatusThatSaysSo(t *testing.T) {
-	o := newOutside()
+	o := newFake()
 	o.fail = func(a string) error {
 		if a == wire.ActivityPublish {
 			return temporal.NewApplicationErrorWithOptions("status is invalid", wire.FailurePermanent, temporal.ApplicationErrorOptions{NonRetryable: true})
 		}
 		return nil
 	}
-	o.episode(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
+	o.runOnce(t, nil, func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() {
 			if slices.Contains(o.calls, wire.ActivityCreate) {
 				t.Errorf("calls %v: a Create without a ledger", o.calls)
@@ -293,12 +292,11 @@ func TestNothingIsCreatedWithoutTheStatusThatSaysSo(t *testing.T) {
 	}
 }
 
-// TestASleepingProxyTellsWhatItWaitsFor in the Temporal UI, from the first moment of a
-// run that nothing has woken yet.
+// A run must show its details in the Temporal UI before its first signal.
 func TestASleepingProxyTellsWhatItWaitsFor(t *testing.T) {
-	o := newOutside()
-	state := o.episode(t, nil, nil)
-	o.episode(t, state, func(env *testsuite.TestWorkflowEnvironment) {
+	o := newFake()
+	state := o.runOnce(t, nil, nil)
+	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() {
 			var metadata sdkpb.WorkflowMetadata
 			answer, err := env.QueryWorkflow("__temporal_workflow_metadata")

@@ -8,8 +8,7 @@ import (
 
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// world builds a state and a claim; it starts as a new object of provider p with
-// one place.
+// world builds a state and a claim. It starts as a new Proxy of provider p with one place.
 type world struct {
 	state State
 	claim wire.Claim
@@ -27,7 +26,7 @@ func (w *world) with(change func(*State, *wire.Claim)) *world {
 	return w
 }
 
-// having puts an instance into the ledger that the provider last saw in state.
+// having adds a ledger entry whose instance was last seen in state.
 func (w *world) having(state string, change ...func(*Record)) *world {
 	r := Record{
 		Entry: wire.Entry{Provider: "p", Name: "proxy-x", Incarnation: 1, Hash: "v1:aa"},
@@ -46,7 +45,7 @@ func (w *world) healthy(h bool) *world {
 	return w
 }
 
-// published makes the stored status what the plan would publish.
+// published stores the status that the plan would publish.
 func (w *world) published() *world {
 	if s := Next(w.state, w.claim, now); s.Kind == Publish {
 		w.state.Stored = s.Status

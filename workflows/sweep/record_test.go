@@ -30,22 +30,22 @@ var recordings = historytest.Recordings{Dir: "../testdata/sweep", Register: func
 
 func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
 
-// TestRecord lets a Schedule of a real server run sweeps, one after another, and
-// replays what the server recorded. With -record the histories are kept.
+// TestRecord runs consecutive sweeps from a Schedule on a real server and replays the histories. With -record,
+// it also saves them.
 func TestRecord(t *testing.T) {
-	for name, tale := range map[string]struct {
+	for name, tt := range map[string]struct {
 		workflow string
 		backend  backend
 		runs     int
 		kills    []int // in each run
 	}{
-		"quiet": {workflow: wire.WorkflowSweep, runs: 1, kills: []int{0}, backend: backend{look: wire.Sweep{Instances: 3, Proxies: 3, KillBudget: 5}}},
+		"quiet": {workflow: wire.WorkflowSweep, runs: 1, kills: []int{0}, backend: backend{result: wire.Sweep{Instances: 3, Proxies: 3, KillBudget: 5}}},
 		"orphans": {workflow: wire.WorkflowSweep, runs: 3, kills: []int{0, 2, 1}, backend: backend{
-			look:     wire.Sweep{Instances: 4, Proxies: 1, Suspects: suspects("a", "b", "c"), KillBudget: 2},
+			result:   wire.Sweep{Instances: 4, Proxies: 1, Suspects: suspects("a", "b", "c"), KillBudget: 2},
 			outcomes: map[string]wire.OrphanOutcome{"a": {Reason: "its workflow is open"}},
 			failing:  map[string]error{"b": errors.New("its host does not answer")},
 		}},
-		"partial":     {workflow: wire.WorkflowSweep, runs: 2, kills: []int{0, 0}, backend: backend{look: wire.Sweep{Partial: true, Suspects: suspects("a"), KillBudget: 5}}},
+		"partial":     {workflow: wire.WorkflowSweep, runs: 2, kills: []int{0, 0}, backend: backend{result: wire.Sweep{Partial: true, Suspects: suspects("a"), KillBudget: 5}}},
 		"unreachable": {workflow: wire.WorkflowSweep, runs: 1, backend: backend{fail: errors.New("no route to host")}},
 		"objects":     {workflow: wire.WorkflowObjectSweep, runs: 1, backend: backend{objects: wire.ObjectSweepResult{Objects: 7, Started: 1, Pruned: []string{"gone"}}}},
 		"addons":      {workflow: wire.WorkflowAddonSweep, runs: 1, backend: backend{addons: wire.AddonSweepResult{Addons: 9, Started: 1, Woken: 2, Problem: "one cannot be looked at"}}},
@@ -55,22 +55,22 @@ func TestRecord(t *testing.T) {
 			for _, queue := range []string{wire.QueueMain, wire.QueueAddons, wire.ProviderQueue("kvm")} {
 				w := sdkworker.New(c, queue, sdkworker.Options{DeadlockDetectionTimeout: time.Minute})
 				recordings.Register(w)
-				tale.backend.register(t, w)
+				tt.backend.register(t, w)
 				if err := w.Start(); err != nil {
 					t.Fatal(err)
 				}
 				defer w.Stop()
 			}
-			schedule := newSchedule(t, c, tale.workflow)
-			for n := range tale.runs {
+			schedule := newSchedule(t, c, tt.workflow)
+			for n := range tt.runs {
 				run := schedule.run(t, n)
 				var result wire.SweepResult
 				err := c.GetWorkflow(t.Context(), run.WorkflowID, run.FirstExecutionRunID).Get(t.Context(), &result)
-				if (err != nil) != (tale.backend.fail != nil) {
+				if (err != nil) != (tt.backend.fail != nil) {
 					t.Fatal(err)
 				}
-				if tale.kills != nil && len(result.Kills) != tale.kills[n] {
-					t.Errorf("run %d tried to delete %+v, want %d", n+1, result.Kills, tale.kills[n])
+				if tt.kills != nil && len(result.Kills) != tt.kills[n] {
+					t.Errorf("run %d tried to delete %+v, want %d", n+1, result.Kills, tt.kills[n])
 				}
 				keep(t, c, fmt.Sprintf("v%d-%s-%d", Version, name, n+1), run)
 			}
@@ -94,8 +94,7 @@ func keep(t *testing.T, c client.Client, name string, run *client.ScheduleWorkfl
 	}
 }
 
-// schedule runs a sweep when it is told to: the result of a run reaches the next one
-// through it.
+// schedule is a manually triggered Schedule, which passes each run's result to the next.
 type schedule struct{ client.ScheduleHandle }
 
 func newSchedule(t *testing.T, c client.Client, name string) schedule {
@@ -111,7 +110,7 @@ func newSchedule(t *testing.T, c client.Client, name string) schedule {
 	return schedule{h}
 }
 
-// run is the nth run of the Schedule.
+// run triggers and returns the nth run of the Schedule, counting from 0.
 func (s schedule) run(t *testing.T, n int) *client.ScheduleWorkflowExecution {
 	t.Helper()
 	if err := s.Trigger(t.Context(), client.ScheduleTriggerOptions{}); err != nil {

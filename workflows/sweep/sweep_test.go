@@ -18,18 +18,18 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// backend answers the activities of a sweep.
+// backend fakes the activities of a sweep.
 type backend struct {
-	look wire.Sweep
-	fail error
-	// outcomes by name; without one an orphan is deleted.
+	result wire.Sweep
+	fail   error
+	// outcomes overrides the outcome by orphan name. The default is a successful deletion.
 	outcomes map[string]wire.OrphanOutcome
 	failing  map[string]error
 	objects  wire.ObjectSweepResult
 	addons   wire.AddonSweepResult
 
-	looks int
-	tried []string
+	sweeps int
+	tried  []string
 }
 
 func suspect(name string) wire.Suspect {
@@ -53,14 +53,14 @@ func environment() *testsuite.TestWorkflowEnvironment {
 	return env
 }
 
-// register makes w run the activities.
+// register registers the activities with w.
 func (b *backend) register(t *testing.T, w worker.ActivityRegistry) {
 	w.RegisterActivityWithOptions(func(ctx context.Context, in wire.SweepInput) (wire.Sweep, error) {
-		b.looks++
+		b.sweeps++
 		if queue := activity.GetInfo(ctx).TaskQueue; in.Provider != "kvm" || queue != wire.ProviderQueue("kvm") {
-			t.Errorf("a look at %q was queued for %s", in.Provider, queue)
+			t.Errorf("the sweep of %q ran on queue %s", in.Provider, queue)
 		}
-		return b.look, b.fail
+		return b.result, b.fail
 	}, activity.RegisterOptions{Name: wire.ActivitySweep})
 	w.RegisterActivityWithOptions(func(_ context.Context, in wire.OrphanInput) (wire.OrphanOutcome, error) {
 		b.tried = append(b.tried, in.Suspect.Name)
@@ -81,13 +81,13 @@ func (b *backend) register(t *testing.T, w worker.ActivityRegistry) {
 	w.RegisterActivityWithOptions(func(ctx context.Context) (wire.AddonSweepResult, error) {
 		info := activity.GetInfo(ctx)
 		if info.TaskQueue != wire.QueueAddons || info.HeartbeatTimeout == 0 || info.StartToCloseTimeout <= info.HeartbeatTimeout {
-			t.Errorf("it was queued for %s, with %s between its signs of life and %s in all", info.TaskQueue, info.HeartbeatTimeout, info.StartToCloseTimeout)
+			t.Errorf("queue %s, heartbeat timeout %s, start-to-close timeout %s", info.TaskQueue, info.HeartbeatTimeout, info.StartToCloseTimeout)
 		}
 		return b.addons, b.fail
 	}, activity.RegisterOptions{Name: wire.ActivitySweepAddons})
 }
 
-// run runs one sweep after one with the result last, or as the first.
+// run runs one sweep. last is the previous run's result, or nil.
 func (b *backend) run(t *testing.T, last any) (wire.SweepResult, error) {
 	t.Helper()
 	env := environment()
@@ -121,15 +121,15 @@ func TestSweepOfAProvider(t *testing.T) {
 		tried   []string
 	}{
 		"nothing is wrong": {
-			backend: backend{look: wire.Sweep{Instances: 3, Proxies: 3, KillBudget: 5}},
+			backend: backend{result: wire.Sweep{Instances: 3, Proxies: 3, KillBudget: 5}},
 			want:    wire.SweepResult{Sweep: wire.Sweep{Instances: 3, Proxies: 3, KillBudget: 5}},
 		},
-		"a first sight only makes suspects": {
-			backend: backend{look: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}},
+		"a first sweep only records suspects": {
+			backend: backend{result: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}},
 			want:    wire.SweepResult{Sweep: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}},
 		},
-		"a second sight kills, and others stay suspects": {
-			backend: backend{look: wire.Sweep{Suspects: suspects("a", "b"), KillBudget: 5}},
+		"a second sweep deletes confirmed orphans only": {
+			backend: backend{result: wire.Sweep{Suspects: suspects("a", "b"), KillBudget: 5}},
 			last:    after("a"),
 			want: wire.SweepResult{
 				Sweep:   wire.Sweep{Suspects: suspects("b"), KillBudget: 5},
@@ -138,12 +138,12 @@ func TestSweepOfAProvider(t *testing.T) {
 			tried: []string{"a"},
 		},
 		"another incarnation is another instance": {
-			backend: backend{look: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}},
+			backend: backend{result: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}},
 			last:    &wire.SweepResult{Sweep: wire.Sweep{Suspects: []wire.Suspect{{Place: "here", Name: "a", Incarnation: 2, UID: "uid-a"}}}},
 			want:    wire.SweepResult{Sweep: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}},
 		},
 		"the budget bounds the kills, the rest stays suspected": {
-			backend: backend{look: wire.Sweep{Suspects: suspects("a", "b", "c"), KillBudget: 2}},
+			backend: backend{result: wire.Sweep{Suspects: suspects("a", "b", "c"), KillBudget: 2}},
 			last:    after("a", "b", "c"),
 			want: wire.SweepResult{
 				Sweep:   wire.Sweep{Suspects: suspects("c"), KillBudget: 2},
@@ -152,18 +152,18 @@ func TestSweepOfAProvider(t *testing.T) {
 			tried: []string{"a", "b"},
 		},
 		"without a budget orphans are only counted": {
-			backend: backend{look: wire.Sweep{Suspects: suspects("a")}},
+			backend: backend{result: wire.Sweep{Suspects: suspects("a")}},
 			last:    after("a"),
 			want:    wire.SweepResult{Sweep: wire.Sweep{Suspects: suspects("a")}, Orphans: 1},
 		},
-		"a partial look neither makes nor confirms suspects, and keeps the former": {
-			backend: backend{look: wire.Sweep{Partial: true, Suspects: suspects("a", "b"), KillBudget: 5}},
+		"a partial sweep only retains the previous suspects": {
+			backend: backend{result: wire.Sweep{Partial: true, Suspects: suspects("a", "b"), KillBudget: 5}},
 			last:    after("a", "z"),
 			want:    wire.SweepResult{Sweep: wire.Sweep{Partial: true, Suspects: suspects("a", "z"), KillBudget: 5}},
 		},
-		"one that is left alone or fails does not hold up the next": {
+		"a skipped or failed deletion does not block the next": {
 			backend: backend{
-				look:     wire.Sweep{Suspects: suspects("a", "b", "c"), KillBudget: 5},
+				result:   wire.Sweep{Suspects: suspects("a", "b", "c"), KillBudget: 5},
 				outcomes: map[string]wire.OrphanOutcome{"a": {Reason: "its workflow is open"}},
 				failing:  map[string]error{"b": temporal.NewApplicationError(strings.Repeat("x", 4000), wire.FailureTransient)},
 			},
@@ -199,25 +199,25 @@ func TestSweepOfAProvider(t *testing.T) {
 			if diff := cmp.Diff(tt.tried, tt.backend.tried); diff != "" {
 				t.Errorf("tried (-want +got):\n%s", diff)
 			}
-			if tt.backend.looks != 1 {
-				t.Errorf("%d looks", tt.backend.looks)
+			if tt.backend.sweeps != 1 {
+				t.Errorf("%d sweeps", tt.backend.sweeps)
 			}
 		})
 	}
 }
 
 func TestAFailedLookFailsTheRun(t *testing.T) {
-	b := &backend{fail: errors.New("unreachable"), look: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}}
+	b := &backend{fail: errors.New("unreachable"), result: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}}
 	if r, err := b.run(t, after("a")); err == nil {
-		t.Errorf("it completed with %+v, which would replace what the run before left", r)
+		t.Errorf("it completed with %+v, which would replace the previous run's suspects", r)
 	}
-	if b.looks != 1 || len(b.tried) != 0 {
-		t.Errorf("%d looks, tried %v", b.looks, b.tried)
+	if b.sweeps != 1 || len(b.tried) != 0 {
+		t.Errorf("%d sweeps, tried %v", b.sweeps, b.tried)
 	}
 }
 
 func TestSuspectsFromAnotherVersionConfirmNothing(t *testing.T) {
-	b := &backend{look: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}}
+	b := &backend{result: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}}
 	r, err := b.run(t, "not a result of a sweep")
 	if err != nil || r.Orphans != 0 || len(b.tried) != 0 || len(r.Suspects) != 1 {
 		t.Errorf("result = %+v, error %v, tried %v", r, err, b.tried)
@@ -230,7 +230,7 @@ func TestResultsStaySmall(t *testing.T) {
 		for i := range 1000 {
 			all = append(all, wire.Suspect{Place: strings.Repeat("p", long), Name: fmt.Sprintf("proxy-%016d", i), UID: strings.Repeat("u", 36), Incarnation: 1 << 60})
 		}
-		b := &backend{look: wire.Sweep{Suspects: all, KillBudget: 50, Problem: strings.Repeat("x", 1000)}}
+		b := &backend{result: wire.Sweep{Suspects: all, KillBudget: 50, Problem: strings.Repeat("x", 1000)}}
 		r, err := b.run(t, &wire.SweepResult{Sweep: wire.Sweep{Suspects: wire.BoundSuspects(all)[:10]}})
 		if err != nil {
 			t.Fatal(err)

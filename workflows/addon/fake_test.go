@@ -18,52 +18,52 @@ var (
 	now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 )
 
-// outside is the world outside the workflow: one object, its source, and a cluster.
-type outside struct {
+// fake implements the workflow's activities for one Addon, its source and a cluster.
+type fake struct {
 	mu    sync.Mutex
 	claim wire.AddonClaim
-	// content that the source has, and the hooks that a chart of it has.
+	// content and hooks are what the source renders.
 	content string
 	hooks   []wire.AddonHook
-	// live is the content that the cluster has; drifted objects differ from it.
+	// live is the content in the cluster, and drifted counts the objects that differ from it.
 	live    string
 	drifted int
-	// health of what is live, which after so many looks at it is good.
+	// health is that of the live objects. It becomes Healthy after healsAfter polls.
 	health     wire.AddonHealth
 	healsAfter int
-	// blocked, adopts, mass and replace are what a look finds.
+	// blocked, adopts, mass and replace are returned in the preview.
 	blocked, adopts, mass string
 	replace               int32
 
 	calls []string
-	// told are the phases and messages that were published.
-	told     []string
+	// statuses are the published phases and messages.
+	statuses []string
 	history  []wire.AddonSyncEnd
 	hookRuns []wire.AddonHookRun
-	// ran are the runs of hooks, each once: the same run again is the same object.
+	// ran lists the run IDs of the hooks that were executed.
 	ran      []string
 	removed  bool
 	released bool
 	kept     string
-	// fail, if set, is asked before each call of an activity. hook is the outcome of one.
+	// fail, if set, is called before each activity. hook, if set, decides each hook's result.
 	fail func(name string) error
 	hook func(in wire.AddonHookInput) wire.AddonHookResult
-	// slow, if set, is where a hook takes its time.
+	// slow, if set, blocks a hook.
 	slow func(ctx context.Context, name string)
-	// lost is a plan that the set store does not have any more.
+	// lost is a plan that is missing from the set store.
 	lost string
-	// apply may say that the plan is not done.
+	// apply, if set, overrides the result of an apply by returning non-nil.
 	apply func(in wire.AddonApplyInput) *wire.AddonApplied
 }
 
-func newOutside() *outside {
-	return &outside{
+func newFake() *fake {
+	return &fake{
 		claim:   wire.AddonClaim{Generation: 1, Inputs: "in1", HookTimeout: time.Minute},
 		content: "v1", health: wire.AddonHealth{Status: wire.Healthy},
 	}
 }
 
-func (o *outside) do(name string) error {
+func (o *fake) do(name string) error {
 	o.mu.Lock()
 	o.calls = append(o.calls, name)
 	fail := o.fail
@@ -74,15 +74,15 @@ func (o *outside) do(name string) error {
 	return nil
 }
 
-// look is what a preview finds. Its hashes are made of what they stand for.
-func (o *outside) look() wire.AddonPreview {
+// preview builds the preview, with readable strings as hashes.
+func (o *fake) preview() wire.AddonPreview {
 	p := wire.AddonPreview{
 		Revision: "demo-" + o.content, Hash: o.content, Render: "render-" + o.content,
 		Blocked: o.blocked, Adopts: o.adopts, Mass: o.mass, Health: o.health,
 	}
 	st := o.claim.Stored
 	if st.Sync != nil && st.Sync.RollbackTo > 0 {
-		return o.lookAtRollback(st.Rollback)
+		return o.previewRollback(st.Rollback)
 	}
 	p.Held = st.Rollback.SourceHash == o.content
 	p.Lifecycle = o.lifecycle()
@@ -112,7 +112,7 @@ func (o *outside) look() wire.AddonPreview {
 	return p
 }
 
-func (o *outside) lifecycle() string {
+func (o *fake) lifecycle() string {
 	switch st := o.claim.Stored; {
 	case st.Sync != nil && st.Sync.Hash == o.content:
 		return st.Sync.Lifecycle
@@ -124,20 +124,20 @@ func (o *outside) lifecycle() string {
 	return ""
 }
 
-// lookAtRollback previews the return to content v1.
-func (o *outside) lookAtRollback(r wire.AddonRollback) wire.AddonPreview {
+// previewRollback previews the return to content v1.
+func (o *fake) previewRollback(r wire.AddonRollback) wire.AddonPreview {
 	return wire.AddonPreview{
 		Revision: "demo-v1", Hash: "v1", Render: "render-v1", Plan: "stored-rollback", PlanHash: "plan-rollback", Inventory: "before-v1",
 		Writes: 1, Counts: wire.AddonCounts{Update: 1, Unchanged: 3}, Summary: "1 object", Lifecycle: wire.LifecycleRollback, Rollback: r,
 	}
 }
 
-// registry is a worker, or the environment of a test.
+// registry is a worker or a test environment.
 type registry interface {
 	RegisterActivityWithOptions(fn any, options activity.RegisterOptions)
 }
 
-func (o *outside) register(env registry) {
+func (o *fake) register(env registry) {
 	add := func(name string, fn any) {
 		env.RegisterActivityWithOptions(fn, activity.RegisterOptions{Name: name})
 	}
@@ -156,7 +156,7 @@ func (o *outside) register(env registry) {
 		if in.Generation != o.claim.Generation {
 			return wire.AddonPreview{}, failure(wire.FailureSuperseded)
 		}
-		return o.look(), nil
+		return o.preview(), nil
 	})
 	add(wire.ActivityAddonPublish, o.publish)
 	add(wire.ActivityAddonApply, o.applied)
@@ -179,7 +179,7 @@ func (o *outside) register(env registry) {
 			o.health = wire.AddonHealth{Status: wire.Healthy}
 		}
 		if o.health.Status == in.Told.Status {
-			return o.health, failureAgain(wire.FailureNotYet)
+			return o.health, retryableFailure(wire.FailureNotYet)
 		}
 		return o.health, nil
 	})
@@ -210,13 +210,13 @@ func (o *outside) register(env registry) {
 	})
 }
 
-func (o *outside) approve(plan, who string) {
+func (o *fake) approve(plan, who string) {
 	o.claim.Approve, o.claim.Approver = plan, wire.Approver{Name: who}
 	o.claim.Generation++
 	o.claim.Inputs = fmt.Sprintf("in%d", o.claim.Generation)
 }
 
-func (o *outside) publish(_ context.Context, in wire.AddonPublishInput) error {
+func (o *fake) publish(_ context.Context, in wire.AddonPublishInput) error {
 	if err := o.do(wire.ActivityAddonPublish); err != nil {
 		return err
 	}
@@ -228,7 +228,7 @@ func (o *outside) publish(_ context.Context, in wire.AddonPublishInput) error {
 	if in.Status.Sequence != o.claim.Stored.Sequence+1 {
 		return failure(wire.FailureSuperseded)
 	}
-	o.claim.Stored, o.told = in.Status, append(o.told, in.Status.Phase+": "+in.Status.Message)
+	o.claim.Stored, o.statuses = in.Status, append(o.statuses, in.Status.Phase+": "+in.Status.Message)
 	o.hookRuns = append(o.hookRuns, in.Ran...)
 	if in.Ended != nil {
 		o.history = append(o.history, *in.Ended)
@@ -236,7 +236,7 @@ func (o *outside) publish(_ context.Context, in wire.AddonPublishInput) error {
 	return nil
 }
 
-func (o *outside) applied(_ context.Context, in wire.AddonApplyInput) (wire.AddonApplied, error) {
+func (o *fake) applied(_ context.Context, in wire.AddonApplyInput) (wire.AddonApplied, error) {
 	if err := o.do(wire.ActivityAddonApply + "/" + in.Part); err != nil {
 		return wire.AddonApplied{}, err
 	}
@@ -261,7 +261,7 @@ func (o *outside) applied(_ context.Context, in wire.AddonApplyInput) (wire.Addo
 	return wire.AddonApplied{Inventory: "exact-" + o.content, Written: 4, Health: o.health}, nil
 }
 
-func (o *outside) runHook(ctx context.Context, in wire.AddonHookInput) (wire.AddonHookResult, error) {
+func (o *fake) runHook(ctx context.Context, in wire.AddonHookInput) (wire.AddonHookResult, error) {
 	name := fmt.Sprintf("%s/%s/%d", wire.ActivityAddonHook, in.Event, in.Number)
 	if err := o.do(name); err != nil {
 		return wire.AddonHookResult{}, err
@@ -285,7 +285,7 @@ func failure(kind string) error {
 	return temporal.NewApplicationErrorWithOptions("why: "+kind, kind, temporal.ApplicationErrorOptions{NonRetryable: true})
 }
 
-func failureAgain(kind string) error {
+func retryableFailure(kind string) error {
 	return temporal.NewApplicationErrorWithOptions("why: "+kind, kind, temporal.ApplicationErrorOptions{NextRetryDelay: 200 * time.Millisecond})
 }
 

@@ -11,27 +11,27 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// tales have each state of an add-on, and each way in which a step can end.
-var tales = map[string]func(p *player){
+// scenarios cover every add-on phase and every outcome of a step. The keys name the recorded histories.
+var scenarios = map[string]func(p *player){
 	"synced-healed-released": func(p *player) {
 		p.start()
-		p.told(wire.AddonSynced)
-		p.change(func(o *outside) { o.drifted = 2 })
-		p.told(wire.AddonSynced)
-		p.change(func(o *outside) { o.claim.Deleting = true })
+		p.awaitPhase(wire.AddonSynced)
+		p.change(func(o *fake) { o.drifted = 2 })
+		p.awaitPhase(wire.AddonSynced)
+		p.change(func(o *fake) { o.claim.Deleting = true })
 		p.Ended()
 	},
 	"healed-while-the-source-hangs": func(p *player) {
 		drift := func(syncs int) {
 			p.Signal(wire.SignalChanged, wire.AddonDrift{Objects: []string{"ConfigMap a"}})
-			p.sees("the heal", func(o *outside) bool { return len(o.history) == syncs })
+			p.until("the heal", func(o *fake) bool { return len(o.history) == syncs })
 		}
 		p.start()
-		p.told(wire.AddonSynced)
+		p.awaitPhase(wire.AddonSynced)
 		drift(2)
 		hanging, unblocked := make(chan struct{}), make(chan struct{})
 		hang := sync.OnceFunc(func() { close(hanging) })
-		p.change(func(o *outside) {
+		p.change(func(o *fake) {
 			o.fail = func(name string) error {
 				if name != wire.ActivityAddonPreview {
 					return nil
@@ -44,19 +44,19 @@ var tales = map[string]func(p *player){
 		<-hanging
 		drift(3)
 		close(unblocked)
-		p.told(wire.AddonError)
+		p.awaitPhase(wire.AddonError)
 		drift(4)
-		p.told(wire.AddonError)
+		p.awaitPhase(wire.AddonError)
 		// In Error a health poll is always pending, so the workflow would never be idle.
-		p.change(func(o *outside) { o.fail = nil })
-		p.told(wire.AddonSynced)
+		p.change(func(o *fake) { o.fail = nil })
+		p.awaitPhase(wire.AddonSynced)
 	},
 	"hooks": func(p *player) {
 		p.hooks = jobs
 		p.start()
-		p.told(wire.AddonSynced)
-		p.change(func(o *outside) { o.content = "v2" })
-		p.told(wire.AddonSynced)
+		p.awaitPhase(wire.AddonSynced)
+		p.change(func(o *fake) { o.content = "v2" })
+		p.awaitPhase(wire.AddonSynced)
 	},
 	"hook-failed-and-mended": func(p *player) {
 		p.hooks = jobs
@@ -67,9 +67,9 @@ var tales = map[string]func(p *player){
 			return wire.AddonHookResult{}
 		}
 		p.start()
-		p.told(wire.AddonError)
-		p.change(func(o *outside) { o.hook = nil })
-		p.told(wire.AddonSynced)
+		p.awaitPhase(wire.AddonError)
+		p.change(func(o *fake) { o.hook = nil })
+		p.awaitPhase(wire.AddonSynced)
 	},
 	"deletion-during-a-hook": func(p *player) {
 		p.hooks = jobs
@@ -79,21 +79,21 @@ var tales = map[string]func(p *player){
 				return
 			}
 			close(waiting)
-			for ctx.Err() == nil { // a heartbeat hears of the cancellation
+			for ctx.Err() == nil { // cancellation is delivered through heartbeats
 				activity.RecordHeartbeat(ctx)
 				time.Sleep(50 * time.Millisecond)
 			}
 		}
 		p.start()
 		<-waiting
-		p.change(func(o *outside) { o.claim.Deleting = true })
+		p.change(func(o *fake) { o.claim.Deleting = true })
 		p.Ended()
 	},
 	"reviewed-by-hash-update-and-signal": func(p *player) {
 		p.claim.ManualSync = true
 		p.start()
-		p.told(wire.AddonOutOfSync)
-		p.Idle() // who asks earlier may not have seen it
+		p.awaitPhase(wire.AddonOutOfSync)
+		p.Idle() // an earlier request would refer to the previous status
 		handle, err := p.Client.UpdateWorkflow(p.T.Context(), client.UpdateWorkflowOptions{
 			WorkflowID: p.Name, UpdateName: wire.UpdateSync, Args: []any{wire.SyncInput{Who: "ann"}}, WaitForStage: client.WorkflowUpdateStageCompleted,
 		})
@@ -104,12 +104,12 @@ var tales = map[string]func(p *player){
 			p.T.Fatal(err)
 		}
 		p.Signal(wire.SignalChanged, nil)
-		p.told(wire.AddonSynced)
-		p.change(func(o *outside) { o.content = "v2" })
-		p.told(wire.AddonOutOfSync)
+		p.awaitPhase(wire.AddonSynced)
+		p.change(func(o *fake) { o.content = "v2" })
+		p.awaitPhase(wire.AddonOutOfSync)
 		p.Idle()
 		p.Signal(wire.SignalSync, wire.SyncInput{Who: "bob"})
-		p.told(wire.AddonSynced)
+		p.awaitPhase(wire.AddonSynced)
 	},
 	"moved": func(p *player) {
 		p.apply = func(wire.AddonApplyInput) *wire.AddonApplied {
@@ -117,72 +117,72 @@ var tales = map[string]func(p *player){
 			return &wire.AddonApplied{Moved: "ConfigMap a has other values"}
 		}
 		p.start()
-		p.told(wire.AddonSynced)
+		p.awaitPhase(wire.AddonSynced)
 	},
 	"gates": func(p *player) {
 		p.blocked = "it belongs to x"
 		p.claim.Waits = "waits for c"
 		p.start()
-		p.told(wire.AddonPending)
-		p.change(func(o *outside) { o.claim.Waits = "" })
-		p.told(wire.AddonBlocked)
-		p.change(func(o *outside) { o.blocked, o.adopts = "", "changes y" })
-		p.told(wire.AddonBlocked)
-		p.change(func(o *outside) { o.claim.Problem = "a circle" })
-		p.told(wire.AddonError)
-		p.change(func(o *outside) { o.claim.Problem, o.claim.Suspended = "", true })
-		p.told(wire.AddonSuspended)
-		p.change(func(o *outside) { o.claim.Suspended, o.adopts = false, "" })
-		p.told(wire.AddonSynced)
+		p.awaitPhase(wire.AddonPending)
+		p.change(func(o *fake) { o.claim.Waits = "" })
+		p.awaitPhase(wire.AddonBlocked)
+		p.change(func(o *fake) { o.blocked, o.adopts = "", "changes y" })
+		p.awaitPhase(wire.AddonBlocked)
+		p.change(func(o *fake) { o.claim.Problem = "a circle" })
+		p.awaitPhase(wire.AddonError)
+		p.change(func(o *fake) { o.claim.Problem, o.claim.Suspended = "", true })
+		p.awaitPhase(wire.AddonSuspended)
+		p.change(func(o *fake) { o.claim.Suspended, o.adopts = false, "" })
+		p.awaitPhase(wire.AddonSynced)
 	},
 	"source-gone-and-back": func(p *player) {
 		p.fail = failing(wire.ActivityAddonPreview, wire.FailurePermanent)
 		p.start()
-		p.told(wire.AddonError)
-		p.change(func(o *outside) { o.fail = nil })
-		p.told(wire.AddonSynced)
+		p.awaitPhase(wire.AddonError)
+		p.change(func(o *fake) { o.fail = nil })
+		p.awaitPhase(wire.AddonSynced)
 	},
 	"failed-and-source-moved": func(p *player) {
 		p.apply = func(wire.AddonApplyInput) *wire.AddonApplied { return &wire.AddonApplied{Failed: "a webhook refuses"} }
 		p.start()
-		p.told(wire.AddonError)
-		p.sees("the health watch, which runs until the next retry", func(o *outside) bool { return o.healsAfter < 0 })
+		p.awaitPhase(wire.AddonError)
+		p.until("the health watch, which runs until the next retry", func(o *fake) bool { return o.healsAfter < 0 })
 		p.mu.Lock()
 		p.apply, p.content = nil, "v2"
 		p.mu.Unlock()
 		p.Signal(wire.SignalMoved, nil)
-		p.told(wire.AddonSynced)
+		p.awaitPhase(wire.AddonSynced)
 	},
 	"unhealthy-and-healthy": func(p *player) {
 		p.health, p.healsAfter = wire.AddonHealth{Status: "Progressing", Message: "0 of 1"}, 3
 		p.start()
-		p.told(wire.AddonSynced)
-		p.sees("health", func(o *outside) bool { return o.claim.Stored.Health.Status == wire.Healthy })
+		p.awaitPhase(wire.AddonSynced)
+		p.until("health", func(o *fake) bool { return o.claim.Stored.Health.Status == wire.Healthy })
 	},
 	"unhealthy-upgrade-rolled-back": func(p *player) {
 		p.claim.RollbackAfter, p.claim.LastHealthy = time.Minute, 1
 		p.start()
-		p.told(wire.AddonSynced)
-		p.change(func(o *outside) {
+		p.awaitPhase(wire.AddonSynced)
+		p.change(func(o *fake) {
 			o.content, o.health = "v2", wire.AddonHealth{Status: "Progressing", Message: "0 of 1"}
 		})
-		p.sees("the rollback, and the plan that waits after it", func(o *outside) bool {
+		p.until("the rollback, and the plan that waits after it", func(o *fake) bool {
 			st := o.claim.Stored
 			return o.live == "v1" && st.Phase == wire.AddonOutOfSync && st.Rollback.Automatic && st.PlanHash != ""
 		})
-		p.change(func(o *outside) { o.content = "v3" })
-		p.told(wire.AddonSynced)
+		p.change(func(o *fake) { o.content = "v3" })
+		p.awaitPhase(wire.AddonSynced)
 	},
 	"ejected": func(p *player) {
 		p.start()
-		p.told(wire.AddonSynced)
-		p.change(func(o *outside) { o.claim.Deleting, o.claim.Eject = true, true })
+		p.awaitPhase(wire.AddonSynced)
+		p.change(func(o *fake) { o.claim.Deleting, o.claim.Eject = true, true })
 		p.Ended()
 	},
 	"uninstalled": func(p *player) {
 		p.start()
-		p.told(wire.AddonSynced)
-		p.change(func(o *outside) {
+		p.awaitPhase(wire.AddonSynced)
+		p.change(func(o *fake) {
 			o.claim.Deleting, o.claim.Uninstall = true, true
 			o.claim.Hooks = []wire.AddonHook{{Event: "pre-delete", Kind: "Job", Name: "safe", Works: true}, {Event: "post-delete", Kind: "Job", Name: "bye", Works: true}}
 		})
@@ -190,14 +190,14 @@ var tales = map[string]func(p *player){
 	},
 	"uninstall-stopped-and-called-off": func(p *player) {
 		p.start()
-		p.told(wire.AddonSynced)
+		p.awaitPhase(wire.AddonSynced)
 		p.hook = func(wire.AddonHookInput) wire.AddonHookResult { return wire.AddonHookResult{Failed: "in use"} }
-		p.change(func(o *outside) {
+		p.change(func(o *fake) {
 			o.claim.Deleting, o.claim.Uninstall = true, true
 			o.claim.Hooks = []wire.AddonHook{{Event: "pre-delete", Kind: "Job", Name: "safe", Works: true}}
 		})
-		p.told(wire.AddonError)
-		p.change(func(o *outside) { o.claim.Uninstall = false })
+		p.awaitPhase(wire.AddonError)
+		p.change(func(o *fake) { o.claim.Uninstall = false })
 		p.Ended()
 	},
 }

@@ -11,37 +11,37 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// outside is the world outside the workflow: one object and one provider.
-type outside struct {
+// fake implements the workflow's activities for one Proxy and its provider.
+type fake struct {
 	mu       sync.Mutex
 	claim    wire.Claim
 	released bool
-	left     []wire.Abandoned // when it was released
+	left     []wire.Abandoned // set on release
 	instance *wire.Instance
 	calls    []string
-	// phases that were published: some last for a moment.
+	// phases lists every published phase, including brief ones.
 	phases []string
-	// hosts that new instances get, one after the other; 127.64.0.1 without.
+	// hosts are the addresses of successive instances. The default is 127.64.0.1.
 	hosts []string
-	// bans that the api counts.
+	// bans is the API's count of ban reports.
 	bans int
 	// busy denies replacement turns.
 	busy bool
-	// inputs of the provider calls, by activity.
+	// inputs holds the inputs of the provider calls, by activity.
 	inputs map[string][]wire.InstanceInput
 	// booting keeps new instances without an address.
 	booting bool
 	// retains makes the provider a Retainer.
 	retains bool
-	// fail, if set, is asked before each call of an activity.
+	// fail, if set, is called before each activity.
 	fail func(activity string) error
 }
 
-func newOutside() *outside {
-	return &outside{claim: aProxy().claim, inputs: map[string][]wire.InstanceInput{}}
+func newFake() *fake {
+	return &fake{claim: aProxy().claim, inputs: map[string][]wire.InstanceInput{}}
 }
 
-func (o *outside) do(name string) error {
+func (o *fake) do(name string) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	o.calls = append(o.calls, name)
@@ -51,12 +51,12 @@ func (o *outside) do(name string) error {
 	return nil
 }
 
-// registry is a worker, or the environment of a test.
+// registry is a worker or a test environment.
 type registry interface {
 	RegisterActivityWithOptions(fn any, options activity.RegisterOptions)
 }
 
-func (o *outside) register(env registry) {
+func (o *fake) register(env registry) {
 	add := func(name string, fn any) {
 		env.RegisterActivityWithOptions(fn, activity.RegisterOptions{Name: name})
 	}
@@ -126,7 +126,7 @@ func (o *outside) register(env registry) {
 			return effect(in), nil
 		})
 	}
-	look := func(wire.InstanceInput) wire.Instance {
+	get := func(wire.InstanceInput) wire.Instance {
 		if o.instance == nil {
 			return wire.Instance{State: wire.StateGone, Attempt: 1, Retains: o.retains}
 		}
@@ -143,11 +143,11 @@ func (o *outside) register(env registry) {
 		}
 		return *o.instance
 	})
-	call(wire.ActivityPrepare, look)
-	call(wire.ActivityGet, look)
-	call(wire.ActivitySettle, look)
-	call(wire.ActivityVanished, look)
-	call(wire.ActivityDisown, look)
+	call(wire.ActivityPrepare, get)
+	call(wire.ActivityGet, get)
+	call(wire.ActivitySettle, get)
+	call(wire.ActivityVanished, get)
+	call(wire.ActivityDisown, get)
 	call(wire.ActivityDelete, func(wire.InstanceInput) wire.Instance {
 		o.instance = nil
 		return wire.Instance{Attempt: 1}
