@@ -52,7 +52,7 @@ func parseLine(line string) (item, error) {
 	for _, separator := range ",;|\t" {
 		if cells := splitCells(line, separator); len(cells) > 1 {
 			// If the whole line is an entry, a separator is part of its login, unless it sets off a protocol.
-			if row, found, rowErr := parseCells(cells); found && (err != nil || rowErr == nil && row.Scheme != e.Scheme) {
+			if row, found, rowErr := parseCells(cells); found && (err != nil || rowErr == nil && row.Scheme != "" && row.Scheme != e.Scheme) {
 				return row, suggestFormat(rowErr, cells, row.Host)
 			}
 		}
