@@ -10,28 +10,28 @@ import (
 
 // Classes of errors.
 var (
-	// ErrPermanent: only a change of the source, its credentials or the server can help.
+	// ErrPermanent means that a retry cannot succeed until the source, its credentials or the server changes.
 	ErrPermanent = errors.New("permanent failure")
-	// ErrTemporary: a later retry may help.
+	// ErrTemporary means that a retry may succeed.
 	ErrTemporary = errors.New("temporary failure")
 )
 
-// classed adds a class to an error without changing its message.
-type classed struct {
+// classifiedError adds a class to an error without changing its message.
+type classifiedError struct {
 	class error
 	error
 }
 
-func (c classed) Unwrap() []error { return []error{c.class, c.error} }
+func (c classifiedError) Unwrap() []error { return []error{c.class, c.error} }
 
 // Permanent is fmt.Errorf with the class ErrPermanent.
 func Permanent(format string, args ...any) error {
-	return classed{ErrPermanent, fmt.Errorf(format, args...)}
+	return classifiedError{ErrPermanent, fmt.Errorf(format, args...)}
 }
 
 // Temporary is fmt.Errorf with the class ErrTemporary.
 func Temporary(format string, args ...any) error {
-	return classed{ErrTemporary, fmt.Errorf(format, args...)}
+	return classifiedError{ErrTemporary, fmt.Errorf(format, args...)}
 }
 
 // HasClass reports whether err is classified as permanent or temporary.
@@ -46,7 +46,7 @@ func IsTrouble(status int) bool {
 
 // TooLargeError reports that content exceeds a size limit. It is permanent.
 type TooLargeError struct {
-	// Limit in bytes.
+	// Limit is in bytes.
 	Limit int64
 }
 

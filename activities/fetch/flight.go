@@ -9,10 +9,10 @@ import (
 // Flights coalesces concurrent calls with the same key. Unlike singleflight, it cancels a call when
 // its last waiter leaves.
 type Flights[K comparable, V any] struct {
-	mu       sync.Mutex
-	open     map[K]*flight[V]
-	waiting  int
-	underway sync.WaitGroup
+	mu      sync.Mutex
+	open    map[K]*flight[V]
+	waiting int
+	running sync.WaitGroup
 }
 
 type flight[V any] struct {
@@ -26,7 +26,7 @@ type flight[V any] struct {
 // Join runs get with the timeout total, or waits for the call already running under key. A panic in
 // get is returned as an error.
 func (f *Flights[K, V]) Join(ctx context.Context, key K, total time.Duration, get func(context.Context) (V, error)) (V, error) {
-	shared := f.board(ctx, key, total, get)
+	shared := f.startOrJoin(ctx, key, total, get)
 	defer f.leave(key, shared)
 	select {
 	case <-shared.done:
@@ -38,7 +38,7 @@ func (f *Flights[K, V]) Join(ctx context.Context, key K, total time.Duration, ge
 }
 
 // Wait blocks until all calls have returned. It must not run concurrently with Join.
-func (f *Flights[K, V]) Wait() { f.underway.Wait() }
+func (f *Flights[K, V]) Wait() { f.running.Wait() }
 
 // Waiting returns the number of callers blocked in Join.
 func (f *Flights[K, V]) Waiting() int {
@@ -47,7 +47,7 @@ func (f *Flights[K, V]) Waiting() int {
 	return f.waiting
 }
 
-func (f *Flights[K, V]) board(ctx context.Context, key K, total time.Duration, get func(context.Context) (V, error)) *flight[V] {
+func (f *Flights[K, V]) startOrJoin(ctx context.Context, key K, total time.Duration, get func(context.Context) (V, error)) *flight[V] {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.waiting++
@@ -62,16 +62,16 @@ func (f *Flights[K, V]) board(ctx context.Context, key K, total time.Duration, g
 	}
 	f.open[key] = shared
 	shared.err = Permanent("the request exited without a result")
-	f.underway.Go(func() {
+	f.running.Go(func() {
 		defer cancel()
-		defer f.land(key, shared)
-		shared.value, shared.err = safely(ctx, get)
+		defer f.finish(key, shared)
+		shared.value, shared.err = callRecovering(ctx, get)
 	})
 	return shared
 }
 
-// safely recovers from a panic, so that a malformed response cannot crash the process.
-func safely[V any](ctx context.Context, get func(context.Context) (V, error)) (value V, err error) {
+// callRecovering recovers from a panic, so that a malformed response cannot crash the process.
+func callRecovering[V any](ctx context.Context, get func(context.Context) (V, error)) (value V, err error) {
 	defer func() {
 		if broken := recover(); broken != nil {
 			err = Permanent("panic while reading the response: %v", broken)
@@ -80,8 +80,8 @@ func safely[V any](ctx context.Context, get func(context.Context) (V, error)) (v
 	return get(ctx)
 }
 
-// land publishes the result. Later callers start a new call.
-func (f *Flights[K, V]) land(key K, shared *flight[V]) {
+// finish publishes the result. Later callers start a new call.
+func (f *Flights[K, V]) finish(key K, shared *flight[V]) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.open[key] == shared {

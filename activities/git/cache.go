@@ -42,8 +42,8 @@ type slot struct {
 }
 
 // fetched returns the files of a commit, and fetches the objects that the cache lacks.
-func (r *Reader) fetched(ctx context.Context, at place, want request, c *Credentials) (*tree, error) {
-	if err := r.begin(); err != nil {
+func (r *Reader) fetched(ctx context.Context, at location, want request, c *Credentials) (*tree, error) {
+	if err := r.cleanOnce(); err != nil {
 		return nil, err
 	}
 	key := r.cacheKey(at)
@@ -59,17 +59,17 @@ func (r *Reader) fetched(ctx context.Context, at place, want request, c *Credent
 	})
 }
 
-// begin removes what an earlier process left and this one cannot use.
-func (r *Reader) begin() error {
+// cleanOnce removes what an earlier process left and this one cannot use.
+func (r *Reader) cleanOnce() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.tidy {
+	if r.cleaned {
 		return nil
 	}
 	if err := os.MkdirAll(r.Dir, 0o700); err != nil {
 		return fetch.Temporary("create the git cache: %w", err)
 	}
-	entries, err := r.room().List()
+	entries, err := r.cacheDir().List()
 	if err != nil {
 		return fetch.Temporary("list the git cache: %w", err)
 	}
@@ -81,14 +81,14 @@ func (r *Reader) begin() error {
 			return fetch.Temporary("remove a stale git cache entry: %w", err)
 		}
 	}
-	r.tidy = true
+	r.cleaned = true
 	return nil
 }
 
 // cacheKey covers the credentials, so that a caller cannot read what only another caller's
 // credentials could fetch, and is keyed so that it leaks nothing. A GitHub App's token is not part
 // of it, because it changes every hour.
-func (r *Reader) cacheKey(at place) string {
+func (r *Reader) cacheKey(at location) string {
 	url, a := at.url.String(), at.access
 	if a == (Access{}) {
 		sum := sha256.Sum256([]byte(url))
@@ -124,17 +124,17 @@ func (r *Reader) hold(c *clone) (release func()) {
 }
 
 // checkout returns a commit of a held clone, which stays held while the result is reachable.
-func (r *Reader) checkout(c *clone, at place, want request) (*tree, error) {
+func (r *Reader) checkout(c *clone, at location, want request) (*tree, error) {
 	files, err := r.filesOf(c.objects, at, want.commit.String())
 	if err != nil {
 		return nil, err
 	}
 	runtime.AddCleanup(files, func(release func()) { release() }, r.hold(c))
-	return files, r.room().Use(filepath.Base(c.dir))
+	return files, r.cacheDir().Use(filepath.Base(c.dir))
 }
 
 // update extends the repository's clone, or replaces it.
-func (r *Reader) update(ctx context.Context, at place, want request, c *Credentials) (*tree, error) {
+func (r *Reader) update(ctx context.Context, at location, want request, c *Credentials) (*tree, error) {
 	key := r.cacheKey(at)
 	s := r.slot(key)
 	select {
@@ -182,7 +182,7 @@ func (r *Reader) usable(s *slot, key string) (c *clone, release func()) {
 
 // stored returns the most recently used clone that an earlier process left, or nil.
 func (r *Reader) stored(key string) *clone {
-	room := r.room()
+	room := r.cacheDir()
 	room.Owns = func(name string) bool { return strings.HasPrefix(name, key) && cloneName.MatchString(name) }
 	entries, _ := room.List() // without a list, the repository is fetched again
 	for _, e := range slices.Backward(entries) {
@@ -204,7 +204,7 @@ func (r *Reader) emptyClone(key string) *clone {
 }
 
 // extend fetches what base lacks, and stores the result in the slot.
-func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at place, want request, c *Credentials) (*tree, error) {
+func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at location, want request, c *Credentials) (*tree, error) {
 	defer r.hold(base)()
 	incoming, err := os.MkdirTemp(r.Dir, fetch.Unfinished)
 	if err != nil {
@@ -234,7 +234,7 @@ func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at place, wan
 func (r *Reader) evict() error {
 	r.mu.Lock() // no clone becomes held meanwhile
 	defer r.mu.Unlock()
-	err := r.room().Make(func(name string) bool { return r.held[name] > 0 })
+	err := r.cacheDir().Make(func(name string) bool { return r.held[name] > 0 })
 	maps.DeleteFunc(r.slots, func(_ string, s *slot) bool {
 		c := s.clone.Load()
 		if c == nil || len(s.fetching) > 0 {
@@ -246,7 +246,7 @@ func (r *Reader) evict() error {
 	return err
 }
 
-func (r *Reader) room() fetch.Room {
+func (r *Reader) cacheDir() fetch.Room {
 	return fetch.Room{Dir: r.Dir, Max: r.MaxKept, Now: r.Now, Owns: cloneName.MatchString}
 }
 

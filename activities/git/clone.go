@@ -53,7 +53,7 @@ func openClone(dir string) (*clone, error) {
 		return nil, errors.New("a pack or its index is missing")
 	}
 	for _, f := range c.files {
-		if err := checkSum(filepath.Join(dir, packs, f.Name())); err != nil {
+		if err := checkSum(filepath.Join(dir, packDir, f.Name())); err != nil {
 			return nil, err
 		}
 	}
@@ -64,7 +64,7 @@ func openClone(dir string) (*clone, error) {
 func (c *clone) with(incoming string, answered request) (*clone, error) {
 	next := &clone{dir: c.dir, objects: newObjects(c.dir), commits: map[plumbing.Hash]commitNode{}, answered: answered}
 	maps.Copy(next.commits, c.commits)
-	from, to := filepath.Join(incoming, packs), filepath.Join(c.dir, packs)
+	from, to := filepath.Join(incoming, packDir), filepath.Join(c.dir, packDir)
 	entries, err := os.ReadDir(from)
 	if err := errors.Join(err, next.readCommits(incoming), os.MkdirAll(to, 0o700)); err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func (c *clone) with(incoming string, answered request) (*clone, error) {
 }
 
 func (c *clone) listFiles() error {
-	entries, err := os.ReadDir(filepath.Join(c.dir, packs))
+	entries, err := os.ReadDir(filepath.Join(c.dir, packDir))
 	for _, e := range entries {
 		info, err := e.Info()
 		if err != nil {
@@ -131,7 +131,7 @@ func (c *clone) has(want request) bool {
 // intact reports whether no file has changed or disappeared, and no read has failed.
 func (c *clone) intact() bool {
 	return !c.objects.damaged.Load() && !slices.ContainsFunc(c.files, func(was fs.FileInfo) bool {
-		is, err := os.Stat(filepath.Join(c.dir, packs, was.Name()))
+		is, err := os.Stat(filepath.Join(c.dir, packDir, was.Name()))
 		return err != nil || is.Size() != was.Size() || !is.ModTime().Equal(was.ModTime())
 	})
 }

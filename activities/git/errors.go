@@ -13,8 +13,8 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// Classes of errors. Each error of a Reader has one of them, but for those of the caller's
-// own context and of the files of a commit.
+// Every error of a Reader has one of these classes, except errors of the caller's context and errors from
+// reading the files of a commit.
 var (
 	ErrPermanent = fetch.ErrPermanent
 	ErrTemporary = fetch.ErrTemporary
@@ -30,15 +30,15 @@ func (e *NotFoundError) Error() string { return "repository " + e.Repo + " has n
 
 func (e *NotFoundError) Unwrap() error { return fetch.ErrPermanent }
 
-// TooLargeError tells that a commit has more than a Reader reads.
+// TooLargeError reports that a commit exceeds one of the Reader's size limits.
 type TooLargeError = fetch.TooLargeError
 
-// IsDenied says whether the server wants credentials, or others.
+// IsDenied reports whether the server requires credentials or rejected them.
 func IsDenied(err error) bool {
 	return errors.Is(err, transport.ErrAuthenticationRequired) || errors.Is(err, transport.ErrAuthorizationFailed)
 }
 
-// remedies are for errors that no retry helps against.
+// remedies lists the permanent errors with advice for the user.
 var remedies = []struct {
 	of   error
 	help string
@@ -50,18 +50,18 @@ var remedies = []struct {
 	{gogit.ErrRepositoryNotExists, "check its path"},
 }
 
-// classify gives an error of go-git a class, and takes URLs out of it, which may have secrets.
+// classify marks a go-git error as permanent or temporary, and removes URLs, which may contain secrets.
 func classify(err error) error {
 	var unexpected *plumbing.UnexpectedError
 	if errors.As(err, &unexpected) {
-		err = unexpected.Err // what it is about cannot be unwrapped
+		err = unexpected.Err // UnexpectedError has no Unwrap method
 	}
 	if err = fetch.Bare(err); err == nil || fetch.HasClass(err) {
 		return err
 	}
 	for _, r := range remedies {
 		if errors.Is(err, r.of) {
-			return fetch.Permanent("%w: %s", r.of, r.help) // what the server said besides is its own
+			return fetch.Permanent("%w: %s", r.of, r.help) // omits the response body, which is untrusted
 		}
 	}
 	if status := statusOf(err); status != 0 {
@@ -77,11 +77,11 @@ func classify(err error) error {
 	return fetch.Temporary("%w", err)
 }
 
-// statusOf is the status of an answer that go-git did not expect, or 0.
+// statusOf returns the HTTP status of a response that go-git did not expect, or 0.
 func statusOf(err error) int {
-	var answer *githttp.Err
-	if errors.As(err, &answer) {
-		return answer.StatusCode()
+	var response *githttp.Err
+	if errors.As(err, &response) {
+		return response.StatusCode()
 	}
 	return 0
 }

@@ -48,15 +48,15 @@ type Reader struct {
 	flights  fetch.Flights[string, *tree]
 	listings fetch.Flights[string, listing]
 
-	mu    sync.Mutex
-	last  map[string]listing
-	slots map[string]*slot
-	held  map[string]int
-	apps  map[Access]*ghinstallation.Transport
-	tidy  bool
+	mu      sync.Mutex
+	last    map[string]listing
+	slots   map[string]*slot
+	held    map[string]int
+	apps    map[Access]*ghinstallation.Transport
+	cleaned bool
 }
 
-// Credentials of a repository: of a user, or a token alone. They are sent to its host only.
+// Credentials are a user name and password, or a token. They are sent only to the repository's host.
 type Credentials = fetch.Credentials
 
 var (
@@ -84,7 +84,7 @@ func (r *Reader) Files(ctx context.Context, repo, commit string, c *Credentials)
 	return p.Files(ctx, commit)
 }
 
-func (r *Reader) local(at place, commit string) (*tree, error) {
+func (r *Reader) local(at location, commit string) (*tree, error) {
 	store, err := localStore(at.path)
 	if err != nil {
 		return nil, fmt.Errorf("open repository %s: %w", at, classify(err))
@@ -92,8 +92,8 @@ func (r *Reader) local(at place, commit string) (*tree, error) {
 	return r.filesOf(store, at, commit)
 }
 
-// filesOf finds a commit in a repository.
-func (r *Reader) filesOf(store storer.EncodedObjectStorer, at place, commit string) (*tree, error) {
+// filesOf returns the files of a commit in store.
+func (r *Reader) filesOf(store storer.EncodedObjectStorer, at location, commit string) (*tree, error) {
 	found, err := object.GetCommit(store, plumbing.NewHash(commit))
 	if err != nil {
 		return nil, &NotFoundError{Repo: at.String(), What: "commit " + commit}

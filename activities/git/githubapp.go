@@ -118,7 +118,7 @@ func findInstallation(ctx context.Context, asApp *ghinstallation.AppsTransport, 
 		return 0, fetch.Permanent("find the GitHub App installation: %s; check the app ID and private key", resp.Status)
 	}
 	var found struct{ ID int64 }
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxRefusal)).Decode(&found); err != nil {
+	if err := json.NewDecoder(io.LimitReader(resp.Body, maxErrorBody)).Decode(&found); err != nil {
 		return 0, fetch.Temporary("find the GitHub App installation: %w", err)
 	}
 	return found.ID, nil

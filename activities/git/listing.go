@@ -36,7 +36,7 @@ func (l listing) resolve(name string) Resolved {
 }
 
 // find resolves a name. One that the cached listing lacks may have been pushed since.
-func (r *Reader) find(ctx context.Context, at place, name string, c *Credentials) (Resolved, error) {
+func (r *Reader) find(ctx context.Context, at location, name string, c *Credentials) (Resolved, error) {
 	if at.url == nil {
 		names, err := localNames(at.path)
 		return listing{names: names}.resolve(name), classify(err)
@@ -52,7 +52,7 @@ func (r *Reader) find(ctx context.Context, at place, name string, c *Credentials
 }
 
 // list returns a listing that was requested no earlier than since.
-func (r *Reader) list(ctx context.Context, at place, c *Credentials, since time.Time) (listing, error) {
+func (r *Reader) list(ctx context.Context, at location, c *Credentials, since time.Time) (listing, error) {
 	key := r.cacheKey(at)
 	for {
 		l, err := r.listings.Join(ctx, key, r.Total, func(ctx context.Context) (listing, error) {

@@ -23,13 +23,13 @@ import (
 )
 
 const (
-	// packs is where a repository has them.
-	packs = "objects/pack"
-	// largeObject is the size from which on files are not read into memory, in bytes.
+	// packDir is the directory of a repository's packs.
+	packDir = "objects/pack"
+	// largeObject is the size in bytes above which go-git streams an object instead of loading it.
 	largeObject = 1 << 20
-	// maxObjects of a pack bounds what is known of them, which is in memory.
+	// maxObjects bounds the objects in a pack, because their index is held in memory.
 	maxObjects = 1 << 20
-	// maxInflation bounds how many times MaxPack all objects of a pack have together.
+	// maxInflation bounds the total unpacked size of a pack, as a multiple of MaxPack.
 	maxInflation = 64
 )
 
@@ -38,7 +38,7 @@ func store(dir string) *filesystem.Storage {
 		filesystem.Options{LargeObjectThreshold: largeObject})
 }
 
-// localStore opens the repository at a path, whose .git may be elsewhere.
+// localStore opens the object store of a local repository, whose .git directory may be elsewhere.
 func localStore(path string) (*filesystem.Storage, error) {
 	repo, err := openLocal(path)
 	if err != nil {
@@ -62,7 +62,7 @@ type packContents struct {
 // receivePack writes a self-contained pack and its index into an empty directory. It writes nothing
 // for a pack without objects.
 func (r *Reader) receivePack(ctx context.Context, dir string, base *clone, from io.Reader) (err error) {
-	dir = filepath.Join(dir, packs)
+	dir = filepath.Join(dir, packDir)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return fetch.Temporary("create a git cache entry: %w", err)
 	}
@@ -82,7 +82,7 @@ func (r *Reader) receivePack(ctx context.Context, dir string, base *clone, from 
 	if received == 0 {
 		return os.Remove(pack.Name())
 	}
-	if err := base.thicken(pack, &contents); err != nil {
+	if err := base.fixThinPack(pack, &contents); err != nil {
 		return fmt.Errorf("complete the thin pack: %w", err)
 	}
 	name, distinct, err := index(dir, pack)
@@ -112,16 +112,16 @@ func checkSum(path string) error {
 	if err != nil {
 		return fetch.Temporary("read a pack: %w", err)
 	}
-	defer func() { _ = file.Close() }() // it was only read
+	defer func() { _ = file.Close() }() // the file is read-only
 	info, err := file.Stat()
 	if err != nil {
 		return fetch.Temporary("read a pack: %w", err)
 	}
-	sum, said := hash.New(crypto.SHA1), make([]byte, hash.Size)
+	sum, stored := hash.New(crypto.SHA1), make([]byte, hash.Size)
 	if _, err := io.CopyN(sum, file, max(0, info.Size()-hash.Size)); err != nil {
 		return fetch.Temporary("read a pack: %w", err)
 	}
-	if _, err := io.ReadFull(file, said); err != nil || string(said) != string(sum.Sum(nil)) {
+	if _, err := io.ReadFull(file, stored); err != nil || string(stored) != string(sum.Sum(nil)) {
 		return fetch.Temporary("the pack is truncated or corrupt")
 	}
 	return nil
@@ -166,14 +166,14 @@ func (r *Reader) inflatedSize(scanner *packfile.Scanner, header *packfile.Object
 	if header.Length > r.MaxFile {
 		return 0, tooLarge
 	}
-	var begin beginning
+	var begin deltaHeader
 	if _, _, err := scanner.NextObject(&begin); err != nil {
 		return 0, err
 	}
 	if !header.Type.IsDelta() {
 		return header.Length, nil
 	}
-	// A delta begins with the size of what it is applied to, and of what that makes.
+	// A delta begins with the size of its base and the size of its result.
 	_, n := binary.Uvarint(begin)
 	if n <= 0 {
 		return 0, packfile.ErrInvalidDelta
@@ -188,10 +188,10 @@ func (r *Reader) inflatedSize(scanner *packfile.Scanner, header *packfile.Object
 	return int64(size), nil // #nosec G115 -- it is small
 }
 
-// beginning keeps the first bytes that are written to it.
-type beginning []byte
+// deltaHeader retains the first bytes written to it, enough for two varints.
+type deltaHeader []byte
 
-func (b *beginning) Write(p []byte) (int, error) {
+func (b *deltaHeader) Write(p []byte) (int, error) {
 	n := min(len(p), max(0, 2*binary.MaxVarintLen64-len(*b)))
 	*b = append(*b, p[:n]...)
 	return len(p), nil

@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-func (r *Reader) remoteNames(ctx context.Context, at place, c *Credentials) (map[string]string, error) {
+func (r *Reader) remoteNames(ctx context.Context, at location, c *Credentials) (map[string]string, error) {
 	s, err := r.connect(ctx, at, c, transport.UploadPackServiceName)
 	if err != nil {
 		return nil, err
@@ -53,7 +53,7 @@ func localNames(path string) (map[string]string, error) {
 	names := map[string]string{}
 	err = all.ForEach(func(ref *plumbing.Reference) error {
 		at, err := repo.Reference(ref.Name(), true)
-		if errors.Is(err, plumbing.ErrReferenceNotFound) { // it is at nothing yet
+		if errors.Is(err, plumbing.ErrReferenceNotFound) { // such as HEAD on an unborn branch
 			return nil
 		}
 		if err != nil {
@@ -68,7 +68,7 @@ func localNames(path string) (map[string]string, error) {
 	return names, err
 }
 
-// peeled is the commit that a reference or a tag is of; empty if it is of something else.
+// peeled follows annotated tags to a commit. It returns "" if they point to another kind of object.
 func peeled(repo *gogit.Repository, hash plumbing.Hash) (string, error) {
 	for {
 		tag, err := repo.TagObject(hash)
@@ -88,7 +88,7 @@ func peeled(repo *gogit.Repository, hash plumbing.Hash) (string, error) {
 	}
 }
 
-// openLocal opens the repository at a path, which may be a working tree of another one.
+// openLocal opens a local repository, which may be a linked working tree.
 func openLocal(path string) (*gogit.Repository, error) {
 	return gogit.PlainOpenWithOptions(path, &gogit.PlainOpenOptions{EnableDotGitCommonDir: true})
 }
@@ -99,7 +99,7 @@ type negotiationError struct{ error }
 func (e negotiationError) Unwrap() error { return e.error }
 
 // fetchInto writes a pack with the objects that base lacks into an empty directory.
-func (r *Reader) fetchInto(ctx context.Context, dir string, base *clone, at place, want request, c *Credentials) error {
+func (r *Reader) fetchInto(ctx context.Context, dir string, base *clone, at location, want request, c *Credentials) error {
 	s, err := r.connect(ctx, at, c, transport.UploadPackServiceName)
 	if err != nil {
 		return err
@@ -115,7 +115,7 @@ func (r *Reader) fetchInto(ctx context.Context, dir string, base *clone, at plac
 	reply, err := s.upload(ctx, req)
 	if err == nil {
 		defer func() { _ = reply.Close() }()
-		err = r.receivePack(ctx, dir, base, unband(reply, req.Capabilities, nil))
+		err = r.receivePack(ctx, dir, base, demux(reply, req.Capabilities, nil))
 	}
 	if err != nil && len(req.Haves) > 0 && !errors.As(err, new(*TooLargeError)) {
 		return negotiationError{err}
@@ -129,8 +129,8 @@ func uploadRequest(refs *packp.AdvRefs, base *clone, want request) (*packp.Uploa
 	req := packp.NewUploadPackRequestFromCapabilities(refs.Capabilities)
 	req.Wants, req.Depth = []plumbing.Hash{want.commit}, packp.DepthCommits(1+want.ancestors)
 	req.Haves, req.Shallows = base.frontier()
-	if !gives(refs, want.commit) {
-		req.Wants, req.Depth = everything(refs), packp.DepthCommits(0)
+	if !servesCommit(refs, want.commit) {
+		req.Wants, req.Depth = allTips(refs), packp.DepthCommits(0)
 		if len(req.Shallows) > 0 {
 			req.Depth = packp.DepthCommits(math.MaxInt32) // git fetch --unshallow
 		}
@@ -144,14 +144,14 @@ func uploadRequest(refs *packp.AdvRefs, base *clone, want request) (*packp.Uploa
 	return req, nil
 }
 
-// gives reports whether a server accepts a request for the commit alone.
-func gives(refs *packp.AdvRefs, want plumbing.Hash) bool {
+// servesCommit reports whether a server accepts a request for the commit alone.
+func servesCommit(refs *packp.AdvRefs, want plumbing.Hash) bool {
 	for _, name := range []capability.Capability{"allow-reachable-sha1-in-want", "allow-any-sha1-in-want"} {
 		if refs.Capabilities.Supports(name) {
 			return true
 		}
 	}
-	for _, at := range everything(refs) {
+	for _, at := range allTips(refs) {
 		if at == want {
 			return true
 		}
@@ -159,7 +159,7 @@ func gives(refs *packp.AdvRefs, want plumbing.Hash) bool {
 	return false
 }
 
-func everything(refs *packp.AdvRefs) []plumbing.Hash {
+func allTips(refs *packp.AdvRefs) []plumbing.Hash {
 	var all []plumbing.Hash
 	for name, hash := range refs.References {
 		if strings.HasPrefix(name, "refs/heads/") || strings.HasPrefix(name, "refs/tags/") {
@@ -172,8 +172,8 @@ func everything(refs *packp.AdvRefs) []plumbing.Hash {
 	return all
 }
 
-// unband extracts the data channel of a multiplexed reply. Messages go to progress, if not nil.
-func unband(r io.Reader, caps *capability.List, progress sideband.Progress) io.Reader {
+// demux extracts the data channel of a multiplexed reply. Messages go to progress, if not nil.
+func demux(r io.Reader, caps *capability.List, progress sideband.Progress) io.Reader {
 	var d *sideband.Demuxer
 	switch {
 	case caps.Supports(capability.Sideband64k):
@@ -187,37 +187,37 @@ func unband(r io.Reader, caps *capability.List, progress sideband.Progress) io.R
 	return d
 }
 
-// Answers other than packs, which go-git reads into memory.
+// Size limits of the responses other than packs, which go-git reads into memory.
 const (
-	maxNames   = 64 << 20
-	maxRefusal = 64 << 10
+	maxListingBytes = 64 << 20
+	maxErrorBody    = 64 << 10
 )
 
-// bounded bounds answers that are no packs.
-type bounded struct{ http.RoundTripper }
+// limitedTransport limits the size of error responses and reference listings.
+type limitedTransport struct{ http.RoundTripper }
 
-func (b bounded) RoundTrip(req *http.Request) (*http.Response, error) {
+func (b limitedTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := b.RoundTripper.RoundTrip(req)
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case resp.StatusCode != http.StatusOK:
-		resp.Body = &prefix{resp.Body, maxRefusal}
+		resp.Body = &limitedBody{resp.Body, maxErrorBody}
 	case req.Method == http.MethodGet:
-		resp.Body = &prefix{resp.Body, maxNames}
+		resp.Body = &limitedBody{resp.Body, maxListingBytes}
 	}
 	return resp, nil
 }
 
-// prefix fails where there is more.
-type prefix struct {
+// limitedBody fails when a response exceeds its limit.
+type limitedBody struct {
 	io.ReadCloser
 
 	left int64
 }
 
-func (p *prefix) Read(b []byte) (int, error) {
+func (p *limitedBody) Read(b []byte) (int, error) {
 	n, err := p.ReadCloser.Read(b)
 	if p.left -= int64(n); p.left < 0 {
 		return 0, fetch.Permanent("the git server's response is too long")

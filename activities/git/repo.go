@@ -17,7 +17,7 @@ import (
 // because a GitHub App token expires.
 type Repo struct {
 	reader      *Reader
-	at          place
+	at          location
 	credentials *Credentials
 }
 

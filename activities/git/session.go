@@ -29,7 +29,7 @@ type session struct {
 }
 
 // connect starts a service on the server and reads its advertised references.
-func (r *Reader) connect(ctx context.Context, at place, c *Credentials, service string) (s *session, err error) {
+func (r *Reader) connect(ctx context.Context, at location, c *Credentials, service string) (s *session, err error) {
 	if at.url.Scheme == schemeSSH {
 		return r.connectSSH(ctx, at, service)
 	}
@@ -56,7 +56,7 @@ func authMethods(c Credentials) []transport.AuthMethod {
 	return []transport.AuthMethod{nil}
 }
 
-func (r *Reader) connectHTTP(ctx context.Context, at place, auth transport.AuthMethod, service string) (*session, error) {
+func (r *Reader) connectHTTP(ctx context.Context, at location, auth transport.AuthMethod, service string) (*session, error) {
 	endpoint, err := transport.NewEndpoint(strings.TrimRight(at.url.String(), "/")) // git http-backend refuses //
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func (r *Reader) connectHTTP(ctx context.Context, at place, auth transport.AuthM
 	if err != nil {
 		return nil, err
 	}
-	h := &http.Client{Transport: fetch.Listener{Transport: bounded{base}, Silence: r.Silence}}
+	h := &http.Client{Transport: fetch.Listener{Transport: limitedTransport{base}, Silence: r.Silence}}
 	client := githttp.NewClientWithOptions(h, &githttp.ClientOptions{})
 	if service == transport.ReceivePackServiceName {
 		s, err := client.NewReceivePackSession(endpoint, auth)

@@ -22,7 +22,7 @@ import (
 
 // connectSSH does not use go-git's SSH transport, whose handshake cannot be canceled or timed
 // out, and which reads the process's ~/.ssh/config.
-func (r *Reader) connectSSH(ctx context.Context, at place, service string) (*session, error) {
+func (r *Reader) connectSSH(ctx context.Context, at location, service string) (*session, error) {
 	address := net.JoinHostPort(at.url.Hostname(), cmp.Or(at.url.Port(), "22"))
 	config, err := r.sshConfig(at, address)
 	if err != nil {
@@ -51,7 +51,7 @@ func (r *Reader) connectSSH(ctx context.Context, at place, service string) (*ses
 	}}, nil
 }
 
-func (r *Reader) sshConfig(at place, address string) (*ssh.ClientConfig, error) {
+func (r *Reader) sshConfig(at location, address string) (*ssh.ClientConfig, error) {
 	a := at.access
 	if a.identity == "" || a.knownHosts == "" {
 		return nil, fetch.Permanent("SSH needs a credentialsSecretRef with the keys identity and known_hosts")
@@ -63,7 +63,7 @@ func (r *Reader) sshConfig(at place, address string) (*ssh.ClientConfig, error) 
 	if err != nil {
 		return nil, fetch.Permanent("parse identity (a passphrase goes in the key password): %w", err)
 	}
-	if err := r.begin(); err != nil {
+	if err := r.cleanOnce(); err != nil {
 		return nil, err
 	}
 	// The known_hosts parser only reads files.
@@ -131,7 +131,7 @@ func startService(client *ssh.Client, command string) (stream, *packp.AdvRefs, e
 		return stream{}, nil, err
 	}
 	refs := packp.NewAdvRefs()
-	err = refs.Decode(io.LimitReader(out, maxNames))
+	err = refs.Decode(io.LimitReader(out, maxListingBytes))
 	switch exit := new(ssh.ExitError); {
 	case errors.Is(err, packp.ErrEmptyInput) && errors.As(remote.Wait(), &exit):
 		err = fetch.Permanent("the server refused access: %s", stderr.String())
@@ -156,7 +156,7 @@ func (s stream) receive(_ context.Context, req *packp.ReferenceUpdateRequest) (*
 	}
 	_ = s.in.Close() // the server may have replied and closed first
 	report := packp.NewReportStatus()
-	if err := report.Decode(unband(s.out, req.Capabilities, req.Progress)); err != nil {
+	if err := report.Decode(demux(s.out, req.Capabilities, req.Progress)); err != nil {
 		return nil, err
 	}
 	return report, report.Error()

@@ -16,9 +16,9 @@ import (
 // countOffset is the position of the object count in a pack's header.
 const countOffset = 8
 
-// thicken makes a thin pack self-contained, like git index-pack --fix-thin: it appends the delta
+// fixThinPack makes a thin pack self-contained, like git index-pack --fix-thin: it appends the delta
 // bases that the server left out because the clone has them. It updates the count in contents.
-func (c *clone) thicken(pack *os.File, contents *packContents) error {
+func (c *clone) fixThinPack(pack *os.File, contents *packContents) error {
 	if c.isEmpty() || len(contents.bases) == 0 {
 		return nil
 	}

@@ -24,15 +24,15 @@ import (
 // commit returns one.
 type ObjectID [20]byte
 
-// tree is the files of a commit. It is safe for concurrent use, even if its store is not.
+// tree is an fs.FS with the files of a commit. It is safe for concurrent use, even if its store is not.
 type tree struct {
 	root plumbing.Hash
-	// maxFile is how large a file may be that is read, in bytes.
+	// maxFile is the size limit for reading a file, in bytes.
 	maxFile int64
 
 	mu    sync.Mutex
 	store storer.EncodedObjectStorer
-	// lists are the directories that were looked into.
+	// lists caches the directories that have been read.
 	lists map[plumbing.Hash][]fs.DirEntry
 }
 
@@ -42,7 +42,7 @@ var _ interface {
 	fs.ReadFileFS
 } = (*tree)(nil)
 
-// find returns the entry at name, which has no links on its way.
+// find returns the entry at name. It does not follow symbolic links.
 func (t *tree) find(op, name string) (*entry, error) {
 	if !fs.ValidPath(name) {
 		return nil, &fs.PathError{Op: op, Path: name, Err: fs.ErrInvalid}
@@ -72,7 +72,7 @@ func (t *tree) find(op, name string) (*entry, error) {
 	return e, nil
 }
 
-// Open implements fs.FS. A link is opened as a file that has its target.
+// Open implements fs.FS. A symbolic link opens as a file that contains its target.
 func (t *tree) Open(name string) (fs.File, error) {
 	e, err := t.find("open", name)
 	if err != nil {
@@ -133,7 +133,7 @@ func (t *tree) ReadFile(name string) ([]byte, error) {
 	return e.read()
 }
 
-// entry is a file, a directory or a link. It is its own information.
+// entry is a file, directory or symbolic link. It implements fs.DirEntry and fs.FileInfo.
 type entry struct {
 	tree *tree
 	name string
@@ -175,7 +175,7 @@ func (e *entry) Size() int64 {
 	defer e.tree.mu.Unlock()
 	size, err := e.tree.store.EncodedObjectSize(e.hash)
 	if err != nil {
-		return 0 // reading it fails as well, and says why
+		return 0 // a read fails too, and reports the cause
 	}
 	return size
 }
@@ -195,7 +195,7 @@ func (e *entry) list() ([]fs.DirEntry, error) {
 	if list, ok := e.tree.lists[e.hash]; ok {
 		return list, nil
 	}
-	if err := e.isSmall(); err != nil {
+	if err := e.checkSize(); err != nil {
 		return nil, fmt.Errorf("read directory %s: %w", e.name, err)
 	}
 	t, err := object.GetTree(e.tree.store, e.hash)
@@ -210,12 +210,11 @@ func (e *entry) list() ([]fs.DirEntry, error) {
 	return list, nil
 }
 
-// entries are what t has, in the order of their names. Git would make no commit of what is
-// refused here.
+// entries returns the entries of t, sorted by name. It rejects trees that git itself would not create.
 func (e *entry) entries(t *object.Tree) ([]fs.DirEntry, error) {
 	list := make([]fs.DirEntry, len(t.Entries))
 	for i, of := range t.Entries {
-		if !fs.ValidPath(of.Name) || strings.Contains(of.Name, "/") || of.Name == "." || !known(of.Mode) {
+		if !fs.ValidPath(of.Name) || strings.Contains(of.Name, "/") || of.Name == "." || !isKnownMode(of.Mode) {
 			return nil, fmt.Errorf("directory %s of the commit has an entry %q of mode %s", e.name, of.Name, of.Mode)
 		}
 		list[i] = &entry{tree: e.tree, name: of.Name, mode: of.Mode, hash: of.Hash}
@@ -230,7 +229,7 @@ func (e *entry) entries(t *object.Tree) ([]fs.DirEntry, error) {
 	return list, nil
 }
 
-func known(m filemode.FileMode) bool {
+func isKnownMode(m filemode.FileMode) bool {
 	switch m {
 	case filemode.Dir, filemode.Regular, filemode.Deprecated, filemode.Executable, filemode.Symlink, filemode.Submodule:
 		return true
@@ -245,7 +244,7 @@ func (e *entry) read() ([]byte, error) {
 	defer runtime.KeepAlive(e.tree)
 	e.tree.mu.Lock()
 	defer e.tree.mu.Unlock()
-	if err := e.isSmall(); err != nil {
+	if err := e.checkSize(); err != nil {
 		return nil, fmt.Errorf("read file %s: %w", e.name, err)
 	}
 	blob, err := object.GetBlob(e.tree.store, e.hash)
@@ -260,8 +259,8 @@ func (e *entry) read() ([]byte, error) {
 	return io.ReadAll(r)
 }
 
-// isSmall asks for the size, which takes no reading of it all.
-func (e *entry) isSmall() error {
+// checkSize enforces maxFile before the object is read.
+func (e *entry) checkSize() error {
 	size, err := e.tree.store.EncodedObjectSize(e.hash)
 	if err == nil && size > e.tree.maxFile {
 		err = &TooLargeError{Limit: e.tree.maxFile}
@@ -269,7 +268,7 @@ func (e *entry) isSmall() error {
 	return err
 }
 
-// file is one that is open.
+// file is an open file.
 type file struct {
 	*entry
 	*bytes.Reader
@@ -278,10 +277,10 @@ type file struct {
 func (f *file) Stat() (fs.FileInfo, error) { return f.entry, nil }
 func (f *file) Close() error               { return nil }
 
-// Size implements fs.FileInfo, as that of the entry.
+// Size resolves the ambiguity between the embedded entry and Reader.
 func (f *file) Size() int64 { return f.entry.Size() }
 
-// dir is a directory that is open.
+// dir is an open directory.
 type dir struct {
 	*entry
 	left []fs.DirEntry

@@ -48,7 +48,7 @@ func (f *Fetcher) fetch(ctx context.Context, r Resolved, creds *Credentials) (*A
 		if !errors.Is(err, errNotStored) {
 			return nil, err
 		}
-		key := request{url: r.URL, creds: s.creds, home: s.home, digest: r.Digest}
+		key := request{url: r.URL, creds: s.creds, origin: s.origin, digest: r.Digest}
 		if _, err := f.flights.Join(ctx, key, f.Limits.Total, func(ctx context.Context) (string, error) {
 			if f.files.has(r.Digest) { // downloaded concurrently
 				return r.Digest, nil
@@ -82,7 +82,7 @@ func eachURL(r Resolved, try func(*url.URL) (string, error)) (string, error) {
 			return got, nil
 		}
 		if worst == nil || errors.Is(err, ErrTemporary) && !errors.Is(worst, ErrTemporary) {
-			worst = at(u, err)
+			worst = withURL(u, err)
 		}
 	}
 	if n := len(r.Mirrors); n > 0 {

@@ -22,7 +22,7 @@ func (s *session) registryClient(home *url.URL) *registryClient {
 		Client: &http.Client{Transport: registryTransport{s.client.Transport}, CheckRedirect: s.redirect},
 		Cache:  auth.NewCache(),
 	}}
-	if fetch.OriginOf(home) == s.home {
+	if fetch.OriginOf(home) == s.origin {
 		c.Credential = auth.StaticCredential(home.Host, auth.Credential{Username: s.creds.Username, Password: s.creds.Password, AccessToken: s.creds.Token})
 	}
 	return c
@@ -39,9 +39,9 @@ func (c *registryClient) Do(req *http.Request) (*http.Response, error) {
 	case errors.Is(err, auth.ErrBasicCredentialNotFound):
 		return nil, statusError(req.URL, http.StatusUnauthorized)
 	case errors.As(err, &network):
-		return nil, at(req.URL, failure(req.Context(), err))
+		return nil, withURL(req.URL, classifyTransportError(req.Context(), err))
 	case err != nil:
-		return nil, at(req.URL, orPermanent(err))
+		return nil, withURL(req.URL, orPermanent(err))
 	}
 	return checked(req.Context(), resp)
 }

@@ -64,8 +64,8 @@ type Fetcher struct {
 	flights fetch.Flights[request, string]
 	tables  fetch.Flights[string, map[string]*block]
 
-	// seen caches a sighting per request, and known the table of contents per index digest.
-	seen, known *lru.Cache
+	// responses caches a cachedResponse per request, and tocs the table of contents per index digest.
+	responses, tocs *lru.Cache
 	// layers caches the chart layer of each OCI manifest, by manifest digest.
 	layers *lru.Cache
 	// parsed caches each wholeIndex by digest.
@@ -162,8 +162,8 @@ func (f *Fetcher) prepare() {
 	}
 	f.Limits = f.Limits.orDefault()
 	f.files = &store{dir: f.Dir, max: f.Limits.CacheBytes, now: f.Now}
-	f.seen, f.known = lru.New(maxSightings), lru.New(maxTables)
-	f.layers, f.parsed = lru.New(maxSightings), lru.New(maxTables)
+	f.responses, f.tocs = lru.New(maxCachedURLs), lru.New(maxTables)
+	f.layers, f.parsed = lru.New(maxCachedURLs), lru.New(maxTables)
 }
 
 func (l Limits) orDefault() Limits {
@@ -182,8 +182,8 @@ func (l Limits) orDefault() Limits {
 type request struct {
 	url   string
 	creds Credentials
-	// home is the origin of creds.
-	home fetch.Origin
+	// origin is the scope of creds.
+	origin fetch.Origin
 	// digest is the expected digest, if known.
 	digest string
 }
@@ -193,7 +193,7 @@ func (f *Fetcher) sessionFor(repo *url.URL, creds *Credentials) *session {
 	if repo.Scheme == schemeOCI {
 		repo = registryURL(repo, creds.OrNone())
 	}
-	s := &session{home: fetch.OriginOf(repo), creds: creds.OrNone()}
+	s := &session{origin: fetch.OriginOf(repo), creds: creds.OrNone()}
 	s.client = &http.Client{Transport: fetch.Listener{Transport: f.transport(s.creds.CA), Silence: f.Limits.Silence}, CheckRedirect: s.redirect}
 	return s
 }

@@ -20,16 +20,16 @@ func (f *Fetcher) resolveClassic(ctx context.Context, repo *url.URL, src Source,
 	index.Path = path.Join(index.Path, "index.yaml")
 	began := f.Now()
 	chosen, err := f.find(ctx, s, &index, src)
-	if errors.Is(err, ErrPermanent) && f.doubt(s.key(&index), began) {
+	if errors.Is(err, ErrPermanent) && f.expireIfOlder(s.key(&index), began) {
 		chosen, err = f.find(ctx, s, &index, src)
 	}
 	if err != nil {
-		return Resolved{}, at(&index, err)
+		return Resolved{}, withURL(&index, err)
 	}
 	chosen.Digest = cmp.Or(src.Pin, chosen.Digest)
 	r := Resolved{Source: src, Version: chosen.Version}
 	if err := r.locate(repo, chosen); err != nil {
-		return Resolved{}, at(&index, err)
+		return Resolved{}, withURL(&index, err)
 	}
 	if r.Digest == "" {
 		err = f.digestOf(ctx, s, &r)
@@ -65,7 +65,7 @@ func (f *Fetcher) indexed(ctx context.Context, s *session, index *url.URL, chart
 		}
 		file, err := f.files.open(digest)
 		if errors.Is(err, errNotStored) {
-			f.seen.Remove(s.key(index)) // evicted or damaged meanwhile
+			f.responses.Remove(s.key(index)) // evicted or damaged meanwhile
 			continue
 		}
 		if err != nil {

@@ -200,7 +200,7 @@ func TestDigests(t *testing.T) {
 		s.shopAt(digest([]byte("else")), "shop.tgz")
 		_, _, err := get(t.Context(), f, s.source(""), nil)
 		fails(t, err, ErrPermanent, s.URL+"/charts/shop.tgz", digest(packed), digest([]byte("else")))
-		if files, err := f.files.room().List(); err != nil || len(files) != 1 {
+		if files, err := f.files.cacheDir().List(); err != nil || len(files) != 1 {
 			t.Errorf("the cache has %d files, error %v; want only the index", len(files), err)
 		}
 	})

@@ -29,8 +29,8 @@ type block struct {
 
 	// whole is set when the versions begin on the line of the key: in flow style.
 	whole bool
-	// again is the line of a duplicate definition, or 0.
-	again int
+	// duplicateLine is the line of a duplicate definition, or 0.
+	duplicateLine int
 }
 
 func errorAt(line int, format string, args ...any) error {
@@ -43,21 +43,21 @@ func contents(index io.Reader) (map[string]*block, error) {
 	if s.has("\xff\xfe") || s.has("\xfe\xff") {
 		return nil, errorAt(1, "the index is not in UTF-8")
 	}
-	c := cutter{top: -1, names: -1, blocks: map[string]*block{}}
+	c := splitter{top: -1, names: -1, blocks: map[string]*block{}}
 	for {
 		m, err := s.next()
 		if err != nil {
 			return nil, err
 		}
-		done, err := c.follow(m)
+		done, err := c.consume(m)
 		if done || err != nil {
 			return c.blocks, err
 		}
 	}
 }
 
-// cutter splits an index into blocks.
-type cutter struct {
+// splitter splits an index into blocks.
+type splitter struct {
 	// top and names are the columns of top-level keys and chart names, or -1 if unknown.
 	top, names int
 	// entries is set below the key of that name.
@@ -67,8 +67,8 @@ type cutter struct {
 	open *block
 }
 
-// follow consumes one mark.
-func (c *cutter) follow(m mark) (done bool, err error) {
+// consume processes one mark, and reports whether the index has ended.
+func (c *splitter) consume(m mark) (done bool, err error) {
 	switch m.kind {
 	case documentStart:
 		if c.top < 0 {
@@ -86,7 +86,7 @@ func (c *cutter) follow(m mark) (done bool, err error) {
 	}
 }
 
-func (c *cutter) key(m mark) error {
+func (c *splitter) key(m mark) error {
 	if c.top < 0 {
 		c.top = m.column
 	}
@@ -109,8 +109,8 @@ func (c *cutter) key(m mark) error {
 	return nil
 }
 
-func (c *cutter) topKey(m mark) error {
-	c.shut(m)
+func (c *splitter) topKey(m mark) error {
+	c.closeBlock(m)
 	c.entries = keyText(m.text) == "entries"
 	if !c.entries {
 		return nil
@@ -130,15 +130,15 @@ func (c *cutter) topKey(m mark) error {
 	return errorAt(m.line, "entries is not a list of charts")
 }
 
-func (c *cutter) chartKey(m mark) error {
-	c.shut(m)
+func (c *splitter) chartKey(m mark) error {
+	c.closeBlock(m)
 	name := keyText(m.text)
 	known := c.blocks[name]
 	switch {
 	case name == "<<":
 		return errorAt(m.line, "entries merges others by an alias, which is not supported there")
 	case known != nil:
-		known.again = m.line
+		known.duplicateLine = m.line
 		return nil
 	case len(c.blocks) == maxCharts:
 		return errorAt(m.line, "the index has more than %d charts", maxCharts)
@@ -148,7 +148,7 @@ func (c *cutter) chartKey(m mark) error {
 	return nil
 }
 
-func (c *cutter) dash(m mark) error {
+func (c *splitter) dash(m mark) error {
 	switch {
 	case c.top < 0 || m.column < c.top:
 		return errorAt(m.line, "there is a list where a mapping is expected")
@@ -158,14 +158,14 @@ func (c *cutter) dash(m mark) error {
 	return nil
 }
 
-func (c *cutter) shut(m mark) {
+func (c *splitter) closeBlock(m mark) {
 	if c.open != nil {
 		c.open.end, c.open = m.start, nil
 	}
 }
 
-func (c *cutter) end(m mark) error {
-	c.shut(m)
+func (c *splitter) end(m mark) error {
+	c.closeBlock(m)
 	if !c.hasEntries {
 		return fetch.Permanent("invalid chart repository index: no entries")
 	}

@@ -30,7 +30,7 @@ func (e *Error) Error() string { return e.URL + ": " + e.err.Error() }
 func (e *Error) Unwrap() error { return e.err }
 
 // at adds u to err, unless err already names a URL.
-func at(u *url.URL, err error) error {
+func withURL(u *url.URL, err error) error {
 	var known *Error
 	if errors.As(err, &known) {
 		return err

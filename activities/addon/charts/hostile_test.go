@@ -130,7 +130,7 @@ func TestHostileServers(t *testing.T) {
 			}
 			_, _, err := get(t.Context(), f, s.source(""), nil)
 			fails(t, err, tt.class, tt.want, s.URL+"/charts/")
-			if files, err := f.files.room().List(); err != nil || len(files) > 1 {
+			if files, err := f.files.cacheDir().List(); err != nil || len(files) > 1 {
 				t.Errorf("%d files are left, error %v", len(files), err)
 			}
 		})

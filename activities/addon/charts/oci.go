@@ -37,27 +37,27 @@ const (
 func (f *Fetcher) resolveOCI(ctx context.Context, repo *url.URL, src Source, creds *Credentials) (Resolved, error) {
 	ctx, cancel := context.WithTimeout(ctx, f.Limits.Total)
 	defer cancel()
-	place := *repo
-	place.Path = strings.TrimSuffix(place.Path, "/") + "/" + src.Chart
-	place.RawPath, place.RawQuery = "", ""
+	ref := *repo
+	ref.Path = strings.TrimSuffix(ref.Path, "/") + "/" + src.Chart
+	ref.RawPath, ref.RawQuery = "", ""
 	s := f.sessionFor(repo, creds)
-	tags, err := f.tags(ctx, s, &place, src.Version)
+	tags, err := f.tags(ctx, s, &ref, src.Version)
 	if err != nil {
-		return Resolved{}, at(&place, err)
+		return Resolved{}, withURL(&ref, err)
 	}
-	path := place.Path
+	path := ref.Path
 	for i, tag := range tags {
-		place.Path = path + ":" + tag
-		layer, err := f.layer(ctx, s, &place, src.Pin)
+		ref.Path = path + ":" + tag
+		layer, err := f.layer(ctx, s, &ref, src.Pin)
 		if isNotFound(err) && i < len(tags)-1 {
 			continue
 		}
 		if err != nil {
-			return Resolved{}, at(&place, err)
+			return Resolved{}, withURL(&ref, err)
 		}
-		return Resolved{Source: src, Version: versionOf(tag), Digest: layer.Digest.String(), URL: place.String()}, nil
+		return Resolved{Source: src, Version: versionOf(tag), Digest: layer.Digest.String(), URL: ref.String()}, nil
 	}
-	return Resolved{}, at(&place, errNoChart)
+	return Resolved{}, withURL(&ref, errNoChart)
 }
 
 // registryURL returns the base URL of a registry. Only a loopback registry without a ca.crt
@@ -72,13 +72,13 @@ func registryURL(u *url.URL, creds Credentials) *url.URL {
 }
 
 // tags returns the candidate tags of a version. Only a range requires listing the tags.
-func (f *Fetcher) tags(ctx context.Context, s *session, place *url.URL, want string) ([]string, error) {
+func (f *Fetcher) tags(ctx context.Context, s *session, ref *url.URL, want string) ([]string, error) {
 	bareVersion := strings.TrimPrefix(want, "v")
 	if _, err := semver.StrictNewVersion(bareVersion); err == nil {
 		tags := []string{tagOf(want), tagOf(bareVersion), tagOf("v" + bareVersion)}
 		return slices.Compact(tags), nil
 	}
-	repo, err := f.repository(s, place)
+	repo, err := f.repository(s, ref)
 	if err != nil {
 		return nil, err
 	}
@@ -110,12 +110,12 @@ func tagOf(version string) string { return strings.ReplaceAll(version, "+", "_")
 func versionOf(tag string) string { return strings.ReplaceAll(tag, "_", "+") }
 
 // repository returns a client for oci://registry/path, with or without a tag.
-func (f *Fetcher) repository(s *session, place *url.URL) (*remote.Repository, error) {
-	repo, err := remote.NewRepository(place.Host + place.Path)
+func (f *Fetcher) repository(s *session, ref *url.URL) (*remote.Repository, error) {
+	repo, err := remote.NewRepository(ref.Host + ref.Path)
 	if err != nil {
 		return nil, fetch.Permanent("%w", err)
 	}
-	home := registryURL(place, s.creds)
+	home := registryURL(ref, s.creds)
 	repo.PlainHTTP = home.Scheme == fetch.SchemeHTTP
 	repo.ManifestMediaTypes = []string{ocispec.MediaTypeImageManifest}
 	repo.TagListMaxPages = maxTagPages
@@ -125,8 +125,8 @@ func (f *Fetcher) repository(s *session, place *url.URL) (*remote.Repository, er
 
 // layer returns the chart layer of a tag. It resolves the tag with HEAD and downloads each
 // manifest once, because registries count manifest GETs against their pull limits.
-func (f *Fetcher) layer(ctx context.Context, s *session, place *url.URL, pin string) (ocispec.Descriptor, error) {
-	repo, err := f.repository(s, place)
+func (f *Fetcher) layer(ctx context.Context, s *session, ref *url.URL, pin string) (ocispec.Descriptor, error) {
+	repo, err := f.repository(s, ref)
 	if err != nil {
 		return ocispec.Descriptor{}, err
 	}
@@ -189,8 +189,8 @@ func (f *Fetcher) archiveOf(manifest ocispec.Manifest) (ocispec.Descriptor, erro
 	return manifest.Layers[i], nil
 }
 
-func (f *Fetcher) blob(ctx context.Context, s *session, place *url.URL, digest string) (io.ReadCloser, error) {
-	repo, err := f.repository(s, place)
+func (f *Fetcher) blob(ctx context.Context, s *session, ref *url.URL, digest string) (io.ReadCloser, error) {
+	repo, err := f.repository(s, ref)
 	if err != nil {
 		return nil, err
 	}

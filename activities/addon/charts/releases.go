@@ -24,8 +24,8 @@ func releases(index io.ReaderAt, known map[string]*block, chart string, limit in
 	switch {
 	case b == nil:
 		return nil, errNoChart
-	case b.again > 0:
-		return nil, errorAt(b.again, "chart %q is defined twice", chart)
+	case b.duplicateLine > 0:
+		return nil, errorAt(b.duplicateLine, "chart %q is defined twice", chart)
 	case b.whole:
 		return parse(index, b.section, true, limit)
 	}

@@ -5,15 +5,15 @@ import (
 	"io"
 )
 
-// kind of a mark.
+// kind is the type of a mark.
 type kind int
 
 const (
 	// endOfFile is returned repeatedly.
 	endOfFile kind = iota
-	// key of a block mapping, and its colon.
+	// key is a key of a block mapping, with its colon.
 	key
-	// dash of an item of a block sequence.
+	// dash starts an item of a block sequence.
 	dash
 	// collection is a top-level flow-style collection, which is skipped.
 	collection
@@ -31,7 +31,7 @@ type mark struct {
 	// line counts from 1, column from 0; start is the offset of the line in bytes.
 	line, column int
 	start        int64
-	// text of a key as it is written, with quotes. It is valid until the next mark.
+	// text is a key as it is written, with quotes. It is valid until the next mark.
 	text []byte
 	// value is the first byte after the colon of a key on its line, or 0.
 	value byte

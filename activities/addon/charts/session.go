@@ -16,9 +16,9 @@ const maxRedirects = 10
 // session sends requests with credentials scoped to one origin.
 type session struct {
 	client *http.Client
-	// home is the only origin that receives creds.
-	home  fetch.Origin
-	creds Credentials
+	// origin is the only origin that receives creds.
+	origin fetch.Origin
+	creds  Credentials
 }
 
 // redirect drops credentials permanently after the first cross-origin hop, which could redirect back
@@ -46,16 +46,16 @@ func (s *session) redirect(req *http.Request, via []*http.Request) error {
 func (s *session) get(ctx context.Context, u *url.URL, header http.Header) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, u.String(), nil)
 	if err != nil {
-		return nil, at(u, fetch.Permanent("it is not a valid URL"))
+		return nil, withURL(u, fetch.Permanent("it is not a valid URL"))
 	}
 	req.Header.Set("Accept-Encoding", encodingNone)
 	maps.Copy(req.Header, header)
-	if authorization := s.creds.Header(); authorization != "" && fetch.OriginOf(req.URL) == s.home {
+	if authorization := s.creds.Header(); authorization != "" && fetch.OriginOf(req.URL) == s.origin {
 		req.Header.Set("Authorization", authorization)
 	}
 	resp, err := s.client.Do(req)
 	if err != nil {
-		return nil, at(req.URL, failure(req.Context(), err))
+		return nil, withURL(req.URL, classifyTransportError(req.Context(), err))
 	}
 	return checked(ctx, resp)
 }
@@ -69,8 +69,8 @@ func checked(ctx context.Context, resp *http.Response) (*http.Response, error) {
 	return resp, nil
 }
 
-// failure classifies a net/http error.
-func failure(ctx context.Context, err error) error {
+// classifyTransportError classifies a net/http error.
+func classifyTransportError(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return fetch.Temporary("%w", cause)
 	}
@@ -91,7 +91,7 @@ type body struct {
 func (b *body) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return n, at(b.url, failure(b.ctx, err))
+		return n, withURL(b.url, classifyTransportError(b.ctx, err))
 	}
 	return n, err
 }

@@ -43,7 +43,7 @@ func (s *store) put(r io.Reader, limit int64, want string) (digest string, err e
 		return "", fetch.Temporary("write to the chart cache: %w", err)
 	}
 	if digest, err = fill(file, r, limit); err == nil {
-		err = s.adopt(file.Name(), digest, want)
+		err = s.commit(file.Name(), digest, want)
 	}
 	if err != nil {
 		return "", errors.Join(err, os.Remove(file.Name()))
@@ -61,15 +61,15 @@ func fill(file *os.File, r io.Reader, limit int64) (digest string, err error) {
 	return digestOf(sum), err
 }
 
-// adopt verifies a complete download and moves it into place.
-func (s *store) adopt(path, digest, want string) error {
+// commit verifies a complete download and moves it into place.
+func (s *store) commit(path, digest, want string) error {
 	if want != "" && digest != want {
 		return fetch.Permanent("the download has digest %s, expected %s; if the chart was republished and you trust it, pin the new digest in source.helm.digest", digest, want)
 	}
 	if err := os.Rename(path, s.path(digest)); err != nil {
 		return fetch.Temporary("write to the chart cache: %w", err)
 	}
-	return s.used(digest)
+	return s.touch(digest)
 }
 
 func digestOf(sum hash.Hash) string { return sha256Prefix + hex.EncodeToString(sum.Sum(nil)) }
@@ -112,7 +112,7 @@ func (s *store) verify(file *os.File, digest string) error {
 	if _, err := file.Seek(0, io.SeekStart); err != nil {
 		return fetch.Temporary("read the chart cache: %w", err)
 	}
-	return s.used(digest)
+	return s.touch(digest)
 }
 
 // has reports whether a file exists, without verifying it.
@@ -121,16 +121,16 @@ func (s *store) has(digest string) bool {
 	return err == nil
 }
 
-func (s *store) used(digest string) error {
-	return s.room().Use(strings.TrimPrefix(digest, sha256Prefix))
+func (s *store) touch(digest string) error {
+	return s.cacheDir().Use(strings.TrimPrefix(digest, sha256Prefix))
 }
 
 // evict trims the cache, sparing keep.
 func (s *store) evict(keep string) error {
-	return s.room().Make(func(name string) bool { return sha256Prefix+name == keep })
+	return s.cacheDir().Make(func(name string) bool { return sha256Prefix+name == keep })
 }
 
-func (s *store) room() fetch.Room {
+func (s *store) cacheDir() fetch.Room {
 	return fetch.Room{
 		Dir: s.dir, Max: s.max, Now: s.now,
 		Owns: func(name string) bool { return sha256Digest.MatchString(sha256Prefix + name) },

@@ -114,7 +114,7 @@ func TestDownloadEndsWithItsLastCaller(t *testing.T) {
 	_, err = f.Fetch(ctx, r, nil)
 	fails(t, err, context.Canceled)
 	f.flights.Wait()
-	if files, err := f.files.room().List(); err != nil || len(files) != 1 {
+	if files, err := f.files.cacheDir().List(); err != nil || len(files) != 1 {
 		t.Errorf("%d files are left, error %v; want only the index", len(files), err)
 	}
 }

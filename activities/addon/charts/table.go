@@ -7,7 +7,7 @@ const maxTables = 16
 
 // contents returns the cached table of contents of an index. Callers must not modify it.
 func (f *Fetcher) contents(digest string) (blocks map[string]*block, err error) {
-	if cached, ok := f.known.Get(digest); ok {
+	if cached, ok := f.tocs.Get(digest); ok {
 		return cached.(map[string]*block), nil
 	}
 	// Open the file again: the first caller may be cancelled and close its own.
@@ -22,6 +22,6 @@ func (f *Fetcher) contents(digest string) (blocks map[string]*block, err error) 
 	if err = errors.Join(err, file.Close()); err != nil {
 		return nil, err
 	}
-	f.known.Add(digest, blocks)
+	f.tocs.Add(digest, blocks)
 	return blocks, nil
 }

@@ -19,7 +19,7 @@ var (
 // pick returns the index of the version that Helm would choose: an exact match, with or without its
 // v, or else the highest in the range.
 func pick(versions []string, want string) (int, error) {
-	for _, same := range []func(a, b string) bool{sameText, sameButV} {
+	for _, same := range []func(a, b string) bool{sameText, sameIgnoringV} {
 		if i := slices.IndexFunc(versions, func(v string) bool { return want != "" && same(v, want) }); i >= 0 {
 			return i, nil
 		}
@@ -40,7 +40,7 @@ func pick(versions []string, want string) (int, error) {
 
 func sameText(a, b string) bool { return a == b }
 
-func sameButV(a, b string) bool { return strings.TrimPrefix(a, "v") == strings.TrimPrefix(b, "v") }
+func sameIgnoringV(a, b string) bool { return strings.TrimPrefix(a, "v") == strings.TrimPrefix(b, "v") }
 
 // highest returns the index of the highest allowed version. The first wins a tie.
 func highest(versions []string, allowed func(*semver.Version) bool) (best int, found bool) {

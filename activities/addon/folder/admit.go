@@ -58,7 +58,7 @@ func (in inspector) kustomization(value any) error {
 			return fmt.Errorf("%s: %w", field, errChart)
 		}
 		if isField(field, plugins) {
-			for _, entry := range texts(content) {
+			for _, entry := range stringsOf(content) {
 				if err := in.pluginEntry(entry); err != nil {
 					return fmt.Errorf("%s: %w", field, err)
 				}
@@ -104,7 +104,7 @@ func (in inspector) field(name string, content any) error {
 		return nil
 	}
 	if isField(name, pathFields) {
-		for _, text := range texts(content) {
+		for _, text := range stringsOf(content) {
 			if _, file, keyed := strings.Cut(text, "="); keyed && strings.EqualFold(name, "files") {
 				text = file
 			}
@@ -146,8 +146,8 @@ func isField(name string, fields []string) bool {
 	return slices.ContainsFunc(fields, func(field string) bool { return strings.EqualFold(name, field) })
 }
 
-// texts returns a string, or the strings of a list.
-func texts(value any) []string {
+// stringsOf returns a string, or the strings of a list.
+func stringsOf(value any) []string {
 	var all []string
 	switch value := value.(type) {
 	case string:

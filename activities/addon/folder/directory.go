@@ -48,7 +48,7 @@ func directory(t *tree, dir string, d *addons.Directory) (result Result, err err
 	return result, err
 }
 
-// read adds the objects of a file, unless it is something else than a manifest.
+// read adds the objects of a file, unless the file is not a manifest.
 func (r *Result) read(t *tree, name string) error {
 	if isJsonnet(name) {
 		return fmt.Errorf("%s: %w, or list them in directory.exclude", name, errJsonnet)

@@ -147,8 +147,8 @@ func (d *disk) Exists(name string) bool {
 	return err == nil
 }
 
-// forgetSchema resets kustomize's global schema, which would leak into the next build.
-func (d *disk) forgetSchema() {
+// resetSchema resets kustomize's global schema, which would leak into the next build.
+func (d *disk) resetSchema() {
 	if d.schema {
 		openapi.ResetOpenAPI()
 	}

@@ -26,15 +26,15 @@ type expander struct {
 	visits  int
 }
 
-// site is the folder of a kustomization.
-type site struct {
+// location is the folder of a kustomization.
+type location struct {
 	*tree
 	dir string
 }
 
 // root expands the kustomization in the folder that is built. An empty file generates one.
 func (e *expander) root(t *tree, dir, file string) error {
-	at := site{t, dir}
+	at := location{t, dir}
 	if e.Kustomize == nil {
 		return e.visit(at, "")
 	}
@@ -53,8 +53,8 @@ func (e *expander) root(t *tree, dir, file string) error {
 	return e.expand(at, file, &k, "", nil)
 }
 
-// visit expands the kustomization at a site, if there is one. Its charts default to namespace.
-func (e *expander) visit(at site, namespace string) error {
+// visit expands the kustomization at a location, if there is one. Its charts default to namespace.
+func (e *expander) visit(at location, namespace string) error {
 	file, k := at.kustomization()
 	if e.visits++; k == nil || e.visits > maxBuilds || slices.Contains(e.parents, at.absolute(file)) {
 		return nil
@@ -67,7 +67,7 @@ func (e *expander) visit(at site, namespace string) error {
 }
 
 // expand records k as the next version of file, unless it still equals original.
-func (e *expander) expand(at site, file string, k *types.Kustomization, namespace string, original []byte) error {
+func (e *expander) expand(at location, file string, k *types.Kustomization, namespace string, original []byte) error {
 	name := at.absolute(file)
 	e.parents = append(e.parents, name)
 	defer func() { e.parents = e.parents[:len(e.parents)-1] }()
@@ -96,8 +96,8 @@ func (e *expander) expand(at site, file string, k *types.Kustomization, namespac
 
 // resource fetches an entry of resources or components if it is remote, and visits it if it is a
 // folder.
-func (e *expander) resource(at site, file string, entry *string, namespace string) error {
-	base := site{at.tree, path.Join(at.dir, *entry)}
+func (e *expander) resource(at location, file string, entry *string, namespace string) error {
+	base := location{at.tree, path.Join(at.dir, *entry)}
 	if isRemote(*entry) {
 		if e.Remote == nil {
 			return nil
@@ -111,13 +111,13 @@ func (e *expander) resource(at site, file string, entry *string, namespace strin
 		return nil
 	}
 	if dir, info, err := base.resolve(base.dir); err == nil && info.IsDir() {
-		return e.visit(site{base.tree, dir}, namespace)
+		return e.visit(location{base.tree, dir}, namespace)
 	}
 	return nil
 }
 
 // add puts a file on the disk, and returns its path relative to at.
-func (e *expander) add(at site, name string, data []byte) (string, error) {
+func (e *expander) add(at location, name string, data []byte) (string, error) {
 	if at.reads, at.bytes = at.reads+1, at.bytes+len(data); at.reads > maxReads || at.bytes > maxBytes {
 		return "", fmt.Errorf("%s exceeds the size limit: a folder may read %d files and %d MiB, split it", name, maxReads, maxBytes>>20)
 	}
@@ -130,15 +130,15 @@ func (e *expander) add(at site, name string, data []byte) (string, error) {
 }
 
 // grant admits an absolute path, and returns it relative to at, as kustomize requires of bases.
-func (e *expander) grant(at site, target string) string {
+func (e *expander) grant(at location, target string) string {
 	e.disk.granted[target] = true
 	return strings.Repeat("../", strings.Count(at.absolute("."), "/")) + strings.TrimPrefix(target, "/")
 }
 
-func (s site) absolute(name string) string { return path.Join(s.mount, s.dir, name) }
+func (s location) absolute(name string) string { return path.Join(s.mount, s.dir, name) }
 
-// kustomization returns the name and content of the site's kustomization, or nil.
-func (s site) kustomization() (string, *types.Kustomization) {
+// kustomization returns the name and content of the location's kustomization, or nil.
+func (s location) kustomization() (string, *types.Kustomization) {
 	for _, file := range konfig.RecognizedKustomizationFileNames() {
 		if k := new(types.Kustomization); s.parse(file, k) == nil {
 			return file, k
@@ -147,7 +147,7 @@ func (s site) kustomization() (string, *types.Kustomization) {
 	return "", nil
 }
 
-func (s site) parse(file string, k *types.Kustomization) error {
+func (s location) parse(file string, k *types.Kustomization) error {
 	name := path.Join(s.dir, file)
 	data, err := s.peek(name)
 	if err != nil {

@@ -65,7 +65,7 @@ func Build(ctx context.Context, repository fs.FS, dir string, o Options) (Result
 	t.decrypt = o.Decrypt
 	result, err := render(t, path.Clean(dir), o)
 	if err != nil {
-		return Result{}, shown(fmt.Errorf("render folder %s: %w", path.Clean(dir), err), t, slices.Concat(o.Secrets, t.decrypted))
+		return Result{}, redactError(fmt.Errorf("render folder %s: %w", path.Clean(dir), err), t, slices.Concat(o.Secrets, t.decrypted))
 	}
 	return result, nil
 }

@@ -9,18 +9,18 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// places are the non-sensitive fields of Secrets and their patches.
-var places = []string{"apiVersion", "kind", "metadata", "name", "namespace", "type", "op", "path", "from"}
+// publicFields are the non-sensitive fields of Secrets and their patches.
+var publicFields = []string{"apiVersion", "kind", "metadata", "name", "namespace", "type", "op", "path", "from"}
 
-// patchedIn returns the values in a patch that targets Secrets.
-func (t *tree) patchedIn(patch map[string]any, dir string) [][]byte {
+// secretsInPatch returns the values in a patch that targets Secrets.
+func (t *tree) secretsInPatch(patch map[string]any, dir string) [][]byte {
 	inline, _ := patch["patch"].(string)
 	file, _ := patch["path"].(string)
 	var all [][]byte
 	for _, data := range [][]byte{[]byte(inline), t.read[path.Join(dir, file)]} {
 		documents, err := manifest.Values(file, data)
 		if err != nil {
-			all = append(all, guessed(data)...)
+			all = append(all, guessSecrets(data)...)
 		}
 		for _, document := range documents {
 			all = append(all, leaves(document)...)
@@ -35,7 +35,7 @@ func leaves(value any) [][]byte {
 	switch value := value.(type) {
 	case map[string]any:
 		for name, content := range value {
-			if !slices.Contains(places, name) {
+			if !slices.Contains(publicFields, name) {
 				all = append(all, leaves(content)...)
 			}
 		}
@@ -50,20 +50,20 @@ func leaves(value any) [][]byte {
 	return all
 }
 
-// guessed returns the potential secrets in malformed YAML: field values and lines without a key.
-func guessed(data []byte) [][]byte {
+// guessSecrets returns the potential secrets in malformed YAML: field values and lines without a key.
+func guessSecrets(data []byte) [][]byte {
 	var all [][]byte
 	for line := range strings.Lines(string(data)) {
-		all = append(all, behindName(line)...)
+		all = append(all, valueAfterKey(line)...)
 		for _, part := range strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune("{}[],", r) }) {
-			all = append(all, behindName(part)...)
+			all = append(all, valueAfterKey(part)...)
 		}
 	}
 	return all
 }
 
-// behindName returns the value in a fragment of YAML, if it may be secret.
-func behindName(text string) [][]byte {
+// valueAfterKey returns the value in a fragment of YAML, if it may be secret.
+func valueAfterKey(text string) [][]byte {
 	text = strings.TrimLeft(strings.TrimSpace(text), "- ")
 	name, value, named := strings.Cut(text, ": ")
 	switch {
@@ -71,18 +71,18 @@ func behindName(text string) [][]byte {
 		return nil
 	case !named:
 		value = text
-	case slices.Contains(places, strings.Trim(name, `'"`)):
+	case slices.Contains(publicFields, strings.Trim(name, `'"`)):
 		return nil
 	}
 	value = strings.TrimSpace(value)
 	if strings.HasPrefix(value, "!") { // a tag
 		_, value, _ = strings.Cut(value, " ")
 	}
-	if value = strings.Trim(value, `'"`); len(value) < shortestGuess {
+	if value = strings.Trim(value, `'"`); len(value) < minGuessLength {
 		return nil
 	}
 	return [][]byte{[]byte(value)}
 }
 
-// shortestGuess excludes YAML punctuation.
-const shortestGuess = 3
+// minGuessLength excludes YAML punctuation.
+const minGuessLength = 3

@@ -29,7 +29,7 @@ type Helm interface {
 }
 
 // inflateCharts replaces the helmCharts of k with resources that hold their output.
-func (e *expander) inflateCharts(at site, k *types.Kustomization, namespace string) error {
+func (e *expander) inflateCharts(at location, k *types.Kustomization, namespace string) error {
 	if e.Helm == nil {
 		return nil
 	}
@@ -47,7 +47,7 @@ func (e *expander) inflateCharts(at site, k *types.Kustomization, namespace stri
 	return nil
 }
 
-func (e *expander) inflate(at site, home string, chart types.HelmChart) (file string, err error) {
+func (e *expander) inflate(at location, home string, chart types.HelmChart) (file string, err error) {
 	files, err := e.chartFiles(at, home, chart)
 	if err != nil {
 		return "", err
@@ -73,7 +73,7 @@ func (e *expander) inflate(at site, home string, chart types.HelmChart) (file st
 }
 
 // chartFiles prefers a copy in the chart home, as kustomize does.
-func (e *expander) chartFiles(at site, home string, chart types.HelmChart) (ChartFiles, error) {
+func (e *expander) chartFiles(at location, home string, chart types.HelmChart) (ChartFiles, error) {
 	if chart.Name == "" {
 		return nil, errors.New("name is missing")
 	}
@@ -94,7 +94,7 @@ func (e *expander) chartFiles(at site, home string, chart types.HelmChart) (Char
 }
 
 // chartValues returns the values files that kustomize passes to Helm.
-func (e *expander) chartValues(at site, files ChartFiles, chart types.HelmChart) (values [][]byte, err error) {
+func (e *expander) chartValues(at location, files ChartFiles, chart types.HelmChart) (values [][]byte, err error) {
 	first := files["values.yaml"]
 	if chart.ValuesFile != "" {
 		if first, err = e.valuesFile(at, chart.ValuesFile); err != nil {
@@ -117,7 +117,7 @@ func (e *expander) chartValues(at site, files ChartFiles, chart types.HelmChart)
 	return values, nil
 }
 
-func (e *expander) valuesFile(at site, name string) (data []byte, err error) {
+func (e *expander) valuesFile(at location, name string) (data []byte, err error) {
 	if isURL(name) && e.Remote != nil {
 		data, err = e.download(at, name)
 	} else {

@@ -33,7 +33,7 @@ func kustomize(t *tree, dir, file string, o Options) (Result, error) {
 	case <-t.ctx.Done():
 		return Result{}, t.ctx.Err()
 	}
-	defer disk.forgetSchema()
+	defer disk.resetSchema()
 	text, err := build(disk, path.Join(mount, dir))
 	switch {
 	case t.ctx.Err() != nil:
@@ -41,7 +41,7 @@ func kustomize(t *tree, dir, file string, o Options) (Result, error) {
 	case disk.refusal != nil:
 		return Result{}, disk.refusal
 	case err != nil:
-		return Result{}, fmt.Errorf("kustomize: %w", readable{err})
+		return Result{}, fmt.Errorf("kustomize: %w", relativePathError{err})
 	}
 	objects, err := manifest.Parse(path.Join(dir, file), text)
 	if err != nil {
@@ -67,9 +67,9 @@ func build(disk *disk, dir string) (text []byte, err error) {
 	return resources.AsYaml()
 }
 
-// readable strips the mount point from the paths in a kustomize error.
-type readable struct{ error }
+// relativePathError strips the mount point from the paths in a kustomize error.
+type relativePathError struct{ error }
 
-func (r readable) Error() string { return strings.ReplaceAll(r.error.Error(), mount+"/", "") }
+func (r relativePathError) Error() string { return strings.ReplaceAll(r.error.Error(), mount+"/", "") }
 
-func (r readable) Unwrap() error { return r.error }
+func (r relativePathError) Unwrap() error { return r.error }

@@ -27,7 +27,7 @@ func (d *disk) measure(data []byte) error {
 	}
 	sizes := map[*yaml.Node]int{}
 	for _, node := range nodes {
-		d.copies += sizeOf(node.YNode(), sizes) - written(node.YNode())
+		d.copies += sizeOf(node.YNode(), sizes) - countLiteral(node.YNode())
 		if d.copies > maxCopies {
 			return fmt.Errorf("its aliases stand for more than %d values", maxCopies)
 		}
@@ -52,11 +52,11 @@ func sizeOf(node *yaml.Node, sizes map[*yaml.Node]int) int {
 	return size
 }
 
-// written counts the values of node without expanding aliases.
-func written(node *yaml.Node) int {
+// countLiteral counts the values of node without expanding aliases.
+func countLiteral(node *yaml.Node) int {
 	count := 1
 	for _, child := range node.Content {
-		count += written(child)
+		count += countLiteral(child)
 	}
 	return count
 }

@@ -16,7 +16,7 @@ import (
 
 // override edits a kustomization in place, as Flux and Argo CD do. Wrapping it in an overlay
 // would apply both namespaces and both prefixes.
-func override(k *types.Kustomization, with *addons.Kustomize, at site) {
+func override(k *types.Kustomization, with *addons.Kustomize, at location) {
 	k.Namespace = cmp.Or(with.Namespace, k.Namespace)
 	k.NamePrefix = cmp.Or(with.NamePrefix, k.NamePrefix)
 	k.NameSuffix = cmp.Or(with.NameSuffix, k.NameSuffix)

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/git"
 )
 
-// maxIgnored bounds the search for ignored files. What lies beyond counts as ignored.
+// maxIgnored bounds the search for ignored files. The folder in which the search stops is reported as ignored.
 const maxIgnored = 1_000
 
 // plain reads a folder's YAML files. Like kubectl, it includes names that start with . or _.

@@ -47,15 +47,15 @@ var (
 )
 
 // fetchResource replaces a remote entry with its path on the disk. Like kustomize, it tries an
-// HTTP URL as a file and then as a repository. It returns the site of a base, and zero for a file.
-func (e *expander) fetchResource(at site, entry *string) (site, error) {
+// HTTP URL as a file and then as a repository. It returns the location of a base, and zero for a file.
+func (e *expander) fetchResource(at location, entry *string) (location, error) {
 	base, dir, isGit := parseRemoteBase(*entry)
 	if !isURL(*entry) && !isGit {
-		return site{}, errors.New("a remote resource must be an HTTP, HTTPS or SSH URL")
+		return location{}, errors.New("a remote resource must be an HTTP, HTTPS or SSH URL")
 	}
 	if onlyFile := !isGit || mayBeManifest(urlPath(*entry)); isURL(*entry) && (onlyFile || !surelyGit.MatchString(*entry)) {
 		if done, err := e.tryAsFile(at, entry, onlyFile); done {
-			return site{}, err
+			return location{}, err
 		}
 	}
 	t, err := e.clone(at, base)
@@ -63,14 +63,14 @@ func (e *expander) fetchResource(at site, entry *string) (site, error) {
 		err = fmt.Errorf("%s: %w", dir, errOutside)
 	}
 	if err != nil {
-		return site{}, err
+		return location{}, err
 	}
 	*entry = e.grant(at, path.Join(t.mount, dir))
-	return site{t, dir}, nil
+	return location{t, dir}, nil
 }
 
 // tryAsFile downloads entry. It returns false if entry should be tried as a repository instead.
-func (e *expander) tryAsFile(at site, entry *string, onlyFile bool) (done bool, err error) {
+func (e *expander) tryAsFile(at location, entry *string, onlyFile bool) (done bool, err error) {
 	name := urlPath(*entry)
 	data, err := e.download(at, *entry)
 	if err != nil {
@@ -106,7 +106,7 @@ func parseRemoteBase(entry string) (base remoteBase, dir string, ok bool) {
 }
 
 // clone mounts a repository. Its files are not decrypted: the keys belong to the add-on's own.
-func (e *expander) clone(at site, base remoteBase) (*tree, error) {
+func (e *expander) clone(at location, base remoteBase) (*tree, error) {
 	if t, ok := e.repositories[base]; ok {
 		return t, nil
 	}
@@ -124,7 +124,7 @@ func (e *expander) clone(at site, base remoteBase) (*tree, error) {
 }
 
 // downloadFiles replaces the URLs in the fields of k that name single files.
-func (e *expander) downloadFiles(at site, k *types.Kustomization) error {
+func (e *expander) downloadFiles(at location, k *types.Kustomization) error {
 	for _, field := range fileFields(k) {
 		key, address := "", *field
 		if name, rest, keyed := strings.Cut(address, "="); keyed && !isURL(address) {
@@ -145,7 +145,7 @@ func (e *expander) downloadFiles(at site, k *types.Kustomization) error {
 	return nil
 }
 
-func (e *expander) download(at site, address string) ([]byte, error) {
+func (e *expander) download(at location, address string) ([]byte, error) {
 	return e.Remote.File(at.ctx, address, maxBytes)
 }
 

@@ -15,8 +15,8 @@ import (
 // maxErrorText bounds kustomize errors, which may quote whole files.
 const maxErrorText = 2_000
 
-// shown redacts the known secrets, and those in the files that t has read.
-func shown(err error, t *tree, known [][]byte) error {
+// redactError redacts the known secrets, and those in the files that t has read.
+func redactError(err error, t *tree, known [][]byte) error {
 	if err == nil {
 		return nil
 	}
@@ -29,13 +29,13 @@ func shown(err error, t *tree, known [][]byte) error {
 
 // secretsIn returns the values of the Secrets that a file defines or generates.
 func (t *tree) secretsIn(name string, data []byte) [][]byte {
-	if !isYAML(name) && !isKustomization(path.Base(name)) && !patched.Match(data) {
+	if !isYAML(name) && !isKustomization(path.Base(name)) && !secretKind.Match(data) {
 		return nil
 	}
 	documents, err := manifest.Values(name, data)
 	var all [][]byte
-	if err != nil && patched.Match(data) {
-		all = guessed(data)
+	if err != nil && secretKind.Match(data) {
+		all = guessSecrets(data)
 	}
 	for _, document := range documents { // includes those before a syntax error
 		all = append(all, t.secretsOf(document, path.Dir(name))...)
@@ -54,7 +54,7 @@ func (t *tree) secretsOf(value any, dir string) [][]byte {
 			all = append(all, t.secretsOf(item, dir)...)
 		}
 	case string:
-		if patched.MatchString(value) {
+		if secretKind.MatchString(value) {
 			all = append(all, t.secretsIn(path.Join(dir, "patch.yaml"), []byte(value))...)
 		}
 	}
@@ -70,7 +70,7 @@ func (t *tree) secretsOfMap(fields map[string]any, dir string) [][]byte {
 		all = append(all, t.generated(fields, dir)...)
 	}
 	if target, _ := fields["target"].(map[string]any); target["kind"] == "Secret" {
-		all = append(all, t.patchedIn(fields, dir)...)
+		all = append(all, t.secretsInPatch(fields, dir)...)
 	}
 	for name, content := range fields {
 		if generators, ok := content.([]any); ok && strings.EqualFold(name, "secretGenerator") {
@@ -83,8 +83,8 @@ func (t *tree) secretsOfMap(fields map[string]any, dir string) [][]byte {
 	return all
 }
 
-// patched matches the text of a Secret or of a patch for one.
-var patched = regexp.MustCompile(`(?m)["']?kind["']?:\s*["']?Secret\b`)
+// secretKind matches the text of a Secret or of a patch for one.
+var secretKind = regexp.MustCompile(`(?m)["']?kind["']?:\s*["']?Secret\b`)
 
 func valuesOf(secret map[string]any) [][]byte {
 	o := &unstructured.Unstructured{Object: map[string]any{
@@ -97,27 +97,27 @@ func valuesOf(secret map[string]any) [][]byte {
 func (t *tree) generated(generator any, dir string) [][]byte {
 	fields, _ := generator.(map[string]any)
 	var all [][]byte
-	for _, literal := range texts(fields["literals"]) {
-		all = append(all, assigned(literal))
+	for _, literal := range stringsOf(fields["literals"]) {
+		all = append(all, assignedValue(literal))
 	}
-	for _, file := range texts(fields["files"]) {
+	for _, file := range stringsOf(fields["files"]) {
 		if _, name, keyed := strings.Cut(file, "="); keyed {
 			file = name
 		}
 		all = append(all, t.read[path.Join(dir, file)])
 	}
 	for _, field := range []string{"env", "envs"} {
-		for _, file := range texts(fields[field]) {
+		for _, file := range stringsOf(fields[field]) {
 			for line := range strings.Lines(string(t.read[path.Join(dir, file)])) {
-				all = append(all, assigned(line))
+				all = append(all, assignedValue(line))
 			}
 		}
 	}
 	return all
 }
 
-// assigned returns the unquoted value of key=value, or the whole line if it has no =.
-func assigned(line string) []byte {
+// assignedValue returns the unquoted value of key=value, or the whole line if it has no =.
+func assignedValue(line string) []byte {
 	line = strings.TrimSpace(line)
 	_, value, ok := strings.Cut(line, "=")
 	if !ok {

@@ -90,9 +90,9 @@ func (t *tree) file(name string) ([]byte, error) {
 	if t.reads++; t.reads > maxReads {
 		return nil, fmt.Errorf("%s exceeds the limit of %d files per render; split the folder", name, maxReads)
 	}
-	tooMuch := fmt.Errorf("%s exceeds the size limit: a folder may read %d MiB, split it", name, maxBytes>>20)
+	errSize := fmt.Errorf("%s exceeds the size limit: a folder may read %d MiB, split it", name, maxBytes>>20)
 	if info.Size() > int64(maxBytes-t.bytes) {
-		return nil, tooMuch // without reading it
+		return nil, errSize // without reading it
 	}
 	data, known := t.read[at]
 	if !known {
@@ -102,7 +102,7 @@ func (t *tree) file(name string) ([]byte, error) {
 		t.read[at] = data
 	}
 	if t.bytes += len(data); t.bytes > maxBytes {
-		return nil, tooMuch
+		return nil, errSize
 	}
 	return data, nil
 }

@@ -37,7 +37,7 @@ func (r *reader) decodeLenient(doc document, budget *int) (any, error) {
 		return nil, err
 	}
 	r.warning = fmt.Sprintf("duplicate key, the last value is used (%s)", duplicate)
-	return jsonable(value, budget)
+	return toJSONValue(value, budget)
 }
 
 // WithHelmMarks returns a copy of o that carries the ownership marks of a Helm release.

@@ -21,14 +21,14 @@ func itemsOf(object map[string]any) (items []any, isList bool, err error) {
 	}
 	if member != "" {
 		for _, item := range items {
-			complete(item, object["apiVersion"], member)
+			defaultTypeMeta(item, object["apiVersion"], member)
 		}
 	}
 	return items, true, nil
 }
 
-// complete sets the kind and apiVersion of an item that has neither.
-func complete(item any, apiVersion any, kind string) {
+// defaultTypeMeta sets the kind and apiVersion of an item that has neither.
+func defaultTypeMeta(item any, apiVersion any, kind string) {
 	object, ok := item.(map[string]any)
 	if !ok || object["kind"] != nil || object["apiVersion"] != nil {
 		return

@@ -108,7 +108,7 @@ func (r *reader) addAt(value any, depth int) error {
 		return err
 	}
 	if !isList {
-		if err := wellFormed(object); err != nil {
+		if err := validateObject(object); err != nil {
 			return err
 		}
 		r.objects = append(r.objects, Object{Unstructured: &unstructured.Unstructured{Object: object}, Source: r.source, Warning: r.warning})

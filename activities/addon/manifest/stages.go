@@ -65,7 +65,7 @@ func UninstallStages(objects []Object) [][]Object {
 	defined := definedBy(objects)
 	var custom, others []Object
 	for _, o := range objects {
-		if _, ok := defined[o.GroupVersionKind().GroupKind()]; ok || isForeign(o.GroupVersionKind().Group) {
+		if _, ok := defined[o.GroupVersionKind().GroupKind()]; ok || isThirdParty(o.GroupVersionKind().Group) {
 			custom = append(custom, o)
 		} else {
 			others = append(others, o)
@@ -80,8 +80,8 @@ func UninstallStages(objects []Object) [][]Object {
 	return then
 }
 
-// isForeign reports whether an API group is outside the Kubernetes project.
-func isForeign(group string) bool {
+// isThirdParty reports whether an API group is outside the Kubernetes project.
+func isThirdParty(group string) bool {
 	return strings.Contains(group, ".") && !strings.HasSuffix(group, ".k8s.io")
 }
 

@@ -92,7 +92,7 @@ func store(o Object) storedObject {
 
 // restore validates the stored object, so that corrupt data cannot cause a prune.
 func (s storedObject) restore() (Object, error) {
-	if err := wellFormed(s.Object); err != nil {
+	if err := validateObject(s.Object); err != nil {
 		return Object{}, err
 	}
 	return Object{

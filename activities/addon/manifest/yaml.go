@@ -27,7 +27,7 @@ func decode(doc document, budget *int) (any, error) {
 		}
 		return nil, atLine(doc, err)
 	}
-	value, err = jsonable(value, budget)
+	value, err = toJSONValue(value, budget)
 	if err != nil {
 		return nil, atLine(doc, err)
 	}
@@ -81,19 +81,19 @@ func atLine(doc document, err error) error {
 	return err
 }
 
-// jsonable converts a yaml/v2 value as a JSON round trip would.
-func jsonable(value any, budget *int) (any, error) {
+// toJSONValue converts a yaml/v2 value as a JSON round trip would.
+func toJSONValue(value any, budget *int) (any, error) {
 	if *budget--; *budget < 0 {
 		return nil, fmt.Errorf("the file has more than %d values after expanding aliases", maxValues)
 	}
 	switch value := value.(type) {
 	case map[any]any:
-		return jsonableMap(value, budget)
+		return toJSONMap(value, budget)
 	case []any:
 		list := make([]any, len(value))
 		for i, item := range value {
 			var err error
-			if list[i], err = jsonable(item, budget); err != nil {
+			if list[i], err = toJSONValue(item, budget); err != nil {
 				return nil, err
 			}
 		}
@@ -110,7 +110,7 @@ func jsonable(value any, budget *int) (any, error) {
 	return throughJSON(value)
 }
 
-func jsonableMap(value map[any]any, budget *int) (any, error) {
+func toJSONMap(value map[any]any, budget *int) (any, error) {
 	object := make(map[string]any, len(value))
 	for k, v := range value {
 		key, err := keyText(k)
@@ -120,7 +120,7 @@ func jsonableMap(value map[any]any, budget *int) (any, error) {
 		if _, taken := object[key]; taken {
 			return nil, fmt.Errorf("key %q is set twice in one map", key)
 		}
-		if object[key], err = jsonable(v, budget); err != nil {
+		if object[key], err = toJSONValue(v, budget); err != nil {
 			return nil, err
 		}
 	}

@@ -15,45 +15,45 @@ func (m Mask) Error(err error, shorten func(string) string) error {
 	if err == nil {
 		return nil
 	}
-	shown := func(text string) string { return shorten(m.Text(text)) }
+	redact := func(text string) string { return shorten(m.Text(text)) }
 	status := apierrors.APIStatus(nil)
 	if errors.As(err, &status) {
-		return maskedStatus(err, status, shown)
+		return maskedStatus(err, status, redact)
 	}
-	text := shown(err.Error())
-	if text == err.Error() && !m.within(err) {
+	text := redact(err.Error())
+	if text == err.Error() && !m.containsSecret(err) {
 		return err
 	}
 	return masked{text: text, err: err}
 }
 
-func maskedStatus(err error, status apierrors.APIStatus, shown func(string) string) error {
+func maskedStatus(err error, status apierrors.APIStatus, redact func(string) string) error {
 	original := status.Status()
 	s := *original.DeepCopy()
-	s.Message = shown(s.Message)
+	s.Message = redact(s.Message)
 	if s.Details != nil {
 		for i := range s.Details.Causes {
-			s.Details.Causes[i].Message = shown(s.Details.Causes[i].Message)
+			s.Details.Causes[i].Message = redact(s.Details.Causes[i].Message)
 		}
 	}
-	doing, ends := strings.CutSuffix(err.Error(), original.Message)
-	if !ends { // a joined error
-		return told{text: shown(err.Error()), status: &apierrors.StatusError{ErrStatus: s}}
+	prefix, isSuffix := strings.CutSuffix(err.Error(), original.Message)
+	if !isSuffix { // a joined error
+		return maskedStatusError{text: redact(err.Error()), status: &apierrors.StatusError{ErrStatus: s}}
 	}
-	return fmt.Errorf("%s%w", shown(doing), &apierrors.StatusError{ErrStatus: s})
+	return fmt.Errorf("%s%w", redact(prefix), &apierrors.StatusError{ErrStatus: s})
 }
 
-// told wraps an API status with a different message.
-type told struct {
+// maskedStatusError wraps an API status with a different message.
+type maskedStatusError struct {
 	text   string
 	status error
 }
 
-func (t told) Error() string { return t.text }
-func (t told) Unwrap() error { return t.status }
+func (t maskedStatusError) Error() string { return t.text }
+func (t maskedStatusError) Unwrap() error { return t.status }
 
-// within reports whether any message in the tree of err contains a secret.
-func (m Mask) within(err error) bool {
+// containsSecret reports whether any message in the tree of err contains a secret.
+func (m Mask) containsSecret(err error) bool {
 	if err == nil {
 		return false
 	}
@@ -62,9 +62,9 @@ func (m Mask) within(err error) bool {
 	}
 	switch e := err.(type) { //nolint:errorlint // this walks the tree itself
 	case interface{ Unwrap() error }:
-		return m.within(e.Unwrap())
+		return m.containsSecret(e.Unwrap())
 	case interface{ Unwrap() []error }:
-		return slices.ContainsFunc(e.Unwrap(), m.within)
+		return slices.ContainsFunc(e.Unwrap(), m.containsSecret)
 	}
 	return false
 }

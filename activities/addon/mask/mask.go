@@ -88,10 +88,10 @@ func (m Mask) replaceLong(text string) string {
 // Leaf redacts a value in an object other than a Secret. Short numbers and keywords stay visible, so
 // that a plan can be reviewed.
 func (m Mask) Leaf(text string) string {
-	return m.redact(text, func(word string) bool { return len(word) >= shortSecret && !everyday(word) })
+	return m.redact(text, func(word string) bool { return len(word) >= shortSecret && !isCommonValue(word) })
 }
 
-func everyday(word string) bool {
+func isCommonValue(word string) bool {
 	_, err := strconv.Atoi(word)
 	return err == nil || slices.Contains([]string{"true", "false", "null", "none"}, strings.ToLower(word))
 }

@@ -16,10 +16,10 @@ import (
 // A value is uncertain if its fixed part changed, if its list has no keys and changed in length,
 // or if it is new and may be derived from a value that is carried over.
 func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path {
-	old := placesOf(stored)
-	var fresh []map[place]manifest.Object
+	old := objectsByKey(stored)
+	var fresh []map[objectKey]manifest.Object
 	for _, s := range samples {
-		fresh = append(fresh, placesOf(s))
+		fresh = append(fresh, objectsByKey(s))
 	}
 	var carried []string
 	for _, p := range paths {
@@ -32,40 +32,40 @@ func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path
 			return !mayDerive(p.text(fresh[0]), carried)
 		}
 		var texts []string
-		for _, places := range fresh {
-			texts = append(texts, timeless(p.text(places)))
+		for _, objects := range fresh {
+			texts = append(texts, maskVolatile(p.text(objects)))
 		}
-		return !p.shifted(old, fresh[0]) && fits(timeless(p.text(old)), texts)
+		return !p.shifted(old, fresh[0]) && fits(maskVolatile(p.text(old)), texts)
 	})
 }
 
 // IsDigest reports whether the value at p in set contains a hash. Comparing renders cannot show
 // which inputs it depends on.
-func IsDigest(set manifest.Set, p Path) bool { return digest.MatchString(p.text(placesOf(set))) }
+func IsDigest(set manifest.Set, p Path) bool { return digest.MatchString(p.text(objectsByKey(set))) }
 
 // IsToken reports whether a and b both have a single word of the same length at p.
 func IsToken(a, b manifest.Set, p Path) bool {
-	_, inA := p.in(placesOf(a))
-	first, second := p.text(placesOf(a)), p.text(placesOf(b))
+	_, inA := p.in(objectsByKey(a))
+	first, second := p.text(objectsByKey(a)), p.text(objectsByKey(b))
 	return inA && len(first) == len(second) && word.FindString(first+second) == first+second
 }
 
 // SameButTime reports whether a and b differ at p only in timestamps, which two quick renders
 // may agree on.
 func SameButTime(a, b manifest.Set, p Path) bool {
-	return timestamp.ReplaceAllString(p.text(placesOf(a)), "") == timestamp.ReplaceAllString(p.text(placesOf(b)), "")
+	return timestamp.ReplaceAllString(p.text(objectsByKey(a)), "") == timestamp.ReplaceAllString(p.text(objectsByKey(b)), "")
 }
 
 func mayDerive(text string, from []string) bool {
 	opaque := digest.MatchString(text) || pemBlock.MatchString(text)
 	return slices.ContainsFunc(from, func(value string) bool {
-		return opaque || slices.ContainsFunc(word.FindAllString(timeless(value), -1), func(w string) bool { return len(w) > 5 && strings.Contains(text, w) })
+		return opaque || slices.ContainsFunc(word.FindAllString(maskVolatile(value), -1), func(w string) bool { return len(w) > 5 && strings.Contains(text, w) })
 	})
 }
 
 // in returns the value at p.
-func (p Path) in(places map[place]manifest.Object) (any, bool) {
-	o, ok := places[place{hook: p.Hook, id: p.Object, nth: p.Nth}]
+func (p Path) in(objects map[objectKey]manifest.Object) (any, bool) {
+	o, ok := objects[objectKey{hook: p.Hook, id: p.Object, nth: p.Nth}]
 	if !ok {
 		return nil, false
 	}
@@ -73,8 +73,8 @@ func (p Path) in(places map[place]manifest.Object) (any, bool) {
 }
 
 // text returns the value at p as decoded text.
-func (p Path) text(places map[place]manifest.Object) string {
-	value, _ := p.in(places)
+func (p Path) text(objects map[objectKey]manifest.Object) string {
+	value, _ := p.in(objects)
 	text, isText := value.(string)
 	if !isText {
 		data, _ := json.Marshal(value) // objects came from JSON
@@ -87,7 +87,7 @@ func (p Path) text(places map[place]manifest.Object) string {
 }
 
 // shifted reports whether p addresses a list by position, and the list's length differs.
-func (p Path) shifted(a, b map[place]manifest.Object) bool {
+func (p Path) shifted(a, b map[objectKey]manifest.Object) bool {
 	for i, field := range p.Fields {
 		parent := p
 		parent.Fields = p.Fields[:i]

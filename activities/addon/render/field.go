@@ -24,8 +24,8 @@ func Drifted(o manifest.Object, live map[string]any) []Field {
 	var walk func(at []string, want, have any)
 	walk = func(at []string, want, have any) {
 		wanted, isContainer := children(want)
-		present, isToo := children(have)
-		if _, positional := wanted["0"]; isContainer && isToo && (!positional || len(wanted) == len(present)) {
+		present, bothContainers := children(have)
+		if _, positional := wanted["0"]; isContainer && bothContainers && (!positional || len(wanted) == len(present)) {
 			for _, key := range slices.Sorted(maps.Keys(wanted)) {
 				walk(append(at, key), wanted[key], present[key])
 			}

@@ -36,7 +36,7 @@ func renderExactly(ctx context.Context, source *Source, req Request) (*Result, e
 	t := trial{source: source, req: req}
 	helm, helmErr := t.render(ctx, nil)
 	switch {
-	case takesNoIntegers(exact, err), err != nil && helmErr == nil:
+	case needsFloats(exact, err), err != nil && helmErr == nil:
 		return helm, helmErr
 	case err != nil, helmErr != nil:
 		return exact, err
@@ -47,8 +47,8 @@ func renderExactly(ctx context.Context, source *Source, req Request) (*Result, e
 	return t.mostExact(ctx, integers), nil
 }
 
-// takesNoIntegers reports whether the chart relies on all numbers being floats.
-func takesNoIntegers(result *Result, err error) bool {
+// needsFloats reports whether the chart relies on all numbers being floats.
+func needsFloats(result *Result, err error) bool {
 	if err != nil {
 		return strings.Contains(err.Error(), "incompatible types for comparison")
 	}
@@ -99,7 +99,7 @@ func (t *trial) mostExact(ctx context.Context, integers []string) *Result {
 
 // matchesHelm takes more samples for as long as random values may explain a difference.
 func (t *trial) matchesHelm(ctx context.Context, result *Result) bool {
-	for !sameButSpelling(result, t.samples) {
+	for !equalIgnoringNumberFormat(result, t.samples) {
 		n := len(t.samples)
 		if n == MaxSamples || n > 1 && slices.Equal(t.samples[0].texts(), t.samples[1].texts()) {
 			return false
@@ -113,7 +113,7 @@ func (t *trial) matchesHelm(ctx context.Context, result *Result) bool {
 	return true
 }
 
-func sameButSpelling(result *Result, samples []*Result) bool {
+func equalIgnoringNumberFormat(result *Result, samples []*Result) bool {
 	texts := result.texts()
 	theirs := make([][]string, len(texts))
 	for _, sample := range samples {
@@ -125,22 +125,22 @@ func sameButSpelling(result *Result, samples []*Result) bool {
 			if text == texts[i] {
 				theirs[i] = append(theirs[i], "")
 			} else {
-				theirs[i] = append(theirs[i], respelled(text))
+				theirs[i] = append(theirs[i], normalizeNumbers(text))
 			}
 		}
 	}
 	for i, text := range texts {
-		if !slices.Contains(theirs[i], "") && !fits(respelled(text), theirs[i]) {
+		if !slices.Contains(theirs[i], "") && !fits(normalizeNumbers(text), theirs[i]) {
 			return false
 		}
 	}
 	return true
 }
 
-// respelled writes all numbers alike, and blanks the checksums that their spelling changes.
-func respelled(text string) string {
+// normalizeNumbers writes all numbers alike, and blanks the checksums that their spelling changes.
+func normalizeNumbers(text string) string {
 	text = digest.ReplaceAllString(decoded(text), "<digest>")
-	return timeless(inexactNumber.ReplaceAllStringFunc(misprintedFloat.ReplaceAllString(text, "$1"), func(number string) string {
+	return maskVolatile(inexactNumber.ReplaceAllStringFunc(misprintedFloat.ReplaceAllString(text, "$1"), func(number string) string {
 		if f, err := strconv.ParseFloat(number, 64); err == nil && number[0] != '0' {
 			number = strconv.FormatFloat(f, 'f', -1, 64)
 		}

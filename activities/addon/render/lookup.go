@@ -47,7 +47,7 @@ func (r Request) ask(ctx context.Context, q Question) (map[string]any, Answer, e
 	if object == nil {
 		return nil, Answer{Question: q}, nil
 	}
-	data, err := json.Marshal(withoutBookkeeping(object))
+	data, err := json.Marshal(withoutVolatileMetadata(object))
 	if err != nil {
 		return nil, Answer{}, fmt.Errorf("digest of %s %s/%s: %w", q.Kind, q.Namespace, q.Name, err)
 	}
@@ -90,8 +90,8 @@ func (r *recorder) ask(q Question) (*unstructured.Unstructured, error) {
 	return &unstructured.Unstructured{Object: runtime.DeepCopyJSON(object)}, nil // templates may change it
 }
 
-// withoutBookkeeping copies an object or list without the metadata that changes on every write.
-func withoutBookkeeping(object map[string]any) map[string]any {
+// withoutVolatileMetadata copies an object or list without the metadata that changes on every write.
+func withoutVolatileMetadata(object map[string]any) map[string]any {
 	object = maps.Clone(object)
 	if metadata, ok := object["metadata"].(map[string]any); ok {
 		metadata = maps.Clone(metadata)
@@ -104,7 +104,7 @@ func withoutBookkeeping(object map[string]any) map[string]any {
 		items = slices.Clone(items)
 		for i := range items {
 			if item, ok := items[i].(map[string]any); ok {
-				items[i] = withoutBookkeeping(item)
+				items[i] = withoutVolatileMetadata(item)
 			}
 		}
 		object["items"] = items

@@ -8,7 +8,7 @@ import (
 // maxMessage bounds an error; a recursive include lists a thousand templates.
 const maxMessage = 4096
 
-// shown redacts err and truncates its middle, which preserves the operation and the cause.
-func shown(err error, secrets mask.Mask) error {
+// redactError redacts err and truncates its middle, which preserves the operation and the cause.
+func redactError(err error, secrets mask.Mask) error {
 	return secrets.Error(err, func(s string) string { return text.Middle(s, maxMessage) })
 }

@@ -95,8 +95,8 @@ func decoded(text string) string {
 	})
 }
 
-// timeless replaces keys, certificates and timestamps by their fixed parts.
-func timeless(text string) string {
+// maskVolatile replaces keys, certificates and timestamps by their fixed parts.
+func maskVolatile(text string) string {
 	text = pemBlock.ReplaceAllStringFunc(text, func(encoded string) string {
 		if block, _ := pem.Decode([]byte(encoded)); block != nil {
 			if c, err := x509.ParseCertificate(block.Bytes); err == nil {

@@ -31,14 +31,14 @@ func (p Path) String() string { return p.Object.String() + " ." + strings.Join(p
 // Random returns the paths that differ between two renders of the same input. A string differs as a
 // whole, and so does a map or list with different keys.
 func Random(a, b manifest.Set) ([]Path, error) {
-	first, second := placesOf(a), placesOf(b)
-	for _, pair := range [][2]map[place]manifest.Object{{first, second}, {second, first}} {
-		if odd := notIn(pair[0], pair[1]); odd != nil {
-			return nil, fmt.Errorf("%s renders %s: %w", odd.Source, odd.ID(), ErrRandomName)
+	first, second := objectsByKey(a), objectsByKey(b)
+	for _, pair := range [][2]map[objectKey]manifest.Object{{first, second}, {second, first}} {
+		if unmatched := notIn(pair[0], pair[1]); unmatched != nil {
+			return nil, fmt.Errorf("%s renders %s: %w", unmatched.Source, unmatched.ID(), ErrRandomName)
 		}
 	}
 	var paths []Path
-	for _, at := range sortedPlaces(first) {
+	for _, at := range sortedKeys(first) {
 		for _, fields := range differing(first[at].Object, second[at].Object, nil) {
 			paths = append(paths, Path{Object: at.id, Hook: at.hook, Nth: at.nth, Fields: fields})
 		}
@@ -49,21 +49,21 @@ func Random(a, b manifest.Set) ([]Path, error) {
 // Keep returns a copy of fresh with the values of stored at the paths that exist in both.
 // If the two were rendered from different inputs, check the paths with Uncertain first.
 func Keep(stored, fresh manifest.Set, paths []Path) manifest.Set {
-	before := placesOf(stored)
+	before := objectsByKey(stored)
 	kept := fresh
 	kept.Objects, kept.Hooks = slices.Clone(fresh.Objects), slices.Clone(fresh.Hooks)
-	byPlace := map[place][]Path{}
+	byKey := map[objectKey][]Path{}
 	for _, p := range paths {
-		at := place{hook: p.Hook, id: p.Object, nth: p.Nth}
-		byPlace[at] = append(byPlace[at], p)
+		at := objectKey{hook: p.Hook, id: p.Object, nth: p.Nth}
+		byKey[at] = append(byKey[at], p)
 	}
-	visit(kept, func(at place, o *manifest.Object) {
+	visit(kept, func(at objectKey, o *manifest.Object) {
 		old, ok := before[at]
-		if !ok || len(byPlace[at]) == 0 {
+		if !ok || len(byKey[at]) == 0 {
 			return
 		}
 		o.Unstructured = o.DeepCopy()
-		for _, p := range byPlace[at] {
+		for _, p := range byKey[at] {
 			if len(p.Fields) == 0 {
 				o.Unstructured = old.DeepCopy()
 				return
@@ -76,18 +76,18 @@ func Keep(stored, fresh manifest.Set, paths []Path) manifest.Set {
 	return kept
 }
 
-// place identifies an object within a set, where hooks may share an ID.
-type place struct {
+// objectKey identifies an object within a set, where hooks may share an ID.
+type objectKey struct {
 	hook bool
 	id   manifest.ID
 	nth  int
 }
 
-// visit calls f with each object of the set, and its place.
-func visit(set manifest.Set, f func(place, *manifest.Object)) {
-	seen := map[place]int{}
+// visit calls f with each object of the set, and its key.
+func visit(set manifest.Set, f func(objectKey, *manifest.Object)) {
+	seen := map[objectKey]int{}
 	next := func(hook bool, o *manifest.Object) {
-		at := place{hook: hook, id: o.ID()}
+		at := objectKey{hook: hook, id: o.ID()}
 		nth := seen[at]
 		seen[at]++
 		at.nth = nth
@@ -101,24 +101,24 @@ func visit(set manifest.Set, f func(place, *manifest.Object)) {
 	}
 }
 
-func placesOf(set manifest.Set) map[place]manifest.Object {
-	places := map[place]manifest.Object{}
-	visit(set, func(at place, o *manifest.Object) { places[at] = *o })
-	return places
+func objectsByKey(set manifest.Set) map[objectKey]manifest.Object {
+	objects := map[objectKey]manifest.Object{}
+	visit(set, func(at objectKey, o *manifest.Object) { objects[at] = *o })
+	return objects
 }
 
-func sortedPlaces(places map[place]manifest.Object) []place {
-	return slices.SortedFunc(maps.Keys(places), func(a, b place) int {
+func sortedKeys(objects map[objectKey]manifest.Object) []objectKey {
+	return slices.SortedFunc(maps.Keys(objects), func(a, b objectKey) int {
 		return strings.Compare(fmt.Sprint(a), fmt.Sprint(b))
 	})
 }
 
 // notIn returns the first object of a that b lacks, or nil.
-func notIn(a, b map[place]manifest.Object) *manifest.Object {
-	for _, at := range sortedPlaces(a) {
+func notIn(a, b map[objectKey]manifest.Object) *manifest.Object {
+	for _, at := range sortedKeys(a) {
 		if _, ok := b[at]; !ok {
-			odd := a[at]
-			return &odd
+			unmatched := a[at]
+			return &unmatched
 		}
 	}
 	return nil
@@ -127,9 +127,9 @@ func notIn(a, b map[place]manifest.Object) *manifest.Object {
 // differing returns the paths, prefixed with at, where a and b differ.
 func differing(a, b any, at []string) [][]string {
 	inA, isContainer := children(a)
-	inB, isToo := children(b)
+	inB, bothContainers := children(b)
 	sameKeys := maps.EqualFunc(inA, inB, func(any, any) bool { return true })
-	if !isContainer || !isToo || !sameKeys || reflect.TypeOf(a) != reflect.TypeOf(b) {
+	if !isContainer || !bothContainers || !sameKeys || reflect.TypeOf(a) != reflect.TypeOf(b) {
 		if reflect.DeepEqual(a, b) {
 			return nil
 		}

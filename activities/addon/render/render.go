@@ -27,10 +27,10 @@ var ErrPanic = errors.New("rendering the chart panicked")
 
 // Chart renders the chart for the release that req describes.
 //
-// A template cannot be interrupted. When ctx ends, Chart returns its error, and a template that
-// loops goes on in the background, with what it allocates, until it ends by itself. A template
-// that includes itself fails at 1,000 levels. One that calls tpl on itself overflows the stack,
-// which ends the process, in Helm too: run charts of strangers in a process of their own.
+// A template cannot be interrupted. When ctx is done, Chart returns its error, but a looping template keeps
+// running and allocating in the background. A template that includes itself fails at 1,000 levels. One that
+// calls tpl on itself overflows the stack and crashes the process, as it does in Helm, so render untrusted
+// charts in a subprocess.
 func Chart(ctx context.Context, source *Source, req Request) (*Result, error) {
 	type outcome struct {
 		result *Result
@@ -42,7 +42,7 @@ func Chart(ctx context.Context, source *Source, req Request) (*Result, error) {
 	done := make(chan outcome, 1)
 	go func() {
 		result, err := renderSafely(ctx, source, req)
-		done <- outcome{result, shown(err, mask.New(req.Secrets))}
+		done <- outcome{result, redactError(err, mask.New(req.Secrets))}
 	}()
 	select {
 	case o := <-done:
@@ -82,7 +82,7 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 	if err := source.missingBelow(c); err != nil {
 		return nil, err
 	}
-	top, err := dot(c, values, req)
+	top, err := templateContext(c, values, req)
 	if err != nil {
 		return nil, err
 	}
@@ -99,8 +99,8 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 	return result, nil
 }
 
-// dot builds and validates the top-level template context.
-func dot(c *chart.Chart, values map[string]any, req Request) (chartutil.Values, error) {
+// templateContext builds and validates the top-level template context.
+func templateContext(c *chart.Chart, values map[string]any, req Request) (chartutil.Values, error) {
 	caps, err := req.forHelm()
 	if err != nil {
 		return nil, err

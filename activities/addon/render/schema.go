@@ -45,7 +45,7 @@ func validateOne(text []byte, values map[string]any) error {
 		return err
 	}
 	compiler := jsonschema.NewCompiler()
-	compiler.UseLoader(jsonschema.SchemeURLLoader{"file": noLoader{}, "http": noLoader{}, "https": noLoader{}, "urn": anything{}})
+	compiler.UseLoader(jsonschema.SchemeURLLoader{"file": noLoader{}, "http": noLoader{}, "https": noLoader{}, "urn": permissiveLoader{}})
 	if err := compiler.AddResource(schemaFile, schema); err != nil {
 		return err
 	}
@@ -54,26 +54,26 @@ func validateOne(text []byte, values map[string]any) error {
 		return err
 	}
 	if err := compiled.Validate(values); err != nil {
-		return misfit{err}
+		return schemaError{err}
 	}
 	return nil
 }
 
-// misfit drops the first line of a validation error, which names schemaFile.
-type misfit struct{ error }
+// schemaError drops the first line of a validation error, which names schemaFile.
+type schemaError struct{ error }
 
-func (m misfit) Error() string {
+func (m schemaError) Error() string {
 	_, fields, _ := strings.Cut(m.error.Error(), "\n")
 	return strings.TrimSpace(fields)
 }
 
-func (m misfit) Unwrap() error { return m.error }
+func (m schemaError) Unwrap() error { return m.error }
 
 type noLoader struct{}
 
 func (noLoader) Load(string) (any, error) { return nil, errRemote }
 
-// anything resolves a URN to a schema that accepts every value, as Helm does.
-type anything struct{}
+// permissiveLoader resolves a URN to a schema that accepts every value, as Helm does.
+type permissiveLoader struct{}
 
-func (anything) Load(string) (any, error) { return true, nil }
+func (permissiveLoader) Load(string) (any, error) { return true, nil }

@@ -15,7 +15,7 @@ import (
 // request sets AllHooks.
 func (r *Result) Set() (manifest.Set, error) {
 	set, err := r.set()
-	return set, shown(err, r.secrets)
+	return set, redactError(err, r.secrets)
 }
 
 func (r *Result) set() (manifest.Set, error) {

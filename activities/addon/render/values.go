@@ -30,7 +30,7 @@ func Values(text []byte) (map[string]any, error) {
 		return nil, fmt.Errorf("parse values: %w", err)
 	}
 	for k, v := range values {
-		exact, err := exactly(v)
+		exact, err := convertNumbers(v)
 		if err != nil {
 			return nil, fmt.Errorf("parse values: %s: %w", k, err)
 		}
@@ -63,11 +63,11 @@ func Merge(base, over map[string]any) map[string]any {
 	return merged
 }
 
-// exactly converts each json.Number in v as Values describes.
-func exactly(v any) (any, error) {
+// convertNumbers converts each json.Number in v as Values describes.
+func convertNumbers(v any) (any, error) {
 	n, ok := v.(json.Number)
 	if !ok {
-		return each(v, exactly)
+		return each(v, convertNumbers)
 	}
 	i, err := strconv.ParseInt(n.String(), 10, 64)
 	if err == nil && (i >= exactFrom || i <= -exactFrom) {

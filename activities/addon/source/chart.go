@@ -138,8 +138,8 @@ func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *product) (*render
 	return r, err
 }
 
-// once renders the chart as a release. base is an earlier render of that release, or zero.
-func (r *rendering) once(ctx context.Context, release kept.Release, base kept.Render) (kept.Render, error) {
+// renderOnce renders the chart as a release. base is an earlier render of that release, or zero.
+func (r *rendering) renderOnce(ctx context.Context, release kept.Release, base kept.Render) (kept.Render, error) {
 	out, _, err := r.execute(ctx, release, r.newView(base))
 	return out, err
 }

@@ -29,7 +29,7 @@ func (s *Sources) Export(ctx context.Context, a *addons.Addon, applied kept.Rend
 			return out, nil
 		}
 	}
-	return nil, shown(fmt.Errorf("%s: %w", described(a), err), in.secrets)
+	return nil, redactError(fmt.Errorf("%s: %w", describeSource(a), err), in.secrets)
 }
 
 func (s *Sources) export(ctx context.Context, a *addons.Addon, in *inputs, applied kept.Render) (*release.Release, error) {

@@ -84,12 +84,12 @@ func sameFolder(a, b kept.Render) bool {
 		slices.EqualFunc(a.Set.Objects, b.Set.Objects, func(x, y manifest.Object) bool { return x.Shared == y.Shared })
 }
 
-// short is a repository without its host.
-var short = regexp.MustCompile(`^[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+$`)
+// ownerAndName matches a repository without a host.
+var ownerAndName = regexp.MustCompile(`^[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+$`)
 
-// repository is where repo is.
+// repository returns the URL or path of repo, resolving owner/name against GitBase.
 func (s *Sources) repository(repo string) (string, error) {
-	if !short.MatchString(repo) {
+	if !ownerAndName.MatchString(repo) {
 		return repo, nil
 	}
 	if s.GitBase == "" {
@@ -98,8 +98,8 @@ func (s *Sources) repository(repo string) (string, error) {
 	return strings.TrimRight(s.GitBase, "/") + "/" + repo, nil
 }
 
-// ignored tells what is beside what was read.
-func ignored(names []string) string {
+// ignoredWarning describes the files and folders that were not read, or returns "".
+func ignoredWarning(names []string) string {
 	if len(names) == 0 {
 		return ""
 	}

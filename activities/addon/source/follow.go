@@ -122,8 +122,8 @@ func (s *Sources) renderingOf(ctx context.Context, a *addons.Addon, k kept.Rende
 	return r, err
 }
 
-// refollow applies to a new render of a release the fields that its last one followed.
-func (r *rendering) refollow(ctx context.Context, k kept.Render, fields []render.Field) (_ kept.Render, err error) {
+// reapplyFollowed applies to a new render of a release the fields that its last one followed.
+func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields []render.Field) (_ kept.Render, err error) {
 	if k.Followed = nil; len(fields) == 0 {
 		return k, nil
 	}

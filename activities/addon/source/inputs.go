@@ -87,11 +87,11 @@ type dataReader func(ctx context.Context, kind string, ref addons.DataRef, remed
 // read reads everything that exists. Its error is a missingError only if there is no other.
 func (s *Sources) read(ctx context.Context, a *addons.Addon) (*inputs, error) {
 	in := &inputs{}
-	return in, gravest(s.readCredentials(ctx, a, in), in.read(ctx, &a.Spec, s.data))
+	return in, mostSevere(s.readCredentials(ctx, a, in), in.read(ctx, &a.Spec, s.data))
 }
 
-// gravest returns the first error that is not a missingError, or else the first error.
-func gravest(all ...error) error {
+// mostSevere returns the first error that is not a missingError, or else the first error.
+func mostSevere(all ...error) error {
 	if i := slices.IndexFunc(all, func(err error) bool { return err != nil && !isMissing(err) }); i >= 0 {
 		return all[i]
 	}
@@ -101,23 +101,23 @@ func gravest(all ...error) error {
 func (in *inputs) read(ctx context.Context, spec *addons.AddonSpec, get dataReader) (err error) {
 	for i, from := range spec.ValuesFrom {
 		if next := in.readValues(ctx, i, from, get); next != nil {
-			err = gravest(err, fmt.Errorf("spec.valuesFrom[%d]: %w", i, next))
+			err = mostSevere(err, fmt.Errorf("spec.valuesFrom[%d]: %w", i, next))
 		}
 	}
 	if spec.Substitute != nil {
 		in.variables = map[string]variable{}
 		for i, from := range spec.Substitute.From {
 			if next := in.readVariables(ctx, from, get); next != nil {
-				err = gravest(err, fmt.Errorf("spec.substitute.from[%d]: %w", i, next))
+				err = mostSevere(err, fmt.Errorf("spec.substitute.from[%d]: %w", i, next))
 			}
 		}
 		for name, value := range spec.Substitute.Values {
-			err = gravest(err, in.define(name, value, false))
+			err = mostSevere(err, in.define(name, value, false))
 		}
 	}
 	if spec.Decryption != nil {
 		if next := in.readKeys(ctx, spec.Decryption.SecretRef, get); next != nil {
-			err = gravest(err, fmt.Errorf("spec.decryption.secretRef: %w", next))
+			err = mostSevere(err, fmt.Errorf("spec.decryption.secretRef: %w", next))
 		}
 	}
 	return err
@@ -159,7 +159,7 @@ func (in *inputs) readVariables(ctx context.Context, from addons.VariablesSource
 		return nil
 	}
 	for _, name := range slices.Sorted(maps.Keys(data)) {
-		err = gravest(err, in.define(name, string(data[name]), kind == kindSecret))
+		err = mostSevere(err, in.define(name, string(data[name]), kind == kindSecret))
 	}
 	return err
 }
@@ -231,7 +231,7 @@ func (s *Sources) readCredentials(ctx context.Context, a *addons.Addon, in *inpu
 		})
 	}
 	if from := a.Spec.Source.Git; from != nil {
-		err = gravest(err, s.readLogin(ctx, from.CredentialsSecretRef, func(data map[string][]byte) (err error) {
+		err = mostSevere(err, s.readLogin(ctx, from.CredentialsSecretRef, func(data map[string][]byte) (err error) {
 			in.access, err = git.AccessFromSecret(data)
 			in.secrets = append(in.secrets, in.access.Secrets()...)
 			return err

@@ -53,7 +53,7 @@ func (v *view) lookup(ctx context.Context, q render.Question) (map[string]any, e
 	case v.base.Release.Revision > 0 && !v.base.Release.Upgrade:
 		own = nil // an install precedes its objects
 	default:
-		own = v.recall(q, own)
+		own = v.addStored(q, own)
 	}
 	v.results[q] = resultOf(q, live, slices.Concat(own, others))
 	return v.results[q], nil

@@ -93,13 +93,13 @@ func (o *Offline) Render(ctx context.Context, a *addons.Addon, repository fs.FS)
 	}
 	out, err := o.render(ctx, a, p)
 	if err != nil {
-		return Output{Warnings: p.warnings}, shown(err, in.secrets)
+		return Output{Warnings: p.warnings}, redactError(err, in.secrets)
 	}
 	if len(p.folder.Ignored) > 0 {
 		p.warn("ignored because the folder has no kustomization: %s", strings.Join(p.folder.Ignored, ", "))
 	}
 	if out.Warnings = p.warnings; !o.ShowSecrets && len(p.sensitive)+len(in.secrets) > 0 {
-		out.conceal(mask.New(in.secrets))
+		out.maskSecrets(mask.New(in.secrets))
 	}
 	return out, nil
 }
@@ -183,8 +183,8 @@ func (o *Output) finish(ctx context.Context, p *product) (err error) {
 	return nil
 }
 
-// conceal masks secrets, and all values of Secrets, because short ones cannot be recognized.
-func (o *Output) conceal(secrets mask.Mask) {
+// maskSecrets masks secrets, and all values of Secrets, because short ones cannot be recognized.
+func (o *Output) maskSecrets(secrets mask.Mask) {
 	o.verbatim = nil
 	for _, object := range objectsAndHooks(o.Set) {
 		for _, field := range []string{"data", "stringData"} {

@@ -198,6 +198,6 @@ func (r *rendering) repatch(ctx context.Context, base kept.Render) (kept.Render,
 			out.Set.Objects[i].Generated = base.Set.Objects[j].Generated
 		}
 	}
-	out, err = r.refollow(ctx, out, base.Followed)
+	out, err = r.reapplyFollowed(ctx, out, base.Followed)
 	return out, true, err
 }

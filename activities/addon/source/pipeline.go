@@ -166,12 +166,12 @@ func (p *pipeline) decrypt(name string, data []byte) (plain []byte, secrets [][]
 	if err != nil {
 		return nil, nil, fetch.Permanent("%w", err)
 	}
-	p.conceal(file.Secrets...)
+	p.addSecrets(file.Secrets...)
 	return file.Data, maskable(file.Secrets), nil
 }
 
-// conceal masks secrets in this render's errors, and wherever its objects are shown later.
-func (p *pipeline) conceal(secrets ...[]byte) {
+// addSecrets masks secrets in this render's errors, and wherever its objects are shown later.
+func (p *pipeline) addSecrets(secrets ...[]byte) {
 	p.sensitive = append(p.sensitive, secrets...)
 	p.in.secrets = append(p.in.secrets, maskable(secrets)...)
 }

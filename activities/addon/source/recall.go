@@ -64,8 +64,8 @@ func lookedUpObjects(k kept.Render) []manifest.Object {
 	return out
 }
 
-// recall adds to live the stored objects that q selects and the cluster lacks, and missing keys.
-func (r *rendering) recall(q render.Question, live []*unstructured.Unstructured) []*unstructured.Unstructured {
+// addStored adds to live the stored objects that q selects and the cluster lacks, and missing keys.
+func (r *rendering) addStored(q render.Question, live []*unstructured.Unstructured) []*unstructured.Unstructured {
 	for _, o := range r.stored {
 		if !selects(q, o.ID()) {
 			continue

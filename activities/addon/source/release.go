@@ -62,7 +62,7 @@ func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record
 		if !base.Release.Upgrade {
 			base.Own.APIs = definedAPIs(record.set, nil)
 		}
-		return r.again(ctx, base)
+		return r.rerender(ctx, base)
 	case record.revision > 0:
 		next := r.release(record.revision+1, true)
 		next.Adopts = record.revision
@@ -84,7 +84,7 @@ func (r *rendering) renames(k kept.Render) bool {
 // install renders revision 1. If the release's Secrets already exist, because its Addon was
 // recreated or Helm's record deleted, it renders an upgrade so that the chart preserves them.
 func (r *rendering) install(ctx context.Context) (kept.Render, error) {
-	out, err := r.once(ctx, r.release(1, false), kept.Render{})
+	out, err := r.renderOnce(ctx, r.release(1, false), kept.Render{})
 	if err != nil || r.addon.Status.Sync != nil { // a failed install is retried as an install
 		return out, err
 	}
@@ -97,7 +97,7 @@ func (r *rendering) install(ctx context.Context) (kept.Render, error) {
 
 // upgrade renders a release over a running one and finds the Secret values it regenerates.
 func (r *rendering) upgrade(ctx context.Context, next kept.Release) (kept.Render, error) {
-	out, err := r.once(ctx, next, kept.Render{})
+	out, err := r.renderOnce(ctx, next, kept.Render{})
 	if err != nil || !slices.ContainsFunc(out.Set.Objects, isSecret) {
 		return out, err
 	}

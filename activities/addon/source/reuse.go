@@ -60,7 +60,7 @@ func (r *rendering) update(ctx context.Context, base kept.Render, sameInputs boo
 			return out, err
 		}
 	}
-	return r.again(ctx, base)
+	return r.rerender(ctx, base)
 }
 
 // legacy returns the index of the current render if Fairlead 0.1.0 applied it, or -1. It has no

@@ -10,21 +10,20 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// shortest is how long a value is, at least, that is masked: shorter ones are half of all
-// words.
-const shortest = 4
+// minSecretLength is the length below which a value is not masked, because it would match many ordinary words.
+const minSecretLength = 4
 
 // maskable returns the secrets that are long enough to mask.
 func maskable(secrets [][]byte) [][]byte {
-	return slices.DeleteFunc(slices.Clone(secrets), func(s []byte) bool { return len(s) < shortest })
+	return slices.DeleteFunc(slices.Clone(secrets), func(s []byte) bool { return len(s) < minSecretLength })
 }
 
-// secretsIn are what is to be masked of a text of values: its texts and numbers, as templates
-// print them, and its lines, which errors quote.
+// secretsIn returns the strings to mask for a values file: its strings and numbers as templates print them, and
+// its lines, which errors quote.
 func secretsIn(text []byte) [][]byte {
 	var all [][]byte
 	add := func(s string) {
-		if len(s) >= shortest {
+		if len(s) >= minSecretLength {
 			all = append(all, []byte(s))
 		}
 	}
@@ -32,14 +31,14 @@ func secretsIn(text []byte) [][]byte {
 		leaves(values, add)
 	}
 	for line := range strings.Lines(string(text)) {
-		if line = strings.TrimSpace(line); !strings.HasSuffix(line, ":") { // else it is a key alone
+		if line = strings.TrimSpace(line); !strings.HasSuffix(line, ":") { // skip a key without a value
 			add(line)
 		}
 	}
 	return all
 }
 
-// leaves calls add with the texts and numbers in v.
+// leaves calls add with each string and number in v.
 func leaves(v any, add func(string)) {
 	switch v := v.(type) {
 	case map[string]any:
@@ -56,7 +55,7 @@ func leaves(v any, add func(string)) {
 		add(strconv.FormatFloat(v, 'f', -1, 64))
 	case int64:
 		add(strconv.FormatInt(v, 10))
-		add(fmt.Sprint(float64(v))) // for charts that take no integers
+		add(fmt.Sprint(float64(v))) // as printed by a chart that needs floats
 	case json.Number:
 		add(v.String())
 	}

@@ -25,30 +25,30 @@ import (
 )
 
 const (
-	// maxError and maxWarning are how long texts for people may be.
+	// maxError and maxWarning limit the length of messages, in bytes.
 	maxError   = 4096
 	maxWarning = 1024
 )
 
-// errNoSource is of an object that the API server would not have let pass.
+// errNoSource is returned for an Addon that the API server's validation would have rejected.
 var errNoSource = errors.New("it has no source: set spec.source.helm or spec.source.git")
 
-// Sources are the ways to charts and folders, and what they are rendered for.
+// Sources fetches charts and git folders, and renders them for a cluster.
 type Sources struct {
 	Charts   *charts.Fetcher
 	Git      *git.Reader
 	Renderer Renderer
 	Cluster  Cluster
-	// Client reads Secrets and ConfigMaps, as this component and not as add-ons.
+	// Client reads Secrets and ConfigMaps with Fairlead's own permissions, not those of add-ons.
 	Client client.Reader
 	// Namespace is the one that Fairlead runs in.
 	Namespace string
-	// GitBase is the URL that a repository called owner/name is below; empty for none.
+	// GitBase is the URL prefix for repositories written as owner/name. It may be empty.
 	GitBase string
 	// RemoteHosts are the hosts from which kustomizations may fetch bases and files: name,
 	// name:port, *.domain, or * for all.
 	RemoteHosts []string
-	// Hash is keyed: what it is told may hold secrets.
+	// Hash must be keyed, because its input may contain secrets.
 	Hash func([]byte) string
 }
 
@@ -57,20 +57,20 @@ type Renderer interface {
 	Chart(ctx context.Context, archive []byte, req render.Request) (set manifest.Set, answers []render.Answer, digest render.Digest, err error)
 }
 
-// Cluster is what add-ons are rendered for.
+// Cluster describes the cluster that add-ons are rendered for.
 type Cluster interface {
 	Capabilities(ctx context.Context) (caps render.Capabilities, partial string, err error)
 	Lookup(ctx context.Context, q render.Question) (map[string]any, error)
 	Scope() manifest.Scope
 }
 
-// Rendered is what is to be applied.
+// Rendered is the desired state of an add-on.
 type Rendered struct {
 	kept.Render
 
-	// Secrets are to be masked besides the values of the Secrets in Set.
+	// Secrets are the values to mask in addition to those of the Secrets in Set.
 	Secrets [][]byte
-	// Warning is for people.
+	// Warning is a message for the user, or empty.
 	Warning string
 	// Partial describes unavailable API groups that the chart may depend on, so that Set may be
 	// incomplete.
@@ -79,14 +79,14 @@ type Rendered struct {
 	Unread string
 	// Regenerates is Render.Uncertain until the render has been applied.
 	Regenerates string
-	// Known is which of the known renders this is, or -1. Of a folder that is the same it tells
-	// the commit that it told then: later ones changed something else.
+	// Known is the index of the stored render that was reused, or -1. An unchanged folder keeps the commit of
+	// that render, because later commits changed only other files.
 	Known int
 }
 
-// Render renders the source of a. What was random in a known render stays as it is there, for
-// as long as the chart, its values and its names do. Its errors tell no secret, and are
-// fetch.ErrPermanent where the source has to be changed.
+// Render renders the source of a. Random values in the known renders are preserved while the chart, values,
+// release name and namespace are unchanged. Errors have secrets redacted, and wrap fetch.ErrPermanent if the
+// source must be changed.
 func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (Rendered, error) {
 	in, err := s.read(ctx, a)
 	if err == nil {
@@ -99,14 +99,15 @@ func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Ren
 			return r, nil
 		}
 	}
-	return Rendered{}, shown(fmt.Errorf("%s: %w", described(a), err), in.secrets)
+	return Rendered{}, redactError(fmt.Errorf("%s: %w", describeSource(a), err), in.secrets)
 }
 
-// Secrets are those of Rendered, as far as they are still there.
+// Secrets returns the values to mask from the objects that a refers to, without rendering. It skips missing
+// objects.
 func (s *Sources) Secrets(ctx context.Context, a *addons.Addon) ([][]byte, error) {
 	in, err := s.read(ctx, a)
 	if err != nil && !isMissing(err) {
-		return nil, shown(fmt.Errorf("read the secrets of add-on %s: %w", a.Name, err), in.secrets)
+		return nil, redactError(fmt.Errorf("read the secrets of add-on %s: %w", a.Name, err), in.secrets)
 	}
 	return in.secrets, nil
 }
@@ -130,7 +131,7 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 		return r, err
 	}
 	r.Unread = text.Head(strings.Join(p.folder.Ignored, ", "), maxWarning/2, "…")
-	warnings := slices.Concat([]string{ignored(p.folder.Ignored)}, p.warnings, plan.UnmatchedRules(a.Spec.IgnoreDifferences, r.Set.Objects))
+	warnings := slices.Concat([]string{ignoredWarning(p.folder.Ignored)}, p.warnings, plan.UnmatchedRules(a.Spec.IgnoreDifferences, r.Set.Objects))
 	r.Warning = strings.TrimPrefix(strings.Join(warnings, "; "), "; ")
 	return r, nil
 }
@@ -200,8 +201,8 @@ func (s *Sources) place(a *addons.Addon, set manifest.Set) manifest.Set {
 	return manifest.Place(set, manifest.Placement{Namespace: a.Spec.Namespace, Scope: s.Cluster.Scope()}).Set
 }
 
-// described is the source in words.
-func described(a *addons.Addon) string {
+// describeSource names the source of a for messages.
+func describeSource(a *addons.Addon) string {
 	switch in := a.Spec.Source; {
 	case in.Helm != nil:
 		return fmt.Sprintf("chart %s %s of %s", in.Helm.Chart, in.Helm.Version, in.Helm.Repo)
@@ -211,7 +212,7 @@ func described(a *addons.Addon) string {
 	return "add-on " + a.Name
 }
 
-// shown is err without secrets, and without its middle if it is long.
-func shown(err error, secrets [][]byte) error {
+// redactError masks secrets in err, and truncates the middle of a long message.
+func redactError(err error, secrets [][]byte) error {
 	return mask.New(secrets).Error(err, func(s string) string { return text.Middle(s, maxError) })
 }

@@ -125,7 +125,7 @@ func (p *pipeline) valuesFrom() (texts []valuesText, _ error) {
 				t.missing = &missingError{fmt.Sprintf("%s in the folder has no key %s", o.ID(), t.ref.Key), createOrSkip}
 			}
 			if isSecret(o) {
-				p.conceal(t.secrets()...)
+				p.addSecrets(t.secrets()...)
 			}
 		}
 		switch {

@@ -6,22 +6,22 @@ import "strings"
 // gap replaces the text that Middle removes.
 const gap = " … "
 
-// Head truncates s to most bytes, and appends note if it removed anything.
-func Head(s string, most int, note string) string {
-	if len(s) <= most {
+// Head truncates s to limit bytes, and appends note if it removed anything.
+func Head(s string, limit int, note string) string {
+	if len(s) <= limit {
 		return s
 	}
-	return strings.ToValidUTF8(s[:most], "") + note
+	return strings.ToValidUTF8(s[:limit], "") + note
 }
 
-// Middle shortens s to most bytes by removing text from its middle.
-func Middle(s string, most int) string {
-	if len(s) <= most {
+// Middle shortens s to limit bytes by removing text from its middle.
+func Middle(s string, limit int) string {
+	if len(s) <= limit {
 		return s
 	}
-	half := (most - len(gap)) / 2
+	half := (limit - len(gap)) / 2
 	if half <= 0 {
-		return Head(s, most, "")
+		return Head(s, limit, "")
 	}
 	return strings.ToValidUTF8(s[:half], "") + gap + strings.ToValidUTF8(s[len(s)-half:], "")
 }

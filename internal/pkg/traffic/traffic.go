@@ -16,8 +16,8 @@ const (
 	HeaderCounted = "X-Fairlead-Counted"
 )
 
-// tunnelDoubt is how long after a ban a new tunnel is no evidence that the ban is over.
-const tunnelDoubt = time.Minute
+// banGracePeriod is how long after a ban a new tunnel is no evidence that the ban is over.
+const banGracePeriod = time.Minute
 
 // Result is the outcome of one use of a proxy.
 type Result string
@@ -194,7 +194,7 @@ type streak struct {
 }
 
 // merge accepts updates in any order, since batches and reports overtake each other. An open
-// tunnel ends a streak of failed connections at once, and one of bans after tunnelDoubt.
+// tunnel ends a streak of failed connections at once, and one of bans after banGracePeriod.
 func (s *streak) merge(o streak) {
 	s.LastSuccess, s.LastTunnel = max(s.LastSuccess, o.LastSuccess), max(s.LastTunnel, o.LastTunnel)
 	if s.FailingSince == 0 && o.FailingSince == 0 {
@@ -204,7 +204,7 @@ func (s *streak) merge(o streak) {
 	if o.LastFailure >= s.LastFailure {
 		s.LastFailure, s.Failure = o.LastFailure, o.Failure
 	}
-	recovered := max(s.LastSuccess, s.LastTunnel-int64(tunnelDoubt), 1)
+	recovered := max(s.LastSuccess, s.LastTunnel-int64(banGracePeriod), 1)
 	if s.Failure == Failed {
 		recovered = max(recovered, s.LastTunnel)
 	}

@@ -6,20 +6,19 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// Why a renderer ended before it had rendered.
+// Reasons why a child process exits before it completes a render.
 var (
-	// ErrRecursion is of a chart that overflows the stack.
+	// ErrRecursion means that the chart overflowed the stack.
 	ErrRecursion = errors.New("the renderer crashed: a template includes or calls itself without end")
-	// ErrMemory is of a chart that takes more than it may.
+	// ErrMemory means that the render exceeded Renderer.MaxMemory.
 	ErrMemory = errors.New("rendering exceeded the memory limit; check for recursive or unbounded templates")
-	// ErrTime is of a chart that loops, or does more than can be done in the time it has.
+	// ErrTime means that the render exceeded Renderer.Timeout.
 	ErrTime = errors.New("rendering takes too long; check for a loop in a template")
-	// ErrEnded is of a renderer that ended for a reason that the chart need not have given.
+	// ErrEnded means that the child exited for another reason, which need not be the chart's fault.
 	ErrEnded = errors.New("the renderer exited unexpectedly")
 )
 
-// classes are those of errors that outlive the way from the child. The place of a class is
-// its name on the way.
+// classes are the sentinel errors that are preserved across the pipe. A reply identifies one by its index.
 var classes = []error{nil, render.ErrPanic, render.ErrMissing, render.ErrTooLarge}
 
 func classOf(err error) int {
@@ -31,19 +30,19 @@ func classOf(err error) int {
 	return 0
 }
 
-// told is an error as the child told it.
-type told struct {
+// remoteError is an error that the child reported.
+type remoteError struct {
 	text  string
 	class error
 }
 
-func (e told) Error() string { return e.text }
-func (e told) Unwrap() error { return e.class }
+func (e remoteError) Error() string { return e.text }
+func (e remoteError) Unwrap() error { return e.class }
 
-// toldBy is the error of a reply.
-func toldBy(r *reply) error {
+// errorOf returns the error in a reply.
+func errorOf(r *reply) error {
 	if r.Class < 0 || r.Class >= len(classes) {
-		return told{text: r.Error}
+		return remoteError{text: r.Error}
 	}
-	return told{text: r.Error, class: classes[r.Class]}
+	return remoteError{text: r.Error, class: classes[r.Class]}
 }

@@ -12,13 +12,13 @@ import (
 type exchange struct {
 	process *process
 	req     render.Request
-	// answers that the child got, by question.
+	// answers records the lookup results that were sent to the child.
 	answers map[render.Question]render.Answer
 	reply   *reply
 	set     []byte
 }
 
-// render asks the child, and answers what it asks, until it replies.
+// render sends the request, and serves the child's lookups until it replies.
 func (e *exchange) render(ctx context.Context, archive []byte) error {
 	e.answers = map[render.Question]render.Answer{}
 	err := send(e.process.stdin, message{Body: archive, Request: &request{
@@ -46,7 +46,7 @@ func (e *exchange) step(ctx context.Context) error {
 	return errUnexpected
 }
 
-// answer is what a template is told, which fails if the lookup does.
+// answer performs a lookup for a template. A lookup error makes the template fail.
 func (e *exchange) answer(ctx context.Context, q render.Question) *answer {
 	object, err := e.req.Lookup(ctx, q)
 	if err != nil {
@@ -59,11 +59,11 @@ func (e *exchange) answer(ctx context.Context, q render.Question) *answer {
 	return &answer{Object: object}
 }
 
-// result is what came of it, once the child replied. Its answers are those that the set is
-// made of: a chart that takes no integers is rendered, and asks, twice.
+// result decodes the child's reply. It returns only the answers that the final render used: a chart that needs
+// floats is rendered twice, and repeats its lookups.
 func (e *exchange) result() (manifest.Set, []render.Answer, error) {
 	if e.reply.Error != "" {
-		return manifest.Set{}, nil, toldBy(e.reply)
+		return manifest.Set{}, nil, errorOf(e.reply)
 	}
 	set, err := manifest.Decode(e.set)
 	if err != nil {

@@ -9,12 +9,12 @@ import (
 	"time"
 )
 
-// lookEvery is how often the memory of a child is looked at: it takes 100 MiB in that time.
-const lookEvery = 25 * time.Millisecond
+// memoryPollInterval is the time between checks of a child's memory. A child can allocate 100 MiB in that time.
+const memoryPollInterval = 25 * time.Millisecond
 
 var highWater = regexp.MustCompile(`VmHWM:\s+(\d+) kB`)
 
-// peak is the memory in bytes that a process has held at most, and 0 once it has ended.
+// peak returns the process's peak resident memory in bytes, or 0 after it has exited.
 func (p *process) peak() int64 {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
 	if err != nil {
@@ -31,17 +31,17 @@ func (p *process) peak() int64 {
 	return kilobytes << 10
 }
 
-// watch calls exceeded once the process holds more than most, until ctx ends. A limit of the
-// address space would not do: the runtime reserves much more than it uses.
-func (p *process) watch(ctx context.Context, most int64, exceeded func()) {
-	ticks := time.NewTicker(lookEvery)
+// watch calls exceeded once the process's memory is above limit, or returns when ctx is done. An address space
+// limit would not work: the Go runtime reserves much more than it uses.
+func (p *process) watch(ctx context.Context, limit int64, exceeded func()) {
+	ticks := time.NewTicker(memoryPollInterval)
 	defer ticks.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-ticks.C:
-			if p.peak() > most {
+			if p.peak() > limit {
 				exceeded()
 				return
 			}

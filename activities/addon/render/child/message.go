@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// maxPart bounds each of the two parts of a message: a child that went mad does not fill the
-// memory of its parent.
+// maxPart bounds the header and the body of a message, so that a faulty child cannot exhaust its parent's
+// memory.
 const maxPart = 256 << 20
 
 var (
@@ -20,7 +20,7 @@ var (
 	errUnexpected = errors.New("unexpected message from the renderer; it may be a different version")
 )
 
-// message is what goes through the pipes, one field of it.
+// message is the unit of the pipe protocol. Exactly one of its pointer fields is set.
 type message struct {
 	// To the child.
 	Request *request `json:"request,omitempty"`
@@ -33,17 +33,17 @@ type message struct {
 	Body []byte `json:"-"`
 }
 
-// request is a render.Request less what only the parent has.
+// request is a render.Request without the functions, which stay in the parent.
 type request struct {
 	Release     string   `json:"release"`
 	Namespace   string   `json:"namespace"`
-	Values      exact    `json:"values"`
+	Values      typedMap `json:"values"`
 	KubeVersion string   `json:"kubeVersion"`
 	APIVersions []string `json:"apiVersions"`
 	HelmVersion string   `json:"helmVersion,omitempty"`
 	OwnAPIs     bool     `json:"ownAPIs"`
 	Secrets     [][]byte `json:"secrets"`
-	// Lookup says that the parent answers questions.
+	// Lookup is true if the parent serves lookups.
 	Lookup bool `json:"lookup"`
 
 	Revision             int  `json:"revision"`
@@ -53,19 +53,19 @@ type request struct {
 }
 
 type answer struct {
-	Object exact  `json:"object"`
-	Error  string `json:"error,omitempty"`
+	Object typedMap `json:"object"`
+	Error  string   `json:"error,omitempty"`
 }
 
 type reply struct {
-	// Asked are the questions whose answers the set is made of.
+	// Asked lists the lookups that the rendered set depends on.
 	Asked []render.Question `json:"asked,omitempty"`
-	// Error is empty if there is a set, and Class is the place of its class in classes.
+	// Error is empty on success. Class is the error's index in classes.
 	Error string `json:"error,omitempty"`
 	Class int    `json:"class"`
 }
 
-// send writes a message: the lengths of its two parts, and the parts.
+// send writes the lengths of the JSON header and the body, followed by both.
 func send(to io.Writer, m message) error {
 	head, err := json.Marshal(m)
 	if err != nil {
@@ -84,26 +84,26 @@ func send(to io.Writer, m message) error {
 	return nil
 }
 
-// receive reads what send wrote. At the end between two messages it returns io.EOF.
+// receive reads a message that send wrote. It returns io.EOF if the input ends between messages.
 func receive(from io.Reader) (message, error) {
 	var lengths [8]byte
 	if _, err := io.ReadFull(from, lengths[:]); err != nil {
 		return message{}, err
 	}
-	head, err := part(from, binary.BigEndian.Uint32(lengths[:4]))
+	head, err := readPart(from, binary.BigEndian.Uint32(lengths[:4]))
 	if err != nil {
 		return message{}, err
 	}
 	var m message
 	if err := json.Unmarshal(head, &m); err != nil {
-		return message{}, errors.New("decode a message: invalid JSON") // which would quote it
+		return message{}, errors.New("decode a message: invalid JSON") // the parser's error could quote a secret
 	}
-	m.Body, err = part(from, binary.BigEndian.Uint32(lengths[4:]))
+	m.Body, err = readPart(from, binary.BigEndian.Uint32(lengths[4:]))
 	return m, err
 }
 
-// part takes memory for what comes only, whatever length was announced.
-func part(from io.Reader, length uint32) ([]byte, error) {
+// readPart allocates only for the bytes that arrive, whatever length was announced.
+func readPart(from io.Reader, length uint32) ([]byte, error) {
 	if length > maxPart {
 		return nil, errTooLong
 	}

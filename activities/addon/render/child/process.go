@@ -10,24 +10,24 @@ import (
 	"time"
 )
 
-// patience with a child of which a pipe has ended.
-const patience = 2 * time.Second
+// exitTimeout is how long to wait for a child to exit after one of its pipes has closed.
+const exitTimeout = 2 * time.Second
 
-// process is a child that runs.
+// process is a running child.
 type process struct {
 	cmd    *exec.Cmd
 	stdin  *os.File
 	stdout *os.File
 	out    *bufio.Reader
-	stderr head
-	// done is closed when it has ended.
+	stderr prefixBuffer
+	// done is closed when the process has exited.
 	done chan struct{}
 
 	renders int
 	expiry  *time.Timer // set while it is idle
 }
 
-// start runs a child whose garbage collector knows that it may take maxMemory bytes.
+// start starts a child, with a soft memory limit for its garbage collector below maxMemory.
 func start(command []string, maxMemory int64) (*process, error) {
 	p := &process{cmd: exec.Command(command[0], command[1:]...), done: make(chan struct{})} // #nosec G204 -- what the Renderer was given
 	in, stdin, err := os.Pipe()
@@ -41,15 +41,14 @@ func start(command []string, maxMemory int64) (*process, error) {
 	}
 	p.stdin, p.stdout, p.out = stdin, stdout, bufio.NewReader(stdout)
 	p.cmd.Stdin, p.cmd.Stdout, p.cmd.Stderr = in, out, &p.stderr
-	// Nothing of this process's environment is a chart's business; of an end without a trace
-	// its reason is left.
+	// A chart must not see this process's environment. Without a traceback, a crash prints only its cause.
 	p.cmd.Env = []string{"GOTRACEBACK=none", fmt.Sprintf("GOMEMLIMIT=%d", maxMemory/4*3)}
-	// In a group of its own, a Ctrl-C of the terminal does not reach it.
+	// A separate process group shields the child from Ctrl-C in the terminal.
 	p.cmd.SysProcAttr = attributes()
 	started := make(chan error)
 	go p.run(started)
 	err = <-started
-	_, _ = in.Close(), out.Close() // the child has its own
+	_, _ = in.Close(), out.Close() // the child has its own copies
 	if err != nil {
 		_, _ = stdin.Close(), stdout.Close()
 		return nil, fmt.Errorf("start a renderer: %w", err)
@@ -57,8 +56,8 @@ func start(command []string, maxMemory int64) (*process, error) {
 	return p, nil
 }
 
-// run starts the child and waits for it on one thread: Pdeathsig is sent when the thread that
-// forked ends.
+// run starts the child and waits for it on one OS thread, because Pdeathsig is sent when the thread that forked
+// exits.
 func (p *process) run(started chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -67,12 +66,12 @@ func (p *process) run(started chan<- error) {
 	if err != nil {
 		return
 	}
-	_ = p.cmd.Wait() // ProcessState has how it ended
+	_ = p.cmd.Wait() // ProcessState holds the exit status
 	close(p.done)
 }
 
-// ended says whether it has.
-func (p *process) ended() bool {
+// exited reports whether the process has exited.
+func (p *process) exited() bool {
 	select {
 	case <-p.done:
 		return true
@@ -81,42 +80,42 @@ func (p *process) ended() bool {
 	}
 }
 
-// ends is ended with some patience: its pipes end before it does.
-func (p *process) ends() bool {
+// awaitExit reports whether the process exits within exitTimeout. Its pipes close before it exits.
+func (p *process) awaitExit() bool {
 	select {
 	case <-p.done:
 		return true
-	case <-time.After(patience):
+	case <-time.After(exitTimeout):
 		return false
 	}
 }
 
-// kill ends it soon. It is alone in its group: a renderer starts nothing.
+// kill sends SIGKILL without waiting. A child starts no processes, so its group needs no signal.
 func (p *process) kill() { _ = p.cmd.Process.Kill() }
 
-// end kills it, and returns when it is gone with all that it held.
-func (p *process) end() {
+// stop kills the process, waits for it to exit, and closes its pipes.
+func (p *process) stop() {
 	p.kill()
 	<-p.done
 	_, _ = p.stdin.Close(), p.stdout.Close()
 }
 
-// reason is why it ended by itself.
-func (p *process) reason() error {
+// exitError returns the reason why the process exited on its own.
+func (p *process) exitError() error {
 	if p.stderr.has("stack exceeds") {
 		return ErrRecursion
 	}
 	return fmt.Errorf("%w (%s)", ErrEnded, p.cmd.ProcessState)
 }
 
-// head keeps the start of what is written. It is never shown: nobody knows what is in it.
-type head struct{ kept bytes.Buffer }
+// prefixBuffer retains the start of its input. It is never displayed, because it may contain secrets.
+type prefixBuffer struct{ data bytes.Buffer }
 
-const maxHead = 4 << 10
+const maxPrefix = 4 << 10
 
-func (h *head) Write(data []byte) (int, error) {
-	h.kept.Write(data[:min(len(data), maxHead-h.kept.Len())])
+func (h *prefixBuffer) Write(data []byte) (int, error) {
+	h.data.Write(data[:min(len(data), maxPrefix-h.data.Len())])
 	return len(data), nil
 }
 
-func (h *head) has(words string) bool { return bytes.Contains(h.kept.Bytes(), []byte(words)) }
+func (h *prefixBuffer) has(text string) bool { return bytes.Contains(h.data.Bytes(), []byte(text)) }

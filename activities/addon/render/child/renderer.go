@@ -18,32 +18,32 @@ const (
 	defaultMaxMemory = 512 << 20
 	defaultIdle      = 30 * time.Second
 	defaultRenders   = 200
-	// parallel is how many renders run at the same time: each takes a core.
+	// parallel is the number of concurrent renders. Each uses one core.
 	parallel = 2
 )
 
-// Renderer renders with children that it starts when needed, and keeps for a while. What a
-// child is asked goes through its standard input: it may be secret.
+// Renderer renders charts in child processes, which it starts on demand and reuses. Requests are sent through
+// standard input, because they may contain secrets.
 type Renderer struct {
-	// Command is the program and the arguments of a child, which calls Serve.
+	// Command is the program and arguments of a child. The program must call Serve.
 	Command []string
-	// Timeout of a render; 0 is a minute.
+	// Timeout limits one render; default 1 minute.
 	Timeout time.Duration
-	// MaxMemory in bytes: a child that takes more is ended soon; 0 is 512 MiB.
+	// MaxMemory is the memory in bytes above which a child is killed; default 512 MiB.
 	MaxMemory int64
-	// Idle is how long a child is kept without work; 0 is 30 s.
+	// Idle is how long an unused child keeps running; default 30 seconds.
 	Idle time.Duration
-	// Renders is how many a child does before it is replaced; 0 is 200.
+	// Renders is the number of renders after which a child is replaced; default 200.
 	Renders int
 
 	once  sync.Once
 	slots chan struct{}
 	mu    sync.Mutex
-	idle  []*process // the one that was used last is last
+	idle  []*process // most recently used last
 }
 
-// Chart is render.Chart and the set of its result, rendered by a child. The child never knows
-// req.Hash. If the chart ends the child, or takes too long, the error says so.
+// Chart runs render.Chart and Result.Set in a child. req.Hash is never sent to the child. If the child crashes
+// or exceeds a limit, the error wraps ErrRecursion, ErrMemory, ErrTime or ErrEnded.
 func (r *Renderer) Chart(
 	ctx context.Context, archive []byte, req render.Request,
 ) (set manifest.Set, answers []render.Answer, digest render.Digest, err error) {
@@ -65,58 +65,58 @@ func (r *Renderer) render(ctx context.Context, archive []byte, req render.Reques
 		return manifest.Set{}, nil, fmt.Errorf("render the chart for release %s: wait for a renderer: %w", req.Release, context.Cause(ctx))
 	}
 	defer func() { <-r.slots }()
-	p, err := r.take()
+	p, err := r.acquire()
 	if err != nil {
 		return manifest.Set{}, nil, err
 	}
 	e := exchange{process: p, req: req}
-	err = r.within(ctx, p, func(ctx context.Context) error { return e.render(ctx, archive) })
+	err = r.supervise(ctx, p, func(ctx context.Context) error { return e.render(ctx, archive) })
 	if err != nil {
 		return manifest.Set{}, nil, fmt.Errorf("render the chart for release %s: %w", req.Release, err)
 	}
-	r.keep(p)
+	r.release(p)
 	return e.result()
 }
 
-// within does what needs p, and ends p if that fails, or takes too long or too much.
-func (r *Renderer) within(ctx context.Context, p *process, do func(context.Context) error) error {
-	ctx, end := context.WithCancelCause(ctx)
-	defer end(nil)
+// supervise runs do, and stops p if do fails or exceeds the time or memory limit.
+func (r *Renderer) supervise(ctx context.Context, p *process, do func(context.Context) error) error {
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
 	ctx, cancel := context.WithTimeoutCause(ctx, cmp.Or(r.Timeout, defaultTimeout), ErrTime)
 	defer cancel()
 	var watched sync.WaitGroup
-	watched.Go(func() { p.watch(ctx, r.maxMemory(), func() { end(ErrMemory) }) })
-	stop := context.AfterFunc(ctx, p.kill)
+	watched.Go(func() { p.watch(ctx, r.maxMemory(), func() { abort(ErrMemory) }) })
+	cancelKill := context.AfterFunc(ctx, p.kill)
 	err := do(ctx)
-	if stop() && err == nil {
+	if cancelKill() && err == nil {
 		cancel()
 		watched.Wait()
 		return nil
 	}
-	ended := p.ends()
-	why := context.Cause(ctx)
+	exited := p.awaitExit()
+	cause := context.Cause(ctx)
 	cancel()
 	watched.Wait()
-	p.end()
+	p.stop()
 	switch {
-	case why != nil:
-		return why
-	case ended:
-		return p.reason()
+	case cause != nil:
+		return cause
+	case exited:
+		return p.exitError()
 	}
 	return err
 }
 
-// take is an idle child, or a new one.
-func (r *Renderer) take() (*process, error) {
-	if p := r.spare(); p != nil {
+// acquire returns an idle child, or starts one.
+func (r *Renderer) acquire() (*process, error) {
+	if p := r.popIdle(); p != nil {
 		return p, nil
 	}
 	return start(r.Command, r.maxMemory())
 }
 
-// spare is an idle child that lives, or nil.
-func (r *Renderer) spare() *process {
+// popIdle returns an idle child that is still running, or nil.
+func (r *Renderer) popIdle() *process {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for len(r.idle) > 0 {
@@ -124,19 +124,20 @@ func (r *Renderer) spare() *process {
 		p := r.idle[last]
 		r.idle = r.idle[:last]
 		p.expiry.Stop()
-		if !p.ended() {
+		if !p.exited() {
 			return p
 		}
-		p.end()
+		p.stop()
 	}
 	return nil
 }
 
-// keep has p for further renders, unless it has done enough or has grown too large.
-func (r *Renderer) keep(p *process) {
+// release makes p available for further renders, or stops it if it has reached its render limit or half of its
+// memory limit.
+func (r *Renderer) release(p *process) {
 	p.renders++
 	if p.renders >= cmp.Or(r.Renders, defaultRenders) || p.peak() > r.maxMemory()/2 {
-		p.end()
+		p.stop()
 		return
 	}
 	r.mu.Lock()
@@ -145,26 +146,26 @@ func (r *Renderer) keep(p *process) {
 	p.expiry = time.AfterFunc(cmp.Or(r.Idle, defaultIdle), func() { r.expire(p) })
 }
 
-// expire ends p, unless it was taken in the meantime.
+// expire stops p, unless it has been acquired in the meantime.
 func (r *Renderer) expire(p *process) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for i, idle := range r.idle {
 		if idle == p {
 			r.idle = append(r.idle[:i], r.idle[i+1:]...)
-			p.end()
+			p.stop()
 			return
 		}
 	}
 }
 
-// Close ends the children that are idle. They end with this process too.
+// Close stops the idle children. They also exit when this process does.
 func (r *Renderer) Close() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, p := range r.idle {
 		p.expiry.Stop()
-		p.end()
+		p.stop()
 	}
 	r.idle = nil
 }

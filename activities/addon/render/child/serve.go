@@ -12,13 +12,12 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// maxStack in bytes: far more than the 1,000 levels take that Helm allows, and full before
-// what a level holds has filled the memory.
+// maxStack is the stack limit in bytes. It is far above what Helm's 1,000 levels of includes need, and low
+// enough that infinite recursion reaches it before the memory limit.
 const maxStack = 32 << 20
 
-// Serve renders what a Renderer asks for through the pipes, and returns when in ends, whatever
-// it renders. It is all that its process does: it bounds the stacks of the process, and
-// silences its log, in which Helm quotes values.
+// Serve handles a Renderer's requests, and returns when in is closed, even during a render. It must have its
+// process to itself: it limits the stack size and disables the standard logger, to which Helm writes values.
 func Serve(in io.Reader, out io.Writer) error {
 	debug.SetMaxStack(maxStack)
 	log.SetOutput(io.Discard)
@@ -32,7 +31,7 @@ func Serve(in io.Reader, out io.Writer) error {
 		case err != nil:
 			return err
 		case m.Request != nil:
-			// A template that loops must not keep this from seeing the end of in.
+			// Render in the background, so that a looping template cannot delay the detection of EOF.
 			go s.serve(*m.Request, m.Body)
 		case m.Answer != nil:
 			s.answers <- m.Answer
@@ -45,7 +44,7 @@ type server struct {
 	answers chan *answer
 }
 
-// serve replies to a request. If the reply cannot be sent, the parent is gone, and in ends.
+// serve replies to a request. A failed write is ignored: the parent has exited, and Serve will read EOF.
 func (s *server) serve(r request, archive []byte) {
 	set, asked, err := s.render(r, archive)
 	out := message{Reply: &reply{Asked: asked}, Body: set}
@@ -91,7 +90,7 @@ func (s *server) render(r request, archive []byte) ([]byte, []render.Question, e
 	return encoded, asked, nil
 }
 
-// lookup asks the parent.
+// lookup forwards a template's lookup to the parent.
 func (s *server) lookup(_ context.Context, q render.Question) (map[string]any, error) {
 	if err := send(s.out, message{Question: &q}); err != nil {
 		return nil, err

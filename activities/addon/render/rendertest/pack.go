@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-// Pack makes a .tgz of texts by file name below a folder: the same each time, of the same files.
+// Pack returns a reproducible .tgz with the given files, by name, below folder.
 func Pack(tb testing.TB, folder string, files map[string]string) []byte {
 	tb.Helper()
 	var packed bytes.Buffer

@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// InProcess renders charts in this process. A chart that overflows the stack ends it.
+// InProcess renders charts in this process, which crashes if a chart overflows the stack.
 type InProcess struct{}
 
 // Chart renders the chart of an archive.

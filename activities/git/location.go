@@ -11,8 +11,8 @@ import (
 
 const schemeSSH = "ssh"
 
-// place is a local path or a URL, and how to fetch from it.
-type place struct {
+// location is a local path or a URL, and how to fetch from it.
+type location struct {
 	path string
 	url  *url.URL
 	// sshPath is the argument of the remote command.
@@ -20,7 +20,7 @@ type place struct {
 	access  Access
 }
 
-func (p place) String() string {
+func (p location) String() string {
 	if p.url != nil {
 		return fetch.Shown(p.url)
 	}
@@ -33,15 +33,15 @@ var scpForm = regexp.MustCompile(`^([A-Za-z0-9_.-]+)@([A-Za-z0-9_.-]+):([^-].*)$
 
 // parse rejects locations that could leak a secret. Errors do not quote a URL, which may
 // contain a password.
-func parse(repo string, c *Credentials) (place, error) {
+func parse(repo string, c *Credentials) (location, error) {
 	if path, ok := strings.CutPrefix(repo, "file://"); ok || filepath.IsAbs(repo) {
 		if !filepath.IsAbs(path) {
-			return place{}, fetch.Permanent("repository %q: a path must be absolute", repo)
+			return location{}, fetch.Permanent("repository %q: a path must be absolute", repo)
 		}
-		return place{path: filepath.Clean(path)}, nil
+		return location{path: filepath.Clean(path)}, nil
 	}
 	if ownerAndName.MatchString(repo) {
-		return place{}, fetch.Permanent("repository %s: no host given; use its https:// URL", repo)
+		return location{}, fetch.Permanent("repository %s: no host given; use its https:// URL", repo)
 	}
 	if strings.HasPrefix(repo, "ssh://") || scpForm.MatchString(repo) {
 		return parseSSH(repo)
@@ -49,38 +49,38 @@ func parse(repo string, c *Credentials) (place, error) {
 	return parseURL(repo, c)
 }
 
-func parseURL(repo string, c *Credentials) (place, error) {
+func parseURL(repo string, c *Credentials) (location, error) {
 	u, err := url.Parse(repo)
 	switch {
 	case err != nil:
-		return place{}, fetch.Permanent("invalid repository URL: write https://host/path")
+		return location{}, fetch.Permanent("invalid repository URL: write https://host/path")
 	case u.Scheme != fetch.SchemeHTTPS && u.Scheme != fetch.SchemeHTTP || u.Host == "":
-		return place{}, fetch.Permanent("a repository must be an https:// or ssh:// URL or an absolute path")
+		return location{}, fetch.Permanent("a repository must be an https:// or ssh:// URL or an absolute path")
 	case u.User != nil:
-		return place{}, fetch.Permanent("repository %s: the URL contains credentials; move them to a Secret", fetch.Shown(u))
+		return location{}, fetch.Permanent("repository %s: the URL contains credentials; move them to a Secret", fetch.Shown(u))
 	case u.RawQuery != "" || u.Fragment != "":
-		return place{}, fetch.Permanent("repository %s: remove the query or fragment from the URL", fetch.Shown(u))
+		return location{}, fetch.Permanent("repository %s: remove the query or fragment from the URL", fetch.Shown(u))
 	}
 	if err := c.Check(u); err != nil {
-		return place{}, err
+		return location{}, err
 	}
-	return place{url: u}, nil
+	return location{url: u}, nil
 }
 
-func parseSSH(repo string) (place, error) {
+func parseSSH(repo string) (location, error) {
 	if m := scpForm.FindStringSubmatch(repo); m != nil {
 		u := &url.URL{Scheme: schemeSSH, User: url.User(m[1]), Host: m[2], Path: "/" + strings.TrimPrefix(m[3], "/")}
-		return place{url: u, sshPath: m[3]}, nil
+		return location{url: u, sshPath: m[3]}, nil
 	}
 	u, err := url.Parse(repo)
 	if err != nil || u.Host == "" || u.Path == "" {
-		return place{}, fetch.Permanent("invalid SSH URL: write ssh://user@host[:port]/path or user@host:path")
+		return location{}, fetch.Permanent("invalid SSH URL: write ssh://user@host[:port]/path or user@host:path")
 	}
 	if _, set := u.User.Password(); set {
-		return place{}, fetch.Permanent("repository %s: the URL contains credentials; move them to a Secret", fetch.Shown(u))
+		return location{}, fetch.Permanent("repository %s: the URL contains credentials; move them to a Secret", fetch.Shown(u))
 	}
 	if strings.HasPrefix(u.Path, "/~") { // relative to a home directory
-		return place{url: u, sshPath: u.Path[1:]}, nil
+		return location{url: u, sshPath: u.Path[1:]}, nil
 	}
-	return place{url: u, sshPath: u.Path}, nil
+	return location{url: u, sshPath: u.Path}, nil
 }

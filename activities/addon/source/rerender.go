@@ -14,10 +14,10 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// again renders the release of base once more, preserving its revision and random values. A value
+// rerender renders the release of base once more, preserving its revision and random values. A value
 // counts as random if two renders disagree on it. If one cannot be preserved with certainty, none
 // is, because values may depend on each other, and the render is marked Uncertain.
-func (r *rendering) again(ctx context.Context, base kept.Render) (kept.Render, error) {
+func (r *rendering) rerender(ctx context.Context, base kept.Render) (kept.Render, error) {
 	out, first, err := r.execute(ctx, cmp.Or(base.Release, r.release(1, false)), r.newView(base))
 	if err != nil || reflect.DeepEqual(out.Set, base.Set) {
 		return out, err
@@ -40,7 +40,7 @@ func (r *rendering) again(ctx context.Context, base kept.Render) (kept.Render, e
 	if !r.applied(base) && out.Release.Upgrade || out.Uncertain != "" {
 		markGenerated(out.Set, random)
 	}
-	return r.refollow(ctx, out, base.Followed)
+	return r.reapplyFollowed(ctx, out, base.Followed)
 }
 
 func nextSecond(ctx context.Context) error {
@@ -72,19 +72,19 @@ func (c *carrier) carry(ctx context.Context) (manifest.Set, []render.Path, error
 	if err != nil || adopted || c.base.Input == c.out.Input && slices.Equal(c.base.Answers, c.out.Answers) {
 		return render.Keep(c.stored, fresh, random), random, err
 	}
-	doubts, err := c.doubts(ctx, random)
+	suspects, err := c.uncertainPaths(ctx, random)
 	if err != nil {
 		return manifest.Set{}, nil, err
 	}
-	if len(doubts) == 0 {
+	if len(suspects) == 0 {
 		return c.withChecksums(render.Keep(c.stored, fresh, random), random), random, nil
 	}
 	// Values that the chart reads back from the cluster need no carrying over.
 	upgraded, stable := c.readBack(ctx, random)
-	if doubts = without(doubts, stable); len(doubts) == 0 {
+	if suspects = without(suspects, stable); len(suspects) == 0 {
 		fresh = c.withChecksums(render.Keep(c.stored, fresh, random), random)
 	}
-	c.out.Uncertain = describePaths(doubts)
+	c.out.Uncertain = describePaths(suspects)
 	return render.Keep(upgraded, fresh, stable), without(random, stable), nil
 }
 
@@ -97,8 +97,8 @@ func (c *carrier) sample(ctx context.Context) error {
 	return err
 }
 
-// doubts returns the random values that may depend on an input that changed.
-func (c *carrier) doubts(ctx context.Context, random []render.Path) ([]render.Path, error) {
+// uncertainPaths returns the random values that may depend on an input that changed.
+func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]render.Path, error) {
 	sameLookups := slices.Equal(c.base.Answers, c.out.Answers)
 	uncertain := func() []render.Path {
 		// The API list changes often, and a plain password does not depend on it.
@@ -106,19 +106,19 @@ func (c *carrier) doubts(ctx context.Context, random []render.Path) ([]render.Pa
 			return sameLookups && render.IsToken(c.stored, c.samples[0], p)
 		})
 	}
-	doubts := uncertain()
-	for len(doubts) > 0 && len(c.samples) < render.MaxSamples {
+	suspects := uncertain()
+	for len(suspects) > 0 && len(c.samples) < render.MaxSamples {
 		if err := c.sample(ctx); err != nil {
 			return nil, err
 		}
-		doubts = uncertain()
+		suspects = uncertain()
 	}
-	for _, p := range without(random, doubts) {
+	for _, p := range without(random, suspects) {
 		if !sameLookups && !p.Hook && !isAnnotation(p) && render.IsDigest(c.samples[0], p) {
-			doubts = append(doubts, p)
+			suspects = append(suspects, p)
 		}
 	}
-	return doubts, nil
+	return suspects, nil
 }
 
 func isAnnotation(p render.Path) bool { return slices.Contains(p.Fields, "annotations") }
@@ -194,7 +194,7 @@ func describePaths(paths []render.Path) string {
 
 // randomPaths renders a second time and returns where the result differs from first.
 func (r *rendering) randomPaths(ctx context.Context, first, base kept.Render) ([]render.Path, error) {
-	second, err := r.once(ctx, first.Release, base)
+	second, err := r.renderOnce(ctx, first.Release, base)
 	if err != nil {
 		return nil, err
 	}

@@ -8,25 +8,24 @@ import (
 	"strings"
 )
 
-// exact is a map of values, or an object, that comes out of JSON with the numbers it went in
-// with: templates tell 1 as a float from 1 as an integer.
-type exact map[string]any
+// typedMap holds values or an object, and preserves the types of its numbers through JSON: templates
+// distinguish the float 1 from the integer 1.
+type typedMap map[string]any
 
 // MarshalJSON gives every float an exponent.
-func (e exact) MarshalJSON() ([]byte, error) {
-	return json.Marshal(written(map[string]any(e)))
+func (e typedMap) MarshalJSON() ([]byte, error) {
+	return json.Marshal(markFloats(map[string]any(e)))
 }
 
-// UnmarshalJSON makes floats of the numbers with an exponent or a point, and integers of the
-// others.
-func (e *exact) UnmarshalJSON(data []byte) error {
+// UnmarshalJSON decodes numbers with an exponent or a decimal point as floats, and the others as integers.
+func (e *typedMap) UnmarshalJSON(data []byte) error {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	var v any
 	if err := decoder.Decode(&v); err != nil {
 		return err
 	}
-	v, err := read(v)
+	v, err := restoreNumbers(v)
 	if err != nil {
 		return err
 	}
@@ -35,7 +34,7 @@ func (e *exact) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-func written(v any) any {
+func markFloats(v any) any {
 	switch in := v.(type) {
 	case float64:
 		return json.Number(strconv.FormatFloat(in, 'e', -1, 64))
@@ -45,34 +44,34 @@ func written(v any) any {
 		}
 		out := make(map[string]any, len(in))
 		for k, v := range in {
-			out[k] = written(v)
+			out[k] = markFloats(v)
 		}
 		return out
 	case []any:
 		out := make([]any, len(in))
 		for i, v := range in {
-			out[i] = written(v)
+			out[i] = markFloats(v)
 		}
 		return out
 	}
 	return v
 }
 
-// read changes v in place.
-func read(v any) (any, error) {
+// restoreNumbers converts each json.Number in v to a float or an integer, in place.
+func restoreNumbers(v any) (any, error) {
 	var err error
 	switch in := v.(type) {
 	case json.Number:
 		return number(in)
 	case map[string]any:
 		for k, v := range in {
-			if in[k], err = read(v); err != nil {
+			if in[k], err = restoreNumbers(v); err != nil {
 				return nil, err
 			}
 		}
 	case []any:
 		for i, v := range in {
-			if in[i], err = read(v); err != nil {
+			if in[i], err = restoreNumbers(v); err != nil {
 				return nil, err
 			}
 		}
@@ -91,5 +90,5 @@ func number(n json.Number) (any, error) {
 	if i, err := n.Int64(); err == nil {
 		return i, nil
 	}
-	return n, nil // beyond 64 bits: its digits
+	return n, nil // too large for int64
 }

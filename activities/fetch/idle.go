@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-var errSilent = Temporary("idle timeout: the server sent nothing for too long")
+var errIdleTimeout = Temporary("idle timeout: the server sent nothing for too long")
 
 // Listener is an http.RoundTripper with an idle timeout.
 type Listener struct {
@@ -20,47 +20,47 @@ type Listener struct {
 // RoundTrip implements http.RoundTripper. Closing the body ends the request.
 func (l Listener) RoundTrip(req *http.Request) (*http.Response, error) {
 	ctx, cancel := context.WithCancelCause(req.Context())
-	quiet := time.AfterFunc(l.Silence, func() { cancel(errSilent) })
+	timer := time.AfterFunc(l.Silence, func() { cancel(errIdleTimeout) })
 	resp, err := l.Transport.RoundTrip(req.WithContext(ctx))
-	quiet.Stop()
+	timer.Stop()
 	if err != nil {
-		err = because(ctx, err)
+		err = causeOr(ctx, err)
 		cancel(nil)
 		return nil, err
 	}
-	resp.Body = &heard{ReadCloser: resp.Body, ctx: ctx, cancel: cancel, quiet: quiet, silence: l.Silence}
+	resp.Body = &idleTimeoutBody{ReadCloser: resp.Body, ctx: ctx, cancel: cancel, timer: timer, silence: l.Silence}
 	return resp, nil
 }
 
-// because returns the cause of a cancellation, or else err.
-func because(ctx context.Context, err error) error {
+// causeOr returns the cause of a cancellation, or else err.
+func causeOr(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
 	}
 	return err
 }
 
-// heard is a response body with an idle timeout.
-type heard struct {
+// idleTimeoutBody is a response body with an idle timeout.
+type idleTimeoutBody struct {
 	io.ReadCloser
 
 	ctx     context.Context // the request's
 	cancel  context.CancelCauseFunc
-	quiet   *time.Timer
+	timer   *time.Timer
 	silence time.Duration
 }
 
-func (b *heard) Read(p []byte) (int, error) {
-	b.quiet.Reset(b.silence)
+func (b *idleTimeoutBody) Read(p []byte) (int, error) {
+	b.timer.Reset(b.silence)
 	n, err := b.ReadCloser.Read(p)
-	b.quiet.Stop()
+	b.timer.Stop()
 	if err != nil && !errors.Is(err, io.EOF) {
-		return n, because(b.ctx, err)
+		return n, causeOr(b.ctx, err)
 	}
 	return n, err
 }
 
-func (b *heard) Close() error {
+func (b *idleTimeoutBody) Close() error {
 	b.cancel(nil)
 	return b.ReadCloser.Close()
 }

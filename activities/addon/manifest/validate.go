@@ -7,17 +7,17 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// wellFormed checks the type and object metadata. The accessors of unstructured would silently treat
+// validateObject checks the type and object metadata. The accessors of unstructured would silently treat
 // a value of the wrong type as missing.
-func wellFormed(object map[string]any) error {
-	apiVersion, err := text(object, "apiVersion")
+func validateObject(object map[string]any) error {
+	apiVersion, err := stringField(object, "apiVersion")
 	if err != nil {
 		return err
 	}
 	if _, err := schema.ParseGroupVersion(apiVersion); err != nil {
 		return fmt.Errorf("its apiVersion: %w", err)
 	}
-	kind, err := text(object, "kind")
+	kind, err := stringField(object, "kind")
 	if err != nil {
 		return err
 	}
@@ -26,33 +26,33 @@ func wellFormed(object map[string]any) error {
 			return fmt.Errorf("it has no %s", field.name)
 		}
 	}
-	if err := wellNamed(object["metadata"]); err != nil {
+	if err := validateMetadata(object["metadata"]); err != nil {
 		return fmt.Errorf("%s: %w", kind, err)
 	}
 	return nil
 }
 
-func wellNamed(value any) error {
+func validateMetadata(value any) error {
 	metadata, ok := value.(map[string]any)
 	if !ok && value != nil {
 		return fmt.Errorf("its metadata is %s", describe(value))
 	}
-	name, err := text(metadata, "name")
+	name, err := stringField(metadata, "name")
 	if err != nil {
 		return err
 	}
-	generated, err := text(metadata, "generateName")
+	generated, err := stringField(metadata, "generateName")
 	if err != nil {
 		return err
 	}
 	if name == "" && generated == "" {
 		return errors.New("it has no metadata.name")
 	}
-	if _, err := text(metadata, "namespace"); err != nil {
+	if _, err := stringField(metadata, "namespace"); err != nil {
 		return err
 	}
 	for _, field := range []string{"labels", "annotations"} {
-		if err := texts(metadata, field); err != nil {
+		if err := checkStringMap(metadata, field); err != nil {
 			return err
 		}
 	}
@@ -60,7 +60,7 @@ func wellNamed(value any) error {
 }
 
 // text returns a string field, or "" if it is missing.
-func text(object map[string]any, field string) (string, error) {
+func stringField(object map[string]any, field string) (string, error) {
 	value := object[field]
 	s, ok := value.(string)
 	if !ok && value != nil {
@@ -69,15 +69,15 @@ func text(object map[string]any, field string) (string, error) {
 	return s, nil
 }
 
-// texts requires a field to be a map of strings. The API server reads null as "".
-func texts(object map[string]any, field string) error {
+// checkStringMap requires a field to be a map of strings. The API server reads null as "".
+func checkStringMap(object map[string]any, field string) error {
 	value := object[field]
 	entries, ok := value.(map[string]any)
 	if !ok && value != nil {
 		return fmt.Errorf("its %s are %s", field, describe(value))
 	}
 	for name := range entries {
-		if _, err := text(entries, name); err != nil {
+		if _, err := stringField(entries, name); err != nil {
 			return fmt.Errorf("in its %s, %w", field, err)
 		}
 	}

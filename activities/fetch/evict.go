@@ -13,8 +13,8 @@ import (
 const (
 	// Unfinished prefixes the names of entries that are being written.
 	Unfinished = "unfinished-"
-	// abandoned is the age at which an unfinished entry is deleted.
-	abandoned = time.Hour
+	// abandonedAfter is the age at which an unfinished entry is deleted.
+	abandonedAfter = time.Hour
 )
 
 // Room is a cache directory with least-recently-used eviction.
@@ -45,17 +45,17 @@ func (r Room) Use(name string) error {
 
 // Make evicts entries that are not busy until the cache fits, and deletes abandoned writes.
 func (r Room) Make(busy func(name string) bool) error {
-	kept, err := r.List()
+	entries, err := r.List()
 	if err != nil {
 		return Temporary("evict from the cache: %w", err)
 	}
 	var total int64
-	for _, k := range kept {
+	for _, k := range entries {
 		total += k.Size
 	}
 	var failed error
-	for _, k := range kept {
-		if !r.mayGo(k, total > r.Max, busy) {
+	for _, k := range entries {
+		if !r.evictable(k, total > r.Max, busy) {
 			continue
 		}
 		total -= k.Size
@@ -66,9 +66,9 @@ func (r Room) Make(busy func(name string) bool) error {
 	return failed
 }
 
-func (r Room) mayGo(k Kept, full bool, busy func(name string) bool) bool {
+func (r Room) evictable(k Kept, full bool, busy func(name string) bool) bool {
 	if strings.HasPrefix(k.Name, Unfinished) {
-		return r.Now().Sub(k.Used) > abandoned
+		return r.Now().Sub(k.Used) > abandonedAfter
 	}
 	return full && !busy(k.Name)
 }
