@@ -50,7 +50,7 @@ func TestVersionsOfARepository(t *testing.T) {
 	for _, tt := range []struct{ name, version, want string }{
 		{"a range that nothing is in", ">=3", "v1.10.0, 1.9.0"},
 		{"a range that only a pre-release is in", ">=2.0.0", "no version matches"},
-		{"no version at all", "next", "neither one of the repository nor a range"},
+		{"no version at all", "next", "neither in the repository nor a valid range"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := f.Resolve(t.Context(), s.source(tt.version), nil)

@@ -92,7 +92,7 @@ func (c *splitter) key(m mark) error {
 	}
 	switch {
 	case m.column < c.top:
-		return errorAt(m.line, "the key is further to the left than those before it")
+		return errorAt(m.line, "the key is indented less than the keys before it")
 	case m.column == c.top:
 		return c.topKey(m)
 	case !c.entries:
@@ -102,7 +102,7 @@ func (c *splitter) key(m mark) error {
 	}
 	switch {
 	case m.column < c.names:
-		return errorAt(m.line, "the key is further to the left than the names of the charts before it")
+		return errorAt(m.line, "the key is indented less than the chart names before it")
 	case m.column == c.names:
 		return c.chartKey(m)
 	}
@@ -136,7 +136,7 @@ func (c *splitter) chartKey(m mark) error {
 	known := c.blocks[name]
 	switch {
 	case name == "<<":
-		return errorAt(m.line, "entries merges others by an alias, which is not supported there")
+		return errorAt(m.line, "entries has a merge key (<<), which is not supported there")
 	case known != nil:
 		known.duplicateLine = m.line
 		return nil
@@ -205,7 +205,7 @@ func (b *block) versions(index io.ReaderAt) ([]section, error) {
 			return found, nil
 		}
 		if column >= 0 && m.column < column {
-			return nil, errorAt(m.line, "the version is further to the left than those before it")
+			return nil, errorAt(m.line, "the version is indented less than the versions before it")
 		}
 		column = m.column
 		found = append(found, section{start: b.start + m.start, line: m.line})

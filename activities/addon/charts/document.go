@@ -114,7 +114,7 @@ func decoded(resp *http.Response, requested string) (io.Reader, error) {
 			return nil, err
 		}
 		if err != nil {
-			return nil, fetch.Permanent("it says that it is compressed with gzip, and is not")
+			return nil, fetch.Permanent("the response has Content-Encoding gzip, but is not valid gzip")
 		}
 		return content, nil
 	default:

@@ -18,7 +18,7 @@ func flowReleases(index io.ReaderAt, size int64, chart string, limit int64) ([]r
 		return found, err
 	}
 	if size > limit {
-		return nil, fetch.Permanent("the index is in flow style and no JSON (%w), and it is larger than %d MiB: let `helm repo index` write it", err, limit>>20)
+		return nil, fetch.Permanent("the index is in flow style but not JSON (%w), and is larger than %d MiB: regenerate it with `helm repo index`", err, limit>>20)
 	}
 	return wholeReleases(io.NewSectionReader(index, 0, size), chart)
 }

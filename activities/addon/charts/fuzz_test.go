@@ -80,5 +80,5 @@ func compareCut(t *testing.T, index string) {
 // isUnsupported is for what only a whole parser can know, and for keys to the left of
 // the first, where a parser takes the document to have ended.
 func isUnsupported(index string, err error) bool {
-	return err != nil && (strings.ContainsAny(index, "&*?\x00") || strings.Contains(err.Error(), "further to the left"))
+	return err != nil && (strings.ContainsAny(index, "&*?\x00") || strings.Contains(err.Error(), "is indented less"))
 }

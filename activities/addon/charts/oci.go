@@ -173,14 +173,14 @@ func (f *Fetcher) readManifest(ctx context.Context, repo *remote.Repository) (de
 
 func (f *Fetcher) archiveOf(manifest ocispec.Manifest) (ocispec.Descriptor, error) {
 	if manifest.Config.MediaType != chartConfig {
-		return ocispec.Descriptor{}, fetch.Permanent("it is not a Helm chart but %q", manifest.Config.MediaType)
+		return ocispec.Descriptor{}, fetch.Permanent("the artifact is not a Helm chart: its config has media type %q", manifest.Config.MediaType)
 	}
 	i := slices.IndexFunc(manifest.Layers, func(d ocispec.Descriptor) bool {
 		return d.MediaType == chartLayer || d.MediaType == chartLayerLegacy
 	})
 	switch {
 	case i < 0:
-		return ocispec.Descriptor{}, fetch.Permanent("it has no archive of a Helm chart among its layers")
+		return ocispec.Descriptor{}, fetch.Permanent("the manifest has no Helm chart layer")
 	case !sha256Digest.MatchString(manifest.Layers[i].Digest.String()):
 		return ocispec.Descriptor{}, fetch.Permanent("the digest of the archive is not a SHA-256")
 	case manifest.Layers[i].Size > f.Limits.ArchiveBytes:

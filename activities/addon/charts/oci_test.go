@@ -140,8 +140,8 @@ func TestChartsThatARegistryShouldNotHave(t *testing.T) {
 	f, _ := newFetcher(t)
 	f.Limits.ArchiveBytes = 1 << 20
 	for _, tt := range []struct{ name, version, want string }{
-		{"an image", "1.0.0", "it is not a Helm chart but"},
-		{"a chart without an archive", "1.1.0", "no archive of a Helm chart"},
+		{"an image", "1.0.0", "is not a Helm chart: its config has media type"},
+		{"a chart without an archive", "1.1.0", "no Helm chart layer"},
 		{"a large archive", "1.2.0", "larger than 1 MiB"},
 		{"a manifest with another digest", "2.0.0", "mismatch"},
 		{"an archive with another digest", "2.1.0", "the download has digest"},

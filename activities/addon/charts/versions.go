@@ -26,7 +26,7 @@ func pick(versions []string, want string) (int, error) {
 	}
 	allowed, err := semver.NewConstraint(cmp.Or(want, "*"))
 	if err != nil {
-		return 0, fetch.Permanent("the version %q is neither one of the repository nor a range: it has %s", want, newest(versions))
+		return 0, fetch.Permanent("the version %q is neither in the repository nor a valid range: the repository has %s", want, newest(versions))
 	}
 	best, found := highest(versions, allowed.Check)
 	if !found && want == "" {

@@ -24,7 +24,7 @@ func (d *disk) admit(t *tree, name string, data []byte) error {
 		return err
 	}
 	if len(documents) > 1 {
-		return fmt.Errorf("%s: it has %d documents, kustomize would read the first only", name, len(documents))
+		return fmt.Errorf("%s: it has %d documents, but kustomize would read only the first", name, len(documents))
 	}
 	in := inspector{disk: d, tree: t, dir: path.Dir(name)}
 	for _, document := range documents {

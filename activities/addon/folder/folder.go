@@ -94,7 +94,7 @@ func render(t *tree, dir string, o Options) (Result, error) {
 	case err != nil:
 		return Result{}, err
 	case !info.IsDir():
-		return Result{}, errors.New("it is a file: name the folder that it is in")
+		return Result{}, errors.New("the path is a file: specify its folder")
 	}
 	result, err := objectsIn(t, at, o)
 	switch {

@@ -29,7 +29,7 @@ func (d *disk) measure(data []byte) error {
 	for _, node := range nodes {
 		d.copies += sizeOf(node.YNode(), sizes) - countLiteral(node.YNode())
 		if d.copies > maxCopies {
-			return fmt.Errorf("its aliases stand for more than %d values", maxCopies)
+			return fmt.Errorf("its YAML aliases expand to more than %d values", maxCopies)
 		}
 	}
 	return nil

@@ -81,7 +81,7 @@ func TestRenderSaysWhatIsWrongWithAFolder(t *testing.T) {
 		want  string
 	}{
 		"missing":               {repository{}, "app", "render folder app: the repository has no such folder"},
-		"a file":                {repository{"app": "x"}, "app", "render folder app: it is a file: name the folder that it is in"},
+		"a file":                {repository{"app": "x"}, "app", "render folder app: the path is a file: specify its folder"},
 		"outside":               {repository{}, "../app", "it is outside of the repository"},
 		"absolute":              {repository{}, "/app", "it is outside of the repository"},
 		"empty":                 {repository{"app/README.md": ""}, "app", "render folder app: it has no objects"},
@@ -91,7 +91,7 @@ func TestRenderSaysWhatIsWrongWithAFolder(t *testing.T) {
 		"a link outside":        {repository{"app/a.yaml": "-> ../../a.yaml"}, "app", "app/a.yaml: it is outside of the repository"},
 		"a link to the host":    {repository{"app/a.yaml": "-> /etc/passwd"}, "app", "the link app/a.yaml leads to /etc/passwd: it is outside of the repository"},
 		"a linked folder":       {repository{"app": "-> ..", "a.yaml": ""}, "app", "it is outside of the repository"},
-		"links in a circle":     {repository{"app": "-> ppa", "ppa": "-> app"}, "app", "it leads over more than 40 links"},
+		"links in a circle":     {repository{"app": "-> ppa", "ppa": "-> app"}, "app", "the path follows more than 40 symbolic links"},
 		"more than is read":     {repository{"app/a.yaml": strings.Repeat("# much\n", 3<<20)}, "app", "app/a.yaml exceeds the size limit: a folder may read 16 MiB, split it"},
 		"an empty one to build": {repository{"app/kustomization.yaml": "namePrefix: a-\n"}, "app", "render folder app: it has no objects"},
 	} {

@@ -68,7 +68,7 @@ func (in inspector) plugin(value any) error {
 		return nil
 	}
 	if fields["apiVersion"] != konfig.BuiltinPluginApiVersion {
-		return fmt.Errorf("%v is a program or container, none is run for a build: kustomize plugins are not supported, only those with apiVersion %s",
+		return fmt.Errorf("%v would run a program or container: kustomize plugins are not supported, only those with apiVersion %s",
 			fields["kind"], konfig.BuiltinPluginApiVersion)
 	}
 	if fields["kind"] == "HelmChartInflationGenerator" {

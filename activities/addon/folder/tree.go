@@ -68,7 +68,7 @@ func (t *tree) resolve(name string) (string, fs.FileInfo, error) {
 			return "", nil, fmt.Errorf("%s: the link %s leads to %s: %w", name, next, target, errOutside)
 		}
 		if links++; links > maxLinks {
-			return "", nil, fmt.Errorf("%s: it leads over more than %d links", name, maxLinks)
+			return "", nil, fmt.Errorf("%s: the path follows more than %d symbolic links", name, maxLinks)
 		}
 		rest = append(strings.Split(target, "/"), rest...)
 	}

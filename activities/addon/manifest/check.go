@@ -12,7 +12,7 @@ func Check(set Set) error {
 	first := make(map[ID]Object, len(set.Objects))
 	for _, o := range set.Objects {
 		if o.GetName() == "" {
-			all = append(all, fmt.Errorf("%s: %s has a generateName for its name: only hooks can, give it a name",
+			all = append(all, fmt.Errorf("%s: %s uses generateName, which only hooks may do: set metadata.name",
 				o.Source, o.GetKind()))
 			continue
 		}
@@ -21,7 +21,7 @@ func Check(set Set) error {
 			first[o.ID()] = o
 			continue
 		}
-		all = append(all, fmt.Errorf("%s is in %s (as %s) and in %s (as %s): leave one of them out",
+		all = append(all, fmt.Errorf("%s is in %s (as %s) and in %s (as %s): remove one of them",
 			o.ID(), before.Source, before.GetAPIVersion(), o.Source, o.GetAPIVersion()))
 	}
 	return errors.Join(all...)

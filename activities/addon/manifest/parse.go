@@ -115,7 +115,7 @@ func (r *reader) addAt(value any, depth int) error {
 		return nil
 	}
 	if depth == maxListDepth {
-		return fmt.Errorf("lists are in lists more than %d deep", maxListDepth)
+		return fmt.Errorf("lists are nested more than %d deep", maxListDepth)
 	}
 	for i, item := range items {
 		if err := r.addAt(item, depth+1); err != nil {

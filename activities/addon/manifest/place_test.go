@@ -148,10 +148,10 @@ func TestCheckNamesWhatIsTwice(t *testing.T) {
 		"twice, in two versions": {[]string{
 			"{apiVersion: autoscaling/v1, kind: HorizontalPodAutoscaler, metadata: {name: a, namespace: home}}",
 			"{apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: a, namespace: home}}",
-		}, "HorizontalPodAutoscaler.autoscaling home/a is in 0.yaml (as autoscaling/v1) and in 1.yaml (as autoscaling/v2): leave one of them out"},
+		}, "HorizontalPodAutoscaler.autoscaling home/a is in 0.yaml (as autoscaling/v1) and in 1.yaml (as autoscaling/v2): remove one of them"},
 		"without a name": {[]string{
 			"{apiVersion: batch/v1, kind: Job, metadata: {generateName: a-}}",
-		}, "0.yaml: Job has a generateName for its name: only hooks can, give it a name"},
+		}, "0.yaml: Job uses generateName, which only hooks may do: set metadata.name"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			objects := parsed(t, tt.objects...)

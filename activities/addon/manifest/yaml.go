@@ -59,7 +59,7 @@ func decodeOne(text []byte, strict bool) (any, error) {
 	case err != nil:
 		return nil, err
 	}
-	return nil, errors.New("something follows the end of the document: start the next one with ---")
+	return nil, errors.New("unexpected content after the end of the document: start the next one with ---")
 }
 
 // decodeJSON reads JSON that the YAML parser rejects, such as tabs or surrogate pairs.
@@ -147,11 +147,11 @@ func keyText(key any) (string, error) {
 func throughJSON(value any) (any, error) {
 	data, err := json.Marshal(value)
 	if err != nil {
-		return nil, fmt.Errorf("a value that JSON does not have: %w", err)
+		return nil, fmt.Errorf("a value cannot be represented in JSON: %w", err)
 	}
 	var changed any
 	if err := kjson.UnmarshalCaseSensitivePreserveInts(data, &changed); err != nil {
-		return nil, fmt.Errorf("a value that JSON does not have: %w", err)
+		return nil, fmt.Errorf("a value cannot be represented in JSON: %w", err)
 	}
 	return changed, nil
 }

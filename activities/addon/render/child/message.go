@@ -16,7 +16,7 @@ import (
 const maxPart = 256 << 20
 
 var (
-	errTooLong    = errors.New("a message of the renderer is too long")
+	errTooLong    = errors.New("renderer message exceeds the size limit")
 	errUnexpected = errors.New("unexpected message from the renderer; it may be a different version")
 )
 
