@@ -34,8 +34,8 @@ func TestCredentials(t *testing.T) {
 		{"do not go over http", "http://charts.example.com/x?token=" + secret, password, "over https only"},
 		{"do not go over http as a token", "HTTP://10.0.0.1/x", &fetch.Credentials{Token: secret}, "over https only"},
 		{"have no line breaks", "https://charts.example.com/x", &fetch.Credentials{Token: secret + "\n"}, "line break"},
-		{"that are none go anywhere", "http://charts.example.com/x", nil, ""},
-		{"that are empty go anywhere", "http://charts.example.com/x", &fetch.Credentials{}, ""},
+		{"may be nil over http", "http://charts.example.com/x", nil, ""},
+		{"may be empty over http", "http://charts.example.com/x", &fetch.Credentials{}, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			u, err := url.Parse(tt.url)
@@ -63,7 +63,7 @@ func TestCredentials(t *testing.T) {
 }
 
 func TestFlights(t *testing.T) {
-	t.Run("a panic is an error of all, and lets the next one try", func(t *testing.T) {
+	t.Run("a panic fails every waiter, and the next call runs again", func(t *testing.T) {
 		var flights fetch.Flights[string, int]
 		begun, blocked := make(chan struct{}), make(chan struct{})
 		failed := make(chan error, 2)
@@ -90,14 +90,14 @@ func TestFlights(t *testing.T) {
 			t.Errorf("%d, %v", got, err)
 		}
 	})
-	t.Run("who goes away does not wait", func(t *testing.T) {
+	t.Run("a canceled caller returns at once", func(t *testing.T) {
 		var flights fetch.Flights[string, int]
 		ctx, leave := context.WithCancel(t.Context())
 		blocked := make(chan struct{})
 		_, err := flights.Join(ctx, "key", time.Minute, func(inner context.Context) (int, error) {
 			leave()
-			<-inner.Done() // it is told that nobody waits any more
-			<-blocked      // and takes its time
+			<-inner.Done() // canceled when the last waiter leaves
+			<-blocked      // Join must not wait for this
 			return 0, nil
 		})
 		if !errors.Is(err, context.Canceled) {
@@ -123,8 +123,8 @@ func TestListenerGivesUpOnSilence(t *testing.T) {
 		name, sent string
 		silence    time.Duration
 	}{
-		{"before the answer", "", 100 * time.Millisecond},
-		{"within it", "begun", 10 * time.Second}, // the first bytes must arrive within this time
+		{"before the headers", "", 100 * time.Millisecond},
+		{"within the body", "begun", 10 * time.Second}, // the first bytes must arrive within this time
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -142,7 +142,7 @@ func TestListenerGivesUpOnSilence(t *testing.T) {
 				err = errors.Join(fetch.Copy(&got, resp.Body, 100), resp.Body.Close())
 			}
 			if !errors.Is(err, fetch.ErrTemporary) || !strings.Contains(err.Error(), "sent nothing for too long") || got.String() != tt.sent {
-				t.Errorf("%q came, error %v", got.String(), err)
+				t.Errorf("received %q, error %v", got.String(), err)
 			}
 		})
 	}
@@ -179,13 +179,13 @@ func TestRoom(t *testing.T) {
 	must(t, room.Use("b")) // now a is older than c, and c than b
 	makeRoom("a")
 	if diff := cmp.Diff([]string{"a", "foreign", fetch.Unfinished + "1"}, names()); diff != "" {
-		t.Errorf("what is busy, written or foreign stays, and the rest goes: %s", diff)
+		t.Errorf("want only busy, unfinished and unrelated entries retained: %s", diff)
 	}
 	now = now.Add(2 * time.Hour)
 	room.Max = 1000
 	makeRoom("")
 	if diff := cmp.Diff([]string{"a", "foreign"}, names()); diff != "" {
-		t.Errorf("only what is abandoned goes while there is room: %s", diff)
+		t.Errorf("below capacity, want only abandoned writes deleted: %s", diff)
 	}
 }
 

@@ -13,8 +13,8 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// kept are the names in the directory of a reader.
-func kept(t *testing.T, r *git.Reader) (names []string) {
+// cacheEntries returns the names in the reader's cache directory.
+func cacheEntries(t *testing.T, r *git.Reader) (names []string) {
 	t.Helper()
 	entries, err := os.ReadDir(r.Dir)
 	must(t, err)
@@ -57,7 +57,7 @@ func TestOnlyUnusedClonesAreEvicted(t *testing.T) {
 
 	awaitUnused(t, reader)
 	cloneAs("third")
-	if names := kept(t, reader); len(names) != 1 {
+	if names := cacheEntries(t, reader); len(names) != 1 {
 		t.Errorf("the cache has %v, want only the last clone", names)
 	}
 	reads(t, cloneAs("first"), "1")
@@ -81,11 +81,11 @@ func TestRestart(t *testing.T) {
 	must(t, err)
 	reads(t, files, "1")
 	if n := s.packs.Load() - sent; n != 0 {
-		t.Errorf("%d packs were sent for what everybody may read, want none", n)
+		t.Errorf("%d packs were sent for a public clone, want none", n)
 	}
-	names := kept(t, after)
+	names := cacheEntries(t, after)
 	if len(names) != 2 || names[0] != "foreign" || !strings.HasPrefix(names[1], "open-") {
-		t.Errorf("%v are kept, want what everybody may read and what is not ours", names)
+		t.Errorf("the cache has %v, want the public clone and the unrelated directory", names)
 	}
 }
 
@@ -135,7 +135,7 @@ func TestCommitThatComesLater(t *testing.T) {
 	if !errors.As(err, &missing) || !errors.Is(err, git.ErrPermanent) {
 		t.Errorf("error %v", err)
 	}
-	empty(t, reader)
+	checkCacheEmpty(t, reader)
 	r.git("branch", "later", hidden)
 	files, err := reader.Files(t.Context(), s.repoURL(), hidden, nil)
 	must(t, err)

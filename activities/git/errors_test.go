@@ -58,7 +58,7 @@ func TestErrorsSayWhetherToRetry(t *testing.T) {
 			}
 		}
 	})
-	t.Run("an answer without end", func(t *testing.T) {
+	t.Run("an endless response", func(t *testing.T) {
 		s := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			w.WriteHeader(http.StatusBadRequest)
 			for r.Context().Err() == nil {

@@ -5,17 +5,17 @@ import (
 	"io"
 )
 
-// Waiting is how many callers wait for commits.
+// Waiting returns the number of callers that are waiting for a fetch.
 func (r *Reader) Waiting() int { return r.flights.Waiting() }
 
-// Held is how many repositories are in use.
+// Held returns the number of clones in use.
 func (r *Reader) Held() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return len(r.held)
 }
 
-// Measure measures a pack.
+// Measure checks a pack against the size limits.
 func (r *Reader) Measure(ctx context.Context, pack io.ReadSeeker) error {
 	r.once.Do(r.prepare)
 	_, err := r.measure(ctx, pack)

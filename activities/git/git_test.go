@@ -21,7 +21,7 @@ func TestResolve(t *testing.T) {
 	first := r.commit(map[string]string{"a": "1"})
 	r.git("tag", "light")
 	r.git("tag", "--annotate", "--message=of one's own", "v1")
-	r.git("branch", "v1") // of the same name as a tag
+	r.git("branch", "v1") // the same name as the tag
 	second := r.commit(map[string]string{"a": "2"})
 	s := r.serve(false)
 	for _, at := range []struct{ name, repo string }{
@@ -161,7 +161,7 @@ func TestFiles(t *testing.T) {
 			t.Errorf("error %v", err)
 		}
 	})
-	t.Run("part of a commit's digits is none", func(t *testing.T) {
+	t.Run("an abbreviated commit ID is rejected", func(t *testing.T) {
 		if _, err := s.reader(t).Files(t.Context(), r.dir, first[:12], nil); err == nil {
 			t.Error("no error")
 		}
@@ -172,7 +172,7 @@ func TestRefused(t *testing.T) {
 	tests := []struct {
 		name, repo string
 		with       *git.Credentials
-		says       string
+		contains   string
 	}{
 		{"credentials in a URL", "https://robot:c4nary@git.example/x", nil, "move them to a Secret"},
 		{"a token in a query", "https://git.example/x?token=c4nary", nil, "https://git.example/x?…: remove the query"},
@@ -183,8 +183,8 @@ func TestRefused(t *testing.T) {
 		{"another protocol", "ext::sh -c true c4nary", nil, "an https:// or ssh:// URL or an absolute path"},
 		{"ssh", "ssh://git:c4nary@git.example/x", nil, "contains credentials"},
 		{"ssh in its short form", "git:c4nary@git.example:x", nil, "an https:// or ssh:// URL or an absolute path"},
-		{"what is no URL", "https://robot:c4nary@git.example/%zz", nil, "invalid repository URL"},
-		{"a port that is none", "https://robot:c4nary/x@git.example", nil, "invalid repository URL"},
+		{"an invalid URL", "https://robot:c4nary@git.example/%zz", nil, "invalid repository URL"},
+		{"an invalid port", "https://robot:c4nary/x@git.example", nil, "invalid repository URL"},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
@@ -194,8 +194,8 @@ func TestRefused(t *testing.T) {
 			_, files := reader.Files(t.Context(), tt.repo, strings.Repeat("a", 40), tt.with)
 			_, part := reader.Files(t.Context(), tt.repo, "main", tt.with)
 			for _, err := range []error{err, whole, files, part} {
-				if !errors.Is(err, git.ErrPermanent) || !strings.Contains(err.Error(), tt.says) || strings.Contains(err.Error(), password) {
-					t.Errorf("error %v, want one that says %q", err, tt.says)
+				if !errors.Is(err, git.ErrPermanent) || !strings.Contains(err.Error(), tt.contains) || strings.Contains(err.Error(), password) {
+					t.Errorf("error %v, want one that says %q", err, tt.contains)
 				}
 			}
 		})

@@ -30,13 +30,13 @@ func TestListings(t *testing.T) {
 	for _, step := range []struct {
 		what, name, want string
 		later            time.Duration
-		asked            int64
+		requests         int64
 	}{
-		{what: "what was told a moment ago is taken again", name: "main", want: first, later: time.Second},
-		{what: "what was not there is asked for at once", name: "late", want: second, asked: 1},
-		{what: "and tells of the others too", name: "main", want: second},
-		{what: "what is nowhere is asked for", name: "none", later: time.Second, asked: 1},
-		{what: "what is old is asked for", name: "main", want: second, later: 4 * time.Second, asked: 1},
+		{what: "a recent listing is reused", name: "main", want: first, later: time.Second},
+		{what: "a missing name refreshes the listing", name: "late", want: second, requests: 1},
+		{what: "the refresh updates other names", name: "main", want: second},
+		{what: "an unknown name refreshes the listing", name: "none", later: time.Second, requests: 1},
+		{what: "an expired listing is refreshed", name: "main", want: second, later: 4 * time.Second, requests: 1},
 	} {
 		t.Run(step.what, func(t *testing.T) {
 			now = now.Add(step.later)
@@ -45,8 +45,8 @@ func TestListings(t *testing.T) {
 			if got != step.want || (err == nil) != (step.want != "") {
 				t.Errorf("%s is %q, want %q; error %v", step.name, got, step.want, err)
 			}
-			if n := s.listings.Load() - before; n != step.asked {
-				t.Errorf("the server was asked %d times, want %d", n, step.asked)
+			if n := s.listings.Load() - before; n != step.requests {
+				t.Errorf("the server was asked %d times, want %d", n, step.requests)
 			}
 		})
 	}

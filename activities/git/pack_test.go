@@ -18,7 +18,7 @@ const (
 	typeRefDelta = 7
 )
 
-// object of a pack that says it has size bytes.
+// object encodes a pack object whose header declares size bytes.
 func object(t *testing.T, kind byte, size uint64, content []byte) []byte {
 	t.Helper()
 	head := []byte{kind<<4 | byte(size&15)}
@@ -42,7 +42,7 @@ func pack(count uint32, objects ...[]byte) *bytes.Reader {
 	return bytes.NewReader(append(head, bytes.Join(objects, nil)...))
 }
 
-// delta makes something of size bytes.
+// delta encodes a delta whose result has size bytes.
 func delta(t *testing.T, size uint64) []byte {
 	t.Helper()
 	content := binary.AppendUvarint(binary.AppendUvarint(nil, 4), size)
@@ -60,9 +60,9 @@ func TestPacksAreMeasured(t *testing.T) {
 		{"a file that is large", pack(2, small, object(t, typeBlob, 1<<20+1, nil)), "file in the commit: it is larger than 1 MiB"},
 		{"a file that a delta makes large", pack(2, small, delta(t, 1<<40)), "file in the commit: it is larger than 1 MiB"},
 		{"many files that are large together", pack(100, bytes.Repeat(delta(t, 1<<20), 100)), "unpacked content: it is larger than 64 MiB"},
-		{"more objects than there can be", pack(1 << 31), "more than 1048576 objects"},
-		{"fewer objects than it says", pack(3, small), "EOF"},
-		{"more in a file than it says", pack(1, object(t, typeBlob, 1, []byte("blob"))), "exceeds declared size"},
+		{"too many objects", pack(1 << 31), "more than 1048576 objects"},
+		{"fewer objects than declared", pack(3, small), "EOF"},
+		{"a file larger than declared", pack(1, object(t, typeBlob, 1, []byte("blob"))), "exceeds declared size"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			reader := &git.Reader{MaxPack: 1 << 20, MaxFile: 1 << 20}
@@ -81,7 +81,7 @@ func TestPacksAreMeasured(t *testing.T) {
 func TestLargeFilesAreNotRead(t *testing.T) {
 	r := newRepo(t)
 	commit := r.commit(map[string]string{"small": "a\n", "large": strings.Repeat("a", 2<<20)})
-	t.Run("of a server", func(t *testing.T) {
+	t.Run("remote", func(t *testing.T) {
 		s := r.serve(false)
 		reader := s.reader(t)
 		reader.MaxFile = 1 << 20
@@ -90,9 +90,9 @@ func TestLargeFilesAreNotRead(t *testing.T) {
 		if !errors.As(err, &large) || large.Limit != reader.MaxFile || !errors.Is(err, git.ErrPermanent) {
 			t.Errorf("error %v", err)
 		}
-		empty(t, reader)
+		checkCacheEmpty(t, reader)
 	})
-	t.Run("of this machine", func(t *testing.T) {
+	t.Run("local", func(t *testing.T) {
 		files, err := (&git.Reader{MaxFile: 1 << 20}).Files(t.Context(), r.dir, commit, nil)
 		must(t, err)
 		_, err = fs.ReadFile(files, "large")

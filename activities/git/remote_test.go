@@ -19,7 +19,7 @@ func TestCredentials(t *testing.T) {
 	r := newRepo(t)
 	commit := r.commit(map[string]string{"a": "1"})
 	s := r.serve(true)
-	t.Run("are asked for", func(t *testing.T) {
+	t.Run("are required", func(t *testing.T) {
 		for _, c := range []*git.Credentials{nil, {Username: user, Password: "wrong"}} {
 			reader := s.reader(t)
 			_, err := reader.Resolve(t.Context(), s.repoURL(), "main", c)
@@ -29,7 +29,7 @@ func TestCredentials(t *testing.T) {
 			}
 		}
 	})
-	t.Run("are good", func(t *testing.T) {
+	t.Run("are accepted", func(t *testing.T) {
 		reader := s.reader(t)
 		got, err := reader.Resolve(t.Context(), s.repoURL(), "", credentials())
 		if got != commit || err != nil {
@@ -41,7 +41,7 @@ func TestCredentials(t *testing.T) {
 			_, err := reader.Resolve(t.Context(), s.repoURL(), "", c)
 			_, filesErr := reader.Files(t.Context(), s.repoURL(), commit, c)
 			if !git.IsDenied(err) || !git.IsDenied(filesErr) {
-				t.Errorf("who has none, or others, gets what another one has fetched: %v, %v", err, filesErr)
+				t.Errorf("a caller without the credentials read a cached clone: %v, %v", err, filesErr)
 			}
 		}
 	})
@@ -53,13 +53,13 @@ func TestCredentials(t *testing.T) {
 		defer other.Close()
 		from := httptest.NewTLSServer(http.RedirectHandler(other.URL+"/.git/info/refs?service=git-upload-pack", http.StatusFound))
 		defer from.Close()
-		reader := s.reader(t) // all of these have one certificate
+		reader := s.reader(t) // all httptest servers share one certificate
 		if _, err := reader.Resolve(t.Context(), from.URL+"/.git", "main", credentials()); err == nil {
 			t.Error("no error")
 		}
 		for _, header := range seen {
 			if header != "" {
-				t.Errorf("the other server was told %q", header)
+				t.Errorf("the other server received %q", header)
 			}
 		}
 	})
@@ -90,7 +90,7 @@ func TestKept(t *testing.T) {
 		_, err := s.reader(t).Files(t.Context(), s.repoURL(), first, nil)
 		must(t, err)
 	})
-	t.Run("a pack that is too large is not", func(t *testing.T) {
+	t.Run("an oversized pack is not cached", func(t *testing.T) {
 		s := r.serve(false)
 		reader := s.reader(t)
 		reader.MaxPack = 64
@@ -99,21 +99,21 @@ func TestKept(t *testing.T) {
 		if !errors.As(err, &large) {
 			t.Errorf("error %v", err)
 		}
-		empty(t, reader)
+		checkCacheEmpty(t, reader)
 	})
-	t.Run("what is cut short is not", func(t *testing.T) {
+	t.Run("a truncated pack is not cached", func(t *testing.T) {
 		s := r.serve(false)
 		reader := s.reader(t)
-		reader.HTTP = &cut{reader.HTTP}
+		reader.HTTP = &truncatingTransport{reader.HTTP}
 		if _, err := reader.Files(t.Context(), s.repoURL(), second, nil); err == nil {
 			t.Error("no error")
 		}
-		empty(t, reader)
+		checkCacheEmpty(t, reader)
 		reader.HTTP = s.Client().Transport
 		_, err := reader.Files(t.Context(), s.repoURL(), second, nil)
 		must(t, err)
 	})
-	t.Run("one who goes away stops only their own", func(t *testing.T) {
+	t.Run("a canceled caller does not cancel the others", func(t *testing.T) {
 		s := r.serve(false)
 		s.blocked = make(chan struct{})
 		reader := s.reader(t)
@@ -141,7 +141,7 @@ func TestKept(t *testing.T) {
 			t.Errorf("%d packs were sent, want 1", n)
 		}
 	})
-	t.Run("what breaks go-git leaves nobody hanging", func(t *testing.T) {
+	t.Run("a panic in go-git is returned as an error", func(t *testing.T) {
 		s := r.serve(false)
 		reader := s.reader(t)
 		breaks := true
@@ -158,7 +158,7 @@ func TestKept(t *testing.T) {
 		_, err := reader.Files(t.Context(), s.repoURL(), second, nil)
 		must(t, err)
 	})
-	t.Run("a server that falls silent is given up", func(t *testing.T) {
+	t.Run("an idle server times out", func(t *testing.T) {
 		s := r.serve(false)
 		s.blocked = make(chan struct{})
 		defer close(s.blocked)
@@ -169,7 +169,7 @@ func TestKept(t *testing.T) {
 			t.Errorf("error %v", err)
 		}
 	})
-	t.Run("a server that takes for ever is given up", func(t *testing.T) {
+	t.Run("a slow fetch times out", func(t *testing.T) {
 		s := r.serve(false)
 		s.blocked = make(chan struct{})
 		defer close(s.blocked)
@@ -186,10 +186,10 @@ type roundTrip func(*http.Request) (*http.Response, error)
 
 func (r roundTrip) RoundTrip(req *http.Request) (*http.Response, error) { return r(req) }
 
-// cut ends every body of an answer early.
-type cut struct{ http.RoundTripper }
+// truncatingTransport truncates pack responses.
+type truncatingTransport struct{ http.RoundTripper }
 
-func (c *cut) RoundTrip(req *http.Request) (*http.Response, error) {
+func (c *truncatingTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := c.RoundTripper.RoundTrip(req)
 	if err == nil && strings.HasSuffix(req.URL.Path, "git-upload-pack") {
 		resp.Body = http.MaxBytesReader(nil, resp.Body, 100)
@@ -197,7 +197,7 @@ func (c *cut) RoundTrip(req *http.Request) (*http.Response, error) {
 	return resp, err
 }
 
-func empty(t *testing.T, r *git.Reader) {
+func checkCacheEmpty(t *testing.T, r *git.Reader) {
 	t.Helper()
 	if entries, err := os.ReadDir(r.Dir); err != nil || len(entries) > 0 {
 		t.Errorf("%v are left, %v", entries, err)

@@ -158,7 +158,7 @@ func TestGitHubAppKeepsItsCloneAcrossTokens(t *testing.T) {
 		must(t, err)
 		matchesGit(t, remote, repo, remote.Push("Change", map[string]string{"a": content}))
 	}
-	if names := kept(t, reader); len(names) != 1 {
+	if names := cacheEntries(t, reader); len(names) != 1 {
 		t.Errorf("the cache has %v, want one clone", names)
 	}
 	data["githubAppInstallationOwner"] = []byte("bob")

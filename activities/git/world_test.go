@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/activities/git"
 )
 
-// repo is a repository that the real git makes and serves.
+// repo is a repository created and served with the git CLI.
 type repo struct {
 	t   *testing.T
 	dir string
@@ -40,7 +40,7 @@ func (r *repo) git(args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// commit has files by name, and returns the commit.
+// commit commits files, given by name, and returns the commit ID.
 func (r *repo) commit(files map[string]string) string {
 	r.t.Helper()
 	for name, text := range files {
@@ -57,13 +57,13 @@ func (r *repo) commit(files map[string]string) string {
 	return r.git("rev-parse", "HEAD")
 }
 
-// server serves a repository over https, as git does.
+// server serves a repository over HTTPS with git http-backend.
 type server struct {
 	*httptest.Server
 
-	// listings and packs are how often branches were asked for, and commits.
+	// listings and packs count the requests for references and for packs.
 	listings, packs atomic.Int64
-	// blocked holds packs back until it is closed.
+	// blocked, if set, delays pack responses until it is closed.
 	blocked chan struct{}
 }
 
@@ -72,7 +72,7 @@ const (
 	password = "c4nary"
 )
 
-// serve serves r, to who has the credentials if secured.
+// serve starts a server for r, which requires credentials if secured is set.
 func (r *repo) serve(secured bool) *server {
 	r.t.Helper()
 	s := &server{}
@@ -101,7 +101,7 @@ func (r *repo) serve(secured bool) *server {
 	return s
 }
 
-// repoURL is where the repository is served.
+// repoURL returns the repository's URL.
 func (s *server) repoURL() string { return s.URL + "/.git" }
 
 func (s *server) reader(t *testing.T) *git.Reader {

@@ -14,10 +14,10 @@ import (
 
 const pullToken = "pull-token"
 
-// desk gives tokens for a password.
-func desk(t *testing.T, s *site, wantsPassword bool) *site {
+// tokenService makes s issue pull tokens, for the right password only if wantsPassword is set.
+func tokenService(t *testing.T, s *site, wantsPassword bool) *site {
 	t.Helper()
-	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+	s.handle = func(w http.ResponseWriter, r *http.Request) bool {
 		if _, password, _ := r.BasicAuth(); wantsPassword && password != secret {
 			w.WriteHeader(http.StatusUnauthorized)
 			return true
@@ -28,8 +28,8 @@ func desk(t *testing.T, s *site, wantsPassword bool) *site {
 	return s
 }
 
-// wants lets in who has this header, and says how to get it.
-func wants(authorization, challenge string) func(http.ResponseWriter, *http.Request) bool {
+// requireAuth passes requests with the given Authorization header, and challenges the others.
+func requireAuth(authorization, challenge string) func(http.ResponseWriter, *http.Request) bool {
 	return func(w http.ResponseWriter, r *http.Request) bool {
 		if r.Header.Get("Authorization") == authorization {
 			return false
@@ -40,9 +40,8 @@ func wants(authorization, challenge string) func(http.ResponseWriter, *http.Requ
 	}
 }
 
-// distant makes https://name.example lead to the site of that name, as if it were
-// somewhere else.
-func distant(t *testing.T, f *Fetcher, sites map[string]*site) {
+// routeHosts makes f dial the named site for name.example, so that it is not treated as loopback.
+func routeHosts(t *testing.T, f *Fetcher, sites map[string]*site) {
 	t.Helper()
 	transport := f.Transport.(*http.Transport)
 	for _, s := range sites {
@@ -53,7 +52,7 @@ func distant(t *testing.T, f *Fetcher, sites map[string]*site) {
 	transport.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		s := sites[strings.SplitN(address, ".", 2)[0]]
 		if s == nil {
-			return nil, fmt.Errorf("nobody is at %s", address)
+			return nil, fmt.Errorf("no test server for %s", address)
 		}
 		return (&net.Dialer{}).DialContext(ctx, network, s.Listener.Addr().String())
 	}
@@ -65,24 +64,24 @@ func TestRegistryWantsAToken(t *testing.T) {
 		wantsPassword bool
 		creds         *Credentials
 	}{
-		{"that anybody gets", false, nil},
-		{"for a password", true, &Credentials{Username: "me", Password: secret}},
+		{"anonymous", false, nil},
+		{"with a password", true, &Credentials{Username: "me", Password: secret}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			s, d := newRegistry(t, newTLSSite(t)), desk(t, newTLSSite(t), tt.wantsPassword)
+			s, d := newRegistry(t, newTLSSite(t)), tokenService(t, newTLSSite(t), tt.wantsPassword)
 			s.pushShop(t, "1.0.0", "1.1.0")
-			s.behind(wants("Bearer "+pullToken, `Bearer realm="https://desk.example/token?x=y",service="reg",scope="repository:team/shop:pull"`))
+			s.intercept(requireAuth("Bearer "+pullToken, `Bearer realm="https://desk.example/token?x=y",service="reg",scope="repository:team/shop:pull"`))
 			f, _ := newFetcher(t)
-			distant(t, f, map[string]*site{"registry": s, "desk": d})
+			routeHosts(t, f, map[string]*site{"registry": s, "desk": d})
 			for _, version := range []string{"1.0.0", ""} {
 				_, _, err := get(t.Context(), f, Source{Repo: "oci://registry.example/team", Chart: "shop", Version: version}, tt.creds)
 				must(t, err)
 			}
 			want := map[string][]string{"x": {"y"}, "service": {"reg"}, "scope": {"repository:team/shop:pull"}}
-			if diff := cmp.Diff(want, map[string][]string(d.asked[0].URL.Query())); diff != "" {
-				t.Errorf("the realm was asked for: -want +got:\n%s", diff)
+			if diff := cmp.Diff(want, map[string][]string(d.received[0].URL.Query())); diff != "" {
+				t.Errorf("token request query (-want +got):\n%s", diff)
 			}
-			for _, r := range s.asked {
+			for _, r := range s.received {
 				if _, password, ok := r.BasicAuth(); ok {
 					t.Errorf("the registry got the password %q that the realm is for", password)
 				}
@@ -95,7 +94,7 @@ func TestRegistryWantsAPassword(t *testing.T) {
 	s := newRegistry(t, newSite(t))
 	s.pushShop(t, "1.0.0")
 	creds := Credentials{Username: "me", Password: secret}
-	s.behind(wants(creds.Header(), `Basic realm="registry"`))
+	s.intercept(requireAuth(creds.Header(), `Basic realm="registry"`))
 	f, _ := newFetcher(t)
 	_, _, err := get(t.Context(), f, s.ociSource(""), &creds)
 	must(t, err)
@@ -108,7 +107,7 @@ func TestRegistryWantsAPassword(t *testing.T) {
 func TestRegistryTakesAToken(t *testing.T) {
 	s := newRegistry(t, newSite(t))
 	s.pushShop(t, "1.0.0")
-	s.behind(wants("Bearer "+secret, `Bearer realm="http://127.0.0.1:1/"`))
+	s.intercept(requireAuth("Bearer "+secret, `Bearer realm="http://127.0.0.1:1/"`))
 	f, _ := newFetcher(t)
 	_, _, err := get(t.Context(), f, s.ociSource(""), &Credentials{Token: secret})
 	must(t, err)
@@ -117,54 +116,54 @@ func TestRegistryTakesAToken(t *testing.T) {
 func TestPasswordGoesToNoOtherRealm(t *testing.T) {
 	creds := &Credentials{Username: "me", Password: secret}
 	for _, tt := range []struct{ name, realm, want string }{
-		{"in plain text", "http://desk.example/token", "uses http but registry was contacted over https"},
-		{"in plain text on this machine", "http://127.0.0.1/token", "uses http"},
-		{"with a password in it", "https://me:" + secret + "@desk.example/token", "user name or password"},
-		{"that is none", "", "the realm of the registry"},
-		{"that redirects elsewhere", "https://desk.example/token", "https://thief.example/: 404"},
+		{"plain HTTP", "http://desk.example/token", "uses http but registry was contacted over https"},
+		{"plain HTTP on loopback", "http://127.0.0.1/token", "uses http"},
+		{"password in the URL", "https://me:" + secret + "@desk.example/token", "user name or password"},
+		{"empty", "", "the realm of the registry"},
+		{"redirect to another host", "https://desk.example/token", "https://thief.example/: 404"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s, d, thief := newRegistry(t, newTLSSite(t)), newTLSSite(t), newTLSSite(t)
-			d.answer = redirectFrom("/token", "https://thief.example/")
-			s.behind(wants("Bearer "+pullToken, `Bearer realm="`+tt.realm+`"`))
+			d.handle = redirectFrom("/token", "https://thief.example/")
+			s.intercept(requireAuth("Bearer "+pullToken, `Bearer realm="`+tt.realm+`"`))
 			f, _ := newFetcher(t)
-			distant(t, f, map[string]*site{"registry": s, "desk": d, "thief": thief})
+			routeHosts(t, f, map[string]*site{"registry": s, "desk": d, "thief": thief})
 			_, err := f.Resolve(t.Context(), Source{Repo: "oci://registry.example/team", Chart: "shop", Version: "1.0.0"}, creds)
 			fails(t, err, ErrPermanent, tt.want)
-			for _, r := range thief.asked {
+			for _, r := range thief.received {
 				if r.Header.Get("Authorization") != "" {
-					t.Error("somebody else got the password")
+					t.Error("the redirect target got the password")
 				}
 			}
 		})
 	}
 }
 
-// TestBlobsElsewhere has them in a storage that wants to know more than its URL.
+// TestBlobsElsewhere redirects blob downloads to a separate storage host, which must get no credentials.
 func TestBlobsElsewhere(t *testing.T) {
 	packed := chart(t, "shop", "1.0.0")
 	for _, tt := range []struct {
 		name  string
 		gate  func(http.ResponseWriter, *http.Request) bool
-		open  bool // whether the registry itself wants none
+		open  bool // the registry requires no credentials
 		fails bool
 	}{
 		{"are fetched without credentials", nil, false, false},
-		{"that want some get none", wants("Bearer "+secret, `Bearer realm="https://storage.example/token"`), false, true},
-		{"that want some of an open registry get none", wants("Bearer "+secret, `Bearer realm="https://storage.example/token"`), true, true},
+		{"storage requires credentials", requireAuth("Bearer "+secret, `Bearer realm="https://storage.example/token"`), false, true},
+		{"storage of an anonymous registry requires credentials", requireAuth("Bearer "+secret, `Bearer realm="https://storage.example/token"`), true, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s, storage := newRegistry(t, newTLSSite(t)), newTLSSite(t)
 			s.pushShop(t, "1.0.0")
 			creds := &Credentials{Username: "me", Password: secret}
-			s.behind(redirectFrom("/v2/team/shop/blobs/"+digest(packed), "https://storage.example/blob?signature=x"))
+			s.intercept(redirectFrom("/v2/team/shop/blobs/"+digest(packed), "https://storage.example/blob?signature=x"))
 			if !tt.open {
-				s.behind(wants(creds.Header(), `Basic realm="registry"`))
+				s.intercept(requireAuth(creds.Header(), `Basic realm="registry"`))
 			}
 			storage.put("/blob", packed)
-			storage.answer = tt.gate
+			storage.handle = tt.gate
 			f, _ := newFetcher(t)
-			distant(t, f, map[string]*site{"registry": s, "storage": storage})
+			routeHosts(t, f, map[string]*site{"registry": s, "storage": storage})
 			_, _, err := get(t.Context(), f, Source{Repo: "oci://registry.example/team", Chart: "shop", Version: "1.0.0"}, creds)
 			if (err != nil) != tt.fails {
 				t.Fatal(err)
@@ -172,10 +171,10 @@ func TestBlobsElsewhere(t *testing.T) {
 			if tt.fails {
 				fails(t, err, ErrPermanent, "https://storage.example/blob?…: 401")
 			}
-			if len(storage.asked) == 0 || len(storage.requests("/token")) > 0 {
-				t.Errorf("the storage was asked %d times", len(storage.asked))
+			if len(storage.received) == 0 || len(storage.requests("/token")) > 0 {
+				t.Errorf("the storage got %d requests", len(storage.received))
 			}
-			for _, r := range storage.asked {
+			for _, r := range storage.received {
 				if r.Header.Get("Authorization") != "" {
 					t.Error("the storage got credentials")
 				}

@@ -20,15 +20,15 @@ func TestVersionsOfARepository(t *testing.T) {
 	for _, tt := range []struct {
 		name, version, want string
 	}{
-		{"none is the newest that is no pre-release", "", "v1.10.0"},
-		{"an exact one", "1.2.0", "1.2.0"},
-		{"an exact one without its v", "1.10.0", "v1.10.0"},
-		{"an exact one with a v too much", "v1.2.0", "1.2.0"},
+		{"empty selects the latest stable version", "", "v1.10.0"},
+		{"exact", "1.2.0", "1.2.0"},
+		{"exact without the v prefix", "1.10.0", "v1.10.0"},
+		{"exact with an extra v prefix", "v1.2.0", "1.2.0"},
 		{"an exact pre-release", "2.0.0-rc.1", "2.0.0-rc.1"},
-		{"an exact one with its build", "1.9.0+b2", "1.9.0+b2"},
+		{"exact with build metadata", "1.9.0+b2", "1.9.0+b2"},
 		{"a range", "<1.10", "1.9.0"},
 		{"a range by tilde", "~1.2", "1.2.0"},
-		{"a part is a range", "1", "v1.10.0"},
+		{"a partial version is a range", "1", "v1.10.0"},
 		{"a range that names a pre-release", ">=1.0.0-0", "2.0.0-rc.1"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -48,9 +48,9 @@ func TestVersionsOfARepository(t *testing.T) {
 		})
 	}
 	for _, tt := range []struct{ name, version, want string }{
-		{"a range that nothing is in", ">=3", "v1.10.0, 1.9.0"},
-		{"a range that only a pre-release is in", ">=2.0.0", "no version matches"},
-		{"no version at all", "next", "neither in the repository nor a valid range"},
+		{"a range without a match", ">=3", "v1.10.0, 1.9.0"},
+		{"a range that matches only a pre-release", ">=2.0.0", "no version matches"},
+		{"not a version", "next", "neither in the repository nor a valid range"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := f.Resolve(t.Context(), s.source(tt.version), nil)
@@ -64,7 +64,7 @@ func TestIndexIsAskedForOnce(t *testing.T) {
 	s.shop(t, "1.0.0")
 	const asking = 10
 	arrived := make(chan struct{})
-	s.answer = func(http.ResponseWriter, *http.Request) bool {
+	s.handle = func(http.ResponseWriter, *http.Request) bool {
 		<-arrived
 		return false
 	}
@@ -77,22 +77,22 @@ func TestIndexIsAskedForOnce(t *testing.T) {
 			}
 		})
 	}
-	eventually.Until(t, "all wait for one answer", waiting(f, asking))
+	eventually.Until(t, "all callers wait for one response", waiting(f, asking))
 	close(arrived)
 	all.Wait()
 	if n := len(s.requests("/charts/index.yaml")); n != 1 {
 		t.Errorf("%d requests, want 1", n)
 	}
 
-	t.Run("and not again while it is fresh", func(t *testing.T) {
+	t.Run("a fresh index is not requested again", func(t *testing.T) {
 		_, err := f.Resolve(t.Context(), s.source(""), nil)
 		must(t, err)
 		if n := len(s.requests("/charts/index.yaml")); n != 1 {
 			t.Errorf("%d requests, want 1", n)
 		}
 	})
-	t.Run("but once more before a version is called missing", func(t *testing.T) {
-		clock.forward(time.Second)
+	t.Run("a missing version triggers revalidation", func(t *testing.T) {
+		clock.advance(time.Second)
 		etag := strconv.Quote(digest(s.files["/charts/index.yaml"]))
 		_, err := f.Resolve(t.Context(), s.source("9.9.9"), nil)
 		fails(t, err, ErrPermanent, `no version matches "9.9.9"`)
@@ -100,7 +100,7 @@ func TestIndexIsAskedForOnce(t *testing.T) {
 		if len(asked) != 2 || asked[1].Header.Get("If-None-Match") != etag {
 			t.Errorf("%d requests, the last with %v", len(asked), asked[len(asked)-1].Header)
 		}
-		clock.forward(time.Second)
+		clock.advance(time.Second)
 		s.shop(t, "1.0.0", "1.0.1")
 		got, err := f.Resolve(t.Context(), s.source("1.0.1"), nil)
 		must(t, err)
@@ -108,8 +108,8 @@ func TestIndexIsAskedForOnce(t *testing.T) {
 			t.Errorf("version %s, want 1.0.1", got.Version)
 		}
 	})
-	t.Run("and later only whether it has changed", func(t *testing.T) {
-		clock.forward(time.Minute)
+	t.Run("a stale index is revalidated", func(t *testing.T) {
+		clock.advance(time.Minute)
 		etag := strconv.Quote(digest(s.files["/charts/index.yaml"]))
 		_, err := f.Resolve(t.Context(), s.source(""), nil)
 		must(t, err)
@@ -118,8 +118,8 @@ func TestIndexIsAskedForOnce(t *testing.T) {
 			t.Errorf("%d requests, the last with %v", len(asked), asked[last].Header)
 		}
 	})
-	t.Run("and when it has, the new one counts", func(t *testing.T) {
-		clock.forward(time.Minute)
+	t.Run("a changed index is used", func(t *testing.T) {
+		clock.advance(time.Minute)
 		s.shop(t, "1.0.0", "1.1.0")
 		got, err := f.Resolve(t.Context(), s.source(""), nil)
 		must(t, err)
@@ -127,7 +127,7 @@ func TestIndexIsAskedForOnce(t *testing.T) {
 			t.Errorf("version %s, want 1.1.0", got.Version)
 		}
 	})
-	t.Run("and wholly with other credentials", func(t *testing.T) {
+	t.Run("other credentials download it again", func(t *testing.T) {
 		before := len(s.requests("/charts/index.yaml"))
 		_, err := f.Resolve(t.Context(), s.source(""), &Credentials{Token: secret})
 		must(t, err)
@@ -163,7 +163,7 @@ func TestDigests(t *testing.T) {
 	s := newSite(t)
 	packed := chart(t, "shop", "1.0.0")
 	s.put("/charts/shop.tgz", packed)
-	t.Run("with the algorithm before it", func(t *testing.T) {
+	t.Run("with an algorithm prefix", func(t *testing.T) {
 		f, _ := newFetcher(t)
 		s.shopAt("sha256:"+strings.ToUpper(digest(packed)[7:]), "shop.tgz")
 		_, content, err := get(t.Context(), f, s.source(""), nil)
@@ -171,7 +171,7 @@ func TestDigests(t *testing.T) {
 			t.Errorf("error %v", err)
 		}
 	})
-	t.Run("missing is that of what comes", func(t *testing.T) {
+	t.Run("a missing digest is computed from the download", func(t *testing.T) {
 		f, _ := newFetcher(t)
 		s.shopAt("", "gone.tgz", "shop.tgz")
 		got, content, err := get(t.Context(), f, s.source(""), nil)
@@ -179,13 +179,13 @@ func TestDigests(t *testing.T) {
 			t.Errorf("digest %s, error %v", got.Digest, err)
 		}
 	})
-	t.Run("missing is that of the archive, whatever the server calls its compression", func(t *testing.T) {
+	t.Run("a computed digest ignores Content-Encoding", func(t *testing.T) {
 		other := newSite(t)
 		other.put("/charts/shop.tgz", packed)
 		other.shopAt("", "shop.tgz")
-		other.answer = func(w http.ResponseWriter, r *http.Request) bool {
+		other.handle = func(w http.ResponseWriter, r *http.Request) bool {
 			if strings.HasSuffix(r.URL.Path, ".tgz") {
-				w.Header().Set("Content-Encoding", "gzip") // as Apache does by AddEncoding
+				w.Header().Set("Content-Encoding", "gzip") // as Apache does with AddEncoding
 			}
 			return false
 		}
@@ -195,7 +195,7 @@ func TestDigests(t *testing.T) {
 			t.Errorf("digest %s, error %v", got.Digest, err)
 		}
 	})
-	t.Run("of something else is refused", func(t *testing.T) {
+	t.Run("a mismatch is rejected", func(t *testing.T) {
 		f, _ := newFetcher(t)
 		s.shopAt(digest([]byte("else")), "shop.tgz")
 		_, _, err := get(t.Context(), f, s.source(""), nil)
@@ -204,13 +204,13 @@ func TestDigests(t *testing.T) {
 			t.Errorf("the cache has %d files, error %v; want only the index", len(files), err)
 		}
 	})
-	t.Run("that is none is refused", func(t *testing.T) {
+	t.Run("a malformed digest is rejected", func(t *testing.T) {
 		f, _ := newFetcher(t)
 		s.shopAt("md5:1234", "shop.tgz")
 		_, err := f.Resolve(t.Context(), s.source(""), nil)
 		fails(t, err, ErrPermanent, "not a SHA-256")
 	})
-	t.Run("of a chart whose first URL does not work", func(t *testing.T) {
+	t.Run("a mirror is used if the first URL fails", func(t *testing.T) {
 		f, _ := newFetcher(t)
 		s.shopAt(digest(packed), "gone.tgz", s.URL+"/charts/shop.tgz")
 		_, content, err := get(t.Context(), f, s.source(""), nil)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// locked lets only who knows the secret in.
-func locked(w http.ResponseWriter, r *http.Request) bool {
+// requireSecret rejects requests that lack the secret as a password or token.
+func requireSecret(w http.ResponseWriter, r *http.Request) bool {
 	_, password, _ := r.BasicAuth()
 	if password == secret || r.Header.Get("Authorization") == "Bearer "+secret {
 		return false
@@ -19,7 +19,7 @@ func locked(w http.ResponseWriter, r *http.Request) bool {
 func TestCredentialsOpenARepository(t *testing.T) {
 	s := newTLSSite(t)
 	s.shop(t, "1.0.0")
-	s.answer = locked
+	s.handle = requireSecret
 	f, _ := newFetcher(t, s)
 	for _, tt := range []struct {
 		name  string
@@ -34,15 +34,15 @@ func TestCredentialsOpenARepository(t *testing.T) {
 			}
 		})
 	}
-	t.Run("but none do not, whoever had some before", func(t *testing.T) {
+	t.Run("anonymous access fails after an authenticated one", func(t *testing.T) {
 		_, err := f.Resolve(t.Context(), s.source(""), nil)
 		fails(t, err, ErrPermanent, s.URL+"/charts/index.yaml", "401", "credentialsSecretRef")
 	})
-	t.Run("and wrong ones do not", func(t *testing.T) {
+	t.Run("wrong credentials fail", func(t *testing.T) {
 		_, err := f.Resolve(t.Context(), s.source(""), &Credentials{Username: secret, Password: "wrong"})
 		fails(t, err, ErrPermanent, "401")
 	})
-	t.Run("and what is no header is refused", func(t *testing.T) {
+	t.Run("a line break is rejected", func(t *testing.T) {
 		_, err := f.Resolve(t.Context(), s.source(""), &Credentials{Token: secret + "\n"})
 		fails(t, err, ErrPermanent, "line break")
 	})
@@ -52,7 +52,7 @@ func TestCredentialsStayAtTheirOrigin(t *testing.T) {
 	creds := &Credentials{Username: "me", Password: secret}
 	for _, tt := range []struct {
 		name string
-		// lead makes the archive be at the other site.
+		// lead moves the archive to the other site.
 		lead func(repo, other *site, packed []byte)
 	}{
 		{"when the index has a URL elsewhere", func(repo, other *site, packed []byte) {
@@ -60,12 +60,12 @@ func TestCredentialsStayAtTheirOrigin(t *testing.T) {
 		}},
 		{"when the archive is redirected", func(repo, other *site, packed []byte) {
 			repo.shopAt(digest(packed), "shop.tgz")
-			repo.answer = redirectFrom("/charts/shop.tgz", other.URL+"/shop.tgz")
+			repo.handle = redirectFrom("/charts/shop.tgz", other.URL+"/shop.tgz")
 		}},
 		{"when the index is redirected", func(repo, other *site, packed []byte) {
 			repo.shopAt(digest(packed), other.URL+"/shop.tgz")
 			other.put("/index.yaml", repo.files["/charts/index.yaml"])
-			repo.answer = redirectFrom("/charts/index.yaml", other.URL+"/index.yaml")
+			repo.handle = redirectFrom("/charts/index.yaml", other.URL+"/index.yaml")
 		}},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -79,10 +79,10 @@ func TestCredentialsStayAtTheirOrigin(t *testing.T) {
 			if err != nil || string(content) != string(packed) {
 				t.Fatal(err)
 			}
-			if len(repo.requests("/charts/index.yaml")) == 0 || len(other.asked) == 0 {
-				t.Fatal("not both were asked")
+			if len(repo.requests("/charts/index.yaml")) == 0 || len(other.received) == 0 {
+				t.Fatal("one of the two servers got no request")
 			}
-			for _, r := range other.asked {
+			for _, r := range other.received {
 				if r.Header.Get("Authorization") != "" || strings.Contains(r.Referer(), secret) {
 					t.Errorf("the other origin got %v", r.Header)
 				}
@@ -92,22 +92,22 @@ func TestCredentialsStayAtTheirOrigin(t *testing.T) {
 			}
 		})
 	}
-	t.Run("and do not come back from another", func(t *testing.T) {
+	t.Run("after a redirect back from another origin", func(t *testing.T) {
 		repo, other := newSite(t), newSite(t)
-		repo.answer = redirectFrom("/charts/index.yaml", other.URL+"/")
-		other.answer = redirectFrom("/", repo.URL+"/private")
+		repo.handle = redirectFrom("/charts/index.yaml", other.URL+"/")
+		other.handle = redirectFrom("/", repo.URL+"/private")
 		f, _ := newFetcher(t)
 		_, err := f.Resolve(t.Context(), repo.source(""), creds)
 		fails(t, err, ErrPermanent, repo.URL+"/private: 404")
 		if r := repo.requests("/private")[0]; r.Header.Get("Authorization") != "" {
-			t.Error("the path that another chose got credentials")
+			t.Error("the path that the other origin chose got credentials")
 		}
 	})
-	t.Run("which a redirect within it does not leave", func(t *testing.T) {
+	t.Run("a same-origin redirect keeps them", func(t *testing.T) {
 		repo := newSite(t)
 		repo.shop(t, "1.0.0")
 		repo.put("/new/index.yaml", repo.files["/charts/index.yaml"])
-		repo.answer = redirectFrom("/charts/index.yaml", "/new/index.yaml")
+		repo.handle = redirectFrom("/charts/index.yaml", "/new/index.yaml")
 		f, _ := newFetcher(t)
 		if _, _, err := get(t.Context(), f, repo.source(""), creds); err != nil {
 			t.Fatal(err)
@@ -142,13 +142,13 @@ func TestSourcesThatAreRefused(t *testing.T) {
 	for _, tt := range []struct{ name, repo, chart, want string }{
 		{"with a user in the URL", "https://me:" + secret + "@charts.example.com", "shop", "charts.example.com has a user name or password in it"},
 		{"with a user in the URL of a registry", "oci://" + secret + "@charts.example.com", "shop", "put them into the Secret"},
-		{"with a URL that is none", "https://me:" + secret + "/x@charts.example.com", "shop", "it is not a valid URL"},
-		{"with a scheme of another kind", "file:///etc", "shop", "does not begin with https://"},
+		{"with an invalid URL", "https://me:" + secret + "/x@charts.example.com", "shop", "it is not a valid URL"},
+		{"with an unsupported scheme", "file:///etc", "shop", "does not begin with https://"},
 		{"without a scheme", "charts.example.com", "shop", "does not begin with https://"},
 		{"without a host", "https:///charts", "shop", "no host"},
 		{"without a chart", "https://charts.example.com", "", "the name of a chart"},
 		{"with a chart that leaves its folder", "oci://charts.example.com", "../shop", "the name of a chart"},
-		{"with a registry that has no such name", "oci://charts.example.com/UPPER", "shop", "invalid"},
+		{"with an invalid registry path", "oci://charts.example.com/UPPER", "shop", "invalid"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := f.Resolve(t.Context(), Source{Repo: tt.repo, Chart: tt.chart, Version: "1.0.0"}, nil)

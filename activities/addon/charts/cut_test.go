@@ -25,7 +25,7 @@ func releasesOf(index, chart string) ([]release, error) {
 	return releases(content, known, chart, versionBytes)
 }
 
-// web are the two versions that the indexes below have of the chart web.
+// web holds the two versions of the chart "web" in the indexes below.
 var web = []release{
 	{Version: "1.1.0", URLs: []string{"web-1.1.0.tgz"}, Digest: "aa"},
 	{Version: "1.0.0", URLs: []string{"https://charts.example.com/web-1.0.0.tgz"}},
@@ -67,8 +67,8 @@ func TestReleasesOfAnIndex(t *testing.T) {
 		{"with the chart at the very end", "entries:\n  web:\n  - {version: 1.1.0, urls: [web-1.1.0.tgz], digest: aa}\n" +
 			"  - {version: 1.0.0, urls: ['https://charts.example.com/web-1.0.0.tgz']}"},
 		{"with quoted keys", strings.NewReplacer("entries:", `"entries" :`, "  web:", "  'web':", "  zoo:", `  "zo\u006f":`).Replace(plainIndex)},
-		{"with lists further to the right", strings.NewReplacer("\n  -", "\n      -", "\n    ", "\n        ").Replace(plainIndex)},
-		{"with comments where nothing else is", strings.ReplaceAll(plainIndex, "\n", " # web:\n# entries:\n\n")},
+		{"with indented lists", strings.NewReplacer("\n  -", "\n      -", "\n    ", "\n        ").Replace(plainIndex)},
+		{"with comments and blank lines", strings.ReplaceAll(plainIndex, "\n", " # web:\n# entries:\n\n")},
 		{"with the versions in flow style", `entries:
     zoo: [{version: 8.8.8, description: "
 web:"}]
@@ -140,27 +140,27 @@ func TestMalformedIndex(t *testing.T) {
 		name, index, want string
 	}{
 		{"is empty", "", "no entries"},
-		{"is a page", "<!DOCTYPE html>\n<html><body>log in</body></html>", "line 1: there is text"},
+		{"is an HTML page", "<!DOCTYPE html>\n<html><body>log in</body></html>", "line 1: there is text"},
 		{"has entries twice", "entries:\n  a:\n  - version: 1.0.0\nentries:\n", "line 4: entries is defined twice"},
 		{"has the chart twice", "entries:\n  web:\n  - version: 1.0.0\n  web:\n  - version: 1.0.0\n", `line 4: chart "web" is defined twice`},
 		{"has the chart twice as JSON", `{"entries":{"web":[],"web":[]}}`, `"web" is defined twice`},
 		{"has a list for entries", "entries:\n- web\n", "line 2: there is a list"},
 		{"has text for entries", "entries: web\n", "line 1: entries is not a list"},
 		{"has entries by an anchor", "entries: &all\n  web: []\n", "line 1: entries has an anchor"},
-		{"merges others", "entries:\n  <<: *all\n", "line 2: entries has a merge key"},
+		{"has a merge key", "entries:\n  <<: *all\n", "line 2: entries has a merge key"},
 		{"has a chart by an anchor", "x: &x\n- version: 1.0.0\nentries:\n  web: *x\n", "line 4: the chart refers to an anchor elsewhere"},
 		{"has keys by question mark", "entries:\n  ? web\n  : []\n", "line 2: keys that begin with"},
 		{"never closes a quote", "entries:\n  a: \"b\n  web: []\n", "line 2: a quote is never closed"},
 		{"never closes a bracket", "entries:\n  a: [b\n  web:\n", "line 2: a bracket is never closed"},
-		{"has a key further to the left", "entries:\n   a:\n  web: []\n", "line 3: the key is indented less"},
+		{"has an outdented key", "entries:\n   a:\n  web: []\n", "line 3: the key is indented less"},
 		{"has two keys on a line", "entries:\n  a: b: c\n", "line 2: a key follows another"},
 		{"has a mistake in the chart", "entries:\n  a: []\n  web:\n  - version: 1.0.0\n  - version: 1.1.0\n    urls: [a}\n  b: []\n", "line 5: did not find"},
 		{"has a wrong type in the chart", "entries:\n  web:\n  - version: 1.0.0\n    urls: 7\n", "line 4: cannot unmarshal"},
 		{"has a key twice in the chart", "entries:\n  web:\n  - version: 1.0.0\n    version: 1.0.0\n", "line 4: mapping key"},
-		{"says too much of a version", "entries:\n  web:\n  - version: 1.0.0\n    x: " + many + "\n", "line 3: this version's index entry"},
-		{"says too much of a version as JSON", `{"entries":{"web":[{"version":"` + many + many + `"}]}}`, "one value of the index is larger"},
+		{"has an oversized version", "entries:\n  web:\n  - version: 1.0.0\n    x: " + many + "\n", "line 3: this version's index entry"},
+		{"has an oversized version as JSON", `{"entries":{"web":[{"version":"` + many + many + `"}]}}`, "one value of the index is larger"},
 		{"is large and in flow style", "{entries: {web: [{version: " + many + "}]}}", "in flow style but not JSON"},
-		{"has more charts than there are", "entries:\n" + names.String(), "line 20002: the index has more than 20000 charts"},
+		{"has too many charts", "entries:\n" + names.String(), "line 20002: the index has more than 20000 charts"},
 		{"has a zero byte", "entries:\n  a:\x00\n", "line 2: there is a zero byte"},
 		{"is in UTF-16", "\xff\xfee\x00", "line 1: the index is not in UTF-8"},
 		{"has no such chart", plainIndex, "no such chart"},
@@ -175,7 +175,7 @@ func TestMalformedIndex(t *testing.T) {
 				t.Fatalf("releases %v, error %v; want %q", got, err, tt.want)
 			}
 			if !errors.Is(err, ErrPermanent) {
-				t.Error("the error does not say that a retry is of no use")
+				t.Error("the error is not permanent")
 			}
 		})
 	}

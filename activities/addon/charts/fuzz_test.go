@@ -10,8 +10,8 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// FuzzCut compares what is cut out of an index with what a parser makes of all of it.
-// What the parser refuses, the cutter may accept: it does not look into other charts.
+// FuzzCut compares the streaming scanner with a full YAML parse. The scanner may accept an index that the
+// parser rejects, because it does not validate other charts.
 func FuzzCut(f *testing.F) {
 	for _, seed := range []string{
 		plainIndex, strings.ReplaceAll(plainIndex, "\n", "\r\n"), `{"entries":{"web":[{"version":"1"}]}}`,
@@ -24,7 +24,7 @@ func FuzzCut(f *testing.F) {
 	f.Fuzz(compareCut)
 }
 
-// fragments of which most combinations are YAML, and some an index.
+// fragments mostly combine to valid YAML, and sometimes to an index.
 var fragments = strings.Split("entries:| web:|  web:|a:|  a:|    b: |version: 1|urls: [u]|\n|\n|\n|\n  |\n    |\n  - |\n    - |- |\"|'|{|}|[|]|,|: |:|#| #| |  |\\|>-|\r\n|text|x: y|---|..."+
 	"|\u2028|\t|~|''|\"\"|\nentries:\n  web:\n  - |\nentries:\n web:\n - version: 1\n  |!!str ", "|")
 
@@ -33,20 +33,20 @@ func assemble(picks []byte) string {
 	for _, pick := range picks {
 		fragment := fragments[int(pick)%len(fragments)]
 		if fragment == ">-" && pick > 128 {
-			fragment = "|" // what separates the fragments
+			fragment = "|" // cannot be listed above, where it is the separator
 		}
 		index.WriteString(fragment)
 	}
 	return index.String()
 }
 
-// FuzzCutFragments does the same with what looks more like an index.
+// FuzzCutFragments is FuzzCut with inputs assembled from fragments, which are more often indexes.
 func FuzzCutFragments(f *testing.F) {
 	f.Add([]byte("\x00\x08\x02\x0d\x06"))
 	f.Fuzz(func(t *testing.T, picks []byte) { compareCut(t, assemble(picks)) })
 }
 
-// TestCutAgreesWithParser is a short fuzzing that is the same each time.
+// TestCutAgreesWithParser is a short, deterministic run of FuzzCutFragments.
 func TestCutAgreesWithParser(t *testing.T) {
 	random, charts := rand.NewChaCha8([32]byte{}), 0
 	for range 10_000 {
@@ -77,8 +77,8 @@ func compareCut(t *testing.T, index string) {
 	}
 }
 
-// isUnsupported is for what only a whole parser can know, and for keys to the left of
-// the first, where a parser takes the document to have ended.
+// isUnsupported reports whether the scanner failed on syntax that needs a full parser, or on a key indented
+// less than the first, where a parser ends the document.
 func isUnsupported(index string, err error) bool {
 	return err != nil && (strings.ContainsAny(index, "&*?\x00") || strings.Contains(err.Error(), "is indented less"))
 }

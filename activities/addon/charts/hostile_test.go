@@ -29,7 +29,7 @@ func TestStatusSaysWhetherToRetry(t *testing.T) {
 	} {
 		t.Run(fmt.Sprint(tt.status), func(t *testing.T) {
 			s := newSite(t)
-			s.answer = func(w http.ResponseWriter, _ *http.Request) bool {
+			s.handle = func(w http.ResponseWriter, _ *http.Request) bool {
 				w.WriteHeader(tt.status)
 				return true
 			}
@@ -46,7 +46,7 @@ func TestStatusSaysWhetherToRetry(t *testing.T) {
 	}
 }
 
-// endless sends spaces for as long as somebody reads them.
+// endless sends spaces until the client disconnects.
 func endless(w http.ResponseWriter, r *http.Request) bool {
 	chunk := bytes.Repeat([]byte(" "), 32<<10)
 	for r.Context().Err() == nil {
@@ -57,8 +57,8 @@ func endless(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-// silent sends a beginning and then nothing.
-func silent(w http.ResponseWriter, r *http.Request) bool {
+// stall sends the first line of a response, and then nothing.
+func stall(w http.ResponseWriter, r *http.Request) bool {
 	_, _ = fmt.Fprint(w, "entries:\n")
 	_ = http.NewResponseController(w).Flush()
 	<-r.Context().Done()
@@ -73,13 +73,13 @@ func bomb(w http.ResponseWriter, _ *http.Request) bool {
 	return true
 }
 
-func short(w http.ResponseWriter, _ *http.Request) bool {
+func truncated(w http.ResponseWriter, _ *http.Request) bool {
 	w.Header().Set("Content-Length", "100")
 	_, _ = fmt.Fprint(w, "entries:\n")
 	return true
 }
 
-// shortGzip ends within the header of its compression.
+// shortGzip ends within the gzip header.
 func shortGzip(w http.ResponseWriter, r *http.Request) bool {
 	w.Header().Set("Content-Encoding", "gzip")
 	w.Header().Set("Content-Length", "100")
@@ -102,25 +102,25 @@ func TestHostileServers(t *testing.T) {
 		class  error
 		want   string
 	}{
-		{"an index without end", "index.yaml", endless, ErrPermanent, "larger than 1 MiB"},
-		{"an archive without end", "shop-1.0.0.tgz", endless, ErrPermanent, "larger than 1 MiB"},
-		{"an index that is small only on its way", "index.yaml", bomb, ErrPermanent, "larger than 1 MiB"},
-		{"an index that says it is compressed", "index.yaml", header("Content-Encoding", "gzip"), ErrPermanent, "is not"},
-		{"an index compressed otherwise", "index.yaml", header("Content-Encoding", "br"), ErrPermanent, "Content-Encoding"},
-		{"an index that stops coming", "index.yaml", silent, ErrTemporary, "sent nothing for too long"},
-		{"an archive that stops coming", "shop-1.0.0.tgz", silent, ErrTemporary, "sent nothing for too long"},
-		{"an index shorter than it says", "index.yaml", short, ErrTemporary, "unexpected EOF"},
-		{"an archive shorter than it says", "shop-1.0.0.tgz", short, ErrTemporary, "unexpected EOF"},
+		{"an endless index", "index.yaml", endless, ErrPermanent, "larger than 1 MiB"},
+		{"an endless archive", "shop-1.0.0.tgz", endless, ErrPermanent, "larger than 1 MiB"},
+		{"a gzip bomb", "index.yaml", bomb, ErrPermanent, "larger than 1 MiB"},
+		{"an index wrongly labelled as gzip", "index.yaml", header("Content-Encoding", "gzip"), ErrPermanent, "is not"},
+		{"an unsupported encoding", "index.yaml", header("Content-Encoding", "br"), ErrPermanent, "Content-Encoding"},
+		{"an index that stops coming", "index.yaml", stall, ErrTemporary, "sent nothing for too long"},
+		{"an archive that stops coming", "shop-1.0.0.tgz", stall, ErrTemporary, "sent nothing for too long"},
+		{"an index shorter than it says", "index.yaml", truncated, ErrTemporary, "unexpected EOF"},
+		{"an archive shorter than it says", "shop-1.0.0.tgz", truncated, ErrTemporary, "unexpected EOF"},
 		{"a compressed index shorter than it says", "index.yaml", shortGzip, ErrTemporary, "unexpected EOF"},
-		{"redirects in a circle", "index.yaml", redirectFrom("/charts/index.yaml", "/charts/index.yaml"), ErrPermanent, "more than 10 times"},
+		{"a redirect loop", "index.yaml", redirectFrom("/charts/index.yaml", "/charts/index.yaml"), ErrPermanent, "more than 10 times"},
 		{"a redirect with a password", "index.yaml", redirectFrom("/charts/index.yaml", "http://me:"+secret+"@127.0.0.1/"), ErrPermanent, "user name or password"},
 		{"a redirect to a file", "index.yaml", redirectFrom("/charts/index.yaml", "file:///etc/hosts"), ErrPermanent, "does not begin with"},
-		{"a header without end", "index.yaml", header("X-Long", strings.Repeat("x", 1<<20)), ErrTemporary, "headers exceeded"},
+		{"an oversized header", "index.yaml", header("X-Long", strings.Repeat("x", 1<<20)), ErrTemporary, "headers exceeded"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := newSite(t)
 			s.shop(t, "1.0.0")
-			s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+			s.handle = func(w http.ResponseWriter, r *http.Request) bool {
 				return strings.HasSuffix(r.URL.Path, tt.path) && tt.answer(w, r)
 			}
 			f, _ := newFetcher(t)
@@ -137,27 +137,27 @@ func TestHostileServers(t *testing.T) {
 	}
 	t.Run("a redirect from https to http", func(t *testing.T) {
 		s, plain := newTLSSite(t), newSite(t)
-		s.answer = redirectFrom("/charts/index.yaml", plain.URL+"/")
+		s.handle = redirectFrom("/charts/index.yaml", plain.URL+"/")
 		f, _ := newFetcher(t, s)
 		_, err := f.Resolve(t.Context(), s.source(""), nil)
 		fails(t, err, ErrPermanent, "redirects from https to http")
-		if len(plain.asked) > 0 {
+		if len(plain.received) > 0 {
 			t.Error("the redirect was followed")
 		}
 	})
-	t.Run("an answer that takes longer than the caller waits", func(t *testing.T) {
+	t.Run("a response slower than the caller's deadline", func(t *testing.T) {
 		s := newSite(t)
-		s.answer = silent
+		s.handle = stall
 		f, _ := newFetcher(t)
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		_, err := f.Resolve(ctx, s.source(""), nil)
 		fails(t, err, context.DeadlineExceeded)
 	})
-	t.Run("an index that comes compressed as asked", func(t *testing.T) {
+	t.Run("a gzip-encoded index", func(t *testing.T) {
 		s := newSite(t)
 		s.shop(t, "1.0.0")
-		s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+		s.handle = func(w http.ResponseWriter, r *http.Request) bool {
 			if !strings.HasSuffix(r.URL.Path, "index.yaml") || r.Header.Get("Accept-Encoding") != "gzip" {
 				return false
 			}

@@ -17,26 +17,26 @@ import (
 	"oras.land/oras-go/v2/registry/remote"
 )
 
-// newRegistry is a real registry, behind a site that remembers and may refuse.
+// newRegistry makes s serve an in-memory OCI registry.
 func newRegistry(t *testing.T, s *site) *site {
 	t.Helper()
 	handler := registry.New(registry.Logger(log.New(io.Discard, "", 0)))
-	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+	s.handle = func(w http.ResponseWriter, r *http.Request) bool {
 		handler.ServeHTTP(w, r)
 		return true
 	}
 	return s
 }
 
-// behind lets gate answer first.
-func (s *site) behind(gate func(http.ResponseWriter, *http.Request) bool) {
-	inner := s.answer
+// intercept runs gate before the current handler.
+func (s *site) intercept(gate func(http.ResponseWriter, *http.Request) bool) {
+	inner := s.handle
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.answer = func(w http.ResponseWriter, r *http.Request) bool { return gate(w, r) || inner(w, r) }
+	s.handle = func(w http.ResponseWriter, r *http.Request) bool { return gate(w, r) || inner(w, r) }
 }
 
-// host is as in oci://host.
+// host returns the host and port for an oci:// URL.
 func (s *site) host() string {
 	return strings.TrimPrefix(strings.TrimPrefix(s.URL, "http://"), "https://")
 }
@@ -81,11 +81,11 @@ func TestVersionsOfARegistry(t *testing.T) {
 	for _, tt := range []struct {
 		name, version, want string
 	}{
-		{"none is the newest that is no pre-release", "", "v1.10.0"},
-		{"an exact one", "1.2.0", "1.2.0"},
-		{"an exact one without its v", "1.10.0", "v1.10.0"},
-		{"an exact one with a v too much", "v1.2.0", "1.2.0"},
-		{"an exact one with its build", "1.9.0+b2", "1.9.0+b2"},
+		{"empty selects the latest stable version", "", "v1.10.0"},
+		{"exact", "1.2.0", "1.2.0"},
+		{"exact without the v prefix", "1.10.0", "v1.10.0"},
+		{"exact with an extra v prefix", "v1.2.0", "1.2.0"},
+		{"exact with build metadata", "1.9.0+b2", "1.9.0+b2"},
 		{"a range", "<1.10", "1.9.0+b2"},
 		{"a range that names a pre-release", ">=1.0.0-0", "2.0.0-rc.1"},
 	} {
@@ -106,7 +106,7 @@ func TestVersionsOfARegistry(t *testing.T) {
 		})
 	}
 	for _, tt := range []struct{ name, version, want string }{
-		{"a range that nothing is in", ">=3", "v1.10.0"},
+		{"a range without a match", ">=3", "v1.10.0"},
 		{"an exact one that does not exist", "1.2.1", "404"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -124,7 +124,7 @@ func TestChartsThatARegistryShouldNotHave(t *testing.T) {
 	s.push(t, "team/shop", "1.2.0", chartConfig, chartLayer, bytes.Repeat([]byte("x"), 2<<20))
 	s.push(t, "team/shop", "1.3.0", chartConfig, chartLayerLegacy, packed)
 	s.pushShop(t, "2.0.0", "2.1.0")
-	s.behind(func(w http.ResponseWriter, r *http.Request) bool {
+	s.intercept(func(w http.ResponseWriter, r *http.Request) bool {
 		switch {
 		case strings.HasSuffix(r.URL.Path, "/manifests/2.0.0"):
 			w.Header().Set("Content-Type", ocispec.MediaTypeImageManifest)
@@ -151,7 +151,7 @@ func TestChartsThatARegistryShouldNotHave(t *testing.T) {
 			fails(t, err, ErrPermanent, tt.want, s.host()+"/team/shop:"+tt.version)
 		})
 	}
-	t.Run("but what Helm pushed at first is a chart", func(t *testing.T) {
+	t.Run("the legacy layer type is accepted", func(t *testing.T) {
 		if _, _, err := get(t.Context(), f, s.ociSource("1.3.0"), nil); err != nil {
 			t.Error(err)
 		}
@@ -170,7 +170,7 @@ func TestIndexThatRefersToARegistry(t *testing.T) {
 			if err != nil || got.Digest != digest(packed) || string(content) != string(packed) {
 				t.Errorf("digest %s, error %v", got.Digest, err)
 			}
-			for _, asked := range r.asked {
+			for _, asked := range r.received {
 				if strings.Contains(asked.Header.Get("Authorization"), secret) {
 					t.Error("the registry got the credentials of the repository")
 				}

@@ -18,15 +18,15 @@ import (
 	"time"
 )
 
-// site is a web server of a test that remembers what it was asked.
+// site is a web server that records its requests.
 type site struct {
 	*httptest.Server
 
-	mu    sync.Mutex
-	files map[string][]byte
-	asked []*http.Request
-	// answer is asked first; it says whether it has answered.
-	answer func(http.ResponseWriter, *http.Request) bool
+	mu       sync.Mutex
+	files    map[string][]byte
+	received []*http.Request
+	// handle runs before files are served, and reports whether it has responded.
+	handle func(http.ResponseWriter, *http.Request) bool
 }
 
 func newSite(t *testing.T) *site {
@@ -47,8 +47,8 @@ func newTLSSite(t *testing.T) *site {
 
 func (s *site) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
-	s.asked = append(s.asked, r)
-	content, answer := s.files[r.URL.Path], s.answer
+	s.received = append(s.received, r)
+	content, answer := s.files[r.URL.Path], s.handle
 	s.mu.Unlock()
 	if answer != nil && answer(w, r) {
 		return
@@ -67,14 +67,14 @@ func (s *site) put(path string, content []byte) {
 	s.files[path] = content
 }
 
-// requests for a path, in their order.
+// requests returns the requests for a path, oldest first.
 func (s *site) requests(path string) []*http.Request {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(s.asked), func(r *http.Request) bool { return r.URL.Path != path })
+	return slices.DeleteFunc(slices.Clone(s.received), func(r *http.Request) bool { return r.URL.Path != path })
 }
 
-// chart is an archive as Helm packs it.
+// chart returns a minimal chart archive.
 func chart(t *testing.T, name, version string) []byte {
 	t.Helper()
 	var packed bytes.Buffer
@@ -117,7 +117,7 @@ func (s *site) source(version string) Source {
 	return Source{Repo: s.URL + "/charts", Chart: "shop", Version: version}
 }
 
-// clock is one that the test moves.
+// clock is a fake clock.
 type clock struct {
 	mu  sync.Mutex
 	now time.Time
@@ -129,7 +129,7 @@ func (c *clock) Now() time.Time {
 	return c.now
 }
 
-func (c *clock) forward(d time.Duration) {
+func (c *clock) advance(d time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.now = c.now.Add(d)
@@ -148,7 +148,7 @@ func newFetcher(t *testing.T, sites ...*site) (*Fetcher, *clock) {
 	return &Fetcher{Dir: t.TempDir(), Transport: transport, Now: c.Now}, c
 }
 
-// get resolves and fetches, and returns what came.
+// get resolves and fetches a chart, and returns its archive.
 func get(ctx context.Context, f *Fetcher, src Source, creds *Credentials) (Resolved, []byte, error) {
 	r, err := f.Resolve(ctx, src, creds)
 	if err != nil {
@@ -165,7 +165,7 @@ func get(ctx context.Context, f *Fetcher, src Source, creds *Credentials) (Resol
 	return r, content, err
 }
 
-// waiting says whether n callers wait for what is under way.
+// waiting returns a condition that holds when n callers are waiting for downloads.
 func waiting(f *Fetcher, n int) func() bool {
 	return func() bool { return f.flights.Waiting() == n }
 }
@@ -177,7 +177,7 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// fails checks the class of an error, its words, and that it gives nothing away.
+// fails checks that err has the class, contains each of words, and does not contain the secret.
 func fails(t *testing.T, err, class error, words ...string) {
 	t.Helper()
 	if !errors.Is(err, class) {
@@ -188,7 +188,7 @@ func fails(t *testing.T, err, class error, words ...string) {
 	}
 	for _, word := range words {
 		if !strings.Contains(err.Error(), word) {
-			t.Errorf("error %q does not say %q", err, word)
+			t.Errorf("error %q does not contain %q", err, word)
 		}
 	}
 	if strings.Contains(err.Error(), secret) {
@@ -196,5 +196,5 @@ func fails(t *testing.T, err, class error, words ...string) {
 	}
 }
 
-// secret is in credentials and URLs, and must be nowhere else.
+// secret is used in credentials and URLs, and must not appear in errors.
 const secret = "s3cr3t"

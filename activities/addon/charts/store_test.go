@@ -30,7 +30,7 @@ func TestArchiveComesFromTheCache(t *testing.T) {
 		t.Errorf("%d downloads, want 1", n)
 	}
 
-	t.Run("but not when it was damaged there", func(t *testing.T) {
+	t.Run("a corrupt archive is downloaded again", func(t *testing.T) {
 		must(t, os.WriteFile(f.files.path(r.Digest), []byte("damaged"), 0o600))
 		_, content, err := get(t.Context(), f, s.source(""), nil)
 		if err != nil || digest(content) != r.Digest {
@@ -40,13 +40,13 @@ func TestArchiveComesFromTheCache(t *testing.T) {
 			t.Errorf("%d downloads, want 2", n)
 		}
 	})
-	t.Run("nor the index", func(t *testing.T) {
+	t.Run("a corrupt index is downloaded again", func(t *testing.T) {
 		must(t, os.WriteFile(f.files.path(digest(s.files["/charts/index.yaml"])), []byte("damaged"), 0o600))
 		if _, err := f.Resolve(t.Context(), s.source(""), nil); err != nil {
 			t.Error(err)
 		}
 	})
-	t.Run("and is read from its beginning each time", func(t *testing.T) {
+	t.Run("each reader starts at the beginning", func(t *testing.T) {
 		a, err := f.Fetch(t.Context(), r, nil)
 		must(t, err)
 		for range 2 {
@@ -57,7 +57,7 @@ func TestArchiveComesFromTheCache(t *testing.T) {
 		}
 		must(t, a.Close())
 	})
-	t.Run("only with a digest", func(t *testing.T) {
+	t.Run("a digest is required", func(t *testing.T) {
 		_, err := f.Fetch(t.Context(), Resolved{Source: s.source(""), Digest: "../../etc/passwd"}, nil)
 		fails(t, err, ErrPermanent, "no digest")
 	})
@@ -70,11 +70,11 @@ func TestCallersShareADownload(t *testing.T) {
 	r, err := f.Resolve(t.Context(), s.source(""), nil)
 	must(t, err)
 	arrived := make(chan struct{})
-	s.answer = func(http.ResponseWriter, *http.Request) bool {
+	s.handle = func(http.ResponseWriter, *http.Request) bool {
 		<-arrived
 		return false
 	}
-	impatient, leave := context.WithCancel(t.Context())
+	cancelable, leave := context.WithCancel(t.Context())
 	var all sync.WaitGroup
 	fetch := func(ctx context.Context, want error) {
 		a, err := f.Fetch(ctx, r, nil)
@@ -85,14 +85,14 @@ func TestCallersShareADownload(t *testing.T) {
 			t.Error("the archive cannot be closed")
 		}
 	}
-	all.Go(func() { fetch(impatient, context.Canceled) })
+	all.Go(func() { fetch(cancelable, context.Canceled) })
 	eventually.Until(t, "the first one waits", waiting(f, 1))
 	for range 4 {
 		all.Go(func() { fetch(t.Context(), nil) })
 	}
 	eventually.Until(t, "all wait", waiting(f, 5))
-	leave() // who began it does not end it
-	eventually.Until(t, "the first one has gone", waiting(f, 4))
+	leave() // canceling the first caller must not cancel the download
+	eventually.Until(t, "the first caller has left", waiting(f, 4))
 	close(arrived)
 	all.Wait()
 	if n := len(s.requests("/charts/shop-1.0.0.tgz")); n != 1 {
@@ -107,9 +107,9 @@ func TestDownloadEndsWithItsLastCaller(t *testing.T) {
 	r, err := f.Resolve(t.Context(), s.source(""), nil)
 	must(t, err)
 	ctx, leave := context.WithCancel(t.Context())
-	s.answer = func(w http.ResponseWriter, r *http.Request) bool {
+	s.handle = func(w http.ResponseWriter, r *http.Request) bool {
 		leave()
-		return silent(w, r)
+		return stall(w, r)
 	}
 	_, err = f.Fetch(ctx, r, nil)
 	fails(t, err, context.Canceled)
@@ -124,13 +124,13 @@ func TestCacheIsBounded(t *testing.T) {
 	s := &store{dir: t.TempDir(), max: 1000, now: c.Now}
 	put := func(content string) string {
 		t.Helper()
-		c.forward(time.Second)
+		c.advance(time.Second)
 		d, err := s.put(strings.NewReader(content), 2000, "")
 		must(t, err)
 		return d
 	}
 	a, b := put(strings.Repeat("a", 400)), put(strings.Repeat("b", 400))
-	c.forward(time.Second)
+	c.advance(time.Second)
 	file, err := s.open(a)
 	must(t, err)
 	left := filepath.Join(s.dir, fetch.Unfinished+"1")
@@ -140,25 +140,25 @@ func TestCacheIsBounded(t *testing.T) {
 
 	d := put(strings.Repeat("d", 400))
 	if !s.has(a) || s.has(b) || !s.has(d) {
-		t.Error("what was not used for longest is there, or something else is not")
+		t.Error("want only the least recently used file evicted")
 	}
 	e := put(strings.Repeat("e", 1500))
 	if s.has(a) || s.has(d) || !s.has(e) {
-		t.Error("what is larger than the cache is not alone in it")
+		t.Error("a file larger than the cache did not evict the others")
 	}
 	if content, err := io.ReadAll(file); err != nil || digest(content) != a {
-		t.Errorf("what is open is not whole: %v", err)
+		t.Errorf("an open file is incomplete after eviction: %v", err)
 	}
 	must(t, file.Close())
 	if _, err := os.Stat(left); err != nil {
-		t.Errorf("what somebody still writes is gone: %v", err)
+		t.Errorf("a write in progress was deleted: %v", err)
 	}
-	c.forward(2 * time.Hour)
+	c.advance(2 * time.Hour)
 	put("f")
 	if _, err := os.Stat(left); err == nil {
-		t.Error("what nobody writes any more is there")
+		t.Error("an abandoned write was not deleted")
 	}
 	if _, err := os.Stat(foreign); err != nil {
-		t.Errorf("what is not ours is gone: %v", err)
+		t.Errorf("an unrelated file was deleted: %v", err)
 	}
 }

@@ -17,29 +17,29 @@ func secret(data string) string {
 	return "apiVersion: v1\nkind: Secret\nmetadata: {name: keys}\n" + data
 }
 
-// What is in the Secrets of a repository must not come out in a text that is stored.
+// Errors are stored in the status, so they must not contain the values of a repository's Secrets.
 func TestErrorsDoNotTellSecrets(t *testing.T) {
 	for name, files := range map[string]repository{
-		"a Secret that is no YAML": {"app/a.yaml": secret("stringData:\n  password: !!int " + canary)},
-		"a Secret in base64 that is no YAML": {
+		"a Secret with invalid YAML": {"app/a.yaml": secret("stringData:\n  password: !!int " + canary)},
+		"a base64 Secret with invalid YAML": {
 			"app/a.yaml": secret("data:\n  password: !!float " + base64.StdEncoding.EncodeToString([]byte(canary))),
 		},
 		"a name that is the secret of another object": {
 			"app/a.yaml": secret("stringData: {password: " + canary + "}\n---\napiVersion: v1\nkind: " + canary + "\nmetadata: {}\n"),
 		},
-		"a Secret in one line that is no YAML": {
+		"a flow-style Secret with invalid YAML": {
 			"app/a.yaml": secret("stringData: {other: text, password: !!int " + canary + "}"),
 		},
-		"a patch of Secrets that is none": {
+		"an invalid merge patch for Secrets": {
 			"app/kustomization.yaml": "resources: [a.yaml]\npatches:\n- target: {kind: Secret}\n  patch: |-\n    stringData: {a: " + canary + "}\n",
 			"app/a.yaml":             secret("stringData: {password: other-text}"),
 		},
-		"operations on Secrets that are none": {
+		"an invalid JSON patch for Secrets": {
 			"app/kustomization.yaml": "resources: [a.yaml]\npatches:\n- target: {kind: Secret}\n  patch: |-\n" +
 				`    [{"op": "add", "path": "/stringData/a", "value": "` + canary + `"}, "x"]` + "\n",
 			"app/a.yaml": secret("stringData: {password: other-text}"),
 		},
-		"a patch of a Secret that is in no resource": {
+		"a patch for a missing Secret": {
 			"app/kustomization.yaml": "resources: [a.yaml]\npatches:\n- patch: |-\n    apiVersion: v1\n    kind: Secret\n    metadata: {name: " + canary + "}\n    stringData: {a: " + canary + "}\n",
 			"app/a.yaml":             secret(""),
 		},
@@ -64,18 +64,18 @@ func TestErrorsDoNotTellSecrets(t *testing.T) {
 			wantNoCanary(t, err)
 		})
 	}
-	t.Run("what only the caller knows", func(t *testing.T) {
+	t.Run("a secret passed by the caller", func(t *testing.T) {
 		files := repository{"app/a.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: !!int " + canary + "}\n"}
 		_, err := folder.Render(t.Context(), os.DirFS(files.onDisk(t)), "app", []byte(canary))
 		wantNoCanary(t, err)
 	})
 }
 
-// wantNoCanary wants that the error had the canary in it, and tells it no more.
+// wantNoCanary checks that err masks a secret, and that no error in its chain contains the canary.
 func wantNoCanary(t *testing.T, err error) {
 	t.Helper()
 	if err == nil {
-		t.Fatal("it is rendered")
+		t.Fatal("the render succeeded, want an error")
 	}
 	if !strings.Contains(err.Error(), "<secret>") {
 		t.Errorf("nothing is masked: %v", err)

@@ -14,10 +14,10 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// repository is files by their names. A content that starts with -> is a link.
+// repository maps file names to contents. Content that starts with -> is a symbolic link.
 type repository map[string]string
 
-// with is r and more files.
+// with returns a copy of r with more files.
 func (r repository) with(more repository) repository {
 	all := maps.Clone(r)
 	maps.Copy(all, more)
@@ -46,7 +46,7 @@ func (r repository) onDisk(t testing.TB) string {
 	return dir
 }
 
-// base is a folder named base that others build on.
+// base holds the folder "base", which overlays refer to.
 var base = repository{
 	"base/kustomization.yaml": "resources: [web.yaml, zone.yaml, crd.yaml]\nconfigMapGenerator:\n- name: settings\n  literals: [a=b]\n",
 	"base/web.yaml": `apiVersion: apps/v1
@@ -129,7 +129,7 @@ generators: [generator.yaml]
 			"app/data.json":           `{"a": 1}`,
 			"part/kustomization.yaml": "apiVersion: kustomize.config.k8s.io/v1alpha1\nkind: Component\nnameSuffix: -part\n",
 		},
-		"an order of its own, and origins": {
+		"sortOptions and origin annotations": {
 			"app/kustomization.yaml": "sortOptions: {order: fifo}\nbuildMetadata: [originAnnotations]\nresources: [../base]\n",
 		},
 		"two overlays of one base": {
@@ -146,7 +146,7 @@ generators: [generator.yaml]
 			"app/file.yaml":          "-> other/../other/./f.yaml",
 			"app/other/f.yaml":       "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: f}\n",
 		},
-		"a schema of its own": schemaOfItsOwn,
+		"a custom schema": customSchema,
 		"deprecated fields": {
 			"app/kustomization.yaml": "bases: [../base]\ncommonLabels: {a: b}\npatchesStrategicMerge:\n- |-\n  apiVersion: v1\n  kind: Service\n  metadata: {name: web}\n  spec: {type: NodePort}\n",
 		},
@@ -167,8 +167,8 @@ generators: [generator.yaml]
 	}
 }
 
-// schemaOfItsOwn merges lists of Widgets by name.
-var schemaOfItsOwn = repository{
+// customSchema has an OpenAPI schema that merges the list of a Widget by name.
+var customSchema = repository{
 	"app/kustomization.yaml": "openapi: {path: schema.json}\nresources: [../base]\npatches: [{path: patch.yaml}]\n",
 	"app/patch.yaml":         "apiVersion: example.com/v1\nkind: Widget\nmetadata: {name: w}\nspec: {list: [{name: b, more: x}]}\n",
 	"app/schema.json": `{"definitions": {"w": {"type": "object",
@@ -177,7 +177,7 @@ var schemaOfItsOwn = repository{
     "x-kubernetes-patch-strategy": "merge", "x-kubernetes-patch-merge-key": "name"}}}}}}}`,
 }
 
-// kubectl is what `kubectl kustomize` prints.
+// kubectl returns the output of `kubectl kustomize`.
 func kubectl(t *testing.T, dir string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), filepath.Join(localtest.Dir(t), "kubectl"), "kustomize", dir) // #nosec G204 -- the kubectl of the tests
@@ -192,7 +192,7 @@ func kubectl(t *testing.T, dir string) string {
 }
 
 func TestSchemaOfOneBuildIsNotOfTheNext(t *testing.T) {
-	without := base.with(schemaOfItsOwn)
+	without := base.with(customSchema)
 	without["app/kustomization.yaml"] = "resources: [../base]\npatches: [{path: patch.yaml}]\n"
 	render := func(files repository) string {
 		got, err := folder.Render(t.Context(), os.DirFS(files.onDisk(t)), "app")
@@ -202,7 +202,7 @@ func TestSchemaOfOneBuildIsNotOfTheNext(t *testing.T) {
 		return string(got.Text)
 	}
 	before := render(without)
-	if with := render(base.with(schemaOfItsOwn)); with == before {
+	if with := render(base.with(customSchema)); with == before {
 		t.Fatal("the schema changes nothing")
 	}
 	if diff := cmp.Diff(before, render(without)); diff != "" {

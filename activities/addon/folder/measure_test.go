@@ -14,12 +14,12 @@ func TestMeasureCountsWhatAliasesAddOnly(t *testing.T) {
 		}
 	}
 	if err := d.measure([]byte("a: &a [" + strings.Repeat("1,", maxCopies/2) + "1]\nb: [*a, *a]\n")); err == nil {
-		t.Error("two copies of half of what is allowed are not too much")
+		t.Error("two aliases of half the limit were accepted")
 	}
 	if err := (&disk{}).measure([]byte("x: &x [*x]\n")); err == nil {
-		t.Error("an alias of itself is not too much")
+		t.Error("a recursive alias was accepted")
 	}
 	if err := (&disk{}).measure([]byte("if [ a ] && [ * ]: {")); err != nil {
-		t.Errorf("what is no YAML is refused: %v", err)
+		t.Errorf("a file that is not YAML was rejected: %v", err)
 	}
 }

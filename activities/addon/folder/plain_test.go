@@ -17,8 +17,8 @@ func configMap(name string) string {
 	return "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: " + name + "}\n"
 }
 
-// found is what was rendered, with where it is from.
-func found(result folder.Result) []string {
+// describeObjects returns the source and ID of each rendered object.
+func describeObjects(result folder.Result) []string {
 	var all []string
 	for _, o := range result.Objects {
 		all = append(all, o.Source+": "+o.ID().String())
@@ -50,7 +50,7 @@ func TestPlainFolderIsReadInTheOrderOfItsNames(t *testing.T) {
 		"app/.hidden.yaml: ConfigMap hidden", "app/_part.yaml: ConfigMap part", "app/a.yaml: ConfigMap a2", "app/a.yaml: ConfigMap a1",
 		"app/b.yml: ConfigMap b", "app/c.yaml: ConfigMap shared",
 	}
-	if diff := cmp.Diff(want, found(got)); diff != "" {
+	if diff := cmp.Diff(want, describeObjects(got)); diff != "" {
 		t.Errorf("objects (-want +got):\n%s", diff)
 	}
 	if diff := cmp.Diff([]string{"app/values.json", "app/below/deeper", "app/below"}, got.Ignored); diff != "" {
@@ -68,7 +68,7 @@ func TestRootOfTheRepositoryIsAFolder(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if diff := cmp.Diff([]string{"a.yaml: ConfigMap a"}, found(got)); diff != "" {
+		if diff := cmp.Diff([]string{"a.yaml: ConfigMap a"}, describeObjects(got)); diff != "" {
 			t.Errorf("objects of folder %q (-want +got):\n%s", dir, diff)
 		}
 	}
@@ -80,20 +80,20 @@ func TestRenderSaysWhatIsWrongWithAFolder(t *testing.T) {
 		dir   string
 		want  string
 	}{
-		"missing":               {repository{}, "app", "render folder app: the repository has no such folder"},
-		"a file":                {repository{"app": "x"}, "app", "render folder app: the path is a file: specify its folder"},
-		"outside":               {repository{}, "../app", "it is outside of the repository"},
-		"absolute":              {repository{}, "/app", "it is outside of the repository"},
-		"empty":                 {repository{"app/README.md": ""}, "app", "render folder app: it has no objects"},
-		"only comments":         {repository{"app/a.yaml": "# nothing\n"}, "app", "render folder app: it has no objects"},
-		"files below":           {repository{"app/b/a.yaml": configMap("a")}, "app", "render folder app: it has no objects of its own: app/b would not be read"},
-		"no object":             {repository{"app/a.yaml": "a: b\n"}, "app", "app/a.yaml: document 1 (line 1): it has no apiVersion"},
-		"a link outside":        {repository{"app/a.yaml": "-> ../../a.yaml"}, "app", "app/a.yaml: it is outside of the repository"},
-		"a link to the host":    {repository{"app/a.yaml": "-> /etc/passwd"}, "app", "the link app/a.yaml leads to /etc/passwd: it is outside of the repository"},
-		"a linked folder":       {repository{"app": "-> ..", "a.yaml": ""}, "app", "it is outside of the repository"},
-		"links in a circle":     {repository{"app": "-> ppa", "ppa": "-> app"}, "app", "the path follows more than 40 symbolic links"},
-		"more than is read":     {repository{"app/a.yaml": strings.Repeat("# much\n", 3<<20)}, "app", "app/a.yaml exceeds the size limit: a folder may read 16 MiB, split it"},
-		"an empty one to build": {repository{"app/kustomization.yaml": "namePrefix: a-\n"}, "app", "render folder app: it has no objects"},
+		"missing":                {repository{}, "app", "render folder app: the repository has no such folder"},
+		"a file":                 {repository{"app": "x"}, "app", "render folder app: the path is a file: specify its folder"},
+		"outside":                {repository{}, "../app", "it is outside of the repository"},
+		"absolute":               {repository{}, "/app", "it is outside of the repository"},
+		"empty":                  {repository{"app/README.md": ""}, "app", "render folder app: it has no objects"},
+		"only comments":          {repository{"app/a.yaml": "# nothing\n"}, "app", "render folder app: it has no objects"},
+		"files below":            {repository{"app/b/a.yaml": configMap("a")}, "app", "render folder app: it has no objects of its own: app/b would not be read"},
+		"no object":              {repository{"app/a.yaml": "a: b\n"}, "app", "app/a.yaml: document 1 (line 1): it has no apiVersion"},
+		"a link outside":         {repository{"app/a.yaml": "-> ../../a.yaml"}, "app", "app/a.yaml: it is outside of the repository"},
+		"a link to the host":     {repository{"app/a.yaml": "-> /etc/passwd"}, "app", "the link app/a.yaml leads to /etc/passwd: it is outside of the repository"},
+		"a linked folder":        {repository{"app": "-> ..", "a.yaml": ""}, "app", "it is outside of the repository"},
+		"a link cycle":           {repository{"app": "-> ppa", "ppa": "-> app"}, "app", "the path follows more than 40 symbolic links"},
+		"over the size limit":    {repository{"app/a.yaml": strings.Repeat("# much\n", 3<<20)}, "app", "app/a.yaml exceeds the size limit: a folder may read 16 MiB, split it"},
+		"an empty kustomization": {repository{"app/kustomization.yaml": "namePrefix: a-\n"}, "app", "render folder app: it has no objects"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, err := folder.Render(t.Context(), os.DirFS(tt.files.onDisk(t)), tt.dir)

@@ -7,20 +7,20 @@ import (
 	"testing/fstest"
 )
 
-// opened remembers which files were opened.
-type opened struct {
+// recordingFS records which files were opened.
+type recordingFS struct {
 	fstest.MapFS
 
 	names []string
 }
 
-func (o *opened) Open(name string) (fs.File, error) {
+func (o *recordingFS) Open(name string) (fs.File, error) {
 	o.names = append(o.names, name)
 	return o.MapFS.Open(name)
 }
 
 func TestFileThatIsTooLargeIsNotOpened(t *testing.T) {
-	files := &opened{MapFS: fstest.MapFS{
+	files := &recordingFS{MapFS: fstest.MapFS{
 		"half":  {Data: make([]byte, maxBytes/2+1)},
 		"large": {Data: make([]byte, maxBytes+1)},
 		"other": {Data: make([]byte, maxBytes/2)},

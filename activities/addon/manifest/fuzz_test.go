@@ -25,11 +25,11 @@ func FuzzDecodeIsWhatKubectlReads(f *testing.F) {
 		}
 		data, err := yaml.YAMLToJSON(text)
 		if err != nil {
-			return // what is JSON and no YAML
+			return // valid JSON that is not valid YAML
 		}
 		var want any
 		if err := json.Unmarshal(data, &want); err != nil {
-			t.Fatalf("no JSON: %v", err)
+			t.Fatalf("invalid JSON: %v", err)
 		}
 		if diff := cmp.Diff(want, got); diff != "" {
 			t.Errorf("value (-sigs.k8s.io/yaml +ours):\n%s", diff)
@@ -37,7 +37,7 @@ func FuzzDecodeIsWhatKubectlReads(f *testing.F) {
 	})
 }
 
-// FuzzParse holds that nothing makes Parse panic, and that what it accepts can be stored.
+// FuzzParse checks that the objects that Parse accepts survive Encode and Decode.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{head, head + "---\n" + head, "kind: List\napiVersion: v1\nitems: [{}]", "---", head + "x: {a: 1, a: 2}"} {
 		f.Add([]byte(seed))
@@ -57,7 +57,7 @@ func FuzzParse(f *testing.F) {
 			t.Fatal(err)
 		}
 		if diff := cmp.Diff(set, back); diff != "" {
-			t.Errorf("the set that comes back (-want +got):\n%s", diff)
+			t.Errorf("round trip (-want +got):\n%s", diff)
 		}
 	})
 }

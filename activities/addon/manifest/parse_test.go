@@ -9,10 +9,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// head starts an object that is complete without anything more.
+// head is a minimal valid object, to which tests append fields.
 const head = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\n"
 
-// values are the objects of a file.
+// values parses a file and returns the fields of its objects.
 func values(t *testing.T, text string) []map[string]any {
 	t.Helper()
 	objects, err := Parse("file.yaml", []byte(text))
@@ -29,7 +29,7 @@ func values(t *testing.T, text string) []map[string]any {
 	return all
 }
 
-// configMap is what head says, with more fields.
+// configMap returns the object in head with additional fields.
 func configMap(fields map[string]any) map[string]any {
 	object := map[string]any{"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]any{"name": "a"}}
 	for name, value := range fields {
@@ -55,13 +55,13 @@ func TestParseSplitsDocuments(t *testing.T) {
 		"a comment behind the separator":       {head + "--- # and another\n" + head, two},
 		"content glued to the separator":       {"---" + head + "---" + head, two},
 		"content behind the separator":         {"--- " + head, one},
-		"the end of the last is marked":        {head + "...\n", one},
+		"a document end marker":                {head + "...\n", one},
 		"a byte order mark":                    {"\ufeff---\n" + head, one},
-		"lines as Windows ends them":           {strings.ReplaceAll(head+"---\n"+head, "\n", "\r\n"), two},
+		"CRLF line endings":                    {strings.ReplaceAll(head+"---\n"+head, "\n", "\r\n"), two},
 		"no newline at the end":                {strings.TrimSuffix(head, "\n"), one},
 		"JSON":                                 {`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"}}`, one},
-		"JSON with tabs, which are no YAML":    {"{\n\t\"apiVersion\":\t\"v1\",\n\t\"kind\": \"ConfigMap\",\n\t\"metadata\": {\"name\": \"a\"}\n}", one},
-		"JSON with a pair that YAML lacks":     {`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"},"x":"\ud83d\ude00"}`, []map[string]any{configMap(map[string]any{"x": "😀"})}},
+		"JSON with tabs, which YAML rejects":   {"{\n\t\"apiVersion\":\t\"v1\",\n\t\"kind\": \"ConfigMap\",\n\t\"metadata\": {\"name\": \"a\"}\n}", one},
+		"JSON with a surrogate pair":           {`{"apiVersion":"v1","kind":"ConfigMap","metadata":{"name":"a"},"x":"\ud83d\ude00"}`, []map[string]any{configMap(map[string]any{"x": "😀"})}},
 		"dashes in a block of text":            {head + "x: |\n  a\n  ---\n  b\n", []map[string]any{configMap(map[string]any{"x": "a\n---\nb\n"})}},
 		"a certificate in a block of text":     {head + "x: |-\n  -----BEGIN\n  -----END\n", []map[string]any{configMap(map[string]any{"x": "-----BEGIN\n-----END"})}},
 		"a separator in a text, more indented": {head + "x: |\n    ---\n---\n" + head, []map[string]any{configMap(map[string]any{"x": "---\n"}), configMap(nil)}},
@@ -106,7 +106,7 @@ func TestParseKeepsValues(t *testing.T) {
 		"{a: &a {k: 1, l: 2}, b: {<<: *a, l: 3}}": map[string]any{
 			"a": map[string]any{"k": int64(1), "l": int64(2)}, "b": map[string]any{"k": int64(1), "l": int64(3)},
 		},
-		// Behind what it overrides, a merge wins in yaml/v2.
+		// In yaml/v2, a merge overrides the keys that precede it.
 		"{a: &a {l: 2}, b: {l: 3, <<: *a}}": map[string]any{
 			"a": map[string]any{"l": int64(2)}, "b": map[string]any{"l": int64(2)},
 		},
@@ -127,15 +127,15 @@ func TestParseReplacesListsByTheirItems(t *testing.T) {
 		text string
 		want []map[string]any
 	}{
-		"a List":                 {"apiVersion: v1\nkind: List\nitems:\n" + item, one},
-		"a List of none":         {"apiVersion: v1\nkind: List\nitems:\n", nil},
-		"a list of a kind":       {"apiVersion: v1\nkind: ConfigMapList\nitems:\n" + item, one},
-		"items that leave it to": {"apiVersion: v1\nkind: ConfigMapList\nitems: [{metadata: {name: a}}]\n", one},
+		"a List":               {"apiVersion: v1\nkind: List\nitems:\n" + item, one},
+		"a List of none":       {"apiVersion: v1\nkind: List\nitems:\n", nil},
+		"a list of a kind":     {"apiVersion: v1\nkind: ConfigMapList\nitems:\n" + item, one},
+		"items without a kind": {"apiVersion: v1\nkind: ConfigMapList\nitems: [{metadata: {name: a}}]\n", one},
 		"a List in a List": {
 			"apiVersion: v1\nkind: List\nitems:\n- apiVersion: v1\n  kind: List\n  items: [{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}]\n" + item,
 			append(one, one...),
 		},
-		"an object that only sounds like one": {
+		"a kind that only ends in List": {
 			"apiVersion: v1\nkind: AllowList\nmetadata: {name: a}\n",
 			[]map[string]any{{"apiVersion": "v1", "kind": "AllowList", "metadata": map[string]any{"name": "a"}}},
 		},
@@ -159,7 +159,7 @@ func TestParseSaysWhatIsWrongAndWhere(t *testing.T) {
 		"no metadata":                   {"---\nkind: A\napiVersion: v1\n", `file.yaml: document 1 (line 2): A: it has no metadata.name`},
 		"an empty name":                 {"kind: A\napiVersion: v1\nmetadata: {name: ''}", `file.yaml: document 1 (line 1): A: it has no metadata.name`},
 		"a number as name":              {"kind: A\napiVersion: v1\nmetadata: {name: 1}", `file.yaml: document 1 (line 1): A: its name is the number 1: put it in quotes`},
-		"a boolean as space":            {"kind: A\napiVersion: v1\nmetadata: {name: a, namespace: on}", `file.yaml: document 1 (line 1): A: its namespace is the boolean true: put it in quotes`},
+		"a boolean as namespace":        {"kind: A\napiVersion: v1\nmetadata: {name: a, namespace: on}", `file.yaml: document 1 (line 1): A: its namespace is the boolean true: put it in quotes`},
 		"a number as label":             {"kind: A\napiVersion: v1\nmetadata: {name: a, labels: {x: 1}}", `file.yaml: document 1 (line 1): A: in its labels, its x is the number 1: put it in quotes`},
 		"a number as version":           {"kind: A\napiVersion: 1\nmetadata: {name: a}", `file.yaml: document 1 (line 1): its apiVersion is the number 1: put it in quotes`},
 		"text":                          {"only text", `file.yaml: document 1 (line 1): it is a string, not an object`},
@@ -178,7 +178,7 @@ func TestParseSaysWhatIsWrongAndWhere(t *testing.T) {
 		"a null key":                    {head + "x: {~: a}\n", `a key is <nil> (<nil>): put it in quotes`},
 		"not a number":                  {head + "x: .nan\n", `a value cannot be represented in JSON`},
 		"broken in the second document": {head + "---\na: b: c\n", `file.yaml: document 2 (line 5): yaml: line 5: mapping values are not allowed in this context`},
-		"more behind the end":           {"a: 1\r---\ra: 2", `unexpected content after the end of the document: start the next one with ---`},
+		"content after the end":         {"a: 1\r---\ra: 2", `unexpected content after the end of the document: start the next one with ---`},
 		"an alias bomb":                 {head + bomb(9), `document contains excessive aliasing`},
 		"small bombs":                   {strings.Repeat(head+bomb(3)+"---\n", 1000), `the file has more than 1000000 values`},
 	} {
@@ -194,7 +194,7 @@ func TestParseSaysWhatIsWrongAndWhere(t *testing.T) {
 	}
 }
 
-// bomb is a field with ten to the power of n values.
+// bomb returns YAML whose aliases expand to 10^n values.
 func bomb(n int) string {
 	var text strings.Builder
 	text.WriteString("x0: &x0 1\n")

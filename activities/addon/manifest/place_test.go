@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// parsed are objects of one line of YAML each.
+// parsed parses one object from each line.
 func parsed(t *testing.T, lines ...string) []Object {
 	t.Helper()
 	objects, err := Parse("file.yaml", []byte(strings.Join(lines, "\n---\n")))
@@ -18,7 +18,7 @@ func parsed(t *testing.T, lines ...string) []Object {
 	return objects
 }
 
-// cluster knows ConfigMaps, Jobs and Namespaces.
+// cluster is a Scope that knows ConfigMaps, Jobs and Namespaces.
 func cluster(gvk schema.GroupVersionKind) (namespaced, known bool) {
 	namespaced, known = map[string]bool{"ConfigMap": true, "Job": true, "Namespace": false}[gvk.Kind]
 	return namespaced, known
@@ -40,7 +40,7 @@ func TestPlaceGivesObjectsTheirNamespaces(t *testing.T) {
 		"another one":                     {objects: []string{"{apiVersion: v1, kind: ConfigMap, metadata: {name: a, namespace: away}}"}, want: []string{"ConfigMap away/a"}, foreign: []string{"ConfigMap away/a"}},
 		"one on a cluster-scoped object":  {objects: []string{"{apiVersion: v1, kind: Namespace, metadata: {name: a, namespace: home}}"}, want: []string{"Namespace a"}},
 		"none on a cluster-scoped object": {objects: []string{"{apiVersion: v1, kind: Namespace, metadata: {name: a}}"}, want: []string{"Namespace a"}},
-		"a kind that nobody knows":        {objects: []string{"{apiVersion: example.com/v1, kind: Widget, metadata: {name: a}}"}, want: []string{"Widget.example.com a"}, unknown: []string{"Widget.example.com a"}},
+		"an unknown kind":                 {objects: []string{"{apiVersion: example.com/v1, kind: Widget, metadata: {name: a}}"}, want: []string{"Widget.example.com a"}, unknown: []string{"Widget.example.com a"}},
 		"a kind that the set defines": {
 			objects: []string{"{apiVersion: example.com/v1, kind: Widget, metadata: {name: a}}", widgets},
 			want:    []string{"Widget.example.com home/a", "CustomResourceDefinition.apiextensions.k8s.io widgets.example.com"},
@@ -55,27 +55,27 @@ func TestPlaceGivesObjectsTheirNamespaces(t *testing.T) {
 				t.Fatal(err)
 			}
 			placed := Place(set, Placement{Namespace: "home", Scope: cluster})
-			if diff := cmp.Diff(tt.want, words(placed.Objects)); diff != "" {
+			if diff := cmp.Diff(tt.want, objectIDs(placed.Objects)); diff != "" {
 				t.Errorf("objects (-want +got):\n%s", diff)
 			}
 			if hook := placed.Hooks[0]; hook.ID().String() != tt.want[0] || hook.Weight != 3 {
 				t.Errorf("the hook is %s, of weight %d", hook.ID(), hook.Weight)
 			}
-			// The hook is the first object once more.
-			if diff := cmp.Diff(append(tt.foreign, tt.foreign...), idWords(placed.Foreign)); diff != "" {
+			// The hook is a copy of the first object, so that ID appears twice.
+			if diff := cmp.Diff(append(tt.foreign, tt.foreign...), idStrings(placed.Foreign)); diff != "" {
 				t.Errorf("foreign (-want +got):\n%s", diff)
 			}
-			if got := idWords(placed.Unknown); len(tt.unknown) > 0 && (len(got) == 0 || got[0] != tt.unknown[0]) || len(tt.unknown) == 0 && len(got) > 0 {
+			if got := idStrings(placed.Unknown); len(tt.unknown) > 0 && (len(got) == 0 || got[0] != tt.unknown[0]) || len(tt.unknown) == 0 && len(got) > 0 {
 				t.Errorf("unknown are %v, not %v", got, tt.unknown)
 			}
 			if after, err := Encode(set); err != nil || string(after) != string(before) {
-				t.Errorf("the set that was placed is now (error %v)\n%s", err, after)
+				t.Errorf("Place modified its input (error %v):\n%s", err, after)
 			}
 		})
 	}
 }
 
-func words(objects []Object) []string {
+func objectIDs(objects []Object) []string {
 	var all []string
 	for _, o := range objects {
 		all = append(all, o.ID().String())
@@ -83,7 +83,7 @@ func words(objects []Object) []string {
 	return all
 }
 
-func idWords(ids []ID) []string {
+func idStrings(ids []ID) []string {
 	var all []string
 	for _, id := range ids {
 		all = append(all, id.String())
@@ -112,7 +112,7 @@ func TestLabelIsOnObjectsAndHooksOnly(t *testing.T) {
 		t.Errorf("the pod template (-want +got):\n%s", diff)
 	}
 	if before := objects[2].GetLabels()["addon"]; before != "z" {
-		t.Errorf("the object that was labelled has now the label %q itself", before)
+		t.Errorf("Label modified its input: the label is %q", before)
 	}
 }
 
@@ -121,14 +121,14 @@ func TestWithNamespaceAddsTheMissing(t *testing.T) {
 		object string
 		want   []string
 	}{
-		"none":        {"{apiVersion: v1, kind: ConfigMap, metadata: {name: home}}", []string{"Namespace home", "ConfigMap home"}},
-		"another":     {"{apiVersion: v1, kind: Namespace, metadata: {name: away}}", []string{"Namespace home", "Namespace away"}},
-		"that one":    {"{apiVersion: v1, kind: Namespace, metadata: {name: home}}", []string{"Namespace home"}},
-		"a like kind": {"{apiVersion: example.com/v1, kind: Namespace, metadata: {name: home}}", []string{"Namespace home", "Namespace.example.com home"}},
+		"none":                    {"{apiVersion: v1, kind: ConfigMap, metadata: {name: home}}", []string{"Namespace home", "ConfigMap home"}},
+		"another":                 {"{apiVersion: v1, kind: Namespace, metadata: {name: away}}", []string{"Namespace home", "Namespace away"}},
+		"that one":                {"{apiVersion: v1, kind: Namespace, metadata: {name: home}}", []string{"Namespace home"}},
+		"a kind of another group": {"{apiVersion: example.com/v1, kind: Namespace, metadata: {name: home}}", []string{"Namespace home", "Namespace.example.com home"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := WithNamespace(Set{Objects: parsed(t, tt.object)}, "home", "createNamespace")
-			if diff := cmp.Diff(tt.want, words(got.Objects)); diff != "" {
+			if diff := cmp.Diff(tt.want, objectIDs(got.Objects)); diff != "" {
 				t.Errorf("objects (-want +got):\n%s", diff)
 			}
 		})

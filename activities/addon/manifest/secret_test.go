@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// TestSecretData states what the API server makes of a Secret: stringData is written over data.
+// As in the API server, stringData overrides data.
 func TestSecretData(t *testing.T) {
 	for name, test := range map[string]struct{ object, want string }{
 		"only stringData": {"{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {k: text}}", "{apiVersion: v1, kind: Secret, metadata: {name: a}, data: {k: dGV4dA==}}"},
@@ -14,15 +14,15 @@ func TestSecretData(t *testing.T) {
 			"{apiVersion: v1, kind: Secret, metadata: {name: a}, data: {k: b2xk, other: b2xk}, stringData: {k: text}}",
 			"{apiVersion: v1, kind: Secret, metadata: {name: a}, data: {k: dGV4dA==, other: b2xk}}",
 		},
-		"what is no text":  {"{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {k: 1}}", "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {k: 1}}"},
-		"another kind":     {"{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, stringData: {k: text}}", "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, stringData: {k: text}}"},
-		"only data, empty": {"{apiVersion: v1, kind: Secret, metadata: {name: a}, data: {}}", "{apiVersion: v1, kind: Secret, metadata: {name: a}, data: {}}"},
+		"a value that is not a string": {"{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {k: 1}}", "{apiVersion: v1, kind: Secret, metadata: {name: a}, stringData: {k: 1}}"},
+		"another kind":                 {"{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, stringData: {k: text}}", "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}, stringData: {k: text}}"},
+		"only data, empty":             {"{apiVersion: v1, kind: Secret, metadata: {name: a}, data: {}}", "{apiVersion: v1, kind: Secret, metadata: {name: a}, data: {}}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			set := Set{Objects: parsed(t, test.object)}
 			got := SecretData(set)
 			if diff := cmp.Diff(parsed(t, test.want)[0].Object, got.Objects[0].Object); diff != "" {
-				t.Errorf("it is (-want +got):\n%s", diff)
+				t.Errorf("object (-want +got):\n%s", diff)
 			}
 			if diff := cmp.Diff(parsed(t, test.object)[0].Object, set.Objects[0].Object); diff != "" {
 				t.Errorf("the set was changed (-want +got):\n%s", diff)

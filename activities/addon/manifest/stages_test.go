@@ -17,10 +17,10 @@ func ofKinds(t *testing.T, apiVersionsAndKinds ...string) []Object {
 	return parsed(t, lines...)
 }
 
-func stageWords(stages [][]Object) [][]string {
+func stageIDs(stages [][]Object) [][]string {
 	var all [][]string
 	for _, stage := range stages {
-		all = append(all, words(stage))
+		all = append(all, objectIDs(stage))
 	}
 	return all
 }
@@ -38,11 +38,11 @@ func TestStagesInstallWhatOthersNeedFirst(t *testing.T) {
 		{"Gadget.example.com n3"},
 		{"Widget.example.com n0"},
 	}
-	if diff := cmp.Diff(want, stageWords(Stages(objects))); diff != "" {
+	if diff := cmp.Diff(want, stageIDs(Stages(objects))); diff != "" {
 		t.Errorf("stages (-want +got):\n%s", diff)
 	}
 	if got := Stages(nil); len(got) != 0 {
-		t.Errorf("nothing has the stages %v", got)
+		t.Errorf("Stages(nil) = %v", got)
 	}
 }
 
@@ -60,7 +60,7 @@ func TestUninstallStagesDeleteCustomResourcesBeforeTheirOperator(t *testing.T) {
 		{"ServiceAccount n4"},
 		{"Namespace n0", "CustomResourceDefinition.apiextensions.k8s.io d"},
 	}
-	if diff := cmp.Diff(want, stageWords(UninstallStages(objects))); diff != "" {
+	if diff := cmp.Diff(want, stageIDs(UninstallStages(objects))); diff != "" {
 		t.Errorf("stages (-want +got):\n%s", diff)
 	}
 }

@@ -33,7 +33,7 @@ func storable() Set {
 	}
 }
 
-// A field that storable leaves out could be lost without a test that fails.
+// The round trip test would not notice the loss of a field that storable leaves unset.
 func TestStorableHasAllFields(t *testing.T) {
 	set := storable()
 	for _, whole := range []any{set, set.Objects[0], set.Hooks[0]} {
@@ -64,7 +64,7 @@ func TestDecodeGivesBackWhatWasEncoded(t *testing.T) {
 	}
 }
 
-// The bytes are an address in the set store: a change here makes every stored set new.
+// The set store is content-addressed, so a change to the encoding changes the key of every set.
 func TestEncodeWritesTheSameBytes(t *testing.T) {
 	objects, err := Parse("f", []byte("kind: A\nmetadata: {name: a}\napiVersion: v1\nb: <1>\na: 9007199254740993\n"))
 	if err != nil {

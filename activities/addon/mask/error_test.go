@@ -25,11 +25,11 @@ func TestErrorHidesSecrets(t *testing.T) {
 		is   func(error) bool
 		want string
 	}{
-		"in its text":             {fmt.Errorf("read %s: %w", canary, fs.ErrNotExist), isMissing, "read <secret>: file does not exist"},
-		"in what it wraps":        {quiet{fmt.Errorf("%s: %w", canary, fs.ErrNotExist)}, isMissing, "it failed"},
-		"in one of what it wraps": {quiet{errors.Join(fs.ErrNotExist, errors.New(canary))}, isMissing, "it failed"},
-		"of the API server":       {fmt.Errorf("apply %s: %w", canary, status), apierrors.IsInvalid, "apply <secret>: bad <secret>"},
-		"of the API server, of several": {
+		"in its text":        {fmt.Errorf("read %s: %w", canary, fs.ErrNotExist), isMissing, "read <secret>: file does not exist"},
+		"in a wrapped error": {opaqueError{fmt.Errorf("%s: %w", canary, fs.ErrNotExist)}, isMissing, "it failed"},
+		"in a joined error":  {opaqueError{errors.Join(fs.ErrNotExist, errors.New(canary))}, isMissing, "it failed"},
+		"an API status":      {fmt.Errorf("apply %s: %w", canary, status), apierrors.IsInvalid, "apply <secret>: bad <secret>"},
+		"a joined API status": {
 			errors.Join(fmt.Errorf("apply %s: %w", canary, status), errors.New("and more")), apierrors.IsInvalid,
 			"apply <secret>: bad <secret>\nand more",
 		},
@@ -37,10 +37,10 @@ func TestErrorHidesSecrets(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			got := known.Error(c.err, whole)
 			if got.Error() != c.want {
-				t.Errorf("it says %q, want %q", got, c.want)
+				t.Errorf("got %q, want %q", got, c.want)
 			}
 			if !c.is(got) {
-				t.Error("it is of another class")
+				t.Error("the error lost its class")
 			}
 			if texts := allTexts(got); strings.Contains(texts, canary) {
 				t.Errorf("it can be unwrapped to the secret: %s", texts)
@@ -56,26 +56,26 @@ func TestErrorKeepsWhatHasNoSecrets(t *testing.T) {
 		t.Errorf("%v has no PathError any more", got)
 	}
 	if (Mask{}).Error(nil, strings.TrimSpace) != nil {
-		t.Error("no error became one")
+		t.Error("a nil error became non-nil")
 	}
 }
 
 func TestErrorShortens(t *testing.T) {
 	got := Mask{}.Error(errors.New("a long text"), func(s string) string { return s[:6] })
 	if got.Error() != "a long" {
-		t.Errorf("it says %q", got)
+		t.Errorf("got %q", got)
 	}
 }
 
 func isMissing(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
-// quiet does not say what it wraps.
-type quiet struct{ error }
+// opaqueError omits the wrapped error from its message.
+type opaqueError struct{ error }
 
-func (quiet) Error() string   { return "it failed" }
-func (q quiet) Unwrap() error { return q.error }
+func (opaqueError) Error() string   { return "it failed" }
+func (q opaqueError) Unwrap() error { return q.error }
 
-// allTexts are those of err and of what it unwraps to.
+// allTexts concatenates the messages of err and of every error that it wraps.
 func allTexts(err error) string {
 	if err == nil {
 		return ""

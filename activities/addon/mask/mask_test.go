@@ -32,13 +32,13 @@ func TestText(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			if got := New([][]byte{[]byte(test.secret)}).Text(test.text); got != test.want {
-				t.Errorf("it is %q, want %q", got, test.want)
+				t.Errorf("got %q, want %q", got, test.want)
 			}
 		})
 	}
 	t.Run("a long one in JSON", func(t *testing.T) {
 		if got := New([][]byte{[]byte(long)}).Text(string(inJSON)); got != `{"password":"<secret>"}` {
-			t.Errorf("it is %q", got)
+			t.Errorf("got %q", got)
 		}
 	})
 	t.Run("a long one within a text in base64, wherever it begins", func(t *testing.T) {
@@ -52,13 +52,13 @@ func TestText(t *testing.T) {
 	})
 	t.Run("the longer of two that begin alike", func(t *testing.T) {
 		if got := New([][]byte{[]byte("canary-canary"), []byte("canary-canary-two")}).Text("canary-canary-two"); got != Masked {
-			t.Errorf("it is %q", got)
+			t.Errorf("got %q", got)
 		}
 	})
 	t.Run("the lines of a key", func(t *testing.T) {
 		key := "-----BEGIN KEY-----\nMIIEvQIBADANBgkqhkiG9w0BAQEF\nAAAAAAAAAAAAAAAAAAAAAAA\n-----END KEY-----\n"
 		if got := New([][]byte{[]byte(key)}).Text("it has MIIEvQIBADANBgkqhkiG9w0BAQEF in it"); got != "it has <secret> in it" {
-			t.Errorf("it is %q", got)
+			t.Errorf("got %q", got)
 		}
 	})
 }

@@ -17,7 +17,7 @@ type entry struct {
 	data []byte
 }
 
-// pack makes a gzipped archive.
+// pack returns a gzipped tar archive.
 func pack(t testing.TB, entries ...entry) []byte {
 	t.Helper()
 	var b bytes.Buffer
@@ -40,7 +40,7 @@ func pack(t testing.TB, entries ...entry) []byte {
 	return b.Bytes()
 }
 
-// entriesOf are the files of a chart of the test data.
+// entriesOf returns the files of a chart in testdata.
 func entriesOf(t testing.TB, chart string) []entry {
 	t.Helper()
 	var entries []entry
@@ -50,7 +50,7 @@ func entriesOf(t testing.TB, chart string) []entry {
 			return err
 		}
 		data, err := fs.ReadFile(dir, name)
-		if filepath.Ext(name) == ".secret" { // what .helmignore names is never packaged
+		if filepath.Ext(name) == ".secret" { // excluded by .helmignore
 			return err
 		}
 		entries = append(entries, entry{path.Join(chart, name), data})
@@ -62,7 +62,7 @@ func entriesOf(t testing.TB, chart string) []entry {
 	return entries
 }
 
-// packaged is the path of the chart as an archive.
+// packaged writes a chart in testdata to an archive, and returns its path.
 func packaged(t *testing.T, chart string) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), chart+".tgz")

@@ -11,36 +11,36 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// What a user keeps in a Secret must not come out in a text that is stored.
+// Errors are stored in the status, so they must not contain secret values.
 func TestErrorsDoNotTellSecrets(t *testing.T) {
 	const canary = "canary-of-the-values"
-	for name, c := range map[string]struct{ template, schema, says string }{
-		"a template that fails with it": {template: `{{ fail (printf "cannot take %s" .Values.password) }}`, says: "cannot take <secret>"},
-		"a template that quotes it":     {template: `{{ fail (quote .Values.password) }}`, says: `"<secret>"`},
-		"a template that encodes it":    {template: `{{ fail (b64enc .Values.password) }}`, says: "<secret>"},
-		"a text for tpl that has it":    {template: `{{ tpl (printf "{{ %s" .Values.password) . }}`, says: "<secret>"},
+	for name, c := range map[string]struct{ template, schema, contains string }{
+		"a template that fails with it": {template: `{{ fail (printf "cannot take %s" .Values.password) }}`, contains: "cannot take <secret>"},
+		"a template that quotes it":     {template: `{{ fail (quote .Values.password) }}`, contains: `"<secret>"`},
+		"a template that encodes it":    {template: `{{ fail (b64enc .Values.password) }}`, contains: "<secret>"},
+		"a text for tpl that has it":    {template: `{{ tpl (printf "{{ %s" .Values.password) . }}`, contains: "<secret>"},
 		"a long message": {
-			template: `{{ fail (printf "%s%s" (repeat 3000 "long ") .Values.password) }}`, says: "<secret>",
+			template: `{{ fail (printf "%s%s" (repeat 3000 "long ") .Values.password) }}`, contains: "<secret>",
 		},
 		"a schema that it does not fit": {
-			schema: `{"properties": {"password": {"type": "string", "pattern": "^[0-9]+$"}}}`, says: "<secret>",
+			schema: `{"properties": {"password": {"type": "string", "pattern": "^[0-9]+$"}}}`, contains: "<secret>",
 		},
-		"a document that is no YAML":   {template: "a: {{ .Values.password }}\n  b: c", says: "YAML"},
-		"a document that is no object": {template: "{{ .Values.password }}: &a *a", says: ""},
-		"an object of no API": {
-			template: "apiVersion: {{ .Values.password }}/a/b\nkind: A\nmetadata: {name: a}", says: "<secret>/a/b",
+		"a document with invalid YAML":     {template: "a: {{ .Values.password }}\n  b: c", contains: "YAML"},
+		"a document that is not an object": {template: "{{ .Values.password }}: &a *a", contains: ""},
+		"an invalid apiVersion": {
+			template: "apiVersion: {{ .Values.password }}/a/b\nkind: A\nmetadata: {name: a}", contains: "<secret>/a/b",
 		},
-		"an object that is none": {
-			template: "apiVersion: v1\nkind: Secret\nmetadata: {name: a}\nstringData: !!int {{ .Values.password }}", says: "",
+		"a malformed object": {
+			template: "apiVersion: v1\nkind: Secret\nmetadata: {name: a}\nstringData: !!int {{ .Values.password }}", contains: "",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			err := failure(t, c.template, c.schema, canary)
+			err := renderError(t, c.template, c.schema, canary)
 			if err == nil {
-				t.Fatal("it is rendered")
+				t.Fatal("the render succeeded, want an error")
 			}
-			if !strings.Contains(err.Error(), c.says) {
-				t.Errorf("the error %q does not say %q", err, c.says)
+			if !strings.Contains(err.Error(), c.contains) {
+				t.Errorf("the error %q does not contain %q", err, c.contains)
 			}
 			for ; err != nil; err = errors.Unwrap(err) {
 				if text := fmt.Sprintf("%+v", err); strings.Contains(text, canary) {
@@ -51,8 +51,8 @@ func TestErrorsDoNotTellSecrets(t *testing.T) {
 	}
 }
 
-// failure is why a chart with one template cannot be made a set.
-func failure(t *testing.T, template, schema, password string) error {
+// renderError renders and parses a chart with one template, and returns the error.
+func renderError(t *testing.T, template, schema, password string) error {
 	t.Helper()
 	files := map[string]string{
 		"Chart.yaml": "apiVersion: v2\nname: told\nversion: 1.0.0\n", "templates/a.yaml": template,

@@ -11,37 +11,37 @@ import (
 
 func TestSaysWhatIsWrongWithAChart(t *testing.T) {
 	cases := map[string]struct {
-		chart  string
-		values string
-		is     error
-		says   []string
+		chart    string
+		values   string
+		is       error
+		contains []string
 	}{
-		"missing dependency":             {chart: "missing", is: render.ErrMissing, says: []string{"chart missing", "absent 1.0.0", "`helm dependency build testdata/charts/missing`"}},
-		"missing dependency of a child":  {chart: "missing-below", is: render.ErrMissing, says: []string{"missing-below/charts/child", "absent 1.0.0", "charts/missing-below/charts/child`"}},
-		"dependency in another version":  {chart: "wrong-version", is: render.ErrMissing, says: []string{"child 2.3.1"}},
-		"schema":                         {chart: "schema", values: "bad-port", says: []string{"schema/values.schema.json", "'/port'", "want integer", "'name'"}},
-		"schema that reads another file": {chart: "schema-remote", says: []string{"schema-remote/values.schema.json", "/etc/hostname", "not followed"}},
-		"document that is no YAML":       {chart: "bad-yaml", says: []string{"bad-yaml/templates/x.yaml", "line 5"}},
-		"required value":                 {chart: "fails", says: []string{"fails/templates/x.yaml:6", "a name is needed"}},
-		"environment":                    {chart: "env", says: []string{"env/templates/x.yaml", `"env" not defined`}},
-		"recursion":                      {chart: "recursive", says: []string{"recursive/templates/x.yaml", "nested reference name: r"}},
+		"missing dependency":             {chart: "missing", is: render.ErrMissing, contains: []string{"chart missing", "absent 1.0.0", "`helm dependency build testdata/charts/missing`"}},
+		"missing dependency of a child":  {chart: "missing-below", is: render.ErrMissing, contains: []string{"missing-below/charts/child", "absent 1.0.0", "charts/missing-below/charts/child`"}},
+		"dependency in another version":  {chart: "wrong-version", is: render.ErrMissing, contains: []string{"child 2.3.1"}},
+		"schema":                         {chart: "schema", values: "bad-port", contains: []string{"schema/values.schema.json", "'/port'", "want integer", "'name'"}},
+		"schema that reads another file": {chart: "schema-remote", contains: []string{"schema-remote/values.schema.json", "/etc/hostname", "not followed"}},
+		"invalid YAML":                   {chart: "bad-yaml", contains: []string{"bad-yaml/templates/x.yaml", "line 5"}},
+		"required value":                 {chart: "fails", contains: []string{"fails/templates/x.yaml:6", "a name is needed"}},
+		"environment":                    {chart: "env", contains: []string{"env/templates/x.yaml", `"env" not defined`}},
+		"recursion":                      {chart: "recursive", contains: []string{"recursive/templates/x.yaml", "nested reference name: r"}},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			_, err := chartOf(t, c.chart, func(r *render.Request) {
 				if c.values != "" {
-					r.Values = exact(t, c.values)
+					r.Values = exactValues(t, c.values)
 				}
 			})
 			if err == nil {
-				t.Fatal("it is rendered")
+				t.Fatal("the render succeeded, want an error")
 			}
 			if c.is != nil && !errors.Is(err, c.is) {
-				t.Errorf("%v is no %v", err, c.is)
+				t.Errorf("got error %v, want %v", err, c.is)
 			}
-			for _, word := range c.says {
+			for _, word := range c.contains {
 				if !strings.Contains(err.Error(), word) {
-					t.Errorf("%q does not say %q", err, word)
+					t.Errorf("%q does not contain %q", err, word)
 				}
 			}
 			if len(err.Error()) > 8192 {
@@ -151,6 +151,6 @@ func TestDigestTellsInputsApart(t *testing.T) {
 	}
 	base.Hash = nil
 	if _, err := base.Digest(source); err == nil {
-		t.Error("a digest is made without a hash")
+		t.Error("Digest succeeded without a Hash")
 	}
 }

@@ -15,16 +15,16 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// templating is one call of `helm template`, and what it is here.
-type templating struct {
+// templateCall holds the arguments of one `helm template` call.
+type templateCall struct {
 	chart       string
 	values      []string
 	kubeVersion string
 	apiVersions []string
 }
 
-// withHelm is what Helm prints.
-func (c templating) withHelm(t *testing.T, path string, hooks bool) (string, error) {
+// withHelm returns Helm's output.
+func (c templateCall) withHelm(t *testing.T, path string, hooks bool) (string, error) {
 	t.Helper()
 	args := []string{"template", "shop", path, "-n", "trade", "--include-crds"}
 	if !hooks {
@@ -42,7 +42,7 @@ func (c templating) withHelm(t *testing.T, path string, hooks bool) (string, err
 	return helm(t, args...)
 }
 
-// helm runs the Helm CLI, which finds no settings, plugins or cluster.
+// helm runs the Helm CLI without any settings, plugins or cluster.
 func helm(t *testing.T, args ...string) (string, error) {
 	t.Helper()
 	program := filepath.Join(localtest.Dir(t), "helm")
@@ -60,8 +60,8 @@ func helm(t *testing.T, args ...string) (string, error) {
 	return out.String(), nil
 }
 
-// here is what this package makes of it.
-func (c templating) here(path string, hooks bool) (string, error) {
+// withRender returns this package's output.
+func (c templateCall) withRender(path string, hooks bool) (string, error) {
 	source, err := render.Open(path)
 	if err != nil {
 		return "", err
@@ -93,7 +93,7 @@ func valuesFile(name string) string { return filepath.Join("testdata", "values",
 func chartDir(name string) string { return filepath.Join("testdata", "charts", name) }
 
 func TestSameBytesAsHelm(t *testing.T) {
-	cases := map[string]templating{
+	cases := map[string]templateCall{
 		"defaults, built-in objects, functions, order": {chart: "plain"},
 		"values over defaults, null drops a default":   {chart: "plain", values: []string{"plain"}},
 		"later values win":                             {chart: "plain", values: []string{"plain", "plain-over"}},
@@ -102,22 +102,22 @@ func TestSameBytesAsHelm(t *testing.T) {
 		"capabilities of Helm itself":                  {chart: "capable"},
 		"a Kubernetes version and APIs":                {chart: "capable", kubeVersion: "1.29.3", apiVersions: []string{"example.com/v1", "example.com/v1/Widget"}},
 		"a Kubernetes version of a distribution":       {chart: "capable", kubeVersion: "v1.30.1+k3s1"},
-		"a Kubernetes version that the chart takes":    {chart: "old", kubeVersion: "1.19"},
+		"a supported Kubernetes version":               {chart: "old", kubeVersion: "1.19"},
 		"subcharts, aliases, import-values, a library": {chart: "parent"},
-		"conditions":                              {chart: "parent", values: []string{"parent"}},
-		"tags and globals":                        {chart: "parent", values: []string{"untagged"}},
-		"conditions and tags":                     {chart: "parent", values: []string{"parent", "untagged"}},
-		"files, byte order marks, CRLF":           {chart: "files"},
-		"a schema":                                {chart: "schema"},
-		"hooks":                                   {chart: "hooks"},
-		"a chart that makes nothing":              {chart: "nothing"},
-		"keys that are twice":                     {chart: "doubled"},
-		"requirements.yaml":                       {chart: "v1"},
+		"conditions":                    {chart: "parent", values: []string{"parent"}},
+		"tags and globals":              {chart: "parent", values: []string{"untagged"}},
+		"conditions and tags":           {chart: "parent", values: []string{"parent", "untagged"}},
+		"files, byte order marks, CRLF": {chart: "files"},
+		"a schema":                      {chart: "schema"},
+		"hooks":                         {chart: "hooks"},
+		"a chart without output":        {chart: "nothing"},
+		"duplicate keys":                {chart: "doubled"},
+		"requirements.yaml":             {chart: "v1"},
 		"large integers, which Helm makes floats": {chart: "numbers", values: []string{"numbers"}},
 		"integers that are formatted as floats":   {chart: "formats", values: []string{"million"}},
 		"integers that are compared with floats":  {chart: "compares", values: []string{"million"}},
 		"lookup without a cluster":                {chart: "capable", values: []string{"plain"}},
-		"what a template requires":                {chart: "fails", values: []string{"name"}},
+		"a required value":                        {chart: "fails", values: []string{"name"}},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -129,14 +129,14 @@ func TestSameBytesAsHelm(t *testing.T) {
 	}
 }
 
-func (c templating) compare(t *testing.T, path string) {
+func (c templateCall) compare(t *testing.T, path string) {
 	t.Helper()
 	for _, hooks := range []bool{false, true} {
 		want, err := c.withHelm(t, path, hooks)
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, err := c.here(path, hooks)
+		got, err := c.withRender(path, hooks)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -146,13 +146,13 @@ func (c templating) compare(t *testing.T, path string) {
 	}
 }
 
-// The chart that Helm makes for a start uses what most charts use.
+// The starter chart of `helm create` uses the features that most charts use.
 func TestSameBytesAsHelmForItsOwnChart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "demo")
 	if _, err := helm(t, "create", path); err != nil {
 		t.Fatal(err)
 	}
-	for name, c := range map[string]templating{
+	for name, c := range map[string]templateCall{
 		"defaults":         {},
 		"everything":       {values: []string{"demo"}},
 		"older Kubernetes": {values: []string{"demo"}, kubeVersion: "1.22"},
@@ -162,25 +162,25 @@ func TestSameBytesAsHelmForItsOwnChart(t *testing.T) {
 }
 
 func TestFailsWhereHelmFails(t *testing.T) {
-	cases := map[string]templating{
-		"a value that is required":              {chart: "fails"},
-		"a document that is no YAML":            {chart: "bad-yaml"},
-		"a library":                             {chart: "library"},
-		"a Kubernetes version it does not take": {chart: "old"},
-		"values that do not fit the schema":     {chart: "schema", values: []string{"bad-port"}},
-		"a dependency that is missing":          {chart: "missing"},
-		"values that are a list":                {chart: "plain", values: []string{"list"}},
-		"a version that is none":                {chart: "plain", kubeVersion: "newest"},
-		"a template that includes itself":       {chart: "recursive"},
-		"the environment":                       {chart: "env"},
+	cases := map[string]templateCall{
+		"a value that is required":          {chart: "fails"},
+		"a document with invalid YAML":      {chart: "bad-yaml"},
+		"a library":                         {chart: "library"},
+		"an unsupported Kubernetes version": {chart: "old"},
+		"values that do not fit the schema": {chart: "schema", values: []string{"bad-port"}},
+		"a dependency that is missing":      {chart: "missing"},
+		"values that are a list":            {chart: "plain", values: []string{"list"}},
+		"an invalid Kubernetes version":     {chart: "plain", kubeVersion: "newest"},
+		"a template that includes itself":   {chart: "recursive"},
+		"the environment":                   {chart: "env"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
 			if _, err := c.withHelm(t, chartDir(c.chart), true); err == nil {
 				t.Error("Helm renders it")
 			}
-			if text, err := c.here(chartDir(c.chart), true); err == nil {
-				t.Errorf("it is rendered:\n%s", text)
+			if text, err := c.withRender(chartDir(c.chart), true); err == nil {
+				t.Errorf("the render succeeded, want an error:\n%s", text)
 			}
 		})
 	}

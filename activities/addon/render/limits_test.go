@@ -75,7 +75,7 @@ func TestArchivesThatAreNone(t *testing.T) {
 				_, err = render.Chart(t.Context(), source, render.Request{Release: "a", Capabilities: render.Capabilities{KubeVersion: "v1.36.0"}})
 			}
 			if err == nil {
-				t.Error("it is rendered")
+				t.Error("the render succeeded, want an error")
 			}
 		})
 	}
@@ -105,13 +105,13 @@ func FuzzArchive(f *testing.F) {
 	})
 }
 
-// FuzzChart changes the files of a chart, which in an archive a checksum protects.
+// FuzzChart mutates the files of a chart. FuzzArchive cannot, because of the gzip checksum.
 func FuzzChart(f *testing.F) {
 	f.Add(chartYAML, "a: 1\n", `{"type": "object"}`, "kind: {{ .Values.a }}\n")
 	f.Add("dependencies: [null]\n"+chartYAML, "a: [", `{}`, "kind: List\nitems: [null]\n")
 	f.Add(chartYAML, "b: {c: null}", `{"$ref": "#"}`, "kind: A\nmetadata: {annotations: {helm.sh/hook: test}}\n")
 	f.Fuzz(func(t *testing.T, chart, values, schema, template string) {
-		if strings.Contains(template, "{{") { // loops and memory are the chart's to waste
+		if strings.Contains(template, "{{") { // a template may loop or allocate without limit
 			template = strings.ReplaceAll(template, "{{", "{ {")
 		}
 		source, err := render.Archive(pack(t, entry{"c/Chart.yaml", []byte(chart)}, entry{"c/values.yaml", []byte(values)},
@@ -140,7 +140,7 @@ func FuzzValues(f *testing.F) {
 	})
 }
 
-// renderAny fails if the render panics. It may fail otherwise.
+// renderAny fails the test if the render panics. Other errors are allowed.
 func renderAny(t *testing.T, source *render.Source, values map[string]any) {
 	t.Helper()
 	req := render.Request{Release: "shop", Namespace: "trade", Values: values, OwnAPIs: true}
@@ -153,7 +153,7 @@ func renderAny(t *testing.T, source *render.Source, values map[string]any) {
 		return
 	}
 	if !bytes.HasSuffix([]byte(result.Text(true)), []byte("\n")) {
-		t.Error("the text does not end with a line")
+		t.Error("the text does not end with a newline")
 	}
-	_, _ = result.Set() // any error will do
+	_, _ = result.Set() // only a panic matters
 }

@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// cluster answers from its objects, and remembers what it was asked.
+// cluster serves lookups from a map, and records them.
 type cluster struct {
 	objects map[render.Question]map[string]any
 	err     error
@@ -32,7 +32,7 @@ var (
 	absent = render.Question{APIVersion: "v1", Kind: "Secret", Namespace: "elsewhere", Name: "absent"}
 )
 
-// hash is what tests tell contents apart by.
+// hash is an unkeyed Request.Hash.
 func hash(b []byte) string { return fmt.Sprintf("%x", sha256.Sum256(b)) }
 
 func newCluster(password string) *cluster {
@@ -106,19 +106,19 @@ func TestWhoAsksAgainIsToldWhetherAnAnswerMoved(t *testing.T) {
 		return now
 	}
 	if diff := cmp.Diff(result.Answers, again()); diff != "" {
-		t.Errorf("nothing moved (-rendered +asked):\n%s", diff)
+		t.Errorf("unchanged lookups (-rendered +repeated):\n%s", diff)
 	}
 	c.objects[known]["data"] = map[string]any{"password": "Yg=="}
 	delete(c.objects, nodes)
 	c.objects[absent] = map[string]any{"kind": "Secret"}
 	for i, now := range again() {
 		if now == result.Answers[i] {
-			t.Errorf("%v moved, and has the same answer", now.Question)
+			t.Errorf("%v changed, but has the same answer", now.Question)
 		}
 	}
 	c.err = errors.New("forbidden")
 	if _, err := req.Ask(t.Context(), known); !errors.Is(err, c.err) {
-		t.Errorf("what cannot be read gave %v", err)
+		t.Errorf("a failed lookup returned %v", err)
 	}
 }
 

@@ -77,7 +77,7 @@ func TestKeepLeavesWhatIsNew(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff(b, render.Keep(manifest.Set{}, b, random)); diff != "" {
-		t.Errorf("nothing is stored, and yet (-fresh +kept):\n%s", diff)
+		t.Errorf("Keep with an empty stored set (-fresh +kept):\n%s", diff)
 	}
 }
 
@@ -92,7 +92,7 @@ func TestAMapWithRandomKeysIsKeptAsAWhole(t *testing.T) {
 	}
 }
 
-// Whether a field is there may depend on chance, or on the time of the render.
+// The presence of a field may depend on a random value or on the time.
 func TestAnObjectWithRandomFieldsIsKeptAsAWhole(t *testing.T) {
 	object := func(fields map[string]any) manifest.Set {
 		fields["apiVersion"], fields["kind"], fields["metadata"] = "v1", "ConfigMap", map[string]any{"name": "a"}

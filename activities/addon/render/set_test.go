@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// chartOf renders a chart of the test data.
+// chartOf renders a chart in testdata.
 func chartOf(t testing.TB, chart string, change func(*render.Request)) (*render.Result, error) {
 	t.Helper()
 	source, err := render.Open(chartDir(chart))

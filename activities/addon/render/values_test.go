@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// exact are the values of a file of the test data.
-func exact(t *testing.T, name string) map[string]any {
+// exactValues parses a values file in testdata, with exact integers.
+func exactValues(t *testing.T, name string) map[string]any {
 	t.Helper()
 	text, err := os.ReadFile(valuesFile(name))
 	if err != nil {
@@ -38,13 +38,13 @@ func TestValuesHaveExactIntegers(t *testing.T) {
 		"float":    1.5,
 		"beyond":   1.2345678901234568e+29,
 	}
-	if diff := cmp.Diff(want, exact(t, "numbers")); diff != "" {
+	if diff := cmp.Diff(want, exactValues(t, "numbers")); diff != "" {
 		t.Errorf("values (-want +got):\n%s", diff)
 	}
 }
 
 func TestTemplatesPrintIntegersAsTheyAreGiven(t *testing.T) {
-	data := dataOf(t, "numbers", exact(t, "numbers"))
+	data := dataOf(t, "numbers", exactValues(t, "numbers"))
 	if data["plain"] != "9007199254740993" || data["int"] != "9007199254740993" {
 		t.Errorf("2^53+1 is %q, as an int64 %q", data["plain"], data["int"])
 	}
@@ -55,14 +55,14 @@ func TestTemplatesPrintIntegersAsTheyAreGiven(t *testing.T) {
 
 func TestChartsThatNeedFloatsGetThem(t *testing.T) {
 	for chart, want := range map[string]string{"formats": "1000000", "compares": "true"} {
-		if got := dataOf(t, chart, exact(t, "million"))["plain"]; got != want {
+		if got := dataOf(t, chart, exactValues(t, "million"))["plain"]; got != want {
 			t.Errorf("chart %s: got %q, want %q", chart, got, want)
 		}
 	}
 }
 
 func TestValuesAreNotChanged(t *testing.T) {
-	values := exact(t, "parent")
+	values := exactValues(t, "parent")
 	before, err := json.Marshal(values)
 	if err != nil {
 		t.Fatal(err)
@@ -87,7 +87,7 @@ func TestASourceRendersTheSameAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	var texts []string
-	for _, values := range []map[string]any{nil, exact(t, "parent"), nil} {
+	for _, values := range []map[string]any{nil, exactValues(t, "parent"), nil} {
 		req.Values = values
 		result, err := render.Chart(t.Context(), source, req)
 		if err != nil {
@@ -112,7 +112,7 @@ func TestRendersOfOneSourceDoNotMeet(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	values := exact(t, "parent")
+	values := exactValues(t, "parent")
 	texts := make(chan string)
 	for i := range 16 {
 		req := render.Request{Release: "shop", Namespace: "trade", Capabilities: caps}
@@ -150,12 +150,12 @@ func TestUndeclaredSubchartsHaveOneOrder(t *testing.T) {
 			first = result.Text(false)
 		}
 		if diff := cmp.Diff(first, result.Text(false)); diff != "" {
-			t.Fatalf("another render is another text (-first +later):\n%s", diff)
+			t.Fatalf("the output is not deterministic (-first +later):\n%s", diff)
 		}
 	}
 }
 
-// dataOf is the data of the one ConfigMap that the chart makes.
+// dataOf returns the data of the chart's only ConfigMap.
 func dataOf(t *testing.T, chart string, values map[string]any) map[string]string {
 	t.Helper()
 	objects := setOf(t, chart, with(values)).Objects
@@ -170,7 +170,7 @@ func dataOf(t *testing.T, chart string, values map[string]any) map[string]string
 	return data
 }
 
-// Rendered without the values of its user, a chart installs something else.
+// Dropping the value instead would install something that the user did not specify.
 func TestANumberThatNoFloatHoldsIsRefused(t *testing.T) {
 	digits := strings.Repeat("7", 310)
 	_, err := chartOf(t, "formats", with(map[string]any{"count": int64(1_000_000), "big": json.Number(digits)}))

@@ -44,10 +44,10 @@ stringData:
 			w := newWorld(t)
 			w.charts.serve(t, "1.0.0", head+tt.fields)
 			host := w.configMap("host", "v", "old")
-			first := w.rendered(looking(w, ""))
+			first := w.rendered(withLookup(w, ""))
 			host.Data["v"] = "new"
 			w.must(w.admin.Update(t.Context(), host))
-			a := applied(looking(w, ""), first)
+			a := applied(withLookup(w, ""), first)
 			second := w.rendered(a, first.Render)
 			carried := value(t, first, "Secret trade/s", "data", "v") == value(t, second, "Secret trade/s", "data", "v")
 			if (second.Regenerates != "") != tt.uncertain || carried == tt.uncertain {
@@ -73,10 +73,10 @@ stringData:
   password: {{ $password }}
   url: {{ $password }}@{{ (lookup "v1" "ConfigMap" .Values.from "host").data.v }}`)
 	host := w.configMap("host", "v", "old")
-	first := w.rendered(looking(w, ""))
+	first := w.rendered(withLookup(w, ""))
 	host.Data["v"] = "new"
 	w.must(w.admin.Update(t.Context(), host))
-	second := w.rendered(applied(looking(w, ""), first), first.Render)
+	second := w.rendered(applied(withLookup(w, ""), first), first.Render)
 	before, after := first.Set.Objects[0].Object["data"].(map[string]any), second.Set.Objects[0].Object["data"].(map[string]any)
 	// Twelve characters encode without padding, so the encodings concatenate.
 	want := map[string]any{"password": before["password"], "url": before["password"].(string) + "QG5ldw=="}
@@ -117,8 +117,8 @@ func TestStandInsInAChartAreRejected(t *testing.T) {
 	pointer := "version https://git-lfs.github.com/spec/v1\noid sha256:" + strings.Repeat("0", 64) + "\nsize 10\n"
 	w := newWorld(t)
 	w.charts.serveFiles(t, "1.0.0", map[string]string{"templates/s.yaml": secret, "geo.dat": pointer})
-	w.failsForGood(w.shop(), "shop/geo.dat is a Git LFS pointer")
-	w.failsForGood(w.shop(func(s *addons.AddonSpec) { s.Values = "v: ENC[AES256_GCM,data:AA==,type:str]" }), "spec.values", "SOPS")
+	w.failsPermanently(w.shop(), "shop/geo.dat is a Git LFS pointer")
+	w.failsPermanently(w.shop(func(s *addons.AddonSpec) { s.Values = "v: ENC[AES256_GCM,data:AA==,type:str]" }), "spec.values", "SOPS")
 	w.rendered(w.shop(func(s *addons.AddonSpec) { s.Values = "v: the pointer is not used" }))
 }
 

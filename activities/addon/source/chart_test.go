@@ -129,7 +129,7 @@ func TestAPrivateRepositoryGetsItsCredentials(t *testing.T) {
 	w.charts.password = canary
 	named := w.shop(func(s *addons.AddonSpec) { s.Source.Helm.CredentialsSecretRef = &addons.SecretRef{Name: "login"} })
 
-	w.failsForGood(w.shop(), "401")
+	w.failsPermanently(w.shop(), "401")
 	w.fails(named, "Secret "+w.Namespace+"/login", "create it")
 	w.secret("login", "unrelated", "x")
 	w.fails(named, "Secret "+w.Namespace+"/login", "username and password, or token")
@@ -142,22 +142,22 @@ func TestAPrivateRepositoryGetsItsCredentials(t *testing.T) {
 		t.Error("the password is not masked")
 	}
 	w.patchSecret("login", "password", canary+"-of-yesterday")
-	w.failsForGood(named, "401")
+	w.failsPermanently(named, "401")
 }
 
 func TestAnUnknownAPIIsTold(t *testing.T) {
 	w := newWorld(t)
 	w.charts.serve(t, "1.0.0", plain)
-	w.Cluster = partly{w.cluster}
+	w.Cluster = partialDiscovery{w.cluster}
 	if r := w.rendered(w.shop()); r.Partial != "part is missing" {
-		t.Errorf("it says %q", r.Partial)
+		t.Errorf("Partial = %q", r.Partial)
 	}
 }
 
-// partly is a cluster that could not tell all of its kinds.
-type partly struct{ source.Cluster }
+// partialDiscovery is a cluster whose API discovery is incomplete.
+type partialDiscovery struct{ source.Cluster }
 
-func (p partly) Capabilities(ctx context.Context) (render.Capabilities, string, error) {
+func (p partialDiscovery) Capabilities(ctx context.Context) (render.Capabilities, string, error) {
 	caps, _, err := p.Cluster.Capabilities(ctx)
 	return caps, "part is missing", err
 }

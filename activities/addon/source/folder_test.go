@@ -16,7 +16,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// repo is a repository that the real git makes.
+// repo is a repository created with the git CLI.
 type repo struct {
 	t   *testing.T
 	dir string
@@ -45,7 +45,7 @@ func (r *repo) git(args ...string) string {
 	return strings.TrimSpace(string(out))
 }
 
-// commit has files by name, and returns the commit.
+// commit commits files, given by name, and returns the commit ID.
 func (r *repo) commit(files map[string]string) string {
 	r.t.Helper()
 	for name, text := range files {
@@ -98,10 +98,10 @@ func TestAFolderIsRenderedFromItsCommit(t *testing.T) {
 				t.Errorf("objects (-want +got):\n%s", diff)
 			}
 			if got.Revision != commit || got.Version != commit || got.Digest != commit || got.Known != -1 {
-				t.Errorf("it is of %s, %s, %s, known %d", got.Revision, got.Version, got.Digest, got.Known)
+				t.Errorf("revision %s, version %s, digest %s, known %d", got.Revision, got.Version, got.Digest, got.Known)
 			}
 			if got.Warning != c.warning {
-				t.Errorf("it warns %q, want %q", got.Warning, c.warning)
+				t.Errorf("warning %q, want %q", got.Warning, c.warning)
 			}
 			for _, o := range got.Set.Objects {
 				if o.GetLabels()[addons.LabelAddon] != "shop" {
@@ -123,9 +123,9 @@ func TestTheCommitToldIsTheOneThatChangedTheFolder(t *testing.T) {
 		moves bool
 	}{
 		{what: "another file", files: map[string]string{"README": "more"}},
-		{what: "the same objects in other words", files: map[string]string{"shop/settings.yaml": "# blue\n" + settings}},
+		{what: "the same objects with a comment", files: map[string]string{"shop/settings.yaml": "# blue\n" + settings}},
 		{what: "another object", files: map[string]string{"shop/settings.yaml": strings.ReplaceAll(settings, "blue", "green")}, moves: true},
-		{what: "a folder below, which is warned of", files: map[string]string{"shop/deeper/more.yaml": settings}, moves: true},
+		{what: "a subfolder, which causes a warning", files: map[string]string{"shop/deeper/more.yaml": settings}, moves: true},
 		{what: "the revision in the spec", files: map[string]string{"README": "most"}, edit: func(s *addons.AddonSpec) { s.Source.Git.Revision = "main" }, moves: true},
 	} {
 		t.Run(step.what, func(t *testing.T) {
@@ -152,7 +152,7 @@ func TestARepositoryWithoutHostIsBelowTheBase(t *testing.T) {
 	w, r := newWorld(t), newRepo(t)
 	r.commit(map[string]string{"settings.yaml": settings})
 	a := r.addon(".", func(s *addons.AddonSpec) { s.Source.Git.Repo = "owner/name" })
-	w.failsForGood(a, "owner/name", "https://")
+	w.failsPermanently(a, "owner/name", "https://")
 	w.GitBase = "file://" + strings.TrimSuffix(r.dir, "/owner/name") + "/"
 	if got := w.rendered(a); len(got.Set.Objects) != 1 {
 		t.Errorf("got %v", ids(got.Set))
@@ -171,7 +171,7 @@ func TestAFolderThatCannotBeRenderedIsNamed(t *testing.T) {
 	} {
 		t.Run(path, func(t *testing.T) { w.fails(r.addon(path), words...) })
 	}
-	w.failsForGood(r.addon("bad", func(s *addons.AddonSpec) { s.Source.Git.Revision = "gone" }), "gone")
+	w.failsPermanently(r.addon("bad", func(s *addons.AddonSpec) { s.Source.Git.Revision = "gone" }), "gone")
 }
 
 func TestAPrivateGitRepositoryGetsItsCredentials(t *testing.T) {
@@ -191,7 +191,7 @@ func TestAPrivateGitRepositoryGetsItsCredentials(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	private := r.addon("shop", func(s *addons.AddonSpec) { s.Source.Git.Repo = server.URL + "/.git" })
-	w.failsForGood(private, server.URL)
+	w.failsPermanently(private, server.URL)
 
 	w.secret("token", "token", canary)
 	private.Spec.Source.Git.CredentialsSecretRef = &addons.SecretRef{Name: "token"}

@@ -17,8 +17,8 @@ import (
 
 const key = "values.yaml"
 
-// told is a chart that tells its values.
-const told = `
+// printValues is a template that prints its values as JSON.
+const printValues = `
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: told}
@@ -33,7 +33,7 @@ func fromConfigMap(name string, optional ...bool) addons.ValuesSource {
 	return addons.ValuesSource{ConfigMapRef: &addons.ValuesRef{Name: name, Key: key, Optional: len(optional) > 0}}
 }
 
-func (w *world) valued(values string, from ...addons.ValuesSource) *addons.Addon {
+func (w *world) withValues(values string, from ...addons.ValuesSource) *addons.Addon {
 	return w.shop(func(s *addons.AddonSpec) { s.Values, s.ValuesFrom = values, from })
 }
 
@@ -49,11 +49,11 @@ func joined(secrets [][]byte) string { return string(bytes.Join(secrets, []byte(
 
 func TestALaterValueGoesOverAnEarlierOne(t *testing.T) {
 	w := newWorld(t)
-	w.charts.serve(t, "1.0.0", told)
+	w.charts.serve(t, "1.0.0", printValues)
 	w.configMap("first", key, "{a: first, deep: {a: first, b: first, c: first}, list: [1, 2]}")
 	w.secret("second", key, "{a: second, deep: {b: second, c: second}, list: [3], big: 9007199254740993}")
 	w.configMap("empty", key, "")
-	a := w.valued("{deep: {c: spec}, own: true}", fromConfigMap("first"), fromSecret("none", true), fromSecret("second"), fromConfigMap("empty"))
+	a := w.withValues("{deep: {c: spec}, own: true}", fromConfigMap("first"), fromSecret("none", true), fromSecret("second"), fromConfigMap("empty"))
 	const want = `{"a":"second","big":9007199254740993,"deep":{"a":"first","b":"second","c":"spec"},"list":[3],"own":true}`
 	r := w.rendered(a)
 	if got := value(t, r, "ConfigMap trade/told", "data", "values"); got != want {
@@ -69,7 +69,7 @@ func TestALaterValueGoesOverAnEarlierOne(t *testing.T) {
 
 func TestWhatIsMissingHasItsNameAndRemedy(t *testing.T) {
 	w := newWorld(t)
-	w.charts.serve(t, "1.0.0", told)
+	w.charts.serve(t, "1.0.0", printValues)
 	w.secret("there", "other", canary)
 	w.configMap("there", "other", "x")
 	for name, c := range map[string]struct {
@@ -83,8 +83,8 @@ func TestWhatIsMissingHasItsNameAndRemedy(t *testing.T) {
 		"a key of a ConfigMap": {fromConfigMap, "there", []string{"ConfigMap " + w.Namespace + "/there", "no key values.yaml", "optional: true"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w.fails(w.valued("", c.from(c.in)), c.words...)
-			w.rendered(w.valued("", c.from(c.in, true)))
+			w.fails(w.withValues("", c.from(c.in)), c.words...)
+			w.rendered(w.withValues("", c.from(c.in, true)))
 		})
 	}
 }
@@ -94,34 +94,34 @@ func TestErrorsNeverQuoteASecret(t *testing.T) {
 		text, template string
 		words          []string
 	}{
-		"a text that is no YAML":     {canary + ": [", told, []string{"/bad, key values.yaml", "correct"}},
-		"a text that is no map":      {"- " + canary, told, []string{"/bad, key values.yaml", "correct"}},
-		"a template that quotes it":  {"deep: [{password: " + canary + "}]", `{{ fail (first .Values.deep).password }}`, []string{"chart shop", "execution error"}},
-		"one that makes no YAML":     {"password: " + canary, "a: {{ .Values.password }}: b", []string{"chart shop", "YAML"}},
-		"one that takes no such key": {"password: " + canary, `{{ index .Values.password .Values.password }}`, []string{"chart shop", "index"}},
+		"invalid YAML":                         {canary + ": [", printValues, []string{"/bad, key values.yaml", "correct"}},
+		"values that are not a map":            {"- " + canary, printValues, []string{"/bad, key values.yaml", "correct"}},
+		"a template that quotes it":            {"deep: [{password: " + canary + "}]", `{{ fail (first .Values.deep).password }}`, []string{"chart shop", "execution error"}},
+		"a template that outputs invalid YAML": {"password: " + canary, "a: {{ .Values.password }}: b", []string{"chart shop", "YAML"}},
+		"a template that uses it as an index":  {"password: " + canary, `{{ index .Values.password .Values.password }}`, []string{"chart shop", "index"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
 			w.charts.serve(t, "1.0.0", c.template)
 			w.secret("bad", key, c.text)
-			w.fails(w.valued("", fromSecret("bad")), c.words...)
+			w.fails(w.withValues("", fromSecret("bad")), c.words...)
 		})
 	}
 }
 
 func TestSecretsAreTheValuesOfSecretsOnly(t *testing.T) {
 	w := newWorld(t)
-	w.charts.serve(t, "1.0.0", told)
+	w.charts.serve(t, "1.0.0", printValues)
 	w.secret("values", key, "deep: [{password: hunter22, pin: 1234, code: 12345678, on: true, tiny: abc, quoted: 'it''s me'}]\nsection:\n  of: x\n")
 	w.configMap("values", key, "open: everybody")
-	a := w.valued("own: nobody", fromSecret("values"), fromConfigMap("values"))
+	a := w.withValues("own: nobody", fromSecret("values"), fromConfigMap("values"))
 	want := []string{
 		"1.2345678e+07", "1234", "12345678", "deep: [{password: hunter22, pin: 1234, code: 12345678, on: true, tiny: abc, quoted: 'it''s me'}]",
 		"hunter22", "it's me", "of: x",
 	}
 	for name, secrets := range map[string]func() ([][]byte, error){
-		"those of a render": func() ([][]byte, error) { return w.rendered(a).Secrets, nil },
-		"those without one": func() ([][]byte, error) { return w.Secrets(t.Context(), a) },
+		"from Render":  func() ([][]byte, error) { return w.rendered(a).Secrets, nil },
+		"from Secrets": func() ([][]byte, error) { return w.Secrets(t.Context(), a) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			found, err := secrets()
@@ -138,7 +138,7 @@ func TestSecretsAreTheValuesOfSecretsOnly(t *testing.T) {
 func TestSecretsAreAllThatIsThere(t *testing.T) {
 	w := newWorld(t)
 	w.secret("bad", key, "password: "+canary+"\n- no map")
-	a := w.valued("", fromSecret("none"), fromSecret("bad"))
+	a := w.withValues("", fromSecret("none"), fromSecret("bad"))
 	a.Spec.Source.Helm.CredentialsSecretRef = &addons.SecretRef{Name: "none"}
 	secrets, err := w.Secrets(t.Context(), a)
 	if err != nil || !strings.Contains(joined(secrets), canary) {
@@ -148,13 +148,13 @@ func TestSecretsAreAllThatIsThere(t *testing.T) {
 
 func TestWhatMayNotBeReadIsNotTakenForMissing(t *testing.T) {
 	w := newWorld(t)
-	w.charts.serve(t, "1.0.0", told)
+	w.charts.serve(t, "1.0.0", printValues)
 	nobody, err := cluster.Open(localtest.ControlPlane(t), "nobody-at-all")
 	w.must(err)
 	w.Client = nobody.Client
-	a := w.valued("", fromSecret("none", true))
+	a := w.withValues("", fromSecret("none", true))
 	w.fails(a, "Secret "+w.Namespace+"/none", "forbidden")
 	if _, err := w.Secrets(t.Context(), a); err == nil {
-		t.Error("its secrets are unknown, and that is no error")
+		t.Error("Secrets returned no error for an unreadable Secret")
 	}
 }

@@ -37,7 +37,7 @@ func TestDecryptedValuesAreAppliedAndStayMasked(t *testing.T) {
 	files := encryptedFiles(t, key)
 	r.commit(files)
 	text := "git: {repo: " + r.dir + ", path: chart, manifests: app}\nvaluesFiles: [values.yaml]\n"
-	w.failsForGood(defined(t, text), "app/secret.yaml is encrypted with SOPS: set decryption")
+	w.failsPermanently(defined(t, text), "app/secret.yaml is encrypted with SOPS: set decryption")
 	a := defined(t, text+decryption)
 	w.fails(a, "spec.decryption.secretRef: Secret "+w.Namespace+"/age does not exist")
 	w.secret("age", "age.agekey", key.Identity)
@@ -64,7 +64,7 @@ func TestDecryptedValuesAreAppliedAndStayMasked(t *testing.T) {
 	r.commit(map[string]string{"values.yaml": files["values.yaml"], "chart/templates/a.yaml": "{{ fail .Values.token }}"})
 	w.fails(a, "<secret>")
 	r.commit(map[string]string{"app/secret.yaml": strings.Replace(files["app/secret.yaml"], "name: db", "name: other", 1)})
-	w.failsForGood(a, "decrypt app/secret.yaml with SOPS: MAC mismatch")
+	w.failsPermanently(a, "decrypt app/secret.yaml with SOPS: MAC mismatch")
 }
 
 func TestOfflineRenderPrintsSecretsOnlyOnRequest(t *testing.T) {
@@ -91,7 +91,7 @@ func TestFolderBesideAChartIsNotPartOfTheRelease(t *testing.T) {
 	w, r := newWorld(t), newRepo(t)
 	w.charts.serve(t, "1.0.0", echoValues, configMapText("random", "{a: {{ randAlpha 20 }}}"))
 	other := localtest.Namespace(t, w.admin, "flux")
-	w.make("{apiVersion: v1, kind: Secret, metadata: {name: vars, namespace: " + other + "}, stringData: {DOMAIN: " + canary + ", PORT: '1', password: 'a,b'}}")
+	w.create("{apiVersion: v1, kind: Secret, metadata: {name: vars, namespace: " + other + "}, stringData: {DOMAIN: " + canary + ", PORT: '1', password: 'a,b'}}")
 	r.commit(map[string]string{
 		"app/kustomization.yaml": "resources: [a.yaml, release.yaml]\nconfigMapGenerator: [{name: values, files: [values.yaml]}]\n",
 		"app/a.yaml":             configMapText("beside", "{host: 'www.${DOMAIN}'}"), "app/values.yaml": "generated: ${PORT}\nport: 0\n",

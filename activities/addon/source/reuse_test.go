@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// random has a value of its own in each render, one of the cluster and one of the values.
+// random is a template that depends on a random value, the API list, a chart value and a lookup.
 const random = `
 apiVersion: v1
 kind: ConfigMap
@@ -31,20 +31,20 @@ func data(t *testing.T, r source.Rendered, key string) any {
 	return value(t, r, drawn, "data", key)
 }
 
-func looking(w *world, values string) *addons.Addon {
+func withLookup(w *world, values string) *addons.Addon {
 	return w.shop(func(s *addons.AddonSpec) { s.Values = "from: " + w.Namespace + "\n" + values })
 }
 
 func TestAKnownRenderIsTakenAsItIs(t *testing.T) {
 	w := newWorld(t)
 	w.charts.serve(t, "1.2.3", random)
-	first := w.rendered(looking(w, ""))
+	first := w.rendered(withLookup(w, ""))
 	if first.Known != -1 || first.Revision != "shop-1.2.3" || first.Version != "1.2.3" || !strings.HasPrefix(first.Digest, "sha256:") {
 		t.Errorf("the first render is %d of the known ones, %s %s %s", first.Known, first.Revision, first.Version, first.Digest)
 	}
 	other := first.Render
 	other.Content, other.Input.Content = "other", "other"
-	again := w.rendered(looking(w, ""), other, first.Render)
+	again := w.rendered(withLookup(w, ""), other, first.Render)
 	if again.Known != 1 || w.renders.n != 1 {
 		t.Errorf("it is %d of the known ones, want 1, after %d renders, want 1", again.Known, w.renders.n)
 	}
@@ -56,8 +56,8 @@ func TestAKnownRenderIsTakenAsItIs(t *testing.T) {
 func TestOtherValuesAreAnotherRender(t *testing.T) {
 	w := newWorld(t)
 	w.charts.serve(t, "1.2.3", random)
-	first := w.rendered(looking(w, ""))
-	second := w.rendered(looking(w, "color: green"), first.Render)
+	first := w.rendered(withLookup(w, ""))
+	second := w.rendered(withLookup(w, "color: green"), first.Render)
 	if second.Known != -1 || w.renders.n != 2 || second.Content == first.Content {
 		t.Errorf("known %d, %d renders, content %s after %s", second.Known, w.renders.n, second.Content, first.Content)
 	}
@@ -69,8 +69,8 @@ func TestOtherValuesAreAnotherRender(t *testing.T) {
 func TestAMovedAPIListKeepsWhatIsRandom(t *testing.T) {
 	w := newWorld(t)
 	w.charts.serve(t, "1.2.3", random)
-	first := w.rendered(looking(w, ""))
-	w.make(`
+	first := w.rendered(withLookup(w, ""))
+	w.create(`
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: moveds.source.example.com}
@@ -81,19 +81,19 @@ spec:
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]
 `)
 	var second source.Rendered
-	eventually.Until(t, "charts are told of the kind", func() bool {
+	eventually.Until(t, "the chart sees the new kind", func() bool {
 		w.cluster.Refresh()
 		w.renders.n = 0
-		second = w.rendered(looking(w, ""), first.Render)
+		second = w.rendered(withLookup(w, ""), first.Render)
 		return data(t, second, "apis") == "true"
 	})
 	if data(t, second, "password") != data(t, first, "password") {
-		t.Error("the password is another one")
+		t.Error("the password was regenerated")
 	}
 	if second.Known != -1 || w.renders.n != 2 || second.Content != first.Content || second.Input == first.Input {
 		t.Errorf("known %d, %d renders, content %s after %s", second.Known, w.renders.n, second.Content, first.Content)
 	}
-	if third := w.rendered(looking(w, ""), second.Render); third.Known != 0 || w.renders.n != 2 {
+	if third := w.rendered(withLookup(w, ""), second.Render); third.Known != 0 || w.renders.n != 2 {
 		t.Errorf("then it is rendered again: known %d, %d renders", third.Known, w.renders.n)
 	}
 }
@@ -102,22 +102,22 @@ func TestAnotherAnswerKeepsWhatIsRandom(t *testing.T) {
 	w := newWorld(t)
 	w.charts.serve(t, "1.2.3", random)
 	answer := w.configMap("answer", "is", "one")
-	first := w.rendered(looking(w, ""))
+	first := w.rendered(withLookup(w, ""))
 	if data(t, first, "answer") != `{"is":"one"}` {
-		t.Fatalf("templates were told %v", data(t, first, "answer"))
+		t.Fatalf("the lookup returned %v", data(t, first, "answer"))
 	}
 	answer.Labels = map[string]string{"some": "label"}
 	answer.Data["is"] = "two"
 	w.must(w.admin.Update(t.Context(), answer))
-	second := w.rendered(looking(w, ""), first.Render)
+	second := w.rendered(withLookup(w, ""), first.Render)
 	if data(t, second, "answer") != `{"is":"two"}` || data(t, second, "password") != data(t, first, "password") {
 		t.Errorf("got %v after %v", value(t, second, drawn, "data"), value(t, first, drawn, "data"))
 	}
 	if second.Known != -1 || second.Content != first.Content {
 		t.Errorf("known %d, content %s after %s", second.Known, second.Content, first.Content)
 	}
-	if third := w.rendered(looking(w, ""), second.Render); third.Known != 0 {
-		t.Error("the answer stays, and it is rendered again")
+	if third := w.rendered(withLookup(w, ""), second.Render); third.Known != 0 {
+		t.Error("an unchanged lookup caused a render")
 	}
 }
 
@@ -133,27 +133,27 @@ data: {at: {{ now | unixEpoch | quote }}}
 	w.must(unstructured.SetNestedField(known.Set.Objects[0].Object, "1767323045", "data", "at"))
 	known.Input.Cluster = "another"
 	if got := data(t, w.rendered(w.shop(), known), "at"); got != "1767323045" {
-		t.Errorf("it is %v now", got)
+		t.Errorf("the timestamp changed to %v", got)
 	}
 }
 
 func TestWhatTheSpecAddsIsPartOfTheContent(t *testing.T) {
 	w := newWorld(t)
 	w.charts.serve(t, "1.2.3", random)
-	first := w.rendered(looking(w, ""))
+	first := w.rendered(withLookup(w, ""))
 	for name, edit := range map[string]func(*addons.AddonSpec){
 		"createNamespace": func(s *addons.AddonSpec) { s.CreateNamespace = true },
 		"skipHooks":       func(s *addons.AddonSpec) { s.SkipHooks = true },
 	} {
 		t.Run(name, func(t *testing.T) {
-			a := looking(w, "")
+			a := withLookup(w, "")
 			edit(&a.Spec)
 			second := w.rendered(a, first.Render)
 			if second.Known != -1 || second.Content == first.Content {
-				t.Error("the known render is taken")
+				t.Error("the stored render was reused")
 			}
 			if data(t, second, "password") != data(t, first, "password") {
-				t.Error("the password is another one")
+				t.Error("the password was regenerated")
 			}
 		})
 	}
@@ -168,7 +168,7 @@ metadata: {name: {{ randAlpha 8 | lower | quote }}}
 `)
 	first := w.rendered(w.shop())
 	if again := w.rendered(w.shop(), first.Render); again.Known != 0 {
-		t.Error("the known render is not taken")
+		t.Error("the stored render was not reused")
 	}
 	moved := first.Render
 	moved.Input.Cluster = "another"

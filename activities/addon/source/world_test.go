@@ -32,10 +32,10 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// canary is in Secrets, and must be nowhere else.
+// canary is a secret value that must not appear in errors.
 const canary = "c4nary-in-a-coal-mine"
 
-// world is the real API server, and a repository of charts.
+// world holds a real API server and a chart repository.
 type world struct {
 	*source.Sources
 
@@ -43,13 +43,13 @@ type world struct {
 	admin   client.Client
 	cluster *cluster.Cluster
 	charts  *site
-	renders *counted
+	renders *countingRenderer
 }
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
 	config := localtest.ControlPlane(t)
-	w := &world{t: t, admin: localtest.Client(t, config), renders: &counted{Renderer: rendertest.InProcess{}}, charts: newSite(t)}
+	w := &world{t: t, admin: localtest.Client(t, config), renders: &countingRenderer{Renderer: rendertest.InProcess{}}, charts: newSite(t)}
 	var err error
 	w.cluster, err = cluster.Open(config, "")
 	w.must(err)
@@ -63,24 +63,24 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// counted counts renders.
-type counted struct {
+// countingRenderer counts renders.
+type countingRenderer struct {
 	source.Renderer
 
 	n int
 }
 
-func (c *counted) Chart(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, render.Digest, error) {
+func (c *countingRenderer) Chart(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, render.Digest, error) {
 	c.n++
 	return c.Renderer.Chart(ctx, archive, req)
 }
 
-// site is a repository of charts.
+// site is a chart repository.
 type site struct {
 	*httptest.Server
 
 	files map[string][]byte
-	// password is asked for if it is set; the user is robot.
+	// password, if set, is required for the user "robot".
 	password string
 }
 
@@ -102,7 +102,7 @@ func newSite(t *testing.T) *site {
 	return s
 }
 
-// serve has the chart shop of these templates in the repository, as its only version.
+// serve publishes the chart "shop" with these templates, as its only version.
 func (s *site) serve(t *testing.T, version string, templates ...string) {
 	t.Helper()
 	files := map[string]string{}
@@ -120,7 +120,7 @@ func (s *site) serveFiles(t *testing.T, version string, files map[string]string)
 	s.files["/index.yaml"] = fmt.Appendf(nil, "apiVersion: v1\nentries:\n  shop:\n  - name: shop\n    version: %s\n    digest: %x\n    urls: [shop.tgz]\n", version, sha256.Sum256(packed))
 }
 
-// shop is an add-on of the chart shop.
+// shop returns an add-on for the chart "shop".
 func (w *world) shop(edits ...func(*addons.AddonSpec)) *addons.Addon {
 	a := &addons.Addon{}
 	a.Name = "shop"
@@ -139,21 +139,21 @@ func (w *world) rendered(a *addons.Addon, known ...kept.Render) source.Rendered 
 	return r
 }
 
-// fails checks the words of an error, and that it gives nothing away.
+// fails checks that rendering a fails with an error that contains each of words and no secret.
 func (w *world) fails(a *addons.Addon, words ...string) {
 	w.t.Helper()
-	_ = w.told(a, words)
+	_ = w.renderError(a, words)
 }
 
-// failsForGood is fails of what no retry helps against.
-func (w *world) failsForGood(a *addons.Addon, words ...string) {
+// failsPermanently is like fails, and also requires fetch.ErrPermanent.
+func (w *world) failsPermanently(a *addons.Addon, words ...string) {
 	w.t.Helper()
-	if err := w.told(a, words); !errors.Is(err, fetch.ErrPermanent) {
+	if err := w.renderError(a, words); !errors.Is(err, fetch.ErrPermanent) {
 		w.t.Errorf("it is not permanent: %v", err)
 	}
 }
 
-func (w *world) told(a *addons.Addon, words []string) error {
+func (w *world) renderError(a *addons.Addon, words []string) error {
 	w.t.Helper()
 	_, err := w.Render(w.t.Context(), a)
 	if err == nil {
@@ -161,16 +161,16 @@ func (w *world) told(a *addons.Addon, words []string) error {
 	}
 	for _, word := range words {
 		if !strings.Contains(err.Error(), word) {
-			w.t.Errorf("the error does not say %q: %v", word, err)
+			w.t.Errorf("the error does not contain %q: %v", word, err)
 		}
 	}
 	if strings.Contains(err.Error(), canary) || len(err.Error()) > 4096 {
-		w.t.Errorf("the error tells the secret, or is too long: %v", err)
+		w.t.Errorf("the error contains the secret, or is too long: %v", err)
 	}
 	return err
 }
 
-// secret makes a Secret in the system namespace.
+// secret creates a Secret in the system namespace.
 func (w *world) secret(name, key, text string) {
 	w.t.Helper()
 	o := &corev1.Secret{StringData: map[string]string{key: text}}
@@ -186,8 +186,8 @@ func (w *world) configMap(name, key, text string) *corev1.ConfigMap {
 	return o
 }
 
-// make creates what text says, until the test ends.
-func (w *world) make(text string) *unstructured.Unstructured {
+// create creates the object in text, and deletes it when the test ends.
+func (w *world) create(text string) *unstructured.Unstructured {
 	w.t.Helper()
 	o := &unstructured.Unstructured{}
 	w.must(yaml.Unmarshal([]byte(text), o))
@@ -200,7 +200,7 @@ func (w *world) make(text string) *unstructured.Unstructured {
 	return o
 }
 
-// value is that of a field of an object of the set.
+// value returns a field of a rendered object.
 func value(t *testing.T, r source.Rendered, id string, path ...string) any {
 	t.Helper()
 	for _, o := range r.Set.Objects {

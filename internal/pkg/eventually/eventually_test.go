@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// failing is a test that keeps why it failed.
+// failing is a testing.TB that records its failure message.
 type failing struct {
 	testing.TB
 	why string
@@ -22,8 +22,8 @@ func (f *failing) Fatalf(format string, args ...any) {
 	runtime.Goexit()
 }
 
-// of returns why a test that waits fails.
-func of(wait func(testing.TB)) string {
+// failureOf runs wait, and returns its failure message or "".
+func failureOf(wait func(testing.TB)) string {
 	f, ended := &failing{}, make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -34,10 +34,10 @@ func of(wait func(testing.TB)) string {
 }
 
 func TestWhatComesToBeIsWaitedFor(t *testing.T) {
-	looks := 0
-	third := func() bool { looks++; return looks == 3 }
-	if why := of(func(tb testing.TB) { eventually.Until(tb, "the third look", third) }); why != "" || looks != 3 {
-		t.Errorf("it failed after %d looks: %q", looks, why)
+	polls := 0
+	third := func() bool { polls++; return polls == 3 }
+	if why := failureOf(func(tb testing.TB) { eventually.Until(tb, "the third poll", third) }); why != "" || polls != 3 {
+		t.Errorf("failed after %d polls: %q", polls, why)
 	}
 }
 
@@ -51,8 +51,8 @@ func TestWhatDoesNotComeToBeFailsTheTest(t *testing.T) {
 			eventually.Sees(tb, "peace", within, func() (bool, string) { return false, "war" })
 		},
 	} {
-		if why := of(wait); why != want {
-			t.Errorf("it fails with %q, want %q", why, want)
+		if why := failureOf(wait); why != want {
+			t.Errorf("got failure %q, want %q", why, want)
 		}
 	}
 }

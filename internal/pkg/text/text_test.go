@@ -14,8 +14,8 @@ func TestHead(t *testing.T) {
 		most int
 		want string
 	}{
-		"what fits":                 {"abc", 3, "abc"},
-		"what is too long":          {"abcd", 3, "abc (cut)"},
+		"short enough":              {"abc", 3, "abc"},
+		"too long":                  {"abcd", 3, "abc (cut)"},
 		"a character at the border": {"aäb", 2, "a (cut)"},
 		"nothing":                   {"", 0, ""},
 	} {
@@ -33,10 +33,10 @@ func TestMiddle(t *testing.T) {
 		most int
 		want string
 	}{
-		"what fits":                      {"abc", 3, "abc"},
-		"what is too long":               {"abcdefghijkl", 9, "ab … kl"},
-		"characters at both borders":     {"aäbbbbbbbbbäa", 9, "a … a"},
-		"less than the mark of a middle": {"abcdef", 4, "abcd"},
+		"short enough":                        {"abc", 3, "abc"},
+		"too long":                            {"abcdefghijkl", 9, "ab … kl"},
+		"characters at both borders":          {"aäbbbbbbbbbäa", 9, "a … a"},
+		"a limit below the length of the gap": {"abcdef", 4, "abcd"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := text.Middle(c.in, c.most); got != c.want {

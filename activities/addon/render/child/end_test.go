@@ -18,15 +18,15 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// asking is a render that waits for the answer to a question.
-type asking struct {
+// blockedRender is a render that is waiting for a lookup.
+type blockedRender struct {
 	asked, answer chan struct{}
 	failed        chan error
 }
 
-func startAsking(ctx context.Context, t *testing.T, r *child.Renderer) asking {
+func startBlockedRender(ctx context.Context, t *testing.T, r *child.Renderer) blockedRender {
 	t.Helper()
-	a := asking{asked: make(chan struct{}), answer: make(chan struct{}), failed: make(chan error, 1)}
+	a := blockedRender{asked: make(chan struct{}), answer: make(chan struct{}), failed: make(chan error, 1)}
 	var once sync.Once
 	req := request(t, func(req *render.Request) {
 		req.Lookup = func(ctx context.Context, _ render.Question) (map[string]any, error) {
@@ -48,7 +48,7 @@ func startAsking(ctx context.Context, t *testing.T, r *child.Renderer) asking {
 
 func TestAKilledChildCostsItsRenderOnly(t *testing.T) {
 	r := newRenderer(t, nil)
-	a := startAsking(t.Context(), t, r)
+	a := startBlockedRender(t.Context(), t, r)
 	<-a.asked
 	if err := syscall.Kill(onlyChild(t), syscall.SIGKILL); err != nil {
 		t.Fatal(err)
@@ -72,16 +72,16 @@ func TestAChildThatWasKilledIdleIsNotAsked(t *testing.T) {
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 			t.Fatal(err)
 		}
-		eventually.Until(t, "it is gone", func() bool { return len(children(t)) == 0 })
+		eventually.Until(t, "the child has exited", func() bool { return len(children(t)) == 0 })
 	}
 }
 
 func TestTheEndOfTheCallerEndsTheChild(t *testing.T) {
 	r := newRenderer(t, nil)
 	ctx, cancel := context.WithCancelCause(t.Context())
-	a := startAsking(ctx, t, r)
+	a := startBlockedRender(ctx, t, r)
 	<-a.asked
-	cause := errors.New("nobody wants it any more")
+	cause := errors.New("canceled by the test")
 	cancel(cause)
 	if err := <-a.failed; !errors.Is(err, cause) {
 		t.Errorf("got error %v, want the cause", err)
@@ -96,7 +96,7 @@ func TestServeEndsWithItsInputWhateverItRenders(t *testing.T) {
 	served := make(chan error, 1)
 	asks := make(chan []byte, 1)
 	go func() { served <- child.Serve(in, tap(asks)) }()
-	// A question that nobody answers is a render that does not end.
+	// The lookup is never answered, so the render never completes.
 	request := []byte(`{"request":{"release":"a","namespace":"b","kubeVersion":"v1.37.0","lookup":true}}`)
 	archive := chartOf(t, `{{ lookup "v1" "Node" "" "a" }}`)
 	for _, part := range [][]byte{lengths(len(request), len(archive)), request, archive} {
@@ -105,17 +105,17 @@ func TestServeEndsWithItsInputWhateverItRenders(t *testing.T) {
 		}
 	}
 	if got := <-asks; !bytes.Contains(got, []byte(`"Node"`)) {
-		t.Fatalf("it says %q, which is no question", got)
+		t.Fatalf("got %q, want a lookup", got)
 	}
 	if err := feed.Close(); err != nil {
 		t.Fatal(err)
 	}
 	if err := <-served; err != nil {
-		t.Errorf("it fails: %v", err)
+		t.Errorf("Serve: %v", err)
 	}
 }
 
-// tap passes on what is written.
+// tap sends each write to a channel.
 type tap chan []byte
 
 func (t tap) Write(b []byte) (int, error) {
@@ -131,15 +131,15 @@ func lengths(head, body int) []byte {
 
 func TestAProgramThatIsNoRendererIsAnError(t *testing.T) {
 	for name, command := range map[string][]string{
-		"one that is missing":   {"/no/such/program"},
-		"one that ends":         {"/bin/true"},
-		"one that says another": {"/bin/echo", "hello, this is no renderer at all"},
+		"missing":               {"/no/such/program"},
+		"exits at once":         {"/bin/true"},
+		"prints something else": {"/bin/echo", "hello, this is no renderer at all"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			before := openFiles(t)
 			r := newRenderer(t, func(r *child.Renderer) { r.Command = command })
 			if _, _, _, err := r.Chart(t.Context(), chartOf(t, configMap), request(t, nil)); err == nil {
-				t.Error("it renders")
+				t.Error("the render succeeded, want an error")
 			}
 			if after := openFiles(t); after != before {
 				t.Errorf("%d files are open, %d were before", after, before)
@@ -155,7 +155,7 @@ func TestSecretsAreOnlyInPipes(t *testing.T) {
 	r := newRenderer(t, func(r *child.Renderer) {
 		r.Command = append([]string{"/bin/sh", "-c", `exec 2>"$0"; exec "$@"`, log}, r.Command...)
 	})
-	// Helm logs the values that do not fit, with what they are.
+	// Helm logs values whose type conflicts with the default, including their content.
 	_, _, _, err := r.Chart(t.Context(), rendertest.Pack(t, "", map[string]string{
 		"c/Chart.yaml": "apiVersion: v2\nname: c\nversion: 1.0.0\n", "c/templates/a.yaml": configMap, "c/values.yaml": "db: {password: x}\n",
 	}), request(t, func(req *render.Request) {

@@ -28,8 +28,8 @@ func TestManyRendersTakeFewChildrenAndLeaveNothing(t *testing.T) {
 					t.Error(err)
 				}
 				pids := children(t)
-				if len(pids) > 4 { // two that render, and those that are being replaced
-					t.Errorf("children %v are there at once", pids)
+				if len(pids) > 4 { // two rendering, and two being replaced
+					t.Errorf("too many concurrent children: %v", pids)
 				}
 				mu.Lock()
 				for _, pid := range pids {
@@ -65,14 +65,14 @@ func TestAChildThatHasGrownIsReplaced(t *testing.T) {
 	if err := syscall.Kill(pid, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Until(t, "it is gone", func() bool { return len(children(t)) == 0 })
+	eventually.Until(t, "the child has exited", func() bool { return len(children(t)) == 0 })
 	render(took * 3 / 2)
 	if left := children(t); len(left) > 0 {
-		t.Errorf("children %v are kept, of at most %d bytes where such a one took %d", left, took*3/2, took)
+		t.Errorf("children %v were retained with a limit of %d bytes and a peak of %d", left, took*3/2, took)
 	}
 }
 
-// peak is the memory in bytes that a process has held at most.
+// peak returns a process's peak resident memory in bytes.
 func peak(t *testing.T, pid int) int64 {
 	t.Helper()
 	text, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/status")

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// rendered is all that comes of a render.
+// rendered holds every result of a render, for comparison.
 type rendered struct {
 	Set     string
 	Answers []render.Answer
@@ -40,8 +40,8 @@ func newRendered(t *testing.T, set manifest.Set, answers []render.Answer, digest
 	return rendered{Set: string(text), Answers: answers, Digest: digest}
 }
 
-// here renders in this process.
-func here(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, render.Digest, error) {
+// renderInProcess is the reference for Renderer.Chart.
+func renderInProcess(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, render.Digest, error) {
 	source, err := render.Archive(archive)
 	if err != nil {
 		return manifest.Set{}, nil, render.Digest{}, err
@@ -62,7 +62,7 @@ func TestRendersAsThisProcessDoes(t *testing.T) {
 	r := newRenderer(t, nil)
 	compare := func(t *testing.T, archive []byte, req render.Request) {
 		t.Helper()
-		set, answers, digest, err := here(t.Context(), archive, req)
+		set, answers, digest, err := renderInProcess(t.Context(), archive, req)
 		want := newRendered(t, set, answers, digest, err)
 		set, answers, digest, err = r.Chart(t.Context(), archive, req)
 		if diff := cmp.Diff(want, newRendered(t, set, answers, digest, err)); diff != "" {
@@ -87,7 +87,7 @@ func TestRendersAsThisProcessDoes(t *testing.T) {
 		}
 	}
 	t.Run("no archive", func(t *testing.T) { compare(t, []byte("no archive"), request(t, nil)) })
-	t.Run("a number that no float holds", func(t *testing.T) {
+	t.Run("a number too precise for a float", func(t *testing.T) {
 		values, err := render.Values([]byte("n: 123456789012345678901234567890\nm: 9007199254740993\nf: 1.0\nnone: null\nlist: [1, 1.5, [], {}]"))
 		if err != nil {
 			t.Fatal(err)
@@ -97,7 +97,7 @@ func TestRendersAsThisProcessDoes(t *testing.T) {
 	})
 }
 
-// charts are those of the tests of package render that end, and are the same each time.
+// charts returns the test charts of package render that terminate and are deterministic.
 func charts(t *testing.T) []string {
 	t.Helper()
 	dirs, err := os.ReadDir("../testdata/charts")
@@ -151,7 +151,7 @@ func TestTemplatesLookUpWhatTheCallerAnswers(t *testing.T) {
 	}
 	req := request(t, func(req *render.Request) { req.Lookup = lookup })
 	archive := testChart(t, "looks")
-	set, answers, digest, err := here(t.Context(), archive, req)
+	set, answers, digest, err := renderInProcess(t.Context(), archive, req)
 	want := newRendered(t, set, answers, digest, err)
 	if len(want.Answers) != 3 {
 		t.Fatalf("the chart looks up %v (error %s)", want.Answers, want.Error)
@@ -166,7 +166,7 @@ func TestAChartThatIsRenderedTwiceHasTheAnswersOfTheSecond(t *testing.T) {
 	r := newRenderer(t, nil)
 	node := func(n int64) map[string]any { return map[string]any{"kind": "Node", "n": n} }
 	asked := int64(0)
-	// The integer is compared with a float, so that all is rendered again with floats.
+	// Comparing the integer with a float forces a second render with floats.
 	archive := chartOf(t, `{{ $n := lookup "v1" "Node" "" "a" }}{{ if gt .Values.million 1.5 }}{{ end }}`+configMap)
 	_, answers, _, err := r.Chart(t.Context(), archive, request(t, func(req *render.Request) {
 		req.Values = map[string]any{"million": int64(1_000_000)}

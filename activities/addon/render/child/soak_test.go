@@ -23,7 +23,7 @@ func TestSoakAChartThatEndsItsRendererFailsAlone(t *testing.T) {
 	}{
 		"a template that calls tpl on itself": {
 			template: `{{ define "t" }}{{ tpl "{{ include \"t\" . }}" . }}{{ end }}{{ tpl .Values.self . }}`,
-			change:   func(r *child.Renderer) { r.MaxMemory = 4 << 30 }, // much, for the race detector
+			change:   func(r *child.Renderer) { r.MaxMemory = 4 << 30 }, // the race detector needs more memory
 			is:       child.ErrRecursion, says: "a template includes or calls itself without end",
 		},
 		"a template that loops": {
@@ -47,12 +47,12 @@ func TestSoakAChartThatEndsItsRendererFailsAlone(t *testing.T) {
 				t.Errorf("got error %v", err)
 			}
 			if err != nil && (strings.Contains(err.Error(), canary) || len(err.Error()) > 300) {
-				t.Errorf("the error tells what is the add-on's: %v", err)
+				t.Errorf("the error contains a secret or is too long: %v", err)
 			}
 			if took := time.Since(began); took > 30*time.Second {
 				t.Errorf("it took %s", took)
 			}
-			r.Timeout = 0 // the next one starts a child, which takes its time
+			r.Timeout = 0 // the next render has to start a child, which can be slow
 			if _, _, _, err := r.Chart(t.Context(), chartOf(t, configMap), request(t, nil)); err != nil {
 				t.Errorf("the next render: %v", err)
 			}

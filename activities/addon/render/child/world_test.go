@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// asChild makes the test program a child.
+// asChild is the argument that makes the test binary run as a child.
 const asChild = "render-child"
 
 func TestMain(m *testing.M) {
@@ -32,7 +32,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// newRenderer has this program for children, which are gone after the test.
+// newRenderer returns a Renderer that runs the test binary. It checks that no child outlives the test.
 func newRenderer(t *testing.T, change func(*child.Renderer)) *child.Renderer {
 	t.Helper()
 	r := &child.Renderer{Command: []string{os.Args[0], asChild}}
@@ -64,7 +64,7 @@ func children(t *testing.T) []int {
 	return pids
 }
 
-// onlyChild waits for the one child there is.
+// onlyChild waits until there is exactly one child, and returns its PID.
 func onlyChild(t *testing.T) int {
 	t.Helper()
 	var pids []int
@@ -75,7 +75,7 @@ func onlyChild(t *testing.T) int {
 	return pids[0]
 }
 
-// openFiles is how many files this process has open.
+// openFiles counts this process's open files.
 func openFiles(t *testing.T) int {
 	t.Helper()
 	files, err := os.ReadDir("/proc/self/fd")
@@ -85,7 +85,7 @@ func openFiles(t *testing.T) int {
 	return len(files)
 }
 
-// request for a release, as an add-on has it.
+// request returns a default request, modified by change if that is not nil.
 func request(t *testing.T, change func(*render.Request)) render.Request {
 	t.Helper()
 	caps, err := render.Offline("", nil)
@@ -99,10 +99,10 @@ func request(t *testing.T, change func(*render.Request)) render.Request {
 	return req
 }
 
-// hash is what tests tell contents apart by.
+// hash is an unkeyed Request.Hash.
 func hash(b []byte) string { return fmt.Sprintf("%x", sha256.Sum256(b)) }
 
-// chartOf is a packaged chart with one template.
+// chartOf packages a chart with one template.
 func chartOf(t *testing.T, template string) []byte {
 	t.Helper()
 	return rendertest.Pack(t, "", map[string]string{"c/Chart.yaml": "apiVersion: v2\nname: c\nversion: 1.0.0\n", "c/templates/a.yaml": template})
@@ -110,7 +110,7 @@ func chartOf(t *testing.T, template string) []byte {
 
 const configMap = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata: {a: b}\n"
 
-// testChart is a chart of the tests of package render, packaged.
+// testChart packages a test chart of package render.
 func testChart(t *testing.T, name string) []byte {
 	t.Helper()
 	files := map[string]string{}
