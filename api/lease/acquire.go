@@ -26,21 +26,21 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	}
 	switch {
 	case w.done:
-	case w.line == nil:
+	case w.queue == nil:
 		e.refuse(w, e.noMatchFor(w, now))
 	default:
 		e.await(ctx, w)
 	}
-	if err := e.unlockWhenKept(w.told); err != nil && !errors.Is(w.err, ErrStopped) {
+	if err := e.unlockAndAwait(w.barrier); err != nil && !errors.Is(w.err, ErrStopped) {
 		return Grant{}, err
 	}
 	if err := ctx.Err(); err != nil && w.err == nil {
-		return Grant{}, e.giveBack(w, err)
+		return Grant{}, e.undoCanceled(w, err)
 	}
 	return w.grant, w.err
 }
 
-// await lets others work until w is done, and refuses it when ctx ends before that.
+// await releases the lock until w is answered, and refuses w if ctx is done first. It returns with e locked.
 func (e *Engine) await(ctx context.Context, w *waiter) {
 	e.unlock()
 	select {
@@ -53,13 +53,13 @@ func (e *Engine) await(ctx context.Context, w *waiter) {
 	}
 }
 
-// try grants or refuses w, if that can be known now.
-func (e *Engine) try(w *waiter, now moment) {
+// try grants or refuses w if it can be decided now, and otherwise leaves w pending.
+func (e *Engine) try(w *waiter, now instant) {
 	req := w.req
 	c := e.client(req.Client)
 	w.client = c
 	if req.Key != "" {
-		g, err := e.repeated(c, req)
+		g, err := e.replay(c, req)
 		switch {
 		case err != nil:
 			e.refuse(w, err)
@@ -70,13 +70,13 @@ func (e *Engine) try(w *waiter, now moment) {
 			return
 		}
 	}
-	room, err := c.room(req.Quota, w.least)
+	remaining, err := c.remainingQuota(req.Quota, w.minCount)
 	if err != nil {
 		e.refuse(w, err)
 		return
 	}
-	w.count = min(w.count, room)
-	if err := e.afford(req.Target, w.least, now); err != nil {
+	w.count = min(w.count, remaining)
+	if err := e.checkBudget(req.Target, w.minCount, now); err != nil {
 		e.refuse(w, err)
 		return
 	}
@@ -93,7 +93,7 @@ func (e *Engine) try(w *waiter, now moment) {
 	}
 }
 
-func (e *Engine) trySession(w *waiter, c *client, now moment) {
+func (e *Engine) trySession(w *waiter, c *client, now instant) {
 	p, moved := e.sessionProxy(w.req)
 	w.bound, w.moved = p, moved
 	switch {
@@ -111,11 +111,11 @@ func (e *Engine) trySession(w *waiter, c *client, now moment) {
 }
 
 // grant leases proxies, each of which has capacity, and wakes w.
-func (e *Engine) grant(w *waiter, proxies []*proxy, now moment) {
+func (e *Engine) grant(w *waiter, proxies []*proxy, now instant) {
 	var records []*record
 	w.grant.Leases = make([]Lease, len(proxies))
 	for i, p := range proxies {
-		r := e.lend(p, w.req, now)
+		r := e.createLease(p, w.req, now)
 		w.moved = cmp.Or(e.bind(p, r), w.moved)
 		w.grant.Leases[i] = r.lease(r.ttl, r.grantedAt.Add(r.ttl))
 		if w.req.Key != "" {
@@ -128,8 +128,8 @@ func (e *Engine) grant(w *waiter, proxies []*proxy, now moment) {
 	e.finishWaiter(w)
 }
 
-// noMatchFor says why w cannot be granted.
-func (e *Engine) noMatchFor(w *waiter, now moment) *NoMatchError {
+// noMatchFor explains why w cannot be granted.
+func (e *Engine) noMatchFor(w *waiter, now instant) *NoMatchError {
 	if w.bound == nil {
 		return e.noMatch(w, now)
 	}

@@ -2,19 +2,19 @@ package lease
 
 import "slices"
 
-// tryBatch answers w if there is enough for it, which it returns, and takes nothing if there
-// is not.
-func (e *Engine) tryBatch(w *waiter, now moment) bool {
+// tryBatch answers w and returns true if enough slots are free. Otherwise it releases the slots of w and returns
+// false.
+func (e *Engine) tryBatch(w *waiter, now instant) bool {
 	e.fill(w)
-	if len(w.reserved) < w.least {
-		e.letGo(w)
+	if len(w.reserved) < w.minCount {
+		e.releaseSlots(w)
 		return false
 	}
 	e.grantReserved(w, now)
 	return true
 }
 
-// fill reserves free slots for w until it has all that it asks for.
+// fill reserves free slots for w, up to the requested count.
 func (e *Engine) fill(w *waiter) {
 	for len(w.reserved) < w.count {
 		p := e.pick(w)
@@ -27,27 +27,28 @@ func (e *Engine) fill(w *waiter) {
 
 func (e *Engine) reserve(w *waiter, p *proxy) {
 	w.reserved = append(w.reserved, p)
-	e.touch(p, func() {
+	e.updateProxy(p, func() {
 		p.reserved = append(p.reserved, w)
 		e.fleet.takeTurn(p)
 		p.exclusive = w.req.Exclusive
-		e.restForTrial(p, w.req.Target)
+		e.updateTrialBlock(p, w.req.Target)
 	})
 }
 
 func (e *Engine) unreserveOne(w *waiter, p *proxy) {
-	e.touch(p, func() {
+	e.updateProxy(p, func() {
 		i := slices.Index(p.reserved, w)
 		p.reserved = slices.Delete(p.reserved, i, i+1)
 		if w.req.Exclusive {
 			p.exclusive = false
 		}
-		e.restForTrial(p, w.req.Target)
+		e.updateTrialBlock(p, w.req.Target)
 	})
 }
 
-// letGo gives up what w has reserved, and returns it.
-func (e *Engine) letGo(w *waiter) []*proxy {
+// releaseSlots cancels the slot reservations of w and returns their proxies, which the caller must offer to
+// other waiters.
+func (e *Engine) releaseSlots(w *waiter) []*proxy {
 	free := w.reserved
 	w.reserved = nil
 	for _, p := range free {
@@ -56,12 +57,12 @@ func (e *Engine) letGo(w *waiter) []*proxy {
 	return free
 }
 
-// grantReserved lends what is reserved for w, as far as the budget goes.
-func (e *Engine) grantReserved(w *waiter, now moment) {
-	proxies := e.letGo(w)
+// grantReserved turns the reserved slots of w into leases, as far as the target's budget allows.
+func (e *Engine) grantReserved(w *waiter, now instant) {
+	proxies := e.releaseSlots(w)
 	n := len(proxies)
-	err := e.afford(w.req.Target, n, now)
-	for ; err != nil && n > w.least; err = e.afford(w.req.Target, n, now) {
+	err := e.checkBudget(w.req.Target, n, now)
+	for ; err != nil && n > w.minCount; err = e.checkBudget(w.req.Target, n, now) {
 		n--
 	}
 	if err != nil {
@@ -73,9 +74,9 @@ func (e *Engine) grantReserved(w *waiter, now moment) {
 	e.offerAll(proxies[n:], now)
 }
 
-// unreserve gives up what is reserved of p, which may not be lendable any more. Those who
-// lose it may find another one.
-func (e *Engine) unreserve(p *proxy, now moment) {
+// unreserve cancels all slot reservations on p, which may have become unavailable. The affected batches try to
+// reserve again.
+func (e *Engine) unreserve(p *proxy, now instant) {
 	for _, w := range slices.Clone(p.reserved) {
 		if w.done {
 			continue
@@ -89,16 +90,16 @@ func (e *Engine) unreserve(p *proxy, now moment) {
 	e.offer(p, now)
 }
 
-// passBy grants a batch that stands behind the reserving one of its line, if p makes enough
-// slots free that the other cannot have: it may be for a target that they rest for. It says
-// whether it has.
-func (e *Engine) passBy(p *proxy, now moment) bool {
-	for _, c := range slices.Clone(p.classes) { // looking may make classes, and drop others
-		if c.own || c.waiting.reserving == nil {
+// overtake answers a batch queued behind the reserving batch, if p gives it enough slots that the reserving
+// batch cannot use, for example because of a cooldown for that batch's target. It reports whether it answered
+// one.
+func (e *Engine) overtake(p *proxy, now instant) bool {
+	for _, c := range slices.Clone(p.classes) { // the loop may create and evict classes
+		if c.perTarget || c.waiting.reserving == nil {
 			continue
 		}
 		for _, a := range c.waiting.batches {
-			if w := e.passing(a, p); w != nil && e.tryBatch(w, now) {
+			if w := e.nextOvertaker(a, p); w != nil && e.tryBatch(w, now) {
 				return true
 			}
 		}
@@ -106,26 +107,26 @@ func (e *Engine) passBy(p *proxy, now moment) bool {
 	return false
 }
 
-// passing is the first of a lane that has enough slots, now that p has some; nil if none has.
-func (e *Engine) passing(a *lane, p *proxy) (next *waiter) {
+// nextOvertaker returns the oldest batch in a lane that fits p and has enough free slots, or nil.
+func (e *Engine) nextOvertaker(a *lane, p *proxy) (next *waiter) {
 	a.fronts.Scan(func(w *waiter) bool {
 		switch {
-		case w == w.class.waiting.reserving || p.rests(w.req.Target):
+		case w == w.class.waiting.reserving || p.coolingDown(w.req.Target):
 			return true
-		case w.fits(p) && e.hasRoom(w):
+		case w.fits(p) && e.hasCapacity(w):
 			next = w
 			return false
 		}
-		// Where none rests for a target, others have no more room.
+		// If this target has no cooldowns, no other target has more free slots.
 		return e.targets[w.req.Target] != nil
 	})
 	return next
 }
 
-// hasRoom says whether as many slots are free as w needs.
-func (e *Engine) hasRoom(w *waiter) bool {
-	c, n := w.class, w.least
-	if t := e.targets[w.req.Target]; t != nil && len(t.resting) > maxSkips {
+// hasCapacity reports whether enough slots are free for the minimum count of w.
+func (e *Engine) hasCapacity(w *waiter) bool {
+	c, n := w.class, w.minCount
+	if t := e.targets[w.req.Target]; t != nil && len(t.cooling) > maxSkips {
 		c = e.class(c.selector, true, t.name)
 	}
 	c.free.Scan(func(s slot) bool {
@@ -138,10 +139,10 @@ func (e *Engine) hasRoom(w *waiter) bool {
 	return n <= 0
 }
 
-// slotsOf is how many slots of p, which can be lent, w may have.
+// slotsOf returns how many slots w may take on p, which must be available.
 func (w *waiter) slotsOf(p *proxy) int {
 	switch c := p.cooldowns[w.req.Target]; {
-	case c != nil && c.resting, w.client.avoids(p):
+	case c != nil && c.blocking, w.client.avoids(p):
 		return 0
 	case w.req.Exclusive || c != nil && c.strikes > 0:
 		return 1
@@ -149,8 +150,8 @@ func (w *waiter) slotsOf(p *proxy) int {
 	return p.MaxLeases - p.load()
 }
 
-// reserveFor lets the next batch of a line keep slots, if none does.
-func (e *Engine) reserveFor(l *line, now moment) {
+// reserveFor lets the next batch in l start reserving slots, unless one already does.
+func (e *Engine) reserveFor(l *waitQueue, now instant) {
 	if l.reserving != nil || e.err != nil {
 		return
 	}
@@ -167,17 +168,17 @@ func (e *Engine) reserveFor(l *line, now moment) {
 	e.fillReserving(next, now)
 }
 
-func (e *Engine) fillReserving(w *waiter, now moment) {
+func (e *Engine) fillReserving(w *waiter, now instant) {
 	e.fill(w)
-	if len(w.reserved) >= w.least {
+	if len(w.reserved) >= w.minCount {
 		e.grantReserved(w, now)
 	}
 }
 
-// endReserving lets others have what w, which is done, has kept, and the next batch of
-// the line reserve.
-func (e *Engine) endReserving(w *waiter, now moment) {
-	free := e.letGo(w)
+// endReserving offers the slots of the finished batch w to other waiters, and lets the next batch in its queue
+// start reserving.
+func (e *Engine) endReserving(w *waiter, now instant) {
+	free := e.releaseSlots(w)
 	next := w.class != nil && w.class.waiting.reserving == w
 	if next {
 		w.class.waiting.reserving = nil
@@ -185,6 +186,6 @@ func (e *Engine) endReserving(w *waiter, now moment) {
 	e.offerAll(free, now)
 	if next {
 		e.reserveFor(w.class.waiting, now)
-		e.offerAll(free, now) // what the next one cannot have, others pass it by for
+		e.offerAll(free, now) // batches may overtake the next one for slots that it cannot use
 	}
 }

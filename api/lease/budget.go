@@ -7,34 +7,34 @@ import (
 
 const (
 	budgetWindow = time.Minute
-	// budgetSlots of a second each; one more, since the first is only in part within the
-	// window.
+	// budgetSlots is the number of one-second buckets. The oldest lies only partly within the window, hence the
+	// extra one.
 	budgetSlots = int(budgetWindow/time.Second) + 1
 )
 
-// budget counts the grants of the last minute.
+// budget counts a target's grants in a sliding window of one minute.
 type budget struct {
-	// perProxyPerMinute is infinite when it was not told yet.
+	// perProxyPerMinute is not journaled. After a load it is infinite until SetBudgets is called.
 	perProxyPerMinute float64
-	// slots by second, of which second is the latest.
+	// slots is a ring of grant counts per second, and second is the latest second in it.
 	slots  [budgetSlots]int
 	second int64
 	total  int
-	last   moment
+	last   instant
 }
 
-// SetBudgets makes budgets the only ones. A target that keeps one keeps what was spent.
+// SetBudgets replaces all budgets. A target that still has a budget retains its usage.
 func (e *Engine) SetBudgets(budgets []Budget) {
 	e.mu.Lock()
 	defer e.unlock()
 	if e.err != nil {
 		return
 	}
-	now := e.settle()
+	now := e.fireDueAlarms()
 	e.feed.reset()
-	kept := map[string]bool{}
+	listed := map[string]bool{}
 	for _, b := range budgets {
-		kept[b.Target] = true
+		listed[b.Target] = true
 		t := e.target(b.Target)
 		if t.budget == nil {
 			t.budget = &budget{second: int64(now / time.Second), last: never}
@@ -42,46 +42,46 @@ func (e *Engine) SetBudgets(budgets []Budget) {
 		t.budget.perProxyPerMinute = b.PerProxyPerMinute
 	}
 	for name, t := range e.targets {
-		if t.budget != nil && !kept[name] {
+		if t.budget != nil && !listed[name] {
 			t.budget = nil
-			e.change(Change{Kind: kindBudget, Key: name})
+			e.stage(Change{Kind: kindBudget, Key: name})
 			e.dropIfUnused(t)
 		}
 	}
 }
 
-// afford returns an error when n more grants of a target exceed its budget. What the
-// proxies that rest cannot take is nobody's: a ban must not push its load on the rest.
-// When all rest, there is nothing to lend, and that says more than a budget of nothing.
-func (e *Engine) afford(name string, n int, now moment) error {
+// checkBudget returns a *BudgetError if n more grants would exceed the target's budget. The budget shrinks with
+// each proxy in cooldown, so that a ban does not shift load to the others. With no usable proxy it returns nil,
+// because a NoMatchError is more informative than an empty budget.
+func (e *Engine) checkBudget(name string, n int, now instant) error {
 	t := e.targets[name]
 	if t == nil || t.budget == nil || e.usable(t) == 0 {
 		return nil
 	}
-	after := t.budget.after(n, float64(e.usable(t)), now)
+	after := t.budget.delay(n, float64(e.usable(t)), now)
 	if after <= 0 {
 		return nil
 	}
 	return &BudgetError{Target: name, RetryAfter: max(after, time.Second)}
 }
 
-// after is how long it takes until n more grants are within the budget of so many proxies.
-func (b *budget) after(n int, proxies float64, now moment) time.Duration {
-	b.turn(now)
+// delay returns the time until n more grants fit the budget of the given number of proxies.
+func (b *budget) delay(n int, proxies float64, now instant) time.Duration {
+	b.advance(now)
 	limit := b.perProxyPerMinute * proxies
 	switch {
 	case float64(b.total+n) <= limit:
 		return 0
 	case limit >= 1:
-		return b.roomAfter(b.total+n-int(limit), now)
-	case limit > 0 && n == 1: // less than one a minute
+		return b.timeToFree(b.total+n-int(limit), now)
+	case limit > 0 && n == 1: // less than one grant per minute
 		return time.Duration(min(float64(budgetWindow)/limit, -float64(never))) - (now - b.last)
 	}
 	return budgetWindow
 }
 
-// turn forgets what is older than the window.
-func (b *budget) turn(now moment) {
+// advance drops the buckets that have left the window.
+func (b *budget) advance(now instant) {
 	second := int64(now / time.Second)
 	for ; b.second < second; b.second++ {
 		if b.total == 0 {
@@ -94,8 +94,8 @@ func (b *budget) turn(now moment) {
 	}
 }
 
-// roomAfter is how long it takes until n grants have left the window.
-func (b *budget) roomAfter(n int, now moment) time.Duration {
+// timeToFree returns the time until n grants have left the window.
+func (b *budget) timeToFree(n int, now instant) time.Duration {
 	for age := int64(budgetSlots) - 1; age >= 0; age-- {
 		if second := b.second - age; second >= 0 {
 			n -= b.slots[second%int64(budgetSlots)]
@@ -107,29 +107,29 @@ func (b *budget) roomAfter(n int, now moment) time.Duration {
 	return budgetWindow
 }
 
-// spend counts a grant, and returns when the last one before it was.
-func (e *Engine) spend(name string, now moment) (before moment) {
+// spend counts a grant against the target's budget and returns the time of the previous grant.
+func (e *Engine) spend(name string, now instant) (before instant) {
 	t := e.targets[name]
 	if t == nil || t.budget == nil {
 		return never
 	}
 	b := t.budget
-	b.turn(now)
+	b.advance(now)
 	b.slots[b.second%int64(budgetSlots)]++
 	b.total++
 	before, b.last = b.last, now
-	e.change(b.change(name))
+	e.stage(b.change(name))
 	return before
 }
 
-// unspend is the reverse of spend.
-func (e *Engine) unspend(r *record, now moment) {
+// refund reverts spend.
+func (e *Engine) refund(r *record, now instant) {
 	t := e.targets[r.target]
 	if t == nil || t.budget == nil {
 		return
 	}
 	b := t.budget
-	b.turn(now)
+	b.advance(now)
 	second := int64(r.granted / time.Second)
 	if slot := &b.slots[second%int64(budgetSlots)]; b.second-second < int64(budgetSlots) && *slot > 0 {
 		*slot--
@@ -138,21 +138,21 @@ func (e *Engine) unspend(r *record, now moment) {
 	if b.last == r.granted {
 		b.last = r.before.spent
 	}
-	e.change(b.change(r.target))
+	e.stage(b.change(r.target))
 }
 
 func (b *budget) change(name string) Change {
-	v := appendNumber(appendNumber(newForm(), b.second), int64(b.last))
+	v := appendNumber(appendNumber(newValue(), b.second), int64(b.last))
 	for _, n := range b.slots {
 		v = appendNumber(v, int64(n))
 	}
 	return Change{Kind: kindBudget, Key: name, Value: v}
 }
 
-func readBudget(f *form) *budget {
-	b := &budget{perProxyPerMinute: math.Inf(1), second: int64(f.tally()), last: f.moment()}
+func readBudget(f *decoder) *budget {
+	b := &budget{perProxyPerMinute: math.Inf(1), second: int64(f.counter()), last: f.instant()}
 	for i := range b.slots {
-		b.slots[i] = f.tally()
+		b.slots[i] = f.counter()
 		b.total += b.slots[i]
 	}
 	return b

@@ -13,46 +13,47 @@ import (
 )
 
 const (
-	// maxClasses, that nobody waits in, and maxWaited, that somebody does, bound what each
-	// change of a proxy costs.
-	maxClasses = 256
-	maxWaited  = 1024
-	// maxSkips is how many resting proxies are passed over, and maxLooks how many counted,
-	// before their target gets a class of its own: that costs each change of a proxy something.
+	// Every change to a proxy updates its classes, so their number is limited: maxClasses without waiters and
+	// maxWaitedClasses with waiters.
+	maxClasses       = 256
+	maxWaitedClasses = 1024
+	// A target gets its own class once a pick skips maxSkips proxies in cooldown, or a count would scan more
+	// than maxScan. Creating it sooner would slow down changes to proxies.
 	maxSkips = 128
-	maxLooks = 2048
+	maxScan  = 2048
 )
 
-// class is the proxies that a selector matches, those first that are to be lent first.
-// Selecting takes the first one, so it does not matter how many there are.
+// class indexes the proxies that match a selector, in order of preference. Selection takes the first entry, so
+// it needs no scan of the fleet.
 type class struct {
 	key      string
 	selector map[string]string
-	// own: proxies that rest for target are left out of free.
-	own    bool
-	target string
-	used   uint64
+	// perTarget marks a class whose free index excludes the proxies in cooldown for target.
+	perTarget bool
+	target    string
+	used      uint64
 
-	members, unhealthy, draining, unusable, full, resting int
+	members, unhealthy, draining, unusable, full, cooling int
 	// suspended counts the members with a cooldown for AllTargets.
 	suspended int
-	// free has those that can be lent, but for their cooldowns.
+	// free holds the available proxies with spare capacity. Unless perTarget is set, they may still be in
+	// cooldown for a request's target.
 	free *btree.BTreeG[slot]
 	// byTurn and byName index the same proxies for StrategyRotate; nil until first used.
 	byTurn, byName *btree.BTreeG[slot]
-	// waiting requests of the selector; only a class without a target has any.
-	waiting *line
+	// waiting queues the requests with this selector. It is nil in a per-target class.
+	waiting *waitQueue
 }
 
-// slot is the place of a proxy in a class.
+// slot is a proxy's entry in the indexes of a class.
 type slot struct {
 	load    int
 	latency int64
 	proxy   *proxy
 }
 
-// first orders slots by what is lent first: fewest leases, then latency, then name.
-func first(a, b slot) bool {
+// preferred is the default selection order: lowest load, then lowest latency, then name.
+func preferred(a, b slot) bool {
 	if a.load != b.load {
 		return a.load < b.load
 	}
@@ -64,7 +65,7 @@ func first(a, b slot) bool {
 
 func slotOf(p *proxy) slot { return slot{p.load(), p.LatencyMillis, p} }
 
-// tally counts p as what it is now, or takes it out of that count.
+// tally adds p (n = 1) to, or removes it (n = -1) from, the counter or index for its current state.
 func (c *class) tally(p *proxy, n int) {
 	c.members += n
 	switch {
@@ -74,12 +75,12 @@ func (c *class) tally(p *proxy, n int) {
 		c.draining += n
 	case p.aside.index > 0:
 		c.unusable += n
-	case p.rests(AllTargets):
+	case p.coolingDown(AllTargets):
 		c.suspended += n
 	case p.full():
 		c.full += n
-	case c.own && p.rests(c.target):
-		c.resting += n
+	case c.perTarget && p.coolingDown(c.target):
+		c.cooling += n
 	default:
 		c.setFree(slotOf(p), n > 0)
 	}
@@ -98,10 +99,10 @@ func (c *class) setFree(s slot, free bool) {
 	}
 }
 
-// appendSelector is the same for equal selectors.
+// appendSelector appends a canonical encoding of selector to key.
 func appendSelector(key []byte, selector map[string]string) []byte {
-	var few [8]string // most have no more, and need no memory for this
-	names := few[:0]
+	var inline [8]string // avoids an allocation for most selectors
+	names := inline[:0]
 	for k := range selector {
 		names = append(names, k)
 	}
@@ -112,26 +113,26 @@ func appendSelector(key []byte, selector map[string]string) []byte {
 	return key
 }
 
-// class returns the one of a selector; for own, the one that leaves out what rests for
-// target.
-func (e *Engine) class(selector map[string]string, own bool, target string) *class {
+// class finds or creates the class of a selector. With perTarget, the class excludes the proxies in cooldown
+// for target.
+func (e *Engine) class(selector map[string]string, perTarget bool, target string) *class {
 	var short [128]byte
-	key := appendSelector(appendText(appendFlag(short[:0], own), target), selector)
+	key := appendSelector(appendText(appendFlag(short[:0], perTarget), target), selector)
 	f := &e.fleet
 	f.uses++
 	if c, ok := f.classes[string(key)]; ok {
 		c.used = f.uses
 		return c
 	}
-	for n := 0; n < 2 && len(f.classes)-f.waited >= maxClasses; n++ { // two for one: many may be left at once
-		f.dropOne()
+	for n := 0; n < 2 && len(f.classes)-f.waitedClasses >= maxClasses; n++ { // evict up to two, since many classes can lose their waiters at once
+		f.evictClass()
 	}
 	c := &class{
-		key: string(key), selector: maps.Clone(selector), own: own, target: target, used: f.uses,
-		free: btree.NewBTreeGOptions(first, btree.Options{NoLocks: true}),
+		key: string(key), selector: maps.Clone(selector), perTarget: perTarget, target: target, used: f.uses,
+		free: btree.NewBTreeGOptions(preferred, btree.Options{NoLocks: true}),
 	}
-	if !own {
-		c.waiting = &line{}
+	if !perTarget {
+		c.waiting = &waitQueue{}
 	}
 	f.classes[c.key] = c
 	for p := range f.matching(c.selector) {
@@ -145,8 +146,8 @@ func (e *Engine) class(selector map[string]string, own bool, target string) *cla
 func (f *fleet) matching(selector map[string]string) func(yield func(*proxy) bool) {
 	return func(yield func(*proxy) bool) {
 		candidates := maps.Values(f.proxies)
-		if few, ok := f.rarest(selector); ok {
-			candidates = maps.Keys(few)
+		if rarest, ok := f.rarest(selector); ok {
+			candidates = maps.Keys(rarest)
 		}
 		for p := range candidates {
 			if p.matches(selector) && !yield(p) {
@@ -158,21 +159,21 @@ func (f *fleet) matching(selector map[string]string) func(yield func(*proxy) boo
 
 // rarest returns the proxies that have the selector's least common attribute. It fails if the
 // index covers no entry of the selector.
-func (f *fleet) rarest(s map[string]string) (few map[*proxy]struct{}, ok bool) {
+func (f *fleet) rarest(s map[string]string) (proxies map[*proxy]struct{}, ok bool) {
 	for k, v := range s {
 		have := f.byAttribute[attribute{k, v}]
-		if selector.Exact(k) && f.placeholders[k] == 0 && (!ok || len(have) < len(few)) {
-			few, ok = have, true
+		if selector.Exact(k) && f.placeholders[k] == 0 && (!ok || len(have) < len(proxies)) {
+			proxies, ok = have, true
 		}
 	}
-	return few, ok
+	return proxies, ok
 }
 
-// dropOne forgets the class that was not used for longest, of those that nobody waits in.
-func (f *fleet) dropOne() {
+// evictClass removes the least recently used class without waiters.
+func (f *fleet) evictClass() {
 	var oldest *class
 	for _, c := range f.classes {
-		if (c.own || c.waiting.empty()) && (oldest == nil || c.used < oldest.used) {
+		if (c.perTarget || c.waiting.empty()) && (oldest == nil || c.used < oldest.used) {
 			oldest = c
 		}
 	}
@@ -185,21 +186,21 @@ func (f *fleet) dropOne() {
 }
 
 // noMatch explains why pick found nothing for w.
-func (e *Engine) noMatch(w *waiter, now moment) *NoMatchError {
+func (e *Engine) noMatch(w *waiter, now instant) *NoMatchError {
 	c := w.class
-	resting := e.restingIn(c, w.req.Target)
+	cooling := e.coolingIn(c, w.req.Target)
 	sidelined, next := w.sidelined(now)
 	none := &NoMatchError{
 		Considered: c.members, Unhealthy: c.unhealthy, Draining: c.draining, Unusable: c.unusable,
-		InCooldown: resting + sidelined + c.suspended,
+		InCooldown: cooling + sidelined + c.suspended,
 		// The remaining free proxies have too few slots for an exclusive or batch request.
-		AtCapacity: c.full + c.free.Len() - resting - sidelined,
+		AtCapacity: c.full + c.free.Len() - cooling - sidelined,
 	}
 	var ends []time.Duration
 	if sidelined > 0 {
 		ends = append(ends, next)
 	}
-	if resting > 0 {
+	if cooling > 0 {
 		ends = append(ends, e.target(w.req.Target).firstEnd(c, now))
 	}
 	if c.suspended > 0 {
@@ -209,17 +210,17 @@ func (e *Engine) noMatch(w *waiter, now moment) *NoMatchError {
 	return none
 }
 
-// restingIn counts the proxies of c that could be lent, but for their rest.
-func (e *Engine) restingIn(c *class, target string) int {
+// coolingIn counts the proxies of c that would be free without their cooldown for target.
+func (e *Engine) coolingIn(c *class, target string) int {
 	t := e.targets[target]
 	switch {
 	case t == nil:
 		return 0
-	case len(t.resting) > maxLooks:
-		return e.class(c.selector, true, target).resting
+	case len(t.cooling) > maxScan:
+		return e.class(c.selector, true, target).cooling
 	}
 	n := 0
-	for p := range t.resting {
+	for p := range t.cooling {
 		if !p.full() && p.matches(c.selector) {
 			n++
 		}
@@ -228,8 +229,8 @@ func (e *Engine) restingIn(c *class, target string) int {
 }
 
 const (
-	// retryFree is when a slot may have been given back, retryUsable when a proxy may have
-	// come back.
+	// retryFree is the suggested retry delay when proxies are at capacity, and retryUsable when they are
+	// unavailable.
 	retryFree   = time.Second
 	retryUsable = 5 * time.Second
 )

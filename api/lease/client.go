@@ -7,32 +7,30 @@ import (
 )
 
 const (
-	// maxKept, maxSessions and maxEnded are what is remembered for one client: leases by their
-	// keys, sessions, and leases that ended.
-	maxKept     = 100_000
-	maxSessions = 100_000
-	maxEnded    = 100_000
-	// keyKept is how long a key outlives its leases.
-	keyKept = 10 * time.Minute
-	// recentHalf is when a grant counts half as recent.
-	recentHalf = 30 * time.Second
+	// Per-client limits on the leases stored under idempotency keys, on sessions, and on ended leases.
+	maxKeyedLeases = 100_000
+	maxSessions    = 100_000
+	maxEnded       = 100_000
+	// keyRetention is how long an idempotency key outlives its leases.
+	keyRetention = 10 * time.Minute
+	// grantHalfLife is the half-life of a grant's weight in client.grantScore.
+	grantHalfLife = 30 * time.Second
 )
 
-// client is who leases, by the name of its token.
+// client is the state of one requester, identified by the name of its token.
 type client struct {
-	// active leases, and those that its waiting requests ask for.
+	// active counts the client's active leases, and claimed those that its waiting requests ask for.
 	active, claimed int
 	waiting         int
 	sessions        int
-	keys            map[string]*keyed
-	// kept counts the leases that its keys remember, or will.
-	kept int
-	// ended are its leases that can still be reported on, the first one to be forgotten in
-	// front.
+	keys            map[string]*keyedGrant
+	// keyedLeases counts the leases stored under its idempotency keys, including those still waited for.
+	keyedLeases int
+	// ended lists its ended leases that still accept reports, oldest first.
 	ended list.List
-	// heat is the logarithm of its recent grants, each of which counts half as much after
-	// recentHalf, as of when the engine began: so it only changes with a grant.
-	heat float64
+	// grantScore is log2 of the client's exponentially decaying grant count, used for fair queuing. It is
+	// normalized to engine time 0, so scores stay comparable and change only on a grant.
+	grantScore float64
 	// sidelined holds the proxies that the client recently reported as unreachable.
 	sidelined map[*proxy]*sideline
 }
@@ -40,55 +38,55 @@ type client struct {
 func (e *Engine) client(name string) *client {
 	c := e.clients[name]
 	if c == nil {
-		c = &client{keys: map[string]*keyed{}, heat: math.Inf(-1), sidelined: map[*proxy]*sideline{}}
+		c = &client{keys: map[string]*keyedGrant{}, grantScore: math.Inf(-1), sidelined: map[*proxy]*sideline{}}
 		e.clients[name] = c
 	}
 	return c
 }
 
-func (c *client) granted(now moment) {
-	halves := float64(now) / float64(recentHalf)
-	c.heat = halves + math.Log2(1+math.Exp2(c.heat-halves))
+func (c *client) countGrant(now instant) {
+	halfLives := float64(now) / float64(grantHalfLife)
+	c.grantScore = halfLives + math.Log2(1+math.Exp2(c.grantScore-halfLives))
 }
 
-// ungranted is the reverse of granted.
-func (c *client) ungranted(at moment) {
-	halves := float64(at) / float64(recentHalf)
-	c.heat += math.Log2(max(0, 1-math.Exp2(halves-c.heat)))
+// uncountGrant reverts countGrant.
+func (c *client) uncountGrant(at instant) {
+	halfLives := float64(at) / float64(grantHalfLife)
+	c.grantScore += math.Log2(max(0, 1-math.Exp2(halfLives-c.grantScore)))
 }
 
-// room is how many more leases the quota allows, and an error when that is less than n.
-func (c *client) room(q Quota, n int) (int, error) {
+// remainingQuota returns how many more leases q allows, or a *QuotaError if that is fewer than n.
+func (c *client) remainingQuota(q Quota, n int) (int, error) {
 	if q.Leases <= 0 {
 		return math.MaxInt, nil
 	}
-	room := q.Leases - c.active - c.claimed
-	if room < n {
+	remaining := q.Leases - c.active - c.claimed
+	if remaining < n {
 		return 0, &QuotaError{What: "leases", Limit: q.Leases}
 	}
-	return room, nil
+	return remaining, nil
 }
 
-// keyed is what a request with a key got.
-type keyed struct {
+// keyedGrant is the stored result of a request with an idempotency key.
+type keyedGrant struct {
 	client, key string
 	fingerprint string
-	// waiting leases, when it has not been granted yet.
+	// waiting is the number of leases requested while the request is queued, and 0 once it is granted.
 	waiting int
-	// told: a request that repeats it got the same.
-	told    bool
-	records []*record
-	moved   string
+	// replayed is set once a retry has received this result, which then cannot be undone.
+	replayed bool
+	records  []*record
+	moved    string
 	// forgetAt is set when its last lease has ended.
-	forgetAt moment
+	forgetAt instant
 	alarm    alarm
 }
 
-// repeated is what an earlier request with the key of req got, nil if there was none.
-func (e *Engine) repeated(c *client, req *Request) (*Grant, error) {
+// replay returns the grant of an earlier request with the same idempotency key, or nil if there was none.
+func (e *Engine) replay(c *client, req *Request) (*Grant, error) {
 	k := c.keys[req.Key]
 	switch {
-	case k == nil && c.kept+max(req.Count, 1) > maxKept:
+	case k == nil && c.keyedLeases+max(req.Count, 1) > maxKeyedLeases:
 		return nil, ErrTooManyKeys
 	case k == nil:
 		return nil, nil
@@ -97,27 +95,27 @@ func (e *Engine) repeated(c *client, req *Request) (*Grant, error) {
 	case k.waiting > 0:
 		return nil, ErrKeyInUse
 	}
-	k.told = true
+	k.replayed = true
 	g := &Grant{Moved: k.moved, Repeated: true}
 	for _, r := range k.records {
-		g.Leases = append(g.Leases, e.tell(r))
+		g.Leases = append(g.Leases, e.leaseView(r))
 	}
 	return g, nil
 }
 
-// remember keeps what a request with a key got.
+// remember stores the result of a request under its idempotency key, if it has one.
 func (e *Engine) remember(req *Request, records []*record, moved string) {
 	if req.Key == "" {
 		return
 	}
-	k := &keyed{client: req.Client, key: req.Key, fingerprint: req.Fingerprint, records: records, moved: moved}
-	k.alarm.rings = k
+	k := &keyedGrant{client: req.Client, key: req.Key, fingerprint: req.Fingerprint, records: records, moved: moved}
+	k.alarm.handler = k
 	e.client(req.Client).addKey(k)
-	e.change(k.change())
+	e.stage(k.change())
 }
 
-// keyLeaseOver lets the key of r go a while after the last of its leases.
-func (e *Engine) keyLeaseOver(r *record, now moment) {
+// keyLeaseEnded schedules the expiry of r's idempotency key if r was the key's last active lease.
+func (e *Engine) keyLeaseEnded(r *record, now instant) {
 	k := e.client(r.client).keys[r.key]
 	if r.key == "" || k == nil {
 		return
@@ -127,35 +125,35 @@ func (e *Engine) keyLeaseOver(r *record, now moment) {
 			return
 		}
 	}
-	k.forgetAt = now + keyKept
-	e.set(&k.alarm, k.forgetAt)
-	e.change(k.change())
+	k.forgetAt = now + keyRetention
+	e.schedule(&k.alarm, k.forgetAt)
+	e.stage(k.change())
 }
 
-func (k *keyed) ring(e *Engine, _ moment) { e.forgetKey(k) }
+func (k *keyedGrant) fire(e *Engine, _ instant) { e.forgetKey(k) }
 
-func (e *Engine) forgetKey(k *keyed) {
-	e.unset(&k.alarm)
+func (e *Engine) forgetKey(k *keyedGrant) {
+	e.unschedule(&k.alarm)
 	e.client(k.client).dropKey(k)
-	e.change(Change{Kind: kindKey, Key: keyOf(k.client, k.key)})
+	e.stage(Change{Kind: kindKey, Key: keyOf(k.client, k.key)})
 }
 
-// addKey keeps what k says in place of what was known of its key.
-func (c *client) addKey(k *keyed) {
+// addKey stores k, replacing any entry with the same key.
+func (c *client) addKey(k *keyedGrant) {
 	if former := c.keys[k.key]; former != nil {
 		c.dropKey(former)
 	}
 	c.keys[k.key] = k
-	c.kept += len(k.records) + k.waiting
+	c.keyedLeases += len(k.records) + k.waiting
 }
 
-func (c *client) dropKey(k *keyed) {
+func (c *client) dropKey(k *keyedGrant) {
 	delete(c.keys, k.key)
-	c.kept -= len(k.records) + k.waiting
+	c.keyedLeases -= len(k.records) + k.waiting
 }
 
-func (k *keyed) change() Change {
-	b := appendText(appendText(newForm(), k.client), k.key)
+func (k *keyedGrant) change() Change {
+	b := appendText(appendText(newValue(), k.client), k.key)
 	b = appendText(appendText(b, k.fingerprint), k.moved)
 	b = appendNumber(appendNumber(b, int64(k.forgetAt)), int64(len(k.records)))
 	for _, r := range k.records {
@@ -164,9 +162,9 @@ func (k *keyed) change() Change {
 	return Change{Kind: kindKey, Key: keyOf(k.client, k.key), Value: b}
 }
 
-func readKeyed(f *form) *keyed {
-	k := &keyed{client: f.text(), key: f.text(), fingerprint: f.text(), moved: f.text(), forgetAt: f.moment()}
-	k.alarm.rings = k
+func readKeyedGrant(f *decoder) *keyedGrant {
+	k := &keyedGrant{client: f.text(), key: f.text(), fingerprint: f.text(), moved: f.text(), forgetAt: f.instant()}
+	k.alarm.handler = k
 	for range f.count() {
 		id := f.text()
 		k.records = append(k.records, readRecord(id, f))

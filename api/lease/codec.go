@@ -8,8 +8,8 @@ import (
 	"strconv"
 )
 
-// Kinds of changes. A value begins with the version of its form, so that a later form can
-// tell.
+// Kinds of journal records. Except for kindTime, each value starts with formatVersion, so that the format can
+// evolve.
 const (
 	kindTime     Kind = 't'
 	kindLease    Kind = 'l'
@@ -20,12 +20,12 @@ const (
 	kindBudget   Kind = 'g'
 )
 
-const formVersion = 1
+const formatVersion = 1
 
-// keyOf is the Key of what is a client's own. No two are the same, whatever they contain.
+// keyOf returns the journal key for a name scoped to a client. The length prefix prevents collisions.
 func keyOf(client, name string) string { return strconv.Itoa(len(client)) + " " + client + " " + name }
 
-var errShort = errors.New("truncated record")
+var errTruncated = errors.New("truncated record")
 
 func appendText(b []byte, s string) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(s))), s...)
@@ -48,51 +48,51 @@ func appendTexts(b []byte, texts []string) []byte {
 	return b
 }
 
-// form reads what the functions above have written. The first error stays.
-type form struct {
-	left []byte
-	err  error
-	// lent are the proxies that were read already.
-	lent map[string]*lent
+// decoder reads the values that the append functions encode. Its first error is sticky.
+type decoder struct {
+	buf []byte
+	err error
+	// snapshots interns the decoded proxy snapshots by their encoding.
+	snapshots map[string]*proxySnapshot
 }
 
-func readForm(value []byte, known map[string]*lent) *form {
-	f := &form{left: value, lent: known}
-	if v := f.number(); f.err == nil && v != formVersion {
-		f.err = fmt.Errorf("record format is %d, expected %d; it may have been written by a newer version", v, formVersion)
+func newDecoder(value []byte, known map[string]*proxySnapshot) *decoder {
+	f := &decoder{buf: value, snapshots: known}
+	if v := f.number(); f.err == nil && v != formatVersion {
+		f.err = fmt.Errorf("record format is %d, expected %d; it may have been written by a newer version", v, formatVersion)
 	}
 	return f
 }
 
-func newForm() []byte { return appendNumber(make([]byte, 0, 192), formVersion) }
+func newValue() []byte { return appendNumber(make([]byte, 0, 192), formatVersion) }
 
-func (f *form) text() string { return string(f.bytes()) }
+func (f *decoder) text() string { return string(f.bytes()) }
 
-func (f *form) bytes() []byte {
-	n, size := binary.Uvarint(f.left)
-	if f.err != nil || size <= 0 || n > uint64(len(f.left)) || size+int(n) > len(f.left) { // #nosec G115 -- lengths
+func (f *decoder) bytes() []byte {
+	n, size := binary.Uvarint(f.buf)
+	if f.err != nil || size <= 0 || n > uint64(len(f.buf)) || size+int(n) > len(f.buf) { // #nosec G115 -- lengths
 		f.fail()
 		return nil
 	}
-	end := size + int(n) // #nosec G115 -- it is within the length
-	b := f.left[size:end]
-	f.left = f.left[end:]
+	end := size + int(n) // #nosec G115 -- bounded by the length
+	b := f.buf[size:end]
+	f.buf = f.buf[end:]
 	return b
 }
 
-func (f *form) number() int64 {
-	n, size := binary.Varint(f.left)
+func (f *decoder) number() int64 {
+	n, size := binary.Varint(f.buf)
 	if f.err != nil || size <= 0 {
 		f.fail()
 		return 0
 	}
-	f.left = f.left[size:]
+	f.buf = f.buf[size:]
 	return n
 }
 
-// moment reads a time that can be reckoned with.
-func (f *form) moment() moment {
-	m := moment(f.number())
+// instant reads an engine time, and rejects values that could overflow in arithmetic.
+func (f *decoder) instant() instant {
+	m := instant(f.number())
 	if m < never || m > -never {
 		f.fail()
 		return 0
@@ -100,8 +100,8 @@ func (f *form) moment() moment {
 	return m
 }
 
-// tally reads a number of things that were counted.
-func (f *form) tally() int {
+// counter reads a non-negative number that fits an int32.
+func (f *decoder) counter() int {
 	n := f.number()
 	if n < 0 || n > math.MaxInt32 {
 		f.fail()
@@ -110,27 +110,27 @@ func (f *form) tally() int {
 	return int(n)
 }
 
-func (f *form) flag() bool {
-	if f.err != nil || len(f.left) == 0 {
+func (f *decoder) flag() bool {
+	if f.err != nil || len(f.buf) == 0 {
 		f.fail()
 		return false
 	}
-	set := f.left[0] == 1
-	f.left = f.left[1:]
+	set := f.buf[0] == 1
+	f.buf = f.buf[1:]
 	return set
 }
 
-// count reads how many things follow, each of one byte at least.
-func (f *form) count() int {
+// count reads the length of a list whose elements take at least one byte each.
+func (f *decoder) count() int {
 	n := f.number()
-	if n < 0 || n > int64(len(f.left)) {
+	if n < 0 || n > int64(len(f.buf)) {
 		f.fail()
 		return 0
 	}
 	return int(n)
 }
 
-func (f *form) texts() []string {
+func (f *decoder) texts() []string {
 	var texts []string
 	for range f.count() {
 		texts = append(texts, f.text())
@@ -138,17 +138,17 @@ func (f *form) texts() []string {
 	return texts
 }
 
-func (f *form) fail() {
+func (f *decoder) fail() {
 	if f.err == nil {
-		f.err = errShort
+		f.err = errTruncated
 	}
-	f.left = nil
+	f.buf = nil
 }
 
-// end returns the first error, or one for what nobody has read.
-func (f *form) end() error {
-	if f.err == nil && len(f.left) > 0 {
-		return fmt.Errorf("record has %d trailing bytes", len(f.left))
+// end returns the first error, or an error if unread bytes remain.
+func (f *decoder) end() error {
+	if f.err == nil && len(f.buf) > 0 {
+		return fmt.Errorf("record has %d trailing bytes", len(f.buf))
 	}
 	return f.err
 }

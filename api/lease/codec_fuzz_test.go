@@ -27,9 +27,9 @@ func (s scrap) Close() error                           { return nil }
 // samples has a change of each kind.
 func samples() []Change {
 	p := newProxy(Candidate{Key: "crawl/a", UID: "uid-a", Host: "10.0.0.1", Port: 3128, Scheme: "http", Attributes: map[string]string{"region": "eu"}})
-	p.bans = []moment{time.Second, time.Minute}
+	p.bans = []instant{time.Second, time.Minute}
 	r := &record{
-		id: "l", client: "c", target: "shop", session: "s", key: "k", trial: true, proxy: p.asLent(), ttl: time.Minute,
+		id: "l", client: "c", target: "shop", session: "s", key: "k", trial: true, proxy: p.currentSnapshot(), ttl: time.Minute,
 		granted: 1, expires: time.Minute, reported: []string{"api"}, alarm: alarm{at: time.Minute},
 	}
 	over := *r
@@ -37,9 +37,9 @@ func samples() []Change {
 	b := &budget{second: 3, last: 3 * time.Second}
 	return []Change{
 		r.change(), over.change(), p.bansChange(),
-		(&session{id: sessionID{"c", "s"}, of: p.asLent()}).change(),
+		(&session{id: sessionID{"c", "s"}, proxy: p.currentSnapshot()}).change(),
 		(&cooldown{proxy: p, target: "shop", result: ResultBanned, until: time.Hour, strikes: 2, trial: "l"}).change(),
-		(&keyed{client: "c", key: "k", fingerprint: "f", records: []*record{r}}).change(),
+		(&keyedGrant{client: "c", key: "k", fingerprint: "f", records: []*record{r}}).change(),
 		b.change("shop"),
 		{Kind: kindTime, Value: make([]byte, 8)},
 	}

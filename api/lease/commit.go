@@ -10,76 +10,77 @@ import (
 )
 
 const (
-	// crowd is how many changes of a group tell that many ask at the same time.
-	crowd = 32
-	// full is how many changes of a crowd share a group: while the disk is written, a processor
-	// is kept from those who ask. It is written sooner when nobody has joined for patience times
-	// as long as that takes, and after maxGather.
-	full      = 96
-	patience  = 2
-	maxGather = 5 * time.Millisecond
+	// busyGroupSize is the group size that indicates heavy concurrent load.
+	busyGroupSize = 32
+	// fullGroupSize is the group size to wait for under heavy load, because each write takes CPU time from
+	// requests. A group is written earlier if no change joins it for gatherFactor times the duration of the
+	// last commit, or after maxGather.
+	fullGroupSize = 96
+	gatherFactor  = 2
+	maxGather     = 5 * time.Millisecond
 )
 
-// group is changes that are kept together. Requests that come while one is written share
-// the next.
-type group struct {
+// commitGroup is a set of changes that are committed atomically. Operations that arrive while one group is
+// being written share the next.
+type commitGroup struct {
 	changes []Change
-	// few are the first changes; most groups of a quiet engine have no more.
-	few [4]Change
-	// filled is closed when there are full changes.
+	// inline backs changes at first, which saves an allocation for most groups under light load.
+	inline [4]Change
+	// filled is closed when the group reaches fullGroupSize.
 	filled chan struct{}
-	// under way until err is known.
-	under sync.WaitGroup
-	err   error
+	// done is released when the commit has finished and err is set.
+	done sync.WaitGroup
+	err  error
 }
 
-func newGroup() *group {
-	g := &group{filled: make(chan struct{})}
-	g.changes = g.few[:0]
-	g.under.Add(1)
+func newGroup() *commitGroup {
+	g := &commitGroup{filled: make(chan struct{})}
+	g.changes = g.inline[:0]
+	g.done.Add(1)
 	return g
 }
 
-// change has c kept with the group that is open.
-func (e *Engine) change(c Change) {
+// stage adds c to the open group.
+func (e *Engine) stage(c Change) {
 	g := e.open
-	if g.changes = append(g.changes, c); len(g.changes) == full {
+	if g.changes = append(g.changes, c); len(g.changes) == fullGroupSize {
 		close(g.filled)
 	}
 }
 
-// unlock lets the next operation in, and has what is open kept soon.
+// unlock unlocks e and signals commitGroups if changes are staged. While a commit is in progress, its writer
+// sends the signal when it unlocks.
 func (e *Engine) unlock() {
 	if len(e.open.changes) > 0 && e.committing == nil {
 		select {
-		case e.dirty <- struct{}{}:
-		default: // it is known already
+		case e.commitSignal <- struct{}{}:
+		default: // already signaled
 		}
 	}
 	e.mu.Unlock()
 }
 
-// unlockWhenKept unlocks e and returns when g is kept. If nobody writes and few ask, the
-// caller does so at once: to have another goroutine do it takes longer than most journals do.
-func (e *Engine) unlockWhenKept(g *group) error {
-	if g == e.open && e.committing == nil && e.pause == 0 {
+// unlockAndAwait unlocks e and waits until g is durable. Under light load, with no commit in progress, the
+// caller commits g itself: a handoff to another goroutine takes longer than most journal writes.
+func (e *Engine) unlockAndAwait(g *commitGroup) error {
+	if g == e.open && e.committing == nil && e.gatherPause == 0 {
 		e.mu.Unlock()
-		runtime.Gosched() // whoever is about to change something joins
+		runtime.Gosched() // let other runnable operations join the group
 		e.mu.Lock()
 		if g == e.open && e.committing == nil {
 			e.commitOpen()
 		}
 	}
 	e.unlock()
-	return e.kept(g)
+	return e.awaitDurable(g)
 }
 
-// gather lets more join the open group, if many ask.
+// gather delays the commit under heavy load, so that more changes join the open group.
 func (e *Engine) gather() {
 	end := time.Now().Add(maxGather)
 	for before := -1; ; {
 		e.mu.Lock()
-		g, n, pause := e.open, len(e.open.changes), e.pause
+		g, n, pause := e.open, len(e.open.changes), e.gatherPause
 		e.mu.Unlock()
 		if pause == 0 || n == before || !time.Now().Before(end) {
 			return
@@ -95,22 +96,22 @@ func (e *Engine) gather() {
 	}
 }
 
-// barrier is the group after which all that is in memory now is kept, nil if it is.
-func (e *Engine) barrier() *group {
+// barrier returns the group whose commit makes the current in-memory state durable, or nil if it already is.
+func (e *Engine) barrier() *commitGroup {
 	if len(e.open.changes) > 0 {
 		return e.open
 	}
 	return e.committing
 }
 
-// kept waits until g is kept. What is answered without a commit of its own is only true
-// if nobody else can have written in the meantime.
-func (e *Engine) kept(g *group) error {
+// awaitDurable waits until g is committed. With a nil group no commit confirms leadership, so it checks that
+// the journal is still held: otherwise another process may have written, and the result may be stale.
+func (e *Engine) awaitDurable(g *commitGroup) error {
 	var err error
 	if g == nil {
 		err = e.journal.Held()
 	} else {
-		g.under.Wait()
+		g.done.Wait()
 		err = g.err
 	}
 	if err != nil {
@@ -119,36 +120,35 @@ func (e *Engine) kept(g *group) error {
 	return nil
 }
 
-// commitGroups writes one group after the other until the engine stops, and then the one
-// that is open.
+// commitGroups commits groups one at a time until the engine stops, and then flushes the open group.
 func (e *Engine) commitGroups() {
 	for {
 		select {
-		case <-e.dirty:
+		case <-e.commitSignal:
 			e.gather()
 			e.commit()
-		case <-e.ended:
+		case <-e.stopped:
 			e.commit()
 			return
 		}
 	}
 }
 
-// commit writes the open group, after the one that somebody writes.
+// commit waits for any commit in progress and then writes the open group.
 func (e *Engine) commit() {
 	e.mu.Lock()
 	for e.committing != nil {
 		g := e.committing
 		e.mu.Unlock()
-		g.under.Wait()
+		g.done.Wait()
 		e.mu.Lock()
 	}
 	e.commitOpen()
 	e.unlock()
 }
 
-// commitOpen writes the open group, and is unlocked meanwhile. An engine whose group failed
-// is ahead of its journal: it must not answer any more.
+// commitOpen writes the open group. The caller must hold the lock, which is released during the write, and no
+// other commit may be in progress. A failure stops the engine, because its memory is then ahead of the journal.
 func (e *Engine) commitOpen() {
 	g := e.open
 	if len(g.changes) == 0 {
@@ -156,23 +156,23 @@ func (e *Engine) commitOpen() {
 	}
 	e.open, e.committing = newGroup(), g
 	failed := e.err
-	crowded, start := len(g.changes) >= crowd, time.Now()
+	busy, start := len(g.changes) >= busyGroupSize, time.Now()
 	g.changes = append(g.changes, e.timeChange())
 	e.mu.Unlock()
 
 	if failed == nil || errors.Is(failed, ErrStopped) {
-		// The journal has deadlines of its own: a group that is given up halfway is a failure
-		// for all.
+		// No request's context applies, because a canceled commit would fail every operation in the group. The
+		// journal has its own timeouts.
 		failed = e.journal.Commit(context.Background(), g.changes)
 	}
 
 	e.mu.Lock()
-	g.err, e.committing, e.pause = failed, nil, 0
-	if crowded {
-		e.pause = patience * time.Since(start)
+	g.err, e.committing, e.gatherPause = failed, nil, 0
+	if busy {
+		e.gatherPause = gatherFactor * time.Since(start)
 	}
 	if failed != nil {
 		e.stop(failed)
 	}
-	g.under.Done()
+	g.done.Done()
 }

@@ -27,7 +27,7 @@ func (c *checker) memories() {
 	}
 }
 
-func (c *checker) key(what string, k *keyed) {
+func (c *checker) key(what string, k *keyedGrant) {
 	if k.waiting > 0 {
 		return
 	}
@@ -47,7 +47,7 @@ func (c *checker) clients() {
 	type sums struct{ active, claimed, waiting, sessions, kept, ended int }
 	want, got := map[string]sums{}, map[string]sums{}
 	for name, cl := range c.Engine.clients {
-		got[name] = sums{cl.active, cl.claimed, cl.waiting, cl.sessions, cl.kept, cl.ended.Len()}
+		got[name] = sums{cl.active, cl.claimed, cl.waiting, cl.sessions, cl.keyedLeases, cl.ended.Len()}
 		var s sums
 		for _, k := range cl.keys {
 			s.kept += len(k.records) + k.waiting

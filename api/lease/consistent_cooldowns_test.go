@@ -13,8 +13,8 @@ func (c *checker) cooldowns() {
 			}
 			reserved := slices.ContainsFunc(p.reserved, func(w *waiter) bool { return w.req.Target == name })
 			want := cd.until > c.now || cd.trial != "" || cd.strikes > 0 && reserved
-			c.equal(what+" rests", want, cd.resting)
-			if cd.resting && p.lendable() {
+			c.equal(what+" rests", want, cd.blocking)
+			if cd.blocking && p.available() {
 				resting[name]++
 			}
 			c.end(what, cd)
@@ -25,7 +25,7 @@ func (c *checker) cooldowns() {
 		}
 	}
 	for name, t := range c.targets {
-		c.equal("resting for "+name, resting[name], len(t.resting))
+		c.equal("resting for "+name, resting[name], len(t.cooling))
 		c.equal("ends of "+name, ends[name], t.ends.Len())
 		c.usable(t)
 		if known[name] == 0 && t.budget == nil {
@@ -42,7 +42,7 @@ func (c *checker) cooldowns() {
 func (c *checker) usable(t *target) {
 	n := 0
 	for _, p := range c.fleet.proxies {
-		if p.lendable() && !p.rests(t.name) {
+		if p.available() && !p.coolingDown(t.name) {
 			n++
 		}
 	}
@@ -51,8 +51,8 @@ func (c *checker) usable(t *target) {
 
 func (c *checker) end(what string, cd *cooldown) {
 	if cd.until <= c.now {
-		c.equal(what+" has an end", moment(0), cd.ends)
-		c.rings(what, &cd.alarm, cd.until+strikesKept)
+		c.equal(what+" has an end", instant(0), cd.ends)
+		c.rings(what, &cd.alarm, cd.until+strikeRetention)
 		if cd.strikes == 0 {
 			c.no("%s is over, and not forgotten", what)
 		}

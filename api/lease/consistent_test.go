@@ -16,7 +16,7 @@ func (e *Engine) Inconsistencies() []string {
 	if e.err != nil {
 		return nil
 	}
-	c := &checker{Engine: e, now: e.settle()}
+	c := &checker{Engine: e, now: e.fireDueAlarms()}
 	c.leases()
 	c.proxies()
 	c.classes()
@@ -30,7 +30,7 @@ func (e *Engine) Inconsistencies() []string {
 
 type checker struct {
 	*Engine
-	now   moment
+	now   instant
 	found []string
 	// set counts the alarms that should be.
 	set int
@@ -46,7 +46,7 @@ func (c *checker) equal(what string, want, got any) {
 	}
 }
 
-func (c *checker) rings(what string, a *alarm, at moment) {
+func (c *checker) rings(what string, a *alarm, at instant) {
 	c.set++
 	if a.index == 0 || a.at != at {
 		c.no("%s rings at %v (index %d), want %v", what, a.at, a.index, at)
@@ -86,15 +86,15 @@ func (c *checker) proxies() {
 	byAttribute := map[attribute]map[*proxy]struct{}{}
 	for uid, p := range c.fleet.proxies {
 		c.equal("the UID of "+uid, uid, p.UID)
-		if p.lendable() {
+		if p.available() {
 			lendable++
 		}
 		if p.aside.index > 0 {
 			c.set++
 		}
-		if p.doubt != nil {
+		if p.unconfirmed != nil {
 			c.set++
-			if p.Healthy || p.doubt.alarm.index == 0 {
+			if p.Healthy || p.unconfirmed.alarm.index == 0 {
 				c.no("%s is in doubt for ever, or lent all the same", uid)
 			}
 		}
@@ -123,7 +123,7 @@ func (c *checker) proxies() {
 		}
 		c.membership(p)
 	}
-	c.equal("lendable", lendable, c.fleet.lendable)
+	c.equal("lendable", lendable, c.fleet.available)
 	if !maps.EqualFunc(byAttribute, c.fleet.byAttribute, maps.Equal) {
 		c.no("the index of attributes is %v, want %v", c.fleet.byAttribute, byAttribute)
 	}
@@ -172,25 +172,25 @@ func (c *checker) classes() {
 				want.draining++
 			case p.aside.index > 0:
 				want.unusable++
-			case !p.lendable():
+			case !p.available():
 				want.suspended++
 			case p.full():
 				want.full++
-			case cl.own && p.rests(cl.target):
-				want.resting++
+			case cl.perTarget && p.coolingDown(cl.target):
+				want.cooling++
 			default:
 				free = append(free, slotOf(p))
 			}
 		}
 		slices.SortFunc(free, func(a, b slot) int {
-			if first(a, b) {
+			if preferred(a, b) {
 				return -1
 			}
 			return 1
 		})
 		name := fmt.Sprintf("class %q", key)
-		c.equal(name, [6]int{want.members, want.unhealthy, want.draining, want.unusable, want.full, want.resting},
-			[6]int{cl.members, cl.unhealthy, cl.draining, cl.unusable, cl.full, cl.resting})
+		c.equal(name, [6]int{want.members, want.unhealthy, want.draining, want.unusable, want.full, want.cooling},
+			[6]int{cl.members, cl.unhealthy, cl.draining, cl.unusable, cl.full, cl.cooling})
 		c.equal(name+" suspended", want.suspended, cl.suspended)
 		if cl.byTurn != nil && !slices.Equal(cl.byTurn.Items(), (&class{free: cl.free}).rotation().Items()) {
 			c.no("%s has a stale rotation index", name)
@@ -206,13 +206,13 @@ func (c *checker) classes() {
 
 // picks compares what is lent first with the first that fits of all.
 func (c *checker) picks(cl *class, free []slot, target string) {
-	if cl.own {
+	if cl.perTarget {
 		return
 	}
 	for _, alone := range []bool{false, true} {
 		var want *proxy
 		for _, s := range free {
-			if !s.proxy.rests(target) && (!alone || s.load == 0) {
+			if !s.proxy.coolingDown(target) && (!alone || s.load == 0) {
 				want = s.proxy
 				break
 			}

@@ -6,10 +6,10 @@ import (
 	"slices"
 )
 
-func (c *checker) allWaiters() map[*waiter]*line {
-	all := map[*waiter]*line{}
-	add := func(l *line) {
-		for _, w := range append(l.singles.inOrder(forAny), l.batches.inOrder(forAny)...) {
+func (c *checker) allWaiters() map[*waiter]*waitQueue {
+	all := map[*waiter]*waitQueue{}
+	add := func(l *waitQueue) {
+		for _, w := range append(l.singles.inOrder(anyTarget), l.batches.inOrder(anyTarget)...) {
 			all[w] = l
 		}
 	}
@@ -39,7 +39,7 @@ func (c *checker) waiters() {
 		} else if c.fleet.classes[w.class.key] != w.class {
 			c.no("%s waits in a class that is forgotten", what)
 		}
-		if w.done || w.line != l || l != right || w.client != c.Engine.clients[w.req.Client] {
+		if w.done || w.queue != l || l != right || w.client != c.Engine.clients[w.req.Client] {
 			c.no("%s stands where it is not found", what)
 		}
 		if first, _ := (*l.lanesOf(w))[w.laneKey()].byTarget[w.req.Target].Min(); first.number > w.number {
@@ -65,7 +65,7 @@ func (c *checker) waiters() {
 // lanes have the first of each target in front, and classes that are waited in are counted.
 func (c *checker) lanes() {
 	waited := 0
-	check := func(l *line) {
+	check := func(l *waitQueue) {
 		for _, all := range []lanes{l.singles, l.batches} {
 			for _, a := range all {
 				var fronts []*waiter
@@ -89,10 +89,10 @@ func (c *checker) lanes() {
 	for _, p := range c.fleet.proxies {
 		check(&p.waiting)
 	}
-	c.equal("classes waited in", waited, c.fleet.waited)
+	c.equal("classes waited in", waited, c.fleet.waitedClasses)
 }
 
-func (c *checker) cannotBeServed(what string, w *waiter, l *line) {
+func (c *checker) cannotBeServed(what string, w *waiter, l *waitQueue) {
 	slots := 0
 	for _, p := range c.fleet.proxies {
 		if p.matches(w.req.Selector) && w.fits(p) {
@@ -108,18 +108,18 @@ func (c *checker) cannotBeServed(what string, w *waiter, l *line) {
 		if slots > 0 {
 			c.no("%s waits, and %d slots are free for it", what, slots)
 		}
-	case slots >= w.least:
-		c.no("%s waits for %d, and %d slots are free for it", what, w.least, slots)
+	case slots >= w.minCount:
+		c.no("%s waits for %d, and %d slots are free for it", what, w.minCount, slots)
 	}
-	if w.count > 1 && l.reserving == nil || len(w.reserved) > 0 && l.reserving != w || len(w.reserved) >= w.least {
-		c.no("%s has %d reserved of %d; its line reserves: %v", what, len(w.reserved), w.least, l.reserving != nil)
+	if w.count > 1 && l.reserving == nil || len(w.reserved) > 0 && l.reserving != w || len(w.reserved) >= w.minCount {
+		c.no("%s has %d reserved of %d; its line reserves: %v", what, len(w.reserved), w.minCount, l.reserving != nil)
 	}
 }
 
 // reserves says that what w keeps may be lent to it.
 func (c *checker) reserves(what string, w *waiter) {
 	for _, p := range w.reserved {
-		if c.fleet.proxies[p.UID] != p || !p.lendable() || !p.matches(w.req.Selector) {
+		if c.fleet.proxies[p.UID] != p || !p.available() || !p.matches(w.req.Selector) {
 			c.no("%s keeps a slot of %s, which it cannot have", what, p.Key)
 		}
 		if p.load() > p.MaxLeases {

@@ -6,34 +6,35 @@ import (
 )
 
 const (
-	// limitedFor is how long a rate limit lasts that names no time.
-	limitedFor = 30 * time.Second
-	// maxBan is the longest rest before a trial, but for the jitter of ban.
+	// defaultRateLimitCooldown applies to a rate limit that is reported without RetryAfter.
+	defaultRateLimitCooldown = 30 * time.Second
+	// maxBan caps the cooldown before a trial, excluding jitter.
 	maxBan = 24 * time.Hour
 	// banJitter spreads the trials of proxies that were banned together.
 	banJitter = 0.2
-	// strikesKept is how long bans in a row are remembered while nobody tries.
-	strikesKept = 24 * time.Hour
-	// maxCooldowns of one proxy: clients may report on any target they think of.
+	// strikeRetention is how long consecutive bans are remembered after their cooldown if no trial resolves
+	// them.
+	strikeRetention = 24 * time.Hour
+	// maxCooldowns is the limit per proxy. It is needed because clients may report arbitrary targets.
 	maxCooldowns = 1000
 )
 
-// cooldown keeps a proxy from being lent for a target. One that a ban began stays, when
-// its time is over, until a trial has ended well.
+// cooldown prevents a proxy from being leased for a target. A ban's entry outlives its deadline, until a trial
+// succeeds or strikeRetention elapses.
 type cooldown struct {
 	proxy  *proxy
 	target string
 	result Result
-	// since is when the latest ban began; leases from before know nothing new.
-	since   moment
-	until   moment
+	// since is the start of the latest ban. Ban reports from leases granted earlier add no strike.
+	since   instant
+	until   instant
 	strikes int
-	// trial is the id of the lease that finds out now.
+	// trial is the ID of the active trial lease, if any.
 	trial string
-	// resting: not to be lent for the target, which is told by until and trial.
-	resting bool
-	// ends is the place among the ends of the target's cooldowns; 0 when it has none.
-	ends  moment
+	// blocking is true while the proxy must not be leased for the target: before until, and during a trial.
+	blocking bool
+	// ends is the sort key in target.ends, or 0 if the cooldown is not in that index.
+	ends  instant
 	alarm alarm
 }
 
@@ -43,16 +44,16 @@ func (e *Engine) Rest(_ context.Context, uid, target string, d time.Duration) (C
 	if err != nil {
 		return Cooldown{}, err
 	}
-	var told Cooldown
+	var result Cooldown
 	if p := e.fleet.proxies[uid]; p != nil {
-		told = e.tellCooldown(e.rest(p, target, d, now))
+		result = e.cooldownView(e.coolDown(p, target, d, now))
 	} else {
 		err = ErrUnknownProxy
 	}
-	if kept := e.finish(); kept != nil {
-		return Cooldown{}, kept
+	if commitErr := e.finish(); commitErr != nil {
+		return Cooldown{}, commitErr
 	}
-	return told, err
+	return result, err
 }
 
 // Clear ends the cooldown of a proxy for a target, or all of its cooldowns.
@@ -72,8 +73,8 @@ func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 		}
 		e.offer(p, now)
 	}
-	if kept := e.finish(); kept != nil {
-		return kept
+	if commitErr := e.finish(); commitErr != nil {
+		return commitErr
 	}
 	return err
 }
@@ -94,48 +95,47 @@ func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err
 	return cleared, e.finish()
 }
 
-// rest begins or prolongs a cooldown. One that a ban began keeps its strikes.
-func (e *Engine) rest(p *proxy, target string, d time.Duration, now moment) *cooldown {
+// coolDown starts or extends a cooldown. An existing ban retains its strikes.
+func (e *Engine) coolDown(p *proxy, target string, d time.Duration, now instant) *cooldown {
 	c := p.cooldowns[target]
 	if c == nil {
 		c = e.newCooldown(p, target)
 		c.result = ResultRateLimited
 	}
-	e.restUntil(p, c, max(c.until, now+d), now)
+	e.coolDownUntil(p, c, max(c.until, now+d), now)
 	return c
 }
 
-// newCooldown makes room for one more of p.
+// newCooldown returns a new cooldown for p, and evicts others if p is at maxCooldowns.
 func (e *Engine) newCooldown(p *proxy, target string) *cooldown {
 	for len(p.cooldowns) >= maxCooldowns {
 		var next *cooldown
 		for _, c := range p.cooldowns {
-			if next == nil || c.lessNeeded(next) {
+			if next == nil || c.evictsBefore(next) {
 				next = c
 			}
 		}
 		e.clear(p, next)
 	}
 	c := &cooldown{proxy: p, target: target}
-	c.alarm.rings = c
+	c.alarm.handler = c
 	return c
 }
 
-// lessNeeded orders cooldowns for eviction: earliest end first, then active bans, and AllTargets
+// evictsBefore orders cooldowns for eviction: earliest end first, then active bans, and AllTargets
 // last.
-func (c *cooldown) lessNeeded(o *cooldown) bool {
+func (c *cooldown) evictsBefore(o *cooldown) bool {
 	if c.target == AllTargets || o.target == AllTargets {
 		return o.target == AllTargets
 	}
-	if a, b := c.resting && c.strikes > 0, o.resting && o.strikes > 0; a != b {
+	if a, b := c.blocking && c.strikes > 0, o.blocking && o.strikes > 0; a != b {
 		return b
 	}
 	return c.alarm.at < o.alarm.at
 }
 
-// ban begins a cooldown, or makes it longer when a lease from after the latest ban was
-// banned too.
-func (e *Engine) ban(p *proxy, r *record, target string, now moment) {
+// ban starts a ban cooldown. It escalates an existing ban only if r was granted after that ban began.
+func (e *Engine) ban(p *proxy, r *record, target string, now instant) {
 	c := p.cooldowns[target]
 	switch {
 	case c == nil:
@@ -145,10 +145,10 @@ func (e *Engine) ban(p *proxy, r *record, target string, now moment) {
 	}
 	c.result, c.since, c.trial = ResultBanned, now, ""
 	c.strikes++
-	e.restUntil(p, c, max(c.until, now+e.banTime(c.strikes)), now)
+	e.coolDownUntil(p, c, max(c.until, now+e.banTime(c.strikes)), now)
 }
 
-// banTime is how long the last of so many bans in a row lasts.
+// banTime returns the jittered cooldown after the given number of consecutive bans.
 func (e *Engine) banTime(strikes int) time.Duration {
 	d := e.Ban
 	for n := 1; n < strikes && d < maxBan; n++ {
@@ -158,83 +158,83 @@ func (e *Engine) banTime(strikes int) time.Duration {
 	return d + time.Duration(banJitter*e.Jitter()*float64(d))
 }
 
-func (e *Engine) restUntil(p *proxy, c *cooldown, until, now moment) {
+func (e *Engine) coolDownUntil(p *proxy, c *cooldown, until, now instant) {
 	t := e.target(c.target)
-	t.ended(c)
-	e.touch(p, func() {
+	t.removeDeadline(c)
+	e.updateProxy(p, func() {
 		p.cooldowns[c.target] = c
 		c.until = until
-		e.setResting(c, true)
+		e.setBlocking(c, true)
 	})
-	t.began(c)
+	t.addDeadline(c)
 	e.feed.note(p)
-	e.set(&c.alarm, until)
-	e.change(c.change())
+	e.schedule(&c.alarm, until)
+	e.stage(c.change())
 	e.unreserve(p, now)
 	e.rebind(p, func(target string) bool { return target == c.target || c.target == AllTargets }, now)
 }
 
-// setResting must be called inside Engine.touch.
-func (e *Engine) setResting(c *cooldown, resting bool) {
-	if c.resting == resting {
+// setBlocking must be called inside Engine.updateProxy.
+func (e *Engine) setBlocking(c *cooldown, blocking bool) {
+	if c.blocking == blocking {
 		return
 	}
-	c.resting = resting
+	c.blocking = blocking
 	e.feed.note(c.proxy)
-	if c.proxy.lendable() {
-		e.target(c.target).rests(c.proxy, resting)
+	if c.proxy.available() {
+		e.target(c.target).setCooling(c.proxy, blocking)
 	}
 }
 
-// ring is the end of the cooldown's time, and later of its strikes.
-func (c *cooldown) ring(e *Engine, now moment) {
-	if c.strikes == 0 || now >= c.until+strikesKept {
+// fire runs when the cooldown elapses and, for a ban, again when its strikes expire.
+func (c *cooldown) fire(e *Engine, now instant) {
+	if c.strikes == 0 || now >= c.until+strikeRetention {
 		e.clear(c.proxy, c)
 	} else {
-		e.target(c.target).ended(c)
-		e.touch(c.proxy, func() { e.setResting(c, c.tried()) })
-		e.set(&c.alarm, c.until+strikesKept)
+		e.target(c.target).removeDeadline(c)
+		e.updateProxy(c.proxy, func() { e.setBlocking(c, c.inTrial()) })
+		e.schedule(&c.alarm, c.until+strikeRetention)
 	}
 	e.offer(c.proxy, now)
 }
 
 func (e *Engine) clear(p *proxy, c *cooldown) {
-	e.touch(p, func() {
-		e.setResting(c, false)
+	e.updateProxy(p, func() {
+		e.setBlocking(c, false)
 		delete(p.cooldowns, c.target)
 	})
 	e.forgetCooldown(c)
 }
 
-// forgetCooldown forgets c, which counts nowhere.
+// forgetCooldown deletes c. The caller must already have removed it from the class and target counts.
 func (e *Engine) forgetCooldown(c *cooldown) {
 	delete(c.proxy.cooldowns, c.target)
-	e.unset(&c.alarm)
+	e.unschedule(&c.alarm)
 	e.feed.note(c.proxy)
 	t := e.target(c.target)
-	t.ended(c)
-	e.change(Change{Kind: kindCooldown, Key: cooldownKey(c.proxy.UID, c.target)})
+	t.removeDeadline(c)
+	e.stage(Change{Kind: kindCooldown, Key: cooldownKey(c.proxy.UID, c.target)})
 	e.dropIfUnused(t)
 }
 
-func (e *Engine) tellCooldown(c *cooldown) Cooldown {
-	return Cooldown{Target: c.target, Result: c.result, Until: e.wall(c.until), Strikes: c.strikes, Trial: c.trial != ""}
+func (e *Engine) cooldownView(c *cooldown) Cooldown {
+	return Cooldown{Target: c.target, Result: c.result, Until: e.wallTime(c.until), Strikes: c.strikes, Trial: c.trial != ""}
 }
 
 func cooldownKey(uid, target string) string { return uid + " " + target }
 
 func (c *cooldown) change() Change {
-	b := append(newForm(), c.proxy.asLent().form...)
+	b := append(newValue(), c.proxy.currentSnapshot().encoded...)
 	b = appendText(appendText(b, c.target), string(c.result))
 	b = appendNumber(appendNumber(b, int64(c.since)), int64(c.until))
 	b = appendText(appendNumber(b, int64(c.strikes)), c.trial)
 	return Change{Kind: kindCooldown, Key: cooldownKey(c.proxy.UID, c.target), Value: b}
 }
 
-func readCooldown(f *form) (Candidate, *cooldown) {
-	of := readLent(f).Candidate
-	c := &cooldown{target: f.text(), result: Result(f.text()), since: f.moment(), until: f.moment()}
-	c.strikes, c.trial = f.tally(), f.text()
-	c.alarm.rings = c
+func readCooldown(f *decoder) (Candidate, *cooldown) {
+	of := readSnapshot(f).Candidate
+	c := &cooldown{target: f.text(), result: Result(f.text()), since: f.instant(), until: f.instant()}
+	c.strikes, c.trial = f.counter(), f.text()
+	c.alarm.handler = c
 	return of, c
 }

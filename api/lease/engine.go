@@ -14,23 +14,22 @@ import (
 	"example.com/fairlead/internal/pkg/recent"
 )
 
-// Defaults of Options.
+// Default values for Options.
 const (
 	DefaultBan         = 10 * time.Minute
 	DefaultSessionIdle = 30 * time.Minute
 )
 
-// Options of an Engine. The zero value works.
+// Options configures an Engine. The zero value is valid.
 type Options struct {
 	Clock clock.Clock
-	// Ban is how long a proxy rests for a target that banned it; it doubles with each ban
-	// in a row.
+	// Ban is the cooldown after a target first bans a proxy. It doubles with each consecutive ban.
 	Ban time.Duration
 	// SessionIdle is how long a session without leases remembers its proxy.
 	SessionIdle time.Duration
-	// NewID makes the id of a lease, which must not be guessable.
+	// NewID generates a lease ID, which must be unguessable.
 	NewID func() string
-	// Jitter is between -1 and 1, and spreads the ends of bans.
+	// Jitter returns a value between -1 and 1 that randomizes ban durations.
 	Jitter func() float64
 }
 
@@ -48,53 +47,53 @@ func (o Options) withDefaults() Options {
 		o.NewID = rand.Text
 	}
 	if o.Jitter == nil {
-		o.Jitter = func() float64 { return 2*mathrand.Float64() - 1 } // #nosec G404 -- it spreads load, nothing else
+		o.Jitter = func() float64 { return 2*mathrand.Float64() - 1 } // #nosec G404 -- jitter needs no secure source
 	}
 	return o
 }
 
-// Engine lends. It is safe for concurrent use, changes one thing at a time, and answers
-// only what its journal keeps.
+// Engine grants leases. It is safe for concurrent use. Operations are serialized, and a result is acknowledged
+// only once the state behind it is durable in the journal.
 type Engine struct {
 	Options
 
 	journal Journal
-	// ended is closed when the engine has stopped working, and after that err is set.
-	ended chan struct{}
-	// wake lets the timekeeper look at the alarms anew.
+	// stopped is closed when the engine stops. err is set by then.
+	stopped chan struct{}
+	// wake makes runAlarms recompute its timer.
 	wake chan struct{}
-	// running are the engine's own goroutines.
+	// running tracks the engine's goroutines.
 	running sync.WaitGroup
 
 	mu  sync.Mutex
 	err error
-	// started is when the engine time was base.
-	started time.Time
-	base    moment
-	alarms  alarms
-	saving  saving
+	// started is the clock reading at which engine time was base.
+	started   time.Time
+	base      instant
+	alarms    alarms
+	timeSaver timeSaver
 
-	// open takes changes that are not handed to the journal yet; committing is with it.
-	open, committing *group
-	// pause is how long the open group waits for one more; 0 while few ask.
-	pause time.Duration
-	dirty chan struct{}
+	// open collects staged changes. committing is the group being written, or nil.
+	open, committing *commitGroup
+	// gatherPause is how long the open group waits for another change. It is 0 under light load.
+	gatherPause  time.Duration
+	commitSignal chan struct{}
 
-	// synced: the fleet is known.
+	// synced is set by the first Sync, when the fleet becomes known.
 	synced bool
 	fleet  fleet
-	// legacies are by the Key of the proxy.
-	legacies recent.Map[string, *legacy]
+	// savedCooldowns is indexed by the proxy's Key.
+	savedCooldowns recent.Map[string, *savedCooldowns]
 
-	// leases by id, with those that ended lately.
+	// leases holds the active and recently ended leases by ID.
 	leases map[string]*record
-	// active counts those that have not ended.
+	// active counts the active leases.
 	active   int
 	clients  map[string]*client
 	sessions map[sessionID]*session
 	targets  map[string]*target
 
-	queue   queue
+	queue   queueCounters
 	notices notices
 
 	// rotations holds the name at which each target continues with StrategyRotate.
@@ -104,41 +103,41 @@ type Engine struct {
 	feed     feed
 }
 
-// Open returns an Engine that goes on where the journal ends. It grants nothing before
-// it is told the fleet by Sync. The journal is the Engine's to close.
+// Open restores an Engine from a journal. The engine grants nothing until the first Sync. It takes ownership of
+// j and closes it, even if Open fails.
 func Open(ctx context.Context, j Journal, o Options) (*Engine, error) {
 	e := &Engine{
 		Options: o.withDefaults(), journal: j,
-		ended: make(chan struct{}), wake: make(chan struct{}, 1), dirty: make(chan struct{}, 1),
+		stopped: make(chan struct{}), wake: make(chan struct{}, 1), commitSignal: make(chan struct{}, 1),
 		open: newGroup(), fleet: newFleet(),
 		leases: map[string]*record{}, clients: map[string]*client{}, sessions: map[sessionID]*session{}, targets: map[string]*target{},
 		notices: newNotices(), rotations: recent.Map[rotationKey, string]{Limit: maxRotations}, reserved: map[*proxy]int{},
 	}
-	e.legacies.Limit = maxLegacies
+	e.savedCooldowns.Limit = maxSavedCooldowns
 	e.feed.reset()
 	if err := e.load(ctx); err != nil {
 		return nil, errors.Join(fmt.Errorf("load the leases: %w", err), j.Close())
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.saving.begin(e)
+	e.timeSaver.begin(e)
 	e.running.Go(e.commitGroups)
-	e.running.Go(e.keepTime)
+	e.running.Go(e.runAlarms)
 	return e, nil
 }
 
-// Done is closed when the engine has stopped: after Close, or when its journal failed or
-// was taken over. What it had answered is kept; another one must be opened.
-func (e *Engine) Done() <-chan struct{} { return e.ended }
+// Done is closed when the engine stops: after Close, or when its journal fails or is taken over. Everything
+// acknowledged until then is durable. A stopped engine cannot be restarted.
+func (e *Engine) Done() <-chan struct{} { return e.stopped }
 
-// Err says why the engine stopped.
+// Err returns the reason the engine stopped, or nil while it runs.
 func (e *Engine) Err() error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	return e.err
 }
 
-// Close stops the engine: what is under way is kept first, and whoever waits gets
+// Close stops the engine, commits pending changes and closes the journal. Waiting requests fail with
 // ErrStopped.
 func (e *Engine) Close() error {
 	e.mu.Lock()
@@ -156,16 +155,16 @@ func (e *Engine) stop(why error) {
 		return
 	}
 	e.err = why
-	close(e.ended)
+	close(e.stopped)
 	if !errors.Is(why, ErrStopped) {
 		why = fmt.Errorf("%w: %w", ErrUnavailable, why)
 	}
 	e.refuseAll(why)
 }
 
-// begin locks e for one operation, which ends with a call of finish. It first rings the alarms
-// that are due.
-func (e *Engine) begin() (now moment, err error) {
+// begin locks e for one operation and fires the alarms that are due. On success the caller must call finish or
+// unlock; on error e is unlocked.
+func (e *Engine) begin() (now instant, err error) {
 	if now, err = e.beginWithoutFleet(); err == nil && !e.synced {
 		e.unlock()
 		return 0, fmt.Errorf("%w: %w", ErrUnavailable, ErrFleetUnknown)
@@ -175,7 +174,7 @@ func (e *Engine) begin() (now moment, err error) {
 
 // beginWithoutFleet is begin for operations on existing leases, which need only the journal.
 // Engine time stands still until the fleet is known, so no lease expires meanwhile.
-func (e *Engine) beginWithoutFleet() (now moment, err error) {
+func (e *Engine) beginWithoutFleet() (now instant, err error) {
 	e.mu.Lock()
 	if err := e.err; err != nil {
 		e.mu.Unlock()
@@ -184,10 +183,10 @@ func (e *Engine) beginWithoutFleet() (now moment, err error) {
 	if !e.synced {
 		return e.now(), nil
 	}
-	return e.settle(), nil
+	return e.fireDueAlarms(), nil
 }
 
-// finish unlocks e and returns when all that the operation has done or seen is kept.
+// finish unlocks e and waits until everything that the operation wrote or read is durable.
 func (e *Engine) finish() error {
-	return e.unlockWhenKept(e.barrier())
+	return e.unlockAndAwait(e.barrier())
 }

@@ -6,51 +6,52 @@ import (
 	"time"
 )
 
-// Errors about a lease that cannot be used any more.
+// Errors for a lease that can no longer be used.
 var (
-	// ErrUnknown: there is no such lease, or it ended too long ago to be remembered.
+	// ErrUnknown means that the lease never existed, was released, or ended too long ago.
 	ErrUnknown = errors.New("unknown lease")
-	// ErrExpired: the lease's time ran out before it was renewed.
+	// ErrExpired means that the lease was not renewed within its TTL.
 	ErrExpired = errors.New("lease expired")
-	// ErrProxyGone: the lease's proxy was deleted or has another address now.
+	// ErrProxyGone means that the lease's proxy was deleted or changed its address.
 	ErrProxyGone = errors.New("the proxy of the lease is gone")
 )
 
-// Errors of requests.
+// Errors for a request that failed.
 var (
-	// ErrUnknownProxy: the fleet has no such proxy.
+	// ErrUnknownProxy means that the proxy is not in the fleet.
 	ErrUnknownProxy = errors.New("unknown proxy")
 	// ErrUnknownSession means that the client has no session with that name.
 	ErrUnknownSession = errors.New("unknown session")
-	// ErrKeyReused: the key was used for another request.
+	// ErrKeyReused means that the idempotency key was used for a different request.
 	ErrKeyReused = errors.New("the key was used for another request")
-	// ErrKeyInUse: a request with the same key waits.
+	// ErrKeyInUse means that a request with the same idempotency key is still waiting.
 	ErrKeyInUse = errors.New("a request with the same key waits")
-	// ErrTooManyKeys: the client has as many keys as are remembered.
+	// ErrTooManyKeys means that the client has reached its limit of stored idempotency keys.
 	ErrTooManyKeys = errors.New("too many keys")
-	// ErrTooManyTargets: the lease reported on as many targets as are taken.
+	// ErrTooManyTargets means that the lease has reached its limit of reported targets.
 	ErrTooManyTargets = errors.New("too many targets of one lease")
-	// ErrUnavailable: the engine cannot keep what it would grant, or knows no fleet yet.
+	// ErrUnavailable means that the engine has stopped, cannot write its journal, or does not know the fleet
+	// yet.
 	ErrUnavailable = errors.New("leases are not available")
 	// ErrFleetUnknown is wrapped together with ErrUnavailable until the first Sync.
 	ErrFleetUnknown = errors.New("the fleet is not known yet")
-	// ErrStopped: the engine ended while the request waited.
+	// ErrStopped means that the engine was closed, for example while the request waited.
 	ErrStopped = errors.New("the engine stopped")
 )
 
-// NoMatchError says why there was no proxy to lend. Each proxy that the selector matches is
-// counted once, so the other five sum up to Considered.
+// NoMatchError explains why no proxy could be leased. Each matching proxy is counted once, so the other five
+// counts add up to Considered.
 type NoMatchError struct {
 	Considered int
 	AtCapacity int
 	InCooldown int
 	Unhealthy  int
 	Draining   int
-	// Unusable are those that were set aside.
+	// Unusable counts the proxies excluded by Engine.SetAside.
 	Unusable int
-	// RetryAfter is when it may be worth asking again; 0 if nothing is known to change.
+	// RetryAfter is the suggested delay before a retry, or 0 if no change is expected.
 	RetryAfter time.Duration
-	// SessionProxy is the Key of the proxy that the session is bound to, if that decided.
+	// SessionProxy is the Key of the session's proxy, if the binding caused the refusal.
 	SessionProxy string
 }
 
@@ -67,17 +68,17 @@ func (e *NoMatchError) Error() string {
 		e.Considered, e.Unhealthy, e.Draining, e.AtCapacity, e.InCooldown, e.Unusable)
 }
 
-// QuotaError says that a client has as much as it may have.
+// QuotaError means that a limit has been reached.
 type QuotaError struct {
-	// What is bounded: "leases", "sessions", "waiting requests".
+	// What names the limited resource, such as "leases", "sessions" or "waiting requests".
 	What  string
 	Limit int
-	// Shared: all clients together have as much as they may have.
+	// Shared is true if the limit applies to all clients together.
 	Shared bool
 }
 
-// errCrowded refuses who would wait, and could else for another selector.
-var errCrowded = &QuotaError{What: "selectors that requests wait for", Limit: maxWaited, Shared: true}
+// errTooManySelectors refuses a request whose wait would exceed maxWaitedClasses.
+var errTooManySelectors = &QuotaError{What: "selectors that requests wait for", Limit: maxWaitedClasses, Shared: true}
 
 func (e *QuotaError) Error() string {
 	if e.Shared {
@@ -86,10 +87,10 @@ func (e *QuotaError) Error() string {
 	return fmt.Sprintf("the client has reached its limit of %d %s", e.Limit, e.What)
 }
 
-// BudgetError says that a target was fetched as often as it may be.
+// BudgetError means that a target's budget is exhausted.
 type BudgetError struct {
 	Target string
-	// RetryAfter is when the budget has room again.
+	// RetryAfter is the time until the budget allows the request.
 	RetryAfter time.Duration
 }
 

@@ -13,10 +13,10 @@ func (e *Engine) Expire(_ context.Context, id string, may Holder) error {
 	return e.finish()
 }
 
-func (e *Engine) expire(id string, may Holder, now moment) {
-	if r, err := e.held(id, may); err == nil && r.ended == nil {
+func (e *Engine) expire(id string, may Holder, now instant) {
+	if r, err := e.authorized(id, may); err == nil && r.ended == nil {
 		r.expires = now
-		r.ring(e, now)
+		r.fire(e, now)
 	}
 }
 

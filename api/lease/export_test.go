@@ -9,7 +9,7 @@ import (
 func (e *Engine) Kept() map[string]string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.settle()
+	e.fireDueAlarms()
 	kept := map[string]string{}
 	add := func(c Change) {
 		if c.Value != nil {
@@ -61,5 +61,5 @@ func (e *Engine) Told(client, key string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	k := e.client(client).keys[key]
-	return k != nil && k.told
+	return k != nil && k.replayed
 }

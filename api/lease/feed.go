@@ -42,7 +42,7 @@ type feed struct {
 
 type reader struct {
 	position int
-	seen     moment
+	seen     instant
 }
 
 // Feed returns the changes since a cursor. If there are none, it waits for one until ctx is done.
@@ -62,7 +62,7 @@ func (e *Engine) Feed(ctx context.Context, poll reservation.Poll) (reservation.U
 		select {
 		case <-changed:
 		case <-ctx.Done():
-		case <-e.ended:
+		case <-e.stopped:
 		}
 		if _, err := e.begin(); err != nil {
 			return reservation.Update{}, err
@@ -108,7 +108,7 @@ func (e *Engine) awaitPoll(ctx context.Context) {
 	}
 }
 
-func (f *feed) acknowledge(poll reservation.Poll, now moment) {
+func (f *feed) acknowledge(poll reservation.Poll, now instant) {
 	if f.readers == nil || len(f.readers) >= maxReaders {
 		f.readers = map[string]reader{}
 	}
@@ -157,12 +157,12 @@ func (c Candidate) State() reservation.Proxy {
 func (p *proxy) state() reservation.Proxy {
 	s := p.State()
 	s.Rejections = p.rejections
-	s.Available, s.Cooldowns = p.lendable(), make(map[string]reservation.Cooldown, len(p.cooldowns))
+	s.Available, s.Cooldowns = p.available(), make(map[string]reservation.Cooldown, len(p.cooldowns))
 	for target, c := range p.cooldowns {
 		switch {
 		case p.banned(target):
 			s.Cooldowns[target] = reservation.Banned
-		case c.resting:
+		case c.blocking:
 			s.Cooldowns[target] = reservation.Cooling
 		default:
 			s.Cooldowns[target] = reservation.TrialDue

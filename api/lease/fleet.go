@@ -8,24 +8,24 @@ import (
 	"example.com/fairlead/internal/pkg/selector"
 )
 
-// fleet is the proxies, and the classes by which they are found.
+// fleet holds the proxies and their indexes.
 type fleet struct {
 	proxies map[string]*proxy
-	// byKey holds the proxies that have an address and are not in doubt.
+	// byKey holds the confirmed proxies that have an address.
 	byKey map[string]*proxy
-	// byAttribute finds those that have an attribute.
+	// byAttribute indexes the proxies by attribute name and value.
 	byAttribute map[attribute]map[*proxy]struct{}
 	// placeholders counts the proxies that accept any value of an attribute.
 	placeholders map[string]int
 	classes      map[string]*class
-	// waited counts the classes that somebody waits in.
-	waited int
-	// uses counts the uses of classes, so that the one that was not used for longest can go.
+	// waitedClasses counts the classes that have waiters.
+	waitedClasses int
+	// uses is a logical clock for evicting the least recently used class.
 	uses uint64
 	// turns is the highest turn of any proxy.
 	turns uint64
-	// lendable counts the proxies that are healthy, do not drain and are not set aside.
-	lendable int
+	// available counts the proxies for which proxy.available is true.
+	available int
 }
 
 type attribute struct{ name, value string }
@@ -37,48 +37,48 @@ func newFleet() fleet {
 	}
 }
 
-// proxy is a Candidate with all that refers to it.
+// proxy is a Candidate with its lease state.
 type proxy struct {
 	Candidate
 
-	// lent is what it is lent as; nil until then.
-	lent *lent
+	// snapshot caches the result of currentSnapshot. It is reset when Candidate changes.
+	snapshot *proxySnapshot
 	// turn orders proxies by their latest grant. It is not journaled.
 	turn uint64
-	// leases that are active.
+	// leases holds the active leases.
 	leases map[*record]struct{}
-	// reserved slots are for batches that wait for more.
+	// reserved has one entry for each slot held by a batch that is still incomplete.
 	reserved []*waiter
-	// exclusive: its one lease, or reserved slot, shares it with no other.
+	// exclusive is true if the proxy's only lease or reserved slot is exclusive.
 	exclusive bool
-	// doubt is set while it is known from the journal alone.
-	doubt *doubt
-	// aside is set while the proxy is not to be lent.
+	// unconfirmed is set while the proxy is known only from the journal.
+	unconfirmed *unconfirmed
+	// aside is scheduled while Engine.SetAside excludes the proxy.
 	aside alarm
-	// cooldowns by target.
+	// cooldowns is indexed by target.
 	cooldowns map[string]*cooldown
-	// bans are when bans were reported, the latest Bans.Count of them.
-	bans []moment
+	// bans holds the times of the latest reported bans, at most Bans.Count.
+	bans []instant
 	// rejections are the latest reports on a rotating proxy. The slice is never modified.
 	rejections []reservation.Rejection
-	// classes that it is a member of.
+	// classes lists the classes that the proxy belongs to.
 	classes []*class
-	// waiting for it are requests of sessions that are bound to it.
-	waiting line
+	// waiting queues the requests of sessions bound to the proxy.
+	waiting waitQueue
 }
 
 func (p *proxy) load() int { return len(p.leases) + len(p.reserved) }
 
 func (p *proxy) full() bool { return p.exclusive || p.load() >= p.MaxLeases }
 
-func (p *proxy) lendable() bool {
-	return p.Healthy && !p.Draining && p.aside.index == 0 && !p.rests(AllTargets)
+func (p *proxy) available() bool {
+	return p.Healthy && !p.Draining && p.aside.index == 0 && !p.coolingDown(AllTargets)
 }
 
-// rests says whether p must not be lent for a target now.
-func (p *proxy) rests(target string) bool {
+// coolingDown reports whether a cooldown or trial prevents leasing p for target.
+func (p *proxy) coolingDown(target string) bool {
 	c, ok := p.cooldowns[target]
-	return ok && c.resting
+	return ok && c.blocking
 }
 
 func (c Candidate) sameAddress(o Candidate) bool {
@@ -105,11 +105,11 @@ func (c Candidate) matches(s map[string]string) bool {
 
 func newProxy(c Candidate) *proxy {
 	p := &proxy{Candidate: c, leases: map[*record]struct{}{}, cooldowns: map[string]*cooldown{}}
-	p.aside.rings = p
+	p.aside.handler = p
 	return p
 }
 
-// add makes p, which is new or has other attributes, a member of its classes.
+// add inserts p into the indexes and links it to the matching classes. Engine.updateProxy updates their counts.
 func (f *fleet) add(p *proxy) {
 	f.proxies[p.UID] = p
 	for _, name := range p.Placeholders {
@@ -129,7 +129,7 @@ func (f *fleet) add(p *proxy) {
 	}
 }
 
-// remove takes p, which counts nowhere, out of everything.
+// remove deletes p from the indexes and unlinks its classes, which must no longer count it.
 func (f *fleet) remove(p *proxy) {
 	delete(f.proxies, p.UID)
 	for _, name := range p.Placeholders {
@@ -145,9 +145,10 @@ func (f *fleet) remove(p *proxy) {
 	p.classes = nil
 }
 
-// touch changes what p counts as.
-func (e *Engine) touch(p *proxy, change func()) {
-	lendable := p.lendable()
+// updateProxy runs change and keeps the class counts and indexes consistent. Every change to the load, order or
+// availability of p must go through it.
+func (e *Engine) updateProxy(p *proxy, change func()) {
+	wasAvailable := p.available()
 	for _, c := range p.classes {
 		c.tally(p, -1)
 	}
@@ -155,22 +156,22 @@ func (e *Engine) touch(p *proxy, change func()) {
 	for _, c := range p.classes {
 		c.tally(p, 1)
 	}
-	if p.lendable() != lendable {
-		e.tallyLendable(p)
+	if p.available() != wasAvailable {
+		e.availabilityChanged(p)
 	}
 }
 
-// tallyLendable counts p, which has become lendable or is not any more.
-func (e *Engine) tallyLendable(p *proxy) {
+// availabilityChanged updates the fleet and target counts after p became available or unavailable.
+func (e *Engine) availabilityChanged(p *proxy) {
 	n := -1
-	if p.lendable() {
+	if p.available() {
 		n = 1
 	}
-	e.fleet.lendable += n
+	e.fleet.available += n
 	e.feed.note(p)
 	for name, c := range p.cooldowns {
-		if c.resting {
-			e.target(name).rests(p, n > 0)
+		if c.blocking {
+			e.target(name).setCooling(p, n > 0)
 		}
 	}
 }

@@ -5,12 +5,12 @@ import (
 	"time"
 )
 
-// Holder says whether the caller may see or change the leases of a client.
+// Holder reports whether the caller may read or change the leases of a client.
 type Holder func(client string) bool
 
-// held returns a lease that may is true for. One of somebody else looks like one that does
-// not exist.
-func (e *Engine) held(id string, may Holder) (*record, error) {
+// authorized returns a lease that the caller may access. Another client's lease is indistinguishable from an
+// unknown one.
+func (e *Engine) authorized(id string, may Holder) (*record, error) {
 	r := e.leases[id]
 	if r == nil || !may(r.client) {
 		return nil, ErrUnknown
@@ -18,20 +18,20 @@ func (e *Engine) held(id string, may Holder) (*record, error) {
 	return r, nil
 }
 
-// Release ends a lease. Releasing it again, or one that never was, is no error.
+// Release ends a lease. Releasing an unknown or already released lease is not an error.
 func (e *Engine) Release(_ context.Context, id string, may Holder) error {
 	now, err := e.beginWithoutFleet()
 	if err != nil {
 		return err
 	}
-	if r, err := e.held(id, may); err == nil {
+	if r, err := e.authorized(id, may); err == nil {
 		e.release(r, now)
 	}
 	return e.finish()
 }
 
-// release forgets r: whoever gives a lease back has no more to say of it.
-func (e *Engine) release(r *record, now moment) {
+// release deletes r at once, since a released lease accepts no reports.
+func (e *Engine) release(r *record, now instant) {
 	if r.ended != nil {
 		e.forget(r)
 		return
@@ -42,29 +42,29 @@ func (e *Engine) release(r *record, now moment) {
 	}
 }
 
-// drop forgets r, which is active. The slot is the caller's to offer.
-func (e *Engine) drop(r *record, now moment) {
-	e.over(r, now)
+// drop ends and deletes the active lease r. The caller must offer the freed slot.
+func (e *Engine) drop(r *record, now instant) {
+	e.deactivate(r, now)
 	r.ended = ErrUnknown
 	e.forget(r)
 }
 
-// Renew lets an active lease last ttl from now, or its own TTL when ttl is 0; one that
-// lasts longer stays as it is. A lease that is over stays over: its slot may be somebody else's.
+// Renew extends an active lease to ttl from now, or to its own TTL if ttl is 0. It never shortens a lease. An
+// ended lease cannot be renewed, because its slot may have been granted again.
 func (e *Engine) Renew(_ context.Context, id string, may Holder, ttl time.Duration) (Renewal, error) {
 	now, err := e.beginWithoutFleet()
 	if err != nil {
 		return Renewal{}, err
 	}
-	told, err := e.renew(id, may, ttl, now)
-	if kept := e.finish(); kept != nil {
-		return Renewal{}, kept
+	renewal, err := e.renew(id, may, ttl, now)
+	if commitErr := e.finish(); commitErr != nil {
+		return Renewal{}, commitErr
 	}
-	return told, err
+	return renewal, err
 }
 
-func (e *Engine) renew(id string, may Holder, ttl time.Duration, now moment) (Renewal, error) {
-	r, err := e.held(id, may)
+func (e *Engine) renew(id string, may Holder, ttl time.Duration, now instant) (Renewal, error) {
+	r, err := e.authorized(id, may)
 	if err != nil {
 		return Renewal{}, err
 	}
@@ -76,13 +76,13 @@ func (e *Engine) renew(id string, may Holder, ttl time.Duration, now moment) (Re
 	}
 	if until := now + ttl; until > r.expires {
 		r.ttl, r.expires = ttl, until
-		e.set(&r.alarm, until)
-		e.change(r.change())
+		e.schedule(&r.alarm, until)
+		e.stage(r.change())
 	}
-	told := Renewal{Lease: e.tell(r)}
+	renewal := Renewal{Lease: e.leaseView(r)}
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil {
 		// Without a fleet nothing is known against the proxy, so its client should continue.
-		told.Healthy, told.Draining = p.Healthy || !e.synced, p.Draining
+		renewal.Healthy, renewal.Draining = p.Healthy || !e.synced, p.Draining
 	}
-	return told, nil
+	return renewal, nil
 }

@@ -2,32 +2,30 @@ package lease
 
 import "context"
 
-// Kind tells what a Change is about.
+// Kind is the record type of a Change.
 type Kind byte
 
-// Change is one thing of an Engine's state as it is now, not what was done to it: applied
-// twice, or over a later one that follows anew, it does no harm.
+// Change sets or deletes one record of an Engine's state. It carries the full value, not a delta, so replaying
+// a sequence of changes is idempotent.
 type Change struct {
 	Kind Kind
-	// Key is unique within the Kind, of at most 1 KiB.
+	// Key is unique within the Kind and at most 1 KiB long.
 	Key string
-	// Value is nil when the thing is gone.
+	// Value is nil for a deletion.
 	Value []byte
 }
 
-// Journal keeps an Engine's state. It is called by one goroutine at a time, but for Held.
+// Journal stores an Engine's state. Except for Held, its methods are called by one goroutine at a time.
 type Journal interface {
-	// Load calls each with every thing that is kept, in no order. The bytes of a Change are
-	// each's to keep.
+	// Load calls each for every stored record, in any order. The callback may retain the bytes of a Change.
 	Load(ctx context.Context, each func(Change) error) error
-	// Commit keeps changes, all or none, later ones over earlier ones. They are on disk when
-	// it returns nil. After an error they may be kept or not, and the Journal is of no use but
-	// to be closed.
+	// Commit applies changes atomically and in order. They are durable when it returns nil. After an error the
+	// outcome is unknown, and the Journal can only be closed.
 	Commit(ctx context.Context, changes []Change) error
-	// Held returns an error once another process may have committed since the last Commit of
-	// this one: what is read from memory after that may be outdated. It is asked at any time,
-	// by many, also while Commit or Close is under way and after that.
+	// Held returns an error once another process may have committed since this one's last Commit, which would
+	// make the in-memory state stale. It must be safe to call concurrently, including during Commit and during
+	// or after Close.
 	Held() error
-	// Close gives the journal up to whoever comes next.
+	// Close releases the journal to the next leader.
 	Close() error
 }

@@ -7,26 +7,26 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// lanes are waiters by what tells when they may have a slot, but for their targets.
+// lanes groups waiters by everything, except the target, that decides whether they can take a slot.
 type lanes map[laneKey]*lane
 
 type laneKey struct {
 	client    string
 	priority  int
 	exclusive bool
-	// least of a batch.
-	least int
+	// minCount is 0 unless the waiters are batches.
+	minCount int
 }
 
-// lane is waiters who differ in age and target alone: those of a target are served in
-// order, and of the first of each, the oldest whose target the proxy does not rest for.
+// lane holds waiters that differ only in age and target. Each target is served in FIFO order. A proxy goes to
+// the oldest waiter whose target it is not cooling down for.
 type lane struct {
 	byTarget map[string]*waiters
-	// fronts has the first of each target.
+	// fronts holds the oldest waiter of each target.
 	fronts *waiters
 }
 
-// waiters are in order of age.
+// waiters is a set of waiters ordered by arrival.
 type waiters = btree.BTreeG[*waiter]
 
 func newWaiters() *waiters {
@@ -37,7 +37,7 @@ func newWaiters() *waiters {
 func (w *waiter) laneKey() laneKey {
 	k := laneKey{client: w.req.Client, priority: w.req.Priority, exclusive: w.req.Exclusive}
 	if w.count > 1 {
-		k.least = w.least
+		k.minCount = w.minCount
 	}
 	return k
 }
@@ -51,23 +51,23 @@ func (all *lanes) add(w *waiter) {
 		a = &lane{map[string]*waiters{}, newWaiters()}
 		(*all)[w.laneKey()] = a
 	}
-	of := a.byTarget[w.req.Target]
-	if of == nil {
-		of = newWaiters()
-		a.byTarget[w.req.Target] = of
+	queued := a.byTarget[w.req.Target]
+	if queued == nil {
+		queued = newWaiters()
+		a.byTarget[w.req.Target] = queued
 	}
-	front, _ := of.Min()
-	of.Set(w)
-	a.moveFront(front, of)
+	front, _ := queued.Min()
+	queued.Set(w)
+	a.moveFront(front, queued)
 }
 
 func (all *lanes) remove(w *waiter) {
 	a := (*all)[w.laneKey()]
-	of := a.byTarget[w.req.Target]
-	front, _ := of.Min()
-	of.Delete(w)
-	a.moveFront(front, of)
-	if of.Len() == 0 {
+	queued := a.byTarget[w.req.Target]
+	front, _ := queued.Min()
+	queued.Delete(w)
+	a.moveFront(front, queued)
+	if queued.Len() == 0 {
 		delete(a.byTarget, w.req.Target)
 	}
 	if len(a.byTarget) == 0 {
@@ -75,9 +75,9 @@ func (all *lanes) remove(w *waiter) {
 	}
 }
 
-// moveFront has the oldest of a target stand for it, where another one did before.
-func (a *lane) moveFront(from *waiter, of *waiters) {
-	to, _ := of.Min()
+// moveFront updates fronts after a target's waiters changed. from is the target's previous front.
+func (a *lane) moveFront(from *waiter, queued *waiters) {
+	to, _ := queued.Min()
 	if from == to {
 		return
 	}
@@ -89,26 +89,26 @@ func (a *lane) moveFront(from *waiter, of *waiters) {
 	}
 }
 
-// nextFor is who is to have a slot of p, nil if nobody can.
+// nextFor returns the oldest waiter that can take a slot of p, or nil.
 func (a *lane) nextFor(p *proxy) (next *waiter) {
 	a.fronts.Scan(func(w *waiter) bool {
 		if w.fits(p) {
 			next = w
 		}
-		return p.rests(w.req.Target) // whatever else is in the way is so for all
+		return p.coolingDown(w.req.Target) // any other obstacle applies to the whole lane
 	})
 	return next
 }
 
-func forAny(string) bool { return true }
+func anyTarget(string) bool { return true }
 
-// inOrder are those who wait for certain targets, the oldest first.
+// inOrder returns the waiters for the wanted targets, oldest first.
 func (all lanes) inOrder(wanted func(target string) bool) []*waiter {
 	var found []*waiter
 	for _, a := range all {
-		for target, of := range a.byTarget {
+		for target, queued := range a.byTarget {
 			if wanted(target) {
-				found = append(found, of.Items()...)
+				found = append(found, queued.Items()...)
 			}
 		}
 	}

@@ -1,28 +1,32 @@
-// Package lease is the lease engine. It selects a proxy for each request, queues requests when
-// none is free, and tracks sessions, cooldowns, quotas and budgets. State is held in memory and
-// journaled before it is acknowledged. The caller supplies the proxies; the package depends on
-// neither HTTP nor Kubernetes.
+// Package lease is the lease engine. It selects a proxy for each request, queues requests when none is free,
+// and tracks sessions, cooldowns, quotas and budgets. State is held in memory and journaled before it is
+// acknowledged. The caller supplies the proxies; the package depends on neither HTTP nor Kubernetes.
+//
+// One mutex guards all state. An operation locks it, changes memory, stages journal changes in the open commit
+// group, unlocks, and waits until that group is durable (commit.go). If a commit fails, memory is ahead of the
+// journal, so the engine stops and a new one must be opened. Deadlines use engine time, which advances only
+// while an engine serves (clock.go).
 package lease
 
 import (
 	"time"
 )
 
-// BanLimit is how many bans, together within Window, ask for another instance. The zero
-// value asks for none.
+// BanLimit requests a replacement instance once Count bans are reported within Window. The zero value disables
+// replacement.
 type BanLimit struct {
 	Count  int
 	Window time.Duration
 }
 
-// Candidate is a proxy that may be lent. Its Attributes are never changed.
+// Candidate describes a proxy that can be leased. Its Attributes must not be modified.
 type Candidate struct {
 	// Key is namespace/name.
 	Key string
-	// UID tells this proxy from another one of the same name.
+	// UID distinguishes proxies that have had the same name.
 	UID string
-	// Version grows with each change of the address. What is older than what is known, be it
-	// from the journal, is ignored: a view may be behind.
+	// Version increases with each address change. Because the caller's view may be stale, the engine ignores a
+	// version older than the one in memory or in the journal.
 	Version    int64
 	Host       string
 	Port       int32
@@ -30,53 +34,52 @@ type Candidate struct {
 	Attributes map[string]string
 	// MaxLeases is how many leases may share the proxy at a time.
 	MaxLeases int
-	// Healthy proxies are lent; others only keep the leases they have.
+	// Healthy is required for new leases. An unhealthy proxy retains its existing ones.
 	Healthy bool
-	// Draining proxies are about to be replaced: they keep the leases they have.
+	// Draining proxies are about to be replaced. They retain their leases but get no new ones.
 	Draining      bool
 	LatencyMillis int64
 	Bans          BanLimit
 	// Managed proxies are run by Fairlead.
 	Managed bool
-	// Rotating proxies have another exit address for each connection, so reports cause no cooldown.
+	// Rotating proxies use a different exit address for each connection, so reports cause no cooldown.
 	Rotating bool
 	// Placeholders are the attribute names for which the proxy's login accepts any value.
 	Placeholders []string
 }
 
-// Quota bounds what one client may have at a time; 0 is no bound.
+// Quota limits one client's concurrent usage. Zero means unlimited.
 type Quota struct {
-	// Leases that are active.
+	// Leases limits active leases, plus those that waiting requests ask for.
 	Leases int
-	// Waiting requests.
+	// Waiting limits queued requests.
 	Waiting int
 }
 
-// Request asks for a lease, or for several.
+// Request asks for one or more leases.
 type Request struct {
 	// Selector names attributes that the proxies must have.
 	Selector map[string]string
-	// Target is what the client will fetch from, a host in lower case; cooldowns and
-	// budgets are kept for each.
+	// Target is the lower-case host that the client will fetch from. Cooldowns and budgets are tracked per
+	// target.
 	Target string
 	TTL    time.Duration
-	// Client is who asks, and Quota what it may have.
+	// Client names the requester, to which Quota applies.
 	Client string
 	Quota  Quota
-	// Exclusive leases share their proxy with no other.
+	// Exclusive leases do not share their proxy with any other lease.
 	Exclusive bool
-	// Session, if set, gets the same proxy as the last time the client named it. It gets one
-	// lease, whatever Count says.
+	// Session, if set, selects the proxy that the client last got under that name. A session request gets one
+	// lease regardless of Count.
 	Session string
-	// Count is how many leases are asked for, all or none; 0 is one. With AtLeast above 0,
-	// that many do.
+	// Count is the number of leases requested; 0 means 1. The request is all or nothing, unless AtLeast sets a
+	// lower minimum.
 	Count, AtLeast int
 	// Wait is how long the request may wait for proxies to become free.
 	Wait time.Duration
-	// Priority goes first among those who wait: 0 to MaxPriority.
+	// Priority orders waiting requests, highest first. It ranges from 0 to MaxPriority.
 	Priority int
-	// Key, if set, makes repeating the request harmless; Fingerprint tells another request
-	// with the same key.
+	// Key, if set, makes the request idempotent. Fingerprint detects reuse of the key for a different request.
 	Key, Fingerprint string
 	// Strategy orders the matching proxies.
 	Strategy Strategy
@@ -104,22 +107,21 @@ const StrategyRotate Strategy = "rotate"
 // Engine.Clear accept it.
 const AllTargets = "*"
 
-// MaxPriority of a Request.
+// MaxPriority is the highest Request.Priority.
 const MaxPriority = 9
 
-// Grant is what a Request got.
+// Grant is the result of a successful Request.
 type Grant struct {
 	Leases []Lease
-	// Moved says why the session has another proxy now; empty while it has the same one,
-	// or its first.
+	// Moved is the reason the session changed proxy. It is empty if the session is new or did not move.
 	Moved string
 	// Waited is how long the request waited for a slot.
 	Waited time.Duration
-	// Repeated: an earlier request with the same key got it.
+	// Repeated is true if this is the stored result of an earlier request with the same key.
 	Repeated bool
 }
 
-// Why a session moved.
+// Reasons for a session to change proxy; see Grant.Moved.
 const (
 	MovedUnhealthy = "unhealthy"
 	MovedCooldown  = "cooldown"
@@ -127,7 +129,7 @@ const (
 	MovedGone      = "proxy_gone"
 )
 
-// Lease is the right of one client to use one proxy for a while.
+// Lease is one client's time-limited right to use one proxy.
 type Lease struct {
 	ID      string
 	Client  string
@@ -135,33 +137,33 @@ type Lease struct {
 	Session string
 	// Exit numbers the exit addresses that the session has had on a rotating proxy.
 	Exit int
-	// Exclusive: the proxy has no other lease.
+	// Exclusive means that the proxy has no other lease.
 	Exclusive bool
-	// Trial is the one lease that finds out whether a ban is over.
+	// Trial marks the single lease that tests whether a ban has been lifted.
 	Trial bool
-	// Proxy as it was when the lease was granted.
+	// Proxy is the proxy as it was at the time of the grant.
 	Proxy Candidate
 	TTL   time.Duration
-	// GrantedAt is for people: on the wall clock of the process that granted.
+	// GrantedAt is the wall-clock time of the granting process. It is for display only.
 	GrantedAt time.Time
-	// ExpiresAt is the wall clock's time that the lease has now; a lease is counted in the
-	// time that was served.
+	// ExpiresAt is the current wall-clock estimate of the expiry. The TTL elapses only while an engine serves,
+	// so downtime postpones it.
 	ExpiresAt time.Time
 }
 
-// Renewal is a lease that goes on, and what is to be known of its proxy.
+// Renewal is a renewed lease and the current state of its proxy.
 type Renewal struct {
 	Lease Lease
-	// Healthy is false for a proxy that is not lent any more until it answers again.
+	// Healthy is false while the proxy is withdrawn for not responding.
 	Healthy bool
-	// Draining: the proxy is about to be replaced, so the lease should end soon.
+	// Draining means that the proxy is about to be replaced, so the client should release the lease soon.
 	Draining bool
 }
 
-// Result is what a client says of its lease.
+// Result is the outcome that a client reports for a lease.
 type Result string
 
-// The results.
+// Results that a client can report.
 const (
 	ResultOK          Result = "ok"
 	ResultRateLimited Result = "rate_limited"
@@ -171,54 +173,53 @@ const (
 	ResultUnreachable Result = "unreachable"
 )
 
-// Valid says whether r is one of the results.
+// Valid reports whether r is a known result.
 func (r Result) Valid() bool {
 	return r == ResultOK || r == ResultRateLimited || r == ResultBanned || r == ResultUnreachable
 }
 
-// Report is what the client of a lease has seen.
+// Report is a client's feedback on using a lease.
 type Report struct {
 	Result Result
-	// Target, if not the lease's.
+	// Target defaults to the lease's target.
 	Target string
-	// RetryAfter is what the target asked for with ResultRateLimited; 0 if it did not.
+	// RetryAfter is the delay that the target requested with ResultRateLimited, or 0 if it gave none.
 	RetryAfter time.Duration
 }
 
-// Cooldown is why a proxy is not lent for a target.
+// Cooldown describes a period during which a proxy is not leased for a target.
 type Cooldown struct {
-	// Target; empty for leases without one.
+	// Target is empty for leases without a target.
 	Target string
-	// Result that began it; ResultBanned ones end in a trial.
+	// Result is the cause. A ResultBanned cooldown is followed by a trial lease.
 	Result Result
-	// Until is when it is over; of a ban, when the next trial may be lent.
+	// Until is the end of the cooldown; for a ban, the earliest time of the next trial.
 	Until time.Time
-	// Strikes are the bans in a row.
+	// Strikes counts consecutive bans.
 	Strikes int
-	// Trial says whether a single lease finds out now.
+	// Trial reports whether a trial lease is active.
 	Trial bool
 }
 
-// Facts are what is known of one proxy.
+// Facts is the lease state of one proxy.
 type Facts struct {
-	// Active leases.
+	// Active is the number of active leases.
 	Active int
-	// Cooldowns by target.
+	// Cooldowns has one entry per target.
 	Cooldowns []Cooldown
-	// Bans that were reported of its address within its Candidate's BanLimit.Window.
+	// Bans counts the bans reported for the proxy's address within its BanLimit.Window.
 	Bans int
 }
 
-// Budget bounds how often a target is fetched: grants a minute for each usable proxy.
+// Budget limits the grant rate for a target, in grants per minute per usable proxy.
 type Budget struct {
 	Target            string
 	PerProxyPerMinute float64
 }
 
-// Notice is a proxy whose workflow should look at its leases.
+// Notice is a lease event that a proxy's workflow should be signaled about.
 type Notice struct {
 	Proxy Candidate
-	// Banned: as many bans came together as its BanLimit says. Otherwise it drains, and its
-	// last lease ended.
+	// Banned is true if the proxy reached its BanLimit. Otherwise the proxy is draining and has no leases left.
 	Banned bool
 }

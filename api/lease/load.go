@@ -7,37 +7,37 @@ import (
 	"slices"
 )
 
-// load makes e what its journal says. The proxies are those that something is kept of, in
-// no shape to be lent: the first Sync tells what they are now.
+// load restores the state of e from its journal. The proxies that the records refer to are unconfirmed, and
+// cannot be leased until Sync or Put supplies their current state.
 func (e *Engine) load(ctx context.Context) error {
-	l := loading{engine: e, lent: map[string]*lent{}}
-	if err := e.journal.Load(ctx, l.take); err != nil {
+	l := loader{engine: e, snapshots: map[string]*proxySnapshot{}}
+	if err := e.journal.Load(ctx, l.add); err != nil {
 		return err
 	}
-	l.join()
+	l.link()
 	return nil
 }
 
-// loading collects what a journal tells in no order.
-type loading struct {
-	engine *Engine
-	keys   []*keyed
-	lent   map[string]*lent
+// loader collects journal records, which arrive in any order.
+type loader struct {
+	engine    *Engine
+	keys      []*keyedGrant
+	snapshots map[string]*proxySnapshot
 }
 
-func (l *loading) take(c Change) error {
+func (l *loader) add(c Change) error {
 	if err := l.read(c); err != nil {
 		return fmt.Errorf("read %c %q: %w", c.Kind, c.Key, err)
 	}
 	return nil
 }
 
-func (l *loading) read(c Change) error {
+func (l *loader) read(c Change) error {
 	e := l.engine
 	if c.Kind == kindTime {
 		return e.loadTime(c.Value)
 	}
-	f := readForm(c.Value, l.lent)
+	f := newDecoder(c.Value, l.snapshots)
 	switch c.Kind {
 	case kindLease:
 		r := readRecord(c.Key, f)
@@ -47,15 +47,15 @@ func (l *loading) read(c Change) error {
 		e.sessions[s.id] = s
 	case kindCooldown:
 		of, cd := readCooldown(f)
-		p := e.keptProxy(of)
+		p := e.journaledProxy(of)
 		cd.proxy = p
 		p.cooldowns[cd.target] = cd
 	case kindBans:
 		of, bans, err := readBans(f)
-		e.keptProxy(of).bans = bans
+		e.journaledProxy(of).bans = bans
 		return err
 	case kindKey:
-		l.keys = append(l.keys, readKeyed(f))
+		l.keys = append(l.keys, readKeyedGrant(f))
 	case kindBudget:
 		e.target(c.Key).budget = readBudget(f)
 	default:
@@ -64,12 +64,12 @@ func (l *loading) read(c Change) error {
 	return f.end()
 }
 
-// keptProxy is the proxy that something is kept of, as it was when the latest was.
-func (e *Engine) keptProxy(c Candidate) *proxy {
+// journaledProxy finds or creates the unconfirmed proxy for c, using the newest version seen.
+func (e *Engine) journaledProxy(c Candidate) *proxy {
 	p := e.fleet.proxies[c.UID]
 	if p == nil {
 		p = newProxy(c)
-		p.doubt = newDoubt(p)
+		p.unconfirmed = newUnconfirmed(p)
 		e.fleet.add(p)
 	}
 	if c.Version > p.Version {
@@ -80,17 +80,17 @@ func (e *Engine) keptProxy(c Candidate) *proxy {
 	return p
 }
 
-// join puts together what was read, and sets the alarms.
-func (l *loading) join() {
+// link rebuilds the references and counts between the loaded records, and schedules their alarms.
+func (l *loader) link() {
 	e := l.engine
 	var ended []*record
 	for _, r := range e.leases {
-		e.set(&r.alarm, r.alarm.at)
+		e.schedule(&r.alarm, r.alarm.at)
 		if r.ended != nil {
 			ended = append(ended, r)
 			continue
 		}
-		p := e.keptProxy(r.proxy.Candidate)
+		p := e.journaledProxy(r.proxy.Candidate)
 		p.leases[r] = struct{}{}
 		p.exclusive = p.exclusive || r.exclusive
 		e.active++
@@ -101,48 +101,48 @@ func (l *loading) join() {
 	}
 	slices.SortFunc(ended, func(a, b *record) int { return cmp.Compare(a.alarm.at, b.alarm.at) })
 	for _, r := range ended {
-		r.place = e.client(r.client).ended.PushBack(r)
+		r.element = e.client(r.client).ended.PushBack(r)
 	}
 	for _, s := range e.sessions {
 		e.client(s.id.client).sessions++
 		if s.leases == 0 {
-			e.set(&s.alarm, s.idleUntil)
+			e.schedule(&s.alarm, s.idleUntil)
 		}
 	}
 	for _, p := range e.fleet.proxies {
 		for _, c := range p.cooldowns {
-			e.joinCooldown(c)
+			e.linkCooldown(c)
 		}
-		e.bequeath(p)
+		e.saveCooldowns(p)
 	}
-	l.joinKeys()
+	l.linkKeys()
 }
 
-func (e *Engine) joinCooldown(c *cooldown) {
+func (e *Engine) linkCooldown(c *cooldown) {
 	now := e.now()
 	if c.until > now {
-		c.resting = true
-		e.target(c.target).began(c)
-		e.set(&c.alarm, c.until)
+		c.blocking = true
+		e.target(c.target).addDeadline(c)
+		e.schedule(&c.alarm, c.until)
 		return
 	}
-	c.resting = c.trial != ""
-	e.set(&c.alarm, c.until)
+	c.blocking = c.trial != ""
+	e.schedule(&c.alarm, c.until)
 }
 
-func (l *loading) joinKeys() {
+func (l *loader) linkKeys() {
 	e := l.engine
 	for _, k := range l.keys {
 		for i, r := range k.records {
-			if now := e.leases[r.id]; now != nil {
-				k.records[i] = now
+			if loaded := e.leases[r.id]; loaded != nil {
+				k.records[i] = loaded
 			} else if r.ended == nil {
-				r.ended = ErrUnknown // it was given back
+				r.ended = ErrUnknown // the lease was released
 			}
 		}
 		e.client(k.client).addKey(k)
 		if k.forgetAt > 0 {
-			e.set(&k.alarm, k.forgetAt)
+			e.schedule(&k.alarm, k.forgetAt)
 		}
 	}
 }

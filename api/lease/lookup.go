@@ -6,11 +6,11 @@ import "context"
 func (e *Engine) Lookup(_ context.Context, id string, may Holder) (l Lease, active bool, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	r, err := e.held(id, may)
+	r, err := e.authorized(id, may)
 	if err != nil {
 		return Lease{}, false, err
 	}
-	return e.tell(r), r.ended == nil, nil
+	return e.leaseView(r), r.ended == nil, nil
 }
 
 // SessionTarget returns the target of the latest lease of a client's session, or "".
@@ -32,8 +32,8 @@ func (e *Engine) ActiveCooldowns(_ context.Context) (map[string][]Cooldown, erro
 	active := map[string][]Cooldown{}
 	for uid, p := range e.fleet.proxies {
 		for _, c := range p.cooldowns {
-			if c.resting {
-				active[uid] = append(active[uid], e.tellCooldown(c))
+			if c.blocking {
+				active[uid] = append(active[uid], e.cooldownView(c))
 			}
 		}
 	}

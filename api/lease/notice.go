@@ -2,36 +2,36 @@ package lease
 
 import "fmt"
 
-// notices are what the workflows of proxies should look at, until somebody takes them.
+// notices holds the latest Notice of each proxy until Engine.Notices collects it.
 type notices struct {
-	by    map[string]Notice
+	byUID map[string]Notice
 	ready chan struct{}
 }
 
 func newNotices() notices { return notices{map[string]Notice{}, make(chan struct{}, 1)} }
 
 func (n *notices) add(notice Notice) {
-	n.by[notice.Proxy.UID] = notice
+	n.byUID[notice.Proxy.UID] = notice
 	select {
 	case n.ready <- struct{}{}:
-	default: // it is ready already
+	default: // already signaled
 	}
 }
 
-func (n *notices) forget(uid string) { delete(n.by, uid) }
+func (n *notices) forget(uid string) { delete(n.byUID, uid) }
 
-// Noticed is ready when there are Notices.
+// Noticed returns a channel that receives a value when Notices has new entries.
 func (e *Engine) Noticed() <-chan struct{} { return e.notices.ready }
 
-// Notices returns those since it was called last, the latest of each proxy.
+// Notices returns and clears the pending notices, which are the latest of each proxy.
 func (e *Engine) Notices() []Notice {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	all := make([]Notice, 0, len(e.notices.by))
-	for _, n := range e.notices.by {
+	all := make([]Notice, 0, len(e.notices.byUID))
+	for _, n := range e.notices.byUID {
 		all = append(all, n)
 	}
-	clear(e.notices.by)
+	clear(e.notices.byUID)
 	return all
 }
 
@@ -41,14 +41,14 @@ func (e *Engine) noticeIfDrained(p *proxy) {
 	}
 }
 
-func (e *Engine) noticeIfBanned(p *proxy, now moment) {
+func (e *Engine) noticeIfBanned(p *proxy, now instant) {
 	if p.Bans.Count > 0 && !p.Draining && p.bansWithin(now) >= p.Bans.Count {
 		e.notices.add(Notice{Proxy: p.Candidate, Banned: true})
 	}
 }
 
-// countBan remembers a ban, as far as the limit of p needs it.
-func (e *Engine) countBan(p *proxy, now moment) {
+// countBan records a ban. Only as many bans are stored as the BanLimit of p needs.
+func (e *Engine) countBan(p *proxy, now instant) {
 	if p.Bans.Count <= 0 {
 		return
 	}
@@ -56,12 +56,12 @@ func (e *Engine) countBan(p *proxy, now moment) {
 	if n := len(p.bans) - p.Bans.Count; n > 0 {
 		p.bans = p.bans[n:]
 	}
-	e.change(p.bansChange())
+	e.stage(p.bansChange())
 	e.noticeIfBanned(p, now)
 }
 
-// bansWithin counts the bans that matter by now.
-func (p *proxy) bansWithin(now moment) int {
+// bansWithin counts the bans within the window of p's BanLimit.
+func (p *proxy) bansWithin(now instant) int {
 	if p.Bans.Count <= 0 {
 		return 0
 	}
@@ -78,18 +78,18 @@ func (p *proxy) bansChange() Change {
 	if len(p.bans) == 0 {
 		return Change{Kind: kindBans, Key: p.UID}
 	}
-	b := appendNumber(append(newForm(), p.asLent().form...), int64(len(p.bans)))
+	b := appendNumber(append(newValue(), p.currentSnapshot().encoded...), int64(len(p.bans)))
 	for _, at := range p.bans {
 		b = appendNumber(b, int64(at))
 	}
 	return Change{Kind: kindBans, Key: p.UID, Value: b}
 }
 
-// readBans reads bans, and returns the proxy that they are of.
-func readBans(f *form) (of Candidate, bans []moment, err error) {
-	of = readLent(f).Candidate
+// readBans decodes a record of ban times and the proxy that they belong to.
+func readBans(f *decoder) (of Candidate, bans []instant, err error) {
+	of = readSnapshot(f).Candidate
 	for range f.count() {
-		bans = append(bans, f.moment())
+		bans = append(bans, f.instant())
 	}
 	if err := f.end(); err != nil {
 		return of, nil, fmt.Errorf("bans of %s: %w", of.Key, err)

@@ -8,9 +8,9 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// schemesKey is the selector entry that holds Request.Schemes, separated by commas. Folding the
-// schemes into the selector gives each combination its own class and waiting line. The API
-// rejects control characters in attribute names, so the key cannot collide with one.
+// schemesKey is the selector entry that holds Request.Schemes, separated by commas. Folding the schemes into
+// the selector gives each combination its own class and wait queue. The API rejects control characters in
+// attribute names, so the key cannot collide with one.
 const schemesKey = "\x00schemes"
 
 // onlyKey is the selector entry that holds Request.Only.
@@ -66,7 +66,7 @@ func (c *class) pick(w *waiter, limit int) (best *proxy, skipped int) {
 		switch {
 		case w.req.Exclusive && s.load > 0:
 			return rotate // in the default order, no idle proxy follows a busy one
-		case s.proxy.rests(w.req.Target):
+		case s.proxy.coolingDown(w.req.Target):
 			skipped++
 			return skipped < limit
 		case w.client.avoids(s.proxy), slices.Contains(w.req.Exclude, s.proxy.UID):
@@ -121,12 +121,12 @@ func leastRecent(a, b slot) bool {
 	if a.proxy.turn != b.proxy.turn {
 		return a.proxy.turn < b.proxy.turn
 	}
-	return first(a, b)
+	return preferred(a, b)
 }
 
-func nameFirst(a, b slot) bool { return first(slot{proxy: a.proxy}, slot{proxy: b.proxy}) }
+func nameFirst(a, b slot) bool { return preferred(slot{proxy: a.proxy}, slot{proxy: b.proxy}) }
 
-// takeTurn moves p to the end of the rotation. Call it only inside Engine.touch.
+// takeTurn moves p to the end of the rotation. Call it only inside Engine.updateProxy.
 func (f *fleet) takeTurn(p *proxy) {
 	f.turns++
 	p.turn = f.turns

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Sync makes candidates the whole fleet. The first one opens the engine for requests.
+// Sync replaces the fleet with candidates. The first call starts engine time and enables grants.
 func (e *Engine) Sync(candidates []Candidate) {
 	e.mu.Lock()
 	defer e.unlock()
@@ -16,33 +16,33 @@ func (e *Engine) Sync(candidates []Candidate) {
 	if !e.synced {
 		e.synced, e.started = true, e.Clock.Now()
 	}
-	now := e.settle()
-	there := make(map[string]bool, len(candidates))
+	now := e.fireDueAlarms()
+	present := make(map[string]bool, len(candidates))
 	for _, c := range candidates {
-		there[c.UID] = true
+		present[c.UID] = true
 		e.put(c, now)
 	}
 	for uid, p := range e.fleet.proxies {
 		switch {
-		case p.doubt != nil:
-			e.beginGrace(p.doubt, now)
-		case !there[uid]:
-			e.bequeath(p)
-			e.leave(p, now)
+		case p.unconfirmed != nil:
+			e.beginGrace(p.unconfirmed, now)
+		case !present[uid]:
+			e.saveCooldowns(p)
+			e.removeProxy(p, now)
 		}
 	}
 	select {
-	case e.wake <- struct{}{}: // time goes on from here
+	case e.wake <- struct{}{}: // engine time is running now
 	default:
 	}
 }
 
-// Put adds a proxy to the fleet, or says how it is now.
+// Put adds or updates a proxy.
 func (e *Engine) Put(c Candidate) {
 	e.mu.Lock()
 	defer e.unlock()
 	if e.err == nil {
-		e.put(c, e.settle())
+		e.put(c, e.fireDueAlarms())
 	}
 }
 
@@ -51,64 +51,64 @@ func (e *Engine) Remove(uid string) {
 	e.mu.Lock()
 	defer e.unlock()
 	if p := e.fleet.proxies[uid]; p != nil && e.err == nil {
-		e.bequeath(p)
-		e.leave(p, e.settle())
+		e.saveCooldowns(p)
+		e.removeProxy(p, e.fireDueAlarms())
 	}
 }
 
-// SetAside has proxies not lent for d, though they are healthy.
+// SetAside excludes proxies from new leases for d, even if they are healthy.
 func (e *Engine) SetAside(uids []string, d time.Duration) {
 	e.mu.Lock()
 	defer e.unlock()
 	if e.err != nil {
 		return
 	}
-	now := e.settle()
+	now := e.fireDueAlarms()
 	for _, uid := range uids {
 		if p := e.fleet.proxies[uid]; p != nil {
-			e.touch(p, func() { e.set(&p.aside, now+d) })
+			e.updateProxy(p, func() { e.schedule(&p.aside, now+d) })
 			e.reconsider(p, now)
 		}
 	}
 }
 
-// ring is the end of having been set aside. The alarm is off by now, which is what p
-// counted by.
-func (p *proxy) ring(e *Engine, now moment) {
-	e.set(&p.aside, now)
-	e.touch(p, func() { e.unset(&p.aside) })
+// fire ends a SetAside. The classes counted p as unusable because its alarm was scheduled, so the alarm is
+// restored first and then cleared inside updateProxy.
+func (p *proxy) fire(e *Engine, now instant) {
+	e.schedule(&p.aside, now)
+	e.updateProxy(p, func() { e.unschedule(&p.aside) })
 	e.offer(p, now)
 }
 
-func (e *Engine) put(c Candidate, now moment) {
+func (e *Engine) put(c Candidate, now instant) {
 	p := e.fleet.proxies[c.UID]
 	switch {
 	case p == nil:
 	case c.Version != 0 && c.Version < p.Version:
-		p.doubt.take(c)
+		p.unconfirmed.noteView(c)
 		return
 	case c.Host == "":
-		// Nobody can use it, but it may get the same address again, with all that banned it.
+		// The proxy is unusable, but retains its bans because it may get the same address back.
 		e.endLeases(p, now)
 		c.Scheme, c.Host, c.Port, c.Healthy = p.Scheme, p.Host, p.Port, false
 	case !p.sameAddress(c):
-		e.leave(p, now) // bans were the old address's, and so were the leases
+		e.removeProxy(p, now) // bans and leases belong to the old address
 		p = nil
 	}
 	if p == nil {
 		p = newProxy(Candidate{UID: c.UID})
 	}
-	e.trust(p)
+	e.confirm(p)
 	was := p.Candidate
-	// The classes are those of its attributes: it leaves the old ones as what it was.
-	e.touch(p, func() {
+	// Class membership depends on the attributes, so remove p under the old ones first.
+	e.updateProxy(p, func() {
 		e.fleet.remove(p)
-		p.Candidate, p.lent = c, nil
+		p.Candidate, p.snapshot = c, nil
 		e.fleet.add(p)
 	})
 	e.inherit(p, now)
 	e.feed.note(p)
-	if !p.lendable() || c.restricts(was) {
+	if !p.available() || c.restricts(was) {
 		e.reconsider(p, now)
 	}
 	if p.Draining != was.Draining || p.Bans != was.Bans {
@@ -123,26 +123,26 @@ func (c Candidate) restricts(was Candidate) bool {
 	return c.MaxLeases < was.MaxLeases || !maps.Equal(was.Attributes, c.Attributes) || !slices.Equal(was.Placeholders, c.Placeholders)
 }
 
-// reconsider lets go what counted on p as it was.
-func (e *Engine) reconsider(p *proxy, now moment) {
+// reconsider re-evaluates the batch reservations and session waiters that depend on p.
+func (e *Engine) reconsider(p *proxy, now instant) {
 	e.unreserve(p, now)
-	e.rebind(p, forAny, now)
+	e.rebind(p, anyTarget, now)
 }
 
-// leave ends whatever belongs to p, and forgets p.
-func (e *Engine) leave(p *proxy, now moment) {
-	e.touch(p, func() { p.Healthy = false })
+// removeProxy ends the leases of p, deletes its cooldowns and bans, and removes it from the fleet.
+func (e *Engine) removeProxy(p *proxy, now instant) {
+	e.updateProxy(p, func() { p.Healthy = false })
 	e.endLeases(p, now)
 	for _, c := range p.cooldowns {
 		e.forgetCooldown(c)
 	}
 	if len(p.bans) > 0 {
 		p.bans = nil
-		e.change(p.bansChange())
+		e.stage(p.bansChange())
 	}
-	e.unset(&p.aside)
-	e.trust(p)
-	e.touch(p, func() { e.fleet.remove(p) })
+	e.unschedule(&p.aside)
+	e.confirm(p)
+	e.updateProxy(p, func() { e.fleet.remove(p) })
 	if e.fleet.byKey[p.Key] == p {
 		delete(e.fleet.byKey, p.Key)
 	}
@@ -151,9 +151,8 @@ func (e *Engine) leave(p *proxy, now moment) {
 	e.reconsider(p, now)
 }
 
-// endLeases ends p's leases, the oldest first, so that a fleet that is told twice ends them
-// in the same order.
-func (e *Engine) endLeases(p *proxy, now moment) {
+// endLeases ends the leases of p, oldest first so that the order is deterministic.
+func (e *Engine) endLeases(p *proxy, now instant) {
 	leases := make([]*record, 0, len(p.leases))
 	for r := range p.leases {
 		leases = append(leases, r)

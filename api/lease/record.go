@@ -8,14 +8,14 @@ import (
 )
 
 const (
-	// reportableFor is how long a lease that ended by itself may still be reported on: late
-	// reports come just when it matters.
+	// reportableFor is how long an ended lease that was not released still accepts reports. Reports tend to be
+	// late exactly when something went wrong.
 	reportableFor = 10 * time.Minute
-	// maxTargets is on how many targets one lease may report something bad.
+	// maxTargets limits the targets for which one lease may report a ban or rate limit.
 	maxTargets = 64
 )
 
-// record is a lease, or one that ended lately. What is told of it is a Lease.
+// record is the internal state of an active or recently ended lease. Lease is its public view.
 type record struct {
 	id        string
 	client    string
@@ -26,41 +26,42 @@ type record struct {
 	// reservation and exit are Request.Reservation and Lease.Exit. They are not journaled.
 	reservation bool
 	exit        int
-	// proxy as it was when it was lent.
-	proxy     *lent
+	// proxy is the proxy as it was at the time of the grant.
+	proxy     *proxySnapshot
 	ttl       time.Duration
-	granted   moment
+	granted   instant
 	grantedAt time.Time
-	expires   moment
-	// ended is why the lease is over; nil while it is active. It has a place among those of
-	// its client then.
-	ended error
-	place *list.Element
-	// reported are the targets that it said something bad of.
+	expires   instant
+	// ended is the reason the lease ended, or nil while it is active. element is then its entry in
+	// client.ended.
+	ended   error
+	element *list.Element
+	// reported lists the targets for which the lease reported a ban or rate limit.
 	reported []string
-	// key by which it was asked for; empty if by none.
+	// key is the request's idempotency key, if any.
 	key string
-	// before is what undoing its grant restores.
-	before before
-	// alarm is its end, and then when it is forgotten.
+	// before holds the state that Undo restores.
+	before undoState
+	// alarm fires at expiry, and again when the ended record is to be deleted.
 	alarm alarm
 }
 
-// before is how it was before a grant.
-type before struct {
-	// bound is what its session was bound to; nil if that was new.
-	bound *lent
-	// spent is when its target's budget was last spent of.
-	spent moment
+// undoState is the state that a grant overwrote.
+type undoState struct {
+	// bound is the session's previous proxy, or nil if the session was new.
+	bound *proxySnapshot
+	// spent is the time of the previous grant in the target's budget.
+	spent instant
 }
 
 func (r *record) older(o *record) int {
 	return cmp.Or(cmp.Compare(r.granted, o.granted), cmp.Compare(r.id, o.id))
 }
 
-func (e *Engine) tell(r *record) Lease { return r.lease(r.ttl, e.wall(r.expires)) }
+func (e *Engine) leaseView(r *record) Lease { return r.lease(r.ttl, e.wallTime(r.expires)) }
 
-// lease is what is told of r; the arguments are what changes while it is active.
+// lease returns the public view of r. The fields that a renewal changes are passed in, so that it can be called
+// without the lock.
 func (r *record) lease(ttl time.Duration, expiresAt time.Time) Lease {
 	return Lease{
 		ID: r.id, Client: r.client, Target: r.target, Session: sessionName(r.session), Exit: r.exit, Exclusive: r.exclusive, Trial: r.trial,
@@ -68,14 +69,14 @@ func (r *record) lease(ttl time.Duration, expiresAt time.Time) Lease {
 	}
 }
 
-// lend creates a lease on p, which has capacity for it.
-func (e *Engine) lend(p *proxy, req *Request, now moment) *record {
+// createLease creates a lease on p, which must have capacity for it.
+func (e *Engine) createLease(p *proxy, req *Request, now instant) *record {
 	r := &record{
 		id: e.NewID(), client: req.Client, target: req.Target, session: e.bindingName(req.Client, req.Session, req.Target, p), exclusive: req.Exclusive,
-		proxy: p.asLent(), ttl: req.TTL, granted: now, grantedAt: e.Clock.Now(), expires: now + req.TTL, key: req.Key,
+		proxy: p.currentSnapshot(), ttl: req.TTL, granted: now, grantedAt: e.Clock.Now(), expires: now + req.TTL, key: req.Key,
 	}
-	r.alarm.rings = r
-	e.touch(p, func() {
+	r.alarm.handler = r
+	e.updateProxy(p, func() {
 		p.leases[r] = struct{}{}
 		e.fleet.takeTurn(p)
 		p.exclusive = r.exclusive
@@ -88,15 +89,15 @@ func (e *Engine) lend(p *proxy, req *Request, now moment) *record {
 	e.active++
 	c := e.client(r.client)
 	c.active++
-	c.granted(now)
+	c.countGrant(now)
 	r.before.spent = e.spend(r.target, now)
-	e.set(&r.alarm, r.expires)
-	e.change(r.change())
+	e.schedule(&r.alarm, r.expires)
+	e.stage(r.change())
 	return r
 }
 
-// ring is the end of an active lease, and of the memory of one that ended.
-func (r *record) ring(e *Engine, now moment) {
+// fire expires an active lease, or deletes the record of an ended one.
+func (r *record) fire(e *Engine, now instant) {
 	if r.ended != nil {
 		e.forget(r)
 		return
@@ -108,26 +109,26 @@ func (r *record) ring(e *Engine, now moment) {
 	}
 }
 
-// end keeps r for a while, so that its client learns why it ended and may still report.
-// The slot is the caller's to offer.
-func (e *Engine) end(r *record, why error, now moment) {
-	e.over(r, now)
+// end ends r but retains the record for reportableFor, so that its client can learn the reason and still
+// report. The caller must offer the freed slot.
+func (e *Engine) end(r *record, why error, now instant) {
+	e.deactivate(r, now)
 	r.ended = why
-	e.set(&r.alarm, now+reportableFor)
-	e.change(r.change())
+	e.schedule(&r.alarm, now+reportableFor)
+	e.stage(r.change())
 	c := e.client(r.client)
-	for r.place = c.ended.PushBack(r); c.ended.Len() > maxEnded; {
+	for r.element = c.ended.PushBack(r); c.ended.Len() > maxEnded; {
 		oldest, _ := c.ended.Front().Value.(*record)
 		e.forget(oldest)
 	}
 }
 
-// over removes the active lease r from every count.
-func (e *Engine) over(r *record, now moment) {
+// deactivate removes the active lease r from every count.
+func (e *Engine) deactivate(r *record, now instant) {
 	e.active--
 	e.client(r.client).active--
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil {
-		e.touch(p, func() {
+		e.updateProxy(p, func() {
 			delete(p.leases, r)
 			if r.exclusive {
 				p.exclusive = false
@@ -139,23 +140,23 @@ func (e *Engine) over(r *record, now moment) {
 		}
 		e.noticeIfDrained(p)
 	}
-	e.sessionLeaseOver(r, now)
-	e.keyLeaseOver(r, now)
+	e.sessionLeaseEnded(r, now)
+	e.keyLeaseEnded(r, now)
 }
 
 func (e *Engine) forget(r *record) {
-	e.unset(&r.alarm)
-	if r.place != nil {
-		e.client(r.client).ended.Remove(r.place)
+	e.unschedule(&r.alarm)
+	if r.element != nil {
+		e.client(r.client).ended.Remove(r.element)
 	}
 	delete(e.leases, r.id)
-	e.change(Change{Kind: kindLease, Key: r.id})
+	e.stage(Change{Kind: kindLease, Key: r.id})
 }
 
-var endings = []error{nil, ErrExpired, ErrProxyGone, ErrUnknown}
+var endReasons = []error{nil, ErrExpired, ErrProxyGone, ErrUnknown}
 
 func (r *record) change() Change {
-	return Change{Kind: kindLease, Key: r.id, Value: r.append(newForm())}
+	return Change{Kind: kindLease, Key: r.id, Value: r.append(newValue())}
 }
 
 func (r *record) append(b []byte) []byte {
@@ -166,22 +167,22 @@ func (r *record) append(b []byte) []byte {
 	b = appendFlag(appendFlag(b, r.exclusive), r.trial)
 	b = appendNumber(appendNumber(b, int64(r.ttl)), int64(r.granted))
 	b = appendNumber(appendNumber(b, r.grantedAt.UnixMilli()), int64(r.expires))
-	b = appendNumber(appendNumber(b, int64(slices.Index(endings, r.ended))), int64(r.alarm.at))
+	b = appendNumber(appendNumber(b, int64(slices.Index(endReasons, r.ended))), int64(r.alarm.at))
 	b = appendTexts(b, r.reported)
-	return append(b, r.proxy.form...)
+	return append(b, r.proxy.encoded...)
 }
 
-func readRecord(id string, f *form) *record {
+func readRecord(id string, f *decoder) *record {
 	r := &record{id: id, client: f.text(), target: f.text(), session: f.text(), key: f.text(), exclusive: f.flag(), trial: f.flag()}
-	r.ttl, r.granted = f.moment(), f.moment()
-	r.grantedAt, r.expires = time.UnixMilli(f.number()), f.moment()
-	if why := f.number(); why >= 0 && why < int64(len(endings)) {
-		r.ended = endings[why]
+	r.ttl, r.granted = f.instant(), f.instant()
+	r.grantedAt, r.expires = time.UnixMilli(f.number()), f.instant()
+	if why := f.number(); why >= 0 && why < int64(len(endReasons)) {
+		r.ended = endReasons[why]
 	} else {
 		f.fail()
 	}
-	r.alarm.at, r.alarm.rings = f.moment(), r
+	r.alarm.at, r.alarm.handler = f.instant(), r
 	r.reported = f.texts()
-	r.proxy = readLent(f)
+	r.proxy = readSnapshot(f)
 	return r
 }

@@ -14,14 +14,14 @@ func (e *Engine) Report(_ context.Context, id string, may Holder, rep Report) er
 		return err
 	}
 	err = e.report(id, may, rep, now)
-	if kept := e.finish(); kept != nil {
-		return kept
+	if commitErr := e.finish(); commitErr != nil {
+		return commitErr
 	}
 	return err
 }
 
-func (e *Engine) report(id string, may Holder, rep Report, now moment) error {
-	r, err := e.held(id, may)
+func (e *Engine) report(id string, may Holder, rep Report, now instant) error {
+	r, err := e.authorized(id, may)
 	if err != nil {
 		return err
 	}
@@ -45,15 +45,15 @@ func (e *Engine) noteTarget(r *record, rep Report) (first bool, err error) {
 		return false, ErrTooManyTargets
 	}
 	r.reported = append(r.reported, rep.Target)
-	e.change(r.change())
+	e.stage(r.change())
 	return true, nil
 }
 
 // reportOn applies a report. A ban counts toward the proxy's BanLimit only if first is true.
-func (e *Engine) reportOn(p *proxy, r *record, rep Report, first bool, now moment) {
+func (e *Engine) reportOn(p *proxy, r *record, rep Report, first bool, now instant) {
 	switch {
 	case rep.Result == ResultOK:
-		e.passed(p, r, rep.Target, now)
+		e.passTrial(p, r, rep.Target, now)
 	case rep.Result == ResultUnreachable:
 		e.sideline(p, e.client(r.client), now)
 	case p.Rotating:
@@ -61,9 +61,9 @@ func (e *Engine) reportOn(p *proxy, r *record, rep Report, first bool, now momen
 		e.nextExit(p, r, rep.Target, now)
 	case rep.Result == ResultRateLimited:
 		if rep.RetryAfter <= 0 {
-			rep.RetryAfter = limitedFor
+			rep.RetryAfter = defaultRateLimitCooldown
 		}
-		e.rest(p, rep.Target, rep.RetryAfter, now)
+		e.coolDown(p, rep.Target, rep.RetryAfter, now)
 	case rep.Result == ResultBanned:
 		if first {
 			e.countBan(p, now)
@@ -72,7 +72,7 @@ func (e *Engine) reportOn(p *proxy, r *record, rep Report, first bool, now momen
 	}
 }
 
-// banned reports whether p is serving a ban for target whose time is not over.
+// banned reports whether p has a ban for target whose cooldown has not elapsed.
 func (p *proxy) banned(target string) bool {
 	c := p.cooldowns[target]
 	return c != nil && c.strikes > 0 && c.ends > 0

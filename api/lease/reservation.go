@@ -40,8 +40,8 @@ func (e *Engine) SyncReservations(_ context.Context, client string, sync reserva
 	return lost, e.finish()
 }
 
-func (e *Engine) move(m reservation.Move, own Holder, now moment) {
-	r, err := e.held(m.ID, own)
+func (e *Engine) move(m reservation.Move, own Holder, now instant) {
+	r, err := e.authorized(m.ID, own)
 	if err != nil {
 		return
 	}
@@ -95,7 +95,7 @@ func (e *Engine) reclaimable(w *waiter) bool {
 
 // wants reports whether only a lack of capacity keeps p from w.
 func (w *waiter) wants(p *proxy) bool {
-	return p.lendable() && !p.rests(w.req.Target) && !w.client.avoids(p)
+	return p.available() && !p.coolingDown(w.req.Target) && !w.client.avoids(p)
 }
 
 // wanted counts the requests that wait for each proxy with reservations.
@@ -107,7 +107,7 @@ func (e *Engine) wanted() map[string]int {
 	for p := range e.reserved {
 		n := p.waiting.wanting(p)
 		for _, c := range p.classes {
-			if !c.own {
+			if !c.perTarget {
 				n += c.waiting.wanting(p)
 			}
 		}
@@ -121,7 +121,7 @@ func (e *Engine) wanted() map[string]int {
 	return wanted
 }
 
-func (l *line) wanting(p *proxy) (n int) {
+func (l *waitQueue) wanting(p *proxy) (n int) {
 	for _, all := range [...]lanes{l.singles, l.batches} {
 		for _, a := range all {
 			targets := 0

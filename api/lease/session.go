@@ -15,14 +15,14 @@ type sessionID struct{ client, name string }
 // session binds a client's session name to a proxy.
 type session struct {
 	id sessionID
-	// of is the proxy as it was when bound. A proxy with another address counts as another proxy.
-	of *lent
+	// proxy is the proxy as it was when bound. A proxy with another address counts as another proxy.
+	proxy *proxySnapshot
 	// exit numbers the exit addresses that the session has had on a rotating proxy.
 	exit int
 	// leases counts the active leases.
 	leases int
 	// idleUntil is when the binding expires, if it has no leases.
-	idleUntil moment
+	idleUntil instant
 	alarm     alarm
 	// latest is the most recent lease, and moved a move that the next grant reports. Neither is journaled.
 	latest *record
@@ -46,9 +46,9 @@ func (e *Engine) ReportSession(_ context.Context, client, name string, rep Repor
 	}
 	r := s.latest
 	if r == nil || r.session != s.id.name {
-		r = &record{client: client, session: s.id.name, proxy: s.of, exit: s.exit}
+		r = &record{client: client, session: s.id.name, proxy: s.proxy, exit: s.exit}
 	}
-	if p := e.fleet.current(s.of.Candidate); p != nil {
+	if p := e.fleet.current(s.proxy.Candidate); p != nil {
 		e.reportOn(p, r, rep, !p.banned(rep.Target), now)
 	}
 	return r.proxy.Candidate, e.finish()
@@ -75,7 +75,7 @@ func (e *Engine) sessionProxy(req *Request) (p *proxy, moved string) {
 	if s == nil {
 		return nil, ""
 	}
-	if p, moved = e.boundProxy(s); p != nil && p.rests(req.Target) {
+	if p, moved = e.boundProxy(s); p != nil && p.coolingDown(req.Target) {
 		return nil, MovedCooldown
 	}
 	return p, moved
@@ -83,15 +83,15 @@ func (e *Engine) sessionProxy(req *Request) (p *proxy, moved string) {
 
 // boundProxy returns the proxy of s, or else why it can serve no target.
 func (e *Engine) boundProxy(s *session) (p *proxy, moved string) {
-	p = e.fleet.current(s.of.Candidate)
+	p = e.fleet.current(s.proxy.Candidate)
 	switch {
 	case p == nil:
 		return nil, MovedGone
 	case p.Draining:
 		return nil, MovedDraining
-	case p.rests(AllTargets):
+	case p.coolingDown(AllTargets):
 		return nil, MovedCooldown
-	case !p.lendable(), e.client(s.id.client).avoids(p):
+	case !p.available(), e.client(s.id.client).avoids(p):
 		return nil, MovedUnhealthy
 	}
 	return p, ""
@@ -119,15 +119,15 @@ func (e *Engine) bind(p *proxy, r *record) (moved string) {
 		return ""
 	}
 	s := e.session(sessionID{r.client, r.session})
-	r.before.bound, r.exit = s.of, s.exit
-	e.unset(&s.alarm)
+	r.before.bound, r.exit = s.proxy, s.exit
+	e.unschedule(&s.alarm)
 	s.leases++
 	moved = s.moved
-	s.of, s.idleUntil, s.latest, s.moved = p.asLent(), 0, r, ""
+	s.proxy, s.idleUntil, s.latest, s.moved = p.currentSnapshot(), 0, r, ""
 	if whole := e.sessions[sessionID{r.client, sessionName(r.session)}]; whole != nil {
 		whole.latest = r
 	}
-	e.change(s.change())
+	e.stage(s.change())
 	return moved
 }
 
@@ -136,7 +136,7 @@ func (e *Engine) session(id sessionID) *session {
 	s := e.sessions[id]
 	if s == nil {
 		s = &session{id: id}
-		s.alarm.rings = s
+		s.alarm.handler = s
 		e.sessions[id] = s
 		e.client(id.client).sessions++
 	}
@@ -144,30 +144,30 @@ func (e *Engine) session(id sessionID) *session {
 }
 
 // moveSession binds a session to p without a lease. It returns nil at the client's session limit.
-func (e *Engine) moveSession(id sessionID, p *proxy, now moment) *session {
+func (e *Engine) moveSession(id sessionID, p *proxy, now instant) *session {
 	if e.sessions[id] == nil && e.client(id.client).sessions >= maxSessions {
 		return nil
 	}
 	s := e.session(id)
-	s.of, s.latest = p.asLent(), nil
+	s.proxy, s.latest = p.currentSnapshot(), nil
 	if s.leases == 0 {
 		s.idleUntil = now + e.SessionIdle
-		e.set(&s.alarm, s.idleUntil)
+		e.schedule(&s.alarm, s.idleUntil)
 	}
-	e.change(s.change())
+	e.stage(s.change())
 	return s
 }
 
 // nextExit gives the session of r another exit address of a rotating proxy, for one target.
 // Further reports on the same exit change nothing.
-func (e *Engine) nextExit(p *proxy, r *record, target string, now moment) {
+func (e *Engine) nextExit(p *proxy, r *record, target string, now instant) {
 	name := sessionName(r.session)
 	if s := e.binding(r.client, name, target); s == nil || s.exit != r.exit {
 		return
 	}
 	if s := e.moveSession(sessionID{r.client, name + targetSeparator + target}, p, now); s != nil {
 		s.exit, s.moved = r.exit+1, MovedCooldown
-		e.change(s.change())
+		e.stage(s.change())
 	}
 }
 
@@ -175,16 +175,16 @@ func (e *Engine) nextExit(p *proxy, r *record, target string, now moment) {
 func (e *Engine) unbind(r *record) {
 	s := e.sessions[sessionID{r.client, r.session}]
 	switch {
-	case r.session == "" || s == nil || s.of != r.proxy: // it has moved since
+	case r.session == "" || s == nil || s.proxy != r.proxy: // it has moved since
 	case r.before.bound != nil:
-		s.of, s.latest = r.before.bound, nil
-		e.change(s.change())
+		s.proxy, s.latest = r.before.bound, nil
+		e.stage(s.change())
 	case s.leases == 0:
 		e.forgetSession(s)
 	}
 }
 
-func (e *Engine) sessionLeaseOver(r *record, now moment) {
+func (e *Engine) sessionLeaseEnded(r *record, now instant) {
 	s := e.sessions[sessionID{r.client, r.session}]
 	if r.session == "" || s == nil {
 		return
@@ -194,35 +194,35 @@ func (e *Engine) sessionLeaseOver(r *record, now moment) {
 		return
 	}
 	s.idleUntil = now + e.SessionIdle
-	e.set(&s.alarm, s.idleUntil)
-	e.change(s.change())
+	e.schedule(&s.alarm, s.idleUntil)
+	e.stage(s.change())
 }
 
-func (s *session) ring(e *Engine, _ moment) { e.forgetSession(s) }
+func (s *session) fire(e *Engine, _ instant) { e.forgetSession(s) }
 
 func (e *Engine) forgetSession(s *session) {
-	e.unset(&s.alarm)
+	e.unschedule(&s.alarm)
 	delete(e.sessions, s.id)
 	e.client(s.id.client).sessions--
-	e.change(Change{Kind: kindSession, Key: s.key()})
+	e.stage(Change{Kind: kindSession, Key: s.key()})
 }
 
 func (s *session) key() string { return keyOf(s.id.client, s.id.name) }
 
 func (s *session) change() Change {
-	b := appendText(appendText(newForm(), s.id.client), s.id.name)
-	b = appendNumber(append(b, s.of.form...), int64(s.idleUntil))
-	if s.exit > 0 { // optional, so that other records keep their released form
+	b := appendText(appendText(newValue(), s.id.client), s.id.name)
+	b = appendNumber(append(b, s.proxy.encoded...), int64(s.idleUntil))
+	if s.exit > 0 { // optional, so that other records keep their released format
 		b = appendNumber(b, int64(s.exit))
 	}
 	return Change{Kind: kindSession, Key: s.key(), Value: b}
 }
 
-func readSession(f *form) *session {
-	s := &session{id: sessionID{f.text(), f.text()}, of: readLent(f), idleUntil: f.moment()}
-	if len(f.left) > 0 {
-		s.exit = f.tally()
+func readSession(f *decoder) *session {
+	s := &session{id: sessionID{f.text(), f.text()}, proxy: readSnapshot(f), idleUntil: f.instant()}
+	if len(f.buf) > 0 {
+		s.exit = f.counter()
 	}
-	s.alarm.rings = s
+	s.alarm.handler = s
 	return s
 }

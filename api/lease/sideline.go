@@ -19,25 +19,25 @@ type sideline struct {
 func (e *Engine) ProxyOf(_ context.Context, id string, may Holder) (Candidate, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	r, err := e.held(id, may)
+	r, err := e.authorized(id, may)
 	if err != nil {
 		return Candidate{}, err
 	}
 	return r.proxy.Candidate, nil
 }
 
-func (e *Engine) sideline(p *proxy, c *client, now moment) {
+func (e *Engine) sideline(p *proxy, c *client, now instant) {
 	s := c.sidelined[p]
 	if s == nil {
 		s = &sideline{client: c, proxy: p}
-		s.alarm.rings = s
+		s.alarm.handler = s
 		c.sidelined[p] = s
 	}
-	e.set(&s.alarm, now+sidelineFor)
+	e.schedule(&s.alarm, now+sidelineFor)
 	e.reconsider(p, now)
 }
 
-func (s *sideline) ring(e *Engine, now moment) {
+func (s *sideline) fire(e *Engine, now instant) {
 	delete(s.client.sidelined, s.proxy)
 	e.offer(s.proxy, now)
 }
@@ -46,10 +46,10 @@ func (c *client) avoids(p *proxy) bool { return c.sidelined[p] != nil }
 
 // sidelined counts the free proxies that only a sideline hides from w, and returns the time until
 // the first of them comes back.
-func (w *waiter) sidelined(now moment) (n int, next time.Duration) {
+func (w *waiter) sidelined(now instant) (n int, next time.Duration) {
 	next = sidelineFor
 	for p, s := range w.client.sidelined {
-		if p.lendable() && !p.full() && !p.rests(w.req.Target) && p.matches(w.req.Selector) {
+		if p.available() && !p.full() && !p.coolingDown(w.req.Target) && p.matches(w.req.Selector) {
 			n++
 			next = min(next, s.alarm.at-now)
 		}

@@ -8,12 +8,12 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// target is a host that proxies rest for, or that has a budget.
+// target is the state of a host that has cooldowns or a budget.
 type target struct {
 	name string
-	// resting are the lendable proxies that rest for it.
-	resting map[*proxy]struct{}
-	// ends are the cooldowns of which the time is not over, the next one first.
+	// cooling holds the otherwise available proxies that are in cooldown for the target.
+	cooling map[*proxy]struct{}
+	// ends holds the cooldowns that have not elapsed, earliest deadline first.
 	ends   *btree.BTreeG[*cooldown]
 	budget *budget
 }
@@ -21,23 +21,23 @@ type target struct {
 func (e *Engine) target(name string) *target {
 	t := e.targets[name]
 	if t == nil {
-		t = &target{name: name, resting: map[*proxy]struct{}{}, ends: btree.NewBTreeGOptions(endsFirst, btree.Options{NoLocks: true})}
+		t = &target{name: name, cooling: map[*proxy]struct{}{}, ends: btree.NewBTreeGOptions(endsFirst, btree.Options{NoLocks: true})}
 		e.targets[name] = t
 	}
 	return t
 }
 
-// rests counts p as resting, or takes it out of that count.
-func (t *target) rests(p *proxy, resting bool) {
-	if resting {
-		t.resting[p] = struct{}{}
+// setCooling adds p to the set of proxies in cooldown, or removes it.
+func (t *target) setCooling(p *proxy, cooling bool) {
+	if cooling {
+		t.cooling[p] = struct{}{}
 	} else {
-		delete(t.resting, p)
+		delete(t.cooling, p)
 	}
 }
 
 func (e *Engine) dropIfUnused(t *target) {
-	if len(t.resting) == 0 && t.ends.Len() == 0 && t.budget == nil {
+	if len(t.cooling) == 0 && t.ends.Len() == 0 && t.budget == nil {
 		delete(e.targets, t.name)
 	}
 }
@@ -46,27 +46,26 @@ func endsFirst(a, b *cooldown) bool {
 	return cmp.Or(cmp.Compare(a.ends, b.ends), strings.Compare(a.proxy.UID, b.proxy.UID)) < 0
 }
 
-func (t *target) began(c *cooldown) {
+func (t *target) addDeadline(c *cooldown) {
 	c.ends = c.until
 	t.ends.Set(c)
 }
 
-func (t *target) ended(c *cooldown) {
+func (t *target) removeDeadline(c *cooldown) {
 	if c.ends > 0 {
 		t.ends.Delete(c)
 		c.ends = 0
 	}
 }
 
-// firstEnd is how long it takes until a proxy of the class may be lent again, as far as few
-// looks tell.
-func (t *target) firstEnd(c *class, now moment) time.Duration {
-	after := retryUsable // a trial finds out
-	looks := 0
+// firstEnd estimates the time until a proxy of c leaves its cooldown. It examines at most maxScan cooldowns.
+func (t *target) firstEnd(c *class, now instant) time.Duration {
+	after := retryUsable // the default, for example while trials are in progress
+	scanned := 0
 	t.ends.Scan(func(cd *cooldown) bool {
-		if !cd.proxy.lendable() && t.name != AllTargets || !cd.proxy.matches(c.selector) {
-			looks++
-			return looks < maxLooks
+		if !cd.proxy.available() && t.name != AllTargets || !cd.proxy.matches(c.selector) {
+			scanned++
+			return scanned < maxScan
 		}
 		after = cd.ends - now
 		return false
@@ -74,5 +73,5 @@ func (t *target) firstEnd(c *class, now moment) time.Duration {
 	return after
 }
 
-// usable is how many proxies can be lent for the target now.
-func (e *Engine) usable(t *target) int { return e.fleet.lendable - len(t.resting) }
+// usable returns the number of available proxies that are not in cooldown for t.
+func (e *Engine) usable(t *target) int { return e.fleet.available - len(t.cooling) }

@@ -2,45 +2,46 @@ package lease
 
 import "slices"
 
-// beginTrial makes r the one lease that finds out, if it is for a target that banned p.
+// beginTrial makes r the trial lease if its target has banned p. No other lease for that target is granted on p
+// during the trial.
 func (e *Engine) beginTrial(p *proxy, r *record) {
 	c := p.cooldowns[r.target]
 	if c == nil || c.strikes == 0 {
 		return
 	}
 	r.trial, c.trial = true, r.id
-	e.setResting(c, true)
-	e.change(c.change())
+	e.setBlocking(c, true)
+	e.stage(c.change())
 }
 
-// endTrial lets another lease find out, if r has not.
+// endTrial allows another trial if r was the trial lease and ended without a verdict.
 func (e *Engine) endTrial(p *proxy, r *record) {
 	c := p.cooldowns[r.target]
 	if c == nil || c.trial != r.id {
 		return
 	}
 	c.trial = ""
-	e.restForTrial(p, r.target)
-	e.change(c.change())
+	e.updateTrialBlock(p, r.target)
+	e.stage(c.change())
 }
 
-// tried says whether a lease finds out, or a batch keeps a slot for one that will.
-func (c *cooldown) tried() bool {
+// inTrial reports whether a trial lease is active, or a batch has reserved a slot for one.
+func (c *cooldown) inTrial() bool {
 	return c.trial != "" || c.strikes > 0 &&
 		slices.ContainsFunc(c.proxy.reserved, func(w *waiter) bool { return w.req.Target == c.target })
 }
 
-// restForTrial has p lent no more for a target while a trial is under way or reserved, and
-// lent again after that. It is called where p is touched.
-func (e *Engine) restForTrial(p *proxy, target string) {
+// updateTrialBlock blocks p for target while a trial is active or reserved, and unblocks it afterwards unless
+// the cooldown is still running. Call it only inside Engine.updateProxy.
+func (e *Engine) updateTrialBlock(p *proxy, target string) {
 	if c := p.cooldowns[target]; c != nil {
-		e.setResting(c, c.ends > 0 || c.tried())
+		e.setBlocking(c, c.ends > 0 || c.inTrial())
 	}
 }
 
-// passed ends a ban when its trial, or one that ended since, went well. What else the proxy
-// rests for the target for, it goes on to.
-func (e *Engine) passed(p *proxy, r *record, target string, now moment) {
+// passTrial lifts a ban after a successful report from a trial lease granted since that ban, even if the lease
+// has ended. A cooldown that was extended in the meantime continues as a rate limit.
+func (e *Engine) passTrial(p *proxy, r *record, target string, now instant) {
 	c := p.cooldowns[target]
 	if c == nil || c.strikes == 0 || !r.trial || r.target != target || r.granted <= c.since {
 		return
@@ -51,5 +52,5 @@ func (e *Engine) passed(p *proxy, r *record, target string, now moment) {
 		return
 	}
 	c.result, c.strikes, c.trial = ResultRateLimited, 0, ""
-	e.change(c.change())
+	e.stage(c.change())
 }

@@ -2,9 +2,9 @@ package lease
 
 import "context"
 
-// Undo takes back what req was granted, for whoever finds that nobody can use it: its
-// leases end, its key is free again, and its session, its budget and its client's turn are
-// as before. What the key has brought somebody else by now is theirs, and stays.
+// Undo reverts a grant that could not be delivered. It ends the leases, frees the idempotency key, and restores
+// the session, the budget and the client's fair-queuing score. It does nothing if a retry with the same key has
+// received the grant.
 func (e *Engine) Undo(_ context.Context, req Request, g Grant) error {
 	now, err := e.begin()
 	if err != nil {
@@ -14,8 +14,8 @@ func (e *Engine) Undo(_ context.Context, req Request, g Grant) error {
 	return e.finish()
 }
 
-// giveBack releases what nobody is there to use.
-func (e *Engine) giveBack(w *waiter, why error) error {
+// undoCanceled reverts the grant of a canceled request. It returns why, unless the commit fails.
+func (e *Engine) undoCanceled(w *waiter, why error) error {
 	now, err := e.begin()
 	if err != nil {
 		return why
@@ -27,14 +27,14 @@ func (e *Engine) giveBack(w *waiter, why error) error {
 	return why
 }
 
-func (e *Engine) undo(req *Request, g Grant, now moment) {
+func (e *Engine) undo(req *Request, g Grant, now instant) {
 	k := e.grantedKey(req, g)
-	if g.Repeated || k != nil && k.told {
+	if g.Repeated || k != nil && k.replayed {
 		return
 	}
 	for _, l := range g.Leases {
 		if r := e.leases[l.ID]; r != nil && r.ended == nil {
-			e.ungrant(r, now)
+			e.undoLease(r, now)
 		}
 	}
 	if k != nil {
@@ -42,19 +42,19 @@ func (e *Engine) undo(req *Request, g Grant, now moment) {
 	}
 }
 
-// ungrant has it that r never was.
-func (e *Engine) ungrant(r *record, now moment) {
+// undoLease reverts the effects of granting r.
+func (e *Engine) undoLease(r *record, now instant) {
 	e.drop(r, now)
 	e.unbind(r)
-	e.unspend(r, now)
-	e.client(r.client).ungranted(r.granted)
+	e.refund(r, now)
+	e.client(r.client).uncountGrant(r.granted)
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil {
 		e.offer(p, now)
 	}
 }
 
-// grantedKey is the key under which a grant is remembered, nil if there is none.
-func (e *Engine) grantedKey(req *Request, g Grant) *keyed {
+// grantedKey returns the idempotency entry that stores g, or nil.
+func (e *Engine) grantedKey(req *Request, g Grant) *keyedGrant {
 	k := e.client(req.Client).keys[req.Key]
 	if k == nil || k.waiting > 0 || k.records[0].id != g.Leases[0].ID {
 		return nil

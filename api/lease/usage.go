@@ -24,7 +24,7 @@ func (e *Engine) UsageBy(attribute string) map[string]Usage {
 		}
 	}
 	for _, c := range e.fleet.classes {
-		if c.own || c.waiting.empty() {
+		if c.perTarget || c.waiting.empty() {
 			continue
 		}
 		waiting := c.waiting.demand()
@@ -40,7 +40,7 @@ func (e *Engine) UsageBy(attribute string) map[string]Usage {
 func (u Usage) plus(p *proxy) Usage {
 	u.Active += len(p.leases)
 	u.Waiting += p.waiting.demand()
-	if !p.lendable() {
+	if !p.available() {
 		return u
 	}
 	u.Capacity += p.MaxLeases
@@ -65,7 +65,7 @@ func (f *fleet) groupsOf(selector map[string]string, attribute string) map[strin
 	return names
 }
 
-func (l *line) demand() int {
+func (l *waitQueue) demand() int {
 	n := 0
 	for _, all := range []lanes{l.singles, l.batches} {
 		for _, a := range all {

@@ -8,16 +8,16 @@ import (
 	"time"
 )
 
-// List returns the active leases that may is true for, the oldest first.
+// List returns the active leases that the caller may access, oldest first.
 func (e *Engine) List(_ context.Context, may Holder) ([]Lease, error) {
 	if _, err := e.begin(); err != nil {
 		return nil, err
 	}
-	all := e.seenBy(may)
+	all := e.listEntries(may)
 	if err := e.finish(); err != nil {
 		return nil, err
 	}
-	slices.SortFunc(all, func(a, b seen) int { return a.older(b.record) })
+	slices.SortFunc(all, func(a, b listEntry) int { return a.older(b.record) })
 	leases := make([]Lease, len(all))
 	for i, l := range all {
 		leases[i] = l.lease(l.ttl, l.expiresAt)
@@ -25,35 +25,35 @@ func (e *Engine) List(_ context.Context, may Holder) ([]Lease, error) {
 	return leases, nil
 }
 
-// seen is a record, with what may change when others have their turn.
-type seen struct {
+// listEntry is a record with a copy of the fields that may change once the lock is released.
+type listEntry struct {
 	*record
 
 	ttl       time.Duration
 	expiresAt time.Time
 }
 
-// seenBy are the active leases that may is true for.
-func (e *Engine) seenBy(may Holder) []seen {
+// listEntries returns the active leases that the caller may access.
+func (e *Engine) listEntries(may Holder) []listEntry {
 	n := 0
 	for name, c := range e.clients {
 		if may(name) {
 			n += c.active
 		}
 	}
-	all, begin := make([]seen, 0, n), e.wall(0)
+	all, begin := make([]listEntry, 0, n), e.wallTime(0)
 	for _, r := range e.leases {
 		if len(all) == n {
 			break
 		}
 		if r.ended == nil && may(r.client) {
-			all = append(all, seen{r, r.ttl, begin.Add(r.expires)})
+			all = append(all, listEntry{r, r.ttl, begin.Add(r.expires)})
 		}
 	}
 	return all
 }
 
-// Facts returns what is known of a proxy.
+// Facts returns the lease state of a proxy, or ErrUnknownProxy.
 func (e *Engine) Facts(_ context.Context, uid string) (Facts, error) {
 	now, err := e.begin()
 	if err != nil {
@@ -66,19 +66,19 @@ func (e *Engine) Facts(_ context.Context, uid string) (Facts, error) {
 	} else {
 		f = Facts{Active: len(p.leases), Bans: p.bansWithin(now)}
 		for _, c := range p.cooldowns {
-			f.Cooldowns = append(f.Cooldowns, e.tellCooldown(c))
+			f.Cooldowns = append(f.Cooldowns, e.cooldownView(c))
 		}
 		slices.SortFunc(f.Cooldowns, func(a, b Cooldown) int {
 			return cmp.Or(a.Until.Compare(b.Until), strings.Compare(a.Target, b.Target))
 		})
 	}
-	if kept := e.finish(); kept != nil {
-		return Facts{}, kept
+	if commitErr := e.finish(); commitErr != nil {
+		return Facts{}, commitErr
 	}
 	return f, err
 }
 
-// Counts returns the number of active leases by the proxy's UID, of those that have any.
+// Counts returns the number of active leases by proxy UID. Proxies without leases are omitted.
 func (e *Engine) Counts(_ context.Context) (map[string]int, error) {
 	if _, err := e.begin(); err != nil {
 		return nil, err
@@ -92,7 +92,7 @@ func (e *Engine) Counts(_ context.Context) (map[string]int, error) {
 	return counts, e.finish()
 }
 
-// Totals returns how many leases are active and how many requests wait.
+// Totals returns the number of active leases and of waiting requests.
 func (e *Engine) Totals() (active, waiting int) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

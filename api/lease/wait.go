@@ -3,67 +3,68 @@ package lease
 import "time"
 
 const (
-	// waitMargin is how long before the end of its wait a request is refused: a grant
-	// must still reach its client.
+	// waitMargin is how long before the end of its wait a request is refused, so that a late grant can still
+	// reach the client.
 	waitMargin = 100 * time.Millisecond
-	// ageStep is what a waiting request's priority grows by one in.
+	// ageStep is the waiting time that raises a request's priority by one, which prevents starvation.
 	ageStep = 10 * time.Second
 )
 
-// waiter is a request on its way to be granted or refused.
+// waiter is a request in progress, whether queued or not.
 type waiter struct {
 	req    *Request
 	client *client
-	// count leases are asked for, least will do.
-	count, least int
-	since        moment
-	number       uint64
+	// count is the number of leases requested, and minCount the fewest acceptable.
+	count, minCount int
+	since           instant
+	number          uint64
 
 	class *class
 	// from is the proxy name at which the current pick starts, or empty for the strategy's order.
 	from string
-	// bound is the proxy of its session, moved why it is another one than before.
+	// bound is the session's proxy, if any. moved is the reason the session must change proxy.
 	bound *proxy
 	moved string
-	// reserved are slots of a batch that wants more.
+	// reserved has one entry for each slot that an incomplete batch holds.
 	reserved []*proxy
 
-	// line that it stands in; nil when it does not wait.
-	line  *line
+	// queue is nil unless the request is queued.
+	queue *waitQueue
 	alarm alarm
 
-	// done: grant or err is what came of it, and ready, which one that waits has, is closed.
-	// It is told when the group is kept: what a refusal has seen is told as well.
-	done  bool
-	told  *group
-	ready chan struct{}
-	grant Grant
-	err   error
+	// done is set once grant or err holds the result; ready, which only queued requests have, is then closed.
+	// The result is returned only after barrier is durable. That includes refusals, which may rest on
+	// uncommitted state.
+	done    bool
+	barrier *commitGroup
+	ready   chan struct{}
+	grant   Grant
+	err     error
 }
 
-func newWaiter(req *Request, now moment) *waiter {
+func newWaiter(req *Request, now instant) *waiter {
 	w := &waiter{req: req, count: max(req.Count, 1), since: now}
 	if req.Session != "" {
 		w.count = 1
 	}
-	w.least = w.count
+	w.minCount = w.count
 	if req.AtLeast > 0 {
-		w.least = min(req.AtLeast, w.count)
+		w.minCount = min(req.AtLeast, w.count)
 	}
-	w.alarm.rings = w
+	w.alarm.handler = w
 	return w
 }
 
-// fits says whether w can have a slot of p.
+// fits reports whether w can take a slot of p.
 func (w *waiter) fits(p *proxy) bool {
-	return p.lendable() && !p.full() && (w.bound == nil || w.bound == p && p.matches(w.req.Selector)) &&
-		!p.rests(w.req.Target) && !w.client.avoids(p) && (!w.req.Exclusive || p.load() == 0)
+	return p.available() && !p.full() && (w.bound == nil || w.bound == p && p.matches(w.req.Selector)) &&
+		!p.coolingDown(w.req.Target) && !w.client.avoids(p) && (!w.req.Exclusive || p.load() == 0)
 }
 
-// finishWaiter wakes w, which has its answer.
+// finishWaiter dequeues and wakes w, whose result is set.
 func (e *Engine) finishWaiter(w *waiter) {
 	e.dequeue(w)
-	w.done, w.told = true, e.barrier()
+	w.done, w.barrier = true, e.barrier()
 	if w.ready != nil {
 		close(w.ready)
 	}
@@ -77,29 +78,29 @@ func (e *Engine) refuse(w *waiter, err error) {
 	e.finishWaiter(w)
 }
 
-// ring is the end of the wait.
-func (w *waiter) ring(e *Engine, now moment) { e.refuse(w, e.noMatchFor(w, now)) }
+// fire refuses w when its wait times out.
+func (w *waiter) fire(e *Engine, now instant) { e.refuse(w, e.noMatchFor(w, now)) }
 
-// offer gives the free slots of p to those who wait for them.
-func (e *Engine) offer(p *proxy, now moment) {
-	for e.err == nil && e.queue.waiting > 0 && p.lendable() && !p.full() {
+// offer assigns the free slots of p to waiting requests.
+func (e *Engine) offer(p *proxy, now instant) {
+	for e.err == nil && e.queue.waiting > 0 && p.available() && !p.full() {
 		if w := e.nextFor(p, now); w != nil {
-			e.hand(w, p, now)
-		} else if !e.passBy(p, now) {
+			e.assign(w, p, now)
+		} else if !e.overtake(p, now) {
 			return
 		}
 	}
 }
 
-func (e *Engine) offerAll(proxies []*proxy, now moment) {
+func (e *Engine) offerAll(proxies []*proxy, now instant) {
 	for _, p := range proxies {
 		e.offer(p, now)
 	}
 }
 
-// nextFor is who is to have a slot of p, of those whom it satisfies: the highest priority,
-// then the client with the fewest recent grants, then the oldest.
-func (e *Engine) nextFor(p *proxy, now moment) *waiter {
+// nextFor returns the waiter that gets the next slot of p, or nil. Among those that fit, it prefers the highest
+// priority, then the client with the fewest recent grants, then the oldest.
+func (e *Engine) nextFor(p *proxy, now instant) *waiter {
 	best := p.waiting.nextFor(p, nil, now)
 	for _, c := range p.classes {
 		if c.waiting != nil {
@@ -109,7 +110,7 @@ func (e *Engine) nextFor(p *proxy, now moment) *waiter {
 	return best
 }
 
-func (l *line) nextFor(p *proxy, best *waiter, now moment) *waiter {
+func (l *waitQueue) nextFor(p *proxy, best *waiter, now instant) *waiter {
 	for _, a := range l.singles {
 		if w := a.nextFor(p); w != nil && w.before(best, now) {
 			best = w
@@ -121,70 +122,70 @@ func (l *line) nextFor(p *proxy, best *waiter, now moment) *waiter {
 	return best
 }
 
-// before says whether w is served before o, which may be nobody.
-func (w *waiter) before(o *waiter, now moment) bool {
+// before reports whether w is served before o. It is true if o is nil.
+func (w *waiter) before(o *waiter, now instant) bool {
 	if o == nil {
 		return true
 	}
 	if a, b := w.rank(now), o.rank(now); a != b {
 		return a > b
 	}
-	if a, b := w.client.heat, o.client.heat; a != b {
+	if a, b := w.client.grantScore, o.client.grantScore; a != b {
 		return a < b
 	}
 	return w.number < o.number
 }
 
-func (w *waiter) rank(now moment) int { return w.req.Priority + int((now-w.since)/ageStep) }
+func (w *waiter) rank(now instant) int { return w.req.Priority + int((now-w.since)/ageStep) }
 
-// hand gives w a slot of p.
-func (e *Engine) hand(w *waiter, p *proxy, now moment) {
+// assign gives w a slot of p, as a reservation if w is a batch.
+func (e *Engine) assign(w *waiter, p *proxy, now instant) {
 	if w.count > 1 {
 		e.reserve(w, p)
-		if len(w.reserved) >= w.least {
+		if len(w.reserved) >= w.minCount {
 			e.grantReserved(w, now)
 		}
 		return
 	}
 	if w.req.Session != "" && w.bound == nil {
-		// Another request of the session may have been granted since w asked.
+		// Another request may have bound the session while w waited.
 		bound, moved := e.sessionProxy(w.req)
 		if w.moved = moved; bound != nil && bound != p {
-			e.again(w, now)
+			e.requeue(w, now)
 			return
 		}
 	}
-	e.lendTo(w, p, now)
+	e.grantQueued(w, p, now)
 }
 
-// lendTo grants w, which has waited, a slot of p, if its target's budget has one left.
-func (e *Engine) lendTo(w *waiter, p *proxy, now moment) {
-	if err := e.afford(w.req.Target, 1, now); err != nil {
+// grantQueued grants the queued request w a slot of p, or refuses it if the target's budget is exhausted.
+func (e *Engine) grantQueued(w *waiter, p *proxy, now instant) {
+	if err := e.checkBudget(w.req.Target, 1, now); err != nil {
 		e.refuse(w, err)
 		return
 	}
 	e.grant(w, []*proxy{p}, now)
 }
 
-// rebind lets those who wait for p, for certain targets, ask again: it may not be what they
-// get.
-func (e *Engine) rebind(p *proxy, wanted func(target string) bool, now moment) {
+// rebind requeues the session requests that wait for p with a wanted target, because their session may have to
+// move.
+func (e *Engine) rebind(p *proxy, wanted func(target string) bool, now instant) {
 	for _, w := range p.waiting.singles.inOrder(wanted) {
-		e.again(w, now)
+		e.requeue(w, now)
 	}
 }
 
-// again has w, which waits, ask anew; it keeps its age.
-func (e *Engine) again(w *waiter, now moment) {
-	e.leaveLine(w)
+// requeue re-evaluates the queued request w from scratch, preserving its age.
+func (e *Engine) requeue(w *waiter, now instant) {
+	e.leaveQueue(w)
 	w.bound, w.moved = e.sessionProxy(w.req)
 	w.class = e.class(w.req.Selector, false, "")
-	crowded := e.crowded(w)
-	e.stand(w)
+	overLimit := e.tooManySelectors(w)
+	e.joinQueue(w)
 	p := w.bound
 	switch {
-	case crowded:
-		e.refuse(w, errCrowded)
+	case overLimit:
+		e.refuse(w, errTooManySelectors)
 		return
 	case p == nil:
 		p = e.pick(w)
@@ -193,6 +194,6 @@ func (e *Engine) again(w *waiter, now moment) {
 		return
 	}
 	if p != nil && w.fits(p) {
-		e.lendTo(w, p, now)
+		e.grantQueued(w, p, now)
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// A value is a version, the checksum of what follows, and changes in the order in which they
-// were made: the kind, the key's length, the key, the value's length plus one, the value. A
-// thing that is gone has length plus one 0. bbolt has no checksums of its own for these.
+// A value consists of a version byte, a CRC-32C of the rest, and a sequence of changes in commit order. Each
+// change is the kind, the key length, the key, the value length plus one (0 for a deletion), and the value. The
+// checksum is needed because bbolt has none for data pages.
 const (
 	valueVersion = 1
 	headerSize   = 1 + crc32.Size
@@ -19,18 +19,18 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// entry is a lease.Change whose bytes are the file's.
+// entry is a lease.Change whose bytes point into the mapped file. It is valid only during the transaction.
 type entry struct {
 	kind       lease.Kind
 	key, value []byte
 }
 
-// startValue begins a value in the room of b.
+// startValue begins a value, reusing the capacity of b.
 func startValue(b []byte) []byte {
 	return append(b[:0], valueVersion, 0, 0, 0, 0)
 }
 
-// appendChange adds a change to a value that was started.
+// appendChange appends a change to a value begun by startValue.
 func appendChange[K string | []byte](b []byte, kind lease.Kind, key K, value []byte) []byte {
 	b = append(b, byte(kind))
 	b = binary.AppendUvarint(b, uint64(len(key)))
@@ -42,16 +42,16 @@ func appendChange[K string | []byte](b []byte, kind lease.Kind, key K, value []b
 	return append(b, value...)
 }
 
-// seal ends a value.
+// seal completes a value by writing its checksum.
 func seal(b []byte) []byte {
 	binary.BigEndian.PutUint32(b[1:], crc32.Checksum(b[headerSize:], castagnoli))
 	return b
 }
 
-// unseal returns the changes of a value that is as it was sealed.
+// unseal verifies the version and checksum of a value and returns its encoded changes.
 func unseal(value []byte) ([]byte, error) {
 	if len(value) < headerSize {
-		return nil, errCut
+		return nil, errTruncated
 	}
 	if value[0] != valueVersion {
 		return nil, fmt.Errorf("unsupported version %d, expected %d", value[0], valueVersion)
@@ -69,11 +69,11 @@ func appendEntries(entries []entry, body []byte) ([]entry, error) {
 		e := entry{kind: lease.Kind(body[0])}
 		n, rest, err := cutLength(body[1:])
 		if err != nil || n > uint64(len(rest)) {
-			return nil, errCut
+			return nil, errTruncated
 		}
 		e.key, rest = rest[:n:n], rest[n:]
 		if n, rest, err = cutLength(rest); err != nil || n > uint64(len(rest))+1 {
-			return nil, errCut
+			return nil, errTruncated
 		}
 		if n > 0 {
 			e.value, rest = rest[:n-1:n-1], rest[n-1:]
@@ -86,7 +86,7 @@ func appendEntries(entries []entry, body []byte) ([]entry, error) {
 func cutLength(b []byte) (n uint64, rest []byte, err error) {
 	n, size := binary.Uvarint(b)
 	if size <= 0 {
-		return 0, nil, errCut
+		return 0, nil, errTruncated
 	}
 	return n, b[size:], nil
 }

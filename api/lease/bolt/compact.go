@@ -8,7 +8,8 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// compact folds one generation after another into the next, whenever it is woken.
+// compact runs one compaction per wake-up until ctx is done. A full disk postpones the compaction; any other
+// error fails the journal.
 func (j *journal) compact(ctx context.Context) {
 	for {
 		select {
@@ -23,22 +24,22 @@ func (j *journal) compact(ctx context.Context) {
 			return
 		case err == nil:
 			j.compacted(c)
-		case noRoom(err):
+		case isDiskFull(err):
 			j.log.Warn("the lease file was not compacted; it grows until disk space is freed", "file", j.path, "error", err)
 			j.postpone()
 		default:
-			j.log.Error("the lease file was not compacted", "file", j.path, "error", j.die(explain(j.path, err)))
+			j.log.Error("the lease file was not compacted", "file", j.path, "error", j.fail(explain(j.path, err)))
 			return
 		}
 	}
 }
 
-// compaction returns the one that is due.
+// compaction prepares a compaction of the current generation.
 func (j *journal) compaction() *compaction {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	return &compaction{
-		db: j.db, inPlace: j.inPlace, sizes: j.sizes, generation: j.generation, fold: newFold(),
+		db: j.db, checkFile: j.checkFile, sizes: j.sizes, generation: j.generation, filter: newLiveFilter(),
 		sources: [][]byte{logBucket(j.generation), snapshotBucket(j.generation)},
 	}
 }
@@ -50,55 +51,55 @@ func (j *journal) compacted(c *compaction) {
 	j.snapshotBytes = c.written
 }
 
-// postpone has a compaction that failed tried again when the log has grown by some.
+// postpone retries a failed compaction after the log has grown by an eighth of sizes.log.
 func (j *journal) postpone() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.compactAt = j.headBytes + j.sizes.log/8
 }
 
-// compaction makes the snapshot of the next generation out of the snapshot and the log of
-// this one, which nobody writes any more. It never holds a transaction for long: commits go on
-// meanwhile, and pages that they free are used again only when no reader is left.
+// compaction merges the snapshot and log of a generation, which are no longer written, into the next
+// generation's snapshot. It uses short transactions, because commits continue meanwhile and an open reader
+// prevents the reuse of the pages that they free.
 type compaction struct {
 	db         *bbolt.DB
-	inPlace    func() error
+	checkFile  func() error
 	sizes      sizes
 	generation uint64
-	fold       *fold
-	// sources are the buckets that are not read yet, the newest first.
+	filter     *liveFilter
+	// sources lists the buckets that remain to be read, newest first.
 	sources [][]byte
-	// before is the last key that was read of sources[0]; nil if none was.
+	// before is the last key read from sources[0], or nil.
 	before []byte
-	// written is the size of the values of the snapshot.
+	// written is the total size of the new snapshot's values.
 	written int64
 }
 
 func (c *compaction) run(ctx context.Context) error {
-	err := c.inPlace()
+	err := c.checkFile()
 	if err == nil {
 		err = c.discard()
 	}
 	for err == nil && len(c.sources) > 0 {
-		if err = errors.Join(ctx.Err(), c.inPlace()); err == nil {
+		if err = errors.Join(ctx.Err(), c.checkFile()); err == nil {
 			err = c.step()
 		}
 	}
 	if err == nil {
 		err = c.finish()
 	}
-	if noRoom(err) {
+	if isDiskFull(err) {
 		return errors.Join(err, c.discard())
 	}
 	return err
 }
 
-// discard throws away what was begun: commits need its pages more.
+// discard deletes the partial snapshot, which frees its pages for commits.
 func (c *compaction) discard() error {
 	return c.db.Update(func(tx *bbolt.Tx) error { return discard(tx, snapshotBucket(c.generation+1)) })
 }
 
-// step reads on for a while, and writes what of it is still there.
+// step reads the next part of the sources and writes its live records to the new snapshot.
 func (c *compaction) step() error {
 	pack := pack{limit: c.sizes.value}
 	if err := c.db.View(func(tx *bbolt.Tx) error { return c.read(tx, &pack) }); err != nil {
@@ -108,8 +109,8 @@ func (c *compaction) step() error {
 	if len(values) == 0 {
 		return nil
 	}
-	if left, err := room(c.db); err != nil || left < 2*int64(c.sizes.tx) {
-		return errors.Join(errNoRoom, err)
+	if left, err := freeSpace(c.db); err != nil || left < 2*int64(c.sizes.tx) {
+		return errors.Join(errLowDisk, err)
 	}
 	c.written += int64(pack.size)
 	return c.db.Update(func(tx *bbolt.Tx) error {
@@ -125,11 +126,11 @@ func (c *compaction) step() error {
 func (c *compaction) read(tx *bbolt.Tx, pack *pack) error {
 	read := 0
 	for key, value := range newestFirst(tx, c.sources[0], c.before) {
-		kept, err := c.fold.add(value)
+		live, err := c.filter.add(value)
 		if err != nil {
-			return damaged(c.sources[0], key, err)
+			return corrupt(c.sources[0], key, err)
 		}
-		for _, e := range kept {
+		for _, e := range live {
 			pack.add(e)
 		}
 		read += len(value)
@@ -142,7 +143,7 @@ func (c *compaction) read(tx *bbolt.Tx, pack *pack) error {
 	return nil
 }
 
-// finish makes the snapshot count.
+// finish atomically switches to the new snapshot and deletes the old generation.
 func (c *compaction) finish() error {
 	return c.db.Update(func(tx *bbolt.Tx) error {
 		if err := setGeneration(tx, c.generation+1); err != nil {
@@ -157,11 +158,11 @@ func (c *compaction) finish() error {
 	})
 }
 
-// pack fills values with entries.
+// pack packs entries into values of about limit bytes.
 type pack struct {
 	limit  int
 	values [][]byte
-	// size of all values.
+	// size is the total size of the values.
 	size int
 }
 

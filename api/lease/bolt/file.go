@@ -15,29 +15,29 @@ import (
 
 const (
 	fileMode = 0o600
-	// mapped is how much of the file is mapped at once: mapping more waits for readers.
-	mapped = 256 << 20
-	// smallest is how large bbolt makes a file, at least.
-	smallest = 4 * 4096
-	// ballast is what must find room before anything is loaded.
+	// initialMmapSize is large because growing the mapping blocks until all readers finish.
+	initialMmapSize = 256 << 20
+	// minFileSize is the size of the smallest valid bbolt file.
+	minFileSize = 4 * 4096
+	// ballast is the size of the test write that must succeed before the journal is loaded.
 	ballast = 64 << 10
 )
 
-// openFile locks the file and opens it to be written.
-func openFile(path string) (*bbolt.DB, error) { return openFileBy(path, os.OpenFile) }
+// openFile locks the file and opens it for writing.
+func openFile(path string) (*bbolt.DB, error) { return openFileWith(path, os.OpenFile) }
 
-func openFileBy(path string, open func(string, int, os.FileMode) (*os.File, error)) (*bbolt.DB, error) {
+func openFileWith(path string, open func(string, int, os.FileMode) (*os.File, error)) (*bbolt.DB, error) {
 	return bbolt.Open(path, fileMode, &bbolt.Options{
 		OpenFile:        open,
-		Timeout:         lockRound,
+		Timeout:         lockTimeout,
 		FreelistType:    bbolt.FreelistMapType,
-		NoFreelistSync:  true, // it would be written with each commit; opening finds it again
-		InitialMmapSize: mapped,
+		NoFreelistSync:  true, // saves a write per commit; Open rebuilds the freelist
+		InitialMmapSize: initialMmapSize,
 	})
 }
 
-// createIfAbsent makes the file elsewhere and links it, so that a crash or a full disk leaves
-// no half of one, and of two processes one wins.
+// createIfAbsent initializes the file in a temporary directory and hard-links it into place. A crash or a full
+// disk thus leaves no partial file, and only one of two racing processes wins.
 func createIfAbsent(path string) error {
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return explain(path, err)
@@ -62,34 +62,33 @@ func createIfAbsent(path string) error {
 
 // syncDirectory makes new names in dir survive a power failure.
 func syncDirectory(dir string) error {
-	f, err := os.Open(dir) // #nosec G304 -- where the operator wants the file
+	f, err := os.Open(dir) // #nosec G304 -- the operator chooses the path
 	if err != nil {
 		return err
 	}
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// inspect reads the whole file before anything in it is changed. Opened for writing, bbolt
-// walks through it in a goroutine of its own, where damage ends the process; what is found
-// here before is an error.
+// inspect verifies the whole file read-only, and returns an error if it is corrupt. It must run before the file
+// is opened for writing: bbolt then scans it in its own goroutine, where corruption would crash the process.
 func inspect(path string) (err error) {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() < smallest {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() < minFileSize {
 		return explain(path, errors.Join(err, berrors.ErrInvalid))
 	}
-	db, err := bbolt.Open(path, fileMode, &bbolt.Options{ReadOnly: true, Timeout: lockRound, NoStatistics: true})
+	db, err := bbolt.Open(path, fileMode, &bbolt.Options{ReadOnly: true, Timeout: lockTimeout, NoStatistics: true})
 	if err != nil {
 		return explain(path, err)
 	}
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("%w: %v", errDamaged, r)
+			err = fmt.Errorf("%w: %v", errCorrupt, r)
 		}
 		err = errors.Join(explain(path, err), db.Close())
 	}()
 	return db.View(func(tx *bbolt.Tx) error {
 		if info, err := os.Stat(path); err != nil || info.Size() < tx.Size() {
-			return errors.Join(errDamaged, errCut, err)
+			return errors.Join(errCorrupt, errTruncated, err)
 		}
 		if _, err := generation(tx); err != nil {
 			return err
@@ -100,14 +99,14 @@ func inspect(path string) (err error) {
 			}
 			return b.ForEach(func(key, value []byte) error {
 				_, err := unseal(value)
-				return damaged(name, key, err)
+				return corrupt(name, key, err)
 			})
 		})
 	})
 }
 
-// tryDisk fails when the file cannot be written.
-func tryDisk(db *bbolt.DB) error {
+// checkWritable writes and deletes a test value.
+func checkWritable(db *bbolt.DB) error {
 	err := db.Update(func(tx *bbolt.Tx) error {
 		return tx.Bucket(metaBucket).Put(ballastKey, make([]byte, ballast))
 	})
@@ -117,12 +116,12 @@ func tryDisk(db *bbolt.DB) error {
 	return db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(metaBucket).Delete(ballastKey) })
 }
 
-// room is how much may be written, in the free pages of the file and beside it.
-func room(db *bbolt.DB) (int64, error) {
+// freeSpace returns the bytes available in the file's free pages and on its file system.
+func freeSpace(db *bbolt.DB) (int64, error) {
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(db.Path(), &disk); err != nil {
 		return 0, fmt.Errorf("check free disk space: %w", err)
 	}
 	free := int64(db.Stats().FreePageN) * int64(db.Info().PageSize)
-	return free + int64(disk.Bavail)*int64(disk.Bsize), nil // #nosec G115 -- of one disk
+	return free + int64(disk.Bavail)*int64(disk.Bsize), nil // #nosec G115 -- a disk size fits
 }

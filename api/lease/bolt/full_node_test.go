@@ -118,8 +118,8 @@ func TestNodeACompactionLeavesRoomForCommits(t *testing.T) {
 		must(t, j.Commit(t.Context(), []lease.Change{{Kind: 3, Key: string(sequenceKey(uint64(n))), Value: make([]byte, 10<<10)}}))
 	}
 	disk.fill(900 << 10) // one transaction would find room
-	if err := j.compaction().run(t.Context()); !errors.Is(err, errNoRoom) {
-		t.Errorf("run: %v, want %v", err, errNoRoom)
+	if err := j.compaction().run(t.Context()); !errors.Is(err, errLowDisk) {
+		t.Errorf("run: %v, want %v", err, errLowDisk)
 	}
 	must(t, j.Commit(t.Context(), group(1)))
 	disk.free()

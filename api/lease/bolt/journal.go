@@ -13,38 +13,38 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// journal is the open file.
+// journal implements lease.Journal on an open, locked file.
 type journal struct {
 	path  string
 	db    *bbolt.DB
 	log   *slog.Logger
 	sizes sizes
-	// room is where a group is encoded.
-	room []byte
+	// buf is reused to encode each commit.
+	buf []byte
 
-	// wake tells the compactor that there is something to do.
+	// wake starts a compaction.
 	wake      chan struct{}
 	stop      context.CancelFunc
 	compactor sync.WaitGroup
 
 	mu sync.Mutex
-	// generation is that of the file; head is the log that is written: its own or, while it
-	// is compacted, the next.
+	// generation is the file's current generation. head is the generation of the log being written, which is
+	// one higher during a compaction.
 	generation, head uint64
-	// headBytes and snapshotBytes are what the values sum up to.
+	// headBytes and snapshotBytes are the total value sizes of the head log and the snapshot.
 	headBytes, snapshotBytes int64
-	// compactAt is how large headBytes grows before an unfinished compaction is tried again.
+	// compactAt is the headBytes at which an unfinished compaction is retried.
 	compactAt int64
-	// dead is why nothing can be committed any more.
-	dead   error
-	closed bool
-	file   openedFile
+	// failure, once set, fails every commit.
+	failure error
+	closed  bool
+	file    openedFile
 }
 
 var _ lease.Journal = (*journal)(nil)
 
-// measure reads where the last process stopped.
-func (j *journal) measure() error {
+// loadPosition reads the generation, the head and their sizes from the file.
+func (j *journal) loadPosition() error {
 	return j.db.View(func(tx *bbolt.Tx) error {
 		var err error
 		if j.generation, err = generation(tx); err != nil {
@@ -60,7 +60,7 @@ func (j *journal) measure() error {
 	})
 }
 
-// start begins to compact in the background.
+// start starts the background compactor.
 func (j *journal) start() {
 	ctx, stop := context.WithCancel(context.Background())
 	j.stop = stop
@@ -75,32 +75,32 @@ func (j *journal) Commit(ctx context.Context, changes []lease.Change) error {
 	if len(changes) == 0 {
 		return j.usable()
 	}
-	group := startValue(j.room)
+	group := startValue(j.buf)
 	for _, c := range changes {
 		group = appendChange(group, c.Kind, c.Key, c.Value)
 	}
-	j.room = seal(group)
+	j.buf = seal(group)
 
-	bucket, err := j.target()
+	bucket, err := j.headLog()
 	if err != nil {
 		return err
 	}
 	if err := j.db.Update(func(tx *bbolt.Tx) error { return put(tx, bucket, group) }); err != nil {
-		return j.die(explain(j.path, err))
+		return j.fail(explain(j.path, err))
 	}
 	j.committed(int64(len(group)))
-	return j.inPlace()
+	return j.checkFile()
 }
 
-// Held implements lease.Journal: the file is locked until it is closed, for whoever finds it
-// at its path.
+// Held implements lease.Journal. The file lock excludes other writers until Close, but only while the file
+// remains at its path.
 func (j *journal) Held() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	if j.closed {
 		return fmt.Errorf("lease file %s is closed", j.path)
 	}
-	return j.file.lookNowAndThen()
+	return j.file.checkThrottled()
 }
 
 // Close implements lease.Journal.
@@ -128,22 +128,22 @@ func (j *journal) usable() error {
 	}
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.dead
+	return j.failure
 }
 
-// die makes every later Commit fail too: after a failed write, what a later one says of
-// the disk cannot be relied on.
-func (j *journal) die(err error) error {
+// fail records err and makes every later Commit fail: after a failed write, a later success does not prove that
+// the data is on disk.
+func (j *journal) fail(err error) error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.dead = errors.Join(j.dead, err)
+	j.failure = errors.Join(j.failure, err)
 	return err
 }
 
-// target returns the log that the next group belongs to. When one has grown enough, the next
-// is begun, and the compactor woken once that is on disk.
-func (j *journal) target() ([]byte, error) {
-	if err := errors.Join(j.usable(), j.inPlace()); err != nil {
+// headLog returns the bucket for the next commit. When the log is large enough it switches to the next one;
+// committed wakes the compactor once that commit is on disk.
+func (j *journal) headLog() ([]byte, error) {
+	if err := errors.Join(j.usable(), j.checkFile()); err != nil {
 		return nil, err
 	}
 	j.mu.Lock()
@@ -155,21 +155,21 @@ func (j *journal) target() ([]byte, error) {
 	return logBucket(j.head), nil
 }
 
-// inPlace fails once the file is not at its path any more, or not all of it: a group that was written into it
-// since must not be acknowledged, for another process may lend from the file that is there.
-func (j *journal) inPlace() error {
+// checkFile fails once the file was moved, replaced or truncated. A commit written since then must not be
+// acknowledged, because another process may be granting leases from a new file at the path.
+func (j *journal) checkFile() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.file.look()
+	return j.file.check()
 }
 
-// committed counts a group, and wakes the compactor if it is time.
+// committed accounts for a commit and wakes the compactor if a compaction is due.
 func (j *journal) committed(size int64) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.headBytes += size
 	if j.head > j.generation && j.headBytes >= j.compactAt {
-		j.compactAt = math.MaxInt64 // until this compaction has failed
+		j.compactAt = math.MaxInt64 // no further wake-up unless this compaction fails
 		j.wake <- struct{}{}
 	}
 }

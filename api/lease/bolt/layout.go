@@ -7,10 +7,9 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// The file has a bucket of facts about itself, and for each generation g a snapshot and the
-// log of what was committed since. Things are as the snapshot has them, changed by the log,
-// and by the log of g+1 if there is one: then g is being compacted into the snapshot of g+1,
-// which counts for nothing until the generation is g+1.
+// The file has a metadata bucket and, for generation g, a snapshot and a log of later commits. The state is
+// snapshot g, then log g, then log g+1 if it exists. Log g+1 exists while generation g is being compacted into
+// snapshot g+1, which is ignored until the generation becomes g+1.
 var (
 	metaBucket    = []byte("meta")
 	formatKey     = []byte("format")
@@ -20,13 +19,13 @@ var (
 
 const format = "fairlead-leases/1"
 
-// sizes bound how the file grows, in bytes.
+// sizes holds the compaction thresholds, in bytes.
 type sizes struct {
-	// log is how large a log is at least before it is compacted.
+	// log is the minimum size of a log before it is compacted.
 	log int64
-	// value is how large a value of a snapshot may become.
+	// value is the size at which a snapshot value is closed.
 	value int
-	// tx is how much a transaction of a compaction writes: commits wait for it.
+	// tx is how much one compaction transaction writes. Commits block meanwhile.
 	tx int
 }
 
@@ -36,10 +35,10 @@ func logBucket(generation uint64) []byte { return fmt.Appendf(nil, "log-%d", gen
 
 func snapshotBucket(generation uint64) []byte { return fmt.Appendf(nil, "snapshot-%d", generation) }
 
-// sequenceKey makes keys that sort like their numbers.
+// sequenceKey encodes n so that keys sort numerically.
 func sequenceKey(n uint64) []byte { return binary.BigEndian.AppendUint64(nil, n) }
 
-// initialize makes an empty file one of the format.
+// initialize writes the metadata of a new file.
 func initialize(tx *bbolt.Tx) error {
 	meta, err := tx.CreateBucket(metaBucket)
 	if err != nil {
@@ -51,7 +50,7 @@ func initialize(tx *bbolt.Tx) error {
 	return setGeneration(tx, 1)
 }
 
-// generation returns the current one.
+// generation checks the file's format and returns its current generation.
 func generation(tx *bbolt.Tx) (uint64, error) {
 	meta := tx.Bucket(metaBucket)
 	if meta == nil || string(meta.Get(formatKey)) != format {
@@ -59,7 +58,7 @@ func generation(tx *bbolt.Tx) (uint64, error) {
 	}
 	value := meta.Get(generationKey)
 	if len(value) != 8 {
-		return 0, fmt.Errorf("%w: value %s/%s: %w", errDamaged, metaBucket, generationKey, errCut)
+		return 0, fmt.Errorf("%w: value %s/%s: %w", errCorrupt, metaBucket, generationKey, errTruncated)
 	}
 	return binary.BigEndian.Uint64(value), nil
 }
@@ -68,7 +67,7 @@ func setGeneration(tx *bbolt.Tx, generation uint64) error {
 	return tx.Bucket(metaBucket).Put(generationKey, sequenceKey(generation))
 }
 
-// put appends value to the bucket, which is made if there is none.
+// put appends value to the bucket, creating the bucket if necessary.
 func put(tx *bbolt.Tx, bucket, value []byte) error {
 	b := tx.Bucket(bucket)
 	if b == nil {
@@ -77,7 +76,7 @@ func put(tx *bbolt.Tx, bucket, value []byte) error {
 			return err
 		}
 	}
-	b.FillPercent = 1 // keys only grow, so nothing will come in between
+	b.FillPercent = 1 // keys are append-only, so pages need no spare space
 	n, err := b.NextSequence()
 	if err != nil {
 		return err
@@ -85,7 +84,7 @@ func put(tx *bbolt.Tx, bucket, value []byte) error {
 	return b.Put(sequenceKey(n), value)
 }
 
-// discard deletes the bucket if there is one.
+// discard deletes the bucket if it exists.
 func discard(tx *bbolt.Tx, bucket []byte) error {
 	if tx.Bucket(bucket) == nil {
 		return nil

@@ -12,24 +12,24 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// Load implements lease.Journal. A commit must not be made from within each.
+// Load implements lease.Journal. The callback must not call Commit.
 func (j *journal) Load(ctx context.Context, each func(lease.Change) error) error {
 	return j.db.View(func(tx *bbolt.Tx) error {
 		g, err := generation(tx)
 		if err != nil {
 			return explain(j.path, err)
 		}
-		fold := newFold()
+		liveFilter := newLiveFilter()
 		for _, bucket := range [][]byte{logBucket(g + 1), logBucket(g), snapshotBucket(g)} {
 			for key, value := range newestFirst(tx, bucket, nil) {
 				if err := ctx.Err(); err != nil {
 					return fmt.Errorf("load lease file %s: %w", j.path, err)
 				}
-				kept, err := fold.add(value)
+				live, err := liveFilter.add(value)
 				if err != nil {
-					return explain(j.path, damaged(bucket, key, err))
+					return explain(j.path, corrupt(bucket, key, err))
 				}
-				for _, e := range kept {
+				for _, e := range live {
 					if err := each(lease.Change{Kind: e.kind, Key: string(e.key), Value: bytes.Clone(e.value)}); err != nil {
 						return err
 					}
@@ -40,19 +40,18 @@ func (j *journal) Load(ctx context.Context, each func(lease.Change) error) error
 	})
 }
 
-// fold tells the things that are kept from those that were replaced or deleted later. It is
-// shown what was written newest first, so the first that it sees of a thing is how it is.
-type fold struct {
+// liveFilter separates live records from those overwritten or deleted later. Values must be added newest first,
+// so that the first occurrence of a key is its current state.
+type liveFilter struct {
 	seen          map[string]struct{}
-	entries, kept []entry
+	entries, live []entry
 	name          []byte
 }
 
-func newFold() *fold { return &fold{seen: map[string]struct{}{}} }
+func newLiveFilter() *liveFilter { return &liveFilter{seen: map[string]struct{}{}} }
 
-// add returns the things in value that nothing newer was seen of and that are not gone, until
-// it is called again.
-func (f *fold) add(value []byte) ([]entry, error) {
+// add returns the live records in value. The result is valid until the next call.
+func (f *liveFilter) add(value []byte) ([]entry, error) {
 	body, err := unseal(value)
 	if err != nil {
 		return nil, err
@@ -60,16 +59,16 @@ func (f *fold) add(value []byte) ([]entry, error) {
 	if f.entries, err = appendEntries(f.entries[:0], body); err != nil {
 		return nil, err
 	}
-	f.kept = f.kept[:0]
+	f.live = f.live[:0]
 	for _, e := range slices.Backward(f.entries) {
 		if f.first(e) && e.value != nil {
-			f.kept = append(f.kept, e)
+			f.live = append(f.live, e)
 		}
 	}
-	return f.kept, nil
+	return f.live, nil
 }
 
-func (f *fold) first(e entry) bool {
+func (f *liveFilter) first(e entry) bool {
 	f.name = append(append(f.name[:0], byte(e.kind)), e.key...)
 	if _, ok := f.seen[string(f.name)]; ok {
 		return false
@@ -78,8 +77,8 @@ func (f *fold) first(e entry) bool {
 	return true
 }
 
-// newestFirst ranges over the bucket from its last key down, or from the one before the key
-// before if that is not nil. A bucket that does not exist has no keys.
+// newestFirst iterates over the bucket in descending key order. If before is not nil, it starts at the
+// preceding key. A missing bucket is treated as empty.
 func newestFirst(tx *bbolt.Tx, bucket, before []byte) iter.Seq2[[]byte, []byte] {
 	return func(yield func(key, value []byte) bool) {
 		b := tx.Bucket(bucket)
@@ -98,7 +97,7 @@ func newestFirst(tx *bbolt.Tx, bucket, before []byte) iter.Seq2[[]byte, []byte] 
 	}
 }
 
-// bytesOf sums up the values of a bucket.
+// bytesOf returns the total size of a bucket's values.
 func bytesOf(tx *bbolt.Tx, bucket []byte) int64 {
 	var sum int64
 	for _, value := range newestFirst(tx, bucket, nil) {

@@ -7,22 +7,22 @@ import (
 	"time"
 )
 
-// lookEvery is how often readers look for the file.
-const lookEvery = time.Second
+// checkInterval limits how often Held checks the file.
+const checkInterval = time.Second
 
-// openedFile tells the file that is open from another one that came to be at its path, or from
-// what is left of it: reading on where a mapped file has no more bytes ends the process.
+// openedFile detects that the open file was moved, replaced or truncated. Truncation matters because reading
+// past the end of a mapped file crashes the process.
 type openedFile struct {
 	path string
 	info os.FileInfo
-	// size it had when it was last looked at; it never shrinks.
-	size   int64
-	looked time.Time
-	// lost is why it is not the one at its path any more.
+	// size is the size at the last check. bbolt never shrinks a file.
+	size      int64
+	checkedAt time.Time
+	// lost is the sticky error of the first failed check.
 	lost error
 }
 
-// open is os.OpenFile that remembers which file it is.
+// open wraps os.OpenFile and records the file's identity.
 func (f *openedFile) open(name string, flag int, mode os.FileMode) (*os.File, error) {
 	opened, err := os.OpenFile(filepath.Clean(name), flag, mode)
 	if err == nil {
@@ -34,31 +34,31 @@ func (f *openedFile) open(name string, flag int, mode os.FileMode) (*os.File, er
 	return opened, err
 }
 
-// lookNowAndThen is look, at most once in lookEvery.
-func (f *openedFile) lookNowAndThen() error {
-	if time.Since(f.looked) < lookEvery {
+// checkThrottled runs check at most once per checkInterval.
+func (f *openedFile) checkThrottled() error {
+	if time.Since(f.checkedAt) < checkInterval {
 		return f.lost
 	}
-	return f.look()
+	return f.check()
 }
 
-// look returns an error once the file is not the one at its path, or not all of it. What
-// happens to it between a look and the write after it is not found in time.
-func (f *openedFile) look() error {
+// check returns an error once the file was moved, replaced or truncated. A change between a check and the
+// following write is detected only after that write.
+func (f *openedFile) check() error {
 	if f.lost != nil {
 		return f.lost
 	}
-	f.looked = time.Now()
-	there, err := os.Stat(f.path)
+	f.checkedAt = time.Now()
+	current, err := os.Stat(f.path)
 	switch {
 	case err != nil:
 		f.lost = fmt.Errorf("lease file %s was moved away or removed while it was open: stop fairlead api before changing the file: %w", f.path, err)
-	case !os.SameFile(f.info, there):
+	case !os.SameFile(f.info, current):
 		f.lost = fmt.Errorf("lease file %s was replaced by another one while it was open: stop fairlead api before changing the file", f.path)
-	case there.Size() < f.size:
-		f.lost = fmt.Errorf("lease file %s was cut short while it was open, from %d bytes to %d: stop fairlead api before changing the file, and restore it from a backup", f.path, f.size, there.Size())
+	case current.Size() < f.size:
+		f.lost = fmt.Errorf("lease file %s was cut short while it was open, from %d bytes to %d: stop fairlead api before changing the file, and restore it from a backup", f.path, f.size, current.Size())
 	default:
-		f.size = there.Size()
+		f.size = current.Size()
 	}
 	return f.lost
 }

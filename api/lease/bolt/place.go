@@ -15,56 +15,55 @@ import (
 )
 
 const (
-	// lockRound is how long the file's lock is waited for before the context is looked at.
-	lockRound = 250 * time.Millisecond
-	// roundsUntilTold is after how many of them Lead says once what it waits for.
-	roundsUntilTold = 8
+	// lockTimeout is how long one attempt waits for the file lock. The context is checked between attempts.
+	lockTimeout = 250 * time.Millisecond
+	// attemptsBeforeReport is the number of attempts after which Lead reports, once, that the file is locked.
+	attemptsBeforeReport = 8
 )
 
-// Place is a file that one process at a time has open.
+// Place is a lease.Place in a file that only one process can open at a time.
 type Place struct {
 	path  string
 	log   *slog.Logger
 	sizes sizes
-	// told: whoever leads knows that another process has the file open.
-	told atomic.Bool
+	// reported is set once Lead has reported that another process has the file open.
+	reported atomic.Bool
 }
 
 var _ lease.Place = (*Place)(nil)
 
-// New returns the place of the file at path. The file is made, and opened, by Lead. The log
-// hears of compactions that failed.
+// New returns a Place for the file at path, which Lead creates and opens. Failed compactions are logged to log.
 func New(path string, log *slog.Logger) *Place {
 	return &Place{path: path, log: log, sizes: defaultSizes}
 }
 
-// Lead implements lease.Place. While another process has the file open it fails once, so that
-// people hear of it; called again, it waits.
+// Lead implements lease.Place. If another process has the file open, it fails once so that the caller can log
+// the cause. The next call waits.
 func (p *Place) Lead(ctx context.Context) (lease.Journal, error) {
-	for round := 1; ; round++ {
+	for attempt := 1; ; attempt++ {
 		if err := ctx.Err(); err != nil {
 			return nil, fmt.Errorf("wait for lease file %s: %w", p.path, err)
 		}
 		j, err := p.open()
 		if err == nil {
-			p.told.Store(false)
+			p.reported.Store(false)
 			j.start()
 			return j, nil
 		}
 		if !errors.Is(err, berrors.ErrTimeout) {
 			return nil, err
 		}
-		if round >= roundsUntilTold && p.told.CompareAndSwap(false, true) {
+		if attempt >= attemptsBeforeReport && p.reported.CompareAndSwap(false, true) {
 			return nil, err
 		}
 	}
 }
 
-// Leader implements lease.Place: whoever has the file open is not known.
+// Leader implements lease.Place. It returns "", because the holder of the file lock is unknown.
 func (p *Place) Leader() string { return "" }
 
-// open returns the journal at rest, with its compactor not started. It fails with
-// berrors.ErrTimeout while another process has the file open.
+// open opens the journal without starting its compactor. It fails with berrors.ErrTimeout while another process
+// has the file open.
 func (p *Place) open() (*journal, error) {
 	if err := createIfAbsent(p.path); err != nil {
 		return nil, err
@@ -73,17 +72,17 @@ func (p *Place) open() (*journal, error) {
 		return nil, err
 	}
 	file := openedFile{path: p.path}
-	db, err := openFileBy(p.path, file.open)
+	db, err := openFileWith(p.path, file.open)
 	if err != nil {
 		return nil, explain(p.path, err)
 	}
 	j := &journal{path: p.path, file: file, db: db, log: p.log, sizes: p.sizes, wake: make(chan struct{}, 1)}
-	err = j.measure()
+	err = j.loadPosition()
 	if err == nil && j.head > j.generation {
 		err = j.compaction().discard()
 	}
 	if err == nil {
-		err = tryDisk(db)
+		err = checkWritable(db)
 	}
 	if err != nil {
 		return nil, errors.Join(explain(p.path, err), db.Close())

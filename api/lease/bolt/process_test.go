@@ -164,7 +164,7 @@ func TestTheFileIsWaitedFor(t *testing.T) {
 			led <- j
 		}()
 		select {
-		case <-time.After(2 * roundsUntilTold * lockRound): // longer than what is told takes
+		case <-time.After(2 * attemptsBeforeReport * lockTimeout): // longer than what is told takes
 		case <-led:
 			t.Fatal("it does not wait")
 		}

@@ -18,14 +18,14 @@ import (
 )
 
 const (
-	// firstPause and maxPause are between attempts to lead.
-	firstPause = 100 * time.Millisecond
-	maxPause   = 2 * time.Second
+	// minBackoff and maxBackoff bound the delay between attempts to become the leader.
+	minBackoff = 100 * time.Millisecond
+	maxBackoff = 2 * time.Second
 )
 
-// NotLeadingError is the error of a process that does not lead.
+// NotLeadingError means that this process is not the leader.
 type NotLeadingError struct {
-	// URL is where the process that leads serves; empty while nobody is known to lead.
+	// URL is the leader's URL, or empty if no leader is known.
 	URL string
 }
 
@@ -36,55 +36,55 @@ func (e *NotLeadingError) Error() string {
 	return "the leader is at " + e.URL
 }
 
-// Options of a Desk. Place and Log are required.
+// Options configures a Desk. Place and Log are required.
 type Options struct {
-	// Place is where the journal is kept.
+	// Place stores the journal and elects the leader.
 	Place lease.Place
-	// Engine has the options of the engines.
+	// Engine configures each engine that the Desk opens.
 	Engine lease.Options
-	// Notify tells the workflow of a proxy of a notice; nil for nobody.
+	// Notify delivers a notice to the proxy's workflow. It may be nil.
 	Notify func(context.Context, lease.Notice) error
 	Log    *slog.Logger
 }
 
-// Desk keeps an engine open. It is safe for concurrent use.
+// Desk runs a lease engine while this process is the leader. It is safe for concurrent use.
 type Desk struct {
 	Options
 
-	// now is read by each request.
-	now    atomic.Pointer[state]
-	opened chan struct{}
-	// ending is closed as soon as this process is to end.
-	ending chan struct{}
+	// current is read by every request, without locking.
+	current atomic.Pointer[state]
+	opened  chan struct{}
+	// stopping is closed as soon as the context of Run is done.
+	stopping chan struct{}
 
-	// mu keeps what engines are told in its order.
+	// mu guards the fields below and keeps updates to the engine in order.
 	mu      sync.Mutex
-	engine  *lease.Engine // nil while there is none
+	engine  *lease.Engine // nil unless an engine is open
 	fleet   map[string]lease.Candidate
 	synced  bool
 	budgets []lease.Budget
 }
 
-// state is what requests find.
+// state is the Desk's status as requests see it.
 type state struct {
 	engine *lease.Engine
-	// why there is no engine.
+	// why is the reason that there is no engine.
 	why error
-	// leads: there is none although this process leads.
+	// leads is true if the missing engine is this process's own, because it is loading or has shut down.
 	leads bool
 }
 
-// New returns a Desk; it is of use once it runs.
+// New returns a Desk. Call Run to start it.
 func New(o Options) *Desk {
-	d := &Desk{Options: o, opened: make(chan struct{}), ending: make(chan struct{}), fleet: map[string]lease.Candidate{}}
-	d.now.Store(&state{})
+	d := &Desk{Options: o, opened: make(chan struct{}), stopping: make(chan struct{}), fleet: map[string]lease.Candidate{}}
+	d.current.Store(&state{})
 	return d
 }
 
-// Engine returns the open engine. Without one the error is a *NotLeadingError, or wraps
-// lease.ErrUnavailable and says why this process, which leads, has none.
+// Engine returns the open engine. If there is none, the error is a *NotLeadingError, or wraps
+// lease.ErrUnavailable with the cause.
 func (d *Desk) Engine() (*lease.Engine, error) {
-	s := d.now.Load()
+	s := d.current.Load()
 	if s.engine != nil {
 		return s.engine, nil
 	}
@@ -102,7 +102,7 @@ func (d *Desk) Engine() (*lease.Engine, error) {
 // Opened is closed once the first engine is open.
 func (d *Desk) Opened() <-chan struct{} { return d.opened }
 
-// Put tells of one proxy as it is now.
+// Put adds or updates a proxy.
 func (d *Desk) Put(c lease.Candidate) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -112,7 +112,7 @@ func (d *Desk) Put(c lease.Candidate) {
 	}
 }
 
-// Remove tells of a proxy that is gone.
+// Remove removes a deleted proxy.
 func (d *Desk) Remove(uid string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -122,8 +122,8 @@ func (d *Desk) Remove(uid string) {
 	}
 }
 
-// Synced says that all proxies there are have been Put: what an engine remembers of
-// others ends, so nothing is lent before.
+// Synced declares that every existing proxy has been Put. The engine then drops the state of any other proxy,
+// and grants nothing until this call.
 func (d *Desk) Synced() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -143,50 +143,49 @@ func (d *Desk) SetBudgets(budgets []lease.Budget) {
 	}
 }
 
-// Run leads whenever it can, until ctx ends. Whoever waits then gets lease.ErrStopped. A Desk
-// runs once.
+// Run competes for leadership and serves leases until ctx is done. Waiting requests then fail with
+// lease.ErrStopped. Call Run only once.
 func (d *Desk) Run(ctx context.Context) {
-	defer func() { d.now.Store(&state{why: lease.ErrStopped, leads: true}) }()
-	context.AfterFunc(ctx, func() { close(d.ending) })
-	pause, told := firstPause, ""
+	defer func() { d.current.Store(&state{why: lease.ErrStopped, leads: true}) }()
+	context.AfterFunc(ctx, func() { close(d.stopping) })
+	pause, lastLogged := minBackoff, ""
 	for ctx.Err() == nil {
 		lasted, err := d.serve(ctx)
 		if ctx.Err() != nil {
 			return
 		}
-		if lasted > maxPause {
-			pause, told = firstPause, ""
+		if lasted > maxBackoff {
+			pause, lastLogged = minBackoff, ""
 		}
-		d.now.Store(&state{why: err})
-		if message := err.Error(); message != told {
-			told = message
+		d.current.Store(&state{why: err})
+		if message := err.Error(); message != lastLogged {
+			lastLogged = message
 			d.Log.ErrorContext(ctx, "lease store unavailable; not serving leases", "error", err)
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(pause/2 + rand.N(pause)): // #nosec G404 -- it spreads load, nothing else
+		case <-time.After(pause/2 + rand.N(pause)): // #nosec G404 -- jitter needs no secure source
 		}
-		pause = min(2*pause, maxPause)
+		pause = min(2*pause, maxBackoff)
 	}
 }
 
-// serve leads once, and returns how long there was an engine and why there is none any
-// more.
+// serve runs one term as the leader. It returns how long the engine ran and why it stopped.
 func (d *Desk) serve(ctx context.Context) (lasted time.Duration, err error) {
 	j, err := d.Place.Lead(ctx)
 	if err != nil {
 		return 0, fmt.Errorf("lead: %w", err)
 	}
-	d.now.Store(&state{why: errors.New("loading leases"), leads: true})
+	d.current.Store(&state{why: errors.New("loading leases"), leads: true})
 	e, err := lease.Open(ctx, j, d.Options.Engine)
 	if err != nil {
 		return 0, err
 	}
 	d.open(e)
 	start := time.Now()
-	telling, stop := context.WithCancel(ctx)
-	var teller sync.WaitGroup
-	teller.Go(func() { d.tell(telling, e) })
+	notifyCtx, stop := context.WithCancel(ctx)
+	var notifier sync.WaitGroup
+	notifier.Go(func() { d.deliverNotices(notifyCtx, e) })
 	select {
 	case <-ctx.Done():
 	case <-e.Done():
@@ -198,11 +197,11 @@ func (d *Desk) serve(ctx context.Context) (lasted time.Duration, err error) {
 	d.close(why)
 	err = errors.Join(e.Close(), e.Err())
 	stop()
-	teller.Wait()
+	notifier.Wait()
 	return time.Since(start), err
 }
 
-// open hands e to requests, with all that is known.
+// open passes the budgets and the fleet to e and publishes it to requests.
 func (d *Desk) open(e *lease.Engine) {
 	d.mu.Lock()
 	d.engine = e
@@ -212,7 +211,7 @@ func (d *Desk) open(e *lease.Engine) {
 	}
 	n := len(d.fleet)
 	d.mu.Unlock()
-	d.now.Store(&state{engine: e})
+	d.current.Store(&state{engine: e})
 	d.Log.Info("became the leader; serving leases", "proxies", n)
 	select {
 	case <-d.opened:
@@ -221,10 +220,10 @@ func (d *Desk) open(e *lease.Engine) {
 	}
 }
 
-// close takes the engine from requests. Those that have it already find it stopped.
+// close withdraws the engine from new requests. Requests that already hold it fail once it stops.
 func (d *Desk) close(why error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.engine = nil
-	d.now.Store(&state{why: why})
+	d.current.Store(&state{why: why})
 }

@@ -8,36 +8,35 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// lookEvery is how often those that follow look who leads.
-const lookEvery = 500 * time.Millisecond
+// leaderPollInterval is how often Follow checks the leader.
+const leaderPollInterval = 500 * time.Millisecond
 
-// ErrMoved is the error of those that follow a process that lends no more.
+// ErrMoved means that the followed process is no longer the leader.
 var ErrMoved = errors.New("another replica is now the leader")
 
-// Follow waits as long as the process at url may be the one that lends. It returns ErrMoved
-// when another one does, lease.ErrStopped when this process ends, or the error of ctx. That
-// nobody is known to lead says nothing against url: the place may be out of reach from here
-// alone.
+// Follow blocks while the process at url may still be the leader. It returns ErrMoved when another process
+// leads, lease.ErrStopped when this process shuts down, or the error of ctx. An unknown leader does not end the
+// wait, because the store may be unreachable from this replica only.
 func (d *Desk) Follow(ctx context.Context, url string) error {
-	look := time.NewTicker(lookEvery)
-	defer look.Stop()
+	ticker := time.NewTicker(leaderPollInterval)
+	defer ticker.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
-		case <-d.ending:
+		case <-d.stopping:
 			return lease.ErrStopped
-		case <-look.C:
-			if err := d.moved(url); err != nil {
+		case <-ticker.C:
+			if err := d.checkLeader(url); err != nil {
 				return err
 			}
 		}
 	}
 }
 
-// moved is why the process at url may be followed no more; nil if it may.
-func (d *Desk) moved(url string) error {
-	s := d.now.Load()
+// checkLeader returns the reason to stop following url, or nil.
+func (d *Desk) checkLeader(url string) error {
+	s := d.current.Load()
 	if errors.Is(s.why, lease.ErrStopped) {
 		return lease.ErrStopped
 	}

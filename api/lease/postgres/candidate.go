@@ -20,27 +20,26 @@ WITH taken AS (
 )
 SELECT coalesce((SELECT epoch FROM taken), 0), epoch, expires_at, url, expires_at - clock_timestamp() FROM leader`
 
-// endExpired terminates an expired leader's sessions. A partially sent statement holds the row
+// terminateExpired terminates an expired leader's sessions. A partially sent statement holds the row
 // lock, and no timeout in PostgreSQL 15 releases it.
-const endExpired = `
+const terminateExpired = `
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity, leader
 WHERE application_name = '` + applicationPrefix + `' || holder AND datname = current_database() AND expires_at < clock_timestamp()`
 
-// putRowBack recreates a deleted leader row. It blocks elections for one lease, because the
-// previous leader may still be active, and uses the time in microseconds as an epoch higher than
-// any before.
-const putRowBack = `
+// recreateRow recreates a deleted leader row. It blocks elections for one lease, because the previous leader
+// may still be active, and uses the time in microseconds as an epoch higher than any before.
+const recreateRow = `
 INSERT INTO leader (epoch, holder, url, expires_at)
 VALUES (extract(epoch FROM clock_timestamp()) * 1000000, '', '', clock_timestamp() + $1) ON CONFLICT DO NOTHING`
 
-// lockNotAvailable is how PostgreSQL reports that lock_timeout is over.
+// lockNotAvailable is the SQLSTATE for an exceeded lock_timeout.
 const lockNotAvailable = "55P03"
 
-// candidate waits for the leader's row.
+// candidate is a replica that competes for the leader row.
 type candidate struct {
 	place *Place
 	conn  *pgx.Conn
-	// last is what was seen of the row, and since when it has not changed.
+	// last is the row as last observed, and the time since which it has been unchanged.
 	last struct {
 		epoch     int64
 		expiresAt time.Time
@@ -56,7 +55,7 @@ func (c *candidate) take(ctx context.Context) (epoch int64, sent time.Time, err 
 	if !errors.As(err, &refused) || refused.Code != lockNotAvailable {
 		return epoch, sent, err
 	}
-	if err := c.endExpired(ctx); err != nil {
+	if err := c.terminateExpired(ctx); err != nil {
 		return 0, sent, err
 	}
 	return c.try(ctx)
@@ -77,13 +76,13 @@ func (c *candidate) try(ctx context.Context) (taken int64, sent time.Time, err e
 	err = row.Scan(&taken, &epoch, &expiresAt, &url, &remaining)
 	switch {
 	case errors.Is(err, pgx.ErrNoRows):
-		return 0, sent, c.putRowBack(ctx)
+		return 0, sent, c.recreateRow(ctx)
 	case err != nil:
 		return 0, sent, fmt.Errorf("take the leader's row: %w", err)
 	}
 	if taken == 0 {
 		now := c.place.options.Clock.Now()
-		c.place.see(leader{url: url, until: now.Add(min(remaining, c.place.options.LeaderLease))})
+		c.place.setLeader(leader{url: url, until: now.Add(min(remaining, c.place.options.LeaderLease))})
 		if epoch != c.last.epoch || !expiresAt.Equal(c.last.expiresAt) {
 			c.last.epoch, c.last.expiresAt, c.last.since = epoch, expiresAt, now
 		}
@@ -100,17 +99,17 @@ func (c *candidate) frozen() (epoch int64, expiresAt time.Time) {
 	return c.last.epoch, c.last.expiresAt
 }
 
-func (c *candidate) putRowBack(ctx context.Context) error {
-	if _, err := c.conn.Exec(ctx, putRowBack, c.place.options.LeaderLease); err != nil {
+func (c *candidate) recreateRow(ctx context.Context) error {
+	if _, err := c.conn.Exec(ctx, recreateRow, c.place.options.LeaderLease); err != nil {
 		return fmt.Errorf("recreate the deleted leader row: %w", err)
 	}
 	return nil
 }
 
-func (c *candidate) endExpired(ctx context.Context) error {
+func (c *candidate) terminateExpired(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, c.place.options.LeaderLease)
 	defer cancel()
-	if _, err := c.conn.Exec(ctx, endExpired); err != nil {
+	if _, err := c.conn.Exec(ctx, terminateExpired); err != nil {
 		return fmt.Errorf("terminate the expired leader's sessions: %w", err)
 	}
 	return nil

@@ -25,22 +25,22 @@ SELECT epoch FROM mine`
 // Commit writes changes atomically, provided that this replica is the leader.
 func (j *Journal) Commit(ctx context.Context, changes []lease.Change) error {
 	kinds, keys, values := columns(changes)
-	if err := j.renewing(ctx, commit, kinds, keys, values); err != nil {
-		return fmt.Errorf("write %d changes to %s: %w", len(changes), remedy, err)
+	if err := j.execFenced(ctx, commit, kinds, keys, values); err != nil {
+		return fmt.Errorf("write %d changes to %s: %w", len(changes), databaseLabel, err)
 	}
 	return nil
 }
 
 // columns returns the last change per key, since a statement can modify a row only once.
 func columns(changes []lease.Change) (kinds []int16, keys, values [][]byte) {
-	type thing struct {
+	type recordKey struct {
 		kind lease.Kind
 		key  string
 	}
-	at := make(map[thing]int, len(changes))
+	at := make(map[recordKey]int, len(changes))
 	kinds, keys, values = make([]int16, 0, len(changes)), make([][]byte, 0, len(changes)), make([][]byte, 0, len(changes))
 	for _, c := range changes {
-		id := thing{c.Kind, c.Key}
+		id := recordKey{c.Kind, c.Key}
 		if i, found := at[id]; found {
 			values[i] = c.Value
 			continue

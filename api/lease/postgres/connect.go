@@ -15,16 +15,16 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// applicationPrefix and the holder are the name of a session.
+// applicationPrefix, followed by the holder, is a session's application_name.
 const applicationPrefix = "fairlead-lease/"
 
-// remedy names the database and its flag in error messages.
-const remedy = "PostgreSQL (see --leases-postgres)"
+// databaseLabel names the database and its flag in error messages.
+const databaseLabel = "PostgreSQL (see --leases-postgres)"
 
 const (
 	keepAliveCount = 2
-	// goodbyeTimeout limits the graceful close of a session.
-	goodbyeTimeout = time.Second
+	// closeTimeout limits the graceful close of a session.
+	closeTimeout = time.Second
 )
 
 var errConnectionString = errors.New("the connection string is not valid: it must be like postgres://user:password@host:5432/database, with special characters as %XX")
@@ -34,14 +34,14 @@ var errConnectionString = errors.New("the connection string is not valid: it mus
 func parse(o Options, holder string) (*pgx.ConnConfig, error) {
 	config, err := pgx.ParseConfig(strings.TrimSpace(o.DSN))
 	if err == nil && strings.TrimSpace(o.DSN) == "" {
-		err = errConnectionString // pgx would look into the environment
+		err = errConnectionString // pgx would fall back to environment variables
 	}
 	if err != nil {
 		var file *fs.PathError
 		if errors.As(err, &file) {
-			return nil, fmt.Errorf("connect to %s: %w", remedy, file)
+			return nil, fmt.Errorf("connect to %s: %w", databaseLabel, file)
 		}
-		return nil, fmt.Errorf("connect to %s: %w", remedy, errConnectionString)
+		return nil, fmt.Errorf("connect to %s: %w", databaseLabel, errConnectionString)
 	}
 	if config.ConnectTimeout == 0 || config.ConnectTimeout > o.LeaderLease {
 		config.ConnectTimeout = o.LeaderLease
@@ -83,13 +83,13 @@ func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseco
 func (p *Place) connect(ctx context.Context) (*pgx.Conn, error) {
 	conn, err := pgx.ConnectConfig(ctx, p.config)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w: check that the server runs, and the connection string", remedy, reason(err))
+		return nil, fmt.Errorf("connect to %s: %w: check that the server runs, and the connection string", databaseLabel, reason(err))
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.options.LeaderLease)
 	defer cancel()
 	if _, err := conn.Exec(ctx, "SELECT set_config(key, value, false) FROM json_each_text($1)", sessionSettings(p.options)); err != nil {
 		disconnect(conn)
-		return nil, fmt.Errorf("configure the session in %s: %w", remedy, err)
+		return nil, fmt.Errorf("configure the session in %s: %w", databaseLabel, err)
 	}
 	return conn, nil
 }
@@ -116,7 +116,7 @@ func reason(err error) error {
 
 // disconnect closes a session. If the server is unreachable, its keepalives close it.
 func disconnect(conn *pgx.Conn) {
-	ctx, cancel := context.WithTimeout(context.Background(), goodbyeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	_ = conn.Close(ctx)
 }

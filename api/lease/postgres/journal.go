@@ -12,17 +12,17 @@ import (
 
 // Errors after which a Journal accepts no more writes.
 var (
-	// ErrDeposed: another replica leads, or may.
+	// ErrDeposed means that another replica is, or may be, the leader.
 	ErrDeposed = errors.New("this replica is no longer the leader")
-	// ErrClosed: the Journal was closed.
+	// ErrClosed means that the Journal was closed.
 	ErrClosed = errors.New("the journal is closed")
 )
 
 const (
-	mine = ` epoch = $1 AND holder = $2`
-	// renewRow also locks the row to the end of the statement.
-	renewRow = `UPDATE leader SET expires_at = clock_timestamp() + $3 WHERE` + mine + ` AND expires_at > clock_timestamp() RETURNING epoch`
-	giveUp   = `UPDATE leader SET expires_at = 'epoch' WHERE` + mine
+	ownRow = ` epoch = $1 AND holder = $2`
+	// renewRow also locks the row until the statement ends, which fences the writes in that statement.
+	renewRow   = `UPDATE leader SET expires_at = clock_timestamp() + $3 WHERE` + ownRow + ` AND expires_at > clock_timestamp() RETURNING epoch`
+	releaseRow = `UPDATE leader SET expires_at = 'epoch' WHERE` + ownRow
 )
 
 // Journal is the leader's journal. It renews the leader lease in the background.
@@ -32,12 +32,12 @@ type Journal struct {
 	stop  context.CancelFunc
 	renew sync.WaitGroup
 
-	session sync.Mutex // one statement at a time
+	session sync.Mutex // serializes the use of conn
 	conn    *pgx.Conn
 
-	mu    sync.Mutex
-	sent  time.Time // of the last statement that renewed
-	ended error     // why nothing can be kept any more
+	mu      sync.Mutex
+	sent    time.Time // when the last successful renewal was sent
+	failure error     // once set, fails every statement
 }
 
 func newJournal(p *Place, conn *pgx.Conn, epoch int64, sent time.Time) *Journal {
@@ -51,8 +51,8 @@ func newJournal(p *Place, conn *pgx.Conn, epoch int64, sent time.Time) *Journal 
 func (j *Journal) Held() error {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	if j.ended != nil {
-		return j.ended
+	if j.failure != nil {
+		return j.failure
 	}
 	if silent := j.place.options.Clock.Since(j.sent); silent >= j.place.options.LeaderLease-j.place.options.drift() {
 		return fmt.Errorf("%w: no response from PostgreSQL for %s", ErrDeposed, silent.Round(time.Millisecond))
@@ -67,8 +67,8 @@ func (j *Journal) Close() error {
 	j.session.Lock()
 	defer j.session.Unlock()
 	j.mu.Lock()
-	ended := j.ended
-	j.ended = ErrClosed
+	ended := j.failure
+	j.failure = ErrClosed
 	j.mu.Unlock()
 	if errors.Is(ended, ErrClosed) {
 		return nil
@@ -77,13 +77,13 @@ func (j *Journal) Close() error {
 	if errors.Is(ended, ErrDeposed) {
 		return nil
 	}
-	if err := j.giveUp(); err != nil {
+	if err := j.releaseRow(); err != nil {
 		return fmt.Errorf("release the leader lease: %w", err)
 	}
 	return nil
 }
 
-func (j *Journal) giveUp() error {
+func (j *Journal) releaseRow() error {
 	ctx, cancel := context.WithTimeout(context.Background(), j.place.options.LeaderLease/2)
 	defer cancel()
 	if j.conn.IsClosed() {
@@ -93,7 +93,7 @@ func (j *Journal) giveUp() error {
 		}
 		j.conn = conn
 	}
-	_, err := j.conn.Exec(ctx, giveUp, j.epoch, j.place.holder)
+	_, err := j.conn.Exec(ctx, releaseRow, j.epoch, j.place.holder)
 	return err
 }
 
@@ -104,7 +104,7 @@ func (j *Journal) keepRenewing(ctx context.Context) {
 		wait := j.place.options.renewEvery() - j.place.options.Clock.Since(j.sent)
 		j.mu.Unlock()
 		if wait <= 0 {
-			if err := j.renewing(ctx, renewRow); err != nil {
+			if err := j.execFenced(ctx, renewRow); err != nil {
 				return
 			}
 			continue
@@ -117,9 +117,10 @@ func (j *Journal) keepRenewing(ctx context.Context) {
 	}
 }
 
-// renewing runs a statement that renews the row and returns its epoch, or no row when it is not
-// ours. Its first arguments are those of renewRow.
-func (j *Journal) renewing(ctx context.Context, statement string, more ...any) error {
+// execFenced runs a statement that includes renewRow and takes its arguments first. The statement returns no
+// row if this replica has lost the leader row, which yields ErrDeposed. Any error fails the journal
+// permanently.
+func (j *Journal) execFenced(ctx context.Context, statement string, more ...any) error {
 	var sent time.Time
 	err := j.call(ctx, func(ctx context.Context) error {
 		sent = j.place.options.Clock.Now()
@@ -135,19 +136,19 @@ func (j *Journal) renewing(ctx context.Context, statement string, more ...any) e
 	switch {
 	case err == nil:
 		j.sent = sent
-	case j.ended == nil:
+	case j.failure == nil:
 		// The outcome is unknown; the next leader reads it from the database.
-		j.ended = err
+		j.failure = err
 	}
 	return err
 }
 
-// call runs f, which uses the session.
+// call runs f with exclusive use of the connection and a timeout, unless the journal has failed or is closed.
 func (j *Journal) call(ctx context.Context, f func(context.Context) error) error {
 	j.session.Lock()
 	defer j.session.Unlock()
 	j.mu.Lock()
-	ended := j.ended
+	ended := j.failure
 	j.mu.Unlock()
 	if ended != nil {
 		return ended

@@ -9,20 +9,19 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// loadPage reads on after a thing.
+// loadPage selects the records that follow a given kind and key.
 const loadPage = `SELECT kind, key, value FROM state WHERE (kind, key) > ($1, $2) ORDER BY kind, key LIMIT $3`
 
-// pageSize bounds what is read at once, so that each page is there long before its time-out,
-// and the row can be renewed in between.
+// pageSize keeps each query well within its timeout, and lets the leader row be renewed between pages.
 const pageSize = 10_000
 
-// Load calls each with all that is kept. Nobody else writes meanwhile.
+// Load calls each for every stored record. Paging is consistent because only the leader writes.
 func (j *Journal) Load(ctx context.Context, each func(lease.Change) error) error {
-	kind, key := int16(-1), []byte{} // before all others
+	kind, key := int16(-1), []byte{} // sorts before every record
 	for {
 		page, err := j.page(ctx, kind, key)
 		if err != nil {
-			return fmt.Errorf("load leases from %s: %w", remedy, err)
+			return fmt.Errorf("load leases from %s: %w", databaseLabel, err)
 		}
 		for _, c := range page {
 			if err := each(c); err != nil {
@@ -56,6 +55,6 @@ func scan(row pgx.CollectableRow) (lease.Change, error) {
 		c    lease.Change
 	)
 	err := row.Scan(&kind, &key, &c.Value)
-	c.Kind, c.Key = lease.Kind(kind), string(key) // #nosec G115 -- it was one when it was kept
+	c.Kind, c.Key = lease.Kind(kind), string(key) // #nosec G115 -- stored from a Kind
 	return c, err
 }

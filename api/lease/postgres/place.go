@@ -17,9 +17,9 @@ import (
 )
 
 const (
-	// pollEvery is how often a candidate looks at the row.
+	// pollEvery is how often a candidate polls the leader row.
 	pollEvery = 500 * time.Millisecond
-	// pollJitter keeps candidates from looking all at once.
+	// pollJitter keeps candidates from polling in lockstep.
 	pollJitter = 0.2
 )
 
@@ -29,21 +29,21 @@ const (
 	DefaultLeaderLease = 2 * time.Second
 )
 
-// Options of a Place. DSN and URL must be given.
+// Options configures a Place. DSN and URL are required.
 type Options struct {
 	// DSN is the connection string, with its password; see pgx.ParseConfig.
 	DSN string
-	// URL at which the other replicas reach this one while it leads.
+	// URL is where the other replicas reach this one while it is the leader.
 	URL string
-	// Clock measures how long this process may have led; only its monotonic part counts.
+	// Clock times the leader lease. Only its monotonic reading is used.
 	Clock clock.Clock
-	// Jitter in [0,1) spreads the candidates' looks.
+	// Jitter returns a value in [0,1) that randomizes the poll interval.
 	Jitter func() float64
 	// LeaderLease is how long other replicas wait for a silent leader. It is also the timeout
 	// of each statement. All replicas should use the same value.
 	LeaderLease time.Duration
 
-	// schema that has the tables.
+	// schema is the PostgreSQL schema of the tables.
 	schema string
 }
 
@@ -61,7 +61,7 @@ func (o Options) drift() time.Duration { return o.LeaderLease / 20 }
 // covers a database clock that was set back.
 func (o Options) frozenAfter() time.Duration { return 2 * o.LeaderLease }
 
-// Place is a database in which one replica at a time keeps the journal.
+// Place is a lease.Place in PostgreSQL. One replica at a time writes the journal.
 type Place struct {
 	config  *pgx.ConnConfig
 	options Options
@@ -72,7 +72,7 @@ type Place struct {
 	leader leader
 }
 
-// leader is the replica that leads, as it was last seen.
+// leader is the last observed leader and the expiry of its lease.
 type leader struct {
 	url   string
 	until time.Time
@@ -90,7 +90,7 @@ func New(o Options) (*Place, error) {
 		o.Clock = clock.RealClock{}
 	}
 	if o.Jitter == nil {
-		o.Jitter = mathrand.Float64 // #nosec G404 -- it spreads load and keeps no secret
+		o.Jitter = mathrand.Float64 // #nosec G404 -- jitter needs no secure source
 	}
 	p := &Place{options: o, holder: rand.Text()}
 	var err error
@@ -103,20 +103,20 @@ func New(o Options) (*Place, error) {
 func (p *Place) Leader() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	// After a restart it may be this one's URL, from before.
+	// After a restart, the row may still hold this replica's own URL.
 	if p.leader.url == p.options.URL || !p.options.Clock.Now().Before(p.leader.until) {
 		return ""
 	}
 	return p.leader.url
 }
 
-func (p *Place) see(l leader) {
+func (p *Place) setLeader(l leader) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.leader = l
 }
 
-// Lead waits until no other replica leads, and takes its place.
+// Lead blocks until this replica wins the election, and returns the journal.
 func (p *Place) Lead(ctx context.Context) (lease.Journal, error) {
 	conn, err := p.connect(ctx)
 	if err != nil {
@@ -125,7 +125,7 @@ func (p *Place) Lead(ctx context.Context) (lease.Journal, error) {
 	j, err := p.lead(ctx, conn)
 	if err != nil {
 		disconnect(conn)
-		return nil, fmt.Errorf("lead through %s: %w", remedy, err)
+		return nil, fmt.Errorf("lead through %s: %w", databaseLabel, err)
 	}
 	return j, nil
 }
@@ -141,7 +141,7 @@ func (p *Place) lead(ctx context.Context, conn *pgx.Conn) (*Journal, error) {
 			return nil, err
 		}
 		if epoch > 0 {
-			p.see(leader{})
+			p.setLeader(leader{})
 			return newJournal(p, conn, epoch, sent), nil
 		}
 		pause := time.Duration(float64(pollEvery) * (1 - pollJitter + 2*pollJitter*p.options.Jitter()))

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// tables are created in one transaction, so leader implies the rest. Keys are arbitrary bytes. The
-// schema comes from the search path.
+// tables creates all tables in one transaction, so if the leader table exists, all do. Keys are arbitrary
+// bytes. The schema comes from the search path.
 const tables = `
 CREATE TABLE IF NOT EXISTS state (
 	kind  smallint NOT NULL,
@@ -32,10 +32,10 @@ INSERT INTO leader (epoch, holder, url, expires_at) VALUES (0, '', '', 'epoch') 
 // even for existing objects.
 const existing = `SELECT to_regnamespace($1) IS NOT NULL, to_regclass($1 || '.leader') IS NOT NULL`
 
-// raced are the codes with which IF NOT EXISTS fails when another session makes the same:
-// unique_violation of a catalogue, duplicate_schema, duplicate_table, duplicate_object, and
-// lock_not_available while that one takes its time.
-var raced = []string{"23505", "42P06", "42P07", "42710", lockNotAvailable}
+// createRaceCodes are the SQLSTATEs with which IF NOT EXISTS fails when another session creates the same
+// object: unique_violation in a catalog, duplicate_schema, duplicate_table, duplicate_object, and
+// lock_not_available if that session is slow.
+var createRaceCodes = []string{"23505", "42P06", "42P07", "42710", lockNotAvailable}
 
 // createTries limits retries after losing a race to create the tables.
 const createTries = 5
@@ -48,7 +48,7 @@ func (p *Place) ensureTables(ctx context.Context, conn *pgx.Conn) error {
 	for range createTries {
 		err = p.createTables(ctx, conn)
 		var refused *pgconn.PgError
-		if !errors.As(err, &refused) || !slices.Contains(raced, refused.Code) {
+		if !errors.As(err, &refused) || !slices.Contains(createRaceCodes, refused.Code) {
 			break
 		}
 	}
@@ -71,7 +71,7 @@ func (p *Place) createTables(ctx context.Context, conn *pgx.Conn) error {
 	if !hasSchema {
 		statements = "CREATE SCHEMA IF NOT EXISTS " + schema + ";" + tables
 	}
-	// Several statements without arguments are one transaction.
+	// Multiple statements without arguments run as one transaction.
 	_, err := conn.Exec(ctx, statements)
 	return err
 }

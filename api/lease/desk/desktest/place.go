@@ -19,19 +19,19 @@ var ErrTaken = errors.New("another process leads")
 
 // Place is a lease.Place in memory.
 type Place struct {
-	mu     sync.Mutex
-	kept   map[string]lease.Change
-	holder *journal
-	leader string
-	fail   error
-	leads  int
-	// free is closed while anybody may lead.
+	mu      sync.Mutex
+	records map[string]lease.Change
+	holder  *journal
+	leader  string
+	fail    error
+	leads   int
+	// free is closed while no other process is the leader.
 	free chan struct{}
 }
 
-// NewPlace returns an empty Place that whoever asks may lead.
+// NewPlace returns an empty Place without a leader.
 func NewPlace() *Place {
-	p := &Place{kept: map[string]lease.Change{}, free: make(chan struct{})}
+	p := &Place{records: map[string]lease.Change{}, free: make(chan struct{})}
 	close(p.free)
 	return p
 }
@@ -68,21 +68,21 @@ func (p *Place) Leader() string {
 	return p.leader
 }
 
-// Fail makes whoever leads, or wants to, fail with err; nil ends that.
+// Fail makes Lead, Commit and Held return err. A nil err clears the fault.
 func (p *Place) Fail(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.fail = err
 }
 
-// Take has another process lead, which serves at url, until GiveBack.
+// Take simulates a takeover by another process that serves at url, until GiveBack.
 func (p *Place) Take(url string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.holder, p.leader, p.free = nil, url, make(chan struct{})
 }
 
-// GiveBack ends what Take began.
+// GiveBack ends the takeover that Take started.
 func (p *Place) GiveBack() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -90,7 +90,7 @@ func (p *Place) GiveBack() {
 	close(p.free)
 }
 
-// Leads says how often somebody could have led.
+// Leads counts the calls to Lead that found no other leader, including those that Fail rejected.
 func (p *Place) Leads() int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -102,9 +102,9 @@ type journal struct{ place *Place }
 
 func (j *journal) Load(_ context.Context, each func(lease.Change) error) error {
 	j.place.mu.Lock()
-	kept := maps.Clone(j.place.kept)
+	records := maps.Clone(j.place.records)
 	j.place.mu.Unlock()
-	for _, c := range kept {
+	for _, c := range records {
 		if err := each(c); err != nil {
 			return err
 		}
@@ -121,9 +121,9 @@ func (j *journal) Commit(_ context.Context, changes []lease.Change) error {
 	for _, c := range changes {
 		key := fmt.Sprintf("%c%s", c.Kind, c.Key)
 		if c.Value == nil {
-			delete(j.place.kept, key)
+			delete(j.place.records, key)
 		} else {
-			j.place.kept[key] = c
+			j.place.records[key] = c
 		}
 	}
 	return nil
@@ -144,7 +144,7 @@ func (j *journal) held() error {
 
 func (j *journal) Close() error { return nil }
 
-// Start runs d until the test ends, or the function that it returns is called.
+// Start runs d until the test ends or stop is called.
 func Start(t testing.TB, d *desk.Desk) (stop func()) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -155,7 +155,7 @@ func Start(t testing.TB, d *desk.Desk) (stop func()) {
 	return stop
 }
 
-// Run is Start that waits for the first engine, unless another process leads.
+// Run is like Start, but waits for the first engine unless another process is the leader.
 func Run(t testing.TB, d *desk.Desk) (stop func()) {
 	t.Helper()
 	stop = Start(t, d)

@@ -1,0 +1,120 @@
+package lease
+
+// queueCounters counts the waiting requests and numbers them in arrival order.
+type queueCounters struct {
+	waiting int
+	number  uint64
+}
+
+// waitQueue holds the requests that wait in one class, or for one proxy.
+type waitQueue struct {
+	singles, batches lanes
+	// reserving is the only batch that may hold slots while it waits for more. Two such batches could block
+	// each other.
+	reserving *waiter
+}
+
+func (l *waitQueue) empty() bool { return len(l.singles)+len(l.batches) == 0 }
+
+// lanesOf returns the lanes that w belongs in: those for batches or for single leases.
+func (l *waitQueue) lanesOf(w *waiter) *lanes {
+	if w.count > 1 {
+		return &l.batches
+	}
+	return &l.singles
+}
+
+// enqueue queues w, or refuses it if a waiting limit is reached. It does neither if the wait has already
+// elapsed.
+func (e *Engine) enqueue(w *waiter, now instant) {
+	c := e.client(w.req.Client)
+	if limit := w.req.Quota.Waiting; limit > 0 && c.waiting >= limit {
+		e.refuse(w, &QuotaError{What: "waiting requests", Limit: limit})
+		return
+	}
+	until := w.since + w.req.Wait - min(waitMargin, w.req.Wait/4)
+	if until <= now {
+		return
+	}
+	if e.tooManySelectors(w) {
+		e.refuse(w, errTooManySelectors)
+		return
+	}
+	e.queue.number++
+	w.number = e.queue.number
+	if w.req.Key != "" {
+		c.addKey(&keyedGrant{key: w.req.Key, fingerprint: w.req.Fingerprint, waiting: w.count})
+	}
+	w.ready = make(chan struct{})
+	c.waiting++
+	c.claimed += w.count
+	e.queue.waiting++
+	e.demandChanged()
+	e.schedule(&w.alarm, until)
+	e.joinQueue(w)
+	if w.count > 1 {
+		e.reserveFor(w.class.waiting, now)
+	}
+}
+
+// tooManySelectors reports whether queuing w would exceed maxWaitedClasses.
+func (e *Engine) tooManySelectors(w *waiter) bool {
+	return w.bound == nil && w.class.waiting.empty() && e.fleet.waitedClasses >= maxWaitedClasses
+}
+
+// joinQueue adds w to its lane. A request bound to a proxy waits in that proxy's queue, so that it does not
+// slow down other requests.
+func (e *Engine) joinQueue(w *waiter) {
+	w.queue = w.class.waiting
+	switch {
+	case w.bound != nil:
+		w.queue = &w.bound.waiting
+	case w.queue.empty():
+		e.fleet.waitedClasses++
+	}
+	w.queue.lanesOf(w).add(w)
+}
+
+// leaveQueue reverts joinQueue.
+func (e *Engine) leaveQueue(w *waiter) {
+	w.queue.lanesOf(w).remove(w)
+	if w.queue == w.class.waiting && w.queue.empty() {
+		e.fleet.waitedClasses--
+	}
+	w.queue = nil
+}
+
+// dequeue reverts enqueue. It does nothing if w is not queued.
+func (e *Engine) dequeue(w *waiter) {
+	if w.queue == nil {
+		return
+	}
+	c := e.client(w.req.Client)
+	c.waiting--
+	c.claimed -= w.count
+	e.queue.waiting--
+	e.demandChanged()
+	e.unschedule(&w.alarm)
+	e.leaveQueue(w)
+	if k := c.keys[w.req.Key]; w.req.Key != "" && k != nil && k.waiting > 0 {
+		c.dropKey(k)
+	}
+}
+
+// refuseAll fails every waiting request.
+func (e *Engine) refuseAll(why error) {
+	for _, c := range e.fleet.classes {
+		if c.waiting != nil {
+			e.refuseQueue(c.waiting, why)
+		}
+	}
+	for _, p := range e.fleet.proxies {
+		e.refuseQueue(&p.waiting, why)
+	}
+}
+
+func (e *Engine) refuseQueue(l *waitQueue, why error) {
+	for _, w := range append(l.singles.inOrder(anyTarget), l.batches.inOrder(anyTarget)...) {
+		e.refuse(w, why)
+	}
+}
