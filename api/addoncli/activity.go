@@ -35,7 +35,7 @@ object, which may have been deleted. A pool's name includes its members.`,
 	f.StringVar(&filter.Until, "until", "", "only entries before this `time`")
 	f.IntVar(&filter.Limit, "limit", 100, "maximum `number` of entries, up to 1000")
 	f.IntVar(&filter.Offset, "offset", 0, "`number` of newer entries to skip")
-	return commands{patience: cli.Outlast}.formatted(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	return commands{retryTimeout: cli.Outlast}.formatted(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		filter.Name = strings.Join(args, "")
 		page, err := api.Activity(ctx, filter)
 		if err != nil {

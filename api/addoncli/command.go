@@ -12,22 +12,22 @@ import (
 	"example.com/fairlead/api/cli"
 )
 
-const listed = "; fairlead addon list lists them"
+const listHint = "; fairlead addon list lists them"
 
 // commands holds the settings that tests override.
 type commands struct {
-	// patience is how long to retry an unreachable API.
-	patience time.Duration
+	// retryTimeout is how long to retry an unreachable API.
+	retryTimeout time.Duration
 	// poll is the interval between status reads.
 	poll time.Duration
-	// look is how long to wait for an edit to be reconciled.
-	look     time.Duration
-	terminal func(stream any) bool
+	// reconcileWait is how long to wait for an edit to be reconciled.
+	reconcileWait time.Duration
+	terminal      func(stream any) bool
 }
 
 // Commands returns the `fairlead addon` subcommands that use the HTTP API.
 func Commands() []*cobra.Command {
-	return commands{patience: cli.Outlast, poll: time.Second, look: lookWithin, terminal: isTerminal}.all()
+	return commands{retryTimeout: cli.Outlast, poll: time.Second, reconcileWait: defaultReconcileWait, terminal: isTerminal}.all()
 }
 
 func (c commands) all() []*cobra.Command {
@@ -36,7 +36,7 @@ func (c commands) all() []*cobra.Command {
 
 // connected adds the API connection flags to cmd and makes it run a.
 func (c commands) connected(cmd *cobra.Command, a cli.Action) *cobra.Command {
-	connection := &cli.Connection{Patience: c.patience}
+	connection := &cli.Connection{Patience: c.retryTimeout}
 	connection.AddFlags(cmd.Flags())
 	cmd.RunE = connection.Runs(a)
 	return cmd
@@ -51,7 +51,7 @@ func (c commands) formatted(cmd *cobra.Command, o *cli.Output, a cli.Action) *co
 
 // named requires exactly one add-on name.
 func named(use string) cobra.PositionalArgs {
-	return cli.Needs(1, "name the add-on: fairlead addon "+use+listed)
+	return cli.Needs(1, "name the add-on: fairlead addon "+use+listHint)
 }
 
 func isTerminal(stream any) bool {

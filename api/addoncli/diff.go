@@ -34,7 +34,7 @@ If there is no plan and the comparison cannot be made, the command fails.`,
 		Args: named("diff NAME"),
 	}
 	return c.formatted(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
-		before, err := c.looked(ctx, api, args[0], cmd.PrintErrln)
+		before, err := c.awaitReconciled(ctx, api, args[0], cmd.PrintErrln)
 		if err != nil {
 			return err
 		}
@@ -55,7 +55,7 @@ If there is no plan and the comparison cannot be made, the command fails.`,
 			cmd.PrintErrln("a sync just finished: " + safe(last.Message))
 		}
 		if o != cli.JSON {
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "no pending plan: add-on %s is %s\n", args[0], how(now.Addon))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "no pending plan: add-on %s is %s\n", args[0], describePhase(now.Addon))
 		}
 		printWarning(cmd, now, o == cli.JSON)
 		return err
@@ -73,7 +73,7 @@ func printWarning(cmd *cobra.Command, a client.AddonDetails, asJSON bool) {
 func refresh(ctx context.Context, api *client.Client, a client.AddonDetails) error {
 	// Refreshing a failed add-on would retry its sync, which a diff must not do.
 	if a.Deleting || a.Phase != phaseSynced && a.Phase != phaseOutOfSync && a.Phase != phaseBlocked {
-		return errors.New("the add-on is " + how(a.Addon))
+		return errors.New("the add-on is " + describePhase(a.Addon))
 	}
 	for range refreshAttempts {
 		if current, err := api.RefreshAddon(ctx, a.Name); current || err != nil {
@@ -101,7 +101,7 @@ func (c commands) printPlan(ctx context.Context, api *client.Client, cmd *cobra.
 func (c commands) writePlan(cmd *cobra.Command, text []byte) error {
 	shown := safe(string(text))
 	if c.coloured(cmd.OutOrStdout()) {
-		shown = paint(shown)
+		shown = colorize(shown)
 	}
 	_, err := io.WriteString(cmd.OutOrStdout(), shown)
 	return err
@@ -115,7 +115,7 @@ func confirmSynced(ctx context.Context, api *client.Client, before client.AddonD
 	case err != nil:
 		return now, err
 	case now.Phase != phaseSynced || now.Deleting:
-		return now, errors.New("the add-on is " + how(now.Addon))
+		return now, errors.New("the add-on is " + describePhase(now.Addon))
 	case before.Phase != phaseSynced, errors.Is(stale, client.ErrForbidden): // a transition proves a reconcile
 		return now, nil
 	}

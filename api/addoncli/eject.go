@@ -35,7 +35,7 @@ in a Secret in the release namespace. For an add-on defined in git, the removal 
 		cmd.PrintErrf("Helm's record will hold all values, including valuesFrom, in namespace %s, and helm uninstall can delete volumes%s\n",
 			safe(a.Namespace), neededBy(a))
 		if !yes && c.terminal(cmd.InOrStdin()) {
-			if err := confirmed(ctx, cmd); err != nil {
+			if err := requireConfirmation(ctx, cmd); err != nil {
 				return err
 			}
 		}

@@ -18,18 +18,18 @@ const (
 	phaseSuspended = "Suspended"
 )
 
-// following polls an add-on until the approved sync finishes.
-type following struct {
+// syncWatcher polls an add-on until the approved sync finishes.
+type syncWatcher struct {
 	api      *client.Client
 	name     string
 	approved client.Approval
 	poll     time.Duration
-	tell     func(...any)
+	print    func(...any)
 	// uid and last identify the Addon and its latest sync before the approval.
 	uid  string
 	last client.AddonSync
-	// said is the last progress line printed.
-	said string
+	// lastPrinted is the last progress line.
+	lastPrinted string
 }
 
 func lastOf(history []client.AddonSync) client.AddonSync {
@@ -39,7 +39,7 @@ func lastOf(history []client.AddonSync) client.AddonSync {
 	return history[len(history)-1]
 }
 
-func (f *following) follow(ctx context.Context, limit time.Duration) error {
+func (f *syncWatcher) follow(ctx context.Context, limit time.Duration) error {
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the sync did not finish within %s and is still running; see fairlead addon history %s", limit, f.name))
 	defer cancel()
 	tick := time.NewTicker(f.poll)
@@ -52,9 +52,9 @@ func (f *following) follow(ctx context.Context, limit time.Duration) error {
 		if err != nil {
 			return err
 		}
-		if says := how(a.Addon); says != f.said && !f.isOld(a) {
-			f.said = says
-			f.tell(says)
+		if status := describePhase(a.Addon); status != f.lastPrinted && !f.isOld(a) {
+			f.lastPrinted = status
+			f.print(status)
 		}
 		if ended, err := f.ended(a); ended {
 			return err
@@ -68,13 +68,13 @@ func (f *following) follow(ctx context.Context, limit time.Duration) error {
 }
 
 // isOld reports whether the status predates the approval.
-func (f *following) isOld(a client.AddonDetails) bool {
+func (f *syncWatcher) isOld(a client.AddonDetails) bool {
 	return a.ObservedGeneration < f.approved.Generation ||
 		a.Phase == phaseOutOfSync && a.Plan.Hash == f.approved.Plan && lastOf(a.History) == f.last
 }
 
 // ended reports whether the sync has finished, and returns its failure.
-func (f *following) ended(a client.AddonDetails) (bool, error) {
+func (f *syncWatcher) ended(a client.AddonDetails) (bool, error) {
 	switch {
 	case a.UID != f.uid:
 		return true, fmt.Errorf("add-on %s was deleted and recreated", f.name)
@@ -93,15 +93,15 @@ func (f *following) ended(a client.AddonDetails) (bool, error) {
 	return f.endedInPhase(a)
 }
 
-func (f *following) endedInPhase(a client.AddonDetails) (bool, error) {
+func (f *syncWatcher) endedInPhase(a client.AddonDetails) (bool, error) {
 	switch a.Phase {
 	case phaseSynced:
 		return true, nil
 	case phaseError, phaseBlocked, phaseSuspended:
-		return true, fmt.Errorf("add-on %s is %s", f.name, how(a.Addon))
+		return true, fmt.Errorf("add-on %s is %s", f.name, describePhase(a.Addon))
 	case phaseOutOfSync:
 		if a.Plan.Hash != f.approved.Plan {
-			return true, fmt.Errorf("add-on %s is %s: a different plan is pending, %s: review it with fairlead addon diff %s", f.name, how(a.Addon), a.Plan.Hash, f.name)
+			return true, fmt.Errorf("add-on %s is %s: a different plan is pending, %s: review it with fairlead addon diff %s", f.name, describePhase(a.Addon), a.Plan.Hash, f.name)
 		}
 	}
 	return false, nil

@@ -39,8 +39,8 @@ func (c commands) catalog() *cobra.Command {
 	})
 }
 
-// installing holds the flags of `install`.
-type installing struct {
+// installOptions holds the flags of `install`.
+type installOptions struct {
 	put          client.AddonPut
 	form         client.CatalogInstall
 	file, values string
@@ -49,7 +49,7 @@ type installing struct {
 }
 
 func (c commands) install() *cobra.Command {
-	var in installing
+	var in installOptions
 	cmd := &cobra.Command{
 		Use:   "install NAME",
 		Short: "Commit a new add-on, from the catalog or a definition file",
@@ -80,7 +80,7 @@ func (c commands) install() *cobra.Command {
 	return c.connected(cmd, in.run)
 }
 
-func (in *installing) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) (err error) {
+func (in *installOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) (err error) {
 	if in.file != "" {
 		in.put.YAML, err = readInput(cmd, in.file)
 	} else {
@@ -97,7 +97,7 @@ func (in *installing) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	return printCommit(cmd, done, err)
 }
 
-func (in *installing) fill(cmd *cobra.Command, name string) (err error) {
+func (in *installOptions) fill(cmd *cobra.Command, name string) (err error) {
 	if in.form.ID == "" {
 		in.form.ID = name
 	}

@@ -39,7 +39,7 @@ func (c commands) list() *cobra.Command {
 			if a.Uninstalling {
 				phase = "Uninstalling"
 			}
-			t.Row(line(a.Name), phase, a.Namespace, line(a.Revision), a.Health, changes(a.Plan), why(a))
+			t.Row(line(a.Name), phase, a.Namespace, line(a.Revision), a.Health, changes(a.Plan), statusLine(a))
 		}
 		return t.Flush()
 	})

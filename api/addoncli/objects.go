@@ -29,7 +29,7 @@ that object's containers and Events, or with -o yaml its live YAML. Secrets are 
 		Example: `  fairlead addon objects longhorn
   fairlead addon objects longhorn deployment/longhorn-ui
   fairlead addon objects longhorn configmap/longhorn-default-setting -o yaml`,
-		Args: cli.Needs(2, "name the add-on: fairlead addon objects NAME [KIND/OBJECT]"+listed),
+		Args: cli.Needs(2, "name the add-on: fairlead addon objects NAME [KIND/OBJECT]"+listHint),
 		PreRunE: func(_ *cobra.Command, args []string) error {
 			if len(args) == 1 && o == yamlOutput {
 				return errors.New("-o yaml requires one object: fairlead addon objects NAME KIND/OBJECT")

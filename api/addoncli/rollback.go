@@ -20,8 +20,8 @@ const (
 	flagDryRun     = "dry-run"
 )
 
-// rollingBack holds the flags of `rollback`.
-type rollingBack struct {
+// rollbackOptions holds the flags of `rollback`.
+type rollbackOptions struct {
 	commands
 	revision    int
 	yes, dryRun bool
@@ -49,7 +49,7 @@ func (c commands) releases() *cobra.Command {
 }
 
 func (c commands) rollback() *cobra.Command {
-	r := rollingBack{commands: c}
+	r := rollbackOptions{commands: c}
 	cmd := &cobra.Command{
 		Use:   "rollback NAME (--to-revision N | COMMIT)",
 		Short: "Restore a stored release, or an earlier definition in git",
@@ -85,7 +85,7 @@ func checkRollback(cmd *cobra.Command, args []string) error {
 		"name the commit; fairlead addon revisions NAME lists them; or pass --to-revision")(cmd, args)
 }
 
-func (r *rollingBack) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 	name := args[0]
 	if len(args) == 2 {
 		done, err := api.RollbackAddon(ctx, name, args[1])
@@ -97,14 +97,14 @@ func (r *rollingBack) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	}
 	before, err := r.review(ctx, api, cmd, name, current)
 	if err != nil || r.dryRun {
-		// A request that stays behind would pause the add-on's syncs.
+		// A leftover request would pause the add-on's syncs.
 		return errors.Join(err, api.CancelRollback(context.WithoutCancel(ctx), name))
 	}
 	approved, err := api.Sync(ctx, name, before.Plan.Hash)
 	if err != nil {
 		return errors.Join(err, api.CancelRollback(context.WithoutCancel(ctx), name))
 	}
-	f := following{api: api, name: name, approved: approved, poll: r.poll, tell: cmd.PrintErrln, uid: before.UID, last: lastOf(before.History)}
+	f := syncWatcher{api: api, name: name, approved: approved, poll: r.poll, print: cmd.PrintErrln, uid: before.UID, last: lastOf(before.History)}
 	if err := f.follow(ctx, r.timeout); err != nil {
 		return err
 	}
@@ -115,7 +115,7 @@ func (r *rollingBack) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 }
 
 // review waits for the plan, prints it and obtains confirmation.
-func (r *rollingBack) review(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, current bool) (a client.AddonDetails, err error) {
+func (r *rollbackOptions) review(ctx context.Context, api *client.Client, cmd *cobra.Command, name string, current bool) (a client.AddonDetails, err error) {
 	for attempt := 1; !current; attempt++ {
 		if attempt == refreshAttempts {
 			return a, errReconcileTimeout
@@ -128,7 +128,7 @@ func (r *rollingBack) review(ctx context.Context, api *client.Client, cmd *cobra
 		return a, err
 	}
 	if !r.approvable(a) {
-		return a, fmt.Errorf("cannot roll back: add-on %s is %s", name, how(a.Addon))
+		return a, fmt.Errorf("cannot roll back: add-on %s is %s", name, describePhase(a.Addon))
 	}
 	text, err := api.PlanText(ctx, name)
 	if err != nil {
@@ -143,17 +143,17 @@ func (r *rollingBack) review(ctx context.Context, api *client.Client, cmd *cobra
 }
 
 // approvable reports whether the pending plan is that of the rollback, or of its failed attempt.
-func (r *rollingBack) approvable(a client.AddonDetails) bool {
+func (r *rollbackOptions) approvable(a client.AddonDetails) bool {
 	failed := a.Phase == phaseError && a.Rollback != nil && a.Rollback.Revision == r.revision && a.Plan.Hash != ""
 	return a.RollbackRequest == r.revision && (a.Phase == phaseOutOfSync || failed)
 }
 
-func (r *rollingBack) confirm(ctx context.Context, cmd *cobra.Command, a client.AddonDetails) error {
+func (r *rollbackOptions) confirm(ctx context.Context, cmd *cobra.Command, a client.AddonDetails) error {
 	switch {
 	case r.yes, r.dryRun:
 		return nil
 	case r.terminal(cmd.InOrStdin()):
-		return confirmed(ctx, cmd)
+		return requireConfirmation(ctx, cmd)
 	case a.Risk != "":
 		return fmt.Errorf("%s; cannot prompt for confirmation; pass --%s", safe(a.Risk), flagYes)
 	case a.Plan.Replace > 0:

@@ -50,8 +50,8 @@ func changes(c client.AddonCounts) string {
 	return strings.Join(parts, ", ")
 }
 
-// why returns the whole status on one line. A Synced add-on may still be unhealthy.
-func why(a client.Addon) string {
+// statusLine returns the whole status on one line. A Synced add-on may still be unhealthy.
+func statusLine(a client.Addon) string {
 	message := a.Message
 	if a.Phase == phaseSynced && a.HealthMessage != "" {
 		message += "; " + a.HealthMessage
@@ -59,8 +59,8 @@ func why(a client.Addon) string {
 	return safe(strings.Join(strings.Fields(message), " "))
 }
 
-// how describes the add-on's phase and its cause.
-func how(a client.Addon) string {
+// describePhase describes the add-on's phase and its cause.
+func describePhase(a client.Addon) string {
 	phase := a.Phase
 	switch {
 	case a.Uninstalling:
@@ -68,18 +68,18 @@ func how(a client.Addon) string {
 	case a.Deleting:
 		phase = "being deleted"
 	}
-	words := strings.TrimSuffix(phase+": "+a.Message, ": ")
+	message := strings.TrimSuffix(phase+": "+a.Message, ": ")
 	if phase == phaseSynced {
-		words += ailment(a)
+		message += healthSuffix(a)
 	}
 	if a.NextTry != nil {
-		words += "; next try at " + at(*a.NextTry)
+		message += "; next try at " + at(*a.NextTry)
 	}
-	return safe(words)
+	return safe(message)
 }
 
-// ailment returns a message suffix for an unhealthy add-on.
-func ailment(a client.Addon) string {
+// healthSuffix returns a message suffix for an unhealthy add-on.
+func healthSuffix(a client.Addon) string {
 	if a.Health == "" || a.Health == healthy {
 		return ""
 	}
@@ -89,16 +89,16 @@ func ailment(a client.Addon) string {
 func at(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 
 const (
-	colourOff    = "\x1b[0m"
-	colourBold   = "\x1b[1m"
-	colourAdded  = "\x1b[32m"
-	colourGone   = "\x1b[31m"
-	colourWhere  = "\x1b[36m"
-	colourDanger = "\x1b[33m"
+	colourOff     = "\x1b[0m"
+	colourBold    = "\x1b[1m"
+	colourAdded   = "\x1b[32m"
+	colourRemoved = "\x1b[31m"
+	colourHunk    = "\x1b[36m"
+	colourDanger  = "\x1b[33m"
 )
 
-// paint colours the lines of a plan.
-func paint(plan string) string {
+// colorize adds terminal colors to the lines of a plan.
+func colorize(plan string) string {
 	var out strings.Builder
 	for l := range strings.Lines(plan) {
 		l = strings.TrimSuffix(l, "\n")
@@ -116,11 +116,11 @@ func colourOf(line string) string {
 	case first == "---", first == "+++":
 		return colourBold
 	case first == "@@":
-		return colourWhere
+		return colourHunk
 	case strings.HasPrefix(line, "+"):
 		return colourAdded
 	case strings.HasPrefix(line, "-"):
-		return colourGone
+		return colourRemoved
 	case strings.HasPrefix(line, "  blocked:"), strings.HasPrefix(line, "  unverified:"):
 		return colourDanger
 	}

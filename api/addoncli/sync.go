@@ -20,8 +20,8 @@ const (
 // hashLength is the length of a plan hash, and minHash its shortest accepted prefix.
 const hashLength, minHash = 52, 8
 
-// syncing holds the flags of `sync`.
-type syncing struct {
+// syncOptions holds the flags of `sync`.
+type syncOptions struct {
 	commands
 	plan    string
 	wait    bool
@@ -29,7 +29,7 @@ type syncing struct {
 }
 
 func (c commands) sync() *cobra.Command {
-	s := syncing{commands: c}
+	s := syncOptions{commands: c}
 	cmd := &cobra.Command{
 		Use:   "sync NAME",
 		Short: "Approve an add-on's pending plan",
@@ -49,21 +49,21 @@ With --wait, the command prints progress and succeeds only if the add-on becomes
 	return c.connected(cmd, s.run)
 }
 
-func (s *syncing) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 	if cmd.Flags().Changed(flagTimeout) && !s.wait {
 		return fmt.Errorf("--%s requires --%s", flagTimeout, flagWait)
 	}
 	name := args[0]
-	before, err := s.looked(ctx, api, name, cmd.PrintErrln)
+	before, err := s.awaitReconciled(ctx, api, name, cmd.PrintErrln)
 	if err != nil {
 		return err
 	}
-	plan, err := s.chosen(before.Addon)
+	plan, err := s.resolvePlan(before.Addon)
 	if err != nil {
 		return err
 	}
 	if plan == "" && before.Phase == phaseSynced {
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is already in sync%s\n", name, safe(ailment(before.Addon)))
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is already in sync%s\n", name, safe(healthSuffix(before.Addon)))
 		return err
 	}
 	approved, err := api.Sync(ctx, name, plan)
@@ -77,25 +77,25 @@ func (s *syncing) run(ctx context.Context, api *client.Client, cmd *cobra.Comman
 	if _, err := fmt.Fprintf(cmd.OutOrStdout(), "approved plan %s of add-on %s%s\n", approved.Plan, name, what); err != nil || !s.wait {
 		return err
 	}
-	f := following{api: api, name: name, approved: approved, poll: s.poll, tell: cmd.PrintErrln, uid: before.UID, last: lastOf(before.History)}
+	f := syncWatcher{api: api, name: name, approved: approved, poll: s.poll, print: cmd.PrintErrln, uid: before.UID, last: lastOf(before.History)}
 	return f.follow(ctx, s.timeout)
 }
 
-// chosen returns the full hash of the plan to approve, or "" if none is named or pending.
-func (s *syncing) chosen(a client.Addon) (string, error) {
-	begins, waits := strings.TrimSuffix(s.plan, "…"), a.Plan.Hash // as history prints it
+// resolvePlan returns the full hash of the plan to approve, or "" if none is named or pending.
+func (s *syncOptions) resolvePlan(a client.Addon) (string, error) {
+	prefix, pending := strings.TrimSuffix(s.plan, "…"), a.Plan.Hash // as history prints it
 	switch {
 	case s.plan == "":
-		return waits, nil // a retried request must not approve a newer plan
-	case len(begins) >= hashLength:
-		return begins, nil // the API knows whether it was approved already
-	case waits == "":
-		return "", fmt.Errorf("add-on %s has no pending plan: it is %s", a.Name, how(a))
-	case len(begins) < minHash:
-		return "", fmt.Errorf("--%s needs the first %d characters of a hash, or more: the pending plan is %s", flagPlan, minHash, waits)
-	case !strings.HasPrefix(waits, begins):
+		return pending, nil // a retried request must not approve a newer plan
+	case len(prefix) >= hashLength:
+		return prefix, nil // the API knows whether it was approved already
+	case pending == "":
+		return "", fmt.Errorf("add-on %s has no pending plan: it is %s", a.Name, describePhase(a))
+	case len(prefix) < minHash:
+		return "", fmt.Errorf("--%s needs the first %d characters of a hash, or more: the pending plan is %s", flagPlan, minHash, pending)
+	case !strings.HasPrefix(pending, prefix):
 		return "", fmt.Errorf("plan %s of add-on %s is not pending; the pending plan is %s: review it with fairlead addon diff %s before approving",
-			begins, a.Name, waits, a.Name)
+			prefix, a.Name, pending, a.Name)
 	}
-	return waits, nil
+	return pending, nil
 }

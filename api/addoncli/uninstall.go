@@ -20,17 +20,17 @@ const (
 	flagYes         = "yes"
 )
 
-// lasting lists the kinds that an uninstall retains, because deleting them can destroy data.
-var lasting = []string{"CustomResourceDefinition", "Namespace", "PersistentVolume", "PersistentVolumeClaim", "StorageClass"}
+// retainedKinds lists the kinds that an uninstall retains, because deleting them can destroy data.
+var retainedKinds = []string{"CustomResourceDefinition", "Namespace", "PersistentVolume", "PersistentVolumeClaim", "StorageClass"}
 
-// removing holds the flags of `uninstall`.
-type removing struct {
+// uninstallOptions holds the flags of `uninstall`.
+type uninstallOptions struct {
 	commands
 	keep, yes bool
 }
 
 func (c commands) uninstall() *cobra.Command {
-	r := removing{commands: c}
+	r := uninstallOptions{commands: c}
 	cmd := &cobra.Command{
 		Use:   "uninstall NAME",
 		Short: "Delete an add-on and its objects",
@@ -48,7 +48,7 @@ For an add-on defined in git, the removal is a commit.`,
 	return c.connected(cmd, r.run)
 }
 
-func (r *removing) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+func (r *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 	if !r.yes && !r.terminal(cmd.InOrStdin()) {
 		return fmt.Errorf("cannot prompt for confirmation; pass --%s", flagYes)
 	}
@@ -57,18 +57,18 @@ func (r *removing) run(ctx context.Context, api *client.Client, cmd *cobra.Comma
 		return err
 	}
 	out := cmd.OutOrStdout()
-	if _, err := fmt.Fprintln(out, r.meaning(a)+neededBy(a)); err != nil {
+	if _, err := fmt.Fprintln(out, r.summary(a)+neededBy(a)); err != nil {
 		return err
 	}
 	if !r.yes {
-		if err := confirmed(ctx, cmd); err != nil {
+		if err := requireConfirmation(ctx, cmd); err != nil {
 			return err
 		}
 	}
 	return r.remove(ctx, api, out, a.Name)
 }
 
-func (r *removing) remove(ctx context.Context, api *client.Client, out io.Writer, name string) error {
+func (r *uninstallOptions) remove(ctx context.Context, api *client.Client, out io.Writer, name string) error {
 	removal, err := api.DeleteAddon(ctx, name, !r.keep)
 	switch {
 	case errors.Is(err, client.ErrUnknownAddon): // deleted concurrently
@@ -83,31 +83,31 @@ func (r *removing) remove(ctx context.Context, api *client.Client, out io.Writer
 	return err
 }
 
-// meaning describes which objects will be deleted and retained.
-func (r *removing) meaning(a client.AddonDetails) string {
+// summary describes which objects will be deleted and retained.
+func (r *uninstallOptions) summary(a client.AddonDetails) string {
 	name := safe(a.Name)
 	if r.keep {
 		return fmt.Sprintf("add-on %s will be deleted; its objects (%d) keep running unmanaged", name, a.ObjectsTotal)
 	}
-	stay := map[string]int{}
+	retained := map[string]int{}
 	for _, o := range a.Objects {
-		if slices.Contains(lasting, o.Kind) {
-			stay[o.Kind]++
+		if slices.Contains(retainedKinds, o.Kind) {
+			retained[o.Kind]++
 		}
 	}
-	staying, parts := 0, []string{}
-	for _, kind := range slices.Sorted(maps.Keys(stay)) {
-		staying += stay[kind]
-		parts = append(parts, fmt.Sprintf("%d %s", stay[kind], kind))
+	totalRetained, parts := 0, []string{}
+	for _, kind := range slices.Sorted(maps.Keys(retained)) {
+		totalRetained += retained[kind]
+		parts = append(parts, fmt.Sprintf("%d %s", retained[kind], kind))
 	}
 	if a.ObjectsTotal == 0 {
 		return fmt.Sprintf("add-on %s will be deleted; it has no objects", name)
 	}
-	text := fmt.Sprintf("add-on %s will be deleted with %d of its %d objects", name, a.ObjectsTotal-staying, a.ObjectsTotal)
+	text := fmt.Sprintf("add-on %s will be deleted with %d of its %d objects", name, a.ObjectsTotal-totalRetained, a.ObjectsTotal)
 	if len(a.Objects) < a.ObjectsTotal {
 		text = fmt.Sprintf("add-on %s will be deleted with up to %d objects", name, a.ObjectsTotal)
 	}
-	if staying > 0 {
+	if totalRetained > 0 {
 		text += "; retained: " + strings.Join(parts, ", ")
 	}
 	return text + "; objects marked to be kept are retained"
@@ -121,17 +121,17 @@ func neededBy(a client.AddonDetails) string {
 	return "\nwarning: these add-ons depend on it: " + safe(strings.Join(a.Dependents, ", "))
 }
 
-// confirmed prompts for confirmation, and returns an error if it is refused.
-func confirmed(ctx context.Context, cmd *cobra.Command) error {
-	sure, err := agreed(ctx, cmd.InOrStdin(), cmd.OutOrStdout())
+// requireConfirmation prompts for confirmation, and returns an error if it is refused.
+func requireConfirmation(ctx context.Context, cmd *cobra.Command) error {
+	sure, err := promptYesNo(ctx, cmd.InOrStdin(), cmd.OutOrStdout())
 	if err == nil && !sure {
 		return errors.New("canceled")
 	}
 	return err
 }
 
-// agreed prompts for confirmation. The default is no.
-func agreed(ctx context.Context, in io.Reader, out io.Writer) (bool, error) {
+// promptYesNo prompts for confirmation. The default is no.
+func promptYesNo(ctx context.Context, in io.Reader, out io.Writer) (bool, error) {
 	if _, err := fmt.Fprint(out, "Continue? [y/N] "); err != nil {
 		return false, err
 	}
@@ -144,7 +144,7 @@ func agreed(ctx context.Context, in io.Reader, out io.Writer) (bool, error) {
 	case <-ctx.Done():
 		return false, ctx.Err()
 	case text := <-answers:
-		said := strings.ToLower(strings.TrimSpace(text))
-		return said == "y" || said == "yes", nil
+		answer := strings.ToLower(strings.TrimSpace(text))
+		return answer == "y" || answer == "yes", nil
 	}
 }

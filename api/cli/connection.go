@@ -18,13 +18,13 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// The variables that say where the API is.
+// Environment variables that configure the API connection.
 const (
 	EnvURL       = "FAIRLEAD_API_URL"
 	EnvTokenFile = "FAIRLEAD_TOKEN_FILE" // #nosec G101 -- the name of a variable, not a token
 )
 
-// Where the API is, and the token for it, if nothing says otherwise: those of `fairlead dev`.
+// Default connection settings, which match `fairlead dev`.
 const (
 	DefaultURL       = "http://127.0.0.1:8090"
 	DefaultTokenFile = ".fairlead/operator.token" // #nosec G101 -- the name of a file, not a token
@@ -36,34 +36,33 @@ const (
 )
 
 const (
-	// Outlast is for how long, at least, an API is tried again that cannot be reached: a
-	// restart, or another replica's start, takes less.
+	// Outlast is the default time to retry an unreachable API. It outlasts a restart or a failover.
 	Outlast = 15 * time.Second
-	// Quiet is how long a person waits before a command says what takes its time.
+	// Quiet is how long a command waits before it prints the reason for a delay.
 	Quiet = time.Second
 )
 
-// Connection is where the API is.
+// Connection holds a command's settings for connecting to the API.
 type Connection struct {
 	URL, TokenFile string
-	// Patience is for how long an API is tried again that cannot be reached.
+	// Patience is how long to retry an unreachable API.
 	Patience time.Duration
-	// Retrying, if set, is told of each attempt that is made again after a pause.
+	// Retrying, if set, is called with the backoff before each retry.
 	Retrying func(pause time.Duration)
 
 	outage outage
 }
 
-// AddFlags lets people say where the API is.
+// AddFlags registers the --api-url and --token-file flags.
 func (c *Connection) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&c.URL, flagURL, cmp.Or(os.Getenv(EnvURL), DefaultURL), "`URL` of the HTTP API; overrides $"+EnvURL)
 	f.StringVar(&c.TokenFile, flagTokenFile, os.Getenv(EnvTokenFile), "`file` containing the API token; overrides $"+EnvTokenFile+" (default: "+DefaultTokenFile+", if it exists)")
 }
 
-// Action is what a command does with the API.
+// Action is the body of a command that calls the API.
 type Action func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error
 
-// Runs is the RunE of a command that does a. Its errors name the remedy.
+// Runs returns a cobra RunE that creates a client, runs a, and passes its error through Explain.
 func (c *Connection) Runs(a Action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		api, err := c.client(cmd.PrintErrln)
@@ -74,8 +73,8 @@ func (c *Connection) Runs(a Action) func(*cobra.Command, []string) error {
 	}
 }
 
-// client connects, with the token of `fairlead dev` if nothing else is said.
-func (c *Connection) client(tell func(...any)) (*client.Client, error) {
+// client creates an API client. Without a configured token file, it uses that of `fairlead dev` if it exists.
+func (c *Connection) client(warn func(...any)) (*client.Client, error) {
 	if _, err := os.Stat(DefaultTokenFile); c.TokenFile == "" && err == nil {
 		c.TokenFile = DefaultTokenFile
 	}
@@ -83,36 +82,36 @@ func (c *Connection) client(tell func(...any)) (*client.Client, error) {
 		if c.Retrying != nil {
 			c.Retrying(pause)
 		}
-		if c.outage.lasts(pause) {
-			tell("fairlead: the API at", c.URL, "is unavailable; retrying until", until.Format(time.TimeOnly)+":", err)
+		if c.outage.shouldReport(pause) {
+			warn("fairlead: the API at", c.URL, "is unavailable; retrying until", until.Format(time.TimeOnly)+":", err)
 		}
 	}
 	return client.New(client.Options{URL: c.URL, TokenFile: c.TokenFile, Patience: c.Patience, Retrying: retrying, Log: slog.Default()})
 }
 
-// outage is told once.
+// outage ensures that an unavailable API is reported only once.
 type outage struct {
-	mu    sync.Mutex
-	since time.Time
-	told  bool
+	mu       sync.Mutex
+	since    time.Time
+	reported bool
 }
 
-// lasts says whether it is to be told now that the next attempt comes after a pause.
-func (o *outage) lasts(pause time.Duration) bool {
+// shouldReport returns true once, when the outage will have lasted for Quiet by the end of pause.
+func (o *outage) shouldReport(pause time.Duration) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.since.IsZero() {
 		o.since = time.Now()
 	}
-	if o.told || time.Since(o.since)+pause < Quiet {
+	if o.reported || time.Since(o.since)+pause < Quiet {
 		return false
 	}
-	o.told = true
+	o.reported = true
 	return true
 }
 
-// Needs refuses a call without an argument, with the word for it; most is how many there may
-// be, 0 for any number.
+// Needs validates positional arguments. missing holds the error message for each required argument, and most is
+// the maximum number of arguments, or 0 for no limit.
 func Needs(most int, missing ...string) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch {

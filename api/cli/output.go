@@ -11,29 +11,29 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Output is a form of what is printed.
+// Output is an output format.
 type Output string
 
-// The forms.
+// Output formats that most commands support.
 const (
 	Text Output = "text"
 	JSON Output = "json"
 )
 
-// AddFlag lets people choose among forms. The default is what o is.
+// AddFlag registers the --output flag with the given formats. The default is the current value of o.
 func (o *Output) AddFlag(f *pflag.FlagSet, among ...Output) {
-	f.StringVarP((*string)(o), "output", "o", string(*o), "output `format`: "+words(among))
+	f.StringVarP((*string)(o), "output", "o", string(*o), "output `format`: "+joinFormats(among))
 }
 
-// Check refuses all other forms.
+// Check returns an error unless o is one of the given formats.
 func (o Output) Check(among ...Output) error {
 	if !slices.Contains(among, o) {
-		return fmt.Errorf("invalid --output %q; use one of %s", string(o), words(among))
+		return fmt.Errorf("invalid --output %q; use one of %s", string(o), joinFormats(among))
 	}
 	return nil
 }
 
-func words(outputs []Output) string {
+func joinFormats(outputs []Output) string {
 	all := make([]string, len(outputs))
 	for i, o := range outputs {
 		all[i] = string(o)
@@ -41,7 +41,7 @@ func words(outputs []Output) string {
 	return strings.Join(all, ", ")
 }
 
-// PrintJSON is for programs.
+// PrintJSON writes v as indented JSON, without HTML escaping.
 func PrintJSON(w io.Writer, v any) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
@@ -49,17 +49,17 @@ func PrintJSON(w io.Writer, v any) error {
 	return e.Encode(v)
 }
 
-// Table is for people.
+// Table writes aligned columns of text.
 type Table struct{ lines *tabwriter.Writer }
 
-// NewTable begins with a row of headings.
+// NewTable returns a Table with a header row.
 func NewTable(w io.Writer, columns ...string) Table {
 	t := Table{tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)}
 	t.Row(columns...)
 	return t
 }
 
-// Row is written by Flush, which tells the errors.
+// Row adds a row, showing empty cells as "-". Write errors are returned by Flush.
 func (t Table) Row(cells ...string) {
 	for i, c := range cells {
 		if c == "" {

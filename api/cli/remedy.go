@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// Explain says what is to be done about err.
+// Explain adds a remedy to connection and authentication errors, and returns others unchanged.
 func (c *Connection) Explain(err error) error {
 	switch {
 	case err == nil:

@@ -14,13 +14,13 @@ const (
 	longestWait = 60 * time.Second
 	// waitGrace is added to the wait to form the request timeout.
 	waitGrace = 10 * time.Second
-	// settle is how long a canceled request stays open, so that an immediate grant can be received
-	// and released. After that the request is waiting, and the API notices the disconnect.
-	settle = time.Second
-	// giveBackLimit is the timeout for releasing leases that the caller no longer wants.
-	giveBackLimit = 3 * time.Second
-	// leastTurn is the minimum time between the requests of one wait.
-	leastTurn = time.Second
+	// cancelGrace is how long a canceled request stays open, so that an immediate grant can be received and
+	// released. After that the request is waiting, and the API notices the disconnect.
+	cancelGrace = time.Second
+	// releaseTimeout is the timeout for releasing leases that the caller no longer wants.
+	releaseTimeout = 3 * time.Second
+	// minRequestInterval is the minimum time between the requests of one wait.
+	minRequestInterval = time.Second
 )
 
 // Request describes the lease to acquire. The zero value takes any proxy, without waiting.
@@ -113,42 +113,42 @@ func (r Request) wire() wireRequest {
 }
 
 func (c *Client) acquire(ctx context.Context, r Request, body wireRequest) ([]*Lease, error) {
-	answered, err := c.ask(ctx, r, body)
+	resp, err := c.requestLeases(ctx, r, body)
 	if err != nil {
 		return nil, err
 	}
-	grants, err := grantsOf(answered, body.Count > 0)
+	grants, err := grantsOf(resp, body.Count > 0)
 	if err != nil {
 		return nil, err
 	}
 	leases := make([]*Lease, len(grants))
 	for i, g := range grants {
-		leases[i] = newLease(c, g, r.Target, answered.sent)
+		leases[i] = newLease(c, g, r.Target, resp.sent)
 	}
-	if err := c.confirm(ctx, leases, answered); err != nil {
-		return nil, errors.Join(err, giveBack(ctx, leases))
+	if err := c.confirm(ctx, leases, resp); err != nil {
+		return nil, errors.Join(err, releaseAll(ctx, leases))
 	}
 	for _, l := range leases {
-		go l.keep()
+		go l.renewLoop()
 	}
 	return leases, nil
 }
 
-// ask repeats the request until it succeeds or the wait is over.
-func (c *Client) ask(ctx context.Context, r Request, body wireRequest) (*reply, error) {
+// requestLeases repeats the request until it succeeds or the wait is over.
+func (c *Client) requestLeases(ctx context.Context, r Request, body wireRequest) (*reply, error) {
 	wait := time.Duration(body.WaitSeconds) * time.Second
-	k := call{method: http.MethodPost, path: "/v1/leases", body: body, key: r.IdempotencyKey, limit: wait + waitGrace, settle: settle}
+	k := call{method: http.MethodPost, path: "/v1/leases", body: body, key: r.IdempotencyKey, timeout: wait + waitGrace, cancelGrace: cancelGrace}
 	if k.key == "" {
 		k.key = rand.Text()
 	}
 	until := time.Now().Add(r.Wait)
 	for {
-		turn := time.Now()
-		answered, err := c.do(ctx, k)
+		started := time.Now()
+		resp, err := c.do(ctx, k)
 		if err == nil {
-			return answered, nil
+			return resp, nil
 		}
-		pause, again := untilNext(err, turn, until, wait)
+		pause, again := untilNext(err, started, until, wait)
 		if !again {
 			return nil, err
 		}
@@ -160,16 +160,16 @@ func (c *Client) ask(ctx context.Context, r Request, body wireRequest) (*reply, 
 
 // untilNext returns the delay before the next request, or false if too little of the wait
 // remains.
-func untilNext(err error, turn, until time.Time, wait time.Duration) (time.Duration, bool) {
+func untilNext(err error, started, until time.Time, wait time.Duration) (time.Duration, bool) {
 	var none *NoMatch
-	var refusal *Error
+	var apiErr *Error
 	switch left := time.Until(until); {
-	case left < max(leastTurn, wait/10):
+	case left < max(minRequestInterval, wait/10):
 		return 0, false
 	case errors.As(err, &none):
-		return max(0, leastTurn-time.Since(turn)), true
-	case errors.Is(err, ErrBudget) && errors.As(err, &refusal):
-		pause := max(refusal.RetryAfter, leastTurn)
+		return max(0, minRequestInterval-time.Since(started)), true
+	case errors.Is(err, ErrBudget) && errors.As(err, &apiErr):
+		pause := max(apiErr.RetryAfter, minRequestInterval)
 		return pause, pause < left
 	}
 	return 0, false
@@ -204,13 +204,13 @@ func grantsOf(r *reply, many bool) ([]Grant, error) {
 
 // confirm renews leases whose start time is uncertain, because the request waited or was
 // replayed.
-func (c *Client) confirm(ctx context.Context, leases []*Lease, answered *reply) error {
+func (c *Client) confirm(ctx context.Context, leases []*Lease, resp *reply) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}
-	replayed := answered.header.Get("Idempotency-Replayed") == "true"
+	replayed := resp.header.Get("Idempotency-Replayed") == "true"
 	for _, l := range leases {
-		if !replayed && time.Since(answered.sent) < l.grant.ttl()/renewalsPerTTL {
+		if !replayed && time.Since(resp.sent) < l.grant.ttl()/renewalsPerTTL {
 			continue
 		}
 		if _, err := l.Renew(ctx, 0); err != nil {
@@ -220,9 +220,9 @@ func (c *Client) confirm(ctx context.Context, leases []*Lease, answered *reply) 
 	return nil
 }
 
-// giveBack releases leases that will not be returned to the caller.
-func giveBack(ctx context.Context, leases []*Lease) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), giveBackLimit)
+// releaseAll releases leases that will not be returned to the caller.
+func releaseAll(ctx context.Context, leases []*Lease) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 	defer cancel()
 	var errs []error
 	for _, l := range leases {

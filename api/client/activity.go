@@ -61,7 +61,7 @@ type ActivityFilter struct {
 	Action, Kind string
 	// Name is the name of an object or of its pool.
 	Name string
-	// Who is a part of the name of whoever caused the entry.
+	// Who is a substring of the name of the user who caused the entry.
 	Who string
 	// Search lists words that must all occur in the entry.
 	Search string

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// objectsLimit is the timeout for reading every object of a large add-on.
-const objectsLimit = 40 * time.Second
+// objectsTimeout is the timeout for reading every object of a large add-on.
+const objectsTimeout = 40 * time.Second
 
 // ObjectHealth is the current health of one object of an add-on.
 type ObjectHealth struct {
@@ -80,7 +80,7 @@ func (c *Client) AddonObjects(ctx context.Context, addon string) ([]ObjectHealth
 	var list struct {
 		Objects []ObjectHealth `json:"objects"`
 	}
-	if err := c.doInto(ctx, call{method: http.MethodGet, path: addonPath(addon) + "/objects", limit: objectsLimit}, &list); err != nil {
+	if err := c.doInto(ctx, call{method: http.MethodGet, path: addonPath(addon) + "/objects", timeout: objectsTimeout}, &list); err != nil {
 		return nil, fmt.Errorf("list the objects of add-on %s: %w", addon, err)
 	}
 	return list.Objects, nil
@@ -89,7 +89,7 @@ func (c *Client) AddonObjects(ctx context.Context, addon string) ([]ObjectHealth
 // AddonObject returns one object of an add-on. The kind is case-insensitive, and the group and
 // namespace may be omitted.
 func (c *Client) AddonObject(ctx context.Context, addon string, o Object) (live LiveObject, err error) {
-	if err = c.doInto(ctx, call{method: http.MethodGet, path: addonPath(addon) + o.Path(), limit: objectsLimit}, &live); err != nil {
+	if err = c.doInto(ctx, call{method: http.MethodGet, path: addonPath(addon) + o.Path(), timeout: objectsTimeout}, &live); err != nil {
 		err = fmt.Errorf("get %s %s of add-on %s: %w", o.Kind, o.Name, addon, err)
 	}
 	return live, err

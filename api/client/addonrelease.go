@@ -36,7 +36,7 @@ func (c *Client) PlanRollback(ctx context.Context, name string, revision int) (c
 		Current bool `json:"current"`
 	}
 	path := addonPath(name) + "/releases/" + strconv.Itoa(revision) + "/rollback"
-	if err = c.doInto(ctx, call{method: http.MethodPost, path: path, limit: gitLimit}, &reply); err != nil {
+	if err = c.doInto(ctx, call{method: http.MethodPost, path: path, timeout: gitTimeout}, &reply); err != nil {
 		err = fmt.Errorf("plan the rollback of add-on %s: %w", name, err)
 	}
 	return reply.Current, err
@@ -44,7 +44,7 @@ func (c *Client) PlanRollback(ctx context.Context, name string, revision int) (c
 
 // CancelRollback withdraws the request of PlanRollback.
 func (c *Client) CancelRollback(ctx context.Context, name string) error {
-	if _, err := c.do(ctx, call{method: http.MethodDelete, path: addonPath(name) + "/rollback", limit: gitLimit}); err != nil {
+	if _, err := c.do(ctx, call{method: http.MethodDelete, path: addonPath(name) + "/rollback", timeout: gitTimeout}); err != nil {
 		return fmt.Errorf("cancel the rollback of add-on %s: %w", name, err)
 	}
 	return nil
@@ -53,7 +53,7 @@ func (c *Client) CancelRollback(ctx context.Context, name string) error {
 // EjectAddon starts handing a release over to Helm. The add-on is gone once Helm's record is
 // written. For an add-on defined in git it commits the removal of the definition.
 func (c *Client) EjectAddon(ctx context.Context, name string) (r Removal, err error) {
-	if err = c.doInto(ctx, call{method: http.MethodPost, path: addonPath(name) + "/eject", limit: gitLimit}, &r); err != nil {
+	if err = c.doInto(ctx, call{method: http.MethodPost, path: addonPath(name) + "/eject", timeout: gitTimeout}, &r); err != nil {
 		err = fmt.Errorf("eject add-on %s: %w", name, err)
 	}
 	return r, err

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// planLimit is the timeout for downloading a plan, which can reach 60 MB.
-const planLimit = 2 * time.Minute
+// planTimeout is the timeout for downloading a plan, which can reach 60 MB.
+const planTimeout = 2 * time.Minute
 
 // Addon is an add-on in a list.
 type Addon struct {
@@ -23,7 +23,7 @@ type Addon struct {
 	// Health is Healthy, Progressing, Degraded, Missing or Unknown; empty before anything was
 	// applied.
 	Health string `json:"health"`
-	// HealthMessage says why it is not Healthy.
+	// HealthMessage explains a Health other than Healthy.
 	HealthMessage string      `json:"healthMessage"`
 	Plan          AddonCounts `json:"plan"`
 	// NextTry is when a failed sync is retried, or nil.
@@ -64,7 +64,7 @@ type AddonDetails struct {
 	// MarkedForUninstall means that deleting the Addon also deletes its objects.
 	MarkedForUninstall bool `json:"markedForUninstall"`
 
-	// Objects that were applied: the first 500 of ObjectsTotal.
+	// Objects lists the first 500 of the ObjectsTotal applied objects.
 	Objects      []Object   `json:"objects"`
 	ObjectsTotal int        `json:"objectsTotal"`
 	LastSynced   *time.Time `json:"lastSynced"`
@@ -98,7 +98,7 @@ type Object struct {
 const (
 	SyncSucceeded = "Succeeded"
 	SyncFailed    = "Failed"
-	// SyncStopped: the cluster was no longer what had been reviewed.
+	// SyncStopped means that the cluster changed after the plan was reviewed.
 	SyncStopped = "Stopped"
 )
 
@@ -106,7 +106,7 @@ const (
 type AddonSync struct {
 	Revision string `json:"revision"`
 	PlanHash string `json:"planHash"`
-	// Who approved it, and whether that was proved by a token of the API.
+	// Who is the approver. Verified is true if an API token proved that identity.
 	Who      string    `json:"who"`
 	Verified bool      `json:"verified"`
 	At       time.Time `json:"at"`
@@ -129,8 +129,7 @@ type Plan struct {
 	Hooks  []PlanHook `json:"hooks"`
 }
 
-// PlanCounts are the numbers of items. Unverified and blocked ones are counted under their
-// action too.
+// PlanCounts counts a plan's items. Unverified and blocked items also count under their action.
 type PlanCounts struct {
 	Create     int `json:"create"`
 	Update     int `json:"update"`
@@ -148,17 +147,17 @@ type PlanItem struct {
 
 	// Action is create, update, replace, prune, unchanged or keep.
 	Action string `json:"action"`
-	// Diff is unified, with secrets masked.
+	// Diff is a unified diff, with secrets masked.
 	Diff string `json:"diff,omitempty"`
 	// Immutable names the fields that only a replacement can change.
 	Immutable []string `json:"immutable,omitempty"`
-	// Unverified says why no dry run could be made.
+	// Unverified is the reason that no dry run was possible.
 	Unverified string `json:"unverified,omitempty"`
 	// Blocked is the reason why the change is not allowed.
 	Blocked string `json:"blocked,omitempty"`
 	// Owner is the tool or add-on that holds the object.
 	Owner string `json:"owner,omitempty"`
-	// Note says why an object is kept.
+	// Note is the reason that an object is retained.
 	Note string `json:"note,omitempty"`
 	// Adopts is true if an existing object is taken over.
 	Adopts bool `json:"adopts,omitempty"`
@@ -177,8 +176,8 @@ type PlanHook struct {
 // Approval is the result of approving a plan.
 type Approval struct {
 	Plan string `json:"plan"`
-	// Generation of the object: the status reflects the approval from that
-	// ObservedGeneration on.
+	// Generation is the Addon's generation. The status reflects the approval once ObservedGeneration reaches
+	// it.
 	Generation int64  `json:"generation"`
 	WorkflowID string `json:"workflowID"`
 }
@@ -190,13 +189,13 @@ type Removal struct {
 	Uninstall    bool   `json:"uninstall"`
 	ObjectsTotal int    `json:"objectsTotal"`
 	UID          string `json:"uid"`
-	// Commit deleted the definition, if the add-on is defined in git.
+	// Commit is the commit that deleted the definition, if the add-on is defined in git.
 	Commit string `json:"commit,omitempty"`
 }
 
 func addonPath(name string) string { return "/v1/addons/" + url.PathEscape(name) }
 
-// Addons returns all add-ons by name.
+// Addons lists all add-ons, sorted by name.
 func (c *Client) Addons(ctx context.Context) ([]Addon, error) {
 	var list struct {
 		Addons []Addon `json:"addons"`
@@ -217,7 +216,7 @@ func (c *Client) Addon(ctx context.Context, name string) (a AddonDetails, err er
 
 // Plan returns what the next sync of an add-on would do, or ErrNoPlan.
 func (c *Client) Plan(ctx context.Context, name string) (p Plan, err error) {
-	if err = c.doInto(ctx, call{method: http.MethodGet, path: addonPath(name) + "/plan", limit: planLimit}, &p); err != nil {
+	if err = c.doInto(ctx, call{method: http.MethodGet, path: addonPath(name) + "/plan", timeout: planTimeout}, &p); err != nil {
 		err = fmt.Errorf("read the plan of add-on %s: %w", name, err)
 	}
 	return p, err
@@ -225,7 +224,7 @@ func (c *Client) Plan(ctx context.Context, name string) (p Plan, err error) {
 
 // PlanText returns the plan formatted for a terminal.
 func (c *Client) PlanText(ctx context.Context, name string) ([]byte, error) {
-	r, err := c.do(ctx, call{method: http.MethodGet, path: addonPath(name) + "/plan?format=text", limit: planLimit})
+	r, err := c.do(ctx, call{method: http.MethodGet, path: addonPath(name) + "/plan?format=text", timeout: planTimeout})
 	if err != nil {
 		return nil, fmt.Errorf("read the plan of add-on %s: %w", name, err)
 	}
@@ -238,7 +237,7 @@ func (c *Client) Sync(ctx context.Context, name, plan string) (a Approval, err e
 	body := struct {
 		Plan string `json:"plan,omitempty"`
 	}{plan}
-	if err = c.doInto(ctx, call{method: http.MethodPost, path: addonPath(name) + "/sync", body: body, limit: writeLimit}, &a); err != nil {
+	if err = c.doInto(ctx, call{method: http.MethodPost, path: addonPath(name) + "/sync", body: body, timeout: writeTimeout}, &a); err != nil {
 		err = fmt.Errorf("sync add-on %s: %w", name, err)
 	}
 	return a, err
@@ -248,7 +247,7 @@ func (c *Client) Sync(ctx context.Context, name, plan string) (a Approval, err e
 // defined in git it commits the removal of the definition.
 func (c *Client) DeleteAddon(ctx context.Context, name string, uninstall bool) (r Removal, err error) {
 	path := addonPath(name) + "?uninstall=" + fmt.Sprint(uninstall)
-	if err = c.doInto(ctx, call{method: http.MethodDelete, path: path, limit: gitLimit}, &r); err != nil {
+	if err = c.doInto(ctx, call{method: http.MethodDelete, path: path, timeout: gitTimeout}, &r); err != nil {
 		err = fmt.Errorf("delete add-on %s: %w", name, err)
 	}
 	return r, err

@@ -12,7 +12,7 @@ import (
 // Result is the outcome of using a lease.
 type Result string
 
-// The results.
+// Results that a client can report.
 const (
 	OK          Result = "ok"
 	RateLimited Result = "rate_limited"
@@ -130,7 +130,7 @@ func (c *Client) Release(ctx context.Context, id string) error {
 	return nil
 }
 
-// seconds rounds up.
+// seconds returns d in whole seconds, rounded up.
 func seconds(d time.Duration) int64 {
 	return int64((d + time.Second - 1) / time.Second)
 }

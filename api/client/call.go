@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// answerLimit is the default timeout of one attempt.
-	answerLimit = 10 * time.Second
-	// writeLimit is the timeout of requests that write to Kubernetes.
-	writeLimit = 20 * time.Second
-	// maxAnswer is far more than a list of 100,000 leases.
-	maxAnswer = 256 << 20
+	// defaultTimeout is the default timeout of one attempt.
+	defaultTimeout = 10 * time.Second
+	// writeTimeout is the timeout of requests that write to Kubernetes.
+	writeTimeout = 20 * time.Second
+	// maxResponseBytes is far larger than a list of 100,000 leases.
+	maxResponseBytes = 256 << 20
 	// firstPause and maxPause bound the backoff.
 	firstPause = 100 * time.Millisecond
 	maxPause   = 5 * time.Second
@@ -30,13 +30,13 @@ type call struct {
 	body any
 	// key is the Idempotency-Key.
 	key string
-	// limit of one attempt; 0 is answerLimit.
-	limit time.Duration
+	// timeout applies to each attempt; 0 means defaultTimeout.
+	timeout time.Duration
 	// once disables retries.
 	once bool
-	// settle is how long after sending an attempt ignores cancellation, so that a granted lease can
-	// be released.
-	settle time.Duration
+	// cancelGrace is how long after sending an attempt ignores cancellation, so that a granted lease can be
+	// released.
+	cancelGrace time.Duration
 }
 
 // reply is a successful response.
@@ -69,11 +69,11 @@ func (c *Client) do(ctx context.Context, k call) (*reply, error) {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%w; last: %w", context.Cause(ctx), err)
 		}
-		if k.once || !mayPass(err, attempt) {
+		if k.once || !isTransient(err, attempt) {
 			return nil, err
 		}
 		left := c.options.Patience - paused
-		if left <= 0 || askedPause(err) > left {
+		if left <= 0 || retryAfterOf(err) > left {
 			return nil, err
 		}
 		pause := min(c.backoff(err, attempt), left)
@@ -95,38 +95,38 @@ func (c *Client) doInto(ctx context.Context, k call, v any) error {
 	return r.into(v)
 }
 
-// mayPass reports whether err is transient.
-func mayPass(err error, attempt int) bool {
+// isTransient reports whether a retry may succeed.
+func isTransient(err error, attempt int) bool {
 	var token *tokenError
 	if errors.As(err, &token) {
 		return false
 	}
-	var refusal *Error
-	if !errors.As(err, &refusal) {
-		return true // there was no answer
+	var apiErr *Error
+	if !errors.As(err, &apiErr) {
+		return true // no response was received
 	}
-	if refusal.Code == codeNoAddons { // needs a configuration change
+	if apiErr.Code == codeNoAddons { // needs a configuration change
 		return false
 	}
-	switch refusal.Status {
+	switch apiErr.Status {
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return true
 	}
 	// An earlier attempt whose connection broke may still be waiting on the server.
-	return refusal.Code == codeKeyInUse && attempt > 0
+	return apiErr.Code == codeKeyInUse && attempt > 0
 }
 
 func (c *Client) backoff(err error, attempt int) time.Duration {
 	pause := min(firstPause<<min(attempt, 10), maxPause)
 	pause = pause/2 + time.Duration(c.options.Jitter()*float64(pause))
-	return pause + askedPause(err)
+	return pause + retryAfterOf(err)
 }
 
-// askedPause returns the Retry-After of err.
-func askedPause(err error) time.Duration {
-	var refusal *Error
-	if errors.As(err, &refusal) {
-		return max(0, refusal.RetryAfter)
+// retryAfterOf returns the Retry-After of err, or 0.
+func retryAfterOf(err error) time.Duration {
+	var apiErr *Error
+	if errors.As(err, &apiErr) {
+		return max(0, apiErr.RetryAfter)
 	}
 	return 0
 }
@@ -145,17 +145,17 @@ func sleep(ctx context.Context, d time.Duration) error {
 // attempt sends k once. A response is read in full even if ctx is canceled, because it may
 // contain a lease.
 func (c *Client) attempt(ctx context.Context, k call) (*reply, error) {
-	limit := k.limit
-	if limit == 0 {
-		limit = answerLimit
+	timeout := k.timeout
+	if timeout == 0 {
+		timeout = defaultTimeout
 	}
-	own, cut := context.WithTimeout(context.WithoutCancel(ctx), limit)
-	defer cut()
-	settled := time.Now().Add(k.settle)
-	stop := context.AfterFunc(ctx, func() { time.AfterFunc(time.Until(settled), cut) })
+	attemptCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	graceEnd := time.Now().Add(k.cancelGrace)
+	stop := context.AfterFunc(ctx, func() { time.AfterFunc(time.Until(graceEnd), cancel) })
 	defer stop()
 
-	req, err := c.request(own, k)
+	req, err := c.request(attemptCtx, k)
 	if err != nil {
 		return nil, err
 	}
@@ -165,12 +165,12 @@ func (c *Client) attempt(ctx context.Context, k call) (*reply, error) {
 		return nil, err
 	}
 	defer func() { _ = resp.Body.Close() }()
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
 	if err != nil {
 		return nil, fmt.Errorf("%s %s: read the response: %w", k.method, req.URL, err)
 	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
-		return nil, refusalOf(resp.StatusCode, resp.Header, body)
+		return nil, decodeError(resp.StatusCode, resp.Header, body)
 	}
 	return &reply{header: resp.Header, body: body}, nil
 }

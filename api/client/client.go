@@ -15,15 +15,15 @@ import (
 )
 
 const (
-	// defaultPatience outlasts a restart of the API.
-	defaultPatience = time.Minute
+	// defaultRetryTimeout outlasts a restart of the API.
+	defaultRetryTimeout = time.Minute
 	// idleConnections is sized for crawlers that hold many leases.
 	idleConnections = 64
 )
 
 // Options configure a Client. Only URL is required.
 type Options struct {
-	// URL of the API, such as http://127.0.0.1:8090.
+	// URL is the API's base URL, such as http://127.0.0.1:8090.
 	URL string
 	// Token is the bearer token. TokenFile is an alternative that is read on every request, so the
 	// token can be rotated. Set at most one.
@@ -64,7 +64,7 @@ func New(o Options) (*Client, error) {
 		return nil, errors.New("both Token and TokenFile are set; use only one")
 	}
 	if o.Patience == 0 {
-		o.Patience = defaultPatience
+		o.Patience = defaultRetryTimeout
 	}
 	if o.Classify == nil {
 		o.Classify = Classify
@@ -73,7 +73,7 @@ func New(o Options) (*Client, error) {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	if o.Jitter == nil {
-		o.Jitter = rand.Float64 // #nosec G404 -- it spreads load and keeps no secret
+		o.Jitter = rand.Float64 // #nosec G404 -- jitter needs no secure source
 	}
 	return &Client{options: o, base: strings.TrimRight(o.URL, "/"), http: httpClient(o.HTTPClient)}, nil
 }

@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// gitLimit is the timeout of a request for which the API fetches from and pushes to git.
-const gitLimit = 75 * time.Second
+// gitTimeout is the timeout of a request for which the API fetches from and pushes to git.
+const gitTimeout = 75 * time.Second
 
 // Definition is the file in git that defines an add-on.
 type Definition struct {
@@ -64,17 +64,17 @@ type ConflictError struct {
 	// Current is the newer definition. It is zero if the file was deleted or cannot be read.
 	Current Definition
 
-	refusal *Error
+	apiErr *Error
 }
 
-func (e *ConflictError) Error() string { return e.refusal.Error() }
+func (e *ConflictError) Error() string { return e.apiErr.Error() }
 
 // Unwrap returns the API's *Error.
-func (e *ConflictError) Unwrap() error { return e.refusal }
+func (e *ConflictError) Unwrap() error { return e.apiErr }
 
 // Definition returns an add-on's definition at the tip of its branch.
 func (c *Client) Definition(ctx context.Context, name string) (d Definition, err error) {
-	if err = c.doInto(ctx, call{method: http.MethodGet, path: addonPath(name) + "/definition", limit: gitLimit}, &d); err != nil {
+	if err = c.doInto(ctx, call{method: http.MethodGet, path: addonPath(name) + "/definition", timeout: gitTimeout}, &d); err != nil {
 		err = fmt.Errorf("get the definition of add-on %s: %w", name, err)
 	}
 	return d, err
@@ -85,7 +85,7 @@ func (c *Client) Revisions(ctx context.Context, name string) ([]Revision, error)
 	var list struct {
 		Revisions []Revision `json:"revisions"`
 	}
-	if err := c.doInto(ctx, call{method: http.MethodGet, path: addonPath(name) + "/revisions", limit: gitLimit}, &list); err != nil {
+	if err := c.doInto(ctx, call{method: http.MethodGet, path: addonPath(name) + "/revisions", timeout: gitTimeout}, &list); err != nil {
 		return nil, fmt.Errorf("list the revisions of add-on %s: %w", name, err)
 	}
 	return list.Revisions, nil
@@ -111,7 +111,7 @@ func (c *Client) RefreshAddon(ctx context.Context, name string) (current bool, e
 	var result struct {
 		Current bool `json:"current"`
 	}
-	if err = c.doInto(ctx, call{method: http.MethodPost, path: addonPath(name) + "/refresh", limit: writeLimit}, &result); err != nil {
+	if err = c.doInto(ctx, call{method: http.MethodPost, path: addonPath(name) + "/refresh", timeout: writeTimeout}, &result); err != nil {
 		err = fmt.Errorf("refresh add-on %s: %w", name, err)
 	}
 	return result.Current, err
@@ -119,11 +119,11 @@ func (c *Client) RefreshAddon(ctx context.Context, name string) (current bool, e
 
 // commit may retry k, because repeating a change that is already in git commits nothing.
 func (c *Client) commit(ctx context.Context, name string, k call) (done Commit, err error) {
-	k.limit = gitLimit
+	k.timeout = gitTimeout
 	err = c.doInto(ctx, k, &done)
-	if refusal := new(Error); errors.As(err, &refusal) && refusal.Code == "conflict" {
+	if apiErr := new(Error); errors.As(err, &apiErr) && apiErr.Code == "conflict" {
 		current, _ := c.Definition(ctx, name)
-		err = &ConflictError{Current: current, refusal: refusal}
+		err = &ConflictError{Current: current, apiErr: apiErr}
 	}
 	if err != nil {
 		err = fmt.Errorf("commit add-on %s: %w", name, err)

@@ -49,8 +49,8 @@ const (
 	codeNoAddons = "no_addons"
 )
 
-// classes maps API error codes to sentinel errors.
-var classes = map[string]error{
+// sentinels maps API error codes to sentinel errors.
+var sentinels = map[string]error{
 	"lease_expired":     ErrExpired,
 	"proxy_gone":        ErrProxyGone,
 	"unknown_lease":     ErrUnknownLease,
@@ -91,7 +91,7 @@ func (e *Error) Error() string {
 }
 
 // Unwrap returns the sentinel error for Code, if there is one.
-func (e *Error) Unwrap() error { return classes[e.Code] }
+func (e *Error) Unwrap() error { return sentinels[e.Code] }
 
 // NoMatch explains why no proxy was available. Considered counts the matching proxies and is the
 // sum of the other counts.
@@ -105,26 +105,26 @@ type NoMatch struct {
 	// RetryAfter is the suggested delay before retrying, or 0 if no proxy matches.
 	RetryAfter time.Duration `json:"-"`
 
-	refusal *Error
+	apiErr *Error
 }
 
-func (e *NoMatch) Error() string { return e.refusal.Error() }
+func (e *NoMatch) Error() string { return e.apiErr.Error() }
 
 // Unwrap returns the underlying *Error.
-func (e *NoMatch) Unwrap() error { return e.refusal }
+func (e *NoMatch) Unwrap() error { return e.apiErr }
 
-// refusalOf decodes an error response.
-func refusalOf(status int, header http.Header, body []byte) error {
-	var said struct {
+// decodeError decodes an error response.
+func decodeError(status int, header http.Header, body []byte) error {
+	var payload struct {
 		Error             string `json:"error"`
 		Message           string `json:"message"`
 		RequestID         string `json:"requestID"`
 		RetryAfterSeconds int64  `json:"retryAfterSeconds"`
 	}
 	e := &Error{Status: status}
-	if json.Unmarshal(body, &said) == nil {
-		e.Code, e.Message, e.RequestID = said.Error, said.Message, said.RequestID
-		e.RetryAfter = time.Duration(said.RetryAfterSeconds) * time.Second
+	if json.Unmarshal(body, &payload) == nil {
+		e.Code, e.Message, e.RequestID = payload.Error, payload.Message, payload.RequestID
+		e.RetryAfter = time.Duration(payload.RetryAfterSeconds) * time.Second
 	}
 	if seconds, err := strconv.Atoi(header.Get("Retry-After")); err == nil && e.RetryAfter == 0 {
 		e.RetryAfter = time.Duration(seconds) * time.Second
@@ -132,7 +132,7 @@ func refusalOf(status int, header http.Header, body []byte) error {
 	if e.Code != codeNoMatch {
 		return e
 	}
-	none := &NoMatch{RetryAfter: e.RetryAfter, refusal: e}
+	none := &NoMatch{RetryAfter: e.RetryAfter, apiErr: e}
 	if err := json.Unmarshal(body, none); err != nil {
 		return e
 	}

@@ -18,7 +18,7 @@ type Proxy struct {
 	Port       int               `json:"port"`
 	Attributes map[string]string `json:"attributes"`
 	Username   string            `json:"username,omitempty"`
-	Password   string            `json:"password,omitempty"` // #nosec G117 -- whoever leased the proxy needs it
+	Password   string            `json:"password,omitempty"` // #nosec G117 -- the lease holder needs it
 }
 
 // URL returns the proxy URL, including credentials.

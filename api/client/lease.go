@@ -8,19 +8,19 @@ import (
 	"time"
 )
 
-// Lease is the right to use one proxy for a while. It renews itself until Close or Detach,
-// one of which must be called. It is safe for concurrent use.
+// Lease is the time-limited right to use one proxy. It renews itself until Close or Detach, one of which must
+// be called. It is safe for concurrent use.
 type Lease struct {
 	client *Client
 	grant  Grant
 	target string
 
-	// own is canceled, with a cause, when the lease is over.
-	own context.Context
+	// ctx is canceled, with a cause, when the lease ends.
+	ctx context.Context
 	end context.CancelCauseFunc
-	// kept is closed when the renewal goroutine exits.
-	kept    chan struct{}
-	reports *reporter
+	// renewerDone is closed when the renewal goroutine exits.
+	renewerDone chan struct{}
+	reports     *reporter
 	// closing serializes calls of Close.
 	closing  chan struct{}
 	released bool
@@ -32,18 +32,18 @@ type Lease struct {
 // state holds the fields that renewals update.
 type state struct {
 	ttl time.Duration
-	// renewed is when the last renewal was sent, and over is the local expiry time.
-	renewed, over     time.Time
+	// renewed is when the last renewal was sent, and expiry is the local expiry time.
+	renewed, expiry   time.Time
 	healthy, draining bool
 }
 
 // newLease returns a lease whose renewal has not started.
 func newLease(c *Client, g Grant, target string, sent time.Time) *Lease {
-	own, end := context.WithCancelCause(context.Background())
+	ctx, end := context.WithCancelCause(context.Background())
 	l := &Lease{
-		client: c, grant: g, target: target, own: own, end: end,
-		kept: make(chan struct{}), closing: make(chan struct{}, 1),
-		state: state{ttl: g.ttl(), renewed: sent, over: sent.Add(usable(g.ttl())), healthy: true},
+		client: c, grant: g, target: target, ctx: ctx, end: end,
+		renewerDone: make(chan struct{}), closing: make(chan struct{}, 1),
+		state: state{ttl: g.ttl(), renewed: sent, expiry: sent.Add(usable(g.ttl())), healthy: true},
 	}
 	l.reports = newReporter(l)
 	return l
@@ -59,22 +59,22 @@ func (l *Lease) Proxy() Proxy { return l.grant.Proxy }
 func (l *Lease) Grant() Grant { return l.grant }
 
 // Done returns a channel that is closed when the lease expires, loses its proxy or is released.
-func (l *Lease) Done() <-chan struct{} { return l.own.Done() }
+func (l *Lease) Done() <-chan struct{} { return l.ctx.Done() }
 
 // Err returns nil while the lease is active. Afterwards it matches ErrExpired, ErrProxyGone,
 // ErrUnknownLease or ErrReleased.
-func (l *Lease) Err() error { return context.Cause(l.own) }
+func (l *Lease) Err() error { return context.Cause(l.ctx) }
 
 // ExpiresAt returns the local time at which the lease expires unless renewed. It is slightly
 // earlier than the expiry on the server.
-func (l *Lease) ExpiresAt() time.Time { return l.now().over }
+func (l *Lease) ExpiresAt() time.Time { return l.snapshot().expiry }
 
 // ProxyHealthy reports whether the proxy was healthy at the last renewal.
-func (l *Lease) ProxyHealthy() bool { return l.now().healthy }
+func (l *Lease) ProxyHealthy() bool { return l.snapshot().healthy }
 
 // ProxyDraining reports whether the proxy was draining at the last renewal. If so, release the
 // lease soon: the proxy is replaced when its drain timeout passes.
-func (l *Lease) ProxyDraining() bool { return l.now().draining }
+func (l *Lease) ProxyDraining() bool { return l.snapshot().draining }
 
 // LogValue describes the lease without credentials.
 func (l *Lease) LogValue() slog.Value {
@@ -84,7 +84,7 @@ func (l *Lease) LogValue() slog.Value {
 // String describes the lease without credentials.
 func (l *Lease) String() string { return "lease " + l.ID() + " of " + l.Proxy().String() }
 
-func (l *Lease) now() state {
+func (l *Lease) snapshot() state {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.state
@@ -94,7 +94,7 @@ func (l *Lease) now() state {
 // cause. The caller must call the cancel function.
 func (l *Lease) Context(ctx context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(l.own, func() { cancel(l.Err()) })
+	stop := context.AfterFunc(l.ctx, func() { cancel(l.Err()) })
 	return ctx, func() {
 		stop()
 		cancel(context.Canceled)
@@ -109,7 +109,7 @@ func (l *Lease) Report(ctx context.Context, r Report) error {
 // Close waits for pending reports and releases the lease. It is idempotent.
 func (l *Lease) Close(ctx context.Context) error {
 	l.end(ErrReleased)
-	<-l.kept
+	<-l.renewerDone
 	l.reports.finish(ctx)
 	select {
 	case l.closing <- struct{}{}:
@@ -131,5 +131,5 @@ func (l *Lease) Close(ctx context.Context) error {
 // ID.
 func (l *Lease) Detach() {
 	l.end(ErrReleased)
-	<-l.kept
+	<-l.renewerDone
 }

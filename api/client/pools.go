@@ -95,7 +95,7 @@ func (c *Client) Pools(ctx context.Context) ([]Pool, error) {
 
 // ScalePool sets the replicas of a pool. It requires the operator scope.
 func (c *Client) ScalePool(ctx context.Context, namespace, name string, replicas int32) (pool Pool, err error) {
-	k := call{method: http.MethodPut, path: poolPath(namespace, name) + "/scale", body: map[string]int32{"replicas": replicas}, limit: writeLimit}
+	k := call{method: http.MethodPut, path: poolPath(namespace, name) + "/scale", body: map[string]int32{"replicas": replicas}, timeout: writeTimeout}
 	if err := c.doInto(ctx, k, &pool); err != nil {
 		return pool, fmt.Errorf("scale pool %s/%s: %w", namespace, name, err)
 	}
@@ -105,7 +105,7 @@ func (c *Client) ScalePool(ctx context.Context, namespace, name string, replicas
 // ImportPool replaces the list of a pool, which it creates if necessary. It does not wait for the
 // proxies, and requires the operator scope.
 func (c *Client) ImportPool(ctx context.Context, namespace, name string, i PoolImport) (result PoolImportResult, err error) {
-	if err := c.doInto(ctx, call{method: http.MethodPut, path: poolPath(namespace, name) + "/list", body: i, limit: writeLimit}, &result); err != nil {
+	if err := c.doInto(ctx, call{method: http.MethodPut, path: poolPath(namespace, name) + "/list", body: i, timeout: writeTimeout}, &result); err != nil {
 		return result, fmt.Errorf("import pool %s/%s: %w", namespace, name, err)
 	}
 	return result, nil

@@ -10,7 +10,7 @@ import (
 const (
 	// renewalsPerTTL leaves time for renewals that fail.
 	renewalsPerTTL = 3
-	// attemptsPerTTL bounds an attempt to renew, so that one that hangs is not the last.
+	// attemptsPerTTL limits an attempt to that fraction of the TTL, so that a hung one leaves time for another.
 	attemptsPerTTL = 5
 	// longestMargin limits how much earlier a lease expires locally than on the server. The margin
 	// covers requests in flight.
@@ -24,7 +24,7 @@ func usable(ttl time.Duration) time.Duration { return ttl - min(ttl/10, longestM
 // TTL. It is only needed to change the TTL.
 func (l *Lease) Renew(ctx context.Context, ttl time.Duration) (Renewal, error) {
 	if ttl == 0 {
-		ttl = l.now().ttl
+		ttl = l.snapshot().ttl
 	}
 	return l.renew(ctx, ttl, renewCall(l.ID(), ttl))
 }
@@ -40,18 +40,18 @@ func (l *Lease) renew(ctx context.Context, ttl time.Duration, k call) (Renewal, 
 	s.ttl = min(ttl, time.Duration(renewal.TTLSeconds)*time.Second)
 	s.healthy, s.draining = renewal.ProxyHealthy, renewal.ProxyDraining
 	s.renewed = sent
-	if over := sent.Add(usable(s.ttl)); over.After(s.over) { // it is never shortened
-		s.over = over
+	if expiry := sent.Add(usable(s.ttl)); expiry.After(s.expiry) { // a renewal never shortens the lease
+		s.expiry = expiry
 	}
 	return renewal, nil
 }
 
-// keep renews the lease until it is over, retrying failures until it expires.
-func (l *Lease) keep() {
-	defer close(l.kept)
+// renewLoop renews the lease until it ends, retrying failures until it expires.
+func (l *Lease) renewLoop() {
+	defer close(l.renewerDone)
 	var failed error
 	for failures := 0; ; {
-		if sleep(l.own, l.pause(failed, failures)) != nil {
+		if sleep(l.ctx, l.pause(failed, failures)) != nil {
 			return
 		}
 		err := l.renewOnce()
@@ -66,44 +66,44 @@ func (l *Lease) keep() {
 			return
 		}
 		failures, failed = failures+1, err
-		left := time.Until(l.now().over)
+		left := time.Until(l.snapshot().expiry)
 		if left <= 0 {
 			l.end(fmt.Errorf("lease %s: %w; last: %w", l.ID(), ErrExpired, err))
 			return
 		}
-		l.client.options.Log.WarnContext(l.own, "renewing failed, trying again", "lease", l, "left", left, "error", err)
+		l.client.options.Log.WarnContext(l.ctx, "renewing failed, trying again", "lease", l, "left", left, "error", err)
 	}
 }
 
 // pause returns the time until the next renewal attempt.
 func (l *Lease) pause(failed error, failures int) time.Duration {
-	s := l.now()
+	s := l.snapshot()
 	if failures == 0 {
 		early := l.client.options.Jitter() / 10
 		return time.Until(s.renewed.Add(time.Duration((1 - early) * float64(s.ttl) / renewalsPerTTL)))
 	}
 	again := min(l.client.backoff(failed, failures-1), s.ttl/(2*attemptsPerTTL))
-	return min(again, time.Until(s.over))
+	return min(again, time.Until(s.expiry))
 }
 
 // renewOnce makes one attempt, which times out when the lease expires at the latest.
 func (l *Lease) renewOnce() error {
-	s := l.now()
-	ctx, cancel := context.WithDeadline(l.own, s.over)
+	s := l.snapshot()
+	ctx, cancel := context.WithDeadline(l.ctx, s.expiry)
 	defer cancel()
 	k := renewCall(l.ID(), s.ttl)
-	k.once, k.limit = true, min(answerLimit, s.ttl/attemptsPerTTL)
+	k.once, k.timeout = true, min(defaultTimeout, s.ttl/attemptsPerTTL)
 	_, err := l.renew(ctx, s.ttl, k)
 	return err
 }
 
-// usable returns an error if the lease is over. It checks the clock too, because a suspended
-// process may resume before the renewal goroutine notices.
-func (l *Lease) usable() error {
+// checkActive returns an error if the lease has ended. It checks the clock too, because a suspended process may
+// resume before the renewal goroutine notices.
+func (l *Lease) checkActive() error {
 	if err := l.Err(); err != nil {
 		return err
 	}
-	if time.Now().After(l.now().over) {
+	if time.Now().After(l.snapshot().expiry) {
 		return fmt.Errorf("lease %s: %w", l.ID(), ErrExpired)
 	}
 	return nil

@@ -9,8 +9,8 @@ import (
 const (
 	// maxReporting limits the targets tracked per lease. Reports on further targets are dropped.
 	maxReporting = 8
-	// reportLimit bounds one report.
-	reportLimit = 10 * time.Second
+	// reportTimeout is the timeout for sending one report.
+	reportTimeout = 10 * time.Second
 	// burst is how long repeats of a result are suppressed, so that concurrent requests that hit one
 	// ban report it once.
 	burst = 10 * time.Second
@@ -19,20 +19,20 @@ const (
 // reporter sends the reports of a Transport in the background, one per target at a time.
 type reporter struct {
 	lease *Lease
-	// own cancels reports in progress.
-	own    context.Context
+	// ctx cancels reports in progress.
+	ctx    context.Context
 	cancel context.CancelFunc
 	sent   sync.WaitGroup
 
 	mu      sync.Mutex
-	targets map[string]*telling
+	targets map[string]*targetState
 	// decided is set once the lease's own target was reported on, which settles a trial.
 	decided bool
 	closed  bool
 }
 
-// telling is the reporting state of one target.
-type telling struct {
+// targetState is the reporting state of one target.
+type targetState struct {
 	result Result
 	at     time.Time
 	// running is set while a report is in progress. next, if set, is sent after it.
@@ -41,12 +41,12 @@ type telling struct {
 }
 
 func newReporter(l *Lease) *reporter {
-	own, cancel := context.WithCancel(context.Background())
-	return &reporter{lease: l, own: own, cancel: cancel, targets: map[string]*telling{}}
+	ctx, cancel := context.WithCancel(context.Background())
+	return &reporter{lease: l, ctx: ctx, cancel: cancel, targets: map[string]*targetState{}}
 }
 
-// tell queues a report unless it is a repeat.
-func (r *reporter) tell(report Report) {
+// enqueue queues a report unless it is a repeat.
+func (r *reporter) enqueue(report Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := r.targets[report.Target]
@@ -54,10 +54,10 @@ func (r *reporter) tell(report Report) {
 	case r.closed, report.Result == OK && r.decided:
 		return
 	case t == nil:
-		if r.forget(); len(r.targets) >= maxReporting {
+		if r.pruneTargets(); len(r.targets) >= maxReporting {
 			return
 		}
-		t = &telling{}
+		t = &targetState{}
 		r.targets[report.Target] = t
 	case t.result == report.Result && time.Since(t.at) < burst:
 		return
@@ -71,8 +71,8 @@ func (r *reporter) tell(report Report) {
 	r.sent.Go(func() { r.send(t, report) })
 }
 
-// forget drops the targets whose bursts are over.
-func (r *reporter) forget() {
+// pruneTargets drops the targets whose bursts are over.
+func (r *reporter) pruneTargets() {
 	for name, t := range r.targets {
 		if !t.running && time.Since(t.at) >= burst {
 			delete(r.targets, name)
@@ -81,20 +81,20 @@ func (r *reporter) forget() {
 }
 
 // send sends report, then any that were queued meanwhile.
-func (r *reporter) send(t *telling, report Report) {
+func (r *reporter) send(t *targetState, report Report) {
 	for next := &report; next != nil; {
-		ctx, cancel := context.WithTimeout(r.own, reportLimit)
+		ctx, cancel := context.WithTimeout(r.ctx, reportTimeout)
 		err := r.lease.Report(ctx, *next)
 		cancel()
 		if err != nil {
-			r.lease.client.options.Log.WarnContext(r.own, "reporting failed", "lease", r.lease, "target", next.Target, "result", string(next.Result), "error", err)
+			r.lease.client.options.Log.WarnContext(r.ctx, "reporting failed", "lease", r.lease, "target", next.Target, "result", string(next.Result), "error", err)
 		}
-		next = r.after(t, *next, err == nil)
+		next = r.recordSent(t, *next, err == nil)
 	}
 }
 
-// after records the outcome of sending report and returns the next one.
-func (r *reporter) after(t *telling, report Report, done bool) *Report {
+// recordSent records the outcome of sending report and returns the next one.
+func (r *reporter) recordSent(t *targetState, report Report, done bool) *Report {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next := t.next

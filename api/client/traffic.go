@@ -12,7 +12,7 @@ import (
 // Window is a period that ends now.
 type Window string
 
-// The windows. Their start is rounded down, to five minutes and to an hour.
+// Supported windows. Their start is rounded down to five minutes and to an hour, respectively.
 const (
 	LastHour Window = "hour"
 	LastDay  Window = "day"

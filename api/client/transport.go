@@ -39,18 +39,18 @@ func (l *Lease) Transport(base *http.Transport) http.RoundTripper {
 	if base == nil {
 		base, _ = http.DefaultTransport.(*http.Transport)
 	}
-	if base == nil { // somebody replaced it
+	if base == nil { // DefaultTransport was replaced with another type
 		base = &http.Transport{}
 	}
 	t := &transport{lease: l, base: base.Clone()}
 	t.base.Proxy = http.ProxyURL(l.Proxy().URL())
-	context.AfterFunc(l.own, t.base.CloseIdleConnections)
+	context.AfterFunc(l.ctx, t.base.CloseIdleConnections)
 	return t
 }
 
 // RoundTrip sends one request.
 func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
-	if err := t.lease.usable(); err != nil {
+	if err := t.lease.checkActive(); err != nil {
 		if req.Body != nil {
 			_ = req.Body.Close()
 		}
@@ -60,7 +60,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err == nil {
 		t.observe(req, resp)
 	} else if proxyUnreachable(err) && req.Context().Err() == nil {
-		t.lease.reports.tell(Report{Result: Unreachable})
+		t.lease.reports.enqueue(Report{Result: Unreachable})
 	}
 	return resp, err
 }
@@ -89,11 +89,11 @@ func (t *transport) observe(req *http.Request, resp *http.Response) {
 	case RateLimited:
 		report.RetryAfter = RetryAfter(resp)
 	}
-	t.lease.reports.tell(report)
+	t.lease.reports.enqueue(report)
 }
 
 // hostOf returns the request's host, normalized like a target.
-func hostOf(req *http.Request) string { return normal(req.URL.Hostname()) }
+func hostOf(req *http.Request) string { return normalizeHost(req.URL.Hostname()) }
 
 // host returns the lease's normalized target, which may be empty.
 func (l *Lease) host() string {
@@ -101,18 +101,18 @@ func (l *Lease) host() string {
 	if name, _, err := net.SplitHostPort(host); err == nil {
 		host = name
 	}
-	return normal(strings.Trim(host, "[]"))
+	return normalizeHost(strings.Trim(host, "[]"))
 }
 
-func normal(host string) string { return strings.TrimSuffix(strings.ToLower(host), ".") }
+func normalizeHost(host string) string { return strings.TrimSuffix(strings.ToLower(host), ".") }
 
 // RetryAfter parses the Retry-After header. It returns 0 if that is absent or invalid.
 func RetryAfter(resp *http.Response) time.Duration {
-	asked := resp.Header.Get("Retry-After")
-	if n, err := strconv.Atoi(asked); err == nil {
+	header := resp.Header.Get("Retry-After")
+	if n, err := strconv.Atoi(header); err == nil {
 		return time.Duration(min(max(0, n), int(maxRetryAfter/time.Second))) * time.Second
 	}
-	at, err := http.ParseTime(asked)
+	at, err := http.ParseTime(header)
 	if err != nil {
 		return 0
 	}

@@ -11,7 +11,7 @@ import (
 
 // +kubebuilder:rbac:groups="",resources=namespaces,verbs=get
 
-// Identity is that of the cluster which r reads: the UID of its kube-system namespace.
+// Identity returns the cluster's identity: the UID of its kube-system namespace.
 func Identity(ctx context.Context, r client.Reader) (string, error) {
 	var ns corev1.Namespace
 	if err := r.Get(ctx, client.ObjectKey{Name: metav1.NamespaceSystem}, &ns); err != nil {

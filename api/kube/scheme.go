@@ -11,7 +11,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// Scheme has all API types that Fairlead reads and writes.
+// Scheme returns a scheme with all API types that Fairlead reads and writes.
 func Scheme() (*runtime.Scheme, error) {
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, crawl.AddToScheme, addons.AddToScheme} {
@@ -22,5 +22,5 @@ func Scheme() (*runtime.Scheme, error) {
 	return scheme, nil
 }
 
-// FieldOwner is the field manager of all that Fairlead writes.
+// FieldOwner is the field manager for Fairlead's writes.
 const FieldOwner = client.FieldOwner("fairlead")

@@ -29,7 +29,7 @@ Reports are accepted until the lease is released, or for 10 minutes after it exp
 		Example: `  fairlead lease report "$FAIRLEAD_LEASE" banned
   fairlead lease report ABC rate_limited --retry-after 2m --target shop.example
   fairlead lease report --session cart-1 banned --target shop.example`,
-		Args: cli.Needs(2, "missing lease ID and result: fairlead lease report LEASE {ok|rate_limited|banned|unreachable}"+listed,
+		Args: cli.Needs(2, "missing lease ID and result: fairlead lease report LEASE {ok|rate_limited|banned|unreachable}"+listHint,
 			"missing result: fairlead lease report LEASE {ok|rate_limited|banned|unreachable}"),
 		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 			if !slices.Contains(results, args[1]) {
@@ -63,7 +63,7 @@ func (c *connection) renewCommand() *cobra.Command {
 		Short: "Renew a lease",
 		Example: `  fairlead lease renew ABC
   fairlead lease renew ABC --ttl 1h`,
-		Args: cli.Needs(1, "missing lease ID: fairlead lease renew LEASE"+listed),
+		Args: cli.Needs(1, "missing lease ID: fairlead lease renew LEASE"+listHint),
 		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed(flagTTL) {
 				if err := wholeSeconds(flagTTL, ttl, time.Second); err != nil {
@@ -82,7 +82,7 @@ func (c *connection) renewCommand() *cobra.Command {
 	return cmd
 }
 
-// condition of the proxy, if a person should know.
+// condition returns a message suffix for a draining or unhealthy proxy, or "".
 func condition(r client.Renewal) string {
 	switch {
 	case r.ProxyDraining:
@@ -98,7 +98,7 @@ func (c *connection) releaseCommand() *cobra.Command {
 		Use:     "release LEASE...",
 		Short:   "Release leases; expired or unknown ones are ignored",
 		Example: `  fairlead lease release ABC`,
-		Args:    cli.Needs(0, "missing lease ID: fairlead lease release LEASE"+listed),
+		Args:    cli.Needs(0, "missing lease ID: fairlead lease release LEASE"+listHint),
 		RunE: c.runs(func(ctx context.Context, api *client.Client, _ *cobra.Command, args []string) error {
 			for _, id := range args {
 				if err := api.Release(ctx, id); err != nil {

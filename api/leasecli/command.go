@@ -13,24 +13,24 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// The variables that say where the API is, and which lease a command has.
+// Environment variables for the API connection, and for the lease ID that `lease exec` passes to its command.
 const (
 	EnvURL       = cli.EnvURL
 	EnvTokenFile = cli.EnvTokenFile
 	EnvLease     = "FAIRLEAD_LEASE"
 )
 
-// connection is where the API is that lends.
+// connection is an API connection with progress messages.
 type connection struct {
 	cli.Connection
 
 	progress progress
 }
 
-// runs is the RunE of a command that does a. Its errors name the remedy.
+// runs is like Connection.Runs, but also prints progress and suggests --wait when no proxy is free.
 func (c *connection) runs(a cli.Action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
-		c.progress.tell, c.Retrying = cmd.PrintErrln, c.progress.retrying
+		c.progress.print, c.Retrying = cmd.PrintErrln, c.progress.retrying
 		err := c.Runs(a)(cmd, args)
 		var none *client.NoMatch
 		if errors.As(err, &none) && none.Considered > 0 {
@@ -40,9 +40,9 @@ func (c *connection) runs(a cli.Action) func(*cobra.Command, []string) error {
 	}
 }
 
-// leases is runs of a command that asks for r. An API that cannot be reached is tried again
-// for as long as a proxy is waited for.
-func (c *connection) leases(r *client.Request, a cli.Action) func(*cobra.Command, []string) error {
+// acquires is like runs, for a command that sends the lease request r. It validates r, and retries an
+// unreachable API for at least r.Wait.
+func (c *connection) acquires(r *client.Request, a cli.Action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := checkRequest(r); err != nil {
 			return err
@@ -52,11 +52,11 @@ func (c *connection) leases(r *client.Request, a cli.Action) func(*cobra.Command
 	}
 }
 
-// Command is `fairlead lease`.
+// Command returns `fairlead lease`.
 func Command() *cobra.Command { return command(cli.Outlast) }
 
-func command(patience time.Duration) *cobra.Command {
-	c := &connection{Connection: cli.Connection{Patience: patience}}
+func command(retryTimeout time.Duration) *cobra.Command {
+	c := &connection{Connection: cli.Connection{Patience: retryTimeout}}
 	cmd := &cobra.Command{
 		Use:   "lease",
 		Short: "Acquire, renew, report on and release proxy leases",

@@ -24,11 +24,11 @@ func (c *connection) environment(base []string, l *client.Lease) []string {
 		set["ALL_PROXY"], set["all_proxy"] = proxy, proxy
 	}
 	if path, err := filepath.Abs(c.TokenFile); err == nil && c.TokenFile != "" {
-		set[EnvTokenFile] = path // the command may run elsewhere
+		set[EnvTokenFile] = path // absolute, because the command may change directory
 	}
 	env := slices.Clone(base)
 	for _, name := range slices.Sorted(maps.Keys(set)) {
-		env = append(env, name+"="+set[name]) // of two, the last one counts
+		env = append(env, name+"="+set[name]) // the last duplicate wins
 	}
 	return env
 }
@@ -43,9 +43,8 @@ func proxyURL(p client.Proxy) string {
 	return u.String()
 }
 
-// fromTerminal says whether s came from the keys of the terminal, which sends it to the
-// command too: passed on, it would count as pressed twice. One that somebody sends to this
-// process alone cannot be told from it.
+// fromTerminal reports whether s probably came from the keyboard. The terminal sends such a signal to the child
+// too, so forwarding it would deliver it twice. The same signal sent only to this process is indistinguishable.
 func fromTerminal(s os.Signal) bool {
 	if s != syscall.SIGINT && s != syscall.SIGQUIT {
 		return false

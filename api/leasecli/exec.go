@@ -17,30 +17,30 @@ import (
 )
 
 const (
-	// releaseLimit bounds giving the lease back.
-	releaseLimit = 10 * time.Second
+	// releaseTimeout is the timeout for releasing the lease.
+	releaseTimeout = 10 * time.Second
 	// execWait is how long exec waits for a proxy by default.
 	execWait = 30 * time.Second
 
-	// What a shell answers for a program that cannot be run, and adds to a signal's number.
+	// Shell exit codes for a program that cannot be run, and the offset added to a fatal signal's number.
 	codeNotExecutable = 126
 	codeNotFound      = 127
 	codeSignal        = 128
 )
 
-// Ended is the error of a command that ended with a code of its own, and told why itself.
+// Ended carries the exit code of a command that failed. The cause has already been printed.
 type Ended struct{ Code int }
 
 func (e *Ended) Error() string { return fmt.Sprintf("the command exited with code %d", e.Code) }
 
-// execution is an `exec` with its flags.
-type execution struct {
+// execOptions holds the flags of `exec`.
+type execOptions struct {
 	*connection
 	request client.Request
 }
 
 func (c *connection) execCommand() *cobra.Command {
-	e := execution{connection: c}
+	e := execOptions{connection: c}
 	cmd := &cobra.Command{
 		Use:   "exec [flags] -- COMMAND [ARGUMENT...]",
 		Short: "Run a command with a leased proxy in its environment",
@@ -55,17 +55,17 @@ the command keeps running.`,
   fairlead lease exec --target shop.example --selector region=eu --wait 5m -- python3 crawl.py
   fairlead lease exec -- sh -c 'fetch-all || fairlead lease report "$FAIRLEAD_LEASE" banned'`,
 		Args: cli.Needs(0, "missing command: fairlead lease exec [flags] -- COMMAND [ARGUMENT...]"),
-		RunE: c.leases(&e.request, e.run),
+		RunE: c.acquires(&e.request, e.run),
 	}
-	cmd.Flags().SetInterspersed(false) // what follows the command is its own
+	cmd.Flags().SetInterspersed(false) // flags after the command name belong to the command
 	addRequestFlags(cmd.Flags(), &e.request, execWait)
 	return cmd
 }
 
-func (e *execution) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+func (e *execOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 	program, err := exec.LookPath(args[0])
 	if err != nil {
-		return notRun(cmd, args[0], err)
+		return startFailed(cmd, args[0], err)
 	}
 	stop := e.progress.wait(e.request.Wait)
 	lease, err := api.Acquire(ctx, e.request)
@@ -74,25 +74,25 @@ func (e *execution) run(ctx context.Context, api *client.Client, cmd *cobra.Comm
 		return err
 	}
 	e.progress.moved(lease)
-	child := exec.Command(program, args[1:]...) // #nosec G204 -- the person's own command
+	child := exec.Command(program, args[1:]...) // #nosec G204 -- the user's own command
 	child.Args[0] = args[0]
 	child.Env = e.environment(os.Environ(), lease)
 	child.Stdin, child.Stdout, child.Stderr = cmd.InOrStdin(), cmd.OutOrStdout(), cmd.ErrOrStderr()
-	err = attend(ctx, child, lease, cmd.PrintErrln)
+	err = supervise(ctx, child, lease, cmd.PrintErrln)
 
-	release, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseLimit)
+	release, cancel := context.WithTimeout(context.WithoutCancel(ctx), releaseTimeout)
 	defer cancel()
 	if err := lease.Close(release); err != nil {
 		cmd.PrintErrln("fairlead:", e.Explain(err))
 	}
 	if child.Process == nil && ctx.Err() == nil {
-		return notRun(cmd, args[0], err)
+		return startFailed(cmd, args[0], err)
 	}
 	return err
 }
 
-// notRun tells why a program cannot be run, with the code that a shell has for that.
-func notRun(cmd *cobra.Command, name string, err error) error {
+// startFailed prints why a program cannot be run, and returns the exit code that a shell would.
+func startFailed(cmd *cobra.Command, name string, err error) error {
 	cmd.PrintErrf("fairlead: run %s: %v\n", name, err)
 	if errors.Is(err, os.ErrPermission) {
 		return &Ended{codeNotExecutable}
@@ -100,9 +100,9 @@ func notRun(cmd *cobra.Command, name string, err error) error {
 	return &Ended{codeNotFound}
 }
 
-// attend runs child until it ends. Signals are passed on to it from before it starts, so
-// that none ends this process in between.
-func attend(ctx context.Context, child *exec.Cmd, lease *client.Lease, tell func(...any)) error {
+// supervise runs child until it exits, forwarding signals to it. The signal handler is installed before the
+// child starts, so that no signal kills this process in between.
+func supervise(ctx context.Context, child *exec.Cmd, lease *client.Lease, warn func(...any)) error {
 	signals := make(chan os.Signal, 8)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT, syscall.SIGUSR1, syscall.SIGUSR2)
 	defer signal.Stop(signals)
@@ -118,20 +118,20 @@ func attend(ctx context.Context, child *exec.Cmd, lease *client.Lease, tell func
 	for {
 		select {
 		case err := <-ended:
-			return codeOf(child, err)
+			return exitError(child, err)
 		case s := <-signals:
 			if !fromTerminal(s) {
-				_ = child.Process.Signal(s) // it may have ended
+				_ = child.Process.Signal(s) // the child may have exited
 			}
 		case <-over:
-			tell("fairlead: the lease was lost, but the command keeps running:", lease.Err())
+			warn("fairlead: the lease was lost, but the command keeps running:", lease.Err())
 			over = nil
 		}
 	}
 }
 
-// codeOf is the child's own exit code as an error, and nil for 0.
-func codeOf(child *exec.Cmd, err error) error {
+// exitError returns the child's exit code as an *Ended, or nil for 0.
+func exitError(child *exec.Cmd, err error) error {
 	var failed *exec.ExitError
 	if err != nil && !errors.As(err, &failed) {
 		return fmt.Errorf("run %s: %w", child.Path, err)

@@ -17,8 +17,8 @@ const (
 	flagAtLeast = "at-least"
 )
 
-// getting is a `get` with its flags.
-type getting struct {
+// getOptions holds the flags of `get`.
+type getOptions struct {
 	*connection
 	request        client.Request
 	count, atLeast int
@@ -26,7 +26,7 @@ type getting struct {
 }
 
 func (c *connection) getCommand() *cobra.Command {
-	g := getting{connection: c, output: cli.Text}
+	g := getOptions{connection: c, output: cli.Text}
 	cmd := &cobra.Command{
 		Use:   "get",
 		Short: "Lease a proxy",
@@ -37,7 +37,7 @@ or "exec" instead. The url and json output formats include the proxy's credentia
   fairlead lease get --count 10 --at-least 4 -o url
   curl -x "$(fairlead lease get --ttl 1m -o url)" https://shop.example/`,
 		Args: cobra.NoArgs,
-		RunE: c.leases(&g.request, g.run),
+		RunE: c.acquires(&g.request, g.run),
 	}
 	f := cmd.Flags()
 	addRequestFlags(f, &g.request, 0)
@@ -47,7 +47,7 @@ or "exec" instead. The url and json output formats include the proxy's credentia
 	return cmd
 }
 
-func (g *getting) run(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
+func (g *getOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
 	if err := g.output.Check(cli.Text, cli.JSON, outputURL); err != nil {
 		return err
 	}
@@ -63,14 +63,14 @@ func (g *getting) run(ctx context.Context, api *client.Client, cmd *cobra.Comman
 	g.progress.moved(leases...)
 	grants := make([]client.Grant, len(leases))
 	for i, l := range leases {
-		l.Detach() // it outlives this process
+		l.Detach() // the lease outlives this process
 		grants[i] = l.Grant()
 		grants[i].ExpiresAt = l.ExpiresAt().UTC()
 	}
 	return g.print(cmd.OutOrStdout(), grants)
 }
 
-func (g *getting) acquire(ctx context.Context, api *client.Client) ([]*client.Lease, error) {
+func (g *getOptions) acquire(ctx context.Context, api *client.Client) ([]*client.Lease, error) {
 	if g.count == 0 && g.atLeast == 0 {
 		l, err := api.Acquire(ctx, g.request)
 		return []*client.Lease{l}, err
@@ -78,7 +78,7 @@ func (g *getting) acquire(ctx context.Context, api *client.Client) ([]*client.Le
 	return api.AcquireMany(ctx, g.request, g.count, g.atLeast)
 }
 
-func (g *getting) print(w io.Writer, grants []client.Grant) error {
+func (g *getOptions) print(w io.Writer, grants []client.Grant) error {
 	switch {
 	case g.output == cli.JSON && g.count == 0:
 		return cli.PrintJSON(w, grants[0])

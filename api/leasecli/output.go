@@ -6,16 +6,16 @@ import (
 	"example.com/fairlead/api/cli"
 )
 
-// outputURL prints what programs take for a proxy.
+// outputURL prints proxy URLs, as accepted by curl -x and HTTP_PROXY.
 const outputURL cli.Output = "url"
 
-// list is how the API writes several leases.
+// list is the API's JSON format for several leases.
 type list[T any] struct {
 	Leases []T `json:"leases"`
 	Count  int `json:"count"`
 }
 
-// in is a time from now; the clocks of two machines may make it negative.
+// in formats a time from now. A negative d, which clock skew can cause, is shown as 0s.
 func in(d time.Duration) string { return "in " + rounded(d) }
 
 func rounded(d time.Duration) string { return max(0, d).Round(time.Second).String() }

@@ -8,33 +8,32 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// progress says on standard error, once each, what takes a command its time.
+// progress prints the reasons for a command's delays to standard error, once each.
 type progress struct {
-	tell func(...any)
+	print func(...any)
 
 	mu sync.Mutex
-	// waiting says that a proxy is waited for; nil if none is.
+	// waiting is the timer for the "waiting for a proxy" message. It is nil until wait starts it.
 	waiting *time.Timer
 }
 
-// retrying is told that the API is asked again after a pause.
+// retrying postpones the waiting message while the API is being retried.
 func (p *progress) retrying(pause time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.waiting != nil && p.waiting.Stop() { // not yet: the API is what is waited for
+	if p.waiting != nil && p.waiting.Stop() { // the delay is due to the API, not to a lack of proxies
 		p.waiting.Reset(pause + cli.Quiet)
 	}
 }
 
-// wait says after a while that a proxy is waited for, until the function that it returns is
-// called.
+// wait prints the waiting message after cli.Quiet, unless stop is called first.
 func (p *progress) wait(d time.Duration) (stop func()) {
 	if d < cli.Quiet {
 		return func() {}
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.waiting = time.AfterFunc(cli.Quiet, func() { p.tell("fairlead: waiting up to", d, "for a proxy ...") })
+	p.waiting = time.AfterFunc(cli.Quiet, func() { p.print("fairlead: waiting up to", d, "for a proxy ...") })
 	return func() {
 		p.mu.Lock()
 		defer p.mu.Unlock()
@@ -42,11 +41,11 @@ func (p *progress) wait(d time.Duration) (stop func()) {
 	}
 }
 
-// moved says which session has another proxy than before, and why.
+// moved prints each session that changed proxy, and the reason.
 func (p *progress) moved(leases ...*client.Lease) {
 	for _, l := range leases {
 		if g := l.Grant(); g.SessionMoved != "" {
-			p.tell("fairlead: session", g.Session, "moved to", g.Proxy.Namespace+"/"+g.Proxy.Name+":", g.SessionMoved)
+			p.print("fairlead: session", g.Session, "moved to", g.Proxy.Namespace+"/"+g.Proxy.Name+":", g.SessionMoved)
 		}
 	}
 }

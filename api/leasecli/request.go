@@ -13,7 +13,7 @@ const (
 	flagWait = "wait"
 )
 
-// checkRequest refuses times that cannot be meant.
+// checkRequest validates --ttl and --wait.
 func checkRequest(r *client.Request) error {
 	if err := wholeSeconds(flagTTL, r.TTL, time.Second); err != nil {
 		return err
@@ -21,7 +21,7 @@ func checkRequest(r *client.Request) error {
 	return wholeSeconds(flagWait, r.Wait, 0)
 }
 
-// addRequestFlags are for commands that lease.
+// addRequestFlags registers the flags of a lease request. wait is the default of --wait.
 func addRequestFlags(f *pflag.FlagSet, r *client.Request, wait time.Duration) {
 	f.StringToStringVar(&r.Selector, "selector", nil, "required proxy `attributes`, such as region=eu,tier=fast")
 	f.StringVar(&r.Target, "target", "", "`host` to crawl; cooldowns and budgets apply per target")

@@ -36,17 +36,17 @@ func (a *API) acquire(w http.ResponseWriter, r *http.Request) (int, any, error) 
 		a.forget(r.Header.Get("Idempotency-Key"))
 		return a.noMatch(w, b)
 	}
-	told := []map[string]any{}
+	responses := []map[string]any{}
 	for _, l := range known.leases {
-		told = append(told, l.told())
+		responses = append(responses, l.response())
 	}
 	if b.Count == nil {
-		return http.StatusCreated, told[0], nil
+		return http.StatusCreated, responses[0], nil
 	}
-	return http.StatusCreated, map[string]any{"leases": told, "count": len(told)}, nil
+	return http.StatusCreated, map[string]any{"leases": responses, "count": len(responses)}, nil
 }
 
-// remember returns what is known of a key.
+// remember finds or creates the entry for an idempotency key. It rejects a key that is reused or in use.
 func (a *API) remember(key, body string) (*remembered, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -63,10 +63,10 @@ func (a *API) remember(key, body string) (*remembered, error) {
 	return known, nil
 }
 
-// forget a key that was refused.
+// forget frees the idempotency key of a refused request.
 func (a *API) forget(key string) { a.Edit(func() { delete(a.keys, key) }) }
 
-// wait returns leases, or nil when the wait is over or nobody waits any more.
+// wait returns leases, or nil if the wait times out or the client disconnects.
 func (a *API) wait(r *http.Request, b acquireBody) []*lease {
 	over := time.NewTimer(time.Duration(b.WaitSeconds) * time.Second)
 	defer over.Stop()
@@ -87,7 +87,7 @@ func (a *API) wait(r *http.Request, b acquireBody) []*lease {
 	}
 }
 
-// grant lends as many as are asked for, or none.
+// grant grants up to the requested count of leases, or none if fewer than the minimum are free.
 func (a *API) grant(b acquireBody) []*lease {
 	free := a.free(b)
 	count, atLeast := b.counts()
@@ -146,17 +146,17 @@ func (a *API) noMatch(w http.ResponseWriter, b acquireBody) (int, any, error) {
 	}, nil
 }
 
-// told is a lease as its holder is told.
-func (l *lease) told() map[string]any {
-	told := map[string]any{"leaseID": l.ID, "proxy": l.proxy, "expiresAt": l.expires, "ttlSeconds": l.ttl}
+// response returns the JSON form of a granted lease.
+func (l *lease) response() map[string]any {
+	body := map[string]any{"leaseID": l.ID, "proxy": l.proxy, "expiresAt": l.expires, "ttlSeconds": l.ttl}
 	if l.body.Session != "" {
-		told["session"] = l.body.Session
+		body["session"] = l.body.Session
 	}
 	if l.body.Exclusive {
-		told["exclusive"] = true
+		body["exclusive"] = true
 	}
 	if l.proxy.Trial {
-		told["trial"] = true
+		body["trial"] = true
 	}
-	return told
+	return body
 }

@@ -25,7 +25,7 @@ type Proxy struct {
 	URL        string            `json:"url"`
 	Attributes map[string]string `json:"attributes"`
 	Username   string            `json:"username,omitempty"`
-	Password   string            `json:"password,omitempty"` // #nosec G117 -- of a test
+	Password   string            `json:"password,omitempty"` // #nosec G117 -- test data
 
 	// Trial marks its leases as trials.
 	Trial bool `json:"-"`
@@ -41,7 +41,7 @@ type Asked struct {
 	Method, Path, Key, Authorization, Body string
 }
 
-// API is an http.Handler. Its clock is time.Now, so it may run in a bubble of synctest.
+// API is the fake, an http.Handler. It uses time.Now, so it works inside a synctest bubble.
 type API struct {
 	// Token is the required bearer token. Empty disables authentication.
 	Token string
@@ -83,7 +83,7 @@ func New(proxies ...*Proxy) *API {
 	return &API{MaxTTL: 3600, proxies: proxies, leases: map[string]*lease{}, keys: map[string]*remembered{}, changed: make(chan struct{})}
 }
 
-// Edit changes proxies, or fields of the API, while it serves.
+// Edit runs edit under the API's lock, to change proxies or fields while it serves.
 func (a *API) Edit(edit func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -104,7 +104,7 @@ func (a *API) Asked(prefix string) []Asked {
 	})
 }
 
-// Active returns the ids of the leases that are active, the oldest first.
+// Active returns the IDs of the active leases, oldest first.
 func (a *API) Active() []string {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -115,7 +115,7 @@ func (a *API) Active() []string {
 	return ids
 }
 
-// sorted are the active leases, the oldest first.
+// sorted returns the active leases, oldest first.
 func (a *API) sorted() []*lease {
 	var active []*lease
 	for _, l := range a.leases {
@@ -139,7 +139,7 @@ func (a *API) wake() {
 // Client returns an HTTP client that reaches the API in memory, whatever the URL. It works
 // inside a synctest bubble.
 func (a *API) Client(tb testing.TB) *http.Client {
-	l := &pipes{conns: make(chan net.Conn), closed: make(chan struct{})}
+	l := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	server := &http.Server{Handler: a, ReadHeaderTimeout: time.Minute}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = server.Serve(l) })
@@ -152,14 +152,14 @@ func (a *API) Client(tb testing.TB) *http.Client {
 	return &http.Client{Transport: t}
 }
 
-// pipes is a network in memory.
-type pipes struct {
+// pipeListener is an in-memory net.Listener.
+type pipeListener struct {
 	conns  chan net.Conn
 	closed chan struct{}
 	once   sync.Once
 }
 
-func (p *pipes) dial(ctx context.Context, _, _ string) (net.Conn, error) {
+func (p *pipeListener) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	here, there := net.Pipe()
 	select {
 	case p.conns <- there:
@@ -171,8 +171,8 @@ func (p *pipes) dial(ctx context.Context, _, _ string) (net.Conn, error) {
 	}
 }
 
-// Accept, Close and Addr make it a net.Listener.
-func (p *pipes) Accept() (net.Conn, error) {
+// Accept implements net.Listener.
+func (p *pipeListener) Accept() (net.Conn, error) {
 	select {
 	case c := <-p.conns:
 		return c, nil
@@ -181,24 +181,24 @@ func (p *pipes) Accept() (net.Conn, error) {
 	}
 }
 
-// Close ends it.
-func (p *pipes) Close() error {
+// Close implements net.Listener.
+func (p *pipeListener) Close() error {
 	p.once.Do(func() { close(p.closed) })
 	return nil
 }
 
-// Addr is none.
-func (*pipes) Addr() net.Addr { return &net.UnixAddr{Name: "memory"} }
+// Addr implements net.Listener.
+func (*pipeListener) Addr() net.Addr { return &net.UnixAddr{Name: "memory"} }
 
-func answer(w http.ResponseWriter, code int, body any) {
+func writeJSON(w http.ResponseWriter, code int, body any) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(body) // whoever has gone needs no answer
+	_ = json.NewEncoder(w).Encode(body) // fails only if the client has disconnected
 }
 
 // Refuse writes an error response in the API's format.
 func Refuse(w http.ResponseWriter, code int, word, message string) {
-	answer(w, code, map[string]any{"error": word, "message": message, "requestID": "request-1"})
+	writeJSON(w, code, map[string]any{"error": word, "message": message, "requestID": "request-1"})
 }
 
 // Forget removes a lease as if it had been released.

@@ -37,17 +37,17 @@ type reportBody struct {
 	RetryAfterSeconds *int64 `json:"retryAfterSeconds"`
 }
 
-// problem is a refusal.
+// problem is an API error response.
 type problem struct {
-	code          int
-	word, message string
+	status        int
+	code, message string
 }
 
-func (p *problem) Error() string { return p.word + ": " + p.message }
+func (p *problem) Error() string { return p.code + ": " + p.message }
 
 func badRequest(word, message string) error { return &problem{http.StatusBadRequest, word, message} }
 
-// ServeHTTP answers one request.
+// ServeHTTP records and handles one request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	a.mu.Lock()
@@ -65,7 +65,7 @@ func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	a.routes().ServeHTTP(w, r)
 }
 
-// operation does what a route is for.
+// operation is the handler of one route.
 type operation func(http.ResponseWriter, *http.Request) (code int, body any, err error)
 
 func (a *API) routes() *http.ServeMux {
@@ -93,15 +93,15 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, do operation) {
 	var refused *problem
 	switch {
 	case errors.As(err, &refused):
-		Refuse(w, refused.code, refused.word, refused.message)
+		Refuse(w, refused.status, refused.code, refused.message)
 	case code == http.StatusNoContent:
 		w.WriteHeader(code)
 	default:
-		answer(w, code, body)
+		writeJSON(w, code, body)
 	}
 }
 
-// decode is as strict as the API.
+// decode parses a JSON body as strictly as the real API.
 func decode(r *http.Request, into any) error {
 	if r.Header.Get("Content-Type") != "application/json" {
 		return &problem{http.StatusUnsupportedMediaType, "unsupported_media_type", "send JSON"}
@@ -132,7 +132,7 @@ func (a *API) check(b acquireBody, r *http.Request) error {
 
 func within[T int | int64](n, least, most T) bool { return n >= least && n <= most }
 
-// counts are how many leases are asked for, and how many will do.
+// counts returns the requested and the minimum number of leases.
 func (b acquireBody) counts() (count, atLeast int) {
 	count = 1
 	if b.Count != nil {
@@ -150,11 +150,11 @@ func (a *API) list(http.ResponseWriter, *http.Request) (int, any, error) {
 	defer a.mu.Unlock()
 	leases := []map[string]any{}
 	for _, l := range a.sorted() {
-		told := l.told()
+		entry := l.response()
 		bare := *l.proxy
 		bare.Username, bare.Password = "", ""
-		told["proxy"], told["client"], told["target"], told["grantedAt"] = bare, "tester", l.body.Target, l.granted
-		leases = append(leases, told)
+		entry["proxy"], entry["client"], entry["target"], entry["grantedAt"] = bare, "tester", l.body.Target, l.granted
+		leases = append(leases, entry)
 	}
 	return http.StatusOK, map[string]any{"leases": leases, "count": len(leases)}, nil
 }
@@ -167,7 +167,7 @@ func (a *API) release(_ http.ResponseWriter, r *http.Request) (int, any, error) 
 	return http.StatusNoContent, nil, nil
 }
 
-// find returns a lease that is active.
+// find returns an active lease, or the API's error for it.
 func (a *API) find(id string) (*lease, error) {
 	l := a.leases[id]
 	switch {
@@ -221,7 +221,7 @@ func (a *API) report(_ http.ResponseWriter, r *http.Request) (int, any, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	id := r.PathValue("id")
-	if _, known := a.leases[id]; !known { // one that ended lately may be reported on
+	if _, known := a.leases[id]; !known { // an expired lease still accepts reports
 		return 0, nil, &problem{http.StatusNotFound, "unknown_lease", "there is no lease " + id}
 	}
 	return http.StatusNoContent, nil, nil
