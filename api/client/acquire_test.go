@@ -50,7 +50,7 @@ func TestALostReplyCostsNoLease(t *testing.T) {
 				case 1:
 					panic(http.ErrAbortHandler)
 				case 2:
-					clienttest.Refuse(w, http.StatusConflict, "key_in_use", "a request with the same key waits")
+					clienttest.Refuse(w, http.StatusConflict, "key_in_use", "a request with the same key is still waiting")
 					return true
 				}
 				return false

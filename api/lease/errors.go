@@ -25,11 +25,11 @@ var (
 	// ErrKeyReused means that the idempotency key was used for a different request.
 	ErrKeyReused = errors.New("the key was used for another request")
 	// ErrKeyInUse means that a request with the same idempotency key is still waiting.
-	ErrKeyInUse = errors.New("a request with the same key waits")
+	ErrKeyInUse = errors.New("a request with the same key is still waiting")
 	// ErrTooManyKeys means that the client has reached its limit of stored idempotency keys.
 	ErrTooManyKeys = errors.New("too many keys")
 	// ErrTooManyTargets means that the lease has reached its limit of reported targets.
-	ErrTooManyTargets = errors.New("too many targets of one lease")
+	ErrTooManyTargets = errors.New("too many targets reported on one lease")
 	// ErrUnavailable means that the engine has stopped, cannot write its journal, or does not know the fleet
 	// yet.
 	ErrUnavailable = errors.New("leases are not available")

@@ -58,7 +58,7 @@ func (a *API) remember(key, body string) (*remembered, error) {
 	case known.body != body:
 		return nil, &problem{http.StatusUnprocessableEntity, "key_reused", "the key was used for another request"}
 	case known.waiting:
-		return nil, &problem{http.StatusConflict, "key_in_use", "a request with the same key waits"}
+		return nil, &problem{http.StatusConflict, "key_in_use", "a request with the same key is still waiting"}
 	}
 	return known, nil
 }
@@ -140,7 +140,7 @@ func (a *API) noMatch(w http.ResponseWriter, b acquireBody) (int, any, error) {
 	considered := len(a.matching(b))
 	w.Header().Set("Retry-After", "7")
 	return http.StatusConflict, map[string]any{
-		"error": "no_match", "message": "none of the matching proxies can be lent now", "requestID": "request-1",
+		"error": "no_match", "message": "none of the matching proxies is available", "requestID": "request-1",
 		"considered": considered, "atCapacity": considered, "inCooldown": 0, "unhealthy": 0, "draining": 0, "unusable": 0,
 		"retryAfterSeconds": 7,
 	}, nil

@@ -216,7 +216,7 @@ func (a *API) report(_ http.ResponseWriter, r *http.Request) (int, any, error) {
 	after := b.RetryAfterSeconds
 	if !slices.Contains([]string{"ok", "rate_limited", "banned", "unreachable"}, b.Result) ||
 		after != nil && (b.Result != "rate_limited" || *after < 1 || *after > 86400) {
-		return 0, nil, badRequest("invalid_result", "result or retryAfterSeconds is not one")
+		return 0, nil, badRequest("invalid_result", "invalid result or retryAfterSeconds")
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -11,9 +11,9 @@ import (
 
 // Errors about the lease file.
 var (
-	errFormat    = errors.New("it is not of the format " + format)
+	errFormat    = errors.New("the file format is not " + format)
 	errCorrupt   = errors.New("file is corrupt")
-	errTruncated = errors.New("cut short")
+	errTruncated = errors.New("truncated")
 	// errLowDisk stops a compaction when the remaining disk space is needed for commits.
 	errLowDisk = fmt.Errorf("disk almost full: %w", syscall.ENOSPC)
 )

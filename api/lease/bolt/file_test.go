@@ -51,11 +51,11 @@ func TestWhatIsNoLeaseFileIsRefused(t *testing.T) {
 		}), []string{alien, format}},
 		{"no generation", edit(func(tx *bbolt.Tx) error { return tx.Bucket(metaBucket).Delete(generationKey) }),
 			[]string{broken, "meta/generation"}},
-		{"a value cut short", inLog(func(v []byte) []byte { return v[:3] }), []string{broken, "log-1/0000000000000001", "cut short"}},
+		{"a value truncated", inLog(func(v []byte) []byte { return v[:3] }), []string{broken, "log-1/0000000000000001", "truncated"}},
 		{"a value of another version", inLog(func(v []byte) []byte { v[0]++; return v }),
 			[]string{broken, "log-1/0000000000000001", "version 2"}},
 		{"a changed value", inLog(func(v []byte) []byte { v[20]++; return v }), []string{broken, "log-1/0000000000000001", "checksum"}},
-		{"the first half", func(t *testing.T, path string) { must(t, os.Truncate(path, 30_000)) }, []string{broken, "cut short"}},
+		{"the first half", func(t *testing.T, path string) { must(t, os.Truncate(path, 30_000)) }, []string{broken, "truncated"}},
 		{"pages of another file", func(t *testing.T, path string) {
 			f, err := os.OpenFile(path, os.O_WRONLY, 0)
 			must(t, err)

@@ -56,7 +56,7 @@ func (f *openedFile) check() error {
 	case !os.SameFile(f.info, current):
 		f.lost = fmt.Errorf("lease file %s was replaced by another one while it was open: stop fairlead api before changing the file", f.path)
 	case current.Size() < f.size:
-		f.lost = fmt.Errorf("lease file %s was cut short while it was open, from %d bytes to %d: stop fairlead api before changing the file, and restore it from a backup", f.path, f.size, current.Size())
+		f.lost = fmt.Errorf("lease file %s was truncated while it was open, from %d bytes to %d: stop fairlead api before changing the file, and restore it from a backup", f.path, f.size, current.Size())
 	default:
 		f.size = current.Size()
 	}

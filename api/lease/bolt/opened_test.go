@@ -70,8 +70,8 @@ func TestAFileThatIsCutShortIsNotWritten(t *testing.T) {
 			for what, err := range map[string]error{
 				"Commit": h.next(t.Context(), j), "Held": j.Held(), "compaction": j.compaction().run(t.Context()),
 			} {
-				if err == nil || !strings.Contains(err.Error(), j.path+" was cut short while it was open") {
-					t.Errorf("%s: %v, want it to say that the file was cut short", what, err)
+				if err == nil || !strings.Contains(err.Error(), j.path+" was truncated while it was open") {
+					t.Errorf("%s: %v, want it to say that the file was truncated", what, err)
 				}
 			}
 		})

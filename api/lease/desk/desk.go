@@ -174,7 +174,7 @@ func (d *Desk) Run(ctx context.Context) {
 func (d *Desk) serve(ctx context.Context) (lasted time.Duration, err error) {
 	j, err := d.Place.Lead(ctx)
 	if err != nil {
-		return 0, fmt.Errorf("lead: %w", err)
+		return 0, fmt.Errorf("become the leader: %w", err)
 	}
 	d.current.Store(&state{why: errors.New("loading leases"), leads: true})
 	e, err := lease.Open(ctx, j, d.Options.Engine)

@@ -182,7 +182,7 @@ func TestAnotherEngineGoesOn(t *testing.T) {
 	})
 	tried := w.place.Leads()
 	eventually.Until(t, "it tries again and again", func() bool { return w.place.Leads() >= tried+2 })
-	if n := strings.Count(w.log.String(), "lead: the disk is full"); n != 1 {
+	if n := strings.Count(w.log.String(), "become the leader: the disk is full"); n != 1 {
 		t.Errorf("the same failure is logged %d times:\n%s", n, w.log)
 	}
 

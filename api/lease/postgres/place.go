@@ -125,7 +125,7 @@ func (p *Place) Lead(ctx context.Context) (lease.Journal, error) {
 	j, err := p.lead(ctx, conn)
 	if err != nil {
 		disconnect(conn)
-		return nil, fmt.Errorf("lead through %s: %w", databaseLabel, err)
+		return nil, fmt.Errorf("run the leader election in %s: %w", databaseLabel, err)
 	}
 	return j, nil
 }
