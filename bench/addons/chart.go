@@ -14,27 +14,27 @@ import (
 	"time"
 )
 
-// The versions of each chart: the second one drops a ConfigMap.
+// Each chart has two versions. The second one drops a ConfigMap.
 const (
 	firstVersion  = "1.0.0"
 	secondVersion = "1.1.0"
 )
 
-// repository serves one chart for each life: /NAME/index.yaml and its archives. The
-// definition of a kind that a chart brings is of the whole cluster, and of one add-on.
+// repository serves one chart per lifecycle, at /NAME/index.yaml. Lifecycles cannot share a chart, because its
+// CRD is cluster-scoped and belongs to one add-on.
 type repository struct{}
 
 func (repository) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	life, file, _ := strings.Cut(strings.Trim(r.URL.Path, "/"), "/")
+	addon, file, _ := strings.Cut(strings.Trim(r.URL.Path, "/"), "/")
 	var data []byte
 	var err error
 	switch file {
 	case "index.yaml":
-		data, err = index(life)
-	case archiveName(life, firstVersion):
-		data, err = archive(life, firstVersion)
-	case archiveName(life, secondVersion):
-		data, err = archive(life, secondVersion)
+		data, err = index(addon)
+	case archiveName(addon, firstVersion):
+		data, err = archive(addon, firstVersion)
+	case archiveName(addon, secondVersion):
+		data, err = archive(addon, secondVersion)
 	default:
 		http.NotFound(w, r)
 		return
@@ -46,56 +46,56 @@ func (repository) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, file, time.Time{}, bytes.NewReader(data))
 }
 
-func archiveName(life, version string) string { return life + "-" + version + ".tgz" }
+func archiveName(addon, version string) string { return addon + "-" + version + ".tgz" }
 
-func index(life string) ([]byte, error) {
+func index(addon string) ([]byte, error) {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "apiVersion: v1\nentries:\n  %s:\n", life)
+	fmt.Fprintf(&b, "apiVersion: v1\nentries:\n  %s:\n", addon)
 	for _, version := range []string{firstVersion, secondVersion} {
-		data, err := archive(life, version)
+		data, err := archive(addon, version)
 		if err != nil {
 			return nil, err
 		}
 		sum := sha256.Sum256(data)
 		fmt.Fprintf(&b, "  - {apiVersion: v2, name: %s, version: %s, digest: %s, urls: [%s]}\n",
-			life, version, hex.EncodeToString(sum[:]), archiveName(life, version))
+			addon, version, hex.EncodeToString(sum[:]), archiveName(addon, version))
 	}
 	return b.Bytes(), nil
 }
 
-// archive packs a chart to the same bytes each time.
-func archive(life, version string) ([]byte, error) {
+// archive packs a chart reproducibly.
+func archive(addon, version string) ([]byte, error) {
 	var packed bytes.Buffer
 	zipped := gzip.NewWriter(&packed)
 	out := tar.NewWriter(zipped)
-	files := chart(life, version)
+	files := chart(addon, version)
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		data := []byte(files[name])
-		if err := out.WriteHeader(&tar.Header{Name: life + "/" + name, Mode: 0o644, Size: int64(len(data))}); err != nil {
-			return nil, fmt.Errorf("pack chart %s: %w", life, err)
+		if err := out.WriteHeader(&tar.Header{Name: addon + "/" + name, Mode: 0o644, Size: int64(len(data))}); err != nil {
+			return nil, fmt.Errorf("pack chart %s: %w", addon, err)
 		}
 		if _, err := out.Write(data); err != nil {
-			return nil, fmt.Errorf("pack chart %s: %w", life, err)
+			return nil, fmt.Errorf("pack chart %s: %w", addon, err)
 		}
 	}
 	if err := out.Close(); err != nil {
-		return nil, fmt.Errorf("pack chart %s: %w", life, err)
+		return nil, fmt.Errorf("pack chart %s: %w", addon, err)
 	}
 	if err := zipped.Close(); err != nil {
-		return nil, fmt.Errorf("pack chart %s: %w", life, err)
+		return nil, fmt.Errorf("pack chart %s: %w", addon, err)
 	}
 	return packed.Bytes(), nil
 }
 
-// group of the kind that the chart of a life defines.
-func group(life string) string { return life + ".chaos.example.com" }
+// group returns the API group of the add-on's CRD.
+func group(addon string) string { return addon + ".chaos.example.com" }
 
-// chart has the files of a chart.
-func chart(life, version string) map[string]string {
+// chart returns a chart's files by path.
+func chart(addon, version string) map[string]string {
 	files := map[string]string{
-		"Chart.yaml":             fmt.Sprintf("apiVersion: v2\nname: %s\nversion: %s\n", life, version),
-		"crds/widgets.yaml":      fmt.Sprintf(definition, group(life)),
-		"templates/objects.yaml": fmt.Sprintf(objects, version, group(life)),
+		"Chart.yaml":             fmt.Sprintf("apiVersion: v2\nname: %s\nversion: %s\n", addon, version),
+		"crds/widgets.yaml":      fmt.Sprintf(definition, group(addon)),
+		"templates/objects.yaml": fmt.Sprintf(objects, version, group(addon)),
 	}
 	if version == firstVersion {
 		files["templates/old.yaml"] = old
@@ -107,16 +107,16 @@ func chart(life, version string) map[string]string {
 	return files
 }
 
-// hookOf is the Job of a hook.
-type hookOf struct {
+// hookSpec describes a hook Job.
+type hookSpec struct {
 	name, event, policies string
-	// stays says whether its Job is left when it has succeeded.
-	stays bool
-	// fails says whether its first Job fails.
-	fails bool
+	// retained is true if the delete policy retains the Job after it succeeds.
+	retained bool
+	// failsOnce is true if the hook's first Job fails.
+	failsOnce bool
 }
 
-var hookJobs = []hookOf{
+var hookJobs = []hookSpec{
 	{"prepare", "pre-install", "before-hook-creation", true, false},
 	{"announce", "post-install", "hook-succeeded", false, false},
 	{"migrate", "pre-upgrade", "before-hook-creation,hook-succeeded", false, false},

@@ -17,16 +17,16 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// labelSets is on what is kept of an add-on in the system namespace.
+// labelSets marks the Secrets in the system namespace that store an add-on's renders and plans.
 const labelSets = "sets.rendimiento.ai/addon"
 
-// check holds the cluster, and what the status tells, to the chart after a sync.
-func (l *life) check(ctx context.Context, st addons.AddonStatus) error {
+// check verifies after a sync that the cluster and the status match the chart.
+func (l *lifecycle) check(ctx context.Context, st addons.AddonStatus) error {
 	if v := l.checkHistory(st.History); v != nil {
 		return v
 	}
 	want := l.applied()
-	if v := l.compare("status.objects", want, l.inventory(st.Objects), broken, broken); v != nil {
+	if v := l.compare("status.objects", want, l.inventory(st.Objects), otherViolation, otherViolation); v != nil {
 		return v
 	}
 	if err := l.checkObjects(ctx, append(want, l.hooks(false)...)); err != nil {
@@ -38,62 +38,62 @@ func (l *life) check(ctx context.Context, st addons.AddonStatus) error {
 	return l.checkJobs(false)
 }
 
-// checkHistory holds the history to telling of each sync once.
-func (l *life) checkHistory(history []addons.HistoryEntry) error {
+// checkHistory verifies that status.history lists each sync once, as succeeded.
+func (l *lifecycle) checkHistory(history []addons.HistoryEntry) error {
 	if len(history) != l.syncs {
-		return violated(broken, "the history tells of %d syncs, not %d: %v", len(history), l.syncs, history)
+		return violated(otherViolation, "the history tells of %d syncs, not %d: %v", len(history), l.syncs, history)
 	}
 	for i, h := range history {
 		if h.Outcome != addons.OutcomeSucceeded {
-			return violated(broken, "sync %d of the history: %s: %s", i+1, h.Outcome, h.Message)
+			return violated(otherViolation, "sync %d of the history: %s: %s", i+1, h.Outcome, h.Message)
 		}
 	}
 	const drift = 1
 	if len(history) > drift && !strings.HasPrefix(history[drift].Message, "healed: ") {
-		return violated(broken, "the history does not tell that the drift was healed: %s", history[drift].Message)
+		return violated(otherViolation, "the history does not tell that the drift was healed: %s", history[drift].Message)
 	}
 	return nil
 }
 
-// applied are the objects of the chart.
-func (l *life) applied() []string {
-	all := append(l.kept(), "ConfigMap/settings", "Deployment/web", "Secret/login", "ServiceAccount/web", "Widget/main")
+// applied returns the objects that a sync applies, as Kind/name.
+func (l *lifecycle) applied() []string {
+	all := append(l.retained(), "ConfigMap/settings", "Deployment/web", "Secret/login", "ServiceAccount/web", "Widget/main")
 	if l.version == firstVersion {
 		all = append(all, "ConfigMap/old")
 	}
 	return all
 }
 
-// kept are those that are never deleted.
-func (l *life) kept() []string {
+// retained returns the objects that an uninstall does not delete.
+func (l *lifecycle) retained() []string {
 	return []string{"CustomResourceDefinition/widgets." + group(l.name), "Namespace/" + l.name}
 }
 
-// ran says whether a hook has run by now.
-func (l *life) ran(h hookOf, gone bool) bool {
-	return strings.HasSuffix(h.event, "-install") || strings.HasSuffix(h.event, "-upgrade") && l.version == secondVersion || gone
+// ran reports whether a hook should have run by now.
+func (l *lifecycle) ran(h hookSpec, uninstalled bool) bool {
+	return strings.HasSuffix(h.event, "-install") || strings.HasSuffix(h.event, "-upgrade") && l.version == secondVersion || uninstalled
 }
 
-// hooks are the Jobs that hooks have left, as their policies say.
-func (l *life) hooks(gone bool) (all []string) {
+// hooks returns the hook Jobs that should exist, given their delete policies.
+func (l *lifecycle) hooks(uninstalled bool) (all []string) {
 	for _, h := range hookJobs {
-		if h.stays && l.ran(h, gone) {
+		if h.retained && l.ran(h, uninstalled) {
 			all = append(all, "Job/"+h.name)
 		}
 	}
 	return all
 }
 
-func (l *life) inventory(refs []addons.ObjectRef) (all []string) {
+func (l *lifecycle) inventory(refs []addons.ObjectRef) (all []string) {
 	for _, r := range refs {
 		all = append(all, r.Kind+"/"+r.Name)
 	}
 	return all
 }
 
-// checkGone holds the cluster to an uninstall.
-func (l *life) checkGone(ctx context.Context) error {
-	if err := l.checkObjects(ctx, append(l.kept(), l.hooks(true)...)); err != nil {
+// checkUninstalled verifies the state of the cluster after an uninstall.
+func (l *lifecycle) checkUninstalled(ctx context.Context) error {
+	if err := l.checkObjects(ctx, append(l.retained(), l.hooks(true)...)); err != nil {
 		return err
 	}
 	var sets corev1.SecretList
@@ -106,18 +106,18 @@ func (l *life) checkGone(ctx context.Context) error {
 	return l.checkJobs(true)
 }
 
-// checkJobs holds each hook to having succeeded once, and no run of one to two Jobs.
-func (l *life) checkJobs(gone bool) error {
-	made := l.cluster.made(l.name)
+// checkJobs verifies that each hook succeeded exactly once, and that no hook run created two Jobs.
+func (l *lifecycle) checkJobs(uninstalled bool) error {
+	created := l.cluster.jobsIn(l.name)
 	for _, h := range hookJobs {
 		want, most := 0, 0
-		if l.ran(h, gone) {
+		if l.ran(h, uninstalled) {
 			want, most = 1, 1
-			if h.fails {
+			if h.failsOnce {
 				most++
 			}
 		}
-		jobs, runs, succeeded := made[h.name], map[string]bool{}, 0
+		jobs, runs, succeeded := created[h.name], map[string]bool{}, 0
 		for _, j := range jobs {
 			runs[j.run] = true
 			if j.succeeded {
@@ -128,14 +128,14 @@ func (l *life) checkJobs(gone bool) error {
 		case len(jobs) > most || succeeded > want || len(runs) < len(jobs):
 			return violated(hookTwice, "hook %s (%s) was made %d times, not %d: %+v", h.name, h.event, len(jobs), most, jobs)
 		case succeeded < want:
-			return violated(broken, "hook %s (%s) has not succeeded: %+v", h.name, h.event, jobs)
+			return violated(otherViolation, "hook %s (%s) has not succeeded: %+v", h.name, h.event, jobs)
 		}
 	}
 	return nil
 }
 
-// checkContent looks into what was changed, and what is secret.
-func (l *life) checkContent(ctx context.Context) error {
+// checkContent verifies the data of the drifted ConfigMap and of the Secret.
+func (l *lifecycle) checkContent(ctx context.Context) error {
 	var settings corev1.ConfigMap
 	var login corev1.Secret
 	err := errors.Join(
@@ -154,10 +154,10 @@ func (l *life) checkContent(ctx context.Context) error {
 	return nil
 }
 
-// checkObjects holds all that is in the namespace, and what else has the label of the add-on,
-// to a list.
-func (l *life) checkObjects(ctx context.Context, want []string) error {
-	got, err := l.found(ctx)
+// checkObjects compares want with the objects in the add-on's namespace and the cluster-scoped objects that
+// have its label.
+func (l *lifecycle) checkObjects(ctx context.Context, want []string) error {
+	got, err := l.listObjects(ctx)
 	if err != nil {
 		return err
 	}
@@ -167,8 +167,8 @@ func (l *life) checkObjects(ctx context.Context, want []string) error {
 	return nil
 }
 
-// compare tells what is missing in what was found, or too much.
-func (l *life) compare(where string, want, got []string, missing, extra verdict) error {
+// compare returns a violation if got has missing, extra or duplicate entries.
+func (l *lifecycle) compare(where string, want, got []string, missing, extra verdict) error {
 	lacks := slices.DeleteFunc(slices.Clone(want), func(o string) bool { return slices.Contains(got, o) })
 	more := slices.DeleteFunc(slices.Clone(got), func(o string) bool { return slices.Contains(want, o) })
 	switch {
@@ -177,15 +177,15 @@ func (l *life) compare(where string, want, got []string, missing, extra verdict)
 	case len(more) > 0:
 		return violated(extra, "%s has %v that it should not", where, more)
 	case len(got) != len(want):
-		return violated(broken, "%s has something twice: %v", where, got)
+		return violated(otherViolation, "%s has something twice: %v", where, got)
 	}
 	return nil
 }
 
-// found lists all that is there of the add-on, by kind and name.
-func (l *life) found(ctx context.Context) (all []string, err error) {
+// listObjects returns the add-on's live objects, as Kind/name.
+func (l *lifecycle) listObjects(ctx context.Context) (all []string, err error) {
 	lists, err := discovery.ServerPreferredResources(l.kinds)
-	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) { // a kind of another life has just gone
+	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) { // another lifecycle's CRD may just have been deleted
 		return nil, fmt.Errorf("list the kinds of the cluster: %w", err)
 	}
 	for _, list := range lists {
@@ -194,10 +194,10 @@ func (l *life) found(ctx context.Context) (all []string, err error) {
 			return nil, fmt.Errorf("list the kinds of the cluster: %w", err)
 		}
 		if strings.HasSuffix(version.Group, strings.TrimPrefix(group(""), ".")) && version.Group != group(l.name) {
-			continue // of another life
+			continue // another lifecycle's CRD
 		}
 		for _, kind := range list.APIResources {
-			names, err := l.foundOf(ctx, version.WithResource(kind.Name), kind)
+			names, err := l.listResource(ctx, version.WithResource(kind.Name), kind)
 			if err != nil {
 				return nil, err
 			}
@@ -207,7 +207,7 @@ func (l *life) found(ctx context.Context) (all []string, err error) {
 	return all, nil
 }
 
-func (l *life) foundOf(ctx context.Context, resource schema.GroupVersionResource, kind metav1.APIResource) (names []string, err error) {
+func (l *lifecycle) listResource(ctx context.Context, resource schema.GroupVersionResource, kind metav1.APIResource) (names []string, err error) {
 	if !slices.Contains(kind.Verbs, "list") || kind.Kind == "Event" {
 		return nil, nil
 	}

@@ -19,7 +19,7 @@ func kindOf(err error) verdict {
 }
 
 func TestCompare(t *testing.T) {
-	l := &life{}
+	l := &lifecycle{}
 	for _, tt := range []struct {
 		name string
 		got  []string
@@ -29,7 +29,7 @@ func TestCompare(t *testing.T) {
 		{"one is missing", []string{"a"}, objectLost},
 		{"one is missing, and one too much", []string{"a", "c"}, objectLost},
 		{"one too much", []string{"a", "b", "c"}, leftBehind},
-		{"one twice", []string{"a", "b", "b"}, broken},
+		{"one twice", []string{"a", "b", "b"}, otherViolation},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := kindOf(l.compare("it", []string{"a", "b"}, tt.got, objectLost, leftBehind)); got != tt.want {
@@ -50,14 +50,14 @@ func TestAHookRunsOnce(t *testing.T) {
 	}{
 		{"once", []job{prepare, announce, others}, ""},
 		{"twice", []job{prepare, prepare, announce}, hookTwice},
-		{"not", []job{prepare, others}, broken},
-		{"not to its end", []job{prepare, {namespace: "life", name: "announce"}}, broken},
+		{"not", []job{prepare, others}, otherViolation},
+		{"not to its end", []job{prepare, {namespace: "life", name: "announce"}}, otherViolation},
 		{"too early", []job{prepare, announce, {namespace: "life", name: "migrate"}}, hookTwice},
 		{"two Jobs of one run", []job{prepare, announce, {namespace: "life", name: "announce", run: "2"}}, hookTwice},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c := &cluster{jobs: jobs(tt.jobs)}
-			l := &life{slot: &slot{run: &run{cluster: c}}, name: "life", version: firstVersion}
+			l := &lifecycle{slot: &slot{run: &run{cluster: c}}, name: "life", version: firstVersion}
 			if got := kindOf(l.checkJobs(false)); got != tt.want {
 				t.Errorf("it is %q, want %q", got, tt.want)
 			}
@@ -68,7 +68,7 @@ func TestAHookRunsOnce(t *testing.T) {
 func TestAHookThatFailedRunsOnceMore(t *testing.T) {
 	var before []job
 	for i, h := range hookJobs {
-		if !h.fails {
+		if !h.failsOnce {
 			before = append(before, job{namespace: "life", name: h.name, run: fmt.Sprint(i), succeeded: true})
 		}
 	}
@@ -82,11 +82,11 @@ func TestAHookThatFailedRunsOnceMore(t *testing.T) {
 		{"in the same run", []job{backup("a", false), backup("a", true)}, hookTwice},
 		{"and not again after it has succeeded", []job{backup("a", true), backup("b", true)}, hookTwice},
 		{"and not a third time", []job{backup("a", false), backup("b", false), backup("c", true)}, hookTwice},
-		{"never", []job{backup("a", false)}, broken},
+		{"never", []job{backup("a", false)}, otherViolation},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c := &cluster{jobs: jobs(append(tt.jobs, before...))}
-			l := &life{slot: &slot{run: &run{cluster: c}}, name: "life", version: secondVersion}
+			l := &lifecycle{slot: &slot{run: &run{cluster: c}}, name: "life", version: secondVersion}
 			if got := kindOf(l.checkJobs(true)); got != tt.want {
 				t.Errorf("it is %q, want %q", got, tt.want)
 			}
@@ -104,12 +104,12 @@ func TestAHistoryTellsOfEachSyncOnce(t *testing.T) {
 		want    verdict
 	}{
 		{"each", []addons.HistoryEntry{install, healed}, ""},
-		{"one twice", []addons.HistoryEntry{install, healed, healed}, broken},
-		{"a failed one", []addons.HistoryEntry{failed, healed}, broken},
-		{"nothing of a drift", []addons.HistoryEntry{install, install}, broken},
+		{"one twice", []addons.HistoryEntry{install, healed, healed}, otherViolation},
+		{"a failed one", []addons.HistoryEntry{failed, healed}, otherViolation},
+		{"nothing of a drift", []addons.HistoryEntry{install, install}, otherViolation},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			if got := kindOf((&life{syncs: 2}).checkHistory(tt.history)); got != tt.want {
+			if got := kindOf((&lifecycle{syncs: 2}).checkHistory(tt.history)); got != tt.want {
 				t.Errorf("it is %q, want %q", got, tt.want)
 			}
 		})

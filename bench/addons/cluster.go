@@ -20,11 +20,11 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// jobTakes is how long a hook works: long enough to be killed in.
-const jobTakes = 200 * time.Millisecond
+// jobDuration is long enough for the worker to be killed while a hook runs.
+const jobDuration = 200 * time.Millisecond
 
-// cluster does what controllers and nodes do, of which there are none: Jobs succeed, and
-// Deployments are up. It writes down every Job that was ever made.
+// cluster stands in for the missing controllers and nodes: it completes Jobs and marks Deployments available.
+// It also records every Job that is created.
 type cluster struct {
 	client client.WithWatch
 	stop   func(error)
@@ -34,14 +34,14 @@ type cluster struct {
 	jobs map[types.UID]job
 }
 
-// job is a Job that was made.
+// job is the record of a created Job.
 type job struct {
 	namespace, name, run string
 	succeeded            bool
 }
 
-// run watches until ctx ends. A Job that is made and gone between two watches would be
-// missed, so the first watch that ends is the end.
+// run starts watches that last until ctx is done. A watch that ends early fails the run, because a Job created
+// and deleted between two watches would be missed.
 func (c *cluster) run(ctx context.Context) error {
 	c.jobs = map[types.UID]job{}
 	jobs, err := c.client.Watch(ctx, &batchv1.JobList{})
@@ -57,7 +57,7 @@ func (c *cluster) run(ctx context.Context) error {
 		c.work.Go(func() {
 			defer w.Stop()
 			for e := range w.ResultChan() {
-				c.seen(ctx, e)
+				c.handleEvent(ctx, e)
 			}
 			if ctx.Err() == nil {
 				c.stop(errors.New("a watch of the API server has ended: what was made since is not known"))
@@ -67,7 +67,7 @@ func (c *cluster) run(ctx context.Context) error {
 	return nil
 }
 
-func (c *cluster) seen(ctx context.Context, e watch.Event) {
+func (c *cluster) handleEvent(ctx context.Context, e watch.Event) {
 	switch o := e.Object.(type) {
 	case *batchv1.Job:
 		c.mu.Lock()
@@ -80,12 +80,12 @@ func (c *cluster) seen(ctx context.Context, e watch.Event) {
 		}
 	case *appsv1.Deployment:
 		if e.Type != watch.Deleted && o.Status.ObservedGeneration != o.Generation {
-			c.raise(ctx, o)
+			c.markAvailable(ctx, o)
 		}
 	}
 }
 
-// has says whether a Job of that name was made before.
+// has reports whether a Job with this name was created earlier. The caller holds c.mu.
 func (c *cluster) has(namespace, name string) bool {
 	for _, j := range c.jobs {
 		if j.namespace == namespace && j.name == name {
@@ -96,12 +96,12 @@ func (c *cluster) has(namespace, name string) bool {
 }
 
 func failsFirst(name string) bool {
-	return slices.ContainsFunc(hookJobs, func(h hookOf) bool { return h.fails && h.name == name })
+	return slices.ContainsFunc(hookJobs, func(h hookSpec) bool { return h.failsOnce && h.name == name })
 }
 
-// finish has a Job come to its end. One that is gone by then needs it no more.
+// finish marks a Job as succeeded or failed after jobDuration, unless it has been deleted.
 func (c *cluster) finish(ctx context.Context, o *batchv1.Job, fails bool) {
-	if linger(ctx, jobTakes) != nil {
+	if sleep(ctx, jobDuration) != nil {
 		return
 	}
 	now := metav1.Now()
@@ -122,8 +122,8 @@ func (c *cluster) finish(ctx context.Context, o *batchv1.Job, fails bool) {
 	}
 }
 
-// raise has the pods of a Deployment be up.
-func (c *cluster) raise(ctx context.Context, o *appsv1.Deployment) {
+// markAvailable sets a Deployment's status as if its pods were ready.
+func (c *cluster) markAvailable(ctx context.Context, o *appsv1.Deployment) {
 	o.Status = appsv1.DeploymentStatus{
 		ObservedGeneration: o.Generation, Replicas: 1, UpdatedReplicas: 1, ReadyReplicas: 1, AvailableReplicas: 1,
 		Conditions: []appsv1.DeploymentCondition{
@@ -133,15 +133,15 @@ func (c *cluster) raise(ctx context.Context, o *appsv1.Deployment) {
 	}
 	err := c.client.Status().Update(ctx, o)
 	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) || ctx.Err() != nil {
-		return // one that has changed is seen again
+		return // after a conflict, the watch delivers the newer version
 	}
 	if err != nil {
 		c.stop(fmt.Errorf("raise Deployment %s/%s: %w", o.Namespace, o.Name, err))
 	}
 }
 
-// made are the Jobs that were made in a namespace, by name.
-func (c *cluster) made(namespace string) map[string][]job {
+// jobsIn returns all Jobs that were ever created in a namespace, by name.
+func (c *cluster) jobsIn(namespace string) map[string][]job {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	all := map[string][]job{}
@@ -153,8 +153,8 @@ func (c *cluster) made(namespace string) map[string][]job {
 	return all
 }
 
-// linger lets time go by. It fails when ctx ends.
-func linger(ctx context.Context, d time.Duration) error {
+// sleep waits for d. It returns an error if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

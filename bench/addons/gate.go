@@ -11,53 +11,53 @@ import (
 	"time"
 )
 
-// blow says at which write of a life the worker is killed; the zero one at none.
-type blow struct {
+// killPoint selects the write of a lifecycle at which the worker is killed. The zero value selects none.
+type killPoint struct {
 	// step counts the writes from 1.
 	step int
-	// after: the API server has done the write, and nobody learns of it. Otherwise it never
-	// hears of it.
+	// after kills the worker after the API server has handled the write, so the response is lost. Otherwise the
+	// request never reaches the API server.
 	after bool
 }
 
-// gate is the way of one slot to the API server. It shows the Addons of that slot alone,
-// counts what is written, and kills the worker where the blow falls.
+// gate is a slot's reverse proxy to the API server. It hides the Addons of other slots, counts writes, and
+// kills the worker at the kill point.
 type gate struct {
-	slot string
-	to   http.RoundTripper
-	// kill ends the worker, and returns when it is gone; nil if nobody is killed here.
+	slot     string
+	upstream http.RoundTripper
+	// kill kills the worker and waits for it to exit. It is nil for the starter's gate.
 	kill func()
 	now  func() time.Time
 
-	mu     sync.Mutex
-	blow   blow
-	writes []string
-	struck string
-	fell   time.Time
-	back   time.Duration
+	mu          sync.Mutex
+	point       killPoint
+	writes      []string
+	killedWrite string
+	killedAt    time.Time
+	recovery    time.Duration
 }
 
-// errKilled is what becomes of a request whose sender is dead.
+// errKilled is the result of the request at which the worker was killed.
 var errKilled = errors.New("the worker was killed")
 
-// handler passes requests on to the API server at target.
+// handler proxies requests to the API server at target.
 func (g *gate) handler(target *url.URL) http.Handler {
 	return &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(target)
-			g.narrow(r.Out)
+			g.filterAddons(r.Out)
 		},
 		Transport:     g,
-		FlushInterval: -1, // watches
+		FlushInterval: -1, // for watches
 		ErrorHandler:  func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) },
 	}
 }
 
-// labelSlot is on the Addons of a slot.
+// labelSlot assigns an Addon to a slot.
 const labelSlot = "chaos.example.com/slot"
 
-// narrow has a list of Addons, or a watch, be one of this slot.
-func (g *gate) narrow(r *http.Request) {
+// filterAddons restricts a list or watch of Addons to this slot.
+func (g *gate) filterAddons(r *http.Request) {
 	if r.Method != http.MethodGet || r.URL.Path != "/apis/rendimiento.ai/v1alpha1/addons" {
 		return
 	}
@@ -66,25 +66,26 @@ func (g *gate) narrow(r *http.Request) {
 	r.URL.RawQuery = query.Encode()
 }
 
-// RoundTrip sends a request, unless the blow falls before it, or after it.
+// RoundTrip forwards a request. At the kill point, it kills the worker before or after forwarding.
 func (g *gate) RoundTrip(r *http.Request) (*http.Response, error) {
 	now, after := g.count(r)
 	if now && !after {
-		g.strike()
+		g.killWorker()
 		return nil, errKilled
 	}
-	reply, err := g.to.RoundTrip(r)
+	reply, err := g.upstream.RoundTrip(r)
 	if now {
 		if err == nil {
-			_ = reply.Body.Close() // nobody reads it
+			_ = reply.Body.Close() // the response is discarded
 		}
-		g.strike()
+		g.killWorker()
 		return nil, errKilled
 	}
 	return reply, err
 }
 
-// count takes a request in, and says whether the blow falls at it, and after it.
+// count records a write. It reports whether to kill the worker at this request, and whether to forward the
+// request first.
 func (g *gate) count(r *http.Request) (now, after bool) {
 	what := writeOf(r)
 	g.mu.Lock()
@@ -93,52 +94,52 @@ func (g *gate) count(r *http.Request) (now, after bool) {
 		return false, false
 	}
 	g.writes = append(g.writes, what)
-	if !g.fell.IsZero() && g.back == 0 {
-		g.back = g.now().Sub(g.fell)
+	if !g.killedAt.IsZero() && g.recovery == 0 {
+		g.recovery = g.now().Sub(g.killedAt)
 	}
-	if g.struck != "" || len(g.writes) != g.blow.step {
+	if g.killedWrite != "" || len(g.writes) != g.point.step {
 		return false, false
 	}
-	g.struck = what
-	return true, g.blow.after
+	g.killedWrite = what
+	return true, g.point.after
 }
 
-func (g *gate) strike() {
+func (g *gate) killWorker() {
 	g.kill()
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.fell = g.now()
+	g.killedAt = g.now()
 }
 
-// arm begins another life.
-func (g *gate) arm(b blow) {
+// arm resets the gate for a new lifecycle.
+func (g *gate) arm(b killPoint) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.blow, g.writes, g.struck, g.fell, g.back = b, nil, "", time.Time{}, 0
+	g.point, g.writes, g.killedWrite, g.killedAt, g.recovery = b, nil, "", time.Time{}, 0
 }
 
-// taken is what a gate has seen of a life.
-type taken struct {
+// gateStats is what a gate observed during one lifecycle.
+type gateStats struct {
 	writes []string
-	// struck is the write at which the blow fell; empty if it did not.
-	struck string
-	// back is after how long the worker wrote again; 0 if it had nothing left to write.
-	back time.Duration
+	// killedWrite is the write at which the worker was killed, or empty if it was not killed.
+	killedWrite string
+	// recovery is the time from the kill to the next write, or 0 if none followed.
+	recovery time.Duration
 }
 
-func (g *gate) taken() taken {
+func (g *gate) stats() gateStats {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return taken{g.writes, g.struck, g.back}
+	return gateStats{g.writes, g.killedWrite, g.recovery}
 }
 
-// verbs are what is written, by method.
+// verbs maps the HTTP methods that write to Kubernetes verbs.
 var verbs = map[string]string{
 	http.MethodPost: "create", http.MethodPut: "update", http.MethodPatch: "patch", http.MethodDelete: "delete",
 }
 
-// writeOf names what a request writes; empty if that is nothing. Events are told beside
-// the work, at any time.
+// writeOf describes a write request, such as "create secrets". It returns "" for reads, dry runs, reviews and
+// Events. Events are excluded because they are sent asynchronously.
 func writeOf(r *http.Request) string {
 	verb, resource := verbs[r.Method], resourceOf(r.URL.Path)
 	switch {
@@ -150,7 +151,7 @@ func writeOf(r *http.Request) string {
 	return verb + " " + resource
 }
 
-// resourceOf is the resource, and the subresource, of a path of the API.
+// resourceOf returns the resource and any subresource of an API path.
 func resourceOf(path string) string {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
 	start := 2 // api/v1
@@ -170,9 +171,9 @@ func resourceOf(path string) string {
 	return parts[0]
 }
 
-// serve lets requests through until the listener is closed.
+// serve proxies requests from l until the returned server is closed.
 func (g *gate) serve(l net.Listener, target *url.URL) *http.Server {
 	server := &http.Server{Handler: g.handler(target), ReadHeaderTimeout: time.Minute}
-	go func() { _ = server.Serve(l) }() // it ends when it is closed
+	go func() { _ = server.Serve(l) }() // returns on Close
 	return server
 }

@@ -26,7 +26,7 @@ func (s *server) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 }
 
 // opened is a gate before a server, with a count of its kills.
-func opened(t *testing.T, b blow) (g *gate, s *server, at string, kills *int) {
+func opened(t *testing.T, b killPoint) (g *gate, s *server, at string, kills *int) {
 	t.Helper()
 	s, kills = &server{}, new(int)
 	behind := httptest.NewServer(s)
@@ -36,7 +36,7 @@ func opened(t *testing.T, b blow) (g *gate, s *server, at string, kills *int) {
 		t.Fatal(err)
 	}
 	clock := time.Unix(0, 0)
-	g = &gate{slot: "slot-03", to: http.DefaultTransport, kill: func() { *kills++ }, now: func() time.Time {
+	g = &gate{slot: "slot-03", upstream: http.DefaultTransport, kill: func() { *kills++ }, now: func() time.Time {
 		clock = clock.Add(time.Second)
 		return clock
 	}}
@@ -64,32 +64,32 @@ func send(t *testing.T, method, at string) int {
 func TestABlowFallsAtItsWrite(t *testing.T) {
 	const first, second, third = "/api/v1/namespaces/a/configmaps/x", "/api/v1/namespaces/a/secrets", "/apis/apps/v1/namespaces/a/deployments/y/status"
 	for _, tt := range []struct {
-		name   string
-		blow   blow
-		hears  bool
-		struck string
-		back   time.Duration
+		name      string
+		killPoint killPoint
+		hears     bool
+		struck    string
+		back      time.Duration
 	}{
-		{"before the API server hears of it", blow{2, false}, false, "create secrets", time.Second},
-		{"after the API server has done it", blow{2, true}, true, "create secrets", time.Second},
-		{"at the last one", blow{3, true}, true, "patch deployments/status", 0},
-		{"at none", blow{}, true, "", 0},
+		{"before the API server hears of it", killPoint{2, false}, false, "create secrets", time.Second},
+		{"after the API server has done it", killPoint{2, true}, true, "create secrets", time.Second},
+		{"at the last one", killPoint{3, true}, true, "patch deployments/status", 0},
+		{"at none", killPoint{}, true, "", 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			g, s, at, kills := opened(t, tt.blow)
+			g, s, at, kills := opened(t, tt.killPoint)
 			send(t, http.MethodDelete, at+first)
 			send(t, http.MethodGet, at+second)
 			send(t, http.MethodPatch, at+first+"?dryRun=All")
 			answer := send(t, http.MethodPost, at+second)
 			send(t, http.MethodPatch, at+third)
-			want := taken{writes: []string{"delete configmaps", "create secrets", "patch deployments/status"}, struck: tt.struck, back: tt.back}
-			if diff := cmp.Diff(want, g.taken(), cmp.AllowUnexported(taken{})); diff != "" {
+			want := gateStats{writes: []string{"delete configmaps", "create secrets", "patch deployments/status"}, killedWrite: tt.struck, recovery: tt.back}
+			if diff := cmp.Diff(want, g.stats(), cmp.AllowUnexported(gateStats{})); diff != "" {
 				t.Error(diff)
 			}
 			if heard := strings.Contains(strings.Join(s.asked, "\n"), "POST "+second); heard != tt.hears {
 				t.Errorf("the API server was asked %q", s.asked)
 			}
-			if lost := answer == http.StatusBadGateway; lost != (tt.blow.step == 2) {
+			if lost := answer == http.StatusBadGateway; lost != (tt.killPoint.step == 2) {
 				t.Errorf("the answer is %d", answer)
 			}
 			if want := min(len(tt.struck), 1); *kills != want {
@@ -100,7 +100,7 @@ func TestABlowFallsAtItsWrite(t *testing.T) {
 }
 
 func TestASlotSeesItsOwnAddons(t *testing.T) {
-	_, s, at, _ := opened(t, blow{})
+	_, s, at, _ := opened(t, killPoint{})
 	const list = "/apis/rendimiento.ai/v1alpha1/addons"
 	send(t, http.MethodGet, at+list+"?watch=true")
 	send(t, http.MethodGet, at+list+"/one")

@@ -1,6 +1,5 @@
-// The chaos-addon command has add-ons live, on a real API server, a real Temporal server and
-// the real program, and kills the worker at every write of a life, before it and after it. It
-// knows the product from outside, and the product does not know it.
+// Command chaos-addon runs Addon lifecycles on a real API server and Temporal server, and kills the worker
+// before and after each write. It treats the fairlead binary as a black box. See docs/chaos.md.
 package main
 
 import (
@@ -28,7 +27,7 @@ func main() {
 func command(ctx context.Context, args []string, out io.Writer) int {
 	o := options{out: out}
 	f := flag.NewFlagSet("chaos-addon", flag.ExitOnError)
-	f.IntVar(&o.lives, "lives", 0, "how many lives have a kill; 0 is twice as many as a life has writes, so that there is one before and one after each")
+	f.IntVar(&o.lifecycles, "lives", 0, "how many lives have a kill; 0 is twice as many as a life has writes, so that there is one before and one after each")
 	f.IntVar(&o.slots, "slots", 12, "how many lives there are at the same time")
 	f.Uint64Var(&o.seed, "seed", 0, "what everything is drawn from; 0 draws it")
 	f.StringVar(&o.binDir, "bin-dir", ".bin", "`directory` of etcd, kube-apiserver, temporal-devserver and fairlead, which make builds")
@@ -36,16 +35,16 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 		_, _ = fmt.Fprint(f.Output(), "chaos-addon kills the worker at every write of an add-on's life; docs/chaos.md says more.\n\n  make chaos-addon N=24 SEED=7\n\n")
 		f.PrintDefaults()
 	}
-	_ = f.Parse(args) // it exits with what is wrong
-	if o.lives < 0 || o.slots < 1 || f.NArg() > 0 {
-		_, _ = fmt.Fprintf(out, "chaos-addon: -lives %d -slots %d %v: give a number of lives, at least one slot, and no arguments\n", o.lives, o.slots, f.Args())
+	_ = f.Parse(args) // exits on error
+	if o.lifecycles < 0 || o.slots < 1 || f.NArg() > 0 {
+		_, _ = fmt.Fprintf(out, "chaos-addon: -lives %d -slots %d %v: give a number of lives, at least one slot, and no arguments\n", o.lifecycles, o.slots, f.Args())
 		return 2
 	}
 	if o.seed == 0 {
-		o.seed = rand.Uint64() >> 32 // #nosec G404 -- it is printed
+		o.seed = rand.Uint64() >> 32 // #nosec G404 -- a seed, which is printed
 	}
-	ctrllog.SetLogger(logr.Discard()) // or controller-runtime complains that nobody did
-	got, err := inDirectory(ctx, o)
+	ctrllog.SetLogger(logr.Discard()) // controller-runtime warns if no logger is set
+	got, err := runInTempDir(ctx, o)
 	if err != nil {
 		_, _ = fmt.Fprintf(out, "chaos-addon: seed %d: %s\n", o.seed, err)
 	}
@@ -60,17 +59,17 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 	return 0
 }
 
-// inDirectory keeps the files of a run that failed: they are looked into.
-func inDirectory(ctx context.Context, o options) (*result, error) {
+// runInTempDir runs in a temporary directory, which it retains for debugging if the run fails.
+func runInTempDir(ctx context.Context, o options) (*result, error) {
 	got := &result{}
 	var err error
-	if o.binDir, err = filepath.Abs(o.binDir); err != nil { // or a plain name would be searched for
+	if o.binDir, err = filepath.Abs(o.binDir); err != nil { // a bare name would be looked up on PATH
 		return got, fmt.Errorf("find the programs: %w", err)
 	}
 	if o.dir, err = os.MkdirTemp("", "fairlead-chaos-addon-"); err != nil {
 		return got, fmt.Errorf("make a directory for the run: %w", err)
 	}
-	_, _ = fmt.Fprintf(o.out, "chaos-addon: again with make chaos-addon N=%d SEED=%d\n", o.lives, o.seed)
+	_, _ = fmt.Fprintf(o.out, "chaos-addon: again with make chaos-addon N=%d SEED=%d\n", o.lifecycles, o.seed)
 	if got, err = runAll(ctx, o); err != nil {
 		return got, fmt.Errorf("%w (logs: %s)", err, o.dir)
 	}

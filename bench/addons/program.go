@@ -15,38 +15,37 @@ import (
 	"example.com/fairlead/bench/internal/dice"
 )
 
-// program keeps one part of Fairlead running: it is started again when it was killed, as by
-// whatever runs it in an installation.
+// program supervises one Fairlead component, and restarts it after a kill as Kubernetes would.
 type program struct {
 	name    string
 	command []string
 	log     string
-	// pauses before it is started again.
+	// pauses draws the delay before each restart.
 	pauses *dice.Dice
-	// ended is told when it ends without being killed.
-	ended func(error)
+	// onExit is called if the process exits without being killed.
+	onExit func(error)
 
 	done    chan struct{}
 	mu      sync.Mutex
-	process *os.Process // nil while it does not run
-	gone    chan struct{}
+	process *os.Process // nil when not running
+	exited  chan struct{}
 	killed  bool
 }
 
-// start runs the program until ctx ends; wait waits for that.
+// start runs the program in the background until ctx is done. Call wait to wait for its exit.
 func (p *program) start(ctx context.Context) {
 	p.done = make(chan struct{})
 	go func() {
 		defer close(p.done)
-		// A child gets its death signal when the thread that forked it ends.
+		// Pdeathsig is sent when the forking thread exits, so stay on one thread.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		for ctx.Err() == nil {
 			if err := p.run(ctx); err != nil && ctx.Err() == nil {
-				p.ended(fmt.Errorf("%s ended by itself: %w (log: %s)", p.name, err, filepath.Base(p.log)))
+				p.onExit(fmt.Errorf("%s ended by itself: %w (log: %s)", p.name, err, filepath.Base(p.log)))
 				return
 			}
-			if linger(ctx, p.pauses.Between(0, time.Second)) != nil {
+			if sleep(ctx, p.pauses.Between(0, time.Second)) != nil {
 				return
 			}
 		}
@@ -55,14 +54,14 @@ func (p *program) start(ctx context.Context) {
 
 func (p *program) wait() { <-p.done }
 
-// run runs it once. That it was killed is no error.
+// run runs the process once. It returns nil only if kill was called.
 func (p *program) run(ctx context.Context) error {
 	log, err := os.OpenFile(p.log, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return fmt.Errorf("open the log: %w", err)
 	}
 	defer func() { _ = log.Close() }()                              // the child has its own descriptor
-	cmd := exec.CommandContext(ctx, p.command[0], p.command[1:]...) // #nosec G204 -- the program that this one is for
+	cmd := exec.CommandContext(ctx, p.command[0], p.command[1:]...) // #nosec G204 -- the fairlead binary under test
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
@@ -70,7 +69,7 @@ func (p *program) run(ctx context.Context) error {
 	}
 	gone := make(chan struct{})
 	p.mu.Lock()
-	p.process, p.gone, p.killed = cmd.Process, gone, false
+	p.process, p.exited, p.killed = cmd.Process, gone, false
 	p.mu.Unlock()
 	err = cmd.Wait()
 	p.mu.Lock()
@@ -83,13 +82,13 @@ func (p *program) run(ctx context.Context) error {
 	return errors.Join(err, errors.New(cmd.ProcessState.String()))
 }
 
-// kill ends the program without any warning, and waits until it is gone.
+// kill sends SIGKILL to the process and waits for it to exit.
 func (p *program) kill() {
 	p.mu.Lock()
-	process, gone := p.process, p.gone
+	process, gone := p.process, p.exited
 	p.killed = true
 	if process != nil {
-		_ = process.Kill() // what has ended already is told by run
+		_ = process.Kill() // run reports a process that has already exited
 	}
 	p.mu.Unlock()
 	if process != nil {

@@ -15,7 +15,7 @@ func newProgram(t *testing.T, script string) *program {
 	t.Helper()
 	return &program{
 		name: "it", command: []string{"/bin/sh", "-c", script}, log: filepath.Join(t.TempDir(), "log"), pauses: dice.New(1, "pauses"),
-		ended: func(err error) { t.Errorf("it was told: %v", err) },
+		onExit: func(err error) { t.Errorf("it was told: %v", err) },
 	}
 }
 
@@ -37,12 +37,12 @@ func TestAProgramThatWasKilledIsStartedAgain(t *testing.T) {
 }
 
 func TestAProgramThatEndsByItselfIsTold(t *testing.T) {
-	told := make(chan error, 1)
+	exited := make(chan error, 1)
 	p := newProgram(t, "exit 3")
-	p.ended = func(err error) { told <- err }
+	p.onExit = func(err error) { exited <- err }
 	p.start(t.Context())
 	p.wait()
-	if err := <-told; !strings.Contains(err.Error(), "exit status 3") {
+	if err := <-exited; !strings.Contains(err.Error(), "exit status 3") {
 		t.Errorf("told: %v", err)
 	}
 }

@@ -6,18 +6,18 @@ import (
 	"time"
 )
 
-// verdict is what kind of promise was broken.
+// verdict classifies a violation.
 type verdict string
 
 const (
-	hookTwice  verdict = "hooks run twice"
-	objectLost verdict = "objects lost"
-	leftBehind verdict = "left behind"
-	secretTold verdict = "secrets told"
-	broken     verdict = "other promises broken"
+	hookTwice      verdict = "hooks run twice"
+	objectLost     verdict = "objects lost"
+	leftBehind     verdict = "left behind"
+	secretLeaked   verdict = "secrets told"
+	otherViolation verdict = "other promises broken"
 )
 
-// violation is a broken promise. What is said of it is for people.
+// violation describes a violated invariant.
 type violation struct {
 	verdict verdict
 	what    string
@@ -29,32 +29,32 @@ func violated(kind verdict, format string, args ...any) *violation {
 	return &violation{kind, fmt.Sprintf(format, args...)}
 }
 
-// result is what a run has come to.
+// result summarizes a run.
 type result struct {
-	lives, kills int
-	// steps are those writes of a life at which a worker was killed.
+	lifecycles, kills int
+	// steps holds the numbers of the writes at which a worker was killed.
 	steps map[int]bool
-	// counts are of broken promises.
+	// counts holds the number of violations of each kind.
 	counts map[verdict]int
-	// back are the times from a kill until the worker writes again.
-	back []time.Duration
+	// recoveries holds the time from each kill to the worker's next write.
+	recoveries []time.Duration
 }
 
-// String is the last line of a run.
+// String returns the last line of a run's output.
 func (r *result) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d lives, %d kills at %d steps:", r.lives, r.kills, len(r.steps))
-	for i, v := range []verdict{hookTwice, objectLost, leftBehind, secretTold} {
+	fmt.Fprintf(&b, "%d lives, %d kills at %d steps:", r.lifecycles, r.kills, len(r.steps))
+	for i, v := range []verdict{hookTwice, objectLost, leftBehind, secretLeaked} {
 		if i > 0 {
 			b.WriteString(",")
 		}
 		fmt.Fprintf(&b, " %d %s", r.counts[v], v)
 	}
-	if n := r.counts[broken]; n > 0 {
-		fmt.Fprintf(&b, ", %d %s", n, broken)
+	if n := r.counts[otherViolation]; n > 0 {
+		fmt.Fprintf(&b, ", %d %s", n, otherViolation)
 	}
-	if len(r.back) > 0 {
-		fmt.Fprintf(&b, "; back to work after %.1f s at most", longest(r.back).Seconds())
+	if len(r.recoveries) > 0 {
+		fmt.Fprintf(&b, "; back to work after %.1f s at most", longest(r.recoveries).Seconds())
 	}
 	return b.String()
 }

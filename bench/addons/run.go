@@ -22,26 +22,26 @@ import (
 )
 
 type options struct {
-	// lives with a blow; 0 has one before and one after each write.
-	lives int
-	// slots are how many lives there are at the same time.
+	// lifecycles is the number of lifecycles with a kill; 0 means one for every kill point.
+	lifecycles int
+	// slots is the number of concurrent lifecycles.
 	slots int
 	seed  uint64
-	// dir is an empty directory for all that is kept, binDir has the programs.
+	// dir is an empty directory for state and logs. binDir contains the executables.
 	dir, binDir string
 	out         io.Writer
 }
 
-// errBroken ends a run whose last line tells of broken promises.
-var errBroken = errors.New("a promise was broken")
+// errViolation is the error of a run whose violations have already been printed.
+var errViolation = errors.New("a promise was broken")
 
-// run is what the lives of a run share.
+// run holds the state that all lifecycles share.
 type run struct {
 	options
 	start   time.Time
 	log     *slog.Logger
 	canary  string
-	secrets [][]byte // the canary in its disguises
+	secrets [][]byte // encodings of the canary
 	stack   *stack
 	client  client.WithWatch
 	kinds   discovery.DiscoveryInterface
@@ -49,26 +49,26 @@ type run struct {
 	cluster *cluster
 	stop    func(error)
 
-	mu     sync.Mutex
-	result *result
-	fell   map[string]int // kills, by what was written
+	mu           sync.Mutex
+	result       *result
+	killsByWrite map[string]int // by write, such as "create secrets"
 }
 
-// runAll runs the lives, and ends at the first broken promise.
+// runAll runs the lifecycles and stops at the first violation.
 func runAll(ctx context.Context, o options) (*result, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	r := &run{
 		options: o, start: time.Now(), log: slog.New(slog.DiscardHandler), canary: fmt.Sprintf("CANARY%016x", o.seed),
-		stop: stop, fell: map[string]int{}, result: &result{counts: map[verdict]int{}, steps: map[int]bool{}},
+		stop: stop, killsByWrite: map[string]int{}, result: &result{counts: map[verdict]int{}, steps: map[int]bool{}},
 	}
 	r.secrets = history.Disguises(r.canary)
 	err := r.run(ctx)
 	if why := context.Cause(ctx); why != nil {
-		err = why // the others follow from it
+		err = why // any other error is a consequence of this one
 	}
 	if v := new(violation); errors.As(err, &v) {
-		err = errBroken // it was told
+		err = errViolation // already printed
 	}
 	r.summarize()
 	return r.result, err
@@ -89,7 +89,7 @@ func (r *run) run(ctx context.Context) (err error) {
 	if err := r.cluster.run(ctx); err != nil {
 		return err
 	}
-	if err := r.play(ctx); err != nil {
+	if err := r.runSlots(ctx); err != nil {
 		return err
 	}
 	return r.searchLogs()
@@ -112,8 +112,8 @@ func (r *run) connect() error {
 	return nil
 }
 
-// play has one life in peace, to learn what is written in one, and then all others.
-func (r *run) play(ctx context.Context) (err error) {
+// runSlots runs one lifecycle without a kill to count its writes, and then the lifecycles with kills.
+func (r *run) runSlots(ctx context.Context) (err error) {
 	var slots []*slot
 	ctx, end := context.WithCancel(ctx)
 	defer func() {
@@ -129,22 +129,22 @@ func (r *run) play(ctx context.Context) (err error) {
 		}
 		slots = append(slots, s)
 	}
-	if err := slots[0].play(ctx, 0, blow{}); err != nil {
+	if err := slots[0].runLifecycle(ctx, 0, killPoint{}); err != nil {
 		return err
 	}
-	writes := slots[0].gate.taken().writes
-	blows := drawBlows(r.seed, len(writes), r.lives)
-	r.printf("a life writes %d times; %d lives with a kill in each, %d at a time", len(writes), len(blows), len(slots))
-	return r.playAll(ctx, slots, blows)
+	writes := slots[0].gate.stats().writes
+	points := drawKillPoints(r.seed, len(writes), r.lifecycles)
+	r.printf("a life writes %d times; %d lives with a kill in each, %d at a time", len(writes), len(points), len(slots))
+	return r.runKillPoints(ctx, slots, points)
 }
 
-func (r *run) playAll(ctx context.Context, slots []*slot, blows []blow) error {
+func (r *run) runKillPoints(ctx context.Context, slots []*slot, points []killPoint) error {
 	next := make(chan int)
 	var working sync.WaitGroup
 	for _, s := range slots {
 		working.Go(func() {
 			for i := range next {
-				if err := s.play(ctx, i+1, blows[i]); err != nil {
+				if err := s.runLifecycle(ctx, i+1, points[i]); err != nil {
 					r.stop(err)
 					return
 				}
@@ -153,7 +153,7 @@ func (r *run) playAll(ctx context.Context, slots []*slot, blows []blow) error {
 	}
 	defer working.Wait()
 	defer close(next)
-	for i := range blows {
+	for i := range points {
 		select {
 		case next <- i:
 		case <-ctx.Done():
@@ -163,12 +163,12 @@ func (r *run) playAll(ctx context.Context, slots []*slot, blows []blow) error {
 	return nil
 }
 
-// drawBlows are so many blows, in any order: one before and one after each of the writes,
-// and from the beginning if more are wanted. 0 is all of them once.
-func drawBlows(seed uint64, writes, n int) (blows []blow) {
-	var all []blow
+// drawKillPoints shuffles the points before and after each write and returns n of them, repeating the sequence
+// if necessary. If n is 0, it returns each point once.
+func drawKillPoints(seed uint64, writes, n int) (points []killPoint) {
+	var all []killPoint
 	for i := range writes {
-		all = append(all, blow{i + 1, false}, blow{i + 1, true})
+		all = append(all, killPoint{i + 1, false}, killPoint{i + 1, true})
 	}
 	d := dice.New(seed, "blows")
 	for i := len(all) - 1; i > 0; i-- {
@@ -179,35 +179,35 @@ func drawBlows(seed uint64, writes, n int) (blows []blow) {
 		return all
 	}
 	for i := range n {
-		blows = append(blows, all[i%len(all)])
+		points = append(points, all[i%len(all)])
 	}
-	return blows
+	return points
 }
 
-// count takes in how a life went.
-func (r *run) count(b blow, t taken) {
+// count adds a finished lifecycle to the result.
+func (r *run) count(b killPoint, t gateStats) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.result.lives++
-	if t.struck != "" {
+	r.result.lifecycles++
+	if t.killedWrite != "" {
 		r.result.kills++
 		r.result.steps[b.step] = true
-		r.fell[t.struck]++
+		r.killsByWrite[t.killedWrite]++
 	}
-	if r.result.lives%10 == 0 {
-		r.printf("%d lives", r.result.lives)
+	if r.result.lifecycles%10 == 0 {
+		r.printf("%d lives", r.result.lifecycles)
 	}
-	if t.back > 0 {
-		r.result.back = append(r.result.back, t.back)
+	if t.recovery > 0 {
+		r.result.recoveries = append(r.result.recoveries, t.recovery)
 	}
 }
 
-// fail notes a broken promise.
+// fail records a violation.
 func (r *run) fail(v *violation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.result.counts[v.verdict]++
-	if r.result.counts[v.verdict] == 1 { // one broken promise often breaks others
+	if r.result.counts[v.verdict] == 1 { // print only the first: one violation often causes others
 		r.printf("BROKEN PROMISE, seed %d: %s", r.seed, v)
 	}
 }
@@ -216,13 +216,13 @@ func (r *run) printf(format string, args ...any) {
 	_, _ = fmt.Fprintf(r.out, "%6.1fs  %s\n", time.Since(r.start).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// summarize prints where the kills fell.
+// summarize prints the number of kills by write.
 func (r *run) summarize() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	var words []string
-	for _, what := range slices.Sorted(maps.Keys(r.fell)) {
-		words = append(words, fmt.Sprintf("%s %d", what, r.fell[what]))
+	for _, what := range slices.Sorted(maps.Keys(r.killsByWrite)) {
+		words = append(words, fmt.Sprintf("%s %d", what, r.killsByWrite[what]))
 	}
 	if len(words) > 0 {
 		r.printf("kills at: %s", strings.Join(words, ", "))

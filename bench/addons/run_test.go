@@ -10,19 +10,19 @@ import (
 )
 
 func TestBlowsFallBeforeAndAfterEachWrite(t *testing.T) {
-	all := drawBlows(7, 3, 0)
-	times := map[blow]int{}
+	all := drawKillPoints(7, 3, 0)
+	times := map[killPoint]int{}
 	for _, b := range all {
 		times[b]++
 	}
-	want := map[blow]int{{1, false}: 1, {1, true}: 1, {2, false}: 1, {2, true}: 1, {3, false}: 1, {3, true}: 1}
+	want := map[killPoint]int{{1, false}: 1, {1, true}: 1, {2, false}: 1, {2, true}: 1, {3, false}: 1, {3, true}: 1}
 	if diff := cmp.Diff(want, times); diff != "" {
 		t.Error(diff)
 	}
-	if diff := cmp.Diff(all[:4], drawBlows(7, 3, 4), cmp.AllowUnexported(blow{})); diff != "" {
+	if diff := cmp.Diff(all[:4], drawKillPoints(7, 3, 4), cmp.AllowUnexported(killPoint{})); diff != "" {
 		t.Errorf("fewer of the same seed are others: %s", diff)
 	}
-	if more := drawBlows(7, 3, 8); !cmp.Equal(more[6:], all[:2], cmp.AllowUnexported(blow{})) {
+	if more := drawKillPoints(7, 3, 8); !cmp.Equal(more[6:], all[:2], cmp.AllowUnexported(killPoint{})) {
 		t.Errorf("more begin anew with %v, not %v", more[6:], all[:2])
 	}
 }
@@ -35,12 +35,12 @@ func TestTheLastLine(t *testing.T) {
 	}{
 		{
 			"all was kept",
-			result{lives: 3, kills: 2, steps: map[int]bool{1: true}, back: []time.Duration{time.Second, 4100 * time.Millisecond, 0}},
+			result{lifecycles: 3, kills: 2, steps: map[int]bool{1: true}, recoveries: []time.Duration{time.Second, 4100 * time.Millisecond, 0}},
 			"3 lives, 2 kills at 1 steps: 0 hooks run twice, 0 objects lost, 0 left behind, 0 secrets told; back to work after 4.1 s at most",
 		},
 		{
 			"nothing was kept",
-			result{lives: 1, counts: map[verdict]int{hookTwice: 1, objectLost: 2, leftBehind: 3, secretTold: 4, broken: 5}},
+			result{lifecycles: 1, counts: map[verdict]int{hookTwice: 1, objectLost: 2, leftBehind: 3, secretLeaked: 4, otherViolation: 5}},
 			"1 lives, 0 kills at 0 steps: 1 hooks run twice, 2 objects lost, 3 left behind, 4 secrets told, 5 other promises broken",
 		},
 	} {

@@ -21,9 +21,9 @@ import (
 
 const mergePatch = types.MergePatchType
 
-// search looks for secrets in what was told of the add-on: its histories and Events. Its
-// object was looked at all along.
-func (l *life) search(ctx context.Context) error {
+// search looks for secrets in the add-on's workflow histories and Events. The Addon itself is checked on every
+// poll.
+func (l *lifecycle) search(ctx context.Context) error {
 	if err := l.searchHistories(ctx); err != nil {
 		return err
 	}
@@ -38,23 +38,24 @@ func (l *life) search(ctx context.Context) error {
 			continue
 		}
 		n++
-		if v := l.tells("Event "+e.Reason, e); v != nil {
+		if v := l.checkNoSecret("Event "+e.Reason, e); v != nil {
 			return v
 		}
 	}
 	if n == 0 {
-		return violated(broken, "no Event tells of it")
+		return violated(otherViolation, "no Event tells of it")
 	}
 	return nil
 }
 
-// searchHistories reads all runs of the workflow. The list of them may be behind.
-func (l *life) searchHistories(ctx context.Context) error {
+// searchHistories searches every run of the workflow. Temporal's list of runs is eventually consistent, so it
+// retries until the list is complete.
+func (l *lifecycle) searchHistories(ctx context.Context) error {
 	id := wire.AddonID(l.ref)
-	err := l.until(ctx, func(ctx context.Context) (bool, error) {
+	err := l.poll(ctx, func(ctx context.Context) (bool, error) {
 		runs, err := history.Runs(ctx, l.temporal, l.slot.name, id)
 		if err != nil {
-			return false, nil //nolint:nilerr // it is behind
+			return false, nil //nolint:nilerr // the list is not up to date yet; retry
 		}
 		for run := range runs {
 			links, err := l.searchHistory(ctx, id, run)
@@ -69,13 +70,13 @@ func (l *life) searchHistories(ctx context.Context) error {
 		}
 		return true, nil
 	})
-	if errors.Is(err, errStuck) {
+	if errors.Is(err, errTimeout) {
 		return fmt.Errorf("the list of the runs of %s stays behind", id)
 	}
 	return err
 }
 
-func (l *life) searchHistory(ctx context.Context, id, run string) (links []string, err error) {
+func (l *lifecycle) searchHistory(ctx context.Context, id, run string) (links []string, err error) {
 	events := l.temporal.GetWorkflowHistory(ctx, id, run, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 	for events.HasNext() {
 		e, err := events.Next()
@@ -84,25 +85,25 @@ func (l *life) searchHistory(ctx context.Context, id, run string) (links []strin
 		}
 		links = append(links, history.Links(e)...)
 		if problem := history.Problem(e, l.secrets); problem != "" {
-			return nil, violated(secretTold, "event %d (%s) of run %s of %s %s", e.GetEventId(), e.GetEventType(), run, id, problem)
+			return nil, violated(secretLeaked, "event %d (%s) of run %s of %s %s", e.GetEventId(), e.GetEventType(), run, id, problem)
 		}
 	}
 	return links, nil
 }
 
-// tells says whether something holds a secret.
-func (l *life) tells(what string, o any) error {
+// checkNoSecret returns a violation if the JSON encoding of o contains a secret.
+func (l *lifecycle) checkNoSecret(what string, o any) error {
 	data, err := json.Marshal(o)
 	if err != nil {
 		return fmt.Errorf("encode %s: %w", what, err)
 	}
-	if holds(data, l.secrets) {
-		return violated(secretTold, "%s holds a secret", what)
+	if containsAny(data, l.secrets) {
+		return violated(secretLeaked, "%s holds a secret", what)
 	}
 	return nil
 }
 
-func holds(data []byte, secrets [][]byte) bool {
+func containsAny(data []byte, secrets [][]byte) bool {
 	for _, s := range secrets {
 		if bytes.Contains(data, s) {
 			return true
@@ -111,7 +112,7 @@ func holds(data []byte, secrets [][]byte) bool {
 	return false
 }
 
-// searchLogs looks for secrets in what the programs wrote.
+// searchLogs looks for secrets in the components' logs.
 func (r *run) searchLogs() error {
 	logs, err := filepath.Glob(filepath.Join(r.dir, "*.log"))
 	if err != nil {
@@ -122,8 +123,8 @@ func (r *run) searchLogs() error {
 		if err != nil {
 			return fmt.Errorf("search the logs: %w", err)
 		}
-		if holds(data, r.secrets) {
-			v := violated(secretTold, "a secret stands in %s", filepath.Base(path))
+		if containsAny(data, r.secrets) {
+			v := violated(secretLeaked, "a secret stands in %s", filepath.Base(path))
 			r.fail(v)
 			return v
 		}
@@ -131,9 +132,9 @@ func (r *run) searchLogs() error {
 	return nil
 }
 
-// cleanUp deletes what would burden the lives after this one. There is no controller that
-// could empty a namespace.
-func (l *life) cleanUp(ctx context.Context) error {
+// cleanUp deletes the CRD and the values Secret, which would slow down later lifecycles. The namespace remains,
+// because no namespace controller is running.
+func (l *lifecycle) cleanUp(ctx context.Context) error {
 	definitions := schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
 	values := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: systemNamespace, Name: l.name}}
 	return errors.Join(

@@ -18,8 +18,8 @@ import (
 
 func slotName(i int) string { return fmt.Sprintf("slot-%02d", i) }
 
-// slot is an installation of its own on the servers of the run: a worker, which is killed, and
-// a starter, both with a gate, and a namespace of Temporal. It has one life at a time.
+// slot is a separate Fairlead installation on the shared servers: a worker and a starter, each behind a gate,
+// and a Temporal namespace. It runs one lifecycle at a time.
 type slot struct {
 	*run
 
@@ -36,7 +36,7 @@ func (r *run) openSlot(ctx context.Context, i int) (*slot, error) {
 	s.worker = s.program("worker")
 	s.starter = s.program("starter", "--addon-sweep-interval", "1h")
 	s.gate = &gate{slot: s.name, kill: s.worker.kill, now: time.Now}
-	if err := errors.Join(s.aim(s.worker, s.gate), s.aim(s.starter, &gate{slot: s.name, now: time.Now})); err != nil {
+	if err := errors.Join(s.route(s.worker, s.gate), s.route(s.starter, &gate{slot: s.name, now: time.Now})); err != nil {
 		return nil, errors.Join(err, s.close())
 	}
 	var err error
@@ -48,25 +48,25 @@ func (r *run) openSlot(ctx context.Context, i int) (*slot, error) {
 	return s, nil
 }
 
-// program is a part of Fairlead in this slot.
-func (s *slot) program(part string, more ...string) *program {
+// program configures a Fairlead component for this slot.
+func (s *slot) program(component string, more ...string) *program {
 	p := &program{
-		name: s.name + "-" + part, log: filepath.Join(s.dir, s.name+"-"+part+".log"),
-		pauses: dice.New(s.seed, s.name, part), ended: s.stop,
+		name: s.name + "-" + component, log: filepath.Join(s.dir, s.name+"-"+component+".log"),
+		pauses: dice.New(s.seed, s.name, component), onExit: s.stop,
 		command: []string{
-			filepath.Join(s.binDir, "fairlead"), part, "--only", "addons",
+			filepath.Join(s.binDir, "fairlead"), component, "--only", "addons",
 			"--temporal-address", s.stack.address, "--temporal-namespace", s.name,
 		},
 	}
-	if part == "worker" {
+	if component == "worker" {
 		more = append(more, "--cache-dir", filepath.Join(s.dir, s.name+"-cache"))
 	}
 	p.command = append(p.command, more...)
 	return p
 }
 
-// aim has a program speak to the API server through a gate.
-func (s *slot) aim(p *program, g *gate) error {
+// route starts g and gives p a kubeconfig that points to it.
+func (s *slot) route(p *program, g *gate) error {
 	at, server, err := s.stack.open(g)
 	if err != nil {
 		return err
@@ -84,7 +84,7 @@ func (s *slot) aim(p *program, g *gate) error {
 	return nil
 }
 
-// close waits for the programs, which end with the context of the slot.
+// close waits for the programs to exit and closes the gates. The slot's context must be done.
 func (s *slot) close() error {
 	var errs []error
 	for _, p := range []*program{s.worker, s.starter} {

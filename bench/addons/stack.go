@@ -19,18 +19,18 @@ import (
 	"example.com/fairlead/deploy/local/temporal"
 )
 
-// stopTimeout is how long the servers may take to end.
+// stopTimeout is how long the servers may take to stop.
 const stopTimeout = time.Minute
 
-// stack is the servers that a run needs. No blow falls on them.
+// stack holds the servers of a run. No faults are injected into them.
 type stack struct {
 	dir     string
 	ports   *ports.Reservation
 	group   *child.Group
 	kube    *rest.Config
-	address string // of Temporal
+	address string // Temporal's frontend
 	charts  *http.Server
-	// chartsURL is where the repositories are.
+	// chartsURL is the base URL of the chart repositories.
 	chartsURL string
 }
 
@@ -60,8 +60,8 @@ func (s *stack) start(ctx context.Context, o options) (err error) {
 		return err
 	}
 	s.kube = rest.CopyConfig(kube.Config)
-	s.kube.QPS = -1                           // nobody else is held up by it
-	s.kube.WarningHandler = rest.NoWarnings{} // all kinds are listed, old ones too
+	s.kube.QPS = -1                           // disable client-side rate limiting
+	s.kube.WarningHandler = rest.NoWarnings{} // the checks list all kinds, including deprecated ones
 	if err := controlplane.Apply(ctx, kube.Config, deploy.Files, "crds/*.yaml", "rbac/*.yaml"); err != nil {
 		return err
 	}
@@ -69,20 +69,20 @@ func (s *stack) start(ctx context.Context, o options) (err error) {
 	for i := range o.slots {
 		namespaces = append(namespaces, slotName(i))
 	}
-	tempo, err := temporal.Start(ctx, s.group, temporal.Options{
+	server, err := temporal.Start(ctx, s.group, temporal.Options{
 		Dir: filepath.Join(o.dir, "temporal"), BinDir: o.binDir, Port: s.ports.Ports[2], Namespaces: namespaces,
 	})
 	if err != nil {
 		return err
 	}
-	s.address = tempo.Address
+	s.address = server.Address
 	l, err := listen()
 	if err != nil {
 		return err
 	}
 	s.chartsURL = "http://" + l.Addr().String()
 	s.charts = &http.Server{Handler: repository{}, ReadHeaderTimeout: time.Minute}
-	go func() { _ = s.charts.Serve(l) }() // it ends when it is closed
+	go func() { _ = s.charts.Serve(l) }() // returns on Close
 	return nil
 }
 
@@ -100,7 +100,7 @@ func (s *stack) open(g *gate) (string, *http.Server, error) {
 	if err != nil {
 		return "", nil, fmt.Errorf("find the API server: %w", err)
 	}
-	if g.to, err = rest.TransportFor(s.kube); err != nil {
+	if g.upstream, err = rest.TransportFor(s.kube); err != nil {
 		return "", nil, fmt.Errorf("connect to the API server: %w", err)
 	}
 	l, err := listen()
@@ -110,7 +110,7 @@ func (s *stack) open(g *gate) (string, *http.Server, error) {
 	return "http://" + l.Addr().String(), g.serve(l, target), nil
 }
 
-// stop ends the servers.
+// stop stops the servers.
 func (s *stack) stop() error {
 	defer s.ports.Release()
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)

@@ -15,38 +15,39 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// call is one line of the call log: a call to the provider, and what went wrong
-// with it. The log outlives the workers, so that the next one counts on.
+// call is one line of the call log: a provider call and its injected fault. The log survives worker restarts,
+// so that call numbers continue.
 type call struct {
 	At       time.Time `json:"at"`
 	Instance string    `json:"instance"`
-	// Who is the life that the instance belongs to, as in "12.1".
+	// Who identifies the object's script: "12.1" is the first object of lifecycle 12.
 	Who    string `json:"who,omitempty"`
 	Method method `json:"method"`
 	N      int    `json:"n"`
 	Fault  fault  `json:"fault,omitempty"`
-	// Delay is how long it takes when it is slow or late.
+	// Delay applies to faultSlow and faultLandsLate.
 	Delay time.Duration `json:"delay,omitempty"`
-	// Note tells what came later of a call that is logged already.
+	// Note is the later outcome of a call that is already logged.
 	Note string `json:"note,omitempty"`
-	// Wrong is what the worker saw that must never be.
+	// Wrong describes a violation that the worker observed.
 	Wrong string `json:"wrong,omitempty"`
-	// Unchecked is the entry that the ledger should have had at a Create while the API
-	// server did not answer: others have to look for it.
+	// Unchecked is the status.instances entry of a Create that the worker could not verify because the API
+	// server was down. The observer verifies it later.
 	Unchecked *crawl.InstanceRecord `json:"unchecked,omitempty"`
 }
 
-// again says that it tells more of a call that is logged already.
-func (c call) again() bool { return c.Note != "" || c.Wrong != "" || c.Unchecked != nil }
+// isFollowUp reports whether c adds information to a call that is already logged.
+func (c call) isFollowUp() bool { return c.Note != "" || c.Wrong != "" || c.Unchecked != nil }
 
-// happened says that the fault of c has now been met: some show only in the end.
-func (c call) happened() bool {
-	told := c.Note != ""
+// fired reports whether c is the line that shows its fault taking effect. For a late landing, a crash or a
+// halted instance, that is the follow-up line.
+func (c call) fired() bool {
+	hasNote := c.Note != ""
 	late := c.Fault == faultLandsLate || c.Fault == faultCrash || c.Fault == faultHalted
-	return c.Fault != faultNone && c.Wrong == "" && c.Unchecked == nil && told == late
+	return c.Fault != faultNone && c.Wrong == "" && c.Unchecked == nil && hasNote == late
 }
 
-// callLog counts the calls of each life, and writes them down.
+// callLog numbers and records the provider calls of each instance.
 type callLog struct {
 	mu     sync.Mutex
 	file   *os.File
@@ -54,7 +55,7 @@ type callLog struct {
 	who    map[string]string // by instance
 }
 
-// openCallLog goes on with the log at path.
+// openCallLog opens the log at path for appending, and restores the counts from it.
 func openCallLog(path string) (*callLog, error) {
 	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_APPEND, 0o600) // #nosec G304 -- a file of this run
 	if err != nil {
@@ -66,14 +67,14 @@ func openCallLog(path string) (*callLog, error) {
 		return nil, errors.Join(err, file.Close())
 	}
 	for _, c := range calls {
-		if !c.again() {
+		if !c.isFollowUp() {
 			l.count(&c)
 		}
 	}
 	return l, nil
 }
 
-// count gives c its number and its life.
+// count sets c.N, and c.Who if it is empty.
 func (l *callLog) count(c *call) {
 	if c.Who == "" {
 		c.Who = l.who[c.Instance]
@@ -84,12 +85,12 @@ func (l *callLog) count(c *call) {
 	l.counts[key]++
 }
 
-// begin writes down a call, with its number and the fault that is due.
+// begin numbers a call, draws its fault and logs it.
 func (l *callLog) begin(seed uint64, c call) (call, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.count(&c)
-	if c.Who != "" { // else nobody can say which script it belongs to
+	if c.Who != "" { // without a script ID there is nothing to draw the fault from
 		c.Fault = faultOf(seed, c.Who, c.Method, c.N)
 	}
 	if c.Fault == faultSlow || c.Fault == faultLandsLate {
@@ -98,8 +99,8 @@ func (l *callLog) begin(seed uint64, c call) (call, error) {
 	return c, l.write(c)
 }
 
-// tell writes down what came of a call.
-func (l *callLog) tell(c call) error {
+// followUp logs further information about a call.
+func (l *callLog) followUp(c call) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.write(c)
@@ -117,12 +118,12 @@ func (l *callLog) write(c call) error {
 	return nil
 }
 
-// readCalls reads the whole lines that r has, and says how many bytes they are.
+// readCalls returns the complete lines of r and their total size in bytes.
 func readCalls(r io.Reader) (calls []call, size int64, err error) {
 	lines := bufio.NewReader(r)
 	for {
 		line, err := lines.ReadBytes('\n')
-		if errors.Is(err, io.EOF) { // what has no end yet is being written
+		if errors.Is(err, io.EOF) { // an incomplete line is still being written
 			return calls, size, nil
 		}
 		if err != nil {
@@ -137,7 +138,7 @@ func readCalls(r io.Reader) (calls []call, size int64, err error) {
 	}
 }
 
-// followCalls reads what the workers write into the call log, until ctx ends.
+// followCalls tails the call log until ctx is done.
 func (o *observer) followCalls(ctx context.Context, path string) error {
 	var at int64
 	for {
@@ -146,22 +147,22 @@ func (o *observer) followCalls(ctx context.Context, path string) error {
 			return err
 		}
 		at = next
-		if linger(ctx, 500*time.Millisecond) != nil {
+		if sleep(ctx, 500*time.Millisecond) != nil {
 			return nil
 		}
 	}
 }
 
-// readCalls takes in what follows in the call log, and says up to where.
+// readCalls processes the call log from offset at, and returns the next offset.
 func (o *observer) readCalls(path string, at int64) (next int64, err error) {
 	file, err := os.Open(path)          // #nosec G304 -- a file of this run
-	if errors.Is(err, os.ErrNotExist) { // no worker has begun yet
+	if errors.Is(err, os.ErrNotExist) { // no worker has started yet
 		return at, nil
 	}
 	if err != nil {
 		return at, fmt.Errorf("read the call log: %w", err)
 	}
-	defer func() { _ = file.Close() }() // it was only read
+	defer func() { _ = file.Close() }() // read-only
 	if _, err := file.Seek(at, io.SeekStart); err != nil {
 		return at, fmt.Errorf("read the call log: %w", err)
 	}
@@ -172,17 +173,17 @@ func (o *observer) readCalls(path string, at int64) (next int64, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, c := range calls {
-		o.heard(c)
+		o.recordCall(c)
 	}
 	return at + size, nil
 }
 
-// heard takes in a call. It is called with the lock.
-func (o *observer) heard(c call) {
-	if c.happened() {
+// recordCall processes one line of the call log. The caller holds o.mu.
+func (o *observer) recordCall(c call) {
+	if c.fired() {
 		o.faults[c.Fault]++
 	}
-	if at := c.At.Add(c.Delay); c.Method == methodCreate && c.Fault == faultLandsLate && !c.again() && at.After(o.landing) {
+	if at := c.At.Add(c.Delay); c.Method == methodCreate && c.Fault == faultLandsLate && !c.isFollowUp() && at.After(o.landing) {
 		o.landing = at
 	}
 	if c.Unchecked != nil {
@@ -193,21 +194,21 @@ func (o *observer) heard(c call) {
 		return
 	}
 	if c.Method != methodGet || c.Fault != faultNone {
-		o.tell(s, "call    at %s %s %d %s%s%s", c.At.UTC().Format("15:04:05.000"), c.Method, c.N, c.Fault, c.Note, c.Wrong)
+		o.logf(s, "call    at %s %s %d %s%s%s", c.At.UTC().Format("15:04:05.000"), c.Method, c.N, c.Fault, c.Note, c.Wrong)
 	}
 	if c.Wrong != "" && !s.abandoned {
 		o.fail(&violation{leaked, s.ref.UID, c.Wrong})
 	}
 }
 
-// awaitLandings waits until every lost attempt has landed, or died with its worker:
-// nothing may come of one once its object is gone.
+// awaitLandings waits until every delayed Create has landed or died with its worker, so that the final check
+// sees any instance that it leaked.
 func (o *observer) awaitLandings(ctx context.Context) error {
 	o.mu.Lock()
-	rest := time.Until(o.landing.Add(landingSlack))
+	remaining := time.Until(o.landing.Add(landingSlack))
 	o.mu.Unlock()
-	return linger(ctx, max(0, rest))
+	return sleep(ctx, max(0, remaining))
 }
 
-// landingSlack is for the call itself, and for the log of it to be read.
+// landingSlack allows for the duration of the call and the delay in reading the log.
 const landingSlack = 3 * time.Second

@@ -34,7 +34,7 @@ func TestTheNextWorkerCountsOn(t *testing.T) {
 	begin(first, call{Instance: "proxy-a", Who: "1.1", Method: methodCreate})
 	c := begin(first, call{Instance: "proxy-a", Method: methodGet})
 	c.Note = "what came of a call is no call"
-	if err := first.tell(c); err != nil {
+	if err := first.followUp(c); err != nil {
 		t.Fatal(err)
 	}
 	second := open()
@@ -85,7 +85,7 @@ func TestAFaultCountsOnceItWasMet(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			o, _ := newTestObserver(t, nil)
 			for _, c := range tt.calls {
-				o.heard(c)
+				o.recordCall(c)
 			}
 			if diff := cmp.Diff(tt.want, o.faults); diff != "" {
 				t.Errorf("faults (-want +got):\n%s", diff)

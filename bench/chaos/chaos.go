@@ -27,8 +27,8 @@ import (
 const (
 	kubeNamespace     = "chaos"
 	temporalNamespace = "default"
-	// concurrent is how many lives are acted on at a time; those that wait for their
-	// end do not count.
+	// concurrent is the number of objects whose steps run at the same time. Objects that are only waiting to
+	// converge or to be deleted do not count.
 	concurrent = 60
 	exporters  = 2
 )
@@ -48,22 +48,21 @@ type options struct {
 	seed       uint64
 	// gcp uses Compute Engine emulators instead of local processes.
 	gcp bool
-	// dir is an empty directory for all that is kept.
+	// dir is an empty directory for state and logs.
 	dir string
-	// binDir has the programs of the servers.
+	// binDir contains the server executables.
 	binDir string
 	out    io.Writer
 }
 
-// result counts the broken promises.
+// result counts the completed lifecycles and the violations.
 type result struct {
 	lifecycles, leaked, duplicates, stuck int
-	// broken are promises of other kinds.
+	// broken counts all other violations.
 	broken int
 }
 
-// String is the last line of a run. No other line looks like that of a run without
-// a broken promise.
+// String returns the last line of a run's output. No other line has this format.
 func (r result) String() string {
 	line := fmt.Sprintf("%d lifecycles: %d leaked, %d duplicates, %d stuck", r.lifecycles, r.leaked, r.duplicates, r.stuck)
 	if r.broken > 0 {
@@ -72,11 +71,11 @@ func (r result) String() string {
 	return line
 }
 
-// run is what the parts of a run share.
+// run holds the shared state of a chaos run.
 type run struct {
 	options
 	canary    string
-	secrets   [][]byte // the canary in its disguises
+	secrets   [][]byte // encodings of the canary
 	role      roleSettings
 	stack     *stack
 	live      client.WithWatch
@@ -88,10 +87,10 @@ type run struct {
 	starter   *program
 
 	slots, exports chan struct{}
-	entrance       sync.Mutex
-	settled        sync.WaitGroup // lifecycles that ended, or wait for the quiet
-	quiet          chan struct{}  // closed when instances = live objects
-	target         net.Listener   // of the probes
+	admission      sync.Mutex
+	settled        sync.WaitGroup // lifecycles that have ended or are waiting for idle
+	idle           chan struct{}  // closed once the idle check has passed
+	target         net.Listener   // probe target
 
 	stop       context.CancelCauseFunc
 	mu         sync.Mutex
@@ -99,13 +98,13 @@ type run struct {
 	violations []*violation
 }
 
-// runAll runs so many lifecycles, and ends at the first broken promise.
+// runAll runs the lifecycles and stops at the first violation.
 func runAll(ctx context.Context, o options) (result, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	r := &run{
 		options: o, canary: fmt.Sprintf("CANARY%016x", o.seed), stop: stop,
-		slots: make(chan struct{}, concurrent), exports: make(chan struct{}, exporters), quiet: make(chan struct{}),
+		slots: make(chan struct{}, concurrent), exports: make(chan struct{}, exporters), idle: make(chan struct{}),
 	}
 	r.secrets = history.Disguises(r.canary)
 	err := r.run(ctx)
@@ -122,11 +121,11 @@ func (r *run) run(ctx context.Context) (err error) {
 		return err
 	}
 	defer r.temporal.Close()
-	defer r.endProxies()
+	defer r.killProxies()
 	scripts := r.scripts()
-	err = r.play(ctx, scripts)
+	err = r.execute(ctx, scripts)
 	if err == nil {
-		err = errors.Join(r.searchLogs(), r.missFaults())
+		err = errors.Join(r.searchLogs(), r.checkFaultCoverage())
 	}
 	r.report(context.WithoutCancel(ctx), scripts)
 	return err
@@ -139,7 +138,7 @@ func (r *run) scripts() (scripts []script) {
 	return scripts
 }
 
-// fail notes a broken promise, and ends the run.
+// fail records a violation and stops the run.
 func (r *run) fail(v *violation) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -157,11 +156,12 @@ func (r *run) fail(v *violation) {
 	r.stop(v)
 }
 
-// faultsFrom is how many lifecycles meet every fault there is.
-const faultsFrom = 100
+// allFaultsThreshold is the number of lifecycles from which every fault must fire.
+const allFaultsThreshold = 100
 
-// missFaults fails when a fault never came up: nothing was proved about it.
-func (r *run) missFaults() error {
+// checkFaultCoverage reports the faults that never fired and so were not tested. That fails a run of at least
+// allFaultsThreshold lifecycles.
+func (r *run) checkFaultCoverage() error {
 	var missing []string
 	for _, f := range allFaults {
 		if r.observer.faults[f] == 0 {
@@ -175,7 +175,7 @@ func (r *run) missFaults() error {
 		return nil
 	}
 	v := &violation{broken, "", "no call met the fault: " + strings.Join(missing, "; ")}
-	if r.lifecycles < faultsFrom {
+	if r.lifecycles < allFaultsThreshold {
 		r.progress.printf("%s", v.what)
 		return nil
 	}
@@ -183,7 +183,7 @@ func (r *run) missFaults() error {
 	return v
 }
 
-// connect sets up what talks to the servers.
+// connect sets up the clients, the observer and the providers.
 func (r *run) connect(ctx context.Context) error {
 	scheme, err := kube.Scheme()
 	if err != nil {

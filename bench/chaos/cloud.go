@@ -64,7 +64,7 @@ func (r *run) startCloud(ctx context.Context, name, dir string) (*gce.Emulator, 
 		calls[c.Method]++
 		f := draw(dice.New(r.seed, "cloud", name, c.Method, calls[c.Method]), choices)
 		if f != "" {
-			r.progress.throw(f)
+			r.progress.event(f)
 		}
 		return cloudFaults[f]
 	})
@@ -87,7 +87,7 @@ func (r *run) preempt(name string) {
 	for _, cloud := range r.observer.clouds {
 		for _, vm := range cloud.VMs() {
 			if vm.Name == name && cloud.Preempt(vm.Zone, name) {
-				r.progress.throw(cloudPreempted)
+				r.progress.event(cloudPreempted)
 			}
 		}
 	}
@@ -98,7 +98,7 @@ func (p *progress) missingCloudFaults() []string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	all := []string{cloudLostReply, cloudRateLimit, cloudSlow, cloudLate, cloudStockout, cloudError, cloudPreempted}
-	return slices.DeleteFunc(all, func(f string) bool { return p.thrown[f] > 0 })
+	return slices.DeleteFunc(all, func(f string) bool { return p.events[f] > 0 })
 }
 
 // instancesOf reads a provider's instances directly from its backend.
@@ -135,7 +135,7 @@ func (o *observer) instanceNamed(prov, name string) (instance, bool) {
 
 func (o *observer) stillExists(i instance) bool {
 	if o.clouds[i.provider] == nil {
-		return i.still()
+		return i.exists()
 	}
 	all, _ := o.instancesOf(i.provider) // Cannot fail for an emulator.
 	return slices.Contains(all, i)
@@ -163,7 +163,7 @@ func (o *observer) cloudResources(part string) (links []string) {
 
 // countCloud adds the running VMs to left. It fails while an operation could still
 // create something, and if a deleted Proxy left anything behind.
-func (o *observer) countCloud(left remains) error {
+func (o *observer) countCloud(left inventory) error {
 	if pending := o.cloudResources("/operations/"); len(pending) > 0 {
 		return fmt.Errorf("operations are unfinished: %v", pending)
 	}
@@ -177,7 +177,7 @@ func (o *observer) countCloud(left remains) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for name, s := range o.byInstance {
-		if links := o.cloudResources(name); s.gone && !s.abandoned && len(links) > 0 {
+		if links := o.cloudResources(name); s.deleted && !s.abandoned && len(links) > 0 {
 			return fmt.Errorf("proxy %s (%s) left %v", s.ref, s.who, links)
 		}
 	}

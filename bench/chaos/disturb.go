@@ -18,12 +18,12 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// disturb does to the workflow what a person may do in the Temporal UI. One that
-// has ended already is left alone.
+// disturb terminates, cancels or resets the workflow, as a user can in the Temporal UI. It ignores a workflow
+// that has already ended.
 func (a *actor) disturb(ctx context.Context, st step) error {
 	id := wire.ProxyID(a.ref)
 	a.observer.disturb(a.ref.UID, st.do)
-	return insist(ctx, string(st.do), func(ctx context.Context) error {
+	return retry(ctx, string(st.do), func(ctx context.Context) error {
 		desc, err := a.temporal.DescribeWorkflow(ctx, id, "")
 		if err == nil {
 			a.runs = append(a.runs, desc.WorkflowExecution.RunID)
@@ -38,7 +38,7 @@ func (a *actor) disturb(ctx context.Context, st step) error {
 	})
 }
 
-// disturbRun resets a run, or ends the one that came of it meanwhile.
+// disturbRun resets the given run, or terminates or cancels the current run, which may be newer.
 func (a *actor) disturbRun(ctx context.Context, st step, id, runID string) error {
 	switch st.do {
 	case actTerminate:
@@ -50,7 +50,7 @@ func (a *actor) disturbRun(ctx context.Context, st step, id, runID string) error
 	}
 }
 
-// reset takes a run back to one of its workflow tasks.
+// reset resets a run to one of its completed workflow tasks.
 func (a *actor) reset(ctx context.Context, id, runID string, roll uint64) error {
 	var tasks []int64
 	events := a.temporal.GetWorkflowHistory(ctx, id, runID, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
@@ -76,13 +76,12 @@ func (a *actor) reset(ctx context.Context, id, runID string, roll uint64) error 
 	return err
 }
 
-// watchEnds holds every workflow to not ending by itself while its object has our
-// finalizer, until ctx ends.
+// watchEnds verifies, until ctx is done, that no workflow ends on its own while its object has the finalizer.
 func (r *run) watchEnds(ctx context.Context) {
-	for linger(ctx, endsEvery) == nil {
+	for sleep(ctx, endsEvery) == nil {
 		for _, s := range r.observer.all() {
 			if err := r.checkEnd(ctx, s.ref); err != nil {
-				break // a server is down; the next round looks again
+				break // a server is down; retry in the next round
 			}
 		}
 	}
@@ -100,7 +99,7 @@ func (r *run) checkEnd(ctx context.Context, ref wire.ProxyRef) error {
 	if err != nil || string(p.UID) != ref.UID || !controllerutil.ContainsFinalizer(&p, crawl.Finalizer) {
 		return client.IgnoreNotFound(err)
 	}
-	// A sweep or a reset may have come between.
+	// A sweep or a reset may have started a new run in the meantime.
 	again, _, err := r.endedByItself(ctx, ref)
 	if err == nil && again == ended {
 		r.fail(&violation{stuck, ref.UID, "its workflow ended as " + how + " while the object has our finalizer"})
@@ -108,18 +107,18 @@ func (r *run) checkEnd(ctx context.Context, ref wire.ProxyRef) error {
 	return err
 }
 
-// endedByItself is the run id of a workflow that ended, if nobody ended it.
+// endedByItself returns the run ID and status of a workflow that has ended, unless the script ended it.
 func (r *run) endedByItself(ctx context.Context, ref wire.ProxyRef) (runID, how string, err error) {
 	desc, err := r.temporal.DescribeWorkflow(ctx, wire.ProxyID(ref), "")
 	var notFound *serviceerror.NotFound
-	if errors.As(err, &notFound) { // the starter has still to start it
+	if errors.As(err, &notFound) { // the starter has not started it yet
 		return "", "", nil
 	}
 	if err != nil || desc.Status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING {
 		return "", "", err
 	}
-	// What is done is noted before it is done: only a note that is read after the look
-	// knows of all that the look may have seen.
+	// An action is recorded before it is performed. Reading the record after the status therefore covers every
+	// action that could have caused that status.
 	s, _ := r.observer.find(ref.UID)
 	if desc.Status == enumspb.WORKFLOW_EXECUTION_STATUS_TERMINATED && s.disturbed[actTerminate] ||
 		desc.Status == enumspb.WORKFLOW_EXECUTION_STATUS_CANCELED && s.disturbed[actCancel] {

@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/bench/internal/dice"
 )
 
-// fault is what goes wrong with one call to the provider.
+// fault is a fault injected into one provider call.
 type fault string
 
 const (
@@ -22,17 +22,17 @@ const (
 	faultPermanent fault = "permanent failure"
 	faultRefused   fault = "refused, nothing done"
 	faultNotFound  fault = "not found, though it is there"
-	faultForgotten fault = "accepted, and never done"
+	faultIgnored   fault = "accepted, and never done"
 	faultPartial   fault = "a partial list"
 	faultStale     fault = "a stale list"
-	// faultHalted is not drawn by a call: the provider tells of it after a reboot.
+	// faultHalted is never drawn: the provider reports it after a simulated reboot.
 	faultHalted fault = "halted, its machine was rebooted"
 )
 
-// allFaults must each have come up at the end of a run of some length.
+// allFaults must each fire in a long run; see checkFaultCoverage.
 var allFaults = []fault{
 	faultCrash, faultReplyLost, faultLandsLate, faultSlow, faultBusy, faultQuota, faultPermanent, faultRefused,
-	faultNotFound, faultForgotten, faultPartial, faultStale, faultHalted,
+	faultNotFound, faultIgnored, faultPartial, faultStale, faultHalted,
 }
 
 // method is a method of the provider.
@@ -46,24 +46,24 @@ const (
 	methodList   method = "List"
 )
 
-// faultyCalls is how many calls of a life may fail, of each method: then the
-// backend is in order, or nothing would ever be proved of the end.
+// faultyCalls limits how many of an object's calls to each method can fail. After that the backend is healthy,
+// so that convergence can be checked.
 var faultyCalls = map[method]int{methodCreate: 6, methodGet: 40, methodDelete: 10, methodDisown: 3, methodList: 1 << 30}
 
-// An attempt whose end is not known keeps its instance in the ledger for a minute
-// and a half. Each lifecycle has at most one by its script, or it would only ever wait.
+// lostAttempts are the faults that leave the outcome of a Create unknown, which holds its entry in
+// status.instances for 90 seconds. A lifecycle draws at most one, or it would spend most of its time waiting.
 var lostAttempts = []weighted[fault]{{20, faultReplyLost}, {24, faultLandsLate}, {12, faultBusy}, {12, faultRefused}, {3, faultCrash}}
 
-// sureFaults befall the first Create of the first lifecycles, one after the other, so
-// that what is drawn seldom comes up in a short run too.
-var sureFaults = []fault{faultReplyLost, faultLandsLate, faultBusy, faultRefused, faultCrash, faultQuota, faultPermanent}
+// forcedFaults are assigned in turn to the first Create of the first lifecycles, so that rare faults also fire
+// in a short run.
+var forcedFaults = []fault{faultReplyLost, faultLandsLate, faultBusy, faultRefused, faultCrash, faultQuota, faultPermanent}
 
-const surelyFaulty = 35
+const forcedLifecycles = 35
 
-// lostAttempt says which Create of which life that is, and what becomes of it.
+// lostAttempt selects the object and the Create call of a lifecycle that gets a lost attempt or a forced fault.
 func lostAttempt(seed uint64, lifecycle string) (who string, n int, f fault) {
-	if n, err := strconv.Atoi(lifecycle); err == nil && n <= surelyFaulty {
-		return lifecycle + ".1", 0, sureFaults[n%len(sureFaults)]
+	if n, err := strconv.Atoi(lifecycle); err == nil && n <= forcedLifecycles {
+		return lifecycle + ".1", 0, forcedFaults[n%len(forcedFaults)]
 	}
 	d := dice.New(seed, "lost attempt", lifecycle)
 	if !d.Chance(45) {
@@ -76,26 +76,25 @@ func lostAttempt(seed uint64, lifecycle string) (who string, n int, f fault) {
 var otherFaults = map[method][]weighted[fault]{
 	methodCreate: {{76, faultNone}, {12, faultSlow}, {7, faultQuota}, {5, faultPermanent}},
 	methodGet:    {{90, faultNone}, {4, faultRefused}, {3, faultSlow}, {3, faultNotFound}},
-	methodDelete: {{69, faultNone}, {6, faultReplyLost}, {6, faultLandsLate}, {6, faultSlow}, {6, faultRefused}, {3, faultBusy}, {4, faultForgotten}},
+	methodDelete: {{69, faultNone}, {6, faultReplyLost}, {6, faultLandsLate}, {6, faultSlow}, {6, faultRefused}, {3, faultBusy}, {4, faultIgnored}},
 	methodDisown: {{85, faultNone}, {10, faultRefused}, {5, faultReplyLost}},
 	methodList:   {{70, faultNone}, {15, faultPartial}, {15, faultStale}},
 }
 
-// faultOf is what goes wrong with the nth call of a method, counted from 0, for the
-// life who.
+// faultOf returns the fault for the nth call of a method, counted from 0, by the object who.
 func faultOf(seed uint64, who string, m method, n int) fault {
 	if n >= faultyCalls[m] {
 		return faultNone
 	}
 	if m == methodCreate {
 		lifecycle, _, _ := strings.Cut(who, ".")
-		if life, at, f := lostAttempt(seed, lifecycle); life == who && at == n {
+		if object, at, f := lostAttempt(seed, lifecycle); object == who && at == n {
 			return f
 		}
 	}
 	f := drawFault(seed, who, m, n)
 	if f == faultNotFound && drawFault(seed, who, m, n-1) == faultNotFound {
-		return faultNone // twice in a row would be the truth
+		return faultNone // Fairlead rightly trusts two consecutive not-found results
 	}
 	return f
 }
@@ -104,7 +103,7 @@ func drawFault(seed uint64, who string, m method, n int) fault {
 	return draw(dice.New(seed, "fault", who, m, n), otherFaults[m])
 }
 
-// delayOf is how long the slow and the late take.
+// delayOf returns the delay of a slow or late call.
 func delayOf(seed uint64, who string, m method, n int) time.Duration {
 	d := dice.New(seed, "delay", who, m, n)
 	if m == methodCreate && d.Chance(40) {

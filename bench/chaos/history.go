@@ -11,20 +11,19 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// readHistories exports every run of the workflow of an object that is gone, and
-// holds each event to its size and to having no secret.
+// readHistories exports every workflow run of a deleted object, and checks each event for size and secrets.
 func (a *actor) readHistories(ctx context.Context) error {
 	a.exports <- struct{}{}
 	defer func() { <-a.exports }()
 	limited, cancel := context.WithTimeout(ctx, endedLimit)
 	defer cancel()
 	id := wire.ProxyID(a.ref)
-	return insist(limited, "export the histories of "+id, func(ctx context.Context) error {
+	return retry(limited, "export the histories of "+id, func(ctx context.Context) error {
 		runs, err := history.Runs(ctx, a.temporal, temporalNamespace, id)
 		if err != nil {
 			return err
 		}
-		known := slices.Clone(a.runs) // a run that was ended is the only trace of the chain that it was in
+		known := slices.Clone(a.runs) // no later run links to the chain of a run that the script ended
 		for runID := range runs {
 			links, err := a.readHistory(ctx, id, runID, a.ref.UID)
 			if err != nil {
@@ -41,8 +40,8 @@ func (a *actor) readHistories(ctx context.Context) error {
 	})
 }
 
-// readHistory reads one run of a workflow, which may be that of an object, and returns
-// the other runs of which it tells.
+// readHistory checks one workflow run and returns the IDs of the runs that it links to. uid is empty for a
+// sweep.
 func (r *run) readHistory(ctx context.Context, id, runID, uid string) (links []string, err error) {
 	events := r.temporal.GetWorkflowHistory(ctx, id, runID, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 	n := 0

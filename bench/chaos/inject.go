@@ -14,24 +14,24 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// attributeWho is the attribute of a Proxy that tells the injector whose life it is.
+// attributeWho is the Proxy attribute that passes the script ID to the injector; see call.Who.
 const attributeWho = "chaos"
 
 // injectedPermanent is the message of an injected permanent error.
 const injectedPermanent = "injected: not allowed"
 
-// exitCrashed is the exit code of a worker that a fault ended.
+// exitCrashed is the exit code of a worker after faultCrash.
 const exitCrashed = 86
 
-// injector is a provider whose calls go wrong as the seed says.
+// injector wraps a provider and injects faults drawn from the seed.
 type injector struct {
 	provider.Provider
 	name  string // in the providers file
 	seed  uint64
 	calls *callLog
-	// live reads past any cache.
+	// live is an uncached client.
 	live client.Reader
-	// margin is how long before its deadline a lost attempt lands at the latest.
+	// margin is the minimum time between a late landing and the attempt's deadline.
 	margin time.Duration
 
 	mu   sync.Mutex
@@ -41,7 +41,7 @@ type injector struct {
 // Unwrap exposes the optional interfaces of the real provider.
 func (p *injector) Unwrap() provider.Provider { return p.Provider }
 
-// begin writes the call down and waits, or refuses, where that is the fault.
+// begin logs the call and injects the faults that precede it: a delay or a rejection.
 func (p *injector) begin(ctx context.Context, c call) (call, error) {
 	c, err := p.calls.begin(p.seed, c)
 	if err != nil {
@@ -49,7 +49,7 @@ func (p *injector) begin(ctx context.Context, c call) (call, error) {
 	}
 	switch c.Fault {
 	case faultSlow:
-		if linger(ctx, c.Delay/4) != nil {
+		if sleep(ctx, c.Delay/4) != nil {
 			err = fmt.Errorf("injected: too slow: %w: %w", ctx.Err(), provider.ErrTransient)
 		}
 	case faultBusy:
@@ -64,12 +64,12 @@ func (p *injector) begin(ctx context.Context, c call) (call, error) {
 	return c, err
 }
 
-// after returns what the fault leaves of an answer.
+// after injects the faults that follow a call: a crash or a lost reply.
 func (p *injector) after(c call, err error) error {
 	switch c.Fault {
 	case faultCrash:
 		c.Note = fmt.Sprintf(" (it ended with: %v)", err)
-		_ = p.calls.tell(c) // untold, the run may miss the fault in the end
+		_ = p.calls.followUp(c) // at worst, the fault is reported as never fired
 		os.Exit(exitCrashed)
 	case faultReplyLost:
 		return fmt.Errorf("injected: connection reset: %w", provider.ErrTransient)
@@ -77,8 +77,8 @@ func (p *injector) after(c call, err error) error {
 	return err
 }
 
-// later runs what a lost attempt still does, within its deadline. It dies with the
-// worker.
+// later runs a delayed call in the background, within the attempt's deadline. The call is lost if the worker
+// dies first.
 func (p *injector) later(ctx context.Context, c call, do func(context.Context) error) {
 	wait := c.Delay
 	deadline, ok := ctx.Deadline()
@@ -89,16 +89,16 @@ func (p *injector) later(ctx context.Context, c call, do func(context.Context) e
 	ctx, cancel := context.WithDeadline(context.WithoutCancel(ctx), deadline)
 	go func() {
 		defer cancel()
-		if linger(ctx, wait) != nil || ctx.Err() != nil {
+		if sleep(ctx, wait) != nil || ctx.Err() != nil {
 			return
 		}
 		err := do(ctx)
 		c.Note = fmt.Sprintf(" (landed %s late: %v)", wait, err)
-		_ = p.calls.tell(c) // untold, the run may miss the fault in the end
+		_ = p.calls.followUp(c) // at worst, the fault is reported as never fired
 	}()
 }
 
-// Create goes wrong as the seed says.
+// Create calls the provider's Create with fault injection.
 func (p *injector) Create(ctx context.Context, req provider.Request) (provider.Instance, error) {
 	c, err := p.begin(ctx, call{Instance: req.Name, Who: req.Spec.Attributes[attributeWho], Method: methodCreate})
 	if err != nil {
@@ -121,20 +121,20 @@ func (p *injector) Create(ctx context.Context, req provider.Request) (provider.I
 func (p *injector) create(ctx context.Context, c call, req provider.Request) (provider.Instance, error) {
 	entry := crawl.InstanceRecord{Provider: p.name, Place: req.Place, Name: req.Name, Incarnation: req.Incarnation}
 	var err error
-	if c.Wrong, err = p.ledgerLacks(ctx, req, entry); err != nil {
+	if c.Wrong, err = p.checkLedger(ctx, req, entry); err != nil {
 		c.Unchecked = &entry
 	}
-	if c.again() {
-		if err := p.calls.tell(c); err != nil {
+	if c.isFollowUp() {
+		if err := p.calls.followUp(c); err != nil {
 			return provider.Instance{}, err
 		}
 	}
 	return p.Provider.Create(ctx, req)
 }
 
-// ledgerLacks says what is wrong with the ledger at the moment of a Create. It fails
-// when the API server does not answer.
-func (p *injector) ledgerLacks(ctx context.Context, req provider.Request, entry crawl.InstanceRecord) (string, error) {
+// checkLedger describes what is wrong with status.instances at the time of a Create, or returns "". It returns
+// an error if the API server is unavailable.
+func (p *injector) checkLedger(ctx context.Context, req provider.Request, entry crawl.InstanceRecord) (string, error) {
 	ref := wire.ProxyRef{Namespace: req.Owner.Namespace, Name: req.Owner.Name, UID: req.Owner.UID}
 	e, problem, err := inLedger(ctx, p.live, ref, entry)
 	switch {
@@ -142,7 +142,7 @@ func (p *injector) ledgerLacks(ctx context.Context, req provider.Request, entry 
 		return "", err
 	case problem != "":
 		return fmt.Sprintf("incarnation %d is created, but %s", entry.Incarnation, problem), nil
-	case e == nil: // it may be left behind
+	case e == nil: // skip-cleanup is set
 		return "", nil
 	}
 	if deadline, _ := ctx.Deadline(); e.AttemptUntil == nil || e.AttemptUntil.Time.Before(deadline) {
@@ -151,7 +151,7 @@ func (p *injector) ledgerLacks(ctx context.Context, req provider.Request, entry 
 	return "", nil
 }
 
-// Get goes wrong as the seed says.
+// Get calls the provider's Get with fault injection.
 func (p *injector) Get(ctx context.Context, id provider.ID) (provider.Instance, error) {
 	c, err := p.begin(ctx, call{Instance: id.Name, Method: methodGet})
 	if err != nil {
@@ -163,12 +163,12 @@ func (p *injector) Get(ctx context.Context, id provider.ID) (provider.Instance, 
 	i, err := p.Provider.Get(ctx, id)
 	if err == nil && i.State == provider.Halted {
 		c.Fault, c.Note = faultHalted, " (Create starts it again)"
-		_ = p.calls.tell(c) // untold, the run may miss the fault in the end
+		_ = p.calls.followUp(c) // at worst, the fault is reported as never fired
 	}
 	return i, err
 }
 
-// Delete goes wrong as the seed says.
+// Delete calls the provider's Delete with fault injection.
 func (p *injector) Delete(ctx context.Context, id provider.ID) error {
 	c, err := p.begin(ctx, call{Instance: id.Name, Method: methodDelete})
 	if err != nil {
@@ -176,7 +176,7 @@ func (p *injector) Delete(ctx context.Context, id provider.ID) error {
 	}
 	switch _, retains := provider.As[provider.Retainer](p); {
 	case retains: // A Retainer reports success only after releasing its resources.
-	case c.Fault == faultForgotten:
+	case c.Fault == faultIgnored:
 		return nil
 	case c.Fault == faultLandsLate:
 		p.later(ctx, c, func(ctx context.Context) error { return p.Provider.Delete(ctx, id) })
@@ -185,7 +185,7 @@ func (p *injector) Delete(ctx context.Context, id provider.ID) error {
 	return p.after(c, p.Provider.Delete(ctx, id))
 }
 
-// Disown goes wrong as the seed says.
+// Disown calls the provider's Disown with fault injection.
 func (p *injector) Disown(ctx context.Context, id provider.ID) error {
 	c, err := p.begin(ctx, call{Instance: id.Name, Method: methodDisown})
 	if err != nil {
@@ -194,7 +194,7 @@ func (p *injector) Disown(ctx context.Context, id provider.ID) error {
 	return p.after(c, p.Provider.Disown(ctx, id))
 }
 
-// List goes wrong as the seed says.
+// List calls the provider's List with fault injection.
 func (p *injector) List(ctx context.Context) (provider.Listing, error) {
 	c, err := p.begin(ctx, call{Instance: p.name, Who: p.name, Method: methodList})
 	if err != nil {

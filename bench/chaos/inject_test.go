@@ -56,8 +56,8 @@ func newInjector(t *testing.T, live client.Reader) (*injector, *backend) {
 	return &injector{Provider: b, name: "red", seed: 1, calls: calls, live: live}, b
 }
 
-// whoseFirst finds a life whose first Create fails so.
-func whoseFirst(t *testing.T, f fault) string {
+// objectWithFirstFault finds a life whose first Create fails so.
+func objectWithFirstFault(t *testing.T, f fault) string {
 	t.Helper()
 	for i := range 10_000 {
 		if who := fmt.Sprintf("%d.1", i); faultOf(1, who, methodCreate, 0) == f {
@@ -91,7 +91,7 @@ func TestCreateFails(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(string(tt.fault), func(t *testing.T) {
 			p, b := newInjector(t, oneObject{})
-			_, err := p.Create(t.Context(), requestOf(whoseFirst(t, tt.fault)))
+			_, err := p.Create(t.Context(), requestOf(objectWithFirstFault(t, tt.fault)))
 			if class := provider.Class(err); !errors.Is(class, tt.class) || len(b.creates) != tt.calls {
 				t.Errorf("it ended with %v, after %d calls of the backend", err, len(b.creates))
 			}
@@ -104,7 +104,7 @@ func TestALostAttemptLandsWithinItsDeadline(t *testing.T) {
 	p.margin = 20 * time.Second // the delay alone would take it past the deadline
 	deadline := time.Now().Add(p.margin + 200*time.Millisecond)
 	ctx, cancel := context.WithDeadline(t.Context(), deadline)
-	_, err := p.Create(ctx, requestOf(whoseFirst(t, faultLandsLate)))
+	_, err := p.Create(ctx, requestOf(objectWithFirstFault(t, faultLandsLate)))
 	cancel() // as the activity does when the call returns
 	if !errors.Is(provider.Class(err), provider.ErrTransient) || len(b.creates) != 0 {
 		t.Fatalf("the attempt ended with %v, after %d calls of the backend", err, len(b.creates))
@@ -153,7 +153,7 @@ func TestACreateIsHeldToTheLedger(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			p, _ := newInjector(t, oneObject{p: tt.p})
-			if wrong, err := p.ledgerLacks(ctx, requestOf("1.1"), entry); (wrong != "") != tt.wrong || err != nil {
+			if wrong, err := p.checkLedger(ctx, requestOf("1.1"), entry); (wrong != "") != tt.wrong || err != nil {
 				t.Errorf("the verdict is %q, %v", wrong, err)
 			}
 		})
@@ -169,7 +169,7 @@ func (down) Get(context.Context, client.ObjectKey, client.Object, ...client.GetO
 
 func TestACreateThatNobodyCouldHoldToTheLedgerIsLogged(t *testing.T) {
 	p, b := newInjector(t, down{})
-	if _, err := p.Create(t.Context(), requestOf(whoseFirst(t, faultNone))); err != nil || len(b.creates) != 1 {
+	if _, err := p.Create(t.Context(), requestOf(objectWithFirstFault(t, faultNone))); err != nil || len(b.creates) != 1 {
 		t.Fatalf("the attempt ended with %v, after %d calls of the backend", err, len(b.creates))
 	}
 	calls, _, err := readCalls(io.NewSectionReader(p.calls.file, 0, 1<<20))

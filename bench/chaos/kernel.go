@@ -14,7 +14,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// instance is the directory of an instance, as the provider keeps it.
+// instance is an instance as stored by the provider's backend.
 type instance struct {
 	provider    string
 	name        string
@@ -23,18 +23,18 @@ type instance struct {
 	object      string
 	uid         string
 	incarnation int64
-	// lifeFile is the base name of the lock file, which no two instances share.
+	// lifeFile is the base name of the lock file, which is unique to the instance.
 	lifeFile string
-	// place is the state directory with its identity, as ledgers name it.
+	// place is the state directory and its identity, as in status.instances.
 	place string
 }
 
-// entry is what the ledger has of it.
+// entry returns the instance's status.instances entry.
 func (i instance) entry() crawl.InstanceRecord {
 	return crawl.InstanceRecord{Provider: i.provider, Place: i.place, Name: i.name, Incarnation: i.incarnation}
 }
 
-// readInstance reads one directory; found is false when it is not there, or going.
+// readInstance reads an instance's directory. found is false if the directory is missing or is being deleted.
 func readInstance(prov, stateDir, name string) (i instance, found bool) {
 	i = instance{provider: prov, name: name, dir: filepath.Join(stateDir, name)}
 	data, err := os.ReadFile(filepath.Join(i.dir, "instance.json")) // #nosec G304 -- a path of this run
@@ -51,12 +51,12 @@ func readInstance(prov, stateDir, name string) (i instance, found bool) {
 	}
 	i.namespace, i.object, i.uid = record.Owner.Namespace, record.Owner.Name, record.Owner.UID
 	i.incarnation, i.lifeFile = record.Incarnation, record.LifeFile
-	identity, _ := os.ReadFile(filepath.Join(stateDir, ".identity")) // #nosec G304 -- without one, no ledger has the place
+	identity, _ := os.ReadFile(filepath.Join(stateDir, ".identity")) // #nosec G304 -- if the file is missing, the place matches no ledger entry
 	i.place = stateDir + "#" + strings.TrimSpace(string(identity))
 	return i, true
 }
 
-// readInstances reads all directories of a provider.
+// readInstances reads all instance directories of a provider.
 func readInstances(prov, stateDir string) ([]instance, error) {
 	entries, err := os.ReadDir(stateDir)
 	if errors.Is(err, os.ErrNotExist) {
@@ -77,8 +77,8 @@ func readInstances(prov, stateDir string) ([]instance, error) {
 	return all, nil
 }
 
-// still says whether the very instance is there now.
-func (i instance) still() bool {
+// exists reports whether this instance, not just one of the same name, is still on disk.
+func (i instance) exists() bool {
 	now, found := readInstance(i.provider, filepath.Dir(i.dir), i.name)
 	return found && now.lifeFile == i.lifeFile
 }
@@ -87,20 +87,19 @@ func (i instance) String() string {
 	return fmt.Sprintf("instance %s of provider %s, incarnation %d (%s)", i.name, i.provider, i.incarnation, i.lifeFile)
 }
 
-// proxyProcess is a process that lives, by the kernel's word, whatever became of the
-// directory that it was started for.
+// proxyProcess is a running proxy according to the kernel, whether or not its directory still exists.
 type proxyProcess struct {
 	pid       int
-	lifeFile  string // path, as on its command line
+	lifeFile  string // the path on its command line
 	listening bool
 }
 
-// name of the instance that it was started for.
+// name returns the name of the instance that the process was started for.
 func (p proxyProcess) name() string { return filepath.Base(filepath.Dir(p.lifeFile)) }
 
-// forgetBoot makes the lock file of a process, which it wrote when it began, tell of
-// another boot of the machine. It returns false when the file is gone.
-func (p proxyProcess) forgetBoot() bool {
+// fakeReboot replaces the boot ID in the process's lock file, as if the process had started before a reboot. It
+// returns false if the file no longer exists.
+func (p proxyProcess) fakeReboot() bool {
 	boot, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
 	if err != nil {
 		return false
@@ -113,14 +112,13 @@ func (p proxyProcess) forgetBoot() bool {
 	return os.WriteFile(p.lifeFile, former, 0o600) == nil // #nosec G703 -- a file of this run
 }
 
-// The bytes of its lock file that a process locks (package life).
+// Offsets of the lock file's bytes that a proxy process locks.
 const (
 	aliveByte     = "0"
 	listeningByte = "1"
 )
 
-// readProcesses asks the kernel which processes hold locks, and finds those that
-// are proxies of this run.
+// readProcesses finds the proxies of this run among the lock holders in /proc/locks.
 func readProcesses(owner int) ([]proxyProcess, error) {
 	data, err := os.ReadFile("/proc/locks")
 	if err != nil {
@@ -135,8 +133,8 @@ func readProcesses(owner int) ([]proxyProcess, error) {
 	return all, nil
 }
 
-// parseLocks finds, in the text of /proc/locks, the processes that hold the lock of
-// the living, and says whether they hold that of the listening too.
+// parseLocks maps the pid of each process that locks aliveByte to whether it also locks listeningByte. text is
+// the content of /proc/locks.
 func parseLocks(text []byte) map[int]bool {
 	alive, listening := map[int]bool{}, map[int]bool{}
 	lines := bufio.NewScanner(bytes.NewReader(text))
@@ -157,11 +155,11 @@ func parseLocks(text []byte) map[int]bool {
 	return found
 }
 
-// parseLock reads a line such as
+// parseLock parses a line such as
 //
 //	1: POSIX  ADVISORY  WRITE 14425 fe:00:10945169 0 1
 //
-// pid is 0 when it tells of another kind of lock, or of somebody who waits.
+// pid is 0 for other kinds of lock and for blocked waiters.
 func parseLock(line string) (pid int, first, last string) {
 	f := strings.Fields(line)
 	if len(f) != 8 || f[1] != "POSIX" || f[3] != "WRITE" {
@@ -174,7 +172,7 @@ func parseLock(line string) (pid int, first, last string) {
 	return pid, f[6], f[7]
 }
 
-// lifeFileOf is the lock file on the command line of a proxy of this run.
+// lifeFileOf returns the --lock-file argument of a process, if it is a proxy of this run.
 func lifeFileOf(pid, owner int) (string, bool) {
 	data, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cmdline")
 	if err != nil {

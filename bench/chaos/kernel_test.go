@@ -58,13 +58,13 @@ func TestReadInstances(t *testing.T) {
 	if diff := cmp.Diff([]instance{want}, got, cmp.AllowUnexported(instance{})); diff != "" {
 		t.Errorf("instances (-want +got):\n%s", diff)
 	}
-	if !want.still() {
+	if !want.exists() {
 		t.Error("an instance that nobody touched is not there any more")
 	}
 	other := want
 	other.lifeFile = "life-z"
 	place(t, dir, other)
-	if want.still() {
+	if want.exists() {
 		t.Error("another instance of the same name is taken for the first one")
 	}
 }
@@ -93,7 +93,7 @@ func TestReadProcesses(t *testing.T) {
 	}
 	want := []proxyProcess{{pid: cmd.Process.Pid, lifeFile: lifeFile, listening: true}}
 	eventually(t, "the proxy listens", func() bool { return cmp.Equal(want, read(owner), cmp.AllowUnexported(proxyProcess{})) })
-	if !want[0].forgetBoot() {
+	if !want[0].fakeReboot() {
 		t.Error("the boot in which it began cannot be forgotten")
 	}
 	if others := read(owner + 1); len(others) > 0 {

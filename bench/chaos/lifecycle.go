@@ -22,28 +22,27 @@ import (
 // injected quota error 5 minutes.
 const (
 	convergeLimit = 22 * time.Minute
-	goneLimit     = 7 * time.Minute
+	deleteLimit   = 7 * time.Minute
 	endedLimit    = 5 * time.Minute
 	nudgeEvery    = 10 * time.Second
 
-	// maxUnanswered is how many objects may wait for their first status when another
-	// one is created.
-	maxUnanswered = 12
+	// maxUnreconciled is how many objects may be waiting for their first status when another one is created.
+	maxUnreconciled = 12
 )
 
-// lifecycle runs the lives of one name, one after another.
+// lifecycle runs the objects of a script in sequence. They all have the same name.
 func (r *run) lifecycle(ctx context.Context, s script) error {
-	for i, l := range s.lives {
+	for i, l := range s.objects {
 		r.slots <- struct{}{}
-		a, err := r.enter(ctx, s, i)
+		a, err := r.admit(ctx, s, i)
 		if err == nil {
-			err = a.act(ctx, l)
+			err = a.runSteps(ctx, l)
 		}
 		<-r.slots
 		if err == nil {
 			err = a.end(ctx, l)
 		}
-		r.progress.count(livesEnded, 1)
+		r.progress.count(objectsFinished, 1)
 		if err != nil {
 			return err
 		}
@@ -51,24 +50,24 @@ func (r *run) lifecycle(ctx context.Context, s script) error {
 	return nil
 }
 
-// enter lets one life begin at a time, and only while the installation keeps up:
-// what is done to objects that nobody has looked at yet tries nothing.
-func (r *run) enter(ctx context.Context, s script, i int) (*actor, error) {
-	r.entrance.Lock()
-	defer r.entrance.Unlock()
-	if err := r.observer.awaitCalm(ctx, maxUnanswered); err != nil {
+// admit creates one object at a time, and only while Fairlead keeps up. Acting on objects that it has not
+// reconciled yet would test nothing.
+func (r *run) admit(ctx context.Context, s script, i int) (*actor, error) {
+	r.admission.Lock()
+	defer r.admission.Unlock()
+	if err := r.observer.awaitBacklog(ctx, maxUnreconciled); err != nil {
 		return nil, err
 	}
-	r.progress.count(livesBegun, 1)
+	r.progress.count(objectsCreated, 1)
 	if i == 0 {
-		r.progress.count(lifecyclesBegun, 1)
+		r.progress.count(lifecyclesStarted, 1)
 	}
-	return r.born(ctx, s, i)
+	return r.newActor(ctx, s, i)
 }
 
-// born creates the object of a life.
-func (r *run) born(ctx context.Context, s script, i int) (*actor, error) {
-	l := s.lives[i]
+// newActor creates the script's ith object and its Secrets.
+func (r *run) newActor(ctx context.Context, s script, i int) (*actor, error) {
+	l := s.objects[i]
 	who := fmt.Sprintf("%d.%d", s.lifecycle, i+1)
 	p := &crawl.Proxy{
 		ObjectMeta: metav1.ObjectMeta{Namespace: kubeNamespace, Name: fmt.Sprintf("c-%04d", s.lifecycle)},
@@ -89,19 +88,19 @@ func (r *run) born(ctx context.Context, s script, i int) (*actor, error) {
 		p.Spec.CloudInit = cloudInit(s.lifecycle, true, 0)
 	}
 	a := &actor{run: r, lifecycle: s.lifecycle, ref: wire.ProxyRef{Namespace: p.Namespace, Name: p.Name}}
-	if err := a.writeSecrets(ctx, uint64(i)); err != nil { // #nosec G115 -- counts lives
+	if err := a.writeSecrets(ctx, uint64(i)); err != nil { // #nosec G115 -- a small index
 		return nil, err
 	}
-	err := insist(ctx, "create Proxy "+p.Name, func(ctx context.Context) error { return r.create(ctx, p, who) })
+	err := retry(ctx, "create Proxy "+p.Name, func(ctx context.Context) error { return r.create(ctx, p, who) })
 	if err != nil {
 		return nil, err
 	}
 	a.ref.UID = string(p.UID)
-	// What is told of the object belongs to it from the start.
+	// Wait until the observer knows the object, so that no log line about it is dropped.
 	return a, r.observer.await(ctx, a.ref.UID, func(*subject) bool { return true })
 }
 
-// create makes the object, or finds that a call whose answer was lost made it.
+// create creates the object, or adopts one that an earlier call created before its response was lost.
 func (r *run) create(ctx context.Context, p *crawl.Proxy, who string) error {
 	made := p.DeepCopy()
 	err := r.live.Create(ctx, made)
@@ -118,10 +117,10 @@ func (r *run) create(ctx context.Context, p *crawl.Proxy, who string) error {
 	return err
 }
 
-func (a *actor) act(ctx context.Context, l life) error {
+func (a *actor) runSteps(ctx context.Context, l objectScript) error {
 	for _, st := range l.steps {
 		a.awaitMoment(ctx, st.once)
-		if err := linger(ctx, st.after); err != nil {
+		if err := sleep(ctx, st.after); err != nil {
 			return err
 		}
 		if err := a.do(ctx, st); err != nil {
@@ -131,27 +130,27 @@ func (a *actor) act(ctx context.Context, l life) error {
 	return nil
 }
 
-// awaitMoment waits until a step is due, but not for long.
+// awaitMoment waits for a step's precondition, for at most momentTimeout.
 func (a *actor) awaitMoment(ctx context.Context, m moment) {
 	limited, stop := context.WithTimeout(ctx, momentTimeout)
 	defer stop()
 	_ = a.observer.await(limited, a.ref.UID, func(s *subject) bool {
 		switch m {
 		case onceReady:
-			return s.gone || current(s.now)
-		case onceTrying:
-			return s.gone || trying(s.now)
+			return s.deleted || upToDate(s.latest)
+		case onceCreating:
+			return s.deleted || creating(s.latest)
 		}
 		return true
 	})
 }
 
-// end deletes the object in its way, and holds the run to what must follow.
-func (a *actor) end(ctx context.Context, l life) error {
+// end deletes the object as its script specifies, and verifies that the deletion and the workflow complete.
+func (a *actor) end(ctx context.Context, l objectScript) error {
 	var err error
 	switch l.ending {
-	case convergedFirst, stays:
-		err = errors.Join(a.undos.Wait(), a.converge(ctx, l.ending == stays))
+	case deletedWhenReady, deletedWhenIdle:
+		err = errors.Join(a.undos.Wait(), a.converge(ctx, l.ending == deletedWhenIdle))
 	case abandoned:
 		a.observer.abandon(a.ref.UID)
 		err = a.annotate(ctx, crawl.AnnotationSkipCleanup, "true")
@@ -168,7 +167,7 @@ func (a *actor) end(ctx context.Context, l life) error {
 			return err
 		}
 	}
-	if err := a.within(ctx, goneLimit, "the object is not gone", func(s *subject) bool { return s.gone }); err != nil {
+	if err := a.within(ctx, deleteLimit, "the object is not gone", func(s *subject) bool { return s.deleted }); err != nil {
 		return err
 	}
 	if err := errors.Join(a.undos.Wait(), a.awaitEnded(ctx)); err != nil {
@@ -177,26 +176,26 @@ func (a *actor) end(ctx context.Context, l life) error {
 	return a.readHistories(ctx)
 }
 
-// converge waits until the proxy is Ready and up to date and, if it stays, until all
-// other lifecycles have finished.
-func (a *actor) converge(ctx context.Context, stays bool) error {
+// converge waits until the proxy is Ready and up to date. If untilIdle is set, it also waits until all other
+// lifecycles have finished.
+func (a *actor) converge(ctx context.Context, untilIdle bool) error {
 	nudging, stop := context.WithCancel(ctx)
 	var nudges sync.WaitGroup
 	nudges.Go(func() { a.nudge(nudging) })
 	defer nudges.Wait()
 	defer stop()
-	err := a.within(ctx, convergeLimit, "the proxy is not Ready", func(s *subject) bool { return current(s.now) })
-	if err == nil && stays {
+	err := a.within(ctx, convergeLimit, "the proxy is not Ready", func(s *subject) bool { return upToDate(s.latest) })
+	if err == nil && untilIdle {
 		a.settled.Done()
-		err = wait(ctx, a.quiet)
+		err = wait(ctx, a.idle)
 	}
 	return err
 }
 
 func (a *actor) nudge(ctx context.Context) {
-	for i := 0; linger(ctx, nudgeEvery) == nil; i++ {
-		if s, _ := a.observer.find(a.ref.UID); needsOperator(s.now) {
-			_ = a.annotate(ctx, crawl.AnnotationReplace, "nudge-"+strconv.Itoa(i)) // it fails only when ctx ends
+	for i := 0; sleep(ctx, nudgeEvery) == nil; i++ {
+		if s, _ := a.observer.find(a.ref.UID); needsOperator(s.latest) {
+			_ = a.annotate(ctx, crawl.AnnotationReplace, "nudge-"+strconv.Itoa(i)) // fails only when ctx is done
 		}
 	}
 }
@@ -208,7 +207,7 @@ func needsOperator(p *crawl.Proxy) bool {
 	return c.Reason == wire.ReasonBudget || c.Reason == wire.ReasonPermanent && strings.Contains(c.Message, injectedPermanent)
 }
 
-// within fails the run when the object is not as wanted in time.
+// within fails the run if the object does not satisfy wanted within limit.
 func (a *actor) within(ctx context.Context, limit time.Duration, what string, wanted func(*subject) bool) error {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
@@ -222,17 +221,17 @@ func (a *actor) within(ctx context.Context, limit time.Duration, what string, wa
 func (a *actor) delete(ctx context.Context) error {
 	a.observer.note(a.ref.UID, "script  delete")
 	uid := types.UID(a.ref.UID)
-	return insist(ctx, "delete Proxy "+a.ref.String(), func(ctx context.Context) error {
+	return retry(ctx, "delete Proxy "+a.ref.String(), func(ctx context.Context) error {
 		p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: a.ref.Namespace, Name: a.ref.Name}}
 		return client.IgnoreNotFound(a.live.Delete(ctx, p, client.Preconditions{UID: &uid}))
 	})
 }
 
-// awaitEnded waits until no workflow of the object runs.
+// awaitEnded waits until the object has no running workflow.
 func (a *actor) awaitEnded(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, endedLimit)
 	defer cancel()
-	err := insist(limited, "wait for the end of the workflow", func(ctx context.Context) error {
+	err := retry(limited, "wait for the end of the workflow", func(ctx context.Context) error {
 		running, err := a.signaller.Running(ctx, a.ref)
 		if running {
 			err = errors.New("it runs")

@@ -19,7 +19,7 @@ import (
 )
 
 func main() {
-	if code, played := playRole(os.Args); played {
+	if code, isRole := runRole(os.Args); isRole {
 		os.Exit(code)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
@@ -27,8 +27,8 @@ func main() {
 	os.Exit(command(ctx, os.Args[1:], os.Stdout))
 }
 
-// errBroken ends a run whose last line tells of broken promises.
-var errBroken = errors.New("an invariant was violated")
+// errViolation is the error of a run whose violations have already been printed.
+var errViolation = errors.New("an invariant was violated")
 
 // command returns the exit code. The last line that it prints is the result.
 func command(ctx context.Context, args []string, out io.Writer) int {
@@ -42,16 +42,16 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 		_, _ = fmt.Fprint(f.Output(), "chaos runs Proxy lifecycles with injected faults. See docs/chaos.md.\n\n  make chaos N=1000 SEED=7\n\n")
 		f.PrintDefaults()
 	}
-	_ = f.Parse(args) // it exits with what is wrong
+	_ = f.Parse(args) // exits on error
 	if o.lifecycles < 1 || f.NArg() > 0 {
 		_, _ = fmt.Fprintf(out, "chaos: -lifecycles %d %v: expected at least 1 lifecycle and no arguments\n", o.lifecycles, f.Args())
 		return 2
 	}
 	if o.seed == 0 {
-		o.seed = rand.Uint64() >> 32 // #nosec G404 -- it is printed
+		o.seed = rand.Uint64() >> 32 // #nosec G404 -- a seed, which is printed
 	}
-	ctrllog.SetLogger(logr.Discard()) // or controller-runtime complains that nobody did
-	got, err := inDirectory(ctx, o)
+	ctrllog.SetLogger(logr.Discard()) // controller-runtime warns if no logger is set
+	got, err := runInTempDir(ctx, o)
 	if err != nil {
 		_, _ = fmt.Fprintf(out, "chaos: seed %d: %s\n", o.seed, err)
 	}
@@ -66,15 +66,15 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 	return 0
 }
 
-// inDirectory keeps the files of a run that failed: they are looked into.
-func inDirectory(ctx context.Context, o options) (got result, err error) {
+// runInTempDir runs in a temporary directory, which it retains for debugging if the run fails.
+func runInTempDir(ctx context.Context, o options) (got result, err error) {
 	if o.dir, err = os.MkdirTemp("", "fairlead-chaos-"); err != nil {
 		return got, fmt.Errorf("make a directory for the run: %w", err)
 	}
 	_, _ = fmt.Fprintf(o.out, "chaos: %d lifecycles; to repeat: go run ./bench/chaos -lifecycles %d -seed %d -gcp=%t\n", o.lifecycles, o.lifecycles, o.seed, o.gcp)
 	got, err = runAll(ctx, o)
 	if err == nil && got != (result{lifecycles: o.lifecycles}) {
-		err = errBroken
+		err = errViolation
 	}
 	if err != nil {
 		return got, fmt.Errorf("%w (logs: %s)", err, o.dir)

@@ -6,7 +6,7 @@ import (
 )
 
 func TestMain(m *testing.M) {
-	if code, played := playRole(os.Args); played {
+	if code, isRole := runRole(os.Args); isRole {
 		os.Exit(code)
 	}
 	os.Exit(m.Run())

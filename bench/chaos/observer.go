@@ -19,62 +19,62 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// observer sees objects, directories and processes, and believes nobody else.
+// observer checks the invariants by watching objects, state directories and processes directly. It uses
+// "ledger" for a Proxy's status.instances.
 type observer struct {
 	namespace string
 	stateDirs map[string]string        // by provider
 	clouds    map[string]*gce.Emulator // by provider; empty without -gcp
-	owner     int                      // pid that all proxies of this run name
+	owner     int                      // pid on the command line of this run's proxies
 	live      client.WithWatch
 	fail      func(*violation)
 	began     time.Time
 
-	mu         sync.Mutex
-	subjects   map[string]*subject // by UID
-	byInstance map[string]*subject // by the name of its instances
-	instances  map[string]instance // those there at the last look, by lock file
-	homeless   map[int]time.Time   // processes without a directory, since when
-	faults     map[fault]int
-	// unchecked are Creates that are still to be held to the ledger.
+	mu            sync.Mutex
+	subjects      map[string]*subject // by UID
+	byInstance    map[string]*subject // by instance name
+	instances     map[string]instance // from the last scan, by lock file
+	orphanedSince map[int]time.Time   // when each process was first seen without its directory
+	faults        map[fault]int
+	// unchecked holds the Creates that still have to be checked against the ledger.
 	unchecked []call
-	// landing is when the last lost attempt has landed.
+	// landing is when the last delayed Create is due.
 	landing time.Time
-	changed chan struct{} // closed, and another one made, at every change
+	changed chan struct{} // closed and replaced on every change
 }
 
 // subject is one object under observation.
 type subject struct {
 	ref wire.ProxyRef
 	who string
-	// now is the object as last seen.
-	now  *crawl.Proxy
-	gone bool
-	// abandoned objects were told to leave their instances behind.
+	// latest is the last observed version of the object.
+	latest  *crawl.Proxy
+	deleted bool
+	// abandoned is set once skip-cleanup allows the object to leave instances behind.
 	abandoned bool
-	// disturbed is what was done to its workflow.
-	disturbed map[act]bool
-	// entries are all that its ledger ever had.
+	// disturbed holds the actions performed on the object's workflow.
+	disturbed map[action]bool
+	// entries holds every entry that has ever been in the object's ledger.
 	entries map[crawl.InstanceRecord]bool
-	// seen has the lock files of instances that were in the ledger in time.
-	seen map[string]bool
-	log  []string
+	// verified holds the lock files of the instances that were found in the ledger.
+	verified map[string]bool
+	log      []string
 }
 
 func newObserver(namespace string, stateDirs map[string]string, owner int, live client.WithWatch, fail func(*violation)) *observer {
 	return &observer{
 		namespace: namespace, stateDirs: stateDirs, owner: owner, live: live, fail: fail, began: time.Now(),
 		subjects: map[string]*subject{}, byInstance: map[string]*subject{}, instances: map[string]instance{},
-		clouds:   map[string]*gce.Emulator{},
-		homeless: map[int]time.Time{}, faults: map[fault]int{}, changed: make(chan struct{}),
+		clouds:        map[string]*gce.Emulator{},
+		orphanedSince: map[int]time.Time{}, faults: map[fault]int{}, changed: make(chan struct{}),
 	}
 }
 
-// watch follows the objects until ctx ends. When the API server dies it lists them
-// again.
+// watch follows the objects until ctx is done. It relists them after an API server outage.
 func (o *observer) watch(ctx context.Context) {
 	for ctx.Err() == nil {
 		if err := o.follow(ctx); err != nil {
-			_ = linger(ctx, 200*time.Millisecond)
+			_ = sleep(ctx, 200*time.Millisecond)
 		}
 	}
 }
@@ -96,9 +96,9 @@ func (o *observer) follow(ctx context.Context) error {
 		case !ok:
 			return fmt.Errorf("the watch ended: %v", e.Object)
 		case e.Type == watch.Deleted:
-			o.sawGone(p)
+			o.observeDeletion(p)
 		default:
-			o.saw(p)
+			o.observe(p)
 		}
 	}
 	return nil
@@ -108,30 +108,30 @@ func (o *observer) relist(items []crawl.Proxy) {
 	there := map[string]bool{}
 	for i := range items {
 		there[string(items[i].UID)] = true
-		o.saw(&items[i])
+		o.observe(&items[i])
 	}
 	for _, s := range o.all() {
 		if !there[s.ref.UID] {
-			o.sawGone(s.now)
+			o.observeDeletion(s.latest)
 		}
 	}
 }
 
-// all are the subjects that are there, as last seen.
+// all returns copies of the subjects that still exist, oldest first.
 func (o *observer) all() []subject {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	var all []subject
 	for _, s := range o.subjects {
-		if !s.gone {
+		if !s.deleted {
 			all = append(all, *s)
 		}
 	}
-	slices.SortFunc(all, func(a, b subject) int { return a.now.CreationTimestamp.Compare(b.now.CreationTimestamp.Time) })
+	slices.SortFunc(all, func(a, b subject) int { return a.latest.CreationTimestamp.Compare(b.latest.CreationTimestamp.Time) })
 	return all
 }
 
-// sizes are those of the last looks.
+// sizes returns the latest numbers of objects and instances.
 func (o *observer) sizes() (objects, instances int) {
 	objects = len(o.all())
 	o.mu.Lock()
@@ -144,7 +144,7 @@ func (o *observer) find(uid string) (s subject, found bool) {
 	return s, found
 }
 
-// with calls f, with the lock, for the object with this UID when it was seen.
+// with calls f under the lock, if the object with this UID has been observed.
 func (o *observer) with(uid string, f func(s *subject)) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -153,27 +153,27 @@ func (o *observer) with(uid string, f func(s *subject)) {
 	}
 }
 
-// subject of p, which is new when p was never seen. It is called with the lock.
+// subject returns the subject for p, creating it if necessary. The caller holds o.mu.
 func (o *observer) subject(p *crawl.Proxy) *subject {
 	s, ok := o.subjects[string(p.UID)]
 	if !ok {
 		s = &subject{
-			ref:     ref.Of(p),
-			who:     p.Spec.Attributes[attributeWho],
-			now:     p,
-			entries: map[crawl.InstanceRecord]bool{},
-			seen:    map[string]bool{},
+			ref:      ref.Of(p),
+			who:      p.Spec.Attributes[attributeWho],
+			latest:   p,
+			entries:  map[crawl.InstanceRecord]bool{},
+			verified: map[string]bool{},
 		}
 		o.subjects[s.ref.UID], o.byInstance[provider.InstanceName(s.ref.UID)] = s, s
 	}
 	return s
 }
 
-// keepLines is how many lines of its log a subject keeps.
+// keepLines is how many log lines are retained per subject.
 const keepLines = 120
 
-// tell adds a line to the log of a subject. It is called with the lock.
-func (o *observer) tell(s *subject, format string, args ...any) {
+// logf adds a line to a subject's log. The caller holds o.mu.
+func (o *observer) logf(s *subject, format string, args ...any) {
 	line := fmt.Sprintf("%8.3f ", time.Since(o.began).Seconds()) + fmt.Sprintf(format, args...)
 	if s.log = append(s.log, line); len(s.log) > keepLines {
 		s.log = s.log[1:]
@@ -182,28 +182,28 @@ func (o *observer) tell(s *subject, format string, args ...any) {
 
 // note adds a line to the log of the object with this UID.
 func (o *observer) note(uid, format string, args ...any) {
-	o.with(uid, func(s *subject) { o.tell(s, format, args...) })
+	o.with(uid, func(s *subject) { o.logf(s, format, args...) })
 }
 
-// abandon notes that the instances of an object may be left behind from now on.
+// abandon records that the object's instances may be left behind from now on.
 func (o *observer) abandon(uid string) { o.with(uid, func(s *subject) { s.abandoned = true }) }
 
-// disturb notes what is done to the workflow of an object.
-func (o *observer) disturb(uid string, a act) {
+// disturb records an action on the object's workflow.
+func (o *observer) disturb(uid string, a action) {
 	o.with(uid, func(s *subject) {
-		former := s.disturbed // it is in the hands of others
-		s.disturbed = map[act]bool{a: true}
+		former := s.disturbed // copy on write: copies of the subject share the map
+		s.disturbed = map[action]bool{a: true}
 		maps.Copy(s.disturbed, former)
 	})
 }
 
-// wake lets everyone who waits look again. It is called with the lock.
+// wake makes all waiters re-evaluate their conditions. The caller holds o.mu.
 func (o *observer) wake() {
 	close(o.changed)
 	o.changed = make(chan struct{})
 }
 
-// await waits until the object with this UID is as wanted, by what was seen of it.
+// await waits until the object with this UID has been observed and satisfies wanted.
 func (o *observer) await(ctx context.Context, uid string, wanted func(s *subject) bool) error {
 	return o.awaitAll(ctx, func() bool {
 		s, ok := o.subjects[uid]
@@ -211,20 +211,20 @@ func (o *observer) await(ctx context.Context, uid string, wanted func(s *subject
 	})
 }
 
-// awaitCalm waits until at most so many objects have no status yet.
-func (o *observer) awaitCalm(ctx context.Context, most int) error {
+// awaitBacklog waits until no more than limit unpaused objects have no status.
+func (o *observer) awaitBacklog(ctx context.Context, limit int) error {
 	return o.awaitAll(ctx, func() bool {
 		n := 0
 		for _, s := range o.subjects {
-			if !s.gone && s.now.Status.Sequence == 0 && !s.now.Paused() {
+			if !s.deleted && s.latest.Status.Sequence == 0 && !s.latest.Paused() {
 				n++
 			}
 		}
-		return n <= most
+		return n <= limit
 	})
 }
 
-// awaitAll waits until what was seen is as wanted, which is called with the lock.
+// awaitAll waits until wanted, which is called under the lock, returns true.
 func (o *observer) awaitAll(ctx context.Context, wanted func() bool) error {
 	for {
 		o.mu.Lock()

@@ -15,23 +15,22 @@ import (
 	"example.com/fairlead/bench/internal/dice"
 )
 
-// program keeps one child of ours running: it is started again whenever it ends,
-// as by whatever runs it in an installation.
+// program supervises one child process, and restarts it whenever it exits as Kubernetes would.
 type program struct {
 	role     string
-	settings string // file
-	log      string // file
-	// pauses before it is started again.
+	settings string // file path
+	log      string // file path
+	// pauses draws the delay before each restart.
 	pauses *dice.Dice
 
 	mu      sync.Mutex
-	process *os.Process // nil while it does not run
+	process *os.Process // nil when not running
 	starts  int
-	crashes int // by a fault
+	crashes int // exits caused by faultCrash
 	done    chan struct{}
 }
 
-// startProgram runs a role until ctx ends.
+// startProgram runs a role in a child process until ctx is done.
 func startProgram(ctx context.Context, dir, name, role string, s roleSettings) (*program, error) {
 	p := &program{
 		role:     role,
@@ -47,18 +46,18 @@ func startProgram(ctx context.Context, dir, name, role string, s roleSettings) (
 	if err := os.WriteFile(p.settings, data, 0o600); err != nil {
 		return nil, fmt.Errorf("write the settings of %s: %w", name, err)
 	}
-	go p.keep(ctx)
+	go p.supervise(ctx)
 	return p, nil
 }
 
-func (p *program) keep(ctx context.Context) {
+func (p *program) supervise(ctx context.Context) {
 	defer close(p.done)
-	// A child gets its death signal when the thread that forked it ends.
+	// Pdeathsig is sent when the forking thread exits, so stay on one thread.
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
 	for ctx.Err() == nil {
 		p.run(ctx)
-		if linger(ctx, p.pauses.Between(50*time.Millisecond, 2*time.Second)) != nil {
+		if sleep(ctx, p.pauses.Between(50*time.Millisecond, 2*time.Second)) != nil {
 			return
 		}
 	}
@@ -75,7 +74,7 @@ func (p *program) run(ctx context.Context) {
 		return
 	}
 	defer func() { _ = log.Close() }()                        // the child has its own descriptor
-	cmd := exec.CommandContext(ctx, self, p.role, p.settings) // #nosec G204 -- this very program
+	cmd := exec.CommandContext(ctx, self, p.role, p.settings) // #nosec G204 -- this executable
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	if err := cmd.Start(); err != nil {
@@ -86,7 +85,7 @@ func (p *program) run(ctx context.Context) {
 	p.process = cmd.Process
 	p.starts++
 	p.mu.Unlock()
-	_ = cmd.Wait() // however it ends, it is started again
+	_ = cmd.Wait() // the child is restarted whatever its exit status
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.process = nil
@@ -95,16 +94,16 @@ func (p *program) run(ctx context.Context) {
 	}
 }
 
-// kill ends the child without any warning.
+// kill sends SIGKILL to the child.
 func (p *program) kill() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.process != nil {
-		_ = p.process.Kill() // it may have ended by itself
+		_ = p.process.Kill() // it may have exited already
 	}
 }
 
-// counts are how often it was started, and how often a fault ended it.
+// counts returns the numbers of starts and of injected crashes.
 func (p *program) counts() (starts, crashes int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

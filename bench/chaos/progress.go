@@ -13,27 +13,27 @@ import (
 
 const progressEvery = 5 * time.Second
 
-// What is counted.
+// Names of the progress counters.
 const (
-	lifecyclesBegun = "lifecycles begun"
-	livesBegun      = "lives begun"
-	livesEnded      = "lives ended"
-	runsRead        = "runs read"
-	eventsRead      = "events read"
+	lifecyclesStarted = "lifecycles begun"
+	objectsCreated    = "lives begun"
+	objectsFinished   = "lives ended"
+	runsRead          = "runs read"
+	eventsRead        = "events read"
 )
 
-// progress counts what the run has come through.
+// progress counts and prints the progress of a run.
 type progress struct {
 	out   io.Writer
 	start time.Time
 
 	mu sync.Mutex
-	// counts are of what was done, by what it was; thrown of what befell the whole.
-	counts, thrown map[string]int
+	// counts holds the progress counters. events counts outages, emulator faults and sweeps.
+	counts, events map[string]int
 }
 
 func newProgress(out io.Writer) *progress {
-	return &progress{out: out, start: time.Now(), counts: map[string]int{}, thrown: map[string]int{}}
+	return &progress{out: out, start: time.Now(), counts: map[string]int{}, events: map[string]int{}}
 }
 
 func (p *progress) count(what string, n int) {
@@ -48,20 +48,20 @@ func (p *progress) counted(what string) int {
 	return p.counts[what]
 }
 
-// throw notes a blow, or a sweep that has ended.
-func (p *progress) throw(what string) {
+// event counts an outage, an emulator fault or a finished sweep.
+func (p *progress) event(what string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.thrown[what]++
+	p.events[what]++
 }
 
 func (p *progress) printf(format string, args ...any) {
 	_, _ = fmt.Fprintf(p.out, "%5.0fs  %s\n", time.Since(p.start).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// print prints a line now and then, until ctx ends.
+// print prints a progress line periodically until ctx is done.
 func (p *progress) print(ctx context.Context, r *run) {
-	for linger(ctx, progressEvery) == nil {
+	for sleep(ctx, progressEvery) == nil {
 		p.printf("%s", p.line(r))
 	}
 }
@@ -74,13 +74,13 @@ func (p *progress) line(r *run) string {
 	return fmt.Sprintf("%s; %d objects, %d instances; worker %d starts, %d crashes", table(p.counts), objects, instances, starts, crashes)
 }
 
-// summary says what was thrown at the lives.
+// summary lists the injected faults and the other events.
 func (p *progress) summary(o *observer) string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return "faults: " + table(o.faults) + "\nbeside: " + table(p.thrown)
+	return "faults: " + table(o.faults) + "\nbeside: " + table(p.events)
 }
 
 func table[K ~string](counts map[K]int) string {

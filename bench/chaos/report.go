@@ -18,17 +18,17 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// lastEvents is how many events of a history a report has.
+// lastEvents is the number of history events in a report.
 const lastEvents = 40
 
-// report prints what is known about each broken promise.
+// report prints the totals and the details of the first violations.
 func (r *run) report(ctx context.Context, scripts []script) {
 	r.progress.printf("%s", r.progress.line(r))
 	_, _ = fmt.Fprintln(r.out, r.progress.summary(r.observer))
 	r.mu.Lock()
 	violations := r.violations
 	r.mu.Unlock()
-	const most = 3 // one broken promise often breaks others
+	const most = 3 // one violation often causes others
 	for _, v := range violations[:min(len(violations), most)] {
 		_, _ = fmt.Fprintf(r.out, "\nBROKEN PROMISE, seed %d: %s\n", r.seed, v)
 		if s, ok := r.observer.find(v.uid); ok {
@@ -45,7 +45,7 @@ func (r *run) reportSubject(ctx context.Context, s subject, scripts []script) {
 	if n, err := strconv.Atoi(lifecycle); err == nil && n > 0 && n <= len(scripts) {
 		_, _ = fmt.Fprintf(r.out, "--- script\n%s", scripts[n-1])
 	}
-	if status, err := yaml.Marshal(s.now.Status); err == nil {
+	if status, err := yaml.Marshal(s.latest.Status); err == nil {
 		_, _ = fmt.Fprintf(r.out, "--- status, as last seen\n%s", status)
 	}
 	_, _ = fmt.Fprintf(r.out, "--- what was seen, in seconds of the run\n%s\n--- last events of its workflow\n", strings.Join(s.log, "\n"))
@@ -54,7 +54,7 @@ func (r *run) reportSubject(ctx context.Context, s subject, scripts []script) {
 	}
 }
 
-// lastEvents are those of the newest run.
+// lastEvents returns the final events of the workflow's newest run.
 func (r *run) lastEvents(ctx context.Context, ref wire.ProxyRef) (lines []string) {
 	events := r.temporal.GetWorkflowHistory(ctx, wire.ProxyID(ref), "", false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 	for events.HasNext() {
@@ -62,33 +62,32 @@ func (r *run) lastEvents(ctx context.Context, ref wire.ProxyRef) (lines []string
 		if err != nil {
 			return append(lines, err.Error())
 		}
-		if !strings.HasPrefix(e.GetEventType().String(), "WorkflowTask") { // which say nothing
+		if !strings.HasPrefix(e.GetEventType().String(), "WorkflowTask") { // these add no information
 			lines = append(lines, eventLine(e))
 		}
 	}
 	return lines[max(0, len(lines)-lastEvents):]
 }
 
-// eventLine is an event in a line, with its payloads as they are.
+// eventLine formats an event and its raw payloads as one truncated line.
 func eventLine(e *historypb.HistoryEvent) string {
 	const most = 800
 	line := e.String()
 	return line[:min(len(line), most)]
 }
 
-// endProxies kills what the run leaves: abandoned instances, and all of them after
-// a broken promise.
-func (r *run) endProxies() {
+// killProxies kills the remaining proxy processes: the abandoned ones, or all of them after a violation.
+func (r *run) killProxies() {
 	all, err := readProcesses(r.role.Owner)
 	if err != nil {
 		r.progress.printf("the proxies are not ended: %v", err)
 	}
 	for _, p := range all {
-		_ = syscall.Kill(p.pid, syscall.SIGKILL) // it may have ended by itself
+		_ = syscall.Kill(p.pid, syscall.SIGKILL) // it may have exited already
 	}
 }
 
-// searchLogs looks for secrets in what the programs wrote.
+// searchLogs looks for secrets in the components' logs.
 func (r *run) searchLogs() error {
 	logs, err := filepath.Glob(filepath.Join(r.dir, "*.log"))
 	if err != nil {

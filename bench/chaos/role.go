@@ -33,14 +33,14 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// The roles that the program plays as its own child.
+// Roles in which this program runs as its own child process.
 const (
 	roleWorker  = "chaos-worker"
 	roleStarter = "chaos-starter"
 	roleProxy   = "chaos-proxy"
 )
 
-// roleSettings are what a worker and a starter work with.
+// roleSettings configures a worker or a starter.
 type roleSettings struct {
 	Seed       uint64
 	GCP        bool
@@ -48,17 +48,17 @@ type roleSettings struct {
 	// Temporal is the address of the server.
 	Temporal  string
 	Namespace string
-	// Providers is the providers file.
+	// Providers is the path of the providers file.
 	Providers string
 	CallLog   string
-	// ProbeURL is what is fetched through the proxies.
+	// ProbeURL is the health check target.
 	ProbeURL string
-	// Owner is the pid of the program that is not to be outlived.
+	// Owner is the pid of the chaos process. The proxies exit when it does.
 	Owner int
 }
 
-// playRole plays the role that the arguments name; it plays none when played is false.
-func playRole(args []string) (code int, played bool) {
+// runRole runs the role that args names. isRole is false if args names none.
+func runRole(args []string) (code int, isRole bool) {
 	if len(args) < 3 {
 		return 0, false
 	}
@@ -67,9 +67,9 @@ func playRole(args []string) (code int, played bool) {
 	var err error
 	switch args[1] {
 	case roleWorker:
-		err = playPart(ctx, args[2], addWorker)
+		err = runComponent(ctx, args[2], addWorker)
 	case roleStarter:
-		err = playPart(ctx, args[2], addStarter)
+		err = runComponent(ctx, args[2], addStarter)
 	case roleProxy:
 		err = runProxy(ctx, args[2], args[3:])
 	default:
@@ -82,8 +82,7 @@ func playRole(args []string) (code int, played bool) {
 	return 0, true
 }
 
-// runProxy is `fairlead proxy`, but that it does not outlive the program that the
-// whole run belongs to.
+// runProxy is `fairlead proxy`, except that it exits with the owner process.
 func runProxy(ctx context.Context, owner string, args []string) error {
 	if err := forwardtest.FollowOwner(owner); err != nil {
 		return err
@@ -91,10 +90,10 @@ func runProxy(ctx context.Context, owner string, args []string) error {
 	return forwardtest.Run(ctx, args)
 }
 
-// part is what a worker and a starter are made of.
-type part struct {
+// component holds the dependencies of a worker or a starter.
+type component struct {
 	roleSettings
-	// live reads past the cache that mgr has.
+	// live bypasses the cache of mgr.
 	live      client.Client
 	mgr       manager.Manager
 	temporal  temporalclient.Client
@@ -103,11 +102,11 @@ type part struct {
 	log       *slog.Logger
 }
 
-func playPart(ctx context.Context, file string, add func(context.Context, *part) error) error {
-	p := &part{log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
+func runComponent(ctx context.Context, file string, add func(context.Context, *component) error) error {
+	p := &component{log: slog.New(slog.NewTextHandler(os.Stderr, nil))}
 	slog.SetDefault(p.log)
 	ctrl.SetLogger(logr.FromSlogHandler(p.log.Handler()))
-	data, err := os.ReadFile(file) // #nosec G304 G703 -- named by the program itself
+	data, err := os.ReadFile(file) // #nosec G304 G703 -- written by the parent process
 	if err != nil {
 		return fmt.Errorf("read the settings of the role: %w", err)
 	}
@@ -134,7 +133,7 @@ func playPart(ctx context.Context, file string, add func(context.Context, *part)
 	}
 	defer p.temporal.Close()
 	p.signaller = &starter.Signaller{Temporal: p.temporal}
-	err = insist(ctx, "read the cluster's identity", func(ctx context.Context) error {
+	err = retry(ctx, "read the cluster's identity", func(ctx context.Context) error {
 		var err error
 		p.cluster, err = desired.Cluster("").ID(ctx, p.live)
 		return err
@@ -148,9 +147,9 @@ func playPart(ctx context.Context, file string, add func(context.Context, *part)
 	return p.mgr.Start(ctx)
 }
 
-// addWorker is `fairlead worker` on providers whose calls go wrong. Its sweeps delete
-// no orphan, and do not look for any.
-func addWorker(_ context.Context, p *part) error {
+// addWorker sets up `fairlead worker` with fault-injecting providers. Orphan detection is off, so that it
+// cannot hide a leak.
+func addWorker(_ context.Context, p *component) error {
 	providers, err := p.faultyProviders()
 	if err != nil {
 		return err
@@ -173,7 +172,7 @@ func addWorker(_ context.Context, p *part) error {
 	)
 }
 
-func (p *part) faultyProviders() (*provider.Registry, error) {
+func (p *component) faultyProviders() (*provider.Registry, error) {
 	calls, err := openCallLog(p.CallLog)
 	if err != nil {
 		return nil, err
@@ -197,8 +196,8 @@ func (p *part) faultyProviders() (*provider.Registry, error) {
 	return provider.Load(p.Providers, map[string]provider.Builder{kind: build}, p.log)
 }
 
-// addStarter is `fairlead starter` without its election, as two of them may run, and
-// without Schedules: the run starts sweeps by itself.
-func addStarter(ctx context.Context, p *part) error {
+// addStarter sets up `fairlead starter` without leader election, so that two can run at once, and without
+// Schedules, because the harness starts the sweeps.
+func addStarter(ctx context.Context, p *component) error {
 	return starter.AddProxies(ctx, p.mgr, p.signaller)
 }

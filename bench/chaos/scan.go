@@ -13,19 +13,19 @@ import (
 
 const (
 	scanEvery = 200 * time.Millisecond
-	// homelessFor is how long a process may live without its directory: one that was
-	// started for an instance that went meanwhile locks its file, looks, and ends.
-	homelessFor = 3 * time.Second
+	// orphanGrace is how long a process may run without its directory. A process whose instance is deleted
+	// during start-up locks its file, notices the deletion and exits.
+	orphanGrace = 3 * time.Second
 )
 
-// scan looks at the directories and processes until ctx ends.
+// scan checks the directories and processes periodically until ctx is done.
 func (o *observer) scan(ctx context.Context) error {
 	for {
 		if err := errors.Join(o.scanInstances(ctx), o.scanProcesses()); err != nil {
 			return err
 		}
-		o.catchUp(ctx)
-		if linger(ctx, scanEvery) != nil {
+		o.verifyUnchecked(ctx)
+		if sleep(ctx, scanEvery) != nil {
 			return nil
 		}
 	}
@@ -49,8 +49,8 @@ func (o *observer) scanInstances(ctx context.Context) error {
 	return nil
 }
 
-// compare tells what came and went since the last look, and returns the instances
-// that nobody has seen in the ledger yet.
+// compare logs the instances that appeared or disappeared since the last scan, and returns those that have not
+// been found in a ledger yet.
 func (o *observer) compare(now map[string]instance) (unverified []instance) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -61,28 +61,27 @@ func (o *observer) compare(now map[string]instance) (unverified []instance) {
 			continue
 		}
 		if _, was := o.instances[f]; !was {
-			o.tell(s, "disk    there is %s", i)
+			o.logf(s, "disk    there is %s", i)
 		}
-		if !s.seen[f] && !s.abandoned {
+		if !s.verified[f] && !s.abandoned {
 			unverified = append(unverified, i)
 		}
 	}
 	for f, i := range o.instances {
 		if s := o.subjects[i.uid]; s != nil && now[f].lifeFile == "" {
-			o.tell(s, "disk    no more %s", i)
+			o.logf(s, "disk    no more %s", i)
 		}
 	}
 	o.instances = now
 	return unverified
 }
 
-// verify holds an instance that was seen for the first time to the ledger. The
-// object is read after the directory was seen and before it is looked at again: an
-// instance that was there both times was there at the time of the read.
+// verify checks that an instance is in its object's ledger. It reads the object between two reads of the
+// instance, so an instance found by both existed when the object was read.
 func (o *observer) verify(ctx context.Context, i instance) {
 	_, problem, err := inLedger(ctx, o.live, wire.ProxyRef{Namespace: i.namespace, Name: i.object, UID: i.uid}, i.entry())
 	if err != nil {
-		return // the API server does not answer; the next scan tries again
+		return // the API server is unavailable; the next scan retries
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -92,14 +91,13 @@ func (o *observer) verify(ctx context.Context, i instance) {
 	case problem != "" && o.stillExists(i):
 		o.fail(&violation{leaked, i.uid, "there is " + i.String() + ", and " + problem})
 	case problem == "" && s != nil:
-		s.seen[i.lifeFile] = true
+		s.verified[i.lifeFile] = true
 	}
 }
 
-// catchUp holds Creates to the ledger that were made while the API server did not
-// answer, and nothing could get into a ledger: what was not seen in it before has to
-// be there when the server is back.
-func (o *observer) catchUp(ctx context.Context) {
+// verifyUnchecked checks the Creates that happened while the API server was down. No ledger can change during
+// an outage, so the entry must have been observed before it or be present after it.
+func (o *observer) verifyUnchecked(ctx context.Context) {
 	o.mu.Lock()
 	todo := o.unchecked
 	o.unchecked = nil
@@ -128,8 +126,8 @@ func (o *observer) checked(ctx context.Context, c call) bool {
 	return err == nil
 }
 
-// scanProcesses fails when two processes of one object live or serve, or one lives
-// that nobody could find any more.
+// scanProcesses reports a violation if an object has two processes, or if a process has lost its directory and
+// so can no longer be found.
 func (o *observer) scanProcesses() error {
 	all, err := readProcesses(o.owner)
 	if err != nil {
@@ -146,12 +144,12 @@ func (o *observer) scanProcesses() error {
 			}
 		}
 	}
-	o.findHomeless(all)
+	o.findOrphans(all)
 	return nil
 }
 
-// confirm looks again: /proc/locks is not read at one moment, but what is there in
-// both reads was there between them.
+// confirm rereads the processes before it reports a duplicate. A read of /proc/locks is not atomic, but
+// processes that appear in both reads ran at the same time.
 func (o *observer) confirm(name string, before []proxyProcess) error {
 	again, err := readProcesses(o.owner)
 	if err != nil {
@@ -177,7 +175,7 @@ func (o *observer) confirm(name string, before []proxyProcess) error {
 	return nil
 }
 
-func (o *observer) findHomeless(all []proxyProcess) {
+func (o *observer) findOrphans(all []proxyProcess) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	now := map[int]time.Time{}
@@ -186,14 +184,14 @@ func (o *observer) findHomeless(all []proxyProcess) {
 		if _, err := os.Stat(p.lifeFile); err == nil || s != nil && s.abandoned {
 			continue
 		}
-		since, known := o.homeless[p.pid]
+		since, known := o.orphanedSince[p.pid]
 		if !known {
 			since = time.Now()
 		}
 		now[p.pid] = since
-		if time.Since(since) > homelessFor && s != nil {
+		if time.Since(since) > orphanGrace && s != nil {
 			o.fail(&violation{leaked, s.ref.UID, fmt.Sprintf("process %d lives without a directory (%s)", p.pid, filepath.Base(p.lifeFile))})
 		}
 	}
-	o.homeless = now
+	o.orphanedSince = now
 }

@@ -8,82 +8,82 @@ import (
 	"example.com/fairlead/bench/internal/dice"
 )
 
-// act is something that is done to an object, or to its workflow.
-type act string
+// action is an operation on an object, its instance or its workflow.
+type action string
 
 const (
-	actEditPort       act = "edit the port"
-	actEditCloudInit  act = "edit cloudInit"
-	actEditAuth       act = "turn authSecretRef on or off"
-	actEditAttributes act = "edit the attributes"
-	actEditProvider   act = "move to the other provider"
-	actRotate         act = "rotate the Secrets"
-	actHideSecrets    act = "take the Secrets away for a while"
-	actPause          act = "pause for a while"
-	actReplace        act = "ask for a replacement"
-	actKillProcess    act = "kill the proxy's process"
-	actReboot         act = "reboot the proxy's machine"
-	actTerminate      act = "terminate the workflow"
-	actCancel         act = "cancel the workflow"
-	actReset          act = "reset the workflow"
+	actEditPort       action = "edit the port"
+	actEditCloudInit  action = "edit cloudInit"
+	actEditAuth       action = "turn authSecretRef on or off"
+	actEditAttributes action = "edit the attributes"
+	actEditProvider   action = "move to the other provider"
+	actRotate         action = "rotate the Secrets"
+	actHideSecrets    action = "take the Secrets away for a while"
+	actPause          action = "pause for a while"
+	actReplace        action = "ask for a replacement"
+	actKillProcess    action = "kill the proxy's process"
+	actReboot         action = "reboot the proxy's machine"
+	actTerminate      action = "terminate the workflow"
+	actCancel         action = "cancel the workflow"
+	actReset          action = "reset the workflow"
 )
 
-var acts = []weighted[act]{
+var actions = []weighted[action]{
 	{16, actEditPort}, {8, actEditCloudInit}, {8, actEditAuth}, {5, actEditAttributes}, {8, actEditProvider},
 	{9, actRotate}, {4, actHideSecrets}, {8, actPause}, {10, actReplace}, {7, actKillProcess}, {14, actReboot},
 	{10, actTerminate}, {7, actCancel}, {10, actReset},
 }
 
-// moment is when a step is due.
+// moment is the precondition of a step.
 type moment string
 
 const (
-	// atOnce is in the middle of what the step before began.
-	atOnce     moment = "at once"
-	onceReady  moment = "once it is Ready"
-	onceTrying moment = "once an attempt to create it may be running"
+	// atOnce interrupts the work that the previous step started.
+	atOnce       moment = "at once"
+	onceReady    moment = "once it is Ready"
+	onceCreating moment = "once an attempt to create it may be running"
 )
 
-var moments = []weighted[moment]{{45, onceReady}, {40, atOnce}, {15, onceTrying}}
+var moments = []weighted[moment]{{45, onceReady}, {40, atOnce}, {15, onceCreating}}
 
 // step is one line of a script.
 type step struct {
-	// once is what is waited for first, for a while.
+	// once is awaited first, for at most momentTimeout.
 	once moment
-	// after that.
+	// after is an additional delay.
 	after time.Duration
-	do    act
-	// lasts is how long acts last that end by themselves.
-	lasts time.Duration
-	// roll is what acts draw from.
+	do    action
+	// duration is how long a temporary action lasts.
+	duration time.Duration
+	// roll is a random number for the action to use.
 	roll uint64
 }
 
-// ending is how the life of an object ends.
+// ending is how an object is deleted.
 type ending string
 
 const (
-	deleted          ending = "delete it"
-	convergedFirst   ending = "delete it once it is Ready"
-	stays            ending = "leave it until all is quiet"
-	abandoned        ending = "delete it with skip-cleanup"
-	abandonedMidway  ending = "delete it, then add skip-cleanup"
-	maxSteps                = 6
-	maxLivesWithName        = 2
+	deleted           ending = "delete it"
+	deletedWhenReady  ending = "delete it once it is Ready"
+	deletedWhenIdle   ending = "leave it until all is quiet"
+	abandoned         ending = "delete it with skip-cleanup"
+	abandonedMidway   ending = "delete it, then add skip-cleanup"
+	maxSteps                 = 6
+	maxObjectsPerName        = 2
 )
 
-// life is that of one object.
-type life struct {
+// objectScript is the script of one Proxy object.
+type objectScript struct {
 	secretAuth, secretCloudInit bool
 	drain                       time.Duration
 	steps                       []step
 	ending                      ending
 }
 
-// script is all that happens to the objects of one name, one after another.
+// script describes one lifecycle: a sequence of objects that have the same name.
 type script struct {
 	lifecycle int
-	lives     []life
+	objects   []objectScript
 }
 
 // newScript draws the script of a lifecycle.
@@ -92,37 +92,37 @@ func newScript(seed uint64, lifecycle int) script {
 	s := script{lifecycle: lifecycle}
 	n := 1
 	if d.Chance(20) {
-		n = maxLivesWithName
+		n = maxObjectsPerName
 	}
 	for i := range n {
-		s.lives = append(s.lives, newLife(d, i == n-1))
+		s.objects = append(s.objects, newObjectScript(d, i == n-1))
 	}
-	if lifecycle <= len(sureFaults) { // one that is deleted early may never meet its fault
-		s.lives[0].ending = convergedFirst
+	if lifecycle <= len(forcedFaults) { // an object that is deleted early might never trigger its forced fault
+		s.objects[0].ending = deletedWhenReady
 	}
 	return s
 }
 
-func newLife(d *dice.Dice, last bool) life {
-	l := life{secretAuth: d.Chance(40), secretCloudInit: d.Chance(40)}
+func newObjectScript(d *dice.Dice, last bool) objectScript {
+	l := objectScript{secretAuth: d.Chance(40), secretCloudInit: d.Chance(40)}
 	if d.Chance(30) {
 		l.drain = d.Between(0, 3*time.Second)
 	}
 	for range d.Below(maxSteps + 1) {
 		l.steps = append(l.steps, newStep(d))
 	}
-	endings := []weighted[ending]{{60, deleted}, {28, convergedFirst}, {4, abandoned}, {3, abandonedMidway}}
+	endings := []weighted[ending]{{60, deleted}, {28, deletedWhenReady}, {4, abandoned}, {3, abandonedMidway}}
 	if last {
-		endings = append(endings, weighted[ending]{5, stays})
+		endings = append(endings, weighted[ending]{5, deletedWhenIdle})
 	}
 	l.ending = draw(d, endings)
 	return l
 }
 
 func newStep(d *dice.Dice) step {
-	s := step{do: draw(d, acts), lasts: d.Between(200*time.Millisecond, 3*time.Second), roll: d.Next(), once: draw(d, moments)}
+	s := step{do: draw(d, actions), duration: d.Between(200*time.Millisecond, 3*time.Second), roll: d.Next(), once: draw(d, moments)}
 	if s.do == actReboot {
-		s.once = onceReady // on a machine where nothing runs it is nothing
+		s.once = onceReady // a reboot has no effect unless the proxy is running
 	}
 	if d.Chance(40) {
 		s.after = d.Between(0, 2500*time.Millisecond)
@@ -134,10 +134,10 @@ func (s step) String() string {
 	return fmt.Sprintf("%s, %s later: %s", s.once, s.after, s.do)
 }
 
-// String is the script as a person reads it.
+// String formats the script for a report.
 func (s script) String() string {
 	var b strings.Builder
-	for i, l := range s.lives {
+	for i, l := range s.objects {
 		fmt.Fprintf(&b, "life %d.%d: create it (auth %t, cloudInit from a Secret %t, drain %s)\n", s.lifecycle, i+1, l.secretAuth, l.secretCloudInit, l.drain)
 		for _, st := range l.steps {
 			fmt.Fprintf(&b, "  %s\n", st)

@@ -21,21 +21,21 @@ func TestAScriptIsDrawnFromTheSeedAlone(t *testing.T) {
 }
 
 func TestEverythingIsDrawnNowAndThen(t *testing.T) {
-	acted, ended := map[act]int{}, map[ending]int{}
+	acted, ended := map[action]int{}, map[ending]int{}
 	for i := range many {
-		for _, l := range newScript(1, i).lives {
+		for _, l := range newScript(1, i).objects {
 			ended[l.ending]++
 			for _, st := range l.steps {
 				acted[st.do]++
 			}
 		}
 	}
-	for _, a := range acts {
+	for _, a := range actions {
 		if acted[a.value] == 0 {
 			t.Errorf("nobody does it: %s", a.value)
 		}
 	}
-	for _, e := range []ending{deleted, convergedFirst, stays, abandoned, abandonedMidway} {
+	for _, e := range []ending{deleted, deletedWhenReady, deletedWhenIdle, abandoned, abandonedMidway} {
 		if ended[e] == 0 {
 			t.Errorf("no life ends so: %s", e)
 		}
@@ -99,8 +99,8 @@ func TestDelaysStayWithinAnAttempt(t *testing.T) {
 
 func TestTheFirstBlowsFallInEveryRun(t *testing.T) {
 	for seed := range uint64(20) {
-		for n, want := range firstBlows {
-			if got := nthBlow(seed, n); got.blow != want || got.after <= 0 || got.after > 10*time.Second {
+		for n, want := range firstOutages {
+			if got := nthOutage(seed, n); got.outage != want || got.after <= 0 || got.after > 10*time.Second {
 				t.Errorf("seed %d: blow %d is %+v, want %s soon", seed, n, got, want)
 			}
 		}
@@ -111,12 +111,12 @@ func TestTheFirstBlowsFallInEveryRun(t *testing.T) {
 func TestSureFaultsAreMet(t *testing.T) {
 	for seed := range uint64(50) {
 		met := map[fault]bool{}
-		for lifecycle := 1; lifecycle <= len(sureFaults); lifecycle++ {
-			if newScript(seed, lifecycle).lives[0].ending == convergedFirst {
+		for lifecycle := 1; lifecycle <= len(forcedFaults); lifecycle++ {
+			if newScript(seed, lifecycle).objects[0].ending == deletedWhenReady {
 				met[faultOf(seed, fmt.Sprint(lifecycle, ".1"), methodCreate, 0)] = true
 			}
 		}
-		for _, f := range sureFaults {
+		for _, f := range forcedFaults {
 			if !met[f] {
 				t.Errorf("seed %d: %s may never be met", seed, f)
 			}

@@ -19,26 +19,26 @@ import (
 	"example.com/fairlead/deploy/local/temporal"
 )
 
-// stopTimeout is how long the servers may take to end.
+// stopTimeout is how long the servers may take to stop.
 const stopTimeout = time.Minute
 
-// stack is the servers: each in a group of its own, so that it can be killed and
-// come back on what it had on disk.
+// stack holds the servers. Each has its own process group, so that it can be killed and restarted with its
+// data.
 type stack struct {
 	bin, dir string
 	ports    *ports.Reservation
 
-	api     *daemon
-	kube    *controlplane.ControlPlane
-	tempo   *daemon
-	address string // of Temporal
+	api      *daemon
+	kube     *controlplane.ControlPlane
+	temporal *daemon
+	address  string // Temporal's frontend
 }
 
 // daemon is one of the servers.
 type daemon struct {
 	dir   string
 	group *child.Group
-	// victim is the child that a kill is meant for.
+	// victim names the child process that crash kills.
 	victim string
 	start  func(ctx context.Context, g *child.Group) error
 }
@@ -53,8 +53,8 @@ func startStack(ctx context.Context, bin, dir string) (*stack, error) {
 		return nil, err
 	}
 	s.api = &daemon{dir: filepath.Join(dir, "control-plane"), victim: "kube-apiserver", start: s.startAPI}
-	s.tempo = &daemon{dir: filepath.Join(dir, "temporal"), victim: "temporal", start: s.startTemporal}
-	if err := errors.Join(s.tempo.up(ctx), s.api.up(ctx)); err != nil {
+	s.temporal = &daemon{dir: filepath.Join(dir, "temporal"), victim: "temporal", start: s.startTemporal}
+	if err := errors.Join(s.temporal.up(ctx), s.api.up(ctx)); err != nil {
 		return nil, errors.Join(err, s.stop())
 	}
 	return s, controlplane.Apply(ctx, s.kube.Config, deploy.Files, "crds/*.yaml")
@@ -67,20 +67,20 @@ func (s *stack) startAPI(ctx context.Context, g *child.Group) error {
 }
 
 func (s *stack) startTemporal(ctx context.Context, g *child.Group) error {
-	t, err := temporal.Start(ctx, g, temporal.Options{Dir: s.tempo.dir, BinDir: s.bin, Port: s.ports.Ports[2]})
+	t, err := temporal.Start(ctx, g, temporal.Options{Dir: s.temporal.dir, BinDir: s.bin, Port: s.ports.Ports[2]})
 	if err == nil {
 		s.address = t.Address
 	}
 	return err
 }
 
-// rest is an administrator's way into the API server.
+// rest returns administrator credentials for the API server.
 func (s *stack) rest() *rest.Config { return rest.CopyConfig(s.kube.Config) }
 
-// stop ends the servers.
+// stop stops the servers.
 func (s *stack) stop() error {
 	defer s.ports.Release()
-	return errors.Join(s.api.down(), s.tempo.down())
+	return errors.Join(s.api.down(), s.temporal.down())
 }
 
 func (v *daemon) up(ctx context.Context) error {
@@ -100,9 +100,8 @@ func (v *daemon) down() error {
 	return v.group.Stop(ctx)
 }
 
-// blow kills the server, leaves it down for a while and starts it again on what is
-// on its disk.
-func (v *daemon) blow(ctx context.Context, down time.Duration) error {
+// crash kills the server, waits for down, and restarts it with its existing data.
+func (v *daemon) crash(ctx context.Context, down time.Duration) error {
 	data, err := os.ReadFile(filepath.Join(v.dir, "run", v.victim+".json"))
 	if err != nil {
 		return fmt.Errorf("find the process of %s: %w", v.victim, err)
@@ -122,7 +121,7 @@ func (v *daemon) blow(ctx context.Context, down time.Duration) error {
 	if err := v.down(); err != nil {
 		return err
 	}
-	if err := linger(ctx, down); err != nil {
+	if err := sleep(ctx, down); err != nil {
 		return err
 	}
 	return v.up(ctx)

@@ -15,40 +15,42 @@ import (
 )
 
 const (
-	// sweepEvery is the pause between two sweeps of a kind. Schedules leave a minute.
+	// sweepEvery is the pause between two sweeps of a kind. Schedules pause for a minute.
 	sweepEvery   = 3 * time.Second
 	sweepTimeout = 5 * time.Minute
 )
 
-// sweep runs the sweeps of all providers and of the objects, as Schedules would,
-// until ctx ends. No sweep learns of the suspects of the one before.
+// sweep runs the provider sweeps and the object sweep in place of Schedules, until ctx is done. No sweep
+// inherits orphan candidates from the previous one.
 func (r *run) sweep(ctx context.Context) {
 	var kinds sync.WaitGroup
 	defer kinds.Wait()
-	kinds.Go(func() { r.sweepAgain(ctx, wire.SweepObjectsID, wire.WorkflowObjectSweep) })
+	kinds.Go(func() { r.sweepRepeatedly(ctx, wire.SweepObjectsID, wire.WorkflowObjectSweep) })
 	for _, name := range providerNames {
-		kinds.Go(func() { r.sweepAgain(ctx, wire.SweepID(name), wire.WorkflowSweep, wire.SweepInput{Provider: name}) })
+		kinds.Go(func() {
+			r.sweepRepeatedly(ctx, wire.SweepID(name), wire.WorkflowSweep, wire.SweepInput{Provider: name})
+		})
 	}
 }
 
-func (r *run) sweepAgain(ctx context.Context, id, workflow string, args ...any) {
-	for n := 0; linger(ctx, sweepEvery) == nil; n++ {
+func (r *run) sweepRepeatedly(ctx context.Context, id, workflow string, args ...any) {
+	for n := 0; sleep(ctx, sweepEvery) == nil; n++ {
 		o := temporalclient.StartWorkflowOptions{
 			ID: fmt.Sprintf("%s-%d", id, n), TaskQueue: wire.QueueMain, WorkflowRunTimeout: sweepTimeout,
-			WorkflowIDReusePolicy: enumspb.WORKFLOW_ID_REUSE_POLICY_REJECT_DUPLICATE, // or one whose start was told to nobody ran twice
+			WorkflowIDReusePolicy: enumspb.WORKFLOW_ID_REUSE_POLICY_REJECT_DUPLICATE, // otherwise a retry after a lost response would run the sweep twice
 		}
-		_ = insist(ctx, "run "+o.ID, func(ctx context.Context) error { return r.sweepOnce(ctx, o, workflow, args) }) // it fails only when ctx ends
+		_ = retry(ctx, "run "+o.ID, func(ctx context.Context) error { return r.sweepOnce(ctx, o, workflow, args) }) // fails only when ctx is done
 	}
 }
 
-// sweepOnce starts a sweep, or finds it started, and reads its history when it has ended.
+// sweepOnce starts a sweep or attaches to it, waits for it to end, and checks its history.
 func (r *run) sweepOnce(ctx context.Context, o temporalclient.StartWorkflowOptions, workflow string, args []any) error {
 	sweep, err := r.temporal.ExecuteWorkflow(ctx, o, workflow, args...)
 	if err != nil {
 		return err
 	}
 	err = sweep.Get(ctx, nil)
-	var failed *temporal.WorkflowExecutionError // as where the backend did not answer; the next one sees more
+	var failed *temporal.WorkflowExecutionError // expected when the backend is unavailable; the next sweep retries
 	if err != nil && !errors.As(err, &failed) {
 		return err
 	}
@@ -56,7 +58,7 @@ func (r *run) sweepOnce(ctx context.Context, o temporalclient.StartWorkflowOptio
 		workflow += " failed"
 	}
 	if _, err = r.readHistory(ctx, o.ID, sweep.GetRunID(), ""); err == nil {
-		r.progress.throw(workflow)
+		r.progress.event(workflow)
 	}
 	return err
 }

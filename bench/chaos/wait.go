@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// linger lets time go by. It fails when ctx ends.
-func linger(ctx context.Context, d time.Duration) error {
+// sleep waits for d. It returns an error if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
@@ -18,7 +18,7 @@ func linger(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// wait waits until something is closed. It fails when ctx ends.
+// wait waits for a channel to close. It returns an error if ctx is done first.
 func wait(ctx context.Context, closed <-chan struct{}) error {
 	select {
 	case <-ctx.Done():
@@ -28,8 +28,8 @@ func wait(ctx context.Context, closed <-chan struct{}) error {
 	}
 }
 
-// insist tries again until it succeeds: while a server is down, everything fails.
-func insist(ctx context.Context, what string, try func(context.Context) error) error {
+// retry calls try with backoff until it succeeds or ctx is done. Any call can fail during an outage.
+func retry(ctx context.Context, what string, try func(context.Context) error) error {
 	const first, longest, call = 50 * time.Millisecond, time.Second, 10 * time.Second
 	for wait := first; ; wait = min(2*wait, longest) {
 		attempt, cancel := context.WithTimeout(ctx, call)
@@ -38,7 +38,7 @@ func insist(ctx context.Context, what string, try func(context.Context) error) e
 		if err == nil {
 			return nil
 		}
-		if ended := linger(ctx, wait); ended != nil {
+		if ended := sleep(ctx, wait); ended != nil {
 			return fmt.Errorf("%s: %w (last: %w)", what, ended, err)
 		}
 	}

@@ -2,7 +2,7 @@ package main
 
 import "example.com/fairlead/bench/internal/dice"
 
-// weighted is one side of a die, and how often it comes up.
+// weighted is a choice and its relative probability.
 type weighted[T any] struct {
 	weight int
 	value  T

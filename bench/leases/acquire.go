@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// acquire asks for leases in one of all the ways there are.
+// acquire sends a random lease request and checks the response.
 func (c *crawler) acquire(ctx context.Context) *violation {
 	body, key := c.newRequest()
 	q := acquisition(body, key)
@@ -16,27 +16,27 @@ func (c *crawler) acquire(ctx context.Context) *violation {
 	if key == "" {
 		r = c.send(ctx, q)
 	} else {
-		r = c.insistOnKey(ctx, q)
+		r = c.retryWithKey(ctx, q)
 	}
-	return c.acquired(body, key, r)
+	return c.checkAcquire(body, key, r)
 }
 
 func acquisition(body acquireBody, key string) request {
 	return request{method: http.MethodPost, path: "/v1/leases", body: body, key: key, wait: secondsOf(body.WaitSeconds)}
 }
 
-// insistOnKey sends a request until it is answered: the key makes that harmless.
-func (c *crawler) insistOnKey(ctx context.Context, q request) reply {
-	r := c.insist(ctx, q)
-	for r.refused("key_in_use") && linger(ctx, 100*time.Millisecond) == nil { // an attempt of before waits
+// retryWithKey retries a request until it is answered. The idempotency key makes that safe.
+func (c *crawler) retryWithKey(ctx context.Context, q request) reply {
+	r := c.retry(ctx, q)
+	for r.refused("key_in_use") && sleep(ctx, 100*time.Millisecond) == nil { // an earlier attempt is still waiting
 		sent := r.sent
-		r = c.insist(ctx, q)
-		r.sent, r.doubtful = sent, true
+		r = c.retry(ctx, q)
+		r.sent, r.earlierInDoubt = sent, true
 	}
 	return r
 }
 
-// newRequest draws a request, and its key if it has one.
+// newRequest draws a request and an optional idempotency key.
 func (c *crawler) newRequest() (body acquireBody, key string) {
 	body = acquireBody{Selector: map[string]string{attrPool: poolLoad}, TTLSeconds: c.ttl(), Target: c.target(), Priority: c.dice.Below(10)}
 	if c.dice.Chance(40) {
@@ -65,7 +65,7 @@ func (c *crawler) newRequest() (body acquireBody, key string) {
 	return body, key
 }
 
-// ttl is short enough to run out, or long enough to live through a failover.
+// ttl returns a TTL in seconds that is either short enough to expire or long enough to survive a failover.
 func (c *crawler) ttl() int {
 	if c.dice.Chance(25) {
 		return 2 + c.dice.Below(5)
@@ -88,26 +88,26 @@ func (c *crawler) anySession() string {
 	return names[c.dice.Below(len(names))]
 }
 
-// acquired takes in the answer to a request for leases.
-func (c *crawler) acquired(body acquireBody, key string, r reply) *violation {
+// checkAcquire checks the response to a lease request and records its leases.
+func (c *crawler) checkAcquire(body acquireBody, key string, r reply) *violation {
 	switch {
 	case r.is(http.StatusCreated):
-		return c.granted(body, key, r)
+		return c.checkGranted(body, key, r)
 	case r.known() && r.status != http.StatusConflict:
-		return breaks(broken, "a request for leases %+v was answered with %s", body, r)
+		return violated(otherViolation, "a request for leases %+v was answered with %s", body, r)
 	}
-	if _, most := body.bounds(); r.doubt() { // it may have been granted, and its session may have moved
-		c.limbo = append(c.limbo, limbo{most, r.sent + secondsOf(body.TTLSeconds) + outage})
+	if _, most := body.bounds(); r.inDoubt() { // the request may have been granted, and its session may have moved
+		c.inDoubt = append(c.inDoubt, inDoubtRequest{most, r.sent + secondsOf(body.TTLSeconds) + outageSlack})
 		delete(c.sessions, body.Session)
 	}
 	return nil
 }
 
-func (c *crawler) granted(body acquireBody, key string, r reply) *violation {
+func (c *crawler) checkGranted(body acquireBody, key string, r reply) *violation {
 	leases, err := r.leases(body)
 	least, most := body.bounds()
 	if err != nil || len(leases) < least || len(leases) > most {
-		return breaks(broken, "a request for leases %+v was answered with %s", body, r)
+		return violated(otherViolation, "a request for leases %+v was answered with %s", body, r)
 	}
 	used := usedKey{key: key, body: body}
 	for _, l := range leases {
@@ -118,20 +118,20 @@ func (c *crawler) granted(body acquireBody, key string, r reply) *violation {
 		used.ids = append(used.ids, g.id)
 		c.held[g.id] = g
 		c.ledger.addGrant(g)
-		if v := c.sessionGranted(body, l, r); v != nil {
+		if v := c.checkSession(body, l, r); v != nil {
 			return v
 		}
 	}
 	c.count("granted", len(leases))
 	if key != "" {
 		c.keys = append(c.keys, used)
-		c.keys = c.keys[max(0, len(c.keys)-mostKeys):]
+		c.keys = c.keys[max(0, len(c.keys)-maxKeys):]
 	}
 	return nil
 }
 
-// sessionGranted holds a session to its proxy.
-func (c *crawler) sessionGranted(body acquireBody, l leaseAnswer, r reply) *violation {
+// checkSession verifies that a session stays on its proxy.
+func (c *crawler) checkSession(body acquireBody, l leaseAnswer, r reply) *violation {
 	if body.Session == "" {
 		return nil
 	}
@@ -140,19 +140,19 @@ func (c *crawler) sessionGranted(body acquireBody, l leaseAnswer, r reply) *viol
 	if !known || was == l.Proxy.Name {
 		return nil
 	}
-	if l.SessionMoved == "cooldown" && c.ledger.rested(pair{was, body.Target}) {
-		return nil // proxies of this fleet are never unhealthy, draining or gone
+	if l.SessionMoved == "cooldown" && c.ledger.hadCooldown(pair{was, body.Target}) {
+		return nil // the only valid reason: these proxies are never unhealthy, draining or deleted
 	}
-	return breaks(sessionLost, "%s of %s was on %s and is on %s now, for the reason %q: %s", body.Session, c.name, was, l.Proxy.Name, l.SessionMoved, r)
+	return violated(sessionLost, "%s of %s was on %s and is on %s now, for the reason %q: %s", body.Session, c.name, was, l.Proxy.Name, l.SessionMoved, r)
 }
 
-// repeat sends a request again whose answer is known.
+// repeat resends a request with a used idempotency key, and expects the same leases.
 func (c *crawler) repeat(ctx context.Context) *violation {
 	if len(c.keys) == 0 {
 		return nil
 	}
 	k := c.keys[c.dice.Below(len(c.keys))]
-	r := c.insist(ctx, acquisition(k.body, k.key))
+	r := c.retry(ctx, acquisition(k.body, k.key))
 	if !r.known() {
 		return nil
 	}
@@ -163,11 +163,11 @@ func (c *crawler) repeat(ctx context.Context) *violation {
 	}
 	switch {
 	case err != nil || !r.is(http.StatusCreated):
-		return breaks(broken, "%s of %s, which has got %v, was answered with %s", k.key, c.name, k.ids, r)
+		return violated(otherViolation, "%s of %s, which has got %v, was answered with %s", k.key, c.name, k.ids, r)
 	case !slices.Equal(ids, k.ids):
-		return breaks(grantedTwice, "%s of %s has got %v, and now %v: %s", k.key, c.name, k.ids, ids, r)
+		return violated(grantedTwice, "%s of %s has got %v, and now %v: %s", k.key, c.name, k.ids, ids, r)
 	case !r.replayed:
-		return breaks(broken, "%s of %s was answered again as if for the first time: %s", k.key, c.name, r)
+		return violated(otherViolation, "%s of %s was answered again as if for the first time: %s", k.key, c.name, r)
 	}
 	c.count("repeated", 1)
 	return nil

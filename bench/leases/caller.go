@@ -15,35 +15,35 @@ import (
 )
 
 const (
-	dialTimeout  = time.Second
-	callPatience = 3 * time.Second
-	// insistence is how long a request is sent again and again.
-	insistence = time.Minute
-	// retryLeast and retryMost are between attempts.
-	retryLeast, retryMost = 10 * time.Millisecond, 60 * time.Millisecond
+	dialTimeout = time.Second
+	callTimeout = 3 * time.Second
+	// retryTimeout is how long a request is retried.
+	retryTimeout = time.Minute
+	// minRetryDelay and maxRetryDelay bound the pause between attempts.
+	minRetryDelay, maxRetryDelay = 10 * time.Millisecond, 60 * time.Millisecond
 )
 
-// caller sends requests as one client of the API, to any of its replicas.
+// caller is one API client. It sends each request to a random replica.
 type caller struct {
 	now   func() time.Duration
 	http  *http.Client
 	token string
 	urls  []string
 	dice  *dice.Dice
-	// failed is the replica that failed last, -1 for none.
+	// failed is the index of the replica that failed the previous request, or -1.
 	failed int
 }
 
-// request is what is sent.
+// request describes an API request.
 type request struct {
 	method, path string
 	body         any
 	key          string
-	// wait is how long the API may wait itself.
+	// wait is how long the API may block the request.
 	wait time.Duration
-	// patience is how long an answer is waited for beyond that; 0 for callPatience.
-	patience time.Duration
-	// unforwarded: the replica that it is sent to answers itself, or refuses.
+	// timeout is the time allowed in addition to wait; 0 means callTimeout.
+	timeout time.Duration
+	// unforwarded makes a follower reject the request instead of forwarding it.
 	unforwarded bool
 }
 
@@ -64,20 +64,20 @@ func (c *caller) send(ctx context.Context, q request) reply {
 	return r
 }
 
-// insist sends a request until it is answered, ctx ends, or a minute is over. The
-// reply spans from the first attempt to the last answer.
-func (c *caller) insist(ctx context.Context, q request) reply {
+// retry sends a request until it is answered, ctx is done or retryTimeout passes. The reply's span runs from
+// the first attempt to the last response.
+func (c *caller) retry(ctx context.Context, q request) reply {
 	r := c.send(ctx, q)
-	for until := c.now() + insistence; !r.known() && ctx.Err() == nil && c.now() < until; {
-		sent, doubt := r.sent, r.doubt()
-		_ = linger(ctx, c.dice.Between(retryLeast, retryMost)) // the loop ends with ctx
+	for until := c.now() + retryTimeout; !r.known() && ctx.Err() == nil && c.now() < until; {
+		sent, doubt := r.sent, r.inDoubt()
+		_ = sleep(ctx, c.dice.Between(minRetryDelay, maxRetryDelay)) // the loop condition checks ctx
 		r = c.send(ctx, q)
-		r.sent, r.doubtful = sent, doubt
+		r.sent, r.earlierInDoubt = sent, doubt
 	}
 	return r
 }
 
-// choose takes any replica but the one that failed last.
+// choose picks a random replica, avoiding the one that just failed.
 func (c *caller) choose() int {
 	if c.failed < 0 || len(c.urls) == 1 {
 		return c.dice.Below(len(c.urls))
@@ -86,7 +86,7 @@ func (c *caller) choose() int {
 }
 
 func (c *caller) sendTo(ctx context.Context, url string, q request) reply {
-	ctx, cancel := context.WithTimeout(ctx, q.wait+cmp.Or(q.patience, callPatience))
+	ctx, cancel := context.WithTimeout(ctx, q.wait+cmp.Or(q.timeout, callTimeout))
 	defer cancel()
 	s := span{c.now(), never}
 	status, header, body, err := c.exchange(ctx, url, q)
@@ -111,7 +111,7 @@ func (c *caller) exchange(ctx context.Context, url string, q request) (int, http
 		return 0, nil, nil, fmt.Errorf("make the request %s %s: %w", q.method, q.path, err)
 	}
 	if q.body != nil {
-		req.GetBody = nil // net/http sends nothing twice that it cannot read twice
+		req.GetBody = nil // prevents net/http from resending the request
 		req.Header.Set("Content-Type", "application/json")
 	}
 	if q.unforwarded {
@@ -125,7 +125,7 @@ func (c *caller) exchange(ctx context.Context, url string, q request) (int, http
 	if err != nil {
 		return 0, nil, nil, err
 	}
-	defer func() { _ = answer.Body.Close() }() // it was read, or is of no use
+	defer func() { _ = answer.Body.Close() }() // a close error does not affect the result
 	data, err := io.ReadAll(answer.Body)
 	if err != nil {
 		return 0, nil, nil, fmt.Errorf("read the answer: %w", err)
@@ -133,8 +133,8 @@ func (c *caller) exchange(ctx context.Context, url string, q request) (int, http
 	return answer.StatusCode, answer.Header, data, nil
 }
 
-// linger lets time go by. It fails when ctx ends.
-func linger(ctx context.Context, d time.Duration) error {
+// sleep waits for d. It returns an error if ctx is done first.
+func sleep(ctx context.Context, d time.Duration) error {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {

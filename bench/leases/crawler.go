@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/bench/internal/dice"
 )
 
-// crawler is a client that leases, and holds the API to what it acknowledged. It does one
-// thing at a time, so what its own leases and sessions are is known for certain.
+// crawler is a client that uses leases and verifies that the API honours what it acknowledged. It sends one
+// request at a time, so it knows its own leases and sessions.
 type crawler struct {
 	*caller
 	*phase
@@ -21,55 +21,55 @@ type crawler struct {
 	dice *dice.Dice
 
 	held map[string]*grant
-	// sessions are those whose proxy is known for certain, by name.
+	// sessions maps each session whose proxy is known for certain to that proxy.
 	sessions map[string]string
 	keys     []usedKey
-	// limbo are requests that may have been granted without an answer.
-	limbo []limbo
-	// gone are the leases that are not held any more, by when their end was acknowledged:
-	// never for those that nobody may have ended.
-	gone map[string]time.Duration
-	// audits has who waits for an audit.
+	// inDoubt holds the unanswered requests that may have been granted.
+	inDoubt []inDoubtRequest
+	// released maps each lease that is no longer held to the time at which its release was acknowledged, or to
+	// never.
+	released map[string]time.Duration
+	// audits receives audit requests. The crawler calls Done after a successful audit.
 	audits chan *sync.WaitGroup
 	// number makes names unique.
 	number int
 }
 
-// usedKey is an Idempotency-Key with what it got.
+// usedKey is an Idempotency-Key, its request and the leases that it returned.
 type usedKey struct {
 	key  string
 	body acquireBody
 	ids  []string
 }
 
-// limbo is a request that may have got so many leases.
-type limbo struct {
+// inDoubtRequest is an unanswered request and the most leases that it may have been granted.
+type inDoubtRequest struct {
 	leases int
-	// until is when they are over in any case.
+	// until is when those leases have certainly expired.
 	until time.Duration
 }
 
 const (
-	// mostHeld leases, then some are given back.
-	mostHeld = 2
-	// mostKeys are remembered for being repeated.
-	mostKeys = 20
-	// sessionSlots are the sessions that a crawler has at a time.
+	// maxHeld is the number of leases above which a crawler only releases.
+	maxHeld = 2
+	// maxKeys is the number of idempotency keys remembered for replay.
+	maxKeys = 20
+	// sessionSlots is the number of sessions per crawler.
 	sessionSlots = 3
-	// outage is how much longer a lease may live than by its client's clock: while nobody
-	// serves, its time stands still.
-	outage = 45 * time.Second
+	// outageSlack is how much longer a lease may last than its client expects, because lease time stops while
+	// no replica serves.
+	outageSlack = 45 * time.Second
 )
 
 func (p *phase) newCrawler(i int) *crawler {
 	name := crawlerName(i)
 	return &crawler{
 		caller: p.newCaller(name), phase: p, name: name, dice: dice.New(p.seed, p.name, name),
-		held: map[string]*grant{}, sessions: map[string]string{}, gone: map[string]time.Duration{}, audits: make(chan *sync.WaitGroup, 1),
+		held: map[string]*grant{}, sessions: map[string]string{}, released: map[string]time.Duration{}, audits: make(chan *sync.WaitGroup, 1),
 	}
 }
 
-// work leases until ctx ends, and audits whenever it is asked to.
+// work performs random operations and requested audits until ctx is done.
 func (c *crawler) work(ctx context.Context) *violation {
 	for n := 0; ; n++ {
 		select {
@@ -80,7 +80,7 @@ func (c *crawler) work(ctx context.Context) *violation {
 			done.Done()
 		default:
 		}
-		if linger(ctx, c.dice.Between(2*time.Millisecond, 50*time.Millisecond)) != nil {
+		if sleep(ctx, c.dice.Between(2*time.Millisecond, 50*time.Millisecond)) != nil {
 			return nil
 		}
 		c.dropExpired()
@@ -90,7 +90,7 @@ func (c *crawler) work(ctx context.Context) *violation {
 	}
 }
 
-var acts = []struct {
+var actions = []struct {
 	weight int
 	do     func(*crawler, context.Context) *violation
 }{
@@ -98,13 +98,13 @@ var acts = []struct {
 }
 
 func (c *crawler) act(ctx context.Context) *violation {
-	if len(c.held) > mostHeld {
+	if len(c.held) > maxHeld {
 		return c.releaseOne(ctx)
 	}
-	return acts[c.dice.Side(len(acts), func(i int) int { return acts[i].weight })].do(c, ctx)
+	return actions[c.dice.Side(len(actions), func(i int) int { return actions[i].weight })].do(c, ctx)
 }
 
-// dropExpired forgets what may be over by the crawler's own clock.
+// dropExpired forgets the leases and requests that may have expired by the crawler's clock.
 func (c *crawler) dropExpired() {
 	now := c.now()
 	for id, g := range c.held {
@@ -112,16 +112,16 @@ func (c *crawler) dropExpired() {
 			c.drop(id, never)
 		}
 	}
-	c.limbo = slices.DeleteFunc(c.limbo, func(l limbo) bool { return l.until <= now })
+	c.inDoubt = slices.DeleteFunc(c.inDoubt, func(l inDoubtRequest) bool { return l.until <= now })
 }
 
-// drop lets a lease go whose end was acknowledged at a time.
+// drop stops tracking a lease as held. acknowledged is when its release was acknowledged, or never.
 func (c *crawler) drop(id string, acknowledged time.Duration) {
 	delete(c.held, id)
-	c.gone[id] = acknowledged
+	c.released[id] = acknowledged
 }
 
-// anyHeld is nil when nothing is held.
+// anyHeld returns a random held lease, or nil.
 func (c *crawler) anyHeld() *grant {
 	if len(c.held) == 0 {
 		return nil
@@ -135,10 +135,10 @@ func (c *crawler) renewOne(ctx context.Context) *violation {
 	if g == nil {
 		return nil
 	}
-	return c.renew(g, c.send(ctx, c.renewal(g)))
+	return c.checkRenewal(g, c.send(ctx, c.renewal(g)))
 }
 
-// renewal asks for the time that the lease has, or for another.
+// renewal returns a renewal request, with either the lease's current TTL or a new one.
 func (c *crawler) renewal(g *grant) request {
 	var body renewBody
 	if c.dice.Chance(50) {
@@ -147,15 +147,15 @@ func (c *crawler) renewal(g *grant) request {
 	return request{method: http.MethodPost, path: "/v1/leases/" + g.id + "/renew", body: body}
 }
 
-// renew takes in the answer to a renewal.
-func (c *crawler) renew(g *grant, r reply) *violation {
+// checkRenewal checks the response to a renewal.
+func (c *crawler) checkRenewal(g *grant, r reply) *violation {
 	switch {
 	case r.is(http.StatusOK):
 		var renewed leaseAnswer
 		if err := r.decode(&renewed); err != nil || renewed.LeaseID != g.id {
-			return breaks(broken, "a renewal of %s was answered with %s", g, r)
+			return violated(otherViolation, "a renewal of %s was answered with %s", g, r)
 		}
-		c.ledger.prolong(g, r.sent+secondsOf(renewed.TTLSeconds))
+		c.ledger.extend(g, r.sent+secondsOf(renewed.TTLSeconds))
 		return nil
 	case !r.known():
 		return nil
@@ -163,13 +163,14 @@ func (c *crawler) renew(g *grant, r reply) *violation {
 	return c.lost(g, "it cannot be renewed", r)
 }
 
-// lost is set when a lease was missing before it was over by the crawler's own clock.
+// lost drops a lease that the API no longer has. It returns a violation unless the lease may have expired by
+// the crawler's clock.
 func (c *crawler) lost(g *grant, how string, r reply) *violation {
 	c.drop(g.id, never)
 	if r.got >= g.until {
 		return nil
 	}
-	return breaks(leaseLost, "%s: %s\n  %s", how, g, r)
+	return violated(leaseLost, "%s: %s\n  %s", how, g, r)
 }
 
 func (c *crawler) releaseOne(ctx context.Context) *violation {
@@ -188,25 +189,25 @@ func (c *crawler) release(ctx context.Context, g *grant) *violation {
 	case r.is(http.StatusNoContent):
 		c.drop(g.id, r.got)
 	case r.known():
-		return breaks(broken, "the end of %s was answered with %s", g, r)
+		return violated(otherViolation, "the end of %s was answered with %s", g, r)
 	}
 	return nil
 }
 
-// What a report says, and how long the pair rests after that.
+// reports lists the reports to choose from, with the minimum cooldown that each one starts.
 var reports = []struct {
-	weight int
-	body   reportBody
-	lasts  time.Duration
+	weight   int
+	body     reportBody
+	duration time.Duration
 }{
 	{60, reportBody{Result: "ok"}, 0},
 	{8, reportBody{Result: "rate_limited", RetryAfterSeconds: 1}, time.Second},
 	{8, reportBody{Result: "rate_limited", RetryAfterSeconds: 4}, 4 * time.Second},
 	{2, reportBody{Result: "rate_limited"}, 30 * time.Second},
-	{12, reportBody{Result: "banned"}, firstBan * 8 / 10}, // it is spread by a fifth
+	{12, reportBody{Result: "banned"}, firstBan * 8 / 10}, // bans have 20% jitter
 }
 
-// firstBan is what the API is told by --cooldown.
+// firstBan is the API's --cooldown.
 const firstBan = 5 * time.Second
 
 func (c *crawler) reportOne(ctx context.Context) *violation {
@@ -215,17 +216,17 @@ func (c *crawler) reportOne(ctx context.Context) *violation {
 		return nil
 	}
 	kind := reports[c.dice.Side(len(reports), func(i int) int { return reports[i].weight })]
-	body, about := kind.body, g.pair
+	body, key := kind.body, g.pair
 	if c.dice.Chance(20) {
 		body.Target = c.target()
-		about.target = body.Target
+		key.target = body.Target
 	}
 	noted := &span{}
 	switch {
 	case body.Result != "ok":
-		noted = &c.ledger.addRest(rest{pair: about, lasts: kind.lasts, ban: body.Result == "banned", leased: g.sent}).span
+		noted = &c.ledger.addCooldown(cooldown{pair: key, duration: kind.duration, ban: body.Result == "banned", leased: g.sent}).span
 	case g.trial:
-		noted = &c.ledger.addPardon(about).span
+		noted = &c.ledger.addClearance(key).span
 	}
 	r := c.send(ctx, request{method: http.MethodPost, path: "/v1/leases/" + g.id + "/report", body: body})
 	switch {
@@ -235,7 +236,7 @@ func (c *crawler) reportOne(ctx context.Context) *violation {
 	case r.refused("unknown_lease"):
 		return c.lost(g, "it cannot be reported on", r)
 	case r.known() && !r.refused("too_many_targets"):
-		return breaks(broken, "a report on %s was answered with %s", g, r)
+		return violated(otherViolation, "a report on %s was answered with %s", g, r)
 	}
 	return nil
 }

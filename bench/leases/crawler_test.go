@@ -57,14 +57,14 @@ func (c *crawler) hold(id, proxy string) *grant {
 }
 
 const (
-	listPath  = "GET /v1/leases"
-	askPath   = "POST /v1/leases"
-	renewA    = "POST /v1/leases/a/renew"
-	aListed   = `200 {"leases": [{"leaseID": "a", "proxy": {"name": "p"}}]}`
-	aRenewed  = `200 {"leaseID": "a", "ttlSeconds": 30}`
-	aGone     = `404 {"error": "unknown_lease"}`
-	aRunOut   = `410 {"error": "lease_expired"}`
-	noneThere = `200 {"leases": []}`
+	listPath    = "GET /v1/leases"
+	acquirePath = "POST /v1/leases"
+	renewA      = "POST /v1/leases/a/renew"
+	aListed     = `200 {"leases": [{"leaseID": "a", "proxy": {"name": "p"}}]}`
+	aRenewed    = `200 {"leaseID": "a", "ttlSeconds": 30}`
+	aGone       = `404 {"error": "unknown_lease"}`
+	aExpired    = `410 {"error": "lease_expired"}`
+	noneListed  = `200 {"leases": []}`
 )
 
 func TestAnAuditFindsWhatIsNotAsItWasPromised(t *testing.T) {
@@ -75,36 +75,36 @@ func TestAnAuditFindsWhatIsNotAsItWasPromised(t *testing.T) {
 		want    verdict
 	}{
 		{"all is there", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: aListed, renewA: aRenewed}, ""},
-		{"a lease is not listed", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: noneThere, renewA: aRenewed}, leaseLost},
+		{"a lease is not listed", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: noneListed, renewA: aRenewed}, leaseLost},
 		{"a lease is on another proxy", func(c *crawler) { c.hold("a", "q") }, map[string]string{listPath: aListed, renewA: aRenewed}, leaseLost},
 		{"a lease is unknown", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: aListed, renewA: aGone}, leaseLost},
-		{"a lease ran out early", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: aListed, renewA: aRunOut}, leaseLost},
-		{"a lease ran out in time", func(c *crawler) { c.hold("a", "p").until = 1 }, map[string]string{listPath: aListed, renewA: aRunOut}, ""},
+		{"a lease ran out early", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: aListed, renewA: aExpired}, leaseLost},
+		{"a lease ran out in time", func(c *crawler) { c.hold("a", "p").until = 1 }, map[string]string{listPath: aListed, renewA: aExpired}, ""},
 		{"a lease that nobody knows", func(*crawler) {}, map[string]string{listPath: aListed}, grantedTwice},
 		{
-			"a lease of a request that was not answered", func(c *crawler) { c.limbo = []limbo{{1, never}} },
+			"a lease of a request that was not answered", func(c *crawler) { c.inDoubt = []inDoubtRequest{{1, never}} },
 			map[string]string{listPath: aListed, "DELETE /v1/leases/a": "204"}, "",
 		},
-		{"a lease whose end was acknowledged", func(c *crawler) { c.drop("a", 0) }, map[string]string{listPath: aListed}, broken},
+		{"a lease whose end was acknowledged", func(c *crawler) { c.drop("a", 0) }, map[string]string{listPath: aListed}, otherViolation},
 		{"a lease whose end was not acknowledged", func(c *crawler) { c.drop("a", never) }, map[string]string{listPath: aListed}, ""},
 		{
 			"a session that has another proxy", func(c *crawler) { c.sessions["s"] = "q" },
-			map[string]string{listPath: noneThere, askPath: `201 {"leaseID": "a", "proxy": {"name": "p"}}`}, sessionLost,
+			map[string]string{listPath: noneListed, acquirePath: `201 {"leaseID": "a", "proxy": {"name": "p"}}`}, sessionLost,
 		},
 		{
 			"a session that moved from a proxy that never rested", func(c *crawler) { c.sessions["s"] = "q" },
-			map[string]string{listPath: noneThere, askPath: `201 {"leaseID": "a", "proxy": {"name": "p"}, "sessionMoved": "cooldown"}`}, sessionLost,
+			map[string]string{listPath: noneListed, acquirePath: `201 {"leaseID": "a", "proxy": {"name": "p"}, "sessionMoved": "cooldown"}`}, sessionLost,
 		},
 		{
 			"a session that moved from a proxy that may have rested", func(c *crawler) {
 				c.sessions["s"] = "q"
-				c.ledger.addRest(rest{pair: pair{proxy: "q"}})
+				c.ledger.addCooldown(cooldown{pair: pair{proxy: "q"}})
 			},
-			map[string]string{listPath: noneThere, askPath: `201 {"leaseID": "a", "proxy": {"name": "p"}, "sessionMoved": "cooldown"}`}, "",
+			map[string]string{listPath: noneListed, acquirePath: `201 {"leaseID": "a", "proxy": {"name": "p"}, "sessionMoved": "cooldown"}`}, "",
 		},
 		{
 			"a session whose proxy is full", func(c *crawler) { c.sessions["s"] = "q" },
-			map[string]string{listPath: noneThere, askPath: `409 {"error": "no_match"}`}, "",
+			map[string]string{listPath: noneListed, acquirePath: `409 {"error": "no_match"}`}, "",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -132,11 +132,11 @@ func TestARepeatedKeyGetsWhatItHasGot(t *testing.T) {
 	}{
 		{"the same", "used", got, ""},
 		{"another lease", "used", `201 {"leaseID": "b", "proxy": {"name": "p"}}`, grantedTwice},
-		{"a refusal", "used", `409 {"error": "no_match"}`, broken},
-		{"the same, as if for the first time", "new", got, broken},
+		{"a refusal", "used", `409 {"error": "no_match"}`, otherViolation},
+		{"the same, as if for the first time", "new", got, otherViolation},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			c, _ := newTestCrawler(t, map[string]string{askPath: tt.answer})
+			c, _ := newTestCrawler(t, map[string]string{acquirePath: tt.answer})
 			c.keys = []usedKey{{key: tt.key, ids: []string{"a"}}}
 			if v := c.repeat(t.Context()); verdictOf(v) != tt.want {
 				t.Errorf("found %v, want %q", v, tt.want)
@@ -149,11 +149,11 @@ func TestARequestThatIsNotAnsweredMayHaveBeenGranted(t *testing.T) {
 	c, _ := newTestCrawler(t, nil)
 	c.sessions["s"] = "p"
 	body := acquireBody{Session: "s", Count: 3, TTLSeconds: 10}
-	if v := c.acquired(body, "", c.send(t.Context(), acquisition(body, ""))); v != nil {
+	if v := c.checkAcquire(body, "", c.send(t.Context(), acquisition(body, ""))); v != nil {
 		t.Fatal(v)
 	}
-	if len(c.limbo) != 1 || c.limbo[0].leases != 3 || c.limbo[0].until < outage {
-		t.Errorf("it may have got %+v, want 3 leases for as long as they may live", c.limbo)
+	if len(c.inDoubt) != 1 || c.inDoubt[0].leases != 3 || c.inDoubt[0].until < outageSlack {
+		t.Errorf("it may have got %+v, want 3 leases for as long as they may live", c.inDoubt)
 	}
 	if _, known := c.sessions["s"]; known {
 		t.Error("its session is taken to be where it was")
@@ -168,15 +168,15 @@ func TestABatchHasAsManyLeasesAsItAskedFor(t *testing.T) {
 		want           verdict
 	}{
 		{"all", 2, 0, ""},
-		{"not all", 3, 0, broken},
+		{"not all", 3, 0, otherViolation},
 		{"enough", 3, 2, ""},
-		{"too few", 4, 3, broken},
-		{"too many", 1, 1, broken},
+		{"too few", 4, 3, otherViolation},
+		{"too many", 1, 1, otherViolation},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c, _ := newTestCrawler(t, nil)
 			body := acquireBody{Count: tt.count, AtLeast: tt.atLeast}
-			if v := c.acquired(body, "", answered(span{0, ms}, 201, nil, []byte(two))); verdictOf(v) != tt.want {
+			if v := c.checkAcquire(body, "", answered(span{0, ms}, 201, nil, []byte(two))); verdictOf(v) != tt.want {
 				t.Errorf("found %v, want %q", v, tt.want)
 			}
 		})
@@ -184,9 +184,9 @@ func TestABatchHasAsManyLeasesAsItAskedFor(t *testing.T) {
 }
 
 func TestALeaseCountsFromTheFirstAttempt(t *testing.T) {
-	c, _ := newTestCrawler(t, map[string]string{askPath: `201 {"leaseID": "a", "proxy": {"name": "p"}, "trial": true}`})
+	c, _ := newTestCrawler(t, map[string]string{acquirePath: `201 {"leaseID": "a", "proxy": {"name": "p"}, "trial": true}`})
 	body := acquireBody{TTLSeconds: 10, Target: "t"}
-	if v := c.acquired(body, "", reply{span: span{time.Second, 3 * time.Second}, status: 201, body: []byte(`{"leaseID": "a", "proxy": {"name": "p"}, "trial": true}`)}); v != nil {
+	if v := c.checkAcquire(body, "", reply{span: span{time.Second, 3 * time.Second}, status: 201, body: []byte(`{"leaseID": "a", "proxy": {"name": "p"}, "trial": true}`)}); v != nil {
 		t.Fatal(v)
 	}
 	g := c.held["a"]

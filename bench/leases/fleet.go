@@ -6,7 +6,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	kuberest "k8s.io/client-go/rest"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
@@ -15,14 +15,14 @@ import (
 
 const (
 	kubeNamespace = "chaos"
-	// loadProxies are lent to crawlers.
+	// loadProxies is the number of proxies that the crawlers lease.
 	loadProxies = 48
-	// probeProxy is for measuring only.
+	// probeProxy is used only to measure recovery times.
 	probeProxy = "probe"
 
 	attrPool   = "pool"
 	attrRegion = "region"
-	// attrOnly is the name of the proxy.
+	// attrOnly is set to the proxy's name, to select a single proxy.
 	attrOnly = "only"
 	poolLoad = "load"
 )
@@ -36,10 +36,10 @@ func loadProxy(i int) string { return fmt.Sprintf("load-%02d", i) }
 
 func recordedProxy(era, i int) string { return fmt.Sprintf("recorded-%02d-%d", era, i) }
 
-// loadCapacity is how many leases may share one.
+// loadCapacity returns the maxLeases of the ith load proxy.
 func loadCapacity(i int) int { return 1 + i%2 }
 
-// capacities of the proxies that are lent to crawlers.
+// capacities returns the maxLeases of each load proxy, by name.
 func capacities() map[string]int {
 	all := map[string]int{}
 	for i := range loadProxies {
@@ -48,9 +48,9 @@ func capacities() map[string]int {
 	return all
 }
 
-// makeFleet makes the proxies, with the recorded ones of so many eras. They are others'
-// and always well, which is said here as nobody probes them.
-func makeFleet(ctx context.Context, config *kuberest.Config, eras int) error {
+// createFleet creates the proxies, including a set of recorded proxies for each era. They are External, and
+// since nothing probes them, createFleet marks them Ready itself.
+func createFleet(ctx context.Context, config *rest.Config, eras int) error {
 	scheme, err := kube.Scheme()
 	if err != nil {
 		return err
@@ -72,7 +72,7 @@ func makeFleet(ctx context.Context, config *kuberest.Config, eras int) error {
 		}
 	}
 	for i, p := range fleet {
-		if err := makeProxy(ctx, c, p, i); err != nil {
+		if err := createProxy(ctx, c, p, i); err != nil {
 			return fmt.Errorf("make Proxy %s: %w", p.Name, err)
 		}
 	}
@@ -93,7 +93,7 @@ func newProxy(name string, capacity int, attributes map[string]string) *crawl.Pr
 	}
 }
 
-func makeProxy(ctx context.Context, c client.Client, p *crawl.Proxy, i int) error {
+func createProxy(ctx context.Context, c client.Client, p *crawl.Proxy, i int) error {
 	if err := c.Create(ctx, p); err != nil {
 		return err
 	}

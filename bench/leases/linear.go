@@ -14,15 +14,16 @@ import (
 )
 
 const (
-	// eraBlows is how many blows a set of recorded proxies lives through: each leaves
-	// operations of which the end is not known, and what those may have done multiplies.
-	eraBlows = 5
-	// eraProxies are recorded at a time, by so many clients.
+	// eraFaults is the number of faults in an era, after which the recorders move to fresh proxies. Each fault
+	// leaves operations with unknown outcomes, and the search grows exponentially with them.
+	eraFaults = 5
+	// eraProxies is the number of recorded proxies in an era, and recorders the number of clients that use
+	// them.
 	eraProxies = 3
 	recorders  = 5
-	// longTTL keeps time out of it.
+	// longTTL, in seconds, ensures that no recorded lease expires.
 	longTTL = 3600
-	// checkTimeout bounds the search for an order of one era.
+	// checkTimeout bounds the linearizability check of one proxy.
 	checkTimeout = 2 * time.Minute
 )
 
@@ -31,7 +32,7 @@ type record struct {
 	mu  sync.Mutex
 	era int
 	ops []porcupine.Operation
-	// ids are the latest of each proxy, for clients to choose from.
+	// ids holds the latest lease IDs of each proxy, for recorders to choose from.
 	ids map[string][]string
 }
 
@@ -54,7 +55,7 @@ func (h *record) currentEra() int {
 	return h.era
 }
 
-// anyID is one of the latest leases of a proxy; empty if there was none.
+// anyID returns one of a proxy's latest lease IDs, or "" if it has none.
 func (h *record) anyID(proxy string, d *dice.Dice) string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -65,16 +66,15 @@ func (h *record) anyID(proxy string, d *dice.Dice) string {
 	return ids[d.Below(len(ids))]
 }
 
-// nextEra has the clients go on to other proxies.
+// nextEra moves the recorders to the next set of proxies.
 func (h *record) nextEra() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.era++
 }
 
-// check looks whether the operations can have been done one at a time, each between its
-// call and its return. What cannot is drawn into a page in dir. Undecided are the proxies of
-// which this was not found out within a time.
+// check verifies that each proxy's history is linearizable, and writes an HTML view of one that is not into
+// dir. undecided counts the proxies whose check timed out.
 func (h *record) check(dir string, within time.Duration) (operations, undecided int, v *violation) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -82,7 +82,7 @@ func (h *record) check(dir string, within time.Duration) (operations, undecided 
 		i, _ := ops[0].Input.(input)
 		switch porcupine.CheckOperationsTimeout(fleetModel(), ops, within) {
 		case porcupine.Illegal:
-			return len(h.ops), undecided, breaks(notLinear, "the %d recorded operations on %s fit no order: %s", len(ops), i.proxy, drawn(ops, filepath.Join(dir, i.proxy+".html")))
+			return len(h.ops), undecided, violated(notLinearizable, "the %d recorded operations on %s fit no order: %s", len(ops), i.proxy, visualize(ops, filepath.Join(dir, i.proxy+".html")))
 		case porcupine.Unknown:
 			undecided++
 		}
@@ -90,8 +90,8 @@ func (h *record) check(dir string, within time.Duration) (operations, undecided 
 	return len(h.ops), undecided, nil
 }
 
-// drawn says where a page with the operations is.
-func drawn(ops []porcupine.Operation, page string) string {
+// visualize writes an HTML view of the operations and returns a message that names it.
+func visualize(ops []porcupine.Operation, page string) string {
 	_, info := porcupine.CheckOperationsVerbose(fleetModel(), ops, checkTimeout)
 	if err := porcupine.VisualizePath(fleetModel(), info, page); err != nil {
 		return err.Error()
@@ -99,7 +99,7 @@ func drawn(ops []porcupine.Operation, page string) string {
 	return "look at " + page
 }
 
-// recorder is a client whose operations are recorded. It knows no more of leases than their ids.
+// recorder is a client whose operations are recorded for the linearizability check. It tracks only lease IDs.
 type recorder struct {
 	*caller
 	*phase
@@ -112,17 +112,17 @@ func (p *phase) newRecorder(i int) *recorder {
 	return &recorder{caller: p.newCaller(nameRecorder), phase: p, number: i, dice: dice.New(p.seed, p.name, "recorder", i)}
 }
 
-var deeds = []struct {
+var operations = []struct {
 	weight int
-	deed   deed
-}{{40, deedAcquire}, {30, deedRelease}, {20, deedRenew}, {10, deedList}}
+	opKind opKind
+}{{40, opAcquire}, {30, opRelease}, {20, opRenew}, {10, opList}}
 
-// work records until ctx ends.
+// work performs and records random operations until ctx is done.
 func (c *recorder) work(ctx context.Context) *violation {
-	for linger(ctx, c.dice.Between(5*time.Millisecond, 60*time.Millisecond)) == nil {
+	for sleep(ctx, c.dice.Between(5*time.Millisecond, 60*time.Millisecond)) == nil {
 		i := input{proxy: recordedProxy(c.record.currentEra(), c.dice.Below(eraProxies))}
-		i.deed = deeds[c.dice.Side(len(deeds), func(i int) int { return deeds[i].weight })].deed
-		if i.deed == deedRelease || i.deed == deedRenew {
+		i.op = operations[c.dice.Side(len(operations), func(i int) int { return operations[i].weight })].opKind
+		if i.op == opRelease || i.op == opRenew {
 			if i.id = c.record.anyID(i.proxy, c.dice); i.id == "" {
 				continue
 			}
@@ -132,8 +132,8 @@ func (c *recorder) work(ctx context.Context) *violation {
 		switch {
 		case wrong != nil && ctx.Err() == nil:
 			return wrong
-		case r.void, o.unknown && (i.deed == deedRenew || i.deed == deedList):
-			continue // nothing was done, or it changes nothing
+		case r.noEffect, o.unknown && (i.op == opRenew || i.op == opList):
+			continue // the operation cannot have changed the state
 		}
 		c.record.add(c.number, i, o, r.span)
 	}
@@ -141,65 +141,65 @@ func (c *recorder) work(ctx context.Context) *violation {
 }
 
 func (c *recorder) request(i input) request {
-	switch i.deed {
-	case deedAcquire:
+	switch i.op {
+	case opAcquire:
 		return acquisition(acquireBody{Selector: map[string]string{attrOnly: i.proxy}, TTLSeconds: longTTL}, "")
-	case deedRelease:
+	case opRelease:
 		return request{method: http.MethodDelete, path: "/v1/leases/" + i.id}
-	case deedRenew:
+	case opRenew:
 		return request{method: http.MethodPost, path: "/v1/leases/" + i.id + "/renew", body: renewBody{}}
 	}
 	return request{method: http.MethodGet, path: "/v1/leases"}
 }
 
-// outcome reads a reply.
+// outcome converts a reply to the model's output.
 func outcome(i input, r reply) (output, *violation) {
 	if !r.known() {
 		return output{unknown: true}, nil
 	}
-	switch i.deed {
-	case deedAcquire:
+	switch i.op {
+	case opAcquire:
 		var one leaseAnswer
 		if r.is(http.StatusCreated) && r.decode(&one) == nil && one.Proxy.Name == i.proxy {
 			return output{id: one.LeaseID}, nil
 		}
-	case deedList:
+	case opList:
 		if r.is(http.StatusOK) {
 			return listedOf(i.proxy, r)
 		}
 	}
 	for _, a := range plainAnswers {
-		if a.deed == i.deed && a.status == r.status && a.word == r.word {
+		if a.opKind == i.op && a.status == r.status && a.code == r.code {
 			return output{alive: a.alive}, nil
 		}
 	}
-	return output{}, breaks(broken, "%s of %s was answered with %s", i.deed, i.proxy, r)
+	return output{}, violated(otherViolation, "%s of %s was answered with %s", i.op, i.proxy, r)
 }
 
-// plainAnswers are those that say no more than this.
+// plainAnswers lists the expected responses whose body the model does not need.
 var plainAnswers = []struct {
-	deed   deed
+	opKind opKind
 	status int
-	word   string
+	code   string
 	alive  bool
 }{
-	{deedAcquire, http.StatusConflict, "no_match", false},
-	{deedRelease, http.StatusNoContent, "", false},
-	{deedRenew, http.StatusOK, "", true},
-	{deedRenew, http.StatusNotFound, "unknown_lease", false},
+	{opAcquire, http.StatusConflict, "no_match", false},
+	{opRelease, http.StatusNoContent, "", false},
+	{opRenew, http.StatusOK, "", true},
+	{opRenew, http.StatusNotFound, "unknown_lease", false},
 }
 
 func listedOf(proxy string, r reply) (o output, v *violation) {
 	var all listAnswer
 	if err := r.decode(&all); err != nil {
-		return o, breaks(broken, "a list of leases was answered with %s", r)
+		return o, violated(otherViolation, "a list of leases was answered with %s", r)
 	}
 	for _, l := range all.Leases {
 		if l.Proxy.Name != proxy {
 			continue
 		}
 		if o.id != "" {
-			return o, breaks(grantedTwice, "%s may have one lease, and %s and %s are listed: %s", proxy, o.id, l.LeaseID, r)
+			return o, violated(grantedTwice, "%s may have one lease, and %s and %s are listed: %s", proxy, o.id, l.LeaseID, r)
 		}
 		o.id = l.LeaseID
 	}

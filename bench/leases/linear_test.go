@@ -15,11 +15,11 @@ type done struct {
 	output    output
 }
 
-func acquired(id string) (input, output)  { return input{"p", deedAcquire, ""}, output{id: id} }
-func released(id string) (input, output)  { return input{"p", deedRelease, id}, output{} }
-func listedAs(id string) (input, output)  { return input{"p", deedList, ""}, output{id: id} }
-func aliveNot(id string) (input, output)  { return input{"p", deedRenew, id}, output{} }
-func aliveOnce(id string) (input, output) { return input{"p", deedRenew, id}, output{alive: true} }
+func acquired(id string) (input, output)        { return input{"p", opAcquire, ""}, output{id: id} }
+func released(id string) (input, output)        { return input{"p", opRelease, id}, output{} }
+func listedAs(id string) (input, output)        { return input{"p", opList, ""}, output{id: id} }
+func renewalRejected(id string) (input, output) { return input{"p", opRenew, id}, output{} }
+func renewed(id string) (input, output)         { return input{"p", opRenew, id}, output{alive: true} }
 
 func lost(i input, _ output) (input, output) { return i, output{unknown: true} }
 
@@ -38,22 +38,22 @@ func TestAnOrderOfTheOperationsIsFoundWhereThereIsOne(t *testing.T) {
 		ops  []done
 		want verdict
 	}{
-		{"one after the other", []done{at(0, 1)(acquired("a")), at(2, 3)(aliveOnce("a")), at(4, 5)(released("a")), at(6, 7)(acquired("b"))}, ""},
+		{"one after the other", []done{at(0, 1)(acquired("a")), at(2, 3)(renewed("a")), at(4, 5)(released("a")), at(6, 7)(acquired("b"))}, ""},
 		{"refused while it is held", []done{at(0, 1)(acquired("a")), at(2, 3)(acquired("")), at(4, 5)(released("a"))}, ""},
-		{"refused while nobody holds it", []done{at(0, 1)(acquired("a")), at(2, 3)(released("a")), at(4, 5)(acquired(""))}, notLinear},
+		{"refused while nobody holds it", []done{at(0, 1)(acquired("a")), at(2, 3)(released("a")), at(4, 5)(acquired(""))}, notLinearizable},
 		{"refused beside the release", []done{at(0, 1)(acquired("a")), at(2, 5)(released("a")), at(4, 6)(acquired(""))}, ""},
-		{"granted twice", []done{at(0, 1)(acquired("a")), at(2, 3)(acquired("b"))}, notLinear},
-		{"granted twice at the same time", []done{at(0, 3)(acquired("a")), at(1, 2)(acquired("b"))}, notLinear},
-		{"a lease that is lost", []done{at(0, 1)(acquired("a")), at(2, 3)(aliveNot("a"))}, notLinear},
-		{"a lease that is not listed", []done{at(0, 1)(acquired("a")), at(2, 3)(listedAs(""))}, notLinear},
-		{"a lease that comes back", []done{at(0, 1)(acquired("a")), at(2, 3)(released("a")), at(4, 5)(aliveOnce("a"))}, notLinear},
+		{"granted twice", []done{at(0, 1)(acquired("a")), at(2, 3)(acquired("b"))}, notLinearizable},
+		{"granted twice at the same time", []done{at(0, 3)(acquired("a")), at(1, 2)(acquired("b"))}, notLinearizable},
+		{"a lease that is lost", []done{at(0, 1)(acquired("a")), at(2, 3)(renewalRejected("a"))}, notLinearizable},
+		{"a lease that is not listed", []done{at(0, 1)(acquired("a")), at(2, 3)(listedAs(""))}, notLinearizable},
+		{"a lease that comes back", []done{at(0, 1)(acquired("a")), at(2, 3)(released("a")), at(4, 5)(renewed("a"))}, notLinearizable},
 		{"an acquisition whose end is not known and that was done", []done{at(0, 1)(lost(acquired(""))), at(2, 3)(acquired("")), at(4, 5)(listedAs("a")), at(6, 7)(released("a")), at(8, 9)(acquired("b"))}, ""},
 		{"one that was not done", []done{at(0, 1)(lost(acquired(""))), at(2, 3)(acquired("b"))}, ""},
 		{"one that was done late", []done{at(0, 1)(lost(acquired(""))), at(2, 3)(acquired("b")), at(4, 5)(released("b")), at(6, 7)(listedAs("a"))}, ""},
-		{"one that was done twice", []done{at(0, 1)(lost(acquired(""))), at(2, 3)(listedAs("a")), at(4, 5)(released("a")), at(6, 7)(listedAs("b"))}, notLinear},
+		{"one that was done twice", []done{at(0, 1)(lost(acquired(""))), at(2, 3)(listedAs("a")), at(4, 5)(released("a")), at(6, 7)(listedAs("b"))}, notLinearizable},
 		{"a release whose end is not known and that was done", []done{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(acquired("b"))}, ""},
-		{"one that was not", []done{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(aliveOnce("a"))}, ""},
-		{"one that was done and undone", []done{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(listedAs("")), at(6, 7)(aliveOnce("a"))}, notLinear},
+		{"one that was not", []done{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(renewed("a"))}, ""},
+		{"one that was done and undone", []done{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(listedAs("")), at(6, 7)(renewed("a"))}, notLinearizable},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			h := newRecord()
@@ -89,7 +89,7 @@ func TestASearchForAnOrderThatTakesTooLongBreaksNoPromise(t *testing.T) {
 func TestProxiesAreOrderedEachByItself(t *testing.T) {
 	h := newRecord()
 	for i, proxy := range []string{"a", "b", "a"} {
-		h.add(i, input{proxy, deedList, ""}, output{}, span{0, ms})
+		h.add(i, input{proxy, opList, ""}, output{}, span{0, ms})
 	}
 	parts := partition(h.ops)
 	var got []int
@@ -106,26 +106,26 @@ func TestAnAnswerIsRecordedAsWhatItSays(t *testing.T) {
 	const both = `{"leases": [{"leaseID": "a", "proxy": {"name": "p"}}, {"leaseID": "b", "proxy": {"name": "q"}}]}`
 	const twice = `{"leases": [{"leaseID": "a", "proxy": {"name": "p"}}, {"leaseID": "b", "proxy": {"name": "p"}}]}`
 	for _, tt := range []struct {
-		name  string
-		deed  deed
-		reply reply
-		want  output
-		wrong verdict
+		name   string
+		opKind opKind
+		reply  reply
+		want   output
+		wrong  verdict
 	}{
-		{"a grant", deedAcquire, answer(201, `{"leaseID": "a", "proxy": {"name": "p"}}`), output{id: "a"}, ""},
-		{"a grant of another proxy", deedAcquire, answer(201, `{"leaseID": "a", "proxy": {"name": "q"}}`), output{}, broken},
-		{"a refusal", deedAcquire, answer(409, `{"error": "no_match"}`), output{}, ""},
-		{"a refusal of the request", deedAcquire, answer(400, `{"error": "invalid_body"}`), output{}, broken},
-		{"a release", deedRelease, answer(204, ``), output{}, ""},
-		{"a renewal", deedRenew, answer(200, `{}`), output{alive: true}, ""},
-		{"a renewal of nothing", deedRenew, answer(404, `{"error": "unknown_lease"}`), output{}, ""},
-		{"a renewal of what ran out though it cannot", deedRenew, answer(410, `{"error": "lease_expired"}`), output{}, broken},
-		{"a list", deedList, answer(200, both), output{id: "a"}, ""},
-		{"a list with two", deedList, answer(200, twice), output{}, grantedTwice},
-		{"no word of what was done", deedAcquire, answer(503, `{"error": "leader_lost"}`), output{unknown: true}, ""},
+		{"a grant", opAcquire, answer(201, `{"leaseID": "a", "proxy": {"name": "p"}}`), output{id: "a"}, ""},
+		{"a grant of another proxy", opAcquire, answer(201, `{"leaseID": "a", "proxy": {"name": "q"}}`), output{}, otherViolation},
+		{"a refusal", opAcquire, answer(409, `{"error": "no_match"}`), output{}, ""},
+		{"a refusal of the request", opAcquire, answer(400, `{"error": "invalid_body"}`), output{}, otherViolation},
+		{"a release", opRelease, answer(204, ``), output{}, ""},
+		{"a renewal", opRenew, answer(200, `{}`), output{alive: true}, ""},
+		{"a renewal of nothing", opRenew, answer(404, `{"error": "unknown_lease"}`), output{}, ""},
+		{"a renewal of what ran out though it cannot", opRenew, answer(410, `{"error": "lease_expired"}`), output{}, otherViolation},
+		{"a list", opList, answer(200, both), output{id: "a"}, ""},
+		{"a list with two", opList, answer(200, twice), output{}, grantedTwice},
+		{"no word of what was done", opAcquire, answer(503, `{"error": "leader_lost"}`), output{unknown: true}, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got, v := outcome(input{proxy: "p", deed: tt.deed, id: "a"}, tt.reply)
+			got, v := outcome(input{proxy: "p", op: tt.opKind, id: "a"}, tt.reply)
 			if verdictOf(v) != tt.wrong || v == nil && got != tt.want {
 				t.Errorf("recorded %+v, %v, want %+v, %q", got, v, tt.want, tt.wrong)
 			}

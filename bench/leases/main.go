@@ -31,7 +31,7 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 	o := options{out: out}
 	f := flag.NewFlagSet("chaos-lease", flag.ExitOnError)
 	f.IntVar(&o.kills, "kills", 50, "number of times to kill the single, file-backed API process")
-	f.IntVar(&o.blows, "blows", 20, "rounds of killing, pausing and partitioning the leader of three PostgreSQL-backed replicas; requires root")
+	f.IntVar(&o.rounds, "blows", 20, "rounds of killing, pausing and partitioning the leader of three PostgreSQL-backed replicas; requires root")
 	f.Uint64Var(&o.seed, "seed", 0, "random seed; 0 picks one")
 	f.DurationVar(&o.serving, "serving", 2*time.Second, "maximum recovery `time` after a kill")
 	f.DurationVar(&o.failover, "failover", 5*time.Second, "maximum failover `time`")
@@ -40,16 +40,16 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 		_, _ = fmt.Fprint(f.Output(), "chaos-lease kills the lease API under load; see docs/chaos.md.\n\n  make chaos-lease N=50 M=20 SEED=7\n\n")
 		f.PrintDefaults()
 	}
-	_ = f.Parse(args) // it exits with what is wrong
-	if o.kills < 0 || o.blows < 0 || o.kills+o.blows == 0 || f.NArg() > 0 {
-		_, _ = fmt.Fprintf(out, "chaos-lease: -kills %d -blows %d %v: counts must not be negative, one must be positive, and no arguments are accepted\n", o.kills, o.blows, f.Args())
+	_ = f.Parse(args) // exits on error
+	if o.kills < 0 || o.rounds < 0 || o.kills+o.rounds == 0 || f.NArg() > 0 {
+		_, _ = fmt.Fprintf(out, "chaos-lease: -kills %d -blows %d %v: counts must not be negative, one must be positive, and no arguments are accepted\n", o.kills, o.rounds, f.Args())
 		return 2
 	}
 	if o.seed == 0 {
-		o.seed = rand.Uint64() >> 32 // #nosec G404 -- it is printed
+		o.seed = rand.Uint64() >> 32 // #nosec G404 -- a seed, which is printed
 	}
-	ctrllog.SetLogger(logr.Discard()) // or controller-runtime complains that nobody did
-	got, err := inDirectory(ctx, o)
+	ctrllog.SetLogger(logr.Discard()) // controller-runtime warns if no logger is set
+	got, err := runInTempDir(ctx, o)
 	if err != nil {
 		_, _ = fmt.Fprintf(out, "chaos-lease: seed %d: %s\n", o.seed, err)
 	}
@@ -64,17 +64,17 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 	return 0
 }
 
-// inDirectory keeps the files of a run that failed: they are looked into.
-func inDirectory(ctx context.Context, o options) (*result, error) {
+// runInTempDir runs in a temporary directory, which it retains for debugging if the run fails.
+func runInTempDir(ctx context.Context, o options) (*result, error) {
 	got := &result{}
 	var err error
-	if o.binDir, err = filepath.Abs(o.binDir); err != nil { // or a plain name would be searched for
+	if o.binDir, err = filepath.Abs(o.binDir); err != nil { // a bare name would be looked up on PATH
 		return got, fmt.Errorf("find the programs: %w", err)
 	}
 	if o.dir, err = os.MkdirTemp("", "fairlead-chaos-lease-"); err != nil {
 		return got, fmt.Errorf("make a directory for the run: %w", err)
 	}
-	_, _ = fmt.Fprintf(o.out, "chaos-lease: repeat this run with make chaos-lease N=%d M=%d SEED=%d\n", o.kills, o.blows, o.seed)
+	_, _ = fmt.Fprintf(o.out, "chaos-lease: repeat this run with make chaos-lease N=%d M=%d SEED=%d\n", o.kills, o.rounds, o.seed)
 	got, err = runAll(ctx, o)
 	if what := got.slow(o.serving, o.failover); err == nil && len(what) > 0 {
 		err = errors.New(strings.Join(what, ", and "))

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-func times(all ...time.Duration) (measured []taken) {
+func times(all ...time.Duration) (measured []sample) {
 	for _, took := range all {
-		measured = append(measured, taken{took: took})
+		measured = append(measured, sample{took: took})
 	}
 	return measured
 }
@@ -32,7 +32,7 @@ func TestTheLastLine(t *testing.T) {
 		},
 		{
 			"invariants were violated",
-			result{kills: 1, counts: map[verdict]int{leaseLost: 1, sessionLost: 2, cooldownLost: 3, grantedTwice: 4, notLinear: 1, broken: 5}},
+			result{kills: 1, counts: map[verdict]int{leaseLost: 1, sessionLost: 2, cooldownLost: 3, grantedTwice: 4, notLinearizable: 1, otherViolation: 5}},
 			"1 kills, 0 failovers: 1 leases lost, 2 sessions lost, 3 cooldowns lost, 4 granted twice, not linearizable, 5 other violations",
 		},
 		{
@@ -92,10 +92,10 @@ func TestArgumentsThatAskForNothingAreRefused(t *testing.T) {
 func TestEveryRoundHasEveryBlow(t *testing.T) {
 	orders := map[string]bool{}
 	for round := range 30 {
-		seen, order := map[blow]bool{}, ""
-		for i := range leaderBlows {
-			kind, lasts := nthBlow(7, round*len(leaderBlows)+i)
-			if again, _ := nthBlow(7, round*len(leaderBlows)+i); again != kind {
+		seen, order := map[fault]bool{}, ""
+		for i := range leaderFaults {
+			kind, lasts := nthFault(7, round*len(leaderFaults)+i)
+			if again, _ := nthFault(7, round*len(leaderFaults)+i); again != kind {
 				t.Fatalf("the same seed draws %s and %s", kind, again)
 			}
 			if lasts < 3*time.Second || lasts > 8*time.Second {
@@ -104,7 +104,7 @@ func TestEveryRoundHasEveryBlow(t *testing.T) {
 			seen[kind] = true
 			order += string(kind) + " "
 		}
-		if len(seen) != len(leaderBlows) {
+		if len(seen) != len(leaderFaults) {
 			t.Errorf("round %d has only %s", round, order)
 		}
 		orders[order] = true

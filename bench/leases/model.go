@@ -7,42 +7,41 @@ import (
 	"github.com/anishathalye/porcupine"
 )
 
-// deed is what a recorded operation does.
-type deed string
+// opKind is the type of a recorded operation.
+type opKind string
 
 const (
-	deedAcquire deed = "acquire"
-	deedRelease deed = "release"
-	deedRenew   deed = "renew"
-	deedList    deed = "list"
+	opAcquire opKind = "acquire"
+	opRelease opKind = "release"
+	opRenew   opKind = "renew"
+	opList    opKind = "list"
 )
 
-// input of a recorded operation: id is of the lease that it is about.
+// input is the input of a recorded operation. id is the lease to release or renew.
 type input struct {
 	proxy string
-	deed  deed
+	op    opKind
 	id    string
 }
 
-// output of a recorded operation.
+// output is the result of a recorded operation.
 type output struct {
-	// unknown: it may have been done or not.
+	// unknown is true if the operation may or may not have taken effect.
 	unknown bool
-	// id that was granted, or listed; empty for none.
+	// id is the granted or listed lease, or empty.
 	id string
-	// alive is what a renewal has found.
+	// alive is true if a renewal found the lease.
 	alive bool
 }
 
-// holder is the state of one proxy that has room for one lease: the lease's id, empty for
-// none.
+// holder is the state of a proxy with a capacity of one: the ID of its lease, or empty.
 type holder string
 
-// somebody holds the proxy who was not told: the request that was granted was not answered.
-const somebody holder = "?"
+// unknownHolder is the state after an acquire whose response was lost.
+const unknownHolder holder = "?"
 
-// fleetModel says how proxies with room for one lease behave, of which none runs out. Each is
-// a partition of its own.
+// fleetModel is the sequential specification of proxies with a capacity of one, whose leases never expire. Each
+// proxy is a separate partition.
 func fleetModel() porcupine.Model {
 	return (&porcupine.NondeterministicModel{
 		Partition: partition,
@@ -57,18 +56,18 @@ func fleetModel() porcupine.Model {
 	}).ToModel()
 }
 
-// step returns the states that may follow; none when the output is wrong.
+// step returns the possible next states, or none if the output is impossible.
 func step(held holder, i input, o output) []any {
-	switch i.deed {
-	case deedAcquire:
+	switch i.op {
+	case opAcquire:
 		return stepAcquire(held, o)
-	case deedRelease:
+	case opRelease:
 		return stepRelease(held, i, o)
-	case deedRenew:
+	case opRenew:
 		return when(o.alive == (held == holder(i.id)), held)
-	case deedList:
-		if held == somebody && o.id != "" {
-			return []any{holder(o.id)} // now it is known who
+	case opList:
+		if held == unknownHolder && o.id != "" {
+			return []any{holder(o.id)} // the list reveals the ID
 		}
 		return when(held == holder(o.id), held)
 	}
@@ -78,7 +77,7 @@ func step(held holder, i input, o output) []any {
 func stepAcquire(held holder, o output) []any {
 	switch {
 	case o.unknown && held == "":
-		return []any{held, somebody}
+		return []any{held, unknownHolder}
 	case o.unknown:
 		return []any{held}
 	case o.id == "":

@@ -10,20 +10,20 @@ import (
 	"strings"
 )
 
-// network is a bridge of this machine with a network namespace for each replica, so that
-// one can be cut off without anybody being told.
+// network is a bridge on the host with a network namespace for each replica, so that a replica can be
+// partitioned without its connections being reset.
 type network struct {
-	// name of the bridge, and the beginning of those of namespaces and links.
+	// name is the bridge's name, and the prefix of the namespace and link names.
 	name string
-	// subnet is the third byte of its addresses.
-	subnet int
-	spaces int
+	// subnet is the third octet of the network's addresses.
+	subnet     int
+	namespaces int
 }
 
-// subnets are tried in turn, from one that depends on the process.
+// subnets is the number of subnets to try, starting at one derived from the pid.
 const subnets = 250
 
-// makeNetwork makes the bridge, with an address of this machine.
+// makeNetwork creates the bridge and gives the host an address on it.
 func makeNetwork(ctx context.Context) (*network, error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("network partitions require root: run as root, or pass -blows 0")
@@ -55,50 +55,50 @@ func makeNetwork(ctx context.Context) (*network, error) {
 
 func (n *network) address(host int) string { return fmt.Sprintf("10.253.%d.%d", n.subnet, host) }
 
-// host is this machine's address.
+// host returns the host's address.
 func (n *network) host() string { return n.address(1) }
 
-// space is the address of a namespace, counted from 1.
-func (n *network) space(i int) string { return n.address(10 + i) }
+// namespaceAddress returns the address of the ith namespace, counted from 1.
+func (n *network) namespaceAddress(i int) string { return n.address(10 + i) }
 
-func (n *network) spaceName(i int) string { return n.name + "-" + strconv.Itoa(i) }
+func (n *network) namespaceName(i int) string { return n.name + "-" + strconv.Itoa(i) }
 
-// prefix makes a command run in a namespace.
+// prefix returns the command prefix that runs a program in the ith namespace.
 func (n *network) prefix(i int) []string {
-	return []string{"nsenter", "--net=/run/netns/" + n.spaceName(i)}
+	return []string{"nsenter", "--net=/run/netns/" + n.namespaceName(i)}
 }
 
-// add makes one more namespace, and returns its number.
+// add creates a namespace and returns its number.
 func (n *network) add(ctx context.Context) (int, error) {
-	n.spaces++
-	name := n.spaceName(n.spaces)
-	return n.spaces, all(ctx, [][]string{
+	n.namespaces++
+	name := n.namespaceName(n.namespaces)
+	return n.namespaces, all(ctx, [][]string{
 		{"netns", "add", name},
 		{"-n", name, "link", "set", "lo", "up"},
 		{"link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", name},
 		{"link", "set", name, "master", n.name},
 		{"link", "set", name, "up"},
-		{"-n", name, "addr", "add", n.space(n.spaces) + "/24", "dev", "eth0"},
+		{"-n", name, "addr", "add", n.namespaceAddress(n.namespaces) + "/24", "dev", "eth0"},
 		{"-n", name, "link", "set", "eth0", "up"},
 	})
 }
 
-// cut drops whatever a namespace sends and should get, from now on.
+// cut drops all traffic to and from the ith namespace until heal is called.
 func (n *network) cut(ctx context.Context, i int) error {
-	return all(ctx, [][]string{{"link", "set", n.spaceName(i), "down"}})
+	return all(ctx, [][]string{{"link", "set", n.namespaceName(i), "down"}})
 }
 
-func (n *network) mend(ctx context.Context, i int) error {
-	return all(ctx, [][]string{{"link", "set", n.spaceName(i), "up"}})
+func (n *network) heal(ctx context.Context, i int) error {
+	return all(ctx, [][]string{{"link", "set", n.namespaceName(i), "up"}})
 }
 
-// remove removes all of it, as far as it is there. The links go with their namespaces.
+// remove deletes the links, the namespaces and the bridge. It continues after errors.
 func (n *network) remove(ctx context.Context) error {
 	ctx = context.WithoutCancel(ctx)
 	var errs []error
-	for i := 1; i <= n.spaces; i++ {
-		_, link := ip(ctx, "link", "del", n.spaceName(i)) // at once; with the namespace it takes a moment
-		_, space := ip(ctx, "netns", "del", n.spaceName(i))
+	for i := 1; i <= n.namespaces; i++ {
+		_, link := ip(ctx, "link", "del", n.namespaceName(i)) // deleting only the namespace would remove the link asynchronously
+		_, space := ip(ctx, "netns", "del", n.namespaceName(i))
 		errs = append(errs, link, space)
 	}
 	_, bridge := ip(ctx, "link", "del", n.name)

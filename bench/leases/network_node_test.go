@@ -67,7 +67,7 @@ func TestNodeANamespaceThatIsCutOffReachesNobody(t *testing.T) {
 		t.Error("the first namespace reaches this machine though it is cut off")
 	}
 	connects(1, "once the first is cut off")
-	if err := n.mend(t.Context(), spaces[0]); err != nil {
+	if err := n.heal(t.Context(), spaces[0]); err != nil {
 		t.Fatal(err)
 	}
 	connects(0, "once that is mended")

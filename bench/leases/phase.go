@@ -13,11 +13,11 @@ import (
 const (
 	crawlers  = 24
 	operators = 2
-	// upWithin is when a replica serves after its first start.
-	upWithin = time.Minute
+	// startTimeout is how long the replicas may take to serve after their first start.
+	startTimeout = time.Minute
 )
 
-// phase is what happens on one journal: replicas, the clients that load them, and blows.
+// phase tests one lease store. It holds the replicas and the clients that load them.
 type phase struct {
 	*run
 
@@ -46,9 +46,9 @@ func (p *phase) newCaller(name string) *caller {
 	return newCaller(p.now, tokenOf(name), p.urls, dice.New(p.seed, p.name, "caller", name))
 }
 
-// play starts the replicas and the load, lets the blows fall, each followed by an audit,
-// and looks at all that is known.
-func (p *phase) play(ctx context.Context, blows int, blow func(context.Context, int) error) (err error) {
+// execute starts the replicas and the load, injects the faults with an audit after each, and finally checks
+// linearizability.
+func (p *phase) execute(ctx context.Context, faults int, inject func(context.Context, int) error) (err error) {
 	defer func() {
 		for _, r := range p.replicas {
 			err = errors.Join(err, r.kill(context.WithoutCancel(ctx)))
@@ -59,14 +59,14 @@ func (p *phase) play(ctx context.Context, blows int, blow func(context.Context, 
 			return err
 		}
 	}
-	up, cancel := context.WithTimeoutCause(ctx, upWithin, fmt.Errorf("no replica serves within %s of its first start", upWithin))
+	up, cancel := context.WithTimeoutCause(ctx, startTimeout, fmt.Errorf("no replica serves within %s of its first start", startTimeout))
 	defer cancel()
 	for _, url := range p.urls {
-		if _, err := p.served(up, url); err != nil {
+		if _, err := p.waitServing(up, url); err != nil {
 			return err
 		}
 	}
-	if err := p.underLoad(ctx, blows, blow); err != nil {
+	if err := p.underLoad(ctx, faults, inject); err != nil {
 		return err
 	}
 	operations, undecided, v := p.record.check(p.dir, checkTimeout)
@@ -84,7 +84,7 @@ func (p *phase) play(ctx context.Context, blows int, blow func(context.Context, 
 	return nil
 }
 
-func (p *phase) underLoad(ctx context.Context, blows int, blow func(context.Context, int) error) error {
+func (p *phase) underLoad(ctx context.Context, faults int, inject func(context.Context, int) error) error {
 	working, end := context.WithCancel(ctx)
 	var clients sync.WaitGroup
 	defer clients.Wait()
@@ -105,22 +105,21 @@ func (p *phase) underLoad(ctx context.Context, blows int, blow func(context.Cont
 	for i := range recorders {
 		work(p.newRecorder(i).work)
 	}
-	for n := range blows {
-		if err := blow(ctx, n); err != nil {
+	for n := range faults {
+		if err := inject(ctx, n); err != nil {
 			return err
 		}
 		if err := p.audit(ctx); err != nil {
 			return err
 		}
-		if n%eraBlows == eraBlows-1 {
+		if n%eraFaults == eraFaults-1 {
 			p.record.nextEra()
 		}
 	}
 	return nil
 }
 
-// audit waits until all clients have looked whether what they were promised is there, and
-// looks at what they know together.
+// audit waits until every client has verified its acknowledged state, and then checks the shared ledger.
 func (p *phase) audit(ctx context.Context) error {
 	var waiting sync.WaitGroup
 	for _, c := range p.crawlers {
@@ -146,28 +145,28 @@ func (p *phase) audit(ctx context.Context) error {
 	return nil
 }
 
-// served waits until a request of a replica is granted, or refused for want of proxies, and
-// returns when that was.
-func (p *phase) served(ctx context.Context, url string) (time.Duration, error) {
+// waitServing waits until a replica grants a lease request or rejects it with no_match, and returns the time of
+// that response.
+func (p *phase) waitServing(ctx context.Context, url string) (time.Duration, error) {
 	c := p.newCaller(nameProber)
 	q := acquisition(acquireBody{Selector: map[string]string{attrOnly: probeProxy}, TTLSeconds: 1}, "")
 	for began := p.now(); ; {
-		// Short, or the time is not exact; yet a slow machine must be heard in the end.
-		q.patience = max(500*time.Millisecond, (p.now()-began)/8)
+		// A short timeout keeps the measurement precise. It grows so that a slow machine eventually succeeds.
+		q.timeout = max(500*time.Millisecond, (p.now()-began)/8)
 		r := c.sendTo(ctx, url, q)
 		if r.is(201) || r.refused("no_match") {
 			return r.got, nil
 		}
-		if err := linger(ctx, 5*time.Millisecond); err != nil {
+		if err := sleep(ctx, 5*time.Millisecond); err != nil {
 			return 0, fmt.Errorf("%s is not served: %w (last: %s)", url, err, r)
 		}
 	}
 }
 
-// servedByAny waits until the first of some replicas serves.
-func (p *phase) servedByAny(ctx context.Context, urls []string) (time.Duration, error) {
-	const patience = time.Minute
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("no replica serves within %s of the fault", patience))
+// waitAnyServing is like waitServing, for the first of several replicas to respond.
+func (p *phase) waitAnyServing(ctx context.Context, urls []string) (time.Duration, error) {
+	const timeout = time.Minute
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("no replica serves within %s of the fault", timeout))
 	defer cancel()
 	type first struct {
 		at  time.Duration
@@ -176,7 +175,7 @@ func (p *phase) servedByAny(ctx context.Context, urls []string) (time.Duration, 
 	answers := make(chan first, len(urls))
 	for _, url := range urls {
 		go func() {
-			at, err := p.served(ctx, url)
+			at, err := p.waitServing(ctx, url)
 			answers <- first{at, err}
 		}()
 	}

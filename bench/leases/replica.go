@@ -15,30 +15,30 @@ import (
 	"time"
 )
 
-// replica is one `fairlead api`, which the run starts, harms and starts again.
+// replica is one `fairlead api` process.
 type replica struct {
 	name string
 	url  string
-	// link is where its network is cut; 0 when it is this machine's.
+	// link is the number of the replica's network namespace, or 0 for the host's.
 	link    int
 	command []string
 	log     string
-	// ended is told when it ends without being killed.
-	ended func(error)
+	// onExit is called if the process exits without being killed.
+	onExit func(error)
 
 	mu      sync.Mutex
-	process *os.Process // nil while it does not run
+	process *os.Process // nil when not running
 	done    chan struct{}
 	killed  bool
 }
 
-// start starts the program, which must not run.
+// start starts the process, which must not be running.
 func (r *replica) start() error {
 	log, err := os.OpenFile(r.log, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
 		return fmt.Errorf("open the log of %s: %w", r.name, err)
 	}
-	cmd := exec.Command(r.command[0], r.command[1:]...) // #nosec G204 -- the program that this one is for
+	cmd := exec.Command(r.command[0], r.command[1:]...) // #nosec G204 -- the fairlead binary under test
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	started, done := make(chan error), make(chan struct{})
@@ -56,8 +56,7 @@ func (r *replica) start() error {
 	return nil
 }
 
-// run stays on one thread: a child gets its death signal when the thread that forked it
-// ends.
+// run starts cmd and waits for it on one OS thread, because Pdeathsig is sent when the forking thread exits.
 func (r *replica) run(cmd *exec.Cmd, started chan<- error) {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -70,11 +69,11 @@ func (r *replica) run(cmd *exec.Cmd, started chan<- error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if !r.killed {
-		r.ended(fmt.Errorf("%s exited unexpectedly: %w (log: %s)", r.name, errors.Join(err, errors.New(cmd.ProcessState.String())), filepath.Base(r.log)))
+		r.onExit(fmt.Errorf("%s exited unexpectedly: %w (log: %s)", r.name, errors.Join(err, errors.New(cmd.ProcessState.String())), filepath.Base(r.log)))
 	}
 }
 
-// signal stops the program or lets it go on.
+// signal sends a signal to the process, if it is running.
 func (r *replica) signal(s syscall.Signal) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -87,8 +86,8 @@ func (r *replica) signal(s syscall.Signal) error {
 	return nil
 }
 
-// halt stops the program, and waits until none of its threads runs any more.
-func (r *replica) halt(ctx context.Context) error {
+// pause sends SIGSTOP and waits until all threads have stopped.
+func (r *replica) pause(ctx context.Context) error {
 	if err := r.signal(syscall.SIGSTOP); err != nil {
 		return err
 	}
@@ -97,7 +96,7 @@ func (r *replica) halt(ctx context.Context) error {
 		if stopped || err != nil {
 			return err
 		}
-		if err := linger(ctx, time.Millisecond); err != nil {
+		if err := sleep(ctx, time.Millisecond); err != nil {
 			return err
 		}
 	}
@@ -114,11 +113,11 @@ func (r *replica) stopped() (bool, error) {
 		return false, fmt.Errorf("find the threads of %s: %w", r.name, err)
 	}
 	for _, file := range threads {
-		stat, err := os.ReadFile(file) // #nosec G304 -- of the kernel
+		stat, err := os.ReadFile(file) // #nosec G304 -- a /proc file
 		if err != nil {
 			return false, fmt.Errorf("look at a thread of %s: %w", r.name, err)
 		}
-		// The state follows the name, which may have any character.
+		// The state follows the command name, which may contain any character.
 		if _, state, _ := strings.Cut(string(stat[bytes.LastIndexByte(stat, ')'):]), " "); !strings.HasPrefix(state, "T") {
 			return false, nil
 		}
@@ -126,7 +125,7 @@ func (r *replica) stopped() (bool, error) {
 	return true, nil
 }
 
-// kill ends the program without any warning, and waits until it is gone.
+// kill sends SIGKILL to the process and waits for it to exit.
 func (r *replica) kill(ctx context.Context) error {
 	r.mu.Lock()
 	process, done := r.process, r.done

@@ -15,7 +15,7 @@ import (
 func testReplica(t *testing.T, command ...string) (r *replica, ended chan error) {
 	t.Helper()
 	ended = make(chan error, 1)
-	r = &replica{name: "program", command: command, log: filepath.Join(t.TempDir(), "log"), ended: func(err error) { ended <- err }}
+	r = &replica{name: "program", command: command, log: filepath.Join(t.TempDir(), "log"), onExit: func(err error) { ended <- err }}
 	if err := r.start(); err != nil {
 		t.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestAReplicaThatEndsByItselfIsTold(t *testing.T) {
 
 func TestAReplicaThatIsHaltedStandsStillUntilItGoesOn(t *testing.T) {
 	r, _ := testReplica(t, "sh", "-c", "while :; do :; done")
-	if err := r.halt(t.Context()); err != nil {
+	if err := r.pause(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if stopped, err := r.stopped(); !stopped || err != nil {

@@ -10,30 +10,30 @@ import (
 	"time"
 )
 
-// reply is what became of a request.
+// reply is the outcome of a request.
 type reply struct {
-	span // got is never when it is not known whether it was done
+	span // got is never if the outcome is unknown
 
-	// status is 0 without an answer.
+	// status is 0 if there was no response.
 	status   int
-	word     string // of a refusal
+	code     string // error code of a rejection
 	body     []byte
 	replayed bool
-	// void: nothing was done.
-	void bool
-	// doubtful: an earlier attempt of the same request may have been done too.
-	doubtful bool
-	// err is why there is no answer.
+	// noEffect is true if the request failed and certainly had no effect.
+	noEffect bool
+	// earlierInDoubt is true if an earlier attempt of the same request may have taken effect.
+	earlierInDoubt bool
+	// err explains why there is no definite response.
 	err error
 }
 
-// errorAnswer is the one shape of refusals.
+// errorAnswer is the body of every error response.
 type errorAnswer struct {
 	Error   string `json:"error"`
 	Message string `json:"message"`
 }
 
-// answered makes the reply of an answer that was read completely.
+// answered builds the reply for a complete response.
 func answered(s span, status int, header http.Header, body []byte) reply {
 	r := reply{span: s, status: status, body: body, replayed: header.Get("Idempotency-Replayed") != ""}
 	if status < http.StatusBadRequest {
@@ -45,38 +45,37 @@ func answered(s span, status int, header http.Header, body []byte) reply {
 		r.got = never
 		return r
 	}
-	r.word = why.Error
+	r.code = why.Error
 	if status < http.StatusInternalServerError {
 		return r
 	}
 	r.err = fmt.Errorf("status %d: %s: %s", status, why.Error, why.Message)
-	if r.word == "no_leader" { // it says that nothing was done
-		r.void = true
+	if r.code == "no_leader" { // guarantees that the request had no effect
+		r.noEffect = true
 	} else {
 		r.got = never
 	}
 	return r
 }
 
-// unanswered makes the reply of a request that failed. One whose connection was never
-// there was not sent.
+// unanswered builds the reply for a transport error. After a dial error, the request was certainly not sent.
 func unanswered(s span, err error) reply {
 	var dial *net.OpError
 	if errors.As(err, &dial) && dial.Op == "dial" {
-		return reply{span: s, void: true, err: err}
+		return reply{span: s, noEffect: true, err: err}
 	}
 	return reply{span: span{s.sent, never}, err: err}
 }
 
-// known says whether the request was answered.
+// known reports whether the request got a definite response.
 func (r reply) known() bool { return r.err == nil }
 
-// doubt says whether the request may have been done although nobody was told so.
-func (r reply) doubt() bool { return r.doubtful || !r.known() && !r.void }
+// inDoubt reports whether an attempt may have taken effect without being acknowledged.
+func (r reply) inDoubt() bool { return r.earlierInDoubt || !r.known() && !r.noEffect }
 
 func (r reply) is(status int) bool { return r.known() && r.status == status }
 
-func (r reply) refused(word string) bool { return r.known() && r.word == word }
+func (r reply) refused(code string) bool { return r.known() && r.code == code }
 
 func (r reply) decode(into any) error {
 	if err := json.Unmarshal(r.body, into); err != nil {
@@ -85,7 +84,7 @@ func (r reply) decode(into any) error {
 	return nil
 }
 
-// String is the reply as a person reads it.
+// String formats the reply for a report.
 func (r reply) String() string {
 	at := fmt.Sprintf("sent at %s, answered at %s", seconds(r.sent), seconds(r.got))
 	if !r.known() {
@@ -95,7 +94,7 @@ func (r reply) String() string {
 	return fmt.Sprintf("status %d %.*q, %s", r.status, most, r.body, at)
 }
 
-// Bodies of requests and answers.
+// Request and response bodies.
 type (
 	acquireBody struct {
 		Selector    map[string]string `json:"selector,omitempty"`
@@ -129,7 +128,7 @@ type (
 		Target            string `json:"target,omitempty"`
 		RetryAfterSeconds int    `json:"retryAfterSeconds,omitempty"`
 	}
-	restBody struct {
+	cooldownBody struct {
 		Target  string `json:"target"`
 		Seconds int    `json:"seconds"`
 	}
@@ -142,13 +141,13 @@ type (
 	}
 )
 
-// bounds are how many leases a request may get.
+// bounds returns the minimum and maximum number of leases that the request may be granted.
 func (b acquireBody) bounds() (least, most int) {
 	most = max(b.Count, 1)
 	return cmp.Or(b.AtLeast, most), most
 }
 
-// leases of a 201, be it one or a list.
+// leases decodes a 201 response, which holds either one lease or a batch.
 func (r reply) leases(body acquireBody) ([]leaseAnswer, error) {
 	if body.Count > 0 {
 		var all listAnswer

@@ -29,8 +29,8 @@ func TestWhatBecameOfARequest(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := answered(span{ms, 2 * ms}, tt.status, nil, []byte(tt.body))
-			if r.known() != tt.known || r.void != tt.void || r.doubt() != tt.doubt {
-				t.Errorf("known %t, void %t, doubt %t, want %t, %t, %t", r.known(), r.void, r.doubt(), tt.known, tt.void, tt.doubt)
+			if r.known() != tt.known || r.noEffect != tt.void || r.inDoubt() != tt.doubt {
+				t.Errorf("known %t, void %t, doubt %t, want %t, %t, %t", r.known(), r.noEffect, r.inDoubt(), tt.known, tt.void, tt.doubt)
 			}
 			if (r.got == never) != tt.doubt {
 				t.Errorf("it was over at %s", seconds(r.got))
@@ -46,7 +46,7 @@ func testCaller(urls ...string) *caller {
 
 func TestARequestThatReachedNobodyWasNotDone(t *testing.T) {
 	r := testCaller("http://"+porttest.Address(t)).send(t.Context(), request{method: http.MethodPost, path: "/", body: renewBody{}})
-	if r.known() || !r.void || r.doubt() {
+	if r.known() || !r.noEffect || r.inDoubt() {
 		t.Errorf("got %s, want one that was not sent", r)
 	}
 }
@@ -59,7 +59,7 @@ func TestAConnectionThatBreaksLeavesADoubt(t *testing.T) {
 	}))
 	defer server.Close()
 	r := testCaller(server.URL).send(t.Context(), request{method: http.MethodPost, path: "/", body: renewBody{}, key: "k"})
-	if !r.doubt() || r.got != never || asked.Load() != 1 {
+	if !r.inDoubt() || r.got != never || asked.Load() != 1 {
 		t.Errorf("got %s after %d requests, want a doubt after one", r, asked.Load())
 	}
 }
@@ -72,11 +72,11 @@ func TestInsistingGoesOnToAnotherReplica(t *testing.T) {
 	c := testCaller(down.URL, up.URL)
 	doubtful := 0
 	for range 20 {
-		r := c.insist(t.Context(), request{method: http.MethodPost, path: "/", body: renewBody{}})
+		r := c.retry(t.Context(), request{method: http.MethodPost, path: "/", body: renewBody{}})
 		if !r.is(http.StatusNoContent) {
 			t.Fatalf("got %s, want the answer of the one that is up", r)
 		}
-		if r.doubt() {
+		if r.inDoubt() {
 			doubtful++
 		}
 	}
@@ -88,7 +88,7 @@ func TestInsistingGoesOnToAnotherReplica(t *testing.T) {
 func TestInsistingEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	if r := testCaller("http://"+porttest.Address(t)).insist(ctx, request{method: http.MethodGet, path: "/"}); r.known() {
+	if r := testCaller("http://"+porttest.Address(t)).retry(ctx, request{method: http.MethodGet, path: "/"}); r.known() {
 		t.Errorf("nobody answered %s", r)
 	}
 }

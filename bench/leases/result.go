@@ -7,35 +7,35 @@ import (
 	"time"
 )
 
-// result is what a run has come to.
+// result summarizes a run.
 type result struct {
 	kills, failovers int
-	// counts are of broken promises.
+	// counts holds the number of violations of each kind.
 	counts map[verdict]int
 	// checked is set once every phase has run its linearizability check.
 	checked bool
 	// undecided counts the proxies whose check timed out.
 	undecided int
-	// serving are the times from a kill of the only process until requests are served
-	// again, failover those from a blow to the leader until another replica serves them.
-	serving, failover []taken
+	// serving holds the recovery time after each kill of the single process. failover holds the time from each
+	// leader fault until another replica served.
+	serving, failover []sample
 }
 
-// taken is a time that was measured.
-type taken struct {
+// sample is a measured duration.
+type sample struct {
 	took time.Duration
-	// stalled is for how long of it the machine stood still.
+	// stalled is the part of it during which the host stalled.
 	stalled time.Duration
 }
 
-func (t taken) String() string {
+func (t sample) String() string {
 	if t.stalled == 0 {
 		return seconds(t.took)
 	}
 	return fmt.Sprintf("%s, of which the host stalled for %s", seconds(t.took), seconds(t.stalled))
 }
 
-// String is the last line of a run.
+// String returns the last line of a run's output.
 func (r *result) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d kills, %d failovers:", r.kills, r.failovers)
@@ -43,7 +43,7 @@ func (r *result) String() string {
 		fmt.Fprintf(&b, " %d %s,", r.counts[v], v)
 	}
 	switch {
-	case r.counts[notLinear] > 0:
+	case r.counts[notLinearizable] > 0:
 		b.WriteString(" not linearizable")
 	case r.undecided > 0:
 		fmt.Fprintf(&b, " linearizability undecided for %d proxies", r.undecided)
@@ -52,13 +52,13 @@ func (r *result) String() string {
 	default:
 		b.WriteString(" linearizability not checked")
 	}
-	if n := r.counts[broken]; n > 0 {
+	if n := r.counts[otherViolation]; n > 0 {
 		fmt.Fprintf(&b, ", %d other violations", n)
 	}
 	lead := ";"
 	for _, m := range []struct {
 		what  string
-		times []taken
+		times []sample
 	}{{"serving again after", r.serving}, {"failover", r.failover}} {
 		if len(m.times) > 0 {
 			fmt.Fprintf(&b, "%s %s %.1f s at most", lead, m.what, slices.Max(sorted(m.times)).Seconds())
@@ -68,11 +68,11 @@ func (r *result) String() string {
 	return b.String()
 }
 
-// slow names the bounds that the program has exceeded.
+// slow describes the recovery limits that were exceeded.
 func (r *result) slow(serving, failover time.Duration) (what []string) {
 	for _, m := range []struct {
 		name  string
-		times []taken
+		times []sample
 		bound time.Duration
 	}{{"serving again", r.serving, serving}, {"failover", r.failover, failover}} {
 		if n := over(m.times, m.bound); n > 0 {
@@ -82,7 +82,7 @@ func (r *result) slow(serving, failover time.Duration) (what []string) {
 	return what
 }
 
-func over(times []taken, bound time.Duration) (n int) {
+func over(times []sample, bound time.Duration) (n int) {
 	for _, t := range times {
 		if t.took-t.stalled > bound {
 			n++
@@ -91,7 +91,7 @@ func over(times []taken, bound time.Duration) (n int) {
 	return n
 }
 
-func sorted(times []taken) (all []time.Duration) {
+func sorted(times []sample) (all []time.Duration) {
 	for _, t := range times {
 		all = append(all, t.took)
 	}
@@ -99,8 +99,8 @@ func sorted(times []taken) (all []time.Duration) {
 	return all
 }
 
-// distribution of times, in seconds.
-func distribution(times []taken) string {
+// distribution formats the percentiles of the samples, in seconds.
+func distribution(times []sample) string {
 	all := sorted(times)
 	at := func(percent int) float64 { return all[(len(all)-1)*percent/100].Seconds() }
 	return fmt.Sprintf("%d samples, min %.2f s, p50 %.2f s, p90 %.2f s, max %.2f s", len(all), at(0), at(50), at(90), at(100))

@@ -14,36 +14,36 @@ import (
 )
 
 type options struct {
-	// kills of the only process, and rounds of blows to the leader of several.
-	kills, blows int
-	seed         uint64
-	// serving and failover bound the times that are taken.
+	// kills is the number of kills of the single process, and rounds the number of rounds of leaderFaults.
+	kills, rounds int
+	seed          uint64
+	// serving and failover are the recovery limits.
 	serving, failover time.Duration
-	// dir is an empty directory for all that is kept.
+	// dir is an empty directory for state and logs.
 	dir string
-	// binDir has the programs of the servers, and fairlead.
+	// binDir contains the server executables and fairlead.
 	binDir string
 	out    io.Writer
 }
 
-// errBroken ends a run whose last line tells of broken promises.
-var errBroken = errors.New("an invariant was violated")
+// errViolation is the error of a run whose violations have already been printed.
+var errViolation = errors.New("an invariant was violated")
 
-// run is what the parts of a run share.
+// run holds the state that the phases share.
 type run struct {
 	options
 	start    time.Time
-	pulse    *pulse
+	stalls   *stallMonitor
 	stack    *stack
 	capacity map[string]int
 	stop     context.CancelCauseFunc
 
 	mu     sync.Mutex
 	result *result
-	counts map[string]int // of what was done and looked at
+	counts map[string]int // operations performed and audited
 }
 
-// runAll runs the phases, and ends at the first broken promise.
+// runAll runs the phases and stops at the first violation.
 func runAll(ctx context.Context, o options) (*result, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
@@ -53,23 +53,23 @@ func runAll(ctx context.Context, o options) (*result, error) {
 	}
 	err := r.run(ctx)
 	if why := context.Cause(ctx); why != nil {
-		err = why // the others follow from it
+		err = why // any other error is a consequence of this one
 	}
 	if v := new(violation); errors.As(err, &v) {
-		err = errBroken // it was told
+		err = errViolation // already printed
 	}
 	r.summarize()
 	return r.result, err
 }
 
 func (r *run) run(ctx context.Context) (err error) {
-	beside, end := context.WithCancel(ctx)
-	var beating sync.WaitGroup
-	defer beating.Wait()
+	background, end := context.WithCancel(ctx)
+	var monitor sync.WaitGroup
+	defer monitor.Wait()
 	defer end()
-	r.pulse = newPulse(r.now, r.dir)
-	beating.Go(func() {
-		if err := r.pulse.beat(beside); err != nil {
+	r.stalls = newStallMonitor(r.now, r.dir)
+	monitor.Go(func() {
+		if err := r.stalls.run(background); err != nil {
 			r.stop(err)
 		}
 	})
@@ -78,10 +78,10 @@ func (r *run) run(ctx context.Context) (err error) {
 		return fmt.Errorf("start the servers: %w", err)
 	}
 	defer func() { err = errors.Join(err, r.stack.stop()) }()
-	if err := r.inFile(ctx); err != nil {
+	if err := r.runFilePhase(ctx); err != nil {
 		return err
 	}
-	if err := r.inPostgres(ctx); err != nil {
+	if err := r.runPostgresPhase(ctx); err != nil {
 		return err
 	}
 	r.mu.Lock()
@@ -90,23 +90,23 @@ func (r *run) run(ctx context.Context) (err error) {
 	return nil
 }
 
-// inFile is the phase of one process with its leases in a file.
-func (r *run) inFile(ctx context.Context) error {
+// runFilePhase tests a single process that stores its leases in a file.
+func (r *run) runFilePhase(ctx context.Context) error {
 	if r.kills == 0 {
 		return nil
 	}
 	only := r.newReplica("api", "127.0.0.1", r.stack.ports.Ports[2], "--leases", filepath.Join(r.dir, "leases.db"))
 	p := r.newPhase("file", []*replica{only})
-	return p.play(ctx, r.kills, p.killOnly)
+	return p.execute(ctx, r.kills, p.killSingle)
 }
 
-// replicas share a database.
+// replicas is the number of processes that share the database.
 const replicas = 3
 
-// inPostgres is the phase of several processes with their leases in a database, each in a
-// network of its own.
-func (r *run) inPostgres(ctx context.Context) error {
-	if r.blows == 0 {
+// runPostgresPhase tests several processes that store their leases in PostgreSQL. Each has its own network
+// namespace.
+func (r *run) runPostgresPhase(ctx context.Context) error {
+	if r.rounds == 0 {
 		return nil
 	}
 	dsn, err := r.stack.startPostgres(ctx)
@@ -119,17 +119,17 @@ func (r *run) inPostgres(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		one := r.newReplica(fmt.Sprintf("replica-%d", i+1), r.stack.network.space(link), r.stack.ports.Ports[2], "--leases-postgres", dsn)
+		one := r.newReplica(fmt.Sprintf("replica-%d", i+1), r.stack.network.namespaceAddress(link), r.stack.ports.Ports[2], "--leases-postgres", dsn)
 		one.link = link
 		one.command = slices.Concat(r.stack.network.prefix(link), one.command, []string{"--advertise-url", one.url})
 		several = append(several, one)
 	}
 	p := r.newPhase("postgres", several)
-	return p.play(ctx, r.blows*len(leaderBlows), p.strikeLeader)
+	return p.execute(ctx, r.rounds*len(leaderFaults), p.failOver)
 }
 
-// newReplica is a `fairlead api` at an address, with its leases as the last arguments say.
-// There is no Temporal: nothing is told by it that the run looks at.
+// newReplica configures a `fairlead api` process. leases holds the flags that select its store. The Temporal
+// address is unreachable, because nothing that the run checks depends on Temporal.
 func (r *run) newReplica(name, host string, port int, leases ...string) *replica {
 	address := fmt.Sprintf("%s:%d", host, port)
 	command := []string{
@@ -138,23 +138,23 @@ func (r *run) newReplica(name, host string, port int, leases ...string) *replica
 	}
 	return &replica{
 		name: name, url: "http://" + address, command: append(command, leases...), log: filepath.Join(r.dir, name+".log"),
-		ended: func(err error) { r.stop(err) },
+		onExit: func(err error) { r.stop(err) },
 	}
 }
 
-// taken is the time from one moment to another.
-func (r *run) taken(from, to time.Duration) taken {
-	return taken{to - from, r.pulse.stalled(span{from, to})}
+// measure returns the sample for an interval.
+func (r *run) measure(from, to time.Duration) sample {
+	return sample{to - from, r.stalls.stalled(span{from, to})}
 }
 
 func (r *run) now() time.Duration { return time.Since(r.start) }
 
-// fail notes a broken promise.
+// fail records a violation.
 func (r *run) fail(v *violation) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.result.counts[v.verdict]++
-	if r.result.counts[v.verdict] == 1 { // one broken promise often breaks others
+	if r.result.counts[v.verdict] == 1 { // print only the first: one violation often causes others
 		r.printf("VIOLATION, seed %d: %s", r.seed, v)
 	}
 	return v
@@ -170,7 +170,7 @@ func (r *run) printf(format string, args ...any) {
 	_, _ = fmt.Fprintf(r.out, "%6.1fs  %s\n", r.now().Seconds(), fmt.Sprintf(format, args...))
 }
 
-// summarize prints what the result is worth.
+// summarize prints the operation counts and the distribution of recovery times.
 func (r *run) summarize() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

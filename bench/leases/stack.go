@@ -15,15 +15,15 @@ import (
 	"example.com/fairlead/deploy/local/postgres"
 )
 
-// stopTimeout is how long the servers may take to end.
+// stopTimeout is how long the servers may take to stop.
 const stopTimeout = time.Minute
 
-// stack is what the replicas need: an API server with the fleet, and for several of them a
-// network and a database. No blow falls on it.
+// stack holds the replicas' dependencies: an API server with the fleet and, for the PostgreSQL phase, a network
+// and a database. No faults are injected into the servers.
 type stack struct {
 	dir                string
 	kubeconfig, tokens string
-	// ports are of the API server, etcd, the replicas and the database.
+	// ports are for the API server, etcd, the replicas and the database, in that order.
 	ports   *ports.Reservation
 	group   *child.Group
 	network *network
@@ -50,7 +50,7 @@ func (s *stack) start(ctx context.Context, o options) (err error) {
 		return err
 	}
 	address := ""
-	if o.blows > 0 {
+	if o.rounds > 0 {
 		if s.network, err = makeNetwork(ctx); err != nil {
 			return err
 		}
@@ -65,19 +65,19 @@ func (s *stack) start(ctx context.Context, o options) (err error) {
 	if err := controlplane.Apply(ctx, kube.Config, deploy.Files, "crds/*.yaml"); err != nil {
 		return err
 	}
-	if err := makeFleet(ctx, kube.Config, eras(o)); err != nil {
+	if err := createFleet(ctx, kube.Config, eras(o)); err != nil {
 		return err
 	}
 	return errors.Join(kube.WriteKubeconfig(s.kubeconfig, controlplane.Admin), writeTokens(s.tokens, crawlers))
 }
 
-// eras is how many sets of recorded proxies the longer phase needs.
-func eras(o options) int { return max(o.kills, o.blows*len(leaderBlows))/eraBlows + 1 }
+// eras returns how many sets of recorded proxies the longer phase needs.
+func eras(o options) int { return max(o.kills, o.rounds*len(leaderFaults))/eraFaults + 1 }
 
-// startPostgres returns the file with the connection string for the replicas.
+// startPostgres starts the database and returns the path of a file that holds its connection string.
 func (s *stack) startPostgres(ctx context.Context) (file string, err error) {
-	// The server runs as another user, who must be able to pass.
-	if err := os.Chmod(s.dir, 0o711); err != nil { // #nosec G302 -- nobody else can list it
+	// The server runs as another user, which must be able to traverse the directory.
+	if err := os.Chmod(s.dir, 0o711); err != nil { // #nosec G302 -- other users can traverse it but not list it
 		return "", fmt.Errorf("open the run's directory to PostgreSQL: %w", err)
 	}
 	server, err := postgres.Start(ctx, s.group, postgres.Options{
@@ -97,7 +97,7 @@ func (s *stack) startPostgres(ctx context.Context) (file string, err error) {
 	return file, nil
 }
 
-// stop ends the servers and takes the network away.
+// stop stops the servers and removes the network.
 func (s *stack) stop() error {
 	defer s.ports.Release()
 	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)

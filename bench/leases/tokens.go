@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Names of the clients' tokens, besides those of crawlers.
+// Token names of the clients other than crawlers.
 const (
 	nameOperator = "operator"
 	nameRecorder = "recorder"
@@ -16,7 +16,7 @@ const (
 
 func crawlerName(i int) string { return fmt.Sprintf("crawler-%02d", i) }
 
-// tokenOf is a token that is worth nothing outside the run.
+// tokenOf returns a client's token, which is valid only in a chaos run.
 func tokenOf(name string) string { return "chaos-" + name }
 
 // writeTokens writes the tokens file of the API.

@@ -8,40 +8,40 @@ import (
 	"time"
 )
 
-// Dice draw from a seed and a path of words: the same numbers each time, whatever
-// else is drawn meanwhile.
+// Dice is a deterministic random stream, identified by a seed and a path. Streams are independent, so drawing
+// from one never affects another.
 type Dice struct {
 	key string
 	n   int
 }
 
-// New returns the Dice of a seed and a path.
+// New returns the stream for a seed and a path.
 func New(seed uint64, path ...any) *Dice {
 	return &Dice{key: fmt.Sprint(append([]any{seed}, path...)...)}
 }
 
-// Next is any number.
+// Next returns a random 64-bit number.
 func (d *Dice) Next() uint64 {
 	d.n++
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%d", d.key, d.n))
 	return binary.BigEndian.Uint64(sum[:8])
 }
 
-// Below is from 0 to n-1.
+// Below returns a number in [0, n).
 func (d *Dice) Below(n int) int {
 	return int(d.Next() % uint64(n)) // #nosec G115 -- less than n
 }
 
-// Chance is true in so many of a hundred cases.
+// Chance returns true with the given probability in percent.
 func (d *Dice) Chance(percent int) bool { return d.Below(100) < percent }
 
-// Between is a time in whole milliseconds; most is drawn too.
+// Between returns a duration in [least, most], in steps of a millisecond.
 func (d *Dice) Between(least, most time.Duration) time.Duration {
 	const step = time.Millisecond
 	return least + time.Duration(d.Below(int((most-least)/step)+1))*step
 }
 
-// Side is the index of one of n sides, each as often as its weight says.
+// Side returns an index in [0, n), with a probability proportional to its weight.
 func (d *Dice) Side(n int, weight func(i int) int) int {
 	sum := 0
 	for i := range n {

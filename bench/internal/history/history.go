@@ -17,15 +17,15 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// maxEvent is how large an event of a history may be, in bytes.
+// maxEvent is the size limit of a history event, in bytes.
 const maxEvent = 64 << 10
 
-// Runs lists the runs of a workflow. The list may be behind: it must have the
-// newest one, and all that any of them tells of.
+// Runs returns the run IDs of a workflow. Temporal's list is eventually consistent: Runs fails if the newest
+// run is missing, and the caller should check that it has every run named by Links.
 func Runs(ctx context.Context, c client.Client, namespace, id string) (map[string]bool, error) {
 	desc, err := c.DescribeWorkflow(ctx, id, "")
 	var notFound *serviceerror.NotFound
-	if errors.As(err, &notFound) { // the object was gone before the starter saw it
+	if errors.As(err, &notFound) { // the object was deleted before the starter saw it
 		return nil, nil
 	}
 	if err != nil {
@@ -51,8 +51,7 @@ func Runs(ctx context.Context, c client.Client, namespace, id string) (map[strin
 	return runs, nil
 }
 
-// Links are the runs before and after that an event tells of, by continuing as new
-// or by a reset.
+// Links returns the IDs of the runs that an event refers to through continue-as-new or a reset.
 func Links(e *historypb.HistoryEvent) []string {
 	started := e.GetWorkflowExecutionStartedEventAttributes()
 	reset := e.GetWorkflowTaskFailedEventAttributes()
@@ -63,8 +62,8 @@ func Links(e *historypb.HistoryEvent) []string {
 	return slices.DeleteFunc(all, func(runID string) bool { return runID == "" })
 }
 
-// Problem says what is wrong with an event. Payloads are JSON as it is; bytes
-// within it are base64.
+// Problem describes an event that is too large or contains one of secrets, and returns "" otherwise. Payloads
+// are plain JSON, in which byte slices are base64; see Disguises.
 func Problem(e *historypb.HistoryEvent, secrets [][]byte) string {
 	data, err := proto.Marshal(e)
 	if err != nil {
@@ -81,12 +80,13 @@ func Problem(e *historypb.HistoryEvent, secrets [][]byte) string {
 	return ""
 }
 
-// Disguises are the canary as it is and in base64, wherever in a text it begins.
+// Disguises returns the encodings of canary to search for: plain text, and base64 at each of the three
+// alignments.
 func Disguises(canary string) [][]byte {
 	all := [][]byte{[]byte(canary)}
 	for before := range 3 {
 		text := base64.StdEncoding.EncodeToString([]byte("xxx"[:before] + canary))
-		// The first and the last group may hold bits of what stands beside it.
+		// The first and last groups may contain bits of the surrounding text.
 		all = append(all, []byte(text[4:len(text)-4]))
 	}
 	return all

@@ -21,25 +21,24 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// portsUsed is how many ports the edits move between.
+// portsUsed is the number of ports that port edits choose from.
 const portsUsed = 10
 
-// momentTimeout is how long a step waits for its moment before it is done all the
-// same.
+// momentTimeout is how long a step waits for its precondition before it runs anyway.
 const momentTimeout = 10 * time.Second
 
-// actor does to one object what its script says.
+// actor runs the script of one Proxy object.
 type actor struct {
 	*run
 	ref       wire.ProxyRef
 	lifecycle int
-	// runs of the workflow that were disturbed.
+	// runs holds the IDs of the workflow runs that were terminated, canceled or reset.
 	runs []string
-	// undos end what ends by itself after a while.
+	// undos reverts temporary actions in the background.
 	undos errgroup.Group
 }
 
-// do runs one step. What ends by itself is ended in the background.
+// do runs one step, and schedules the undo of a temporary action.
 func (a *actor) do(ctx context.Context, st step) error {
 	a.observer.note(a.ref.UID, "script  %s", st.do)
 	switch st.do {
@@ -49,33 +48,33 @@ func (a *actor) do(ctx context.Context, st step) error {
 		return a.writeSecrets(ctx, st.roll)
 	case actHideSecrets:
 		err := a.deleteSecrets(ctx)
-		a.later(ctx, st.lasts, func() error { return a.writeSecrets(ctx, st.roll) })
+		a.later(ctx, st.duration, func() error { return a.writeSecrets(ctx, st.roll) })
 		return err
 	case actPause:
 		err := a.annotate(ctx, crawl.AnnotationPaused, "true")
-		a.later(ctx, st.lasts, func() error { return a.annotate(ctx, crawl.AnnotationPaused, "") })
+		a.later(ctx, st.duration, func() error { return a.annotate(ctx, crawl.AnnotationPaused, "") })
 		return err
 	case actReplace:
 		return a.annotate(ctx, crawl.AnnotationReplace, strconv.FormatUint(st.roll, 36))
 	case actKillProcess, actReboot:
 		a.preempt(provider.InstanceName(a.ref.UID))
-		return a.endProcess(st.do == actReboot)
+		return a.killProcess(st.do == actReboot)
 	default:
-		return a.edit(ctx, func(p *crawl.Proxy) { change(&p.Spec, a.lifecycle, st) })
+		return a.edit(ctx, func(p *crawl.Proxy) { editSpec(&p.Spec, a.lifecycle, st) })
 	}
 }
 
 func (a *actor) later(ctx context.Context, after time.Duration, undo func() error) {
 	a.undos.Go(func() error {
-		if err := linger(ctx, after); err != nil {
+		if err := sleep(ctx, after); err != nil {
 			return err
 		}
 		return undo()
 	})
 }
 
-// change is an edit of the spec.
-func change(spec *crawl.ProxySpec, lifecycle int, st step) {
+// editSpec applies a step that edits the spec.
+func editSpec(spec *crawl.ProxySpec, lifecycle int, st step) {
 	switch st.do {
 	case actEditPort:
 		if spec.GCP != nil { // A VM with custom user data would still listen on the old port.
@@ -105,8 +104,8 @@ func cloudInit(lifecycle int, secret bool, roll uint64) *crawl.CloudInit {
 	return &crawl.CloudInit{UserData: fmt.Sprintf("#cloud-config\n# edition %d\n", roll)}
 }
 
-// current says whether p is Ready, and all that was asked of it is done.
-func current(p *crawl.Proxy) bool {
+// upToDate reports whether p is Ready at its current generation, with no replacement pending.
+func upToDate(p *crawl.Proxy) bool {
 	return p.Status.Phase == crawl.PhaseReady && p.Status.ObservedGeneration == p.Generation &&
 		!p.ReplacePending() && provisioned(p).Reason != wire.ReasonReplacementPending
 }
@@ -115,14 +114,14 @@ func provisioned(p *crawl.Proxy) metav1.Condition {
 	return ptr.Deref(p.Status.Condition(crawl.ConditionProvisioned), metav1.Condition{})
 }
 
-// trying says whether the ledger of p tells of an attempt that may be running.
-func trying(p *crawl.Proxy) bool {
+// creating reports whether status.instances has a create attempt that may still be running.
+func creating(p *crawl.Proxy) bool {
 	return slices.ContainsFunc(p.Status.Instances, func(r crawl.InstanceRecord) bool { return r.AttemptUntil != nil })
 }
 
-// edit changes the object, unless it is gone.
+// edit patches the object, unless it has been deleted.
 func (a *actor) edit(ctx context.Context, how func(p *crawl.Proxy)) error {
-	return insist(ctx, "edit Proxy "+a.ref.String(), func(ctx context.Context) error {
+	return retry(ctx, "edit Proxy "+a.ref.String(), func(ctx context.Context) error {
 		var p crawl.Proxy
 		err := a.live.Get(ctx, types.NamespacedName{Namespace: a.ref.Namespace, Name: a.ref.Name}, &p)
 		if apierrors.IsNotFound(err) || err == nil && string(p.UID) != a.ref.UID {
@@ -148,16 +147,16 @@ func (a *actor) annotate(ctx context.Context, key, value string) error {
 	})
 }
 
-// endProcess kills the process of the instance, as the machine may. One that goes
-// with its machine listened before, and nobody had begun a life since the boot.
-func (a *actor) endProcess(reboot bool) error {
+// killProcess kills the instance's process. To simulate a reboot, it kills only a listening process, and first
+// rewrites the boot ID in that process's lock file.
+func (a *actor) killProcess(reboot bool) error {
 	all, err := readProcesses(a.observer.owner)
 	if err != nil {
 		return err
 	}
 	for _, p := range all {
-		if p.name() == provider.InstanceName(a.ref.UID) && (!reboot || p.listening && p.forgetBoot()) {
-			_ = syscall.Kill(p.pid, syscall.SIGKILL) // it may have ended by itself
+		if p.name() == provider.InstanceName(a.ref.UID) && (!reboot || p.listening && p.fakeReboot()) {
+			_ = syscall.Kill(p.pid, syscall.SIGKILL) // it may have exited already
 		}
 	}
 	return nil
@@ -166,7 +165,7 @@ func (a *actor) endProcess(reboot bool) error {
 func authSecret(lifecycle int) string { return fmt.Sprintf("auth-%04d", lifecycle) }
 func initSecret(lifecycle int) string { return fmt.Sprintf("init-%04d", lifecycle) }
 
-// writeSecrets gives both Secrets new content. The canary in it may be found nowhere
+// writeSecrets writes new content to both Secrets. It includes the canary, which must never appear anywhere
 // else.
 func (a *actor) writeSecrets(ctx context.Context, roll uint64) error {
 	edition := strconv.FormatUint(roll, 36)
@@ -178,7 +177,7 @@ func (a *actor) writeSecrets(ctx context.Context, roll uint64) error {
 			ObjectMeta: metav1.ObjectMeta{Namespace: a.ref.Namespace, Name: name, Labels: map[string]string{crawl.LabelCloudInit: "true"}},
 			StringData: data,
 		}
-		err := insist(ctx, "write Secret "+name, func(ctx context.Context) error {
+		err := retry(ctx, "write Secret "+name, func(ctx context.Context) error {
 			err := a.live.Update(ctx, s.DeepCopy())
 			if apierrors.IsNotFound(err) {
 				err = a.live.Create(ctx, s.DeepCopy())
@@ -194,7 +193,7 @@ func (a *actor) writeSecrets(ctx context.Context, roll uint64) error {
 
 func (a *actor) deleteSecrets(ctx context.Context) error {
 	for _, name := range []string{authSecret(a.lifecycle), initSecret(a.lifecycle)} {
-		err := insist(ctx, "delete Secret "+name, func(ctx context.Context) error {
+		err := retry(ctx, "delete Secret "+name, func(ctx context.Context) error {
 			return client.IgnoreNotFound(a.live.Delete(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: a.ref.Namespace, Name: name}}))
 		})
 		if err != nil {

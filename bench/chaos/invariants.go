@@ -14,41 +14,40 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// verdict is what kind of promise was broken.
+// verdict classifies a violation.
 type verdict string
 
 const (
 	leaked    verdict = "leaked"
 	duplicate verdict = "duplicate"
 	stuck     verdict = "stuck"
-	broken    verdict = "broken" // another promise
+	broken    verdict = "broken" // any other invariant
 )
 
-// violation is a broken promise.
+// violation describes a violated invariant.
 type violation struct {
 	verdict verdict
-	uid     string // of the object; empty when it is about none
+	uid     string // the object's UID, or empty if no single object is involved
 	what    string
 }
 
 func (v *violation) Error() string { return string(v.verdict) + ": " + v.what }
 
-// saw takes in an object as it is, or was a moment ago, and holds it to what it was
-// before. What left the ledger may not come back, so an instance that is there now
-// was there, or came, after it was told to be gone.
-func (o *observer) saw(p *crawl.Proxy) {
+// observe checks a version of an object, which may be slightly stale, against the previous one. An entry never
+// returns to the ledger, so an instance that exists after its entry was removed has leaked.
+func (o *observer) observe(p *crawl.Proxy) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	s := o.subject(p)
-	was := s.now
-	s.now = p
+	was := s.latest
+	s.latest = p
 	for _, e := range p.Status.Instances {
 		s.entries[identity(e)] = true
 	}
 	if p.SkipsCleanup() {
 		s.abandoned = true
 	}
-	o.tell(s, "object  %s", brief(p))
+	o.logf(s, "object  %s", brief(p))
 	defer o.wake()
 	if p.Status.Sequence < was.Status.Sequence {
 		o.fail(&violation{broken, s.ref.UID, fmt.Sprintf("status.sequence went from %d back to %d", was.Status.Sequence, p.Status.Sequence)})
@@ -69,13 +68,13 @@ func (o *observer) saw(p *crawl.Proxy) {
 	}
 }
 
-// sawGone takes in that an object is gone.
-func (o *observer) sawGone(p *crawl.Proxy) {
+// observeDeletion records an object's deletion and checks that it left no instance.
+func (o *observer) observeDeletion(p *crawl.Proxy) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	s := o.subject(p)
-	s.gone = true
-	o.tell(s, "object  gone")
+	s.deleted = true
+	o.logf(s, "object  gone")
 	defer o.wake()
 	if p.SkipsCleanup() {
 		s.abandoned = true
@@ -85,7 +84,7 @@ func (o *observer) sawGone(p *crawl.Proxy) {
 	}
 }
 
-// mustHaveNone fails when an instance of the subject is there.
+// mustHaveNone reports a leak if the subject has an instance or any cloud resource.
 func (o *observer) mustHaveNone(s *subject, since string) {
 	if links := o.cloudResources(provider.InstanceName(s.ref.UID)); len(links) > 0 {
 		o.fail(&violation{leaked, s.ref.UID, fmt.Sprintf("%s while %v exist", since, links)})
@@ -98,12 +97,12 @@ func (o *observer) mustHaveNone(s *subject, since string) {
 	}
 }
 
-// identity is what tells the entry of one instance from that of another.
+// identity returns only the fields of e that identify an instance.
 func identity(e crawl.InstanceRecord) crawl.InstanceRecord {
 	return crawl.InstanceRecord{Provider: e.Provider, Place: e.Place, Name: e.Name, Incarnation: e.Incarnation}
 }
 
-// entryOf is that of the same instance as e in the ledger, or nil.
+// entryOf returns the ledger's entry for the same instance as e, or nil.
 func entryOf(s *crawl.ProxyStatus, e crawl.InstanceRecord) *crawl.InstanceRecord {
 	for i := range s.Instances {
 		if identity(s.Instances[i]) == identity(e) {
@@ -113,9 +112,8 @@ func entryOf(s *crawl.ProxyStatus, e crawl.InstanceRecord) *crawl.InstanceRecord
 	return nil
 }
 
-// inLedger reads an object, and says what is wrong when its ledger lacks the entry of
-// an instance that must not be left behind. It fails when the API server does not
-// answer.
+// inLedger reads an object and looks up e in its ledger. It describes the problem if the object or the entry is
+// missing, unless skip-cleanup is set. It returns an error if the API server is unavailable.
 func inLedger(ctx context.Context, live client.Reader, ref wire.ProxyRef, e crawl.InstanceRecord) (found *crawl.InstanceRecord, problem string, err error) {
 	var p crawl.Proxy
 	err = live.Get(ctx, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, &p)
@@ -133,7 +131,7 @@ func inLedger(ctx context.Context, live client.Reader, ref wire.ProxyRef, e craw
 	return found, problem, nil
 }
 
-// brief is an object in a line.
+// brief summarizes an object in one line.
 func brief(p *crawl.Proxy) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "generation %d, status %d %s", p.Generation, p.Status.Sequence, p.Status.Phase)

@@ -83,10 +83,10 @@ func TestPromises(t *testing.T) {
 				place(t, o.stateDirs["red"], instance{name: provider.InstanceName(uid), uid: uid, incarnation: tt.onDisk, lifeFile: "life-x"})
 			}
 			for _, b := range tt.seen {
-				o.saw(b.at(o))
+				o.observe(b.at(o))
 			}
 			if tt.gone {
-				o.sawGone(tt.seen[len(tt.seen)-1].at(o))
+				o.observeDeletion(tt.seen[len(tt.seen)-1].at(o))
 			}
 			if diff := cmp.Diff(append([]verdict{}, tt.want...), *got); diff != "" {
 				t.Errorf("broken promises (-want +got):\n%s", diff)
@@ -98,9 +98,9 @@ func TestPromises(t *testing.T) {
 func TestAnObjectThatIsMissingFromTheListIsGone(t *testing.T) {
 	o, got := newTestObserver(t, nil)
 	place(t, o.stateDirs["red"], instance{name: provider.InstanceName(uid), uid: uid, incarnation: 1, lifeFile: "life-x"})
-	o.saw(newProxy(1).ledger(1).Proxy)
+	o.observe(newProxy(1).ledger(1).Proxy)
 	o.relist(nil)
-	if s, found := o.find(uid); !found || !s.gone {
+	if s, found := o.find(uid); !found || !s.deleted {
 		t.Errorf("it is not taken for gone: %+v", s)
 	}
 	if diff := cmp.Diff([]verdict{leaked}, *got); diff != "" {
@@ -111,8 +111,8 @@ func TestAnObjectThatIsMissingFromTheListIsGone(t *testing.T) {
 func TestAProxyThatIsNotReadyIsNoLeak(t *testing.T) {
 	name := provider.InstanceName(uid)
 	o, _ := newTestObserver(t, nil)
-	o.saw(newProxy(3).ledger(1).Proxy)
-	whole := func() remains { return remains{dirs: map[string]int{name: 1}, processes: map[string]int{name: 1}} }
+	o.observe(newProxy(3).ledger(1).Proxy)
+	whole := func() inventory { return inventory{dirs: map[string]int{name: 1}, processes: map[string]int{name: 1}} }
 	if err := o.match(whole()); !errors.Is(err, errUnready) {
 		t.Errorf("the verdict is %v", err)
 	}
@@ -143,9 +143,9 @@ func TestACreateWhileTheAPIServerWasDownIsHeldToTheLedgerLater(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			o, got := newTestObserver(t, readOnly{Reader: tt.live})
-			o.saw(tt.seen.at(o))
-			o.heard(unchecked(o))
-			o.catchUp(t.Context())
+			o.observe(tt.seen.at(o))
+			o.recordCall(unchecked(o))
+			o.verifyUnchecked(t.Context())
 			if diff := cmp.Diff(append([]verdict{}, tt.want...), *got); diff != "" || len(o.unchecked) != tt.pending {
 				t.Errorf("%d are left; broken promises (-want +got):\n%s", len(o.unchecked), diff)
 			}
@@ -187,11 +187,11 @@ func TestMatch(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			o, _ := newTestObserver(t, nil)
-			o.saw(ready.Proxy)
+			o.observe(ready.Proxy)
 			if tt.gone {
-				o.sawGone(ready.Proxy)
+				o.observeDeletion(ready.Proxy)
 			}
-			if err := o.match(remains{tt.dirs, tt.processes, tt.idle}); (err != nil) != tt.fails {
+			if err := o.match(inventory{tt.dirs, tt.processes, tt.idle}); (err != nil) != tt.fails {
 				t.Errorf("the verdict is %v", err)
 			}
 		})

@@ -8,15 +8,15 @@ import (
 	"time"
 )
 
-// quietLimit is how long it may take until nothing is under way any more.
-const quietLimit = 12 * time.Minute // Allows for two quota retries.
+// idleLimit is how long Fairlead may take to finish all work in progress.
+const idleLimit = 12 * time.Minute // Allows for two quota retries.
 
-// checkQuiet holds what is left to the objects that are left, each Ready with one
-// instance, and one process that serves.
-func (r *run) checkQuiet(ctx context.Context) error {
-	limited, cancel := context.WithTimeout(ctx, quietLimit)
+// checkIdle waits until every remaining object is Ready with one instance and one listening process, and
+// nothing else exists. It fails the run after idleLimit.
+func (r *run) checkIdle(ctx context.Context) error {
+	limited, cancel := context.WithTimeout(ctx, idleLimit)
 	defer cancel()
-	err := insist(limited, "compare what is left", func(context.Context) error { return r.observer.compareAll() })
+	err := retry(limited, "compare what is left", func(context.Context) error { return r.observer.compareAll() })
 	if err != nil && ctx.Err() == nil {
 		v := leaked
 		if errors.Is(err, errUnready) {
@@ -29,7 +29,7 @@ func (r *run) checkQuiet(ctx context.Context) error {
 
 // compareAll compares the objects with the directories and the processes.
 func (o *observer) compareAll() error {
-	left := remains{dirs: map[string]int{}, processes: map[string]int{}}
+	left := inventory{dirs: map[string]int{}, processes: map[string]int{}}
 	for prov := range o.stateDirs {
 		all, err := o.instancesOf(prov)
 		if err != nil {
@@ -49,23 +49,23 @@ func (o *observer) compareAll() error {
 	for _, p := range running {
 		left.processes[p.name()]++
 		if !p.listening {
-			left.idle = append(left.idle, p.name())
+			left.notListening = append(left.notListening, p.name())
 		}
 	}
 	return o.match(left)
 }
 
-// errUnready is wrapped where all that is wrong is that proxies are not Ready.
+// errUnready is wrapped if the only problem is that some proxies are not Ready.
 var errUnready = errors.New("not all proxies are Ready")
 
-// remains are what is there, by the name of the instance.
-type remains struct {
+// inventory counts the existing directories and processes, by instance name.
+type inventory struct {
 	dirs, processes map[string]int
-	// idle processes do not serve.
-	idle []string
+	// notListening names the instances whose process is not listening.
+	notListening []string
 }
 
-func (o *observer) match(left remains) error {
+func (o *observer) match(left inventory) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	var errs, unready []error
@@ -76,15 +76,15 @@ func (o *observer) match(left remains) error {
 		switch {
 		case s.abandoned:
 			continue
-		case s.gone:
+		case s.deleted:
 			want = 0
-		case !current(s.now):
-			unready = append(unready, fmt.Errorf("proxy %s (%s) is not Ready: %s", s.ref, s.who, brief(s.now)))
-		case slices.Contains(left.idle, name):
+		case !upToDate(s.latest):
+			unready = append(unready, fmt.Errorf("proxy %s (%s) is not Ready: %s", s.ref, s.who, brief(s.latest)))
+		case slices.Contains(left.notListening, name):
 			errs = append(errs, fmt.Errorf("the process of proxy %s (%s) does not listen", s.ref, s.who))
 		}
 		if dirs != want || processes != want {
-			errs = append(errs, fmt.Errorf("proxy %s (%s), %s, has %d directories and %d processes, not %d", s.ref, s.who, brief(s.now), dirs, processes, want))
+			errs = append(errs, fmt.Errorf("proxy %s (%s), %s, has %d directories and %d processes, not %d", s.ref, s.who, brief(s.latest), dirs, processes, want))
 		}
 	}
 	if len(left.dirs)+len(left.processes) > 0 {

@@ -18,41 +18,41 @@ import (
 )
 
 const (
-	// systemNamespace is where the values of add-ons are, and what is kept of them.
+	// systemNamespace holds the add-ons' values and stored renders.
 	systemNamespace = "fairlead-system"
-	// patience is how long a sync may take in which the worker is killed once.
-	patience = 3 * time.Minute
-	look     = 100 * time.Millisecond
+	// stepTimeout bounds each wait. It allows for one kill of the worker.
+	stepTimeout  = 3 * time.Minute
+	pollInterval = 100 * time.Millisecond
 )
 
-// life is one add-on from its first sync to its uninstall. Its name is that of its object, its
-// chart and its namespace.
-type life struct {
+// lifecycle is one add-on from its first sync to its uninstall. The Addon, its chart and its namespace have the
+// same name.
+type lifecycle struct {
 	*slot
 
 	name string
 	ref  wire.AddonRef
-	// syncs is how many there were.
+	// syncs is the number of syncs so far.
 	syncs int
-	// version of the chart that it should have.
+	// version is the chart version that should be installed.
 	version string
 }
 
-// play has one life, in which the worker is killed where the blow falls.
-func (s *slot) play(ctx context.Context, number int, b blow) error {
-	l := &life{slot: s, name: fmt.Sprintf("life-%04d", number), version: firstVersion}
+// runLifecycle runs one lifecycle and kills the worker at the given point.
+func (s *slot) runLifecycle(ctx context.Context, number int, b killPoint) error {
+	l := &lifecycle{slot: s, name: fmt.Sprintf("life-%04d", number), version: firstVersion}
 	s.gate.arm(b)
-	err := l.live(ctx)
-	t := s.gate.taken()
+	err := l.runSteps(ctx)
+	t := s.gate.stats()
 	s.count(b, t)
 	if v := new(violation); errors.As(err, &v) {
-		v.what = fmt.Sprintf("%s in %s, killed %s: %s", l.name, s.name, b.words(t.struck), v.what)
+		v.what = fmt.Sprintf("%s in %s, killed %s: %s", l.name, s.name, b.describe(t.killedWrite), v.what)
 		s.fail(v)
 	}
 	return err
 }
 
-func (b blow) words(what string) string {
+func (b killPoint) describe(what string) string {
 	switch {
 	case what == "":
 		return "never"
@@ -62,26 +62,26 @@ func (b blow) words(what string) string {
 	return fmt.Sprintf("before write %d (%s)", b.step, what)
 }
 
-func (l *life) live(ctx context.Context) error {
-	for _, part := range []struct {
+func (l *lifecycle) runSteps(ctx context.Context) error {
+	for _, step := range []struct {
 		name string
 		do   func(context.Context) error
 	}{
 		{"install", l.install}, {"drift", l.drift}, {"upgrade", l.upgrade}, {"uninstall", l.uninstall},
-		{"end of the workflow", l.ended}, {"search for secrets", l.search}, {"clean up", l.cleanUp},
+		{"end of the workflow", l.waitCompleted}, {"search for secrets", l.search}, {"clean up", l.cleanUp},
 	} {
-		if err := part.do(ctx); err != nil {
+		if err := step.do(ctx); err != nil {
 			if v := new(violation); errors.As(err, &v) {
-				v.what = part.name + ": " + v.what
+				v.what = step.name + ": " + v.what
 				return v
 			}
-			return fmt.Errorf("%s of %s: %w", part.name, l.name, err)
+			return fmt.Errorf("%s of %s: %w", step.name, l.name, err)
 		}
 	}
 	return nil
 }
 
-func (l *life) install(ctx context.Context) error {
+func (l *lifecycle) install(ctx context.Context) error {
 	values := &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: systemNamespace, Name: l.name},
 		StringData: map[string]string{"values.yaml": "password: " + l.canary + "\n"},
@@ -101,12 +101,12 @@ func (l *life) install(ctx context.Context) error {
 		return err
 	}
 	l.ref = wire.AddonRef{Name: a.Name, UID: string(a.UID)}
-	return l.synced(ctx, a.Generation)
+	return l.waitSynced(ctx, a.Generation)
 }
 
-// drift has somebody change an object. That the add-on looks at it is brought about by an edit
-// that changes nothing of it.
-func (l *life) drift(ctx context.Context) error {
+// drift changes a managed object as another field manager. It then triggers a sync with an edit of the Addon
+// that does not affect the render.
+func (l *lifecycle) drift(ctx context.Context) error {
 	settings := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: l.name, Name: "settings"}}
 	err := l.client.Patch(ctx, settings, client.RawPatch(mergePatch, []byte(`{"data":{"color":"red"}}`)), client.FieldOwner("somebody"))
 	if err != nil {
@@ -115,13 +115,13 @@ func (l *life) drift(ctx context.Context) error {
 	return l.edit(ctx, func(a *addons.Addon) { a.Spec.Description = "somebody has changed an object of it" })
 }
 
-func (l *life) upgrade(ctx context.Context) error {
+func (l *lifecycle) upgrade(ctx context.Context) error {
 	l.version = secondVersion
 	return l.edit(ctx, func(a *addons.Addon) { a.Spec.Source.Helm.Version = secondVersion })
 }
 
-// edit changes the object, and waits until that is synced.
-func (l *life) edit(ctx context.Context, change func(*addons.Addon)) error {
+// edit patches the Addon and waits until the change is synced.
+func (l *lifecycle) edit(ctx context.Context, change func(*addons.Addon)) error {
 	a := &addons.Addon{}
 	if err := l.client.Get(ctx, client.ObjectKey{Name: l.name}, a); err != nil {
 		return err
@@ -131,27 +131,27 @@ func (l *life) edit(ctx context.Context, change func(*addons.Addon)) error {
 	if err := l.client.Patch(ctx, a, client.MergeFrom(before)); err != nil {
 		return err
 	}
-	return l.synced(ctx, a.Generation)
+	return l.waitSynced(ctx, a.Generation)
 }
 
-// synced waits for the end of the next sync, and holds it to what it says.
-func (l *life) synced(ctx context.Context, generation int64) error {
+// waitSynced waits for the next sync to complete and verifies its result.
+func (l *lifecycle) waitSynced(ctx context.Context, generation int64) error {
 	l.syncs++
 	var last addons.AddonStatus
-	err := l.until(ctx, func(ctx context.Context) (bool, error) {
+	err := l.poll(ctx, func(ctx context.Context) (bool, error) {
 		a := &addons.Addon{}
 		if err := l.client.Get(ctx, client.ObjectKey{Name: l.name}, a); err != nil {
 			return false, err
 		}
-		if v := l.tells("the object", a); v != nil {
+		if v := l.checkNoSecret("the object", a); v != nil {
 			return false, v
 		}
 		last = a.Status
 		return last.Phase == addons.PhaseSynced && last.ObservedGeneration >= generation && len(last.History) >= l.syncs &&
 			last.Health != nil && last.Health.Status == addons.HealthHealthy, nil
 	})
-	if errors.Is(err, errStuck) {
-		return violated(broken, "not synced within %s: %s: %s, %+v, with %d syncs in its history", patience, last.Phase, last.Message, last.Health, len(last.History))
+	if errors.Is(err, errTimeout) {
+		return violated(otherViolation, "not synced within %s: %s: %s, %+v, with %d syncs in its history", stepTimeout, last.Phase, last.Message, last.Health, len(last.History))
 	}
 	if err != nil {
 		return err
@@ -159,31 +159,31 @@ func (l *life) synced(ctx context.Context, generation int64) error {
 	return l.check(ctx, last)
 }
 
-func (l *life) uninstall(ctx context.Context) error {
+func (l *lifecycle) uninstall(ctx context.Context) error {
 	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: l.name}}
-	wish := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"true"}}}`, addons.AnnotationUninstall)
-	if err := l.client.Patch(ctx, a, client.RawPatch(mergePatch, wish)); err != nil {
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"true"}}}`, addons.AnnotationUninstall)
+	if err := l.client.Patch(ctx, a, client.RawPatch(mergePatch, patch)); err != nil {
 		return err
 	}
 	if err := l.client.Delete(ctx, a); err != nil {
 		return err
 	}
-	if err := l.stumbles(ctx); err != nil {
+	if err := l.retryFailedHook(ctx); err != nil {
 		return err
 	}
-	return l.gone(ctx, a)
+	return l.waitDeleted(ctx, a)
 }
 
-// stumbles waits until the hook that fails has failed, and then has it tried again by an edit:
-// its policy has the Job be gone by then.
-func (l *life) stumbles(ctx context.Context) error {
+// retryFailedHook waits for the pre-delete hook to fail, verifies that its delete policy removed the Job, and
+// triggers a retry by editing the Addon.
+func (l *lifecycle) retryFailedHook(ctx context.Context) error {
 	a := &addons.Addon{}
-	err := l.until(ctx, func(ctx context.Context) (bool, error) {
+	err := l.poll(ctx, func(ctx context.Context) (bool, error) {
 		err := l.client.Get(ctx, client.ObjectKey{Name: l.name}, a)
 		return a.Status.Phase == addons.PhaseError || apierrors.IsNotFound(err), client.IgnoreNotFound(err)
 	})
-	if errors.Is(err, errStuck) {
-		return violated(broken, "no failed hook is told within %s: %s: %s", patience, a.Status.Phase, a.Status.Message)
+	if errors.Is(err, errTimeout) {
+		return violated(otherViolation, "no failed hook is told within %s: %s: %s", stepTimeout, a.Status.Phase, a.Status.Message)
 	}
 	if err != nil {
 		return err
@@ -201,50 +201,50 @@ func (l *life) stumbles(ctx context.Context) error {
 	return client.IgnoreNotFound(l.client.Patch(ctx, a, again))
 }
 
-// gone waits for the end of the object.
-func (l *life) gone(ctx context.Context, a *addons.Addon) error {
-	err := l.until(ctx, func(ctx context.Context) (bool, error) {
+// waitDeleted waits for the Addon's deletion and verifies the uninstall.
+func (l *lifecycle) waitDeleted(ctx context.Context, a *addons.Addon) error {
+	err := l.poll(ctx, func(ctx context.Context) (bool, error) {
 		err := l.client.Get(ctx, client.ObjectKey{Name: l.name}, a)
 		if err == nil {
-			if v := l.tells("the object", a); v != nil {
+			if v := l.checkNoSecret("the object", a); v != nil {
 				return false, v
 			}
 		}
 		return apierrors.IsNotFound(err), client.IgnoreNotFound(err)
 	})
-	if errors.Is(err, errStuck) {
-		return violated(broken, "not gone within %s: %s: %s", patience, a.Status.Phase, a.Status.Message)
+	if errors.Is(err, errTimeout) {
+		return violated(otherViolation, "not gone within %s: %s: %s", stepTimeout, a.Status.Phase, a.Status.Message)
 	}
 	if err != nil {
 		return err
 	}
-	return l.checkGone(ctx)
+	return l.checkUninstalled(ctx)
 }
 
-// ended waits until the workflow has ended too.
-func (l *life) ended(ctx context.Context) error {
-	err := l.until(ctx, func(ctx context.Context) (bool, error) {
+// waitCompleted waits until the Addon's workflow has completed.
+func (l *lifecycle) waitCompleted(ctx context.Context) error {
+	err := l.poll(ctx, func(ctx context.Context) (bool, error) {
 		d, err := l.temporal.DescribeWorkflow(ctx, wire.AddonID(l.ref), "")
 		if err != nil {
 			return false, err
 		}
 		return d.Status == enums.WORKFLOW_EXECUTION_STATUS_COMPLETED, nil
 	})
-	if errors.Is(err, errStuck) {
-		return violated(leftBehind, "the workflow has not ended within %s", patience)
+	if errors.Is(err, errTimeout) {
+		return violated(leftBehind, "the workflow has not ended within %s", stepTimeout)
 	}
 	return err
 }
 
-// errStuck ends what takes too long.
-var errStuck = errors.New("it takes too long")
+// errTimeout reports that poll exceeded stepTimeout.
+var errTimeout = errors.New("it takes too long")
 
-// until looks until something is so.
-func (l *life) until(ctx context.Context, so func(context.Context) (bool, error)) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, errStuck)
+// poll calls condition until it returns true or an error, for at most stepTimeout.
+func (l *lifecycle) poll(ctx context.Context, condition func(context.Context) (bool, error)) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, stepTimeout, errTimeout)
 	defer cancel()
 	for {
-		ok, err := so(ctx)
+		ok, err := condition(ctx)
 		switch {
 		case ok:
 			return nil
@@ -253,7 +253,7 @@ func (l *life) until(ctx context.Context, so func(context.Context) (bool, error)
 		case err != nil:
 			return err
 		}
-		if err := linger(ctx, look); err != nil {
+		if err := sleep(ctx, pollInterval); err != nil {
 			return err
 		}
 	}

@@ -7,9 +7,9 @@ import (
 )
 
 func TestOnlyWhereThePulseMissedTheMachineStoodStill(t *testing.T) {
-	p := newPulse(nil, "")
+	p := newStallMonitor(nil, "")
 	for _, beat := range []span{{0, 5 * ms}, {100 * ms, 200 * ms}, {1000 * ms, 1600 * ms}} {
-		p.felt(beat)
+		p.observe(beat)
 	}
 	for _, tt := range []struct {
 		name   string
@@ -33,12 +33,12 @@ func TestOnlyWhereThePulseMissedTheMachineStoodStill(t *testing.T) {
 
 func TestThePulseEndsWithItsContext(t *testing.T) {
 	start := time.Now()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*pulseEvery)
+	ctx, cancel := context.WithTimeout(t.Context(), 3*stallProbeEvery)
 	defer cancel()
-	if err := newPulse(func() time.Duration { return time.Since(start) }, t.TempDir()).beat(ctx); err != nil {
+	if err := newStallMonitor(func() time.Duration { return time.Since(start) }, t.TempDir()).run(ctx); err != nil {
 		t.Error(err)
 	}
-	if err := newPulse(func() time.Duration { return time.Since(start) }, "/nowhere").beat(t.Context()); err == nil {
+	if err := newStallMonitor(func() time.Duration { return time.Since(start) }, "/nowhere").run(t.Context()); err == nil {
 		t.Error("without its directory it beats all the same")
 	}
 }

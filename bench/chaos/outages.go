@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"example.com/fairlead/bench/internal/dice"
+)
+
+// outage is a fault injected into a whole component.
+type outage string
+
+const (
+	killWorker    outage = "the worker is killed"
+	killStarter   outage = "the starter is killed"
+	secondStarter outage = "a second starter runs for a while"
+	killAPIServer outage = "the API server and etcd are killed"
+	killTemporal  outage = "the Temporal server is killed"
+)
+
+// scheduledOutage is an outage and its delay after the previous one.
+type scheduledOutage struct {
+	after  time.Duration
+	outage outage
+	// duration is how long a server stays down. A second starter runs five times as long.
+	duration time.Duration
+}
+
+// firstOutages occur in every run, however short. Later outages are further apart, so that most interrupted
+// work finishes before the next one.
+var firstOutages = []outage{killWorker, secondStarter, killAPIServer, killStarter, killTemporal, killWorker}
+
+var laterOutages = []weighted[outage]{{50, killWorker}, {18, killStarter}, {18, secondStarter}, {8, killAPIServer}, {6, killTemporal}}
+
+// nthOutage draws the nth outage, counted from 0.
+func nthOutage(seed uint64, n int) scheduledOutage {
+	d := dice.New(seed, "blow", n)
+	b := scheduledOutage{duration: d.Between(0, 3*time.Second)}
+	if n < len(firstOutages) {
+		b.after, b.outage = d.Between(3*time.Second, 7*time.Second), firstOutages[n]
+	} else {
+		b.after, b.outage = d.Between(10*time.Second, 35*time.Second), draw(d, laterOutages)
+	}
+	return b
+}
+
+// injectOutages injects firstOutages, and then further outages until all lifecycles have started.
+func (r *run) injectOutages(ctx context.Context) error {
+	for n := 0; ; n++ {
+		b := nthOutage(r.seed, n)
+		if sleep(ctx, b.after) != nil || n >= len(firstOutages) && r.progress.counted(lifecyclesStarted) == r.lifecycles {
+			return nil
+		}
+		r.progress.event(string(b.outage))
+		r.progress.printf("%s", b.outage)
+		if err := r.injectOutage(ctx, b); err != nil && ctx.Err() == nil {
+			return fmt.Errorf("%s: %w", b.outage, err)
+		}
+	}
+}
+
+func (r *run) injectOutage(ctx context.Context, b scheduledOutage) error {
+	switch b.outage {
+	case killWorker:
+		r.worker.kill()
+	case killStarter:
+		r.starter.kill()
+	case secondStarter:
+		return r.runSecondStarter(ctx, 5*b.duration)
+	case killAPIServer:
+		return r.stack.api.crash(ctx, b.duration)
+	case killTemporal:
+		return r.stack.temporal.crash(ctx, b.duration)
+	}
+	return nil
+}
+
+// runSecondStarter runs an additional starter for a while and then kills it.
+func (r *run) runSecondStarter(ctx context.Context, lasts time.Duration) error {
+	while, cancel := context.WithTimeout(ctx, lasts)
+	defer cancel()
+	p, err := startProgram(while, r.dir, "second-starter", roleStarter, r.role)
+	if err != nil {
+		return err
+	}
+	<-p.done
+	return nil
+}

@@ -1,0 +1,145 @@
+package main
+
+import (
+	"slices"
+	"time"
+)
+
+// checkCooldowns finds a lease that was granted during a cooldown or a trial, or after a ban without being a
+// trial.
+func checkCooldowns(grants []*grant, cooldowns []*cooldown, clearances []*clearance) *violation {
+	pairs := byPair(cooldowns, clearances)
+	for _, g := range grants {
+		if pairs[g.pair] != nil {
+			pairs[g.pair].grants = append(pairs[g.pair].grants, g)
+		}
+	}
+	for _, p := range pairs {
+		if v := p.check(); v != nil {
+			return v
+		}
+	}
+	return nil
+}
+
+// byPair groups cooldowns and clearances by pair. It does not add the grants.
+func byPair(cooldowns []*cooldown, clearances []*clearance) map[pair]*pairHistory {
+	pairs := map[pair]*pairHistory{}
+	for _, r := range cooldowns {
+		if pairs[r.pair] == nil {
+			pairs[r.pair] = &pairHistory{}
+		}
+		pairs[r.pair].cooldowns = append(pairs[r.pair].cooldowns, r)
+	}
+	for _, o := range clearances {
+		if p := pairs[o.pair]; p != nil {
+			p.clearances = append(p.clearances, o)
+		}
+	}
+	return pairs
+}
+
+// due returns the cooldowns of a proxy that certainly existed throughout a span.
+func (l *ledger) due(proxy string, within span) (all []*cooldown) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for key, p := range byPair(l.cooldowns, l.clearances) {
+		if key.proxy != proxy {
+			continue
+		}
+		for _, r := range p.cooldowns {
+			active := r.ban || within.got < r.sent+r.duration // a ban stays listed after it expires
+			if active && r.before(within) && p.certain(r) && !p.mayBeCleared(r.span, within.got) {
+				all = append(all, r)
+			}
+		}
+	}
+	return all
+}
+
+// pairHistory holds the operations that affect the cooldowns of one pair.
+type pairHistory struct {
+	grants     []*grant
+	cooldowns  []*cooldown
+	clearances []*clearance
+}
+
+func (p *pairHistory) check() *violation {
+	for _, r := range p.cooldowns {
+		if !p.certain(r) {
+			continue
+		}
+		for _, g := range p.grants {
+			if v := p.breach(r, g); v != nil {
+				return v
+			}
+		}
+	}
+	return p.checkTrials()
+}
+
+// certain reports whether r certainly started a cooldown. A ban may be ignored if the reporting lease predates
+// another ban.
+func (p *pairHistory) certain(r *cooldown) bool {
+	if r.got == never {
+		return false
+	}
+	for _, o := range p.cooldowns {
+		if r.ban && o.ban && o != r && o.sent <= r.got && o.got >= r.leased {
+			return false
+		}
+	}
+	return true
+}
+
+// breach returns a violation if g was granted after r and in conflict with it.
+func (p *pairHistory) breach(r *cooldown, g *grant) *violation {
+	if !r.before(g.span) || p.mayBeCleared(r.span, g.got) {
+		return nil
+	}
+	switch {
+	case g.got < r.sent+r.duration:
+		return violated(cooldownLost, "granted during a cooldown: %s\n  %s", r, g)
+	case r.ban && !g.trial:
+		return violated(cooldownLost, "granted after a ban, but not as a trial: %s\n  %s", r, g)
+	}
+	return nil
+}
+
+// mayBeCleared reports whether a cooldown that started within s may have been cleared by the given time.
+func (p *pairHistory) mayBeCleared(s span, then time.Duration) bool {
+	return slices.ContainsFunc(p.clearances, func(o *clearance) bool { return o.got >= s.sent && o.sent <= then })
+}
+
+// checkTrials finds a lease that was granted while a trial was in progress.
+func (p *pairHistory) checkTrials() *violation {
+	for _, t := range p.grants {
+		from, to := t.alive()
+		to = min(to, p.trialOver(t))
+		if !t.trial || from >= to {
+			continue
+		}
+		for _, g := range p.grants {
+			if g != t && g.sent > from && g.got < to {
+				return violated(cooldownLost, "granted while a trial is in progress: %s\n  %s", t, g)
+			}
+		}
+	}
+	return nil
+}
+
+// trialOver returns the earliest time at which a cooldown or a clearance may have ended a trial.
+func (p *pairHistory) trialOver(t *grant) time.Duration {
+	over := never
+	for _, r := range p.cooldowns {
+		if r.got >= t.sent {
+			over = min(over, r.sent)
+		}
+	}
+	for _, o := range p.clearances {
+		if o.got >= t.sent {
+			over = min(over, o.sent)
+		}
+	}
+	return over
+}

@@ -1,0 +1,72 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+)
+
+const (
+	stallProbeEvery = 50 * time.Millisecond
+	// stallThreshold is the longest write that counts as normal on a busy machine.
+	stallThreshold = 100 * time.Millisecond
+)
+
+// stallMonitor detects host stalls by timing small synchronous disk writes. No replica could serve during a
+// stall, so stalls do not count against the recovery limits. It is safe for concurrent use.
+type stallMonitor struct {
+	now  func() time.Duration
+	path string
+
+	mu     sync.Mutex
+	stalls []span
+}
+
+func newStallMonitor(now func() time.Duration, dir string) *stallMonitor {
+	return &stallMonitor{now: now, path: filepath.Join(dir, "pulse")}
+}
+
+// run writes periodically until ctx is done.
+func (p *stallMonitor) run(ctx context.Context) error {
+	f, err := os.Create(p.path)
+	if err != nil {
+		return fmt.Errorf("measure host stalls: %w", err)
+	}
+	defer func() { _ = f.Close() }() // the file's content is irrelevant
+	for {
+		begun := p.now()
+		if sleep(ctx, stallProbeEvery) != nil {
+			return nil
+		}
+		if _, err := f.WriteAt([]byte("beat"), 0); err != nil {
+			return fmt.Errorf("measure host stalls: %w", err)
+		}
+		if err := f.Sync(); err != nil {
+			return fmt.Errorf("measure host stalls: %w", err)
+		}
+		p.observe(span{begun + stallProbeEvery, p.now()})
+	}
+}
+
+// observe records the part of a write that exceeded stallThreshold.
+func (p *stallMonitor) observe(beat span) {
+	if beat.got-beat.sent <= stallThreshold {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.stalls = append(p.stalls, span{beat.sent + stallThreshold, beat.got})
+}
+
+// stalled returns the total duration of the stalls within s.
+func (p *stallMonitor) stalled(s span) (sum time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, stall := range p.stalls {
+		sum += max(0, min(stall.got, s.got)-max(stall.sent, s.sent))
+	}
+	return sum
+}
