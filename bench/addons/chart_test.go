@@ -23,9 +23,9 @@ func fetched(t *testing.T, at string) []byte {
 }
 
 func TestTheRepositoryServesBothVersions(t *testing.T) {
-	index := string(fetched(t, "/life-0001/index.yaml"))
+	index := string(fetched(t, "/addon-0001/index.yaml"))
 	for _, version := range []string{firstVersion, secondVersion} {
-		data := fetched(t, "/life-0001/life-0001-"+version+".tgz")
+		data := fetched(t, "/addon-0001/addon-0001-"+version+".tgz")
 		sum := sha256.Sum256(data)
 		if !strings.Contains(index, "digest: "+hex.EncodeToString(sum[:])) {
 			t.Errorf("the index has not the digest of %s:\n%s", version, index)
@@ -34,7 +34,7 @@ func TestTheRepositoryServesBothVersions(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if c.Name() != "life-0001" || c.Metadata.Version != version || len(c.CRDObjects()) != 1 {
+		if c.Name() != "addon-0001" || c.Metadata.Version != version || len(c.CRDObjects()) != 1 {
 			t.Errorf("chart %s %s with %d definitions", c.Name(), c.Metadata.Version, len(c.CRDObjects()))
 		}
 	}

@@ -41,16 +41,16 @@ func (l *lifecycle) check(ctx context.Context, st addons.AddonStatus) error {
 // checkHistory verifies that status.history lists each sync once, as succeeded.
 func (l *lifecycle) checkHistory(history []addons.HistoryEntry) error {
 	if len(history) != l.syncs {
-		return violated(otherViolation, "the history tells of %d syncs, not %d: %v", len(history), l.syncs, history)
+		return violated(otherViolation, "status.history lists %d syncs, want %d: %v", len(history), l.syncs, history)
 	}
 	for i, h := range history {
 		if h.Outcome != addons.OutcomeSucceeded {
-			return violated(otherViolation, "sync %d of the history: %s: %s", i+1, h.Outcome, h.Message)
+			return violated(otherViolation, "sync %d in status.history: %s: %s", i+1, h.Outcome, h.Message)
 		}
 	}
 	const drift = 1
 	if len(history) > drift && !strings.HasPrefix(history[drift].Message, "healed: ") {
-		return violated(otherViolation, "the history does not tell that the drift was healed: %s", history[drift].Message)
+		return violated(otherViolation, "status.history does not record the drift correction: %s", history[drift].Message)
 	}
 	return nil
 }
@@ -101,7 +101,7 @@ func (l *lifecycle) checkUninstalled(ctx context.Context) error {
 		return err
 	}
 	if len(sets.Items) > 0 {
-		return violated(leftBehind, "%d Secrets of renders and plans", len(sets.Items))
+		return violated(leftBehind, "%d Secrets with stored renders and plans", len(sets.Items))
 	}
 	return l.checkJobs(true)
 }
@@ -126,7 +126,7 @@ func (l *lifecycle) checkJobs(uninstalled bool) error {
 		}
 		switch {
 		case len(jobs) > most || succeeded > want || len(runs) < len(jobs):
-			return violated(hookTwice, "hook %s (%s) was made %d times, not %d: %+v", h.name, h.event, len(jobs), most, jobs)
+			return violated(hookTwice, "hook %s (%s) created %d Jobs, want %d: %+v", h.name, h.event, len(jobs), most, jobs)
 		case succeeded < want:
 			return violated(otherViolation, "hook %s (%s) has not succeeded: %+v", h.name, h.event, jobs)
 		}
@@ -149,7 +149,7 @@ func (l *lifecycle) checkContent(ctx context.Context) error {
 		return violated(objectLost, "ConfigMap settings is %v", settings.Data)
 	}
 	if string(login.Data["password"]) != l.canary {
-		return violated(objectLost, "Secret login is not as the values say")
+		return violated(objectLost, "Secret login does not match the values")
 	}
 	return nil
 }
@@ -173,11 +173,11 @@ func (l *lifecycle) compare(where string, want, got []string, missing, extra ver
 	more := slices.DeleteFunc(slices.Clone(got), func(o string) bool { return slices.Contains(want, o) })
 	switch {
 	case len(lacks) > 0:
-		return violated(missing, "%s lacks %v, and has %v that it should not", where, lacks, more)
+		return violated(missing, "%s lacks %v and has unexpected %v", where, lacks, more)
 	case len(more) > 0:
-		return violated(extra, "%s has %v that it should not", where, more)
+		return violated(extra, "%s has unexpected %v", where, more)
 	case len(got) != len(want):
-		return violated(otherViolation, "%s has something twice: %v", where, got)
+		return violated(otherViolation, "%s has duplicates: %v", where, got)
 	}
 	return nil
 }
@@ -186,12 +186,12 @@ func (l *lifecycle) compare(where string, want, got []string, missing, extra ver
 func (l *lifecycle) listObjects(ctx context.Context) (all []string, err error) {
 	lists, err := discovery.ServerPreferredResources(l.kinds)
 	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) { // another lifecycle's CRD may just have been deleted
-		return nil, fmt.Errorf("list the kinds of the cluster: %w", err)
+		return nil, fmt.Errorf("discover API resources: %w", err)
 	}
 	for _, list := range lists {
 		version, err := schema.ParseGroupVersion(list.GroupVersion)
 		if err != nil {
-			return nil, fmt.Errorf("list the kinds of the cluster: %w", err)
+			return nil, fmt.Errorf("discover API resources: %w", err)
 		}
 		if strings.HasSuffix(version.Group, strings.TrimPrefix(group(""), ".")) && version.Group != group(l.name) {
 			continue // another lifecycle's CRD

@@ -60,7 +60,7 @@ func (c *cluster) run(ctx context.Context) error {
 				c.handleEvent(ctx, e)
 			}
 			if ctx.Err() == nil {
-				c.stop(errors.New("a watch of the API server has ended: what was made since is not known"))
+				c.stop(errors.New("an API server watch ended, so Jobs may have been missed"))
 			}
 		})
 	}
@@ -136,7 +136,7 @@ func (c *cluster) markAvailable(ctx context.Context, o *appsv1.Deployment) {
 		return // after a conflict, the watch delivers the newer version
 	}
 	if err != nil {
-		c.stop(fmt.Errorf("raise Deployment %s/%s: %w", o.Namespace, o.Name, err))
+		c.stop(fmt.Errorf("mark Deployment %s/%s available: %w", o.Namespace, o.Name, err))
 	}
 }
 

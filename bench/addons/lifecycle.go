@@ -40,7 +40,7 @@ type lifecycle struct {
 
 // runLifecycle runs one lifecycle and kills the worker at the given point.
 func (s *slot) runLifecycle(ctx context.Context, number int, b killPoint) error {
-	l := &lifecycle{slot: s, name: fmt.Sprintf("life-%04d", number), version: firstVersion}
+	l := &lifecycle{slot: s, name: fmt.Sprintf("addon-%04d", number), version: firstVersion}
 	s.gate.arm(b)
 	err := l.runSteps(ctx)
 	t := s.gate.stats()
@@ -68,7 +68,7 @@ func (l *lifecycle) runSteps(ctx context.Context) error {
 		do   func(context.Context) error
 	}{
 		{"install", l.install}, {"drift", l.drift}, {"upgrade", l.upgrade}, {"uninstall", l.uninstall},
-		{"end of the workflow", l.waitCompleted}, {"search for secrets", l.search}, {"clean up", l.cleanUp},
+		{"workflow completion", l.waitCompleted}, {"search for secrets", l.search}, {"clean up", l.cleanUp},
 	} {
 		if err := step.do(ctx); err != nil {
 			if v := new(violation); errors.As(err, &v) {
@@ -108,11 +108,11 @@ func (l *lifecycle) install(ctx context.Context) error {
 // that does not affect the render.
 func (l *lifecycle) drift(ctx context.Context) error {
 	settings := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: l.name, Name: "settings"}}
-	err := l.client.Patch(ctx, settings, client.RawPatch(mergePatch, []byte(`{"data":{"color":"red"}}`)), client.FieldOwner("somebody"))
+	err := l.client.Patch(ctx, settings, client.RawPatch(mergePatch, []byte(`{"data":{"color":"red"}}`)), client.FieldOwner("drift"))
 	if err != nil {
 		return err
 	}
-	return l.edit(ctx, func(a *addons.Addon) { a.Spec.Description = "somebody has changed an object of it" })
+	return l.edit(ctx, func(a *addons.Addon) { a.Spec.Description = "trigger a drift correction" })
 }
 
 func (l *lifecycle) upgrade(ctx context.Context) error {
@@ -183,7 +183,7 @@ func (l *lifecycle) retryFailedHook(ctx context.Context) error {
 		return a.Status.Phase == addons.PhaseError || apierrors.IsNotFound(err), client.IgnoreNotFound(err)
 	})
 	if errors.Is(err, errTimeout) {
-		return violated(otherViolation, "no failed hook is told within %s: %s: %s", stepTimeout, a.Status.Phase, a.Status.Message)
+		return violated(otherViolation, "the hook failure was not reported within %s: %s: %s", stepTimeout, a.Status.Phase, a.Status.Message)
 	}
 	if err != nil {
 		return err
@@ -194,7 +194,7 @@ func (l *lifecycle) retryFailedHook(ctx context.Context) error {
 	}
 	for i := range jobs.Items {
 		if failsFirst(jobs.Items[i].Name) && jobs.Items[i].Status.Failed > 0 {
-			return violated(leftBehind, "Job %s has failed, and is there against its policy", jobs.Items[i].Name)
+			return violated(leftBehind, "failed Job %s was retained despite its delete policy", jobs.Items[i].Name)
 		}
 	}
 	again := client.RawPatch(mergePatch, []byte(`{"spec":{"description":"try again"}}`))
@@ -213,7 +213,7 @@ func (l *lifecycle) waitDeleted(ctx context.Context, a *addons.Addon) error {
 		return apierrors.IsNotFound(err), client.IgnoreNotFound(err)
 	})
 	if errors.Is(err, errTimeout) {
-		return violated(otherViolation, "not gone within %s: %s: %s", stepTimeout, a.Status.Phase, a.Status.Message)
+		return violated(otherViolation, "not deleted within %s: %s: %s", stepTimeout, a.Status.Phase, a.Status.Message)
 	}
 	if err != nil {
 		return err
@@ -231,13 +231,13 @@ func (l *lifecycle) waitCompleted(ctx context.Context) error {
 		return d.Status == enums.WORKFLOW_EXECUTION_STATUS_COMPLETED, nil
 	})
 	if errors.Is(err, errTimeout) {
-		return violated(leftBehind, "the workflow has not ended within %s", stepTimeout)
+		return violated(leftBehind, "the workflow did not complete within %s", stepTimeout)
 	}
 	return err
 }
 
 // errTimeout reports that poll exceeded stepTimeout.
-var errTimeout = errors.New("it takes too long")
+var errTimeout = errors.New("timed out")
 
 // poll calls condition until it returns true or an error, for at most stepTimeout.
 func (l *lifecycle) poll(ctx context.Context, condition func(context.Context) (bool, error)) error {

@@ -27,17 +27,17 @@ func main() {
 func command(ctx context.Context, args []string, out io.Writer) int {
 	o := options{out: out}
 	f := flag.NewFlagSet("chaos-addon", flag.ExitOnError)
-	f.IntVar(&o.lifecycles, "lives", 0, "how many lives have a kill; 0 is twice as many as a life has writes, so that there is one before and one after each")
-	f.IntVar(&o.slots, "slots", 12, "how many lives there are at the same time")
-	f.Uint64Var(&o.seed, "seed", 0, "what everything is drawn from; 0 draws it")
+	f.IntVar(&o.lifecycles, "lives", 0, "number of lifecycles with a kill; 0 kills once before and once after every write")
+	f.IntVar(&o.slots, "slots", 12, "number of concurrent lifecycles")
+	f.Uint64Var(&o.seed, "seed", 0, "random seed; 0 picks one")
 	f.StringVar(&o.binDir, "bin-dir", ".bin", "`directory` of etcd, kube-apiserver, temporal-devserver and fairlead, which make builds")
 	f.Usage = func() {
-		_, _ = fmt.Fprint(f.Output(), "chaos-addon kills the worker at every write of an add-on's life; docs/chaos.md says more.\n\n  make chaos-addon N=24 SEED=7\n\n")
+		_, _ = fmt.Fprint(f.Output(), "chaos-addon kills the worker at every write of an add-on's lifecycle. See docs/chaos.md.\n\n  make chaos-addon N=24 SEED=7\n\n")
 		f.PrintDefaults()
 	}
 	_ = f.Parse(args) // exits on error
 	if o.lifecycles < 0 || o.slots < 1 || f.NArg() > 0 {
-		_, _ = fmt.Fprintf(out, "chaos-addon: -lives %d -slots %d %v: give a number of lives, at least one slot, and no arguments\n", o.lifecycles, o.slots, f.Args())
+		_, _ = fmt.Fprintf(out, "chaos-addon: -lives %d -slots %d %v: -lives must not be negative, -slots must be at least 1, and no arguments are accepted\n", o.lifecycles, o.slots, f.Args())
 		return 2
 	}
 	if o.seed == 0 {
@@ -64,12 +64,12 @@ func runInTempDir(ctx context.Context, o options) (*result, error) {
 	got := &result{}
 	var err error
 	if o.binDir, err = filepath.Abs(o.binDir); err != nil { // a bare name would be looked up on PATH
-		return got, fmt.Errorf("find the programs: %w", err)
+		return got, fmt.Errorf("resolve -bin-dir: %w", err)
 	}
 	if o.dir, err = os.MkdirTemp("", "fairlead-chaos-addon-"); err != nil {
-		return got, fmt.Errorf("make a directory for the run: %w", err)
+		return got, fmt.Errorf("create the run's directory: %w", err)
 	}
-	_, _ = fmt.Fprintf(o.out, "chaos-addon: again with make chaos-addon N=%d SEED=%d\n", o.lifecycles, o.seed)
+	_, _ = fmt.Fprintf(o.out, "chaos-addon: repeat this run with make chaos-addon N=%d SEED=%d\n", o.lifecycles, o.seed)
 	if got, err = runAll(ctx, o); err != nil {
 		return got, fmt.Errorf("%w (logs: %s)", err, o.dir)
 	}

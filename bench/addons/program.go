@@ -42,7 +42,7 @@ func (p *program) start(ctx context.Context) {
 		defer runtime.UnlockOSThread()
 		for ctx.Err() == nil {
 			if err := p.run(ctx); err != nil && ctx.Err() == nil {
-				p.onExit(fmt.Errorf("%s ended by itself: %w (log: %s)", p.name, err, filepath.Base(p.log)))
+				p.onExit(fmt.Errorf("%s exited unexpectedly: %w (log: %s)", p.name, err, filepath.Base(p.log)))
 				return
 			}
 			if sleep(ctx, p.pauses.Between(0, time.Second)) != nil {

@@ -13,8 +13,8 @@ const (
 	hookTwice      verdict = "hooks run twice"
 	objectLost     verdict = "objects lost"
 	leftBehind     verdict = "left behind"
-	secretLeaked   verdict = "secrets told"
-	otherViolation verdict = "other promises broken"
+	secretLeaked   verdict = "secrets leaked"
+	otherViolation verdict = "other violations"
 )
 
 // violation describes a violated invariant.
@@ -43,7 +43,7 @@ type result struct {
 // String returns the last line of a run's output.
 func (r *result) String() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "%d lives, %d kills at %d steps:", r.lifecycles, r.kills, len(r.steps))
+	fmt.Fprintf(&b, "%d lifecycles, %d kills at %d steps:", r.lifecycles, r.kills, len(r.steps))
 	for i, v := range []verdict{hookTwice, objectLost, leftBehind, secretLeaked} {
 		if i > 0 {
 			b.WriteString(",")
@@ -54,7 +54,7 @@ func (r *result) String() string {
 		fmt.Fprintf(&b, ", %d %s", n, otherViolation)
 	}
 	if len(r.recoveries) > 0 {
-		fmt.Fprintf(&b, "; back to work after %.1f s at most", longest(r.recoveries).Seconds())
+		fmt.Fprintf(&b, "; working again after %.1f s at most", longest(r.recoveries).Seconds())
 	}
 	return b.String()
 }

@@ -33,7 +33,7 @@ type options struct {
 }
 
 // errViolation is the error of a run whose violations have already been printed.
-var errViolation = errors.New("a promise was broken")
+var errViolation = errors.New("an invariant was violated")
 
 // run holds the state that all lifecycles share.
 type run struct {
@@ -101,13 +101,13 @@ func (r *run) connect() error {
 		return err
 	}
 	if r.client, err = client.NewWithWatch(r.stack.kube, client.Options{Scheme: scheme}); err != nil {
-		return fmt.Errorf("set up the client of the Kubernetes API: %w", err)
+		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	if r.kinds, err = discovery.NewDiscoveryClientForConfig(r.stack.kube); err != nil {
-		return fmt.Errorf("set up the client of the Kubernetes API: %w", err)
+		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	if r.objects, err = metadata.NewForConfig(r.stack.kube); err != nil {
-		return fmt.Errorf("set up the client of the Kubernetes API: %w", err)
+		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	return nil
 }
@@ -134,7 +134,7 @@ func (r *run) runSlots(ctx context.Context) (err error) {
 	}
 	writes := slots[0].gate.stats().writes
 	points := drawKillPoints(r.seed, len(writes), r.lifecycles)
-	r.printf("a life writes %d times; %d lives with a kill in each, %d at a time", len(writes), len(points), len(slots))
+	r.printf("a lifecycle has %d writes; running %d lifecycles with one kill each, %d at a time", len(writes), len(points), len(slots))
 	return r.runKillPoints(ctx, slots, points)
 }
 
@@ -195,7 +195,7 @@ func (r *run) count(b killPoint, t gateStats) {
 		r.killsByWrite[t.killedWrite]++
 	}
 	if r.result.lifecycles%10 == 0 {
-		r.printf("%d lives", r.result.lifecycles)
+		r.printf("%d lifecycles", r.result.lifecycles)
 	}
 	if t.recovery > 0 {
 		r.result.recoveries = append(r.result.recoveries, t.recovery)
@@ -208,7 +208,7 @@ func (r *run) fail(v *violation) {
 	defer r.mu.Unlock()
 	r.result.counts[v.verdict]++
 	if r.result.counts[v.verdict] == 1 { // print only the first: one violation often causes others
-		r.printf("BROKEN PROMISE, seed %d: %s", r.seed, v)
+		r.printf("VIOLATION, seed %d: %s", r.seed, v)
 	}
 }
 

@@ -36,12 +36,12 @@ func TestTheLastLine(t *testing.T) {
 		{
 			"all was kept",
 			result{lifecycles: 3, kills: 2, steps: map[int]bool{1: true}, recoveries: []time.Duration{time.Second, 4100 * time.Millisecond, 0}},
-			"3 lives, 2 kills at 1 steps: 0 hooks run twice, 0 objects lost, 0 left behind, 0 secrets told; back to work after 4.1 s at most",
+			"3 lifecycles, 2 kills at 1 steps: 0 hooks run twice, 0 objects lost, 0 left behind, 0 secrets leaked; working again after 4.1 s at most",
 		},
 		{
 			"nothing was kept",
 			result{lifecycles: 1, counts: map[verdict]int{hookTwice: 1, objectLost: 2, leftBehind: 3, secretLeaked: 4, otherViolation: 5}},
-			"1 lives, 0 kills at 0 steps: 1 hooks run twice, 2 objects lost, 3 left behind, 4 secrets told, 5 other promises broken",
+			"1 lifecycles, 0 kills at 0 steps: 1 hooks run twice, 2 objects lost, 3 left behind, 4 secrets leaked, 5 other violations",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -43,7 +43,7 @@ func (l *lifecycle) search(ctx context.Context) error {
 		}
 	}
 	if n == 0 {
-		return violated(otherViolation, "no Event tells of it")
+		return violated(otherViolation, "the Addon has no Events")
 	}
 	return nil
 }
@@ -71,7 +71,7 @@ func (l *lifecycle) searchHistories(ctx context.Context) error {
 		return true, nil
 	})
 	if errors.Is(err, errTimeout) {
-		return fmt.Errorf("the list of the runs of %s stays behind", id)
+		return fmt.Errorf("the list of runs of %s is still incomplete", id)
 	}
 	return err
 }
@@ -98,7 +98,7 @@ func (l *lifecycle) checkNoSecret(what string, o any) error {
 		return fmt.Errorf("encode %s: %w", what, err)
 	}
 	if containsAny(data, l.secrets) {
-		return violated(secretLeaked, "%s holds a secret", what)
+		return violated(secretLeaked, "%s contains a secret", what)
 	}
 	return nil
 }
@@ -124,7 +124,7 @@ func (r *run) searchLogs() error {
 			return fmt.Errorf("search the logs: %w", err)
 		}
 		if containsAny(data, r.secrets) {
-			v := violated(secretLeaked, "a secret stands in %s", filepath.Base(path))
+			v := violated(secretLeaked, "a secret appears in %s", filepath.Base(path))
 			r.fail(v)
 			return v
 		}

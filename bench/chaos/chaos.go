@@ -174,7 +174,7 @@ func (r *run) checkFaultCoverage() error {
 	if len(missing) == 0 {
 		return nil
 	}
-	v := &violation{broken, "", "no call met the fault: " + strings.Join(missing, "; ")}
+	v := &violation{broken, "", "faults that never fired: " + strings.Join(missing, "; ")}
 	if r.lifecycles < allFaultsThreshold {
 		r.progress.printf("%s", v.what)
 		return nil
@@ -190,7 +190,7 @@ func (r *run) connect(ctx context.Context) error {
 		return err
 	}
 	if r.live, err = client.NewWithWatch(r.stack.rest(), client.Options{Scheme: scheme}); err != nil {
-		return fmt.Errorf("set up the client of the Kubernetes API: %w", err)
+		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	if err := r.live.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: kubeNamespace}}); err != nil {
 		return fmt.Errorf("create the namespace: %w", err)

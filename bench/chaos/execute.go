@@ -67,7 +67,7 @@ func (r *run) runScripts(ctx context.Context, scripts []script) error {
 		close(settled)
 	}()
 	if wait(ctx, settled) == nil && r.checkIdle(ctx) == nil {
-		r.progress.printf("all is quiet: instances = live objects")
+		r.progress.printf("idle: every object has exactly one instance")
 		close(r.idle)
 	}
 	all.Wait()

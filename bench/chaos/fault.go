@@ -13,20 +13,20 @@ type fault string
 
 const (
 	faultNone      fault = ""
-	faultCrash     fault = "the worker dies after it"
-	faultReplyLost fault = "done, but the reply is lost"
-	faultLandsLate fault = "the attempt is lost and lands late"
+	faultCrash     fault = "worker crash"
+	faultReplyLost fault = "reply lost"
+	faultLandsLate fault = "lands late"
 	faultSlow      fault = "slow"
 	faultBusy      fault = "busy"
 	faultQuota     fault = "quota exceeded"
 	faultPermanent fault = "permanent failure"
-	faultRefused   fault = "refused, nothing done"
-	faultNotFound  fault = "not found, though it is there"
-	faultIgnored   fault = "accepted, and never done"
-	faultPartial   fault = "a partial list"
-	faultStale     fault = "a stale list"
+	faultRefused   fault = "refused"
+	faultNotFound  fault = "false not-found"
+	faultIgnored   fault = "accepted but ignored"
+	faultPartial   fault = "partial list"
+	faultStale     fault = "stale list"
 	// faultHalted is never drawn: the provider reports it after a simulated reboot.
-	faultHalted fault = "halted, its machine was rebooted"
+	faultHalted fault = "halted by a reboot"
 )
 
 // allFaults must each fire in a long run; see checkFaultCoverage.

@@ -33,7 +33,7 @@ func (a *actor) readHistories(ctx context.Context) error {
 		}
 		for _, runID := range known {
 			if !runs[runID] {
-				return fmt.Errorf("the list of runs is behind: it lacks %s", runID)
+				return fmt.Errorf("the list of runs is incomplete: it lacks %s", runID)
 			}
 		}
 		return nil

@@ -16,13 +16,13 @@ const idleLimit = 12 * time.Minute // Allows for two quota retries.
 func (r *run) checkIdle(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, idleLimit)
 	defer cancel()
-	err := retry(limited, "compare what is left", func(context.Context) error { return r.observer.compareAll() })
+	err := retry(limited, "compare objects and instances", func(context.Context) error { return r.observer.compareAll() })
 	if err != nil && ctx.Err() == nil {
 		v := leaked
 		if errors.Is(err, errUnready) {
 			v = stuck
 		}
-		r.fail(&violation{v, "", "all is quiet, but " + err.Error()})
+		r.fail(&violation{v, "", "idle check: " + err.Error()})
 	}
 	return err
 }
@@ -84,7 +84,7 @@ func (o *observer) match(left inventory) error {
 			errs = append(errs, fmt.Errorf("the process of proxy %s (%s) does not listen", s.ref, s.who))
 		}
 		if dirs != want || processes != want {
-			errs = append(errs, fmt.Errorf("proxy %s (%s), %s, has %d directories and %d processes, not %d", s.ref, s.who, brief(s.latest), dirs, processes, want))
+			errs = append(errs, fmt.Errorf("proxy %s (%s), %s, has %d directories and %d processes, want %d", s.ref, s.who, brief(s.latest), dirs, processes, want))
 		}
 	}
 	if len(left.dirs)+len(left.processes) > 0 {

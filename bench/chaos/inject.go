@@ -55,7 +55,7 @@ func (p *injector) begin(ctx context.Context, c call) (call, error) {
 	case faultBusy:
 		err = fmt.Errorf("injected: the queue is full: %w", provider.ErrBusy)
 	case faultQuota:
-		err = fmt.Errorf("injected: no room: %w", provider.ErrQuotaExceeded)
+		err = fmt.Errorf("injected: quota exceeded: %w", provider.ErrQuotaExceeded)
 	case faultPermanent:
 		err = fmt.Errorf("%s: %w", injectedPermanent, provider.ErrPermanent)
 	case faultRefused:
@@ -68,7 +68,7 @@ func (p *injector) begin(ctx context.Context, c call) (call, error) {
 func (p *injector) after(c call, err error) error {
 	switch c.Fault {
 	case faultCrash:
-		c.Note = fmt.Sprintf(" (it ended with: %v)", err)
+		c.Note = fmt.Sprintf(" (result: %v)", err)
 		_ = p.calls.followUp(c) // at worst, the fault is reported as never fired
 		os.Exit(exitCrashed)
 	case faultReplyLost:
@@ -109,7 +109,7 @@ func (p *injector) Create(ctx context.Context, req provider.Request) (provider.I
 			_, err := p.create(ctx, c, req)
 			return err
 		})
-		return provider.Instance{}, fmt.Errorf("injected: no answer: %w", provider.ErrTransient)
+		return provider.Instance{}, fmt.Errorf("injected: no response: %w", provider.ErrTransient)
 	}
 	inst, err := p.create(ctx, c, req)
 	if err := p.after(c, err); err != nil {
@@ -146,7 +146,7 @@ func (p *injector) checkLedger(ctx context.Context, req provider.Request, entry 
 		return "", nil
 	}
 	if deadline, _ := ctx.Deadline(); e.AttemptUntil == nil || e.AttemptUntil.Time.Before(deadline) {
-		return fmt.Sprintf("an attempt may run until %s, later than the ledger says: %v", deadline.Format(time.TimeOnly), e.AttemptUntil), nil
+		return fmt.Sprintf("an attempt may run until %s, but attemptUntil is %v", deadline.Format(time.TimeOnly), e.AttemptUntil), nil
 	}
 	return "", nil
 }
@@ -212,7 +212,7 @@ func (p *injector) List(ctx context.Context) (provider.Listing, error) {
 	case faultStale:
 		return was, nil
 	case faultPartial:
-		return provider.Listing{Instances: l.Instances[:len(l.Instances)/2], Incomplete: map[string]string{"local": "injected: no answer"}}, nil
+		return provider.Listing{Instances: l.Instances[:len(l.Instances)/2], Incomplete: map[string]string{"local": "injected: no response"}}, nil
 	}
 	return l, nil
 }

@@ -60,11 +60,11 @@ func (o *observer) observe(p *crawl.Proxy) {
 			continue
 		}
 		if i, found := o.instanceNamed(e.Provider, e.Name); found && i.uid == s.ref.UID && i.entry() == identity(e) {
-			o.fail(&violation{leaked, s.ref.UID, "the ledger lost an entry while there is " + i.String()})
+			o.fail(&violation{leaked, s.ref.UID, "status.instances lost the entry of " + i.String()})
 		}
 	}
 	if controllerutil.ContainsFinalizer(was, crawl.Finalizer) && !controllerutil.ContainsFinalizer(p, crawl.Finalizer) {
-		o.mustHaveNone(s, "the finalizer is off")
+		o.mustHaveNone(s, "the finalizer was removed")
 	}
 }
 
@@ -74,13 +74,13 @@ func (o *observer) observeDeletion(p *crawl.Proxy) {
 	defer o.mu.Unlock()
 	s := o.subject(p)
 	s.deleted = true
-	o.logf(s, "object  gone")
+	o.logf(s, "object  deleted")
 	defer o.wake()
 	if p.SkipsCleanup() {
 		s.abandoned = true
 	}
 	if !s.abandoned {
-		o.mustHaveNone(s, "the object is gone")
+		o.mustHaveNone(s, "the object was deleted")
 	}
 }
 
@@ -92,7 +92,7 @@ func (o *observer) mustHaveNone(s *subject, since string) {
 	}
 	for prov := range o.stateDirs {
 		if i, found := o.instanceNamed(prov, provider.InstanceName(s.ref.UID)); found && i.uid == s.ref.UID {
-			o.fail(&violation{leaked, s.ref.UID, since + " while there is " + i.String()})
+			o.fail(&violation{leaked, s.ref.UID, since + " before " + i.String()})
 		}
 	}
 }
@@ -121,12 +121,12 @@ func inLedger(ctx context.Context, live client.Reader, ref wire.ProxyRef, e craw
 	case client.IgnoreNotFound(err) != nil:
 		return nil, "", err
 	case err != nil || string(p.UID) != ref.UID:
-		return nil, "its object is gone", nil
+		return nil, "its object is deleted", nil
 	case p.SkipsCleanup():
 		return nil, "", nil
 	}
 	if found = entryOf(&p.Status, e); found == nil {
-		problem = fmt.Sprintf("its ledger has only %+v", p.Status.Instances)
+		problem = fmt.Sprintf("status.instances has only %+v", p.Status.Instances)
 	}
 	return found, problem, nil
 }

@@ -167,7 +167,7 @@ func (a *actor) end(ctx context.Context, l objectScript) error {
 			return err
 		}
 	}
-	if err := a.within(ctx, deleteLimit, "the object is not gone", func(s *subject) bool { return s.deleted }); err != nil {
+	if err := a.within(ctx, deleteLimit, "the object is not deleted", func(s *subject) bool { return s.deleted }); err != nil {
 		return err
 	}
 	if err := errors.Join(a.undos.Wait(), a.awaitEnded(ctx)); err != nil {
@@ -231,15 +231,15 @@ func (a *actor) delete(ctx context.Context) error {
 func (a *actor) awaitEnded(ctx context.Context) error {
 	limited, cancel := context.WithTimeout(ctx, endedLimit)
 	defer cancel()
-	err := retry(limited, "wait for the end of the workflow", func(ctx context.Context) error {
+	err := retry(limited, "wait for the workflow to end", func(ctx context.Context) error {
 		running, err := a.signaller.Running(ctx, a.ref)
 		if running {
-			err = errors.New("it runs")
+			err = errors.New("still running")
 		}
 		return err
 	})
 	if err != nil && ctx.Err() == nil {
-		a.fail(&violation{stuck, a.ref.UID, "the object is gone, and its workflow does not end: " + err.Error()})
+		a.fail(&violation{stuck, a.ref.UID, "the object is deleted, but its workflow has not ended: " + err.Error()})
 	}
 	return err
 }

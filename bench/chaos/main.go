@@ -69,7 +69,7 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 // runInTempDir runs in a temporary directory, which it retains for debugging if the run fails.
 func runInTempDir(ctx context.Context, o options) (got result, err error) {
 	if o.dir, err = os.MkdirTemp("", "fairlead-chaos-"); err != nil {
-		return got, fmt.Errorf("make a directory for the run: %w", err)
+		return got, fmt.Errorf("create the run's directory: %w", err)
 	}
 	_, _ = fmt.Fprintf(o.out, "chaos: %d lifecycles; to repeat: go run ./bench/chaos -lifecycles %d -seed %d -gcp=%t\n", o.lifecycles, o.lifecycles, o.seed, o.gcp)
 	got, err = runAll(ctx, o)

@@ -14,7 +14,7 @@ type outage string
 const (
 	killWorker    outage = "the worker is killed"
 	killStarter   outage = "the starter is killed"
-	secondStarter outage = "a second starter runs for a while"
+	secondStarter outage = "a second starter runs temporarily"
 	killAPIServer outage = "the API server and etcd are killed"
 	killTemporal  outage = "the Temporal server is killed"
 )

@@ -15,9 +15,9 @@ const progressEvery = 5 * time.Second
 
 // Names of the progress counters.
 const (
-	lifecyclesStarted = "lifecycles begun"
-	objectsCreated    = "lives begun"
-	objectsFinished   = "lives ended"
+	lifecyclesStarted = "lifecycles started"
+	objectsCreated    = "objects created"
+	objectsFinished   = "objects finished"
 	runsRead          = "runs read"
 	eventsRead        = "events read"
 )
@@ -80,7 +80,7 @@ func (p *progress) summary(o *observer) string {
 	defer o.mu.Unlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return "faults: " + table(o.faults) + "\nbeside: " + table(p.events)
+	return "faults: " + table(o.faults) + "\nother events: " + table(p.events)
 }
 
 func table[K ~string](counts map[K]int) string {

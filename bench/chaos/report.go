@@ -30,7 +30,7 @@ func (r *run) report(ctx context.Context, scripts []script) {
 	r.mu.Unlock()
 	const most = 3 // one violation often causes others
 	for _, v := range violations[:min(len(violations), most)] {
-		_, _ = fmt.Fprintf(r.out, "\nBROKEN PROMISE, seed %d: %s\n", r.seed, v)
+		_, _ = fmt.Fprintf(r.out, "\nVIOLATION, seed %d: %s\n", r.seed, v)
 		if s, ok := r.observer.find(v.uid); ok {
 			r.reportSubject(ctx, s, scripts)
 		}
@@ -40,7 +40,7 @@ func (r *run) report(ctx context.Context, scripts []script) {
 func (r *run) reportSubject(ctx context.Context, s subject, scripts []script) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	_, _ = fmt.Fprintf(r.out, "Proxy %s, UID %s, life %s\n", s.ref, s.ref.UID, s.who)
+	_, _ = fmt.Fprintf(r.out, "Proxy %s, UID %s, script %s\n", s.ref, s.ref.UID, s.who)
 	lifecycle, _, _ := strings.Cut(s.who, ".")
 	if n, err := strconv.Atoi(lifecycle); err == nil && n > 0 && n <= len(scripts) {
 		_, _ = fmt.Fprintf(r.out, "--- script\n%s", scripts[n-1])
@@ -48,7 +48,7 @@ func (r *run) reportSubject(ctx context.Context, s subject, scripts []script) {
 	if status, err := yaml.Marshal(s.latest.Status); err == nil {
 		_, _ = fmt.Fprintf(r.out, "--- status, as last seen\n%s", status)
 	}
-	_, _ = fmt.Fprintf(r.out, "--- what was seen, in seconds of the run\n%s\n--- last events of its workflow\n", strings.Join(s.log, "\n"))
+	_, _ = fmt.Fprintf(r.out, "--- observations, in seconds since the start\n%s\n--- last events of its workflow\n", strings.Join(s.log, "\n"))
 	for _, line := range r.lastEvents(ctx, s.ref) {
 		_, _ = fmt.Fprintln(r.out, line)
 	}
@@ -80,7 +80,7 @@ func eventLine(e *historypb.HistoryEvent) string {
 func (r *run) killProxies() {
 	all, err := readProcesses(r.role.Owner)
 	if err != nil {
-		r.progress.printf("the proxies are not ended: %v", err)
+		r.progress.printf("cannot stop the proxies: %v", err)
 	}
 	for _, p := range all {
 		_ = syscall.Kill(p.pid, syscall.SIGKILL) // it may have exited already
@@ -100,7 +100,7 @@ func (r *run) searchLogs() error {
 		}
 		for _, s := range r.secrets {
 			if bytes.Contains(data, s) {
-				v := &violation{broken, "", "a secret stands in " + filepath.Base(path)}
+				v := &violation{broken, "", "a secret appears in " + filepath.Base(path)}
 				r.fail(v)
 				return v
 			}

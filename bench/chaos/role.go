@@ -108,10 +108,10 @@ func runComponent(ctx context.Context, file string, add func(context.Context, *c
 	ctrl.SetLogger(logr.FromSlogHandler(p.log.Handler()))
 	data, err := os.ReadFile(file) // #nosec G304 G703 -- written by the parent process
 	if err != nil {
-		return fmt.Errorf("read the settings of the role: %w", err)
+		return fmt.Errorf("read the role's settings: %w", err)
 	}
 	if err := json.Unmarshal(data, &p.roleSettings); err != nil {
-		return fmt.Errorf("read the settings of the role: %w", err)
+		return fmt.Errorf("read the role's settings: %w", err)
 	}
 	rest, err := kube.Load(p.Kubeconfig)
 	if err != nil {
@@ -122,7 +122,7 @@ func runComponent(ctx context.Context, file string, add func(context.Context, *c
 		return err
 	}
 	if p.live, err = client.New(rest, client.Options{Scheme: scheme}); err != nil {
-		return fmt.Errorf("set up the client of the Kubernetes API: %w", err)
+		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	p.mgr, err = ctrl.NewManager(rest, ctrl.Options{Scheme: scheme, Cache: cache.Options{ByObject: starter.CacheByObject()}, Metrics: server.Options{BindAddress: "0"}})
 	if err != nil {

@@ -61,7 +61,7 @@ func (o *observer) compare(now map[string]instance) (unverified []instance) {
 			continue
 		}
 		if _, was := o.instances[f]; !was {
-			o.logf(s, "disk    there is %s", i)
+			o.logf(s, "disk    created %s", i)
 		}
 		if !s.verified[f] && !s.abandoned {
 			unverified = append(unverified, i)
@@ -69,7 +69,7 @@ func (o *observer) compare(now map[string]instance) (unverified []instance) {
 	}
 	for f, i := range o.instances {
 		if s := o.subjects[i.uid]; s != nil && now[f].lifeFile == "" {
-			o.logf(s, "disk    no more %s", i)
+			o.logf(s, "disk    deleted %s", i)
 		}
 	}
 	o.instances = now
@@ -89,7 +89,7 @@ func (o *observer) verify(ctx context.Context, i instance) {
 	switch {
 	case s != nil && s.abandoned:
 	case problem != "" && o.stillExists(i):
-		o.fail(&violation{leaked, i.uid, "there is " + i.String() + ", and " + problem})
+		o.fail(&violation{leaked, i.uid, "found " + i.String() + ", but " + problem})
 	case problem == "" && s != nil:
 		s.verified[i.lifeFile] = true
 	}
@@ -170,7 +170,7 @@ func (o *observer) confirm(name string, before []proxyProcess) error {
 		if s != nil {
 			uid = s.ref.UID
 		}
-		o.fail(&violation{duplicate, uid, fmt.Sprintf("%d processes live of %s: %+v", len(both), name, both)})
+		o.fail(&violation{duplicate, uid, fmt.Sprintf("%d processes are running for %s: %+v", len(both), name, both)})
 	}
 	return nil
 }
@@ -190,7 +190,7 @@ func (o *observer) findOrphans(all []proxyProcess) {
 		}
 		now[p.pid] = since
 		if time.Since(since) > orphanGrace && s != nil {
-			o.fail(&violation{leaked, s.ref.UID, fmt.Sprintf("process %d lives without a directory (%s)", p.pid, filepath.Base(p.lifeFile))})
+			o.fail(&violation{leaked, s.ref.UID, fmt.Sprintf("process %d is running without a directory (%s)", p.pid, filepath.Base(p.lifeFile))})
 		}
 	}
 	o.orphanedSince = now

@@ -18,9 +18,9 @@ const (
 	actEditAttributes action = "edit the attributes"
 	actEditProvider   action = "move to the other provider"
 	actRotate         action = "rotate the Secrets"
-	actHideSecrets    action = "take the Secrets away for a while"
-	actPause          action = "pause for a while"
-	actReplace        action = "ask for a replacement"
+	actHideSecrets    action = "delete the Secrets temporarily"
+	actPause          action = "pause temporarily"
+	actReplace        action = "request a replacement"
 	actKillProcess    action = "kill the proxy's process"
 	actReboot         action = "reboot the proxy's machine"
 	actTerminate      action = "terminate the workflow"
@@ -65,7 +65,7 @@ type ending string
 const (
 	deleted           ending = "delete it"
 	deletedWhenReady  ending = "delete it once it is Ready"
-	deletedWhenIdle   ending = "leave it until all is quiet"
+	deletedWhenIdle   ending = "delete it after the idle check"
 	abandoned         ending = "delete it with skip-cleanup"
 	abandonedMidway   ending = "delete it, then add skip-cleanup"
 	maxSteps                 = 6
@@ -138,7 +138,7 @@ func (s step) String() string {
 func (s script) String() string {
 	var b strings.Builder
 	for i, l := range s.objects {
-		fmt.Fprintf(&b, "life %d.%d: create it (auth %t, cloudInit from a Secret %t, drain %s)\n", s.lifecycle, i+1, l.secretAuth, l.secretCloudInit, l.drain)
+		fmt.Fprintf(&b, "object %d.%d: create it (auth %t, cloudInit from a Secret %t, drain %s)\n", s.lifecycle, i+1, l.secretAuth, l.secretCloudInit, l.drain)
 		for _, st := range l.steps {
 			fmt.Fprintf(&b, "  %s\n", st)
 		}

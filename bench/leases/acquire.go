@@ -94,7 +94,7 @@ func (c *crawler) checkAcquire(body acquireBody, key string, r reply) *violation
 	case r.is(http.StatusCreated):
 		return c.checkGranted(body, key, r)
 	case r.known() && r.status != http.StatusConflict:
-		return violated(otherViolation, "a request for leases %+v was answered with %s", body, r)
+		return violated(otherViolation, "lease request %+v returned %s", body, r)
 	}
 	if _, most := body.bounds(); r.inDoubt() { // the request may have been granted, and its session may have moved
 		c.inDoubt = append(c.inDoubt, inDoubtRequest{most, r.sent + secondsOf(body.TTLSeconds) + outageSlack})
@@ -107,7 +107,7 @@ func (c *crawler) checkGranted(body acquireBody, key string, r reply) *violation
 	leases, err := r.leases(body)
 	least, most := body.bounds()
 	if err != nil || len(leases) < least || len(leases) > most {
-		return violated(otherViolation, "a request for leases %+v was answered with %s", body, r)
+		return violated(otherViolation, "lease request %+v returned %s", body, r)
 	}
 	used := usedKey{key: key, body: body}
 	for _, l := range leases {
@@ -143,7 +143,7 @@ func (c *crawler) checkSession(body acquireBody, l leaseAnswer, r reply) *violat
 	if l.SessionMoved == "cooldown" && c.ledger.hadCooldown(pair{was, body.Target}) {
 		return nil // the only valid reason: these proxies are never unhealthy, draining or deleted
 	}
-	return violated(sessionLost, "%s of %s was on %s and is on %s now, for the reason %q: %s", body.Session, c.name, was, l.Proxy.Name, l.SessionMoved, r)
+	return violated(sessionLost, "%s of %s moved from %s to %s with reason %q: %s", body.Session, c.name, was, l.Proxy.Name, l.SessionMoved, r)
 }
 
 // repeat resends a request with a used idempotency key, and expects the same leases.
@@ -163,11 +163,11 @@ func (c *crawler) repeat(ctx context.Context) *violation {
 	}
 	switch {
 	case err != nil || !r.is(http.StatusCreated):
-		return violated(otherViolation, "%s of %s, which has got %v, was answered with %s", k.key, c.name, k.ids, r)
+		return violated(otherViolation, "%s of %s was granted %v, but its replay returned %s", k.key, c.name, k.ids, r)
 	case !slices.Equal(ids, k.ids):
-		return violated(grantedTwice, "%s of %s has got %v, and now %v: %s", k.key, c.name, k.ids, ids, r)
+		return violated(grantedTwice, "%s of %s was granted %v, but its replay returned %v: %s", k.key, c.name, k.ids, ids, r)
 	case !r.replayed:
-		return violated(otherViolation, "%s of %s was answered again as if for the first time: %s", k.key, c.name, r)
+		return violated(otherViolation, "%s of %s was replayed without the Idempotency-Replayed header: %s", k.key, c.name, r)
 	}
 	c.count("repeated", 1)
 	return nil

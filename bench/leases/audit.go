@@ -30,7 +30,7 @@ func (c *crawler) audit(ctx context.Context) *violation {
 func (c *crawler) checkList(ctx context.Context, r reply) *violation {
 	var all listAnswer
 	if err := r.decode(&all); err != nil || !r.is(http.StatusOK) {
-		return violated(otherViolation, "a list of leases was answered with %s", r)
+		return violated(otherViolation, "listing leases returned %s", r)
 	}
 	listed := map[string]string{}
 	for _, l := range all.Leases {
@@ -40,9 +40,9 @@ func (c *crawler) checkList(ctx context.Context, r reply) *violation {
 		g := c.held[id]
 		switch proxy, ok := listed[id]; {
 		case !ok && r.got < g.until:
-			return violated(leaseLost, "it is not listed: %s\n  %s", g, r)
+			return violated(leaseLost, "the lease is not listed: %s\n  %s", g, r)
 		case ok && proxy != g.pair.proxy:
-			return violated(leaseLost, "it is of %s now: %s\n  %s", proxy, g, r)
+			return violated(leaseLost, "the lease moved to %s: %s\n  %s", proxy, g, r)
 		}
 	}
 	for id := range listed {
@@ -61,13 +61,13 @@ func (c *crawler) checkUnknownLease(ctx context.Context, id string, r reply) *vi
 	}
 	if at, gone := c.released[id]; gone {
 		if at < r.sent {
-			return violated(otherViolation, "lease %s of %s is there again after its end was acknowledged at %s: %s", id, c.name, seconds(at), r)
+			return violated(otherViolation, "lease %s of %s is listed after its release was acknowledged at %s: %s", id, c.name, seconds(at), r)
 		}
 		return nil
 	}
 	i := slices.IndexFunc(c.inDoubt, func(l inDoubtRequest) bool { return l.leases > 0 })
 	if i < 0 {
-		return violated(grantedTwice, "%s has lease %s of which it was not told, and all its requests were answered: %s", c.name, id, r)
+		return violated(grantedTwice, "%s has unknown lease %s, although all its requests were answered: %s", c.name, id, r)
 	}
 	c.inDoubt[i].leases--
 	c.drop(id, never)

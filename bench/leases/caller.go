@@ -108,7 +108,7 @@ func (c *caller) exchange(ctx context.Context, url string, q request) (int, http
 	}
 	req, err := http.NewRequestWithContext(ctx, q.method, url+q.path, body)
 	if err != nil {
-		return 0, nil, nil, fmt.Errorf("make the request %s %s: %w", q.method, q.path, err)
+		return 0, nil, nil, fmt.Errorf("build the request %s %s: %w", q.method, q.path, err)
 	}
 	if q.body != nil {
 		req.GetBody = nil // prevents net/http from resending the request
@@ -128,7 +128,7 @@ func (c *caller) exchange(ctx context.Context, url string, q request) (int, http
 	defer func() { _ = answer.Body.Close() }() // a close error does not affect the result
 	data, err := io.ReadAll(answer.Body)
 	if err != nil {
-		return 0, nil, nil, fmt.Errorf("read the answer: %w", err)
+		return 0, nil, nil, fmt.Errorf("read the response: %w", err)
 	}
 	return answer.StatusCode, answer.Header, data, nil
 }

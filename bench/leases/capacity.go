@@ -32,7 +32,7 @@ func checkProxyCapacity(proxy string, grants []*grant, capacity int) *violation 
 		})
 		alive = append(alive, g)
 		if len(alive) > capacity {
-			return violated(grantedTwice, "%s may have %d leases, and had %d at %s:%s", proxy, capacity, len(alive), seconds(g.got), list(alive))
+			return violated(grantedTwice, "%s allows %d leases but had %d at %s:%s", proxy, capacity, len(alive), seconds(g.got), list(alive))
 		}
 		if len(alive) > 1 && slices.ContainsFunc(alive, func(o *grant) bool { return o.exclusive }) {
 			return violated(grantedTwice, "%s had an exclusive lease and another at %s:%s", proxy, seconds(g.got), list(alive))

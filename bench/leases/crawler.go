@@ -153,14 +153,14 @@ func (c *crawler) checkRenewal(g *grant, r reply) *violation {
 	case r.is(http.StatusOK):
 		var renewed leaseAnswer
 		if err := r.decode(&renewed); err != nil || renewed.LeaseID != g.id {
-			return violated(otherViolation, "a renewal of %s was answered with %s", g, r)
+			return violated(otherViolation, "renewing %s returned %s", g, r)
 		}
 		c.ledger.extend(g, r.sent+secondsOf(renewed.TTLSeconds))
 		return nil
 	case !r.known():
 		return nil
 	}
-	return c.lost(g, "it cannot be renewed", r)
+	return c.lost(g, "the lease cannot be renewed", r)
 }
 
 // lost drops a lease that the API no longer has. It returns a violation unless the lease may have expired by
@@ -189,7 +189,7 @@ func (c *crawler) release(ctx context.Context, g *grant) *violation {
 	case r.is(http.StatusNoContent):
 		c.drop(g.id, r.got)
 	case r.known():
-		return violated(otherViolation, "the end of %s was answered with %s", g, r)
+		return violated(otherViolation, "releasing %s returned %s", g, r)
 	}
 	return nil
 }
@@ -234,9 +234,9 @@ func (c *crawler) reportOne(ctx context.Context) *violation {
 		c.ledger.answered(noted, r)
 		return nil
 	case r.refused("unknown_lease"):
-		return c.lost(g, "it cannot be reported on", r)
+		return c.lost(g, "a report on the lease was rejected", r)
 	case r.known() && !r.refused("too_many_targets"):
-		return violated(otherViolation, "a report on %s was answered with %s", g, r)
+		return violated(otherViolation, "reporting on %s returned %s", g, r)
 	}
 	return nil
 }

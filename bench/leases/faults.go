@@ -41,8 +41,8 @@ type fault string
 
 const (
 	faultKill      fault = "killed"
-	faultPause     fault = "stopped"
-	faultPartition fault = "cut off"
+	faultPause     fault = "paused"
+	faultPartition fault = "partitioned"
 )
 
 // leaderFaults are injected once per round, in random order.
@@ -83,7 +83,7 @@ func (p *phase) failOver(ctx context.Context, n int) error {
 	p.result.failovers++
 	p.result.failover = append(p.result.failover, took)
 	p.mu.Unlock()
-	p.printf("%s: fault %d, the leader %s is %s, another one serves after %s", p.name, n+1, leader.name, kind, took)
+	p.printf("%s: fault %d, the leader %s is %s, another replica serves after %s", p.name, n+1, leader.name, kind, took)
 	if err := p.heal(ctx, leader, kind, at+lasts); err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (p *phase) leader(ctx context.Context) (*replica, error) {
 			return nil, err
 		}
 	}
-	return nil, fmt.Errorf("no replica leads for %s", retryTimeout)
+	return nil, fmt.Errorf("no leader for %s", retryTimeout)
 }
 
 func (p *phase) others(than *replica) (urls []string) {

@@ -57,7 +57,7 @@ func createFleet(ctx context.Context, config *rest.Config, eras int) error {
 	}
 	c, err := client.New(config, client.Options{Scheme: scheme})
 	if err != nil {
-		return fmt.Errorf("set up the client of the Kubernetes API: %w", err)
+		return fmt.Errorf("create the Kubernetes client: %w", err)
 	}
 	if err := c.Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: kubeNamespace}}); err != nil {
 		return fmt.Errorf("create the namespace: %w", err)
@@ -73,7 +73,7 @@ func createFleet(ctx context.Context, config *rest.Config, eras int) error {
 	}
 	for i, p := range fleet {
 		if err := createProxy(ctx, c, p, i); err != nil {
-			return fmt.Errorf("make Proxy %s: %w", p.Name, err)
+			return fmt.Errorf("create Proxy %s: %w", p.Name, err)
 		}
 	}
 	return nil

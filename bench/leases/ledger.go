@@ -70,7 +70,7 @@ func (g *grant) String() string {
 	if g.trial {
 		kind += " trial"
 	}
-	return fmt.Sprintf("%s of %s: %s%s, asked for at %s, alive from %s to %s", g.id, g.client, g.pair, kind,
+	return fmt.Sprintf("%s of %s: %s%s, requested at %s, alive from %s to %s", g.id, g.client, g.pair, kind,
 		seconds(g.sent), seconds(from), seconds(to))
 }
 
@@ -96,7 +96,7 @@ type cooldown struct {
 }
 
 func (r *cooldown) String() string {
-	kind := "rest"
+	kind := "cooldown"
 	if r.ban {
 		kind = "ban"
 	}

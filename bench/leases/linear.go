@@ -82,7 +82,7 @@ func (h *record) check(dir string, within time.Duration) (operations, undecided 
 		i, _ := ops[0].Input.(input)
 		switch porcupine.CheckOperationsTimeout(fleetModel(), ops, within) {
 		case porcupine.Illegal:
-			return len(h.ops), undecided, violated(notLinearizable, "the %d recorded operations on %s fit no order: %s", len(ops), i.proxy, visualize(ops, filepath.Join(dir, i.proxy+".html")))
+			return len(h.ops), undecided, violated(notLinearizable, "the %d recorded operations on %s have no valid order: %s", len(ops), i.proxy, visualize(ops, filepath.Join(dir, i.proxy+".html")))
 		case porcupine.Unknown:
 			undecided++
 		}
@@ -96,7 +96,7 @@ func visualize(ops []porcupine.Operation, page string) string {
 	if err := porcupine.VisualizePath(fleetModel(), info, page); err != nil {
 		return err.Error()
 	}
-	return "look at " + page
+	return "see " + page
 }
 
 // recorder is a client whose operations are recorded for the linearizability check. It tracks only lease IDs.
@@ -173,7 +173,7 @@ func outcome(i input, r reply) (output, *violation) {
 			return output{alive: a.alive}, nil
 		}
 	}
-	return output{}, violated(otherViolation, "%s of %s was answered with %s", i.op, i.proxy, r)
+	return output{}, violated(otherViolation, "%s of %s returned %s", i.op, i.proxy, r)
 }
 
 // plainAnswers lists the expected responses whose body the model does not need.
@@ -192,14 +192,14 @@ var plainAnswers = []struct {
 func listedOf(proxy string, r reply) (o output, v *violation) {
 	var all listAnswer
 	if err := r.decode(&all); err != nil {
-		return o, violated(otherViolation, "a list of leases was answered with %s", r)
+		return o, violated(otherViolation, "listing leases returned %s", r)
 	}
 	for _, l := range all.Leases {
 		if l.Proxy.Name != proxy {
 			continue
 		}
 		if o.id != "" {
-			return o, violated(grantedTwice, "%s may have one lease, and %s and %s are listed: %s", proxy, o.id, l.LeaseID, r)
+			return o, violated(grantedTwice, "%s allows one lease, but %s and %s are listed: %s", proxy, o.id, l.LeaseID, r)
 		}
 		o.id = l.LeaseID
 	}

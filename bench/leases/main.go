@@ -69,10 +69,10 @@ func runInTempDir(ctx context.Context, o options) (*result, error) {
 	got := &result{}
 	var err error
 	if o.binDir, err = filepath.Abs(o.binDir); err != nil { // a bare name would be looked up on PATH
-		return got, fmt.Errorf("find the programs: %w", err)
+		return got, fmt.Errorf("resolve -bin-dir: %w", err)
 	}
 	if o.dir, err = os.MkdirTemp("", "fairlead-chaos-lease-"); err != nil {
-		return got, fmt.Errorf("make a directory for the run: %w", err)
+		return got, fmt.Errorf("create the run's directory: %w", err)
 	}
 	_, _ = fmt.Fprintf(o.out, "chaos-lease: repeat this run with make chaos-lease N=%d M=%d SEED=%d\n", o.kills, o.rounds, o.seed)
 	got, err = runAll(ctx, o)

@@ -45,7 +45,7 @@ func (o *operator) startCooldown(ctx context.Context, key pair) *violation {
 	case r.is(http.StatusCreated):
 		o.ledger.answered(&noted.span, r)
 	case r.known():
-		return violated(otherViolation, "a cooldown of %s was answered with %s", key, r)
+		return violated(otherViolation, "starting a cooldown of %s returned %s", key, r)
 	}
 	return nil
 }
@@ -57,7 +57,7 @@ func (o *operator) clear(ctx context.Context, key pair) *violation {
 	case r.is(http.StatusNoContent):
 		o.ledger.answered(&noted.span, r)
 	case r.known():
-		return violated(otherViolation, "the end of the cooldown of %s was answered with %s", key, r)
+		return violated(otherViolation, "clearing the cooldown of %s returned %s", key, r)
 	}
 	return nil
 }
@@ -76,7 +76,7 @@ func (o *operator) audit(ctx context.Context) *violation {
 		}
 		var listed cooldownsAnswer
 		if err := r.decode(&listed); err != nil || !r.is(http.StatusOK) {
-			return violated(otherViolation, "the question for %s was answered with %s", proxy, r)
+			return violated(otherViolation, "reading proxy %s returned %s", proxy, r)
 		}
 		cooling, banned := map[string]bool{}, map[string]bool{}
 		for _, c := range listed.Cooldowns {

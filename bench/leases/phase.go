@@ -158,7 +158,7 @@ func (p *phase) waitServing(ctx context.Context, url string) (time.Duration, err
 			return r.got, nil
 		}
 		if err := sleep(ctx, 5*time.Millisecond); err != nil {
-			return 0, fmt.Errorf("%s is not served: %w (last: %s)", url, err, r)
+			return 0, fmt.Errorf("%s is not serving: %w (last: %s)", url, err, r)
 		}
 	}
 }

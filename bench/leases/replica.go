@@ -106,7 +106,7 @@ func (r *replica) stopped() (bool, error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.process == nil {
-		return false, fmt.Errorf("stop %s: it does not run", r.name)
+		return false, fmt.Errorf("pause %s: the process is not running", r.name)
 	}
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/stat", r.process.Pid))
 	if err != nil {
@@ -115,7 +115,7 @@ func (r *replica) stopped() (bool, error) {
 	for _, file := range threads {
 		stat, err := os.ReadFile(file) // #nosec G304 -- a /proc file
 		if err != nil {
-			return false, fmt.Errorf("look at a thread of %s: %w", r.name, err)
+			return false, fmt.Errorf("read the thread state of %s: %w", r.name, err)
 		}
 		// The state follows the command name, which may contain any character.
 		if _, state, _ := strings.Cut(string(stat[bytes.LastIndexByte(stat, ')'):]), " "); !strings.HasPrefix(state, "T") {

@@ -79,7 +79,7 @@ func (r reply) refused(code string) bool { return r.known() && r.code == code }
 
 func (r reply) decode(into any) error {
 	if err := json.Unmarshal(r.body, into); err != nil {
-		return fmt.Errorf("read the answer %q: %w", r.body, err)
+		return fmt.Errorf("read the response %q: %w", r.body, err)
 	}
 	return nil
 }
@@ -88,7 +88,7 @@ func (r reply) decode(into any) error {
 func (r reply) String() string {
 	at := fmt.Sprintf("sent at %s, answered at %s", seconds(r.sent), seconds(r.got))
 	if !r.known() {
-		return fmt.Sprintf("no answer (%v), %s", r.err, at)
+		return fmt.Sprintf("no response (%v), %s", r.err, at)
 	}
 	const most = 300
 	return fmt.Sprintf("status %d %.*q, %s", r.status, most, r.body, at)

@@ -46,7 +46,7 @@ func Runs(ctx context.Context, c client.Client, namespace, id string) (map[strin
 		}
 	}
 	if newest := desc.WorkflowExecution.RunID; !runs[newest] {
-		return nil, fmt.Errorf("the list of runs is behind: it lacks the newest, %s", newest)
+		return nil, fmt.Errorf("the list of runs is incomplete: it lacks the newest run, %s", newest)
 	}
 	return runs, nil
 }
@@ -74,7 +74,7 @@ func Problem(e *historypb.HistoryEvent, secrets [][]byte) string {
 	}
 	for _, s := range secrets {
 		if bytes.Contains(data, s) {
-			return "holds a secret"
+			return "contains a secret"
 		}
 	}
 	return ""
