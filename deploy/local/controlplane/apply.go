@@ -126,18 +126,18 @@ func waitServed(ctx context.Context, c client.Client, applied *unstructured.Unst
 func checkServed(ctx context.Context, c client.Client, applied *unstructured.Unstructured) error {
 	live := applied.DeepCopy()
 	if err := c.Get(ctx, client.ObjectKeyFromObject(applied), live); err != nil {
-		return fmt.Errorf("read it: %w", err)
+		return fmt.Errorf("read the CRD: %w", err)
 	}
 	var crd apiextensionsv1.CustomResourceDefinition
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(live.Object, &crd); err != nil {
-		return fmt.Errorf("decode it: %w", err)
+		return fmt.Errorf("decode the CRD: %w", err)
 	}
 	for _, condition := range crd.Status.Conditions {
 		if condition.Type == apiextensionsv1.Established && condition.Status == apiextensionsv1.ConditionTrue {
 			return list(ctx, c, crd)
 		}
 	}
-	return errors.New("it is not established yet")
+	return errors.New("the CRD is not established yet")
 }
 
 func list(ctx context.Context, c client.Client, crd apiextensionsv1.CustomResourceDefinition) error {

@@ -186,7 +186,7 @@ func readPEM(path string) ([]byte, error) {
 	}
 	block, _ := pem.Decode(data)
 	if block == nil {
-		return nil, fmt.Errorf("%s holds no PEM block, remove it", path)
+		return nil, fmt.Errorf("%s contains no PEM block; delete it", path)
 	}
 	return block.Bytes, nil
 }

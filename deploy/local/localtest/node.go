@@ -50,7 +50,7 @@ func (e *environment) startNode(bin string) (*local.Cluster, error) {
 		return nil, err
 	}
 	if err := os.RemoveAll(filepath.Join(dir, "etcd")); err != nil {
-		return nil, fmt.Errorf("forget the objects of a killed test program: %w", err)
+		return nil, fmt.Errorf("delete the etcd data of a previous test run: %w", err)
 	}
 	c, err := local.StartCluster(ctx, group, local.ClusterOptions{
 		ControlPlane: controlplane.Options{Dir: dir, BinDir: bin, Port: nodeAPIPort, EtcdPort: nodeEtcdPort},
@@ -82,10 +82,10 @@ func Alone(t testing.TB) {
 func lockNodes(how int) (unlock func() error, err error) {
 	dir, err := os.Open(os.TempDir())
 	if err != nil {
-		return nil, fmt.Errorf("lock the nodes of tests: %w", err)
+		return nil, fmt.Errorf("take the test node lock: %w", err)
 	}
 	if err := unix.Flock(int(dir.Fd()), how); err != nil {
-		return nil, errors.Join(fmt.Errorf("lock the nodes of tests: %w", err), dir.Close())
+		return nil, errors.Join(fmt.Errorf("take the test node lock: %w", err), dir.Close())
 	}
 	return dir.Close, nil
 }

@@ -105,7 +105,7 @@ func unmountNamespaceDir() error {
 	}
 	others, err := os.ReadDir(namespaceDir)
 	if err != nil {
-		return fmt.Errorf("look for network namespaces: %w", err)
+		return fmt.Errorf("list network namespaces: %w", err)
 	}
 	if len(others) > 0 {
 		return nil

@@ -59,7 +59,7 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 		return nil, err
 	}
 	if err := n.clean(ctx); err != nil {
-		return nil, fmt.Errorf("clean up after a former node: %w", err)
+		return nil, fmt.Errorf("clean up after the previous node: %w", err)
 	}
 	if err := n.checkSubnet(ctx); err != nil {
 		return nil, err
@@ -139,7 +139,7 @@ func (n *Node) Join(ctx context.Context, group *child.Group, c *controlplane.Con
 // child processes must have exited.
 func (n *Node) Close(ctx context.Context) error {
 	if err := n.clean(ctx); err != nil {
-		return fmt.Errorf("take the node down: %w", err)
+		return fmt.Errorf("stop the node: %w", err)
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ func chooseAccount() (account, error) {
 	}
 	u, err := user.Lookup(serverUser)
 	if err != nil {
-		return account{}, fmt.Errorf("run PostgreSQL as another user than root: %w: install Debian's package %s", err, debianPackage)
+		return account{}, fmt.Errorf("run PostgreSQL as a non-root user: %w: install Debian's package %s", err, debianPackage)
 	}
 	uid, uidErr := strconv.Atoi(u.Uid)
 	gid, gidErr := strconv.Atoi(u.Gid)
@@ -46,7 +46,7 @@ func (a account) command(line ...string) []string {
 // chown makes the account the owner of path.
 func (a account) chown(path string) error {
 	if err := os.Chown(path, a.uid, a.gid); err != nil {
-		return fmt.Errorf("give %s to the user of PostgreSQL: %w", path, err)
+		return fmt.Errorf("change the owner of %s to the PostgreSQL user: %w", path, err)
 	}
 	return nil
 }
@@ -61,11 +61,11 @@ func (a account) checkAccess(dir string) error {
 		dir = filepath.Dir(dir)
 		info, err := os.Stat(dir)
 		if err != nil {
-			return fmt.Errorf("check the way to PostgreSQL's data: %w", err)
+			return fmt.Errorf("check access to PostgreSQL's data: %w", err)
 		}
 		stat, ok := info.Sys().(*syscall.Stat_t)
 		if ok && int(stat.Uid) != a.uid && info.Mode()&0o001 == 0 {
-			return fmt.Errorf("the user %s, as whom PostgreSQL runs, cannot pass %s: chmod o+x it, or keep the data elsewhere", serverUser, dir)
+			return fmt.Errorf("PostgreSQL runs as user %s, which cannot traverse %s: chmod o+x it, or store the data elsewhere", serverUser, dir)
 		}
 	}
 	return nil

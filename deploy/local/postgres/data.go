@@ -36,7 +36,7 @@ func programs() (string, error) {
 		}
 	}
 	if dir == "" {
-		return "", fmt.Errorf("PostgreSQL is not installed, there is no %s: install Debian's package %s", binaries, debianPackage)
+		return "", fmt.Errorf("PostgreSQL is not installed (nothing matches %s): install Debian's package %s", binaries, debianPackage)
 	}
 	return dir, nil
 }
@@ -47,19 +47,19 @@ func ensureData(ctx context.Context, bin string, who account, o Options) error {
 	if _, err := os.Stat(o.data()); err == nil {
 		return nil
 	}
-	o.Progress("making PostgreSQL's data directory")
+	o.Progress("creating PostgreSQL's data directory")
 	if err := os.MkdirAll(o.Dir, 0o750); err != nil {
 		return fmt.Errorf("create directory of PostgreSQL: %w", err)
 	}
 	fresh := o.data() + ".new"
 	if err := os.RemoveAll(fresh); err != nil {
-		return fmt.Errorf("remove what is left of an interrupted start: %w", err)
+		return fmt.Errorf("remove a partial data directory: %w", err)
 	}
 	if err := os.Mkdir(fresh, 0o700); err != nil {
 		return fmt.Errorf("create data directory of PostgreSQL: %w", err)
 	}
 	if err := os.WriteFile(passwordFile(o.Dir), []byte(rand.Text()), 0o600); err != nil {
-		return fmt.Errorf("keep the password of PostgreSQL: %w", err)
+		return fmt.Errorf("save the PostgreSQL password: %w", err)
 	}
 	for _, path := range []string{o.Dir, fresh, passwordFile(o.Dir)} {
 		if err := who.chown(path); err != nil {
@@ -88,7 +88,7 @@ func initialize(ctx context.Context, bin string, who account, dir, data string) 
 	}
 	// This overwrites an existing file, so the account remains its owner.
 	if err := os.WriteFile(filepath.Join(data, "pg_hba.conf"), []byte(hostAccess), 0o600); err != nil {
-		return fmt.Errorf("open PostgreSQL to those who know the password: %w", err)
+		return fmt.Errorf("write pg_hba.conf: %w", err)
 	}
 	return nil
 }

@@ -52,7 +52,7 @@ func waitDetached(ctx context.Context, data string) error {
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("processes of a former PostgreSQL server still use %s: %w", data, ctx.Err())
+			return fmt.Errorf("processes of a previous PostgreSQL server still use %s: %w", data, ctx.Err())
 		case <-tick.C:
 		}
 	}
@@ -66,7 +66,7 @@ func leftoverSegment(data string) (id int, found bool, err error) {
 		return 0, false, nil
 	}
 	if err != nil {
-		return 0, false, fmt.Errorf("look for a former PostgreSQL server: %w", err)
+		return 0, false, fmt.Errorf("check for a previous PostgreSQL server: %w", err)
 	}
 	lines := strings.Split(string(text), "\n")
 	if len(lines) <= shmemLine {
@@ -77,7 +77,7 @@ func leftoverSegment(data string) (id int, found bool, err error) {
 		return 0, false, nil
 	}
 	if id, err = strconv.Atoi(fields[1]); err != nil {
-		return 0, false, fmt.Errorf("read which shared memory a former PostgreSQL server had: %w", err)
+		return 0, false, fmt.Errorf("parse the shared memory ID in postmaster.pid: %w", err)
 	}
 	var segment unix.SysvShmDesc
 	if _, err := unix.SysvShmCtl(id, unix.IPC_STAT, &segment); err != nil {
