@@ -6,8 +6,7 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// CommandsOf are Commands with another patience, also for an edit to be looked at, and another
-// opinion of what a terminal is.
-func CommandsOf(patience, poll, look time.Duration, terminal func(any) bool) []*cobra.Command {
-	return commands{retryTimeout: patience, poll: poll, reconcileWait: look, terminal: terminal}.all()
+// CommandsOf is Commands with custom timeouts and terminal detection.
+func CommandsOf(retryTimeout, poll, reconcileWait time.Duration, terminal func(any) bool) []*cobra.Command {
+	return commands{retryTimeout: retryTimeout, poll: poll, reconcileWait: reconcileWait, terminal: terminal}.all()
 }

@@ -94,9 +94,9 @@ func TestDiffOfWhatIsInSync(t *testing.T) {
 		t.Errorf("it prints %q", got)
 	}
 	s.fails("no_plan", "diff", "demo", "-o", "json")
-	s = newShell(t, addon("demo", ailing))
+	s = newShell(t, addon("demo", progressing))
 	if got := s.prints("diff", "demo"); got != "no pending plan: add-on demo is Synced: all is well; Progressing: pod web-1 waits for its image\n" {
-		t.Errorf("of one that does not work it prints %q", got)
+		t.Errorf("for an unhealthy add-on it prints %q", got)
 	}
 }
 

@@ -11,16 +11,16 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-const approvedSays = "approved plan " + planHash + " of add-on demo (1 to create, 1 to prune)\n"
+const approvedOutput = "approved plan " + planHash + " of add-on demo (1 to create, 1 to prune)\n"
 
 func TestSyncApprovesThePlanWhoseHashItPrints(t *testing.T) {
 	for name, args := range map[string][]string{
-		"the one that waits": nil, "one that was looked at": {"--plan", planHash},
-		"its first characters": {"--plan", planHash[:8]}, "what the history prints": {"--plan", planHash[:12] + "…"},
+		"the pending plan by default": nil, "a full hash": {"--plan", planHash},
+		"a hash prefix": {"--plan", planHash[:8]}, "a hash as history prints it": {"--plan", planHash[:12] + "…"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t, addon("demo", waiting))
-			if got := s.prints(append([]string{"sync", "demo"}, args...)...); got != approvedSays {
+			if got := s.prints(append([]string{"sync", "demo"}, args...)...); got != approvedOutput {
 				t.Errorf("it prints %q", got)
 			}
 			if diff := cmp.Diff([]string{`POST /v1/addons/demo/sync {"plan":"` + planHash + `"}`}, s.asked); diff != "" {
@@ -28,45 +28,45 @@ func TestSyncApprovesThePlanWhoseHashItPrints(t *testing.T) {
 			}
 		})
 	}
-	t.Run("not another one", func(t *testing.T) {
+	t.Run("refuses a different plan", func(t *testing.T) {
 		s := newShell(t, addon("demo", waiting))
 		for _, other := range []string{strings.Repeat("a", len(planHash)), "aaaaaaaaaaaa", planHash[1:10]} {
 			s.fails("the pending plan is "+planHash, "sync", "demo", "--plan", other)
 		}
 		s.fails("the pending plan is "+planHash, "sync", "demo", "--plan", planHash[:7])
-		if len(s.asked) != 1 { // what the API is asked for is a whole hash
+		if len(s.asked) != 1 { // only a full hash is sent to the API
 			t.Errorf("asked %v", s.asked)
 		}
 	})
-	t.Run("none if none waits", func(t *testing.T) {
+	t.Run("fails without a pending plan", func(t *testing.T) {
 		s := newShell(t, addon("demo"))
 		s.fails("add-on demo has no pending plan: it is Synced: all is well", "sync", "demo", "--plan", planHash[:12])
 	})
-	t.Run("nothing if it is in sync", func(t *testing.T) {
+	t.Run("does nothing if in sync", func(t *testing.T) {
 		s := newShell(t, addon("demo"))
 		if got := s.prints("sync", "demo", "--wait"); got != "add-on demo is already in sync\n" || len(s.asked) > 0 {
 			t.Errorf("it prints %q, and asked %v", got, s.asked)
 		}
 	})
-	t.Run("nothing if it is in sync and does not work", func(t *testing.T) {
-		s := newShell(t, addon("demo", ailing))
+	t.Run("does nothing if in sync but unhealthy", func(t *testing.T) {
+		s := newShell(t, addon("demo", progressing))
 		if got := s.prints("sync", "demo", "--wait"); got != "add-on demo is already in sync; Progressing: pod web-1 waits for its image\n" {
 			t.Errorf("it prints %q", got)
 		}
 	})
 }
 
-// ailing is of objects that do not work yet.
-func ailing(a *addons.Addon) {
+// progressing marks the add-on's objects as not ready yet.
+func progressing(a *addons.Addon) {
 	a.Status.Health = &addons.Health{Status: addons.HealthProgressing, Message: "pod web-1 waits for its image"}
 }
 
-// again is of an add-on that is tried again.
-func again(a *addons.Addon) {
+// retryScheduled sets the time of the next sync attempt.
+func retryScheduled(a *addons.Addon) {
 	a.Status.NextTry = &metav1.Time{Time: time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)}
 }
 
-// becomes is a status that comes next.
+// becomes returns an edit that sets the next status.
 func becomes(phase addons.Phase, message string, edits ...func(*addons.Addon)) func(*addons.Addon) {
 	return func(a *addons.Addon) {
 		a.Status.Phase, a.Status.Message = phase, message
@@ -76,8 +76,8 @@ func becomes(phase addons.Phase, message string, edits ...func(*addons.Addon)) f
 	}
 }
 
-// unseen is a status that speaks of what was before.
-func unseen(a *addons.Addon) { a.Status.ObservedGeneration = 1 }
+// unobserved makes the status describe an earlier generation.
+func unobserved(a *addons.Addon) { a.Status.ObservedGeneration = 1 }
 
 func done(a *addons.Addon) { a.Status.Plan = nil }
 
@@ -90,59 +90,59 @@ func ended(outcome addons.Outcome, message string) func(*addons.Addon) {
 func TestWaitFollowsTheSync(t *testing.T) {
 	other := func(a *addons.Addon) { a.Status.Plan.Hash = "bbbbbbbbbbbbbbbbbbbb" }
 	for name, test := range map[string]struct {
-		then []func(*addons.Addon)
-		told string
-		// fails says why; empty if it succeeds.
+		then   []func(*addons.Addon)
+		stderr string
+		// fails is the expected error, or empty for success.
 		fails string
 	}{
-		"to its end": {
+		"until it succeeds": {
 			then: []func(*addons.Addon){
 				becomes(addons.PhaseSyncing, "1 of 2 objects"), becomes(addons.PhaseSyncing, "1 of 2 objects"), becomes(addons.PhaseSyncing, "hook check runs"),
 				becomes(addons.PhaseSynced, "done", done, ended(addons.OutcomeSucceeded, "")),
 			},
-			told: "Syncing: 1 of 2 objects\nSyncing: hook check runs\nSynced: done\n",
+			stderr: "Syncing: 1 of 2 objects\nSyncing: hook check runs\nSynced: done\n",
 		},
-		"past what was before": {
-			then: []func(*addons.Addon){becomes(addons.PhaseError, "of yesterday", unseen), becomes(addons.PhaseSynced, "done", done)},
-			told: "Synced: done\n",
+		"ignoring an outdated status": {
+			then:   []func(*addons.Addon){becomes(addons.PhaseError, "of yesterday", unobserved), becomes(addons.PhaseSynced, "done", done)},
+			stderr: "Synced: done\n",
 		},
-		"past the plan that waited for the approval": {
-			then: []func(*addons.Addon){becomes(addons.PhaseOutOfSync, "2 changes wait"), becomes(addons.PhaseSyncing, "on"), becomes(addons.PhaseSynced, "done", done, ailing)},
-			told: "Syncing: on\nSynced: done; Progressing: pod web-1 waits for its image\n",
+		"ignoring the status from before the approval": {
+			then:   []func(*addons.Addon){becomes(addons.PhaseOutOfSync, "2 changes wait"), becomes(addons.PhaseSyncing, "on"), becomes(addons.PhaseSynced, "done", done, progressing)},
+			stderr: "Syncing: on\nSynced: done; Progressing: pod web-1 waits for its image\n",
 		},
-		"while others have to come first": {
-			then: []func(*addons.Addon){becomes(addons.PhasePending, "waits for base"), becomes(addons.PhaseSynced, "done", done)},
-			told: "Pending: waits for base\nSynced: done\n",
+		"while it waits for dependencies": {
+			then:   []func(*addons.Addon){becomes(addons.PhasePending, "waits for base"), becomes(addons.PhaseSynced, "done", done)},
+			stderr: "Pending: waits for base\nSynced: done\n",
 		},
 		"until it fails": {
-			then:  []func(*addons.Addon){becomes(addons.PhaseError, "hook check failed", again)},
-			told:  "Error: hook check failed; next try at 2026-03-01 12:00:00Z\n",
-			fails: "add-on demo is Error: hook check failed",
+			then:   []func(*addons.Addon){becomes(addons.PhaseError, "hook check failed", retryScheduled)},
+			stderr: "Error: hook check failed; next try at 2026-03-01 12:00:00Z\n",
+			fails:  "add-on demo is Error: hook check failed",
 		},
 		"until it stops": {
-			then:  []func(*addons.Addon){becomes(addons.PhaseSyncing, "on"), becomes(addons.PhaseOutOfSync, "look again", ended(addons.OutcomeStopped, "Deployment ui moved"))},
-			told:  "Syncing: on\nOutOfSync: look again\n",
-			fails: "the sync of add-on demo stopped: Deployment ui moved",
+			then:   []func(*addons.Addon){becomes(addons.PhaseSyncing, "on"), becomes(addons.PhaseOutOfSync, "look again", ended(addons.OutcomeStopped, "Deployment ui moved"))},
+			stderr: "Syncing: on\nOutOfSync: look again\n",
+			fails:  "the sync of add-on demo stopped: Deployment ui moved",
 		},
-		"until another plan waits": {
-			then:  []func(*addons.Addon){becomes(addons.PhaseOutOfSync, "3 changes wait", other)},
-			told:  "OutOfSync: 3 changes wait\n",
-			fails: "a different plan is pending, bbbbbbbbbbbbbbbbbbbb: review it with fairlead addon diff demo",
+		"until a different plan is pending": {
+			then:   []func(*addons.Addon){becomes(addons.PhaseOutOfSync, "3 changes wait", other)},
+			stderr: "OutOfSync: 3 changes wait\n",
+			fails:  "a different plan is pending, bbbbbbbbbbbbbbbbbbbb: review it with fairlead addon diff demo",
 		},
 		"until it is blocked": {
-			then:  []func(*addons.Addon){becomes(addons.PhaseBlocked, "it is Helm's")},
-			told:  "Blocked: it is Helm's\n",
-			fails: "is Blocked: it is Helm's",
+			then:   []func(*addons.Addon){becomes(addons.PhaseBlocked, "it is Helm's")},
+			stderr: "Blocked: it is Helm's\n",
+			fails:  "is Blocked: it is Helm's",
 		},
-		"until somebody suspends it": {
-			then:  []func(*addons.Addon){becomes(addons.PhaseSuspended, "")},
-			told:  "Suspended\n",
-			fails: "add-on demo is Suspended",
+		"until it is suspended": {
+			then:   []func(*addons.Addon){becomes(addons.PhaseSuspended, "")},
+			stderr: "Suspended\n",
+			fails:  "add-on demo is Suspended",
 		},
-		"until another one has its name": {
-			then:  []func(*addons.Addon){becomes(addons.PhaseSynced, "", func(a *addons.Addon) { a.UID = "another" })},
-			told:  "Synced\n",
-			fails: "was deleted and recreated",
+		"until it is recreated": {
+			then:   []func(*addons.Addon){becomes(addons.PhaseSynced, "", func(a *addons.Addon) { a.UID = "another" })},
+			stderr: "Synced\n",
+			fails:  "was deleted and recreated",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -153,15 +153,15 @@ func TestWaitFollowsTheSync(t *testing.T) {
 			} else {
 				s.fails(test.fails, "sync", "demo", "--wait")
 			}
-			if diff := cmp.Diff(approvedSays, s.out.String()); diff != "" {
+			if diff := cmp.Diff(approvedOutput, s.out.String()); diff != "" {
 				t.Errorf("printed (-want +got):\n%s", diff)
 			}
-			if diff := cmp.Diff(test.told, s.err.String()); diff != "" {
-				t.Errorf("told (-want +got):\n%s", diff)
+			if diff := cmp.Diff(test.stderr, s.err.String()); diff != "" {
+				t.Errorf("stderr (-want +got):\n%s", diff)
 			}
 		})
 	}
-	t.Run("no longer than it is told to", func(t *testing.T) {
+	t.Run("until the timeout", func(t *testing.T) {
 		s := newShell(t, addon("demo", waiting))
 		s.fails("the sync did not finish within 20ms and is still running; see fairlead addon history demo", "sync", "demo", "--wait", "--timeout", "20ms")
 	})
@@ -176,10 +176,10 @@ func manyObjects(a *addons.Addon) {
 
 func TestUninstall(t *testing.T) {
 	const (
-		goes  = "add-on demo will be deleted with 2 of its 5 objects; retained: 1 Namespace, 2 PersistentVolumeClaim; objects marked to be kept are retained\n"
-		stays = "add-on demo will be deleted; its objects (5) keep running unmanaged\n"
-		asks  = "Continue? [y/N] "
-		gone  = "add-on demo is being uninstalled; fairlead addon list shows it until it is gone\n"
+		deleteSummary = "add-on demo will be deleted with 2 of its 5 objects; retained: 1 Namespace, 2 PersistentVolumeClaim; objects marked to be kept are retained\n"
+		keepSummary   = "add-on demo will be deleted; its objects (5) keep running unmanaged\n"
+		prompt        = "Continue? [y/N] "
+		uninstalling  = "add-on demo is being uninstalled; fairlead addon list shows it until it is gone\n"
 	)
 	for name, test := range map[string]struct {
 		args    []string
@@ -188,12 +188,12 @@ func TestUninstall(t *testing.T) {
 		fails   string
 		request string
 	}{
-		"a person agrees":         {in: "y\n", prints: goes + asks + gone, request: "DELETE /v1/addons/demo?uninstall=true"},
-		"a person does not":       {in: "n\n", prints: goes + asks, fails: "canceled"},
-		"a person says nothing":   {in: "\n", prints: goes + asks, fails: "canceled"},
-		"the terminal is closed":  {in: "", prints: goes + asks, fails: "canceled"},
-		"nobody has to be asked":  {args: []string{"--yes"}, prints: goes + gone, request: "DELETE /v1/addons/demo?uninstall=true"},
-		"the objects are to stay": {args: []string{"--keep-objects"}, in: "yes\n", prints: stays + asks + "add-on demo is being deleted; its objects keep running\n", request: "DELETE /v1/addons/demo?uninstall=false"},
+		"confirmed":              {in: "y\n", prints: deleteSummary + prompt + uninstalling, request: "DELETE /v1/addons/demo?uninstall=true"},
+		"declined":               {in: "n\n", prints: deleteSummary + prompt, fails: "canceled"},
+		"empty answer":           {in: "\n", prints: deleteSummary + prompt, fails: "canceled"},
+		"the terminal is closed": {in: "", prints: deleteSummary + prompt, fails: "canceled"},
+		"with --yes":             {args: []string{"--yes"}, prints: deleteSummary + uninstalling, request: "DELETE /v1/addons/demo?uninstall=true"},
+		"with --keep-objects":    {args: []string{"--keep-objects"}, in: "yes\n", prints: keepSummary + prompt + "add-on demo is being deleted; its objects keep running\n", request: "DELETE /v1/addons/demo?uninstall=false"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t, addon("demo", manyObjects))
@@ -210,7 +210,7 @@ func TestUninstall(t *testing.T) {
 			}
 		})
 	}
-	t.Run("one of git", func(t *testing.T) {
+	t.Run("defined in git", func(t *testing.T) {
 		s := newShell(t, addon("demo", func(a *addons.Addon) {
 			a.Labels = map[string]string{addons.LabelGitOps: "true"}
 			a.Annotations = map[string]string{addons.AnnotationSource: "addons/demo.yaml@1234"}

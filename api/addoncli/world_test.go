@@ -32,24 +32,24 @@ const planHash = "0123456789abcdefghijklmnopqrstuv0123456789abcdefghij"
 
 var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// shell is where `fairlead addon` is called, on a real API.
+// shell runs `fairlead addon` against a real API server.
 type shell struct {
 	t       *testing.T
 	cluster client.Client
 	plan    server.Plan
-	// terminal: everything is one.
+	// terminal makes every stream count as a terminal.
 	terminal bool
 	in       string
 	out, err bytes.Buffer
 
 	mu sync.Mutex
-	// then is what happens, one after the other, when an add-on is looked at; after the first
-	// request that changes something, or if now is set before too.
+	// then holds status edits, one of which is applied before each GET. They start after the first mutating
+	// request, or immediately if now is set.
 	then []func(*addons.Addon)
 	now  bool
-	// look is for how long an edit is waited for to be looked at.
-	look time.Duration
-	// asked are the requests that changed something.
+	// reconcileWait is how long a command waits for an edit to be reconciled.
+	reconcileWait time.Duration
+	// asked records the mutating requests.
 	asked []string
 }
 
@@ -67,11 +67,11 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &shell{t: t, look: time.Minute, cluster: fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build()}
+	s := &shell{t: t, reconcileWait: time.Minute, cluster: fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build()}
 	log := localtest.Quiet()
 	api, err := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log,
-		Workflows: nobody{}, Addons: &server.Addons{Cache: reconciled{s.cluster}, Objects: s.cluster, Sets: s},
+		Workflows: noWorkflows{}, Addons: &server.Addons{Cache: reconciled{s.cluster}, Objects: s.cluster, Sets: s},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -100,11 +100,11 @@ func (r reconciled) Get(ctx context.Context, key client.ObjectKey, o client.Obje
 	return err
 }
 
-type nobody struct{}
+type noWorkflows struct{}
 
-func (nobody) Lease(context.Context, wire.ProxyRef) error { return nil }
+func (noWorkflows) Lease(context.Context, wire.ProxyRef) error { return nil }
 
-// before lets things happen in between requests.
+// before records a mutating request, or applies the next status edit.
 func (s *shell) before(r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -133,13 +133,13 @@ func (s *shell) before(r *http.Request) {
 	}
 }
 
-// run calls `fairlead addon`.
+// run runs `fairlead addon`.
 func (s *shell) run(args ...string) error {
 	s.t.Helper()
 	s.out.Reset()
 	s.err.Reset()
 	cmd := &cobra.Command{Use: "addon", SilenceErrors: true, SilenceUsage: true} // as fairlead does
-	cmd.AddCommand(addoncli.CommandsOf(2*time.Second, time.Millisecond, s.look, func(any) bool { return s.terminal })...)
+	cmd.AddCommand(addoncli.CommandsOf(2*time.Second, time.Millisecond, s.reconcileWait, func(any) bool { return s.terminal })...)
 	cmd.SetArgs(args)
 	cmd.SetIn(strings.NewReader(s.in))
 	cmd.SetOut(&s.out)
@@ -147,7 +147,7 @@ func (s *shell) run(args ...string) error {
 	return cmd.ExecuteContext(context.WithoutCancel(s.t.Context()))
 }
 
-// prints calls it and returns what it prints.
+// prints runs a command that must succeed, and returns its standard output.
 func (s *shell) prints(args ...string) string {
 	s.t.Helper()
 	if err := s.run(args...); err != nil {
@@ -156,7 +156,7 @@ func (s *shell) prints(args ...string) string {
 	return s.out.String()
 }
 
-// fails calls it and checks why it fails.
+// fails runs a command that must fail with an error containing says.
 func (s *shell) fails(says string, args ...string) {
 	s.t.Helper()
 	if err := s.run(args...); err == nil || !strings.Contains(err.Error(), says) {

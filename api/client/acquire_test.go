@@ -42,8 +42,8 @@ func TestARequestIsSentAsItIsMeant(t *testing.T) {
 }
 
 func TestALostReplyCostsNoLease(t *testing.T) {
-	for name, trouble := range map[string]func(*clienttest.API) int32{
-		"the attempt that broke waits there still": func(api *clienttest.API) int32 {
+	for name, injectFault := range map[string]func(*clienttest.API) int32{
+		"the broken attempt is still waiting on the server": func(api *clienttest.API) int32 {
 			var n atomic.Int32
 			api.Instead = func(w http.ResponseWriter, _ *http.Request) bool {
 				switch n.Add(1) {
@@ -62,7 +62,7 @@ func TestALostReplyCostsNoLease(t *testing.T) {
 			api.Lose = func(r *http.Request) bool { return r.URL.Path == "/v1/leases" && n.Add(1) <= 2 }
 			return 3
 		},
-		"the API asks to come back": func(api *clienttest.API) int32 {
+		"the API asks for a retry": func(api *clienttest.API) int32 {
 			var n atomic.Int32
 			api.Instead = func(w http.ResponseWriter, _ *http.Request) bool {
 				if n.Add(1) > 3 {
@@ -77,7 +77,7 @@ func TestALostReplyCostsNoLease(t *testing.T) {
 	} {
 		bubble(t, name, func(t *testing.T) {
 			api := clienttest.New(proxyNamed("a"), proxyNamed("b"))
-			want := trouble(api)
+			want := injectFault(api)
 			l := must(connected(t, api).Acquire(t.Context(), client.Request{TTL: time.Minute}))(t)
 			defer closed(t, l)
 			keys := map[string]bool{}
@@ -148,7 +148,7 @@ func TestPatienceEnds(t *testing.T) {
 			o.Patience = 20 * time.Second
 			o.Retrying = func(err error, _ time.Duration, until time.Time) {
 				if !errors.Is(err, client.ErrUnavailable) || until.Sub(began) != o.Patience {
-					t.Errorf("it is told of %v, until %s after the first attempt", err, until.Sub(began))
+					t.Errorf("Retrying got %v and a deadline %s after the first attempt", err, until.Sub(began))
 				}
 			}
 		}
@@ -198,7 +198,7 @@ func TestManyLeases(t *testing.T) {
 			t.Errorf("a fourth lease: %v", err)
 		}
 		if _, err := c.AcquireMany(t.Context(), client.Request{}, 0, 0); err == nil {
-			t.Error("none were asked for, without an error")
+			t.Error("a count of 0 was accepted")
 		}
 		for _, l := range leases {
 			closed(t, l)

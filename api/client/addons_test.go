@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/api/client/clienttest"
 )
 
-// answering is a client of an API that gives one answer, and counts what it was asked.
+// answering returns a client of a server with a fixed handler, and the server's request count.
 func answering(t *testing.T, answer http.HandlerFunc) (*client.Client, *atomic.Int32) {
 	t.Helper()
 	asked := new(atomic.Int32)

@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/api/client/clienttest"
 )
 
-// proxyNamed is one that is never connected to.
+// proxyNamed returns a proxy that the tests never connect to.
 func proxyNamed(name string) *clienttest.Proxy {
 	return &clienttest.Proxy{
 		Namespace: "crawl", Name: name, Scheme: "http", Host: "127.0.0.1", Port: 3128, URL: "http://127.0.0.1:3128",
@@ -27,13 +27,13 @@ func proxyNamed(name string) *clienttest.Proxy {
 	}
 }
 
-// bubble runs a test whose time passes as soon as everybody waits for it.
+// bubble runs a subtest in a synctest bubble.
 func bubble(t *testing.T, name string, test func(t *testing.T)) {
 	t.Helper()
 	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
-// connected is a client of api, with the middle of all jitter.
+// connected returns a client of api with a fixed jitter of 0.5.
 func connected(t *testing.T, api *clienttest.API, edit ...func(*client.Options)) *client.Client {
 	t.Helper()
 	o := client.Options{URL: "http://api.test", HTTPClient: api.Client(t), Jitter: func() float64 { return 0.5 }}
@@ -43,7 +43,7 @@ func connected(t *testing.T, api *clienttest.API, edit ...func(*client.Options))
 	return must(client.New(o))(t)
 }
 
-// must is the value of a call that must not fail.
+// must returns a function that yields v, or fails the test if err is set.
 func must[T any](v T, err error) func(*testing.T) T {
 	return func(t *testing.T) T {
 		t.Helper()
@@ -61,7 +61,7 @@ func closed(t *testing.T, l *client.Lease) {
 	}
 }
 
-// closedAfter closes l in a while; the test waits for it.
+// closedAfter closes l after d. The test's cleanup waits for it.
 func closedAfter(t *testing.T, d time.Duration, l *client.Lease) {
 	var done sync.WaitGroup
 	done.Go(func() {
@@ -132,7 +132,7 @@ func TestErrorsTellTheirClass(t *testing.T) {
 				t.Errorf("the refusal (-want +got):\n%s", diff)
 			}
 			if !strings.Contains(err.Error(), "lease x") || !strings.Contains(err.Error(), "what and what to do (request request-1)") {
-				t.Errorf("the text does not tell the lease and the remedy: %v", err)
+				t.Errorf("the message lacks the lease or the remedy: %v", err)
 			}
 		})
 	}

@@ -18,7 +18,7 @@ import (
 
 const ttl = 30 * time.Second
 
-// down makes the API unreachable while it returns true.
+// down drops every connection while is returns true.
 func down(is func() bool) func(http.ResponseWriter, *http.Request) bool {
 	return func(http.ResponseWriter, *http.Request) bool {
 		if is() {
@@ -52,7 +52,7 @@ func TestRenewalsThatFailAreTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		began := time.Now()
-		api.Instead = down(func() bool { // nearly as long as the lease is good
+		api.Instead = down(func() bool { // for almost the whole TTL
 			since := time.Since(began)
 			return since > time.Second && since < 26*time.Second
 		})
@@ -86,7 +86,7 @@ func TestARenewalThatHangsIsNotTheLast(t *testing.T) {
 	})
 }
 
-// TestALeaseEndsByTheClientsOwnClock: before the API may lend the proxy to another.
+// The client must give up the lease before the API can grant the proxy to another client.
 func TestALeaseEndsByTheClientsOwnClock(t *testing.T) {
 	for name, broken := range map[string]func(http.ResponseWriter, *http.Request) bool{
 		"the API is gone": down(func() bool { return true }),
@@ -134,9 +134,9 @@ func TestALeaseEndsWhenTheAPISaysSo(t *testing.T) {
 		end  func(*clienttest.API, *clienttest.Proxy)
 		want error
 	}{
-		"its proxy is gone":       {func(api *clienttest.API, p *clienttest.Proxy) { api.Edit(func() { p.Gone = true }) }, client.ErrProxyGone},
-		"an operator released it": {func(api *clienttest.API, _ *clienttest.Proxy) { api.Forget("lease-001") }, client.ErrUnknownLease},
-		"the API let it run out":  {func(api *clienttest.API, _ *clienttest.Proxy) { api.Expire("lease-001") }, client.ErrExpired},
+		"its proxy is gone":        {func(api *clienttest.API, p *clienttest.Proxy) { api.Edit(func() { p.Gone = true }) }, client.ErrProxyGone},
+		"an operator released it":  {func(api *clienttest.API, _ *clienttest.Proxy) { api.Forget("lease-001") }, client.ErrUnknownLease},
+		"it expired on the server": {func(api *clienttest.API, _ *clienttest.Proxy) { api.Expire("lease-001") }, client.ErrExpired},
 	} {
 		bubble(t, name, func(t *testing.T) {
 			p := proxyNamed("a")
@@ -170,7 +170,7 @@ func TestALeaseTellsHowItsProxyIs(t *testing.T) {
 	})
 }
 
-// TestALeaseThatWasWaitedForIsRenewedAtOnce: when it began, only the API knows.
+// After a wait, only the API knows when the lease started.
 func TestALeaseThatWasWaitedForIsRenewedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
@@ -193,7 +193,7 @@ func TestTheSameKeyGetsTheSameLease(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"), proxyNamed("b"))
 		r := client.Request{TTL: ttl, IdempotencyKey: "job-1"}
 		first := must(connected(t, api).Acquire(t.Context(), r))(t)
-		first.Detach() // its process ended
+		first.Detach() // as if its process had exited
 		time.Sleep(25 * time.Second)
 		second := must(connected(t, api).Acquire(t.Context(), r))(t)
 		if left := time.Until(second.ExpiresAt()); second.ID() != first.ID() || left != 28*time.Second {
@@ -202,7 +202,7 @@ func TestTheSameKeyGetsTheSameLease(t *testing.T) {
 		second.Detach()
 		time.Sleep(ttl + time.Second)
 		if _, err := connected(t, api).Acquire(t.Context(), r); !errors.Is(err, client.ErrExpired) {
-			t.Errorf("a lease that is over: %v", err)
+			t.Errorf("an expired lease: %v", err)
 		}
 	})
 }

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/api/client/clienttest"
 )
 
-// crawl is a lease whose proxy is a handler that answers for every host.
+// crawl is a lease whose proxy is a handler that responds for every host.
 type crawl struct {
 	t     *testing.T
 	api   *clienttest.API
@@ -30,17 +30,17 @@ func newCrawl(t *testing.T, p *clienttest.Proxy, target string, answer http.Hand
 	c.lease = must(connected(t, c.api, edit...).Acquire(t.Context(), client.Request{Target: target}))(t)
 	base := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
 		here, there := net.Pipe()
-		go func() { _ = http.Serve(&once{conn: there}, answer) }()
+		go func() { _ = http.Serve(&oneConnListener{conn: there}, answer) }()
 		return here, nil
 	}}
 	c.http = &http.Client{Transport: c.lease.Transport(base)}
 	return c
 }
 
-// once is a listener with one connection.
-type once struct{ conn net.Conn }
+// oneConnListener is a listener that accepts a single connection.
+type oneConnListener struct{ conn net.Conn }
 
-func (o *once) Accept() (net.Conn, error) {
+func (o *oneConnListener) Accept() (net.Conn, error) {
 	if o.conn == nil {
 		return nil, net.ErrClosed
 	}
@@ -48,19 +48,19 @@ func (o *once) Accept() (net.Conn, error) {
 	o.conn = nil
 	return conn, nil
 }
-func (*once) Close() error   { return nil }
-func (*once) Addr() net.Addr { return &net.UnixAddr{Name: "memory"} }
+func (*oneConnListener) Close() error   { return nil }
+func (*oneConnListener) Addr() net.Addr { return &net.UnixAddr{Name: "memory"} }
 
 func (c *crawl) get(addresses ...string) {
 	c.t.Helper()
 	for _, address := range addresses {
 		resp := must(c.http.Get(address))(c.t)
 		_ = resp.Body.Close()
-		synctest.Wait() // for the report
+		synctest.Wait() // let the background report finish
 	}
 }
 
-// reported closes the lease and returns what was reported on it.
+// reported closes the lease and returns the bodies of its reports.
 func (c *crawl) reported() []map[string]any {
 	c.t.Helper()
 	closed(c.t, c.lease)
@@ -68,7 +68,7 @@ func (c *crawl) reported() []map[string]any {
 	return bodies(c.t, c.api.Asked("POST /v1/leases/lease-001/report"))
 }
 
-// byHost answers with the status that the host's name begins with.
+// byHost chooses the response by the first label of the host name.
 func byHost(w http.ResponseWriter, r *http.Request) {
 	switch name, _, _ := strings.Cut(r.Host, "."); strings.ToLower(name) {
 	case "banned":
@@ -108,14 +108,14 @@ func TestATransportReports(t *testing.T) {
 				{"result": "rate_limited", "target": "far.test", "retryAfterSeconds": 86400.0},
 			},
 		},
-		"the same of the same host once":        {get: []string{"http://banned.test/1", "http://banned.test/2"}, want: []map[string]any{{"result": "banned", "target": "banned.test"}}},
-		"nothing of what goes well":             {get: []string{"http://fine.test/"}},
-		"a trial that goes well, once":          {proxy: trial, target: "Fine.test", get: []string{"http://fine.test/", "http://fine.test/"}, want: []map[string]any{{"result": "ok"}}},
-		"a trial without target that goes well": {proxy: trial, get: []string{"http://fine.test/"}, want: []map[string]any{{"result": "ok"}}},
-		"a trial of another host says nothing":  {proxy: trial, target: "shop.example", get: []string{"http://fine.test/"}},
-		"a trial whose target has a port":       {proxy: trial, target: "Fine.test.:443", get: []string{"http://fine.test/"}, want: []map[string]any{{"result": "ok"}}},
-		"a trial of an address":                 {proxy: trial, target: "[::1]", get: []string{"http://[::1]:8080/"}, want: []map[string]any{{"result": "ok"}}},
-		"a trial that goes well after a rate limit of another host": {
+		"a repeated result once per host":     {get: []string{"http://banned.test/1", "http://banned.test/2"}, want: []map[string]any{{"result": "banned", "target": "banned.test"}}},
+		"no ordinary successes":               {get: []string{"http://fine.test/"}},
+		"a successful trial, once":            {proxy: trial, target: "Fine.test", get: []string{"http://fine.test/", "http://fine.test/"}, want: []map[string]any{{"result": "ok"}}},
+		"a successful trial without a target": {proxy: trial, get: []string{"http://fine.test/"}, want: []map[string]any{{"result": "ok"}}},
+		"nothing for a trial on another host": {proxy: trial, target: "shop.example", get: []string{"http://fine.test/"}},
+		"a trial whose target has a port":     {proxy: trial, target: "Fine.test.:443", get: []string{"http://fine.test/"}, want: []map[string]any{{"result": "ok"}}},
+		"a trial of an address":               {proxy: trial, target: "[::1]", get: []string{"http://[::1]:8080/"}, want: []map[string]any{{"result": "ok"}}},
+		"a successful trial after another host's rate limit": {
 			proxy: trial, target: "fine.test", get: []string{"http://busy.test/", "http://fine.test/", "http://fine.test/"},
 			want: []map[string]any{{"result": "rate_limited", "target": "busy.test", "retryAfterSeconds": 30.0}, {"result": "ok"}},
 		},
@@ -123,7 +123,7 @@ func TestATransportReports(t *testing.T) {
 			proxy: trial, get: []string{"http://banned.test/", "http://fine.test/", "http://fine.test/"},
 			want: []map[string]any{{"result": "banned", "target": "banned.test"}, {"result": "ok"}},
 		},
-		"a trial that goes wrong never becomes well": {
+		"no success after a failed trial": {
 			proxy: trial, target: "banned.test", get: []string{"http://banned.test/", "http://banned.test/"},
 			want: []map[string]any{{"result": "banned", "target": "banned.test"}},
 		},
@@ -168,8 +168,7 @@ func TestALaterBanIsReportedAgain(t *testing.T) {
 	})
 }
 
-// TestABanIsNotLostBehindARateLimit: one report of a target at a time, and the last word
-// follows.
+// Reports for a target are sent one at a time, and the latest result follows the one in progress.
 func TestABanIsNotLostBehindARateLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var mu sync.Mutex
@@ -181,16 +180,16 @@ func TestABanIsNotLostBehindARateLimit(t *testing.T) {
 			status = status[1:]
 		})
 		status = []int{429, 429, 403, 403}
-		underWay, most := 0, 0
+		inFlight, most := 0, 0
 		c.api.Edit(func() {
 			c.api.Instead = func(http.ResponseWriter, *http.Request) bool {
 				mu.Lock()
-				underWay++
-				most = max(most, underWay)
+				inFlight++
+				most = max(most, inFlight)
 				mu.Unlock()
 				time.Sleep(time.Second)
 				mu.Lock()
-				underWay--
+				inFlight--
 				mu.Unlock()
 				return false
 			}
@@ -208,8 +207,8 @@ func TestCloseWaitsForReports(t *testing.T) {
 		takes, within time.Duration
 		ok            bool
 	}{
-		"until they are done":      {takes: 3 * time.Second, within: 5 * time.Second, ok: true},
-		"as long as it is allowed": {takes: time.Hour, within: 5 * time.Second},
+		"until they are done":    {takes: 3 * time.Second, within: 5 * time.Second, ok: true},
+		"until its context ends": {takes: time.Hour, within: 5 * time.Second},
 	} {
 		bubble(t, name, func(t *testing.T) {
 			c := newCrawl(t, proxyNamed("a"), "", byHost)

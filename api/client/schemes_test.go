@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/api/client/clienttest"
 )
 
-// proxyAt is one of a scheme, with credentials.
+// proxyAt returns a proxy with credentials at the given scheme and address.
 func proxyAt(scheme string, at net.Addr) *clienttest.Proxy {
 	a := at.(*net.TCPAddr)
 	return &clienttest.Proxy{Namespace: "crawl", Name: "a", Scheme: scheme, Host: a.IP.String(), Port: a.Port, Username: "crawler", Password: "p:w é"}
@@ -39,7 +39,7 @@ func TestAProxyThatIsReachedByTLS(t *testing.T) {
 }
 
 func TestASocksProxy(t *testing.T) {
-	target := httptest.NewServer(caller)
+	target := httptest.NewServer(echoClientIP)
 	defer target.Close()
 	socks := must(net.Listen("tcp", "127.0.0.1:0"))(t)
 	var serving sync.WaitGroup
@@ -57,7 +57,7 @@ func TestASocksProxy(t *testing.T) {
 	if status, _ := get(t, through, "http://shop.example/"); status != http.StatusOK {
 		t.Errorf("the target answered %d", status)
 	}
-	closed(t, l) // and the connection with it
+	closed(t, l) // also closes the idle connection
 	_ = socks.Close()
 	serving.Wait()
 	if asked != "crawler p:w é shop.example:80" {
@@ -65,8 +65,8 @@ func TestASocksProxy(t *testing.T) {
 	}
 }
 
-// serveSocks is RFC 1928 with RFC 1929, as far as a client that connects to a name goes. It
-// connects to target and returns who asked for what.
+// serveSocks implements enough of RFC 1928 and RFC 1929 for a CONNECT to a host name. It relays to target, and
+// returns the credentials and the requested address.
 func serveSocks(t *testing.T, conn net.Conn, target string) string {
 	in := bufio.NewReader(conn)
 	bytes := func(n int) []byte {
@@ -86,7 +86,7 @@ func serveSocks(t *testing.T, conn net.Conn, target string) string {
 	bytes(1)
 	asked = append(asked, counted(), counted())
 	_, _ = conn.Write([]byte{1, 0})
-	bytes(4) // version, CONNECT, reserved, a name
+	bytes(4) // version, CONNECT, reserved, address type
 	host := counted()
 	asked = append(asked, net.JoinHostPort(host, strconv.Itoa(int(binary.BigEndian.Uint16(bytes(2))))))
 	_, _ = conn.Write([]byte{5, 0, 0, 1, 0, 0, 0, 0, 0, 0})

@@ -24,7 +24,7 @@ import (
 
 const exitAddress = "127.64.11.1"
 
-// forwardProxy runs a real one that asks for credentials.
+// forwardProxy runs a real forward proxy that requires credentials.
 func forwardProxy(t *testing.T) *clienttest.Proxy {
 	t.Helper()
 	free := must(ports.Reserve(1))(t)
@@ -55,8 +55,8 @@ func forwardProxy(t *testing.T) *clienttest.Proxy {
 	return &clienttest.Proxy{Name: "real", Namespace: "crawl", Scheme: "http", Host: at.Addr().String(), Port: free.Ports[0], Username: "crawler", Password: "p:w é"}
 }
 
-// caller answers who called.
-var caller = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+// echoClientIP responds with the client's IP address.
+var echoClientIP = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
 	_, _ = io.WriteString(w, host)
 })
@@ -70,7 +70,7 @@ func get(t *testing.T, c *http.Client, address string) (int, string) {
 
 func TestRequestsGoThroughTheProxy(t *testing.T) {
 	proxy := forwardProxy(t)
-	plain, secure := httptest.NewServer(caller), httptest.NewTLSServer(caller)
+	plain, secure := httptest.NewServer(echoClientIP), httptest.NewTLSServer(echoClientIP)
 	defer plain.Close()
 	defer secure.Close()
 	for name, target := range map[string]*httptest.Server{"http": plain, "https": secure} {
@@ -84,7 +84,7 @@ func TestRequestsGoThroughTheProxy(t *testing.T) {
 				t.Errorf("the target answered %d %q", status, body)
 			}
 			if base.Proxy != nil {
-				t.Error("the transport that was given is changed")
+				t.Error("the base transport was modified")
 			}
 			closed(t, l)
 			if _, err := through.Get(target.URL); !errors.Is(err, client.ErrReleased) {
@@ -100,7 +100,7 @@ func TestRequestsGoThroughTheProxy(t *testing.T) {
 func TestAProxyThatRefusesTheCredentialsIsNoBan(t *testing.T) {
 	proxy := forwardProxy(t)
 	proxy.Password = "former"
-	target := httptest.NewServer(caller)
+	target := httptest.NewServer(echoClientIP)
 	defer target.Close()
 	api := clienttest.New(proxy)
 	l := must(connected(t, api).Acquire(t.Context(), client.Request{}))(t)

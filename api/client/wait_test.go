@@ -64,7 +64,7 @@ func TestABudgetIsWaitedFor(t *testing.T) {
 }
 
 func TestWhoStopsAskingHasNoLease(t *testing.T) {
-	bubble(t, "while the request waits it is cut at once", func(t *testing.T) {
+	bubble(t, "a waiting request is canceled immediately", func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		c := connected(t, api)
 		first := must(c.Acquire(t.Context(), client.Request{}))(t)
@@ -81,10 +81,10 @@ func TestWhoStopsAskingHasNoLease(t *testing.T) {
 			t.Errorf("active leases (-want +got):\n%s", diff)
 		}
 	})
-	bubble(t, "a lease granted in that moment is given back", func(t *testing.T) {
+	bubble(t, "a lease granted during the cancellation is released", func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		ctx, cancel := context.WithCancel(t.Context())
-		api.Lose = func(r *http.Request) bool { // it was granted, and the answer is under way
+		api.Lose = func(r *http.Request) bool { // the lease is granted and the response is in flight
 			if r.URL.Path == "/v1/leases" {
 				cancel()
 				time.Sleep(300 * time.Millisecond)
@@ -98,7 +98,7 @@ func TestWhoStopsAskingHasNoLease(t *testing.T) {
 			t.Errorf("asked %v", api.Asked(""))
 		}
 	})
-	bubble(t, "an answer that has begun is read to its end", func(t *testing.T) {
+	bubble(t, "a response in progress is read in full", func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		ctx, cancel := context.WithCancel(t.Context())
 		api.Instead = func(w http.ResponseWriter, r *http.Request) bool {
@@ -121,7 +121,7 @@ func TestWhoStopsAskingHasNoLease(t *testing.T) {
 			t.Errorf("asked %v", api.Asked(""))
 		}
 	})
-	bubble(t, "a context that ended asks nothing", func(t *testing.T) {
+	bubble(t, "a canceled context sends no request", func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()

@@ -31,7 +31,7 @@ func TestNoAccessHasALimitOfItsOwn(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c, err := read()
 			if err != nil || c.Host != "https://192.0.2.1" || c.QPS >= 0 {
-				t.Errorf("the access is %v, %v", c, err)
+				t.Errorf("the config is %v, %v", c, err)
 			}
 		})
 	}

@@ -27,7 +27,7 @@ func TestAcquire(t *testing.T) {
 		w.release(b.ID)
 		w.same("next", []string{"b"}, keysOf(w.grant()))
 	})
-	t.Run("a lease says who has what until when", func(t *testing.T) {
+	t.Run("a lease has its client, proxy and expiry", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		want := lease.Lease{
 			ID: "lease-1", Client: "crawler", Target: "shop", Session: "s", Exclusive: true, Proxy: candidate("a"),
@@ -48,7 +48,7 @@ func TestAcquire(t *testing.T) {
 			w.same("refusal", lease.NoMatchError{}, none)
 		}
 	})
-	t.Run("no proxy has more leases than it may", func(t *testing.T) {
+	t.Run("no proxy exceeds MaxLeases", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)), candidate("b", maxLeases(2)), candidate("none", maxLeases(0)))
 		var got []string
 		for range 3 {
@@ -69,7 +69,7 @@ func TestAcquire(t *testing.T) {
 		w.release("lease-2")
 		w.same("shared again", []string{"b"}, keysOf(w.grant()))
 	})
-	t.Run("a request of nobody takes nothing", func(t *testing.T) {
+	t.Run("a canceled request takes no slot", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)))
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -78,7 +78,7 @@ func TestAcquire(t *testing.T) {
 		}
 		w.acquire()
 	})
-	t.Run("nothing is lent before the fleet is known", func(t *testing.T) {
+	t.Run("nothing is granted before the fleet is known", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		l := w.acquire()
 		w.crash(0)
@@ -86,7 +86,7 @@ func TestAcquire(t *testing.T) {
 		if _, err := w.renew(l, 0); err != nil {
 			t.Errorf("renew: %v", err)
 		}
-		if _, err := w.List(t.Context(), anybody); !errors.Is(err, lease.ErrUnavailable) {
+		if _, err := w.List(t.Context(), anyClient); !errors.Is(err, lease.ErrUnavailable) {
 			t.Errorf("list: %v", err)
 		}
 		w.Put(candidate("a"))
@@ -110,7 +110,7 @@ func TestRefusal(t *testing.T) {
 		}
 		w.same("refusal", want, w.refused(target("shop"), inRegion("eu")))
 	})
-	t.Run("tells when the first cooldown of the pool ends", func(t *testing.T) {
+	t.Run("reports when the first matching cooldown ends", func(t *testing.T) {
 		w := newWorld(t, candidate("a"), candidate("b"), candidate("c", region("us")))
 		for _, l := range w.grant(target("shop"), count(3, 0)).Leases {
 			after := map[string]time.Duration{"crawl/a": 40 * time.Second, "crawl/b": 25 * time.Second, "crawl/c": time.Second}
@@ -123,7 +123,7 @@ func TestRefusal(t *testing.T) {
 		want = lease.NoMatchError{Considered: 2, InCooldown: 1, Unhealthy: 1, RetryAfter: 39500 * time.Millisecond}
 		w.same("refusal without the unhealthy one", want, w.refused(target("shop"), inRegion("eu")))
 	})
-	t.Run("of a sick pool asks for patience", func(t *testing.T) {
+	t.Run("suggests a longer delay if all proxies are unhealthy", func(t *testing.T) {
 		w := newWorld(t, candidate("a", unhealthy))
 		w.same("refusal", lease.NoMatchError{Considered: 1, Unhealthy: 1, RetryAfter: 5 * time.Second}, w.refused())
 	})
@@ -147,7 +147,7 @@ func TestSetAside(t *testing.T) {
 	w.same("granted", []string{"a"}, keysOf(waiter.granted()))
 }
 
-// TestManyRest makes the pick pass over more proxies than it looks at one by one.
+// More than maxSkips proxies are in cooldown, so the pick uses a per-target class.
 func TestManyRest(t *testing.T) {
 	var fleet []lease.Candidate
 	for n := range 200 {
@@ -158,12 +158,12 @@ func TestManyRest(t *testing.T) {
 		w.banned(l)
 		w.release(l.ID)
 	}
-	w.same("the first that does not rest", fleet[190].Key, w.acquire(target("shop")).Proxy.Key)
+	w.same("the first without a cooldown", fleet[190].Key, w.acquire(target("shop")).Proxy.Key)
 	w.same("the first for another target", fleet[0].Key, w.acquire(target("other")).Proxy.Key)
-	w.same("the next that does not rest", fleet[191].Key, w.acquire(target("shop"), exclusive).Proxy.Key)
+	w.same("the next without a cooldown", fleet[191].Key, w.acquire(target("shop"), exclusive).Proxy.Key)
 }
 
-// TestAllOfManyRest counts more than are looked at one by one.
+// More than maxScan proxies are in cooldown, so the refusal counts them with a per-target class.
 func TestAllOfManyRest(t *testing.T) {
 	var fleet []lease.Candidate
 	for n := range 2100 {

@@ -9,7 +9,7 @@ import (
 )
 
 func TestBatch(t *testing.T) {
-	t.Run("gets all, of the proxies that a single request would get", func(t *testing.T) {
+	t.Run("selects proxies in the same order as single requests", func(t *testing.T) {
 		w := newWorld(t, candidate("a"), candidate("b"), candidate("c", latency(99)))
 		w.same("granted", []string{"a", "b", "c", "a", "b"}, keysOf(w.grant(count(5, 0))))
 	})
@@ -20,7 +20,7 @@ func TestBatch(t *testing.T) {
 		w.same("list", []lease.Lease{}, w.list())
 		w.grant(count(3, 0))
 	})
-	t.Run("gets what there is, if that is enough", func(t *testing.T) {
+	t.Run("gets fewer leases if they reach AtLeast", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(2)), candidate("b", maxLeases(1)))
 		w.same("granted", []string{"a", "b", "a"}, keysOf(w.grant(count(100, 3))))
 		w.refused(count(2, 1))
@@ -35,16 +35,16 @@ func TestBatch(t *testing.T) {
 }
 
 func TestBatchWaits(t *testing.T) {
-	// full has n slots, all of which are leased.
+	// full returns a world with n slots, all of them leased.
 	full := func(t *testing.T, n int) (*world, []lease.Lease) {
 		w := newWorld(t, candidate("a", maxLeases(n)))
 		return w, w.grant(count(n, 0), ttl(time.Hour), by("first")).Leases
 	}
-	t.Run("and keeps freed slots until it has enough", func(t *testing.T) {
+	t.Run("and reserves freed slots until it has enough", func(t *testing.T) {
 		w, held := full(t, 3)
 		c := w.wait(count(3, 2))
 		w.release(held[0].ID)
-		w.refused() // it is kept
+		w.refused() // the freed slot is reserved
 		c.waits()
 		w.pass(time.Second)
 		w.release(held[1].ID)
@@ -52,7 +52,7 @@ func TestBatchWaits(t *testing.T) {
 		w.same("granted", []string{"a", "a"}, keysOf(g))
 		w.same("waited", time.Second, g.Waited)
 	})
-	t.Run("others get what it has kept when its time is over", func(t *testing.T) {
+	t.Run("its slots go to others when it times out", func(t *testing.T) {
 		w, held := full(t, 2)
 		batch, single := w.wait(count(2, 0), waiting(10*time.Second)), w.wait()
 		w.release(held[0].ID)
@@ -65,7 +65,7 @@ func TestBatchWaits(t *testing.T) {
 			t.Errorf("error %v", batch.err)
 		}
 	})
-	t.Run("others get what it has kept when it goes away", func(t *testing.T) {
+	t.Run("its slots go to others when it is canceled", func(t *testing.T) {
 		w, held := full(t, 2)
 		batch, single := w.wait(count(2, 0)), w.wait()
 		w.release(held[0].ID)
@@ -73,7 +73,7 @@ func TestBatchWaits(t *testing.T) {
 		batch.end()
 		single.granted()
 	})
-	t.Run("one batch of a pool keeps slots, the next one waits for it", func(t *testing.T) {
+	t.Run("only one batch per selector reserves slots", func(t *testing.T) {
 		w, held := full(t, 4)
 		first, second := w.wait(count(2, 0), by("a")), w.wait(count(2, 0), by("b"))
 		w.release(held[0].ID, held[1].ID)
@@ -82,7 +82,7 @@ func TestBatchWaits(t *testing.T) {
 		w.release(held[2].ID, held[3].ID)
 		second.granted()
 	})
-	t.Run("in the order of all who wait", func(t *testing.T) {
+	t.Run("in priority order with single requests", func(t *testing.T) {
 		w, held := full(t, 3)
 		batch := w.wait(count(2, 0))
 		w.release(held[0].ID)
@@ -92,9 +92,9 @@ func TestBatchWaits(t *testing.T) {
 		w.release(held[2].ID)
 		batch.granted()
 	})
-	t.Run("no batch is in the way of one that can have what it cannot", func(t *testing.T) {
+	t.Run("a batch overtakes one that cannot use the slots", func(t *testing.T) {
 		w, held := full(t, 2)
-		resting := w.wait(count(2, 0), target("shop"))
+		blocked := w.wait(count(2, 0), target("shop"))
 		_, err := w.Rest(t.Context(), "uid-a", "shop", time.Hour)
 		w.must(err)
 		large, small := w.wait(count(3, 0), by("b")), w.wait(count(2, 0), by("b"))
@@ -103,12 +103,12 @@ func TestBatchWaits(t *testing.T) {
 		w.release(held[1].ID)
 		small.granted()
 		large.waits()
-		resting.waits()
+		blocked.waits()
 	})
-	t.Run("what it has kept goes to one behind the next, which cannot have it", func(t *testing.T) {
+	t.Run("its slots skip a next batch that cannot use them", func(t *testing.T) {
 		w, held := full(t, 1)
 		first := w.wait(count(2, 0))
-		resting := w.wait(count(2, 0), target("shop"))
+		blocked := w.wait(count(2, 0), target("shop"))
 		_, err := w.Rest(t.Context(), "uid-a", "shop", time.Hour)
 		w.must(err)
 		last := w.wait(count(2, 1))
@@ -117,9 +117,9 @@ func TestBatchWaits(t *testing.T) {
 		first.cancel()
 		first.end()
 		w.same("granted", []string{"a"}, keysOf(last.granted()))
-		resting.waits()
+		blocked.waits()
 	})
-	t.Run("a slot of a proxy that is lent no more is let go", func(t *testing.T) {
+	t.Run("a slot on an unavailable proxy is released", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)), candidate("b", maxLeases(1)), candidate("c", unhealthy))
 		held := w.grant(count(2, 0), ttl(time.Hour)).Leases
 		batch := w.wait(count(2, 0))
@@ -130,20 +130,20 @@ func TestBatchWaits(t *testing.T) {
 		w.Put(candidate("c"))
 		w.same("granted", []string{"b", "c"}, keysOf(batch.granted()))
 	})
-	t.Run("a slot of a proxy that it may not have any more is let go", func(t *testing.T) {
+	t.Run("a slot on a proxy that no longer matches is released", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(2)), candidate("b", maxLeases(1), latency(99)))
 		w.acquire(inRegion("eu"))
-		batch := w.wait(count(2, 0), exclusive, inRegion("eu")) // keeps b
+		batch := w.wait(count(2, 0), exclusive, inRegion("eu")) // reserves b
 		w.Put(candidate("b", maxLeases(1), region("us")))
 		w.Put(candidate("c", maxLeases(1)))
 		batch.waits()
 		w.Put(candidate("d", maxLeases(1)))
 		w.same("granted", []string{"c", "d"}, keysOf(batch.granted()))
 	})
-	t.Run("slots are let go of a proxy that may have fewer leases than before", func(t *testing.T) {
+	t.Run("slots are released when MaxLeases is lowered", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)), candidate("b", maxLeases(3), latency(99)))
 		held := w.acquire(ttl(time.Hour))
-		batch := w.wait(count(4, 0)) // keeps all of b
+		batch := w.wait(count(4, 0)) // reserves all of b
 		w.Put(candidate("b", maxLeases(1), latency(99)))
 		w.Put(candidate("a", maxLeases(2)))
 		w.release(held.ID)
@@ -152,7 +152,7 @@ func TestBatchWaits(t *testing.T) {
 		w.Put(candidate("c", maxLeases(1)))
 		w.same("granted", []string{"b", "a", "a", "c"}, keysOf(batch.granted()))
 	})
-	t.Run("a slot of a proxy that rests for it is let go, and may be had for another target", func(t *testing.T) {
+	t.Run("a slot on a proxy in cooldown is released to other targets", func(t *testing.T) {
 		w, held := full(t, 2)
 		batch, other := w.wait(count(2, 0), target("shop")), w.wait(target("other"))
 		w.release(held[0].ID)
@@ -163,7 +163,7 @@ func TestBatchWaits(t *testing.T) {
 	})
 }
 
-// TestManyPools waits in a pool while others are asked about than are remembered.
+// A class with waiters survives while more than maxClasses other selectors are used.
 func TestManyPools(t *testing.T) {
 	w := newWorld(t, candidate("a", maxLeases(1)))
 	l := w.acquire(inRegion("eu"), ttl(time.Hour))
@@ -173,5 +173,5 @@ func TestManyPools(t *testing.T) {
 	}
 	w.release(l.ID)
 	c.granted()
-	w.same("contradictions", []string(nil), w.Inconsistencies())
+	w.same("inconsistencies", []string(nil), w.Inconsistencies())
 }

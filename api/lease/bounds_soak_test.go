@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// TestSoakEndedLeases bounds how many of one client can still be reported on.
+// The number of a client's ended leases that still accept reports is limited.
 func TestSoakEndedLeases(t *testing.T) {
 	w := newWorld(t, candidate("a", maxLeases(1_000_000)))
 	other := w.acquire(by("other"), ttl(100*time.Millisecond))
@@ -23,25 +23,25 @@ func TestSoakEndedLeases(t *testing.T) {
 		w.grant(count(100, 0), ttl(10*time.Second))
 	}
 	w.grant(count(92, 0), ttl(10*time.Second))
-	told := func(l lease.Lease, want error) {
+	wantRenewError := func(l lease.Lease, want error) {
 		t.Helper()
 		if _, err := w.renew(l, 0); !errors.Is(err, want) {
 			t.Errorf("renew of %s: %v, want %v", l.ID, err, want)
 		}
 	}
 	w.pass(2 * time.Second)
-	told(early[0], lease.ErrExpired)
+	wantRenewError(early[0], lease.ErrExpired)
 	w.restart(0)
 	w.pass(10 * time.Second)
-	told(early[0], lease.ErrUnknown)
-	told(early[1], lease.ErrUnknown)
-	told(early[2], lease.ErrExpired)
-	told(other, lease.ErrExpired)
-	w.same("contradictions", []string(nil), w.Inconsistencies())
+	wantRenewError(early[0], lease.ErrUnknown)
+	wantRenewError(early[1], lease.ErrUnknown)
+	wantRenewError(early[2], lease.ErrExpired)
+	wantRenewError(other, lease.ErrExpired)
+	w.same("inconsistencies", []string(nil), w.Inconsistencies())
 	w.same("kept", 100_001, len(w.journal.of('l')))
 }
 
-// TestSoakTooManyKeys bounds the leases that the keys of one client remember.
+// The number of leases stored under one client's idempotency keys is limited.
 func TestSoakTooManyKeys(t *testing.T) {
 	w := newWorld(t, candidate("a", maxLeases(1_000_000)))
 	for n := range 999 {
@@ -56,5 +56,5 @@ func TestSoakTooManyKeys(t *testing.T) {
 	w.grant()
 	w.restart(0)
 	w.refusedWith(lease.ErrTooManyKeys, keyed("one more", "body"))
-	w.same("contradictions", []string(nil), w.Inconsistencies())
+	w.same("inconsistencies", []string(nil), w.Inconsistencies())
 }

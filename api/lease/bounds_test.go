@@ -8,20 +8,20 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// TestCooldownsOfOneProxy bounds what clients can have remembered of it.
+// The number of cooldowns that reports can create on one proxy is limited.
 func TestCooldownsOfOneProxy(t *testing.T) {
-	rest := func(w *world, n int) {
+	coolDown := func(w *world, n int) {
 		w.t.Helper()
 		_, err := w.Rest(w.t.Context(), "uid-a", fmt.Sprint("host", n), time.Duration(n)*time.Minute)
 		w.must(err)
 	}
-	t.Run("beyond 1,000 those nearest to their ends go, but bans that rest", func(t *testing.T) {
+	t.Run("beyond 1,000 the earliest to end is evicted, and active bans last", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(2000)))
 		w.banned(w.acquire(target("tried"), ttl(time.Hour)))
-		w.pass(lease.DefaultBan) // a trial may find out for a day
+		w.pass(lease.DefaultBan) // the ban now awaits its trial for up to a day
 		w.banned(w.acquire(target("shop"), ttl(time.Hour)))
 		for n := 1; n <= 1100; n++ {
-			rest(w, n)
+			coolDown(w, n)
 		}
 		w.same("cooldowns", 1000, len(w.facts("a").Cooldowns))
 		w.same("kept", 1000, len(w.journal.of('c')))
@@ -30,9 +30,9 @@ func TestCooldownsOfOneProxy(t *testing.T) {
 		w.acquire(target("host102"))
 		w.refused(target("host103"))
 		w.same("trial", true, w.acquire(target("tried")).Trial)
-		w.same("contradictions", []string(nil), w.Inconsistencies())
+		w.same("inconsistencies", []string(nil), w.Inconsistencies())
 	})
-	t.Run("a ban is taken in however many there are", func(t *testing.T) {
+	t.Run("a new ban is recorded even at the limit", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(2000)))
 		for n := range 16 * 64 {
 			w.pass(100 * time.Millisecond)
@@ -45,15 +45,15 @@ func TestCooldownsOfOneProxy(t *testing.T) {
 		w.same("cooldowns", 1000, len(w.facts("a").Cooldowns))
 		w.acquire(target("host0"))
 		w.refused(target("host1023"))
-		w.same("contradictions", []string(nil), w.Inconsistencies())
+		w.same("inconsistencies", []string(nil), w.Inconsistencies())
 	})
-	t.Run("who waits for one that goes is served", func(t *testing.T) {
+	t.Run("a request waiting for an evicted cooldown is served", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		for n := 1; n <= 1000; n++ {
-			rest(w, n)
+			coolDown(w, n)
 		}
 		c := w.wait(target("host1"))
-		rest(w, 1001)
+		coolDown(w, 1001)
 		c.granted()
 	})
 }

@@ -12,7 +12,7 @@ func perMinute(n float64) []lease.Budget {
 	return []lease.Budget{{Target: "shop", PerProxyPerMinute: n}}
 }
 
-// spent fails the test unless the budget of shop is spent for d.
+// spent fails the test unless the budget of shop is exhausted for d.
 func (w *world) spent(d time.Duration, edit ...func(*lease.Request)) {
 	w.t.Helper()
 	err := refusal[*lease.BudgetError](w, append([]func(*lease.Request){target("shop")}, edit...)...)
@@ -25,32 +25,32 @@ func TestBudget(t *testing.T) {
 		w.SetBudgets(perMinute(n))
 		return w
 	}
-	t.Run("is so many grants a minute for each usable proxy", func(t *testing.T) {
+	t.Run("limits the grants per minute and usable proxy", func(t *testing.T) {
 		w := newWithBudget(t, 2, candidate("a"), candidate("b"), candidate("c", unhealthy), candidate("d", draining))
 		w.pass(500 * time.Millisecond)
 		for range 4 {
 			w.release(w.acquire(target("shop")).ID)
 		}
-		w.spent(60500 * time.Millisecond) // to the second in which the first is surely a minute ago
+		w.spent(60500 * time.Millisecond) // until the bucket of the first grant has left the window
 		w.acquire(target("other"))
 		w.pass(60 * time.Second)
-		w.spent(time.Second) // half of one, but nobody is told less
+		w.spent(time.Second) // half a second, raised to the minimum of one
 		w.pass(500 * time.Millisecond)
 		w.acquire(target("shop"))
 	})
-	t.Run("a ban does not push its load on the rest", func(t *testing.T) {
+	t.Run("shrinks when a proxy is banned", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"), candidate("b"))
 		w.banned(w.acquire(target("shop")))
 		w.acquire(target("shop"))
 		w.acquire(target("shop"))
 		w.spent(61 * time.Second)
 	})
-	t.Run("that nobody can spend says why", func(t *testing.T) {
+	t.Run("yields to NoMatchError if no proxy is usable", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"))
 		w.banned(w.acquire(target("shop")))
 		w.same("refusal", lease.NoMatchError{Considered: 1, InCooldown: 1, RetryAfter: 10 * time.Minute}, w.refused(target("shop")))
 	})
-	t.Run("of less than one a minute is one in some minutes", func(t *testing.T) {
+	t.Run("below one per minute spaces the grants out", func(t *testing.T) {
 		w := newWithBudget(t, 0.25, candidate("a"), candidate("b"))
 		w.acquire(target("shop"))
 		w.spent(2 * time.Minute)
@@ -63,21 +63,21 @@ func TestBudget(t *testing.T) {
 		w.acquire(target("shop"))
 		w.spent(24 * time.Hour)
 	})
-	t.Run("of one and a half is one", func(t *testing.T) {
+	t.Run("is rounded down", func(t *testing.T) {
 		w := newWithBudget(t, 1.5, candidate("a"))
 		w.acquire(target("shop"))
 		w.spent(61 * time.Second)
 	})
-	t.Run("of nothing lends nothing", func(t *testing.T) {
+	t.Run("of zero grants nothing", func(t *testing.T) {
 		newWithBudget(t, 0, candidate("a")).spent(time.Minute)
 	})
-	t.Run("a batch is within it, or as much of it as is enough", func(t *testing.T) {
+	t.Run("limits a batch, down to AtLeast", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"))
 		w.spent(time.Minute, count(4, 0))
 		w.same("granted", 3, len(w.grant(target("shop"), count(4, 2)).Leases))
 		w.spent(61*time.Second, count(4, 1))
 	})
-	t.Run("tells when enough of it comes back", func(t *testing.T) {
+	t.Run("reports when enough of it is available again", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"))
 		for range 3 {
 			w.acquire(target("shop"))
@@ -88,7 +88,7 @@ func TestBudget(t *testing.T) {
 		w.SetBudgets(perMinute(2))
 		w.spent(41 * time.Second)
 	})
-	t.Run("who waits is refused when it is spent", func(t *testing.T) {
+	t.Run("refuses a waiting request once exhausted", func(t *testing.T) {
 		w := newWithBudget(t, 2, candidate("a", maxLeases(2)))
 		l := w.acquire(ttl(time.Hour))
 		w.acquire(ttl(time.Hour))
@@ -103,7 +103,7 @@ func TestBudget(t *testing.T) {
 		}
 		w.acquire()
 	})
-	t.Run("that is changed keeps what was spent, that is ended forgets it", func(t *testing.T) {
+	t.Run("retains its usage when changed, but not when removed", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"))
 		w.acquire(target("shop"))
 		w.SetBudgets(perMinute(1))
@@ -113,7 +113,7 @@ func TestBudget(t *testing.T) {
 		w.SetBudgets(perMinute(1))
 		w.acquire(target("shop"))
 	})
-	t.Run("is kept, and not counted until it is told again", func(t *testing.T) {
+	t.Run("survives a restart, and is enforced after SetBudgets", func(t *testing.T) {
 		w := newWithBudget(t, 2, candidate("a"))
 		w.acquire(target("shop"))
 		w.restart(time.Hour)
@@ -123,7 +123,7 @@ func TestBudget(t *testing.T) {
 	})
 }
 
-// TestBudgetHoldsInEachMinute asks again and again, and looks at every minute there was.
+// The test requests leases at random intervals and checks every one-minute window.
 func TestBudgetHoldsInEachMinute(t *testing.T) {
 	w := newWorld(t, candidate("a"), candidate("b"))
 	w.SetBudgets(perMinute(2.6))

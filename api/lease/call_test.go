@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// call is a request under way.
+// call is an Acquire running in the background.
 type call struct {
 	w      *world
 	cancel context.CancelFunc
@@ -18,7 +18,7 @@ type call struct {
 	err    error
 }
 
-// wait starts a request that has to wait, and returns when it does.
+// wait starts a request that must wait, and returns once it is queued.
 func (w *world) wait(edit ...func(*lease.Request)) *call {
 	w.t.Helper()
 	_, before := w.Totals()
@@ -26,7 +26,7 @@ func (w *world) wait(edit ...func(*lease.Request)) *call {
 	eventually.Until(w.t, "the request waits", func() bool {
 		select {
 		case <-c.done:
-			w.t.Fatalf("it does not wait: granted %v, error %v", keysOf(c.grant), c.err)
+			w.t.Fatalf("the request was not queued: granted %v, error %v", keysOf(c.grant), c.err)
 		default:
 		}
 		_, now := w.Totals()
@@ -59,7 +59,7 @@ func (c *call) end() {
 	})
 }
 
-// granted returns what the request got, and fails the test when that was nothing.
+// granted waits for the grant, and fails the test if the request is refused.
 func (c *call) granted() lease.Grant {
 	c.w.t.Helper()
 	c.end()
@@ -77,12 +77,12 @@ func (c *call) refused(want error) {
 	}
 }
 
-// waits fails the test unless the request has no answer yet.
+// waits fails the test if the request has already returned.
 func (c *call) waits() {
 	c.w.t.Helper()
 	select {
 	case <-c.done:
-		c.w.t.Fatalf("it waits no more: granted %v, error %v", keysOf(c.grant), c.err)
+		c.w.t.Fatalf("the request has returned: granted %v, error %v", keysOf(c.grant), c.err)
 	default:
 	}
 }

@@ -13,7 +13,7 @@ func numbered(n int) func(*lease.Request) {
 	return func(r *lease.Request) { r.Selector = map[string]string{"number": fmt.Sprint(n)} }
 }
 
-// startMany has n requests wait for what there is not, each for something else.
+// startMany queues n requests, each with a different selector that matches nothing.
 func (w *world) startMany(n int) (last *call) {
 	w.t.Helper()
 	for i := range n {
@@ -27,7 +27,7 @@ func (w *world) startMany(n int) (last *call) {
 }
 
 func TestManySelectors(t *testing.T) {
-	t.Run("a request keeps its place where many wait for others and many proxies rest", func(t *testing.T) {
+	t.Run("a request stays queued among many selectors and cooldowns", func(t *testing.T) {
 		var fleet []lease.Candidate
 		for n := range 140 {
 			fleet = append(fleet, candidate(fmt.Sprint("p", n), maxLeases(1)))
@@ -40,7 +40,7 @@ func TestManySelectors(t *testing.T) {
 		}
 		single := w.wait(inRegion("eu"), target("shop"))
 		batch := w.wait(inRegion("eu"), target("shop"), count(2, 0))
-		w.same("contradictions", []string(nil), w.Inconsistencies())
+		w.same("inconsistencies", []string(nil), w.Inconsistencies())
 		shop := "shop"
 		for _, c := range fleet[:3] {
 			w.must(w.Clear(t.Context(), c.UID, &shop))
@@ -53,22 +53,22 @@ func TestManySelectors(t *testing.T) {
 			}
 		}
 	})
-	t.Run("no more than 1,024 are waited for", func(t *testing.T) {
+	t.Run("at most 1,024 may have waiters", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)))
 		last := w.startMany(1024)
 		want := lease.QuotaError{What: "selectors that requests wait for", Limit: 1024, Shared: true}
 		w.same("refusal", want, *refusal[*lease.QuotaError](w, numbered(1024), waiting(time.Minute)))
-		w.refused(numbered(1024)) // it need not wait
+		w.refused(numbered(1024)) // the limit applies only to requests that wait
 		w.wait(numbered(1000))
 		held := w.acquire(session("s"), ttl(time.Hour))
 		bound := w.wait(session("s"))
-		w.Put(candidate("a", unhealthy)) // who waited for it alone has nowhere to go
+		w.Put(candidate("a", unhealthy)) // the session must move, but no further class may have waiters
 		bound.end()
 		if got := (*lease.QuotaError)(nil); !asError(bound.err, &got) || !got.Shared {
 			t.Errorf("a session that had to move: %v", bound.err)
 		}
 		w.release(held.ID)
-		w.same("contradictions", []string(nil), w.Inconsistencies())
+		w.same("inconsistencies", []string(nil), w.Inconsistencies())
 		last.cancel()
 		last.end()
 		w.wait(numbered(1024))
@@ -82,7 +82,7 @@ func TestAttributesChange(t *testing.T) {
 	ofKind := func(kind string) func(*lease.Request) {
 		return func(r *lease.Request) { r.Selector = map[string]string{"kind": kind} }
 	}
-	t.Run("a session that waits for what its proxy is no more is refused, and hinders nobody", func(t *testing.T) {
+	t.Run("a waiting session request that no longer matches is refused and blocks no other", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1), attributes("eu", "home")))
 		held := w.acquire(session("s"), ttl(time.Hour))
 		first, second := w.wait(session("s"), inRegion("eu")), w.wait(session("s"), ofKind("home"))
@@ -97,7 +97,7 @@ func TestAttributesChange(t *testing.T) {
 		w.release(held.ID)
 		second.granted()
 	})
-	t.Run("a batch does not keep a slot of what it has not asked for", func(t *testing.T) {
+	t.Run("a batch releases a slot that no longer matches", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)))
 		batch := w.wait(inRegion("eu"), count(2, 0))
 		w.Put(candidate("a", maxLeases(1), region("us")))

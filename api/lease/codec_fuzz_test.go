@@ -9,10 +9,10 @@ import (
 	clocktesting "k8s.io/utils/clock/testing"
 )
 
-// scrap is a journal of what a fuzzer thinks of.
-type scrap []Change
+// staticJournal loads fixed records and discards commits.
+type staticJournal []Change
 
-func (s scrap) Load(_ context.Context, each func(Change) error) error {
+func (s staticJournal) Load(_ context.Context, each func(Change) error) error {
 	for _, c := range s {
 		if err := each(c); err != nil {
 			return err
@@ -20,11 +20,11 @@ func (s scrap) Load(_ context.Context, each func(Change) error) error {
 	}
 	return nil
 }
-func (s scrap) Commit(context.Context, []Change) error { return nil }
-func (s scrap) Held() error                            { return nil }
-func (s scrap) Close() error                           { return nil }
+func (s staticJournal) Commit(context.Context, []Change) error { return nil }
+func (s staticJournal) Held() error                            { return nil }
+func (s staticJournal) Close() error                           { return nil }
 
-// samples has a change of each kind.
+// samples returns a change of each kind.
 func samples() []Change {
 	p := newProxy(Candidate{Key: "crawl/a", UID: "uid-a", Host: "10.0.0.1", Port: 3128, Scheme: "http", Attributes: map[string]string{"region": "eu"}})
 	p.bans = []instant{time.Second, time.Minute}
@@ -46,27 +46,27 @@ func samples() []Change {
 }
 
 func TestSamplesAreRead(t *testing.T) {
-	e, err := Open(t.Context(), scrap(samples()), Options{})
+	e, err := Open(t.Context(), staticJournal(samples()), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer func() { _ = e.Close() }()
 	if n := len(e.Kept()); n != len(samples())-2 { // all but the time and the budget
-		t.Errorf("%d things of %d are there", n, len(samples()))
+		t.Errorf("%d of %d records were loaded", n, len(samples()))
 	}
 }
 
-// FuzzOpen opens engines on what may be on a disk: they say what is wrong with it, or work.
+// FuzzOpen opens an engine on an arbitrary record. Open must name the bad record or return a working engine.
 func FuzzOpen(f *testing.F) {
 	for _, c := range samples() {
 		f.Add(byte(c.Kind), c.Key, c.Value)
 	}
 	f.Fuzz(func(t *testing.T, kind byte, key string, value []byte) {
 		clock := clocktesting.NewFakeClock(time.Unix(0, 0))
-		e, err := Open(t.Context(), scrap{{Kind: Kind(kind), Key: key, Value: value}}, Options{Clock: clock})
+		e, err := Open(t.Context(), staticJournal{{Kind: Kind(kind), Key: key, Value: value}}, Options{Clock: clock})
 		if err != nil {
 			if !strings.HasPrefix(err.Error(), "load the leases: read ") {
-				t.Errorf("the error does not name what it is about: %v", err)
+				t.Errorf("the error does not name the record: %v", err)
 			}
 			return
 		}

@@ -12,8 +12,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// TestNothingIsToldBeforeItIsKept holds the journal up, and sees that whoever has seen what
-// is not kept waits.
+// With commits blocked, every operation that observed uncommitted state must wait.
 func TestNothingIsToldBeforeItIsKept(t *testing.T) {
 	asks := map[string]func(w *world, held lease.Lease) error{
 		"acquire": func(w *world, _ lease.Lease) error { return acquireOnly(w) },
@@ -24,23 +23,23 @@ func TestNothingIsToldBeforeItIsKept(t *testing.T) {
 			}
 			return nil
 		},
-		"release": func(w *world, held lease.Lease) error { return w.Release(context.Background(), held.ID, anybody) },
-		"a release of nothing": func(w *world, _ lease.Lease) error {
-			return w.Release(context.Background(), "no-such-lease", anybody)
+		"release": func(w *world, held lease.Lease) error { return w.Release(context.Background(), held.ID, anyClient) },
+		"a release of an unknown lease": func(w *world, _ lease.Lease) error {
+			return w.Release(context.Background(), "no-such-lease", anyClient)
 		},
 		"renew": func(w *world, held lease.Lease) error { _, err := w.renew(held, 0); return err },
 		"report": func(w *world, held lease.Lease) error {
-			return w.Report(context.Background(), held.ID, anybody, lease.Report{Result: lease.ResultOK})
+			return w.Report(context.Background(), held.ID, anyClient, lease.Report{Result: lease.ResultOK})
 		},
 		"rest": func(w *world, _ lease.Lease) error {
 			_, err := w.Rest(context.Background(), "uid-a", "", time.Minute)
 			return err
 		},
 		"clear":  func(w *world, _ lease.Lease) error { return w.Clear(context.Background(), "uid-a", nil) },
-		"list":   func(w *world, _ lease.Lease) error { _, err := w.List(context.Background(), anybody); return err },
+		"list":   func(w *world, _ lease.Lease) error { _, err := w.List(context.Background(), anyClient); return err },
 		"facts":  func(w *world, _ lease.Lease) error { _, err := w.Facts(context.Background(), "uid-a"); return err },
 		"counts": func(w *world, _ lease.Lease) error { _, err := w.Counts(context.Background()); return err },
-		"somebody else's lease": func(w *world, _ lease.Lease) error {
+		"a renewal of an unknown lease": func(w *world, _ lease.Lease) error {
 			if _, err := w.renew(lease.Lease{ID: "x"}, 0); !errors.Is(err, lease.ErrUnknown) {
 				return err
 			}
@@ -52,31 +51,31 @@ func TestNothingIsToldBeforeItIsKept(t *testing.T) {
 			w := newWorld(t, candidate("a"))
 			held := w.acquire()
 			unblock := w.journal.block()
-			under := w.start(target("under way"))
-			eventually.Until(t, "something is under way", func() bool { n, _ := w.Totals(); return n == 2 })
-			told := make(chan error, 1)
-			go func() { told <- ask(w, held) }()
-			never(t, told)
+			inFlight := w.start(target("under way"))
+			eventually.Until(t, "a commit is pending", func() bool { n, _ := w.Totals(); return n == 2 })
+			result := make(chan error, 1)
+			go func() { result <- ask(w, held) }()
+			assertBlocked(t, result)
 			unblock()
-			if err := <-told; err != nil {
+			if err := <-result; err != nil {
 				t.Error(err)
 			}
-			under.granted()
+			inFlight.granted()
 		})
-		t.Run(name+" fails when it cannot be kept", func(t *testing.T) {
+		t.Run(name+" fails when the commit fails", func(t *testing.T) {
 			w := newWorld(t, candidate("a"))
 			held := w.acquire()
 			unblock := w.journal.block()
-			under := w.start(target("under way"))
-			eventually.Until(t, "something is under way", func() bool { n, _ := w.Totals(); return n == 2 })
-			told := make(chan error, 1)
-			go func() { told <- ask(w, held) }()
+			inFlight := w.start(target("under way"))
+			eventually.Until(t, "a commit is pending", func() bool { n, _ := w.Totals(); return n == 2 })
+			result := make(chan error, 1)
+			go func() { result <- ask(w, held) }()
 			w.journal.failing(errDisk, false)
 			unblock()
-			if err := <-told; !errors.Is(err, lease.ErrUnavailable) {
+			if err := <-result; !errors.Is(err, lease.ErrUnavailable) {
 				t.Errorf("error %v", err)
 			}
-			under.refused(lease.ErrUnavailable)
+			inFlight.refused(lease.ErrUnavailable)
 		})
 		t.Run(name+" fails when the journal was taken over", func(t *testing.T) {
 			w := newWorld(t, candidate("a"))
@@ -94,24 +93,23 @@ func acquireOnly(w *world, edit ...func(*lease.Request)) error {
 	return err
 }
 
-// never fails the test if there is an answer. It gives it time to come, which a right one
-// does not use up.
-func never(t *testing.T, told chan error) {
+// assertBlocked fails the test if a result arrives within a short time.
+func assertBlocked(t *testing.T, result chan error) {
 	t.Helper()
 	select {
-	case err := <-told:
-		t.Fatalf("it was told before it was kept: %v", err)
+	case err := <-result:
+		t.Fatalf("returned before the commit finished: %v", err)
 	case <-time.After(30 * time.Millisecond):
 	}
 }
 
 func TestFailedCommit(t *testing.T) {
-	t.Run("ends the engine and all that is under way", func(t *testing.T) {
+	t.Run("stops the engine and fails pending requests", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)))
 		kept := w.acquire()
 		waiter := w.wait()
 		w.journal.failing(errDisk, false)
-		if err := w.Release(t.Context(), kept.ID, anybody); !errors.Is(err, lease.ErrUnavailable) || !errors.Is(err, errDisk) {
+		if err := w.Release(t.Context(), kept.ID, anyClient); !errors.Is(err, lease.ErrUnavailable) || !errors.Is(err, errDisk) {
 			t.Errorf("release: %v", err)
 		}
 		waiter.refused(lease.ErrUnavailable)
@@ -124,33 +122,32 @@ func TestFailedCommit(t *testing.T) {
 		w.same("list", []string{kept.ID}, idsOf(w.list()))
 		w.refused()
 	})
-	t.Run("loses nothing that was told, and grants nothing twice", func(t *testing.T) {
+	t.Run("loses no acknowledged lease, and grants nothing twice", func(t *testing.T) {
 		for _, inDoubt := range []bool{false, true} {
 			w := newWorld(t, candidate("a", maxLeases(60)))
-			told := w.storm(errDisk, inDoubt)
+			acked := w.storm(errDisk, inDoubt)
 			w.restart(0)
 			now := map[string]bool{}
 			for _, l := range w.list() {
 				now[l.ID] = true
 			}
-			for _, l := range told {
-				if !now[l.ID] && (!inDoubt || l.ID != "lease-1") { // that was given back
-					t.Errorf("in doubt %v: %s was told and is lost", inDoubt, l.ID)
+			for _, l := range acked {
+				if !now[l.ID] && (!inDoubt || l.ID != "lease-1") { // storm released lease-1, and that commit may have been applied
+					t.Errorf("in doubt %v: %s was acknowledged and is lost", inDoubt, l.ID)
 				}
 			}
-			if !inDoubt && len(now) != len(told) {
-				t.Errorf("in doubt %v: %d leases are kept, %d were told", inDoubt, len(now), len(told))
+			if !inDoubt && len(now) != len(acked) {
+				t.Errorf("in doubt %v: %d leases are stored, %d were acknowledged", inDoubt, len(now), len(acked))
 			}
-			w.same("contradictions", []string(nil), w.Inconsistencies())
+			w.same("inconsistencies", []string(nil), w.Inconsistencies())
 		}
 	})
 }
 
-// storm acquires by many until the journal fails in the midst of it, and returns what was
-// granted.
+// storm runs many concurrent requests, makes the journal fail partway, and returns the acknowledged leases.
 func (w *world) storm(fail error, inDoubt bool) []lease.Lease {
 	var mu sync.Mutex
-	var told []lease.Lease
+	var acked []lease.Lease
 	var all sync.WaitGroup
 	for range 100 {
 		all.Go(func() {
@@ -158,23 +155,23 @@ func (w *world) storm(fail error, inDoubt bool) []lease.Lease {
 			mu.Lock()
 			defer mu.Unlock()
 			if err == nil {
-				told = append(told, g.Leases...)
+				acked = append(acked, g.Leases...)
 			}
-			if len(told) == 20 {
+			if len(acked) == 20 {
 				w.journal.failing(fail, inDoubt)
 			}
 		})
 	}
 	eventually.Until(w.t, "all wait, or the engine ended", func() bool {
 		mu.Lock()
-		fails := len(told) >= 20
+		fails := len(acked) >= 20
 		mu.Unlock()
 		_, n := w.Totals()
 		return fails && n == 40 || w.Err() != nil
 	})
-	_ = w.Release(w.t.Context(), "lease-1", anybody) // a last change, if there was none
+	_ = w.Release(w.t.Context(), "lease-1", anyClient) // forces a commit, in case none is pending
 	all.Wait()
-	return told
+	return acked
 }
 
 func TestTakenOver(t *testing.T) {
@@ -182,7 +179,7 @@ func TestTakenOver(t *testing.T) {
 	w.acquire()
 	waiter := w.wait()
 	w.journal.take()
-	w.pass(time.Second) // it asks once a second
+	w.pass(time.Second) // Held is checked once a second
 	waiter.refused(lease.ErrUnavailable)
 	<-w.Done()
 	if err := w.Err(); !errors.Is(err, errTaken) {
@@ -193,13 +190,13 @@ func TestTakenOver(t *testing.T) {
 func TestClose(t *testing.T) {
 	w := newWorld(t, candidate("a"))
 	unblock := w.journal.block()
-	under := w.start()
-	eventually.Until(t, "something is under way", func() bool { n, _ := w.Totals(); return n == 1 })
+	inFlight := w.start()
+	eventually.Until(t, "a commit is pending", func() bool { n, _ := w.Totals(); return n == 1 })
 	closed := make(chan error, 1)
 	go func() { closed <- w.Close() }()
 	<-w.Done()
 	unblock()
-	l := under.granted().Leases[0]
+	l := inFlight.granted().Leases[0]
 	w.must(<-closed)
 	if err := w.Err(); !errors.Is(err, lease.ErrStopped) {
 		t.Errorf("the engine ended with %v", err)
@@ -211,8 +208,8 @@ func TestClose(t *testing.T) {
 func TestOpen(t *testing.T) {
 	for name, c := range map[string]lease.Change{
 		"of an unknown kind": {Kind: '?', Key: "k", Value: []byte("x")},
-		"of a later form":    {Kind: 'l', Key: "k", Value: []byte{4}},
-		"that breaks off":    {Kind: 'c', Key: "k", Value: []byte{2, 1}},
+		"in a newer format":  {Kind: 'l', Key: "k", Value: []byte{4}},
+		"that is truncated":  {Kind: 'c', Key: "k", Value: []byte{2, 1}},
 	} {
 		t.Run("refuses a change "+name, func(t *testing.T) {
 			m := newMemory(map[memoryKey]lease.Change{{c.Kind, c.Key}: c})

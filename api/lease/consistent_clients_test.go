@@ -2,8 +2,8 @@ package lease
 
 import "maps"
 
-// memories are sessions and keys.
-func (c *checker) memories() {
+// sessionsAndKeys checks the lease counts and expiry alarms of sessions and idempotency keys.
+func (c *checker) sessionsAndKeys() {
 	held := map[sessionID]int{}
 	for _, r := range c.Engine.leases {
 		if r.ended == nil && r.session != "" {
@@ -14,11 +14,11 @@ func (c *checker) memories() {
 		c.equal("leases of session "+id.name, held[id], s.leases)
 		delete(held, id)
 		if s.leases == 0 {
-			c.rings("session "+id.name, &s.alarm, s.idleUntil)
+			c.wantAlarm("session "+id.name, &s.alarm, s.idleUntil)
 		}
 	}
 	if len(held) > 0 {
-		c.no("sessions %v have leases, and are not known", held)
+		c.errorf("sessions %v have leases, and are not known", held)
 	}
 	for name, cl := range c.Engine.clients {
 		for key, k := range cl.keys {
@@ -37,9 +37,9 @@ func (c *checker) key(what string, k *keyedGrant) {
 	}
 	switch {
 	case over:
-		c.rings("key "+what, &k.alarm, k.forgetAt)
+		c.wantAlarm("key "+what, &k.alarm, k.forgetAt)
 	case k.alarm.index > 0 || k.forgetAt > 0:
-		c.no("key %s is to be forgotten before its leases", what)
+		c.errorf("key %s expires before its leases", what)
 	}
 }
 
@@ -75,6 +75,6 @@ func (c *checker) clients() {
 		want[id.client] = s
 	}
 	if !maps.Equal(want, got) {
-		c.no("the clients are %v, want %v", got, want)
+		c.errorf("the clients are %v, want %v", got, want)
 	}
 }

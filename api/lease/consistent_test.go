@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// Inconsistencies lets the past happen, and returns whatever contradicts itself in e: each
-// index and count is compared with what a look at everything says.
+// Inconsistencies fires the due alarms and returns every violated invariant of e. It recomputes each index and
+// count from a full scan.
 func (e *Engine) Inconsistencies() []string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -21,7 +21,7 @@ func (e *Engine) Inconsistencies() []string {
 	c.proxies()
 	c.classes()
 	c.cooldowns()
-	c.memories()
+	c.sessionsAndKeys()
 	c.waiters()
 	c.clients()
 	c.alarmsComplete()
@@ -32,28 +32,28 @@ type checker struct {
 	*Engine
 	now   instant
 	found []string
-	// set counts the alarms that should be.
-	set int
+	// wantAlarms counts the alarms that should be scheduled.
+	wantAlarms int
 }
 
-func (c *checker) no(format string, args ...any) {
+func (c *checker) errorf(format string, args ...any) {
 	c.found = append(c.found, fmt.Sprintf(format, args...))
 }
 
 func (c *checker) equal(what string, want, got any) {
 	if !cmp.Equal(want, got) {
-		c.no("%s is %v, want %v", what, got, want)
+		c.errorf("%s is %v, want %v", what, got, want)
 	}
 }
 
-func (c *checker) rings(what string, a *alarm, at instant) {
-	c.set++
+func (c *checker) wantAlarm(what string, a *alarm, at instant) {
+	c.wantAlarms++
 	if a.index == 0 || a.at != at {
-		c.no("%s rings at %v (index %d), want %v", what, a.at, a.index, at)
+		c.errorf("%s fires at %v (index %d), want %v", what, a.at, a.index, at)
 	}
 }
 
-// leases are on their proxies and nowhere else, and end in time.
+// leases checks that exactly the active leases are on their proxies, and that their alarms are scheduled.
 func (c *checker) leases() {
 	active := 0
 	for id, r := range c.Engine.leases {
@@ -61,16 +61,16 @@ func (c *checker) leases() {
 		p := c.fleet.proxies[r.proxy.UID]
 		on := p != nil && has(p.leases, r)
 		if r.ended != nil {
-			c.set++
+			c.wantAlarms++
 			if on || r.alarm.index == 0 || r.alarm.at <= c.now {
-				c.no("%s is over, and on its proxy (%v) or not to be forgotten (%v)", id, on, r.alarm)
+				c.errorf("%s has ended, but is on its proxy (%v) or has no pending deletion (%v)", id, on, r.alarm)
 			}
 			continue
 		}
 		active++
-		c.rings(id, &r.alarm, r.expires)
+		c.wantAlarm(id, &r.alarm, r.expires)
 		if !on || !p.sameAddress(r.proxy.Candidate) || r.expires <= c.now {
-			c.no("%s is active, on its proxy: %v, until %v", id, on, r.expires)
+			c.errorf("%s is active, on its proxy: %v, until %v", id, on, r.expires)
 		}
 	}
 	c.equal("active", active, c.active)
@@ -82,37 +82,37 @@ func has[K comparable, V any](m map[K]V, k K) bool {
 }
 
 func (c *checker) proxies() {
-	lendable := 0
+	available := 0
 	byAttribute := map[attribute]map[*proxy]struct{}{}
 	for uid, p := range c.fleet.proxies {
 		c.equal("the UID of "+uid, uid, p.UID)
 		if p.available() {
-			lendable++
+			available++
 		}
 		if p.aside.index > 0 {
-			c.set++
+			c.wantAlarms++
 		}
 		if p.unconfirmed != nil {
-			c.set++
+			c.wantAlarms++
 			if p.Healthy || p.unconfirmed.alarm.index == 0 {
-				c.no("%s is in doubt for ever, or lent all the same", uid)
+				c.errorf("%s is unconfirmed, but is healthy or has no grace alarm", uid)
 			}
 		}
-		alone := false
+		exclusive := false
 		for r := range p.leases {
-			alone = alone || r.exclusive
+			exclusive = exclusive || r.exclusive
 			if r.ended != nil || c.Engine.leases[r.id] != r {
-				c.no("%s has %s, which is over", uid, r.id)
+				c.errorf("%s has the ended lease %s", uid, r.id)
 			}
 		}
 		for _, w := range p.reserved {
-			alone = alone || w.req.Exclusive
+			exclusive = exclusive || w.req.Exclusive
 			if w.done || w.class.waiting.reserving != w || count(w.reserved, p) != count(p.reserved, w) {
-				c.no("%s has a slot reserved for who does not reserve it", uid)
+				c.errorf("%s has a slot reserved for a batch that does not hold it", uid)
 			}
 		}
-		if alone != p.exclusive || alone && p.load() != 1 {
-			c.no("%s is exclusive: %v, want %v; load %d", uid, p.exclusive, alone, p.load())
+		if exclusive != p.exclusive || exclusive && p.load() != 1 {
+			c.errorf("%s is exclusive: %v, want %v; load %d", uid, p.exclusive, exclusive, p.load())
 		}
 		for k, v := range p.Attributes {
 			a := attribute{k, v}
@@ -123,9 +123,9 @@ func (c *checker) proxies() {
 		}
 		c.membership(p)
 	}
-	c.equal("lendable", lendable, c.fleet.available)
+	c.equal("available proxies", available, c.fleet.available)
 	if !maps.EqualFunc(byAttribute, c.fleet.byAttribute, maps.Equal) {
-		c.no("the index of attributes is %v, want %v", c.fleet.byAttribute, byAttribute)
+		c.errorf("the index of attributes is %v, want %v", c.fleet.byAttribute, byAttribute)
 	}
 }
 
@@ -141,7 +141,7 @@ func (c *checker) membership(p *proxy) {
 		got[cl] = true
 	}
 	if len(got) != len(p.classes) || !maps.Equal(want, got) {
-		c.no("%s is in %d classes, want %d", p.UID, len(p.classes), len(want))
+		c.errorf("%s is in %d classes, want %d", p.UID, len(p.classes), len(want))
 	}
 }
 
@@ -155,7 +155,7 @@ func count[T comparable](all []T, one T) int {
 	return n
 }
 
-// classes count each member once, and have those that are free in order.
+// classes checks the counters and the order of the free index of each class.
 func (c *checker) classes() {
 	for key, cl := range c.fleet.classes {
 		want := &class{}
@@ -193,10 +193,10 @@ func (c *checker) classes() {
 			[6]int{cl.members, cl.unhealthy, cl.draining, cl.unusable, cl.full, cl.cooling})
 		c.equal(name+" suspended", want.suspended, cl.suspended)
 		if cl.byTurn != nil && !slices.Equal(cl.byTurn.Items(), (&class{free: cl.free}).rotation().Items()) {
-			c.no("%s has a stale rotation index", name)
+			c.errorf("%s has a stale rotation index", name)
 		}
 		if got := cl.free.Items(); !slices.Equal(free, got) {
-			c.no("%s has %d free, want %d, or another order", name, len(got), len(free))
+			c.errorf("%s has %d free, want %d, or another order", name, len(got), len(free))
 		}
 		for target := range c.targets {
 			c.picks(cl, free, target)
@@ -204,35 +204,35 @@ func (c *checker) classes() {
 	}
 }
 
-// picks compares what is lent first with the first that fits of all.
+// picks compares class.pick with a linear search.
 func (c *checker) picks(cl *class, free []slot, target string) {
 	if cl.perTarget {
 		return
 	}
-	for _, alone := range []bool{false, true} {
+	for _, exclusive := range []bool{false, true} {
 		var want *proxy
 		for _, s := range free {
-			if !s.proxy.coolingDown(target) && (!alone || s.load == 0) {
+			if !s.proxy.coolingDown(target) && (!exclusive || s.load == 0) {
 				want = s.proxy
 				break
 			}
 		}
-		got, skipped := cl.pick(&waiter{req: &Request{Target: target, Exclusive: alone}, client: &client{}}, maxSkips)
+		got, skipped := cl.pick(&waiter{req: &Request{Target: target, Exclusive: exclusive}, client: &client{}}, maxSkips)
 		if got != want && (got != nil || skipped < maxSkips) {
-			c.no("class %q lends %v for %q, want %v", cl.key, got, target, want)
+			c.errorf("class %q picks %v for %q, want %v", cl.key, got, target, want)
 		}
 	}
 }
 
 func (c *checker) alarmsComplete() {
-	c.set++ // of saving
+	c.wantAlarms++ // the timeSaver's
 	for _, client := range c.Engine.clients {
-		c.set += len(client.sidelined)
+		c.wantAlarms += len(client.sidelined)
 	}
-	c.equal("alarms", c.set, len(c.alarms))
+	c.equal("alarms", c.wantAlarms, len(c.alarms))
 	for i, a := range c.alarms {
 		if a.index != i+1 || i > 0 && a.at < c.alarms[(i-1)/2].at {
-			c.no("the heap of alarms is broken at %d", i)
+			c.errorf("the heap of alarms is broken at %d", i)
 		}
 	}
 }

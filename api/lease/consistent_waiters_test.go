@@ -24,7 +24,7 @@ func (c *checker) allWaiters() map[*waiter]*waitQueue {
 	return all
 }
 
-// waiters are where they are found, and none of them could be served.
+// waiters checks that each waiter is in the right queue and could not be served now.
 func (c *checker) waiters() {
 	all := c.allWaiters()
 	c.equal("waiting", len(all), c.queue.waiting)
@@ -34,21 +34,21 @@ func (c *checker) waiters() {
 		if w.bound != nil {
 			right = &w.bound.waiting
 			if c.fleet.proxies[w.bound.UID] != w.bound || !w.bound.matches(w.req.Selector) {
-				c.no("%s waits for a proxy that is gone, or another one now", what)
+				c.errorf("%s waits for a proxy that was removed or no longer matches", what)
 			}
 		} else if c.fleet.classes[w.class.key] != w.class {
-			c.no("%s waits in a class that is forgotten", what)
+			c.errorf("%s waits in an evicted class", what)
 		}
 		if w.done || w.queue != l || l != right || w.client != c.Engine.clients[w.req.Client] {
-			c.no("%s stands where it is not found", what)
+			c.errorf("%s is in the wrong queue", what)
 		}
 		if first, _ := (*l.lanesOf(w))[w.laneKey()].byTarget[w.req.Target].Min(); first.number > w.number {
-			c.no("%s stands behind a younger one", what)
+			c.errorf("%s is queued behind a younger request", what)
 		}
-		c.rings(what, &w.alarm, w.since+w.req.Wait-min(waitMargin, w.req.Wait/4))
+		c.wantAlarm(what, &w.alarm, w.since+w.req.Wait-min(waitMargin, w.req.Wait/4))
 		if w.req.Key != "" {
 			if k := c.Engine.clients[w.req.Client].keys[w.req.Key]; k == nil || k.waiting != w.count {
-				c.no("the key of %s is not in use", what)
+				c.errorf("the key of %s is not in use", what)
 			}
 		}
 		c.cannotBeServed(what, w, l)
@@ -57,12 +57,12 @@ func (c *checker) waiters() {
 	c.lanes()
 	for _, cl := range c.fleet.classes {
 		if cl.waiting != nil && cl.waiting.reserving != nil && !has(all, cl.waiting.reserving) {
-			c.no("class %q reserves for somebody who does not wait", cl.key)
+			c.errorf("class %q reserves for a batch that is not queued", cl.key)
 		}
 	}
 }
 
-// lanes have the first of each target in front, and classes that are waited in are counted.
+// lanes checks the fronts of each lane and the count of classes with waiters.
 func (c *checker) lanes() {
 	waited := 0
 	check := func(l *waitQueue) {
@@ -75,7 +75,7 @@ func (c *checker) lanes() {
 				}
 				slices.SortFunc(fronts, func(a, b *waiter) int { return cmp.Compare(a.number, b.number) })
 				if !slices.Equal(fronts, a.fronts.Items()) {
-					c.no("a lane has %d in front, want %d, or others", a.fronts.Len(), len(fronts))
+					c.errorf("a lane has %d in front, want %d, or others", a.fronts.Len(), len(fronts))
 				}
 			}
 		}
@@ -106,24 +106,24 @@ func (c *checker) cannotBeServed(what string, w *waiter, l *waitQueue) {
 	switch {
 	case w.count == 1 || l.reserving == w:
 		if slots > 0 {
-			c.no("%s waits, and %d slots are free for it", what, slots)
+			c.errorf("%s waits, and %d slots are free for it", what, slots)
 		}
 	case slots >= w.minCount:
-		c.no("%s waits for %d, and %d slots are free for it", what, w.minCount, slots)
+		c.errorf("%s waits for %d, and %d slots are free for it", what, w.minCount, slots)
 	}
 	if w.count > 1 && l.reserving == nil || len(w.reserved) > 0 && l.reserving != w || len(w.reserved) >= w.minCount {
-		c.no("%s has %d reserved of %d; its line reserves: %v", what, len(w.reserved), w.minCount, l.reserving != nil)
+		c.errorf("%s has %d reserved of %d; its queue has a reserving batch: %v", what, len(w.reserved), w.minCount, l.reserving != nil)
 	}
 }
 
-// reserves says that what w keeps may be lent to it.
+// reserves checks that every slot that w has reserved could be granted to it.
 func (c *checker) reserves(what string, w *waiter) {
 	for _, p := range w.reserved {
 		if c.fleet.proxies[p.UID] != p || !p.available() || !p.matches(w.req.Selector) {
-			c.no("%s keeps a slot of %s, which it cannot have", what, p.Key)
+			c.errorf("%s reserves a slot of %s, which it cannot use", what, p.Key)
 		}
 		if p.load() > p.MaxLeases {
-			c.no("%s keeps a slot of %s, which may have %d leases, not %d", what, p.Key, p.MaxLeases, p.load())
+			c.errorf("%s reserves a slot of %s, which may have %d leases, not %d", what, p.Key, p.MaxLeases, p.load())
 		}
 	}
 }

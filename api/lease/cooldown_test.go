@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// restsFor fails the test unless the only proxy of w is lent for a target again after d.
-func restsFor(w *world, d time.Duration, name string) {
+// assertCooldown fails the test unless the only proxy of w is unavailable for a target for exactly d.
+func assertCooldown(w *world, d time.Duration, name string) {
 	w.t.Helper()
 	w.pass(d - time.Nanosecond)
 	w.refused(target(name))
@@ -28,9 +28,9 @@ func TestRateLimit(t *testing.T) {
 		w.report(l, limited(0))
 		want := []lease.Cooldown{{Target: "shop", Result: lease.ResultRateLimited, Until: start.Add(30 * time.Second)}}
 		w.same("cooldowns", want, w.facts("a").Cooldowns)
-		restsFor(w, 30*time.Second, "shop")
+		assertCooldown(w, 30*time.Second, "shop")
 		w.report(l, limited(7*time.Second))
-		restsFor(w, 7*time.Second, "shop")
+		assertCooldown(w, 7*time.Second, "shop")
 		w.same("cooldowns", 0, len(w.facts("a").Cooldowns))
 	})
 	t.Run("that is shorter does not end a longer one", func(t *testing.T) {
@@ -38,7 +38,7 @@ func TestRateLimit(t *testing.T) {
 		l := w.acquire(target("shop"))
 		w.report(l, limited(50*time.Second))
 		w.report(l, limited(time.Second))
-		restsFor(w, 50*time.Second, "shop")
+		assertCooldown(w, 50*time.Second, "shop")
 	})
 	t.Run("needs no trial", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
@@ -67,26 +67,26 @@ func TestBan(t *testing.T) {
 			w.banned(l)
 			w.release(l.ID)
 			w.same("strikes", strike, w.facts("a").Cooldowns[0].Strikes)
-			restsFor(w, want, "shop")
+			assertCooldown(w, want, "shop")
 			want = min(2*want, 24*time.Hour)
 		}
 	})
-	t.Run("lasts a fifth longer or shorter", func(t *testing.T) {
+	t.Run("has a jitter of up to 20 percent", func(t *testing.T) {
 		for jitter, want := range map[float64]time.Duration{-1: 4 * time.Minute, 0.5: 5*time.Minute + 30*time.Second} {
 			w := newWorldWith(t, lease.Options{Jitter: func() float64 { return jitter }, Ban: 5 * time.Minute}, candidate("a"))
 			w.banned(w.acquire(target("shop")))
-			restsFor(w, want, "shop")
+			assertCooldown(w, want, "shop")
 		}
 	})
-	t.Run("is not made longer by leases from before it", func(t *testing.T) {
+	t.Run("is not extended by reports from earlier leases", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		early := w.grant(target("shop"), count(3, 0), ttl(time.Hour)).Leases
 		for _, l := range early[:2] {
 			w.banned(l)
 			w.pass(time.Minute)
 		}
-		restsFor(w, 8*time.Minute, "shop")
-		w.banned(early[2]) // late, and no news
+		assertCooldown(w, 8*time.Minute, "shop")
+		w.banned(early[2]) // a late report from before the ban
 		w.release(w.acquire(target("shop")).ID)
 		w.same("strikes", 1, w.facts("a").Cooldowns[0].Strikes)
 	})
@@ -95,16 +95,16 @@ func TestBan(t *testing.T) {
 		l := w.acquire(target("shop"))
 		w.report(l, lease.Report{Result: lease.ResultRateLimited, RetryAfter: 2 * time.Second})
 		w.banned(l)
-		restsFor(w, 10*time.Minute, "shop")
+		assertCooldown(w, 10*time.Minute, "shop")
 	})
 }
 
 func TestReport(t *testing.T) {
 	tests := []struct {
-		name                  string
-		leaseTarget, report   string
-		result                lease.Result
-		rests, lentAllTheSame string
+		name                string
+		leaseTarget, report string
+		result              lease.Result
+		blocked, allowed    string
 	}{
 		{"the report's target goes first", "shop", "api", lease.ResultBanned, "api", "shop"},
 		{"then the lease's", "shop", "", lease.ResultRateLimited, "shop", ""},
@@ -114,11 +114,11 @@ func TestReport(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			w := newWorld(t, candidate("a"))
 			w.report(w.acquire(target(tt.leaseTarget)), lease.Report{Result: tt.result, Target: tt.report})
-			w.acquire(target(tt.lentAllTheSame))
-			w.refused(target(tt.rests))
+			w.acquire(target(tt.allowed))
+			w.refused(target(tt.blocked))
 		})
 	}
-	t.Run("ok rests nothing", func(t *testing.T) {
+	t.Run("ok starts no cooldown", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		w.report(w.acquire(), lease.Report{Result: lease.ResultOK})
 		w.acquire()
@@ -130,11 +130,11 @@ func TestReport(t *testing.T) {
 		w.banned(l)
 		w.refused(target("shop"))
 		w.pass(time.Nanosecond)
-		if err := w.Report(t.Context(), l.ID, anybody, lease.Report{Result: lease.ResultOK}); !errors.Is(err, lease.ErrUnknown) {
+		if err := w.Report(t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultOK}); !errors.Is(err, lease.ErrUnknown) {
 			t.Errorf("report: %v", err)
 		}
 	})
-	t.Run("one of somebody else counts not", func(t *testing.T) {
+	t.Run("another client's report is rejected", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		l := w.acquire()
 		err := w.Report(t.Context(), l.ID, func(c string) bool { return c != "crawler" }, lease.Report{Result: lease.ResultBanned})
@@ -143,7 +143,7 @@ func TestReport(t *testing.T) {
 		}
 		w.acquire()
 	})
-	t.Run("a lease has bad news of 64 targets", func(t *testing.T) {
+	t.Run("a lease may report failures for 64 targets", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		l := w.acquire()
 		for n := range 64 {
@@ -151,7 +151,7 @@ func TestReport(t *testing.T) {
 		}
 		w.restart(0)
 		bad := lease.Report{Result: lease.ResultRateLimited, Target: "64"}
-		if err := w.Report(t.Context(), l.ID, anybody, bad); !errors.Is(err, lease.ErrTooManyTargets) {
+		if err := w.Report(t.Context(), l.ID, anyClient, bad); !errors.Is(err, lease.ErrTooManyTargets) {
 			t.Errorf("report on another one: %v", err)
 		}
 		w.acquire(target("64"))

@@ -12,51 +12,51 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// TestCrashes takes the journal from an engine under load again and again. The next engine
-// has all that was told, and nothing that was told to be over.
+// The test repeatedly takes over the journal of an engine under load. The next engine must have every
+// acknowledged grant and no lease whose release was acknowledged.
 func TestCrashes(t *testing.T) {
 	w := newWorld(t, candidate("a", maxLeases(40)), candidate("b", maxLeases(40)), candidate("c", maxLeases(40)))
-	told := &ledger{has: map[string]bool{}, over: map[string]bool{}}
+	acked := &ledger{has: map[string]bool{}, over: map[string]bool{}}
 	for n := range 20 {
 		var all sync.WaitGroup
 		for client := range 16 {
-			all.Go(func() { told.work(t.Context(), w.Engine, fmt.Sprint("client ", client)) })
+			all.Go(func() { acked.work(t.Context(), w.Engine, fmt.Sprint("client ", client)) })
 		}
-		before := told.grants.Load()
-		eventually.Until(t, "there is load", func() bool { return told.grants.Load() > before+100 })
+		before := acked.grants.Load()
+		eventually.Until(t, "there is load", func() bool { return acked.grants.Load() > before+100 })
 		w.journal.take()
 		all.Wait()
 		w.restart(0)
-		w.same("contradictions", []string(nil), w.Inconsistencies())
+		w.same("inconsistencies", []string(nil), w.Inconsistencies())
 		now := map[string]bool{}
 		for _, l := range w.list() {
 			now[l.ID] = true
-			if told.over[l.ID] {
-				t.Errorf("crash %d: %s was given back, and is there", n, l.ID)
+			if acked.over[l.ID] {
+				t.Errorf("crash %d: %s was released, but is active", n, l.ID)
 			}
 		}
-		for id := range told.has {
+		for id := range acked.has {
 			if !now[id] {
-				t.Errorf("crash %d: %s was told, and is lost", n, id)
+				t.Errorf("crash %d: %s was acknowledged, but is lost", n, id)
 			}
 		}
-		for id := range now { // what is in doubt is given back as well
+		for id := range now { // includes the leases whose outcome was unknown
 			w.release(id)
-			told.over[id] = true
+			acked.over[id] = true
 		}
-		clear(told.has)
+		clear(acked.has)
 	}
 }
 
-// ledger is what clients were told.
+// ledger records the grants and releases that clients saw acknowledged.
 type ledger struct {
 	mu        sync.Mutex
 	has, over map[string]bool
 	grants    atomic.Int64
 }
 
-// work borrows and gives back until the engine fails. A lease whose return fails is in
-// doubt, and in neither column.
+// work acquires and releases leases until the engine fails. A lease whose release fails has an unknown outcome,
+// and is in neither set.
 func (b *ledger) work(ctx context.Context, e *lease.Engine, client string) {
 	for n := 0; ; n++ {
 		req := request(by(client), ttl(time.Hour))
@@ -75,7 +75,7 @@ func (b *ledger) work(ctx context.Context, e *lease.Engine, client string) {
 		}
 		for _, l := range g.Leases[keep:] {
 			b.note(b.has, false, l)
-			if e.Release(ctx, l.ID, anybody) != nil {
+			if e.Release(ctx, l.ID, anyClient) != nil {
 				return
 			}
 			b.note(b.over, true, l)

@@ -22,7 +22,7 @@ func TestExpiry(t *testing.T) {
 		t.Errorf("renew: %v", err)
 	}
 	w.acquire() // the slot is free
-	t.Run("a lease that is over does not come back", func(t *testing.T) {
+	t.Run("an expired lease cannot be renewed", func(t *testing.T) {
 		if _, err := w.renew(l, time.Hour); !errors.Is(err, lease.ErrExpired) {
 			t.Errorf("renew: %v", err)
 		}
@@ -30,7 +30,7 @@ func TestExpiry(t *testing.T) {
 		w.release(l.ID)
 		w.refused()
 	})
-	t.Run("ten minutes after that nobody knows it", func(t *testing.T) {
+	t.Run("an expired lease is unknown after ten minutes", func(t *testing.T) {
 		l := w.list()[0]
 		w.pass(11*time.Minute - time.Nanosecond)
 		if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrExpired) {
@@ -46,11 +46,11 @@ func TestExpiry(t *testing.T) {
 func TestRenew(t *testing.T) {
 	w := newWorld(t, candidate("a"))
 	l := w.acquire()
-	steps := []struct{ after, ttl, lasts, told time.Duration }{
+	steps := []struct{ after, ttl, lasts, wantTTL time.Duration }{
 		{50 * time.Second, 0, time.Minute, time.Minute},
 		{50 * time.Second, 2 * time.Minute, 2 * time.Minute, 2 * time.Minute},
 		{50 * time.Second, 0, 2 * time.Minute, 2 * time.Minute},
-		{10 * time.Second, time.Second, 110 * time.Second, 2 * time.Minute}, // it is never shortened
+		{10 * time.Second, time.Second, 110 * time.Second, 2 * time.Minute}, // a renewal never shortens the lease
 		{10 * time.Second, 0, 2 * time.Minute, 2 * time.Minute},
 		{90 * time.Second, time.Minute, time.Minute, time.Minute},
 	}
@@ -59,7 +59,7 @@ func TestRenew(t *testing.T) {
 		got, err := w.renew(l, s.ttl)
 		w.must(err)
 		want := lease.Renewal{Lease: l, Healthy: true}
-		want.Lease.ExpiresAt, want.Lease.TTL = w.clock.Now().Add(s.lasts), s.told
+		want.Lease.ExpiresAt, want.Lease.TTL = w.clock.Now().Add(s.lasts), s.wantTTL
 		w.same("renewal by "+s.ttl.String(), want, got)
 	}
 	t.Run("an unhealthy proxy keeps its leases and says so", func(t *testing.T) {
@@ -74,11 +74,11 @@ func TestRenew(t *testing.T) {
 			t.Errorf("renewal %+v, %v", got, err)
 		}
 	})
-	t.Run("nobody renews what is not theirs", func(t *testing.T) {
+	t.Run("another client's or an unknown lease cannot be renewed", func(t *testing.T) {
 		if _, err := w.Renew(t.Context(), l.ID, func(c string) bool { return c != "crawler" }, 0); !errors.Is(err, lease.ErrUnknown) {
 			t.Errorf("renew: %v", err)
 		}
-		if _, err := w.Renew(t.Context(), "no-such-lease", anybody, 0); !errors.Is(err, lease.ErrUnknown) {
+		if _, err := w.Renew(t.Context(), "no-such-lease", anyClient, 0); !errors.Is(err, lease.ErrUnknown) {
 			t.Errorf("renew: %v", err)
 		}
 	})
@@ -88,7 +88,7 @@ func TestRelease(t *testing.T) {
 	w := newWorld(t, candidate("a", maxLeases(1)))
 	l := w.acquire()
 	w.must(w.Release(t.Context(), l.ID, func(c string) bool { return c != "crawler" }))
-	w.refused() // somebody else's release is none
+	w.refused() // another client's release has no effect
 	for range 3 {
 		w.release(l.ID)
 	}
@@ -97,7 +97,7 @@ func TestRelease(t *testing.T) {
 		t.Errorf("renew after release: %v", err)
 	}
 	w.acquire()
-	w.refused() // releasing thrice freed one slot
+	w.refused() // three releases freed only one slot
 }
 
 func TestList(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Kept is all of e that its journal should have, as it would be kept now.
+// Kept returns the records that the journal should hold for the current state of e.
 func (e *Engine) Kept() map[string]string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -38,14 +38,14 @@ func (e *Engine) Kept() map[string]string {
 	return kept
 }
 
-// Unobserved does something while e does not look at its clock.
+// Unobserved runs do with e locked, so that e cannot read its clock meanwhile.
 func (e *Engine) Unobserved(do func()) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	do()
 }
 
-// Loads are the leases and reserved slots by UID.
+// Loads returns the number of leases and reserved slots by proxy UID.
 func (e *Engine) Loads() map[string]int {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -56,7 +56,7 @@ func (e *Engine) Loads() map[string]int {
 	return loads
 }
 
-// Told says whether a request was repeated by its key.
+// Told reports whether a retry has received the grant stored under an idempotency key.
 func (e *Engine) Told(client, key string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

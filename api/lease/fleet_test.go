@@ -26,7 +26,7 @@ func TestProxyGone(t *testing.T) {
 			w.same("list", []lease.Lease{}, w.list())
 			w.banned(l)
 			if len(after) > 0 {
-				w.acquire(target("shop")) // neither slot nor ban went over to the new address
+				w.acquire(target("shop")) // neither the lease nor the ban carried over to the new address
 			}
 			w.restart(0)
 			if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrProxyGone) {
@@ -34,12 +34,12 @@ func TestProxyGone(t *testing.T) {
 			}
 		})
 	}
-	t.Run("a proxy that is gone while nobody serves ends its leases", func(t *testing.T) {
+	t.Run("a proxy removed during downtime ends its leases", func(t *testing.T) {
 		w := newWorld(t, candidate("a"), candidate("b"))
 		a, b := w.acquire(), w.acquire()
 		w.crash(0)
 		w.sync(candidate("a", host("10.0.0.2")))
-		w.pass(30 * time.Second) // until then it may only be that it is not known yet
+		w.pass(30 * time.Second) // the grace period for a stale view
 		for _, l := range []lease.Lease{a, b} {
 			if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrProxyGone) {
 				t.Errorf("renew of a lease of %s: %v", l.Proxy.Key, err)
@@ -54,7 +54,7 @@ func TestProxyGone(t *testing.T) {
 		w.same("facts", lease.Facts{}, w.facts("a"))
 		w.acquire(target("shop"))
 	})
-	t.Run("the end of a lease that the proxy outlived counts nothing twice", func(t *testing.T) {
+	t.Run("releasing a lease of the old address frees no slot", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)))
 		old := w.acquire()
 		w.sync(candidate("a", maxLeases(1), host("10.0.0.2")))
@@ -62,7 +62,7 @@ func TestProxyGone(t *testing.T) {
 		w.release(old.ID)
 		w.refused()
 	})
-	t.Run("nobody asks about a proxy that is gone", func(t *testing.T) {
+	t.Run("a removed proxy is unknown", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		w.Remove("uid-a")
 		w.Remove("uid-a")
@@ -79,7 +79,7 @@ func TestProxyGone(t *testing.T) {
 }
 
 func TestProxyChanges(t *testing.T) {
-	t.Run("other attributes are found, the old ones no more", func(t *testing.T) {
+	t.Run("selectors match only the new attributes", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		w.acquire(inRegion("eu"))
 		w.Put(candidate("a", region("us")))
@@ -87,7 +87,7 @@ func TestProxyChanges(t *testing.T) {
 		w.acquire(inRegion("us"))
 		w.same("leases", 2, w.facts("a").Active)
 	})
-	t.Run("fewer leases end none that there are", func(t *testing.T) {
+	t.Run("lowering MaxLeases ends no lease", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(2)))
 		first, second := w.acquire(), w.acquire()
 		w.Put(candidate("a", maxLeases(1)))
@@ -97,7 +97,7 @@ func TestProxyChanges(t *testing.T) {
 		w.release(second.ID)
 		w.acquire()
 	})
-	t.Run("more leases, or health, serve who waits", func(t *testing.T) {
+	t.Run("new capacity or recovery serves waiting requests", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)), candidate("b", unhealthy, maxLeases(1)))
 		w.acquire()
 		first, second := w.wait(), w.wait()
@@ -107,12 +107,12 @@ func TestProxyChanges(t *testing.T) {
 		w.Put(candidate("b", maxLeases(1)))
 		w.same("second", []string{"b"}, keysOf(second.granted()))
 	})
-	t.Run("another latency is another order", func(t *testing.T) {
+	t.Run("a latency change affects the order", func(t *testing.T) {
 		w := newWorld(t, candidate("a"), candidate("b"))
 		w.Put(candidate("b", latency(1)))
 		w.same("first", []string{"b"}, keysOf(w.grant()))
 	})
-	t.Run("draining proxies are not lent, and keep their leases", func(t *testing.T) {
+	t.Run("draining proxies get no new leases, and keep their existing ones", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		l := w.acquire()
 		w.Put(candidate("a", draining))

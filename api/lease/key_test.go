@@ -25,7 +25,7 @@ func TestKey(t *testing.T) {
 		w.same("after a restart", idsOf(g.Leases), idsOf(w.grant(k).Leases))
 		w.release(g.Leases[0].ID)
 		w.pass(time.Minute)
-		w.same("the other one ran out", []lease.Lease{}, w.list())
+		w.same("the other one expired", []lease.Lease{}, w.list())
 		w.restart(0)
 		w.pass(10*time.Minute - time.Nanosecond)
 		w.same("just in time", idsOf(g.Leases), idsOf(w.grant(k).Leases))
@@ -42,7 +42,7 @@ func TestKey(t *testing.T) {
 		}
 		w.same("ids", idsOf(g.Leases), idsOf(w.grant(k).Leases))
 	})
-	t.Run("says again why the session moved", func(t *testing.T) {
+	t.Run("replays the reason that the session moved", func(t *testing.T) {
 		w := newWorld(t, candidate("a"), candidate("b"))
 		w.acquire(session("s"))
 		w.Put(candidate("a", unhealthy))
@@ -56,7 +56,7 @@ func TestKey(t *testing.T) {
 		w.restart(0)
 		w.refusedWith(lease.ErrKeyReused, keyed("k", "another body"))
 	})
-	t.Run("is one client's own", func(t *testing.T) {
+	t.Run("is scoped to one client", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		for _, who := range []func(*lease.Request){
 			func(r *lease.Request) { r.Client, r.Key, r.Session = "a", "b c", "b c" },
@@ -67,8 +67,8 @@ func TestKey(t *testing.T) {
 			w.same("repeated", true, w.grant(who).Repeated)
 		}
 		w.pass(time.Minute)
-		w.same("keys kept", 2, len(w.journal.of('k')))
-		w.same("sessions kept", 2, len(w.journal.of('s')))
+		w.same("stored keys", 2, len(w.journal.of('k')))
+		w.same("stored sessions", 2, len(w.journal.of('s')))
 	})
 	t.Run("is not remembered for a refusal", func(t *testing.T) {
 		w := newWorld(t, candidate("a", unhealthy))
@@ -90,7 +90,7 @@ func TestKey(t *testing.T) {
 		g := c.granted()
 		w.same("ids", idsOf(g.Leases), idsOf(w.grant(k).Leases))
 	})
-	t.Run("is repeated whatever the quota and the budget say", func(t *testing.T) {
+	t.Run("is replayed regardless of quota and budget", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		w.SetBudgets([]lease.Budget{{Target: "shop", PerProxyPerMinute: 1}})
 		edit := []func(*lease.Request){k, target("shop"), quota(lease.Quota{Leases: 1})}
@@ -111,7 +111,7 @@ func TestKeyOfWhoWentAway(t *testing.T) {
 		gone.refused(context.Canceled)
 		w.same("repeated", false, w.grant(k).Repeated)
 	})
-	t.Run("is theirs who repeated the request meanwhile", func(t *testing.T) {
+	t.Run("keeps its grant if a retry has received it", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)))
 		unblock := w.journal.block()
 		gone := w.start(k)
@@ -124,12 +124,12 @@ func TestKeyOfWhoWentAway(t *testing.T) {
 		l := again.granted().Leases[0]
 		w.same("list", []string{l.ID}, idsOf(w.list()))
 	})
-	t.Run("takes nothing with a request that was repeated", func(t *testing.T) {
+	t.Run("leaves the grant intact if the retry is canceled", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		l := w.acquire(k)
 		unblock := w.journal.block()
 		other := w.start()
-		eventually.Until(t, "something is under way", func() bool { n, _ := w.Totals(); return n == 2 })
+		eventually.Until(t, "a commit is pending", func() bool { n, _ := w.Totals(); return n == 2 })
 		gone := w.start(k)
 		eventually.Until(t, "it is repeated", func() bool { return w.Told("crawler", "k") })
 		gone.cancel()

@@ -9,23 +9,23 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// errDisk is what a journal that was told to fail says.
+// errDisk is the error that tests inject into a journal.
 var errDisk = errors.New("no space left on device")
 
 // errTaken is the error of a journal that another process has taken over.
 var errTaken = errors.New("another process leads")
 
-// memory is a lease.Journal that keeps a map.
+// memory is a lease.Journal in a map, with fault injection.
 type memory struct {
 	mu      sync.Mutex
-	kept    map[memoryKey]lease.Change
+	records map[memoryKey]lease.Change
 	commits int
-	// fail is what Commit returns; inDoubt has it keep the changes all the same.
+	// fail is returned by Commit. With inDoubt, the changes are applied nevertheless.
 	fail    error
 	inDoubt bool
 	lost    error
 	closed  bool
-	// gate is closed while Commit may go on.
+	// gate blocks Commit until it is closed.
 	gate chan struct{}
 }
 
@@ -34,10 +34,10 @@ type memoryKey struct {
 	key  string
 }
 
-func newMemory(kept map[memoryKey]lease.Change) *memory {
-	m := &memory{kept: maps.Clone(kept), gate: make(chan struct{})}
-	if m.kept == nil {
-		m.kept = map[memoryKey]lease.Change{}
+func newMemory(records map[memoryKey]lease.Change) *memory {
+	m := &memory{records: maps.Clone(records), gate: make(chan struct{})}
+	if m.records == nil {
+		m.records = map[memoryKey]lease.Change{}
 	}
 	close(m.gate)
 	return m
@@ -47,7 +47,7 @@ func newMemory(kept map[memoryKey]lease.Change) *memory {
 func (m *memory) Load(_ context.Context, each func(lease.Change) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, c := range m.kept {
+	for _, c := range m.records {
 		if err := each(c); err != nil {
 			return err
 		}
@@ -75,9 +75,9 @@ func (m *memory) Commit(_ context.Context, changes []lease.Change) error {
 	for _, c := range changes {
 		k := memoryKey{c.Kind, c.Key}
 		if c.Value == nil {
-			delete(m.kept, k)
+			delete(m.records, k)
 		} else {
-			m.kept[k] = c
+			m.records[k] = c
 		}
 	}
 	return m.fail
@@ -101,22 +101,22 @@ func (m *memory) Close() error {
 	return nil
 }
 
-// failing makes each Commit from now on fail with err; in doubt, it keeps the changes.
+// failing makes every later Commit return err. With inDoubt, the changes are still applied.
 func (m *memory) failing(err error, inDoubt bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.fail, m.inDoubt = err, inDoubt
 }
 
-// take has another process take the journal over, and returns what that one finds.
+// take simulates a takeover by another process, and returns the records that it would load.
 func (m *memory) take() map[memoryKey]lease.Change {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.lost = errTaken
-	return maps.Clone(m.kept)
+	return maps.Clone(m.records)
 }
 
-// block holds up each Commit until the returned function is called.
+// block blocks every Commit until release is called.
 func (m *memory) block() (release func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -125,12 +125,12 @@ func (m *memory) block() (release func()) {
 	return sync.OnceFunc(func() { close(gate) })
 }
 
-// of are the kept changes of a kind.
+// of returns the stored records of a kind.
 func (m *memory) of(kind lease.Kind) []lease.Change {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var all []lease.Change
-	for k, c := range m.kept {
+	for k, c := range m.records {
 		if k.kind == kind {
 			all = append(all, c)
 		}

@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// noticed are the notices, each as the name of its proxy and what happened to it.
+// noticed returns the pending notices, each as the proxy's name and the event.
 func (w *world) noticed() []string {
 	all := []string{}
 	for _, n := range w.Notices() {
@@ -30,13 +30,13 @@ func TestDrainedNotice(t *testing.T) {
 		want []string
 	}{
 		{"leases are left", func(w *world, first, _ lease.Lease) { w.release(first.ID) }, []string{}},
-		{"the last one is given back", func(w *world, first, second lease.Lease) { w.release(first.ID, second.ID) }, []string{"a drained"}},
-		{"the last one runs out", func(w *world, _, second lease.Lease) {
+		{"the last one is released", func(w *world, first, second lease.Lease) { w.release(first.ID, second.ID) }, []string{"a drained"}},
+		{"the last one expires", func(w *world, _, second lease.Lease) {
 			w.release(second.ID)
 			w.pass(time.Minute)
 			w.list()
 		}, []string{"a drained"}},
-		{"it drains no more when the last one ends", func(w *world, first, second lease.Lease) {
+		{"it stops draining before the last one ends", func(w *world, first, second lease.Lease) {
 			w.Put(candidate("a"))
 			w.release(first.ID, second.ID)
 		}, []string{}},
@@ -45,7 +45,7 @@ func TestDrainedNotice(t *testing.T) {
 		{"the address changed and it drains", func(w *world, _, _ lease.Lease) {
 			w.sync(candidate("a", draining, host("10.0.0.2")))
 		}, []string{"a drained"}},
-		{"an ended one is given back", func(w *world, first, _ lease.Lease) {
+		{"an expired one is released", func(w *world, first, _ lease.Lease) {
 			w.pass(time.Minute)
 			w.list()
 			w.Notices()
@@ -67,7 +67,7 @@ func TestDrainedNotice(t *testing.T) {
 		w.Put(candidate("a", draining))
 		w.same("notices", []string{"a drained"}, w.noticed())
 		w.Put(candidate("a", draining, latency(77)))
-		w.same("on another look", []string{}, w.noticed())
+		w.same("after an unrelated update", []string{}, w.noticed())
 		w.restart(0)
 		w.same("after a restart", []string{"a drained"}, w.noticed())
 	})
@@ -75,24 +75,24 @@ func TestDrainedNotice(t *testing.T) {
 
 func TestBannedNotice(t *testing.T) {
 	limit := banLimit(2, time.Hour)
-	t.Run("comes when enough bans came together", func(t *testing.T) {
+	t.Run("is sent when the ban limit is reached", func(t *testing.T) {
 		w := newWorld(t, candidate("a", limit), candidate("b"))
 		l := w.acquire(target("shop"))
 		w.banned(l)
-		w.banned(l) // the same news
+		w.banned(l) // a duplicate report
 		w.same("facts", 1, w.facts("a").Bans)
 		w.same("notices", []string{}, w.noticed())
 		w.report(l, lease.Report{Result: lease.ResultBanned, Target: "api"})
 		w.same("facts", 2, w.facts("a").Bans)
 		w.same("notices", []string{"a banned"}, w.noticed())
 		w.Put(candidate("a", limit, latency(77)))
-		w.same("on another look", []string{}, w.noticed())
+		w.same("after an unrelated update", []string{}, w.noticed())
 		w.restart(0)
 		w.same("facts after a restart", 2, w.facts("a").Bans)
 		w.same("after a restart", []string{"a banned"}, w.noticed())
 		w.Put(candidate("a", limit, draining))
 		w.Put(candidate("a", limit))
-		w.same("when it drains no more, and has its address still", []string{"a banned"}, w.noticed())
+		w.same("after draining stops at the same address", []string{"a banned"}, w.noticed())
 	})
 	t.Run("does not come for bans that are too far apart", func(t *testing.T) {
 		w := newWorld(t, candidate("a", limit))
@@ -140,7 +140,7 @@ func TestNoticed(t *testing.T) {
 	w := newWorld(t, candidate("a"))
 	l := w.acquire()
 	w.Put(candidate("a", draining))
-	w.same("woken for nothing", false, ready(w))
+	w.same("woken without a notice", false, ready(w))
 	w.release(l.ID)
 	w.same("woken", true, ready(w))
 }

@@ -33,7 +33,7 @@ func TestSessionMovesPerTargetAcrossRestarts(t *testing.T) {
 		g := w.grant(session("s"), target(host))
 		w.same("target "+host, []string{want, ""}, append(keysOf(g), g.Moved))
 	}
-	w.same("contradictions", []string(nil), w.Inconsistencies())
+	w.same("inconsistencies", []string(nil), w.Inconsistencies())
 }
 
 func TestBansOnARotatingProxyAdvanceTheExitOnce(t *testing.T) {
@@ -45,7 +45,7 @@ func TestBansOnARotatingProxyAdvanceTheExitOnce(t *testing.T) {
 	w.restart(0)
 	w.same("exits", []int{1, 0}, []int{w.acquire(session("s"), target("shop")).Exit, w.acquire(session("s"), target("other")).Exit})
 	w.same("cooldowns", []lease.Cooldown(nil), w.facts("a").Cooldowns)
-	w.same("contradictions", []string(nil), w.Inconsistencies())
+	w.same("inconsistencies", []string(nil), w.Inconsistencies())
 }
 
 func TestRequestWithoutWaitReclaimsAReservation(t *testing.T) {

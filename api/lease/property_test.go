@@ -12,56 +12,56 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 16, "how many random lives TestRandomLives leads")
-	seed  = flag.Uint64("seed", 0, "the first of them; a failure tells its own")
+	seeds = flag.Int("seeds", 16, "number of simulations that TestRandomLives runs")
+	seed  = flag.Uint64("seed", 0, "first seed; a failing subtest is named after its seed")
 )
 
-// TestRandomLives does at random what clients, operators, proxies and crashes do, and
-// compares after each step all that the engine has indexed and counted with what it holds.
+// The test runs random client, operator, proxy and crash events, and checks the engine's invariants after each
+// step.
 func TestRandomLives(t *testing.T) {
 	for n := range uint64(*seeds) {
-		if !t.Run(fmt.Sprint("seed ", *seed+n), func(t *testing.T) { newLife(t, *seed+n).lead(400) }) {
+		if !t.Run(fmt.Sprint("seed ", *seed+n), func(t *testing.T) { newSimulation(t, *seed+n).run(400) }) {
 			return
 		}
 	}
 }
 
-// life is a world to which random things happen.
-type life struct {
+// simulation is a world driven by random events.
+type simulation struct {
 	*world
 	rand *rand.Rand
 	log  []string
-	// calls wait; held were granted at some time.
+	// calls are the waiting requests, and held is every lease granted so far.
 	calls []*call
 	held  []lease.Lease
 	loads map[string]int
-	// selectors is from how many a request chooses.
+	// selectors is the number of selectors that requests choose from.
 	selectors int
 	spare     []lease.Candidate
-	// past are the proxies as they were before, by UID.
+	// past holds the previous version of each proxy, by UID.
 	past map[string]lease.Candidate
 }
 
-func newLife(t *testing.T, seed uint64) *life {
-	l := &life{rand: rand.New(rand.NewPCG(seed, 1)), loads: map[string]int{}, past: map[string]lease.Candidate{}, selectors: 3} // #nosec G404 -- a test that can be repeated
+func newSimulation(t *testing.T, seed uint64) *simulation {
+	l := &simulation{rand: rand.New(rand.NewPCG(seed, 1)), loads: map[string]int{}, past: map[string]lease.Candidate{}, selectors: 3} // #nosec G404 -- a test that can be repeated
 	size := 2 + l.rand.IntN(6)
 	if seed%8 == 7 {
-		size, l.selectors = 150, 600 // more than are skipped, and more than there may be classes
+		size, l.selectors = 150, 600 // more than maxSkips and maxClasses
 	}
 	var fleet []lease.Candidate
 	for n := range size {
-		fleet = append(fleet, candidate(fmt.Sprintf("p%02d", n), l.anyShape, version(1)))
+		fleet = append(fleet, candidate(fmt.Sprintf("p%02d", n), l.randomize, version(1)))
 	}
 	o := lease.Options{Jitter: func() float64 { return 2*l.rand.Float64() - 1 }}
 	l.world = newWorldWith(t, o, fleet...)
 	return l
 }
 
-func (l *life) chance(percent int) bool { return l.rand.IntN(100) < percent }
+func (l *simulation) chance(percent int) bool { return l.rand.IntN(100) < percent }
 
-func oneOf[T any](l *life, all ...T) T { return all[l.rand.IntN(len(all))] }
+func oneOf[T any](l *simulation, all ...T) T { return all[l.rand.IntN(len(all))] }
 
-func (l *life) anyShape(c *lease.Candidate) {
+func (l *simulation) randomize(c *lease.Candidate) {
 	c.MaxLeases = 1 + l.rand.IntN(3)
 	c.LatencyMillis = oneOf[int64](l, 5, 10, 50)
 	c.Attributes = map[string]string{"region": oneOf(l, "eu", "us")}
@@ -71,15 +71,15 @@ func (l *life) anyShape(c *lease.Candidate) {
 	}
 }
 
-func (l *life) lead(steps int) {
+func (l *simulation) run(steps int) {
 	total := 0
-	for _, d := range deeds {
-		total += d.often
+	for _, d := range actions {
+		total += d.weight
 	}
 	for range steps {
 		n := l.rand.IntN(total)
-		for _, d := range deeds {
-			if n -= d.often; n < 0 {
+		for _, d := range actions {
+			if n -= d.weight; n < 0 {
 				l.log = append(l.log, d.name)
 				d.do(l)
 				break
@@ -89,7 +89,7 @@ func (l *life) lead(steps int) {
 	}
 }
 
-func (l *life) check() {
+func (l *simulation) check() {
 	l.t.Helper()
 	wrong := l.Inconsistencies()
 	loads := l.Loads()
@@ -105,8 +105,8 @@ func (l *life) check() {
 	}
 }
 
-// collect takes in what a call that waited has got.
-func (l *life) collect(c *call) (done bool) {
+// collect records the leases of c if it has returned.
+func (l *simulation) collect(c *call) (done bool) {
 	select {
 	case <-c.done:
 		l.held = append(l.held, c.grant.Leases...)

@@ -48,7 +48,7 @@ func TestQuota(t *testing.T) {
 		w.wait(two, target("shop"))
 		got := refusal[*lease.QuotaError](w, two, waiting(time.Minute))
 		w.same("refusal", lease.QuotaError{What: "waiting requests", Limit: 2}, *got)
-		w.refused(two) // it need not wait
+		w.refused(two) // the quota applies only to requests that wait
 		other := w.wait(two, by("other"))
 		other.cancel()
 		other.end()

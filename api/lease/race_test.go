@@ -13,9 +13,8 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// TestManyAtOnce lends, waits, goes away, reports and changes the fleet from many sides on
-// the real clock, until enough was lent. Meanwhile no client ever holds what another one
-// holds too.
+// The test acquires, waits, cancels, reports and changes the fleet concurrently on the real clock. No proxy may
+// ever have more holders than slots.
 func TestManyAtOnce(t *testing.T) {
 	const proxies, slots, clients, enough = 8, 2, 24, 2000
 	journal := newMemory(nil)
@@ -38,7 +37,7 @@ func TestManyAtOnce(t *testing.T) {
 		all.Go(func() {
 			r := rand.New(rand.NewPCG(uint64(n), 0)) // #nosec G404 -- a test
 			for ctx.Err() == nil {
-				h.borrow(ctx, e, r, fmt.Sprint("client ", n%6))
+				h.useLease(ctx, e, r, fmt.Sprint("client ", n%6))
 			}
 		})
 	}
@@ -51,13 +50,13 @@ func TestManyAtOnce(t *testing.T) {
 			c := fleet[r.IntN(len(fleet))]
 			c.Healthy, c.Draining = r.IntN(4) > 0, r.IntN(8) == 0
 			e.Put(c)
-			if r.IntN(10) == 0 { // bans in a row grow until nothing is left to be lent
+			if r.IntN(10) == 0 { // otherwise the bans would escalate until no proxy is available
 				if err := e.Clear(ctx, c.UID, nil); err != nil {
 					t.Errorf("clear: %v", err)
 				}
 			}
 			if wrong := e.Inconsistencies(); len(wrong) > 0 {
-				t.Errorf("contradictions: %v", wrong)
+				t.Errorf("inconsistencies: %v", wrong)
 				cancel()
 			}
 		}
@@ -66,18 +65,18 @@ func TestManyAtOnce(t *testing.T) {
 	if h.granted < enough {
 		t.Errorf("only %d leases were granted", h.granted)
 	}
-	eventually.Until(t, "all that was given up is free", func() bool {
+	eventually.Until(t, "no lease or waiter is left", func() bool {
 		active, waiting := e.Totals()
 		return active == 0 && waiting == 0
 	})
 }
 
-// holders count who holds what, as the clients know it.
+// holders counts the leases on each proxy, as the clients see them.
 type holders struct {
 	t       *testing.T
 	slots   int
 	enough  int
-	done    func() // when enough leases were granted
+	done    func() // called once enough leases were granted
 	mu      sync.Mutex
 	held    map[string]int
 	granted int
@@ -100,8 +99,8 @@ func (h *holders) add(leases []lease.Lease, n int) {
 	}
 }
 
-func (h *holders) borrow(ctx context.Context, e *lease.Engine, r *rand.Rand, client string) {
-	patience, cancel := context.WithTimeout(ctx, time.Duration(1+r.IntN(20))*time.Millisecond)
+func (h *holders) useLease(ctx context.Context, e *lease.Engine, r *rand.Rand, client string) {
+	acquireCtx, cancel := context.WithTimeout(ctx, time.Duration(1+r.IntN(20))*time.Millisecond)
 	defer cancel()
 	req := request(by(client), waiting(time.Duration(r.IntN(30))*time.Millisecond), target([]string{"", "shop"}[r.IntN(2)]), ttl(time.Minute))
 	switch r.IntN(5) {
@@ -112,7 +111,7 @@ func (h *holders) borrow(ctx context.Context, e *lease.Engine, r *rand.Rand, cli
 	case 2:
 		req.Exclusive = true
 	}
-	g, err := e.Acquire(patience, req)
+	g, err := e.Acquire(acquireCtx, req)
 	var none *lease.NoMatchError
 	switch {
 	case err == nil:
@@ -125,17 +124,17 @@ func (h *holders) borrow(ctx context.Context, e *lease.Engine, r *rand.Rand, cli
 	h.add(g.Leases, 1)
 	for _, l := range g.Leases {
 		if r.IntN(10) == 0 {
-			if err := e.Report(h.t.Context(), l.ID, anybody, lease.Report{Result: lease.ResultBanned}); err != nil {
+			if err := e.Report(h.t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultBanned}); err != nil {
 				h.t.Errorf("report: %v", err)
 			}
 		}
-		if _, err := e.Renew(h.t.Context(), l.ID, anybody, 0); err != nil {
+		if _, err := e.Renew(h.t.Context(), l.ID, anyClient, 0); err != nil {
 			h.t.Errorf("renew: %v", err)
 		}
 	}
 	h.add(g.Leases, -1)
 	for _, l := range g.Leases {
-		if err := e.Release(h.t.Context(), l.ID, anybody); err != nil {
+		if err := e.Release(h.t.Context(), l.ID, anyClient); err != nil {
 			h.t.Errorf("release: %v", err)
 		}
 	}

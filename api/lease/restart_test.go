@@ -18,7 +18,7 @@ func TestRestart(t *testing.T) {
 	w.report(first, lease.Report{Result: lease.ResultBanned, Target: "api"})
 	before := w.list()
 	w.restart(0)
-	for i := range before { // the rest is not the client's to know
+	for i := range before { // only the client-visible fields are journaled
 		p := &before[i].Proxy
 		*p = lease.Candidate{Key: p.Key, UID: p.UID, Version: p.Version, Scheme: p.Scheme, Host: p.Host, Port: p.Port, Attributes: p.Attributes}
 	}
@@ -28,20 +28,19 @@ func TestRestart(t *testing.T) {
 	}
 	w.banned(ended) // a late report
 	w.same("session", []string{"a"}, keysOf(w.grant(session("s"))))
-	for range 2 { // neither a, which is full, nor b, which is somebody's own
+	for range 2 { // a is full, and b is leased exclusively
 		w.same("granted", []string{"c"}, keysOf(w.grant()))
 	}
 	w.same("refusal", lease.NoMatchError{Considered: 3, AtCapacity: 3, RetryAfter: time.Second}, w.refused())
 	w.release(alone.ID)
 	w.acquire(by("other"), exclusive)
-	w.same("contradictions", []string(nil), w.Inconsistencies())
+	w.same("inconsistencies", []string(nil), w.Inconsistencies())
 }
 
-// TestEngineTime ends leases and cooldowns neither early nor never, whatever the wall clock
-// does and however often the process dies.
+// Leases and cooldowns must expire, and not early, despite wall-clock jumps and repeated crashes.
 func TestEngineTime(t *testing.T) {
 	for name, step := range map[string]time.Duration{"forward": time.Hour, "back": -time.Hour} {
-		t.Run("a clock that steps "+name+" ends nothing early and keeps nothing for ever", func(t *testing.T) {
+		t.Run("a clock that steps "+name+" neither hastens nor prevents expiry", func(t *testing.T) {
 			w := newWorld(t, candidate("a", maxLeases(2)))
 			l := w.acquire(target("shop"))
 			w.banned(w.acquire(target("other")))
@@ -62,23 +61,23 @@ func TestEngineTime(t *testing.T) {
 			w.acquire(target("other"))
 		})
 	}
-	t.Run("a crash loop ends nothing early and keeps nothing for ever", func(t *testing.T) {
+	t.Run("a crash loop neither hastens nor prevents expiry", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		l := w.acquire(ttl(10 * time.Second))
-		lives := 0
-		for ; lives < 100; lives++ {
-			w.restart(time.Minute) // it is down for longer than it is up
+		runs := 0
+		for ; runs < 100; runs++ {
+			w.restart(time.Minute) // the downtime exceeds the uptime
 			for range 10 {
 				w.pass(100 * time.Millisecond)
-				eventually.Until(t, "it has looked at its alarms", func() bool { return w.clock.HasWaiters() })
+				eventually.Until(t, "the alarm timer is set", func() bool { return w.clock.HasWaiters() })
 				w.list()
 			}
 			if len(w.list()) == 0 {
 				break
 			}
 		}
-		if lives < 9 || lives > 20 {
-			t.Errorf("a lease of 10 s lasted for %d lives of one", lives)
+		if runs < 9 || runs > 20 {
+			t.Errorf("a lease of 10 s lasted for %d runs of 1 s", runs)
 		}
 		if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrExpired) {
 			t.Errorf("renew: %v", err)
@@ -94,7 +93,7 @@ func TestEngineTime(t *testing.T) {
 		w.pass(time.Minute)
 		w.same("list", []lease.Lease{}, w.list())
 	})
-	t.Run("an engine that only waits keeps its time every five seconds", func(t *testing.T) {
+	t.Run("an idle engine journals its time every five seconds", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		w.acquire(ttl(time.Hour))
 		for range 600 {

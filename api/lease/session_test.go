@@ -25,7 +25,7 @@ func TestSession(t *testing.T) {
 	t.Run("is forgotten when it was idle for long enough", func(t *testing.T) {
 		w := newWorld(t, candidate("a"), candidate("b", latency(50)))
 		w.acquire(session("s"))
-		w.pass(time.Minute + 30*time.Minute - time.Nanosecond) // its lease ran out, and it nearly did
+		w.pass(time.Minute + 30*time.Minute - time.Nanosecond) // the lease has expired, and the session is about to
 		w.acquire(ttl(time.Hour))
 		w.same("just in time", []string{"a"}, keysOf(w.grant(session("s"), ttl(time.Hour))))
 		w.pass(40 * time.Minute)
@@ -47,7 +47,7 @@ func TestSession(t *testing.T) {
 		w.same("granted", []string{"a"}, keysOf(g))
 		w.same("moved", "", g.Moved)
 	})
-	t.Run("is refused what its proxy is not", func(t *testing.T) {
+	t.Run("is refused if its proxy does not match the selector", func(t *testing.T) {
 		w, _ := newSession(t)
 		w.Put(candidate("us", region("us")))
 		w.same("refusal", lease.NoMatchError{SessionProxy: "crawl/a"}, w.refused(session("s"), inRegion("us")))
@@ -75,7 +75,7 @@ func TestSession(t *testing.T) {
 		t.Run("moves when its proxy is "+name, func(t *testing.T) {
 			w, l := newSession(t)
 			tt.how(w, l)
-			w.Put(candidate("0", maxLeases(0))) // passed over
+			w.Put(candidate("0", maxLeases(0))) // sorts first, but has no capacity
 			g := w.grant(session("s"), target("shop"), inRegion("eu"))
 			w.same("moved", tt.moved, g.Moved)
 			if name != "elsewhere" {
@@ -95,7 +95,7 @@ func TestSession(t *testing.T) {
 			w.same("moved", tt.moved, g.Moved)
 		})
 	}
-	t.Run("that has to move waits, and tells why it has moved", func(t *testing.T) {
+	t.Run("that has to move waits, and reports the reason", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)), candidate("b", latency(50), maxLeases(1)))
 		w.acquire(session("s"), ttl(time.Hour))
 		other := w.acquire(ttl(time.Hour))
@@ -121,7 +121,7 @@ func TestSession(t *testing.T) {
 		w.same("granted", []string{"a"}, keysOf(g))
 		w.same("moved", "", g.Moved)
 	})
-	t.Run("of two first requests that wait is one session", func(t *testing.T) {
+	t.Run("is shared by two waiting first requests", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)), candidate("b", latency(50), maxLeases(1)))
 		a, b := w.acquire(ttl(time.Hour)), w.acquire(ttl(time.Hour))
 		first, second := w.wait(session("s")), w.wait(session("s"))

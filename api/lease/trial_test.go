@@ -7,7 +7,7 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// banAndWaitForTrial has the only proxy of w banned by shop, and lets the time of that pass.
+// banAndWaitForTrial bans the only proxy of w for shop, and advances the clock past the cooldown.
 func banAndWaitForTrial(w *world) {
 	w.t.Helper()
 	l := w.acquire(target("shop"))
@@ -22,10 +22,10 @@ func TestTrial(t *testing.T) {
 		banAndWaitForTrial(w)
 		return w
 	}
-	t.Run("a single lease finds out whether a ban is over", func(t *testing.T) {
+	t.Run("a single lease tests whether a ban is lifted", func(t *testing.T) {
 		w := newTrial(t)
 		if l := w.acquire(target("shop")); !l.Trial {
-			t.Error("the first lease after a ban is no trial")
+			t.Error("the first lease after a ban is not a trial")
 		}
 		w.same("refusal", lease.NoMatchError{Considered: 1, InCooldown: 1, RetryAfter: 5 * time.Second}, w.refused(target("shop")))
 		if l := w.acquire(target("other")); l.Trial {
@@ -38,7 +38,7 @@ func TestTrial(t *testing.T) {
 		w.report(w.acquire(target("shop")), lease.Report{Result: lease.ResultOK})
 		w.same("cooldowns", 0, len(w.facts("a").Cooldowns))
 		if w.acquire(target("shop")).Trial {
-			t.Error("a trial of nothing")
+			t.Error("a lease is a trial without a ban")
 		}
 		w.banned(w.acquire(target("shop")))
 		w.same("strikes", 1, w.facts("a").Cooldowns[0].Strikes)
@@ -54,7 +54,7 @@ func TestTrial(t *testing.T) {
 		w.report(before, lease.Report{Result: lease.ResultOK})
 		w.refused(target("shop"))
 	})
-	t.Run("a trial that says nothing is followed by another", func(t *testing.T) {
+	t.Run("a trial without a report is followed by another", func(t *testing.T) {
 		w := newTrial(t)
 		w.release(w.acquire(target("shop")).ID)
 		silent := w.acquire(target("shop"))
@@ -62,7 +62,7 @@ func TestTrial(t *testing.T) {
 		if next := w.acquire(target("shop")); !silent.Trial || !next.Trial {
 			t.Errorf("trials: %v, then %v", silent.Trial, next.Trial)
 		}
-		t.Run("and may still say ok", func(t *testing.T) {
+		t.Run("and may still report ok", func(t *testing.T) {
 			w.report(silent, lease.Report{Result: lease.ResultOK})
 			w.acquire(target("shop"))
 			w.acquire(target("shop"))
@@ -79,7 +79,7 @@ func TestTrial(t *testing.T) {
 	limited := func(w *world, l lease.Lease) {
 		w.report(l, lease.Report{Result: lease.ResultRateLimited, Target: "shop", RetryAfter: time.Minute})
 	}
-	t.Run("a rate limit during the trial lets nobody else try", func(t *testing.T) {
+	t.Run("a rate limit during the trial allows no second trial", func(t *testing.T) {
 		w := newTrial(t)
 		other, trial := w.acquire(ttl(time.Hour)), w.acquire(target("shop"), ttl(time.Hour))
 		limited(w, other)
@@ -88,7 +88,7 @@ func TestTrial(t *testing.T) {
 		w.report(trial, lease.Report{Result: lease.ResultOK})
 		w.same("trial", false, w.acquire(target("shop")).Trial)
 	})
-	t.Run("a ban that another lease tells of ends the trial", func(t *testing.T) {
+	t.Run("a ban reported by another lease ends the trial", func(t *testing.T) {
 		w := newTrial(t)
 		other, trial := w.acquire(ttl(time.Hour)), w.acquire(target("shop"), ttl(time.Hour))
 		w.report(other, lease.Report{Result: lease.ResultBanned, Target: "shop"})
@@ -109,7 +109,7 @@ func TestTrial(t *testing.T) {
 		w.pass(time.Minute)
 		w.same("trial", false, w.acquire(target("shop")).Trial)
 	})
-	t.Run("who waits for the end of a ban gets the trial", func(t *testing.T) {
+	t.Run("a request waiting for the end of a ban gets the trial", func(t *testing.T) {
 		w := newWorld(t, candidate("a"))
 		w.banned(w.acquire(target("shop")))
 		w.pass(lease.DefaultBan - time.Second)
@@ -126,7 +126,7 @@ func TestTrial(t *testing.T) {
 		w.same("granted", []string{"a"}, keysOf(g))
 		w.refused(target("shop"))
 	})
-	t.Run("a slot that a batch keeps is the trial", func(t *testing.T) {
+	t.Run("a slot that a batch reserves counts as the trial", func(t *testing.T) {
 		w := newTrial(t)
 		batch := w.wait(target("shop"), count(2, 0))
 		w.refused(target("shop"))
@@ -143,7 +143,7 @@ func TestTrial(t *testing.T) {
 		batch.end()
 		w.acquire(target("shop"))
 	})
-	t.Run("a trial is one after a restart", func(t *testing.T) {
+	t.Run("a trial survives a restart", func(t *testing.T) {
 		w := newTrial(t)
 		trial := w.acquire(target("shop"))
 		w.restart(0)
@@ -151,7 +151,7 @@ func TestTrial(t *testing.T) {
 		w.report(trial, lease.Report{Result: lease.ResultOK})
 		w.acquire(target("shop"))
 	})
-	t.Run("bans in a row are forgotten when nobody tries for a day", func(t *testing.T) {
+	t.Run("strikes expire after a day without a trial", func(t *testing.T) {
 		w := newTrial(t)
 		w.pass(24*time.Hour - time.Nanosecond)
 		w.same("strikes", 1, w.facts("a").Cooldowns[0].Strikes)

@@ -8,10 +8,10 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// TestOlderView opens an engine on a fleet as it was a while ago.
+// The test opens an engine with a stale view of the fleet.
 func TestOlderView(t *testing.T) {
 	older, newer := candidate("a", version(1)), candidate("a", version(2), host("10.0.0.2"))
-	// newEngine lends a as it is now, which rests for shop, and crashes.
+	// newEngine leases the newer version of a, bans it for shop, and crashes.
 	newEngine := func(t *testing.T) (*world, lease.Lease) {
 		w := newWorld(t, older)
 		w.Put(newer)
@@ -24,15 +24,15 @@ func TestOlderView(t *testing.T) {
 	keeps := func(w *world, l lease.Lease) {
 		w.t.Helper()
 		w.same("list", []string{l.ID}, idsOf(w.list()))
-		told, err := w.renew(l, time.Minute)
+		renewal, err := w.renew(l, time.Minute)
 		w.must(err)
-		w.same("healthy", false, told.Healthy)
+		w.same("healthy", false, renewal.Healthy)
 		w.same("refusal", lease.NoMatchError{Considered: 1, Unhealthy: 1, RetryAfter: 5 * time.Second}, w.refused())
 		w.same("cooldowns", 1, len(w.facts("a").Cooldowns))
-		w.same("contradictions", []string(nil), w.Inconsistencies())
+		w.same("inconsistencies", []string(nil), w.Inconsistencies())
 	}
 	for name, view := range map[string][]lease.Candidate{"the former address": {older}, "no such proxy": {}} {
-		t.Run(name+" ends nothing, and is not lent", func(t *testing.T) {
+		t.Run(name+" ends no lease, and gets no new one", func(t *testing.T) {
 			w, l := newEngine(t)
 			w.sync(view...)
 			keeps(w, l)
@@ -48,7 +48,7 @@ func TestOlderView(t *testing.T) {
 			w.same("granted", "10.0.0.2", w.acquire().Proxy.Host)
 			w.refused(target("shop"))
 		})
-		t.Run(name+" is believed after a while", func(t *testing.T) {
+		t.Run(name+" is accepted after the grace period", func(t *testing.T) {
 			w, l := newEngine(t)
 			w.sync(view...)
 			w.pass(30 * time.Second)
@@ -58,31 +58,31 @@ func TestOlderView(t *testing.T) {
 			if len(view) > 0 {
 				w.same("granted", "10.0.0.1", w.acquire(target("shop")).Proxy.Host)
 			}
-			w.same("contradictions", []string(nil), w.Inconsistencies())
+			w.same("inconsistencies", []string(nil), w.Inconsistencies())
 		})
-		t.Run(name+" does not outlast that the proxy is removed", func(t *testing.T) {
+		t.Run(name+" does not delay an explicit removal", func(t *testing.T) {
 			w, l := newEngine(t)
 			w.sync(view...)
 			w.Remove("uid-a")
 			if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrProxyGone) {
 				t.Errorf("renew: %v", err)
 			}
-			w.same("contradictions", []string(nil), w.Inconsistencies())
+			w.same("inconsistencies", []string(nil), w.Inconsistencies())
 		})
 	}
-	t.Run("is ignored by an engine that knows better", func(t *testing.T) {
+	t.Run("is ignored if a newer version is known", func(t *testing.T) {
 		w := newWorld(t, newer)
 		l := w.acquire()
 		w.Put(older)
 		w.sync(older)
 		w.same("list", []string{l.ID}, idsOf(w.list()))
 		w.same("granted", "10.0.0.2", w.acquire().Proxy.Host)
-		w.Put(candidate("a", host("10.0.0.3"))) // of no known version
+		w.Put(candidate("a", host("10.0.0.3"))) // version 0 is never considered stale
 		w.same("list", []lease.Lease{}, w.list())
 	})
 }
 
-// TestNoAddress has an instance replaced: meanwhile its proxy has no address.
+// A proxy has no address while its instance is being replaced.
 func TestNoAddress(t *testing.T) {
 	newReplaced := func(t *testing.T) *world {
 		w := newWorld(t, candidate("a", banLimit(2, time.Hour)))

@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// undo takes back what a request was granted, and has nobody lent its proxies for a while.
+// undo acquires and undoes a grant, and then sets its proxies aside for a second.
 func (w *world) undo(edit ...func(*lease.Request)) {
 	w.t.Helper()
 	g := w.grant(edit...)
@@ -17,14 +17,14 @@ func (w *world) undo(edit ...func(*lease.Request)) {
 	for _, l := range g.Leases {
 		w.SetAside([]string{l.Proxy.UID}, time.Second)
 	}
-	w.same("contradictions", []string(nil), w.Inconsistencies())
+	w.same("inconsistencies", []string(nil), w.Inconsistencies())
 }
 
 func TestUndo(t *testing.T) {
 	t.Run("a session's first lease leaves no session", func(t *testing.T) {
 		w := newWorld(t, candidate("a"), candidate("b"))
 		w.undo(session("s"))
-		w.same("sessions kept", 0, len(w.journal.of('s')))
+		w.same("stored sessions", 0, len(w.journal.of('s')))
 		g := w.grant(session("s"))
 		w.same("granted", []string{"b"}, keysOf(g))
 		w.same("moved", "", g.Moved)
@@ -40,7 +40,7 @@ func TestUndo(t *testing.T) {
 		w.same("granted", []string{"c"}, keysOf(g))
 		w.same("moved", lease.MovedDraining, g.Moved)
 	})
-	t.Run("a session that was granted more stays where that is", func(t *testing.T) {
+	t.Run("a session that has moved again is not restored", func(t *testing.T) {
 		w := newWorld(t, candidate("a"), candidate("b"), candidate("c"))
 		w.acquire(session("s"))
 		w.Put(candidate("a", unhealthy))
@@ -52,7 +52,7 @@ func TestUndo(t *testing.T) {
 		w.same("fourth", []string{"c"}, keysOf(w.grant(session("s"))))
 	})
 	for name, rate := range map[string]float64{"one a minute": 1, "less than one a minute": 0.5} {
-		t.Run("gives a budget back of "+name, func(t *testing.T) {
+		t.Run("refunds a budget of "+name, func(t *testing.T) {
 			w := newWorld(t, candidate("a"))
 			w.SetBudgets([]lease.Budget{{Target: "shop", PerProxyPerMinute: rate}})
 			w.undo(target("shop"))
@@ -63,7 +63,7 @@ func TestUndo(t *testing.T) {
 			_ = refusal[*lease.BudgetError](w, target("shop"))
 		})
 	}
-	t.Run("gives a batch's budget back", func(t *testing.T) {
+	t.Run("refunds a batch's budget", func(t *testing.T) {
 		w := newWorld(t, candidate("a"), candidate("b"))
 		w.SetBudgets([]lease.Budget{{Target: "shop", PerProxyPerMinute: 1}})
 		w.undo(target("shop"), count(2, 0))
@@ -71,7 +71,7 @@ func TestUndo(t *testing.T) {
 		w.grant(target("shop"), count(2, 0))
 		_ = refusal[*lease.BudgetError](w, target("shop"))
 	})
-	t.Run("takes nobody's turn", func(t *testing.T) {
+	t.Run("restores the client's fair-queuing score", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)))
 		w.undo(by("one"))
 		w.pass(time.Second)
@@ -81,7 +81,7 @@ func TestUndo(t *testing.T) {
 		first.granted()
 		second.waits()
 	})
-	t.Run("so does what is given back since its client went away", func(t *testing.T) {
+	t.Run("also applies to the grant of a canceled request", func(t *testing.T) {
 		w := newWorld(t, candidate("a"), candidate("b", latency(50)))
 		w.SetBudgets([]lease.Budget{{Target: "shop", PerProxyPerMinute: 0.5}})
 		unblock := w.journal.block()

@@ -10,19 +10,19 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// newFull is a world with one proxy of one slot, which the lease has.
+// newFull returns a world with a single slot, and the lease that holds it.
 func newFull(t *testing.T) (*world, lease.Lease) {
 	w := newWorld(t, candidate("a", maxLeases(1)))
 	return w, w.acquire(by("first"), ttl(time.Hour))
 }
 
-// serve frees the slot of a full world again and again, and returns who got it in turn.
+// serve frees the only slot repeatedly, and returns the names of the calls in the order served.
 func serve(w *world, l lease.Lease, calls map[string]*call) []string {
 	w.t.Helper()
 	var order []string
 	for len(calls) > 0 {
 		w.release(l.ID)
-		eventually.Until(w.t, "somebody is served", func() bool {
+		eventually.Until(w.t, "a request is served", func() bool {
 			for name, c := range calls {
 				select {
 				case <-c.done:
@@ -40,7 +40,7 @@ func serve(w *world, l lease.Lease, calls map[string]*call) []string {
 }
 
 func TestWait(t *testing.T) {
-	t.Run("a freed slot is handed to who waits, and nobody else gets it", func(t *testing.T) {
+	t.Run("a freed slot goes to the waiting request, not to a new one", func(t *testing.T) {
 		w, l := newFull(t)
 		c := w.wait()
 		w.pass(3 * time.Second)
@@ -50,7 +50,7 @@ func TestWait(t *testing.T) {
 		w.same("waited", 3*time.Second, g.Waited)
 		w.same("ends", start.Add(63*time.Second), g.Leases[0].ExpiresAt)
 	})
-	t.Run("so is one of a lease that ran out, or of a proxy that comes", func(t *testing.T) {
+	t.Run("so does the slot of an expired lease or a new proxy", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)))
 		w.acquire(ttl(10 * time.Second))
 		first, second := w.wait(), w.wait()
@@ -60,13 +60,13 @@ func TestWait(t *testing.T) {
 		w.Put(candidate("b", maxLeases(1)))
 		w.same("second", []string{"b"}, keysOf(second.granted()))
 	})
-	t.Run("who waits long enough is refused with what there is then", func(t *testing.T) {
+	t.Run("a request that times out gets the current counts", func(t *testing.T) {
 		w, _ := newFull(t)
 		c := w.wait(waiting(20 * time.Second))
 		w.pass(20*time.Second - 101*time.Millisecond)
 		c.waits()
 		w.Put(candidate("b", unhealthy))
-		w.pass(time.Millisecond) // the answer still has to reach its client
+		w.pass(time.Millisecond) // the wait ends waitMargin early
 		c.end()
 		var none *lease.NoMatchError
 		if !asError(c.err, &none) {
@@ -74,14 +74,14 @@ func TestWait(t *testing.T) {
 		}
 		w.same("refusal", lease.NoMatchError{Considered: 2, AtCapacity: 1, Unhealthy: 1, RetryAfter: time.Second}, *none)
 	})
-	t.Run("nobody is granted what no proxy can ever be", func(t *testing.T) {
+	t.Run("a request that matches no proxy keeps waiting", func(t *testing.T) {
 		w, l := newFull(t)
 		other := w.wait(inRegion("us"))
 		w.release(l.ID)
 		w.acquire()
 		other.waits()
 	})
-	t.Run("who went away costs no slot", func(t *testing.T) {
+	t.Run("a canceled request takes no slot", func(t *testing.T) {
 		w, l := newFull(t)
 		gone, there := w.wait(), w.wait()
 		gone.cancel()
@@ -89,21 +89,21 @@ func TestWait(t *testing.T) {
 		w.release(l.ID)
 		there.granted()
 	})
-	t.Run("who goes away just when it is granted costs no slot", func(t *testing.T) {
+	t.Run("a request canceled during its grant takes no slot", func(t *testing.T) {
 		w, l := newFull(t)
 		gone, there := w.wait(by("gone")), w.wait(by("there"))
 		unblock := w.journal.block()
 		released := make(chan error, 1)
-		go func() { released <- w.Release(t.Context(), l.ID, anybody) }()
+		go func() { released <- w.Release(t.Context(), l.ID, anyClient) }()
 		eventually.Until(t, "the slot is handed over", func() bool { _, n := w.Totals(); return n == 1 })
-		gone.cancel() // it was granted, and does not know yet
+		gone.cancel() // granted, but not yet acknowledged
 		unblock()
 		gone.refused(context.Canceled)
 		there.granted()
 		w.must(<-released)
 		w.same("list", 1, len(w.list()))
 	})
-	t.Run("nobody waits longer than the engine", func(t *testing.T) {
+	t.Run("waiting requests fail when the engine closes", func(t *testing.T) {
 		w, _ := newFull(t)
 		calls := []*call{w.wait(), w.wait(count(2, 0)), w.wait(inRegion("us"), session("s"))}
 		w.must(w.Close())
@@ -172,20 +172,20 @@ func TestWaitOrder(t *testing.T) {
 		c.granted()
 		w.refused()
 	})
-	t.Run("a slot passes over those whom it does not satisfy", func(t *testing.T) {
+	t.Run("a slot skips the requests that cannot use it", func(t *testing.T) {
 		w, l := newFull(t)
-		resting := w.wait(target("shop"), priority(9))
+		blocked := w.wait(target("shop"), priority(9))
 		if _, err := w.Rest(t.Context(), "uid-a", "shop", time.Minute); err != nil {
 			t.Fatal(err)
 		}
 		other := w.wait(target("other"))
 		w.release(l.ID)
 		w.release(other.granted().Leases[0].ID)
-		resting.waits()
+		blocked.waits()
 		w.must(w.Clear(t.Context(), "uid-a", nil))
-		resting.granted()
+		blocked.granted()
 	})
-	t.Run("equal clients get equally much", func(t *testing.T) {
+	t.Run("equal clients get equal shares", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)))
 		l := w.acquire(by("first"))
 		calls := map[string]*call{}

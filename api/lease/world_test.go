@@ -16,7 +16,7 @@ import (
 
 var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// world is an engine whose clock stands still until it is told to step.
+// world is an engine with a fake clock and an in-memory journal.
 type world struct {
 	*lease.Engine
 	t       *testing.T
@@ -43,7 +43,7 @@ func newWorldWith(t *testing.T, o lease.Options, fleet ...lease.Candidate) *worl
 	return w
 }
 
-// open opens an engine on what the journal keeps.
+// open opens an engine on the journal.
 func (w *world) open() {
 	w.t.Helper()
 	w.options.Clock = w.clock
@@ -60,27 +60,26 @@ func (w *world) sync(fleet ...lease.Candidate) {
 	w.Sync(fleet)
 }
 
-// Put has a restart find the proxy as well.
+// Put updates the proxy in the engine and in the fleet used after a restart.
 func (w *world) Put(c lease.Candidate) {
 	w.fleet = append(slices.DeleteFunc(slices.Clone(w.fleet), func(o lease.Candidate) bool { return o.UID == c.UID }), c)
 	w.Engine.Put(c)
 }
 
-// Remove has a restart find the proxy no more.
+// Remove removes the proxy from the engine and from the fleet used after a restart.
 func (w *world) Remove(uid string) {
 	w.fleet = slices.DeleteFunc(slices.Clone(w.fleet), func(o lease.Candidate) bool { return o.UID == uid })
 	w.Engine.Remove(uid)
 }
 
-// restart leaves the engine as a crash would, and opens another one, with the same fleet,
-// when the wall clock has stepped.
+// restart simulates a crash, steps the wall clock, and opens a new engine with the same fleet.
 func (w *world) restart(step time.Duration) {
 	w.t.Helper()
 	w.crash(step)
 	w.Sync(w.fleet)
 }
 
-// crash is restart before the fleet is known.
+// crash is like restart, but does not call Sync.
 func (w *world) crash(step time.Duration) {
 	w.t.Helper()
 	old := w.Engine
@@ -92,7 +91,7 @@ func (w *world) crash(step time.Duration) {
 
 func (w *world) pass(d time.Duration) { w.Unobserved(func() { w.clock.Step(d) }) }
 
-// grant acquires what must be granted at once.
+// grant sends a request that must be granted immediately.
 func (w *world) grant(edit ...func(*lease.Request)) lease.Grant {
 	w.t.Helper()
 	req := request(edit...)
@@ -103,7 +102,7 @@ func (w *world) grant(edit ...func(*lease.Request)) lease.Grant {
 	return g
 }
 
-// acquire is grant of a single lease.
+// acquire is like grant, for a single lease.
 func (w *world) acquire(edit ...func(*lease.Request)) lease.Lease {
 	w.t.Helper()
 	g := w.grant(edit...)
@@ -113,7 +112,7 @@ func (w *world) acquire(edit ...func(*lease.Request)) lease.Lease {
 	return g.Leases[0]
 }
 
-// refused acquires what must be refused for want of a proxy.
+// refused sends a request that must fail with a NoMatchError.
 func (w *world) refused(edit ...func(*lease.Request)) lease.NoMatchError {
 	w.t.Helper()
 	none := refusal[*lease.NoMatchError](w, edit...)
@@ -135,7 +134,7 @@ func refusal[E error](w *world, edit ...func(*lease.Request)) E {
 	return want
 }
 
-// refusedWith acquires what must fail with a sentinel.
+// refusedWith sends a request that must fail with want.
 func (w *world) refusedWith(want error, edit ...func(*lease.Request)) {
 	w.t.Helper()
 	req := request(edit...)
@@ -144,18 +143,18 @@ func (w *world) refusedWith(want error, edit ...func(*lease.Request)) {
 	}
 }
 
-func anybody(string) bool { return true }
+func anyClient(string) bool { return true }
 
 func (w *world) release(ids ...string) {
 	w.t.Helper()
 	for _, id := range ids {
-		w.must(w.Release(w.t.Context(), id, anybody))
+		w.must(w.Release(w.t.Context(), id, anyClient))
 	}
 }
 
 func (w *world) report(l lease.Lease, r lease.Report) {
 	w.t.Helper()
-	w.must(w.Report(w.t.Context(), l.ID, anybody, r))
+	w.must(w.Report(w.t.Context(), l.ID, anyClient, r))
 }
 
 func (w *world) banned(l lease.Lease) {
@@ -164,7 +163,7 @@ func (w *world) banned(l lease.Lease) {
 }
 
 func (w *world) renew(l lease.Lease, ttl time.Duration) (lease.Renewal, error) {
-	return w.Renew(w.t.Context(), l.ID, anybody, ttl)
+	return w.Renew(w.t.Context(), l.ID, anyClient, ttl)
 }
 
 func (w *world) facts(name string) lease.Facts {
@@ -176,7 +175,7 @@ func (w *world) facts(name string) lease.Facts {
 
 func (w *world) list() []lease.Lease {
 	w.t.Helper()
-	all, err := w.List(w.t.Context(), anybody)
+	all, err := w.List(w.t.Context(), anyClient)
 	w.must(err)
 	return all
 }

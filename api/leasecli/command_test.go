@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
-// output collects what is printed.
+// output is a buffer that is safe for concurrent use.
 type output struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -38,20 +38,19 @@ func (o *output) String() string {
 	return o.b.String()
 }
 
-// shell is a directory in which `fairlead lease` is called.
+// shell runs `fairlead lease` in a temporary directory.
 type shell struct {
-	t        *testing.T
-	api      *clienttest.API
-	url      string
-	patience time.Duration
-	out, err output
+	t            *testing.T
+	api          *clienttest.API
+	url          string
+	retryTimeout time.Duration
+	out, err     output
 }
 
-// newShell has an API that lends two proxies and asks for a token, and the environment
-// that names it.
+// newShell starts a fake API with two proxies and a required token, and points the environment at it.
 func newShell(t *testing.T) *shell {
 	t.Helper()
-	s := &shell{t: t, patience: 2 * time.Second, api: clienttest.New(proxyNamed("a"), proxyNamed("b"))}
+	s := &shell{t: t, retryTimeout: 2 * time.Second, api: clienttest.New(proxyNamed("a"), proxyNamed("b"))}
 	s.api.Token = "secret"
 	server := httptest.NewServer(s.api)
 	t.Cleanup(server.Close)
@@ -80,10 +79,10 @@ func (s *shell) token(file, token string) {
 	}
 }
 
-// run calls `fairlead lease`.
+// run runs `fairlead lease`.
 func (s *shell) run(args ...string) error {
 	s.t.Helper()
-	cmd := leasecli.CommandOf(s.patience)
+	cmd := leasecli.CommandOf(s.retryTimeout)
 	cmd.SilenceErrors, cmd.SilenceUsage = true, true // as fairlead does
 	cmd.SetArgs(args)
 	cmd.SetIn(strings.NewReader(""))
@@ -92,7 +91,7 @@ func (s *shell) run(args ...string) error {
 	return cmd.ExecuteContext(context.WithoutCancel(s.t.Context()))
 }
 
-// prints calls it and returns what it prints.
+// prints runs a command that must succeed, and returns its standard output.
 func (s *shell) prints(args ...string) string {
 	s.t.Helper()
 	s.out.b.Reset()
@@ -109,7 +108,7 @@ func (s *shell) active(want ...string) {
 	}
 }
 
-// seconds are those that a slow machine may have lost.
+// seconds matches the part of a duration that varies on a slow machine.
 var seconds = regexp.MustCompile(`m\d+s`)
 
 func TestGetPrints(t *testing.T) {
@@ -121,7 +120,7 @@ func TestGetPrints(t *testing.T) {
 		"a table without credentials": {nil, "LEASE       PROXY     ADDRESS                  EXPIRES\nlease-001   crawl/a   http://127.64.0.7:3128   in 4m…\n"},
 		"a URL with them":             {[]string{"-o", "url"}, withCredentials},
 		"as many as are asked for":    {[]string{"-o", "url", "--count", "2"}, withCredentials + withCredentials},
-		"as many as will do":          {[]string{"-o", "url", "--count", "3", "--at-least", "1"}, withCredentials + withCredentials},
+		"at least the minimum":        {[]string{"-o", "url", "--count", "3", "--at-least", "1"}, withCredentials + withCredentials},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t)
@@ -251,7 +250,7 @@ func TestErrorsNameTheRemedy(t *testing.T) {
 		args    []string
 		says    string
 	}{
-		"nobody listens": {
+		"connection refused": {
 			args: []string{"ls", "--api-url", closed},
 			says: "nothing listens at " + closed + "; start `fairlead dev` or `fairlead api`, or set --api-url",
 		},
@@ -260,7 +259,7 @@ func TestErrorsNameTheRemedy(t *testing.T) {
 			args:    []string{"ls"},
 			says:    "requires a token; set --token-file (`fairlead dev` writes one to .fairlead/operator.token)",
 		},
-		"a former token": {
+		"an outdated token": {
 			arrange: func(s *shell) { s.token("former", "former") },
 			args:    []string{"ls", "--token-file", "former"},
 			says:    "rejected the token in former; check --token-file",

@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// lines are those of what was printed that name one of the variables.
+// lines returns the lines of printed that set one of the variables.
 func lines(printed string, variables ...string) []string {
 	var found []string
 	for line := range strings.Lines(printed) {
@@ -72,13 +72,13 @@ func TestACommandEndsAsItWants(t *testing.T) {
 		says    string
 		leases  int
 	}{
-		"well":                         {command: []string{"true"}, leases: 1},
-		"with a code":                  {command: []string{"sh", "-c", "exit 42"}, code: 42, leases: 1},
-		"by a signal":                  {command: []string{"sh", "-c", "kill -9 $$"}, code: 137, leases: 1},
-		"flags of the command are its": {command: []string{"sh", "-c", `test "$1" = --ttl`, "x", "--ttl"}, leases: 1},
-		"not found":                    {command: []string{"no-such-command"}, code: 127, says: "run no-such-command: "},
-		"not executable":               {command: []string{"./data"}, code: 126, says: "run ./data: "},
-		"not a program":                {command: []string{"./broken"}, code: 127, says: "run ./broken: ", leases: 1},
+		"successfully":                         {command: []string{"true"}, leases: 1},
+		"with a code":                          {command: []string{"sh", "-c", "exit 42"}, code: 42, leases: 1},
+		"by a signal":                          {command: []string{"sh", "-c", "kill -9 $$"}, code: 137, leases: 1},
+		"flags after the command belong to it": {command: []string{"sh", "-c", `test "$1" = --ttl`, "x", "--ttl"}, leases: 1},
+		"not found":                            {command: []string{"no-such-command"}, code: 127, says: "run no-such-command: "},
+		"not executable":                       {command: []string{"./data"}, code: 126, says: "run ./data: "},
+		"not a program":                        {command: []string{"./broken"}, code: 127, says: "run ./broken: ", leases: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t)
@@ -123,10 +123,10 @@ func TestSignalsArePassedOn(t *testing.T) {
 	s.active()
 }
 
-// untilDone is a command that runs until there is a file called done, and then prints on.
+// untilDone is a script that waits for a file named done, and then prints "on".
 const untilDone = "until [ -e done ]; do sleep 0.05; done; echo on"
 
-// done makes that file.
+// done creates the file that untilDone waits for.
 func (s *shell) done() {
 	s.t.Helper()
 	if err := os.WriteFile("done", nil, 0o600); err != nil {
@@ -134,12 +134,12 @@ func (s *shell) done() {
 	}
 }
 
-// meanwhile runs a command that ends well, and does something as soon as something is so.
-func (s *shell) meanwhile(what string, so func() bool, do func(), command ...string) {
+// meanwhile runs a command that must succeed, and calls do once cond is true.
+func (s *shell) meanwhile(what string, cond func() bool, do func(), command ...string) {
 	s.t.Helper()
 	ended := make(chan error, 1)
 	go func() { ended <- s.run(command...) }()
-	eventually.Until(s.t, what, so)
+	eventually.Until(s.t, what, cond)
 	do()
 	if err := <-ended; err != nil {
 		s.t.Error(err)
@@ -165,10 +165,10 @@ func TestACommandOutlivesItsLease(t *testing.T) {
 		clienttest.Refuse(w, http.StatusGone, "proxy_gone", "the proxy was deleted")
 		return true
 	}
-	told := func() bool {
+	warned := func() bool {
 		return strings.Contains(s.err.String(), "the lease was lost, but the command keeps running: ") && strings.Contains(s.err.String(), "the proxy was deleted")
 	}
-	s.meanwhile("that the lease was lost is told", told, s.done, "exec", "--ttl", "10s", "--", "sh", "-c", untilDone)
+	s.meanwhile("the lost lease is reported", warned, s.done, "exec", "--ttl", "10s", "--", "sh", "-c", untilDone)
 	if got := s.out.String(); got != "on\n" {
 		t.Errorf("it prints %q", got)
 	}

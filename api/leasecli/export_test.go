@@ -1,4 +1,4 @@
 package leasecli
 
-// CommandOf is Command with another patience.
+// CommandOf is Command with a custom retry timeout.
 var CommandOf = command

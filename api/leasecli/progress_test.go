@@ -14,18 +14,18 @@ import (
 
 func TestAnOutageIsOutlasted(t *testing.T) {
 	for name, test := range map[string]struct {
-		patience time.Duration
-		args     []string
+		retryTimeout time.Duration
+		args         []string
 	}{
-		"by patience": {time.Minute, []string{"get"}},
-		"by --wait":   {time.Millisecond, []string{"get", "--wait", "60s"}},
+		"by the retry timeout": {time.Minute, []string{"get"}},
+		"by --wait":            {time.Millisecond, []string{"get", "--wait", "60s"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t)
-			s.patience = test.patience
+			s.retryTimeout = test.retryTimeout
 			address := porttest.Address(t)
 			t.Setenv("FAIRLEAD_API_URL", "http://"+address)
-			s.meanwhile("the outage is told", func() bool { return s.err.String() != "" }, func() {
+			s.meanwhile("the outage is reported", func() bool { return s.err.String() != "" }, func() {
 				l, err := net.Listen("tcp", address)
 				if err != nil {
 					t.Fatal(err)
@@ -52,7 +52,7 @@ func TestAWaitIsTold(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t)
 			s.prints("get", "--count", "2")
-			s.meanwhile("the wait is told", func() bool { return s.err.String() != "" }, func() { s.api.Forget("lease-002") }, args...)
+			s.meanwhile("the wait is reported", func() bool { return s.err.String() != "" }, func() { s.api.Forget("lease-002") }, args...)
 			if got := s.err.String(); got != says {
 				t.Errorf("it says %q, want %q", got, says)
 			}

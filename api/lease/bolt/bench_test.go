@@ -10,23 +10,23 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// BenchmarkCommit tells the time of a group, and the processor's part of it.
+// BenchmarkCommit reports the wall time and CPU time of one commit.
 func BenchmarkCommit(b *testing.B) {
 	for _, size := range []int{1, 16, 64} {
 		b.Run(fmt.Sprintf("changes=%d", size), func(b *testing.B) {
 			j := mustLead(b, newPlace(newFile(b), defaultSizes))
 			group := make([]lease.Change, size)
 			n := 0
-			before := processor(b)
+			before := cpuTime(b)
 			for b.Loop() {
 				for i := range group {
-					// As many things as 256 clients have at a time.
+					// The number of live records with 256 clients.
 					group[i] = lease.Change{Kind: 1, Key: fmt.Sprintf("lease-%020d", n%512), Value: leaseBytes}
 					n++
 				}
 				must(b, j.Commit(b.Context(), group))
 			}
-			b.ReportMetric(float64(processor(b)-before)/float64(b.N), "cpu-ns/op")
+			b.ReportMetric(float64(cpuTime(b)-before)/float64(b.N), "cpu-ns/op")
 		})
 	}
 }
@@ -65,10 +65,10 @@ func BenchmarkRecovery(b *testing.B) {
 	}
 }
 
-// leaseBytes are like those of a lease.
+// leaseBytes is about the size of a lease record.
 var leaseBytes = []byte(strings.Repeat(`{"client":"crawler-1"}`, 14)[:300])
 
-func processor(b *testing.B) time.Duration {
+func cpuTime(b *testing.B) time.Duration {
 	var used syscall.Rusage
 	must(b, syscall.Getrusage(syscall.RUSAGE_SELF, &used))
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())

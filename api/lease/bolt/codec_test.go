@@ -9,8 +9,7 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// FuzzValue decodes what may be anything; what can be decoded is the same when it is encoded
-// and decoded again.
+// FuzzValue decodes arbitrary bytes. Any input that decodes must survive a round trip.
 func FuzzValue(f *testing.F) {
 	var b []byte
 	b = startValue(b)
@@ -22,10 +21,10 @@ func FuzzValue(f *testing.F) {
 	f.Add(b[headerSize : len(b)-1])
 	f.Add([]byte{})
 	f.Add([]byte{1})
-	f.Add([]byte{1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01, 0})                     // a key's length
-	f.Add([]byte{1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01})                     // a value's
-	f.Add([]byte{1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff})         // no number
-	f.Add([]byte{1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 'x'}) // nor this
+	f.Add([]byte{1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01, 0})                     // huge key length
+	f.Add([]byte{1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x01})                     // huge value length
+	f.Add([]byte{1, 0, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff})         // invalid value length
+	f.Add([]byte{1, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 'x'}) // invalid key length
 	f.Fuzz(func(t *testing.T, body []byte) {
 		if _, err := unseal(body); err == nil {
 			t.Skip("a value with the right checksum by chance")
@@ -56,6 +55,6 @@ func TestAGoneThingIsNotAnEmptyOne(t *testing.T) {
 	entries, err := appendEntries(nil, body)
 	must(t, err)
 	if len(entries) != 2 || entries[0].value == nil || entries[1].value != nil {
-		t.Errorf("decoded as %q, want an empty one and one that is gone", entries)
+		t.Errorf("decoded as %q, want an empty value and a deletion", entries)
 	}
 }

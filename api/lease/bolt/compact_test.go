@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// TestACrashAnywhereInACompactionLosesNothing opens the file as it is after each transaction.
+// The test simulates a crash after each transaction by opening a copy of the file.
 func TestACrashAnywhereInACompactionLosesNothing(t *testing.T) {
 	j := mustOpen(t, newPlace(newFile(t), tiny))
 	h := newHistory()
@@ -20,32 +20,32 @@ func TestACrashAnywhereInACompactionLosesNothing(t *testing.T) {
 		t.Helper()
 		must(t, h.next(t.Context(), j))
 	}
-	for round := range 3 { // the first one has no snapshot to start from
+	for round := range 3 { // the first round has no previous snapshot
 		for len(j.wake) == 0 {
 			commit()
 		}
 		<-j.wake
 		c := j.compaction()
-		crashed(t, j.db, fmt.Sprintf("%d begun", round), h)
+		checkRecovery(t, j.db, fmt.Sprintf("%d begun", round), h)
 		for step := 0; len(c.sources) > 0; step++ {
 			must(t, c.step())
-			crashed(t, j.db, fmt.Sprintf("%d step %d", round, step), h)
+			checkRecovery(t, j.db, fmt.Sprintf("%d step %d", round, step), h)
 			commit()
-			crashed(t, j.db, fmt.Sprintf("%d commit after step %d", round, step), h)
+			checkRecovery(t, j.db, fmt.Sprintf("%d commit after step %d", round, step), h)
 		}
 		must(t, c.finish())
-		crashed(t, j.db, fmt.Sprintf("%d finished", round), h)
+		checkRecovery(t, j.db, fmt.Sprintf("%d finished", round), h)
 		j.compacted(c)
 		if left := buckets(t, j.db); len(left) != 3 {
-			t.Errorf("after a compaction the file has the buckets %q, want its facts, a snapshot and a log", left)
+			t.Errorf("after a compaction the file has the buckets %q, want metadata, a snapshot and a log", left)
 		}
 		commit()
 		wantState(t, j, h.state)
 	}
 }
 
-// crashed checks a copy of the file as another process would find it, and goes on with it.
-func crashed(t *testing.T, db *bbolt.DB, when string, h *history) {
+// checkRecovery opens a copy of the file as a restarted process would, and continues to use it.
+func checkRecovery(t *testing.T, db *bbolt.DB, when string, h *history) {
 	t.Helper()
 	t.Run(when, func(t *testing.T) {
 		h := h.clone()
@@ -110,9 +110,9 @@ func TestTheFileStopsGrowing(t *testing.T) {
 		defer j.mu.Unlock()
 		return j.generation == j.head
 	}
-	for n := range 3000 { // some 900 KB of changes
+	for n := range 3000 { // about 900 KB of changes
 		must(t, h.next(t.Context(), j))
-		if n%100 == 0 { // a busy machine would fall behind
+		if n%100 == 0 { // the compactor could fall behind on a busy machine
 			eventually.Until(t, "it is compacted", compacted)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// A file that cannot be used is left as it is, and the error says what to do about it.
+// An unusable file is left unchanged, and the error names the remedy.
 func TestWhatIsNoLeaseFileIsRefused(t *testing.T) {
 	edit := func(change func(tx *bbolt.Tx) error) func(*testing.T, string) {
 		return func(t *testing.T, path string) {
@@ -36,9 +36,9 @@ func TestWhatIsNoLeaseFileIsRefused(t *testing.T) {
 	const alien, broken = "is not a lease file of this version: move it away", "restore it from a backup, or move it away"
 	for _, c := range []struct {
 		name string
-		// spoil is done to a file with commits.
-		spoil func(t *testing.T, path string)
-		want  []string
+		// damage corrupts a file that has commits.
+		damage func(t *testing.T, path string)
+		want   []string
 	}{
 		{"a text", write([]byte(`{"leases": []}`)), []string{alien, "invalid database"}},
 		{"an empty file", write(nil), []string{alien}},
@@ -72,7 +72,7 @@ func TestWhatIsNoLeaseFileIsRefused(t *testing.T) {
 				must(t, h.next(t.Context(), j))
 			}
 			must(t, j.Close())
-			c.spoil(t, path)
+			c.damage(t, path)
 			before, err := os.ReadFile(path)
 			must(t, err)
 
@@ -138,7 +138,7 @@ func TestADamagedValueEndsTheJournal(t *testing.T) {
 	}
 	j.start()
 	var err error
-	eventually.Until(t, "Commit tells it", func() bool {
+	eventually.Until(t, "Commit fails", func() bool {
 		err = h.next(t.Context(), j)
 		return err != nil
 	})

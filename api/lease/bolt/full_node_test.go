@@ -53,7 +53,7 @@ func TestNodeAFullDiskIsToldBeforeAnythingIsLoaded(t *testing.T) {
 	wantFull(t, "Lead without a file", err, disk.path)
 
 	disk.free()
-	must(t, createIfAbsent(disk.path)) // by a process that was killed then
+	must(t, createIfAbsent(disk.path)) // as if a process had been killed right after creating it
 	disk.fill(0)
 	_, err = place.Lead(t.Context())
 	wantFull(t, "Lead", err, disk.path)
@@ -67,8 +67,8 @@ func TestNodeAFullDiskIsToldBeforeAnythingIsLoaded(t *testing.T) {
 
 func TestNodeACompactionWithoutRoomIsTriedAgain(t *testing.T) {
 	disk := newDisk(t, "16m")
-	said := &told{lines: make(chan string, 1000)}
-	place := New(disk.path, slog.New(slog.NewTextHandler(said, nil)))
+	logged := &logLines{lines: make(chan string, 1000)}
+	place := New(disk.path, slog.New(slog.NewTextHandler(logged, nil)))
 	place.sizes = sizes{log: 2 << 20, value: 4 << 10, tx: 64 << 10}
 	j := mustLead(t, place)
 	want := state{}
@@ -84,17 +84,17 @@ func TestNodeACompactionWithoutRoomIsTriedAgain(t *testing.T) {
 	commit("the last of its log", 60<<10)
 	disk.fill(1 << 20)
 	commit("the first of the next", 10)
-	line := <-said.lines
+	line := <-logged.lines
 	for _, want := range []string{"not compacted", disk.path, syscall.ENOSPC.Error()} {
 		if !strings.Contains(line, want) {
 			t.Errorf("it says %q, want %q in it", line, want)
 		}
 	}
 	if names := buckets(t, j.(*journal).db); slices.Contains(names, string(snapshotBucket(2))) {
-		t.Errorf("what was begun takes up room: the file has %q", names)
+		t.Errorf("the partial snapshot was not deleted: the file has %q", names)
 	}
 	for range 20 {
-		commit("small", 100) // there is room for these
+		commit("small", 100) // small commits still fit
 	}
 	wantState(t, j, want)
 
@@ -117,7 +117,7 @@ func TestNodeACompactionLeavesRoomForCommits(t *testing.T) {
 	for n := range 200 {
 		must(t, j.Commit(t.Context(), []lease.Change{{Kind: 3, Key: string(sequenceKey(uint64(n))), Value: make([]byte, 10<<10)}}))
 	}
-	disk.fill(900 << 10) // one transaction would find room
+	disk.fill(900 << 10) // enough for one transaction only
 	if err := j.compaction().run(t.Context()); !errors.Is(err, errLowDisk) {
 		t.Errorf("run: %v, want %v", err, errLowDisk)
 	}
@@ -133,7 +133,7 @@ func wantFull(t *testing.T, what string, err error, path string) {
 	}
 }
 
-// disk is a file system in memory, with the lease file in it.
+// disk is a tmpfs that holds the lease file.
 type disk struct {
 	t         *testing.T
 	dir, path string
@@ -141,7 +141,7 @@ type disk struct {
 
 func newDisk(t *testing.T, size string) *disk {
 	t.Helper()
-	localtest.Alone(t) // others look whether a mount is left
+	localtest.Alone(t) // other tests check for leaked mounts
 	dir := t.TempDir()
 	must(t, syscall.Mount("tmpfs", dir, "tmpfs", 0, "size="+size))
 	t.Cleanup(func() { must(t, syscall.Unmount(dir, 0)) })
@@ -153,7 +153,7 @@ func (d *disk) grow(size string) {
 	must(d.t, syscall.Mount("", d.dir, "", syscall.MS_REMOUNT, "size="+size))
 }
 
-// fill leaves room for no more than left bytes.
+// fill uses up the disk until only left bytes are free.
 func (d *disk) fill(left int64) {
 	d.t.Helper()
 	var is syscall.Statfs_t
@@ -166,10 +166,10 @@ func (d *disk) free() {
 	must(d.t, os.Remove(filepath.Join(d.dir, "filler")))
 }
 
-// told hands over what is logged.
-type told struct{ lines chan string }
+// logLines sends each log line to a channel.
+type logLines struct{ lines chan string }
 
-func (w *told) Write(b []byte) (int, error) {
+func (w *logLines) Write(b []byte) (int, error) {
 	w.lines <- string(b)
 	return len(b), nil
 }

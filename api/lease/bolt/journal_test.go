@@ -29,8 +29,8 @@ func TestCommitsAreLoadedAgain(t *testing.T) {
 		{"deleted and set again", [][]lease.Change{{set("a", "1"), gone("a"), set("a", "2")}}, state{"1/a": "2"}},
 		{"deleted and set again later", [][]lease.Change{{set("a", "1")}, {gone("a")}, {set("a", "2")}}, state{"1/a": "2"}},
 		{"deleted though never set", [][]lease.Change{{gone("a")}}, state{}},
-		{"kinds are apart", [][]lease.Change{{set("a", "1"), {Kind: 2, Key: "a", Value: []byte("2")}}, {gone("a")}}, state{"2/a": "2"}},
-		{"empty is not gone", [][]lease.Change{{set("a", ""), set("", "x")}}, state{"1/a": "", "1/": "x"}},
+		{"kinds have separate keys", [][]lease.Change{{set("a", "1"), {Kind: 2, Key: "a", Value: []byte("2")}}, {gone("a")}}, state{"2/a": "2"}},
+		{"an empty value is not a deletion", [][]lease.Change{{set("a", ""), set("", "x")}}, state{"1/a": "", "1/": "x"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			place := newPlace(newFile(t), defaultSizes)
@@ -64,15 +64,15 @@ func TestTheLoadedBytesAreNotTheFiles(t *testing.T) {
 	j := mustLead(t, place)
 	h := newHistory()
 	must(t, h.next(t.Context(), j))
-	var kept []lease.Change
+	var loaded []lease.Change
 	must(t, j.Load(t.Context(), func(c lease.Change) error {
-		kept = append(kept, c)
+		loaded = append(loaded, c)
 		return nil
 	}))
-	must(t, j.Close()) // what was mapped cannot be read any more
+	must(t, j.Close()) // unmaps the file
 	s := state{}
-	s.apply(kept)
-	for _, c := range kept {
+	s.apply(loaded)
+	for _, c := range loaded {
 		clear(c.Value)
 	}
 	wantState(t, mustLead(t, place), s)
@@ -81,7 +81,7 @@ func TestTheLoadedBytesAreNotTheFiles(t *testing.T) {
 func TestLoadStops(t *testing.T) {
 	j := mustLead(t, newPlace(newFile(t), defaultSizes))
 	must(t, newHistory().next(t.Context(), j))
-	t.Run("with the error of whoever is told", func(t *testing.T) {
+	t.Run("with the callback's error", func(t *testing.T) {
 		enough := errors.New("enough")
 		if err := j.Load(t.Context(), func(lease.Change) error { return enough }); err != enough { //nolint:errorlint // as it is
 			t.Errorf("Load: %v, want %v", err, enough)

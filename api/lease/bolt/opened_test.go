@@ -9,12 +9,12 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// Whoever has a file open that is not at its path any more cannot keep others from lending.
+// A lock on a file that is no longer at its path does not exclude other processes.
 func TestAFileThatIsNotInItsPlaceIsNotHeld(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		take func(t *testing.T, path string)
-		// left is what is found at the path.
+		// left returns the state that is expected at the path.
 		left func(*history) state
 	}{
 		{"moved away", func(t *testing.T, path string) { must(t, os.Rename(path, path+".old")) }, nothing},
@@ -35,7 +35,7 @@ func TestAFileThatIsNotInItsPlaceIsNotHeld(t *testing.T) {
 			c.take(t, place.path)
 			return place, j, before
 		}
-		t.Run(c.name+" is found by the next commit", func(t *testing.T) {
+		t.Run(c.name+" is detected by the next commit", func(t *testing.T) {
 			place, j, before := taken(t)
 			another := mustLead(t, place)
 			const what = "replaced by another one while it was open"
@@ -46,7 +46,7 @@ func TestAFileThatIsNotInItsPlaceIsNotHeld(t *testing.T) {
 			}
 			wantState(t, another, c.left(before))
 		})
-		t.Run(c.name+" is found by those who read", func(t *testing.T) {
+		t.Run(c.name+" is detected by Held", func(t *testing.T) {
 			place, j, _ := taken(t)
 			var err error
 			eventually.Until(t, "it is found", func() bool { err = j.Held(); return err != nil })
@@ -57,7 +57,7 @@ func TestAFileThatIsNotInItsPlaceIsNotHeld(t *testing.T) {
 	}
 }
 
-// bbolt would end the process, and this test, by reading what is not there.
+// Without the check, bbolt would read past the end of the mapping and crash the test process.
 func TestAFileThatIsCutShortIsNotWritten(t *testing.T) {
 	for _, left := range []int64{0, 2 * 4096} {
 		t.Run(fmt.Sprint("to ", left, " bytes"), func(t *testing.T) {

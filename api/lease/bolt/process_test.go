@@ -18,11 +18,11 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// childMark makes the test program another process.
+// childMark is the environment variable that makes the test binary run child.
 const childMark = "FAIRLEAD_TEST_CHILD"
 
-// child goes on with the history in the file of its directory, and prints the number of each group that it
-// committed, until its standard input ends.
+// child continues the history in the lease file of its working directory, and prints the number of each
+// committed group until its standard input is closed.
 func child() error {
 	j, err := newPlace(fileName, tiny).Lead(context.Background())
 	if err != nil {
@@ -56,7 +56,7 @@ func child() error {
 	return err
 }
 
-// process is the other one.
+// process is a running child.
 type process struct {
 	*exec.Cmd
 	in  io.WriteCloser
@@ -79,7 +79,7 @@ func startProcess(t *testing.T, path string) *process {
 	return p
 }
 
-// committed waits for n commits, or for the process to end, and returns the last one's number.
+// committed waits for n commits or the process's exit, and returns the number of the last commit.
 func (p *process) committed(t *testing.T, n int) (last int) {
 	t.Helper()
 	for ; n > 0 && p.out.Scan(); n-- {
@@ -124,7 +124,7 @@ func TestAKilledProcessLosesNothingThatItCommitted(t *testing.T) {
 	t.Logf("%d groups, %d kills during a compaction", h.n, compacting)
 }
 
-// unfinished says whether the file has the beginning of another snapshot.
+// unfinished reports whether the file holds a partial snapshot.
 func unfinished(t *testing.T, path string) bool {
 	t.Helper()
 	db, err := openFile(path)
@@ -150,7 +150,7 @@ func TestTheFileIsWaitedFor(t *testing.T) {
 			t.Errorf("Lead: %v, want the end of the context and the file", err)
 		}
 	})
-	t.Run("which is told once, until the other one closes it", func(t *testing.T) {
+	t.Run("with one error, until the other process closes it", func(t *testing.T) {
 		place := newPlace(path, tiny)
 		if _, err := place.Lead(t.Context()); err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "another fairlead api has the lease file open") {
 			t.Fatalf("Lead: %v, want the file and who has it", err)
@@ -164,7 +164,7 @@ func TestTheFileIsWaitedFor(t *testing.T) {
 			led <- j
 		}()
 		select {
-		case <-time.After(2 * attemptsBeforeReport * lockTimeout): // longer than what is told takes
+		case <-time.After(2 * attemptsBeforeReport * lockTimeout): // longer than Lead takes to report the lock
 		case <-led:
 			t.Fatal("it does not wait")
 		}

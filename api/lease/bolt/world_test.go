@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// The test program is also the other process that has the file open.
+// The test binary doubles as the second process that opens the file.
 func TestMain(m *testing.M) {
 	if os.Getenv(childMark) != "" {
 		if err := child(); err != nil {
@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// tiny has a file compacted all the time, in many steps.
+// tiny causes frequent compactions of many steps each.
 var tiny = sizes{log: 1 << 10, value: 60, tx: 300}
 
 func newPlace(path string, s sizes) *Place {
@@ -47,7 +47,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// mustLead opens the file for as long as the test runs.
+// mustLead opens the journal until the test ends.
 func mustLead(t testing.TB, p *Place) lease.Journal {
 	t.Helper()
 	j, err := p.Lead(t.Context())
@@ -65,7 +65,7 @@ func mustOpen(t testing.TB, p *Place) *journal {
 	return j
 }
 
-// state is what a journal keeps, by kind and key.
+// state is a journal's contents, by kind and key.
 type state map[string]string
 
 func (s state) apply(changes []lease.Change) {
@@ -79,14 +79,14 @@ func (s state) apply(changes []lease.Change) {
 	}
 }
 
-// load fails when a thing is told twice, or told to be gone.
+// load returns the contents of j. It fails if Load yields a duplicate or a deletion.
 func load(t testing.TB, j lease.Journal) state {
 	t.Helper()
 	s := state{}
 	must(t, j.Load(t.Context(), func(c lease.Change) error {
 		name := fmt.Sprintf("%d/%s", c.Kind, c.Key)
 		if _, twice := s[name]; twice || c.Value == nil {
-			return fmt.Errorf("%s is told twice, or gone", name)
+			return fmt.Errorf("%s was loaded twice or as a deletion", name)
 		}
 		s.apply([]lease.Change{c})
 		return nil
@@ -97,11 +97,11 @@ func load(t testing.TB, j lease.Journal) state {
 func wantState(t testing.TB, j lease.Journal, want state) {
 	t.Helper()
 	if diff := cmp.Diff(want, load(t, j)); diff != "" {
-		t.Errorf("what is kept differs (-want +got):\n%s", diff)
+		t.Errorf("stored state (-want +got):\n%s", diff)
 	}
 }
 
-// history is a state after n groups that depend on nothing but their number.
+// history is the expected state after the first n groups.
 type history struct {
 	state
 	n int
@@ -109,7 +109,7 @@ type history struct {
 
 func newHistory() *history { return &history{state: state{}} }
 
-// group is the n-th: it names itself, changes one thing twice, another once, and deletes one.
+// group returns the nth commit group. It records n, writes one key twice and another once, and deletes a third.
 func group(n int) []lease.Change {
 	key := func(n int) string { return fmt.Sprintf("lease-%02d", n%37) }
 	return []lease.Change{

@@ -31,42 +31,42 @@ func candidate(name string, edits ...func(*lease.Candidate)) lease.Candidate {
 
 func draining(c *lease.Candidate) { c.Draining = true }
 
-// world is a desk on a place in memory.
+// world is a Desk on an in-memory Place.
 type world struct {
 	*desk.Desk
-	t     *testing.T
-	place *desktest.Place
-	log   *desktest.Log
-	told  *told
+	t       *testing.T
+	place   *desktest.Place
+	log     *desktest.Log
+	notices *notifyRecorder
 }
 
 func newWorld(t *testing.T) *world {
 	t.Helper()
-	w := &world{t: t, place: desktest.NewPlace(), log: &desktest.Log{}, told: &told{}}
-	w.Desk = w.another()
+	w := &world{t: t, place: desktest.NewPlace(), log: &desktest.Log{}, notices: &notifyRecorder{}}
+	w.Desk = w.newDesk()
 	return w
 }
 
-// leads says whether the desk has an open engine.
+// leads reports whether the desk has an open engine.
 func (w *world) leads() bool {
 	_, err := w.Engine()
 	return err == nil
 }
 
-// another is a desk of another process.
-func (w *world) another() *desk.Desk {
-	return desk.New(desk.Options{Place: w.place, Notify: w.told.notify, Log: slog.New(slog.NewTextHandler(w.log, nil))})
+// newDesk returns a Desk on the same Place, as another process would have.
+func (w *world) newDesk() *desk.Desk {
+	return desk.New(desk.Options{Place: w.place, Notify: w.notices.notify, Log: slog.New(slog.NewTextHandler(w.log, nil))})
 }
 
-// told notes what was told, or fails.
-type told struct {
+// notifyRecorder records delivered notices, or fails deliveries on demand.
+type notifyRecorder struct {
 	mu    sync.Mutex
 	names []string
 	fail  error
 	tries int
 }
 
-func (d *told) notify(_ context.Context, n lease.Notice) error {
+func (d *notifyRecorder) notify(_ context.Context, n lease.Notice) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.tries++
@@ -77,30 +77,30 @@ func (d *told) notify(_ context.Context, n lease.Notice) error {
 	return nil
 }
 
-func (d *told) failing(err error) {
+func (d *notifyRecorder) failing(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fail = err
 }
 
-func (d *told) tried() int {
+func (d *notifyRecorder) tried() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.tries
 }
 
-func (d *told) comes(t *testing.T, want ...string) {
+func (d *notifyRecorder) await(t *testing.T, want ...string) {
 	t.Helper()
 	got := func() []string {
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		return append([]string{}, d.names...)
 	}
-	eventually.Sees(t, fmt.Sprint(want, " are told"), time.Minute, func() (bool, string) {
+	eventually.Sees(t, fmt.Sprint(want, " are delivered"), time.Minute, func() (bool, string) {
 		return len(got()) >= len(want), fmt.Sprint(got())
 	})
 	if diff := cmp.Diff(want, got()); diff != "" {
-		t.Errorf("told (-want +got):\n%s", diff)
+		t.Errorf("delivered (-want +got):\n%s", diff)
 	}
 }
 
@@ -135,10 +135,10 @@ func TestNothingIsLentBeforeTheFleetIsKnown(t *testing.T) {
 }
 
 func TestTheFleetIsKept(t *testing.T) {
-	for name, before := range map[string]bool{"told before the engine opens": true, "told after": false} {
+	for name, before := range map[string]bool{"set before the engine opens": true, "set afterwards": false} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
-			tell := func() {
+			configure := func() {
 				w.Put(candidate("a"))
 				w.Put(candidate("gone"))
 				w.Remove("uid-gone")
@@ -146,14 +146,14 @@ func TestTheFleetIsKept(t *testing.T) {
 				w.Synced()
 			}
 			if before {
-				tell()
+				configure()
 			}
 			desktest.Run(t, w.Desk)
 			if !before {
-				tell()
+				configure()
 			}
 			if l := acquire(t, w.Desk, lease.Request{Target: "shop.example"}); l.Proxy.UID != "uid-a" {
-				t.Errorf("lent: %+v", l.Proxy)
+				t.Errorf("granted: %+v", l.Proxy)
 			}
 			var budget *lease.BudgetError
 			if _, err := mustEngine(t, w.Desk).Acquire(t.Context(), lease.Request{TTL: time.Minute, Target: "shop.example"}); !errors.As(err, &budget) {
@@ -173,10 +173,10 @@ func TestAnotherEngineGoesOn(t *testing.T) {
 
 	full := errors.New("the disk is full")
 	w.place.Fail(full)
-	if err := first.Release(t.Context(), l.ID, everybody); !errors.Is(err, lease.ErrUnavailable) {
+	if err := first.Release(t.Context(), l.ID, anyClient); !errors.Is(err, lease.ErrUnavailable) {
 		t.Errorf("release on a full disk: %v", err)
 	}
-	eventually.Until(t, "the desk says why it lends nothing", func() bool {
+	eventually.Until(t, "the desk reports the failure", func() bool {
 		_, err := w.Engine()
 		return errors.Is(err, full) && errors.Is(err, lease.ErrUnavailable)
 	})
@@ -192,7 +192,7 @@ func TestAnotherEngineGoesOn(t *testing.T) {
 	if second == first {
 		t.Error("the engine that failed is used again")
 	}
-	if err := second.Release(t.Context(), l.ID, everybody); err != nil {
+	if err := second.Release(t.Context(), l.ID, anyClient); err != nil {
 		t.Errorf("release: %v", err)
 	}
 }
@@ -209,16 +209,16 @@ func TestWhoDoesNotLeadSaysWhoDoes(t *testing.T) {
 			return errors.As(err, &notLeading) && notLeading.URL == want
 		}
 	}
-	eventually.Until(t, "the leader is told", where("http://127.0.0.1:1"))
+	eventually.Until(t, "the leader is reported", where("http://127.0.0.1:1"))
 	w.place.GiveBack()
 	eventually.Until(t, "this one leads", w.leads)
 	e := mustEngine(t, w.Desk)
 	w.place.Take("http://127.0.0.1:2")
 	if _, err := e.Counts(t.Context()); !errors.Is(err, lease.ErrUnavailable) {
-		t.Errorf("a leader that was put out answers from memory: %v", err)
+		t.Errorf("a deposed leader answers from memory: %v", err)
 	}
 	w.place.Take("")
-	eventually.Until(t, "nobody is known to lead", func() bool {
+	eventually.Until(t, "no leader is known", func() bool {
 		_, err := w.Engine()
 		return err != nil
 	})
@@ -237,11 +237,11 @@ func TestWhoWaitsIsToldThatItStops(t *testing.T) {
 	eventually.Until(t, "it waits", func() bool { _, waiting := e.Totals(); return waiting == 1 })
 	stop()
 	if err := <-ended; !errors.Is(err, lease.ErrStopped) {
-		t.Errorf("who waited got %v", err)
+		t.Errorf("the waiting request got %v", err)
 	}
 	if _, err := w.Engine(); !errors.Is(err, lease.ErrStopped) {
-		t.Errorf("who comes later gets %v", err)
+		t.Errorf("a later request gets %v", err)
 	}
 }
 
-func everybody(string) bool { return true }
+func anyClient(string) bool { return true }

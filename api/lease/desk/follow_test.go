@@ -16,9 +16,9 @@ func TestWhoFollowsHearsThatAnotherLeads(t *testing.T) {
 		change func(*world, func())
 		want   error
 	}{
-		"another URL":                  {func(w *world, _ func()) { w.place.Take("http://other.test") }, desk.ErrMoved},
-		"this process":                 {func(w *world, _ func()) { w.place.GiveBack() }, desk.ErrMoved},
-		"nobody, as this process ends": {func(_ *world, stop func()) { stop() }, lease.ErrStopped},
+		"another URL":        {func(w *world, _ func()) { w.place.Take("http://other.test") }, desk.ErrMoved},
+		"this process":       {func(w *world, _ func()) { w.place.GiveBack() }, desk.ErrMoved},
+		"this process stops": {func(_ *world, stop func()) { stop() }, lease.ErrStopped},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := newWorld(t)
@@ -34,8 +34,8 @@ func TestWhoFollowsHearsThatAnotherLeads(t *testing.T) {
 			}
 		})
 	}
-	t.Run("and not that nobody is known to", func(t *testing.T) {
-		w := newWorld(t) // it does not run, so nobody leads
+	t.Run("an unknown leader does not end it", func(t *testing.T) {
+		w := newWorld(t) // the desk is not running, so there is no leader
 		ctx, cancel := context.WithTimeout(t.Context(), 1200*time.Millisecond)
 		defer cancel()
 		if err := w.Follow(ctx, "http://leader.test"); !errors.Is(err, context.DeadlineExceeded) {

@@ -20,15 +20,15 @@ func TestNoticesAreTold(t *testing.T) {
 	w.Synced()
 	desktest.Run(t, w.Desk)
 	l := acquire(t, w.Desk, lease.Request{})
-	if err := mustEngine(t, w.Desk).Report(t.Context(), l.ID, everybody, lease.Report{Result: lease.ResultBanned}); err != nil {
+	if err := mustEngine(t, w.Desk).Report(t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultBanned}); err != nil {
 		t.Fatal(err)
 	}
-	w.told.comes(t, "crawl/a banned=true")
+	w.notices.await(t, "crawl/a banned=true")
 	w.Put(candidate("a", limited, draining))
-	if err := mustEngine(t, w.Desk).Release(t.Context(), l.ID, everybody); err != nil {
+	if err := mustEngine(t, w.Desk).Release(t.Context(), l.ID, anyClient); err != nil {
 		t.Fatal(err)
 	}
-	w.told.comes(t, "crawl/a banned=true", "crawl/a banned=false")
+	w.notices.await(t, "crawl/a banned=true", "crawl/a banned=false")
 }
 
 // Virtual time keeps a retry from running while the test removes a proxy.
@@ -36,25 +36,25 @@ func TestFailedNoticesAreRetried(t *testing.T) { synctest.Test(t, failedNoticesA
 
 func failedNoticesAreRetried(t *testing.T) {
 	w := newWorld(t)
-	w.told.failing(errors.New("Temporal is away"))
+	w.notices.failing(errors.New("Temporal is away"))
 	w.Put(candidate("a", limited))
 	w.Put(candidate("deleted", limited))
 	w.Synced()
 	desktest.Run(t, w.Desk)
 	for range 2 {
 		l := acquire(t, w.Desk, lease.Request{})
-		if err := mustEngine(t, w.Desk).Report(t.Context(), l.ID, everybody, lease.Report{Result: lease.ResultBanned}); err != nil {
+		if err := mustEngine(t, w.Desk).Report(t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultBanned}); err != nil {
 			t.Fatal(err)
 		}
 	}
 	eventually.Until(t, "the failure is logged", func() bool { return strings.Contains(w.log.String(), "Temporal is away") })
-	tried := w.told.tried()
-	eventually.Until(t, "they are tried again", func() bool { return w.told.tried() >= tried+2 })
+	tried := w.notices.tried()
+	eventually.Until(t, "they are tried again", func() bool { return w.notices.tried() >= tried+2 })
 	if n := strings.Count(w.log.String(), "Temporal is away"); n != 1 {
 		t.Errorf("the same failure is logged %d times:\n%s", n, w.log)
 	}
 	synctest.Wait()
 	w.Remove("uid-deleted")
-	w.told.failing(nil)
-	w.told.comes(t, "crawl/a banned=true")
+	w.notices.failing(nil)
+	w.notices.await(t, "crawl/a banned=true")
 }

@@ -14,23 +14,23 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// thingSize is about that of a lease.
-const thingSize = 300
+// recordSize is about the size of a lease record.
+const recordSize = 300
 
-func thing(n int) lease.Change {
-	return put(fmt.Sprintf("lease/%08d", n), strings.Repeat("v", thingSize))
+func record(n int) lease.Change {
+	return put(fmt.Sprintf("lease/%08d", n), strings.Repeat("v", recordSize))
 }
 
-// fill keeps count things in groups.
+// fill commits count records in batches.
 func fill(t testing.TB, j lease.Journal, count int) {
 	t.Helper()
 	const group = 1000
 	for first := 0; first < count; first += group {
 		var changes []lease.Change
 		for n := first; n < first+group; n++ {
-			changes = append(changes, thing(n))
+			changes = append(changes, record(n))
 		}
-		keep(t, j, changes...)
+		mustCommit(t, j, changes...)
 	}
 }
 
@@ -38,18 +38,18 @@ func TestAmongHundredThousandThingsNoneIsReadInVain(t *testing.T) {
 	dsn := postgrestest.Database(t)
 	admin := administrator(t, dsn)
 	j := leading(t, dsn)
-	// Statistics and plans of before must not decide for long.
-	keep(t, j, put("first", ""))
+	// Statistics and query plans from the small table must not cause scans later.
+	mustCommit(t, j, put("first", ""))
 	execute(t, admin, "ANALYZE fairlead_leases.state")
 	for range 10 {
-		keep(t, j, put("first", ""), gone("first"))
+		mustCommit(t, j, put("first", ""), deletion("first"))
 	}
 	const count = 100_000
 	fill(t, j, count)
 	began, loaded := time.Now(), 0
 	err := j.Load(t.Context(), func(lease.Change) error { loaded++; return nil })
 	took := time.Since(began)
-	t.Logf("%d things of %d bytes were loaded in %s", loaded, thingSize, took.Round(time.Millisecond))
+	t.Logf("%d records of %d bytes were loaded in %s", loaded, recordSize, took.Round(time.Millisecond))
 	if err != nil || loaded != count {
 		t.Errorf("want %d: %v", count, err)
 	}
@@ -57,21 +57,21 @@ func TestAmongHundredThousandThingsNoneIsReadInVain(t *testing.T) {
 	began = time.Now()
 	const commits = 100
 	for n := range commits {
-		keep(t, j, thing(n), gone(thing(n+commits).Key))
+		mustCommit(t, j, record(n), deletion(record(n+commits).Key))
 	}
 	t.Logf("a commit of two changes among them takes %s", time.Since(began)/commits)
 	if err := j.Close(); err != nil {
 		t.Fatal(err)
 	}
-	// The load read each once, and each commit what it changes.
-	if read := thingsRead(t, admin); read < count || read > count+count/10 {
-		t.Errorf("%d things were read to load %d and change %d", read, count, 2*commits)
+	// The load reads each record once, and a commit reads only the records that it changes.
+	if read := rowsRead(t, admin); read < count || read > count+count/10 {
+		t.Errorf("%d rows were read to load %d and change %d", read, count, 2*commits)
 	}
 }
 
-// thingsRead is how many rows, and entries of their index, the sessions of leaders read, which
-// count when they have ended.
-func thingsRead(t *testing.T, admin *pgx.Conn) (n int) {
+// rowsRead returns the rows and index entries read from the state table. It waits for the leaders' sessions to
+// end, because only then are their statistics flushed.
+func rowsRead(t *testing.T, admin *pgx.Conn) (n int) {
 	t.Helper()
 	eventually.Until(t, "no leader has a session", func() bool {
 		var sessions int
@@ -98,9 +98,9 @@ func BenchmarkCommit(b *testing.B) {
 				changes := make([]lease.Change, 0, size)
 				for range size {
 					n++
-					changes = append(changes, thing(n*7919%100_000))
+					changes = append(changes, record(n*7919%100_000))
 				}
-				keep(b, j, changes...)
+				mustCommit(b, j, changes...)
 			}
 		})
 	}

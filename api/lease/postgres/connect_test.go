@@ -41,9 +41,9 @@ func TestConnectionThatCannotBeNamesTheFlagAndNoPassword(t *testing.T) {
 	}
 }
 
-// leadOnce tries to lead, once.
+// leadOnce makes one attempt to become the leader.
 func leadOnce(ctx context.Context, dsn string) error {
-	place, err := postgres.NewFor(steady, postgres.Options{DSN: dsn, URL: url})
+	place, err := postgres.NewFor(longLease, postgres.Options{DSN: dsn, URL: url})
 	if err != nil {
 		return err
 	}

@@ -2,16 +2,16 @@ package postgres
 
 import "time"
 
-// Connect opens a session with the settings that p's own have.
+// Connect opens a session with a Place's own settings.
 var Connect = (*Place).connect
 
-// NewIn makes a Place with tables in a schema of its own.
+// NewIn returns a Place whose tables are in the given schema.
 func NewIn(schema string, o Options) (*Place, error) {
 	o.schema = schema
 	return New(o)
 }
 
-// NewFor makes a Place whose leader keeps the others waiting for timeToLive.
+// NewFor returns a Place with a leader lease of timeToLive.
 func NewFor(timeToLive time.Duration, o Options) (*Place, error) {
 	o.LeaderLease = timeToLive
 	return New(o)

@@ -26,11 +26,11 @@ import (
 
 func itoa(port uint16) string { return strconv.Itoa(int(port)) }
 
-// replica is a process that leads and keeps things.
+// replica is a child process that becomes the leader and commits continuously.
 type replica struct {
 	cmd *exec.Cmd
 	out *bufio.Scanner
-	// last thing that was acknowledged, and why the replica failed, as far as it was read.
+	// last is the latest acknowledged commit and why the replica's error, according to the output read so far.
 	last int
 	why  string
 }
@@ -47,13 +47,13 @@ func startReplica(t *testing.T, dsn string) *replica {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it may have ended
+		_ = cmd.Process.Kill() // it may have exited
 		_ = cmd.Wait()
 	})
 	return &replica{cmd: cmd, out: bufio.NewScanner(out)}
 }
 
-// read reads what the replica says next; false when it says nothing any more.
+// read processes the replica's next line of output. It returns false at the end.
 func (r *replica) read() bool {
 	if !r.out.Scan() {
 		return false
@@ -66,8 +66,8 @@ func (r *replica) read() bool {
 	return true
 }
 
-// waitKept waits until n more things were acknowledged.
-func (r *replica) waitKept(t *testing.T, n int) {
+// waitCommits waits until n more commits are acknowledged.
+func (r *replica) waitCommits(t *testing.T, n int) {
 	t.Helper()
 	for range n {
 		if !r.read() || r.why != "" {
@@ -76,8 +76,8 @@ func (r *replica) waitKept(t *testing.T, n int) {
 	}
 }
 
-// rest reads on until the replica ends.
-func (r *replica) rest() (last int, why string) {
+// drain reads the output until the replica exits.
+func (r *replica) drain() (last int, why string) {
 	for r.read() {
 	}
 	return r.last, r.why
@@ -90,21 +90,20 @@ func (r *replica) signal(t *testing.T, s syscall.Signal) {
 	}
 }
 
-// checkKept fails the test unless all up to last was kept, and only what may have been on its
-// way besides.
-func checkKept(t *testing.T, got map[string]string, last int) {
+// checkStored fails the test unless got has every commit up to last, and at most one more that was in flight.
+func checkStored(t *testing.T, got map[string]string, last int) {
 	t.Helper()
 	n, err := strconv.Atoi(got["1 n"])
 	if err != nil || n < last || n > last+1 {
-		t.Errorf("%d was acknowledged last, and %q is kept", last, got["1 n"])
+		t.Errorf("%d was acknowledged last, but %q is stored", last, got["1 n"])
 	}
 	for i := range n {
 		if got["1 n/"+strconv.Itoa(i)] != "kept" {
-			t.Errorf("%d is not kept", i)
+			t.Errorf("commit %d is missing", i)
 		}
 	}
 	if len(got) != n+2 {
-		t.Errorf("%d things are kept of %d commits", len(got), n+1)
+		t.Errorf("%d records are stored after %d commits", len(got), n+1)
 	}
 }
 
@@ -112,13 +111,13 @@ func TestKilledLeaderIsFollowed(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	r := startReplica(t, dsn)
-	r.waitKept(t, 100)
-	results := candidates(t.Context(), t, steady, dsn, 2)
-	r.waitKept(t, 100)
+	r.waitCommits(t, 100)
+	results := candidates(t.Context(), t, longLease, dsn, 2)
+	r.waitCommits(t, 100)
 	r.signal(t, syscall.SIGKILL)
 	e := next(t, results)
-	last, _ := r.rest()
-	checkKept(t, kept(t, e.j), last)
+	last, _ := r.drain()
+	checkStored(t, stored(t, e.j), last)
 }
 
 func TestStoppedLeaderIsFollowedAndKeepsNothingAfterwards(t *testing.T) {
@@ -126,27 +125,27 @@ func TestStoppedLeaderIsFollowedAndKeepsNothingAfterwards(t *testing.T) {
 	dsn := postgrestest.Database(t)
 	for range 3 {
 		r := startReplica(t, dsn)
-		r.waitKept(t, 100)
-		results := candidates(t.Context(), t, steady, dsn, 2)
-		r.waitKept(t, 100)
+		r.waitCommits(t, 100)
+		results := candidates(t.Context(), t, longLease, dsn, 2)
+		r.waitCommits(t, 100)
 		r.signal(t, syscall.SIGSTOP)
 		e := next(t, results)
-		before := kept(t, e.j)
+		before := stored(t, e.j)
 		r.signal(t, syscall.SIGCONT)
-		last, why := r.rest()
+		last, why := r.drain()
 		if !strings.Contains(why, postgres.ErrDeposed.Error()) && !strings.Contains(why, "timeout") {
 			t.Errorf("the old leader said %q", why)
 		}
-		checkKept(t, before, last)
-		if diff := cmp.Diff(before, kept(t, e.j)); diff != "" {
-			t.Errorf("the old leader has changed what is kept (-before +after):\n%s", diff)
+		checkStored(t, before, last)
+		if diff := cmp.Diff(before, stored(t, e.j)); diff != "" {
+			t.Errorf("the old leader changed the stored state (-before +after):\n%s", diff)
 		}
 		if err := e.j.Close(); err != nil {
 			t.Fatal(err)
 		}
 		follower := next(t, results)
 		for key := range before {
-			keep(t, follower.j, gone(strings.TrimPrefix(key, "1 ")))
+			mustCommit(t, follower.j, deletion(strings.TrimPrefix(key, "1 ")))
 		}
 		if err := follower.j.Close(); err != nil {
 			t.Fatal(err)
@@ -158,10 +157,10 @@ func TestLeaderWithoutItsSessionKeepsNothing(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	j := leading(t, dsn)
-	keep(t, j, put("a", "1"))
+	mustCommit(t, j, put("a", "1"))
 	endSessions(t, dsn)
 	if err := j.Commit(t.Context(), []lease.Change{put("b", "1")}); err == nil {
-		t.Error("it kept something without a session")
+		t.Error("a commit succeeded without a session")
 	}
 	if err := j.Held(); err == nil {
 		t.Error("it is still held")
@@ -170,8 +169,8 @@ func TestLeaderWithoutItsSessionKeepsNothing(t *testing.T) {
 		t.Error(err)
 	}
 	next := leading(t, dsn)
-	if diff := cmp.Diff(map[string]string{"1 a": "1"}, kept(t, next)); diff != "" {
-		t.Errorf("kept (-want +got):\n%s", diff)
+	if diff := cmp.Diff(map[string]string{"1 a": "1"}, stored(t, next)); diff != "" {
+		t.Errorf("stored (-want +got):\n%s", diff)
 	}
 }
 
@@ -181,7 +180,7 @@ func TestIdleLeaderNoticesThatItsSessionEnded(t *testing.T) {
 	clock := clocktesting.NewFakeClock(time.Now())
 	j := idle(t, dsn, clock)
 	endSessions(t, dsn)
-	clock.Step(steady / 2) // too short for its time to be over
+	clock.Step(longLease / 2) // less than the leader lease
 	eventually.Until(t, "it notices", func() bool { return j.Held() != nil })
 }
 
@@ -189,12 +188,12 @@ func TestDeposedLeaderKeepsNothing(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	j := leading(t, dsn)
-	keep(t, j, put("a", "1"))
+	mustCommit(t, j, put("a", "1"))
 	admin := administrator(t, dsn)
 	for name, steal := range map[string]string{
 		"another epoch":    "UPDATE fairlead_leases.leader SET epoch = epoch + 1",
 		"another holder":   "UPDATE fairlead_leases.leader SET holder = 'another'",
-		"its time is over": "UPDATE fairlead_leases.leader SET expires_at = clock_timestamp() - interval '1 ms'",
+		"an expired lease": "UPDATE fairlead_leases.leader SET expires_at = clock_timestamp() - interval '1 ms'",
 	} {
 		t.Run(name, func(t *testing.T) {
 			if err := j.Close(); err != nil {
@@ -202,15 +201,15 @@ func TestDeposedLeaderKeepsNothing(t *testing.T) {
 			}
 			j = leading(t, dsn)
 			execute(t, admin, steal)
-			if err := j.Commit(t.Context(), []lease.Change{put("a", "2"), gone("a"), put("b", "1")}); !errors.Is(err, postgres.ErrDeposed) {
+			if err := j.Commit(t.Context(), []lease.Change{put("a", "2"), deletion("a"), put("b", "1")}); !errors.Is(err, postgres.ErrDeposed) {
 				t.Errorf("commit gave %v", err)
 			}
 			if err := j.Held(); !errors.Is(err, postgres.ErrDeposed) {
 				t.Errorf("held gave %v", err)
 			}
 			execute(t, admin, "UPDATE fairlead_leases.leader SET expires_at = 'epoch'")
-			if diff := cmp.Diff(map[string]string{"1 a": "1"}, kept(t, leading(t, dsn))); diff != "" {
-				t.Errorf("kept (-want +got):\n%s", diff)
+			if diff := cmp.Diff(map[string]string{"1 a": "1"}, stored(t, leading(t, dsn))); diff != "" {
+				t.Errorf("stored (-want +got):\n%s", diff)
 			}
 		})
 	}
@@ -232,23 +231,23 @@ func TestStatementThatWasNotSentCompletelyBlocksNobody(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	holdStatement(t, lostSession(t, dsn))
-	e := next(t, candidates(t.Context(), t, brief, dsn, 2))
-	if diff := cmp.Diff(map[string]string{"1 a": "1"}, kept(t, e.j)); diff != "" {
-		t.Errorf("kept (-want +got):\n%s", diff)
+	e := next(t, candidates(t.Context(), t, shortLease, dsn, 2))
+	if diff := cmp.Diff(map[string]string{"1 a": "1"}, stored(t, e.j)); diff != "" {
+		t.Errorf("stored (-want +got):\n%s", diff)
 	}
 }
 
-// lostSession is a session of a leader that does nothing else any more.
+// lostSession returns a session that looks like that of a leader that has frozen.
 func lostSession(t *testing.T, dsn string) *pgx.Conn {
 	t.Helper()
-	place := newPlace(t, brief, postgres.Options{DSN: dsn})
-	keep(t, leadingAt(t, place), put("a", "1"))
+	place := newPlace(t, shortLease, postgres.Options{DSN: dsn})
+	mustCommit(t, leadingAt(t, place), put("a", "1"))
 	endSessions(t, dsn)
 	conn, err := postgres.Connect(place, t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = conn.Close(context.Background()) }) // the server has ended it
+	t.Cleanup(func() { _ = conn.Close(context.Background()) }) // the server has already terminated it
 	return conn
 }
 
@@ -259,7 +258,7 @@ func endSessions(t *testing.T, dsn string) {
 
 const writeRow = "UPDATE fairlead_leases.leader SET expires_at = clock_timestamp() + interval '1 hour'"
 
-// holdStatement sends all of a statement but the last message, Sync, which would commit it.
+// holdStatement sends a statement without the final Sync message that would commit it.
 func holdStatement(t *testing.T, conn *pgx.Conn) {
 	t.Helper()
 	front := conn.PgConn().Frontend()
@@ -287,10 +286,10 @@ func TestClockSetBackKeepsNobodyWaiting(t *testing.T) {
 	if err := leading(t, dsn).Close(); err != nil {
 		t.Fatal(err)
 	}
-	// As a leader that was killed just before would have left it.
+	// This is the row that a leader killed just before the clock change would leave.
 	execute(t, administrator(t, dsn), "UPDATE fairlead_leases.leader SET holder = 'killed', expires_at = clock_timestamp() + interval '1 hour'")
 	clock := clocktesting.NewFakeClock(time.Now())
-	place, results := newPlace(t, steady, postgres.Options{DSN: dsn, Clock: clock}), make(chan elected, 1)
+	place, results := newPlace(t, longLease, postgres.Options{DSN: dsn, Clock: clock}), make(chan elected, 1)
 	go func() {
 		j, err := place.Lead(t.Context())
 		results <- elected{place, j, err}
@@ -301,7 +300,7 @@ func TestClockSetBackKeepsNobodyWaiting(t *testing.T) {
 		}
 		return len(results) > 0
 	})
-	keep(t, next(t, results).j, put("a", "1"))
+	mustCommit(t, next(t, results).j, put("a", "1"))
 }
 
 func TestKilledServerHasWhatWasAcknowledged(t *testing.T) {
@@ -309,15 +308,15 @@ func TestKilledServerHasWhatWasAcknowledged(t *testing.T) {
 	server := postgrestest.Start(t, local.Options{})
 	dsn := server.DSN("postgres")
 	r := startReplica(t, dsn)
-	r.waitKept(t, 200)
+	r.waitCommits(t, 200)
 	server.Kill(t)
-	last, why := r.rest()
+	last, why := r.drain()
 	if why == "" {
 		t.Error("the leader did not say that it failed")
 	}
-	if j, err := newPlace(t, steady, postgres.Options{DSN: dsn}).Lead(t.Context()); err == nil {
+	if j, err := newPlace(t, longLease, postgres.Options{DSN: dsn}).Lead(t.Context()); err == nil {
 		t.Errorf("%v leads without a server", j)
 	}
 	server.Start(t)
-	checkKept(t, kept(t, leading(t, dsn)), last)
+	checkStored(t, stored(t, leading(t, dsn)), last)
 }

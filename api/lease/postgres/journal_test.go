@@ -26,27 +26,27 @@ func TestNextLeaderFindsWhatWasKept(t *testing.T) {
 	}{
 		{"nothing", nil, map[string]string{}},
 		{"an empty group", [][]lease.Change{{}}, map[string]string{}},
-		{"one thing", [][]lease.Change{{put("a", "1")}}, map[string]string{"1 a": "1"}},
+		{"one record", [][]lease.Change{{put("a", "1")}}, map[string]string{"1 a": "1"}},
 		{"an empty value is there", [][]lease.Change{{put("a", "")}}, map[string]string{"1 a": ""}},
 		{"any bytes", [][]lease.Change{{put(odd, odd)}, {put(long, long)}}, map[string]string{"1 " + odd: odd, "1 " + long: long}},
-		{"the later group wins", [][]lease.Change{{put("a", "1"), put("b", "1")}, {put("a", "2"), gone("b")}}, map[string]string{"1 a": "2"}},
-		{"the later change of a group wins", [][]lease.Change{{put("a", "1"), gone("a"), put("b", "1"), put("a", "3"), put("c", "1"), gone("c")}}, map[string]string{"1 a": "3", "1 b": "1"}},
-		{"what is gone comes back", [][]lease.Change{{put("a", "1")}, {gone("a")}, {put("a", "2")}}, map[string]string{"1 a": "2"}},
-		{"what was never there is gone", [][]lease.Change{{gone("a")}}, map[string]string{}},
-		{"kinds are apart", [][]lease.Change{{{Kind: 0, Key: "a", Value: []byte("0")}, {Kind: 255, Key: "a", Value: []byte("255")}}, {{Kind: 0, Key: "a"}}}, map[string]string{"255 a": "255"}},
+		{"the later group wins", [][]lease.Change{{put("a", "1"), put("b", "1")}, {put("a", "2"), deletion("b")}}, map[string]string{"1 a": "2"}},
+		{"the later change of a group wins", [][]lease.Change{{put("a", "1"), deletion("a"), put("b", "1"), put("a", "3"), put("c", "1"), deletion("c")}}, map[string]string{"1 a": "3", "1 b": "1"}},
+		{"a deleted key is set again", [][]lease.Change{{put("a", "1")}, {deletion("a")}, {put("a", "2")}}, map[string]string{"1 a": "2"}},
+		{"a missing key is deleted", [][]lease.Change{{deletion("a")}}, map[string]string{}},
+		{"kinds have separate keys", [][]lease.Change{{{Kind: 0, Key: "a", Value: []byte("0")}, {Kind: 255, Key: "a", Value: []byte("255")}}, {{Kind: 0, Key: "a"}}}, map[string]string{"255 a": "255"}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			dsn := postgrestest.Database(t)
 			j := leading(t, dsn)
 			for _, group := range tt.groups {
-				keep(t, j, group...)
+				mustCommit(t, j, group...)
 			}
 			if err := j.Close(); err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(tt.want, kept(t, leading(t, dsn))); diff != "" {
-				t.Errorf("kept (-want +got):\n%s", diff)
+			if diff := cmp.Diff(tt.want, stored(t, leading(t, dsn))); diff != "" {
+				t.Errorf("stored (-want +got):\n%s", diff)
 			}
 		})
 	}
@@ -60,16 +60,16 @@ func TestLoadReadsEveryPage(t *testing.T) {
 	for i := range count {
 		group = append(group, lease.Change{Kind: lease.Kind(i % 3), Key: fmt.Sprint(i), Value: []byte("v")})
 	}
-	keep(t, j, group...)
-	if got := len(kept(t, j)); got != count {
-		t.Errorf("%d things came back of %d", got, count)
+	mustCommit(t, j, group...)
+	if got := len(stored(t, j)); got != count {
+		t.Errorf("%d of %d records were loaded", got, count)
 	}
 }
 
 func TestLoadEndsWithTheErrorOfItsCaller(t *testing.T) {
 	t.Parallel()
 	j := leading(t, postgrestest.Database(t))
-	keep(t, j, put("a", "1"), put("b", "1"))
+	mustCommit(t, j, put("a", "1"), put("b", "1"))
 	enough, calls := errors.New("enough"), 0
 	err := j.Load(t.Context(), func(lease.Change) error { calls++; return enough })
 	if !errors.Is(err, enough) || calls != 1 {
@@ -106,22 +106,21 @@ func TestIdleLeaderStaysLeader(t *testing.T) {
 		}
 		return at
 	}
-	for range 6 { // three times to live
+	for range 6 { // three leader leases in total
 		before := expires()
-		clock.Step(steady / 2)
-		eventually.Until(t, "it has renewed its time", func() bool { return clock.HasWaiters() && expires().After(before) })
+		clock.Step(longLease / 2)
+		eventually.Until(t, "the leader lease is renewed", func() bool { return clock.HasWaiters() && expires().After(before) })
 		if err := j.Held(); err != nil {
 			t.Fatal(err)
 		}
 	}
-	keep(t, j, put("a", "1"))
+	mustCommit(t, j, put("a", "1"))
 }
 
-// idle is the journal of a new replica that leads, and waits until clock says that it is to
-// renew its time.
+// idle returns the journal of a new leader once it is waiting on clock for its next renewal.
 func idle(t *testing.T, dsn string, clock *clocktesting.FakeClock) lease.Journal {
 	t.Helper()
-	j := leadingAt(t, newPlace(t, steady, postgres.Options{DSN: dsn, Clock: clock}))
+	j := leadingAt(t, newPlace(t, longLease, postgres.Options{DSN: dsn, Clock: clock}))
 	eventually.Until(t, "the leader idles", clock.HasWaiters)
 	return j
 }
@@ -129,7 +128,7 @@ func idle(t *testing.T, dsn string, clock *clocktesting.FakeClock) lease.Journal
 func TestLeaderWithoutItsDatabaseSaysSo(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	j := leadingAt(t, newPlace(t, brief, postgres.Options{DSN: dsn}))
+	j := leadingAt(t, newPlace(t, shortLease, postgres.Options{DSN: dsn}))
 	admin := administrator(t, dsn)
 	tx, err := admin.Begin(t.Context())
 	if err != nil {
@@ -137,13 +136,13 @@ func TestLeaderWithoutItsDatabaseSaysSo(t *testing.T) {
 	}
 	execute(t, admin, "LOCK TABLE fairlead_leases.leader IN ACCESS EXCLUSIVE MODE")
 	began := time.Now()
-	eventually.Until(t, "it says that it may not lead any more", func() bool { return j.Held() != nil })
+	eventually.Until(t, "Held fails", func() bool { return j.Held() != nil })
 	t.Logf("it said so after %s: %v", time.Since(began), j.Held())
 	if err := tx.Rollback(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	if err := j.Commit(t.Context(), []lease.Change{put("b", "1")}); err == nil {
-		t.Error("a journal that failed keeps again")
+		t.Error("a failed journal commits again")
 	}
 }
 
@@ -155,13 +154,13 @@ func TestSilenceIsMeasuredFromBeforeTheLastRenewalWasSent(t *testing.T) {
 	admin := administrator(t, dsn)
 	execute(t, admin, "BEGIN")
 	execute(t, admin, "SELECT FROM fairlead_leases.leader FOR UPDATE")
-	clock.Step(steady * 9 / 10) // a renewal waits for the row now
+	clock.Step(longLease * 9 / 10) // a renewal is now blocked on the row lock
 	if err := j.Held(); err != nil {
 		t.Error(err)
 	}
-	clock.Step(steady / 20)
+	clock.Step(longLease / 20)
 	if err := j.Held(); !errors.Is(err, postgres.ErrDeposed) {
-		t.Errorf("after 19 s without a word held gave %v", err)
+		t.Errorf("after 19 s without a response Held returned %v", err)
 	}
 	execute(t, admin, "ROLLBACK")
 	eventually.Until(t, "the renewal counts from when it was sent", func() bool { return j.Held() == nil })
@@ -170,7 +169,7 @@ func TestSilenceIsMeasuredFromBeforeTheLastRenewalWasSent(t *testing.T) {
 func TestCommitThatIsNotWaitedForEndsTheJournal(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	j := leadingAt(t, newPlace(t, brief, postgres.Options{DSN: dsn}))
+	j := leadingAt(t, newPlace(t, shortLease, postgres.Options{DSN: dsn}))
 	admin := administrator(t, dsn)
 	execute(t, admin, "BEGIN")
 	execute(t, admin, "SELECT FROM fairlead_leases.leader FOR UPDATE")
@@ -184,7 +183,7 @@ func TestCommitThatIsNotWaitedForEndsTheJournal(t *testing.T) {
 	if err := j.Close(); err != nil {
 		t.Error(err)
 	}
-	if diff := cmp.Diff(map[string]string{}, kept(t, leading(t, dsn))); diff != "" {
-		t.Errorf("kept (-want +got):\n%s", diff)
+	if diff := cmp.Diff(map[string]string{}, stored(t, leading(t, dsn))); diff != "" {
+		t.Errorf("stored (-want +got):\n%s", diff)
 	}
 }

@@ -15,20 +15,19 @@ import (
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
 )
 
-// envLead makes the test program a replica that leads in the database of that connection
-// string.
+// envLead holds a connection string, and makes the test binary run as a replica on that database.
 const envLead = "POSTGRES_TEST_LEAD"
 
 const (
 	url = "http://replica.test"
 
-	// patience is for a busy machine.
-	patience = time.Minute
+	// electionTimeout is generous, for a busy machine.
+	electionTimeout = time.Minute
 
-	// steady is the time to live of who is to lead for as long as the test wants.
-	steady = 20 * time.Second
-	// brief is the leader lease in tests that wait for its expiry. It also limits each statement.
-	brief = 10 * time.Second
+	// longLease is the leader lease in tests in which it must not expire.
+	longLease = 20 * time.Second
+	// shortLease is the leader lease in tests that wait for its expiry. It also limits each statement.
+	shortLease = 10 * time.Second
 )
 
 func TestMain(m *testing.M) {
@@ -39,11 +38,10 @@ func TestMain(m *testing.M) {
 	os.Exit(postgrestest.Main(m))
 }
 
-// lead keeps one thing after the other and tells each that was acknowledged, until one
-// is not.
+// lead commits in a loop and prints each acknowledged commit, until one fails.
 func lead(dsn string) error {
 	ctx := context.Background()
-	place, err := postgres.NewFor(brief, postgres.Options{DSN: dsn, URL: url})
+	place, err := postgres.NewFor(shortLease, postgres.Options{DSN: dsn, URL: url})
 	if err != nil {
 		return err
 	}
@@ -58,7 +56,7 @@ func lead(dsn string) error {
 		if _, err := fmt.Fprintln(os.Stdout, "kept", i); err != nil {
 			return err
 		}
-		time.Sleep(time.Millisecond) // the load of the test, nothing to wait for
+		time.Sleep(time.Millisecond) // paces the load; no condition is awaited
 	}
 }
 
@@ -74,21 +72,21 @@ func newPlace(t testing.TB, timeToLive time.Duration, o postgres.Options) *postg
 	return place
 }
 
-// leading gives the journal of a new replica once it leads.
+// leading returns the journal of a new replica once it is the leader.
 func leading(t testing.TB, dsn string) lease.Journal {
 	t.Helper()
-	return leadingAt(t, newPlace(t, steady, postgres.Options{DSN: dsn}))
+	return leadingAt(t, newPlace(t, longLease, postgres.Options{DSN: dsn}))
 }
 
 func leadingAt(t testing.TB, place *postgres.Place) lease.Journal {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), electionTimeout)
 	defer cancel()
 	j, err := place.Lead(ctx)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = j.Close() }) // tests that care close it themselves
+	t.Cleanup(func() { _ = j.Close() }) // tests that check the error close it themselves
 	return j
 }
 
@@ -96,17 +94,17 @@ func put(key, value string) lease.Change {
 	return lease.Change{Kind: 1, Key: key, Value: []byte(value)}
 }
 
-func gone(key string) lease.Change { return lease.Change{Kind: 1, Key: key} }
+func deletion(key string) lease.Change { return lease.Change{Kind: 1, Key: key} }
 
-func keep(t testing.TB, j lease.Journal, changes ...lease.Change) {
+func mustCommit(t testing.TB, j lease.Journal, changes ...lease.Change) {
 	t.Helper()
 	if err := j.Commit(t.Context(), changes); err != nil {
 		t.Fatal(err)
 	}
 }
 
-// kept are the values in j, by kind and key.
-func kept(t testing.TB, j lease.Journal) map[string]string {
+// stored returns the values in j, by kind and key.
+func stored(t testing.TB, j lease.Journal) map[string]string {
 	t.Helper()
 	got := map[string]string{}
 	err := j.Load(t.Context(), func(c lease.Change) error {
@@ -123,14 +121,14 @@ func kept(t testing.TB, j lease.Journal) map[string]string {
 	return got
 }
 
-// administrator is a session that is not of a Place.
+// administrator returns a session that belongs to no Place.
 func administrator(t testing.TB, dsn string) *pgx.Conn {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), dsn)
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = conn.Close(context.Background()) }) // nobody waits for it
+	t.Cleanup(func() { _ = conn.Close(context.Background()) }) // best effort
 	return conn
 }
 

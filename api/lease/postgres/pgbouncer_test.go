@@ -21,13 +21,13 @@ func TestLeadershipPassesThroughPgBouncer(t *testing.T) {
 	pooled := startPgBouncer(t, direct)
 	for _, key := range []string{"first", "second"} { // the second leader reuses a server connection
 		j := leading(t, pooled)
-		keep(t, j, put(key, "value"))
+		mustCommit(t, j, put(key, "value"))
 		if err := j.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	want := map[string]string{"1 first": "value", "1 second": "value"}
-	if diff := cmp.Diff(want, kept(t, leading(t, direct))); diff != "" {
+	if diff := cmp.Diff(want, stored(t, leading(t, direct))); diff != "" {
 		t.Error(diff)
 	}
 }

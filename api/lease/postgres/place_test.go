@@ -16,14 +16,14 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// elected is what Lead gave.
+// elected is the result of Lead.
 type elected struct {
 	place *postgres.Place
 	j     lease.Journal
 	err   error
 }
 
-// candidates lets new replicas wait for the lead until ctx ends.
+// candidates starts count replicas that compete for leadership until ctx is done.
 func candidates(ctx context.Context, t *testing.T, timeToLive time.Duration, dsn string, count int) <-chan elected {
 	t.Helper()
 	results := make(chan elected, count)
@@ -37,7 +37,7 @@ func candidates(ctx context.Context, t *testing.T, timeToLive time.Duration, dsn
 	return results
 }
 
-// next is the candidate that leads next.
+// next waits for the next candidate to become the leader.
 func next(t *testing.T, results <-chan elected) elected {
 	t.Helper()
 	began := time.Now()
@@ -47,10 +47,10 @@ func next(t *testing.T, results <-chan elected) elected {
 			t.Fatal(e.err)
 		}
 		t.Logf("another one leads after %s", time.Since(began).Round(time.Millisecond))
-		t.Cleanup(func() { _ = e.j.Close() }) // tests that care close it themselves
+		t.Cleanup(func() { _ = e.j.Close() }) // tests that check the error close it themselves
 		return e
-	case <-time.After(patience):
-		t.Fatalf("nobody leads after %s", patience)
+	case <-time.After(electionTimeout):
+		t.Fatalf("no leader after %s", electionTimeout)
 		return elected{}
 	}
 }
@@ -63,7 +63,7 @@ func TestOneOfManyLeadsOnAnEmptyDatabase(t *testing.T) {
 		const count = 6
 		clock, results := clocktesting.NewFakeClock(time.Now()), make(chan elected, count)
 		for range count {
-			place := newPlace(t, steady, postgres.Options{DSN: dsn, Clock: clock})
+			place := newPlace(t, longLease, postgres.Options{DSN: dsn, Clock: clock})
 			go func() {
 				j, err := place.Lead(ctx)
 				results <- elected{place, j, err}
@@ -73,7 +73,7 @@ func TestOneOfManyLeadsOnAnEmptyDatabase(t *testing.T) {
 		for range 2 {
 			clock.Step(time.Second)
 			eventually.Until(t, "every replica has polled the leader row", func() bool {
-				keep(t, first.j, put("a", "0"))
+				mustCommit(t, first.j, put("a", "0"))
 				return clock.Waiters() == count
 			})
 		}
@@ -83,7 +83,7 @@ func TestOneOfManyLeadsOnAnEmptyDatabase(t *testing.T) {
 				t.Errorf("another one also leads, or failed: %v", other.err)
 			}
 		}
-		keep(t, first.j, put("a", "1"))
+		mustCommit(t, first.j, put("a", "1"))
 	}
 }
 
@@ -91,13 +91,13 @@ func TestReplicasTakeTurnsAndLoseNothing(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	want := map[string]string{}
-	results := candidates(t.Context(), t, steady, dsn, 3)
+	results := candidates(t.Context(), t, longLease, dsn, 3)
 	for _, name := range []string{"a", "b", "c"} {
 		e := next(t, results)
-		if diff := cmp.Diff(want, kept(t, e.j)); diff != "" {
+		if diff := cmp.Diff(want, stored(t, e.j)); diff != "" {
 			t.Errorf("leader %s found (-want +got):\n%s", name, diff)
 		}
-		keep(t, e.j, put(name, "1"))
+		mustCommit(t, e.j, put(name, "1"))
 		want["1 "+name] = "1"
 		if err := e.j.Close(); err != nil {
 			t.Fatal(err)
@@ -114,22 +114,22 @@ func TestGracefulLeaderKeepsNobodyWaiting(t *testing.T) {
 	var free bool
 	err := administrator(t, dsn).QueryRow(t.Context(), "SELECT expires_at = 'epoch' FROM fairlead_leases.leader").Scan(&free)
 	if err != nil || !free {
-		t.Errorf("others wait for its time to be over, %v", err)
+		t.Errorf("the leader lease was not released, %v", err)
 	}
 }
 
 func TestCandidateKnowsTheLeader(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	place := newPlace(t, steady, postgres.Options{DSN: dsn, URL: "http://first.test"})
+	place := newPlace(t, longLease, postgres.Options{DSN: dsn, URL: "http://first.test"})
 	first := leadingAt(t, place)
 	if got := place.Leader(); got != "" {
 		t.Errorf("the leader knows another one, %s", got)
 	}
 	clock := clocktesting.NewFakeClock(time.Now())
-	waiting, gone := newPlace(t, steady, postgres.Options{DSN: dsn}), newPlace(t, steady, postgres.Options{DSN: dsn, Clock: clock})
+	waiting, gone := newPlace(t, longLease, postgres.Options{DSN: dsn}), newPlace(t, longLease, postgres.Options{DSN: dsn, Clock: clock})
 	if got := waiting.Leader(); got != "" {
-		t.Errorf("who never looked knows %s", got)
+		t.Errorf("a replica that never polled reports leader %s", got)
 	}
 	results := make(chan elected, 1)
 	go func() {
@@ -144,12 +144,12 @@ func TestCandidateKnowsTheLeader(t *testing.T) {
 	}
 	cancel()
 	lead.Wait()
-	clock.Step(steady)
+	clock.Step(longLease)
 	if got := gone.Leader(); got != "" {
-		t.Errorf("who looks no more still knows %s", got)
+		t.Errorf("a replica that stopped polling reports leader %s", got)
 	}
 	if got := waiting.Leader(); got != "http://first.test" {
-		t.Errorf("who still looks knows %q", got)
+		t.Errorf("a polling replica reports leader %q", got)
 	}
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
@@ -163,20 +163,20 @@ func TestCandidateKnowsTheLeader(t *testing.T) {
 func TestRestartedReplicaIsNotItsOwnLeader(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	leading(t, dsn) // as before the restart
-	looked := make(chan struct{}, 1)
+	leading(t, dsn) // the same URL, before the restart
+	polled := make(chan struct{}, 1)
 	jitter := func() float64 {
 		select {
-		case looked <- struct{}{}:
+		case polled <- struct{}{}:
 		default:
 		}
 		return 0
 	}
-	restarted := newPlace(t, steady, postgres.Options{DSN: dsn, Jitter: jitter})
+	restarted := newPlace(t, longLease, postgres.Options{DSN: dsn, Jitter: jitter})
 	ctx, cancel := context.WithCancel(t.Context())
 	var lead sync.WaitGroup
 	lead.Go(func() { _, _ = restarted.Lead(ctx) })
-	<-looked
+	<-polled
 	if got := restarted.Leader(); got != "" {
 		t.Errorf("it knows %s", got)
 	}
@@ -186,15 +186,15 @@ func TestRestartedReplicaIsNotItsOwnLeader(t *testing.T) {
 
 func TestSamePlaceLeadsAgain(t *testing.T) {
 	t.Parallel()
-	place := newPlace(t, steady, postgres.Options{DSN: postgrestest.Database(t)})
+	place := newPlace(t, longLease, postgres.Options{DSN: postgrestest.Database(t)})
 	first := leadingAt(t, place)
-	keep(t, first, put("a", "1"))
+	mustCommit(t, first, put("a", "1"))
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
 	second := leadingAt(t, place)
-	if diff := cmp.Diff(map[string]string{"1 a": "1"}, kept(t, second)); diff != "" {
-		t.Errorf("kept (-want +got):\n%s", diff)
+	if diff := cmp.Diff(map[string]string{"1 a": "1"}, stored(t, second)); diff != "" {
+		t.Errorf("stored (-want +got):\n%s", diff)
 	}
 }
 
@@ -209,21 +209,21 @@ func TestDeletedLeadersRowIsPutBack(t *testing.T) {
 		}
 		return n
 	}
-	first := leadingAt(t, newPlace(t, brief, postgres.Options{DSN: dsn}))
-	keep(t, first, put("a", "1"))
+	first := leadingAt(t, newPlace(t, shortLease, postgres.Options{DSN: dsn}))
+	mustCommit(t, first, put("a", "1"))
 	before := epoch()
 	execute(t, admin, "DELETE FROM fairlead_leases.leader")
 	for _, who := range []string{"a leader", "a restart"} {
-		second := next(t, candidates(t.Context(), t, brief, dsn, 1)).j
+		second := next(t, candidates(t.Context(), t, shortLease, dsn, 1)).j
 		if err := first.Held(); err == nil {
 			t.Error("there are two leaders")
 		}
 		if err := first.Commit(t.Context(), []lease.Change{put("a", "2")}); !errors.Is(err, postgres.ErrDeposed) && !errors.Is(err, postgres.ErrClosed) {
-			t.Errorf("the former leader keeps: %v", err)
+			t.Errorf("the former leader's commit returned %v", err)
 		}
-		keep(t, second, put("b", "1"))
-		if diff := cmp.Diff(map[string]string{"1 a": "1", "1 b": "1"}, kept(t, second)); diff != "" {
-			t.Errorf("kept after %s (-want +got):\n%s", who, diff)
+		mustCommit(t, second, put("b", "1"))
+		if diff := cmp.Diff(map[string]string{"1 a": "1", "1 b": "1"}, stored(t, second)); diff != "" {
+			t.Errorf("stored after %s (-want +got):\n%s", who, diff)
 		}
 		after := epoch()
 		if after <= before {
@@ -240,12 +240,12 @@ func TestDeletedLeadersRowIsPutBack(t *testing.T) {
 func TestTwoSchemasAreTwoPlaces(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	keep(t, leading(t, dsn), put("a", "1"))
+	mustCommit(t, leading(t, dsn), put("a", "1"))
 	other, err := postgres.NewIn(`An "odd" one`, postgres.Options{DSN: dsn, URL: url})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(map[string]string{}, kept(t, leadingAt(t, other))); diff != "" {
+	if diff := cmp.Diff(map[string]string{}, stored(t, leadingAt(t, other))); diff != "" {
 		t.Errorf("the other schema has (-want +got):\n%s", diff)
 	}
 }
@@ -254,7 +254,7 @@ func TestRoleNeedsNoRightToMakeWhatIsThere(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	first := leading(t, dsn)
-	keep(t, first, put("a", "1"))
+	mustCommit(t, first, put("a", "1"))
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -271,5 +271,5 @@ func TestRoleNeedsNoRightToMakeWhatIsThere(t *testing.T) {
 	execute(t, admin, "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA fairlead_leases TO limited")
 	config := admin.Config()
 	limited := "host=" + config.Host + " port=" + itoa(config.Port) + " dbname=" + config.Database + " user=limited password=limited sslmode=disable"
-	keep(t, leading(t, limited), gone("a"), put("b", "1"))
+	mustCommit(t, leading(t, limited), deletion("a"), put("b", "1"))
 }

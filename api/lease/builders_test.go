@@ -33,7 +33,7 @@ func keyed(key, fingerprint string) func(*lease.Request) {
 	return func(r *lease.Request) { r.Key, r.Fingerprint = key, fingerprint }
 }
 
-// keysOf are the names of the proxies that were granted.
+// keysOf returns the names of the granted proxies.
 func keysOf(g lease.Grant) []string {
 	var names []string
 	for _, l := range g.Leases {

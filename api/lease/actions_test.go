@@ -8,55 +8,57 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// deeds are what happens, each as often as it says.
-var deeds = []struct {
-	often int
-	name  string
-	do    func(*life)
+// actions lists the random events of a simulation, with their relative weights.
+var actions = []struct {
+	weight int
+	name   string
+	do     func(*simulation)
 }{
-	{30, "acquire", (*life).ask},
-	{25, "wait", (*life).askAndWait},
-	{3, "undo", (*life).askAndUndo},
-	{20, "release", func(l *life) { l.onLease(func(id string) error { return l.Release(l.t.Context(), id, anybody) }) }},
-	{5, "renew", func(l *life) {
-		l.onLease(func(id string) error { _, err := l.Renew(l.t.Context(), id, anybody, time.Minute); return err })
+	{30, "acquire", (*simulation).acquireRandom},
+	{25, "wait", (*simulation).acquireAndWait},
+	{3, "undo", (*simulation).acquireAndUndo},
+	{20, "release", func(l *simulation) {
+		l.onLease(func(id string) error { return l.Release(l.t.Context(), id, anyClient) })
 	}},
-	{12, "report", (*life).tell},
-	{12, "time passes", func(l *life) { l.pass(time.Duration(l.rand.IntN(30000)) * time.Millisecond) }},
-	{1, "much time passes", func(l *life) { l.pass(time.Duration(l.rand.IntN(36000)) * time.Second) }},
-	{12, "a proxy changes", (*life).changeProxy},
-	{3, "a proxy comes or goes", (*life).comeOrGo},
-	{2, "set aside", func(l *life) { l.SetAside([]string{l.anyUID()}, time.Duration(1+l.rand.IntN(60))*time.Second) }},
-	{2, "rest", func(l *life) {
+	{5, "renew", func(l *simulation) {
+		l.onLease(func(id string) error { _, err := l.Renew(l.t.Context(), id, anyClient, time.Minute); return err })
+	}},
+	{12, "report", (*simulation).reportRandom},
+	{12, "time passes", func(l *simulation) { l.pass(time.Duration(l.rand.IntN(30000)) * time.Millisecond) }},
+	{1, "much time passes", func(l *simulation) { l.pass(time.Duration(l.rand.IntN(36000)) * time.Second) }},
+	{12, "a proxy changes", (*simulation).changeProxy},
+	{3, "a proxy is added or removed", (*simulation).addOrRemoveProxy},
+	{2, "set aside", func(l *simulation) { l.SetAside([]string{l.anyUID()}, time.Duration(1+l.rand.IntN(60))*time.Second) }},
+	{2, "rest", func(l *simulation) {
 		_, _ = l.Rest(l.t.Context(), l.anyUID(), oneOf(l, l.anyTarget(), l.anyTarget(), lease.AllTargets), time.Duration(1+l.rand.IntN(60))*time.Second)
 	}},
-	{2, "clear", func(l *life) {
+	{2, "clear", func(l *simulation) {
 		t := l.anyTarget()
 		_ = l.Clear(l.t.Context(), l.anyUID(), oneOf(l, nil, &t))
 	}},
-	{4, "a waiter goes away", func(l *life) {
+	{4, "a waiter is canceled", func(l *simulation) {
 		if len(l.calls) > 0 {
 			c := l.calls[l.rand.IntN(len(l.calls))]
 			c.cancel()
 			c.end()
 		}
 	}},
-	{1, "crash", (*life).crashAndReturn},
-	{1, "budgets", func(l *life) {
+	{1, "crash", (*simulation).crashAndRecover},
+	{1, "budgets", func(l *simulation) {
 		l.SetBudgets(oneOf(l, nil, []lease.Budget{{Target: "shop", PerProxyPerMinute: oneOf(l, 0.3, 2.5)}}))
 	}},
 }
 
-func (l *life) anyTarget() string { return oneOf(l, "", "shop", "shop", "api") }
+func (l *simulation) anyTarget() string { return oneOf(l, "", "shop", "shop", "api") }
 
-func (l *life) anyUID() string {
+func (l *simulation) anyUID() string {
 	if len(l.fleet) == 0 {
 		return "nobody"
 	}
 	return l.fleet[l.rand.IntN(len(l.fleet))].UID
 }
 
-func (l *life) anyRequest() lease.Request {
+func (l *simulation) anyRequest() lease.Request {
 	r := lease.Request{
 		Client: oneOf(l, "a", "b", "c"), Target: l.anyTarget(), TTL: time.Duration(1+l.rand.IntN(120)) * time.Second,
 		Exclusive: l.chance(15), Priority: l.rand.IntN(3),
@@ -84,22 +86,22 @@ func (l *life) anyRequest() lease.Request {
 	return r
 }
 
-func (l *life) ask() {
+func (l *simulation) acquireRandom() {
 	g, err := l.Acquire(l.t.Context(), l.anyRequest())
 	if err == nil {
 		l.held = append(l.held, g.Leases...)
 	}
 }
 
-func (l *life) askAndUndo() {
+func (l *simulation) acquireAndUndo() {
 	r := l.anyRequest()
 	if g, err := l.Acquire(l.t.Context(), r); err == nil {
 		l.must(l.Undo(l.t.Context(), r, g))
 	}
 }
 
-// askAndWait returns when the request waits, or has its answer.
-func (l *life) askAndWait() {
+// acquireAndWait starts a request and returns once it is queued or answered.
+func (l *simulation) acquireAndWait() {
 	r := l.anyRequest()
 	r.Wait = time.Duration(1+l.rand.IntN(60)) * time.Second
 	_, before := l.Totals()
@@ -116,35 +118,35 @@ func (l *life) askAndWait() {
 	}
 }
 
-func (l *life) onLease(do func(id string) error) {
+func (l *simulation) onLease(do func(id string) error) {
 	if len(l.held) > 0 {
 		_ = do(l.held[max(0, len(l.held)-1-l.rand.IntN(10))].ID)
 	}
 }
 
-func (l *life) tell() {
+func (l *simulation) reportRandom() {
 	r := lease.Report{Result: oneOf(l, lease.ResultOK, lease.ResultOK, lease.ResultBanned, lease.ResultBanned, lease.ResultRateLimited, lease.ResultUnreachable)}
 	if l.chance(20) {
 		r.Target = l.anyTarget()
 	}
-	l.onLease(func(id string) error { return l.Report(l.t.Context(), id, anybody, r) })
+	l.onLease(func(id string) error { return l.Report(l.t.Context(), id, anyClient, r) })
 }
 
-func (l *life) changeProxy() {
+func (l *simulation) changeProxy() {
 	if len(l.fleet) == 0 {
 		return
 	}
 	c := l.fleet[l.rand.IntN(len(l.fleet))]
 	l.past[c.UID] = c
 	c.Version++
-	if l.anyShape(&c); l.chance(10) {
+	if l.randomize(&c); l.chance(10) {
 		c.Host = oneOf(l, "", "10.0.0.1", "10.0.0.2")
 	}
 	c.Healthy = c.Healthy && c.Host != ""
 	l.Put(c)
 }
 
-func (l *life) comeOrGo() {
+func (l *simulation) addOrRemoveProxy() {
 	if len(l.spare) > 0 && l.chance(60) {
 		c := l.spare[0]
 		l.spare = l.spare[1:]
@@ -159,25 +161,25 @@ func (l *life) comeOrGo() {
 	}
 }
 
-// crashAndReturn compares what an engine knew with what the next one reads.
-func (l *life) crashAndReturn() {
+// crashAndRecover checks that the next engine loads the state that the crashed one had.
+func (l *simulation) crashAndRecover() {
 	for _, c := range l.calls {
 		c.cancel()
 		c.end()
 	}
-	l.list() // what is under way is kept
+	l.list() // waits for pending commits
 	before := l.Kept()
 	held := idsOf(l.list())
 	l.crash(oneOf(l, time.Duration(0), time.Hour, -time.Hour))
 	l.Sync(l.olderView())
 	l.check()
-	l.same("what is held, as an older view tells it", held, idsOf(l.list()))
+	l.same("leases under a stale view", held, idsOf(l.list()))
 	l.Sync(l.fleet)
-	l.same("what is kept", before, l.Kept())
+	l.same("journal state", before, l.Kept())
 }
 
-// olderView is the fleet as it may have been a while ago.
-func (l *life) olderView() []lease.Candidate {
+// olderView returns a possibly stale view of the fleet.
+func (l *simulation) olderView() []lease.Candidate {
 	var view []lease.Candidate
 	behind := oneOf(l, 0, 30, 100)
 	for _, c := range l.fleet {
