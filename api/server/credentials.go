@@ -9,7 +9,7 @@ import (
 )
 
 // errGone means that the proxy was deleted after the lease was granted.
-var errGone = errors.New("the proxy is gone")
+var errGone = errors.New("the proxy was deleted")
 
 // readCredentials returns the credentials for each lease. If a Secret is unusable, it excludes all proxies that
 // share the Secret from leasing, so that a broken pool is not tried one proxy at a time.

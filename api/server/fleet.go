@@ -72,7 +72,7 @@ func (f *fleet) watch(ctx context.Context, proxies Informers) error {
 	select {
 	case <-registration.HasSyncedChecker().Done():
 	case <-ctx.Done():
-		return fmt.Errorf("list them: %w", ctx.Err())
+		return fmt.Errorf("wait for the initial list: %w", ctx.Err())
 	}
 	f.desk.Synced()
 	f.mu.Lock()

@@ -48,7 +48,7 @@ func (e *targetEntry) UnmarshalYAML(n *yaml.Node) error {
 func onlyFields(n *yaml.Node, what string, fields ...string) error {
 	known := strings.Join(fields, " and ")
 	if n.Kind != yaml.MappingNode {
-		return fmt.Errorf("line %d: %s has the fields %s", n.Line, what, known)
+		return fmt.Errorf("line %d: %s must be a mapping with the fields %s", n.Line, what, known)
 	}
 	for i := 0; i < len(n.Content); i += 2 { // keys and values alternate
 		if key := n.Content[i]; !slices.Contains(fields, key.Value) {
@@ -113,7 +113,7 @@ func parseTargets(data []byte) (*targetPolicies, error) {
 			return nil, fmt.Errorf("line %d: %w", t.line, err)
 		}
 		if before, twice := seen[target]; twice {
-			return nil, fmt.Errorf("line %d: target %s has an entry in line %d already: remove one", t.line, target, before)
+			return nil, fmt.Errorf("line %d: target %s already has an entry on line %d: remove one", t.line, target, before)
 		}
 		seen[target] = t.line
 		if t.PerProxyPerMinute != nil {

@@ -16,26 +16,26 @@ func (p *runner) openCache() (dir string, err error) {
 	if dir = p.addons.cacheDir; dir == "" {
 		user, err := os.UserCacheDir()
 		if err != nil {
-			return "", fmt.Errorf("find a directory for charts and git repositories, or name one with --%s: %w", FlagCacheDir, err)
+			return "", fmt.Errorf("find the user's cache directory (override with --%s): %w", FlagCacheDir, err)
 		}
 		dir = filepath.Join(user, "fairlead")
 	}
 	lock, err := lockCache(dir)
 	if err != nil {
-		return "", fmt.Errorf("use directory %s for charts and git repositories (--%s): %w", dir, FlagCacheDir, err)
+		return "", fmt.Errorf("open cache directory %s (--%s): %w", dir, FlagCacheDir, err)
 	}
 	err = p.mgr.Add(anyReplica(func(ctx context.Context) error {
 		<-ctx.Done()
 		return lock.Close()
 	}))
 	if err != nil {
-		return "", errors.Join(fmt.Errorf("add the lock of %s: %w", dir, err), lock.Close())
+		return "", errors.Join(fmt.Errorf("hold the lock on %s: %w", dir, err), lock.Close())
 	}
 	return dir, nil
 }
 
 // errCacheInUse means that another process holds the lock on the cache directory.
-var errCacheInUse = errors.New("another process uses it: give each its own")
+var errCacheInUse = errors.New("another process is using it; each process needs its own")
 
 // lockCache creates dir and locks it until the returned file is closed. The kernel releases the lock when the
 // process exits, even after a crash.

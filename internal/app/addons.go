@@ -84,7 +84,7 @@ func (s *addonSettings) identity() string {
 }
 
 // remedy is the advice when the add-on namespace or RBAC rules are missing.
-const remedy = "kubectl apply -f deploy/rbac, or leave add-ons out with --only " + onlyProxies
+const remedy = "kubectl apply -f deploy/rbac, or disable add-ons with --only " + onlyProxies
 
 // addonOptions builds the worker's add-on activities and adds their watchers to the manager.
 func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller) (*worker.AddonOptions, error) {
@@ -130,7 +130,7 @@ func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 		values.Run(ctx)
 		return nil
 	})); err != nil {
-		return nil, fmt.Errorf("add the watcher of valuesFrom: %w", err)
+		return nil, fmt.Errorf("add the valuesFrom watcher: %w", err)
 	}
 	return &worker.AddonOptions{
 		Activities: addon.Activities{
@@ -175,7 +175,7 @@ func (p *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sou
 		renderer.Close()
 		return nil
 	})); err != nil {
-		return nil, fmt.Errorf("add the renderer of charts: %w", err)
+		return nil, fmt.Errorf("add the chart renderer: %w", err)
 	}
 	return &source.Sources{
 		Charts:    &charts.Fetcher{Dir: filepath.Join(dir, "charts")},
@@ -194,7 +194,7 @@ func (p *runner) addonSources(c *cluster.Cluster, store kept.Store) (*source.Sou
 func checkSystemNamespace(ctx context.Context, live client.Reader, name string) error {
 	err := live.Get(ctx, types.NamespacedName{Name: name}, &corev1.Namespace{})
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("start the add-on controller: there is no namespace %q (--%s): %s", name, flagSystem, remedy)
+		return fmt.Errorf("start the add-on controller: namespace %q does not exist (--%s): %s", name, flagSystem, remedy)
 	}
 	return nil // other errors are ignored: using a namespace needs no permission to read it
 }
@@ -204,7 +204,7 @@ func checkIdentity(ctx context.Context, as client.Client, identity string) error
 	err := as.Create(ctx, &authenticationv1.SelfSubjectReview{})
 	switch {
 	case apierrors.IsForbidden(err):
-		return fmt.Errorf("start the add-on controller: the account of this process may not act as %s (--%s): %s: %w", identity, flagSystem, remedy, err)
+		return fmt.Errorf("start the add-on controller: this process is not allowed to impersonate %s (--%s): %s: %w", identity, flagSystem, remedy, err)
 	case err != nil:
 		return fmt.Errorf("start the add-on controller: impersonate %s: %w", identity, err)
 	}

@@ -24,7 +24,7 @@ func TestAnInstallationWithoutWhatAddOnsNeedIsToldTheRemedy(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
 	if err := checkSystemNamespace(t.Context(), live, "nowhere"); err == nil ||
-		!strings.Contains(err.Error(), `no namespace "nowhere" (--system-namespace)`) || !strings.Contains(err.Error(), "kubectl apply -f deploy/rbac") {
+		!strings.Contains(err.Error(), `namespace "nowhere" does not exist (--system-namespace)`) || !strings.Contains(err.Error(), "kubectl apply -f deploy/rbac") {
 		t.Errorf("a namespace that does not exist: %v", err)
 	}
 	namespace := localtest.Namespace(t, live, "system")
@@ -39,7 +39,7 @@ func TestAnInstallationWithoutWhatAddOnsNeedIsToldTheRemedy(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = checkIdentity(t.Context(), c.Client, s.identity())
-	for _, word := range []string{"may not act as system:serviceaccount:" + namespace + ":rendimiento-addons", "kubectl apply -f deploy/rbac", "--only proxies"} {
+	for _, word := range []string{"not allowed to impersonate system:serviceaccount:" + namespace + ":rendimiento-addons", "kubectl apply -f deploy/rbac", "--only proxies"} {
 		if err == nil || !strings.Contains(err.Error(), word) {
 			t.Errorf("without the right to impersonate: %v, want it to say %q", err, word)
 		}

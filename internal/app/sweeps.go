@@ -113,7 +113,7 @@ func (p *runner) addSchedules() error {
 		s.AddonsEvery = p.sweeps.addonsEvery
 	}
 	if err := p.mgr.Add(s); err != nil {
-		return fmt.Errorf("add the Schedules of the sweeps: %w", err)
+		return fmt.Errorf("add the sweep Schedules: %w", err)
 	}
 	return nil
 }

@@ -85,7 +85,7 @@ func isSecureURL(address string) bool {
 
 func (s *Settings) readGroups(c *Config) error {
 	if len(s.groups) == 0 {
-		return errors.New("--oidc-group is required, since nobody has access without a mapped group")
+		return errors.New("--oidc-group is required: only members of a mapped group can sign in")
 	}
 	c.Groups = map[string][]server.Scope{}
 	for _, mapping := range s.groups {

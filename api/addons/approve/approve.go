@@ -26,7 +26,7 @@ var (
 	// ErrSuspended means that the Addon is suspended or paused.
 	ErrSuspended = errors.New("the add-on is suspended")
 	// ErrNothing means that no plan is waiting for approval.
-	ErrNothing = errors.New("no plan waits for approval")
+	ErrNothing = errors.New("no plan is waiting for approval")
 	// ErrOther means that the pending plan differs from the requested one.
 	ErrOther = errors.New("a different plan is pending")
 )
@@ -101,7 +101,7 @@ func choose(a *addons.Addon, uid, requested string) (string, error) {
 func Remedy(a *addons.Addon) string {
 	switch a.Status.Phase {
 	case addons.PhaseBlocked:
-		return "; an approval does not change that"
+		return "; approving the plan does not unblock it"
 	case addons.PhaseError:
 		return fmt.Sprintf("; to retry now, run `kubectl annotate addon %s --overwrite %s=\"$(date +%%s)\"`", a.Name, addons.AnnotationRefresh)
 	}

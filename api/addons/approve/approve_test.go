@@ -147,7 +147,7 @@ func TestAsk(t *testing.T) {
 		if err := c.Status().Update(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := ask(t, a, proved("alice")); !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "Blocked: set adopt; an approval does not change that") {
+		if _, err := ask(t, a, proved("alice")); !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "Blocked: set adopt; approving the plan does not unblock it") {
 			t.Errorf("error: %v", err)
 		}
 	})

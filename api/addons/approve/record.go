@@ -35,7 +35,7 @@ func newRecord(a *addons.Addon, plan string, r Request) (string, error) {
 	}
 	data, err := json.Marshal(m)
 	if err != nil {
-		return "", fmt.Errorf("say who approved plan %s: %w", plan, err)
+		return "", fmt.Errorf("record the approver of plan %s: %w", plan, err)
 	}
 	return string(data), nil
 }

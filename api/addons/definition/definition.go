@@ -43,7 +43,7 @@ type content struct {
 
 // unsupportedFields maps the fields that a definition must not have to advice for the user.
 var unsupportedFields = map[string]string{
-	"apiVersion":        "it is not a Kubernetes manifest; write the fields of the Addon's spec, and name",
+	"apiVersion":        "the file is not a Kubernetes manifest; write name and the fields of the Addon's spec at the top level",
 	"source":            "put helm or git at the top level",
 	"plugin":            "config management plugins are not supported; commit the plugin's output",
 	"directory.jsonnet": "Jsonnet is not supported; commit its output",

@@ -26,7 +26,7 @@ type document struct {
 
 func read(data []byte) (*document, error) {
 	if len(data) > maxBytes {
-		return nil, fmt.Errorf("it is larger than %d MiB", maxBytes>>20)
+		return nil, fmt.Errorf("the file is larger than %d MiB", maxBytes>>20)
 	}
 	node, err := onlyNode(data)
 	if err != nil {
@@ -46,7 +46,7 @@ func onlyNode(data []byte) (*yaml3.Node, error) {
 	var first, next yaml3.Node
 	switch err := decoder.Decode(&first); {
 	case errors.Is(err, io.EOF):
-		return nil, errors.New("it is empty: an add-on has at least a name, a namespace, and helm or git")
+		return nil, errors.New("the file is empty: a definition requires name, namespace, and helm or git")
 	case err != nil:
 		return nil, err
 	}

@@ -88,9 +88,9 @@ func (p *problems) dependsOn(name string, all []addons.Dependency) {
 		switch {
 		case !p.required(field, d.Name, maxLabel):
 		case d.Name == name:
-			p.add(field, "an add-on cannot depend on itself: take its own name off dependsOn")
+			p.add(field, "an add-on cannot depend on itself: remove its own name from dependsOn")
 		case seen[d.Name]:
-			p.add(field, "dependsOn has %s twice", quoted(d.Name))
+			p.add(field, "dependsOn lists %s twice", quoted(d.Name))
 		}
 		seen[d.Name] = true
 	}
@@ -98,6 +98,6 @@ func (p *problems) dependsOn(name string, all []addons.Dependency) {
 
 func (p *problems) atMostItems(field string, n, most int) {
 	if n > most {
-		p.add(field, "%s has %d items: %d at most", field, n, most)
+		p.add(field, "%s has %d items; the limit is %d", field, n, most)
 	}
 }

@@ -9,9 +9,9 @@ import (
 
 func TestFilesThatAreNoDefinitionAreRefused(t *testing.T) {
 	for name, test := range map[string]struct{ text, says string }{
-		"nothing":                        {text: "", says: "web.yaml: it is empty"},
-		"comments alone":                 {text: "# later\n", says: "it is empty"},
-		"null":                           {text: "---\n~\n", says: "it is empty"},
+		"nothing":                        {text: "", says: "web.yaml: the file is empty"},
+		"comments alone":                 {text: "# later\n", says: "the file is empty"},
+		"null":                           {text: "---\n~\n", says: "the file is empty"},
 		"a text":                         {text: "web", says: "web.yaml:1: must be a map of fields"},
 		"no YAML":                        {text: "name: [", says: "web.yaml: yaml: line 1"},
 		"two documents":                  {text: umami + "---\n" + longhorn, says: "a second document begins in line 7"},
@@ -21,10 +21,10 @@ func TestFilesThatAreNoDefinitionAreRefused(t *testing.T) {
 		"a value twice":                  {text: base + chart + "values:\n  a: 1\n  b: 2\n  a: 3\n", says: `web.yaml:7: "a" is already set on line 5`},
 		"a value twice, in other words":  {text: base + chart + "values:\n  yes: 1\n  true: 2\n", says: `web.yaml:6: "true" is already set on line 5`},
 		"a field in other letters":       {text: base + chart + "Prune: true\n", says: `web.yaml:4: unknown field "Prune"`},
-		"an Addon object":                {text: "apiVersion: rendimiento.ai/v1alpha1\n" + base + chart, says: `web.yaml:1: a definition has no apiVersion: it is not a Kubernetes manifest; write the fields of the Addon's spec`},
-		"the source of an Addon":         {text: base + "source: {git: {path: web}}\n", says: "web.yaml:3: a definition has no source: put helm or git at the top level"},
-		"an approval":                    {text: base + chart + "approve: 0123456789abcdef\n", says: "web.yaml:4: a definition has no approve"},
-		"a sync request":                 {text: base + chart + "syncRequest: 1\n", says: "web.yaml:4: a definition has no syncRequest"},
+		"an Addon object":                {text: "apiVersion: rendimiento.ai/v1alpha1\n" + base + chart, says: `web.yaml:1: apiVersion is not allowed in a definition: the file is not a Kubernetes manifest; write name and the fields of the Addon's spec`},
+		"the source of an Addon":         {text: base + "source: {git: {path: web}}\n", says: "web.yaml:3: source is not allowed in a definition: put helm or git at the top level"},
+		"an approval":                    {text: base + chart + "approve: 0123456789abcdef\n", says: "web.yaml:4: approve is not allowed in a definition"},
+		"a sync request":                 {text: base + chart + "syncRequest: 1\n", says: "web.yaml:4: syncRequest is not allowed in a definition"},
 		"a merged field":                 {text: base + "helm: &h {repo: 'https://charts.example.com', chart: web, version: 1.0.0}\ngit: {<<: *h, path: a}\n", says: `unknown field "git.chart"`},
 		"values as a text":               {text: base + chart + "values: |\n  a: 1\n", says: "web.yaml:4: values must be a map: write nested YAML, not a string"},
 		"a map for a text":               {text: base + chart + "title: {en: Web}\n", says: "web.yaml:4: title must be a string"},

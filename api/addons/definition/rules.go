@@ -9,7 +9,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// These rules mirror the validation of the Addon CRD and its messages, using the field paths of a definition
+// These rules mirror the validation of the Addon CRD, using the field paths of a definition
 // file. The rules for lists are in lists.go.
 
 const (
@@ -54,7 +54,7 @@ func (p *problems) rules(d *Definition) {
 	p.dependsOn(d.Name, d.Spec.DependsOn)
 	p.policies(&d.Spec)
 	if t := d.Spec.HookTimeout; t < 0 || t > maxTimeout {
-		p.add("hookTimeout", "hookTimeout is %d: set seconds from 1 to %d, or 0 for 600", t, maxTimeout)
+		p.add("hookTimeout", "hookTimeout is %d: set seconds from 1 to %d, or 0 for the default of 600", t, maxTimeout)
 	}
 	p.atMost("title", d.Spec.Title, maxTitle)
 	p.atMost("category", d.Spec.Category, maxTitle)
@@ -85,7 +85,7 @@ func (p *problems) label(field, value string) {
 	case value == "":
 		p.add(field, "%s is missing", field)
 	case len(value) > maxLabel || !labelForm.MatchString(value):
-		p.add(field, "%s is %s: it must be a DNS label: lowercase letters, digits and dashes between them, %d at most", field, quoted(value), maxLabel)
+		p.add(field, "%s is %s: it must be a DNS label: at most %d lowercase letters, digits and dashes, with no dash at either end", field, quoted(value), maxLabel)
 	}
 }
 
@@ -113,9 +113,9 @@ func (p *problems) helm(s *addons.HelmSource) {
 	case !helmRepoForm.MatchString(s.Repo):
 		p.add("helm.repo", "helm.repo must be a URL that begins with https://, http:// or oci://")
 	case credentialsForm.MatchString(s.Repo):
-		p.add("helm.repo", "helm.repo may hold no user or password: put them in a Secret and name it in helm.credentialsSecretRef")
+		p.add("helm.repo", "helm.repo must not contain a user name or password: put them in a Secret and name it in helm.credentialsSecretRef")
 	}
-	p.matches("helm.chart", s.Chart, maxName, chartForm, "the name of a chart has letters, digits, dots, dashes and underscores")
+	p.matches("helm.chart", s.Chart, maxName, chartForm, "a chart name may contain letters, digits, dots, dashes and underscores")
 	p.matches("helm.version", s.Version, maxName, versionForm, "write a version, or a range such as ~1.10.0")
 	if s.Digest != "" {
 		p.matches("helm.digest", s.Digest, maxName, digestForm, "write sha256: and 64 hexadecimal digits")
@@ -132,7 +132,7 @@ func (p *problems) git(s *addons.GitSource) {
 	case !gitRepoForm.MatchString(s.Repo):
 		p.add("git.repo", "git.repo must be owner/name, a URL that begins with https://, http:// or file:///, or an absolute path; for SSH, use ssh://user@host/path or user@host:path")
 	case credentialsForm.MatchString(s.Repo):
-		p.add("git.repo", "git.repo may hold no user or password: put them in a Secret and name it in git.credentialsSecretRef")
+		p.add("git.repo", "git.repo must not contain a user name or password: put them in a Secret and name it in git.credentialsSecretRef")
 	}
 	p.repositoryPath("git.path", s.Path)
 	p.repositoryPath("git.manifests", s.Manifests)
@@ -146,9 +146,9 @@ func (p *problems) repositoryPath(field, value string) {
 	switch {
 	case !p.atMost(field, value, maxPath):
 	case strings.HasPrefix(value, "/"):
-		p.add(field, "%s must be relative to the top of the repository: take the first slash off", field)
+		p.add(field, "%s must be relative to the repository root: remove the leading slash", field)
 	case parentDirForm.MatchString(value):
-		p.add(field, "%s may not leave the repository: write it without .. parts", field)
+		p.add(field, "%s must not leave the repository: remove the .. segments", field)
 	}
 }
 
@@ -161,9 +161,9 @@ func (p *problems) credentials(field string, ref *addons.SecretRef) {
 func (p *problems) releaseName(d *Definition) {
 	switch name := d.Spec.ReleaseName; {
 	case name != "":
-		p.matches("releaseName", name, maxRelease, releaseForm, "lowercase letters, digits, and dashes and dots between them")
+		p.matches("releaseName", name, maxRelease, releaseForm, "use lowercase letters, digits, dashes and dots, and start and end with a letter or digit")
 	case d.Spec.Source.Helm != nil && len(d.Name) > maxRelease && len(d.Name) <= maxLabel:
-		p.add("name", "without releaseName the name is that of the Helm release too, which may have %d characters: set releaseName", maxRelease)
+		p.add("name", "name is also the Helm release name, which is limited to %d characters: set releaseName", maxRelease)
 	}
 }
 
@@ -186,7 +186,7 @@ func (p *problems) required(field, value string, most int) bool {
 func (p *problems) atMost(field, value string, most int) bool {
 	n := utf8.RuneCountInString(value)
 	if n > most {
-		p.add(field, "%s has %d characters: %d at most", field, n, most)
+		p.add(field, "%s has %d characters; the limit is %d", field, n, most)
 	}
 	return n <= most
 }

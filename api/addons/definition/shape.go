@@ -77,7 +77,7 @@ func nameOf(key *yaml3.Node) string {
 func (p *problems) shape(doc *document) {
 	p.lines[""] = doc.node.Line
 	if doc.value == nil {
-		p.add("", "it is empty: an add-on has at least a name, a namespace, and helm or git")
+		p.add("", "the file is empty: a definition requires name, namespace, and helm or git")
 		return
 	}
 	p.check("", doc.node, doc.value, reflect.TypeFor[content]())
@@ -135,7 +135,7 @@ func (p *problems) checkFields(field string, node *yaml3.Node, object map[string
 		advice, unsupported := unsupportedFields[path]
 		switch {
 		case unsupported:
-			p.add(path, "a definition has no %s: %s", path, advice)
+			p.add(path, "%s is not allowed in a definition: %s", path, advice)
 		case !ok:
 			p.add(path, "unknown field %q", path)
 		default:

@@ -30,7 +30,7 @@ var (
 	// ErrGone means that the Addon does not exist.
 	ErrGone = errors.New("the add-on does not exist")
 	// ErrDeleting means that the Addon is already being deleted with the opposite uninstall setting.
-	ErrDeleting = errors.New("the add-on is being deleted already")
+	ErrDeleting = errors.New("the add-on is already being deleted")
 	// ErrGit means that the Addon is defined in git, so the next sync would recreate it.
 	ErrGit = errors.New("the add-on is defined in git")
 )
