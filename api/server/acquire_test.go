@@ -18,8 +18,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// lockedBy makes a proxy ask for the credentials in the Secret of that name.
-func lockedBy(name string) func(*crawl.Proxy) {
+// withAuthSecret makes a proxy require the credentials in the named Secret.
+func withAuthSecret(name string) func(*crawl.Proxy) {
 	return func(p *crawl.Proxy) {
 		p.Spec.AuthSecretRef, p.Status.CredentialsVersion = &crawl.LocalSecretRef{Name: name}, storedVersion
 	}
@@ -41,7 +41,7 @@ func TestAProxyWithoutUsableCredentialsIsPassedOver(t *testing.T) {
 		"a name with colon": secretNamed("broken", func(s *corev1.Secret) { s.Data["username"] = []byte("c4nary:x") }),
 	} {
 		t.Run(name, func(t *testing.T) {
-			objects := []client.Object{proxy("a", lockedBy("broken")), proxy("b", secured), authSecret()}
+			objects := []client.Object{proxy("a", withAuthSecret("broken")), proxy("b", secured), authSecret()}
 			if broken != nil {
 				objects = append(objects, broken)
 			}
@@ -71,7 +71,7 @@ func TestAProxyWithoutUsableCredentialsIsPassedOver(t *testing.T) {
 				t.Errorf("%d\n%s", r.code, diff)
 			}
 			if strings.Contains(r.text+w.log.String(), "c4nary") {
-				t.Errorf("the answer or the log tells a credential:\n%s\n%s", r.text, w.log)
+				t.Errorf("the response or the log reveals a credential:\n%s\n%s", r.text, w.log)
 			}
 
 			if broken != nil {
@@ -79,19 +79,19 @@ func TestAProxyWithoutUsableCredentialsIsPassedOver(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			mended := secretNamed("broken", func(*corev1.Secret) {})
-			if err := w.cluster.Create(t.Context(), mended); err != nil {
+			fixed := secretNamed("broken", func(*corev1.Secret) {})
+			if err := w.cluster.Create(t.Context(), fixed); err != nil {
 				t.Fatal(err)
 			}
-			w.edit("a", func(p *crawl.Proxy) { p.Status.CredentialsVersion = mended.ResourceVersion })
-			w.pass(5 * time.Second)
-			w.lease(`{"target":"shop.example"}`) // a mended Secret counts a few seconds later
+			w.edit("a", func(p *crawl.Proxy) { p.Status.CredentialsVersion = fixed.ResourceVersion })
+			w.advance(5 * time.Second)
+			w.lease(`{"target":"shop.example"}`) // the fixed Secret takes effect after skipDuration
 		})
 	}
 }
 
-// TestAnInstanceThatAsksForFormerCredentialsIsPassedOver: a lease must not carry a
-// password that the proxy does not take yet.
+// TestAnInstanceThatAsksForFormerCredentialsIsPassedOver checks that a lease never carries a password that the
+// instance does not accept yet.
 func TestAnInstanceThatAsksForFormerCredentialsIsPassedOver(t *testing.T) {
 	w := newWorld(t, proxy("a", secured), authSecret())
 	w.lease(`{}`)
@@ -108,11 +108,11 @@ func TestAnInstanceThatAsksForFormerCredentialsIsPassedOver(t *testing.T) {
 		t.Errorf("before the replacement: %d %s", r.code, r.text)
 	}
 	w.edit("a", func(p *crawl.Proxy) { p.Status.CredentialsVersion = rotated.ResourceVersion })
-	w.pass(5 * time.Second)
+	w.advance(5 * time.Second)
 	w.lease(`{}`)
 }
 
-// countingReader counts the Secrets that were read, and may fail.
+// countingReader counts Secret reads, and fails them if err is set.
 type countingReader struct {
 	client.Reader
 	reads atomic.Int32
@@ -130,7 +130,7 @@ func (c *countingReader) Get(ctx context.Context, key client.ObjectKey, o client
 func TestASecretThatManyProxiesLostIsReadOnce(t *testing.T) {
 	var objects []client.Object
 	for i := range 20 {
-		objects = append(objects, proxy(fmt.Sprintf("p%d", i), lockedBy("lost")))
+		objects = append(objects, proxy(fmt.Sprintf("p%d", i), withAuthSecret("lost")))
 	}
 	w := newWorld(t, objects...)
 	reader := &countingReader{Reader: w.cluster}
@@ -164,7 +164,7 @@ func TestAFleetThatChangesWhileItIsLent(t *testing.T) {
 	w := newWorld(t, a, b)
 	var wg sync.WaitGroup
 	ended := make(chan struct{})
-	go func() { // one of the two is there at any time
+	go func() { // at least one of the two proxies exists at all times
 		defer close(ended)
 		for i := range 200 {
 			in, out := a, b
@@ -190,7 +190,7 @@ func TestAFleetThatChangesWhileItIsLent(t *testing.T) {
 
 func TestAFieldThatIsNullIsLeftOut(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
-	w.fuzzed = true // the document advertises no null
+	w.skipOpenAPI = true // the OpenAPI document does not allow null
 	if r := w.acquire(`{"selector":null,"ttlSeconds":null,"target":null,"session":null,"count":null,"waitSeconds":null}`); r.code != http.StatusCreated {
 		t.Errorf("%d %s", r.code, r.text)
 	} else if seconds := r.field(t, "ttlSeconds"); seconds != 300.0 {

@@ -18,7 +18,7 @@ func (partialStore) Entries(context.Context) ([]*api.Activity, error) {
 }
 
 func TestActivityMergesStatusesAndTheStore(t *testing.T) {
-	w, _ := withAddons(t, addon("web", whole))
+	w, _ := withAddons(t, addon("web", fullStatus))
 	w.options.Activity = partialStore{}
 	w.build()
 	var page api.ActivityPage

@@ -19,8 +19,8 @@ func deployment(name string) addons.ObjectRef {
 	return addons.ObjectRef{Group: "apps", Version: "v1", Kind: "Deployment", Namespace: "storage", Name: name}
 }
 
-// wholePlan has everything that a plan can have.
-func wholePlan() server.Plan {
+// fullPlan returns a plan that uses every field.
+func fullPlan() server.Plan {
 	return server.Plan{
 		Hash: planHash, Made: start,
 		Counts: server.PlanCounts{Create: 1, Update: 1, Replace: 1, Keep: 1, Unchanged: 2, Unverified: 1, Blocked: 1},
@@ -37,8 +37,8 @@ func wholePlan() server.Plan {
 }
 
 func TestAPlanIsToldWhole(t *testing.T) {
-	w, s := withAddons(t, addon("demo", waiting))
-	s.plan = wholePlan()
+	w, s := withAddons(t, addon("demo", pendingPlan))
+	s.plan = fullPlan()
 	r := w.do(http.MethodGet, "/v1/addons/demo/plan", "")
 	if r.code != http.StatusOK || r.header.Get("Content-Type") != "application/json" || r.header.Get("Cache-Control") != "no-store" {
 		t.Errorf("%d %v", r.code, r.header)
@@ -50,7 +50,7 @@ func TestAPlanIsToldWhole(t *testing.T) {
 	}
 	r.into(t, &got)
 	got.Plan.Items = got.Items
-	if diff := cmp.Diff(wholePlan(), got.Plan); diff != "" {
+	if diff := cmp.Diff(fullPlan(), got.Plan); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	d, _ := openAPI(t, w)
@@ -82,7 +82,7 @@ func TestAPlanIsToldWhole(t *testing.T) {
 }
 
 func TestAPlanWithoutItemsIsJSONToo(t *testing.T) {
-	w, s := withAddons(t, addon("demo", waiting))
+	w, s := withAddons(t, addon("demo", pendingPlan))
 	s.plan = server.Plan{Hash: planHash}
 	r := w.do(http.MethodGet, "/v1/addons/demo/plan?format=json", "")
 	if got := r.object(t); fmt.Sprint(got["items"], got["hooks"]) != "[] []" {
@@ -91,8 +91,8 @@ func TestAPlanWithoutItemsIsJSONToo(t *testing.T) {
 }
 
 func TestAPlanForPeople(t *testing.T) {
-	w, s := withAddons(t, addon("demo", waiting))
-	s.plan = wholePlan()
+	w, s := withAddons(t, addon("demo", pendingPlan))
+	s.plan = fullPlan()
 	r := w.do(http.MethodGet, "/v1/addons/demo/plan?format=text", "")
 	want, err := os.ReadFile("testdata/plan.txt")
 	if err != nil {
@@ -103,7 +103,7 @@ func TestAPlanForPeople(t *testing.T) {
 	}
 }
 
-// TestWhatThereIsToDoAboutAPlan is told by its last line.
+// TestWhatThereIsToDoAboutAPlan checks the next step on the last line of a text plan.
 func TestWhatThereIsToDoAboutAPlan(t *testing.T) {
 	for phase, want := range map[addons.Phase]string{
 		addons.PhaseOutOfSync: "approve it with: fairlead addon sync demo --plan " + planHash,
@@ -112,10 +112,10 @@ func TestWhatThereIsToDoAboutAPlan(t *testing.T) {
 		addons.PhaseSyncing:   "no approval is needed; the plan is applied automatically",
 	} {
 		w, s := withAddons(t, addon("demo", func(a *addons.Addon) {
-			waiting(a)
+			pendingPlan(a)
 			a.Status.Phase, a.Status.Message = phase, "for a reason"
 		}))
-		s.plan = wholePlan()
+		s.plan = fullPlan()
 		text := w.do(http.MethodGet, "/v1/addons/demo/plan?format=text", "").text
 		if !strings.HasSuffix(text, "\n"+want+"\n") || !strings.HasPrefix(text, "add-on demo is "+string(phase)+": for a reason\n") {
 			t.Errorf("want at the end: %s\n%s", want, text)
@@ -125,21 +125,21 @@ func TestWhatThereIsToDoAboutAPlan(t *testing.T) {
 
 func TestPlansThatCannotBeTold(t *testing.T) {
 	for name, test := range map[string]struct {
-		edit  func(*addons.Addon)
-		set   func(*sets)
-		query string
-		code  int
-		word  string
-		says  string
+		edit    func(*addons.Addon)
+		set     func(*sets)
+		query   string
+		code    int
+		errCode string
+		wantMsg string
 	}{
-		"nothing waits":       {code: 404, word: "no_plan", says: "add-on demo is Synced: all is well"},
-		"it is kept no more":  {edit: func(a *addons.Addon) { waiting(a); a.Status.Sets.Plan = "former" }, code: 410, word: "plan_gone", says: planHash},
-		"it was never kept":   {edit: func(a *addons.Addon) { waiting(a); a.Status.Sets = nil }, code: 410, word: "plan_gone", says: "the next reconcile"},
-		"another one is kept": {edit: waiting, set: func(s *sets) { s.plan.Hash = "another" }, code: 410, word: "plan_gone", says: planHash},
-		"the store is away":   {edit: waiting, set: func(s *sets) { s.err = errors.New("c4nary") }, code: 503, word: "unavailable", says: "log of the API"},
-		"an unknown format":   {edit: waiting, query: "?format=yaml", code: 400, word: "invalid_query", says: "text or json"},
-		"two formats":         {edit: waiting, query: "?format=text&format=json", code: 400, word: "invalid_query", says: "2 times"},
-		"a misspelt query":    {edit: waiting, query: "?formt=text", code: 400, word: "invalid_query", says: "formt"},
+		"no pending plan":              {code: 404, errCode: "no_plan", wantMsg: "add-on demo is Synced: all is well"},
+		"the plan is no longer stored": {edit: func(a *addons.Addon) { pendingPlan(a); a.Status.Sets.Plan = "former" }, code: 410, errCode: "plan_gone", wantMsg: planHash},
+		"the plan was never stored":    {edit: func(a *addons.Addon) { pendingPlan(a); a.Status.Sets = nil }, code: 410, errCode: "plan_gone", wantMsg: "the next reconcile"},
+		"a different plan is stored":   {edit: pendingPlan, set: func(s *sets) { s.plan.Hash = "another" }, code: 410, errCode: "plan_gone", wantMsg: planHash},
+		"the store is unavailable":     {edit: pendingPlan, set: func(s *sets) { s.err = errors.New("c4nary") }, code: 503, errCode: "unavailable", wantMsg: "log of the API"},
+		"an unknown format":            {edit: pendingPlan, query: "?format=yaml", code: 400, errCode: "invalid_query", wantMsg: "text or json"},
+		"two formats":                  {edit: pendingPlan, query: "?format=text&format=json", code: 400, errCode: "invalid_query", wantMsg: "2 times"},
+		"a misspelt query":             {edit: pendingPlan, query: "?formt=text", code: 400, errCode: "invalid_query", wantMsg: "formt"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if test.edit == nil {
@@ -151,7 +151,7 @@ func TestPlansThatCannotBeTold(t *testing.T) {
 				test.set(s)
 			}
 			r := w.do(http.MethodGet, "/v1/addons/demo/plan"+test.query, "")
-			if message, _ := r.field(t, "message").(string); r.code != test.code || r.field(t, "error") != test.word || !strings.Contains(message, test.says) || strings.Contains(r.text, "c4nary") {
+			if message, _ := r.field(t, "message").(string); r.code != test.code || r.field(t, "error") != test.errCode || !strings.Contains(message, test.wantMsg) || strings.Contains(r.text, "c4nary") {
 				t.Errorf("%d %s", r.code, r.text)
 			}
 		})
@@ -159,8 +159,8 @@ func TestPlansThatCannotBeTold(t *testing.T) {
 }
 
 func TestFewPlansAreReadAtATime(t *testing.T) {
-	w, s := withAddons(t, addon("demo", waiting))
-	s.plan, s.reading = wholePlan(), make(chan chan struct{})
+	w, s := withAddons(t, addon("demo", pendingPlan))
+	s.plan, s.reading = fullPlan(), make(chan chan struct{})
 	answers := make(chan int, 2)
 	var under []chan struct{}
 	for range 2 {
@@ -173,7 +173,7 @@ func TestFewPlansAreReadAtATime(t *testing.T) {
 	for _, done := range under {
 		close(done)
 		if code := <-answers; code != http.StatusOK {
-			t.Errorf("one that was first: %d", code)
+			t.Errorf("an earlier download: %d", code)
 		}
 	}
 	s.reading = nil

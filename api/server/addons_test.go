@@ -22,11 +22,11 @@ import (
 
 const planHash = "0123456789abcdefghijklmnopqrstuv0123456789abcdefghij"
 
-// sets are a set store.
+// sets is a fake server.Sets.
 type sets struct {
 	plan server.Plan
 	err  error
-	// reading, if set, is told of each reading, and until it is answered the plan is read.
+	// reading, if set, receives a channel from each call to Plan, which blocks until that channel is closed.
 	reading chan chan struct{}
 }
 
@@ -65,8 +65,8 @@ func addon(name string, edits ...func(*addons.Addon)) *addons.Addon {
 	return a
 }
 
-// waiting has a plan that waits.
-func waiting(a *addons.Addon) {
+// pendingPlan adds a plan that awaits approval.
+func pendingPlan(a *addons.Addon) {
 	a.Status.Phase, a.Status.Message = addons.PhaseOutOfSync, "2 changes wait"
 	a.Status.Plan = &addons.Plan{
 		Hash: planHash, Create: 1, Prune: 1, Unchanged: 7, Unverified: 1,
@@ -76,9 +76,9 @@ func waiting(a *addons.Addon) {
 	a.Status.Sets = &addons.Sets{Plan: "digest", Render: "render-digest", Inventory: "inventory-digest"}
 }
 
-// whole has all that a status can have.
-func whole(a *addons.Addon) {
-	waiting(a)
+// fullStatus fills in the optional status fields of a.
+func fullStatus(a *addons.Addon) {
+	pendingPlan(a)
 	at := metav1.NewTime(start)
 	a.Annotations = map[string]string{addons.AnnotationSource: "addons/demo.yaml@1234"}
 	a.Labels = map[string]string{addons.LabelGitSync: "platform"}
@@ -100,7 +100,7 @@ func withAddons(t testing.TB, objects ...client.Object) (*world, *sets) {
 }
 
 func TestAddonsAreListedByName(t *testing.T) {
-	w, _ := withAddons(t, addon("b", waiting), addon("a", func(a *addons.Addon) { a.Spec.Suspend = true }),
+	w, _ := withAddons(t, addon("b", pendingPlan), addon("a", func(a *addons.Addon) { a.Spec.Suspend = true }),
 		addon("d", func(a *addons.Addon) { a.Status = addons.AddonStatus{} }),
 		addon("c", func(a *addons.Addon) {
 			a.DeletionTimestamp, a.Finalizers = &metav1.Time{Time: start}, []string{addons.Finalizer}
@@ -129,7 +129,7 @@ func TestAddonsAreListedByName(t *testing.T) {
 	}
 	for _, large := range []string{"preview", "digest", "objects", "values"} {
 		if strings.Contains(r.text, large) {
-			t.Errorf("the list tells of %s:\n%s", large, r.text)
+			t.Errorf("the list includes %s:\n%s", large, r.text)
 		}
 	}
 	if r := w.do(http.MethodGet, "/v1/addons?phase=Synced", ""); r.code != 400 || r.field(t, "error") != "invalid_query" {
@@ -162,7 +162,7 @@ func TestRollbackAndEjectAreRefusedWithTheCause(t *testing.T) {
 }
 
 func TestAnAddonIsToldWhole(t *testing.T) {
-	w, _ := withAddons(t, addon("demo", whole, func(a *addons.Addon) {
+	w, _ := withAddons(t, addon("demo", fullStatus, func(a *addons.Addon) {
 		a.Annotations[addons.AnnotationRollbackTo] = "1"
 		a.Status.Rollback, a.Status.Plan = &addons.RollbackStatus{Revision: 1}, &addons.Plan{Risk: "a downgrade"}
 	}))
@@ -174,7 +174,7 @@ func TestAnAddonIsToldWhole(t *testing.T) {
 	}
 	for _, own := range []string{"preview", "inventory-digest"} {
 		if strings.Contains(r.text, own) {
-			t.Errorf("it tells of %s:\n%s", own, r.text)
+			t.Errorf("the response includes %s:\n%s", own, r.text)
 		}
 	}
 	d, _ := openAPI(t, w)
@@ -202,8 +202,8 @@ func TestNamesThatNoAddonCanHave(t *testing.T) {
 }
 
 func TestWhoMaySeeAndChangeAddons(t *testing.T) {
-	w, _, as := guarded(t, "crawler", "operator", "read")
-	if err := w.cluster.Create(t.Context(), addon("demo", waiting)); err != nil {
+	w, _, as := withTokens(t, "crawler", "operator", "read")
+	if err := w.cluster.Create(t.Context(), addon("demo", pendingPlan)); err != nil {
 		t.Fatal(err)
 	}
 	s := &sets{plan: server.Plan{Hash: planHash}}
@@ -232,17 +232,17 @@ func TestWhoMaySeeAndChangeAddons(t *testing.T) {
 	}
 }
 
-// addrLimiter is a cache, or a Kubernetes API, that does not work.
-type addrLimiter struct {
+// failingClient is a cache or Kubernetes client whose reads fail with err.
+type failingClient struct {
 	client.Client
 	err error
 }
 
-func (f addrLimiter) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
+func (f failingClient) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
 	return f.err
 }
 
-func (f addrLimiter) List(context.Context, client.ObjectList, ...client.ListOption) error {
+func (f failingClient) List(context.Context, client.ObjectList, ...client.ListOption) error {
 	return f.err
 }
 
@@ -250,15 +250,15 @@ func TestAddonsThatCannotBeServed(t *testing.T) {
 	noKind := &meta.NoKindMatchError{GroupKind: schema.GroupKind{Group: "rendimiento.ai", Kind: "Addon"}}
 	refused := errors.New("connection refused by 10.0.0.1")
 	for name, test := range map[string]struct {
-		addons     func(c client.Client) *server.Addons
-		word, says string
+		addons           func(c client.Client) *server.Addons
+		errCode, wantMsg string
 	}{
-		"started without them": {func(client.Client) *server.Addons { return nil }, "no_addons", "add-ons are disabled"},
+		"add-ons are disabled": {func(client.Client) *server.Addons { return nil }, "no_addons", "add-ons are disabled"},
 		"a cluster without the kind": {func(c client.Client) *server.Addons {
-			return &server.Addons{Cache: addrLimiter{c, fmt.Errorf("get informer: %w", noKind)}, Objects: addrLimiter{c, noKind}, Sets: &sets{}}
+			return &server.Addons{Cache: failingClient{c, fmt.Errorf("get informer: %w", noKind)}, Objects: failingClient{c, noKind}, Sets: &sets{}}
 		}, "no_addons", "apply deploy/crds"},
-		"a cluster that is away": {func(c client.Client) *server.Addons {
-			return &server.Addons{Cache: addrLimiter{c, refused}, Objects: addrLimiter{c, refused}, Sets: &sets{}}
+		"an unavailable cluster": {func(c client.Client) *server.Addons {
+			return &server.Addons{Cache: failingClient{c, refused}, Objects: failingClient{c, refused}, Sets: &sets{}}
 		}, "unavailable", "log of the API"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -269,7 +269,7 @@ func TestAddonsThatCannotBeServed(t *testing.T) {
 				{"GET", "/v1/addons"}, {"GET", "/v1/addons/demo"}, {"GET", "/v1/addons/demo/plan"}, {"POST", "/v1/addons/demo/sync"}, {"DELETE", "/v1/addons/demo"},
 			} {
 				r := w.do(ask.method, ask.path, "")
-				if message, _ := r.field(t, "message").(string); r.code != 503 || r.field(t, "error") != test.word || !strings.Contains(message, test.says) || strings.Contains(r.text, "10.0.0.1") {
+				if message, _ := r.field(t, "message").(string); r.code != 503 || r.field(t, "error") != test.errCode || !strings.Contains(message, test.wantMsg) || strings.Contains(r.text, "10.0.0.1") {
 					t.Errorf("%s %s: %d %s", ask.method, ask.path, r.code, r.text)
 				}
 			}

@@ -17,8 +17,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// live is a world on a real API server: what counts is what it stores, and what it lets
-// through.
+// live is a world on a real API server, for tests that depend on its validation and storage.
 type live struct {
 	*world
 	sets *sets
@@ -33,7 +32,7 @@ func newLive(t *testing.T) live {
 	return live{w, s}
 }
 
-// create makes an add-on with its status, which goes when the test ends.
+// create creates an Addon with its status, and deletes it when the test ends.
 func (l live) create(t *testing.T, a *addons.Addon) *addons.Addon {
 	t.Helper()
 	status := a.Status
@@ -67,14 +66,14 @@ func (l live) read(t *testing.T, name string) *addons.Addon {
 	return &a
 }
 
-func kept(a *addons.Addon) { a.Finalizers = []string{addons.Finalizer} }
+func withFinalizer(a *addons.Addon) { a.Finalizers = []string{addons.Finalizer} }
 
 func TestSync(t *testing.T) {
 	l := newLive(t)
 	ask := func(name, body string) reply { return l.do(http.MethodPost, "/v1/addons/"+name+"/sync", body) }
-	demo := l.create(t, addon("demo", waiting))
+	demo := l.create(t, addon("demo", pendingPlan))
 
-	t.Run("the approval is on the object before the answer, and proved", func(t *testing.T) {
+	t.Run("the signed approval is stored before the response", func(t *testing.T) {
 		r := ask("demo", "")
 		a := l.read(t, "demo")
 		want := map[string]any{"plan": planHash, "generation": float64(a.Generation), "workflowID": "addon/demo/" + string(demo.UID)}
@@ -86,7 +85,7 @@ func TestSync(t *testing.T) {
 			t.Errorf("approve %q by %q, verified %t", a.Spec.Approve, who, verified)
 		}
 	})
-	t.Run("it may be repeated, by its hash or not, by several at once", func(t *testing.T) {
+	t.Run("concurrent repeats write nothing, with or without the hash", func(t *testing.T) {
 		before := l.read(t, "demo").ResourceVersion
 		var all sync.WaitGroup
 		for _, body := range []string{"", "{}", `{"plan":""}`, `{"plan":"` + planHash + `"}`} {
@@ -102,30 +101,30 @@ func TestSync(t *testing.T) {
 		}
 	})
 	l.create(t, addon("synced"))
-	l.create(t, addon("halted", waiting, func(a *addons.Addon) { a.Spec.Suspend = true }))
-	going := l.create(t, addon("going", waiting, kept))
+	l.create(t, addon("halted", pendingPlan, func(a *addons.Addon) { a.Spec.Suspend = true }))
+	going := l.create(t, addon("going", pendingPlan, withFinalizer))
 	if err := l.cluster.Delete(t.Context(), going); err != nil {
 		t.Fatal(err)
 	}
 	for name, test := range map[string]struct {
-		addon, body string
-		code        int
-		word, says  string
+		addon, body      string
+		code             int
+		errCode, wantMsg string
 	}{
-		"nothing waits":           {"synced", "", 409, "no_plan", "it is Synced: all is well: GET /v1/addons/synced has details"},
-		"another plan waits":      {"demo", `{"plan":"` + strings.Repeat("a", 52) + `"}`, 409, "other_plan", "the pending plan is " + planHash + ": review it with `fairlead addon diff demo` or GET /v1/addons/demo/plan"},
-		"it is suspended":         {"halted", "", 409, "suspended", "set spec.suspend to false"},
-		"it goes":                 {"going", "", 409, "being_deleted", "is being deleted"},
-		"nobody is asked":         {"none", "", 404, "unknown_addon", "fairlead addon list or GET /v1/addons"},
-		"an unknown field":        {"demo", `{"hash":"a"}`, 400, "invalid_body", "the fields are plan"},
-		"no hash":                 {"demo", `{"plan":"../../etc"}`, 400, "invalid_body", "not a valid plan hash"},
-		"a hash that is too long": {"demo", `{"plan":"` + strings.Repeat("a", 30) + ":" + strings.Repeat("a", 64) + `"}`, 400, "invalid_body", "not a valid plan hash"},
-		"no object":               {"demo", `[]`, 400, "invalid_body", "must be a JSON object"},
+		"no pending plan":              {"synced", "", 409, "no_plan", "it is Synced: all is well: GET /v1/addons/synced has details"},
+		"a different plan":             {"demo", `{"plan":"` + strings.Repeat("a", 52) + `"}`, 409, "other_plan", "the pending plan is " + planHash + ": review it with `fairlead addon diff demo` or GET /v1/addons/demo/plan"},
+		"a suspended add-on":           {"halted", "", 409, "suspended", "set spec.suspend to false"},
+		"an add-on being deleted":      {"going", "", 409, "being_deleted", "is being deleted"},
+		"an unknown add-on":            {"none", "", 404, "unknown_addon", "fairlead addon list or GET /v1/addons"},
+		"an unknown field":             {"demo", `{"hash":"a"}`, 400, "invalid_body", "the fields are plan"},
+		"an invalid hash":              {"demo", `{"plan":"../../etc"}`, 400, "invalid_body", "not a valid plan hash"},
+		"a hash that is too long":      {"demo", `{"plan":"` + strings.Repeat("a", 30) + ":" + strings.Repeat("a", 64) + `"}`, 400, "invalid_body", "not a valid plan hash"},
+		"a body that is not an object": {"demo", `[]`, 400, "invalid_body", "must be a JSON object"},
 	} {
 		t.Run(name+" is refused", func(t *testing.T) {
 			r := ask(test.addon, test.body)
-			if message, _ := r.field(t, "message").(string); r.code != test.code || r.field(t, "error") != test.word || !strings.Contains(message, test.says) {
-				t.Errorf("%d %s, want %d %s", r.code, r.text, test.code, test.word)
+			if message, _ := r.field(t, "message").(string); r.code != test.code || r.field(t, "error") != test.errCode || !strings.Contains(message, test.wantMsg) {
+				t.Errorf("%d %s, want %d %s", r.code, r.text, test.code, test.errCode)
 			}
 		})
 	}
@@ -147,7 +146,7 @@ func TestDeleteAddon(t *testing.T) {
 				}
 				return -1
 			}, query)
-			a := l.create(t, addon(name, kept))
+			a := l.create(t, addon(name, withFinalizer))
 			want := map[string]any{"name": name, "uninstall": uninstall, "objectsTotal": 1.0, "uid": string(a.UID)}
 			for range 2 {
 				r := ask(name, query)
@@ -160,7 +159,7 @@ func TestDeleteAddon(t *testing.T) {
 			}
 			r := ask(name, map[bool]string{true: "", false: "?uninstall=true"}[uninstall])
 			if r.code != 409 || r.field(t, "error") != "being_deleted" || !strings.Contains(r.text, map[bool]string{true: "remove the annotation", false: "its objects are retained"}[uninstall]) {
-				t.Errorf("the other way: %d %s", r.code, r.text)
+				t.Errorf("with the opposite uninstall value: %d %s", r.code, r.text)
 			}
 		})
 	}
@@ -169,24 +168,24 @@ func TestDeleteAddon(t *testing.T) {
 		a.Annotations = map[string]string{addons.AnnotationSource: "addons/ours.yaml@1234"}
 	}))
 	for name, test := range map[string]struct {
-		addon, query string
-		code         int
-		word, says   string
+		addon, query     string
+		code             int
+		errCode, wantMsg string
 	}{
-		"one of git":      {"ours", "?uninstall=true", 409, "managed_in_git", "(addons/ours.yaml@1234, annotation rendimiento.ai/source) but no GitSync manages it: delete its definition there"},
-		"none":            {"none", "", 404, "unknown_addon", "fairlead addon list"},
-		"another word":    {"ours", "?uninstall=yes", 400, "invalid_query", "true or false"},
-		"two words":       {"ours", "?uninstall=true&uninstall=false", 400, "invalid_query", "2 times"},
-		"a misspelt word": {"ours", "?unistall=true", 400, "invalid_query", "unistall"},
+		"an add-on defined in git": {"ours", "?uninstall=true", 409, "managed_in_git", "(addons/ours.yaml@1234, annotation rendimiento.ai/source) but no GitSync manages it: delete its definition there"},
+		"none":                     {"none", "", 404, "unknown_addon", "fairlead addon list"},
+		"an invalid value":         {"ours", "?uninstall=yes", 400, "invalid_query", "true or false"},
+		"a repeated parameter":     {"ours", "?uninstall=true&uninstall=false", 400, "invalid_query", "2 times"},
+		"an unknown parameter":     {"ours", "?unistall=true", 400, "invalid_query", "unistall"},
 	} {
 		t.Run(name+" is refused", func(t *testing.T) {
 			r := ask(test.addon, test.query)
-			if message, _ := r.field(t, "message").(string); r.code != test.code || r.field(t, "error") != test.word || !strings.Contains(message, test.says) {
-				t.Errorf("%d %s, want %d %s", r.code, r.text, test.code, test.word)
+			if message, _ := r.field(t, "message").(string); r.code != test.code || r.field(t, "error") != test.errCode || !strings.Contains(message, test.wantMsg) {
+				t.Errorf("%d %s, want %d %s", r.code, r.text, test.code, test.errCode)
 			}
 		})
 	}
 	if a := l.read(t, "ours"); !a.DeletionTimestamp.IsZero() || a.Uninstalls() {
-		t.Errorf("one of git: %+v", a.ObjectMeta)
+		t.Errorf("an add-on defined in git: %+v", a.ObjectMeta)
 	}
 }

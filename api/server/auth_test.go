@@ -15,9 +15,8 @@ import (
 	"example.com/fairlead/api/server"
 )
 
-// guarded is a world with one token for each name, whose scope is the name up to
-// the first digit.
-func guarded(t *testing.T, names ...string) (w *world, path string, as map[string]func(*http.Request)) {
+// withTokens returns a world with one token per name. A token's scope is its name without trailing digits.
+func withTokens(t *testing.T, names ...string) (w *world, path string, as map[string]func(*http.Request)) {
 	t.Helper()
 	w = newWorld(t, proxy("demo", secured), authSecret())
 	path = filepath.Join(t.TempDir(), "tokens.yaml")
@@ -25,7 +24,7 @@ func guarded(t *testing.T, names ...string) (w *world, path string, as map[strin
 	var entries []string
 	for _, name := range names {
 		plain, hash := server.NewToken()
-		as[name] = bearing(plain)
+		as[name] = withBearer(plain)
 		entries = append(entries, entryFor(name, hash))
 	}
 	writeTokens(t, path, entries...)
@@ -55,9 +54,9 @@ func writeTokens(t *testing.T, path string, entries ...string) {
 }
 
 func TestWhoMayDoWhat(t *testing.T) {
-	w, _, as := guarded(t, "crawler1", "crawler2", "operator", "read")
+	w, _, as := withTokens(t, "crawler1", "crawler2", "operator", "read")
 	plain, _ := server.NewToken()
-	as["a stranger"], as["nobody"] = bearing(plain), func(*http.Request) {}
+	as["a stranger"], as["nobody"] = withBearer(plain), func(*http.Request) {}
 	as["somebody with a password"] = func(r *http.Request) { r.SetBasicAuth("operator", "c4nary") }
 
 	id := w.lease(`{"target":"shop.example"}`, as["crawler1"])
@@ -99,14 +98,14 @@ func TestWhoMayDoWhat(t *testing.T) {
 }
 
 func TestWhoGuessesTokensIsSlowedDown(t *testing.T) {
-	w, _, as := guarded(t, "operator")
+	w, _, as := withTokens(t, "operator")
 	from := func(address string, edits ...func(*http.Request)) reply {
 		return w.do(http.MethodGet, "/v1/proxies", "", append(edits, func(r *http.Request) { r.RemoteAddr = address })...)
 	}
 	spend := func(address string) {
 		t.Helper()
 		for i := range 20 {
-			if r := from(address, bearing("guess")); r.code != http.StatusUnauthorized {
+			if r := from(address, withBearer("guess")); r.code != http.StatusUnauthorized {
 				t.Fatalf("guess %d of %s: %d %s", i, address, r.code, r.text)
 			}
 		}
@@ -123,7 +122,7 @@ func TestWhoGuessesTokensIsSlowedDown(t *testing.T) {
 	if r := from("203.0.113.8:1000"); r.code != http.StatusUnauthorized {
 		t.Errorf("another address: %d", r.code)
 	}
-	w.pass(3 * time.Second)
+	w.advance(3 * time.Second)
 	if r := from("203.0.113.7:1000"); r.code != http.StatusUnauthorized {
 		t.Errorf("3 s later: %d", r.code)
 	}
@@ -151,24 +150,24 @@ func TestATokenHasAQuota(t *testing.T) {
 			t.Errorf("%d %s", r.code, r.text)
 		}
 	}
-	w.lease(`{"selector":{"region":"us"}}`, bearing(free))
-	w.lease(`{}`, bearing(bounded))
-	refused(w.acquire(`{"count":2}`, bearing(bounded)))
-	replies := w.waiting(`{"selector":{"region":"us"},"waitSeconds":1}`, bearing(bounded))
-	refused(w.acquire(`{"waitSeconds":1}`, bearing(bounded)))
-	w.pass(time.Second)
-	comes(t, replies)
-	w.lease(`{}`, bearing(bounded))
-	refused(w.acquire(`{}`, bearing(bounded)))
-	w.lease(`{}`, bearing(free))
-	w.lease(`{}`, bearing(free))
-	if text := w.do(http.MethodGet, "/metrics", "", bearing(free)).text; !contains(text, `lease_requests_total{outcome="quota"} 3`) {
+	w.lease(`{"selector":{"region":"us"}}`, withBearer(free))
+	w.lease(`{}`, withBearer(bounded))
+	refused(w.acquire(`{"count":2}`, withBearer(bounded)))
+	replies := w.startWaiting(`{"selector":{"region":"us"},"waitSeconds":1}`, withBearer(bounded))
+	refused(w.acquire(`{"waitSeconds":1}`, withBearer(bounded)))
+	w.advance(time.Second)
+	awaitReply(t, replies)
+	w.lease(`{}`, withBearer(bounded))
+	refused(w.acquire(`{}`, withBearer(bounded)))
+	w.lease(`{}`, withBearer(free))
+	w.lease(`{}`, withBearer(free))
+	if text := w.do(http.MethodGet, "/metrics", "", withBearer(free)).text; !contains(text, `lease_requests_total{outcome="quota"} 3`) {
 		t.Errorf("refusals are not counted:\n%s", text)
 	}
 }
 
 func TestUnauthorizedSaysHow(t *testing.T) {
-	w, _, _ := guarded(t, "operator")
+	w, _, _ := withTokens(t, "operator")
 	r := w.do(http.MethodGet, "/v1/proxies", "")
 	if got := r.header.Get("WWW-Authenticate"); got != `Bearer realm="fairlead"` {
 		t.Errorf("WWW-Authenticate: %q", got)
@@ -176,10 +175,10 @@ func TestUnauthorizedSaysHow(t *testing.T) {
 }
 
 func TestTokensFileIsReadAgain(t *testing.T) {
-	w, path, as := guarded(t, "operator")
+	w, path, as := withTokens(t, "operator")
 	code := func(who func(*http.Request)) int { return w.do(http.MethodGet, "/v1/proxies", "", who).code }
-	// A second after the file was written its tokens count; the file's own time is
-	// moved on too, since two writes may share a tick of the file system's clock.
+	// A change takes effect after one second. The modification time is advanced explicitly, because two writes
+	// may fall in the same tick of the file system's clock.
 	written := 0
 	change := func(content string) {
 		t.Helper()
@@ -191,7 +190,7 @@ func TestTokensFileIsReadAgain(t *testing.T) {
 		if err := os.Chtimes(path, at, at); err != nil {
 			t.Fatal(err)
 		}
-		w.pass(time.Second)
+		w.advance(time.Second)
 	}
 	plain, hash := server.NewToken()
 
@@ -211,12 +210,12 @@ func TestTokensFileIsReadAgain(t *testing.T) {
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
 	}
-	w.pass(time.Second)
+	w.advance(time.Second)
 	if got := code(as["operator"]); got != http.StatusOK {
 		t.Errorf("a file that is gone locked the operator out: %d", got)
 	}
 	change("tokens:\n" + entryFor("read", hash))
-	if got := code(bearing(plain)); got != http.StatusOK {
+	if got := code(withBearer(plain)); got != http.StatusOK {
 		t.Errorf("the new token is unknown: %d", got)
 	}
 	if got := code(as["operator"]); got != http.StatusUnauthorized {
@@ -229,7 +228,7 @@ func TestTokensFile(t *testing.T) {
 	_, other := server.NewToken()
 	dir := t.TempDir()
 	w := newWorld(t)
-	for name, tt := range map[string]struct{ content, says string }{
+	for name, tt := range map[string]struct{ content, wantMsg string }{
 		"not YAML":              {"tokens: [", "must be YAML"},
 		"unknown field":         {"tokens: [{name: a, sha256: " + hash + ", scope: [read]}]", `: unknown field "tokens[0].scope": the fields are name, quota, scopes, sha256`},
 		"unknown list":          {"token: []", `: unknown field "token": the fields are tokens`},
@@ -239,8 +238,8 @@ func TestTokensFile(t *testing.T) {
 		"no scopes":             {"tokens: [{name: a, sha256: " + hash + "}]", "scopes of a"},
 		"unknown scope":         {"tokens: [{name: a, sha256: " + hash + ", scopes: [root]}]", `"root"`},
 		"quota of another kind": {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], quota: {proxies: 1}}]", `: unknown field "tokens[0].quota.proxies": the fields are leases, waiting`},
-		"quota of nothing":      {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], quota: {leases: 0}}]", "quota of a: leases is 0: must be at least 1"},
-		"quota below nothing":   {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], quota: {waiting: -1}}]", "quota of a: waiting is -1"},
+		"zero quota":            {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], quota: {leases: 0}}]", "quota of a: leases is 0: must be at least 1"},
+		"negative quota":        {"tokens: [{name: a, sha256: " + hash + ", scopes: [read], quota: {waiting: -1}}]", "quota of a: waiting is -1"},
 		"name given twice":      {"tokens:\n" + entryFor("read", hash) + entryFor("read", other), "tokens[1]"},
 		"hash given twice":      {"tokens:\n" + entryFor("read", hash) + entryFor("operator", strings.ToUpper(hash)), "tokens[1]"},
 	} {
@@ -250,11 +249,11 @@ func TestTokensFile(t *testing.T) {
 				t.Fatal(err)
 			}
 			_, err := server.OpenTokens(path, w.options.Log, w.clock)
-			if err == nil || !strings.Contains(err.Error(), tt.says) || !strings.Contains(err.Error(), path) {
-				t.Errorf("got %v, want an error with %q and the file", err, tt.says)
+			if err == nil || !strings.Contains(err.Error(), tt.wantMsg) || !strings.Contains(err.Error(), path) {
+				t.Errorf("got %v, want an error with %q and the file", err, tt.wantMsg)
 			}
 			if err != nil && strings.Contains(err.Error(), "c4nary") {
-				t.Errorf("the error tells a token: %v", err)
+				t.Errorf("the error reveals a token: %v", err)
 			}
 		})
 	}
@@ -263,7 +262,7 @@ func TestTokensFile(t *testing.T) {
 			t.Error("no error")
 		}
 	})
-	t.Run("no file, or an empty one, asks nobody, with a warning", func(t *testing.T) {
+	t.Run("no file, or an empty one, disables authentication with a warning", func(t *testing.T) {
 		empty := filepath.Join(dir, "empty")
 		if err := os.WriteFile(empty, []byte("# none yet\n"), 0o600); err != nil {
 			t.Fatal(err)

@@ -25,7 +25,7 @@ func TestAnOperatorRestsAProxy(t *testing.T) {
 		t.Errorf("%d %v %s", r.code, r.header, r.text)
 	}
 	w.lease(`{"target":"other.example"}`)
-	w.pass(time.Minute)
+	w.advance(time.Minute)
 	w.lease(`{"target":"shop.example"}`)
 }
 
@@ -68,7 +68,7 @@ func TestABanEndsInATrial(t *testing.T) {
 		}
 	}
 	report(w.lease(`{"target":"shop.example"}`), "banned")
-	w.pass(10 * time.Minute)
+	w.advance(10 * time.Minute)
 	trial := w.acquire(`{"target":"shop.example"}`)
 	if trial.code != http.StatusCreated || trial.field(t, "trial") != true {
 		t.Fatalf("%d %s", trial.code, trial.text)
@@ -85,10 +85,10 @@ func TestARateLimitLastsAsLongAsTheTargetSays(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	id := w.lease(`{"target":"shop.example"}`)
 	w.do(http.MethodPost, "/v1/leases/"+id+"/report", `{"result":"rate_limited","retryAfterSeconds":120}`)
-	w.pass(119 * time.Second)
+	w.advance(119 * time.Second)
 	if r := w.acquire(`{"target":"shop.example"}`); r.code != http.StatusConflict || r.field(t, "retryAfterSeconds") != 1.0 {
 		t.Errorf("%d %s", r.code, r.text)
 	}
-	w.pass(time.Second)
+	w.advance(time.Second)
 	w.lease(`{"target":"shop.example"}`)
 }

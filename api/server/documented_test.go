@@ -15,7 +15,7 @@ import (
 	"github.com/getkin/kin-openapi/routers/gorillamux"
 )
 
-// documentedRoutes are those of the OpenAPI document, which must be a good one.
+// documentedRoutes validates the OpenAPI document and returns a router for it.
 var documentedRoutes = sync.OnceValues(func() (routers.Router, error) {
 	text, err := os.ReadFile("openapi.yaml")
 	if err != nil {
@@ -28,20 +28,20 @@ var documentedRoutes = sync.OnceValues(func() (routers.Router, error) {
 	if err := d.Validate(context.Background(), openapi3.IsOpenAPI31OrLater()); err != nil {
 		return nil, err
 	}
-	d.Servers = nil // tests serve elsewhere
+	d.Servers = nil // tests listen on other addresses
 	return gorillamux.NewRouter(d)
 })
 
-// asDocumented fails the test unless the answer to a request of a documented route is
-// what the document says, and the request too if it was granted.
-func asDocumented(t testing.TB, r *http.Request, body string, got reply) {
+// wantDocumented fails the test unless the response conforms to the OpenAPI document. For a successful
+// response, it validates the request too.
+func wantDocumented(t testing.TB, r *http.Request, body string, got reply) {
 	t.Helper()
 	known, err := documentedRoutes()
 	if err != nil {
 		t.Fatalf("openapi.yaml: %v", err)
 	}
 	route, parameters, err := known.FindRoute(r)
-	if err != nil { // so it is refused as not found, which other tests look at
+	if err != nil { // an undocumented route; other tests check its 404
 		return
 	}
 	asked := &openapi3filter.RequestValidationInput{

@@ -10,7 +10,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// events is a cache whose events come when the test says so.
+// events is a fake informer. Tests deliver events by calling its handler.
 type events struct {
 	cache.Informer
 	cluster client.Client
@@ -30,16 +30,16 @@ func (e *events) AddEventHandler(h toolscache.ResourceEventHandler) (toolscache.
 	for i := range list.Items {
 		h.OnAdd(&list.Items[i], true)
 	}
-	return orEmpty{}, nil
+	return syncedRegistration{}, nil
 }
 
-// orEmpty says that all there was has been handed over.
-type orEmpty struct{}
+// syncedRegistration is a handler registration that has already synced.
+type syncedRegistration struct{}
 
-func (orEmpty) HasSynced() bool                          { return true }
-func (orEmpty) HasSyncedChecker() toolscache.DoneChecker { return orEmpty{} }
-func (orEmpty) Name() string                             { return "Proxies" }
-func (orEmpty) Done() <-chan struct{} {
+func (syncedRegistration) HasSynced() bool                          { return true }
+func (syncedRegistration) HasSyncedChecker() toolscache.DoneChecker { return syncedRegistration{} }
+func (syncedRegistration) Name() string                             { return "Proxies" }
+func (syncedRegistration) Done() <-chan struct{} {
 	done := make(chan struct{})
 	close(done)
 	return done

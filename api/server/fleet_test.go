@@ -10,21 +10,21 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// slowDesk looks at what readers of the fleet can see while it is told of a proxy.
-type slowDesk struct {
+// observingDesk records what readers of the fleet could see during each update of the desk.
+type observingDesk struct {
 	fleet *fleet
 	seen  []crawl.Phase
 }
 
-func (d *slowDesk) Synced() {}
+func (d *observingDesk) Synced() {}
 
-func (d *slowDesk) Put(lease.Candidate) { d.look() }
+func (d *observingDesk) Put(lease.Candidate) { d.observe() }
 
-func (d *slowDesk) Remove(string) { d.look() }
+func (d *observingDesk) Remove(string) { d.observe() }
 
-func (d *slowDesk) look() {
+func (d *observingDesk) observe() {
 	if !d.fleet.mu.TryRLock() {
-		d.seen = append(d.seen, "they wait")
+		d.seen = append(d.seen, "blocked")
 		return
 	}
 	defer d.fleet.mu.RUnlock()
@@ -34,7 +34,7 @@ func (d *slowDesk) look() {
 }
 
 func TestNoReaderSeesWhatTheDeskWasNotToldYet(t *testing.T) {
-	d := &slowDesk{}
+	d := &observingDesk{}
 	d.fleet = newFleet(d)
 	draining := &crawl.Proxy{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "demo", UID: "uid-demo"},
@@ -46,14 +46,14 @@ func TestNoReaderSeesWhatTheDeskWasNotToldYet(t *testing.T) {
 	twin.UID = "uid-twin"
 	d.fleet.OnAdd(draining, true)
 	d.fleet.OnUpdate(nil, deleting)
-	d.fleet.OnAdd(twin, false) // the deletion of the former one was missed
+	d.fleet.OnAdd(twin, false) // the informer missed the deletion of the previous Proxy
 	d.fleet.OnDelete(twin)
-	want := []crawl.Phase{"they wait", "they wait", "they wait", "they wait", "they wait"}
+	want := []crawl.Phase{"blocked", "blocked", "blocked", "blocked", "blocked"}
 	if diff := cmp.Diff(want, d.seen); diff != "" {
-		t.Errorf("while the desk is told, readers see (-want +got):\n%s", diff)
+		t.Errorf("during desk updates, readers see (-want +got):\n%s", diff)
 	}
 	if p := d.fleet.named("crawl", "demo"); p != nil {
-		t.Errorf("what was deleted is still there: %s", p.UID)
+		t.Errorf("the deleted proxy is still listed: %s", p.UID)
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// follower is a replica that takes leader for the one that leads.
+// follower returns a replica that forwards to the leader at the given URL.
 func follower(t *testing.T, leader string, tokens *server.Tokens) (*world, *httptest.Server) {
 	t.Helper()
 	w := newIdleWorld(t, proxy("demo", secured), authSecret())
@@ -30,14 +30,14 @@ func follower(t *testing.T, leader string, tokens *server.Tokens) (*world, *http
 }
 
 func TestTheLeaderAnswersForAll(t *testing.T) {
-	w, path, as := guarded(t, "crawler", "operator")
+	w, path, as := withTokens(t, "crawler", "operator")
 	leader := httptest.NewServer(w.handler)
 	defer leader.Close()
 	f, s := follower(t, leader.URL, w.openTokens(path))
 	asJSON := func(r *http.Request) { r.Header.Set("Content-Type", "application/json") }
 	ask := func(method, path, body string, edits ...func(*http.Request)) reply {
 		t.Helper()
-		return f.over(s, method, path, strings.NewReader(body), append(edits, asJSON)...)
+		return f.overHTTP(s, method, path, strings.NewReader(body), append(edits, asJSON)...)
 	}
 
 	r := ask("POST", "/v1/leases", `{"target":"shop.example"}`, as["crawler"], func(r *http.Request) { r.Header.Set("X-Request-Id", "job-7") })
@@ -82,23 +82,23 @@ func TestTheLeaderAnswersForAll(t *testing.T) {
 		t.Errorf("%d leases left", n)
 	}
 	if strings.Contains(f.log.String()+w.log.String(), "c4nary") {
-		t.Error("a log tells a password")
+		t.Error("a log reveals a password")
 	}
-	t.Run("but for what needs no leases", func(t *testing.T) {
+	t.Run("except for routes that need no leases", func(t *testing.T) {
 		leader.Close()
 		for _, path := range []string{"/healthz", "/readyz", "/openapi.yaml", "/metrics"} {
-			if r := f.over(s, "GET", path, nil, as["operator"]); r.code != http.StatusOK {
+			if r := f.overHTTP(s, "GET", path, nil, as["operator"]); r.code != http.StatusOK {
 				t.Errorf("%s: %d %s", path, r.code, r.text)
 			}
 		}
-		if r := f.over(s, "GET", "/metrics", nil, as["operator"]); strings.Contains(r.text, "proxy_operator_leases_active") {
-			t.Error("a replica that does not lend counts leases")
+		if r := f.overHTTP(s, "GET", "/metrics", nil, as["operator"]); strings.Contains(r.text, "proxy_operator_leases_active") {
+			t.Error("a follower exports lease counts")
 		}
-		if r := f.over(s, "POST", "/v1/proxies/crawl/demo/replace", nil, as["operator"]); r.code != http.StatusAccepted {
+		if r := f.overHTTP(s, "POST", "/v1/proxies/crawl/demo/replace", nil, as["operator"]); r.code != http.StatusAccepted {
 			t.Errorf("replace: %d %s", r.code, r.text)
 		}
 	})
-	t.Run("and nothing was done when it cannot be reached", func(t *testing.T) {
+	t.Run("an unreachable leader yields no_leader", func(t *testing.T) {
 		if r := ask("POST", "/v1/leases", `{}`, as["crawler"]); r.code != http.StatusServiceUnavailable || r.field(t, "error") != "no_leader" || r.header.Get("Retry-After") != "1" {
 			t.Errorf("%d %v %s", r.code, r.header, r.text)
 		}
@@ -108,19 +108,18 @@ func TestTheLeaderAnswersForAll(t *testing.T) {
 func TestWhatWasForwardedIsNotForwardedAgain(t *testing.T) {
 	w, s := follower(t, "http://127.0.0.1:1", nil)
 	w.place.GiveBack()
-	w.place.Take(s.URL) // it takes itself for the leader, but does not lead
+	w.place.Take(s.URL) // the leader's URL is this replica's, but it is not the leader
 	for name, edit := range map[string]func(*http.Request){
 		"by another": func(r *http.Request) { r.Header.Set("X-Fairlead-Forwarded", "1") },
 		"by itself":  func(*http.Request) {},
 	} {
-		if r := w.over(s, "GET", "/v1/leases", nil, edit); r.code != http.StatusServiceUnavailable || r.field(t, "error") != "no_leader" || r.header.Get("Retry-After") != "1" {
+		if r := w.overHTTP(s, "GET", "/v1/leases", nil, edit); r.code != http.StatusServiceUnavailable || r.field(t, "error") != "no_leader" || r.header.Get("Retry-After") != "1" {
 			t.Errorf("%s: %d %v %s", name, r.code, r.header, r.text)
 		}
 	}
 }
 
-// lostLeader is one that reads whole requests, and goes away instead of answering all but
-// the first.
+// lostLeader responds to the first request. It reads each later one in full and then closes the connection.
 type lostLeader struct {
 	mu   sync.Mutex
 	seen []string
@@ -171,8 +170,8 @@ func (l *lostLeader) requests() []string {
 	return append([]string{}, l.seen...)
 }
 
-// TestAForwardedRequestIsSentOnce: net/http sends requests again that it takes for
-// harmless, on a connection that was used before.
+// TestAForwardedRequestIsSentOnce guards against net/http retrying a request that it considers idempotent when
+// a reused connection fails.
 func TestAForwardedRequestIsSentOnce(t *testing.T) {
 	for _, tt := range []struct {
 		method, path, body string
@@ -192,7 +191,7 @@ func TestAForwardedRequestIsSentOnce(t *testing.T) {
 				if tt.body != "" {
 					body = strings.NewReader(tt.body)
 				}
-				return w.send(s, tt.method, tt.path, body, keyed("k"), func(r *http.Request) { r.Header.Set("Content-Type", "application/json") })
+				return w.send(s, tt.method, tt.path, body, withKey("k"), func(r *http.Request) { r.Header.Set("Content-Type", "application/json") })
 			}
 			if r := ask(); r.code != http.StatusNoContent {
 				t.Fatalf("the first: %d %s", r.code, r.text)
@@ -216,11 +215,11 @@ func TestAForwardedRequestWaits(t *testing.T) {
 	w.lease(`{}`)
 	replies := make(chan reply, 1)
 	go func() {
-		replies <- f.over(s, "POST", "/v1/leases", strings.NewReader(`{"waitSeconds":60}`), func(r *http.Request) { r.Header.Set("Content-Type", "application/json") })
+		replies <- f.overHTTP(s, "POST", "/v1/leases", strings.NewReader(`{"waitSeconds":60}`), func(r *http.Request) { r.Header.Set("Content-Type", "application/json") })
 	}()
 	eventually.Until(t, "it waits", func() bool { _, n := w.engine().Totals(); return n == 1 })
-	w.pass(time.Minute)
-	if r := comes(t, replies); r.code != http.StatusConflict {
+	w.advance(time.Minute)
+	if r := awaitReply(t, replies); r.code != http.StatusConflict {
 		t.Errorf("%d %s", r.code, r.text)
 	}
 }

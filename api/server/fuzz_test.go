@@ -6,8 +6,7 @@ import (
 	"testing"
 )
 
-// FuzzAcquire: whatever the body, the answer is JSON, no server error, and only a
-// 201 takes a slot.
+// FuzzAcquire checks that any body gets a JSON response that is not a 5xx, and that only a 201 creates a lease.
 func FuzzAcquire(f *testing.F) {
 	for _, seed := range []string{
 		`{}`, `{"selector":{"region":"eu"},"ttlSeconds":300,"target":"shop.example"}`,
@@ -19,7 +18,7 @@ func FuzzAcquire(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, body string) {
 		w := newWorld(t, proxy("demo"))
-		w.fuzzed = true
+		w.skipOpenAPI = true
 		r := w.do(http.MethodPost, "/v1/leases", body, func(r *http.Request) { r.Header.Set("Content-Type", "application/json") })
 		if !json.Valid([]byte(r.text)) || r.code >= http.StatusInternalServerError {
 			t.Errorf("%q: %d %s", body, r.code, r.text)

@@ -9,14 +9,13 @@ import (
 	"testing"
 )
 
-// TestOddRequests: whatever comes, the answer is the JSON of a refusal with the
-// right code.
+// TestOddRequests checks that malformed requests get a JSON error with the right code.
 func TestOddRequests(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	s := httptest.NewServer(w.handler)
 	defer s.Close()
 	asJSON := func(r *http.Request) { r.Header.Set("Content-Type", "application/json") }
-	// What is not a strings.Reader has no length, so it goes out in chunks.
+	// net/http cannot determine the length of a MultiReader, so it uses chunked encoding.
 	chunked := func(text string) io.Reader { return io.MultiReader(strings.NewReader(text)) }
 	deep := strings.Repeat("[", 20000)
 	for _, tt := range []struct {
@@ -24,7 +23,7 @@ func TestOddRequests(t *testing.T) {
 		method, path string
 		body         io.Reader
 		code         int
-		word         string
+		errCode      string
 	}{
 		{"chunks beyond the limit", "POST", "/v1/leases", chunked(`{"target":"` + strings.Repeat("x", 64<<10) + `"}`), 413, "body_too_large"},
 		{"chunks beyond the limit, to renew", "POST", "/v1/leases/none/renew", chunked(strings.Repeat(" ", 1<<17)), 413, "body_too_large"},
@@ -34,7 +33,7 @@ func TestOddRequests(t *testing.T) {
 		{"blank chunks, to renew", "POST", "/v1/leases/none/renew", chunked(" "), 400, "invalid_body"},
 		{"no chunks, to report", "POST", "/v1/leases/none/report", chunked(""), 400, "invalid_body"},
 		{"depth", "POST", "/v1/leases", strings.NewReader(`{"selector":` + deep + strings.Repeat("]", len(deep)) + `}`), 400, "invalid_body"},
-		{"a zero byte behind", "POST", "/v1/leases", strings.NewReader("{}\x00"), 400, "invalid_body"},
+		{"a trailing NUL byte", "POST", "/v1/leases", strings.NewReader("{}\x00"), 400, "invalid_body"},
 		{"a byte order mark", "POST", "/v1/leases", strings.NewReader("\ufeff{}"), 400, "invalid_body"},
 		{"a selector given twice", "POST", "/v1/leases", strings.NewReader(`{"selector":{"a":"1","a":"2"}}`), 400, "invalid_body"},
 		{"text from right to left", "POST", "/v1/leases", strings.NewReader(`{"target":"` + "\u202e" + `"}`), 400, "invalid_body"},
@@ -43,32 +42,32 @@ func TestOddRequests(t *testing.T) {
 		{"a result of another type", "POST", "/v1/leases/none/report", strings.NewReader(`{"result":1}`), 400, "invalid_body"},
 		{"a huge id", "POST", "/v1/leases/" + strings.Repeat("x", 100000) + "/renew", nil, 404, "unknown_lease"},
 		{"an empty id", "POST", "/v1/leases//renew", nil, 404, "unknown_lease"},
-		{"an id that is no text", "POST", "/v1/leases/%ff%00/renew", nil, 404, "unknown_lease"},
+		{"an ID that is not UTF-8", "POST", "/v1/leases/%ff%00/renew", nil, 404, "unknown_lease"},
 		{"an id with a slash", "POST", "/v1/leases/a%2Fb/renew", nil, 404, "unknown_lease"},
 		{"a proxy with a slash", "GET", "/v1/proxies/crawl/de%2Fmo", nil, 404, "unknown_proxy"},
 		{"an encoded slash between", "GET", "/v1/proxies/crawl%2Fdemo", nil, 404, "not_found"},
 		{"dots", "GET", "/v1/../v1/proxies", nil, 404, "not_found"},
 		{"two slashes", "GET", "//v1/proxies", nil, 404, "not_found"},
-		{"a slash behind", "GET", "/v1/proxies/", nil, 404, "not_found"},
+		{"a trailing slash", "GET", "/v1/proxies/", nil, 404, "not_found"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			r := w.over(s, tt.method, tt.path, tt.body, asJSON)
+			r := w.overHTTP(s, tt.method, tt.path, tt.body, asJSON)
 			message, _ := r.field(t, "message").(string)
-			if r.code != tt.code || r.field(t, "error") != tt.word || message == "" || r.header.Get("Content-Type") != "application/json" {
-				t.Errorf("%d %v %.300s; want %d %s", r.code, r.header, r.text, tt.code, tt.word)
+			if r.code != tt.code || r.field(t, "error") != tt.errCode || message == "" || r.header.Get("Content-Type") != "application/json" {
+				t.Errorf("%d %v %.300s; want %d %s", r.code, r.header, r.text, tt.code, tt.errCode)
 			}
 		})
 	}
 	if n := w.active(); n != 0 {
-		t.Errorf("%d leases came of odd requests", n)
+		t.Errorf("%d leases were created by odd requests", n)
 	}
 }
 
-// slowBody notes how much room the first read has, and breaks off.
-type slowBody struct{ room int }
+// slowBody records the buffer size of the read, and then fails.
+type slowBody struct{ bufSize int }
 
 func (b *slowBody) Read(p []byte) (int, error) {
-	b.room = cap(p)
+	b.bufSize = cap(p)
 	return 0, io.ErrUnexpectedEOF
 }
 
@@ -80,8 +79,8 @@ func TestABodyThatIsAnnouncedTakesNoMemoryYet(t *testing.T) {
 		r.ContentLength = announced
 		recorder := httptest.NewRecorder()
 		w.handler.ServeHTTP(recorder, r)
-		if recorder.Code != http.StatusBadRequest || body.room == 0 || body.room > 4<<10 {
-			t.Errorf("%d bytes announced: %d, room for %d", announced, recorder.Code, body.room)
+		if recorder.Code != http.StatusBadRequest || body.bufSize == 0 || body.bufSize > 4<<10 {
+			t.Errorf("%d bytes announced: %d, buffer of %d", announced, recorder.Code, body.bufSize)
 		}
 	}
 }
@@ -92,7 +91,7 @@ func TestRenewNeedsNoBodyInWhateverForm(t *testing.T) {
 	defer s.Close()
 	id := w.lease(`{}`)
 	for name, body := range map[string]io.Reader{"none": nil, "no bytes": strings.NewReader(""), "no chunks": io.MultiReader()} {
-		if r := w.over(s, http.MethodPost, "/v1/leases/"+id+"/renew", body); r.code != http.StatusOK {
+		if r := w.overHTTP(s, http.MethodPost, "/v1/leases/"+id+"/renew", body); r.code != http.StatusOK {
 			t.Errorf("%s: %d %s", name, r.code, r.text)
 		}
 	}

@@ -35,7 +35,7 @@ func TestAcquire(t *testing.T) {
 			t.Errorf("%d\n%s", r.code, diff)
 		}
 	})
-	t.Run("a proxy without credentials is answered without", func(t *testing.T) {
+	t.Run("a proxy without a login returns no credentials", func(t *testing.T) {
 		w := newWorld(t, proxy("demo"))
 		r := w.do(http.MethodPost, "/v1/leases", `{}`)
 		if r.code != http.StatusCreated || strings.Contains(r.text, "username") {
@@ -45,7 +45,7 @@ func TestAcquire(t *testing.T) {
 			t.Errorf("default ttlSeconds %v", ttl)
 		}
 	})
-	t.Run("a refusal counts what there is", func(t *testing.T) {
+	t.Run("a refusal counts the matching proxies by state", func(t *testing.T) {
 		w := newWorld(t, proxy("full", func(p *crawl.Proxy) { p.Spec.MaxLeases = 1 }), proxy("sick", unhealthy),
 			proxy("draining", func(p *crawl.Proxy) { p.Status.Phase = crawl.PhaseDraining }), proxy("far", region("us")))
 		w.lease(`{"selector":{"region":"eu"}}`)
@@ -64,10 +64,10 @@ func TestAcquire(t *testing.T) {
 
 func TestLeaseEnds(t *testing.T) {
 	tests := []struct {
-		name string
-		end  func(w *world, id string)
-		code int
-		word string
+		name    string
+		end     func(w *world, id string)
+		code    int
+		errCode string
 	}{
 		{"released", func(w *world, id string) {
 			for range 2 {
@@ -76,7 +76,7 @@ func TestLeaseEnds(t *testing.T) {
 				}
 			}
 		}, http.StatusNotFound, "unknown_lease"},
-		{"expired", func(w *world, _ string) { w.pass(5 * time.Minute) }, http.StatusGone, "lease_expired"},
+		{"expired", func(w *world, _ string) { w.advance(5 * time.Minute) }, http.StatusGone, "lease_expired"},
 		{"its proxy was deleted", func(w *world, _ string) {
 			w.events.handler.OnDelete(toolscache.DeletedFinalStateUnknown{Key: "crawl/demo", Obj: w.stored("demo")})
 		}, http.StatusGone, "proxy_gone"},
@@ -85,7 +85,7 @@ func TestLeaseEnds(t *testing.T) {
 			p.DeletionTimestamp = &metav1.Time{Time: start}
 			w.events.handler.OnUpdate(nil, p)
 		}, http.StatusGone, "proxy_gone"},
-		{"its proxy was made anew, and nobody saw it go", func(w *world, _ string) {
+		{"its proxy was recreated and the deletion was missed", func(w *world, _ string) {
 			w.events.handler.OnUpdate(nil, proxy("demo", func(p *crawl.Proxy) { p.UID = "uid-new" }))
 		}, http.StatusGone, "proxy_gone"},
 		{"its proxy has another address", func(w *world, _ string) {
@@ -98,8 +98,8 @@ func TestLeaseEnds(t *testing.T) {
 			id := w.lease(`{}`)
 			tt.end(w, id)
 			r := w.do(http.MethodPost, "/v1/leases/"+id+"/renew", "")
-			if r.code != tt.code || r.field(t, "error") != tt.word {
-				t.Errorf("renew: %d %s; want %d %s", r.code, r.text, tt.code, tt.word)
+			if r.code != tt.code || r.field(t, "error") != tt.errCode {
+				t.Errorf("renew: %d %s; want %d %s", r.code, r.text, tt.code, tt.errCode)
 			}
 			if count := w.do(http.MethodGet, "/v1/leases", "").field(t, "count"); count != 0.0 {
 				t.Errorf("%v leases listed", count)
@@ -111,7 +111,7 @@ func TestLeaseEnds(t *testing.T) {
 func TestRenew(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	id := w.lease(`{"ttlSeconds":60}`)
-	w.pass(30 * time.Second)
+	w.advance(30 * time.Second)
 	for _, tt := range []struct {
 		body, expires string
 		ttl           float64

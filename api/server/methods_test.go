@@ -9,19 +9,19 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// over makes a request through a real connection: what net/http adds and leaves out
-// counts.
-func (w *world) over(s *httptest.Server, method, path string, body io.Reader, edits ...func(*http.Request)) reply {
+// overHTTP sends a request over a real connection, so that net/http's own handling applies. It checks requests
+// without a body against the OpenAPI document.
+func (w *world) overHTTP(s *httptest.Server, method, path string, body io.Reader, edits ...func(*http.Request)) reply {
 	w.t.Helper()
 	var asked *http.Request
 	got := w.send(s, method, path, body, append(edits, func(r *http.Request) { asked = r })...)
-	if body == nil { // else it was read
-		asDocumented(w.t, asked, "", got)
+	if body == nil { // a body has already been consumed
+		wantDocumented(w.t, asked, "", got)
 	}
 	return got
 }
 
-// send is over for answers of somebody else.
+// send is like overHTTP, but skips the OpenAPI check.
 func (w *world) send(s *httptest.Server, method, path string, body io.Reader, edits ...func(*http.Request)) reply {
 	w.t.Helper()
 	req, err := http.NewRequestWithContext(w.t.Context(), method, s.URL+path, body)
@@ -44,7 +44,7 @@ func (w *world) send(s *httptest.Server, method, path string, body io.Reader, ed
 }
 
 func TestHeadIsGetWithoutBody(t *testing.T) {
-	w, _, as := guarded(t, "operator", "read")
+	w, _, as := withTokens(t, "operator", "read")
 	s := httptest.NewServer(w.handler)
 	defer s.Close()
 	for _, who := range []string{"operator", "read"} {
@@ -52,7 +52,7 @@ func TestHeadIsGetWithoutBody(t *testing.T) {
 			"/healthz", "/readyz", "/openapi.yaml", "/metrics", "/v1/proxies", "/v1/proxies?healthy=true", "/v1/leases",
 			"/v1/proxies/crawl/demo", "/v1/proxies/crawl/none", "/v1/leases?client=me", "/v1/proxies?%zz", "/nothing",
 		} {
-			get, head := w.over(s, http.MethodGet, path, nil, as[who]), w.over(s, http.MethodHead, path, nil, as[who])
+			get, head := w.overHTTP(s, http.MethodGet, path, nil, as[who]), w.overHTTP(s, http.MethodHead, path, nil, as[who])
 			if get.code != head.code || head.text != "" || get.text == "" {
 				t.Errorf("%s by %s: GET %d, HEAD %d with body %q", path, who, get.code, head.code, head.text)
 			}
@@ -61,7 +61,7 @@ func TestHeadIsGetWithoutBody(t *testing.T) {
 			}
 		}
 	}
-	if r := w.over(s, http.MethodHead, "/v1/leases", nil); r.code != http.StatusUnauthorized {
+	if r := w.overHTTP(s, http.MethodHead, "/v1/leases", nil); r.code != http.StatusUnauthorized {
 		t.Errorf("HEAD by nobody: %d", r.code)
 	}
 }
@@ -85,8 +85,8 @@ func TestOtherMethods(t *testing.T) {
 		{"PUT", "/v1/proxies/crawl/a%2Fb", 405, "GET, HEAD"},
 	} {
 		r := w.do(tt.method, tt.path, "")
-		word := map[int]string{404: "not_found", 405: "method_not_allowed"}[tt.code]
-		if r.code != tt.code || r.header.Get("Allow") != tt.allow || r.field(t, "error") != word {
+		errCode := map[int]string{404: "not_found", 405: "method_not_allowed"}[tt.code]
+		if r.code != tt.code || r.header.Get("Allow") != tt.allow || r.field(t, "error") != errCode {
 			t.Errorf("%s %s: %d, Allow %q, %s; want %d, Allow %q", tt.method, tt.path, r.code, r.header.Get("Allow"), r.text, tt.code, tt.allow)
 		}
 	}

@@ -28,7 +28,7 @@ func TestEnsureOperatorToken(t *testing.T) {
 		w := newWorld(t)
 		w.options.Tokens = w.openTokens(tokens)
 		w.build()
-		if r := w.do(http.MethodGet, "/v1/leases", "", bearing(token)); r.code != http.StatusOK {
+		if r := w.do(http.MethodGet, "/v1/leases", "", withBearer(token)); r.code != http.StatusOK {
 			t.Fatalf("the operator's token does not work: %d", r.code)
 		}
 		return token
@@ -43,12 +43,12 @@ func TestEnsureOperatorToken(t *testing.T) {
 			t.Errorf("%s has mode %o", path, got)
 		}
 	}
-	t.Run("is made once", func(t *testing.T) {
+	t.Run("is created once", func(t *testing.T) {
 		if again := ensure(t); again != first {
 			t.Error("the token changed")
 		}
 	})
-	t.Run("a crash between the two files mends itself", func(t *testing.T) {
+	t.Run("a crash between the two files is repaired", func(t *testing.T) {
 		if err := os.Remove(tokens); err != nil {
 			t.Fatal(err)
 		}
@@ -72,13 +72,13 @@ func TestEnsureOperatorToken(t *testing.T) {
 		w := newWorld(t)
 		w.options.Tokens = w.openTokens(tokens)
 		w.build()
-		if r := w.do(http.MethodGet, "/v1/leases", "", bearing(other)); r.code != http.StatusOK {
+		if r := w.do(http.MethodGet, "/v1/leases", "", withBearer(other)); r.code != http.StatusOK {
 			t.Errorf("another token was lost: %d", r.code)
 		}
 		if data, err = os.ReadFile(tokens); err != nil || !strings.Contains(string(data), "leases: 7") {
 			t.Errorf("its quota was lost (%v):\n%s", err, data)
 		}
-		if r := w.do(http.MethodGet, "/v1/leases", "", bearing(first)); r.code != http.StatusUnauthorized {
+		if r := w.do(http.MethodGet, "/v1/leases", "", withBearer(first)); r.code != http.StatusUnauthorized {
 			t.Errorf("the lost token still works: %d", r.code)
 		}
 	})

@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// draining is what a workflow writes of a proxy that drains.
+// draining sets the status that the workflow writes for a draining proxy.
 func draining(p *crawl.Proxy) {
 	p.Status.Phase = crawl.PhaseDraining
 	for i := range p.Status.Conditions {
@@ -42,21 +42,21 @@ func TestADrainingProxyIsNotLent(t *testing.T) {
 		t.Errorf("proxy: %v", view)
 	}
 	if r := w.do(http.MethodPost, "/v1/leases/"+id+"/renew", ""); r.code != http.StatusOK || r.field(t, "proxyDraining") != true || r.field(t, "proxyHealthy") != true {
-		t.Errorf("its lease does not go on: %d %s", r.code, r.text)
+		t.Errorf("its lease cannot be renewed: %d %s", r.code, r.text)
 	}
 }
 
-// told is a Temporal that notes which workflows were told.
-type told struct {
+// signalRecorder is a fake Teller that records the signaled workflows.
+type signalRecorder struct {
 	mu   sync.Mutex
 	refs []wire.ProxyRef
-	// fail, if set, is what all get until it is back.
+	// fail, if set, is returned by every call until restore.
 	fail error
-	// block, if set, keeps everybody waiting until it is closed.
+	// block, if set, blocks every call until it is closed.
 	block chan struct{}
 }
 
-func (d *told) Lease(ctx context.Context, ref wire.ProxyRef) error {
+func (d *signalRecorder) Lease(ctx context.Context, ref wire.ProxyRef) error {
 	if d.block != nil {
 		select {
 		case <-d.block:
@@ -73,13 +73,13 @@ func (d *told) Lease(ctx context.Context, ref wire.ProxyRef) error {
 	return nil
 }
 
-func (d *told) back() {
+func (d *signalRecorder) restore() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fail = nil
 }
 
-func (d *told) names() []string {
+func (d *signalRecorder) names() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	names := []string{}
@@ -89,8 +89,8 @@ func (d *told) names() []string {
 	return names
 }
 
-// telling is a world whose workflows are d.
-func telling(t *testing.T, d *told, objects ...client.Object) *world {
+// withSignals returns a world that sends its workflow signals to d.
+func withSignals(t *testing.T, d *signalRecorder, objects ...client.Object) *world {
 	t.Helper()
 	w := newIdleWorld(t, objects...)
 	w.options.Workflows = d
@@ -99,21 +99,21 @@ func telling(t *testing.T, d *told, objects ...client.Object) *world {
 	return w
 }
 
-// comes waits until the names that were told are want.
-func (d *told) comes(t *testing.T, want ...string) {
+// awaitSignals waits for len(want) signals, and compares their targets with want.
+func (d *signalRecorder) awaitSignals(t *testing.T, want ...string) {
 	t.Helper()
-	eventually.Sees(t, fmt.Sprintf("%d are told", len(want)), time.Minute, func() (bool, string) {
+	eventually.Sees(t, fmt.Sprintf("%d workflows are signaled", len(want)), time.Minute, func() (bool, string) {
 		names := d.names()
 		return len(names) >= len(want), fmt.Sprint(names)
 	})
 	if diff := cmp.Diff(want, d.names()); diff != "" {
-		t.Errorf("told (-want +got):\n%s", diff)
+		t.Errorf("signaled (-want +got):\n%s", diff)
 	}
 }
 
 func TestAProxyThatIsBannedTooOftenIsTold(t *testing.T) {
-	d := &told{}
-	w := telling(t, d, proxy("demo", func(p *crawl.Proxy) {
+	d := &signalRecorder{}
+	w := withSignals(t, d, proxy("demo", func(p *crawl.Proxy) {
 		p.Spec.Replacement = &crawl.Replacement{Bans: &crawl.BanLimit{Count: 2}}
 	}))
 	ban := func(target string) {
@@ -128,69 +128,69 @@ func TestAProxyThatIsBannedTooOftenIsTold(t *testing.T) {
 		}
 	}
 	ban("a.example")
-	w.pass(10*time.Minute + time.Second)
-	bans(0) // it was too long ago to count
+	w.advance(10*time.Minute + time.Second)
+	bans(0) // the ban is outside the window
 	ban("b.example")
 	bans(1)
 	if names := d.names(); len(names) > 0 {
-		t.Errorf("told too early: %v", names)
+		t.Errorf("signaled too early: %v", names)
 	}
 	ban("c.example")
 	bans(2)
-	d.comes(t, "crawl/demo/uid-demo")
+	d.awaitSignals(t, "crawl/demo/uid-demo")
 }
 
 func TestTheLastLeaseOfADrainingProxyIsTold(t *testing.T) {
 	release := func(w *world, id string) { w.do(http.MethodDelete, "/v1/leases/"+id, "") }
-	t.Run("when it is given back", func(t *testing.T) {
-		d := &told{}
-		w := telling(t, d, proxy("demo"), proxy("other"))
-		ids := []string{w.lease(`{}`), w.lease(`{}`), w.lease(`{}`), w.lease(`{}`)} // two of each
+	t.Run("when it is released", func(t *testing.T) {
+		d := &signalRecorder{}
+		w := withSignals(t, d, proxy("demo"), proxy("other"))
+		ids := []string{w.lease(`{}`), w.lease(`{}`), w.lease(`{}`), w.lease(`{}`)} // two leases per proxy
 		w.edit("demo", draining)
 		for _, id := range ids {
 			release(w, id)
 		}
-		d.comes(t, "crawl/demo/uid-demo")
+		d.awaitSignals(t, "crawl/demo/uid-demo")
 	})
-	t.Run("when it runs out, without any request", func(t *testing.T) {
-		d := &told{}
-		w := telling(t, d, proxy("demo"))
+	t.Run("when it expires, without any request", func(t *testing.T) {
+		d := &signalRecorder{}
+		w := withSignals(t, d, proxy("demo"))
 		w.lease(`{"ttlSeconds": 60}`)
 		w.edit("demo", draining)
-		w.pass(time.Minute)
-		d.comes(t, "crawl/demo/uid-demo")
+		w.advance(time.Minute)
+		d.awaitSignals(t, "crawl/demo/uid-demo")
 	})
-	t.Run("Temporal is away, then back", func(t *testing.T) {
-		d := &told{fail: errors.New("Temporal is away")}
-		w := telling(t, d, proxy("first"), proxy("second"))
+	t.Run("after a Temporal outage", func(t *testing.T) {
+		d := &signalRecorder{fail: errors.New("Temporal is unavailable")}
+		w := withSignals(t, d, proxy("first"), proxy("second"))
 		ids := []string{w.lease(`{}`), w.lease(`{}`)}
 		w.edit("first", draining)
 		w.edit("second", draining)
 		release(w, ids[0])
-		eventually.Until(t, "the failure is logged", func() bool { return w.logs("Temporal is away") })
+		eventually.Until(t, "the failure is logged", func() bool { return w.logs("Temporal is unavailable") })
 		release(w, ids[1])
-		d.back()
-		eventually.Until(t, "both are told", func() bool { return len(d.names()) == 2 })
+		d.restore()
+		eventually.Until(t, "both are signaled", func() bool { return len(d.names()) == 2 })
 		if diff := cmp.Diff([]string{"crawl/first/uid-first", "crawl/second/uid-second"}, slices.Sorted(slices.Values(d.names()))); diff != "" {
 			t.Error(diff)
 		}
 	})
-	t.Run("unless it drains no more", func(t *testing.T) {
-		d := &told{fail: errors.New("Temporal is away")}
-		w := telling(t, d, proxy("demo"), proxy("other"))
+	t.Run("unless it is no longer draining", func(t *testing.T) {
+		d := &signalRecorder{fail: errors.New("Temporal is unavailable")}
+		w := withSignals(t, d, proxy("demo"), proxy("other"))
 		ids := []string{w.lease(`{}`), w.lease(`{}`)}
 		w.edit("demo", draining)
 		release(w, ids[0])
-		eventually.Until(t, "the failure is logged", func() bool { return w.logs("Temporal is away") })
+		eventually.Until(t, "the failure is logged", func() bool { return w.logs("Temporal is unavailable") })
 		w.edit("demo", func(p *crawl.Proxy) { p.Status.Phase = crawl.PhaseReady })
 		w.edit("other", draining)
-		d.back()
+		d.restore()
 		release(w, ids[1])
-		d.comes(t, "crawl/other/uid-other")
+		d.awaitSignals(t, "crawl/other/uid-other")
 	})
-	t.Run("nobody waits for Temporal", func(t *testing.T) {
-		d := &told{block: make(chan struct{})}
-		w := telling(t, d, proxy("demo"))
+	t.Run("requests do not wait for Temporal", func(t *testing.T) {
+		d := &signalRecorder{block: make(chan struct{})}
+		w := withSignals(t, d, proxy("demo"))
 		id := w.lease(`{}`)
 		w.edit("demo", draining)
 		release(w, id)
@@ -198,6 +198,6 @@ func TestTheLastLeaseOfADrainingProxyIsTold(t *testing.T) {
 			t.Errorf("%d %s", r.code, r.text)
 		}
 		close(d.block)
-		d.comes(t, "crawl/demo/uid-demo")
+		d.awaitSignals(t, "crawl/demo/uid-demo")
 	})
 }

@@ -71,8 +71,7 @@ func TestOpenAPIReferencesExist(t *testing.T) {
 	}
 }
 
-// schemaOf returns the names of the fields that a schema has, those of allOf
-// included.
+// schemaOf returns the property names of a schema, including those from allOf.
 func schemaOf(d document, schema map[string]any) []string {
 	var names []string
 	if ref, ok := schema["$ref"].(string); ok {
@@ -90,7 +89,7 @@ func schemaOf(d document, schema map[string]any) []string {
 	return names
 }
 
-// TestOpenAPIHasEveryField looks at answers that together have all fields there are.
+// TestOpenAPIHasEveryField compares the schemas with responses that together use every field.
 func TestOpenAPIHasEveryField(t *testing.T) {
 	w := newWorld(t, proxy("demo", secured, func(p *crawl.Proxy) { p.Status.Conditions[0].Message = "slow" }), proxy("other", secured, region("us")), proxy("full", region("asia"), func(p *crawl.Proxy) { p.Spec.MaxLeases = 1 }), authSecret())
 	d, _ := openAPI(t, w)
@@ -103,7 +102,7 @@ func TestOpenAPIHasEveryField(t *testing.T) {
 	full := acquire(`{"selector":{"region":"asia"}}`)
 	demo := w.do(http.MethodGet, "/v1/proxies/crawl/demo", "").object(t)
 	cooldowns, _ := demo["cooldowns"].([]any)
-	w.pass(10 * time.Minute)
+	w.advance(10 * time.Minute)
 	trial := acquire(`{"target":"shop.example","selector":{"region":"eu"},"session":"s","exclusive":true}`)
 	list, _ := w.do(http.MethodGet, "/v1/leases", "").field(t, "leases").([]any)
 	w.edit("demo", unhealthy)

@@ -15,7 +15,7 @@ import (
 
 // TestPoolRoutes leaves the scale subresource, which the fake client lacks, to test/e2e.
 func TestPoolRoutes(t *testing.T) {
-	w, _, as := guarded(t, "crawler", "read", "operator")
+	w, _, as := withTokens(t, "crawler", "read", "operator")
 	named := func(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "crawl", Name: name} }
 	for _, o := range []client.Object{
 		&crawl.ProxyPool{ObjectMeta: named("auto"), Spec: crawl.ProxyPoolSpec{Autoscale: &crawl.PoolAutoscale{Max: 3}}},

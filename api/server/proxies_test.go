@@ -34,7 +34,7 @@ func TestListProxies(t *testing.T) {
 			t.Errorf("%s: %d, count %d\n%s", query, r.code, got.Count, diff)
 		}
 		if strings.Contains(r.text, "c4nary") {
-			t.Errorf("%s tells a password", query)
+			t.Errorf("%s reveals a password", query)
 		}
 	}
 	if r := newWorld(t).do(http.MethodGet, "/v1/proxies", ""); strings.TrimSpace(r.text) != `{"proxies":[],"count":0}` {

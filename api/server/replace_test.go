@@ -21,8 +21,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// TestReplace asks on a real API server: what counts is what it stores, and what it
-// lets through.
+// TestReplace uses a real API server, because it depends on its validation and storage.
 func TestReplace(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	ns := localtest.Namespace(t, c, "replace")
@@ -50,7 +49,7 @@ func TestReplace(t *testing.T) {
 	managed := crawl.ProxySpec{Provider: "process"}
 	demo := create(t, "demo", managed)
 
-	t.Run("the wish is on the object before the answer", func(t *testing.T) {
+	t.Run("the request is stored before the response", func(t *testing.T) {
 		r := ask("demo", "")
 		value, _ := r.field(t, "replace").(string)
 		if r.code != http.StatusAccepted || !regexp.MustCompile(`^\d{8}T\d{6}Z-[a-z2-7]{8}$`).MatchString(value) {
@@ -61,7 +60,7 @@ func TestReplace(t *testing.T) {
 			t.Errorf("answer (-want +got):\n%s", diff)
 		}
 	})
-	t.Run("the reason can be read there, and each wish is another", func(t *testing.T) {
+	t.Run("the annotation has the reason and is unique", func(t *testing.T) {
 		before := annotation(t, demo)
 		r := ask("demo", `{"reason": "banned everywhere, é"}`)
 		if got := annotation(t, demo); r.code != http.StatusAccepted || got == before || !strings.HasSuffix(got, "Z-"+got[17:25]+" banned everywhere, é") {
@@ -76,29 +75,29 @@ func TestReplace(t *testing.T) {
 	for name, tt := range map[string]struct {
 		proxy, body string
 		code        int
-		word        string
+		errCode     string
 	}{
-		"nobody is asked":         {"none", "", 404, "unknown_proxy"},
-		"no object has this name": {"%2e%2e", "", 404, "unknown_proxy"},
-		"an External proxy":       {"external", "", 409, "not_managed"},
-		"a proxy that goes":       {"going", "", 409, "being_deleted"},
-		"a long reason":           {"demo", `{"reason": "` + strings.Repeat("a", 231) + `"}`, 400, "invalid_body"},
-		"one of long characters":  {"demo", `{"reason": "` + strings.Repeat("é", 116) + `"}`, 400, "invalid_body"},
-		"a reason of two lines":   {"demo", `{"reason": "a\nb"}`, 400, "invalid_body"},
-		"an unknown field":        {"demo", `{"why": "a"}`, 400, "invalid_body"},
+		"an unknown proxy":         {"none", "", 404, "unknown_proxy"},
+		"an invalid name":          {"%2e%2e", "", 404, "unknown_proxy"},
+		"an External proxy":        {"external", "", 409, "not_managed"},
+		"a proxy being deleted":    {"going", "", 409, "being_deleted"},
+		"a long reason":            {"demo", `{"reason": "` + strings.Repeat("a", 231) + `"}`, 400, "invalid_body"},
+		"a long multi-byte reason": {"demo", `{"reason": "` + strings.Repeat("é", 116) + `"}`, 400, "invalid_body"},
+		"a reason of two lines":    {"demo", `{"reason": "a\nb"}`, 400, "invalid_body"},
+		"an unknown field":         {"demo", `{"why": "a"}`, 400, "invalid_body"},
 	} {
 		t.Run(name+" is refused", func(t *testing.T) {
-			if r := ask(tt.proxy, tt.body); r.code != tt.code || r.field(t, "error") != tt.word {
-				t.Errorf("%d %s, want %d %s", r.code, r.text, tt.code, tt.word)
+			if r := ask(tt.proxy, tt.body); r.code != tt.code || r.field(t, "error") != tt.errCode {
+				t.Errorf("%d %s, want %d %s", r.code, r.text, tt.code, tt.errCode)
 			}
 		})
 	}
-	t.Run("the limit is told, in bytes", func(t *testing.T) {
+	t.Run("the limit is reported in bytes", func(t *testing.T) {
 		if r := ask("demo", `{"reason": "`+strings.Repeat("é", 116)+`"}`); r.field(t, "message") != "reason has 232 bytes, at most 230 are allowed" {
 			t.Errorf("%d %s", r.code, r.text)
 		}
 	})
-	t.Run("the longest wish is told as it is, once it is answered", func(t *testing.T) {
+	t.Run("the longest request appears unhashed in the status", func(t *testing.T) {
 		if r := ask("demo", `{"reason": "`+strings.Repeat("é", 115)+`"}`); r.code != http.StatusAccepted || r.field(t, "replace") != annotation(t, demo) {
 			t.Fatalf("%d %s", r.code, r.text)
 		}
@@ -107,16 +106,16 @@ func TestReplace(t *testing.T) {
 		}
 	})
 	if got := annotation(t, going); got != "" {
-		t.Errorf("a proxy that goes was asked: %q", got)
+		t.Errorf("a proxy being deleted was annotated: %q", got)
 	}
 }
 
-// away is a Kubernetes API that does not answer.
-type away struct{ client.Client }
+// unavailableClient is a Kubernetes client whose reads fail.
+type unavailableClient struct{ client.Client }
 
-func (away) Get(ctx context.Context, _ client.ObjectKey, _ client.Object, _ ...client.GetOption) error {
+func (unavailableClient) Get(ctx context.Context, _ client.ObjectKey, _ client.Object, _ ...client.GetOption) error {
 	if _, bounded := ctx.Deadline(); !bounded {
-		return errors.New("nobody bounds this call")
+		return errors.New("the call has no deadline")
 	}
 	return errors.New("connection refused by 10.0.0.1")
 }
@@ -125,7 +124,7 @@ func TestReplaceWithoutKubernetes(t *testing.T) { synctest.Test(t, replaceWithou
 
 func replaceWithoutKubernetes(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
-	w.options.Objects = away{}
+	w.options.Objects = unavailableClient{}
 	w.build()
 	start := time.Now()
 	r := w.do(http.MethodPost, "/v1/proxies/crawl/demo/replace", "")
@@ -133,6 +132,6 @@ func replaceWithoutKubernetes(t *testing.T) {
 		t.Errorf("%d %s after %s", r.code, r.text, time.Since(start))
 	}
 	if !strings.Contains(w.log.String(), "connection refused by 10.0.0.1") {
-		t.Errorf("the log does not tell why:\n%s", w.log)
+		t.Errorf("the log lacks the cause:\n%s", w.log)
 	}
 }

@@ -12,7 +12,7 @@ func TestRefusals(t *testing.T) {
 		name               string
 		method, path, body string
 		code               int
-		word, says         string
+		errCode, wantMsg   string
 	}{
 		{"no such route", "GET", "/v2/leases", "", 404, "not_found", "/openapi.yaml"},
 		{"another method", "PUT", "/v1/leases", "", 405, "method_not_allowed", "use GET, HEAD, POST"},
@@ -23,15 +23,15 @@ func TestRefusals(t *testing.T) {
 		{"healthy is neither", "GET", "/v1/proxies?healthy=maybe", "", 400, "invalid_query", "true or false"},
 		{"healthy without value", "GET", "/v1/proxies?healthy", "", 400, "invalid_query", "true or false"},
 		{"parameter of a list without any", "GET", "/v1/leases?client=me", "", 400, "invalid_query", `"client"`},
-		{"escape of a list of proxies", "GET", "/v1/proxies?attr.country=%zz", "", 400, "invalid_query", "%zz"},
+		{"bad escape in a list of proxies", "GET", "/v1/proxies?attr.country=%zz", "", 400, "invalid_query", "%zz"},
 		{"half an escape", "GET", "/v1/proxies?attr.country=e%", "", 400, "invalid_query", "%"},
 		{"semicolons", "GET", "/v1/proxies?attr.a=1;attr.b=2", "", 400, "invalid_query", "with &"},
-		{"escape of a list of leases", "GET", "/v1/leases?%zz", "", 400, "invalid_query", "%zz"},
-		{"escape of one proxy", "GET", "/v1/proxies/crawl/demo?%zz", "", 400, "invalid_query", "%zz"},
-		{"escape of a loan", "POST", "/v1/leases?%zz", "{}", 400, "invalid_query", "%zz"},
-		{"escape of a release", "DELETE", "/v1/leases/none?a;b", "", 400, "invalid_query", "with &"},
-		{"escape of a probe", "GET", "/healthz?%zz", "", 400, "invalid_query", "%zz"},
-		{"escape of a scrape", "GET", "/metrics?%zz", "", 400, "invalid_query", "%zz"},
+		{"bad escape in a list of leases", "GET", "/v1/leases?%zz", "", 400, "invalid_query", "%zz"},
+		{"bad escape in one proxy", "GET", "/v1/proxies/crawl/demo?%zz", "", 400, "invalid_query", "%zz"},
+		{"bad escape in an acquire", "POST", "/v1/leases?%zz", "{}", 400, "invalid_query", "%zz"},
+		{"bad escape in a release", "DELETE", "/v1/leases/none?a;b", "", 400, "invalid_query", "with &"},
+		{"bad escape in a probe", "GET", "/healthz?%zz", "", 400, "invalid_query", "%zz"},
+		{"bad escape in a scrape", "GET", "/metrics?%zz", "", 400, "invalid_query", "%zz"},
 		{"no body", "POST", "/v1/leases", "", 415, "unsupported_media_type", "Content-Type"},
 		{"blank body", "POST", "/v1/leases", " ", 400, "invalid_body", "JSON object"},
 		{"not JSON", "POST", "/v1/leases", `{"target"`, 400, "invalid_body", "not JSON"},
@@ -57,14 +57,14 @@ func TestRefusals(t *testing.T) {
 		{"ttl over the maximum", "POST", "/v1/leases", `{"ttlSeconds":3601}`, 400, "invalid_ttl", "between 1 and 3600"},
 		{"ttl beyond all numbers", "POST", "/v1/leases", `{"ttlSeconds":1e99}`, 400, "invalid_body", "ttlSeconds"},
 		{"no leases at all", "POST", "/v1/leases", `{"count":0}`, 400, "invalid_body", "count must be between 1 and 100"},
-		{"more leases than are lent at once", "POST", "/v1/leases", `{"count":101}`, 400, "invalid_body", "count must be between 1 and 100"},
-		{"at least what is not asked for", "POST", "/v1/leases", `{"atLeast":1}`, 400, "invalid_body", "atLeast requires count"},
-		{"at least more than all", "POST", "/v1/leases", `{"count":2,"atLeast":3}`, 400, "invalid_body", "atLeast must be between 1 and count, which is 2"},
-		{"at least nothing", "POST", "/v1/leases", `{"count":2,"atLeast":0}`, 400, "invalid_body", "atLeast"},
+		{"count over the maximum", "POST", "/v1/leases", `{"count":101}`, 400, "invalid_body", "count must be between 1 and 100"},
+		{"atLeast without count", "POST", "/v1/leases", `{"atLeast":1}`, 400, "invalid_body", "atLeast requires count"},
+		{"atLeast above count", "POST", "/v1/leases", `{"count":2,"atLeast":3}`, 400, "invalid_body", "atLeast must be between 1 and count, which is 2"},
+		{"atLeast of zero", "POST", "/v1/leases", `{"count":2,"atLeast":0}`, 400, "invalid_body", "atLeast"},
 		{"several leases of a session", "POST", "/v1/leases", `{"count":2,"session":"s"}`, 400, "invalid_body", "session cannot be combined"},
 		{"session with a space", "POST", "/v1/leases", `{"session":"a b"}`, 400, "invalid_body", "session must not contain spaces"},
-		{"wait without end", "POST", "/v1/leases", `{"waitSeconds":61}`, 400, "invalid_body", "waitSeconds must be between 0 and 60"},
-		{"wait backwards", "POST", "/v1/leases", `{"waitSeconds":-1}`, 400, "invalid_body", "waitSeconds must be between 0 and 60"},
+		{"wait over the maximum", "POST", "/v1/leases", `{"waitSeconds":61}`, 400, "invalid_body", "waitSeconds must be between 0 and 60"},
+		{"negative wait", "POST", "/v1/leases", `{"waitSeconds":-1}`, 400, "invalid_body", "waitSeconds must be between 0 and 60"},
 		{"priority over the highest", "POST", "/v1/leases", `{"priority":10}`, 400, "invalid_body", "priority must be between 0 and 9"},
 		{"priority below the lowest", "POST", "/v1/leases", `{"priority":-1}`, 400, "invalid_body", "priority must be between 0 and 9"},
 		{"target that is a URL", "POST", "/v1/leases", `{"target":"https://shop.example/"}`, 400, "invalid_body", `target "https://shop.example/" is not a host; use a name or address`},
@@ -72,13 +72,13 @@ func TestRefusals(t *testing.T) {
 		{"retry after a ban", "POST", "/v1/leases/none/report", `{"result":"banned","retryAfterSeconds":1}`, 400, "invalid_body", "only valid with result rate_limited"},
 		{"retry after no time", "POST", "/v1/leases/none/report", `{"result":"rate_limited","retryAfterSeconds":0}`, 400, "invalid_body", "between 1 and 86400"},
 		{"retry after days", "POST", "/v1/leases/none/report", `{"result":"rate_limited","retryAfterSeconds":86401}`, 400, "invalid_body", "between 1 and 86400"},
-		{"rest of no proxy", "POST", "/v1/proxies/crawl/none/cooldowns", `{"seconds":1}`, 404, "unknown_proxy", "proxy crawl/none does not exist"},
-		{"rest without end", "POST", "/v1/proxies/crawl/demo/cooldowns", `{"seconds":86401}`, 400, "invalid_body", "seconds must be between 1 and 86400"},
-		{"rest without time", "POST", "/v1/proxies/crawl/demo/cooldowns", `{}`, 400, "invalid_body", "seconds must be between 1 and 86400"},
-		{"rest for no host", "POST", "/v1/proxies/crawl/demo/cooldowns", `{"seconds":1,"target":"a b"}`, 400, "invalid_body", "target"},
-		{"clear of no proxy", "DELETE", "/v1/proxies/crawl/none/cooldowns", "", 404, "unknown_proxy", "proxy crawl/none does not exist"},
-		{"renewal of no lease", "POST", "/v1/leases/n%2Fone/renew", "", 404, "unknown_lease", "lease n/one not found"},
-		{"clear of no host", "DELETE", "/v1/proxies/crawl/demo/cooldowns?target=a/b", "", 400, "invalid_query", "is not a host"},
+		{"cooldown of an unknown proxy", "POST", "/v1/proxies/crawl/none/cooldowns", `{"seconds":1}`, 404, "unknown_proxy", "proxy crawl/none does not exist"},
+		{"cooldown over the maximum", "POST", "/v1/proxies/crawl/demo/cooldowns", `{"seconds":86401}`, 400, "invalid_body", "seconds must be between 1 and 86400"},
+		{"cooldown without seconds", "POST", "/v1/proxies/crawl/demo/cooldowns", `{}`, 400, "invalid_body", "seconds must be between 1 and 86400"},
+		{"cooldown for an invalid host", "POST", "/v1/proxies/crawl/demo/cooldowns", `{"seconds":1,"target":"a b"}`, 400, "invalid_body", "target"},
+		{"clear of an unknown proxy", "DELETE", "/v1/proxies/crawl/none/cooldowns", "", 404, "unknown_proxy", "proxy crawl/none does not exist"},
+		{"renewal of an escaped unknown ID", "POST", "/v1/leases/n%2Fone/renew", "", 404, "unknown_lease", "lease n/one not found"},
+		{"clear of an invalid host", "DELETE", "/v1/proxies/crawl/demo/cooldowns?target=a/b", "", 400, "invalid_query", "is not a host"},
 		{"clear of two targets", "DELETE", "/v1/proxies/crawl/demo/cooldowns?target=a&target=b", "", 400, "invalid_query", "target is given 2 times"},
 		{"clear by another parameter", "DELETE", "/v1/proxies/crawl/demo/cooldowns?host=a", "", 400, "invalid_query", "target=<host>"},
 		{"renew of an unknown lease", "POST", "/v1/leases/none/renew", "", 404, "unknown_lease", "acquire another"},
@@ -92,8 +92,8 @@ func TestRefusals(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			r := w.do(tt.method, tt.path, tt.body)
 			message, _ := r.field(t, "message").(string)
-			if r.code != tt.code || r.field(t, "error") != tt.word || !strings.Contains(message, tt.says) {
-				t.Errorf("got %d %s\nwant %d %s, message with %q", r.code, r.text, tt.code, tt.word, tt.says)
+			if r.code != tt.code || r.field(t, "error") != tt.errCode || !strings.Contains(message, tt.wantMsg) {
+				t.Errorf("got %d %s\nwant %d %s, message with %q", r.code, r.text, tt.code, tt.errCode, tt.wantMsg)
 			}
 			if r.field(t, "requestID") != r.header.Get("X-Request-Id") || r.header.Get("Content-Type") != "application/json" {
 				t.Errorf("header %v, body %s", r.header, r.text)
@@ -101,7 +101,7 @@ func TestRefusals(t *testing.T) {
 		})
 	}
 	if n := w.active(); n != 0 {
-		t.Errorf("%d leases came of bad requests", n)
+		t.Errorf("%d leases were created by bad requests", n)
 	}
 }
 

@@ -38,7 +38,7 @@ func (r reply) wantText(t *testing.T, code int, parts ...string) {
 	}
 }
 
-func speaking(scheme crawl.Scheme) func(*crawl.Proxy) {
+func withScheme(scheme crawl.Scheme) func(*crawl.Proxy) {
 	return func(p *crawl.Proxy) {
 		p.Spec.Mode, p.Spec.Endpoint = crawl.ModeExternal, &crawl.Endpoint{Scheme: scheme}
 	}
@@ -61,7 +61,7 @@ func TestRotateLeasesTheLeastRecentlyLeasedProxy(t *testing.T) {
 }
 
 func TestSchemesFilterProxies(t *testing.T) {
-	w := newWorld(t, proxy("a", speaking(crawl.SchemeSOCKS5)), proxy("b"))
+	w := newWorld(t, proxy("a", withScheme(crawl.SchemeSOCKS5)), proxy("b"))
 	w.wantLeased(`{"schemes":["https","http"],"strategy":"rotate"}`, "b", "b")
 	w.wantLeased(`{"schemes":["http"],"selector":{"region":"eu"}}`, "b")
 	w.wantLeased(`{"schemes":[]}`, "a")
@@ -87,7 +87,7 @@ func TestUnreachableSidelinesTheProxyAndRequestsOneProbe(t *testing.T) {
 	id := w.lease(`{}`)
 	for range 2 {
 		w.do(http.MethodPost, "/v1/leases/"+id+"/report", `{"result":"unreachable"}`)
-		w.pass(time.Second)
+		w.advance(time.Second)
 	}
 	w.do(http.MethodDelete, "/v1/leases/"+id, "")
 	w.wantLeased(`{}`, "b", "b")
@@ -121,7 +121,7 @@ func TestExternalProxiesTakeVendorPasswords(t *testing.T) {
 	for _, password := range []string{"", "pw_country-de_session-" + strings.Repeat("x", 300)} {
 		secret := authSecret()
 		secret.Data["password"] = []byte(password)
-		w := newWorld(t, proxy("a", secured, speaking(crawl.SchemeHTTP)), secret)
+		w := newWorld(t, proxy("a", secured, withScheme(crawl.SchemeHTTP)), secret)
 		w.do(http.MethodPost, "/v1/leases", `{}`).wantText(t, 201, `"username":"robot","password":"`+password+`"`)
 	}
 }
@@ -136,9 +136,9 @@ func TestWholeNumbersInAnyNotation(t *testing.T) {
 
 func TestCurlContentTypeNeedsABearerToken(t *testing.T) {
 	w := newWorld(t, proxy("a"))
-	w.fuzzed = true // OpenAPI cannot express JSON under a form content type
+	w.skipOpenAPI = true // OpenAPI cannot express JSON under a form content type
 	form := func(r *http.Request) { r.Header.Set("Content-Type", "application/x-www-form-urlencoded") }
-	w.do(http.MethodPost, "/v1/leases", `{"ttlSeconds":60}`, form, bearing("token")).wantText(t, 201, `"ttlSeconds":60`)
+	w.do(http.MethodPost, "/v1/leases", `{"ttlSeconds":60}`, form, withBearer("token")).wantText(t, 201, `"ttlSeconds":60`)
 	w.do(http.MethodPost, "/v1/leases", `{"ttlSeconds":60}`, form).wantText(t, 415, "Content-Type")
 }
 

@@ -46,7 +46,7 @@ func TestPanicIsA500WithItsRequestID(t *testing.T) {
 }
 
 func TestLogTellsNothingSecret(t *testing.T) {
-	w, _, as := guarded(t, "crawler")
+	w, _, as := withTokens(t, "crawler")
 	var token string
 	keep := func(r *http.Request) {
 		as["crawler"](r)
@@ -54,16 +54,16 @@ func TestLogTellsNothingSecret(t *testing.T) {
 	}
 	w.lease(`{"target":"b0dy.example"}`, keep)
 	w.do(http.MethodGet, "/v1/proxies?attr.token=qu3ry", "", as["crawler"])
-	w.do(http.MethodGet, "/v1/leases", "", bearing("str4nger"))
+	w.do(http.MethodGet, "/v1/leases", "", withBearer("str4nger"))
 	log := w.log.String()
 	for _, secret := range []string{token, "c4nary", "b0dy", "qu3ry", "str4nger"} {
 		if secret == "" || strings.Contains(log, secret) {
-			t.Errorf("the log tells %q:\n%s", secret, log)
+			t.Errorf("the log reveals %q:\n%s", secret, log)
 		}
 	}
 	for _, fact := range []string{`"client":"crawler"`, `"route":"/v1/leases"`, `"status":201`, `"status":401`} {
 		if !strings.Contains(log, fact) {
-			t.Errorf("the log does not tell %s:\n%s", fact, log)
+			t.Errorf("the log lacks %s:\n%s", fact, log)
 		}
 	}
 }
@@ -102,7 +102,7 @@ func TestReadyz(t *testing.T) {
 			t.Errorf("%d %s, want %d with %q", r.code, r.text, code, message)
 		}
 	}
-	unfilled, err := server.New(server.Options{Desk: w.options.Desk, Secrets: w.cluster, Objects: w.cluster, Workflows: &told{}, Log: w.options.Log})
+	unfilled, err := server.New(server.Options{Desk: w.options.Desk, Secrets: w.cluster, Objects: w.cluster, Workflows: &signalRecorder{}, Log: w.options.Log})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -112,7 +112,7 @@ func TestReadyz(t *testing.T) {
 	w.handler = filled
 	says(http.StatusServiceUnavailable, "no API replica is the leader")
 	w.place.Take("http://127.0.0.1:1")
-	says(http.StatusOK, "ready") // it forwards
+	says(http.StatusOK, "ready") // a follower is ready because it forwards
 	w.place.GiveBack()
 	w.place.Fail(errors.New("the disk at /var/leases is full"))
 	stop := desktest.Start(t, w.options.Desk)
@@ -143,8 +143,8 @@ func TestMetrics(t *testing.T) {
 			t.Errorf("no line %s in\n%s", line, text)
 		}
 	}
-	w.pass(time.Hour)
-	w.counts() // the engine's time passes with the next request
+	w.advance(time.Hour)
+	w.counts() // the engine expires leases on the next request
 	if text := w.do(http.MethodGet, "/metrics", "").text; !strings.Contains(text, "proxy_operator_leases_active 0\n") {
 		t.Errorf("an expired lease is counted:\n%s", text)
 	}
@@ -152,14 +152,14 @@ func TestMetrics(t *testing.T) {
 
 func TestNewNeedsItsParts(t *testing.T) {
 	complete := newWorld(t).options
-	for name, spoil := range map[string]func(*server.Options){
+	for name, invalidate := range map[string]func(*server.Options){
 		"no desk":                         func(o *server.Options) { o.Desk = nil },
 		"no objects":                      func(o *server.Options) { o.Objects = nil },
 		"metrics that are registered":     func(*server.Options) {},
 		"a default TTL above the maximum": func(o *server.Options) { o.DefaultLeaseTTL, o.MaxLeaseTTL = 2*time.Hour, time.Hour },
 	} {
 		o := complete
-		if spoil(&o); name != "metrics that are registered" {
+		if invalidate(&o); name != "metrics that are registered" {
 			o.Metrics = nil
 		}
 		if _, err := server.New(o); err == nil {
@@ -199,7 +199,7 @@ func TestServeLetsRequestsFinish(t *testing.T) {
 	}()
 	<-entered
 	cancel()
-	for { // until it accepts no more
+	for { // wait until the listener is closed
 		conn, err := net.DialTimeout("tcp", l.Addr().String(), time.Second)
 		if err != nil {
 			break
@@ -208,15 +208,15 @@ func TestServeLetsRequestsFinish(t *testing.T) {
 	}
 	close(leave)
 	if text := <-got; text != "done" {
-		t.Errorf("the request under way got %q", text)
+		t.Errorf("the in-flight request got %q", text)
 	}
 	if err := <-ended; err != nil {
 		t.Errorf("serve: %v", err)
 	}
 }
 
-// TestARequestWaitsLongerThanTheServerDoes: the server's timeouts are for clients that are
-// slow, not for those that wait.
+// TestARequestWaitsLongerThanTheServerDoes checks that the server's timeouts, which are meant for slow clients,
+// do not cut off a long poll.
 func TestARequestWaitsLongerThanTheServerDoes(t *testing.T) {
 	t.Parallel()
 	const timeout = 5 * time.Second
@@ -240,10 +240,10 @@ func TestARequestWaitsLongerThanTheServerDoes(t *testing.T) {
 			}()
 			eventually.Until(t, "the timeouts have passed", func() bool { return time.Since(begun) > timeout+time.Second })
 			w.do(http.MethodDelete, "/v1/leases/"+id, "")
-			if r := comes(t, replies); r.code != http.StatusCreated {
+			if r := awaitReply(t, replies); r.code != http.StatusCreated {
 				t.Errorf("%d %s", r.code, r.text)
 			}
-			w.pass(time.Second)
+			w.advance(time.Second)
 		})
 	}
 }

@@ -28,7 +28,7 @@ func targetsFile(t *testing.T, content string) string {
 	return path
 }
 
-// budgets are those of a targets file.
+// budgets applies the budgets of a targets file with the given content.
 func (w *world) budgets(t *testing.T, content string) {
 	t.Helper()
 	targets, err := server.OpenTargets(targetsFile(t, content), w.options.Log, w.clock)
@@ -42,7 +42,7 @@ func (w *world) budgets(t *testing.T, content string) {
 
 func TestTargetsFile(t *testing.T) {
 	w := newIdleWorld(t)
-	for name, tt := range map[string]struct{ content, says string }{
+	for name, tt := range map[string]struct{ content, wantMsg string }{
 		"not YAML":               {"targets: [", "must be YAML"},
 		"unknown field":          {"targets:\n- target: a.example\n  perProxyPerHour: 1\n", `line 3: unknown field "perProxyPerHour": an entry of targets has target and perProxyPerMinute`},
 		"unknown list":           {"target:\n- target: a.example\n", `line 1: unknown field "target": the file has targets`},
@@ -56,7 +56,7 @@ func TestTargetsFile(t *testing.T) {
 		"an address twice":       {"targets:\n- {target: '[::1]:443', perProxyPerMinute: 1}\n- {target: '::1', perProxyPerMinute: 1}\n", "line 3: target ::1 already has"},
 		"no budget":              {"targets:\n- {target: a.example}\n", "line 2: perProxyPerMinute of a.example"},
 		"a budget below 0":       {"targets:\n- {target: a.example, perProxyPerMinute: -1}\n", "line 2: perProxyPerMinute"},
-		"a budget without end":   {"targets:\n- {target: a.example, perProxyPerMinute: .inf}\n", "line 2: perProxyPerMinute"},
+		"an infinite budget":     {"targets:\n- {target: a.example, perProxyPerMinute: .inf}\n", "line 2: perProxyPerMinute"},
 		"no number":              {"targets:\n- {target: a.example, perProxyPerMinute: .nan}\n", "line 2: perProxyPerMinute"},
 		"target given twice":     {"targets:\n- {target: a.example, perProxyPerMinute: 1}\n- {target: A.example., perProxyPerMinute: 1}\n", "line 3: target a.example already has an entry on line 2"},
 		"an empty ban rule":      {"targets:\n- target: a.example\n  bans: [{}]\n", "line 3: a ban rule requires"},
@@ -67,8 +67,8 @@ func TestTargetsFile(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := targetsFile(t, tt.content)
-			if _, err := server.OpenTargets(path, w.options.Log, w.clock); err == nil || !strings.Contains(err.Error(), tt.says) || !strings.Contains(err.Error(), path) {
-				t.Errorf("got %v, want an error with %q and the file", err, tt.says)
+			if _, err := server.OpenTargets(path, w.options.Log, w.clock); err == nil || !strings.Contains(err.Error(), tt.wantMsg) || !strings.Contains(err.Error(), path) {
+				t.Errorf("got %v, want an error with %q and the file", err, tt.wantMsg)
 			}
 		})
 	}
@@ -87,7 +87,7 @@ func TestTargetsFileIsReadAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	var mu sync.Mutex
-	var told [][]lease.Budget
+	var applied [][]lease.Budget
 	ctx, cancel := context.WithCancel(t.Context())
 	ended := make(chan struct{})
 	go func() {
@@ -95,7 +95,7 @@ func TestTargetsFileIsReadAgain(t *testing.T) {
 		targets.Follow(ctx, func(b []lease.Budget) {
 			mu.Lock()
 			defer mu.Unlock()
-			told = append(told, b)
+			applied = append(applied, b)
 		})
 	}()
 	defer func() { cancel(); <-ended }()
@@ -117,9 +117,9 @@ func TestTargetsFileIsReadAgain(t *testing.T) {
 	eventually.Until(t, "the budgets are gone", func() bool {
 		mu.Lock()
 		defer mu.Unlock()
-		return len(told) == 2
+		return len(applied) == 2
 	})
-	if diff := cmp.Diff([][]lease.Budget{{{Target: "shop.example", PerProxyPerMinute: 1.5}}, nil}, told); diff != "" {
-		t.Errorf("told (-want +got):\n%s", diff)
+	if diff := cmp.Diff([][]lease.Budget{{{Target: "shop.example", PerProxyPerMinute: 1.5}}, nil}, applied); diff != "" {
+		t.Errorf("budgets (-want +got):\n%s", diff)
 	}
 }

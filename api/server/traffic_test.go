@@ -20,9 +20,9 @@ func TestLeaseReportsShowWhichProxyFailsSinceWhen(t *testing.T) {
 	w := newWorld(t, proxy("a"), proxy("b", region("us")))
 	w.do(http.MethodPost, "/v1/leases/"+w.lease(`{"target":"Shop.Example","selector":{"region":"us"}}`)+"/report", `{"result":"ok"}`)
 	w.lease(`{"target":"shop.example","selector":{"region":"eu"},"session":"s"}`)
-	w.pass(time.Minute)
+	w.advance(time.Minute)
 	w.do(http.MethodPost, "/v1/sessions/s/report", `{"result":"banned"}`)
-	w.pass(time.Minute)
+	w.advance(time.Minute)
 
 	var site apiclient.SiteDetails
 	w.do(http.MethodGet, "/v1/sites/SHOP.example", "").into(t, &site)
@@ -91,12 +91,12 @@ func TestListsShowAndFilterByCooldowns(t *testing.T) {
 	if r := w.do(http.MethodGet, "/v1/proxies?limit=0&phase=Unhealthy", ""); !strings.Contains(r.text, summary) {
 		t.Errorf("got %s, want %s", r.text, summary)
 	}
-	w.pass(11 * time.Minute) // the ban only awaits its trial
+	w.advance(11 * time.Minute) // the ban only awaits its trial
 	check("cooldown=true", "b:*")
 }
 
 func TestTrafficRoutesRejectBadRequests(t *testing.T) {
-	w, _, as := guarded(t, "crawler", "read")
+	w, _, as := withTokens(t, "crawler", "read")
 	for _, test := range []struct {
 		who, method, path, body string
 		code                    int
@@ -133,7 +133,7 @@ func TestAccessLogCoversTheTimeOfALease(t *testing.T) {
 	w.build()
 	id := w.lease(`{"target":"shop.example","ttlSeconds":120}`)
 	for _, request := range [][3]string{{"POST", "/renew", ""}, {"POST", "/report", `{"result":"banned"}`}, {"DELETE"}, {"DELETE"}, {"POST", "/renew", ""}} {
-		w.pass(time.Minute)
+		w.advance(time.Minute)
 		w.do(request[0], "/v1/leases/"+id+request[1], request[2])
 		if strings.HasSuffix(request[1], "report") {
 			w.do(http.MethodPost, "/v1/leases/"+id+"/renew", "")

@@ -29,7 +29,7 @@ import (
 
 var start = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// world is an API over a cache that the fake client stands in for.
+// world is the test fixture: an API backed by a fake Kubernetes client and a fake clock.
 type world struct {
 	t       testing.TB
 	cluster client.Client
@@ -40,8 +40,8 @@ type world struct {
 	options server.Options
 	handler *server.API
 	events  *events
-	// fuzzed: what is asked is nothing that the document should allow.
-	fuzzed bool
+	// skipOpenAPI disables the OpenAPI check, for requests that the document does not allow.
+	skipOpenAPI bool
 }
 
 func newWorld(t testing.TB, objects ...client.Object) *world {
@@ -51,7 +51,7 @@ func newWorld(t testing.TB, objects ...client.Object) *world {
 	return w
 }
 
-// newIdleWorld is one whose desk does not run yet.
+// newIdleWorld returns a world whose lease desk has not been started.
 func newIdleWorld(t testing.TB, objects ...client.Object) *world {
 	t.Helper()
 	scheme, err := kube.Scheme()
@@ -66,13 +66,13 @@ func newIdleWorld(t testing.TB, objects ...client.Object) *world {
 			Place: w.place, Log: log, Engine: lease.Options{Clock: w.clock, Jitter: func() float64 { return 0 }},
 			Notify: func(ctx context.Context, n lease.Notice) error { return w.handler.Notify(ctx, n) },
 		}),
-		Secrets: w.cluster, Objects: w.cluster, Workflows: &told{}, Log: log, Clock: w.clock,
+		Secrets: w.cluster, Objects: w.cluster, Workflows: &signalRecorder{}, Log: log, Clock: w.clock,
 	}
 	w.build()
 	return w
 }
 
-// build makes the handler anew, after a change of options.
+// build recreates the handler. Call it after changing the options.
 func (w *world) build() {
 	w.t.Helper()
 	w.options.Metrics = prometheus.NewRegistry()
@@ -88,7 +88,7 @@ func (w *world) build() {
 
 func (w *world) logs(text string) bool { return strings.Contains(w.log.String(), text) }
 
-func (w *world) pass(d time.Duration) { w.clock.Step(d) }
+func (w *world) advance(d time.Duration) { w.clock.Step(d) }
 
 func (w *world) engine() *lease.Engine {
 	w.t.Helper()
@@ -99,7 +99,7 @@ func (w *world) engine() *lease.Engine {
 	return e
 }
 
-// counts are the active leases by the proxy's UID.
+// counts returns the number of active leases by proxy UID.
 func (w *world) counts() map[string]int {
 	w.t.Helper()
 	counts, err := w.engine().Counts(w.t.Context())
@@ -109,13 +109,13 @@ func (w *world) counts() map[string]int {
 	return counts
 }
 
-// active is how many leases there are.
+// active returns the total number of active leases.
 func (w *world) active() int {
 	active, _ := w.engine().Totals()
 	return active
 }
 
-// reply is what came back.
+// reply is an HTTP response.
 type reply struct {
 	code   int
 	header http.Header
@@ -129,7 +129,7 @@ func (r reply) into(t testing.TB, v any) {
 	}
 }
 
-// field returns a field of the JSON object that came back.
+// field returns a field of the JSON response body.
 func (r reply) field(t testing.TB, name string) any {
 	t.Helper()
 	var v map[string]any
@@ -137,7 +137,7 @@ func (r reply) field(t testing.TB, name string) any {
 	return v[name]
 }
 
-// do makes a request; edits may change it.
+// do sends a request in process, after applying edits to it.
 func (w *world) do(method, path, body string, edits ...func(*http.Request)) reply {
 	w.t.Helper()
 	r := httptest.NewRequestWithContext(w.t.Context(), method, path, strings.NewReader(body))
@@ -156,13 +156,13 @@ func (w *world) do(method, path, body string, edits ...func(*http.Request)) repl
 		w.t.Fatal(err)
 	}
 	got := reply{answer.StatusCode, answer.Header, string(text)}
-	if !w.fuzzed {
-		asDocumented(w.t, asked, body, got)
+	if !w.skipOpenAPI {
+		wantDocumented(w.t, asked, body, got)
 	}
 	return got
 }
 
-func bearing(token string) func(*http.Request) {
+func withBearer(token string) func(*http.Request) {
 	return func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+token) }
 }
 
@@ -211,10 +211,10 @@ func unhealthy(p *crawl.Proxy) {
 	}
 }
 
-// storedVersion is the resourceVersion of what a world begins with.
+// storedVersion is the resourceVersion that the fake client gives its initial objects.
 const storedVersion = "999"
 
-func secured(p *crawl.Proxy) { lockedBy("proxy-auth")(p) }
+func secured(p *crawl.Proxy) { withAuthSecret("proxy-auth")(p) }
 
 func authSecret() *corev1.Secret {
 	return &corev1.Secret{
@@ -223,7 +223,7 @@ func authSecret() *corev1.Secret {
 	}
 }
 
-// edit changes the stored proxy, its status included, and the cache with it.
+// edit changes the status of a stored proxy and delivers the update event.
 func (w *world) edit(name string, change func(*crawl.Proxy)) {
 	w.t.Helper()
 	p := w.stored(name)

@@ -58,13 +58,13 @@ func TestAnInstallationWithoutWhatAddOnsNeedIsToldTheRemedy(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	eventually.Sees(t, "the right counts", time.Minute, func() (bool, string) {
+	eventually.Sees(t, "the permission takes effect", time.Minute, func() (bool, string) {
 		err := checkIdentity(t.Context(), c.Client, s.identity())
 		return err == nil, fmt.Sprint(err)
 	})
 }
 
-// asAccount is the access of a new service account.
+// asAccount creates a service account and returns a config that authenticates as it.
 func asAccount(t *testing.T, live client.Client, config *rest.Config, namespace, name string) *rest.Config {
 	t.Helper()
 	account := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}

@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// TestTheAPIReadsThePlansOfTheSetStore whose namespace is made later than the API is started.
+// TestTheAPIReadsThePlansOfTheSetStore also covers a system namespace that is created after the API starts.
 func TestTheAPIReadsThePlansOfTheSetStore(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	const namespace = "api-addons"
@@ -33,7 +33,7 @@ func TestTheAPIReadsThePlansOfTheSetStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := sets.Plan(t.Context(), a); !errors.Is(err, server.ErrNoPlan) {
-		t.Errorf("of no set: %v", err)
+		t.Errorf("with an unknown digest: %v", err)
 	}
 	if _, err := sets.Plan(t.Context(), &addons.Addon{}); !errors.Is(err, server.ErrNoPlan) {
 		t.Errorf("without a digest: %v", err)
@@ -68,6 +68,6 @@ func TestTheAPIReadsThePlansOfTheSetStore(t *testing.T) {
 
 	sign, err := sets.Signer(t.Context())
 	if err != nil || sign([]byte("x")) != worker.Hash([]byte("x")) {
-		t.Errorf("the API signs otherwise than the worker reads: %v", err)
+		t.Errorf("the API and the worker sign with different keys: %v", err)
 	}
 }

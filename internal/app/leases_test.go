@@ -21,34 +21,34 @@ func TestLeaseFlagsSayWhatIsWrong(t *testing.T) {
 	}
 	for name, tt := range map[string]struct {
 		settings leaseSettings
-		says     string
+		wantErr  string
 	}{
-		"a file":                          {leaseSettings{file: "leases.db"}, ""},
-		"a database":                      {leaseSettings{postgresFile: dsn, advertiseURL: "http://10.0.0.7:8090/"}, ""},
-		"nothing":                         {leaseSettings{}, "--leases is empty"},
-		"an URL without others":           {leaseSettings{file: "leases.db", advertiseURL: "http://10.0.0.7:8090"}, "requires --leases-postgres"},
-		"a database without URL":          {leaseSettings{postgresFile: dsn}, `--advertise-url is ""`},
-		"an URL that is none":             {leaseSettings{postgresFile: dsn, advertiseURL: "10.0.0.7:8090"}, `--advertise-url is "10.0.0.7:8090"`},
-		"an URL that nobody speaks":       {leaseSettings{postgresFile: dsn, advertiseURL: "tcp://10.0.0.7:8090"}, "--advertise-url"},
-		"a file that is missing":          {leaseSettings{postgresFile: filepath.Join(dir, "none"), advertiseURL: "http://10.0.0.7:8090"}, "--leases-postgres"},
-		"a connection string that is odd": {leaseSettings{postgresFile: odd, advertiseURL: "http://10.0.0.7:8090"}, "--leases-postgres " + odd},
+		"a file":                           {leaseSettings{file: "leases.db"}, ""},
+		"a database":                       {leaseSettings{postgresFile: dsn, advertiseURL: "http://10.0.0.7:8090/"}, ""},
+		"nothing":                          {leaseSettings{}, "--leases is empty"},
+		"a URL without a database":         {leaseSettings{file: "leases.db", advertiseURL: "http://10.0.0.7:8090"}, "requires --leases-postgres"},
+		"a database without URL":           {leaseSettings{postgresFile: dsn}, `--advertise-url is ""`},
+		"a URL without a scheme":           {leaseSettings{postgresFile: dsn, advertiseURL: "10.0.0.7:8090"}, `--advertise-url is "10.0.0.7:8090"`},
+		"a URL with an unsupported scheme": {leaseSettings{postgresFile: dsn, advertiseURL: "tcp://10.0.0.7:8090"}, "--advertise-url"},
+		"a file that is missing":           {leaseSettings{postgresFile: filepath.Join(dir, "none"), advertiseURL: "http://10.0.0.7:8090"}, "--leases-postgres"},
+		"an invalid connection string":     {leaseSettings{postgresFile: odd, advertiseURL: "http://10.0.0.7:8090"}, "--leases-postgres " + odd},
 	} {
 		t.Run(name, func(t *testing.T) {
 			place, err := tt.settings.place(slog.New(slog.DiscardHandler))
 			switch {
-			case tt.says == "" && (err != nil || place == nil):
+			case tt.wantErr == "" && (err != nil || place == nil):
 				t.Errorf("%v", err)
-			case tt.says != "" && (err == nil || !strings.Contains(err.Error(), tt.says)):
-				t.Errorf("got %v, want an error with %q", err, tt.says)
+			case tt.wantErr != "" && (err == nil || !strings.Contains(err.Error(), tt.wantErr)):
+				t.Errorf("got %v, want an error with %q", err, tt.wantErr)
 			case err != nil && strings.Contains(err.Error(), "c4nary"):
-				t.Errorf("the error tells a password: %v", err)
+				t.Errorf("the error reveals a password: %v", err)
 			}
 		})
 	}
 }
 
 func TestTheAdvertisedURLCanBeReached(t *testing.T) {
-	for text, says := range map[string]string{
+	for text, wantErr := range map[string]string{
 		"http://10.0.0.7:8090":        "",
 		"https://api-0.fairlead/base": "",
 		"http://[2001:db8::7]:8090/":  "",
@@ -70,12 +70,12 @@ func TestTheAdvertisedURLCanBeReached(t *testing.T) {
 		t.Run(text, func(t *testing.T) {
 			err := (&leaseSettings{postgresFile: "dsn", advertiseURL: text}).check()
 			switch {
-			case says == "" && err != nil:
+			case wantErr == "" && err != nil:
 				t.Error(err)
-			case says != "" && (err == nil || !strings.Contains(err.Error(), says) || !strings.Contains(err.Error(), "--advertise-url")):
-				t.Errorf("got %v, want an error with %q", err, says)
+			case wantErr != "" && (err == nil || !strings.Contains(err.Error(), wantErr) || !strings.Contains(err.Error(), "--advertise-url")):
+				t.Errorf("got %v, want an error with %q", err, wantErr)
 			case err != nil && strings.Contains(err.Error(), "c4nary"):
-				t.Errorf("the error tells a password: %v", err)
+				t.Errorf("the error reveals a password: %v", err)
 			}
 		})
 	}
@@ -84,8 +84,8 @@ func TestTheAdvertisedURLCanBeReached(t *testing.T) {
 func TestLeasesAreKeptInOnePlace(t *testing.T) {
 	const both = "--leases and --leases-postgres are mutually exclusive"
 	for name, tt := range map[string]struct {
-		args []string
-		says string
+		args    []string
+		wantErr string
 	}{
 		"a database alone":             {[]string{"--leases-postgres", "dsn", "--advertise-url", "http://10.0.0.7:8090"}, ""},
 		"a file beside it":             {[]string{"--leases", "x", "--leases-postgres", "dsn", "--advertise-url", "http://10.0.0.7:8090"}, both},
@@ -99,15 +99,15 @@ func TestLeasesAreKeptInOnePlace(t *testing.T) {
 			if err := f.Parse(tt.args); err != nil {
 				t.Fatal(err)
 			}
-			if err := s.check(); (err == nil) != (tt.says == "") || err != nil && !strings.Contains(err.Error(), tt.says) {
-				t.Errorf("got %v, want %q", err, tt.says)
+			if err := s.check(); (err == nil) != (tt.wantErr == "") || err != nil && !strings.Contains(err.Error(), tt.wantErr) {
+				t.Errorf("got %v, want %q", err, tt.wantErr)
 			}
 		})
 	}
 }
 
 func TestLendingFlagsSayWhatIsWrong(t *testing.T) {
-	for flag, spoil := range map[string]func(*apiSettings){
+	for flag, invalidate := range map[string]func(*apiSettings){
 		"--cooldown":      func(s *apiSettings) { s.cooldown = 0 },
 		"--session-idle":  func(s *apiSettings) { s.sessionIdle = -time.Second },
 		"--max-lease-ttl": func(s *apiSettings) { s.maxLeaseTTL = time.Millisecond },
@@ -116,7 +116,7 @@ func TestLendingFlagsSayWhatIsWrong(t *testing.T) {
 		if err := s.check(); err != nil {
 			t.Errorf("the defaults: %v", err)
 		}
-		spoil(&s)
+		invalidate(&s)
 		if err := s.check(); err == nil || !strings.Contains(err.Error(), flag+" is ") {
 			t.Errorf("%s: %v", flag, err)
 		}

@@ -20,7 +20,7 @@ func TestElectionNamespace(t *testing.T) {
 	const missing = `namespace "nowhere" does not exist: create it or set --leader-election-namespace`
 	tests := []struct{ name, given, podFile, want, err string }{
 		{name: "the given one", given: "kube-system", podFile: pod, want: "kube-system"},
-		{name: "that of the pod", podFile: pod, want: "kube-public"},
+		{name: "the pod's namespace", podFile: pod, want: "kube-public"},
 		{name: "default outside of pods", podFile: pod + ".none", want: "default"},
 		{name: "one that does not exist", given: "nowhere", podFile: pod, err: missing},
 		{name: "an unreadable file", podFile: filepath.Dir(pod), err: "--leader-election-namespace"},
@@ -78,7 +78,7 @@ func TestControllerSelection(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := test.settings
 			if s.managesProxies() != test.proxies || s.managesAddons() != test.addons || s.electionID() != test.election {
-				t.Errorf("it keeps Proxies: %v, Addons: %v, and elects as %s; want %+v", s.managesProxies(), s.managesAddons(), s.electionID(), test)
+				t.Errorf("it manages Proxies: %v, Addons: %v, and elects as %s; want %+v", s.managesProxies(), s.managesAddons(), s.electionID(), test)
 			}
 		})
 	}

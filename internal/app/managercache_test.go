@@ -25,7 +25,7 @@ func TestTheCacheDoesNotHoldWhoseTheFieldsAre(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	go func() { _ = mgr.GetCache().Start(t.Context()) }() // what is not in it is not found
+	go func() { _ = mgr.GetCache().Start(t.Context()) }() // a failure shows up as a timeout below
 	for kind, o := range map[string]client.Object{
 		"Proxy": &crawl.Proxy{
 			ObjectMeta: metav1.ObjectMeta{Namespace: localtest.Namespace(t, live, "cached"), Name: "p"},
@@ -48,7 +48,7 @@ func TestTheCacheDoesNotHoldWhoseTheFieldsAre(t *testing.T) {
 				}
 			})
 			if len(o.GetManagedFields()) == 0 {
-				t.Fatal("the API server does not say whose the fields are")
+				t.Fatal("the API server returned no managedFields")
 			}
 			eventually.Until(t, "the object is in the cache", func() bool {
 				return mgr.GetClient().Get(t.Context(), client.ObjectKeyFromObject(o), o) == nil

@@ -8,8 +8,8 @@ import (
 
 func TestSweepFlags(t *testing.T) {
 	for name, tt := range map[string]struct {
-		change func(*sweepSettings)
-		says   string // empty for accepted
+		change  func(*sweepSettings)
+		wantErr string // expected error, or empty if valid
 	}{
 		"the defaults":       {func(*sweepSettings) {}, ""},
 		"no budget":          {func(s *sweepSettings) { s.orphans.KillBudget = 0 }, ""},
@@ -28,8 +28,8 @@ func TestSweepFlags(t *testing.T) {
 			s := defaultSweepSettings()
 			tt.change(&s)
 			err := s.check()
-			if (err == nil) != (tt.says == "") || err != nil && !strings.Contains(err.Error(), tt.says) {
-				t.Errorf("got %v, want %q", err, tt.says)
+			if (err == nil) != (tt.wantErr == "") || err != nil && !strings.Contains(err.Error(), tt.wantErr) {
+				t.Errorf("got %v, want %q", err, tt.wantErr)
 			}
 		})
 	}

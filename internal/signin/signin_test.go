@@ -160,7 +160,7 @@ func (w *world) sessionEnds(t *testing.T) {
 	b.signIn(r, "ada")
 	b.wantSignedOut(w.replica(t, "--oidc-group=developers=operator"))
 	b.wantSignedOut(w.replica(t, "--oidc-session-key-file="+file(t, strings.Repeat("x", 32))))
-	r.ahead = 11 * time.Hour // long after the ID token
+	r.ahead = 11 * time.Hour // long after the ID token expired
 	wantPage(t, b.do(r, "GET /catalog"), 200, "ada@example.com")
 	r.ahead = 12 * time.Hour
 	b.wantSignedOut(r)

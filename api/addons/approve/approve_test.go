@@ -22,16 +22,16 @@ func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 var planA, planB = strings.Repeat("a", 52), strings.Repeat("b", 52)
 
-// keyed signs as the holder of a key does.
-func keyed(key string) func([]byte) string {
+// signerWith returns a signing function for key.
+func signerWith(key string) func([]byte) string {
 	return func(data []byte) string {
 		sum := sha256.Sum256(append([]byte(key), data...))
 		return hex.EncodeToString(sum[:])
 	}
 }
 
-// waiting makes an add-on whose status shows a plan; none if it is empty.
-func waiting(t *testing.T, c client.Client, name, plan string) *addons.Addon {
+// createAddon creates an Addon whose status has the given pending plan, or no plan if it is empty.
+func createAddon(t *testing.T, c client.Client, name, plan string) *addons.Addon {
 	t.Helper()
 	a := &addons.Addon{
 		ObjectMeta: metav1.ObjectMeta{Name: name},
@@ -43,12 +43,12 @@ func waiting(t *testing.T, c client.Client, name, plan string) *addons.Addon {
 	if err := c.Create(t.Context(), a, client.FieldOwner("maker")); err != nil {
 		t.Fatal(err)
 	}
-	show(t, c, a, plan)
+	setPlan(t, c, a, plan)
 	return a
 }
 
-// show has the status of a show a plan.
-func show(t *testing.T, c client.Client, a *addons.Addon, plan string) {
+// setPlan writes plan to the status of a. With an empty plan, the phase is Synced.
+func setPlan(t *testing.T, c client.Client, a *addons.Addon, plan string) {
 	t.Helper()
 	a.Status = addons.AddonStatus{Phase: addons.PhaseSynced}
 	if plan != "" {
@@ -59,8 +59,8 @@ func show(t *testing.T, c client.Client, a *addons.Addon, plan string) {
 	}
 }
 
-// fail has the last try of all that a asks for have failed.
-func fail(t *testing.T, c client.Client, a *addons.Addon, message string) {
+// setFailed marks the sync of the current generation as failed.
+func setFailed(t *testing.T, c client.Client, a *addons.Addon, message string) {
 	t.Helper()
 	a.Status.Phase, a.Status.Message, a.Status.ObservedGeneration = addons.PhaseError, message, a.Generation
 	if err := c.Status().Update(t.Context(), a); err != nil {
@@ -68,15 +68,15 @@ func fail(t *testing.T, c client.Client, a *addons.Addon, message string) {
 	}
 }
 
-// word is what Approver says.
-type word struct {
+// approver holds the results of Approver.
+type approver struct {
 	Who      string
 	Verified bool
 }
 
-func wordOf(a *addons.Addon) word {
-	who, verified := approve.Approver(a, keyed("right"))
-	return word{who, verified}
+func approverOf(a *addons.Addon) approver {
+	who, verified := approve.Approver(a, signerWith("right"))
+	return approver{who, verified}
 }
 
 func edit(t *testing.T, c client.Client, a *addons.Addon, who string, change func(*addons.Addon)) {
@@ -102,79 +102,79 @@ func TestAsk(t *testing.T) {
 		}
 		return got
 	}
-	proved := func(who string) approve.Request { return approve.Request{Who: who, Sign: keyed("right")} }
+	signed := func(who string) approve.Request { return approve.Request{Who: who, Sign: signerWith("right")} }
 
 	t.Run("the plan that the status shows", func(t *testing.T) {
-		got := must(t, waiting(t, c, "shown", planA), proved("alice"))
+		got := must(t, createAddon(t, c, "shown", planA), signed("alice"))
 		if got.Spec.Approve != planA {
 			t.Errorf("approved %q", got.Spec.Approve)
 		}
-		if diff := cmp.Diff(word{"alice", true}, wordOf(got)); diff != "" {
+		if diff := cmp.Diff(approver{"alice", true}, approverOf(got)); diff != "" {
 			t.Errorf("who (-want +got):\n%s", diff)
 		}
 	})
-	t.Run("a word that nobody proved is not verified", func(t *testing.T) {
-		got := must(t, waiting(t, c, "unproved", planA), approve.Request{Plan: planA, Who: "bob"})
-		if diff := cmp.Diff(word{"bob", false}, wordOf(got)); diff != "" {
+	t.Run("an unsigned approval is not verified", func(t *testing.T) {
+		got := must(t, createAddon(t, c, "unproved", planA), approve.Request{Plan: planA, Who: "bob"})
+		if diff := cmp.Diff(approver{"bob", false}, approverOf(got)); diff != "" {
 			t.Errorf("who (-want +got):\n%s", diff)
 		}
 	})
-	t.Run("asking twice writes once, and the first word stays", func(t *testing.T) {
-		first := must(t, waiting(t, c, "twice", planA), proved("alice"))
-		second := must(t, first, proved("bob"))
+	t.Run("approving twice writes once and retains the first approver", func(t *testing.T) {
+		first := must(t, createAddon(t, c, "twice", planA), signed("alice"))
+		second := must(t, first, signed("bob"))
 		third := must(t, first, approve.Request{Who: "carol"})
 		if first.ResourceVersion != second.ResourceVersion || first.ResourceVersion != third.ResourceVersion {
 			t.Error("the object was written again")
 		}
 	})
-	t.Run("a word that is proved goes over one that is not", func(t *testing.T) {
-		first := must(t, waiting(t, c, "proved-later", planA), approve.Request{Who: "bob"})
-		if diff := cmp.Diff(word{"alice", true}, wordOf(must(t, first, proved("alice")))); diff != "" {
+	t.Run("a signed approval replaces an unsigned one", func(t *testing.T) {
+		first := must(t, createAddon(t, c, "proved-later", planA), approve.Request{Who: "bob"})
+		if diff := cmp.Diff(approver{"alice", true}, approverOf(must(t, first, signed("alice")))); diff != "" {
 			t.Errorf("who (-want +got):\n%s", diff)
 		}
 	})
 	t.Run("a repeated call after the plan was applied", func(t *testing.T) {
-		a := must(t, waiting(t, c, "applied", planA), proved("alice"))
-		show(t, c, a, "")
+		a := must(t, createAddon(t, c, "applied", planA), signed("alice"))
+		setPlan(t, c, a, "")
 		must(t, a, approve.Request{Plan: planA, Who: "alice"})
-		if _, err := ask(t, a, proved("alice")); !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "Synced") {
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "Synced") {
 			t.Errorf("the plan that is shown: %v", err)
 		}
 	})
-	t.Run("a plan that is blocked cannot be approved, nor later by that", func(t *testing.T) {
-		a := waiting(t, c, "blocked", planA)
+	t.Run("a blocked plan cannot be approved", func(t *testing.T) {
+		a := createAddon(t, c, "blocked", planA)
 		a.Status.Phase, a.Status.Message = addons.PhaseBlocked, "set adopt"
 		if err := c.Status().Update(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := ask(t, a, proved("alice")); !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "Blocked: set adopt; approving the plan does not unblock it") {
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "Blocked: set adopt; approving the plan does not unblock it") {
 			t.Errorf("error: %v", err)
 		}
 	})
-	t.Run("what has failed is tried again, once", func(t *testing.T) {
-		a := must(t, waiting(t, c, "failed", planA), proved("alice"))
-		fail(t, c, a, "a webhook refuses")
+	t.Run("a failed sync is retried once", func(t *testing.T) {
+		a := must(t, createAddon(t, c, "failed", planA), signed("alice"))
+		setFailed(t, c, a, "a webhook refuses")
 		again := must(t, a, approve.Request{Who: "bob"})
 		if again.Generation <= a.Generation || again.Spec.Approve != planA {
 			t.Errorf("generation %d after %d, approved %q", again.Generation, a.Generation, again.Spec.Approve)
 		}
-		if diff := cmp.Diff(word{"alice", true}, wordOf(again)); diff != "" {
-			t.Errorf("whose approval it is (-want +got):\n%s", diff)
+		if diff := cmp.Diff(approver{"alice", true}, approverOf(again)); diff != "" {
+			t.Errorf("approver (-want +got):\n%s", diff)
 		}
-		if twice := must(t, a, proved("bob")); twice.Generation != again.Generation {
-			t.Error("what was not tried yet was asked for again")
+		if twice := must(t, a, signed("bob")); twice.Generation != again.Generation {
+			t.Error("a pending retry was requested again")
 		}
 	})
-	t.Run("what has failed before it had a plan says why, and how to try it at once", func(t *testing.T) {
-		a := waiting(t, c, "unseen", "")
-		fail(t, c, a, "the chart has no version 9")
-		_, err := ask(t, a, proved("alice"))
+	t.Run("a failure without a plan reports the cause and how to retry", func(t *testing.T) {
+		a := createAddon(t, c, "unseen", "")
+		setFailed(t, c, a, "the chart has no version 9")
+		_, err := ask(t, a, signed("alice"))
 		if !errors.Is(err, approve.ErrNothing) || !strings.Contains(err.Error(), "no version 9") || !strings.Contains(err.Error(), "kubectl annotate addon unseen --overwrite rendimiento.ai/refresh=") {
 			t.Errorf("error: %v", err)
 		}
 	})
 	t.Run("another plan is refused, and both are named", func(t *testing.T) {
-		_, err := ask(t, waiting(t, c, "moved", planB), approve.Request{Plan: planA})
+		_, err := ask(t, createAddon(t, c, "moved", planB), approve.Request{Plan: planA})
 		if !errors.Is(err, approve.ErrOther) {
 			t.Fatalf("error: %v", err)
 		}
@@ -184,39 +184,39 @@ func TestAsk(t *testing.T) {
 			}
 		}
 	})
-	t.Run("a suspended add-on says how to go on", func(t *testing.T) {
-		a := waiting(t, c, "suspended", planA)
+	t.Run("a suspended add-on is refused", func(t *testing.T) {
+		a := createAddon(t, c, "suspended", planA)
 		edit(t, c, a, "someone", func(a *addons.Addon) { a.Spec.Suspend = true })
-		if _, err := ask(t, a, proved("alice")); !errors.Is(err, approve.ErrSuspended) {
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrSuspended) {
 			t.Errorf("error: %v", err)
 		}
 	})
-	t.Run("an object that is going, or gone, or another one", func(t *testing.T) {
-		a := waiting(t, c, "going", planA)
+	t.Run("a recreated, deleting or missing Addon is refused", func(t *testing.T) {
+		a := createAddon(t, c, "going", planA)
 		edit(t, c, a, "someone", func(a *addons.Addon) { a.Finalizers = []string{"example.com/other"} })
-		if _, err := approve.Ask(t.Context(), c, a.Name, "another", proved("alice")); !errors.Is(err, approve.ErrGone) {
+		if _, err := approve.Ask(t.Context(), c, a.Name, "another", signed("alice")); !errors.Is(err, approve.ErrGone) {
 			t.Errorf("another: %v", err)
 		}
 		if err := c.Delete(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := ask(t, a, proved("alice")); !errors.Is(err, approve.ErrDeleting) {
-			t.Errorf("going: %v", err)
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrDeleting) {
+			t.Errorf("deleting: %v", err)
 		}
 		a.Name = "no-such"
-		if _, err := ask(t, a, proved("alice")); !errors.Is(err, approve.ErrGone) {
+		if _, err := ask(t, a, signed("alice")); !errors.Is(err, approve.ErrGone) {
 			t.Errorf("gone: %v", err)
 		}
 	})
 }
 
-// outrun is a client before whose first patch somebody else writes.
-type outrun struct {
+// racingClient runs first, a concurrent write, just before its first patch.
+type racingClient struct {
 	client.Client
 	first func()
 }
 
-func (o *outrun) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
+func (o *racingClient) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
 	if first := o.first; first != nil {
 		o.first = nil
 		first()
@@ -226,8 +226,8 @@ func (o *outrun) Patch(ctx context.Context, obj client.Object, patch client.Patc
 
 func TestAPlanThatMovesMeanwhileIsNotApproved(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
-	a := waiting(t, c, "racing", planA)
-	racing := &outrun{Client: c, first: func() { show(t, c, a, planB) }}
+	a := createAddon(t, c, "racing", planA)
+	racing := &racingClient{Client: c, first: func() { setPlan(t, c, a, planB) }}
 	if _, err := approve.Ask(t.Context(), racing, "racing", "", approve.Request{Plan: planA}); !errors.Is(err, approve.ErrOther) {
 		t.Errorf("error: %v", err)
 	}
@@ -236,7 +236,7 @@ func TestAPlanThatMovesMeanwhileIsNotApproved(t *testing.T) {
 	}
 	got, err := approve.Ask(t.Context(), racing, "racing", "", approve.Request{Who: "alice"})
 	if err != nil || got.Spec.Approve != planB || got.Labels["example.com/other"] != "kept" {
-		t.Errorf("after a write beside it: %+v, %v", got, err)
+		t.Errorf("after a concurrent write: %+v, %v", got, err)
 	}
 }
 
@@ -244,42 +244,42 @@ func TestApprover(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	signedBy := func(t *testing.T, name string, key string) *addons.Addon {
 		t.Helper()
-		a := waiting(t, c, name, planA)
-		got, err := approve.Ask(t.Context(), c, a.Name, "", approve.Request{Who: "alice", Sign: keyed(key)})
+		a := createAddon(t, c, name, planA)
+		got, err := approve.Ask(t.Context(), c, a.Name, "", approve.Request{Who: "alice", Sign: signerWith(key)})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return got
 	}
 	for name, test := range map[string]struct {
-		made func(t *testing.T) *addons.Addon
-		want word
+		create func(t *testing.T) *addons.Addon
+		want   approver
 	}{
-		"nobody": {func(t *testing.T) *addons.Addon { return waiting(t, c, "nobody", planA) }, word{}},
+		"nobody": {func(t *testing.T) *addons.Addon { return createAddon(t, c, "nobody", planA) }, approver{}},
 		"kubectl": {func(t *testing.T) *addons.Addon {
-			a := waiting(t, c, "by-hand", planA)
+			a := createAddon(t, c, "by-hand", planA)
 			edit(t, c, a, "kubectl-patch", func(a *addons.Addon) { a.Spec.Approve = planA })
 			return a
-		}, word{"kubectl-patch", false}},
+		}, approver{"kubectl-patch", false}},
 		"a request to sync": {func(t *testing.T) *addons.Addon {
-			a := waiting(t, c, "requested", planA)
+			a := createAddon(t, c, "requested", planA)
 			edit(t, c, a, "kubectl-edit", func(a *addons.Addon) { a.Spec.SyncRequest = 1 })
 			return a
-		}, word{"kubectl-edit", false}},
+		}, approver{"kubectl-edit", false}},
 		"a request to sync, after an approval of another plan": {func(t *testing.T) *addons.Addon {
 			a := signedBy(t, "requested-later", "right")
-			show(t, c, a, planB)
+			setPlan(t, c, a, planB)
 			edit(t, c, a, "kubectl-edit", func(a *addons.Addon) { a.Spec.SyncRequest = 1 })
 			return a
-		}, word{"kubectl-edit", false}},
-		"another key": {func(t *testing.T) *addons.Addon { return signedBy(t, "forged-key", "wrong") }, word{"alice", false}},
-		"the word of one, the signature of another": {func(t *testing.T) *addons.Addon {
+		}, approver{"kubectl-edit", false}},
+		"another key": {func(t *testing.T) *addons.Addon { return signedBy(t, "forged-key", "wrong") }, approver{"alice", false}},
+		"a signature for another approver": {func(t *testing.T) *addons.Addon {
 			a := signedBy(t, "forged-name", "right")
 			edit(t, c, a, "mallory", func(a *addons.Addon) {
 				a.Annotations[addons.AnnotationApprovedBy] = strings.Replace(a.Annotations[addons.AnnotationApprovedBy], "alice", "chief", 1)
 			})
 			return a
-		}, word{"chief", false}},
+		}, approver{"chief", false}},
 		"a signature for another plan": {func(t *testing.T) *addons.Addon {
 			a := signedBy(t, "forged-plan", "right")
 			edit(t, c, a, "mallory", func(a *addons.Addon) {
@@ -287,25 +287,25 @@ func TestApprover(t *testing.T) {
 				a.Annotations[addons.AnnotationApprovedBy] = strings.Replace(a.Annotations[addons.AnnotationApprovedBy], planA, planB, 1)
 			})
 			return a
-		}, word{"alice", false}},
+		}, approver{"alice", false}},
 		"an annotation about another plan": {func(t *testing.T) *addons.Addon {
 			a := signedBy(t, "stale", "right")
 			edit(t, c, a, "mallory", func(a *addons.Addon) { a.Spec.Approve = planB })
 			return a
-		}, word{"mallory", false}},
+		}, approver{"mallory", false}},
 		"a signature of another object": {func(t *testing.T) *addons.Addon {
-			from, a := signedBy(t, "lender", "right"), waiting(t, c, "borrower", planA)
+			from, a := signedBy(t, "lender", "right"), createAddon(t, c, "borrower", planA)
 			edit(t, c, a, "mallory", func(a *addons.Addon) { a.Annotations, a.Spec.Approve = from.Annotations, planA })
 			return a
-		}, word{"alice", false}},
-		"no JSON": {func(t *testing.T) *addons.Addon {
+		}, approver{"alice", false}},
+		"invalid JSON": {func(t *testing.T) *addons.Addon {
 			a := signedBy(t, "no-json", "right")
 			edit(t, c, a, "mallory", func(a *addons.Addon) { a.Annotations[addons.AnnotationApprovedBy] = "alice" })
 			return a
-		}, word{"fairlead", false}},
+		}, approver{"fairlead", false}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if diff := cmp.Diff(test.want, wordOf(test.made(t))); diff != "" {
+			if diff := cmp.Diff(test.want, approverOf(test.create(t))); diff != "" {
 				t.Errorf("who (-want +got):\n%s", diff)
 			}
 		})
@@ -314,12 +314,12 @@ func TestApprover(t *testing.T) {
 
 func TestALongNameIsCut(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
-	a := waiting(t, c, "long-name", planA)
-	got, err := approve.Ask(t.Context(), c, a.Name, "", approve.Request{Who: strings.Repeat("ä", 1000), Sign: keyed("right")})
+	a := createAddon(t, c, "long-name", planA)
+	got, err := approve.Ask(t.Context(), c, a.Name, "", approve.Request{Who: strings.Repeat("ä", 1000), Sign: signerWith("right")})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(word{strings.Repeat("ä", 126), true}, wordOf(got)); diff != "" {
+	if diff := cmp.Diff(approver{strings.Repeat("ä", 126), true}, approverOf(got)); diff != "" {
 		t.Errorf("who (-want +got):\n%s", diff)
 	}
 }

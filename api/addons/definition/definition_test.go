@@ -84,7 +84,7 @@ decryption: {secretRef: {name: age}}
 namespaceMetadata: {labels: {tier: web}}
 `
 
-// base is a definition that all is well with, to which a test adds lines.
+// base holds the name and namespace of a definition. Tests append further lines.
 const base = "name: web\nnamespace: web\n"
 
 const chart = "helm: {repo: 'https://charts.example.com', chart: web, version: 1.0.0}\n"
@@ -144,14 +144,14 @@ func TestDefinitionsAreReadAsTheyAreWritten(t *testing.T) {
 				ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: test.want,
 			}
 			if diff := cmp.Diff(want, d.Addon()); diff != "" {
-				t.Errorf("it defines another add-on (- wanted, + read):\n%s", diff)
+				t.Errorf("Addon (-want +got):\n%s", diff)
 			}
-			serverTakes(t, d)
+			wantAccepted(t, d)
 		})
 	}
 }
 
-// TestEveryFieldOfTheSpecIsInADefinition has the definition above grow with the spec.
+// TestEveryFieldOfTheSpecIsInADefinition fails when a new spec field is missing from the definition full.
 func TestEveryFieldOfTheSpecIsInADefinition(t *testing.T) {
 	d, err := definition.Parse("full.yaml", []byte(full))
 	if err != nil {
@@ -176,12 +176,12 @@ func TestAddonSharesNothingWithItsDefinition(t *testing.T) {
 	}
 	d.Addon().Spec.Source.Git.Repo = "a/b"
 	if repo := d.Addon().Spec.Source.Git.Repo; repo != "" {
-		t.Errorf("the next object has the repository %s of the one before", repo)
+		t.Errorf("a change to one Addon leaked into the next: repo is %s", repo)
 	}
 }
 
-// serverTakes stores the Addon of a definition, unknown fields refused.
-func serverTakes(t *testing.T, d *definition.Definition) {
+// wantAccepted checks that the API server accepts the definition's Addon under strict field validation.
+func wantAccepted(t *testing.T, d *definition.Definition) {
 	t.Helper()
 	a := d.Addon()
 	if err := store(t, a); err != nil {
@@ -189,7 +189,7 @@ func serverTakes(t *testing.T, d *definition.Definition) {
 	}
 }
 
-// store creates an Addon and deletes it again, so that the next one may have its name.
+// store creates an Addon and deletes it again, so that its name can be reused.
 func store(t *testing.T, a *addons.Addon) error {
 	t.Helper()
 	c := localtest.Client(t, localtest.ControlPlane(t))
@@ -226,9 +226,9 @@ addons/web.yaml:9: unknown field "autoSync"
 addons/web.yaml:10: prune must be true or false
 addons/web.yaml:13: unknown field "dependsOn[1].nam"`
 	if err == nil {
-		t.Fatal("it is taken")
+		t.Fatal("the invalid definition was accepted")
 	}
 	if diff := cmp.Diff(want, err.Error()); diff != "" {
-		t.Errorf("the error is another (- wanted, + got):\n%s", diff)
+		t.Errorf("error (-want +got):\n%s", diff)
 	}
 }

@@ -19,13 +19,13 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// cluster is a real API server with one add-on, which its finalizer keeps.
+// cluster is a real API server with one Addon, which has a finalizer.
 type cluster struct {
 	client.Client
 	t *testing.T
-	// beforeDelete runs once, between the mark and the deletion.
+	// beforeDelete runs once, between the annotation patch and the deletion.
 	beforeDelete func()
-	// del answers instead of the API server.
+	// del, if set, replaces the API server's Delete.
 	del func(obj client.Object, opts ...client.DeleteOption) error
 }
 
@@ -75,7 +75,7 @@ func (c *cluster) read() *addons.Addon {
 	return &a
 }
 
-// patch is what somebody else writes.
+// patch simulates a write by another client.
 func (c *cluster) patch(text string) {
 	c.t.Helper()
 	a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "demo"}}
@@ -84,8 +84,8 @@ func (c *cluster) patch(text string) {
 	}
 }
 
-// is checks whether the add-on is being deleted, and whether with its objects.
-func (c *cluster) is(deleting, marked bool) {
+// wantState checks whether the Addon is being deleted and whether it has the uninstall annotation.
+func (c *cluster) wantState(deleting, marked bool) {
 	c.t.Helper()
 	a := c.read()
 	if got := !a.DeletionTimestamp.IsZero(); got != deleting || a.Uninstalls() != marked {
@@ -98,8 +98,8 @@ func marked(a *addons.Addon) {
 }
 
 const (
-	takeMarkOff = `{"metadata":{"annotations":{"rendimiento.ai/uninstall":null}}}`
-	edit        = `{"spec":{"title":"edited"}}`
+	removeMark = `{"metadata":{"annotations":{"rendimiento.ai/uninstall":null}}}`
+	edit       = `{"spec":{"title":"edited"}}`
 )
 
 func TestAnAddonIsDeletedAsWasAsked(t *testing.T) {
@@ -108,27 +108,27 @@ func TestAnAddonIsDeletedAsWasAsked(t *testing.T) {
 		uninstall bool
 		between   string
 	}{
-		"with its objects":                               {uninstall: true},
-		"without them":                                   {},
-		"without them, though a mark was left":           {edits: []func(*addons.Addon){marked}},
-		"with them, and a mark was left":                 {edits: []func(*addons.Addon){marked}, uninstall: true},
-		"though somebody edits it meanwhile":             {uninstall: true, between: edit},
-		"though somebody takes the mark off meanwhile":   {uninstall: true, between: takeMarkOff},
-		"without them, though somebody edits it then":    {between: edit},
-		"without them, though somebody marks it by then": {between: `{"metadata":{"annotations":{"rendimiento.ai/uninstall":"true"}}}`},
+		"with its objects":    {uninstall: true},
+		"without its objects": {},
+		"without its objects, despite a leftover annotation":   {edits: []func(*addons.Addon){marked}},
+		"with its objects and a leftover annotation":           {edits: []func(*addons.Addon){marked}, uninstall: true},
+		"despite a concurrent edit":                            {uninstall: true, between: edit},
+		"despite a concurrent removal of the annotation":       {uninstall: true, between: removeMark},
+		"without its objects, despite a concurrent edit":       {between: edit},
+		"without its objects, despite a concurrent annotation": {between: `{"metadata":{"annotations":{"rendimiento.ai/uninstall":"true"}}}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, test.edits...)
 			if test.between != "" {
 				c.beforeDelete = func() { c.patch(test.between) }
 			}
-			for range 2 { // asking again is no error
+			for range 2 { // the request is idempotent
 				a, err := remove.Ask(t.Context(), c, "demo", test.uninstall)
 				if err != nil || a.Name != "demo" {
 					t.Fatalf("%v, %v", a, err)
 				}
 			}
-			c.is(true, test.uninstall)
+			c.wantState(true, test.uninstall)
 		})
 	}
 }
@@ -144,7 +144,7 @@ func TestADeletionIsNotTurnedIntoAnother(t *testing.T) {
 			if !errors.Is(err, remove.ErrDeleting) || a == nil || a.Uninstalls() != first {
 				t.Errorf("%+v, %v", a, err)
 			}
-			c.is(true, first)
+			c.wantState(true, first)
 		})
 	}
 }
@@ -157,13 +157,13 @@ func TestWhatCannotBeDeleted(t *testing.T) {
 	before := c.read().ResourceVersion
 	a, err := remove.Ask(t.Context(), c, "demo", true)
 	if !errors.Is(err, remove.ErrGit) || a == nil || a.Annotations[addons.AnnotationSource] != "addons/demo.yaml@1234" {
-		t.Errorf("of git: %+v, %v", a, err)
+		t.Errorf("defined in git: %+v, %v", a, err)
 	}
 	if after := c.read().ResourceVersion; after != before {
-		t.Error("it was written to")
+		t.Error("the Addon was modified")
 	}
 	if _, err := remove.Ask(t.Context(), c, "none", true); !errors.Is(err, remove.ErrGone) {
-		t.Errorf("of another name: %v", err)
+		t.Errorf("unknown name: %v", err)
 	}
 }
 
@@ -174,9 +174,9 @@ func TestAMarkDoesNotOutliveADeletionThatFailed(t *testing.T) {
 		uninstall   bool
 		staysMarked bool
 	}{
-		"ours is taken off":                    {uninstall: true},
-		"somebody's stays":                     {edits: []func(*addons.Addon){marked}, uninstall: true, staysMarked: true},
-		"one that was taken off does not come": {edits: []func(*addons.Addon){marked}},
+		"its own annotation is removed":        {uninstall: true},
+		"an existing annotation is retained":   {edits: []func(*addons.Addon){marked}, uninstall: true, staysMarked: true},
+		"a removed annotation is not restored": {edits: []func(*addons.Addon){marked}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, test.edits...)
@@ -184,23 +184,23 @@ func TestAMarkDoesNotOutliveADeletionThatFailed(t *testing.T) {
 			if _, err := remove.Ask(t.Context(), c, "demo", test.uninstall); !errors.Is(err, broken) {
 				t.Errorf("error = %v", err)
 			}
-			c.is(false, test.staysMarked)
+			c.wantState(false, test.staysMarked)
 		})
 	}
-	t.Run("also when nobody waits any more", func(t *testing.T) {
+	t.Run("even if the context is canceled", func(t *testing.T) {
 		c := newCluster(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		c.del = func(client.Object, ...client.DeleteOption) error { cancel(); return ctx.Err() }
 		if _, err := remove.Ask(ctx, c, "demo", true); !errors.Is(err, context.Canceled) {
 			t.Errorf("error = %v", err)
 		}
-		c.is(false, false)
+		c.wantState(false, false)
 	})
 }
 
 func TestADeletionWhoseAnswerWasLost(t *testing.T) {
 	lost := errors.New("unexpected EOF")
-	t.Run("stays what it was", func(t *testing.T) {
+	t.Run("retains the annotation", func(t *testing.T) {
 		c := newCluster(t)
 		c.del = func(obj client.Object, opts ...client.DeleteOption) error {
 			return errors.Join(lost, c.Client.Delete(t.Context(), obj, opts...))
@@ -208,9 +208,9 @@ func TestADeletionWhoseAnswerWasLost(t *testing.T) {
 		if _, err := remove.Ask(t.Context(), c, "demo", true); !errors.Is(err, lost) {
 			t.Errorf("error = %v", err)
 		}
-		c.is(true, true)
+		c.wantState(true, true)
 	})
-	t.Run("does nothing if it comes after the mark was taken off", func(t *testing.T) {
+	t.Run("has no effect after the annotation was removed", func(t *testing.T) {
 		c := newCluster(t)
 		var late func() error
 		c.del = func(obj client.Object, opts ...client.DeleteOption) error {
@@ -223,7 +223,7 @@ func TestADeletionWhoseAnswerWasLost(t *testing.T) {
 		if err := late(); !apierrors.IsConflict(err) {
 			t.Errorf("the late deletion: %v", err)
 		}
-		c.is(false, false)
+		c.wantState(false, false)
 	})
 }
 
@@ -241,10 +241,11 @@ func TestTheAddonIsNotTheOneThatTookItsName(t *testing.T) {
 	if _, err := remove.Ask(t.Context(), c, "demo", true); !errors.Is(err, remove.ErrGone) {
 		t.Errorf("error = %v", err)
 	}
-	c.is(false, false)
+	c.wantState(false, false)
 }
 
-// TestTwoWhoDisagree: one of them is refused, and what the other asked for is done.
+// TestTwoWhoDisagree races two deletions with opposite uninstall settings. Exactly one must succeed, and its
+// setting must apply.
 func TestTwoWhoDisagree(t *testing.T) {
 	for range 10 {
 		c := newCluster(t)
@@ -264,7 +265,7 @@ func TestTwoWhoDisagree(t *testing.T) {
 		if (errs[false] == nil) == won || !errors.Is(errs[!won], remove.ErrDeleting) || !strings.Contains(errs[!won].Error(), "delete Addon demo") {
 			t.Fatalf("uninstalling: %v, keeping: %v", errs[true], errs[false])
 		}
-		c.is(true, won)
+		c.wantState(true, won)
 		c.patch(`{"metadata":{"finalizers":null}}`)
 	}
 }

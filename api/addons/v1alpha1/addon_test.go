@@ -14,12 +14,12 @@ func TestBrakes(t *testing.T) {
 		addon                 addons.Addon
 		suspended, uninstalls bool
 	}{
-		"none":                 {},
-		"spec.suspend":         {addon: addons.Addon{Spec: addons.AddonSpec{Suspend: true}}, suspended: true},
-		"paused":               {addon: annotated(addons.AnnotationPaused, "true"), suspended: true},
-		"not paused":           {addon: annotated(addons.AnnotationPaused, "false")},
-		"marked for uninstall": {addon: annotated(addons.AnnotationUninstall, "true"), uninstalls: true},
-		"a mark taken back":    {addon: annotated(addons.AnnotationUninstall, "")},
+		"none":                          {},
+		"spec.suspend":                  {addon: addons.Addon{Spec: addons.AddonSpec{Suspend: true}}, suspended: true},
+		"paused":                        {addon: annotated(addons.AnnotationPaused, "true"), suspended: true},
+		"not paused":                    {addon: annotated(addons.AnnotationPaused, "false")},
+		"marked for uninstall":          {addon: annotated(addons.AnnotationUninstall, "true"), uninstalls: true},
+		"an empty uninstall annotation": {addon: annotated(addons.AnnotationUninstall, "")},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := test.addon.Suspended(); got != test.suspended {
@@ -42,14 +42,14 @@ func TestWhatIsNotSaid(t *testing.T) {
 		t.Errorf("the release is %q", got)
 	}
 	if got := a.Spec.HookLimit(); got != 10*time.Minute {
-		t.Errorf("a hook may take %s", got)
+		t.Errorf("the hook timeout is %s", got)
 	}
 	a.Spec = addons.AddonSpec{ReleaseName: "storage", HookTimeout: 30}
 	if got := a.Release(); got != "storage" {
-		t.Errorf("the release is %q, and was named", got)
+		t.Errorf("the release is %q, want storage", got)
 	}
 	if got := a.Spec.HookLimit(); got != 30*time.Second {
-		t.Errorf("a hook may take %s, and 30s were said", got)
+		t.Errorf("the hook timeout is %s, want 30s", got)
 	}
 }
 
@@ -84,12 +84,12 @@ func TestReadyForDependents(t *testing.T) {
 		addon *addons.Addon
 		want  bool
 	}{
-		"synced and healthy": {ready(func(*addons.Addon) {}), true},
-		"syncing":            {ready(func(a *addons.Addon) { a.Status.Phase = addons.PhaseSyncing }), false},
-		"synced and sick":    {ready(func(a *addons.Addon) { a.Status.Conditions[0].Status = metav1.ConditionFalse }), false},
-		"edited since":       {ready(func(a *addons.Addon) { a.Generation = 4 }), false},
-		"being deleted":      {ready(func(a *addons.Addon) { a.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)} }), false},
-		"new":                {&addons.Addon{}, false},
+		"synced and healthy":   {ready(func(*addons.Addon) {}), true},
+		"syncing":              {ready(func(a *addons.Addon) { a.Status.Phase = addons.PhaseSyncing }), false},
+		"synced but unhealthy": {ready(func(a *addons.Addon) { a.Status.Conditions[0].Status = metav1.ConditionFalse }), false},
+		"edited since":         {ready(func(a *addons.Addon) { a.Generation = 4 }), false},
+		"being deleted":        {ready(func(a *addons.Addon) { a.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)} }), false},
+		"new":                  {&addons.Addon{}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := test.addon.ReadyForDependents(); got != test.want {

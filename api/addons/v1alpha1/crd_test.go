@@ -21,7 +21,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// read returns the objects of a file of testdata.
+// read returns the objects in a testdata file.
 func read(t *testing.T, name string) []*unstructured.Unstructured {
 	t.Helper()
 	data, err := os.ReadFile("testdata/" + name)
@@ -42,7 +42,7 @@ func read(t *testing.T, name string) []*unstructured.Unstructured {
 	}
 }
 
-// create stores o as it stands, unknown fields refused, until the test ends.
+// create creates o with strict field validation, and deletes it when the test ends.
 func create(t *testing.T, c client.Client, o client.Object) error {
 	t.Helper()
 	if err := c.Create(t.Context(), o, client.FieldValidation(metav1.FieldValidationStrict)); err != nil {
@@ -77,27 +77,27 @@ func TestObjectsAreKeptAsTheyWereWritten(t *testing.T) {
 				}
 				want := defaulted(o)
 				if diff := cmp.Diff(want["spec"], stored.Object["spec"]); diff != "" {
-					t.Errorf("the spec is another (- written, + stored):\n%s", diff)
+					t.Errorf("spec (-written +stored):\n%s", diff)
 				}
 				if diff := cmp.Diff(want["status"], stored.Object["status"]); diff != "" {
-					t.Errorf("the status is another (- written, + stored):\n%s", diff)
+					t.Errorf("status (-written +stored):\n%s", diff)
 				}
 				typed := &addons.Addon{}
 				if err := c.Get(t.Context(), client.ObjectKeyFromObject(o), typed); err != nil {
 					t.Fatal(err)
 				}
 				if err := c.Update(t.Context(), typed, client.FieldValidation(metav1.FieldValidationStrict)); err != nil {
-					t.Errorf("written by Fairlead it is refused: %v", err)
+					t.Errorf("the typed update is refused: %v", err)
 				}
 				if err := c.Status().Update(t.Context(), typed); err != nil {
-					t.Errorf("its status written by Fairlead is refused: %v", err)
+					t.Errorf("the typed status update is refused: %v", err)
 				}
 			})
 		}
 	}
 }
 
-// defaulted is what o says, with what the schema adds.
+// defaulted returns the content of o with the CRD's defaults applied.
 func defaulted(o *unstructured.Unstructured) map[string]any {
 	want := o.DeepCopy().Object
 	spec := want["spec"].(map[string]any)
@@ -124,51 +124,51 @@ func TestContradictionsAreRefused(t *testing.T) {
 	git := func(repo, path string) string { return `source: {git: {repo: "` + repo + `", path: "` + path + `"}}` }
 	for name, test := range map[string]struct {
 		spec string
-		// object is the name of the Addon, which is web by default.
-		object string
-		says   string
+		// object is the name of the Addon. It defaults to web.
+		object  string
+		wantErr string
 	}{
-		"no source":                         {spec: `{}`, says: "spec.source: Required value"},
-		"neither chart nor folder":          {spec: `source: {}`, says: "set source.helm, source.git or both"},
-		"a repository without a folder":     {spec: `source: {git: {repo: a/b}}`, says: "source.git.path is required without source.helm"},
-		"no namespace":                      {spec: "namespace: ''\n" + chart, says: "spec.namespace"},
-		"a namespace that cannot be":        {spec: "namespace: No_Way\n" + chart, says: "spec.namespace"},
-		"a chart of a git URL":              {spec: helm("git://example.com", "1.0.0"), says: "source.helm.repo must be a URL that begins with https://, http:// or oci://"},
-		"a chart of a path":                 {spec: helm("charts/web", "1.0.0"), says: "source.helm.repo must be a URL"},
-		"a chart of no host":                {spec: helm("https:///charts", "1.0.0"), says: "source.helm.repo must be a URL"},
-		"a password in the chart's URL":     {spec: helm("https://u:p@charts.example.com", "1.0.0"), says: "name it in source.helm.credentialsSecretRef"},
-		"no version":                        {spec: helm("https://charts.example.com", ""), says: "spec.source.helm.version"},
-		"a version that is none":            {spec: helm("https://charts.example.com", "$(id)"), says: "spec.source.helm.version"},
-		"a chart with a name of parts":      {spec: `source: {helm: {repo: "https://charts.example.com", chart: "../web/", version: 1.0.0}}`, says: "spec.source.helm.chart"},
-		"a repository of nothing":           {spec: git("gitops", "web"), says: "source.git.repo must be owner/name, a URL"},
-		"a repository by ftp":               {spec: git("ftp://git.example.com/a/b", "web"), says: "source.git.repo must be owner/name, a URL"},
-		"a relative file URL":               {spec: git("file://srv/git", "web"), says: "source.git.repo must be owner/name, a URL"},
-		"a token in the repository's URL":   {spec: git("https://token@git.example.com/a", "web"), says: "name it in source.git.credentialsSecretRef"},
-		"no path":                           {spec: git("a/b", ""), says: "spec.source.git.path"},
-		"an absolute path":                  {spec: git("a/b", "/etc"), says: "source.git.path must be relative"},
-		"a path out of the repository":      {spec: git("a/b", "web/../../other"), says: "source.git.path may not leave the repository"},
-		"a path that ends above":            {spec: git("a/b", "web/.."), says: "source.git.path may not leave the repository"},
-		"a revision that is an option":      {spec: `source: {git: {repo: a/b, path: c, revision: "--upload-pack=x"}}`, says: "spec.source.git.revision"},
-		"values of nothing":                 {spec: "valuesFrom: [{}]\n" + chart, says: "set exactly one of secretRef and configMapRef"},
-		"values of a Secret and a map":      {spec: "valuesFrom: [{secretRef: {name: a}, configMapRef: {name: a}}]\n" + chart, says: "set exactly one of secretRef and configMapRef"},
-		"a release name that cannot be":     {spec: "releaseName: Web\n" + chart, says: "spec.releaseName"},
-		"a release name that is too long":   {spec: "releaseName: " + strings.Repeat("a", 54) + "\n" + chart, says: "spec.releaseName"},
-		"a name too long for a release":     {object: strings.Repeat("a", 54), spec: chart, says: "set spec.releaseName"},
-		"a name too long for a label":       {object: strings.Repeat("a", 64), spec: git("a/b", "web"), says: "the name of an add-on may have 63 characters"},
-		"an add-on that waits for itself":   {spec: "dependsOn: [{name: other}, {name: web}]\n" + chart, says: "an add-on cannot depend on itself"},
-		"the same dependency twice":         {spec: "dependsOn: [{name: other}, {name: other}]\n" + chart, says: "Duplicate value"},
-		"a replace policy that is none":     {spec: "replacePolicy: Always\n" + chart, says: `supported values: "Never", "OnApproval"`},
-		"an approval that is no hash":       {spec: "approve: 'yes'\n" + chart, says: "spec.approve"},
-		"an approval of half a hash":        {spec: "approve: 0123456789abcdefghijklmnop\n" + chart, says: "approve takes the whole hash of a plan"},
-		"a sync request below none":         {spec: "syncRequest: -1\n" + chart, says: "spec.syncRequest"},
-		"a hook that ends before it began":  {spec: "hookTimeout: -1\n" + chart, says: "spec.hookTimeout"},
-		"a hook longer than a day":          {spec: "hookTimeout: 86401\n" + chart, says: "spec.hookTimeout"},
-		"ignored fields of no kind":         {spec: "ignoreDifferences: [{jsonPointers: [/spec]}]\n" + chart, says: "spec.ignoreDifferences[0].kind"},
-		"ignored fields, and none named":    {spec: "ignoreDifferences: [{kind: Secret, jsonPointers: []}]\n" + chart, says: "spec.ignoreDifferences[0].jsonPointers"},
-		"an ignored field with a dot path":  {spec: "ignoreDifferences: [{kind: Secret, jsonPointers: [.spec]}]\n" + chart, says: "spec.ignoreDifferences[0].jsonPointers[0]"},
-		"an ignored field that is all":      {spec: "ignoreDifferences: [{kind: Secret, jsonPointers: ['']}]\n" + chart, says: "spec.ignoreDifferences[0].jsonPointers[0]"},
-		"a field that there is not":         {spec: "autoSync: true\n" + chart, says: `unknown field "spec.autoSync"`},
-		"a reference that Argo CD has only": {spec: "ignoreDifferences: [{kind: Secret, jsonPointers: [/data], managedFieldsManagers: [a]}]\n" + chart, says: "managedFieldsManagers"},
+		"no source":                          {spec: `{}`, wantErr: "spec.source: Required value"},
+		"neither chart nor folder":           {spec: `source: {}`, wantErr: "set source.helm, source.git or both"},
+		"a repository without a folder":      {spec: `source: {git: {repo: a/b}}`, wantErr: "source.git.path is required without source.helm"},
+		"no namespace":                       {spec: "namespace: ''\n" + chart, wantErr: "spec.namespace"},
+		"an invalid namespace":               {spec: "namespace: No_Way\n" + chart, wantErr: "spec.namespace"},
+		"a git URL as the chart repository":  {spec: helm("git://example.com", "1.0.0"), wantErr: "source.helm.repo must be a URL that begins with https://, http:// or oci://"},
+		"a path as the chart repository":     {spec: helm("charts/web", "1.0.0"), wantErr: "source.helm.repo must be a URL"},
+		"a chart repository without a host":  {spec: helm("https:///charts", "1.0.0"), wantErr: "source.helm.repo must be a URL"},
+		"a password in the chart's URL":      {spec: helm("https://u:p@charts.example.com", "1.0.0"), wantErr: "name it in source.helm.credentialsSecretRef"},
+		"no version":                         {spec: helm("https://charts.example.com", ""), wantErr: "spec.source.helm.version"},
+		"an invalid version":                 {spec: helm("https://charts.example.com", "$(id)"), wantErr: "spec.source.helm.version"},
+		"an invalid chart name":              {spec: `source: {helm: {repo: "https://charts.example.com", chart: "../web/", version: 1.0.0}}`, wantErr: "spec.source.helm.chart"},
+		"an invalid repository":              {spec: git("gitops", "web"), wantErr: "source.git.repo must be owner/name, a URL"},
+		"a repository by ftp":                {spec: git("ftp://git.example.com/a/b", "web"), wantErr: "source.git.repo must be owner/name, a URL"},
+		"a relative file URL":                {spec: git("file://srv/git", "web"), wantErr: "source.git.repo must be owner/name, a URL"},
+		"a token in the repository's URL":    {spec: git("https://token@git.example.com/a", "web"), wantErr: "name it in source.git.credentialsSecretRef"},
+		"no path":                            {spec: git("a/b", ""), wantErr: "spec.source.git.path"},
+		"an absolute path":                   {spec: git("a/b", "/etc"), wantErr: "source.git.path must be relative"},
+		"a path out of the repository":       {spec: git("a/b", "web/../../other"), wantErr: "source.git.path may not leave the repository"},
+		"a path that ends in ..":             {spec: git("a/b", "web/.."), wantErr: "source.git.path may not leave the repository"},
+		"a revision that is an option":       {spec: `source: {git: {repo: a/b, path: c, revision: "--upload-pack=x"}}`, wantErr: "spec.source.git.revision"},
+		"valuesFrom without a source":        {spec: "valuesFrom: [{}]\n" + chart, wantErr: "set exactly one of secretRef and configMapRef"},
+		"values of a Secret and a map":       {spec: "valuesFrom: [{secretRef: {name: a}, configMapRef: {name: a}}]\n" + chart, wantErr: "set exactly one of secretRef and configMapRef"},
+		"an invalid release name":            {spec: "releaseName: Web\n" + chart, wantErr: "spec.releaseName"},
+		"a release name that is too long":    {spec: "releaseName: " + strings.Repeat("a", 54) + "\n" + chart, wantErr: "spec.releaseName"},
+		"a name too long for a release":      {object: strings.Repeat("a", 54), spec: chart, wantErr: "set spec.releaseName"},
+		"a name too long for a label":        {object: strings.Repeat("a", 64), spec: git("a/b", "web"), wantErr: "the name of an add-on may have 63 characters"},
+		"an add-on that depends on itself":   {spec: "dependsOn: [{name: other}, {name: web}]\n" + chart, wantErr: "an add-on cannot depend on itself"},
+		"the same dependency twice":          {spec: "dependsOn: [{name: other}, {name: other}]\n" + chart, wantErr: "Duplicate value"},
+		"an unknown replace policy":          {spec: "replacePolicy: Always\n" + chart, wantErr: `supported values: "Never", "OnApproval"`},
+		"an approval that is not a hash":     {spec: "approve: 'yes'\n" + chart, wantErr: "spec.approve"},
+		"an approval of half a hash":         {spec: "approve: 0123456789abcdefghijklmnop\n" + chart, wantErr: "approve takes the whole hash of a plan"},
+		"a negative sync request":            {spec: "syncRequest: -1\n" + chart, wantErr: "spec.syncRequest"},
+		"a negative hook timeout":            {spec: "hookTimeout: -1\n" + chart, wantErr: "spec.hookTimeout"},
+		"a hook longer than a day":           {spec: "hookTimeout: 86401\n" + chart, wantErr: "spec.hookTimeout"},
+		"ignoreDifferences without a kind":   {spec: "ignoreDifferences: [{jsonPointers: [/spec]}]\n" + chart, wantErr: "spec.ignoreDifferences[0].kind"},
+		"ignoreDifferences without pointers": {spec: "ignoreDifferences: [{kind: Secret, jsonPointers: []}]\n" + chart, wantErr: "spec.ignoreDifferences[0].jsonPointers"},
+		"an ignored field with a dot path":   {spec: "ignoreDifferences: [{kind: Secret, jsonPointers: [.spec]}]\n" + chart, wantErr: "spec.ignoreDifferences[0].jsonPointers[0]"},
+		"an empty JSON pointer":              {spec: "ignoreDifferences: [{kind: Secret, jsonPointers: ['']}]\n" + chart, wantErr: "spec.ignoreDifferences[0].jsonPointers[0]"},
+		"an unknown field":                   {spec: "autoSync: true\n" + chart, wantErr: `unknown field "spec.autoSync"`},
+		"a field that only Argo CD has":      {spec: "ignoreDifferences: [{kind: Secret, jsonPointers: [/data], managedFieldsManagers: [a]}]\n" + chart, wantErr: "managedFieldsManagers"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			spec := map[string]any{}
@@ -184,8 +184,8 @@ func TestContradictionsAreRefused(t *testing.T) {
 				o.SetName("web")
 			}
 			err := create(t, c, o)
-			if !apierrors.IsInvalid(err) && !apierrors.IsBadRequest(err) || !strings.Contains(err.Error(), test.says) {
-				t.Errorf("create gave %v, want a refusal that says %q", err, test.says)
+			if !apierrors.IsInvalid(err) && !apierrors.IsBadRequest(err) || !strings.Contains(err.Error(), test.wantErr) {
+				t.Errorf("create gave %v, want a refusal that says %q", err, test.wantErr)
 			}
 		})
 	}

@@ -18,8 +18,8 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// definition is what the API server is told of an Addon.
-func definition(t *testing.T) *apiextensionsv1.CustomResourceDefinition {
+// addonCRD returns the generated Addon CRD.
+func addonCRD(t *testing.T) *apiextensionsv1.CustomResourceDefinition {
 	t.Helper()
 	data, err := deploy.Files.ReadFile("crds/rendimiento.ai_addons.yaml")
 	if err != nil {
@@ -32,7 +32,7 @@ func definition(t *testing.T) *apiextensionsv1.CustomResourceDefinition {
 	return crd
 }
 
-// publish writes a status, and returns what is stored.
+// publish writes a status to the API server and returns the stored version.
 func publish(t *testing.T, status addons.AddonStatus) addons.AddonStatus {
 	t.Helper()
 	c := localtest.Client(t, localtest.ControlPlane(t))
@@ -56,10 +56,10 @@ func bytesOf(t *testing.T, status addons.AddonStatus) int {
 }
 
 func TestStatusFilledToTheLimitsOfTheSchemaIsCutToItsSize(t *testing.T) {
-	schema := definition(t).Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"]
+	schema := addonCRD(t).Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"]
 	for name, text := range map[string]string{"plain": "a", "control": "\x01", "markup": "<", "wide": "😀", "lines": "\n"} {
 		t.Run(name, func(t *testing.T) {
-			data, err := json.Marshal(filled(t, "status", schema, text))
+			data, err := json.Marshal(largestValue(t, "status", schema, text))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -80,8 +80,8 @@ func TestStatusFilledToTheLimitsOfTheSchemaIsCutToItsSize(t *testing.T) {
 	}
 }
 
-// filled is a value that takes all that schema allows, with text for what people read.
-func filled(t *testing.T, path string, schema apiextensionsv1.JSONSchemaProps, text string) any {
+// largestValue returns the largest value that schema allows. Free-form strings repeat text.
+func largestValue(t *testing.T, path string, schema apiextensionsv1.JSONSchemaProps, text string) any {
 	t.Helper()
 	switch {
 	case len(schema.Enum) > 0:
@@ -91,7 +91,7 @@ func filled(t *testing.T, path string, schema apiextensionsv1.JSONSchemaProps, t
 	case schema.Type == "object":
 		o := map[string]any{}
 		for name, property := range schema.Properties {
-			o[name] = filled(t, path+"."+name, property, text)
+			o[name] = largestValue(t, path+"."+name, property, text)
 		}
 		return o
 	case schema.Type == "array":
@@ -100,7 +100,7 @@ func filled(t *testing.T, path string, schema apiextensionsv1.JSONSchemaProps, t
 		}
 		var items []any
 		for i := range *schema.MaxItems {
-			item := filled(t, path, *schema.Items.Schema, text)
+			item := largestValue(t, path, *schema.Items.Schema, text)
 			if len(schema.XListMapKeys) > 0 {
 				item.(map[string]any)[schema.XListMapKeys[0]] = fmt.Sprint("type", i)
 			}
@@ -154,10 +154,10 @@ func TestStatusOfALargeChartIsCutToWhatHelps(t *testing.T) {
 	}
 	want := map[string]int{"objects": 500, "plan": 100, "preview": 100, "hooks": 64, "runs": 20, "history": 10}
 	if diff := cmp.Diff(want, counts); diff != "" {
-		t.Errorf("it shows other numbers (- wanted, + stored):\n%s", diff)
+		t.Errorf("list lengths (-want +got):\n%s", diff)
 	}
 	if got.ObjectsTotal != 2000 || got.Plan.Create != 2000 || got.Preview.Create != 2000 {
-		t.Errorf("the counts are no longer those of the whole: %d, %d, %d", got.ObjectsTotal, got.Plan.Create, got.Preview.Create)
+		t.Errorf("the counts no longer reflect the full lists: %d, %d, %d", got.ObjectsTotal, got.Plan.Create, got.Preview.Create)
 	}
 	if first := got.Objects[0].Name; !strings.HasSuffix(first, "0000") {
 		t.Errorf("the first object is %s", first)
@@ -169,12 +169,12 @@ func TestStatusOfALargeChartIsCutToWhatHelps(t *testing.T) {
 		t.Errorf("the newest sync is of %s", newest)
 	}
 	for what, text := range map[string]string{
-		"the message": got.Message, "that of health": got.Health.Message, "that of a condition": got.Conditions[0].Message,
-		"that of a run": got.HookRuns[19].Message, "that of a sync": got.History[9].Message,
-		"the last difference": got.Preview.Items[99].Diff,
+		"the message": got.Message, "the health message": got.Health.Message, "a condition's message": got.Conditions[0].Message,
+		"a hook run's message": got.HookRuns[19].Message, "a sync's message": got.History[9].Message,
+		"the last diff": got.Preview.Items[99].Diff,
 	} {
 		if !strings.HasPrefix(text, "It went wrong") || !strings.HasSuffix(text, "… (cut)") {
-			t.Errorf("%s does not say that it is cut: %q", what, text)
+			t.Errorf("%s is not marked as truncated: %q", what, text)
 		}
 	}
 }
@@ -190,7 +190,7 @@ func TestStatusThatFitsStaysAsItIs(t *testing.T) {
 	want := *status.DeepCopy()
 	status.Fit()
 	if diff := cmp.Diff(want, status); diff != "" {
-		t.Errorf("it is another (- before, + after):\n%s", diff)
+		t.Errorf("Fit changed the status (-before +after):\n%s", diff)
 	}
 }
 

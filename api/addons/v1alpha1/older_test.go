@@ -20,25 +20,25 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// TestAnObjectWithALargerStatusIsStillEdited has our definition take the place of one
-// without limits, as that of the engine before was.
+// TestAnObjectWithALargerStatusIsStillEdited upgrades from a CRD without size limits, like the previous
+// operator's, and checks that an oversized object can still be edited.
 func TestAnObjectWithALargerStatusIsStillEdited(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	c := localtest.Client(t, config)
-	crd := definition(t)
-	crd.Spec.Group, crd.Spec.Names.ShortNames = "older.rendimiento.ai", nil // beside the real one
+	crd := addonCRD(t)
+	crd.Spec.Group, crd.Spec.Names.ShortNames = "older.rendimiento.ai", nil // a separate group leaves the real CRD intact
 	crd.Name = "addons." + crd.Spec.Group
 	anything := true
 	limits := crd.Spec.Versions[0].Schema
 	crd.Spec.Versions[0].Schema = &apiextensionsv1.CustomResourceValidation{
 		OpenAPIV3Schema: &apiextensionsv1.JSONSchemaProps{Type: "object", XPreserveUnknownFields: &anything},
 	}
-	define(t, config, crd)
+	applyCRD(t, config, crd)
 
 	o := read(t, "reference.yaml")[0]
 	o.SetGroupVersionKind(schema.GroupVersionKind{Group: crd.Spec.Group, Version: "v1alpha1", Kind: "Addon"})
 	status := o.Object["status"].(map[string]any)
-	o.Object["spec"].(map[string]any)["approve"] = "0123456789abcdef" // no whole hash
+	o.Object["spec"].(map[string]any)["approve"] = "0123456789abcdef" // not a full hash
 	if err := create(t, c, o); err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestAnObjectWithALargerStatusIsStillEdited(t *testing.T) {
 	}
 
 	crd.Spec.Versions[0].Schema = limits
-	define(t, config, crd)
+	applyCRD(t, config, crd)
 	eventually.Until(t, "the limits hold", func() bool {
 		wrong := client.RawPatch(types.MergePatchType, []byte(`{"spec":{"namespace":"No_Way"}}`))
 		return apierrors.IsInvalid(c.Patch(t.Context(), o.DeepCopy(), wrong, client.DryRunAll))
@@ -73,8 +73,8 @@ func TestAnObjectWithALargerStatusIsStillEdited(t *testing.T) {
 	}
 }
 
-// define has the API server serve what crd defines.
-func define(t *testing.T, config *rest.Config, crd *apiextensionsv1.CustomResourceDefinition) {
+// applyCRD installs or updates crd.
+func applyCRD(t *testing.T, config *rest.Config, crd *apiextensionsv1.CustomResourceDefinition) {
 	t.Helper()
 	data, err := yaml.Marshal(crd)
 	if err != nil {

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// TestColumns asks for what kubectl get radd prints.
+// TestColumns checks the table that kubectl get radd prints.
 func TestColumns(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	c := localtest.Client(t, config)
@@ -50,17 +50,17 @@ func TestColumns(t *testing.T) {
 		seen[column.Priority] = append(seen[column.Priority], column.Name)
 	}
 	if diff := cmp.Diff(map[int32][]string{0: {"Name", "Phase", "Namespace", "Revision", "Age"}, 1: {"Health", "Message"}}, seen); diff != "" {
-		t.Errorf("the columns by priority are others (- wanted, + seen):\n%s", diff)
+		t.Errorf("columns by priority (-want +got):\n%s", diff)
 	}
 	cells := table.Rows[0].Cells
 	cells[4] = "any age"
 	if diff := cmp.Diff([]any{"columns", "Synced", "web", "web-1.2.3", "any age", "Progressing", "a pod waits"}, cells); diff != "" {
-		t.Errorf("the row is another (- wanted, + seen):\n%s", diff)
+		t.Errorf("row (-want +got):\n%s", diff)
 	}
 }
 
 func TestShortName(t *testing.T) {
-	crd := definition(t)
+	crd := addonCRD(t)
 	names := crd.Spec.Names
 	if names.Plural != "addons" || len(names.ShortNames) != 1 || names.ShortNames[0] != "radd" || crd.Spec.Scope != "Cluster" {
 		t.Errorf("an Addon is %s, found as %+v", crd.Spec.Scope, names)

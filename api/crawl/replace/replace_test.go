@@ -16,13 +16,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// outrun is a client before whose first patch somebody else writes.
-type outrun struct {
+// racingClient runs first, a concurrent write, just before its first patch.
+type racingClient struct {
 	client.Client
 	first func(ctx context.Context, c client.Client) error
 }
 
-func (o *outrun) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
+func (o *racingClient) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
 	if first := o.first; first != nil {
 		o.first = nil
 		if err := first(ctx, o.Client); err != nil {
@@ -52,7 +52,7 @@ func read(t *testing.T, c client.Client) *crawl.Proxy {
 	return &p
 }
 
-// annotate writes as somebody else.
+// annotate returns a write by another client that sets one annotation.
 func annotate(key, value string) func(context.Context, client.Client) error {
 	return func(ctx context.Context, c client.Client) error {
 		var p crawl.Proxy
@@ -72,18 +72,18 @@ func TestWriteMeetsTheObjectThatWasRead(t *testing.T) {
 	if got := read(t, c); got.Annotations[crawl.AnnotationReplace] != "first" || got.ResourceVersion != p.ResourceVersion {
 		t.Errorf("stored %v at version %s, returned version %s", got.Annotations, got.ResourceVersion, p.ResourceVersion)
 	}
-	racing := &outrun{Client: c, first: annotate(crawl.AnnotationReplace, "by hand")}
+	racing := &racingClient{Client: c, first: annotate(crawl.AnnotationReplace, "by hand")}
 	if err := replace.Write(t.Context(), racing, p, "second"); !apierrors.IsConflict(err) {
-		t.Errorf("over a wish that came in between: %v", err)
+		t.Errorf("after a concurrent request: %v", err)
 	}
 	if got := read(t, c).Annotations[crawl.AnnotationReplace]; got != "by hand" {
-		t.Errorf("the wish that came in between is %q now", got)
+		t.Errorf("the concurrent request was overwritten with %q", got)
 	}
 }
 
 func TestAskLooksAgainAfterAnotherWrite(t *testing.T) {
 	c, _ := stored(t)
-	racing := &outrun{Client: c, first: annotate("example.com/other", "kept")}
+	racing := &racingClient{Client: c, first: annotate("example.com/other", "kept")}
 	key := client.ObjectKey{Namespace: "crawlers", Name: "demo"}
 	p, err := replace.Ask(t.Context(), racing, key, "u1", "first")
 	if err != nil || p.Annotations[crawl.AnnotationReplace] != "first" {
@@ -97,7 +97,7 @@ func TestAskLooksAgainAfterAnotherWrite(t *testing.T) {
 	}
 }
 
-// TestLimit holds the wire package's limit to the API type's.
+// TestLimit checks that package wire and the API type have the same MaxReplaceValue.
 func TestLimit(t *testing.T) {
 	if wire.MaxReplaceValue != crawl.MaxReplaceValue {
 		t.Errorf("wire says %d, the API type %d", wire.MaxReplaceValue, crawl.MaxReplaceValue)

@@ -22,7 +22,7 @@ func TestForProxy(t *testing.T) {
 	for name, test := range map[string]struct {
 		labels         map[string]string
 		user, password string
-		says           []string
+		wantErr        []string
 	}{
 		"a user name and a password":      {labelled, "crawler", "p w%41:é", nil},
 		"no label":                        {nil, "crawler", "canary", []string{"lacks the label crawl.example.com/cloud-init"}},
@@ -38,7 +38,7 @@ func TestForProxy(t *testing.T) {
 				"username": []byte(test.user), "password": []byte(test.password),
 			}}
 			got, err := secrets.ForProxy(t.Context(), fake.NewClientBuilder().WithObjects(s).Build(), p)
-			if test.says == nil {
+			if test.wantErr == nil {
 				if err != nil || got.Username != test.user || got.Password != test.password {
 					t.Errorf("got %+v, %v", got, err)
 				}
@@ -47,13 +47,13 @@ func TestForProxy(t *testing.T) {
 			if !errors.Is(err, secrets.ErrCredentials) || !errors.Is(err, secrets.ErrUnusable) {
 				t.Errorf("the error %v has another class", err)
 			}
-			for _, want := range append(test.says, "crawlers/auth") {
+			for _, want := range append(test.wantErr, "crawlers/auth") {
 				if !strings.Contains(err.Error(), want) {
 					t.Errorf("the error is %v, want one that says %q", err, want)
 				}
 			}
 			if strings.Contains(err.Error(), "canary") {
-				t.Errorf("the error tells the password: %v", err)
+				t.Errorf("the error reveals the password: %v", err)
 			}
 		})
 	}

@@ -17,26 +17,26 @@ func annotated(key, value string) *crawl.Proxy {
 func TestReplacePending(t *testing.T) {
 	fits := strings.Repeat("a", crawl.MaxReplaceValue)
 	tests := map[string]struct {
-		asked string
-		// seen is what the status was told; the default is nothing.
-		seen func(p *crawl.Proxy) string
-		want bool
+		requested string
+		// observed returns status.observedReplace. If it is nil, the field is empty.
+		observed func(p *crawl.Proxy) string
+		want     bool
 	}{
-		"nobody asked":                  {},
-		"nobody asks any more":          {seen: func(*crawl.Proxy) string { return "a" }},
-		"a wish":                        {asked: "a", want: true},
-		"another one than was answered": {asked: "b", seen: func(*crawl.Proxy) string { return "a" }, want: true},
-		"one that was answered":         {asked: "a", seen: (*crawl.Proxy).ReplaceAsked},
-		"the longest that is kept":      {asked: fits, seen: func(*crawl.Proxy) string { return fits }},
-		"a long one":                    {asked: fits + "a", want: true},
-		"a long one that was answered":  {asked: fits + "a", seen: (*crawl.Proxy).ReplaceAsked},
-		"another long one":              {asked: fits + "b", seen: func(*crawl.Proxy) string { return annotated(crawl.AnnotationReplace, fits+"a").ReplaceAsked() }, want: true},
+		"no request":                    {},
+		"a removed request":             {observed: func(*crawl.Proxy) string { return "a" }},
+		"a new request":                 {requested: "a", want: true},
+		"a request after a handled one": {requested: "b", observed: func(*crawl.Proxy) string { return "a" }, want: true},
+		"a handled request":             {requested: "a", observed: (*crawl.Proxy).ReplaceAsked},
+		"the longest unhashed request":  {requested: fits, observed: func(*crawl.Proxy) string { return fits }},
+		"a long request":                {requested: fits + "a", want: true},
+		"a handled long request":        {requested: fits + "a", observed: (*crawl.Proxy).ReplaceAsked},
+		"a different long request":      {requested: fits + "b", observed: func(*crawl.Proxy) string { return annotated(crawl.AnnotationReplace, fits+"a").ReplaceAsked() }, want: true},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
-			p := annotated(crawl.AnnotationReplace, tt.asked)
-			if tt.seen != nil {
-				p.Status.ObservedReplace = tt.seen(p)
+			p := annotated(crawl.AnnotationReplace, tt.requested)
+			if tt.observed != nil {
+				p.Status.ObservedReplace = tt.observed(p)
 			}
 			if got := p.ReplacePending(); got != tt.want {
 				t.Errorf("pending: %v", got)
@@ -68,11 +68,11 @@ func TestReleased(t *testing.T) {
 		status     crawl.ProxyStatus
 		want       bool
 	}{
-		"one that lives":                         {finalizers: others},
-		"one that our finalizer keeps":           {deletion: deleted, finalizers: append(others, crawl.Finalizer)},
-		"one that only others keep":              {deletion: deleted, finalizers: others, want: true},
-		"one that another operator managed last": {deletion: deleted, finalizers: others, status: crawl.ProxyStatus{ProviderID: "x"}},
-		"one that we managed after it":           {deletion: deleted, finalizers: others, status: crawl.ProxyStatus{ProviderID: "x", Sequence: 3}, want: true},
+		"not deleted":                         {finalizers: others},
+		"deleted, with our finalizer":         {deletion: deleted, finalizers: append(others, crawl.Finalizer)},
+		"deleted, with only other finalizers": {deletion: deleted, finalizers: others, want: true},
+		"last managed by another operator":    {deletion: deleted, finalizers: others, status: crawl.ProxyStatus{ProviderID: "x"}},
+		"adopted from another operator":       {deletion: deleted, finalizers: others, status: crawl.ProxyStatus{ProviderID: "x", Sequence: 3}, want: true},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -13,33 +13,33 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// keyed sends an Idempotency-Key.
-func keyed(key string) func(*http.Request) {
+// withKey sets the Idempotency-Key header.
+func withKey(key string) func(*http.Request) {
 	return func(r *http.Request) { r.Header.Set("Idempotency-Key", key) }
 }
 
 func single(p *crawl.Proxy) { p.Spec.MaxLeases = 1 }
 
-// acquire asks for a lease, with what came of it.
+// acquire requests a lease and returns the response.
 func (w *world) acquire(body string, edits ...func(*http.Request)) reply {
 	w.t.Helper()
 	return w.do(http.MethodPost, "/v1/leases", body, edits...)
 }
 
-// comes waits for a reply that comes on its own.
-func comes(t *testing.T, replies <-chan reply) reply {
+// awaitReply waits for the response to a request that runs in the background.
+func awaitReply(t *testing.T, replies <-chan reply) reply {
 	t.Helper()
 	select {
 	case r := <-replies:
 		return r
 	case <-time.After(time.Minute):
-		t.Fatal("no answer comes")
+		t.Fatal("no response within a minute")
 		return reply{}
 	}
 }
 
-// waiting asks for a lease that is not there yet.
-func (w *world) waiting(body string, edits ...func(*http.Request)) <-chan reply {
+// startWaiting sends a lease request in the background, and returns once it is queued.
+func (w *world) startWaiting(body string, edits ...func(*http.Request)) <-chan reply {
 	w.t.Helper()
 	_, before := w.engine().Totals()
 	replies := make(chan reply, 1)
@@ -63,13 +63,13 @@ func TestSeveralLeasesAtOnce(t *testing.T) {
 		Count int
 	}
 	r.into(t, &got)
-	type loan struct{ name, user, password string }
-	var loans []loan
+	type grant struct{ name, user, password string }
+	var grants []grant
 	for _, l := range got.Leases {
-		loans = append(loans, loan{l.Proxy.Name, l.Proxy.Username, l.Proxy.Password})
+		grants = append(grants, grant{l.Proxy.Name, l.Proxy.Username, l.Proxy.Password})
 	}
-	want := []loan{{"a", "robot", "c4nary"}, {"b", "", ""}}
-	if diff := cmp.Diff(want, loans, cmp.AllowUnexported(loan{})); diff != "" || r.code != http.StatusCreated || got.Count != 2 {
+	want := []grant{{"a", "robot", "c4nary"}, {"b", "", ""}}
+	if diff := cmp.Diff(want, grants, cmp.AllowUnexported(grant{})); diff != "" || r.code != http.StatusCreated || got.Count != 2 {
 		t.Errorf("%d, count %d\n%s", r.code, got.Count, diff)
 	}
 }
@@ -95,51 +95,51 @@ func TestARequestWaits(t *testing.T) {
 	t.Run("until a proxy is free", func(t *testing.T) {
 		w := newWorld(t, proxy("demo", single))
 		id := w.lease(`{}`)
-		replies := w.waiting(`{"waitSeconds":60}`)
+		replies := w.startWaiting(`{"waitSeconds":60}`)
 		w.do(http.MethodDelete, "/v1/leases/"+id, "")
-		if r := comes(t, replies); r.code != http.StatusCreated {
+		if r := awaitReply(t, replies); r.code != http.StatusCreated {
 			t.Errorf("%d %s", r.code, r.text)
 		}
 	})
-	t.Run("for as long as it said", func(t *testing.T) {
+	t.Run("until waitSeconds has passed", func(t *testing.T) {
 		w := newWorld(t, proxy("demo", single))
 		w.lease(`{}`)
-		replies := w.waiting(`{"waitSeconds":10}`)
-		w.pass(10 * time.Second)
-		if r := comes(t, replies); r.code != http.StatusConflict || r.field(t, "atCapacity") != 1.0 {
+		replies := w.startWaiting(`{"waitSeconds":10}`)
+		w.advance(10 * time.Second)
+		if r := awaitReply(t, replies); r.code != http.StatusConflict || r.field(t, "atCapacity") != 1.0 {
 			t.Errorf("%d %s", r.code, r.text)
 		}
 	})
-	t.Run("until its client goes away", func(t *testing.T) {
+	t.Run("until its client disconnects", func(t *testing.T) {
 		w := newWorld(t, proxy("demo", single))
 		id := w.lease(`{}`)
 		ctx, cancel := context.WithCancel(t.Context())
-		replies := w.waiting(`{"waitSeconds":60}`, func(r *http.Request) { *r = *r.WithContext(ctx) })
+		replies := w.startWaiting(`{"waitSeconds":60}`, func(r *http.Request) { *r = *r.WithContext(ctx) })
 		cancel()
-		comes(t, replies)
+		awaitReply(t, replies)
 		w.do(http.MethodDelete, "/v1/leases/"+id, "")
 		if n := w.active(); n != 0 {
-			t.Errorf("nobody has %d leases", n)
+			t.Errorf("%d leases were granted to a disconnected client", n)
 		}
 		if text := w.do(http.MethodGet, "/metrics", "").text; !contains(text, `lease_requests_total{outcome="cancelled"} 1`) {
 			t.Errorf("it is not counted:\n%s", text)
 		}
 	})
-	t.Run("and for the rest of its time after a proxy that is locked", func(t *testing.T) {
-		w := newWorld(t, proxy("demo", single, lockedBy("lost")), proxy("open", single, region("us")))
+	t.Run("after skipping a proxy with unusable credentials", func(t *testing.T) {
+		w := newWorld(t, proxy("demo", single, withAuthSecret("lost")), proxy("open", single, region("us")))
 		id := w.lease(`{"selector":{"region":"us"}}`)
-		replies := w.waiting(`{"waitSeconds":10}`)
+		replies := w.startWaiting(`{"waitSeconds":10}`)
 		w.do(http.MethodDelete, "/v1/leases/"+id, "")
-		if r := comes(t, replies); r.code != http.StatusCreated {
+		if r := awaitReply(t, replies); r.code != http.StatusCreated {
 			t.Errorf("%d %s", r.code, r.text)
 		}
 	})
 	t.Run("until the process ends", func(t *testing.T) {
 		w := newWorld(t, proxy("demo", single))
 		w.lease(`{}`)
-		replies := w.waiting(`{"waitSeconds":60}`)
+		replies := w.startWaiting(`{"waitSeconds":60}`)
 		w.stop()
-		if r := comes(t, replies); r.code != http.StatusServiceUnavailable || r.field(t, "error") != "stopping" || r.header.Get("Retry-After") == "" {
+		if r := awaitReply(t, replies); r.code != http.StatusServiceUnavailable || r.field(t, "error") != "stopping" || r.header.Get("Retry-After") == "" {
 			t.Errorf("%d %v %s", r.code, r.header, r.text)
 		}
 		if r := w.acquire(`{}`); r.code != http.StatusServiceUnavailable || r.field(t, "error") != "stopping" {
@@ -150,26 +150,26 @@ func TestARequestWaits(t *testing.T) {
 
 func TestARequestWithAKey(t *testing.T) {
 	w := newWorld(t, proxy("demo", single, secured), authSecret())
-	first := w.acquire(`{"ttlSeconds":60}`, keyed("k"))
-	again := w.acquire(` {"ttlSeconds": 60} `, keyed("k"))
+	first := w.acquire(`{"ttlSeconds":60}`, withKey("k"))
+	again := w.acquire(` {"ttlSeconds": 60} `, withKey("k"))
 	if diff := cmp.Diff(first.object(t), again.object(t)); diff != "" || again.code != http.StatusCreated {
 		t.Errorf("repeated: %d\n%s", again.code, diff)
 	}
 	if got := [2]string{first.header.Get("Idempotency-Replayed"), again.header.Get("Idempotency-Replayed")}; got != [2]string{"", "true"} {
 		t.Errorf("Idempotency-Replayed: %q", got)
 	}
-	if r := w.acquire(`{"ttlSeconds":61}`, keyed("k")); r.code != http.StatusUnprocessableEntity || r.field(t, "error") != "key_reused" {
+	if r := w.acquire(`{"ttlSeconds":61}`, withKey("k")); r.code != http.StatusUnprocessableEntity || r.field(t, "error") != "key_reused" {
 		t.Errorf("another body: %d %s", r.code, r.text)
 	}
 	id, _ := first.field(t, "leaseID").(string)
-	replies := w.waiting(`{"waitSeconds":60}`, keyed("another"))
-	if r := w.acquire(`{"waitSeconds":60}`, keyed("another")); r.code != http.StatusConflict || r.field(t, "error") != "key_in_use" || r.header.Get("Retry-After") == "" {
+	replies := w.startWaiting(`{"waitSeconds":60}`, withKey("another"))
+	if r := w.acquire(`{"waitSeconds":60}`, withKey("another")); r.code != http.StatusConflict || r.field(t, "error") != "key_in_use" || r.header.Get("Retry-After") == "" {
 		t.Errorf("while it waits: %d %s", r.code, r.text)
 	}
 	w.do(http.MethodDelete, "/v1/leases/"+id, "")
-	comes(t, replies)
+	awaitReply(t, replies)
 	for name, key := range map[string]string{"empty": "", "not ASCII": "é", "too long": string(make([]byte, 256)), "a line break": "a\nb"} {
-		if r := w.acquire(`{}`, keyed(key)); r.code != http.StatusBadRequest || r.field(t, "error") != "invalid_key" {
+		if r := w.acquire(`{}`, withKey(key)); r.code != http.StatusBadRequest || r.field(t, "error") != "invalid_key" {
 			t.Errorf("%s: %d %s", name, r.code, r.text)
 		}
 	}
@@ -189,8 +189,8 @@ func TestAKeyKnowsItsRequestHoweverItIsWritten(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			w := newWorld(t, proxy("demo"))
-			w.lease(tt.first, keyed("k"))
-			if r := w.acquire(tt.again, keyed("k")); r.code != tt.code {
+			w.lease(tt.first, withKey("k"))
+			if r := w.acquire(tt.again, withKey("k")); r.code != tt.code {
 				t.Errorf("%d %s, want %d", r.code, r.text, tt.code)
 			}
 		})
@@ -198,13 +198,13 @@ func TestAKeyKnowsItsRequestHoweverItIsWritten(t *testing.T) {
 }
 
 func TestAKeyIsNotSpentOnAProxyThatIsLocked(t *testing.T) {
-	w := newWorld(t, proxy("a", lockedBy("lost")), proxy("b"))
-	first := w.acquire(`{}`, keyed("k"))
+	w := newWorld(t, proxy("a", withAuthSecret("lost")), proxy("b"))
+	first := w.acquire(`{}`, withKey("k"))
 	p, _ := first.field(t, "proxy").(map[string]any)
 	if first.code != http.StatusCreated || p["name"] != "b" || first.header.Get("Idempotency-Replayed") != "" {
 		t.Errorf("%d %v %s", first.code, first.header, first.text)
 	}
-	if again := w.acquire(`{}`, keyed("k")); again.field(t, "leaseID") != first.field(t, "leaseID") {
+	if again := w.acquire(`{}`, withKey("k")); again.field(t, "leaseID") != first.field(t, "leaseID") {
 		t.Errorf("repeated: %d %s", again.code, again.text)
 	}
 	if diff := cmp.Diff(map[string]int{"uid-b": 1}, w.counts()); diff != "" {
