@@ -28,8 +28,8 @@ func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 const system = "fairlead-system"
 
-// account gives the access of a service account of deploy/rbac, as a pod has it: with a
-// token, for whoever impersonates already may not impersonate once more.
+// account returns credentials for a service account of deploy/rbac. It uses a token, as a pod does, because an
+// impersonated user cannot impersonate again.
 func account(t *testing.T, name string) *rest.Config {
 	t.Helper()
 	config := localtest.ControlPlane(t)
@@ -43,13 +43,13 @@ func account(t *testing.T, name string) *rest.Config {
 	}
 	limited := rest.AnonymousClientConfig(config)
 	limited.BearerToken = token.Status.Token
-	awaitRights(t, localtest.Client(t, limited))
+	awaitRoles(t, localtest.Client(t, limited))
 	return limited
 }
 
-// awaitRights waits until the API server knows the roles that were just applied: it takes a
-// moment to. There is one right of each role that tests need.
-func awaitRights(t *testing.T, c client.Client) {
+// awaitRoles waits until the authorizer has picked up the roles that were just applied. It checks one
+// permission from each role that the tests need.
+func awaitRoles(t *testing.T, c client.Client) {
 	t.Helper()
 	for _, right := range []authorizationv1.ResourceAttributes{
 		{Verb: "delete", Group: addons.GroupVersion.Group, Resource: "addons"},
@@ -72,17 +72,17 @@ func TestTheWorkerActsAsTheAddOnAccountAndAsNobodyElse(t *testing.T) {
 		as      rest.ImpersonationConfig
 		allowed bool
 	}{
-		"the add-on account":                {as: rest.ImpersonationConfig{UserName: addonAccount}, allowed: true},
-		"an administrator":                  {as: rest.ImpersonationConfig{UserName: "kubernetes-admin"}},
-		"a controller":                      {as: rest.ImpersonationConfig{UserName: "system:serviceaccount:kube-system:clusterrole-aggregation-controller"}},
-		"another account of its namespace":  {as: rest.ImpersonationConfig{UserName: "system:serviceaccount:fairlead-system:default"}},
-		"the same name in another one":      {as: rest.ImpersonationConfig{UserName: "system:serviceaccount:" + elsewhere + ":rendimiento-addons"}},
-		"the add-on account and the rulers": {as: rest.ImpersonationConfig{UserName: addonAccount, Groups: []string{"system:masters"}}},
+		"the add-on account":                   {as: rest.ImpersonationConfig{UserName: addonAccount}, allowed: true},
+		"an administrator":                     {as: rest.ImpersonationConfig{UserName: "kubernetes-admin"}},
+		"a controller":                         {as: rest.ImpersonationConfig{UserName: "system:serviceaccount:kube-system:clusterrole-aggregation-controller"}},
+		"another account of its namespace":     {as: rest.ImpersonationConfig{UserName: "system:serviceaccount:fairlead-system:default"}},
+		"the same name in another one":         {as: rest.ImpersonationConfig{UserName: "system:serviceaccount:" + elsewhere + ":rendimiento-addons"}},
+		"the add-on account in system:masters": {as: rest.ImpersonationConfig{UserName: addonAccount, Groups: []string{"system:masters"}}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			config := rest.CopyConfig(worker)
 			config.Impersonate = test.as
-			// Whoever one is may be asked by everybody.
+			// Every user may create a SelfSubjectReview.
 			who := &authenticationv1.SelfSubjectReview{}
 			err := localtest.Client(t, config).Create(t.Context(), who)
 			if test.allowed && (err != nil || who.Status.UserInfo.Username != test.as.UserName) {
@@ -99,13 +99,13 @@ func TestOnlyTheAddOnAccountHasAllRights(t *testing.T) {
 	worker := account(t, "fairlead")
 	addonWorker := rest.CopyConfig(worker)
 	addonWorker.Impersonate.UserName = addonAccount
-	// Only who has all rights may give them away.
+	// RBAC allows granting only the permissions that the caller holds.
 	everything := &rbacv1.ClusterRole{
 		ObjectMeta: metav1.ObjectMeta{GenerateName: "everything-"},
 		Rules:      []rbacv1.PolicyRule{{APIGroups: []string{"*"}, Resources: []string{"*"}, Verbs: []string{"*"}}},
 	}
 	if err := localtest.Client(t, worker).Create(t.Context(), everything.DeepCopy()); !apierrors.IsForbidden(err) {
-		t.Errorf("the worker itself gives all rights away: %v", err)
+		t.Errorf("the worker can grant all permissions: %v", err)
 	}
 	if err := localtest.Client(t, addonWorker).Create(t.Context(), everything.DeepCopy()); err != nil {
 		t.Errorf("the account of add-ons may not install a role: %v", err)
@@ -138,7 +138,7 @@ func TestTheWorkerManagesAddons(t *testing.T) {
 		t.Fatalf("watch: %v", err)
 	}
 	watched.Stop()
-	if err := worker.Delete(t.Context(), a); err != nil { // as the HTTP API is asked to
+	if err := worker.Delete(t.Context(), a); err != nil { // as the HTTP API does
 		t.Errorf("delete: %v", err)
 	}
 	if err := worker.Get(t.Context(), client.ObjectKeyFromObject(a), a); err != nil {
@@ -150,8 +150,7 @@ func TestTheWorkerManagesAddons(t *testing.T) {
 	}
 }
 
-// TestTheWorkerHasWhatAddOnsNeedBesideTheirObjects does as the engine does: with the rights
-// of the component itself.
+// The add-on engine performs these operations with the worker's own permissions, without impersonation.
 func TestTheWorkerHasWhatAddOnsNeedBesideTheirObjects(t *testing.T) {
 	live := localtest.Client(t, localtest.ControlPlane(t))
 	worker := localtest.Client(t, account(t, "fairlead"))
@@ -165,10 +164,10 @@ func TestTheWorkerHasWhatAddOnsNeedBesideTheirObjects(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := sets.Get(t.Context(), "web", setstore.Plan, digest); err != nil || string(got) != string(data) {
-		t.Errorf("what was put is %q, %v", got, err)
+		t.Errorf("the stored plan is %q, %v", got, err)
 	}
 	if err := sets.Drop(t.Context(), "web"); err != nil {
-		t.Errorf("drop what is kept of an add-on: %v", err)
+		t.Errorf("drop an add-on's stored sets: %v", err)
 	}
 
 	elsewhere := localtest.Namespace(t, live, "elsewhere")

@@ -12,7 +12,7 @@ import (
 	"helm.sh/helm/v3/pkg/chart/loader"
 )
 
-func fetched(t *testing.T, at string) []byte {
+func fetch(t *testing.T, at string) []byte {
 	t.Helper()
 	w := httptest.NewRecorder()
 	repository{}.ServeHTTP(w, httptest.NewRequest(http.MethodGet, at, nil))
@@ -23,12 +23,12 @@ func fetched(t *testing.T, at string) []byte {
 }
 
 func TestTheRepositoryServesBothVersions(t *testing.T) {
-	index := string(fetched(t, "/addon-0001/index.yaml"))
+	index := string(fetch(t, "/addon-0001/index.yaml"))
 	for _, version := range []string{firstVersion, secondVersion} {
-		data := fetched(t, "/addon-0001/addon-0001-"+version+".tgz")
+		data := fetch(t, "/addon-0001/addon-0001-"+version+".tgz")
 		sum := sha256.Sum256(data)
 		if !strings.Contains(index, "digest: "+hex.EncodeToString(sum[:])) {
-			t.Errorf("the index has not the digest of %s:\n%s", version, index)
+			t.Errorf("the index lacks the digest of %s:\n%s", version, index)
 		}
 		c, err := loader.LoadArchive(bytes.NewReader(data))
 		if err != nil {

@@ -10,7 +10,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// kindOf is the kind of promise that err says is broken; empty for none.
+// kindOf returns the verdict of a violation, or "" for any other error.
 func kindOf(err error) verdict {
 	if v := new(violation); errors.As(err, &v) {
 		return v.verdict
@@ -27,21 +27,21 @@ func TestCompare(t *testing.T) {
 	}{
 		{"the same, in another order", []string{"b", "a"}, ""},
 		{"one is missing", []string{"a"}, objectLost},
-		{"one is missing, and one too much", []string{"a", "c"}, objectLost},
-		{"one too much", []string{"a", "b", "c"}, leftBehind},
+		{"one missing and one extra", []string{"a", "c"}, objectLost},
+		{"one extra", []string{"a", "b", "c"}, leftBehind},
 		{"one twice", []string{"a", "b", "b"}, otherViolation},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := kindOf(l.compare("it", []string{"a", "b"}, tt.got, objectLost, leftBehind)); got != tt.want {
-				t.Errorf("it is %q, want %q", got, tt.want)
+				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
 	}
 }
 
 func TestAHookRunsOnce(t *testing.T) {
-	prepare := job{namespace: "life", name: "prepare", run: "1", succeeded: true}
-	announce := job{namespace: "life", name: "announce", run: "2", succeeded: true}
+	prepare := job{namespace: "addon", name: "prepare", run: "1", succeeded: true}
+	announce := job{namespace: "addon", name: "announce", run: "2", succeeded: true}
 	others := job{namespace: "other", name: "prepare", run: "3", succeeded: true}
 	for _, tt := range []struct {
 		name string
@@ -50,16 +50,16 @@ func TestAHookRunsOnce(t *testing.T) {
 	}{
 		{"once", []job{prepare, announce, others}, ""},
 		{"twice", []job{prepare, prepare, announce}, hookTwice},
-		{"not", []job{prepare, others}, otherViolation},
-		{"not to its end", []job{prepare, {namespace: "life", name: "announce"}}, otherViolation},
-		{"too early", []job{prepare, announce, {namespace: "life", name: "migrate"}}, hookTwice},
-		{"two Jobs of one run", []job{prepare, announce, {namespace: "life", name: "announce", run: "2"}}, hookTwice},
+		{"never", []job{prepare, others}, otherViolation},
+		{"not completed", []job{prepare, {namespace: "addon", name: "announce"}}, otherViolation},
+		{"too early", []job{prepare, announce, {namespace: "addon", name: "migrate"}}, hookTwice},
+		{"two Jobs of one run", []job{prepare, announce, {namespace: "addon", name: "announce", run: "2"}}, hookTwice},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c := &cluster{jobs: jobs(tt.jobs)}
-			l := &lifecycle{slot: &slot{run: &run{cluster: c}}, name: "life", version: firstVersion}
+			l := &lifecycle{slot: &slot{run: &run{cluster: c}}, name: "addon", version: firstVersion}
 			if got := kindOf(l.checkJobs(false)); got != tt.want {
-				t.Errorf("it is %q, want %q", got, tt.want)
+				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
 	}
@@ -69,10 +69,10 @@ func TestAHookThatFailedRunsOnceMore(t *testing.T) {
 	var before []job
 	for i, h := range hookJobs {
 		if !h.failsOnce {
-			before = append(before, job{namespace: "life", name: h.name, run: fmt.Sprint(i), succeeded: true})
+			before = append(before, job{namespace: "addon", name: h.name, run: fmt.Sprint(i), succeeded: true})
 		}
 	}
-	backup := func(run string, succeeded bool) job { return job{"life", "backup", run, succeeded} }
+	backup := func(run string, succeeded bool) job { return job{"addon", "backup", run, succeeded} }
 	for _, tt := range []struct {
 		name string
 		jobs []job
@@ -86,9 +86,9 @@ func TestAHookThatFailedRunsOnceMore(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			c := &cluster{jobs: jobs(append(tt.jobs, before...))}
-			l := &lifecycle{slot: &slot{run: &run{cluster: c}}, name: "life", version: secondVersion}
+			l := &lifecycle{slot: &slot{run: &run{cluster: c}}, name: "addon", version: secondVersion}
 			if got := kindOf(l.checkJobs(true)); got != tt.want {
-				t.Errorf("it is %q, want %q", got, tt.want)
+				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
 	}
@@ -106,11 +106,11 @@ func TestAHistoryTellsOfEachSyncOnce(t *testing.T) {
 		{"each", []addons.HistoryEntry{install, healed}, ""},
 		{"one twice", []addons.HistoryEntry{install, healed, healed}, otherViolation},
 		{"a failed one", []addons.HistoryEntry{failed, healed}, otherViolation},
-		{"nothing of a drift", []addons.HistoryEntry{install, install}, otherViolation},
+		{"no drift correction", []addons.HistoryEntry{install, install}, otherViolation},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := kindOf((&lifecycle{syncs: 2}).checkHistory(tt.history)); got != tt.want {
-				t.Errorf("it is %q, want %q", got, tt.want)
+				t.Errorf("got %q, want %q", got, tt.want)
 			}
 		})
 	}

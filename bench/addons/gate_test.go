@@ -13,20 +13,20 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// server is an API server that writes down what it is asked.
+// server is a fake API server that records its requests.
 type server struct {
-	mu    sync.Mutex
-	asked []string
+	mu       sync.Mutex
+	requests []string
 }
 
 func (s *server) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.asked = append(s.asked, r.Method+" "+r.URL.RequestURI())
+	s.requests = append(s.requests, r.Method+" "+r.URL.RequestURI())
 }
 
-// opened is a gate before a server, with a count of its kills.
-func opened(t *testing.T, b killPoint) (g *gate, s *server, at string, kills *int) {
+// startGate starts a gate in front of a fake API server, and counts its kills.
+func startGate(t *testing.T, b killPoint) (g *gate, s *server, at string, kills *int) {
 	t.Helper()
 	s, kills = &server{}, new(int)
 	behind := httptest.NewServer(s)
@@ -64,35 +64,35 @@ func send(t *testing.T, method, at string) int {
 func TestABlowFallsAtItsWrite(t *testing.T) {
 	const first, second, third = "/api/v1/namespaces/a/configmaps/x", "/api/v1/namespaces/a/secrets", "/apis/apps/v1/namespaces/a/deployments/y/status"
 	for _, tt := range []struct {
-		name      string
-		killPoint killPoint
-		hears     bool
-		struck    string
-		back      time.Duration
+		name        string
+		point       killPoint
+		forwarded   bool
+		killedWrite string
+		recovery    time.Duration
 	}{
-		{"before the API server hears of it", killPoint{2, false}, false, "create secrets", time.Second},
-		{"after the API server has done it", killPoint{2, true}, true, "create secrets", time.Second},
+		{"before the request is forwarded", killPoint{2, false}, false, "create secrets", time.Second},
+		{"after the request is handled", killPoint{2, true}, true, "create secrets", time.Second},
 		{"at the last one", killPoint{3, true}, true, "patch deployments/status", 0},
 		{"at none", killPoint{}, true, "", 0},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			g, s, at, kills := opened(t, tt.killPoint)
+			g, s, at, kills := startGate(t, tt.point)
 			send(t, http.MethodDelete, at+first)
 			send(t, http.MethodGet, at+second)
 			send(t, http.MethodPatch, at+first+"?dryRun=All")
 			answer := send(t, http.MethodPost, at+second)
 			send(t, http.MethodPatch, at+third)
-			want := gateStats{writes: []string{"delete configmaps", "create secrets", "patch deployments/status"}, killedWrite: tt.struck, recovery: tt.back}
+			want := gateStats{writes: []string{"delete configmaps", "create secrets", "patch deployments/status"}, killedWrite: tt.killedWrite, recovery: tt.recovery}
 			if diff := cmp.Diff(want, g.stats(), cmp.AllowUnexported(gateStats{})); diff != "" {
 				t.Error(diff)
 			}
-			if heard := strings.Contains(strings.Join(s.asked, "\n"), "POST "+second); heard != tt.hears {
-				t.Errorf("the API server was asked %q", s.asked)
+			if forwarded := strings.Contains(strings.Join(s.requests, "\n"), "POST "+second); forwarded != tt.forwarded {
+				t.Errorf("the API server received %q", s.requests)
 			}
-			if lost := answer == http.StatusBadGateway; lost != (tt.killPoint.step == 2) {
-				t.Errorf("the answer is %d", answer)
+			if lost := answer == http.StatusBadGateway; lost != (tt.point.step == 2) {
+				t.Errorf("status is %d", answer)
 			}
-			if want := min(len(tt.struck), 1); *kills != want {
+			if want := min(len(tt.killedWrite), 1); *kills != want {
 				t.Errorf("%d kills, want %d", *kills, want)
 			}
 		})
@@ -100,13 +100,13 @@ func TestABlowFallsAtItsWrite(t *testing.T) {
 }
 
 func TestASlotSeesItsOwnAddons(t *testing.T) {
-	_, s, at, _ := opened(t, killPoint{})
+	_, s, at, _ := startGate(t, killPoint{})
 	const list = "/apis/rendimiento.ai/v1alpha1/addons"
 	send(t, http.MethodGet, at+list+"?watch=true")
 	send(t, http.MethodGet, at+list+"/one")
 	send(t, http.MethodGet, at+"/api/v1/secrets")
 	want := []string{"GET " + list + "?labelSelector=chaos.example.com%2Fslot%3Dslot-03&watch=true", "GET " + list + "/one", "GET /api/v1/secrets"}
-	if diff := cmp.Diff(want, s.asked); diff != "" {
+	if diff := cmp.Diff(want, s.requests); diff != "" {
 		t.Error(diff)
 	}
 }

@@ -15,7 +15,7 @@ func newProgram(t *testing.T, script string) *program {
 	t.Helper()
 	return &program{
 		name: "it", command: []string{"/bin/sh", "-c", script}, log: filepath.Join(t.TempDir(), "log"), pauses: dice.New(1, "pauses"),
-		onExit: func(err error) { t.Errorf("it was told: %v", err) },
+		onExit: func(err error) { t.Errorf("unexpected exit: %v", err) },
 	}
 }
 
@@ -43,6 +43,6 @@ func TestAProgramThatEndsByItselfIsTold(t *testing.T) {
 	p.start(t.Context())
 	p.wait()
 	if err := <-exited; !strings.Contains(err.Error(), "exit status 3") {
-		t.Errorf("told: %v", err)
+		t.Errorf("exit error is %v", err)
 	}
 }

@@ -20,10 +20,10 @@ func TestBlowsFallBeforeAndAfterEachWrite(t *testing.T) {
 		t.Error(diff)
 	}
 	if diff := cmp.Diff(all[:4], drawKillPoints(7, 3, 4), cmp.AllowUnexported(killPoint{})); diff != "" {
-		t.Errorf("fewer of the same seed are others: %s", diff)
+		t.Errorf("a shorter run with the same seed has different points: %s", diff)
 	}
 	if more := drawKillPoints(7, 3, 8); !cmp.Equal(more[6:], all[:2], cmp.AllowUnexported(killPoint{})) {
-		t.Errorf("more begin anew with %v, not %v", more[6:], all[:2])
+		t.Errorf("a longer run repeats with %v, want %v", more[6:], all[:2])
 	}
 }
 
@@ -34,12 +34,12 @@ func TestTheLastLine(t *testing.T) {
 		want   string
 	}{
 		{
-			"all was kept",
+			"no violations",
 			result{lifecycles: 3, kills: 2, steps: map[int]bool{1: true}, recoveries: []time.Duration{time.Second, 4100 * time.Millisecond, 0}},
 			"3 lifecycles, 2 kills at 1 steps: 0 hooks run twice, 0 objects lost, 0 left behind, 0 secrets leaked; working again after 4.1 s at most",
 		},
 		{
-			"nothing was kept",
+			"all kinds of violation",
 			result{lifecycles: 1, counts: map[verdict]int{hookTwice: 1, objectLost: 2, leftBehind: 3, secretLeaked: 4, otherViolation: 5}},
 			"1 lifecycles, 0 kills at 0 steps: 1 hooks run twice, 2 objects lost, 3 left behind, 4 secrets leaked, 5 other violations",
 		},
@@ -57,7 +57,7 @@ func TestARunThatFailsDoesNotLookLikeOneThatPasses(t *testing.T) {
 	var out bytes.Buffer
 	code := command(t.Context(), []string{"-bin-dir", t.TempDir()}, &out)
 	if code != 1 || !strings.HasSuffix(out.String(), ", and the run failed\n") {
-		t.Errorf("it ended with %d and printed:\n%s", code, out.String())
+		t.Errorf("exit code %d, output:\n%s", code, out.String())
 	}
 }
 
@@ -65,7 +65,7 @@ func TestArgumentsThatAskForNothingAreRefused(t *testing.T) {
 	for _, args := range [][]string{{"-lives", "-1"}, {"-slots", "0"}, {"7"}} {
 		var out bytes.Buffer
 		if code := command(t.Context(), args, &out); code != 2 || out.Len() == 0 {
-			t.Errorf("%v ended with %d and printed %q", args, code, out.String())
+			t.Errorf("%v: exit code %d, output %q", args, code, out.String())
 		}
 	}
 }

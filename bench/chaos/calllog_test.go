@@ -33,7 +33,7 @@ func TestTheNextWorkerCountsOn(t *testing.T) {
 	first := open()
 	begin(first, call{Instance: "proxy-a", Who: "1.1", Method: methodCreate})
 	c := begin(first, call{Instance: "proxy-a", Method: methodGet})
-	c.Note = "what came of a call is no call"
+	c.Note = "a follow-up does not count as a call"
 	if err := first.followUp(c); err != nil {
 		t.Fatal(err)
 	}

@@ -30,6 +30,6 @@ func TestARunThatFailsDoesNotLookLikeOneThatPasses(t *testing.T) {
 	var out bytes.Buffer
 	code := command(t.Context(), []string{"-lifecycles", "1", "-bin-dir", t.TempDir()}, &out)
 	if line := "0 lifecycles: 0 leaked, 0 duplicates, 0 stuck, and the run failed\n"; code != 1 || !strings.HasSuffix(out.String(), line) {
-		t.Errorf("it ended with %d and printed:\n%s", code, out.String())
+		t.Errorf("exit code %d, output:\n%s", code, out.String())
 	}
 }

@@ -20,7 +20,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// backend notes when it was asked to create.
+// backend is a fake provider that records the time of each Create.
 type backend struct {
 	provider.Provider
 	creates chan time.Time
@@ -56,7 +56,7 @@ func newInjector(t *testing.T, live client.Reader) (*injector, *backend) {
 	return &injector{Provider: b, name: "red", seed: 1, calls: calls, live: live}, b
 }
 
-// objectWithFirstFault finds a life whose first Create fails so.
+// objectWithFirstFault returns the script ID of an object whose first Create gets fault f.
 func objectWithFirstFault(t *testing.T, f fault) string {
 	t.Helper()
 	for i := range 10_000 {
@@ -64,7 +64,7 @@ func objectWithFirstFault(t *testing.T, f fault) string {
 			return who
 		}
 	}
-	t.Fatalf("no first Create fails so: %s", f)
+	t.Fatalf("no first Create has the fault: %s", f)
 	return ""
 }
 
@@ -93,7 +93,7 @@ func TestCreateFails(t *testing.T) {
 			p, b := newInjector(t, oneObject{})
 			_, err := p.Create(t.Context(), requestOf(objectWithFirstFault(t, tt.fault)))
 			if class := provider.Class(err); !errors.Is(class, tt.class) || len(b.creates) != tt.calls {
-				t.Errorf("it ended with %v, after %d calls of the backend", err, len(b.creates))
+				t.Errorf("Create returned %v after %d backend calls", err, len(b.creates))
 			}
 		})
 	}
@@ -101,13 +101,13 @@ func TestCreateFails(t *testing.T) {
 
 func TestALostAttemptLandsWithinItsDeadline(t *testing.T) {
 	p, b := newInjector(t, oneObject{})
-	p.margin = 20 * time.Second // the delay alone would take it past the deadline
+	p.margin = 20 * time.Second // without the margin, the delay would exceed the deadline
 	deadline := time.Now().Add(p.margin + 200*time.Millisecond)
 	ctx, cancel := context.WithDeadline(t.Context(), deadline)
 	_, err := p.Create(ctx, requestOf(objectWithFirstFault(t, faultLandsLate)))
 	cancel() // as the activity does when the call returns
 	if !errors.Is(provider.Class(err), provider.ErrTransient) || len(b.creates) != 0 {
-		t.Fatalf("the attempt ended with %v, after %d calls of the backend", err, len(b.creates))
+		t.Fatalf("Create returned %v after %d backend calls", err, len(b.creates))
 	}
 	select {
 	case at := <-b.creates:
@@ -160,7 +160,7 @@ func TestACreateIsHeldToTheLedger(t *testing.T) {
 	}
 }
 
-// down is an API server that does not answer.
+// down is an unavailable API server.
 type down struct{ client.Reader }
 
 func (down) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
@@ -170,7 +170,7 @@ func (down) Get(context.Context, client.ObjectKey, client.Object, ...client.GetO
 func TestACreateThatNobodyCouldHoldToTheLedgerIsLogged(t *testing.T) {
 	p, b := newInjector(t, down{})
 	if _, err := p.Create(t.Context(), requestOf(objectWithFirstFault(t, faultNone))); err != nil || len(b.creates) != 1 {
-		t.Fatalf("the attempt ended with %v, after %d calls of the backend", err, len(b.creates))
+		t.Fatalf("Create returned %v after %d backend calls", err, len(b.creates))
 	}
 	calls, _, err := readCalls(io.NewSectionReader(p.calls.file, 0, 1<<20))
 	if err != nil || len(calls) != 2 || calls[1].Unchecked == nil {

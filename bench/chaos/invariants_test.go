@@ -15,7 +15,7 @@ import (
 
 const uid = "5f0c7f5e-0000-4000-8000-000000000001"
 
-// proxyBuilder builds what the observer sees of an object.
+// proxyBuilder builds the Proxy versions that the observer sees.
 type proxyBuilder struct{ *crawl.Proxy }
 
 func newProxy(sequence int64) proxyBuilder {
@@ -48,7 +48,7 @@ func newTestObserver(t *testing.T, live client.WithWatch) (o *observer, broken *
 	return newObserver(kubeNamespace, map[string]string{"red": t.TempDir(), "blue": t.TempDir()}, 1, live, fail), broken
 }
 
-// at is b with its ledger at the place that the state directory of red is.
+// at returns the Proxy with its ledger entries placed in the state directory of provider red.
 func (b proxyBuilder) at(o *observer) *crawl.Proxy {
 	p := b.DeepCopy()
 	for i := range p.Status.Instances {
@@ -60,27 +60,27 @@ func (b proxyBuilder) at(o *observer) *crawl.Proxy {
 func TestPromises(t *testing.T) {
 	tests := []struct {
 		name string
-		// onDisk is the incarnation whose directory is there; 0 for none.
+		// onDisk is the incarnation whose directory exists, or 0 for none.
 		onDisk int64
 		seen   []proxyBuilder
-		gone   bool // after that
+		gone   bool // the object is then deleted
 		want   []verdict
 	}{
-		{name: "the ledger keeps what is there", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2).ledger(1)}},
-		{name: "an entry leaves with its instance", seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2)}},
-		{name: "an entry leaves before its instance", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2)}, want: []verdict{leaked}},
-		{name: "an entry leaves once its successor is there", onDisk: 2, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2).ledger(2)}},
-		{name: "the finalizer goes last", seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2), newProxy(2).free()}, gone: true},
-		{name: "the finalizer goes before the instance", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(1).ledger(1).free()}, want: []verdict{leaked}},
-		{name: "the object goes before the instance", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1)}, gone: true, want: []verdict{leaked}},
+		{name: "the ledger lists the existing instance", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2).ledger(1)}},
+		{name: "an entry is removed with its instance", seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2)}},
+		{name: "an entry is removed before its instance", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2)}, want: []verdict{leaked}},
+		{name: "an entry is removed once its successor exists", onDisk: 2, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2).ledger(2)}},
+		{name: "the finalizer is removed last", seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2), newProxy(2).free()}, gone: true},
+		{name: "the finalizer is removed before the instance", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(1).ledger(1).free()}, want: []verdict{leaked}},
+		{name: "the object is deleted before the instance", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1)}, gone: true, want: []verdict{leaked}},
 		{name: "an abandoned instance may stay", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(1).ledger(1).skipCleanup(), newProxy(2).skipCleanup().free()}, gone: true},
-		{name: "the sequence goes back", seen: []proxyBuilder{newProxy(2), newProxy(1)}, want: []verdict{broken}},
+		{name: "the sequence decreases", seen: []proxyBuilder{newProxy(2), newProxy(1)}, want: []verdict{broken}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			o, got := newTestObserver(t, nil)
 			if tt.onDisk > 0 {
-				place(t, o.stateDirs["red"], instance{name: provider.InstanceName(uid), uid: uid, incarnation: tt.onDisk, lifeFile: "life-x"})
+				writeInstance(t, o.stateDirs["red"], instance{name: provider.InstanceName(uid), uid: uid, incarnation: tt.onDisk, lifeFile: "life-x"})
 			}
 			for _, b := range tt.seen {
 				o.observe(b.at(o))
@@ -89,7 +89,7 @@ func TestPromises(t *testing.T) {
 				o.observeDeletion(tt.seen[len(tt.seen)-1].at(o))
 			}
 			if diff := cmp.Diff(append([]verdict{}, tt.want...), *got); diff != "" {
-				t.Errorf("broken promises (-want +got):\n%s", diff)
+				t.Errorf("violations (-want +got):\n%s", diff)
 			}
 		})
 	}
@@ -97,14 +97,14 @@ func TestPromises(t *testing.T) {
 
 func TestAnObjectThatIsMissingFromTheListIsGone(t *testing.T) {
 	o, got := newTestObserver(t, nil)
-	place(t, o.stateDirs["red"], instance{name: provider.InstanceName(uid), uid: uid, incarnation: 1, lifeFile: "life-x"})
+	writeInstance(t, o.stateDirs["red"], instance{name: provider.InstanceName(uid), uid: uid, incarnation: 1, lifeFile: "life-x"})
 	o.observe(newProxy(1).ledger(1).Proxy)
 	o.relist(nil)
 	if s, found := o.find(uid); !found || !s.deleted {
-		t.Errorf("it is not taken for gone: %+v", s)
+		t.Errorf("the object is not marked deleted: %+v", s)
 	}
 	if diff := cmp.Diff([]verdict{leaked}, *got); diff != "" {
-		t.Errorf("broken promises (-want +got):\n%s", diff)
+		t.Errorf("violations (-want +got):\n%s", diff)
 	}
 }
 
@@ -119,7 +119,7 @@ func TestAProxyThatIsNotReadyIsNoLeak(t *testing.T) {
 	more := whole()
 	more.processes["proxy-x"] = 1
 	if err := o.match(more); err == nil || errors.Is(err, errUnready) {
-		t.Errorf("with a process of nobody the verdict is %v", err)
+		t.Errorf("with an unowned process the verdict is %v", err)
 	}
 }
 
@@ -147,13 +147,13 @@ func TestACreateWhileTheAPIServerWasDownIsHeldToTheLedgerLater(t *testing.T) {
 			o.recordCall(unchecked(o))
 			o.verifyUnchecked(t.Context())
 			if diff := cmp.Diff(append([]verdict{}, tt.want...), *got); diff != "" || len(o.unchecked) != tt.pending {
-				t.Errorf("%d are left; broken promises (-want +got):\n%s", len(o.unchecked), diff)
+				t.Errorf("%d are left; violations (-want +got):\n%s", len(o.unchecked), diff)
 			}
 		})
 	}
 }
 
-// readOnly is a client that reads by Reader.
+// readOnly is a client whose reads go to Reader.
 type readOnly struct {
 	client.WithWatch
 	client.Reader
@@ -181,9 +181,9 @@ func TestMatch(t *testing.T) {
 		{name: "no process", dirs: map[string]int{name: 1}, fails: true},
 		{name: "two processes", dirs: map[string]int{name: 1}, processes: map[string]int{name: 2}, fails: true},
 		{name: "a process that does not listen", dirs: map[string]int{name: 1}, processes: map[string]int{name: 1}, idle: []string{name}, fails: true},
-		{name: "nothing of an object that is gone", gone: true},
-		{name: "a directory of an object that is gone", dirs: map[string]int{name: 1}, gone: true, fails: true},
-		{name: "a process of nobody", dirs: map[string]int{name: 1}, processes: map[string]int{name: 1, "proxy-x": 1}, fails: true},
+		{name: "nothing left of a deleted object", gone: true},
+		{name: "a directory of a deleted object", dirs: map[string]int{name: 1}, gone: true, fails: true},
+		{name: "an unowned process", dirs: map[string]int{name: 1}, processes: map[string]int{name: 1, "proxy-x": 1}, fails: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			o, _ := newTestObserver(t, nil)

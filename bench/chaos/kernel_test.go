@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	signs "example.com/fairlead/activities/provider/process/life"
+	"example.com/fairlead/activities/provider/process/life"
 )
 
 func TestParseLocks(t *testing.T) {
@@ -27,12 +27,12 @@ func TestParseLocks(t *testing.T) {
 `
 	want := map[int]bool{100: true, 200: false, 300: true}
 	if diff := cmp.Diff(want, parseLocks([]byte(text))); diff != "" {
-		t.Errorf("who lives, and listens (-want +got):\n%s", diff)
+		t.Errorf("listening, by pid (-want +got):\n%s", diff)
 	}
 }
 
-// place puts the directory of an instance in place.
-func place(t *testing.T, stateDir string, i instance) {
+// writeInstance writes the directory of an instance.
+func writeInstance(t *testing.T, stateDir string, i instance) {
 	t.Helper()
 	dir := filepath.Join(stateDir, i.name)
 	if err := os.MkdirAll(dir, 0o700); err != nil {
@@ -49,8 +49,8 @@ func place(t *testing.T, stateDir string, i instance) {
 func TestReadInstances(t *testing.T) {
 	dir := t.TempDir()
 	want := instance{provider: "red", name: "proxy-a", dir: filepath.Join(dir, "proxy-a"), namespace: "chaos", object: "c-1", uid: "u", incarnation: 3, lifeFile: "life-x", place: dir + "#here"}
-	place(t, dir, want)
-	place(t, dir, instance{name: ".gone-proxy-b", lifeFile: "life-y"})
+	writeInstance(t, dir, want)
+	writeInstance(t, dir, instance{name: ".gone-proxy-b", lifeFile: "life-y"})
 	got, err := readInstances("red", dir)
 	if err != nil {
 		t.Fatal(err)
@@ -59,13 +59,13 @@ func TestReadInstances(t *testing.T) {
 		t.Errorf("instances (-want +got):\n%s", diff)
 	}
 	if !want.exists() {
-		t.Error("an instance that nobody touched is not there any more")
+		t.Error("an unchanged instance is reported as missing")
 	}
 	other := want
 	other.lifeFile = "life-z"
-	place(t, dir, other)
+	writeInstance(t, dir, other)
 	if want.exists() {
-		t.Error("another instance of the same name is taken for the first one")
+		t.Error("another instance of the same name is mistaken for the first one")
 	}
 }
 
@@ -94,21 +94,21 @@ func TestReadProcesses(t *testing.T) {
 	want := []proxyProcess{{pid: cmd.Process.Pid, lifeFile: lifeFile, listening: true}}
 	eventually(t, "the proxy listens", func() bool { return cmp.Equal(want, read(owner), cmp.AllowUnexported(proxyProcess{})) })
 	if !want[0].fakeReboot() {
-		t.Error("the boot in which it began cannot be forgotten")
+		t.Error("cannot rewrite the boot ID")
 	}
 	if others := read(owner + 1); len(others) > 0 {
-		t.Errorf("proxies of another run are taken for ours: %+v", others)
+		t.Errorf("proxies of another run are mistaken for ours: %+v", others)
 	}
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	_ = cmd.Wait() // the kill is its error
-	boot, err := signs.BootID()
+	_ = cmd.Wait() // reports the kill
+	boot, err := life.BootID()
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, err := signs.Look(lifeFile); err != nil || s.PID != 0 || s.BootID == "" || s.BootID == boot {
-		t.Errorf("a process that went with its machine left the signs %+v, %v", s, err)
+	if s, err := life.Look(lifeFile); err != nil || s.PID != 0 || s.BootID == "" || s.BootID == boot {
+		t.Errorf("after a simulated reboot the lock file shows %+v, %v", s, err)
 	}
 	eventually(t, "the proxy is gone", func() bool { return len(read(owner)) == 0 })
 }

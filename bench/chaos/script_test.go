@@ -8,7 +8,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// many is how many lifecycles a property is looked for in.
+// many is the sample size of the property tests.
 const many = 1000
 
 func TestAScriptIsDrawnFromTheSeedAlone(t *testing.T) {
@@ -32,12 +32,12 @@ func TestEverythingIsDrawnNowAndThen(t *testing.T) {
 	}
 	for _, a := range actions {
 		if acted[a.value] == 0 {
-			t.Errorf("nobody does it: %s", a.value)
+			t.Errorf("action never drawn: %s", a.value)
 		}
 	}
 	for _, e := range []ending{deleted, deletedWhenReady, deletedWhenIdle, abandoned, abandonedMidway} {
 		if ended[e] == 0 {
-			t.Errorf("no life ends so: %s", e)
+			t.Errorf("ending never drawn: %s", e)
 		}
 	}
 }
@@ -48,7 +48,7 @@ func TestFaults(t *testing.T) {
 		lifecycle := fmt.Sprint(i)
 		lost := 0
 		for _, who := range []string{lifecycle + ".1", lifecycle + ".2"} {
-			lied := false
+			notFound := false
 			for m := range otherFaults {
 				for n := range min(faultyCalls[m]+2, 50) {
 					f := faultOf(1, who, m, n)
@@ -59,10 +59,10 @@ func TestFaults(t *testing.T) {
 					if m == methodCreate && isLost(f) {
 						lost++
 					}
-					if lied && f == faultNotFound {
-						t.Fatalf("%s: two looks in a row find nothing", who)
+					if notFound && f == faultNotFound {
+						t.Fatalf("%s: two consecutive not-found faults", who)
 					}
-					lied = f == faultNotFound
+					notFound = f == faultNotFound
 				}
 			}
 		}
@@ -75,7 +75,7 @@ func TestFaults(t *testing.T) {
 			continue // no call draws it
 		}
 		if drawn[f] == 0 {
-			t.Errorf("it never happens: %s", f)
+			t.Errorf("fault never drawn: %s", f)
 		}
 	}
 }
@@ -101,24 +101,24 @@ func TestTheFirstBlowsFallInEveryRun(t *testing.T) {
 	for seed := range uint64(20) {
 		for n, want := range firstOutages {
 			if got := nthOutage(seed, n); got.outage != want || got.after <= 0 || got.after > 10*time.Second {
-				t.Errorf("seed %d: blow %d is %+v, want %s soon", seed, n, got, want)
+				t.Errorf("seed %d: outage %d is %+v, want %s soon", seed, n, got, want)
 			}
 		}
 	}
 }
 
-// TestSureFaultsAreMet: the lives that they befall last until they have an instance.
+// An object that gets a forced fault must exist until it has an instance, or the fault might not fire.
 func TestSureFaultsAreMet(t *testing.T) {
 	for seed := range uint64(50) {
-		met := map[fault]bool{}
+		fired := map[fault]bool{}
 		for lifecycle := 1; lifecycle <= len(forcedFaults); lifecycle++ {
 			if newScript(seed, lifecycle).objects[0].ending == deletedWhenReady {
-				met[faultOf(seed, fmt.Sprint(lifecycle, ".1"), methodCreate, 0)] = true
+				fired[faultOf(seed, fmt.Sprint(lifecycle, ".1"), methodCreate, 0)] = true
 			}
 		}
 		for _, f := range forcedFaults {
-			if !met[f] {
-				t.Errorf("seed %d: %s may never be met", seed, f)
+			if !fired[f] {
+				t.Errorf("seed %d: %s may never fire", seed, f)
 			}
 		}
 	}

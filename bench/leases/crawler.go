@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/bench/internal/dice"
 )
 
-// crawler is a client that uses leases and verifies that the API honours what it acknowledged. It sends one
+// crawler is a client that uses leases and verifies that the API retains what it acknowledged. It sends one
 // request at a time, so it knows its own leases and sessions.
 type crawler struct {
 	*caller

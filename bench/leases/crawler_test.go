@@ -11,15 +11,15 @@ import (
 	"time"
 )
 
-// answers is an API that answers each method and path as it is told, and counts.
-type answers struct {
+// fakeAPI serves a fixed response for each method and path, and counts the requests.
+type fakeAPI struct {
 	replies map[string]string // "POST /v1/leases": "201 {...}"
 
 	mu    sync.Mutex
 	asked map[string]int
 }
 
-func (a *answers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (a *fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	what := r.Method + " " + r.URL.Path
 	a.mu.Lock()
 	a.asked[what]++
@@ -38,17 +38,17 @@ func (a *answers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = io.WriteString(w, body)
 }
 
-// newTestCrawler is a crawler of such an API.
-func newTestCrawler(t *testing.T, replies map[string]string) (*crawler, *answers) {
+// newTestCrawler returns a crawler that talks to a fakeAPI.
+func newTestCrawler(t *testing.T, replies map[string]string) (*crawler, *fakeAPI) {
 	t.Helper()
-	api := &answers{replies: replies, asked: map[string]int{}}
+	api := &fakeAPI{replies: replies, asked: map[string]int{}}
 	server := httptest.NewServer(api)
 	t.Cleanup(server.Close)
 	r := &run{options: options{seed: 1, out: io.Discard}, start: time.Now(), counts: map[string]int{}}
 	return r.newPhase("test", []*replica{{url: server.URL}}).crawlers[0], api
 }
 
-// hold gives c a lease that it may have for an hour.
+// hold gives c a lease that lasts an hour.
 func (c *crawler) hold(id, proxy string) *grant {
 	g := &grant{span: span{0, 0}, id: id, client: c.name, pair: pair{proxy: proxy}, until: time.Hour, released: never}
 	c.held[id] = g
@@ -74,29 +74,29 @@ func TestAnAuditFindsWhatIsNotAsItWasPromised(t *testing.T) {
 		replies map[string]string
 		want    verdict
 	}{
-		{"all is there", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: aListed, renewA: aRenewed}, ""},
+		{"nothing is lost", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: aListed, renewA: aRenewed}, ""},
 		{"a lease is not listed", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: noneListed, renewA: aRenewed}, leaseLost},
 		{"a lease is on another proxy", func(c *crawler) { c.hold("a", "q") }, map[string]string{listPath: aListed, renewA: aRenewed}, leaseLost},
 		{"a lease is unknown", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: aListed, renewA: aGone}, leaseLost},
-		{"a lease ran out early", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: aListed, renewA: aExpired}, leaseLost},
-		{"a lease ran out in time", func(c *crawler) { c.hold("a", "p").until = 1 }, map[string]string{listPath: aListed, renewA: aExpired}, ""},
-		{"a lease that nobody knows", func(*crawler) {}, map[string]string{listPath: aListed}, grantedTwice},
+		{"a lease expired early", func(c *crawler) { c.hold("a", "p") }, map[string]string{listPath: aListed, renewA: aExpired}, leaseLost},
+		{"a lease expired in time", func(c *crawler) { c.hold("a", "p").until = 1 }, map[string]string{listPath: aListed, renewA: aExpired}, ""},
+		{"an unknown lease is listed", func(*crawler) {}, map[string]string{listPath: aListed}, grantedTwice},
 		{
 			"a lease of a request that was not answered", func(c *crawler) { c.inDoubt = []inDoubtRequest{{1, never}} },
 			map[string]string{listPath: aListed, "DELETE /v1/leases/a": "204"}, "",
 		},
-		{"a lease whose end was acknowledged", func(c *crawler) { c.drop("a", 0) }, map[string]string{listPath: aListed}, otherViolation},
-		{"a lease whose end was not acknowledged", func(c *crawler) { c.drop("a", never) }, map[string]string{listPath: aListed}, ""},
+		{"a lease whose release was acknowledged", func(c *crawler) { c.drop("a", 0) }, map[string]string{listPath: aListed}, otherViolation},
+		{"a lease whose release was not acknowledged", func(c *crawler) { c.drop("a", never) }, map[string]string{listPath: aListed}, ""},
 		{
 			"a session that has another proxy", func(c *crawler) { c.sessions["s"] = "q" },
 			map[string]string{listPath: noneListed, acquirePath: `201 {"leaseID": "a", "proxy": {"name": "p"}}`}, sessionLost,
 		},
 		{
-			"a session that moved from a proxy that never rested", func(c *crawler) { c.sessions["s"] = "q" },
+			"a session that moved from a proxy without a cooldown", func(c *crawler) { c.sessions["s"] = "q" },
 			map[string]string{listPath: noneListed, acquirePath: `201 {"leaseID": "a", "proxy": {"name": "p"}, "sessionMoved": "cooldown"}`}, sessionLost,
 		},
 		{
-			"a session that moved from a proxy that may have rested", func(c *crawler) {
+			"a session that moved from a proxy that may have had a cooldown", func(c *crawler) {
 				c.sessions["s"] = "q"
 				c.ledger.addCooldown(cooldown{pair: pair{proxy: "q"}})
 			},
@@ -156,7 +156,7 @@ func TestARequestThatIsNotAnsweredMayHaveBeenGranted(t *testing.T) {
 		t.Errorf("it may have got %+v, want 3 leases for as long as they may live", c.inDoubt)
 	}
 	if _, known := c.sessions["s"]; known {
-		t.Error("its session is taken to be where it was")
+		t.Error("the session's proxy is still treated as known")
 	}
 }
 

@@ -7,7 +7,7 @@ import (
 
 const ms = time.Millisecond
 
-// leased is a lease of a proxy, asked for and granted at times in ms, that lives until a time.
+// leased returns a grant with the given request, response and expiry times in milliseconds.
 func leased(proxy string, sent, got, until time.Duration) *grant {
 	return &grant{
 		span: span{sent * ms, got * ms}, id: "lease", client: "c", pair: pair{proxy: proxy, target: "t"},
@@ -47,10 +47,10 @@ func TestNoProxyHasMoreLeasesAtATimeThanItMay(t *testing.T) {
 		{"three on one that may have two", []*grant{leased("two", 0, 10, 100), leased("two", 0, 20, 100), leased("two", 0, 30, 100)}, grantedTwice},
 		{"one after the other was released", []*grant{leased("one", 0, 10, 100).releasedAt(20), leased("one", 15, 21, 100)}, ""},
 		{"one before the other was released", []*grant{leased("one", 0, 10, 100).releasedAt(30), leased("one", 15, 21, 100)}, grantedTwice},
-		{"one after the other ran out", []*grant{leased("one", 0, 10, 100), leased("one", 90, 100, 200)}, ""},
-		{"one before the other ran out", []*grant{leased("one", 0, 10, 100), leased("one", 90, 99, 200)}, grantedTwice},
+		{"one after the other expired", []*grant{leased("one", 0, 10, 100), leased("one", 90, 100, 200)}, ""},
+		{"one before the other expired", []*grant{leased("one", 0, 10, 100), leased("one", 90, 99, 200)}, grantedTwice},
 		{"on two proxies", []*grant{leased("one", 0, 10, 100), leased("other", 0, 10, 100)}, ""},
-		{"one that was over when its client was told", []*grant{leased("one", 0, 10, 100), leased("one", 0, 60, 50)}, ""},
+		{"one that expired before its response", []*grant{leased("one", 0, 10, 100), leased("one", 0, 60, 50)}, ""},
 		{"an exclusive one alone", []*grant{leased("two", 0, 10, 100).asExclusive(), leased("two", 0, 100, 200)}, ""},
 		{"an exclusive one beside another", []*grant{leased("two", 0, 10, 100), leased("two", 0, 50, 200).asExclusive()}, grantedTwice},
 		{"another beside an exclusive one", []*grant{leased("two", 0, 10, 100).asExclusive(), leased("two", 0, 50, 200)}, grantedTwice},
@@ -64,7 +64,8 @@ func TestNoProxyHasMoreLeasesAtATimeThanItMay(t *testing.T) {
 	}
 }
 
-// aCooldown is from 100 to 110 ms, and lasts until 200 ms at least.
+// aCooldown returns a cooldown that was sent at 100 ms, acknowledged at 110 ms, and lasts until at least 200
+// ms.
 func aCooldown() *cooldown {
 	return &cooldown{span: span{100 * ms, 110 * ms}, pair: pair{"p", "t"}, duration: 100 * ms, leased: 90 * ms}
 }
@@ -97,21 +98,21 @@ func TestNoPairIsLentWhileItRests(t *testing.T) {
 		clearances []*clearance
 		want       verdict
 	}{
-		{"lent before", []*grant{leased("p", 80, 99, 400)}, []*cooldown{aCooldown()}, nil, ""},
-		{"lent perhaps before", []*grant{leased("p", 105, 130, 400)}, []*cooldown{aCooldown()}, nil, ""},
-		{"lent within", []*grant{leased("p", 120, 130, 400)}, []*cooldown{aCooldown()}, nil, cooldownLost},
-		{"lent perhaps after", []*grant{leased("p", 120, 200, 400)}, []*cooldown{aCooldown()}, nil, ""},
-		{"lent for another target", []*grant{otherTarget}, []*cooldown{aCooldown()}, nil, ""},
-		{"lent within one that was not acknowledged", []*grant{leased("p", 120, 130, 400)}, []*cooldown{unansweredCooldown()}, nil, ""},
-		{"lent within, after it was cleared", []*grant{leased("p", 120, 130, 400)}, []*cooldown{aCooldown()}, clearedAt(115, 118), ""},
-		{"lent within, perhaps after it was cleared", []*grant{leased("p", 120, 130, 400)}, []*cooldown{aCooldown()}, clearedAt(105, 107), ""},
-		{"lent within, cleared before", []*grant{leased("p", 120, 130, 400)}, []*cooldown{aCooldown()}, clearedAt(50, 60), cooldownLost},
-		{"lent within, cleared after", []*grant{leased("p", 120, 130, 400)}, []*cooldown{aCooldown()}, clearedAt(140, 150), cooldownLost},
-		{"lent after a ban, for a trial", []*grant{leased("p", 300, 310, 400).asTrial()}, []*cooldown{aBan()}, nil, ""},
-		{"lent after a ban, for no trial", []*grant{leased("p", 300, 310, 400)}, []*cooldown{aBan()}, nil, cooldownLost},
-		{"lent within a ban, for a trial", []*grant{leased("p", 120, 130, 400).asTrial()}, []*cooldown{aBan()}, nil, cooldownLost},
-		{"lent after a ban that a lease reports from before another one", []*grant{leased("p", 300, 310, 400)}, []*cooldown{olderBan, aBan()}, clearedAt(96, 98), ""},
-		{"lent during a trial", []*grant{leased("p", 300, 310, 400).asTrial(), leased("p", 320, 330, 400)}, []*cooldown{aBan()}, clearedAt(10, 11), cooldownLost},
+		{"granted before", []*grant{leased("p", 80, 99, 400)}, []*cooldown{aCooldown()}, nil, ""},
+		{"granted perhaps before", []*grant{leased("p", 105, 130, 400)}, []*cooldown{aCooldown()}, nil, ""},
+		{"granted within", []*grant{leased("p", 120, 130, 400)}, []*cooldown{aCooldown()}, nil, cooldownLost},
+		{"granted perhaps after", []*grant{leased("p", 120, 200, 400)}, []*cooldown{aCooldown()}, nil, ""},
+		{"granted for another target", []*grant{otherTarget}, []*cooldown{aCooldown()}, nil, ""},
+		{"granted within one that was not acknowledged", []*grant{leased("p", 120, 130, 400)}, []*cooldown{unansweredCooldown()}, nil, ""},
+		{"granted within, after it was cleared", []*grant{leased("p", 120, 130, 400)}, []*cooldown{aCooldown()}, clearedAt(115, 118), ""},
+		{"granted within, perhaps after it was cleared", []*grant{leased("p", 120, 130, 400)}, []*cooldown{aCooldown()}, clearedAt(105, 107), ""},
+		{"granted within, cleared before", []*grant{leased("p", 120, 130, 400)}, []*cooldown{aCooldown()}, clearedAt(50, 60), cooldownLost},
+		{"granted within, cleared after", []*grant{leased("p", 120, 130, 400)}, []*cooldown{aCooldown()}, clearedAt(140, 150), cooldownLost},
+		{"granted after a ban, for a trial", []*grant{leased("p", 300, 310, 400).asTrial()}, []*cooldown{aBan()}, nil, ""},
+		{"granted after a ban, not as a trial", []*grant{leased("p", 300, 310, 400)}, []*cooldown{aBan()}, nil, cooldownLost},
+		{"granted within a ban, for a trial", []*grant{leased("p", 120, 130, 400).asTrial()}, []*cooldown{aBan()}, nil, cooldownLost},
+		{"granted after a ban reported by a lease that predates another ban", []*grant{leased("p", 300, 310, 400)}, []*cooldown{olderBan, aBan()}, clearedAt(96, 98), ""},
+		{"granted during a trial", []*grant{leased("p", 300, 310, 400).asTrial(), leased("p", 320, 330, 400)}, []*cooldown{aBan()}, clearedAt(10, 11), cooldownLost},
 		{"two trials at a time", []*grant{leased("p", 300, 310, 400).asTrial(), leased("p", 320, 330, 400).asTrial()}, []*cooldown{aBan()}, nil, cooldownLost},
 		{"a trial after another has ended", []*grant{leased("p", 300, 310, 400).asTrial().releasedAt(315), leased("p", 320, 330, 400).asTrial()}, []*cooldown{aBan()}, nil, ""},
 	} {

@@ -114,14 +114,14 @@ func (p *phase) newRecorder(i int) *recorder {
 
 var operations = []struct {
 	weight int
-	opKind opKind
+	op     opKind
 }{{40, opAcquire}, {30, opRelease}, {20, opRenew}, {10, opList}}
 
 // work performs and records random operations until ctx is done.
 func (c *recorder) work(ctx context.Context) *violation {
 	for sleep(ctx, c.dice.Between(5*time.Millisecond, 60*time.Millisecond)) == nil {
 		i := input{proxy: recordedProxy(c.record.currentEra(), c.dice.Below(eraProxies))}
-		i.op = operations[c.dice.Side(len(operations), func(i int) int { return operations[i].weight })].opKind
+		i.op = operations[c.dice.Side(len(operations), func(i int) int { return operations[i].weight })].op
 		if i.op == opRelease || i.op == opRenew {
 			if i.id = c.record.anyID(i.proxy, c.dice); i.id == "" {
 				continue
@@ -169,7 +169,7 @@ func outcome(i input, r reply) (output, *violation) {
 		}
 	}
 	for _, a := range plainAnswers {
-		if a.opKind == i.op && a.status == r.status && a.code == r.code {
+		if a.op == i.op && a.status == r.status && a.code == r.code {
 			return output{alive: a.alive}, nil
 		}
 	}
@@ -178,7 +178,7 @@ func outcome(i input, r reply) (output, *violation) {
 
 // plainAnswers lists the expected responses whose body the model does not need.
 var plainAnswers = []struct {
-	opKind opKind
+	op     opKind
 	status int
 	code   string
 	alive  bool

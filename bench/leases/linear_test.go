@@ -8,8 +8,8 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-// done is an operation on one proxy with its times in ms.
-type done struct {
+// timedOp is an operation on one proxy, with its call and return times.
+type timedOp struct {
 	sent, got time.Duration
 	input     input
 	output    output
@@ -23,37 +23,37 @@ func renewed(id string) (input, output)         { return input{"p", opRenew, id}
 
 func lost(i input, _ output) (input, output) { return i, output{unknown: true} }
 
-func at(sent, got time.Duration) func(input, output) done {
-	return func(i input, o output) done {
+func at(sent, got time.Duration) func(input, output) timedOp {
+	return func(i input, o output) timedOp {
 		if o.unknown {
-			return done{sent * ms, never, i, o}
+			return timedOp{sent * ms, never, i, o}
 		}
-		return done{sent * ms, got * ms, i, o}
+		return timedOp{sent * ms, got * ms, i, o}
 	}
 }
 
 func TestAnOrderOfTheOperationsIsFoundWhereThereIsOne(t *testing.T) {
 	for _, tt := range []struct {
 		name string
-		ops  []done
+		ops  []timedOp
 		want verdict
 	}{
-		{"one after the other", []done{at(0, 1)(acquired("a")), at(2, 3)(renewed("a")), at(4, 5)(released("a")), at(6, 7)(acquired("b"))}, ""},
-		{"refused while it is held", []done{at(0, 1)(acquired("a")), at(2, 3)(acquired("")), at(4, 5)(released("a"))}, ""},
-		{"refused while nobody holds it", []done{at(0, 1)(acquired("a")), at(2, 3)(released("a")), at(4, 5)(acquired(""))}, notLinearizable},
-		{"refused beside the release", []done{at(0, 1)(acquired("a")), at(2, 5)(released("a")), at(4, 6)(acquired(""))}, ""},
-		{"granted twice", []done{at(0, 1)(acquired("a")), at(2, 3)(acquired("b"))}, notLinearizable},
-		{"granted twice at the same time", []done{at(0, 3)(acquired("a")), at(1, 2)(acquired("b"))}, notLinearizable},
-		{"a lease that is lost", []done{at(0, 1)(acquired("a")), at(2, 3)(renewalRejected("a"))}, notLinearizable},
-		{"a lease that is not listed", []done{at(0, 1)(acquired("a")), at(2, 3)(listedAs(""))}, notLinearizable},
-		{"a lease that comes back", []done{at(0, 1)(acquired("a")), at(2, 3)(released("a")), at(4, 5)(renewed("a"))}, notLinearizable},
-		{"an acquisition whose end is not known and that was done", []done{at(0, 1)(lost(acquired(""))), at(2, 3)(acquired("")), at(4, 5)(listedAs("a")), at(6, 7)(released("a")), at(8, 9)(acquired("b"))}, ""},
-		{"one that was not done", []done{at(0, 1)(lost(acquired(""))), at(2, 3)(acquired("b"))}, ""},
-		{"one that was done late", []done{at(0, 1)(lost(acquired(""))), at(2, 3)(acquired("b")), at(4, 5)(released("b")), at(6, 7)(listedAs("a"))}, ""},
-		{"one that was done twice", []done{at(0, 1)(lost(acquired(""))), at(2, 3)(listedAs("a")), at(4, 5)(released("a")), at(6, 7)(listedAs("b"))}, notLinearizable},
-		{"a release whose end is not known and that was done", []done{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(acquired("b"))}, ""},
-		{"one that was not", []done{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(renewed("a"))}, ""},
-		{"one that was done and undone", []done{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(listedAs("")), at(6, 7)(renewed("a"))}, notLinearizable},
+		{"one after the other", []timedOp{at(0, 1)(acquired("a")), at(2, 3)(renewed("a")), at(4, 5)(released("a")), at(6, 7)(acquired("b"))}, ""},
+		{"refused while it is held", []timedOp{at(0, 1)(acquired("a")), at(2, 3)(acquired("")), at(4, 5)(released("a"))}, ""},
+		{"refused while it is free", []timedOp{at(0, 1)(acquired("a")), at(2, 3)(released("a")), at(4, 5)(acquired(""))}, notLinearizable},
+		{"refused concurrently with the release", []timedOp{at(0, 1)(acquired("a")), at(2, 5)(released("a")), at(4, 6)(acquired(""))}, ""},
+		{"granted twice", []timedOp{at(0, 1)(acquired("a")), at(2, 3)(acquired("b"))}, notLinearizable},
+		{"granted twice at the same time", []timedOp{at(0, 3)(acquired("a")), at(1, 2)(acquired("b"))}, notLinearizable},
+		{"a lease that is lost", []timedOp{at(0, 1)(acquired("a")), at(2, 3)(renewalRejected("a"))}, notLinearizable},
+		{"a lease that is not listed", []timedOp{at(0, 1)(acquired("a")), at(2, 3)(listedAs(""))}, notLinearizable},
+		{"a lease that comes back", []timedOp{at(0, 1)(acquired("a")), at(2, 3)(released("a")), at(4, 5)(renewed("a"))}, notLinearizable},
+		{"an unanswered acquire that took effect", []timedOp{at(0, 1)(lost(acquired(""))), at(2, 3)(acquired("")), at(4, 5)(listedAs("a")), at(6, 7)(released("a")), at(8, 9)(acquired("b"))}, ""},
+		{"an unanswered acquire without effect", []timedOp{at(0, 1)(lost(acquired(""))), at(2, 3)(acquired("b"))}, ""},
+		{"an unanswered acquire that took effect late", []timedOp{at(0, 1)(lost(acquired(""))), at(2, 3)(acquired("b")), at(4, 5)(released("b")), at(6, 7)(listedAs("a"))}, ""},
+		{"an unanswered acquire that took effect twice", []timedOp{at(0, 1)(lost(acquired(""))), at(2, 3)(listedAs("a")), at(4, 5)(released("a")), at(6, 7)(listedAs("b"))}, notLinearizable},
+		{"an unanswered release that took effect", []timedOp{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(acquired("b"))}, ""},
+		{"an unanswered release without effect", []timedOp{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(renewed("a"))}, ""},
+		{"an unanswered release that was undone", []timedOp{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(listedAs("")), at(6, 7)(renewed("a"))}, notLinearizable},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			h := newRecord()
@@ -70,7 +70,7 @@ func TestAnOrderOfTheOperationsIsFoundWhereThereIsOne(t *testing.T) {
 
 func TestASearchForAnOrderThatTakesTooLongBreaksNoPromise(t *testing.T) {
 	h := newRecord()
-	for i := range 60 { // each may have been done at any time, or not
+	for i := range 60 { // each may have taken effect at any time, or not at all
 		in, out := lost(acquired(""))
 		if i%2 == 1 {
 			in, out = lost(released(fmt.Sprint(i)))
@@ -106,11 +106,11 @@ func TestAnAnswerIsRecordedAsWhatItSays(t *testing.T) {
 	const both = `{"leases": [{"leaseID": "a", "proxy": {"name": "p"}}, {"leaseID": "b", "proxy": {"name": "q"}}]}`
 	const twice = `{"leases": [{"leaseID": "a", "proxy": {"name": "p"}}, {"leaseID": "b", "proxy": {"name": "p"}}]}`
 	for _, tt := range []struct {
-		name   string
-		opKind opKind
-		reply  reply
-		want   output
-		wrong  verdict
+		name  string
+		op    opKind
+		reply reply
+		want  output
+		wrong verdict
 	}{
 		{"a grant", opAcquire, answer(201, `{"leaseID": "a", "proxy": {"name": "p"}}`), output{id: "a"}, ""},
 		{"a grant of another proxy", opAcquire, answer(201, `{"leaseID": "a", "proxy": {"name": "q"}}`), output{}, otherViolation},
@@ -119,13 +119,13 @@ func TestAnAnswerIsRecordedAsWhatItSays(t *testing.T) {
 		{"a release", opRelease, answer(204, ``), output{}, ""},
 		{"a renewal", opRenew, answer(200, `{}`), output{alive: true}, ""},
 		{"a renewal of nothing", opRenew, answer(404, `{"error": "unknown_lease"}`), output{}, ""},
-		{"a renewal of what ran out though it cannot", opRenew, answer(410, `{"error": "lease_expired"}`), output{}, otherViolation},
+		{"a renewal that reports an impossible expiry", opRenew, answer(410, `{"error": "lease_expired"}`), output{}, otherViolation},
 		{"a list", opList, answer(200, both), output{id: "a"}, ""},
 		{"a list with two", opList, answer(200, twice), output{}, grantedTwice},
-		{"no word of what was done", opAcquire, answer(503, `{"error": "leader_lost"}`), output{unknown: true}, ""},
+		{"an unknown outcome", opAcquire, answer(503, `{"error": "leader_lost"}`), output{unknown: true}, ""},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got, v := outcome(input{proxy: "p", op: tt.opKind, id: "a"}, tt.reply)
+			got, v := outcome(input{proxy: "p", op: tt.op, id: "a"}, tt.reply)
 			if verdictOf(v) != tt.wrong || v == nil && got != tt.want {
 				t.Errorf("recorded %+v, %v, want %+v, %q", got, v, tt.want, tt.wrong)
 			}

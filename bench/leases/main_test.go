@@ -21,7 +21,7 @@ func TestTheLastLine(t *testing.T) {
 		want   string
 	}{
 		{
-			"all was kept",
+			"no violations",
 			result{kills: 50, failovers: 60, checked: true, serving: times(time.Second, 900*ms), failover: times(3100 * ms)},
 			"50 kills, 60 failovers: 0 leases lost, 0 sessions lost, 0 cooldowns lost, 0 granted twice, linearizable; serving again after 1.0 s at most, failover 3.1 s at most",
 		},
@@ -36,7 +36,7 @@ func TestTheLastLine(t *testing.T) {
 			"1 kills, 0 failovers: 1 leases lost, 2 sessions lost, 3 cooldowns lost, 4 granted twice, not linearizable, 5 other violations",
 		},
 		{
-			"it did not come to its end",
+			"incomplete run",
 			result{failovers: 2, failover: times(time.Second)},
 			"0 kills, 2 failovers: 0 leases lost, 0 sessions lost, 0 cooldowns lost, 0 granted twice, linearizability not checked; failover 1.0 s at most",
 		},
@@ -52,21 +52,21 @@ func TestTheLastLine(t *testing.T) {
 func TestWhatTookTooLongIsNamed(t *testing.T) {
 	r := result{serving: times(time.Second, 3*time.Second), failover: times(4 * time.Second)}
 	if got := r.slow(2*time.Second, 5*time.Second); len(got) != 1 || !strings.Contains(got[0], "serving again took longer than 2s 1 times") {
-		t.Errorf("named %q", got)
+		t.Errorf("reported %q", got)
 	}
 	if got := r.slow(3*time.Second, 5*time.Second); len(got) != 0 {
-		t.Errorf("named %q, though all were within", got)
+		t.Errorf("reported %q, although all were within the limits", got)
 	}
 	r.serving[1].stalled = 1500 * ms
 	if got := r.slow(2*time.Second, 5*time.Second); len(got) != 0 {
-		t.Errorf("named %q, though the machine stood still", got)
+		t.Errorf("reported %q, although the host stalled", got)
 	}
 }
 
 func TestADistributionSortsItsTimes(t *testing.T) {
 	const want = "3 samples, min 1.00 s, p50 2.00 s, p90 2.00 s, max 3.00 s"
 	if got := distribution(times(3*time.Second, time.Second, 2*time.Second)); got != want {
-		t.Errorf("it is %q, want %q", got, want)
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -76,7 +76,7 @@ func TestARunThatFailsDoesNotLookLikeOneThatPasses(t *testing.T) {
 	code := command(t.Context(), []string{"-kills", "1", "-blows", "0", "-bin-dir", t.TempDir()}, &out)
 	const line = "linearizability not checked, and the run failed\n"
 	if code != 1 || !strings.HasSuffix(out.String(), line) {
-		t.Errorf("it ended with %d and printed:\n%s", code, out.String())
+		t.Errorf("exit code %d, output:\n%s", code, out.String())
 	}
 }
 
@@ -84,7 +84,7 @@ func TestArgumentsThatAskForNothingAreRefused(t *testing.T) {
 	for _, args := range [][]string{{"-kills", "0", "-blows", "0"}, {"-kills", "-1"}, {"7"}} {
 		var out bytes.Buffer
 		if code := command(t.Context(), args, &out); code != 2 || out.Len() == 0 {
-			t.Errorf("%v ended with %d and printed %q", args, code, out.String())
+			t.Errorf("%v: exit code %d, output %q", args, code, out.String())
 		}
 	}
 }
@@ -99,7 +99,7 @@ func TestEveryRoundHasEveryBlow(t *testing.T) {
 				t.Fatalf("the same seed draws %s and %s", kind, again)
 			}
 			if lasts < 3*time.Second || lasts > 8*time.Second {
-				t.Errorf("a blow lasts %s", lasts)
+				t.Errorf("a fault lasts %s", lasts)
 			}
 			seen[kind] = true
 			order += string(kind) + " "

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// reaches says whether a namespace gets a connection to this machine.
+// reaches reports whether a namespace can connect to the host.
 func reaches(t *testing.T, n *network, space int, l net.Listener) bool {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
@@ -30,7 +30,7 @@ func reaches(t *testing.T, n *network, space int, l net.Listener) bool {
 }
 
 func TestNodeANamespaceThatIsCutOffReachesNobody(t *testing.T) {
-	localtest.Alone(t) // others look whether a link is left
+	localtest.Alone(t) // other tests check the host for leaked links
 	n, err := makeNetwork(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -70,7 +70,7 @@ func TestNodeANamespaceThatIsCutOffReachesNobody(t *testing.T) {
 	if err := n.heal(t.Context(), spaces[0]); err != nil {
 		t.Fatal(err)
 	}
-	connects(0, "once that is mended")
+	connects(0, "once the partition is healed")
 	removed = true
 	if err := n.remove(t.Context()); err != nil {
 		t.Fatal(err)

@@ -40,7 +40,7 @@ func TestAReplicaIsKilledAndStartedAgain(t *testing.T) {
 	}
 	select {
 	case err := <-ended:
-		t.Errorf("a kill was told as an end: %v", err)
+		t.Errorf("a kill was reported as an unexpected exit: %v", err)
 	default:
 	}
 }
@@ -50,10 +50,10 @@ func TestAReplicaThatEndsByItselfIsTold(t *testing.T) {
 	select {
 	case err := <-ended:
 		if !strings.Contains(err.Error(), "program exited unexpectedly") {
-			t.Errorf("told %v", err)
+			t.Errorf("exit error is %v", err)
 		}
 	case <-time.After(time.Minute):
-		t.Error("nobody was told")
+		t.Error("the exit was not reported")
 	}
 }
 
@@ -68,7 +68,7 @@ func TestAReplicaThatIsHaltedStandsStillUntilItGoesOn(t *testing.T) {
 	if err := r.signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Until(t, "it goes on", func() bool {
+	eventually.Until(t, "the process resumes", func() bool {
 		stopped, err := r.stopped()
 		return err == nil && !stopped
 	})

@@ -14,25 +14,25 @@ import (
 
 func TestWhatBecameOfARequest(t *testing.T) {
 	for _, tt := range []struct {
-		name               string
-		status             int
-		body               string
-		known, void, doubt bool
+		name                     string
+		status                   int
+		body                     string
+		known, noEffect, inDoubt bool
 	}{
 		{"done", 201, `{}`, true, false, false},
 		{"refused", 409, `{"error": "no_match"}`, true, false, false},
 		{"not sent to the leader", 503, `{"error": "no_leader"}`, false, true, false},
 		{"lost with the leader", 503, `{"error": "leader_lost"}`, false, false, true},
-		{"not kept", 503, `{"error": "unavailable"}`, false, false, true},
+		{"store unavailable", 503, `{"error": "unavailable"}`, false, false, true},
 		{"stopping", 503, `{"error": "stopping"}`, false, false, true},
 		{"answered by something else", 502, `<html>`, false, false, true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			r := answered(span{ms, 2 * ms}, tt.status, nil, []byte(tt.body))
-			if r.known() != tt.known || r.noEffect != tt.void || r.inDoubt() != tt.doubt {
-				t.Errorf("known %t, void %t, doubt %t, want %t, %t, %t", r.known(), r.noEffect, r.inDoubt(), tt.known, tt.void, tt.doubt)
+			if r.known() != tt.known || r.noEffect != tt.noEffect || r.inDoubt() != tt.inDoubt {
+				t.Errorf("known %t, void %t, doubt %t, want %t, %t, %t", r.known(), r.noEffect, r.inDoubt(), tt.known, tt.noEffect, tt.inDoubt)
 			}
-			if (r.got == never) != tt.doubt {
+			if (r.got == never) != tt.inDoubt {
 				t.Errorf("it was over at %s", seconds(r.got))
 			}
 		})
@@ -60,7 +60,7 @@ func TestAConnectionThatBreaksLeavesADoubt(t *testing.T) {
 	defer server.Close()
 	r := testCaller(server.URL).send(t.Context(), request{method: http.MethodPost, path: "/", body: renewBody{}, key: "k"})
 	if !r.inDoubt() || r.got != never || asked.Load() != 1 {
-		t.Errorf("got %s after %d requests, want a doubt after one", r, asked.Load())
+		t.Errorf("got %s after %d requests, want an unknown outcome after one", r, asked.Load())
 	}
 }
 
@@ -81,7 +81,7 @@ func TestInsistingGoesOnToAnotherReplica(t *testing.T) {
 		}
 	}
 	if doubtful == 0 || doubtful == 20 {
-		t.Errorf("%d of 20 requests left a doubt, want some", doubtful)
+		t.Errorf("%d of 20 requests are in doubt, want some", doubtful)
 	}
 }
 
@@ -89,6 +89,6 @@ func TestInsistingEndsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if r := testCaller("http://"+porttest.Address(t)).retry(ctx, request{method: http.MethodGet, path: "/"}); r.known() {
-		t.Errorf("nobody answered %s", r)
+		t.Errorf("got %s from a closed port", r)
 	}
 }

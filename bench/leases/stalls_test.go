@@ -25,7 +25,7 @@ func TestOnlyWhereThePulseMissedTheMachineStoodStill(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := p.stalled(tt.within); got != tt.want {
-				t.Errorf("it stood still for %s, want %s", got, tt.want)
+				t.Errorf("stalled for %s, want %s", got, tt.want)
 			}
 		})
 	}
@@ -39,6 +39,6 @@ func TestThePulseEndsWithItsContext(t *testing.T) {
 		t.Error(err)
 	}
 	if err := newStallMonitor(func() time.Duration { return time.Since(start) }, "/nowhere").run(t.Context()); err == nil {
-		t.Error("without its directory it beats all the same")
+		t.Error("run succeeded without its directory")
 	}
 }

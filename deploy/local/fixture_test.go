@@ -25,7 +25,7 @@ import (
 
 const settleTimeout = 30 * time.Second
 
-// options are those of a stack of the test's own.
+// options returns the options for a stack with its own state directory and ports.
 func options(t *testing.T) local.Options {
 	t.Helper()
 	free, err := ports.Reserve(6)
@@ -76,7 +76,7 @@ func stop(t *testing.T, s *local.Stack) {
 	t.Logf("down after %.1f s", time.Since(began).Seconds())
 }
 
-// child gives the pid of a child, read from the state directory.
+// pidOf reads a child's pid from the state directory.
 func pidOf(t *testing.T, stateDir, name string) int {
 	t.Helper()
 	data, err := os.ReadFile(filepath.Join(stateDir, "run", name+".json"))
@@ -102,12 +102,12 @@ func configMaps(t *testing.T, s *local.Stack) interface {
 	return clients.CoreV1().ConfigMaps(metav1.NamespaceDefault)
 }
 
-// startElsewhere runs a stack in another process, until it is killed.
-func startElsewhere(t *testing.T, o local.Options) (kill func()) {
+// startInSubprocess runs a stack in another process, and returns a function that kills that process.
+func startInSubprocess(t *testing.T, o local.Options) (kill func()) {
 	t.Helper()
 	ready := filepath.Join(t.TempDir(), "ready")
-	cmd := exec.Command(os.Args[0], "-test.run=^$") // #nosec G204 -- this very program; not of the test's context: it is killed by the test
-	cmd.Env = append(os.Environ(), elsewhere(o, ready)...)
+	cmd := exec.Command(os.Args[0], "-test.run=^$") // #nosec G204 -- the test binary, which the test kills itself
+	cmd.Env = append(os.Environ(), subprocessEnv(o, ready)...)
 	cmd.Stderr = os.Stderr
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -115,7 +115,7 @@ func startElsewhere(t *testing.T, o local.Options) (kill func()) {
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
-		_ = cmd.Wait() // the kill is its error
+		_ = cmd.Wait() // reports the kill
 	}()
 	eventually.Within(t, "the stack is up", 5*time.Minute, func() bool {
 		select {

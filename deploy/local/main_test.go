@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// Environment of a test program that is told to run a stack instead of tests.
+// These variables make the test binary run a stack instead of the tests.
 const (
 	envOptions = "LOCAL_TEST_OPTIONS"
 	envReady   = "LOCAL_TEST_READY"
@@ -25,9 +25,9 @@ func TestMain(m *testing.M) {
 	os.Exit(localtest.Main(m))
 }
 
-// elsewhere is the environment that makes a test program run a stack and write
-// the ready file once it is up.
-func elsewhere(o local.Options, ready string) []string {
+// subprocessEnv returns the environment that makes the test binary run a stack and write the ready file once it
+// is up.
+func subprocessEnv(o local.Options, ready string) []string {
 	o.Progress = nil
 	text, err := json.Marshal(wireOptions{o.StateDir, o.BinDir, o.Ports, o.Node, o.NodeSubnet})
 	if err != nil {
@@ -36,7 +36,7 @@ func elsewhere(o local.Options, ready string) []string {
 	return []string{envOptions + "=" + string(text), envReady + "=" + ready}
 }
 
-// wireOptions are the options that can be told to another process.
+// wireOptions holds the options that are passed to the subprocess.
 type wireOptions struct {
 	StateDir, BinDir string
 	Ports            local.Ports

@@ -44,7 +44,7 @@ visible_hostname squid
 
 func TestNodePodProxiesARequestAndNothingIsLeft(t *testing.T) {
 	localtest.Alone(t)
-	before := machine(t)
+	before := hostSnapshot(t)
 	o := options(t)
 	o.Node, o.NodeSubnet, o.Ports.Kubernetes = true, 77, 6443
 	s := start(t, o)
@@ -52,17 +52,17 @@ func TestNodePodProxiesARequestAndNothingIsLeft(t *testing.T) {
 	proxiesThroughPod(t, s)
 	stop(t, s)
 	nothingRuns(t, o.StateDir)
-	if diff := cmp.Diff(before, machine(t)); diff != "" {
+	if diff := cmp.Diff(before, hostSnapshot(t)); diff != "" {
 		t.Errorf("the machine is not as before (-before +after):\n%s", diff)
 	}
 }
 
 func TestNodePodComesBackAfterEverythingWasKilled(t *testing.T) {
 	localtest.Alone(t)
-	before := machine(t)
+	before := hostSnapshot(t)
 	o := options(t)
 	o.Node, o.NodeSubnet, o.Ports.Kubernetes = true, 78, 6443
-	kill := startElsewhere(t, o)
+	kill := startInSubprocess(t, o)
 	config, err := clientcmd.BuildConfigFromFlags("", filepath.Join(o.StateDir, "kubeconfig"))
 	if err != nil {
 		t.Fatal(err)
@@ -75,7 +75,7 @@ func TestNodePodComesBackAfterEverythingWasKilled(t *testing.T) {
 	proxiesThroughPod(t, s)
 	stop(t, s)
 	nothingRuns(t, o.StateDir)
-	if diff := cmp.Diff(before, machine(t)); diff != "" {
+	if diff := cmp.Diff(before, hostSnapshot(t)); diff != "" {
 		t.Errorf("the machine is not as before (-before +after):\n%s", diff)
 	}
 }
@@ -94,7 +94,7 @@ func proxiesThroughPod(t *testing.T, s *local.Stack) {
 		}
 		resp, err := proxied.Get(s.NodeEchoURL)
 		if err != nil {
-			return false // the pod's readiness may be of before the restart
+			return false // the Ready condition may predate the restart
 		}
 		defer func() { _ = resp.Body.Close() }()
 		body, err := io.ReadAll(resp.Body)
@@ -102,7 +102,7 @@ func proxiesThroughPod(t *testing.T, s *local.Stack) {
 	})
 }
 
-// createSquid makes a Squid pod.
+// createSquid creates a Squid pod.
 func createSquid(t *testing.T, config *rest.Config) {
 	t.Helper()
 	clients, err := kubernetes.NewForConfig(config)
@@ -131,7 +131,7 @@ func createSquid(t *testing.T, config *rest.Config) {
 	}
 }
 
-// readyPod waits until the Squid pod is ready and gives its address.
+// readyPod waits until the Squid pod is ready and returns its IP address.
 func readyPod(t *testing.T, config *rest.Config) string {
 	t.Helper()
 	clients, err := kubernetes.NewForConfig(config)
@@ -152,8 +152,8 @@ func readyPod(t *testing.T, config *rest.Config) string {
 	return address
 }
 
-// machine is what a node might leave on the machine, by what it is.
-func machine(t *testing.T) map[string]string {
+// hostSnapshot captures each kind of host state that a node could leak.
+func hostSnapshot(t *testing.T) map[string]string {
 	t.Helper()
 	return map[string]string{
 		"namespaces":     output(t, "ip", "netns", "list"),
@@ -163,11 +163,11 @@ func machine(t *testing.T) map[string]string {
 		"mounts":         content(t, "/proc/self/mountinfo"),
 		"control groups": strings.Join(glob(t, "/sys/fs/cgroup/*", "/sys/fs/cgroup/*/*"), "\n"),
 		"settings":       settings(t),
-		"directories":    strings.Join(below(t, "/var/lib/kubelet", "/var/lib/cni", "/var/log/containers", "/var/log/pods", "/run/containerd"), "\n"),
+		"directories":    strings.Join(listTrees(t, "/var/lib/kubelet", "/var/lib/cni", "/var/log/containers", "/var/log/pods", "/run/containerd"), "\n"),
 	}
 }
 
-// output is what a command says.
+// output runs a command and returns its standard output.
 func output(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	var stderr bytes.Buffer
@@ -182,14 +182,14 @@ func output(t *testing.T, name string, args ...string) string {
 
 func content(t *testing.T, file string) string {
 	t.Helper()
-	data, err := os.ReadFile(file) // #nosec G304 -- of the kernel
+	data, err := os.ReadFile(file) // #nosec G304 -- a /proc file
 	if err != nil {
 		t.Fatal(err)
 	}
 	return string(data)
 }
 
-// settings are those that kubelet changes, as far as this kernel has them.
+// settings returns the sysctls that kubelet changes, if this kernel has them.
 func settings(t *testing.T) string {
 	t.Helper()
 	var all strings.Builder
@@ -210,13 +210,13 @@ func glob(t *testing.T, patterns ...string) []string {
 		found = append(found, names...)
 	}
 	if len(found) == 0 {
-		t.Fatalf("nothing is called %v", patterns)
+		t.Fatalf("nothing matches %v", patterns)
 	}
 	return found
 }
 
-// below lists the trees under roots; one that is not there is nothing to see.
-func below(t *testing.T, roots ...string) []string {
+// listTrees lists all paths under roots. It ignores a missing root.
+func listTrees(t *testing.T, roots ...string) []string {
 	t.Helper()
 	var found []string
 	for _, root := range roots {

@@ -43,7 +43,7 @@ func TestSoakObjectsSurviveRestarts(t *testing.T) {
 	})
 	t.Run("kill of the whole stack", func(t *testing.T) {
 		stop(t, s)
-		kill := startElsewhere(t, o)
+		kill := startInSubprocess(t, o)
 		kill()
 		s = start(t, o)
 		survived(t)

@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/bench/internal/dice"
 )
 
-// drawn is some of everything that can be drawn.
+// drawn returns a sample of every kind of draw.
 func drawn(d *dice.Dice) []any {
 	var all []any
 	for range 20 {
@@ -40,7 +40,7 @@ func TestWhatIsDrawnIsWithinItsBounds(t *testing.T) {
 			t.Fatalf("between 2 ms and 4 ms it drew %s", got)
 		}
 		if d.Chance(0) || !d.Chance(100) {
-			t.Fatal("what never happens did, or what always happens did not")
+			t.Fatal("Chance(0) was true or Chance(100) was false")
 		}
 	}
 	if len(seen) != 3 {

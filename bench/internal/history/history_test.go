@@ -59,7 +59,7 @@ func TestLinks(t *testing.T) {
 		{"a first run", &historypb.HistoryEvent{Attributes: &historypb.HistoryEvent_WorkflowExecutionStartedEventAttributes{
 			WorkflowExecutionStartedEventAttributes: &historypb.WorkflowExecutionStartedEventAttributes{FirstExecutionRunId: "a", OriginalExecutionRunId: "a"},
 		}}, []string{"a", "a"}},
-		{"a run that goes on", &historypb.HistoryEvent{Attributes: &historypb.HistoryEvent_WorkflowExecutionStartedEventAttributes{
+		{"a run continued from another", &historypb.HistoryEvent{Attributes: &historypb.HistoryEvent_WorkflowExecutionStartedEventAttributes{
 			WorkflowExecutionStartedEventAttributes: &historypb.WorkflowExecutionStartedEventAttributes{FirstExecutionRunId: "a", ContinuedExecutionRunId: "b"},
 		}}, []string{"a", "b"}},
 		{"a run that is continued", &historypb.HistoryEvent{Attributes: &historypb.HistoryEvent_WorkflowExecutionContinuedAsNewEventAttributes{

@@ -23,14 +23,13 @@ import (
 const (
 	settleTimeout = time.Minute
 
-	// envDir makes the test program a parent: it starts a child in that
-	// directory and waits to be killed.
+	// envDir makes the test binary start a child in that directory and wait to be killed.
 	envDir = "CHILD_TEST_DIR"
 	// envScript is the shell script of that child.
 	envScript = "CHILD_TEST_SCRIPT"
 )
 
-// stubborn ignores SIGTERM; it says when it does.
+// stubborn ignores SIGTERM, and prints "deaf" once it does.
 const stubborn = `trap '' TERM; echo deaf; while :; do sleep 0.05; done`
 
 func TestMain(m *testing.M) {
@@ -63,7 +62,7 @@ func newGroup(t *testing.T, dir string) *child.Group {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = g.Stop(context.Background()) }) // tests that care stop it themselves
+	t.Cleanup(func() { _ = g.Stop(context.Background()) }) // tests that check the error call Stop themselves
 	return g
 }
 
@@ -134,10 +133,10 @@ func TestStopEndsTheLastStartedFirst(t *testing.T) {
 		t.Fatal(err)
 	}
 	if diff := cmp.Diff("third\nsecond\nfirst\n", string(got)); diff != "" {
-		t.Errorf("order of ends (-want +got):\n%s", diff)
+		t.Errorf("exit order (-want +got):\n%s", diff)
 	}
 	if g.Err() != nil {
-		t.Errorf("a wanted end is reported as failure: %v", g.Err())
+		t.Errorf("a requested stop is reported as a failure: %v", g.Err())
 	}
 }
 
@@ -149,7 +148,7 @@ func TestStubbornChildIsKilledAfterItsGrace(t *testing.T) {
 	p := start(t, g, spec)
 	waitForLog(t, dir, "stubborn", "deaf")
 	if err := g.Stop(t.Context()); err == nil || !strings.Contains(err.Error(), "stubborn") {
-		t.Errorf("stop says %v, want that it had to kill", err)
+		t.Errorf("Stop returned %v, want an error about the kill", err)
 	}
 	if alive(p.PID()) {
 		t.Error("it is still alive")
@@ -160,7 +159,7 @@ func TestChildOutlivesTheThreadThatAskedForIt(t *testing.T) {
 	g := newGroup(t, t.TempDir())
 	asked := make(chan *child.Process)
 	go func() {
-		// A thread that is locked ends with its goroutine; SIGTERM must not follow.
+		// A locked thread exits with its goroutine. That must not send SIGTERM to the child.
 		runtime.LockOSThread()
 		p, err := g.Start(shell("steady", "exec sleep 1000"))
 		if err != nil {
@@ -172,7 +171,7 @@ func TestChildOutlivesTheThreadThatAskedForIt(t *testing.T) {
 	select {
 	case <-p.Done():
 		t.Fatal("the child ended with the thread")
-	case <-time.After(300 * time.Millisecond): // nothing to poll for: it must not happen
+	case <-time.After(300 * time.Millisecond): // there is no event to wait for: the child must keep running
 	}
 }
 
@@ -185,7 +184,7 @@ func TestLeftoverThatIgnoredTheEndOfItsParentIsEnded(t *testing.T) {
 	dir := t.TempDir()
 	pid := killParent(t, dir, stubborn, "deaf")
 	if !alive(pid) {
-		t.Fatal("the leftover is gone already; the test has nothing to show")
+		t.Fatal("the leftover is gone already; the test proves nothing")
 	}
 	if err := newGroup(t, dir).EndLeftovers(t.Context()); err != nil {
 		t.Fatal(err)
@@ -222,11 +221,11 @@ func TestMissingProgramIsNamed(t *testing.T) {
 	}
 }
 
-// killParent starts a child in a process of its own, waits for a line of the
-// child's log, kills that process and gives the child's pid.
+// killParent starts a child from a separate parent process, waits for line in the child's log, kills the parent
+// and returns the child's pid.
 func killParent(t *testing.T, dir, script, line string) int {
 	t.Helper()
-	cmd := exec.Command(os.Args[0]) // #nosec G204 G702 -- this very program
+	cmd := exec.Command(os.Args[0]) // #nosec G204 G702 -- the test binary
 	cmd.Env = append(os.Environ(), envDir+"="+dir, envScript+"="+script)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
@@ -245,12 +244,12 @@ func killParent(t *testing.T, dir, script, line string) int {
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	_ = cmd.Wait() // the kill is its error
+	_ = cmd.Wait() // reports the kill
 	t.Cleanup(func() { _ = syscall.Kill(-pid, syscall.SIGKILL) })
 	return pid
 }
 
-// alive says whether a process runs; a zombie does not.
+// alive reports whether a process exists and is not a zombie.
 func alive(pid int) bool {
 	stat, err := os.ReadFile(filepath.Join("/proc", strconv.Itoa(pid), "stat"))
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 func TestSoakFailedGroupStopsQuickly(t *testing.T) {
 	dir := t.TempDir()
 	g := newGroup(t, dir)
-	for i := range 6 { // one after the other, they would take 12 s, and with all their grace 20 s
+	for i := range 6 { // stopping these in sequence would take 12 s, and the default grace period 20 s
 		name := fmt.Sprint("stubborn-", i)
 		start(t, g, shell(name, stubborn))
 		waitForLog(t, dir, name, "deaf")
@@ -20,9 +20,9 @@ func TestSoakFailedGroupStopsQuickly(t *testing.T) {
 	wait(t, g.Done())
 	began := time.Now()
 	if err := g.Stop(t.Context()); err != nil {
-		t.Errorf("stop says %v, but only that a child failed is news", err)
+		t.Errorf("Stop returned %v, want no error in addition to the group's failure", err)
 	}
 	if took := time.Since(began); took > 10*time.Second {
-		t.Errorf("the end took %s", took)
+		t.Errorf("Stop took %s", took)
 	}
 }

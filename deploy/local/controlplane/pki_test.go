@@ -52,18 +52,18 @@ func TestCertificates(t *testing.T) {
 		damage  func(dir string) error
 		want    map[string]bool
 	}{
-		{name: "are kept by a restart", options: first, later: time.Hour, want: map[string]bool{}},
+		{name: "a restart changes nothing", options: first, later: time.Hour, want: map[string]bool{}},
 		{
-			name: "of the API server is renewed for a new address", options: elsewhere, later: time.Hour,
+			name: "the API server's is reissued for a new address", options: elsewhere, later: time.Hour,
 			want: map[string]bool{"apiserver.crt": true, "apiserver.key": true},
 		},
 		{
-			name: "half written is made anew", options: first, later: time.Hour,
+			name: "an incomplete pair is reissued", options: first, later: time.Hour,
 			damage: func(dir string) error { return os.Remove(filepath.Join(dir, "etcd.crt")) },
 			want:   map[string]bool{"etcd.crt": true, "etcd.key": true},
 		},
 		{
-			name: "near their end are renewed, authorities and the service account key are not", options: first,
+			name: "expiring leaves are reissued, but not the CAs or the service account key", options: first,
 			later: leafLifetime - renewBefore + time.Hour,
 			want: map[string]bool{
 				"admin.crt": true, "admin.key": true, "apiserver.crt": true, "apiserver.key": true,
@@ -164,7 +164,7 @@ func TestEtcdDoesNotTrustTheClusterAuthority(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := admin.CheckSignatureFrom(etcd); err == nil {
-		t.Error("an administrator's certificate opens etcd")
+		t.Error("etcd trusts the administrator's certificate")
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/deploy/local/echo"
 )
 
-// serve runs the target until the test ends and gives its URL.
+// serve runs the echo target until the test ends and returns its URL.
 func serve(t *testing.T) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")

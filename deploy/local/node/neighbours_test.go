@@ -24,7 +24,7 @@ func TestNodeThatLeavesTakesNothingFromItsNeighbour(t *testing.T) {
 	}
 	for _, dir := range []string{"/run/containerd", "/var/lib/kubelet", "/run/netns"} {
 		if _, err := os.Stat(dir); err != nil {
-			t.Errorf("the neighbour's leaving took %s away: %v", dir, err)
+			t.Errorf("closing the other node removed %s: %v", dir, err)
 		}
 	}
 	clients, err := kubernetes.NewForConfig(running.Config)

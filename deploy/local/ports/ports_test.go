@@ -84,7 +84,7 @@ func TestReservedPortsAreNotHandedOutAgain(t *testing.T) {
 			}
 			given[p] = true
 		}
-		runtime.GC() // a reservation that nobody refers to any more holds as well
+		runtime.GC() // an unreferenced reservation must survive garbage collection
 		runtime.GC()
 	}
 }

@@ -22,12 +22,12 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// envOwned makes the test program the owner of a server in that directory.
+// envOwned makes the test binary start a server in that directory and wait to be killed.
 const envOwned = "POSTGRES_TEST_DIR"
 
 func TestMain(m *testing.M) {
 	if dir := os.Getenv(envOwned); dir != "" {
-		fmt.Fprintln(os.Stderr, own(dir))
+		fmt.Fprintln(os.Stderr, runOwner(dir))
 		os.Exit(1)
 	}
 	os.Exit(postgrestest.Main(m))
@@ -39,7 +39,7 @@ func connect(t *testing.T, dsn string) *pgx.Conn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { _ = conn.Close(t.Context()) }) // tests end it in other ways
+	t.Cleanup(func() { _ = conn.Close(t.Context()) }) // some tests kill the server first
 	return conn
 }
 
@@ -114,19 +114,19 @@ func TestServerEndsWithItsKilledOwner(t *testing.T) {
 	}
 	var pid int
 	if _, err := fmt.Fscan(out, &pid); err != nil {
-		t.Errorf("the owner says nothing: %v", err)
+		t.Errorf("the owner printed no pid: %v", err)
 	}
 	if err := cmd.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	_ = cmd.Wait() // the kill is its error
+	_ = cmd.Wait() // reports the kill
 	if pid > 0 {
 		eventually.Until(t, "the server ends", func() bool { return syscall.Kill(pid, 0) != nil })
 	}
 }
 
-// own starts a server, tells its process id, and waits to be killed.
-func own(dir string) error {
+// runOwner starts a server, prints its pid and waits to be killed.
+func runOwner(dir string) error {
 	free, err := ports.Reserve(1)
 	if err != nil {
 		return err
@@ -180,7 +180,7 @@ func TestRootIsToldOfADirectoryThatTheServerCannotReach(t *testing.T) {
 	}
 }
 
-// start starts a server that does not come to be.
+// start starts a server that is expected to fail, and returns the error.
 func start(t *testing.T, o postgres.Options) error {
 	t.Helper()
 	group, err := child.NewGroup(t.TempDir())

@@ -26,8 +26,8 @@ import (
 	"example.com/fairlead/deploy/local/samples"
 )
 
-// written are samples with a web server that has their charts.
-func written(t *testing.T) samples.Samples {
+// writeSamples writes the samples and serves their charts.
+func writeSamples(t *testing.T) samples.Samples {
 	t.Helper()
 	s := samples.Samples{Dir: t.TempDir(), Files: deploy.Examples}
 	mux := http.NewServeMux()
@@ -41,7 +41,7 @@ func written(t *testing.T) samples.Samples {
 	return s
 }
 
-// addon is one of the written Addon objects, without a field that there is not.
+// addon strictly decodes one of the written Addon manifests.
 func addon(t *testing.T, s samples.Samples, file string) addons.Addon {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join(s.Dir, file))
@@ -92,7 +92,7 @@ func chartOf(t *testing.T, a addons.Addon) (*render.Source, charts.Resolved) {
 }
 
 func TestTheChartExampleIsFetchedAndRendered(t *testing.T) {
-	a := addon(t, written(t), "addon-chart.yaml")
+	a := addon(t, writeSamples(t), "addon-chart.yaml")
 	source, _ := chartOf(t, a)
 	for values, want := range map[string][]string{
 		a.Spec.Values: {"ServiceAccount hello", "ConfigMap hello", "Service hello"},
@@ -124,7 +124,7 @@ func TestTheChartExampleIsFetchedAndRendered(t *testing.T) {
 }
 
 func TestTheChartIsTheSameEachTime(t *testing.T) {
-	s := written(t)
+	s := writeSamples(t)
 	_, before := chartOf(t, addon(t, s, "addon-chart.yaml"))
 	if err := s.Write(); err != nil {
 		t.Fatal(err)
@@ -134,7 +134,7 @@ func TestTheChartIsTheSameEachTime(t *testing.T) {
 	}
 }
 
-// rendered is what the folder example makes, and of which commit.
+// rendered renders the folder example and returns the commit and the object IDs.
 func rendered(t *testing.T, s samples.Samples) (commit string, objects []string) {
 	t.Helper()
 	from := addon(t, s, "addon-folder.yaml").Spec.Source.Git
@@ -155,14 +155,14 @@ func rendered(t *testing.T, s samples.Samples) (commit string, objects []string)
 }
 
 func TestTheFolderExampleIsReadFromItsRepository(t *testing.T) {
-	_, objects := rendered(t, written(t))
+	_, objects := rendered(t, writeSamples(t))
 	if len(objects) != 2 || !slices.Contains(objects, "LimitRange defaults") || !strings.Contains(strings.Join(objects, " "), "ConfigMap rules-") {
-		t.Errorf("it makes %v, want a LimitRange and a ConfigMap", objects)
+		t.Errorf("rendered %v, want a LimitRange and a ConfigMap", objects)
 	}
 }
 
 func TestACommitToTheRepositoryStays(t *testing.T) {
-	s := written(t)
+	s := writeSamples(t)
 	before, objects := rendered(t, s)
 	repository := filepath.Join(s.Dir, "repository")
 	if err := os.WriteFile(filepath.Join(repository, "team", "rules.txt"), []byte("other rules\n"), 0o600); err != nil {
@@ -185,6 +185,6 @@ func TestACommitToTheRepositoryStays(t *testing.T) {
 	}
 	after, others := rendered(t, s)
 	if after == before || cmp.Equal(objects, others) {
-		t.Errorf("commit %s makes %v, after %s, which made %v", after, others, before, objects)
+		t.Errorf("commit %s renders %v; the earlier commit %s rendered %v", after, others, before, objects)
 	}
 }
