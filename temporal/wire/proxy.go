@@ -171,7 +171,7 @@ type ReleaseInput struct {
 // Abandoned is an instance that is not deleted with its Proxy.
 type Abandoned struct {
 	Entry
-	// Marked means that the instance still has Fairlead's ownership labels, so a sweep may treat it as an
+	// Marked means that the instance still has Fairlead's ownership metadata, so a sweep may treat it as an
 	// orphan.
 	Marked bool `json:"marked,omitempty"`
 }

@@ -23,9 +23,9 @@ type Record struct {
 	Seen wire.Instance `json:"seen"`
 	// Deleting means that the provider accepted the deletion.
 	Deleting bool `json:"deleting,omitempty"`
-	// Disowned means that the provider was asked to remove Fairlead's ownership labels.
+	// Disowned means that the provider was asked to remove Fairlead's ownership metadata.
 	Disowned bool `json:"disowned,omitempty"`
-	// Marked means that removing the labels failed.
+	// Marked means that removing the metadata failed.
 	Marked bool `json:"marked,omitempty"`
 	// Prepared means that Prepare has succeeded, with the provider settings PreparedWith.
 	Prepared     bool   `json:"prepared,omitempty"`

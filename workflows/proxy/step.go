@@ -41,7 +41,7 @@ const (
 	Count StepKind = "Count"
 	// Condemn requests a new address by writing Value to the replace annotation.
 	Condemn StepKind = "Condemn"
-	// Disown removes Fairlead's ownership labels from an abandoned instance.
+	// Disown removes Fairlead's ownership metadata from an abandoned instance.
 	Disown StepKind = "Disown"
 	// Release removes the Proxy's finalizer.
 	Release StepKind = "Release"
