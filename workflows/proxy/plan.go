@@ -114,7 +114,7 @@ func decideDeleting(s State, want wire.Claim, now time.Time) view {
 }
 
 // decideAbandon removes the finalizer without deleting the instances. It first tries to remove their ownership
-// labels, or a sweep would delete them as orphans.
+// metadata, or a sweep would delete them as orphans.
 func decideAbandon(s State, want wire.Claim) view {
 	v := view{wire.PhaseDeleting, wire.ReasonDeleting, s.message(msgAbandoning), Step{Kind: Release}}
 	for i := range s.Ledger {
