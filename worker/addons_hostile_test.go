@@ -22,7 +22,7 @@ func TestWhatTheClusterNeverTakes(t *testing.T) {
 		},
 		"a kind that nobody serves": {
 			"apiVersion: hostile.example.com/v1\nkind: Nothing\nmetadata: {name: shop, namespace: NS}\n---\n",
-			"Nothing.hostile.example.com NS/shop: the cluster does not serve its kind, and no CustomResourceDefinition of the set does",
+			"Nothing.hostile.example.com NS/shop: the cluster does not serve its kind, and the add-on has no CustomResourceDefinition for it",
 		},
 		"a ConfigMap that is too large": {colored("shop", large), `ConfigMap NS/shop: dry run: ConfigMap "shop" is invalid: []: Too long`},
 		"a custom resource that is too large": {

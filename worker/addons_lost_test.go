@@ -158,7 +158,7 @@ func TestAKeyThatIsLost(t *testing.T) {
 		w.run()
 		w.source.set(o.Name, colored("other", "blue"))
 		w.wake(o)
-		told := w.sees(o, "it tells what is lost", failing("or the key in Secret "+setstore.KeySecret+" was")).Status.Message
+		told := w.sees(o, "it tells what is lost", failing("or the key in Secret "+setstore.KeySecret+" changed")).Status.Message
 		if strings.Contains(told, "delete secret") || w.configMap(o, "shop").Name == "" {
 			t.Errorf("it tells %q", told)
 		}

@@ -54,7 +54,7 @@ func WakeMoved(ctx context.Context, o WakeOptions) {
 	for pause := firstWake; ; pause = min(2*pause, lastWake) {
 		l.configs = o.configs()
 		if err := o.wake(ctx, l); err != nil {
-			o.Log.Warn("cannot signal all Proxies of the changed providers, trying again", "in", pause, "error", err)
+			o.Log.Warn("cannot signal all Proxies of the changed providers; retrying", "in", pause, "error", err)
 		} else {
 			l = scan{previous: l.configs}
 		}

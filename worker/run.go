@@ -40,7 +40,7 @@ func run(ctx context.Context, o Options, serve func(context.Context, Options) er
 		if !errors.Is(err, errNotStarted) || ctx.Err() != nil {
 			return err
 		}
-		o.Log.Warn("cannot start the Temporal worker, trying again", "in", startRetry, "error", err)
+		o.Log.Warn("cannot start the Temporal worker; retrying", "in", startRetry, "error", err)
 		select {
 		case <-ctx.Done():
 			return nil

@@ -51,7 +51,7 @@ func TestRunWaitsForATemporalThatIsAway(t *testing.T) {
 	var log bytes.Buffer
 	ctx, cancel := context.WithCancel(t.Context())
 	o := options(t, "127.0.0.1:1", &log)
-	o.Log = slog.New(slog.NewTextHandler(&trigger{buffer: &log, on: "trying again", do: cancel}, nil))
+	o.Log = slog.New(slog.NewTextHandler(&trigger{buffer: &log, on: "; retrying", do: cancel}, nil))
 	if err := Run(ctx, o); err != nil {
 		t.Errorf("run gave %v", err)
 	}

@@ -56,7 +56,7 @@ func TestOrphansGoAfterTwoSweeps(t *testing.T) {
 	}
 	want := map[string]string{
 		provider.InstanceName("uid-stray"): "deleted",
-		provider.InstanceName("uid-open"):  "left alone: its workflow is open",
+		provider.InstanceName("uid-open"):  "skipped: its workflow is open",
 	}
 	if diff := cmp.Diff(want, outcomes); diff != "" || alive(stray) {
 		t.Errorf("after two sweeps the stray is there: %v, kills (-want +got):\n%s", alive(stray), diff)

@@ -56,7 +56,7 @@ func TestManySelectors(t *testing.T) {
 	t.Run("at most 1,024 may have waiters", func(t *testing.T) {
 		w := newWorld(t, candidate("a", maxLeases(1)))
 		last := w.startMany(1024)
-		want := lease.QuotaError{What: "selectors that requests wait for", Limit: 1024, Shared: true}
+		want := lease.QuotaError{What: "selectors with waiting requests", Limit: 1024, Shared: true}
 		w.same("refusal", want, *refusal[*lease.QuotaError](w, numbered(1024), waiting(time.Minute)))
 		w.refused(numbered(1024)) // the limit applies only to requests that wait
 		w.wait(numbered(1000))

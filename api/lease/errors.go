@@ -78,7 +78,7 @@ type QuotaError struct {
 }
 
 // errTooManySelectors refuses a request whose wait would exceed maxWaitedClasses.
-var errTooManySelectors = &QuotaError{What: "selectors that requests wait for", Limit: maxWaitedClasses, Shared: true}
+var errTooManySelectors = &QuotaError{What: "selectors with waiting requests", Limit: maxWaitedClasses, Shared: true}
 
 func (e *QuotaError) Error() string {
 	if e.Shared {

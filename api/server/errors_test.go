@@ -11,13 +11,13 @@ import (
 )
 
 func TestAQuotaThatAllShareIsNotRaised(t *testing.T) {
-	err := &lease.QuotaError{What: "selectors that requests wait for", Limit: 7, Shared: true}
+	err := &lease.QuotaError{What: "selectors with waiting requests", Limit: 7, Shared: true}
 	w := httptest.NewRecorder()
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, leasesPath, http.NoBody)
 	if !refuseLease(w, r, err) || w.Code != http.StatusTooManyRequests {
 		t.Fatalf("%d", w.Code)
 	}
-	want := "the shared limit of 7 selectors that requests wait for has been reached; retry shortly or use another selector"
+	want := "the shared limit of 7 selectors with waiting requests has been reached; retry shortly or use another selector"
 	if !strings.Contains(w.Body.String(), want) || strings.Contains(w.Body.String(), "tokens file") {
 		t.Errorf("it says %s, want %q", w.Body, want)
 	}

@@ -48,7 +48,7 @@ func followRemedies(t *testing.T, s *stack) {
 		}
 		install(t, broken, s.program)
 		f.create("stillborn", "process")
-		f.becomes("stillborn", crawl.PhaseProvisioning, "TransientError", "its process died at once (exit status 3)", "the log says: this build is broken")
+		f.becomes("stillborn", crawl.PhaseProvisioning, "TransientError", "the process exited immediately (exit status 3)", "last log line: this build is broken")
 		install(t, program, s.program)
 		f.becomes("stillborn", crawl.PhaseReady, "Ready")
 	})

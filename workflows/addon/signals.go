@@ -122,7 +122,7 @@ func (r *run) handleSync(ctx workflow.Context) error {
 	handle := func(ctx workflow.Context, req wire.SyncInput) error {
 		req.Addon, req.Plan = r.addon, r.requestedPlan(req)
 		if req.Plan == "" && !r.neverClaimed {
-			return temporal.NewNonRetryableApplicationError("no plan waits for approval: the add-on is "+cmp.Or(r.state.Stored.Phase, wire.AddonPending), wire.FailurePermanent, nil)
+			return temporal.NewNonRetryableApplicationError("no plan is waiting for approval: the add-on is "+cmp.Or(r.state.Stored.Phase, wire.AddonPending), wire.FailurePermanent, nil)
 		}
 		return workflow.ExecuteActivity(withSyncRequestOptions(ctx), wire.ActivityAddonAsk, req).Get(ctx, nil)
 	}

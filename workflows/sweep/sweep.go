@@ -75,7 +75,7 @@ func deleteOrphan(ctx workflow.Context, provider string, s wire.Suspect) (string
 	case err != nil:
 		return truncate("failed: " + err.Error()), nil
 	case !o.Deleted:
-		return truncate("left alone: " + o.Reason), nil
+		return truncate("skipped: " + o.Reason), nil
 	}
 	return "deleted", nil
 }

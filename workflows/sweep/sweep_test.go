@@ -170,7 +170,7 @@ func TestSweepOfAProvider(t *testing.T) {
 			last: after("a", "b", "c"),
 			want: wire.SweepResult{
 				Sweep:   wire.Sweep{KillBudget: 5},
-				Orphans: 3, Kills: []wire.Kill{{Name: "a", Outcome: "left alone: its workflow is open"}, {Name: "b"}, {Name: "c", Outcome: "deleted"}},
+				Orphans: 3, Kills: []wire.Kill{{Name: "a", Outcome: "skipped: its workflow is open"}, {Name: "b"}, {Name: "c", Outcome: "deleted"}},
 			},
 			tried: []string{"a", "b", "c"},
 		},

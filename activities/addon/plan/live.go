@@ -232,7 +232,7 @@ func (p Planner) resource(mapping *meta.RESTMapping, id manifest.ID) (dynamic.Re
 // explainUnserved adds context to an error from the REST mapper.
 func explainUnserved(err error) error {
 	if meta.IsNoMatchError(err) {
-		return fmt.Errorf("the cluster does not serve its kind, and no CustomResourceDefinition of the set does: %w", err)
+		return fmt.Errorf("the cluster does not serve its kind, and the add-on has no CustomResourceDefinition for it: %w", err)
 	}
 	return fmt.Errorf("API discovery is incomplete, so it cannot be compared: %w", err)
 }

@@ -54,7 +54,7 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 	case err != nil:
 		return nil, fmt.Errorf("read Secret %s/%s: %w", s.Namespace, KeySecret, err)
 	case !intact:
-		return nil, s.damaged(d, fmt.Sprintf("%s was altered, or the key in Secret %s was", where, KeySecret))
+		return nil, s.damaged(d, fmt.Sprintf("%s was altered, or the key in Secret %s changed", where, KeySecret))
 	case owner != addon || storedKind != kind:
 		return nil, fmt.Errorf("read %s: %w: it has the %s of add-on %s, not the %s of %s", where, ErrNotFound, storedKind, owner, kind, addon)
 	}

@@ -62,7 +62,7 @@ func (s *Store) unseal(ctx context.Context, d Digest, stored []byte) ([]byte, er
 	}
 	packed, err := open(secret.Data[keyField])
 	if err != nil {
-		return nil, s.damaged(d, "it cannot be decrypted: it was altered, or the key in Secret "+KeySecret+" was")
+		return nil, s.damaged(d, "it cannot be decrypted: it was altered, or the key in Secret "+KeySecret+" changed")
 	}
 	return packed, nil
 }

@@ -124,7 +124,7 @@ func (c *child) waitListening(ctx context.Context) error {
 			if s, lookErr := life.Look(c.lockPath); lookErr == nil && s.PID != 0 {
 				continue // Another process is running this instance.
 			}
-			return c.diedError("its process died at once (" + how + ")")
+			return c.diedError("the process exited immediately (" + how + ")")
 		case <-timeout.C:
 			return c.diedError("its process is not listening after " + startTimeout.String())
 		case <-ctx.Done():
@@ -146,7 +146,7 @@ func (c *child) waitExit(ctx context.Context) {
 }
 
 func (c *child) diedError(what string) error {
-	return fmt.Errorf("%s; the log says: %s: %w", what, lastLine(filepath.Join(c.dir, logFile)), provider.ErrTransient)
+	return fmt.Errorf("%s; last log line: %s: %w", what, lastLine(filepath.Join(c.dir, logFile)), provider.ErrTransient)
 }
 
 func exitStatus(err error) string {
