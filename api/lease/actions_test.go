@@ -168,14 +168,14 @@ func (l *simulation) crashAndRecover() {
 		c.end()
 	}
 	l.list() // waits for pending commits
-	before := l.Kept()
+	before := l.JournalState()
 	held := idsOf(l.list())
 	l.crash(oneOf(l, time.Duration(0), time.Hour, -time.Hour))
 	l.Sync(l.olderView())
 	l.check()
 	l.same("leases under a stale view", held, idsOf(l.list()))
 	l.Sync(l.fleet)
-	l.same("journal state", before, l.Kept())
+	l.same("journal state", before, l.JournalState())
 }
 
 // olderView returns a possibly stale view of the fleet.

@@ -51,7 +51,7 @@ func TestSamplesAreRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = e.Close() }()
-	if n := len(e.Kept()); n != len(samples())-2 { // all but the time and the budget
+	if n := len(e.JournalState()); n != len(samples())-2 { // all but the time and the budget
 		t.Errorf("%d of %d records were loaded", n, len(samples()))
 	}
 }

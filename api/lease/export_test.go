@@ -5,15 +5,15 @@ import (
 	"strings"
 )
 
-// Kept returns the records that the journal should hold for the current state of e.
-func (e *Engine) Kept() map[string]string {
+// JournalState returns the records that the journal should hold for the current state of e.
+func (e *Engine) JournalState() map[string]string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.fireDueAlarms()
-	kept := map[string]string{}
+	records := map[string]string{}
 	add := func(c Change) {
 		if c.Value != nil {
-			kept[string(c.Kind)+" "+strings.ToValidUTF8(c.Key, "?")] = fmt.Sprintf("%q", c.Value)
+			records[string(c.Kind)+" "+strings.ToValidUTF8(c.Key, "?")] = fmt.Sprintf("%q", c.Value)
 		}
 	}
 	for _, r := range e.leases {
@@ -31,15 +31,15 @@ func (e *Engine) Kept() map[string]string {
 	for _, c := range e.clients {
 		for key, k := range c.keys {
 			if k.waiting == 0 {
-				kept["k "+k.client+" "+key] = fmt.Sprintf("%s %s %v %d", k.fingerprint, k.moved, k.forgetAt, len(k.records))
+				records["k "+k.client+" "+key] = fmt.Sprintf("%s %s %v %d", k.fingerprint, k.moved, k.forgetAt, len(k.records))
 			}
 		}
 	}
-	return kept
+	return records
 }
 
-// Unobserved runs do with e locked, so that e cannot read its clock meanwhile.
-func (e *Engine) Unobserved(do func()) {
+// WithLock runs do with e locked, so that e cannot read its clock meanwhile.
+func (e *Engine) WithLock(do func()) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	do()
@@ -56,8 +56,8 @@ func (e *Engine) Loads() map[string]int {
 	return loads
 }
 
-// Told reports whether a retry has received the grant stored under an idempotency key.
-func (e *Engine) Told(client, key string) bool {
+// Replayed reports whether a retry has received the grant stored under an idempotency key.
+func (e *Engine) Replayed(client, key string) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	k := e.client(client).keys[key]

@@ -89,7 +89,7 @@ func (w *world) crash(step time.Duration) {
 	_ = old.Close()
 }
 
-func (w *world) pass(d time.Duration) { w.Unobserved(func() { w.clock.Step(d) }) }
+func (w *world) pass(d time.Duration) { w.WithLock(func() { w.clock.Step(d) }) }
 
 // grant sends a request that must be granted immediately.
 func (w *world) grant(edit ...func(*lease.Request)) lease.Grant {
