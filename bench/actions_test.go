@@ -8,8 +8,8 @@ import (
 )
 
 // actionsOf counts the billable Actions of a whole run, by the published rules
-// (docs.temporal.io/cloud/actions). Heartbeats, queries, rejected updates and what a
-// Schedule itself costs leave no event.
+// (docs.temporal.io/cloud/actions). Heartbeats, queries, rejected updates and a Schedule's own cost leave no
+// event, so they are not counted.
 func actionsOf(run []*historypb.HistoryEvent) int {
 	n := 0
 	for _, e := range run {
@@ -32,14 +32,14 @@ func actionsOfEvent(e *historypb.HistoryEvent) int {
 		enumspb.EVENT_TYPE_TIMER_STARTED,
 		enumspb.EVENT_TYPE_MARKER_RECORDED: // side effects, local activities
 		return 1
-	case enumspb.EVENT_TYPE_ACTIVITY_TASK_STARTED: // the event is of the last attempt
+	case enumspb.EVENT_TYPE_ACTIVITY_TASK_STARTED: // only the last attempt has an event
 		return int(e.GetActivityTaskStartedEventAttributes().GetAttempt())
 	}
 	return 0
 }
 
-// signalledStart says whether a SignalWithStart began the run: that is one Action,
-// whether or not the workflow ran already.
+// signalledStart reports whether SignalWithStart started the run. That call is billed as one Action, although
+// it leaves two events.
 func signalledStart(run []*historypb.HistoryEvent) bool {
 	return len(run) > 1 &&
 		run[0].GetWorkflowExecutionStartedEventAttributes().GetContinuedExecutionRunId() == "" &&
@@ -47,8 +47,7 @@ func signalledStart(run []*historypb.HistoryEvent) bool {
 		run[1].GetEventType() == enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_SIGNALED
 }
 
-// actionsOfSchedule is what one execution of a Schedule costs beside its workflow,
-// whose start is in the workflow's history.
+// actionsOfSchedule is the cost of one Schedule execution, excluding the workflow that it starts.
 const actionsOfSchedule = 2
 
 func TestActionsOf(t *testing.T) {

@@ -5,10 +5,10 @@ import (
 	"strings"
 )
 
-// benchedVersion is that of each chart.
+// chartVersion is the version of every generated chart.
 const benchedVersion = "1.0.0"
 
-// smallChart has what a small piece of software has: four objects.
+// smallChart renders the four objects of a typical small application.
 var smallChart = map[string]string{
 	"values.yaml": "replicas: 1\nimage: \"registry.example.com/web:1.0\"\nsettings: {color: blue, size: \"10\"}\n",
 	"templates/config.yaml": `apiVersion: v1
@@ -47,7 +47,7 @@ spec:
 `,
 }
 
-// largeChart has templates that each make so many ConfigMaps of about 1 KB.
+// largeChart returns a chart in which each template renders the given number of 1 KB ConfigMaps.
 func largeChart(templates, objects int) map[string]string {
 	files := map[string]string{"values.yaml": fmt.Sprintf("text: %q\n", strings.Repeat("0123456789abcdef", 60))}
 	for i := range templates {

@@ -19,10 +19,10 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// systemNamespace is the one that deploy/rbac makes for Fairlead.
+// systemNamespace is Fairlead's namespace, as created by deploy/rbac.
 const systemNamespace = "fairlead-system"
 
-// addonFleet are add-ons and the program that keeps them.
+// addonFleet is a set of add-ons and the Fairlead processes that manage them.
 type addonFleet struct {
 	*world
 
@@ -33,8 +33,8 @@ type addonFleet struct {
 	memory  *watched
 }
 
-// newAddonFleet starts worker and starter, with the rights of an installation for what the
-// add-ons have. Nothing but a benchmark has the add-ons looked at.
+// newAddonFleet applies deploy/rbac, serves the charts, and starts a worker and a starter. The sweep interval
+// is a day, so that periodic sweeps do not disturb the measurements.
 func (w *world) newAddonFleet(charts map[string]map[string]string) *addonFleet {
 	w.tb.Helper()
 	w.must("make what add-ons need", controlplane.Apply(w.ctx, w.rest, deploy.Files, "rbac/*.yaml"))
@@ -46,7 +46,7 @@ func (w *world) newAddonFleet(charts map[string]map[string]string) *addonFleet {
 	return f
 }
 
-// stop ends the worker, the starter and their workflows, so that Temporal is idle too.
+// stop stops the worker and the starter and terminates the workflows, so that Temporal is idle too.
 func (f *addonFleet) stop() {
 	f.must("stop Fairlead", errors.Join(f.starter.stop(), f.worker.stop()))
 	for _, a := range f.objects {
@@ -61,7 +61,7 @@ func (f *addonFleet) flags() []string {
 	}
 }
 
-// addon is one that makes a release of a chart in the benchmark's namespace.
+// addon returns an Addon that installs chart in the benchmark's namespace.
 func (f *addonFleet) addon(name, chart string) *addons.Addon {
 	return &addons.Addon{
 		ObjectMeta: metav1.ObjectMeta{Name: name},
@@ -71,8 +71,7 @@ func (f *addonFleet) addon(name, chart string) *addons.Addon {
 	}
 }
 
-// sync creates add-ons, one after the other, and returns how long it took until all of them
-// were Synced.
+// sync creates the add-ons sequentially and returns the time until all are Synced.
 func (f *addonFleet) sync(objects ...*addons.Addon) time.Duration {
 	f.tb.Helper()
 	ctx, cancel := context.WithTimeout(f.ctx, parkedPatience)
@@ -101,7 +100,7 @@ func (f *addonFleet) sync(objects ...*addons.Addon) time.Duration {
 	return time.Since(start)
 }
 
-// oneOf says how one of some add-ons is.
+// describeAny returns the phase and message of an arbitrary one of the named add-ons.
 func (f *addonFleet) oneOf(names map[string]bool) string {
 	for name := range names {
 		var a addons.Addon
@@ -113,11 +112,10 @@ func (f *addonFleet) oneOf(names map[string]bool) string {
 	return ""
 }
 
-// forget removes the add-ons and all that was made for them: the next benchmark shares the
-// API server.
+// cleanUp deletes the add-ons and their objects, because the next benchmark shares the API server.
 func (f *addonFleet) forget() {
 	f.tb.Helper()
-	f.ctx = context.WithoutCancel(f.ctx) // a cleanup
+	f.ctx = context.WithoutCancel(f.ctx) // the benchmark's context is already canceled
 	for _, a := range f.objects {
 		free := client.RawPatch("application/merge-patch+json", []byte(`{"metadata":{"finalizers":null}}`))
 		f.must("remove the finalizer from an Addon", client.IgnoreNotFound(f.client.Patch(f.ctx, a, free)))
@@ -127,7 +125,7 @@ func (f *addonFleet) forget() {
 	f.empty(f.namespace)
 }
 
-// empty deletes what releases make in a namespace, and what is kept of them.
+// emptyNamespace deletes the ConfigMaps, Secrets, Services and Deployments in a namespace.
 func (w *world) empty(namespace string) {
 	w.tb.Helper()
 	for _, kind := range []client.Object{&corev1.ConfigMap{}, &corev1.Secret{}, &corev1.Service{}, &appsv1.Deployment{}} {
@@ -137,11 +135,11 @@ func (w *world) empty(namespace string) {
 
 func addonRef(a *addons.Addon) wire.AddonRef { return wire.AddonRef{Name: a.Name, UID: string(a.UID)} }
 
-// firstEpisode is what the histories of add-ons show of their first sync.
+// firstEpisode summarizes the add-ons' first syncs from their workflow histories.
 type firstEpisode struct {
-	// activities is the most that one of them took.
+	// activities is the highest number of activities in any first run.
 	activities int
-	// largest is the size of the largest event, in bytes, of all runs.
+	// largest is the size in bytes of the largest event in any run.
 	largest int
 }
 

@@ -13,14 +13,14 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// helm is the command line of Helm, with a home of its own that knows the repository.
+// helm runs the Helm CLI with a private home directory.
 type helm struct {
 	*world
 
 	program, home string
 }
 
-// newHelm adds the repository, as a person would once.
+// newHelm returns a Helm CLI to which the chart repository has been added.
 func (f *addonFleet) newHelm() *helm {
 	f.tb.Helper()
 	h := &helm{world: f.world, program: filepath.Join(localtest.Dir(f.tb), "helm"), home: f.tb.TempDir()}
@@ -28,13 +28,13 @@ func (f *addonFleet) newHelm() *helm {
 	return h
 }
 
-// install has releases be installed in a namespace of their own, so many at a time, and
-// returns how long it took.
+// install installs the releases in a new namespace, at most parallel at a time, and returns the elapsed time.
+// releases maps release names to chart names.
 func (h *helm) install(parallel int, releases map[string]string) time.Duration {
 	h.tb.Helper()
 	namespace := localtest.Namespace(h.tb, h.client, "helm")
 	h.tb.Cleanup(func() {
-		h.ctx = context.WithoutCancel(h.ctx) // a cleanup
+		h.ctx = context.WithoutCancel(h.ctx) // the benchmark's context is already canceled
 		h.empty(namespace)
 	})
 	kubeconfig := localtest.Kubeconfig(h.tb, h.rest)

@@ -5,13 +5,13 @@ import (
 	"testing"
 )
 
-// BenchmarkAddonIndex syncs 10 add-ons of 10 charts of a repository whose index has 26 MB,
-// after as many of the same charts and a small index.
+// BenchmarkAddonIndex syncs 10 add-ons, each with its own chart, from a repository with a 26 MB index. The
+// memory baseline is a sync of the same charts with a small index.
 func BenchmarkAddonIndex(b *testing.B) {
 	charts := smallCharts(indexAddons)
 	f := newWorld(b).newAddonFleet(charts)
 	syncs := func(name string) { f.sync(f.smallAddons(f.namespace+name, indexAddons, indexAddons)...) }
-	syncs("-first") // the worker is up
+	syncs("-first") // warm up the worker
 	large := serveCharts(b, withLargeIndex(packCharts(b, charts)))
 	for b.Loop() {
 		f.memory.reset()
@@ -23,7 +23,7 @@ func BenchmarkAddonIndex(b *testing.B) {
 		took := f.sync(f.smallAddons(f.namespace+"-large", indexAddons, indexAddons)...)
 		after := f.memory.MiB()
 
-		b.ReportMetric(0, "ns/op") // of all of it: says nothing
+		b.ReportMetric(0, "ns/op") // would include the set-up
 		b.ReportMetric(float64(large.indexes.Load()), "index-fetches")
 		b.ReportMetric(took.Seconds(), "seconds")
 		b.ReportMetric(after-before, "MiB")
@@ -33,10 +33,10 @@ func BenchmarkAddonIndex(b *testing.B) {
 	}
 }
 
-// withLargeIndex adds very many charts to the index of a repository. None of them is there.
+// withLargeIndex pads a repository's index with entries for charts that it does not serve.
 func withLargeIndex(files map[string][]byte) map[string][]byte {
 	index := bytes.NewBuffer(files[indexFile])
-	writeEntries(index) // below entries, which come last
+	writeEntries(index) // "entries" is the last key of the index
 	files[indexFile] = index.Bytes()
 	return files
 }

@@ -8,17 +8,16 @@ import (
 )
 
 const (
-	// largeTemplates and largeEach are how many templates the large chart has, and how many
-	// objects each of them makes.
+	// The large chart has largeTemplates templates, each of which renders largeEach objects.
 	largeTemplates, largeEach = 20, 100
-	// maxEvent and maxStatus are the limits of an event and of a status, in bytes.
+	// maxEvent and maxStatus are the size limits of a history event and an Addon status, in bytes.
 	maxEvent, maxStatus = 64 << 10, 256 << 10
 )
 
 // BenchmarkAddonLarge syncs an add-on of 2,000 objects.
 func BenchmarkAddonLarge(b *testing.B) {
 	f := newWorld(b).newAddonFleet(map[string]map[string]string{"small": smallChart, "large": largeChart(largeTemplates, largeEach)})
-	f.sync(f.addon(f.namespace+"-first", "small")) // the worker is up
+	f.sync(f.addon(f.namespace+"-first", "small")) // warm up the worker
 	for b.Loop() {
 		f.memory.reset()
 		large := f.addon(f.namespace+"-large", "large")
@@ -32,7 +31,7 @@ func BenchmarkAddonLarge(b *testing.B) {
 			b.Fatalf("the add-on has %d objects, want %d", n, largeTemplates*largeEach)
 		}
 
-		b.ReportMetric(0, "ns/op") // of all of it: says nothing
+		b.ReportMetric(0, "ns/op") // would include the checks
 		b.ReportMetric(took.Seconds(), "seconds")
 		b.ReportMetric(float64(episodes.largest), "largest-event-bytes")
 		b.ReportMetric(float64(len(status)), "status-bytes")

@@ -17,18 +17,18 @@ import (
 	"example.com/fairlead/activities/addon/render/rendertest"
 )
 
-// indexFile is the index of a classic repository.
+// indexFile is the URL path of a Helm HTTP repository's index.
 const indexFile = "/index.yaml"
 
-// chartSite is a classic repository.
+// chartServer is a Helm HTTP repository.
 type chartSite struct {
 	*httptest.Server
 
-	// indexes counts how often its index was sent, and not only asked for.
+	// indexes counts full downloads of the index, excluding 304 responses.
 	indexes atomic.Int64
 }
 
-// serveCharts serves files, which do not change, as web servers do.
+// serveCharts serves static files, with support for conditional requests.
 func serveCharts(tb testing.TB, files map[string][]byte) *chartSite {
 	began := time.Now()
 	s := &chartSite{}
@@ -48,7 +48,7 @@ func serveCharts(tb testing.TB, files map[string][]byte) *chartSite {
 	return s
 }
 
-// answered knows its status.
+// statusRecorder records the status code of a response.
 type answered struct {
 	http.ResponseWriter
 
@@ -60,7 +60,7 @@ func (a *answered) WriteHeader(status int) {
 	a.ResponseWriter.WriteHeader(status)
 }
 
-// packCharts makes the files of a repository, as Helm does.
+// packCharts returns the chart archives and the index of a repository, by URL path.
 func packCharts(tb testing.TB, charts map[string]map[string]string) map[string][]byte {
 	tb.Helper()
 	files := map[string][]byte{}

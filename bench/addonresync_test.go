@@ -12,10 +12,10 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// quiet is how long nothing must have been written by a fleet that rests.
+// quietPeriod is how long the API server must see no writes for the fleet to count as idle.
 const quiet = 2 * time.Second
 
-// BenchmarkAddonResync has 100 add-ons that are as they should be looked at again.
+// BenchmarkAddonResync reconciles 100 add-ons that are already in sync.
 func BenchmarkAddonResync(b *testing.B) {
 	f := newWorld(b).newAddonFleet(smallCharts(helmReleases))
 	f.sync(f.smallAddons(f.namespace, helmReleases, helmReleases)...)
@@ -27,7 +27,7 @@ func BenchmarkAddonResync(b *testing.B) {
 		writes := f.writes() - before
 		f.heals(before + writes)
 
-		b.ReportMetric(0, "ns/op") // of all of it: says nothing
+		b.ReportMetric(0, "ns/op") // would include the waits
 		b.ReportMetric(float64(writes), "writes/resync")
 		b.ReportMetric(float64(len(f.objects))/looked.Seconds(), "looks/s")
 		b.ReportMetric(float64(len(f.objects))/swept.Seconds(), "sweep-looks/s")
@@ -37,7 +37,7 @@ func BenchmarkAddonResync(b *testing.B) {
 	}
 }
 
-// rests waits until nothing is written any more.
+// awaitIdle waits until the API server has seen no writes for quietPeriod.
 func (f *addonFleet) rests() {
 	f.tb.Helper()
 	last, since := f.writes(), time.Now()
@@ -49,7 +49,7 @@ func (f *addonFleet) rests() {
 	})
 }
 
-// lookAgain wakes all add-ons, and returns how long it took until each had looked.
+// reconcileAll signals every add-on and returns the time until all have reconciled.
 func (f *addonFleet) lookAgain() time.Duration {
 	f.tb.Helper()
 	var before []mark
@@ -71,7 +71,7 @@ func (f *addonFleet) lookAgain() time.Duration {
 	return time.Since(start)
 }
 
-// sweep looks at all add-ons as the Schedule would, and finds nothing.
+// sweep runs the add-on sweep workflow and returns its duration. It fails if the sweep finds drift.
 func (f *addonFleet) sweep() time.Duration {
 	f.tb.Helper()
 	start := time.Now()
@@ -86,8 +86,8 @@ func (f *addonFleet) sweep() time.Duration {
 	return took
 }
 
-// heals has an object be drifted, and waits until more is written than before: a count of
-// nothing says that nothing was written.
+// checkWritesCounted modifies an object, waits until it is restored, and checks that both writes were counted.
+// This shows that a count of zero really means no writes.
 func (f *addonFleet) heals(before int) {
 	f.tb.Helper()
 	drifted := &corev1.ConfigMap{}

@@ -8,13 +8,13 @@ import (
 )
 
 const (
-	// helmReleases is how many releases Helm installs beside the add-ons.
+	// helmReleases is the number of releases in the comparison with Helm.
 	helmReleases = 100
-	// helmAtATime is how many commands a person might have run at the same time.
+	// helmConcurrency is the number of Helm commands that run in parallel.
 	helmAtATime = 8
 )
 
-// smallCharts are so many charts, as different ones as add-ons have.
+// smallCharts returns n copies of smallChart under different names.
 func smallCharts(n int) map[string]map[string]string {
 	charts := map[string]map[string]string{}
 	for i := range n {
@@ -23,7 +23,7 @@ func smallCharts(n int) map[string]map[string]string {
 	return charts
 }
 
-// smallAddons are so many add-ons of a name and a number, of so many charts in turn.
+// smallAddons returns n numbered add-ons that use the given number of charts round-robin.
 func (f *addonFleet) smallAddons(name string, n, charts int) []*addons.Addon {
 	var all []*addons.Addon
 	for i := range n {
@@ -58,7 +58,7 @@ func BenchmarkAddonSync1000(b *testing.B) {
 
 func firstSyncs(b *testing.B, n int) (*addonFleet, time.Duration) {
 	f := newWorld(b).newAddonFleet(smallCharts(helmReleases))
-	f.sync(f.addon(f.namespace+"-first", numbered("small", 0))) // the worker is up
+	f.sync(f.addon(f.namespace+"-first", numbered("small", 0))) // warm up the worker
 	f.memory.reset()
 	before := f.requestCounts()
 	took := f.sync(f.smallAddons(f.namespace, n, helmReleases)...)

@@ -9,10 +9,10 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// calls are those that reached providers.
+// calls records the calls that providers receive.
 type calls struct {
 	mu      sync.Mutex
-	created map[string]time.Time // by UID of the object: the first Create
+	created map[string]time.Time // time of the first Create, by Proxy UID
 	counts  map[string]int       // by method
 }
 
@@ -24,7 +24,7 @@ func (c *calls) count(method string) {
 	c.counts[method]++
 }
 
-// create notes when the Create for an object was called.
+// create counts a Create call and records the time of the first one for uid.
 func (c *calls) create(uid string) {
 	now := time.Now()
 	c.mu.Lock()
@@ -42,14 +42,14 @@ func (c *calls) createdAt(uid string) (at time.Time, ok bool) {
 	return at, ok
 }
 
-// of is how often a method was called.
+// of returns the number of calls to method.
 func (c *calls) of(method string) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.counts[method]
 }
 
-// recorded makes inner's providers tell c of their calls.
+// recorded wraps inner so that its providers record their calls in c.
 func recorded(inner provider.Builder, c *calls) provider.Builder {
 	return func(name string, settings json.RawMessage) (provider.Provider, error) {
 		p, err := inner(name, settings)
@@ -60,7 +60,7 @@ func recorded(inner provider.Builder, c *calls) provider.Builder {
 	}
 }
 
-// recorder is a provider whose calls are noted.
+// recorder is a provider decorator that records calls.
 type recorder struct {
 	provider.Provider
 	calls *calls

@@ -28,18 +28,18 @@ const (
 	indexAddons   = 10
 )
 
-// roleCharts resolves charts of one repository, all at the same time.
+// roleCharts resolves several charts of one repository concurrently.
 const roleCharts = "bench-charts"
 
-// resolvedCharts is what a process in that role says on its standard output.
+// resolvedCharts is the JSON that a roleCharts process prints.
 type resolvedCharts struct {
 	Digests map[string]string
 	Seconds float64
-	// MiB is how much larger than before the process was when it was largest.
+	// MiB is the peak resident memory minus the resident memory at the start.
 	MiB float64
 }
 
-// BenchmarkChartIndex has 10 add-ons resolve their charts from a repository of 26 MB.
+// BenchmarkChartIndex resolves the charts of 10 add-ons against a 26 MB repository index.
 func BenchmarkChartIndex(b *testing.B) {
 	index := writeIndex(b)
 	var fetches atomic.Int64
@@ -61,13 +61,13 @@ func BenchmarkChartIndex(b *testing.B) {
 		}
 		worst.Seconds, worst.MiB = max(worst.Seconds, got.Seconds), max(worst.MiB, got.MiB)
 	}
-	b.ReportMetric(0, "ns/op") // it has the start of a process in it
+	b.ReportMetric(0, "ns/op") // would include process startup
 	b.ReportMetric(float64(fetches.Load())/float64(rounds), "index-fetches")
 	b.ReportMetric(worst.Seconds, "seconds")
 	b.ReportMetric(worst.MiB, "MiB")
 }
 
-// resolveApart does it in a process of its own, which has nothing else in its memory.
+// resolveInChild resolves the charts in a child process, to measure their memory in isolation.
 func resolveApart(b *testing.B, repo, cache string) resolvedCharts {
 	b.Helper()
 	command := selfCommand(b, roleCharts, repo, cache)
@@ -84,8 +84,7 @@ func resolveApart(b *testing.B, repo, cache string) resolvedCharts {
 	return got
 }
 
-// runCharts resolves the charts of all add-ons; its arguments are the repository and
-// the folder of the cache.
+// runCharts implements roleCharts. Its arguments are the repository URL and the cache directory.
 func runCharts(ctx context.Context, args []string) error {
 	if len(args) != 2 {
 		return fmt.Errorf("want a repository and a folder, not %q", args)
@@ -129,17 +128,17 @@ func ownMemory() (memory, error) {
 	return parseMemory(status)
 }
 
-// chartOfAddon spreads the add-ons over the index, to its first and last chart.
+// chartOfAddon spreads the add-ons evenly over the index, from its first chart to its last.
 func chartOfAddon(i int) string { return chartOfIndex(i * (indexCharts - 1) / (indexAddons - 1)) }
 
 func chartOfIndex(i int) string { return fmt.Sprintf("chart-%03d", i) }
 
-// chartDigest is that of no archive: none is fetched.
+// chartDigest returns a fake digest. No archive is ever downloaded.
 func chartDigest(chart string, version int) string {
 	return fmt.Sprintf("%064x", []byte(fmt.Sprintf("%s-%d", chart, version)))
 }
 
-// writeIndex writes one of that size.
+// writeIndex writes an index of about indexBytes and returns its path.
 func writeIndex(b *testing.B) string {
 	b.Helper()
 	file, err := os.Create(b.TempDir() + "/index.yaml")
@@ -147,7 +146,7 @@ func writeIndex(b *testing.B) string {
 		b.Fatal(err)
 	}
 	out := bufio.NewWriter(file)
-	_, _ = out.WriteString("apiVersion: v1\nentries:\n") // Flush tells
+	_, _ = out.WriteString("apiVersion: v1\nentries:\n") // Flush returns any error
 	writeEntries(out)
 	_, _ = out.WriteString("generated: \"2026-01-02T03:04:05Z\"\n")
 	if err := out.Flush(); err != nil {
@@ -159,10 +158,10 @@ func writeIndex(b *testing.B) string {
 	return sized(b, file.Name())
 }
 
-// writeEntries writes those of an index of that size as Helm does, with what the charts of
-// large repositories say of themselves. Its writer keeps its errors.
+// writeEntries writes about indexBytes of index entries in Helm's format, with metadata typical of large
+// repositories. It ignores write errors, so out must retain them, as bufio.Writer does.
 func writeEntries(out io.Writer) {
-	// What is the same for all versions makes each as large as it has to be.
+	// The filler pads each entry to its share of indexBytes. baseSize is an entry's size without it.
 	const own = 830
 	filler := strings.Repeat("        - kind: added\n          description: \"a: 'change' # and \\\"what\\\" it is\"\n", (indexBytes/indexCharts/indexVersions-own)/71)
 	for i := range indexCharts {

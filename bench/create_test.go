@@ -20,15 +20,14 @@ import (
 )
 
 const (
-	// patience is how long a busy machine may take; nothing that is measured waits.
+	// waitTimeout bounds waits for a condition. It is generous, to allow for a busy machine.
 	patience = 2 * time.Minute
-	// batch is how many instances there are at a time.
+	// batch is the number of Proxies that each side creates between cleanups.
 	batch = 20
 )
 
-// BenchmarkCreateLatency measures from the request that creates a Proxy until the
-// provider's Create is called, one Proxy after the other: through
-// Fairlead, and through a bare reconciler that calls the same provider on the event.
+// BenchmarkCreateLatency measures the time from a Proxy's create request to the provider's Create call, one
+// Proxy at a time. It compares Fairlead with a bare reconciler that calls the same provider directly.
 func BenchmarkCreateLatency(b *testing.B) {
 	w := newWorld(b)
 	file, _ := w.providersFile("process")
@@ -40,7 +39,7 @@ func BenchmarkCreateLatency(b *testing.B) {
 	w.must("find the provider", err)
 	bare := w.newNamespace()
 	w.runBare(bare, p)
-	// Caches fill and workers begin to poll, which is not to be measured.
+	// Warm up, so that cache fills and worker startup are not measured.
 	w.createOne(w.namespace, "first", reached)
 	w.createOne(bare, "first", reached)
 
@@ -55,12 +54,12 @@ func BenchmarkCreateLatency(b *testing.B) {
 			b.StopTimer()
 			w.wipe(w.namespace)
 			w.wipe(bare)
-			endInstances(b, r) // those of the bare reconciler, which deletes nothing
+			endInstances(b, r) // the bare reconciler does not delete its instances
 			b.StartTimer()
 		}
 		slices.Sort(ours)
 		slices.Sort(theirs)
-		b.ReportMetric(0, "ns/op") // of a batch and its removal: says nothing
+		b.ReportMetric(0, "ns/op") // would include the cleanup
 		b.ReportMetric(millis(percentile(ours, 50)), "ms-p50")
 		b.ReportMetric(millis(percentile(ours, 99)), "ms-p99")
 		b.ReportMetric(millis(percentile(theirs, 50)), "bare-ms-p50")
@@ -69,13 +68,12 @@ func BenchmarkCreateLatency(b *testing.B) {
 	}
 }
 
-// createOne creates a Proxy and waits until all about it is at rest. It returns how
-// long the provider's Create took to be called.
+// createOne creates a Proxy and waits until it is Provisioned. It returns the time until the provider's Create
+// was called.
 func (w *world) createOne(namespace, name string, reached *calls) time.Duration {
 	w.tb.Helper()
 	p := managed(namespace, name, "process")
-	// From the request, not from its answer: a watcher may know of the object before
-	// whoever created it does.
+	// Start the clock before the request: a watcher may see the object before the response arrives.
 	asked := time.Now()
 	w.must("create a Proxy", w.client.Create(w.ctx, p))
 	var at time.Time
@@ -90,8 +88,8 @@ func (w *world) createOne(namespace, name string, reached *calls) time.Duration 
 	return at.Sub(asked)
 }
 
-// runBare runs the least that a controller could be: it reads the object from its
-// cache, calls Create and says so in the status. It keeps no promise.
+// runBare runs a minimal controller that reads the Proxy from its cache, calls Create and updates the status.
+// It has none of Fairlead's crash-safety guarantees.
 func (w *world) runBare(namespace string, p provider.Provider) {
 	w.tb.Helper()
 	mgr := w.newManager(namespace, nil)

@@ -21,18 +21,17 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// fleetSize proxies on three providers.
+	// fleetSize is the number of proxies, spread over fleetProviders.
 	fleetSize = 100
-	// scheduledRuns is how many executions of each Schedule are read.
+	// scheduledRuns is the number of runs sampled from each Schedule.
 	scheduledRuns = 5
 )
 
 var fleetProviders = []string{"one", "two", "three"}
 
-// BenchmarkFleetDay counts what a day of 100 idle proxies on 3 providers costs in
-// Temporal's Actions: it lets the starter make its Schedules, reads the histories of a
-// few runs of each, and multiplies by how often each runs in a day. What the proxies'
-// own workflows and heartbeats cost meanwhile is counted too.
+// BenchmarkFleetDay counts the Temporal Actions that 100 idle proxies on 3 providers cost per day. It samples a
+// few runs of each Schedule and multiplies their mean cost by the runs per day. Actions of the proxies' own
+// workflows and heartbeats in that period are extrapolated too.
 func BenchmarkFleetDay(b *testing.B) {
 	w := newWorld(b)
 	heartbeats := w.countHeartbeats()
@@ -64,7 +63,7 @@ func BenchmarkFleetDay(b *testing.B) {
 		inADay := float64(day) / float64(time.Since(start))
 		perDay += float64(own) * inADay
 
-		b.ReportMetric(0, "ns/op") // of a few minutes: says nothing
+		b.ReportMetric(0, "ns/op") // the run time is not meaningful
 		b.ReportMetric(perDay, "actions/day")
 		b.ReportMetric(float64(runs), "scheduled-runs/day")
 		b.ReportMetric(float64(own), "proxy-actions")
@@ -74,7 +73,7 @@ func BenchmarkFleetDay(b *testing.B) {
 	}
 }
 
-// countHeartbeats counts the heartbeats of activities that reach Temporal.
+// countHeartbeats replaces w.temporal with a client that counts activity heartbeats.
 func (w *world) countHeartbeats(interceptors ...interceptor.ClientInterceptor) *atomic.Int64 {
 	w.tb.Helper()
 	var beats atomic.Int64
@@ -91,7 +90,7 @@ func (w *world) countHeartbeats(interceptors ...interceptor.ClientInterceptor) *
 	return &beats
 }
 
-// marks are how far the workflow of each proxy has come.
+// marks returns the current history position of each proxy's workflow.
 func (f *fleet) marks() []mark {
 	f.tb.Helper()
 	all := make([]mark, len(f.proxies))
@@ -102,8 +101,7 @@ func (f *fleet) marks() []mark {
 	return all
 }
 
-// scheduled returns what a run of a Schedule costs, as the mean of a few, and how
-// often the Schedule runs.
+// scheduled returns a Schedule's mean Actions per run and its interval.
 func (f *fleet) scheduled(id string) (actionsPerRun float64, every time.Duration) {
 	f.tb.Helper()
 	schedule := f.temporal.ScheduleClient().GetHandle(f.ctx, id)
@@ -130,7 +128,7 @@ func (f *fleet) scheduled(id string) (actionsPerRun float64, every time.Duration
 	return float64(total) / float64(len(is.Info.RecentActions)), is.Schedule.Spec.Intervals[0].Every
 }
 
-// flip makes a proxy unhealthy and healthy again, and returns what each costs.
+// flip makes a proxy unhealthy and healthy again, and returns the mean Actions per transition.
 func (f *fleet) flip() float64 {
 	f.tb.Helper()
 	p := f.proxies[0]
@@ -151,7 +149,7 @@ func (f *fleet) flip() float64 {
 	return float64(actionsOf(events)) / 2
 }
 
-// lifecycle creates a proxy and deletes it, and returns what both cost.
+// lifecycle creates and deletes a proxy, and returns the total Actions.
 func (f *fleet) lifecycle() float64 {
 	f.tb.Helper()
 	p := managed(f.namespace, "short", fleetProviders[0])

@@ -39,7 +39,7 @@ import (
 
 const (
 	stalledDayLimit = 40_000
-	// addonSweepsPerDay cost as much each as a sweep of the objects.
+	// addonSweepsPerDay is the number of add-on sweeps. Each costs as much as an object sweep.
 	addonSweepsPerDay = 288
 )
 
@@ -120,7 +120,7 @@ func (w *world) newCloudFleet() (*fleet, *corev1.Secret) {
 	return f, login
 }
 
-// poll waits slowly and long enough for a hundred callers, who compete for the worker.
+// poll checks done once a second with a long timeout, because up to 100 callers share one worker.
 func (f *fleet) poll(what string, done func() bool) {
 	pace := time.Tick(time.Second)
 	eventually.Within(f.tb, what, 5*patience, func() bool { <-pace; return done() })
@@ -161,7 +161,8 @@ func (f *fleet) waitOutDay(p *crawl.Proxy, clock *skippingClock, reports []probe
 	return nil
 }
 
-// actionsBesideAttempts leaves out activities: the history lacks the attempts of a canceled one.
+// actionsExceptAttempts counts the Actions since before, excluding activity attempts: the history does not
+// record the attempts of a canceled activity.
 func (f *fleet) actionsBesideAttempts(before []mark) (n int) {
 	for i, p := range f.proxies {
 		events, err := since(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)), before[i])

@@ -12,13 +12,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// mark is how far the history of a workflow had come.
+// mark is a position in a workflow's history.
 type mark struct {
 	run    string
 	events int64
 }
 
-// describe asks for the newest run of a workflow.
+// describe describes the latest run of a workflow.
 func describe(ctx context.Context, c temporalclient.Client, id string) (*workflowservice.DescribeWorkflowExecutionResponse, error) {
 	d, err := c.DescribeWorkflow(ctx, id, "")
 	if err != nil {
@@ -27,7 +27,7 @@ func describe(ctx context.Context, c temporalclient.Client, id string) (*workflo
 	return d.RawResponse, nil
 }
 
-// markOf looks how far the history of a workflow has come.
+// markOf returns the current end of a workflow's history.
 func markOf(ctx context.Context, c temporalclient.Client, id string) (mark, error) {
 	d, err := describe(ctx, c, id)
 	if err != nil {
@@ -37,7 +37,7 @@ func markOf(ctx context.Context, c temporalclient.Client, id string) (mark, erro
 	return mark{run: info.GetExecution().GetRunId(), events: info.GetHistoryLength()}, nil
 }
 
-// since returns the events that a workflow has had since m, in all runs that followed.
+// since returns a workflow's events after m, following Continue-As-New.
 func since(ctx context.Context, c temporalclient.Client, id string, m mark) ([]*historypb.HistoryEvent, error) {
 	var news []*historypb.HistoryEvent
 	for run := m.run; run != ""; {
@@ -73,11 +73,11 @@ func history(ctx context.Context, c temporalclient.Client, id, run string) ([]*h
 	return events, nil
 }
 
-// parkedEvents are those of a run that has done nothing but begin to wait: its start
-// and one workflow task. Before that task a continued run may rest for a second.
+// parkedEvents is the history length of a run that has only started to wait: the start event and one workflow
+// task. Temporal may delay that task by a second in a continued run.
 const parkedEvents = 4
 
-// parks says whether the workflow of a Proxy waits.
+// isParked reports whether a Proxy's workflow is idle, with no pending task or activity.
 func (w *world) parks(ref wire.ProxyRef) bool {
 	w.tb.Helper()
 	d, err := describe(w.ctx, w.temporal, wire.ProxyID(ref))
@@ -85,7 +85,7 @@ func (w *world) parks(ref wire.ProxyRef) bool {
 	return d.GetWorkflowExecutionInfo().GetHistoryLength() >= parkedEvents && d.GetPendingWorkflowTask() == nil && len(d.GetPendingActivities()) == 0
 }
 
-// beginning is before the first event of a workflow.
+// firstMark returns the position before the first event of a workflow's first run.
 func beginning(ctx context.Context, c temporalclient.Client, id string) (mark, error) {
 	d, err := describe(ctx, c, id)
 	if err != nil {
@@ -94,7 +94,7 @@ func beginning(ctx context.Context, c temporalclient.Client, id string) (mark, e
 	return mark{run: d.GetWorkflowExecutionInfo().GetFirstRunId()}, nil
 }
 
-// ended says whether the workflow of a Proxy has come to its end.
+// completed reports whether a Proxy's workflow has completed.
 func (w *world) ended(ref wire.ProxyRef) bool {
 	w.tb.Helper()
 	d, err := describe(w.ctx, w.temporal, wire.ProxyID(ref))
@@ -102,7 +102,7 @@ func (w *world) ended(ref wire.ProxyRef) bool {
 	return d.GetWorkflowExecutionInfo().GetStatus() == enumspb.WORKFLOW_EXECUTION_STATUS_COMPLETED
 }
 
-// countWorkflows counts those that a query finds.
+// countWorkflows counts the workflows that match a visibility query.
 func (w *world) countWorkflows(query string) int64 {
 	w.tb.Helper()
 	found, err := w.temporal.CountWorkflow(w.ctx, &workflowservice.CountWorkflowExecutionsRequest{Query: query})

@@ -24,8 +24,7 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// newManager makes a manager whose cache has one namespace, and tells all objects
-// again after every resync; nil for the default.
+// newManager returns a manager that caches one namespace. A nil resync selects the default resync period.
 func (w *world) newManager(namespace string, resync *time.Duration) manager.Manager {
 	w.tb.Helper()
 	mgr, err := ctrl.NewManager(w.rest, ctrl.Options{
@@ -36,13 +35,13 @@ func (w *world) newManager(namespace string, resync *time.Duration) manager.Mana
 			DefaultNamespaces: map[string]cache.Config{namespace: {}},
 			SyncPeriod:        resync,
 		},
-		Controller: config.Controller{SkipNameValidation: ptr.To(true)}, // several in one process
+		Controller: config.Controller{SkipNameValidation: ptr.To(true)}, // the process runs several managers
 	})
 	w.must("set up a manager", err)
 	return mgr
 }
 
-// run runs what f runs until the benchmark ends.
+// run runs f in the background until the benchmark ends.
 func (w *world) run(what string, f func(context.Context) error) {
 	ctx, cancel := context.WithCancel(w.ctx)
 	ended := make(chan error, 1)
@@ -55,7 +54,7 @@ func (w *world) run(what string, f func(context.Context) error) {
 	})
 }
 
-// registry reads a providers file; calls are told to c.
+// registry loads a providers file. The providers record their calls in c.
 func (w *world) registry(file string, c *calls) *provider.Registry {
 	w.tb.Helper()
 	r, err := provider.Load(file, map[string]provider.Builder{
@@ -65,7 +64,7 @@ func (w *world) registry(file string, c *calls) *provider.Registry {
 	return r
 }
 
-// endInstances leaves no process behind.
+// deleteInstances deletes the instances of every provider, so that no process is left behind.
 func endInstances(tb testing.TB, r *provider.Registry) {
 	tb.Helper()
 	ctx := context.WithoutCancel(tb.Context())
@@ -86,8 +85,7 @@ func endInstances(tb testing.TB, r *provider.Registry) {
 	}
 }
 
-// runFairlead runs a starter and a worker, without Schedules and probes, on the
-// objects of one namespace.
+// runFairlead runs a starter and a worker in this process for w.namespace, without Schedules or probes.
 func (w *world) runFairlead(r *provider.Registry, resync *time.Duration) manager.Manager {
 	w.tb.Helper()
 	mgr := w.newManager(w.namespace, resync)
@@ -107,7 +105,7 @@ func (w *world) runFairlead(r *provider.Registry, resync *time.Duration) manager
 	return mgr
 }
 
-// wipe deletes objects of a namespace and waits until they are gone.
+// deleteProxies deletes the Proxies in a namespace and waits until they are gone.
 func (w *world) wipe(namespace string) {
 	w.tb.Helper()
 	w.must("delete the Proxies", w.client.DeleteAllOf(w.ctx, &crawl.Proxy{}, client.InNamespace(namespace)))

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// percentile of sorted values: the smallest that at least pct percent do not exceed.
+// percentile returns the nearest-rank percentile of sorted values.
 func percentile(sorted []time.Duration, pct int) time.Duration {
 	return sorted[(len(sorted)*pct+99)/100-1]
 }

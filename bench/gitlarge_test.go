@@ -91,7 +91,7 @@ func largeRepository(count int) map[string]string {
 	return files
 }
 
-// createGitSync creates one whose webhook accepts consoleRequest.
+// createGitSync creates a GitSync whose webhook token is the one that consoleRequest sends.
 func (w *world) createGitSync(repo string) *addons.GitSync {
 	g := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: w.namespace}, Spec: addons.GitSyncSpec{Repo: repo, WebhookSecretRef: &addons.SecretRef{Name: w.namespace}}}
 	w.must("create the webhook Secret", w.client.Create(w.ctx, &corev1.Secret{

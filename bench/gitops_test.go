@@ -135,7 +135,7 @@ func (w *world) startConsole() string {
 	return "http://" + address
 }
 
-// awaitObject reads o until done.
+// awaitObject rereads o until done returns true.
 func (w *world) awaitObject(o client.Object, done func() bool) {
 	w.tb.Helper()
 	eventually.Within(w.tb, o.GetName()+" is reconciled", patience, func() bool {

@@ -24,7 +24,7 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// idle is a Ready proxy, and all that could disturb it.
+// idle is a Ready proxy and the periodic components that could signal its workflow.
 type idle struct {
 	*world
 	proxy     *crawl.Proxy
@@ -35,11 +35,11 @@ type idle struct {
 	wake      worker.WakeOptions
 	probeURL  string
 	calls     *calls
-	// resyncs are how often the starter was told an object that had not changed.
+	// resyncs counts informer updates in which the object had not changed.
 	resyncs atomic.Int32
 }
 
-// counted is the signaller; it counts.
+// countingSignaller counts the signals that it sends.
 type counted struct {
 	*starter.Signaller
 	signals *atomic.Int64
@@ -60,7 +60,7 @@ func (c *counted) Health(ctx context.Context, key wire.ProxyRef, h wire.Health) 
 	return c.Signaller.Health(ctx, key, h)
 }
 
-// newIdle brings a proxy up by the parts that run in an installation.
+// newIdle creates a proxy and brings it to Ready with the production components.
 func (w *world) newIdle() *idle {
 	w.tb.Helper()
 	i := &idle{world: w, signals: &atomic.Int64{}, calls: newCalls(), probeURL: w.echo()}
@@ -88,7 +88,7 @@ func (w *world) newIdle() *idle {
 	return i
 }
 
-// echo serves the target of probes.
+// echo starts a probe target and returns its URL.
 func (w *world) echo() (url string) {
 	w.tb.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -125,7 +125,7 @@ type noMetrics struct{}
 func (noMetrics) Probed(string, string, probe.Result) {}
 func (noMetrics) Forget(string, string)               {}
 
-// countResyncs notes what the starter gets to see of its cache's resyncs.
+// countResyncs counts the resync events of the starter's cache in i.resyncs.
 func (i *idle) countResyncs(c cache.Cache) {
 	i.tb.Helper()
 	informer, err := c.GetInformer(i.ctx, &crawl.Proxy{})

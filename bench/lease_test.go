@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// leaseClients ask at the same time.
+	// leaseClients is the number of concurrent clients.
 	leaseClients = 64
 	// leaseRound is the number of leases granted before all are released.
 	leaseRound  = 6_400
@@ -33,7 +33,7 @@ func BenchmarkLease(b *testing.B) {
 		slices.Sort(took)
 	}
 	of1000 := float64(percentile(ofSmall, 50))
-	b.ReportMetric(0, "ns/op") // of all rounds: says nothing
+	b.ReportMetric(0, "ns/op") // would cover all rounds
 	b.ReportMetric(of1000, "ns/lease")
 	b.ReportMetric(float64(percentile(ofLarge, 50))/of1000, "x-growth")
 }
@@ -77,7 +77,7 @@ func allClients(do func(client int)) {
 	all.Wait()
 }
 
-// leaseFleet is n proxies in two regions, half of them in each.
+// leaseFleet returns n proxies, split evenly between two regions.
 func leaseFleet(n int) []lease.Candidate {
 	fleet := make([]lease.Candidate, n)
 	for i := range fleet {
@@ -106,7 +106,7 @@ func openEngine(b *testing.B, j lease.Journal, fleet []lease.Candidate) *lease.E
 	return e
 }
 
-// discard is a journal that forgets, for what a lease costs without a disk.
+// discard is a journal that stores nothing, to measure leases without disk I/O.
 type discard struct{}
 
 func (discard) Load(context.Context, func(lease.Change) error) error { return nil }

@@ -31,23 +31,21 @@ import (
 )
 
 const (
-	// httpConnections send one pair of requests after the other, for pairTime in each of
-	// pairRounds rounds.
+	// Each of httpConnections sends acquire/release pairs back to back, for pairRounds rounds of pairTime each.
 	httpConnections = 256
 	pairTime        = 2 * time.Second
 	pairRounds      = 6
 	pairProxies     = 200
 )
 
-// BenchmarkLeaseHTTP measures pairs of a lease and its release over HTTP, on a journal of
-// bbolt, beside pairs of trivial handlers on the same server: with the same middleware, and
-// bodies of the same form.
+// BenchmarkLeaseHTTP measures acquire/release pairs over HTTP with a bbolt journal. The baseline ("floor") is a
+// pair of trivial handlers on the same server, with the same middleware and similar bodies.
 func BenchmarkLeaseHTTP(b *testing.B) {
 	w := newWorld(b)
 	url, token := w.serveLeases(b)
 	ours := &pairs{url: url + "/v1/leases", token: token}
 	floor := &pairs{url: url + "/floor/leases", token: token}
-	ours.run(b, pairTime) // connections are made, which is not to be measured
+	ours.run(b, pairTime) // warm up: open the connections
 	floor.run(b, pairTime)
 	ours.forget()
 	floor.forget()
@@ -59,7 +57,7 @@ func BenchmarkLeaseHTTP(b *testing.B) {
 	}
 	slices.Sort(ours.took)
 	slices.Sort(floor.took)
-	b.ReportMetric(0, "ns/op") // of all rounds: says nothing
+	b.ReportMetric(0, "ns/op") // would cover all rounds
 	b.ReportMetric(ours.rate(), "pairs/s")
 	b.ReportMetric(floor.rate(), "floor-pairs/s")
 	b.ReportMetric(ours.rate()/floor.rate(), "of-floor")
@@ -102,7 +100,7 @@ func (w *world) serveLeases(b *testing.B) (url, token string) {
 	return "http://" + l.Addr().String(), token
 }
 
-// tokensFile makes a file with one token, which may lease.
+// tokensFile writes and opens a tokens file with one crawler token.
 func (w *world) tokensFile(path string, log *slog.Logger) (tokens *server.Tokens, token string) {
 	w.tb.Helper()
 	token, hash := server.NewToken()
@@ -116,12 +114,12 @@ func (w *world) tokensFile(path string, log *slog.Logger) (tokens *server.Tokens
 	return tokens, token
 }
 
-// nobody is told nothing.
+// noWorkflows discards the API's workflow signals.
 type nobody struct{}
 
 func (nobody) Lease(context.Context, wire.ProxyRef) error { return nil }
 
-// leaseRequest and leaseAnswer are the bodies of a lease.
+// leaseRequest and leaseResponse are the JSON bodies of an acquire call.
 type leaseRequest struct {
 	Selector   map[string]string `json:"selector"`
 	Target     string            `json:"target"`
@@ -143,7 +141,7 @@ type leaseAnswer struct {
 	TTLSeconds int64     `json:"ttlSeconds"`
 }
 
-// floor has handlers that do nothing but read and write JSON.
+// floor mounts the baseline handlers, which only decode and encode JSON.
 func floor(r chi.Router) {
 	r.Post("/floor/leases", func(w http.ResponseWriter, r *http.Request) {
 		var asked leaseRequest
@@ -161,7 +159,7 @@ func floor(r chi.Router) {
 	r.Delete("/floor/leases/{id}", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) })
 }
 
-// pairs sends pairs of requests.
+// pairs sends acquire/release request pairs and records their latencies.
 type pairs struct {
 	url, token string
 
@@ -172,7 +170,7 @@ type pairs struct {
 
 func (p *pairs) forget() { p.took, p.spent = nil, 0 }
 
-// rate is pairs a second.
+// rate returns pairs per second.
 func (p *pairs) rate() float64 { return float64(len(p.took)) / p.spent.Seconds() }
 
 func (p *pairs) run(b *testing.B, during time.Duration) {
@@ -200,7 +198,7 @@ func (p *pairs) run(b *testing.B, during time.Duration) {
 	p.took = append(p.took, slices.Concat(took...)...)
 }
 
-// pair leases and releases.
+// pair acquires a lease and releases it.
 func (p *pairs) pair(ctx context.Context) error {
 	body, err := json.Marshal(leaseRequest{Target: "shop.example", TTLSeconds: 60})
 	if err != nil {
@@ -237,8 +235,7 @@ func (p *pairs) send(ctx context.Context, method, url string, body []byte, want 
 	return json.Unmarshal(data, into)
 }
 
-// fsyncTime is what it takes in the mean until 16 KiB that were appended to a file are on
-// its disk.
+// fsyncTime returns the mean time to append 16 KiB to a file and sync it to disk.
 func fsyncTime(b *testing.B) time.Duration {
 	b.Helper()
 	const times = 100

@@ -15,8 +15,8 @@ const (
 	recoveredClients = 100
 )
 
-// BenchmarkLeaseRecovery opens an engine on a bbolt file with 100,000 leases, until it lends
-// again.
+// BenchmarkLeaseRecovery measures how long an engine takes to load a bbolt journal of 100,000 leases and become
+// ready to grant.
 func BenchmarkLeaseRecovery(b *testing.B) {
 	fleet := leaseFleet(recoveredProxies)
 	for i := range fleet {
@@ -36,11 +36,11 @@ func BenchmarkLeaseRecovery(b *testing.B) {
 			b.Fatal(err)
 		}
 	}
-	b.ReportMetric(0, "ns/op") // closing is no part of it
+	b.ReportMetric(0, "ns/op") // would include Close
 	b.ReportMetric(took.Seconds(), "recovery-seconds")
 }
 
-// lendAll lends all of fleet on a new file, to clients that have keys.
+// fillJournal leases the fleet's whole capacity, with idempotency keys, in a new journal at path.
 func lendAll(b *testing.B, path string, fleet []lease.Candidate) {
 	b.Helper()
 	e := openEngine(b, boltJournal(b, path), fleet)

@@ -17,18 +17,18 @@ import (
 )
 
 const (
-	// waitClients are equal, and have waitEach requests waiting each.
+	// Each of waitClients clients has waitEach concurrent requests.
 	waitClients = 100
 	waitEach    = 100
-	// waitProxies take one lease each, which is held for waitHold in the mean.
+	// Each of waitProxies proxies allows one lease, which is held for waitHold on average.
 	waitProxies = 100
 	waitHold    = 50 * time.Millisecond
-	// waitFor is how long it goes on.
+	// waitFor is the length of the measurement.
 	waitFor = 20 * time.Second
 )
 
-// BenchmarkLeaseWaiters has 10,000 requests of 100 clients wait for 100 proxies, on a journal
-// of bbolt, and measures from the release of a proxy to its next lease.
+// BenchmarkLeaseWaiters queues 10,000 requests from 100 clients for 100 proxies, with a bbolt journal, and
+// measures the time from a proxy's release to its next grant.
 func BenchmarkLeaseWaiters(b *testing.B) {
 	fleet := leaseFleet(waitProxies)
 	for i := range fleet {
@@ -39,7 +39,7 @@ func BenchmarkLeaseWaiters(b *testing.B) {
 		w.run(b)
 		slices.Sort(w.woken)
 		slices.Sort(w.grants)
-		b.ReportMetric(0, "ns/op") // of all: says nothing
+		b.ReportMetric(0, "ns/op") // the run time is fixed
 		b.ReportMetric(millis(percentile(w.woken, 50)), "ms-woken-p50")
 		b.ReportMetric(millis(percentile(w.woken, 99)), "ms-woken-p99")
 		b.ReportMetric(float64(w.grants[waitClients-1])/float64(max(w.grants[0], 1)), "max/min-grants")
@@ -50,16 +50,16 @@ func BenchmarkLeaseWaiters(b *testing.B) {
 	}
 }
 
-// waiting is a crowd of requests.
+// waiters runs the competing requests and records their grants.
 type waiting struct {
 	engine *lease.Engine
 
 	mu sync.Mutex
-	// released is when a proxy was given back, by its UID.
+	// released is the time of each proxy's last release, by UID.
 	released map[string]time.Time
 	woken    []time.Duration
 	grants   []int
-	// ready: all wait, so what comes counts.
+	// ready is set once all requests are queued. Latencies are recorded only from then on.
 	ready bool
 }
 
@@ -93,7 +93,7 @@ func (w *waiting) run(b *testing.B) {
 	all.Wait()
 }
 
-// lease borrows and gives back, over and over.
+// lease acquires, holds and releases leases in a loop.
 func (w *waiting) lease(ctx context.Context, client int) error {
 	for {
 		g, err := w.engine.Acquire(ctx, lease.Request{TTL: time.Minute, Client: fmt.Sprint(client), Wait: time.Minute})
@@ -119,14 +119,14 @@ func (w *waiting) lease(ctx context.Context, client int) error {
 func (w *waiting) granted(uid string, client int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	// All grants count: who got many at first has to stand back after that.
+	// Count grants during ramp-up too: the engine makes up for a client's early lead later.
 	w.grants[client]++
 	if at, ok := w.released[uid]; ok && w.ready {
 		w.woken = append(w.woken, time.Since(at))
 	}
 }
 
-// boltJournal is a journal in the file at path.
+// boltJournal opens a bbolt journal at path.
 func boltJournal(b *testing.B, path string) lease.Journal {
 	b.Helper()
 	j, err := bolt.New(path, slog.New(slog.DiscardHandler)).Lead(b.Context())

@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// Sizes, for runs that are shorter than the real ones.
+// These flags scale the benchmarks down for shorter runs.
 var (
 	parkedSize = flag.Int("parked", 10_000, "how many parked proxies BenchmarkParked10000 has")
 	sweepSize  = flag.Int("instances", 1000, "how many instances BenchmarkSweep1000 sweeps")

@@ -12,13 +12,12 @@ import (
 	"time"
 )
 
-// memory of a process, in MiB.
+// memory is the current and peak resident memory of a process, in MiB.
 type memory struct {
-	// resident now, and the most it ever was.
 	resident, peak float64
 }
 
-// memory asks the kernel.
+// memory reads the memory usage of r from /proc.
 func (w *world) memory(r *running) memory {
 	w.tb.Helper()
 	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", r.PID()))
@@ -33,7 +32,7 @@ func parseMemory(status []byte) (memory, error) {
 	return memory{resident: float64(values["VmRSS"]) / 1024, peak: float64(values["VmHWM"]) / 1024}, err
 }
 
-// memoryValues are those that the kernel tells of a process by these names, in KiB.
+// memoryValues parses the named fields of /proc/PID/status. The values are in KiB.
 func memoryValues(status []byte, names ...string) (map[string]int64, error) {
 	values := map[string]int64{}
 	for lines := bufio.NewScanner(bytes.NewReader(status)); lines.Scan(); {
@@ -53,10 +52,10 @@ func memoryValues(status []byte, names ...string) (map[string]int64, error) {
 	return values, nil
 }
 
-// clockTicks are those of a second in what the kernel tells of processes.
+// clockTicks is USER_HZ, the number of ticks per second in /proc/PID/stat.
 const clockTicks = 100
 
-// busy is the processor time that a process has used.
+// cpuTime returns the CPU time that a process has used.
 func (w *world) busy(r *running) time.Duration {
 	w.tb.Helper()
 	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", r.PID()))
@@ -66,8 +65,8 @@ func (w *world) busy(r *running) time.Duration {
 	return time.Duration(ticks) * time.Second / clockTicks
 }
 
-// parseTicks adds up utime and stime, the 14th and 15th field; the second one, a name
-// in parentheses, may hold anything.
+// parseTicks sums utime and stime, fields 14 and 15 of /proc/PID/stat. Field 2, the command name in
+// parentheses, may itself contain spaces and parentheses.
 func parseTicks(stat string) (int64, error) {
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
 	if len(fields) < 13 {

@@ -9,39 +9,39 @@ import (
 	"time"
 )
 
-// memoryEvery is how often the memory of a program and its children is read.
+// memoryInterval is the time between memory samples.
 const memoryEvery = 100 * time.Millisecond
 
-// watched is the memory of a program and of the processes that it started.
+// memoryWatcher tracks the peak memory of a process and its descendants.
 type watched struct {
 	mu   sync.Mutex
 	peak treeMemory
 }
 
-// treeMemory is that of processes at one time, or the most of each part, in KiB.
+// treeMemory is the memory of a process tree in KiB: one sample, or the peak of each field.
 type treeMemory struct {
-	// resident adds up all that each has; what they share counts in each.
+	// resident is the sum of RSS, which counts shared pages once per process.
 	resident int64
-	// own adds up what is in no file, and file is the most that one of them has of files: of the
-	// program's text, which they share.
+	// anon is the sum of anonymous and shmem RSS. file is the largest file-backed RSS of any one process: it is
+	// mostly the executable, which the processes share.
 	own, file int64
 }
 
-// MiB is the most that they had at a time, with what they share counted once.
+// MiB returns the peak memory, counting file-backed pages once.
 func (m *watched) MiB() float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return float64(m.peak.own+m.peak.file) / 1024
 }
 
-// residentMiB counts what they share in each of them.
+// residentMiB returns the peak sum of RSS, counting shared pages once per process.
 func (m *watched) residentMiB() float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return float64(m.peak.resident) / 1024
 }
 
-// reset begins anew.
+// reset clears the recorded peaks.
 func (m *watched) reset() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -56,7 +56,7 @@ func (m *watched) see(now treeMemory) {
 	m.peak.file = max(m.peak.file, now.file)
 }
 
-// watchMemory reads the memory of a program and its children until the benchmark ends.
+// watchMemory samples the memory of r and its descendants until the benchmark ends.
 func (w *world) watchMemory(r *running) *watched {
 	m := &watched{}
 	ended, stopped := make(chan struct{}), make(chan struct{})
@@ -77,7 +77,7 @@ func (w *world) watchMemory(r *running) *watched {
 	return m
 }
 
-// memoryOfTree is that of a process and of those below it. One that has just ended has none.
+// memoryOfTree returns the memory of a process and its descendants. An exited process counts as zero.
 func memoryOfTree(pid int) treeMemory {
 	var sum treeMemory
 	if status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)); err == nil {

@@ -18,18 +18,18 @@ import (
 )
 
 const (
-	// parkedPatience is for what is done to each of the parked proxies.
+	// bulkWaitTimeout bounds waits that depend on the size of the fleet.
 	parkedPatience = 30 * time.Minute
-	// managedShare is the part of the proxies that are Managed: a tenth.
+	// One in managedShare proxies is Managed.
 	managedShare = 10
-	// wakened is how many of them are woken at the end, to prove that they were parked
-	// in the state that they would have parked in themselves.
+	// wakeSample is the number of workflows woken at the end, to verify that the seeded state matches what a
+	// real run would have left.
 	wakened = 20
 )
 
-// BenchmarkParked10000 lets one worker keep 10,000 Ready proxies, nine of ten of them
-// External, looks at its memory, and restarts it and the starter. Both are the real
-// program, with sweeps and probes; one process answers for all proxies.
+// BenchmarkParked10000 measures the memory of one worker with 10,000 Ready proxies, 90% of them External, and
+// then restarts the worker and the starter. Both run the real binary, with sweeps and probes. A single process
+// serves all the proxies.
 func BenchmarkParked10000(b *testing.B) {
 	f := newWorld(b).newFleet(newCalls(), "process")
 	for b.Loop() {
@@ -63,7 +63,7 @@ func BenchmarkParked10000(b *testing.B) {
 		second := f.memory(worker)
 		f.wakeSome()
 
-		b.ReportMetric(0, "ns/op") // of all of it: says nothing
+		b.ReportMetric(0, "ns/op") // would include the set-up
 		b.ReportMetric(first.resident, "MiB")
 		b.ReportMetric(max(first.peak, second.peak), "MiB-peak")
 		b.ReportMetric(second.resident, "MiB-restarted")
@@ -98,7 +98,7 @@ func (f *fleet) flags() []string {
 	}
 }
 
-// allPark waits until every workflow waits.
+// awaitAllParked waits until every workflow is parked.
 func (f *fleet) allPark() {
 	f.tb.Helper()
 	f.each("wait until a workflow parks", func(i int) error {
@@ -107,7 +107,7 @@ func (f *fleet) allPark() {
 	})
 }
 
-// swept waits for n more runs of each Schedule.
+// awaitSweeps waits for n more runs of each Schedule.
 func (f *fleet) swept(n int64) {
 	f.tb.Helper()
 	for _, id := range []string{wire.SweepObjectsID, wire.SweepID("process")} {
@@ -131,8 +131,8 @@ func (f *fleet) firstReady(name string) {
 	eventually.Within(f.tb, "a new Proxy is Ready", parkedPatience, func() bool { return f.get(p).Status.IsTrue(crawl.ConditionReady) })
 }
 
-// settle lets the worker be for as long as Go's collector may take to run by itself,
-// and longer than a round of probes. It returns how many cores the worker uses.
+// settle leaves the worker idle for -rest and returns its mean CPU usage in cores. The default outlasts Go's
+// periodic garbage collection and a round of probes.
 func (f *fleet) settle(when string, worker *running) (cores float64) {
 	f.tb.Helper()
 	f.tb.Logf("%s: resting for %s", when, *restTime)
@@ -141,10 +141,10 @@ func (f *fleet) settle(when string, worker *running) (cores float64) {
 	return float64(f.busy(worker)-before) / float64(time.Since(start))
 }
 
-// news is what happened to the workflows.
+// eventCounts counts workflow history events by kind.
 type news struct{ signals, health, providerCalls int64 }
 
-// news counts what happened to the workflows since they were looked at.
+// eventsSince counts the events of all workflows after the given marks.
 func (f *fleet) news(before []mark) news {
 	f.tb.Helper()
 	var n news
@@ -163,7 +163,7 @@ func (f *fleet) news(before []mark) news {
 	return n
 }
 
-// add counts an event; several may be added at a time.
+// add counts an event. It is safe for concurrent use.
 func (n *news) add(e *historypb.HistoryEvent) {
 	switch e.GetEventType() {
 	case enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_SIGNALED:
@@ -179,7 +179,7 @@ func (n *news) add(e *historypb.HistoryEvent) {
 	}
 }
 
-// wakeSome wakes some of the proxies, which must find that there is nothing to do.
+// wakeSome signals a sample of the workflows and checks that they run no activity except Claim.
 func (f *fleet) wakeSome() {
 	f.tb.Helper()
 	some := *f

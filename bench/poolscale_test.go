@@ -29,7 +29,7 @@ var (
 )
 
 const (
-	// bareWriters is the concurrency of the bare client, and that of a pool.
+	// bareWriters is the concurrency of the bare client. It matches a pool's write concurrency.
 	bareWriters = 8
 	bulkTimeout = 30 * time.Minute
 )
@@ -97,7 +97,8 @@ func (w *world) writeBare(upstream string) time.Duration {
 	return time.Since(start)
 }
 
-// bulkList has one login per entry, or else one loopback port that answers every request.
+// bulkList returns a proxy list. With -list-logins, the entries share upstream and differ by login. Otherwise
+// each has its own loopback listener, which answers every request.
 func (w *world) bulkList(upstream string) (list []string) {
 	server := &http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})}
 	w.tb.Cleanup(func() { _ = server.Close() })

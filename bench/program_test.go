@@ -10,13 +10,13 @@ import (
 
 func fairlead(tb testing.TB) string { return localtest.Fairlead(tb) }
 
-// running is a program that was started.
+// running is a child process started by a benchmark.
 type running struct {
 	*child.Process
 	group *child.Group
 }
 
-// start runs a program until it is stopped, at the latest when the benchmark ends.
+// start runs command as a child process, and stops it when the benchmark ends.
 func (w *world) start(name string, command []string) *running {
 	w.tb.Helper()
 	group, err := child.NewGroup(w.tb.TempDir())
@@ -32,7 +32,7 @@ func (w *world) start(name string, command []string) *running {
 	return r
 }
 
-// stop asks the program to end, and waits for it.
+// stop terminates the process and waits for it to exit.
 func (r *running) stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()

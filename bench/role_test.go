@@ -17,16 +17,15 @@ import (
 	"example.com/fairlead/activities/provider/process/life"
 )
 
-// The roles that the test program plays as its own child.
+// The test binary re-executes itself in one of these roles.
 const (
 	// roleProxy is one instance of the process provider.
 	roleProxy = "bench-proxy"
-	// roleFleet is one process that lives for all instances of a state directory, and
-	// answers at all their addresses.
+	// roleFleet stands in for all seeded instances: it holds their lock files and serves all their addresses.
 	roleFleet = "bench-fleet"
 )
 
-// selfCommand runs the test program in a role. It ends with its owner.
+// selfCommand returns the command that runs the test binary in a role. The child exits when this process does.
 func selfCommand(tb testing.TB, role string, args ...string) []string {
 	tb.Helper()
 	self, err := os.Executable()
@@ -36,8 +35,7 @@ func selfCommand(tb testing.TB, role string, args ...string) []string {
 	return append([]string{self, role, strconv.Itoa(os.Getpid())}, args...)
 }
 
-// playRole plays the role that the arguments name; it plays none when played is
-// false.
+// runRole runs the role named in args and returns its exit code. isRole is false if args name no role.
 func playRole(args []string) (code int, played bool) {
 	if len(args) < 3 || !slices.Contains([]string{roleProxy, roleFleet, roleCharts, roleGateway}, args[1]) {
 		return 0, false
@@ -63,13 +61,13 @@ func playRole(args []string) (code int, played bool) {
 	return 0, true
 }
 
-// runFleet takes the port on all addresses of the machine, a lock file that shows when
-// it listens, and the state directories whose seeded instances it lives for.
+// runFleet implements roleFleet. Its arguments are the port to listen on (on all interfaces), a lock file that
+// signals readiness, and the state directories of the seeded instances.
 func runFleet(ctx context.Context, args []string) error {
 	if len(args) < 2 {
 		return errors.New("want port, lock file and state directories")
 	}
-	var lives []*life.Life // reachable: the garbage collector closes files
+	var lives []*life.Life // keep the locks reachable, or the garbage collector closes their files
 	for _, dir := range args[2:] {
 		files, err := filepath.Glob(filepath.Join(dir, "*", lifeFile))
 		if err != nil {

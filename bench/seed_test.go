@@ -34,22 +34,20 @@ const lifeFile = "life-seeded"
 // seedingWorkers is how many proxies are seeded at a time.
 const seedingWorkers = 24
 
-// fleet is a set of seeded proxies: objects whose status says that they are Ready,
-// the instances of the Managed ones, and the workflows of all, parked as a run
-// before would have left them. One process lives and answers for all of them.
+// fleet is a set of seeded proxies: Proxy objects with a Ready status, instances for the Managed ones, and
+// workflows parked as an earlier run would have left them. A single process stands in for all the instances.
 type fleet struct {
 	*world
-	// providers is the providers file.
+	// providers is the path of the providers file.
 	providers string
 	registry  *provider.Registry
-	// stateDirs of the process providers, by name.
+	// stateDirs maps each process provider's name to its state directory.
 	stateDirs map[string]string
 	port      int32
 	proxies   []*crawl.Proxy
 }
 
-// seed makes the objects and, on disk, the instances. External proxies have no
-// provider.
+// seed creates n Proxies and writes their instances to disk. providerOf returns "" for an External proxy.
 func (f *fleet) seed(n int, providerOf func(i int) string) {
 	f.tb.Helper()
 	f.proxies = make([]*crawl.Proxy, n)
@@ -75,13 +73,13 @@ func (f *fleet) each(doing string, do func(i int) error) {
 	f.must(doing, group.Wait())
 }
 
-// address of the i-th proxy, out of the way of those that the process provider gives.
+// address returns the IP of proxy i, outside the range that the process provider allocates first.
 func address(i int) netip.Addr {
 	return netip.AddrFrom4([4]byte{127, 32, byte(i >> 8), byte(i)}) // #nosec G115 -- less than 65,536 of them
 }
 
-// seedInstance fills the status of p in, and writes the instance of a Managed one as
-// the process provider keeps it.
+// seedInstance fills in the status of p. For a Managed proxy, it also writes the instance in the process
+// provider's on-disk format.
 func (f *fleet) seedInstance(p *crawl.Proxy, at netip.Addr) error {
 	checked := metav1.NewTime(time.Now().Truncate(time.Second))
 	p.Status = crawl.ProxyStatus{
@@ -100,7 +98,7 @@ func (f *fleet) seedInstance(p *crawl.Proxy, at netip.Addr) error {
 	if err != nil {
 		return err
 	}
-	places, err := by.Places(f.ctx, p.Namespace, &p.Spec) // makes the state directory
+	places, err := by.Places(f.ctx, p.Namespace, &p.Spec) // creates the state directory
 	if err != nil {
 		return err
 	}
@@ -121,7 +119,7 @@ func (f *fleet) seedInstance(p *crawl.Proxy, at netip.Addr) error {
 		os.WriteFile(filepath.Join(own, "instance.json"), record, 0o600))
 }
 
-// trueConditions are those of a Ready proxy.
+// trueConditions returns the conditions of a Ready proxy, with the given Provisioned reason.
 func trueConditions(provisioned string) []metav1.Condition {
 	var all []metav1.Condition
 	for _, c := range []struct{ kind, reason string }{
@@ -132,8 +130,8 @@ func trueConditions(provisioned string) []metav1.Condition {
 	return all
 }
 
-// live starts the process of all instances, and makes sure that the providers see
-// what was seeded.
+// startInstances starts the roleFleet process and checks that the providers list every seeded instance as
+// running.
 func (f *fleet) live() {
 	f.tb.Helper()
 	lock := filepath.Join(f.tb.TempDir(), "life")
@@ -173,8 +171,7 @@ func (f *fleet) live() {
 	}
 }
 
-// park starts the workflow of every proxy in the state in which a run before would
-// have continued as new.
+// park starts each proxy's workflow with the state that an earlier run would have passed to Continue-As-New.
 func (f *fleet) park() {
 	f.tb.Helper()
 	claims := &object.Activities{Client: f.client, Providers: f.registry}
@@ -197,7 +194,7 @@ func (f *fleet) park() {
 	})
 }
 
-// parked is the state of a Ready proxy whose object claim was read from.
+// parkedState builds the workflow state of a Ready proxy from its claim.
 func parked(claim wire.Claim) *proxy.State {
 	stored := claim.Stored
 	s := &proxy.State{

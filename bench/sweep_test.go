@@ -14,7 +14,7 @@ import (
 // sweepRounds is how many sweeps are measured.
 const sweepRounds = 20
 
-// newFleet prepares a fleet on process providers, of which calls are told to c.
+// newFleet returns an empty fleet with the named process providers, which record their calls in c.
 func (w *world) newFleet(c *calls, providers ...string) *fleet {
 	w.tb.Helper()
 	file, dirs := w.providersFile(providers...)
@@ -24,8 +24,8 @@ func (w *world) newFleet(c *calls, providers ...string) *fleet {
 	return &fleet{world: w, providers: file, registry: w.registry(file, c), stateDirs: dirs, port: int32(free.Ports[0])} // #nosec G115 -- a TCP port
 }
 
-// BenchmarkSweep1000 runs sweeps of a provider that has 1,000 instances, all as their
-// objects say, by the workflow that the Schedule starts.
+// BenchmarkSweep1000 runs the sweep workflow on a provider with 1,000 instances, all of which match their
+// Proxies.
 func BenchmarkSweep1000(b *testing.B) {
 	reached := newCalls()
 	f := newWorld(b).newFleet(reached, "process")
@@ -41,7 +41,7 @@ func BenchmarkSweep1000(b *testing.B) {
 		}
 	}
 	slices.Sort(took)
-	b.ReportMetric(0, "ns/op") // of all rounds: says nothing
+	b.ReportMetric(0, "ns/op") // would cover all rounds
 	b.ReportMetric(float64(reached.of("List")-before)/float64(len(took)), "lists/sweep")
 	if lists := reached.of("List") - before; lists != len(took) {
 		b.Errorf("%d sweeps took %d listings", len(took), lists)

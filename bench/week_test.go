@@ -20,20 +20,18 @@ import (
 
 const (
 	week = 7 * 24 * time.Hour
-	// sweepEvery is the default time between two sweeps of a provider, and that between
-	// two of the objects.
+	// sweepInterval is the default interval of both provider sweeps and object sweeps.
 	sweepEvery = time.Minute
-	// resyncEvery is how often controller-runtime's caches tell all objects again.
+	// resyncInterval is controller-runtime's default cache resync period.
 	resyncEvery = 10 * time.Hour
-	// resyncQuick is how often they do here: less than a second is too little for client-go.
+	// resyncQuick is the resync period used here. client-go requires at least one second.
 	resyncQuick = 1200 * time.Millisecond
-	// lookEvery is how often the worker compares the Proxies with the providers file.
+	// providerCheckInterval is how often the worker compares the Proxies with the providers file.
 	lookEvery = 10 * time.Minute
 )
 
-// BenchmarkProxyWeek leaves one Ready proxy alone, and runs all that would run in a
-// week: sweeps of its provider and of the objects, probes, resyncs of the starter's
-// cache, looks at the providers file. What they signal goes to the real workflow.
+// BenchmarkProxyWeek runs a week's periodic work against one idle Ready proxy: provider and object sweeps,
+// probes, cache resyncs and checks of the providers file. Any resulting signals go to the real workflow.
 func BenchmarkProxyWeek(b *testing.B) {
 	w := newWorld(b)
 	idle := w.newIdle()
@@ -50,7 +48,7 @@ func BenchmarkProxyWeek(b *testing.B) {
 		w.must("read the history", err)
 		_, spikes := idle.probe(span, spiky(), untold)
 
-		b.ReportMetric(0, "ns/op") // of a simulation: says nothing
+		b.ReportMetric(0, "ns/op") // time is simulated
 		b.ReportMetric(float64(len(events)), "events/proxy-week")
 		b.ReportMetric(float64(idle.signals.Load()), "signals/proxy-week")
 		b.ReportMetric(float64(probes), "probes/proxy-week")
@@ -59,7 +57,7 @@ func BenchmarkProxyWeek(b *testing.B) {
 			b.Errorf("an idle proxy got %d events, %d verdicts", len(events), told)
 		}
 	}
-	// Were it not, nothing would have been measured.
+	// Check that a signal does appear in the history. Otherwise a count of zero would prove nothing.
 	w.must("signal the workflow", idle.signaller.Changed(w.ctx, ref.Of(idle.proxy)))
 	eventually.Within(w.tb, "a signal shows in the history", patience, func() bool {
 		events, err := since(w.ctx, w.temporal, id, before)
@@ -68,11 +66,10 @@ func BenchmarkProxyWeek(b *testing.B) {
 	})
 }
 
-// untold takes a verdict to nobody.
+// discardReport drops a verdict.
 func untold(context.Context, probe.Transition) error { return nil }
 
-// sweep runs n sweeps of the provider and n of the objects, a minute apart by their
-// clock.
+// sweep runs n provider sweeps and n object sweeps, one simulated minute apart.
 func (i *idle) sweep(n int) {
 	i.tb.Helper()
 	now := time.Now()
@@ -95,7 +92,7 @@ func (i *idle) sweep(n int) {
 	}
 }
 
-// lookAtProviders lets the worker compare the Proxies with the providers file.
+// checkProviders runs the worker's comparison of the Proxies with the providers file for n intervals.
 func (i *idle) lookAtProviders(n int) {
 	ctx, cancel := context.WithCancel(i.ctx)
 	defer cancel()
@@ -113,10 +110,10 @@ func (i *idle) lookAtProviders(n int) {
 	worker.WakeMoved(ctx, o)
 }
 
-// latency of a probe, where told is what the object tells.
+// latency generates a probe's latency from the latency published in the Proxy's status.
 type latency func(told time.Duration) time.Duration
 
-// steady latencies stay within 20 ms of what was told.
+// steady returns latencies within 20 ms of the published one.
 func steady() latency {
 	draw := rand.New(rand.NewPCG(1, 1))
 	return func(told time.Duration) time.Duration {
@@ -124,7 +121,7 @@ func steady() latency {
 	}
 }
 
-// spiky ones are so too, but that one in a hundred takes a fifth of a second more.
+// spiky is like steady, but one probe in a hundred takes 200 ms longer.
 func spiky() latency {
 	draw, rest := rand.New(rand.NewPCG(2, 2)), steady()
 	return func(told time.Duration) time.Duration {
@@ -143,8 +140,8 @@ func (i *idle) report(ctx context.Context, t probe.Transition) error {
 	})
 }
 
-// probe lets the engine probe for a span of its clock; what it has to tell goes to
-// report.
+// probe runs the probe engine for span on a fake clock and passes its transitions to report. It returns the
+// number of probes and of reports.
 func (i *idle) probe(span time.Duration, took latency, report func(context.Context, probe.Transition) error) (probes, told int) {
 	i.tb.Helper()
 	target, ok := probe.TargetOf(i.proxy, probe.Secrets{}, i.probeURL)
@@ -178,7 +175,7 @@ func (i *idle) probe(span time.Duration, took latency, report func(context.Conte
 	ended.Go(func() { e.Run(ctx) })
 	<-ticked
 	for gone := time.Duration(0); gone < span; gone += probe.DefaultTick {
-		if gone%target.Check.Interval == 0 { // the clock must not run away from a probe
+		if gone%target.Check.Interval == 0 { // let the due probe finish before advancing the clock
 			waitBriefly(func() bool { return done.Load() > int64(gone/target.Check.Interval) })
 		}
 		clock.Step(probe.DefaultTick)
@@ -189,7 +186,7 @@ func (i *idle) probe(span time.Duration, took latency, report func(context.Conte
 	return int(done.Load()), int(reports.Load())
 }
 
-// waitBriefly waits for what nearly always comes within microseconds.
+// waitBriefly polls ok for up to 10 ms. It is for conditions that usually hold within microseconds.
 func waitBriefly(ok func() bool) {
 	for deadline := time.Now().Add(10 * time.Millisecond); !ok() && time.Now().Before(deadline); {
 		time.Sleep(10 * time.Microsecond)

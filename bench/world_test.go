@@ -21,16 +21,16 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// world is a Kubernetes namespace and a Temporal namespace of one benchmark.
+// world is one benchmark's environment: a Kubernetes namespace, a Temporal namespace and their clients.
 type world struct {
 	tb       testing.TB
 	ctx      context.Context
 	rest     *rest.Config
 	client   client.Client
 	temporal temporalclient.Client
-	// Where Temporal is, for programs.
+	// temporalAddress and temporalNamespace are passed to child processes.
 	temporalAddress, temporalNamespace string
-	// namespace of the objects.
+	// namespace is the Kubernetes namespace.
 	namespace string
 	clusterID string
 }
@@ -48,11 +48,11 @@ func newWorld(tb testing.TB) *world {
 	return w
 }
 
-// forget removes the objects of a namespace, whatever keeps them: the next benchmark
+// purgeProxies deletes the Proxies in a namespace, removing their finalizers first, because the next benchmark
 // shares the API server.
 func (w *world) forget(namespace string) {
 	w.tb.Helper()
-	w.ctx = context.WithoutCancel(w.ctx) // a cleanup
+	w.ctx = context.WithoutCancel(w.ctx) // the benchmark's context is already canceled
 	var left crawl.ProxyList
 	w.must("list Proxies", w.client.List(w.ctx, &left, client.InNamespace(namespace)))
 	for i := range left.Items {
@@ -67,7 +67,8 @@ func (w *world) forget(namespace string) {
 	w.deleteAll(&crawl.Proxy{}, namespace)
 }
 
-// deleteAll repeats a deletion that outlasts the API server's request timeout, as 20,000 objects do.
+// deleteAll deletes all objects of a kind. It retries, because deleting 20,000 objects outlasts the API
+// server's request timeout.
 func (w *world) deleteAll(kind client.Object, namespace string) {
 	w.tb.Helper()
 	w.must("delete the objects in "+namespace, retry.OnError(wait.Backoff{Steps: 10}, func(error) bool { return true }, func() error {
@@ -82,7 +83,7 @@ func (w *world) newNamespace() string {
 	return namespace
 }
 
-// must ends the benchmark: what could not be done was not measured.
+// must fails the benchmark if err is not nil.
 func (w *world) must(doing string, err error) {
 	w.tb.Helper()
 	if err != nil {
@@ -90,7 +91,7 @@ func (w *world) must(doing string, err error) {
 	}
 }
 
-// get reads p again.
+// get returns a fresh copy of p from the API server.
 func (w *world) get(p *crawl.Proxy) *crawl.Proxy {
 	w.tb.Helper()
 	var now crawl.Proxy
