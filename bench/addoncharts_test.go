@@ -6,7 +6,7 @@ import (
 )
 
 // chartVersion is the version of every generated chart.
-const benchedVersion = "1.0.0"
+const chartVersion = "1.0.0"
 
 // smallChart renders the four objects of a typical small application.
 var smallChart = map[string]string{

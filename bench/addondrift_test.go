@@ -21,7 +21,7 @@ func BenchmarkAddonDrift(b *testing.B) {
 	f := newWorld(b).newAddonFleet(smallCharts(n))
 	f.sync(f.smallAddons(f.namespace, n, n)...)
 	for b.Loop() {
-		f.rests()
+		f.awaitIdle()
 		f.memory.reset()
 		var took []time.Duration
 		for batch := range slices.Chunk(f.objects, 10) {

@@ -30,7 +30,7 @@ type addonFleet struct {
 	objects []*addons.Addon
 	worker  *running
 	starter *running
-	memory  *watched
+	memory  *memoryWatcher
 }
 
 // newAddonFleet applies deploy/rbac, serves the charts, and starts a worker and a starter. The sweep interval
@@ -39,7 +39,7 @@ func (w *world) newAddonFleet(charts map[string]map[string]string) *addonFleet {
 	w.tb.Helper()
 	w.must("make what add-ons need", controlplane.Apply(w.ctx, w.rest, deploy.Files, "rbac/*.yaml"))
 	f := &addonFleet{world: w, repo: serveCharts(w.tb, packCharts(w.tb, charts)).URL}
-	w.tb.Cleanup(f.forget)
+	w.tb.Cleanup(f.cleanUp)
 	f.worker = w.start("worker", append([]string{fairlead(w.tb), "worker", "--cache-dir", w.tb.TempDir()}, f.flags()...))
 	f.memory = w.watchMemory(f.worker)
 	f.starter = w.start("starter", append([]string{fairlead(w.tb), "starter", "--addon-sweep-interval", "24h"}, f.flags()...))
@@ -66,7 +66,7 @@ func (f *addonFleet) addon(name, chart string) *addons.Addon {
 	return &addons.Addon{
 		ObjectMeta: metav1.ObjectMeta{Name: name},
 		Spec: addons.AddonSpec{Namespace: f.namespace, Source: addons.AddonSource{
-			Helm: &addons.HelmSource{Repo: f.repo, Chart: chart, Version: benchedVersion},
+			Helm: &addons.HelmSource{Repo: f.repo, Chart: chart, Version: chartVersion},
 		}},
 	}
 }
@@ -74,7 +74,7 @@ func (f *addonFleet) addon(name, chart string) *addons.Addon {
 // sync creates the add-ons sequentially and returns the time until all are Synced.
 func (f *addonFleet) sync(objects ...*addons.Addon) time.Duration {
 	f.tb.Helper()
-	ctx, cancel := context.WithTimeout(f.ctx, parkedPatience)
+	ctx, cancel := context.WithTimeout(f.ctx, bulkWaitTimeout)
 	defer cancel()
 	watch, err := localtest.Client(f.tb, f.rest).Watch(ctx, &addons.AddonList{})
 	f.must("watch Addons", err)
@@ -91,7 +91,7 @@ func (f *addonFleet) sync(objects ...*addons.Addon) time.Duration {
 	for len(waits) > 0 {
 		event, open := <-watch.ResultChan()
 		if !open {
-			f.tb.Fatalf("%d add-ons are not Synced: %s", len(waits), f.oneOf(waits))
+			f.tb.Fatalf("%d add-ons are not Synced: %s", len(waits), f.describeAny(waits))
 		}
 		if a, ok := event.Object.(*addons.Addon); ok && a.Status.Phase == addons.PhaseSynced {
 			delete(waits, a.Name)
@@ -101,7 +101,7 @@ func (f *addonFleet) sync(objects ...*addons.Addon) time.Duration {
 }
 
 // describeAny returns the phase and message of an arbitrary one of the named add-ons.
-func (f *addonFleet) oneOf(names map[string]bool) string {
+func (f *addonFleet) describeAny(names map[string]bool) string {
 	for name := range names {
 		var a addons.Addon
 		if err := f.client.Get(f.ctx, client.ObjectKey{Name: name}, &a); err != nil {
@@ -113,7 +113,7 @@ func (f *addonFleet) oneOf(names map[string]bool) string {
 }
 
 // cleanUp deletes the add-ons and their objects, because the next benchmark shares the API server.
-func (f *addonFleet) forget() {
+func (f *addonFleet) cleanUp() {
 	f.tb.Helper()
 	f.ctx = context.WithoutCancel(f.ctx) // the benchmark's context is already canceled
 	for _, a := range f.objects {
@@ -121,12 +121,12 @@ func (f *addonFleet) forget() {
 		f.must("remove the finalizer from an Addon", client.IgnoreNotFound(f.client.Patch(f.ctx, a, free)))
 		f.must("delete an Addon", client.IgnoreNotFound(f.client.Delete(f.ctx, a)))
 	}
-	f.empty(systemNamespace)
-	f.empty(f.namespace)
+	f.emptyNamespace(systemNamespace)
+	f.emptyNamespace(f.namespace)
 }
 
 // emptyNamespace deletes the ConfigMaps, Secrets, Services and Deployments in a namespace.
-func (w *world) empty(namespace string) {
+func (w *world) emptyNamespace(namespace string) {
 	w.tb.Helper()
 	for _, kind := range []client.Object{&corev1.ConfigMap{}, &corev1.Secret{}, &corev1.Service{}, &appsv1.Deployment{}} {
 		w.deleteAll(kind, namespace)
@@ -148,7 +148,7 @@ func (f *addonFleet) firstEpisodes(tb testing.TB) firstEpisode {
 	var out firstEpisode
 	for _, a := range f.objects {
 		id := wire.AddonID(addonRef(a))
-		first, err := beginning(f.ctx, f.temporal, id)
+		first, err := firstMark(f.ctx, f.temporal, id)
 		f.must("find the first run of a workflow", err)
 		events, err := since(f.ctx, f.temporal, id, first)
 		f.must("read the history of a workflow", err)

@@ -35,7 +35,7 @@ func (h *helm) install(parallel int, releases map[string]string) time.Duration {
 	namespace := localtest.Namespace(h.tb, h.client, "helm")
 	h.tb.Cleanup(func() {
 		h.ctx = context.WithoutCancel(h.ctx) // the benchmark's context is already canceled
-		h.empty(namespace)
+		h.emptyNamespace(namespace)
 	})
 	kubeconfig := localtest.Kubeconfig(h.tb, h.rest)
 	start := time.Now()
@@ -43,7 +43,7 @@ func (h *helm) install(parallel int, releases map[string]string) time.Duration {
 	all.SetLimit(parallel)
 	for name, chart := range releases {
 		all.Go(func() error {
-			return h.run(h.ctx, "upgrade", "--install", name, "bench/"+chart, "--version", benchedVersion, "--namespace", namespace, "--kubeconfig", kubeconfig)
+			return h.run(h.ctx, "upgrade", "--install", name, "bench/"+chart, "--version", chartVersion, "--namespace", namespace, "--kubeconfig", kubeconfig)
 		})
 	}
 	h.must("install releases with Helm", all.Wait())

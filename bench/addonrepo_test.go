@@ -21,7 +21,7 @@ import (
 const indexFile = "/index.yaml"
 
 // chartServer is a Helm HTTP repository.
-type chartSite struct {
+type chartServer struct {
 	*httptest.Server
 
 	// indexes counts full downloads of the index, excluding 304 responses.
@@ -29,18 +29,18 @@ type chartSite struct {
 }
 
 // serveCharts serves static files, with support for conditional requests.
-func serveCharts(tb testing.TB, files map[string][]byte) *chartSite {
+func serveCharts(tb testing.TB, files map[string][]byte) *chartServer {
 	began := time.Now()
-	s := &chartSite{}
+	s := &chartServer{}
 	s.Server = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		data, ok := files[r.URL.Path]
 		if !ok {
 			http.NotFound(w, r)
 			return
 		}
-		answer := &answered{ResponseWriter: w}
-		http.ServeContent(answer, r, r.URL.Path, began, bytes.NewReader(data))
-		if r.URL.Path == indexFile && answer.status == http.StatusOK {
+		recording := &statusRecorder{ResponseWriter: w}
+		http.ServeContent(recording, r, r.URL.Path, began, bytes.NewReader(data))
+		if r.URL.Path == indexFile && recording.status == http.StatusOK {
 			s.indexes.Add(1)
 		}
 	}))
@@ -49,13 +49,13 @@ func serveCharts(tb testing.TB, files map[string][]byte) *chartSite {
 }
 
 // statusRecorder records the status code of a response.
-type answered struct {
+type statusRecorder struct {
 	http.ResponseWriter
 
 	status int
 }
 
-func (a *answered) WriteHeader(status int) {
+func (a *statusRecorder) WriteHeader(status int) {
 	a.status = status
 	a.ResponseWriter.WriteHeader(status)
 }
@@ -67,13 +67,13 @@ func packCharts(tb testing.TB, charts map[string]map[string]string) map[string][
 	entries := map[string]any{}
 	for name, chart := range charts {
 		all := maps.Clone(chart)
-		all["Chart.yaml"] = fmt.Sprintf("apiVersion: v2\nname: %s\nversion: %s\n", name, benchedVersion)
+		all["Chart.yaml"] = fmt.Sprintf("apiVersion: v2\nname: %s\nversion: %s\n", name, chartVersion)
 		data := rendertest.Pack(tb, name, all)
-		file := name + "-" + benchedVersion + ".tgz"
+		file := name + "-" + chartVersion + ".tgz"
 		sum := sha256.Sum256(data)
 		files["/"+file] = data
 		entries[name] = []any{map[string]any{
-			"apiVersion": "v2", "name": name, "version": benchedVersion, "digest": hex.EncodeToString(sum[:]), "urls": []string{file},
+			"apiVersion": "v2", "name": name, "version": chartVersion, "digest": hex.EncodeToString(sum[:]), "urls": []string{file},
 		}}
 	}
 	index, err := yaml.Marshal(map[string]any{"apiVersion": "v1", "entries": entries})

@@ -13,23 +13,23 @@ import (
 )
 
 // quietPeriod is how long the API server must see no writes for the fleet to count as idle.
-const quiet = 2 * time.Second
+const quietPeriod = 2 * time.Second
 
 // BenchmarkAddonResync reconciles 100 add-ons that are already in sync.
 func BenchmarkAddonResync(b *testing.B) {
 	f := newWorld(b).newAddonFleet(smallCharts(helmReleases))
 	f.sync(f.smallAddons(f.namespace, helmReleases, helmReleases)...)
 	for b.Loop() {
-		f.rests()
+		f.awaitIdle()
 		before := f.writes()
-		looked := f.lookAgain()
+		reconciled := f.reconcileAll()
 		swept := f.sweep()
 		writes := f.writes() - before
-		f.heals(before + writes)
+		f.checkWritesCounted(before + writes)
 
 		b.ReportMetric(0, "ns/op") // would include the waits
 		b.ReportMetric(float64(writes), "writes/resync")
-		b.ReportMetric(float64(len(f.objects))/looked.Seconds(), "looks/s")
+		b.ReportMetric(float64(len(f.objects))/reconciled.Seconds(), "looks/s")
 		b.ReportMetric(float64(len(f.objects))/swept.Seconds(), "sweep-looks/s")
 		if writes > 0 {
 			b.Errorf("%d writes for add-ons that had not changed", writes)
@@ -38,19 +38,19 @@ func BenchmarkAddonResync(b *testing.B) {
 }
 
 // awaitIdle waits until the API server has seen no writes for quietPeriod.
-func (f *addonFleet) rests() {
+func (f *addonFleet) awaitIdle() {
 	f.tb.Helper()
 	last, since := f.writes(), time.Now()
-	eventually.Within(f.tb, "nothing is written any more", patience, func() bool {
+	eventually.Within(f.tb, "nothing is written any more", waitTimeout, func() bool {
 		if now := f.writes(); now != last {
 			last, since = now, time.Now()
 		}
-		return time.Since(since) > quiet
+		return time.Since(since) > quietPeriod
 	})
 }
 
 // reconcileAll signals every add-on and returns the time until all have reconciled.
-func (f *addonFleet) lookAgain() time.Duration {
+func (f *addonFleet) reconcileAll() time.Duration {
 	f.tb.Helper()
 	var before []mark
 	for _, a := range f.objects {
@@ -63,7 +63,7 @@ func (f *addonFleet) lookAgain() time.Duration {
 		f.must("wake an add-on", f.temporal.SignalWorkflow(f.ctx, wire.AddonID(addonRef(a)), "", wire.SignalChanged, nil))
 	}
 	for i, a := range f.objects {
-		eventually.Within(f.tb, "an add-on has looked", patience, func() bool {
+		eventually.Within(f.tb, "an add-on has looked", waitTimeout, func() bool {
 			now, err := markOf(f.ctx, f.temporal, wire.AddonID(addonRef(a)))
 			return err == nil && now.run != before[i].run
 		})
@@ -88,13 +88,13 @@ func (f *addonFleet) sweep() time.Duration {
 
 // checkWritesCounted modifies an object, waits until it is restored, and checks that both writes were counted.
 // This shows that a count of zero really means no writes.
-func (f *addonFleet) heals(before int) {
+func (f *addonFleet) checkWritesCounted(before int) {
 	f.tb.Helper()
 	drifted := &corev1.ConfigMap{}
 	drifted.Namespace, drifted.Name = f.namespace, f.objects[0].Name
 	f.must("change an object", f.client.Patch(f.ctx, drifted, client.RawPatch("application/merge-patch+json", []byte(`{"data":{"color":"red"}}`))))
 	f.must("wake an add-on", f.temporal.SignalWorkflow(f.ctx, wire.AddonID(addonRef(f.objects[0])), "", wire.SignalChanged, nil))
-	eventually.Within(f.tb, "an object that was changed is healed", patience, func() bool {
+	eventually.Within(f.tb, "an object that was changed is healed", waitTimeout, func() bool {
 		f.must("read an object", f.client.Get(f.ctx, client.ObjectKeyFromObject(drifted), drifted))
 		return drifted.Data["color"] == "blue"
 	})

@@ -11,7 +11,7 @@ const (
 	// helmReleases is the number of releases in the comparison with Helm.
 	helmReleases = 100
 	// helmConcurrency is the number of Helm commands that run in parallel.
-	helmAtATime = 8
+	helmConcurrency = 8
 )
 
 // smallCharts returns n copies of smallChart under different names.
@@ -43,7 +43,7 @@ func BenchmarkAddonSync100(b *testing.B) {
 	for b.Loop() {
 		f, took := firstSyncs(b, n)
 		f.stop()
-		helm := f.newHelm().install(helmAtATime, releases)
+		helm := f.newHelm().install(helmConcurrency, releases)
 		b.ReportMetric(helm.Seconds(), "helm-parallel-seconds")
 		b.ReportMetric(took.Seconds()/helm.Seconds(), "x-helm-parallel")
 	}

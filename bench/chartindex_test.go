@@ -52,7 +52,7 @@ func BenchmarkChartIndex(b *testing.B) {
 	var worst resolvedCharts
 	for b.Loop() {
 		rounds++
-		got := resolveApart(b, repo.URL, b.TempDir())
+		got := resolveInChild(b, repo.URL, b.TempDir())
 		for i := range indexAddons {
 			name := chartOfAddon(i)
 			if want := "sha256:" + chartDigest(name, indexVersions-1); got.Digests[name] != want {
@@ -68,7 +68,7 @@ func BenchmarkChartIndex(b *testing.B) {
 }
 
 // resolveInChild resolves the charts in a child process, to measure their memory in isolation.
-func resolveApart(b *testing.B, repo, cache string) resolvedCharts {
+func resolveInChild(b *testing.B, repo, cache string) resolvedCharts {
 	b.Helper()
 	command := selfCommand(b, roleCharts, repo, cache)
 	child := exec.Command(command[0], command[1:]...)
@@ -155,24 +155,24 @@ func writeIndex(b *testing.B) string {
 	if err := file.Close(); err != nil {
 		b.Fatal(err)
 	}
-	return sized(b, file.Name())
+	return checkIndexSize(b, file.Name())
 }
 
 // writeEntries writes about indexBytes of index entries in Helm's format, with metadata typical of large
 // repositories. It ignores write errors, so out must retain them, as bufio.Writer does.
 func writeEntries(out io.Writer) {
 	// The filler pads each entry to its share of indexBytes. baseSize is an entry's size without it.
-	const own = 830
-	filler := strings.Repeat("        - kind: added\n          description: \"a: 'change' # and \\\"what\\\" it is\"\n", (indexBytes/indexCharts/indexVersions-own)/71)
+	const baseSize = 830
+	filler := strings.Repeat("        - kind: added\n          description: \"a: 'change' # and \\\"what\\\" it is\"\n", (indexBytes/indexCharts/indexVersions-baseSize)/71)
 	for i := range indexCharts {
 		_, _ = fmt.Fprintf(out, "  %s:\n", chartOfIndex(i))
 		for v := indexVersions - 1; v >= 0; v-- {
-			_, _ = io.WriteString(out, releaseOf(chartOfIndex(i), v, filler))
+			_, _ = io.WriteString(out, indexEntry(chartOfIndex(i), v, filler))
 		}
 	}
 }
 
-func sized(b *testing.B, path string) string {
+func checkIndexSize(b *testing.B, path string) string {
 	b.Helper()
 	info, err := os.Stat(path)
 	if err != nil {
@@ -184,7 +184,7 @@ func sized(b *testing.B, path string) string {
 	return path
 }
 
-func releaseOf(chart string, version int, filler string) string {
+func indexEntry(chart string, version int, filler string) string {
 	return fmt.Sprintf(`  - annotations:
       artifacthub.io/changes: |
 %s    apiVersion: v2

@@ -43,7 +43,7 @@ func BenchmarkConsole(b *testing.B) {
 		"--temporal-address", w.temporalAddress, "--temporal-namespace", w.temporalNamespace, "--leases", filepath.Join(b.TempDir(), "leases.db"),
 	}), "http://"+address
 	w.awaitListener(address)
-	eventually.Within(b, "the API is ready", patience, func() bool {
+	eventually.Within(b, "the API is ready", waitTimeout, func() bool {
 		_, err := callAPI(http.MethodGet, base+"/readyz", nil)
 		return err == nil
 	})

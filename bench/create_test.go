@@ -21,7 +21,7 @@ import (
 
 const (
 	// waitTimeout bounds waits for a condition. It is generous, to allow for a busy machine.
-	patience = 2 * time.Minute
+	waitTimeout = 2 * time.Minute
 	// batch is the number of Proxies that each side creates between cleanups.
 	batch = 20
 )
@@ -31,30 +31,30 @@ const (
 func BenchmarkCreateLatency(b *testing.B) {
 	w := newWorld(b)
 	file, _ := w.providersFile("process")
-	reached := newCalls()
-	r := w.registry(file, reached)
-	b.Cleanup(func() { endInstances(b, r) })
+	providerCalls := newCalls()
+	r := w.registry(file, providerCalls)
+	b.Cleanup(func() { deleteInstances(b, r) })
 	w.runFairlead(r, nil)
 	p, err := r.Get("process")
 	w.must("find the provider", err)
 	bare := w.newNamespace()
 	w.runBare(bare, p)
 	// Warm up, so that cache fills and worker startup are not measured.
-	w.createOne(w.namespace, "first", reached)
-	w.createOne(bare, "first", reached)
+	w.createOne(w.namespace, "first", providerCalls)
+	w.createOne(bare, "first", providerCalls)
 
 	for b.Loop() {
 		var ours, theirs []time.Duration
 		for len(ours) < *samples {
 			n := min(batch, *samples-len(ours))
 			for i := range n {
-				ours = append(ours, w.createOne(w.namespace, numbered("p", i), reached))
-				theirs = append(theirs, w.createOne(bare, numbered("p", i), reached))
+				ours = append(ours, w.createOne(w.namespace, numbered("p", i), providerCalls))
+				theirs = append(theirs, w.createOne(bare, numbered("p", i), providerCalls))
 			}
 			b.StopTimer()
-			w.wipe(w.namespace)
-			w.wipe(bare)
-			endInstances(b, r) // the bare reconciler does not delete its instances
+			w.deleteProxies(w.namespace)
+			w.deleteProxies(bare)
+			deleteInstances(b, r) // the bare reconciler does not delete its instances
 			b.StartTimer()
 		}
 		slices.Sort(ours)
@@ -70,22 +70,22 @@ func BenchmarkCreateLatency(b *testing.B) {
 
 // createOne creates a Proxy and waits until it is Provisioned. It returns the time until the provider's Create
 // was called.
-func (w *world) createOne(namespace, name string, reached *calls) time.Duration {
+func (w *world) createOne(namespace, name string, providerCalls *calls) time.Duration {
 	w.tb.Helper()
 	p := managed(namespace, name, "process")
 	// Start the clock before the request: a watcher may see the object before the response arrives.
-	asked := time.Now()
+	requested := time.Now()
 	w.must("create a Proxy", w.client.Create(w.ctx, p))
 	var at time.Time
-	eventually.Within(w.tb, "the provider is called", patience, func() bool {
+	eventually.Within(w.tb, "the provider is called", waitTimeout, func() bool {
 		var ok bool
-		at, ok = reached.createdAt(string(p.UID))
+		at, ok = providerCalls.createdAt(string(p.UID))
 		return ok
 	})
-	eventually.Within(w.tb, "the instance is published", patience, func() bool {
+	eventually.Within(w.tb, "the instance is published", waitTimeout, func() bool {
 		return w.get(p).Status.IsTrue(crawl.ConditionProvisioned)
 	})
-	return at.Sub(asked)
+	return at.Sub(requested)
 }
 
 // runBare runs a minimal controller that reads the Proxy from its cache, calls Create and updates the status.

@@ -37,17 +37,17 @@ func BenchmarkFleetDay(b *testing.B) {
 	heartbeats := w.countHeartbeats()
 	f := w.newFleet(newCalls(), fleetProviders...)
 	f.seed(fleetSize, func(i int) string { return fleetProviders[i%len(fleetProviders)] })
-	f.live()
+	f.startInstances()
 	f.runFairlead(f.registry, nil)
 	f.park()
 	f.each("wait until a workflow parks", func(i int) error {
-		eventually.Within(f.tb, "a workflow parks", patience, func() bool { return f.parks(ref.Of(f.proxies[i])) })
+		eventually.Within(f.tb, "a workflow parks", waitTimeout, func() bool { return f.isParked(ref.Of(f.proxies[i])) })
 		return nil
 	})
 	before := f.marks()
 	for b.Loop() {
 		start, beats := time.Now(), heartbeats.Load()
-		w.run("the Schedules", (&starter.Schedules{Temporal: w.temporal, Providers: f.registry, Every: sweepEvery, Log: localtest.Quiet()}).Start)
+		w.run("the Schedules", (&starter.Schedules{Temporal: w.temporal, Providers: f.registry, Every: sweepInterval, Log: localtest.Quiet()}).Start)
 		perDay, runs := 0.0, 0
 		for _, id := range append([]string{wire.SweepObjectsID}, wire.SweepID("one"), wire.SweepID("two"), wire.SweepID("three")) {
 			perRun, every := f.scheduled(id)
@@ -105,27 +105,27 @@ func (f *fleet) marks() []mark {
 func (f *fleet) scheduled(id string) (actionsPerRun float64, every time.Duration) {
 	f.tb.Helper()
 	schedule := f.temporal.ScheduleClient().GetHandle(f.ctx, id)
-	var is *temporalclient.ScheduleDescription
+	var desc *temporalclient.ScheduleDescription
 	done := func() []temporalclient.ScheduleActionResult {
 		var err error
-		is, err = schedule.Describe(f.ctx)
-		if err != nil || len(is.Info.RunningWorkflows) > 0 {
+		desc, err = schedule.Describe(f.ctx)
+		if err != nil || len(desc.Info.RunningWorkflows) > 0 {
 			return nil
 		}
-		return is.Info.RecentActions
+		return desc.Info.RecentActions
 	}
-	eventually.Within(f.tb, "Schedule "+id+" has run", patience, func() bool { return len(done()) > 0 })
+	eventually.Within(f.tb, "Schedule "+id+" has run", waitTimeout, func() bool { return len(done()) > 0 })
 	for n := 2; n <= scheduledRuns; n++ {
 		f.must("trigger Schedule "+id, schedule.Trigger(f.ctx, temporalclient.ScheduleTriggerOptions{}))
-		eventually.Within(f.tb, "Schedule "+id+" has run again", patience, func() bool { return len(done()) >= n })
+		eventually.Within(f.tb, "Schedule "+id+" has run again", waitTimeout, func() bool { return len(done()) >= n })
 	}
 	total := 0
-	for _, run := range is.Info.RecentActions {
+	for _, run := range desc.Info.RecentActions {
 		events, err := history(f.ctx, f.temporal, run.StartWorkflowResult.WorkflowID, run.StartWorkflowResult.FirstExecutionRunID)
 		f.must("read the history of a sweep", err)
 		total += actionsOfSchedule + actionsOf(events)
 	}
-	return float64(total) / float64(len(is.Info.RecentActions)), is.Schedule.Spec.Intervals[0].Every
+	return float64(total) / float64(len(desc.Info.RecentActions)), desc.Schedule.Spec.Intervals[0].Every
 }
 
 // flip makes a proxy unhealthy and healthy again, and returns the mean Actions per transition.
@@ -141,8 +141,8 @@ func (f *fleet) flip() float64 {
 		f.must("tell a verdict", signaller.Health(f.ctx, ref.Of(p), wire.Health{
 			Incarnation: p.Status.Instances[0].Incarnation, Healthy: healthy, Verdict: verdict, LatencyMillis: 5, ProbedAt: time.Now(),
 		}))
-		eventually.Within(f.tb, "the verdict is published", patience, func() bool { return f.get(p).Status.IsTrue(crawl.ConditionReady) == healthy })
-		eventually.Within(f.tb, "the workflow parks", patience, func() bool { return f.parks(ref.Of(p)) })
+		eventually.Within(f.tb, "the verdict is published", waitTimeout, func() bool { return f.get(p).Status.IsTrue(crawl.ConditionReady) == healthy })
+		eventually.Within(f.tb, "the workflow parks", waitTimeout, func() bool { return f.isParked(ref.Of(p)) })
 	}
 	events, err := since(f.ctx, f.temporal, id, from)
 	f.must("read a history", err)
@@ -154,10 +154,10 @@ func (f *fleet) lifecycle() float64 {
 	f.tb.Helper()
 	p := managed(f.namespace, "short", fleetProviders[0])
 	f.must("create a Proxy", f.client.Create(f.ctx, p))
-	eventually.Within(f.tb, "the instance is published", patience, func() bool { return f.get(p).Status.IsTrue(crawl.ConditionProvisioned) })
+	eventually.Within(f.tb, "the instance is published", waitTimeout, func() bool { return f.get(p).Status.IsTrue(crawl.ConditionProvisioned) })
 	f.must("delete a Proxy", f.client.Delete(f.ctx, p))
-	eventually.Within(f.tb, "the workflow ends", patience, func() bool { return f.ended(ref.Of(p)) })
-	from, err := beginning(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)))
+	eventually.Within(f.tb, "the workflow ends", waitTimeout, func() bool { return f.completed(ref.Of(p)) })
+	from, err := firstMark(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)))
 	f.must("look at a workflow", err)
 	events, err := since(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)), from)
 	f.must("read a history", err)

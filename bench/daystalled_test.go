@@ -72,7 +72,7 @@ func BenchmarkStalledDay(b *testing.B) {
 			})
 		}
 		w.must("simulate the day", group.Wait())
-		own := float64(f.actionsBesideAttempts(before)) + float64(clock.attempts.Load()-attempts+heartbeats.Load())
+		own := float64(f.actionsExceptAttempts(before)) + float64(clock.attempts.Load()-attempts+heartbeats.Load())
 		own *= fleetSize / float64(len(f.proxies))
 		sweeps := f.sweepActions()
 		b.ReportMetric(0, "ns/op")
@@ -123,7 +123,7 @@ func (w *world) newCloudFleet() (*fleet, *corev1.Secret) {
 // poll checks done once a second with a long timeout, because up to 100 callers share one worker.
 func (f *fleet) poll(what string, done func() bool) {
 	pace := time.Tick(time.Second)
-	eventually.Within(f.tb, what, 5*patience, func() bool { <-pace; return done() })
+	eventually.Within(f.tb, what, 5*waitTimeout, func() bool { <-pace; return done() })
 }
 
 // signalHealth reports on the current instance of p, and waits until the status has the report.
@@ -163,7 +163,7 @@ func (f *fleet) waitOutDay(p *crawl.Proxy, clock *skippingClock, reports []probe
 
 // actionsExceptAttempts counts the Actions since before, excluding activity attempts: the history does not
 // record the attempts of a canceled activity.
-func (f *fleet) actionsBesideAttempts(before []mark) (n int) {
+func (f *fleet) actionsExceptAttempts(before []mark) (n int) {
 	for i, p := range f.proxies {
 		events, err := since(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)), before[i])
 		f.must("read a history", err)
@@ -177,7 +177,7 @@ func (f *fleet) actionsBesideAttempts(before []mark) (n int) {
 }
 
 func (f *fleet) sweepActions() float64 {
-	f.run("the Schedules", (&starter.Schedules{Temporal: f.temporal, Providers: f.registry, Every: sweepEvery, Log: localtest.Quiet()}).Start)
+	f.run("the Schedules", (&starter.Schedules{Temporal: f.temporal, Providers: f.registry, Every: sweepInterval, Log: localtest.Quiet()}).Start)
 	perRun, every := f.scheduled(wire.SweepObjectsID)
 	total := perRun * float64(day/every+addonSweepsPerDay)
 	for _, name := range fleetProviders {
@@ -256,7 +256,7 @@ func (w *turnWait) passUntil(tb testing.TB, until time.Duration) {
 		case delay := <-w.delays:
 			w.now = min(w.now+delay, until)
 			retry = w.now < until
-		case <-time.After(5 * patience):
+		case <-time.After(5 * waitTimeout):
 			tb.Error("a waiting Proxy does not poll for its turn")
 			return
 		}

@@ -65,7 +65,7 @@ func (w *world) registry(file string, c *calls) *provider.Registry {
 }
 
 // deleteInstances deletes the instances of every provider, so that no process is left behind.
-func endInstances(tb testing.TB, r *provider.Registry) {
+func deleteInstances(tb testing.TB, r *provider.Registry) {
 	tb.Helper()
 	ctx := context.WithoutCancel(tb.Context())
 	for _, name := range r.Names() {
@@ -106,10 +106,10 @@ func (w *world) runFairlead(r *provider.Registry, resync *time.Duration) manager
 }
 
 // deleteProxies deletes the Proxies in a namespace and waits until they are gone.
-func (w *world) wipe(namespace string) {
+func (w *world) deleteProxies(namespace string) {
 	w.tb.Helper()
 	w.must("delete the Proxies", w.client.DeleteAllOf(w.ctx, &crawl.Proxy{}, client.InNamespace(namespace)))
-	eventually.Within(w.tb, "the Proxies are gone", patience, func() bool {
+	eventually.Within(w.tb, "the Proxies are gone", waitTimeout, func() bool {
 		var left crawl.ProxyList
 		w.must("list Proxies", w.client.List(w.ctx, &left, client.InNamespace(namespace)))
 		return len(left.Items) == 0

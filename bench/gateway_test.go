@@ -97,12 +97,12 @@ func (r gatewayRig) compare(b *testing.B, l load, fronts ...front) {
 	}
 	for turn := range *gatewayRounds * len(fronts) {
 		i := (turn + turn/len(fronts)) % len(fronts)
-		before := r.busy(fronts[i].running)
+		before := r.cpuTime(fronts[i].running)
 		ops, elapsed, err := l.round(fronts[i])
 		r.must("load "+fronts[i].name, err)
 		totals[i].ops += float64(ops)
 		totals[i].elapsed += elapsed
-		totals[i].cpu += r.busy(fronts[i].running) - before
+		totals[i].cpu += r.cpuTime(fronts[i].running) - before
 	}
 	rate := func(i int) float64 { return totals[i].ops / totals[i].elapsed.Seconds() }
 	for i, f := range fronts {

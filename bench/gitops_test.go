@@ -88,7 +88,7 @@ func BenchmarkConsolePages(b *testing.B) {
 		w.must("create a Proxy", w.client.Create(w.ctx, p))
 	}
 	f := &addonFleet{world: w, repo: "https://charts.example"} // no worker runs
-	b.Cleanup(f.forget)
+	b.Cleanup(f.cleanUp)
 	for i := range 100 {
 		a := f.addon(numbered("page", i), "web")
 		w.must("create an Addon", w.client.Create(w.ctx, a))
@@ -138,7 +138,7 @@ func (w *world) startConsole() string {
 // awaitObject rereads o until done returns true.
 func (w *world) awaitObject(o client.Object, done func() bool) {
 	w.tb.Helper()
-	eventually.Within(w.tb, o.GetName()+" is reconciled", patience, func() bool {
+	eventually.Within(w.tb, o.GetName()+" is reconciled", waitTimeout, func() bool {
 		return w.client.Get(w.ctx, client.ObjectKeyFromObject(o), o) == nil && done()
 	})
 }

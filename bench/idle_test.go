@@ -28,7 +28,7 @@ import (
 type idle struct {
 	*world
 	proxy     *crawl.Proxy
-	signaller *counted
+	signaller *countingSignaller
 	signals   *atomic.Int64
 	sweeps    *sweep.Provider
 	objects   *sweep.Objects
@@ -40,22 +40,22 @@ type idle struct {
 }
 
 // countingSignaller counts the signals that it sends.
-type counted struct {
+type countingSignaller struct {
 	*starter.Signaller
 	signals *atomic.Int64
 }
 
-func (c *counted) Changed(ctx context.Context, key wire.ProxyRef) error {
+func (c *countingSignaller) Changed(ctx context.Context, key wire.ProxyRef) error {
 	c.signals.Add(1)
 	return c.Signaller.Changed(ctx, key)
 }
 
-func (c *counted) Observed(ctx context.Context, key wire.ProxyRef) error {
+func (c *countingSignaller) Observed(ctx context.Context, key wire.ProxyRef) error {
 	c.signals.Add(1)
 	return c.Signaller.Observed(ctx, key)
 }
 
-func (c *counted) Health(ctx context.Context, key wire.ProxyRef, h wire.Health) error {
+func (c *countingSignaller) Health(ctx context.Context, key wire.ProxyRef, h wire.Health) error {
 	c.signals.Add(1)
 	return c.Signaller.Health(ctx, key, h)
 }
@@ -66,10 +66,10 @@ func (w *world) newIdle() *idle {
 	i := &idle{world: w, signals: &atomic.Int64{}, calls: newCalls(), probeURL: w.echo()}
 	file, _ := w.providersFile("process")
 	r := w.registry(file, i.calls)
-	w.tb.Cleanup(func() { endInstances(w.tb, r) })
+	w.tb.Cleanup(func() { deleteInstances(w.tb, r) })
 	mgr := w.runFairlead(r, ptr.To(resyncQuick))
 	i.countResyncs(mgr.GetCache())
-	i.signaller = &counted{Signaller: &starter.Signaller{Temporal: w.temporal}, signals: i.signals}
+	i.signaller = &countingSignaller{Signaller: &starter.Signaller{Temporal: w.temporal}, signals: i.signals}
 
 	p, err := r.Get("process")
 	w.must("find the provider", err)
@@ -106,12 +106,12 @@ func (i *idle) becomeReady(cached client.Reader) {
 		defer close(ended)
 		worker.Probe(ctx, worker.ProbeOptions{Cache: cached, Tell: i.signaller, DefaultURL: i.probeURL, Metrics: noMetrics{}, Log: localtest.Quiet()})
 	}()
-	eventually.Within(i.tb, "the proxy is Ready", patience, func() bool { return i.get(i.proxy).Status.IsTrue(crawl.ConditionReady) })
+	eventually.Within(i.tb, "the proxy is Ready", waitTimeout, func() bool { return i.get(i.proxy).Status.IsTrue(crawl.ConditionReady) })
 	cancel()
 	<-ended
-	eventually.Within(i.tb, "the workflow parks", patience, func() bool { return i.parks(ref.Of(i.proxy)) })
+	eventually.Within(i.tb, "the workflow parks", waitTimeout, func() bool { return i.isParked(ref.Of(i.proxy)) })
 	i.proxy = i.get(i.proxy)
-	eventually.Within(i.tb, "the caches are up to date", patience, func() bool {
+	eventually.Within(i.tb, "the caches are up to date", waitTimeout, func() bool {
 		var p crawl.Proxy
 		i.must("read a Proxy", cached.Get(i.ctx, client.ObjectKeyFromObject(i.proxy), &p))
 		return p.ResourceVersion == i.proxy.ResourceVersion
@@ -143,5 +143,5 @@ func (i *idle) countResyncs(c cache.Cache) {
 // resync waits for n resyncs of the running starter.
 func (i *idle) resync(n int32) {
 	i.tb.Helper()
-	eventually.Within(i.tb, "the starter's cache resyncs", time.Duration(n)*resyncQuick+patience, func() bool { return i.resyncs.Load() >= n })
+	eventually.Within(i.tb, "the starter's cache resyncs", time.Duration(n)*resyncQuick+waitTimeout, func() bool { return i.resyncs.Load() >= n })
 }

@@ -59,7 +59,7 @@ func perLease(b *testing.B, from *lease.Engine, n int) time.Duration {
 	took := time.Since(start)
 	allClients(func(client int) {
 		for _, id := range ids[client] {
-			if err := from.Release(b.Context(), id, anybody); err != nil {
+			if err := from.Release(b.Context(), id, anyClient); err != nil {
 				b.Errorf("release: %v", err)
 			}
 		}
@@ -67,7 +67,7 @@ func perLease(b *testing.B, from *lease.Engine, n int) time.Duration {
 	return took / time.Duration(n)
 }
 
-func anybody(string) bool { return true }
+func anyClient(string) bool { return true }
 
 func allClients(do func(client int)) {
 	var all sync.WaitGroup

@@ -47,8 +47,8 @@ func BenchmarkLeaseHTTP(b *testing.B) {
 	floor := &pairs{url: url + "/floor/leases", token: token}
 	ours.run(b, pairTime) // warm up: open the connections
 	floor.run(b, pairTime)
-	ours.forget()
-	floor.forget()
+	ours.reset()
+	floor.reset()
 	for b.Loop() {
 		for range pairRounds {
 			floor.run(b, pairTime)
@@ -77,7 +77,7 @@ func (w *world) serveLeases(b *testing.B) (url, token string) {
 	d := desk.New(desk.Options{Place: bolt.New(filepath.Join(dir, "leases.db"), log), Log: log})
 	tokens, token := w.tokensFile(filepath.Join(dir, "tokens.yaml"), log)
 	api, err := server.New(server.Options{
-		Desk: d, Secrets: w.client, Objects: w.client, Workflows: nobody{}, Tokens: tokens, Log: log,
+		Desk: d, Secrets: w.client, Objects: w.client, Workflows: noWorkflows{}, Tokens: tokens, Log: log,
 	})
 	w.must("make the API", err)
 	api.Mount(floor)
@@ -87,13 +87,13 @@ func (w *world) serveLeases(b *testing.B) (url, token string) {
 	proxies, err := cache.New(w.rest, cache.Options{Scheme: w.client.Scheme(), DefaultNamespaces: map[string]cache.Config{w.namespace: {}}})
 	w.must("make a cache", err)
 	ctx, stop := context.WithCancel(w.ctx)
-	var parts sync.WaitGroup
-	parts.Go(func() { d.Run(ctx) })
-	parts.Go(func() { _ = proxies.Start(ctx) })
-	parts.Go(func() { _ = server.Serve(ctx, l, api, log) })
+	var components sync.WaitGroup
+	components.Go(func() { d.Run(ctx) })
+	components.Go(func() { _ = proxies.Start(ctx) })
+	components.Go(func() { _ = server.Serve(ctx, l, api, log) })
 	b.Cleanup(func() {
 		stop()
-		parts.Wait()
+		components.Wait()
 	})
 	w.must("watch the Proxies", api.Watch(ctx, proxies))
 	<-d.Opened()
@@ -115,9 +115,9 @@ func (w *world) tokensFile(path string, log *slog.Logger) (tokens *server.Tokens
 }
 
 // noWorkflows discards the API's workflow signals.
-type nobody struct{}
+type noWorkflows struct{}
 
-func (nobody) Lease(context.Context, wire.ProxyRef) error { return nil }
+func (noWorkflows) Lease(context.Context, wire.ProxyRef) error { return nil }
 
 // leaseRequest and leaseResponse are the JSON bodies of an acquire call.
 type leaseRequest struct {
@@ -126,7 +126,7 @@ type leaseRequest struct {
 	TTLSeconds int64             `json:"ttlSeconds"`
 }
 
-type leaseAnswer struct {
+type leaseResponse struct {
 	LeaseID string `json:"leaseID"`
 	Proxy   struct {
 		Namespace  string            `json:"namespace"`
@@ -144,12 +144,12 @@ type leaseAnswer struct {
 // floor mounts the baseline handlers, which only decode and encode JSON.
 func floor(r chi.Router) {
 	r.Post("/floor/leases", func(w http.ResponseWriter, r *http.Request) {
-		var asked leaseRequest
-		if err := json.NewDecoder(r.Body).Decode(&asked); err != nil {
+		var req leaseRequest
+		if err := json.NewDecoder(r.Body).Decode(&req); err != nil {
 			http.Error(w, err.Error(), http.StatusBadRequest)
 			return
 		}
-		a := leaseAnswer{LeaseID: rand.Text(), ExpiresAt: time.Now().UTC(), TTLSeconds: asked.TTLSeconds}
+		a := leaseResponse{LeaseID: rand.Text(), ExpiresAt: time.Now().UTC(), TTLSeconds: req.TTLSeconds}
 		a.Proxy.Namespace, a.Proxy.Name, a.Proxy.Scheme, a.Proxy.Host, a.Proxy.Port = "bench-abcde", "p-00000", "http", "127.32.0.1", 3128
 		a.Proxy.URL, a.Proxy.Attributes = "http://127.32.0.1:3128", map[string]string{}
 		w.Header().Set("Content-Type", "application/json")
@@ -168,7 +168,7 @@ type pairs struct {
 	spent  time.Duration
 }
 
-func (p *pairs) forget() { p.took, p.spent = nil, 0 }
+func (p *pairs) reset() { p.took, p.spent = nil, 0 }
 
 // rate returns pairs per second.
 func (p *pairs) rate() float64 { return float64(len(p.took)) / p.spent.Seconds() }
@@ -204,7 +204,7 @@ func (p *pairs) pair(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var lease leaseAnswer
+	var lease leaseResponse
 	if err := p.send(ctx, http.MethodPost, p.url, body, http.StatusCreated, &lease); err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func BenchmarkLeaseRecovery(b *testing.B) {
 		fleet[i].MaxLeases = recoveredLeases / recoveredProxies
 	}
 	path := filepath.Join(b.TempDir(), "leases.db")
-	lendAll(b, path, fleet)
+	fillJournal(b, path, fleet)
 	var took time.Duration
 	for b.Loop() {
 		start := time.Now()
@@ -41,7 +41,7 @@ func BenchmarkLeaseRecovery(b *testing.B) {
 }
 
 // fillJournal leases the fleet's whole capacity, with idempotency keys, in a new journal at path.
-func lendAll(b *testing.B, path string, fleet []lease.Candidate) {
+func fillJournal(b *testing.B, path string, fleet []lease.Candidate) {
 	b.Helper()
 	e := openEngine(b, boltJournal(b, path), fleet)
 	for client := range recoveredClients {

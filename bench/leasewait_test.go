@@ -35,7 +35,7 @@ func BenchmarkLeaseWaiters(b *testing.B) {
 		fleet[i].MaxLeases = 1
 	}
 	for b.Loop() {
-		w := &waiting{engine: openEngine(b, boltJournal(b, filepath.Join(b.TempDir(), "leases.db")), fleet), released: map[string]time.Time{}, grants: make([]int, waitClients)}
+		w := &waiters{engine: openEngine(b, boltJournal(b, filepath.Join(b.TempDir(), "leases.db")), fleet), released: map[string]time.Time{}, grants: make([]int, waitClients)}
 		w.run(b)
 		slices.Sort(w.woken)
 		slices.Sort(w.grants)
@@ -51,7 +51,7 @@ func BenchmarkLeaseWaiters(b *testing.B) {
 }
 
 // waiters runs the competing requests and records their grants.
-type waiting struct {
+type waiters struct {
 	engine *lease.Engine
 
 	mu sync.Mutex
@@ -63,7 +63,7 @@ type waiting struct {
 	ready bool
 }
 
-func (w *waiting) run(b *testing.B) {
+func (w *waiters) run(b *testing.B) {
 	b.Helper()
 	ctx, cancel := context.WithCancel(b.Context())
 	defer cancel()
@@ -81,7 +81,7 @@ func (w *waiting) run(b *testing.B) {
 		if _, waits := w.engine.Totals(); waits >= waitClients*waitEach-waitProxies {
 			break
 		}
-		if time.Since(start) > patience {
+		if time.Since(start) > waitTimeout {
 			b.Fatal("not all requests wait")
 		}
 	}
@@ -94,7 +94,7 @@ func (w *waiting) run(b *testing.B) {
 }
 
 // lease acquires, holds and releases leases in a loop.
-func (w *waiting) lease(ctx context.Context, client int) error {
+func (w *waiters) lease(ctx context.Context, client int) error {
 	for {
 		g, err := w.engine.Acquire(ctx, lease.Request{TTL: time.Minute, Client: fmt.Sprint(client), Wait: time.Minute})
 		var none *lease.NoMatchError
@@ -110,13 +110,13 @@ func (w *waiting) lease(ctx context.Context, client int) error {
 		w.mu.Lock()
 		w.released[uid] = time.Now()
 		w.mu.Unlock()
-		if err := w.engine.Release(ctx, g.Leases[0].ID, anybody); err != nil {
+		if err := w.engine.Release(ctx, g.Leases[0].ID, anyClient); err != nil {
 			return err
 		}
 	}
 }
 
-func (w *waiting) granted(uid string, client int) {
+func (w *waiters) granted(uid string, client int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	// Count grants during ramp-up too: the engine makes up for a client's early lead later.

@@ -20,7 +20,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
-	if code, played := playRole(os.Args); played {
+	if code, isRole := runRole(os.Args); isRole {
 		os.Exit(code)
 	}
 	flag.Parse()

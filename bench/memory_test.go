@@ -56,7 +56,7 @@ func memoryValues(status []byte, names ...string) (map[string]int64, error) {
 const clockTicks = 100
 
 // cpuTime returns the CPU time that a process has used.
-func (w *world) busy(r *running) time.Duration {
+func (w *world) cpuTime(r *running) time.Duration {
 	w.tb.Helper()
 	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", r.PID()))
 	w.must("read the processor time of a process", err)

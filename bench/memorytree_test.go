@@ -10,10 +10,10 @@ import (
 )
 
 // memoryInterval is the time between memory samples.
-const memoryEvery = 100 * time.Millisecond
+const memoryInterval = 100 * time.Millisecond
 
 // memoryWatcher tracks the peak memory of a process and its descendants.
-type watched struct {
+type memoryWatcher struct {
 	mu   sync.Mutex
 	peak treeMemory
 }
@@ -24,52 +24,52 @@ type treeMemory struct {
 	resident int64
 	// anon is the sum of anonymous and shmem RSS. file is the largest file-backed RSS of any one process: it is
 	// mostly the executable, which the processes share.
-	own, file int64
+	anon, file int64
 }
 
 // MiB returns the peak memory, counting file-backed pages once.
-func (m *watched) MiB() float64 {
+func (m *memoryWatcher) MiB() float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return float64(m.peak.own+m.peak.file) / 1024
+	return float64(m.peak.anon+m.peak.file) / 1024
 }
 
 // residentMiB returns the peak sum of RSS, counting shared pages once per process.
-func (m *watched) residentMiB() float64 {
+func (m *memoryWatcher) residentMiB() float64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return float64(m.peak.resident) / 1024
 }
 
 // reset clears the recorded peaks.
-func (m *watched) reset() {
+func (m *memoryWatcher) reset() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.peak = treeMemory{}
 }
 
-func (m *watched) see(now treeMemory) {
+func (m *memoryWatcher) record(now treeMemory) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.peak.resident = max(m.peak.resident, now.resident)
-	m.peak.own = max(m.peak.own, now.own)
+	m.peak.anon = max(m.peak.anon, now.anon)
 	m.peak.file = max(m.peak.file, now.file)
 }
 
 // watchMemory samples the memory of r and its descendants until the benchmark ends.
-func (w *world) watchMemory(r *running) *watched {
-	m := &watched{}
+func (w *world) watchMemory(r *running) *memoryWatcher {
+	m := &memoryWatcher{}
 	ended, stopped := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(stopped)
-		tick := time.NewTicker(memoryEvery)
+		tick := time.NewTicker(memoryInterval)
 		defer tick.Stop()
 		for {
 			select {
 			case <-ended:
 				return
 			case <-tick.C:
-				m.see(memoryOfTree(r.PID()))
+				m.record(memoryOfTree(r.PID()))
 			}
 		}
 	}()
@@ -82,13 +82,13 @@ func memoryOfTree(pid int) treeMemory {
 	var sum treeMemory
 	if status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid)); err == nil {
 		if values, err := memoryValues(status, "VmRSS", "RssAnon", "RssShmem", "RssFile"); err == nil {
-			sum = treeMemory{resident: values["VmRSS"], own: values["RssAnon"] + values["RssShmem"], file: values["RssFile"]}
+			sum = treeMemory{resident: values["VmRSS"], anon: values["RssAnon"] + values["RssShmem"], file: values["RssFile"]}
 		}
 	}
 	for _, child := range childrenOf(pid) {
 		below := memoryOfTree(child)
 		sum.resident += below.resident
-		sum.own += below.own
+		sum.anon += below.anon
 		sum.file = max(sum.file, below.file)
 	}
 	return sum

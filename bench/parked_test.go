@@ -19,12 +19,12 @@ import (
 
 const (
 	// bulkWaitTimeout bounds waits that depend on the size of the fleet.
-	parkedPatience = 30 * time.Minute
+	bulkWaitTimeout = 30 * time.Minute
 	// One in managedShare proxies is Managed.
 	managedShare = 10
 	// wakeSample is the number of workflows woken at the end, to verify that the seeded state matches what a
 	// real run would have left.
-	wakened = 20
+	wakeSample = 20
 )
 
 // BenchmarkParked10000 measures the memory of one worker with 10,000 Ready proxies, 90% of them External, and
@@ -39,13 +39,13 @@ func BenchmarkParked10000(b *testing.B) {
 			}
 			return ""
 		})
-		f.live()
+		f.startInstances()
 		probed := f.echo()
 		worker := f.startWorker(probed)
 		f.park()
-		f.allPark()
+		f.awaitAllParked()
 		starter := f.startStarter()
-		f.swept(1)
+		f.awaitSweeps(1)
 		cores := f.settle("before the restart", worker)
 		first, starterMemory := f.memory(worker), f.memory(starter)
 
@@ -57,9 +57,9 @@ func BenchmarkParked10000(b *testing.B) {
 		f.startStarter()
 		f.firstReady("after-restart")
 		took := time.Since(restarted)
-		f.swept(1)
+		f.awaitSweeps(1)
 		f.settle("after the restart", worker)
-		news := f.news(before)
+		events := f.eventsSince(before)
 		second := f.memory(worker)
 		f.wakeSome()
 
@@ -70,11 +70,11 @@ func BenchmarkParked10000(b *testing.B) {
 		b.ReportMetric(cores, "cores")
 		b.ReportMetric(starterMemory.peak, "starter-MiB-peak")
 		b.ReportMetric(took.Seconds(), "restart-seconds")
-		b.ReportMetric(float64(news.signals), "signals/restart")
-		b.ReportMetric(float64(news.health), "health-signals/restart")
-		b.ReportMetric(float64(news.providerCalls), "provider-calls/restart")
-		if news.providerCalls > 0 || news.signals > 0 {
-			b.Errorf("a restart made %d calls of the provider and sent %d signals about proxies that had not changed", news.providerCalls, news.signals)
+		b.ReportMetric(float64(events.signals), "signals/restart")
+		b.ReportMetric(float64(events.health), "health-signals/restart")
+		b.ReportMetric(float64(events.providerCalls), "provider-calls/restart")
+		if events.providerCalls > 0 || events.signals > 0 {
+			b.Errorf("a restart made %d calls of the provider and sent %d signals about proxies that had not changed", events.providerCalls, events.signals)
 		}
 	}
 }
@@ -99,21 +99,21 @@ func (f *fleet) flags() []string {
 }
 
 // awaitAllParked waits until every workflow is parked.
-func (f *fleet) allPark() {
+func (f *fleet) awaitAllParked() {
 	f.tb.Helper()
 	f.each("wait until a workflow parks", func(i int) error {
-		eventually.Within(f.tb, "a workflow parks", parkedPatience, func() bool { return f.parks(ref.Of(f.proxies[i])) })
+		eventually.Within(f.tb, "a workflow parks", bulkWaitTimeout, func() bool { return f.isParked(ref.Of(f.proxies[i])) })
 		return nil
 	})
 }
 
 // awaitSweeps waits for n more runs of each Schedule.
-func (f *fleet) swept(n int64) {
+func (f *fleet) awaitSweeps(n int64) {
 	f.tb.Helper()
 	for _, id := range []string{wire.SweepObjectsID, wire.SweepID("process")} {
 		query := fmt.Sprintf("TemporalScheduledById = '%s' AND ExecutionStatus = 'Completed'", id)
 		want := int64(-1)
-		eventually.Within(f.tb, "Schedule "+id+" runs", parkedPatience, func() bool {
+		eventually.Within(f.tb, "Schedule "+id+" runs", bulkWaitTimeout, func() bool {
 			have := f.countWorkflows(query)
 			if want < 0 {
 				want = have + n
@@ -128,7 +128,7 @@ func (f *fleet) firstReady(name string) {
 	f.tb.Helper()
 	p := external(f.namespace, name, address(len(f.proxies)), f.port)
 	f.must("create a Proxy", f.client.Create(f.ctx, p))
-	eventually.Within(f.tb, "a new Proxy is Ready", parkedPatience, func() bool { return f.get(p).Status.IsTrue(crawl.ConditionReady) })
+	eventually.Within(f.tb, "a new Proxy is Ready", bulkWaitTimeout, func() bool { return f.get(p).Status.IsTrue(crawl.ConditionReady) })
 }
 
 // settle leaves the worker idle for -rest and returns its mean CPU usage in cores. The default outlasts Go's
@@ -136,18 +136,18 @@ func (f *fleet) firstReady(name string) {
 func (f *fleet) settle(when string, worker *running) (cores float64) {
 	f.tb.Helper()
 	f.tb.Logf("%s: resting for %s", when, *restTime)
-	start, before := time.Now(), f.busy(worker)
+	start, before := time.Now(), f.cpuTime(worker)
 	time.Sleep(*restTime)
-	return float64(f.busy(worker)-before) / float64(time.Since(start))
+	return float64(f.cpuTime(worker)-before) / float64(time.Since(start))
 }
 
 // eventCounts counts workflow history events by kind.
-type news struct{ signals, health, providerCalls int64 }
+type eventCounts struct{ signals, health, providerCalls int64 }
 
 // eventsSince counts the events of all workflows after the given marks.
-func (f *fleet) news(before []mark) news {
+func (f *fleet) eventsSince(before []mark) eventCounts {
 	f.tb.Helper()
-	var n news
+	var n eventCounts
 	f.each("look for news of a workflow", func(i int) error {
 		id := wire.ProxyID(ref.Of(f.proxies[i]))
 		now, err := markOf(f.ctx, f.temporal, id)
@@ -164,7 +164,7 @@ func (f *fleet) news(before []mark) news {
 }
 
 // add counts an event. It is safe for concurrent use.
-func (n *news) add(e *historypb.HistoryEvent) {
+func (n *eventCounts) add(e *historypb.HistoryEvent) {
 	switch e.GetEventType() {
 	case enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_SIGNALED:
 		if e.GetWorkflowExecutionSignaledEventAttributes().GetSignalName() == wire.SignalHealth {
@@ -183,16 +183,16 @@ func (n *news) add(e *historypb.HistoryEvent) {
 func (f *fleet) wakeSome() {
 	f.tb.Helper()
 	some := *f
-	some.proxies = f.proxies[:min(wakened, len(f.proxies))]
+	some.proxies = f.proxies[:min(wakeSample, len(f.proxies))]
 	before := some.marks()
 	some.each("wake a workflow", func(i int) error {
 		return f.temporal.SignalWorkflow(f.ctx, wire.ProxyID(ref.Of(f.proxies[i])), "", wire.SignalChanged, nil)
 	})
 	some.each("wait until a workflow parks again", func(i int) error {
 		id := wire.ProxyID(ref.Of(f.proxies[i]))
-		eventually.Within(f.tb, "a workflow parks again", parkedPatience, func() bool {
+		eventually.Within(f.tb, "a workflow parks again", bulkWaitTimeout, func() bool {
 			now, err := markOf(f.ctx, f.temporal, id)
-			return err == nil && now.run != before[i].run && f.parks(ref.Of(f.proxies[i]))
+			return err == nil && now.run != before[i].run && f.isParked(ref.Of(f.proxies[i]))
 		})
 		events, err := since(f.ctx, f.temporal, id, before[i])
 		for _, e := range events {

@@ -97,7 +97,7 @@ func (w *world) reserveAddress() string {
 }
 
 func (w *world) awaitListener(address string) {
-	eventually.Within(w.tb, address+" accepts connections", patience, func() bool {
+	eventually.Within(w.tb, address+" accepts connections", waitTimeout, func() bool {
 		conn, err := net.Dial("tcp", address)
 		return err == nil && conn.Close() == nil
 	})

@@ -44,7 +44,7 @@ func BenchmarkPoolImport5000(b *testing.B) {
 		bare := w.writeBare(upstream)
 		f := w.newAddonFleet(smallCharts(1))
 		providers, _ := w.providersFile("process")
-		b.Cleanup(func() { endInstances(b, w.registry(providers, newCalls())) })
+		b.Cleanup(func() { deleteInstances(b, w.registry(providers, newCalls())) })
 		api, components := w.startPoolComponents(providers, upstream)
 		f.timeOthers("warm-up")
 
@@ -66,7 +66,7 @@ func BenchmarkPoolImport5000(b *testing.B) {
 		b.ReportMetric(took.Seconds()/bare.Seconds(), "x-bare")
 		for name, r := range components {
 			b.ReportMetric(w.memory(r).peak, "MiB-"+name)
-			b.ReportMetric(w.busy(r).Seconds(), "cpu-s-"+name)
+			b.ReportMetric(w.cpuTime(r).Seconds(), "cpu-s-"+name)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func (w *world) start(name string, command []string) *running {
 
 // stop terminates the process and waits for it to exit.
 func (r *running) stop() error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	return r.group.Stop(ctx)
 }

@@ -36,7 +36,7 @@ func selfCommand(tb testing.TB, role string, args ...string) []string {
 }
 
 // runRole runs the role named in args and returns its exit code. isRole is false if args name no role.
-func playRole(args []string) (code int, played bool) {
+func runRole(args []string) (code int, isRole bool) {
 	if len(args) < 3 || !slices.Contains([]string{roleProxy, roleFleet, roleCharts, roleGateway}, args[1]) {
 		return 0, false
 	}
@@ -67,7 +67,7 @@ func runFleet(ctx context.Context, args []string) error {
 	if len(args) < 2 {
 		return errors.New("want port, lock file and state directories")
 	}
-	var lives []*life.Life // keep the locks reachable, or the garbage collector closes their files
+	var locks []*life.Life // keep the locks reachable, or the garbage collector closes their files
 	for _, dir := range args[2:] {
 		files, err := filepath.Glob(filepath.Join(dir, "*", lifeFile))
 		if err != nil {
@@ -81,11 +81,11 @@ func runFleet(ctx context.Context, args []string) error {
 			if err := l.Listening(); err != nil {
 				return err
 			}
-			lives = append(lives, l)
+			locks = append(locks, l)
 		}
 	}
 	err := forward.Run(ctx, forward.Options{Listen: "0.0.0.0:" + args[0], LockFile: args[1], Out: os.Stderr})
-	for _, l := range lives {
+	for _, l := range locks {
 		err = errors.Join(err, l.End())
 	}
 	return err

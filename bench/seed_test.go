@@ -94,11 +94,11 @@ func (f *fleet) seedInstance(p *crawl.Proxy, at netip.Addr) error {
 	if err != nil {
 		return err
 	}
-	by, err := f.registry.Get(p.Spec.Provider)
+	prov, err := f.registry.Get(p.Spec.Provider)
 	if err != nil {
 		return err
 	}
-	places, err := by.Places(f.ctx, p.Namespace, &p.Spec) // creates the state directory
+	places, err := prov.Places(f.ctx, p.Namespace, &p.Spec) // creates the state directory
 	if err != nil {
 		return err
 	}
@@ -113,10 +113,10 @@ func (f *fleet) seedInstance(p *crawl.Proxy, at netip.Addr) error {
 	if err != nil {
 		return err
 	}
-	own := filepath.Join(f.stateDirs[p.Spec.Provider], req.Name)
-	return errors.Join(os.Mkdir(own, 0o700),
-		os.WriteFile(filepath.Join(own, lifeFile), nil, 0o600),
-		os.WriteFile(filepath.Join(own, "instance.json"), record, 0o600))
+	dir := filepath.Join(f.stateDirs[p.Spec.Provider], req.Name)
+	return errors.Join(os.Mkdir(dir, 0o700),
+		os.WriteFile(filepath.Join(dir, lifeFile), nil, 0o600),
+		os.WriteFile(filepath.Join(dir, "instance.json"), record, 0o600))
 }
 
 // trueConditions returns the conditions of a Ready proxy, with the given Provisioned reason.
@@ -132,13 +132,13 @@ func trueConditions(provisioned string) []metav1.Condition {
 
 // startInstances starts the roleFleet process and checks that the providers list every seeded instance as
 // running.
-func (f *fleet) live() {
+func (f *fleet) startInstances() {
 	f.tb.Helper()
 	lock := filepath.Join(f.tb.TempDir(), "life")
 	f.must("make a lock file", os.WriteFile(lock, nil, 0o600))
 	args := append([]string{strconv.Itoa(int(f.port)), lock}, slices.Collect(maps.Values(f.stateDirs))...)
 	process := f.start("fleet", selfCommand(f.tb, roleFleet, args...))
-	eventually.Within(f.tb, "the fleet answers", patience, func() bool {
+	eventually.Within(f.tb, "the fleet answers", waitTimeout, func() bool {
 		select {
 		case <-process.Done():
 			f.tb.Fatal(process.Exit())
@@ -189,13 +189,13 @@ func (f *fleet) park() {
 				wire.KeyKubeNamespace.ValueSet(key.Namespace), wire.KeyKubeName.ValueSet(key.Name),
 				wire.KeyProxyPhase.ValueSet(wire.PhaseReady), wire.KeyReason.ValueSet(wire.PhaseReady), wire.KeyHealthy.ValueSet(true),
 			),
-		}, wire.WorkflowProxy, proxy.Input{Proxy: key, Version: proxy.Version, State: parked(claim)})
+		}, wire.WorkflowProxy, proxy.Input{Proxy: key, Version: proxy.Version, State: parkedState(claim)})
 		return err
 	})
 }
 
 // parkedState builds the workflow state of a Ready proxy from its claim.
-func parked(claim wire.Claim) *proxy.State {
+func parkedState(claim wire.Claim) *proxy.State {
 	stored := claim.Stored
 	s := &proxy.State{
 		Version: proxy.Version, ClusterID: claim.ClusterID, Stored: stored,

@@ -27,13 +27,13 @@ func (w *world) newFleet(c *calls, providers ...string) *fleet {
 // BenchmarkSweep1000 runs the sweep workflow on a provider with 1,000 instances, all of which match their
 // Proxies.
 func BenchmarkSweep1000(b *testing.B) {
-	reached := newCalls()
-	f := newWorld(b).newFleet(reached, "process")
+	providerCalls := newCalls()
+	f := newWorld(b).newFleet(providerCalls, "process")
 	f.seed(*sweepSize, func(int) string { return "process" })
-	f.live()
+	f.startInstances()
 	f.runFairlead(f.registry, nil)
 	f.sweepOnce() // fills caches
-	before := reached.of("List")
+	before := providerCalls.of("List")
 	var took []time.Duration
 	for b.Loop() {
 		for range sweepRounds {
@@ -42,8 +42,8 @@ func BenchmarkSweep1000(b *testing.B) {
 	}
 	slices.Sort(took)
 	b.ReportMetric(0, "ns/op") // would cover all rounds
-	b.ReportMetric(float64(reached.of("List")-before)/float64(len(took)), "lists/sweep")
-	if lists := reached.of("List") - before; lists != len(took) {
+	b.ReportMetric(float64(providerCalls.of("List")-before)/float64(len(took)), "lists/sweep")
+	if lists := providerCalls.of("List") - before; lists != len(took) {
 		b.Errorf("%d sweeps took %d listings", len(took), lists)
 	}
 	b.ReportMetric(millis(percentile(took, 50)), "ms/sweep")

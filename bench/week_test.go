@@ -21,13 +21,13 @@ import (
 const (
 	week = 7 * 24 * time.Hour
 	// sweepInterval is the default interval of both provider sweeps and object sweeps.
-	sweepEvery = time.Minute
+	sweepInterval = time.Minute
 	// resyncInterval is controller-runtime's default cache resync period.
-	resyncEvery = 10 * time.Hour
+	resyncInterval = 10 * time.Hour
 	// resyncQuick is the resync period used here. client-go requires at least one second.
 	resyncQuick = 1200 * time.Millisecond
 	// providerCheckInterval is how often the worker compares the Proxies with the providers file.
-	lookEvery = 10 * time.Minute
+	providerCheckInterval = 10 * time.Minute
 )
 
 // BenchmarkProxyWeek runs a week's periodic work against one idle Ready proxy: provider and object sweeps,
@@ -40,26 +40,26 @@ func BenchmarkProxyWeek(b *testing.B) {
 	w.must("look at the workflow", err)
 	span := time.Duration(*weekSize * float64(week))
 	for b.Loop() {
-		idle.sweep(int(span / sweepEvery))
-		probes, told := idle.probe(span, steady(), idle.report)
-		idle.lookAtProviders(int(span / lookEvery))
-		idle.resync(int32(span/resyncEvery) + 1)
+		idle.sweep(int(span / sweepInterval))
+		probes, reported := idle.probe(span, steady(), idle.report)
+		idle.checkProviders(int(span / providerCheckInterval))
+		idle.resync(int32(span/resyncInterval) + 1)
 		events, err := since(w.ctx, w.temporal, id, before)
 		w.must("read the history", err)
-		_, spikes := idle.probe(span, spiky(), untold)
+		_, spikes := idle.probe(span, spiky(), discardReport)
 
 		b.ReportMetric(0, "ns/op") // time is simulated
 		b.ReportMetric(float64(len(events)), "events/proxy-week")
 		b.ReportMetric(float64(idle.signals.Load()), "signals/proxy-week")
 		b.ReportMetric(float64(probes), "probes/proxy-week")
 		b.ReportMetric(float64(spikes), "signals/spiky-week")
-		if len(events) > 0 || told > 0 {
-			b.Errorf("an idle proxy got %d events, %d verdicts", len(events), told)
+		if len(events) > 0 || reported > 0 {
+			b.Errorf("an idle proxy got %d events, %d verdicts", len(events), reported)
 		}
 	}
 	// Check that a signal does appear in the history. Otherwise a count of zero would prove nothing.
 	w.must("signal the workflow", idle.signaller.Changed(w.ctx, ref.Of(idle.proxy)))
-	eventually.Within(w.tb, "a signal shows in the history", patience, func() bool {
+	eventually.Within(w.tb, "a signal shows in the history", waitTimeout, func() bool {
 		events, err := since(w.ctx, w.temporal, id, before)
 		w.must("read the history", err)
 		return len(events) > 0
@@ -67,7 +67,7 @@ func BenchmarkProxyWeek(b *testing.B) {
 }
 
 // discardReport drops a verdict.
-func untold(context.Context, probe.Transition) error { return nil }
+func discardReport(context.Context, probe.Transition) error { return nil }
 
 // sweep runs n provider sweeps and n object sweeps, one simulated minute apart.
 func (i *idle) sweep(n int) {
@@ -75,7 +75,7 @@ func (i *idle) sweep(n int) {
 	now := time.Now()
 	i.sweeps.Now = func() time.Time { return now }
 	for range n {
-		now = now.Add(sweepEvery)
+		now = now.Add(sweepInterval)
 		seen, err := i.sweeps.Sweep(i.ctx, wire.SweepInput{Provider: i.sweeps.Name})
 		i.must("sweep the provider", err)
 		if want := (wire.Sweep{Instances: 1, Proxies: 1, KillBudget: i.sweeps.Orphans.KillBudget}); !cmp.Equal(seen, want) {
@@ -93,14 +93,14 @@ func (i *idle) sweep(n int) {
 }
 
 // checkProviders runs the worker's comparison of the Proxies with the providers file for n intervals.
-func (i *idle) lookAtProviders(n int) {
+func (i *idle) checkProviders(n int) {
 	ctx, cancel := context.WithCancel(i.ctx)
 	defer cancel()
-	looks := 0
+	checks := 0
 	o := i.wake
 	o.After = func(time.Duration) <-chan time.Time {
 		now := make(chan time.Time, 1)
-		if looks++; looks > n {
+		if checks++; checks > n {
 			cancel()
 		} else {
 			now <- time.Time{}
@@ -116,19 +116,19 @@ type latency func(told time.Duration) time.Duration
 // steady returns latencies within 20 ms of the published one.
 func steady() latency {
 	draw := rand.New(rand.NewPCG(1, 1))
-	return func(told time.Duration) time.Duration {
-		return max(told+time.Duration(float64(20*time.Millisecond)*(2*draw.Float64()-1)), time.Millisecond)
+	return func(published time.Duration) time.Duration {
+		return max(published+time.Duration(float64(20*time.Millisecond)*(2*draw.Float64()-1)), time.Millisecond)
 	}
 }
 
 // spiky is like steady, but one probe in a hundred takes 200 ms longer.
 func spiky() latency {
 	draw, rest := rand.New(rand.NewPCG(2, 2)), steady()
-	return func(told time.Duration) time.Duration {
+	return func(published time.Duration) time.Duration {
 		if draw.IntN(100) == 0 {
-			return told + 200*time.Millisecond
+			return published + 200*time.Millisecond
 		}
-		return rest(told)
+		return rest(published)
 	}
 }
 
@@ -142,7 +142,7 @@ func (i *idle) report(ctx context.Context, t probe.Transition) error {
 
 // probe runs the probe engine for span on a fake clock and passes its transitions to report. It returns the
 // number of probes and of reports.
-func (i *idle) probe(span time.Duration, took latency, report func(context.Context, probe.Transition) error) (probes, told int) {
+func (i *idle) probe(span time.Duration, took latency, report func(context.Context, probe.Transition) error) (probes, reported int) {
 	i.tb.Helper()
 	target, ok := probe.TargetOf(i.proxy, probe.Secrets{}, i.probeURL)
 	if !ok {
@@ -174,9 +174,9 @@ func (i *idle) probe(span time.Duration, took latency, report func(context.Conte
 	var ended sync.WaitGroup
 	ended.Go(func() { e.Run(ctx) })
 	<-ticked
-	for gone := time.Duration(0); gone < span; gone += probe.DefaultTick {
-		if gone%target.Check.Interval == 0 { // let the due probe finish before advancing the clock
-			waitBriefly(func() bool { return done.Load() > int64(gone/target.Check.Interval) })
+	for elapsed := time.Duration(0); elapsed < span; elapsed += probe.DefaultTick {
+		if elapsed%target.Check.Interval == 0 { // let the due probe finish before advancing the clock
+			waitBriefly(func() bool { return done.Load() > int64(elapsed/target.Check.Interval) })
 		}
 		clock.Step(probe.DefaultTick)
 		<-ticked

@@ -50,7 +50,7 @@ func newWorld(tb testing.TB) *world {
 
 // purgeProxies deletes the Proxies in a namespace, removing their finalizers first, because the next benchmark
 // shares the API server.
-func (w *world) forget(namespace string) {
+func (w *world) purgeProxies(namespace string) {
 	w.tb.Helper()
 	w.ctx = context.WithoutCancel(w.ctx) // the benchmark's context is already canceled
 	var left crawl.ProxyList
@@ -79,7 +79,7 @@ func (w *world) deleteAll(kind client.Object, namespace string) {
 func (w *world) newNamespace() string {
 	w.tb.Helper()
 	namespace := localtest.Namespace(w.tb, w.client, "bench")
-	w.tb.Cleanup(func() { w.forget(namespace) })
+	w.tb.Cleanup(func() { w.purgeProxies(namespace) })
 	return namespace
 }
 

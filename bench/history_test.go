@@ -39,7 +39,7 @@ func markOf(ctx context.Context, c temporalclient.Client, id string) (mark, erro
 
 // since returns a workflow's events after m, following Continue-As-New.
 func since(ctx context.Context, c temporalclient.Client, id string, m mark) ([]*historypb.HistoryEvent, error) {
-	var news []*historypb.HistoryEvent
+	var all []*historypb.HistoryEvent
 	for run := m.run; run != ""; {
 		events, err := history(ctx, c, id, run)
 		if err != nil {
@@ -52,9 +52,9 @@ func since(ctx context.Context, c temporalclient.Client, id string, m mark) ([]*
 		if run == m.run {
 			events = events[min(int(m.events), len(events)):]
 		}
-		news, run = append(news, events...), next
+		all, run = append(all, events...), next
 	}
-	return news, nil
+	return all, nil
 }
 
 // history returns all events of a run.
@@ -78,7 +78,7 @@ func history(ctx context.Context, c temporalclient.Client, id, run string) ([]*h
 const parkedEvents = 4
 
 // isParked reports whether a Proxy's workflow is idle, with no pending task or activity.
-func (w *world) parks(ref wire.ProxyRef) bool {
+func (w *world) isParked(ref wire.ProxyRef) bool {
 	w.tb.Helper()
 	d, err := describe(w.ctx, w.temporal, wire.ProxyID(ref))
 	w.must("look at a workflow", err)
@@ -86,7 +86,7 @@ func (w *world) parks(ref wire.ProxyRef) bool {
 }
 
 // firstMark returns the position before the first event of a workflow's first run.
-func beginning(ctx context.Context, c temporalclient.Client, id string) (mark, error) {
+func firstMark(ctx context.Context, c temporalclient.Client, id string) (mark, error) {
 	d, err := describe(ctx, c, id)
 	if err != nil {
 		return mark{}, err
@@ -95,7 +95,7 @@ func beginning(ctx context.Context, c temporalclient.Client, id string) (mark, e
 }
 
 // completed reports whether a Proxy's workflow has completed.
-func (w *world) ended(ref wire.ProxyRef) bool {
+func (w *world) completed(ref wire.ProxyRef) bool {
 	w.tb.Helper()
 	d, err := describe(w.ctx, w.temporal, wire.ProxyID(ref))
 	w.must("look at a workflow", err)
