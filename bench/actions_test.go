@@ -71,9 +71,9 @@ func TestActionsOf(t *testing.T) {
 	}{
 		{"a start", []*historypb.HistoryEvent{started, task}, 1},
 		{"a continued run is a start", []*historypb.HistoryEvent{continued, task}, 1},
-		{"a signal with start is one", []*historypb.HistoryEvent{started, signalled, task}, 1},
+		{"SignalWithStart is one Action", []*historypb.HistoryEvent{started, signalled, task}, 1},
 		{"a start and a signal are two", []*historypb.HistoryEvent{started, task, signalled}, 2},
-		{"a signal to a continued run is its own", []*historypb.HistoryEvent{continued, signalled, task}, 2},
+		{"a signal to a continued run counts separately", []*historypb.HistoryEvent{continued, signalled, task}, 2},
 		{"each attempt of an activity", []*historypb.HistoryEvent{started, task, attempt(3)}, 4},
 		{"timers and search attributes", []*historypb.HistoryEvent{started, task, event(enumspb.EVENT_TYPE_TIMER_STARTED), event(enumspb.EVENT_TYPE_UPSERT_WORKFLOW_SEARCH_ATTRIBUTES)}, 3},
 		{"workflow tasks and results are free", []*historypb.HistoryEvent{started, task, event(enumspb.EVENT_TYPE_WORKFLOW_TASK_COMPLETED), event(enumspb.EVENT_TYPE_ACTIVITY_TASK_COMPLETED), event(enumspb.EVENT_TYPE_WORKFLOW_EXECUTION_COMPLETED)}, 1},

@@ -37,7 +37,7 @@ type addonFleet struct {
 // is a day, so that periodic sweeps do not disturb the measurements.
 func (w *world) newAddonFleet(charts map[string]map[string]string) *addonFleet {
 	w.tb.Helper()
-	w.must("make what add-ons need", controlplane.Apply(w.ctx, w.rest, deploy.Files, "rbac/*.yaml"))
+	w.must("apply the RBAC manifests", controlplane.Apply(w.ctx, w.rest, deploy.Files, "rbac/*.yaml"))
 	f := &addonFleet{world: w, repo: serveCharts(w.tb, packCharts(w.tb, charts)).URL}
 	w.tb.Cleanup(f.cleanUp)
 	f.worker = w.start("worker", append([]string{fairlead(w.tb), "worker", "--cache-dir", w.tb.TempDir()}, f.flags()...))

@@ -28,7 +28,7 @@ func BenchmarkAddonIndex(b *testing.B) {
 		b.ReportMetric(took.Seconds(), "seconds")
 		b.ReportMetric(after-before, "MiB")
 		if large.indexes.Load() == 0 {
-			b.Error("the charts were found without their index")
+			b.Error("the large index was never downloaded")
 		}
 	}
 }

@@ -38,7 +38,7 @@ func BenchmarkAddonLarge(b *testing.B) {
 		b.ReportMetric(peak, "MiB")
 		b.ReportMetric(resident, "MiB-sum")
 		if episodes.largest > maxEvent || len(status) >= maxStatus {
-			b.Errorf("an event has %d bytes, the status %d: the limits are %d and %d", episodes.largest, len(status), maxEvent, maxStatus)
+			b.Errorf("the largest event has %d bytes and the status %d; the limits are %d and %d", episodes.largest, len(status), maxEvent, maxStatus)
 		}
 	}
 }

@@ -41,7 +41,7 @@ func BenchmarkAddonResync(b *testing.B) {
 func (f *addonFleet) awaitIdle() {
 	f.tb.Helper()
 	last, since := f.writes(), time.Now()
-	eventually.Within(f.tb, "nothing is written any more", waitTimeout, func() bool {
+	eventually.Within(f.tb, "writes have stopped", waitTimeout, func() bool {
 		if now := f.writes(); now != last {
 			last, since = now, time.Now()
 		}
@@ -55,7 +55,7 @@ func (f *addonFleet) reconcileAll() time.Duration {
 	var before []mark
 	for _, a := range f.objects {
 		m, err := markOf(f.ctx, f.temporal, wire.AddonID(addonRef(a)))
-		f.must("look at a workflow", err)
+		f.must("describe a workflow", err)
 		before = append(before, m)
 	}
 	start := time.Now()
@@ -63,7 +63,7 @@ func (f *addonFleet) reconcileAll() time.Duration {
 		f.must("wake an add-on", f.temporal.SignalWorkflow(f.ctx, wire.AddonID(addonRef(a)), "", wire.SignalChanged, nil))
 	}
 	for i, a := range f.objects {
-		eventually.Within(f.tb, "an add-on has looked", waitTimeout, func() bool {
+		eventually.Within(f.tb, "an add-on has reconciled", waitTimeout, func() bool {
 			now, err := markOf(f.ctx, f.temporal, wire.AddonID(addonRef(a)))
 			return err == nil && now.run != before[i].run
 		})
@@ -81,7 +81,7 @@ func (f *addonFleet) sweep() time.Duration {
 	f.must("sweep add-ons", run.Get(f.ctx, &got))
 	took := time.Since(start)
 	if want := (wire.AddonSweepResult{Addons: len(f.objects)}); got != want {
-		f.tb.Fatalf("the sweep says %+v, want %+v", got, want)
+		f.tb.Fatalf("sweep result %+v, want %+v", got, want)
 	}
 	return took
 }
@@ -94,11 +94,11 @@ func (f *addonFleet) checkWritesCounted(before int) {
 	drifted.Namespace, drifted.Name = f.namespace, f.objects[0].Name
 	f.must("change an object", f.client.Patch(f.ctx, drifted, client.RawPatch("application/merge-patch+json", []byte(`{"data":{"color":"red"}}`))))
 	f.must("wake an add-on", f.temporal.SignalWorkflow(f.ctx, wire.AddonID(addonRef(f.objects[0])), "", wire.SignalChanged, nil))
-	eventually.Within(f.tb, "an object that was changed is healed", waitTimeout, func() bool {
+	eventually.Within(f.tb, "the modified object is restored", waitTimeout, func() bool {
 		f.must("read an object", f.client.Get(f.ctx, client.ObjectKeyFromObject(drifted), drifted))
 		return drifted.Data["color"] == "blue"
 	})
 	if now := f.writes(); now < before+2 {
-		f.tb.Errorf("a change and its healing are %d writes: they are not counted", now-before)
+		f.tb.Errorf("counted %d writes for a change and its repair, want at least 2", now-before)
 	}
 }

@@ -35,7 +35,7 @@ func (w *world) requests(matches func(labels string) bool) int {
 func (w *world) requestCounts() requestCounts {
 	w.tb.Helper()
 	c, err := kubernetes.NewForConfig(w.rest)
-	w.must("open the API server", err)
+	w.must("create the API server client", err)
 	data, err := c.RESTClient().Get().AbsPath("/metrics").DoRaw(w.ctx)
 	w.must("read the metrics of the API server", err)
 	counts, err := countRequests(data)

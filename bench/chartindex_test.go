@@ -87,7 +87,7 @@ func resolveInChild(b *testing.B, repo, cache string) resolvedCharts {
 // runCharts implements roleCharts. Its arguments are the repository URL and the cache directory.
 func runCharts(ctx context.Context, args []string) error {
 	if len(args) != 2 {
-		return fmt.Errorf("want a repository and a folder, not %q", args)
+		return fmt.Errorf("want a repository URL and a cache directory, got %q", args)
 	}
 	f := &charts.Fetcher{Dir: args[1]}
 	before, err := ownMemory()

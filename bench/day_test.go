@@ -94,7 +94,7 @@ func (w *world) countHeartbeats(interceptors ...interceptor.ClientInterceptor) *
 func (f *fleet) marks() []mark {
 	f.tb.Helper()
 	all := make([]mark, len(f.proxies))
-	f.each("look at a workflow", func(i int) (err error) {
+	f.each("describe a workflow", func(i int) (err error) {
 		all[i], err = markOf(f.ctx, f.temporal, wire.ProxyID(ref.Of(f.proxies[i])))
 		return err
 	})
@@ -134,11 +134,11 @@ func (f *fleet) flip() float64 {
 	p := f.proxies[0]
 	id := wire.ProxyID(ref.Of(p))
 	from, err := markOf(f.ctx, f.temporal, id)
-	f.must("look at a workflow", err)
+	f.must("describe a workflow", err)
 	signaller := &starter.Signaller{Temporal: f.temporal}
 	for _, healthy := range []bool{false, true} {
 		verdict := map[bool]string{true: "healthy", false: "dead"}[healthy]
-		f.must("tell a verdict", signaller.Health(f.ctx, ref.Of(p), wire.Health{
+		f.must("signal a health verdict", signaller.Health(f.ctx, ref.Of(p), wire.Health{
 			Incarnation: p.Status.Instances[0].Incarnation, Healthy: healthy, Verdict: verdict, LatencyMillis: 5, ProbedAt: time.Now(),
 		}))
 		eventually.Within(f.tb, "the verdict is published", waitTimeout, func() bool { return f.get(p).Status.IsTrue(crawl.ConditionReady) == healthy })
@@ -158,7 +158,7 @@ func (f *fleet) lifecycle() float64 {
 	f.must("delete a Proxy", f.client.Delete(f.ctx, p))
 	eventually.Within(f.tb, "the workflow ends", waitTimeout, func() bool { return f.completed(ref.Of(p)) })
 	from, err := firstMark(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)))
-	f.must("look at a workflow", err)
+	f.must("describe a workflow", err)
 	events, err := since(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)), from)
 	f.must("read a history", err)
 	return float64(actionsOf(events))

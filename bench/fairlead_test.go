@@ -49,7 +49,7 @@ func (w *world) run(what string, f func(context.Context) error) {
 	w.tb.Cleanup(func() {
 		cancel()
 		if err := <-ended; err != nil {
-			w.tb.Errorf("%s ended with %v", what, err)
+			w.tb.Errorf("%s failed: %v", what, err)
 		}
 	})
 }
@@ -92,7 +92,7 @@ func (w *world) runFairlead(r *provider.Registry, resync *time.Duration) manager
 	signaller := &starter.Signaller{Temporal: w.temporal}
 	w.must("set up the starter", starter.AddProxies(w.ctx, mgr, signaller))
 	metrics, err := sweep.NewMetrics(prometheus.NewRegistry())
-	w.must("make the metrics of sweeps", err)
+	w.must("register the sweep metrics", err)
 	w.run("the starter", mgr.Start)
 	w.run("the worker", func(ctx context.Context) error {
 		return worker.Run(ctx, worker.Options{

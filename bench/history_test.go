@@ -81,7 +81,7 @@ const parkedEvents = 4
 func (w *world) isParked(ref wire.ProxyRef) bool {
 	w.tb.Helper()
 	d, err := describe(w.ctx, w.temporal, wire.ProxyID(ref))
-	w.must("look at a workflow", err)
+	w.must("describe a workflow", err)
 	return d.GetWorkflowExecutionInfo().GetHistoryLength() >= parkedEvents && d.GetPendingWorkflowTask() == nil && len(d.GetPendingActivities()) == 0
 }
 
@@ -98,7 +98,7 @@ func firstMark(ctx context.Context, c temporalclient.Client, id string) (mark, e
 func (w *world) completed(ref wire.ProxyRef) bool {
 	w.tb.Helper()
 	d, err := describe(w.ctx, w.temporal, wire.ProxyID(ref))
-	w.must("look at a workflow", err)
+	w.must("describe a workflow", err)
 	return d.GetWorkflowExecutionInfo().GetStatus() == enumspb.WORKFLOW_EXECUTION_STATUS_COMPLETED
 }
 

@@ -74,7 +74,7 @@ func (w *world) newIdle() *idle {
 	p, err := r.Get("process")
 	w.must("find the provider", err)
 	metrics, err := sweep.NewMetrics(prometheus.NewRegistry())
-	w.must("make the metrics", err)
+	w.must("register the sweep metrics", err)
 	i.sweeps = &sweep.Provider{
 		Name: "process", Type: "process", Provider: p, Cache: mgr.GetClient(), Live: w.client,
 		Workflows: i.signaller, Orphans: sweep.DefaultOrphans(), Metrics: metrics, Log: localtest.Quiet(),

@@ -79,13 +79,13 @@ func (w *world) serveLeases(b *testing.B) (url, token string) {
 	api, err := server.New(server.Options{
 		Desk: d, Secrets: w.client, Objects: w.client, Workflows: noWorkflows{}, Tokens: tokens, Log: log,
 	})
-	w.must("make the API", err)
+	w.must("create the API server", err)
 	api.Mount(floor)
 
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	w.must("listen", err)
 	proxies, err := cache.New(w.rest, cache.Options{Scheme: w.client.Scheme(), DefaultNamespaces: map[string]cache.Config{w.namespace: {}}})
-	w.must("make a cache", err)
+	w.must("create a cache", err)
 	ctx, stop := context.WithCancel(w.ctx)
 	var components sync.WaitGroup
 	components.Go(func() { d.Run(ctx) })
@@ -228,7 +228,7 @@ func (p *pairs) send(ctx context.Context, method, url string, body []byte, want 
 	case err != nil:
 		return err
 	case resp.StatusCode != want:
-		return fmt.Errorf("%s %s answered %d %s", method, url, resp.StatusCode, data)
+		return fmt.Errorf("%s %s returned %d %s", method, url, resp.StatusCode, data)
 	case into == nil:
 		return nil
 	}

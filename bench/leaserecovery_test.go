@@ -30,7 +30,7 @@ func BenchmarkLeaseRecovery(b *testing.B) {
 		e := openEngine(b, boltJournal(b, path), fleet)
 		took = max(took, time.Since(start))
 		if active, _ := e.Totals(); active != recoveredLeases {
-			b.Fatalf("%d leases are there again, want %d", active, recoveredLeases)
+			b.Fatalf("recovered %d leases, want %d", active, recoveredLeases)
 		}
 		if err := e.Close(); err != nil {
 			b.Fatal(err)

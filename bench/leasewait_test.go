@@ -45,7 +45,7 @@ func BenchmarkLeaseWaiters(b *testing.B) {
 		b.ReportMetric(float64(w.grants[waitClients-1])/float64(max(w.grants[0], 1)), "max/min-grants")
 		b.ReportMetric(float64(len(w.woken))/waitFor.Seconds(), "hand-offs/s")
 		if w.grants[0] == 0 {
-			b.Error("a client got nothing")
+			b.Error("a client was never granted a lease")
 		}
 	}
 }
@@ -82,7 +82,7 @@ func (w *waiters) run(b *testing.B) {
 			break
 		}
 		if time.Since(start) > waitTimeout {
-			b.Fatal("not all requests wait")
+			b.Fatal("timed out waiting for all requests to queue")
 		}
 	}
 	w.mu.Lock()

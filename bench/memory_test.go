@@ -47,7 +47,7 @@ func memoryValues(status []byte, names ...string) (map[string]int64, error) {
 		values[name] = kib
 	}
 	if len(values) != len(names) {
-		return nil, fmt.Errorf("not all of %q in %q", names, status)
+		return nil, fmt.Errorf("some of the fields %q are missing from %q", names, status)
 	}
 	return values, nil
 }
@@ -59,9 +59,9 @@ const clockTicks = 100
 func (w *world) cpuTime(r *running) time.Duration {
 	w.tb.Helper()
 	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", r.PID()))
-	w.must("read the processor time of a process", err)
+	w.must("read the CPU time of a process", err)
 	ticks, err := parseTicks(string(data))
-	w.must("read the processor time of a process", err)
+	w.must("read the CPU time of a process", err)
 	return time.Duration(ticks) * time.Second / clockTicks
 }
 
@@ -70,7 +70,7 @@ func (w *world) cpuTime(r *running) time.Duration {
 func parseTicks(stat string) (int64, error) {
 	fields := strings.Fields(stat[strings.LastIndexByte(stat, ')')+1:])
 	if len(fields) < 13 {
-		return 0, fmt.Errorf("no processor time in %q", stat)
+		return 0, fmt.Errorf("no CPU time in %q", stat)
 	}
 	user, err := strconv.ParseInt(fields[11], 10, 64)
 	if err != nil {
@@ -93,6 +93,6 @@ func TestParseMemory(t *testing.T) {
 		t.Errorf("memory %+v, error %v; want %+v", got, err, want)
 	}
 	if _, err := parseMemory([]byte("Name:\tzombie\n")); err == nil {
-		t.Error("a process without memory has some")
+		t.Error("a status without memory fields was accepted")
 	}
 }

@@ -74,7 +74,7 @@ func BenchmarkParked10000(b *testing.B) {
 		b.ReportMetric(float64(events.health), "health-signals/restart")
 		b.ReportMetric(float64(events.providerCalls), "provider-calls/restart")
 		if events.providerCalls > 0 || events.signals > 0 {
-			b.Errorf("a restart made %d calls of the provider and sent %d signals about proxies that had not changed", events.providerCalls, events.signals)
+			b.Errorf("the restart caused %d provider calls and %d signals for unchanged proxies", events.providerCalls, events.signals)
 		}
 	}
 }
@@ -135,7 +135,7 @@ func (f *fleet) firstReady(name string) {
 // periodic garbage collection and a round of probes.
 func (f *fleet) settle(when string, worker *running) (cores float64) {
 	f.tb.Helper()
-	f.tb.Logf("%s: resting for %s", when, *restTime)
+	f.tb.Logf("%s: idling for %s", when, *restTime)
 	start, before := time.Now(), f.cpuTime(worker)
 	time.Sleep(*restTime)
 	return float64(f.cpuTime(worker)-before) / float64(time.Since(start))
@@ -148,7 +148,7 @@ type eventCounts struct{ signals, health, providerCalls int64 }
 func (f *fleet) eventsSince(before []mark) eventCounts {
 	f.tb.Helper()
 	var n eventCounts
-	f.each("look for news of a workflow", func(i int) error {
+	f.each("count a workflow's new events", func(i int) error {
 		id := wire.ProxyID(ref.Of(f.proxies[i]))
 		now, err := markOf(f.ctx, f.temporal, id)
 		if err != nil || now == before[i] {
@@ -197,7 +197,7 @@ func (f *fleet) wakeSome() {
 		events, err := since(f.ctx, f.temporal, id, before[i])
 		for _, e := range events {
 			if name := e.GetActivityTaskScheduledEventAttributes().GetActivityType().GetName(); name != "" && name != wire.ActivityClaim {
-				f.tb.Errorf("a seeded proxy that was woken ran %s: it was not parked as it would have been", name)
+				f.tb.Errorf("a woken workflow ran %s: its seeded state differs from that of a real run", name)
 			}
 		}
 		return err

@@ -25,9 +25,9 @@ func TestPercentile(t *testing.T) {
 	}{
 		{"the median of one value", hundred[:1], 50, 1},
 		{"the median of two is the lower", hundred[:2], 50, 1},
-		{"half of a hundred", hundred, 50, 50},
-		{"ninety-nine of a hundred", hundred, 99, 99},
-		{"ninety-nine of ten is the largest", hundred[:10], 99, 10},
+		{"p50 of 100 values", hundred, 50, 50},
+		{"p99 of 100 values", hundred, 99, 99},
+		{"p99 of 10 values is the largest", hundred[:10], 99, 10},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			if got := percentile(tt.sorted, tt.pct); got != tt.want {

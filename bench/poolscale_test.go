@@ -25,7 +25,7 @@ import (
 
 var (
 	listLength = flag.Int("list-length", 5000, "how many proxies BenchmarkPoolImport5000 imports")
-	listLogins = flag.Bool("list-logins", true, "whether each of them has a login")
+	listLogins = flag.Bool("list-logins", true, "give each proxy in BenchmarkPoolImport5000 its own login")
 )
 
 const (

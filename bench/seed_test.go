@@ -73,7 +73,7 @@ func (f *fleet) each(doing string, do func(i int) error) {
 	f.must(doing, group.Wait())
 }
 
-// address returns the IP of proxy i, outside the range that the process provider allocates first.
+// address returns the IP of proxy i, outside the process provider's default network.
 func address(i int) netip.Addr {
 	return netip.AddrFrom4([4]byte{127, 32, byte(i >> 8), byte(i)}) // #nosec G115 -- less than 65,536 of them
 }
@@ -135,17 +135,17 @@ func trueConditions(provisioned string) []metav1.Condition {
 func (f *fleet) startInstances() {
 	f.tb.Helper()
 	lock := filepath.Join(f.tb.TempDir(), "life")
-	f.must("make a lock file", os.WriteFile(lock, nil, 0o600))
+	f.must("create a lock file", os.WriteFile(lock, nil, 0o600))
 	args := append([]string{strconv.Itoa(int(f.port)), lock}, slices.Collect(maps.Values(f.stateDirs))...)
 	process := f.start("fleet", selfCommand(f.tb, roleFleet, args...))
-	eventually.Within(f.tb, "the fleet answers", waitTimeout, func() bool {
+	eventually.Within(f.tb, "the fleet process is listening", waitTimeout, func() bool {
 		select {
 		case <-process.Done():
 			f.tb.Fatal(process.Exit())
 		default:
 		}
 		signs, err := life.Look(lock)
-		f.must("look whether the fleet answers", err)
+		f.must("read the fleet's lock file", err)
 		return signs.Listening
 	})
 	running, other := 0, ""
@@ -167,7 +167,7 @@ func (f *fleet) startInstances() {
 		want += len(p.Status.Instances)
 	}
 	if running != want {
-		f.tb.Fatalf("the providers list %d seeded instances that run, want %d%s", running, want, other)
+		f.tb.Fatalf("the providers list %d running instances, want %d%s", running, want, other)
 	}
 }
 

@@ -44,7 +44,7 @@ func BenchmarkSweep1000(b *testing.B) {
 	b.ReportMetric(0, "ns/op") // would cover all rounds
 	b.ReportMetric(float64(providerCalls.of("List")-before)/float64(len(took)), "lists/sweep")
 	if lists := providerCalls.of("List") - before; lists != len(took) {
-		b.Errorf("%d sweeps took %d listings", len(took), lists)
+		b.Errorf("%d sweeps made %d List calls", len(took), lists)
 	}
 	b.ReportMetric(millis(percentile(took, 50)), "ms/sweep")
 	b.ReportMetric(millis(percentile(took, 99)), "ms-max/sweep")
@@ -63,7 +63,7 @@ func (f *fleet) sweepOnce() time.Duration {
 	took := time.Since(start)
 	want := len(f.proxies)
 	if seen.Instances != want || seen.Proxies != want || seen.Woken > 0 || seen.Problem != "" || len(seen.Suspects) > 0 {
-		f.tb.Fatalf("a sweep of %d instances that are as they should be: %+v", want, seen)
+		f.tb.Fatalf("unexpected result for a sweep of %d unchanged instances: %+v", want, seen)
 	}
 	return took
 }

@@ -37,7 +37,7 @@ func BenchmarkProxyWeek(b *testing.B) {
 	idle := w.newIdle()
 	id := wire.ProxyID(ref.Of(idle.proxy))
 	before, err := markOf(w.ctx, w.temporal, id)
-	w.must("look at the workflow", err)
+	w.must("describe the workflow", err)
 	span := time.Duration(*weekSize * float64(week))
 	for b.Loop() {
 		idle.sweep(int(span / sweepInterval))
@@ -88,7 +88,7 @@ func (i *idle) sweep(n int) {
 		}
 	}
 	if lists := i.calls.of("List"); lists != n {
-		i.tb.Errorf("%d sweeps took %d listings", n, lists)
+		i.tb.Errorf("%d sweeps made %d List calls", n, lists)
 	}
 }
 
@@ -146,7 +146,7 @@ func (i *idle) probe(span time.Duration, took latency, report func(context.Conte
 	i.tb.Helper()
 	target, ok := probe.TargetOf(i.proxy, probe.Secrets{}, i.probeURL)
 	if !ok {
-		i.tb.Fatal("there is nothing to probe")
+		i.tb.Fatal("the Proxy has no probe target")
 	}
 	clock, ticked := clocktesting.NewFakeClock(time.Now()), make(chan struct{})
 	var done, reports atomic.Int64

@@ -62,7 +62,7 @@ func (w *world) purgeProxies(namespace string) {
 		}
 		before := p.DeepCopy()
 		p.Finalizers = nil
-		w.must("take the finalizers off a Proxy", client.IgnoreNotFound(w.client.Patch(w.ctx, p, client.MergeFrom(before))))
+		w.must("remove a Proxy's finalizers", client.IgnoreNotFound(w.client.Patch(w.ctx, p, client.MergeFrom(before))))
 	}
 	w.deleteAll(&crawl.Proxy{}, namespace)
 }
