@@ -47,7 +47,7 @@ func (b *bulkLane) kind() kind[*crawl.Proxy] {
 	return k
 }
 
-// imports notes new members, and enqueues nothing.
+// imports returns a source that records when a bulk member was last created. It enqueues nothing.
 func (b *bulkLane) imports(mgr manager.Manager) source.TypedSource[key] {
 	return source.TypedKind(mgr.GetCache(), &crawl.Proxy{}, handler.TypedFuncs[*crawl.Proxy, key]{
 		CreateFunc: func(_ context.Context, e event.TypedCreateEvent[*crawl.Proxy], _ workqueue.TypedRateLimitingInterface[key]) {
@@ -89,7 +89,7 @@ func (b *bulkLane) gone(ctx context.Context, k key) error {
 	return nil
 }
 
-// await returns when done does, or after timeout.
+// await polls until done returns true or timeout passes.
 func await(ctx context.Context, timeout time.Duration, done func() bool) {
 	_ = wait.PollUntilContextTimeout(ctx, bulkPoll, timeout, true, func(context.Context) (bool, error) { return done(), nil })
 }

@@ -44,7 +44,7 @@ type kind[O object] struct {
 	// inputs fingerprints the desired state; observed is the fingerprint in the status.
 	inputs   func(ctx context.Context, cache client.Reader, o O) (string, error)
 	observed func(O) string
-	// resend is how long a signal has to show in the object's status before it is sent again.
+	// resend is how long to wait for the status to reflect a signal before sending it again.
 	resend time.Duration
 	// changed signals the workflow and starts it if needed; gone only signals a running one.
 	changed, gone func(context.Context, key) error

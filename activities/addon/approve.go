@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// defaultRequester is recorded when the requester is unknown, except that it has access to the Temporal server.
+// defaultRequester is recorded for an unidentified client of the Temporal server.
 const defaultRequester = "temporal"
 
 // AskForSync approves the pending plan. The approval is stored on the Addon, so it outlives the workflow that

@@ -55,8 +55,8 @@ func purposeOf(old, now *addons.AddonStatus, e *addons.HistoryEntry) addons.Sync
 	return ""
 }
 
-// causingCommit returns the commit of the source or of the definition that has not been applied
-// before, or "". A new chart version within a range has neither.
+// causingCommit returns the commit that caused a sync: the source's or else the definition's, whichever has not
+// been applied before. It returns "" if neither is new, as when a version range resolves to a new chart.
 func causingCommit(o *addons.Addon, old *addons.AddonStatus, revision string) string {
 	applied := func(is func(addons.HistoryEntry) bool) bool {
 		return slices.ContainsFunc(old.History, func(e addons.HistoryEntry) bool { return e.Outcome == addons.OutcomeSucceeded && is(e) })

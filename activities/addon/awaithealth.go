@@ -18,7 +18,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// messageAfter is how long after a sync a changed message is reported although the health is the same.
+// messageAfter is the time after a sync from which a new health message is reported even if the health status
+// is unchanged.
 const messageAfter = 15 * time.Second
 
 // AwaitHealth checks the applied objects once. It returns their health if that differs from the
@@ -37,7 +38,7 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 	if since < messageAfter && a.hasStatus(ctx, inventory, in.Told.Status) {
 		return wire.AddonHealth{}, unchanged
 	}
-	// The first attempt follows a publication, so it does not report another message at once.
+	// The first attempt runs right after a status write, so it ignores a change of the message alone.
 	withMessage := since >= messageAfter && attempt(ctx) > 1
 	now, changed, err := a.healthChange(ctx, o, inventory, func(now wire.AddonHealth) bool {
 		return now.Status != in.Told.Status || withMessage && now.Message != in.Told.Message
@@ -68,7 +69,8 @@ func (a *Activities) hasStatus(ctx context.Context, inventory kept.Inventory, st
 	return err == nil && string(now) == status
 }
 
-// healthChange reads the secrets to mask only if the unmasked health differs.
+// healthChange returns the masked health and whether differs is true for it. It reads the secrets to mask only
+// if the unmasked health differs.
 func (a *Activities) healthChange(ctx context.Context, o *addons.Addon, inventory kept.Inventory, differs func(wire.AddonHealth) bool) (now wire.AddonHealth, changed bool, err error) {
 	raw, err := a.Look.RawHealth(ctx, inventory)
 	if err != nil {

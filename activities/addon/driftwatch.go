@@ -181,7 +181,7 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed 
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	a := &addons.Addon{}
-	// The live read rules out that a sync which the cache does not show yet made the changes.
+	// Repeat the check with a live read: the changes may come from a sync that the cache does not show yet.
 	for _, reader := range []client.Reader{w.Cache, w.Live} {
 		*a = addons.Addon{}
 		if err := reader.Get(ctx, client.ObjectKey{Name: name}, a); err != nil {
@@ -228,7 +228,7 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 		return errors.Join(w.report(ctx, a, d.Changed), w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)}))
 	case len(d.Changed) > 0:
 		return w.report(ctx, a, d.Changed)
-	case d.Plan.Err() != nil && a.Status.Phase == addons.PhaseSynced: // a reconcile names the object
+	case d.Plan.Err() != nil && a.Status.Phase == addons.PhaseSynced: // a full reconcile reports the failed object
 		return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)})
 	}
 	return nil

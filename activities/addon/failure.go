@@ -51,8 +51,8 @@ func classify(err error) error {
 
 // failure is the classified error of an apply or removal.
 type failure struct {
-	// moved describes objects that changed since planning, and failed a lasting failure. A retry helps with
-	// neither.
+	// moved describes the objects that changed since planning, and failed describes a persistent failure. A
+	// retry resolves neither.
 	moved, failed string
 	// retry is a transient error that is unrelated to the add-on.
 	retry error

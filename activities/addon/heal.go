@@ -93,8 +93,8 @@ func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.D
 	return len(repairs), text.Head(strings.Join(repairs, ", "), maxSummary, "…")
 }
 
-// healsAutomatically is also true while the add-on is in Error or waits for a decision, as long as
-// its last sync completed.
+// healsAutomatically reports whether drift in a is corrected without approval. That includes an add-on that is
+// in Error or waits for a decision, as long as its last sync completed.
 func healsAutomatically(a *addons.Addon) bool {
 	return look.Settled(a) && !a.Spec.ManualSync && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError || hasPendingPlan(a))
 }

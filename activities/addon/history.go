@@ -92,7 +92,7 @@ func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now 
 	return a.Store.PutStatus(ctx, o, now)
 }
 
-// releases returns status.releases for now, which replaces old.
+// releases returns status.releases for the new status, given the old one.
 func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.ReleaseRecord {
 	all := old.ReleaseHistory()
 	if next, ok := finishedRelease(old, now, in); ok {
@@ -113,8 +113,8 @@ func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.
 	return all
 }
 
-// finishedRelease returns the revision that the publication ends, with the lowest number that it
-// may have. Drift correction is not a revision.
+// finishedRelease returns the release record of the sync that ends with this status update. Its Number is a
+// lower bound; see appendRelease. ok is false for a drift correction, which is not a revision.
 func finishedRelease(old, now *addons.AddonStatus, in wire.AddonPublishInput) (r addons.ReleaseRecord, ok bool) {
 	if in.Ended == nil || in.Render == "" {
 		return r, false
@@ -150,7 +150,8 @@ func describe(old *addons.AddonStatus, hash string) string {
 	return ""
 }
 
-// appendRelease numbers next. A retry replaces the failed attempt.
+// appendRelease assigns next its revision number and appends it. A retry replaces the record of the failed
+// attempt instead.
 func appendRelease(all []addons.ReleaseRecord, next addons.ReleaseRecord) []addons.ReleaseRecord {
 	if len(all) == 0 {
 		next.Number = max(next.Number, 1)

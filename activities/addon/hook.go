@@ -58,7 +58,7 @@ func (a *Activities) RunHook(ctx context.Context, in wire.AddonHookInput) (wire.
 	var failed *hooks.FailedError
 	switch {
 	case errors.As(err, &failed):
-		// The runner has masked both.
+		// The runner has already masked the error and the output.
 		return wire.AddonHookResult{Failed: text.Head(failed.Error(), maxHookText, "… (cut)"), Output: tail(failed.Output)}, nil
 	case err != nil:
 		return wire.AddonHookResult{}, safeError(e.secrets, err)

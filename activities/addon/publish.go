@@ -45,7 +45,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	if in.Ended != nil {
 		a.attribute(ctx, o, old, &status)
 	}
-	// The history goes first, because a retry stops at a status that is stored already.
+	// Save the history first: a retry returns early once the status is stored.
 	if err := a.saveHistory(ctx, o, old, &status); err != nil {
 		return err
 	}

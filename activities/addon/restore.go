@@ -74,8 +74,9 @@ func (a *Activities) restoredWith(ctx context.Context, o *addons.Addon) (metav1.
 	return nil, nil
 }
 
-// awaitRestore returns an *outcome.NotYet while a part of o's backup is missing and may still
-// arrive. It then resumes the history even if no object arrived, which retains the passwords.
+// awaitRestore returns an *outcome.NotYet while a part of o's backup is missing and may still arrive. When the
+// wait ends, it resumes the release history even if no object arrived, so that generated passwords are
+// retained.
 func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored metav1.Object) error {
 	status, found := o.Status, hasInventory(&o.Status)
 	if !found {

@@ -34,7 +34,8 @@ type clone struct {
 	commits map[plumbing.Hash]commitNode
 	// files are the packs and their indexes, as they were when they were verified.
 	files []fs.FileInfo
-	// answered is the last request that was fetched. A shallow server cannot answer it any better.
+	// answered is the last request that was fetched. Repeating it is pointless: a server with shallow history
+	// has no more ancestors to send.
 	answered request
 }
 

@@ -69,7 +69,7 @@ func (r *Reader) list(ctx context.Context, at location, c *Credentials, since ti
 		})
 		if err != nil || !l.requested.Before(since) {
 			return l, err
-		} // otherwise it joined a caller that accepts an older listing
+		} // retry: this call joined an in-flight request that started too early
 	}
 }
 

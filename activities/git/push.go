@@ -30,7 +30,8 @@ func (p *Repo) push(ctx context.Context, tip Tip, commit plumbing.Hash, objects 
 	if err == nil || errors.Is(err, ErrMoved) {
 		return err
 	}
-	// Servers word a lost race in many ways, and a reply can be lost. The branch shows what happened.
+	// Servers report a conflicting push in many ways, and a response can be lost, so read the branch to learn
+	// the outcome.
 	now, tipErr := p.Tip(ctx, tip.Branch)
 	switch {
 	case now.Commit == commit.String():

@@ -93,7 +93,7 @@ func openLocal(path string) (*gogit.Repository, error) {
 	return gogit.PlainOpenWithOptions(path, &gogit.PlainOpenOptions{EnableDotGitCommonDir: true})
 }
 
-// negotiationError is the failure of an incremental fetch that a full fetch may not have.
+// negotiationError marks a failed incremental fetch that may succeed as a full fetch.
 type negotiationError struct{ error }
 
 func (e negotiationError) Unwrap() error { return e.error }

@@ -18,7 +18,8 @@ func (p *plan) completeSource(ctx context.Context, w *write) error {
 	if source != nil && source.Repo != own && p.source.SameRepository(source.Repo, own) {
 		source.Repo = own
 		if p.sync.Spec.Branch != "" {
-			// Another spelling has always meant the default branch, which this may not be.
+			// A differently spelled URL without a revision means the default branch, which may not be the
+			// GitSync's branch.
 			source.Revision = cmp.Or(source.Revision, "HEAD")
 		}
 	}

@@ -31,14 +31,15 @@ type plan struct {
 	// history and fastForward fetch from git on first use.
 	history     func() (*git.History, error)
 	fastForward func() (bool, error)
-	// elsewhere searches the commit on first use.
+	// elsewhere searches the whole commit for unread definitions, on first use.
 	elsewhere func() ([]checkout.Unread, error)
 
 	writes   []write
 	removals []removal
 	pending  *addons.PendingRemoval
 	invalid  []addons.InvalidFile
-	// retained and unread are definitions that were not read, with and without an Addon that depends on them.
+	// retained and unread list the definitions that the sync did not read. Those in retained still have an
+	// Addon.
 	retained, unread []addons.InvalidFile
 	// deleting lists the definitions that wait for their previous Addon to be deleted.
 	deleting []string

@@ -39,7 +39,7 @@ func (p *plan) status(now time.Time) addons.GitSyncStatus {
 	if p.tip == nil {
 		return s
 	}
-	// A partial failure has already started the lists of the commit.
+	// After a partial failure, Applied and Removed already describe this commit, so do not reset them.
 	resumed := slices.ContainsFunc(p.sync.Status.Conditions, func(c metav1.Condition) bool { return c.Reason == reasonApplyFailed })
 	if s.Commit != p.tip.Commit && !resumed {
 		s.Applied, s.Removed = nil, nil

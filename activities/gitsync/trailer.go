@@ -70,7 +70,7 @@ func count(lines []string, pattern *regexp.Regexp) (n int) {
 	return n
 }
 
-// paragraphs counts those after the first, except blocks of trailers.
+// paragraphs counts the paragraphs after the first, excluding blocks of trailers.
 func paragraphs(lines []string) (n int) {
 	for i := 1; i < len(lines); i++ {
 		if strings.TrimSpace(lines[i-1]) == "" && strings.TrimSpace(lines[i]) != "" && !trailerLine.MatchString(lines[i]) {

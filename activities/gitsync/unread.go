@@ -26,7 +26,7 @@ func (p *plan) misplaced(r removal, history git.Removal) (*checkout.Unread, erro
 		if u.Name != r.addon.Name || p.readByOther(u.Path) {
 			return false
 		}
-		// A file that was there all along is not the same definition, but for example another cluster's.
+		// A file that existed alongside the original is a separate definition, such as another cluster's.
 		separate := present || history.Coexisted(u.Path)
 		return !separate || p.tip.Contains(u.Path) && r.intent != intentUninstall
 	})

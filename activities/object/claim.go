@@ -46,7 +46,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 		return claim, err
 	}
 	claim.Stored = fromStatus(&p.Status)
-	claim.Stored.InstanceUID = storedUID // The workflow publishes a newly found one.
+	claim.Stored.InstanceUID = storedUID // Leave it to the workflow to publish a newly found UID.
 	claim.InstanceUID, claim.InstanceName = p.Status.InstanceUID, provider.InstanceName(p.InstanceUID())
 	versions := map[string]string{}
 	if !claim.Deleting {
@@ -95,8 +95,8 @@ func runID(ctx context.Context) string {
 	return activity.GetInfo(ctx).WorkflowExecution.RunID
 }
 
-// clusterID fails until the providers have been rebuilt for a new ID. With the previous one, they
-// would report every restored instance as gone.
+// clusterID returns the cluster ID. After the ID changes, it fails until the providers are rebuilt, because the
+// old providers would report every restored instance as gone.
 func (a *Activities) clusterID(ctx context.Context) (string, error) {
 	id, err := a.Cluster.ID(ctx, a.Client)
 	if registry, ok := a.Providers.(*provider.Registry); ok && err == nil && !registry.Serves(id) {

@@ -47,7 +47,7 @@ func (a *Activities) restore(ctx context.Context, p *crawl.Proxy, clusterID stri
 		r.problem = &wire.Problem{Reason: wire.ReasonUnavailable, Message: fmt.Sprintf("cannot look up the instance of the restored Proxy: %s", err)}
 		return r
 	}
-	// The cluster of an instance that predates origins is unknown until a sweep has listed it.
+	// An instance created before the origin annotation existed has no known cluster until a sweep lists it.
 	if inherit(p, candidates, clusterID) || len(p.Status.Instances) == 0 && p.Spec.Mode == crawl.ModeManaged {
 		r.cluster = clusterID
 	}
@@ -101,8 +101,8 @@ func copiedWithoutOrigin(p *crawl.Proxy) bool {
 	return p.Status.Sequence == 0 && !p.Foreign() && origin.Of(p).UID == "" && slices.Contains(p.Finalizers, crawl.Finalizer)
 }
 
-// lookUp finds the instance with this name. The default places are all that p's spec allows.
-// It fails only if the instance was not found and a place did not respond.
+// lookUp finds the named instance in places, which default to all that p's spec allows. An error from one place
+// is returned only if no other place has the instance.
 func (a *Activities) lookUp(ctx context.Context, p *crawl.Proxy, providerName, name string, places ...string) ([]provider.Instance, error) {
 	prov, err := a.Providers.Get(providerName)
 	if err != nil {

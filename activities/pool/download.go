@@ -118,8 +118,8 @@ func (g *guard) confirm(d *download, members int, now time.Time) error {
 	return nil
 }
 
-// isCutFrom reports whether d is previous up to the middle of a line. Within the last line, that
-// could also be an edit.
+// isCutFrom reports whether d looks like previous, truncated in the middle of a line. A cut in the last line
+// could also be an edit, so it counts only if d is open-ended.
 func (d *download) isCutFrom(previous []byte) bool {
 	rest, isPrefix := bytes.CutPrefix(previous, d.body)
 	if !isPrefix || len(rest) == 0 || bytes.ContainsAny([]byte{d.body[len(d.body)-1], rest[0]}, "\r\n;, ") {

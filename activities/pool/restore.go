@@ -26,8 +26,9 @@ func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 	return origin.Set(pool, pool.UID, "")
 }
 
-// awaitRestore decides whether a restored pool still waits for its members, because creating
-// others would duplicate their instances. Once the wait is over, the pool is its own origin.
+// awaitRestore decides whether a restored pool must still wait for its members, because creating new ones would
+// duplicate their instances. When the wait ends, it records the pool's own UID as its origin, so that the pool
+// no longer counts as restored.
 func (a *Activities) awaitRestore(ctx context.Context, s *snapshot) error {
 	if !origin.IsCopy(s.pool) || deleting(s.pool) {
 		return nil

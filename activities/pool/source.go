@@ -18,8 +18,9 @@ import (
 const (
 	defaultRefresh = 10 * time.Minute
 	retryInterval  = time.Minute
-	// A worker without the current download passes an attempt on, up to maxHandovers times in a
-	// row. Downloading at once would never settle if a vendor varies every response.
+	// A worker that lacks the current download fails the attempt, so that the retry may reach the worker that
+	// has it. It does so up to maxHandovers times in a row. Downloading immediately would never converge if the
+	// vendor varies every response.
 	maxHandovers  = 20
 	handoverDelay = 250 * time.Millisecond
 	// handoverGap is the pause after which handovers no longer count as consecutive.

@@ -115,7 +115,7 @@ func (e *Engine) Run(ctx context.Context) {
 	for {
 		if !e.Clock.Now().Before(nextRefresh) {
 			e.refresh(ctx)
-			// The wait starts afterwards, or slow refreshes would leave one tick between them.
+			// Measure the wait from the end of the refresh, or slow refreshes would run almost back to back.
 			nextRefresh = e.Clock.Now().Add(e.refreshWait())
 		}
 		e.startDue(ctx)
@@ -198,7 +198,7 @@ func (e *Engine) stateOf(t Target, now time.Time) *state {
 	switch {
 	case !ok:
 		s = newState(t, now, e.Jitter())
-	case s.target.Proxy != t.Proxy: // an edited endpoint is another proxy
+	case s.target.Proxy != t.Proxy: // the endpoint changed, so discard the probe history
 		t.Published = Published{}
 		s = newState(t, now, 0)
 	case s.target.Requested != t.Requested:

@@ -40,8 +40,8 @@ func (p *pacer) enqueue(s *state) {
 	}
 }
 
-// next returns a target whose probe may start, or nil. tick is the time between calls, for
-// which the pace catches up.
+// next returns a target whose probe may start, or nil. tick is the time between calls; the pacer makes up for
+// at most one tick of lag.
 func (p *pacer) next(now time.Time, tick time.Duration) *state {
 	queue := &p.routine
 	switch onPace := !now.Before(p.nextAt); {
@@ -53,14 +53,15 @@ func (p *pacer) next(now time.Time, tick time.Duration) *state {
 	s := (*queue)[0]
 	*queue = (*queue)[1:]
 	gap := p.gap(s.target.Check.Interval)
-	// Probes that jump the pace delay it, but by no more than one batch.
+	// Urgent probes that start early postpone nextAt, by at most urgentProbes gaps.
 	backlog := min(max(p.nextAt.Sub(now), -tick)+gap, urgentProbes*gap)
 	p.nextAt = now.Add(backlog)
 	p.running++
 	return s
 }
 
-// gap lets a round of all members take half an interval, and at most half the default one.
+// gap returns the time between probes that spreads all members over half of interval, or half of the default
+// interval if that is shorter. It is capped at maxGap and then multiplied by slowdown.
 func (p *pacer) gap(interval time.Duration) time.Duration {
 	gap := min(min(interval, DefaultInterval)/time.Duration(2*max(p.members, 1)), maxGap)
 	return time.Duration(float64(gap) * p.slowdown)

@@ -108,7 +108,7 @@ func conclude(ctx context.Context, t Target, attempts []attempt) Result {
 	}
 	r = checkExit(ctx, t, r, attempts)
 	if t.Rotating {
-		r.ExitIP = "" // The next connection has another one.
+		r.ExitIP = "" // Each connection has a different exit address.
 	}
 	return r
 }

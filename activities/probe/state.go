@@ -59,8 +59,8 @@ type state struct {
 	inFlight, reporting bool
 	// throttled is the Throttled field of the last result.
 	throttled bool
-	// requested is set from a probe request until that probe starts, and confirming from then on
-	// for as long as probes fail.
+	// requested is true from a probe request until that probe starts. confirming is true from then until a
+	// probe does not fail.
 	requested, confirming bool
 
 	// dueAt is when the first probe is due, and lastProbe when the latest one started.
@@ -68,8 +68,8 @@ type state struct {
 
 	opinion                           opinion
 	successes, failures, inconclusive int
-	// lastFailure is the end of the latest failure that counted, and failingSince the end of the
-	// first probe that did not pass since the last one that did.
+	// lastFailure is when the latest counted failure ended. failingSince is when the first probe after the last
+	// success ended.
 	lastFailure, failingSince time.Time
 	// proof is the latest result that does not contradict the opinion.
 	proof   Result

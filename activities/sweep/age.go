@@ -91,7 +91,7 @@ func settled(p *crawl.Proxy) bool {
 		return true
 	case p.ReplacePending():
 		return false
-	case p.Status.Phase == crawl.PhaseUnhealthy: // This counts only if it follows a maxAge replacement.
+	case p.Status.Phase == crawl.PhaseUnhealthy: // Unsettled only if it follows a maxAge replacement.
 		return !strings.HasPrefix(p.Status.ObservedReplace, wire.MaxAgePrefix)
 	}
 	return p.Status.Phase == crawl.PhaseReady

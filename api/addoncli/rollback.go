@@ -108,7 +108,8 @@ func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	if err := f.follow(ctx, r.timeout); err != nil {
 		return err
 	}
-	// The next command should find the plan that leads back to the source. The rollback has succeeded either way.
+	// Refresh, so that the next command sees the plan that returns to the source. An error is ignored, because
+	// the rollback has succeeded.
 	_, _ = api.RefreshAddon(ctx, name)
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is rolled back to revision %d, and stays there until its source changes or someone syncs\n", name, r.revision)
 	return err
@@ -134,7 +135,7 @@ func (r *rollbackOptions) review(ctx context.Context, api *client.Client, cmd *c
 	if err != nil {
 		return a, err
 	}
-	// The last line names the command that approves a plan, which this command does itself.
+	// Drop the last line, which tells the user how to approve the plan. This command approves it.
 	text = text[:bytes.LastIndexByte(bytes.TrimSpace(text), '\n')+1]
 	if err := r.writePlan(cmd, text); err != nil {
 		return a, err

@@ -20,7 +20,7 @@ type AddonRelease struct {
 	At          time.Time `json:"at"`
 }
 
-// AddonRollback describes the rollback that keeps an add-on away from its source.
+// AddonRollback describes the rollback that makes an add-on differ from its source.
 type AddonRollback struct {
 	// Revision is the number of the restored release.
 	Revision int `json:"revision"`

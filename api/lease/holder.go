@@ -81,7 +81,7 @@ func (e *Engine) renew(id string, may Holder, ttl time.Duration, now instant) (R
 	}
 	renewal := Renewal{Lease: e.leaseView(r)}
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil {
-		// Without a fleet nothing is known against the proxy, so its client should continue.
+		// Until the fleet is known, report the proxy as healthy so that the client continues.
 		renewal.Healthy, renewal.Draining = p.Healthy || !e.synced, p.Draining
 	}
 	return renewal, nil

@@ -118,7 +118,7 @@ func (e *Engine) put(c Candidate, now instant) {
 	e.offer(p, now)
 }
 
-// restricts reports whether a request that fitted the proxy as it was may no longer fit.
+// restricts reports whether a request that fit the previous candidate, was, may no longer fit c.
 func (c Candidate) restricts(was Candidate) bool {
 	return c.MaxLeases < was.MaxLeases || !maps.Equal(was.Attributes, c.Attributes) || !slices.Equal(was.Placeholders, c.Placeholders)
 }

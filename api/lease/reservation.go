@@ -74,8 +74,8 @@ func (e *Engine) demandChanged() {
 	}
 }
 
-// mayWait reports whether w is queued. It gives a request that did not ask to wait the time to
-// reclaim a reservation.
+// mayWait reports whether w may be queued. A request that did not ask to wait gets reclaimWait if a gateway
+// could release a reservation for it.
 func (e *Engine) mayWait(w *waiter) bool {
 	if req := w.req; req.Wait == 0 && !req.Reservation && e.reclaimable(w) {
 		req.Wait, req.Quota.Waiting = reclaimWait, 0
@@ -93,7 +93,7 @@ func (e *Engine) reclaimable(w *waiter) bool {
 	return false
 }
 
-// wants reports whether only a lack of capacity keeps p from w.
+// wants reports whether w could use p if p had spare capacity.
 func (w *waiter) wants(p *proxy) bool {
 	return p.available() && !p.coolingDown(w.req.Target) && !w.client.avoids(p)
 }

@@ -42,8 +42,8 @@ var webhookProofs = map[string]webhookProof{
 	"gitlab": {"X-Gitlab-Token", "", false},
 }
 
-// webhooks requests a sync of every GitSync whose secret authenticates a delivery. The payload
-// is hashed as it streams and is never parsed: the sync reads the truth from git.
+// webhooks requests a sync of every GitSync whose secret authenticates a delivery. The payload is hashed as it
+// streams and is never parsed, because the sync reads git itself.
 type webhooks struct {
 	server *server
 

@@ -228,7 +228,8 @@ func (r *run) setUpProviders(ctx context.Context) error {
 			}
 			r.observer.clouds[name], backend = cloud, "gcp, gcp: "+cloud.Settings()
 		}
-		// With a percentage, the last lifecycles would wait for each other's faults.
+		// Use a fixed maxUnavailable. A percentage would shrink with the fleet, and the last lifecycles would
+		// queue behind each other's faults.
 		file += fmt.Sprintf("  - {name: %s, maxUnavailable: 8, type: %s}\n", name, backend)
 	}
 	return os.WriteFile(r.role.Providers, []byte(file), 0o600)

@@ -23,7 +23,7 @@ func (a *actor) readHistories(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		known := slices.Clone(a.runs) // no later run links to the chain of a run that the script ended
+		known := slices.Clone(a.runs) // include the runs that the script ended, since no later run links to them
 		for runID := range runs {
 			links, err := a.readHistory(ctx, id, runID, a.ref.UID)
 			if err != nil {

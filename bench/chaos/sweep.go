@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	// sweepEvery is the pause between two sweeps of a kind. Schedules pause for a minute.
+	// sweepEvery is the pause between two sweeps of a kind. The production default is one minute.
 	sweepEvery   = 3 * time.Second
 	sweepTimeout = 5 * time.Minute
 )

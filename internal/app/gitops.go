@@ -64,7 +64,7 @@ func (p *runner) withConsole(api http.Handler) (http.Handler, error) {
 
 // gitSyncQueue shares the add-ons' git reader, so that a commit is fetched once.
 func (p *runner) gitSyncQueue(addons *worker.AddonOptions) worker.Queue {
-	sources, _ := addons.Activities.Look.Sources.(*source.Sources) // as addonOptions sets it
+	sources, _ := addons.Activities.Look.Sources.(*source.Sources) // addonOptions always sets this type
 	return worker.Queue{Name: wire.QueueGitSync, Register: func(r sdkworker.Registry, recorder *events.Recorder) {
 		acts := gitsync.New(p.live, p.gitSource(sources.Git))
 		acts.Events = recorder

@@ -196,7 +196,7 @@ func (a *activity) isControl(size int) bool {
 // records finds the record headers in one direction of a TLS stream.
 type records struct {
 	header [recordHeader]byte
-	// filled is how much of header has arrived, and left how much of the record has not.
+	// filled counts the bytes of header received so far, and left the bytes of the record still to come.
 	filled, left int
 }
 

@@ -24,7 +24,7 @@ func (p *peer) connect(ctx context.Context, t target) bool {
 		if err := p.checkInterception(ctx); err != nil {
 			return p.refuse(err, nil)
 		}
-		// The User-Agent would keep clients from sharing upstream connections.
+		// Drop User-Agent, so that different clients can share upstream connections.
 		t.header = string(appendFields(nil, &p.request, "Host", "User-Agent"))
 		p.intercept(ctx, t, []byte(established+"\r\n"))
 		return false

@@ -42,9 +42,11 @@ type failover struct {
 	attempts int
 	latest   attempt
 	tried    []string
-	// stay makes the next attempt use the same rotating proxy, and tryExit its session's next exit.
+	// stay makes the next attempt reuse the same rotating proxy. tryExit makes it use the session's next exit
+	// address.
 	stay, tryExit bool
-	// suspects failed in a way that the target may have caused. forbidden ones got a 403.
+	// suspects are the slots that failed in a way that the target may have caused. forbidden are those that got
+	// a 403.
 	suspects, forbidden []*slots.Slot
 	// moved is why the session has another proxy, and cause why the latest attempt was given up.
 	moved, cause string

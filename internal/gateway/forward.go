@@ -38,7 +38,7 @@ type exchange struct {
 	body    []byte
 	stream  *http1.Body
 	upgrade bool
-	// upload receives the result of sending stream. It is nil before and after.
+	// upload receives the result of sending stream. It is nil unless an upload is pending.
 	upload chan error
 	// progress is when the request was first sent or its upload last advanced, in Unix nanoseconds.
 	progress atomic.Int64
@@ -179,7 +179,7 @@ func (x *exchange) broke(ctx context.Context, r *response, err error) {
 	x.finish(r)
 }
 
-// failRequest is fail for an attempt of an HTTP request.
+// failRequest marks r as failed in the statistics and calls failover.fail.
 func (x *exchange) failRequest(ctx context.Context, r *response, err error) (retry bool) {
 	r.result = traffic.Failed
 	return x.fail(ctx, r.attempt, err)

@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	// A response that is set aside frees its slot if this much of it arrives in this time.
+	// A response that is set aside is buffered, which frees its slot, if it fits in maxSetAside bytes and
+	// arrives within setAsideWait.
 	maxSetAside  = 64 << 10
 	setAsideWait = time.Second
 	// lastProxyCooldown replaces the default cooldown for a rate limit on the last available proxy.
@@ -82,7 +83,7 @@ func (x *exchange) rejected(ctx context.Context, r *response, report client.Repo
 	x.setAside(r, retry)
 }
 
-// forbid handles a 403, which counts as a ban only once another address has been served.
+// forbid handles a 403. It counts as a ban only if the request then succeeds from another exit address.
 func (x *exchange) forbid(r *response) {
 	x.giveUp(r.attempt, client.MovedCooldown)
 	x.stay = r.Proxy.Rotating

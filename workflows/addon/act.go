@@ -62,7 +62,8 @@ func (r *run) publishFailed(ctx workflow.Context, err error) error {
 	return workflow.Sleep(ctx, rejectedDelay)
 }
 
-// complete follows the status of a successful sync, and schedules a reconcile if one is due.
+// complete runs after the status of a successful sync is published, and schedules another reconcile if one is
+// needed.
 func (r *run) complete(ctx workflow.Context) {
 	w := r.state.Work
 	defined := w.Defined

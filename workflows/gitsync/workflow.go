@@ -47,7 +47,8 @@ func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 	return workflow.NewContinueAsNewError(ctx, wire.WorkflowGitSync, ref)
 }
 
-// sync returns a failed step as a report, since the poll that follows is its retry.
+// sync fetches and applies the branch. It returns a failed step as a report instead of an error, because the
+// poll that follows retries it.
 func sync(ctx workflow.Context, ref wire.GitSyncRef) (report wire.GitSyncReport, err error) {
 	if workflow.GetVersion(ctx, "plan", workflow.DefaultVersion, Version) == workflow.DefaultVersion {
 		// The fields of a wire.GitSyncResult are among those of a report.

@@ -24,7 +24,8 @@ const (
 	stepTimeout      = 15 * time.Minute
 	// maxBackoff limits the wait after failed steps.
 	maxBackoff = 2 * time.Minute
-	// recheckAfter limits the wait for members. Its timer puts the cause into the history.
+	// recheckAfter limits the wait for members. The timer's summary records the reason for the wait in the
+	// history.
 	recheckAfter = time.Hour
 )
 

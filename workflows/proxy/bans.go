@@ -33,7 +33,7 @@ func (s *State) recordLeaseSignal() bool {
 		return true
 	case s.Bans == nil, s.bansPublished():
 		return false
-	case s.Suspicion != nil: // Whatever delays the count triggers a reconcile when it ends.
+	case s.Suspicion != nil: // A count is already due, so this signal needs no reconcile of its own.
 		s.Suspicion.Again = true
 		return false
 	}
@@ -154,7 +154,7 @@ func decideEndpoint(s State, want wire.Claim, now time.Time) view {
 	case s.Suspicion.Counted >= want.Bans.Count:
 		v.reason = wire.ReasonBanned
 		v.msg = s.message(msgExternalBanned, fmt.Sprintf("%s:%d", at.Host, at.Port), s.banSummary(want), now.UTC().Format("2006-01-02 15:04"))
-		v.msg.key = string(msgExternalBanned) // Published once per endpoint, then copied.
+		v.msg.key = string(msgExternalBanned) // The message is published once per endpoint and then reused, so its key omits the arguments.
 	default:
 		v.step = Step{Kind: Count}
 	}

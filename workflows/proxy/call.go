@@ -166,7 +166,7 @@ func (r *run) retry(ctx workflow.Context, s Step, t Trouble) error {
 		return nil
 	}
 	if s.Quiet && !r.dirty && r.state.Trouble.same(t) {
-		// It came back at once with what is known already: do not spin.
+		// The long retry ended with the same failure as before. Wait, to avoid a busy loop.
 		if err := workflow.Sleep(ctx, retryDelay); err != nil {
 			return err
 		}

@@ -60,7 +60,7 @@ func contents(index io.Reader) (map[string]*block, error) {
 type splitter struct {
 	// top and names are the columns of top-level keys and chart names, or -1 if unknown.
 	top, names int
-	// entries is set below the key of that name.
+	// entries is true while the scanner is inside the top-level "entries" key.
 	entries, hasEntries bool
 	blocks              map[string]*block
 	// open is the block that has not ended yet.

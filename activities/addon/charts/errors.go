@@ -29,7 +29,7 @@ func (e *Error) Error() string { return e.URL + ": " + e.err.Error() }
 
 func (e *Error) Unwrap() error { return e.err }
 
-// at adds u to err, unless err already names a URL.
+// withURL adds u to err, unless err already names a URL.
 func withURL(u *url.URL, err error) error {
 	var known *Error
 	if errors.As(err, &known) {

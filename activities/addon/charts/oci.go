@@ -104,7 +104,7 @@ func (f *Fetcher) tags(ctx context.Context, s *session, ref *url.URL, want strin
 	return []string{tagOf(versions[i])}, nil
 }
 
-// Tags have no plus signs: Helm writes underscores instead.
+// tagOf returns the tag of a version. Tags cannot contain plus signs, so Helm writes underscores instead.
 func tagOf(version string) string { return strings.ReplaceAll(version, "+", "_") }
 
 func versionOf(tag string) string { return strings.ReplaceAll(tag, "_", "+") }

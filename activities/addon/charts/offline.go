@@ -52,7 +52,8 @@ func unavailable(err error) bool {
 		errors.Is(err, errNoChart) || errors.Is(err, errNoVersion)
 }
 
-// record is best effort: without the file, the version only needs its repository.
+// record stores which archive a version resolved to. It is best effort: without the file, the version cannot be
+// resolved offline.
 func (f *Fetcher) record(r Resolved) {
 	r.Source.Version = r.Version
 	file := f.resolutionFile(r.Source)

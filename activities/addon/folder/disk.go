@@ -90,7 +90,8 @@ func (d *disk) refuseFatal(err error) error {
 	return err
 }
 
-// ReadFile reads a file. A symlinked kustomization arrives under its own name.
+// ReadFile reads and checks a file. kustomize requests a symlinked kustomization by the link's name, so it is
+// still recognized as one.
 func (d *disk) ReadFile(name string) ([]byte, error) {
 	if data, ok := d.added[name]; ok {
 		return data, nil

@@ -105,7 +105,8 @@ func parseRemoteBase(entry string) (base remoteBase, dir string, ok bool) {
 	return base, "", false
 }
 
-// clone mounts a repository. Its files are not decrypted: the keys belong to the add-on's own.
+// clone mounts a remote repository. Its files are not decrypted, because the keys are meant for the add-on's
+// own repository.
 func (e *expander) clone(at location, base remoteBase) (*tree, error) {
 	if t, ok := e.repositories[base]; ok {
 		return t, nil

@@ -92,7 +92,7 @@ type runFailure struct{ message string }
 
 func (r *runFailure) Error() string { return r.message }
 
-// ended returns the completion and progress of a Job or Pod. A failure is a *reason.
+// ended reports whether a Job or Pod has completed, with a progress message. A failure is a *runFailure.
 func ended(live *unstructured.Unstructured) (done bool, message string, err error) {
 	if isPod(live) {
 		done, message, err = podEnded(live)

@@ -16,7 +16,7 @@ import (
 // sourceTimeout bounds how long a rollback waits for the source, which it does not need.
 const sourceTimeout = 15 * time.Second
 
-// Held reports whether a finished rollback pins a to an earlier release than its source has.
+// Held reports whether a finished rollback pins the add-on to a release older than its source.
 func Held(a *addons.Addon) bool {
 	_, requested := a.RollbackRequest()
 	return a.Status.Rollback != nil && a.Status.Sync == nil && !requested

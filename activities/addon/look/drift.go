@@ -71,7 +71,7 @@ func (l *Looker) drift(ctx context.Context, a *addons.Addon, applied kept.Render
 		return nil, err
 	}
 	d.Secrets = Mask(applied.Set, secrets)
-	for _, o := range applied.Set.Objects { // the request lacks the other objects
+	for _, o := range applied.Set.Objects { // the request covers only some objects, so collect the secrets of all
 		secrets = append(secrets, mask.SecretsOf(o.Unstructured)...)
 	}
 	for _, h := range applied.Set.Hooks {

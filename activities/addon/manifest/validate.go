@@ -59,7 +59,7 @@ func validateMetadata(value any) error {
 	return nil
 }
 
-// text returns a string field, or "" if it is missing.
+// stringField returns a string field, or "" if it is missing.
 func stringField(object map[string]any, field string) (string, error) {
 	value := object[field]
 	s, ok := value.(string)

@@ -33,7 +33,7 @@ func (d *Directory) Behind(ctx context.Context, a *addons.Addon) ([]*addons.Addo
 		if b == nil || !sameBranch(a, b) {
 			continue
 		}
-		if !b.ReadyForDependents() { // it noticed the commit after the caller checked its readiness
+		if !b.ReadyForDependents() { // b may have started to sync the commit since the caller checked its readiness
 			out = append(out, b)
 			continue
 		}

@@ -64,8 +64,8 @@ type desiredObjects struct {
 	unknown error
 }
 
-// Holds decides by the add-on's applied render and pending plan. The label of an add-on that
-// never synced is respected, because it may have been recreated.
+// Holds implements plan.Others, using the other add-on's applied render and pending plan. An add-on that never
+// synced still holds the objects with its label, because it may have been recreated.
 func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid types.UID) (plan.Hold, error) {
 	other, err := v.d.get(ctx, addon)
 	if err != nil {
@@ -110,8 +110,9 @@ func releasesObjects(a *addons.Addon) bool {
 	return false
 }
 
-// Takes decides by pending plans, and renders add-ons whose source may have changed since
-// their last reconcile. An object that moves is then safe whichever add-on syncs first.
+// Takes implements plan.Others. It uses the other add-ons' pending plans, and renders those whose source may
+// have changed since their last reconcile. An object that moves between add-ons is therefore not pruned,
+// whichever syncs first.
 func (v *view) Takes(ctx context.Context, id manifest.ID) (plan.Taking, error) {
 	all, err := v.all(ctx)
 	if err != nil {

@@ -33,12 +33,12 @@ func (s *session) adopts(t *target) bool {
 	return t.live != nil && !t.Shared && t.live.GetLabels()[addons.LabelAddon] != s.Addon && !s.owned[t.live.GetUID()]
 }
 
-// migrate removes from result, of a dry run, the fields that only former managers own. Most are
-// defaults, which the API server restores. If one is immutable, former managers retain them all
-// and t.migrates is false.
+// migrate removes the fields that only former managers own from result, which comes from a dry run. Most are
+// defaults, which the API server restores. If one is immutable, the former managers retain all their fields and
+// t.migrates is false.
 //
-// The outcome is written as an update. Taking the fields over and applying would delete a map
-// that is rendered empty together with its defaults.
+// The outcome is written as an update. Taking over the fields and then applying would delete a map that is
+// rendered empty, along with its defaults.
 func (s *session) migrate(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	t.migrates = true
 	theirs := fieldsOf(result, Former)

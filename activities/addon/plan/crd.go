@@ -46,8 +46,9 @@ func (s *session) narrowing(ctx context.Context, t *target, planned map[string]a
 	return fmt.Sprintf("the change drops %s while %s objects exist, which can lose their data", what, before.Spec.Names.Kind), ctx.Err()
 }
 
-// droppedFrom lists what version loses. The storage version must hold its fields too, unless a
-// webhook converts them, which only that version's own comparison can judge.
+// droppedFrom lists what a CRD version loses in after: the version itself if it is no longer served, or else
+// the fields dropped from its schema. It compares only schemas of the same version, because a conversion
+// webhook may map fields between versions.
 func droppedFrom(version apiextensions.CustomResourceDefinitionVersion, after []apiextensions.CustomResourceDefinitionVersion) []string {
 	i := slices.IndexFunc(after, func(v apiextensions.CustomResourceDefinitionVersion) bool { return v.Name == version.Name && v.Served })
 	switch {

@@ -105,8 +105,8 @@ func foreign(live *unstructured.Unstructured) *fieldpath.Set {
 	return fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return !ours(e) && e.Subresource != "status" })
 }
 
-// changedBy names a field that the planned object takes back, and the manager that changed it.
-// It returns "" if fields were only removed, which leaves no trace of the manager.
+// changedBy names a field that the planned object reverts, and the manager that changed it. It returns "" if
+// fields were only removed, which leaves no trace of the manager.
 func changedBy(live, planned *unstructured.Unstructured) string {
 	for _, e := range live.GetManagedFields() {
 		if e.Manager == addons.FieldManager {

@@ -18,7 +18,8 @@ import (
 // This file covers fields that other managers own and the source does not set. Server-side apply
 // leaves all of them in place.
 
-// openMaps hold independent keys, so the source dropping the map does not drop others' keys.
+// openMaps are maps with independent keys. Removing one from the source must not remove the keys of other
+// managers.
 var openMaps = []string{"metadata", "labels", "annotations", "data", "binaryData"}
 
 // unrendered returns the outermost paths in fields that t does not render or ignore. Lists and
@@ -120,7 +121,7 @@ func (s *session) displacing(t *target, invalid error) []fieldpath.Path {
 	})
 }
 
-// notAdditions are written by kubectl itself.
+// notAdditions are annotations that kubectl writes itself, which do not count as manual additions.
 var notAdditions = []string{lastApplied, "kubectl.kubernetes.io/restartedAt", "kubernetes.io/change-cause"}
 
 // addedByHand returns a warning about the fields of planned that were added with kubectl, or "".

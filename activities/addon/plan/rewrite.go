@@ -141,7 +141,8 @@ type stray struct {
 	original any
 }
 
-// remove deletes the entry from object. If the original is back, it gets the entry's position.
+// remove deletes the stray entry from object. If the original entry has been restored, it takes the stray's
+// position.
 func (s stray) remove(object map[string]any) {
 	last := len(s.path) - 1
 	list, _ := valueAt(object, s.path[:last]).([]any)

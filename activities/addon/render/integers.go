@@ -25,8 +25,8 @@ var (
 	inexactNumber   = regexp.MustCompile(`\d(\.\d+)?e\+\d+|\d{16,}`)
 )
 
-// renderExactly renders with exact integers, but only with those that change nothing in Helm's
-// output except their own spelling. Helm has only floats, and charts test for that type.
+// renderExactly renders the chart, leaving an integer exact only if that changes nothing in Helm's output but
+// the integer's formatting. Helm parses all numbers as floats, and some charts test for that type.
 func renderExactly(ctx context.Context, source *Source, req Request) (*Result, error) {
 	exact, err := renderWith(ctx, source, req)
 	integers := integersIn(req.Values)
@@ -97,7 +97,8 @@ func (t *trial) mostExact(ctx context.Context, integers []string) *Result {
 	return best
 }
 
-// matchesHelm takes more samples for as long as random values may explain a difference.
+// matchesHelm reports whether result equals Helm's output, ignoring number formats. It renders more samples
+// while random values could explain a difference.
 func (t *trial) matchesHelm(ctx context.Context, result *Result) bool {
 	for !equalIgnoringNumberFormat(result, t.samples) {
 		n := len(t.samples)

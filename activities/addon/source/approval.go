@@ -39,8 +39,8 @@ func (r Rendered) Approvals(p *plan.Plan) []string {
 	return reasons
 }
 
-// unavailableAPIs returns the APIServices that explain in.partial. If there are none, the failure
-// may be over, and it updates in from a new discovery.
+// unavailableAPIs returns the unavailable APIServices that explain in.partial. If there are none, the outage
+// may be over, so it repeats discovery and updates the inputs.
 func (s *Sources) unavailableAPIs(ctx context.Context, in *inputs) ([]any, error) {
 	if in.partial == "" {
 		return nil, nil
@@ -58,8 +58,8 @@ func (s *Sources) unavailableAPIs(ctx context.Context, in *inputs) ([]any, error
 	return services, err
 }
 
-// dependsOn reports whether the chart can have asked for the group of one of services. The
-// add-on's own APIServices do not count: removing one is the remedy.
+// dependsOn reports whether the chart or its values mention the API group of one of services. The add-on's own
+// APIServices do not count, because the fix may be to remove one.
 func (r *rendering) dependsOn(services []any) bool {
 	return slices.ContainsFunc(services, func(item any) bool {
 		service, _ := item.(map[string]any)

@@ -22,12 +22,12 @@ const chartTimeout = 5 * time.Second
 
 var errOtherRelease = errors.New("the spec describes another release")
 
-// Follow returns k with the live values of changed objects that `helm upgrade` would not revert:
-// those that the chart reads back with lookup, and those that it sets only on install. Values that
-// the chart derives from them follow. It returns false if there are none.
+// Follow returns k updated with the live values that `helm upgrade` would not revert: those that the chart
+// reads back with lookup, and those that it sets only on install. Values that the chart derives from them are
+// updated too. It returns false if there are none.
 //
-// If the release cannot be rendered, the data of Secrets that the chart looks up follows until it
-// can: a reverted password is lost, whereas a wrong value is healed later.
+// If the release cannot be rendered, Follow provisionally accepts the live data of the Secrets that the chart
+// looks up: a reverted password is lost, whereas a wrong value is healed later.
 func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error) {
 	drift, err := s.drift(ctx, a, k, changed)
 	if err != nil || len(drift) == 0 {
@@ -39,7 +39,7 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 	if err == nil {
 		out, err = r.follow(ctx, k, drift, applied)
 	}
-	if err != nil { // in a render that is not applied, the differences are its changes
+	if err != nil { // if k is not applied yet, its differences from the cluster are pending changes, not drift
 		out = provisional(k, slices.DeleteFunc(drift, func(f render.Field) bool { return !applied || !isLookedUpData(k, f) }))
 	}
 	if reflect.DeepEqual(out.Set, k.Set) || ctx.Err() != nil {
@@ -91,7 +91,8 @@ func isLookedUpData(k kept.Render, f render.Field) bool {
 	return f.Path.Object.Kind == "Secret" && len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil && LookedUp(k, f.Path.Object)
 }
 
-// provisional follows fields unchecked. The cleared digest makes the next render check them.
+// provisional accepts live field values without checking them. It clears the input digest, so that the next
+// render checks them.
 func provisional(k kept.Render, fields []render.Field) kept.Render {
 	k.Set, k.Followed, k.Input.Cluster = render.WithFields(k.Set, fields), merged(k.Followed, fields), ""
 	return k
@@ -122,7 +123,7 @@ func (s *Sources) renderingOf(ctx context.Context, a *addons.Addon, k kept.Rende
 	return r, err
 }
 
-// reapplyFollowed applies to a new render of a release the fields that its last one followed.
+// reapplyFollowed carries the live values that the release's previous render accepted over to k.
 func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields []render.Field) (_ kept.Render, err error) {
 	if k.Followed = nil; len(fields) == 0 {
 		return k, nil
@@ -140,8 +141,8 @@ func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields [
 	return out, nil
 }
 
-// follow accepts the fields that an upgrade over them would render unchanged. If k is applied, it
-// also accepts those that the upgrade would omit.
+// follow updates k with the live fields that a `helm upgrade` would leave unchanged. If k is applied, it also
+// accepts the fields that the upgrade would omit.
 func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.Field, applied bool) (kept.Render, error) {
 	// A removed field is not shown to the chart, which would generate a new value or fail.
 	present := slices.DeleteFunc(slices.Clone(fields), func(f render.Field) bool { return f.Value == nil })

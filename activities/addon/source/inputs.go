@@ -43,7 +43,7 @@ type inputs struct {
 	// secrets are the values to mask.
 	secrets [][]byte
 
-	// skip is set without a cluster. It reports a missing object, which is then not an error.
+	// skip is set for offline renders. It is called for a missing object, which is then not an error.
 	skip func(field, kind, name string)
 	// incomplete is set if a source of variables was skipped.
 	incomplete bool

@@ -95,7 +95,8 @@ func layout(from addons.AddonSource, repository fs.FS) (chart, manifests string,
 	}
 }
 
-// fetchChart sets p.chart, unless the caller has.
+// fetchChart downloads or packs the chart into p.chart, unless the caller supplied one, and applies
+// versionMetadata.
 func (p *pipeline) fetchChart(ctx context.Context, dir string) (err error) {
 	var chart Package
 	from := p.spec.Source.Helm

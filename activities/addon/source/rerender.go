@@ -123,8 +123,8 @@ func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]r
 
 func isAnnotation(p render.Path) bool { return slices.Contains(p.Fields, "annotations") }
 
-// withChecksums gives carried new checksum annotations if its configuration changed, so that pods
-// restart as they would after `helm upgrade`.
+// withChecksums updates the checksum annotations in carried if its configuration differs from the stored one,
+// so that pods restart as they would after `helm upgrade`.
 func (c *carrier) withChecksums(carried manifest.Set, random []render.Path) manifest.Set {
 	if reflect.DeepEqual(configuration(c.stored), configuration(carried)) {
 		return carried
@@ -144,8 +144,8 @@ func configuration(set manifest.Set) map[manifest.ID]any {
 	return out
 }
 
-// readBack renders an upgrade over the stored objects, and returns the paths of random that are
-// not random in it. A chart that fails as an upgrade reads nothing back.
+// readBack renders an upgrade over the stored objects. It returns that output, and the paths in random whose
+// values the chart reads back instead of regenerating. It returns no paths if the upgrade fails to render.
 func (c *carrier) readBack(ctx context.Context, random []render.Path) (manifest.Set, []render.Path) {
 	_, first, err := c.asUpgrade(ctx, c.base, c.base.Set)
 	if err != nil || nextSecond(ctx) != nil {

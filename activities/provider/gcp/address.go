@@ -113,7 +113,7 @@ func (b *backend) Leftovers(ctx context.Context) ([]provider.Leftover, error) {
 		}
 		for _, a := range region.Value.GetAddresses() {
 			if a.GetDescription() == b.addressDescription() && a.GetStatus() == "RESERVED" && strings.HasPrefix(a.GetName(), provider.NamePrefix) {
-				created, _ := time.Parse(time.RFC3339, a.GetCreationTimestamp()) // Zero is never old enough.
+				created, _ := time.Parse(time.RFC3339, a.GetCreationTimestamp()) // A leftover with a zero time is never reclaimed.
 				unused = append(unused, provider.Leftover{ID: provider.ID{Place: project + "/" + path.Base(a.GetRegion()), Name: a.GetName()}, CreatedAt: created})
 			}
 		}

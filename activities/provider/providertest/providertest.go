@@ -84,7 +84,7 @@ func Run(t *testing.T, newHarness func(*testing.T) Harness) {
 	}
 }
 
-// Request asks for an instance of a Proxy with this UID.
+// Request returns a request for the instance of a Proxy with this UID.
 func (h Harness) Request(clusterID, uid string) provider.Request {
 	return provider.Request{
 		ID:          provider.ID{Place: h.Place, Name: provider.InstanceName(uid)},

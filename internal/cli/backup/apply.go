@@ -146,7 +146,7 @@ func restoreStatus(ctx context.Context, c client.Client, o, live *object) error 
 	if !ok {
 		return nil
 	}
-	// Without these, the starter wakes the workflow.
+	// Clear these, so that the starter wakes the workflow.
 	delete(status, "observedInputs")
 	delete(status, "observedGeneration")
 	return retry.RetryOnConflict(conflictBackoff, func() error {
@@ -169,7 +169,8 @@ func lacksStatus(live, o *object) bool {
 	if live.GetAnnotations()[annotationUnfinished] != "" {
 		return true
 	}
-	// A worker that finds the instance gone drops it from the status, and makes the Proxy its own origin.
+	// A live Proxy without instances lacks its status only while it is still marked as a copy. A worker that
+	// finds the instance gone drops it from the status and resets the origin.
 	return live.Object["status"] == nil || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
 }
 

@@ -32,7 +32,7 @@ type plan struct {
 	live map[id]*object
 	// own are the live objects of Fairlead's kinds, except GitSyncs that manage no Addon.
 	own []*object
-	// liveID and takeover are those of the cluster.
+	// liveID and takeover are the target cluster's ID and takeover record.
 	liveID   string
 	takeover kube.Takeover
 	// namespaces reports whether each namespace that the backup mentions exists.
@@ -126,7 +126,7 @@ func (p *plan) resolve(o, live *object, referenced bool) {
 	case p.expendable(live):
 		p.replace = append(p.replace, o)
 	case o.GroupVersionKind() == kindSecret && !referenced && o.GetName() != setstore.KeySecret:
-		// A setting of the new installation, or the newer history of a live Addon.
+		// The live Secret is a setting of the new installation, or the newer history of a live Addon.
 		p.retain = append(p.retain, o)
 		if addon := o.GetLabels()[setstore.LabelHistory]; addon != "" {
 			p.warn("the release history of Addon %s (%s) differs from the backup and is retained. "+
@@ -183,8 +183,9 @@ func (p *plan) replacedByPool(o *object) bool {
 	return (live == nil || live.GetDeletionTimestamp() != nil) && p.poolContinues(o)
 }
 
-// poolContinues reports whether o is a member of a live pool that has had all saved members: the
-// saved pool itself, or one that an earlier run restored, which happens after its members.
+// poolContinues reports whether o belongs to a live pool that once had all the saved members. That is true of
+// the saved pool itself, and of a pool restored by an earlier run, since pools are restored after their
+// members.
 func (p *plan) poolContinues(o *object) bool {
 	pool := p.live[id{kindPool, o.GetNamespace(), o.GetLabels()[crawl.LabelPool]}]
 	if pool == nil || o.GroupVersionKind() != kindProxy {

@@ -101,8 +101,9 @@ func textOf(object map[string]any) string {
 	return string(text)
 }
 
-// hideRandom replaces the values in which two renders of the same input differ, in after and in
-// before. It reports whether after itself is such a value.
+// hideRandom masks random values in both before and after. A value is random if it differs between after and
+// again, two renders of the same input. It reports whether after is itself a random scalar, which the caller
+// must replace.
 func hideRandom(before, after, again any) bool {
 	switch now := after.(type) {
 	case map[string]any:

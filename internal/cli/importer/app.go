@@ -87,7 +87,8 @@ type app struct {
 	object, raw object
 	parent      *app
 	children    []*app
-	// deploys and deployers hold every direct relation, including those that the tree cannot.
+	// deploys and deployers hold every direct relation, including the cycles and multiple parents that parent
+	// and children cannot represent.
 	deploys, deployers []*app
 	// cluster names the destination if the input covers several.
 	cluster string
@@ -109,7 +110,7 @@ type app struct {
 	// credentials are the Secrets to copy into Fairlead's namespace.
 	credentials []ref
 
-	// selected apps are to be imported. An abandoned one is in the files, but is not deployed.
+	// selected marks an app to import. abandoned marks one that is in the files but is not deployed.
 	selected, abandoned bool
 	// skipped says why the app needs no add-on; problems say why it cannot have one.
 	skipped         string

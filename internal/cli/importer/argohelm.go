@@ -74,8 +74,8 @@ func (c *sourceConverter) helm(r repository) {
 	c.valueFiles(r)
 }
 
-// valueFiles refers to the values files. An add-on has one repository, so it gets a copy of the
-// values in any other.
+// valueFiles converts the source's values files to spec.valuesFiles. An add-on has only one repository, so
+// values from any other are copied into the definition.
 func (c *sourceConverter) valueFiles(chart repository) {
 	d := c.addon
 	var copied map[string]any

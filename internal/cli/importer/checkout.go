@@ -121,7 +121,7 @@ func (im *importer) repository(url, revision string) repository {
 // at returns the location of a path in the repository, which may begin with a slash.
 func (r repository) at(name string) location { return r.top.join("./" + name) }
 
-// gitSource refers to a folder of r. It omits the URL if the definitions will be in r themselves.
+// gitSource returns the source for a folder of r. It omits the URL if the definitions will be committed to r.
 func (im *importer) gitSource(a *app, r repository, folder string) *addons.GitSource {
 	source := &addons.GitSource{Repo: r.url, Revision: r.revision}
 	if folder != "" {

@@ -19,7 +19,7 @@ type options struct {
 	// chartRepos maps a release or chart name to its repository. The key "" is the default.
 	chartRepos   map[string]string
 	printSecrets bool
-	// arguments repeat this import from the cluster.
+	// arguments are the command-line arguments that repeat this import against the cluster.
 	arguments []string
 }
 

@@ -31,7 +31,8 @@ type handover struct {
 	lines   []string
 }
 
-// script returns the commands, with every other line a comment. It is empty if nothing was imported.
+// script returns the commands as a shell script, in which all explanations are comments. It is empty if nothing
+// was imported.
 func (h *handover) script() string {
 	first := slices.IndexFunc(h.apps, (*app).imported)
 	if first < 0 {
@@ -159,7 +160,8 @@ func (h *handover) leftRunning(a *app) []string {
 	}
 }
 
-// handedOver reports whether nothing that a deploys still needs it.
+// handedOver reports whether app a can be deleted: neither it nor any app below it has objects that the
+// hand-over leaves behind.
 func (h *handover) handedOver(a *app) bool { return !slices.ContainsFunc(a.reach(), h.remains) }
 
 // remains reports whether a has objects of its own that this hand-over does not import.

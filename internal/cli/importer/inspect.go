@@ -76,7 +76,7 @@ type localFiles struct {
 	withoutAge string
 }
 
-// report adds what the files that were read require of the add-on.
+// report adds the notes, refusals and decryption settings that the files read so far call for.
 func (f *localFiles) report(a *app, d *addon) {
 	if len(f.hosts) > 0 {
 		a.note("the worker needs --allow-remote-hosts=%s", strings.Join(f.hosts, ","))

@@ -64,7 +64,7 @@ func assignNames(apps []*app) {
 	}
 }
 
-// link sets dependsOn. It leaves out add-ons that will not exist, which would block it permanently.
+// link sets dependsOn. It omits add-ons that will not exist, which would block the dependent permanently.
 func link(apps []*app) {
 	for _, a := range apps {
 		if !a.imported() {
@@ -166,7 +166,8 @@ func breakCycles(apps []*app) {
 	}
 }
 
-// shareNamespaces leaves the metadata of each namespace to one add-on, since that add-on owns it.
+// shareNamespaces retains namespaceMetadata on only the first add-on of each namespace, because a namespace can
+// have only one owner.
 func shareNamespaces(apps []*app) {
 	owners := map[string]*addon{}
 	for _, a := range apps {

@@ -27,7 +27,8 @@ type classifier struct {
 	// secrets holds the data of the release's Secrets, and public the text of its other objects.
 	secrets []string
 	public  string
-	// substitutes is set if values refer to variables, which a Secret's values cannot.
+	// substitutes is true if the values may contain variable references, which would not be substituted in a
+	// Secret.
 	substitutes bool
 }
 

@@ -80,7 +80,7 @@ func Ensure(certFile, keyFile string) error {
 	if err := errors.Join(certErr, keyErr); err != nil {
 		return err
 	}
-	// The key comes first, so that an interrupted run is repeated.
+	// Write the key first: the certificate file marks the CA as complete.
 	if err := os.WriteFile(keyFile, pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: encodedKey}), 0o600); err != nil {
 		return err
 	}

@@ -117,7 +117,7 @@ func refusalOf(status int, body []byte) error {
 	case r.Error == codeNoMatch, r.Error == codeQuota, r.Error == codeBudget, r.Error == "credentials_unavailable":
 		return &Refusal{
 			Status: http.StatusServiceUnavailable, Code: r.Error, RetryAfter: time.Duration(r.RetryAfterSeconds) * time.Second, Final: r.Final,
-			Message: strings.Replace(r.Message, " or set waitSeconds", "", 1), // not an option here
+			Message: strings.Replace(r.Message, " or set waitSeconds", "", 1), // gateway clients cannot set it
 		}
 	}
 	return fmt.Errorf("the API returned HTTP %d: %s", status, r.Message)

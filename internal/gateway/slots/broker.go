@@ -46,7 +46,8 @@ type Options struct {
 type Broker struct {
 	options Options
 	api     *api
-	// ctx is the lifetime of the background tasks, and orders that of the calls that acquire slots.
+	// ctx is the lifetime of the background tasks. tasks tracks them, and orders tracks the API calls that
+	// acquire slots.
 	ctx           context.Context
 	tasks, orders sync.WaitGroup
 
@@ -59,7 +60,7 @@ type Broker struct {
 	synced   chan struct{}
 	bindings recent.Map[bindingKey, *binding]
 	waiters  []*waiter
-	// tunnels holds the slots that carry one.
+	// tunnels holds the slots that carry a tunnel.
 	tunnels map[*Slot]struct{}
 	// parked holds the tunnels without a slot, by proxy UID.
 	parked map[string]map[*Hold]struct{}

@@ -2,9 +2,9 @@ package slots
 
 import "time"
 
-// A pause within a response looks like the end of one. The more tunnels appear idle, the likelier
-// it is that the quietest one really is, so the silence before closing one is quietShare divided by their
-// number, within these limits.
+// A pause within a response looks like its end. The more tunnels appear idle, the likelier it is that the
+// quietest one really is idle. A tunnel may therefore be closed after being silent for quietShare divided by
+// the number of idle tunnels, clamped to minQuiet and maxQuiet.
 const (
 	quietShare = 10 * time.Second
 	minQuiet   = 250 * time.Millisecond
@@ -67,7 +67,7 @@ func (b *Broker) evict(s *Slot, now time.Time) {
 
 // idlest returns the matching slot whose tunnel has been idle longest, or nil if none is idle.
 func (b *Broker) idlest(matches func(*Slot) bool, now time.Time) *Slot {
-	var best [2]struct { // to close, and to park
+	var best [2]struct { // the best candidate to close, and the best to park
 		slot  *Slot
 		quiet time.Duration
 	}

@@ -46,7 +46,7 @@ type Request struct {
 	Exclude []string
 	// Hurry fails with ErrNoOther instead of waiting for capacity.
 	Hurry bool
-	// Client, if set, is polled while the request waits.
+	// Client, if set, is polled for a disconnect while the request waits.
 	Client interface{ Gone() bool }
 
 	// only restricts the request to the proxy with this UID.

@@ -25,7 +25,7 @@ type Hold struct {
 	broker  *Broker
 	tunnel  Tunnel
 	session string
-	// request gets another slot.
+	// request is used to get a new slot when a parked tunnel resumes.
 	request  Request
 	resuming sync.Mutex
 	parked   atomic.Bool
@@ -108,7 +108,7 @@ func (h *Hold) unpark() {
 	}
 }
 
-// close makes the tunnel's owner call Release.
+// close closes or aborts the tunnel, whose owner then calls Release.
 func (h *Hold) close(abort bool) {
 	if delete(h.broker.tunnels, h.slot); abort {
 		h.tunnel.Abort()

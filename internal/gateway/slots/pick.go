@@ -57,7 +57,8 @@ func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*S
 	return nil, nil, true
 }
 
-// freeCapacity releases an idle slot if that is what an order for p lacks. p may be nil.
+// freeCapacity releases idle slots so that an order can succeed: one on p if p is full, and one of the
+// account's if it is at its quota. p may be nil.
 func (b *Broker) freeCapacity(a *account, p *proxy) {
 	if p != nil && !p.hasCapacity() {
 		b.release(p.idle[0])

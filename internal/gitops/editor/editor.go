@@ -192,7 +192,8 @@ func (t *target) push(ctx context.Context, who string, next edit) (string, error
 	message := fmt.Sprintf("addons: %s %s (by %s via fairlead)\n\n%s", next.verb, t.name, who, next.body)
 	change := git.Change{Files: map[string][]byte{t.file: next.text}, Author: who, Message: strings.TrimSpace(message) + "\n"}
 	if next.text == nil && len(t.tip.Files) == 1 {
-		// Git has no empty folders, and a missing folder would delete nothing.
+		// Git drops an empty folder, and a sync deletes no Addon if the folder is missing, so add a
+		// placeholder.
 		change.Files[path.Join(t.sync.Folder(), ".gitkeep")] = []byte{}
 	}
 	commit, err := t.tip.Repo.Commit(ctx, t.tip.Tip, change)

@@ -1,5 +1,6 @@
-// Package origin records on an object which object it started as. Kubernetes assigns a new UID
-// when an object is restored, and most tools drop its status, but all of them retain annotations.
+// Package origin records an object's original identity in an annotation, so that a restored copy can be
+// recognized. Kubernetes assigns a new UID when an object is restored, and most tools drop its status, but all
+// of them retain annotations.
 package origin
 
 import (

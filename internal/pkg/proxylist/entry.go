@@ -109,8 +109,8 @@ func parseWithProtocolField(text string) (item, error) {
 	return parseBare(text)
 }
 
-// parseBare tries each field order. The reading whose host looks most like one wins, and
-// between bare names the more common order does.
+// parseBare tries each field order and picks the one whose host has the highest hostRank. Between single-label
+// names, the more common order wins. Any other tie is errAmbiguous.
 func parseBare(text string) (item, error) {
 	best, err := parseAddressFirst(text)
 	tied := false
@@ -155,7 +155,7 @@ func splitLogin(text string) (splits []loginSplit) {
 	return splits
 }
 
-// hostRank rates how likely host is one, rather than a user name.
+// hostRank rates how likely it is that host is a host name or address rather than a user name.
 func hostRank(host string) int {
 	if _, err := netip.ParseAddr(host); err == nil {
 		return 3

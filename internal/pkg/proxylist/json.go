@@ -82,7 +82,8 @@ func (p *parser) walkEnvelope(object map[string]any, outer Entry) {
 	}
 }
 
-// holdsRecords tells an envelope that states the caller's own IP address from an entry.
+// holdsRecords reports whether object wraps a list of entries. Such an envelope may include the caller's own IP
+// address, and must not be mistaken for an entry.
 func holdsRecords(object map[string]any) bool {
 	for key, value := range object {
 		list, _ := value.([]any)

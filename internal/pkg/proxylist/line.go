@@ -51,7 +51,8 @@ func parseLine(line string) (item, error) {
 	}
 	for _, separator := range ",;|\t" {
 		if cells := splitCells(line, separator); len(cells) > 1 {
-			// If the whole line is an entry, a separator is part of its login, unless it sets off a protocol.
+			// If the whole line parsed as an entry, the separator is part of its login, unless splitting on it
+			// reveals a protocol field.
 			if row, found, rowErr := parseCells(cells); found && (err != nil || rowErr == nil && row.Scheme != "" && row.Scheme != e.Scheme) {
 				return row, suggestFormat(rowErr, cells, row.Host)
 			}

@@ -136,7 +136,8 @@ type parser struct {
 	position int
 	// seen has the index of each entry in the list.
 	seen map[identity]int
-	// table is set once a CSV header has been seen, and tables has those of JSON objects by their keys.
+	// table is the layout from the CSV header, if one was seen. tables caches the layouts of JSON objects by
+	// their keys.
 	table  *table
 	tables map[string]*table
 }

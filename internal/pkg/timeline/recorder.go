@@ -36,7 +36,7 @@ type Recorder struct {
 
 	mu       sync.Mutex
 	observed []api.Activity
-	// unsaved is summarized already, and used only by Flush.
+	// unsaved holds the summarized entries that are not stored yet. Only Flush uses it.
 	unsaved []api.Activity
 }
 

@@ -36,7 +36,8 @@ const (
 	segments = 32
 	// segmentBytes is the uncompressed size at which a segment is full.
 	segmentBytes = 512 << 10
-	// appendBatch entries fit into a ConfigMap beside an almost full segment.
+	// appendBatch is the number of entries per write. That many still fit in a ConfigMap whose segment is
+	// almost full.
 	appendBatch = 100
 )
 

@@ -118,8 +118,8 @@ func (s *Store) Traffic(q client.TrafficQuery, now time.Time) client.Traffic {
 	return t
 }
 
-// Sites returns the tracked sites that had traffic, in any order. It leaves it to the caller to
-// count the failing proxies, which it returns with their FailingSince.
+// Sites returns the tracked sites that had traffic, in any order. failing maps each failing host and proxy pair
+// to its FailingSince; the caller derives the counts per site.
 func (s *Store) Sites(w client.Window, now time.Time) (list client.SiteList, failing map[Key]time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -29,7 +29,7 @@ var (
 	}
 )
 
-// sopsSecret is the kind of an operator that decrypts in the cluster, so its ciphertext is wanted.
+// sopsSecret is a kind that an operator decrypts in the cluster, so its ciphertext is applied as is.
 const sopsSecret = "SopsSecret"
 
 var hasSopsSecret = regexp.MustCompile(`kind"?:\s*["']?` + sopsSecret)
