@@ -18,50 +18,48 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// webhookName is what the API server calls the webhook of a test.
+// webhookName is the name under which the test webhook is registered.
 const webhookName = "judge.admission.example.com"
 
-// verdict is what a webhook says of a request. Its zero value admits.
+// verdict is a webhook's response. The zero value admits the request.
 type verdict struct {
-	// refuses says why the request is refused.
-	refuses string
+	// denial is the reason for denying the request.
+	denial string
 	// patch is a JSON patch of the object.
 	patch string
-	// fails: it has no answer.
+	// fails makes the webhook respond with 503.
 	fails bool
 }
 
-type judge func(*admissionv1.AdmissionRequest) verdict
+type policy func(*admissionv1.AdmissionRequest) verdict
 
-func admits(*admissionv1.AdmissionRequest) verdict { return verdict{} }
+func admitAll(*admissionv1.AdmissionRequest) verdict { return verdict{} }
 
-// webhook is an admission webhook that the API server asks about all Secrets and ConfigMaps
-// of one namespace.
+// webhook is an admission webhook for all Secrets and ConfigMaps in one namespace.
 type webhook struct {
-	w  *addonWorld
-	mu sync.Mutex
-	// judge decides.
-	judge judge
+	w      *addonWorld
+	mu     sync.Mutex
+	policy policy
 }
 
-// newWebhook returns when the API server asks it.
-func (w *addonWorld) newWebhook(namespace string, decides judge) *webhook {
+// newWebhook registers a webhook and waits until the API server calls it.
+func (w *addonWorld) newWebhook(namespace string, decide policy) *webhook {
 	w.t.Helper()
-	h := &webhook{w: w, judge: func(*admissionv1.AdmissionRequest) verdict { return verdict{refuses: "not yet"} }}
+	h := &webhook{w: w, policy: func(*admissionv1.AdmissionRequest) verdict { return verdict{denial: "not yet"} }}
 	server := httptest.NewTLSServer(h)
 	w.t.Cleanup(server.Close)
-	config := registered(namespace, server)
+	config := webhookConfig(namespace, server)
 	w.must(w.live.Create(w.t.Context(), config))
 	w.t.Cleanup(func() { w.must(w.live.Delete(context.WithoutCancel(w.t.Context()), config)) })
-	eventually.Until(w.t, "the API server asks the webhook", func() bool {
+	eventually.Until(w.t, "the API server calls the webhook", func() bool {
 		probe := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "probe", Namespace: namespace}}
 		return w.live.Create(w.t.Context(), probe, client.DryRunAll) != nil
 	})
-	h.says(decides)
+	h.setPolicy(decide)
 	return h
 }
 
-func registered(namespace string, server *httptest.Server) *registration.MutatingWebhookConfiguration {
+func webhookConfig(namespace string, server *httptest.Server) *registration.MutatingWebhookConfiguration {
 	url, fail, none := server.URL, registration.Fail, registration.SideEffectClassNone
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})
 	return &registration.MutatingWebhookConfiguration{
@@ -79,11 +77,11 @@ func registered(namespace string, server *httptest.Server) *registration.Mutatin
 	}
 }
 
-// says has it decide otherwise from now on.
-func (h *webhook) says(decides judge) {
+// setPolicy replaces the policy for later requests.
+func (h *webhook) setPolicy(decide policy) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.judge = decides
+	h.policy = decide
 }
 
 func (h *webhook) ServeHTTP(out http.ResponseWriter, r *http.Request) {
@@ -93,13 +91,13 @@ func (h *webhook) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		return
 	}
 	h.mu.Lock()
-	v := h.judge(review.Request)
+	v := h.policy(review.Request)
 	h.mu.Unlock()
 	if v.fails {
 		http.Error(out, "out of order", http.StatusServiceUnavailable)
 		return
 	}
-	answer := &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: v.refuses == "", Result: &metav1.Status{Message: v.refuses}}
+	answer := &admissionv1.AdmissionResponse{UID: review.Request.UID, Allowed: v.denial == "", Result: &metav1.Status{Message: v.denial}}
 	if v.patch != "" {
 		kind := admissionv1.PatchTypeJSONPatch
 		answer.Patch, answer.PatchType = []byte(v.patch), &kind
@@ -110,22 +108,23 @@ func (h *webhook) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// waits is an add-on that does nothing yet.
-func (w *addonWorld) waits(text string) *addons.Addon {
+// createSuspended creates a suspended add-on with pruning enabled.
+func (w *addonWorld) createSuspended(text string) *addons.Addon {
 	w.t.Helper()
 	return w.create(text, func(o *addons.Addon) { o.Spec.Suspend, o.Spec.Prune = true, true })
 }
 
-// begins resumes an add-on. It lets the first reconcile finish, so that exactly one follows.
-func (w *addonWorld) begins(o *addons.Addon) {
+// resume resumes an add-on. It lets the first reconcile finish, so that exactly one follows.
+func (w *addonWorld) resume(o *addons.Addon) {
 	w.t.Helper()
-	w.sees(o, "it is suspended", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
+	w.await(o, "it is suspended", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
 	w.patch(o, `{"spec":{"suspend":false}}`)
 }
 
-// edited waits for what follows an edit of the add-on, which has a failed one tried at once.
-func (w *addonWorld) edited(o *addons.Addon, what string, so func(*addons.Addon) bool) *addons.Addon {
+// editAndAwait edits the spec, which retries a failed add-on immediately, and waits until the new generation
+// satisfies ok.
+func (w *addonWorld) editAndAwait(o *addons.Addon, what string, ok func(*addons.Addon) bool) *addons.Addon {
 	w.t.Helper()
 	w.patch(o, `{"spec":{"description":"edited to be `+what+`"}}`)
-	return w.sees(o, what, func(now *addons.Addon) bool { return now.Status.ObservedGeneration >= o.Generation && so(now) })
+	return w.await(o, what, func(now *addons.Addon) bool { return now.Status.ObservedGeneration >= o.Generation && ok(now) })
 }

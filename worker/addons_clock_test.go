@@ -13,7 +13,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// TestAClockThatStepsChangesNothing: that of the worker, between the look and the apply.
+// TestAClockThatStepsChangesNothing steps the worker's clock between planning and applying.
 func TestAClockThatStepsChangesNothing(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
@@ -23,40 +23,40 @@ func TestAClockThatStepsChangesNothing(t *testing.T) {
 	var refuse atomic.Bool
 	w.before = func(r *http.Request) {
 		if refuse.Load() && r.Method != http.MethodGet && r.URL.Query().Get("dryRun") == "" && strings.HasSuffix(r.URL.Path, "/configmaps/shop") {
-			r.URL.Path = "/api/v1/namespaces/none/configmaps/shop" // which is not there
+			r.URL.Path = "/api/v1/namespaces/none/configmaps/shop" // a namespace that does not exist
 		}
 	}
 	w.run()
 	r := racer{w, nil, w.create(colored("shop", "c0"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
-	r.sees(r.o, "a plan waits", waiting)
+	r.await(r.o, "a plan is pending", waiting)
 	for i, day := range []time.Duration{24 * time.Hour, -24 * time.Hour, -48 * time.Hour, 0} {
 		color := fmt.Sprintf("c%d", i)
 		r.source.set(r.o.Name, colored("shop", color))
 		r.wake(r.o)
-		r.sees(r.o, "a plan waits", waiting)
+		r.await(r.o, "a plan is pending", waiting)
 		step.Store(int64(day))
 		r.approve()
 		if got := r.configMap(r.o, "shop").Data["color"]; got != color {
-			t.Errorf("%s off it is %q after an approval, want %q", day, got, color)
+			t.Errorf("with the clock off by %s, the color after approval is %q, want %q", day, got, color)
 		}
 	}
 	before := r.configMap(r.o, "shop")
 	r.must(r.live.Patch(t.Context(), before, merge(`{"data":{"color":"c2"}}`), client.FieldOwner("somebody")))
 	r.wake(r.o)
-	waits := r.sees(r.o, "the same change waits again", waiting)
+	pending := r.await(r.o, "the same change is pending again", waiting)
 	refuse.Store(true)
-	r.patch(r.o, `{"spec":{"approve":"`+waits.Status.Plan.Hash+`"}}`)
-	r.sees(r.o, "the sync failed", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseError })
+	r.patch(r.o, `{"spec":{"approve":"`+pending.Status.Plan.Hash+`"}}`)
+	r.await(r.o, "the sync failed", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseError })
 	refuse.Store(false)
 	step.Store(int64(24 * time.Hour))
-	r.patch(r.o, noted)
-	after := r.sees(r.o, "it is Synced by the approval that it had", synced)
+	r.patch(r.o, notePatch)
+	after := r.await(r.o, "it is Synced under the earlier approval", synced)
 	if got := r.configMap(r.o, "shop").Data["color"]; got != "c3" {
-		t.Errorf("it is %q, want c3", got)
+		t.Errorf("the color is %q, want c3", got)
 	}
 	for _, h := range after.Status.History {
 		if ago := time.Since(h.At.Time); ago < -time.Minute || ago > time.Hour {
-			t.Errorf("the history says %s", h.At)
+			t.Errorf("a history entry has the time %s", h.At)
 		}
 	}
 }

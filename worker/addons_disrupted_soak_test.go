@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// disruptions are what somebody may do to a workflow in the Temporal UI.
+// disruptions are the actions that the Temporal UI offers on a workflow.
 var disruptions = map[string]func(w *addonWorld, id string) error{
 	"terminated": func(w *addonWorld, id string) error {
 		return w.temporal.TerminateWorkflow(w.t.Context(), id, "", "by hand")
@@ -33,7 +33,7 @@ var disruptions = map[string]func(w *addonWorld, id string) error{
 		if err != nil {
 			return err
 		}
-		run := now.WorkflowExecution.RunID // "" may be another run in the next call: it continues as new
+		run := now.WorkflowExecution.RunID // pin the run, because the workflow may continue as new
 		history := w.temporal.GetWorkflowHistory(w.t.Context(), id, run, true, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 		for {
 			event, err := history.Next()
@@ -50,14 +50,14 @@ var disruptions = map[string]func(w *addonWorld, id string) error{
 
 func TestSoakADisruptedWorkflowDoesNothingTwice(t *testing.T) {
 	t.Parallel()
-	w, made := newAddonWorld(t), &jobsMade{of: map[string]int{}}
-	w.before = made.before
+	w, created := newAddonWorld(t), &jobCounter{byNamespace: map[string]int{}}
+	w.before = created.before
 	w.run()
 	var group sync.WaitGroup
 	for how, disrupt := range disruptions {
 		o := w.create(disruptedSource("blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
-		d := disrupted{racer{w, nil, o}, how, disrupt, made}
-		group.Go(d.story)
+		d := disrupted{racer{w, nil, o}, how, disrupt, created}
+		group.Go(d.runScenario)
 	}
 	group.Wait()
 }
@@ -66,94 +66,94 @@ func disruptedSource(color string) string {
 	return job("first", "pre-install") + job("second", "pre-install") + colored("shop", color) + job("last", "pre-delete")
 }
 
-// disrupted is an add-on whose workflow is disrupted again and again.
+// disrupted is an add-on whose workflow is disrupted repeatedly.
 type disrupted struct {
 	racer
 
 	how     string
 	disrupt func(w *addonWorld, id string) error
-	made    *jobsMade
+	created *jobCounter
 }
 
-func (d *disrupted) story() {
-	d.syncing()
-	d.usedUp()
-	d.uninstalling()
+func (d *disrupted) runScenario() {
+	d.duringSync()
+	d.afterApproval()
+	d.duringUninstall()
 }
 
-// syncing is disrupted between two hooks of an approved sync.
-func (d *disrupted) syncing() {
-	waits := d.sees(d.o, "a plan waits", waiting)
-	d.patch(d.o, fmt.Sprintf(`{"spec":{"approve":%q}}`, waits.Status.Plan.Hash))
-	d.endJob(d.o, "first")
+// duringSync disrupts the workflow between two hooks of an approved sync.
+func (d *disrupted) duringSync() {
+	pending := d.await(d.o, "a plan is pending", waiting)
+	d.patch(d.o, fmt.Sprintf(`{"spec":{"approve":%q}}`, pending.Status.Plan.Hash))
+	d.completeJob(d.o, "first")
 	d.awaitJob(d.o, "second")
-	d.now("in a sync")
-	d.endJob(d.o, "second")
-	d.sees(d.o, "it is Synced after it was "+d.how+" in a sync", synced)
-	d.has("after the first sync", "blue", 2)
-	d.ends("after the first sync", 1)
+	d.disruptNow("in a sync")
+	d.completeJob(d.o, "second")
+	d.await(d.o, "it is Synced after it was "+d.how+" in a sync", synced)
+	d.checkState("after the first sync", "blue", 2)
+	d.checkHistory("after the first sync", 1)
 }
 
-// usedUp is disrupted when what was approved is applied, and then taken back by somebody.
-func (d *disrupted) usedUp() {
+// afterApproval disrupts the workflow after an approved change is applied, and again after a user reverts it.
+// The approval must not be reused.
+func (d *disrupted) afterApproval() {
 	d.source.set(d.o.Name, disruptedSource("red"))
 	d.wake(d.o)
 	d.approve()
-	d.now("when it was Synced")
+	d.disruptNow("when it was Synced")
 	o := d.configMap(d.o, "shop")
 	d.must(d.live.Patch(d.t.Context(), o, merge(`{"data":{"color":"blue"}}`), client.FieldOwner("somebody")))
 	d.wake(d.o)
-	d.sees(d.o, "the plan waits again", waiting)
-	d.now("with a plan that waits")
-	d.patch(d.o, noted)
+	d.await(d.o, "the plan is pending again", waiting)
+	d.disruptNow("with a pending plan")
+	d.patch(d.o, notePatch)
 	before := d.o.Status.ObservedInputs
-	d.sees(d.o, "it has been looked at", func(o *addons.Addon) bool { return waiting(o) && o.Status.ObservedInputs != before })
-	d.has("with an approval that is used up", "blue", 2)
+	d.await(d.o, "it has been reconciled", func(o *addons.Addon) bool { return waiting(o) && o.Status.ObservedInputs != before })
+	d.checkState("with a used approval", "blue", 2)
 	d.approve()
-	d.has("after another approval", "red", 2)
-	d.ends("after three approvals", 3)
+	d.checkState("after another approval", "red", 2)
+	d.checkHistory("after three approvals", 3)
 }
 
-// uninstalling is disrupted while its hook runs.
-func (d *disrupted) uninstalling() {
+// duringUninstall disrupts the workflow while the pre-delete hook runs.
+func (d *disrupted) duringUninstall() {
 	d.uninstall(d.o)
 	d.awaitJob(d.o, "last")
-	d.now("in an uninstall")
+	d.disruptNow("in an uninstall")
 	if d.configMap(d.o, "shop").Name == "" {
-		d.t.Errorf("%s: its object is gone before the hook has ended", d.how)
+		d.t.Errorf("%s: the ConfigMap was deleted before the hook finished", d.how)
 	}
-	d.endJob(d.o, "last")
-	d.gone(d.o)
-	d.has("after the uninstall", "", 3)
+	d.completeJob(d.o, "last")
+	d.awaitDeleted(d.o)
+	d.checkState("after the uninstall", "", 3)
 }
 
-// now disrupts the workflow, and lets the next change wake one.
-func (d *disrupted) now(when string) {
+// disruptNow disrupts the workflow and then signals it, which starts a new run if needed.
+func (d *disrupted) disruptNow(when string) {
 	if err := d.disrupt(d.addonWorld, wire.AddonID(addonRef(d.o))); err != nil {
 		d.t.Errorf("%s %s: %v", d.how, when, err)
 	}
 	d.wake(d.o)
 }
 
-// has fails the test unless the object is so, and so many Jobs were made.
-func (d *disrupted) has(when, color string, jobs int) {
+// checkState checks the ConfigMap's color and the number of Jobs created.
+func (d *disrupted) checkState(when, color string, jobs int) {
 	d.t.Helper()
 	if got := d.configMap(d.o, "shop").Data["color"]; got != color {
 		d.t.Errorf("%s, %s: the object is %q, want %q", d.how, when, got, color)
 	}
-	if got := d.made.in(d.o.Name); got != jobs {
-		d.t.Errorf("%s, %s: %d Jobs were made, want %d", d.how, when, got, jobs)
+	if got := d.created.count(d.o.Name); got != jobs {
+		d.t.Errorf("%s, %s: %d Jobs were created, want %d", d.how, when, got, jobs)
 	}
 }
 
-// ends fails the test unless the history has so many syncs, which all succeeded by somebody's
-// word.
-func (d *disrupted) ends(when string, want int) {
+// checkHistory checks that the history has want syncs, all successful and approved by "somebody".
+func (d *disrupted) checkHistory(when string, want int) {
 	d.t.Helper()
 	d.must(d.live.Get(d.t.Context(), client.ObjectKeyFromObject(d.o), d.o))
 	for _, h := range d.o.Status.History {
 		if h.Outcome != addons.OutcomeSucceeded || h.Who != "somebody" {
-			d.t.Errorf("%s, %s: a sync %+v", d.how, when, h)
+			d.t.Errorf("%s, %s: unexpected history entry %+v", d.how, when, h)
 		}
 	}
 	if got := len(d.o.Status.History); got != want {

@@ -15,18 +15,17 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// moving are two add-ons of one namespace. The first has an object, moved, that the second is
-// to have.
-type moving struct {
+// handover is two add-ons in one namespace. The ConfigMap "moved" is to pass from the first to the second.
+type handover struct {
 	*addonWorld
 
 	from, to *addons.Addon
 	uid      types.UID
 }
 
-func newMoving(t *testing.T, change ...func(*addonWorld)) *moving {
+func newHandover(t *testing.T, change ...func(*addonWorld)) *handover {
 	t.Helper()
-	m := &moving{addonWorld: newAddonWorld(t)}
+	m := &handover{addonWorld: newAddonWorld(t)}
 	for _, f := range change {
 		f(m.addonWorld)
 	}
@@ -34,90 +33,90 @@ func newMoving(t *testing.T, change ...func(*addonWorld)) *moving {
 	prune := func(o *addons.Addon) { o.Spec.Prune = true }
 	m.from = m.create(colored("own", "red")+colored("moved", "red"), prune)
 	m.to = m.create(colored("other", "red"), prune, func(o *addons.Addon) { o.Spec.Namespace = m.from.Name })
-	m.sees(m.from, "it is synced", synced)
-	m.sees(m.to, "it is synced", synced)
+	m.await(m.from, "it is synced", synced)
+	m.await(m.to, "it is synced", synced)
 	m.awaitIdle(m.from)
 	m.uid = m.configMap(m.from, "moved").UID
 	return m
 }
 
-// edits are the texts of both, with the object moved.
-func (m *moving) edits() map[string]string {
+// edits returns the sources of both add-ons after the move.
+func (m *handover) edits() map[string]string {
 	return map[string]string{m.from.Name: colored("own", "red"), m.to.Name: colored("other", "red") + colored("moved", "blue")}
 }
 
-// handedOver waits until the second add-on has the very object, changed as it wants.
-func (m *moving) handedOver() {
+// awaitTakeover waits until the second add-on owns the object and has updated it in place.
+func (m *handover) awaitTakeover() {
 	m.t.Helper()
-	m.sees(m.to, "it has taken the object over", func(o *addons.Addon) bool {
+	m.await(m.to, "it has taken the object over", func(o *addons.Addon) bool {
 		return synced(o) && o.Status.ObjectsTotal == 2
 	})
-	m.isOf(m.to, "blue")
+	m.checkOwner(m.to, "blue")
 }
 
-func (m *moving) isOf(o *addons.Addon, color string) {
+func (m *handover) checkOwner(o *addons.Addon, color string) {
 	m.t.Helper()
-	is := m.configMap(m.from, "moved")
-	if is.UID != m.uid || is.Labels[addons.LabelAddon] != o.Name || is.Data["color"] != color {
-		m.t.Errorf("uid %s, labels %v, data %v; want uid %s, of %s, %s", is.UID, is.Labels, is.Data, m.uid, o.Name, color)
+	live := m.configMap(m.from, "moved")
+	if live.UID != m.uid || live.Labels[addons.LabelAddon] != o.Name || live.Data["color"] != color {
+		m.t.Errorf("uid %s, labels %v, data %v; want uid %s, owner %s, color %s", live.UID, live.Labels, live.Data, m.uid, o.Name, color)
 	}
 }
 
-func held(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseBlocked }
+func blocked(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseBlocked }
 
 func TestAnObjectMovesToAnotherAddon(t *testing.T) {
 	t.Parallel()
-	t.Run("to one that wants it first", func(t *testing.T) {
-		m := newMoving(t)
+	t.Run("the new owner reconciles first", func(t *testing.T) {
+		m := newHandover(t)
 		m.source.set(m.to.Name, m.edits()[m.to.Name])
 		m.wake(m.to)
-		o := m.sees(m.to, "it waits for the other one", held)
+		o := m.await(m.to, "it is blocked by the other add-on", blocked)
 		if !strings.Contains(o.Status.Message, "it belongs to the add-on "+m.from.Name) {
 			t.Errorf("its message is %q", o.Status.Message)
 		}
 		m.source.set(m.from.Name, m.edits()[m.from.Name])
 		m.wake(m.from)
-		m.handedOver() // without a sweep
-		if after := m.sees(m.from, "it is synced", synced); after.Status.Plan.Prune != 0 {
+		m.awaitTakeover() // without a sweep
+		if after := m.await(m.from, "it is synced", synced); after.Status.Plan.Prune != 0 {
 			t.Errorf("it plans %+v", after.Status.Plan)
 		}
 	})
-	t.Run("by one commit, with the one that loses it looked at first", func(t *testing.T) {
-		m := newMoving(t)
-		m.source.move("c2", m.edits())
+	t.Run("in one commit, and the old owner reconciles first", func(t *testing.T) {
+		m := newHandover(t)
+		m.source.push("c2", m.edits())
 		m.wake(m.from)
-		m.sees(m.from, "it is synced to the commit", func(o *addons.Addon) bool { return synced(o) && o.Status.Revision == "c2" })
-		m.isOf(m.from, "red")
+		m.await(m.from, "it is synced to the commit", func(o *addons.Addon) bool { return synced(o) && o.Status.Revision == "c2" })
+		m.checkOwner(m.from, "red")
 		m.wake(m.to)
-		m.handedOver()
+		m.awaitTakeover()
 	})
-	t.Run("to one that waits for the one that loses it", func(t *testing.T) {
-		m := newMoving(t)
+	t.Run("the new owner depends on the old owner", func(t *testing.T) {
+		m := newHandover(t)
 		to := m.create(colored("moved", "blue"), func(o *addons.Addon) {
 			o.Spec.Namespace, o.Spec.AllowAdoptChanges = m.from.Name, true
 			o.Spec.DependsOn = []addons.Dependency{{Name: m.from.Name}, {Name: "not-there-yet"}}
 		})
-		m.sees(to, "it waits", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhasePending })
+		m.await(to, "it is Pending", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhasePending })
 		m.source.set(m.from.Name, colored("own", "red"))
 		m.wake(m.from)
-		m.sees(m.from, "it is synced without the object", func(o *addons.Addon) bool { return synced(o) && o.Status.Plan.Unchanged == 1 })
-		m.isOf(m.from, "red")
+		m.await(m.from, "it is synced without the object", func(o *addons.Addon) bool { return synced(o) && o.Status.Plan.Unchanged == 1 })
+		m.checkOwner(m.from, "red")
 		m.patch(to, `{"spec":{"dependsOn":[{"name":"`+m.from.Name+`"}]}}`)
-		m.sees(to, "it has taken the object over", synced)
-		m.isOf(to, "blue")
+		m.await(to, "it has taken the object over", synced)
+		m.checkOwner(to, "blue")
 	})
 }
 
-// behind is a cache that has the add-ons as they were.
-type behind struct {
+// staleCache lists the Addons in snapshot while that is set.
+type staleCache struct {
 	client.Reader
 
-	were atomic.Pointer[addons.AddonList]
+	snapshot atomic.Pointer[addons.AddonList]
 }
 
-func (b *behind) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
-	if were := b.were.Load(); were != nil {
-		were.DeepCopyInto(list.(*addons.AddonList))
+func (b *staleCache) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+	if snapshot := b.snapshot.Load(); snapshot != nil {
+		snapshot.DeepCopyInto(list.(*addons.AddonList))
 		return nil
 	}
 	return b.Reader.List(ctx, list, options...)
@@ -125,93 +124,93 @@ func (b *behind) List(ctx context.Context, list client.ObjectList, options ...cl
 
 func TestACacheThatIsBehindHasNothingDeleted(t *testing.T) {
 	t.Parallel()
-	cache := &behind{}
-	m := newMoving(t, func(w *addonWorld) {
+	cache := &staleCache{}
+	m := newHandover(t, func(w *addonWorld) {
 		cache.Reader = w.live
 		w.options.Activities.Look.Neighbours.Cache = cache
 	})
-	were := &addons.AddonList{}
-	m.must(m.live.List(t.Context(), were))
+	snapshot := &addons.AddonList{}
+	m.must(m.live.List(t.Context(), snapshot))
 	m.source.set(m.to.Name, m.edits()[m.to.Name])
 	m.wake(m.to)
-	m.sees(m.to, "it waits for the other one", held)
+	m.await(m.to, "it is blocked by the other add-on", blocked)
 	m.awaitIdle(m.to)
-	cache.were.Store(were)
+	cache.snapshot.Store(snapshot)
 	m.source.set(m.from.Name, m.edits()[m.from.Name])
 	m.wake(m.from)
-	m.sees(m.from, "it is synced without the object", func(o *addons.Addon) bool { return synced(o) && o.Status.Plan.Unchanged == 1 })
-	m.isOf(m.from, "red")
-	cache.were.Store(nil)
+	m.await(m.from, "it is synced without the object", func(o *addons.Addon) bool { return synced(o) && o.Status.Plan.Unchanged == 1 })
+	m.checkOwner(m.from, "red")
+	cache.snapshot.Store(nil)
 	m.wake(m.to)
-	m.handedOver()
+	m.awaitTakeover()
 }
 
 func TestAnObjectThatNobodyTakesOverIsPruned(t *testing.T) {
 	t.Parallel()
-	m := newMoving(t)
+	m := newHandover(t)
 	m.source.set(m.to.Name, m.edits()[m.to.Name])
 	m.wake(m.to)
-	m.sees(m.to, "it waits for the other one", held)
+	m.await(m.to, "it is blocked by the other add-on", blocked)
 	m.source.set(m.to.Name, colored("other", "red"))
 	m.wake(m.to)
-	m.sees(m.to, "it does not want it any more", synced)
+	m.await(m.to, "it no longer renders the object", synced)
 	m.source.set(m.from.Name, colored("own", "red"))
 	m.wake(m.from)
-	m.sees(m.from, "it has pruned", func(o *addons.Addon) bool {
+	m.await(m.from, "it has pruned", func(o *addons.Addon) bool {
 		return synced(o) && slices.ContainsFunc(o.Status.History, func(e addons.HistoryEntry) bool { return strings.Contains(e.Message, "prune ConfigMap") })
 	})
-	if is := m.configMap(m.from, "moved"); is.Name != "" {
-		t.Errorf("it is there: %+v", is)
+	if live := m.configMap(m.from, "moved"); live.Name != "" {
+		t.Errorf("the ConfigMap was not pruned: %+v", live)
 	}
 }
 
 func TestWhatAnAddonLeavesBehindIsAdopted(t *testing.T) {
 	t.Parallel()
-	for name, uninstall := range map[string]bool{"left where it is": false, "wanted while the add-on is uninstalled": true} {
+	for name, uninstall := range map[string]bool{"deleted without an uninstall": false, "uninstalled while another add-on renders the object": true} {
 		t.Run(name, func(t *testing.T) {
-			m := newMoving(t)
+			m := newHandover(t)
 			m.source.set(m.to.Name, m.edits()[m.to.Name])
 			m.patch(m.to, `{"spec":{"allowAdoptChanges":true}}`)
-			m.sees(m.to, "it waits for the other one", held)
+			m.await(m.to, "it is blocked by the other add-on", blocked)
 			if uninstall {
 				m.patch(m.from, `{"metadata":{"annotations":{"`+addons.AnnotationUninstall+`":"true"}}}`)
 			}
 			m.must(m.live.Delete(t.Context(), m.from))
 			m.wake(m.from)
-			m.handedOver()
-			if is := m.configMap(m.from, "own"); (is.Name == "") != uninstall {
-				t.Errorf("of what nobody wants, there is %q", is.Name)
+			m.awaitTakeover()
+			if live := m.configMap(m.from, "own"); (live.Name == "") != uninstall {
+				t.Errorf("the unclaimed ConfigMap has name %q, want it deleted only by an uninstall", live.Name)
 			}
 		})
 	}
 }
 
-// TestACommitSavesObjectsOfAnAddonThatIsUninstalled has the new owner look at the commit later.
+// TestACommitSavesObjectsOfAnAddonThatIsUninstalled reconciles the new owner only after the uninstall.
 func TestACommitSavesObjectsOfAnAddonThatIsUninstalled(t *testing.T) {
 	t.Parallel()
-	m := newMoving(t)
+	m := newHandover(t)
 	m.must(m.live.Patch(t.Context(), m.from, merge(uninstall)))
-	m.source.move("c2", m.edits())
+	m.source.push("c2", m.edits())
 	m.must(m.live.Delete(t.Context(), m.from))
 	m.wake(m.from)
-	m.gone(m.from)
-	m.isOf(m.from, "red")
+	m.awaitDeleted(m.from)
+	m.checkOwner(m.from, "red")
 	m.patch(m.to, `{"spec":{"allowAdoptChanges":true}}`)
-	m.handedOver()
+	m.awaitTakeover()
 }
 
-// TestALabelAloneHandsNothingOver has an object that somebody made and labelled: the add-on of
-// the label never had it, so to take it over is an adoption.
+// TestALabelAloneHandsNothingOver uses an object that a user created and labelled. The add-on in the label
+// never owned it, so taking it over is an adoption.
 func TestALabelAloneHandsNothingOver(t *testing.T) {
 	t.Parallel()
-	m := newMoving(t)
+	m := newHandover(t)
 	o := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: m.from.Name, Name: "precious", Labels: map[string]string{addons.LabelAddon: m.from.Name}}}
 	o.Data = map[string]string{"color": "red"}
 	m.must(m.live.Create(t.Context(), o))
 	m.source.set(m.to.Name, colored("other", "red")+colored("precious", "blue"))
 	m.wake(m.to)
-	now := m.sees(m.to, "it adopts nothing unasked", held)
-	if is := m.configMap(m.from, "precious"); is.Data["color"] != "red" || !strings.Contains(now.Status.Message, "allowAdoptChanges") {
-		t.Errorf("%q; the object has %v", now.Status.Message, is.Data)
+	now := m.await(m.to, "the adoption is blocked", blocked)
+	if live := m.configMap(m.from, "precious"); live.Data["color"] != "red" || !strings.Contains(now.Status.Message, "allowAdoptChanges") {
+		t.Errorf("%q; the object has %v", now.Status.Message, live.Data)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// job is a hook that runs until endJob ends it: there is no controller.
+// job returns the manifest of a hook. There is no Job controller, so it runs until completeJob or failJob.
 func job(name, event string) string {
 	return "apiVersion: batch/v1\nkind: Job\nmetadata: {name: " + name + `, namespace: NS, annotations: {helm.sh/hook: ` + event + `}}
 spec: {template: {spec: {restartPolicy: Never, containers: [{name: main, image: example/none}]}}}
@@ -23,18 +23,18 @@ spec: {template: {spec: {restartPolicy: Never, containers: [{name: main, image: 
 `
 }
 
-// awaitJob waits until a Job of the add-on's namespace is there that has not ended.
+// awaitJob waits for an unfinished Job in the add-on's namespace.
 func (w *addonWorld) awaitJob(o *addons.Addon, name string) *batchv1.Job {
 	w.t.Helper()
 	live := &batchv1.Job{}
-	eventually.Until(w.t, "Job "+o.Name+"/"+name+" is there, and has not ended", func() bool {
+	eventually.Until(w.t, "Job "+o.Name+"/"+name+" exists and is unfinished", func() bool {
 		err := w.live.Get(w.t.Context(), client.ObjectKey{Namespace: o.Name, Name: name}, live)
 		return err == nil && len(live.Status.Conditions) == 0
 	})
 	return live
 }
 
-// hasJob says whether a Job of the add-on's namespace is there.
+// hasJob reports whether the Job exists in the add-on's namespace.
 func (w *addonWorld) hasJob(o *addons.Addon, name string) bool {
 	w.t.Helper()
 	err := w.live.Get(w.t.Context(), client.ObjectKey{Namespace: o.Name, Name: name}, &batchv1.Job{})
@@ -42,19 +42,19 @@ func (w *addonWorld) hasJob(o *addons.Addon, name string) bool {
 	return err == nil
 }
 
-// endJob has a Job succeed, as its controller does, once it is there.
-func (w *addonWorld) endJob(o *addons.Addon, name string) {
+// completeJob waits for a Job and marks it successful, as the Job controller would.
+func (w *addonWorld) completeJob(o *addons.Addon, name string) {
 	w.t.Helper()
-	w.turnJob(o, name, batchv1.JobStatus{Succeeded: 1}, batchv1.JobSuccessCriteriaMet, batchv1.JobComplete)
+	w.finishJob(o, name, batchv1.JobStatus{Succeeded: 1}, batchv1.JobSuccessCriteriaMet, batchv1.JobComplete)
 }
 
-// failJob has a Job fail, likewise.
+// failJob waits for a Job and marks it failed.
 func (w *addonWorld) failJob(o *addons.Addon, name string) {
 	w.t.Helper()
-	w.turnJob(o, name, batchv1.JobStatus{Failed: 1}, batchv1.JobFailureTarget, batchv1.JobFailed)
+	w.finishJob(o, name, batchv1.JobStatus{Failed: 1}, batchv1.JobFailureTarget, batchv1.JobFailed)
 }
 
-func (w *addonWorld) turnJob(o *addons.Addon, name string, status batchv1.JobStatus, conditions ...batchv1.JobConditionType) {
+func (w *addonWorld) finishJob(o *addons.Addon, name string, status batchv1.JobStatus, conditions ...batchv1.JobConditionType) {
 	w.t.Helper()
 	live, now := w.awaitJob(o, name), metav1.NewTime(time.Now())
 	status.StartTime = &now
@@ -68,24 +68,24 @@ func (w *addonWorld) turnJob(o *addons.Addon, name string, status batchv1.JobSta
 	w.must(w.live.Status().Update(w.t.Context(), live))
 }
 
-// jobsMade counts the Jobs that add-ons have made, by namespace.
-type jobsMade struct {
-	mu sync.Mutex
-	of map[string]int
+// jobCounter counts the Jobs that add-ons have created, by namespace.
+type jobCounter struct {
+	mu          sync.Mutex
+	byNamespace map[string]int
 }
 
-func (j *jobsMade) before(r *http.Request) {
+func (j *jobCounter) before(r *http.Request) {
 	rest, is := strings.CutPrefix(r.URL.Path, "/apis/batch/v1/namespaces/")
 	namespace, jobs, _ := strings.Cut(rest, "/")
 	if is && jobs == "jobs" && r.Method == http.MethodPost && r.URL.Query().Get("dryRun") == "" {
 		j.mu.Lock()
 		defer j.mu.Unlock()
-		j.of[namespace]++
+		j.byNamespace[namespace]++
 	}
 }
 
-func (j *jobsMade) in(namespace string) int {
+func (j *jobCounter) count(namespace string) int {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	return j.of[namespace]
+	return j.byNamespace[namespace]
 }

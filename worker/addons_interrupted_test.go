@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// pauses are how somebody suspends an add-on, and takes it back.
+// pauses holds the patches that suspend and resume an add-on, for each way to do so.
 var pauses = map[string][2]string{
 	"suspend": {`{"spec":{"suspend":true}}`, `{"spec":{"suspend":false}}`},
 	"paused":  {`{"metadata":{"annotations":{"rendimiento.ai/paused":"true"}}}`, `{"metadata":{"annotations":{"rendimiento.ai/paused":null}}}`},
@@ -18,8 +18,8 @@ var pauses = map[string][2]string{
 
 func TestASyncThatIsSuspendedGoesOnWhereItWas(t *testing.T) {
 	t.Parallel()
-	w, made := newAddonWorld(t), &jobsMade{of: map[string]int{}}
-	w.before = made.before
+	w, created := newAddonWorld(t), &jobCounter{byNamespace: map[string]int{}}
+	w.before = created.before
 	w.run()
 	var group sync.WaitGroup
 	for how, json := range pauses {
@@ -28,16 +28,16 @@ func TestASyncThatIsSuspendedGoesOnWhereItWas(t *testing.T) {
 			group.Go(func() {
 				w.awaitJob(o, "first")
 				w.patch(o, json[0])
-				w.sees(o, how+" in "+event, func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
-				w.endJob(o, "first")
-				w.noticed(o, noted)
+				w.await(o, how+" in "+event, func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
+				w.completeJob(o, "first")
+				w.patchAndReconcile(o, notePatch)
 				if got := w.configMap(o, "shop").Data["color"]; got != applied {
 					t.Errorf("%s in %s: the object is %q, want %q", how, event, got, applied)
 				}
 				w.patch(o, json[1])
-				after := w.sees(o, "it is Synced after "+how+" in "+event, synced)
-				if got := w.configMap(o, "shop").Data["color"]; got != "blue" || made.in(o.Name) != 1 || len(after.Status.History) != 1 {
-					t.Errorf("%s in %s: the object is %q, %d Jobs were made, the history is %+v", how, event, got, made.in(o.Name), after.Status.History)
+				after := w.await(o, "it is Synced after "+how+" in "+event, synced)
+				if got := w.configMap(o, "shop").Data["color"]; got != "blue" || created.count(o.Name) != 1 || len(after.Status.History) != 1 {
+					t.Errorf("%s in %s: the object is %q, %d Jobs were created, the history is %+v", how, event, got, created.count(o.Name), after.Status.History)
 				}
 			})
 		}
@@ -60,7 +60,7 @@ func TestADeletionInTheMiddleOfASync(t *testing.T) {
 				}
 				w.must(w.live.Delete(t.Context(), o))
 				w.wake(o)
-				w.gone(o)
+				w.awaitDeleted(o)
 				left := w.configMap(o, "shop")
 				if want := map[bool]string{false: applied}[withObjects]; left.Data["color"] != want {
 					t.Errorf("uninstall %v in %s: the object is %q, want %q", withObjects, event, left.Data["color"], want)
@@ -73,7 +73,7 @@ func TestADeletionInTheMiddleOfASync(t *testing.T) {
 				w.wake(again)
 				w.finishFirstHook(again, run, left.UID != "")
 				if now := w.configMap(o, "shop"); now.Data["color"] != "blue" || left.UID != "" && now.UID != left.UID {
-					t.Errorf("uninstall %v in %s: there was %v, and is %v", withObjects, event, left, now)
+					t.Errorf("uninstall %v in %s: the ConfigMap was %v and is now %v", withObjects, event, left, now)
 				}
 			})
 		}
@@ -88,7 +88,7 @@ func TestAnUninstallStopsAHookThatIsAllThereIs(t *testing.T) {
 	o := w.create(job("first", "pre-install"))
 	w.awaitJob(o, "first")
 	w.uninstall(o)
-	w.gone(o)
+	w.awaitDeleted(o)
 	if w.hasJob(o, "first") {
 		t.Error("the hook is left")
 	}
@@ -99,6 +99,6 @@ func TestAnUninstallStopsAHookThatIsAllThereIs(t *testing.T) {
 func (w *addonWorld) finishFirstHook(o *addons.Addon, run string, resumes bool) {
 	sameRun := func() bool { return w.awaitJob(o, "first").Annotations[addons.AnnotationHookRun] == run }
 	eventually.Until(w.t, "the new Addon has its hook", func() bool { return sameRun() == resumes })
-	w.endJob(o, "first")
-	w.sees(o, "the new one is Synced", synced) // another run of the hook would never end
+	w.completeJob(o, "first")
+	w.await(o, "the new one is Synced", synced) // a second run of the hook would never finish
 }

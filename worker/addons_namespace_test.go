@@ -27,8 +27,8 @@ func TestAddonsShareANamespace(t *testing.T) {
 	all = append(all, w.create(colored("one", "red"), shares), w.create(colored("two", "red"), shares))
 	all = append(all, w.create("apiVersion: v1\nkind: Namespace\nmetadata: {name: NS, annotations: {level: privileged}}\n---\n"+colored("three", "red"), shares,
 		func(o *addons.Addon) { o.Spec.AllowAdoptChanges = true }))
-	w.run() // all begin at once
-	isTheThirds := func() {
+	w.run() // all three start concurrently
+	checkOwnedByThird := func() {
 		t.Helper()
 		var ns corev1.Namespace
 		w.must(w.live.Get(t.Context(), client.ObjectKey{Name: home}, &ns))
@@ -37,21 +37,21 @@ func TestAddonsShareANamespace(t *testing.T) {
 		}
 	}
 	for _, o := range all {
-		w.sees(o, "it is synced", synced)
+		w.await(o, "it is synced", synced)
 	}
-	isTheThirds()
+	checkOwnedByThird()
 	for _, o := range all[:2] {
 		w.patch(o, `{"spec":{"title":"looked at again"}}`)
-		now := w.sees(o, "it is synced again", func(o *addons.Addon) bool { return synced(o) && o.Status.ObservedGeneration == o.Generation })
+		now := w.await(o, "it is synced again", func(o *addons.Addon) bool { return synced(o) && o.Status.ObservedGeneration == o.Generation })
 		if slices.ContainsFunc(now.Status.History, func(e addons.HistoryEntry) bool { return strings.Contains(e.Message, "update Namespace") }) {
 			t.Errorf("its history is %+v", now.Status.History)
 		}
 	}
-	isTheThirds()
+	checkOwnedByThird()
 	w.patch(all[0], `{"metadata":{"annotations":{"`+addons.AnnotationUninstall+`":"true"}}}`)
 	w.must(w.live.Delete(t.Context(), all[0]))
 	w.wake(all[0])
-	w.gone(all[0])
-	w.sees(all[1], "it stays", synced)
-	isTheThirds()
+	w.awaitDeleted(all[0])
+	w.await(all[1], "it is still synced", synced)
+	checkOwnedByThird()
 }

@@ -13,32 +13,32 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// moments are when somebody else writes an object whose change is approved.
-var moments = []string{"before the approval", "when the sync has looked", "just before it is written"}
+// moments are the points at which another client writes an object that has an approved change.
+var moments = []string{"before the approval", "after the sync has planned", "just before it is written"}
 
-// others are what somebody else writes: what was reviewed, or what does not count.
-var others = map[bool]string{
+// foreignPatches are the other client's writes, keyed by whether they invalidate the approved plan.
+var foreignPatches = map[bool]string{
 	true:  `{"data":{"color":"theirs"}}`,
 	false: `{"metadata":{"annotations":{"kubectl.kubernetes.io/last-applied-configuration":"{}"},"labels":{"app.kubernetes.io/managed-by":"Helm"}}}`,
 }
 
 func TestARaceWithAnApprovalIsRefusedOrHarmless(t *testing.T) {
 	t.Parallel()
-	raceApprovals(t, 1, len(moments)*len(others))
+	raceApprovals(t, 1, len(moments)*len(foreignPatches))
 }
 
 // raceApprovals runs laps races on each of several add-ons at once.
 func raceApprovals(t *testing.T, racers, laps int) {
 	w := newAddonWorld(t)
-	pokes := &pokes{w: w, next: map[string]poke{}}
-	w.before = pokes.before
+	writes := &foreignWrites{w: w, next: map[string]foreignWrite{}}
+	w.before = writes.before
 	w.run()
 	var group sync.WaitGroup
 	refused, applied := make([]int, racers), make([]int, racers)
 	for i := range racers {
 		o := w.create(colored("shop", "c0"), func(o *addons.Addon) { o.Spec.ManualSync = true })
 		group.Go(func() {
-			r := racer{w, pokes, o}
+			r := racer{w, writes, o}
 			r.approve()
 			for lap := range laps {
 				if r.race(lap) {
@@ -64,16 +64,16 @@ func raceApprovals(t *testing.T, racers, laps int) {
 type racer struct {
 	*addonWorld
 
-	pokes *pokes
-	o     *addons.Addon
+	writes *foreignWrites
+	o      *addons.Addon
 }
 
-// approve approves the plan that waits, and waits until it is applied.
+// approve approves the pending plan and waits until it is applied.
 func (r *racer) approve() {
 	r.t.Helper()
-	waits := r.sees(r.o, "a plan waits", waiting)
-	r.patch(r.o, fmt.Sprintf(`{"spec":{"approve":%q}}`, waits.Status.Plan.Hash))
-	r.sees(r.o, "it is Synced", synced)
+	pending := r.await(r.o, "a plan is pending", waiting)
+	r.patch(r.o, fmt.Sprintf(`{"spec":{"approve":%q}}`, pending.Status.Plan.Hash))
+	r.await(r.o, "it is Synced", synced)
 }
 
 func waiting(o *addons.Addon) bool {
@@ -82,21 +82,21 @@ func waiting(o *addons.Addon) bool {
 
 func synced(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSynced }
 
-// race has somebody else write during a sync, in each second lap what was reviewed. It says
-// whether the sync was refused.
+// race makes another client write during a sync, and reports whether the sync was refused. In even laps the
+// write changes a reviewed field.
 func (r *racer) race(lap int) bool {
-	counts, moment, want := lap%2 == 0, moments[lap/2%len(moments)], fmt.Sprintf("c%d", lap+1)
+	conflicts, moment, want := lap%2 == 0, moments[lap/2%len(moments)], fmt.Sprintf("c%d", lap+1)
 	r.source.set(r.o.Name, colored("shop", want))
 	r.wake(r.o)
-	before := r.sees(r.o, "a plan waits", waiting)
+	before := r.await(r.o, "a plan is pending", waiting)
 	hash := before.Status.Plan.Hash
 	if moment == moments[0] {
-		r.write(counts)
+		r.write(conflicts)
 	} else {
-		r.pokes.set(r.o.Name, poke{moment == moments[2], others[counts]})
+		r.writes.set(r.o.Name, foreignWrite{moment == moments[2], foreignPatches[conflicts]})
 	}
 	r.patch(r.o, fmt.Sprintf(`{"spec":{"approve":%q}}`, hash))
-	after := r.sees(r.o, fmt.Sprintf("lap %d ends, counts %v, %s", lap, counts, moment), func(o *addons.Addon) bool {
+	after := r.await(r.o, fmt.Sprintf("lap %d ends, conflicting write %v, %s", lap, conflicts, moment), func(o *addons.Addon) bool {
 		return synced(o) || waiting(o) && o.Status.Plan.Hash != hash && o.Status.ObservedGeneration == o.Generation
 	})
 	live := r.configMap(r.o, "shop").Data["color"]
@@ -113,34 +113,34 @@ func (r *racer) race(lap int) bool {
 	return true
 }
 
-func (r *racer) write(counts bool) {
+func (r *racer) write(conflicts bool) {
 	o := r.configMap(r.o, "shop")
-	r.must(r.live.Patch(r.t.Context(), o, merge(others[counts]), client.FieldOwner("somebody")))
+	r.must(r.live.Patch(r.t.Context(), o, merge(foreignPatches[conflicts]), client.FieldOwner("somebody")))
 }
 
-// poke is what somebody else writes.
-type poke struct {
-	// last: just before the engine writes, and not before it looks again.
+// foreignWrite is a patch by another client.
+type foreignWrite struct {
+	// last delays the patch until just before the engine's write, after the engine has checked the plan again.
 	last bool
 	json string
 }
 
-// pokes come once each, by the name of the add-on.
-type pokes struct {
+// foreignWrites holds at most one pending write per add-on name.
+type foreignWrites struct {
 	w    *addonWorld
 	mu   sync.Mutex
-	next map[string]poke
+	next map[string]foreignWrite
 }
 
-func (p *pokes) set(name string, next poke) {
+func (p *foreignWrites) set(name string, next foreignWrite) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.next[name] = next
 }
 
-// before writes if the time has come: at the first request for the object once the sync is
-// under way, or at the first that keeps something.
-func (p *pokes) before(r *http.Request) {
+// before performs the pending write at the first request for the object during the sync or, if last is set, at
+// the first write that is not a dry run.
+func (p *foreignWrites) before(r *http.Request) {
 	namespace, found := strings.CutSuffix(strings.TrimPrefix(r.URL.Path, "/api/v1/namespaces/"), "/configmaps/shop")
 	if !found {
 		return
@@ -160,7 +160,7 @@ func (p *pokes) before(r *http.Request) {
 	}
 }
 
-func (p *pokes) due(r *http.Request, name string, next poke) bool {
+func (p *foreignWrites) due(r *http.Request, name string, next foreignWrite) bool {
 	if next.last {
 		return r.Method != http.MethodGet && r.URL.Query().Get("dryRun") == ""
 	}
@@ -169,7 +169,7 @@ func (p *pokes) due(r *http.Request, name string, next poke) bool {
 	return err == nil && o.Status.Phase == addons.PhaseSyncing
 }
 
-// TestAnApprovalIsUsedOnce: somebody takes an approved change back, which makes the same plan.
+// TestAnApprovalIsUsedOnce reverts an approved change, which produces the same plan again.
 func TestAnApprovalIsUsedOnce(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
@@ -182,12 +182,12 @@ func TestAnApprovalIsUsedOnce(t *testing.T) {
 	o := r.configMap(r.o, "shop")
 	r.must(r.live.Patch(t.Context(), o, merge(`{"data":{"color":"first"}}`), client.FieldOwner("somebody")))
 	r.wake(r.o)
-	r.sees(r.o, "the plan waits again", waiting)
+	r.await(r.o, "the plan is pending again", waiting)
 	if got := r.configMap(r.o, "shop").Data["color"]; got != "first" {
-		t.Errorf("it is %q without an approval", got)
+		t.Errorf("the color is %q without an approval", got)
 	}
 	r.approve()
 	if got := r.configMap(r.o, "shop").Data["color"]; got != "second" {
-		t.Errorf("it is %q after the approval, want second", got)
+		t.Errorf("the color is %q after the approval, want second", got)
 	}
 }

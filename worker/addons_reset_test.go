@@ -13,37 +13,37 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestAResetToASyncThatIsOverDoesNotDoItAgain: the workflow is put back to where it was about
-// to run a hook, and to apply, by an approval that is used up.
+// TestAResetToASyncThatIsOverDoesNotDoItAgain resets the workflow to just before each hook and apply activity
+// of a sync whose approval has been used.
 func TestAResetToASyncThatIsOverDoesNotDoItAgain(t *testing.T) {
 	t.Parallel()
-	w, made := newAddonWorld(t), &jobsMade{of: map[string]int{}}
-	w.before = made.before
+	w, created := newAddonWorld(t), &jobCounter{byNamespace: map[string]int{}}
+	w.before = created.before
 	w.run()
 	o := w.create(job("first", "pre-install")+colored("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
-	waits := w.sees(o, "a plan waits", waiting)
-	w.patch(o, `{"spec":{"approve":"`+waits.Status.Plan.Hash+`"}}`)
+	pending := w.await(o, "a plan is pending", waiting)
+	w.patch(o, `{"spec":{"approve":"`+pending.Status.Plan.Hash+`"}}`)
 	w.awaitJob(o, "first")
 	now, err := w.temporal.DescribeWorkflow(t.Context(), wire.AddonID(addonRef(o)), "")
 	w.must(err)
 	run := now.WorkflowExecution.RunID
-	w.endJob(o, "first")
-	w.sees(o, "it is Synced", synced)
-	w.must(w.live.Delete(t.Context(), w.configMap(o, "shop"))) // which is what the plan was made for
+	w.completeJob(o, "first")
+	w.await(o, "it is Synced", synced)
+	w.must(w.live.Delete(t.Context(), w.configMap(o, "shop"))) // restores the state that the approved plan was computed for
 	w.wake(o)
-	w.sees(o, "a different plan is pending", waiting)
-	for _, at := range w.scheduling(o, run, wire.ActivityAddonHook, wire.ActivityAddonApply) {
+	w.await(o, "a different plan is pending", waiting)
+	for _, at := range w.schedulingTasks(o, run, wire.ActivityAddonHook, wire.ActivityAddonApply) {
 		w.must(w.reset(wire.AddonID(addonRef(o)), run, at))
-		w.noticed(o, fmt.Sprintf(`{"metadata":{"annotations":{"rendimiento.ai/note":"reset to %d"}}}`, at))
-		w.sees(o, "a plan waits after the reset", waiting)
-		if got := made.in(o.Name); got != 1 || w.configMap(o, "shop").Name != "" {
-			t.Errorf("after a reset to %d: %d Jobs were made, want 1; applied is %v", at, got, w.configMap(o, "shop").Data)
+		w.patchAndReconcile(o, fmt.Sprintf(`{"metadata":{"annotations":{"rendimiento.ai/note":"reset to %d"}}}`, at))
+		w.await(o, "a plan is pending after the reset", waiting)
+		if got := created.count(o.Name); got != 1 || w.configMap(o, "shop").Name != "" {
+			t.Errorf("after a reset to %d: %d Jobs were created, want 1; the ConfigMap has %v", at, got, w.configMap(o, "shop").Data)
 		}
 	}
 }
 
-// scheduling are the workflow tasks of a run that have scheduled activities of these types.
-func (w *addonWorld) scheduling(o *addons.Addon, run string, types ...string) (tasks []int64) {
+// schedulingTasks returns the event IDs of the workflow tasks that scheduled activities of these types.
+func (w *addonWorld) schedulingTasks(o *addons.Addon, run string, types ...string) (tasks []int64) {
 	w.t.Helper()
 	history := w.temporal.GetWorkflowHistory(w.t.Context(), wire.AddonID(addonRef(o)), run, false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT)
 	for history.HasNext() {
@@ -59,7 +59,7 @@ func (w *addonWorld) scheduling(o *addons.Addon, run string, types ...string) (t
 	return tasks
 }
 
-// reset puts a workflow back to a workflow task of a run; none is the last one.
+// reset resets a workflow to a workflow task of the given run.
 func (w *addonWorld) reset(id, run string, task int64) error {
 	_, err := w.temporal.ResetWorkflowExecution(w.t.Context(), &workflowservice.ResetWorkflowExecutionRequest{
 		Namespace: w.namespace, WorkflowExecution: &commonpb.WorkflowExecution{WorkflowId: id, RunId: run},

@@ -26,7 +26,7 @@ func sendBadMessages(t *testing.T, senders, approvals int) {
 	w := newAddonWorld(t)
 	w.run()
 	r := racer{w, nil, w.create(colored("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
-	before := r.sees(r.o, "a plan waits", waiting)
+	before := r.await(r.o, "a plan is pending", waiting)
 	id := wire.AddonID(addonRef(r.o))
 	send := func(signal string, arg any) {
 		if err := r.temporal.SignalWorkflow(t.Context(), id, "", signal, arg); err != nil {
@@ -64,30 +64,31 @@ func sendBadMessages(t *testing.T, senders, approvals int) {
 	}
 	r.must(r.live.Get(t.Context(), client.ObjectKeyFromObject(r.o), r.o))
 	if r.o.Status.Plan.Hash != before.Status.Plan.Hash || r.o.Spec.Approve != "" || r.configMap(r.o, "shop").Name != "" {
-		t.Errorf("it is %+v, and its object %v", r.o, r.configMap(r.o, "shop"))
+		t.Errorf("the Addon is %+v, and its ConfigMap %v", r.o, r.configMap(r.o, "shop"))
 	}
 	r.approve()
 	if got := r.configMap(r.o, "shop").Data["color"]; got != "blue" {
 		t.Errorf("its object is %q after the approval, want blue", got)
 	}
-	eventually.Until(t, "a run that has heard nothing yet", func() bool {
+	eventually.Until(t, "the workflow has continued as new", func() bool {
 		now, err := r.temporal.DescribeWorkflow(t.Context(), id, "")
 		return err == nil && now.RawResponse.WorkflowExecutionInfo.HistoryLength < 20
 	})
 }
 
-// TestWhoeverAsksThroughTemporalIsInTheHistory, by what the client calls itself.
+// TestWhoeverAsksThroughTemporalIsInTheHistory checks that the history records the Temporal client's identity,
+// as unverified.
 func TestWhoeverAsksThroughTemporalIsInTheHistory(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	clerk := localtest.TemporalClient(t, func(o *temporalclient.Options) { o.Namespace, o.Identity = w.namespace, "carol@desk" })
-	for name, ask := range map[string]func(id string, plan wire.SyncInput) error{
+	user := localtest.TemporalClient(t, func(o *temporalclient.Options) { o.Namespace, o.Identity = w.namespace, "carol@desk" })
+	for name, request := range map[string]func(id string, plan wire.SyncInput) error{
 		"by signal": func(id string, plan wire.SyncInput) error {
-			return clerk.SignalWorkflow(t.Context(), id, "", wire.SignalSync, plan)
+			return user.SignalWorkflow(t.Context(), id, "", wire.SignalSync, plan)
 		},
 		"by update": func(id string, plan wire.SyncInput) error {
-			_, err := clerk.UpdateWorkflow(t.Context(), temporalclient.UpdateWorkflowOptions{
+			_, err := user.UpdateWorkflow(t.Context(), temporalclient.UpdateWorkflowOptions{
 				WorkflowID: id, UpdateName: wire.UpdateSync, Args: []any{plan}, WaitForStage: temporalclient.WorkflowUpdateStageCompleted,
 			})
 			return err
@@ -95,10 +96,10 @@ func TestWhoeverAsksThroughTemporalIsInTheHistory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			o := w.create(colored("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
-			plan := w.sees(o, "a plan waits", waiting).Status.Plan.Hash
-			w.must(ask(wire.AddonID(addonRef(o)), wire.SyncInput{Plan: plan}))
+			plan := w.await(o, "a plan is pending", waiting).Status.Plan.Hash
+			w.must(request(wire.AddonID(addonRef(o)), wire.SyncInput{Plan: plan}))
 			w.wake(o)
-			history := w.sees(o, "it is synced", synced).Status.History
+			history := w.await(o, "it is synced", synced).Status.History
 			if len(history) != 1 || history[0].Who != "carol@desk" || history[0].Verified {
 				t.Errorf("the history is %+v", history)
 			}

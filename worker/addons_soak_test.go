@@ -11,14 +11,14 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestSoakAHookThatHangsHearsSoonThatItWasCancelled looks at its signs of life: in the answer to one
-// it hears of that.
+// TestSoakAHookThatHangsHearsSoonThatItWasCancelled checks the heartbeat interval, because an activity learns
+// of its cancellation from a heartbeat response.
 func TestSoakAHookThatHangsHearsSoonThatItWasCancelled(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
 	o := w.create(job("first", "pre-install"))
 	var last time.Time
-	eventually.Until(t, "two signs of life follow each other within 10 s", func() bool {
+	eventually.Until(t, "two heartbeats arrive within 10 s", func() bool {
 		now, err := w.temporal.DescribeWorkflow(t.Context(), wire.AddonID(addonRef(o)), "")
 		w.must(err)
 		for _, a := range now.RawResponse.PendingActivities {
@@ -32,7 +32,7 @@ func TestSoakAHookThatHangsHearsSoonThatItWasCancelled(t *testing.T) {
 		return false
 	})
 	w.patch(o, pauses["suspend"][0])
-	w.sees(o, "it is suspended", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
+	w.await(o, "it is suspended", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
 }
 
 func TestSoakRacesWithApprovals(t *testing.T) { raceApprovals(t, 10, 20) }

@@ -9,8 +9,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// ring are add-ons of one namespace. Each has an object of its own and one, moved-0 and so on,
-// that the next is to have.
+// ring is a set of add-ons in one namespace. Each has one object that it retains and one, moved-N, that passes
+// to the next add-on.
 type ring struct {
 	*addonWorld
 
@@ -33,29 +33,29 @@ func newRing(t *testing.T, n int) *ring {
 		}))
 	}
 	for i, o := range r.all {
-		r.sees(o, "it is synced", synced)
+		r.await(o, "it is synced", synced)
 		r.uids = append(r.uids, r.configMap(r.all[0], moved(i)).UID)
 	}
 	return r
 }
 
-// turn moves all objects to the next add-on, by one commit.
-func (r *ring) turn() {
+// rotate moves each moved-N object to the next add-on in one commit.
+func (r *ring) rotate() {
 	texts := map[string]string{}
 	for i, o := range r.all {
 		texts[o.Name] = colored(fmt.Sprintf("own-%d", i), "red") + colored(moved((i+len(r.all)-1)%len(r.all)), "blue")
 	}
-	r.source.move("c2", texts)
+	r.source.push("c2", texts)
 }
 
-func (r *ring) turned() {
+func (r *ring) awaitRotation() {
 	r.t.Helper()
 	for i := range r.all {
 		next := r.all[(i+1)%len(r.all)]
-		r.sees(next, "it has taken the object over", func(o *addons.Addon) bool { return synced(o) && o.Status.Revision == "c2" })
-		is := r.configMap(r.all[0], moved(i))
-		if is.UID != r.uids[i] || is.Labels[addons.LabelAddon] != next.Name || is.Data["color"] != "blue" {
-			r.t.Errorf("%s has uid %s, labels %v, data %v; want uid %s, of %s, blue", moved(i), is.UID, is.Labels, is.Data, r.uids[i], next.Name)
+		r.await(next, "it has taken the object over", func(o *addons.Addon) bool { return synced(o) && o.Status.Revision == "c2" })
+		live := r.configMap(r.all[0], moved(i))
+		if live.UID != r.uids[i] || live.Labels[addons.LabelAddon] != next.Name || live.Data["color"] != "blue" {
+			r.t.Errorf("%s has uid %s, labels %v, data %v; want uid %s, owner %s, color blue", moved(i), live.UID, live.Labels, live.Data, r.uids[i], next.Name)
 		}
 	}
 }
@@ -63,89 +63,89 @@ func (r *ring) turned() {
 func TestAddonsSwapObjects(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{2, 3} {
-		t.Run(fmt.Sprintf("%d, looked at one after the other", n), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%d add-ons, reconciled in turn", n), func(t *testing.T) {
 			r := newRing(t, n)
-			r.turn()
+			r.rotate()
 			r.wake(r.all[0])
-			r.sees(r.all[0], "it waits for the last one", held)
+			r.await(r.all[0], "it is blocked by the last add-on", blocked)
 			for _, o := range r.all[1:] {
 				r.wake(o)
 			}
-			r.turned() // without a sweep
+			r.awaitRotation() // without a sweep
 		})
 	}
-	t.Run("not without the approval of the one that loses an object", func(t *testing.T) {
+	t.Run("the old owner's approval is required", func(t *testing.T) {
 		r := newRing(t, 2)
 		r.patch(r.all[0], `{"spec":{"manualSync":true}}`)
-		r.sees(r.all[0], "it is synced by hand", func(o *addons.Addon) bool { return synced(o) && o.Status.ObservedGeneration == o.Generation })
-		r.turn()
+		r.await(r.all[0], "it is Synced with manualSync", func(o *addons.Addon) bool { return synced(o) && o.Status.ObservedGeneration == o.Generation })
+		r.rotate()
 		r.wake(r.all[0])
-		r.sees(r.all[0], "it waits for the other one", held)
+		r.await(r.all[0], "it is blocked by the other add-on", blocked)
 		r.wake(r.all[1])
-		r.sees(r.all[1], "it waits for the other one", held)
+		r.await(r.all[1], "it is blocked by the other add-on", blocked)
 		r.wake(r.all[0])
-		waits := r.sees(r.all[0], "it waits for an approval", waiting)
-		if is := r.configMap(r.all[0], moved(0)); is.Labels[addons.LabelAddon] != r.all[0].Name || is.Data["color"] != "red" {
-			t.Errorf("labels %v, data %v before the approval", is.Labels, is.Data)
+		pending := r.await(r.all[0], "it waits for an approval", waiting)
+		if live := r.configMap(r.all[0], moved(0)); live.Labels[addons.LabelAddon] != r.all[0].Name || live.Data["color"] != "red" {
+			t.Errorf("labels %v, data %v before the approval", live.Labels, live.Data)
 		}
-		r.patch(r.all[0], `{"spec":{"approve":"`+waits.Status.Plan.Hash+`"}}`)
-		r.turned()
+		r.patch(r.all[0], `{"spec":{"approve":"`+pending.Status.Plan.Hash+`"}}`)
+		r.awaitRotation()
 	})
 }
 
-// TestAnObjectMovesToOneThatStandsStill has one commit move an object to an add-on that does
-// not look at it for now.
+// TestAnObjectMovesToOneThatStandsStill moves an object to an add-on that cannot sync yet.
 func TestAnObjectMovesToOneThatStandsStill(t *testing.T) {
 	t.Parallel()
 	t.Run("suspended", func(t *testing.T) {
-		m := newMoving(t)
+		m := newHandover(t)
 		m.patch(m.to, `{"spec":{"suspend":true}}`)
-		m.sees(m.to, "it is suspended", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
-		m.source.move("c2", m.edits())
-		m.losesIt()
+		m.await(m.to, "it is suspended", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })
+		m.source.push("c2", m.edits())
+		m.awaitRelease()
 		m.patch(m.to, `{"spec":{"suspend":false}}`)
-		m.handedOver()
+		m.awaitTakeover()
 	})
-	t.Run("in error, which the commit mends", func(t *testing.T) {
-		m := newMoving(t)
+	t.Run("failing until the commit fixes it", func(t *testing.T) {
+		m := newHandover(t)
 		m.source.set(m.to.Name, colored("other", "red")+"apiVersion: example.com/v1\nkind: Unknown\nmetadata: {name: x, namespace: NS}\n")
 		m.wake(m.to)
-		m.sees(m.to, "it is in error", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseError })
-		m.source.move("c2", m.edits())
-		m.losesIt()
-		m.patch(m.to, `{"spec":{"allowAdoptChanges":true}}`) // is tried at once
-		m.handedOver()
+		m.await(m.to, "it is in error", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseError })
+		m.source.push("c2", m.edits())
+		m.awaitRelease()
+		m.patch(m.to, `{"spec":{"allowAdoptChanges":true}}`) // the edit triggers a retry
+		m.awaitTakeover()
 	})
-	t.Run("in error, which has waited for the object", func(t *testing.T) {
-		m := newMoving(t)
+	t.Run("failing after it was blocked on the object", func(t *testing.T) {
+		m := newHandover(t)
 		m.source.set(m.to.Name, m.edits()[m.to.Name])
 		m.wake(m.to)
-		m.sees(m.to, "it waits for the other one", held)
+		m.await(m.to, "it is blocked by the other add-on", blocked)
 		m.source.set(m.to.Name, "{") // cannot be rendered
 		m.wake(m.to)
-		m.sees(m.to, "it is in error", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseError })
-		m.source.move("c2", map[string]string{m.from.Name: m.edits()[m.from.Name]})
-		m.losesIt()
+		m.await(m.to, "it is in error", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseError })
+		m.source.push("c2", map[string]string{m.from.Name: m.edits()[m.from.Name]})
+		m.awaitRelease()
 		m.source.set(m.to.Name, m.edits()[m.to.Name])
-		m.patch(m.to, `{"spec":{"title":"mended"}}`) // is tried at once
-		m.handedOver()
+		m.patch(m.to, `{"spec":{"title":"mended"}}`) // the edit triggers a retry
+		m.awaitTakeover()
 	})
 	t.Run("with a plan that waits for a dependency", func(t *testing.T) {
-		m := newMoving(t)
+		m := newHandover(t)
 		m.source.set(m.to.Name, colored("other", "blue"))
 		m.patch(m.to, `{"spec":{"dependsOn":[{"name":"not-there"}]}}`)
-		m.sees(m.to, "it waits", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhasePending })
-		m.source.move("c2", m.edits())
-		m.losesIt()
+		m.await(m.to, "it is Pending", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhasePending })
+		m.source.push("c2", m.edits())
+		m.awaitRelease()
 		m.patch(m.to, `{"spec":{"dependsOn":null}}`)
-		m.handedOver()
+		m.awaitTakeover()
 	})
 }
 
-// losesIt waits until the first add-on is synced without the object, which stays.
-func (m *moving) losesIt() {
+// awaitRelease waits until the first add-on is synced without the object, and checks that the object was not
+// pruned.
+func (m *handover) awaitRelease() {
 	m.t.Helper()
 	m.wake(m.from)
-	m.sees(m.from, "it is synced to the commit", func(o *addons.Addon) bool { return synced(o) && o.Status.Revision == "c2" })
-	m.isOf(m.from, "red")
+	m.await(m.from, "it is synced to the commit", func(o *addons.Addon) bool { return synced(o) && o.Status.Revision == "c2" })
+	m.checkOwner(m.from, "red")
 }

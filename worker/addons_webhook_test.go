@@ -14,7 +14,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// password is in a Secret of these add-ons, and must be nowhere else.
+// password is stored in the add-ons' Secret, and must not appear anywhere else.
 const password = "hunter2-is-a-s3cret"
 
 const login = "apiVersion: v1\nkind: Secret\nmetadata: {name: login, namespace: NS}\nstringData: {password: " + password + "}\n---\n"
@@ -23,39 +23,39 @@ func TestWhatAWebhookChangesIsNoDrift(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	o := w.waits(colored("shop", "red"))
+	o := w.createSuspended(colored("shop", "red"))
 	w.newWebhook(o.Name, func(r *admissionv1.AdmissionRequest) verdict {
 		if r.Operation == admissionv1.Delete {
 			return verdict{}
 		}
 		return verdict{patch: `[{"op":"add","path":"/metadata/labels/injected","value":"yes"},{"op":"add","path":"/data/color","value":"blue"},{"op":"add","path":"/data/more","value":"theirs"}]`}
 	})
-	w.begins(o)
-	w.sees(o, "synced", synced)
+	w.resume(o)
+	w.await(o, "synced", synced)
 	first := w.configMap(o, "shop")
 	if diff := cmp.Diff(map[string]string{"color": "blue", "more": "theirs"}, first.Data); diff != "" || first.Labels["injected"] != "yes" {
 		t.Errorf("labels %v, data (-want +got):\n%s", first.Labels, diff)
 	}
-	o = w.edited(o, "looked at again", synced)
+	o = w.editAndAwait(o, "reconciled again", synced)
 	if now := w.configMap(o, "shop"); now.ResourceVersion != first.ResourceVersion || len(o.Status.History) != 1 {
 		t.Errorf("it was written again: %+v, history %+v", now, o.Status.History)
 	}
 }
 
-// mustNotTell fails the test if the add-on's object tells the password.
-func (w *addonWorld) mustNotTell(o *addons.Addon) {
+// checkNoPassword fails the test if the add-on's status contains the password, plain or in base64.
+func (w *addonWorld) checkNoPassword(o *addons.Addon) {
 	w.t.Helper()
 	text, err := json.Marshal(o.Status)
 	w.must(err)
 	for _, form := range []string{password, base64.StdEncoding.EncodeToString([]byte(password))} {
 		if strings.Contains(string(text), form) {
-			w.t.Errorf("it tells the password: %s", text)
+			w.t.Errorf("the status contains the password: %s", text)
 		}
 	}
 }
 
-// echoes refuses Secrets, and says what is in them.
-func echoes(r *admissionv1.AdmissionRequest) verdict {
+// denyAndEcho denies requests for Secrets, and quotes the password in its message.
+func denyAndEcho(r *admissionv1.AdmissionRequest) verdict {
 	var s corev1.Secret
 	raw := r.Object.Raw
 	if r.Operation == admissionv1.Delete {
@@ -64,7 +64,7 @@ func echoes(r *admissionv1.AdmissionRequest) verdict {
 	if r.Kind.Kind != "Secret" || json.Unmarshal(raw, &s) != nil {
 		return verdict{}
 	}
-	return verdict{refuses: "bad password " + string(s.Data["password"]) + " of " + base64.StdEncoding.EncodeToString(s.Data["password"])}
+	return verdict{denial: "bad password " + string(s.Data["password"]) + " of " + base64.StdEncoding.EncodeToString(s.Data["password"])}
 }
 
 const echoed = `admission webhook "` + webhookName + `" denied the request: bad password <secret> of <secret>`
@@ -73,20 +73,20 @@ func TestAWebhookRefusesAnObject(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	o := w.waits(colored("shop", "red") + login)
-	h := w.newWebhook(o.Name, echoes)
-	w.begins(o)
-	now := w.sees(o, "refused", failing(""))
-	w.mustNotTell(now)
+	o := w.createSuspended(colored("shop", "red") + login)
+	h := w.newWebhook(o.Name, denyAndEcho)
+	w.resume(o)
+	now := w.await(o, "refused", failing(""))
+	w.checkNoPassword(now)
 	want := "1 object cannot be planned: Secret " + o.Name + "/login: dry run: " + echoed
 	if diff := cmp.Diff(want, now.Status.Message); diff != "" {
 		t.Errorf("message (-want +got):\n%s", diff)
 	}
 	if w.configMap(o, "shop").UID != "" {
-		t.Error("a part of what could not be planned was applied")
+		t.Error("an object was applied although planning failed")
 	}
-	h.says(admits)
-	w.mustNotTell(w.edited(o, "synced", synced))
+	h.setPolicy(admitAll)
+	w.checkNoPassword(w.editAndAwait(o, "synced", synced))
 	if w.configMap(o, "shop").Data["color"] != "red" {
 		t.Error("its ConfigMap does not exist")
 	}
@@ -96,56 +96,56 @@ func TestAWebhookRefusesDeletions(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	o := w.waits(colored("shop", "red") + login)
+	o := w.createSuspended(colored("shop", "red") + login)
 	refuses := func(r *admissionv1.AdmissionRequest) verdict {
 		if r.Operation == admissionv1.Delete {
-			return echoes(r)
+			return denyAndEcho(r)
 		}
 		return verdict{}
 	}
 	h := w.newWebhook(o.Name, refuses)
-	w.begins(o)
-	w.sees(o, "synced", synced)
+	w.resume(o)
+	w.await(o, "synced", synced)
 	secret := &corev1.Secret{}
 	key := client.ObjectKey{Namespace: o.Name, Name: "login"}
 	w.source.set(o.Name, colored("shop", "green"))
 	w.wake(o)
-	pruning := w.sees(o, "not pruned", failing(""))
-	w.mustNotTell(pruning)
+	pruning := w.await(o, "not pruned", failing(""))
+	w.checkNoPassword(pruning)
 	want := "Secret " + o.Name + "/login: delete it: " + echoed
 	if last := pruning.Status.History[len(pruning.Status.History)-1]; last.Outcome != addons.OutcomeFailed || last.Message != want || pruning.Status.Message != want {
-		t.Errorf("it says %q, and the history %+v; want %q", pruning.Status.Message, last, want)
+		t.Errorf("message %q, last history entry %+v; want %q", pruning.Status.Message, last, want)
 	}
 	if w.must(w.live.Get(t.Context(), key, secret)); w.configMap(o, "shop").Data["color"] != "green" {
-		t.Error("what was not refused is not applied")
+		t.Error("the admitted ConfigMap was not updated")
 	}
 	w.uninstall(o)
-	leaving := w.sees(o, "not uninstalled", func(o *addons.Addon) bool { return strings.HasPrefix(o.Status.Message, "uninstalling: "+want) })
-	w.mustNotTell(leaving)
+	leaving := w.await(o, "not uninstalled", func(o *addons.Addon) bool { return strings.HasPrefix(o.Status.Message, "uninstalling: "+want) })
+	w.checkNoPassword(leaving)
 	w.must(w.live.Get(t.Context(), key, secret))
-	h.says(admits)
+	h.setPolicy(admitAll)
 	w.patch(o, `{"spec":{"description":"try again"}}`)
-	w.gone(o)
+	w.awaitDeleted(o)
 	if err := w.live.Get(t.Context(), key, secret); client.IgnoreNotFound(err) != nil || err == nil {
 		t.Errorf("the Secret is still there: %v", err)
 	}
 }
 
-// TestAWebhookQuotesWhatASecretHad: nobody rendered it, and a dry run does not learn it, as the
-// webhook admits those.
+// TestAWebhookQuotesWhatASecretHad checks that a value found only in the live Secret is masked. The webhook
+// admits dry runs, so it first quotes the value during the apply.
 func TestAWebhookQuotesWhatASecretHad(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	o := w.waits(login)
-	h := w.newWebhook(o.Name, admits)
-	w.begins(o)
-	w.sees(o, "synced", synced)
+	o := w.createSuspended(login)
+	h := w.newWebhook(o.Name, admitAll)
+	w.resume(o)
+	w.await(o, "synced", synced)
 	const theirs = "th3irs-is-another-one"
 	secret := &corev1.Secret{}
 	w.must(w.live.Get(t.Context(), client.ObjectKey{Namespace: o.Name, Name: "login"}, secret))
 	w.must(w.live.Patch(t.Context(), secret, merge(`{"stringData":{"password":"`+theirs+`"}}`), client.FieldOwner("somebody")))
-	h.says(func(r *admissionv1.AdmissionRequest) verdict {
+	h.setPolicy(func(r *admissionv1.AdmissionRequest) verdict {
 		if *r.DryRun {
 			return verdict{}
 		}
@@ -153,33 +153,33 @@ func TestAWebhookQuotesWhatASecretHad(t *testing.T) {
 		if err := json.Unmarshal(r.OldObject.Raw, &s); err != nil {
 			t.Error(err)
 		}
-		return verdict{refuses: "it must stay " + string(s.Data["password"])}
+		return verdict{denial: "it must stay " + string(s.Data["password"])}
 	})
 	w.wake(o)
-	now := w.sees(o, "refused", failing(""))
+	now := w.await(o, "refused", failing(""))
 	want := "Secret " + o.Name + `/login: update it: admission webhook "` + webhookName + `" denied the request: it must stay <secret>`
 	if diff := cmp.Diff(want, now.Status.Message); diff != "" {
 		t.Errorf("message (-want +got):\n%s", diff)
 	}
-	h.says(admits)
-	w.edited(o, "synced", synced)
+	h.setPolicy(admitAll)
+	w.editAndAwait(o, "synced", synced)
 }
 
 func TestAWebhookThatIsAwayForAMomentIsWaitedFor(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	o := w.waits(colored("shop", "red") + colored("other", "red"))
-	away := 3 // a look, and two attempts to write
+	o := w.createSuspended(colored("shop", "red") + colored("other", "red"))
+	failures := 3 // one dry run and two write attempts
 	w.newWebhook(o.Name, func(r *admissionv1.AdmissionRequest) verdict {
-		if r.Name == "shop" && away > 0 {
-			away--
+		if r.Name == "shop" && failures > 0 {
+			failures--
 			return verdict{fails: true}
 		}
 		return verdict{}
 	})
-	w.begins(o)
-	now := w.sees(o, "synced", synced)
+	w.resume(o)
+	now := w.await(o, "synced", synced)
 	if h := now.Status.History; len(h) != 1 || h[0].Outcome != addons.OutcomeSucceeded {
 		t.Errorf("history %+v", h)
 	}

@@ -38,24 +38,23 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// addonWorld is the whole engine of add-ons over a real API server and a real Temporal, with
-// a source that the test writes.
+// addonWorld runs the add-on engine against a real API server and Temporal, with sources that the test sets.
 type addonWorld struct {
 	t         *testing.T
 	live      client.WithWatch
 	temporal  temporalclient.Client
-	namespace string // of Temporal
+	namespace string // the Temporal namespace
 	signaller *starter.Signaller
 	system    string
-	source    *texts
+	source    *fakeSources
 	options   worker.AddonOptions
-	// before is asked about each request that an add-on's identity makes.
+	// before is called before each request that the engine makes with an add-on's identity.
 	before func(*http.Request)
 }
 
 func newAddonWorld(t *testing.T) *addonWorld {
 	t.Helper()
-	w := &addonWorld{t: t, source: &texts{of: map[string]string{}, commit: "c1"}, before: func(*http.Request) {}}
+	w := &addonWorld{t: t, source: &fakeSources{byName: map[string]string{}, commit: "c1"}, before: func(*http.Request) {}}
 	config := localtest.ControlPlane(t)
 	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
 	w.live = localtest.Client(t, config)
@@ -66,12 +65,12 @@ func newAddonWorld(t *testing.T) *addonWorld {
 	sets, err := setstore.Open(t.Context(), setstore.Options{Client: w.live, Namespace: w.system, Clock: clock.RealClock{}, Random: rand.Reader})
 	w.must(err)
 	watched := rest.CopyConfig(config)
-	watched.Wrap(func(next http.RoundTripper) http.RoundTripper { return &ahead{next, w} })
-	there, err := cluster.Open(watched, "")
+	watched.Wrap(func(next http.RoundTripper) http.RoundTripper { return &hookedTransport{next, w} })
+	target, err := cluster.Open(watched, "")
 	w.must(err)
 	store := kept.Store{Store: sets}
 	neighbours := &neighbour.Directory{Live: w.live, Cache: w.live, Store: store, Sources: w.source}
-	looker := &look.Looker{Sources: w.source, Cluster: there, Store: store, Neighbours: neighbours, Now: time.Now}
+	looker := &look.Looker{Sources: w.source, Cluster: target, Store: store, Neighbours: neighbours, Now: time.Now}
 	w.options = worker.AddonOptions{
 		Activities: addon.Activities{
 			Client: w.live, Look: looker, Store: store, System: w.system, Workflows: w.signaller, Log: localtest.Quiet(), Now: time.Now,
@@ -99,14 +98,14 @@ func (c ownAddons) List(ctx context.Context, list client.ObjectList, options ...
 	return c.WithWatch.List(ctx, list, options...)
 }
 
-// ahead lets the test come between the engine and the API server.
-type ahead struct {
+// hookedTransport passes each request to addonWorld.before before sending it.
+type hookedTransport struct {
 	http.RoundTripper
 
 	w *addonWorld
 }
 
-func (a *ahead) RoundTrip(r *http.Request) (*http.Response, error) {
+func (a *hookedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	a.w.before(r)
 	return a.RoundTripper.RoundTrip(r)
 }
@@ -125,7 +124,7 @@ func (w *addonWorld) run() {
 	})
 }
 
-// create makes an add-on with a namespace of its own, which has its name.
+// create creates an add-on and a namespace with the same name, and signals its workflow.
 func (w *addonWorld) create(text string, change ...func(*addons.Addon)) *addons.Addon {
 	w.t.Helper()
 	o := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: localtest.Namespace(w.t, w.live, "addon"), Labels: w.labels()}}
@@ -147,28 +146,28 @@ func (w *addonWorld) wake(o *addons.Addon) {
 
 func addonRef(o *addons.Addon) wire.AddonRef { return wire.AddonRef{Name: o.Name, UID: string(o.UID)} }
 
-// patch changes an add-on as a person does, and wakes its workflow as the starter does.
+// patch edits an add-on as a user would, and signals its workflow as the starter would.
 func (w *addonWorld) patch(o *addons.Addon, json string) {
 	w.t.Helper()
 	w.must(w.live.Patch(w.t.Context(), o, merge(json), client.FieldOwner("somebody")))
 	w.wake(o)
 }
 
-// noticed patches an add-on, and waits until its workflow has taken that in.
-func (w *addonWorld) noticed(o *addons.Addon, json string) {
+// patchAndReconcile patches an add-on and waits until its workflow has observed the change.
+func (w *addonWorld) patchAndReconcile(o *addons.Addon, json string) {
 	w.t.Helper()
 	w.patch(o, json)
 	before := o.Status.ObservedInputs
-	w.sees(o, "it was looked at", func(o *addons.Addon) bool { return o.Status.ObservedInputs != before })
+	w.await(o, "it has been reconciled", func(o *addons.Addon) bool { return o.Status.ObservedInputs != before })
 }
 
 func merge(json string) client.Patch {
 	return client.RawPatch("application/merge-patch+json", []byte(json))
 }
 
-// sees waits until the Addon satisfies ok, and returns it. The timeout must not exceed the
-// workflow's first retry delay, or a retry could hide a missed signal.
-func (w *addonWorld) sees(o *addons.Addon, what string, ok func(*addons.Addon) bool) *addons.Addon {
+// await waits until the Addon satisfies ok, and returns it. The timeout must not exceed the workflow's first
+// retry delay, or a retry could hide a missed signal.
+func (w *addonWorld) await(o *addons.Addon, what string, ok func(*addons.Addon) bool) *addons.Addon {
 	w.t.Helper()
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	defer cancel()
@@ -215,7 +214,8 @@ func (w *addonWorld) awaitIdle(o *addons.Addon) {
 	})
 }
 
-// configMap of the namespace that has the add-on's name.
+// configMap reads a ConfigMap from the namespace named after the add-on. The name is empty if it does not
+// exist.
 func (w *addonWorld) configMap(o *addons.Addon, name string) *corev1.ConfigMap {
 	w.t.Helper()
 	out := &corev1.ConfigMap{}
@@ -230,37 +230,37 @@ func (w *addonWorld) must(err error) {
 	}
 }
 
-// texts are the sources of add-ons, by name. NS stands for the add-on's namespace.
-type texts struct {
-	mu sync.Mutex
-	of map[string]string
-	// commit that the branch is at: all sources are folders of it.
+// fakeSources holds the manifests of each add-on by name. NS stands for the add-on's namespace.
+type fakeSources struct {
+	mu     sync.Mutex
+	byName map[string]string
+	// commit is the tip of the branch that all sources share.
 	commit string
 }
 
-func (s *texts) set(name, text string) {
+func (s *fakeSources) set(name, text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.of[name] = text
+	s.byName[name] = text
 }
 
-// move makes another commit, with these texts by name.
-func (s *texts) move(commit string, of map[string]string) {
+// push advances the branch to a commit that changes the given sources.
+func (s *fakeSources) push(commit string, of map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.commit = commit
-	maps.Copy(s.of, of)
+	maps.Copy(s.byName, of)
 }
 
-func (s *texts) get(name string) (text, commit string) {
+func (s *fakeSources) get(name string) (text, commit string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.of[name], s.commit
+	return s.byName[name], s.commit
 }
 
-func (*texts) Secrets(context.Context, *addons.Addon) ([][]byte, error) { return nil, nil }
+func (*fakeSources) Secrets(context.Context, *addons.Addon) ([][]byte, error) { return nil, nil }
 
-func (s *texts) Render(_ context.Context, o *addons.Addon, known ...kept.Render) (source.Rendered, error) {
+func (s *fakeSources) Render(_ context.Context, o *addons.Addon, known ...kept.Render) (source.Rendered, error) {
 	text, commit := s.get(o.Name)
 	text = strings.ReplaceAll(text, "NS", o.Spec.Namespace)
 	sum := sha256.Sum256([]byte(text))
@@ -290,7 +290,7 @@ func (s *texts) Render(_ context.Context, o *addons.Addon, known ...kept.Render)
 	return out, err
 }
 
-// colored is a ConfigMap with one value.
+// colored returns the manifest of a ConfigMap with one key, color.
 func colored(name, color string) string {
 	return "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: " + name + ", namespace: NS}\ndata: {color: " + color + "}\n---\n"
 }

@@ -22,28 +22,29 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// leaseAPI answers for a proxy as the api does: by its object, with bans of one address.
+// leaseAPI fakes the API's proxy endpoint. It responds from the Proxy's status, and reports bans for one
+// address.
 type leaseAPI struct {
-	world  *world
-	banned atomic.Value // host
-	bans   atomic.Int32
-	asked  atomic.Int32
+	world    *world
+	banned   atomic.Value // host
+	bans     atomic.Int32
+	requests atomic.Int32
 }
 
 func (a *leaseAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	defer a.asked.Add(1)
+	defer a.requests.Add(1)
 	parts := strings.Split(r.URL.Path, "/") // /v1/proxies/namespace/name
 	var p crawl.Proxy
 	if err := a.world.live.Get(r.Context(), client.ObjectKey{Namespace: parts[3], Name: parts[4]}, &p); err != nil {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
-	said := map[string]any{"phase": p.Status.Phase, "host": p.Status.IP, "port": p.Status.Port, "activeLeases": 0, "bans": 0}
+	response := map[string]any{"phase": p.Status.Phase, "host": p.Status.IP, "port": p.Status.Port, "activeLeases": 0, "bans": 0}
 	if p.Status.IP == a.banned.Load() {
-		said["bans"] = a.bans.Load()
-		said["cooldowns"] = []map[string]string{{"target": "shop.test", "result": "banned"}, {"target": "news.test", "result": "rate_limited"}}
+		response["bans"] = a.bans.Load()
+		response["cooldowns"] = []map[string]string{{"target": "shop.test", "result": "banned"}, {"target": "news.test", "result": "rate_limited"}}
 	}
-	_ = json.NewEncoder(w).Encode(said) // to a worker that went away
+	_ = json.NewEncoder(w).Encode(response) // fails only if the worker has disconnected
 }
 
 func TestABannedAddressIsReplaced(t *testing.T) {
@@ -64,25 +65,25 @@ func TestABannedAddressIsReplaced(t *testing.T) {
 		}
 		return p.Status, p.Annotations
 	}
-	tell := func(err error) {
+	must := func(err error) {
 		t.Helper()
 		if err != nil {
 			t.Fatal(err)
 		}
 	}
-	tell(w.signaller.Changed(t.Context(), key))
+	must(w.signaller.Changed(t.Context(), key))
 	eventually.Until(t, "the proxy is up", func() bool { s, _ := status(); return s.IP != "" })
 	before, _ := status()
 	verdict := wire.Health{Incarnation: before.Current().Incarnation, Healthy: true, Verdict: "healthy", ProbedAt: time.Now()}
-	tell(w.signaller.Health(t.Context(), key, verdict))
+	must(w.signaller.Health(t.Context(), key, verdict))
 	eventually.Until(t, "it is Ready", func() bool { s, _ := status(); return s.Phase == crawl.PhaseReady })
 
 	api.banned.Store(before.IP)
 	api.bans.Store(2)
-	tell(w.signaller.Lease(t.Context(), key))
-	eventually.Until(t, "the api is asked", func() bool { return api.asked.Load() > 0 })
+	must(w.signaller.Lease(t.Context(), key))
+	eventually.Until(t, "the API is queried", func() bool { return api.requests.Load() > 0 })
 	api.bans.Store(3)
-	tell(w.signaller.Lease(t.Context(), key))
+	must(w.signaller.Lease(t.Context(), key))
 	eventually.Within(t, "another instance is up", 3*time.Minute, func() bool {
 		s, _ := status()
 		return s.IP != "" && s.IP != before.IP && s.Current().Incarnation > before.Current().Incarnation
@@ -90,7 +91,7 @@ func TestABannedAddressIsReplaced(t *testing.T) {
 	after, annotations := status()
 	want := "bans/1/" + before.IP + " banned by shop.test: 3 reports within 10m0s"
 	if diff := cmp.Diff([]string{want, want}, []string{annotations[crawl.AnnotationReplace], after.ObservedReplace}); diff != "" {
-		t.Errorf("asked for and observed (-want +got):\n%s", diff)
+		t.Errorf("requested and observed replacement (-want +got):\n%s", diff)
 	}
 	listens := func(s crawl.ProxyStatus) bool {
 		c, err := net.DialTimeout("tcp", net.JoinHostPort(s.IP, fmt.Sprint(s.Port)), time.Minute)
@@ -100,9 +101,9 @@ func TestABannedAddressIsReplaced(t *testing.T) {
 		return err == nil
 	}
 	if listens(before) || !listens(after) {
-		t.Errorf("the banned address answers: %v, the other one: %v", listens(before), listens(after))
+		t.Errorf("the banned address listens: %v, the new one: %v", listens(before), listens(after))
 	}
-	eventually.Until(t, "an Event tells", func() bool {
+	eventually.Until(t, "an Event reports the ban", func() bool {
 		var events corev1.EventList
 		if err := w.live.List(t.Context(), &events, client.InNamespace(key.Namespace)); err != nil {
 			t.Fatal(err)

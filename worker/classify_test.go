@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestClassify wraps each class many times over: type, retryability and delay stay.
+// TestClassify checks that wrapping an error preserves its type, retryability and delay.
 func TestClassify(t *testing.T) {
 	tests := []struct {
 		err  error

@@ -20,23 +20,23 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// wrappers put an error into another one, with a secret beside it.
+// wrappers wrap an error in different ways. Most add a secret to its message.
 var wrappers = []func(error) error{
 	func(err error) error { return fmt.Errorf("dial https://bob:c4nary@10.0.0.1: %w", err) },
 	func(err error) error { return fmt.Errorf("Authorization: Bearer c4nary0123456789: %w", err) },
 	func(err error) error { return errors.Join(errors.New("proxy http://c4nary@h"), err) },
 	func(err error) error { return errors.Join(err, errors.New("Proxy-Authorization: Basic YzRuYXJ5OnB3")) },
-	func(err error) error { return &around{err} },
+	func(err error) error { return &customWrapper{err} },
 	func(err error) error { return fmt.Errorf("%w: %w", err, context.DeadlineExceeded) },
 }
 
-type around struct{ err error }
+type customWrapper struct{ err error }
 
-func (a *around) Error() string { return "around " + a.err.Error() }
-func (a *around) Unwrap() error { return a.err }
+func (a *customWrapper) Error() string { return "around " + a.err.Error() }
+func (a *customWrapper) Unwrap() error { return a.err }
 
-// TestFailures: whatever an error went through, its failure has the type, the
-// retryability and the delay of its class, and no secret.
+// TestFailures checks that the failure for a wrapped error has the type, retryability and delay of its class,
+// and contains no secret.
 func TestFailures(t *testing.T) {
 	classes := []struct {
 		err       error
@@ -57,14 +57,14 @@ func TestFailures(t *testing.T) {
 		{errors.New("of no class"), wire.FailureTransient, true, 0},
 	}
 	const seed = 1
-	dice := rand.New(rand.NewPCG(seed, 0)) // #nosec G404 -- a test
+	rng := rand.New(rand.NewPCG(seed, 0)) // #nosec G404 -- a test
 	for range 200 {
-		class := classes[dice.IntN(len(classes))]
+		class := classes[rng.IntN(len(classes))]
 		err := class.err
-		for range dice.IntN(30) {
-			err = wrappers[dice.IntN(len(wrappers))](err)
+		for range rng.IntN(30) {
+			err = wrappers[rng.IntN(len(wrappers))](err)
 		}
-		failed := fail(t, err)
+		failed := activityFailure(t, err)
 		var app *temporal.ApplicationError
 		if !errors.As(failed, &app) {
 			t.Fatalf("seed %d: %v became %v", seed, err, failed)
@@ -78,8 +78,8 @@ func TestFailures(t *testing.T) {
 	}
 }
 
-// fail is the failure that an activity with this error ends in.
-func fail(t *testing.T, err error) error {
+// activityFailure returns the Temporal failure of an activity that returns err.
+func activityFailure(t *testing.T, err error) error {
 	t.Helper()
 	var suite testsuite.WorkflowTestSuite
 	env := suite.NewTestActivityEnvironment()

@@ -77,7 +77,7 @@ func TestRestoredProxyKeepsItsInstance(t *testing.T) {
 	metrics, err := sweep.NewMetrics(prometheus.NewRegistry())
 	f.must(err)
 	gc := sweep.Provider{
-		Name: f.namespace, Provider: f.machine(f.cluster, 0), Cache: f.live, Live: f.live, Workflows: f.signaller,
+		Name: f.namespace, Provider: f.processProvider(f.cluster, 0), Cache: f.live, Live: f.live, Workflows: f.signaller,
 		Orphans: sweep.Orphans{Mode: sweep.Delete}, Metrics: metrics, Log: localtest.Quiet(),
 	}
 	restore := func(backup *crawl.Proxy, name string, withStatus bool) *crawl.Proxy {

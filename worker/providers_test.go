@@ -23,13 +23,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// settled is a provider of which only Places is asked.
-type settled struct {
+// placeProvider is a provider that implements only Places.
+type placeProvider struct {
 	provider.Provider
 	place string
 }
 
-func (s *settled) Places(context.Context, string, *crawl.ProxySpec) ([]string, error) {
+func (s *placeProvider) Places(context.Context, string, *crawl.ProxySpec) ([]string, error) {
 	return []string{s.place}, nil
 }
 
@@ -44,7 +44,7 @@ func registry(t *testing.T, path, content string) *provider.Registry {
 			Room  int    `json:"room"`
 		}{}
 		err := provider.DecodeSettings(settings, &s)
-		return &settled{place: s.Place}, err
+		return &placeProvider{place: s.Place}, err
 	}
 	r, err := provider.Load(path, map[string]provider.Builder{"process": build}, localtest.Quiet())
 	if err != nil {
@@ -53,14 +53,15 @@ func registry(t *testing.T, path, content string) *provider.Registry {
 	return r
 }
 
-// woken are the names of the Proxies that were woken; a wake-up may fail first.
-type woken struct {
+// wakeRecorder records the names of the Proxies that are signalled. If fail is set, the first signal returns
+// it.
+type wakeRecorder struct {
 	mu    sync.Mutex
 	names []string
 	fail  error
 }
 
-func (w *woken) Changed(_ context.Context, ref wire.ProxyRef) error {
+func (w *wakeRecorder) Changed(_ context.Context, ref wire.ProxyRef) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err := w.fail; err != nil {
@@ -71,13 +72,13 @@ func (w *woken) Changed(_ context.Context, ref wire.ProxyRef) error {
 	return nil
 }
 
-func (w *woken) set() []string {
+func (w *wakeRecorder) set() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Compact(slices.Sorted(slices.Values(w.names)))
 }
 
-func (w *woken) count(name string) (n int) {
+func (w *wakeRecorder) count(name string) (n int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, woke := range w.names {
@@ -88,8 +89,9 @@ func (w *woken) count(name string) (n int) {
 	return n
 }
 
-// told is a Managed Proxy on provider whose status tells a reason and a place.
-func told(name, on, reason, place string) *crawl.Proxy {
+// proxyWithStatus returns a Managed Proxy on the provider named on. Its status has the reason and place, unless
+// they are empty.
+func proxyWithStatus(name, on, reason, place string) *crawl.Proxy {
 	p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: "crawlers", Name: name}, Spec: crawl.ProxySpec{Mode: crawl.ModeManaged, Provider: on}}
 	if reason != "" {
 		p.Status.Conditions = []metav1.Condition{{Type: crawl.ConditionProvisioned, Reason: reason}}
@@ -110,22 +112,22 @@ func deleting(p *crawl.Proxy) *crawl.Proxy {
 	return p
 }
 
-// waking is a WakeMoved whose looks a test asks for.
-type waking struct {
-	woken
+// wakeLoop is a running WakeMoved whose checks the test triggers.
+type wakeLoop struct {
+	wakeRecorder
 	file   string
 	pauses chan time.Time
 }
 
 const onePlace = "providers: [{name: here, type: process, process: {place: /a}}]"
 
-func wakeMoved(t *testing.T, fail error, objects ...client.Object) *waking {
+func wakeMoved(t *testing.T, fail error, objects ...client.Object) *wakeLoop {
 	t.Helper()
 	scheme, err := kube.Scheme()
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &waking{woken: woken{fail: fail}, file: filepath.Join(t.TempDir(), "providers.yaml"), pauses: make(chan time.Time)}
+	w := &wakeLoop{wakeRecorder: wakeRecorder{fail: fail}, file: filepath.Join(t.TempDir(), "providers.yaml"), pauses: make(chan time.Time)}
 	o := WakeOptions{
 		Cache: fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...).Build(),
 		Wake:  w, Log: localtest.Quiet(),
@@ -135,36 +137,36 @@ func wakeMoved(t *testing.T, fail error, objects ...client.Object) *waking {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { WakeMoved(ctx, o) })
-	running.Go(func() { _ = o.Providers.Follow(ctx) }) // ends with ctx
+	running.Go(func() { _ = o.Providers.Follow(ctx) }) // returns when ctx is cancelled
 	t.Cleanup(func() { cancel(); running.Wait() })
 	return w
 }
 
-// looks lets so many looks follow.
-func (w *waking) looks(n int) {
+// tick triggers n checks.
+func (w *wakeLoop) tick(n int) {
 	for range n {
 		w.pauses <- time.Time{}
 	}
 }
 
 func TestTheProvidersFileWakesWhomItConcerns(t *testing.T) {
-	w := wakeMoved(t, errors.New("Temporal is away"),
-		told("new", "here", "", ""),
-		told("up", "here", wire.ReasonCreated, "/a"),
-		told("elsewhere", "here", wire.ReasonCreated, "/former"),
-		told("back", "here", wire.ReasonUnavailable, "/a"),
-		told("lost", "gone", wire.ReasonCreated, "/a"),
-		told("still-lost", "gone", wire.ReasonUnavailable, "/a"),
-		told("refused", "here", wire.ReasonPermanent, "/a"),
-		told("no-room", "here", wire.ReasonQuota, "/a"),
-		told("refused-elsewhere", "here", wire.ReasonPermanent, "/former"),
-		paused(told("paused-lost", "gone", wire.ReasonPaused, "/a")),
-		paused(told("paused-elsewhere", "here", wire.ReasonPaused, "/former")),
-		deleting(told("deleting-lost", "gone", wire.ReasonDeleting, "/a")),
-		told("wrong-cluster", "gone", wire.ReasonWrongCluster, "/a"),
-		deleting(told("wrong-cluster-deleting", "gone", wire.ReasonWrongCluster, "/a")),
+	w := wakeMoved(t, errors.New("Temporal is unavailable"),
+		proxyWithStatus("new", "here", "", ""),
+		proxyWithStatus("up", "here", wire.ReasonCreated, "/a"),
+		proxyWithStatus("elsewhere", "here", wire.ReasonCreated, "/former"),
+		proxyWithStatus("back", "here", wire.ReasonUnavailable, "/a"),
+		proxyWithStatus("lost", "gone", wire.ReasonCreated, "/a"),
+		proxyWithStatus("still-lost", "gone", wire.ReasonUnavailable, "/a"),
+		proxyWithStatus("refused", "here", wire.ReasonPermanent, "/a"),
+		proxyWithStatus("no-room", "here", wire.ReasonQuota, "/a"),
+		proxyWithStatus("refused-elsewhere", "here", wire.ReasonPermanent, "/former"),
+		paused(proxyWithStatus("paused-lost", "gone", wire.ReasonPaused, "/a")),
+		paused(proxyWithStatus("paused-elsewhere", "here", wire.ReasonPaused, "/former")),
+		deleting(proxyWithStatus("deleting-lost", "gone", wire.ReasonDeleting, "/a")),
+		proxyWithStatus("wrong-cluster", "gone", wire.ReasonWrongCluster, "/a"),
+		deleting(proxyWithStatus("wrong-cluster-deleting", "gone", wire.ReasonWrongCluster, "/a")),
 	)
-	w.looks(20) // whoever is concerned is woken until that shows, however long it takes
+	w.tick(20) // an affected Proxy is signalled until its status reflects the change
 	if diff := cmp.Diff([]string{"back", "elsewhere", "lost", "refused-elsewhere", "wrong-cluster", "wrong-cluster-deleting"}, w.set()); diff != "" {
 		t.Errorf("woken (-want +got):\n%s", diff)
 	}
@@ -174,18 +176,18 @@ func TestTheProvidersFileWakesWhomItConcerns(t *testing.T) {
 		}
 	}
 	if n := w.count("back"); n < 19 {
-		t.Errorf("one that still waits was woken %d times in 20 looks", n)
+		t.Errorf("a Proxy that is still waiting was woken %d times in 20 checks", n)
 	}
 }
 
 func TestOtherSettingsWakeWhomTheProviderRefusedOnce(t *testing.T) {
 	w := wakeMoved(t, nil,
-		told("up", "here", wire.ReasonCreated, "/a"),
-		told("refused", "here", wire.ReasonPermanent, "/a"),
-		told("no-room", "here", wire.ReasonQuota, "/a"),
-		paused(told("paused", "here", wire.ReasonPermanent, "/a")),
+		proxyWithStatus("up", "here", wire.ReasonCreated, "/a"),
+		proxyWithStatus("refused", "here", wire.ReasonPermanent, "/a"),
+		proxyWithStatus("no-room", "here", wire.ReasonQuota, "/a"),
+		paused(proxyWithStatus("paused", "here", wire.ReasonPermanent, "/a")),
 	)
-	w.looks(3)
+	w.tick(3)
 	if got := w.set(); len(got) > 0 {
 		t.Errorf("a start woke %v", got)
 	}
@@ -197,7 +199,7 @@ func TestOtherSettingsWakeWhomTheProviderRefusedOnce(t *testing.T) {
 			t.Fatalf("the new settings woke %v only", w.set())
 		}
 	}
-	w.looks(3)
+	w.tick(3)
 	for _, name := range []string{"refused", "no-room"} {
 		if n := w.count(name); n != 1 {
 			t.Errorf("%s was woken %d times", name, n)

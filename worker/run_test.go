@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/temporal/conn"
 )
 
-// options are those of a worker whose Temporal is at address, without providers.
+// options returns the options of a worker that has no providers and connects to Temporal at address.
 func options(t *testing.T, address string, log *bytes.Buffer) Options {
 	t.Helper()
 	c, err := conn.Lazy(conn.Options{Address: address, Namespace: "n", Log: localtest.Quiet()})
@@ -42,7 +42,7 @@ func TestRunEndsWhenAQueueCanBeServedNoMore(t *testing.T) {
 	}
 	err := run(t.Context(), options(t, "127.0.0.1:1", &bytes.Buffer{}), refused)
 	if !errors.Is(err, errFatal) || !errors.Is(err, gone) || !strings.Contains(err.Error(), ": fairlead: ") {
-		t.Errorf("run gave %v", err)
+		t.Errorf("run returned %v", err)
 	}
 }
 
@@ -53,14 +53,14 @@ func TestRunWaitsForATemporalThatIsAway(t *testing.T) {
 	o := options(t, "127.0.0.1:1", &log)
 	o.Log = slog.New(slog.NewTextHandler(&trigger{buffer: &log, on: "; retrying", do: cancel}, nil))
 	if err := Run(ctx, o); err != nil {
-		t.Errorf("run gave %v", err)
+		t.Errorf("run returned %v", err)
 	}
 	if !strings.Contains(log.String(), "cannot start the Temporal worker") {
 		t.Errorf("the log is\n%s", &log)
 	}
 }
 
-// trigger does something once the words on are written.
+// trigger is a writer that calls do whenever a write contains on.
 type trigger struct {
 	buffer *bytes.Buffer
 	on     string
@@ -74,36 +74,36 @@ func (w *trigger) Write(p []byte) (int, error) {
 	return w.buffer.Write(p)
 }
 
-// slow is a worker whose attempts under way take until released.
-type slow struct {
+// slowWorker is a worker whose Stop blocks until release is closed.
+type slowWorker struct {
 	sdkworker.Worker
-	told    chan struct{}
-	release chan struct{}
+	stopping chan struct{}
+	release  chan struct{}
 }
 
-func (s *slow) Stop() { close(s.told); <-s.release }
+func (s *slowWorker) Stop() { close(s.stopping); <-s.release }
 
 func TestWorkersStopAtTheSameTime(t *testing.T) {
 	release := make(chan struct{})
-	left, stays := &slow{told: make(chan struct{}), release: release}, &slow{told: make(chan struct{}), release: release}
+	left, stays := &slowWorker{stopping: make(chan struct{}), release: release}, &slowWorker{stopping: make(chan struct{}), release: release}
 	q := queues{options: options(t, "127.0.0.1:1", &bytes.Buffer{}), running: map[string]queue{"left": {worker: left}}}
-	q.reconcile() // returns although the worker of the provider that left has not stopped
+	q.reconcile() // must not wait for the removed provider's worker to stop
 	q.running["stays"] = queue{worker: stays}
 	var stopped sync.WaitGroup
 	stopped.Go(func() { q.stopAll(time.Minute) })
-	<-left.told
-	<-stays.told
+	<-left.stopping
+	<-stays.stopping
 	close(release)
 	stopped.Wait()
 }
 
 func TestWorkersThatDoNotStopAreNotWaitedForLong(t *testing.T) {
-	stuck := &slow{told: make(chan struct{}), release: make(chan struct{})}
+	stuck := &slowWorker{stopping: make(chan struct{}), release: make(chan struct{})}
 	defer close(stuck.release)
 	var log bytes.Buffer
 	q := queues{options: options(t, "127.0.0.1:1", &log), running: map[string]queue{"stuck": {worker: stuck}}}
 	q.stopAll(time.Millisecond)
-	<-stuck.told
+	<-stuck.stopping
 	if !strings.Contains(log.String(), "activities are still running at shutdown") {
 		t.Errorf("the log is\n%s", &log)
 	}

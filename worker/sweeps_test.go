@@ -25,11 +25,11 @@ func TestOrphansGoAfterTwoSweeps(t *testing.T) {
 		Spec:       crawl.ProxySpec{Provider: "local"},
 	}
 	ownerRef := w.create(owner)
-	stray := w.instance(w.cluster, "stray", "uid-stray")
+	stray := w.createInstance(w.cluster, "stray", "uid-stray")
 	spared := map[string]string{
-		"whose object exists":      w.instance(w.cluster, "owner", ownerRef.UID),
-		"whose workflow is open":   w.instance(w.cluster, "open", "uid-open"),
-		"that is another clusters": w.instance("elsewhere", "foreign", "uid-foreign"),
+		"whose object exists":    w.createInstance(w.cluster, "owner", ownerRef.UID),
+		"whose workflow is open": w.createInstance(w.cluster, "open", "uid-open"),
+		"of another cluster":     w.createInstance("elsewhere", "foreign", "uid-foreign"),
 	}
 	open := wire.ProxyID(wire.ProxyRef{Namespace: w.namespace, Name: "open", UID: "uid-open"})
 	if _, err := w.temporal.ExecuteWorkflow(t.Context(), temporalclient.StartWorkflowOptions{ID: open, TaskQueue: "nobody"}, wire.WorkflowProxy); err != nil {
@@ -44,9 +44,9 @@ func TestOrphansGoAfterTwoSweeps(t *testing.T) {
 	var first, second, third wire.SweepResult
 	id := w.sweep("sweep/local", &first)
 	if !alive(stray) || len(first.Suspects) != 2 || first.Orphans != 0 || first.Instances != 3 {
-		t.Errorf("after one sweep the stray is there: %v, result %+v", alive(stray), first)
+		t.Errorf("after one sweep the orphan exists: %v, result %+v", alive(stray), first)
 	}
-	if n := w.activities(id); n != 1 {
+	if n := w.countActivities(id); n != 1 {
 		t.Errorf("a sweep that has nothing to do ran %d activities", n)
 	}
 	w.sweep("sweep/local", &second)
@@ -59,7 +59,7 @@ func TestOrphansGoAfterTwoSweeps(t *testing.T) {
 		provider.InstanceName("uid-open"):  "skipped: its workflow is open",
 	}
 	if diff := cmp.Diff(want, outcomes); diff != "" || alive(stray) {
-		t.Errorf("after two sweeps the stray is there: %v, kills (-want +got):\n%s", alive(stray), diff)
+		t.Errorf("after two sweeps the orphan exists: %v, kills (-want +got):\n%s", alive(stray), diff)
 	}
 	w.sweep("sweep/local", &third)
 	for what, dir := range spared {
@@ -84,7 +84,7 @@ func TestObjectsWithoutWorkflowGetOne(t *testing.T) {
 		if err := w.signaller.Changed(t.Context(), key); err != nil {
 			t.Fatal(err)
 		}
-		eventually.Until(t, key.Name+" is at rest", func() bool {
+		eventually.Until(t, key.Name+" is idle", func() bool {
 			var p crawl.Proxy
 			err := w.live.Get(t.Context(), client.ObjectKey{Namespace: key.Namespace, Name: key.Name}, &p)
 			return err == nil && p.Status.Phase != "" && w.running(key)
@@ -94,12 +94,12 @@ func TestObjectsWithoutWorkflowGetOne(t *testing.T) {
 		t.Helper()
 		var r wire.ObjectSweepResult
 		id := w.sweep("sweep/objects", &r)
-		if n := w.activities(id); n != 1 {
+		if n := w.countActivities(id); n != 1 {
 			t.Errorf("a sweep of the objects ran %d activities", n)
 		}
 		return r.Started
 	}
-	eventually.Until(t, "all run, and nobody is started", func() bool { return started() == 0 })
+	eventually.Until(t, "a sweep starts no workflow", func() bool { return started() == 0 })
 	if err := w.temporal.TerminateWorkflow(t.Context(), wire.ProxyID(idle), "", "test"); err != nil {
 		t.Fatal(err)
 	}

@@ -29,7 +29,7 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// asProxy is the argument that makes this test program a proxy.
+// asProxy is the argument that makes the test binary run as a proxy.
 const asProxy = "proxy"
 
 func TestMain(m *testing.M) {
@@ -39,8 +39,8 @@ func TestMain(m *testing.M) {
 	os.Exit(localtest.Main(m))
 }
 
-// world is a cluster, a Temporal namespace and a provider "local", with a worker and
-// the Schedules. Sweeps run when a test asks, and once when their Schedule is made.
+// world is a cluster, a Temporal namespace and a provider "local", with a worker and the Schedules. A sweep
+// runs when its Schedule is created, and when the test triggers it.
 type world struct {
 	t         *testing.T
 	live      client.Client
@@ -49,7 +49,7 @@ type world struct {
 	namespace string
 	cluster   string
 	stateDir  string
-	// api knows the leases; the zero value is none.
+	// api configures the lease API. The zero value means that there is none.
 	api  drain.Options
 	runs map[string]int
 }
@@ -65,15 +65,15 @@ func newWorld(t *testing.T) *world {
 	}
 	w.signaller = &starter.Signaller{Temporal: w.temporal}
 	t.Cleanup(func() {
-		if err := w.machine(w.cluster, 0).DeleteAll(context.WithoutCancel(t.Context())); err != nil {
+		if err := w.processProvider(w.cluster, 0).DeleteAll(context.WithoutCancel(t.Context())); err != nil {
 			t.Error(err)
 		}
 	})
 	return w
 }
 
-// machine is the provider as it was some time ago, or that of another cluster.
-func (w *world) machine(cluster string, ago time.Duration) *process.Provider {
+// processProvider returns a provider for the given cluster ID whose clock is ago in the past.
+func (w *world) processProvider(cluster string, ago time.Duration) *process.Provider {
 	w.t.Helper()
 	p, err := process.New(process.Options{
 		Settings: process.Settings{StateDir: w.stateDir}, ClusterID: cluster,
@@ -85,7 +85,7 @@ func (w *world) machine(cluster string, ago time.Duration) *process.Provider {
 	return p
 }
 
-// run runs the worker and keeps the Schedules until the test ends.
+// run runs the worker and manages the Schedules until the test ends.
 func (w *world) run() {
 	w.t.Helper()
 	path := filepath.Join(w.t.TempDir(), "providers.yaml")
@@ -122,10 +122,10 @@ func (w *world) run() {
 	})
 }
 
-// instance makes one, an hour old, for the object with this name and UID.
-func (w *world) instance(cluster, name, uid string) (dir string) {
+// createInstance creates an hour-old instance for the Proxy with this name and UID, and returns its directory.
+func (w *world) createInstance(cluster, name, uid string) (dir string) {
 	w.t.Helper()
-	m := w.machine(cluster, time.Hour)
+	m := w.processProvider(cluster, time.Hour)
 	places, err := m.Places(w.t.Context(), "", nil)
 	if err != nil {
 		w.t.Fatal(err)
@@ -187,8 +187,8 @@ func (w *world) sweep(schedule string, result any) (id string) {
 	return run.WorkflowID
 }
 
-// activities counts those of a workflow.
-func (w *world) activities(id string) int {
+// countActivities returns how many activities a workflow has scheduled.
+func (w *world) countActivities(id string) int {
 	w.t.Helper()
 	events, n := w.temporal.GetWorkflowHistory(w.t.Context(), id, "", false, enumspb.HISTORY_EVENT_FILTER_TYPE_ALL_EVENT), 0
 	for events.HasNext() {

@@ -5,14 +5,14 @@ import (
 	"testing"
 )
 
-// TestWhatTheClusterNeverTakes: it is told at once, by the name of the object.
+// TestWhatTheClusterNeverTakes checks that a permanent rejection is reported immediately and names the object.
 func TestWhatTheClusterNeverTakes(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
 	large := strings.Repeat("0123456789abcdef", 100_000) // more than etcd stores in one object
 	for name, c := range map[string]struct{ text, want string }{
-		"a name that is none": {
+		"an invalid name": {
 			"apiVersion: v1\nkind: ConfigMap\nmetadata: {name: No_Name, namespace: NS}\n---\n",
 			`ConfigMap NS/No_Name: dry run: ConfigMap "No_Name" is invalid: metadata.name: Invalid value`,
 		},
@@ -20,7 +20,7 @@ func TestWhatTheClusterNeverTakes(t *testing.T) {
 			"apiVersion: v1\nkind: ConfigMap\nmetadata: {name: shop, namespace: nowhere}\n---\n",
 			`ConfigMap nowhere/shop: namespaces "nowhere" not found: set createNamespace, or create the namespace`,
 		},
-		"a kind that nobody serves": {
+		"an unknown kind": {
 			"apiVersion: hostile.example.com/v1\nkind: Nothing\nmetadata: {name: shop, namespace: NS}\n---\n",
 			"Nothing.hostile.example.com NS/shop: the cluster does not serve its kind, and the add-on has no CustomResourceDefinition for it",
 		},
@@ -32,14 +32,14 @@ func TestWhatTheClusterNeverTakes(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := *w
-			w.t = t // sees ends this one only
+			w.t = t // a failure stops only this subtest
 			o := w.create(c.text)
 			want := strings.ReplaceAll(c.want, "NS", o.Name)
-			if now := w.sees(o, "told", failing("")); !strings.Contains(now.Status.Message, want) {
-				t.Errorf("it says %q, want %q", now.Status.Message, want)
+			if now := w.await(o, "the error is reported", failing("")); !strings.Contains(now.Status.Message, want) {
+				t.Errorf("the message is %q, want %q", now.Status.Message, want)
 			}
 			w.source.set(o.Name, colored("shop", "red"))
-			w.edited(o, "synced without it", synced)
+			w.editAndAwait(o, "synced without the rejected object", synced)
 		})
 	}
 	w.deleteKind("hostile.example.com")

@@ -17,22 +17,22 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// lose deletes the Secrets of one kind of set of an add-on, and returns them.
-func (w *addonWorld) lose(o *addons.Addon, kind setstore.Kind) []corev1.Secret {
+// deleteSets deletes the Secrets that store an add-on's sets of one kind, and returns them.
+func (w *addonWorld) deleteSets(o *addons.Addon, kind setstore.Kind) []corev1.Secret {
 	w.t.Helper()
-	var kept corev1.SecretList
-	w.must(w.live.List(w.t.Context(), &kept, client.InNamespace(w.system),
+	var stored corev1.SecretList
+	w.must(w.live.List(w.t.Context(), &stored, client.InNamespace(w.system),
 		client.MatchingLabels{"sets.rendimiento.ai/addon": o.Name, "sets.rendimiento.ai/kind": string(kind)}))
-	if len(kept.Items) == 0 {
+	if len(stored.Items) == 0 {
 		w.t.Errorf("%s has no %s", o.Name, kind)
 	}
-	for i := range kept.Items {
-		w.must(w.live.Delete(w.t.Context(), &kept.Items[i]))
+	for i := range stored.Items {
+		w.must(w.live.Delete(w.t.Context(), &stored.Items[i]))
 	}
-	return kept.Items
+	return stored.Items
 }
 
-// failing says whether the status tells an error with these words.
+// failing returns a predicate for phase Error with a message that contains words.
 func failing(words string) func(*addons.Addon) bool {
 	return func(o *addons.Addon) bool {
 		return o.Status.Phase == addons.PhaseError && strings.Contains(o.Status.Message, words)
@@ -40,7 +40,7 @@ func failing(words string) func(*addons.Addon) bool {
 }
 
 const (
-	noted     = `{"metadata":{"annotations":{"rendimiento.ai/note":"looked at"}}}`
+	notePatch = `{"metadata":{"annotations":{"rendimiento.ai/note":"looked at"}}}`
 	uninstall = `{"metadata":{"annotations":{"rendimiento.ai/uninstall":"true"}}}`
 )
 
@@ -48,26 +48,26 @@ func TestSetsThatAreLost(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
 	var group sync.WaitGroup
-	for _, kind := range []setstore.Kind{setstore.Render, setstore.Plan} { // those of an approved plan are made anew
+	for _, kind := range []setstore.Kind{setstore.Render, setstore.Plan} { // both are recreated for an approved plan
 		r := racer{w, nil, w.create(colored("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
 		group.Go(func() {
-			waits := r.sees(r.o, "a plan waits", waiting)
-			r.lose(r.o, kind)
-			r.patch(r.o, `{"spec":{"approve":"`+waits.Status.Plan.Hash+`"}}`)
-			h := r.sees(r.o, "it is Synced without its "+string(kind), synced).Status.History
-			if len(h) != 1 || h[0].PlanHash != waits.Status.Plan.Hash || h[0].Who != "somebody" {
-				t.Errorf("the history is %+v, want the plan %s", h, waits.Status.Plan.Hash)
+			pending := r.await(r.o, "a plan is pending", waiting)
+			r.deleteSets(r.o, kind)
+			r.patch(r.o, `{"spec":{"approve":"`+pending.Status.Plan.Hash+`"}}`)
+			h := r.await(r.o, "it is Synced without its "+string(kind), synced).Status.History
+			if len(h) != 1 || h[0].PlanHash != pending.Status.Plan.Hash || h[0].Who != "somebody" {
+				t.Errorf("the history is %+v, want the plan %s", h, pending.Status.Plan.Hash)
 			}
 		})
 	}
 	o := w.create(colored("shop", "blue") + job("bye", "pre-delete"))
 	group.Go(func() {
-		w.sees(o, "it is Synced", synced)
-		w.lose(o, setstore.Render)
-		w.noticed(o, noted)
+		w.await(o, "it is Synced", synced)
+		w.deleteSets(o, setstore.Render)
+		w.patchAndReconcile(o, notePatch)
 		w.uninstall(o)
-		w.endJob(o, "bye") // the hook is known again
-		w.gone(o)
+		w.completeJob(o, "bye") // the new render has restored the hook
+		w.awaitDeleted(o)
 	})
 	group.Wait()
 }
@@ -81,10 +81,10 @@ func (w *addonWorld) uninstall(o *addons.Addon) {
 	w.wake(o)
 }
 
-// gone waits until an add-on is.
-func (w *addonWorld) gone(o *addons.Addon) {
+// awaitDeleted waits until the Addon no longer exists.
+func (w *addonWorld) awaitDeleted(o *addons.Addon) {
 	w.t.Helper()
-	eventually.Until(w.t, o.Name+" is gone", func() bool {
+	eventually.Until(w.t, o.Name+" is deleted", func() bool {
 		return apierrors.IsNotFound(w.live.Get(w.t.Context(), client.ObjectKeyFromObject(o), &addons.Addon{}))
 	})
 }
@@ -93,17 +93,17 @@ func TestNothingGoesByAnInventoryThatIsLost(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
 	o := w.create(colored("shop", "blue"), func(o *addons.Addon) { o.Spec.Prune = true })
-	w.sees(o, "it is Synced", synced)
-	lost := w.lose(o, setstore.Inventory)
+	w.await(o, "it is Synced", synced)
+	lost := w.deleteSets(o, setstore.Inventory)
 	w.source.set(o.Name, colored("other", "blue"))
 	w.wake(o)
-	w.sees(o, "it tells what is lost", failing("restore its Secret"))
+	w.await(o, "it reports the loss", failing("restore its Secret"))
 	w.uninstall(o)
-	told := w.sees(o, "it tells what is lost, and how to leave the objects", func(o *addons.Addon) bool {
+	reported := w.await(o, "the uninstall reports the loss", func(o *addons.Addon) bool {
 		return !o.DeletionTimestamp.IsZero() && failing("restore its Secret")(o)
 	})
-	if strings.Contains(told.Status.Message, "sync the add-on again") || w.configMap(o, "shop").Name == "" {
-		t.Errorf("it tells %q, and has %v", told.Status.Message, w.configMap(o, "shop"))
+	if strings.Contains(reported.Status.Message, "sync the add-on again") || w.configMap(o, "shop").Name == "" {
+		t.Errorf("the message is %q, and the ConfigMap is %v", reported.Status.Message, w.configMap(o, "shop"))
 	}
 	for i := range lost {
 		w.must(w.live.Create(t.Context(), &corev1.Secret{
@@ -111,8 +111,8 @@ func TestNothingGoesByAnInventoryThatIsLost(t *testing.T) {
 			Type:       lost[i].Type, Data: lost[i].Data,
 		}))
 	}
-	w.patch(o, noted)
-	w.gone(o)
+	w.patch(o, notePatch)
+	w.awaitDeleted(o)
 	if left := w.configMap(o, "shop"); left.Name != "" {
 		t.Errorf("%v is left", left)
 	}
@@ -122,20 +122,20 @@ func TestAnUninstallWithoutItsInventoryIsNone(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
 	o := w.create(colored("shop", "blue"))
-	kept := w.sees(o, "it is Synced", synced).Status.Sets.Inventory
+	stored := w.await(o, "it is Synced", synced).Status.Sets.Inventory
 	w.writeStatus(o, func(s *addons.AddonStatus) { s.Sets.Inventory = "" })
 	w.uninstall(o)
-	w.sees(o, "it tells what is missing", failing("restore status.sets.inventory"))
-	w.writeStatus(o, func(s *addons.AddonStatus) { s.Sets.Inventory = kept })
+	w.await(o, "it reports the missing inventory", failing("restore status.sets.inventory"))
+	w.writeStatus(o, func(s *addons.AddonStatus) { s.Sets.Inventory = stored })
 	w.wake(o)
-	w.gone(o)
+	w.awaitDeleted(o)
 	if left := w.configMap(o, "shop"); left.Name != "" {
 		t.Errorf("%v is left", left)
 	}
 }
 
-// TestAKeyThatIsLost: whoever deleted it is told by the first worker that starts without it,
-// and may restore it.
+// TestAKeyThatIsLost checks that the first worker to start without the key reports the loss, and that restoring
+// the key repairs the add-on.
 func TestAKeyThatIsLost(t *testing.T) {
 	w := newAddonWorld(t)
 	o := w.create(colored("shop", "blue"))
@@ -144,40 +144,40 @@ func TestAKeyThatIsLost(t *testing.T) {
 		w.must(err)
 		*w.options.Activities.Store.Store = *sets
 	}
-	t.Run("before", func(t *testing.T) {
+	t.Run("before the key is lost", func(t *testing.T) {
 		w := w.with(t)
 		w.run()
-		w.sees(o, "it is Synced", synced)
+		w.await(o, "it is Synced", synced)
 	})
 	key := &corev1.Secret{}
 	w.must(w.live.Get(t.Context(), client.ObjectKey{Namespace: w.system, Name: setstore.KeySecret}, key))
 	w.must(w.live.Delete(t.Context(), key.DeepCopy()))
 	open()
-	t.Run("without", func(t *testing.T) {
+	t.Run("without the key", func(t *testing.T) {
 		w := w.with(t)
 		w.run()
 		w.source.set(o.Name, colored("other", "blue"))
 		w.wake(o)
-		told := w.sees(o, "it tells what is lost", failing("or the key in Secret "+setstore.KeySecret+" changed")).Status.Message
-		if strings.Contains(told, "delete secret") || w.configMap(o, "shop").Name == "" {
-			t.Errorf("it tells %q", told)
+		reported := w.await(o, "it reports the loss", failing("or the key in Secret "+setstore.KeySecret+" changed")).Status.Message
+		if strings.Contains(reported, "delete secret") || w.configMap(o, "shop").Name == "" {
+			t.Errorf("the message is %q", reported)
 		}
 	})
 	w.must(w.live.Delete(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.system, Name: setstore.KeySecret}}))
 	key.ResourceVersion, key.UID = "", ""
 	w.must(w.live.Create(t.Context(), key))
-	t.Run("with it again, and without reopening the store", func(t *testing.T) {
+	t.Run("with the restored key, without reopening the store", func(t *testing.T) {
 		w := w.with(t)
 		w.run()
-		w.patch(o, noted)
-		w.sees(o, "it is Synced", synced)
+		w.patch(o, notePatch)
+		w.await(o, "it is Synced", synced)
 		if w.configMap(o, "other").Name == "" {
-			t.Error("it is not as the source says")
+			t.Error("the new ConfigMap was not applied")
 		}
 	})
 }
 
-// with is the same world for another test.
+// with returns a copy of w for a subtest.
 func (w *addonWorld) with(t *testing.T) *addonWorld {
 	out := *w
 	out.t = t

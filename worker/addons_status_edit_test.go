@@ -34,40 +34,40 @@ func TestAStatusThatSomebodyEditedComesRight(t *testing.T) {
 	w.run()
 	prunes := func(o *addons.Addon) { o.Spec.Prune = true }
 	another := w.create(colored("shop", "another"), prunes)
-	other := *w.sees(another, "it is Synced", synced).Status.Sets
+	other := *w.await(another, "it is Synced", synced).Status.Sets
 	tomorrow := metav1.NewTime(time.Now().Add(24 * time.Hour).Truncate(time.Second))
 	var group sync.WaitGroup
 	for what, edit := range map[string]func(*addons.AddonStatus){
 		"another phase":                 func(s *addons.AddonStatus) { s.Phase = addons.PhaseUninstalling },
 		"another plan":                  func(s *addons.AddonStatus) { s.Plan.Hash = "edited" },
-		"a render that is none":         func(s *addons.AddonStatus) { s.Sets.Render = "edited" },
-		"the render of another":         func(s *addons.AddonStatus) { s.Sets.Render = other.Render },
+		"an invalid render digest":      func(s *addons.AddonStatus) { s.Sets.Render = "edited" },
+		"another add-on's render":       func(s *addons.AddonStatus) { s.Sets.Render = other.Render },
 		"an inventory that is a render": func(s *addons.AddonStatus) { s.Sets.Render = s.Sets.Inventory },
 		"a plan that is an inventory":   func(s *addons.AddonStatus) { s.Sets.Plan = s.Sets.Inventory },
 		"no inventory":                  func(s *addons.AddonStatus) { s.Sets.Inventory = "" },
 		"no sets":                       func(s *addons.AddonStatus) { s.Sets = nil },
-		"a generation to come":          func(s *addons.AddonStatus) { s.ObservedGeneration = 99 },
-		"a sequence to come":            func(s *addons.AddonStatus) { s.Phase, s.Sequence = addons.PhaseError, s.Sequence+1000 },
+		"a future generation":           func(s *addons.AddonStatus) { s.ObservedGeneration = 99 },
+		"a future sequence":             func(s *addons.AddonStatus) { s.Phase, s.Sequence = addons.PhaseError, s.Sequence+1000 },
 		"never adopted":                 func(s *addons.AddonStatus) { s.Adopted = false },
 		"other content":                 func(s *addons.AddonStatus) { s.AppliedHash = "edited" },
-		"a last sync to come":           func(s *addons.AddonStatus) { s.Phase, s.LastSynced = addons.PhaseError, &tomorrow },
-		"an approved sync of nobody": func(s *addons.AddonStatus) {
+		"a future lastSynced":           func(s *addons.AddonStatus) { s.Phase, s.LastSynced = addons.PhaseError, &tomorrow },
+		"a forged approved sync": func(s *addons.AddonStatus) {
 			s.Sync = &addons.SyncProgress{ID: "x", Hash: s.AppliedHash, PlanHash: "x", Who: "x", Pre: 5}
 		},
-		"an uninstall that has come far": func(s *addons.AddonStatus) {
+		"a half-finished uninstall": func(s *addons.AddonStatus) {
 			s.Sync = &addons.SyncProgress{ID: "x", Lifecycle: "delete", Applied: true}
 		},
 	} {
 		o := w.create(colored("shop", "blue"), prunes)
 		group.Go(func() {
-			before := w.sees(o, "it is Synced", synced)
+			before := w.await(o, "it is Synced", synced)
 			shop := w.configMap(o, "shop")
 			w.writeStatus(o, edit)
 			edited := o.Status.Sequence
 			w.wake(o)
-			after := w.sees(o, "a status takes the place of one with "+what, func(o *addons.Addon) bool { return synced(o) && o.Status.Sequence > edited })
+			after := w.await(o, "the status is rewritten after "+what, func(o *addons.Addon) bool { return synced(o) && o.Status.Sequence > edited })
 			lastSync := cmpopts.IgnoreFields(addons.AddonStatus{}, "Sequence", "History", "LastSynced", "Conditions")
-			if what == "other content" || what == "an uninstall that has come far" || what == "never adopted" {
+			if what == "other content" || what == "a half-finished uninstall" || what == "never adopted" {
 				// These edits say that the render is not applied, so applying it is a second revision.
 				after.Status.Releases = after.Status.Releases[:1]
 			}
@@ -75,44 +75,44 @@ func TestAStatusThatSomebodyEditedComesRight(t *testing.T) {
 				t.Errorf("after %s (-want +got):\n%s", what, diff)
 			}
 			if diff := cmp.Diff(shop, w.configMap(o, "shop")); diff != "" {
-				t.Errorf("after %s its object is another (-want +got):\n%s", what, diff)
+				t.Errorf("after %s the ConfigMap changed (-want +got):\n%s", what, diff)
 			}
 		})
 	}
-	for what, inventory := range map[string]string{"no digest": "edited", "the inventory of another": other.Inventory} {
+	for what, inventory := range map[string]string{"no digest": "edited", "another add-on's inventory": other.Inventory} {
 		o := w.create(colored("shop", "blue"), prunes)
 		group.Go(func() {
-			w.sees(o, "it is Synced", synced)
+			w.await(o, "it is Synced", synced)
 			w.writeStatus(o, func(s *addons.AddonStatus) { s.Sets.Inventory = inventory })
 			w.wake(o)
-			w.sees(o, "it tells that the inventory is lost after "+what, func(o *addons.Addon) bool {
+			w.await(o, "it reports the lost inventory after "+what, func(o *addons.Addon) bool {
 				return o.Status.Phase == addons.PhaseError && strings.Contains(o.Status.Message, "the inventory is lost")
 			})
 		})
 	}
 	group.Wait()
 	if got := w.configMap(another, "shop").Data["color"]; got != "another" {
-		t.Errorf("another's object is %q", got)
+		t.Errorf("the other add-on's color is %q", got)
 	}
 }
 
-// TestAnApprovalIsOfOnePlan: somebody writes another plan into a sync that is under way.
+// TestAnApprovalIsOfOnePlan writes a different plan into the status of a sync in progress.
 func TestAnApprovalIsOfOnePlan(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
 	r := racer{w, nil, w.create(colored("shop", "blue")+job("first", "pre-install"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
-	blue := r.sees(r.o, "a plan waits", waiting).Status
+	blue := r.await(r.o, "a plan is pending", waiting).Status
 	r.source.set(r.o.Name, colored("shop", "red")+job("first", "pre-install"))
 	r.wake(r.o)
-	red := r.sees(r.o, "a different plan is pending", func(o *addons.Addon) bool { return waiting(o) && o.Status.Plan.Hash != blue.Plan.Hash }).Status
+	red := r.await(r.o, "a different plan is pending", func(o *addons.Addon) bool { return waiting(o) && o.Status.Plan.Hash != blue.Plan.Hash }).Status
 	r.patch(r.o, `{"spec":{"approve":"`+red.Plan.Hash+`"}}`)
 	r.awaitJob(r.o, "first")
-	r.must(r.temporal.TerminateWorkflow(t.Context(), wire.AddonID(addonRef(r.o)), "", "its memory has the right plan"))
+	r.must(r.temporal.TerminateWorkflow(t.Context(), wire.AddonID(addonRef(r.o)), "", "discard the plan in the workflow's state"))
 	r.writeStatus(r.o, func(s *addons.AddonStatus) { s.Sets.Plan = blue.Sets.Plan })
 	r.wake(r.o)
-	r.endJob(r.o, "first")
-	after := r.sees(r.o, "it is Synced", synced)
+	r.completeJob(r.o, "first")
+	after := r.await(r.o, "it is Synced", synced)
 	if got := r.configMap(r.o, "shop").Data["color"]; got != "red" {
 		t.Errorf("its object is %q, want red", got)
 	}

@@ -21,13 +21,13 @@ import (
 
 const home = "apiVersion: v1\nkind: Namespace\nmetadata: {name: NS}\n---\n"
 
-// deleteNamespace begins its deletion, which lasts until finalize.
+// deleteNamespace deletes a namespace and its ConfigMaps. The namespace is Terminating until finalize.
 func (w *addonWorld) deleteNamespace(name string) error {
 	err := w.live.Delete(w.t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}})
 	return errors.Join(err, w.live.DeleteAllOf(w.t.Context(), &corev1.ConfigMap{}, client.InNamespace(name)))
 }
 
-// finalize ends the deletion of a namespace, as its controller does.
+// finalize completes the deletion of a namespace, as the namespace controller would.
 func (w *addonWorld) finalize(name string) {
 	w.t.Helper()
 	ns := &corev1.Namespace{}
@@ -37,7 +37,7 @@ func (w *addonWorld) finalize(name string) {
 	w.must(w.live.SubResource("finalize").Update(w.t.Context(), ns))
 }
 
-// colors are those of its ConfigMaps.
+// colors returns the color of each ConfigMap in the add-on's namespace, by name.
 func (w *addonWorld) colors(o *addons.Addon) map[string]string {
 	w.t.Helper()
 	all := &corev1.ConfigMapList{}
@@ -55,15 +55,15 @@ func TestANamespaceIsDeletedUnderAnAddon(t *testing.T) {
 	w.run()
 	o := w.create(home + colored("other", "red") + colored("shop", "red"))
 	want := map[string]string{"other": "red", "shop": "red"}
-	w.sees(o, "synced", synced)
+	w.await(o, "synced", synced)
 	w.must(w.deleteNamespace(o.Name))
 	w.wake(o)
-	now := w.sees(o, "blocked", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseBlocked })
+	now := w.await(o, "blocked", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseBlocked })
 	if m := now.Status.Message; m != "Namespace "+o.Name+": it is being deleted" {
-		t.Errorf("while the namespace is deleted it says %q", m)
+		t.Errorf("while the namespace is terminating, the message is %q", m)
 	}
 	w.finalize(o.Name)
-	now = w.edited(o, "synced", synced)
+	now = w.editAndAwait(o, "synced", synced)
 	if diff := cmp.Diff(want, w.colors(o)); diff != "" {
 		t.Errorf("ConfigMaps (-want +got):\n%s", diff)
 	}
@@ -75,13 +75,13 @@ func TestANamespaceIsDeletedUnderAnAddon(t *testing.T) {
 	}
 	w.must(w.deleteNamespace(o.Name))
 	w.uninstall(o)
-	w.gone(o)
+	w.awaitDeleted(o)
 }
 
 func TestANamespaceIsDeletedDuringASync(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
-	o := w.waits(home + colored("other", "red") + colored("shop", "red"))
+	o := w.createSuspended(home + colored("other", "red") + colored("shop", "red"))
 	var once sync.Once
 	w.before = func(r *http.Request) {
 		if r.Method == http.MethodPatch && r.URL.Query().Get("dryRun") == "" && strings.Contains(r.URL.Path, "/"+o.Name+"/configmaps/") {
@@ -93,13 +93,13 @@ func TestANamespaceIsDeletedDuringASync(t *testing.T) {
 		}
 	}
 	w.run()
-	w.begins(o)
-	now := w.sees(o, "told", failing(""))
+	w.resume(o)
+	now := w.await(o, "the error is reported", failing(""))
 	if h := now.Status.History; len(h) != 1 || h[0].Outcome != addons.OutcomeFailed || !strings.Contains(now.Status.Message, "because it is being terminated") {
-		t.Errorf("it says %q, history %+v", now.Status.Message, h)
+		t.Errorf("message %q, history %+v", now.Status.Message, h)
 	}
 	w.finalize(o.Name)
-	w.edited(o, "synced", synced)
+	w.editAndAwait(o, "synced", synced)
 	if diff := cmp.Diff(map[string]string{"other": "red", "shop": "red"}, w.colors(o)); diff != "" {
 		t.Errorf("ConfigMaps (-want +got):\n%s", diff)
 	}
@@ -120,14 +120,14 @@ spec:
 	gadget = "apiVersion: loss.example.com/v1\nkind: Gadget\nmetadata: {name: one, namespace: NS}\nspec: {text: a}\n---\n"
 )
 
-// deleteKind deletes the definition of the Gadgets of a group, and with it all of them.
+// deleteKind deletes the Gadget CRD of a group, and waits until the kind is no longer served.
 func (w *addonWorld) deleteKind(group string) {
 	w.t.Helper()
 	o := &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": map[string]any{"name": "gadgets." + group},
 	}}
 	w.must(w.live.Delete(w.t.Context(), o))
-	eventually.Until(w.t, "the definition is gone", func() bool {
+	eventually.Until(w.t, "the CRD is deleted", func() bool {
 		err := w.live.Get(w.t.Context(), client.ObjectKeyFromObject(o), o)
 		return client.IgnoreNotFound(err) == nil && err != nil
 	})
@@ -136,7 +136,7 @@ func (w *addonWorld) deleteKind(group string) {
 	one.SetKind("Gadget")
 	one.SetNamespace("default")
 	one.SetName("one")
-	eventually.Until(w.t, "its kind is served no more", func() bool {
+	eventually.Until(w.t, "the kind is no longer served", func() bool {
 		err := w.live.Create(w.t.Context(), one.DeepCopy(), client.DryRunAll)
 		return apierrors.IsNotFound(err) || meta.IsNoMatchError(err)
 	})
@@ -157,25 +157,25 @@ func TestAKindIsDeletedUnderItsObjects(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
 	o := w.create(gadgets + colored("shop", "red") + gadget)
-	w.sees(o, "synced", synced)
+	w.await(o, "synced", synced)
 	user := w.create(gadget)
-	w.sees(user, "synced", synced)
+	w.await(user, "synced", synced)
 	w.awaitIdle(o) // applying a CRD triggers a second reconcile, which would recreate it
 	w.deleteKind("loss.example.com")
 	w.wake(user)
-	now := w.sees(user, "told", failing(""))
+	now := w.await(user, "the error is reported", failing(""))
 	if m := now.Status.Message; !strings.HasPrefix(m, "1 object cannot be planned: Gadget.loss.example.com "+user.Name+"/one: the cluster does not serve its kind") {
-		t.Errorf("the add-on that has not the definition says %q", m)
+		t.Errorf("the add-on without the CRD reports %q", m)
 	}
-	w.edited(o, "synced", func(o *addons.Addon) bool { return synced(o) && len(o.Status.History) == 2 })
-	w.edited(user, "synced", synced)
+	w.editAndAwait(o, "synced", func(o *addons.Addon) bool { return synced(o) && len(o.Status.History) == 2 })
+	w.editAndAwait(user, "synced", synced)
 	if !w.hasGadget(o) || !w.hasGadget(user) {
-		t.Error("the Gadgets are not made again")
+		t.Error("the Gadgets were not recreated")
 	}
 	w.awaitIdle(o)
 	w.deleteKind("loss.example.com")
 	for _, each := range []*addons.Addon{user, o} {
 		w.uninstall(each)
-		w.gone(each)
+		w.awaitDeleted(each)
 	}
 }
