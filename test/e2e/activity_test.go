@@ -65,7 +65,7 @@ func (r *receivers) await(t *testing.T, count int, text string) (found []string)
 	return found
 }
 
-// reviewActivityInConsole follows the other steps of TestConsole, and finds what they did.
+// reviewActivityInConsole checks that the timeline shows the earlier steps of TestConsole.
 func reviewActivityInConsole(t *testing.T, s *stack, b *browser, r *receivers) {
 	r.await(t, 1, `"type":"git-sync-failing","resolved":false`)
 	r.await(t, 1, "*Git sync failing*: GitSync `local`")

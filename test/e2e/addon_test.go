@@ -14,7 +14,7 @@ import (
 
 var renderData = filepath.Join("activities", "addon", "render", "testdata")
 
-// stdout of a program that must end well.
+// stdout returns the standard output of a command that must succeed.
 func stdout(t *testing.T, name string, args ...string) string {
 	t.Helper()
 	var out, errs bytes.Buffer
@@ -30,13 +30,13 @@ func TestAddonRenderPrintsWhatHelmPrints(t *testing.T) {
 	chart, values := filepath.Join(renderData, "charts", "hooks"), filepath.Join(renderData, "values", "plain.yaml")
 	for _, hooks := range []bool{false, true} {
 		ours := []string{"addon", "render", "--chart", chart, "--release", "shop", "-n", "trade", "--values", values, "--kube-version", "1.30", "--api-versions", "a/v1,b/v1"}
-		helms := []string{"template", "shop", chart, "-n", "trade", "--include-crds", "--values", values, "--kube-version", "1.30", "--api-versions", "a/v1,b/v1"}
+		helmArgs := []string{"template", "shop", chart, "-n", "trade", "--include-crds", "--values", values, "--kube-version", "1.30", "--api-versions", "a/v1,b/v1"}
 		if hooks {
 			ours = append(ours, "--with-hooks")
 		} else {
-			helms = append(helms, "--no-hooks")
+			helmArgs = append(helmArgs, "--no-hooks")
 		}
-		want := stdout(t, filepath.Join(localtest.Dir(t), "helm"), helms...)
+		want := stdout(t, filepath.Join(localtest.Dir(t), "helm"), helmArgs...)
 		if diff := cmp.Diff(want, stdout(t, program, ours...)); diff != "" {
 			t.Errorf("with hooks %v (-helm +fairlead):\n%s", hooks, diff)
 		}
@@ -49,13 +49,13 @@ func TestAddonRenderNamesTheRemedy(t *testing.T) {
 		args []string
 		says string
 	}{
-		"no chart":             {args: []string{"--release", "shop"}, says: "or --chart"},
-		"no release":           {args: []string{"--chart", chart("plain")}, says: "pass --release"},
-		"a chart that is not":  {args: []string{"--chart", "nowhere", "--release", "shop"}, says: "nowhere"},
-		"values that are not":  {args: []string{"--chart", chart("plain"), "--release", "shop", "--values", "nowhere.yaml"}, says: "nowhere.yaml"},
-		"values that are bad":  {args: []string{"--chart", chart("plain"), "--release", "shop", "--values", filepath.Join(renderData, "values", "list.yaml")}, says: "list.yaml"},
-		"a version that is no": {args: []string{"--chart", chart("plain"), "--release", "shop", "--kube-version", "newest"}, says: "--kube-version"},
-		"a missing dependency": {args: []string{"--chart", chart("missing"), "--release", "shop"}, says: "absent 1.0.0"},
+		"no chart":                      {args: []string{"--release", "shop"}, says: "or --chart"},
+		"no release":                    {args: []string{"--chart", chart("plain")}, says: "pass --release"},
+		"a missing chart":               {args: []string{"--chart", "nowhere", "--release", "shop"}, says: "nowhere"},
+		"a missing values file":         {args: []string{"--chart", chart("plain"), "--release", "shop", "--values", "nowhere.yaml"}, says: "nowhere.yaml"},
+		"invalid values":                {args: []string{"--chart", chart("plain"), "--release", "shop", "--values", filepath.Join(renderData, "values", "list.yaml")}, says: "list.yaml"},
+		"an invalid Kubernetes version": {args: []string{"--chart", chart("plain"), "--release", "shop", "--kube-version", "newest"}, says: "--kube-version"},
+		"a missing dependency":          {args: []string{"--chart", chart("missing"), "--release", "shop"}, says: "absent 1.0.0"},
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// gitIn runs the real git.
+// gitIn runs git in dir and returns its output.
 func gitIn(t *testing.T, dir string, args ...string) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "git", args...) // #nosec G204 -- of the test
@@ -31,7 +31,7 @@ func gitIn(t *testing.T, dir string, args ...string) string {
 
 const configMap = "apiVersion: v1\nkind: ConfigMap\nmetadata:\n  name: web\ndata:\n  big: \"9007199254740993\"\n"
 
-// gitRepository has a kustomization, a plain folder, and their definitions, in a commit.
+// gitRepository creates a repository with a kustomization, a plain folder and their add-on definitions.
 func gitRepository(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -72,14 +72,15 @@ func TestAFolderWithoutKustomizationIsPrintedFileByFile(t *testing.T) {
 	want := "---\n# Source: plain/a.yml\napiVersion: v1\nkind: Secret\nmetadata:\n  name: key\n" +
 		"---\n# Source: plain/b.yaml\napiVersion: v1\ndata:\n  big: \"9007199254740993\"\nkind: ConfigMap\nmetadata:\n  name: web\n"
 	if diff := cmp.Diff(want, got); diff != "" {
-		t.Errorf("it is another (- wanted, + printed):\n%s", diff)
+		t.Errorf("output (-want +got):\n%s", diff)
 	}
 	if want := "warning: ignored because the folder has no kustomization: plain/below\n"; errs != want {
-		t.Errorf("it warns %q, want %q", errs, want)
+		t.Errorf("warnings are %q, want %q", errs, want)
 	}
 }
 
-// TestOtherRepositories has a second commit that changes what is rendered.
+// TestOtherRepositories gives the tag, the tip and the working copy different content, so the output shows
+// which was read.
 func TestOtherRepositories(t *testing.T) {
 	dir := gitRepository(t)
 	first := stdout(t, filepath.Join(localtest.Dir(t), "kubectl"), "kustomize", filepath.Join(dir, "web"))
@@ -120,16 +121,16 @@ func TestOtherRepositories(t *testing.T) {
 				t.Errorf("(-kubectl kustomize +fairlead):\n%s", diff)
 			}
 			if errs != test.warns {
-				t.Errorf("it warns %q, want %q", errs, test.warns)
+				t.Errorf("warnings are %q, want %q", errs, test.warns)
 			}
 			if left, err := os.ReadDir(scratch); err != nil || len(left) > 0 {
-				t.Errorf("it leaves %v behind (%v)", left, err)
+				t.Errorf("temporary files left: %v (%v)", left, err)
 			}
 		})
 	}
 }
 
-// gitServer serves a repository over https, and returns what a program needs to trust it.
+// gitServer serves a repository over HTTPS. env makes a client trust its certificate.
 func gitServer(t *testing.T, dir string) (url string, env []string) {
 	t.Helper()
 	s := httptest.NewTLSServer(&cgi.Handler{

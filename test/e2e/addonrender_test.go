@@ -18,7 +18,7 @@ import (
 
 var hooksChart = filepath.Join(renderData, "charts", "hooks")
 
-// write makes files by their paths below dir.
+// write creates files, keyed by their path relative to dir.
 func write(t *testing.T, dir string, files map[string]string) {
 	t.Helper()
 	for name, text := range files {
@@ -32,7 +32,7 @@ func write(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-// renderAddon is what `fairlead addon render` prints, with what it needs of its surroundings.
+// renderAddon runs `fairlead addon render` with an empty cache and the extra environment variables.
 func renderAddon(t *testing.T, env []string, args ...string) (out, errs string, err error) {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), program, append([]string{"addon", "render"}, args...)...) // #nosec G204 -- the program under test
@@ -43,7 +43,7 @@ func renderAddon(t *testing.T, env []string, args ...string) (out, errs string, 
 	return o.String(), e.String(), err
 }
 
-// chartRepository serves a classic repository that has a chart, and counts downloads of it.
+// chartRepository serves chart as version 1.2.3 from an HTTP repository, and counts its downloads.
 func chartRepository(t *testing.T, chart string) (url string, downloads func() int) {
 	t.Helper()
 	dir := t.TempDir()
@@ -58,16 +58,16 @@ func chartRepository(t *testing.T, chart string) (url string, downloads func() i
 	}
 	name := filepath.Base(packed[0])
 	write(t, dir, map[string]string{"index.yaml": fmt.Sprintf("apiVersion: v1\nentries:\n  %s:\n  - version: 1.2.3\n    digest: %x\n    urls: [%s]\n", filepath.Base(chart), sha256.Sum256(data), name)})
-	asked := make(chan struct{}, 100)
+	requests := make(chan struct{}, 100)
 	files := http.FileServer(http.Dir(dir))
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasSuffix(r.URL.Path, name) {
-			asked <- struct{}{}
+			requests <- struct{}{}
 		}
 		files.ServeHTTP(w, r)
 	}))
 	t.Cleanup(s.Close)
-	return s.URL, func() int { return len(asked) }
+	return s.URL, func() int { return len(requests) }
 }
 
 func TestADefinedChartIsPrintedAsTheChartItself(t *testing.T) {
@@ -85,7 +85,7 @@ func TestADefinedChartIsPrintedAsTheChartItself(t *testing.T) {
 	if err := os.CopyFS(unpacked, os.DirFS(hooksChart)); err != nil {
 		t.Fatal(err)
 	}
-	packedVersion(t, unpacked, "1.2.3")
+	setChartVersion(t, unpacked, "1.2.3")
 	want := stdout(t, program, append([]string{"addon", "render", "--chart", unpacked, "--release", "shop", "-n", "trade", "--values", filepath.Join(renderData, "values", "plain.yaml")}, more...)...)
 	for _, round := range []string{"first", "second"} {
 		got, errs, err := renderAddon(t, nil, append([]string{"-f", file, "--cache-dir", filepath.Join(dir, "cache")}, more...)...)
@@ -99,7 +99,7 @@ func TestADefinedChartIsPrintedAsTheChartItself(t *testing.T) {
 			"warning: valuesFrom: ConfigMap more is skipped: rendering without a cluster\n" +
 			"warning: helm.credentialsSecretRef: Secret key is skipped: rendering without a cluster; trying without credentials\n"
 		if diff := cmp.Diff(warnings, warningsIn(errs)); diff != "" {
-			t.Errorf("%s: other warnings (- wanted, + got):\n%s", round, diff)
+			t.Errorf("%s: warnings (-want +got):\n%s", round, diff)
 		}
 	}
 	if n := downloads(); n != 1 {
@@ -107,7 +107,7 @@ func TestADefinedChartIsPrintedAsTheChartItself(t *testing.T) {
 	}
 }
 
-// warningsIn leaves out what Helm itself tells of the chart.
+// warningsIn returns Fairlead's warnings without Helm's own log lines.
 func warningsIn(errs string) string {
 	var b strings.Builder
 	for line := range strings.Lines(errs) {
@@ -118,8 +118,8 @@ func warningsIn(errs string) string {
 	return b.String()
 }
 
-// packedVersion makes a folder say the version that its package was given.
-func packedVersion(t *testing.T, dir, version string) {
+// setChartVersion rewrites the version in the Chart.yaml of dir.
+func setChartVersion(t *testing.T, dir, version string) {
 	t.Helper()
 	path := filepath.Join(dir, "Chart.yaml")
 	text, err := os.ReadFile(path)
@@ -156,8 +156,8 @@ func TestChartsAreKeptInTheCacheDirectoryOfTheUser(t *testing.T) {
 	if _, errs, err := renderAddon(t, []string{"XDG_CACHE_HOME=" + home}, "-f", filepath.Join(home, "shop.yaml")); err != nil {
 		t.Fatalf("%v\n%s", err, errs)
 	}
-	if kept, err := filepath.Glob(filepath.Join(home, "fairlead", "charts", "*")); err != nil || len(kept) == 0 {
-		t.Errorf("it has %q (%v)", kept, err)
+	if cached, err := filepath.Glob(filepath.Join(home, "fairlead", "charts", "*")); err != nil || len(cached) == 0 {
+		t.Errorf("the cache has %q (%v), want a chart", cached, err)
 	}
 }
 
@@ -182,31 +182,31 @@ func TestAddonRenderOfADefinitionNamesTheRemedy(t *testing.T) {
 		args []string
 		says []string
 	}{
-		"nothing":                           {args: nil, says: []string{"pass -f", "or --chart"}},
-		"a file that is not":                {args: file("nowhere.yaml"), says: []string{"-f: ", "nowhere.yaml"}},
-		"an unknown field":                  {args: file("typo.yaml"), says: []string{`typo.yaml:4: unknown field "autoSync"`}},
-		"a definition and a chart":          {args: append(file("chart.yaml"), "--chart", "."), says: []string{"--chart cannot be combined with -f", "chart.yaml"}},
-		"a definition and a release":        {args: append(file("chart.yaml"), "--release", "web"), says: []string{"--release cannot be combined with -f"}},
-		"a definition and values":           {args: append(file("chart.yaml"), "--values", "a"), says: []string{"--values cannot be combined with -f"}},
-		"a definition and a namespace":      {args: append(file("chart.yaml"), "-n", "a"), says: []string{"--namespace cannot be combined with -f"}},
-		"a chart and a repository":          {args: []string{"--chart", ".", "--release", "web", "--repo", "."}, says: []string{"--repo requires -f"}},
-		"a version that there is not":       {args: file("version.yaml"), says: []string{"version.yaml: ", "9.9.9"}},
-		"a Kubernetes version that is none": {args: append(file("chart.yaml"), "--kube-version", "newest"), says: []string{"chart.yaml: --kube-version"}},
-		"a definition in no repository":     {args: file("own.yaml"), says: []string{"own.yaml: ", "pass --repo"}},
-		"a repository by its name":          {args: file("github.yaml"), says: []string{"github.yaml: git.repo owner/name is not fetched here: pass --repo"}},
-		"a path that is no repository":      {args: file("missing.yaml"), says: []string{"missing.yaml: git.repo cannot be read", "pass --repo"}},
-		"a directory that is no repository": {args: append(file("github.yaml"), "--repo", dir), says: []string{"--repo must be the top of a working copy, or a bare repository"}},
-		"a folder that the copy has not":    {args: []string{"-f", filepath.Join(repo, "addons", "gone.yaml")}, says: []string{"gone.yaml: ", "the repository has no such folder"}},
-		"a folder that the other has not":   {args: append(file("own.yaml"), "--repo", filepath.Join(repo, "web")), says: []string{"--repo must be the top of a working copy"}},
+		"nothing":                                {args: nil, says: []string{"pass -f", "or --chart"}},
+		"a missing file":                         {args: file("nowhere.yaml"), says: []string{"-f: ", "nowhere.yaml"}},
+		"an unknown field":                       {args: file("typo.yaml"), says: []string{`typo.yaml:4: unknown field "autoSync"`}},
+		"a definition and a chart":               {args: append(file("chart.yaml"), "--chart", "."), says: []string{"--chart cannot be combined with -f", "chart.yaml"}},
+		"a definition and a release":             {args: append(file("chart.yaml"), "--release", "web"), says: []string{"--release cannot be combined with -f"}},
+		"a definition and values":                {args: append(file("chart.yaml"), "--values", "a"), says: []string{"--values cannot be combined with -f"}},
+		"a definition and a namespace":           {args: append(file("chart.yaml"), "-n", "a"), says: []string{"--namespace cannot be combined with -f"}},
+		"a chart and a repository":               {args: []string{"--chart", ".", "--release", "web", "--repo", "."}, says: []string{"--repo requires -f"}},
+		"a missing chart version":                {args: file("version.yaml"), says: []string{"version.yaml: ", "9.9.9"}},
+		"an invalid Kubernetes version":          {args: append(file("chart.yaml"), "--kube-version", "newest"), says: []string{"chart.yaml: --kube-version"}},
+		"a definition outside a repository":      {args: file("own.yaml"), says: []string{"own.yaml: ", "pass --repo"}},
+		"a repository by its name":               {args: file("github.yaml"), says: []string{"github.yaml: git.repo owner/name is not fetched here: pass --repo"}},
+		"a path that is not a repository":        {args: file("missing.yaml"), says: []string{"missing.yaml: git.repo cannot be read", "pass --repo"}},
+		"a directory that is not a repository":   {args: append(file("github.yaml"), "--repo", dir), says: []string{"--repo must be the top of a working copy, or a bare repository"}},
+		"a folder missing from the working copy": {args: []string{"-f", filepath.Join(repo, "addons", "gone.yaml")}, says: []string{"gone.yaml: ", "the repository has no such folder"}},
+		"a subdirectory of a working copy":       {args: append(file("own.yaml"), "--repo", filepath.Join(repo, "web")), says: []string{"--repo must be the top of a working copy"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			out, errs, err := renderAddon(t, nil, test.args...)
 			if err == nil || out != "" {
-				t.Fatalf("got %v and %q, want an error alone", err, out)
+				t.Fatalf("got %v and %q, want an error and no output", err, out)
 			}
 			for _, says := range test.says {
 				if !strings.Contains(errs, says) {
-					t.Errorf("it says %q, want %q in it", errs, says)
+					t.Errorf("stderr is %q, want it to contain %q", errs, says)
 				}
 			}
 		})

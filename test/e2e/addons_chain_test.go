@@ -19,24 +19,25 @@ import (
 
 const chainLength = 5
 
-// TestADependencyWakesWhomItConcerns has no sweep that would.
+// TestADependencyWakesWhomItConcerns uses a long sweep interval, so only a dependency's signal can wake its
+// dependents.
 func TestADependencyWakesWhomItConcerns(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
-	limited := ofFairlead(t, live, config)
+	limited := serviceAccountConfig(t, live, config)
 	server, namespace := localtest.Temporal(t)
-	launchPart(t, "worker", limited, server, namespace, "--only", "addons", "--cache-dir", t.TempDir())
-	launchPart(t, "starter", limited, server, namespace, "--only", "addons", "--leader-elect=false", "--addon-sweep-interval", "1h")
-	c := &workersCrowd{t: t, live: live, size: chainLength, namespace: localtest.Namespace(t, live, "chain"), dir: t.TempDir()}
-	c.render("one")
+	launchComponent(t, "worker", limited, server, namespace, "--only", "addons", "--cache-dir", t.TempDir())
+	launchComponent(t, "starter", limited, server, namespace, "--only", "addons", "--leader-elect=false", "--addon-sweep-interval", "1h")
+	c := &addonGroup{t: t, live: live, size: chainLength, namespace: localtest.Namespace(t, live, "chain"), dir: t.TempDir()}
+	c.commitPage("one")
 	for i := chainLength - 1; i >= 0; i-- {
-		c.must(live.Create(t.Context(), c.link(i)))
+		c.must(live.Create(t.Context(), c.chainLink(i)))
 	}
-	t.Run("a chain that was made in reverse order is synced in order", func(t *testing.T) {
+	t.Run("a chain created in reverse order is synced in order", func(t *testing.T) {
 		c := c.with(t)
-		c.sees("all are Synced", func() bool { return c.ready() == chainLength })
+		c.await("all are Synced", func() bool { return c.ready() == chainLength })
 		var versions []int
-		for i := range chainLength { // none is written again
+		for i := range chainLength { // each is written once, so the versions give the order
 			version, err := strconv.Atoi(c.page(i).ResourceVersion)
 			c.must(err)
 			versions = append(versions, version)
@@ -45,62 +46,62 @@ func TestADependencyWakesWhomItConcerns(t *testing.T) {
 			t.Errorf("the objects have the versions %v", versions)
 		}
 	})
-	t.Run("a circle that an edit makes is told, and its end mends it", func(t *testing.T) {
+	t.Run("a cycle is reported until it is removed", func(t *testing.T) {
 		c := c.with(t)
 		c.edit(0, fmt.Sprintf(`{"spec":{"dependsOn":[{"name":%q}]}}`, c.name(chainLength-1)))
-		c.sees("the circle is told", func() bool {
+		c.await("the cycle is reported", func() bool {
 			a := c.addon(0)
 			return a.Status.Phase == addons.PhaseError && strings.Contains(a.Status.Message, "has a cycle")
 		})
 		c.edit(0, `{"spec":{"dependsOn":null}}`)
-		c.sees("all are Synced", func() bool { return c.ready() == chainLength })
+		c.await("all are Synced", func() bool { return c.ready() == chainLength })
 	})
-	t.Run("what depends on one that is not ready stays as it is", func(t *testing.T) {
+	t.Run("suspending a dependency does not change its dependents", func(t *testing.T) {
 		c := c.with(t)
 		c.edit(0, `{"spec":{"suspend":true}}`)
-		c.sees("it is suspended", func() bool { return c.addon(0).Status.Phase == addons.PhaseSuspended })
-		c.stays(1, `{"spec":{"prune":true}}`)
+		c.await("it is suspended", func() bool { return c.addon(0).Status.Phase == addons.PhaseSuspended })
+		c.editWithoutEffect(1, `{"spec":{"prune":true}}`)
 		c.edit(0, `{"spec":{"suspend":false}}`)
-		c.sees("all are Synced", func() bool { return c.ready() == chainLength })
+		c.await("all are Synced", func() bool { return c.ready() == chainLength })
 	})
-	t.Run("and on one that goes, and comes again", func(t *testing.T) {
+	t.Run("recreating a dependency does not change its dependents", func(t *testing.T) {
 		c := c.with(t)
 		c.must(live.Delete(t.Context(), c.addon(0)))
-		c.sees("it is gone", func() bool { return c.addon(0).Name == "" })
-		c.stays(1, `{"spec":{"prune":false}}`)
-		c.must(live.Create(t.Context(), c.link(0)))
-		c.sees("all are Synced, and known to work", func() bool { return c.ready() == chainLength })
+		c.await("the dependency is deleted", func() bool { return c.addon(0).Name == "" })
+		c.editWithoutEffect(1, `{"spec":{"prune":false}}`)
+		c.must(live.Create(t.Context(), c.chainLink(0)))
+		c.await("all are Synced and healthy", func() bool { return c.ready() == chainLength })
 	})
 	// The workers of later tests would otherwise reconcile these Addons.
-	for _, a := range c.of() {
+	for _, a := range c.list() {
 		c.must(live.Delete(t.Context(), &a))
 	}
-	c.sees("all are deleted", func() bool { return len(c.of()) == 0 })
+	c.await("all are deleted", func() bool { return len(c.list()) == 0 })
 }
 
-// stays edits one, and fails the test unless it is Synced after that, with the same object.
-func (c *workersCrowd) stays(i int, json string) {
+// editWithoutEffect patches add-on i, and checks that it is Synced again with its ConfigMap unchanged.
+func (c *addonGroup) editWithoutEffect(i int, json string) {
 	c.t.Helper()
 	before := c.page(i)
 	c.edit(i, json)
-	c.sees("the edit is seen", func() bool {
+	c.await("the edit is seen", func() bool {
 		a := c.addon(i)
 		return a.Status.Phase == addons.PhaseSynced && a.Status.ObservedGeneration == a.Generation
 	})
 	if diff := cmp.Diff(before, c.page(i)); diff != "" {
-		c.t.Errorf("its object is another (-before +after):\n%s", diff)
+		c.t.Errorf("the ConfigMap changed (-before +after):\n%s", diff)
 	}
 }
 
-func (c *workersCrowd) with(t *testing.T) *workersCrowd {
+func (c *addonGroup) with(t *testing.T) *addonGroup {
 	out := *c
 	out.t = t
 	return &out
 }
 
-// link is an add-on that depends on the one before it.
-func (c *workersCrowd) link(i int) *addons.Addon {
-	a := c.one(i)
+// chainLink returns add-on i with a dependency on add-on i-1.
+func (c *addonGroup) chainLink(i int) *addons.Addon {
+	a := c.newAddon(i)
 	a.Annotations = nil
 	if i > 0 {
 		a.Spec.DependsOn = []addons.Dependency{{Name: c.name(i - 1)}}
@@ -108,31 +109,31 @@ func (c *workersCrowd) link(i int) *addons.Addon {
 	return a
 }
 
-func (c *workersCrowd) edit(i int, json string) {
+func (c *addonGroup) edit(i int, json string) {
 	c.t.Helper()
 	c.must(c.live.Patch(c.t.Context(), c.addon(i), client.RawPatch("application/merge-patch+json", []byte(json))))
 }
 
-// addon is one as it is now; one without a name if there is none.
-func (c *workersCrowd) addon(i int) *addons.Addon {
+// addon reads add-on i. The name is empty if it does not exist.
+func (c *addonGroup) addon(i int) *addons.Addon {
 	c.t.Helper()
 	a := &addons.Addon{}
 	c.must(client.IgnoreNotFound(c.live.Get(c.t.Context(), client.ObjectKey{Name: c.name(i)}, a)))
 	return a
 }
 
-// page is the object of one; one without a name if there is none.
-func (c *workersCrowd) page(i int) *corev1.ConfigMap {
+// page reads the ConfigMap of add-on i. The name is empty if it does not exist.
+func (c *addonGroup) page(i int) *corev1.ConfigMap {
 	c.t.Helper()
 	o := &corev1.ConfigMap{}
 	c.must(client.IgnoreNotFound(c.live.Get(c.t.Context(), client.ObjectKey{Namespace: c.namespace, Name: c.name(i)}, o)))
 	return o
 }
 
-// ready is how many are Synced, and work.
-func (c *workersCrowd) ready() (n int) {
+// ready counts the add-ons that are Synced and healthy.
+func (c *addonGroup) ready() (n int) {
 	c.t.Helper()
-	for _, a := range c.of() {
+	for _, a := range c.list() {
 		if a.ReadyForDependents() {
 			n++
 		}
@@ -140,14 +141,14 @@ func (c *workersCrowd) ready() (n int) {
 	return n
 }
 
-// sees waits, and tells what the add-ons say.
-func (c *workersCrowd) sees(what string, so func() bool) {
+// await waits for ok, and reports every add-on's status on timeout.
+func (c *addonGroup) await(what string, ok func() bool) {
 	c.t.Helper()
 	eventually.Sees(c.t, what, 3*time.Minute, func() (bool, string) {
 		var all []string
-		for _, a := range c.of() {
+		for _, a := range c.list() {
 			all = append(all, fmt.Sprintf("%s %s: %s", a.Name, a.Status.Phase, a.Status.Message))
 		}
-		return so(), strings.Join(all, "; ")
+		return ok(), strings.Join(all, "; ")
 	})
 }

@@ -31,26 +31,26 @@ func TestTwoWorkersDoNothingTwice(t *testing.T) {
 func killOneOfTwoWorkers(t *testing.T, size int) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
-	limited := ofFairlead(t, live, config)
-	c := &workersCrowd{t: t, live: live, size: size, namespace: localtest.Namespace(t, live, "crowd"), dir: t.TempDir()}
+	limited := serviceAccountConfig(t, live, config)
+	c := &addonGroup{t: t, live: live, size: size, namespace: localtest.Namespace(t, live, "crowd"), dir: t.TempDir()}
 	server, namespace := localtest.Temporal(t)
 	worker := []string{"worker", "--only", "addons", "--cache-dir"}
-	dying := mortal(t, limited, server, namespace, append(worker, t.TempDir())...)
-	launchPart(t, worker[0], limited, server, namespace, append(worker[1:], t.TempDir())...)
-	launchPart(t, "starter", limited, server, namespace, "--only", "addons", "--addon-sweep-interval", "1s", "--leader-elect=false")
+	dying := launchKillable(t, limited, server, namespace, append(worker, t.TempDir())...)
+	launchComponent(t, worker[0], limited, server, namespace, append(worker[1:], t.TempDir())...)
+	launchComponent(t, "starter", limited, server, namespace, "--only", "addons", "--addon-sweep-interval", "1s", "--leader-elect=false")
 	temporal := localtest.DialTemporal(t, server, namespace)
 
-	c.render("one")
+	c.commitPage("one")
 	c.create()
-	c.become("one", 1)
-	c.render("two")
-	eventually.Until(t, "the change is under way", func() bool { return c.count("two") > size/4 })
+	c.awaitSynced("one", 1)
+	c.commitPage("two")
+	eventually.Until(t, "the rollout is in progress", func() bool { return c.count("two") > size/4 })
 	if err := dying.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
-	c.become("two", 2)
+	c.awaitSynced("two", 2)
 	c.drift()
-	c.become("two", 3)
+	c.awaitSynced("two", 3)
 
 	before := c.versions()
 	sweeps := func() int64 {
@@ -64,15 +64,15 @@ func killOneOfTwoWorkers(t *testing.T, size int) {
 	}
 	seen := sweeps()
 	// A sweep on the killed worker blocks the Schedule until its heartbeat times out after a minute.
-	eventually.Within(t, "three more sweeps", 3*time.Minute, func() bool { return sweeps() >= seen+4 }) // one may be at its end
+	eventually.Within(t, "three more sweeps", 3*time.Minute, func() bool { return sweeps() >= seen+4 }) // one may have been in progress
 	if diff := cmp.Diff(before, c.versions()); diff != "" {
-		t.Errorf("what is in sync was written (-before +after):\n%s", diff)
+		t.Errorf("objects that were in sync were written (-before +after):\n%s", diff)
 	}
 	c.uninstall()
 }
 
-// mortal runs a part that may be killed.
-func mortal(t *testing.T, config *rest.Config, temporal, namespace string, args ...string) *exec.Cmd {
+// launchKillable starts a component that the test may kill.
+func launchKillable(t *testing.T, config *rest.Config, temporal, namespace string, args ...string) *exec.Cmd {
 	t.Helper()
 	args = append(args, "--kubeconfig", localtest.Kubeconfig(t, config), "--temporal-address", temporal, "--temporal-namespace", namespace)
 	cmd := exec.Command(program, args...) // #nosec G204 -- the program under test
@@ -80,48 +80,48 @@ func mortal(t *testing.T, config *rest.Config, temporal, namespace string, args 
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // it was killed already, unless the test has failed
+		_ = cmd.Process.Kill() // already killed, unless the test failed
 		_ = cmd.Wait()
 	})
 	return cmd
 }
 
-// workersCrowd is many add-ons of one repository, each with a folder of one ConfigMap.
-type workersCrowd struct {
+// addonGroup is a set of add-ons in one repository. Each has a folder with one ConfigMap.
+type addonGroup struct {
 	t              *testing.T
 	live           client.Client
 	size           int
 	namespace, dir string
 }
 
-func (c *workersCrowd) name(i int) string { return fmt.Sprintf("%s-%d", c.namespace, i) }
+func (c *addonGroup) name(i int) string { return fmt.Sprintf("%s-%d", c.namespace, i) }
 
-func (c *workersCrowd) must(err error) {
+func (c *addonGroup) must(err error) {
 	c.t.Helper()
 	if err != nil {
 		c.t.Fatal(err)
 	}
 }
 
-// render has the source of all be another one.
-func (c *workersCrowd) render(page string) {
+// commitPage commits a new page value for every add-on.
+func (c *addonGroup) commitPage(page string) {
 	c.t.Helper()
 	for i := range c.size {
 		folder := filepath.Join(c.dir, c.name(i))
 		c.must(os.MkdirAll(folder, 0o750))
-		c.must(os.WriteFile(filepath.Join(folder, "page.yaml"), []byte(aConfigMap(c.namespace, c.name(i), page)), 0o600))
+		c.must(os.WriteFile(filepath.Join(folder, "page.yaml"), []byte(pageManifest(c.namespace, c.name(i), page)), 0o600))
 	}
-	publish(c.t, c.dir, "version", page)
+	commitFile(c.t, c.dir, "version", page)
 }
 
-func (c *workersCrowd) create() {
+func (c *addonGroup) create() {
 	c.t.Helper()
 	for i := range c.size {
-		c.must(c.live.Create(c.t.Context(), c.one(i)))
+		c.must(c.live.Create(c.t.Context(), c.newAddon(i)))
 	}
 }
 
-func (c *workersCrowd) one(i int) *addons.Addon {
+func (c *addonGroup) newAddon(i int) *addons.Addon {
 	return &addons.Addon{
 		ObjectMeta: metav1.ObjectMeta{Name: c.name(i), Annotations: map[string]string{addons.AnnotationUninstall: "true"}},
 		Spec: addons.AddonSpec{
@@ -130,8 +130,8 @@ func (c *workersCrowd) one(i int) *addons.Addon {
 	}
 }
 
-// drift has somebody change all objects.
-func (c *workersCrowd) drift() {
+// drift edits every ConfigMap in the cluster.
+func (c *addonGroup) drift() {
 	c.t.Helper()
 	theirs := client.RawPatch("application/merge-patch+json", []byte(`{"data":{"page":"theirs"}}`))
 	for i := range c.size {
@@ -140,15 +140,15 @@ func (c *workersCrowd) drift() {
 	}
 }
 
-func (c *workersCrowd) pages() []corev1.ConfigMap {
+func (c *addonGroup) pages() []corev1.ConfigMap {
 	c.t.Helper()
 	var all corev1.ConfigMapList
 	c.must(c.live.List(c.t.Context(), &all, client.InNamespace(c.namespace), client.HasLabels{addons.LabelAddon}))
 	return all.Items
 }
 
-// count is how many have a page.
-func (c *workersCrowd) count(page string) (n int) {
+// count returns how many ConfigMaps have the given page value.
+func (c *addonGroup) count(page string) (n int) {
 	c.t.Helper()
 	for _, o := range c.pages() {
 		if o.Data["page"] == page {
@@ -158,8 +158,8 @@ func (c *workersCrowd) count(page string) (n int) {
 	return n
 }
 
-// of are the add-ons of the crowd.
-func (c *workersCrowd) of() []addons.Addon {
+// list returns the group's add-ons.
+func (c *addonGroup) list() []addons.Addon {
 	c.t.Helper()
 	var all addons.AddonList
 	c.must(c.live.List(c.t.Context(), &all))
@@ -172,13 +172,13 @@ func (c *workersCrowd) of() []addons.Addon {
 	return out
 }
 
-// become waits until all have a page and are Synced, after so many syncs, each of which
-// succeeded.
-func (c *workersCrowd) become(page string, syncs int) {
+// awaitSynced waits until every add-on is Ready with the given page value. Each history must have exactly syncs
+// entries, all successful.
+func (c *addonGroup) awaitSynced(page string, syncs int) {
 	c.t.Helper()
 	eventually.Sees(c.t, "all have page "+page, 3*time.Minute, func() (bool, string) {
 		ready := 0
-		for _, a := range c.of() {
+		for _, a := range c.list() {
 			if a.Status.Ready() && len(a.Status.History) >= syncs {
 				ready++
 			}
@@ -186,7 +186,7 @@ func (c *workersCrowd) become(page string, syncs int) {
 		updated := c.count(page)
 		return ready == c.size && updated == c.size, fmt.Sprintf("%d are ready, %d have it", ready, updated)
 	})
-	for _, a := range c.of() {
+	for _, a := range c.list() {
 		for _, h := range a.Status.History {
 			if h.Outcome != addons.OutcomeSucceeded || len(a.Status.History) != syncs {
 				c.t.Errorf("page %s of %s: %d syncs in the history, want %d: %s %s", page, a.Name, len(a.Status.History), syncs, h.Outcome, h.Message)
@@ -195,25 +195,25 @@ func (c *workersCrowd) become(page string, syncs int) {
 	}
 }
 
-// versions are those of all that may be written.
-func (c *workersCrowd) versions() map[string]string {
+// versions returns the resourceVersion of every ConfigMap and Addon.
+func (c *addonGroup) versions() map[string]string {
 	c.t.Helper()
 	out := map[string]string{}
 	for _, o := range c.pages() {
 		out["ConfigMap "+o.Name] = o.ResourceVersion
 	}
-	for _, a := range c.of() {
+	for _, a := range c.list() {
 		out["Addon "+a.Name] = a.ResourceVersion
 	}
 	return out
 }
 
-func (c *workersCrowd) uninstall() {
+func (c *addonGroup) uninstall() {
 	c.t.Helper()
-	for _, a := range c.of() {
+	for _, a := range c.list() {
 		c.must(c.live.Delete(c.t.Context(), &a))
 	}
 	eventually.Sees(c.t, "all are uninstalled", 3*time.Minute, func() (bool, string) {
-		return len(c.of()) == 0 && len(c.pages()) == 0, fmt.Sprintf("%d add-ons, %d objects", len(c.of()), len(c.pages()))
+		return len(c.list()) == 0 && len(c.pages()) == 0, fmt.Sprintf("%d add-ons, %d objects", len(c.list()), len(c.pages()))
 	})
 }

@@ -16,9 +16,9 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// addonsAreServed asks a running API for an add-on: its cache, the set store and the object
-// take the rights that it has.
-func addonsAreServed(t *testing.T, live client.Client, address, bearer string) {
+// checkAddonRoutes lists, syncs and deletes an add-on through a running API, to check the API's RBAC
+// permissions.
+func checkAddonRoutes(t *testing.T, live client.Client, address, bearer string) {
 	t.Helper()
 	a := &addons.Addon{
 		ObjectMeta: metav1.ObjectMeta{Name: "served"},
@@ -27,7 +27,7 @@ func addonsAreServed(t *testing.T, live client.Client, address, bearer string) {
 	if err := live.Create(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
-	ask := func(method, path string) (int, string) {
+	request := func(method, path string) (int, string) {
 		r, err := http.NewRequestWithContext(t.Context(), method, "http://"+address+"/v1/addons"+path, nil)
 		if err != nil {
 			t.Fatal(err)
@@ -45,16 +45,16 @@ func addonsAreServed(t *testing.T, live client.Client, address, bearer string) {
 		return answer.StatusCode, string(text)
 	}
 	eventually.Sees(t, "the add-on is in the list", time.Minute, func() (bool, string) {
-		code, text := ask(http.MethodGet, "")
+		code, text := request(http.MethodGet, "")
 		return code == http.StatusOK && strings.Contains(text, `"name":"served"`), fmt.Sprint(code, " ", text)
 	})
-	if code, text := ask(http.MethodPost, "/served/sync"); code != http.StatusConflict || !strings.Contains(text, `"suspended"`) {
+	if code, text := request(http.MethodPost, "/served/sync"); code != http.StatusConflict || !strings.Contains(text, `"suspended"`) {
 		t.Errorf("sync: %d %s", code, text)
 	}
-	if code, text := ask(http.MethodDelete, "/served?uninstall=true"); code != http.StatusAccepted {
+	if code, text := request(http.MethodDelete, "/served?uninstall=true"); code != http.StatusAccepted {
 		t.Errorf("delete: %d %s", code, text)
 	}
-	eventually.Sees(t, "the add-on is deleted, and was marked", time.Minute, func() (bool, string) {
+	eventually.Sees(t, "the add-on is deleted or marked for uninstall", time.Minute, func() (bool, string) {
 		err := live.Get(t.Context(), client.ObjectKeyFromObject(a), a)
 		return apierrors.IsNotFound(err) || !a.DeletionTimestamp.IsZero() && a.Uninstalls(), fmt.Sprintf("%v %+v", err, a.ObjectMeta)
 	})

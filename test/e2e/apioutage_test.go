@@ -29,15 +29,15 @@ func TestAPIServesItsJournalWithoutKubernetes(t *testing.T) {
 	}
 	journal := filepath.Join(s.dir, "leases.db")
 	leases := journalTwoLeases(t, journal)
-	launchPart(t, "api", config, free[2], "default", "--http-address", free[1], "--leases", journal)
+	launchComponent(t, "api", config, free[2], "default", "--http-address", free[1], "--leases", journal)
 	answers := func(method, path, body string, code int, text string) {
 		t.Helper()
 		eventually.Sees(t, method+" "+path, time.Minute, func() (bool, string) {
-			got, answer := s.ask(method, path, body)
+			got, answer := s.request(method, path, body)
 			return got == code && strings.Contains(string(answer), text), string(answer)
 		})
 	}
-	becomes(t, s.http+"/healthz", http.StatusOK)
+	awaitStatus(t, s.http+"/healthz", http.StatusOK)
 	answers(http.MethodPost, "/v1/leases/"+leases[0].ID+"/renew", "{}", http.StatusOK, `"proxyHealthy":true`)
 	answers(http.MethodDelete, "/v1/leases/"+leases[1].ID, "", http.StatusNoContent, "")
 	answers(http.MethodPost, "/v1/leases", "{}", http.StatusServiceUnavailable, "Kubernetes API")
@@ -46,7 +46,7 @@ func TestAPIServesItsJournalWithoutKubernetes(t *testing.T) {
 	}
 
 	newRelay(t, free[0], server.Host)
-	becomes(t, s.http+"/readyz", http.StatusOK)
+	awaitStatus(t, s.http+"/readyz", http.StatusOK)
 	answers(http.MethodPost, "/v1/leases/"+leases[1].ID+"/renew", "{}", http.StatusNotFound, "unknown_lease")
 }
 

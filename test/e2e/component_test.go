@@ -19,22 +19,22 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// part is one part of an installation, in a process of its own.
-type part struct {
+// component is a Fairlead process that serves metrics and health checks.
+type component struct {
 	metrics, health string
 	out             *output
 }
 
-func startPart(t *testing.T, name string, config *rest.Config, temporal, namespace string, args ...string) part {
+func startComponent(t *testing.T, name string, config *rest.Config, temporal, namespace string, args ...string) component {
 	t.Helper()
 	free := porttest.Addresses(t, 2)
-	p := part{metrics: free[0], health: free[1]}
-	p.out = launchPart(t, name, config, temporal, namespace, append([]string{"--metrics-address", p.metrics, "--health-address", p.health}, args...)...)
+	p := component{metrics: free[0], health: free[1]}
+	p.out = launchComponent(t, name, config, temporal, namespace, append([]string{"--metrics-address", p.metrics, "--health-address", p.health}, args...)...)
 	return p
 }
 
-// launchPart runs a part until the test ends.
-func launchPart(t *testing.T, name string, config *rest.Config, temporal, namespace string, args ...string) *output {
+// launchComponent runs a component until the test ends.
+func launchComponent(t *testing.T, name string, config *rest.Config, temporal, namespace string, args ...string) *output {
 	t.Helper()
 	args = append([]string{
 		name, "--kubeconfig", localtest.Kubeconfig(t, config), "--temporal-address", temporal, "--temporal-namespace", namespace,
@@ -48,20 +48,20 @@ func launchPart(t *testing.T, name string, config *rest.Config, temporal, namesp
 	t.Cleanup(func() {
 		kill := time.AfterFunc(downTimeout, func() { _ = cmd.Process.Kill() })
 		defer kill.Stop()
-		_ = cmd.Process.Signal(syscall.SIGTERM) // it may have ended
+		_ = cmd.Process.Signal(syscall.SIGTERM) // it may have exited
 		if err := cmd.Wait(); err != nil || t.Failed() {
-			t.Errorf("fairlead %s ended with %v\n%s", name, err, out)
+			t.Errorf("fairlead %s exited with %v\n%s", name, err, out)
 		}
 	})
 	return out
 }
 
-func (p part) becomes(t *testing.T, path string, want int) {
+func (p component) awaitHealth(t *testing.T, path string, want int) {
 	t.Helper()
-	becomes(t, "http://"+p.health+path, want)
+	awaitStatus(t, "http://"+p.health+path, want)
 }
 
-func (p part) measures(t *testing.T, series ...string) {
+func (p component) awaitMetrics(t *testing.T, series ...string) {
 	t.Helper()
 	for _, name := range series {
 		eventually.Sees(t, "/metrics has "+name, time.Minute, func() (bool, string) {
@@ -71,8 +71,8 @@ func (p part) measures(t *testing.T, series ...string) {
 	}
 }
 
-// becomes waits until a request is answered so.
-func becomes(t *testing.T, url string, want int) {
+// awaitStatus waits until a GET of url returns the status want.
+func awaitStatus(t *testing.T, url string, want int) {
 	t.Helper()
 	eventually.Sees(t, fmt.Sprintf("%s answers %d", url, want), time.Minute, func() (bool, string) {
 		code, body := get(url)
@@ -80,7 +80,7 @@ func becomes(t *testing.T, url string, want int) {
 	})
 }
 
-// get gives the answer to a request, or why there is none.
+// get returns the status and body of a response, or 0 and the error.
 func get(url string) (code int, body string) {
 	resp, err := http.Get(url) // #nosec G107 -- on loopback
 	if err != nil {
@@ -94,8 +94,8 @@ func get(url string) (code int, body string) {
 	return resp.StatusCode, string(data)
 }
 
-// someProviders is the path of a providers file.
-func someProviders(t *testing.T) string {
+// providersFile writes a providers file and returns its path.
+func providersFile(t *testing.T) string {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "providers.yaml")
 	text := fmt.Sprintf(`providers:

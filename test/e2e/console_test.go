@@ -124,7 +124,7 @@ func manageAddonInConsole(t *testing.T, s *stack, b *browser, repo *gittest.Repo
 }
 
 func manageProxiesInConsole(s *stack, b *browser) {
-	lease, _ := s.borrow(`{"selector": {"region": "us"}, "target": "shop.example", "ttlSeconds": 3600}`)
+	lease, _ := s.acquire(`{"selector": {"region": "us"}, "target": "shop.example", "ttlSeconds": 3600}`)
 	b.open(s.http+"/pools", "3 / 3")
 	b.checkLayout("pools")
 	b.click(".name", "3 Ready", "Provider process")
@@ -145,7 +145,7 @@ func manageProxiesInConsole(s *stack, b *browser) {
 	b.click("#replace", "Replacement requested", "Draining")
 	b.open(s.http, "Proxies that need attention", "demo")
 	b.checkLayout("overview")
-	s.giveBack(lease)
+	s.release(lease)
 }
 
 func reviewPushesInConsole(t *testing.T, s *stack, b *browser, repo *gittest.Repo) {

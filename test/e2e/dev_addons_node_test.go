@@ -14,8 +14,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestNodeRunsTheHooksOfAnAddon lives an add-on from its install to its uninstall, with hooks
-// whose pods run.
+// TestNodeRunsTheHooksOfAnAddon takes an add-on from install to uninstall, with hooks that run in real pods.
 func TestNodeRunsTheHooksOfAnAddon(t *testing.T) {
 	localtest.Alone(t)
 	s := newStack(t)
@@ -29,10 +28,10 @@ metadata: {name: bakery}
 spec: {namespace: bakery, createNamespace: true, prune: true, source: {helm: {repo: "` + url + `", chart: bakery, version: ^1.0}}}
 `})
 	s.kubectl("apply", "-f", s.dir+"/bakery.yaml")
-	s.hookEnds("open", "failed: BackoffLimitExceeded", "there is no licence")
+	s.awaitHookMessage("open", "failed: BackoffLimitExceeded", "there is no licence")
 	for _, kind := range []string{"role", "rolebinding", "serviceaccount"} {
 		if left := s.kubectl("-n", "bakery", "get", kind, "builder", "-o", "name", "--ignore-not-found"); left != "" {
-			t.Errorf("what the first hook needed is left: %s", left)
+			t.Errorf("a resource of the first hook was not deleted: %s", left)
 		}
 	}
 	if ready := s.kubectl("get", "radd", "bakery", `-o=jsonpath={.status.conditions[?(@.type=="Ready")].status}`); ready != "False" {
@@ -40,15 +39,15 @@ spec: {namespace: bakery, createNamespace: true, prune: true, source: {helm: {re
 	}
 
 	s.kubectl("-n", "bakery", "create", "configmap", "licence", "--from-literal=number=42")
-	s.fairlead("addon", "sync", "bakery", "--wait") // sooner than by itself
+	s.fairlead("addon", "sync", "bakery", "--wait") // skips the retry delay
 	s.kubectl("wait", "--for=condition=Ready", "radd/bakery", "--timeout=60s")
 	if health := s.kubectl("get", "radd", "bakery", "-o", "jsonpath={.status.health.status}"); health != wire.Healthy {
-		t.Errorf("the health of what runs is %s", health)
+		t.Errorf("the add-on's health is %s", health)
 	}
 
 	s.kubectl("patch", "radd", "bakery", "--type=merge", `--patch={"spec":{"values":"sells: cake"}}`)
-	s.hookEnds("count", "from now on cake")
-	s.kubectl("-n", "bakery", "wait", "--for=delete", "job/count", "--timeout=60s") // as its TTL says
+	s.awaitHookMessage("count", "from now on cake")
+	s.kubectl("-n", "bakery", "wait", "--for=delete", "job/count", "--timeout=60s") // deleted by its TTL
 	s.kubectl("wait", "--for=jsonpath={.status.phase}=Synced", "radd/bakery", "--timeout=60s")
 	s.kubectl("wait", "--for=condition=Ready", "radd/bakery", "--timeout=60s")
 
@@ -68,8 +67,8 @@ spec: {namespace: bakery, createNamespace: true, prune: true, source: {helm: {re
 	s.stop()
 }
 
-// hookEnds waits until the status tells of a Job that it has ended, in these words.
-func (s *stack) hookEnds(job string, words ...string) {
+// awaitHookMessage waits until the status message of a hook Job contains all words.
+func (s *stack) awaitHookMessage(job string, words ...string) {
 	s.t.Helper()
 	eventually.Sees(s.t, fmt.Sprintf("hook %s says %q", job, words), 2*time.Minute, func() (bool, string) {
 		says := s.kubectl("get", "radd", "bakery", `-o=jsonpath={.status.hookRuns[?(@.name=="`+job+`")].message}`)

@@ -46,9 +46,9 @@ func addonTour(t *testing.T, s *stack) {
 			return s.greeting("hello") == "Good morning from hello"
 		})
 	})
-	t.Run("a commit is applied, and what it no longer has is pruned", func(t *testing.T) {
+	t.Run("a commit is applied and removed objects are pruned", func(t *testing.T) {
 		commitExample(t, filepath.Join(s.dir, "examples", "repository"), "team/rules.txt", "other rules\n")
-		eventually.Until(t, "there is another ConfigMap, and that one only", func() bool {
+		eventually.Until(t, "a new ConfigMap has replaced the old one", func() bool {
 			now := s.rules()
 			return len(now) == 1 && now[0] != before[0]
 		})
@@ -56,7 +56,7 @@ func addonTour(t *testing.T, s *stack) {
 	t.Run("a change is reviewed and approved", func(t *testing.T) {
 		s.kubectl("patch", "radd", "hello", "--type=merge", `--patch={"spec":{"manualSync":true,"values":"greeting: Good evening\n"}}`)
 		eventually.Until(t, "the API has the plan", func() bool {
-			_, plan := s.ask(http.MethodGet, "/v1/addons/hello/plan", "")
+			_, plan := s.request(http.MethodGet, "/v1/addons/hello/plan", "")
 			return strings.Contains(string(plan), "Good evening")
 		})
 		if diff := s.fairlead("addon", "diff", "hello"); !strings.Contains(diff, "Good evening") {
@@ -77,7 +77,7 @@ func addonTour(t *testing.T, s *stack) {
 	})
 }
 
-// example is an Addon object that the stack has written.
+// example returns the path of an example that the stack has written.
 func (s *stack) example(name string) string { return filepath.Join(s.dir, "examples", name) }
 
 // greeting reads the ConfigMap of an example add-on. It is empty if there is none.

@@ -10,41 +10,40 @@ import (
 	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
-// TestStackOnWhatIsThereAlready runs on a control plane, on a Temporal and with a
-// proxy of others.
+// TestStackOnWhatIsThereAlready uses an existing control plane, Temporal server and external proxy.
 func TestStackOnWhatIsThereAlready(t *testing.T) {
 	s := newStack(t)
 	s.kubeconfig = localtest.Kubeconfig(t, localtest.ControlPlane(t))
 	temporal, namespace := localtest.Temporal(t)
 	s.flags = append(s.flags, "--kubeconfig", s.kubeconfig, "--temporal-address", temporal, "--temporal-namespace", namespace)
 	s.start()
-	if parts := s.children(); len(parts) > 0 {
-		t.Errorf("it started %v", parts)
+	if children := s.children(); len(children) > 0 {
+		t.Errorf("the stack started its own servers: %v", children)
 	}
-	others := startProxy(t)
+	unmanaged := startProxy(t)
 
 	s.kubectl("apply", "-f", "deploy/examples/proxy-process.yaml")
-	s.apply("deploy/examples/proxy-external.yaml", "8888", others.Port())
+	s.apply("deploy/examples/proxy-external.yaml", "8888", unmanaged.Port())
 	for name, region := range map[string]string{"demo": "local", "external": "elsewhere"} {
 		s.kubectl("wait", "--for=condition=Ready", "proxy/"+name, "--timeout=60s")
-		lease, proxy := s.borrow(`{"selector":{"region":"` + region + `"},"ttlSeconds":60}`)
-		if got := through(t, proxy, s.echo); got != proxy.Hostname() {
+		lease, proxy := s.acquire(`{"selector":{"region":"` + region + `"},"ttlSeconds":60}`)
+		if got := getThrough(t, proxy, s.echo); got != proxy.Hostname() {
 			t.Errorf("the echo target sees %s, want the address of %s, %s", got, name, proxy.Hostname())
 		}
-		if external := proxy.Host == others.Host; external != (name == "external") {
-			t.Errorf("lent for %s was %s", name, proxy)
+		if external := proxy.Host == unmanaged.Host; external != (name == "external") {
+			t.Errorf("the lease for %s has proxy %s", name, proxy)
 		}
-		s.giveBack(lease)
+		s.release(lease)
 		s.kubectl("delete", "proxy", name, "--timeout=3m")
 	}
-	if got := through(t, others, s.echo); got != "127.0.0.1" {
-		t.Errorf("after the deletion, the proxy of others answers %s", got)
+	if got := getThrough(t, unmanaged, s.echo); got != "127.0.0.1" {
+		t.Errorf("after the deletion, the external proxy returns %s", got)
 	}
 	s.stop()
-	s.kubectl("get", "namespace", "default") // it answers as before
+	s.kubectl("get", "namespace", "default") // the control plane is still running
 }
 
-// startProxy runs a forward proxy that nobody manages, until the test ends.
+// startProxy runs an unmanaged forward proxy until the test ends.
 func startProxy(t *testing.T) *url.URL {
 	t.Helper()
 	address := porttest.Address(t)
@@ -54,8 +53,8 @@ func startProxy(t *testing.T) *url.URL {
 	}
 	t.Cleanup(func() {
 		_ = cmd.Process.Kill()
-		_ = cmd.Wait() // the kill is its error
+		_ = cmd.Wait() // reports the kill
 	})
-	becomes(t, "http://"+address, http.StatusBadRequest) // it is no web server
+	awaitStatus(t, "http://"+address, http.StatusBadRequest) // a proxy rejects a direct request
 	return &url.URL{Scheme: "http", Host: address}
 }

@@ -40,8 +40,7 @@ func (s *stack) proxy(name string) *crawl.Proxy {
 	return &p
 }
 
-// watchProxies follows the Proxies of namespace default; nothing that happens after
-// it returned is missed, however short.
+// watchProxies watches the Proxies in namespace default. Unlike polling, it sees short-lived states.
 func (s *stack) watchProxies() watch.Interface {
 	s.t.Helper()
 	// Without a resourceVersion, the watch fails while the API server's cache lags.
@@ -53,7 +52,7 @@ func (s *stack) watchProxies() watch.Interface {
 	return w
 }
 
-// await returns at the moment at which a Proxy is as wanted.
+// await returns as soon as the watch delivers a Proxy that satisfies wanted.
 func await(t *testing.T, w watch.Interface, what string, wanted func(*crawl.Proxy) bool) {
 	t.Helper()
 	var last crawl.ProxyStatus
@@ -75,7 +74,7 @@ func await(t *testing.T, w watch.Interface, what string, wanted func(*crawl.Prox
 	}
 }
 
-// processes are the forward proxies that run for this stack.
+// processes returns the /proc path and command line of each forward proxy of this stack.
 func (s *stack) processes() []string {
 	s.t.Helper()
 	entries, err := filepath.Glob("/proc/[0-9]*/cmdline")
@@ -86,7 +85,7 @@ func (s *stack) processes() []string {
 	for _, e := range entries {
 		data, err := os.ReadFile(e) // #nosec G304 -- of /proc
 		if err != nil {
-			continue // it ended
+			continue // the process exited
 		}
 		words := strings.ReplaceAll(string(data), "\x00", " ")
 		if strings.Contains(words, " proxy ") && strings.Contains(words, s.dir) {
@@ -108,7 +107,7 @@ func (s *stack) temporal() temporalclient.Client {
 	return localtest.DialTemporal(s.t, address, temporalclient.DefaultNamespace)
 }
 
-// firstRun is the run in which the instance of the Proxy was created.
+// firstRun returns the ID of the first workflow run of Proxy demo, which created its instance.
 func (s *stack) firstRun(uid string) string {
 	s.t.Helper()
 	run, err := s.temporal().DescribeWorkflow(s.t.Context(), "proxy/default/demo/"+uid, "")

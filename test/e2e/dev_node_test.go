@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// TestNodeRunsTheSquidExample is the tour of the README with pods.
+// TestNodeRunsTheSquidExample follows the README's tour with a Squid pod.
 func TestNodeRunsTheSquidExample(t *testing.T) {
 	localtest.Alone(t)
 	const subnet = 79
@@ -21,16 +21,16 @@ func TestNodeRunsTheSquidExample(t *testing.T) {
 	_, port, _ := strings.Cut(strings.TrimPrefix(s.echo, "http://"), ":")
 	echo := fmt.Sprintf("http://10.200.%d.2:%s", subnet, port)
 	if !strings.Contains(s.out.String(), "for pods     "+echo+"\n") {
-		t.Errorf("it does not say that pods find the echo target at %s:\n%s", echo, s.out)
+		t.Errorf("the banner lacks the echo target for pods, %s:\n%s", echo, s.out)
 	}
 
 	s.kubectl("apply", "-f", s.example("proxy-squid.yaml"))
 	s.kubectl("wait", "--for=condition=Ready", "proxy/squid", "--timeout=120s")
-	lease, proxy := s.borrow(`{"selector":{"kind":"pod"},"target":"example.test","ttlSeconds":60}`)
-	if got := through(t, proxy, echo); got != proxy.Hostname() {
+	lease, proxy := s.acquire(`{"selector":{"kind":"pod"},"target":"example.test","ttlSeconds":60}`)
+	if got := getThrough(t, proxy, echo); got != proxy.Hostname() {
 		t.Errorf("the echo target sees %s, want the address of the pod, %s", got, proxy.Hostname())
 	}
-	s.giveBack(lease)
+	s.release(lease)
 	s.kubectl("delete", "proxy", "squid", "--timeout=3m")
 	if left := s.kubectl("get", "pods", "--output=name"); left != "" {
 		t.Errorf("pods are left: %s", left)

@@ -21,8 +21,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestSoakStackStopsSoonAfterAServerDies kills etcd while activities are about to ask the
-// API server, which answers nothing without it.
+// TestSoakStackStopsSoonAfterAServerDies kills etcd while activities are running, so their requests to the API
+// server hang.
 func TestSoakStackStopsSoonAfterAServerDies(t *testing.T) {
 	s := newStack(t)
 	s.start()
@@ -35,22 +35,22 @@ func TestSoakStackStopsSoonAfterAServerDies(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	await(t, w, "workflows at work", func(p *crawl.Proxy) bool { return p.Status.Phase != "" })
+	await(t, w, "a workflow has started", func(p *crawl.Proxy) bool { return p.Status.Phase != "" })
 	if err := syscall.Kill(etcd, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	const soon = 18 * time.Second // what waits for the part that is gone takes 20 s or more
+	const soon = 18 * time.Second // waiting for the dead server would take at least 20 s
 	select {
-	case <-s.ended:
+	case <-s.exited:
 	case <-time.After(soon):
-		t.Fatalf("fairlead dev has not ended after %s\n%s", soon, s.out)
+		t.Fatalf("fairlead dev has not exited after %s\n%s", soon, s.out)
 	}
 	if out := s.out.String(); s.err == nil || !strings.Contains(out, "etcd exited unexpectedly (signal: killed)") || strings.Contains(out, `{"level"`) {
-		t.Errorf("it ended with %v and said\n%s", s.err, out)
+		t.Errorf("fairlead dev exited with %v and printed\n%s", s.err, out)
 	}
 }
 
-// TestSoakSecondInterruptExitsImmediately stops a stack of which a part does not end.
+// TestSoakSecondInterruptExitsImmediately stops a stack in which one child process hangs.
 func TestSoakSecondInterruptExitsImmediately(t *testing.T) {
 	s := newStack(t)
 	s.start()
@@ -60,17 +60,17 @@ func TestSoakSecondInterruptExitsImmediately(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.interrupt()
-	s.out.says(t, "Ctrl-C again")
+	s.out.await(t, "Ctrl-C again")
 	s.interrupt()
 	select {
-	case <-s.ended:
-	case <-time.After(15 * time.Second): // the part would be killed after 20 s
-		t.Errorf("fairlead dev has not ended\n%s", s.out)
+	case <-s.exited:
+	case <-time.After(15 * time.Second): // the child would be killed after 20 s
+		t.Errorf("fairlead dev has not exited\n%s", s.out)
 	}
 	if err := syscall.Kill(stuck, syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Sees(t, "no part is left", downTimeout, func() (bool, string) {
+	eventually.Sees(t, "all child processes have exited", downTimeout, func() (bool, string) {
 		for name, pid := range children {
 			if syscall.Kill(pid, 0) == nil {
 				return false, name
@@ -80,14 +80,14 @@ func TestSoakSecondInterruptExitsImmediately(t *testing.T) {
 	})
 }
 
-// TestSoakFleetOfAnotherClusterIsAdopted runs the same state under another identity, where
-// nothing is touched, and then under the former one, as after a backup was restored.
+// TestSoakFleetOfAnotherClusterIsAdopted restarts with a different cluster ID, which must change no instance,
+// and then with the original ID, as after a restore.
 func TestSoakFleetOfAnotherClusterIsAdopted(t *testing.T) {
 	s := newStack(t)
 	s.start()
 	s.kubectl("apply", "-f", "deploy/examples/proxy-process.yaml")
 	s.kubectl("wait", "--for=condition=Ready", "proxy/demo", "--timeout=60s")
-	former := s.kubectl("get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}")
+	originalID := s.kubectl("get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}")
 	processes := s.processes()
 	s.stop()
 
@@ -96,15 +96,15 @@ func TestSoakFleetOfAnotherClusterIsAdopted(t *testing.T) {
 	s.start()
 	s.kubectl("annotate", "proxy", "demo", "crawl.example.com/replace=now")
 	s.kubectl("wait", "--for=jsonpath={.status.phase}=Waiting", "proxy/demo", "--timeout=60s")
-	if told := s.kubectl("get", "proxy", "demo", "-o", "jsonpath={.status.conditions[0].message}"); !strings.Contains(told, "--cluster-id="+former) {
-		t.Errorf("the remedy is not told: %s", told)
+	if message := s.kubectl("get", "proxy", "demo", "-o", "jsonpath={.status.conditions[0].message}"); !strings.Contains(message, "--cluster-id="+originalID) {
+		t.Errorf("the message lacks the remedy: %s", message)
 	}
 	if now := s.processes(); !slices.Equal(now, processes) {
 		t.Errorf("in another cluster, the processes are %v, were %v", now, processes)
 	}
 	s.stop()
 
-	s.flags = append(slices.Clone(own), "--cluster-id", former)
+	s.flags = append(slices.Clone(own), "--cluster-id", originalID)
 	s.start()
 	s.kubectl("wait", "--for=jsonpath={.status.phase}=Ready", "proxy/demo", "--timeout=60s")
 	s.kubectl("delete", "proxy", "demo", "--timeout=3m")
@@ -157,8 +157,8 @@ func TestSoakTemporalUIShowsTheHistory(t *testing.T) {
 	s.readHistory(t)
 }
 
-// readHistory opens the list of workflows, and the run that created demo, in a browser.
-// The pictures go to FAIRLEAD_SCREENSHOTS, if it is set.
+// readHistory opens the workflow list, and the run that created demo, in a browser. It saves screenshots to
+// $FAIRLEAD_SCREENSHOTS if that is set.
 func (s *stack) readHistory(t *testing.T) {
 	dir := os.Getenv("FAIRLEAD_SCREENSHOTS")
 	if dir == "" {

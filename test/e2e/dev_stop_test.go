@@ -8,7 +8,7 @@ import (
 	"syscall"
 )
 
-// children are the pids of the parts that run for this stack, by name.
+// children returns the PIDs of the stack's child processes by name.
 func (s *stack) children() map[string]int {
 	s.t.Helper()
 	files, err := filepath.Glob(filepath.Join(s.dir, "run", "*.json"))

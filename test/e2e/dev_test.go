@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/deploy/local/ports"
 )
 
-// How long the stack may take to come up, and to go down.
+// Timeouts for starting and stopping the stack.
 const (
 	upTimeout   = 3 * time.Minute
 	downTimeout = time.Minute
@@ -38,9 +38,9 @@ type stack struct {
 	out        *output
 	cmd        *exec.Cmd
 	kube       client.WithWatch
-	// ended is closed when the program has ended, with err.
-	ended chan struct{}
-	err   error
+	// exited is closed after the program has exited and err is set.
+	exited chan struct{}
+	err    error
 }
 
 func newStack(t *testing.T) *stack {
@@ -59,30 +59,30 @@ func newStack(t *testing.T) *stack {
 		fmt.Sprintf("--kubernetes-port=%d", p[0]), fmt.Sprintf("--etcd-port=%d", p[1]), fmt.Sprintf("--temporal-port=%d", p[2]),
 		fmt.Sprintf("--temporal-ui-port=%d", p[3]), fmt.Sprintf("--echo-port=%d", p[4]),
 	}
-	t.Cleanup(s.erase)
+	t.Cleanup(s.cleanup)
 	return s
 }
 
-// start runs the stack and waits until it says that it is ready.
+// start runs the stack and waits for its banner.
 func (s *stack) start() {
 	s.t.Helper()
 	s.out, s.kube = &output{ready: make(chan struct{})}, nil
 	s.cmd = exec.Command(s.program, s.flags...) // #nosec G204 -- the program under test
 	s.cmd.Stdout, s.cmd.Stderr = s.out, s.out
-	s.cmd.WaitDelay = time.Second // a child that lives on must not keep the pipe open
+	s.cmd.WaitDelay = time.Second // a surviving child must not keep the pipe open
 	if err := s.cmd.Start(); err != nil {
 		s.t.Fatal(err)
 	}
-	ended := make(chan struct{})
-	s.ended = ended
+	exited := make(chan struct{})
+	s.exited = exited
 	go func() {
 		s.err = s.cmd.Wait()
-		close(ended)
+		close(exited)
 	}()
 	select {
 	case <-s.out.ready:
-	case <-s.ended:
-		s.t.Fatalf("fairlead dev ended: %v\n%s", s.err, s.out)
+	case <-s.exited:
+		s.t.Fatalf("fairlead dev exited: %v\n%s", s.err, s.out)
 	case <-time.After(upTimeout):
 		s.t.Fatalf("fairlead dev is not ready after %s\n%s", upTimeout, s.out)
 	}
@@ -93,55 +93,55 @@ func (s *stack) kill() {
 	if err := s.cmd.Process.Kill(); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		s.t.Fatal(err)
 	}
-	<-s.ended
+	<-s.exited
 }
 
-// stop ends the stack as Ctrl-C does.
+// stop shuts the stack down as Ctrl-C does.
 func (s *stack) stop() {
 	s.t.Helper()
 	if err := s.cmd.Process.Signal(syscall.SIGINT); err != nil && !errors.Is(err, os.ErrProcessDone) {
 		s.t.Error(err)
 	}
 	select {
-	case <-s.ended:
+	case <-s.exited:
 		if s.err != nil {
-			s.t.Errorf("fairlead dev ended with %v\n%s", s.err, s.out)
+			s.t.Errorf("fairlead dev exited with %v\n%s", s.err, s.out)
 		}
 	case <-time.After(downTimeout):
-		s.t.Errorf("fairlead dev does not end within %s and is killed\n%s", downTimeout, s.out)
+		s.t.Errorf("fairlead dev did not exit within %s; killing it\n%s", downTimeout, s.out)
 		s.kill()
 	}
 }
 
-// running says whether the program was started and has not ended.
+// running reports whether the program has started and not exited.
 func (s *stack) running() bool {
-	if s.ended == nil {
+	if s.exited == nil {
 		return false
 	}
 	select {
-	case <-s.ended:
+	case <-s.exited:
 		return false
 	default:
 		return true
 	}
 }
 
-// erase ends the stack and the proxies that it left running.
-func (s *stack) erase() {
+// cleanup stops the stack and the proxies that it left running.
+func (s *stack) cleanup() {
 	if s.running() {
 		s.stop()
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), downTimeout)
 	defer cancel()
-	if err := endProxies(ctx, s.dir); err != nil {
-		s.t.Errorf("end the proxies: %v", err)
+	if err := stopProxies(ctx, s.dir); err != nil {
+		s.t.Errorf("stop the proxies: %v", err)
 	}
 }
 
 func proxiesDir(stateDir string) string { return filepath.Join(stateDir, "proxies") }
 
-// endProxies stops the proxy processes of a state directory.
-func endProxies(ctx context.Context, stateDir string) error {
+// stopProxies stops the proxy processes of a state directory.
+func stopProxies(ctx context.Context, stateDir string) error {
 	p, err := process.New(process.Options{Settings: process.Settings{StateDir: proxiesDir(stateDir)}, ClusterID: "any"})
 	if err != nil {
 		return err

@@ -23,14 +23,14 @@ func TestSoakTerminatedPoolWorkflowFinishesItsDrain(t *testing.T) {
 	s.start()
 	s.apply("deploy/examples/pool.yaml", "replicas: 3", "replicas: 1")
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=0")
-	lease, _ := s.borrow(`{}`)
+	lease, _ := s.acquire(`{}`)
 	s.kubectl("scale", "proxypool/demo", "--replicas=0")
 	s.awaitPool("demo", "Ready ready=0 updated=0 draining=1")
 	id := s.kubectl("get", "proxypool/demo", "-o", "jsonpath=pool/default/demo/{.metadata.uid}")
 	if err := s.temporal().TerminateWorkflow(t.Context(), id, "", "test"); err != nil {
 		t.Fatal(err)
 	}
-	s.giveBack(lease)
+	s.release(lease)
 	s.awaitPool("demo", "Ready ready=0 updated=0 draining=0")
 }
 
@@ -86,7 +86,7 @@ func TestSoakKilledGatewayReleasesItsCapacity(t *testing.T) {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { _ = gateway.Wait() }) // It reports the kill.
-	becomes(t, "http://"+proxy.Host, http.StatusBadRequest)
+	awaitStatus(t, "http://"+proxy.Host, http.StatusBadRequest)
 
 	// Responses that never end fill the proxy.
 	site := s.serveSites(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -107,7 +107,7 @@ func TestSoakKilledGatewayReleasesItsCapacity(t *testing.T) {
 		t.Fatal(err)
 	}
 	killed := time.Now()
-	s.borrow(`{"exclusive": true}`)
+	s.acquire(`{"exclusive": true}`)
 	held := time.Since(killed)
 	t.Logf("the killed gateway held capacity for %.1f s", held.Seconds())
 	if held > limit {

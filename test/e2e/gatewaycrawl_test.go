@@ -55,8 +55,8 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 	dir := t.TempDir()
 	write(t, dir, map[string]string{"list.txt": startRotatingVendor(t)})
 	s.fairlead("pool", "import", "vendor", filepath.Join(dir, "list.txt"), "--rotating", "--kubeconfig", s.kubeconfig)
-	lease, _ := s.borrow(`{"selector": {"pool": "vendor"}}`)
-	s.giveBack(lease)
+	lease, _ := s.acquire(`{"selector": {"pool": "vendor"}}`)
+	s.release(lease)
 	check("rotating endpoint", "pool=vendor", opaque, &shop{})
 	check("rotating endpoint, intercepted", "pool=vendor,intercept", "", &shop{})
 

@@ -30,14 +30,14 @@ func TestDeadProxiesAreWithdrawnWhileTemporalIsDown(t *testing.T) {
 	live := localtest.Client(t, config)
 	ns := localtest.Namespace(t, live, "health")
 	temporal, namespace := localtest.Temporal(t)
-	addresses, providers := porttest.Addresses(t, 2), someProviders(t)
+	addresses, providers := porttest.Addresses(t, 2), providersFile(t)
 	viaRelay, api := addresses[0], addresses[1]
 	link := newRelay(t, viaRelay, temporal)
-	launchPart(t, "api", config, viaRelay, namespace, "--namespace", ns, "--http-address", api, "--leases", filepath.Join(t.TempDir(), "leases.db"))
-	becomes(t, "http://"+api+"/readyz", http.StatusOK)
-	var workers []part
+	launchComponent(t, "api", config, viaRelay, namespace, "--namespace", ns, "--http-address", api, "--leases", filepath.Join(t.TempDir(), "leases.db"))
+	awaitStatus(t, "http://"+api+"/readyz", http.StatusOK)
+	var workers []component
 	for range 2 {
-		workers = append(workers, startPart(t, "worker", config, viaRelay, namespace, "--namespace", ns, "--providers", providers, "--default-probe-url", "http://"+api+"/healthz"))
+		workers = append(workers, startComponent(t, "worker", config, viaRelay, namespace, "--namespace", ns, "--providers", providers, "--default-probe-url", "http://"+api+"/healthz"))
 	}
 	fairlead := func(args ...string) string {
 		t.Helper()

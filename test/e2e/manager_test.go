@@ -18,13 +18,13 @@ import (
 func TestStarterTellsHealthAndMetrics(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	address, namespace := localtest.Temporal(t)
-	p := startPart(t, "starter", config, address, namespace, "--leader-elect", "--providers", someProviders(t))
-	p.becomes(t, "/readyz", http.StatusOK)
-	p.becomes(t, "/healthz", http.StatusOK)
-	p.measures(t, "go_goroutines", `leader_election_master_status{name="fairlead-starter"} 1`, "controller_runtime_max_concurrent_reconciles")
+	p := startComponent(t, "starter", config, address, namespace, "--leader-elect", "--providers", providersFile(t))
+	p.awaitHealth(t, "/readyz", http.StatusOK)
+	p.awaitHealth(t, "/healthz", http.StatusOK)
+	p.awaitMetrics(t, "go_goroutines", `leader_election_master_status{name="fairlead-starter"} 1`, "controller_runtime_max_concurrent_reconciles")
 	lease := types.NamespacedName{Namespace: "default", Name: "fairlead-starter"}
 	if err := localtest.Client(t, config).Get(t.Context(), lease, &coordinationv1.Lease{}); err != nil {
-		t.Errorf("the election left nothing in the default namespace: %v", err)
+		t.Errorf("get the leader election Lease: %v", err)
 	}
 }
 
@@ -35,7 +35,7 @@ func TestOnlyTheNamespacesThatWereNamedAreLookedAt(t *testing.T) {
 	live := localtest.Client(t, config)
 	started := map[string]func() bool{}
 	var names []string
-	for _, which := range []string{"theirs", "ours"} { // ours last: theirs had its time then
+	for _, which := range []string{"theirs", "ours"} { // ours is last, so theirs would have started before it
 		ns := localtest.Namespace(t, live, which)
 		p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "p"}, Spec: crawl.ProxySpec{Provider: "local"}}
 		if err := live.Create(t.Context(), p); err != nil {
@@ -48,7 +48,7 @@ func TestOnlyTheNamespacesThatWereNamedAreLookedAt(t *testing.T) {
 			return err == nil
 		}
 	}
-	launchPart(t, "starter", config, address, namespace, "--namespace", names[1], "--providers", someProviders(t))
+	launchComponent(t, "starter", config, address, namespace, "--namespace", names[1], "--providers", providersFile(t))
 	eventually.Until(t, "the workflow of our Proxy is started", started["ours"])
 	if started["theirs"]() {
 		t.Error("the workflow of a Proxy of another namespace was started")
@@ -58,11 +58,11 @@ func TestOnlyTheNamespacesThatWereNamedAreLookedAt(t *testing.T) {
 func TestWorkerIsReadyWhileTemporalAnswers(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	address, namespace := localtest.Temporal(t)
-	way := newRelay(t, "127.0.0.1:0", address)
-	p := startPart(t, "worker", config, way.Addr().String(), namespace, "--providers", someProviders(t), "--only", "proxies")
-	p.becomes(t, "/readyz", http.StatusOK)
-	p.measures(t, "rest_client_requests_total", "go_goroutines")
-	way.cut()
-	p.becomes(t, "/readyz", http.StatusInternalServerError)
-	p.becomes(t, "/healthz", http.StatusOK)
+	link := newRelay(t, "127.0.0.1:0", address)
+	p := startComponent(t, "worker", config, link.Addr().String(), namespace, "--providers", providersFile(t), "--only", "proxies")
+	p.awaitHealth(t, "/readyz", http.StatusOK)
+	p.awaitMetrics(t, "rest_client_requests_total", "go_goroutines")
+	link.cut()
+	p.awaitHealth(t, "/readyz", http.StatusInternalServerError)
+	p.awaitHealth(t, "/healthz", http.StatusOK)
 }

@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// output is what the program said so far.
+// output collects a program's output. It is safe for concurrent use.
 type output struct {
 	mu    sync.Mutex
 	text  bytes.Buffer
@@ -34,10 +34,10 @@ func (o *output) String() string {
 	return o.text.String()
 }
 
-// says waits until the output has the words.
-func (o *output) says(t *testing.T, words string) {
+// await waits until the output contains words.
+func (o *output) await(t *testing.T, words string) {
 	t.Helper()
-	eventually.Sees(t, "it says: "+words, time.Minute, func() (bool, string) {
+	eventually.Sees(t, "the output contains: "+words, time.Minute, func() (bool, string) {
 		text := o.String()
 		return strings.Contains(text, words), text
 	})

@@ -118,7 +118,7 @@ func (s *stack) checkPoolURL() {
 }
 
 func (s *stack) checkPoolRollout() {
-	lease, leased := s.borrow(`{"selector": {"pool": "demo"}, "ttlSeconds": 3600}`)
+	lease, leased := s.acquire(`{"selector": {"pool": "demo"}, "ttlSeconds": 3600}`)
 	s.kubectl("scale", "proxypool/demo", "--replicas=1")
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=0")
 	old := s.members("demo", "{.metadata.name}")[0]
@@ -126,10 +126,10 @@ func (s *stack) checkPoolRollout() {
 	s.awaitPool("demo", "RolloutStalled ready=1 updated=1 draining=0")
 	s.patchPoolTemplate(`{"provider": "process", "port": 3129}`)
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=1")
-	if got := through(s.t, leased, s.echo); got != leased.Hostname() {
+	if got := getThrough(s.t, leased, s.echo); got != leased.Hostname() {
 		s.t.Errorf("the leased proxy %s returned %q while draining", leased, got)
 	}
-	s.giveBack(lease)
+	s.release(lease)
 	s.awaitPool("demo", "Ready ready=1 updated=1 draining=0")
 	s.awaitRun(wire.WorkflowPool, "create to replace outdated members", "RolloutStalled: ", "missing", "drain, outdated: "+old, "delete after the drain: "+old)
 }

@@ -44,11 +44,11 @@ func (s *stack) checkPoolBulkImport() {
 	if !strings.Contains(out, "33 of 34 proxies are Ready") {
 		s.t.Errorf("want all but the dead entry Ready:\n%s", out)
 	}
-	lease, leased := s.borrow(`{"selector": {"pool": "bulk"}, "waitSeconds": 30}`)
+	lease, leased := s.acquire(`{"selector": {"pool": "bulk"}, "waitSeconds": 30}`)
 	if leased.Host != address {
 		s.t.Errorf("leased %s, want %s", leased, address)
 	}
-	s.giveBack(lease)
+	s.release(lease)
 	eventually.Sees(s.t, "the workflows catch up, and the verdicts are deleted", poolTimeout, func() (bool, string) {
 		states := slices.Compact(slices.Sorted(slices.Values(s.members("bulk", "{.status.phase},{.spec.rotating}"))))
 		verdicts := s.kubectl("get", "secret/bulk.probe-verdicts", "--ignore-not-found", "-o", "name")
@@ -75,7 +75,7 @@ func (s *stack) checkPoolAutoscale() {
 	}
 	s.awaitPool("auto", "Ready ready=2 updated=2 draining=0")
 	for _, lease := range leases {
-		s.giveBack(lease)
+		s.release(lease)
 	}
 	s.awaitPool("auto", "Ready ready=0 updated=0 draining=0")
 }

@@ -2,6 +2,6 @@
 
 package e2e
 
-// The program under test looks for data races if its tests do; one that found any
-// ends with an error.
+// With -race, the binary under test is also built with the race detector. It exits with an error if it finds a
+// race.
 func init() { buildFlags = append(buildFlags, "-race") }

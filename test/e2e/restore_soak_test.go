@@ -24,7 +24,7 @@ import (
 // TestSoakRestore restores one installation into a series of new clusters.
 func TestSoakRestore(t *testing.T) {
 	w, old := newSite(t)
-	w.asPrinted(old, "fairlead backup")
+	w.runDocumented(old, "fairlead backup")
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -71,9 +71,9 @@ func (w *site) restoreInOrder(t *testing.T, old *stack, steps []string) {
 	for i, step := range steps {
 		switch step {
 		case "id":
-			w.asPrinted(s, "--cluster-id")
+			w.runDocumented(s, "--cluster-id")
 		case "key":
-			w.asPrinted(s, "kubectl replace")
+			w.runDocumented(s, "kubectl replace")
 		case "status":
 			w.restoreStatuses(s, steps[i-1])
 		case "staging":
@@ -87,7 +87,7 @@ func (w *site) restoreInOrder(t *testing.T, old *stack, steps []string) {
 		w.checkInstances(t)
 	}
 	w.checkRestored(s)
-	if _, proxy := s.borrow(sessionRequest); proxy.Host != w.sessionProxy {
+	if _, proxy := s.acquire(sessionRequest); proxy.Host != w.sessionProxy {
 		t.Errorf("the session moved from %s to %s", w.sessionProxy, proxy.Host)
 	}
 }
@@ -143,7 +143,7 @@ func (w *site) checkWrongCluster(s *stack) {
 				waiting++
 			}
 		}
-		code, _ := s.ask(http.MethodPost, "/v1/leases", `{"selector":{"pool":"demo"}}`)
+		code, _ := s.request(http.MethodPost, "/v1/leases", `{"selector":{"pool":"demo"}}`)
 		return waiting == 4 && code == http.StatusConflict, s.kubectl("get", "proxies")
 	})
 }
@@ -162,7 +162,7 @@ func (w *site) restoreAddonAlone(t *testing.T) {
 	waitsFor("its release history")
 	w.run(s, "kubectl apply -f histories.json -f values.json")
 	waitsFor("its Secrets")
-	w.asPrinted(s, "kubectl replace")
+	w.runDocumented(s, "kubectl replace")
 	waitsFor("its objects")
 	s.kubectl("annotate", "addon/db", "fairlead.example.com/skip-restore-wait=true")
 	s.kubectl("wait", "addon/db", "--for=condition=Ready", "--timeout=3m")
@@ -175,10 +175,10 @@ func (w *site) restoreRepeatedly(t *testing.T) {
 	s := w.newCluster(t)
 	s.start()
 	s.kubectl("apply", "-f", filepath.Join(w.dir, "app.json"))
-	w.asPrinted(s, "--dry-run")
+	w.runDocumented(s, "--dry-run")
 	w.checkRestored(s)
 
-	w.asPrinted(s, "takeover-")
+	w.runDocumented(s, "takeover-")
 	w.checkInstances(t)
 
 	const restore = "exec fairlead restore encrypted --age-identity key.txt --yes"
@@ -189,7 +189,7 @@ func (w *site) restoreRepeatedly(t *testing.T) {
 		if err := cmd.Start(); err != nil {
 			t.Fatal(err)
 		}
-		out.says(t, "  create ")
+		out.await(t, "  create ")
 		kill := time.AfterFunc(delay, func() { _ = cmd.Process.Kill() })
 		if err := cmd.Wait(); err == nil {
 			break
@@ -207,7 +207,7 @@ func (w *site) restoreRepeatedly(t *testing.T) {
 func (w *site) copyToStaging(t *testing.T) {
 	s := w.newCluster(t)
 	s.start()
-	if out := w.asPrinted(s, "--new-instances"); !strings.Contains(out, "install  Addon db again") {
+	if out := w.runDocumented(s, "--new-instances"); !strings.Contains(out, "install  Addon db again") {
 		t.Error("the plan does not announce the install")
 	}
 	original := w.clusterID

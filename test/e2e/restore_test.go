@@ -9,7 +9,7 @@ import (
 func TestBackupAndRestoreAsPrinted(t *testing.T) {
 	t.Parallel()
 	w, old := newSite(t)
-	if out := w.asPrinted(old, "fairlead backup"); !strings.Contains(out, "holds secrets") || strings.Contains(out, "warning") {
+	if out := w.runDocumented(old, "fairlead backup"); !strings.Contains(out, "holds secrets") || strings.Contains(out, "warning") {
 		t.Errorf("the backup printed %s", out)
 	}
 	w.refuses(old, "fairlead backup fairlead.backup", "pass --force")
@@ -34,7 +34,7 @@ func TestBackupAndRestoreAsPrinted(t *testing.T) {
 	s.kubectl("patch", "-n", "db", "secret/password", "-p", `{"stringData":{"password":"new"}}`)
 	w.prints(s, dryRun, "Secret db/password of Addon db differs from the backup in data.password")
 	s.kubectl("delete", "-n", "db", "secret/password") // the documented remedy
-	if out := w.asPrinted(s, "--dry-run"); !strings.Contains(out, "Restored cooldowns for 1 proxy.") || strings.Contains(out, "warning") {
+	if out := w.runDocumented(s, "--dry-run"); !strings.Contains(out, "Restored cooldowns for 1 proxy.") || strings.Contains(out, "warning") {
 		t.Errorf("the restore printed %s", out)
 	}
 	s.kubectl("wait", "-n", "db", "secret/password", "--for=create", "--timeout=2m")

@@ -69,7 +69,7 @@ func newSite(t *testing.T) (*site, *stack) {
 		t.Fatal(err)
 	}
 	t.Cleanup(w.cloud.Close)
-	t.Cleanup((&stack{t: t, dir: w.dir}).erase)
+	t.Cleanup((&stack{t: t, dir: w.dir}).cleanup)
 	w.providers = w.write("providers.yaml", fmt.Appendf(nil, "providers:\n- {name: process, type: process, process: {stateDir: %q}}\n- {name: gcp, type: gcp, gcp: %s}\n",
 		proxiesDir(w.dir), w.cloud.Settings()))
 	s := w.newCluster(t)
@@ -80,11 +80,11 @@ func newSite(t *testing.T) (*site, *stack) {
 	s.createObject(`{apiVersion: v1, kind: ConfigMap, metadata: {namespace: fairlead-system, name: db-values}, data: {values.yaml: "size: 3"}}`)
 	s.createObject(`{apiVersion: rendimiento.ai/v1alpha1, kind: GitSync, metadata: {name: apps}, spec: {repo: %q}}`, databaseRepository(t))
 	w.state, w.clusterID = w.settled(s), s.kubectl("get", "namespace", "kube-system", "-o", "jsonpath={.metadata.uid}")
-	banned, _ := s.borrow(bannedRequest)
-	if code, body := s.ask(http.MethodPost, "/v1/leases/"+banned+"/report", `{"result":"banned"}`); code >= http.StatusBadRequest {
+	banned, _ := s.acquire(bannedRequest)
+	if code, body := s.request(http.MethodPost, "/v1/leases/"+banned+"/report", `{"result":"banned"}`); code >= http.StatusBadRequest {
 		t.Fatalf("report a ban: %d %s", code, body)
 	}
-	_, proxy := s.borrow(sessionRequest)
+	_, proxy := s.acquire(sessionRequest)
 	w.sessionProxy = proxy.Host
 	w.export(s, "app", "-n", "db", "namespace/db", "secret/password", "configmap/settings")
 	s.kubectl("get", "-n", "db", "configmap/initialize") // the hook has run
@@ -196,10 +196,10 @@ func (w *site) checkRestored(s *stack) {
 	}
 	s.wantNoMatch(bannedRequest, noMatch{InCooldown: 1})
 	var vm apiclient.ProxyDetails
-	if _, body := s.ask(http.MethodGet, "/v1/proxies/default/gcp-demo", ""); json.Unmarshal(body, &vm) != nil || len(vm.Cooldowns) != 1 || vm.Cooldowns[0].Strikes != 1 {
+	if _, body := s.request(http.MethodGet, "/v1/proxies/default/gcp-demo", ""); json.Unmarshal(body, &vm) != nil || len(vm.Cooldowns) != 1 || vm.Cooldowns[0].Strikes != 1 {
 		s.t.Errorf("the VM is %s, want one ban", body)
 	}
-	if _, proxy := s.borrow(`{"selector":{"kind":"gcp"}}`); through(s.t, proxy, s.echo) != proxy.Hostname() {
+	if _, proxy := s.acquire(`{"selector":{"kind":"gcp"}}`); getThrough(s.t, proxy, s.echo) != proxy.Hostname() {
 		s.t.Error("the VM does not serve with its leased login")
 	}
 }
@@ -213,8 +213,8 @@ func (w *site) shell(s *stack, script string) *exec.Cmd {
 	return cmd
 }
 
-// asPrinted runs the first code block of docs/backup.md that contains text, and answers y.
-func (w *site) asPrinted(s *stack, text string) string {
+// runDocumented runs the first code block of docs/backup.md that contains text, and answers y.
+func (w *site) runDocumented(s *stack, text string) string {
 	s.t.Helper()
 	page, _ := os.ReadFile("docs/backup.md")
 	blocks := codeBlock.FindAllStringSubmatch(string(page), -1)

@@ -22,7 +22,7 @@ func TestPartsWaitForWhatTheyNeed(t *testing.T) {
 			}
 			free := porttest.Addresses(t, 2)
 			config.Host = "https://" + free[0]
-			p := startPart(t, name, config, free[1], namespace, "--providers", someProviders(t), "--only", "proxies")
+			p := startComponent(t, name, config, free[1], namespace, "--providers", providersFile(t), "--only", "proxies")
 			dependencies := []struct{ name, listen, target string }{
 				{"Temporal", free[1], temporal}, {"the Kubernetes API", free[0], server.Host},
 			}
@@ -30,18 +30,18 @@ func TestPartsWaitForWhatTheyNeed(t *testing.T) {
 				slices.Reverse(dependencies)
 			}
 			for _, d := range dependencies {
-				p.out.says(t, d.name+" is unavailable; retrying")
+				p.out.await(t, d.name+" is unavailable; retrying")
 				newRelay(t, d.listen, d.target)
 			}
-			p.becomes(t, "/readyz", http.StatusOK)
+			p.awaitHealth(t, "/readyz", http.StatusOK)
 		})
 	}
 }
 
 func TestAPIServesWithoutTemporal(t *testing.T) {
 	free := porttest.Addresses(t, 2)
-	launchPart(t, "api", localtest.ControlPlane(t), free[0], "default", "--http-address", free[1], "--leases", filepath.Join(t.TempDir(), "leases.db"))
+	launchComponent(t, "api", localtest.ControlPlane(t), free[0], "default", "--http-address", free[1], "--leases", filepath.Join(t.TempDir(), "leases.db"))
 	for _, path := range []string{"/readyz", "/v1/proxies"} {
-		becomes(t, "http://"+free[1]+path, http.StatusOK)
+		awaitStatus(t, "http://"+free[1]+path, http.StatusOK)
 	}
 }

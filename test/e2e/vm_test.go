@@ -63,9 +63,9 @@ func (s *stack) vmIncarnation(kind string) (incarnations string) {
 func (s *stack) useVM(kind, echo string) {
 	s.t.Helper()
 	s.kubectl("wait", "--for=condition=Ready", "proxy/"+kind+"-demo", "--timeout=5m")
-	lease, proxy := s.borrow(`{"selector":{"kind":"` + kind + `"},"ttlSeconds":60}`)
-	if got := through(s.t, proxy, echo); got != proxy.Hostname() {
+	lease, proxy := s.acquire(`{"selector":{"kind":"` + kind + `"},"ttlSeconds":60}`)
+	if got := getThrough(s.t, proxy, echo); got != proxy.Hostname() {
 		s.t.Errorf("the target saw %s, want the VM's address %s", got, proxy.Hostname())
 	}
-	s.giveBack(lease)
+	s.release(lease)
 }

@@ -17,10 +17,10 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// seenByAPI is how long the cache of the API may take to see a proxy, on a busy machine.
-const seenByAPI = 2 * time.Minute
+// apiCacheTimeout is how long the API's cache may take to see a proxy on a busy machine.
+const apiCacheTimeout = 2 * time.Minute
 
-// kubectl runs kubectl as a person would.
+// kubectl runs a kubectl command that must succeed, and returns its output.
 func (s *stack) kubectl(args ...string) string {
 	s.t.Helper()
 	cmd := exec.Command(localtest.Program(s.t, "kubectl"), append([]string{"--kubeconfig", s.kubeconfig}, args...)...) // #nosec G204 -- built by make
@@ -31,7 +31,7 @@ func (s *stack) kubectl(args ...string) string {
 	return string(out)
 }
 
-// fairlead runs a command of the program as the operator would.
+// fairlead runs a CLI command with the operator token. The command must succeed.
 func (s *stack) fairlead(args ...string) string {
 	s.t.Helper()
 	cmd := exec.Command(program, args...) // #nosec G204 -- the program under test
@@ -43,8 +43,7 @@ func (s *stack) fairlead(args ...string) string {
 	return string(out)
 }
 
-// apply makes the objects of a file, with some of its words changed: each is
-// followed by what takes its place.
+// apply applies a manifest after text replacements. changes holds old, new pairs.
 func (s *stack) apply(file string, changes ...string) {
 	s.t.Helper()
 	data, err := os.ReadFile(file)
@@ -65,9 +64,9 @@ func (s *stack) apply(file string, changes ...string) {
 	s.kubectl("apply", "-f", changed)
 }
 
-// borrow leases a proxy as a crawler does: the API may see a proxy that has just become
-// Ready a moment later than kubectl.
-func (s *stack) borrow(request string) (id string, proxy *url.URL) {
+// acquire leases a proxy. It retries on 409, because the API may see a Proxy become Ready later than kubectl
+// does.
+func (s *stack) acquire(request string) (id string, proxy *url.URL) {
 	s.t.Helper()
 	var granted struct {
 		LeaseID string
@@ -76,8 +75,8 @@ func (s *stack) borrow(request string) (id string, proxy *url.URL) {
 			Port                             int
 		}
 	}
-	eventually.Sees(s.t, "a lease", seenByAPI, func() (bool, string) {
-		code, data := s.ask(http.MethodPost, "/v1/leases", request)
+	eventually.Sees(s.t, "a lease", apiCacheTimeout, func() (bool, string) {
+		code, data := s.request(http.MethodPost, "/v1/leases", request)
 		if code == http.StatusConflict {
 			return false, string(data)
 		}
@@ -93,17 +92,17 @@ func (s *stack) borrow(request string) (id string, proxy *url.URL) {
 	return granted.LeaseID, proxy
 }
 
-func (s *stack) giveBack(lease string) {
+func (s *stack) release(lease string) {
 	s.t.Helper()
 	if code := s.call(http.MethodDelete, "/v1/leases/"+lease, "", nil); code != http.StatusNoContent {
 		s.t.Errorf("release answered %d", code)
 	}
 }
 
-// call asks the HTTP API as the operator, and decodes the answer into v.
+// call sends a request and decodes the response into v, unless v is nil.
 func (s *stack) call(method, path, body string, v any) int {
 	s.t.Helper()
-	code, data := s.ask(method, path, body)
+	code, data := s.request(method, path, body)
 	if v != nil {
 		if err := json.Unmarshal(data, v); err != nil {
 			s.t.Fatalf("%s %s answered %d %s: %v", method, path, code, data, err)
@@ -112,8 +111,8 @@ func (s *stack) call(method, path, body string, v any) int {
 	return code
 }
 
-// ask asks the HTTP API as the operator.
-func (s *stack) ask(method, path, body string) (code int, answer []byte) {
+// request calls the HTTP API with the operator token.
+func (s *stack) request(method, path, body string) (code int, answer []byte) {
 	s.t.Helper()
 	token, err := os.ReadFile(filepath.Join(s.dir, "operator.token"))
 	if err != nil {
@@ -137,8 +136,8 @@ func (s *stack) ask(method, path, body string) (code int, answer []byte) {
 	return resp.StatusCode, data
 }
 
-// through fetches target through the proxy.
-func through(t *testing.T, proxy *url.URL, target string) string {
+// getThrough fetches target through the proxy and returns the body.
+func getThrough(t *testing.T, proxy *url.URL, target string) string {
 	t.Helper()
 	c := &http.Client{Transport: &http.Transport{Proxy: http.ProxyURL(proxy), DisableKeepAlives: true}, Timeout: time.Minute}
 	resp, err := c.Get(target)

@@ -26,21 +26,21 @@ func followRemedies(t *testing.T, s *stack) {
 	t.Run("an unknown provider", func(t *testing.T) {
 		f.t = t
 		f.create("stranger", "nowhere")
-		f.becomes("stranger", crawl.PhaseWaiting, "ProviderUnavailable", `unknown provider "nowhere"`, f.file, "process, squid")
-		f.provide("nowhere", 0)
-		f.becomes("stranger", crawl.PhaseReady, "Ready")
+		f.await("stranger", crawl.PhaseWaiting, "ProviderUnavailable", `unknown provider "nowhere"`, f.file, "process, squid")
+		f.setProvider("nowhere", 0)
+		f.await("stranger", crawl.PhaseReady, "Ready")
 	})
 	t.Run("a full provider", func(t *testing.T) {
 		f.t = t
-		f.provide("small", 1)
+		f.setProvider("small", 1)
 		f.create("first", "small")
-		f.becomes("first", crawl.PhaseReady, "Ready")
+		f.await("first", crawl.PhaseReady, "Ready")
 		f.create("second", "small")
-		f.becomes("second", crawl.PhaseWaiting, "QuotaExceeded", "1 of 1 instances exist", "raise process.maxInstances")
-		f.provide("small", 2)
-		f.becomes("second", crawl.PhaseReady, "Ready")
+		f.await("second", crawl.PhaseWaiting, "QuotaExceeded", "1 of 1 instances exist", "raise process.maxInstances")
+		f.setProvider("small", 2)
+		f.await("second", crawl.PhaseReady, "Ready")
 	})
-	t.Run("a proxy program that dies at once", func(t *testing.T) {
+	t.Run("a proxy program that exits immediately", func(t *testing.T) {
 		f.t = t
 		broken := filepath.Join(t.TempDir(), "broken")
 		if err := os.WriteFile(broken, []byte("#!/bin/sh\necho 'this build is broken'\nexit 3\n"), 0o600); err != nil {
@@ -48,13 +48,13 @@ func followRemedies(t *testing.T, s *stack) {
 		}
 		install(t, broken, s.program)
 		f.create("stillborn", "process")
-		f.becomes("stillborn", crawl.PhaseProvisioning, "TransientError", "the process exited immediately (exit status 3)", "last log line: this build is broken")
+		f.await("stillborn", crawl.PhaseProvisioning, "TransientError", "the process exited immediately (exit status 3)", "last log line: this build is broken")
 		install(t, program, s.program)
-		f.becomes("stillborn", crawl.PhaseReady, "Ready")
+		f.await("stillborn", crawl.PhaseReady, "Ready")
 	})
 }
 
-// install puts a program in the place of another, which may be running.
+// install copies a program atomically, so the one it replaces may be running.
 func install(t *testing.T, from, to string) {
 	t.Helper()
 	data, err := os.ReadFile(from) // #nosec G304 -- of the test
@@ -72,13 +72,13 @@ func install(t *testing.T, from, to string) {
 	}
 }
 
-// fleet is the Proxies of a stack and their providers.
+// fleet manages the Proxies and providers of a stack.
 type fleet struct {
 	t      *testing.T
 	client client.Client
-	// file is the providers file, and former what it says without ours.
-	file, former string
-	// extra are ours, by name, with their maxInstances.
+	// file is the providers file, and original is its content before the test.
+	file, original string
+	// extra maps each provider that the test added to its maxInstances.
 	extra map[string]int
 	dir   string
 }
@@ -90,12 +90,12 @@ func newFleet(s *stack) *fleet {
 	if err != nil {
 		s.t.Fatal(err)
 	}
-	f.former = string(data)
+	f.original = string(data)
 	s.t.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), downTimeout)
 		defer cancel()
 		for name := range f.extra {
-			if err := endProxies(ctx, filepath.Join(f.dir, name)); err != nil {
+			if err := stopProxies(ctx, filepath.Join(f.dir, name)); err != nil {
 				s.t.Error(err)
 			}
 		}
@@ -103,11 +103,11 @@ func newFleet(s *stack) *fleet {
 	return f
 }
 
-// provide writes a provider of processes into the providers file.
-func (f *fleet) provide(name string, maxInstances int) {
+// setProvider adds or updates a process provider in the providers file.
+func (f *fleet) setProvider(name string, maxInstances int) {
 	f.t.Helper()
 	f.extra[name] = maxInstances
-	text := f.former
+	text := f.original
 	for name, bound := range f.extra {
 		text += fmt.Sprintf("  - {name: %s, type: process, process: {stateDir: %s, maxInstances: %d}}\n", name, proxiesDir(filepath.Join(f.dir, name)), bound)
 	}
@@ -135,8 +135,8 @@ func (f *fleet) get(name string) *crawl.Proxy {
 	return &p
 }
 
-// becomes waits for a phase, and for a Ready condition with the reason and the words.
-func (f *fleet) becomes(name string, phase crawl.Phase, reason string, words ...string) {
+// await waits for a phase, and for a Ready condition with the reason and all words.
+func (f *fleet) await(name string, phase crawl.Phase, reason string, words ...string) {
 	f.t.Helper()
 	eventually.Sees(f.t, fmt.Sprintf("%s is %s (%s: %v)", name, phase, reason, words), 2*time.Minute, func() (bool, string) {
 		p := f.get(name)

@@ -23,8 +23,8 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// TestThePartsNeedTheRightsOfTheirServiceAccountOnly runs an installation as deploy/rbac
-// has it: what a part may not do fails here, and not in somebody's cluster.
+// TestThePartsNeedTheRightsOfTheirServiceAccountOnly runs every component with only the permissions in
+// deploy/rbac, so a missing permission fails here instead of in production.
 func TestThePartsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
@@ -36,18 +36,18 @@ func TestThePartsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 	limited := rest.CopyConfig(config)
 	limited.Impersonate.UserName = "system:serviceaccount:fairlead-system:fairlead"
 	temporal, namespace := localtest.Temporal(t)
-	providers, address := someProviders(t), porttest.Address(t)
+	providers, address := providersFile(t), porttest.Address(t)
 	tokens, token := filepath.Join(t.TempDir(), "tokens.yaml"), filepath.Join(t.TempDir(), "token")
 	if err := server.EnsureOperatorToken(tokens, token); err != nil {
 		t.Fatal(err)
 	}
-	said := map[string]*output{}
-	for part, flags := range map[string][]string{
+	logs := map[string]*output{}
+	for name, flags := range map[string][]string{
 		"worker":  {"--providers", providers, "--api-url", "http://" + address, "--api-token-file", token},
 		"starter": {"--providers", providers, "--leader-elect", "--leader-election-namespace", "fairlead-system"},
 		"api":     {"--http-address", address, "--tokens", tokens, "--leases", filepath.Join(t.TempDir(), "leases.db"), "--only", "proxies,addons"},
 	} {
-		said[part] = launchPart(t, part, limited, temporal, namespace, append(flags, "--namespace", ns)...)
+		logs[name] = launchComponent(t, name, limited, temporal, namespace, append(flags, "--namespace", ns)...)
 	}
 	p := &crawl.Proxy{
 		ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "p"},
@@ -65,21 +65,21 @@ func TestThePartsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	becomesReady := func(than int64) {
+	becomesReady := func(after int64) {
 		t.Helper()
 		eventually.Sees(t, "the Proxy is Ready with a new instance", 3*time.Minute, func() (bool, string) {
 			if err := live.Get(t.Context(), client.ObjectKeyFromObject(p), p); err != nil {
 				return false, err.Error()
 			}
 			now := p.Status.Current()
-			return p.Status.IsTrue(crawl.ConditionReady) && now.Incarnation > than, fmt.Sprintf("%+v", p.Status)
+			return p.Status.IsTrue(crawl.ConditionReady) && now.Incarnation > after, fmt.Sprintf("%+v", p.Status)
 		})
 	}
 	becomesReady(0)
-	becomes(t, "http://"+address+"/readyz", http.StatusOK)
+	awaitStatus(t, "http://"+address+"/readyz", http.StatusOK)
 	first := p.Status.Current().Incarnation
 
-	ask, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+address+"/v1/proxies/"+ns+"/p/replace", nil)
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, "http://"+address+"/v1/proxies/"+ns+"/p/replace", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -87,8 +87,8 @@ func TestThePartsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ask.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(bearer)))
-	answer, err := http.DefaultClient.Do(ask)
+	request.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(bearer)))
+	answer, err := http.DefaultClient.Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,7 +97,7 @@ func TestThePartsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 		t.Errorf("replace answers %s", answer.Status)
 	}
 	becomesReady(first)
-	addonsAreServed(t, live, address, strings.TrimSpace(string(bearer)))
+	checkAddonRoutes(t, live, address, strings.TrimSpace(string(bearer)))
 
 	if err := live.Delete(t.Context(), p); err != nil {
 		t.Fatal(err)
@@ -106,7 +106,7 @@ func TestThePartsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 		err := live.Get(t.Context(), client.ObjectKeyFromObject(p), p)
 		return apierrors.IsNotFound(err), fmt.Sprintf("%v %+v", err, p.Status)
 	})
-	eventually.Sees(t, "an Event tells of the deletion, and the health of the provider is written", time.Minute, func() (bool, string) {
+	eventually.Sees(t, "the Deleted Event and the ProviderHealth exist", time.Minute, func() (bool, string) {
 		var events corev1.EventList
 		var health crawl.ProviderHealth
 		if err := live.List(t.Context(), &events, client.InNamespace(ns)); err != nil {
@@ -119,9 +119,9 @@ func TestThePartsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 		err := live.Get(t.Context(), client.ObjectKey{Name: "process"}, &health)
 		return err == nil && strings.Contains(strings.Join(reasons, " "), "Deleted"), fmt.Sprint(reasons, err)
 	})
-	for part, out := range said {
+	for name, out := range logs {
 		if text := out.String(); strings.Contains(text, "forbidden") {
-			t.Errorf("the %s may not do all that it does:\n%s", part, text)
+			t.Errorf("the %s lacks a permission:\n%s", name, text)
 		}
 	}
 }

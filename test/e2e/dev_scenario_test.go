@@ -36,29 +36,29 @@ func proxyTour(t *testing.T, s *stack) {
 	s.kubectl("apply", "-f", s.example("proxy-process.yaml"))
 	s.kubectl("wait", "--for=condition=Ready", "proxy/demo", "--timeout=60s")
 
-	lease, proxy := s.borrow(`{"selector":{"region":"local"},"target":"example.test","ttlSeconds":60}`)
-	if got := through(t, proxy, s.echo); got != proxy.Hostname() {
+	lease, proxy := s.acquire(`{"selector":{"region":"local"},"target":"example.test","ttlSeconds":60}`)
+	if got := getThrough(t, proxy, s.echo); got != proxy.Hostname() {
 		t.Errorf("the echo target sees %s, want the proxy's own address %s", got, proxy.Hostname())
 	}
-	s.giveBack(lease)
-	t.Run("a command runs through a proxy that it borrows", func(t *testing.T) {
+	s.release(lease)
+	t.Run("lease exec runs a command through a leased proxy", func(t *testing.T) {
 		out := s.fairlead("lease", "exec", "--selector", "region=local", "--target", "example.test", "--", "sh", "-c", `echo "$HTTP_PROXY"`)
-		if lent, err := url.Parse(strings.TrimSpace(out)); err != nil || through(t, lent, s.echo) != proxy.Hostname() {
+		if leased, err := url.Parse(strings.TrimSpace(out)); err != nil || getThrough(t, leased, s.echo) != proxy.Hostname() {
 			t.Errorf("HTTP_PROXY is %q (%v), want %s", out, err, proxy)
 		}
 		if out := s.fairlead("lease", "ls", "-o", "json"); strings.Contains(out, proxy.Hostname()) {
 			t.Errorf("a lease is left: %s", out)
 		}
 	})
-	t.Run("one place has the metrics of all parts", func(t *testing.T) {
-		_, data := s.ask(http.MethodGet, "/metrics", "")
+	t.Run("one endpoint has the metrics of all components", func(t *testing.T) {
+		_, data := s.request(http.MethodGet, "/metrics", "")
 		for _, name := range []string{"controller_runtime_reconcile_total", "healthcheck_duration_seconds", "lease_requests_total"} {
 			if !strings.Contains(string(data), "\n"+name) {
 				t.Errorf("/metrics lacks %s:\n%s", name, data)
 			}
 		}
 	})
-	t.Run("a second start says what runs", func(t *testing.T) {
+	t.Run("a second start reports the running stack", func(t *testing.T) {
 		out, err := exec.Command(program, s.flags...).CombinedOutput() // #nosec G204 -- the program under test
 		if err == nil || !strings.Contains(string(out), "already running") || !strings.Contains(string(out), s.http) {
 			t.Errorf("second start: %v\n%s", err, out)
@@ -108,7 +108,7 @@ func (s *stack) killAndRecover() {
 		s.t.Errorf("processes = %v, want one", got)
 	}
 	proxy := &url.URL{Scheme: "http", Host: fmt.Sprintf("%s:%d", p.Status.IP, p.Status.Port)}
-	if got := through(s.t, proxy, s.echo); got != p.Status.IP {
+	if got := getThrough(s.t, proxy, s.echo); got != p.Status.IP {
 		s.t.Errorf("the echo target sees %s, want %s", got, p.Status.IP)
 	}
 }

@@ -23,8 +23,8 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// publish makes a repository of dir, with the file in it.
-func publish(t *testing.T, dir, file, content string) {
+// commitFile writes the file and commits all of dir, initializing the repository if needed.
+func commitFile(t *testing.T, dir, file, content string) {
 	t.Helper()
 	if err := os.WriteFile(filepath.Join(dir, file), []byte(content), 0o600); err != nil {
 		t.Fatal(err)
@@ -43,12 +43,12 @@ func publish(t *testing.T, dir, file, content string) {
 	}
 }
 
-func aConfigMap(namespace, name, page string) string {
+func pageManifest(namespace, name, page string) string {
 	return fmt.Sprintf("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: %s, namespace: %s}\ndata: {page: %s}\n", name, namespace, page)
 }
 
-// ofFairlead is the access that a part has in an installation as deploy/rbac has it.
-func ofFairlead(t *testing.T, live client.Client, config *rest.Config) *rest.Config {
+// serviceAccountConfig applies deploy/rbac and returns a config for Fairlead's ServiceAccount.
+func serviceAccountConfig(t *testing.T, live client.Client, config *rest.Config) *rest.Config {
 	t.Helper()
 	if err := controlplane.Apply(t.Context(), config, deploy.Files, "rbac/*.yaml"); err != nil {
 		t.Fatal(err)
@@ -56,20 +56,20 @@ func ofFairlead(t *testing.T, live client.Client, config *rest.Config) *rest.Con
 	return localtest.AsServiceAccount(t, live, config, &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: "fairlead"}})
 }
 
-// TestAddOnsNeedTheRightsOfTheirServiceAccountOnly keeps an add-on with parts of their own,
-// which have no other rights, from its first sync to its end.
+// TestAddOnsNeedTheRightsOfTheirServiceAccountOnly takes an add-on from install to uninstall, with a worker and
+// a starter that have only the permissions in deploy/rbac.
 func TestAddOnsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
-	limited := ofFairlead(t, live, config)
+	limited := serviceAccountConfig(t, live, config)
 	ns := localtest.Namespace(t, live, "addons")
 	temporal, namespace := localtest.Temporal(t)
-	said := map[string]*output{
-		"worker":  launchPart(t, "worker", limited, temporal, namespace, "--only", "addons", "--cache-dir", t.TempDir()),
-		"starter": launchPart(t, "starter", limited, temporal, namespace, "--only", "addons", "--addon-sweep-interval", "1s", "--leader-elect", "--leader-election-namespace", "fairlead-system"),
+	logs := map[string]*output{
+		"worker":  launchComponent(t, "worker", limited, temporal, namespace, "--only", "addons", "--cache-dir", t.TempDir()),
+		"starter": launchComponent(t, "starter", limited, temporal, namespace, "--only", "addons", "--addon-sweep-interval", "1s", "--leader-elect", "--leader-election-namespace", "fairlead-system"),
 	}
 	dir := t.TempDir()
-	publish(t, dir, "page.yaml", aConfigMap(ns, "page", "hello"))
+	commitFile(t, dir, "page.yaml", pageManifest(ns, "page", "hello"))
 	a := &addons.Addon{
 		ObjectMeta: metav1.ObjectMeta{Name: ns, Annotations: map[string]string{addons.AnnotationUninstall: "true"}},
 		Spec:       addons.AddonSpec{Namespace: ns, Source: addons.AddonSource{Git: &addons.GitSource{Repo: "file://" + dir, Path: "."}}},
@@ -77,19 +77,19 @@ func TestAddOnsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 	if err := live.Create(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
-	ended := false
+	finished := false
 	t.Cleanup(func() {
-		if ended {
+		if finished {
 			return
 		}
-		for part, out := range said {
-			t.Logf("the %s said\n%s", part, out)
+		for name, out := range logs {
+			t.Logf("log of the %s:\n%s", name, out)
 		}
 		a := &addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: ns}}
 		free := client.RawPatch("application/merge-patch+json", []byte(`{"metadata":{"finalizers":null}}`))
 		ctx := context.WithoutCancel(t.Context())
 		if err := live.Patch(ctx, a, free); err == nil {
-			_ = live.Delete(ctx, a) // it may be gone already
+			_ = live.Delete(ctx, a) // it may already be deleted
 		}
 	})
 
@@ -106,11 +106,11 @@ func TestAddOnsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 	}
 	shows("hello")
 	if m := page.ManagedFields; len(m) != 1 || m[0].Manager != addons.FieldManager {
-		t.Errorf("who wrote it is %+v", m)
+		t.Errorf("the field managers are %+v", m)
 	}
 
-	// Nothing but a sweep tells of these.
-	publish(t, dir, "page.yaml", aConfigMap(ns, "page", "again"))
+	// Only a sweep detects the new commit and the drift.
+	commitFile(t, dir, "page.yaml", pageManifest(ns, "page", "again"))
 	shows("again")
 	page.Data["page"] = "by hand"
 	if err := live.Update(t.Context(), page); err != nil {
@@ -121,17 +121,17 @@ func TestAddOnsNeedTheRightsOfTheirServiceAccountOnly(t *testing.T) {
 	if err := live.Delete(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
-	eventually.Sees(t, "the add-on is gone", time.Minute, func() (bool, string) {
+	eventually.Sees(t, "the add-on is deleted", time.Minute, func() (bool, string) {
 		err := live.Get(t.Context(), client.ObjectKeyFromObject(a), a)
 		return apierrors.IsNotFound(err), fmt.Sprintf("%v %+v", err, a.Status)
 	})
 	if err := live.Get(t.Context(), client.ObjectKeyFromObject(page), page); !apierrors.IsNotFound(err) {
-		t.Errorf("its object is there: %v", err)
+		t.Errorf("the ConfigMap was not deleted: %v", err)
 	}
-	ended = true
-	for part, out := range said {
+	finished = true
+	for name, out := range logs {
 		if text := out.String(); strings.Contains(text, "forbidden") {
-			t.Errorf("the %s may not do all that it does:\n%s", part, text)
+			t.Errorf("the %s lacks a permission:\n%s", name, text)
 		}
 	}
 }

@@ -24,42 +24,42 @@ func replaceLeasedProxy(t *testing.T, s *stack, drainLimit time.Duration) {
 		ok := p.Status.Phase == crawl.PhaseReady && now.Incarnation != old && p.Status.ObservedReplace == by
 		return ok, fmt.Sprintf("%+v", p.Status)
 	}
-	ask := func(reason string) (value string) {
+	requestReplacement := func(reason string) (value string) {
 		t.Helper()
-		var asked struct{ WorkflowID, Replace string }
-		if code := s.call(http.MethodPost, "/v1/proxies/default/demo/replace", `{"reason":"`+reason+`"}`, &asked); code != http.StatusAccepted {
-			t.Fatalf("replace answered %d: %+v", code, asked)
+		var accepted struct{ WorkflowID, Replace string }
+		if code := s.call(http.MethodPost, "/v1/proxies/default/demo/replace", `{"reason":"`+reason+`"}`, &accepted); code != http.StatusAccepted {
+			t.Fatalf("replace answered %d: %+v", code, accepted)
 		}
-		if want := "proxy/default/demo/" + string(get().UID); asked.WorkflowID != want {
-			t.Errorf("workflow %s, want %s", asked.WorkflowID, want)
+		if want := "proxy/default/demo/" + string(get().UID); accepted.WorkflowID != want {
+			t.Errorf("workflow %s, want %s", accepted.WorkflowID, want)
 		}
-		return asked.Replace
+		return accepted.Replace
 	}
-	lease, _ := s.borrow(`{"ttlSeconds":300}`)
+	lease, _ := s.acquire(`{"ttlSeconds":300}`)
 
-	value := ask("banned by shop.example")
-	// The api is asked: until its cache has the object it may still lend.
+	value := requestReplacement("banned by shop.example")
+	// Poll the API, because it may still grant leases until its cache has the new phase.
 	eventually.Sees(t, "Draining", time.Minute, func() (bool, string) {
 		var p struct{ Phase crawl.Phase }
 		code := s.call(http.MethodGet, "/v1/proxies/default/demo", "", &p)
 		return p.Phase == crawl.PhaseDraining, fmt.Sprintf("%d %+v", code, p)
 	})
 	if code := s.call(http.MethodPost, "/v1/leases", `{}`, nil); code != http.StatusConflict {
-		t.Errorf("a draining proxy was lent: %d", code)
+		t.Errorf("a lease request during the drain returned %d", code)
 	}
 	if n := get().Status.Current().Incarnation; n != old {
-		t.Error("the instance was replaced under its lease")
+		t.Error("the instance was replaced while leased")
 	}
-	s.giveBack(lease)
-	eventually.Sees(t, "the end of the wait for leases", drainLimit, func() (bool, string) {
+	s.release(lease)
+	eventually.Sees(t, "the drain has finished", drainLimit, func() (bool, string) {
 		st := get().Status
 		return st.Phase != crawl.PhaseDraining, fmt.Sprintf("%+v", st)
 	})
 	eventually.Sees(t, "the replacement", 3*time.Minute, func() (bool, string) { return replaced(get(), value) })
 
 	old = get().Status.Current().Incarnation
-	value = ask("")
-	eventually.Sees(t, "the replacement of one that nobody leased", 3*time.Minute, func() (bool, string) { return replaced(get(), value) })
+	value = requestReplacement("")
+	eventually.Sees(t, "the replacement of an unleased proxy", 3*time.Minute, func() (bool, string) { return replaced(get(), value) })
 
 	// Events are written asynchronously.
 	eventually.Sees(t, "kubectl shows Fairlead's Events", time.Minute, func() (bool, string) {
