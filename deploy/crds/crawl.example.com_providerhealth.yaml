@@ -92,7 +92,7 @@ spec:
                       description: message is a human-readable explanation.
                       type: string
                     name:
-                      description: name of the target.
+                      description: name identifies the target within the provider.
                       type: string
                     ready:
                       description: ready is true if the target passed the check.
@@ -109,7 +109,7 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               type:
-                description: type of the provider.
+                description: type is the provider's type, such as gcp or kvm.
                 type: string
             type: object
         type: object

@@ -83,7 +83,7 @@ spec:
                   crawl.example.com/cloud-init: "true".
                 properties:
                   name:
-                    description: name of the Secret.
+                    description: name is the name of the Secret.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -101,13 +101,13 @@ spec:
                     properties:
                       key:
                         default: userData
-                        description: key within the Secret.
+                        description: key is the Secret key that holds the data.
                         maxLength: 253
                         minLength: 1
                         type: string
                       name:
-                        description: 'name of the Secret, which must carry the label
-                          crawl.example.com/cloud-init: "true".'
+                        description: 'name is the name of the Secret, which must have
+                          the label crawl.example.com/cloud-init: "true".'
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -218,14 +218,16 @@ spec:
                     maxLength: 512
                     type: string
                   tags:
-                    description: tags are network tags.
+                    description: tags are the VM's network tags, which firewall rules
+                      match.
                     items:
                       type: string
                     maxItems: 64
                     type: array
                     x-kubernetes-list-type: atomic
                   zone:
-                    description: zone to create the instance in.
+                    description: zone is the zone to create the instance in. It cannot
+                      be combined with zones.
                     maxLength: 63
                     type: string
                   zones:
@@ -257,7 +259,7 @@ spec:
                       probe targets.
                     properties:
                       name:
-                        description: name of the Secret.
+                        description: name is the name of the Secret.
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -265,12 +267,13 @@ spec:
                     - name
                     type: object
                   exit:
-                    description: exit checks the address that targets see.
+                    description: exit configures checks of the exit address, which
+                      is the IP address that targets see.
                     properties:
                       echoURL:
                         description: |-
-                          echoURL returns the caller's IP address as plain text or JSON. If it also echoes
-                          request headers, they are checked for a leaked client address.
+                          echoURL is a URL that returns the caller's IP address as plain text or JSON. If it also echoes request
+                          headers, they are checked for a leaked client address.
                         maxLength: 2048
                         pattern: ^https?://[^\s]+$
                         type: string
@@ -302,8 +305,8 @@ spec:
                     type: integer
                   interval:
                     default: 30s
-                    description: interval between probes, such as 30s; from 1s to
-                      24h.
+                    description: interval is the time between probes, such as 30s.
+                      It must be between 1s and 24h.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:
@@ -349,8 +352,8 @@ spec:
                     type: integer
                   timeout:
                     default: 10s
-                    description: timeout of one probe, such as 10s; from 100ms to
-                      5m.
+                    description: timeout is the time limit of one probe, such as 10s.
+                      It must be between 100ms and 5m.
                     maxLength: 64
                     type: string
                     x-kubernetes-validations:
@@ -395,10 +398,12 @@ spec:
                   nodeSelector:
                     additionalProperties:
                       type: string
-                    description: nodeSelector of the pod.
+                    description: nodeSelector restricts the pod to nodes with these
+                      labels.
                     type: object
                   resources:
-                    description: resources of the proxy container.
+                    description: resources are the resource requests and limits of
+                      the proxy container.
                     properties:
                       claims:
                         description: |-
@@ -457,7 +462,7 @@ spec:
                         type: object
                     type: object
                   tolerations:
-                    description: tolerations of the pod.
+                    description: tolerations are the pod's tolerations.
                     items:
                       description: |-
                         The pod this Toleration is attached to tolerates any taint that matches
@@ -632,9 +637,9 @@ spec:
                 type: object
               rotating:
                 description: |-
-                  rotating declares that each connection to the proxy has another exit address, as at
-                  a residential vendor. Bans and rate limits then cause no cooldown, and the login may
-                  hold placeholders such as {session} and {country}.
+                  rotating declares that each connection to the proxy has a different exit address, as with residential
+                  proxy vendors. Bans and rate limits then cause no cooldown, and the login may contain placeholders such
+                  as {session} and {country}.
                 type: boolean
             type: object
             x-kubernetes-validations:
@@ -758,7 +763,7 @@ spec:
                       format: int64
                       type: integer
                     name:
-                      description: name of the instance.
+                      description: name is the name of the instance at the provider.
                       type: string
                     place:
                       description: place is the instance's zone, host, namespace or
@@ -824,7 +829,7 @@ spec:
                 - Failed
                 type: string
               port:
-                description: port that clients connect to.
+                description: port is the TCP port that clients connect to.
                 format: int32
                 type: integer
               providerID:

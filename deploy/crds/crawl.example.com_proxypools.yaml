@@ -69,7 +69,7 @@ spec:
             description: spec is the desired state of the pool.
             properties:
               autoscale:
-                description: autoscale makes replicas follow the demand for leases.
+                description: autoscale adjusts replicas to the demand for leases.
                 properties:
                   idleAfter:
                     description: idleAfter is how long capacity must be unneeded before
@@ -116,8 +116,8 @@ spec:
                     - message: list.refreshInterval must be at least 1s
                       rule: duration(self) >= duration('1s')
                   scheme:
-                    description: scheme of the entries that do not state one. Defaults
-                      to http.
+                    description: scheme is the proxy protocol of entries that do not
+                      specify one. Defaults to http.
                     enum:
                     - http
                     - https
@@ -128,13 +128,13 @@ spec:
                     properties:
                       key:
                         default: list
-                        description: key within the Secret.
+                        description: key is the Secret key that holds the list.
                         maxLength: 253
                         minLength: 1
                         type: string
                       name:
-                        description: 'name of the Secret, which must have the label
-                          crawl.example.com/cloud-init: "true".'
+                        description: 'name is the name of the Secret, which must have
+                          the label crawl.example.com/cloud-init: "true".'
                         maxLength: 253
                         minLength: 1
                         type: string
@@ -142,8 +142,8 @@ spec:
                     - name
                     type: object
                   url:
-                    description: url to download the list from. The worker's --pool-list-hosts
-                      must allow its host.
+                    description: url is the address to download the list from. The
+                      worker's --pool-list-hosts must allow its host.
                     maxLength: 2048
                     pattern: ^https?://[^\s]+$
                     type: string
@@ -193,8 +193,9 @@ spec:
                       attributes:
                         additionalProperties:
                           type: string
-                        description: attributes are what leases select by. The attribute
-                          pool is always the pool's name.
+                        description: |-
+                          attributes are key-value pairs that lease selectors match. The attribute "pool" is always set to the
+                          pool's name.
                         maxProperties: 31
                         type: object
                       authSecretRef:
@@ -203,7 +204,7 @@ spec:
                           own credentials take precedence.
                         properties:
                           name:
-                            description: name of the Secret.
+                            description: name is the name of the Secret.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -219,13 +220,15 @@ spec:
                             properties:
                               key:
                                 default: userData
-                                description: key within the Secret.
+                                description: key is the Secret key that holds the
+                                  data.
                                 maxLength: 253
                                 minLength: 1
                                 type: string
                               name:
-                                description: 'name of the Secret, which must carry
-                                  the label crawl.example.com/cloud-init: "true".'
+                                description: 'name is the name of the Secret, which
+                                  must have the label crawl.example.com/cloud-init:
+                                  "true".'
                                 maxLength: 253
                                 minLength: 1
                                 type: string
@@ -306,14 +309,16 @@ spec:
                             maxLength: 512
                             type: string
                           tags:
-                            description: tags are network tags.
+                            description: tags are the VM's network tags, which firewall
+                              rules match.
                             items:
                               type: string
                             maxItems: 64
                             type: array
                             x-kubernetes-list-type: atomic
                           zone:
-                            description: zone to create the instance in.
+                            description: zone is the zone to create the instance in.
+                              It cannot be combined with zones.
                             maxLength: 63
                             type: string
                           zones:
@@ -344,7 +349,7 @@ spec:
                               probe targets.
                             properties:
                               name:
-                                description: name of the Secret.
+                                description: name is the name of the Secret.
                                 maxLength: 253
                                 minLength: 1
                                 type: string
@@ -352,12 +357,13 @@ spec:
                             - name
                             type: object
                           exit:
-                            description: exit checks the address that targets see.
+                            description: exit configures checks of the exit address,
+                              which is the IP address that targets see.
                             properties:
                               echoURL:
                                 description: |-
-                                  echoURL returns the caller's IP address as plain text or JSON. If it also echoes
-                                  request headers, they are checked for a leaked client address.
+                                  echoURL is a URL that returns the caller's IP address as plain text or JSON. If it also echoes request
+                                  headers, they are checked for a leaked client address.
                                 maxLength: 2048
                                 pattern: ^https?://[^\s]+$
                                 type: string
@@ -389,8 +395,8 @@ spec:
                             type: integer
                           interval:
                             default: 30s
-                            description: interval between probes, such as 30s; from
-                              1s to 24h.
+                            description: interval is the time between probes, such
+                              as 30s. It must be between 1s and 24h.
                             maxLength: 64
                             type: string
                             x-kubernetes-validations:
@@ -439,8 +445,8 @@ spec:
                             type: integer
                           timeout:
                             default: 10s
-                            description: timeout of one probe, such as 10s; from 100ms
-                              to 5m.
+                            description: timeout is the time limit of one probe, such
+                              as 10s. It must be between 100ms and 5m.
                             maxLength: 64
                             type: string
                             x-kubernetes-validations:
@@ -487,10 +493,12 @@ spec:
                           nodeSelector:
                             additionalProperties:
                               type: string
-                            description: nodeSelector of the pod.
+                            description: nodeSelector restricts the pod to nodes with
+                              these labels.
                             type: object
                           resources:
-                            description: resources of the proxy container.
+                            description: resources are the resource requests and limits
+                              of the proxy container.
                             properties:
                               claims:
                                 description: |-
@@ -550,7 +558,7 @@ spec:
                                 type: object
                             type: object
                           tolerations:
-                            description: tolerations of the pod.
+                            description: tolerations are the pod's tolerations.
                             items:
                               description: |-
                                 The pod this Toleration is attached to tolerates any taint that matches
@@ -641,8 +649,8 @@ spec:
                         minimum: 1
                         type: integer
                       mode:
-                        description: 'mode follows from the pool and can be omitted:
-                          Managed with replicas, External with a list.'
+                        description: mode can be omitted. It must be Managed for a
+                          pool with replicas, and External for a pool with a list.
                         enum:
                         - Managed
                         - External
@@ -732,7 +740,7 @@ spec:
                         type: object
                       rotating:
                         description: rotating declares that each connection to a member
-                          has another exit address.
+                          has a different exit address.
                         type: boolean
                     type: object
                     x-kubernetes-validations:
@@ -833,7 +841,7 @@ spec:
                 format: int32
                 type: integer
               list:
-                description: list describes the last list that loaded.
+                description: list describes the last list that loaded successfully.
                 properties:
                   duplicates:
                     description: duplicates is the number of repeated entries that
@@ -841,8 +849,8 @@ spec:
                     format: int32
                     type: integer
                   errors:
-                    description: errors gives the number and the problem of the first
-                      20 invalid lines.
+                    description: errors gives the line number and the error for each
+                      of the first 20 invalid lines.
                     items:
                       type: string
                     type: array
@@ -878,7 +886,8 @@ spec:
                   and member states last reconciled.
                 type: string
               readyReplicas:
-                description: readyReplicas is how many of those members are Ready.
+                description: readyReplicas is the number of members that are Ready
+                  and not being removed.
                 format: int32
                 type: integer
               replicas:
@@ -890,8 +899,8 @@ spec:
                 description: selector is the label selector of the members.
                 type: string
               updatedReplicas:
-                description: updatedReplicas is how many of those members match the
-                  current template.
+                description: updatedReplicas is the number of members that match the
+                  current template and are not being removed.
                 format: int32
                 type: integer
             type: object

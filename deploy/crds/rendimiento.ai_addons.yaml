@@ -81,8 +81,8 @@ spec:
                 maxLength: 80
                 type: string
                 x-kubernetes-validations:
-                - message: 'approve takes the whole hash of a plan, 52 characters:
-                    status.plan.hash has that of the one that waits'
+                - message: 'approve must be a full plan hash of 52 characters: copy
+                    it from status.plan.hash'
                   rule: self.matches('^([0-9a-v]{52})?$')
               category:
                 description: category groups add-ons for display, for example storage.
@@ -110,13 +110,13 @@ spec:
                       any keys.
                     properties:
                       name:
-                        description: name of the object.
+                        description: name is the name of the Secret or ConfigMap.
                         maxLength: 253
                         minLength: 1
                         type: string
                       namespace:
-                        description: 'namespace of the object; default: the namespace
-                          that Fairlead runs in.'
+                        description: namespace is the namespace of the Secret or ConfigMap.
+                          Defaults to the namespace that Fairlead runs in.
                         maxLength: 63
                         pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
                         type: string
@@ -133,7 +133,7 @@ spec:
                   description: Dependency refers to another add-on.
                   properties:
                     name:
-                      description: name of the add-on.
+                      description: name is the name of the Addon to wait for.
                       maxLength: 63
                       minLength: 1
                       type: string
@@ -197,11 +197,13 @@ spec:
                     are preserved.
                   properties:
                     group:
-                      description: group of the objects; empty for the core group.
+                      description: group is the API group of the objects. It is empty
+                        for the core group.
                       maxLength: 253
                       type: string
                     jsonPointers:
-                      description: jsonPointers to the fields, such as /spec/replicas.
+                      description: jsonPointers are the JSON pointers of the fields
+                        to ignore, such as /spec/replicas.
                       items:
                         maxLength: 1024
                         pattern: ^(/([^/~]|~[01])*)+$
@@ -211,16 +213,18 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     kind:
-                      description: kind of the objects.
+                      description: kind is the kind of the objects, such as Deployment.
                       maxLength: 63
                       minLength: 1
                       type: string
                     name:
-                      description: 'name of the object; default: any.'
+                      description: name limits the rule to objects with this name.
+                        By default, all names match.
                       maxLength: 253
                       type: string
                     namespace:
-                      description: 'namespace of the objects; default: any.'
+                      description: namespace limits the rule to one namespace. By
+                        default, all namespaces match.
                       maxLength: 63
                       type: string
                   required:
@@ -287,12 +291,12 @@ spec:
                       annotations:
                         additionalProperties:
                           type: string
-                        description: annotations to set.
+                        description: annotations are the annotations to set.
                         type: object
                       labels:
                         additionalProperties:
                           type: string
-                        description: labels to set.
+                        description: labels are the labels to set.
                         type: object
                     type: object
                   components:
@@ -422,7 +426,7 @@ spec:
                           minimum: 0
                           type: integer
                         name:
-                          description: name of the workload.
+                          description: name is the name of the workload.
                           maxLength: 253
                           minLength: 1
                           type: string
@@ -453,12 +457,12 @@ spec:
                   annotations:
                     additionalProperties:
                       type: string
-                    description: annotations to set.
+                    description: annotations are the annotations to set.
                     type: object
                   labels:
                     additionalProperties:
                       type: string
-                    description: labels to set.
+                    description: labels are the labels to set.
                     type: object
                 type: object
               omit:
@@ -637,7 +641,7 @@ spec:
                           password, or token. They are sent only to the repository's host.
                         properties:
                           name:
-                            description: name of the Secret.
+                            description: name is the name of the Secret.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -663,8 +667,8 @@ spec:
                         minLength: 1
                         type: string
                       revision:
-                        description: 'revision is a commit, a branch or a tag; default:
-                          the default branch.'
+                        description: revision is a commit, a branch or a tag. Defaults
+                          to the repository's default branch.
                         maxLength: 253
                         pattern: ^([^\s-]\S*)?$
                         type: string
@@ -676,17 +680,17 @@ spec:
                         with https://, http:// or file:///, or an absolute path; for
                         SSH, use ssh://user@host/path or user@host:path
                       rule: self.repo.matches('^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$')
-                    - message: 'source.git.repo may hold no user or password: put
-                        them in a Secret and name it in source.git.credentialsSecretRef'
+                    - message: 'source.git.repo must not contain a user name or password:
+                        put them in a Secret and name it in source.git.credentialsSecretRef'
                       rule: '!self.repo.matches(''^(https?://[^/]*|ssh://[^/]*:[^/]*)@'')'
-                    - message: 'source.git.path must be relative to the top of the
-                        repository: take the first slash off'
+                    - message: 'source.git.path must be relative to the repository
+                        root: remove the leading slash'
                       rule: '!has(self.path) || !self.path.startsWith(''/'')'
-                    - message: 'source.git.path may not leave the repository: write
-                        it without .. parts'
+                    - message: 'source.git.path must not leave the repository: remove
+                        the .. segments'
                       rule: '!has(self.path) || !self.path.matches(''(^|/)[.][.](/|$)'')'
-                    - message: source.git.manifests must be relative to the top of
-                        the repository, without .. parts
+                    - message: source.git.manifests must be relative to the repository
+                        root, without .. segments
                       rule: '!has(self.manifests) || !self.manifests.matches(''^/|(^|/)[.][.](/|$)'')'
                   helm:
                     description: helm is a chart in a Helm repository or an OCI registry.
@@ -704,7 +708,7 @@ spec:
                           that a registry names.
                         properties:
                           name:
-                            description: name of the Secret.
+                            description: name is the name of the Secret.
                             maxLength: 253
                             minLength: 1
                             type: string
@@ -749,8 +753,8 @@ spec:
                     - message: source.helm.repo must be a URL that begins with https://,
                         http:// or oci://
                       rule: self.repo.matches('^(https?|oci)://[^/]')
-                    - message: 'source.helm.repo may hold no user or password: put
-                        them in a Secret and name it in source.helm.credentialsSecretRef'
+                    - message: 'source.helm.repo must not contain a user name or password:
+                        put them in a Secret and name it in source.helm.credentialsSecretRef'
                       rule: '!self.repo.matches(''^[a-z]+://[^/]*@'')'
                 type: object
                 x-kubernetes-validations:
@@ -775,13 +779,14 @@ spec:
                           description: configMapRef names a ConfigMap.
                           properties:
                             name:
-                              description: name of the object.
+                              description: name is the name of the Secret or ConfigMap.
                               maxLength: 253
                               minLength: 1
                               type: string
                             namespace:
-                              description: 'namespace of the object; default: the
-                                namespace that Fairlead runs in.'
+                              description: namespace is the namespace of the Secret
+                                or ConfigMap. Defaults to the namespace that Fairlead
+                                runs in.
                               maxLength: 63
                               pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
                               type: string
@@ -795,13 +800,14 @@ spec:
                           description: secretRef names a Secret. Its values are masked.
                           properties:
                             name:
-                              description: name of the object.
+                              description: name is the name of the Secret or ConfigMap.
                               maxLength: 253
                               minLength: 1
                               type: string
                             namespace:
-                              description: 'namespace of the object; default: the
-                                namespace that Fairlead runs in.'
+                              description: namespace is the namespace of the Secret
+                                or ConfigMap. Defaults to the namespace that Fairlead
+                                runs in.
                               maxLength: 63
                               pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
                               type: string
@@ -824,7 +830,8 @@ spec:
                   values:
                     additionalProperties:
                       type: string
-                    description: values are variables. They override those in from.
+                    description: values maps variable names to values. They override
+                      the variables in from.
                     type: object
                 type: object
               suspend:
@@ -872,18 +879,18 @@ spec:
                       properties:
                         key:
                           default: values.yaml
-                          description: key that holds the values.
+                          description: key is the key that holds the values.
                           maxLength: 253
                           minLength: 1
                           type: string
                         name:
-                          description: name of the Secret or ConfigMap.
+                          description: name is the name of the Secret or ConfigMap.
                           maxLength: 253
                           minLength: 1
                           type: string
                         namespace:
                           description: |-
-                            namespace of the Secret or ConfigMap; default: the namespace that Fairlead runs in.
+                            namespace is the namespace of the Secret or ConfigMap. Defaults to the namespace that Fairlead runs in.
                             If it is set, an object in the add-on's own folder takes precedence over the cluster's.
                           maxLength: 63
                           pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
@@ -900,18 +907,18 @@ spec:
                       properties:
                         key:
                           default: values.yaml
-                          description: key that holds the values.
+                          description: key is the key that holds the values.
                           maxLength: 253
                           minLength: 1
                           type: string
                         name:
-                          description: name of the Secret or ConfigMap.
+                          description: name is the name of the Secret or ConfigMap.
                           maxLength: 253
                           minLength: 1
                           type: string
                         namespace:
                           description: |-
-                            namespace of the Secret or ConfigMap; default: the namespace that Fairlead runs in.
+                            namespace is the namespace of the Secret or ConfigMap. Defaults to the namespace that Fairlead runs in.
                             If it is set, an object in the add-on's own folder takes precedence over the cluster's.
                           maxLength: 63
                           pattern: ^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$
@@ -1021,7 +1028,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               health:
-                description: health of the objects that were applied.
+                description: health is the aggregate health of the applied objects.
                 properties:
                   message:
                     description: message names the objects that are not healthy.
@@ -1049,7 +1056,8 @@ spec:
                       format: date-time
                       type: string
                     author:
-                      description: author of the commit, as git records it.
+                      description: author is the author of the commit, as git records
+                        it.
                       maxLength: 64
                       type: string
                     commit:
@@ -1073,14 +1081,16 @@ spec:
                       maxLength: 80
                       type: string
                     purpose:
-                      description: purpose is empty for a sync that applied the source.
+                      description: |-
+                        purpose is Heal for a drift correction, Rollback or Uninstall. It is empty for a sync that applied the
+                        source.
                       enum:
                       - Heal
                       - Rollback
                       - Uninstall
                       type: string
                     revision:
-                      description: revision that was applied.
+                      description: revision is the source revision that was applied.
                       maxLength: 512
                       type: string
                     subject:
@@ -1108,7 +1118,8 @@ spec:
                   description: HookRun records a finished hook.
                   properties:
                     event:
-                      description: event that triggered the hook.
+                      description: event is the event that triggered the hook, such
+                        as pre-install.
                       maxLength: 63
                       type: string
                     finished:
@@ -1116,7 +1127,8 @@ spec:
                       format: date-time
                       type: string
                     kind:
-                      description: kind of the object.
+                      description: kind is the kind of the hook's object, such as
+                        Job.
                       maxLength: 63
                       type: string
                     message:
@@ -1125,7 +1137,7 @@ spec:
                       maxLength: 1024
                       type: string
                     name:
-                      description: name of the object.
+                      description: name is the name of the hook's object.
                       maxLength: 253
                       type: string
                     status:
@@ -1149,7 +1161,8 @@ spec:
                   description: HookRef is a hook defined by the source.
                   properties:
                     events:
-                      description: events that trigger the hook, such as pre-install.
+                      description: events are the events that trigger the hook, such
+                        as pre-install.
                       items:
                         maxLength: 63
                         type: string
@@ -1157,11 +1170,12 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     kind:
-                      description: kind of the object.
+                      description: kind is the kind of the hook's object, such as
+                        Job.
                       maxLength: 63
                       type: string
                     name:
-                      description: name of the object.
+                      description: name is the name of the hook's object.
                       maxLength: 253
                       type: string
                   required:
@@ -1203,15 +1217,16 @@ spec:
                       maxLength: 253
                       type: string
                     kind:
-                      description: kind of the object.
+                      description: kind is the kind of the object.
                       maxLength: 63
                       type: string
                     name:
-                      description: name of the object.
+                      description: name is the name of the object.
                       maxLength: 253
                       type: string
                     namespace:
-                      description: namespace of the object; empty if it is cluster-scoped.
+                      description: namespace is the namespace of the object. It is
+                        empty for a cluster-scoped object.
                       maxLength: 63
                       type: string
                     version:
@@ -1272,7 +1287,7 @@ spec:
                       description: PlanItem is an object that a sync would change.
                       properties:
                         action:
-                          description: action on the object.
+                          description: action is what the sync would do to the object.
                           enum:
                           - create
                           - update
@@ -1285,15 +1300,16 @@ spec:
                           maxLength: 253
                           type: string
                         kind:
-                          description: kind of the object.
+                          description: kind is the kind of the object.
                           maxLength: 63
                           type: string
                         name:
-                          description: name of the object.
+                          description: name is the name of the object.
                           maxLength: 253
                           type: string
                         namespace:
-                          description: namespace of the object; empty if it is cluster-scoped.
+                          description: namespace is the namespace of the object. It
+                            is empty for a cluster-scoped object.
                           maxLength: 63
                           type: string
                         unverified:
@@ -1361,8 +1377,8 @@ spec:
                         with its diff.
                       properties:
                         action:
-                          description: action on the object; a replacement is an update
-                            here.
+                          description: action is what the sync would do to the object.
+                            A replacement is listed as an update.
                           enum:
                           - create
                           - update
@@ -1380,15 +1396,16 @@ spec:
                           maxLength: 253
                           type: string
                         kind:
-                          description: kind of the object.
+                          description: kind is the kind of the object.
                           maxLength: 63
                           type: string
                         name:
-                          description: name of the object.
+                          description: name is the name of the object.
                           maxLength: 253
                           type: string
                         namespace:
-                          description: namespace of the object; empty if it is cluster-scoped.
+                          description: namespace is the namespace of the object. It
+                            is empty for a cluster-scoped object.
                           maxLength: 63
                           type: string
                         version:
@@ -1439,7 +1456,7 @@ spec:
                       maxLength: 63
                       type: string
                     hash:
-                      description: hash identifies the content.
+                      description: hash identifies the content of the revision.
                       maxLength: 128
                       type: string
                     healthy:
@@ -1479,11 +1496,13 @@ spec:
                   reconcile.
                 properties:
                   digest:
-                    description: digest of the chart's archive, or the commit.
+                    description: digest is the digest of the chart archive, or the
+                      commit for a git source.
                     maxLength: 253
                     type: string
                   version:
-                    description: version of the chart, or the commit.
+                    description: version is the chart version, or the commit for a
+                      git source.
                     maxLength: 253
                     type: string
                 type: object
@@ -1571,15 +1590,17 @@ spec:
                     maxLength: 16
                     type: string
                   planHash:
-                    description: planHash of the plan that was approved.
+                    description: planHash identifies the plan that was approved.
                     maxLength: 80
                     type: string
                   post:
-                    description: post is the number of post hooks that succeeded.
+                    description: post is the number of post hooks, such as post-install,
+                      that have succeeded.
                     format: int32
                     type: integer
                   pre:
-                    description: pre is the number of pre hooks that succeeded.
+                    description: pre is the number of pre hooks, such as pre-install,
+                      that have succeeded.
                     format: int32
                     type: integer
                   rollbackTo:
@@ -1613,18 +1634,18 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: 'status.sequence may not go backwards: a newer writer was here;
+        - message: 'status.sequence may not go backwards: the stored status is newer;
             read the object again'
           rule: '!has(oldSelf.status) || !has(oldSelf.status.sequence) || (has(self.status)
             && has(self.status.sequence) && self.status.sequence >= oldSelf.status.sequence)'
-        - message: 'the name of an add-on may have 63 characters: each of its objects
-            carries it as a label'
+        - message: the name of an add-on must be at most 63 characters, because it
+            is used as a label value
           rule: size(self.metadata.name) <= 63
-        - message: 'without spec.releaseName the name is that of the Helm release
-            too, which may have 53 characters: set spec.releaseName'
+        - message: 'the name is also the Helm release name, which is limited to 53
+            characters: set spec.releaseName'
           rule: '!has(self.spec.source.helm) || (has(self.spec.releaseName) && size(self.spec.releaseName)
             > 0) || size(self.metadata.name) <= 53'
-        - message: 'an add-on cannot depend on itself: take its own name off spec.dependsOn'
+        - message: 'an add-on cannot depend on itself: remove its own name from spec.dependsOn'
           rule: '!has(self.spec.dependsOn) || !self.spec.dependsOn.exists(d, d.name
             == self.metadata.name)'
     served: true

@@ -67,8 +67,8 @@ spec:
                 maxLength: 64
                 type: string
               branch:
-                description: branch to follow and commit to. Defaults to the repository's
-                  default branch.
+                description: branch is the branch to follow and commit to. Defaults
+                  to the repository's default branch.
                 maxLength: 253
                 pattern: ^([^\s-]\S*)?$
                 type: string
@@ -80,7 +80,7 @@ spec:
                   and tls.crt with tls.key.
                 properties:
                   name:
-                    description: name of the Secret.
+                    description: name is the name of the Secret.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -89,7 +89,7 @@ spec:
                 type: object
               interval:
                 default: 3m
-                description: interval between polls of the repository.
+                description: interval is the time between polls of the repository.
                 maxLength: 32
                 type: string
                 x-kubernetes-validations:
@@ -127,7 +127,7 @@ spec:
                   push webhooks.
                 properties:
                   name:
-                    description: name of the Secret.
+                    description: name is the name of the Secret.
                     maxLength: 253
                     minLength: 1
                     type: string
@@ -148,13 +148,13 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               branch:
-                description: branch that was read.
+                description: branch is the branch that was read.
                 type: string
               commit:
-                description: commit that was last synced.
+                description: commit is the commit that was last synced.
                 type: string
               conditions:
-                description: 'conditions: Ready.'
+                description: conditions holds the Ready condition.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -248,7 +248,7 @@ spec:
                   approval.
                 properties:
                   addons:
-                    description: addons that would be deleted.
+                    description: addons lists the Addons that would be deleted.
                     items:
                       type: string
                     type: array
@@ -262,8 +262,8 @@ spec:
                       removal pending.
                     type: string
                   uninstall:
-                    description: uninstall lists those whose objects would be deleted
-                      as well.
+                    description: uninstall lists the Addons whose objects would be
+                      deleted as well.
                     items:
                       type: string
                     type: array
@@ -284,7 +284,7 @@ spec:
                 format: int64
                 type: integer
               syncedAt:
-                description: syncedAt is when that commit was synced.
+                description: syncedAt is the time at which status.commit was synced.
                 format: date-time
                 type: string
               unread:

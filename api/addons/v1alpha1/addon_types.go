@@ -16,10 +16,10 @@ import (
 // +kubebuilder:printcolumn:name="Age",type=date,JSONPath=`.metadata.creationTimestamp`
 // +kubebuilder:printcolumn:name="Health",type=string,JSONPath=`.status.health.status`,priority=1
 // +kubebuilder:printcolumn:name="Message",type=string,JSONPath=`.status.conditions[?(@.type=="Ready")].message`,priority=1
-// +kubebuilder:validation:XValidation:rule="!has(oldSelf.status) || !has(oldSelf.status.sequence) || (has(self.status) && has(self.status.sequence) && self.status.sequence >= oldSelf.status.sequence)",message="status.sequence may not go backwards: a newer writer was here; read the object again"
-// +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 63",message="the name of an add-on may have 63 characters: each of its objects carries it as a label"
-// +kubebuilder:validation:XValidation:rule="!has(self.spec.source.helm) || (has(self.spec.releaseName) && size(self.spec.releaseName) > 0) || size(self.metadata.name) <= 53",message="without spec.releaseName the name is that of the Helm release too, which may have 53 characters: set spec.releaseName"
-// +kubebuilder:validation:XValidation:rule="!has(self.spec.dependsOn) || !self.spec.dependsOn.exists(d, d.name == self.metadata.name)",message="an add-on cannot depend on itself: take its own name off spec.dependsOn"
+// +kubebuilder:validation:XValidation:rule="!has(oldSelf.status) || !has(oldSelf.status.sequence) || (has(self.status) && has(self.status.sequence) && self.status.sequence >= oldSelf.status.sequence)",message="status.sequence may not go backwards: the stored status is newer; read the object again"
+// +kubebuilder:validation:XValidation:rule="size(self.metadata.name) <= 63",message="the name of an add-on must be at most 63 characters, because it is used as a label value"
+// +kubebuilder:validation:XValidation:rule="!has(self.spec.source.helm) || (has(self.spec.releaseName) && size(self.spec.releaseName) > 0) || size(self.metadata.name) <= 53",message="the name is also the Helm release name, which is limited to 53 characters: set spec.releaseName"
+// +kubebuilder:validation:XValidation:rule="!has(self.spec.dependsOn) || !self.spec.dependsOn.exists(d, d.name == self.metadata.name)",message="an add-on cannot depend on itself: remove its own name from spec.dependsOn"
 type Addon struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -210,7 +210,7 @@ type AddonSpec struct {
 	ManualSync bool `json:"manualSync,omitempty"`
 	// approve approves the plan with this hash (status.plan.hash) and no other.
 	// +kubebuilder:validation:MaxLength=80
-	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9a-v]{52})?$')",message="approve takes the whole hash of a plan, 52 characters: status.plan.hash has that of the one that waits"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9a-v]{52})?$')",message="approve must be a full plan hash of 52 characters: copy it from status.plan.hash"
 	// +optional
 	Approve string `json:"approve,omitempty"`
 	// syncRequest approves the plan shown in the status when it is greater than

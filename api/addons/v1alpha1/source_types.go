@@ -17,7 +17,7 @@ type AddonSource struct {
 // HelmSource is a chart in a Helm repository or an OCI registry.
 //
 // +kubebuilder:validation:XValidation:rule="self.repo.matches('^(https?|oci)://[^/]')",message="source.helm.repo must be a URL that begins with https://, http:// or oci://"
-// +kubebuilder:validation:XValidation:rule="!self.repo.matches('^[a-z]+://[^/]*@')",message="source.helm.repo may hold no user or password: put them in a Secret and name it in source.helm.credentialsSecretRef"
+// +kubebuilder:validation:XValidation:rule="!self.repo.matches('^[a-z]+://[^/]*@')",message="source.helm.repo must not contain a user name or password: put them in a Secret and name it in source.helm.credentialsSecretRef"
 type HelmSource struct {
 	// repo is the URL of a Helm repository (https://, http://) or of the registry path that
 	// contains the chart (oci://).
@@ -60,10 +60,10 @@ type HelmSource struct {
 // GitSource is a folder in a git repository.
 //
 // +kubebuilder:validation:XValidation:rule="self.repo.matches('^([A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+|(https?|ssh)://[^/].*|[A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+:.+|file:///.*|/.*)$')",message="source.git.repo must be owner/name, a URL that begins with https://, http:// or file:///, or an absolute path; for SSH, use ssh://user@host/path or user@host:path"
-// +kubebuilder:validation:XValidation:rule="!self.repo.matches('^(https?://[^/]*|ssh://[^/]*:[^/]*)@')",message="source.git.repo may hold no user or password: put them in a Secret and name it in source.git.credentialsSecretRef"
-// +kubebuilder:validation:XValidation:rule="!has(self.path) || !self.path.startsWith('/')",message="source.git.path must be relative to the top of the repository: take the first slash off"
-// +kubebuilder:validation:XValidation:rule="!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)')",message="source.git.path may not leave the repository: write it without .. parts"
-// +kubebuilder:validation:XValidation:rule="!has(self.manifests) || !self.manifests.matches('^/|(^|/)[.][.](/|$)')",message="source.git.manifests must be relative to the top of the repository, without .. parts"
+// +kubebuilder:validation:XValidation:rule="!self.repo.matches('^(https?://[^/]*|ssh://[^/]*:[^/]*)@')",message="source.git.repo must not contain a user name or password: put them in a Secret and name it in source.git.credentialsSecretRef"
+// +kubebuilder:validation:XValidation:rule="!has(self.path) || !self.path.startsWith('/')",message="source.git.path must be relative to the repository root: remove the leading slash"
+// +kubebuilder:validation:XValidation:rule="!has(self.path) || !self.path.matches('(^|/)[.][.](/|$)')",message="source.git.path must not leave the repository: remove the .. segments"
+// +kubebuilder:validation:XValidation:rule="!has(self.manifests) || !self.manifests.matches('^/|(^|/)[.][.](/|$)')",message="source.git.manifests must be relative to the repository root, without .. segments"
 type GitSource struct {
 	// repo is owner/name (on github.com), a URL, or the absolute path of a local repository.
 	// +kubebuilder:validation:MinLength=1
