@@ -154,7 +154,8 @@ func (s Store) PutPlan(ctx context.Context, addon string, p Plan) (setstore.Dige
 
 // Plan reads a stored plan.
 func (s Store) Plan(ctx context.Context, addon string, d setstore.Digest) (p Plan, err error) {
-	return p, s.get(ctx, addon, setstore.Plan, d, &p)
+	err = s.get(ctx, addon, setstore.Plan, d, &p)
+	return p, err
 }
 
 // PutInventory stores an inventory and returns its digest.
@@ -172,7 +173,8 @@ func (s Store) Inventory(ctx context.Context, addon string, d setstore.Digest) (
 	if d == "" {
 		return nil, nil
 	}
-	return i, s.get(ctx, addon, setstore.Inventory, d, &i)
+	err = s.get(ctx, addon, setstore.Inventory, d, &i)
+	return i, err
 }
 
 func (s Store) put(ctx context.Context, addon string, kind setstore.Kind, v any) (setstore.Digest, error) {
