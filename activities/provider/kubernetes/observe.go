@@ -79,7 +79,7 @@ func observe(pod *corev1.Pod, suffix string) provider.Instance {
 // terminatingMessage describes a terminating pod, and the remedy if its node is down.
 func terminatingMessage(pod *corev1.Pod) string {
 	text := "the pod has been terminating since " + pod.DeletionTimestamp.UTC().Format("2006-01-02 15:04:05 MST")
-	if pod.Spec.NodeName != "" {
+	if pod.Spec.NodeName != "" || pod.Status.Phase == corev1.PodRunning {
 		text += "; its node " + pod.Spec.NodeName + " must stop it. If the node is down, restore it or abandon the pod with the annotation crawl.example.com/skip-cleanup"
 	}
 	return text
@@ -129,6 +129,9 @@ func pendingMessage(pod *corev1.Pod) string {
 		case s.State.Running != nil:
 			return "Squid is not listening yet"
 		}
+	}
+	if pod.Spec.NodeName != "" || pod.Status.Phase == corev1.PodRunning {
+		return "the pod is not ready"
 	}
 	return "the pod is waiting to be scheduled"
 }

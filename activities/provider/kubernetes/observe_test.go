@@ -30,7 +30,7 @@ func TestStateFollowsThePod(t *testing.T) {
 		message string
 	}{
 		"ready":                          {readyStatus(), provider.Running, ""},
-		"running but not ready":          {notReady, provider.Provisioning, "the pod is waiting to be scheduled"},
+		"running but not ready":          {notReady, provider.Provisioning, "the pod is not ready"},
 		"an image that cannot be pulled": {waiting("ImagePullBackOff", "no such image"), provider.Provisioning, "ImagePullBackOff: no such image"},
 		"unschedulable": {corev1.PodStatus{Phase: corev1.PodPending, Conditions: []corev1.PodCondition{{
 			Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Reason: "Unschedulable", Message: "0/1 nodes are available",
