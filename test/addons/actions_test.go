@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -181,11 +182,14 @@ func (s *sequence) rollBack() {
 func (e env) rollBack(release int32) addons.AddonStatus {
 	e.Helper()
 	s := e.edit(fmt.Sprintf(`{"metadata":{"annotations":{%q:"%d"}}}`, addons.AnnotationRollbackTo, release), addons.PhaseOutOfSync)
-	last := s.Releases[len(s.Releases)-1].Number
+	last, approved := s.Releases[len(s.Releases)-1].Number, s
 	e.must(e.client.Patch(e.Context(), e.addon(), mergePatch(`{"spec":{"approve":%q}}`, s.Plan.Hash)))
 	return e.await("the rollback ends", func(s addons.AddonStatus) bool {
 		a := e.addon()
 		e.must(e.client.Get(e.Context(), client.ObjectKeyFromObject(a), a))
+		if s.Phase == addons.PhaseOutOfSync && s.Releases[len(s.Releases)-1].Number == last && s.Plan.Hash != approved.Plan.Hash {
+			e.Fatalf("the plan changed after it was approved (-approved +now):\n%s", cmp.Diff(approved, s))
+		}
 		return s.Releases[len(s.Releases)-1].Number > last && s.Sync == nil && a.Annotations[addons.AnnotationRollbackTo] == "" && s.ObservedInputs == a.Inputs(nil)
 	})
 }

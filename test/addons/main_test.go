@@ -232,7 +232,7 @@ func (e env) await(what string, ok func(addons.AddonStatus) bool) (s addons.Addo
 		a := e.addon()
 		e.must(e.client.Get(e.Context(), client.ObjectKeyFromObject(a), a))
 		s = a.Status
-		return ok(s), fmt.Sprint(s.Phase, ": ", s.Message, s.History)
+		return ok(s), fmt.Sprintf("%s: %s; generation %d, observed %d; %v", s.Phase, s.Message, a.Generation, s.ObservedGeneration, s.History)
 	})
 	return s
 }

@@ -19,6 +19,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"golang.org/x/sync/errgroup"
 	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -122,6 +123,9 @@ func (s *sequence) run() {
 		s.compare(next.name)
 	}
 	s.ours.remove(false)
+	for _, side := range []env{s.ours, s.helm} { // the cluster has only 254 Service addresses
+		side.must(side.client.DeleteAllOf(side.Context(), &corev1.Service{}, client.InNamespace(side.name)))
+	}
 }
 
 var (
