@@ -2,39 +2,45 @@ package worker_test
 
 import (
 	"context"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"go.temporal.io/api/workflowservice/v1"
 	temporalclient "go.temporal.io/sdk/client"
 	"google.golang.org/grpc"
 
 	"example.com/fairlead/deploy/local/localtest"
+	"example.com/fairlead/internal/pkg/eventually"
+	"example.com/fairlead/temporal/wire"
 )
 
 // After a burst, the server's last backlog hint for the sticky queue can be stale. The worker
 // must still poll the normal queue, where the first task of every run arrives.
-func TestNewRunsStartDespiteAStaleBacklogHint(t *testing.T) {
+func TestNormalQueueIsPolledDespiteAStaleBacklogHint(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
+	var normalPolls atomic.Int32
 	staleHint := func(ctx context.Context, method string, request, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
-		for {
-			err := invoke(ctx, method, request, reply, cc, options...)
-			task, isPoll := reply.(*workflowservice.PollWorkflowTaskQueueResponse)
-			if err != nil || !isPoll {
-				return err
-			}
-			if len(task.TaskToken) > 0 { // an empty response would reset the hint
-				task.BacklogCountHint = 5
-				return nil
-			}
+		poll, _ := request.(*workflowservice.PollWorkflowTaskQueueRequest)
+		if poll.GetTaskQueue().GetName() == wire.QueueAddons {
+			normalPolls.Add(1)
+			defer normalPolls.Add(-1)
 		}
+		err := invoke(ctx, method, request, reply, cc, options...)
+		if task, ok := reply.(*workflowservice.PollWorkflowTaskQueueResponse); ok {
+			task.BacklogCountHint = 5
+		}
+		return err
 	}
 	w.temporal = localtest.TemporalClient(t, func(o *temporalclient.Options) {
 		o.ConnectionOptions.DialOptions = []grpc.DialOption{grpc.WithChainUnaryInterceptor(staleHint)}
 	})
 	w.signaller.Temporal = w.temporal
 	w.run()
-	for range 3 {
+	for range 2 {
 		w.sees(w.create(colored("shop", "blue")), "it is Synced", synced)
 	}
+	// The wait must end before a long poll expires, which would reset the hint.
+	eventually.Within(t, "the normal queue is polled", 45*time.Second, func() bool { return normalPolls.Load() > 0 })
 }

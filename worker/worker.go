@@ -144,8 +144,8 @@ func workerOptions(o Options, name string) sdkworker.Options {
 		Interceptors:      []interceptor.WorkerInterceptor{conn.Failures(classify)},
 		// The default of 1 s fails workflow tasks when the process is short of CPU.
 		DeadlockDetectionTimeout: 5 * time.Second,
-		// The default pollers can all move to the sticky queue after a burst, and new runs then wait
-		// until a long poll expires. Autoscaling pollers always cover the normal queue.
+		// During and after a burst, the default pollers can all move to the sticky queue, and new workflows
+		// then wait for up to a minute. Autoscaling pollers always cover the normal queue.
 		WorkflowTaskPollerBehavior: sdkworker.NewPollerBehaviorAutoscaling(sdkworker.PollerBehaviorAutoscalingOptions{
 			InitialNumberOfPollers: 2, MaximumNumberOfPollers: 4,
 		}),
