@@ -44,7 +44,7 @@ func statusEvents(old, now *addons.AddonStatus, in wire.AddonPublishInput) []eve
 	if !isRetry(old, now, in.Ended) {
 		out = append(out, phaseEvents(old, now, in.Ended)...)
 	}
-	if now.Warning != "" && now.Warning != old.Warning {
+	if now.Warning != "" && (old.Warning == "" || old.AppliedHash != now.AppliedHash) {
 		out = append(out, events.Warning(eventWarning, now.Warning))
 	}
 	return append(out, healthEvents(old, now)...)
@@ -82,7 +82,8 @@ func succeeded(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Ev
 	return []events.Event{events.Normal(eventSynced, text.Joined(end.Revision, end.Message))}
 }
 
-// phaseEvents returns an Event when a phase begins, or when its plan or message changes.
+// phaseEvents returns an Event when a phase begins, or when its plan or cause changes. It never compares
+// messages, which can be reworded or contain per-request details.
 func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
 	reason, entered := string(now.Phase), old.Phase != now.Phase
 	switch now.Phase {
@@ -95,7 +96,7 @@ func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.
 			return []events.Event{events.Normal(reason, text.Joined(describeCounts(now.Plan), now.Message))}
 		}
 	case addons.PhaseBlocked, addons.PhaseError:
-		if entered || old.Message != now.Message {
+		if entered || end != nil || !sameInputs(old, now) {
 			return []events.Event{events.Warning(reason, now.Message)}
 		}
 	case addons.PhaseSuspended, addons.PhaseUninstalling:
@@ -106,8 +107,8 @@ func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.
 	return nil
 }
 
-// isRetry reports whether now only reflects a retry: an uninstall that resumes after an error, or the error
-// that also ended the previous sync.
+// isRetry reports whether now only reflects a retry: an uninstall that resumes after an error, or a repeated
+// failure. The workflow reports the end of a sync only for a failure that differs from the previous one.
 func isRetry(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
 	switch {
 	case now.Phase == addons.PhaseUninstalling:
@@ -116,7 +117,13 @@ func isRetry(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
 		return false
 	}
 	last := old.History[len(old.History)-1]
-	return last.Outcome == addons.OutcomeFailed && strings.HasPrefix(now.Message, strings.TrimSuffix(last.Message, addons.Cut))
+	retried := old.Phase == addons.PhaseSyncing || old.Phase == addons.PhaseUninstalling
+	return retried && last.Outcome == addons.OutcomeFailed && sameInputs(old, now)
+}
+
+// sameInputs reports whether two statuses are for the same spec, annotations and source revision.
+func sameInputs(old, now *addons.AddonStatus) bool {
+	return old.ObservedInputs == now.ObservedInputs && old.Revision == now.Revision
 }
 
 func hashOf(s *addons.AddonStatus) string {

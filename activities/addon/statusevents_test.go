@@ -26,6 +26,10 @@ func TestChanges(t *testing.T) {
 			s.Plan = &addons.Plan{Hash: hash, Create: 3, Prune: 1, Unchanged: 9}
 		}
 	}
+	edited := func(s *addons.AddonStatus) { s.ObservedInputs = "edited" }
+	warned := func(text string) func(*addons.AddonStatus) {
+		return func(s *addons.AddonStatus) { s.Warning = text }
+	}
 	applied := func(s *addons.AddonStatus) { s.AppliedHash = "h2" }
 	failedBefore := func(s *addons.AddonStatus) {
 		s.History = []addons.HistoryEntry{{Outcome: addons.OutcomeFailed, Message: "hook migrate failed"}}
@@ -64,7 +68,12 @@ func TestChanges(t *testing.T) {
 		{"an object with another owner", synced, in(addons.PhaseBlocked, "it is Helm's"), wire.AddonPublishInput{}, []events.Event{warning("Blocked", "it is Helm's")}},
 		{"an error", synced, in(addons.PhaseError, "no such chart"), wire.AddonPublishInput{}, []events.Event{warning("Error", "no such chart")}},
 		{"the same error", in(addons.PhaseError, "no such chart"), in(addons.PhaseError, "no such chart"), wire.AddonPublishInput{}, nil},
-		{"another error", in(addons.PhaseError, "no such chart"), in(addons.PhaseError, "no such host"), wire.AddonPublishInput{},
+		{"an error with different details", in(addons.PhaseError, "timeout, request 1"), in(addons.PhaseError, "timeout, request 2"), wire.AddonPublishInput{}, nil},
+		{"a sync warning", synced, in(addons.PhaseSynced, "", warned("a")), wire.AddonPublishInput{}, []events.Event{warning("SyncWarning", "a")}},
+		{"a reworded sync warning", in(addons.PhaseSynced, "", warned("a")), in(addons.PhaseSynced, "", warned("b")), wire.AddonPublishInput{}, nil},
+		{"a sync warning for new content", in(addons.PhaseSynced, "", warned("a")), in(addons.PhaseSynced, "", warned("b"), applied), wire.AddonPublishInput{},
+			[]events.Event{warning("SyncWarning", "b")}},
+		{"an error after an edit", in(addons.PhaseError, "no such chart"), in(addons.PhaseError, "no such host", edited), wire.AddonPublishInput{},
 			[]events.Event{warning("Error", "no such host")}},
 		{"a hook failed, and the sync with it", syncing, in(addons.PhaseError, "hook migrate failed"),
 			wire.AddonPublishInput{
@@ -75,7 +84,7 @@ func TestChanges(t *testing.T) {
 			},
 			[]events.Event{warning("HookFailed", "pre-upgrade Job migrate failed: exit 1"), warning("Error", "hook migrate failed")}},
 		{"a retry fails with the same error", in(addons.PhaseSyncing, "", failedBefore), in(addons.PhaseError, "hook migrate failed"), wire.AddonPublishInput{}, nil},
-		{"a retry fails with a different error", in(addons.PhaseSyncing, "", failedBefore), in(addons.PhaseError, "no such host"), wire.AddonPublishInput{},
+		{"a retry fails with a different error", in(addons.PhaseSyncing, "", failedBefore), in(addons.PhaseError, "no such host"), wire.AddonPublishInput{Ended: end("Failed", "no such host")},
 			[]events.Event{warning("Error", "no such host")}},
 		{"a sync stopped", syncing, in(addons.PhaseOutOfSync, "", planned("p2")), wire.AddonPublishInput{Ended: end("Stopped", "Deployment web moved")},
 			[]events.Event{warning("SyncStopped", "demo-1.0.0: Deployment web moved"), normal("OutOfSync", "3 to create, 1 to prune")}},
