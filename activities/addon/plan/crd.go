@@ -29,12 +29,12 @@ func (s *session) narrowing(ctx context.Context, t *target, planned map[string]a
 			return "", fmt.Errorf("read its schema: %w", err)
 		}
 	}
+	dropped := droppedByStorageChange(before.Spec, after.Spec)
 	served := slices.DeleteFunc(before.Spec.Versions, func(v apiextensions.CustomResourceDefinitionVersion) bool { return !v.Served })
-	var dropped []string
 	for _, v := range served {
 		dropped = append(dropped, droppedFrom(v, after.Spec.Versions)...)
 	}
-	if len(dropped) == 0 {
+	if len(dropped) == 0 || len(served) == 0 {
 		return "", nil
 	}
 	// A failing conversion webhook hides the custom resources, so an error counts as "they exist".
@@ -44,6 +44,28 @@ func (s *session) narrowing(ctx context.Context, t *target, planned map[string]a
 	}
 	what := text.Head(strings.Join(dropped, ", "), maxReason, "…")
 	return fmt.Sprintf("the change drops %s while %s objects exist, which can lose their data", what, before.Spec.Names.Kind), ctx.Err()
+}
+
+// droppedByStorageChange lists the stored fields that a new storage version lacks. Without a conversion
+// webhook, the API server prunes each object to the storage version's schema.
+func droppedByStorageChange(before, after apiextensions.CustomResourceDefinitionSpec) []string {
+	if after.Conversion != nil && after.Conversion.Strategy == apiextensions.WebhookConverter {
+		return nil
+	}
+	from, to := storageVersion(before), storageVersion(after)
+	if from.Name == to.Name || from.Schema == nil || to.Schema == nil {
+		return nil
+	}
+	return droppedFields("stored field ", from.Schema.OpenAPIV3Schema, to.Schema.OpenAPIV3Schema)
+}
+
+func storageVersion(spec apiextensions.CustomResourceDefinitionSpec) apiextensions.CustomResourceDefinitionVersion {
+	for _, v := range spec.Versions {
+		if v.Storage {
+			return v
+		}
+	}
+	return apiextensions.CustomResourceDefinitionVersion{}
 }
 
 // droppedFrom lists what a CRD version loses in after: the version itself if it is no longer served, or else

@@ -47,3 +47,28 @@ func TestAVersionThatIsNoLongerServedIsDropped(t *testing.T) {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
+
+func TestANarrowerStorageVersionDropsFieldsUnlessAWebhookConverts(t *testing.T) {
+	crd := func(storage string, strategy apiextensions.ConversionStrategyType) apiextensions.CustomResourceDefinitionSpec {
+		var spec apiextensions.CustomResourceDefinitionSpec
+		if err := yaml.Unmarshal([]byte(`versions:
+- {name: v1, schema: {openAPIV3Schema: {properties: {a: {type: string}, b: {type: string}}}}}
+- {name: v2, schema: {openAPIV3Schema: {properties: {a: {type: string}}}}}`), &spec); err != nil {
+			t.Fatal(err)
+		}
+		for i, v := range spec.Versions {
+			spec.Versions[i].Storage = v.Name == storage
+		}
+		spec.Conversion = &apiextensions.CustomResourceConversion{Strategy: strategy}
+		return spec
+	}
+	const none, webhook = apiextensions.NoneConverter, apiextensions.WebhookConverter
+	got := [][]string{
+		droppedByStorageChange(crd("v1", none), crd("v2", none)),
+		droppedByStorageChange(crd("v1", none), crd("v2", webhook)),
+		droppedByStorageChange(crd("v2", none), crd("v1", none)),
+	}
+	if diff := cmp.Diff([][]string{{"stored field .b"}, nil, nil}, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
+	}
+}
