@@ -112,7 +112,7 @@ func (p *prober) targets(ctx context.Context) ([]probe.Target, error) {
 		listed = append(listed, probed{proxy, &targets[len(targets)-1]})
 	}
 	select {
-	case <-p.listed: // superseded
+	case <-p.listed: // drop the unread previous list
 	default:
 	}
 	p.listed <- listed

@@ -117,7 +117,7 @@ func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, l scan) bool 
 	case p.Spec.Mode != crawl.ModeManaged, c == nil:
 		return false // the starter signals these
 	case c.Reason == wire.ReasonWrongCluster:
-		// This worker may have another ID than the one that wrote the status.
+		// This worker may have a different cluster ID than the worker that wrote the status.
 		id := o.Providers.ClusterID()
 		return l.first || id != "" && origin.Of(p).Cluster == id
 	case p.Paused(), !p.DeletionTimestamp.IsZero():

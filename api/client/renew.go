@@ -71,7 +71,7 @@ func (l *Lease) renewLoop() {
 			l.end(fmt.Errorf("lease %s: %w; last: %w", l.ID(), ErrExpired, err))
 			return
 		}
-		l.client.options.Log.WarnContext(l.ctx, "renewing failed, trying again", "lease", l, "left", left, "error", err)
+		l.client.options.Log.WarnContext(l.ctx, "cannot renew the lease; retrying", "lease", l, "left", left, "error", err)
 	}
 }
 

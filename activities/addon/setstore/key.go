@@ -69,7 +69,7 @@ func createKey(ctx context.Context, o Options) error {
 }
 
 // KeepKey recreates a deleted key Secret with the key in use, before another process generates
-// a new one. A different key is an error until a stored set proves it right.
+// a new one. A different key is an error until a stored set is found to match it.
 func (s *Store) KeepKey(ctx context.Context) error {
 	o, key := s.Options, s.keys.Load().root
 	o.Random = bytes.NewReader(key)
@@ -80,8 +80,8 @@ func (s *Store) KeepKey(ctx context.Context) error {
 	return err
 }
 
-// verify reports whether d is the digest of a set. If it is only under the key that the Secret
-// holds now, that key was restored from a backup, and the store switches to it.
+// verify reports whether d is the digest of a set. If d matches only under the key that is now in the
+// Secret, that key was restored from a backup, and the store switches to it.
 func (s *Store) verify(ctx context.Context, d Digest, addon string, kind Kind, data []byte) (bool, error) {
 	if s.Digest(addon, kind, data) == d {
 		return true, nil

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// AdoptRestoredKey switches to the key in the Secret if a stored set proves it right. Call it
+// AdoptRestoredKey switches to the key in the Secret if a stored set matches that key. Call it
 // before an add-on stores its first set: reading a restored set also switches keys, which would
 // make the sets that were stored until then unreadable.
 func (s *Store) AdoptRestoredKey(ctx context.Context) error {

@@ -116,7 +116,7 @@ func (c *child) waitListening(ctx context.Context) error {
 		case s.Listening:
 			return nil
 		case s.PID == 0 && c.exited == nil:
-			return c.diedError("its process died before it listened")
+			return c.diedError("the process exited before listening")
 		}
 		select {
 		case how := <-c.exited:
@@ -126,7 +126,7 @@ func (c *child) waitListening(ctx context.Context) error {
 			}
 			return c.diedError("the process exited immediately (" + how + ")")
 		case <-timeout.C:
-			return c.diedError("its process is not listening after " + startTimeout.String())
+			return c.diedError("the process is not listening after " + startTimeout.String())
 		case <-ctx.Done():
 			return fmt.Errorf("the process is not listening yet: %w: %w", ctx.Err(), provider.ErrTransient)
 		case <-tick.C:

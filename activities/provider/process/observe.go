@@ -133,7 +133,7 @@ func (p *Provider) instance(id provider.ID, dir string, r *record, v processStat
 	case halted:
 		inst.State, inst.Message = provider.Halted, "the machine was rebooted"
 	case dead:
-		inst.State, inst.Message = provider.Stopped, "the process died; its log says: "+lastLine(filepath.Join(dir, logFile))
+		inst.State, inst.Message = provider.Stopped, "the process exited; last log line: "+lastLine(filepath.Join(dir, logFile))
 	case notStarted:
 		// Not Provisioning, because the call that would start it may have been killed.
 		inst.State, inst.Message = provider.Stopped, "the process was not started"

@@ -1,3 +1,3 @@
 image: localhost/squid:dev
-# What the shop sells; another word is an upgrade.
+# The product that the shop sells. Changing it causes an upgrade.
 sells: bread

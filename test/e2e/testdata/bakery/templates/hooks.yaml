@@ -18,7 +18,7 @@ spec:
           command: [sh, -ec]
           args: ["test -s /var/run/secrets/kubernetes.io/serviceaccount/token; echo the oven is built"]
 ---
-# It fails as long as nobody has made the ConfigMap licence, which is not of this chart.
+# This hook fails until the ConfigMap licence exists. The chart does not create it.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -41,7 +41,7 @@ spec:
       volumes:
         - {name: licence, configMap: {name: licence, optional: true}}
 ---
-# Kubernetes would delete it the moment that it has ended.
+# Kubernetes would delete this Job as soon as it finishes.
 apiVersion: batch/v1
 kind: Job
 metadata:

@@ -1,4 +1,4 @@
-# What the first hook needs; gone once it has succeeded.
+# Permissions for the first hook, deleted after it succeeds.
 {{- define "bakery.rights" }}
     helm.sh/hook: pre-install
     helm.sh/hook-weight: "-5"
