@@ -82,7 +82,7 @@ test-gcp: ## run the provider tests in the real GCP project PROJECT; this create
 	go test -tags gcp -count=1 -timeout 4h -v -run TestRealProject ./activities/provider/gcp -args -project=$(PROJECT) -zone=$(ZONE)
 
 soak: ## run the slow, random and timed tests; STAGES, PKG and RUN select
-	@deploy/tools/test.sh $(or $(STAGES),compat soak soak-devserver soak-node race-all chaos chaos-gcp chaos-lease chaos-addon)
+	@deploy/tools/test.sh $(or $(STAGES),compat soak soak-devserver soak-node race-all fuzz chaos chaos-gcp chaos-lease chaos-addon)
 
 compat: ## check the Go API and an upgrade against each release
 	@deploy/tools/test.sh compat

@@ -19,6 +19,7 @@ required() {
   # These stages include the requirements of others.
   stages=${stages/ race-all / race-all race test }
   stages=${stages/ soak / soak race test }
+  stages=${stages/ fuzz / fuzz test }
   stages=${stages/ soak-node / soak-node node }
   stages=${stages/ node / node kvm }
   grep -v '^#' "$here/packages.txt" | while read -r source packages provides users; do

@@ -50,6 +50,20 @@ stage_soak() {
 stage_soak-devserver() (cd temporal/devserver && go_test -tags soak -run '^TestSoak' <<< '...')
 stage_soak-node() { deploy/images/build.sh && containing TestSoakNode | go_test -p 1 -tags soak,node -run '^TestSoakNode' -timeout 2h; }
 stage_race-all() { untagged | CGO_ENABLED=1 go_test -race -timeout 1h; }
+# Only the package under test is instrumented, because go test -fuzz would rebuild all of its dependencies.
+# A failing input is written to the package's testdata/fuzz.
+stage_fuzz() {
+  local dir target code=0
+  for dir in $(containing Fuzz | grep -vxF "$blocked" | grep -E "${PKG:-}"); do
+    go test -vet=off -c -gcflags=-d=libfuzzer -o "$bin/fuzz.test" "./$dir" || { code=1; continue; }
+    for target in $(sed -nE 's/^func (Fuzz\w+)\(.*/\1/p' "$dir"/*_test.go | grep -E "${RUN:-}"); do
+      echo "--- $dir $target"
+      (cd "$dir" && "$bin/fuzz.test" -test.run '^$' -test.fuzz "^$target\$" -test.parallel 1 \
+        -test.fuzzcachedir "$bin/fuzz-cache/$dir" -test.fuzztime "${FUZZTIME:-20s}") || code=1
+    done
+  done
+  return $code
+}
 stage_chaos() { run_make chaos; }
 stage_chaos-gcp() { run_make chaos-gcp; }
 stage_chaos-lease() {
