@@ -44,7 +44,8 @@ func statusEvents(old, now *addons.AddonStatus, in wire.AddonPublishInput) []eve
 	if !isRetry(old, now, in.Ended) {
 		out = append(out, phaseEvents(old, now, in.Ended)...)
 	}
-	if now.Warning != "" && (old.Warning == "" || old.AppliedHash != now.AppliedHash) {
+	// A later check of the same content can add a warning, and only the text tells warnings apart.
+	if now.Warning != "" && now.Warning != old.Warning {
 		out = append(out, events.Warning(eventWarning, now.Warning))
 	}
 	return append(out, healthEvents(old, now)...)
