@@ -192,7 +192,7 @@ func (e env) runJobs() *jobRunner {
 			for _, job := range jobs.Items {
 				r.finish(ctx, e.client, &job)
 			}
-		}, 100*time.Millisecond)
+		}, 250*time.Millisecond)
 	})
 	return r
 }

@@ -6,6 +6,9 @@ import (
 	"sync"
 	"testing"
 
+	"go.temporal.io/sdk/client"
+	"go.temporal.io/sdk/log"
+
 	"example.com/fairlead/deploy/local/controlplane"
 	"example.com/fairlead/deploy/local/ports"
 	"example.com/fairlead/deploy/local/temporal"
@@ -34,7 +37,27 @@ func Temporal(t testing.TB) (address, namespace string) {
 		t.Fatalf("all %d Temporal namespaces of the package's tests are used: raise namespaceCount of localtest", namespaceCount)
 	}
 	namespace, s.free = s.free[0], s.free[1:]
+	t.Cleanup(func() { deleteSchedules(s.Address, namespace) })
 	return s.Address, namespace
+}
+
+// deleteSchedules stops a finished test's Schedules from loading the shared server. It ignores errors,
+// because a remaining Schedule costs only CPU time.
+func deleteSchedules(address, namespace string) {
+	ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
+	defer cancel()
+	c, err := client.DialContext(ctx, client.Options{HostPort: address, Namespace: namespace, Logger: log.NewStructuredLogger(Quiet())})
+	if err != nil {
+		return
+	}
+	defer c.Close()
+	all, err := c.ScheduleClient().List(ctx, client.ScheduleListOptions{})
+	for err == nil && all.HasNext() {
+		var entry *client.ScheduleListEntry
+		if entry, err = all.Next(); err == nil {
+			err = c.ScheduleClient().GetHandle(ctx, entry.ID).Delete(ctx)
+		}
+	}
 }
 
 func (e *environment) startTemporal(bin string) (*temporalServer, error) {
