@@ -7,6 +7,7 @@ set -uo pipefail
 cd "$root" || exit 1
 export FAIRLEAD_BINARY=$bin/fairlead
 reports=$bin/test-reports
+links=$cache/links
 
 # These run under the race detector instead of in the test stage. They are concurrent, and
 # import neither client-go nor Temporal, which would have to be compiled a second time.
@@ -33,7 +34,7 @@ stage_setup() {
 }
 stage_lint() { "$here/lint.sh"; }
 # Most tests wait for servers, so run more at once than there are cores.
-stage_test() { untagged | grep -vxF "$race_packages" | GOGC=${GOGC:-300} go_test -p "${JOBS:-$(($(nproc) + 2))}" -parallel 4; }
+stage_test() { untagged | grep -vxF "$race_packages" | GOGC=${GOGC:-300} go_test -p "${JOBS:-$(($(nproc) + 1))}" -parallel 4; }
 stage_race() { CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
 stage_devserver() (cd temporal/devserver && go_test <<< '...')
 stage_node() {
@@ -100,7 +101,7 @@ go_test() {
   packages=$(grep -vxF "$blocked" | grep -E "${PKG:-}" | sed 's|^|./|')
   [ -n "$packages" ] || { echo 'no packages selected'; return; }
   "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
-    -count=1 -vet=off -timeout 25m "$@" ${RUN:+-run "$RUN"} $packages
+    -count=1 -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" "$@" ${RUN:+-run "$RUN"} $packages
 }
 
 # run_stage: runs as much of $stage as this machine can, and records the result.
@@ -152,6 +153,8 @@ setup_for=("$@")
 [ "$*" != setup ] || setup_for=(test race node)
 rm -rf "$reports" && mkdir -p "$reports"
 touch "$reports"/{failed,not-run}
+# The gate links about 130 test binaries. Retain those that were used most recently.
+mkdir -p "$links" && (cd "$links" && ls -t | tail -n +200 | xargs -r rm -f)
 run_stages setup
 [ -s "$reports/failed" ] || run_all "$@"
 table=$(< "$reports/table") failed=$(< "$reports/failed") not_run=$(< "$reports/not-run")
