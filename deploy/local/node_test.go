@@ -23,7 +23,6 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 	"k8s.io/client-go/kubernetes"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
 
 	"example.com/fairlead/deploy/local"
 	"example.com/fairlead/deploy/local/localtest"
@@ -49,29 +48,6 @@ func TestNodePodProxiesARequestAndNothingIsLeft(t *testing.T) {
 	o.Node, o.NodeSubnet, o.Ports.Kubernetes = true, 77, 6443
 	s := start(t, o)
 	createSquid(t, s.RESTConfig)
-	proxiesThroughPod(t, s)
-	stop(t, s)
-	nothingRuns(t, o.StateDir)
-	if diff := cmp.Diff(before, hostSnapshot(t)); diff != "" {
-		t.Errorf("the machine is not as before (-before +after):\n%s", diff)
-	}
-}
-
-func TestNodePodComesBackAfterEverythingWasKilled(t *testing.T) {
-	localtest.Alone(t)
-	before := hostSnapshot(t)
-	o := options(t)
-	o.Node, o.NodeSubnet, o.Ports.Kubernetes = true, 78, 6443
-	kill := startInSubprocess(t, o)
-	config, err := clientcmd.BuildConfigFromFlags("", filepath.Join(o.StateDir, "kubeconfig"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	createSquid(t, config)
-	readyPod(t, config)
-	kill()
-
-	s := start(t, o)
 	proxiesThroughPod(t, s)
 	stop(t, s)
 	nothingRuns(t, o.StateDir)

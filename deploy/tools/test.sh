@@ -34,7 +34,7 @@ stage_setup() {
 }
 stage_lint() { "$here/lint.sh"; }
 # Most tests wait for servers, so run more at once than there are cores.
-stage_test() { untagged | grep -vxF "$race_packages" | GOGC=${GOGC:-300} go_test -p "${JOBS:-$(($(nproc) + 1))}" -parallel 4; }
+stage_test() { untagged | grep -vxF "$race_packages" | go_test -p "${JOBS:-$(($(nproc) + 1))}" -parallel 4; }
 stage_race() { CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
 stage_devserver() (cd temporal/devserver && go_test <<< '...')
 stage_node() {
@@ -100,7 +100,7 @@ go_test() {
   local packages
   packages=$(grep -vxF "$blocked" | grep -E "${PKG:-}" | sed 's|^|./|')
   [ -n "$packages" ] || { echo 'no packages selected'; return; }
-  "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
+  GOGC=${GOGC:-300} "$bin/gotestsum" --format standard-quiet --jsonfile "$reports/$stage.json" -- \
     -count=1 -vet=off -timeout 25m -toolexec "'$here/cachelink.sh' '$links'" "$@" ${RUN:+-run "$RUN"} $packages
 }
 

@@ -67,7 +67,7 @@ func TestAddons(t *testing.T) {
 		e.in(t, "sequences").runSequences("testdata/charts/shop", gateSeeds)
 	})
 	// TestSoakChartsMatchHelm covers every chart in testdata and every kind.
-	for _, name := range []string{"adopt-empty", "adopt-empty-map", "final-newline", "is-upgrade", "lookup-flip-flop", "second-look-restart", "sloppy"} {
+	for _, name := range []string{"adopt-empty-map", "is-upgrade", "lookup-flip-flop"} {
 		t.Run("helm-"+name, func(t *testing.T) {
 			t.Parallel()
 			e.in(t, name).matchesHelm("testdata/charts/"+name, nil)

@@ -1,4 +1,4 @@
-//go:build node
+//go:build soak && node
 
 package e2e
 
@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// TestNodeRunsTheSquidExample follows the README's tour with a Squid pod.
-func TestNodeRunsTheSquidExample(t *testing.T) {
+// TestSoakNodeRunsTheSquidExample follows the README's tour with a Squid pod.
+func TestSoakNodeRunsTheSquidExample(t *testing.T) {
 	localtest.Alone(t)
 	const subnet = 79
 	s := newStack(t)

@@ -1,3 +1,5 @@
+//go:build soak
+
 package worker_test
 
 import (
@@ -60,7 +62,7 @@ func (r *ring) awaitRotation() {
 	}
 }
 
-func TestAddonsSwapObjects(t *testing.T) {
+func TestSoakAddonsSwapObjects(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{2, 3} {
 		t.Run(fmt.Sprintf("%d add-ons, reconciled in turn", n), func(t *testing.T) {
@@ -93,8 +95,8 @@ func TestAddonsSwapObjects(t *testing.T) {
 	})
 }
 
-// TestAnObjectMovesToOneThatStandsStill moves an object to an add-on that cannot sync yet.
-func TestAnObjectMovesToOneThatStandsStill(t *testing.T) {
+// TestSoakAnObjectMovesToOneThatStandsStill moves an object to an add-on that cannot sync yet.
+func TestSoakAnObjectMovesToOneThatStandsStill(t *testing.T) {
 	t.Parallel()
 	t.Run("suspended", func(t *testing.T) {
 		m := newHandover(t)

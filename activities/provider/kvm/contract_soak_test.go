@@ -1,4 +1,4 @@
-//go:build node
+//go:build soak && node
 
 package kvm_test
 
@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/activities/provider/providertest"
 )
 
-func TestNodeContract(t *testing.T) {
+func TestSoakNodeContract(t *testing.T) {
 	t.Parallel()
 	shared := newLab(t)
 	must(t, shared.provider().Prepare(t.Context(), shared.request("a")))
