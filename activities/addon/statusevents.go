@@ -97,7 +97,7 @@ func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.
 			return []events.Event{events.Normal(reason, text.Joined(describeCounts(now.Plan), now.Message))}
 		}
 	case addons.PhaseBlocked, addons.PhaseError:
-		if entered || end != nil || !sameInputs(old, now) {
+		if entered || hasNewCause(old, now, end) {
 			return []events.Event{events.Warning(reason, now.Message)}
 		}
 	case addons.PhaseSuspended, addons.PhaseUninstalling:
@@ -120,6 +120,12 @@ func isRetry(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
 	last := old.History[len(old.History)-1]
 	retried := old.Phase == addons.PhaseSyncing || old.Phase == addons.PhaseUninstalling
 	return retried && last.Outcome == addons.OutcomeFailed && sameInputs(old, now)
+}
+
+// hasNewCause reports whether an add-on that was already failing or blocked has failed in a new sync, or with
+// new inputs.
+func hasNewCause(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
+	return end != nil || !sameInputs(old, now)
 }
 
 // sameInputs reports whether two statuses are for the same spec, annotations and source revision.

@@ -46,7 +46,7 @@ func (a *actor) do(ctx context.Context, st step) error {
 		return a.disturb(ctx, st)
 	case actRotate:
 		return a.writeSecrets(ctx, st.roll)
-	case actHideSecrets:
+	case actRemoveInputs:
 		err := a.deleteSecrets(ctx)
 		a.later(ctx, st.duration, func() error { return a.writeSecrets(ctx, st.roll) })
 		return err

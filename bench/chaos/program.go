@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -67,10 +68,12 @@ func (p *program) supervise(ctx context.Context) {
 func (p *program) run(ctx context.Context) {
 	self, err := os.Executable()
 	if err != nil {
+		slog.Error("cannot start the "+p.role, "error", err)
 		return
 	}
 	log, err := os.OpenFile(p.log, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	if err != nil {
+		slog.Error("cannot start the "+p.role, "error", err)
 		return
 	}
 	defer func() { _ = log.Close() }()                        // the child has its own descriptor

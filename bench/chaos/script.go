@@ -18,7 +18,7 @@ const (
 	actEditAttributes action = "edit the attributes"
 	actEditProvider   action = "move to the other provider"
 	actRotate         action = "rotate the Secrets"
-	actHideSecrets    action = "delete the Secrets temporarily"
+	actRemoveInputs   action = "delete the Secrets temporarily"
 	actPause          action = "pause temporarily"
 	actReplace        action = "request a replacement"
 	actKillProcess    action = "kill the proxy's process"
@@ -30,7 +30,7 @@ const (
 
 var actions = []weighted[action]{
 	{16, actEditPort}, {8, actEditCloudInit}, {8, actEditAuth}, {5, actEditAttributes}, {8, actEditProvider},
-	{9, actRotate}, {4, actHideSecrets}, {8, actPause}, {10, actReplace}, {7, actKillProcess}, {14, actReboot},
+	{9, actRotate}, {4, actRemoveInputs}, {8, actPause}, {10, actReplace}, {7, actKillProcess}, {14, actReboot},
 	{10, actTerminate}, {7, actCancel}, {10, actReset},
 }
 
