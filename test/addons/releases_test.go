@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -190,6 +191,20 @@ func followsValuesFrom(o operator) {
 	o.must(o.client.Update(o.Context(), own))
 	o.awaitUpgrade(3)
 	o.is("the value", o.app(), "from-the-secret")
+
+	// The old value stays masked while it is live, and in the plan of a rollback that restores it.
+	o.edit(`{"spec":{"manualSync":true}}`, addons.PhaseSynced)
+	own.Data["values.yaml"] = []byte("v: rotated-secret")
+	o.must(o.client.Update(o.Context(), own))
+	o.await("the change waits for approval", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseOutOfSync })
+	shown := []string{o.cli("objects", "configmap/app", "-o", "yaml")}
+	o.cli("sync", "--wait")
+	o.awaitUpgrade(4)
+	for _, text := range append(shown, o.cli("rollback", "--to-revision=3", "--dry-run")) {
+		if !strings.Contains(text, "<secret>") || strings.Contains(text, "from-the-secret") || strings.Contains(text, "rotated-secret") {
+			o.Errorf("want only masked values:\n%s", text)
+		}
+	}
 }
 
 const addonKind = "Addon.v1alpha1.rendimiento.ai"

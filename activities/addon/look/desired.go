@@ -28,11 +28,11 @@ func (l *Looker) desired(ctx context.Context, a *addons.Addon, before *stored, o
 	s := &a.Status
 	if number, requested := a.RollbackRequest(); requested {
 		out.Rollback = addons.RollbackStatus{Revision: number, SourceHash: sourceHash(s)}
-		return l.restore(ctx, a, out.Rollback)
+		return l.restore(ctx, a, before, out.Rollback)
 	}
 	if remediating(s) && !l.sourceChanged(ctx, a, before) {
 		out.Rollback = *s.Rollback
-		return l.restore(ctx, a, out.Rollback)
+		return l.restore(ctx, a, before, out.Rollback)
 	}
 	rendered, err := l.Sources.Render(ctx, asSourceSees(a), before.renders...)
 	out.Held = s.Rollback != nil && s.Rollback.SourceHash == rendered.Content && rendered.Content != s.AppliedHash
@@ -67,7 +67,7 @@ func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *sto
 }
 
 // restore reads the stored render of a revision.
-func (l *Looker) restore(ctx context.Context, a *addons.Addon, to addons.RollbackStatus) (source.Rendered, error) {
+func (l *Looker) restore(ctx context.Context, a *addons.Addon, before *stored, to addons.RollbackStatus) (source.Rendered, error) {
 	const remedy = "`fairlead addon releases` lists the revisions; remove the annotation " + addons.AnnotationRollbackTo + " to cancel"
 	record, ok := a.Status.FindRelease(to.Revision)
 	if !ok {
@@ -88,7 +88,9 @@ func (l *Looker) restore(ctx context.Context, a *addons.Addon, to addons.Rollbac
 		}
 	}
 	secrets, err := l.Sources.Secrets(ctx, a)
-	return source.Rendered{Render: render, Secrets: secrets, Known: -1}, err
+	out := source.Rendered{Render: render, Secrets: secrets, Known: -1}
+	out.MaskReplaced(before.renders)
+	return out, err
 }
 
 // interrupted reports whether an unfinished upgrade or rollback may have left the cluster

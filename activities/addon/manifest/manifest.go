@@ -12,7 +12,7 @@ type Set struct {
 	// Skipped are manifests of a folder that annotations exclude from Objects. They are still
 	// in the source, so a live object of the same name is not pruned.
 	Skipped []ID
-	// Sensitive are the decrypted and substituted secrets that went into the set. They are stored
+	// Sensitive are the decrypted, substituted and valuesFrom secrets in the set. They are stored
 	// with it, so that they stay masked when their source has changed or is unavailable.
 	Sensitive [][]byte
 	// Inflated caches the output of a kustomization's helmCharts by a digest of their inputs, so

@@ -84,6 +84,13 @@ type Rendered struct {
 	Known int
 }
 
+// MaskReplaced adds the secrets of known to r.Secrets, because a plan shows the values that it replaces.
+func (r *Rendered) MaskReplaced(known []kept.Render) {
+	for _, k := range known {
+		r.Secrets = append(r.Secrets, k.Set.Sensitive...)
+	}
+}
+
 // Render renders the source of a. Random values in the known renders are preserved while the chart, values,
 // release name and namespace are unchanged. Errors have secrets redacted, and wrap fetch.ErrPermanent if the
 // source must be changed.
@@ -93,9 +100,7 @@ func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Ren
 		var r Rendered
 		if r, err = s.render(ctx, a, in, known); err == nil {
 			r.Secrets = in.secrets
-			for _, k := range known { // a plan shows the values that it replaces
-				r.Secrets = append(r.Secrets, k.Set.Sensitive...)
-			}
+			r.MaskReplaced(known)
 			return r, nil
 		}
 	}

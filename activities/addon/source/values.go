@@ -127,6 +127,9 @@ func (p *pipeline) valuesFrom() (texts []valuesText, _ error) {
 			if isSecret(o) {
 				p.addSecrets(t.secrets()...)
 			}
+		} else if t.kind == kindSecret {
+			// The render records these values, so that they stay masked after the Secret has changed.
+			p.sensitive = append(p.sensitive, t.secrets()...)
 		}
 		switch {
 		case t.missing == nil:
