@@ -48,8 +48,9 @@ type console struct {
 	Options
 	templates map[string]*template.Template
 	// plans caches rendered plans, so that polling does not read a large plan again.
-	plans    *lru.Cache
-	codeUsed atomic.Bool
+	plans      *lru.Cache
+	codeUsed   atomic.Bool
+	alertCache alertCache
 }
 
 // New returns a handler that serves the console in front of the API.

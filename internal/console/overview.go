@@ -69,12 +69,13 @@ func overview(r *request) error {
 		Proxies            []proxy
 		Addons             []client.Addon
 		GitSyncs           []gitSync
+		Alerts             []alert
 		Traffic            trafficCard
 		NoAddons           bool
 		Problem            error
 	}{
 		ProxyBar: proxies.Bar, Leases: proxies.Summary.ActiveLeases, Capacity: proxies.Summary.Capacity, Proxies: proxies.Proxies,
-		AddonBar: addonBar(all), GitSyncs: syncs, Traffic: r.traffic("", ""), NoAddons: noAddons, Problem: errors.Join(proxyErr, addonErr),
+		AddonBar: addonBar(all), GitSyncs: syncs, Alerts: r.alerts(), Traffic: r.traffic("", ""), NoAddons: noAddons, Problem: errors.Join(proxyErr, addonErr),
 	}
 	data.Addons = firstMatching(all, func(a client.Addon) bool { return needsAttention(a.Phase) || needsAttention(a.Health) })
 	return r.show("overview", "Overview", data, nil)

@@ -37,6 +37,14 @@ func (p pool) WorkflowID() string {
 }
 
 func poolList(r *request) error {
+	pools, err := r.pools()
+	if err != nil {
+		return err
+	}
+	return r.show("pools", "Pools", pools, nil)
+}
+
+func (r *request) pools() ([]pool, error) {
 	namespaces := r.console.Namespaces
 	if len(namespaces) == 0 {
 		namespaces = []string{metav1.NamespaceAll}
@@ -45,13 +53,13 @@ func poolList(r *request) error {
 	for _, namespace := range namespaces {
 		var list crawl.ProxyPoolList
 		if err := r.console.Cluster.List(r.Context(), &list, client.InNamespace(namespace)); err != nil && !meta.IsNoMatchError(err) {
-			return err
+			return nil, err
 		}
 		for _, p := range list.Items {
 			pools = append(pools, pool{p})
 		}
 	}
-	return r.show("pools", "Pools", pools, nil)
+	return pools, nil
 }
 
 func poolDetail(r *request) error {

@@ -1,0 +1,112 @@
+package console
+
+import (
+	"cmp"
+	"context"
+	"regexp"
+	"slices"
+	"sync"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+)
+
+const (
+	alertsMaxAge  = 10 * time.Second
+	alertsTimeout = time.Second
+)
+
+// deliveredTo extracts the receiver from a notification's timeline message, which is the only field that names it.
+var deliveredTo = regexp.MustCompile(`delivered to ([a-z0-9.-]+)`)
+
+// alert is a provider, pool or notification receiver that needs attention.
+type alert struct{ Title, Page, Message string }
+
+// alertCache is shared by all users with the read scope, because each source costs a request to Kubernetes.
+type alertCache struct {
+	mu      sync.Mutex
+	expires time.Time
+	alerts  []alert
+}
+
+// alerts omits a source that cannot be read. The caller must check the read scope, and not modify the result.
+func (r *request) alerts() []alert {
+	c := &r.console.alertCache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Now().After(c.expires) {
+		// A browser that disconnects must not empty the cache for other users.
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(r.Context()), alertsTimeout)
+		defer cancel()
+		bounded := *r
+		bounded.Request = r.WithContext(ctx)
+		c.alerts = nil
+		for _, found := range [][]alert{bounded.providerAlerts(), bounded.poolAlerts(), bounded.deliveryAlerts()} {
+			c.alerts = append(c.alerts, found[:min(len(found), maxAttention)]...)
+		}
+		c.expires = time.Now().Add(alertsMaxAge)
+	}
+	return c.alerts
+}
+
+func (r *request) providerAlerts() (alerts []alert) {
+	var list crawl.ProviderHealthList
+	if r.console.Cluster.List(r.Context(), &list) != nil {
+		return nil
+	}
+	for _, p := range list.Items {
+		if p.Status.Ready != metav1.ConditionFalse {
+			continue
+		}
+		a := alert{Title: "Provider " + p.Name + " is not ready", Page: "/providers"}
+		if i := slices.IndexFunc(p.Status.Targets, func(t crawl.TargetHealth) bool { return !t.Ready }); i >= 0 {
+			t := p.Status.Targets[i]
+			a.Message = t.Name + ": " + cmp.Or(t.Message, t.Reason)
+		}
+		alerts = append(alerts, a)
+	}
+	return alerts
+}
+
+// poolAlerts skips a pool that is only applying a change, as notifications do.
+func (r *request) poolAlerts() (alerts []alert) {
+	pools, err := r.pools()
+	if err != nil {
+		return nil
+	}
+	inProgress := []string{"Scaling", "Progressing", "RollingUpdate", "Deleting"}
+	for _, p := range pools {
+		name := p.Namespace + "/" + p.Name
+		if c := p.Ready(); c != nil && c.Status == metav1.ConditionFalse && !slices.Contains(inProgress, c.Reason) {
+			alerts = append(alerts, alert{"Pool " + name + " is not ready: " + c.Reason, "/pools/" + name, c.Message})
+		} else if problem := p.ListProblem(); problem != "" {
+			alerts = append(alerts, alert{"Pool " + name + " cannot read its list", "/pools/" + name, problem})
+		}
+	}
+	return alerts
+}
+
+// deliveryAlerts returns the receivers whose latest delivery failed. It reads one week, so that the alert
+// of a removed receiver ends.
+func (r *request) deliveryAlerts() (alerts []alert) {
+	const page = "/activity?action=" + client.ActionNotification
+	var timeline client.ActivityPage
+	if r.get("/v1"+page+"&since=7d&limit=1000", &timeline) != nil {
+		return nil
+	}
+	seen := map[string]bool{}
+	for _, e := range timeline.Entries {
+		match := deliveredTo.FindStringSubmatch(e.Message)
+		if match == nil || seen[match[1]] {
+			continue
+		}
+		seen[match[1]] = true
+		if e.Outcome == client.SyncFailed {
+			alerts = append(alerts, alert{"Notifications to " + match[1] + " are failing", page, e.Message})
+		}
+	}
+	return alerts
+}
