@@ -145,6 +145,7 @@ func TestPagesShowTextAndNoSecret(t *testing.T) {
 	for path, want := range map[string]string{
 		"/": "&lt;i&gt;", "/addons?q=" + markup: "&lt;i&gt;", "/addons/web": "diff is truncated", "/git": "Approve the removal",
 		"/pools/import?name=" + markup: "&lt;i&gt;", "/providers": "&lt;i&gt;", "/pools": "vendor.example", "/addons/none": "not found",
+		"/activity":         `<table class="timeline">`,
 		"/catalog/longhorn": "Replicas per volume", "/catalog/custom-git": "Folder", "/catalog/custom-helm": "Chart repository",
 	} {
 		got := s.do("operator", "GET "+path)
