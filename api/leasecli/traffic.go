@@ -124,16 +124,20 @@ func showSite(ctx context.Context, api *client.Client, w io.Writer, output cli.O
 	if output == cli.JSON {
 		return cli.PrintJSON(w, site)
 	}
-	t := cli.NewTable(w, append([]string{"PROXY", "FAILURE", "SINCE", "COOLDOWN ENDS"}, countColumns...)...)
+	if site.Matches == 0 && site.FailingProxies == 0 && site.TrafficCounts == (client.TrafficCounts{}) {
+		_, err := fmt.Fprintf(w, "No traffic is recorded for %s in the last %s. In a crawl of many hosts, only the busiest are tracked.\n", site.Host, site.Window)
+		return err
+	}
+	t := cli.NewTable(w, append([]string{"PROXY", "EXIT IP", "FAILURE", "SINCE", "COOLDOWN ENDS"}, countColumns...)...)
 	for _, p := range site.Proxies {
 		failure, ends := p.Failure, ""
 		if c := p.Cooldown; c != nil {
 			failure, ends = cmp.Or(failure, string(c.Result)), in(time.Until(c.Until))
 		}
-		t.Row(countRow(p.TrafficCounts, p.Proxy, failure, clockTime(p.FailingSince), ends)...)
+		t.Row(countRow(p.TrafficCounts, p.Proxy, p.ExitIP, failure, clockTime(p.FailingSince), ends)...)
 	}
-	t.Row(countRow(site.TrafficCounts, "total", "", "", "")...)
-	addRemainder(t, site.Other, site.Matches-len(site.Proxies), "", "", "")
+	t.Row(countRow(site.TrafficCounts, "total", "", "", "", "")...)
+	addRemainder(t, site.Other, site.Matches-len(site.Proxies), "", "", "", "")
 	return flushWithPeriod(t, site.TrafficPeriod)
 }
 

@@ -1,0 +1,34 @@
+package leasecli_test
+
+import (
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+
+	"example.com/fairlead/api/leasecli"
+)
+
+func TestSitesShowsOneHost(t *testing.T) {
+	for reply, want := range map[string]string{
+		`{"host": "shop.example", "window": "hour"}`:                               "No traffic is recorded for shop.example in the last hour.",
+		`{"matches": 1, "proxies": [{"proxy": "crawl/a", "exitIP": "192.0.2.7"}]}`: "crawl/a 192.0.2.7 ",
+		`{"failingProxies": 1}`:                                                    "PROXY EXIT IP FAILURE",
+	} {
+		s := newShell(t)
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			_, _ = w.Write([]byte(reply))
+		}))
+		t.Cleanup(server.Close)
+		t.Setenv(leasecli.EnvURL, server.URL)
+		cmd := leasecli.SitesCommand()
+		cmd.SetArgs([]string{"shop.example"})
+		cmd.SetOut(&s.out)
+		err := cmd.ExecuteContext(t.Context())
+		got := strings.Join(strings.Fields(s.out.String()), " ")
+		if err != nil || !strings.Contains(got, want) || strings.Contains(got, "total") == strings.Contains(got, "No traffic") {
+			t.Errorf("%s: error %v, want %q in %q", reply, err, want, got)
+		}
+	}
+}
