@@ -48,7 +48,7 @@ var notices = map[string]string{
 	"sync":      "Sync requested.",
 	"replace":   "Replacement requested.",
 	"cooldown":  "Cooldown started.",
-	"scaled":    "Pool scaled.",
+	"scaled":    "Scaling requested.",
 	"imported":  "List imported. Its proxies can be leased once they pass a probe.",
 	"cleared":   "Cooldown cleared.",
 }

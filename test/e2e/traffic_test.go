@@ -127,7 +127,7 @@ func (s *stack) managePoolsInConsole(b *browser, proxies int) {
 	b.open(s.http+"/pools/default/demo", "Requests and tunnels", "Scale the pool")
 	b.checkLayout("pool-traffic")
 	b.fill("replicas", fmt.Sprint(proxies+1))
-	b.click("#scale", "Pool scaled", fmt.Sprint(proxies+1, " Ready"))
+	b.click("#scale", "Scaling requested", fmt.Sprint(proxies+1, " Ready"))
 
 	addresses := s.members("demo", "{.status.ip}:{.status.port}")
 	b.open(s.http+"/pools", "Import a list")
