@@ -119,7 +119,7 @@ func (m *Monitor) changes(seen observation) (changes []change) {
 	for _, a := range m.state.Alerts {
 		episodes[a.alertKey] = a.Episode
 		if _, exists := seen.findings[a.subject]; !exists && seen.listed[a.Kind] {
-			changes = append(changes, change{a.subject, finding{alert: a.Type, message: "it was deleted"}})
+			changes = append(changes, change{a.subject, finding{alert: a.Type, message: "the " + a.Kind + " was deleted"}})
 		}
 	}
 	for s, findings := range seen.findings {

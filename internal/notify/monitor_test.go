@@ -121,6 +121,9 @@ func TestAnAddonNotifiesOncePerStateChange(t *testing.T) {
 	w.notifies(nil)
 	w.listErr = nil
 	w.notifies(nil, "Sync recovered"+page)
+	if got := w.sent[len(w.sent)-1].Notification.Message; got != "the Addon was deleted" {
+		t.Errorf("the recovery's message is %q", got)
+	}
 	if last := w.sent[len(w.sent)-2:]; last[1].After != last[0].Notification.ID {
 		t.Errorf("the recovery does not wait for the failure: %+v", last)
 	}

@@ -58,6 +58,9 @@ func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 		s.record(ctx, d, err)
 	}
 	if err != nil {
+		if !activity.HasHeartbeatDetails(ctx) {
+			s.Log.WarnContext(ctx, "cannot deliver a notification", "receiver", d.Receiver, "type", d.Notification.Type, "name", d.Notification.Name, "error", err)
+		}
 		activity.RecordHeartbeat(ctx, true)
 		return fmt.Errorf("notify %s: %w", d.Receiver, err)
 	}

@@ -1,0 +1,41 @@
+package notify
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	"go.temporal.io/sdk/testsuite"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+
+	api "example.com/fairlead/api/client"
+	"example.com/fairlead/temporal/wire"
+)
+
+func TestAFailingDeliveryWarnsOnceWithoutItsURL(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadGateway) }))
+	defer server.Close()
+	ops := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "system", Name: "ops"}, Data: secret("url", server.URL+"/c4nary", "format", "slack")}
+	var log strings.Builder
+	s := &Sender{
+		Secrets: fake.NewClientBuilder().WithObjects(ops).Build(), Namespace: "system", Now: time.Now, Log: slog.New(slog.NewTextHandler(&log, nil)),
+		Record: func(context.Context, ...api.Activity) error { return nil },
+	}
+	env := new(testsuite.WorkflowTestSuite).NewTestActivityEnvironment()
+	env.RegisterActivity(s.Deliver)
+	for range 2 {
+		if _, err := env.ExecuteActivity(s.Deliver, wire.Delivery{Receiver: "ops", Notification: wire.Notification{Type: syncFailed}}); err == nil {
+			t.Fatal("the delivery succeeded")
+		}
+		env.SetHeartbeatDetails(true)
+	}
+	if got := log.String(); strings.Count(got, "level=WARN") != 1 || !strings.Contains(got, "502") || strings.Contains(got, "c4nary") {
+		t.Errorf("log:\n%s", got)
+	}
+}
