@@ -17,6 +17,8 @@ const (
 	ActionHeal         = "heal"
 	ActionRemoval      = "removal"
 	ActionReplacement  = "replacement"
+	ActionScale        = "scale"
+	ActionImport       = "import"
 	ActionNotification = "notification"
 )
 

@@ -486,9 +486,9 @@ paths:
   /v1/activity:
     get:
       operationId: listActivity
-      summary: List syncs, approvals, rollbacks, heals, removals, replacements and notifications, newest first. Requires scope read or operator.
+      summary: List syncs, approvals, rollbacks, heals, removals, replacements, pool changes and notifications, newest first. Requires scope read or operator.
       parameters:
-        - {name: action, in: query, schema: {enum: [sync, approval, rollback, heal, removal, replacement, notification]}}
+        - {name: action, in: query, schema: {enum: [sync, approval, rollback, heal, removal, replacement, scale, import, notification]}}
         - {name: kind, in: query, schema: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider]}}
         - {name: name, in: query, description: An object's name. A pool includes its members., schema: {type: string}}
         - {name: who, in: query, description: A part of the person's or commit author's name., schema: {type: string}}
@@ -1031,7 +1031,7 @@ components:
       required: [time, action, kind]
       properties:
         time: {type: string, format: date-time}
-        action: {enum: [sync, approval, rollback, heal, removal, replacement, notification]}
+        action: {enum: [sync, approval, rollback, heal, removal, replacement, scale, import, notification]}
         outcome: {enum: [Succeeded, Failed, Stopped]}
         kind: {enum: [Addon, GitSync, Proxy, ProxyPool, Provider]}
         namespace: {type: string}

@@ -3,7 +3,9 @@ package server
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"net/http"
 	"net/url"
 	"slices"
@@ -12,6 +14,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -19,6 +22,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/internal/pkg/poolimport"
 	"example.com/fairlead/internal/pkg/proxylist"
+	"example.com/fairlead/internal/pkg/timeline"
 )
 
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools,verbs=get;list;create;patch
@@ -173,13 +177,25 @@ func (s *server) scalePool(r *http.Request) (view apiclient.Pool, err error) {
 	case pool.Spec.Autoscale != nil:
 		return view, &httpError{http.StatusConflict, "not_scalable", "pool " + key.String() + " is autoscaled; change spec.autoscale.min or max instead"}
 	}
-	pool.ResourceVersion = "" // status updates must not make the request fail
-	if err := scale(r.Context(), s.Pools.Client, pool, *body.Replicas); err != nil {
+	if err := scaleAs(r.Context(), s.Pools.Client, pool, *body.Replicas, callerOf(r).name); err != nil {
 		return view, err
 	}
 	s.Log.InfoContext(r.Context(), "scaled a pool", "pool", key.String(), "from", pool.Size(), "to", *body.Replicas, "client", callerOf(r).name)
 	pool.Spec.Replicas = body.Replicas
 	return poolViewOf(pool), nil
+}
+
+// scaleAs sets the pool's replicas and names the caller for the activity timeline. The chart lets the API patch
+// pools only in the namespaces that it imports to; elsewhere the pool is scaled without the name.
+func scaleAs(ctx context.Context, c client.Client, pool *crawl.ProxyPool, size int32, who string) error {
+	by, _ := json.Marshal(timeline.ScaledBy(pool, size, who)) // cannot fail for a string
+	patch := fmt.Appendf(nil, `{"metadata":{"uid":%q,"annotations":{%q:%s}},"spec":{"replicas":%d}}`, pool.UID, timeline.AnnotationScaledBy, by, size)
+	target := pool.DeepCopy()
+	if err := c.Patch(ctx, target, client.RawPatch(types.MergePatchType, patch)); !apierrors.IsForbidden(err) {
+		return err
+	}
+	target.ResourceVersion = "" // status updates must not make the request fail
+	return scale(ctx, c, target, size)
 }
 
 func (s *server) importPool(r *http.Request) (result apiclient.PoolImportResult, err error) {
@@ -193,7 +209,7 @@ func (s *server) importPool(r *http.Request) (result apiclient.PoolImportResult,
 	i := poolimport.Import{
 		Namespace: pathParam(r, "namespace"), Name: pathParam(r, "name"), Scheme: body.Scheme, Format: body.Format,
 		ProbeURL: body.ProbeURL, Attributes: body.Attributes, MaxLeases: body.MaxLeases, Rotating: body.Rotating,
-		RotatingRemedy: "import it as a rotating pool",
+		RotatingRemedy: "import it as a rotating pool", Who: callerOf(r).name,
 	}
 	// The preview must use the scheme that the pool retains.
 	var pool crawl.ProxyPool

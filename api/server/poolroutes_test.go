@@ -1,16 +1,22 @@
 package server_test
 
 import (
+	"context"
+	"errors"
 	"net/http"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 	"example.com/fairlead/api/server"
+	"example.com/fairlead/internal/pkg/timeline"
 )
 
 // TestPoolRoutes leaves the scale subresource, which the fake client lacks, to test/e2e.
@@ -73,5 +79,31 @@ func TestPoolRoutes(t *testing.T) {
 	var secret corev1.Secret
 	if err := w.cluster.Get(t.Context(), client.ObjectKey{Namespace: "crawl", Name: "vendor-list"}, &secret); err != nil || string(secret.Data["list"]) != "192.0.2.9:80" {
 		t.Errorf("the stored list is %q: %v", secret.Data["list"], err)
+	}
+}
+
+func TestScalingNamesTheCallerWhereTheAPIMayPatch(t *testing.T) {
+	w, _, as := withTokens(t, "operator")
+	pool := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "eu", Generation: 4}, Spec: crawl.ProxyPoolSpec{Replicas: new(int32(3))}}
+	pools, subresource := fake.NewClientBuilder().WithScheme(w.cluster.Scheme()).WithObjects(pool).Build(), ""
+	restricted := interceptor.NewClient(pools, interceptor.Funcs{
+		Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
+			return apierrors.NewForbidden(corev1.Resource("proxypools"), "eu", errors.New("no role"))
+		},
+		SubResourceUpdate: func(_ context.Context, _ client.Client, name string, _ client.Object, _ ...client.SubResourceUpdateOption) error {
+			subresource = name
+			return nil
+		},
+	})
+	for _, c := range []client.Client{pools, restricted} {
+		w.options.Pools = &server.Pools{Client: c}
+		w.build()
+		if r := w.do(http.MethodPut, "/v1/pools/crawl/eu/scale", `{"replicas":0}`, as["operator"]); r.code != http.StatusOK {
+			t.Errorf("got %d %s", r.code, r.text)
+		}
+	}
+	err := pools.Get(t.Context(), client.ObjectKeyFromObject(pool), pool)
+	if by := pool.Annotations[timeline.AnnotationScaledBy]; err != nil || pool.Size() != 0 || by != "5 0 operator" || subresource != "scale" {
+		t.Errorf("size %d by %q, subresource %q, error %v", pool.Size(), by, subresource, err)
 	}
 }

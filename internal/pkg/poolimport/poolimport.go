@@ -7,12 +7,15 @@ import (
 	"cmp"
 	"compress/gzip"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/apimachinery/pkg/util/validation"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
@@ -25,6 +28,15 @@ import (
 
 // maxNameLength is the limit in the ProxyPool CRD.
 const maxNameLength = 50
+
+// AnnotationBy holds "<revision> <caller>" on a ProxyPool: who replaces the list that has this
+// status.list.revision. It does not apply to any later revision.
+const AnnotationBy = "crawl.example.com/list-replaced-by"
+
+const (
+	annotateTimeout = 5 * time.Second
+	errNoListSecret = RefusedError("the pool exists and does not read its list from a Secret; choose another name")
+)
 
 // RefusedError is an import that conflicts with an existing pool or Secret.
 type RefusedError string
@@ -40,6 +52,8 @@ type Import struct {
 	Rotating                 *bool
 	// RotatingRemedy tells the user how to set Rotating.
 	RotatingRemedy string
+	// Who is the API's caller, for the activity timeline. It may be empty.
+	Who string
 
 	data []byte
 	// placeholder describes a login that only a rotating pool can fill in, or is empty.
@@ -127,6 +141,7 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 	}
 	ref := pool.Spec.List.SecretRef
 	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: i.Namespace, Name: ref.Name}}
+	annotated := false
 	if _, err := controllerutil.CreateOrUpdate(ctx, c, secret, func() error {
 		if secret.ResourceVersion != "" && !secrets.Usable(secret.Labels) {
 			return RefusedError("it already exists without the label " + crawl.LabelCloudInit + "=true; label it, or choose another pool name")
@@ -135,13 +150,29 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 		if secret.Data == nil {
 			secret.Data = map[string][]byte{}
 		}
+		annotated = i.Who != "" && pool.Status.List != nil && !bytes.Equal(secret.Data[ref.Key], i.data)
 		secret.Data[ref.Key] = i.data
+		if annotated { // before the Secret is written, so that the pool cannot load the list first
+			return i.annotate(ctx, c, new(pool.Status.List.Revision+" "+i.Who))
+		}
 		return nil
 	}); err != nil {
+		if annotated { // the next change of the list must not be credited to this caller
+			err = errors.Join(err, i.annotate(ctx, c, nil))
+		}
 		return Stored{}, fmt.Errorf("write Secret %s: %w", ref.Name, err)
 	}
 	_, _, err = i.writePool(ctx, c)
 	return Stored{Created: result == controllerutil.OperationResultCreated, Secret: ref.Name, Revision: secret.ResourceVersion}, err
+}
+
+// annotate sets the pool's AnnotationBy, or removes it if value is nil. It also runs after ctx is canceled.
+func (i *Import) annotate(ctx context.Context, c client.Client, value *string) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), annotateTimeout)
+	defer cancel()
+	quoted, _ := json.Marshal(value) // cannot fail for a string
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%s}}}`, AnnotationBy, quoted)
+	return c.Patch(ctx, &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: i.Namespace, Name: i.Name}}, client.RawPatch(types.MergePatchType, patch))
 }
 
 func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPool, controllerutil.OperationResult, error) {
@@ -150,7 +181,7 @@ func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPo
 		if pool.ResourceVersion == "" {
 			pool.Spec.List = &crawl.PoolListSource{SecretRef: &crawl.PoolListSecretRef{Name: i.Name + "-list", Key: "list"}}
 		} else if pool.ListSecretName() == "" {
-			return RefusedError("the pool exists and does not read its list from a Secret; choose another name")
+			return errNoListSecret
 		}
 		pool.Spec.List.Scheme = cmp.Or(crawl.Scheme(i.Scheme), pool.Spec.List.Scheme)
 		// Unlike the other settings, the format describes this file, which has been checked with it.
@@ -164,6 +195,9 @@ func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPo
 		}
 		return i.CheckRotating(t.Rotating)
 	})
+	if errors.Is(err, errNoListSecret) {
+		return nil, result, err
+	}
 	if err != nil {
 		return nil, result, fmt.Errorf("write ProxyPool %s: %w", i.Name, err)
 	}

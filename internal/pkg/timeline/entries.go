@@ -48,6 +48,10 @@ func updated(before, after client.Object, now time.Time) []api.Activity {
 		if g, ok := after.(*addons.GitSync); ok {
 			return removalApproval(old, g, now)
 		}
+	case *crawl.ProxyPool:
+		if p, ok := after.(*crawl.ProxyPool); ok {
+			return poolChanges(old, p, now)
+		}
 	case *crawl.Proxy:
 		if p, ok := after.(*crawl.Proxy); ok && replacing(p) && !replacing(old) {
 			return []api.Activity{replacement(p, now)}
@@ -79,7 +83,7 @@ func deleted(o client.Object, now time.Time) []api.Activity {
 }
 
 func addonChanges(old, a *addons.Addon, now time.Time) []api.Activity {
-	entries := append(evictedSyncs(old, a), planApproval(old, a, now)...)
+	entries := slices.Concat(evictedSyncs(old, a), planApproval(old, a, now), failureWithoutSync(old, a, now))
 	if old.DeletionTimestamp == nil && a.DeletionTimestamp != nil {
 		entries = append(entries, addonRemoval(a, a.DeletionTimestamp.UTC()))
 	}
@@ -104,6 +108,28 @@ func addonRemoval(a *addons.Addon, at time.Time) api.Activity {
 func evictedSyncs(old, a *addons.Addon) []api.Activity {
 	current := Syncs(a)
 	return slices.DeleteFunc(Syncs(old), func(e api.Activity) bool { return slices.Contains(current, e) })
+}
+
+// failureWithoutSync reports an Addon that enters Error or Blocked without a history entry, as it does when its
+// source cannot be rendered.
+func failureWithoutSync(old, a *addons.Addon, now time.Time) []api.Activity {
+	was, is := old.Status.Phase, a.Status.Phase
+	if is == was || is != addons.PhaseError && is != addons.PhaseBlocked || a.DeletionTimestamp != nil {
+		return nil
+	}
+	last := lastSync(a)
+	retried := was == addons.PhaseSyncing && is == addons.PhaseError // a repeated failure is in the history only once
+	if last.Outcome == api.SyncFailed && (retried || last != lastSync(old)) {
+		return nil
+	}
+	return []api.Activity{{Time: now, Action: api.ActionSync, Outcome: api.SyncFailed, Kind: "Addon", Name: a.Name, Message: a.Status.Message}}
+}
+
+func lastSync(a *addons.Addon) api.Activity {
+	if syncs := Syncs(a); len(syncs) > 0 {
+		return syncs[len(syncs)-1]
+	}
+	return api.Activity{}
 }
 
 // planApproval reports an approval once the workflow has accepted it. Only the status says whether

@@ -17,7 +17,7 @@ const defaultLimit, maxLimit = 100, 1000
 
 // The values of the filters action and kind.
 var (
-	Actions = []string{api.ActionSync, api.ActionApproval, api.ActionRollback, api.ActionHeal, api.ActionRemoval, api.ActionReplacement, api.ActionNotification}
+	Actions = []string{api.ActionSync, api.ActionApproval, api.ActionRollback, api.ActionHeal, api.ActionRemoval, api.ActionReplacement, api.ActionScale, api.ActionImport, api.ActionNotification}
 	Kinds   = []string{"Addon", "GitSync", "Proxy", "ProxyPool", "Provider"}
 )
 

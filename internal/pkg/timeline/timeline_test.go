@@ -21,6 +21,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 	api "example.com/fairlead/api/client"
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/poolimport"
 	"example.com/fairlead/internal/pkg/timeline"
 )
 
@@ -150,6 +151,56 @@ func TestAReplacementNamesItsCause(t *testing.T) {
 		}
 	}
 	w.want("kind=ProxyPool&name=eu", `replacement eu/1 by "Kubernetes API": why`, `replacement eu/b by "": why`, `replacement eu/m by "": why`)
+}
+
+func TestAFailureWithoutAHistoryEntryIsRecordedOnce(t *testing.T) {
+	w, a := newWorld(t), web()
+	enter := func(phase addons.Phase, message string, ended ...addons.HistoryEntry) {
+		w.update(a, func(s *addons.AddonStatus) {
+			s.Phase, s.Message, s.History = phase, message, append(s.History, ended...)
+		})
+	}
+	enter(addons.PhaseError, "no such version")
+	enter(addons.PhaseError, "still no such version")
+	enter(addons.PhaseSyncing, "")
+	enter(addons.PhaseError, "hook failed", addons.HistoryEntry{Outcome: addons.OutcomeFailed})
+	enter(addons.PhaseSyncing, "")
+	enter(addons.PhaseError, "hook failed again")
+	enter(addons.PhaseBlocked, "owned by Helm")
+	w.want("q=failed", `sync /web by "": owned by Helm`, `sync /web by "": no such version`)
+}
+
+func TestAPoolChangeNamesOnlyItsOwnCaller(t *testing.T) {
+	w := newWorld(t)
+	p := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Name: "eu", Annotations: map[string]string{}}, Spec: crawl.ProxyPoolSpec{Replicas: new(int32(3))}}
+	scale := func(size int32, who string) {
+		before := p.DeepCopy()
+		if who != "" {
+			p.Annotations[timeline.AnnotationScaledBy] = timeline.ScaledBy(p, size, who)
+		}
+		p.Generation, p.Spec.Replicas = p.Generation+1, &size
+		w.OnUpdate(before, p)
+	}
+	scale(0, "ana")
+	scale(2, "")
+	scale(0, "")
+	p.Spec.Autoscale = &crawl.PoolAutoscale{Max: 9}
+	scale(5, "")
+	w.want("action=scale", `scale /eu by "Kubernetes API": scaled from 2 to 0`, `scale /eu by "Kubernetes API": scaled from 0 to 2`, `scale /eu by "ana": scaled from 3 to 0`)
+
+	load := func(revisions ...string) {
+		for _, revision := range revisions {
+			before := p.DeepCopy()
+			p.Status.List = &crawl.PoolListStatus{Revision: revision}
+			w.OnUpdate(before, p)
+		}
+	}
+	p.Spec = crawl.ProxyPoolSpec{List: &crawl.PoolListSource{SecretRef: &crawl.PoolListSecretRef{Name: "eu-list"}}}
+	p.Annotations[poolimport.AnnotationBy] = "1 bo"
+	load("1", "1", "2", "3")
+	p.Name, p.Spec.List = "downloaded", &crawl.PoolListSource{URL: "https://vendor.example"}
+	load("4")
+	w.want("action=import", `import /eu by "Kubernetes API": list replaced`, `import /eu by "bo": list replaced`)
 }
 
 func TestAMassRemovalIsOneEntryAndSurvivesAnOutage(t *testing.T) {

@@ -1,0 +1,51 @@
+package timeline
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	api "example.com/fairlead/api/client"
+	crawl "example.com/fairlead/api/crawl/v1alpha1"
+	"example.com/fairlead/internal/pkg/poolimport"
+)
+
+// AnnotationScaledBy holds "<generation> <replicas> <caller>" on a ProxyPool. The API writes it in the same patch
+// as spec.replicas, so it describes no other change.
+const AnnotationScaledBy = "crawl.example.com/scaled-by"
+
+// ScaledBy returns the value of AnnotationScaledBy for the patch that scales p.
+func ScaledBy(p *crawl.ProxyPool, replicas int32, who string) string {
+	return fmt.Sprintf("%d %d %s", p.Generation+1, replicas, who)
+}
+
+// poolChanges ignores autoscaling and the downloads of list.url, which no person requests.
+func poolChanges(old, p *crawl.ProxyPool, now time.Time) []api.Activity {
+	e := api.Activity{Time: now, Kind: "ProxyPool", Namespace: p.Namespace, Name: p.Name, Who: direct}
+	var who string
+	var credited bool
+	switch from := listRevision(old); {
+	case p.Spec.Autoscale == nil && p.Size() != old.Size():
+		e.Action, e.Message = api.ActionScale, fmt.Sprintf("scaled from %d to %d", old.Size(), p.Size())
+		if by := p.Annotations[AnnotationScaledBy]; by != old.Annotations[AnnotationScaledBy] {
+			who, credited = strings.CutPrefix(by, fmt.Sprintf("%d %d ", p.Generation, p.Size()))
+		}
+	case from != "" && listRevision(p) != "" && listRevision(p) != from:
+		e.Action, e.Message = api.ActionImport, "list replaced"
+		who, credited = strings.CutPrefix(p.Annotations[poolimport.AnnotationBy], from+" ")
+	default:
+		return nil
+	}
+	if credited {
+		e.Who = who
+	}
+	return []api.Activity{e}
+}
+
+// listRevision returns the applied revision of a list that is read from a Secret, or "".
+func listRevision(p *crawl.ProxyPool) string {
+	if p.ListSecretName() == "" || p.Status.List == nil {
+		return ""
+	}
+	return p.Status.List.Revision
+}
