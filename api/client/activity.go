@@ -36,6 +36,8 @@ type Activity struct {
 	Count int    `json:"count,omitempty"`
 	// Pool is the ProxyPool that the proxies belong to.
 	Pool string `json:"pool,omitempty"`
+	// Receiver names the receiver of a notification.
+	Receiver string `json:"receiver,omitempty"`
 	// Who is the approver, the requester or the commit's author. It is empty for an automatic action.
 	Who string `json:"who,omitempty"`
 	// Unverified marks an approval that was not made through the API.

@@ -1038,6 +1038,7 @@ components:
         name: {type: string, description: Absent if the entry summarizes several proxies.}
         count: {type: integer, description: The number of summarized proxies.}
         pool: {type: string}
+        receiver: {type: string, description: The receiver of a notification.}
         who: {type: string, description: "The approver, requester or commit author; absent for an automatic action."}
         unverified: {type: boolean, description: The approval was not made through the API.}
         message: {type: string}

@@ -3,7 +3,6 @@ package console
 import (
 	"cmp"
 	"context"
-	"regexp"
 	"slices"
 	"sync"
 	"time"
@@ -18,9 +17,6 @@ const (
 	alertsMaxAge  = 10 * time.Second
 	alertsTimeout = time.Second
 )
-
-// deliveredTo extracts the receiver from a notification's timeline message, which is the only field that names it.
-var deliveredTo = regexp.MustCompile(`delivered to ([a-z0-9.-]+)`)
 
 // alert is a provider, pool or notification receiver that needs attention.
 type alert struct{ Title, Page, Message string }
@@ -99,14 +95,10 @@ func (r *request) deliveryAlerts() (alerts []alert) {
 	}
 	seen := map[string]bool{}
 	for _, e := range timeline.Entries {
-		match := deliveredTo.FindStringSubmatch(e.Message)
-		if match == nil || seen[match[1]] {
-			continue
+		if !seen[e.Receiver] && e.Outcome == client.SyncFailed {
+			alerts = append(alerts, alert{"Notifications to " + e.Receiver + " are failing", page, e.Message})
 		}
-		seen[match[1]] = true
-		if e.Outcome == client.SyncFailed {
-			alerts = append(alerts, alert{"Notifications to " + match[1] + " are failing", page, e.Message})
-		}
+		seen[e.Receiver] = true
 	}
 	return alerts
 }

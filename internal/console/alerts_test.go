@@ -54,10 +54,10 @@ func TestOverviewShowsAlerts(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	entry := func(outcome, message string) string {
-		return fmt.Sprintf(`{"time": %q, "outcome": %q, "message": %q}`, time.Now().Format(time.RFC3339), outcome, `"Pool stalled" was `+message)
+	entry := func(outcome, receiver string) string {
+		return fmt.Sprintf(`{"time": %q, "outcome": %q, "receiver": %q}`, time.Now().Format(time.RFC3339), outcome, receiver)
 	}
-	failed := entry(api.SyncFailed, "not delivered to slack: the receiver answered 503")
+	failed := entry(api.SyncFailed, "slack")
 	down := &crawl.ProviderHealth{ObjectMeta: metav1.ObjectMeta{Name: "kvm"}, Status: crawl.ProviderHealthStatus{
 		Ready: metav1.ConditionFalse, Targets: []crawl.TargetHealth{{Name: "a", Ready: true}, {Name: "b", Message: markup}},
 	}}
@@ -68,8 +68,8 @@ func TestOverviewShowsAlerts(t *testing.T) {
 		"provider down":    {objects: []client.Object{down}, want: `"/providers"><b>Provider kvm is not ready</b></a><p class="message">b: ` + template.HTMLEscapeString(markup)},
 		"pool stalled":     {objects: []client.Object{notReadyPool("RolloutStalled")}, want: `"/pools/crawl/eu"><b>Pool crawl/eu is not ready: RolloutStalled`},
 		"pool scaling":     {objects: []client.Object{notReadyPool("Scaling")}, want: allClear},
-		"delivery failing": {entries: entry(api.SyncSucceeded, "delivered to json") + "," + failed, want: `"/activity?action=notification"><b>Notifications to slack are failing`},
-		"delivery retried": {entries: entry(api.SyncSucceeded, "delivered to slack") + "," + failed, want: allClear},
+		"delivery failing": {entries: entry(api.SyncSucceeded, "json") + "," + failed, want: `"/activity?action=notification"><b>Notifications to slack are failing`},
+		"delivery retried": {entries: entry(api.SyncSucceeded, "slack") + "," + failed, want: allClear},
 	} {
 		cluster := fake.NewClientBuilder().WithScheme(scheme).WithObjects(test.objects...).Build()
 		body := stubbedSite(t, cluster, map[string]string{"/v1/activity": `{"entries": [` + test.entries + `]}`}).do("read", "GET /").Body.String()

@@ -140,7 +140,7 @@ func withoutURL(err error, u *url.URL) error {
 func (s *Sender) record(ctx context.Context, d wire.Delivery, failure error) {
 	n := d.Notification
 	e := api.Activity{
-		Time: s.Now().UTC().Truncate(time.Second), Action: api.ActionNotification, Outcome: api.SyncSucceeded,
+		Time: s.Now().UTC().Truncate(time.Second), Action: api.ActionNotification, Outcome: api.SyncSucceeded, Receiver: d.Receiver,
 		Kind: n.Kind, Namespace: n.Namespace, Name: n.Name, Message: fmt.Sprintf("%q was delivered to %s", title(n), d.Receiver),
 	}
 	if failure != nil {
