@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/google/go-cmp/cmp"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -182,15 +181,26 @@ func (s *sequence) rollBack() {
 func (e env) rollBack(release int32) addons.AddonStatus {
 	e.Helper()
 	s := e.edit(fmt.Sprintf(`{"metadata":{"annotations":{%q:"%d"}}}`, addons.AnnotationRollbackTo, release), addons.PhaseOutOfSync)
-	last, approved := s.Releases[len(s.Releases)-1].Number, s
-	e.must(e.client.Patch(e.Context(), e.addon(), mergePatch(`{"spec":{"approve":%q}}`, s.Plan.Hash)))
+	last := s.Releases[len(s.Releases)-1].Number
+	var approved string
 	return e.await("the rollback ends", func(s addons.AddonStatus) bool {
 		a := e.addon()
 		e.must(e.client.Get(e.Context(), client.ObjectKeyFromObject(a), a))
-		if s.Phase == addons.PhaseOutOfSync && s.Releases[len(s.Releases)-1].Number == last && s.Plan.Hash != approved.Plan.Hash {
-			e.Fatalf("the plan changed after it was approved (-approved +now):\n%s", cmp.Diff(approved, s))
+		switch {
+		case s.ObservedInputs != a.Inputs(nil):
+		case s.Releases[len(s.Releases)-1].Number > last:
+			return s.Sync == nil && a.Annotations[addons.AnnotationRollbackTo] == ""
+		case s.Phase != addons.PhaseOutOfSync || s.Plan.Hash == approved:
+		// A concurrent test's add-on that is slow to render postpones a prune, which changes the plan or stops the sync.
+		case strings.Contains(s.Warning, "is not deleted yet"):
+			e.must(e.client.Patch(e.Context(), a, mergePatch(`{"metadata":{"annotations":{%q:%q}}}`, addons.AnnotationRefresh, a.ResourceVersion)))
+		case approved == "" || strings.Contains(s.History[len(s.History)-1].Message, "would now be kept"):
+			approved = s.Plan.Hash
+			e.must(e.client.Patch(e.Context(), a, mergePatch(`{"spec":{"approve":%q}}`, approved)))
+		default:
+			e.Fatalf("plan %s was approved, but now: %s\n%v", approved, s.Message, s.History)
 		}
-		return s.Releases[len(s.Releases)-1].Number > last && s.Sync == nil && a.Annotations[addons.AnnotationRollbackTo] == "" && s.ObservedInputs == a.Inputs(nil)
+		return false
 	})
 }
 
