@@ -77,7 +77,7 @@ func (e *environment) startTemporal(bin string) (*temporalServer, error) {
 		s.free = append(s.free, fmt.Sprintf("test-%02d", i+1))
 	}
 	s.Server, err = temporal.Start(context.Background(), group, temporal.Options{
-		Dir: dir, BinDir: bin, Port: free.Ports[0], Namespaces: s.free,
+		Dir: dir, BinDir: bin, Port: free.Ports[0], Namespaces: s.free, Disposable: true,
 	})
 	return s, err
 }

@@ -39,6 +39,8 @@ type Options struct {
 	UIPort int
 	// Namespaces are created in addition to "default".
 	Namespaces []string
+	// Disposable means that the database is not used again, so the server may be killed instead of shut down.
+	Disposable bool
 	// Progress, if set, receives start-up messages.
 	Progress func(message string)
 }
@@ -72,7 +74,11 @@ func Start(ctx context.Context, group *child.Group, o Options) (*Server, error) 
 	if ProgramIn(o.BinDir) == CLI {
 		command, check = o.cliCommand(), func(ctx context.Context) error { return cliReady(ctx, s.Address) }
 	}
-	if _, err := group.Start(child.Spec{Name: childName, Command: append(command, o.flags()...)}); err != nil {
+	spec := child.Spec{Name: childName, Command: append(command, o.flags()...)}
+	if o.Disposable {
+		spec.KeepsNothing, spec.Grace = true, time.Second
+	}
+	if _, err := group.Start(spec); err != nil {
 		return nil, err
 	}
 	if err := waitReady(ctx, group, check); err != nil {
