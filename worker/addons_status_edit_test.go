@@ -37,6 +37,16 @@ func TestAStatusThatSomebodyEditedComesRight(t *testing.T) {
 	other := *w.await(another, "it is Synced", synced).Status.Sets
 	tomorrow := metav1.NewTime(time.Now().Add(24 * time.Hour).Truncate(time.Second))
 	var group sync.WaitGroup
+	// All cases at once would overload the shared Temporal server, and its calls would time out.
+	slots := make(chan struct{}, 3)
+	start := func(check func(*addons.Addon)) {
+		slots <- struct{}{}
+		o := w.create(colored("shop", "blue"), prunes)
+		group.Go(func() {
+			defer func() { <-slots }()
+			check(o)
+		})
+	}
 	for what, edit := range map[string]func(*addons.AddonStatus){
 		"another phase":                 func(s *addons.AddonStatus) { s.Phase = addons.PhaseUninstalling },
 		"another plan":                  func(s *addons.AddonStatus) { s.Plan.Hash = "edited" },
@@ -58,8 +68,7 @@ func TestAStatusThatSomebodyEditedComesRight(t *testing.T) {
 			s.Sync = &addons.SyncProgress{ID: "x", Lifecycle: "delete", Applied: true}
 		},
 	} {
-		o := w.create(colored("shop", "blue"), prunes)
-		group.Go(func() {
+		start(func(o *addons.Addon) {
 			before := w.await(o, "it is Synced", synced)
 			shop := w.configMap(o, "shop")
 			w.writeStatus(o, edit)
@@ -80,8 +89,7 @@ func TestAStatusThatSomebodyEditedComesRight(t *testing.T) {
 		})
 	}
 	for what, inventory := range map[string]string{"no digest": "edited", "another add-on's inventory": other.Inventory} {
-		o := w.create(colored("shop", "blue"), prunes)
-		group.Go(func() {
+		start(func(o *addons.Addon) {
 			w.await(o, "it is Synced", synced)
 			w.writeStatus(o, func(s *addons.AddonStatus) { s.Sets.Inventory = inventory })
 			w.wake(o)

@@ -20,9 +20,9 @@ activities/fetch
 activities/probe
 activities/provider/process/forward
 deploy/local/child'
-# go test starts packages in order, so the slowest go first.
+# go test starts packages in order, so the slowest go first. worker is slow too, but beside these two
+# its Temporal server gets too little CPU time.
 slow_packages='test/e2e
-worker
 test/addons'
 # These node packages can share the machine. Others compare its network and mounts before and after.
 concurrent_node_packages='activities/provider/kubernetes
