@@ -37,18 +37,18 @@ func AddAddons(ctx context.Context, mgr manager.Manager, signaller *Signaller) e
 		return fmt.Errorf("index Addons by dependency: %w", err)
 	}
 	dependencies := source.TypedKind(mgr.GetCache(), &addons.Addon{}, handler.TypedEnqueueRequestsFromMapFunc(dependents(mgr.GetClient())))
-	return add(mgr, addonKind(signaller), dependencies)
+	return addWatch(mgr, addonKind(signaller), dependencies)
 }
 
 func addonKind(s *Signaller) kind[*addons.Addon] {
 	return kind[*addons.Addon]{
-		resend:   10 * time.Minute, // a backlog of a thousand add-ons takes minutes
-		name:     "Addon",
-		blank:    func() *addons.Addon { return &addons.Addon{} },
-		inputs:   addonInputs,
-		observed: func(a *addons.Addon) string { return a.Status.ObservedInputs },
-		changed:  func(ctx context.Context, k key) error { return s.AddonChanged(ctx, k.addon()) },
-		gone:     func(ctx context.Context, k key) error { return s.AddonGone(ctx, k.addon()) },
+		resend:    10 * time.Minute, // a backlog of a thousand add-ons takes minutes
+		name:      "Addon",
+		newObject: func() *addons.Addon { return &addons.Addon{} },
+		inputs:    addonInputs,
+		observed:  func(a *addons.Addon) string { return a.Status.ObservedInputs },
+		changed:   func(ctx context.Context, k key) error { return s.AddonChanged(ctx, k.addon()) },
+		gone:      func(ctx context.Context, k key) error { return s.AddonGone(ctx, k.addon()) },
 	}
 }
 
@@ -86,8 +86,8 @@ func dependents(cache client.Reader) handler.TypedMapFunc[*addons.Addon, key] {
 	}
 }
 
-// AddonDrifted asks the workflow of an add-on to restore the named objects. With none named,
-// it is AddonChanged.
+// AddonDrifted asks the workflow of an add-on to restore the objects that drift names. If drift names no
+// object, the call is equivalent to AddonChanged.
 func (s *Signaller) AddonDrifted(ctx context.Context, drift wire.AddonDrift) error {
-	return s.wake(ctx, ofAddon(drift.Addon), wire.SignalChanged, wire.AddonDrift{Objects: drift.Objects})
+	return s.signalWithStart(ctx, addonWorkflow(drift.Addon), wire.SignalChanged, wire.AddonDrift{Objects: drift.Objects})
 }

@@ -19,20 +19,22 @@ import (
 )
 
 const (
-	// bulkWorkers is how many workflows of bulk members the starter has in progress.
+	// bulkWorkers limits how many bulk members the starter signals and waits for at a time.
 	bulkWorkers = 4
-	// bulkPriority is Temporal's lowest. Servers without task priorities ignore it.
+	// bulkPriority is Temporal's lowest task priority. Servers without task priorities ignore it.
 	bulkPriority = 5
 	// importGap is the time without a new bulk member after which an import counts as finished.
 	importGap = 3 * time.Second
-	// importWait and workflowWait limit the waits of the lane, so that it always makes progress.
+	// importWait limits the wait for an import to finish, and workflowWait the wait for one member's workflow.
+	// The limits ensure that the lane always makes progress.
 	importWait   = time.Minute
 	workflowWait = 10 * time.Second
 	bulkPoll     = 25 * time.Millisecond
 )
 
-// bulkLane signals the members of long lists a few at a time, so that Temporal never has a
-// backlog of them. The members are leasable without their workflows.
+// bulkLane signals the workflows of bulk members, the External Proxies that a pool imports from a long proxy
+// list. It signals only a few at a time, so that Temporal never has a backlog of them. The delay is harmless,
+// because a bulk member can be leased before its workflow has run.
 type bulkLane struct {
 	signaller *Signaller
 	cache     client.Reader
@@ -41,7 +43,7 @@ type bulkLane struct {
 }
 
 func (b *bulkLane) kind() kind[*crawl.Proxy] {
-	k := proxies(b.signaller)
+	k := proxyKind(b.signaller)
 	k.name, k.selects, k.workers, k.changed = "BulkProxy", (*crawl.Proxy).Bulk, bulkWorkers, b.changed
 	k.gone = b.gone
 	return k
@@ -58,12 +60,13 @@ func (b *bulkLane) imports(mgr manager.Manager) source.TypedSource[key] {
 	})
 }
 
-// changed yields to an import in progress, signals the workflow, and waits for its status.
+// changed waits for any import in progress to finish, signals the member's workflow, and then waits until the
+// member's status is up to date.
 func (b *bulkLane) changed(ctx context.Context, k key) error {
 	await(ctx, importWait, func() bool { return realNow().Sub(time.Unix(0, b.lastCreated.Load())) > importGap })
-	workflow := ofProxy(k.proxy())
+	workflow := proxyWorkflow(k.proxy())
 	workflow.priority = temporal.Priority{PriorityKey: bulkPriority}
-	if err := b.signaller.wake(ctx, workflow, wire.SignalChanged, nil); err != nil {
+	if err := b.signaller.signalWithStart(ctx, workflow, wire.SignalChanged, nil); err != nil {
 		return err
 	}
 	await(ctx, workflowWait, func() bool {

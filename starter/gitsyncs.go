@@ -28,13 +28,13 @@ func AddGitSyncs(mgr manager.Manager, s *Signaller, log *slog.Logger) error {
 		var list addons.GitSyncList
 		err := mgr.GetAPIReader().List(ctx, &list)
 		if err == nil && !watching {
-			err = add(mgr, gitSyncKind(s))
+			err = addWatch(mgr, gitSyncKind(s))
 			if watching = err == nil; watching {
 				err = metrics.Registry.Register(collector)
 			}
 		}
 		for i := range list.Items {
-			err = errors.Join(err, s.ensureGitSync(ctx, ofGitSync(keyOf(&list.Items[i]))))
+			err = errors.Join(err, s.ensureGitSync(ctx, gitSyncWorkflow(keyOf(&list.Items[i]))))
 		}
 		return err
 	}
@@ -51,17 +51,21 @@ func AddGitSyncs(mgr manager.Manager, s *Signaller, log *slog.Logger) error {
 
 func gitSyncKind(s *Signaller) kind[*addons.GitSync] {
 	return kind[*addons.GitSync]{
-		resend:   time.Minute,
-		name:     "GitSync",
-		blank:    func() *addons.GitSync { return &addons.GitSync{} },
-		inputs:   func(_ context.Context, _ client.Reader, g *addons.GitSync) (string, error) { return g.Inputs(), nil },
-		observed: func(g *addons.GitSync) string { return g.Status.ObservedInputs },
-		changed:  func(ctx context.Context, k key) error { return s.wake(ctx, ofGitSync(k), wire.SignalChanged, nil) },
-		gone:     func(ctx context.Context, k key) error { return s.wakeRunning(ctx, ofGitSync(k), wire.SignalChanged) },
+		resend:    time.Minute,
+		name:      "GitSync",
+		newObject: func() *addons.GitSync { return &addons.GitSync{} },
+		inputs:    func(_ context.Context, _ client.Reader, g *addons.GitSync) (string, error) { return g.Inputs(), nil },
+		observed:  func(g *addons.GitSync) string { return g.Status.ObservedInputs },
+		changed: func(ctx context.Context, k key) error {
+			return s.signalWithStart(ctx, gitSyncWorkflow(k), wire.SignalChanged, nil)
+		},
+		gone: func(ctx context.Context, k key) error {
+			return s.signalIfRunning(ctx, gitSyncWorkflow(k), wire.SignalChanged)
+		},
 	}
 }
 
-func ofGitSync(k key) workflowSpec {
+func gitSyncWorkflow(k key) workflowSpec {
 	ref := wire.GitSyncRef{Name: k.Name, UID: string(k.UID)}
 	return workflowSpec{
 		id: wire.GitSyncID(ref), title: "GitSync " + k.Name, workflow: wire.WorkflowGitSync, queue: wire.QueueGitSync,
@@ -70,7 +74,8 @@ func ofGitSync(k key) workflowSpec {
 	}
 }
 
-// ensureGitSync starts a workflow unless it is running. Unlike a signal, this adds no event.
+// ensureGitSync starts a GitSync's workflow unless it is running. Unlike a signal, this adds no event to the
+// history of a running workflow.
 func (s *Signaller) ensureGitSync(ctx context.Context, k workflowSpec) error {
 	_, err := s.Temporal.ExecuteWorkflow(ctx, temporalclient.StartWorkflowOptions{
 		ID: k.id, TaskQueue: k.queue,

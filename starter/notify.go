@@ -24,7 +24,7 @@ func (s *Signaller) Notify(ctx context.Context, d wire.Delivery) error {
 	n := d.Notification
 	_, err := s.Temporal.ExecuteWorkflow(ctx, temporalclient.StartWorkflowOptions{
 		ID: wire.NotifyID(d.Receiver, n.ID), TaskQueue: wire.QueueNotifications,
-		WorkflowIDReusePolicy: enumspb.WORKFLOW_ID_REUSE_POLICY_REJECT_DUPLICATE, // the SDK returns the earlier run
+		WorkflowIDReusePolicy: enumspb.WORKFLOW_ID_REUSE_POLICY_REJECT_DUPLICATE, // for a duplicate, the SDK returns the earlier run instead of an error
 		Memo:                  map[string]any{wire.MemoTitle: fmt.Sprintf("%s of %s %s", n.Type, n.Kind, n.Name)},
 	}, wire.WorkflowNotify, d)
 	if err != nil {

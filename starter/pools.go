@@ -27,15 +27,15 @@ import (
 const (
 	// poolDebounce coalesces the events of a pool's members into one signal.
 	poolDebounce = 500 * time.Millisecond
-	// debouncePerMember extends it for a large pool, since each pass reads every member.
+	// debouncePerMember extends poolDebounce for a large pool, because each reconcile reads every member.
 	debouncePerMember = 500 * time.Microsecond
-	// poolCheckInterval is how often a pool's workflow is checked to be running.
+	// poolCheckInterval is how often the starter checks that a pool's workflow is running.
 	poolCheckInterval = time.Minute
 )
 
 // AddPools watches ProxyPools, their members and their list Secrets. The CRD must be installed.
 func AddPools(mgr manager.Manager, s *Signaller) error {
-	w := &poolWatch{signaller: s, watch: &watch[*crawl.ProxyPool]{kind: pools(s), reader: mgr.GetClient(), sent: map[key]sent{}, now: realNow}}
+	w := &poolWatch{signaller: s, watch: &watch[*crawl.ProxyPool]{kind: poolKind(s), reader: mgr.GetClient(), sent: map[key]sent{}, now: realNow}}
 	c, err := controller.NewTyped("proxypool", mgr, controller.TypedOptions[key]{Reconciler: w, MaxConcurrentReconciles: workers})
 	if err != nil {
 		return fmt.Errorf("watch ProxyPools: %w", err)
@@ -52,15 +52,15 @@ type poolWatch struct {
 	signaller *Signaller
 }
 
-// Reconcile also restarts a terminated workflow, which would otherwise stop refreshing its
-// list and finishing its drains.
+// Reconcile signals the pool's workflow if the status is out of date. It also restarts a terminated workflow,
+// because the pool would otherwise stop refreshing its proxy list and finishing its drains.
 func (w *poolWatch) Reconcile(ctx context.Context, k key) (reconcile.Result, error) {
 	result, err := w.watch.Reconcile(ctx, k)
 	var p crawl.ProxyPool
 	if err != nil || !result.IsZero() || w.reader.Get(ctx, k.NamespacedName, &p) != nil || p.UID != k.UID || p.Released() {
 		return result, err
 	}
-	running, err := w.signaller.running(ctx, ofPool(k))
+	running, err := w.signaller.running(ctx, poolWorkflow(k))
 	if err == nil && !running {
 		err = w.changed(ctx, k)
 	}
@@ -70,7 +70,8 @@ func (w *poolWatch) Reconcile(ctx context.Context, k key) (reconcile.Result, err
 	return reconcile.Result{RequeueAfter: poolCheckInterval}, nil
 }
 
-// dependents enqueues the pools that a Proxy belongs to, or that read a Secret.
+// dependents returns an event handler that enqueues the pool that a changed Proxy belongs to, and the pools
+// that read their proxy list from a changed Secret.
 func (w *poolWatch) dependents() handler.TypedEventHandler[client.Object, key] {
 	type queue = workqueue.TypedRateLimitingInterface[key]
 	enqueue := func(ctx context.Context, o client.Object, q queue) {
@@ -93,15 +94,19 @@ func (w *poolWatch) dependents() handler.TypedEventHandler[client.Object, key] {
 	}
 }
 
-func pools(s *Signaller) kind[*crawl.ProxyPool] {
+func poolKind(s *Signaller) kind[*crawl.ProxyPool] {
 	return kind[*crawl.ProxyPool]{
-		resend:   30 * time.Second,
-		name:     "ProxyPool",
-		blank:    func() *crawl.ProxyPool { return &crawl.ProxyPool{} },
-		inputs:   poolInputs,
-		observed: func(p *crawl.ProxyPool) string { return p.Status.ObservedInputs },
-		changed:  func(ctx context.Context, k key) error { return s.wake(ctx, ofPool(k), wire.SignalChanged, nil) },
-		gone:     func(ctx context.Context, k key) error { return s.wakeRunning(ctx, ofPool(k), wire.SignalChanged) },
+		resend:    30 * time.Second,
+		name:      "ProxyPool",
+		newObject: func() *crawl.ProxyPool { return &crawl.ProxyPool{} },
+		inputs:    poolInputs,
+		observed:  func(p *crawl.ProxyPool) string { return p.Status.ObservedInputs },
+		changed: func(ctx context.Context, k key) error {
+			return s.signalWithStart(ctx, poolWorkflow(k), wire.SignalChanged, nil)
+		},
+		gone: func(ctx context.Context, k key) error {
+			return s.signalIfRunning(ctx, poolWorkflow(k), wire.SignalChanged)
+		},
 	}
 }
 
@@ -126,7 +131,7 @@ func poolInputs(ctx context.Context, cache client.Reader, p *crawl.ProxyPool) (s
 	return p.Inputs(versions, members.Items), nil
 }
 
-func ofPool(k key) workflowSpec {
+func poolWorkflow(k key) workflowSpec {
 	ref := wire.PoolRef{Namespace: k.Namespace, Name: k.Name, UID: string(k.UID)}
 	return workflowSpec{
 		id: wire.PoolID(ref), title: "ProxyPool " + ref.String(), workflow: wire.WorkflowPool, queue: wire.QueuePools,

@@ -53,24 +53,24 @@ func AddProxies(ctx context.Context, mgr manager.Manager, signaller *Signaller) 
 	if err != nil {
 		return fmt.Errorf("index Proxies by Secret: %w", err)
 	}
-	single := proxies(signaller)
+	single := proxyKind(signaller)
 	single.selects = func(p *crawl.Proxy) bool { return !p.Bulk() }
 	bulk := &bulkLane{signaller: signaller, cache: mgr.GetClient()}
 	return errors.Join(
-		add(mgr, single, secretsOf(mgr, single)),
-		add(mgr, bulk.kind(), secretsOf(mgr, bulk.kind()), bulk.imports(mgr)),
+		addWatch(mgr, single, secretsOf(mgr, single)),
+		addWatch(mgr, bulk.kind(), secretsOf(mgr, bulk.kind()), bulk.imports(mgr)),
 	)
 }
 
-func proxies(s *Signaller) kind[*crawl.Proxy] {
+func proxyKind(s *Signaller) kind[*crawl.Proxy] {
 	return kind[*crawl.Proxy]{
-		resend:   time.Minute,
-		name:     "Proxy",
-		blank:    func() *crawl.Proxy { return &crawl.Proxy{} },
-		inputs:   proxyInputs,
-		observed: func(p *crawl.Proxy) string { return p.Status.ObservedInputs },
-		changed:  func(ctx context.Context, k key) error { return s.Changed(ctx, k.proxy()) },
-		gone:     func(ctx context.Context, k key) error { return s.Gone(ctx, k.proxy()) },
+		resend:    time.Minute,
+		name:      "Proxy",
+		newObject: func() *crawl.Proxy { return &crawl.Proxy{} },
+		inputs:    proxyInputs,
+		observed:  func(p *crawl.Proxy) string { return p.Status.ObservedInputs },
+		changed:   func(ctx context.Context, k key) error { return s.Changed(ctx, k.proxy()) },
+		gone:      func(ctx context.Context, k key) error { return s.Gone(ctx, k.proxy()) },
 	}
 }
 

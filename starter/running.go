@@ -12,18 +12,18 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// runningPage is the page size of visibility queries.
-const runningPage = 1000
+// listPageSize is the page size of visibility queries.
+const listPageSize = 1000
 
 // Running reports whether the workflow of ref is open. It is strongly consistent, unlike
 // ListRunning.
 func (s *Signaller) Running(ctx context.Context, ref wire.ProxyRef) (bool, error) {
-	return s.running(ctx, ofProxy(ref))
+	return s.running(ctx, proxyWorkflow(ref))
 }
 
 // AddonRunning is Running for an Addon.
 func (s *Signaller) AddonRunning(ctx context.Context, ref wire.AddonRef) (bool, error) {
-	return s.running(ctx, ofAddon(ref))
+	return s.running(ctx, addonWorkflow(ref))
 }
 
 // ListRunning returns the IDs of running Proxy workflows. The list can lag by seconds.
@@ -51,13 +51,13 @@ func (s *Signaller) running(ctx context.Context, k workflowSpec) (bool, error) {
 		enumspb.WORKFLOW_EXECUTION_STATUS_TIMED_OUT:
 		return false, nil
 	}
-	return true, nil // includes paused, and any status that a later server adds
+	return true, nil // this includes a paused workflow, and any status that a later server version adds
 }
 
 func (s *Signaller) listRunning(ctx context.Context, workflow string) (map[string]bool, error) {
 	running := map[string]bool{}
 	request := &workflowservice.ListWorkflowExecutionsRequest{
-		PageSize: runningPage,
+		PageSize: listPageSize,
 		Query:    fmt.Sprintf("WorkflowType = '%s' AND ExecutionStatus = 'Running'", workflow),
 	}
 	for {

@@ -16,16 +16,18 @@ import (
 )
 
 const (
-	// objectsEvery is the time between two sweeps of the objects.
-	objectsEvery = time.Minute
-	// catchUp limits how late a sweep starts after an outage; the next one covers it.
-	catchUp = time.Minute
+	// objectSweepInterval is the time between two runs of the object sweep, which starts missing Proxy
+	// workflows.
+	objectSweepInterval = time.Minute
+	// catchUpWindow limits how late a sweep may start after a Temporal outage. A sweep that would start later
+	// is skipped, because the next one does the same work.
+	catchUpWindow = time.Minute
 	// runTimeout stops a hung run, which would otherwise cause all later runs to be skipped.
 	runTimeout = 10 * time.Minute
 )
 
-// wanted returns the desired Schedules.
-func (s *Schedules) wanted() []temporalclient.ScheduleOptions {
+// desired returns the Schedules that this starter should maintain.
+func (s *Schedules) desired() []temporalclient.ScheduleOptions {
 	var all []temporalclient.ScheduleOptions
 	if s.AddonsEvery > 0 {
 		all = append(all, schedule(s.AddonsEvery, temporalclient.ScheduleWorkflowAction{
@@ -38,7 +40,7 @@ func (s *Schedules) wanted() []temporalclient.ScheduleOptions {
 	if s.Providers == nil {
 		return all
 	}
-	all = append(all, schedule(objectsEvery, temporalclient.ScheduleWorkflowAction{
+	all = append(all, schedule(objectSweepInterval, temporalclient.ScheduleWorkflowAction{
 		ID:            wire.SweepObjectsID,
 		Workflow:      wire.WorkflowObjectSweep,
 		TaskQueue:     wire.QueueMain,
@@ -57,8 +59,8 @@ func (s *Schedules) wanted() []temporalclient.ScheduleOptions {
 	return all
 }
 
-// manages reports whether this starter manages the Schedule. A starter with another --only value may manage the
-// rest.
+// manages reports whether this starter manages the Schedule with the given ID. The other Schedules may belong
+// to a starter that runs with a different --only value.
 func (s *Schedules) manages(id string) bool {
 	if id == wire.SweepAddonsID {
 		return s.AddonsEvery > 0
@@ -73,8 +75,8 @@ func schedule(every time.Duration, action temporalclient.ScheduleWorkflowAction)
 		Spec:               temporalclient.ScheduleSpec{Intervals: []temporalclient.ScheduleIntervalSpec{{Every: every, Offset: offset(action.ID, every)}}},
 		Action:             &action,
 		Overlap:            enumspb.SCHEDULE_OVERLAP_POLICY_SKIP,
-		CatchupWindow:      catchUp,
-		TriggerImmediately: true, // on creation
+		CatchupWindow:      catchUpWindow,
+		TriggerImmediately: true, // run once when the Schedule is created
 		Memo:               map[string]any{memoOwnerKey: memoOwner},
 	}
 }

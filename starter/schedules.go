@@ -17,13 +17,13 @@ import (
 )
 
 const (
-	// checkEvery is the resync interval, which reverts manual edits.
-	checkEvery = 10 * time.Minute
-	// lossCheckEvery is how often one Schedule is read to detect that Temporal lost its database.
-	lossCheckEvery = 15 * time.Second
+	// resyncInterval is how often the Schedules are reconciled, which reverts manual edits.
+	resyncInterval = 10 * time.Minute
+	// lossCheckInterval is how often one Schedule is read to detect that Temporal has lost its database.
+	lossCheckInterval = 15 * time.Second
 
 	firstRetry = time.Second
-	lastRetry  = time.Minute
+	maxRetry   = time.Minute
 )
 
 // The memo entry that marks the Schedules that Fairlead may update and delete.
@@ -46,7 +46,7 @@ type Schedules struct {
 	Providers Providers
 	// Every is the time between two sweeps of one provider.
 	Every time.Duration
-	// AddonsEvery is the time between two sweeps of the add-ons; 0 for none.
+	// AddonsEvery is the time between two sweeps of the add-ons. Zero disables the add-on sweep.
 	AddonsEvery time.Duration
 	Log         *slog.Logger
 
@@ -54,7 +54,7 @@ type Schedules struct {
 	known map[string]bool
 }
 
-// NeedLeaderElection makes the manager start it in one replica only.
+// NeedLeaderElection makes the manager run Start only in the elected replica.
 func (s *Schedules) NeedLeaderElection() bool { return true }
 
 // Start reconciles the Schedules until ctx is canceled.
@@ -65,11 +65,11 @@ func (s *Schedules) Start(ctx context.Context) error {
 	}
 	pause := firstRetry
 	for ctx.Err() == nil {
-		again := checkEvery
+		again := resyncInterval
 		if err := s.sync(ctx); err == nil {
 			pause = firstRetry
 		} else if ctx.Err() == nil {
-			again, pause = pause, min(2*pause, lastRetry)
+			again, pause = pause, min(2*pause, maxRetry)
 			s.Log.Warn("failed to reconcile the sweep Schedules; retrying", "in", again, "error", err)
 		}
 		s.wait(ctx, changed, time.After(again))
@@ -77,14 +77,15 @@ func (s *Schedules) Start(ctx context.Context) error {
 	return nil
 }
 
-// wait returns when the next sync is due or ctx is canceled.
+// wait returns when the next sync is due, the providers file changes, Temporal has lost the Schedules, or ctx
+// is canceled.
 func (s *Schedules) wait(ctx context.Context, changed <-chan struct{}, due <-chan time.Time) {
 	for {
 		select {
 		case <-ctx.Done():
 		case <-changed:
 		case <-due:
-		case <-time.After(lossCheckEvery):
+		case <-time.After(lossCheckInterval):
 			if !s.lost(ctx) {
 				continue
 			}
@@ -93,10 +94,10 @@ func (s *Schedules) wait(ctx context.Context, changed <-chan struct{}, due <-cha
 	}
 }
 
-// lost reports whether the first Schedule is missing. Recreated Schedules run immediately, and
-// their sweeps restart the workflows of all objects.
+// lost reports whether Temporal has lost the Schedules, judging by the first one. Recreating them also restores
+// the objects' workflows: a new Schedule runs immediately, and its sweep starts the workflows that are missing.
 func (s *Schedules) lost(ctx context.Context) bool {
-	wanted := s.wanted()
+	wanted := s.desired()
 	if len(wanted) == 0 {
 		return false
 	}
@@ -112,7 +113,7 @@ func (s *Schedules) sync(ctx context.Context) error {
 	}
 	wanted := map[string]bool{}
 	var problems []error
-	for _, o := range s.wanted() {
+	for _, o := range s.desired() {
 		wanted[o.ID] = true
 		if err := s.ensure(ctx, o); err != nil {
 			problems = append(problems, fmt.Errorf("reconcile Schedule %s: %w", o.ID, err))

@@ -23,43 +23,43 @@ type Signaller struct {
 
 // Changed signals the workflow of ref, and starts it if it is not running.
 func (s *Signaller) Changed(ctx context.Context, ref wire.ProxyRef) error {
-	return s.wake(ctx, ofProxy(ref), wire.SignalChanged, nil)
+	return s.signalWithStart(ctx, proxyWorkflow(ref), wire.SignalChanged, nil)
 }
 
 // Observed notifies the workflow of ref that its instance may differ from its status.
 func (s *Signaller) Observed(ctx context.Context, ref wire.ProxyRef) error {
-	return s.wake(ctx, ofProxy(ref), wire.SignalObserved, nil)
+	return s.signalWithStart(ctx, proxyWorkflow(ref), wire.SignalObserved, nil)
 }
 
 // Health sends a probe result to the workflow of ref. It also starts the workflow, because an idle proxy whose
 // workflow was terminated gets no other event.
 func (s *Signaller) Health(ctx context.Context, ref wire.ProxyRef, h wire.Health) error {
-	return s.wake(ctx, ofProxy(ref), wire.SignalHealth, h)
+	return s.signalWithStart(ctx, proxyWorkflow(ref), wire.SignalHealth, h)
 }
 
 // Gone signals the workflow of a deleted Proxy, if it is still running.
 func (s *Signaller) Gone(ctx context.Context, ref wire.ProxyRef) error {
-	return s.wakeRunning(ctx, ofProxy(ref), wire.SignalChanged)
+	return s.signalIfRunning(ctx, proxyWorkflow(ref), wire.SignalChanged)
 }
 
 // Lease notifies the workflow of ref, if it is running, that its leases have changed.
 func (s *Signaller) Lease(ctx context.Context, ref wire.ProxyRef) error {
-	return s.wakeRunning(ctx, ofProxy(ref), wire.SignalLease)
+	return s.signalIfRunning(ctx, proxyWorkflow(ref), wire.SignalLease)
 }
 
 // AddonChanged signals the workflow of ref, and starts it if it is not running.
 func (s *Signaller) AddonChanged(ctx context.Context, ref wire.AddonRef) error {
-	return s.wake(ctx, ofAddon(ref), wire.SignalChanged, nil)
+	return s.signalWithStart(ctx, addonWorkflow(ref), wire.SignalChanged, nil)
 }
 
 // AddonMoved notifies the workflow of ref that its source has changed since the last failure.
 func (s *Signaller) AddonMoved(ctx context.Context, ref wire.AddonRef) error {
-	return s.wake(ctx, ofAddon(ref), wire.SignalMoved, nil)
+	return s.signalWithStart(ctx, addonWorkflow(ref), wire.SignalMoved, nil)
 }
 
 // AddonGone signals the workflow of a deleted Addon, if it is still running.
 func (s *Signaller) AddonGone(ctx context.Context, ref wire.AddonRef) error {
-	return s.wakeRunning(ctx, ofAddon(ref), wire.SignalChanged)
+	return s.signalIfRunning(ctx, addonWorkflow(ref), wire.SignalChanged)
 }
 
 // workflowSpec describes how to start the workflow of one object.
@@ -67,11 +67,12 @@ type workflowSpec struct {
 	id, title, workflow, queue string
 	attributes                 []temporal.SearchAttributeUpdate
 	input                      any
-	// priority applies to the workflow and its activities, if the signal starts it.
+	// priority is the task priority of the workflow and its activities. It applies only if the signal starts
+	// the workflow.
 	priority temporal.Priority
 }
 
-func ofProxy(ref wire.ProxyRef) workflowSpec {
+func proxyWorkflow(ref wire.ProxyRef) workflowSpec {
 	return workflowSpec{
 		id: wire.ProxyID(ref), title: "Proxy " + ref.String(), workflow: wire.WorkflowProxy, queue: wire.QueueMain,
 		attributes: []temporal.SearchAttributeUpdate{
@@ -83,7 +84,7 @@ func ofProxy(ref wire.ProxyRef) workflowSpec {
 	}
 }
 
-func ofAddon(ref wire.AddonRef) workflowSpec {
+func addonWorkflow(ref wire.AddonRef) workflowSpec {
 	return workflowSpec{
 		id: wire.AddonID(ref), title: "Add-on " + ref.String(), workflow: wire.WorkflowAddon, queue: wire.QueueAddons,
 		attributes: []temporal.SearchAttributeUpdate{
@@ -94,7 +95,7 @@ func ofAddon(ref wire.AddonRef) workflowSpec {
 	}
 }
 
-func (s *Signaller) wake(ctx context.Context, k workflowSpec, signal string, arg any) error {
+func (s *Signaller) signalWithStart(ctx context.Context, k workflowSpec, signal string, arg any) error {
 	_, err := s.Temporal.SignalWithStartWorkflow(ctx, k.id, signal, arg, temporalclient.StartWorkflowOptions{
 		TaskQueue:                k.queue,
 		WorkflowIDReusePolicy:    enumspb.WORKFLOW_ID_REUSE_POLICY_ALLOW_DUPLICATE,
@@ -110,7 +111,7 @@ func (s *Signaller) wake(ctx context.Context, k workflowSpec, signal string, arg
 	return nil
 }
 
-func (s *Signaller) wakeRunning(ctx context.Context, k workflowSpec, signal string) error {
+func (s *Signaller) signalIfRunning(ctx context.Context, k workflowSpec, signal string) error {
 	err := s.Temporal.SignalWorkflow(ctx, k.id, "", signal, nil)
 	var notFound *serviceerror.NotFound
 	if err != nil && !errors.As(err, &notFound) {

@@ -23,8 +23,9 @@ import (
 // workers is the number of concurrent signals per kind.
 const workers = 16
 
-// add registers a controller for kind k, triggered by changes to its objects and by others.
-func add[O object](mgr manager.Manager, k kind[O], others ...source.TypedSource[key]) error {
+// addWatch registers a controller for kind k. It is triggered by changes to the objects of that kind and by the
+// sources in others.
+func addWatch[O object](mgr manager.Manager, k kind[O], others ...source.TypedSource[key]) error {
 	w := &watch[O]{kind: k, reader: mgr.GetClient(), sent: map[key]sent{}, now: realNow}
 	c, err := controller.NewTyped(strings.ToLower(k.name), mgr, controller.TypedOptions[key]{
 		Reconciler:              w,
@@ -36,7 +37,7 @@ func add[O object](mgr manager.Manager, k kind[O], others ...source.TypedSource[
 		return fmt.Errorf("set up the watch on objects of kind %s: %w", k.name, err)
 	}
 	selected := predicate.NewTypedPredicateFuncs(func(o O) bool { return k.selects == nil || k.selects(o) })
-	own := source.TypedKind(mgr.GetCache(), k.blank(), events[O](), selected)
+	own := source.TypedKind(mgr.GetCache(), k.newObject(), events[O](), selected)
 	for _, s := range append([]source.TypedSource[key]{own}, others...) {
 		if err := c.Watch(s); err != nil {
 			return fmt.Errorf("watch the inputs of kind %s: %w", k.name, err)
@@ -45,7 +46,7 @@ func add[O object](mgr manager.Manager, k kind[O], others ...source.TypedSource[
 	return nil
 }
 
-// events enqueues objects by name and UID, so that a deleted object and its recreated namesake are
+// events enqueues objects by name and UID, so that a deleted object and a new object with the same name are
 // both reconciled.
 func events[O object]() handler.TypedEventHandler[O, key] {
 	type queue = workqueue.TypedRateLimitingInterface[key]

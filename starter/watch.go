@@ -21,7 +21,7 @@ func realNow() time.Time { return time.Now() }
 // object is a Kubernetes object that has a workflow.
 type object interface {
 	client.Object
-	// Released reports whether only foreign finalizers delay the object's deletion.
+	// Released reports whether the object is being deleted and only other controllers' finalizers remain.
 	Released() bool
 }
 
@@ -37,18 +37,21 @@ func (k key) String() string {
 	return strings.TrimPrefix(k.NamespacedName.String(), string(types.Separator)) // cluster-scoped objects have no namespace
 }
 
-// kind adapts one Kubernetes kind to the watch.
+// kind holds the settings and callbacks that watch needs for one Kubernetes kind.
 type kind[O object] struct {
-	name  string
-	blank func() O
-	// inputs fingerprints the desired state; observed is the fingerprint in the status.
+	name      string
+	newObject func() O
+	// inputs returns a fingerprint of an object's desired state. observed returns the fingerprint that the
+	// workflow last wrote to the status.
 	inputs   func(ctx context.Context, cache client.Reader, o O) (string, error)
 	observed func(O) string
 	// resend is how long to wait for the status to reflect a signal before sending it again.
 	resend time.Duration
-	// changed signals the workflow and starts it if needed; gone only signals a running one.
+	// changed signals the workflow and starts it if needed. gone is called for a deleted object, and only
+	// signals a workflow that is running.
 	changed, gone func(context.Context, key) error
-	// selects, if set, limits the watch to some objects. workers, if set, replaces the default.
+	// selects, if set, limits the watch to some objects. workers, if set, overrides the default number of
+	// concurrent reconciles.
 	selects func(O) bool
 	workers int
 }
@@ -60,8 +63,8 @@ type watch[O object] struct {
 	now    func() time.Time
 
 	mu sync.Mutex
-	// sent holds the signalled inputs that the status does not reflect yet, so that the workflow's own writes
-	// do not trigger another signal.
+	// sent holds, for each object, the last signal that the status does not reflect yet. Without it, each write
+	// that the workflow makes to the object in the meantime would trigger another signal.
 	sent map[key]sent
 }
 
@@ -72,7 +75,7 @@ type sent struct {
 
 // Reconcile signals the workflow of k if the status does not reflect the current inputs.
 func (w *watch[O]) Reconcile(ctx context.Context, k key) (reconcile.Result, error) {
-	o := w.blank()
+	o := w.newObject()
 	err := w.reader.Get(ctx, k.NamespacedName, o)
 	switch {
 	case apierrors.IsNotFound(err), err == nil && o.GetUID() != k.UID:
@@ -97,7 +100,7 @@ func (w *watch[O]) Reconcile(ctx context.Context, k key) (reconcile.Result, erro
 		w.forget(k)
 		return reconcile.Result{}, nil
 	}
-	if rest := w.pending(k, inputs); rest > 0 {
+	if rest := w.resendDelay(k, inputs); rest > 0 {
 		return reconcile.Result{RequeueAfter: rest}, nil
 	}
 	if err := w.signal(ctx, k); err != nil {
@@ -114,8 +117,9 @@ func (w *watch[O]) signal(ctx context.Context, k key) error {
 	return w.changed(ctx, k)
 }
 
-// pending returns the time until the signal for these inputs may be sent again.
-func (w *watch[O]) pending(k key, inputs string) time.Duration {
+// resendDelay returns the time until the signal for these inputs may be sent again. If the result is not
+// positive, the signal may be sent now.
+func (w *watch[O]) resendDelay(k key, inputs string) time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s, ok := w.sent[k]

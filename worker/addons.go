@@ -47,14 +47,15 @@ func addonWorkers(o Options, recorder *events.Recorder) map[string]sdkworker.Wor
 	register(waits, wire.ActivityAddonVerify, acts.VerifyUpgrade)
 	register(waits, wire.ActivityAddonTidy, acts.TidyHooks)
 	register(waits, wire.ActivityAddonRemove, acts.RemoveObjects)
-	// Previews that hang on a dead source can fill every slot of the main queue.
+	// Healing runs on this queue, because previews that hang on an unreachable source can fill every slot of
+	// the main queue.
 	register(waits, wire.ActivityAddonHeal, acts.Heal)
 	return map[string]sdkworker.Worker{wire.QueueAddons: w, waiting: waits}
 }
 
-// addonWorkerOptions sends every heartbeat. By default the SDK throttles them to 80% of the heartbeat timeout,
-// which delays cancellation. The cost is low, because an add-on has at most one such activity, and none while
-// idle.
+// addonWorkerOptions returns worker options under which every heartbeat is sent. By default the SDK throttles
+// heartbeats to 80% of the heartbeat timeout, which delays cancellation. The cost is low, because an add-on
+// runs at most one activity that heartbeats, and none while idle.
 func addonWorkerOptions(o Options, name string) sdkworker.Options {
 	options := workerOptions(o, name)
 	options.MaxHeartbeatThrottleInterval = addon.PulseEvery

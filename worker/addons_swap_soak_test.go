@@ -20,14 +20,14 @@ type ring struct {
 	uids []types.UID
 }
 
-func moved(i int) string { return fmt.Sprintf("moved-%d", i) }
+func placeWithdrawn(i int) string { return fmt.Sprintf("moved-%d", i) }
 
 func newRing(t *testing.T, n int) *ring {
 	t.Helper()
 	r := &ring{addonWorld: newAddonWorld(t)}
 	r.run()
 	for i := range n {
-		r.all = append(r.all, r.create(colored(fmt.Sprintf("own-%d", i), "red")+colored(moved(i), "red"), func(o *addons.Addon) {
+		r.all = append(r.all, r.create(colored(fmt.Sprintf("own-%d", i), "red")+colored(placeWithdrawn(i), "red"), func(o *addons.Addon) {
 			o.Spec.Prune = true
 			if i > 0 {
 				o.Spec.Namespace = r.all[0].Name
@@ -36,7 +36,7 @@ func newRing(t *testing.T, n int) *ring {
 	}
 	for i, o := range r.all {
 		r.await(o, "it is synced", synced)
-		r.uids = append(r.uids, r.configMap(r.all[0], moved(i)).UID)
+		r.uids = append(r.uids, r.configMap(r.all[0], placeWithdrawn(i)).UID)
 	}
 	return r
 }
@@ -45,7 +45,7 @@ func newRing(t *testing.T, n int) *ring {
 func (r *ring) rotate() {
 	texts := map[string]string{}
 	for i, o := range r.all {
-		texts[o.Name] = colored(fmt.Sprintf("own-%d", i), "red") + colored(moved((i+len(r.all)-1)%len(r.all)), "blue")
+		texts[o.Name] = colored(fmt.Sprintf("own-%d", i), "red") + colored(placeWithdrawn((i+len(r.all)-1)%len(r.all)), "blue")
 	}
 	r.source.push("c2", texts)
 }
@@ -55,9 +55,9 @@ func (r *ring) awaitRotation() {
 	for i := range r.all {
 		next := r.all[(i+1)%len(r.all)]
 		r.await(next, "it has taken the object over", func(o *addons.Addon) bool { return synced(o) && o.Status.Revision == "c2" })
-		live := r.configMap(r.all[0], moved(i))
+		live := r.configMap(r.all[0], placeWithdrawn(i))
 		if live.UID != r.uids[i] || live.Labels[addons.LabelAddon] != next.Name || live.Data["color"] != "blue" {
-			r.t.Errorf("%s has uid %s, labels %v, data %v; want uid %s, owner %s, color blue", moved(i), live.UID, live.Labels, live.Data, r.uids[i], next.Name)
+			r.t.Errorf("%s has uid %s, labels %v, data %v; want uid %s, owner %s, color blue", placeWithdrawn(i), live.UID, live.Labels, live.Data, r.uids[i], next.Name)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestSoakAddonsSwapObjects(t *testing.T) {
 		r.await(r.all[1], "it is blocked by the other add-on", blocked)
 		r.wake(r.all[0])
 		pending := r.await(r.all[0], "it waits for an approval", waiting)
-		if live := r.configMap(r.all[0], moved(0)); live.Labels[addons.LabelAddon] != r.all[0].Name || live.Data["color"] != "red" {
+		if live := r.configMap(r.all[0], placeWithdrawn(0)); live.Labels[addons.LabelAddon] != r.all[0].Name || live.Data["color"] != "red" {
 			t.Errorf("labels %v, data %v before the approval", live.Labels, live.Data)
 		}
 		r.patch(r.all[0], `{"spec":{"approve":"`+pending.Status.Plan.Hash+`"}}`)

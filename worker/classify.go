@@ -34,7 +34,7 @@ func classify(err error) conn.Class {
 		return conn.Class{Type: wire.FailurePermanent, NonRetryable: true}
 	}
 	class := classifyProvider(err)
-	if errors.Is(err, provider.ErrInsertFailed) { // A retry would only read the same operation.
+	if errors.Is(err, provider.ErrInsertFailed) { // An activity retry would only read the same failed operation again.
 		class.Type, class.NonRetryable = wire.FailureInsertPrefix+class.Type, true
 	}
 	return class

@@ -38,8 +38,9 @@ var resultLabels = map[error]string{
 	provider.ErrPermanent:     "permanent",
 }
 
-// instrumented adds a span and a metric to each provider call except Places and
-// Check. Its optional interfaces must be obtained with provider.As.
+// instrumented wraps a provider, and adds a span and a metric to each call except Places and Check. It has the
+// methods of the optional provider interfaces even if the wrapped provider lacks them, so callers must use
+// provider.As instead of a type assertion.
 type instrumented struct {
 	provider.Provider
 	name    string

@@ -26,8 +26,8 @@ import (
 
 const (
 	probeTick = 100 * time.Millisecond
-	// maxProbes is high enough that silent proxies, which hold a connection each until they time
-	// out, never delay the others.
+	// maxProbes limits concurrent probes. It is high enough that unresponsive proxies, each of which holds a
+	// connection until its probe times out, never delay the others.
 	maxProbes = 20_000
 	// probeWriteTimeout limits one signal or annotation patch.
 	probeWriteTimeout = 10 * time.Second
@@ -56,12 +56,12 @@ type ProbeOptions struct {
 	Providers *provider.Registry
 }
 
-// Probe probes every Proxy and reports changes until ctx is canceled. Run one at a time.
+// Probe probes every Proxy and reports changes until ctx is canceled. Only one replica may run it at a time.
 func Probe(ctx context.Context, o ProbeOptions) {
-	p := &prober{ProbeOptions: o, listed: make(chan []probed, 1)}
+	p := &prober{ProbeOptions: o, listed: make(chan []probedProxy, 1)}
 	p.signalWarning.Interval, p.patchWarning.Interval = time.Minute, time.Minute
 	p.engine = probe.New(probe.Options{
-		Targets: p.targets, Report: p.signal, OnOutage: func(outage probe.Outage) { p.announce(ctx, outage) },
+		Targets: p.targets, Report: p.signal, OnOutage: func(outage probe.Outage) { p.reportOutage(ctx, outage) },
 		Metrics: o.Metrics, Tracer: o.Tracer,
 		Tick: probeTick, Refresh: time.Second, Workers: maxProbes,
 	})
@@ -81,12 +81,12 @@ type prober struct {
 	engine *probe.Engine
 	events *events.Recorder
 	// listed passes the latest list of Proxies to syncOverrides.
-	listed                      chan []probed
+	listed                      chan []probedProxy
 	signalWarning, patchWarning rate.Sometimes
 }
 
-// probed is a cached Proxy, which must not be modified, and its target.
-type probed struct {
+// probedProxy pairs a cached Proxy, which must not be modified, with its probe target.
+type probedProxy struct {
 	proxy  *crawl.Proxy
 	target *probe.Target
 }
@@ -101,7 +101,7 @@ func (p *prober) targets(ctx context.Context) ([]probe.Target, error) {
 	if err != nil {
 		return nil, err
 	}
-	targets, listed := make([]probe.Target, 0, len(list.Items)), make([]probed, 0, len(list.Items))
+	targets, listed := make([]probe.Target, 0, len(list.Items)), make([]probedProxy, 0, len(list.Items))
 	for i := range list.Items {
 		proxy := &list.Items[i]
 		t, ok := p.target(ctx, logins, proxy)
@@ -109,7 +109,7 @@ func (p *prober) targets(ctx context.Context) ([]probe.Target, error) {
 			continue
 		}
 		targets = append(targets, t)
-		listed = append(listed, probed{proxy, &targets[len(targets)-1]})
+		listed = append(listed, probedProxy{proxy, &targets[len(targets)-1]})
 	}
 	select {
 	case <-p.listed: // drop the unread previous list
@@ -138,8 +138,9 @@ func (p *prober) target(ctx context.Context, logins client.Reader, proxy *crawl.
 	return t, ok
 }
 
-// listedSecrets serves Secrets from one list, because each Get from the cache looks up a REST
-// mapping. The Secrets share memory with the cache and must not be modified.
+// listedSecrets is a client.Reader that serves Secrets from the result of a single List. That is faster than a
+// Get from the cache, which looks up a REST mapping each time. The Secrets share memory with the cache and must
+// not be modified.
 type listedSecrets struct {
 	client.Reader
 
@@ -207,8 +208,9 @@ func (p *prober) signal(ctx context.Context, t probe.Transition) error {
 	return err
 }
 
-// announce logs an outage and records one Event, on the Proxy whose probe noticed it.
-func (p *prober) announce(ctx context.Context, o probe.Outage) {
+// reportOutage logs the start or end of a probe target's outage, and records one Event on the Proxy whose probe
+// noticed it.
+func (p *prober) reportOutage(ctx context.Context, o probe.Outage) {
 	event := events.Normal("ProbeTargetUp", "probe target "+o.Origin+" has recovered")
 	if o.Down {
 		event = events.Warning(verdictReason(probe.TargetDown), o.Message)
@@ -222,8 +224,9 @@ func (p *prober) announce(ctx context.Context, o probe.Outage) {
 	}
 }
 
-// syncOverrides annotates the Proxies whose status lags behind their probes, and removes the
-// annotation once the status agrees. A failed patch is retried with the next list.
+// syncOverrides passes probe results to the API without Temporal. It writes the result to an annotation on each
+// Proxy whose status contradicts it, and removes the annotation once the status agrees. It also stores the
+// results of bulk members (see writeVerdicts). A failed write is retried with the next list of Proxies.
 func (p *prober) syncOverrides(ctx context.Context) {
 	for {
 		select {
@@ -237,7 +240,7 @@ func (p *prober) syncOverrides(ctx context.Context) {
 	}
 }
 
-func (p *prober) writeOverrides(ctx context.Context, listed []probed) error {
+func (p *prober) writeOverrides(ctx context.Context, listed []probedProxy) error {
 	ctx, cancel := context.WithTimeout(ctx, probeWriteTimeout)
 	defer cancel()
 	var writes errgroup.Group
@@ -250,12 +253,13 @@ func (p *prober) writeOverrides(ctx context.Context, listed []probed) error {
 	return writes.Wait()
 }
 
-// override returns the result that the Proxy should carry, and whether it needs a patch.
-func (p *prober) override(item probed) (want *probestate.Result, changed bool) {
+// override returns the result that the Proxy's annotation should hold, or nil for no annotation, and whether
+// the Proxy needs a patch.
+func (p *prober) override(item probedProxy) (want *probestate.Result, changed bool) {
 	_, annotated := item.proxy.Annotations[probestate.AnnotationResult]
 	inEffect := item.target.Published.Overridden
 	t, ok := p.engine.Latest(*item.target)
-	if !ok { // a previous leader's result stands until there is a new one
+	if !ok { // not probed yet, so keep a result that the previous leader wrote
 		return nil, annotated && !inEffect
 	}
 	r := probestate.Result{

@@ -19,13 +19,14 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// The interval between checks after a change of the providers file doubles from firstWake up to lastWake.
+// After a change of the providers file, the interval between scans of the Proxies doubles from minScanInterval
+// up to maxScanInterval.
 const (
-	firstWake = 5 * time.Second
-	lastWake  = 10 * time.Minute
+	minScanInterval = 5 * time.Second
+	maxScanInterval = 10 * time.Minute
 )
 
-// Waker wakes the workflow of a Proxy.
+// Waker signals the workflow of a Proxy.
 type Waker interface {
 	Changed(ctx context.Context, ref wire.ProxyRef) error
 }
@@ -48,23 +49,23 @@ func WakeMoved(ctx context.Context, o WakeOptions) {
 		o.After = time.After
 	}
 	changed := o.Providers.Changed()
-	// The status does not record a provider's previous settings. Assume that they are unchanged, or every
-	// restart would signal every waiting Proxy.
-	l := scan{previous: o.configs(), first: true}
-	for pause := firstWake; ; pause = min(2*pause, lastWake) {
-		l.configs = o.configs()
-		if err := o.wake(ctx, l); err != nil {
+	// The status does not record a provider's previous settings, so assume that they did not change while the
+	// worker was down. Otherwise every restart would signal every Proxy that its provider has rejected.
+	pass := scan{previous: o.configs(), first: true}
+	for pause := minScanInterval; ; pause = min(2*pause, maxScanInterval) {
+		pass.configs = o.configs()
+		if err := o.wake(ctx, pass); err != nil {
 			o.Log.Warn("cannot signal all Proxies of the changed providers; retrying", "in", pause, "error", err)
 		} else {
-			l = scan{previous: l.configs}
+			pass = scan{previous: pass.configs}
 		}
-		// Check again later: a status based on an older claim may still be published, and a backend may be
-		// unreachable for a long time.
+		// Scan again later, even without a change: a workflow may still publish a status based on the old file,
+		// and a backend may be unreachable for a long time.
 		select {
 		case <-ctx.Done():
 			return
 		case <-changed:
-			pause = firstWake / 2
+			pause = minScanInterval / 2
 		case <-o.After(pause):
 		}
 	}
@@ -86,7 +87,7 @@ func (o WakeOptions) configs() map[string]string {
 	return configs
 }
 
-func (o WakeOptions) wake(ctx context.Context, l scan) error {
+func (o WakeOptions) wake(ctx context.Context, pass scan) error {
 	var list crawl.ProxyList
 	if err := o.Cache.List(ctx, &list); err != nil {
 		return fmt.Errorf("list Proxies: %w", err)
@@ -94,7 +95,7 @@ func (o WakeOptions) wake(ctx context.Context, l scan) error {
 	var errs []error
 	for i := range list.Items {
 		p := &list.Items[i]
-		if wake := o.affected(ctx, p, l) || l.first && o.lacksLoginCopy(ctx, p); !wake {
+		if wake := o.affected(ctx, p, pass) || pass.first && o.lacksLoginCopy(ctx, p); !wake {
 			continue
 		}
 		errs = append(errs, o.Wake.Changed(ctx, ref.Of(p)))
@@ -102,24 +103,25 @@ func (o WakeOptions) wake(ctx context.Context, l scan) error {
 	return errors.Join(errs...)
 }
 
-// lacksLoginCopy reports whether p needs a reconcile to save its instance's login,
-// as it does after an upgrade from release 0.1.0.
+// lacksLoginCopy reports whether the Secret with a copy of the credentials of p's instance is missing, as it is
+// after an upgrade from release 0.1.0. A reconcile creates that Secret.
 func (o WakeOptions) lacksLoginCopy(ctx context.Context, p *crawl.Proxy) bool {
 	login := secrets.LoginCopy(p)
 	return p.Status.CredentialsVersion != "" && apierrors.IsNotFound(o.Cache.Get(ctx, client.ObjectKeyFromObject(login), login))
 }
 
-// affected reports whether the providers file requires a reconcile of p: its provider was added or removed, was
-// reconfigured after rejecting p, or no longer offers p's place.
-func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, l scan) bool {
+// affected reports whether the providers file requires a reconcile of p. That is the case if p's provider was
+// added or removed, was reconfigured after rejecting p, or no longer offers the place (zone or host) of p's
+// instance.
+func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, pass scan) bool {
 	c := p.Status.Condition(crawl.ConditionProvisioned)
 	switch {
 	case p.Spec.Mode != crawl.ModeManaged, c == nil:
-		return false // the starter signals these
+		return false // the starter signals External and new Proxies
 	case c.Reason == wire.ReasonWrongCluster:
 		// This worker may have a different cluster ID than the worker that wrote the status.
 		id := o.Providers.ClusterID()
-		return l.first || id != "" && origin.Of(p).Cluster == id
+		return pass.first || id != "" && origin.Of(p).Cluster == id
 	case p.Paused(), !p.DeletionTimestamp.IsZero():
 		return false // the workflow would ignore the change
 	}
@@ -130,16 +132,17 @@ func (o WakeOptions) affected(ctx context.Context, p *crawl.Proxy, l scan) bool 
 	case missing:
 		return false
 	case c.Reason == wire.ReasonPermanent, c.Reason == wire.ReasonQuota:
-		// A missing place may mean that the settings changed before this worker started, which clears the
-		// failure. It may also be merely unavailable, so check only once.
-		edited := l.configs[p.Spec.Provider] != l.previous[p.Spec.Provider]
-		return edited || l.first && moved(ctx, prov, p)
+		// Retry a rejected Proxy if its provider's settings have changed. If the provider no longer offers the
+		// instance's place, they may have changed before this worker started. But the place may also be
+		// temporarily unavailable, so check that only in the first scan.
+		edited := pass.configs[p.Spec.Provider] != pass.previous[p.Spec.Provider]
+		return edited || pass.first && placeWithdrawn(ctx, prov, p)
 	}
-	return moved(ctx, prov, p)
+	return placeWithdrawn(ctx, prov, p)
 }
 
-// moved reports whether p's instance is in a place that prov no longer offers.
-func moved(ctx context.Context, prov provider.Provider, p *crawl.Proxy) bool {
+// placeWithdrawn reports whether p's instance is in a place that prov no longer offers.
+func placeWithdrawn(ctx context.Context, prov provider.Provider, p *crawl.Proxy) bool {
 	current := p.Status.Current()
 	places, err := prov.Places(ctx, p.Namespace, &p.Spec)
 	return err == nil && current != nil && current.Provider == p.Spec.Provider && !slices.Contains(places, current.Place)

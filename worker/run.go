@@ -16,8 +16,8 @@ var (
 )
 
 // stopAllTimeout limits the shutdown of all workers. Together with eventsTimeout, it must fit in the process's
-// grace period. stopTimeout alone is no limit, because the SDK first calls Temporal and then applies it to each
-// task type in turn.
+// grace period. stopTimeout alone does not bound the shutdown, because the SDK first calls Temporal and then
+// waits up to stopTimeout for each task type in turn.
 const stopAllTimeout = stopTimeout + 2*time.Second
 
 // Run serves all task queues until ctx is canceled or one of them fails permanently.

@@ -14,11 +14,12 @@ import (
 	"example.com/fairlead/internal/pkg/probestate"
 )
 
-// writeVerdicts stores, for each pool, the results of the bulk members whose status has none.
-func (p *prober) writeVerdicts(ctx context.Context, listed []probed) error {
+// writeVerdicts stores the probe results of bulk members (Proxies from a long proxy list) whose status has no
+// result yet, in one Secret per pool. It deletes the Secrets that are no longer needed.
+func (p *prober) writeVerdicts(ctx context.Context, listed []probedProxy) error {
 	ctx, cancel := context.WithTimeout(ctx, probeWriteTimeout)
 	defer cancel()
-	awaiting := map[client.ObjectKey][]probed{}
+	awaiting := map[client.ObjectKey][]probedProxy{}
 	for _, item := range listed {
 		if m := item.proxy; probestate.AwaitsVerdict(m) {
 			key := client.ObjectKey{Namespace: m.Namespace, Name: probestate.VerdictsName(m.Labels[crawl.LabelPool])}
@@ -46,12 +47,12 @@ func (p *prober) writeVerdicts(ctx context.Context, listed []probed) error {
 	return errors.Join(errs...)
 }
 
-// verdicts returns the latest results, and whether one is new. A member whose status has caught
-// up is not worth a write.
-func (p *prober) verdicts(members []probed, stored probestate.Verdicts) (latest probestate.Verdicts, changed bool) {
+// verdicts returns the latest results of members, and whether any of them differs from the stored result. A
+// stored result that is no longer needed does not count as a change, so it does not cause a write.
+func (p *prober) verdicts(members []probedProxy, stored probestate.Verdicts) (latest probestate.Verdicts, changed bool) {
 	latest = probestate.Verdicts{}
 	for _, m := range members {
-		verdict := stored.Of(m.proxy) // a previous leader's result stands until there is a new one
+		verdict := stored.Of(m.proxy) // until the first probe, keep the previous leader's result
 		switch t, ok := p.engine.Latest(*m.target); {
 		case ok && t.Healthy:
 			verdict = probestate.Passed

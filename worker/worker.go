@@ -33,7 +33,8 @@ const (
 	startRetry  = 10 * time.Second
 	// eventsTimeout is how long a stopping worker waits for queued Events to be written.
 	eventsTimeout = 2 * time.Second
-	// maxHeartbeatDelay replaces the SDK's 80% of the timeout, which a busy worker would overrun.
+	// maxHeartbeatDelay limits how long the SDK holds back a heartbeat. With the default, 80% of the heartbeat
+	// timeout, a busy worker would miss the timeout.
 	maxHeartbeatDelay = 3 * time.Second
 )
 
@@ -59,7 +60,7 @@ type Options struct {
 	// Queues are additional task queues to serve.
 	Queues []Queue
 	Log    *slog.Logger
-	// OnPolling, if set, is called once all queues are served.
+	// OnPolling, if set, is called once, when the workers of all task queues have started.
 	OnPolling func()
 
 	onFatal func(queue string, err error)
@@ -78,7 +79,7 @@ func serve(ctx context.Context, o Options) error {
 	recorder := events.NewRecorder(o.Kubernetes, o.Log)
 	defer closeEvents(recorder)
 	q := queues{options: o, running: map[string]queue{}}
-	defer q.stopAll(stopAllTimeout) // concurrently, to fit in the grace period
+	defer q.stopAll(stopAllTimeout) // stops the workers concurrently, to fit in the grace period
 	if o.Addons != nil {
 		for name, w := range addonWorkers(o, recorder) {
 			if err := q.start(name, w); err != nil {
@@ -103,7 +104,7 @@ func serve(ctx context.Context, o Options) error {
 	if err := q.start(wire.QueueMain, newMainWorker(o, recorder)); err != nil {
 		return err
 	}
-	return q.follow(ctx)
+	return q.followProviders(ctx)
 }
 
 // newMainWorker returns the worker for Proxies and their sweeps.
@@ -160,7 +161,7 @@ func register(w sdkworker.Worker, name string, fn any) {
 type queues struct {
 	options Options
 	running map[string]queue
-	// others are the workers that do not depend on that file.
+	// others are the workers that do not depend on the providers file.
 	others []sdkworker.Worker
 	// stopping tracks the workers that are shutting down.
 	stopping sync.WaitGroup
@@ -180,8 +181,8 @@ func (q *queues) start(name string, w sdkworker.Worker) error {
 	return nil
 }
 
-// follow starts and stops workers as the providers file changes.
-func (q *queues) follow(ctx context.Context) error {
+// followProviders starts and stops workers as the providers file changes, until ctx is canceled.
+func (q *queues) followProviders(ctx context.Context) error {
 	changed := q.options.Providers.Changed()
 	again := time.NewTicker(startRetry) // retries workers that failed to start
 	defer again.Stop()

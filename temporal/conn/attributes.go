@@ -86,8 +86,9 @@ func (a *attributes) register(ctx context.Context) error {
 	return nil
 }
 
-// findMissing works without the operator service, which Temporal Cloud denies: a visibility
-// query is invalid if it names an unregistered attribute.
+// findMissing returns the search attributes that are not registered. It avoids the operator service, to which
+// Temporal Cloud denies access. Instead it runs a visibility query for each attribute, which the server rejects
+// if the attribute is not registered.
 func (a *attributes) findMissing(ctx context.Context) (attributeTypes, error) {
 	missing := attributeTypes{}
 	for _, key := range wire.SearchAttributes() {

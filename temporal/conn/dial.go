@@ -81,7 +81,8 @@ func attempt(ctx context.Context, o Options) (client.Client, error) {
 	return c, nil
 }
 
-// client returns the SDK's options and their attribute tracker, whose client the caller sets.
+// client returns the SDK's client options and the search attribute tracker that they use. The caller must set
+// the tracker's client field once the client exists.
 func (o Options) client() (client.Options, *attributes) {
 	var options client.Options
 	if o.Base != nil {
@@ -91,7 +92,7 @@ func (o Options) client() (client.Options, *attributes) {
 	options.HostPort, options.Namespace, options.Identity = o.Address, o.Namespace, o.Identity
 	options.Logger = log.NewStructuredLogger(slog.New(demotingHandler{o.Log.Handler()}))
 	if c := &options.ConnectionOptions; c.GrpcCompression == nil && c.TLS == nil && options.Credentials == nil {
-		// Without TLS the server is nearby, where gzip saves less than it costs.
+		// A server without TLS is assumed to be on a local network, where gzip costs more time than it saves.
 		c.GrpcCompression = &client.GrpcCompressionNone{}
 	}
 	options.Interceptors = append(slices.Clip(options.Interceptors), &skipUpserts{})

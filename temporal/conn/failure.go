@@ -22,7 +22,7 @@ type Class struct {
 	// Type is one of the wire.Failure constants.
 	Type         string
 	NonRetryable bool
-	// After is when to try again; zero leaves it to the retry policy.
+	// After is the delay before the next attempt. If it is zero, the retry policy sets the delay.
 	After time.Duration
 	// Benign failures are expected, so they cause no log warning or error metric.
 	Benign bool
@@ -67,9 +67,10 @@ func (a *activityFailures) ExecuteActivity(ctx context.Context, in *interceptor.
 	return nil, temporal.NewApplicationErrorWithOptions(Scrub(err.Error()), c.Type, o)
 }
 
-// backOff lengthens the delay of a Proxy's activity that has been retried for a long time, since
-// Temporal Cloud bills every attempt of every Proxy. A delay of zero stands for the retry
-// policy's, which is at most a minute.
+// backOff returns the delay before the next attempt of a Proxy's activity, given the requested delay and the
+// time since the activity was scheduled. It lengthens the delay of an activity that has been retried for a long
+// time, because Temporal Cloud bills every attempt. A delay of zero means that the retry policy applies, which
+// waits at most a minute.
 func backOff(delay, waited time.Duration) time.Duration {
 	if slow := min(waited/4, maxBackOff); slow > cmp.Or(delay, time.Minute) {
 		return slow
@@ -100,7 +101,7 @@ func Scrub(msg string) string {
 	msg = bearer.ReplaceAllStringFunc(msg, func(s string) string {
 		scheme, token, _ := strings.Cut(s, " ")
 		if strings.Trim(token, lowercase) == "" {
-			return s // a word, as in "basic authentication"
+			return s // an ordinary word rather than a token, as in "basic authentication"
 		}
 		return scheme + " ***"
 	})

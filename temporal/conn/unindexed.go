@@ -27,15 +27,16 @@ const (
 	recheckInterval = time.Minute
 )
 
-// intercept keeps workflow starts working when the namespace lacks the search attributes:
-// it registers them, as needed after Temporal lost its database, or else omits them.
+// intercept is a gRPC interceptor that lets workflows start when the namespace lacks the search attributes, for
+// example after Temporal has lost its database. It registers the attributes if it is allowed to, and otherwise
+// removes them from the request.
 func (a *attributes) intercept(ctx context.Context, method string, request, reply any, cc *grpc.ClientConn, invoke grpc.UnaryInvoker, options ...grpc.CallOption) error {
 	strip := stripper(request)
 	if strip == nil {
 		return invoke(ctx, method, request, reply, cc, options...)
 	}
-	nested := metadata.NewOutgoingContext(ctx, nil) // the SDK adds its headers to each call
-	// If the check fails, the request itself reports whether Temporal is usable.
+	nested := metadata.NewOutgoingContext(ctx, nil) // drop this call's headers, because the SDK adds them again to nested calls
+	// If the check fails, send the request unchanged. Its own result shows whether Temporal is usable.
 	if available, err := a.ensure(nested, recheckInterval); err == nil && !available {
 		strip()
 	}
@@ -47,11 +48,12 @@ func (a *attributes) intercept(ctx context.Context, method string, request, repl
 	if _, err := a.ensure(nested, time.Second); err != nil {
 		return err
 	}
-	// The SDK retries this code, which gives the server time to refresh its namespace cache.
+	// The SDK retries Unavailable errors, which gives the server time to refresh its namespace cache.
 	return status.Error(codes.Unavailable, failure.Message())
 }
 
-// unknownAttribute matches the server's message, because the error has no structured details.
+// unknownAttribute reports whether the server's error message is about an unregistered search attribute. It
+// matches the text because the error has no structured details.
 func unknownAttribute(message string) bool {
 	return strings.Contains(message, "search attribute") && strings.Contains(message, "defined")
 }

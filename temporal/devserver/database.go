@@ -42,7 +42,7 @@ func uriPath(file string) string {
 }
 
 // prepareDatabase creates the database, namespaces and search attributes that are missing. It runs before the
-// server starts, because a running server takes seconds to notice them.
+// server starts, because a running server takes seconds to notice new namespaces and attributes.
 func prepareDatabase(ctx context.Context, o options, cfg *config.SQL) error {
 	if o.DBFilename != "" {
 		if err := createDatabaseFile(o.DBFilename, cfg); err != nil {
@@ -77,9 +77,9 @@ func createDatabaseFile(file string, cfg *config.SQL) error {
 	draftFile := file + ".new"
 	draft := *cfg
 	draft.DatabaseName = uriPath(draftFile)
-	// Without a write-ahead log the draft is one file.
+	// Without a write-ahead log, the temporary database is a single file that can be renamed.
 	draft.ConnectAttributes = map[string]string{"mode": "rwc"}
-	// SQLite would replay a deleted database's log into the new one.
+	// Remove leftover files, or SQLite would replay a deleted database's log into the new one.
 	for _, old := range []string{draftFile, draftFile + "-journal", file + "-wal", file + "-shm", file + "-journal"} {
 		if err := os.RemoveAll(old); err != nil {
 			return fmt.Errorf("remove stale database files: %w", err)

@@ -131,7 +131,7 @@ func (o *options) setLogLevel(s string) error {
 
 func (o *options) setLogFormat(s string) error {
 	switch s {
-	case "text", "pretty": // the SDKs' documentation calls it pretty
+	case "text", "pretty": // the SDKs' documentation calls the text format "pretty"
 		o.LogJSON = false
 	case "json":
 		o.LogJSON = true

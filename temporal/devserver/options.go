@@ -14,7 +14,7 @@ import (
 
 const (
 	defaultNamespace = "default"
-	// uiPortOffset is what `temporal server start-dev` adds.
+	// uiPortOffset is added to the gRPC port to get the default Web UI port, as in `temporal server start-dev`.
 	uiPortOffset = 1000
 )
 
@@ -52,7 +52,7 @@ func defaults() options {
 // tuned returns the default dynamic configuration, which --dynamic-config-value overrides.
 func tuned() map[string]any {
 	values := map[string]any{
-		"frontend.enableServerVersionCheck": false, // it contacts Temporal's servers
+		"frontend.enableServerVersionCheck": false, // the check contacts Temporal's public servers
 		// The default of 10 list requests per second is meant for a shared cluster.
 		"frontend.namespaceRPS.visibility": 1000,
 	}
@@ -66,7 +66,7 @@ func tuned() map[string]any {
 // complete fills in the defaults that depend on other flags, and validates the options.
 func (o options) complete() (options, error) {
 	if o.IP == "localhost" {
-		o.IP = loopback // the SDKs pass their caller's host through unchanged
+		o.IP = loopback // an SDK passes on the host name that its caller gave
 	}
 	if o.UIIP == "" {
 		o.UIIP = o.IP
@@ -75,7 +75,7 @@ func (o options) complete() (options, error) {
 		o.UIPort = o.Port + uiPortOffset
 	}
 	if o.DBFilename != "" {
-		// SQLite's own defaults are three times slower.
+		// With SQLite's default pragmas, the server is three times slower.
 		for name, value := range map[string]string{"journal_mode": "WAL", "synchronous": "NORMAL"} {
 			if _, given := o.Pragmas[name]; !given {
 				o.Pragmas[name] = value

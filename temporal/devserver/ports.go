@@ -8,11 +8,11 @@ import (
 	"syscall"
 )
 
-// loopback is the only address that the server's own services listen on.
+// loopback is the only address that the server's internal services listen on.
 const loopback = "127.0.0.1"
 
-// The range is below the kernel's ephemeral ports, so that no outgoing connection takes a port between its
-// selection and its use.
+// The range from which reservePorts selects ports. It is below the kernel's ephemeral range, so that no
+// outgoing connection takes a port between its selection and its use.
 const (
 	firstFree = 20000
 	lastFree  = 32000
@@ -62,7 +62,7 @@ func markPort(port int) (int, error) {
 	return -1, fmt.Errorf("reserve port %d: %w", port, err)
 }
 
-// checkPorts returns an error that names any port in use. The server itself would panic.
+// checkPorts returns an error that names any port in use. Without this check, the server would panic.
 func checkPorts(o options) error {
 	err := flagged("--port", checkFree(o.IP, o.Port))
 	if o.Headless {

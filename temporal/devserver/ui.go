@@ -17,7 +17,7 @@ func startUI(o options) (stop func()) {
 		TemporalGRPCAddress: o.address(),
 		EnableUI:            true,
 		HideLogs:            true,
-		DisableNewsFetch:    true, // it contacts Temporal's servers
+		DisableNewsFetch:    true, // the news feed contacts Temporal's public servers
 		RefreshInterval:     time.Minute,
 		CORS:                uiconfig.CORS{CookieInsecure: true}, // plain HTTP on loopback
 	}))

@@ -48,7 +48,8 @@ func (r Recordings) Replay(h *historypb.History) error {
 	return replayer.ReplayWorkflowHistory(log.NewStructuredLogger(slog.New(slog.DiscardHandler)), h)
 }
 
-// replayer disables deadlock detection, which fires when a busy machine stalls for a second.
+// replayer returns a replayer with the workflows registered. Deadlock detection is disabled, because it fires
+// when a busy machine stalls for a second.
 func (r Recordings) replayer() (worker.WorkflowReplayer, error) {
 	replayer, err := worker.NewWorkflowReplayerWithOptions(worker.WorkflowReplayerOptions{DisableDeadlockDetection: true})
 	if err == nil {

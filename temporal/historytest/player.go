@@ -62,10 +62,12 @@ func (p *Player) Idle() {
 	})
 }
 
-// minEvents is the history length below which a run only waited, and is not worth recording.
+// minEvents is the length of the shortest history that is worth recording. A run with fewer events has only
+// waited for a signal.
 const minEvents = 8
 
-// Keep replays the histories of all runs. If record is true, it also writes them to r.
+// Keep waits until the workflow is idle, and checks that the history of each run replays. If record is true, it
+// also writes the histories to r.Dir, with version in their file names.
 func (p *Player) Keep(r Recordings, version int, record bool) {
 	p.T.Helper()
 	p.Idle()

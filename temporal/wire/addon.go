@@ -6,8 +6,8 @@ import "time"
 // the others, and can run separately.
 const QueueAddons = "fairlead-addons"
 
-// WaitsOf returns the companion of queue for activities that mostly wait, so that they do not occupy the slots
-// of the other activities.
+// WaitsOf returns the name of the task queue that accompanies queue. Activities that mostly wait run there, so
+// that they do not occupy the worker slots of the other activities.
 func WaitsOf(queue string) string { return queue + "-waits" }
 
 // Workflow types of add-ons.
@@ -72,7 +72,7 @@ type AddonClaim struct {
 	Uninstall bool `json:"uninstall,omitempty"`
 	// Eject is true if the deletion hands the release over to Helm.
 	Eject bool `json:"eject,omitempty"`
-	// Dependents names the add-ons that depend on one that is being uninstalled.
+	// Dependents names the add-ons that depend on this one. It is set during an uninstall.
 	Dependents string `json:"dependents,omitempty"`
 	Suspended  bool   `json:"suspended,omitempty"`
 	// Waits names the dependencies that must be synced and healthy first, if any.
@@ -82,16 +82,16 @@ type AddonClaim struct {
 
 	ManualSync        bool `json:"manualSync,omitempty"`
 	AllowAdoptChanges bool `json:"allowAdoptChanges,omitempty"`
-	// Approve is the hash of the plan that may be applied.
+	// Approve is the hash of the plan that a user has approved.
 	Approve     string   `json:"approve,omitempty"`
 	SyncRequest int64    `json:"syncRequest,omitempty"`
 	Approver    Approver `json:"approver,omitzero"`
-	// HookTimeout limits each hook.
+	// HookTimeout limits the duration of each hook.
 	HookTimeout time.Duration `json:"hookTimeout,omitempty"`
-	// RollbackRequest is the revision that someone asked to roll back to, or zero.
+	// RollbackRequest is the revision that a user asked to roll back to, or zero.
 	RollbackRequest int32 `json:"rollbackRequest,omitempty"`
-	// RollbackAfter is how long an upgrade may take to become healthy; zero disables automatic
-	// rollback. LastHealthy is the revision to return to, or zero.
+	// RollbackAfter is how long an upgrade may take to become healthy; zero disables automatic rollback.
+	// LastHealthy is the revision that an automatic rollback restores, or zero if there is none.
 	RollbackAfter time.Duration `json:"rollbackAfter,omitempty"`
 	LastHealthy   int32         `json:"lastHealthy,omitempty"`
 	// Hooks lists the pre-delete and then the post-delete hooks of the applied render. It is set only during an
@@ -109,7 +109,7 @@ type Approver struct {
 }
 
 // AddonStatus is the part of an Addon's status that its workflow publishes. The publishing activity adds object
-// lists and diffs from the set store.
+// lists and diffs from the set store (see AddonSets).
 type AddonStatus struct {
 	Sequence           int64  `json:"sequence"`
 	Phase              string `json:"phase,omitempty"`
@@ -150,11 +150,11 @@ type AddonStatus struct {
 
 // AddonRollback describes a rollback. The zero value means none.
 type AddonRollback struct {
-	// Revision is the number of the restored release.
+	// Revision is the release revision that the rollback restores.
 	Revision int32 `json:"revision,omitempty"`
-	// SourceHash identifies the content that was rolled back.
+	// SourceHash identifies the source content that the rollback undid.
 	SourceHash string `json:"sourceHash,omitempty"`
-	// Automatic is true for a remediation, and Reason is the failure that caused it.
+	// Automatic is true if a failed upgrade triggered the rollback. Reason then describes that failure.
 	Automatic bool   `json:"automatic,omitempty"`
 	Reason    string `json:"reason,omitempty"`
 }
@@ -169,7 +169,8 @@ type AddonCounts struct {
 	Unverified int32 `json:"unverified,omitempty"`
 }
 
-// AddonSets are digests in the set store.
+// AddonSets holds digests in the set store, the content-addressed storage for an add-on's renders, plans and
+// inventories. These are too large for a workflow history, so workflows pass only their digests.
 type AddonSets struct {
 	// Plan is the plan that is pending or being applied.
 	Plan string `json:"plan,omitempty"`
@@ -191,9 +192,10 @@ type AddonSync struct {
 	ID string `json:"id"`
 	// Lifecycle selects the hooks to run: install, upgrade, rollback, delete, or none.
 	Lifecycle string `json:"lifecycle,omitempty"`
-	// Hash identifies the content. Different content starts a new sync.
+	// Hash identifies the rendered content. If the content changes, a new sync starts.
 	Hash string `json:"hash,omitempty"`
-	// PlanHash identifies the approved plan; empty until one is approved.
+	// PlanHash identifies the plan that the sync may apply. It is empty until a plan has passed the approval
+	// checks.
 	PlanHash string   `json:"planHash,omitempty"`
 	Approver Approver `json:"approver,omitzero"`
 	// Pre and Post count the pre and post hooks that have succeeded.
@@ -201,23 +203,25 @@ type AddonSync struct {
 	Post int `json:"post,omitempty"`
 	// Applied is true once the objects are written or deleted, and only the post hooks remain.
 	Applied bool `json:"applied,omitempty"`
-	// Tidied is the last event whose hooks were cleaned up.
+	// Tidied is the last hook event, such as pre-install, whose hook objects were cleaned up.
 	Tidied string `json:"tidied,omitempty"`
 	// Attempt counts hook failures. It is part of a hook's run ID, so that a retry is a new run.
 	Attempt int `json:"attempt,omitempty"`
 	// RollbackTo is the revision that a rollback restores.
 	RollbackTo int32 `json:"rollbackTo,omitempty"`
-	// HealthyBy is the Unix time at which an unhealthy upgrade is rolled back; zero until it is applied.
+	// HealthyBy is the Unix time at which an unhealthy upgrade is rolled back. It is zero until the upgrade is
+	// applied.
 	HealthyBy int64 `json:"healthyBy,omitempty"`
 }
 
-// Lifecycles of a sync.
+// Lifecycles of a sync. The lifecycle determines which Helm hooks run.
 const (
 	LifecycleInstall  = "install"
 	LifecycleUpgrade  = "upgrade"
 	LifecycleDelete   = "delete"
 	LifecycleRollback = "rollback"
-	// LifecyclePrune only deletes objects whose approved prune waited for a rollout.
+	// LifecyclePrune only deletes objects whose prune was already approved, but was deferred until a rollout
+	// finished.
 	LifecyclePrune = "prune"
 )
 

@@ -5,7 +5,8 @@ import "time"
 // AddonPreviewInput is the input of ActivityAddonPreview.
 type AddonPreviewInput struct {
 	Addon AddonRef `json:"addon"`
-	// Generation is the claimed generation. The preview is superseded if the Addon has changed since.
+	// Generation is the Addon's generation in the claim. If the Addon has changed since, the preview fails with
+	// FailureSuperseded.
 	Generation int64 `json:"generation"`
 }
 
@@ -35,7 +36,7 @@ type AddonPreview struct {
 	Blocked string `json:"blocked,omitempty"`
 	// Adopts describes the changes that adopting existing objects would make, if any.
 	Adopts string `json:"adopts,omitempty"`
-	// Mass is set if the sync would delete a suspiciously large share of the objects.
+	// Mass is a warning that the sync would delete a suspiciously large share of the objects, or is empty.
 	Mass string `json:"mass,omitempty"`
 	// Risk is any other reason why the plan needs approval.
 	Risk string `json:"risk,omitempty"`
@@ -43,16 +44,19 @@ type AddonPreview struct {
 	Waits string `json:"waits,omitempty"`
 	// Rollback is set if the plan restores a stored release instead of the source.
 	Rollback AddonRollback `json:"rollback,omitzero"`
-	// Held is true if the source still has the content that was rolled back.
+	// Held is true if a rollback undid the content that the source still has. Syncing that content again needs
+	// approval.
 	Held bool `json:"held,omitempty"`
-	// Retired is true if some objects are pruned once the add-on is healthy.
+	// Retired is true if the prune of some objects is deferred until the add-on is healthy, because old pods
+	// may still use them.
 	Retired bool `json:"retired,omitempty"`
 	// Warning describes problems that do not prevent the sync.
 	Warning string `json:"warning,omitempty"`
-	// Lifecycle is that of a sync started now. Hooks lists its pre hooks, then its post hooks.
+	// Lifecycle is the lifecycle that a sync would have if it started now. Hooks lists that sync's pre hooks,
+	// then its post hooks.
 	Lifecycle string      `json:"lifecycle,omitempty"`
 	Hooks     []AddonHook `json:"hooks,omitempty"`
-	// Health is that of the applied objects.
+	// Health is the health of the objects that are already applied.
 	Health AddonHealth `json:"health,omitzero"`
 }
 
@@ -63,7 +67,8 @@ type AddonHook struct {
 	Kind  string `json:"kind"`
 	// Name is the object's name, truncated to 63 bytes.
 	Name string `json:"name"`
-	// Works is true if the hook runs to completion, like a Job. It is not repeated once it has succeeded.
+	// Works is true if the hook is a workload that runs to completion, such as a Job. Such a hook is not
+	// repeated once it has succeeded.
 	Works bool `json:"works,omitempty"`
 }
 
@@ -102,7 +107,8 @@ type AddonSyncEnd struct {
 
 // Parts of a plan.
 const (
-	// PartEarly is what hooks need: the CustomResourceDefinitions in crds folders, and the add-on's namespace.
+	// PartEarly is the objects that must exist before hooks run: the CustomResourceDefinitions in crds folders,
+	// and the add-on's namespace.
 	PartEarly = "early"
 	// PartRest is all other objects, followed by the prune.
 	PartRest = "rest"
@@ -130,11 +136,14 @@ type AddonApplied struct {
 	Inventory string `json:"inventory,omitempty"`
 	Written   int    `json:"written,omitempty"`
 	Deleted   int    `json:"deleted,omitempty"`
-	// Replan is set if planning again would report more warnings.
+	// Replan is set if the apply found a warning that the plan lacks, or skipped a failed object. A new preview
+	// then reports it.
 	Replan bool `json:"replan,omitempty"`
-	// Retired is true if some objects are pruned once the add-on is healthy.
+	// Retired is true if the prune of some objects is deferred until the add-on is healthy, because old pods
+	// may still use them.
 	Retired bool `json:"retired,omitempty"`
-	// Defined means that the cluster's kinds now differ from those that the render assumed.
+	// Defined means that the apply changed CustomResourceDefinitions, so the cluster serves different kinds
+	// than the render assumed.
 	Defined bool        `json:"defined,omitempty"`
 	Health  AddonHealth `json:"health,omitzero"`
 }
@@ -170,8 +179,8 @@ type AddonTidyInput struct {
 	Failed bool     `json:"failed,omitempty"`
 }
 
-// AddonSettleInput is the input of ActivityAddonSettle, which returns when the health has changed from Told,
-// the published health.
+// AddonSettleInput is the input of ActivityAddonSettle, which returns when the objects' health differs from
+// Told, the health that the status currently reports.
 type AddonSettleInput struct {
 	Addon     AddonRef    `json:"addon"`
 	Inventory string      `json:"inventory"`
@@ -210,8 +219,8 @@ type AddonReleaseInput struct {
 	Kept string `json:"kept,omitempty"`
 }
 
-// SyncInput is the input of ActivityAddonAsk, and without Addon the payload of SignalSync
-// and UpdateSync.
+// SyncInput is the input of ActivityAddonAsk. It is also the payload of SignalSync and UpdateSync, where Addon
+// is left empty.
 type SyncInput struct {
 	Addon AddonRef `json:"addon,omitzero"`
 	// Plan is the hash to approve. Empty means the plan in the status.
@@ -237,8 +246,8 @@ const MaxDrifted = 50
 // AllObjects stands for every object of the add-on in AddonDrift.Objects.
 const AllObjects = "*"
 
-// AddonDrift is the input of ActivityAddonHeal and, without Addon, an optional payload of
-// SignalChanged. A run of plan version 2 ignores the payload and reconciles in full.
+// AddonDrift is the input of ActivityAddonHeal. It is also an optional payload of SignalChanged, where Addon is
+// left empty. A run of plan version 2 ignores the payload and reconciles in full.
 type AddonDrift struct {
 	Addon AddonRef `json:"addon,omitzero"`
 	// Objects names the objects to compare, as "Deployment.apps shop/web".
@@ -255,6 +264,7 @@ type AddonHealed struct {
 	Health    AddonHealth `json:"health,omitzero"`
 	// Render is set if the stored render was updated, for example to follow a rotated password.
 	Render string `json:"render,omitempty"`
-	// Reconcile is set if some drift must pass the gates of a full reconcile.
+	// Reconcile is set if a full reconcile must follow, for example because some drift could not be corrected
+	// from the stored render.
 	Reconcile bool `json:"reconcile,omitempty"`
 }

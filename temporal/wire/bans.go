@@ -2,7 +2,8 @@ package wire
 
 import "time"
 
-// BansPrefix begins the value of the replace annotation when the address was banned.
+// BansPrefix is the prefix of a replace annotation value that requests a new instance because the address was
+// banned.
 const BansPrefix = "bans/"
 
 // BanLimit triggers an address change after Count ban reports within Window.

@@ -9,22 +9,23 @@ const (
 	FailureQuota     = "QuotaExceeded"
 	FailurePermanent = "Permanent"
 	FailureBusy      = "Busy"
-	// FailureSuperseded means that the caller's view is outdated, so it must claim again.
+	// FailureSuperseded means that the workflow acted on outdated state, and must read the object again.
 	FailureSuperseded = "Superseded"
-	// FailureLost means that data stored for the caller is missing and must be computed again.
+	// FailureLost means that stored data which the input refers to, such as a plan, is missing and must be
+	// computed again.
 	FailureLost = "Lost"
 	// FailureNotYet requests another attempt of a polling activity. It is not an error.
 	FailureNotYet = "NotYet"
 	// FailureProviderUnavailable means that this worker does not serve the provider.
 	FailureProviderUnavailable = "ProviderUnavailable"
-	// FailureInsertPrefix precedes one of the types above when a cloud's insert
-	// operation failed. Retrying requires a new Entry.InsertNumber.
+	// FailureInsertPrefix is prepended to one of the types above when a cloud provider's insert operation,
+	// which creates the instance, has failed. Retrying requires a new Entry.InsertNumber.
 	FailureInsertPrefix = "Insert"
 )
 
-// Time limits for creating an instance. An attempt stops at its own deadline, so it cannot be running
-// CreateAttempt + AttemptSlack after its start, provided that the clock skew between worker and server is at
-// most AttemptSlack.
+// Time limits for creating an instance. An attempt stops itself after CreateAttempt, and AttemptSlack is the
+// allowance for clock skew between worker and server. An attempt has therefore ended at most CreateAttempt +
+// AttemptSlack after its start.
 const (
 	CreateAttempt = time.Minute
 	AttemptSlack  = 30 * time.Second

@@ -31,7 +31,7 @@ type GitSyncResult struct {
 	// Gone is true if the GitSync was deleted.
 	Gone   bool   `json:"gone,omitempty"`
 	Commit string `json:"commit,omitempty"`
-	// Reason is that of the Ready condition.
+	// Reason is the reason of the Ready condition.
 	Reason string `json:"reason,omitempty"`
 	// PollAfter is the delay before the next poll.
 	PollAfter time.Duration `json:"pollAfter,omitempty"`
@@ -43,7 +43,7 @@ const (
 	ActivityGitApply = "ApplyDefinitions"
 )
 
-// Names is a list that may be cut short. Count is its full length.
+// Names is a list of names that may be truncated. Count is its length before truncation.
 type Names struct {
 	Count int      `json:"count"`
 	Names []string `json:"names"`
@@ -58,7 +58,8 @@ type GitSyncReport struct {
 	Pending bool  `json:"pending,omitempty"`
 	Create  Names `json:"create,omitzero"`
 	Update  Names `json:"update,omitzero"`
-	// Release deletes Addons and leaves their software running.
+	// Release names the Addons that are deleted without an uninstall, which leaves their objects in the
+	// cluster.
 	Release       Names `json:"release,omitzero"`
 	Uninstall     Names `json:"uninstall,omitzero"`
 	StopUninstall Names `json:"stopUninstall,omitzero"`

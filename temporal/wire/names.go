@@ -1,11 +1,15 @@
-// Package wire defines everything that is recorded in workflow histories: workflow
-// IDs, task queues, signals, activity names, search attributes, payloads and failure
-// types. Changes must stay compatible with recorded histories.
+// Package wire defines everything that is recorded in workflow histories: workflow IDs, task queues, signals,
+// activity names, search attributes, payloads and failure types. Changes must stay compatible with recorded
+// histories.
+//
+// Three terms recur. A claim is the snapshot of an object that a workflow reads at the start of a reconcile. To
+// publish is to write the object's status. A plan version is the version of the workflow logic that a run
+// follows and replays with.
 package wire
 
 import "go.temporal.io/sdk/temporal"
 
-// QueueMain is the task queue of workflows and of activities on objects.
+// QueueMain is the task queue of the Proxy workflows, their sweeps, and their activities on Kubernetes objects.
 const QueueMain = "fairlead"
 
 const providerQueuePrefix = "fairlead-provider-"

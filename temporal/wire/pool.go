@@ -1,7 +1,8 @@
 package wire
 
 const (
-	// QueuePools is the task queue of pools, so that they do not wait behind their members.
+	// QueuePools is the task queue of pools. It is separate so that a pool's tasks do not queue behind those of
+	// its members.
 	QueuePools = "fairlead-pools"
 	// WorkflowPool is the type of the workflow that manages one ProxyPool.
 	WorkflowPool = "ProxyPool"
@@ -37,7 +38,7 @@ const (
 	// ActivityPlanPool takes a PoolPlanRequest and returns a PoolPlan.
 	ActivityPlanPool = "PlanPool"
 
-	// The steps take a PoolStepRequest and return a PoolStepResult.
+	// The remaining activities each run one PoolStep. They take a PoolStepRequest and return a PoolStepResult.
 	ActivityCreateMembers = "CreateMembers"
 	ActivityUpdateMembers = "UpdateMembers"
 	ActivityDrainMembers  = "DrainMembers"
@@ -48,10 +49,10 @@ const (
 // PoolPlanRequest asks for a pool's next steps.
 type PoolPlanRequest struct {
 	Pool PoolRef `json:"pool"`
-	// Known, if set, is the State of the last plan. The activity then polls until there is a step
-	// or another state.
+	// Known, if set, is the PoolPlan.State of the last plan. The activity then polls until a step is due or the
+	// state changes.
 	Known string `json:"known,omitempty"`
-	// Failure is the error of the last steps, for the status.
+	// Failure is the error from the previous plan's steps, which the activity writes to the status.
 	Failure string `json:"failure,omitempty"`
 }
 
@@ -62,9 +63,9 @@ type PoolPlan struct {
 	// Reason and Message are those of the Ready condition.
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message,omitempty"`
-	// ListProblem explains why the list is not applied.
+	// ListProblem explains why the pool's proxy list is not applied.
 	ListProblem string `json:"listProblem,omitempty"`
-	// Revision identifies the list that the steps apply.
+	// Revision identifies the version of the proxy list that the steps apply.
 	Revision string     `json:"revision,omitempty"`
 	Steps    []PoolStep `json:"steps,omitempty"`
 	// InProgress means that a rollout, resize or drain has not finished.
@@ -73,7 +74,8 @@ type PoolPlan struct {
 	Poll bool `json:"poll,omitempty"`
 }
 
-// State changes whenever the history should record a plan without steps.
+// State summarizes the pool's condition. A poll for a plan ends when State changes, even if there are no steps,
+// so that the history records the change.
 func (p PoolPlan) State() string {
 	state := p.Reason
 	if p.InProgress {
@@ -90,11 +92,12 @@ type PoolStep struct {
 	Activity string `json:"activity"`
 	Cause    string `json:"cause"`
 	Count    int    `json:"count"`
-	// Names are omitted if they are not chosen yet, or too many.
+	// Names lists the members. It is omitted if their names are not chosen yet, or if there are too many.
 	Names []string `json:"names,omitempty"`
 }
 
-// PoolStepRequest is the argument of a step. The step plans again, so it is safe to repeat.
+// PoolStepRequest is the input of a step's activity. The activity recomputes the plan before it acts, so it is
+// safe to repeat.
 type PoolStepRequest struct {
 	Pool     PoolRef  `json:"pool"`
 	Revision string   `json:"revision,omitempty"`

@@ -16,15 +16,16 @@ type ProxyRef struct {
 
 func (r ProxyRef) String() string { return r.Namespace + "/" + r.Name }
 
-// Claim is a snapshot of a Proxy's desired state, status and cluster, as read by ActivityClaim.
+// Claim is a snapshot of a Proxy's desired state and status, and of the ID of the cluster that holds it, as
+// read by ActivityClaim.
 type Claim struct {
 	// Gone means that no object with this UID exists.
 	Gone      bool   `json:"gone,omitempty"`
 	ClusterID string `json:"clusterID"`
 	// Origin is the cluster that owns the Proxy's instances, if the object records one.
 	Origin string `json:"origin,omitempty"`
-	// Unserved lists the providers that are in the ledger but not in the providers file. It is set only during
-	// a deletion.
+	// Unserved lists the providers that are in the ledger (status.instances) but not in the providers file. It
+	// is set only during a deletion.
 	Unserved []string `json:"unserved,omitempty"`
 	// Run is the ID of the workflow run that read the claim. It changes after a reset.
 	Run string `json:"run,omitempty"`
@@ -58,10 +59,11 @@ type Claim struct {
 	DrainTimeout time.Duration `json:"drainTimeout,omitempty"`
 	// UnhealthyAfter is how long an instance may be unresponsive; 0 for no limit.
 	UnhealthyAfter time.Duration `json:"unhealthyAfter,omitempty"`
-	// PoolUnproven means that the Proxy is in a pool where no member of its revision is healthy.
+	// PoolUnproven means that the Proxy is a pool member that has not passed a probe, and that no member with
+	// the same pool revision is healthy either.
 	PoolUnproven bool `json:"poolUnproven,omitempty"`
-	// Prepare and Rolling report that the worker serves ActivityPrepare and
-	// ActivityTurn. During an upgrade, a worker of release 0.1.0 does not.
+	// Prepare and Rolling are true if the worker serves ActivityPrepare and ActivityTurn respectively. Workers
+	// of release 0.1.0, which may still run during an upgrade, serve neither.
 	Prepare bool `json:"prepare,omitempty"`
 	Rolling bool `json:"rolling,omitempty"`
 	// Bans is the limit on ban reports, or nil.
@@ -84,7 +86,9 @@ type Problem struct {
 	Message string `json:"message"`
 }
 
-// Entry records an instance that exists or may exist. The ledger, status.instances, lists all of them.
+// Entry records an instance that exists or may exist. The ledger, status.instances, lists all of them. Place is
+// the instance's zone or host. Incarnation distinguishes successive instances with the same name, and is higher
+// for a newer one.
 type Entry struct {
 	Provider     string `json:"provider"`
 	Place        string `json:"place,omitempty"`
@@ -124,7 +128,8 @@ type ProxyStatus struct {
 	InstanceUID string `json:"instanceUID,omitempty"`
 	// Unproven counts the consecutive instances that have not passed a probe.
 	Unproven int32 `json:"unproven,omitempty"`
-	// MessageHash is compared instead of the condition messages, if it is set.
+	// MessageHash is a HashMessage digest of the Provisioned condition's message. If it is set, the workflow
+	// compares it instead of the message text, so that rewording a message does not break replay.
 	MessageHash string `json:"messageHash,omitempty"`
 }
 
@@ -168,7 +173,7 @@ type ReleaseInput struct {
 	Left []Abandoned `json:"left,omitempty"`
 }
 
-// Abandoned is an instance that is not deleted with its Proxy.
+// Abandoned is an instance that is left in place when its Proxy is deleted.
 type Abandoned struct {
 	Entry
 	// Marked means that the instance still has Fairlead's ownership metadata, so a sweep may treat it as an
@@ -199,7 +204,7 @@ const (
 // Reason is the condition reason of the verdict.
 func (h Health) Reason() string {
 	for _, v := range verdicts {
-		if h.Verdict == v.verdict || h.Verdict == v.reason { // a verdict restored from a status is already a reason
+		if h.Verdict == v.verdict || h.Verdict == v.reason { // a Health that was rebuilt from a status holds the reason in Verdict
 			return v.reason
 		}
 	}
@@ -211,10 +216,12 @@ type InstanceInput struct {
 	Proxy     ProxyRef `json:"proxy"`
 	ClusterID string   `json:"clusterID"`
 	Entry     Entry    `json:"entry"`
-	// Quiet marks the long retry of a failure that is already in the status.
+	// Quiet marks a call that retries a failure which the status already reports. The activity retries for a
+	// long time before it returns to the workflow.
 	Quiet bool `json:"quiet,omitempty"`
-	// Patience is how long a wait runs before it may return early: with an instance whose message differs from
-	// Told, the last one seen, or with one that is not deleted yet.
+	// Patience is how long a waiting activity runs before it may return early. After that time, ActivitySettle
+	// returns if the instance's message differs from Told, the last message that the workflow saw, and
+	// ActivityVanished returns if the instance still exists.
 	Patience time.Duration `json:"patience,omitempty"`
 	Told     string        `json:"told,omitempty"`
 	// InstanceUID is the original UID of a Proxy that was restored from a backup.
@@ -254,7 +261,8 @@ type Instance struct {
 	// Attempt is the number of the activity attempt that returned this result. If it is above 1, an earlier
 	// attempt may still be running.
 	Attempt int32 `json:"attempt,omitempty"`
-	// Retains means that the provider may hold resources of an instance that is gone.
+	// Retains means that the provider may still hold resources of the deleted instance, such as a static
+	// address.
 	Retains bool `json:"retains,omitempty"`
 	// Run is the ID of the workflow run that created the instance. Only ActivityCreate sets it.
 	Run string `json:"run,omitempty"`

@@ -1,14 +1,15 @@
 package wire
 
-// TurnInput is the input of ActivityTurn, which returns whether the Proxy may
-// start a voluntary replacement.
+// TurnInput is the input of ActivityTurn, which reports whether the Proxy has a turn: permission to start a
+// voluntary replacement within the provider's maxUnavailable.
 type TurnInput struct {
 	Proxy ProxyRef `json:"proxy"`
 	// Provider runs the instance that is to be replaced.
 	Provider string `json:"provider"`
-	// Sequence is that of the stored status. Only a later status ends the turn.
+	// Sequence is the sequence number of the Proxy's current status. Only a Ready status with a higher number
+	// shows that the replacement has finished.
 	Sequence int64 `json:"sequence"`
-	// Wait retries until the turn is granted, instead of returning false.
+	// Wait makes the activity retry until the turn is granted, instead of returning false.
 	Wait bool `json:"wait,omitempty"`
 }
 

@@ -87,6 +87,7 @@ const (
 const (
 	// MaxReplaceValue limits the value of the replace annotation, in bytes. It matches the API type's limit.
 	MaxReplaceValue = 256
-	// MaxAgePrefix begins that value when a sweep found the instance too old.
+	// MaxAgePrefix is the prefix of the replace annotation value that a sweep sets when the instance is older
+	// than replacement.maxAge.
 	MaxAgePrefix = "max-age/"
 )

@@ -8,7 +8,7 @@ import (
 // maxSummary is the length, in bytes, that the Temporal UI shows of a summary.
 const maxSummary = 200
 
-// Summary fits text on one line of the Temporal UI.
+// Summary collapses whitespace and truncates text, so that it fits on one line of the Temporal UI.
 func Summary(text string) string {
 	if text = strings.Join(strings.Fields(text), " "); len(text) <= maxSummary {
 		return text
@@ -16,7 +16,8 @@ func Summary(text string) string {
 	return strings.ToValidUTF8(text[:maxSummary-len("…")], "") + "…"
 }
 
-// NameList joins the first few of total names, as in "a, b and 7 more".
+// NameList joins at most five names, as in "a, b, c, d, e and 7 more". total is the full number of names, which
+// may exceed len(names).
 func NameList(names []string, total int) string {
 	names = names[:min(len(names), 5)]
 	if more := total - len(names); more > 0 {

@@ -16,7 +16,8 @@ type SweepInput struct {
 	Provider string `json:"provider"`
 }
 
-// Suspect is an instance for which no Proxy was found. UID is the owner recorded on the instance.
+// Suspect is a possible orphan: an instance for which no Proxy was found. UID is the Proxy UID recorded on the
+// instance.
 type Suspect struct {
 	Place       string `json:"place,omitempty"`
 	Name        string `json:"name"`
@@ -28,8 +29,8 @@ type Suspect struct {
 const (
 	maxSuspects     = 200
 	maxSuspectBytes = 24 << 10
-	// suspectFrame is an upper bound on the JSON overhead of one suspect, in bytes.
-	suspectFrame = 80
+	// suspectOverhead is an upper bound on the JSON overhead of one suspect, in bytes.
+	suspectOverhead = 80
 )
 
 // BoundSuspects returns the longest prefix of all that is within the limits. Callers should use the same order
@@ -37,7 +38,7 @@ const (
 func BoundSuspects(all []Suspect) []Suspect {
 	size := 0
 	for i, s := range all {
-		size += suspectFrame + len(s.Place) + len(s.Name) + len(s.UID)
+		size += suspectOverhead + len(s.Place) + len(s.Name) + len(s.UID)
 		if i == maxSuspects || size > maxSuspectBytes {
 			return all[:i]
 		}

@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// index makes the status searchable in the Temporal UI.
+// index updates the workflow's search attributes from status.
 func (r *run) index(ctx workflow.Context, status wire.AddonStatus) error {
 	return workflow.UpsertTypedSearchAttributes(ctx,
 		wire.KeyAddonPhase.ValueSet(status.Phase),

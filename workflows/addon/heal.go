@@ -11,7 +11,8 @@ import (
 // hasWork reports whether a signal is waiting to be acted on.
 func (r *run) hasWork() bool { return r.dirty || len(r.drifted) > 0 }
 
-// receiveChange receives one SignalChanged. If it names drifted objects, only those are healed.
+// receiveChange receives one SignalChanged. A signal that names drifted objects schedules a heal of those
+// objects. Any other schedules a full reconcile.
 func (r *run) receiveChange(c workflow.ReceiveChannel) {
 	var drift wire.AddonDrift
 	if r.state.Version >= 3 {
@@ -36,7 +37,7 @@ func (r *run) heal(ctx workflow.Context) error {
 	options := workflow.WithTaskQueue(withPreviewOptions(ctx, "restore drifted objects"), wire.WaitsOf(workflow.GetInfo(ctx).TaskQueueName))
 	var healed wire.AddonHealed
 	err := workflow.ExecuteActivity(options, wire.ActivityAddonHeal, in).Get(ctx, &healed)
-	r.dirty = r.dirty || err != nil || healed.Reconcile // a full reconcile reports the cause
+	r.dirty = r.dirty || err != nil || healed.Reconcile // after an error, a full reconcile reports the cause in the status
 	if healed.Summary == "" && healed.Render == "" {
 		return ctx.Err()
 	}
@@ -45,7 +46,7 @@ func (r *run) heal(ctx workflow.Context) error {
 	status.Sequence++
 	status.Sets.Render = cmp.Or(healed.Render, status.Sets.Render)
 	if healed.Summary != "" {
-		now := seconds(workflow.Now(ctx))
+		now := wholeSeconds(workflow.Now(ctx))
 		r.state.Settled = now.Add(settleTimeout)
 		status.Sets.Inventory, status.Health, status.LastSynced = healed.Inventory, healthOf(healed.Health), now
 		step.Ended = &wire.AddonSyncEnd{

@@ -22,7 +22,7 @@ func (r *run) hook(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 		w.Event, w.Runs, w.Tidied = s.Hook.Event, nil, false
 	}
 	if s.Run == "" { // the hook has already succeeded
-		w.Runs = append(w.Runs, r.state.runOf(s.Hook.Event, s.Number))
+		w.Runs = append(w.Runs, r.state.hookRunID(s.Hook.Event, s.Number))
 		return nil
 	}
 	in := wire.AddonHookInput{
@@ -31,10 +31,10 @@ func (r *run) hook(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 	var result wire.AddonHookResult
 	summary := fmt.Sprintf("%s hook: %s %s", s.Hook.Event, s.Hook.Kind, s.Hook.Name)
 	if err := r.runLong(ctx, claim, withWaitOptions(ctx, summary, claim.HookTimeout+hookSlack), wire.ActivityAddonHook, in, &result); err != nil {
-		return r.failed(ctx, err, claim)
+		return r.handleFailure(ctx, err, claim)
 	}
 	w.Runs = append(w.Runs, s.Run)
-	ran := wire.AddonHookRun{Event: s.Hook.Event, Kind: s.Hook.Kind, Name: s.Hook.Name, Message: clip(result.Output), At: seconds(workflow.Now(ctx))}
+	ran := wire.AddonHookRun{Event: s.Hook.Event, Kind: s.Hook.Kind, Name: s.Hook.Name, Message: clip(result.Output), At: wholeSeconds(workflow.Now(ctx))}
 	if result.Failed != "" {
 		ran.Failed, ran.Message = true, clip(joined(result.Failed, result.Output))
 		w.HookFailed = result.Failed
@@ -54,11 +54,11 @@ func (r *run) tidy(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 	if w.Event != s.Hook.Event { // the hooks ran in an earlier reconcile
 		in.Runs = nil
 		for i := range s.Number {
-			in.Runs = append(in.Runs, r.state.runOf(s.Hook.Event, i))
+			in.Runs = append(in.Runs, r.state.hookRunID(s.Hook.Event, i))
 		}
 	}
 	if err := r.runLong(ctx, claim, withWaitOptions(ctx, "clean up after the "+s.Hook.Event+" hooks", applyWindow), wire.ActivityAddonTidy, in, nil); err != nil {
-		return r.failed(ctx, err, claim)
+		return r.handleFailure(ctx, err, claim)
 	}
 	if in.Failed {
 		w.Tidied = true

@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// objectWindow is how long an activity on the Addon object is retried before the workflow claims again.
+	// objectWindow is how long an activity on the Addon object is retried before the workflow reads the Addon
+	// again.
 	objectWindow = 10 * time.Minute
 	// previewWindow limits a preview. applyWindow limits an apply, which may wait for the finalizers of each
 	// object.
@@ -42,8 +43,8 @@ func withObjectOptions(ctx workflow.Context, summary string) workflow.Context {
 	})
 }
 
-// withSyncRequestOptions configures the write of a sync request. Its timeouts are short because an update may
-// be waiting for it.
+// withSyncRequestOptions configures the activity that writes a sync request to the Addon. Its timeouts are
+// short because the caller of UpdateSync may be waiting for it.
 func withSyncRequestOptions(ctx workflow.Context) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    15 * time.Second,
@@ -84,7 +85,8 @@ func withWaitOptions(ctx workflow.Context, summary string, window time.Duration)
 	return workflow.WithTaskQueue(withLongOptions(ctx, summary, window), wire.WaitsOf(workflow.GetInfo(ctx).TaskQueueName))
 }
 
-// withSettleOptions configures the health poll, which yields to syncs when the queue has a backlog.
+// withSettleOptions configures the health poll. It has the lowest priority, so that syncs run first when the
+// task queue has a backlog.
 func withSettleOptions(ctx workflow.Context, remaining time.Duration) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    time.Minute,

@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Next returns the next step. It is a pure function.
+// Next returns the next step for the add-on, given the workflow's state and the claim. It is a pure function.
 func Next(s State, c wire.AddonClaim, now time.Time) Step {
 	switch {
 	case c.Gone:
@@ -47,11 +47,13 @@ func (s *State) park(c wire.AddonClaim) Step {
 		message = fmt.Sprintf("rollback to revision %d: %s", r.Revision, message)
 	}
 	status := s.status(c, wire.AddonError, message)
-	status.NextTry = seconds(s.Failure.Until)
+	status.NextTry = wholeSeconds(s.Failure.Until)
 	return publishOr(*s, status, Step{Kind: Park, Until: s.Failure.Until})
 }
 
-// nextOfPreview passes the previewed plan through the gates.
+// nextOfPreview checks the previewed plan against the gates, the conditions for a sync: the plan is not
+// blocked, any changes to adopted objects are allowed, the dependencies are ready, and the plan is approved or
+// needs no approval.
 func nextOfPreview(s State, c wire.AddonClaim, now time.Time) Step {
 	p := s.Work.Preview
 	waits := cmp.Or(c.Waits, p.Waits)
@@ -65,13 +67,14 @@ func nextOfPreview(s State, c wire.AddonClaim, now time.Time) Step {
 	case waits != "" && s.waitsForDependencies():
 		return publishOr(s, s.planned(c, wire.AddonPending, waits+", then: "+p.Summary), Step{Kind: Park})
 	case !s.approved(c):
-		return nextOfReview(s, c)
+		return nextOfApproval(s, c)
 	}
 	return nextOfSync(s, c, now)
 }
 
-// waitsForDependencies is false for a rollback and the health check that may cause one: a broken
-// dependency must not prevent recovery.
+// waitsForDependencies reports whether the sync must wait until the add-on's dependencies are ready. A rollback
+// does not wait, nor does the health check that may trigger one, because a broken dependency must not prevent
+// recovery.
 func (s *State) waitsForDependencies() bool {
 	verifying := s.stage() != stageNone && s.Sync.HealthyBy != 0 && s.Work.Preview.Writes == 0
 	return s.Work.Preview.Rollback.Revision == 0 && !verifying
@@ -88,7 +91,7 @@ func (s *State) pending(c wire.AddonClaim) bool {
 	case remediates(c, s.Sync.Lifecycle):
 		return true
 	}
-	pre, post := split(p.Hooks)
+	pre, post := splitHooks(p.Hooks)
 	return s.Sync.Pre < len(pre) || s.Sync.Post < len(post) || len(p.Hooks) > 0 && s.Sync.Tidied != p.Hooks[len(p.Hooks)-1].Event
 }
 
@@ -98,7 +101,7 @@ func (s *State) approved(c wire.AddonClaim) bool {
 }
 
 func needsApproval(c wire.AddonClaim, p *wire.AddonPreview) bool {
-	if p.Rollback.Automatic || p.Lifecycle == wire.LifecyclePrune { // the upgrade's approval covers these
+	if p.Rollback.Automatic || p.Lifecycle == wire.LifecyclePrune { // the approval of the upgrade also covers its rollback and its deferred prunes
 		return false
 	}
 	return c.ManualSync || p.Counts.Replace > 0 || risks(p) != "" || p.Held || p.Rollback.Revision > 0
@@ -124,8 +127,8 @@ func nextOfNoChanges(s State, c wire.AddonClaim, now time.Time) Step {
 	return s.finished(status, now) // a first sync, or new content, that needs no writes
 }
 
-// nextOfReview waits for an approval.
-func nextOfReview(s State, c wire.AddonClaim) Step {
+// nextOfApproval publishes that the plan is waiting for approval, and parks.
+func nextOfApproval(s State, c wire.AddonClaim) Step {
 	p := s.Work.Preview
 	message := fmt.Sprintf("waiting for approval of plan %s: %s", p.PlanHash, p.Summary)
 	if why := risks(p); why != "" {
@@ -142,12 +145,12 @@ func nextOfReview(s State, c wire.AddonClaim) Step {
 }
 
 // publishOr returns a Publish step if status differs from the stored one, or if hook or sync results are
-// unpublished. If not, it returns otherwise.
-func publishOr(s State, status wire.AddonStatus, otherwise Step) Step {
+// unpublished. If there is nothing to publish, it returns fallback.
+func publishOr(s State, status wire.AddonStatus, fallback Step) Step {
 	hasResults := len(s.Work.Ran) > 0 || s.Work.Ended != nil
 	status.Sequence = s.Stored.Sequence
 	if equal(status, s.Stored) && !hasResults {
-		return otherwise
+		return fallback
 	}
 	status.Sequence++
 	step := Step{Kind: Publish, Status: status}
@@ -157,8 +160,8 @@ func publishOr(s State, status wire.AddonStatus, otherwise Step) Step {
 	return step
 }
 
-// split separates the hooks that run before the objects are applied from those that run after.
-func split(hooks []wire.AddonHook) (pre, post []wire.AddonHook) {
+// splitHooks separates the hooks that run before the objects are applied from those that run after.
+func splitHooks(hooks []wire.AddonHook) (pre, post []wire.AddonHook) {
 	for i, h := range hooks {
 		if h.Event != hooks[0].Event || !isPreEvent(h.Event) {
 			return hooks[:i], hooks[i:]

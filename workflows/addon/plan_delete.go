@@ -36,12 +36,13 @@ func nextOfUninstall(s State, c wire.AddonClaim) Step {
 	return s.afterProgress(s.nextToRemove(c), c, wire.AddonUninstalling, c.Hooks, removing)
 }
 
-// nextToRemove returns the next step of a running uninstall: pre hooks, removal, post hooks, release.
+// nextToRemove returns the next step of a running uninstall. The order is: pre-delete hooks, deletion of the
+// objects, post-delete hooks, removal of the finalizer.
 func (s *State) nextToRemove(c wire.AddonClaim) Step {
 	if s.Work.HookFailed != "" {
 		return s.afterFailedHook()
 	}
-	pre, post := split(c.Hooks)
+	pre, post := splitHooks(c.Hooks)
 	if !s.Sync.Applied {
 		if step, ok := s.nextHook(pre, s.Sync.Pre); ok {
 			return step

@@ -55,7 +55,8 @@ func rolledBack(r wire.AddonRollback) string {
 	return fmt.Sprintf("rolled back to revision %d", r.Revision)
 }
 
-// asRollback prefixes a description of the previewed plan if that is a rollback.
+// asRollback prefixes text with "rollback to revision N" if p is the preview of a rollback. Otherwise it
+// returns text unchanged.
 func asRollback(p *wire.AddonPreview, text string) string {
 	if p == nil || p.Rollback.Revision == 0 {
 		return text

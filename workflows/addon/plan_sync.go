@@ -8,24 +8,24 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// nextOfSync advances a plan that has passed the gates.
+// nextOfSync returns the next step for a plan that has passed the gates in nextOfPreview.
 func nextOfSync(s State, c wire.AddonClaim, now time.Time) Step {
 	p := s.Work.Preview
 	switch stage := s.stage(); {
 	case stage < stageUnpublished:
 		return Step{Kind: Begin, Sync: s.begin(c)}
-	case stage == stageUnpublished, s.Stored.Phase != wire.AddonSyncing: // a retry is published too
+	case stage == stageUnpublished, s.Stored.Phase != wire.AddonSyncing: // a retry must first set the phase back to Syncing
 		return publishOr(s, s.planned(c, wire.AddonSyncing, s.progressMessage(p.Hooks, p.Summary)), Step{Kind: Park})
 	}
-	return s.afterProgress(s.nextToDo(c, now), c, wire.AddonSyncing, p.Hooks, p.Summary)
+	return s.afterProgress(s.nextSyncStep(c, now), c, wire.AddonSyncing, p.Hooks, p.Summary)
 }
 
-// nextToDo returns the next step of a running sync: pre hooks, apply, post hooks, health check.
-func (s *State) nextToDo(c wire.AddonClaim, now time.Time) Step {
+// nextSyncStep returns the next step of a running sync: pre hooks, apply, post hooks, health check.
+func (s *State) nextSyncStep(c wire.AddonClaim, now time.Time) Step {
 	if s.Work.HookFailed != "" {
 		return s.afterFailedHook()
 	}
-	pre, post := split(s.Work.Preview.Hooks)
+	pre, post := splitHooks(s.Work.Preview.Hooks)
 	if !s.Sync.Applied {
 		return s.nextToApply(pre, len(post) > 0)
 	}
@@ -38,8 +38,8 @@ func (s *State) nextToDo(c wire.AddonClaim, now time.Time) Step {
 	return s.completed(c, now)
 }
 
-// afterProgress returns next, unless a sync with hooks has unpublished progress. Then it publishes that first,
-// so that a restarted workflow does not repeat finished hooks.
+// afterProgress returns next, or first a Publish step if a sync with hooks has progress that the status does
+// not show yet. Publishing the progress keeps a restarted workflow from repeating finished hooks.
 func (s *State) afterProgress(next Step, c wire.AddonClaim, phase string, hooks []wire.AddonHook, rest string) Step {
 	hasMore := next.Kind == Hook || next.Kind == Tidy || next.Kind == Apply || next.Kind == Remove
 	if !hasMore || len(hooks) == 0 || sameSync(s.Stored.Sync, s.Sync) {
@@ -52,7 +52,8 @@ func (s *State) afterProgress(next Step, c wire.AddonClaim, phase string, hooks 
 	return publishOr(*s, status, Step{Kind: Park})
 }
 
-// progressMessage describes what remains of a sync or uninstall: the next hook, and rest.
+// progressMessage describes what remains of a sync or uninstall: the next hook, if any, and rest, which
+// describes the changes to the objects.
 func (s *State) progressMessage(hooks []wire.AddonHook, rest string) string {
 	text := rest
 	done := s.Sync.Pre + s.Sync.Post
@@ -129,10 +130,11 @@ func (s *State) nextHook(hooks []wire.AddonHook, done int) (Step, bool) {
 	switch {
 	case done >= len(hooks) && s.Sync.Tidied == event:
 		return Step{}, false
-	case ran < len(hooks) && (done < len(hooks) || ran > 0): // otherwise all ran, possibly in an earlier reconcile
-		step := Step{Kind: Hook, Hook: hooks[ran], Number: ran, Run: s.runOf(event, ran)}
-		// A hook that ran to completion, such as a Job, is not repeated. Other hook objects are applied again:
-		// a later hook may need them, and its failure may have deleted them.
+	case ran < len(hooks) && (done < len(hooks) || ran > 0): // if not, all hooks have run, possibly in an earlier reconcile
+		step := Step{Kind: Hook, Hook: hooks[ran], Number: ran, Run: s.hookRunID(event, ran)}
+		// An empty Run skips the hook: a workload that has run to completion, such as a Job, is not repeated.
+		// Other hook objects are applied again, because a later hook may need them, and the cleanup after that
+		// hook's failure may have deleted them.
 		if ran < done && hooks[ran].Works {
 			step.Run = ""
 		}
@@ -141,8 +143,8 @@ func (s *State) nextHook(hooks []wire.AddonHook, done int) (Step, bool) {
 	return Step{Kind: Tidy, Hook: hooks[0], Number: len(hooks)}, true
 }
 
-// runOf returns the ID of one run of a hook.
-func (s *State) runOf(event string, number int) string {
+// hookRunID returns the ID of the current attempt of the hook with the given event and index.
+func (s *State) hookRunID(event string, number int) string {
 	return fmt.Sprintf("%s/%s/%d/%d", s.Sync.ID, event, number, s.Sync.Attempt)
 }
 
@@ -180,18 +182,18 @@ func (s *State) inventory() string {
 // finished publishes status with a history entry for the successful sync.
 func (s *State) finished(status wire.AddonStatus, now time.Time) Step {
 	p := s.Work.Preview
-	status.LastSynced = seconds(now)
+	status.LastSynced = wholeSeconds(now)
 	status.Sequence = s.Stored.Sequence + 1
-	end := s.ended(wire.OutcomeSucceeded, asRollback(p, cmp.Or(p.Summary, "no changes")), now)
+	end := s.historyEntry(wire.OutcomeSucceeded, asRollback(p, cmp.Or(p.Summary, "no changes")), now)
 	if s.Stored.AppliedHash == p.Hash && p.Writes > 0 && s.Sync != nil && s.Sync.Approver == (wire.Approver{}) && s.Sync.Lifecycle == "" {
 		end.Message = "healed: " + end.Message
 	}
 	return Step{Kind: Publish, Status: status, Render: p.Render, Ended: &end, Done: true}
 }
 
-// ended returns the sync history entry for the current sync.
-func (s *State) ended(outcome, message string, now time.Time) wire.AddonSyncEnd {
-	end := wire.AddonSyncEnd{At: seconds(now), Outcome: outcome, Message: clip(message)}
+// historyEntry returns the sync history entry for the current sync.
+func (s *State) historyEntry(outcome, message string, now time.Time) wire.AddonSyncEnd {
+	end := wire.AddonSyncEnd{At: wholeSeconds(now), Outcome: outcome, Message: clip(message)}
 	p := s.Work.Preview
 	if p != nil {
 		end.Revision = p.Revision

@@ -13,16 +13,16 @@ import (
 
 // inbox holds the signal channels: object changes, source changes and sync requests.
 type inbox struct {
-	changes       workflow.ReceiveChannel
-	sourceChanges workflow.ReceiveChannel
-	syncs         workflow.ReceiveChannel
+	changes        workflow.ReceiveChannel
+	sourceChanges  workflow.ReceiveChannel
+	matchesPreview workflow.ReceiveChannel
 }
 
 func newInbox(ctx workflow.Context) inbox {
 	return inbox{
-		changes:       workflow.GetSignalChannel(ctx, wire.SignalChanged),
-		sourceChanges: workflow.GetSignalChannel(ctx, wire.SignalMoved),
-		syncs:         workflow.GetSignalChannel(ctx, wire.SignalSync),
+		changes:        workflow.GetSignalChannel(ctx, wire.SignalChanged),
+		sourceChanges:  workflow.GetSignalChannel(ctx, wire.SignalMoved),
+		matchesPreview: workflow.GetSignalChannel(ctx, wire.SignalSync),
 	}
 }
 
@@ -41,7 +41,7 @@ func (in inbox) drain(r *run) {
 func (in inbox) drainSyncs(r *run) {
 	for {
 		var req wire.SyncInput
-		if !in.syncs.ReceiveAsync(&req) {
+		if !in.matchesPreview.ReceiveAsync(&req) {
 			return
 		}
 		r.queueSyncRequest(req)
@@ -55,7 +55,7 @@ func (in inbox) add(s workflow.Selector, r *run) workflow.Selector {
 		c.ReceiveAsync(nil)
 		r.onSourceChanged()
 	})
-	s.AddReceive(in.syncs, func(c workflow.ReceiveChannel, _ bool) {
+	s.AddReceive(in.matchesPreview, func(c workflow.ReceiveChannel, _ bool) {
 		var req wire.SyncInput
 		if c.ReceiveAsync(&req) {
 			r.queueSyncRequest(req)
@@ -64,8 +64,8 @@ func (in inbox) add(s workflow.Selector, r *run) workflow.Selector {
 	return s
 }
 
-// onSourceChanged makes the next retry due now. It retains the failure, so that a repeat is not recorded in the
-// sync history again.
+// onSourceChanged makes the next retry due now. It keeps State.Failure, so that the same failure is not added
+// to the sync history again if it recurs.
 func (r *run) onSourceChanged() {
 	r.dirty = true
 	if f := r.state.Failure; f != nil {

@@ -6,7 +6,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// stage is how far the sync of the previewed content has advanced. Stages are ordered.
+// stage is how far the sync of the previewed content has advanced. Stages are ordered. The gates are the checks
+// in nextOfPreview that a plan must pass before it is applied.
 type stage int
 
 const (
@@ -20,15 +21,15 @@ const (
 	stageUnpublished
 	// stageRunning: an automatic sync is executing the previewed plan.
 	stageRunning
-	// stageApproved: the sync is executing a plan that someone approved. Later previews do not
-	// replace that plan.
+	// stageApproved: the sync is executing a plan that a user approved. Later previews do not replace that
+	// plan.
 	stageApproved
 )
 
-// stage requires a preview.
+// stage returns the stage of the current sync. s.Work.Preview must not be nil.
 func (s *State) stage() stage {
 	p, sync := s.Work.Preview, s.Sync
-	if !syncs(sync, p) {
+	if !matchesPreview(sync, p) {
 		return stageNone
 	}
 	stored := s.Stored.Sync
@@ -44,13 +45,14 @@ func (s *State) stage() stage {
 	return stageUnpublished
 }
 
-// syncs reports whether sync has passed the gates with the content of p.
-func syncs(sync *wire.AddonSync, p *wire.AddonPreview) bool {
+// matchesPreview reports whether sync is for the content of p and has passed the gates.
+func matchesPreview(sync *wire.AddonSync, p *wire.AddonPreview) bool {
 	return sync != nil && sync.Lifecycle != wire.LifecycleDelete && sync.PlanHash != "" &&
 		sync.Hash == p.Hash && sync.RollbackTo == p.Rollback.Revision
 }
 
-// covers reports whether the sets in the status list everything that p may write.
+// covers reports whether the plan and inventory digests in the status account for every object that p may
+// write.
 func covers(sets wire.AddonSets, p *wire.AddonPreview) bool {
 	return p.Writes == 0 && p.Rollback.Revision == 0 || sets.Plan == p.Plan && (p.Inventory == "" || sets.Inventory == p.Inventory)
 }

@@ -6,7 +6,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Version is the plan version of new runs. A run keeps its version until it continues as new.
+// Version is the plan version of new runs: the version of the workflow logic that they follow and replay with.
+// A run keeps its version until it continues as new.
 //
 //	2: Fairlead 0.1.0
 //	3: drift signals are healed from the stored render; the status has a warning field and
@@ -47,9 +48,9 @@ type State struct {
 	Work Work `json:"work,omitzero"`
 	// Failure describes the last failed attempt, or is nil.
 	Failure *Failure `json:"failure,omitempty"`
-	// Settled is when the workflow stops waiting for the applied objects to become healthy.
+	// Settled is the deadline for polling the applied objects until they are healthy.
 	Settled time.Time `json:"settled,omitzero"`
-	// Retired is true if some objects are pruned once the add-on is healthy.
+	// Retired is true if the prune of some objects is deferred until the add-on is healthy.
 	Retired bool `json:"retired,omitempty"`
 }
 
@@ -60,14 +61,15 @@ type Work struct {
 	Stopped int `json:"stopped,omitempty"`
 	// Early is true once the objects that hooks need (wire.PartEarly) are applied.
 	Early bool `json:"early,omitempty"`
-	// Runs holds the run IDs of the hooks of Event, in order. Tidied is true once they are cleaned up after a
-	// failure.
+	// Event is the hook event in progress, such as pre-install. Runs holds the run IDs of its hooks so far, in
+	// order. Tidied is true once their objects are cleaned up after a failure.
 	Event  string   `json:"event,omitempty"`
 	Runs   []string `json:"runs,omitempty"`
 	Tidied bool     `json:"tidied,omitempty"`
 	// HookFailed is the error of the last hook in Runs, if it failed.
 	HookFailed string `json:"hookFailed,omitempty"`
-	// Defined means that the sync changed the cluster's kinds, so a new preview may render differently.
+	// Defined means that the sync changed CRDs or found new warnings, so a new preview may give a different
+	// result.
 	Defined bool `json:"defined,omitempty"`
 	// Applied is the result of applying the plan.
 	Applied *wire.AddonApplied `json:"applied,omitempty"`
@@ -96,10 +98,10 @@ type Failure struct {
 	Inputs string `json:"inputs,omitempty"`
 }
 
-// The retry delay doubles from firstRetry up to lastRetry.
+// The retry delay doubles from firstRetry up to maxRetry.
 const (
 	firstRetry = time.Minute
-	lastRetry  = 15 * time.Minute
+	maxRetry   = 15 * time.Minute
 )
 
 // fail records a failure and schedules the retry. It reports whether the failure repeats the previous one.
@@ -110,10 +112,10 @@ func (s *State) fail(message, inputs string, now time.Time) (repeated bool) {
 		repeated = s.Failure.Message == f.Message
 	}
 	wait := firstRetry
-	for i := 1; i < f.Count && wait < lastRetry; i++ {
+	for i := 1; i < f.Count && wait < maxRetry; i++ {
 		wait *= 2
 	}
-	f.Until = now.Add(min(wait, lastRetry))
+	f.Until = now.Add(min(wait, maxRetry))
 	s.Failure = &f
 	return repeated
 }
@@ -124,8 +126,8 @@ func (s *State) merge(c wire.AddonClaim) {
 	if c.Gone {
 		return
 	}
-	if !equal(c.Stored, s.Stored) { // written by another workflow, or restored from a backup
-		newer := c.Stored.Sequence > s.Stored.Sequence // as after a workflow reset
+	if !equal(c.Stored, s.Stored) { // the status was written by another workflow, or restored from a backup
+		newer := c.Stored.Sequence > s.Stored.Sequence // for example, after a workflow reset
 		c.Stored.Sequence = max(c.Stored.Sequence, s.Stored.Sequence)
 		s.Stored = c.Stored
 		if s.Sync == nil || newer {

@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// maxMessage limits the texts in a status, in bytes. The workflow truncates them itself, so that the stored
-// status equals the one that it sent.
+// maxMessage limits the texts in a status, in bytes. The workflow truncates them before it publishes, so that
+// the status it reads back equals the one it sent.
 const maxMessage = 1000
 
 // status returns the stored status with a new phase and message.
@@ -77,8 +77,8 @@ func (s *State) synced(c wire.AddonClaim, health wire.AddonHealth, inventory str
 	return status
 }
 
-// syncedMessage keeps the old text for version 2, because a changed message is published and
-// would break replay.
+// syncedMessage returns the message of the Synced phase. Runs of plan version 2 keep their original text,
+// because a different text would cause an extra status write and break replay.
 func (s *State) syncedMessage(objects int32) string {
 	switch {
 	case s.Version < 3:
@@ -101,7 +101,7 @@ func healthOf(h wire.AddonHealth) wire.AddonHealth {
 	return h
 }
 
-// clip replaces control characters with spaces and truncates text to maxMessage.
+// clip replaces control characters with spaces and truncates text to maxMessage bytes, followed by a marker.
 func clip(text string) string {
 	text = strings.Map(func(r rune) rune {
 		if r < ' ' {
@@ -115,5 +115,5 @@ func clip(text string) string {
 	return strings.ToValidUTF8(text[:maxMessage], "") + " … (cut)"
 }
 
-// seconds truncates t to the precision that the API server stores.
-func seconds(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
+// wholeSeconds converts t to UTC and truncates it to the precision that the API server stores.
+func wholeSeconds(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }

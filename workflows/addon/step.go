@@ -11,11 +11,11 @@ type StepKind string
 
 // Step kinds.
 const (
-	// Park waits for a signal, or until Until if that is set.
+	// Park waits for a signal, or until Step.Until if that is set.
 	Park StepKind = "Park"
 	// Preview renders the source and compares it with the cluster.
 	Preview StepKind = "Preview"
-	// Begin starts a sync, in memory only.
+	// Begin sets State.Sync to start or update a sync. It runs no activity.
 	Begin StepKind = "Begin"
 	// Publish writes the status.
 	Publish StepKind = "Publish"
@@ -25,11 +25,11 @@ const (
 	Hook StepKind = "Hook"
 	// Tidy cleans up after the hooks of an event.
 	Tidy StepKind = "Tidy"
-	// Verify waits for an upgrade to become healthy, until Until.
+	// Verify waits for an upgrade to become healthy, at most until Step.Until.
 	Verify StepKind = "Verify"
 	// Eject writes Helm's release record.
 	Eject StepKind = "Eject"
-	// Stumble records, in memory only, that the sync failed.
+	// Stumble records in State that the sync failed because of a hook. It runs no activity.
 	Stumble StepKind = "Stumble"
 	// Remove deletes the add-on's objects.
 	Remove StepKind = "Remove"
@@ -51,14 +51,18 @@ type Step struct {
 	Ended *wire.AddonSyncEnd
 	// Done means that this status completes the sync.
 	Done bool
-	// Replan discards the preview and the failure after this status, which starts a rollback.
+	// Replan discards the preview and the failure once the status is published. It is set on the status that
+	// starts an automatic rollback, so that the next step previews the rollback.
 	Replan bool
 	// Sync is the sync to begin.
 	Sync *wire.AddonSync
-	// Plan is the digest of the plan to apply, and Part selects a part of it.
+	// Plan is the digest of the plan to apply, and Part selects a part of it. Approved allows the plan to
+	// replace objects.
 	Plan, Part string
 	Approved   bool
-	// Hook is the hook to run. Tidy uses only its event.
+	// Hook is the hook to run, Number is its index among the hooks of its event, and Run is the ID of the run,
+	// or empty to skip a hook that has already succeeded. Tidy uses only the event of Hook, and Number as the
+	// count of hooks.
 	Hook   wire.AddonHook
 	Number int
 	Run    string

@@ -31,7 +31,7 @@ func (r *run) sleep(ctx workflow.Context) error {
 			var now wire.AddonHealth
 			switch err := f.Get(ctx, &now); {
 			case err != nil && r.state.Failure == nil:
-				r.state.Settled = time.Time{} // leave it to the sweep
+				r.state.Settled = time.Time{} // stop polling; the sweep checks the health
 			case err != nil: // the next retry checks the health
 			default:
 				r.health = &now
@@ -49,28 +49,28 @@ func (r *run) sleep(ctx workflow.Context) error {
 	return nil
 }
 
-// publishHealth publishes the health change that sleep received. If a reconcile is due, it leaves that to the
-// reconcile.
+// publishHealth publishes the health change that sleep received. It does nothing if a reconcile is due, because
+// the reconcile publishes the health.
 func (r *run) publishHealth(ctx workflow.Context) error {
-	now := r.health
+	health := r.health
 	r.health = nil
-	if now == nil || r.dirty {
+	if health == nil || r.dirty {
 		return nil
 	}
 	status := r.state.Stored
-	status.Health = healthOf(*now)
+	status.Health = healthOf(*health)
 	if step := publishOr(r.state, status, Step{Kind: Park}); step.Kind == Publish {
 		if err := r.publish(ctx, step); err != nil {
 			return err
 		}
 	}
-	r.dirty = r.dirty || r.prunesRetired()
+	r.dirty = r.dirty || r.deferredPruneDue()
 	return nil
 }
 
 // healthPollDeadline returns when to stop polling the health of the applied objects, or zero for no poll.
-// Health is polled after a sync until the objects are healthy, and between failed attempts, which cannot report
-// it.
+// Health is polled after a sync until the objects are healthy. It is also polled while the add-on waits for a
+// retry, because a failed attempt does not update the health.
 func (r *run) healthPollDeadline() time.Time {
 	st, failure := r.state.Stored, r.state.Failure
 	switch {
@@ -86,8 +86,9 @@ func (r *run) healthPollDeadline() time.Time {
 	return time.Time{}
 }
 
-// runLong runs a long activity. A signal cancels it only if the desired state has changed, so that a deletion,
-// suspension or edit does not have to wait.
+// runLong runs a long activity while it keeps receiving signals. It cancels the activity if a signal arrives
+// and the desired state has changed, so that a deletion, suspension or edit does not have to wait. Other
+// signals are handled afterwards.
 func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workflow.Context, name string, in, out any) error {
 	wait, cancel := workflow.WithCancel(options)
 	defer cancel()
@@ -97,7 +98,8 @@ func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workf
 	healed := false
 	for !future.IsReady() && ctx.Err() == nil {
 		selector.Select(ctx)
-		// A preview can hang on an unreachable source. It only reads, so drift need not wait.
+		// A preview can hang on an unreachable source. Because it only reads, drift can be healed while it
+		// runs.
 		for name == wire.ActivityAddonPreview && len(r.drifted) > 0 && !future.IsReady() {
 			healed = true
 			if err := r.heal(ctx); err != nil {
@@ -114,18 +116,18 @@ func (r *run) runLong(ctx workflow.Context, claim wire.AddonClaim, options workf
 			break
 		}
 	}
-	r.dirty = r.dirty || healed // the preview is out of date
+	r.dirty = r.dirty || healed // healing has made the preview out of date
 	return future.Get(ctx, out)
 }
 
 // claimOutdated reads the Addon again and reports whether its desired state differs from claim.
 func (r *run) claimOutdated(ctx workflow.Context, claim wire.AddonClaim) bool {
-	var now wire.AddonClaim
-	err := workflow.ExecuteActivity(withObjectOptions(ctx, "check "+r.addon.String()+" for changes"), wire.ActivityAddonClaim, r.addon).Get(ctx, &now)
+	var latest wire.AddonClaim
+	err := workflow.ExecuteActivity(withObjectOptions(ctx, "check "+r.addon.String()+" for changes"), wire.ActivityAddonClaim, r.addon).Get(ctx, &latest)
 	if err != nil {
-		return false // the Addon is claimed again after the activity
+		return false // the Addon is read again once the long activity ends
 	}
-	return now.Gone != claim.Gone || now.Deleting != claim.Deleting || now.Uninstall != claim.Uninstall ||
-		now.Suspended != claim.Suspended || now.Generation != claim.Generation || now.Eject != claim.Eject ||
-		now.RollbackRequest != claim.RollbackRequest && now.RollbackRequest != 0
+	return latest.Gone != claim.Gone || latest.Deleting != claim.Deleting || latest.Uninstall != claim.Uninstall ||
+		latest.Suspended != claim.Suspended || latest.Generation != claim.Generation || latest.Eject != claim.Eject ||
+		latest.RollbackRequest != claim.RollbackRequest && latest.RollbackRequest != 0
 }

@@ -1,5 +1,6 @@
-// Package addon implements the workflow that reconciles one Addon. A pure planner, Next,
-// chooses each step and the workflow executes it. An idle add-on adds no history events.
+// Package addon implements the workflow that reconciles one Addon. A reconcile starts with a claim, which reads
+// a snapshot of the Addon's desired state and status. The pure function Next then chooses each step, and the
+// workflow executes it. To publish is to write the Addon's status. An idle add-on adds no history events.
 package addon
 
 import (
@@ -13,7 +14,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// reclaimDelay is the wait after an activity failure that is unrelated to the add-on.
+// reclaimDelay is the wait before the Addon is read again after an activity failure that is unrelated to the
+// add-on.
 const reclaimDelay = 10 * time.Second
 
 // Workflow manages one Addon until its finalizer is removed. Each run waits for a signal, reconciles, and
@@ -60,12 +62,13 @@ type run struct {
 	addon wire.AddonRef
 	state State
 	inbox inbox
-	// dirty means that the Addon must be claimed again before the next step. reclaimLater means the same, but
-	// only after the current steps have finished.
+	// dirty means that the Addon must be claimed (read) again before the next step. reclaimLater means the
+	// same, but only after the current steps have finished.
 	dirty, reclaimLater bool
-	// definedKinds is true once a sync in this run has changed the cluster's kinds.
-	definedKinds bool
-	// superseded is true if an activity failed as superseded or lost since the last published status.
+	// replanned is true once a sync in this run has scheduled another reconcile because of Work.Defined.
+	replanned bool
+	// superseded is true if an activity has failed with wire.FailureSuperseded or wire.FailureLost since the
+	// last published status.
 	superseded bool
 	// neverClaimed is true until the workflow has read the Addon for the first time.
 	neverClaimed bool
@@ -110,7 +113,7 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 		}
 		r.state.merge(claim)
 		r.neverClaimed = false
-		if done, err := r.act(ctx, claim); done || err != nil {
+		if done, err := r.runSteps(ctx, claim); done || err != nil {
 			return done, err
 		}
 		r.dirty = r.dirty || r.reclaimLater
@@ -123,11 +126,12 @@ func (r *run) historyFull(ctx workflow.Context) bool {
 	return workflow.GetInfo(ctx).GetContinueAsNewSuggested()
 }
 
-// act runs steps until the plan parks or another claim is needed.
-func (r *run) act(ctx workflow.Context, claim wire.AddonClaim) (done bool, err error) {
+// runSteps runs steps until Next returns Park or another claim is needed. It reports whether the workflow is
+// done.
+func (r *run) runSteps(ctx workflow.Context, claim wire.AddonClaim) (done bool, err error) {
 	for !r.dirty {
 		if r.historyFull(ctx) {
-			r.dirty = true // the next run continues
+			r.dirty = true // the next run resumes the reconcile
 			break
 		}
 		step := Next(r.state, claim, workflow.Now(ctx))
@@ -193,14 +197,14 @@ func (r *run) recordFailure(ctx workflow.Context, message string, claim wire.Add
 		return // the sync history already has this failure
 	}
 	if r.state.Sync != nil && (r.state.Work.Preview != nil || claim.Deleting) {
-		end := r.state.ended(wire.OutcomeFailed, message, now)
+		end := r.state.historyEntry(wire.OutcomeFailed, message, now)
 		r.state.Work.Ended = &end
 	}
 }
 
-// failed handles an activity's error. A cancellation or an outdated view leads to a new claim. An application
-// error or a timeout counts as a failed attempt.
-func (r *run) failed(ctx workflow.Context, err error, claim wire.AddonClaim) error {
+// handleFailure handles an activity's error. If the activity was cancelled or acted on outdated state, it
+// schedules a new claim. Any other application error, or a timeout, counts as a failed attempt.
+func (r *run) handleFailure(ctx workflow.Context, err error, claim wire.AddonClaim) error {
 	var app *temporal.ApplicationError
 	var timeout *temporal.TimeoutError
 	switch {
@@ -234,7 +238,7 @@ func (r *run) reclaim(ctx workflow.Context, err error) error {
 	}
 	r.dirty = true
 	if kind := failureType(err); (kind == wire.FailureSuperseded || kind == wire.FailureLost) && !r.superseded {
-		r.superseded = true // Retry a race at once. A repeated conflict backs off.
+		r.superseded = true // The first conflict is probably a race, so retry at once. A repeated one backs off.
 		return nil
 	}
 	workflow.GetLogger(ctx).Warn("activity failed; reading the object again", "error", err)

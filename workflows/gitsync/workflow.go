@@ -13,7 +13,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Version is the plan that new runs follow. A run records it when it starts.
+// Version is the version of the workflow logic that new runs follow. A run records it in its history when it
+// starts.
 const Version = 1
 
 // Workflow runs until the GitSync is deleted. Every run starts with a full sync, which covers
@@ -51,7 +52,7 @@ func Workflow(ctx workflow.Context, ref wire.GitSyncRef) error {
 // poll that follows retries it.
 func sync(ctx workflow.Context, ref wire.GitSyncRef) (report wire.GitSyncReport, err error) {
 	if workflow.GetVersion(ctx, "plan", workflow.DefaultVersion, Version) == workflow.DefaultVersion {
-		// The fields of a wire.GitSyncResult are among those of a report.
+		// The activity returns a wire.GitSyncResult, whose fields are a subset of wire.GitSyncReport's.
 		err = workflow.ExecuteActivity(withSummary(ctx, ""), wire.ActivityGitSync, ref).Get(ctx, &report)
 		return report, err
 	}

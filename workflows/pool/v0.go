@@ -9,7 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// runV0 replays the runs that predate plan versions, which reconcile once in a single activity.
+// runV0 is the workflow logic of runs that started before Version was introduced, kept so that they replay.
+// Such a run reconciles once, in a single activity.
 func runV0(ctx workflow.Context, in Input, changed workflow.ReceiveChannel) error {
 	activity, cancel := workflow.WithCancel(workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		Summary:             "reconcile " + in.Pool.String(),

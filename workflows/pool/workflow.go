@@ -1,6 +1,6 @@
-// Package pool is the workflow of one ProxyPool. It alternates between planning and the planned
-// steps until the pool has settled, so that one run is one rollout. The plan is computed in an
-// activity, because neither 20,000 members nor their credentials belong in a history.
+// Package pool is the workflow of one ProxyPool. It alternates between computing a plan and running its steps
+// until no work remains, so that one run covers one rollout. The plan is computed in an activity, because
+// neither 20,000 members nor their credentials belong in a history.
 package pool
 
 import (
@@ -15,7 +15,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Version is the plan that new runs follow. A run records it when it wakes.
+// Version is the version of the workflow logic that new runs follow. A run records it in its history when it
+// starts to reconcile.
 const Version = 1
 
 const (
@@ -24,8 +25,8 @@ const (
 	stepTimeout      = 15 * time.Minute
 	// maxBackoff limits the wait after failed steps.
 	maxBackoff = 2 * time.Minute
-	// recheckAfter limits the wait for members. The timer's summary records the reason for the wait in the
-	// history.
+	// recheckAfter limits how long the workflow waits for a signal about its members before it plans again. The
+	// timer's summary records the reason for the wait in the history.
 	recheckAfter = time.Hour
 )
 
@@ -34,11 +35,13 @@ type Input struct {
 	Pool wire.PoolRef `json:"pool"`
 	// Idle makes the run wait for a signal before it reconciles.
 	Idle bool `json:"idle,omitempty"`
-	// Known is the state of a settled pool whose list the run polls.
+	// Known is the wire.PoolPlan.State with which the previous run ended. If the run starts without a signal,
+	// it polls the pool's proxy list until that state changes or a step is due.
 	Known string `json:"known,omitempty"`
 }
 
-// Workflow reconciles a pool until it has settled, and continues as new until it is deleted.
+// Workflow reconciles a pool until no work remains, and then continues as new. It ends when the pool is
+// deleted.
 func Workflow(ctx workflow.Context, in Input) error {
 	changed := workflow.GetSignalChannel(ctx, wire.SignalChanged)
 	if err := workflow.Await(ctx, func() bool { return !in.Idle || changed.Len() > 0 }); err != nil {
@@ -72,7 +75,8 @@ type run struct {
 	backoff time.Duration
 }
 
-// reconcile returns the plan of the settled pool, or false if the run has to end before that.
+// reconcile plans and runs steps until no work remains, and returns the final plan. It returns false if the run
+// must end first, because it was cancelled or its history is full.
 func (r *run) reconcile(ctx workflow.Context) (wire.PoolPlan, bool) {
 	for ctx.Err() == nil && !workflow.GetInfo(ctx).GetContinueAsNewSuggested() {
 		plan, err := r.plan(ctx)
@@ -96,8 +100,8 @@ func (r *run) reconcile(ctx workflow.Context) (wire.PoolPlan, bool) {
 	return wire.PoolPlan{}, false
 }
 
-// plan runs the activity, which polls drains and list URLs by asking to be retried, so that
-// waiting adds no events. A signal ends a poll, but lets a running attempt finish.
+// plan runs the planning activity. The activity polls for finished drains and changed proxy lists by asking to
+// be retried, so waiting adds no history events. A signal cancels the poll, but lets a running attempt finish.
 func (r *run) plan(ctx workflow.Context) (plan wire.PoolPlan, err error) {
 	if drain(r.changed) {
 		r.request.Known = ""
@@ -133,7 +137,7 @@ func (r *run) execute(ctx workflow.Context, plan wire.PoolPlan) {
 		r.backoff = 0
 		return
 	}
-	// The first repeat is immediate, so that the status reports the failure.
+	// The first retry is immediate, so that the next plan writes the failure to the status.
 	if r.backoff > 0 {
 		r.wait(ctx, r.backoff, "retry: "+cmp.Or(failure, "the plan was outdated"))
 	}

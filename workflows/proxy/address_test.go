@@ -62,7 +62,7 @@ func TestTheAddressStays(t *testing.T) {
 			step := Next(tt.in.state, tt.in.claim, now)
 			got := step.Status
 			if step.Kind != Publish { // a Get does not publish a status first
-				got = describe(tt.in.state, tt.in.claim, decide(tt.in.state, tt.in.claim, now), now)
+				got = buildStatus(tt.in.state, tt.in.claim, decide(tt.in.state, tt.in.claim, now), now)
 			}
 			ready := condition(got.Conditions, wire.ConditionReady)
 			if diff := cmp.Diff(tt.want, []string{got.Phase, got.Host, ready.Status, ready.Reason}); diff != "" {

@@ -33,7 +33,7 @@ func (s *State) recordLeaseSignal() bool {
 		return true
 	case s.Bans == nil, s.bansPublished():
 		return false
-	case s.Suspicion != nil: // A count is already due, so this signal needs no reconcile of its own.
+	case s.Suspicion != nil: // A count is already pending, so this signal needs no reconcile of its own.
 		s.Suspicion.Again = true
 		return false
 	}
@@ -73,7 +73,7 @@ func (s *State) recordBans(bans int) {
 // ban is a banned address, as encoded in the replace annotation. The annotation and status.observedReplace
 // survive a terminated workflow, so a replacement that got the same address is still recognized as banned.
 type ban struct {
-	// tries counts the replacements for this address, including the requested one.
+	// tries counts the replacements for this address, including the one that the annotation requests.
 	tries   int
 	address string
 	summary string
@@ -101,9 +101,9 @@ func (s *State) banSummary(want wire.Claim) string {
 	return s.message(msgBanTargets, count, window, s.Suspicion.Targets).text
 }
 
-// decideUp retains a running instance, unless its address was banned.
-func decideUp(s State, want wire.Claim, cur *Record) view {
-	v := view{healthPhase(s.healthOf(cur.Incarnation)), wire.ReasonCreated, message{}, Step{Kind: Park}}
+// decideRunning keeps a running instance in service, unless its address was banned.
+func decideRunning(s State, want wire.Claim, cur *Record) decision {
+	v := decision{healthPhase(s.healthOf(cur.Incarnation)), wire.ReasonCreated, message{}, Step{Kind: Park}}
 	if want.Bans == nil {
 		return v
 	}
@@ -117,7 +117,7 @@ func decideUp(s State, want wire.Claim, cur *Record) view {
 		v.step = Step{Kind: Condemn, Entry: cur.Entry, Value: b.value()}
 	case s.Suspicion == nil:
 	case s.Suspicion.Counted >= want.Bans.Count:
-		b = ban{1, s.exit(cur), s.banSummary(want)}
+		b = ban{1, s.exitAddress(cur), s.banSummary(want)}
 		v.step = Step{Kind: Condemn, Entry: cur.Entry, Value: b.value()}
 	default:
 		v.step = Step{Kind: Count, Entry: cur.Entry}
@@ -125,8 +125,8 @@ func decideUp(s State, want wire.Claim, cur *Record) view {
 	return v
 }
 
-// exit returns the best known address that targets see.
-func (s *State) exit(cur *Record) string {
+// exitAddress returns the best known value of the address from which targets see cur's requests.
+func (s *State) exitAddress(cur *Record) string {
 	if h := s.healthOf(cur.Incarnation); h != nil && h.ExitIP != "" {
 		return h.ExitIP
 	}
@@ -136,12 +136,12 @@ func (s *State) exit(cur *Record) string {
 // hasAddress reports whether address is cur's host or exit address. Either counts, because the exit address may
 // not be known yet.
 func (s *State) hasAddress(cur *Record, address string) bool {
-	return address == cur.Seen.Host || address == s.exit(cur)
+	return address == cur.Seen.Host || address == s.exitAddress(cur)
 }
 
 // decideEndpoint handles an External proxy. It reports a ban once per address.
-func decideEndpoint(s State, want wire.Claim, now time.Time) view {
-	v := view{healthPhase(s.healthOf(0)), wire.ReasonExternal, message{}, Step{Kind: Park}}
+func decideEndpoint(s State, want wire.Claim, now time.Time) decision {
+	v := decision{healthPhase(s.healthOf(0)), wire.ReasonExternal, message{}, Step{Kind: Park}}
 	if want.Bans == nil {
 		return v
 	}

@@ -12,7 +12,8 @@ import (
 )
 
 const (
-	// claimWindow is how long an activity on the Proxy object is retried before the workflow claims again.
+	// claimWindow is how long an activity on the Proxy object is retried before the workflow reads the Proxy
+	// again.
 	claimWindow = 24 * time.Hour
 	// retryDelay prevents a busy loop on a failure that recurs immediately.
 	retryDelay = 10 * time.Second
@@ -22,11 +23,12 @@ const (
 	prepareAttempt = 2 * time.Hour
 	// scheduleToStart is how long a call may wait for a worker that serves the provider.
 	scheduleToStart = 90 * time.Second
-	// Bounds on waitInterval. After the interval, Settle may report the instance's progress, and Vanish returns
-	// so that the deletion is repeated.
+	// Bounds on waitInterval. Once the interval has passed, Settle may return to report the instance's
+	// progress, and Vanish returns so that the Delete is repeated.
 	firstSettle, longestSettle = 10 * time.Second, 15 * time.Minute
 	firstVanish, longestVanish = time.Minute, time.Hour
-	// firstAttempts limits the attempts of a first call, which take about a minute with backoff.
+	// firstAttempts limits the attempts of a call that is not Quiet (see Step.Quiet). With backoff, they take
+	// about a minute.
 	firstAttempts = 6
 )
 
@@ -50,13 +52,13 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 		}
 		in.Told, in.Patience = rec.Seen.Message, waitInterval(s.Kind, rec.Waits)
 		in.Settled = rec.Tracked && rec.LostUntil.IsZero()
-		in.Prepared = rec.Prepared && !s.Quiet // What was prepared may be lost during a long retry.
+		in.Prepared = rec.Prepared && !s.Quiet // A Quiet retry can outlast what Prepare set up, so Create must prepare again.
 		if r.state.unconfirmedGone(rec) {
-			in.Patience = 0 // No deletion is in progress.
+			in.Patience = 0 // No deletion is in progress, so there is nothing to wait for.
 		}
 	}
-	// A Create or Delete takes effect even if it is cancelled, so a signal only
-	// interrupts them during a long retry.
+	// A Create or Delete takes effect even if it is cancelled, so a signal interrupts them only during a Quiet
+	// retry.
 	if s.Kind == Prepare || s.Kind == Settle || s.Kind == Vanish || s.Quiet && s.Kind != Disown {
 		wait, cancel := workflow.WithCancel(ctx)
 		future := workflow.ExecuteActivity(withCallOptions(wait, s), stepActivities[s.Kind], in)
@@ -65,10 +67,10 @@ func (r *run) call(ctx workflow.Context, s Step, claim wire.Claim) error {
 		if temporal.IsCanceledError(err) {
 			return r.interrupted(ctx, s)
 		}
-		return r.outcome(ctx, s, seen, err)
+		return r.applyResult(ctx, s, seen, err)
 	}
 	err := workflow.ExecuteActivity(withCallOptions(ctx, s), stepActivities[s.Kind], in).Get(ctx, &seen)
-	return r.outcome(ctx, s, seen, err)
+	return r.applyResult(ctx, s, seen, err)
 }
 
 // waitInterval returns how long Settle or Vanish waits before it may return early. It doubles with each
@@ -106,19 +108,19 @@ func (r *run) interrupted(ctx workflow.Context, s Step) error {
 	return nil
 }
 
-// outcome applies the result of a provider call.
-func (r *run) outcome(ctx workflow.Context, s Step, seen wire.Instance, err error) error {
+// applyResult updates the state from the result of a provider call.
+func (r *run) applyResult(ctx workflow.Context, s Step, seen wire.Instance, err error) error {
 	if err != nil {
-		return r.failed(ctx, s, err)
+		return r.handleFailure(ctx, s, err)
 	}
 	r.state.Trouble = nil
 	rec := r.state.find(s.Entry)
 	switch s.Kind {
 	case Prepare:
-		rec.Prepared, rec.PreparedWith = true, r.config
+		rec.Prepared, rec.PreparedWith = true, r.providerConfig
 	case Create:
 		r.state.created(rec, seen, workflow.Now(ctx))
-		r.attempted(ctx, s.Entry, wire.FailureDetail{Attempt: seen.Attempt, Run: seen.Run})
+		r.createEnded(ctx, s.Entry, wire.FailureDetail{Attempt: seen.Attempt, Run: seen.Run})
 	case Get, Settle:
 		rec.observe(seen)
 		rec.trackBoot(workflow.Now(ctx))
@@ -138,13 +140,13 @@ func (r *run) outcome(ctx workflow.Context, s Step, seen wire.Instance, err erro
 	return nil
 }
 
-// failed handles the failure of a provider call.
-func (r *run) failed(ctx workflow.Context, s Step, err error) error {
+// handleFailure handles the failure of a provider call.
+func (r *run) handleFailure(ctx workflow.Context, s Step, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if s.Kind == Create {
-		r.attempted(ctx, s.Entry, failedAttempt(err))
+		r.createEnded(ctx, s.Entry, failedAttempt(err))
 	}
 	if failureType(err) == wire.FailureSuperseded {
 		return r.reclaim(ctx, err)
@@ -154,19 +156,20 @@ func (r *run) failed(ctx workflow.Context, s Step, err error) error {
 		rec.Disowned, rec.Marked = true, true
 		return nil
 	}
-	return r.retry(ctx, s, r.state.classifyFailure(s, err))
+	return r.recordFailure(ctx, s, r.state.classifyFailure(s, err))
 }
 
-// retry records a provider failure for the plan to report and retry.
-func (r *run) retry(ctx workflow.Context, s Step, t Trouble) error {
-	t.Config = r.config
-	if (s.Kind == Prepare || s.Kind == Create) && !r.state.v4() && r.state.reject(s, &t, workflow.Now(ctx)) {
-		// Claim before forgetting the entry: if this run was reset, the original may have used it.
+// recordFailure records a provider failure in the state, so that Next reports it and retries the call.
+func (r *run) recordFailure(ctx workflow.Context, s Step, t Trouble) error {
+	t.Config = r.providerConfig
+	if (s.Kind == Prepare || s.Kind == Create) && !r.state.v4() && r.state.recordRejection(s, &t, workflow.Now(ctx)) {
+		// Read the Proxy again before the entry is dropped as unused: if this run is the result of a reset, the
+		// original run may have sent a Create for it.
 		r.dirty = r.dirty || s.Kind == Prepare
 		return nil
 	}
 	if s.Quiet && !r.dirty && r.state.Trouble.same(t) {
-		// The long retry ended with the same failure as before. Wait, to avoid a busy loop.
+		// The Quiet retry ended with the same failure as before. Wait, to avoid a busy loop.
 		if err := workflow.Sleep(ctx, retryDelay); err != nil {
 			return err
 		}
@@ -175,9 +178,10 @@ func (r *run) retry(ctx workflow.Context, s Step, t Trouble) error {
 	return nil
 }
 
-// attempted records that a Create has ended. If it took one attempt, and the run was not reset since the claim,
-// no other attempt of it can still be running.
-func (r *run) attempted(ctx workflow.Context, e wire.Entry, by wire.FailureDetail) {
+// createEnded updates the entry's AttemptUntil after a Create has returned. If the Create took one attempt, and
+// the run was not reset since the claim, no other attempt of it can still be running. Otherwise one may be, and
+// its deadline is recorded.
+func (r *run) createEnded(ctx workflow.Context, e wire.Entry, by wire.FailureDetail) {
 	if by.Attempt != 1 || by.Run != r.claimedBy {
 		r.boundLostAttempt(ctx, e)
 		return
@@ -216,7 +220,7 @@ func (s *State) classifyFailure(step Step, err error) Trouble {
 	case errors.As(err, &timeout) && timeout.TimeoutType() == enumspb.TIMEOUT_TYPE_SCHEDULE_TO_START:
 		class, msg = wire.FailureProviderUnavailable, s.message(msgNoWorker, step.Entry.Provider)
 	case errors.As(err, &timeout):
-		msg = s.message(msgTimeout, string(step.Kind), step.Entry.Name, where(step.Entry))
+		msg = s.message(msgTimeout, string(step.Kind), step.Entry.Name, location(step.Entry))
 	case errors.As(err, &app):
 		class, msg.text = app.Type(), app.Message()
 	}

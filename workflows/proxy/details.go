@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// index makes the status searchable in the Temporal UI.
+// index updates the workflow's search attributes from status.
 func (r *run) index(ctx workflow.Context, status wire.ProxyStatus) error {
 	reason, healthy := "", false
 	if c := condition(status.Conditions, wire.ConditionReady); c != nil {
@@ -41,7 +41,7 @@ func (r *run) setDetails(ctx workflow.Context, next Step) {
 	b.WriteString("| Proxy | " + r.proxy.String() + " |\n|---|---|\n")
 	row("phase", st.Phase)
 	if n := newest(st.Ledger); n != nil {
-		row("instance", n.Name+" on "+where(*n))
+		row("instance", n.Name+" on "+location(*n))
 	}
 	if st.Host != "" {
 		row("address", fmt.Sprintf("%s:%d", st.Host, st.Port))
@@ -65,7 +65,7 @@ func describeStep(s Step) string {
 	case Count:
 		return "count ban reports"
 	case Rest:
-		return "wait until " + clock(s.Until) + " UTC"
+		return "wait until " + timeOfDay(s.Until) + " UTC"
 	case Condemn:
 		return "request a new address"
 	}

@@ -14,8 +14,8 @@ type Record struct {
 	Fresh bool `json:"fresh,omitempty"`
 	// Sent means that a Create was sent to the provider.
 	Sent bool `json:"sent,omitempty"`
-	// LostUntil is the latest time at which an abandoned Create attempt may still be running. The result of a
-	// later attempt does not shorten it.
+	// LostUntil is the latest time at which a lost Create attempt, one whose result the workflow will not
+	// receive, may still be running. The result of a later attempt does not shorten it.
 	LostUntil time.Time `json:"lostUntil,omitzero"`
 	// Waits counts the Settle and Vanish steps that ended before the awaited state.
 	Waits int `json:"waits,omitempty"`
@@ -27,7 +27,8 @@ type Record struct {
 	Disowned bool `json:"disowned,omitempty"`
 	// Marked means that removing the metadata failed.
 	Marked bool `json:"marked,omitempty"`
-	// Prepared means that Prepare has succeeded, with the provider settings PreparedWith.
+	// Prepared means that Prepare has succeeded. PreparedWith is the hash of the provider's settings at that
+	// time.
 	Prepared     bool   `json:"prepared,omitempty"`
 	PreparedWith string `json:"preparedWith,omitempty"`
 	// Unused means that no Create can have been sent and no resources were inherited, so the entry can be
@@ -35,12 +36,13 @@ type Record struct {
 	Unused bool `json:"unused,omitempty"`
 	// Unresponsive means that the instance was deleted because of replacement.unhealthyAfter.
 	Unresponsive bool `json:"unresponsive,omitempty"`
-	// Purged means that the last Delete retained nothing for a replacement.
+	// Purged means that the last Delete also deleted the resources that a replacement could have reused.
 	Purged bool `json:"purged,omitempty"`
 	// Vacant means that the instance is gone, but resources such as its static address remain. The entry is
 	// retained until a replacement inherits them or a Delete purges them.
 	Vacant bool `json:"vacant,omitempty"`
-	// Tracked means that this chain of runs has sent every Create of the instance.
+	// Tracked means that every Create of the instance was sent by this run or by the runs that it continues, so
+	// no unknown Create can be in progress.
 	Tracked bool `json:"tracked,omitempty"`
 	// BootingSince is when the instance was first seen waiting for an address, or zero.
 	BootingSince time.Time `json:"bootingSince,omitzero"`
@@ -82,13 +84,13 @@ func (r *Record) observe(i wire.Instance) {
 	}
 }
 
-// unserved reports whether r's provider is missing from the providers file.
-func (s *State) unserved(r *Record, want wire.Claim) bool {
+// providerMissing reports whether r's provider is missing from the providers file.
+func (s *State) providerMissing(r *Record, want wire.Claim) bool {
 	return slices.Contains(want.Unserved, r.Provider)
 }
 
-// unconfirmedGone reports whether r was not found although it was not deleted. A second check may still find
-// it.
+// unconfirmedGone reports whether the provider did not find r's instance although the workflow has not deleted
+// it. A second check may still find the instance.
 func (s *State) unconfirmedGone(r *Record) bool {
 	return !r.Deleting && r.Seen.State == wire.StateGone
 }
@@ -133,9 +135,9 @@ func (s *State) vanished(r *Record, seen wire.Instance, now time.Time) {
 			entry.AttemptUntil = time.Time{}
 			s.Ledger = append(s.Ledger, Record{Entry: entry, Seen: seen, Vacant: true, Tracked: true})
 		}
-	case s.unconfirmedGone(r): // It exists after all, so get its state.
+	case s.unconfirmedGone(r): // The instance exists after all, so clear Seen to trigger a Get.
 		r.Seen = wire.Instance{}
-	default: // It still exists or was created late, so delete it again.
+	default: // The instance still exists, or a late Create has recreated it, so delete it again.
 		r.Deleting = false
 		r.Waits++
 		r.Seen.Message = seen.Message
@@ -172,8 +174,9 @@ func (s *State) current(want wire.Claim) *Record {
 	return cur
 }
 
-// stray returns a record other than cur, such as one left by a change of provider or placement.
-func (s *State) stray(cur *Record) *Record {
+// otherRecord returns a record other than cur, such as one left by a change of provider or placement, or nil if
+// there is none.
+func (s *State) otherRecord(cur *Record) *Record {
 	for i := range s.Ledger {
 		if r := &s.Ledger[i]; r != cur {
 			return r
@@ -201,11 +204,11 @@ func newest(ledger []wire.Entry) *wire.Entry {
 	return n
 }
 
-// shown returns the record of the instance that clients use. While the Proxy is paused or has a problem, that
-// may be an instance outside the desired places.
-func (s *State) shown(want wire.Claim) *Record {
+// statusRecord returns the record of the instance that the status describes and clients use. While the Proxy is
+// paused or has a problem, that may be an instance outside the desired places.
+func (s *State) statusRecord(want wire.Claim) *Record {
 	cur := s.current(want)
-	if n := newest(s.entries()); cur == nil && n != nil && (want.Problem != nil || s.frozen(want)) {
+	if n := newest(s.entries()); cur == nil && n != nil && (want.Problem != nil || s.paused(want)) {
 		cur = s.find(*n)
 	}
 	return cur

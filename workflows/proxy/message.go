@@ -7,11 +7,12 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// message is the text of the Provisioned condition. The plan compares only key, a
-// hash of the message's ID and arguments, so rewording does not affect replay.
+// message is the text of the Provisioned condition. Next compares only key, a hash of the message's ID and
+// arguments, so rewording does not affect replay.
 type message struct{ key, text string }
 
-// messageID identifies a message. IDs and argument lists are part of a plan version.
+// messageID identifies a message. Changing an ID or its list of arguments changes the message's key, and so
+// requires a new plan version.
 type messageID string
 
 const (
@@ -49,7 +50,7 @@ const (
 	msgNeverHealthy   messageID = "never-healthy"
 )
 
-// wording may be edited without raising Version.
+// wording holds the format string of each message. It may be edited without raising Version.
 var wording = map[messageID]string{
 	msgWrongCluster:   "this Proxy was managed in cluster %[1]s, but the worker is connected to %[2]s; if the original installation is stopped, run fairlead restore --cluster-id=%[1]s",
 	msgDeleting:       "deleting %s",
@@ -98,8 +99,8 @@ func (s *State) message(id messageID, args ...string) message {
 	return message{wire.HashMessage(append([]string{string(id)}, args...)...), fmt.Sprintf(format, values...)}
 }
 
-// verbatim is a message without a key. Its text came from an activity, so it is in
-// the history and safe to compare.
+// verbatim returns a message without a key, which is compared by its text. That is safe for replay only because
+// the text came from an activity, and so is recorded in the history.
 func verbatim(text string) message { return message{text: text} }
 
 func (m message) identity() string { return cmp.Or(m.key, m.text) }

@@ -20,7 +20,8 @@ func withObjectOptions(ctx workflow.Context, summary string) workflow.Context {
 	})
 }
 
-// withReplaceOptions configures the annotation write that an update waits for.
+// withReplaceOptions configures the activity that sets the replace annotation. Its timeouts are short because
+// the caller of UpdateReplace is waiting for it.
 func withReplaceOptions(ctx workflow.Context) workflow.Context {
 	return workflow.WithActivityOptions(ctx, workflow.ActivityOptions{
 		StartToCloseTimeout:    15 * time.Second,
@@ -51,7 +52,7 @@ func withBansOptions(ctx workflow.Context, at wire.Endpoint, remaining time.Dura
 }
 
 // withCallOptions configures a provider call. A first call fails within minutes, so that the status can report
-// the error. A Quiet call retries for up to a day.
+// the error. The call is then repeated with Step.Quiet set, and retries for up to a day.
 func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 	o := workflow.ActivityOptions{
 		TaskQueue:              wire.ProviderQueue(s.Entry.Provider),
@@ -59,7 +60,7 @@ func withCallOptions(ctx workflow.Context, s Step) workflow.Context {
 		ScheduleToStartTimeout: scheduleToStart,
 		ScheduleToCloseTimeout: createWindow,
 		RetryPolicy:            &temporal.RetryPolicy{InitialInterval: time.Second, BackoffCoefficient: 2, MaximumAttempts: firstAttempts, NonRetryableErrorTypes: []string{wire.FailureQuota}},
-		Summary:                stepVerbs[s.Kind] + " " + s.Entry.Name + " on " + where(s.Entry),
+		Summary:                stepVerbs[s.Kind] + " " + s.Entry.Name + " on " + location(s.Entry),
 	}
 	switch s.Kind {
 	case Prepare:

@@ -9,25 +9,27 @@ import (
 )
 
 const (
-	// placeRetry limits a Proxy to 12 inserts an hour in a place without capacity.
+	// placeRetry is the delay before a place (a zone or host) that had no capacity is tried again. It limits a
+	// Proxy to 12 insert operations an hour there.
 	placeRetry = 5 * time.Minute
 	// prepareRetry is how long other places are preferred to one where Prepare failed.
 	prepareRetry = time.Minute
-	// firstInsertRetry follows any other failed insert, and doubles up to placeRetry.
+	// firstInsertRetry is the delay after an insert operation fails for a reason other than capacity. It
+	// doubles up to placeRetry.
 	firstInsertRetry = 5 * time.Second
 )
 
-// rejection records that a place did not create the instance.
+// rejection records that creating the instance in a place failed, and when to try that place again.
 type rejection struct {
 	Trouble
 	Place   string    `json:"place,omitempty"`
 	RetryAt time.Time `json:"retryAt"`
 }
 
-// reject handles a failed Prepare or Create that an activity retry cannot fix,
-// because it needs another insert operation or another place. It reports whether
-// it scheduled the retry.
-func (s *State) reject(step Step, t *Trouble, now time.Time) bool {
+// recordRejection handles a failed Prepare or Create that an activity retry cannot fix, because the retry needs
+// a new insert operation or another place. It reports whether it recorded a rejection, which schedules that
+// retry.
+func (s *State) recordRejection(step Step, t *Trouble, now time.Time) bool {
 	r := s.find(step.Entry)
 	delay := min(firstInsertRetry<<min(max(r.InsertNumber, 0), 6), placeRetry)
 	class, insertFailed := strings.CutPrefix(t.Type, wire.FailureInsertPrefix)
@@ -49,7 +51,7 @@ func (s *State) reject(step Step, t *Trouble, now time.Time) bool {
 	return true
 }
 
-// rejectionAt returns the last rejection by place, or the zero value.
+// rejectionAt returns the last rejection in the given place, or the zero value.
 func (s *State) rejectionAt(place string) rejection {
 	for _, r := range s.Rejections {
 		if r.Place == place {
@@ -74,39 +76,39 @@ func (s *State) movable(want wire.Claim, cur *Record) bool {
 
 // decideRejected waits for the next retry, or gives up a place that is full or
 // unreachable. It returns false if the rejections do not prevent a Create now.
-func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (view, bool) {
+func decideRejected(s State, want wire.Claim, cur *Record, now time.Time) (decision, bool) {
 	last := s.rejectionAt(cur.Place)
 	if last.RetryAt.IsZero() || !cur.Fresh {
-		return view{}, false
+		return decision{}, false
 	}
 	place := cur.Place
 	if (last.Type == wire.FailureQuota || cur.Unused) && s.movable(want, cur) {
 		place = s.bestPlace(want)
 	}
 	retryAt := s.rejectionAt(place).RetryAt
-	v := last.explain(view{phase: wire.PhaseProvisioning})
+	v := last.explain(decision{phase: wire.PhaseProvisioning})
 	switch {
 	case cur.Deleting, place != cur.Place && !retryAt.After(now):
-		v.step = removal(s, cur)
+		v.step = removalStep(s, cur)
 	case retryAt.After(now):
-		v.msg = v.msg.join("; ", s.message(msgRetryAt, clock(retryAt)))
+		v.msg = v.msg.join("; ", s.message(msgRetryAt, timeOfDay(retryAt)))
 		v.step = Step{Kind: Rest, Until: retryAt}
 	default:
-		return view{}, false
+		return decision{}, false
 	}
 	return v, true
 }
 
-// decideNew adds the next instance to the ledger. vacant is nil, or the entry
-// whose retained resources the instance inherits.
-func decideNew(s State, want wire.Claim, vacant *Record, now time.Time) view {
+// decideNew adds the next instance to the ledger. vacant is the record of a deleted instance whose retained
+// resources the new instance inherits, or nil.
+func decideNew(s State, want wire.Claim, vacant *Record, now time.Time) decision {
 	if until := s.budgetUntil(now); until.After(now) {
 		return decideBudget(s, until)
 	}
-	// The incarnation is the sequence of the status that publishes it, so it is unique.
+	// The incarnation is the sequence number of the status that first publishes the entry, so it is unique.
 	e := wire.Entry{Provider: want.Provider, Place: s.bestPlace(want), Name: want.InstanceName, Incarnation: s.Stored.Sequence + 1, Hash: want.Hash}
 	if vacant != nil {
 		e.Place = vacant.Place
 	}
-	return view{step: Step{Kind: Enter, Entry: renewed(e, s.Trouble != nil, now)}}
+	return decision{step: Step{Kind: Enter, Entry: renewed(e, s.Trouble != nil, now)}}
 }

@@ -7,13 +7,14 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// How long a Create may be retried: createWindow for a first call, and quietWindow for a Quiet one.
+// How long a Create may be retried: createWindow for a first call, and quietWindow for a call with Step.Quiet
+// set.
 const (
 	createWindow = 3 * time.Minute
 	quietWindow  = 24 * time.Hour
 )
 
-// Next returns the next step. It is a pure function.
+// Next returns the next step for the Proxy, given the workflow's state and the claim. It is a pure function.
 func Next(s State, want wire.Claim, now time.Time) Step {
 	if want.ClusterID != s.ClusterID {
 		return nextInWrongCluster(s, want, now)
@@ -27,7 +28,7 @@ func Next(s State, want wire.Claim, now time.Time) Step {
 	if s.precedesStatus(v.step) {
 		return v.step
 	}
-	status := describe(s, want, v, now)
+	status := buildStatus(s, want, v, now)
 	if want.Deleting && s.Refused != nil && equal(status, *s.Refused) {
 		return v.step
 	}
@@ -38,7 +39,8 @@ func Next(s State, want wire.Claim, now time.Time) Step {
 	return v.step
 }
 
-// precedesStatus reports whether the next status depends on the step's result.
+// precedesStatus reports whether step must run before the status is published, because the status depends on
+// its result.
 func (s *State) precedesStatus(step Step) bool {
 	switch step.Kind {
 	case Enter, Forget, Release, Condemn:
@@ -51,15 +53,15 @@ func (s *State) precedesStatus(step Step) bool {
 	return false
 }
 
-// view is the next step and the status to show while it runs.
-type view struct {
+// decision is the next step together with the status to publish before it runs.
+type decision struct {
 	phase  string
-	reason string // of the Provisioned condition
+	reason string // the reason of the Provisioned condition
 	msg    message
 	step   Step
 }
 
-func decide(s State, want wire.Claim, now time.Time) view {
+func decide(s State, want wire.Claim, now time.Time) decision {
 	switch {
 	case want.Deleting:
 		return decideDeleting(s, want, now)
@@ -72,7 +74,8 @@ func decide(s State, want wire.Claim, now time.Time) view {
 	}
 }
 
-// nextInWrongCluster changes no instance, because a wrong kubeconfig or a restored backup must not delete a
+// nextInWrongCluster handles a Proxy that is managed in a different cluster than the one the worker is
+// connected to. It changes no instance, because a wrong kubeconfig or a restored backup must not delete a
 // fleet.
 func nextInWrongCluster(s State, want wire.Claim, now time.Time) Step {
 	switch {
@@ -81,31 +84,31 @@ func nextInWrongCluster(s State, want wire.Claim, now time.Time) Step {
 	case want.Deleting && want.SkipCleanup: // safe, because it deletes no instance
 		return Step{Kind: Release}
 	}
-	v := view{wire.PhaseWaiting, wire.ReasonWrongCluster, s.message(msgWrongCluster, s.ClusterID, want.ClusterID), Step{Kind: Park}}
+	v := decision{wire.PhaseWaiting, wire.ReasonWrongCluster, s.message(msgWrongCluster, s.ClusterID, want.ClusterID), Step{Kind: Park}}
 	shown := s
 	if want.Origin != "" { // A restored status must not send clients to another cluster's instance.
 		shown.Stored.Host = ""
 	}
-	if status := describe(shown, want, v, now); !equal(status, s.Stored) {
+	if status := buildStatus(shown, want, v, now); !equal(status, s.Stored) {
 		status.Sequence = s.Stored.Sequence + 1
 		return Step{Kind: Publish, Status: status}
 	}
 	return v.step
 }
 
-func decideDeleting(s State, want wire.Claim, now time.Time) view {
+func decideDeleting(s State, want wire.Claim, now time.Time) decision {
 	if want.SkipCleanup {
 		return decideAbandon(s, want)
 	}
 	if len(s.Ledger) == 0 {
-		return view{wire.PhaseDeleting, wire.ReasonDeleting, message{}, Step{Kind: Release}}
+		return decision{wire.PhaseDeleting, wire.ReasonDeleting, message{}, Step{Kind: Release}}
 	}
 	r := &s.Ledger[0]
-	v := view{wire.PhaseDeleting, wire.ReasonDeleting, s.withDeletionWait(r, s.message(msgDeleting, r.Name), now), removal(s, r)}
+	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.withDeletionWait(r, s.message(msgDeleting, r.Name), now), removalStep(s, r)}
 	switch {
 	case s.Trouble != nil:
 		v.reason, v.msg = reasonOf(s.Trouble), s.Trouble.message()
-	case v.step.Kind == Delete && s.unserved(r, want): // an accepted deletion shows that a worker serves the provider
+	case v.step.Kind == Delete && s.providerMissing(r, want): // only before Delete: if a Delete was accepted, some worker serves the provider
 		v.reason = wire.ReasonUnavailable
 		v.msg = s.message(msgUnserved, r.Name, r.Provider)
 		v.step.Quiet = true
@@ -115,10 +118,10 @@ func decideDeleting(s State, want wire.Claim, now time.Time) view {
 
 // decideAbandon removes the finalizer without deleting the instances. It first tries to remove their ownership
 // metadata, or a sweep would delete them as orphans.
-func decideAbandon(s State, want wire.Claim) view {
-	v := view{wire.PhaseDeleting, wire.ReasonDeleting, s.message(msgAbandoning), Step{Kind: Release}}
+func decideAbandon(s State, want wire.Claim) decision {
+	v := decision{wire.PhaseDeleting, wire.ReasonDeleting, s.message(msgAbandoning), Step{Kind: Release}}
 	for i := range s.Ledger {
-		if r := &s.Ledger[i]; !r.Disowned && !s.unserved(r, want) {
+		if r := &s.Ledger[i]; !r.Disowned && !s.providerMissing(r, want) {
 			v.step = Step{Kind: Disown, Entry: r.Entry}
 			break
 		}
@@ -127,9 +130,9 @@ func decideAbandon(s State, want wire.Claim) view {
 }
 
 // decidePaused takes no action, but still reports the proxy's health.
-func decidePaused(s State, want wire.Claim) view {
-	v := view{wire.PhasePending, wire.ReasonPaused, s.message(msgPaused), Step{Kind: Park}}
-	cur := s.shown(want)
+func decidePaused(s State, want wire.Claim) decision {
+	v := decision{wire.PhasePending, wire.ReasonPaused, s.message(msgPaused), Step{Kind: Park}}
+	cur := s.statusRecord(want)
 	switch {
 	case s.endpoint(want, v, cur) != nil:
 		v.phase = healthPhase(s.healthOf(0))
@@ -141,8 +144,8 @@ func decidePaused(s State, want wire.Claim) view {
 	return v
 }
 
-func decideExternal(s State, want wire.Claim, now time.Time) view {
-	if r := s.stray(nil); r != nil {
+func decideExternal(s State, want wire.Claim, now time.Time) decision {
+	if r := s.otherRecord(nil); r != nil {
 		return retire(s, want, r, now, cause{msg: s.message(msgExternal, r.Name)})
 	}
 	return decideEndpoint(s, want, now)
@@ -161,14 +164,14 @@ func window(quiet bool) time.Duration {
 	return createWindow
 }
 
-func where(e wire.Entry) string {
+func location(e wire.Entry) string {
 	if e.Place == "" {
 		return e.Provider
 	}
 	return e.Provider + "/" + e.Place
 }
 
-func clock(t time.Time) string { return t.UTC().Format(time.TimeOnly) }
+func timeOfDay(t time.Time) string { return t.UTC().Format(time.TimeOnly) }
 
 // hashVersion returns the version prefix of a spec hash.
 func hashVersion(hash string) string {

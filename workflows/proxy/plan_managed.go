@@ -6,16 +6,16 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-func decideManaged(s State, want wire.Claim, now time.Time) view {
+func decideManaged(s State, want wire.Claim, now time.Time) decision {
 	cur := s.current(want)
 	switch {
 	case want.Problem != nil:
-		return decideProblem(s, s.shown(want), want.Problem)
+		return decideProblem(s, s.statusRecord(want), want.Problem)
 	case s.Trouble != nil && s.Trouble.Type == wire.FailurePermanent:
-		return view{wire.PhaseFailed, wire.ReasonPermanent, s.Trouble.message(), Step{Kind: Park}}
+		return decision{wire.PhaseFailed, wire.ReasonPermanent, s.Trouble.message(), Step{Kind: Park}}
 	}
-	if r := s.stray(cur); r != nil {
-		return withProviderError(s, retire(s, want, r, now, cause{msg: s.message(msgMoved, r.Name, where(r.Entry))}))
+	if r := s.otherRecord(cur); r != nil {
+		return withProviderError(s, retire(s, want, r, now, cause{msg: s.message(msgMoved, r.Name, location(r.Entry))}))
 	}
 	if cur == nil || cur.Vacant {
 		return decideNew(s, want, cur, now)
@@ -24,15 +24,15 @@ func decideManaged(s State, want wire.Claim, now time.Time) view {
 		return withProviderError(s, v)
 	}
 	v := decideCurrent(s, want, cur, now)
-	banned := s.v6() && v.reason == wire.ReasonBanned // A retained address would stay banned.
+	banned := s.v6() && v.reason == wire.ReasonBanned // Do not retain a banned address for the replacement.
 	v.step.Retain = v.step.Kind == Delete && !s.v4() && !banned
 	return withProviderError(s, v)
 }
 
 // decideProblem keeps a running instance in service while the desired state
 // cannot be acted on.
-func decideProblem(s State, cur *Record, p *wire.Problem) view {
-	v := view{wire.PhaseFailed, p.Reason, verbatim(p.Message), Step{Kind: Park}}
+func decideProblem(s State, cur *Record, p *wire.Problem) decision {
+	v := decision{wire.PhaseFailed, p.Reason, verbatim(p.Message), Step{Kind: Park}}
 	switch {
 	case p.Reason == wire.ReasonUnavailable:
 		v.phase = wire.PhaseWaiting
@@ -50,7 +50,7 @@ func decideProblem(s State, cur *Record, p *wire.Problem) view {
 }
 
 // decideCurrent manages the instance that is in the desired place.
-func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) view {
+func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	why, due := s.replacementCause(want, cur, now)
 	switch {
 	case cur.Deleting && s.v4():
@@ -61,13 +61,13 @@ func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) view {
 		// The hashes are not comparable. Create will find the instance and adopt it.
 		adopted := renewed(cur.Entry, s.Trouble != nil, now)
 		adopted.Hash = want.Hash
-		return view{step: Step{Kind: Enter, Entry: adopted}}
+		return decision{step: Step{Kind: Enter, Entry: adopted}}
 	case due:
 		return retire(s, want, cur, now, why)
 	case cur.Fresh:
 		return decideCreate(s, want, cur, now)
 	case cur.Seen.State == "":
-		return refresh(s, cur)
+		return decideRefresh(s, cur)
 	}
 	return s.withDeadline(decideSeen(s, want, cur, now), want, cur, now)
 }
@@ -76,14 +76,15 @@ func decideCurrent(s State, want wire.Claim, cur *Record, now time.Time) view {
 func (s *State) withDeletionWait(r *Record, msg message, now time.Time) message {
 	switch {
 	case r.Deleting && s.attemptUntil(r).After(now):
-		return msg.join("; ", s.message(msgCreateInFlight, clock(s.attemptUntil(r))))
+		return msg.join("; ", s.message(msgCreateInFlight, timeOfDay(s.attemptUntil(r))))
 	case r.Waits > 0 && r.Sent:
 		return msg.join("; ", s.message(msgStillExists, r.Seen.Message))
 	}
 	return msg
 }
 
-// attemptUntil returns the time until which a deletion of r must wait for a Create attempt.
+// attemptUntil returns the time until which a Create attempt for r may be running. The deletion of r is not
+// confirmed before then.
 func (s *State) attemptUntil(r *Record) time.Time {
 	if r.Fresh {
 		return r.LostUntil
@@ -91,8 +92,8 @@ func (s *State) attemptUntil(r *Record) time.Time {
 	return r.AttemptUntil
 }
 
-func decideCreate(s State, want wire.Claim, cur *Record, now time.Time) view {
-	v := view{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgCreating, cur.Name, where(cur.Entry)), step(s, Create, cur)}
+func decideCreate(s State, want wire.Claim, cur *Record, now time.Time) decision {
+	v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgCreating, cur.Name, location(cur.Entry)), step(s, Create, cur)}
 	v.step.Movable = s.movable(want, cur)
 	if prepared := cur.Prepared && cur.PreparedWith == want.ProviderConfig; want.Prepare && !prepared && !s.v4() {
 		v.step.Kind = Prepare
@@ -100,33 +101,33 @@ func decideCreate(s State, want wire.Claim, cur *Record, now time.Time) view {
 	if last := s.rejectionAt(cur.Place); !last.RetryAt.IsZero() { // Keep showing the error during a retry.
 		v = last.explain(v)
 	}
-	if s.serving(cur) { // adopted or restarted
+	if s.serving(cur) { // the Create adopts or restarts an instance that is in service
 		v.phase = healthPhase(s.healthOf(cur.Incarnation))
 	}
 	if cur.AttemptUntil.Sub(now) < window(v.step.Quiet) {
-		return view{step: Step{Kind: Enter, Entry: renewed(cur.Entry, v.step.Quiet, now)}}
+		return decision{step: Step{Kind: Enter, Entry: renewed(cur.Entry, v.step.Quiet, now)}}
 	}
 	return v
 }
 
-func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) view {
+func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) decision {
 	switch cur.Seen.State {
 	case wire.StateRunning:
 		if s.Look {
-			return refresh(s, cur)
+			return decideRefresh(s, cur)
 		}
-		return decideUp(s, want, cur)
+		return decideRunning(s, want, cur)
 	case wire.StateStopped:
-		return view{wire.PhaseReplacing, wire.ReasonReplacing, s.message(msgStopped, cur.Seen.Message), removal(s, cur)}
+		return decision{wire.PhaseReplacing, wire.ReasonReplacing, s.message(msgStopped, cur.Seen.Message), removalStep(s, cur)}
 	case wire.StateHalted:
-		return view{step: Step{Kind: Enter, Entry: renewed(cur.Entry, false, now)}}
+		return decision{step: Step{Kind: Enter, Entry: renewed(cur.Entry, false, now)}}
 	case wire.StateGone:
 		if cur.AttemptUntil.After(now) { // A lost Create may still succeed. Repeating it with the same name yields the same instance.
-			return view{step: Step{Kind: Enter, Entry: renewed(cur.Entry, false, now)}}
+			return decision{step: Step{Kind: Enter, Entry: renewed(cur.Entry, false, now)}}
 		}
-		return view{wire.PhaseReplacing, wire.ReasonReplacing, s.message(msgVanished), step(s, Vanish, cur)}
+		return decision{wire.PhaseReplacing, wire.ReasonReplacing, s.message(msgVanished), step(s, Vanish, cur)}
 	default:
-		v := view{wire.PhaseProvisioning, wire.ReasonProvisioning, verbatim(cur.Seen.Message), step(s, Settle, cur)}
+		v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, verbatim(cur.Seen.Message), step(s, Settle, cur)}
 		if s.serving(cur) { // the instance may still be serving, so rely on its probes
 			v.phase = healthPhase(s.healthOf(cur.Incarnation))
 		}
@@ -134,13 +135,13 @@ func decideSeen(s State, want wire.Claim, cur *Record, now time.Time) view {
 	}
 }
 
-// removal returns the next step to delete an instance and confirm that it is gone. Only one Delete is in flight
-// at a time.
-func removal(s State, r *Record) Step {
+// removalStep returns the next step to delete an instance and confirm that it is gone. Only one Delete is in
+// flight at a time.
+func removalStep(s State, r *Record) Step {
 	if r.Unused {
 		return step(s, Forget, r)
 	}
-	if r.Fresh { // No Create is running under the current deadline.
+	if r.Fresh { // The pending Create is not running, so only lost attempts need to be waited for.
 		unsent := *r
 		unsent.AttemptUntil = r.LostUntil
 		r = &unsent
@@ -151,9 +152,9 @@ func removal(s State, r *Record) Step {
 	return step(s, Delete, r)
 }
 
-// refresh gets the instance's state without taking it out of service.
-func refresh(s State, cur *Record) view {
-	v := view{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgChecking, cur.Name), step(s, Get, cur)}
+// decideRefresh reads the instance's state without taking it out of service.
+func decideRefresh(s State, cur *Record) decision {
+	v := decision{wire.PhaseProvisioning, wire.ReasonProvisioning, s.message(msgChecking, cur.Name), step(s, Get, cur)}
 	if s.serving(cur) {
 		v.phase, v.reason = healthPhase(s.healthOf(cur.Incarnation)), wire.ReasonCreated
 	}
@@ -165,7 +166,7 @@ func step(s State, k StepKind, r *Record) Step {
 }
 
 // withProviderError reports the provider's last failure while the call is retried.
-func withProviderError(s State, v view) view {
+func withProviderError(s State, v decision) decision {
 	switch v.step.Kind {
 	case Enter, Park, Drain, Rest, Count, Condemn, AwaitTurn: // These do not call the provider.
 		return v

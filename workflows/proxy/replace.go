@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// The creation budget limits how often unexpectedly lost instances are recreated. Above that rate, the cause is
-// persistent and recreating does not help.
+// The creation budget limits how often unexpectedly lost instances are recreated. If instances are lost more
+// often than that, the cause is persistent and recreating them does not help.
 const (
 	maxRecreations   = 5
 	recreationWindow = time.Hour
@@ -22,8 +22,8 @@ type cause struct {
 	banned, unresponsive bool
 }
 
-// replacementCause reports whether the desired state requires replacing cur. If it
-// does not, the cause describes a deletion that is already in progress.
+// replacementCause reports whether cur must be replaced, and why. If due is false, why is still set, and
+// explains a deletion that may already be in progress.
 func (s *State) replacementCause(want wire.Claim, cur *Record, now time.Time) (why cause, due bool) {
 	switch {
 	case cur.Hash != want.Hash:
@@ -32,16 +32,16 @@ func (s *State) replacementCause(want wire.Claim, cur *Record, now time.Time) (w
 		return s.requestedCause(want), true
 	case cur.Seen.State == wire.StateStopped && cur.Waits == 0:
 		return cause{msg: s.message(msgStopped, cur.Seen.Message)}, false
-	case s.addressOverdue(want, cur, now) && (cur.Unresponsive || want.UnhealthyAfter > 0 && !s.futile(want)):
+	case s.addressOverdue(want, cur, now) && (cur.Unresponsive || want.UnhealthyAfter > 0 && !s.replacementFutile(want)):
 		return cause{msg: s.message(msgNoAddress, addressTimeout(want).String()), unresponsive: true}, true
-	case cur.Unresponsive, s.unresponsive(want, cur, now) && !s.futile(want):
+	case cur.Unresponsive, s.unresponsive(want, cur, now) && !s.replacementFutile(want):
 		return cause{msg: s.message(msgUnresponsive, want.UnhealthyAfter.String()), unresponsive: true}, true
 	}
 	return cause{msg: s.message(msgDeletingOld)}, false
 }
 
-// requestedCause explains the replace annotation. Text after the first space of
-// its value is the requester's reason.
+// requestedCause returns the cause of a replacement that the replace annotation requested. Any text after the
+// first space in the annotation's value is the requester's reason.
 func (s *State) requestedCause(want wire.Claim) cause {
 	b, banned := s.parseBan(want.Replace)
 	msg := s.message(msgRequested)
@@ -61,15 +61,16 @@ func (s *State) requestedCause(want wire.Claim) cause {
 	return cause{msg: msg}
 }
 
-// retire waits for r's turn, drains its leases and deletes it.
-func retire(s State, want wire.Claim, r *Record, now time.Time, why cause) view {
+// retire takes r out of service: it waits until the provider's maxUnavailable allows that, drains r's leases,
+// and deletes the instance.
+func retire(s State, want wire.Claim, r *Record, now time.Time, why cause) decision {
 	if s.needsTurn(want, r, why) {
 		return decideTurn(s, r, why)
 	}
-	v := view{wire.PhaseReplacing, wire.ReasonReplacing, s.withDeletionWait(r, why.msg, now), removal(s, r)}
+	v := decision{wire.PhaseReplacing, wire.ReasonReplacing, s.withDeletionWait(r, why.msg, now), removalStep(s, r)}
 	v.step.Unresponsive = why.unresponsive
 	if until := s.drainUntil(r, want, now); until.After(now) {
-		v = view{wire.PhaseDraining, wire.ReasonDraining, why.msg, Step{Kind: Drain, Entry: r.Entry, Until: until}}
+		v = decision{wire.PhaseDraining, wire.ReasonDraining, why.msg, Step{Kind: Drain, Entry: r.Entry, Until: until}}
 	}
 	if why.banned {
 		v.reason = wire.ReasonBanned
@@ -96,7 +97,8 @@ func (s *State) drainUntil(r *Record, want wire.Claim, now time.Time) time.Time 
 	return d.Until
 }
 
-// resumeDrain continues a drain that a previous chain of runs started.
+// resumeDrain continues a drain that the status shows as in progress, for example after the workflow was
+// terminated.
 func (s *State) resumeDrain(c wire.Claim) {
 	ready, n := condition(c.Stored.Conditions, wire.ConditionReady), newest(c.Stored.Ledger)
 	if s.Drain == nil && c.Stored.Phase == wire.PhaseDraining && ready != nil && n != nil {
@@ -120,7 +122,7 @@ func (s *State) budgetUntil(now time.Time) time.Time {
 	return s.Recreations[len(s.Recreations)-1-maxRecreations].Add(recreationWindow)
 }
 
-func decideBudget(s State, until time.Time) view {
-	msg := s.message(msgBudget, strconv.Itoa(maxRecreations+1), clock(until))
-	return view{wire.PhaseWaiting, wire.ReasonBudget, msg, Step{Kind: Rest, Until: until}}
+func decideBudget(s State, until time.Time) decision {
+	msg := s.message(msgBudget, strconv.Itoa(maxRecreations+1), timeOfDay(until))
+	return decision{wire.PhaseWaiting, wire.ReasonBudget, msg, Step{Kind: Rest, Until: until}}
 }

@@ -9,16 +9,17 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// turn is the result of the last AwaitTurn. It is valid until the next status.
+// turn is the result of the last AwaitTurn: whether the provider's maxUnavailable allows this Proxy to replace
+// its instance. It is valid only while the stored status has this Sequence.
 type turn struct {
 	Sequence int64
 	Granted  bool
 }
 
-// needsTurn reports whether replacing r must wait for the provider's
-// maxUnavailable. An instance that cannot be leased does not wait, so that fixing a
-// failed rollout is never blocked by it. One that is replaced only for being
-// unresponsive does wait, because a network fault can affect the whole fleet.
+// needsTurn reports whether replacing r must wait for the provider's maxUnavailable. An instance that cannot be
+// leased does not wait, so that the limit never blocks the fix for a failed rollout. The exception is an
+// instance that is replaced only for being unresponsive: it waits, because a network fault can make the whole
+// fleet unresponsive at once.
 func (s *State) needsTurn(want wire.Claim, r *Record, why cause) bool {
 	started := s.Stored.Phase == wire.PhaseDraining || s.Stored.Phase == wire.PhaseReplacing || s.Turn == turn{s.Stored.Sequence, true}
 	if s.v4() || !want.Rolling || started || !s.serving(r) {
@@ -29,10 +30,10 @@ func (s *State) needsTurn(want wire.Claim, r *Record, why cause) bool {
 }
 
 // decideTurn requests a turn, and after a denial leaves r in service and waits.
-func decideTurn(s State, r *Record, why cause) view {
+func decideTurn(s State, r *Record, why cause) decision {
 	c := condition(s.Stored.Conditions, wire.ConditionProvisioned)
 	denied := s.Turn == turn{s.Stored.Sequence, false} || c != nil && c.Reason == wire.ReasonReplacementPending
-	return view{
+	return decision{
 		healthPhase(s.healthOf(r.Incarnation)), wire.ReasonReplacementPending,
 		why.msg.join("; ", s.message(msgAwaitingTurn, r.Provider)),
 		Step{Kind: AwaitTurn, Entry: r.Entry, Quiet: denied},
@@ -53,8 +54,8 @@ func (r *run) awaitTurn(ctx workflow.Context, s Step) error {
 	return r.reclaim(ctx, err)
 }
 
-// trackDead records since when the instance has not responded to probes. Other
-// failures, such as a rejected login, would recur on a new instance.
+// trackDead updates DeadSince. Only probes that get no response count, because other failures, such as rejected
+// credentials, would recur on a new instance.
 func (s *State) trackDead(now time.Time) {
 	switch h := s.Health; {
 	case h == nil || h.Healthy || h.Inconclusive || h.Reason() != wire.ReasonDead:
@@ -67,9 +68,9 @@ func (s *State) trackDead(now time.Time) {
 	}
 }
 
-// unresponsive reports whether replacement.unhealthyAfter has expired for cur. A
-// pending Get comes first: if the host is down, the instance must be restarted when
-// the host returns, and must not hold a turn until then.
+// unresponsive reports whether replacement.unhealthyAfter has expired for cur. It returns false while a Get is
+// pending, because the Get may show that the host is down. Such an instance must be restarted when the host
+// returns, and must not count against maxUnavailable until then.
 func (s *State) unresponsive(want wire.Claim, cur *Record, now time.Time) bool {
 	deadline := s.unhealthyDeadline(want)
 	verified := !s.Look && cur.Seen.State != "" || s.Stored.Phase == wire.PhaseReplacing

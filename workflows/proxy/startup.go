@@ -9,20 +9,22 @@ import (
 const (
 	// minAddressTimeout is the least time that an instance gets to obtain an address.
 	minAddressTimeout = 10 * time.Minute
-	// maxUnproven allows one replacement of an instance that never worked, since a boot can fail
-	// by chance. A second failure points to the configuration, such as a firewall rule.
+	// maxUnproven is the number of consecutive instances that never pass a probe after which replacement stops.
+	// It allows one replacement, because a boot can fail by chance. A second failure points to the
+	// configuration, such as a firewall rule.
 	maxUnproven = 2
 )
 
-// futile reports whether a new instance would probably fail like the current one. While the
-// status says Replacing, the decision has been made.
-func (s *State) futile(want wire.Claim) bool {
+// replacementFutile reports whether a new instance would probably fail like the current one. It returns false
+// in the Replacing phase, so that a replacement that has started is finished.
+func (s *State) replacementFutile(want wire.Claim) bool {
 	return s.v6() && s.Stored.Phase != wire.PhaseReplacing && (s.Unproven >= maxUnproven || s.Unproven > 0 && want.PoolUnproven)
 }
 
-// withDeadline ends the wait in v when the instance has been unresponsive or without an
-// address for too long. After that, it explains why the instance was not replaced.
-func (s *State) withDeadline(v view, want wire.Claim, cur *Record, now time.Time) view {
+// withDeadline limits the wait in v, so that it ends when the instance has been unresponsive or without an
+// address for too long. If that deadline has passed and the instance was not replaced, it sets a reason and
+// message that say why.
+func (s *State) withDeadline(v decision, want wire.Claim, cur *Record, now time.Time) decision {
 	deadline := s.unhealthyDeadline(want)
 	if !s.serving(cur) {
 		deadline = s.addressDeadline(want, cur)
@@ -32,7 +34,7 @@ func (s *State) withDeadline(v view, want wire.Claim, cur *Record, now time.Time
 	case s.addressOverdue(want, cur, now):
 		v.phase, v.reason = wire.PhaseWaiting, wire.ReasonNoAddress
 		v.msg = s.message(msgNoAddress, addressTimeout(want).String()).join(": ", v.msg)
-	case s.futile(want) && !deadline.After(now):
+	case s.replacementFutile(want) && !deadline.After(now):
 		v.reason, v.msg = wire.ReasonNeverHealthy, s.message(msgNeverHealthy)
 	case v.step.Kind == Park:
 		v.step = Step{Kind: Rest, Until: deadline, Deadline: s.v6()}
@@ -48,7 +50,7 @@ func (s *State) created(r *Record, seen wire.Instance, now time.Time) {
 	if !s.DeadSince.IsZero() { // A restarted instance needs time to boot.
 		s.DeadSince = now
 	}
-	if s.v6() && r.Seen.State == "" && s.Health == nil { // Otherwise it was restarted or adopted.
+	if s.v6() && r.Seen.State == "" && s.Health == nil { // Count only a new instance, not one that was restarted or adopted.
 		s.Unproven++
 	}
 	r.observe(seen)

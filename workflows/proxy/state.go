@@ -7,9 +7,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Version is the plan that new runs follow. A run replays with the version that it
-// started with, so a change to the steps, or to when a status is published, must
-// check State.Version. Message wording is exempt; see message.
+// Version is the plan version of new runs: the version of the workflow logic that they follow. A run replays
+// with the version that it started with, so a change to the steps, or to when a status is published, must check
+// State.Version. Message wording is exempt; see the type message.
 const Version = 6
 
 // Input is the argument of Workflow, for the first run and for each continue-as-new.
@@ -41,16 +41,17 @@ type State struct {
 	Drain *DrainWait `json:"drain,omitempty"`
 	// Recreations holds the most recent times at which an instance was lost unexpectedly.
 	Recreations []time.Time `json:"recreations,omitempty"`
-	// Sent is the last status whose write is unconfirmed. If a claim returns it, it is not mistaken for another
-	// writer's.
+	// Sent is the last status whose write is unconfirmed. It lets the workflow recognize that status as its own
+	// if a later claim returns it.
 	Sent *wire.ProxyStatus `json:"sent,omitempty"`
 	// Refused is the last status that the API server permanently rejected.
 	Refused *wire.ProxyStatus `json:"refused,omitempty"`
-	// Bans is the claimed limit on ban reports, or nil.
+	// Bans is the limit on ban reports from the last claim, or nil.
 	Bans *wire.BanLimit `json:"bans,omitempty"`
 	// Suspicion is a possible ban of the address, or nil.
 	Suspicion *Suspicion `json:"suspicion,omitempty"`
-	// Look requests a Get, because a signal suggested that the instance has changed.
+	// Look means that the instance's state must be read from the provider with a Get, because a signal
+	// suggested that it has changed.
 	Look bool `json:"look,omitempty"`
 	// Rejections are the places that failed to create the instance, oldest first.
 	Rejections []rejection `json:"rejections,omitempty"`
@@ -71,7 +72,7 @@ type DrainWait struct {
 	Done bool `json:"done,omitempty"`
 }
 
-// Trouble describes the last failed provider call.
+// Trouble describes the last failed provider call. Type is one of the wire.Failure constants.
 type Trouble struct {
 	Type    string `json:"type"`
 	Message string `json:"message,omitempty"`
@@ -88,8 +89,9 @@ func (t *Trouble) same(other Trouble) bool {
 	return t != nil && t.Type == other.Type && t.Config == other.Config && t.message().identity() == other.message().identity()
 }
 
-// explain returns v with the failure as its reason and message.
-func (t *Trouble) explain(v view) view {
+// explain returns v with the failure as its reason and message. If the provider is out of quota or unavailable,
+// it also sets the phase to Waiting.
+func (t *Trouble) explain(v decision) decision {
 	v.reason, v.msg = reasonOf(t), t.message()
 	if v.reason == wire.ReasonQuota || v.reason == wire.ReasonUnavailable {
 		v.phase = wire.PhaseWaiting
@@ -102,20 +104,21 @@ func (s *State) healthMayBeExternal() bool {
 	return s.Health == nil || s.Health.Incarnation == 0
 }
 
-// frozen reports whether the Proxy is paused. A deletion overrides the pause.
-func (s *State) frozen(want wire.Claim) bool {
+// paused reports whether the Proxy is paused. A deletion overrides the pause.
+func (s *State) paused(want wire.Claim) bool {
 	return want.Paused && !want.Deleting
 }
 
-// merge updates the state from a claim. The ledger becomes the union of both sides, so that no instance known
-// to either is lost.
+// merge updates the state from a claim. The ledger becomes the union of the workflow's entries and those in the
+// Proxy's status, so that no instance known to either is lost.
 func (s *State) merge(c wire.Claim, now time.Time) {
 	s.ClusterID = cmp.Or(c.Origin, s.ClusterID, c.ClusterID)
-	// With an origin, the object is known to be this workflow's, and its ledger must be retained.
+	// Ignore an object in another cluster, unless it records its origin. In that case the object is known to be
+	// this workflow's, and its ledger must be retained.
 	if c.Gone || c.ClusterID != s.ClusterID && c.Origin == "" {
 		return
 	}
-	s.recognize(c.Stored)
+	s.confirmSent(c.Stored)
 	// The status was written by another workflow, or restored from a backup.
 	if c.Stored.Sequence != s.Stored.Sequence || !equal(c.Stored, s.Stored) {
 		s.takeOver(c, now)
@@ -126,13 +129,13 @@ func (s *State) merge(c wire.Claim, now time.Time) {
 	if s.Health != nil && s.Health.Healthy {
 		s.Unproven = 0
 	}
-	if e := c.Endpoint; e != nil && !s.frozen(c) && s.healthMayBeExternal() {
+	if e := c.Endpoint; e != nil && !s.paused(c) && s.healthMayBeExternal() {
 		s.noteEndpoint(*e)
 	}
 }
 
-// recognize accepts stored as this workflow's own status if it matches the unconfirmed write.
-func (s *State) recognize(stored wire.ProxyStatus) {
+// confirmSent accepts stored as this workflow's own status if it matches the unconfirmed write in Sent.
+func (s *State) confirmSent(stored wire.ProxyStatus) {
 	if s.Sent != nil && s.Sent.Sequence == stored.Sequence && equal(*s.Sent, stored) {
 		s.Stored = *s.Sent
 	}
@@ -161,15 +164,15 @@ func (s *State) noteEdits(c wire.Claim) {
 	}
 }
 
-// takeOver adopts a status that this chain of runs did not write.
+// takeOver adopts a status that neither this run nor the runs that it continues wrote.
 func (s *State) takeOver(c wire.Claim, now time.Time) {
 	stored := c.Stored
 	if p := condition(stored.Conditions, wire.ConditionProvisioned); s.Trouble == nil && p != nil && stored.Phase == wire.PhaseFailed && p.Reason == wire.ReasonPermanent {
 		s.Trouble = &Trouble{Type: wire.FailurePermanent, Message: p.Message, Config: c.ProviderConfig}
 	}
 	for _, e := range stored.Ledger {
-		// The writer was a previous chain of runs, or this run before a reset, so its attempts began before
-		// now.
+		// The status was written by a terminated workflow, or by this run before a reset, so any Create
+		// attempts of that writer began before now.
 		e.AttemptUntil = earlier(e.AttemptUntil, lostAttemptEnds(now))
 		s.mergeEntry(e)
 	}
@@ -201,7 +204,8 @@ func later(a, b time.Time) time.Time {
 	return b
 }
 
-// healthFrom restores the probe result from a status that another chain of runs wrote.
+// healthFrom rebuilds the probe result from a status that an earlier workflow wrote, or returns nil if the
+// status has none.
 func healthFrom(st wire.ProxyStatus) *wire.Health {
 	c := condition(st.Conditions, wire.ConditionHealthy)
 	if c == nil || c.Status == wire.Unknown {

@@ -9,9 +9,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// describe builds the status for view v. It does not increment Sequence, because an unchanged status is not
+// buildStatus builds the status for v. It does not increment Sequence, because an unchanged status is not
 // published.
-func describe(s State, want wire.Claim, v view, now time.Time) wire.ProxyStatus {
+func buildStatus(s State, want wire.Claim, v decision, now time.Time) wire.ProxyStatus {
 	status := wire.ProxyStatus{
 		Sequence:           s.Stored.Sequence,
 		Phase:              v.phase,
@@ -27,9 +27,9 @@ func describe(s State, want wire.Claim, v view, now time.Time) wire.ProxyStatus 
 	}
 	var health *wire.Health
 	serving := false
-	cur := s.shown(want)
+	cur := s.statusRecord(want)
 	if v.phase == wire.PhaseDraining || v.step.Kind == AwaitTurn {
-		cur = s.find(v.step.Entry) // its leases continue, even if the replacement goes elsewhere
+		cur = s.find(v.step.Entry) // keep showing the old instance, which still has leases, even if the replacement goes to another place
 	}
 	if e := s.endpoint(want, v, cur); e != nil {
 		status.Host, status.Port = e.Host, e.Port
@@ -38,7 +38,7 @@ func describe(s State, want wire.Claim, v view, now time.Time) wire.ProxyStatus 
 		health = s.healthOf(cur.Incarnation)
 		// An instance that is about to be deleted takes no more clients.
 		if serving = s.serving(cur) && v.phase != wire.PhaseReplacing && v.phase != wire.PhaseDeleting; serving {
-			s.locate(&status, want, cur)
+			s.setInstanceFields(&status, want, cur)
 		}
 	}
 	if !serving { // Probe results of a removed instance are stale.
@@ -52,11 +52,11 @@ func describe(s State, want wire.Claim, v view, now time.Time) wire.ProxyStatus 
 }
 
 // endpoint returns the endpoint of an External proxy, or nil for a managed one.
-func (s *State) endpoint(want wire.Claim, v view, cur *Record) *wire.Endpoint {
+func (s *State) endpoint(want wire.Claim, v decision, cur *Record) *wire.Endpoint {
 	switch {
-	case v.phase == wire.PhaseDraining, s.frozen(want) && cur != nil:
+	case v.phase == wire.PhaseDraining, s.paused(want) && cur != nil:
 		return nil
-	case s.frozen(want) && s.Stored.Host != "":
+	case s.paused(want) && s.Stored.Host != "":
 		return &wire.Endpoint{Host: s.Stored.Host, Port: s.Stored.Port}
 	case want.External:
 		return want.Endpoint
@@ -81,8 +81,8 @@ func (s *State) serving(cur *Record) bool {
 	return false
 }
 
-// locate sets the address, spec hash and credentials version of the serving instance.
-func (s *State) locate(status *wire.ProxyStatus, want wire.Claim, cur *Record) {
+// setInstanceFields sets the address, spec hash and credentials version of the serving instance in status.
+func (s *State) setInstanceFields(status *wire.ProxyStatus, want wire.Claim, cur *Record) {
 	status.ProviderID, status.Host, status.Port = cur.Seen.ProviderID, cur.Seen.Host, cur.Seen.Port
 	if cur.Seen.State != wire.StateRunning {
 		status.ProviderID, status.Host, status.Port = s.Stored.ProviderID, s.Stored.Host, s.Stored.Port
@@ -95,7 +95,7 @@ func (s *State) locate(status *wire.ProxyStatus, want wire.Claim, cur *Record) {
 	}
 }
 
-func provisioned(serving bool, v view) wire.Condition {
+func provisioned(serving bool, v decision) wire.Condition {
 	c := wire.Condition{Type: wire.ConditionProvisioned, Status: wire.False, Reason: v.reason, Message: v.msg.text}
 	if serving {
 		c.Status = wire.True
@@ -118,9 +118,10 @@ func healthy(h *wire.Health) wire.Condition {
 	return c
 }
 
-// ready derives the Ready condition from the Provisioned (prov) and Healthy (health) conditions. A notable
-// Provisioned reason, such as a wait, takes precedence, except that a failing probe outranks a ban. A draining
-// proxy is not Ready, because it accepts no new leases.
+// ready derives the Ready condition from the Provisioned (prov) and Healthy (health) conditions. If Provisioned
+// has a reason other than Created or ExternalEndpoint, such as a wait, Ready repeats that reason. The exception
+// is a ban, over which a probe that has not passed takes precedence. A draining proxy is not Ready, because it
+// accepts no new leases.
 func (s *State) ready(phase string, prov, health wire.Condition) wire.Condition {
 	notable := prov.Reason != wire.ReasonCreated && prov.Reason != wire.ReasonExternal
 	bans := prov.Reason == wire.ReasonBanned || prov.Reason == wire.ReasonSameAddress
@@ -167,8 +168,8 @@ func condition(cs []wire.Condition, t string) *wire.Condition {
 	return nil
 }
 
-// equal compares two statuses, ignoring Sequence and wording. Times are compared as instants, because the API
-// server changes their location.
+// equal compares two statuses, ignoring Sequence and the wording of messages. Times are compared as instants,
+// because they come back from the API server in a different time zone.
 func equal(a, b wire.ProxyStatus) bool {
 	a.Conditions, b.Conditions = withoutWording(a), withoutWording(b)
 	if !slices.EqualFunc(a.Ledger, b.Ledger, sameEntry) || !slices.EqualFunc(a.Recreations, b.Recreations, time.Time.Equal) || !slices.EqualFunc(a.Conditions, b.Conditions, sameCondition) || !a.ProbedAt.Equal(b.ProbedAt) {
@@ -180,7 +181,8 @@ func equal(a, b wire.ProxyStatus) bool {
 	return reflect.DeepEqual(a, b)
 }
 
-// withoutWording returns the conditions without the text that MessageHash stands for.
+// withoutWording returns the conditions of s. If MessageHash is set, it clears the messages that the hash is
+// compared in place of.
 func withoutWording(s wire.ProxyStatus) []wire.Condition {
 	conditions := slices.Clone(s.Conditions)
 	for i := range conditions {

@@ -13,7 +13,7 @@ type StepKind string
 const (
 	// Park waits for a signal.
 	Park StepKind = "Park"
-	// Enter adds or renews a ledger entry, in memory only.
+	// Enter adds or renews a ledger entry in State. It runs no activity.
 	Enter StepKind = "Enter"
 	// Forget removes an unused entry from the ledger without calling the provider.
 	Forget StepKind = "Forget"
@@ -33,13 +33,13 @@ const (
 	Delete StepKind = "Delete"
 	// Vanish waits until the provider confirms that the instance is gone.
 	Vanish StepKind = "Vanish"
-	// Drain waits for the instance's last lease to end, until Until.
+	// Drain waits for the instance's last lease to end, at most until Step.Until.
 	Drain StepKind = "Drain"
-	// Rest waits until Until.
+	// Rest waits until Step.Until or the next relevant signal.
 	Rest StepKind = "Rest"
 	// Count queries the API for the number of ban reports.
 	Count StepKind = "Count"
-	// Condemn requests a new address by writing Value to the replace annotation.
+	// Condemn requests a new instance for a banned address, by writing Step.Value to the replace annotation.
 	Condemn StepKind = "Condemn"
 	// Disown removes Fairlead's ownership metadata from an abandoned instance.
 	Disown StepKind = "Disown"
@@ -56,10 +56,11 @@ type Step struct {
 	Entry wire.Entry
 	// Until is when Drain, Rest and (if set) Settle end at the latest.
 	Until time.Time
-	// Deadline means that the action at Until depends on other Proxies, so it needs a new claim.
+	// Deadline means that the Proxy must be claimed again when Until is reached, because the next decision
+	// depends on the state of other Proxies.
 	Deadline bool
-	// Quiet marks the retry of a step that failed or was denied. It retries within one activity, which adds no
-	// history events and which a signal can interrupt.
+	// Quiet marks the repetition of a step that failed or was denied, once the status reports that. The step
+	// then retries within one activity, which adds no history events and which a signal can interrupt.
 	Quiet bool
 	// Value is the replace annotation that Condemn writes.
 	Value string
@@ -68,8 +69,10 @@ type Step struct {
 
 	// Movable means that another place can be tried if this one has no capacity.
 	Movable bool
-	// Retain means that the deleted instance will be recreated in the same place.
+	// Retain makes Delete keep resources such as a static address, because the instance will be recreated in
+	// the same place.
 	Retain bool
-	// Unresponsive means that the deletion counts against the creation budget.
+	// Unresponsive means that the instance is deleted for being unresponsive, which counts against the creation
+	// budget.
 	Unresponsive bool
 }

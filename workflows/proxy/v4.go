@@ -9,17 +9,17 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// oldestVersion is the plan of release 0.1.0. Inputs with a lower version run as it.
+// oldestVersion is the plan version of release 0.1.0. A run whose input has a lower version uses this one.
 const oldestVersion = 4
 
 func (s *State) v4() bool { return s.Version <= oldestVersion }
 
-// v6 reports whether the run stops replacing instances that never worked, and gives up a
-// banned static address.
+// v6 reports whether the run follows plan version 6 or later. Such a run stops replacing instances that never
+// worked, and gives up a banned static address.
 func (s *State) v6() bool { return s.Version >= 6 }
 
-// upgrade switches a run that was idle during a Fairlead upgrade to the current version when
-// it wakes. Otherwise its first reconcile would ignore the limits of the newer plans.
+// upgrade moves a run that was idle during a Fairlead upgrade to the current plan version when it wakes.
+// Otherwise its first reconcile would ignore the limits that newer versions added.
 func (r *run) upgrade(ctx workflow.Context) {
 	for r.upgradable && r.state.Version < Version {
 		if workflow.GetVersion(ctx, "plan-"+strconv.Itoa(r.state.Version+1), workflow.DefaultVersion, 1) != 1 {
@@ -30,7 +30,8 @@ func (r *run) upgrade(ctx workflow.Context) {
 	r.upgradable = false
 }
 
-// wordingV4 is frozen: version 4 compares message text to decide whether to publish.
+// wordingV4 holds the messages of plan version 4. It must not be edited, because that version compares message
+// text to decide whether to publish.
 var wordingV4 = map[messageID]string{
 	msgWrongCluster:   "this object was managed in cluster %[1]s, this is %[2]s; if that one is no more, fairlead worker --cluster-id=%[1]s takes its proxies over",
 	msgDeleting:       "deleting %s",

@@ -1,6 +1,9 @@
-// Package proxy is the workflow of one Proxy. When signalled, it reads the object and
-// runs the steps that the pure function Next returns. While idle, it adds no history
-// events.
+// Package proxy is the workflow of one Proxy. When signalled, it reads the object and runs the steps that the
+// pure function Next returns. While idle, it adds no history events.
+//
+// A claim (wire.Claim) is the snapshot of the Proxy's desired state and status that a reconcile starts from. To
+// publish is to write the Proxy's status. The ledger is status.instances, the list of instances that exist or
+// may exist. A place is a provider's zone or host.
 package proxy
 
 import (
@@ -37,7 +40,7 @@ func Workflow(ctx workflow.Context, in Input) error {
 		}
 		// Nothing may yield between this drain and the return, or a signal would be lost with the run.
 		r.inbox.drain(r)
-		if done { // the Proxy is released, so pending signals do not matter
+		if done { // the finalizer is removed, so pending signals do not matter
 			return nil
 		}
 		if err := ctx.Err(); err != nil { // continuing as new would drop the cancellation
@@ -54,14 +57,14 @@ type run struct {
 	proxy wire.ProxyRef
 	state State
 	inbox inbox
-	// dirty means that the Proxy must be claimed again before the next step.
+	// dirty means that the Proxy must be claimed (read) again before the next step.
 	dirty bool
-	// config is the claimed hash of the provider's settings.
-	config string
+	// providerConfig is the hash of the provider's settings in the last claim.
+	providerConfig string
 	// claimedBy is the ID of the run that made the last claim. After a reset, it is the original run's ID until
 	// the next claim.
 	claimedBy string
-	// superseded is true if an activity failed as superseded since the last published status.
+	// superseded is true if an activity has failed with wire.FailureSuperseded since the last published status.
 	superseded bool
 	// upgradable is true if the run started idle and has not reconciled yet.
 	upgradable bool
@@ -100,13 +103,13 @@ func (r *run) reconcile(ctx workflow.Context) (done bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		r.config = claim.ProviderConfig
+		r.providerConfig = claim.ProviderConfig
 		if r.claimedBy != "" && claim.Run != r.claimedBy { // After a reset, the original run's activities may still be running.
 			r.state.loseAttempts(workflow.Now(ctx))
 		}
 		r.claimedBy = claim.Run
 		r.state.merge(claim, workflow.Now(ctx))
-		if done, err := r.act(ctx, claim); done || err != nil {
+		if done, err := r.runSteps(ctx, claim); done || err != nil {
 			return done, err
 		}
 	}
@@ -118,11 +121,12 @@ func (r *run) historyFull(ctx workflow.Context) bool {
 	return workflow.GetInfo(ctx).GetContinueAsNewSuggested()
 }
 
-// act runs steps until the plan parks or a signal requires a new claim.
-func (r *run) act(ctx workflow.Context, claim wire.Claim) (done bool, err error) {
+// runSteps runs steps until Next returns Park or a signal requires a new claim. It reports whether the workflow
+// is done.
+func (r *run) runSteps(ctx workflow.Context, claim wire.Claim) (done bool, err error) {
 	for !r.dirty {
 		if r.historyFull(ctx) {
-			r.dirty = true // the next run continues
+			r.dirty = true // the next run resumes the reconcile
 			break
 		}
 		step := Next(r.state, claim, workflow.Now(ctx))
@@ -198,8 +202,9 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	return r.index(ctx, s.Status)
 }
 
-// statusRejected handles a status that the API server permanently rejected. Only a deletion proceeds without
-// it, because an instance must not be created before its entry is published.
+// statusRejected handles a status that the API server permanently rejected. Only a deletion proceeds without a
+// published status. Anything else waits and retries, because an instance must not be created before its ledger
+// entry is published.
 func (r *run) statusRejected(ctx workflow.Context, status wire.ProxyStatus, err error) error {
 	workflow.GetLogger(ctx).Error("the API server rejected the status", "error", err)
 	repeated := r.state.Refused != nil && equal(*r.state.Refused, status)
@@ -232,7 +237,7 @@ func (r *run) reclaim(ctx workflow.Context, err error) error {
 	}
 	r.dirty = true
 	if failureType(err) == wire.FailureSuperseded && !r.superseded {
-		r.superseded = true // Retry a race at once. A repeated conflict backs off.
+		r.superseded = true // The first conflict is probably a race, so retry at once. A repeated one backs off.
 		return nil
 	}
 	workflow.GetLogger(ctx).Warn("activity failed; reading the object again", "error", err)

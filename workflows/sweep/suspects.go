@@ -6,8 +6,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// verdict is the result of comparing the suspects of two consecutive sweeps.
-type verdict struct {
+// confirmation is the result of comparing the suspects (possible orphans) of two consecutive sweeps.
+type confirmation struct {
 	// orphans counts the suspects that both sweeps found.
 	orphans int
 	// kill lists the orphans to delete now.
@@ -16,13 +16,15 @@ type verdict struct {
 	suspects []wire.Suspect
 }
 
-// judge confirms the previous suspects that the current sweep found again. An orphan chosen for deletion must
-// be confirmed again before another attempt, so that undeletable ones cannot use up the budget of every sweep.
-func judge(previous []wire.Suspect, current wire.Sweep) verdict {
+// confirmSuspects treats the previous suspects that the current sweep found again as orphans, and selects as
+// many for deletion as the kill budget allows. A selected orphan is not passed on as a suspect, so it must be
+// confirmed again before another attempt. This keeps undeletable orphans from using up the budget of every
+// sweep.
+func confirmSuspects(previous []wire.Suspect, current wire.Sweep) confirmation {
 	if current.Partial {
-		return verdict{suspects: wire.BoundSuspects(previous)}
+		return confirmation{suspects: wire.BoundSuspects(previous)}
 	}
-	var v verdict
+	var v confirmation
 	for _, s := range wire.BoundSuspects(current.Suspects) {
 		if !slices.Contains(previous, s) {
 			v.suspects = append(v.suspects, s)

@@ -1,5 +1,5 @@
-// Package sweep holds the short, scheduled workflows that detect changes for which
-// there is no event.
+// Package sweep holds the short, scheduled workflows that detect changes which trigger no Kubernetes event,
+// such as an orphaned instance.
 package sweep
 
 import (
@@ -12,7 +12,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Version names the recorded histories. A run lasts only seconds, but may be in progress during an upgrade.
+// Version is the version of the workflow logic, and labels the recorded histories in the replay tests. Replay
+// matters although a run lasts only seconds, because one may be in progress during an upgrade.
 const Version = 1
 
 const (
@@ -38,7 +39,7 @@ func Provider(ctx workflow.Context, in wire.SweepInput) (wire.SweepResult, error
 	if err := workflow.ExecuteActivity(activityCtx, wire.ActivitySweep, in).Get(ctx, &current); err != nil {
 		return wire.SweepResult{}, err
 	}
-	v := judge(previous, current)
+	v := confirmSuspects(previous, current)
 	result := wire.SweepResult{Sweep: current, Orphans: v.orphans}
 	result.Suspects = v.suspects
 	for _, s := range v.kill {

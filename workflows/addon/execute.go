@@ -25,7 +25,7 @@ func (r *run) preview(ctx workflow.Context, claim wire.AddonClaim) error {
 		summary = fmt.Sprintf("plan the rollback to revision %d", sync.RollbackTo)
 	}
 	if err := r.runLong(ctx, claim, withPreviewOptions(ctx, summary), wire.ActivityAddonPreview, in, &p); err != nil {
-		return r.failed(ctx, err, claim)
+		return r.handleFailure(ctx, err, claim)
 	}
 	r.state.Work.Preview, r.state.Retired = &p, p.Retired
 	return nil
@@ -40,7 +40,7 @@ func (r *run) publish(ctx workflow.Context, s Step) error {
 	if err != nil {
 		return r.publishFailed(ctx, err)
 	}
-	r.inbox.drainSyncs(r) // Earlier sync requests refer to the previous status, so receive them first.
+	r.inbox.drainSyncs(r) // Receive pending sync requests before Stored changes, because they refer to the previous status.
 	r.state.Stored, r.state.Sync, r.superseded = s.Status, cloneSync(s.Status.Sync), false
 	r.state.Work.Ran, r.state.Work.Ended = nil, nil
 	if s.Done {
@@ -70,22 +70,23 @@ func (r *run) complete(ctx workflow.Context) {
 	switch {
 	case w.Applied == nil && w.Preview.Writes > 0: // these differences were not in the approved plan
 		r.reclaimLater = true
-	case w.Preview.Rollback.Revision > 0: // plan the way back to the source
+	case w.Preview.Rollback.Revision > 0: // after a rollback, compute the plan that would sync the source again
 		r.reclaimLater = true
-	case r.prunesRetired() && w.Preview.Writes > 0:
+	case r.deferredPruneDue() && w.Preview.Writes > 0:
 		r.reclaimLater = true
 	}
 	r.state.Work = Work{Done: true}
 	r.state.Failure = nil
 	r.state.Settled = workflow.Now(ctx).Add(settleTimeout)
-	// Render again only once per run. If another writer keeps reverting a CRD, the sweep detects that.
-	if defined && !r.definedKinds {
-		r.definedKinds, r.reclaimLater = true, true
+	// Render again after a change of CRDs, but only once per run, to avoid a loop with another writer that
+	// keeps reverting a CRD. The sweep detects that case.
+	if defined && !r.replanned {
+		r.replanned, r.reclaimLater = true, true
 	}
 }
 
-// prunesRetired reports whether the rollout that some prunes waited for has finished.
-func (r *run) prunesRetired() bool {
+// deferredPruneDue reports whether some prunes were deferred until the add-on is healthy, and it now is.
+func (r *run) deferredPruneDue() bool {
 	return r.state.Retired && r.state.Stored.Health.Status == wire.Healthy
 }
 
@@ -97,7 +98,7 @@ func (r *run) apply(ctx workflow.Context, s Step, claim wire.AddonClaim) error {
 			r.state.LostPlan = s.Plan
 			r.state.Sync.PlanHash, r.state.Sync.Approver = "", wire.Approver{}
 		}
-		return r.failed(ctx, err, claim)
+		return r.handleFailure(ctx, err, claim)
 	}
 	r.state.Work.Defined = r.state.Work.Defined || applied.Defined || applied.Replan
 	switch {
@@ -120,7 +121,7 @@ func (r *run) verify(ctx workflow.Context, s Step, claim wire.AddonClaim) error 
 	window := max(s.Until.Sub(workflow.Now(ctx)), 0) + applyWindow
 	var health wire.AddonHealth
 	if err := r.runLong(ctx, claim, withWaitOptions(ctx, summary, window), wire.ActivityAddonVerify, in, &health); err != nil {
-		return r.failed(ctx, err, claim)
+		return r.handleFailure(ctx, err, claim)
 	}
 	if health.Status != wire.Healthy {
 		r.recordFailure(ctx, fmt.Sprintf("not healthy within %s: %s", claim.RollbackAfter, joined(health.Status, health.Message)), claim)
@@ -132,24 +133,24 @@ func (r *run) verify(ctx workflow.Context, s Step, claim wire.AddonClaim) error 
 
 func (r *run) eject(ctx workflow.Context, claim wire.AddonClaim) error {
 	if err := r.runLong(ctx, claim, withPreviewOptions(ctx, "write Helm's release record"), wire.ActivityAddonEject, r.addon, nil); err != nil {
-		return r.failed(ctx, err, claim)
+		return r.handleFailure(ctx, err, claim)
 	}
 	r.state.Work.Ejected = true
 	return nil
 }
 
-// maxStopped is how often one reconcile plans again because objects changed after the preview.
-const maxStopped = 3
+// maxReplans limits how many times one reconcile plans again because objects changed after the preview.
+const maxReplans = 3
 
 // replan handles a sync that stopped because objects changed after the preview. It discards the plan and its
 // approval, so that the next step is a new preview.
 func (r *run) replan(ctx workflow.Context, changes string, claim wire.AddonClaim) {
 	r.state.Work.Stopped++
-	if r.state.Work.Stopped > maxStopped {
+	if r.state.Work.Stopped > maxReplans {
 		r.recordFailure(ctx, changes, claim)
 		return
 	}
-	end := r.state.ended(wire.OutcomeStopped, changes, workflow.Now(ctx))
+	end := r.state.historyEntry(wire.OutcomeStopped, changes, workflow.Now(ctx))
 	r.state.Sync.PlanHash, r.state.Sync.Approver = "", wire.Approver{}
 	r.state.Work = Work{Stopped: r.state.Work.Stopped, Ran: r.state.Work.Ran, Ended: &end}
 }
@@ -162,7 +163,7 @@ func (r *run) remove(ctx workflow.Context, claim wire.AddonClaim) error {
 	in := wire.AddonRemoveInput{Addon: r.addon, Inventory: r.state.Stored.Sets.Inventory}
 	var removed wire.AddonRemoved
 	if err := r.runLong(ctx, claim, withWaitOptions(ctx, "delete the add-on's objects", applyWindow), wire.ActivityAddonRemove, in, &removed); err != nil {
-		return r.failed(ctx, err, claim)
+		return r.handleFailure(ctx, err, claim)
 	}
 	if removed.Failed != "" {
 		r.recordFailure(ctx, "uninstalling: "+removed.Failed+"; "+cancelUninstallHint(r.addon), claim)
