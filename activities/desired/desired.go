@@ -26,8 +26,8 @@ func (c Cluster) ID(ctx context.Context, r client.Reader) (string, error) {
 	return id, err
 }
 
-// Request turns p into a request, with its Secrets read and its hash computed, but
-// without the place, the incarnation and the cluster.
+// Request builds the provider request for p: it reads the Secrets of p and computes the hash. The caller must
+// set the place, the incarnation and the cluster ID.
 func Request(ctx context.Context, r client.Reader, p *crawl.Proxy) (provider.Request, error) {
 	userData, err := secrets.UserData(ctx, r, p)
 	if err != nil {

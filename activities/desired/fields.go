@@ -13,7 +13,8 @@ import (
 // RequestFor is like Request, but the hash omits the fields that prov ignores.
 func RequestFor(ctx context.Context, r client.Reader, p *crawl.Proxy, prov provider.Provider) (provider.Request, error) {
 	req, err := Request(ctx, r, p)
-	// Release 0.1.0 hashed all fields, and upgrading must not replace its instances.
+	// Keep the hash of all fields if the current instance has it. Release 0.1.0 hashed all fields, and an
+	// upgrade must not replace the instances that it created.
 	if current := p.Status.Current(); err != nil || current != nil && current.Hash == req.Hash {
 		return req, err
 	}

@@ -8,8 +8,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// CountBans returns the number of ban reports for an address, or zero if the API does not know the proxy. While
-// the API is unavailable or has a different address, it returns an *outcome.NotYet; the caller limits the wait.
+// CountBans returns the number of ban reports for the proxy at in.Address, or zero if the API does not know the
+// proxy. It returns an *outcome.NotYet while the API is unavailable or has a different address for the proxy.
+// The caller limits the wait.
 func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Bans, error) {
 	proxy, known, err := a.query(ctx, in.Proxy)
 	switch at := (wire.Endpoint{Host: proxy.Host, Port: proxy.Port}); {
@@ -23,7 +24,8 @@ func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Ban
 	return wire.Bans{Count: *proxy.Bans, Targets: proxy.banTargets()}, nil
 }
 
-// maxTargets leaves space in the replace annotation for the address and the count.
+// maxTargets limits the list of banned targets, in bytes. The list goes into the replace annotation, which must
+// also hold the address and the count.
 const maxTargets = 120
 
 // banTargets lists the targets for which the proxy is cooling down after a ban.

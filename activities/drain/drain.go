@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	// callTimeout is well under the timeout of an attempt.
+	// callTimeout limits one API request. It is well under the timeout of an activity attempt.
 	callTimeout      = 10 * time.Second
 	maxResponseBytes = 1 << 20
-	// pollInterval can be long, because the API also signals the end of the last lease.
+	// pollInterval can be long, because the API also signals the workflow when the last lease ends.
 	pollInterval = 15 * time.Second
-	// staleCacheDelay is the retry delay while the API's cache is behind.
+	// staleCacheDelay is the retry delay while the API's cache does not yet show the Proxy as draining.
 	staleCacheDelay = 500 * time.Millisecond
 )
 

@@ -80,7 +80,8 @@ func (r *Recorder) Tell(o client.Object, events ...Event) {
 	}
 }
 
-// flushMarker refers to no object. When the sink receives its Event, all earlier Events have been written.
+// flushMarker is the object of a sentinel Event that Close queues and that is never written. When the sink
+// receives that Event, all earlier Events have been written.
 var flushMarker = corev1.ObjectReference{Kind: "Flush"}
 
 // Close waits until the queued Events are written or ctx is done, and stops the Recorder.

@@ -32,7 +32,7 @@ func (c *Credentials) OrNone() Credentials {
 	return *c
 }
 
-// Check validates the credentials, and requires u to use TLS or a loopback address.
+// Check validates the credentials. If they contain a login or a token, u must use TLS or a loopback address.
 func (c *Credentials) Check(u *url.URL) error {
 	switch {
 	case c == nil:

@@ -27,7 +27,7 @@ type Room struct {
 	Owns func(name string) bool
 }
 
-// Kept is an entry of a Room.
+// Kept describes one cache entry: a file or a directory in Room.Dir.
 type Kept struct {
 	Name string
 	Size int64
@@ -43,7 +43,8 @@ func (r Room) Use(name string) error {
 	return nil
 }
 
-// Make evicts entries that are not busy until the cache fits, and deletes abandoned writes.
+// Make frees space in the cache. It evicts the least recently used entries until the total size is at most Max,
+// skipping those for which busy returns true. It also deletes unfinished entries that were abandoned.
 func (r Room) Make(busy func(name string) bool) error {
 	entries, err := r.List()
 	if err != nil {

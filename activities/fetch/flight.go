@@ -10,7 +10,7 @@ import (
 // its last waiter leaves.
 type Flights[K comparable, V any] struct {
 	mu      sync.Mutex
-	open    map[K]*flight[V]
+	calls   map[K]*flight[V]
 	waiting int
 	running sync.WaitGroup
 }
@@ -23,8 +23,8 @@ type flight[V any] struct {
 	err     error
 }
 
-// Join runs get with the timeout total, or waits for the call already running under key. A panic in
-// get is returned as an error.
+// Join calls get and returns its result. If a call with the same key is already running, Join waits for that
+// call instead. total is the timeout of a new call. A panic in get is returned as an error.
 func (f *Flights[K, V]) Join(ctx context.Context, key K, total time.Duration, get func(context.Context) (V, error)) (V, error) {
 	shared := f.startOrJoin(ctx, key, total, get)
 	defer f.leave(key, shared)
@@ -51,16 +51,16 @@ func (f *Flights[K, V]) startOrJoin(ctx context.Context, key K, total time.Durat
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.waiting++
-	if shared := f.open[key]; shared != nil {
+	if shared := f.calls[key]; shared != nil {
 		shared.waiting++
 		return shared
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), total)
 	shared := &flight[V]{waiting: 1, cancel: cancel, done: make(chan struct{})}
-	if f.open == nil {
-		f.open = map[K]*flight[V]{}
+	if f.calls == nil {
+		f.calls = map[K]*flight[V]{}
 	}
-	f.open[key] = shared
+	f.calls[key] = shared
 	shared.err = Permanent("the request exited without a result")
 	f.running.Go(func() {
 		defer cancel()
@@ -73,8 +73,8 @@ func (f *Flights[K, V]) startOrJoin(ctx context.Context, key K, total time.Durat
 // callRecovering recovers from a panic, so that a malformed response cannot crash the process.
 func callRecovering[V any](ctx context.Context, get func(context.Context) (V, error)) (value V, err error) {
 	defer func() {
-		if broken := recover(); broken != nil {
-			err = Permanent("panic while reading the response: %v", broken)
+		if recovered := recover(); recovered != nil {
+			err = Permanent("panic while reading the response: %v", recovered)
 		}
 	}()
 	return get(ctx)
@@ -84,8 +84,8 @@ func callRecovering[V any](ctx context.Context, get func(context.Context) (V, er
 func (f *Flights[K, V]) finish(key K, shared *flight[V]) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	if f.open[key] == shared {
-		delete(f.open, key)
+	if f.calls[key] == shared {
+		delete(f.calls, key)
 	}
 	close(shared.done)
 }
@@ -98,8 +98,8 @@ func (f *Flights[K, V]) leave(key K, shared *flight[V]) {
 	if shared.waiting--; shared.waiting > 0 {
 		return
 	}
-	if f.open[key] == shared {
-		delete(f.open, key)
+	if f.calls[key] == shared {
+		delete(f.calls, key)
 	}
 	shared.cancel()
 }

@@ -13,7 +13,7 @@ var errIdleTimeout = Temporary("idle timeout: the server sent nothing for too lo
 // Listener is an http.RoundTripper with an idle timeout.
 type Listener struct {
 	Transport http.RoundTripper
-	// Silence bounds the wait for the response headers and for each read of the body.
+	// Silence is the idle timeout. It limits the wait for the response headers and for each read of the body.
 	Silence time.Duration
 }
 
@@ -28,7 +28,7 @@ func (l Listener) RoundTrip(req *http.Request) (*http.Response, error) {
 		cancel(nil)
 		return nil, err
 	}
-	resp.Body = &idleTimeoutBody{ReadCloser: resp.Body, ctx: ctx, cancel: cancel, timer: timer, silence: l.Silence}
+	resp.Body = &idleTimeoutBody{ReadCloser: resp.Body, ctx: ctx, cancel: cancel, timer: timer, timeout: l.Silence}
 	return resp, nil
 }
 
@@ -44,14 +44,14 @@ func causeOr(ctx context.Context, err error) error {
 type idleTimeoutBody struct {
 	io.ReadCloser
 
-	ctx     context.Context // the request's
+	ctx     context.Context // the context of the request
 	cancel  context.CancelCauseFunc
 	timer   *time.Timer
-	silence time.Duration
+	timeout time.Duration
 }
 
 func (b *idleTimeoutBody) Read(p []byte) (int, error) {
-	b.timer.Reset(b.silence)
+	b.timer.Reset(b.timeout)
 	n, err := b.ReadCloser.Read(p)
 	b.timer.Stop()
 	if err != nil && !errors.Is(err, io.EOF) {

@@ -13,7 +13,7 @@ const (
 	SchemeHTTPS = "https"
 )
 
-// Origin is the scope of a credential.
+// Origin is the scheme, host and port of a URL. Credentials are scoped to one origin.
 type Origin struct{ Scheme, Host, Port string }
 
 // OriginOf returns the normalized origin of u.
@@ -40,7 +40,8 @@ func Shown(u *url.URL) string {
 	return bare.String()
 }
 
-// Bare unwraps a *url.Error, whose URL may contain secrets.
+// Bare returns the cause of a *url.Error, because the URL in its message may contain secrets. Other errors are
+// returned unchanged.
 func Bare(err error) error {
 	var wrapped *url.Error
 	if errors.As(err, &wrapped) {

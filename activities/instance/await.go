@@ -21,8 +21,9 @@ const (
 	reportAfter = time.Minute
 )
 
-// Settle polls until the instance is neither Provisioning nor Unknown. It returns earlier to publish a new
-// message after in.Patience, or once in.Until has passed.
+// Settle polls until the instance is neither Provisioning nor Unknown. It returns earlier in two cases: the
+// deadline in.Until has passed, or it has waited for in.Patience and the instance's message differs from
+// in.Told, the last one that the workflow saw.
 func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return poll(ctx, in, func() (wire.Instance, error) {
 		seen, err := a.Get(ctx, in)
@@ -30,7 +31,7 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 			return seen, err
 		}
 		if in.Patience > 0 && seen.Message != in.Told && waited(ctx) > in.Patience {
-			return seen, nil // Publish the new message.
+			return seen, nil // Let the workflow publish the new message.
 		}
 		if !in.Until.IsZero() && activity.GetInfo(ctx).StartedTime.After(in.Until) {
 			return seen, nil
@@ -39,9 +40,9 @@ func (a *Activities) Settle(ctx context.Context, in wire.InstanceInput) (wire.In
 	})
 }
 
-// Vanish waits until the provider has twice reported the instance as not found, with
-// no create call or operation in progress. If the instance still exists after
-// in.Patience, the result is Unknown.
+// Vanish waits for the deletion of an instance. The deletion is confirmed when the provider has twice reported
+// the instance as not found, with no create call or operation in progress. If the instance still exists after
+// the timeout in.Patience, the result has the state Unknown.
 func (a *Activities) Vanish(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
 	return poll(ctx, in, func() (wire.Instance, error) { return a.confirmGone(ctx, in) })
 }
@@ -50,26 +51,27 @@ func (a *Activities) confirmGone(ctx context.Context, in wire.InstanceInput) (wi
 	// Listing operations is costly, and pointless while the instance exists.
 	if _, async := provider.As[provider.AsyncCreator](a.Provider); async && !in.Settled {
 		if inst, err := a.find(ctx, in); err == nil {
-			return stillThere(ctx, in, inst)
+			return awaitDeletion(ctx, in, inst)
 		}
 	}
 	for range 2 {
-		// Check operations first: one that finishes in between is then visible to Get.
+		// Check the operations before the instance, so that find sees the instance of an operation that
+		// finishes between the two calls.
 		if pending, err := a.createPending(ctx, in); err != nil {
 			return wire.Instance{}, retryable(fmt.Errorf("check the operations of instance %s: %w", in.Entry.Name, err))
 		} else if pending {
 			in.Patience = max(in.Patience, reportAfter)
-			return stillThere(ctx, in, provider.Instance{Message: "an insert operation is still pending"})
+			return awaitDeletion(ctx, in, provider.Instance{Message: "an insert operation is still pending"})
 		}
 		inst, err := a.find(ctx, in)
 		switch {
 		case err == nil:
-			return stillThere(ctx, in, inst)
+			return awaitDeletion(ctx, in, inst)
 		case !errors.Is(err, provider.ErrNotFound):
 			return wire.Instance{}, retryable(fmt.Errorf("confirm the deletion of instance %s: %w", in.Entry.Name, err))
 		}
-		if rest := time.Until(in.Entry.AttemptUntil); rest > 0 {
-			return unknown(ctx, ""), &outcome.NotYet{After: min(rest, pollDelay(ctx)), What: "an attempt to create " + in.Entry.Name + " may still be running"}
+		if remaining := time.Until(in.Entry.AttemptUntil); remaining > 0 {
+			return unknown(ctx, ""), &outcome.NotYet{After: min(remaining, pollDelay(ctx)), What: "an attempt to create " + in.Entry.Name + " may still be running"}
 		}
 		select {
 		case <-ctx.Done():
@@ -88,7 +90,7 @@ func (a *Activities) createPending(ctx context.Context, in wire.InstanceInput) (
 	return false, nil
 }
 
-func stillThere(ctx context.Context, in wire.InstanceInput, inst provider.Instance) (wire.Instance, error) {
+func awaitDeletion(ctx context.Context, in wire.InstanceInput, inst provider.Instance) (wire.Instance, error) {
 	what := cmp.Or(inst.Message, "it is "+string(inst.State))
 	if waited(ctx) > in.Patience {
 		return unknown(ctx, what), nil
@@ -105,9 +107,11 @@ func waited(ctx context.Context) time.Duration {
 	return time.Since(activity.GetInfo(ctx).ScheduledTime)
 }
 
-// poll runs one attempt of a polling activity. If attempts have failed for reportAfter, it ends the activity so
-// that the workflow can report the error. With in.Quiet the error is already reported, and the activity instead
-// ends at the first attempt that does not fail.
+// poll runs check as one attempt of a polling activity. If attempts have failed for reportAfter, poll ends the
+// activity with an *outcome.Failing, so that the workflow can report the error.
+//
+// in.Quiet means that the workflow has already reported the error. Failed attempts are then retried, and the
+// activity ends at the first attempt that does not fail.
 func poll(ctx context.Context, in wire.InstanceInput, check func() (wire.Instance, error)) (wire.Instance, error) {
 	seen, err := check()
 	var notYet *outcome.NotYet
@@ -133,8 +137,8 @@ func poll(ctx context.Context, in wire.InstanceInput, check func() (wire.Instanc
 	return seen, err
 }
 
-// failingSince returns when the attempts of this activity began to fail, or zero. Attempts pass the time on as
-// heartbeat details.
+// failingSince returns when the attempts of this activity began to fail, or zero. Each attempt passes that time
+// to the next in its heartbeat details.
 func failingSince(ctx context.Context) time.Time {
 	var since time.Time
 	if !activity.HasHeartbeatDetails(ctx) || activity.GetHeartbeatDetails(ctx, &since) != nil {

@@ -28,7 +28,8 @@ import (
 // heartbeatEvery is well under the heartbeat timeout of Create and Delete.
 const heartbeatEvery = 5 * time.Second
 
-// callTimeout leaves Create and Delete time to return the provider's error.
+// callTimeout is shorter than an activity attempt, so that Create and Delete have time to return the provider's
+// error.
 const callTimeout = wire.CreateAttempt - time.Second
 
 // Activities manages the instances of one provider.
@@ -67,8 +68,8 @@ func (a *Activities) Create(ctx context.Context, in wire.InstanceInput) (wire.In
 		return wire.Instance{}, err
 	}
 	defer heartbeat.Start(ctx, heartbeatEvery)()
-	// An interrupted Create leaves partial resources, so only the deadline in the ledger
-	// stops it, not a cancellation or a worker shutdown.
+	// An interrupted Create leaves partial resources, so the call ignores cancellation and worker shutdown.
+	// Only the deadline of the attempt stops it.
 	call, cancel := context.WithDeadline(context.WithoutCancel(ctx), attemptDeadline(ctx, in.Entry))
 	defer cancel()
 	if !in.Prepared {
@@ -115,8 +116,9 @@ func (a *Activities) request(ctx context.Context, in wire.InstanceInput) (provid
 	return a.resolve(ctx, &p, in)
 }
 
-// recorded reports whether the status covers an attempt to create e. Resetting a
-// workflow repeats activities whose entry may have been closed or removed since.
+// recorded reports whether the status records an attempt to create e that lasts at least until e.AttemptUntil.
+// This check is needed because resetting a workflow repeats old activities, whose attempt may since have ended
+// or been removed from the status.
 func recorded(status *crawl.ProxyStatus, e wire.Entry) bool {
 	return slices.ContainsFunc(status.Instances, func(r crawl.InstanceRecord) bool {
 		return e.Same(wire.Entry{Provider: r.Provider, Place: r.Place, Name: r.Name, Incarnation: r.Incarnation}) &&
@@ -136,7 +138,7 @@ func (a *Activities) resolve(ctx context.Context, p *crawl.Proxy, in wire.Instan
 	if req.Hash != in.Entry.Hash {
 		return provider.Request{}, fmt.Errorf("%w: Proxy %s was edited", outcome.ErrSuperseded, in.Proxy)
 	}
-	if ours, err := a.ours(ctx, in); !ours {
+	if ours, err := a.isOwnInstance(ctx, in); !ours {
 		return provider.Request{}, cmp.Or(err, fmt.Errorf("instance %s belongs to another Proxy: %w", in.Entry.Name, provider.ErrPermanent))
 	}
 	req.Place, req.Name = in.Entry.Place, in.Entry.Name
@@ -145,11 +147,11 @@ func (a *Activities) resolve(ctx context.Context, p *crawl.Proxy, in wire.Instan
 	return req, nil
 }
 
-// ours reports whether the entry names an instance of this Proxy, so that editing a
-// status cannot give access to another Proxy's instance. A name inherited from
-// before a restore is checked against the owner recorded on the instance.
-func (a *Activities) ours(ctx context.Context, in wire.InstanceInput) (bool, error) {
-	if a.ClusterID != "" && in.ClusterID != a.ClusterID { // Provider would report the instance as gone.
+// isOwnInstance reports whether in.Entry names an instance of this Proxy, so that editing a status cannot give
+// access to another Proxy's instance. If the name derives from the UID that the Proxy had before a restore, the
+// owner recorded on the instance must match.
+func (a *Activities) isOwnInstance(ctx context.Context, in wire.InstanceInput) (bool, error) {
+	if a.ClusterID != "" && in.ClusterID != a.ClusterID { // The provider would wrongly report the instance as not found.
 		return false, fmt.Errorf("this worker manages cluster %s, not %s: %w", a.ClusterID, in.ClusterID, provider.ErrTransient)
 	}
 	switch in.Entry.Name {
@@ -167,7 +169,7 @@ func (a *Activities) ours(ctx context.Context, in wire.InstanceInput) (bool, err
 
 // find gets the instance. Another Proxy's instance is reported as not found.
 func (a *Activities) find(ctx context.Context, in wire.InstanceInput) (provider.Instance, error) {
-	if ours, err := a.ours(ctx, in); !ours {
+	if ours, err := a.isOwnInstance(ctx, in); !ours {
 		return provider.Instance{}, cmp.Or(err, fmt.Errorf("instance %s belongs to another Proxy: %w", in.Entry.Name, provider.ErrNotFound))
 	}
 	return a.Provider.Get(ctx, id(in.Entry))
@@ -187,7 +189,7 @@ func (a *Activities) Get(ctx context.Context, in wire.InstanceInput) (wire.Insta
 
 // Delete asks the provider to delete the instance.
 func (a *Activities) Delete(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
-	if ours, err := a.ours(ctx, in); !ours {
+	if ours, err := a.isOwnInstance(ctx, in); !ours {
 		return wire.Instance{Attempt: attempt(ctx)}, retryable(err)
 	}
 	defer heartbeat.Start(ctx, heartbeatEvery)()
@@ -208,7 +210,7 @@ func (a *Activities) Delete(ctx context.Context, in wire.InstanceInput) (wire.In
 
 // Disown removes Fairlead's ownership metadata from the instance.
 func (a *Activities) Disown(ctx context.Context, in wire.InstanceInput) (wire.Instance, error) {
-	if ours, err := a.ours(ctx, in); !ours {
+	if ours, err := a.isOwnInstance(ctx, in); !ours {
 		return wire.Instance{Attempt: attempt(ctx)}, retryable(err)
 	}
 	if err := a.Provider.Disown(ctx, id(in.Entry)); err != nil {

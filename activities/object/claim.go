@@ -42,11 +42,11 @@ func (a *Activities) Claim(ctx context.Context, ref wire.ProxyRef) (wire.Claim, 
 	storedUID := p.Status.InstanceUID
 	restored := a.restore(ctx, p, id)
 	if spared, err := a.spareInstance(ctx, p, restored); spared || err != nil {
-		claim.Gone, claim.Origin = true, id // ends the workflow, even in WrongCluster
+		claim.Gone, claim.Origin = true, id // Gone ends the workflow. Origin is this cluster, so that the workflow does not wait in WrongCluster.
 		return claim, err
 	}
 	claim.Stored = fromStatus(&p.Status)
-	claim.Stored.InstanceUID = storedUID // Leave it to the workflow to publish a newly found UID.
+	claim.Stored.InstanceUID = storedUID // Report the stored value, so that the workflow publishes a UID that restore has just found.
 	claim.InstanceUID, claim.InstanceName = p.Status.InstanceUID, provider.InstanceName(p.InstanceUID())
 	versions := map[string]string{}
 	if !claim.Deleting {
@@ -114,7 +114,7 @@ func (a *Activities) ensureFinalizer(ctx context.Context, p *crawl.Proxy, r rest
 	if recorded := r.record(edited, p); !controllerutil.AddFinalizer(edited, crawl.Finalizer) && !recorded {
 		return nil
 	}
-	// The optimistic lock keeps a concurrent deletion from getting a finalizer.
+	// The optimistic lock prevents adding the finalizer to a Proxy whose deletion has just begun.
 	err := a.Client.Patch(ctx, edited, client.MergeFromWithOptions(p, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
 	if err != nil {
 		return fmt.Errorf("add the finalizer to Proxy %s/%s: %w", p.Namespace, p.Name, err)
@@ -123,8 +123,8 @@ func (a *Activities) ensureFinalizer(ctx context.Context, p *crawl.Proxy, r rest
 	return nil
 }
 
-// banLimit returns the number of ban reports that triggers a replacement, or nil. A ban of
-// a rotating proxy concerns only one of its exit addresses.
+// banLimit returns the number of ban reports that triggers a replacement, or nil if bans trigger none. A
+// rotating proxy has no limit, because a ban concerns only one of its exit addresses.
 func banLimit(p *crawl.Proxy) *wire.BanLimit {
 	count, window := p.BanLimit()
 	if count == 0 || p.Spec.Rotating {

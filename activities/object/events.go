@@ -77,9 +77,9 @@ func statusEvents(old, now *crawl.ProxyStatus) []events.Event {
 	return append(out, healthEvents(old, now)...)
 }
 
-// sameCause reports whether two statuses have the same cause. It ignores the message text, which
-// can change with a release or contain per-request details. MessageHash identifies the workflow's
-// own messages. An error passed on verbatim has none, and is identified by its reason, the
+// sameCause reports whether two statuses have the same cause. It ignores the message text, which can change
+// with a release or contain per-request details. A message that the workflow composed is identified by
+// MessageHash. An error that the workflow passed on verbatim has no hash, and is identified by its reason, the
 // Proxy's inputs and the place of the instance.
 func sameCause(old, now *crawl.ProxyStatus) bool {
 	if old.MessageHash != "" || now.MessageHash != "" {
@@ -90,7 +90,8 @@ func sameCause(old, now *crawl.ProxyStatus) bool {
 	return !moved && provisioned(old).Reason == provisioned(now).Reason && old.ObservedInputs == now.ObservedInputs
 }
 
-// specEvents reports a restore, and ignored fields once per generation.
+// specEvents returns an Event if the Proxy has just been recognized as restored, and, once per generation, an
+// Event for the spec fields that are ignored.
 func (a *Activities) specEvents(p *crawl.Proxy, old *crawl.ProxyStatus) []events.Event {
 	var out []events.Event
 	if p.Status.InstanceUID != "" && old.InstanceUID == "" {
@@ -126,7 +127,8 @@ func provisioned(s *crawl.ProxyStatus) metav1.Condition {
 	return metav1.Condition{}
 }
 
-// warnings are the reasons of the Healthy condition that cause an Event without a change of its status.
+// warnings are the reasons of the Healthy condition that cause a Warning Event even if the condition's status
+// is unchanged.
 var warnings = []string{wire.ReasonLeaksClient, crawl.ReasonInvalidHealthCheck}
 
 // healthEvents returns the Event, if any, for a change of the Healthy condition.

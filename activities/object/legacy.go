@@ -9,14 +9,15 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// adopt adds to the ledger the instance of a Proxy that the legacy operator managed. Such a status has a
-// providerID but no sequence and no place. The instance name derives from the UID, so adopt adds an entry for
-// every possible place.
+// adopt adds the instance of a Proxy that the legacy operator managed to the claim's ledger (the list of
+// recorded instances). The legacy operator's status has a providerID, but no sequence and no place. The
+// instance name derives from the UID, but the place is unknown, so adopt adds an entry for every possible
+// place.
 func (a *Activities) adopt(ctx context.Context, p *crawl.Proxy, claim *wire.Claim) {
 	if !p.Foreign() || p.Spec.Mode == crawl.ModeExternal {
 		return
 	}
-	places := []string{""} // Without the provider, this entry keeps the instance on record.
+	places := []string{""} // If the provider is unavailable, an entry without a place still records the instance.
 	if prov, err := a.Providers.Get(p.Spec.Provider); err == nil {
 		if known, err := prov.Places(ctx, p.Namespace, &p.Spec); err == nil {
 			places = known

@@ -75,7 +75,7 @@ func (a *Activities) Release(ctx context.Context, in wire.ReleaseInput) error {
 	if p.DeletionTimestamp.IsZero() {
 		return fmt.Errorf("%w: Proxy %s is not being deleted", outcome.ErrSuperseded, ref)
 	}
-	// Best effort: Kubernetes garbage collection also deletes the copy.
+	// Best effort: the garbage collector also deletes the Secret that saveLogin wrote.
 	_ = a.Client.Delete(ctx, secrets.LoginCopy(p))
 	before := p.DeepCopy()
 	p.Finalizers = rest

@@ -11,7 +11,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// labelPoolRevision is equal among the members of a pool that have the same kind of instance.
+// labelPoolRevision has the same value on the members of a pool that were built from the same template.
 const labelPoolRevision = "crawl.example.com/pool-revision"
 
 // poolUnproven reports whether p is a pool member that has not passed a probe, and no member

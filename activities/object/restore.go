@@ -20,9 +20,9 @@ import (
 // providerTimeout lets two provider calls fit in one attempt of Claim.
 const providerTimeout = 5 * time.Second
 
-// restoration is what is known about the origin of a Proxy.
+// restoration describes where a Proxy came from, in case it was restored from a backup.
 type restoration struct {
-	// cluster is the ID on the Proxy's instances, or empty if there is no evidence of it.
+	// cluster is the cluster ID that is recorded on the Proxy's instances, or empty if it is unknown.
 	cluster string
 	// foreign means that cluster is not this cluster's ID.
 	foreign bool
@@ -30,9 +30,10 @@ type restoration struct {
 	problem *wire.Problem
 }
 
-// record copies the origin of p onto to, in memory, if that origin is certain.
-func (r restoration) record(to, p *crawl.Proxy) (changed bool) {
-	return r.cluster != "" && !r.foreign && r.problem == nil && origin.Set(to, types.UID(p.InstanceUID()), r.cluster)
+// record sets the origin annotation of dst, in memory, to the instance UID of p and to r.cluster. It does
+// nothing if the cluster is unknown or foreign, or if the instance could not be verified.
+func (r restoration) record(dst, p *crawl.Proxy) (changed bool) {
+	return r.cluster != "" && !r.foreign && r.problem == nil && origin.Set(dst, types.UID(p.InstanceUID()), r.cluster)
 }
 
 // restore recognizes a Proxy that was restored from a backup under a new UID, and
@@ -47,14 +48,16 @@ func (a *Activities) restore(ctx context.Context, p *crawl.Proxy, clusterID stri
 		r.problem = &wire.Problem{Reason: wire.ReasonUnavailable, Message: fmt.Sprintf("cannot look up the instance of the restored Proxy: %s", err)}
 		return r
 	}
-	// An instance created before the origin annotation existed has no known cluster until a sweep lists it.
+	// The instance belongs to this cluster if it was just inherited or has yet to be created. For an instance
+	// that predates the origin annotation, the cluster stays unknown until a sweep lists the instance.
 	if inherit(p, candidates, clusterID) || len(p.Status.Instances) == 0 && p.Spec.Mode == crawl.ModeManaged {
 		r.cluster = clusterID
 	}
 	return r
 }
 
-// inherit records in p.Status the newest candidate that belonged to the original of p, if any.
+// inherit records in p.Status the newest candidate that belonged to the Proxy from which p was restored. It
+// reports whether there was such a candidate.
 func inherit(p *crawl.Proxy, candidates []provider.Instance, clusterID string) bool {
 	candidates = slices.DeleteFunc(slices.Clone(candidates), func(inst provider.Instance) bool {
 		uid := inst.Owner.UID
@@ -70,14 +73,14 @@ func inherit(p *crawl.Proxy, candidates []provider.Instance, clusterID string) b
 		p.Status.Instances = []crawl.InstanceRecord{{Provider: p.Spec.Provider, Place: inst.Place, Name: inst.Name, Hash: inst.Hash}}
 		p.Status.ObservedReplace = p.ReplaceAsked()
 	}
-	// Incarnations derive from the sequence and must not repeat under one name.
+	// Incarnations derive from the status sequence, and must not repeat for one instance name.
 	p.Status.Current().Incarnation = max(p.Status.Current().Incarnation, inst.Incarnation)
 	p.Status.Sequence = max(p.Status.Sequence, inst.Incarnation)
 	return true
 }
 
-// restoreCandidates returns instances that may have belonged to the original of p.
-// It calls the provider only if p shows signs of a restore.
+// restoreCandidates returns instances that may have belonged to the Proxy from which p was restored. It calls
+// the provider only if p shows signs of a restore.
 func (a *Activities) restoreCandidates(ctx context.Context, p *crawl.Proxy) ([]provider.Instance, error) {
 	switch current := p.Status.Current(); {
 	case current != nil && current.Name != provider.InstanceName(p.InstanceUID()):
@@ -87,7 +90,7 @@ func (a *Activities) restoreCandidates(ctx context.Context, p *crawl.Proxy) ([]p
 	case origin.IsCopy(p):
 		return a.lookUp(ctx, p, p.Spec.Provider, provider.InstanceName(string(origin.Of(p).UID)))
 	case copiedWithoutOrigin(p):
-		// A failed search does not block creation, because the signs are not conclusive.
+		// A failed listing does not block creation, because p may not be a restored Proxy at all.
 		if prov, err := a.Providers.Get(p.Spec.Provider); err == nil {
 			listing, _ := bounded.Call(ctx, providerTimeout, prov.List)
 			return listing.Instances, nil
@@ -96,13 +99,14 @@ func (a *Activities) restoreCandidates(ctx context.Context, p *crawl.Proxy) ([]p
 	return nil, nil
 }
 
-// copiedWithoutOrigin reports whether p looks like a copy from a release that recorded no origin.
+// copiedWithoutOrigin reports whether p appears to be restored from a backup of a release that did not set the
+// origin annotation.
 func copiedWithoutOrigin(p *crawl.Proxy) bool {
 	return p.Status.Sequence == 0 && !p.Foreign() && origin.Of(p).UID == "" && slices.Contains(p.Finalizers, crawl.Finalizer)
 }
 
-// lookUp finds the named instance in places, which default to all that p's spec allows. An error from one place
-// is returned only if no other place has the instance.
+// lookUp finds the named instance in places, or in every place that p's spec allows if places is empty. An
+// error from one place is returned only if no other place has the instance.
 func (a *Activities) lookUp(ctx context.Context, p *crawl.Proxy, providerName, name string, places ...string) ([]provider.Instance, error) {
 	prov, err := a.Providers.Get(providerName)
 	if err != nil {

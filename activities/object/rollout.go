@@ -36,10 +36,11 @@ const (
 	maxTurns = 2000
 )
 
-// AwaitTurn reports whether the Proxy may start a voluntary replacement within its
-// provider's maxUnavailable. It is idempotent. A turn is never released explicitly:
-// it ends when the Proxy is Ready again, paused or deleted, so failing replacements
-// use up the budget and stop the rollout.
+// AwaitTurn requests a turn: the permission to start a voluntary replacement, which counts against the
+// provider's maxUnavailable. It reports whether the turn was granted, and is idempotent.
+//
+// A turn is never released explicitly. It ends when the Proxy is Ready again, paused or deleted, so failing
+// replacements use up the budget and stop the rollout.
 func (a *Activities) AwaitTurn(ctx context.Context, in wire.TurnInput) (bool, error) {
 	granted, err := a.takeTurn(ctx, in)
 	if apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) {
@@ -71,12 +72,12 @@ func (a *Activities) takeTurn(ctx context.Context, in wire.TurnInput) (bool, err
 	if err := a.Client.Patch(ctx, health, patch, kube.FieldOwner); err != nil {
 		return false, fmt.Errorf("record a replacement turn of provider %s: %w", in.Provider, err)
 	}
-	_ = a.wakeWaiter(ctx, in.Provider, r) // The next sweep tries again.
+	_ = a.wakeWaiter(ctx, in.Provider, r) // If the signal fails, the next sweep offers the turn again.
 	return true, nil
 }
 
-// OfferTurn wakes a Proxy that is waiting for a turn of the provider, if one is free. A Proxy
-// that takes a turn offers the next one. OfferTurn must be called from an activity.
+// OfferTurn wakes a Proxy that is waiting for a replacement turn on the provider, if a turn is free. Each Proxy
+// that takes a turn then wakes the next waiting Proxy. OfferTurn must be called from an activity.
 func (a *Activities) OfferTurn(ctx context.Context, provider string) error {
 	proxies, err := a.proxies(ctx)
 	if err != nil || len(newRollout(provider, &crawl.ProviderHealth{}, proxies).waiting) == 0 {
@@ -92,7 +93,8 @@ func (a *Activities) OfferTurn(ctx context.Context, provider string) error {
 // passTurn offers p's turn to another Proxy if the status update has ended it. before is p's previous status.
 func (a *Activities) passTurn(ctx context.Context, p *crawl.Proxy, before *crawl.ProxyStatus) {
 	current := before.Current()
-	// A Proxy that holds a turn is not Ready, and has a replacement or is about to get one.
+	// Skip a Proxy that cannot have held a turn: it had no instance, was Ready, or was provisioning its first
+	// instance.
 	if current == nil || before.Phase == crawl.PhaseReady || current.Incarnation == 1 && before.Phase == crawl.PhaseProvisioning {
 		return
 	}
@@ -111,8 +113,8 @@ func (a *Activities) passTurn(ctx context.Context, p *crawl.Proxy, before *crawl
 	}
 }
 
-// wakeWaiter signals one waiting Proxy if a turn is free. It picks at random, so that turns that
-// end together wake different ones.
+// wakeWaiter signals one waiting Proxy if a turn is free. It picks the Proxy at random, so that turns that end
+// together wake different Proxies.
 func (a *Activities) wakeWaiter(ctx context.Context, provider string, r rollout) error {
 	waiting := slices.DeleteFunc(r.waiting, func(p *crawl.Proxy) bool { _, held := r.turns[p.UID]; return held })
 	if len(waiting) == 0 || len(r.turns) >= a.maxUnavailable(provider, r.total) {
@@ -145,7 +147,8 @@ func (a *Activities) maxUnavailable(name string, total int) int {
 type rollout struct {
 	total   int
 	waiting []*crawl.Proxy
-	// turns are the turns that have not ended, and holders describes their Proxies.
+	// turns maps the UID of each Proxy that holds a turn to its status sequence when the turn was granted.
+	// holders describes the same Proxies, for messages.
 	turns   map[types.UID]int64
 	holders []string
 }
@@ -186,8 +189,9 @@ func awaitsTurn(p *crawl.Proxy) bool {
 	return provisioned(&p.Status).Reason == wire.ReasonReplacementPending
 }
 
-// pollInterval grows from a second to about an hour and a half, because a free turn is signaled
-// and Temporal Cloud bills every attempt. The first polls make up for a stale cache.
+// pollInterval grows from a second to about an hour and a half. It can be that long because a waiting Proxy is
+// signaled when a turn is free, and it should be because Temporal Cloud bills every attempt. The first polls
+// come quickly, in case the cache was stale.
 func pollInterval(ctx context.Context) time.Duration {
 	return wait.Jitter(time.Second<<(2*min(activity.GetInfo(ctx).Attempt-1, 6)), 0.5)
 }

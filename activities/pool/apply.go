@@ -27,13 +27,13 @@ const (
 	writeTimeout     = 30 * time.Second
 )
 
-// change is one write. A created object has its name only afterwards.
+// change is one write to the API server. If object has a generated name, the name is set only after do has run.
 type change struct {
 	object client.Object
 	do     func(context.Context) error
 }
 
-// changes returns the next batch of the step with this activity name.
+// changes returns the next batch of changes for step, which is an activity name.
 func (a *Activities) changes(p *plan, step string) []change {
 	write := func(m member) change {
 		return change{m.proxy, func(ctx context.Context) error { return a.write(ctx, m) }}
@@ -93,7 +93,7 @@ func (a *Activities) apply(ctx context.Context, pool *crawl.ProxyPool, step wire
 	return result
 }
 
-// write creates or updates a member. The Secret goes first, so the first probe can log in.
+// write creates or updates a member. It writes the Secret first, so that the first probe can log in.
 func (a *Activities) write(ctx context.Context, m member) error {
 	if m.secret != nil {
 		var stored corev1.Secret
@@ -122,8 +122,9 @@ func (a *Activities) upsert(ctx context.Context, want, stored client.Object, edi
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error { return a.update(ctx, want, stored, edit) })
 }
 
-// update never adopts an object that is being deleted: the stale owner reference of a restored
-// member is what saves its instance.
+// update reads the object into stored, applies edit and the labels and owner references of want, and patches
+// the difference. It skips an object that is being deleted: the workflow of a restored member retains the
+// instance only if the member still has its stale owner reference.
 func (a *Activities) update(ctx context.Context, want, stored client.Object, edit func()) error {
 	if err := a.Client.Get(ctx, client.ObjectKeyFromObject(want), stored); err != nil || deleting(stored) {
 		return err

@@ -21,7 +21,8 @@ const (
 	// toleratedInvalid is the number of invalid lines that a download may always have, even if they outnumber
 	// the valid ones.
 	toleratedInvalid = 10
-	// maxShrinkPercent of a pool's members may be removed on the evidence of one download.
+	// maxShrinkPercent is the largest share of a pool's members that a single download may remove. A larger
+	// reduction must be confirmed by another download.
 	maxShrinkPercent = 30
 	// suspectShrinkDelay is how long a shorter list is held back if its body may be truncated.
 	suspectShrinkDelay = time.Hour
@@ -31,16 +32,17 @@ const (
 type download struct {
 	list *proxylist.List
 	body []byte
-	// openEnded means that nothing shows that the body is complete: it has no length, and its
-	// last line no line break.
+	// openEnded means that the body may be truncated: the response has no length, and its last line does not
+	// end with a line break.
 	openEnded bool
 }
 
-// guard remembers earlier downloads of a URL, to tell a changed list from a damaged one.
+// guard remembers earlier downloads of a URL, to distinguish a changed list from a damaged one.
 type guard struct {
 	url      string
 	accepted *download
-	// held is the size of a download that awaits confirmation, first seen at heldSince.
+	// held is the number of entries in a download that awaits confirmation. A download of that size was first
+	// seen at heldSince.
 	held      int
 	heldSince time.Time
 }
@@ -80,7 +82,8 @@ func framed(resp *http.Response) bool {
 	return resp.ContentLength >= 0 || len(resp.TransferEncoding) > 0 || resp.Uncompressed || resp.ProtoMajor > 1
 }
 
-// admit returns the reason why d must not be applied to members, if there is one.
+// admit returns an error if d looks damaged and must not be applied to members. Otherwise it records d as the
+// last accepted download.
 func (g *guard) admit(d *download, members []crawl.Proxy, now time.Time) error {
 	members = slices.DeleteFunc(slices.Clone(members), func(m crawl.Proxy) bool { return leaving(&m) })
 	if d.list.IsErrorMessage(hosts(members)...) {
@@ -96,8 +99,10 @@ func (g *guard) admit(d *download, members []crawl.Proxy, now time.Time) error {
 	return nil
 }
 
-// confirm holds a suspicious download until another has about the same size. It compares sizes
-// and not entries, because vendors may replace every entry at once.
+// confirm rejects a suspicious download until a second download has about the same number of entries. A
+// download is suspicious if it shrinks the pool by more than maxShrinkPercent, or if it is open-ended and the
+// last accepted one was not. Sizes are compared instead of entries, because vendors may replace every entry at
+// once.
 func (g *guard) confirm(d *download, members int, now time.Time) error {
 	size := len(d.list.Entries)
 	shrinks := (members-size)*100 > members*maxShrinkPercent
@@ -137,12 +142,12 @@ func hosts(members []crawl.Proxy) (hosts []string) {
 	return hosts
 }
 
-// allow checks the first request, and each redirect, against the operator's hosts.
+// allow checks the host of the first request, and of each redirect, against ListHosts.
 func (a *Activities) allow(req *http.Request, via []*http.Request) error {
 	if len(via) > maxRedirects {
 		return errors.New("too many redirects")
 	}
-	req.Header.Del("Referer") // it would pass on an API key in the previous URL
+	req.Header.Del("Referer") // The header would reveal an API key in the previous URL.
 	host := strings.ToLower(req.URL.Hostname())
 	for _, pattern := range a.ListHosts {
 		pattern = strings.ToLower(strings.TrimSpace(pattern))

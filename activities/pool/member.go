@@ -27,7 +27,8 @@ const (
 	defaultUnhealthyAfter = 10 * time.Minute
 	// maxAttributes is the limit in the Proxy CRD.
 	maxAttributes = 32
-	// bulkAbove is the list length above which the members' workflows would delay other work.
+	// bulkAbove is the list length above which members get the bulk label, because starting all their workflows
+	// at once would delay other work.
 	bulkAbove = 32
 )
 
@@ -52,7 +53,8 @@ func managedMember(pool *crawl.ProxyPool) member {
 	return member{proxy: p}
 }
 
-// sameInstance reports whether a member can change from one spec to the other in place.
+// sameInstance reports whether two specs differ only in fields that can be updated without replacing the
+// instance.
 func sameInstance(a, b crawl.ProxySpec) bool {
 	for _, spec := range []*crawl.ProxySpec{&a, &b} {
 		spec.Attributes, spec.MaxLeases, spec.Rotating, spec.HealthCheck, spec.Replacement = nil, 0, false, nil, nil
@@ -100,7 +102,7 @@ func listMember(pool *crawl.ProxyPool, name string, e proxylist.Entry, bulk bool
 		p.Spec.AuthSecretRef = &crawl.LocalSecretRef{Name: m.secret.Name}
 	}
 	p.Labels[labelRevision] = revision(p.Spec)
-	if bulk { // without a finalizer, its deletion does not wait for its workflow
+	if bulk { // A bulk member has no finalizer, so its deletion does not wait for its workflow.
 		p.Labels[crawl.LabelBulk] = "true"
 	} else {
 		p.Finalizers = []string{crawl.Finalizer}

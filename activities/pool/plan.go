@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/internal/pkg/probestate"
 )
 
-// A step changes at least minBatch members, and a large pool takes about batches steps. The
-// status thus shows progress, while the cost of planning stays linear in the pool's size.
+// The batch size of a step is the pool's size divided by batches, but at least minBatch. A large pool therefore
+// takes about ten steps: its status shows progress, and the total cost of planning stays linear in its size.
 const (
 	minBatch = 250
 	batches  = 10
@@ -158,7 +158,7 @@ func (s *snapshot) byRemovalOrder() []*crawl.Proxy {
 	return sorted
 }
 
-// planList builds only the members of the next batch.
+// planList plans the changes for a pool with a list. It builds Proxy objects only for the next batch.
 func (s *snapshot) planList(p *plan) {
 	missing := maps.Clone(s.source.wanted)
 	p.desired = len(missing)
@@ -180,8 +180,8 @@ func (s *snapshot) planList(p *plan) {
 	p.create, p.update = s.build(missing, p.batch), s.build(stale, p.batch)
 }
 
-// build returns up to n members. Map order is random, so entries that keep failing cannot fill
-// every batch.
+// build builds the members for up to n of the entries. Map iteration order is random, so entries that keep
+// failing cannot fill every batch.
 func (s *snapshot) build(entries map[string]listed, n int) (members []member) {
 	for name, want := range entries {
 		if len(members) == n {
@@ -204,7 +204,8 @@ func (s *snapshot) matches(m *crawl.Proxy, want listed) bool {
 		string(secret.Data[crawl.SecretKeyPassword]) == want.entry.Password
 }
 
-// planRemoval moves m one step along: retire it, wait for its leases, delete it.
+// planRemoval plans the next step in the removal of m. A member is first retired, and is deleted once its
+// leases have ended or its drain has timed out.
 func (s *snapshot) planRemoval(p *plan, m *crawl.Proxy) {
 	since, err := retiredAt(m)
 	// A member that the API still considers leasable may be leased at any moment.

@@ -60,7 +60,7 @@ type snapshot struct {
 	pool *crawl.ProxyPool
 	// members and secrets may share memory with the cache, and must not be modified.
 	members []crawl.Proxy
-	// inputs is the hash of the objects as they were read.
+	// inputs is the hash of the pool, its members and its Secrets, before probe verdicts are applied.
 	inputs string
 	// source and secrets are set for a pool with a list.
 	source  source
@@ -77,10 +77,10 @@ type usage struct {
 	leasable bool
 }
 
-// loader returns the list of a pool that has these members.
+// loader returns the list of a pool, given the pool and its current members.
 type loader func(context.Context, *crawl.ProxyPool, []crawl.Proxy) source
 
-// gather returns nil, without an error, if the pool is gone.
+// gather reads a snapshot of the pool. It returns nil, without an error, if the pool no longer exists.
 func (a *Activities) gather(ctx context.Context, ref wire.PoolRef, load loader) (*snapshot, error) {
 	pool, err := a.claim(ctx, ref)
 	if pool == nil {
@@ -123,8 +123,8 @@ func (a *Activities) claim(ctx context.Context, ref wire.PoolRef) (*crawl.ProxyP
 }
 
 func (a *Activities) readMembers(ctx context.Context, s *snapshot) error {
-	// A list's members are many and have deterministic names, so a stale read is harmless.
-	// Counting replicas and releasing the finalizer need a live one.
+	// The members of a list are read from the cache: they are many and have deterministic names, so a stale
+	// read is harmless. Counting replicas and removing the finalizer need a live read.
 	var reader client.Reader = a.Client
 	if s.pool.Spec.List != nil && !deleting(s.pool) {
 		reader = a.Cache
@@ -172,7 +172,8 @@ func (a *Activities) usage(ctx context.Context, pool *crawl.ProxyPool) map[strin
 	return byName
 }
 
-// owns reports whether o is deleted with the pool. After --cascade=orphan, nothing is.
+// owns reports whether o is to be deleted with the pool. It is always false if the pool was deleted with
+// --cascade=orphan.
 func (s *snapshot) owns(o client.Object) bool {
 	return metav1.IsControlledBy(o, s.pool) && !controllerutil.ContainsFinalizer(s.pool, metav1.FinalizerOrphanDependents)
 }

@@ -13,8 +13,9 @@ import (
 	"example.com/fairlead/internal/pkg/origin"
 )
 
-// ensureFinalizer adds the finalizer and the origin of a pool. A pool that arrives with the finalizer but
-// without an origin or a status was restored from the backup of an earlier release.
+// ensureFinalizer adds the finalizer and the origin annotation to a pool, in memory. A pool that has the
+// finalizer but neither an origin nor a status was restored from a backup of an earlier release, so its origin
+// is recorded as unknown.
 func ensureFinalizer(pool *crawl.ProxyPool) (changed bool) {
 	changed = controllerutil.AddFinalizer(pool, crawl.PoolFinalizer)
 	switch {
@@ -40,8 +41,9 @@ func (a *Activities) awaitRestore(ctx context.Context, s *snapshot) error {
 	return a.patch(ctx, s.pool, func(pool *crawl.ProxyPool) bool { return origin.Set(pool, pool.UID, "") })
 }
 
-// expectsMembers reports whether missing members may still appear. The workflow of a member that
-// was deleted for a stale owner reference recreates it.
+// expectsMembers reports whether missing members may still appear without being created by the pool. That is
+// the case during a restore, and while a member is being deleted because of a stale owner reference, since its
+// workflow then recreates it.
 func (s *snapshot) expectsMembers() bool {
 	return s.restoring || slices.ContainsFunc(s.members, func(m crawl.Proxy) bool {
 		owner := metav1.GetControllerOfNoCopy(&m)
@@ -49,7 +51,8 @@ func (s *snapshot) expectsMembers() bool {
 	})
 }
 
-// patch applies edit, unless it reports no change or the pool has changed since it was read.
+// patch calls edit and, if edit reports a change, patches the pool. The patch fails with a conflict if the pool
+// has changed since it was read.
 func (a *Activities) patch(ctx context.Context, pool *crawl.ProxyPool, edit func(*crawl.ProxyPool) bool) error {
 	patch := client.MergeFromWithOptions(pool.DeepCopy(), client.MergeFromWithOptimisticLock{})
 	if !edit(pool) {
@@ -61,6 +64,6 @@ func (a *Activities) patch(ctx context.Context, pool *crawl.ProxyPool, edit func
 	return nil
 }
 
-func release(pool *crawl.ProxyPool) bool {
+func removeFinalizer(pool *crawl.ProxyPool) bool {
 	return controllerutil.RemoveFinalizer(pool, crawl.PoolFinalizer)
 }

@@ -18,9 +18,10 @@ import (
 const (
 	defaultRefresh = 10 * time.Minute
 	retryInterval  = time.Minute
-	// A worker that lacks the current download fails the attempt, so that the retry may reach the worker that
-	// has it. It does so up to maxHandovers times in a row. Downloading immediately would never converge if the
-	// vendor varies every response.
+	// A worker that lacks the current download of a list fails the activity attempt, so that the retry may
+	// reach the worker that has it. After maxHandovers such handovers in a row, the worker downloads the list
+	// itself. If every worker downloaded immediately, a pool whose vendor varies every response would never
+	// converge.
 	maxHandovers  = 20
 	handoverDelay = 250 * time.Millisecond
 	// handoverGap is the pause after which handovers no longer count as consecutive.
@@ -35,15 +36,17 @@ type source struct {
 	// wanted has the list's members by name. It is computed once per list and generation.
 	wanted map[string]listed
 	err    error
-	// revision identifies the content. secretVersion is also set if parsing failed.
+	// revision identifies the content of the list. secretVersion is the resourceVersion of the list's Secret,
+	// and is set even if parsing failed.
 	revision, secretVersion string
-	// expires is when to read the list again, or zero if an event will announce a change.
+	// expires is when to read the list again. It is zero for a Secret whose change triggers a reconcile.
 	expires time.Time
-	// generation and sequence are those of the pool and its status.list when the list was read.
+	// generation is the pool's generation, and sequence its status.list.sequence, when the list was read.
 	generation, sequence int64
 
 	guard guard
-	// handovers counts the consecutive attempts that this worker passed on, the last at handedAt.
+	// handovers counts the consecutive attempts that this worker failed with errSuperseded. handedAt is the
+	// time of the last one.
 	handovers int
 	handedAt  time.Time
 }
@@ -71,7 +74,7 @@ func (a *Activities) load(ctx context.Context, pool *crawl.ProxyPool, members []
 	return s
 }
 
-// reload returns the revision of the list that a plan was made from. It never downloads.
+// reload returns the list that a plan was made from, which has the given revision. It never downloads.
 func (a *Activities) reload(ctx context.Context, pool *crawl.ProxyPool, revision string) source {
 	switch s := a.cached(pool); {
 	case pool.Spec.List.SecretRef != nil:
@@ -94,7 +97,8 @@ func appliedList(pool *crawl.ProxyPool) crawl.PoolListStatus {
 	return *cmp.Or(pool.Status.List, &crawl.PoolListStatus{})
 }
 
-// usableWith reports whether s is the applied list, or was downloaded after it was applied.
+// usableWith reports whether s is the list that the status records as applied, or was downloaded after that
+// list was applied.
 func (s *source) usableWith(applied crawl.PoolListStatus) bool {
 	return s.revision == applied.Revision && s.err == nil || s.sequence == applied.Sequence
 }

@@ -113,8 +113,9 @@ func (s *snapshot) listStatus() *crawl.PoolListStatus {
 	}
 }
 
-// readAt returns when the source was read, in the whole seconds that a status stores. It is
-// stable between downloads and between revisions of a Secret, so that it causes no other writes.
+// readAt returns when the list was read, truncated to the whole seconds that a status stores. The result
+// changes only with a new download or a new revision of the Secret, so that it causes no additional status
+// writes.
 func (s *snapshot) readAt(applied crawl.PoolListStatus) metav1.Time {
 	switch spec := s.pool.Spec.List; {
 	case spec.SecretRef == nil:
@@ -168,8 +169,8 @@ func (s *snapshot) memberReason(status crawl.ProxyPoolStatus, p *plan, failed *c
 	return reasonProgressing
 }
 
-// firstFailing prefers a member that is no longer being replaced. Sorting by name keeps the
-// message stable.
+// firstFailing returns the failing member to name in the status message, or nil. It prefers a stalled member,
+// which needs an operator's attention, and then the lowest name, which keeps the message stable.
 func firstFailing(members []*crawl.Proxy) (first *crawl.Proxy) {
 	for _, m := range members {
 		if failing(m) && (first == nil || m.Stalled() && !first.Stalled() || m.Stalled() == first.Stalled() && m.Name < first.Name) {
@@ -187,7 +188,8 @@ func describeFailure(m *crawl.Proxy) string {
 	return description
 }
 
-// listReason tolerates failing members, because most vendor lists have some dead entries.
+// listReason returns the reason of the Ready condition for a pool with a list. It tolerates failing members,
+// because most vendor lists have some dead entries.
 func listReason(s crawl.ProxyPoolStatus, failed int32) string {
 	switch {
 	case s.Replicas != s.DesiredReplicas:

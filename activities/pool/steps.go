@@ -21,7 +21,7 @@ import (
 const (
 	heartbeatEvery = 2 * time.Second
 	planTimeout    = time.Minute
-	// maxNames bounds the names of one step in the history.
+	// maxNames limits the member names that one step records in the workflow history.
 	maxNames = 250
 )
 
@@ -40,11 +40,12 @@ func (stepError) Is(target error) bool { return target == outcome.ErrPermanent }
 // Steps returns the activity names under which Step must be registered.
 func Steps() []string { return slices.Clone(stepOrder) }
 
-// Plan writes the pool's status and returns its next steps. It returns an *outcome.NotYet if there are no
-// steps, the state equals req.Known and the pool has to be polled.
+// Plan writes the pool's status and returns its next steps. If there are no steps, the plan's state still
+// equals req.Known and the pool has to be polled, it returns an *outcome.NotYet instead.
 func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
-	// Signals cancel the activity, and frequent ones must not keep a download from finishing.
+	// Ignore cancellation: every signal cancels this activity, and frequent signals must not prevent a download
+	// from finishing.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), planTimeout)
 	defer cancel()
 	s, err := a.gather(ctx, req.Pool, a.load)
@@ -62,20 +63,21 @@ func (a *Activities) Plan(ctx context.Context, req wire.PoolPlanRequest) (wire.P
 	}
 	if len(steps) == 0 && deleting(s.pool) && s.count(func(m *crawl.Proxy) bool { return s.owns(m) }) == 0 {
 		a.sources.Delete(req.Pool.UID)
-		return wire.PoolPlan{Gone: true}, a.patch(ctx, s.pool, release)
+		return wire.PoolPlan{Gone: true}, a.patch(ctx, s.pool, removeFinalizer)
 	}
 	return s.report(steps, req.Known)
 }
 
-// Step plans again, so that a repeated attempt does nothing twice, and makes the changes of one
-// kind. It fails only if all of them do.
+// Step applies one batch of the changes that req.Step describes. It first computes the plan again, so that a
+// repeated attempt does not repeat a change. If some changes fail, Step returns an error only if none
+// succeeded.
 func (a *Activities) Step(ctx context.Context, req wire.PoolStepRequest) (wire.PoolStepResult, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	s, err := a.gather(ctx, req.Pool, func(ctx context.Context, pool *crawl.ProxyPool, _ []crawl.Proxy) source {
 		return a.reload(ctx, pool, req.Revision)
 	})
 	if errors.Is(err, errSuperseded) && activity.IsActivity(ctx) && activity.GetInfo(ctx).Attempt > maxHandovers {
-		return wire.PoolStepResult{}, nil // the worker with the download is gone; plan again
+		return wire.PoolStepResult{}, nil // The worker with the download has stopped, so let the workflow plan again.
 	}
 	if s == nil {
 		return wire.PoolStepResult{}, err
@@ -91,8 +93,9 @@ func (a *Activities) Step(ctx context.Context, req wire.PoolStepRequest) (wire.P
 	return result, nil
 }
 
-// Reconcile plans and applies one batch of changes, for runs that predate plan versions. If there
-// are none but the pool has to be polled, it returns an *outcome.NotYet.
+// Reconcile plans and applies one batch of changes in a single activity. It serves workflow runs that started
+// before Plan and Step were separate activities. If there are no changes but the pool has to be polled, it
+// returns an *outcome.NotYet.
 func (a *Activities) Reconcile(ctx context.Context, ref wire.PoolRef) (wire.PoolResult, error) {
 	plan, err := a.Plan(ctx, wire.PoolPlanRequest{Pool: ref})
 	if err == nil && len(plan.Steps) == 0 && plan.Poll {
@@ -102,7 +105,7 @@ func (a *Activities) Reconcile(ctx context.Context, ref wire.PoolRef) (wire.Pool
 	counts := map[string]int{}
 	for _, step := range plan.Steps {
 		result, stepErr := a.Step(ctx, wire.PoolStepRequest{Pool: ref, Revision: plan.Revision, Step: step})
-		// A non-zero count makes the workflow continue as new, with the current plan version.
+		// Report at least one change, which makes the old run continue as new with the current workflow logic.
 		counts[step.Activity], err = max(1, result.Count), cmp.Or(err, stepErr)
 	}
 	return wire.PoolResult{
@@ -119,7 +122,8 @@ func (a *Activities) describe(s *snapshot, p *plan) (steps []wire.PoolStep) {
 			continue
 		}
 		step := wire.PoolStep{Activity: kind, Cause: s.cause(p, kind), Count: len(changes)}
-		// A full batch is a random sample of the work, which the step draws again.
+		// Name the members only if the batch holds all remaining changes. A full batch is a random sample, and
+		// Step draws a different one.
 		if len(changes) < min(p.batch, maxNames) && changes[0].object.GetName() != "" {
 			for _, c := range changes {
 				step.Names = append(step.Names, c.object.GetName())
@@ -147,7 +151,8 @@ func (s *snapshot) cause(p *plan, kind string) string {
 	}[kind]
 }
 
-// report returns the plan for the published status.
+// report builds the result of Plan from the steps and the status that was just published. known is the state
+// that the workflow has already seen.
 func (s *snapshot) report(steps []wire.PoolStep, known string) (wire.PoolPlan, error) {
 	ready := meta.FindStatusCondition(s.pool.Status.Conditions, crawl.ConditionReady)
 	poll := s.nextPoll()
@@ -164,8 +169,8 @@ func (s *snapshot) report(steps []wire.PoolStep, known string) (wire.PoolPlan, e
 	return plan, nil
 }
 
-// nextPoll returns nil if a signal will announce the next change. Temporal Cloud bills each
-// poll, so those of a drain or a deletion slow down as it ages.
+// nextPoll returns when to check the pool again, or nil if a signal will announce the next change. Temporal
+// Cloud bills each poll, so the interval grows with the age of a drain or a deletion.
 func (s *snapshot) nextPoll() (next *outcome.NotYet) {
 	consider := func(after time.Duration, what string) {
 		if next == nil || after < next.After {

@@ -59,8 +59,8 @@ type site struct {
 	directStart, directEnd time.Time
 
 	mu sync.Mutex
-	// witness is the UID of the last proxy that reached the URL, in a probe started at
-	// witnessAt. Both are reset when that proxy fails too.
+	// witness is the UID of the last proxy that reached the URL, in a probe started at witnessAt. Both are
+	// reset when a later probe through that proxy fails.
 	witness   string
 	witnessAt time.Time
 	// downAt is when the URL was last found down, or zero if it has been reached since.
@@ -79,7 +79,7 @@ func (a *arbiter) probe(ctx context.Context, t Target) Result {
 	t = t.withSession()
 	start := a.clock.Now()
 	attempts := attemptAll(ctx, t)
-	passed := weigh(attempts, t.Check.Quorum).Verdict.OK()
+	passed := combine(attempts, t.Check.Quorum).Verdict.OK()
 	var wg sync.WaitGroup
 	for i, at := range attempts {
 		s := a.site(t.Check, at.answer.url)
@@ -108,7 +108,8 @@ func (a *arbiter) site(c Check, u string) *site {
 	return s
 }
 
-// blame judges an attempt that connected to the proxy and then failed.
+// blame decides whether the proxy or the probe URL caused the failure of an attempt that had connected to the
+// proxy.
 func (a *arbiter) blame(ctx context.Context, s *site, t Target, at attempt, start time.Time) Result {
 	u, since := at.answer.url, a.failingSince(t)
 	direct := a.checkDirectly(ctx, s, t, u, start)
@@ -124,15 +125,16 @@ func (a *arbiter) blame(ctx context.Context, s *site, t Target, at attempt, star
 		return failed(TargetDown, "%s; the probe URL has recovered since", at.Message)
 	}
 	r := failed(TargetDown, "the probe URL also fails without the proxy; restore it, or change healthCheck or --default-probe-url. Through the proxy: %s. Directly: %s", at.Message, direct.Message)
-	// Announce only a repeated failure: until then, no other proxy has had time to disprove it.
+	// Announce the outage only if this proxy has failed before. At its first failure, no other proxy has had
+	// time to show that the URL is up.
 	if s.markDown(start, a.clock.Now(), !since.IsZero()) {
 		a.notify(Outage{Origin: origin(u), Down: true, Message: r.Message, Namespace: t.Namespace, Name: t.Name})
 	}
 	return r
 }
 
-// checkDirectly fetches u without a proxy. Probes that fail together share one request, but a
-// success from before probeStart is never held against a proxy.
+// checkDirectly fetches u without a proxy. Probes that fail together share one request. A successful request is
+// reused only if it began after probeStart, because the URL may have gone down since.
 func (a *arbiter) checkDirectly(ctx context.Context, s *site, t Target, u string, probeStart time.Time) Result {
 	s.checking.Lock()
 	defer s.checking.Unlock()
@@ -160,7 +162,8 @@ func refuseLinkLocal(_, address string, _ syscall.RawConn) error {
 	return nil
 }
 
-// markUp ends an outage on the evidence of a request that began at start.
+// markUp ends the outage of u after a successful request that began at start. It ignores a request that began
+// before the URL was last found down.
 func (a *arbiter) markUp(s *site, t Target, u string, start time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -197,7 +200,8 @@ func (s *site) observe(uid string, reached bool, start time.Time) {
 	}
 }
 
-// reachedAfter reports whether another proxy has reached the URL since an earlier failure.
+// reachedAfter reports whether another proxy has reached the URL since the given time of a failure. It returns
+// false if that time is zero.
 func (s *site) reachedAfter(failure time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

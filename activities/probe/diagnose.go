@@ -11,9 +11,10 @@ import (
 	"net/url"
 )
 
-// generatedByProxy reports whether the response to a plain HTTP request came from the proxy
-// rather than the target. Not every proxy rejects a login with 407: tinyproxy sends 401, and
-// others 402 or 403. Only the proxy can answer CONNECT, so the same response to that settles it.
+// generatedByProxy reports whether the response to a plain HTTP request came from the proxy rather than the
+// target. Not every proxy rejects a login with 407: tinyproxy sends 401, and others 402 or 403. For such a
+// status it sends a CONNECT request, which only the proxy can answer. If the response is the same, the proxy
+// also generated the first one.
 func generatedByProxy(ctx context.Context, t Target, u *url.URL, a answer) bool {
 	if a.status == http.StatusProxyAuthRequired || a.header.Get(squidError) != "" || a.header.Get("Proxy-Authenticate") != "" {
 		return true
@@ -33,7 +34,8 @@ func generatedByProxy(ctx context.Context, t Target, u *url.URL, a answer) bool 
 	})
 }
 
-// sameSender tells a target's 403 from that of a proxy which allows CONNECT to port 443 only.
+// sameSender reports whether two responses appear to come from the same server. This distinguishes a target's
+// 403 from the 403 of a proxy that allows CONNECT to port 443 only.
 func sameSender(a, b http.Header) bool {
 	for _, name := range []string{"Server", "Via", "Content-Type", squidError} {
 		if a.Get(name) != b.Get(name) {
@@ -43,8 +45,8 @@ func sameSender(a, b http.Header) bool {
 	return true
 }
 
-// responsive reports whether the proxy answers a request that involves no target. It tells a hung
-// proxy, whose kernel still accepts connections, from one that is waiting for a hung target.
+// responsive reports whether the proxy answers a request that involves no target. This distinguishes a hung
+// proxy, whose kernel still accepts connections, from a proxy that is waiting for a hung target.
 func responsive(ctx context.Context, t Target) bool {
 	ctx, cancel := context.WithTimeout(ctx, min(t.Check.Timeout, diagnosisTimeout))
 	defer cancel()

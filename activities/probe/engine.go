@@ -24,8 +24,8 @@ const (
 // startEvery limits the rate of probes, so that many new targets do not connect all at once.
 const startEvery = 500 * time.Microsecond
 
-// refreshPerTarget stretches the time between refreshes of more than 10,000 targets, which bounds
-// their share of the CPU.
+// refreshPerTarget is the minimum time between refreshes, per target. It bounds the CPU time that is spent on
+// refreshes, and with one refresh a second it takes effect above 10,000 targets.
 const refreshPerTarget = 100 * time.Microsecond
 
 // Options configure an Engine.
@@ -68,7 +68,8 @@ type Engine struct {
 	states map[key]*state
 	// pacers has an entry for each host of an External proxy.
 	pacers map[string]*pacer
-	// detailAt is when the last detail was reported. The limit is one per second.
+	// detailAt is when a change of the kind detail was last reported. The engine reports at most one such
+	// change per second.
 	detailAt time.Time
 }
 
@@ -133,13 +134,14 @@ func (e *Engine) Latest(t Target) (Transition, bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	s := e.states[t.key()]
-	if s == nil || s.target.Proxy != t.Proxy || !s.opinion.known || s.proofAt.IsZero() {
+	if s == nil || s.target.Proxy != t.Proxy || !s.health.known || s.evidenceAt.IsZero() {
 		return Transition{}, false
 	}
 	return s.transition(), true
 }
 
-// refreshWait is half a tick short, because ticks jitter.
+// refreshWait returns the time until the next refresh. It subtracts half a tick, so that a tick that comes
+// slightly early does not postpone the refresh by a whole tick.
 func (e *Engine) refreshWait() time.Duration {
 	if e.Refresh == 0 {
 		return 0
@@ -232,7 +234,8 @@ func (e *Engine) startDue(ctx context.Context) {
 	}
 }
 
-// pacerOf returns nil for a target that need not wait for others.
+// pacerOf returns the pacer that spaces the probes of t, or nil if t can be probed without waiting for other
+// targets on its host.
 func (e *Engine) pacerOf(t *Target) *pacer {
 	if p := e.pacers[t.Proxy.Host]; t.External && t.Problem == nil && p.members > 1 {
 		return p
@@ -316,7 +319,7 @@ func (e *Engine) exitConflict(t Target, r Result) *state {
 		return nil
 	}
 	for _, s := range e.states {
-		if s.target.UID != t.UID && s.opinion.healthy && s.proof.ExitIP == r.ExitIP {
+		if s.target.UID != t.UID && s.health.healthy && s.evidence.ExitIP == r.ExitIP {
 			return s
 		}
 	}

@@ -13,14 +13,14 @@ import (
 )
 
 var (
-	// addressFields are the names under which echo services return the caller's address, as
-	// normalized by fieldName. The empty name is a body that consists of the address alone.
+	// addressFields are the names under which echo services return the caller's address, as normalized by
+	// fieldName. The empty name stands for a body that consists of the address alone.
 	addressFields = []string{"", "ip", "origin", "ipaddr", "ipaddress", "remoteaddr", "remoteaddress", "remoteip", "clientip", "query", "address"}
 	// forwardingHeaders are the headers in which proxies pass on their client's address.
 	forwardingHeaders = []string{"X-Forwarded-For", "Forwarded", "X-Real-IP", "X-Client-IP", "Client-IP", "True-Client-IP"}
 )
 
-// echoed is what a target says about the request it received.
+// echoed holds the details that a target echoed about the request it received.
 type echoed struct {
 	exit netip.Addr
 	// leak is the header that revealed the client's address, if any.

@@ -56,14 +56,14 @@ func fetch(ctx context.Context, t Target, u string) answer {
 	parsed, err := url.Parse(u)
 	if err != nil || parsed.Scheme != "http" || t.Proxy.Scheme == "socks5" {
 		a.throttled = a.fromProxy && a.status == http.StatusTooManyRequests
-		return a // a proxy cannot answer inside a tunnel
+		return a // The request was tunneled, and a proxy cannot answer inside a tunnel.
 	}
 	if cached(a.header) {
 		parsed.RawQuery = strings.TrimPrefix(parsed.RawQuery+"&fairlead-probe="+rand.Text(), "&")
 		a = getThrough(ctx, t, parsed.String())
 		a.url = u
 	}
-	// Finding out who sent a 429 would take another request.
+	// Treat every 429 as throttling, because finding out who sent it would take another request.
 	a.throttled = a.status == http.StatusTooManyRequests
 	a.fromProxy = a.err == nil && !a.throttled && generatedByProxy(ctx, t, parsed, a)
 	return a
@@ -114,7 +114,8 @@ func dialProxy(ctx context.Context, t Target) (net.Conn, error) {
 	return new(net.Dialer).DialContext(ctx, "tcp", address)
 }
 
-// newTransport never reuses a connection, which would hide a proxy that accepts no new ones.
+// newTransport returns a transport that never reuses a connection, because reuse would hide a proxy that
+// accepts no new connections.
 func newTransport(c Check) *http.Transport {
 	return &http.Transport{
 		DisableKeepAlives:      true,
@@ -124,7 +125,7 @@ func newTransport(c Check) *http.Transport {
 	}
 }
 
-// get does not follow redirects.
+// get fetches u with tr. It does not follow redirects.
 func get(ctx context.Context, tr *http.Transport, u string) answer {
 	defer tr.CloseIdleConnections() // also aborts an unfinished handshake
 	a := answer{url: u}

@@ -7,7 +7,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Each proxy adds 15 series, so those beyond maxLabelled share the label value otherProxies.
+// Each proxy adds 15 time series, so only maxLabelled proxies get their own label value. The rest share the
+// value otherProxies.
 const (
 	maxLabelled  = 500
 	otherProxies = "other"

@@ -6,12 +6,13 @@ import (
 )
 
 const (
-	// urgentProbes is how many first or requested probes of one host may run at a time without
-	// waiting for its pace. A host that answers quickly is therefore not held back.
+	// urgentProbes is the number of running probes of one host below which an urgent (first or requested) probe
+	// may start without waiting for the pace. A host that answers quickly is therefore not held back.
 	urgentProbes = 4
 	// maxGap is the longest time between two probes of a host that has not answered 429.
 	maxGap = time.Second
-	// A 429 doubles the gap, up to maxSlowdown times. Each other result shrinks it a little.
+	// A 429 doubles the gap between probes, up to maxSlowdown times the normal gap. Every other result
+	// multiplies the slowdown by speedup.
 	maxSlowdown = 16
 	speedup     = 0.98
 )
@@ -30,7 +31,7 @@ type pacer struct {
 }
 
 func (p *pacer) enqueue(s *state) {
-	switch first := s.lastProbe.IsZero() && !s.opinion.known; {
+	switch first := s.lastProbe.IsZero() && !s.health.known; {
 	case s.requested, s.confirming, first && !s.target.Bulk:
 		p.urgent = slices.Insert(p.urgent, 0, s)
 	case first:
@@ -40,8 +41,8 @@ func (p *pacer) enqueue(s *state) {
 	}
 }
 
-// next returns a target whose probe may start, or nil. tick is the time between calls; the pacer makes up for
-// at most one tick of lag.
+// next returns a target whose probe may start now, or nil. tick is the time between calls. If probes are behind
+// schedule, the pacer catches up by at most one tick.
 func (p *pacer) next(now time.Time, tick time.Duration) *state {
 	queue := &p.routine
 	switch onPace := !now.Before(p.nextAt); {
@@ -73,8 +74,8 @@ func (p *pacer) finished(s *state, r Result, now time.Time) {
 	switch {
 	case !r.Throttled:
 		p.slowdown = max(1, p.slowdown*speedup)
-	case s.throttled: // One exhausted login must not slow down the others.
-	case !s.lastProbe.Before(p.slowedAt): // Probes that failed together count once.
+	case s.throttled: // This proxy was already throttled, and one exhausted login must not slow down the others.
+	case !s.lastProbe.Before(p.slowedAt): // Probes that started before the last slowdown do not slow the host down again.
 		p.slowdown, p.slowedAt = min(2*p.slowdown, maxSlowdown), now
 	}
 }

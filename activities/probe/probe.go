@@ -1,6 +1,6 @@
-// Package probe checks the health of proxies by fetching URLs through them. It tells a failing
-// proxy from a failing probe URL, applies thresholds, and reports changes. It depends on neither
-// Temporal nor a Kubernetes client.
+// Package probe checks the health of proxies by fetching URLs through them. It distinguishes a failing proxy
+// from a failing probe URL, applies thresholds, and reports changes. It depends on neither Temporal nor a
+// Kubernetes client.
 package probe
 
 import (
@@ -15,7 +15,8 @@ import (
 // Verdict classifies the result of a probe.
 type Verdict string
 
-// The verdicts. Blocked and those after it count neither for nor against the proxy.
+// The verdicts. Blocked and the verdicts listed after it are inconclusive: they count neither for nor against
+// the proxy.
 const (
 	Healthy Verdict = "healthy"
 	// Slow is healthy, but slower than Check.SlowAfter.
@@ -97,7 +98,7 @@ func attemptAll(ctx context.Context, t Target) []attempt {
 }
 
 func conclude(ctx context.Context, t Target, attempts []attempt) Result {
-	r := weigh(attempts, t.Check.Quorum)
+	r := combine(attempts, t.Check.Quorum)
 	r.Throttled = slices.ContainsFunc(attempts, func(a attempt) bool { return a.Throttled })
 	if !r.Verdict.OK() {
 		return r
@@ -113,20 +114,20 @@ func conclude(ctx context.Context, t Target, attempts []attempt) Result {
 	return r
 }
 
-// severity orders failures by how actionable they are.
+// severity orders the failure verdicts, most actionable first.
 var severity = []Verdict{Auth, Forbidden, Dead}
 
-// weigh combines the results of all URLs. The probe is inconclusive if the inconclusive URLs
-// could have completed the quorum.
-func weigh(attempts []attempt, quorum int) Result {
-	var good, open []Result
+// combine merges the results of all probe URLs into one. If too few URLs passed, but the inconclusive ones
+// could have completed the quorum, the result is inconclusive.
+func combine(attempts []attempt, quorum int) Result {
+	var good, inconclusive []Result
 	worst := Result{Verdict: Blocked}
 	for _, a := range attempts {
 		switch {
 		case a.Verdict.OK():
 			good = append(good, a.Result)
 		case a.Verdict.inconclusive():
-			open = append(open, a.Result)
+			inconclusive = append(inconclusive, a.Result)
 		case worst.Message == "" || slices.Index(severity, a.Verdict) < slices.Index(severity, worst.Verdict):
 			worst = a.Result
 		}
@@ -135,8 +136,8 @@ func weigh(attempts []attempt, quorum int) Result {
 	case len(good) >= quorum:
 		slices.SortFunc(good, func(a, b Result) int { return cmp.Compare(a.Latency, b.Latency) })
 		return good[(len(good)-1)/2]
-	case len(good)+len(open) >= quorum:
-		worst = open[0]
+	case len(good)+len(inconclusive) >= quorum:
+		worst = inconclusive[0]
 	}
 	if len(attempts) > 1 {
 		worst.Message = fmt.Sprintf("%d of %d probe URLs passed, %d required: %s", len(good), len(attempts), quorum, worst.Message)

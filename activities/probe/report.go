@@ -41,7 +41,8 @@ func (e *Engine) reportChange(ctx context.Context, s *state) {
 	}
 }
 
-// startReport runs at most one report per target, which keeps them in order. The caller holds e.mu.
+// startReport reports s in the background, unless a report of s is already running. One report at a time keeps
+// a target's reports in order. The caller holds e.mu.
 func (e *Engine) startReport(ctx context.Context, s *state) {
 	if !s.reporting {
 		s.reporting = true

@@ -47,10 +47,11 @@ type Target struct {
 	Requested string
 	// External marks a proxy that Fairlead did not start, and that needs no time to boot.
 	External bool
-	// Rotating marks a proxy with another exit address for each connection. Its login may hold
+	// Rotating marks a proxy that has a different exit address for each connection. Its login may contain
 	// placeholders.
 	Rotating bool
-	// GraceUntil is when a new instance must have booted. Until then, silence is not a failure.
+	// GraceUntil is the end of a new instance's startup grace period. Until then, a Dead result does not count
+	// as a failure.
 	GraceUntil time.Time
 	// Bulk marks a member of a long list, whose probes and reports must not delay others.
 	Bulk bool
@@ -120,8 +121,8 @@ type Published struct {
 	ExitIP  string
 	// Verdict corresponds to the reason of the condition, if the caller knows it.
 	Verdict Verdict
-	// Overridden means that an earlier Engine found the opposite of Healthy, and the status has
-	// not caught up.
+	// Overridden means that the status is out of date: an earlier Engine reached a verdict that is the opposite
+	// of the Healthy field, and that verdict has not been published yet.
 	Overridden bool
 }
 

@@ -11,15 +11,18 @@ const (
 	// startupEvery is the probe interval of a proxy without a verdict, so that a new one does not
 	// wait a full interval because its first probe came a moment early.
 	startupEvery = 2 * time.Second
-	// startupInconclusive ends those fast probes for a probe URL that is down or rate-limiting.
+	// startupInconclusive is the number of consecutive inconclusive probes after which startupEvery no longer
+	// applies, because the probe URL is down or rate-limiting.
 	startupInconclusive = 5
 	// confirmEvery is the probe interval while a failure that a client reported is confirmed.
 	confirmEvery = time.Second
-	// detailEvery and warningEvery are the minimum times between reports that flip nothing.
+	// detailEvery is the minimum time between reports of a target whose health is unchanged. The shorter
+	// warningEvery applies if a warning has appeared or cleared.
 	detailEvery  = time.Minute
 	warningEvery = 10 * time.Second
-	// Each report costs about five Temporal actions, so after a burst, those that flip nothing
-	// are limited further: one per latencyEvery for latency, and one per reasonEvery for the rest.
+	// Each report costs about five Temporal actions, so reports without a change of health are also
+	// rate-limited. After an initial burst, a target may report one latency change per latencyEvery, and one
+	// new reason or exit address per reasonEvery.
 	latencyEvery, latencyBurst = 4 * time.Hour, 2
 	reasonEvery, reasonBurst   = 30 * time.Minute, 8
 	// latencySamples is the number of probes whose median latency is reported.
@@ -46,8 +49,9 @@ const (
 	flip
 )
 
-// opinion is a verdict that has passed its threshold.
-type opinion struct {
+// health is whether a target is healthy after applying the success and failure thresholds. known is false until
+// a threshold has been reached.
+type health struct {
 	known   bool
 	healthy bool
 }
@@ -60,25 +64,27 @@ type state struct {
 	// throttled is the Throttled field of the last result.
 	throttled bool
 	// requested is true from a probe request until that probe starts. confirming is true from then until a
-	// probe does not fail.
+	// probe passes.
 	requested, confirming bool
 
 	// dueAt is when the first probe is due, and lastProbe when the latest one started.
 	dueAt, lastProbe time.Time
 
-	opinion                           opinion
+	health                            health
 	successes, failures, inconclusive int
 	// lastFailure is when the latest counted failure ended. failingSince is when the first probe after the last
 	// success ended.
 	lastFailure, failingSince time.Time
-	// proof is the latest result that does not contradict the opinion.
-	proof   Result
-	proofAt time.Time
+	// evidence is the latest result that does not contradict health, and evidenceAt is when that probe ended.
+	// Reports are built from it.
+	evidence   Result
+	evidenceAt time.Time
 	// latencies are those of the last passing probes, oldest first.
 	latencies []time.Duration
 
-	// sent, sentResult and sentAt describe the last report, or else the status.
-	sent       opinion
+	// sent, sentResult and sentAt describe the last report. Before the first report, they describe the
+	// published status.
+	sent       health
 	sentResult Result
 	sentAt     time.Time
 	// mismatchAt is when the status was first seen to contradict the last report.
@@ -88,8 +94,8 @@ type state struct {
 	latencyReports, reasonReports *rate.Limiter
 }
 
-// newState starts from the status. If that has a verdict, the first probe is spread over an
-// interval, so that a restart does not probe everything at once.
+// newState returns the initial state of t, based on its published status. If the status has a verdict, the
+// first probe is delayed by a random part of the interval, so that a restart does not probe everything at once.
 func newState(t Target, now time.Time, jitter float64) *state {
 	p := t.Published
 	s := &state{target: t, dueAt: now, sentResult: Result{Verdict: p.Verdict, Latency: p.Latency, ExitIP: p.ExitIP}}
@@ -97,9 +103,9 @@ func newState(t Target, now time.Time, jitter float64) *state {
 	if !p.Known {
 		return s
 	}
-	s.opinion = opinion{known: true, healthy: p.Healthy != p.Overridden}
-	s.sent = opinion{known: true, healthy: p.Healthy}
-	s.proof = s.sentResult
+	s.health = health{known: true, healthy: p.Healthy != p.Overridden}
+	s.sent = health{known: true, healthy: p.Healthy}
+	s.evidence = s.sentResult
 	s.dueAt = now.Add(time.Duration(jitter * float64(t.Check.Interval)))
 	return s
 }
@@ -118,15 +124,15 @@ func (s *state) due(now time.Time) bool {
 func (s *state) interval() time.Duration {
 	c := &s.target.Check
 	switch {
-	case !s.opinion.known && s.inconclusive < startupInconclusive:
+	case !s.health.known && s.inconclusive < startupInconclusive:
 		return min(c.Interval, startupEvery)
-	case !s.opinion.healthy || s.failures == 0 || s.inconclusive > 0:
+	case !s.health.healthy || s.failures == 0 || s.inconclusive > 0:
 		return c.Interval
 	case s.confirming:
 		return min(c.Interval, confirmEvery)
 	}
-	// Make up for the timeout of the deciding probe, so that a silent proxy is withdrawn as
-	// quickly as one that refuses connections.
+	// Shorten the interval by a share of the time that a failing probe takes, so that a proxy that times out is
+	// marked unhealthy as quickly as one that refuses connections.
 	return c.Interval - s.lastFailure.Sub(s.lastProbe)/time.Duration(max(1, c.FailureThreshold-1))
 }
 
@@ -148,20 +154,21 @@ func (s *state) record(r Result, now time.Time) {
 		return
 	}
 	s.count(r.Verdict, now)
-	// A proxy that is still starting is expected to be Dead. Other failures need explaining.
-	explains := !s.opinion.known && !r.Verdict.OK() && r.Verdict != Dead
-	if explains || s.opinion == (opinion{known: true, healthy: r.Verdict.OK()}) {
-		s.proof, s.proofAt = r, now
+	// While health is unknown, Dead is expected, because the proxy is still starting. Any other failure is
+	// reported, to explain why the proxy is not healthy yet.
+	explains := !s.health.known && !r.Verdict.OK() && r.Verdict != Dead
+	if explains || s.health == (health{known: true, healthy: r.Verdict.OK()}) {
+		s.evidence, s.evidenceAt = r, now
 	}
 }
 
 func (s *state) recordInconclusive(r Result, now time.Time) {
 	s.inconclusive++
-	if s.target.Rotating && s.opinion.healthy && s.inconclusive < badExits {
+	if s.target.Rotating && s.health.healthy && s.inconclusive < badExits {
 		return
 	}
-	r.Latency, r.ExitIP = s.proof.Latency, s.proof.ExitIP
-	s.proof, s.proofAt = r, now
+	r.Latency, r.ExitIP = s.evidence.Latency, s.evidence.ExitIP
+	s.evidence, s.evidenceAt = r, now
 }
 
 // smooth adds a sample and returns the median, or the sample itself if there are too few.
@@ -180,30 +187,32 @@ func (s *state) count(v Verdict, now time.Time) {
 	switch {
 	case v.OK():
 		s.successes, s.failures = s.successes+1, 0
-	case s.tooSoon(now), v == Dead && !s.opinion.known && now.Before(s.target.GraceUntil):
+	case s.tooSoon(now), v == Dead && !s.health.known && now.Before(s.target.GraceUntil):
 		s.successes = 0
 	default:
 		s.successes, s.failures, s.lastFailure = 0, s.failures+1, now
 	}
 	switch {
 	case s.successes >= s.target.Check.SuccessThreshold:
-		s.opinion = opinion{known: true, healthy: true}
+		s.health = health{known: true, healthy: true}
 	case s.failures >= s.target.Check.FailureThreshold:
-		s.opinion = opinion{known: true, healthy: false}
+		s.health = health{known: true, healthy: false}
 	}
 }
 
-// tooSoon keeps the fast startup probes from declaring a managed proxy dead before it is up.
+// tooSoon reports whether a failure must be ignored because it came less than an interval after the last
+// counted failure. This keeps the fast startup probes from marking a managed proxy unhealthy before it has
+// started.
 func (s *state) tooSoon(now time.Time) bool {
 	interval := s.target.Check.Interval
-	return !s.opinion.known && !s.target.External && s.failures > 0 && interval > startupEvery && now.Sub(s.lastFailure) < interval
+	return !s.health.known && !s.target.External && s.failures > 0 && interval > startupEvery && now.Sub(s.lastFailure) < interval
 }
 
 func (s *state) pendingChange(now time.Time) changeKind {
 	switch {
-	case s.proofAt.IsZero():
+	case s.evidenceAt.IsZero():
 		return noChange
-	case s.opinion != s.sent, !s.opinion.known && s.sentAt.IsZero():
+	case s.health != s.sent, !s.health.known && s.sentAt.IsZero():
 		return flip
 	case s.budget().TokensAt(now) < 1:
 		return noChange
@@ -215,9 +224,10 @@ func (s *state) pendingChange(now time.Time) changeKind {
 	return noChange
 }
 
-// budget returns the limiter for reporting the current details.
+// budget returns the rate limiter for the pending report: latencyReports if only the latency has changed, and
+// otherwise reasonReports.
 func (s *state) budget() *rate.Limiter {
-	was, is := s.sentResult, s.proof
+	was, is := s.sentResult, s.evidence
 	speed := func(v Verdict) bool { return v == Healthy || v == Slow }
 	if was.ExitIP == is.ExitIP && (was.Verdict == is.Verdict || speed(was.Verdict) && speed(is.Verdict)) {
 		return s.latencyReports
@@ -226,16 +236,16 @@ func (s *state) budget() *rate.Limiter {
 }
 
 func (s *state) warningChanged() bool {
-	was, is := s.sentResult.Verdict, s.proof.Verdict
+	was, is := s.sentResult.Verdict, s.evidence.Verdict
 	return was != is && (was.inconclusive() || is.inconclusive() || was == LeaksClient || is == LeaksClient)
 }
 
 func (s *state) detailChanged() bool {
-	was, is := s.sentResult, s.proof
+	was, is := s.sentResult, s.evidence
 	switch {
 	case was.Verdict != "" && was.Verdict != is.Verdict:
 		return true
-	case !s.opinion.healthy:
+	case !s.health.healthy:
 		return false
 	case was.Verdict != "" && was.ExitIP != is.ExitIP:
 		return true
@@ -246,11 +256,11 @@ func (s *state) detailChanged() bool {
 // reportLost reports whether the status has contradicted the last report for so long that the report must have
 // been lost.
 func (s *state) reportLost(p Published, now time.Time) bool {
-	agrees := p.Known && p.Healthy == s.opinion.healthy
-	if !s.opinion.known {
+	agrees := p.Known && p.Healthy == s.health.healthy
+	if !s.health.known {
 		agrees = p.Verdict != ""
 	}
-	if s.proofAt.IsZero() || s.sent != s.opinion || agrees {
+	if s.evidenceAt.IsZero() || s.sent != s.health || agrees {
 		s.mismatchAt, s.resends = time.Time{}, 0
 		return false
 	}
@@ -261,7 +271,7 @@ func (s *state) reportLost(p Published, now time.Time) bool {
 }
 
 func (s *state) reported(t Transition, now time.Time) {
-	s.sent = opinion{known: !t.Inconclusive, healthy: t.Healthy}
+	s.sent = health{known: !t.Inconclusive, healthy: t.Healthy}
 	s.sentResult = Result{Verdict: t.Verdict, Latency: t.Latency, ExitIP: t.ExitIP, Message: t.Message}
 	s.sentAt = now
 	if !s.mismatchAt.IsZero() {
@@ -273,7 +283,7 @@ func (s *state) reported(t Transition, now time.Time) {
 func (s *state) transition() Transition {
 	return Transition{
 		UID: s.target.UID, Incarnation: s.target.Incarnation, Namespace: s.target.Namespace, Name: s.target.Name,
-		Verdict: s.proof.Verdict, Healthy: s.opinion.healthy, Latency: s.proof.Latency, ExitIP: s.proof.ExitIP,
-		Message: s.proof.Message, At: s.proofAt, Inconclusive: !s.opinion.known,
+		Verdict: s.evidence.Verdict, Healthy: s.health.healthy, Latency: s.evidence.Latency, ExitIP: s.evidence.ExitIP,
+		Message: s.evidence.Message, At: s.evidenceAt, Inconclusive: !s.health.known,
 	}
 }

@@ -15,7 +15,8 @@ var (
 	// ErrQuotaExceeded means that the place is out of quota or capacity. The next place is
 	// tried, and this one again after five minutes.
 	ErrQuotaExceeded = errors.New("quota exceeded")
-	// ErrPermanent means that the Proxy, its Secrets or the providers file must change.
+	// ErrPermanent means that a retry cannot succeed until the Proxy, its Secrets or the providers file
+	// changes.
 	ErrPermanent = errors.New("permanent failure")
 	// ErrBusy means that a local queue is full or an operation is still running. The call
 	// is retried after two seconds.

@@ -75,13 +75,13 @@ func parseFile(data []byte, types []string) ([]entry, error) {
 
 func parseEntry(fields map[string]json.RawMessage, types []string) (entry, error) {
 	var e entry
-	if err := text(fields, "name", &e.Name); err != nil {
+	if err := stringField(fields, "name", &e.Name); err != nil {
 		return e, err
 	}
 	if slices.Contains(reservedNames, e.Name) {
 		return e, fmt.Errorf("name %q is reserved for a sweep: choose another one", e.Name)
 	}
-	if err := text(fields, "type", &e.Type); err != nil {
+	if err := stringField(fields, "type", &e.Type); err != nil {
 		return e, err
 	}
 	if !slices.Contains(types, e.Type) {
@@ -112,7 +112,7 @@ func parseMaxUnavailable(raw json.RawMessage) (*intstr.IntOrString, error) {
 	return &limit, nil
 }
 
-func text(fields map[string]json.RawMessage, field string, into *string) error {
+func stringField(fields map[string]json.RawMessage, field string, into *string) error {
 	raw, ok := fields[field]
 	if !ok {
 		return fmt.Errorf("%s is missing", field)

@@ -13,17 +13,16 @@ type AsyncCreator interface {
 	CreatePending(ctx context.Context, id ID) (bool, error)
 }
 
-// Retainer is implemented by providers with resources that can outlive an
-// instance, such as a static address. A replacement is created under the same ID,
-// and Delete is always called, even if the instance is gone, before the ID is
-// given up. Delete must return an error until those resources are released.
+// Retainer is implemented by providers with resources that can outlive an instance, such as a static address. A
+// replacement is created under the same ID. Before the workflow stops tracking an ID, it always calls Delete,
+// even if the instance no longer exists. Delete must return an error until those resources are released.
 type Retainer interface {
 	// DeleteRetaining is like Delete, but retains what the next instance reuses.
 	DeleteRetaining(ctx context.Context, id ID) error
 }
 
-// Reclaimer is implemented by providers whose resources can lose both their instance and
-// their Proxy, such as a static address.
+// Reclaimer is implemented by providers with resources that can remain after both their instance and their
+// Proxy are deleted, such as a static address.
 type Reclaimer interface {
 	// Leftovers lists this cluster's resources that no instance uses.
 	Leftovers(ctx context.Context) ([]Leftover, error)

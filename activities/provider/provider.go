@@ -14,11 +14,13 @@ import (
 // Provider manages instances on one backend. All methods must be idempotent and safe
 // for concurrent use.
 type Provider interface {
-	// Places returns the zones, hosts or other locations where the instance may run, in
-	// order of preference. The result is never empty; an invalid spec is ErrPermanent. An
-	// instance whose place is not listed is replaced. A place also identifies its backend,
-	// so that after a settings change an instance on the previous backend is either
-	// reached or reported as an error, never as not found.
+	// Places returns the zones, hosts or other locations where the instance may run, in order of preference.
+	// The result is never empty; an invalid spec is ErrPermanent. An instance whose place is not listed is
+	// replaced.
+	//
+	// A place must also identify its backend. After the settings are changed to another backend, a call for an
+	// instance on the previous backend must then either reach the instance or fail, and never return
+	// ErrNotFound.
 	Places(ctx context.Context, namespace string, spec *crawl.ProxySpec) ([]string, error)
 	// Prepare does slow work that instances can share, such as uploading a base image. It
 	// may run for up to two hours, should call ReportProgress, and must return quickly if

@@ -96,7 +96,8 @@ func (r *Registry) ClusterID() string {
 	return r.clusterID
 }
 
-// Serves reports whether the providers manage the instances of this cluster, as far as is known.
+// Serves reports whether the providers were built for this cluster ID. It also returns true if no cluster ID
+// has been set.
 func (r *Registry) Serves(clusterID string) bool {
 	own := r.ClusterID()
 	return own == "" || own == clusterID

@@ -82,9 +82,10 @@ func (v view) replacementBudget() int {
 	return max(0, max(1, int(float64(total)*maxReplacingFraction))-busy)
 }
 
-// settled reports whether p neither needs nor awaits a new instance. A Proxy whose replacement failed is not
-// settled: if no instance can be created, freeing its share of the budget would take down the whole fleet, one
-// batch after another. A paused Proxy is never replaced.
+// settled reports whether p does not count against the replacement budget, because it neither needs nor awaits
+// a new instance. A Proxy whose replacement failed still counts. Otherwise, while no instance can be created,
+// one batch after another would be replaced until the whole fleet is down. A paused Proxy is never replaced, so
+// it is settled.
 func settled(p *crawl.Proxy) bool {
 	switch {
 	case p.Paused():

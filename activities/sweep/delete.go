@@ -47,10 +47,10 @@ func (p *Provider) DeleteOrphan(ctx context.Context, in wire.OrphanInput) (wire.
 	return wire.OrphanOutcome{Deleted: true}, nil
 }
 
-// recheckOrphan repeats every orphan check, those of the instance and its workflow last. A non-empty reason
-// explains why s must not be deleted.
+// recheckOrphan repeats every orphan check. The checks of the instance and of its workflow run last. A
+// non-empty reason explains why s must not be deleted.
 func (p *Provider) recheckOrphan(ctx context.Context, s wire.Suspect) (inst provider.Instance, reason string, err error) {
-	if reason, err := p.retention(ctx); reason != "" || err != nil {
+	if reason, err := p.retentionReason(ctx); reason != "" || err != nil {
 		return inst, reason, err
 	}
 	cluster, err := p.Cluster.ID(ctx, p.Live)
@@ -74,7 +74,7 @@ func (p *Provider) recheckOrphan(ctx context.Context, s wire.Suspect) (inst prov
 	return inst, reason, err
 }
 
-// inUse returns a reason if a restored Proxy or a running workflow still has inst.
+// inUse returns a reason if inst still belongs to a restored Proxy or to a running workflow.
 func (p *Provider) inUse(ctx context.Context, inst provider.Instance) (reason string, err error) {
 	var restored crawl.Proxy
 	if err := client.IgnoreNotFound(p.Live.Get(ctx, ownerKey(inst), &restored)); err != nil || inherits(&restored, inst) {
@@ -83,7 +83,7 @@ func (p *Provider) inUse(ctx context.Context, inst provider.Instance) (reason st
 	owner := wire.ProxyRef{Namespace: inst.Owner.Namespace, Name: inst.Owner.Name, UID: inst.Owner.UID}
 	running, err := p.Workflows.Running(ctx, owner)
 	if running && err == nil {
-		// The workflow may be idle, if the Proxy was deleted while no starter was watching.
+		// Wake the workflow: it may be idle, if the Proxy was deleted while no starter was watching.
 		err = p.Workflows.Observed(ctx, owner)
 	}
 	if running || err != nil {

@@ -53,8 +53,8 @@ func boolOrder(a, b bool) int {
 	return -1
 }
 
-// publish writes the status of the ProviderHealth. A replacement turn that is
-// granted at the same time causes a conflict.
+// publish writes the status of the ProviderHealth. It retries on a conflict, which occurs when a replacement
+// turn is recorded on the same object at the same time.
 func (p *Provider) publish(ctx context.Context, targets []provider.TargetStatus, at time.Time) error {
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		h, err := providerhealth.Ensure(ctx, p.Live, p.Name)

@@ -25,7 +25,7 @@ func (p *Provider) reclaim(ctx context.Context, v view) error {
 	if err != nil || len(leaked) == 0 {
 		return err
 	}
-	if reason, err := p.retention(ctx); reason != "" || err != nil {
+	if reason, err := p.retentionReason(ctx); reason != "" || err != nil {
 		p.Log.Warn("found leaked resources; not deleting them", "reason", reason, "provider", p.Name, "count", len(leaked), "first", leaked[0].Name, "place", leaked[0].Place)
 		return err
 	}

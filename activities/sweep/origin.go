@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/internal/pkg/origin"
 )
 
-// maxOrigins bounds the writes of one sweep.
+// maxOrigins limits the origin annotations that one sweep writes.
 const maxOrigins = 500
 
 // recordOrigins annotates the Proxies that have an instance but no origin, as after an upgrade or
@@ -40,8 +40,8 @@ func (p *Provider) recordOrigins(ctx context.Context, v view) error {
 	return nil
 }
 
-// retention returns why no orphan may be deleted now, or "".
-func (p *Provider) retention(ctx context.Context) (string, error) {
+// retentionReason returns the reason why no orphan may be deleted now, or "" if deletion is allowed.
+func (p *Provider) retentionReason(ctx context.Context) (string, error) {
 	if p.Orphans.Mode != Delete {
 		return "--orphans is " + string(p.Orphans.Mode), nil
 	}

@@ -79,7 +79,7 @@ func (o Orphans) oldEnough(inst provider.Instance, now time.Time) bool {
 func (v view) unowned(o Orphans) []wire.Suspect {
 	alive := make(map[string]bool, len(v.proxies))
 	byName := make(map[client.ObjectKey]*crawl.Proxy, len(v.proxies))
-	for i := range v.proxies { // Any mode and provider, even while being deleted.
+	for i := range v.proxies { // Every Proxy counts as an owner, whatever its mode or provider, and even while it is being deleted.
 		p := &v.proxies[i]
 		alive[string(p.UID)], byName[client.ObjectKeyFromObject(p)] = true, p
 	}

@@ -61,7 +61,8 @@ type Provider struct {
 	Checks  Checks
 	Metrics *Metrics
 	Log     *slog.Logger
-	// OfferTurn, if set, wakes a Proxy whose replacement can start, as after maxUnavailable was raised.
+	// OfferTurn, if set, wakes a Proxy whose queued replacement can now start, for example because
+	// maxUnavailable was raised.
 	OfferTurn func(ctx context.Context, provider string) error
 	// Now defaults to time.Now.
 	Now func() time.Time

@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// grace lets a call that honours its deadline return its own, more specific result.
+// grace is the extra wait after the timeout, so that a call that honors its deadline can return its own, more
+// specific result.
 const grace = 1500 * time.Millisecond
 
 // Call runs f with a timeout. If f does not return, its goroutine is abandoned.

@@ -19,8 +19,8 @@ const (
 	ManagedBy      = "fairlead"
 )
 
-// Ensure returns the object of the named provider. It creates a missing one and adopts an
-// unlabelled one.
+// Ensure returns the ProviderHealth of the named provider. It creates the object if it is missing, and adds the
+// managed-by label if the object has none.
 func Ensure(ctx context.Context, c client.Client, name string) (*crawl.ProviderHealth, error) {
 	name = provider.ObjectName(name)
 	h := &crawl.ProviderHealth{}

@@ -14,7 +14,8 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// deniedRetry keeps a role without compute.addresses.list from causing a warning in every sweep.
+// deniedRetry is how long Leftovers pauses after a permission error, so that a role without
+// compute.addresses.list does not cause a warning in every sweep.
 const deniedRetry = time.Hour
 
 // addressDescription marks the addresses that this cluster reserved. Labels would
@@ -132,7 +133,8 @@ func (b *backend) getAddress(ctx context.Context, t target) (*computepb.Address,
 	return b.addresses.Get(ctx, &computepb.GetAddressRequest{Project: t.project, Region: t.region(), Address: t.name})
 }
 
-// usedElsewhere is true if, for example, a successor in another zone has the address.
+// usedElsewhere reports whether a resource other than the instance t uses the address, such as a replacement in
+// another zone.
 func usedElsewhere(address *computepb.Address, t target) bool {
 	return len(address.Users) > 0 && !strings.HasSuffix(address.Users[0], "/"+t.path())
 }

@@ -28,9 +28,11 @@ import (
 const (
 	scopePrefix    = "https://www.googleapis.com/auth/"
 	requestTimeout = 30 * time.Second
-	// backlogSeconds is the longest that admitted calls can delay another request.
+	// backlogSeconds sizes the limit in admit: there are at most as many concurrent calls as the rate limiter
+	// allows requests in this many seconds. That bounds how long they can delay another request.
 	backlogSeconds = 3
-	// admissionTimeout leaves an admitted call most of its one-minute attempt.
+	// admissionTimeout limits the wait in admit, so that a call still has most of its one-minute activity
+	// attempt left.
 	admissionTimeout = 20 * time.Second
 )
 
@@ -61,7 +63,8 @@ func newClients(s settings, t *transport) (c clients, err error) {
 	if c.regionOperations, err = compute.NewRegionOperationsRESTClient(ctx, options...); err != nil {
 		return c, err
 	}
-	// The workflow retries. The library's retries would hide a 503 for up to ten minutes.
+	// Disable the library's retries, which would hide a 503 for up to ten minutes. The workflow retries
+	// instead.
 	*c.instances.CallOptions = compute.InstancesCallOptions{}
 	*c.addresses.CallOptions = compute.AddressesCallOptions{}
 	*c.zoneOperations.CallOptions = compute.ZoneOperationsCallOptions{}
@@ -69,8 +72,9 @@ func newClients(s settings, t *transport) (c clients, err error) {
 	return c, nil
 }
 
-// admit limits concurrent creates and deletes. Each needs several requests in a row,
-// so if hundreds shared the request rate, all would time out, and so would sweeps.
+// admit waits for one of a limited number of slots for creates and deletes. Each such call needs several
+// requests in a row. If hundreds of calls shared the request rate, all of them would time out, and so would
+// sweeps.
 func (c clients) admit(ctx context.Context) (release func(), err error) {
 	ctx, cancel := context.WithTimeout(ctx, admissionTimeout)
 	defer cancel()

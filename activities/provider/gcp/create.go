@@ -10,14 +10,15 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// capacityPool is the scope of a stockout.
+// capacityPool identifies the capacity that a stockout applies to. A stockout means that a zone has run out of
+// a machine type.
 type capacityPool struct {
 	place, machineType string
 	spot               bool
 }
 
-// Prepare checks access to the zone. Compute Engine answers 403 for a mistyped zone
-// or project, so after a Create the instance could never be confirmed absent there.
+// Prepare checks access to the zone before anything is created. Compute Engine answers 403 for a mistyped zone
+// or project, so after a failed Create the workflow could never confirm that the instance does not exist.
 func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
 	t, err := locate(req.ID)
 	if err != nil {
@@ -28,7 +29,7 @@ func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
 		return err
 	}
 	defer release()
-	// A missing project is also a 404, but does not name the instance.
+	// A 404 that names the instance proves access. A missing project also yields a 404, but without that name.
 	if _, err = b.getInstance(ctx, t); hasCode(err, notFoundCodes) && strings.Contains(asAPIError(err).message, t.name) {
 		return nil
 	}
@@ -67,7 +68,8 @@ func (b *backend) Create(ctx context.Context, req provider.Request) (provider.In
 	return b.observe(t.project, vm), nil
 }
 
-// ensureInstance looks for an earlier insert unless settled says that there is none.
+// ensureInstance returns the instance, inserting it if it does not exist. It first waits for an unfinished
+// earlier insert, unless settled is true, which means that there is none.
 func (b *backend) ensureInstance(ctx context.Context, t target, req provider.Request, settled bool) (vm *computepb.Instance, err error) {
 	var history inserts
 	if !settled {
@@ -99,7 +101,8 @@ func (b *backend) insertInstance(ctx context.Context, t target, req provider.Req
 	if earlier != nil {
 		return b.awaitInsert(ctx, t, earlier)
 	}
-	// The cooldown is shared, so that a large pool costs no more inserts than one Proxy.
+	// The stockout cooldown is shared by all Proxies, so that a large pool causes no more failing inserts than
+	// one Proxy.
 	if message, ok := b.stockouts.Get(poolOf(req)); ok {
 		return fmt.Errorf("%s: %w", message, provider.ErrQuotaExceeded)
 	}

@@ -127,7 +127,8 @@ func (s settings) access() squid.Access {
 	return squid.Access{AllowedClients: s.AllowedClients, DenyDestinations: s.DenyDestinations}
 }
 
-// validateSpec applies no defaults, which would create billable VMs that nobody chose.
+// validateSpec checks the required fields of spec.gcp. They have no defaults, so that every billable VM results
+// from an explicit choice.
 func validateSpec(proxy *crawl.ProxySpec) error {
 	spec := ptr.Deref(proxy.GCP, crawl.GCPSettings{})
 	switch {

@@ -20,10 +20,10 @@ const (
 	longestPoll = 3 * time.Second
 )
 
-// inserts are the insert operations that Compute Engine remembers for one
-// resource name. They are how a retry, on any worker, finds an insert whose reply
-// was lost. Filtered lists have a quota that cannot be raised and that grows
-// tighter with the operations in a zone, so they are read only in that case.
+// inserts are the insert operations that Compute Engine remembers for one resource name. They let a retry, on
+// any worker, find an insert whose reply was lost. They are listed only if a reply may have been lost, because
+// filtered list requests have a quota that cannot be raised and that gets tighter as a zone accumulates
+// operations.
 type inserts []*computepb.Operation
 
 // CreatePending reports whether an insert of the instance is unfinished.
@@ -71,9 +71,9 @@ func (history inserts) pending() *computepb.Operation {
 	return nil
 }
 
-// next returns the request ID for inserting a resource that does not exist, and the
-// operation with that ID if there is one. It skips the IDs of successful inserts,
-// whose resources have since been deleted, because the API would ignore them.
+// next returns the request ID for inserting a resource that does not exist, and the operation with that ID if
+// there is one. It skips the IDs of successful inserts, whose resources must since have been deleted, because
+// the API would ignore a request that reuses such an ID.
 func (history inserts) next(kind string, req provider.Request) (string, *computepb.Operation) {
 	id := fmt.Sprintf("%s/%s/%s/%d/%d", kind, req.Place, req.Name, req.Incarnation, req.InsertNumber)
 	for {

@@ -76,7 +76,8 @@ func (b *backend) clusterLabel() string {
 	return fmt.Sprintf("%.16x", sha256.Sum256([]byte(b.clusterID)))
 }
 
-// owns also checks the name, because cloning an instance copies its labels.
+// owns reports whether vm is an instance of this cluster. It checks the name as well as the labels, because
+// cloning an instance copies its labels.
 func (b *backend) owns(vm *computepb.Instance) bool {
 	return vm.Labels[labelCluster] == b.clusterLabel() && vm.GetName() == provider.InstanceName(vm.Labels[labelUID])
 }

@@ -30,7 +30,7 @@ func classify(operation string, id provider.ID, err error) error {
 		class = provider.ErrQuotaExceeded
 	case apierrors.IsForbidden(err) && transientRefusal.MatchString(err.Error()):
 	case apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
-		// The Proxy is being deleted too, and must not be latched as failed.
+		// The Proxy is being deleted with its namespace, and must not be marked as permanently failed.
 	case apierrors.IsForbidden(err), apierrors.IsInvalid(err), apierrors.IsBadRequest(err):
 		class = provider.ErrPermanent
 	}

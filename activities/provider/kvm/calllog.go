@@ -39,7 +39,8 @@ func newCallLog(host string) *callLog {
 	return &callLog{log: slog.With("host", host), pending: map[uint32]pendingCall{}}
 }
 
-// sent takes every write. go-libvirt flushes after each packet, so a header is never split.
+// sent must be called with every write to the connection, and records the start of each RPC. go-libvirt flushes
+// after each packet, so a header is never split across writes.
 func (l *callLog) sent(p []byte) {
 	if l == nil {
 		return
@@ -55,7 +56,7 @@ func (l *callLog) sent(p []byte) {
 	l.unsent -= len(p)
 }
 
-// received takes the header of every incoming packet.
+// received must be called with the header of every incoming packet, and logs the RPC that a reply completes.
 func (l *callLog) received(header []byte) {
 	if l == nil || binary.BigEndian.Uint32(header[offsetType:]) != typeReply {
 		return

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// pendingCheck is a host's only check in flight.
+// pendingCheck is a health check in progress. A host has at most one.
 type pendingCheck struct {
 	abandoned atomic.Bool
 	done      chan struct{}

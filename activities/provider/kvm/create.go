@@ -105,8 +105,8 @@ func (b *backend) boot(s *session, req provider.Request, d domain) (provider.Ins
 	return s.observe(d)
 }
 
-// isPrivate reports whether a network is known to assign only private addresses.
-// A bridged network is not: libvirt does not know its addresses.
+// isPrivate reports whether a network is known to assign only private addresses. It returns false for a bridged
+// network, because libvirt does not know its addresses.
 func (s *session) isPrivate(name string) (bool, error) {
 	handle, err := s.NetworkLookupByName(name)
 	if err != nil {

@@ -73,8 +73,8 @@ func (d domain) instanceID() string { return fmt.Sprintf("%s-%d", d.Name, d.Inca
 func (d domain) diskName() string   { return d.instanceID() + ".qcow2" }
 func (d domain) seedName() string   { return d.instanceID() + "-seed.iso" }
 
-// mac differs between incarnations, because DHCP leases outlive a domain and would
-// be reported as its successor's address.
+// mac returns the domain's MAC address. It differs between incarnations, because a DHCP lease outlives its
+// domain and would be reported as the address of the replacement.
 func (d domain) mac() string {
 	sum := sha256.Sum256([]byte(d.instanceID()))
 	sum[0] = 0x52 // locally administered, unicast

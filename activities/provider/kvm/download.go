@@ -51,7 +51,7 @@ func (img image) download(ctx context.Context, to io.Writer) error {
 	}
 	resp, err := http.DefaultClient.Do(req)
 	if failure, ok := errors.AsType[*url.Error](err); ok {
-		err = failure.Err // A signed URL is a secret.
+		err = failure.Err // Drop the URL from the error, because a signed URL is a secret.
 	}
 	if err != nil {
 		return err

@@ -40,9 +40,9 @@ func (h *host) wrap(err error) error {
 	return fmt.Errorf("host %s: %w: %w", h.Name, err, class(err))
 }
 
-// explainLock adds the remedy to a job lock timeout, and drops the libvirt code so
-// that retry does not wait again. If libvirtd dies just before it launches QEMU, it
-// restores a start job that never ends and that blocks resume and destroy.
+// explainLock adds the remedy to a job lock timeout, and drops the libvirt error code so that session.retry
+// does not repeat the call. The lock can be permanent: if libvirtd dies just before launching QEMU, it restores
+// a start job that never ends and that blocks resume and destroy.
 func (d domain) explainLock(err error) error {
 	if code(err) != libvirt.ErrOperationTimeout {
 		return err

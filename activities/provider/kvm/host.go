@@ -44,7 +44,8 @@ type host struct {
 	checkMu sync.Mutex
 	check   *pendingCheck
 
-	// The last observations, used for placement only.
+	// down and domains are the last observed reachability and number of domains. They are used only for
+	// placement.
 	down    atomic.Bool
 	domains atomic.Int64
 }
@@ -94,7 +95,7 @@ func call[T any](ctx context.Context, h *host, f func(*session) (T, error)) (T, 
 	}
 }
 
-// do is call for functions without a result.
+// do is like call, for a function that returns only an error.
 func (h *host) do(ctx context.Context, f func(*session) error) error {
 	_, err := call(ctx, h, func(s *session) (struct{}, error) { return struct{}{}, f(s) })
 	return err
@@ -160,7 +161,7 @@ func (h *host) connect(ctx context.Context) (*conn, error) {
 	return c, nil
 }
 
-// steps runs changes in order, and starts none after the caller's deadline.
+// steps runs the functions in order until one fails. It starts none after the caller's deadline.
 func (s *session) steps(steps ...func() error) error {
 	for _, step := range steps {
 		if err := provider.Overdue(s.ctx); err != nil {

@@ -34,8 +34,8 @@ func (b *backend) Prepare(ctx context.Context, req provider.Request) error {
 
 func (img image) volumeName() string { return "fairlead-base-" + img.SHA256 + ".qcow2" }
 
-// markerName is an empty volume that marks the upload as complete. libvirt cannot
-// rename volumes.
+// markerName returns the name of an empty volume that marks the upload as complete. A marker is needed because
+// libvirt cannot rename a volume after the upload.
 func (img image) markerName() string { return "fairlead-base-" + img.SHA256 + ".complete" }
 
 func (h *host) ensureBase(ctx context.Context, img image) error {

@@ -52,10 +52,11 @@ func Builder(clusterID string) provider.Builder {
 	}
 }
 
-// Places returns SSH addresses, so that pointing a host name at another machine
-// cannot make its domains look deleted. Hosts that were last seen healthy come
-// first, and among those the ones with the fewest domains. Ties are broken at
-// random, because the Proxies of a new pool are placed before any domain exists.
+// Places returns the SSH addresses of the eligible hosts. It uses addresses instead of names, so that pointing
+// a name in kvm.hosts at another machine cannot make the domains on the old one look deleted.
+//
+// Hosts that were last seen healthy come first, and among those the ones with the fewest domains. Ties are
+// broken at random, because the Proxies of a new pool are placed before any domain exists.
 func (b *backend) Places(_ context.Context, _ string, spec *crawl.ProxySpec) ([]string, error) {
 	if _, err := b.image(spec); err != nil {
 		return nil, err

@@ -81,7 +81,8 @@ func (b *backend) listHost(s *session) (instances []provider.Instance, lastErr e
 	return instances, lastErr
 }
 
-// owns also checks the name, because cloning a domain copies its metadata.
+// owns reports whether d is an instance of this cluster. It checks the name as well as the metadata, because
+// cloning a domain copies its metadata.
 func (b *backend) owns(d domain) bool {
 	return d.ClusterID == b.clusterID && d.Name == provider.InstanceName(d.UID)
 }

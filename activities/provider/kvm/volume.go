@@ -84,7 +84,7 @@ func (s *session) ensureVolume(pool libvirt.StoragePool, def libvirtxml.StorageV
 		volume, err = s.StorageVolCreateXML(pool, text, 0)
 	}
 	if err != nil {
-		s.rescan(pool) // for the next attempt
+		s.rescan(pool) // Let the next attempt find a file that already exists.
 		return volume, fmt.Errorf("create volume %s: %w", def.Name, err)
 	}
 	return volume, nil

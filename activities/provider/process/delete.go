@@ -141,46 +141,47 @@ func stopProcess(ctx context.Context, path string) (release func() error, err er
 	return signalUntilGone(ctx, path, syscall.SIGKILL)
 }
 
-// signalUntilGone signals each holder of the lock file once, and returns when it has seized the file.
+// signalUntilGone sends sig once to each process that holds the lock file. It returns when it has locked the
+// file itself with life.Seize.
 func signalUntilGone(ctx context.Context, path string, sig os.Signal) (release func() error, err error) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
-	signalled := 0
+	lastSignaled := 0
 	for {
 		release, err = life.Seize(path)
 		if !errors.Is(err, life.ErrAlive) {
 			return release, err
 		}
-		if signalled, err = signalHolder(path, sig, signalled); err != nil {
+		if lastSignaled, err = signalHolder(path, sig, lastSignaled); err != nil {
 			return nil, err
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("process %d is still running after %s: %w: %w", signalled, sig, life.ErrAlive, ctx.Err())
+			return nil, fmt.Errorf("process %d is still running after %s: %w: %w", lastSignaled, sig, life.ErrAlive, ctx.Err())
 		case <-tick.C:
 		}
 	}
 }
 
-// signalHolder signals the process that holds the lock file, unless its PID is signalled. It returns the PID
-// that was last signaled.
-func signalHolder(path string, sig os.Signal, signalled int) (int, error) {
+// signalHolder signals the process that holds the lock file, unless its PID equals lastSignaled. It returns the
+// PID that has now been signaled last.
+func signalHolder(path string, sig os.Signal, lastSignaled int) (int, error) {
 	s, err := life.Look(path)
-	if err != nil || s.PID == 0 || s.PID == signalled {
-		return signalled, err
+	if err != nil || s.PID == 0 || s.PID == lastSignaled {
+		return lastSignaled, err
 	}
 	process, err := os.FindProcess(s.PID)
 	if err != nil {
-		return signalled, fmt.Errorf("find process %d: %w", s.PID, err)
+		return lastSignaled, fmt.Errorf("find process %d: %w", s.PID, err)
 	}
 	defer func() { _ = process.Release() }() // The process is not waited for here.
-	// The handle refers to one process permanently. If the PID still holds the lock, it was not reused before
-	// the handle was opened.
+	// Check the lock again, in case the PID was reused before FindProcess. From here on the handle refers to
+	// one process, so a later reuse is harmless.
 	if again, err := life.Look(path); err != nil || again.PID != s.PID {
-		return signalled, err
+		return lastSignaled, err
 	}
 	if err := process.Signal(sig); err != nil && !errors.Is(err, os.ErrProcessDone) {
-		return signalled, fmt.Errorf("signal process %d: %w", s.PID, err)
+		return lastSignaled, fmt.Errorf("signal process %d: %w", s.PID, err)
 	}
 	return s.PID, nil
 }

@@ -183,7 +183,7 @@ func (p *Provider) addressOwners() (map[netip.Addr]string, error) {
 	}
 	owners := map[netip.Addr]string{}
 	for _, name := range names {
-		// The address of an unreadable record is missed, but listening on it fails while it is in use.
+		// An unreadable record is skipped. If its address is still in use, tryAddress detects that.
 		if r, err := readRecord(filepath.Join(p.stateDir, name)); err == nil {
 			owners[r.Address] = name
 		}

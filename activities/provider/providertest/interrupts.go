@@ -89,7 +89,7 @@ func (h Harness) requestWithLogin() provider.Request {
 func testKilledCreate(t *testing.T, h Harness) {
 	req := h.requestWithLogin()
 	h.create(t, h.New(Cluster), req)
-	whole := len(h.Left())
+	wantResources := len(h.Left())
 	remove(t, h.New(Cluster), req.ID)
 	for steps, ended := 0, false; !ended; steps++ {
 		ended = h.Kill(t, Create, req, steps)
@@ -108,7 +108,7 @@ func testKilledCreate(t *testing.T, h Harness) {
 			t.Errorf("killed after %d steps, there are %d instances: %+v", steps, len(l), l)
 		}
 		eventually.Until(t, fmt.Sprintf("killed after %d steps and retried, the backend has all resources of one instance", steps), func() bool {
-			return len(h.Left()) == whole
+			return len(h.Left()) == wantResources
 		})
 		remove(t, p, req.ID)
 		h.awaitEmpty(t, steps)

@@ -50,7 +50,7 @@ func testIncompleteList(t *testing.T, h Harness) {
 	h.create(t, p, listed)
 	h.create(t, p, hidden)
 	before := list(t, p)
-	target, speak := h.Silence(t, hidden.ID)
+	target, restore := h.Silence(t, hidden.ID)
 	l, err := p.List(t.Context())
 	if err != nil || len(l.Incomplete) != 1 || l.Incomplete[target] == "" {
 		t.Errorf("the list is incomplete about %v, %v, want it to name %q and why", l.Incomplete, err, target)
@@ -60,7 +60,7 @@ func testIncompleteList(t *testing.T, h Harness) {
 			t.Errorf("a hidden instance is listed as %+v", inst)
 		}
 	}
-	speak()
+	restore()
 	if diff := cmp.Diff(before, list(t, p)); diff != "" {
 		t.Errorf("the list after that (-before +after):\n%s", diff)
 	}

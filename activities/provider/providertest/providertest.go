@@ -26,7 +26,7 @@ type Harness struct {
 	Spec crawl.ProxySpec
 	// Serves, if set, reports whether an instance is running, regardless of its owner.
 	Serves func(provider.Instance) bool
-	// Settle, if set, brings up a created instance, for backends that do not do so by themselves.
+	// Settle, if set, makes a created instance run, for test backends that do not start instances themselves.
 	Settle func(t *testing.T, id provider.ID)
 	// Stop stops an instance without using the provider.
 	Stop func(t *testing.T, id provider.ID)
@@ -37,11 +37,12 @@ type Harness struct {
 	// Foreign creates an unrelated resource under the instance's name. The returned function reports whether
 	// that resource is unchanged.
 	Foreign func(t *testing.T, id provider.ID) (there func() bool)
-	// Silence hides the instance from List until speak is called, and returns the target that List must report
-	// as incomplete. If Silence is nil, HasNoSilence must give the reason.
+	// Silence hides the instance from List until the returned function is called. It also returns the target
+	// that List must report as incomplete. If Silence is nil, HasNoSilence must give the reason.
 	Silence      func(t *testing.T, id provider.ID) (target string, speak func())
 	HasNoSilence string
-	// Request returns a request for the instance of a Proxy with this UID.
+	// Kill runs the call for req and stops it after the given number of steps, as if the caller had crashed. It
+	// reports whether the call finished within those steps.
 	Kill func(t *testing.T, call Call, req provider.Request, steps int) (ended bool)
 	// Left lists all instance resources on the backend, without using the provider.
 	Left func() []string

@@ -34,7 +34,7 @@ func digest(user, password string) credentials {
 
 // allow reports whether r carries the credentials.
 func (c *credentials) allow(r *http.Request) bool {
-	// net/http parses Authorization only.
+	// BasicAuth parses only the Authorization header, so copy Proxy-Authorization there.
 	probe := http.Request{Header: http.Header{"Authorization": r.Header["Proxy-Authorization"]}}
 	user, password, ok := probe.BasicAuth()
 	given := digest(user, password)

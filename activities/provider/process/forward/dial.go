@@ -42,8 +42,8 @@ func (d *dialer) dial(ctx context.Context, network, target string) (net.Conn, er
 	return conn, err
 }
 
-// outOfReach detects a target beyond this machine: the kernel routes no packet out
-// whose source is a loopback address.
+// outOfReach reports whether err means that the target is on another machine. The kernel does not route packets
+// with a loopback source address to other machines.
 func (d *dialer) outOfReach(err error) bool {
 	return d.from.IsLoopback() && (errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENETUNREACH))
 }

@@ -44,8 +44,8 @@ func Find(address string) (*Holder, error) {
 	return ownerOf(inodes)
 }
 
-// listening adds to inodes the listening sockets in table that conflict with want: they have its port, and
-// either its address or a wildcard on one side.
+// listening adds to inodes the listening sockets in table that conflict with want. A socket conflicts if the
+// ports are equal, and the addresses are equal or either one is a wildcard.
 func listening(table string, want netip.AddrPort, inodes map[string]bool) error {
 	f, err := os.Open(table) // #nosec G304 -- one of two constant paths
 	if os.IsNotExist(err) {

@@ -83,7 +83,8 @@ func (l *Life) Listening() error {
 	return nil
 }
 
-// End releases the lock. l must stay reachable until then, or the garbage collector closes the file.
+// End releases the lock. The caller must hold a reference to l until then, or the garbage collector closes the
+// file and releases the lock early.
 func (l *Life) End() error { return l.file.Close() }
 
 // lock takes a POSIX record lock. Unlike an open file description lock, it reveals the holder's PID to other

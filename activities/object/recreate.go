@@ -20,15 +20,15 @@ import (
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxies,verbs=create
 // +kubebuilder:rbac:groups=crawl.example.com,resources=proxypools,verbs=get
 
-// recreateTimeout bounds the creation of a successor, which outlasts its activity: a later
-// attempt would not find the Proxy to copy.
+// recreateTimeout bounds the creation of the copy in recreate. That creation continues after the activity is
+// canceled, because the original Proxy is already deleted and a later attempt could not copy it.
 const recreateTimeout = 2 * time.Minute
 
 var recreateBackoff = wait.Backoff{Steps: 10, Duration: 100 * time.Millisecond, Factor: 2}
 
-// spareInstance ends the deletion of a restored Proxy without touching its instance, and reports
-// whether it did. That applies to a pool member that the garbage collector deleted for a stale
-// owner reference, and to a copy of another cluster's Proxy.
+// spareInstance lets the deletion of a restored Proxy finish without deleting its instance, and reports whether
+// it did so. There are two such cases: a pool member that the garbage collector deleted because of a stale
+// owner reference, which is recreated, and a copy of another cluster's Proxy.
 func (a *Activities) spareInstance(ctx context.Context, p *crawl.Proxy, r restoration) (bool, error) {
 	restored := origin.IsCopy(p) || p.Status.InstanceUID != "" || r.problem != nil
 	if !restored || p.DeletionTimestamp.IsZero() || p.Released() {
@@ -59,8 +59,8 @@ func (a *Activities) ownerIsStale(ctx context.Context, p *crawl.Proxy) (bool, er
 	return pool.UID != owner.UID, nil
 }
 
-// recreate replaces p, whose deletion cannot be undone, by a copy without an owner. Its pool
-// adopts the copy, now or when it is restored.
+// recreate replaces p, whose deletion cannot be undone, with a copy that has no owner reference. The pool
+// adopts the copy, now or when the pool is restored.
 func (a *Activities) recreate(ctx context.Context, p *crawl.Proxy, r restoration) error {
 	next := &crawl.Proxy{Spec: p.Spec, ObjectMeta: metav1.ObjectMeta{
 		Namespace: p.Namespace, Name: p.Name, Labels: p.Labels, Annotations: p.Annotations,
@@ -83,7 +83,7 @@ func (a *Activities) recreate(ctx context.Context, p *crawl.Proxy, r restoration
 	if len(p.Status.Instances) > 0 {
 		next.Status = p.Status
 		next.Status.ObservedInputs = ""
-		// Best effort: without a status, the origin identifies the instance.
+		// Best effort: without a status, the origin annotation identifies the instance.
 		_ = a.Client.Status().Update(ctx, next, kube.FieldOwner)
 	}
 	return nil
