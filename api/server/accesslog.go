@@ -50,14 +50,14 @@ func (s *server) logLease(r *http.Request, event string, l lease.Lease, result l
 		Event: event, Start: accesslog.Time(l.GrantedAt), End: accesslog.Time(l.ExpiresAt), Client: l.Client, Session: l.Session, Lease: l.ID,
 		Proxy: l.Proxy.Key, Address: l.Proxy.State().Address, ExitIP: s.exitIP(l.Proxy), Host: l.Target, Result: string(result),
 	}
-	if r.Header.Get(forwardedHeader) == "" { // otherwise the address is another replica's
+	if r.Header.Get(forwardedHeader) == "" { // a forwarded request comes from another replica, not the client
 		entry.Remote = r.RemoteAddr
 	}
 	s.AccessLog.Write(entry)
 }
 
-// exitIP returns the address that targets see, or "" if it is unknown, rotates, or belongs to an
-// instance that has replaced c.
+// exitIP returns the IP address that targets see for requests through c. It returns "" if the address is
+// unknown, if the proxy rotates addresses, or if the instance that c describes has since been replaced.
 func (s *server) exitIP(c lease.Candidate) string {
 	p := s.fleet.get(c.UID)
 	if p == nil || c.Rotating {

@@ -31,7 +31,8 @@ type acquireRequest struct {
 	AtLeast     *int              `json:"atLeast"`
 	WaitSeconds int               `json:"waitSeconds"`
 	Priority    int               `json:"priority"`
-	// Later fields are omitted when empty, so that stored fingerprints remain valid.
+	// The fields below were added after the first release. They are omitted when empty, so that a request
+	// without them still matches the fingerprint stored for its Idempotency-Key.
 	Strategy lease.Strategy      `json:"strategy,omitempty"`
 	Schemes  []string            `json:"schemes,omitempty"`
 	AnyOf    map[string][]string `json:"anyOf,omitempty"`

@@ -17,7 +17,8 @@ import (
 
 // ActivityStore holds the timeline entries that are not in an Addon's status.
 type ActivityStore interface {
-	// Entries returns the newest first. With an error, it returns those that it could read.
+	// Entries returns the entries, newest first. If it returns an error, it also returns the entries that it
+	// could read.
 	Entries(ctx context.Context) ([]*api.Activity, error)
 }
 

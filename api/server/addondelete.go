@@ -44,18 +44,18 @@ func (s *server) deleteAddon(w http.ResponseWriter, r *http.Request, a *Addons) 
 func (s *server) removeAddon(w http.ResponseWriter, r *http.Request, a *Addons, name string, uninstall bool) error {
 	ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
 	defer cancel()
-	one, err := remove.AskAs(ctx, a.Objects, name, uninstall, callerOf(r).name)
+	addon, err := remove.AskAs(ctx, a.Objects, name, uninstall, callerOf(r).name)
 	switch {
 	case err == nil:
-		s.Log.InfoContext(r.Context(), "deleting an add-on", slog.String("addon", one.Name), slog.Bool("uninstall", uninstall),
+		s.Log.InfoContext(r.Context(), "deleting an add-on", slog.String("addon", addon.Name), slog.Bool("uninstall", uninstall),
 			slog.String("client", callerOf(r).name), slog.String("requestID", requestID(r.Context())))
-		respond(w, r, http.StatusAccepted, removal{one.Name, uninstall, one.Status.ObjectsTotal, string(one.UID), ""})
+		respond(w, r, http.StatusAccepted, removal{addon.Name, uninstall, addon.Status.ObjectsTotal, string(addon.UID), ""})
 	case errors.Is(err, remove.ErrGone):
 		return errUnknownAddon
 	case errors.Is(err, remove.ErrGit):
-		return a.removeFromGit(w, r, one, uninstall)
+		return a.removeFromGit(w, r, addon, uninstall)
 	case errors.Is(err, remove.ErrDeleting):
-		respondError(w, r, http.StatusConflict, "being_deleted", "add-on "+name+" is already being deleted, and "+deletionOf(one))
+		respondError(w, r, http.StatusConflict, "being_deleted", "add-on "+name+" is already being deleted, and "+describeDeletion(addon))
 	default:
 		return err
 	}
@@ -64,24 +64,25 @@ func (s *server) removeAddon(w http.ResponseWriter, r *http.Request, a *Addons, 
 
 // removeFromGit commits the removal. It does not touch the Addon, so a failed push leaves no
 // uninstall annotation behind.
-func (a *Addons) removeFromGit(w http.ResponseWriter, r *http.Request, one *addons.Addon, uninstall bool) error {
-	if a.Git == nil || one.Labels[addons.LabelGitSync] == "" {
-		return &httpError{http.StatusConflict, "managed_in_git", "add-on " + one.Name + " is defined in git (" +
-			cmp.Or(one.Annotations[addons.AnnotationSource], "unknown file") + ", annotation " + addons.AnnotationSource +
+func (a *Addons) removeFromGit(w http.ResponseWriter, r *http.Request, addon *addons.Addon, uninstall bool) error {
+	if a.Git == nil || addon.Labels[addons.LabelGitSync] == "" {
+		return &httpError{http.StatusConflict, "managed_in_git", "add-on " + addon.Name + " is defined in git (" +
+			cmp.Or(addon.Annotations[addons.AnnotationSource], "unknown file") + ", annotation " + addons.AnnotationSource +
 			") but no GitSync manages it: delete its definition there"}
 	}
 	extendDeadline(w, gitTimeout)
 	ctx, cancel := context.WithTimeout(r.Context(), gitTimeout)
 	defer cancel()
-	done, err := a.Git.Remove(ctx, gitops.Request{Name: one.Name, Who: callerOf(r).name}, uninstall)
+	done, err := a.Git.Remove(ctx, gitops.Request{Name: addon.Name, Who: callerOf(r).name}, uninstall)
 	if err == nil {
-		respond(w, r, http.StatusAccepted, removal{one.Name, uninstall, one.Status.ObjectsTotal, string(one.UID), done.Commit})
+		respond(w, r, http.StatusAccepted, removal{addon.Name, uninstall, addon.Status.ObjectsTotal, string(addon.UID), done.Commit})
 	}
 	return err
 }
 
-// deletionOf describes a deletion in progress, and how to change its outcome.
-func deletionOf(a *addons.Addon) string {
+// describeDeletion describes what a deletion in progress does to the add-on's objects, and how to change that
+// outcome.
+func describeDeletion(a *addons.Addon) string {
 	if a.Uninstalls() {
 		return "its objects are being uninstalled; to retain the rest, remove the annotation " + addons.AnnotationUninstall
 	}

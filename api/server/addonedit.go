@@ -162,8 +162,9 @@ func (a *Addons) catalog() ([]catalog.Entry, error) {
 	return entries, nil
 }
 
-// refuseGit responds if err is an error of the gitops package.
-func refuseGit(w http.ResponseWriter, r *http.Request, err error) bool {
+// respondGitError writes the response for an error of the gitops package. It returns false, and writes nothing,
+// for any other error.
+func respondGitError(w http.ResponseWriter, r *http.Request, err error) bool {
 	if conflict := new(gitops.ConflictError); errors.As(err, &conflict) {
 		respond(w, r, http.StatusConflict, struct {
 			problem
@@ -181,7 +182,8 @@ func refuseGit(w http.ResponseWriter, r *http.Request, err error) bool {
 		{gitops.ErrNoGitSync, http.StatusConflict, "no_gitsync"},
 		{gitops.ErrDuplicate, http.StatusConflict, "duplicate_definition"},
 		{gitops.ErrInvalid, http.StatusUnprocessableEntity, "invalid_definition"},
-		// Not 502, which clients retry: the server's refusal will not change.
+		// A rejected push is not reported as 502, because clients retry a 502 and the git server would reject
+		// the push again.
 		{gitops.ErrRejected, http.StatusFailedDependency, "push_rejected"},
 		{gitops.ErrGit, http.StatusBadGateway, "git_unavailable"},
 	} {

@@ -10,14 +10,15 @@ import (
 	api "example.com/fairlead/api/client"
 )
 
-// inspectTimeout is shorter than the client's timeout, so that the client gets the reason.
+// inspectTimeout bounds a read of live objects. It is shorter than the API client's timeout, so that the client
+// receives an error message instead of timing out.
 const inspectTimeout = 30 * time.Second
 
 // Inspector reads the live objects of add-ons, and masks their secrets.
 type Inspector interface {
 	// Objects returns the health of each object, unhealthy ones first.
 	Objects(ctx context.Context, addon string) ([]api.ObjectHealth, error)
-	// Object returns nil if no object of the add-on matches.
+	// Object returns the live state of o, or nil if o is not an object of the add-on.
 	Object(ctx context.Context, addon string, o api.Object) (*api.LiveObject, error)
 }
 
@@ -62,7 +63,7 @@ func getObject(w http.ResponseWriter, r *http.Request, a *Addons) error {
 
 // inspect calls read if the add-on in the path exists.
 func (a *Addons) inspect(w http.ResponseWriter, r *http.Request, read func(ctx context.Context, addon string) error) error {
-	one, err := a.named(r)
+	addon, err := a.named(r)
 	if err != nil {
 		return err
 	}
@@ -72,8 +73,8 @@ func (a *Addons) inspect(w http.ResponseWriter, r *http.Request, read func(ctx c
 	extendDeadline(w, inspectTimeout)
 	ctx, cancel := context.WithTimeout(r.Context(), inspectTimeout)
 	defer cancel()
-	if err := read(ctx, one.Name); err != nil {
-		return &httpError{http.StatusServiceUnavailable, "objects_unavailable", "cannot read the objects of add-on " + one.Name + ": " + err.Error()}
+	if err := read(ctx, addon.Name); err != nil {
+		return &httpError{http.StatusServiceUnavailable, "objects_unavailable", "cannot read the objects of add-on " + addon.Name + ": " + err.Error()}
 	}
 	return nil
 }

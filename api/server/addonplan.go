@@ -79,12 +79,12 @@ func (s *server) getPlan(w http.ResponseWriter, r *http.Request, a *Addons) erro
 	if err != nil {
 		return err
 	}
-	one, err := a.named(r)
+	addon, err := a.named(r)
 	if err != nil {
 		return err
 	}
-	if one.Status.Plan == nil || one.Status.Plan.Hash == "" {
-		respondError(w, r, http.StatusNotFound, "no_plan", "no pending plan: add-on "+one.Name+" is "+phaseOf(one))
+	if addon.Status.Plan == nil || addon.Status.Plan.Hash == "" {
+		respondError(w, r, http.StatusNotFound, "no_plan", "no pending plan: add-on "+addon.Name+" is "+describePhase(addon))
 		return nil
 	}
 	select {
@@ -95,17 +95,17 @@ func (s *server) getPlan(w http.ResponseWriter, r *http.Request, a *Addons) erro
 		respondError(w, r, http.StatusServiceUnavailable, "busy", fmt.Sprintf("the limit of %d concurrent plan downloads is reached; retry shortly", maxPlanDownloads))
 		return nil
 	}
-	p, err := a.Sets.Plan(r.Context(), one)
+	p, err := a.Sets.Plan(r.Context(), addon)
 	switch {
-	case errors.Is(err, ErrNoPlan), err == nil && p.Hash != one.Status.Plan.Hash:
-		respondError(w, r, http.StatusGone, "plan_gone", "plan "+one.Status.Plan.Hash+" of add-on "+one.Name+" is no longer stored; the next reconcile recreates it")
+	case errors.Is(err, ErrNoPlan), err == nil && p.Hash != addon.Status.Plan.Hash:
+		respondError(w, r, http.StatusGone, "plan_gone", "plan "+addon.Status.Plan.Hash+" of add-on "+addon.Name+" is no longer stored; the next reconcile recreates it")
 		return nil
 	case err != nil:
 		return err
 	}
 	extendDeadline(w, planWriteTimeout)
 	if text {
-		writeAs(w, "text/plain; charset=utf-8", func(out *bufio.Writer) error { return p.writeText(out, one) })
+		writeAs(w, "text/plain; charset=utf-8", func(out *bufio.Writer) error { return p.writeText(out, addon) })
 	} else {
 		writeAs(w, contentJSON[0], p.writeJSON)
 	}
@@ -126,8 +126,8 @@ func wantsText(query url.Values) (bool, error) {
 	return query.Get("format") == "text", nil
 }
 
-// phaseOf returns the add-on's phase followed by its status message, if any.
-func phaseOf(a *addons.Addon) string {
+// describePhase returns the add-on's phase followed by its status message, if any.
+func describePhase(a *addons.Addon) string {
 	v := viewOfAddon(a)
 	if v.Message == "" {
 		return string(v.Phase)

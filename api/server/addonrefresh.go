@@ -14,7 +14,8 @@ import (
 
 const refreshTimeout = 10 * time.Second
 
-// refreshAddon requests a reconcile, and reports whether the status reflected it in time.
+// refreshAddon requests a reconcile. The response field "current" reports whether the reconcile updated the
+// status within refreshTimeout.
 func refreshAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	if err := operatorOnly(r, "refresh add-ons"); err != nil {
 		return err
@@ -26,40 +27,40 @@ func refreshAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
 	// If a requested reconcile is still pending, only wait for it. Requesting another on every attempt would
 	// keep the status of a slow add-on from ever becoming current.
 	previous, refreshed := before.Annotations[addons.AnnotationRefresh]
-	due := refreshed && !a.observed(r.Context(), before)
-	if !due {
+	pending := refreshed && !a.observed(r.Context(), before)
+	if !pending {
 		ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
 		defer cancel()
 		if err := gitops.Refresh(ctx, a.Objects, before); err != nil {
 			return err
 		}
 	}
-	current := a.awaitReconcile(r.Context(), before, func(now *addons.Addon) bool {
-		return due || now.Annotations[addons.AnnotationRefresh] != previous
+	current := a.awaitReconcile(r.Context(), before, func(latest *addons.Addon) bool {
+		return pending || latest.Annotations[addons.AnnotationRefresh] != previous
 	})
 	respond(w, r, http.StatusOK, map[string]bool{"current": current})
 	return nil
 }
 
-// awaitReconcile reports whether, within refreshTimeout, the cache shows the caller's change and
-// a status that reflects it.
-func (a *Addons) awaitReconcile(ctx context.Context, one *addons.Addon, changed func(*addons.Addon) bool) bool {
+// awaitReconcile polls the cache for up to refreshTimeout. It returns true once the cached Addon satisfies
+// changed, which detects the caller's write, and its status is up to date.
+func (a *Addons) awaitReconcile(ctx context.Context, addon *addons.Addon, changed func(*addons.Addon) bool) bool {
 	err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, refreshTimeout, false, func(ctx context.Context) (bool, error) {
-		var now addons.Addon
-		err := a.Cache.Get(ctx, client.ObjectKeyFromObject(one), &now)
-		return err == nil && changed(&now) && a.observed(ctx, &now), err
+		var latest addons.Addon
+		err := a.Cache.Get(ctx, client.ObjectKeyFromObject(addon), &latest)
+		return err == nil && changed(&latest) && a.observed(ctx, &latest), err
 	})
 	return err == nil
 }
 
 // observed reports whether the status reflects the Addon's current inputs.
-func (a *Addons) observed(ctx context.Context, one *addons.Addon) bool {
+func (a *Addons) observed(ctx context.Context, addon *addons.Addon) bool {
 	ready := map[string]bool{}
-	for _, d := range one.Spec.DependsOn {
+	for _, d := range addon.Spec.DependsOn {
 		var dependency addons.Addon
 		if a.Cache.Get(ctx, client.ObjectKey{Name: d.Name}, &dependency) == nil {
 			ready[d.Name] = dependency.ReadyForDependents()
 		}
 	}
-	return one.Status.ObservedInputs == one.Inputs(ready)
+	return addon.Status.ObservedInputs == addon.Inputs(ready)
 }

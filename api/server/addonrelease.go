@@ -17,43 +17,44 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// planRollback requests the plan of a rollback, and reports whether the status showed it in
-// time. Approving that plan starts the rollback.
+// planRollback asks the workflow to plan a rollback to the revision in the path. The rollback starts only when
+// that plan is approved. The response field "current" reports whether the status was updated within
+// refreshTimeout.
 func (s *server) planRollback(w http.ResponseWriter, r *http.Request, a *Addons) error {
-	one, err := a.changeable(r, "roll back add-ons")
+	addon, err := a.getForUpdate(r, "roll back add-ons")
 	if err != nil {
 		return err
 	}
 	number, err := strconv.ParseInt(pathParam(r, "number"), 10, 32)
-	if _, found := one.Status.FindRelease(int32(number)); err != nil || !found {
+	if _, found := addon.Status.FindRelease(int32(number)); err != nil || !found {
 		return &httpError{http.StatusNotFound, "unknown_revision",
-			fmt.Sprintf("add-on %s has no revision %.20q; see fairlead addon releases %[1]s", one.Name, pathParam(r, "number"))}
+			fmt.Sprintf("add-on %s has no revision %.20q; see fairlead addon releases %[1]s", addon.Name, pathParam(r, "number"))}
 	}
-	if one.Suspended() {
-		return &httpError{http.StatusConflict, "suspended", "add-on " + one.Name + " is suspended; resume it before rolling back"}
+	if addon.Suspended() {
+		return &httpError{http.StatusConflict, "suspended", "add-on " + addon.Name + " is suspended; resume it before rolling back"}
 	}
 	value := strconv.FormatInt(number, 10)
-	if err := a.annotate(r.Context(), one, addons.AnnotationRollbackTo, &value); err != nil {
+	if err := a.annotate(r.Context(), addon, addons.AnnotationRollbackTo, &value); err != nil {
 		return err
 	}
-	s.Log.InfoContext(r.Context(), "a rollback was requested", slog.String("addon", one.Name), slog.Int64("revision", number),
+	s.Log.InfoContext(r.Context(), "a rollback was requested", slog.String("addon", addon.Name), slog.Int64("revision", number),
 		slog.String("client", callerOf(r).name), slog.String("requestID", requestID(r.Context())))
-	current := a.awaitReconcile(r.Context(), one, func(now *addons.Addon) bool { return now.Annotations[addons.AnnotationRollbackTo] == value })
+	current := a.awaitReconcile(r.Context(), addon, func(latest *addons.Addon) bool { return latest.Annotations[addons.AnnotationRollbackTo] == value })
 	respond(w, r, http.StatusOK, map[string]bool{"current": current})
 	return nil
 }
 
 // cancelRollback withdraws a rollback that has not finished.
 func cancelRollback(w http.ResponseWriter, r *http.Request, a *Addons) error {
-	one, err := a.changeable(r, "roll back add-ons")
+	addon, err := a.getForUpdate(r, "roll back add-ons")
 	if err != nil {
 		return err
 	}
-	if err := a.annotate(r.Context(), one, addons.AnnotationRollbackTo, nil); err != nil {
+	if err := a.annotate(r.Context(), addon, addons.AnnotationRollbackTo, nil); err != nil {
 		return err
 	}
-	current := a.awaitReconcile(r.Context(), one, func(now *addons.Addon) bool {
-		_, requested := now.RollbackRequest()
+	current := a.awaitReconcile(r.Context(), addon, func(latest *addons.Addon) bool {
+		_, requested := latest.RollbackRequest()
 		return !requested
 	})
 	respond(w, r, http.StatusOK, map[string]bool{"current": current})
@@ -62,52 +63,52 @@ func cancelRollback(w http.ResponseWriter, r *http.Request, a *Addons) error {
 
 // ejectAddon marks the add-on for a handover to Helm, and deletes it without its objects.
 func (s *server) ejectAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
-	one, err := a.changeable(r, "eject add-ons")
+	addon, err := a.getForUpdate(r, "eject add-ons")
 	if err != nil {
 		return err
 	}
-	switch status := &one.Status; {
-	case status.Adopted && one.Spec.Source.Helm == nil && status.ReleaseRevision == 0:
-		return &httpError{http.StatusConflict, "not_a_chart", "add-on " + one.Name + " is not a Helm chart; to stop managing it, uninstall it with --keep-objects"}
-	case status.Phase != addons.PhaseSynced || status.ObservedGeneration != one.Generation:
-		// Helm's record takes the values from the spec, so they must be the applied ones.
-		return &httpError{http.StatusConflict, "not_synced", "add-on " + one.Name + " must be Synced to be ejected; it is " + phaseOf(one)}
+	switch status := &addon.Status; {
+	case status.Adopted && addon.Spec.Source.Helm == nil && status.ReleaseRevision == 0:
+		return &httpError{http.StatusConflict, "not_a_chart", "add-on " + addon.Name + " is not a Helm chart; to stop managing it, uninstall it with --keep-objects"}
+	case status.Phase != addons.PhaseSynced || status.ObservedGeneration != addon.Generation:
+		// The Helm release record is written with the values in the spec, so the spec must already be applied.
+		return &httpError{http.StatusConflict, "not_synced", "add-on " + addon.Name + " must be Synced to be ejected; it is " + describePhase(addon)}
 	}
-	if err := a.annotate(r.Context(), one, addons.AnnotationEject, new("true")); err != nil {
+	if err := a.annotate(r.Context(), addon, addons.AnnotationEject, new("true")); err != nil {
 		return err
 	}
-	if err := s.removeAddon(w, r, a, one.Name, false); err != nil {
-		return errors.Join(err, client.IgnoreNotFound(a.annotate(context.WithoutCancel(r.Context()), one, addons.AnnotationEject, nil)))
+	if err := s.removeAddon(w, r, a, addon.Name, false); err != nil {
+		return errors.Join(err, client.IgnoreNotFound(a.annotate(context.WithoutCancel(r.Context()), addon, addons.AnnotationEject, nil)))
 	}
 	return nil
 }
 
-// changeable requires the operator scope and returns the Addon in the path, bypassing the cache. It fails if
+// getForUpdate requires the operator scope and returns the Addon in the path, bypassing the cache. It fails if
 // the Addon is being deleted.
-func (a *Addons) changeable(r *http.Request, action string) (*addons.Addon, error) {
+func (a *Addons) getForUpdate(r *http.Request, action string) (*addons.Addon, error) {
 	if err := operatorOnly(r, action); err != nil {
 		return nil, err
 	}
 	if err := noParameters(r.URL.Query(), "this route"); err != nil {
 		return nil, err
 	}
-	one, err := readAddon(r, a.Objects)
-	if err == nil && !one.DeletionTimestamp.IsZero() {
-		err = &httpError{http.StatusConflict, "being_deleted", "add-on " + one.Name + " is being deleted"}
+	addon, err := readAddon(r, a.Objects)
+	if err == nil && !addon.DeletionTimestamp.IsZero() {
+		err = &httpError{http.StatusConflict, "being_deleted", "add-on " + addon.Name + " is being deleted"}
 	}
-	return one, err
+	return addon, err
 }
 
 // annotate sets an annotation, or removes it if value is nil.
-func (a *Addons) annotate(ctx context.Context, one *addons.Addon, key string, value *string) error {
+func (a *Addons) annotate(ctx context.Context, addon *addons.Addon, key string, value *string) error {
 	ctx, cancel := context.WithTimeout(ctx, kubeWriteTimeout)
 	defer cancel()
 	annotations, err := json.Marshal(map[string]*string{key: value})
 	if err != nil {
 		return err
 	}
-	patch := fmt.Appendf(nil, `{"metadata":{"uid":%q,"annotations":%s}}`, one.UID, annotations)
-	return a.Objects.Patch(ctx, one, client.RawPatch(types.MergePatchType, patch), kube.FieldOwner)
+	patch := fmt.Appendf(nil, `{"metadata":{"uid":%q,"annotations":%s}}`, addon.UID, annotations)
+	return a.Objects.Patch(ctx, addon, client.RawPatch(types.MergePatchType, patch), kube.FieldOwner)
 }
 
 // dependents returns the names of the add-ons that depend on name.

@@ -31,14 +31,15 @@ type Addons struct {
 
 	// Git commits definitions. Without it, add-ons defined in git cannot be changed.
 	Git gitops.Editor
-	// Live reads GitSyncs, and their webhook Secrets in Namespace, without a cache.
+	// Live is an uncached reader for GitSyncs and their webhook Secrets. The Secrets are in Namespace.
 	Live      client.Reader
 	Namespace string
 	// CatalogFile extends the built-in catalog. It is read on every request.
 	CatalogFile string
 }
 
-// Sets gives access to the data stored alongside Addon objects.
+// Sets reads the add-on data that is stored outside the Addon objects: the plans and the key that signs
+// approvals.
 type Sets interface {
 	// Plan returns the plan that the status refers to, or ErrNoPlan.
 	Plan(ctx context.Context, a *addons.Addon) (Plan, error)
@@ -78,7 +79,7 @@ func (s *server) withAddons(h addonHandler) http.HandlerFunc {
 
 func (s *server) failAddon(w http.ResponseWriter, r *http.Request, err error) {
 	switch {
-	case refuseGit(w, r, err):
+	case respondGitError(w, r, err):
 	case errors.Is(err, errUnknownAddon):
 		respondError(w, r, http.StatusNotFound, "unknown_addon", "add-on "+pathParam(r, "name")+" not found; see fairlead addon list or GET /v1/addons")
 	case meta.IsNoMatchError(err):
@@ -122,13 +123,13 @@ func readAddon(r *http.Request, from getter) (*addons.Addon, error) {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), addonReadTimeout)
 	defer cancel()
-	var one addons.Addon
-	if err := from.Get(ctx, client.ObjectKey{Name: name}, &one); apierrors.IsNotFound(err) {
+	var addon addons.Addon
+	if err := from.Get(ctx, client.ObjectKey{Name: name}, &addon); apierrors.IsNotFound(err) {
 		return nil, errUnknownAddon
 	} else if err != nil {
 		return nil, err
 	}
-	return &one, nil
+	return &addon, nil
 }
 
 // addonName returns the name in the path, or errUnknownAddon if it is not a valid object name.
@@ -160,12 +161,12 @@ func (s *server) getAddon(w http.ResponseWriter, r *http.Request, a *Addons) err
 	if err := noParameters(r.URL.Query(), "GET /v1/addons/{name}"); err != nil {
 		return err
 	}
-	one, err := a.named(r)
+	addon, err := a.named(r)
 	if err != nil {
 		return err
 	}
-	details := detailsOfAddon(one)
-	if details.Dependents, err = a.dependents(r.Context(), one.Name); err != nil {
+	details := detailsOfAddon(addon)
+	if details.Dependents, err = a.dependents(r.Context(), addon.Name); err != nil {
 		return err
 	}
 	respond(w, r, http.StatusOK, details)

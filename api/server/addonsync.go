@@ -38,12 +38,12 @@ type approval struct {
 }
 
 func (s *server) syncAddon(w http.ResponseWriter, r *http.Request, a *Addons) error {
-	one, requested, err := approvePlan(r, a)
+	addon, requested, err := approvePlan(r, a)
 	switch {
 	case err == nil:
-		s.Log.InfoContext(r.Context(), "a plan was approved", slog.String("addon", one.Name), slog.String("plan", one.Spec.Approve),
+		s.Log.InfoContext(r.Context(), "a plan was approved", slog.String("addon", addon.Name), slog.String("plan", addon.Spec.Approve),
 			slog.String("client", callerOf(r).name), slog.String("requestID", requestID(r.Context())))
-		respond(w, r, http.StatusAccepted, approval{one.Spec.Approve, one.Generation, wire.AddonID(wire.AddonRef{Name: one.Name, UID: string(one.UID)})})
+		respond(w, r, http.StatusAccepted, approval{addon.Spec.Approve, addon.Generation, wire.AddonID(wire.AddonRef{Name: addon.Name, UID: string(addon.UID)})})
 		return nil
 	case errors.Is(err, approve.ErrGone):
 		return errUnknownAddon
@@ -62,17 +62,17 @@ func (s *server) syncAddon(w http.ResponseWriter, r *http.Request, a *Addons) er
 
 // refuseApproval responds with 409, and names the pending plan or the add-on's current phase.
 func refuseApproval(w http.ResponseWriter, r *http.Request, a *Addons, requested string, other bool) error {
-	now, err := readAddon(r, a.Objects) // the cache may be older than the state that caused the refusal
+	latest, err := readAddon(r, a.Objects) // the cache may be older than the state that caused the refusal
 	if err != nil {
 		return err
 	}
-	path := "/v1/addons/" + now.Name
-	if p := now.Status.Plan; other && p != nil && p.Hash != "" {
-		respondError(w, r, http.StatusConflict, "other_plan", "plan "+requested+" of add-on "+now.Name+" is not pending; the pending plan is "+p.Hash+
-			": review it with `fairlead addon diff "+now.Name+"` or GET "+path+"/plan before approving")
+	path := "/v1/addons/" + latest.Name
+	if p := latest.Status.Plan; other && p != nil && p.Hash != "" {
+		respondError(w, r, http.StatusConflict, "other_plan", "plan "+requested+" of add-on "+latest.Name+" is not pending; the pending plan is "+p.Hash+
+			": review it with `fairlead addon diff "+latest.Name+"` or GET "+path+"/plan before approving")
 		return nil
 	}
-	respondError(w, r, http.StatusConflict, "no_plan", "add-on "+now.Name+" has no plan to approve: it is "+phaseOf(now)+cmp.Or(approve.Remedy(now), ": GET "+path+" has details"))
+	respondError(w, r, http.StatusConflict, "no_plan", "add-on "+latest.Name+" has no plan to approve: it is "+describePhase(latest)+cmp.Or(approve.Remedy(latest), ": GET "+path+" has details"))
 	return nil
 }
 
@@ -102,6 +102,6 @@ func approvePlan(r *http.Request, a *Addons) (*addons.Addon, string, error) {
 	if err != nil {
 		return nil, "", err
 	}
-	one, err := approve.Ask(ctx, a.Objects, name, "", approve.Request{Plan: body.Plan, Who: callerOf(r).name, Sign: sign})
-	return one, body.Plan, err
+	addon, err := approve.Ask(ctx, a.Objects, name, "", approve.Request{Plan: body.Plan, Who: callerOf(r).name, Sign: sign})
+	return addon, body.Plan, err
 }

@@ -25,7 +25,8 @@ type addonView struct {
 	Title     string `json:"title"`
 	Category  string `json:"category"`
 	Suspended bool   `json:"suspended"`
-	// Deleting is true during deletion, and Uninstalling if the objects are deleted too.
+	// Deleting is true while the Addon is being deleted. Uninstalling is true if that deletion also removes the
+	// add-on's objects.
 	Deleting     bool `json:"deleting"`
 	Uninstalling bool `json:"uninstalling"`
 }

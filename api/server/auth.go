@@ -29,7 +29,7 @@ type caller struct {
 	name   string
 	scopes []Scope
 	quota  lease.Quota
-	// person is true after single sign-on, and false for a token.
+	// person is true for a user who signed in through single sign-on, and false for an API token.
 	person bool
 }
 

@@ -25,13 +25,14 @@ const (
 	defaultIdleAfter  = 10 * time.Minute
 )
 
-// Autoscale sets the replicas of the pools that have spec.autoscale, until ctx is canceled. Only
-// the replica that grants leases acts. It runs here because polling from a workflow is billed.
+// Autoscale sets spec.replicas of the pools that have spec.autoscale, until ctx is canceled. Only the leading
+// API replica scales pools. The loop runs in the API rather than in a workflow, because Temporal Cloud would
+// bill every poll.
 func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstructor) {
-	s, needs, warning := a.server, map[types.UID]sizeHistory{}, rate.Sometimes{Interval: time.Minute}
+	s, history, warning := a.server, map[types.UID]sizeHistory{}, rate.Sometimes{Interval: time.Minute}
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		before, autoscaled := needs, s.fleet.pools.takeAutoscaled()
-		needs = map[types.UID]sizeHistory{}
+		before, autoscaled := history, s.fleet.pools.takeAutoscaled()
+		history = map[types.UID]sizeHistory{}
 		e, err := s.Desk.Engine()
 		if err != nil || len(autoscaled) == 0 {
 			return
@@ -40,7 +41,7 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 		for _, known := range autoscaled {
 			pool := known.object
 			var size int32
-			needs[pool.UID], size = before[pool.UID].observe(pool, desiredSize(pool, usage[pool.Name], known.requested), now)
+			history[pool.UID], size = before[pool.UID].observe(pool, desiredSize(pool, usage[pool.Name], known.requested), now)
 			if r := pool.Spec.Replicas; r != nil && *r == size {
 				continue
 			}
@@ -57,18 +58,19 @@ func (a *API) Autoscale(ctx context.Context, c client.SubResourceClientConstruct
 
 // desiredSize returns the number of members that the current demand requires.
 func desiredSize(pool *crawl.ProxyPool, u lease.Usage, requested bool) int32 {
-	leases, each := max(u.Active, u.Used)+u.Waiting, int(cmp.Or(pool.Spec.Template.Spec.MaxLeases, defaultMaxLeases))
+	leases, perMember := max(u.Active, u.Used)+u.Waiting, int(cmp.Or(pool.Spec.Template.Spec.MaxLeases, defaultMaxLeases))
 	if requested {
 		leases = max(leases, 1)
 	}
-	return int32(min((leases+each-1)/each, int(pool.Spec.Autoscale.Max))) // #nosec G115 -- at most Max
+	return int32(min((leases+perMember-1)/perMember, int(pool.Spec.Autoscale.Max))) // #nosec G115 -- at most Max
 }
 
 // sizeHistory records when each size was last needed. It is nil for a pool that has not been observed.
 type sizeHistory map[int32]time.Time
 
-// observe returns the largest size that was needed within idleAfter. A pool's size at the first
-// observation counts as needed, so that a restart of the API removes nothing early.
+// observe records that size is needed now. It returns the updated history and the size to scale to: the largest
+// size needed within idleAfter, clamped to the pool's min and max. On the first observation the pool's current
+// size also counts as needed, so that an API restart does not cause an early scale-down.
 func (n sizeHistory) observe(pool *crawl.ProxyPool, size int32, now time.Time) (sizeHistory, int32) {
 	if n == nil {
 		n = sizeHistory{pool.Size(): now}

@@ -11,13 +11,14 @@ import (
 	"example.com/fairlead/internal/pkg/reservation"
 )
 
-// maxBanText limits a rule's body text. It is far below the 64 KiB of a response body that are searched.
+// maxBanText is the maximum length, in bytes, of the text that a rule searches for in a response body. It is
+// far below 64 KiB, the amount of each body that a gateway searches.
 const maxBanText = 1024
 
 // banEntry is one rule in the bans of a targets file.
 type banEntry reservation.BanRule
 
-// UnmarshalYAML reads and validates a rule. status is one number or a list.
+// UnmarshalYAML reads and validates a rule. The status field may be a single number or a list.
 func (b *banEntry) UnmarshalYAML(n *yaml.Node) error {
 	var entry struct {
 		Status       yaml.Node

@@ -42,7 +42,8 @@ func serving(p *crawl.Proxy) bool {
 	return host != "" && p.Status.IsTrue(condition)
 }
 
-// passesProbes returns the prober's latest verdict, which may be ahead of the status.
+// passesProbes reports whether the prober last found p healthy. The prober's result may be newer than the
+// status.
 func passesProbes(p *crawl.Proxy) bool {
 	if r := probestate.Override(p); r != nil {
 		return r.Healthy
@@ -52,8 +53,8 @@ func passesProbes(p *crawl.Proxy) bool {
 
 func draining(p *crawl.Proxy) bool { return p.Status.Phase == crawl.PhaseDraining || p.Retired() }
 
-// lendable reports whether p accepts new leases.
-func lendable(p *crawl.Proxy) bool {
+// leasable reports whether p accepts new leases.
+func leasable(p *crawl.Proxy) bool {
 	return serving(p) && !draining(p) && p.DeletionTimestamp.IsZero()
 }
 

@@ -24,7 +24,8 @@ type cooldownView struct {
 type cooldownRequest struct {
 	Target  string `json:"target"`
 	Seconds int64  `json:"seconds"`
-	// Strikes, if positive, records the cooldown as a ban that is the last of this many in a row.
+	// Strikes, if positive, records the cooldown as a ban, and sets the count of consecutive bans to this
+	// value.
 	Strikes int `json:"strikes"`
 }
 

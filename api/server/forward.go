@@ -26,8 +26,8 @@ const (
 	forwardedHeader = "X-Fairlead-Forwarded"
 	// dialTimeout limits the wait for an unreachable leader.
 	dialTimeout = time.Second
-	// forwardIdle is below the leader's idle timeout, so that a connection is not reused just as the leader
-	// closes it.
+	// forwardIdle is how long an idle connection to the leader is kept. It is shorter than the leader's idle
+	// timeout, so that a connection is not reused just as the leader closes it.
 	forwardIdle  = idleTimeout / 2
 	forwardConns = 256
 	// forwardTimeout limits the wait for a response, because a frozen leader keeps its connections
@@ -35,7 +35,7 @@ const (
 	forwardTimeout = 10 * time.Second
 )
 
-// forwarder proxies requests to the leader, at most once each.
+// forwarder proxies requests to the leader. It never retries a request.
 type forwarder struct {
 	proxy *httputil.ReverseProxy
 	desk  *desk.Desk
@@ -102,7 +102,8 @@ func (f forwarder) to(leader string, w http.ResponseWriter, r *http.Request) {
 	f.proxy.ServeHTTP(w, withValue(r.WithContext(ctx), forwardingKey{}, forwarding{target, stopWatch}))
 }
 
-// responseTimeout allows a lease request the maximum wait, since only the leader parses its body.
+// responseTimeout returns how long to wait for the leader's response to r. Every lease request is allowed an
+// extra maxWait, because this replica does not parse the body and so does not know its waitSeconds.
 func responseTimeout(r *http.Request) time.Duration {
 	if r.Method == http.MethodPost && r.URL.Path == leasesPath {
 		return forwardTimeout + maxWait

@@ -16,15 +16,18 @@ import (
 )
 
 const (
-	// orderWait is short, so that the gateway never has to cancel an order and lose its grant.
+	// orderWait is how long a gateway's reservation request (a reservation.Order) waits for a free proxy. It is
+	// short, so that the gateway never has to cancel a request, which could lose a reservation that was just
+	// granted.
 	orderWait = time.Second
-	// feedWait must be below forwardTimeout.
+	// feedWait is how long a gateway's long poll waits for an update. It must be below forwardTimeout.
 	feedWait = 5 * time.Second
-	// propagationWait is how long a new cooldown waits for the gateways to apply it.
+	// propagationWait is how long a request that changes cooldowns waits for the gateways to apply the change.
 	propagationWait = 2 * time.Second
 )
 
-// gatewayRoutes adds the routes of package reservation, and reports by session name.
+// gatewayRoutes registers the routes that gateways call (see package reservation), and the route that reports a
+// result by session name.
 func (s *server) gatewayRoutes(r chi.Router) {
 	r.Post(reservation.PathReserve, s.onLeader(s.reserve))
 	r.Post(reservation.PathSync, s.onLeader(s.syncReservations))
@@ -82,8 +85,8 @@ func (s *server) readOrder(r *http.Request) (order reservation.Order, req lease.
 	return order, req, firstOf(targetErr, ttlErr, checkTerms(order.Terms), checkName("session", order.Session))
 }
 
-// refuseOrder writes the error response for an order. It marks the refusal as final if no proxy matches and no
-// pool could scale up to match.
+// refuseOrder writes the error response for a reservation request. It marks the error as final, which tells the
+// gateway not to retry, if no proxy matches and no pool could scale up to match.
 func (s *server) refuseOrder(w http.ResponseWriter, r *http.Request, order reservation.Order, err error) {
 	none, ok := errors.AsType[*lease.NoMatchError](err)
 	if !ok || none.Considered > 0 {
@@ -111,7 +114,8 @@ func (s *server) grantOf(ctx context.Context, g granted) reservation.Grant {
 		grant.Endpoint.Username, grant.Endpoint.Password = c.Username, c.Password
 	}
 	if p := s.fleet.get(l.Proxy.UID); p != nil && p.Scheme() == crawl.SchemeHTTPS {
-		// Without the CA the connection fails with a certificate error, and the Proxy's status has the cause.
+		// The error is ignored: without the CA, the gateway's connection fails with a certificate error, and
+		// the Proxy's status gives the cause.
 		ca, _ := secrets.CA(ctx, s.Secrets, p)
 		grant.Endpoint.CA = string(ca)
 	}
@@ -153,7 +157,7 @@ func (s *server) feed(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		return
 	}
 	if update.Snapshot {
-		update.Bans = s.Targets.banRules() // a changed file sets the budgets, which causes a snapshot
+		update.Bans = s.Targets.banRules() // each reload of the targets file sets the engine's budgets, which triggers a snapshot
 	}
 	respond(w, r, http.StatusOK, update)
 }

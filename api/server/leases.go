@@ -23,7 +23,7 @@ type leasedProxy struct {
 	URL        string            `json:"url"`
 	Attributes map[string]string `json:"attributes"`
 	Username   string            `json:"username,omitempty"`
-	// Password accompanies every Username, even when it is empty.
+	// Password is present whenever Username is, even if the password is empty.
 	Password *string `json:"password,omitempty"` // #nosec G117 -- the leaseholder needs it
 }
 
@@ -34,11 +34,13 @@ type leaseResponse struct {
 	TTLSeconds int64       `json:"ttlSeconds"`
 	Session    string      `json:"session,omitempty"`
 	Exclusive  bool        `json:"exclusive,omitempty"`
-	// Trial means that the report on this lease decides whether a ban ends.
+	// Trial is true if the proxy was banned and this lease tests it again. The result reported for the lease
+	// decides whether the ban is lifted.
 	Trial bool `json:"trial,omitempty"`
 	// SessionMoved is the reason why the session was moved to a different proxy.
 	SessionMoved string `json:"sessionMoved,omitempty"`
-	// Client and Budgeted are set in batches, for callers that lease on behalf of others.
+	// Client and Budgeted are set only in batch responses, for callers that lease on behalf of others. Client
+	// is the name of the caller's token, and Budgeted is true if the target has a rate budget.
 	Client   string `json:"client,omitempty"`
 	Budgeted bool   `json:"budgeted,omitempty"`
 }

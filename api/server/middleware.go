@@ -22,7 +22,8 @@ const (
 
 var requestIDPattern = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)
 
-// call records the caller and response of one request.
+// call wraps the ResponseWriter of one request and records the request ID, the caller, and the status and size
+// of the response. It is stored in the request's context under callKey.
 type call struct {
 	http.ResponseWriter
 
@@ -116,8 +117,8 @@ func (s *server) logRequests(next http.Handler) http.Handler {
 	})
 }
 
-// levelOf returns the log level of a request: warn for server errors, debug for probes, scrapes and quiet
-// requests, and otherwise info.
+// levelOf returns the log level of a request: warn for server errors; debug for health checks, metric scrapes
+// and the requests that isQuiet selects; and otherwise info.
 func levelOf(r *http.Request, code int) slog.Level {
 	switch {
 	case code >= http.StatusInternalServerError:

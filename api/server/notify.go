@@ -7,7 +7,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Teller signals a Proxy's workflow that the proxy's leases have changed.
+// Teller is the interface through which the API signals a Proxy's workflow that the proxy's leases have
+// changed.
 type Teller interface {
 	Lease(ctx context.Context, ref wire.ProxyRef) error
 }

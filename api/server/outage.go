@@ -6,11 +6,12 @@ import (
 	"time"
 )
 
-// messageNoFleet is the error message until the Proxies have been listed.
+// messageNoFleet is the error message that is returned until the API has listed the Proxies for the first time.
 const messageNoFleet = "the API has not been able to read the Kubernetes API since it started, so it only renews and releases leases; retry later"
 
-// WithoutKubernetes returns a handler for an API on which Watch is never called. It serves /healthz and the
-// leases in the journal, and responds with 503 on routes that would otherwise describe an empty cluster.
+// WithoutKubernetes returns the handler to serve when the Kubernetes API is unavailable and Watch has not been
+// called. It serves /healthz and the leases in the journal. Routes that need cluster state respond with 503,
+// because they would otherwise describe an empty cluster.
 func (a *API) WithoutKubernetes() http.Handler {
 	refusal := identify(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		code := "unavailable"

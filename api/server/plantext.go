@@ -11,7 +11,7 @@ import (
 // writeText writes the plan in human-readable form: a summary, each object with its diff, the hooks, and the
 // next step.
 func (p *Plan) writeText(out *bufio.Writer, a *addons.Addon) error {
-	_, _ = fmt.Fprintf(out, "add-on %s is %s\nplan %s: %s\n", a.Name, phaseOf(a), p.Hash, p.Counts)
+	_, _ = fmt.Fprintf(out, "add-on %s is %s\nplan %s: %s\n", a.Name, describePhase(a), p.Hash, p.Counts)
 	for i := range p.Items {
 		p.Items[i].writeText(out)
 	}

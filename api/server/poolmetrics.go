@@ -7,7 +7,7 @@ import (
 	"example.com/fairlead/api/lease/desk"
 )
 
-// poolAttribute names the pool of a proxy.
+// poolAttribute is the proxy attribute that holds the name of the proxy's pool.
 const poolAttribute = "pool"
 
 var (
@@ -46,7 +46,8 @@ func (c poolCollector) Collect(ch chan<- prometheus.Metric) {
 	}
 }
 
-// utilization treats a pool without capacity as full if there is any demand for it.
+// utilization returns the fraction of a pool's capacity that is in use. A pool without capacity counts as full
+// if there is any demand for it.
 func utilization(u lease.Usage) float64 {
 	if u.Capacity == 0 {
 		return float64(min(u.Active+u.Waiting, 1))

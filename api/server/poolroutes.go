@@ -55,7 +55,8 @@ func (s *server) poolRoutes(r chi.Router) {
 	r.Put("/v1/pools/{namespace}/{name}/list", servePool(s, s.importPool))
 }
 
-// servePool checks the scope, and the namespace and name in the path. Any replica can serve pools.
+// servePool adapts h to an HTTP handler. It first checks the caller's scope and the namespace and name in the
+// path. Pool requests are not forwarded to the leader, because any replica can serve them.
 func servePool[T any](s *server, h func(*http.Request) (T, error)) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		ctx, cancel := context.WithTimeout(r.Context(), kubeWriteTimeout)
@@ -185,8 +186,9 @@ func (s *server) scalePool(r *http.Request) (view apiclient.Pool, err error) {
 	return poolViewOf(pool), nil
 }
 
-// scaleAs sets the pool's replicas and names the caller for the activity timeline. The chart lets the API patch
-// pools only in the namespaces that it imports to; elsewhere the pool is scaled without the name.
+// scaleAs sets the pool's replicas, and records who in an annotation for the activity timeline. The chart's
+// RBAC rules allow that patch only in the namespaces that the API imports lists into. In other namespaces,
+// scaleAs uses the scale subresource and does not record the caller.
 func scaleAs(ctx context.Context, c client.Client, pool *crawl.ProxyPool, size int32, who string) error {
 	by, _ := json.Marshal(timeline.ScaledBy(pool, size, who)) // cannot fail for a string
 	patch := fmt.Appendf(nil, `{"metadata":{"uid":%q,"annotations":{%q:%s}},"spec":{"replicas":%d}}`, pool.UID, timeline.AnnotationScaledBy, by, size)
@@ -194,7 +196,7 @@ func scaleAs(ctx context.Context, c client.Client, pool *crawl.ProxyPool, size i
 	if err := c.Patch(ctx, target, client.RawPatch(types.MergePatchType, patch)); !apierrors.IsForbidden(err) {
 		return err
 	}
-	target.ResourceVersion = "" // status updates must not make the request fail
+	target.ResourceVersion = "" // update unconditionally, so that a concurrent status write causes no conflict
 	return scale(ctx, c, target, size)
 }
 
@@ -211,7 +213,7 @@ func (s *server) importPool(r *http.Request) (result apiclient.PoolImportResult,
 		ProbeURL: body.ProbeURL, Attributes: body.Attributes, MaxLeases: body.MaxLeases, Rotating: body.Rotating,
 		RotatingRemedy: "import it as a rotating pool", Who: callerOf(r).name,
 	}
-	// The preview must use the scheme that the pool retains.
+	// If the request names no scheme, an existing pool keeps its own, so the preview must use it too.
 	var pool crawl.ProxyPool
 	if s.Pools.Client.Get(r.Context(), client.ObjectKey{Namespace: i.Namespace, Name: i.Name}, &pool) == nil && pool.Spec.List != nil {
 		i.Scheme = cmp.Or(i.Scheme, string(pool.Spec.List.Scheme))

@@ -30,8 +30,9 @@ type knownPool struct {
 	requested bool
 }
 
-// WatchPools keeps the API up to date with the ProxyPools of a cache, and with the probe verdicts
-// on their bulk members. The ProxyPool CRD must be installed.
+// WatchPools keeps the API up to date with the ProxyPools in a cache. It also watches the Secrets in which the
+// prober publishes the results for many members of a pool at once (see probestate.Verdicts). The ProxyPool CRD
+// must be installed.
 func (a *API) WatchPools(ctx context.Context, informers Informers) error {
 	f := a.server.fleet
 	if err := watchObjects(ctx, informers, &corev1.Secret{}, f.setVerdicts); err != nil {
@@ -86,7 +87,7 @@ func (p *pools) set(pool *crawl.ProxyPool, exists bool) {
 	p.byUID[pool.UID] = &knownPool{object: pool, attributes: pool.MemberAttributes(), requested: before != nil && before.requested}
 }
 
-// takeAutoscaled returns the pools that have spec.autoscale, and resets their requests.
+// takeAutoscaled returns a snapshot of the pools that have spec.autoscale, and clears their requested flags.
 func (p *pools) takeAutoscaled() (autoscaled []knownPool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -98,8 +99,8 @@ func (p *pools) takeAutoscaled() (autoscaled []knownPool) {
 	return autoscaled
 }
 
-// poolAttributes returns the attributes that each pool's template gives its members, even if it
-// has none. The maps must not be modified.
+// poolAttributes returns the attributes that each pool gives its members, including pools that currently have
+// no members. The maps must not be modified.
 func (f *fleet) poolAttributes() (all []map[string]string) {
 	f.pools.mu.Lock()
 	defer f.pools.mu.Unlock()
@@ -109,8 +110,9 @@ func (f *fleet) poolAttributes() (all []map[string]string) {
 	return all
 }
 
-// noteRequest records demand that the lease engine cannot show: a request that does not wait, a
-// short lease, or a selector that matches an empty pool without naming it.
+// noteRequest sets the requested flag of the autoscaled pools that sel matches. The flag captures demand that
+// the lease engine's usage figures miss: a request that does not wait, a lease that ends between two autoscaler
+// checks, or a selector that matches an empty pool without naming it.
 func (f *fleet) noteRequest(sel map[string]string) {
 	f.pools.mu.Lock()
 	defer f.pools.mu.Unlock()
@@ -121,7 +123,8 @@ func (f *fleet) noteRequest(sel map[string]string) {
 	}
 }
 
-// setVerdicts updates the members whose verdict has changed.
+// setVerdicts handles a change to the Secret that holds a pool's probe results, and updates the members whose
+// result has changed. It ignores other Secrets.
 func (f *fleet) setVerdicts(secret *corev1.Secret, exists bool) {
 	if secret.Labels[probestate.LabelVerdicts] == "" {
 		return
@@ -131,8 +134,8 @@ func (f *fleet) setVerdicts(secret *corev1.Secret, exists bool) {
 	defer f.mu.Unlock()
 	before := f.verdicts[key]
 	if !exists {
-		// The prober deletes the Secret once the statuses have caught up, which this cache may not
-		// have seen yet. Each member's next update drops its verdict.
+		// The prober deletes the Secret once the members' statuses contain the results. The Proxy cache may not
+		// have those statuses yet, so each member keeps its applied verdict until its next update.
 		delete(f.verdicts, key)
 		return
 	}
@@ -144,7 +147,8 @@ func (f *fleet) setVerdicts(secret *corev1.Secret, exists bool) {
 	}
 }
 
-// withVerdict returns p with its pool's probe verdict applied, if p awaits one. The caller holds f.mu.
+// withVerdict returns p with the result from its pool's verdicts Secret applied, if the status of p has no
+// probe result yet. The caller holds f.mu.
 func (f *fleet) withVerdict(p *crawl.Proxy) *crawl.Proxy {
 	if !probestate.AwaitsVerdict(p) {
 		delete(f.awaiting, p.UID)

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/internal/pkg/probestate"
 )
 
-// maxListedCooldowns bounds activeCooldowns.
+// maxListedCooldowns is the maximum length of proxyView.ActiveCooldowns.
 const maxListedCooldowns = 10
 
 // proxyView is a proxy in a list. It never includes credentials.
@@ -52,7 +52,7 @@ func viewOf(p *crawl.Proxy, active int) proxyView {
 	host, port := addressOf(p)
 	v := proxyView{
 		Namespace: p.Namespace, Name: p.Name, Mode: p.Spec.Mode, Provider: p.Spec.Provider, Phase: p.Status.Phase,
-		Healthy: passesProbes(p), Lendable: lendable(p),
+		Healthy: passesProbes(p), Lendable: leasable(p),
 		Scheme: p.Scheme(), Host: host, Port: port, Attributes: attributesOf(p.Spec.Attributes),
 		LatencyMillis: p.Status.LatencyMillis, ExitIP: p.Status.ExitIP,
 		ActiveLeases: active, MaxLeases: maxLeasesOf(p),

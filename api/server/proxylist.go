@@ -31,7 +31,7 @@ type proxySummary struct {
 	Capacity int `json:"capacity"`
 }
 
-// proxyFilter is the query of a list of proxies.
+// proxyFilter holds the parsed query parameters of GET /v1/proxies.
 type proxyFilter struct {
 	// namespace, attributes and healthy define the scope, which the summary covers. The other fields only
 	// filter the list.
@@ -40,7 +40,8 @@ type proxyFilter struct {
 	healthy    *bool
 
 	phase crawl.Phase
-	// cooldown is true, false, a host or empty.
+	// cooldown is "true" for proxies with any active cooldown, "false" for proxies with none, a host for
+	// proxies that are cooling down for that host, or "" for all proxies.
 	cooldown  string
 	attention *bool
 	search    search

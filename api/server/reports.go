@@ -16,7 +16,8 @@ type reportRequest struct {
 	RetryAfterSeconds *int64       `json:"retryAfterSeconds"`
 }
 
-// report accepts a lease ID, or the gateway's Fairlead-Lease header, which also names the target.
+// report records the result of using a lease. The path holds either a lease ID or the value of the gateway's
+// Fairlead-Lease header, which also names the target.
 func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	id, target := reservation.SplitHandle(pathParam(r, "id"))
 	report, err := readReport(r, target)
@@ -36,7 +37,8 @@ func (s *server) report(w http.ResponseWriter, r *http.Request, e *lease.Engine)
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// reportSession serves clients that cannot read the headers of a CONNECT response.
+// reportSession records a result by session name. It is for gateway clients that cannot read the headers of a
+// CONNECT response, and so never learn the lease ID.
 func (s *server) reportSession(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 	name := pathParam(r, "name")
 	report, err := readReport(r, "")

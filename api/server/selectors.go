@@ -12,7 +12,7 @@ import (
 const (
 	// maxValues is the limit on the values of one anyOf or noneOf entry.
 	maxValues = 256
-	// maxListed is how many existing names or values a refusal lists.
+	// maxListed is the maximum number of attribute names or values that an error message lists.
 	maxListed = 30
 )
 
@@ -39,10 +39,11 @@ func checkLists(field string, lists map[string][]string) error {
 	return nil
 }
 
-// explainSelector lists what can be selected instead of terms, which match no proxy. It returns
-// an empty string if they match an empty pool, whose proxies may still appear.
+// explainSelector returns the error message for terms that match no proxy. The message lists the attributes and
+// values that do exist. It returns "" if the terms match a pool that has no members yet, because matching
+// proxies may still appear.
 func (s *server) explainSelector(terms selector.Terms) string {
-	var existing inventory
+	var existing attributeValues
 	proxies := s.fleet.all()
 	for _, p := range proxies {
 		existing.add(p.Spec.Attributes, s.candidate(p).Placeholders)
@@ -67,10 +68,10 @@ func (s *server) explainSelector(terms selector.Terms) string {
 	return message
 }
 
-// inventory holds the values of each attribute.
-type inventory map[string]map[string]bool
+// attributeValues maps each attribute name to the set of its values.
+type attributeValues map[string]map[string]bool
 
-func (i *inventory) add(attributes map[string]string, placeholders []string) {
+func (i *attributeValues) add(attributes map[string]string, placeholders []string) {
 	for name, value := range attributes {
 		i.addValue(name, value)
 	}
@@ -79,9 +80,9 @@ func (i *inventory) add(attributes map[string]string, placeholders []string) {
 	}
 }
 
-func (i *inventory) addValue(name, value string) {
+func (i *attributeValues) addValue(name, value string) {
 	if *i == nil {
-		*i = inventory{}
+		*i = attributeValues{}
 	}
 	if (*i)[name] == nil {
 		(*i)[name] = map[string]bool{}

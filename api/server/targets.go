@@ -31,7 +31,8 @@ type targetEntry struct {
 	line int
 }
 
-// UnmarshalYAML rejects unknown fields. The decoder's own strict mode would name Go types.
+// UnmarshalYAML rejects unknown fields. The decoder's strict mode is not used because its error messages name
+// Go types.
 func (f *targetsFile) UnmarshalYAML(n *yaml.Node) error {
 	type plain targetsFile
 	return firstOf(onlyFields(n, "the file", "targets"), n.Decode((*plain)(f)))

@@ -21,7 +21,8 @@ import (
 
 var tokenNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._@-]{0,62}$`)
 
-// tokensFile is the file's content. Hashes of random tokens need no salt.
+// tokensFile is the content of a tokens file. The hashes are unsalted, which is safe because the tokens are
+// random.
 type tokensFile struct {
 	Tokens []tokenEntry `json:"tokens"`
 }
@@ -39,7 +40,8 @@ type tokenQuota struct {
 	Waiting *int `json:"waiting,omitempty"`
 }
 
-// DiscoveryTokenEnv names the variable that holds the proxy operator's shared bearer token.
+// DiscoveryTokenEnv names the environment variable that holds a shared bearer token. It is supported for
+// clients of proxy-operator, which Fairlead replaces.
 const DiscoveryTokenEnv = "DISCOVERY_TOKEN"
 
 // Tokens are the accepted bearer tokens. Their file is reloaded when it changes.
@@ -47,7 +49,7 @@ type Tokens struct {
 	file watched[[]entry]
 	// discovery is the entry for DiscoveryTokenEnv, or nil.
 	discovery *entry
-	// sessions may be nil.
+	// sessions verifies console sign-in sessions. It may be nil.
 	sessions Sessions
 }
 
@@ -99,8 +101,8 @@ func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c cl
 	return t, nil
 }
 
-// WithSessions makes t accept sessions too. t may be nil; authentication is then enabled, and only
-// sessions pass.
+// WithSessions makes t also accept console sessions, and returns it. If t is nil, it returns Tokens that
+// require authentication and accept only sessions.
 func WithSessions(t *Tokens, sessions Sessions) *Tokens {
 	if t == nil {
 		t = &Tokens{}

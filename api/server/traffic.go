@@ -38,7 +38,8 @@ func (s *server) trafficRoutes(r chi.Router) {
 	r.Get("/v1/sites/{host}", s.onLeader(serveTraffic(s, s.getSite)))
 }
 
-// trafficOf starts an empty store for each engine, because another replica may have led in between.
+// trafficOf returns the traffic store for e. A new engine means that this replica has become the leader again,
+// and it gets an empty store because the old one misses the traffic that another leader counted in between.
 func (s *server) trafficOf(e *lease.Engine) *traffic.Store {
 	s.statistics.mu.Lock()
 	defer s.statistics.mu.Unlock()
@@ -83,7 +84,8 @@ func invalidSample(sample traffic.Sample) bool {
 	return err != nil || host != sample.Host || !sample.Valid()
 }
 
-// serveTraffic hides statistics from crawler tokens, since they reveal other clients' targets.
+// serveTraffic adapts view to a handler that requires the read or operator scope. Crawler tokens are refused
+// because the statistics reveal the targets of other clients.
 func serveTraffic[T any](s *server, view func(*http.Request, *lease.Engine) (T, error)) leaseHandler {
 	return func(w http.ResponseWriter, r *http.Request, e *lease.Engine) {
 		var result T
@@ -130,7 +132,8 @@ func (s *server) getTraffic(r *http.Request, e *lease.Engine) (apiclient.Traffic
 	return s.trafficOf(e).Traffic(q, s.Clock.Now()), nil
 }
 
-// siteCooldowns returns the active cooldowns for single hosts. Unlike statistics, they survive a restart.
+// siteCooldowns returns the active cooldowns that apply to a specific host, keyed by host and proxy. They come
+// from the lease engine, so unlike the traffic statistics they survive a restart.
 func (s *server) siteCooldowns(r *http.Request, e *lease.Engine) (map[traffic.Key]lease.Cooldown, error) {
 	active, err := e.ActiveCooldowns(r.Context())
 	byKey := map[traffic.Key]lease.Cooldown{}
@@ -202,7 +205,8 @@ func (s *server) getSite(r *http.Request, e *lease.Engine) (apiclient.SiteDetail
 	return site, nil
 }
 
-// addCooldowns also adds the proxies that are cooling down for the site but had no traffic.
+// addCooldowns sets the cooldown of each proxy in site. It adds a row for each proxy that is cooling down for
+// the site but had no traffic.
 func addCooldowns(site *apiclient.SiteDetails, cooldowns map[traffic.Key]lease.Cooldown, store *traffic.Store) {
 	index := map[string]int{}
 	for i := range site.Proxies {

@@ -9,16 +9,16 @@ import (
 )
 
 const (
-	// probeRequestWindow and maxProbeRequests bound the Kubernetes writes that clients can cause:
-	// one per proxy, for that many proxies, in each window.
+	// probeRequestWindow and maxProbeRequests limit the Kubernetes writes that client reports can cause. In
+	// each window, a probe is requested at most once per proxy, and for at most maxProbeRequests proxies.
 	probeRequestWindow = 5 * time.Second
 	maxProbeRequests   = 100
 	// probeRequestTimeout is short because the reporting client is waiting to retry.
 	probeRequestTimeout = time.Second
 )
 
-// requestProbe triggers a probe of a proxy that was reported as unreachable. A failure is only
-// logged: the proxy is already sidelined, and its scheduled probes still run.
+// requestProbe triggers a probe of a proxy that was reported as unreachable. A failure is only logged, because
+// the engine already hides the proxy from the reporting client, and the scheduled probes still run.
 func (s *server) requestProbe(ctx context.Context, uid string) {
 	ctx, cancel := context.WithTimeout(ctx, probeRequestTimeout)
 	defer cancel()

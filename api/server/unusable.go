@@ -29,7 +29,8 @@ func (e *credentialsError) Error() string {
 
 func (e *credentialsError) Unwrap() error { return e.err }
 
-// errRotated resolves itself when the instance is replaced, unless the Proxy is paused.
+// errRotated means that the proxy's Secret changed after its instance was created. The error clears when the
+// instance is replaced, which happens automatically unless the Proxy is paused.
 var errRotated = errors.New("its Secret changed, and the credentials of the running instance are unavailable until it is replaced")
 
 // credentialsCurrent reports whether the running instance of p accepts c. The credentials of an External proxy
@@ -38,8 +39,8 @@ func credentialsCurrent(p *crawl.Proxy, c *secrets.Credentials) bool {
 	return c == nil || p.Spec.Mode == crawl.ModeExternal || c.Version == p.Status.CredentialsVersion
 }
 
-// transient reports whether the Secret merely could not be read. That is no evidence against the proxy, so the
-// request fails instead of skipping the proxy.
+// transient reports whether reading the Secret failed, as opposed to the Secret being invalid or rotated. A
+// failed read says nothing about the proxy, so the request fails instead of skipping the proxy.
 func (e *credentialsError) transient() bool {
 	return !errors.Is(e, secrets.ErrUnusable) && !errors.Is(e, errRotated)
 }

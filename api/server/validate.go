@@ -69,9 +69,9 @@ func (b acquireRequest) validateCount() error {
 	return within("count", *b.Count, 1, maxCount)
 }
 
-func within(field string, n, least, most int) error {
-	if n < least || n > most {
-		return badRequest("invalid_body", "%s must be between %d and %d", field, least, most)
+func within(field string, n, low, high int) error {
+	if n < low || n > high {
+		return badRequest("invalid_body", "%s must be between %d and %d", field, low, high)
 	}
 	return nil
 }

@@ -29,7 +29,7 @@ const (
 	webhookSecretTTL = time.Second
 )
 
-// webhookProof is how a git host authenticates a delivery.
+// webhookProof describes the header with which a git host authenticates a webhook delivery.
 type webhookProof struct {
 	header, prefix string
 	// signed means the header holds an HMAC-SHA256 of the body instead of the secret itself.
@@ -42,8 +42,8 @@ var webhookProofs = map[string]webhookProof{
 	"gitlab": {"X-Gitlab-Token", "", false},
 }
 
-// webhooks requests a sync of every GitSync whose secret authenticates a delivery. The payload is hashed as it
-// streams and is never parsed, because the sync reads git itself.
+// webhooks is the handler for git webhooks. It requests a sync of every GitSync whose secret authenticates the
+// delivery. The payload is hashed as it is read and is never parsed, because the sync fetches from git itself.
 type webhooks struct {
 	server *server
 
@@ -98,7 +98,7 @@ func (h *webhooks) verify(r *http.Request, proof webhookProof) (names []string, 
 	} else if err != nil {
 		return nil, badRequest("invalid_body", "the request body is incomplete")
 	}
-	// Comparing digests keeps the time independent of the token's length too.
+	// Digests are compared instead of the values, so that the timing does not reveal the token's length either.
 	got := sha256.Sum256([]byte(r.Header.Get(proof.header)))
 	for i, s := range secrets {
 		want := sha256.Sum256(s.token)
