@@ -86,7 +86,7 @@ func choose(a *addons.Addon, uid, requested string) (string, error) {
 	case a.Suspended():
 		return "", fmt.Errorf("%w: set spec.suspend to false, and remove the annotation %s", ErrSuspended, addons.AnnotationPaused)
 	case requested != "" && requested == a.Spec.Approve && pending == "":
-		return requested, nil // a repeated call, after the plan was applied
+		return requested, nil // the plan was already approved and applied, so a repeated call succeeds
 	case pending == "", a.Status.Phase == addons.PhaseBlocked:
 		state := strings.TrimSuffix(string(cmp.Or(a.Status.Phase, addons.PhasePending))+": "+a.Status.Message, ": ")
 		return "", fmt.Errorf("%w: it is %s%s", ErrNothing, state, Remedy(a))

@@ -29,11 +29,11 @@ type record struct {
 }
 
 func newRecord(a *addons.Addon, plan string, r Request) (string, error) {
-	m := record{Plan: plan, Who: text.Head(strings.ToValidUTF8(r.Who, ""), maxWho, "")}
+	rec := record{Plan: plan, Who: text.Head(strings.ToValidUTF8(r.Who, ""), maxWho, "")}
 	if r.Sign != nil {
-		m.MAC = m.sign(a, r.Sign)
+		rec.MAC = rec.sign(a, r.Sign)
 	}
-	data, err := json.Marshal(m)
+	data, err := json.Marshal(rec)
 	if err != nil {
 		return "", fmt.Errorf("record the approver of plan %s: %w", plan, err)
 	}
@@ -41,34 +41,35 @@ func newRecord(a *addons.Addon, plan string, r Request) (string, error) {
 }
 
 // readRecord parses the annotation. ok is false unless it refers to the plan in spec.approve.
-func readRecord(a *addons.Addon) (m record, ok bool) {
-	err := json.Unmarshal([]byte(a.Annotations[addons.AnnotationApprovedBy]), &m)
-	if err != nil || m.Plan == "" || m.Plan != a.Spec.Approve {
+func readRecord(a *addons.Addon) (rec record, ok bool) {
+	err := json.Unmarshal([]byte(a.Annotations[addons.AnnotationApprovedBy]), &rec)
+	if err != nil || rec.Plan == "" || rec.Plan != a.Spec.Approve {
 		return record{}, false
 	}
-	return m, true
+	return rec, true
 }
 
 // sign returns the MAC of m. It covers the Addon's UID, so that an approval cannot be copied to another Addon
 // with the same plan.
-func (m record) sign(a *addons.Addon, sign func([]byte) string) string {
+func (rec record) sign(a *addons.Addon, sign func([]byte) string) string {
 	// A JSON list of strings is unambiguous, and cannot fail to marshal.
-	data, _ := json.Marshal([]string{signaturePurpose, string(a.UID), m.Plan, m.Who})
+	data, _ := json.Marshal([]string{signaturePurpose, string(a.UID), rec.Plan, rec.Who})
 	return sign(data)
 }
 
-func (m record) verified(a *addons.Addon, sign func([]byte) string) bool {
-	return m.MAC != "" && hmac.Equal([]byte(m.MAC), []byte(m.sign(a, sign)))
+func (rec record) verified(a *addons.Addon, sign func([]byte) string) bool {
+	return rec.MAC != "" && hmac.Equal([]byte(rec.MAC), []byte(rec.sign(a, sign)))
 }
 
-// Approver returns who approved the sync that the spec of a requests, and whether a valid signature proves it.
-// Without an annotation, who is the field manager that wrote the request.
+// Approver returns the name of the person or client that approved the sync requested in a.Spec, and whether a
+// valid signature proves it. If no approved-by annotation applies, who is the field manager that wrote
+// spec.approve or spec.syncRequest.
 func Approver(a *addons.Addon, sign func([]byte) string) (who string, verified bool) {
 	if bySyncRequest(a) {
 		return manager(a, "f:syncRequest"), false
 	}
-	if m, ok := readRecord(a); ok {
-		return text.Head(m.Who, maxWho, ""), m.verified(a, sign)
+	if rec, ok := readRecord(a); ok {
+		return text.Head(rec.Who, maxWho, ""), rec.verified(a, sign)
 	}
 	if a.Spec.Approve == "" {
 		return "", false

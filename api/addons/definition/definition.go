@@ -41,7 +41,7 @@ type content struct {
 	addons.AddonSpec `json:",inline"`
 }
 
-// unsupportedFields maps the fields that a definition must not have to advice for the user.
+// unsupportedFields lists the fields that a definition must not have, each with the advice to show the user.
 var unsupportedFields = map[string]string{
 	"apiVersion":        "the file is not a Kubernetes manifest; write name and the fields of the Addon's spec at the top level",
 	"source":            "put helm or git at the top level",
@@ -59,7 +59,7 @@ func Parse(file string, data []byte) (*Definition, error) {
 		found.indentation(data)
 		return nil, errors.Join(found.err(), fmt.Errorf("%s: %w", file, err))
 	}
-	if found.oddSpaces(doc.node); len(found.found) > 0 {
+	if found.unicodeSpaces(doc.node); len(found.found) > 0 {
 		return nil, found.err()
 	}
 	found.duplicates(doc.node)

@@ -73,8 +73,8 @@ func (p *problems) target(field string, t addons.PatchTarget) {
 }
 
 // eachItem checks the length of a list, and each of its items.
-func eachItem[T any](p *problems, list string, items []T, most int, check func(field string, item T)) {
-	p.atMostItems(list, len(items), most)
+func eachItem[T any](p *problems, list string, items []T, limit int, check func(field string, item T)) {
+	p.atMostItems(list, len(items), limit)
 	for i, item := range items {
 		check(fmt.Sprintf("%s[%d]", list, i), item)
 	}
@@ -96,8 +96,8 @@ func (p *problems) dependsOn(name string, all []addons.Dependency) {
 	}
 }
 
-func (p *problems) atMostItems(field string, n, most int) {
-	if n > most {
-		p.add(field, "%s has %d items; the limit is %d", field, n, most)
+func (p *problems) atMostItems(field string, n, limit int) {
+	if n > limit {
+		p.add(field, "%s has %d items; the limit is %d", field, n, limit)
 	}
 }

@@ -168,27 +168,27 @@ func (p *problems) releaseName(d *Definition) {
 }
 
 // matches reports a value that is missing, too long or does not match form.
-func (p *problems) matches(field, value string, most int, form *regexp.Regexp, remedy string) {
-	if p.required(field, value, most) && !form.MatchString(value) {
+func (p *problems) matches(field, value string, limit int, form *regexp.Regexp, remedy string) {
+	if p.required(field, value, limit) && !form.MatchString(value) {
 		p.add(field, "%s is %s: %s", field, quoted(value), remedy)
 	}
 }
 
 // required reports a value that is missing or too long. It returns true if the value is neither.
-func (p *problems) required(field, value string, most int) bool {
+func (p *problems) required(field, value string, limit int) bool {
 	if value == "" {
 		p.add(field, "%s is missing", field)
 		return false
 	}
-	return p.atMost(field, value, most)
+	return p.atMost(field, value, limit)
 }
 
-func (p *problems) atMost(field, value string, most int) bool {
+func (p *problems) atMost(field, value string, limit int) bool {
 	n := utf8.RuneCountInString(value)
-	if n > most {
-		p.add(field, "%s has %d characters; the limit is %d", field, n, most)
+	if n > limit {
+		p.add(field, "%s has %d characters; the limit is %d", field, n, limit)
 	}
-	return n <= most
+	return n <= limit
 }
 
 // quoted quotes a value for an error message, and truncates a long one.

@@ -38,8 +38,8 @@ var (
 // unmarkTimeout bounds the removal of the uninstall annotation after a failed deletion.
 const unmarkTimeout = 5 * time.Second
 
-// conflictBackoff retries for about 2 s, which outlasts the status writes that the annotation triggers in the
-// workflow.
+// conflictBackoff retries for about 2 s. Setting the uninstall annotation makes the add-on's workflow write the
+// status, which causes conflicts, and the retries must outlast those writes.
 func conflictBackoff() wait.Backoff {
 	return wait.Backoff{Steps: 9, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.1}
 }
@@ -52,8 +52,8 @@ type Client interface {
 }
 
 // Ask deletes the named Addon and, if uninstall is true, its objects. It returns the Addon as it was when
-// deleted, and succeeds if the same kind of deletion is already in progress. It also returns the Addon with
-// ErrDeleting and ErrGit.
+// deleted, and succeeds if the same kind of deletion is already in progress. If the error is ErrDeleting or
+// ErrGit, the Addon is returned too.
 func Ask(ctx context.Context, c Client, name string, uninstall bool) (*addons.Addon, error) {
 	return AskAs(ctx, c, name, uninstall, "")
 }
@@ -112,8 +112,9 @@ func (r *removal) attempt(ctx context.Context) error {
 	if err := r.mark(ctx); err != nil {
 		return err
 	}
-	// The precondition pins the version with the intended annotation. Another writer cannot change whether this
-	// deletion uninstalls, and a delayed request cannot take effect after unmark.
+	// The precondition limits the deletion to the resourceVersion that has the intended annotation. Another
+	// writer therefore cannot change whether this deletion uninstalls, and a delayed request cannot take effect
+	// after unmark.
 	version := r.addon.ResourceVersion
 	return r.client.Delete(ctx, &r.addon, client.Preconditions{UID: &r.uid, ResourceVersion: &version})
 }
@@ -132,7 +133,7 @@ func (r *removal) mark(ctx context.Context) error {
 	} else {
 		delete(r.addon.Annotations, addons.AnnotationUninstall)
 	}
-	// Set before the patch: a request without a response may still have been applied.
+	// marked is set before the patch, because a request that gets no response may still have been applied.
 	r.marked = r.marked || r.uninstall
 	err := r.client.Patch(ctx, &r.addon, client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{}), kube.FieldOwner)
 	if apierrors.IsConflict(err) || apierrors.IsNotFound(err) {

@@ -150,16 +150,18 @@ type AddonSpec struct {
 	// directory selects the files of a folder that has no kustomization.
 	// +optional
 	Directory *Directory `json:"directory,omitempty"`
-	// kustomize overrides fields of the folder's kustomization. For a folder without one it
-	// generates one, as Flux does.
+	// kustomize overrides fields of the git folder's kustomization. If the folder has no kustomization, one is
+	// generated, as in Flux.
 	// +optional
 	Kustomize *Kustomize `json:"kustomize,omitempty"`
-	// omit drops matching objects of the folder, such as the HelmRelease that source.helm replaces.
+	// omit drops the matching objects from the git folder's manifests, such as a HelmRelease that source.helm
+	// replaces.
 	// +kubebuilder:validation:MaxItems=64
 	// +listType=atomic
 	// +optional
 	Omit []PatchTarget `json:"omit,omitempty"`
-	// substitute replaces ${VAR} in the folder's objects, values, valuesFiles and patches.
+	// substitute replaces ${VAR} references in the git folder's objects, and in values, valuesFiles and
+	// patches.
 	// +optional
 	Substitute *Substitute `json:"substitute,omitempty"`
 	// decryption decrypts files that SOPS encrypted with age.
@@ -213,7 +215,7 @@ type AddonSpec struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^([0-9a-v]{52})?$')",message="approve must be a full plan hash of 52 characters: copy it from status.plan.hash"
 	// +optional
 	Approve string `json:"approve,omitempty"`
-	// syncRequest approves the plan shown in the status when it is greater than
+	// syncRequest approves the plan that the status currently shows. Set it to a number greater than
 	// status.appliedSyncRequest.
 	// +kubebuilder:validation:Minimum=0
 	// +optional

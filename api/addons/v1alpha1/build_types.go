@@ -90,7 +90,7 @@ type Kustomize struct {
 	// labels are added to objects and templates, but not to selectors.
 	// +optional
 	Labels map[string]string `json:"labels,omitempty"`
-	// commonMetadata is set on the objects only, as in Flux.
+	// commonMetadata is set on the objects only, not on their templates or selectors, as in Flux.
 	// +optional
 	CommonMetadata *Metadata `json:"commonMetadata,omitempty"`
 }

@@ -111,10 +111,11 @@ func (s *AddonStatus) fitHooks() {
 	s.HookRuns = last(s.HookRuns, maxHookRuns, hookRunsBytes)
 }
 
-// first returns the longest prefix of items that has at most most items and fits in bytes of JSON.
-func first[T any](items []T, most, bytes int) []T {
+// first returns the longest prefix of items that has no more than maxItems items and whose JSON size does not
+// exceed bytes.
+func first[T any](items []T, maxItems, bytes int) []T {
 	for i := range items {
-		if bytes -= size(items[i]) + 1; bytes < 0 || i == most {
+		if bytes -= size(items[i]) + 1; bytes < 0 || i == maxItems {
 			return items[:i]
 		}
 	}
@@ -122,9 +123,9 @@ func first[T any](items []T, most, bytes int) []T {
 }
 
 // last is like first, but returns a suffix.
-func last[T any](items []T, most, bytes int) []T {
+func last[T any](items []T, maxItems, bytes int) []T {
 	for i := len(items); i > 0; i-- {
-		if bytes -= size(items[i-1]) + 1; bytes < 0 || len(items)-i == most {
+		if bytes -= size(items[i-1]) + 1; bytes < 0 || len(items)-i == maxItems {
 			return items[i:]
 		}
 	}

@@ -20,19 +20,21 @@ const (
 	AnnotationCommitSubject = "rendimiento.ai/commit-subject"
 )
 
-// Reasons of a GitSync's Ready condition that concern all of its Addons.
+// Reasons of a GitSync's Ready condition for failures that affect all of its Addons.
 const (
 	GitSyncFetchFailed  = "FetchFailed"
 	GitSyncPathNotFound = "PathNotFound"
 	GitSyncApplyFailed  = "ApplyFailed"
 )
 
-// Inputs identifies the changes to the object that trigger a sync.
+// Inputs returns a string that changes whenever g must be synced again. It consists of the generation and the
+// refresh annotation.
 func (g *GitSync) Inputs() string {
 	return fmt.Sprintf("%d/%s", g.Generation, g.Annotations[AnnotationRefresh])
 }
 
-// Released reports whether the object is being deleted. A GitSync needs no cleanup.
+// Released reports whether g is being deleted, which means that its workflow can finish. A GitSync needs no
+// cleanup.
 func (g *GitSync) Released() bool { return !g.DeletionTimestamp.IsZero() }
 
 // Folder returns the cleaned spec.path, or its default.

@@ -116,8 +116,8 @@ type GitSyncStatus struct {
 	// +listType=atomic
 	// +optional
 	Invalid []InvalidFile `json:"invalid,omitempty"`
-	// unread lists the first 100 other definitions below path that are not read, for example
-	// because they are in a subfolder and recursive is not set.
+	// unread lists the first 100 definition files below path that the sync does not read, for example because
+	// they are in a subfolder and recursive is not set.
 	// +listType=atomic
 	// +optional
 	Unread []InvalidFile `json:"unread,omitempty"`

@@ -173,8 +173,7 @@ const (
 	OutcomeStopped Outcome = "Stopped"
 )
 
-// SyncPurpose distinguishes a sync that does not apply a new revision of the source.
-//
+// SyncPurpose is the reason for a sync that does something other than apply a new revision of the source.
 // +kubebuilder:validation:Enum=Heal;Rollback;Uninstall
 type SyncPurpose string
 
@@ -187,7 +186,7 @@ const (
 
 // HistoryEntry records one sync.
 type HistoryEntry struct {
-	// purpose is Heal for a drift correction, Rollback or Uninstall. It is empty for a sync that applied the
+	// purpose is Heal (a drift correction), Rollback or Uninstall. It is empty for a sync that applied the
 	// source.
 	// +optional
 	Purpose SyncPurpose `json:"purpose,omitempty"`

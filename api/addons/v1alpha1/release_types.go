@@ -51,12 +51,14 @@ type ReleaseRecord struct {
 	Render string `json:"render,omitempty"`
 }
 
-// RollbackStatus describes the rollback that makes an add-on differ from its source.
+// RollbackStatus describes the rollback that is in effect. While it is, the add-on's objects differ from its
+// source.
 type RollbackStatus struct {
 	// revision is the number in status.releases that was restored.
 	// +required
 	Revision int32 `json:"revision"`
-	// sourceHash identifies the content that was rolled back. It is applied again only on approval.
+	// sourceHash identifies the source content that the rollback undid. That content is applied again only on
+	// approval.
 	// +kubebuilder:validation:MaxLength=128
 	// +optional
 	SourceHash string `json:"sourceHash,omitempty"`
@@ -79,7 +81,7 @@ func (s *AddonStatus) ReleaseHistory() []ReleaseRecord {
 		Number: max(s.ReleaseRevision, 1), Outcome: OutcomeSucceeded, At: s.LastSynced, Hash: s.AppliedHash, Render: s.Sets.Render,
 		Healthy: s.Health != nil && s.Health.Status == HealthHealthy,
 	}
-	for _, e := range s.History { // status.revision may be that of a pending plan
+	for _, e := range s.History { // status.revision is not used, because it may describe a pending plan
 		if e.Outcome == OutcomeSucceeded {
 			applied.Revision = e.Revision
 		}

@@ -125,7 +125,8 @@ type ValuesRef struct {
 	// +required
 	Name string `json:"name"`
 	// namespace is the namespace of the Secret or ConfigMap. Defaults to the namespace that Fairlead runs in.
-	// If it is set, an object in the add-on's own folder takes precedence over the cluster's.
+	// If namespace is set and the add-on's git folder defines the same object, that definition is read instead
+	// of the object in the cluster.
 	// +kubebuilder:validation:MaxLength=63
 	// +kubebuilder:validation:Pattern=`^([a-z0-9]([-a-z0-9]*[a-z0-9])?)?$`
 	// +optional

@@ -79,11 +79,11 @@ type AddonStatus struct {
 	// objectsTotal is the number of applied objects.
 	// +optional
 	ObjectsTotal int32 `json:"objectsTotal,omitempty"`
-	// sets identifies the plan, render and inventory stored in Secrets.
+	// sets holds the digests of the plan, render and inventory, which are stored in Secrets.
 	// +optional
 	Sets *Sets `json:"sets,omitempty"`
-	// missingSets names the entries of sets whose Secrets are missing or damaged. The lists
-	// derived from them are empty.
+	// missingSets names the entries of status.sets whose Secrets are missing or damaged. The status lists that
+	// are derived from those Secrets are empty.
 	// +kubebuilder:validation:MaxItems=3
 	// +kubebuilder:validation:items:MaxLength=16
 	// +listType=atomic
@@ -121,8 +121,8 @@ type AddonStatus struct {
 	// +listType=atomic
 	// +optional
 	History []HistoryEntry `json:"history,omitempty"`
-	// releases lists the revisions that a rollback can restore, oldest first: the last 10, of which
-	// one is always the last healthy revision.
+	// releases lists up to 10 recent revisions that a rollback can restore, oldest first. The last healthy
+	// revision is always included.
 	// +kubebuilder:validation:MaxItems=10
 	// +listType=atomic
 	// +optional
@@ -144,7 +144,7 @@ type SyncProgress struct {
 	// +kubebuilder:validation:MaxLength=64
 	// +required
 	ID string `json:"id"`
-	// lifecycle selects the hooks to run: install, upgrade, rollback or delete. Others run none.
+	// lifecycle selects the hooks to run: install, upgrade, rollback or delete. Any other value runs no hooks.
 	// +kubebuilder:validation:MaxLength=16
 	// +optional
 	Lifecycle string `json:"lifecycle,omitempty"`
@@ -182,7 +182,7 @@ type SyncProgress struct {
 	// rollbackTo is the revision that a rollback restores.
 	// +optional
 	RollbackTo int32 `json:"rollbackTo,omitempty"`
-	// healthyBy is when an applied upgrade is rolled back unless it is healthy.
+	// healthyBy is the deadline for an applied upgrade to become healthy. After it, the upgrade is rolled back.
 	// +optional
 	HealthyBy *metav1.Time `json:"healthyBy,omitempty"`
 }

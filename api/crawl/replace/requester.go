@@ -9,8 +9,9 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// annotationRequester holds a digest of the request and the requester's name. The
-// digest prevents a later kubectl annotate from being attributed to that name.
+// annotationRequester holds a digest of the replace annotation's value, followed by the requester's name. The
+// digest ties the name to one request, so that a later request made with kubectl annotate is not attributed to
+// the same name.
 const annotationRequester = "crawl.example.com/replace-requester"
 
 // Requester returns who made the latest request: the name passed to AskAs, or else

@@ -54,7 +54,7 @@ func ForProxy(ctx context.Context, r client.Reader, p *crawl.Proxy) (*Credential
 	return c, nil
 }
 
-// problem explains why p cannot use c, without revealing c. It is empty if c is usable.
+// problem returns the reason why p cannot use c, or "" if it can. The message never contains the credentials.
 func (c *Credentials) problem(p *crawl.Proxy) string {
 	socks := p.Scheme() == crawl.SchemeSOCKS5
 	switch {

@@ -14,13 +14,14 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// keySpecHash identifies the instance that a login copy belongs to.
+// keySpecHash is the key, in the Secret that LoginCopy names, of the spec hash of the instance that accepts the
+// login.
 const keySpecHash = "specHash"
 
-// ForInstance returns the login that the running instance of p accepts, or nil if
-// it requires none. That differs from ForProxy between a change of authSecretRef,
-// or of its Secret, and the replacement of the instance. If the previous login is
-// unknown, it returns the new one, whose Version is not status.credentialsVersion.
+// ForInstance returns the credentials that the running instance of p accepts, or nil if it requires none. They
+// differ from the result of ForProxy after authSecretRef or its Secret has changed, until the instance is
+// replaced. If the previous credentials were not saved, ForInstance returns the new ones; the caller can detect
+// this because their Version differs from status.credentialsVersion.
 func ForInstance(ctx context.Context, r client.Reader, p *crawl.Proxy) (*Credentials, error) {
 	desired, err := ForProxy(ctx, r, p)
 	version := p.Status.CredentialsVersion

@@ -59,8 +59,8 @@ type HealthCheck struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) > duration('0s')",message="healthCheck.slowAfter must be positive and use the units h, m, s or ms (days are not supported)"
 	// +optional
 	SlowAfter *metav1.Duration `json:"slowAfter,omitempty"`
-	// startupGracePeriod is how long a new instance may ignore probes before failures
-	// count. Defaults to 5m for virtual machines, and otherwise to 0s.
+	// startupGracePeriod is how long a new instance may leave probes unanswered before they count as failures.
+	// Defaults to 5m for virtual machines, and otherwise to 0s.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) <= duration('24h')",message="healthCheck.startupGracePeriod must be between 0s and 24h and use the units h, m, s or ms (days are not supported)"

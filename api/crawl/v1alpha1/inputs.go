@@ -68,8 +68,8 @@ func (p *Proxy) Inputs(secretVersions map[string]string) string {
 // workflows.
 const MaxReplaceValue = 256
 
-// ReplaceAsked returns the replace annotation as status.observedReplace records it. A
-// value that is too long is hashed.
+// ReplaceAsked returns the value of the replace annotation in the form that status.observedReplace records. A
+// value longer than MaxReplaceValue is replaced by its hash.
 func (p *Proxy) ReplaceAsked() string {
 	v := p.Annotations[AnnotationReplace]
 	if len(v) <= MaxReplaceValue {
@@ -136,8 +136,8 @@ func (p *Proxy) Scheme() Scheme {
 	return SchemeHTTP
 }
 
-// Foreign reports whether another operator wrote the status: it has a provider ID but
-// no sequence.
+// Foreign reports whether the status was written by another operator rather than by Fairlead. Such a status has
+// a provider ID, but no sequence number and no instances.
 func (p *Proxy) Foreign() bool {
 	return p.Status.Sequence == 0 && len(p.Status.Instances) == 0 && p.Status.ProviderID != ""
 }

@@ -13,8 +13,8 @@ const (
 	AnnotationReplace = "crawl.example.com/replace"
 )
 
-// AnnotationOrigin is written by Fairlead. It identifies the object that a restored one is a copy
-// of, and the cluster that owns a Proxy's instances.
+// AnnotationOrigin is written by Fairlead. It records the object's original identity, so that a copy restored
+// from a backup can be recognized, and the cluster that owns a Proxy's instances.
 const AnnotationOrigin = "fairlead.example.com/origin"
 
 // LabelCloudInit set to "true" marks a Secret that a Proxy may read. Only labelled Secrets are watched for

@@ -13,7 +13,8 @@ const (
 	PoolFinalizer = "crawl.example.com/pool"
 	// LabelPool holds the pool's name on its members and their credential Secrets.
 	LabelPool = "crawl.example.com/pool"
-	// LabelBulk set to "true" marks a member of a long list. Its workflow has a lower priority than other work.
+	// LabelBulk set to "true" marks a member of a pool with a long proxy list. The member's workflow has a
+	// lower priority than other work.
 	LabelBulk = "crawl.example.com/pool-bulk"
 	// AttributePool holds the pool's name among a member's attributes.
 	AttributePool = "pool"
@@ -29,14 +30,14 @@ const (
 // leases and is granted no new ones.
 func (p *Proxy) Retired() bool { return p.Annotations[AnnotationRetiredAt] != "" }
 
-// Bulk reports whether p is a member of a long list.
+// Bulk reports whether p is an External member of a pool with a long proxy list. See LabelBulk.
 func (p *Proxy) Bulk() bool { return p.Labels[LabelBulk] == "true" && p.Spec.Mode == ModeExternal }
 
 // Deferred reports whether p is a bulk member whose workflow has not run yet. Only the starter
 // may start that workflow, because it limits how many start at a time.
 func (p *Proxy) Deferred() bool { return p.Bulk() && p.Status.Sequence == 0 }
 
-// Released reports whether p is deleted and only other controllers' finalizers retain it.
+// Released reports whether p is being deleted and only other controllers' finalizers remain.
 func (p *ProxyPool) Released() bool {
 	return !p.DeletionTimestamp.IsZero() && !slices.Contains(p.Finalizers, PoolFinalizer)
 }
