@@ -16,7 +16,7 @@ const activityPerPage = 50
 // activity is an entry of the timeline.
 type activity struct{ client.Activity }
 
-// Label names the action, and its outcome unless it succeeded.
+// Label returns the action, followed by the outcome if the action did not succeed.
 func (a activity) Label() string {
 	if a.Outcome == "" || a.Outcome == client.SyncSucceeded {
 		return a.Action
@@ -43,7 +43,8 @@ func (a activity) Object() string {
 	return a.Name
 }
 
-// Page returns the object's page, or "" for a removal.
+// Page returns the console path of the entry's object, or "" if the entry records a removal or names no single
+// object.
 func (a activity) Page() string {
 	if a.Name == "" || a.Action == client.ActionRemoval {
 		return ""

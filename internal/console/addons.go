@@ -14,7 +14,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// addon is the response of GET /v1/addons/{name}, and the pending plan.
+// addon is the data of an add-on's page: the response of GET /v1/addons/{name}, plus the pending plan and the
+// objects.
 type addon struct {
 	client.AddonDetails
 	Spec     addons.AddonSpec     `json:"spec"`
@@ -63,7 +64,8 @@ func addonBar(all []client.Addon) phaseBar {
 	return barOf("/addons", all, func(a client.Addon) string { return a.Phase })
 }
 
-// matches applies the filter form: the phase, and words that must all occur in the text.
+// matches reports whether an object passes the page's filter form. Its phase must be the selected one, if any,
+// and its text must contain every search word.
 func (r *request) matches(phase string, text func() string) bool {
 	if want := r.Form.Get("phase"); want != "" && want != phase {
 		return false
@@ -133,7 +135,7 @@ func (r *request) gitProblems(a *addon) (map[string]string, error) {
 
 func approvePlan(r *request) error {
 	plan := r.PostForm.Get("plan")
-	if plan == "" { // the API would approve whichever plan is pending
+	if plan == "" { // without a plan hash, the API would approve whichever plan is pending
 		return &httpError{status: http.StatusBadRequest, Message: "The form does not name a plan."}
 	}
 	return r.act(http.MethodPost, "/sync", map[string]string{"plan": plan}, "approved")

@@ -21,14 +21,16 @@ const (
 // alert is a provider, pool or notification receiver that needs attention.
 type alert struct{ Title, Page, Message string }
 
-// alertCache is shared by all users with the read scope, because each source costs a request to Kubernetes.
+// alertCache holds the alerts for alertsMaxAge. All users with the read scope share it, because reading each
+// kind of alert costs a request to Kubernetes.
 type alertCache struct {
 	mu      sync.Mutex
 	expires time.Time
 	alerts  []alert
 }
 
-// alerts omits a source that cannot be read. The caller must check the read scope, and not modify the result.
+// alerts returns the provider, pool and notification alerts, and omits any kind that cannot be read. The caller
+// must have checked the read scope, and must not modify the result.
 func (r *request) alerts() []alert {
 	c := &r.console.alertCache
 	c.mu.Lock()
@@ -67,7 +69,8 @@ func (r *request) providerAlerts() (alerts []alert) {
 	return alerts
 }
 
-// poolAlerts skips a pool that is only applying a change, as notifications do.
+// poolAlerts returns the pools that are not ready or cannot read their list. Like the notifications, it ignores
+// a pool that is not ready only because a change is in progress.
 func (r *request) poolAlerts() (alerts []alert) {
 	pools, err := r.pools()
 	if err != nil {
@@ -85,8 +88,8 @@ func (r *request) poolAlerts() (alerts []alert) {
 	return alerts
 }
 
-// deliveryAlerts returns the receivers whose latest delivery failed. It reads one week, so that the alert
-// of a removed receiver ends.
+// deliveryAlerts returns the receivers whose latest delivery failed. It reads only the last week of the
+// timeline, so that the alert for a receiver that was removed eventually disappears.
 func (r *request) deliveryAlerts() (alerts []alert) {
 	const page = "/activity?action=" + client.ActionNotification
 	var timeline client.ActivityPage

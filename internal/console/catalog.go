@@ -84,8 +84,8 @@ func install(r *request) error {
 	} else if err = r.commit(http.MethodPut, path, put, path); err == nil {
 		return nil
 	}
-	if refused := httpErrorOf(err); refused.Current != nil {
-		refused.Message = refused.Current.File + " already defines this add-on. Choose another name, or edit the existing one."
+	if httpErr := httpErrorOf(err); httpErr.Current != nil {
+		httpErr.Message = httpErr.Current.File + " already defines this add-on. Choose another name, or edit the existing one."
 	}
 	return r.show("install", in.Title, in, err)
 }

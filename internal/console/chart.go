@@ -22,10 +22,10 @@ const (
 // chart is one metric over time.
 type chart struct {
 	Title string
-	// Figure is the value for the whole window, and Top the value at the upper edge.
+	// Figure is the metric's value over the whole window. Top is the label at the top of the y axis.
 	Figure, Top string
 	Width       int
-	// Uncounted is the width of the time before the API began to count.
+	// Uncounted is the width of the part of the window before the API started counting traffic.
 	Uncounted int
 	Layers    []layer
 	Tips      []tip
@@ -47,11 +47,11 @@ type tip struct {
 	Text string
 }
 
-// metric describes a chart. Its layers are bars, unless it has a single line.
+// metric defines a chart. Its layers are either stacked bars or a single line.
 type metric struct {
 	title  string
 	format func(float64) string
-	// top fixes the upper edge if it is not 0.
+	// top, if not 0, is the fixed maximum of the y axis.
 	top    float64
 	layers []layer
 }
@@ -133,7 +133,8 @@ func (m metric) describe(c counts) string {
 	return strings.Join(parts, ", ")
 }
 
-// draw returns an SVG path. Bars start at the heights in stacked, and raise them.
+// draw returns the layer's SVG path. stacked holds the height of each column so far: a bar starts at that
+// height, and draw adds the bar's height to it.
 func (l layer) draw(points []counts, scale float64, stacked []float64) string {
 	var path strings.Builder
 	joined := false
@@ -142,7 +143,7 @@ func (l layer) draw(points []counts, scale float64, stacked []float64) string {
 		switch x, height := i*columnWidth, v*scale; {
 		case l.Line && known && joined:
 			fmt.Fprintf(&path, "L%d %.1f", x+columnWidth/2, chartHeight-height)
-		case l.Line && known: // h0 makes a lone point a dot
+		case l.Line && known: // the zero-length segment h0 draws an isolated point as a dot
 			fmt.Fprintf(&path, "M%d %.1fh0", x+columnWidth/2, chartHeight-height)
 		case v > 0:
 			height = max(height, 1) // a single ban must be visible among many successes
@@ -154,7 +155,7 @@ func (l layer) draw(points []counts, scale float64, stacked []float64) string {
 	return path.String()
 }
 
-// roundUp returns the next round number for an axis.
+// roundUp rounds v up to one significant digit, for the maximum of an axis.
 func roundUp(v float64) float64 {
 	if v <= 0 {
 		return 0
@@ -163,7 +164,7 @@ func roundUp(v float64) float64 {
 	return math.Ceil(v/unit) * unit
 }
 
-// number groups the digits of a count.
+// number formats n with thousands separators.
 func number(n int64) string {
 	digits := strconv.FormatInt(n, 10)
 	for i := len(digits) - 3; i > 0; i -= 3 {

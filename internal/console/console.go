@@ -29,7 +29,8 @@ const (
 
 // Options configures the console.
 type Options struct {
-	// API serves the console's own calls, and every path that is not a page.
+	// API is the handler of the HTTP API. The console calls it in process, and passes it every request that is
+	// not for a console page.
 	API http.Handler
 	// Cluster reads what the API does not serve: conditions, Events, pools and provider health.
 	Cluster client.Reader
@@ -37,7 +38,8 @@ type Options struct {
 	Namespaces []string
 	// TemporalUI is the base URL of workflow links. Empty hides them.
 	TemporalUI, TemporalNamespace string
-	// LoginCode, if set, signs one browser in with LoginToken at /login?code=LoginCode.
+	// LoginCode, if set, enables a single-use link, /login?code=LoginCode, that signs a browser in with
+	// LoginToken.
 	LoginCode, LoginToken string
 	// SignIn, if set, offers single sign-on. The API must accept its sessions.
 	SignIn *signin.Client
@@ -85,7 +87,7 @@ func limitForms(next http.Handler) http.Handler {
 	})
 }
 
-// needsOperator guards the pages whose only purpose is a change.
+// needsOperator requires the operator scope. It wraps the pages that exist only to make a change.
 func needsOperator(next handler) handler {
 	return func(r *request) error {
 		if !r.user.Operator() {

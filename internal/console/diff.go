@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// A plan can run to tens of megabytes, so a page shows only this many bytes of diff.
+// Limits on the bytes of diff shown for one object and on one page. A plan can be tens of megabytes.
 const (
 	maxObjectDiff = 32 << 10
 	maxPageDiff   = 256 << 10
@@ -30,12 +30,13 @@ type change struct {
 
 type diffLine struct{ Class, Text string }
 
-// changes returns nil if no plan is pending.
+// changes returns the add-on's pending plan, prepared for display, or nil if no plan is pending.
 func (r *request) changes(a *addon) (*changes, error) {
 	if a.Plan.Hash == "" {
 		return nil, nil
 	}
-	// The same hash can be blocked for different reasons, which the message reflects.
+	// The status message is part of the key, because a plan with the same hash can be blocked for different
+	// reasons.
 	key := func(hash string) [3]string { return [3]string{a.UID, a.Message, hash} }
 	cached, _ := r.console.plans.Get(key(a.Plan.Hash))
 	if c, ok := cached.(*changes); ok {

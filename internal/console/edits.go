@@ -11,7 +11,8 @@ import (
 // editor is the data of the edit page.
 type editor struct {
 	client.Definition
-	// Conflict is the difference from the newer text in git to the user's text.
+	// Conflict is set if the file changed in git during the edit. It is the diff from the text in git to the
+	// user's text.
 	Conflict []diffLine
 }
 
@@ -46,16 +47,16 @@ func editForm(r *request) error {
 	return r.show("edit", r.PathValue("name"), e, nil)
 }
 
-// saveEdit shows the user's text again if it cannot be committed.
+// saveEdit commits the edited definition. If the commit fails, it shows the form again with the user's text.
 func saveEdit(r *request) error {
 	e := editor{Definition: client.Definition{File: r.PostForm.Get("file"), Version: r.PostForm.Get("version"), YAML: unixLines(r.PostForm.Get("yaml"))}}
 	err := r.commit(http.MethodPut, r.objectPath(), client.AddonPut{YAML: e.YAML, Version: e.Version}, r.objectPath())
 	if err == nil {
 		return nil
 	}
-	if refused := httpErrorOf(err); refused.Current != nil {
-		e.Version, e.Conflict = refused.Current.Version, diffOf(refused.Current.YAML, e.YAML)
-		refused.Message = "The file changed in git while you were editing, so nothing was committed. Merge the changes below into your text, then commit again."
+	if httpErr := httpErrorOf(err); httpErr.Current != nil {
+		e.Version, e.Conflict = httpErr.Current.Version, diffOf(httpErr.Current.YAML, e.YAML)
+		httpErr.Message = "The file changed in git while you were editing, so nothing was committed. Merge the changes below into your text, then commit again."
 	}
 	return r.show("edit", r.PathValue("name"), e, err)
 }

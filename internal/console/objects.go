@@ -20,7 +20,7 @@ const (
 type inventory struct {
 	Objects []client.ObjectHealth
 	Total   int
-	// Err explains why the objects have no health.
+	// Err is the reason why the health of the objects could not be read.
 	Err error
 }
 

@@ -13,9 +13,10 @@ import (
 // maxNext limits the length of the post-login redirect path, which must fit in a cookie.
 const maxNext = 1024
 
-// startURL returns the URL that starts single sign-on, or "" if it is disabled. The URL is on the callback's
-// host, so that the callback receives the attempt cookie. The login page uses a link, because the
-// Content-Security-Policy stops a form from redirecting to another origin.
+// startURL returns the URL that starts single sign-on, or "" if it is disabled. The URL is on the same host as
+// the callback, so that the browser sends the attempt cookie to the callback. The login page links to the URL
+// instead of submitting a form, because the Content-Security-Policy stops a form from redirecting to another
+// origin.
 func (c *console) startURL() string {
 	if c.SignIn == nil {
 		return ""
@@ -72,7 +73,8 @@ func (r *request) refuseSignIn(err error) error {
 	return r.showLogin(&httpError{status: status, Message: strings.ToUpper(message[:1]) + strings.TrimSpace(message[1:]) + "."})
 }
 
-// attemptCookie is named after the state, so that several tabs can sign in at once.
+// attemptCookie returns the name of the cookie that holds a sign-in attempt. The name depends on the OAuth
+// state, so that several tabs can sign in at once.
 func attemptCookie(state string) string {
 	return fmt.Sprintf("fairlead_sign_in_%.6x", sha256.Sum256([]byte(state)))
 }

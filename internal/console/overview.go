@@ -15,7 +15,7 @@ const maxAttention = 8
 
 // phaseBar shows how many objects are in each phase.
 type phaseBar struct {
-	// Page lists the objects, and takes a phase filter.
+	// Page is the path of the page that lists the objects. It accepts a phase filter.
 	Page        string
 	Total, Good int
 	Segments    []segment

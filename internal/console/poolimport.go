@@ -24,10 +24,12 @@ const (
 
 // importPage is the import form, with the preview once there is one.
 type importPage struct {
-	// Loaded carries the list from one submission to the next, without displaying its logins.
+	// Loaded is the list in base64. The form carries it from one submission to the next without displaying the
+	// credentials in it.
 	Loaded  string
 	Preview *client.PoolImportResult
-	// Previewed identifies the input of Preview. Only that input can be imported.
+	// Previewed is a hash of the form input that produced Preview. An import proceeds only if its input has
+	// this hash.
 	Previewed string
 }
 
@@ -65,7 +67,8 @@ func importPool(r *request) error {
 	return r.show("import", "Import a list", page, err)
 }
 
-// readImport returns the list even if another field is invalid.
+// readImport parses the import form. If a field other than the list is invalid, it returns the list along with
+// the error, so that the user need not supply the list again.
 func (r *request) readImport() (i client.PoolImport, err error) {
 	if err := r.ParseMultipartForm(maxImportForm); err != nil && !errors.Is(err, http.ErrNotMultipart) { // #nosec G120 -- the body is limited
 		return i, fmt.Errorf("the form cannot be read; a list is limited to 8 MiB: %w", err)

@@ -45,7 +45,8 @@ type cooldown struct {
 // Site reports whether the cooldown is for a single host.
 func (c cooldown) Site() bool { return c.Target != "" && c.Target != "*" }
 
-// Label names the cause and the target. An operator's cooldown has the result rate_limited.
+// Label returns the kind of cooldown and its target. The result rate_limited is shown as "Cooling down",
+// because a cooldown that an operator started also has that result.
 func (c cooldown) Label() string {
 	target := cmp.Or(c.Target, "no target")
 	if target == "*" {
@@ -57,7 +58,7 @@ func (c cooldown) Label() string {
 	return "Cooling down: " + target
 }
 
-// MoreCooldowns counts the active cooldowns besides the one that a list shows.
+// MoreCooldowns returns the number of active cooldowns other than the single one that the proxy list shows.
 func (p proxy) MoreCooldowns() int { return max(0, p.CoolingDown-1) }
 
 // State is the phase, corrected by probe results that the status does not reflect yet.
@@ -166,7 +167,7 @@ func replaceProxy(r *request) error {
 }
 
 func startCooldown(r *request) error {
-	seconds, _ := strconv.Atoi(r.PostForm.Get("seconds")) // the API rejects zero
+	seconds, _ := strconv.Atoi(r.PostForm.Get("seconds")) // invalid input yields zero, which the API rejects
 	return r.act(http.MethodPost, "/cooldowns", struct {
 		Target  string `json:"target"`
 		Seconds int    `json:"seconds"`

@@ -19,8 +19,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// page is the data of every template. A template defines any of "before", "live" and "after".
-// The browser polls for "live" alone, so inputs belong in the other two.
+// page is the data passed to every template. A template defines any of the blocks "before", "live" and "after".
+// The browser polls for the "live" block and replaces it, so form inputs belong in the other two.
 type page struct {
 	Title, Section, URL string
 	User                user
@@ -38,7 +38,8 @@ var (
 	longHash = regexp.MustCompile(`\b(?:([0-9a-f]{7})[0-9a-f]{33}|([0-9a-v]{12})[0-9a-v]{40})\b`)
 )
 
-// notices are selected by the query parameter "done", so a link cannot put its own text on a page.
+// notices maps each value of the query parameter "done" to a confirmation message. The messages are fixed, so
+// that a crafted link cannot put its own text on a page.
 var notices = map[string]string{
 	"approved":  "Plan approved.",
 	"refreshed": "Refresh requested.",
@@ -81,10 +82,10 @@ func (c *console) parseTemplates() error {
 
 // show renders a page. A problem, if not nil, appears above it and sets the status code.
 func (r *request) show(name, title string, data any, problem error) error {
-	refused, done := httpErrorOf(problem), r.URL.Query().Get("done")
+	httpErr, done := httpErrorOf(problem), r.URL.Query().Get("done")
 	p := page{
 		Title: title, Section: section(r.Request), URL: r.URL.RequestURI(), User: r.user,
-		Notice: notices[done], Error: refused.Message, Form: r.Form, Data: data,
+		Notice: notices[done], Error: httpErr.Message, Form: r.Form, Data: data,
 	}
 	if commitID.MatchString(done) {
 		p.Notice = "Committed " + short(done) + "."
@@ -106,7 +107,7 @@ func (r *request) show(name, title string, data any, problem error) error {
 		return err
 	}
 	r.w.Header().Set("Content-Type", "text/html; charset=utf-8")
-	r.w.WriteHeader(cmp.Or(refused.status, http.StatusOK))
+	r.w.WriteHeader(cmp.Or(httpErr.status, http.StatusOK))
 	_, _ = out.WriteTo(r.w) // the browser may have disconnected
 	return nil
 }
@@ -126,7 +127,8 @@ func tone(state any) string {
 	return "idle"
 }
 
-// ago has a resolution of one minute, so that an idle page rarely changes.
+// ago formats t relative to now. Its resolution is one minute, so that an idle page rarely changes between
+// polls.
 func ago(t time.Time) string {
 	switch d := time.Since(t); {
 	case d >= time.Minute:

@@ -92,15 +92,15 @@ func (r *request) call(method, path string, body, result any) error {
 	if err != nil {
 		return err
 	}
-	req.RemoteAddr = r.RemoteAddr // for the limit on failed logins
+	req.RemoteAddr = r.RemoteAddr // the API rate-limits failed authentications by address
 	req.Header.Set("Content-Type", "application/json")
 	req.Header.Set("Authorization", "Bearer "+r.token)
 	reply := &recorder{header: http.Header{}, status: http.StatusOK, outer: http.NewResponseController(r.w)}
 	r.console.API.ServeHTTP(reply, req)
 	if reply.status >= http.StatusBadRequest {
-		refused := &httpError{status: reply.status, Message: http.StatusText(reply.status)}
-		_ = json.Unmarshal(reply.Bytes(), refused) // the status text remains if it is not JSON
-		return refused
+		httpErr := &httpError{status: reply.status, Message: http.StatusText(reply.status)}
+		_ = json.Unmarshal(reply.Bytes(), httpErr) // the status text remains if it is not JSON
+		return httpErr
 	}
 	if result == nil {
 		return nil
@@ -108,7 +108,8 @@ func (r *request) call(method, path string, body, result any) error {
 	return json.Unmarshal(reply.Bytes(), result)
 }
 
-// objectPath is the page of the object named in the URL. With /v1 in front it is the API's path.
+// objectPath returns the console path of the object named in the URL. The object's API path is the same,
+// prefixed with /v1.
 func (r *request) objectPath() string {
 	path := "/" + section(r.Request) + "/"
 	if namespace := r.PathValue("namespace"); namespace != "" {
@@ -117,7 +118,8 @@ func (r *request) objectPath() string {
 	return path + url.PathEscape(r.PathValue("name"))
 }
 
-// act calls a subresource of the object in the URL, and returns to its page with a notice.
+// act calls an API subresource of the object in the URL, then redirects to the object's page. notice is a key
+// of notices.
 func (r *request) act(method, subresource string, body any, notice string) error {
 	if err := r.call(method, "/v1"+r.objectPath()+subresource, body, nil); err != nil {
 		return err

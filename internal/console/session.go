@@ -26,7 +26,8 @@ type user struct {
 	Scopes []server.Scope `json:"scopes"`
 }
 
-// Operator reports whether to offer actions. The API enforces the scope.
+// Operator reports whether the user has the operator scope. Pages use it only to decide which actions to show;
+// the API enforces the scope.
 func (u user) Operator() bool { return slices.Contains(u.Scopes, server.ScopeOperator) }
 
 // Reader reports whether the user may see more than the list of proxies.
@@ -41,7 +42,8 @@ func (c *console) loginRoutes(mux *http.ServeMux) {
 	mux.Handle("POST /logout", c.handle(logout))
 }
 
-// signedIn checks the token on every request, so revoking it ends the session.
+// signedIn requires a valid session. It checks the token with the API on every request, so revoking the token
+// ends the session.
 func signedIn(next handler) handler {
 	return func(r *request) error {
 		if cookie, err := r.Cookie(cookieName); err == nil {
@@ -83,11 +85,11 @@ func loginForm(r *request) error {
 func login(r *request) error {
 	r.token = strings.TrimSpace(r.PostForm.Get("token"))
 	if err := r.get("/v1/whoami", nil); err != nil {
-		refused := httpErrorOf(err)
-		if refused.status == http.StatusUnauthorized {
-			refused.Message = "That token is not valid."
+		httpErr := httpErrorOf(err)
+		if httpErr.status == http.StatusUnauthorized {
+			httpErr.Message = "That token is not valid."
 		}
-		return r.showLogin(refused)
+		return r.showLogin(httpErr)
 	}
 	r.setCookie(r.token, sessionSeconds)
 	return r.redirect(r.next())
@@ -121,7 +123,7 @@ func (r *request) setCookie(token string, maxAge int) {
 // overTLS reports whether the browser uses HTTPS, which an ingress may have terminated.
 func (r *request) overTLS() bool {
 	origin := r.Header.Get("Origin")
-	if strings.HasPrefix(r.URL.Path, "/login/") { // a navigation has no Origin
+	if strings.HasPrefix(r.URL.Path, "/login/") { // browsers send no Origin header when they follow a link or redirect
 		origin = r.console.startURL()
 	}
 	return r.TLS != nil || strings.HasPrefix(origin, "https://")

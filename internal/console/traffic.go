@@ -10,11 +10,12 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// trafficCard is the charts of a page. Failing to get them does not fail the page.
+// trafficCard holds the traffic charts of a page. If they cannot be read, Err is set and the rest of the page
+// still renders.
 type trafficCard struct {
 	client.Traffic
 	Charts []chart
-	// Hour and Day link to the page with that window.
+	// Hour and Day are links to the current page with a window of one hour or one day.
 	Hour, Day string
 	Err       error
 }
@@ -25,7 +26,7 @@ func (t trafficCard) Idle() bool { return t.Total == counts{} }
 // Restarted reports whether the window starts before the API began to count.
 func (t trafficCard) Restarted() bool { return t.CountingSince.After(t.From) }
 
-// Step is the time that a bar covers.
+// Step describes the time that one bar covers, such as "minute" or "15 minutes".
 func (t trafficCard) Step() string {
 	if minutes := t.StepSeconds / 60; minutes != 1 {
 		return strconv.Itoa(minutes) + " minutes"
@@ -39,7 +40,8 @@ func (t trafficCard) Ticks() []string {
 	return []string{t.From.Format("15:04"), t.From.Add(half).Format("15:04")}
 }
 
-// traffic returns the charts for a parameter of GET /v1/traffic, or for everything if kind is empty.
+// traffic returns the charts for one pool, proxy or site. kind is the query parameter of GET /v1/traffic, and
+// name is its value. If kind is empty, the charts cover all traffic.
 func (r *request) traffic(kind, name string) trafficCard {
 	query := url.Values{"window": {r.window()}}
 	if kind != "" {
@@ -75,8 +77,9 @@ type pager struct {
 	Previous, Next       string
 }
 
-// paged calls get with the limit and offset of the requested page added to query. get returns the
-// length of the whole list. If the list has shrunk, paged gets its last page instead.
+// paged fetches the requested page of a list. It adds the page's limit and offset to query and calls get, which
+// returns the length of the whole list. If the list has shrunk so that the page no longer exists, paged fetches
+// the last page instead.
 func (r *request) paged(query url.Values, get func(query string) (matches int, err error)) (pager, error) {
 	requested, _ := strconv.ParseUint(r.Form.Get("page"), 10, 16)
 	for page := max(1, int(requested)); ; { // #nosec G115 -- 16 bits

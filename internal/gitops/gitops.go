@@ -67,7 +67,7 @@ type Commit struct {
 	Commit string `json:"commit"`
 }
 
-// Revision is a definition as one commit left it.
+// Revision is the content of a definition at one commit.
 type Revision struct {
 	Commit  string    `json:"commit"`
 	Author  string    `json:"author"`

@@ -26,8 +26,8 @@ import (
 
 const (
 	readTimeout = 30 * time.Second
-	// A result is reused for cacheFor plus cachePerObject for each object, which limits the
-	// requests that an open page causes.
+	// A result is cached for cacheFor, plus cachePerObject for each object in it. This limits the Kubernetes
+	// requests that a polling console page causes.
 	cacheFor       = 3 * time.Second
 	cachePerObject = 20 * time.Millisecond
 	cacheSize      = 64
@@ -65,7 +65,7 @@ type member struct {
 type release struct {
 	addon   *addons.Addon
 	members []member
-	// rendered has the objects of the recent renders. Only Secrets keep more than their metadata.
+	// rendered holds the recent renders. All objects except Secrets are reduced to their metadata.
 	rendered []manifest.Set
 }
 
@@ -104,8 +104,8 @@ func (i *Inspector) Object(ctx context.Context, addon string, wanted api.Object)
 	})
 }
 
-// cached shares one read between concurrent callers, and lets it finish even if they cancel. Any change to the
-// Addon invalidates the result.
+// cached returns the result of read for one view of an add-on, from the cache if possible. Concurrent callers
+// share one read, which continues even if they cancel. Any change to the Addon invalidates the result.
 func cached[T any](ctx context.Context, i *Inspector, addon, view string, read func(context.Context, *release) (result T, objects int, err error)) (zero T, err error) {
 	var a addons.Addon
 	if err := i.Addons.Get(ctx, client.ObjectKey{Name: addon}, &a); err != nil {
@@ -125,7 +125,7 @@ func cached[T any](ctx context.Context, i *Inspector, addon, view string, read f
 		}
 		result, objects, err := read(ctx, r)
 		if err != nil {
-			return nil, err // the result may not be masked
+			return nil, err // drop the result, which may contain unmasked secrets
 		}
 		i.results.Add(key, result, cacheFor+time.Duration(objects)*cachePerObject)
 		return result, nil
@@ -150,7 +150,7 @@ func (i *Inspector) release(ctx context.Context, a *addons.Addon) (*release, err
 		return nil, fmt.Errorf("read the inventory: %w", err)
 	}
 	for _, o := range inventory {
-		// An object that is only planned is listed once a sync may have created it.
+		// An object that a plan has yet to create is listed only during a sync, when it may already exist.
 		if !o.New || a.Status.Sync != nil {
 			r.members = append(r.members, member{Owned: health.Owned{ID: o.ID, UID: o.UID, Ends: o.Content != ""}})
 		}
@@ -212,7 +212,7 @@ func (i *Inspector) assessHealth(ctx context.Context, members []member) ([]api.O
 	return all, nil
 }
 
-// versionOf returns "" if the kind is not served.
+// versionOf returns the preferred API version of id's kind, or "" if the cluster does not serve the kind.
 func (i *Inspector) versionOf(id manifest.ID) string {
 	if mapping, err := i.Mapper.RESTMapping(id.GroupKind); err == nil {
 		return mapping.GroupVersionKind.Version

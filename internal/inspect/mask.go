@@ -22,7 +22,8 @@ import (
 
 const (
 	maxYAML = 256 << 10
-	// recentReleases covers a failed upgrade and its rollback.
+	// recentReleases is the number of latest releases whose renders are read. Two cover a failed upgrade and
+	// its rollback.
 	recentReleases = 2
 	cacheRenderFor = 5 * time.Minute
 )
@@ -38,7 +39,7 @@ func (i *Inspector) recentRenders(ctx context.Context, store kept.Store, a *addo
 	for _, r := range a.Status.Releases[max(0, len(a.Status.Releases)-recentReleases):] {
 		digests = append(digests, r.Render)
 	}
-	if a.Status.Sync != nil && a.Status.Sets != nil && a.Status.Sets.Plan != "" { // applied in part, or being verified
+	if a.Status.Sync != nil && a.Status.Sets != nil && a.Status.Sets.Plan != "" { // during a sync, some or all of the plan's render may already be applied
 		plan, err := store.Plan(ctx, a.Name, setstore.Digest(a.Status.Sets.Plan))
 		if err != nil && !setstore.IsLost(err) {
 			return nil, fmt.Errorf("read the plan: %w", err)
@@ -58,8 +59,8 @@ func (i *Inspector) recentRenders(ctx context.Context, store kept.Store, a *addo
 	return sets, nil
 }
 
-// outline returns a render in which only Secrets have more than their metadata. A lost render is
-// empty.
+// outline returns a stored render with all objects except Secrets reduced to their metadata. It returns an
+// empty set if the render is missing from the store or damaged.
 func (i *Inspector) outline(ctx context.Context, store kept.Store, addon, digest string) (manifest.Set, error) {
 	key := addon + "/" + digest
 	hit, _ := i.renders.Get(key)
@@ -113,7 +114,7 @@ func (i *Inspector) mask(ctx context.Context, r *release) (mask.Mask, error) {
 // maskedYAML returns live as YAML with secrets masked. It modifies live.
 func maskedYAML(live *unstructured.Unstructured, secrets mask.Mask) (string, error) {
 	live.SetManagedFields(nil)
-	// This annotation can hold the values of a Secret before it was adopted.
+	// This annotation can contain the values that a Secret had before the add-on adopted it.
 	unstructured.RemoveNestedField(live.Object, "metadata", "annotations", corev1.LastAppliedConfigAnnotation)
 	if live.GroupVersionKind().GroupKind() == secretKind {
 		data, _ := live.Object["data"].(map[string]any)

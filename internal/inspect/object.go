@@ -24,22 +24,23 @@ import (
 
 const (
 	maxEvents = 50
-	// maxListed bounds each list request.
+	// maxListed is the maximum number of items in each list request.
 	maxListed = 5000
-	// maxGeneratedPrefix is where Kubernetes truncates generateName.
+	// maxGeneratedPrefix is the length to which Kubernetes truncates generateName.
 	maxGeneratedPrefix = 58
 )
 
-// controllers are the kinds between an object and its pods, owners first.
+// controllers are the list kinds of the workloads that can lie on the ownership chain from an object to its
+// pods. Owners come before the kinds that they own.
 var controllers = []schema.GroupVersionKind{
 	{Group: "apps", Version: "v1", Kind: "DeploymentList"}, {Group: "apps", Version: "v1", Kind: "StatefulSetList"},
 	{Group: "apps", Version: "v1", Kind: "DaemonSetList"}, {Group: "batch", Version: "v1", Kind: "JobList"},
 	{Group: "apps", Version: "v1", Kind: "ReplicaSetList"},
 }
 
-// family is an object and its dependents, by owner reference.
-type family struct {
-	// names has the object, its controllers and its pods.
+// ownerTree is an object and everything that it owns, directly or indirectly, through owner references.
+type ownerTree struct {
+	// names maps the UIDs of the object, its controllers and its pods to their names.
 	names map[types.UID]string
 	pods  []corev1.Pod
 }
@@ -52,15 +53,16 @@ func (i *Inspector) describe(ctx context.Context, r *release, m member) (*api.Li
 	out := &api.LiveObject{ObjectHealth: assessed[0]}
 	live := &unstructured.Unstructured{}
 	live.SetGroupVersionKind(m.WithVersion(out.Version))
-	// For an Unknown object, the message says why it cannot be read.
+	// A read error is tolerated if the health is Unknown, because the health message already explains why the
+	// object cannot be read.
 	if err := i.Cluster.Get(ctx, client.ObjectKey{Namespace: m.Namespace, Name: m.Name}, live); client.IgnoreNotFound(err) != nil && out.Health != string(addons.HealthUnknown) {
 		return nil, fmt.Errorf("read %s: %w", m.ID, err)
 	}
-	f, err := i.familyOf(ctx, live)
+	tree, err := i.ownerTreeOf(ctx, live)
 	if err != nil {
 		return nil, fmt.Errorf("list the pods of %s: %w", m.ID, err)
 	}
-	if out.Events, err = i.events(ctx, m, f); err != nil {
+	if out.Events, err = i.events(ctx, m, tree); err != nil {
 		return nil, fmt.Errorf("list the Events of %s: %w", m.ID, err)
 	}
 	secrets, err := i.mask(ctx, r)
@@ -68,7 +70,7 @@ func (i *Inspector) describe(ctx context.Context, r *release, m member) (*api.Li
 		return nil, err
 	}
 	safe := func(s string) string { return text.Middle(secrets.Leaf(s), maxMessage) }
-	out.Message, out.Pods, out.PodsTotal = safe(out.Message), describePods(f.pods, safe), len(f.pods)
+	out.Message, out.Pods, out.PodsTotal = safe(out.Message), describePods(tree.pods, safe), len(tree.pods)
 	for n := range out.Events {
 		out.Events[n].Message = safe(out.Events[n].Message)
 	}
@@ -78,31 +80,32 @@ func (i *Inspector) describe(ctx context.Context, r *release, m member) (*api.Li
 	return out, err
 }
 
-// familyOf follows owner references, so it also finds the pods of a CronJob or a custom resource.
-func (i *Inspector) familyOf(ctx context.Context, live *unstructured.Unstructured) (f family, err error) {
+// ownerTreeOf finds the controllers and pods that live owns. It follows owner references, so it also finds the
+// pods of a CronJob or a custom resource.
+func (i *Inspector) ownerTreeOf(ctx context.Context, live *unstructured.Unstructured) (tree ownerTree, err error) {
 	if live.GroupVersionKind().GroupKind() == (schema.GroupKind{Kind: "Pod"}) && live.GetUID() != "" {
-		f.pods = make([]corev1.Pod, 1)
-		return f, runtime.DefaultUnstructuredConverter.FromUnstructured(live.Object, &f.pods[0])
+		tree.pods = make([]corev1.Pod, 1)
+		return tree, runtime.DefaultUnstructuredConverter.FromUnstructured(live.Object, &tree.pods[0])
 	}
 	if !mayOwnPods(live) {
-		return f, nil
+		return tree, nil
 	}
-	f.names = map[types.UID]string{live.GetUID(): live.GetName()}
+	tree.names = map[types.UID]string{live.GetUID(): live.GetName()}
 	scope := &client.ListOptions{Namespace: live.GetNamespace(), LabelSelector: selectorOf(live), Limit: maxListed}
 	for _, kind := range controllers {
 		var list metav1.PartialObjectMetadataList
 		list.SetGroupVersionKind(kind)
 		if err := i.Cluster.List(ctx, &list, scope); err != nil {
-			return f, err
+			return tree, err
 		}
 		for _, o := range list.Items {
-			f.adopt(o.ObjectMeta)
+			tree.addIfOwned(o.ObjectMeta)
 		}
 	}
 	var pods corev1.PodList
 	err = i.Cluster.List(ctx, &pods, scope)
-	f.pods = slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool { return !f.adopt(p.ObjectMeta) })
-	return f, err
+	tree.pods = slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool { return !tree.addIfOwned(p.ObjectMeta) })
+	return tree, err
 }
 
 func mayOwnPods(live *unstructured.Unstructured) bool {
@@ -110,7 +113,8 @@ func mayOwnPods(live *unstructured.Unstructured) bool {
 	return live.GetNamespace() != "" && (group == "apps" || group == "batch" || !scheme.Scheme.IsGroupRegistered(group))
 }
 
-// selectorOf narrows the search for a workload's pods. In other kinds, spec.selector may mean anything.
+// selectorOf returns the label selector that narrows the search for a built-in workload's pods. For a custom
+// resource it selects everything, because spec.selector may mean anything there.
 func selectorOf(live *unstructured.Unstructured) labels.Selector {
 	if !scheme.Scheme.IsGroupRegistered(live.GroupVersionKind().Group) {
 		return labels.Everything()
@@ -119,21 +123,22 @@ func selectorOf(live *unstructured.Unstructured) labels.Selector {
 	return labels.SelectorFromSet(set)
 }
 
-// adopt adds o if a member of the family owns it.
-func (f family) adopt(o metav1.ObjectMeta) bool {
-	owned := slices.ContainsFunc(o.OwnerReferences, func(owner metav1.OwnerReference) bool { return f.names[owner.UID] != "" })
+// addIfOwned adds o to the tree if one of its owners is in the tree, and reports whether it did.
+func (tree ownerTree) addIfOwned(o metav1.ObjectMeta) bool {
+	owned := slices.ContainsFunc(o.OwnerReferences, func(owner metav1.OwnerReference) bool { return tree.names[owner.UID] != "" })
 	if owned {
-		f.names[o.UID] = o.Name
+		tree.names[o.UID] = o.Name
 	}
 	return owned
 }
 
-// includes recognizes deleted pods by name, because a rollback deletes the pods that crashed.
-func (f family) includes(o corev1.ObjectReference) bool {
-	if f.names[o.UID] != "" || o.Kind != "Pod" {
-		return f.names[o.UID] != ""
+// includes reports whether o is in the tree. It also recognizes deleted pods, by their name prefix, so that the
+// Events of crashed pods remain visible after a rollback deletes them.
+func (tree ownerTree) includes(o corev1.ObjectReference) bool {
+	if tree.names[o.UID] != "" || o.Kind != "Pod" {
+		return tree.names[o.UID] != ""
 	}
-	for _, owner := range f.names {
+	for _, owner := range tree.names {
 		if suffix, ok := strings.CutPrefix(o.Name, text.Head(owner+"-", maxGeneratedPrefix, "")); ok && isPodSuffix(suffix) {
 			return true
 		}
@@ -141,22 +146,23 @@ func (f family) includes(o corev1.ObjectReference) bool {
 	return false
 }
 
-// isPodSuffix accepts the five random characters of generateName, and a StatefulSet's ordinal.
+// isPodSuffix reports whether s is the five random characters that generateName appends, or a StatefulSet's
+// ordinal.
 func isPodSuffix(s string) bool {
 	return len(s) == 5 && strings.Trim(s, "bcdfghjklmnpqrstvwxz2456789") == "" || s != "" && strings.Trim(s, "0123456789") == ""
 }
 
-// events returns the newest Events of m and its family. The messages are not masked yet.
-func (i *Inspector) events(ctx context.Context, m member, f family) ([]api.Event, error) {
+// events returns the newest Events of m and of the objects that it owns. The messages are not masked yet.
+func (i *Inspector) events(ctx context.Context, m member, tree ownerTree) ([]api.Event, error) {
 	options := []client.ListOption{client.InNamespace(m.Namespace), client.Limit(maxListed)}
-	if len(f.names) == 0 {
+	if len(tree.names) == 0 {
 		options = append(options, client.MatchingFields{"involvedObject.kind": m.Kind, "involvedObject.name": m.Name})
 	}
 	var list corev1.EventList
 	err := i.Cluster.List(ctx, &list, options...)
 	events := []api.Event{}
-	for n := range slices.Backward(list.Items) { // the names of one object's Events sort by time
-		if e := &list.Items[n]; len(f.names) == 0 || f.includes(e.InvolvedObject) {
+	for n := range slices.Backward(list.Items) { // newest first, because the names of an object's Events sort by time
+		if e := &list.Items[n]; len(tree.names) == 0 || tree.includes(e.InvolvedObject) {
 			events = append(events, describeEvent(e))
 		}
 	}

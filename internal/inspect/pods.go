@@ -14,7 +14,8 @@ import (
 
 const maxPods = 50
 
-// describePods returns the least healthy pods, with their free text passed through safe.
+// describePods describes up to maxPods pods, least healthy first. Messages and image names are passed through
+// safe, which masks secrets.
 func describePods(all []corev1.Pod, safe func(string) string) []api.Pod {
 	pods := make([]api.Pod, len(all))
 	for n := range all {
@@ -59,7 +60,7 @@ func addState(c *api.Container, s corev1.ContainerStatus) {
 	}
 	if t := cmp.Or(s.State.Terminated, s.LastTerminationState.Terminated); t != nil && t.ExitCode != 0 {
 		crash := text.Joined(fmt.Sprintf("exited with code %d (%s)", t.ExitCode, cmp.Or(t.Reason, "Error")), t.Message)
-		if c.State != "CrashLoopBackOff" && c.Message != "" { // that message only gives the delay
+		if c.State != "CrashLoopBackOff" && c.Message != "" { // the CrashLoopBackOff message is dropped, because it only gives the restart delay
 			crash = c.Message + "; last " + crash
 		}
 		c.Message, c.Failing = crash, !s.Ready

@@ -84,7 +84,7 @@ func (r *Remote) get(ctx context.Context, query url.Values, result any) error {
 	req.Header.Set(signatureHeader, signature(sign, req.URL.RawQuery))
 	resp, err := r.Client.Do(req)
 	if err != nil {
-		return fmt.Errorf("the worker at %s (--worker-url) is unavailable: %w", r.URL, errors.Unwrap(err)) // without the query
+		return fmt.Errorf("the worker at %s (--worker-url) is unavailable: %w", r.URL, errors.Unwrap(err)) // unwrapping omits the request URL and its query
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {

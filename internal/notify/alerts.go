@@ -47,15 +47,16 @@ type subject struct {
 	Name      string `json:"name"`
 }
 
-// finding is the current state of one alert. An alert without a finding is undecided, as during a
-// retry, and keeps its state.
+// finding is the current state of one alert. If an object yields no finding for an alert, as during a retry,
+// the alert keeps its previous state.
 type finding struct {
 	alert  string
 	active bool
-	// episode distinguishes states that each deserve a notification, such as two plans.
+	// episode distinguishes occurrences of an active alert that each need their own notification, such as two
+	// different plans awaiting approval.
 	episode string
 	message string
-	// grace is how long the alert must be active before it notifies.
+	// grace is how long the alert must be active before a notification is sent.
 	grace time.Duration
 }
 
@@ -71,7 +72,7 @@ func addonFindings(a *addons.Addon) []finding {
 		return nil
 	}
 	if _, requested := a.RollbackRequest(); s.Rollback != nil && !requested {
-		// The pending plan leads back to the source that was rolled back, so it is not announced.
+		// The pending plan would reapply the source that was rolled back, so no approval is requested for it.
 		message := text.Joined(fmt.Sprintf("rolled back to revision %d", s.Rollback.Revision), s.Rollback.Reason)
 		return []finding{
 			{alert: syncFailed, message: message}, {alert: approvalNeeded, message: message},

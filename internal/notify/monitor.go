@@ -29,16 +29,17 @@ const (
 	stateKey      = "alerts.json"
 )
 
-// Monitor compares the objects with the alerts that it has announced. It stores those in a
-// ConfigMap, so that a restart neither repeats nor loses a notification. Only one may run.
+// Monitor periodically checks the objects, and starts a notification when an alert becomes active or is
+// resolved. It stores the active alerts in a ConfigMap, so that a restart neither repeats nor loses a
+// notification. Only one Monitor may run at a time.
 type Monitor struct {
 	Objects
 	// State names the ConfigMap.
 	State client.ObjectKey
-	// Receivers name the Secrets to deliver to.
+	// Receivers are the names of the Secrets that configure where notifications are sent.
 	Receivers  []string
 	ConsoleURL string
-	// Start begins a delivery. It must ignore one that it has begun before.
+	// Start starts a delivery. It must be idempotent: a delivery that was already started is ignored.
 	Start func(context.Context, wire.Delivery) error
 	Now   func() time.Time
 	Log   *slog.Logger
@@ -46,9 +47,10 @@ type Monitor struct {
 	state *state
 	// stored is the last state that was read or written.
 	stored *corev1.ConfigMap
-	// activeSince has the alerts that are in their grace period.
+	// activeSince records when each alert that is in its grace period became active.
 	activeSince map[alertKey]time.Time
-	// last has each subject's newest notification, which orders the next one.
+	// last holds the ID of each subject's newest notification. The subject's next notification is delivered
+	// after it.
 	last map[subject]string
 }
 
@@ -65,8 +67,8 @@ type announced struct {
 }
 
 type state struct {
-	// Sequence counts the checks that notified. It makes an alert's next notification differ from
-	// its last, while a check that is repeated after a crash derives the same IDs.
+	// Sequence counts the checks that started a notification. It is hashed into notification IDs, so that an
+	// alert that recurs gets a new ID, while a check that is repeated after a crash derives the same IDs.
 	Sequence int         `json:"sequence"`
 	Alerts   []announced `json:"alerts"`
 }
@@ -85,8 +87,8 @@ func (m *Monitor) Run(ctx context.Context) {
 	}, checkInterval)
 }
 
-// Check starts a delivery for each alert that began or ended since the last check. The alerts of a
-// kind that cannot be listed keep their state.
+// Check starts a delivery for each alert that became active or was resolved since the last check. If the
+// objects of a kind cannot be listed, their alerts keep their state.
 func (m *Monitor) Check(ctx context.Context) error {
 	if err := m.load(ctx); err != nil {
 		return fmt.Errorf("read ConfigMap %s: %w", m.State, err)
@@ -161,7 +163,8 @@ func (m *Monitor) announce(ctx context.Context, c change) error {
 	return nil
 }
 
-// load reads or creates the state, once. Its UID keeps the IDs of a recreated state unique.
+// load reads the state ConfigMap on the first call, and creates it if it is missing. The ConfigMap's UID is
+// hashed into notification IDs, so that they stay unique if the ConfigMap is recreated.
 func (m *Monitor) load(ctx context.Context) error {
 	if m.state != nil {
 		return nil

@@ -17,7 +17,7 @@ import (
 type Objects struct {
 	// Live reads the kinds whose CRD is optional, because an informer would block on a missing one.
 	Live client.Client
-	// Addons is nil if the installation manages none.
+	// Addons reads Addon objects. It is nil if the installation does not manage add-ons.
 	Addons client.Reader
 	// Proxies enables the alerts of pools and providers.
 	Proxies bool

@@ -29,11 +29,11 @@ type receiver struct {
 	url    *url.URL
 	format string
 	key    []byte
-	// types is empty for all.
+	// types lists the alert types to deliver. Empty means all.
 	types []string
 }
 
-// parseReceiver returns errors that quote nothing from the Secret.
+// parseReceiver parses the data of a receiver's Secret. Its errors never quote that data.
 func parseReceiver(data map[string][]byte) (r receiver, err error) {
 	field := func(name string) string { return strings.TrimSpace(string(data[name])) }
 	if r.url, err = url.Parse(field("url")); err != nil || r.url.Hostname() == "" || r.url.Scheme != "http" && r.url.Scheme != "https" {
@@ -56,7 +56,8 @@ func parseReceiver(data map[string][]byte) (r receiver, err error) {
 	return r, err
 }
 
-// signingKey decodes a key in the form of Standard Webhooks, and uses any other as it is.
+// signingKey decodes a key in the Standard Webhooks format, whsec_ followed by base64. Any other value is used
+// as is.
 func signingKey(value string) ([]byte, error) {
 	key := []byte(value)
 	if encoded, ok := strings.CutPrefix(value, "whsec_"); ok {
@@ -98,7 +99,7 @@ func (r receiver) request(ctx context.Context, n wire.Notification, now time.Tim
 	return req, nil
 }
 
-// signature follows the Standard Webhooks specification.
+// signature returns the Webhook-Signature header, as defined by the Standard Webhooks specification.
 func signature(key []byte, id, timestamp string, body []byte) string {
 	mac := hmac.New(sha256.New, key)
 	mac.Write([]byte(id + "." + timestamp + "."))
@@ -111,23 +112,24 @@ type slackMessage struct {
 	UnfurlLinks bool   `json:"unfurl_links"`
 }
 
-// slackMessageOf uses plain "text", which Mattermost and other Slack-compatible servers show too.
+// slackMessageOf formats n for Slack. It uses only the "text" field, which Mattermost and other
+// Slack-compatible servers also display.
 func slackMessageOf(n wire.Notification) slackMessage {
 	label := "Open in Fairlead"
 	if n.Type == approvalNeeded && !n.Resolved {
 		label = "Review the changes"
 	}
 	name := strings.TrimPrefix(n.Namespace+"/"+n.Name, "/")
-	text := fmt.Sprintf("*%s*: %s `%s`\n", title(n), n.Kind, inert(name))
+	text := fmt.Sprintf("*%s*: %s `%s`\n", title(n), n.Kind, escapeSlack(name))
 	if n.Message != "" {
-		text += "```\n" + inert(n.Message) + "\n```\n"
+		text += "```\n" + escapeSlack(n.Message) + "\n```\n"
 	}
 	return slackMessage{Text: text + "<" + strings.ReplaceAll(n.URL, "|", "%7C") + "|" + label + ">"}
 }
 
-// inert makes text safe inside a code span or block. It escapes Slack's control characters, and
-// breaks up bare mentions and URLs with a zero-width space.
-func inert(text string) string {
+// escapeSlack makes text safe inside a code span or block. It escapes Slack's control characters, and breaks up
+// bare mentions and URLs with a zero-width space.
+func escapeSlack(text string) string {
 	return strings.NewReplacer("&", "&amp;", "<", "&lt;", ">", "&gt;", "`", "'", "@", "@\u200b", "://", ":\u200b//").Replace(text)
 }
 

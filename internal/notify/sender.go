@@ -31,7 +31,8 @@ const (
 
 // Sender implements the activity that delivers a notification.
 type Sender struct {
-	// Secrets reads the receivers in Namespace on every attempt, so a corrected one applies to retries.
+	// Secrets reads the receivers' Secrets in Namespace. They are read on every attempt, so that retries use a
+	// corrected Secret.
 	Secrets   client.Reader
 	Namespace string
 	Temporal  temporalclient.Client
@@ -41,7 +42,8 @@ type Sender struct {
 	Log    *slog.Logger
 }
 
-// Deliver makes one attempt. Its errors contain no part of the receiver's URL or response body.
+// Deliver makes one attempt to send a notification to a receiver. Its errors contain no part of the receiver's
+// URL or response body.
 func (s *Sender) Deliver(ctx context.Context, d wire.Delivery) error {
 	if err := s.awaitPrevious(ctx, d); err != nil {
 		return err
@@ -105,13 +107,14 @@ func post(ctx context.Context, r receiver, n wire.Notification, now time.Time) e
 	if err != nil {
 		return withoutURL(err, r.url)
 	}
-	// A redirect would turn the POST into a GET, and report success.
+	// Redirects are not followed: the client would turn the POST into a GET, and the delivery would appear to
+	// succeed.
 	c := http.Client{Timeout: postTimeout, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
 	resp, err := c.Do(req)
 	if err != nil {
 		return withoutURL(err, r.url)
 	}
-	_ = resp.Body.Close() // nothing in it is needed
+	_ = resp.Body.Close() // the body is not needed
 	if resp.StatusCode/100 == 2 {
 		return nil
 	}
@@ -136,7 +139,8 @@ func withoutURL(err error, u *url.URL) error {
 	return errors.New(strings.ReplaceAll(err.Error(), u.Hostname(), "<host>"))
 }
 
-// record is best effort: an error would repeat the delivery.
+// record adds the result of a delivery to the activity timeline. It only logs an error, because failing the
+// activity would repeat the delivery.
 func (s *Sender) record(ctx context.Context, d wire.Delivery, failure error) {
 	n := d.Notification
 	e := api.Activity{

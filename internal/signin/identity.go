@@ -28,7 +28,7 @@ type person struct {
 // claims holds the claims of an ID token or of a UserInfo response.
 type claims map[string]json.RawMessage
 
-// identify redeems an authorization code.
+// identify redeems an authorization code, and returns the name and groups of the person who signed in.
 func (c *Client) identify(ctx context.Context, p pending, code string) (person, error) {
 	provider, err := c.discover(ctx)
 	if err != nil {
@@ -52,7 +52,8 @@ func (c *Client) identify(ctx context.Context, p pending, code string) (person, 
 	return person{found.name(c.config.NameClaim), found.list(c.config.GroupsClaim)}, nil
 }
 
-// exchangeError leaves out the body of a response, which may echo the request's secrets.
+// exchangeError converts an error from the token endpoint. It omits the response body, which may echo the
+// request's secrets.
 func exchangeError(err error) error {
 	refused, ok := errors.AsType[*oauth2.RetrieveError](err)
 	switch {
@@ -86,8 +87,8 @@ func (c *Client) verify(ctx context.Context, provider *oidc.Provider, token *oau
 	return found, nil
 }
 
-// admit returns ErrNoAccess unless who is in a mapped group. It drops the other groups, which might not fit in
-// a cookie.
+// admit returns ErrNoAccess unless who is in a group that is mapped to a scope. It removes the unmapped groups
+// from who, because the full list might not fit in the session cookie.
 func (c *Client) admit(who *person) error {
 	total := len(who.Groups)
 	who.Groups = slices.DeleteFunc(who.Groups, func(group string) bool { return len(c.config.Groups[group]) == 0 })
@@ -135,13 +136,13 @@ func (c claims) name(claim string) string {
 	return text.Head(printable, maxName, "…")
 }
 
-// text returns "" unless the claim is a string.
+// text returns the value of a string claim, or "" if the claim is missing or has another type.
 func (c claims) text(claim string) (s string) {
 	_ = json.Unmarshal(c.find(claim), &s)
 	return s
 }
 
-// list returns a claim that is one string or several, or else nil.
+// list returns the values of a claim that is a string or an array of strings, and otherwise nil.
 func (c claims) list(claim string) (all []string) {
 	if one := c.text(claim); one != "" {
 		return []string{one}
@@ -152,7 +153,8 @@ func (c claims) list(claim string) (all []string) {
 	return all
 }
 
-// find takes a claim's name, which may contain dots, or else a path such as realm_access.roles.
+// find returns the raw value of a claim. claim is first looked up as a name, which may contain dots, and then
+// as a path into nested objects, such as realm_access.roles.
 func (c claims) find(claim string) json.RawMessage {
 	first, rest, nested := strings.Cut(claim, ".")
 	var inner claims

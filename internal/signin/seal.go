@@ -29,7 +29,8 @@ type envelope[T any] struct {
 	Expires int64
 }
 
-// newSealer binds the key to the issuer and the client, since another one may reuse group names.
+// newSealer derives the encryption key from the session key, the issuer and the client ID. Changing the issuer
+// or client thus invalidates existing sessions, whose group names could mean something else there.
 func newSealer(c Config) (sealer, error) {
 	key, err := hkdf.Key(sha256.New, c.SessionKey, nil, c.Issuer+" "+c.ClientID, sha256.Size)
 	if err != nil {

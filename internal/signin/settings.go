@@ -49,7 +49,7 @@ func (s *Settings) AddFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.caFile, "oidc-ca-file", "", "`file` of PEM certificates to trust for the provider, besides the system roots")
 }
 
-// Open returns nil if sign-in is not configured.
+// Open validates the settings and returns a Client, or nil if single sign-on is not configured.
 func (s *Settings) Open(states *States, now func() time.Time) (*Client, error) {
 	unset := Settings{config: Config{GroupsClaim: defaultGroupsClaim, SessionTTL: defaultSessionTTL}}
 	if reflect.DeepEqual(*s, unset) || reflect.ValueOf(*s).IsZero() {
@@ -77,7 +77,8 @@ func (s *Settings) check() error {
 	return nil
 }
 
-// isSecureURL accepts plain HTTP on loopback, as for a port-forward.
+// isSecureURL reports whether address is an HTTPS URL, or a plain HTTP URL on loopback, as used with a
+// port-forward.
 func isSecureURL(address string) bool {
 	u, err := url.Parse(address)
 	return err == nil && u.Host != "" && (u.Scheme == fetch.SchemeHTTPS || u.Scheme == fetch.SchemeHTTP && fetch.IsLoopback(u.Hostname()))
@@ -134,7 +135,8 @@ func (s *Settings) readCA(c *Config) error {
 	return nil
 }
 
-// readTrimmed returns nothing for an empty path.
+// readTrimmed returns the content of a file without a byte order mark or surrounding whitespace. It returns nil
+// if path is empty.
 func readTrimmed(path string) ([]byte, error) {
 	if path == "" {
 		return nil, nil

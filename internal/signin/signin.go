@@ -23,9 +23,9 @@ import (
 const (
 	// CallbackPath is the path of the redirect URL.
 	CallbackPath = "/login/callback"
-	// AttemptTTL is how long a person may take at the provider.
+	// AttemptTTL is how long a person has to complete the sign-in at the provider.
 	AttemptTTL = 10 * time.Minute
-	// providerTimeout bounds the requests of one step.
+	// providerTimeout bounds the requests to the provider in one call of Start or Finish.
 	providerTimeout = 8 * time.Second
 )
 
@@ -45,7 +45,8 @@ type Config struct {
 	// Scopes are requested besides openid. Nil selects profile and email, and groups if the
 	// provider supports it.
 	Scopes []string
-	// NameClaim is empty for the first of email, preferred_username and sub.
+	// NameClaim and GroupsClaim name the claims that hold a person's name and groups. If NameClaim is empty,
+	// the first of email, preferred_username and sub that is present is used.
 	NameClaim, GroupsClaim string
 	// Groups maps a group to the API scopes of its members.
 	Groups map[string][]server.Scope
@@ -68,7 +69,8 @@ type Client struct {
 type Attempt struct {
 	// URL is the provider's page to send the browser to.
 	URL string
-	// State comes back in the callback. Sealed must come back in a cookie.
+	// State is the OAuth state, which the provider returns in the callback's query. Sealed is the encrypted
+	// attempt, which the caller must store in a cookie and pass to Finish.
 	State, Sealed string
 }
 
@@ -85,7 +87,8 @@ type Result struct {
 // pending is the content of Attempt.Sealed.
 type pending struct{ State, Nonce, Verifier, Next string }
 
-// New does not contact the provider, so that its outage cannot keep the API from starting.
+// New returns a Client. It does not contact the provider, so that a provider outage cannot keep the API from
+// starting.
 func New(c Config) (*Client, error) {
 	s, err := newSealer(c)
 	return &Client{config: c, sealer: s}, err
@@ -94,7 +97,7 @@ func New(c Config) (*Client, error) {
 // RedirectURL returns the address at which the provider expects the console.
 func (c *Client) RedirectURL() string { return c.config.RedirectURL }
 
-// Start begins a sign-in that leads to the page next.
+// Start begins a sign-in. next is the page to open afterwards, which Finish returns.
 func (c *Client) Start(ctx context.Context, next string) (Attempt, error) {
 	ctx, cancel := context.WithTimeout(oidc.ClientContext(ctx, c.config.HTTP), providerTimeout)
 	defer cancel()
@@ -143,7 +146,8 @@ func (c *Client) Session(token string) (name string, scopes []server.Scope, ok b
 	return who.Name, slices.Compact(scopes), len(scopes) > 0
 }
 
-// discover caches the provider's metadata after the first success. Its keys are reloaded on demand.
+// discover returns the provider's metadata, which is cached after the first successful request. The provider's
+// signing keys are still reloaded on demand.
 func (c *Client) discover(ctx context.Context) (*oidc.Provider, error) {
 	if provider := c.provider.Load(); provider != nil {
 		return provider, nil

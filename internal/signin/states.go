@@ -19,22 +19,23 @@ import (
 
 const (
 	leaseName = "fairlead-sign-in"
-	// statePrefix starts the annotation of a used state. Its value is when it may be dropped.
+	// statePrefix is the key prefix of the annotation that records a used state. The annotation's value is the
+	// time after which it may be removed.
 	statePrefix = "sign-in.rendimiento.ai/"
 )
 
 // conflictBackoff retries long enough for a whole team to sign in at once.
 var conflictBackoff = wait.Backoff{Steps: 12, Duration: 10 * time.Millisecond, Factor: 1.4, Jitter: 1}
 
-// States records the states of recent sign-ins on one Kubernetes Lease, so that every replica
-// refuses a replay.
+// States records the OAuth state values of recent sign-ins as annotations on one Kubernetes Lease, so that
+// every replica rejects a replayed callback.
 type States struct {
 	// Client must not read from a cache.
 	Client    client.Client
 	Namespace string
 }
 
-// use returns ErrStale if the state was used before.
+// use records state as used. It returns ErrStale if the state was used before.
 func (s *States) use(ctx context.Context, state string, now time.Time) error {
 	key := fmt.Sprintf("%s%.12x", statePrefix, sha256.Sum256([]byte(state)))
 	lostRace := func(err error) bool { return apierrors.IsConflict(err) || apierrors.IsAlreadyExists(err) }

@@ -24,7 +24,7 @@ import (
 // along with its definition. Its value is the add-on's name.
 const UninstallTrailer = "Fairlead-Uninstall"
 
-// cachedGuesses bounds the files whose kind is remembered between polls.
+// cachedGuesses is the maximum number of file classifications (see guess) that are cached between polls.
 const cachedGuesses = 100_000
 
 var nameLine = regexp.MustCompile(`(?m)^\x{feff}?name:[^\n\w]*([a-z0-9-]+)`)
@@ -98,8 +98,9 @@ func (s *Source) Open(ctx context.Context, g *addons.GitSync) (*Checkout, error)
 	return c, c.read()
 }
 
-// Find returns the file that defines an add-on, or nil. If several do, current wins, which is
-// the file that the Addon came from; then the first valid one.
+// Find returns the file that defines the named add-on, or nil. current is the path of the file that the Addon
+// was last synced from. If several files define the add-on, Find prefers current, and then the first valid
+// file. It also returns current if that file is invalid, whatever name it contains.
 func (c *Checkout) Find(name, current string) *File {
 	var found *File
 	for i := range c.Files {
@@ -153,7 +154,8 @@ func (c *Checkout) read() error {
 
 func (c *Checkout) add(file string, e fs.DirEntry) (err error) {
 	f := File{Path: file, Name: strings.TrimSuffix(e.Name(), path.Ext(file))}
-	// A dangling link in a working copy cannot be read, and parse rejects it.
+	// A dangling symbolic link in a working copy cannot be read. That error is ignored, because parse rejects
+	// links anyway.
 	if f.Text, err = fs.ReadFile(c.FS, file); err != nil && e.Type().IsRegular() {
 		return err
 	}

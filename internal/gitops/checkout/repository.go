@@ -14,11 +14,11 @@ var (
 	scpRepo   = regexp.MustCompile(`^([A-Za-z0-9_.-]+@[A-Za-z0-9_.-]+):/?`)
 )
 
-// SameRepository reports whether a and b are spellings of one repository with one protocol, so
-// that the credentials of one are meant for the other.
+// SameRepository reports whether a and b refer to the same repository over the same protocol, in which case the
+// credentials for one may be used for the other.
 func (s *Source) SameRepository(a, b string) bool { return s.canonical(a) == s.canonical(b) }
 
-// location expands owner/name.
+// location expands the short form owner/name to a URL under BaseURL. It returns any other form unchanged.
 func (s *Source) location(repo string) string {
 	if shortRepo.MatchString(repo) && s.BaseURL != "" {
 		return strings.TrimRight(s.BaseURL, "/") + "/" + repo

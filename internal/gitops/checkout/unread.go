@@ -17,7 +17,8 @@ const maxScanned = 1 << 20
 var (
 	dataFile   = regexp.MustCompile(`(?i)\.(ya?ml|json)`)
 	objectLine = regexp.MustCompile(`(?m)^apiVersion:`)
-	// requiredLines match the fields of every definition, also in a file that does not parse.
+	// requiredLines match the fields that every definition has. They work on the raw text, so they also match
+	// in a file that does not parse.
 	requiredLines = []*regexp.Regexp{nameLine, regexp.MustCompile(`(?m)^namespace:`), regexp.MustCompile(`(?m)^(helm|git):`)}
 )
 
@@ -38,7 +39,8 @@ type Layout struct {
 type guess struct {
 	// name is the add-on's name, if the file has one.
 	name string
-	// valid means that the file is a definition, and similar that it resembles one.
+	// valid is true if the file parses as a definition. similar is true if it does not, but has most of the
+	// required fields.
 	valid, similar bool
 }
 
@@ -92,8 +94,8 @@ func (c *Checkout) walk(folder string, visit func(file string, e fs.DirEntry) er
 	})
 }
 
-// definedBy returns the name of the add-on that a file defines, or "" for another kind of file,
-// such as a manifest or a chart's values. A definition with a mistake in it counts.
+// definedBy returns the name of the add-on that a file defines, or "" for another kind of file, such as a
+// manifest or a chart's values. A file that resembles a definition counts as one even if it is invalid.
 func (c *Checkout) definedBy(file string, e fs.DirEntry) (string, error) {
 	g, err := c.cachedGuess(file, e)
 	switch base := strings.ToLower(e.Name()); {

@@ -38,7 +38,8 @@ type Editor struct {
 	locks sync.Map
 }
 
-// edit is the new text of a definition, or nil to delete it, and the parts of the commit message.
+// edit describes one commit. text is the new content of the definition, or nil to delete the file. verb goes
+// into the commit's subject, and body is the rest of its message.
 type edit struct {
 	text       []byte
 	verb, body string
@@ -50,7 +51,7 @@ func (e *Editor) Definition(ctx context.Context, name string) (gitops.Definition
 	if err != nil {
 		return gitops.Definition{}, err
 	}
-	return t.with(t.text), t.mustExist()
+	return t.definitionWith(t.text), t.mustExist()
 }
 
 // Revisions implements gitops.Editor.
@@ -73,7 +74,7 @@ func (e *Editor) Put(ctx context.Context, r gitops.Request, text string) (gitops
 		case t.text == nil:
 			return edit{text: []byte(text), verb: "install"}, nil
 		case r.Version == "" && text != string(t.text):
-			return edit{}, &gitops.ConflictError{Current: t.with(t.text)}
+			return edit{}, &gitops.ConflictError{Current: t.definitionWith(t.text)}
 		case bytes.Contains(t.text, []byte("\r\n")) && !strings.Contains(text, "\r"):
 			return edit{text: []byte(strings.ReplaceAll(text, "\n", "\r\n")), verb: "update"}, nil
 		}
@@ -163,8 +164,8 @@ func (e *Editor) attempt(ctx context.Context, t *target, r gitops.Request, chang
 	if err = cmp.Or(err, t.validate(next.text)); err != nil {
 		return done, err
 	}
-	done.Definition = t.with(next.text)
-	switch current := t.with(t.text); {
+	done.Definition = t.definitionWith(next.text)
+	switch current := t.definitionWith(t.text); {
 	case current == done.Definition:
 	case r.Version != "" && r.Version != current.Version:
 		err = &gitops.ConflictError{Current: current}
@@ -192,8 +193,8 @@ func (t *target) push(ctx context.Context, who string, next edit) (string, error
 	message := fmt.Sprintf("addons: %s %s (by %s via fairlead)\n\n%s", next.verb, t.name, who, next.body)
 	change := git.Change{Files: map[string][]byte{t.file: next.text}, Author: who, Message: strings.TrimSpace(message) + "\n"}
 	if next.text == nil && len(t.tip.Files) == 1 {
-		// Git drops an empty folder, and a sync deletes no Addon if the folder is missing, so add a
-		// placeholder.
+		// Git does not store an empty folder, and a GitSync deletes no Addons while its folder is missing. A
+		// placeholder file keeps the folder when its last definition is removed.
 		change.Files[path.Join(t.sync.Folder(), ".gitkeep")] = []byte{}
 	}
 	commit, err := t.tip.Repo.Commit(ctx, t.tip.Tip, change)

@@ -37,8 +37,9 @@ func setFlags(text []byte, flags gitops.Flags) (next edit, err error) {
 	return next, nil
 }
 
-// setFlag changes one top-level boolean and no other byte; encoding the document again would
-// lose blank lines and alignment. An edit counts only if it parses to the intended value.
+// setFlag sets one top-level boolean and leaves the rest of the text unchanged, because re-encoding the
+// document would lose blank lines and alignment. It tries several textual edits, and returns the first one that
+// parses to the intended document.
 func setFlag(text []byte, key string, value bool) ([]byte, error) {
 	var want map[string]any
 	if err := yaml.Unmarshal(text, &want); err != nil {
@@ -73,7 +74,8 @@ func replacements(text []byte, key string, value bool) (candidates [][]byte) {
 	return candidates
 }
 
-// insertions tries the end of the file, then the line before the last key, then a flow mapping.
+// insertions returns the candidate texts that add a missing key: at the end of the file, on the line before the
+// last key, and at the start of a flow mapping.
 func insertions(text []byte, key string, value bool) [][]byte {
 	var doc yaml3.Node
 	if yaml3.Unmarshal(text, &doc) != nil {

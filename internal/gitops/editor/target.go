@@ -46,7 +46,7 @@ func (e *Editor) locate(ctx context.Context, r gitops.Request) (*target, error) 
 	t := &target{name: r.Name}
 	t.synced, _ = a.DefinedIn()
 	t.sync, err = e.gitSync(ctx, cmp.Or(a.Labels[addons.LabelGitSync], r.GitSync))
-	if errors.Is(err, gitops.ErrNoGitSync) && r.GitSync != "" { // the label names a deleted GitSync
+	if errors.Is(err, gitops.ErrNoGitSync) && r.GitSync != "" { // the Addon's label may name a GitSync that was deleted
 		t.sync, err = e.gitSync(ctx, r.GitSync)
 	}
 	return t, err
@@ -109,8 +109,9 @@ func (t *target) mustExist() error {
 	return fmt.Errorf("%w: no file in %s on branch %s defines %s", gitops.ErrNotFound, t.sync.Folder(), t.tip.Branch, t.name)
 }
 
-// with describes the file with the given content.
-func (t *target) with(text []byte) gitops.Definition {
+// definitionWith returns the Definition that the target file would have with the given content. A nil text
+// means that the file does not exist.
+func (t *target) definitionWith(text []byte) gitops.Definition {
 	d := gitops.Definition{GitSync: t.sync.Name, File: t.file, YAML: string(text)}
 	if text != nil {
 		d.Version = fmt.Sprintf("%.8x", sha256.Sum256(text))

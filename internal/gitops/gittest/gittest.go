@@ -1,4 +1,4 @@
-// Package gittest gives tests a repository that the real git creates and serves.
+// Package gittest provides git repositories for tests. They are created and served by the git binary.
 package gittest
 
 import (
@@ -102,7 +102,7 @@ func (r *Repo) Serve() *httptest.Server {
 	return s
 }
 
-// ServeCounting is Serve with a count of the response bytes.
+// ServeCounting is like Serve, and also returns a counter of the response bytes sent.
 func (r *Repo) ServeCounting() (*httptest.Server, *atomic.Int64) {
 	backend, sent := r.Handler(), new(atomic.Int64)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
