@@ -68,18 +68,18 @@ func dependsOn(names ...string) func(*addons.Addon) {
 	}
 }
 
-func TestStarterOfAddOns(t *testing.T) {
+func TestStarterSignalsAddons(t *testing.T) {
 	w := newWorld(t)
 	stop := w.run()
 	defer func() { stop() }()
 	// Once a new Addon is signalled, the starter has seen all earlier events.
 	seenAll := func(marker string) {
 		t.Helper()
-		w.signalled("marker", w.createAddon(marker), 1)
+		w.awaitSignals("marker", w.createAddon(marker), 1)
 	}
 	t.Run("a new one starts its workflow, and an edit is signalled", func(t *testing.T) {
 		a := w.createAddon("starter-new")
-		w.signalled("new object", a, 1)
+		w.awaitSignals("new object", a, 1)
 		d, err := w.temporal.DescribeWorkflow(t.Context(), workflowOf(a), "")
 		if err != nil {
 			t.Fatal(err)
@@ -99,15 +99,15 @@ func TestStarterOfAddOns(t *testing.T) {
 		if err := w.client.Update(t.Context(), a); err != nil {
 			t.Fatal(err)
 		}
-		w.signalled("edit", a, 2)
+		w.awaitSignals("edit", a, 2)
 	})
 	t.Run("an add-on is signalled when a dependency is created, becomes ready, or is deleted", func(t *testing.T) {
 		user := w.createAddon("starter-user", dependsOn("starter-base", "starter-never"))
-		w.signalled("new object", user, 1)
+		w.awaitSignals("new object", user, 1)
 		w.observeAddon(user, nil)
 		base := w.createAddon("starter-base")
-		w.signalled("new object", base, 1)
-		w.signalled("the dependency is there", user, 2)
+		w.awaitSignals("new object", base, 1)
+		w.awaitSignals("the dependency is there", user, 2)
 		w.observeAddon(user, map[string]bool{"starter-base": false})
 		w.observeAddon(base, nil)
 		seenAll("starter-marker-1")
@@ -116,7 +116,7 @@ func TestStarterOfAddOns(t *testing.T) {
 		}
 
 		w.observeAddon(base, nil, synced)
-		w.signalled("the dependency is ready", user, 3)
+		w.awaitSignals("the dependency is ready", user, 3)
 		w.observeAddon(user, map[string]bool{"starter-base": true})
 		w.observeAddon(base, nil, func(s *addons.AddonStatus) { s.Message = "still so" })
 		seenAll("starter-marker-2")
@@ -127,12 +127,12 @@ func TestStarterOfAddOns(t *testing.T) {
 		if err := w.client.Delete(t.Context(), base); err != nil {
 			t.Fatal(err)
 		}
-		w.signalled("the dependency is gone", user, 4)
-		w.signalled("the deleted add-on is signalled", base, 2)
+		w.awaitSignals("the dependency is gone", user, 4)
+		w.awaitSignals("the deleted add-on is signalled", base, 2)
 	})
 	t.Run("a deletion held only by foreign finalizers signals a running workflow but starts none", func(t *testing.T) {
 		held := w.createAddon("starter-held", func(a *addons.Addon) { a.Finalizers = []string{"example.com/hold"} })
-		w.signalled("new object", held, 1)
+		w.awaitSignals("new object", held, 1)
 		stop()
 		unknown := w.createAddon("starter-unknown", func(a *addons.Addon) { a.Finalizers = []string{"example.com/hold"} })
 		for _, a := range []*addons.Addon{held, unknown} {
@@ -141,7 +141,7 @@ func TestStarterOfAddOns(t *testing.T) {
 			}
 		}
 		stop = w.run()
-		w.signalled("the deletion", held, 2)
+		w.awaitSignals("the deletion", held, 2)
 		seenAll("starter-marker-3")
 		if got := w.signals(unknown); got != -1 {
 			t.Errorf("the workflow of the other one has %d signals, want no workflow", got)

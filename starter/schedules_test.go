@@ -19,24 +19,26 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// file is a providers file that a test edits.
-type file struct {
+// providersFile fakes a providers file that a test edits.
+type providersFile struct {
 	mu      sync.Mutex
 	names   []string
 	changed chan struct{}
 }
 
-func aFile(names ...string) *file { return &file{names: names, changed: make(chan struct{}, 1)} }
+func newProvidersFile(names ...string) *providersFile {
+	return &providersFile{names: names, changed: make(chan struct{}, 1)}
+}
 
-func (f *file) Names() []string {
+func (f *providersFile) Names() []string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.names
 }
 
-func (f *file) Changed() <-chan struct{} { return f.changed }
+func (f *providersFile) Changed() <-chan struct{} { return f.changed }
 
-func (f *file) edit(names ...string) {
+func (f *providersFile) edit(names ...string) {
 	f.mu.Lock()
 	f.names = names
 	f.mu.Unlock()
@@ -55,7 +57,7 @@ func newNamespace(t *testing.T) *namespace {
 }
 
 // runForProviders runs Schedules without add-ons until stop is called.
-func (c *namespace) runForProviders(f *file, every time.Duration) (stop func()) {
+func (c *namespace) runForProviders(f *providersFile, every time.Duration) (stop func()) {
 	return c.start(&starter.Schedules{Providers: f, Every: every})
 }
 
@@ -97,8 +99,8 @@ func (c *namespace) awaitExists(ids ...string) {
 	}
 }
 
-// listed waits until the Schedule appears in the list, which lags.
-func (c *namespace) listed(id string) {
+// awaitListed waits until the Schedule appears in Temporal's list of Schedules, which can lag.
+func (c *namespace) awaitListed(id string) {
 	c.t.Helper()
 	eventually.Until(c.t, id+" is listed", func() bool {
 		all, err := c.ScheduleClient().List(c.t.Context(), temporalclient.ScheduleListOptions{})
@@ -124,10 +126,10 @@ func (c *namespace) createForeign(id string) {
 	}
 }
 
-func TestSchedulesAreMade(t *testing.T) {
+func TestSchedulesAreCreated(t *testing.T) {
 	t.Parallel()
 	c := newNamespace(t)
-	stop := c.runForProviders(aFile("kvm", "gcp"), time.Minute)
+	stop := c.runForProviders(newProvidersFile("kvm", "gcp"), time.Minute)
 	defer stop()
 	c.awaitExists("sweep/kvm", "sweep/gcp", "sweep/objects")
 	offsets := map[time.Duration]bool{}
@@ -154,19 +156,19 @@ func TestSchedulesAreMade(t *testing.T) {
 	}
 }
 
-func TestSchedulesFollowTheFile(t *testing.T) {
+func TestSchedulesFollowTheProvidersFile(t *testing.T) {
 	t.Parallel()
 	c := newNamespace(t)
 	c.createForeign("sweep/of-somebody-else")
 	c.createForeign("other")
-	f := aFile("kvm", "gcp")
+	f := newProvidersFile("kvm", "gcp")
 	stop := c.runForProviders(f, time.Minute)
 	c.awaitExists("sweep/kvm", "sweep/gcp", "sweep/objects")
 
 	t.Run("a removed provider's Schedule is deleted, and others remain", func(t *testing.T) {
 		f.edit("kvm", "new")
 		c.awaitExists("sweep/new")
-		c.listed("sweep/new") // a restarted starter finds obsolete Schedules only in the list
+		c.awaitListed("sweep/new") // a restarted starter finds obsolete Schedules only in the list
 		eventually.Until(t, "sweep/gcp is deleted", func() bool { return c.describe("sweep/gcp") == nil })
 		c.awaitExists("sweep/kvm", "sweep/objects", "sweep/of-somebody-else", "other")
 	})
@@ -189,9 +191,9 @@ func TestSchedulesFollowTheFile(t *testing.T) {
 		if err := c.handle("sweep/kvm").Delete(t.Context()); err != nil {
 			t.Fatal(err)
 		}
-		defer c.runForProviders(aFile("kvm", "zoo"), time.Minute)()
+		defer c.runForProviders(newProvidersFile("kvm", "zoo"), time.Minute)()
 		c.awaitExists("sweep/kvm")
-		eventually.Until(t, "sweep/new is deleted", func() bool { return c.describe("sweep/new") == nil }) // the last step of a sync
+		eventually.Until(t, "sweep/new is deleted", func() bool { return c.describe("sweep/new") == nil }) // deleting is the last step of a sync
 		if after := c.describe("sweep/zoo"); !after.Info.LastUpdateAt.Equal(before.Info.LastUpdateAt) {
 			t.Errorf("sweep/zoo was updated at %s", after.Info.LastUpdateAt)
 		}
@@ -200,7 +202,7 @@ func TestSchedulesFollowTheFile(t *testing.T) {
 		if err := c.handle("sweep/zoo").Pause(t.Context(), temporalclient.SchedulePauseOptions{Note: "a person's"}); err != nil {
 			t.Fatal(err)
 		}
-		defer c.runForProviders(aFile("kvm", "zoo"), 5*time.Minute)()
+		defer c.runForProviders(newProvidersFile("kvm", "zoo"), 5*time.Minute)()
 		eventually.Until(t, "sweep/zoo is every 5 min", func() bool { return c.describe("sweep/zoo").Schedule.Spec.Intervals[0].Every == 5*time.Minute })
 		if s := c.describe("sweep/zoo").Schedule.State; !s.Paused || s.Note != "a person's" {
 			t.Errorf("its state is %+v", s)
@@ -211,7 +213,7 @@ func TestSchedulesFollowTheFile(t *testing.T) {
 	})
 }
 
-func TestAStarterOfAddOnsAndOneOfProxiesKeepTheirOwnSchedules(t *testing.T) {
+func TestAddonAndProxyStartersManageOnlyTheirOwnSchedules(t *testing.T) {
 	t.Parallel()
 	c := newNamespace(t)
 	stop := c.start(&starter.Schedules{AddonsEvery: 5 * time.Minute})
@@ -226,12 +228,12 @@ func TestAStarterOfAddOnsAndOneOfProxiesKeepTheirOwnSchedules(t *testing.T) {
 		t.Error("an add-on starter created sweep/objects")
 	}
 
-	stop = c.runForProviders(aFile("kvm", "old"), time.Minute)
+	stop = c.runForProviders(newProvidersFile("kvm", "old"), time.Minute)
 	c.awaitExists("sweep/objects", "sweep/kvm", "sweep/old")
 	stop()
-	c.listed("sweep/old")
-	stop = c.runForProviders(aFile("kvm"), time.Minute)
-	eventually.Until(t, "sweep/old is deleted", func() bool { return c.describe("sweep/old") == nil }) // the last step of a sync
+	c.awaitListed("sweep/old")
+	stop = c.runForProviders(newProvidersFile("kvm"), time.Minute)
+	eventually.Until(t, "sweep/old is deleted", func() bool { return c.describe("sweep/old") == nil }) // deleting is the last step of a sync
 	stop()
 	c.awaitExists("sweep/addons")
 
@@ -243,12 +245,12 @@ func TestAStarterOfAddOnsAndOneOfProxiesKeepTheirOwnSchedules(t *testing.T) {
 	stop()
 	c.awaitExists("sweep/objects", "sweep/kvm")
 
-	defer c.start(&starter.Schedules{Providers: aFile("kvm"), Every: time.Minute, AddonsEvery: time.Hour})()
+	defer c.start(&starter.Schedules{Providers: newProvidersFile("kvm"), Every: time.Minute, AddonsEvery: time.Hour})()
 	c.awaitExists("sweep/addons", "sweep/objects", "sweep/kvm")
 }
 
-// TestSchedulesAreKeptAgainstEdits checks that a manual edit of each field is reverted.
-func TestSchedulesAreKeptAgainstEdits(t *testing.T) {
+// TestManualScheduleEditsAreReverted checks that a manual edit of each field is reverted.
+func TestManualScheduleEditsAreReverted(t *testing.T) {
 	t.Parallel()
 	c := newNamespace(t)
 	edits := map[string]func(*temporalclient.Schedule, *temporalclient.ScheduleWorkflowAction){
@@ -264,10 +266,10 @@ func TestSchedulesAreKeptAgainstEdits(t *testing.T) {
 			a.Args = []any{wire.SweepInput{Provider: "other"}}
 		},
 	}
-	stop := c.runForProviders(aFile("kvm"), time.Minute)
+	stop := c.runForProviders(newProvidersFile("kvm"), time.Minute)
 	c.awaitExists("sweep/kvm")
 	stop()
-	want := shown(c.describe("sweep/kvm"))
+	want := scheduleFields(c.describe("sweep/kvm"))
 	for name, edit := range edits {
 		t.Run(name, func(t *testing.T) {
 			err := c.handle("sweep/kvm").Update(t.Context(), temporalclient.ScheduleUpdateOptions{
@@ -280,14 +282,14 @@ func TestSchedulesAreKeptAgainstEdits(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			eventually.Until(t, "it is edited", func() bool { return shown(c.describe("sweep/kvm")) != want })
-			defer c.runForProviders(aFile("kvm"), time.Minute)()
-			eventually.Until(t, "the edit is reverted", func() bool { return shown(c.describe("sweep/kvm")) == want })
+			eventually.Until(t, "it is edited", func() bool { return scheduleFields(c.describe("sweep/kvm")) != want })
+			defer c.runForProviders(newProvidersFile("kvm"), time.Minute)()
+			eventually.Until(t, "the edit is reverted", func() bool { return scheduleFields(c.describe("sweep/kvm")) == want })
 		})
 	}
 }
 
-func shown(d *temporalclient.ScheduleDescription) string {
+func scheduleFields(d *temporalclient.ScheduleDescription) string {
 	a := d.Schedule.Action.(*temporalclient.ScheduleWorkflowAction)
 	return fmt.Sprint(d.Schedule.Spec.Intervals, *d.Schedule.Policy, a.ID, a.Workflow, a.TaskQueue, a.WorkflowRunTimeout, a.StaticSummary, a.Args)
 }

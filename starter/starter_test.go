@@ -57,7 +57,7 @@ func (w *world) run() (stop func()) {
 			ByObject:          starter.CacheByObject(),
 			DefaultNamespaces: map[string]cache.Config{w.namespace: {}},
 		},
-		Controller: config.Controller{SkipNameValidation: ptr.To(true)}, // two in one process
+		Controller: config.Controller{SkipNameValidation: ptr.To(true)}, // the tests start several managers in one process
 	})
 	if err != nil {
 		w.t.Fatal(err)
@@ -126,8 +126,8 @@ func (w *world) signals(o client.Object) int {
 	return count
 }
 
-// signalled waits until o's workflow has received want signals.
-func (w *world) signalled(what string, o client.Object, want int) {
+// awaitSignals waits until o's workflow has received want signals.
+func (w *world) awaitSignals(what string, o client.Object, want int) {
 	w.t.Helper()
 	eventually.Sees(w.t, fmt.Sprintf("%s: %d signals", what, want), time.Minute, func() (bool, string) {
 		got := w.signals(o)
@@ -140,13 +140,13 @@ func TestStarter(t *testing.T) {
 	stop := w.run()
 	t.Run("a new object starts its workflow, and is signalled once until its status is written", func(t *testing.T) {
 		p := w.create("new")
-		w.signalled("new object", p, 1)
+		w.awaitSignals("new object", p, 1)
 		p.Labels = map[string]string{"note": "no-input-of-the-workflow"}
 		if err := w.client.Update(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
 		marker := w.create("marker") // once this one is signalled, the starter has seen the update
-		w.signalled("marker", marker, 1)
+		w.awaitSignals("marker", marker, 1)
 		if got := w.signals(p); got != 1 {
 			t.Errorf("%d signals, want 1", got)
 		}
@@ -164,34 +164,34 @@ func TestStarter(t *testing.T) {
 			return w.cached.Get(t.Context(), client.ObjectKeyFromObject(secret), starter.SecretMetadata()) == nil
 		})
 		p := w.create("secretive", func(p *crawl.Proxy) { p.Spec.AuthSecretRef = &crawl.LocalSecretRef{Name: "auth"} })
-		w.signalled("new object", p, 1)
+		w.awaitSignals("new object", p, 1)
 		w.observe(p, map[string]string{"auth": secret.ResourceVersion})
 
 		p.Spec.Port = 4000
 		if err := w.client.Update(t.Context(), p); err != nil {
 			t.Fatal(err)
 		}
-		w.signalled("edit", p, 2)
+		w.awaitSignals("edit", p, 2)
 		w.observe(p, map[string]string{"auth": secret.ResourceVersion})
 
 		secret.StringData = map[string]string{"password": "q"}
 		if err := w.client.Update(t.Context(), secret); err != nil {
 			t.Fatal(err)
 		}
-		w.signalled("rotation", p, 3)
+		w.awaitSignals("rotation", p, 3)
 		w.observe(p, map[string]string{"auth": secret.ResourceVersion})
 
 		secret.Labels = nil
 		if err := w.client.Update(t.Context(), secret); err != nil {
 			t.Fatal(err)
 		}
-		w.signalled("removed label", p, 4)
+		w.awaitSignals("removed label", p, 4)
 	})
 	t.Run("a restart signals only objects whose status is out of date", func(t *testing.T) {
 		var quiet []*crawl.Proxy
 		for i := range 20 {
 			p := w.create(fmt.Sprintf("quiet-%d", i))
-			w.signalled("new object", p, 1)
+			w.awaitSignals("new object", p, 1)
 			w.observe(p, nil)
 			quiet = append(quiet, p)
 		}
@@ -202,9 +202,9 @@ func TestStarter(t *testing.T) {
 			t.Fatal(err)
 		}
 		stop = w.run()
-		w.signalled("edited object", edited, 2)
+		w.awaitSignals("edited object", edited, 2)
 		marker := w.create("last")
-		w.signalled("marker", marker, 1)
+		w.awaitSignals("marker", marker, 1)
 		for _, p := range quiet {
 			if got := w.signals(p); p != edited && got != 1 {
 				t.Errorf("%s has %d signals, want 1", p.Name, got)

@@ -21,8 +21,8 @@ import (
 // webhookName is the name under which the test webhook is registered.
 const webhookName = "judge.admission.example.com"
 
-// verdict is a webhook's response. The zero value admits the request.
-type verdict struct {
+// admissionResult is a webhook's response. The zero value admits the request.
+type admissionResult struct {
 	// denial is the reason for denying the request.
 	denial string
 	// patch is a JSON patch of the object.
@@ -31,9 +31,9 @@ type verdict struct {
 	fails bool
 }
 
-type policy func(*admissionv1.AdmissionRequest) verdict
+type policy func(*admissionv1.AdmissionRequest) admissionResult
 
-func admitAll(*admissionv1.AdmissionRequest) verdict { return verdict{} }
+func admitAll(*admissionv1.AdmissionRequest) admissionResult { return admissionResult{} }
 
 // webhook is an admission webhook for all Secrets and ConfigMaps in one namespace.
 type webhook struct {
@@ -45,7 +45,7 @@ type webhook struct {
 // newWebhook registers a webhook and waits until the API server calls it.
 func (w *addonWorld) newWebhook(namespace string, decide policy) *webhook {
 	w.t.Helper()
-	h := &webhook{w: w, policy: func(*admissionv1.AdmissionRequest) verdict { return verdict{denial: "not yet"} }}
+	h := &webhook{w: w, policy: func(*admissionv1.AdmissionRequest) admissionResult { return admissionResult{denial: "not yet"} }}
 	server := httptest.NewTLSServer(h)
 	w.t.Cleanup(server.Close)
 	config := webhookConfig(namespace, server)
@@ -114,7 +114,8 @@ func (w *addonWorld) createSuspended(text string) *addons.Addon {
 	return w.create(text, func(o *addons.Addon) { o.Spec.Suspend, o.Spec.Prune = true, true })
 }
 
-// resume resumes an add-on. It lets the first reconcile finish, so that exactly one follows.
+// resume resumes a suspended add-on. It first waits for the Suspended phase, so that exactly one reconcile
+// follows.
 func (w *addonWorld) resume(o *addons.Addon) {
 	w.t.Helper()
 	w.await(o, "it is suspended", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSuspended })

@@ -13,8 +13,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// TestAClockThatStepsChangesNothing steps the worker's clock between planning and applying.
-func TestAClockThatStepsChangesNothing(t *testing.T) {
+// TestClockJumpDoesNotAffectSync moves the worker's clock by days between planning and applying.
+func TestClockJumpDoesNotAffectSync(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	var step atomic.Int64
@@ -27,13 +27,13 @@ func TestAClockThatStepsChangesNothing(t *testing.T) {
 		}
 	}
 	w.run()
-	r := racer{w, nil, w.create(colored("shop", "c0"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
-	r.await(r.o, "a plan is pending", waiting)
+	r := racer{w, nil, w.create(configMapManifest("shop", "c0"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
+	r.await(r.o, "a plan is pending", awaitingApproval)
 	for i, day := range []time.Duration{24 * time.Hour, -24 * time.Hour, -48 * time.Hour, 0} {
 		color := fmt.Sprintf("c%d", i)
-		r.source.set(r.o.Name, colored("shop", color))
+		r.source.set(r.o.Name, configMapManifest("shop", color))
 		r.wake(r.o)
-		r.await(r.o, "a plan is pending", waiting)
+		r.await(r.o, "a plan is pending", awaitingApproval)
 		step.Store(int64(day))
 		r.approve()
 		if got := r.configMap(r.o, "shop").Data["color"]; got != color {
@@ -43,7 +43,7 @@ func TestAClockThatStepsChangesNothing(t *testing.T) {
 	before := r.configMap(r.o, "shop")
 	r.must(r.live.Patch(t.Context(), before, merge(`{"data":{"color":"c2"}}`), client.FieldOwner("somebody")))
 	r.wake(r.o)
-	pending := r.await(r.o, "the same change is pending again", waiting)
+	pending := r.await(r.o, "the same change is pending again", awaitingApproval)
 	refuse.Store(true)
 	r.patch(r.o, `{"spec":{"approve":"`+pending.Status.Plan.Hash+`"}}`)
 	r.await(r.o, "the sync failed", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseError })

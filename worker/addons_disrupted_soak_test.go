@@ -48,7 +48,7 @@ var disruptions = map[string]func(w *addonWorld, id string) error{
 	},
 }
 
-func TestSoakADisruptedWorkflowDoesNothingTwice(t *testing.T) {
+func TestSoakDisruptedWorkflowRepeatsNoStep(t *testing.T) {
 	t.Parallel()
 	w, created := newAddonWorld(t), &jobCounter{byNamespace: map[string]int{}}
 	w.before = created.before
@@ -63,7 +63,7 @@ func TestSoakADisruptedWorkflowDoesNothingTwice(t *testing.T) {
 }
 
 func disruptedSource(color string) string {
-	return job("first", "pre-install") + job("second", "pre-install") + colored("shop", color) + job("last", "pre-delete")
+	return job("first", "pre-install") + job("second", "pre-install") + configMapManifest("shop", color) + job("last", "pre-delete")
 }
 
 // disrupted is an add-on whose workflow is disrupted repeatedly.
@@ -83,7 +83,7 @@ func (d *disrupted) runScenario() {
 
 // duringSync disrupts the workflow between two hooks of an approved sync.
 func (d *disrupted) duringSync() {
-	pending := d.await(d.o, "a plan is pending", waiting)
+	pending := d.await(d.o, "a plan is pending", awaitingApproval)
 	d.patch(d.o, fmt.Sprintf(`{"spec":{"approve":%q}}`, pending.Status.Plan.Hash))
 	d.completeJob(d.o, "first")
 	d.awaitJob(d.o, "second")
@@ -104,11 +104,11 @@ func (d *disrupted) afterApproval() {
 	o := d.configMap(d.o, "shop")
 	d.must(d.live.Patch(d.t.Context(), o, merge(`{"data":{"color":"blue"}}`), client.FieldOwner("somebody")))
 	d.wake(d.o)
-	d.await(d.o, "the plan is pending again", waiting)
+	d.await(d.o, "the plan is pending again", awaitingApproval)
 	d.disruptNow("with a pending plan")
 	d.patch(d.o, notePatch)
 	before := d.o.Status.ObservedInputs
-	d.await(d.o, "it has been reconciled", func(o *addons.Addon) bool { return waiting(o) && o.Status.ObservedInputs != before })
+	d.await(d.o, "it has been reconciled", func(o *addons.Addon) bool { return awaitingApproval(o) && o.Status.ObservedInputs != before })
 	d.checkState("with a used approval", "blue", 2)
 	d.approve()
 	d.checkState("after another approval", "red", 2)

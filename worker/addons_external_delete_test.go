@@ -19,7 +19,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-const home = "apiVersion: v1\nkind: Namespace\nmetadata: {name: NS}\n---\n"
+const namespaceManifest = "apiVersion: v1\nkind: Namespace\nmetadata: {name: NS}\n---\n"
 
 // deleteNamespace deletes a namespace and its ConfigMaps. The namespace is Terminating until finalize.
 func (w *addonWorld) deleteNamespace(name string) error {
@@ -49,11 +49,11 @@ func (w *addonWorld) colors(o *addons.Addon) map[string]string {
 	return out
 }
 
-func TestANamespaceIsDeletedUnderAnAddon(t *testing.T) {
+func TestAddonRecoversFromNamespaceDeletion(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	o := w.create(home + colored("other", "red") + colored("shop", "red"))
+	o := w.create(namespaceManifest + configMapManifest("other", "red") + configMapManifest("shop", "red"))
 	want := map[string]string{"other": "red", "shop": "red"}
 	w.await(o, "synced", synced)
 	w.must(w.deleteNamespace(o.Name))
@@ -78,10 +78,10 @@ func TestANamespaceIsDeletedUnderAnAddon(t *testing.T) {
 	w.awaitDeleted(o)
 }
 
-func TestANamespaceIsDeletedDuringASync(t *testing.T) {
+func TestNamespaceDeletedDuringSync(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
-	o := w.createSuspended(home + colored("other", "red") + colored("shop", "red"))
+	o := w.createSuspended(namespaceManifest + configMapManifest("other", "red") + configMapManifest("shop", "red"))
 	var once sync.Once
 	w.before = func(r *http.Request) {
 		if r.Method == http.MethodPatch && r.URL.Query().Get("dryRun") == "" && strings.Contains(r.URL.Path, "/"+o.Name+"/configmaps/") {
@@ -152,11 +152,11 @@ func (w *addonWorld) hasGadget(o *addons.Addon) bool {
 	return err == nil
 }
 
-func TestAKindIsDeletedUnderItsObjects(t *testing.T) {
+func TestAddonRecoversFromCRDDeletion(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	o := w.create(gadgets + colored("shop", "red") + gadget)
+	o := w.create(gadgets + configMapManifest("shop", "red") + gadget)
 	w.await(o, "synced", synced)
 	user := w.create(gadget)
 	w.await(user, "synced", synced)

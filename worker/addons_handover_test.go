@@ -15,7 +15,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// handover is two add-ons in one namespace. The ConfigMap "moved" is to pass from the first to the second.
+// handover is two add-ons in one namespace. The tests move the ConfigMap "moved" from the first to the second.
 type handover struct {
 	*addonWorld
 
@@ -31,8 +31,8 @@ func newHandover(t *testing.T, change ...func(*addonWorld)) *handover {
 	}
 	m.run()
 	prune := func(o *addons.Addon) { o.Spec.Prune = true }
-	m.from = m.create(colored("own", "red")+colored("moved", "red"), prune)
-	m.to = m.create(colored("other", "red"), prune, func(o *addons.Addon) { o.Spec.Namespace = m.from.Name })
+	m.from = m.create(configMapManifest("own", "red")+configMapManifest("moved", "red"), prune)
+	m.to = m.create(configMapManifest("other", "red"), prune, func(o *addons.Addon) { o.Spec.Namespace = m.from.Name })
 	m.await(m.from, "it is synced", synced)
 	m.await(m.to, "it is synced", synced)
 	m.awaitIdle(m.from)
@@ -42,7 +42,7 @@ func newHandover(t *testing.T, change ...func(*addonWorld)) *handover {
 
 // edits returns the sources of both add-ons after the move.
 func (m *handover) edits() map[string]string {
-	return map[string]string{m.from.Name: colored("own", "red"), m.to.Name: colored("other", "red") + colored("moved", "blue")}
+	return map[string]string{m.from.Name: configMapManifest("own", "red"), m.to.Name: configMapManifest("other", "red") + configMapManifest("moved", "blue")}
 }
 
 // awaitTakeover waits until the second add-on owns the object and has updated it in place.
@@ -76,7 +76,7 @@ func TestAnObjectMovesToAnotherAddon(t *testing.T) {
 		}
 		m.source.set(m.from.Name, m.edits()[m.from.Name])
 		m.wake(m.from)
-		m.awaitTakeover() // without a sweep
+		m.awaitTakeover() // no sweep is needed to unblock the new owner
 		if after := m.await(m.from, "it is synced", synced); after.Status.Plan.Prune != 0 {
 			t.Errorf("it plans %+v", after.Status.Plan)
 		}
@@ -92,12 +92,12 @@ func TestAnObjectMovesToAnotherAddon(t *testing.T) {
 	})
 	t.Run("the new owner depends on the old owner", func(t *testing.T) {
 		m := newHandover(t)
-		to := m.create(colored("moved", "blue"), func(o *addons.Addon) {
+		to := m.create(configMapManifest("moved", "blue"), func(o *addons.Addon) {
 			o.Spec.Namespace, o.Spec.AllowAdoptChanges = m.from.Name, true
 			o.Spec.DependsOn = []addons.Dependency{{Name: m.from.Name}, {Name: "not-there-yet"}}
 		})
 		m.await(to, "it is Pending", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhasePending })
-		m.source.set(m.from.Name, colored("own", "red"))
+		m.source.set(m.from.Name, configMapManifest("own", "red"))
 		m.wake(m.from)
 		m.await(m.from, "it is synced without the object", func(o *addons.Addon) bool { return synced(o) && o.Status.Plan.Unchanged == 1 })
 		m.checkOwner(m.from, "red")
@@ -122,7 +122,7 @@ func (b *staleCache) List(ctx context.Context, list client.ObjectList, options .
 	return b.Reader.List(ctx, list, options...)
 }
 
-func TestACacheThatIsBehindHasNothingDeleted(t *testing.T) {
+func TestStaleCacheDoesNotPruneMovedObject(t *testing.T) {
 	t.Parallel()
 	cache := &staleCache{}
 	m := newHandover(t, func(w *addonWorld) {
@@ -145,16 +145,16 @@ func TestACacheThatIsBehindHasNothingDeleted(t *testing.T) {
 	m.awaitTakeover()
 }
 
-func TestAnObjectThatNobodyTakesOverIsPruned(t *testing.T) {
+func TestObjectWithoutNewOwnerIsPruned(t *testing.T) {
 	t.Parallel()
 	m := newHandover(t)
 	m.source.set(m.to.Name, m.edits()[m.to.Name])
 	m.wake(m.to)
 	m.await(m.to, "it is blocked by the other add-on", blocked)
-	m.source.set(m.to.Name, colored("other", "red"))
+	m.source.set(m.to.Name, configMapManifest("other", "red"))
 	m.wake(m.to)
 	m.await(m.to, "it no longer renders the object", synced)
-	m.source.set(m.from.Name, colored("own", "red"))
+	m.source.set(m.from.Name, configMapManifest("own", "red"))
 	m.wake(m.from)
 	m.await(m.from, "it has pruned", func(o *addons.Addon) bool {
 		return synced(o) && slices.ContainsFunc(o.Status.History, func(e addons.HistoryEntry) bool { return strings.Contains(e.Message, "prune ConfigMap") })
@@ -164,7 +164,7 @@ func TestAnObjectThatNobodyTakesOverIsPruned(t *testing.T) {
 	}
 }
 
-func TestWhatAnAddonLeavesBehindIsAdopted(t *testing.T) {
+func TestObjectsOfDeletedAddonAreAdopted(t *testing.T) {
 	t.Parallel()
 	for name, uninstall := range map[string]bool{"deleted without an uninstall": false, "uninstalled while another add-on renders the object": true} {
 		t.Run(name, func(t *testing.T) {
@@ -185,8 +185,8 @@ func TestWhatAnAddonLeavesBehindIsAdopted(t *testing.T) {
 	}
 }
 
-// TestACommitSavesObjectsOfAnAddonThatIsUninstalled reconciles the new owner only after the uninstall.
-func TestACommitSavesObjectsOfAnAddonThatIsUninstalled(t *testing.T) {
+// TestUninstallRetainsObjectMovedToAnotherAddon reconciles the new owner only after the uninstall.
+func TestUninstallRetainsObjectMovedToAnotherAddon(t *testing.T) {
 	t.Parallel()
 	m := newHandover(t)
 	m.must(m.live.Patch(t.Context(), m.from, merge(uninstall)))
@@ -199,15 +199,15 @@ func TestACommitSavesObjectsOfAnAddonThatIsUninstalled(t *testing.T) {
 	m.awaitTakeover()
 }
 
-// TestALabelAloneHandsNothingOver uses an object that a user created and labelled. The add-on in the label
+// TestLabelAloneDoesNotTransferOwnership uses an object that a user created and labelled. The add-on in the label
 // never owned it, so taking it over is an adoption.
-func TestALabelAloneHandsNothingOver(t *testing.T) {
+func TestLabelAloneDoesNotTransferOwnership(t *testing.T) {
 	t.Parallel()
 	m := newHandover(t)
 	o := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: m.from.Name, Name: "precious", Labels: map[string]string{addons.LabelAddon: m.from.Name}}}
 	o.Data = map[string]string{"color": "red"}
 	m.must(m.live.Create(t.Context(), o))
-	m.source.set(m.to.Name, colored("other", "red")+colored("precious", "blue"))
+	m.source.set(m.to.Name, configMapManifest("other", "red")+configMapManifest("precious", "blue"))
 	m.wake(m.to)
 	now := m.await(m.to, "the adoption is blocked", blocked)
 	if live := m.configMap(m.from, "precious"); live.Data["color"] != "red" || !strings.Contains(now.Status.Message, "allowAdoptChanges") {

@@ -16,7 +16,7 @@ var pauses = map[string][2]string{
 	"paused":  {`{"metadata":{"annotations":{"rendimiento.ai/paused":"true"}}}`, `{"metadata":{"annotations":{"rendimiento.ai/paused":null}}}`},
 }
 
-func TestASyncThatIsSuspendedGoesOnWhereItWas(t *testing.T) {
+func TestSuspendedSyncResumesWhereItStopped(t *testing.T) {
 	t.Parallel()
 	w, created := newAddonWorld(t), &jobCounter{byNamespace: map[string]int{}}
 	w.before = created.before
@@ -24,7 +24,7 @@ func TestASyncThatIsSuspendedGoesOnWhereItWas(t *testing.T) {
 	var group sync.WaitGroup
 	for how, json := range pauses {
 		for event, applied := range map[string]string{"pre-install": "", "post-install": "blue"} {
-			o := w.create(job("first", event) + colored("shop", "blue"))
+			o := w.create(job("first", event) + configMapManifest("shop", "blue"))
 			group.Go(func() {
 				w.awaitJob(o, "first")
 				w.patch(o, json[0])
@@ -45,14 +45,14 @@ func TestASyncThatIsSuspendedGoesOnWhereItWas(t *testing.T) {
 	group.Wait()
 }
 
-func TestADeletionInTheMiddleOfASync(t *testing.T) {
+func TestDeletionDuringSync(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
 	var group sync.WaitGroup
 	for _, withObjects := range []bool{false, true} {
 		for event, applied := range map[string]string{"pre-install": "", "post-install": "blue"} {
-			o := w.create(job("first", event) + colored("shop", "blue"))
+			o := w.create(job("first", event) + configMapManifest("shop", "blue"))
 			group.Go(func() {
 				run := w.awaitJob(o, "first").Annotations[addons.AnnotationHookRun]
 				if withObjects {
@@ -81,7 +81,7 @@ func TestADeletionInTheMiddleOfASync(t *testing.T) {
 	group.Wait()
 }
 
-func TestAnUninstallStopsAHookThatIsAllThereIs(t *testing.T) {
+func TestUninstallDeletesHookOfHookOnlyAddon(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
@@ -94,8 +94,9 @@ func TestAnUninstallStopsAHookThatIsAllThereIs(t *testing.T) {
 	}
 }
 
-// finishFirstHook completes the install of a recreated Addon. If it found its objects, it must
-// resume the hook run of its predecessor instead of starting another.
+// finishFirstHook completes the install of a recreated Addon. If resumes is true, the Addon has found the
+// objects of the deleted one, and must resume its hook run, identified by run. Otherwise it must start a new
+// hook run.
 func (w *addonWorld) finishFirstHook(o *addons.Addon, run string, resumes bool) {
 	sameRun := func() bool { return w.awaitJob(o, "first").Annotations[addons.AnnotationHookRun] == run }
 	eventually.Until(w.t, "the new Addon has its hook", func() bool { return sameRun() == resumes })

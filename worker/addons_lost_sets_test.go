@@ -32,10 +32,10 @@ func (w *addonWorld) deleteSets(o *addons.Addon, kind setstore.Kind) []corev1.Se
 	return stored.Items
 }
 
-// failing returns a predicate for phase Error with a message that contains words.
-func failing(words string) func(*addons.Addon) bool {
+// failing returns a predicate for phase Error with a message that contains text.
+func failing(text string) func(*addons.Addon) bool {
 	return func(o *addons.Addon) bool {
-		return o.Status.Phase == addons.PhaseError && strings.Contains(o.Status.Message, words)
+		return o.Status.Phase == addons.PhaseError && strings.Contains(o.Status.Message, text)
 	}
 }
 
@@ -44,14 +44,14 @@ const (
 	uninstall = `{"metadata":{"annotations":{"rendimiento.ai/uninstall":"true"}}}`
 )
 
-func TestSetsThatAreLost(t *testing.T) {
+func TestLostRenderAndPlanAreRecomputed(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
 	var group sync.WaitGroup
-	for _, kind := range []setstore.Kind{setstore.Render, setstore.Plan} { // both are recreated for an approved plan
-		r := racer{w, nil, w.create(colored("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
+	for _, kind := range []setstore.Kind{setstore.Render, setstore.Plan} { // a lost render or plan is recomputed, and the approval still applies
+		r := racer{w, nil, w.create(configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
 		group.Go(func() {
-			pending := r.await(r.o, "a plan is pending", waiting)
+			pending := r.await(r.o, "a plan is pending", awaitingApproval)
 			r.deleteSets(r.o, kind)
 			r.patch(r.o, `{"spec":{"approve":"`+pending.Status.Plan.Hash+`"}}`)
 			h := r.await(r.o, "it is Synced without its "+string(kind), synced).Status.History
@@ -60,7 +60,7 @@ func TestSetsThatAreLost(t *testing.T) {
 			}
 		})
 	}
-	o := w.create(colored("shop", "blue") + job("bye", "pre-delete"))
+	o := w.create(configMapManifest("shop", "blue") + job("bye", "pre-delete"))
 	group.Go(func() {
 		w.await(o, "it is Synced", synced)
 		w.deleteSets(o, setstore.Render)
@@ -89,13 +89,13 @@ func (w *addonWorld) awaitDeleted(o *addons.Addon) {
 	})
 }
 
-func TestNothingGoesByAnInventoryThatIsLost(t *testing.T) {
+func TestLostInventoryBlocksPruneAndUninstall(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
-	o := w.create(colored("shop", "blue"), func(o *addons.Addon) { o.Spec.Prune = true })
+	o := w.create(configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.Prune = true })
 	w.await(o, "it is Synced", synced)
 	lost := w.deleteSets(o, setstore.Inventory)
-	w.source.set(o.Name, colored("other", "blue"))
+	w.source.set(o.Name, configMapManifest("other", "blue"))
 	w.wake(o)
 	w.await(o, "it reports the loss", failing("restore its Secret"))
 	w.uninstall(o)
@@ -118,10 +118,10 @@ func TestNothingGoesByAnInventoryThatIsLost(t *testing.T) {
 	}
 }
 
-func TestAnUninstallWithoutItsInventoryIsNone(t *testing.T) {
+func TestUninstallWaitsForMissingInventoryDigest(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
-	o := w.create(colored("shop", "blue"))
+	o := w.create(configMapManifest("shop", "blue"))
 	stored := w.await(o, "it is Synced", synced).Status.Sets.Inventory
 	w.writeStatus(o, func(s *addons.AddonStatus) { s.Sets.Inventory = "" })
 	w.uninstall(o)
@@ -134,11 +134,11 @@ func TestAnUninstallWithoutItsInventoryIsNone(t *testing.T) {
 	}
 }
 
-// TestAKeyThatIsLost checks that the first worker to start without the key reports the loss, and that restoring
+// TestLostSetStoreKey checks that the first worker to start without the key reports the loss, and that restoring
 // the key repairs the add-on.
-func TestAKeyThatIsLost(t *testing.T) {
+func TestLostSetStoreKey(t *testing.T) {
 	w := newAddonWorld(t)
-	o := w.create(colored("shop", "blue"))
+	o := w.create(configMapManifest("shop", "blue"))
 	open := func() {
 		sets, err := setstore.Open(t.Context(), setstore.Options{Client: w.live, Namespace: w.system, Clock: clock.RealClock{}, Random: rand.Reader})
 		w.must(err)
@@ -156,7 +156,7 @@ func TestAKeyThatIsLost(t *testing.T) {
 	t.Run("without the key", func(t *testing.T) {
 		w := w.with(t)
 		w.run()
-		w.source.set(o.Name, colored("other", "blue"))
+		w.source.set(o.Name, configMapManifest("other", "blue"))
 		w.wake(o)
 		reported := w.await(o, "it reports the loss", failing("or the key in Secret "+setstore.KeySecret+" changed")).Status.Message
 		if strings.Contains(reported, "delete secret") || w.configMap(o, "shop").Name == "" {

@@ -24,8 +24,8 @@ func TestAddonsShareANamespace(t *testing.T) {
 		}
 		o.Spec.Namespace, o.Spec.CreateNamespace = home, true
 	}
-	all = append(all, w.create(colored("one", "red"), shares), w.create(colored("two", "red"), shares))
-	all = append(all, w.create("apiVersion: v1\nkind: Namespace\nmetadata: {name: NS, annotations: {level: privileged}}\n---\n"+colored("three", "red"), shares,
+	all = append(all, w.create(configMapManifest("one", "red"), shares), w.create(configMapManifest("two", "red"), shares))
+	all = append(all, w.create("apiVersion: v1\nkind: Namespace\nmetadata: {name: NS, annotations: {level: privileged}}\n---\n"+configMapManifest("three", "red"), shares,
 		func(o *addons.Addon) { o.Spec.AllowAdoptChanges = true }))
 	w.run() // all three start concurrently
 	checkOwnedByThird := func() {

@@ -13,8 +13,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// moments are the points at which another client writes an object that has an approved change.
-var moments = []string{"before the approval", "after the sync has planned", "just before it is written"}
+// writeTimes are the points at which another client writes an object that has an approved change.
+var writeTimes = []string{"before the approval", "after the sync has planned", "just before it is written"}
 
 // foreignPatches are the other client's writes, keyed by whether they invalidate the approved plan.
 var foreignPatches = map[bool]string{
@@ -22,13 +22,14 @@ var foreignPatches = map[bool]string{
 	false: `{"metadata":{"annotations":{"kubectl.kubernetes.io/last-applied-configuration":"{}"},"labels":{"app.kubernetes.io/managed-by":"Helm"}}}`,
 }
 
-func TestARaceWithAnApprovalIsRefusedOrHarmless(t *testing.T) {
+func TestWriteRacingAnApprovalStopsSyncOnlyOnConflict(t *testing.T) {
 	t.Parallel()
-	raceApprovals(t, 1, len(moments)*len(foreignPatches))
+	raceApprovals(t, 1, len(writeTimes)*len(foreignPatches))
 }
 
-// raceApprovals runs laps races on each of several add-ons at once.
-func raceApprovals(t *testing.T, racers, laps int) {
+// raceApprovals races approvals against another client's writes. It runs the given number of rounds on each of
+// several add-ons, concurrently.
+func raceApprovals(t *testing.T, racers, rounds int) {
 	w := newAddonWorld(t)
 	writes := &foreignWrites{w: w, next: map[string]foreignWrite{}}
 	w.before = writes.before
@@ -36,12 +37,12 @@ func raceApprovals(t *testing.T, racers, laps int) {
 	var group sync.WaitGroup
 	refused, applied := make([]int, racers), make([]int, racers)
 	for i := range racers {
-		o := w.create(colored("shop", "c0"), func(o *addons.Addon) { o.Spec.ManualSync = true })
+		o := w.create(configMapManifest("shop", "c0"), func(o *addons.Addon) { o.Spec.ManualSync = true })
 		group.Go(func() {
 			r := racer{w, writes, o}
 			r.approve()
-			for lap := range laps {
-				if r.race(lap) {
+			for round := range rounds {
+				if r.race(round) {
 					refused[i]++
 				} else {
 					applied[i]++
@@ -56,8 +57,8 @@ func raceApprovals(t *testing.T, racers, laps int) {
 		}
 		return n
 	}
-	if r, a := total(refused), total(applied); r != racers*laps/2 || a != racers*laps/2 {
-		t.Errorf("%d were refused and %d applied, want %d of each", r, a, racers*laps/2)
+	if r, a := total(refused), total(applied); r != racers*rounds/2 || a != racers*rounds/2 {
+		t.Errorf("%d were refused and %d applied, want %d of each", r, a, racers*rounds/2)
 	}
 }
 
@@ -71,33 +72,33 @@ type racer struct {
 // approve approves the pending plan and waits until it is applied.
 func (r *racer) approve() {
 	r.t.Helper()
-	pending := r.await(r.o, "a plan is pending", waiting)
+	pending := r.await(r.o, "a plan is pending", awaitingApproval)
 	r.patch(r.o, fmt.Sprintf(`{"spec":{"approve":%q}}`, pending.Status.Plan.Hash))
 	r.await(r.o, "it is Synced", synced)
 }
 
-func waiting(o *addons.Addon) bool {
+func awaitingApproval(o *addons.Addon) bool {
 	return o.Status.Phase == addons.PhaseOutOfSync && o.Status.Plan != nil && o.Status.Plan.Hash != ""
 }
 
 func synced(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseSynced }
 
-// race makes another client write during a sync, and reports whether the sync was refused. In even laps the
-// write changes a reviewed field.
-func (r *racer) race(lap int) bool {
-	conflicts, moment, want := lap%2 == 0, moments[lap/2%len(moments)], fmt.Sprintf("c%d", lap+1)
-	r.source.set(r.o.Name, colored("shop", want))
+// race makes another client write during a sync, and reports whether the sync was refused. In even rounds, the
+// write changes a field that the approved plan also changes.
+func (r *racer) race(round int) bool {
+	conflicts, moment, want := round%2 == 0, writeTimes[round/2%len(writeTimes)], fmt.Sprintf("c%d", round+1)
+	r.source.set(r.o.Name, configMapManifest("shop", want))
 	r.wake(r.o)
-	before := r.await(r.o, "a plan is pending", waiting)
+	before := r.await(r.o, "a plan is pending", awaitingApproval)
 	hash := before.Status.Plan.Hash
-	if moment == moments[0] {
+	if moment == writeTimes[0] {
 		r.write(conflicts)
 	} else {
-		r.writes.set(r.o.Name, foreignWrite{moment == moments[2], foreignPatches[conflicts]})
+		r.writes.set(r.o.Name, foreignWrite{moment == writeTimes[2], foreignPatches[conflicts]})
 	}
 	r.patch(r.o, fmt.Sprintf(`{"spec":{"approve":%q}}`, hash))
-	after := r.await(r.o, fmt.Sprintf("lap %d ends, conflicting write %v, %s", lap, conflicts, moment), func(o *addons.Addon) bool {
-		return synced(o) || waiting(o) && o.Status.Plan.Hash != hash && o.Status.ObservedGeneration == o.Generation
+	after := r.await(r.o, fmt.Sprintf("lap %d ends, conflicting write %v, %s", round, conflicts, moment), func(o *addons.Addon) bool {
+		return synced(o) || awaitingApproval(o) && o.Status.Plan.Hash != hash && o.Status.ObservedGeneration == o.Generation
 	})
 	live := r.configMap(r.o, "shop").Data["color"]
 	if synced(after) {
@@ -120,7 +121,7 @@ func (r *racer) write(conflicts bool) {
 
 // foreignWrite is a patch by another client.
 type foreignWrite struct {
-	// last delays the patch until just before the engine's write, after the engine has checked the plan again.
+	// last delays the patch until just before the worker's write, after the worker has checked the plan again.
 	last bool
 	json string
 }
@@ -174,15 +175,15 @@ func TestAnApprovalIsUsedOnce(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	r := racer{w, nil, w.create(colored("shop", "first"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
+	r := racer{w, nil, w.create(configMapManifest("shop", "first"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
 	r.approve()
-	r.source.set(r.o.Name, colored("shop", "second"))
+	r.source.set(r.o.Name, configMapManifest("shop", "second"))
 	r.wake(r.o)
 	r.approve()
 	o := r.configMap(r.o, "shop")
 	r.must(r.live.Patch(t.Context(), o, merge(`{"data":{"color":"first"}}`), client.FieldOwner("somebody")))
 	r.wake(r.o)
-	r.await(r.o, "the plan is pending again", waiting)
+	r.await(r.o, "the plan is pending again", awaitingApproval)
 	if got := r.configMap(r.o, "shop").Data["color"]; got != "first" {
 		t.Errorf("the color is %q without an approval", got)
 	}

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestWhatTheClusterNeverTakes checks that a permanent rejection is reported immediately and names the object.
-func TestWhatTheClusterNeverTakes(t *testing.T) {
+// TestPermanentlyRejectedObjects checks that a permanent rejection is reported immediately and names the object.
+func TestPermanentlyRejectedObjects(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
@@ -24,7 +24,7 @@ func TestWhatTheClusterNeverTakes(t *testing.T) {
 			"apiVersion: hostile.example.com/v1\nkind: Nothing\nmetadata: {name: shop, namespace: NS}\n---\n",
 			"Nothing.hostile.example.com NS/shop: the cluster does not serve its kind, and the add-on has no CustomResourceDefinition for it",
 		},
-		"a ConfigMap that is too large": {colored("shop", large), `ConfigMap NS/shop: dry run: ConfigMap "shop" is invalid: []: Too long`},
+		"a ConfigMap that is too large": {configMapManifest("shop", large), `ConfigMap NS/shop: dry run: ConfigMap "shop" is invalid: []: Too long`},
 		"a custom resource that is too large": {
 			strings.NewReplacer("loss.example.com", "hostile.example.com", "text: a", "text: "+large).Replace(gadgets + gadget),
 			"Gadget.hostile.example.com NS/one: create it: etcdserver: request is too large",
@@ -38,7 +38,7 @@ func TestWhatTheClusterNeverTakes(t *testing.T) {
 			if now := w.await(o, "the error is reported", failing("")); !strings.Contains(now.Status.Message, want) {
 				t.Errorf("the message is %q, want %q", now.Status.Message, want)
 			}
-			w.source.set(o.Name, colored("shop", "red"))
+			w.source.set(o.Name, configMapManifest("shop", "red"))
 			w.editAndAwait(o, "synced without the rejected object", synced)
 		})
 	}

@@ -13,15 +13,15 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestAResetToASyncThatIsOverDoesNotDoItAgain resets the workflow to just before each hook and apply activity
+// TestResetDoesNotRepeatFinishedSync resets the workflow to just before each hook and apply activity
 // of a sync whose approval has been used.
-func TestAResetToASyncThatIsOverDoesNotDoItAgain(t *testing.T) {
+func TestResetDoesNotRepeatFinishedSync(t *testing.T) {
 	t.Parallel()
 	w, created := newAddonWorld(t), &jobCounter{byNamespace: map[string]int{}}
 	w.before = created.before
 	w.run()
-	o := w.create(job("first", "pre-install")+colored("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
-	pending := w.await(o, "a plan is pending", waiting)
+	o := w.create(job("first", "pre-install")+configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
+	pending := w.await(o, "a plan is pending", awaitingApproval)
 	w.patch(o, `{"spec":{"approve":"`+pending.Status.Plan.Hash+`"}}`)
 	w.awaitJob(o, "first")
 	now, err := w.temporal.DescribeWorkflow(t.Context(), wire.AddonID(addonRef(o)), "")
@@ -31,11 +31,11 @@ func TestAResetToASyncThatIsOverDoesNotDoItAgain(t *testing.T) {
 	w.await(o, "it is Synced", synced)
 	w.must(w.live.Delete(t.Context(), w.configMap(o, "shop"))) // restores the state that the approved plan was computed for
 	w.wake(o)
-	w.await(o, "a different plan is pending", waiting)
+	w.await(o, "a different plan is pending", awaitingApproval)
 	for _, at := range w.schedulingTasks(o, run, wire.ActivityAddonHook, wire.ActivityAddonApply) {
 		w.must(w.reset(wire.AddonID(addonRef(o)), run, at))
 		w.patchAndReconcile(o, fmt.Sprintf(`{"metadata":{"annotations":{"rendimiento.ai/note":"reset to %d"}}}`, at))
-		w.await(o, "a plan is pending after the reset", waiting)
+		w.await(o, "a plan is pending after the reset", awaitingApproval)
 		if got := created.count(o.Name); got != 1 || w.configMap(o, "shop").Name != "" {
 			t.Errorf("after a reset to %d: %d Jobs were created, want 1; the ConfigMap has %v", at, got, w.configMap(o, "shop").Data)
 		}

@@ -12,17 +12,17 @@ func failed(o *addons.Addon) bool {
 	return o.Status.Phase == addons.PhaseError && o.Status.NextTry != nil
 }
 
-// TestWhatFailedIsTriedWhenItsSourceIsAnother checks that a commit with a fix does not wait for the scheduled
+// TestFailedSyncIsRetriedWhenSourceChanges checks that a commit with a fix does not wait for the scheduled
 // retry.
-func TestWhatFailedIsTriedWhenItsSourceIsAnother(t *testing.T) {
+func TestFailedSyncIsRetriedWhenSourceChanges(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
-	hook := w.create(job("first", "pre-install") + colored("shop", "blue"))
+	hook := w.create(job("first", "pre-install") + configMapManifest("shop", "blue"))
 	file := w.create("kind: [")
 	w.failJob(hook, "first")
 	due := []*addons.Addon{w.await(hook, "its hook has failed", failed), w.await(file, "it cannot be read", failed)}
 
-	w.source.push("c2", map[string]string{hook.Name: colored("shop", "red"), file.Name: colored("shop", "red")})
+	w.source.push("c2", map[string]string{hook.Name: configMapManifest("shop", "red"), file.Name: configMapManifest("shop", "red")})
 	w.sweep()
 	for _, before := range due {
 		o := w.await(before, "the fix is applied", synced)
@@ -32,12 +32,12 @@ func TestWhatFailedIsTriedWhenItsSourceIsAnother(t *testing.T) {
 	}
 }
 
-// TestWhatFailedIsTriedWhenItIsApprovedAgain also checks the status during each attempt.
-func TestWhatFailedIsTriedWhenItIsApprovedAgain(t *testing.T) {
+// TestFailedSyncIsRetriedWhenApprovedAgain also checks the status during each attempt.
+func TestFailedSyncIsRetriedWhenApprovedAgain(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
-	o := w.create(job("first", "pre-install")+colored("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
-	w.await(o, "a plan is pending", waiting)
+	o := w.create(job("first", "pre-install")+configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
+	w.await(o, "a plan is pending", awaitingApproval)
 	want := "hook 1 of 1, pre-install Job first; then create ConfigMap " + o.Name + "/shop"
 	for try := range 2 {
 		_, err := approve.Ask(t.Context(), w.live, o.Name, "", approve.Request{Who: "ann"})

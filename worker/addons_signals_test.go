@@ -25,8 +25,8 @@ func TestBadMessagesChangeNothing(t *testing.T) {
 func sendBadMessages(t *testing.T, senders, approvals int) {
 	w := newAddonWorld(t)
 	w.run()
-	r := racer{w, nil, w.create(colored("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
-	before := r.await(r.o, "a plan is pending", waiting)
+	r := racer{w, nil, w.create(configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
+	before := r.await(r.o, "a plan is pending", awaitingApproval)
 	id := wire.AddonID(addonRef(r.o))
 	send := func(signal string, arg any) {
 		if err := r.temporal.SignalWorkflow(t.Context(), id, "", signal, arg); err != nil {
@@ -76,9 +76,9 @@ func sendBadMessages(t *testing.T, senders, approvals int) {
 	})
 }
 
-// TestWhoeverAsksThroughTemporalIsInTheHistory checks that the history records the Temporal client's identity,
+// TestSyncHistoryRecordsTemporalRequester checks that the history records the Temporal client's identity,
 // as unverified.
-func TestWhoeverAsksThroughTemporalIsInTheHistory(t *testing.T) {
+func TestSyncHistoryRecordsTemporalRequester(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
@@ -95,8 +95,8 @@ func TestWhoeverAsksThroughTemporalIsInTheHistory(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			o := w.create(colored("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
-			plan := w.await(o, "a plan is pending", waiting).Status.Plan.Hash
+			o := w.create(configMapManifest("shop", "blue"), func(o *addons.Addon) { o.Spec.ManualSync = true })
+			plan := w.await(o, "a plan is pending", awaitingApproval).Status.Plan.Hash
 			w.must(request(wire.AddonID(addonRef(o)), wire.SyncInput{Plan: plan}))
 			w.wake(o)
 			history := w.await(o, "it is synced", synced).Status.History

@@ -11,9 +11,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestSoakAHookThatHangsHearsSoonThatItWasCancelled checks the heartbeat interval, because an activity learns
+// TestSoakHangingHookIsCancelledPromptly checks the heartbeat interval, because an activity learns
 // of its cancellation from a heartbeat response.
-func TestSoakAHookThatHangsHearsSoonThatItWasCancelled(t *testing.T) {
+func TestSoakHangingHookIsCancelledPromptly(t *testing.T) {
 	w := newAddonWorld(t)
 	w.run()
 	o := w.create(job("first", "pre-install"))

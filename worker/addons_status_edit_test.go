@@ -28,12 +28,12 @@ func (w *addonWorld) writeStatus(o *addons.Addon, change func(*addons.AddonStatu
 	}))
 }
 
-func TestAStatusThatSomebodyEditedComesRight(t *testing.T) {
+func TestManuallyEditedStatusIsRepaired(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
 	prunes := func(o *addons.Addon) { o.Spec.Prune = true }
-	another := w.create(colored("shop", "another"), prunes)
+	another := w.create(configMapManifest("shop", "another"), prunes)
 	other := *w.await(another, "it is Synced", synced).Status.Sets
 	tomorrow := metav1.NewTime(time.Now().Add(24 * time.Hour).Truncate(time.Second))
 	var group sync.WaitGroup
@@ -41,7 +41,7 @@ func TestAStatusThatSomebodyEditedComesRight(t *testing.T) {
 	slots := make(chan struct{}, 3)
 	start := func(check func(*addons.Addon)) {
 		slots <- struct{}{}
-		o := w.create(colored("shop", "blue"), prunes)
+		o := w.create(configMapManifest("shop", "blue"), prunes)
 		group.Go(func() {
 			defer func() { <-slots }()
 			check(o)
@@ -77,7 +77,8 @@ func TestAStatusThatSomebodyEditedComesRight(t *testing.T) {
 			after := w.await(o, "the status is rewritten after "+what, func(o *addons.Addon) bool { return synced(o) && o.Status.Sequence > edited })
 			lastSync := cmpopts.IgnoreFields(addons.AddonStatus{}, "Sequence", "History", "LastSynced", "Conditions")
 			if what == "other content" || what == "a half-finished uninstall" || what == "never adopted" {
-				// These edits say that the render is not applied, so applying it is a second revision.
+				// After these edits the status says that the render is not applied, so the sync adds a second
+				// release.
 				after.Status.Releases = after.Status.Releases[:1]
 			}
 			if diff := cmp.Diff(before.Status, after.Status, lastSync); diff != "" {
@@ -104,16 +105,16 @@ func TestAStatusThatSomebodyEditedComesRight(t *testing.T) {
 	}
 }
 
-// TestAnApprovalIsOfOnePlan writes a different plan into the status of a sync in progress.
-func TestAnApprovalIsOfOnePlan(t *testing.T) {
+// TestApprovalCoversOnlyOnePlan writes a different plan into the status of a sync in progress.
+func TestApprovalCoversOnlyOnePlan(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	r := racer{w, nil, w.create(colored("shop", "blue")+job("first", "pre-install"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
-	blue := r.await(r.o, "a plan is pending", waiting).Status
-	r.source.set(r.o.Name, colored("shop", "red")+job("first", "pre-install"))
+	r := racer{w, nil, w.create(configMapManifest("shop", "blue")+job("first", "pre-install"), func(o *addons.Addon) { o.Spec.ManualSync = true })}
+	blue := r.await(r.o, "a plan is pending", awaitingApproval).Status
+	r.source.set(r.o.Name, configMapManifest("shop", "red")+job("first", "pre-install"))
 	r.wake(r.o)
-	red := r.await(r.o, "a different plan is pending", func(o *addons.Addon) bool { return waiting(o) && o.Status.Plan.Hash != blue.Plan.Hash }).Status
+	red := r.await(r.o, "a different plan is pending", func(o *addons.Addon) bool { return awaitingApproval(o) && o.Status.Plan.Hash != blue.Plan.Hash }).Status
 	r.patch(r.o, `{"spec":{"approve":"`+red.Plan.Hash+`"}}`)
 	r.awaitJob(r.o, "first")
 	r.must(r.temporal.TerminateWorkflow(t.Context(), wire.AddonID(addonRef(r.o)), "", "discard the plan in the workflow's state"))

@@ -27,7 +27,7 @@ func newRing(t *testing.T, n int) *ring {
 	r := &ring{addonWorld: newAddonWorld(t)}
 	r.run()
 	for i := range n {
-		r.all = append(r.all, r.create(colored(fmt.Sprintf("own-%d", i), "red")+colored(placeWithdrawn(i), "red"), func(o *addons.Addon) {
+		r.all = append(r.all, r.create(configMapManifest(fmt.Sprintf("own-%d", i), "red")+configMapManifest(placeWithdrawn(i), "red"), func(o *addons.Addon) {
 			o.Spec.Prune = true
 			if i > 0 {
 				o.Spec.Namespace = r.all[0].Name
@@ -45,7 +45,7 @@ func newRing(t *testing.T, n int) *ring {
 func (r *ring) rotate() {
 	texts := map[string]string{}
 	for i, o := range r.all {
-		texts[o.Name] = colored(fmt.Sprintf("own-%d", i), "red") + colored(placeWithdrawn((i+len(r.all)-1)%len(r.all)), "blue")
+		texts[o.Name] = configMapManifest(fmt.Sprintf("own-%d", i), "red") + configMapManifest(placeWithdrawn((i+len(r.all)-1)%len(r.all)), "blue")
 	}
 	r.source.push("c2", texts)
 }
@@ -73,7 +73,7 @@ func TestSoakAddonsSwapObjects(t *testing.T) {
 			for _, o := range r.all[1:] {
 				r.wake(o)
 			}
-			r.awaitRotation() // without a sweep
+			r.awaitRotation() // no sweep is needed to unblock the add-ons
 		})
 	}
 	t.Run("the old owner's approval is required", func(t *testing.T) {
@@ -86,7 +86,7 @@ func TestSoakAddonsSwapObjects(t *testing.T) {
 		r.wake(r.all[1])
 		r.await(r.all[1], "it is blocked by the other add-on", blocked)
 		r.wake(r.all[0])
-		pending := r.await(r.all[0], "it waits for an approval", waiting)
+		pending := r.await(r.all[0], "it waits for an approval", awaitingApproval)
 		if live := r.configMap(r.all[0], placeWithdrawn(0)); live.Labels[addons.LabelAddon] != r.all[0].Name || live.Data["color"] != "red" {
 			t.Errorf("labels %v, data %v before the approval", live.Labels, live.Data)
 		}
@@ -95,8 +95,8 @@ func TestSoakAddonsSwapObjects(t *testing.T) {
 	})
 }
 
-// TestSoakAnObjectMovesToOneThatStandsStill moves an object to an add-on that cannot sync yet.
-func TestSoakAnObjectMovesToOneThatStandsStill(t *testing.T) {
+// TestSoakObjectMovesToStalledAddon moves an object to an add-on that cannot sync yet.
+func TestSoakObjectMovesToStalledAddon(t *testing.T) {
 	t.Parallel()
 	t.Run("suspended", func(t *testing.T) {
 		m := newHandover(t)
@@ -109,7 +109,7 @@ func TestSoakAnObjectMovesToOneThatStandsStill(t *testing.T) {
 	})
 	t.Run("failing until the commit fixes it", func(t *testing.T) {
 		m := newHandover(t)
-		m.source.set(m.to.Name, colored("other", "red")+"apiVersion: example.com/v1\nkind: Unknown\nmetadata: {name: x, namespace: NS}\n")
+		m.source.set(m.to.Name, configMapManifest("other", "red")+"apiVersion: example.com/v1\nkind: Unknown\nmetadata: {name: x, namespace: NS}\n")
 		m.wake(m.to)
 		m.await(m.to, "it is in error", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhaseError })
 		m.source.push("c2", m.edits())
@@ -133,7 +133,7 @@ func TestSoakAnObjectMovesToOneThatStandsStill(t *testing.T) {
 	})
 	t.Run("with a plan that waits for a dependency", func(t *testing.T) {
 		m := newHandover(t)
-		m.source.set(m.to.Name, colored("other", "blue"))
+		m.source.set(m.to.Name, configMapManifest("other", "blue"))
 		m.patch(m.to, `{"spec":{"dependsOn":[{"name":"not-there"}]}}`)
 		m.await(m.to, "it is Pending", func(o *addons.Addon) bool { return o.Status.Phase == addons.PhasePending })
 		m.source.push("c2", m.edits())

@@ -19,16 +19,16 @@ const password = "hunter2-is-a-s3cret"
 
 const login = "apiVersion: v1\nkind: Secret\nmetadata: {name: login, namespace: NS}\nstringData: {password: " + password + "}\n---\n"
 
-func TestWhatAWebhookChangesIsNoDrift(t *testing.T) {
+func TestWebhookMutationIsNotDrift(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	o := w.createSuspended(colored("shop", "red"))
-	w.newWebhook(o.Name, func(r *admissionv1.AdmissionRequest) verdict {
+	o := w.createSuspended(configMapManifest("shop", "red"))
+	w.newWebhook(o.Name, func(r *admissionv1.AdmissionRequest) admissionResult {
 		if r.Operation == admissionv1.Delete {
-			return verdict{}
+			return admissionResult{}
 		}
-		return verdict{patch: `[{"op":"add","path":"/metadata/labels/injected","value":"yes"},{"op":"add","path":"/data/color","value":"blue"},{"op":"add","path":"/data/more","value":"theirs"}]`}
+		return admissionResult{patch: `[{"op":"add","path":"/metadata/labels/injected","value":"yes"},{"op":"add","path":"/data/color","value":"blue"},{"op":"add","path":"/data/more","value":"theirs"}]`}
 	})
 	w.resume(o)
 	w.await(o, "synced", synced)
@@ -55,16 +55,16 @@ func (w *addonWorld) checkNoPassword(o *addons.Addon) {
 }
 
 // denyAndEcho denies requests for Secrets, and quotes the password in its message.
-func denyAndEcho(r *admissionv1.AdmissionRequest) verdict {
+func denyAndEcho(r *admissionv1.AdmissionRequest) admissionResult {
 	var s corev1.Secret
 	raw := r.Object.Raw
 	if r.Operation == admissionv1.Delete {
 		raw = r.OldObject.Raw
 	}
 	if r.Kind.Kind != "Secret" || json.Unmarshal(raw, &s) != nil {
-		return verdict{}
+		return admissionResult{}
 	}
-	return verdict{denial: "bad password " + string(s.Data["password"]) + " of " + base64.StdEncoding.EncodeToString(s.Data["password"])}
+	return admissionResult{denial: "bad password " + string(s.Data["password"]) + " of " + base64.StdEncoding.EncodeToString(s.Data["password"])}
 }
 
 const echoed = `admission webhook "` + webhookName + `" denied the request: bad password <secret> of <secret>`
@@ -73,7 +73,7 @@ func TestAWebhookRefusesAnObject(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	o := w.createSuspended(colored("shop", "red") + login)
+	o := w.createSuspended(configMapManifest("shop", "red") + login)
 	h := w.newWebhook(o.Name, denyAndEcho)
 	w.resume(o)
 	now := w.await(o, "refused", failing(""))
@@ -96,19 +96,19 @@ func TestAWebhookRefusesDeletions(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	o := w.createSuspended(colored("shop", "red") + login)
-	refuses := func(r *admissionv1.AdmissionRequest) verdict {
+	o := w.createSuspended(configMapManifest("shop", "red") + login)
+	refuses := func(r *admissionv1.AdmissionRequest) admissionResult {
 		if r.Operation == admissionv1.Delete {
 			return denyAndEcho(r)
 		}
-		return verdict{}
+		return admissionResult{}
 	}
 	h := w.newWebhook(o.Name, refuses)
 	w.resume(o)
 	w.await(o, "synced", synced)
 	secret := &corev1.Secret{}
 	key := client.ObjectKey{Namespace: o.Name, Name: "login"}
-	w.source.set(o.Name, colored("shop", "green"))
+	w.source.set(o.Name, configMapManifest("shop", "green"))
 	w.wake(o)
 	pruning := w.await(o, "not pruned", failing(""))
 	w.checkNoPassword(pruning)
@@ -131,9 +131,9 @@ func TestAWebhookRefusesDeletions(t *testing.T) {
 	}
 }
 
-// TestAWebhookQuotesWhatASecretHad checks that a value found only in the live Secret is masked. The webhook
+// TestLiveSecretValueIsMaskedInWebhookError checks that a value found only in the live Secret is masked. The webhook
 // admits dry runs, so it first quotes the value during the apply.
-func TestAWebhookQuotesWhatASecretHad(t *testing.T) {
+func TestLiveSecretValueIsMaskedInWebhookError(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
@@ -145,15 +145,15 @@ func TestAWebhookQuotesWhatASecretHad(t *testing.T) {
 	secret := &corev1.Secret{}
 	w.must(w.live.Get(t.Context(), client.ObjectKey{Namespace: o.Name, Name: "login"}, secret))
 	w.must(w.live.Patch(t.Context(), secret, merge(`{"stringData":{"password":"`+theirs+`"}}`), client.FieldOwner("somebody")))
-	h.setPolicy(func(r *admissionv1.AdmissionRequest) verdict {
+	h.setPolicy(func(r *admissionv1.AdmissionRequest) admissionResult {
 		if *r.DryRun {
-			return verdict{}
+			return admissionResult{}
 		}
 		var s corev1.Secret
 		if err := json.Unmarshal(r.OldObject.Raw, &s); err != nil {
 			t.Error(err)
 		}
-		return verdict{denial: "it must stay " + string(s.Data["password"])}
+		return admissionResult{denial: "it must stay " + string(s.Data["password"])}
 	})
 	w.wake(o)
 	now := w.await(o, "refused", failing(""))
@@ -165,18 +165,18 @@ func TestAWebhookQuotesWhatASecretHad(t *testing.T) {
 	w.editAndAwait(o, "synced", synced)
 }
 
-func TestAWebhookThatIsAwayForAMomentIsWaitedFor(t *testing.T) {
+func TestBriefWebhookOutageIsRetried(t *testing.T) {
 	t.Parallel()
 	w := newAddonWorld(t)
 	w.run()
-	o := w.createSuspended(colored("shop", "red") + colored("other", "red"))
+	o := w.createSuspended(configMapManifest("shop", "red") + configMapManifest("other", "red"))
 	failures := 3 // one dry run and two write attempts
-	w.newWebhook(o.Name, func(r *admissionv1.AdmissionRequest) verdict {
+	w.newWebhook(o.Name, func(r *admissionv1.AdmissionRequest) admissionResult {
 		if r.Name == "shop" && failures > 0 {
 			failures--
-			return verdict{fails: true}
+			return admissionResult{fails: true}
 		}
-		return verdict{}
+		return admissionResult{}
 	})
 	w.resume(o)
 	now := w.await(o, "synced", synced)

@@ -38,7 +38,7 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// addonWorld runs the add-on engine against a real API server and Temporal, with sources that the test sets.
+// addonWorld runs the add-on worker against a real API server and Temporal, with sources that the test sets.
 type addonWorld struct {
 	t         *testing.T
 	live      client.WithWatch
@@ -48,7 +48,7 @@ type addonWorld struct {
 	system    string
 	source    *fakeSources
 	options   worker.AddonOptions
-	// before is called before each request that the engine makes with an add-on's identity.
+	// before is called before each request that the worker sends to the cluster on behalf of an add-on.
 	before func(*http.Request)
 }
 
@@ -80,7 +80,7 @@ func newAddonWorld(t *testing.T) *addonWorld {
 	return w
 }
 
-// labels mark the Addons of this test.
+// labels returns the labels that mark the Addons of this test.
 func (w *addonWorld) labels() map[string]string { return map[string]string{"test": w.system} }
 
 // ownAddons lists only the Addons of one test. Addons are cluster-scoped, so a worker would
@@ -172,7 +172,7 @@ func (w *addonWorld) await(o *addons.Addon, what string, ok func(*addons.Addon) 
 	ctx, cancel := context.WithTimeout(w.t.Context(), time.Minute)
 	defer cancel()
 	now := &addons.Addon{}
-	// A busy API server may close the watch early.
+	// Retry, because a busy API server may close the watch early.
 	eventually.Sees(w.t, o.Name+": "+what, time.Minute, func() (bool, string) {
 		w.must(w.live.Get(w.t.Context(), client.ObjectKeyFromObject(o), now))
 		if ok(now) {
@@ -195,8 +195,8 @@ func (w *addonWorld) await(o *addons.Addon, what string, ok func(*addons.Addon) 
 	return now
 }
 
-// awaitIdle waits for the reconciles that can follow a status, such as the recheck of a
-// blocked add-on. It ignores the health poll, which may stay pending.
+// awaitIdle waits until the workflow has finished any reconciles that follow a status update, such as the
+// recheck of a blocked add-on. It ignores the health poll, which may stay pending.
 func (w *addonWorld) awaitIdle(o *addons.Addon) {
 	w.t.Helper()
 	eventually.Until(w.t, o.Name+" is idle", func() bool {
@@ -214,8 +214,8 @@ func (w *addonWorld) awaitIdle(o *addons.Addon) {
 	})
 }
 
-// configMap reads a ConfigMap from the namespace named after the add-on. The name is empty if it does not
-// exist.
+// configMap reads a ConfigMap from the namespace named after the add-on. If the ConfigMap does not exist, the
+// result has an empty Name.
 func (w *addonWorld) configMap(o *addons.Addon, name string) *corev1.ConfigMap {
 	w.t.Helper()
 	out := &corev1.ConfigMap{}
@@ -245,11 +245,11 @@ func (s *fakeSources) set(name, text string) {
 }
 
 // push advances the branch to a commit that changes the given sources.
-func (s *fakeSources) push(commit string, of map[string]string) {
+func (s *fakeSources) push(commit string, sources map[string]string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.commit = commit
-	maps.Copy(s.byName, of)
+	maps.Copy(s.byName, sources)
 }
 
 func (s *fakeSources) get(name string) (text, commit string) {
@@ -290,7 +290,7 @@ func (s *fakeSources) Render(_ context.Context, o *addons.Addon, known ...kept.R
 	return out, err
 }
 
-// colored returns the manifest of a ConfigMap with one key, color.
-func colored(name, color string) string {
+// configMapManifest returns the manifest of a ConfigMap with one key, color.
+func configMapManifest(name, color string) string {
 	return "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: " + name + ", namespace: NS}\ndata: {color: " + color + "}\n---\n"
 }

@@ -26,7 +26,7 @@ import (
 // address.
 type leaseAPI struct {
 	world    *world
-	banned   atomic.Value // host
+	banned   atomic.Value // the banned host, as a string
 	bans     atomic.Int32
 	requests atomic.Int32
 }

@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-func TestSecretRotationRolls(t *testing.T) {
+func TestSecretRotationReplacesOneProxyAtATime(t *testing.T) {
 	t.Parallel()
 	f := newProcessFleet(t)
 	login := f.setLogin("first")
@@ -33,7 +33,7 @@ func TestSecretRotationRolls(t *testing.T) {
 	}
 
 	t.Log("the first replacement never becomes Ready, so the others keep their login")
-	// The first proxy takes the only turn before the Secret changes, when any proxy could take it.
+	// Let the first proxy take the only replacement turn now. Once the Secret changes, any proxy could take it.
 	f.patch(proxies[0], `{"spec":{"port":3300,"replacement":{"drainTimeout":"1h"}}}`)
 	f.await(proxies[0], wire.ReasonDraining)
 	f.setLogin("second")
@@ -110,7 +110,7 @@ func TestRestoredProxyKeepsItsInstance(t *testing.T) {
 		if p.Status.IP != backup.Status.IP || *entry != *backup.Status.Current() {
 			t.Fatalf("restored %+v\nfrom %+v", p.Status, backup.Status)
 		}
-		f.patch(p, `{"metadata":{"annotations":null}}`) // as an earlier release left it
+		f.patch(p, `{"metadata":{"annotations":null}}`) // earlier releases did not set the origin annotation
 		swept, err := gc.Sweep(t.Context(), wire.SweepInput{})
 		f.must(err)
 		f.await(p, "Ready")

@@ -39,7 +39,7 @@ func TestNormalQueueIsPolledDespiteAStaleBacklogHint(t *testing.T) {
 	w.signaller.Temporal = w.temporal
 	w.run()
 	for range 2 {
-		w.await(w.create(colored("shop", "blue")), "it is Synced", synced)
+		w.await(w.create(configMapManifest("shop", "blue")), "it is Synced", synced)
 	}
 	// The wait must end before a long poll expires, which would reset the hint.
 	eventually.Within(t, "the normal queue is polled", 45*time.Second, func() bool { return normalPolls.Load() > 0 })

@@ -72,7 +72,7 @@ func (w *wakeRecorder) Changed(_ context.Context, ref wire.ProxyRef) error {
 	return nil
 }
 
-func (w *wakeRecorder) set() []string {
+func (w *wakeRecorder) uniqueNames() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Compact(slices.Sorted(slices.Values(w.names)))
@@ -89,15 +89,15 @@ func (w *wakeRecorder) count(name string) (n int) {
 	return n
 }
 
-// proxyWithStatus returns a Managed Proxy on the provider named on. Its status has the reason and place, unless
-// they are empty.
-func proxyWithStatus(name, on, reason, place string) *crawl.Proxy {
-	p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: "crawlers", Name: name}, Spec: crawl.ProxySpec{Mode: crawl.ModeManaged, Provider: on}}
+// proxyWithStatus returns a Managed Proxy of the given provider. Its status has a Provisioned condition with
+// reason and an instance in place, each unless the argument is empty.
+func proxyWithStatus(name, providerName, reason, place string) *crawl.Proxy {
+	p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: "crawlers", Name: name}, Spec: crawl.ProxySpec{Mode: crawl.ModeManaged, Provider: providerName}}
 	if reason != "" {
 		p.Status.Conditions = []metav1.Condition{{Type: crawl.ConditionProvisioned, Reason: reason}}
 	}
 	if place != "" {
-		p.Status.Instances = []crawl.InstanceRecord{{Provider: on, Place: place, Name: "proxy-x", Incarnation: 1}}
+		p.Status.Instances = []crawl.InstanceRecord{{Provider: providerName, Place: place, Name: "proxy-x", Incarnation: 1}}
 	}
 	return p
 }
@@ -112,7 +112,7 @@ func deleting(p *crawl.Proxy) *crawl.Proxy {
 	return p
 }
 
-// wakeLoop is a running WakeMoved whose checks the test triggers.
+// wakeLoop is a running WakeMoved whose scans the test triggers.
 type wakeLoop struct {
 	wakeRecorder
 	file   string
@@ -142,14 +142,14 @@ func wakeMoved(t *testing.T, fail error, objects ...client.Object) *wakeLoop {
 	return w
 }
 
-// tick triggers n checks.
+// tick triggers n scans.
 func (w *wakeLoop) tick(n int) {
 	for range n {
 		w.pauses <- time.Time{}
 	}
 }
 
-func TestTheProvidersFileWakesWhomItConcerns(t *testing.T) {
+func TestWakeMovedSignalsAffectedProxies(t *testing.T) {
 	w := wakeMoved(t, errors.New("Temporal is unavailable"),
 		proxyWithStatus("new", "here", "", ""),
 		proxyWithStatus("up", "here", wire.ReasonCreated, "/a"),
@@ -167,7 +167,7 @@ func TestTheProvidersFileWakesWhomItConcerns(t *testing.T) {
 		deleting(proxyWithStatus("wrong-cluster-deleting", "gone", wire.ReasonWrongCluster, "/a")),
 	)
 	w.tick(20) // an affected Proxy is signalled until its status reflects the change
-	if diff := cmp.Diff([]string{"back", "elsewhere", "lost", "refused-elsewhere", "wrong-cluster", "wrong-cluster-deleting"}, w.set()); diff != "" {
+	if diff := cmp.Diff([]string{"back", "elsewhere", "lost", "refused-elsewhere", "wrong-cluster", "wrong-cluster-deleting"}, w.uniqueNames()); diff != "" {
 		t.Errorf("woken (-want +got):\n%s", diff)
 	}
 	for _, name := range []string{"refused-elsewhere", "wrong-cluster"} {
@@ -180,7 +180,7 @@ func TestTheProvidersFileWakesWhomItConcerns(t *testing.T) {
 	}
 }
 
-func TestOtherSettingsWakeWhomTheProviderRefusedOnce(t *testing.T) {
+func TestSettingsChangeSignalsRejectedProxiesOnce(t *testing.T) {
 	w := wakeMoved(t, nil,
 		proxyWithStatus("up", "here", wire.ReasonCreated, "/a"),
 		proxyWithStatus("refused", "here", wire.ReasonPermanent, "/a"),
@@ -188,15 +188,15 @@ func TestOtherSettingsWakeWhomTheProviderRefusedOnce(t *testing.T) {
 		paused(proxyWithStatus("paused", "here", wire.ReasonPermanent, "/a")),
 	)
 	w.tick(3)
-	if got := w.set(); len(got) > 0 {
+	if got := w.uniqueNames(); len(got) > 0 {
 		t.Errorf("a start woke %v", got)
 	}
 	if err := os.WriteFile(w.file, []byte("providers: [{name: here, type: process, process: {place: /a, room: 7}}]"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	for end := time.Now().Add(time.Minute); len(w.set()) < 2; time.Sleep(20 * time.Millisecond) {
+	for end := time.Now().Add(time.Minute); len(w.uniqueNames()) < 2; time.Sleep(20 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("the new settings woke %v only", w.set())
+			t.Fatalf("the new settings woke %v only", w.uniqueNames())
 		}
 	}
 	w.tick(3)
@@ -205,7 +205,7 @@ func TestOtherSettingsWakeWhomTheProviderRefusedOnce(t *testing.T) {
 			t.Errorf("%s was woken %d times", name, n)
 		}
 	}
-	if diff := cmp.Diff([]string{"no-room", "refused"}, w.set()); diff != "" {
+	if diff := cmp.Diff([]string{"no-room", "refused"}, w.uniqueNames()); diff != "" {
 		t.Errorf("woken (-want +got):\n%s", diff)
 	}
 }

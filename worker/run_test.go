@@ -32,9 +32,9 @@ func options(t *testing.T, address string, log *bytes.Buffer) Options {
 	}
 }
 
-func TestRunEndsWhenAQueueCanBeServedNoMore(t *testing.T) {
+func TestRunReturnsFatalWorkerError(t *testing.T) {
 	gone := errors.New("the namespace is gone")
-	// The SDK gives up after two minutes of refused polls.
+	// Simulate the SDK, which reports a fatal error after two minutes of refused polls.
 	refused := func(ctx context.Context, o Options) error {
 		workerOptions(o, "fairlead").OnFatalError(gone)
 		<-ctx.Done()
@@ -46,12 +46,12 @@ func TestRunEndsWhenAQueueCanBeServedNoMore(t *testing.T) {
 	}
 }
 
-func TestRunWaitsForATemporalThatIsAway(t *testing.T) {
+func TestRunRetriesWhileTemporalIsUnavailable(t *testing.T) {
 	t.Parallel()
 	var log bytes.Buffer
 	ctx, cancel := context.WithCancel(t.Context())
 	o := options(t, "127.0.0.1:1", &log)
-	o.Log = slog.New(slog.NewTextHandler(&trigger{buffer: &log, on: "; retrying", do: cancel}, nil))
+	o.Log = slog.New(slog.NewTextHandler(&triggerWriter{buffer: &log, match: "; retrying", callback: cancel}, nil))
 	if err := Run(ctx, o); err != nil {
 		t.Errorf("run returned %v", err)
 	}
@@ -60,16 +60,16 @@ func TestRunWaitsForATemporalThatIsAway(t *testing.T) {
 	}
 }
 
-// trigger is a writer that calls do whenever a write contains on.
-type trigger struct {
-	buffer *bytes.Buffer
-	on     string
-	do     func()
+// triggerWriter is a writer that calls callback whenever the written data contains match.
+type triggerWriter struct {
+	buffer   *bytes.Buffer
+	match    string
+	callback func()
 }
 
-func (w *trigger) Write(p []byte) (int, error) {
-	if bytes.Contains(p, []byte(w.on)) {
-		w.do()
+func (w *triggerWriter) Write(p []byte) (int, error) {
+	if bytes.Contains(p, []byte(w.match)) {
+		w.callback()
 	}
 	return w.buffer.Write(p)
 }
@@ -97,7 +97,7 @@ func TestWorkersStopAtTheSameTime(t *testing.T) {
 	stopped.Wait()
 }
 
-func TestWorkersThatDoNotStopAreNotWaitedForLong(t *testing.T) {
+func TestShutdownTimesOutOnStuckWorker(t *testing.T) {
 	stuck := &slowWorker{stopping: make(chan struct{}), release: make(chan struct{})}
 	defer close(stuck.release)
 	var log bytes.Buffer

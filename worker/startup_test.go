@@ -32,7 +32,7 @@ func vmSpec(address crawl.Address) crawl.ProxySpec {
 func TestUnreachableAndMisconfiguredVMsAreNotRebuilt(t *testing.T) {
 	t.Parallel()
 	f, cloud := newCloudFleet(t)
-	unreachable := vmSpec("ephemeral") // It listens on another port, which looks like a firewall.
+	unreachable := vmSpec("ephemeral") // The proxy listens on the wrong port, so probes fail as if a firewall blocked them.
 	unreachable.Provider, unreachable.CloudInit = f.namespace, &crawl.CloudInit{UserData: "http_port 3129"}
 	unreachable.HealthCheck = &crawl.HealthCheck{Interval: &metav1.Duration{Duration: time.Second}}
 	member := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Name: "member", Labels: map[string]string{crawl.LabelPool: "new"}}, Spec: unreachable}

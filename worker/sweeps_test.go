@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-func TestOrphansGoAfterTwoSweeps(t *testing.T) {
+func TestOrphansAreDeletedAfterTwoSweeps(t *testing.T) {
 	w := newWorld(t)
 	owner := &crawl.Proxy{
 		ObjectMeta: metav1.ObjectMeta{Name: "owner", Annotations: map[string]string{crawl.AnnotationPaused: "true"}},
@@ -74,7 +74,7 @@ func TestOrphansGoAfterTwoSweeps(t *testing.T) {
 	})
 }
 
-func TestObjectsWithoutWorkflowGetOne(t *testing.T) {
+func TestObjectSweepStartsMissingWorkflows(t *testing.T) {
 	w := newWorld(t)
 	endpoint := &crawl.Endpoint{Host: "127.0.0.1", Port: 1}
 	idle := w.create(&crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Name: "idle"}, Spec: crawl.ProxySpec{Mode: crawl.ModeExternal, Endpoint: endpoint}})

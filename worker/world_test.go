@@ -72,7 +72,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// processProvider returns a provider for the given cluster ID whose clock is ago in the past.
+// processProvider returns a provider for the given cluster ID, with a clock that is set back by ago.
 func (w *world) processProvider(cluster string, ago time.Duration) *process.Provider {
 	w.t.Helper()
 	p, err := process.New(process.Options{

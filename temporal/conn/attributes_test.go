@@ -85,7 +85,7 @@ func TestMissingSearchAttributeIsAdded(t *testing.T) {
 	a.awaitType(wire.KeyProvider.GetValueType())
 }
 
-func TestSearchAttributeOfAnotherTypeIsNotWaitedFor(t *testing.T) {
+func TestDialFailsOnSearchAttributeOfWrongType(t *testing.T) {
 	t.Parallel()
 	a := newAttribute(t)
 	a.setType(enumspb.INDEXED_VALUE_TYPE_INT)

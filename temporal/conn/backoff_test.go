@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestActivityThatIsStuckForADayCostsFewAttempts(t *testing.T) {
+func TestBackOffLimitsAttemptsPerDay(t *testing.T) {
 	for _, delay := range []time.Duration{0, 2 * time.Second, 15 * time.Second, 5 * time.Minute} {
 		attempts := 0
 		for waited := time.Duration(0); waited < 24*time.Hour; waited += cmp.Or(backOff(delay, waited), time.Minute) {

@@ -64,7 +64,7 @@ func (s *slowStartServer) serve(t *testing.T) (address string) {
 	return l.Addr().String()
 }
 
-func TestUnavailableSearchAttributesAreWaitedFor(t *testing.T) {
+func TestDialRetriesUntilSearchAttributesAreAvailable(t *testing.T) {
 	t.Parallel()
 	s := &slowStartServer{}
 	s.refusals.Store(1)

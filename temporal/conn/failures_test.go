@@ -21,7 +21,7 @@ import (
 type canceler struct {
 	interceptor.WorkerInterceptorBase
 	cause error
-	ended error
+	err   error
 }
 
 func (e *canceler) InterceptActivity(_ context.Context, next interceptor.ActivityInboundInterceptor) interceptor.ActivityInboundInterceptor {
@@ -30,19 +30,20 @@ func (e *canceler) InterceptActivity(_ context.Context, next interceptor.Activit
 
 type canceledActivity struct {
 	interceptor.ActivityInboundInterceptorBase
-	of *canceler
+	canceler *canceler
 }
 
 func (a *canceledActivity) ExecuteActivity(ctx context.Context, in *interceptor.ExecuteActivityInput) (any, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	cancel(a.of.cause)
+	cancel(a.canceler.cause)
 	result, err := a.Next.ExecuteActivity(ctx, in)
-	a.of.ended = err
+	a.canceler.err = err
 	return result, err
 }
 
-// Only a requested cancellation leaves the error unclassified. Temporal does not store that error's text.
-func TestAnActivityWhoseContextEnds(t *testing.T) {
+// Only a requested cancellation leaves the error unclassified, and so unredacted. That is safe because Temporal
+// does not store the error text of a cancelled activity.
+func TestErrorClassificationOfCanceledActivity(t *testing.T) {
 	cutOff := func(ctx context.Context) error {
 		<-ctx.Done()
 		return fmt.Errorf("GET https://bob:canary@host/%s: %w", strings.Repeat("x", 3_000), ctx.Err())
@@ -71,8 +72,8 @@ func TestAnActivityWhoseContextEnds(t *testing.T) {
 				t.Fatal("the activity succeeded, want an error")
 			}
 			var app *temporal.ApplicationError
-			if got := errors.As(outer.ended, &app); got != tt.classified {
-				t.Fatalf("classified: %v, as %T", got, outer.ended)
+			if got := errors.As(outer.err, &app); got != tt.classified {
+				t.Fatalf("classified: %v, as %T", got, outer.err)
 			}
 			if !tt.classified {
 				return

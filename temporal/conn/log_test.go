@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestFailuresOfActivitiesAreInformation(t *testing.T) {
+func TestActivityErrorsAreLoggedAtInfoLevel(t *testing.T) {
 	for level, want := range map[slog.Level]string{
 		slog.LevelInfo: "level=INFO msg=\"Activity error.\" part=temporal\nlevel=ERROR msg=other part=temporal\n",
 		slog.LevelWarn: "level=ERROR msg=other part=temporal\n",

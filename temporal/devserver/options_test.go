@@ -101,7 +101,7 @@ func TestParse(t *testing.T) {
 	}
 }
 
-func TestParseRefuses(t *testing.T) {
+func TestParseRejectsInvalidArguments(t *testing.T) {
 	tests := map[string]struct{ args, want string }{
 		"an argument":                     {"up", `unexpected argument "up"`},
 		"an unknown flag":                 {"--nope", "not defined: -nope"},

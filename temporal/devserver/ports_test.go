@@ -18,7 +18,7 @@ func TestReservedPortsAreNotHandedOutAgain(t *testing.T) {
 			}
 			given[p] = true
 		}
-		runtime.GC() // would close an unreferenced listener
+		runtime.GC() // would release a port that only an unreferenced listener held
 		runtime.GC()
 	}
 }

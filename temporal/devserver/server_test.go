@@ -43,7 +43,7 @@ func testMain(m *testing.M) int {
 	return m.Run()
 }
 
-func TestServerKeepsWhatItWasToldAcrossRestarts(t *testing.T) {
+func TestServerPersistsDataAcrossRestarts(t *testing.T) {
 	// The path has characters that are special in a SQLite URI.
 	db := filepath.Join(t.TempDir(), "a b#c%3f", "temporal.db")
 	first := start(t, "--db-filename="+db, "--namespace=one", "--search-attribute=Phase=Keyword", "--retention=48h")
@@ -55,7 +55,7 @@ func TestServerKeepsWhatItWasToldAcrossRestarts(t *testing.T) {
 
 	second := start(t, "--db-filename="+db, "--namespace=two", "--search-attribute=Phase=Keyword", "--search-attribute=Alive=Bool")
 	waitFound(t, second.dial(t, "one"), `Phase = "Ready"`, "before")
-	// A namespace and an attribute that the old database lacked.
+	// Use a namespace and a search attribute that the existing database lacked.
 	runWorkflow(t, second.dial(t, "two"), "after", temporal.NewSearchAttributeKeyBool("Alive").ValueSet(true))
 	waitFound(t, second.dial(t, "two"), `Alive = true`, "after")
 	second.kill(t)
@@ -96,7 +96,7 @@ func TestServerServesTheWebUI(t *testing.T) {
 	}
 }
 
-func TestTakenPortIsNamed(t *testing.T) {
+func TestErrorNamesPortInUse(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -116,7 +116,7 @@ func TestTakenPortIsNamed(t *testing.T) {
 	}
 }
 
-func TestSuiteOfTheSDKStartsIt(t *testing.T) {
+func TestSDKTestSuiteStartsServer(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
 	defer cancel()
 	attributes := temporal.NewSearchAttributes(temporal.NewSearchAttributeKeyKeyword("Phase").ValueSet(""))

@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-func TestARequestIsForThePlanThatWasShownWhenItCame(t *testing.T) {
-	moving := func(t *testing.T, asks func(env *testsuite.TestWorkflowEnvironment)) *fake {
+func TestSyncRequestApprovesPlanShownOnArrival(t *testing.T) {
+	requestDuringNewPlan := func(t *testing.T, request func(env *testsuite.TestWorkflowEnvironment)) *fake {
 		t.Helper()
 		o := newFake()
 		o.claim.ManualSync = true
@@ -19,19 +19,19 @@ func TestARequestIsForThePlanThatWasShownWhenItCame(t *testing.T) {
 		o.fail = func(name string) error {
 			if name == published {
 				o.fail = nil
-				asks(env)
+				request(env)
 			}
 			return nil
 		}
 		o.runOnce(t, state, func(e *testsuite.TestWorkflowEnvironment) { env = e; wake(e) })
-		o.phase(t, wire.AddonOutOfSync)
+		o.expectPhase(t, wire.AddonOutOfSync)
 		if o.live != "" {
 			t.Errorf("%s was applied without review", o.live)
 		}
 		return o
 	}
 	t.Run("a signal while another plan is published", func(t *testing.T) {
-		o := moving(t, func(env *testsuite.TestWorkflowEnvironment) {
+		o := requestDuringNewPlan(t, func(env *testsuite.TestWorkflowEnvironment) {
 			env.SignalWorkflow(wire.SignalSync, wire.SyncInput{Who: "ann"})
 		})
 		if want := "plan-v1-over--0"; o.claim.Approve != want {
@@ -50,7 +50,7 @@ func TestARequestIsForThePlanThatWasShownWhenItCame(t *testing.T) {
 			return nil
 		}
 		o.runOnce(t, nil, func(e *testsuite.TestWorkflowEnvironment) { env = e })
-		o.phase(t, wire.AddonOutOfSync)
+		o.expectPhase(t, wire.AddonOutOfSync)
 		if o.claim.Approve != "" || o.live != "" {
 			t.Errorf("approved %q, applied %q", o.claim.Approve, o.live)
 		}
@@ -76,10 +76,10 @@ func TestTheInventoryOfAnApprovedSyncIsPublishedBeforeAnythingIsWritten(t *testi
 		return nil
 	}
 	o.runOnce(t, state, wake)
-	o.phase(t, wire.AddonSynced)
+	o.expectPhase(t, wire.AddonSynced)
 }
 
-func TestAnApprovedPlanThatIsLostIsMadeAnew(t *testing.T) {
+func TestLostApprovedPlanIsRecomputed(t *testing.T) {
 	o, state := approved(t)
 	o.fail = func(name string) error {
 		if name == applied+wire.PartAll && o.lost == "" {
@@ -88,7 +88,7 @@ func TestAnApprovedPlanThatIsLostIsMadeAnew(t *testing.T) {
 		return nil
 	}
 	o.runOnce(t, state, wake)
-	o.phase(t, wire.AddonSynced)
+	o.expectPhase(t, wire.AddonSynced)
 	if last := o.history[len(o.history)-1]; last.Approver.Name != "ann" {
 		t.Errorf("last history entry = %+v", last)
 	}

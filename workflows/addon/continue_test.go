@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-func TestARequestOutlivesARunWhoseHistoryIsFull(t *testing.T) {
+func TestSyncRequestSurvivesContinueAsNew(t *testing.T) {
 	o := newFake()
 	o.claim.ManualSync = true
 	state := o.runOnce(t, nil, nil)
@@ -32,11 +32,11 @@ func TestARequestOutlivesARunWhoseHistoryIsFull(t *testing.T) {
 	if err := converter.GetDefaultDataConverter().FromPayloads(again.Input, &next); err != nil {
 		t.Fatal(err)
 	}
-	o.called(t)
+	o.expectCalls(t)
 
 	env = environment()
 	o.register(env)
 	env.ExecuteWorkflow(Workflow, next)
-	o.called(t, wire.ActivityAddonAsk, claimed, previewed, published, applied+wire.PartAll, published)
-	o.phase(t, wire.AddonSynced)
+	o.expectCalls(t, wire.ActivityAddonAsk, claimed, previewed, published, applied+wire.PartAll, published)
+	o.expectPhase(t, wire.AddonSynced)
 }

@@ -27,7 +27,7 @@ func TestUninstall(t *testing.T) {
 		if o.runOnce(t, state, wake) != nil || !o.released || o.removed {
 			t.Errorf("released %v, removed %v", o.released, o.removed)
 		}
-		o.called(t, claimed, wire.ActivityAddonRelease)
+		o.expectCalls(t, claimed, wire.ActivityAddonRelease)
 	})
 	t.Run("runs hooks around the removal", func(t *testing.T) {
 		o, state := synced()
@@ -35,7 +35,7 @@ func TestUninstall(t *testing.T) {
 		if o.runOnce(t, state, wake) != nil || !o.released || !o.removed || o.kept == "" {
 			t.Errorf("released %v, removed %v, kept %q", o.released, o.removed, o.kept)
 		}
-		o.called(t, claimed, published, hooked+"pre-delete/0", published, tidied, published,
+		o.expectCalls(t, claimed, published, hooked+"pre-delete/0", published, tidied, published,
 			wire.ActivityAddonRemove, published, hooked+"post-delete/0", published, tidied, wire.ActivityAddonRelease)
 	})
 	t.Run("stops at a pre-delete hook that fails, and can be cancelled", func(t *testing.T) {
@@ -45,7 +45,7 @@ func TestUninstall(t *testing.T) {
 			return wire.AddonHookResult{Failed: "volumes are in use"}
 		}
 		state = o.runOnce(t, state, wake)
-		o.phase(t, wire.AddonError)
+		o.expectPhase(t, wire.AddonError)
 		if msg := o.claim.Stored.Message; o.removed || !strings.Contains(msg, "volumes are in use") || !strings.Contains(msg, "rendimiento.ai/uninstall-") {
 			t.Errorf("removed %v, message %q", o.removed, msg)
 		}
@@ -71,7 +71,7 @@ func TestUninstall(t *testing.T) {
 		if diff := cmp.Diff([]string{wire.AddonUninstalling + ": try 2: hook 2 of 2, post-delete Job bye", wire.AddonUninstalling + ": try 2: 2 hooks have run"}, o.statuses); diff != "" {
 			t.Errorf("statuses (-want +got):\n%s", diff)
 		}
-		o.called(t, claimed, published, hooked+"post-delete/0", published, tidied, wire.ActivityAddonRelease)
+		o.expectCalls(t, claimed, published, hooked+"post-delete/0", published, tidied, wire.ActivityAddonRelease)
 	})
 }
 

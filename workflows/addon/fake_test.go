@@ -28,7 +28,7 @@ type fake struct {
 	// live is the content in the cluster, and drifted counts the objects that differ from it.
 	live    string
 	drifted int
-	// health is that of the live objects. It becomes Healthy after healsAfter polls.
+	// health is the health of the live objects. It becomes Healthy after healsAfter polls.
 	health     wire.AddonHealth
 	healsAfter int
 	// blocked, adopts, mass and replace are returned in the preview.

@@ -23,14 +23,14 @@ var record = flag.Bool("record", false, "record new histories for the replay tes
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// recordings were made by a real server. `make record` writes new ones.
+// recordings are histories recorded on a real server. `make record` writes new ones.
 var recordings = historytest.Recordings{Dir: "../testdata/addon", Register: func(w sdkworker.WorkflowRegistry) {
 	w.RegisterWorkflowWithOptions(Workflow, workflow.RegisterOptions{Name: wire.WorkflowAddon})
 }}
 
 func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
 
-// A state without a recorded history could break on replay unnoticed.
+// Without a recorded history for a phase, a change could break its replay unnoticed.
 func TestRecordingsHaveEveryPhase(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(recordings.Dir, fmt.Sprintf("v%d-*.json", Version)))
 	if err != nil || len(files) == 0 {

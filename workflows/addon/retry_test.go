@@ -21,7 +21,7 @@ func failing(name, kind string) func(string) error {
 	}
 }
 
-func TestFailuresAreToldOnceAndTriedAgain(t *testing.T) {
+func TestFailuresAreRetriedWithBackoff(t *testing.T) {
 	o := newFake()
 	o.fail = failing(previewed, wire.FailurePermanent)
 	state := o.runOnce(t, nil, nil)
@@ -29,7 +29,7 @@ func TestFailuresAreToldOnceAndTriedAgain(t *testing.T) {
 	for range 6 {
 		began := state.Failure.Until
 		state = o.runOnce(t, state, nil)
-		o.called(t, claimed, previewed, published) // publishes the next retry time
+		o.expectCalls(t, claimed, previewed, published) // publishes the next retry time
 		if got := o.claim.Stored.NextTry; !got.Equal(state.Failure.Until.Truncate(time.Second)) {
 			t.Errorf("NextTry = %s, want %s", got, state.Failure.Until)
 		}
@@ -42,33 +42,33 @@ func TestFailuresAreToldOnceAndTriedAgain(t *testing.T) {
 
 	t.Log("a signal without a change does not retry early")
 	state = o.runOnce(t, state, wake)
-	o.called(t, claimed)
+	o.expectCalls(t, claimed)
 
 	t.Log("an edit retries immediately")
 	o.fail, o.claim.Inputs = nil, "in2"
 	o.runOnce(t, state, wake)
-	o.phase(t, wire.AddonSynced)
+	o.expectPhase(t, wire.AddonSynced)
 	if got := o.claim.Stored.NextTry; !got.IsZero() {
 		t.Errorf("NextTry = %s after a successful sync, want zero", got)
 	}
 }
 
-func TestAnotherSourceIsTriedAtOnce(t *testing.T) {
+func TestSourceChangeRetriesImmediately(t *testing.T) {
 	o := newFake()
 	o.apply = func(wire.AddonApplyInput) *wire.AddonApplied { return &wire.AddonApplied{Failed: "a webhook refuses"} }
 	state := o.runOnce(t, nil, nil)
-	o.phase(t, wire.AddonError)
+	o.expectPhase(t, wire.AddonError)
 	o.apply, o.content = nil, "v2"
 	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalMoved, nil) }, time.Second)
 	})
-	o.phase(t, wire.AddonSynced)
+	o.expectPhase(t, wire.AddonSynced)
 	if got := o.history[len(o.history)-1].At.Sub(o.history[0].At); got >= firstRetry {
 		t.Errorf("it was tried again after %s", got)
 	}
 }
 
-func TestATimeoutIsToldOnceInWordsOfItsOwn(t *testing.T) {
+func TestTimeoutIsReportedOnceWithStableMessage(t *testing.T) {
 	o := newFake()
 	o.fail = func(name string) error {
 		if name == previewed {
@@ -77,7 +77,7 @@ func TestATimeoutIsToldOnceInWordsOfItsOwn(t *testing.T) {
 		return nil
 	}
 	state := o.runOnce(t, nil, nil)
-	o.phase(t, wire.AddonError)
+	o.expectPhase(t, wire.AddonError)
 	stored := o.claim.Stored
 	if want := "the step timed out or no worker was available (Heartbeat)"; stored.Message != want {
 		t.Errorf("the message is %q, want %q", stored.Message, want)
@@ -101,20 +101,20 @@ func TestAFailedHookIsRetriedAlone(t *testing.T) {
 		o := newFake()
 		o.hooks, o.hook = jobs, failing("post-install", 1)
 		state := o.runOnce(t, nil, nil)
-		o.phase(t, wire.AddonError)
+		o.expectPhase(t, wire.AddonError)
 		if o.claim.Stored.Adopted || o.history[0].Outcome != wire.OutcomeFailed {
 			t.Errorf("adopted %v, history %+v", o.claim.Stored.Adopted, o.history)
 		}
 		o.hook = nil
 		o.runOnce(t, state, nil) // the retry timer fires
-		o.called(t, claimed, previewed, published, hooked+"post-install/1", published, tidied, published)
-		o.phase(t, wire.AddonSynced)
+		o.expectCalls(t, claimed, previewed, published, hooked+"post-install/1", published, tidied, published)
+		o.expectPhase(t, wire.AddonSynced)
 	})
 	t.Run("a pre hook, with the hook objects that it needs", func(t *testing.T) {
 		o := newFake()
 		o.hooks, o.hook = jobs, failing("pre-install", 2)
 		state := o.runOnce(t, nil, nil)
-		o.phase(t, wire.AddonError)
+		o.expectPhase(t, wire.AddonError)
 		if o.live != "" {
 			t.Errorf("%q was applied although a pre hook failed", o.live)
 		}
@@ -132,7 +132,7 @@ func TestAFailedHookIsRetriedAlone(t *testing.T) {
 		if diff := cmp.Diff(want, o.statuses); diff != "" {
 			t.Errorf("statuses (-want +got):\n%s", diff)
 		}
-		o.called(t, claimed, previewed, published, applied+wire.PartEarly, hooked+"pre-install/0", hooked+"pre-install/2", published, tidied, published,
+		o.expectCalls(t, claimed, previewed, published, applied+wire.PartEarly, hooked+"pre-install/0", hooked+"pre-install/2", published, tidied, published,
 			applied+wire.PartRest, published, hooked+"post-install/0", published, hooked+"post-install/1", published, tidied, published)
 		first, again := o.ran[2], o.ran[4]
 		if first == again {
@@ -152,9 +152,9 @@ func TestAFailedHookIsRetriedAlone(t *testing.T) {
 		o.apply = nil
 		o.claim.Stored.Phase = wire.AddonSyncing // as if terminated during the sync
 		o.runOnce(t, nil, nil)
-		o.called(t, claimed, previewed, applied+wire.PartEarly, applied+wire.PartRest, published,
+		o.expectCalls(t, claimed, previewed, applied+wire.PartEarly, applied+wire.PartRest, published,
 			hooked+"post-install/0", published, hooked+"post-install/1", published, tidied, published)
-		o.phase(t, wire.AddonSynced)
+		o.expectPhase(t, wire.AddonSynced)
 	})
 	t.Run("the workflow is terminated after the apply", func(t *testing.T) {
 		o := newFake()
@@ -165,11 +165,11 @@ func TestAFailedHookIsRetriedAlone(t *testing.T) {
 		if slices.Contains(o.calls, hooked+"pre-install/1") {
 			t.Errorf("the new workflow ran %v", o.calls)
 		}
-		o.phase(t, wire.AddonSynced)
+		o.expectPhase(t, wire.AddonSynced)
 	})
 }
 
-func TestWhatASyncIsAboutToDo(t *testing.T) {
+func TestProgressMessage(t *testing.T) {
 	hooks := []wire.AddonHook{{Event: "pre-install", Kind: "Job", Name: "check"}, {Event: "post-install", Kind: "Job", Name: "seed"}}
 	for _, c := range []struct {
 		done    int

@@ -47,7 +47,8 @@ var scenarios = map[string]func(p *player){
 		p.awaitPhase(wire.AddonError)
 		drift(4)
 		p.awaitPhase(wire.AddonError)
-		// In Error a health poll is always pending, so the workflow would never be idle.
+		// Leave the Error phase: a health poll is always pending there, so the workflow would never become
+		// idle.
 		p.change(func(o *fake) { o.fail = nil })
 		p.awaitPhase(wire.AddonSynced)
 	},
@@ -93,7 +94,7 @@ var scenarios = map[string]func(p *player){
 		p.claim.ManualSync = true
 		p.start()
 		p.awaitPhase(wire.AddonOutOfSync)
-		p.Idle() // an earlier request would refer to the previous status
+		p.Idle() // a request sent any earlier would refer to the previous status
 		handle, err := p.Client.UpdateWorkflow(p.T.Context(), client.UpdateWorkflowOptions{
 			WorkflowID: p.Name, UpdateName: wire.UpdateSync, Args: []any{wire.SyncInput{Who: "ann"}}, WaitForStage: client.WorkflowUpdateStageCompleted,
 		})

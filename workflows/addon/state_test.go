@@ -9,8 +9,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// The workflow's state has sync a, approved by ann, while the Addon has a different status.
-func TestWhichSyncCountsWhenTheObjectTellsAnother(t *testing.T) {
+// The workflow's state holds sync "a", approved by ann, while the Addon has a different status. The sequence
+// numbers decide which sync is kept.
+func TestMergeKeepsTheNewerSync(t *testing.T) {
 	stored := func(sequence int64, sync string) wire.AddonClaim {
 		c := wire.AddonClaim{Stored: wire.AddonStatus{Sequence: sequence, Message: "another"}}
 		if sync != "" {
@@ -20,7 +21,7 @@ func TestWhichSyncCountsWhenTheObjectTellsAnother(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		claim    wire.AddonClaim
-		forgets  bool // the state has no sync
+		noSync   bool // the workflow's state starts without a sync
 		want     string
 		sequence int64
 	}{
@@ -32,7 +33,7 @@ func TestWhichSyncCountsWhenTheObjectTellsAnother(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := State{Version: Version, Stored: wire.AddonStatus{Sequence: 5}, Sync: &wire.AddonSync{ID: "a", Approver: wire.Approver{Name: "ann"}}}
-			if test.forgets {
+			if test.noSync {
 				s.Sync = nil
 			}
 			s.merge(test.claim)
@@ -47,7 +48,7 @@ func TestWhichSyncCountsWhenTheObjectTellsAnother(t *testing.T) {
 	}
 }
 
-func TestARunOfANewerPlanWaitsForANewerWorker(t *testing.T) {
+func TestNewerPlanVersionWaitsForNewerWorker(t *testing.T) {
 	env := environment()
 	env.ExecuteWorkflow(Workflow, Input{Addon: ref, Version: Version + 1})
 	var panicked *temporal.PanicError // a panic fails the workflow task, not the workflow

@@ -52,14 +52,14 @@ func wake(env *testsuite.TestWorkflowEnvironment) {
 	env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, time.Second)
 }
 
-func (o *fake) called(t *testing.T, want ...string) {
+func (o *fake) expectCalls(t *testing.T, want ...string) {
 	t.Helper()
 	if diff := cmp.Diff(want, o.calls); diff != "" {
 		t.Errorf("activities (-want +got):\n%s", diff)
 	}
 }
 
-func (o *fake) phase(t *testing.T, want string) {
+func (o *fake) expectPhase(t *testing.T, want string) {
 	t.Helper()
 	if st := o.claim.Stored; st.Phase != want {
 		t.Errorf("phase = %s (%s), want %s", st.Phase, st.Message, want)
@@ -75,11 +75,11 @@ const (
 	tidied    = wire.ActivityAddonTidy
 )
 
-func TestASyncWithoutHooksIsFiveActivities(t *testing.T) {
+func TestSyncWithoutHooksRunsFiveActivities(t *testing.T) {
 	o := newFake()
 	state := o.runOnce(t, nil, nil)
-	o.called(t, claimed, previewed, published, applied+wire.PartAll, published)
-	o.phase(t, wire.AddonSynced)
+	o.expectCalls(t, claimed, previewed, published, applied+wire.PartAll, published)
+	o.expectPhase(t, wire.AddonSynced)
 	st := o.claim.Stored
 	if st.AppliedHash != "v1" || !st.Adopted || st.Sync != nil || st.PlanHash != "" || st.Sets != (wire.AddonSets{Render: "render-v1", Inventory: "exact-v1"}) {
 		t.Errorf("the status is %+v", st)
@@ -90,12 +90,12 @@ func TestASyncWithoutHooksIsFiveActivities(t *testing.T) {
 
 	t.Log("a signal without a change claims and previews, and writes nothing")
 	state = o.runOnce(t, state, wake)
-	o.called(t, claimed, previewed)
+	o.expectCalls(t, claimed, previewed)
 
 	t.Log("drift is healed and recorded in the history")
 	o.drifted = 2
 	o.runOnce(t, state, wake)
-	o.called(t, claimed, previewed, published, applied+wire.PartAll, published)
+	o.expectCalls(t, claimed, previewed, published, applied+wire.PartAll, published)
 	if last := o.history[len(o.history)-1]; !strings.HasPrefix(last.Message, "healed: ") {
 		t.Errorf("last history entry = %+v", last)
 	}
@@ -112,15 +112,15 @@ func TestTheInventoryIsPublishedBeforeAnythingIsWritten(t *testing.T) {
 	o.runOnce(t, nil, nil)
 }
 
-func TestHooksRunInTheirPlaces(t *testing.T) {
+func TestHooksRunInOrderAroundApply(t *testing.T) {
 	o := newFake()
 	o.hooks = jobs
 	o.runOnce(t, nil, nil)
-	o.called(t, claimed, previewed, published, applied+wire.PartEarly,
+	o.expectCalls(t, claimed, previewed, published, applied+wire.PartEarly,
 		hooked+"pre-install/0", published, hooked+"pre-install/1", published, hooked+"pre-install/2", published, tidied, published,
 		applied+wire.PartRest, published,
 		hooked+"post-install/0", published, hooked+"post-install/1", published, tidied, published)
-	o.phase(t, wire.AddonSynced)
+	o.expectPhase(t, wire.AddonSynced)
 	if len(o.hookRuns) != 5 {
 		t.Errorf("%d hook results were published, want 5", len(o.hookRuns))
 	}
@@ -131,15 +131,15 @@ func TestManualSyncAppliesWhatWasReviewed(t *testing.T) {
 		o := newFake()
 		o.claim.ManualSync = true
 		state := o.runOnce(t, nil, nil)
-		o.called(t, claimed, previewed, published)
-		o.phase(t, wire.AddonOutOfSync)
+		o.expectCalls(t, claimed, previewed, published)
+		o.expectPhase(t, wire.AddonOutOfSync)
 		return o, state
 	}
 	t.Run("by its hash", func(t *testing.T) {
 		o, state := manual()
 		o.approve(o.claim.Stored.PlanHash, "ann")
 		o.runOnce(t, state, wake)
-		o.phase(t, wire.AddonSynced)
+		o.expectPhase(t, wire.AddonSynced)
 		if last := o.history[len(o.history)-1]; last.Approver.Name != "ann" || last.PlanHash != "plan-v1-over--0" {
 			t.Errorf("last history entry = %+v", last)
 		}
@@ -148,7 +148,7 @@ func TestManualSyncAppliesWhatWasReviewed(t *testing.T) {
 		o, state := manual()
 		o.claim.SyncRequest, o.claim.Inputs = 1, "in2"
 		o.runOnce(t, state, wake)
-		o.phase(t, wire.AddonSynced)
+		o.expectPhase(t, wire.AddonSynced)
 		if got := o.claim.Stored.AppliedSyncRequest; got != 1 {
 			t.Errorf("appliedSyncRequest = %d, want 1", got)
 		}
@@ -158,14 +158,14 @@ func TestManualSyncAppliesWhatWasReviewed(t *testing.T) {
 		o.content = "v2"
 		o.claim.SyncRequest, o.claim.Inputs = 1, "in2"
 		state = o.runOnce(t, state, wake)
-		o.called(t, claimed, previewed, published)
-		o.phase(t, wire.AddonOutOfSync)
+		o.expectCalls(t, claimed, previewed, published)
+		o.expectPhase(t, wire.AddonOutOfSync)
 		if st := o.claim.Stored; st.AppliedSyncRequest != 1 || st.PlanHash != "plan-v2-over--0" {
 			t.Errorf("the status is %+v", st)
 		}
 		o.approve("plan-v1-over--0", "ann")
 		o.runOnce(t, state, wake)
-		o.phase(t, wire.AddonOutOfSync)
+		o.expectPhase(t, wire.AddonOutOfSync)
 		if o.live != "" {
 			t.Errorf("%s was applied", o.live)
 		}
@@ -178,7 +178,7 @@ func TestManualSyncAppliesWhatWasReviewed(t *testing.T) {
 			return &wire.AddonApplied{Moved: "ConfigMap a has other values"}
 		}
 		o.runOnce(t, state, wake)
-		o.phase(t, wire.AddonOutOfSync)
+		o.expectPhase(t, wire.AddonOutOfSync)
 		last := o.history[len(o.history)-1]
 		if last.Outcome != wire.OutcomeStopped || !strings.Contains(last.Message, "ConfigMap a") || o.live != "v0" {
 			t.Errorf("last history entry = %+v, live is %s", last, o.live)
@@ -193,7 +193,7 @@ func TestManualSyncAppliesWhatWasReviewed(t *testing.T) {
 			return &wire.AddonApplied{Failed: "a webhook refuses Deployment b"}
 		}
 		state = o.runOnce(t, state, wake)
-		o.phase(t, wire.AddonError)
+		o.expectPhase(t, wire.AddonError)
 		o.apply = func(in wire.AddonApplyInput) *wire.AddonApplied {
 			if in.Plan != approved || !in.Approved {
 				t.Errorf("applied %+v, want the approved plan", in)
@@ -201,11 +201,11 @@ func TestManualSyncAppliesWhatWasReviewed(t *testing.T) {
 			return nil
 		}
 		o.runOnce(t, state, nil)
-		o.phase(t, wire.AddonSynced)
+		o.expectPhase(t, wire.AddonSynced)
 	})
 }
 
-func TestWhatWasGivenUpIsNotInTheHistory(t *testing.T) {
+func TestHistoryOmitsApprovalOfAbandonedSync(t *testing.T) {
 	o := newFake()
 	state := o.runOnce(t, nil, nil)
 	o.claim.ManualSync, o.content = true, "v2"
@@ -213,11 +213,11 @@ func TestWhatWasGivenUpIsNotInTheHistory(t *testing.T) {
 	o.approve(o.claim.Stored.PlanHash, "ann")
 	o.fail = failing(applied+wire.PartAll, wire.FailurePermanent)
 	state = o.runOnce(t, state, wake)
-	o.phase(t, wire.AddonError)
+	o.expectPhase(t, wire.AddonError)
 
 	o.fail, o.content, o.claim.Inputs = nil, "v1", "back"
 	o.runOnce(t, state, wake)
-	o.phase(t, wire.AddonSynced)
+	o.expectPhase(t, wire.AddonSynced)
 	want := wire.AddonSyncEnd{Revision: "demo-v1", Outcome: wire.OutcomeSucceeded, Message: "no changes"}
 	got := o.history[len(o.history)-1]
 	got.At = time.Time{}
@@ -228,9 +228,9 @@ func TestWhatWasGivenUpIsNotInTheHistory(t *testing.T) {
 
 func TestGates(t *testing.T) {
 	for name, test := range map[string]struct {
-		world func(*fake)
-		phase string
-		says  string
+		world   func(*fake)
+		phase   string
+		message string
 	}{
 		"object owned by another add-on": {func(o *fake) { o.blocked = "it belongs to x" }, wire.AddonBlocked, "belongs to x"},
 		"adoption with changes":          {func(o *fake) { o.adopts = "changes y" }, wire.AddonBlocked, "changes y"},
@@ -249,9 +249,9 @@ func TestGates(t *testing.T) {
 			o := newFake()
 			test.world(o)
 			o.runOnce(t, nil, nil)
-			o.phase(t, test.phase)
-			if !strings.Contains(o.claim.Stored.Message, test.says) {
-				t.Errorf("the message is %q, want one that says %q", o.claim.Stored.Message, test.says)
+			o.expectPhase(t, test.phase)
+			if !strings.Contains(o.claim.Stored.Message, test.message) {
+				t.Errorf("the message is %q, want one that says %q", o.claim.Stored.Message, test.message)
 			}
 			if test.phase != wire.AddonSynced && o.live == "v1" {
 				t.Error("it was applied")
@@ -260,14 +260,14 @@ func TestGates(t *testing.T) {
 	}
 }
 
-func TestHealthIsWaitedForInARunOfItsOwn(t *testing.T) {
+func TestHealthIsPolledInTheNextRun(t *testing.T) {
 	o := newFake()
 	o.health = wire.AddonHealth{Status: "Progressing", Message: "Deployment a: 0 of 1"}
 	state := o.runOnce(t, nil, nil)
-	o.called(t, claimed, previewed, published, applied+wire.PartAll, published)
-	o.healsAfter = 3 // polls
+	o.expectCalls(t, claimed, previewed, published, applied+wire.PartAll, published)
+	o.healsAfter = 3 // the objects become healthy at the third poll
 	state = o.runOnce(t, state, nil)
-	o.called(t, published)
+	o.expectCalls(t, published)
 	if got := o.claim.Stored.Health.Status; got != wire.Healthy || state == nil {
 		t.Errorf("health = %s, want Healthy", got)
 	}
@@ -276,27 +276,27 @@ func TestHealthIsWaitedForInARunOfItsOwn(t *testing.T) {
 func TestHealthIsWatchedWhileTheSourceFails(t *testing.T) {
 	o := newFake()
 	state := o.runOnce(t, nil, nil)
-	o.phase(t, wire.AddonSynced)
+	o.expectPhase(t, wire.AddonSynced)
 	o.fail = failing(previewed, wire.FailureTransient)
 	state = o.runOnce(t, state, wake)
-	o.phase(t, wire.AddonError)
+	o.expectPhase(t, wire.AddonError)
 	stored := o.claim.Stored
 	o.calls, o.health = nil, wire.AddonHealth{Status: "Missing", Message: "Service a: does not exist"}
 	o.runOnce(t, state, nil)
-	o.called(t, published)
+	o.expectCalls(t, published)
 	stored.Health, stored.Sequence = o.health, stored.Sequence+1
 	if diff := cmp.Diff(stored, o.claim.Stored); diff != "" {
 		t.Errorf("the status (-want +got):\n%s", diff)
 	}
 }
 
-func TestARequestBySignalIsWrittenOnTheObject(t *testing.T) {
+func TestSignalledSyncRequestIsWrittenToAddon(t *testing.T) {
 	o := newFake()
 	o.claim.ManualSync = true
 	state := o.runOnce(t, nil, nil)
 	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalSync, wire.SyncInput{Who: "ann"}) }, time.Second)
 	})
-	o.called(t, wire.ActivityAddonAsk, claimed, previewed, published, applied+wire.PartAll, published)
-	o.phase(t, wire.AddonSynced)
+	o.expectCalls(t, wire.ActivityAddonAsk, claimed, previewed, published, applied+wire.PartAll, published)
+	o.expectPhase(t, wire.AddonSynced)
 }

@@ -29,7 +29,8 @@ var recordings = historytest.Recordings{Dir: "../testdata/gitsync", Register: fu
 
 func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
 
-// TestRecord plays a commit and a failed fetch, and checks what their histories say.
+// TestRecord runs the sync of a commit and a failed fetch on a real server, checks the summaries in the
+// histories, and replays them. With -record, it also saves the histories.
 func TestRecord(t *testing.T) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
 	p := &historytest.Player{T: t, Client: c, Name: "commit"}

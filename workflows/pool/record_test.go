@@ -30,7 +30,8 @@ var recordings = historytest.Recordings{Dir: "../testdata/pool", Register: func(
 
 func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
 
-// TestRecord plays a rollout that fails, stalls and drains, and checks what its history says.
+// TestRecord runs a rollout that fails, stalls and drains on a real server, checks the summaries in the
+// history, and replays it. With -record, it also saves the histories.
 func TestRecord(t *testing.T) {
 	c := localtest.TemporalClient(t, func(o *client.Options) { o.Identity = "recorder" })
 	p := &historytest.Player{T: t, Client: c, Name: "rollout"}
@@ -76,7 +77,8 @@ func TestRecord(t *testing.T) {
 	p.Keep(recordings, Version, *record)
 }
 
-// registerActivities answers each plan from plans, and interrupts each poll with a signal.
+// registerActivities registers fake activities. The planning activity returns the next value from plans, except
+// that it interrupts each poll with a signal. It sends the failure in each request to failures.
 func registerActivities(w worker.Worker, p *historytest.Player, plans <-chan wire.PoolPlan, failures chan<- string) {
 	w.RegisterActivityWithOptions(func(_ context.Context, req wire.PoolPlanRequest) (wire.PoolPlan, error) {
 		if req.Known != "" {

@@ -10,7 +10,7 @@ import (
 
 // The address must stay published until the instance is known to be gone, because withdrawing it ends every
 // lease.
-func TestTheAddressStays(t *testing.T) {
+func TestAddressStaysPublishedUntilInstanceIsGone(t *testing.T) {
 	seen := func(state string) func(*State, *wire.Claim) {
 		return func(s *State, _ *wire.Claim) {
 			s.Ledger[0].Seen = wire.Instance{State: state, Message: "the node is silent"}
@@ -23,9 +23,9 @@ func TestTheAddressStays(t *testing.T) {
 	}
 	paused := func(_ *State, c *wire.Claim) { c.Paused = true }
 	typo := func(_ *State, c *wire.Claim) { c.Provider = "typo" }
-	hinted := func(s *State, _ *wire.Claim) { s.Look = true }
+	getRequested := func(s *State, _ *wire.Claim) { s.Look = true }
 	toExternal := func(_ *State, c *wire.Claim) { *c = external().claim; c.Inputs = "in2" }
-	ready := func() *world { return aProxy().having(wire.StateRunning).healthy(true).published() }
+	ready := func() *world { return newProxyWorld().withInstance(wire.StateRunning).healthy(true).published() }
 	readyExternal := func() *world {
 		w := external().healthy(true)
 		w.state.Health.Incarnation = 0
@@ -43,16 +43,16 @@ func TestTheAddressStays(t *testing.T) {
 		{"kept while the state is unknown", ready().with(seen(wire.StateUnknown)), []string{"Ready", address, "True", "Provisioning"}, Settle},
 		{"kept while unknown and unhealthy", ready().with(seen(wire.StateUnknown)).healthy(false), []string{"Unhealthy", address, "False", "Provisioning"}, Settle},
 		{"withdrawn when stopped", ready().with(seen(wire.StateStopped)), []string{"Replacing", "", "False", "Replacing"}, Delete},
-		{"absent during the first boot", aProxy().having(wire.StateProvisioning), []string{"Provisioning", "", "False", "Provisioning"}, Settle},
+		{"absent during the first boot", newProxyWorld().withInstance(wire.StateProvisioning), []string{"Provisioning", "", "False", "Provisioning"}, Settle},
 		{"kept with an unknown provider", ready().with(problem(wire.ReasonUnavailable)).with(typo), []string{"Waiting", address, "True", "ProviderUnavailable"}, Park},
 		{"kept with a missing Secret", ready().with(problem(wire.ReasonCloudInit)), []string{"Ready", address, "True", "CloudInitError"}, Park},
-		{"kept with a missing Secret during a Get", ready().with(problem(wire.ReasonCredentials)).with(hinted), []string{"Ready", address, "True", "CredentialsError"}, Get},
+		{"kept with a missing Secret during a Get", ready().with(problem(wire.ReasonCredentials)).with(getRequested), []string{"Ready", address, "True", "CredentialsError"}, Get},
 		{"withdrawn when stopped with a missing Secret", ready().with(problem(wire.ReasonCloudInit)).with(seen(wire.StateStopped)), []string{"Failed", "", "False", "CloudInitError"}, Park},
 		{"withdrawn when gone with a missing Secret", ready().with(problem(wire.ReasonCloudInit)).with(seen(wire.StateGone)), []string{"Failed", "", "False", "CloudInitError"}, Park},
 		{"kept while paused after a provider edit", ready().with(paused).with(moved), []string{"Ready", address, "True", "Paused"}, Park},
 		{"kept while paused after a placement edit", ready().with(paused).with(func(_ *State, c *wire.Claim) { c.Places = []string{"z2"} }), []string{"Ready", address, "True", "Paused"}, Park},
 		{"kept while paused after a switch to External", ready().with(toExternal).with(paused), []string{"Ready", address, "True", "Paused"}, Park},
-		{"kept while paused after a switch to Managed", readyExternal().with(func(_ *State, c *wire.Claim) { *c = aProxy().claim }).with(paused), []string{"Ready", externalAddress, "True", "Paused"}, Park},
+		{"kept while paused after a switch to Managed", readyExternal().with(func(_ *State, c *wire.Claim) { *c = newProxyWorld().claim }).with(paused), []string{"Ready", externalAddress, "True", "Paused"}, Park},
 		{"kept while paused after an endpoint edit", readyExternal().with(func(_ *State, c *wire.Claim) { c.Endpoint = &wire.Endpoint{Host: "10.0.0.10", Port: 1} }).with(paused), []string{"Ready", externalAddress, "True", "Paused"}, Park},
 		{"withdrawn when a paused proxy is deleted", ready().with(paused).with(beingDeleted), []string{"Deleting", "", "False", "Deleting"}, Delete},
 	}

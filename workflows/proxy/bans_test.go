@@ -10,13 +10,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// limited sets a limit of five ban reports in ten minutes.
-func limited(s *State, c *wire.Claim) {
+// withBanLimit sets a limit of five ban reports in ten minutes.
+func withBanLimit(s *State, c *wire.Claim) {
 	c.Bans = &wire.BanLimit{Count: 5, Window: 10 * time.Minute}
 	s.Bans = c.Bans
 }
 
-// counted sets a suspicion with the API's count. Zero means that the API was not queried yet.
+// counted sets a Suspicion with the given count of ban reports. Zero means that the API was not queried yet.
 func counted(bans int) func(*State, *wire.Claim) {
 	return func(s *State, _ *wire.Claim) { s.Suspicion = &Suspicion{Counted: bans} }
 }
@@ -42,11 +42,13 @@ const (
 )
 
 func TestBans(t *testing.T) {
-	up := func() *world { return aProxy().draining().having(wire.StateRunning).healthy(true).with(limited) }
+	up := func() *world {
+		return newProxyWorld().withDrainTimeout().withInstance(wire.StateRunning).healthy(true).with(withBanLimit)
+	}
 	unlimited := func(s *State, c *wire.Claim) { c.Bans, s.Bans = nil, nil }
 	paused := func(_ *State, c *wire.Claim) { c.Paused = true }
 	externalProxy := func() *world {
-		w := external().with(limited).healthy(true)
+		w := external().with(withBanLimit).healthy(true)
 		w.state.Health.Incarnation = 0
 		return w.published()
 	}
@@ -57,8 +59,8 @@ func TestBans(t *testing.T) {
 		name          string
 		in            *world
 		want          StepKind
-		phase, reason string // of a Publish step
-		value         string // of a Condemn step
+		phase, reason string // expected in the status of a Publish step
+		value         string // expected in a Condemn step
 	}{
 		{name: "no count without a lease signal", in: up().published(), want: Park},
 		{name: "a lease signal triggers a count", in: up().published().with(counted(0)), want: Count},
@@ -69,14 +71,14 @@ func TestBans(t *testing.T) {
 		{name: "the ban names the exit address if known", in: up().with(withExitIP("203.0.113.7")).published().with(counted(5)), want: Condemn, value: "bans/1/203.0.113.7 banned: 5 reports within 10m0s"},
 		{name: "a banned healthy proxy drains", in: up().published().with(requested(firstBan)), want: Publish, phase: wire.PhaseDraining, reason: wire.ReasonBanned},
 		{name: "the drain waits for leases", in: up().with(requested(firstBan)).published(), want: Drain},
-		{name: "a drained proxy is replaced", in: up().with(requested(firstBan)).published().with(waited(time.Minute, true)), want: Publish, phase: wire.PhaseReplacing, reason: wire.ReasonBanned},
+		{name: "a drained proxy is replaced", in: up().with(requested(firstBan)).published().with(withDrainWait(time.Minute, true)), want: Publish, phase: wire.PhaseReplacing, reason: wire.ReasonBanned},
 		{name: "an unhealthy proxy is deleted without a drain", in: up().healthy(false).with(requested(firstBan)).published(), want: Delete},
 		{name: "the reason persists during the deletion", in: up().healthy(false).with(requested(firstBan)).published().with(func(s *State, _ *wire.Claim) { s.Ledger[0].Deleting = true }), want: Vanish},
 		{name: "a spec edit takes precedence as the reason", in: up().with(requested(firstBan)).with(edited), want: Publish, phase: wire.PhaseDraining, reason: wire.ReasonDraining},
 		{name: "a new address resolves the ban", in: up().with(handled(otherBan)), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonCreated},
-		{name: "the same address is replaced again", in: aProxy().having(wire.StateRunning).with(limited).with(handled(firstBan)), want: Condemn, value: secondBan},
-		{name: "the same address is replaced a third time", in: aProxy().having(wire.StateRunning).with(limited).with(handled(secondBan)), want: Condemn, value: lastBan},
-		{name: "replacement stops after three tries", in: aProxy().having(wire.StateRunning).with(limited).with(handled(lastBan)), want: Publish, phase: wire.PhaseProvisioning, reason: wire.ReasonSameAddress},
+		{name: "the same address is replaced again", in: newProxyWorld().withInstance(wire.StateRunning).with(withBanLimit).with(handled(firstBan)), want: Condemn, value: secondBan},
+		{name: "the same address is replaced a third time", in: newProxyWorld().withInstance(wire.StateRunning).with(withBanLimit).with(handled(secondBan)), want: Condemn, value: lastBan},
+		{name: "replacement stops after three tries", in: newProxyWorld().withInstance(wire.StateRunning).with(withBanLimit).with(handled(lastBan)), want: Publish, phase: wire.PhaseProvisioning, reason: wire.ReasonSameAddress},
 		{name: "the proxy serves with the same address", in: up().with(handled(lastBan)), want: Publish, phase: wire.PhaseReady, reason: wire.ReasonSameAddress},
 		{name: "the proxy then stays idle", in: up().with(handled(lastBan)).published(), want: Park},
 		{name: "a manual request replaces it again", in: up().healthy(false).with(handled(lastBan)).with(requested("now")).published(), want: Delete},
@@ -107,11 +109,13 @@ func TestBans(t *testing.T) {
 	}
 }
 
-// TestBansAreTold checks the Ready condition, which decides whether the proxy can be leased.
-func TestBansAreTold(t *testing.T) {
-	up := func() *world { return aProxy().draining().having(wire.StateRunning).healthy(true).with(limited) }
+// TestBansAreReportedInReadyCondition checks the Ready condition, which decides whether the proxy can be leased.
+func TestBansAreReportedInReadyCondition(t *testing.T) {
+	up := func() *world {
+		return newProxyWorld().withDrainTimeout().withInstance(wire.StateRunning).healthy(true).with(withBanLimit)
+	}
 	externalProxy := func() *world {
-		w := external().with(limited).healthy(true)
+		w := external().with(withBanLimit).healthy(true)
 		w.state.Health.Incarnation = 0
 		return w.published().with(counted(7))
 	}
@@ -144,21 +148,21 @@ func TestBansAreTold(t *testing.T) {
 	}
 }
 
-func TestHintsOfTheAPI(t *testing.T) {
-	up := func() *world { return aProxy().draining().having(wire.StateRunning).healthy(true) }
+func TestRecordLeaseSignal(t *testing.T) {
+	up := func() *world { return newProxyWorld().withDrainTimeout().withInstance(wire.StateRunning).healthy(true) }
 	for name, tt := range map[string]struct {
 		in    *world
 		wakes bool
 		want  *Suspicion
 	}{
 		"ignored without a limit":                     {in: up().published()},
-		"raises a suspicion with a limit":             {in: up().with(limited).published(), wakes: true, want: &Suspicion{}},
-		"a second signal only marks the suspicion":    {in: up().with(limited).published().with(counted(0)), want: &Suspicion{Again: true}},
+		"raises a suspicion with a limit":             {in: up().with(withBanLimit).published(), wakes: true, want: &Suspicion{}},
+		"a second signal only marks the suspicion":    {in: up().with(withBanLimit).published().with(counted(0)), want: &Suspicion{Again: true}},
 		"wakes a draining proxy":                      {in: up().with(edited).published(), wakes: true},
-		"wakes a proxy that drains after a ban":       {in: up().with(limited).with(requested(firstBan)).published(), wakes: true},
-		"ignored while a banned proxy is replaced":    {in: up().with(limited).healthy(false).with(requested(firstBan)).published()},
-		"ignored after SameAddress":                   {in: up().with(limited).with(handled(lastBan)).published()},
-		"ignored after an External ban was published": {in: external().with(limited).published().with(counted(5)).published().with(func(s *State, _ *wire.Claim) { s.Suspicion = nil })},
+		"wakes a proxy that drains after a ban":       {in: up().with(withBanLimit).with(requested(firstBan)).published(), wakes: true},
+		"ignored while a banned proxy is replaced":    {in: up().with(withBanLimit).healthy(false).with(requested(firstBan)).published()},
+		"ignored after SameAddress":                   {in: up().with(withBanLimit).with(handled(lastBan)).published()},
+		"ignored after an External ban was published": {in: external().with(withBanLimit).published().with(counted(5)).published().with(func(s *State, _ *wire.Claim) { s.Suspicion = nil })},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := tt.in.state.recordLeaseSignal(); got != tt.wakes {
@@ -171,8 +175,10 @@ func TestHintsOfTheAPI(t *testing.T) {
 	}
 }
 
-func TestASuspicionEnds(t *testing.T) {
-	suspected := func() *world { return aProxy().having(wire.StateRunning).with(limited).with(counted(5)).published() }
+func TestBanSuspicionIsReset(t *testing.T) {
+	suspected := func() *world {
+		return newProxyWorld().withInstance(wire.StateRunning).with(withBanLimit).with(counted(5)).published()
+	}
 	w := suspected()
 	w.claimed()
 	if diff := cmp.Diff(&Suspicion{}, w.state.Suspicion); diff != "" {
@@ -190,7 +196,7 @@ func TestASuspicionEnds(t *testing.T) {
 }
 
 // A restarted workflow recovers the state of a ban from the Proxy.
-func TestATerminatedWorkflowGoesOnReplacingABannedAddress(t *testing.T) {
+func TestRestartedWorkflowResumesBanReplacement(t *testing.T) {
 	restarted := func(w *world) Step {
 		claim := w.claim
 		claim.Stored = w.state.Stored
@@ -199,7 +205,9 @@ func TestATerminatedWorkflowGoesOnReplacingABannedAddress(t *testing.T) {
 		s.Ledger[0].observe(wire.Instance{State: wire.StateRunning, ProviderID: "id", Host: "127.64.0.1", Port: 3128})
 		return Next(s, claim, now)
 	}
-	up := func() *world { return aProxy().draining().having(wire.StateRunning).healthy(true).with(limited) }
+	up := func() *world {
+		return newProxyWorld().withDrainTimeout().withInstance(wire.StateRunning).healthy(true).with(withBanLimit)
+	}
 	if got := restarted(up().with(requested(firstBan)).published()); got.Kind != Drain {
 		t.Errorf("step = %+v, want Drain", got)
 	}
@@ -211,7 +219,7 @@ func TestATerminatedWorkflowGoesOnReplacingABannedAddress(t *testing.T) {
 	if got := restarted(up().with(handled(lastBan)).published()); got.Kind != Park {
 		t.Errorf("step = %+v, want no more tries", got)
 	}
-	reported := external().with(limited).published().with(counted(7)).published()
+	reported := external().with(withBanLimit).published().with(counted(7)).published()
 	reported.claim.Stored = reported.state.Stored
 	s := State{Version: Version}
 	s.merge(reported.claim, now)

@@ -112,7 +112,7 @@ func count(calls []string, name string) (n int) {
 	return n
 }
 
-func TestAHintThatNothingFollowsFromCostsNoActivity(t *testing.T) {
+func TestIrrelevantLeaseSignalRunsNoActivity(t *testing.T) {
 	o := newFake()
 	state := o.runOnce(t, nil, nil)
 	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
@@ -125,7 +125,7 @@ func TestAHintThatNothingFollowsFromCostsNoActivity(t *testing.T) {
 }
 
 // An unresponsive API must not block other work, and the workflow eventually stops querying it.
-func TestAnAPIThatDoesNotAnswer(t *testing.T) {
+func TestBanCountWithUnresponsiveAPI(t *testing.T) {
 	unavailable := func(o *fake) {
 		o.bans = 5
 		o.fail = func(name string) error {
@@ -187,7 +187,7 @@ func TestAnAPIThatDoesNotAnswer(t *testing.T) {
 	})
 }
 
-func TestAHintThatComesWhileTheAPIAnswersIsFollowedUp(t *testing.T) {
+func TestLeaseSignalDuringBanCountTriggersRecount(t *testing.T) {
 	o, state := bannable(t, "127.64.0.2")
 	o.bans = 4
 	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
@@ -198,7 +198,7 @@ func TestAHintThatComesWhileTheAPIAnswersIsFollowedUp(t *testing.T) {
 			}
 		})
 		env.SetOnActivityCompletedListener(func(info *activity.Info, _ converter.EncodedValue, _ error) {
-			if info.ActivityType.Name == wire.ActivityBans { // the result predates the fifth report
+			if info.ActivityType.Name == wire.ActivityBans { // the fifth report arrives after the API has responded
 				o.bans = 5
 			}
 		})
@@ -210,7 +210,7 @@ func TestAHintThatComesWhileTheAPIAnswersIsFollowedUp(t *testing.T) {
 }
 
 // Every lease signal adds a history event, even if it is ignored.
-func TestARunThatManyHintsComeToIsNotTooLong(t *testing.T) {
+func TestContinuesAsNewWhenLeaseSignalsFillHistory(t *testing.T) {
 	o := newFake()
 	state := o.runOnce(t, nil, nil)
 	after := o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {

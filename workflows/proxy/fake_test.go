@@ -31,14 +31,14 @@ type fake struct {
 	inputs map[string][]wire.InstanceInput
 	// booting keeps new instances without an address.
 	booting bool
-	// retains makes the provider a Retainer.
+	// retains makes the provider report that it retains a deleted instance's resources.
 	retains bool
 	// fail, if set, is called before each activity.
 	fail func(activity string) error
 }
 
 func newFake() *fake {
-	return &fake{claim: aProxy().claim, inputs: map[string][]wire.InstanceInput{}}
+	return &fake{claim: newProxyWorld().claim, inputs: map[string][]wire.InstanceInput{}}
 }
 
 func (o *fake) do(name string) error {

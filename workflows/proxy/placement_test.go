@@ -82,7 +82,8 @@ func TestOnlyAnUnusedEntryIsRemovedWithoutTheProvider(t *testing.T) {
 	}
 }
 
-// A new base image cannot be uploaded within the minute that Create has.
+// Changed provider settings may name a new base image, which cannot be uploaded within Create's time limit of
+// one minute.
 func TestRestartPreparesAgainAfterASettingsChange(t *testing.T) {
 	o := newFake()
 	o.claim.Prepare = true
@@ -101,7 +102,7 @@ func TestRestartPreparesAgainAfterASettingsChange(t *testing.T) {
 }
 
 func TestUnhealthyAfterWaitsForAnUnreachableHost(t *testing.T) {
-	w := aProxy().having(wire.StateRunning).healthy(false).published().with(func(s *State, c *wire.Claim) {
+	w := newProxyWorld().withInstance(wire.StateRunning).healthy(false).published().with(func(s *State, c *wire.Claim) {
 		c.UnhealthyAfter, c.Rolling = time.Minute, true
 		s.DeadSince, s.Look, s.Trouble = now.Add(-time.Hour), true, &Trouble{Type: wire.FailureTransient}
 	}).published()

@@ -118,16 +118,16 @@ func (p *player) awaitStatus(phase, reason string) {
 	})
 }
 
-// healthy makes the proxy Ready.
-func (p *player) healthy() {
+// makeReady waits for the instance, signals a passing probe, and waits until the proxy is Ready.
+func (p *player) makeReady() {
 	p.T.Helper()
 	p.awaitStatus(wire.PhaseProvisioning, wire.ReasonCreated)
-	p.verdict(true)
+	p.signalHealth(true)
 	p.awaitStatus(wire.PhaseReady, wire.ReasonCreated)
 }
 
-// verdict signals a probe result.
-func (p *player) verdict(healthy bool) {
+// signalHealth signals a probe result.
+func (p *player) signalHealth(healthy bool) {
 	p.T.Helper()
 	h := wire.Health{Incarnation: p.incarnation(), Healthy: healthy, Verdict: map[bool]string{true: "healthy", false: "dead"}[healthy], LatencyMillis: 7, ProbedAt: now}
 	p.Signal(wire.SignalHealth, h)

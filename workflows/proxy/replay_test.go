@@ -21,15 +21,15 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// recordings were made by real servers and providers. `make record` writes new ones.
+// recordings are histories recorded with real servers and providers. `make record` writes new ones.
 var recordings = historytest.Recordings{Dir: "../testdata/proxy", Register: func(w worker.WorkflowRegistry) {
 	w.RegisterWorkflowWithOptions(Workflow, workflow.RegisterOptions{Name: wire.WorkflowProxy})
 }}
 
 func TestReplay(t *testing.T) { recordings.ReplayAll(t) }
 
-// A phase or reason without a recorded history could break on replay unnoticed.
-func TestRecordingsHaveEveryWord(t *testing.T) {
+// Without a recorded history for a phase or reason, a change could break its replay unnoticed.
+func TestRecordingsHaveEveryPhaseAndReason(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(recordings.Dir, fmt.Sprintf("v%d-*.json", Version)))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no recorded histories for version %d (%v): run make record", Version, err)
@@ -46,7 +46,7 @@ func TestRecordingsHaveEveryWord(t *testing.T) {
 		}
 		all = append(all, data...)
 	}
-	for kind, words := range statusWords(t) {
+	for kind, words := range phasesAndReasons(t) {
 		for _, word := range words {
 			if !bytes.Contains(all, []byte(`"`+kind+`":"`+word+`"`)) {
 				t.Errorf("no recording has a status with %s %s", kind, word)
@@ -64,8 +64,9 @@ func open(t *testing.T, file string) io.Reader {
 	return bytes.NewReader(data)
 }
 
-// statusWords returns the phases and reasons that temporal/wire declares.
-func statusWords(t *testing.T) map[string][]string {
+// phasesAndReasons returns the phases and reasons that temporal/wire declares, under the keys "phase" and
+// "reason".
+func phasesAndReasons(t *testing.T) map[string][]string {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), "../../temporal/wire/status.go", nil, 0)
 	if err != nil {

@@ -42,7 +42,7 @@ func TestReset(t *testing.T) {
 		}
 	})
 	t.Run("a Create that was due is assumed to be running", func(t *testing.T) {
-		w := aProxy().having("", func(r *Record) { r.Fresh, r.AttemptUntil = true, now.Add(24*time.Hour) }).with(func(_ *State, c *wire.Claim) { c.Deleting = true }).published()
+		w := newProxyWorld().withInstance("", func(r *Record) { r.Fresh, r.AttemptUntil = true, now.Add(24*time.Hour) }).with(func(_ *State, c *wire.Claim) { c.Deleting = true }).published()
 		w.state.loseAttempts(now)
 		if got := Next(w.state, w.claim, now); got.Kind != Delete || !got.Entry.AttemptUntil.Equal(now.Add(attemptLimit)) {
 			t.Errorf("step = %+v, want a Delete that waits for an attempt until %s", got, now.Add(attemptLimit))

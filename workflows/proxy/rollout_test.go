@@ -17,14 +17,14 @@ var rolloutScenarios = map[string]func(p *player){
 	"awaits-its-turn": func(p *player) {
 		p.claim.Prepare, p.claim.Rolling, p.busy, p.retains = true, true, true, true
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		p.change(func(o *fake) { o.claim.Replace, o.claim.ReplaceBy, o.claim.Inputs = "1 slow", "ci", "in2" })
 		p.awaitStatus(wire.PhaseReady, wire.ReasonReplacementPending)
 		p.change(func(o *fake) { o.busy = false })
-		p.healthy()
+		p.makeReady()
 	},
 	"upgraded-while-idle": func(p *player) {
-		w := aProxy().having(wire.StateRunning, func(r *Record) { r.Provider = p.Name }).healthy(true)
+		w := newProxyWorld().withInstance(wire.StateRunning, func(r *Record) { r.Provider = p.Name }).healthy(true)
 		w.claim.Provider, w.state.Version = p.Name, 4
 		p.claim.Stored, p.claim.Rolling, p.busy = w.published().state.Stored, true, true
 		p.Start(wire.WorkflowProxy, Input{Proxy: ref, Version: 4, State: &w.state})
@@ -41,14 +41,14 @@ var rolloutScenarios = map[string]func(p *player){
 			return len(o.inputs[wire.ActivityCreate]) == 2 && o.claim.Stored.Phase == wire.PhaseWaiting
 		})
 		p.change(func(o *fake) { o.fail, o.claim.Inputs = nil, "in2" })
-		p.healthy()
+		p.makeReady()
 	},
 	"unresponsive": func(p *player) {
 		p.claim.UnhealthyAfter, p.claim.Rolling = time.Second, true
 		p.start(nil)
-		p.healthy()
-		p.verdict(false)
-		p.healthy()
+		p.makeReady()
+		p.signalHealth(false)
+		p.makeReady()
 	},
 }
 
@@ -119,7 +119,7 @@ func TestDeletionDuringReplacementPurgesRetainedResources(t *testing.T) {
 	state := o.runOnce(t, nil, nil)
 	o.instance.State = wire.StateStopped
 	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
-		state.Recreations = slices.Repeat([]time.Time{env.Now()}, maxRecreations) // Delays the replacement.
+		state.Recreations = slices.Repeat([]time.Time{env.Now()}, maxRecreations) // Use up the creation budget, to delay the replacement.
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalObserved, nil) }, time.Minute)
 		env.RegisterDelayedCallback(func() {
 			o.claim.Deleting = true

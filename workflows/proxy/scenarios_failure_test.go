@@ -10,25 +10,25 @@ import (
 var failureScenarios = map[string]func(p *player){
 	"unhealthy-and-back": func(p *player) {
 		p.start(nil)
-		p.healthy()
-		p.verdict(false)
+		p.makeReady()
+		p.signalHealth(false)
 		p.awaitStatus(wire.PhaseUnhealthy, wire.ReasonCreated)
-		p.verdict(true)
+		p.signalHealth(true)
 		p.awaitStatus(wire.PhaseReady, wire.ReasonCreated)
 	},
 	"silent-for-a-while": func(p *player) {
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		p.setInstanceState(wire.StateUnknown)
 		p.awaitStatus(wire.PhaseReady, wire.ReasonProvisioning)
-		p.verdict(false)
+		p.signalHealth(false)
 		p.awaitStatus(wire.PhaseUnhealthy, wire.ReasonProvisioning)
 		p.setInstanceState(wire.StateRunning)
 		p.awaitStatus(wire.PhaseUnhealthy, wire.ReasonCreated)
 	},
 	"not-found-though-it-is-there": func(p *player) {
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		p.mu.Lock()
 		there := p.instance
 		p.instance = nil
@@ -48,7 +48,7 @@ var failureScenarios = map[string]func(p *player){
 		p.start(nil)
 		p.awaitStatus(wire.PhaseFailed, wire.ReasonCloudInit)
 		p.change(func(o *fake) { o.claim.Problem, o.claim.Inputs = nil, "in2" })
-		p.healthy()
+		p.makeReady()
 		p.change(func(o *fake) {
 			o.claim.Problem, o.claim.Inputs = &wire.Problem{Reason: wire.ReasonCredentials, Message: "no Secret y"}, "in3"
 		})
@@ -69,7 +69,7 @@ var failureScenarios = map[string]func(p *player){
 	},
 	"of-an-unknown-provider-for-a-while": func(p *player) {
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		provider := p.claim.Provider
 		p.change(func(o *fake) {
 			o.claim.Provider, o.claim.Problem, o.claim.Inputs = "typo", &wire.Problem{Reason: wire.ReasonUnavailable, Message: "unknown provider typo"}, "in2"

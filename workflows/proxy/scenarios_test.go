@@ -12,7 +12,7 @@ import (
 var scenarios = map[string]func(p *player){
 	"created-and-deleted": func(p *player) {
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		p.change(func(o *fake) { o.claim.Deleting, o.claim.Inputs = true, "in2" })
 		p.Ended()
 	},
@@ -20,20 +20,20 @@ var scenarios = map[string]func(p *player){
 		p.claim.DrainTimeout = time.Hour
 		failActivities(map[string]error{wire.ActivityDrained: failure(wire.FailureNotYet, false)})(p.fake)
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		p.change(func(o *fake) { o.claim.Hash, o.claim.Inputs = "v1:bb", "in2" })
 		p.awaitStatus(wire.PhaseDraining, wire.ReasonDraining)
 		p.mu.Lock()
 		p.fail = nil
 		p.mu.Unlock()
 		p.Signal(wire.SignalLease, nil)
-		p.healthy()
+		p.makeReady()
 	},
 	"drained-by-the-timeout": func(p *player) {
 		p.claim.DrainTimeout = 2 * time.Second
 		failActivities(map[string]error{wire.ActivityDrained: failure(wire.FailureNotYet, false)})(p.fake)
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		p.change(func(o *fake) { o.claim.Replace, o.claim.Inputs = "now", "in2" })
 		p.awaitStatus(wire.PhaseProvisioning, wire.ReasonCreated)
 	},
@@ -41,7 +41,7 @@ var scenarios = map[string]func(p *player){
 		p.claim.DrainTimeout = time.Hour
 		failActivities(map[string]error{wire.ActivityDrained: failure(wire.FailureNotYet, false)})(p.fake)
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		p.change(func(o *fake) { o.claim.Hash, o.claim.Inputs = "v1:bb", "in2" })
 		p.awaitStatus(wire.PhaseDraining, wire.ReasonDraining)
 		p.change(func(o *fake) { o.claim.Hash, o.claim.Inputs = "v1:aa", "in3" })
@@ -49,7 +49,7 @@ var scenarios = map[string]func(p *player){
 	},
 	"replaced-by-update": func(p *player) {
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		handle, err := p.Client.UpdateWorkflow(p.T.Context(), client.UpdateWorkflowOptions{
 			WorkflowID: p.Name, UpdateName: wire.UpdateReplace, Args: []any{"by update"}, WaitForStage: client.WorkflowUpdateStageCompleted,
 		})
@@ -66,14 +66,14 @@ var scenarios = map[string]func(p *player){
 	},
 	"stopped-and-recreated": func(p *player) {
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		p.setInstanceState(wire.StateStopped)
 		p.until("a recreation", func(o *fake) bool { return len(o.claim.Stored.Recreations) == 1 })
 		p.awaitStatus(wire.PhaseProvisioning, wire.ReasonCreated)
 	},
 	"halted-and-started": func(p *player) {
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		p.setInstanceState(wire.StateHalted)
 		p.until("the start", func(o *fake) bool {
 			if count(o.calls, wire.ActivityCreate) > 1 {
@@ -85,7 +85,7 @@ var scenarios = map[string]func(p *player){
 		p.awaitStatus(wire.PhaseReady, wire.ReasonCreated)
 	},
 	"creation-budget": func(p *player) {
-		state := aProxy().with(lostAt(0, 0, 0, 0, 0, 0)).state
+		state := newProxyWorld().with(lostAt(0, 0, 0, 0, 0, 0)).state
 		for i := range state.Recreations {
 			state.Recreations[i] = time.Now().Truncate(time.Second)
 		}
@@ -143,7 +143,7 @@ var scenarios = map[string]func(p *player){
 	},
 	"moved": func(p *player) {
 		p.start(nil)
-		p.healthy()
+		p.makeReady()
 		p.change(func(o *fake) { o.claim.Places, o.claim.Inputs = []string{"z2"}, "in2" })
 		p.until("the new place", func(o *fake) bool {
 			return len(o.claim.Stored.Ledger) == 1 && o.claim.Stored.Ledger[0].Place == "z2" && o.claim.Stored.Host != ""
@@ -158,7 +158,7 @@ var scenarios = map[string]func(p *player){
 		p.awaitStatus(wire.PhaseReady, wire.ReasonExternal)
 		p.change(func(o *fake) { // switch to Managed
 			stored := o.claim.Stored
-			o.claim = aProxy().claim
+			o.claim = newProxyWorld().claim
 			o.claim.Provider, o.claim.Stored, o.claim.Inputs = provider, stored, "in2"
 		})
 		p.awaitStatus(wire.PhaseProvisioning, wire.ReasonCreated)

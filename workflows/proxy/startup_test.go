@@ -18,19 +18,19 @@ var startupScenarios = map[string]func(p *player){
 		p.claim.UnhealthyAfter, p.claim.PoolUnproven = time.Second, true
 		p.start(nil)
 		p.awaitStatus(wire.PhaseProvisioning, wire.ReasonCreated)
-		p.verdict(false)
+		p.signalHealth(false)
 		p.awaitStatus(wire.PhaseUnhealthy, wire.ReasonNeverHealthy)
-		p.verdict(true)
+		p.signalHealth(true)
 		p.awaitStatus(wire.PhaseReady, wire.ReasonCreated)
 	},
 	"no-address": func(p *player) {
-		w := aProxy().having(wire.StateProvisioning, func(r *Record) { r.Provider, r.BootingSince = p.Name, now })
+		w := newProxyWorld().withInstance(wire.StateProvisioning, func(r *Record) { r.Provider, r.BootingSince = p.Name, now })
 		p.instance = &wire.Instance{State: wire.StateRunning, Host: "127.64.0.1", Port: 3128}
 		failActivities(map[string]error{wire.ActivitySettle: failure(wire.FailureNotYet, false)})(p.fake)
 		p.Start(wire.WorkflowProxy, Input{Proxy: ref, Version: Version, State: &w.state, Dirty: true})
 		p.awaitStatus(wire.PhaseWaiting, wire.ReasonNoAddress)
 		p.change(failActivities(nil))
-		p.healthy()
+		p.makeReady()
 	},
 }
 
@@ -58,7 +58,7 @@ func TestReplacementStopsWhenNoInstancePassesAProbe(t *testing.T) {
 		for range 4 {
 			state = report(state, wire.Health{Verdict: "dead"})
 		}
-		o.runOnce(t, nil, nil) // A terminated workflow does not start over.
+		o.runOnce(t, nil, nil) // A new workflow, as after a termination, must not resume replacing instances.
 		ready := condition(o.claim.Stored.Conditions, wire.ConditionReady)
 		if got := len(o.inputs[wire.ActivityCreate]); got != tt.instances || ready.Reason != wire.ReasonNeverHealthy {
 			t.Errorf("%s: %d instances and %+v, want %d and NeverHealthy", name, got, ready, tt.instances)
@@ -100,7 +100,7 @@ func TestInstanceWithoutAnAddressHasADeadline(t *testing.T) {
 
 func TestBannedAddressIsNotRetained(t *testing.T) {
 	for request, retain := range map[string]bool{"1 slow": true, "bans/1/127.64.0.1 banned": false} {
-		w := aProxy().having(wire.StateRunning).with(func(_ *State, c *wire.Claim) { c.Replace = request }).published()
+		w := newProxyWorld().withInstance(wire.StateRunning).with(func(_ *State, c *wire.Claim) { c.Replace = request }).published()
 		if got := Next(w.state, w.claim, now); got.Kind != Delete || got.Retain != retain {
 			t.Errorf("%s: %s with Retain %v, want Delete with %v", request, got.Kind, got.Retain, retain)
 		}

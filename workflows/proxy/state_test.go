@@ -23,7 +23,7 @@ func TestMerge(t *testing.T) {
 		return out
 	}
 	t.Run("a terminated workflow takes ledger, sequence and verdict from the object", func(t *testing.T) {
-		w := aProxy().having(wire.StateRunning).healthy(true).published()
+		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true).published()
 		claim := w.claim
 		claim.Stored = w.state.Stored
 		var s State
@@ -36,7 +36,7 @@ func TestMerge(t *testing.T) {
 		}
 	})
 	t.Run("an unconfirmed status write is recognized", func(t *testing.T) {
-		w := aProxy()
+		w := newProxyWorld()
 		w.state.enter(Next(w.state, w.claim, now).Entry, w.claim)
 		status := Next(w.state, w.claim, now).Status
 		w.state.Sent = &status
@@ -99,20 +99,20 @@ func TestMerge(t *testing.T) {
 	t.Run("new inputs and new settings of the provider clear a failure", func(t *testing.T) {
 		for _, tt := range []struct {
 			inputs, config string
-			freed          bool
+			cleared        bool
 		}{{"in1", "a", false}, {"in2", "a", true}, {"in1", "b", true}} {
 			s := State{
 				Version: Version, ClusterID: "c1",
 				Trouble: &Trouble{Type: wire.FailurePermanent, Config: "a"}, Stored: wire.ProxyStatus{ObservedInputs: "in1"},
 			}
 			s.merge(wire.Claim{ClusterID: "c1", Inputs: tt.inputs, ProviderConfig: tt.config, Stored: s.Stored}, now)
-			if freed := s.Trouble == nil; freed != tt.freed {
-				t.Errorf("inputs %s, config %s: freed %v", tt.inputs, tt.config, freed)
+			if cleared := s.Trouble == nil; cleared != tt.cleared {
+				t.Errorf("inputs %s, config %s: failure cleared %v", tt.inputs, tt.config, cleared)
 			}
 		}
 	})
 	t.Run("a terminated workflow leaves a permanent failure as it is", func(t *testing.T) {
-		w := aProxy().having("", func(r *Record) { r.Fresh = true }).with(func(s *State, c *wire.Claim) {
+		w := newProxyWorld().withInstance("", func(r *Record) { r.Fresh = true }).with(func(s *State, c *wire.Claim) {
 			s.Trouble, c.ProviderConfig = &Trouble{Type: wire.FailurePermanent, Message: "m"}, "a"
 		}).published()
 		claim := w.claim
@@ -130,9 +130,9 @@ func TestMerge(t *testing.T) {
 	})
 }
 
-func TestMergeOfWhatOthersWrote(t *testing.T) {
+func TestMergeExternalChanges(t *testing.T) {
 	t.Run("new provider settings clear a failure whose status write was unconfirmed", func(t *testing.T) {
-		w := aProxy().having("", func(r *Record) { r.Fresh = true }).with(func(s *State, _ *wire.Claim) {
+		w := newProxyWorld().withInstance("", func(r *Record) { r.Fresh = true }).with(func(s *State, _ *wire.Claim) {
 			s.Trouble = &Trouble{Type: wire.FailurePermanent, Message: "m", Config: "a"}
 		})
 		claim := w.claim
@@ -143,7 +143,7 @@ func TestMergeOfWhatOthersWrote(t *testing.T) {
 		}
 	})
 	t.Run("a restored, older status is taken over with the larger sequence", func(t *testing.T) {
-		w := aProxy().having(wire.StateRunning).healthy(true).published()
+		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true).published()
 		w.state.Stored.Sequence = 9
 		claim := w.claim
 		claim.Stored = wire.ProxyStatus{Sequence: 4, Phase: wire.PhaseProvisioning, Ledger: []wire.Entry{{Provider: "p", Name: "proxy-x", Incarnation: 0}}}
@@ -177,9 +177,9 @@ func TestMergeOfWhatOthersWrote(t *testing.T) {
 	})
 }
 
-func TestHeed(t *testing.T) {
+func TestRecordHealth(t *testing.T) {
 	base := func() State {
-		w := aProxy().having(wire.StateRunning).healthy(true)
+		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true)
 		return w.state
 	}
 	tests := []struct {
@@ -198,13 +198,13 @@ func TestHeed(t *testing.T) {
 			before := *s.Health
 			s.recordHealth(tt.h)
 			if taken := *s.Health != before; taken != tt.want || s.Look != tt.wantToCheck {
-				t.Errorf("taken %v, look %v; want %v, %v", taken, s.Look, tt.want, tt.wantToCheck)
+				t.Errorf("stored %v, Get requested %v; want %v, %v", taken, s.Look, tt.want, tt.wantToCheck)
 			}
 		})
 	}
 }
 
-func TestARunOfANewerPlanWaitsForANewerWorker(t *testing.T) {
+func TestNewerPlanVersionWaitsForNewerWorker(t *testing.T) {
 	env := environment()
 	env.ExecuteWorkflow(Workflow, Input{Proxy: ref, Version: Version + 1})
 	var panicked *temporal.PanicError // a panic fails the workflow task, not the workflow

@@ -14,7 +14,7 @@ import (
 // TestStatus checks the content of published statuses.
 func TestStatus(t *testing.T) {
 	t.Run("a healthy proxy", func(t *testing.T) {
-		w := aProxy().having(wire.StateRunning).healthy(true)
+		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true)
 		got := Next(w.state, w.claim, now).Status
 		want := wire.ProxyStatus{
 			Sequence: 1, Phase: "Ready", ObservedGeneration: 1, ObservedInputs: "in1", ProviderID: "id",
@@ -31,7 +31,7 @@ func TestStatus(t *testing.T) {
 		}
 	})
 	t.Run("a condition keeps its time while its state does not change", func(t *testing.T) {
-		w := aProxy().having(wire.StateRunning).healthy(true).published()
+		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true).published()
 		w.state.Health.Verdict, w.state.Health.LatencyMillis = "slow", 900
 		got := Next(w.state, w.claim, now.Add(time.Hour)).Status
 		c := condition(got.Conditions, wire.ConditionHealthy)
@@ -40,7 +40,7 @@ func TestStatus(t *testing.T) {
 		}
 	})
 	t.Run("a proxy whose provider left the file keeps its address", func(t *testing.T) {
-		w := aProxy().having(wire.StateRunning).healthy(true).published()
+		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true).published()
 		w.claim.Places, w.claim.Hash, w.claim.Problem = nil, "", &wire.Problem{Reason: wire.ReasonUnavailable}
 		got := Next(w.state, w.claim, now).Status
 		if got.Host != "127.64.0.1" || condition(got.Conditions, wire.ConditionReady).Status != wire.True {
@@ -48,7 +48,7 @@ func TestStatus(t *testing.T) {
 		}
 	})
 	t.Run("a message that the API server would reject is truncated", func(t *testing.T) {
-		w := aProxy().having(wire.StateProvisioning)
+		w := newProxyWorld().withInstance(wire.StateProvisioning)
 		w.state.Trouble = &Trouble{Type: wire.FailureTransient, Message: strings.Repeat("é", 40_000) + "\xff"}
 		got := condition(Next(w.state, w.claim, now).Status.Conditions, wire.ConditionProvisioned).Message
 		if len(got) > 1024 || !utf8.ValidString(got) {
@@ -56,7 +56,7 @@ func TestStatus(t *testing.T) {
 		}
 	})
 	t.Run("the credentials are those that the instance was created with", func(t *testing.T) {
-		w := aProxy().having(wire.StateRunning).healthy(true).with(func(_ *State, c *wire.Claim) { c.CredentialsVersion = "7" }).published()
+		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true).with(func(_ *State, c *wire.Claim) { c.CredentialsVersion = "7" }).published()
 		w.claim.CredentialsVersion, w.claim.Hash, w.claim.Inputs = "8", "v1:bb", "in2"
 		w.claim.Paused = true
 		if got := Next(w.state, w.claim, now).Status; got.CredentialsVersion != "7" {
@@ -68,14 +68,14 @@ func TestStatus(t *testing.T) {
 		}
 	})
 	t.Run("the reason for a wait outranks a failing probe", func(t *testing.T) {
-		w := aProxy().having(wire.StateRunning).healthy(false).with(func(_ *State, c *wire.Claim) { c.ClusterID = "c2" })
+		w := newProxyWorld().withInstance(wire.StateRunning).healthy(false).with(func(_ *State, c *wire.Claim) { c.ClusterID = "c2" })
 		got := condition(Next(w.state, w.claim, now).Status.Conditions, wire.ConditionReady)
 		if got.Status != wire.False || got.Reason != wire.ReasonWrongCluster {
 			t.Errorf("Ready = %+v", got)
 		}
 	})
 	t.Run("probe results of a stopped instance are not published", func(t *testing.T) {
-		w := aProxy().having(wire.StateStopped).healthy(true)
+		w := newProxyWorld().withInstance(wire.StateStopped).healthy(true)
 		w.state.Health.ExitIP = "127.64.0.1"
 		got := Next(w.state, w.claim, now).Status
 		if c := condition(got.Conditions, wire.ConditionHealthy); got.ExitIP != "" || got.LatencyMillis != 0 || c.Status != wire.Unknown {
@@ -83,7 +83,7 @@ func TestStatus(t *testing.T) {
 		}
 	})
 	t.Run("a proxy that is being replaced has no address", func(t *testing.T) {
-		w := aProxy().having(wire.StateRunning).healthy(true).published()
+		w := newProxyWorld().withInstance(wire.StateRunning).healthy(true).published()
 		w.claim.Hash = "v1:cc"
 		w.state.Ledger[0].Deleting = true
 		got := Next(w.state, w.claim, now).Status

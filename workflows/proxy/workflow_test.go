@@ -54,7 +54,7 @@ func (o *fake) runOnce(t *testing.T, state *State, signals func(*testsuite.TestW
 	return next.State
 }
 
-func TestWorkflowStories(t *testing.T) {
+func TestWorkflowLifecycle(t *testing.T) {
 	o := newFake()
 	wake := func(env *testsuite.TestWorkflowEnvironment) {
 		env.RegisterDelayedCallback(func() { env.SignalWorkflow(wire.SignalChanged, nil) }, time.Minute)
@@ -99,7 +99,7 @@ func TestWorkflowStories(t *testing.T) {
 	t.Log("deletion ends the workflow with the ledger empty")
 	o.claim.Deleting, o.claim.Inputs = true, "in3"
 	if state = o.runOnce(t, state, wake); state != nil {
-		t.Errorf("workflow goes on with %+v", state)
+		t.Errorf("workflow continued as new with %+v", state)
 	}
 	if o.instance != nil || !o.released || len(o.left) > 0 {
 		t.Errorf("instance %v, released %v, left behind %v", o.instance, o.released, o.left)
@@ -201,14 +201,14 @@ func TestWorkflowOnFailures(t *testing.T) {
 	})
 }
 
-func TestACreateThatAnswersSaysNothingOfAnEarlierOne(t *testing.T) {
+func TestSuccessfulCreateKeepsDeadlineOfLostAttempt(t *testing.T) {
 	o := newFake()
 	first := true
 	o.fail = func(a string) error {
 		if a != wire.ActivityCreate || !first {
 			return nil
 		}
-		first = false // the second attempt of one activity: the first may still be running
+		first = false // Fail as the activity's second attempt, so its first attempt may still be running.
 		return temporal.NewApplicationErrorWithOptions("why", wire.FailureSuperseded, temporal.ApplicationErrorOptions{NonRetryable: true, Details: []any{wire.FailureDetail{Attempt: 2}}})
 	}
 	state := o.runOnce(t, nil, nil)
@@ -217,7 +217,7 @@ func TestACreateThatAnswersSaysNothingOfAnEarlierOne(t *testing.T) {
 	}
 }
 
-func TestAVerdictThatSaysNothingNewCostsNothing(t *testing.T) {
+func TestStaleProbeResultRunsNoActivity(t *testing.T) {
 	o := newFake()
 	state := o.runOnce(t, nil, nil)
 	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {
@@ -251,7 +251,7 @@ func TestASignalThatCannotBeDecodedIsDropped(t *testing.T) {
 	}
 }
 
-func TestADeletionGoesOnWithoutAStatusThatIsRefused(t *testing.T) {
+func TestDeletionProceedsWhenStatusIsRejected(t *testing.T) {
 	o := newFake()
 	state := o.runOnce(t, nil, nil)
 	o.fail = func(a string) error {
@@ -269,7 +269,7 @@ func TestADeletionGoesOnWithoutAStatusThatIsRefused(t *testing.T) {
 	}
 }
 
-func TestNothingIsCreatedWithoutTheStatusThatSaysSo(t *testing.T) {
+func TestCreateWaitsUntilLedgerIsPublished(t *testing.T) {
 	o := newFake()
 	o.fail = func(a string) error {
 		if a == wire.ActivityPublish {
@@ -293,7 +293,7 @@ func TestNothingIsCreatedWithoutTheStatusThatSaysSo(t *testing.T) {
 }
 
 // A run must show its details in the Temporal UI before its first signal.
-func TestASleepingProxyTellsWhatItWaitsFor(t *testing.T) {
+func TestIdleWorkflowShowsCurrentDetails(t *testing.T) {
 	o := newFake()
 	state := o.runOnce(t, nil, nil)
 	o.runOnce(t, state, func(env *testsuite.TestWorkflowEnvironment) {

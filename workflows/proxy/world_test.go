@@ -14,7 +14,7 @@ type world struct {
 	claim wire.Claim
 }
 
-func aProxy() *world {
+func newProxyWorld() *world {
 	return &world{
 		state: State{Version: Version, ClusterID: "c1"},
 		claim: wire.Claim{ClusterID: "c1", Generation: 1, Inputs: "in1", Provider: "p", Places: []string{""}, Hash: "v1:aa", InstanceName: "proxy-x"},
@@ -26,8 +26,8 @@ func (w *world) with(change func(*State, *wire.Claim)) *world {
 	return w
 }
 
-// having adds a ledger entry whose instance was last seen in state.
-func (w *world) having(state string, change ...func(*Record)) *world {
+// withInstance adds a ledger entry whose instance was last seen in state.
+func (w *world) withInstance(state string, change ...func(*Record)) *world {
 	r := Record{
 		Entry: wire.Entry{Provider: "p", Name: "proxy-x", Incarnation: 1, Hash: "v1:aa"},
 		Seen:  wire.Instance{State: state, ProviderID: "id", Host: "127.64.0.1", Port: 3128},
@@ -45,7 +45,7 @@ func (w *world) healthy(h bool) *world {
 	return w
 }
 
-// published stores the status that the plan would publish.
+// published stores the status that Next would publish, if any.
 func (w *world) published() *world {
 	if s := Next(w.state, w.claim, now); s.Kind == Publish {
 		w.state.Stored = s.Status
@@ -54,7 +54,7 @@ func (w *world) published() *world {
 }
 
 func external() *world {
-	return aProxy().with(func(_ *State, c *wire.Claim) {
+	return newProxyWorld().with(func(_ *State, c *wire.Claim) {
 		c.External, c.Provider, c.Places, c.Hash = true, "", nil, ""
 		c.Endpoint = &wire.Endpoint{Host: "10.0.0.9", Port: 8080}
 	})

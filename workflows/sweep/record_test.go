@@ -37,7 +37,7 @@ func TestRecord(t *testing.T) {
 		workflow string
 		backend  backend
 		runs     int
-		kills    []int // in each run
+		kills    []int // the expected number of attempted deletions in each run
 	}{
 		"quiet": {workflow: wire.WorkflowSweep, runs: 1, kills: []int{0}, backend: backend{result: wire.Sweep{Instances: 3, Proxies: 3, KillBudget: 5}}},
 		"orphans": {workflow: wire.WorkflowSweep, runs: 3, kills: []int{0, 2, 1}, backend: backend{
@@ -72,13 +72,13 @@ func TestRecord(t *testing.T) {
 				if tt.kills != nil && len(result.Kills) != tt.kills[n] {
 					t.Errorf("run %d tried to delete %+v, want %d", n+1, result.Kills, tt.kills[n])
 				}
-				keep(t, c, fmt.Sprintf("v%d-%s-%d", Version, name, n+1), run)
+				replayAndSave(t, c, fmt.Sprintf("v%d-%s-%d", Version, name, n+1), run)
 			}
 		})
 	}
 }
 
-func keep(t *testing.T, c client.Client, name string, run *client.ScheduleWorkflowExecution) {
+func replayAndSave(t *testing.T, c client.Client, name string, run *client.ScheduleWorkflowExecution) {
 	t.Helper()
 	h, err := historytest.Read(t.Context(), c, run.WorkflowID, run.FirstExecutionRunID)
 	if err != nil {

@@ -109,7 +109,7 @@ func (b *backend) run(t *testing.T, last any) (wire.SweepResult, error) {
 	return r, nil
 }
 
-func after(names ...string) *wire.SweepResult {
+func resultWithSuspects(names ...string) *wire.SweepResult {
 	return &wire.SweepResult{Sweep: wire.Sweep{Suspects: suspects(names...)}}
 }
 
@@ -130,7 +130,7 @@ func TestSweepOfAProvider(t *testing.T) {
 		},
 		"a second sweep deletes confirmed orphans only": {
 			backend: backend{result: wire.Sweep{Suspects: suspects("a", "b"), KillBudget: 5}},
-			last:    after("a"),
+			last:    resultWithSuspects("a"),
 			want: wire.SweepResult{
 				Sweep:   wire.Sweep{Suspects: suspects("b"), KillBudget: 5},
 				Orphans: 1, Kills: []wire.Kill{{Name: "a", Outcome: "deleted"}},
@@ -144,7 +144,7 @@ func TestSweepOfAProvider(t *testing.T) {
 		},
 		"the budget bounds the kills, the rest stays suspected": {
 			backend: backend{result: wire.Sweep{Suspects: suspects("a", "b", "c"), KillBudget: 2}},
-			last:    after("a", "b", "c"),
+			last:    resultWithSuspects("a", "b", "c"),
 			want: wire.SweepResult{
 				Sweep:   wire.Sweep{Suspects: suspects("c"), KillBudget: 2},
 				Orphans: 3, Kills: []wire.Kill{{Name: "a", Outcome: "deleted"}, {Name: "b", Outcome: "deleted"}},
@@ -153,12 +153,12 @@ func TestSweepOfAProvider(t *testing.T) {
 		},
 		"without a budget orphans are only counted": {
 			backend: backend{result: wire.Sweep{Suspects: suspects("a")}},
-			last:    after("a"),
+			last:    resultWithSuspects("a"),
 			want:    wire.SweepResult{Sweep: wire.Sweep{Suspects: suspects("a")}, Orphans: 1},
 		},
 		"a partial sweep only retains the previous suspects": {
 			backend: backend{result: wire.Sweep{Partial: true, Suspects: suspects("a", "b"), KillBudget: 5}},
-			last:    after("a", "z"),
+			last:    resultWithSuspects("a", "z"),
 			want:    wire.SweepResult{Sweep: wire.Sweep{Partial: true, Suspects: suspects("a", "z"), KillBudget: 5}},
 		},
 		"a skipped or failed deletion does not block the next": {
@@ -167,7 +167,7 @@ func TestSweepOfAProvider(t *testing.T) {
 				outcomes: map[string]wire.OrphanOutcome{"a": {Reason: "its workflow is open"}},
 				failing:  map[string]error{"b": temporal.NewApplicationError(strings.Repeat("x", 4000), wire.FailureTransient)},
 			},
-			last: after("a", "b", "c"),
+			last: resultWithSuspects("a", "b", "c"),
 			want: wire.SweepResult{
 				Sweep:   wire.Sweep{KillBudget: 5},
 				Orphans: 3, Kills: []wire.Kill{{Name: "a", Outcome: "skipped: its workflow is open"}, {Name: "b"}, {Name: "c", Outcome: "deleted"}},
@@ -206,9 +206,9 @@ func TestSweepOfAProvider(t *testing.T) {
 	}
 }
 
-func TestAFailedLookFailsTheRun(t *testing.T) {
+func TestFailedSweepActivityFailsTheRun(t *testing.T) {
 	b := &backend{fail: errors.New("unreachable"), result: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}}
-	if r, err := b.run(t, after("a")); err == nil {
+	if r, err := b.run(t, resultWithSuspects("a")); err == nil {
 		t.Errorf("it completed with %+v, which would replace the previous run's suspects", r)
 	}
 	if b.sweeps != 1 || len(b.tried) != 0 {
@@ -216,7 +216,7 @@ func TestAFailedLookFailsTheRun(t *testing.T) {
 	}
 }
 
-func TestSuspectsFromAnotherVersionConfirmNothing(t *testing.T) {
+func TestUndecodablePreviousResultConfirmsNoOrphans(t *testing.T) {
 	b := &backend{result: wire.Sweep{Suspects: suspects("a"), KillBudget: 5}}
 	r, err := b.run(t, "not a result of a sweep")
 	if err != nil || r.Orphans != 0 || len(b.tried) != 0 || len(r.Suspects) != 1 {

@@ -6,7 +6,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-func TestAKindThatComesBeforeHooksIsLookedForToo(t *testing.T) {
+func TestCRDAppliedBeforeHooksTriggersAnotherPreview(t *testing.T) {
 	o := newFake()
 	o.hooks = jobs
 	o.apply = func(in wire.AddonApplyInput) *wire.AddonApplied {
@@ -21,7 +21,7 @@ func TestAKindThatComesBeforeHooksIsLookedForToo(t *testing.T) {
 	}
 }
 
-func TestAKindThatSomebodyChangesBackIsNotFoughtFor(t *testing.T) {
+func TestRevertedCRDIsReappliedOnlyOnce(t *testing.T) {
 	o := newFake()
 	o.apply = func(wire.AddonApplyInput) *wire.AddonApplied {
 		o.live, o.drifted = o.content, 1
@@ -29,5 +29,5 @@ func TestAKindThatSomebodyChangesBackIsNotFoughtFor(t *testing.T) {
 	}
 	o.runOnce(t, nil, nil)
 	once := []string{claimed, previewed, published, applied + wire.PartAll, published}
-	o.called(t, append(once, once...)...)
+	o.expectCalls(t, append(once, once...)...)
 }
