@@ -35,22 +35,22 @@ object, which may have been deleted. A pool's name includes its members.`,
 	f.StringVar(&filter.Until, "until", "", "only entries before this `time`")
 	f.IntVar(&filter.Limit, "limit", 100, "maximum `number` of entries, up to 1000")
 	f.IntVar(&filter.Offset, "offset", 0, "`number` of newer entries to skip")
-	return commands{retryTimeout: cli.Outlast}.formatted(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	return commands{retryTimeout: cli.Outlast}.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		filter.Name = strings.Join(args, "")
 		page, err := api.Activity(ctx, filter)
 		if err != nil {
 			return err
 		}
 		if page.Warning != "" {
-			cmd.PrintErrln("warning:", safe(page.Warning))
+			cmd.PrintErrln("warning:", sanitize(page.Warning))
 		}
 		if o == cli.JSON {
 			return cli.PrintJSON(cmd.OutOrStdout(), page)
 		}
 		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "ACTION", "OUTCOME", "OBJECT", "WHO", "MESSAGE")
 		for _, e := range page.Entries {
-			cause := who(client.AddonSync{Who: cmp.Or(e.Who, "automatic"), Verified: !e.Unverified})
-			t.Row(at(e.Time), e.Action, e.Outcome, line(objectOf(e)), cause, oneLine(text.Joined(commitOf(e.Commit, e.Author, e.Subject), e.Message)))
+			cause := formatApprover(client.AddonSync{Who: cmp.Or(e.Who, "automatic"), Verified: !e.Unverified})
+			t.Row(formatTime(e.Time), e.Action, e.Outcome, cell(objectOf(e)), cause, oneLine(text.Joined(commitOf(e.Commit, e.Author, e.Subject), e.Message)))
 		}
 		err = t.Flush()
 		if page.More {

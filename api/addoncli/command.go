@@ -34,23 +34,23 @@ func (c commands) all() []*cobra.Command {
 	return append(c.gitCommands(), c.list(), c.objects(), c.diff(), c.sync(), c.history(), c.releases(), c.uninstall(), c.eject())
 }
 
-// connected adds the API connection flags to cmd and makes it run a.
-func (c commands) connected(cmd *cobra.Command, a cli.Action) *cobra.Command {
+// withAPI adds the API connection flags to cmd and makes it run a.
+func (c commands) withAPI(cmd *cobra.Command, a cli.Action) *cobra.Command {
 	connection := &cli.Connection{Patience: c.retryTimeout}
 	connection.AddFlags(cmd.Flags())
 	cmd.RunE = connection.Runs(a)
 	return cmd
 }
 
-// formatted is connected with an --output flag, which it validates.
-func (c commands) formatted(cmd *cobra.Command, o *cli.Output, a cli.Action) *cobra.Command {
+// withOutput is like withAPI, but also adds and validates an --output flag.
+func (c commands) withOutput(cmd *cobra.Command, o *cli.Output, a cli.Action) *cobra.Command {
 	o.AddFlag(cmd.Flags(), cli.Text, cli.JSON)
 	cmd.PreRunE = func(*cobra.Command, []string) error { return o.Check(cli.Text, cli.JSON) }
-	return c.connected(cmd, a)
+	return c.withAPI(cmd, a)
 }
 
-// named requires exactly one add-on name.
-func named(use string) cobra.PositionalArgs {
+// requireName requires exactly one argument, the add-on's name.
+func requireName(use string) cobra.PositionalArgs {
 	return cli.Needs(1, "name the add-on: fairlead addon "+use+listHint)
 }
 

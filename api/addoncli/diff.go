@@ -31,9 +31,9 @@ If there is no plan and the comparison cannot be made, the command fails.`,
 		Example: `  fairlead addon diff longhorn
   fairlead addon diff longhorn | less -R
   fairlead addon diff longhorn -o json | jq -r .hash`,
-		Args: named("diff NAME"),
+		Args: requireName("diff NAME"),
 	}
-	return c.formatted(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	return c.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		before, err := c.awaitReconciled(ctx, api, args[0], cmd.PrintErrln)
 		if err != nil {
 			return err
@@ -42,7 +42,7 @@ If there is no plan and the comparison cannot be made, the command fails.`,
 		err = c.printPlan(ctx, api, cmd, args[0], o == cli.JSON)
 		// A token without the operator scope cannot refresh, but may read the last result.
 		if err == nil && stale != nil || errors.Is(stale, client.ErrForbidden) {
-			cmd.PrintErrln("warning: this comparison may be out of date: " + safe(stale.Error()))
+			cmd.PrintErrln("warning: this comparison may be out of date: " + sanitize(stale.Error()))
 		}
 		if !errors.Is(err, client.ErrNoPlan) {
 			return err
@@ -51,8 +51,8 @@ If there is no plan and the comparison cannot be made, the command fails.`,
 		if unconfirmed != nil {
 			return fmt.Errorf("cannot compare add-on %s with the cluster: %w", args[0], unconfirmed)
 		}
-		if last := lastOf(now.History); last != lastOf(before.History) {
-			cmd.PrintErrln("a sync just finished: " + safe(last.Message))
+		if last := latestSync(now.History); last != latestSync(before.History) {
+			cmd.PrintErrln("a sync just finished: " + sanitize(last.Message))
 		}
 		if o != cli.JSON {
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "no pending plan: add-on %s is %s\n", args[0], describePhase(now.Addon))
@@ -62,10 +62,11 @@ If there is no plan and the comparison cannot be made, the command fails.`,
 	})
 }
 
-// printWarning prints status.warning, unless the printed status message has all of it already.
+// printWarning prints the add-on's status.warning, unless the status message that was already printed contains
+// it.
 func printWarning(cmd *cobra.Command, a client.AddonDetails, asJSON bool) {
 	if a.Warning != "" && (asJSON || !strings.Contains(a.Message, a.Warning)) {
-		cmd.PrintErrln("warning: " + safe(a.Warning))
+		cmd.PrintErrln("warning: " + sanitize(a.Warning))
 	}
 }
 
@@ -99,7 +100,7 @@ func (c commands) printPlan(ctx context.Context, api *client.Client, cmd *cobra.
 }
 
 func (c commands) writePlan(cmd *cobra.Command, text []byte) error {
-	shown := safe(string(text))
+	shown := sanitize(string(text))
 	if c.coloured(cmd.OutOrStdout()) {
 		shown = colorize(shown)
 	}
@@ -107,8 +108,8 @@ func (c commands) writePlan(cmd *cobra.Command, text []byte) error {
 	return err
 }
 
-// confirmSynced returns the add-on if a reconcile since before has left it Synced. stale is the
-// result of refresh.
+// confirmSynced reads the add-on again and returns an error unless it is known to be in sync now. before is its
+// state before the refresh, and stale is the error that refresh returned.
 func confirmSynced(ctx context.Context, api *client.Client, before client.AddonDetails, stale error) (client.AddonDetails, error) {
 	now, err := api.Addon(ctx, before.Name)
 	switch {
@@ -116,7 +117,7 @@ func confirmSynced(ctx context.Context, api *client.Client, before client.AddonD
 		return now, err
 	case now.Phase != phaseSynced || now.Deleting:
 		return now, errors.New("the add-on is " + describePhase(now.Addon))
-	case before.Phase != phaseSynced, errors.Is(stale, client.ErrForbidden): // a transition proves a reconcile
+	case before.Phase != phaseSynced, errors.Is(stale, client.ErrForbidden): // the phase changed, which proves a reconcile, or the token may not refresh
 		return now, nil
 	}
 	return now, stale

@@ -25,8 +25,8 @@ func (c commands) gitCommands() []*cobra.Command {
 }
 
 func (c commands) patch(verb, short string, patch client.AddonPatch) *cobra.Command {
-	cmd := &cobra.Command{Use: verb + " NAME", Short: short, Args: named(verb + " NAME")}
-	return c.connected(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	cmd := &cobra.Command{Use: verb + " NAME", Short: short, Args: requireName(verb + " NAME")}
+	return c.withAPI(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		done, err := api.PatchAddon(ctx, args[0], patch)
 		return printCommit(cmd, done, err)
 	})
@@ -41,10 +41,10 @@ func (c commands) edit() *cobra.Command {
 the file changed in git meanwhile, nothing is committed and your text is saved.`,
 		Example: `  fairlead addon edit longhorn
   fairlead addon edit longhorn -f longhorn.yaml`,
-		Args: named("edit NAME"),
+		Args: requireName("edit NAME"),
 	}
 	cmd.Flags().StringVarP(&file, "filename", "f", "", "replace the definition with this `file`, or - for standard input")
-	return c.connected(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	return c.withAPI(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		current, err := api.Definition(ctx, args[0])
 		if err != nil {
 			return err
@@ -87,15 +87,15 @@ func inEditor(cmd *cobra.Command, text string, commit func(file string) error) e
 }
 
 func (c commands) revisions() *cobra.Command {
-	cmd := &cobra.Command{Use: "revisions NAME", Short: "List the commits that changed an add-on's definition", Args: named("revisions NAME")}
-	return c.connected(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	cmd := &cobra.Command{Use: "revisions NAME", Short: "List the commits that changed an add-on's definition", Args: requireName("revisions NAME")}
+	return c.withAPI(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		revisions, err := api.Revisions(ctx, args[0])
 		if err != nil {
 			return err
 		}
 		t := cli.NewTable(cmd.OutOrStdout(), "COMMIT", "WHEN", "AUTHOR", "SUBJECT")
 		for _, r := range revisions {
-			t.Row(fmt.Sprintf("%.7s", r.Commit), at(r.Time), line(r.Author), line(r.Subject))
+			t.Row(fmt.Sprintf("%.7s", r.Commit), formatTime(r.Time), cell(r.Author), cell(r.Subject))
 		}
 		return t.Flush()
 	})

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// ejectTimeout covers a git sync and the download of the chart.
+// ejectTimeout is how long to wait for an eject. It allows for a git sync and the download of the chart.
 const ejectTimeout = 5 * time.Minute
 
 func (c commands) eject() *cobra.Command {
@@ -24,16 +24,16 @@ func (c commands) eject() *cobra.Command {
 helm upgrade continues the release. The record holds all values, including those from valuesFrom,
 in a Secret in the release namespace. For an add-on defined in git, the removal is a commit.`,
 		Example: "  fairlead addon eject longhorn",
-		Args:    named("eject NAME"),
+		Args:    requireName("eject NAME"),
 	}
 	cmd.Flags().BoolVarP(&yes, flagYes, "y", false, "skip the confirmation prompt on a terminal")
-	return c.connected(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	return c.withAPI(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		a, err := api.Addon(ctx, args[0])
 		if err != nil {
 			return err
 		}
 		cmd.PrintErrf("Helm's record will hold all values, including valuesFrom, in namespace %s, and helm uninstall can delete volumes%s\n",
-			safe(a.Namespace), neededBy(a))
+			sanitize(a.Namespace), dependentsWarning(a))
 		if !yes && c.terminal(cmd.InOrStdin()) {
 			if err := requireConfirmation(ctx, cmd); err != nil {
 				return err
@@ -45,7 +45,7 @@ in a Secret in the release namespace. For an add-on defined in git, the removal 
 		if err := c.awaitEjected(ctx, api, a); err != nil {
 			return err
 		}
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s now belongs to Helm; see helm list --namespace %s\n", a.Name, safe(a.Namespace))
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s now belongs to Helm; see helm list --namespace %s\n", a.Name, sanitize(a.Namespace))
 		return err
 	})
 }
@@ -57,7 +57,7 @@ func (c commands) awaitEjected(ctx context.Context, api *client.Client, before c
 		case errors.Is(err, client.ErrUnknownAddon), err == nil && a.UID != before.UID:
 			return true, nil
 		case err == nil && a.Deleting && a.Phase == phaseError:
-			return false, errors.New(safe(a.Message))
+			return false, errors.New(sanitize(a.Message))
 		}
 		return false, err
 	})

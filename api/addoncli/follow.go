@@ -25,14 +25,14 @@ type syncWatcher struct {
 	approved client.Approval
 	poll     time.Duration
 	print    func(...any)
-	// uid and last identify the Addon and its latest sync before the approval.
+	// uid is the Addon's UID, and last is its latest sync. Both were read before the approval.
 	uid  string
 	last client.AddonSync
 	// lastPrinted is the last progress line.
 	lastPrinted string
 }
 
-func lastOf(history []client.AddonSync) client.AddonSync {
+func latestSync(history []client.AddonSync) client.AddonSync {
 	if len(history) == 0 {
 		return client.AddonSync{}
 	}
@@ -52,7 +52,7 @@ func (f *syncWatcher) follow(ctx context.Context, limit time.Duration) error {
 		if err != nil {
 			return err
 		}
-		if status := describePhase(a.Addon); status != f.lastPrinted && !f.isOld(a) {
+		if status := describePhase(a.Addon); status != f.lastPrinted && !f.isStale(a) {
 			f.lastPrinted = status
 			f.print(status)
 		}
@@ -67,26 +67,26 @@ func (f *syncWatcher) follow(ctx context.Context, limit time.Duration) error {
 	}
 }
 
-// isOld reports whether the status predates the approval.
-func (f *syncWatcher) isOld(a client.AddonDetails) bool {
+// isStale reports whether the status predates the approval.
+func (f *syncWatcher) isStale(a client.AddonDetails) bool {
 	return a.ObservedGeneration < f.approved.Generation ||
-		a.Phase == phaseOutOfSync && a.Plan.Hash == f.approved.Plan && lastOf(a.History) == f.last
+		a.Phase == phaseOutOfSync && a.Plan.Hash == f.approved.Plan && latestSync(a.History) == f.last
 }
 
-// ended reports whether the sync has finished, and returns its failure.
+// ended reports whether the sync has finished, and returns an error if it did not succeed.
 func (f *syncWatcher) ended(a client.AddonDetails) (bool, error) {
 	switch {
 	case a.UID != f.uid:
 		return true, fmt.Errorf("add-on %s was deleted and recreated", f.name)
 	case a.Deleting:
 		return true, fmt.Errorf("add-on %s is being deleted", f.name)
-	case f.isOld(a):
+	case f.isStale(a):
 		return false, nil
 	}
-	switch last := lastOf(a.History); {
+	switch last := latestSync(a.History); {
 	case last == f.last || last.PlanHash != f.approved.Plan:
 	case last.Outcome != client.SyncSucceeded:
-		return true, fmt.Errorf("the sync of add-on %s %s: %s", f.name, outcome(last.Outcome), safe(last.Message))
+		return true, fmt.Errorf("the sync of add-on %s %s: %s", f.name, outcome(last.Outcome), sanitize(last.Message))
 	case a.Rollback != nil: // a rollback does not end in phase Synced
 		return true, nil
 	}
@@ -114,5 +114,5 @@ func outcome(o string) string {
 	case client.SyncStopped:
 		return "stopped"
 	}
-	return "ended as " + safe(o)
+	return "ended as " + sanitize(o)
 }

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// hashWidth truncates plan hashes in tables.
+// hashWidth is the length to which plan hashes are truncated in tables.
 const hashWidth = 12
 
 func (c commands) history() *cobra.Command {
@@ -23,9 +23,9 @@ func (c commands) history() *cobra.Command {
 was made with an API token, because anyone who can edit the Addon can write a name.`,
 		Example: `  fairlead addon history longhorn
   fairlead addon history longhorn -o json`,
-		Args: named("history NAME"),
+		Args: requireName("history NAME"),
 	}
-	return c.formatted(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	return c.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		a, err := api.Addon(ctx, args[0])
 		if err != nil {
 			return err
@@ -38,15 +38,15 @@ was made with an API token, because anyone who can edit the Addon can write a na
 		}
 		t := cli.NewTable(cmd.OutOrStdout(), "WHEN", "REVISION", "PLAN", "WHO", "OUTCOME", "MESSAGE")
 		for _, h := range a.History {
-			t.Row(at(h.At), line(h.Revision), text.Head(line(h.PlanHash), hashWidth, "…"), who(h), h.Outcome, line(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message)))
+			t.Row(formatTime(h.At), cell(h.Revision), text.Head(cell(h.PlanHash), hashWidth, "…"), formatApprover(h), h.Outcome, cell(text.Joined(commitOf(h.Commit, h.Author, h.Subject), h.Message)))
 		}
 		return t.Flush()
 	})
 }
 
-func who(h client.AddonSync) string {
+func formatApprover(h client.AddonSync) string {
 	if h.Who == "" || h.Verified {
-		return line(h.Who)
+		return cell(h.Who)
 	}
-	return line(h.Who) + " (unverified)"
+	return cell(h.Who) + " (unverified)"
 }

@@ -19,7 +19,7 @@ import (
 func (c commands) catalog() *cobra.Command {
 	o := cli.Text
 	cmd := &cobra.Command{Use: "catalog", Short: "List the add-ons that can be installed", Args: cobra.NoArgs}
-	return c.formatted(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
+	return c.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
 		entries, err := api.Catalog(ctx)
 		if err != nil {
 			return err
@@ -33,7 +33,7 @@ func (c commands) catalog() *cobra.Command {
 			for _, f := range e.Fields {
 				keys = append(keys, f.Key)
 			}
-			t.Row(e.ID, line(e.Category), line(e.Helm.Version), safe(strings.Join(keys, ", ")))
+			t.Row(e.ID, cell(e.Category), cell(e.Helm.Version), sanitize(strings.Join(keys, ", ")))
 		}
 		return t.Flush()
 	})
@@ -77,7 +77,7 @@ func (c commands) install() *cobra.Command {
 	for _, name := range []string{"catalog", "namespace", "set", "values", "repo", "chart", "version", "path", "manual-sync", "adopt", "prune"} {
 		cmd.MarkFlagsMutuallyExclusive("filename", name)
 	}
-	return c.connected(cmd, in.run)
+	return c.withAPI(cmd, in.run)
 }
 
 func (in *installOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) (err error) {
@@ -140,9 +140,9 @@ func printCommit(cmd *cobra.Command, done client.Commit, err error) error {
 	switch {
 	case err != nil:
 	case done.Commit == "":
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is unchanged\n", safe(done.File))
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s is unchanged\n", sanitize(done.File))
 	default:
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "committed %s as %.7s\n", safe(done.File), done.Commit)
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "committed %s as %.7s\n", sanitize(done.File), done.Commit)
 	}
 	return err
 }

@@ -19,7 +19,7 @@ func (c commands) list() *cobra.Command {
   fairlead addon list -o json`,
 		Args: cobra.NoArgs,
 	}
-	return c.formatted(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
+	return c.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
 		all, err := api.Addons(ctx)
 		if err != nil {
 			return err
@@ -39,7 +39,7 @@ func (c commands) list() *cobra.Command {
 			if a.Uninstalling {
 				phase = "Uninstalling"
 			}
-			t.Row(line(a.Name), phase, a.Namespace, line(a.Revision), a.Health, changes(a.Plan), statusLine(a))
+			t.Row(cell(a.Name), phase, a.Namespace, cell(a.Revision), a.Health, changes(a.Plan), statusLine(a))
 		}
 		return t.Flush()
 	})

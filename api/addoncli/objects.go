@@ -39,7 +39,7 @@ that object's containers and Events, or with -o yaml its live YAML. Secrets are 
 	}
 	o.AddFlag(cmd.Flags(), cli.Text, cli.JSON, yamlOutput)
 	cmd.Flags().StringVarP(&namespace, "namespace", "n", "", "`namespace` of the objects, if the add-on uses several")
-	return c.connected(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	return c.withAPI(cmd, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		if len(args) == 1 {
 			all, err := api.AddonObjects(ctx, args[0])
 			if err != nil {
@@ -65,13 +65,13 @@ func printObjects(w io.Writer, o cli.Output, all []client.ObjectHealth) error {
 	}
 	t := cli.NewTable(w, "OBJECT", "NAMESPACE", "HEALTH", "MESSAGE")
 	for _, h := range all {
-		t.Row(safe(strings.ToLower(h.Kind)+"/"+h.Name), h.Namespace, h.Health, oneLine(h.Message))
+		t.Row(sanitize(strings.ToLower(h.Kind)+"/"+h.Name), h.Namespace, h.Health, oneLine(h.Message))
 	}
 	return t.Flush()
 }
 
 func printObject(w io.Writer, o cli.Output, live client.LiveObject) error {
-	summary := safe(fmt.Sprintf("%s %s is %s", live.Kind, live.Name, text.Joined(live.Health, live.Message)))
+	summary := sanitize(fmt.Sprintf("%s %s is %s", live.Kind, live.Name, text.Joined(live.Health, live.Message)))
 	switch {
 	case o == cli.JSON:
 		return cli.PrintJSON(w, live)
@@ -93,7 +93,7 @@ func printPods(w io.Writer, live client.LiveObject) error {
 	t := cli.NewTable(w, "POD", "CONTAINER", "STATE", "READY", "RESTARTS", "MESSAGE")
 	for _, p := range live.Pods {
 		for _, c := range p.Containers {
-			t.Row(p.Name, c.Name, line(c.State), strconv.FormatBool(c.Ready), strconv.Itoa(c.Restarts), oneLine(cmp.Or(c.Message, p.Message)))
+			t.Row(p.Name, c.Name, cell(c.State), strconv.FormatBool(c.Ready), strconv.Itoa(c.Restarts), oneLine(cmp.Or(c.Message, p.Message)))
 		}
 	}
 	return errors.Join(err, t.Flush())
@@ -106,10 +106,10 @@ func printEvents(w io.Writer, events []client.Event) error {
 	_, err := fmt.Fprintln(w, "\nEvents:")
 	t := cli.NewTable(w, "WHEN", "TYPE", "REASON", "OBJECT", "COUNT", "MESSAGE")
 	for _, e := range events {
-		t.Row(at(e.Time), line(e.Type), line(e.Reason), line(strings.ToLower(e.Kind)+"/"+e.Name), strconv.Itoa(e.Count), oneLine(e.Message))
+		t.Row(formatTime(e.Time), cell(e.Type), cell(e.Reason), cell(strings.ToLower(e.Kind)+"/"+e.Name), strconv.Itoa(e.Count), oneLine(e.Message))
 	}
 	return errors.Join(err, t.Flush())
 }
 
-// oneLine is line without the truncation, for a table's last column.
-func oneLine(s string) string { return safe(strings.Join(strings.Fields(s), " ")) }
+// oneLine formats text for a table's last column. Unlike cell, it does not truncate.
+func oneLine(s string) string { return sanitize(strings.Join(strings.Fields(s), " ")) }

@@ -30,8 +30,8 @@ type rollbackOptions struct {
 
 func (c commands) releases() *cobra.Command {
 	o := cli.Text
-	cmd := &cobra.Command{Use: "releases NAME", Short: "List the stored revisions that a rollback can restore", Args: named("releases NAME")}
-	return c.formatted(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	cmd := &cobra.Command{Use: "releases NAME", Short: "List the stored revisions that a rollback can restore", Args: requireName("releases NAME")}
+	return c.withOutput(cmd, &o, func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 		a, err := api.Addon(ctx, args[0])
 		if err != nil {
 			return err
@@ -42,7 +42,7 @@ func (c commands) releases() *cobra.Command {
 		}
 		t := cli.NewTable(cmd.OutOrStdout(), "REVISION", "WHEN", "SOURCE", "OUTCOME", "HEALTHY", "DESCRIPTION")
 		for _, r := range a.Releases {
-			t.Row(strconv.Itoa(r.Number), at(r.At), line(r.Revision), r.Outcome, strconv.FormatBool(r.Healthy), line(r.Description))
+			t.Row(strconv.Itoa(r.Number), formatTime(r.At), cell(r.Revision), r.Outcome, strconv.FormatBool(r.Healthy), cell(r.Description))
 		}
 		return t.Flush()
 	})
@@ -69,7 +69,7 @@ With COMMIT, restores the definition that fairlead addon revisions lists, with a
 	f.BoolVarP(&r.yes, flagYes, "y", false, "skip the confirmation prompt")
 	f.BoolVar(&r.dryRun, flagDryRun, false, "print the plan and change nothing")
 	f.DurationVar(&r.timeout, flagTimeout, 30*time.Minute, "maximum `duration` to wait for the rollback")
-	return c.connected(cmd, r.run)
+	return c.withAPI(cmd, r.run)
 }
 
 func checkRollback(cmd *cobra.Command, args []string) error {
@@ -77,7 +77,7 @@ func checkRollback(cmd *cobra.Command, args []string) error {
 	case stored && len(args) > 1:
 		return fmt.Errorf("pass either --%s or a commit", flagToRevision)
 	case stored:
-		return named("rollback NAME --to-revision N")(cmd, args)
+		return requireName("rollback NAME --to-revision N")(cmd, args)
 	case cmd.Flags().Changed(flagDryRun):
 		return fmt.Errorf("--%s requires --%s", flagDryRun, flagToRevision)
 	}
@@ -104,12 +104,12 @@ func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	if err != nil {
 		return errors.Join(err, api.CancelRollback(context.WithoutCancel(ctx), name))
 	}
-	f := syncWatcher{api: api, name: name, approved: approved, poll: r.poll, print: cmd.PrintErrln, uid: before.UID, last: lastOf(before.History)}
+	f := syncWatcher{api: api, name: name, approved: approved, poll: r.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
 	if err := f.follow(ctx, r.timeout); err != nil {
 		return err
 	}
-	// Refresh, so that the next command sees the plan that returns to the source. An error is ignored, because
-	// the rollback has succeeded.
+	// Refresh the add-on, so that the next command sees the new pending plan, which would undo the rollback. An
+	// error is ignored, because the rollback has succeeded.
 	_, _ = api.RefreshAddon(ctx, name)
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is rolled back to revision %d, and stays there until its source changes or someone syncs\n", name, r.revision)
 	return err
@@ -143,7 +143,8 @@ func (r *rollbackOptions) review(ctx context.Context, api *client.Client, cmd *c
 	return a, r.confirm(ctx, cmd, a)
 }
 
-// approvable reports whether the pending plan is that of the rollback, or of its failed attempt.
+// approvable reports whether the pending plan belongs to the requested rollback. That includes the plan of a
+// failed attempt at it.
 func (r *rollbackOptions) approvable(a client.AddonDetails) bool {
 	failed := a.Phase == phaseError && a.Rollback != nil && a.Rollback.Revision == r.revision && a.Plan.Hash != ""
 	return a.RollbackRequest == r.revision && (a.Phase == phaseOutOfSync || failed)
@@ -156,7 +157,7 @@ func (r *rollbackOptions) confirm(ctx context.Context, cmd *cobra.Command, a cli
 	case r.terminal(cmd.InOrStdin()):
 		return requireConfirmation(ctx, cmd)
 	case a.Risk != "":
-		return fmt.Errorf("%s; cannot prompt for confirmation; pass --%s", safe(a.Risk), flagYes)
+		return fmt.Errorf("%s; cannot prompt for confirmation; pass --%s", sanitize(a.Risk), flagYes)
 	case a.Plan.Replace > 0:
 		return fmt.Errorf("the rollback deletes and recreates objects; cannot prompt for confirmation; pass --%s", flagYes)
 	}

@@ -10,13 +10,13 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// maxLine bounds a table cell, in bytes.
-const maxLine = 120
+// maxCell is the maximum length of a table cell, in bytes.
+const maxCell = 120
 
 const healthy = "Healthy"
 
-// safe replaces terminal control characters, because text from the cluster is untrusted.
-func safe(s string) string {
+// sanitize replaces terminal control characters, because text from the cluster is untrusted.
+func sanitize(s string) string {
 	return strings.Map(func(r rune) rune {
 		if r == '\n' || r == '\t' || unicode.IsPrint(r) {
 			return r
@@ -25,9 +25,9 @@ func safe(s string) string {
 	}, s)
 }
 
-// line formats a table cell. It truncates the middle, because a message ends with its cause.
-func line(s string) string {
-	return text.Middle(safe(strings.Join(strings.Fields(s), " ")), maxLine)
+// cell formats a table cell. It shortens long text in the middle, because an error message ends with its cause.
+func cell(s string) string {
+	return text.Middle(sanitize(strings.Join(strings.Fields(s), " ")), maxCell)
 }
 
 // changes summarizes the pending plan, or returns "" if there is none.
@@ -50,13 +50,14 @@ func changes(c client.AddonCounts) string {
 	return strings.Join(parts, ", ")
 }
 
-// statusLine returns the whole status on one line. A Synced add-on may still be unhealthy.
+// statusLine returns the status message on one line. For a Synced add-on it appends the health message, because
+// such an add-on may still be unhealthy.
 func statusLine(a client.Addon) string {
 	message := a.Message
 	if a.Phase == phaseSynced && a.HealthMessage != "" {
 		message += "; " + a.HealthMessage
 	}
-	return safe(strings.Join(strings.Fields(message), " "))
+	return sanitize(strings.Join(strings.Fields(message), " "))
 }
 
 // describePhase describes the add-on's phase and its cause.
@@ -73,9 +74,9 @@ func describePhase(a client.Addon) string {
 		message += healthSuffix(a)
 	}
 	if a.NextTry != nil {
-		message += "; next try at " + at(*a.NextTry)
+		message += "; next try at " + formatTime(*a.NextTry)
 	}
-	return safe(message)
+	return sanitize(message)
 }
 
 // healthSuffix returns a message suffix for an unhealthy add-on.
@@ -86,7 +87,7 @@ func healthSuffix(a client.Addon) string {
 	return "; " + strings.TrimSuffix(a.Health+": "+a.HealthMessage, ": ")
 }
 
-func at(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
+func formatTime(t time.Time) string { return t.UTC().Format("2006-01-02 15:04:05Z") }
 
 const (
 	colourOff     = "\x1b[0m"

@@ -40,13 +40,13 @@ With --wait, the command prints progress and succeeds only if the add-on becomes
 		Example: `  fairlead addon diff longhorn
   fairlead addon sync longhorn --plan "$(fairlead addon diff longhorn -o json | jq -r .hash)" --wait
   fairlead addon sync longhorn --wait --timeout 10m`,
-		Args: named("sync NAME"),
+		Args: requireName("sync NAME"),
 	}
 	f := cmd.Flags()
 	f.StringVar(&s.plan, flagPlan, "", "`hash` of the plan to approve (default: the pending plan)")
 	f.BoolVar(&s.wait, flagWait, false, "wait for the sync to finish")
 	f.DurationVar(&s.timeout, flagTimeout, 30*time.Minute, "maximum `duration` of --wait")
-	return c.connected(cmd, s.run)
+	return c.withAPI(cmd, s.run)
 }
 
 func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
@@ -63,7 +63,7 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 		return err
 	}
 	if plan == "" && before.Phase == phaseSynced {
-		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is already in sync%s\n", name, safe(healthSuffix(before.Addon)))
+		_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is already in sync%s\n", name, sanitize(healthSuffix(before.Addon)))
 		return err
 	}
 	approved, err := api.Sync(ctx, name, plan)
@@ -77,18 +77,18 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 	if _, err := fmt.Fprintf(cmd.OutOrStdout(), "approved plan %s of add-on %s%s\n", approved.Plan, name, what); err != nil || !s.wait {
 		return err
 	}
-	f := syncWatcher{api: api, name: name, approved: approved, poll: s.poll, print: cmd.PrintErrln, uid: before.UID, last: lastOf(before.History)}
+	f := syncWatcher{api: api, name: name, approved: approved, poll: s.poll, print: cmd.PrintErrln, uid: before.UID, last: latestSync(before.History)}
 	return f.follow(ctx, s.timeout)
 }
 
 // resolvePlan returns the full hash of the plan to approve, or "" if none is named or pending.
 func (s *syncOptions) resolvePlan(a client.Addon) (string, error) {
-	prefix, pending := strings.TrimSuffix(s.plan, "…"), a.Plan.Hash // as history prints it
+	prefix, pending := strings.TrimSuffix(s.plan, "…"), a.Plan.Hash // `addon history` ends a truncated hash with "…"
 	switch {
 	case s.plan == "":
-		return pending, nil // a retried request must not approve a newer plan
+		return pending, nil // name the hash, so that a retried request cannot approve a newer plan
 	case len(prefix) >= hashLength:
-		return prefix, nil // the API knows whether it was approved already
+		return prefix, nil // a full hash need not be pending: the API accepts one that it already approved
 	case pending == "":
 		return "", fmt.Errorf("add-on %s has no pending plan: it is %s", a.Name, describePhase(a))
 	case len(prefix) < minHash:

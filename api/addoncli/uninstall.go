@@ -41,11 +41,11 @@ For an add-on defined in git, the removal is a commit.`,
 		Example: `  fairlead addon uninstall longhorn
   fairlead addon uninstall longhorn --` + flagKeepObjects + `
   fairlead addon uninstall longhorn --` + flagYes,
-		Args: named("uninstall NAME"),
+		Args: requireName("uninstall NAME"),
 	}
 	cmd.Flags().BoolVar(&r.keep, flagKeepObjects, false, "leave its objects in the cluster")
 	cmd.Flags().BoolVarP(&r.yes, flagYes, "y", false, "skip the confirmation prompt")
-	return c.connected(cmd, r.run)
+	return c.withAPI(cmd, r.run)
 }
 
 func (r *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
@@ -57,7 +57,7 @@ func (r *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 		return err
 	}
 	out := cmd.OutOrStdout()
-	if _, err := fmt.Fprintln(out, r.summary(a)+neededBy(a)); err != nil {
+	if _, err := fmt.Fprintln(out, r.summary(a)+dependentsWarning(a)); err != nil {
 		return err
 	}
 	if !r.yes {
@@ -85,7 +85,7 @@ func (r *uninstallOptions) remove(ctx context.Context, api *client.Client, out i
 
 // summary describes which objects will be deleted and retained.
 func (r *uninstallOptions) summary(a client.AddonDetails) string {
-	name := safe(a.Name)
+	name := sanitize(a.Name)
 	if r.keep {
 		return fmt.Sprintf("add-on %s will be deleted; its objects (%d) keep running unmanaged", name, a.ObjectsTotal)
 	}
@@ -113,18 +113,18 @@ func (r *uninstallOptions) summary(a client.AddonDetails) string {
 	return text + "; objects marked to be kept are retained"
 }
 
-// neededBy returns a warning line that names the add-on's dependents, or "".
-func neededBy(a client.AddonDetails) string {
+// dependentsWarning returns a warning line that names the add-on's dependents, or "".
+func dependentsWarning(a client.AddonDetails) string {
 	if len(a.Dependents) == 0 {
 		return ""
 	}
-	return "\nwarning: these add-ons depend on it: " + safe(strings.Join(a.Dependents, ", "))
+	return "\nwarning: these add-ons depend on it: " + sanitize(strings.Join(a.Dependents, ", "))
 }
 
 // requireConfirmation prompts for confirmation, and returns an error if it is refused.
 func requireConfirmation(ctx context.Context, cmd *cobra.Command) error {
-	sure, err := promptYesNo(ctx, cmd.InOrStdin(), cmd.OutOrStdout())
-	if err == nil && !sure {
+	confirmed, err := promptYesNo(ctx, cmd.InOrStdin(), cmd.OutOrStdout())
+	if err == nil && !confirmed {
 		return errors.New("canceled")
 	}
 	return err

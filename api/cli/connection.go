@@ -36,7 +36,8 @@ const (
 )
 
 const (
-	// Outlast is the default time to retry an unreachable API. It outlasts a restart or a failover.
+	// Outlast is the default time for which a command retries an unreachable API. It is longer than a restart
+	// or a failover takes.
 	Outlast = 15 * time.Second
 	// Quiet is how long a command waits before it prints the reason for a delay.
 	Quiet = time.Second
@@ -73,7 +74,7 @@ func (c *Connection) Runs(a Action) func(*cobra.Command, []string) error {
 	}
 }
 
-// client creates an API client. Without a configured token file, it uses that of `fairlead dev` if it exists.
+// client creates an API client. If no token file is configured, it uses DefaultTokenFile if that exists.
 func (c *Connection) client(warn func(...any)) (*client.Client, error) {
 	if _, err := os.Stat(DefaultTokenFile); c.TokenFile == "" && err == nil {
 		c.TokenFile = DefaultTokenFile
@@ -96,7 +97,8 @@ type outage struct {
 	reported bool
 }
 
-// shouldReport returns true once, when the outage will have lasted for Quiet by the end of pause.
+// shouldReport reports whether to print the outage now. It returns true only once: for the first retry whose
+// pause makes the outage last at least Quiet.
 func (o *outage) shouldReport(pause time.Duration) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -21,14 +21,14 @@ const (
 )
 
 // AddFlag registers the --output flag with the given formats. The default is the current value of o.
-func (o *Output) AddFlag(f *pflag.FlagSet, among ...Output) {
-	f.StringVarP((*string)(o), "output", "o", string(*o), "output `format`: "+joinFormats(among))
+func (o *Output) AddFlag(f *pflag.FlagSet, allowed ...Output) {
+	f.StringVarP((*string)(o), "output", "o", string(*o), "output `format`: "+joinFormats(allowed))
 }
 
 // Check returns an error unless o is one of the given formats.
-func (o Output) Check(among ...Output) error {
-	if !slices.Contains(among, o) {
-		return fmt.Errorf("invalid --output %q; use one of %s", string(o), joinFormats(among))
+func (o Output) Check(allowed ...Output) error {
+	if !slices.Contains(allowed, o) {
+		return fmt.Errorf("invalid --output %q; use one of %s", string(o), joinFormats(allowed))
 	}
 	return nil
 }

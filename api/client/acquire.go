@@ -10,16 +10,17 @@ import (
 )
 
 const (
-	// longestWait is the API's limit for one request. Longer waits take several requests.
-	longestWait = 60 * time.Second
+	// maxWait is the API's limit for one request. Longer waits take several requests.
+	maxWait = 60 * time.Second
 	// waitGrace is added to the wait to form the request timeout.
 	waitGrace = 10 * time.Second
-	// cancelGrace is how long a canceled request stays open, so that an immediate grant can be received and
-	// released. After that the request is waiting, and the API notices the disconnect.
+	// cancelGrace is how long after it was sent a lease request stays open despite cancellation, so that an
+	// immediate grant can be received and released. A request that takes longer is queued on the server, which
+	// notices the disconnect and grants nothing.
 	cancelGrace = time.Second
 	// releaseTimeout is the timeout for releasing leases that the caller no longer wants.
 	releaseTimeout = 3 * time.Second
-	// minRequestInterval is the minimum time between the requests of one wait.
+	// minRequestInterval is the minimum time between consecutive requests within one Request.Wait.
 	minRequestInterval = time.Second
 )
 
@@ -56,7 +57,7 @@ type Request struct {
 // lowest latency.
 type Strategy string
 
-// Rotate takes the proxies in turn for each target.
+// Rotate selects the proxies round-robin, separately for each target.
 const Rotate Strategy = "rotate"
 
 // wireRequest is the JSON form of a Request.
@@ -101,10 +102,10 @@ func (c *Client) AcquireMany(ctx context.Context, r Request, count, atLeast int)
 	return leases, nil
 }
 
-// wire splits a long wait into equal parts, because an idempotency key requires identical
-// bodies.
+// wire returns the JSON form of r. A wait longer than maxWait is split into equal parts, one per request,
+// because requests that share an idempotency key must have identical bodies.
 func (r Request) wire() wireRequest {
-	parts := max(1, (r.Wait+longestWait-1)/longestWait)
+	parts := max(1, (r.Wait+maxWait-1)/maxWait)
 	return wireRequest{
 		Selector: r.Selector, Target: r.Target, TTLSeconds: seconds(r.TTL), Exclusive: r.Exclusive,
 		Session: r.Session, WaitSeconds: seconds(r.Wait / parts), Priority: r.Priority,
@@ -148,7 +149,7 @@ func (c *Client) requestLeases(ctx context.Context, r Request, body wireRequest)
 		if err == nil {
 			return resp, nil
 		}
-		pause, again := untilNext(err, started, until, wait)
+		pause, again := retryDelay(err, started, until, wait)
 		if !again {
 			return nil, err
 		}
@@ -158,15 +159,15 @@ func (c *Client) requestLeases(ctx context.Context, r Request, body wireRequest)
 	}
 }
 
-// untilNext returns the delay before the next request, or false if too little of the wait
-// remains.
-func untilNext(err error, started, until time.Time, wait time.Duration) (time.Duration, bool) {
-	var none *NoMatch
+// retryDelay returns the delay before the next lease request. It returns false if waiting cannot resolve err,
+// or if too little of the wait remains.
+func retryDelay(err error, started, until time.Time, wait time.Duration) (time.Duration, bool) {
+	var noMatch *NoMatch
 	var apiErr *Error
 	switch left := time.Until(until); {
 	case left < max(minRequestInterval, wait/10):
 		return 0, false
-	case errors.As(err, &none):
+	case errors.As(err, &noMatch):
 		return max(0, minRequestInterval-time.Since(started)), true
 	case errors.Is(err, ErrBudget) && errors.As(err, &apiErr):
 		pause := max(apiErr.RetryAfter, minRequestInterval)
@@ -184,7 +185,7 @@ func grantsOf(r *reply, many bool) ([]Grant, error) {
 	if many {
 		into = &several
 	}
-	if err := r.into(into); err != nil {
+	if err := r.decode(into); err != nil {
 		return nil, err
 	}
 	grants := several.Leases
@@ -202,8 +203,8 @@ func grantsOf(r *reply, many bool) ([]Grant, error) {
 	return grants, nil
 }
 
-// confirm renews leases whose start time is uncertain, because the request waited or was
-// replayed.
+// confirm renews the leases whose expiry the client cannot estimate, because the request waited for long or the
+// API replayed an earlier response.
 func (c *Client) confirm(ctx context.Context, leases []*Lease, resp *reply) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)

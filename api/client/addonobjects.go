@@ -25,10 +25,11 @@ type ObjectHealth struct {
 type LiveObject struct {
 	ObjectHealth
 
-	// Pods has the first 50 of PodsTotal pods that the object owns, unhealthy ones first.
+	// Pods lists the first 50 pods that the object owns, unhealthy ones first. PodsTotal counts all of them.
 	Pods      []Pod `json:"pods"`
 	PodsTotal int   `json:"podsTotal"`
-	// Events concern the object and what it owns, including deleted pods. The newest is first.
+	// Events lists the Events of the object and of the objects that it owns, including deleted pods, newest
+	// first.
 	Events []Event `json:"events"`
 	// YAML is empty if the object cannot be read.
 	YAML string `json:"yaml"`
@@ -41,7 +42,7 @@ type Pod struct {
 	Created time.Time `json:"created"`
 	Health  string    `json:"health"`
 	Message string    `json:"message,omitempty"`
-	// Containers begins with the init containers.
+	// Containers lists the init containers first.
 	Containers []Container `json:"containers"`
 }
 
@@ -62,7 +63,7 @@ type Container struct {
 
 // Event is a Kubernetes Event.
 type Event struct {
-	// Time is that of the last of Count occurrences.
+	// Time is when the Event last occurred, and Count is how often it occurred.
 	Time  time.Time `json:"time"`
 	Count int       `json:"count"`
 	// Type is Normal or Warning.

@@ -29,8 +29,8 @@ type AddonRollback struct {
 	Reason    string `json:"reason"`
 }
 
-// PlanRollback requests the plan that restores a stored revision; Sync approves it. current is
-// false if the plan is not ready yet, and the call should then be repeated.
+// PlanRollback requests a plan that restores a stored revision. Approve the plan with Sync. If current is
+// false, the plan is not ready yet; repeat the call.
 func (c *Client) PlanRollback(ctx context.Context, name string, revision int) (current bool, err error) {
 	var reply struct {
 		Current bool `json:"current"`
@@ -42,7 +42,7 @@ func (c *Client) PlanRollback(ctx context.Context, name string, revision int) (c
 	return reply.Current, err
 }
 
-// CancelRollback withdraws the request of PlanRollback.
+// CancelRollback cancels a rollback that PlanRollback requested.
 func (c *Client) CancelRollback(ctx context.Context, name string) error {
 	if _, err := c.do(ctx, call{method: http.MethodDelete, path: addonPath(name) + "/rollback", timeout: gitTimeout}); err != nil {
 		return fmt.Errorf("cancel the rollback of add-on %s: %w", name, err)
@@ -50,8 +50,8 @@ func (c *Client) CancelRollback(ctx context.Context, name string) error {
 	return nil
 }
 
-// EjectAddon starts handing a release over to Helm. The add-on is gone once Helm's record is
-// written. For an add-on defined in git it commits the removal of the definition.
+// EjectAddon starts handing a release over to Helm. The add-on is deleted once Helm's release record is
+// written. For an add-on defined in git, EjectAddon commits the removal of the definition.
 func (c *Client) EjectAddon(ctx context.Context, name string) (r Removal, err error) {
 	if err = c.doInto(ctx, call{method: http.MethodPost, path: addonPath(name) + "/eject", timeout: gitTimeout}, &r); err != nil {
 		err = fmt.Errorf("eject add-on %s: %w", name, err)

@@ -12,7 +12,7 @@ import (
 // planTimeout is the timeout for downloading a plan, which can reach 60 MB.
 const planTimeout = 2 * time.Minute
 
-// Addon is an add-on in a list.
+// Addon is the summary of an add-on, as Client.Addons lists it.
 type Addon struct {
 	Name      string `json:"name"`
 	Namespace string `json:"namespace"`
@@ -32,7 +32,8 @@ type Addon struct {
 	Title     string `json:"title"`
 	Category  string `json:"category"`
 	Suspended bool   `json:"suspended"`
-	// Deleting is true during deletion, and Uninstalling if the objects are deleted too.
+	// Deleting is true while the add-on is being deleted. Uninstalling is true if its objects are being deleted
+	// too.
 	Deleting     bool `json:"deleting"`
 	Uninstalling bool `json:"uninstalling"`
 }
@@ -55,7 +56,7 @@ type AddonDetails struct {
 	UID                string `json:"uid"`
 	Generation         int64  `json:"generation"`
 	ObservedGeneration int64  `json:"observedGeneration"`
-	// Spec is that of the Addon object.
+	// Spec is the spec of the Addon object.
 	Spec json.RawMessage `json:"spec"`
 	// Definition is the source in git, as file@commit.
 	Definition string `json:"definition"`
@@ -64,7 +65,7 @@ type AddonDetails struct {
 	// MarkedForUninstall means that deleting the Addon also deletes its objects.
 	MarkedForUninstall bool `json:"markedForUninstall"`
 
-	// Objects lists the first 500 of the ObjectsTotal applied objects.
+	// Objects lists the first 500 applied objects. ObjectsTotal counts all of them.
 	Objects      []Object   `json:"objects"`
 	ObjectsTotal int        `json:"objectsTotal"`
 	LastSynced   *time.Time `json:"lastSynced"`
@@ -77,7 +78,7 @@ type AddonDetails struct {
 	Risk string `json:"risk"`
 	// Releases has the revisions that a rollback can restore, the newest last.
 	Releases []AddonRelease `json:"releases"`
-	// Rollback is set until the source of a rolled back add-on changes or is synced.
+	// Rollback is set from a rollback until the add-on's source changes or the add-on is synced again.
 	Rollback *AddonRollback `json:"rollback"`
 	// RollbackRequest is the revision of a rollback that was requested and has not finished.
 	RollbackRequest int `json:"rollbackRequest"`
@@ -153,9 +154,9 @@ type PlanItem struct {
 	Immutable []string `json:"immutable,omitempty"`
 	// Unverified is the reason that no dry run was possible.
 	Unverified string `json:"unverified,omitempty"`
-	// Blocked is the reason why the change is not allowed.
+	// Blocked is the reason that the change is not allowed.
 	Blocked string `json:"blocked,omitempty"`
-	// Owner is the tool or add-on that holds the object.
+	// Owner is the tool or add-on that currently manages the object.
 	Owner string `json:"owner,omitempty"`
 	// Note is the reason that an object is retained.
 	Note string `json:"note,omitempty"`

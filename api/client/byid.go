@@ -50,7 +50,7 @@ func (c *Client) List(ctx context.Context) ([]Listed, error) {
 	}
 	r, err := c.do(ctx, call{method: http.MethodGet, path: "/v1/leases"})
 	if err == nil {
-		err = r.into(&list)
+		err = r.decode(&list)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("list the leases: %w", err)
@@ -73,12 +73,13 @@ func renewCall(id string, ttl time.Duration) call {
 	return call{method: http.MethodPost, path: leasePath(id) + "/renew", body: body}
 }
 
-// renew also returns the send time, the earliest at which the new TTL can have started.
+// renew sends the renewal k. It also returns the send time, which is the earliest time at which the new TTL can
+// have started.
 func (c *Client) renew(ctx context.Context, id string, k call) (Renewal, time.Time, error) {
 	var renewal Renewal
 	r, err := c.do(ctx, k)
 	if err == nil {
-		err = r.into(&renewal)
+		err = r.decode(&renewal)
 	}
 	if err != nil {
 		return Renewal{}, time.Time{}, fmt.Errorf("renew lease %s: %w", id, err)
@@ -105,8 +106,8 @@ func (c *Client) ReportSession(ctx context.Context, session string, report Repor
 	return nil
 }
 
-// ClearCooldowns ends the cooldowns of all proxies for a target, and returns their number. It
-// requires the scope operator.
+// ClearCooldowns ends the cooldowns of all proxies for a target, and returns their number. It requires the
+// operator scope.
 func (c *Client) ClearCooldowns(ctx context.Context, target string) (int, error) {
 	var result struct {
 		Cleared int `json:"cleared"`

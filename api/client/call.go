@@ -16,7 +16,7 @@ const (
 	defaultTimeout = 10 * time.Second
 	// writeTimeout is the timeout of requests that write to Kubernetes.
 	writeTimeout = 20 * time.Second
-	// maxResponseBytes is far larger than a list of 100,000 leases.
+	// maxResponseBytes limits a response body. It is far larger than a list of 100,000 leases.
 	maxResponseBytes = 256 << 20
 	// firstPause and maxPause bound the backoff.
 	firstPause = 100 * time.Millisecond
@@ -34,8 +34,8 @@ type call struct {
 	timeout time.Duration
 	// once disables retries.
 	once bool
-	// cancelGrace is how long after sending an attempt ignores cancellation, so that a granted lease can be
-	// released.
+	// cancelGrace is how long an attempt ignores cancellation after it was sent, so that the client can receive
+	// a granted lease and release it.
 	cancelGrace time.Duration
 }
 
@@ -47,7 +47,7 @@ type reply struct {
 	sent time.Time
 }
 
-func (r *reply) into(v any) error {
+func (r *reply) decode(v any) error {
 	if err := json.Unmarshal(r.body, v); err != nil {
 		return fmt.Errorf("decode the API response: %w", err)
 	}
@@ -92,7 +92,7 @@ func (c *Client) doInto(ctx context.Context, k call, v any) error {
 	if err != nil {
 		return err
 	}
-	return r.into(v)
+	return r.decode(v)
 }
 
 // isTransient reports whether a retry may succeed.
@@ -105,7 +105,7 @@ func isTransient(err error, attempt int) bool {
 	if !errors.As(err, &apiErr) {
 		return true // no response was received
 	}
-	if apiErr.Code == codeNoAddons { // needs a configuration change
+	if apiErr.Code == codeNoAddons { // a retry cannot succeed until the API is reconfigured
 		return false
 	}
 	switch apiErr.Status {

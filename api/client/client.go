@@ -17,7 +17,8 @@ import (
 const (
 	// defaultRetryTimeout outlasts a restart of the API.
 	defaultRetryTimeout = time.Minute
-	// idleConnections is sized for crawlers that hold many leases.
+	// idleConnections is the number of idle connections to the API that are kept open. It is sized for crawlers
+	// that hold many leases.
 	idleConnections = 64
 )
 

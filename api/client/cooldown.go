@@ -11,9 +11,9 @@ import (
 // maxCooldown is the longest cooldown that the API starts on request.
 const maxCooldown = 24 * time.Hour
 
-// StartCooldown starts or extends the cooldown of a proxy for cooldown.Target. It lasts until
-// cooldown.Until, but between one second and 24 hours. With Strikes, it is a ban that ends in a
-// trial. It requires scope operator.
+// StartCooldown starts or extends the cooldown of a proxy for cooldown.Target. The cooldown lasts until
+// cooldown.Until, but at least one second and at most 24 hours. If cooldown.Strikes is set, it counts as a ban,
+// so a trial lease follows it. StartCooldown requires the operator scope.
 func (c *Client) StartCooldown(ctx context.Context, namespace, name string, cooldown Cooldown) error {
 	body := struct {
 		Target  string `json:"target"`

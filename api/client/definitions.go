@@ -15,7 +15,8 @@ const gitTimeout = 75 * time.Second
 type Definition struct {
 	GitSync string `json:"gitSync"`
 	File    string `json:"file"`
-	// Version identifies the text. Pass it back to replace exactly this text.
+	// Version identifies the file's content. Pass it in an AddonPut or AddonPatch, which then fails if the file
+	// has changed.
 	Version string `json:"version"`
 	YAML    string `json:"yaml"`
 }
@@ -27,7 +28,7 @@ type Commit struct {
 	Commit string `json:"commit"`
 }
 
-// Revision is a definition as one commit left it.
+// Revision is an add-on's definition at one commit.
 type Revision struct {
 	Commit  string    `json:"commit"`
 	Author  string    `json:"author"`
@@ -36,11 +37,11 @@ type Revision struct {
 	YAML    string    `json:"yaml"`
 }
 
-// AddonPut is a whole definition. Set either YAML or Catalog.
+// AddonPut creates or replaces a whole definition. Set either YAML or Catalog.
 type AddonPut struct {
 	YAML    string          `json:"yaml,omitempty"`
 	Catalog *CatalogInstall `json:"catalog,omitempty"`
-	// Version is that of the definition to replace, or empty to create one.
+	// Version is the Definition.Version to replace, or empty to create a definition.
 	Version string `json:"version,omitempty"`
 	// GitSync selects the repository of a new add-on when there are several.
 	GitSync string `json:"gitSync,omitempty"`
@@ -101,7 +102,8 @@ func (c *Client) PatchAddon(ctx context.Context, name string, patch AddonPatch) 
 	return c.commit(ctx, name, call{method: http.MethodPatch, path: addonPath(name), body: patch})
 }
 
-// RollbackAddon commits the definition as it was at one of its Revisions.
+// RollbackAddon restores the definition as it was at commit, by making a new commit. Revisions lists the
+// commits.
 func (c *Client) RollbackAddon(ctx context.Context, name, commit string) (Commit, error) {
 	return c.commit(ctx, name, call{method: http.MethodPost, path: addonPath(name) + "/rollback", body: map[string]string{"commit": commit}})
 }
@@ -117,7 +119,8 @@ func (c *Client) RefreshAddon(ctx context.Context, name string) (current bool, e
 	return result.Current, err
 }
 
-// commit may retry k, because repeating a change that is already in git commits nothing.
+// commit sends a request that changes a definition, and turns a conflict into a *ConflictError. Retries are
+// safe, because repeating a change that is already in git commits nothing.
 func (c *Client) commit(ctx context.Context, name string, k call) (done Commit, err error) {
 	k.timeout = gitTimeout
 	err = c.doInto(ctx, k, &done)

@@ -23,7 +23,7 @@ var (
 	ErrForbidden = errors.New("the token lacks the required scope")
 	// ErrQuota means that the client reached its limit of leases, sessions or waiting requests.
 	ErrQuota = errors.New("client quota exceeded")
-	// ErrBudget means that the target reached its rate limit.
+	// ErrBudget means that the target's budget, its limit of leases per minute, is exhausted.
 	ErrBudget = errors.New("target budget exceeded")
 	// ErrUnavailable means that the API is temporarily unable to serve requests.
 	ErrUnavailable = errors.New("the API is not available")
@@ -132,9 +132,9 @@ func decodeError(status int, header http.Header, body []byte) error {
 	if e.Code != codeNoMatch {
 		return e
 	}
-	none := &NoMatch{RetryAfter: e.RetryAfter, apiErr: e}
-	if err := json.Unmarshal(body, none); err != nil {
+	noMatch := &NoMatch{RetryAfter: e.RetryAfter, apiErr: e}
+	if err := json.Unmarshal(body, noMatch); err != nil {
 		return e
 	}
-	return none
+	return noMatch
 }

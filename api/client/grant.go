@@ -60,14 +60,15 @@ type Grant struct {
 	TTLSeconds int64     `json:"ttlSeconds"`
 	Session    string    `json:"session,omitempty"`
 	Exclusive  bool      `json:"exclusive,omitempty"`
-	// Trial means that the report on this lease decides whether a ban is over.
+	// Trial marks the first lease after a ban's cooldown. The report on this lease decides whether the ban is
+	// over.
 	Trial bool `json:"trial,omitempty"`
 	// SessionMoved is one of the Moved constants if the session changed its proxy, and empty
 	// otherwise.
 	SessionMoved string `json:"sessionMoved,omitempty"`
-	// Client is the name of the token. Only AcquireMany sets it.
+	// Client is the name of the token that holds the lease. Only AcquireMany sets it.
 	Client string `json:"client,omitempty"`
-	// Budgeted is true if the grant counted against a budget. Only AcquireMany sets it.
+	// Budgeted is true if the grant counted against the target's budget. Only AcquireMany sets it.
 	Budgeted bool `json:"budgeted,omitempty"`
 }
 

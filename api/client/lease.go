@@ -21,7 +21,7 @@ type Lease struct {
 	// renewerDone is closed when the renewal goroutine exits.
 	renewerDone chan struct{}
 	reports     *reporter
-	// closing serializes calls of Close.
+	// closing is a semaphore that serializes calls of Close and guards released.
 	closing  chan struct{}
 	released bool
 
@@ -43,7 +43,7 @@ func newLease(c *Client, g Grant, target string, sent time.Time) *Lease {
 	l := &Lease{
 		client: c, grant: g, target: target, ctx: ctx, end: end,
 		renewerDone: make(chan struct{}), closing: make(chan struct{}, 1),
-		state: state{ttl: g.ttl(), renewed: sent, expiry: sent.Add(usable(g.ttl())), healthy: true},
+		state: state{ttl: g.ttl(), renewed: sent, expiry: sent.Add(localTTL(g.ttl())), healthy: true},
 	}
 	l.reports = newReporter(l)
 	return l

@@ -20,31 +20,31 @@ type Pool struct {
 	Ready      int32     `json:"ready"`
 	Updated    int32     `json:"updated"`
 	Draining   int32     `json:"draining"`
-	// Reason and Message are those of the Ready condition.
+	// Reason and Message come from the pool's Ready condition.
 	Reason  string `json:"reason,omitempty"`
 	Message string `json:"message,omitempty"`
 }
 
-// PoolList describes the list of a pool.
+// PoolList describes the proxy list that a pool mirrors.
 type PoolList struct {
-	// Secret names the Secret that holds the list, or Host the server that it is downloaded from.
+	// Secret names the Secret that holds the list. For a downloaded list, Host names the server instead.
 	Secret string `json:"secret,omitempty"`
 	Host   string `json:"host,omitempty"`
 	// ReadAt is when the list was last read successfully, or zero.
 	ReadAt time.Time `json:"readAt,omitzero"`
-	// Problem is why the latest attempt to read it failed.
+	// Problem explains why the latest attempt to read the list failed.
 	Problem      string `json:"problem,omitempty"`
 	InvalidLines int32  `json:"invalidLines"`
 }
 
-// PoolImport creates or updates a pool from a list. Settings that are not set retain the
-// pool's values, except for Format.
+// PoolImport creates or updates a pool from a proxy list. An omitted setting retains the pool's current value,
+// except for Format.
 type PoolImport struct {
 	// List is the text of the list. Alternatively, File is the content of a file, which may be
 	// UTF-16 or gzip-compressed. The request is limited to 2 MiB.
 	List string `json:"list,omitempty"`
 	File []byte `json:"file,omitempty"`
-	// Scheme applies to the entries that state none.
+	// Scheme applies to the entries that do not specify one.
 	Scheme string `json:"scheme,omitempty"`
 	// Format names the fields of an entry in order. By default they are detected.
 	Format     string            `json:"format,omitempty"`
@@ -56,14 +56,15 @@ type PoolImport struct {
 	DryRun bool `json:"dryRun,omitempty"`
 }
 
-// PoolImportResult shows how a list is read. It has no credentials.
+// PoolImportResult describes how the API parsed a list. It contains no credentials.
 type PoolImportResult struct {
 	// Created is true if the pool did not exist.
 	Created bool `json:"created"`
 	// Proxies counts the valid entries, and Entries has the first 100 in sorted order.
 	Proxies int         `json:"proxies"`
 	Entries []PoolEntry `json:"entries"`
-	// Added and Removed compare the entries' addresses with those of the pool's members.
+	// Added counts the addresses in the list that the pool does not have yet, and Removed the pool's addresses
+	// that are not in the list.
 	Added        int `json:"added"`
 	Removed      int `json:"removed"`
 	Duplicates   int `json:"duplicates"`

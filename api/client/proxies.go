@@ -31,7 +31,8 @@ type ProxyStatus struct {
 	ExitIP        string            `json:"exitIP,omitempty"`
 	ActiveLeases  int               `json:"activeLeases"`
 	MaxLeases     int               `json:"maxLeases"`
-	// CoolingDown counts the cooldowns that prevent leases now. ActiveCooldowns has the ten that end last.
+	// CoolingDown counts the cooldowns that currently prevent leases. ActiveCooldowns lists up to ten of them:
+	// those that end last.
 	CoolingDown     int        `json:"coolingDown,omitempty"`
 	ActiveCooldowns []Cooldown `json:"activeCooldowns,omitempty"`
 }
@@ -41,7 +42,7 @@ type ProxyDetails struct {
 	ProxyStatus
 
 	Cooldowns []Cooldown `json:"cooldowns"`
-	// Bans counts the reports within spec.replacement.bans.window.
+	// Bans counts the bans reported within the Proxy's spec.replacement.bans.window.
 	Bans int `json:"bans"`
 }
 

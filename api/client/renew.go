@@ -8,17 +8,18 @@ import (
 )
 
 const (
-	// renewalsPerTTL leaves time for renewals that fail.
+	// renewalsPerTTL is how often a lease is renewed within its TTL. It leaves time to retry a failed renewal.
 	renewalsPerTTL = 3
-	// attemptsPerTTL limits an attempt to that fraction of the TTL, so that a hung one leaves time for another.
+	// attemptsPerTTL limits one renewal attempt to TTL/attemptsPerTTL, so that a hung attempt leaves time for
+	// another.
 	attemptsPerTTL = 5
-	// longestMargin limits how much earlier a lease expires locally than on the server. The margin
+	// maxMargin limits how much earlier a lease expires locally than on the server. The margin
 	// covers requests in flight.
-	longestMargin = 2 * time.Second
+	maxMargin = 2 * time.Second
 )
 
-// usable returns ttl minus the safety margin.
-func usable(ttl time.Duration) time.Duration { return ttl - min(ttl/10, longestMargin) }
+// localTTL returns ttl minus the safety margin; see maxMargin.
+func localTTL(ttl time.Duration) time.Duration { return ttl - min(ttl/10, maxMargin) }
 
 // Renew extends the lease to ttl from now and uses ttl for later renewals; 0 keeps the current
 // TTL. It is only needed to change the TTL.
@@ -40,7 +41,7 @@ func (l *Lease) renew(ctx context.Context, ttl time.Duration, k call) (Renewal, 
 	s.ttl = min(ttl, time.Duration(renewal.TTLSeconds)*time.Second)
 	s.healthy, s.draining = renewal.ProxyHealthy, renewal.ProxyDraining
 	s.renewed = sent
-	if expiry := sent.Add(usable(s.ttl)); expiry.After(s.expiry) { // a renewal never shortens the lease
+	if expiry := sent.Add(localTTL(s.ttl)); expiry.After(s.expiry) { // a renewal never shortens the lease
 		s.expiry = expiry
 	}
 	return renewal, nil
@@ -86,7 +87,7 @@ func (l *Lease) pause(failed error, failures int) time.Duration {
 	return min(again, time.Until(s.expiry))
 }
 
-// renewOnce makes one attempt, which times out when the lease expires at the latest.
+// renewOnce makes one renewal attempt, with a deadline no later than the lease's expiry.
 func (l *Lease) renewOnce() error {
 	s := l.snapshot()
 	ctx, cancel := context.WithDeadline(l.ctx, s.expiry)

@@ -7,16 +7,16 @@ import (
 )
 
 const (
-	// maxReporting limits the targets tracked per lease. Reports on further targets are dropped.
-	maxReporting = 8
+	// maxReportTargets limits the targets tracked per lease. Reports on further targets are dropped.
+	maxReportTargets = 8
 	// reportTimeout is the timeout for sending one report.
 	reportTimeout = 10 * time.Second
-	// burst is how long repeats of a result are suppressed, so that concurrent requests that hit one
-	// ban report it once.
-	burst = 10 * time.Second
+	// repeatWindow is how long repeats of a result are suppressed, so that concurrent requests that hit the
+	// same ban report it once.
+	repeatWindow = 10 * time.Second
 )
 
-// reporter sends the reports of a Transport in the background, one per target at a time.
+// reporter sends the reports of Lease.Transport in the background. At most one report per target is in flight.
 type reporter struct {
 	lease *Lease
 	// ctx cancels reports in progress.
@@ -26,9 +26,10 @@ type reporter struct {
 
 	mu      sync.Mutex
 	targets map[string]*targetState
-	// decided is set once the lease's own target was reported on, which settles a trial.
-	decided bool
-	closed  bool
+	// trialDecided is set once a result was reported for the lease's own target. That report decides a trial,
+	// so later OK results need not be sent.
+	trialDecided bool
+	closed       bool
 }
 
 // targetState is the reporting state of one target.
@@ -45,21 +46,21 @@ func newReporter(l *Lease) *reporter {
 	return &reporter{lease: l, ctx: ctx, cancel: cancel, targets: map[string]*targetState{}}
 }
 
-// enqueue queues a report unless it is a repeat.
+// enqueue sends a report in the background, unless it is redundant or maxReportTargets is reached.
 func (r *reporter) enqueue(report Report) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	t := r.targets[report.Target]
 	switch {
-	case r.closed, report.Result == OK && r.decided:
+	case r.closed, report.Result == OK && r.trialDecided:
 		return
 	case t == nil:
-		if r.pruneTargets(); len(r.targets) >= maxReporting {
+		if r.pruneTargets(); len(r.targets) >= maxReportTargets {
 			return
 		}
 		t = &targetState{}
 		r.targets[report.Target] = t
-	case t.result == report.Result && time.Since(t.at) < burst:
+	case t.result == report.Result && time.Since(t.at) < repeatWindow:
 		return
 	}
 	t.result, t.at = report.Result, time.Now()
@@ -71,10 +72,10 @@ func (r *reporter) enqueue(report Report) {
 	r.sent.Go(func() { r.send(t, report) })
 }
 
-// pruneTargets drops the targets whose bursts are over.
+// pruneTargets drops the targets that have no report in flight and whose repeatWindow has elapsed.
 func (r *reporter) pruneTargets() {
 	for name, t := range r.targets {
-		if !t.running && time.Since(t.at) >= burst {
+		if !t.running && time.Since(t.at) >= repeatWindow {
 			delete(r.targets, name)
 		}
 	}
@@ -93,19 +94,19 @@ func (r *reporter) send(t *targetState, report Report) {
 	}
 }
 
-// recordSent records the outcome of sending report and returns the next one.
-func (r *reporter) recordSent(t *targetState, report Report, done bool) *Report {
+// recordSent records whether report was delivered, and returns the next queued report for the target, or nil.
+func (r *reporter) recordSent(t *targetState, report Report, delivered bool) *Report {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	next := t.next
 	t.next, t.running = nil, next != nil
 	switch {
-	case done && report.Result == Unreachable: // does not decide a trial
-	case done:
+	case delivered && report.Result == Unreachable: // does not decide a trial
+	case delivered:
 		// Results for other hosts do not settle the trial.
-		r.decided = r.decided || report.Target == "" || report.Target == r.lease.host()
+		r.trialDecided = r.trialDecided || report.Target == "" || report.Target == r.lease.host()
 	case next == nil:
-		t.result = "" // report it again with the next response
+		t.result = "" // delivery failed, so do not suppress the next report of this result
 	}
 	return next
 }

@@ -12,7 +12,8 @@ import (
 // Window is a period that ends now.
 type Window string
 
-// Supported windows. Their start is rounded down to five minutes and to an hour, respectively.
+// Supported windows. The start of LastHour is rounded down to five minutes, and the start of LastDay to an
+// hour.
 const (
 	LastHour Window = "hour"
 	LastDay  Window = "day"
@@ -32,20 +33,21 @@ type TrafficCounts struct {
 	HTTPErrors int64 `json:"httpErrors"`
 	// Failed counts requests that got no response from the site.
 	Failed int64 `json:"failed"`
-	// Reported is how many of Requests are lease reports.
+	// Reported is how many of Requests come from clients' lease reports instead of from a gateway.
 	Reported int64 `json:"reported"`
-	// Tunnels counts the opaque tunnels that were opened, and TunnelsFailed those that could not
-	// be. The requests inside a tunnel are not visible.
+	// Tunnels counts the CONNECT tunnels that were opened, and TunnelsFailed those that failed to open. The
+	// requests inside a tunnel are not visible.
 	Tunnels       int64 `json:"tunnels"`
 	TunnelsFailed int64 `json:"tunnelsFailed"`
 	BytesSent     int64 `json:"bytesSent"`
 	BytesReceived int64 `json:"bytesReceived"`
-	// LatencyMillis is the mean time to a response's header or to an open tunnel. It is 0 if none was timed.
+	// LatencyMillis is the mean time until a response header arrived or a tunnel opened. It is 0 if nothing was
+	// measured.
 	LatencyMillis float64 `json:"latencyMillis"`
 }
 
-// SuccessRate returns the fraction of requests that succeeded. It is not known without requests,
-// or if they are all reported failures, since most clients do not report successes.
+// SuccessRate returns the fraction of requests that succeeded. known is false if there were no requests. It is
+// also false if all of them are failures from lease reports, because most clients do not report successes.
 func (c TrafficCounts) SuccessRate() (rate float64, known bool) {
 	if c.Succeeded == 0 && c.Requests == c.Reported {
 		return 0, false
@@ -57,7 +59,8 @@ func (c TrafficCounts) SuccessRate() (rate float64, known bool) {
 type TrafficPeriod struct {
 	Window Window    `json:"window"`
 	From   time.Time `json:"from"`
-	// CountingSince is when the API's leader began to count. Earlier traffic is not known.
+	// CountingSince is when the API's current leader started to collect statistics. Earlier traffic is not
+	// known.
 	CountingSince time.Time `json:"countingSince"`
 }
 
@@ -87,7 +90,7 @@ type Site struct {
 
 	// FailingProxies counts the proxies that are failing for the site or cooling down for it.
 	FailingProxies int `json:"failingProxies"`
-	// Failing has the namespace/name of the first three of them in name order.
+	// Failing lists the first three of those proxies in name order, as namespace/name.
 	Failing []string `json:"failing,omitempty"`
 	// FailingSince is the earliest FailingSince of those proxies, if one is known.
 	FailingSince time.Time `json:"failingSince,omitzero"`
@@ -113,9 +116,9 @@ type SiteProxy struct {
 	Deleted bool `json:"deleted,omitempty"`
 	TrafficCounts
 
-	// FailingSince is the first failure since the last success, or zero if there is none.
+	// FailingSince is the time of the first failure since the last success, or zero if there is none.
 	FailingSince time.Time `json:"failingSince,omitzero"`
-	// Failure is the latest of those failures: banned, rate_limited or failed.
+	// Failure is the kind of the latest failure since the last success: banned, rate_limited or failed.
 	Failure     string    `json:"failure,omitempty"`
 	LastSuccess time.Time `json:"lastSuccess,omitzero"`
 	// Cooldown is set while the proxy is not leased for the site.
@@ -164,7 +167,7 @@ func (c *Client) Sites(ctx context.Context, q SiteQuery) (list SiteList, err err
 	return list, nil
 }
 
-// Site returns how each proxy fares with a host. It requires the read or operator scope.
+// Site returns the traffic to a host, broken down by proxy. It requires the read or operator scope.
 func (c *Client) Site(ctx context.Context, host string, q SiteQuery) (site SiteDetails, err error) {
 	if err := c.doInto(ctx, call{method: http.MethodGet, path: "/v1/sites/" + url.PathEscape(host) + q.encode()}, &site); err != nil {
 		return site, fmt.Errorf("get site %s: %w", host, err)
@@ -182,7 +185,7 @@ func (q SiteQuery) encode() string {
 	return encodeQuery(parameters)
 }
 
-// encodeQuery returns a query with its question mark, without the empty parameters.
+// encodeQuery returns a URL query string, including the leading "?". It omits empty parameters.
 func encodeQuery(parameters map[string]string) string {
 	query := url.Values{}
 	for name, value := range parameters {

@@ -81,7 +81,7 @@ func (t *transport) observe(req *http.Request, resp *http.Response) {
 	case "":
 		return
 	case OK:
-		// Success only matters for the target of a trial lease.
+		// Report a success only on a trial lease, and only for that lease's target.
 		if own := t.lease.host(); !t.lease.grant.Trial || own != "" && own != report.Target {
 			return
 		}
@@ -116,7 +116,7 @@ func RetryAfter(resp *http.Response) time.Duration {
 	if err != nil {
 		return 0
 	}
-	// Prefer the target's clock to ours.
+	// Measure from the response's Date header if possible, which avoids clock skew.
 	now, err := http.ParseTime(resp.Header.Get("Date"))
 	if err != nil {
 		now = time.Now()

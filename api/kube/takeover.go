@@ -15,17 +15,19 @@ import (
 const (
 	// AnnotationTakeover on the kube-system namespace holds a Takeover as JSON.
 	AnnotationTakeover = "fairlead.example.com/takeover"
-	// orphanHold gives the operator time to notice that the backup was incomplete or outdated.
+	// orphanHold is how long after a restore the instances without a Proxy are retained. It gives the operator
+	// time to notice that the backup was incomplete or outdated.
 	orphanHold = 24 * time.Hour
 )
 
-// Takeover records that this cluster manages the instances of another one.
+// Takeover records that this cluster manages the proxy instances that another cluster created, for example
+// after a restore from backup.
 type Takeover struct {
-	// ClusterID is the ID on the instances.
+	// ClusterID is the other cluster's ID, with which the instances are labeled.
 	ClusterID string `json:"clusterID"`
 	// By is this cluster's Identity, so that a copy of the annotation has no effect elsewhere.
 	By string `json:"by"`
-	// Finished is zero while a restore is in progress.
+	// Finished is when the restore finished, or zero while it is in progress.
 	Finished time.Time `json:"finished,omitzero"`
 }
 
@@ -35,8 +37,8 @@ func (t Takeover) HoldsOrphans(now time.Time) bool {
 	return t.ClusterID != "" && (t.Finished.IsZero() || now.Before(t.Finished.Add(orphanHold)))
 }
 
-// ClusterID returns the ID that this cluster records on instances: that of its Takeover, or else
-// its Identity. The Takeover is zero if there is none.
+// ClusterID returns the ID that this cluster records on instances: Takeover.ClusterID after a takeover, and
+// otherwise the cluster's Identity. The returned Takeover is zero if there was none.
 func ClusterID(ctx context.Context, r client.Reader) (string, Takeover, error) {
 	var ns corev1.Namespace
 	if err := r.Get(ctx, client.ObjectKey{Name: metav1.NamespaceSystem}, &ns); err != nil {
@@ -49,7 +51,7 @@ func ClusterID(ctx context.Context, r client.Reader) (string, Takeover, error) {
 	return t.ClusterID, t, nil
 }
 
-// TakeOver makes id the cluster ID. Running workers adopt it within seconds.
+// TakeOver records a Takeover that makes id this cluster's ID. Running workers adopt it within seconds.
 func TakeOver(ctx context.Context, c client.Client, id string, finished time.Time) error {
 	own, err := Identity(ctx, c)
 	if err != nil {

@@ -40,7 +40,8 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	return w.grant, w.err
 }
 
-// await releases the lock until w is answered, and refuses w if ctx is done first. It returns with e locked.
+// await releases the lock until w is granted or refused, and refuses w if ctx is done first. It returns with e
+// locked.
 func (e *Engine) await(ctx context.Context, w *waiter) {
 	e.unlock()
 	select {
@@ -110,7 +111,7 @@ func (e *Engine) trySession(w *waiter, c *client, now instant) {
 	}
 }
 
-// grant leases proxies, each of which has capacity, and wakes w.
+// grant creates a lease for w on each of proxies, which must all have capacity, and wakes w.
 func (e *Engine) grant(w *waiter, proxies []*proxy, now instant) {
 	var records []*record
 	w.grant.Leases = make([]Lease, len(proxies))
@@ -124,7 +125,7 @@ func (e *Engine) grant(w *waiter, proxies []*proxy, now instant) {
 	}
 	w.grant.Moved = w.moved
 	w.grant.Waited = now - w.since
-	e.remember(w.req, records, w.moved)
+	e.storeKeyedGrant(w.req, records, w.moved)
 	e.finishWaiter(w)
 }
 
@@ -133,9 +134,9 @@ func (e *Engine) noMatchFor(w *waiter, now instant) *NoMatchError {
 	if w.bound == nil {
 		return e.noMatch(w, now)
 	}
-	none := &NoMatchError{SessionProxy: w.bound.Key}
+	noMatch := &NoMatchError{SessionProxy: w.bound.Key}
 	if w.bound.matches(w.req.Selector) {
-		none.Considered, none.AtCapacity, none.RetryAfter = 1, 1, time.Second
+		noMatch.Considered, noMatch.AtCapacity, noMatch.RetryAfter = 1, 1, time.Second
 	}
-	return none
+	return noMatch
 }

@@ -2,8 +2,8 @@ package lease
 
 import "slices"
 
-// tryBatch answers w and returns true if enough slots are free. Otherwise it releases the slots of w and returns
-// false.
+// tryBatch handles a batch, which is a request for several leases. If enough slots are free, it finishes w and
+// returns true. Otherwise it releases the slots that it reserved for w and returns false.
 func (e *Engine) tryBatch(w *waiter, now instant) bool {
 	e.fill(w)
 	if len(w.reserved) < w.minCount {
@@ -74,8 +74,8 @@ func (e *Engine) grantReserved(w *waiter, now instant) {
 	e.offerAll(proxies[n:], now)
 }
 
-// unreserve cancels all slot reservations on p, which may have become unavailable. The affected batches try to
-// reserve again.
+// unreserve cancels the slots that batches have reserved on p, because p may have become unavailable. The
+// affected batches then try to reserve other slots.
 func (e *Engine) unreserve(p *proxy, now instant) {
 	for _, w := range slices.Clone(p.reserved) {
 		if w.done {
@@ -90,9 +90,9 @@ func (e *Engine) unreserve(p *proxy, now instant) {
 	e.offer(p, now)
 }
 
-// overtake answers a batch queued behind the reserving batch, if p gives it enough slots that the reserving
-// batch cannot use, for example because of a cooldown for that batch's target. It reports whether it answered
-// one.
+// overtake lets a queued batch finish ahead of the batch that is reserving slots (see waitQueue.reserving).
+// This is possible when the reserving batch cannot use the free slots of p, for example because p is in
+// cooldown for its target. overtake reports whether it finished a batch.
 func (e *Engine) overtake(p *proxy, now instant) bool {
 	for _, c := range slices.Clone(p.classes) { // the loop may create and evict classes
 		if c.perTarget || c.waiting.reserving == nil {
@@ -107,7 +107,8 @@ func (e *Engine) overtake(p *proxy, now instant) bool {
 	return false
 }
 
-// nextOvertaker returns the oldest batch in a lane that fits p and has enough free slots, or nil.
+// nextOvertaker returns the oldest batch in the lane that can use p and for which enough slots are free, or
+// nil.
 func (e *Engine) nextOvertaker(a *lane, p *proxy) (next *waiter) {
 	a.fronts.Scan(func(w *waiter) bool {
 		switch {
@@ -117,7 +118,8 @@ func (e *Engine) nextOvertaker(a *lane, p *proxy) (next *waiter) {
 			next = w
 			return false
 		}
-		// If this target has no cooldowns, no other target has more free slots.
+		// Try the next target only if this one may have cooldowns. Otherwise no other target has more free
+		// slots.
 		return e.targets[w.req.Target] != nil
 	})
 	return next
@@ -150,13 +152,14 @@ func (w *waiter) slotsOf(p *proxy) int {
 	return p.MaxLeases - p.load()
 }
 
-// reserveFor lets the next batch in l start reserving slots, unless one already does.
-func (e *Engine) reserveFor(l *waitQueue, now instant) {
-	if l.reserving != nil || e.err != nil {
+// startReserving lets the next batch in the queue start reserving slots, unless another batch is already doing
+// so.
+func (e *Engine) startReserving(q *waitQueue, now instant) {
+	if q.reserving != nil || e.err != nil {
 		return
 	}
 	var next *waiter
-	for _, a := range l.batches {
+	for _, a := range q.batches {
 		if w, _ := a.fronts.Min(); w.before(next, now) {
 			next = w
 		}
@@ -164,7 +167,7 @@ func (e *Engine) reserveFor(l *waitQueue, now instant) {
 	if next == nil {
 		return
 	}
-	l.reserving = next
+	q.reserving = next
 	e.fillReserving(next, now)
 }
 
@@ -185,7 +188,7 @@ func (e *Engine) endReserving(w *waiter, now instant) {
 	}
 	e.offerAll(free, now)
 	if next {
-		e.reserveFor(w.class.waiting, now)
-		e.offerAll(free, now) // batches may overtake the next one for slots that it cannot use
+		e.startReserving(w.class.waiting, now)
+		e.offerAll(free, now) // other batches may overtake the new reserving batch for slots that it cannot use
 	}
 }

@@ -7,8 +7,8 @@ import (
 
 const (
 	budgetWindow = time.Minute
-	// budgetSlots is the number of one-second buckets. The oldest lies only partly within the window, hence the
-	// extra one.
+	// budgetSlots is the number of one-second buckets. There is one more than the window has seconds, because
+	// the oldest bucket lies only partly within the window.
 	budgetSlots = int(budgetWindow/time.Second) + 1
 )
 
@@ -16,7 +16,8 @@ const (
 type budget struct {
 	// perProxyPerMinute is not journaled. After a load it is infinite until SetBudgets is called.
 	perProxyPerMinute float64
-	// slots is a ring of grant counts per second, and second is the latest second in it.
+	// slots is a ring buffer of grant counts, one per second. second is the engine time of the newest bucket,
+	// in seconds. total is the sum of slots, and last is the time of the latest grant.
 	slots  [budgetSlots]int
 	second int64
 	total  int
@@ -65,7 +66,7 @@ func (e *Engine) checkBudget(name string, n int, now instant) error {
 	return &BudgetError{Target: name, RetryAfter: max(after, time.Second)}
 }
 
-// delay returns the time until n more grants fit the budget of the given number of proxies.
+// delay returns the time until n more grants fit the budget, when the given number of proxies is usable.
 func (b *budget) delay(n int, proxies float64, now instant) time.Duration {
 	b.advance(now)
 	limit := b.perProxyPerMinute * proxies
@@ -122,7 +123,7 @@ func (e *Engine) spend(name string, now instant) (before instant) {
 	return before
 }
 
-// refund reverts spend.
+// refund takes the grant of r out of its target's budget. It reverts spend.
 func (e *Engine) refund(r *record, now instant) {
 	t := e.targets[r.target]
 	if t == nil || t.budget == nil {
@@ -149,10 +150,10 @@ func (b *budget) change(name string) Change {
 	return Change{Kind: kindBudget, Key: name, Value: v}
 }
 
-func readBudget(f *decoder) *budget {
-	b := &budget{perProxyPerMinute: math.Inf(1), second: int64(f.counter()), last: f.instant()}
+func readBudget(d *decoder) *budget {
+	b := &budget{perProxyPerMinute: math.Inf(1), second: int64(d.counter()), last: d.instant()}
 	for i := range b.slots {
-		b.slots[i] = f.counter()
+		b.slots[i] = d.counter()
 		b.total += b.slots[i]
 	}
 	return b

@@ -13,12 +13,14 @@ import (
 )
 
 const (
-	// Every change to a proxy updates its classes, so their number is limited: maxClasses without waiters and
-	// maxWaitedClasses with waiters.
+	// Every change to a proxy updates each class that it belongs to, so the number of classes is limited.
+	// maxClasses applies to the classes without waiting requests, and maxWaitedClasses to those with waiting
+	// requests.
 	maxClasses       = 256
 	maxWaitedClasses = 1024
-	// A target gets its own class once a pick skips maxSkips proxies in cooldown, or a count would scan more
-	// than maxScan. Creating it sooner would slow down changes to proxies.
+	// A target gets its own class (see class.perTarget) once a selection has skipped maxSkips proxies in
+	// cooldown, or once counting its cooldowns would scan more than maxScan proxies. Creating the class sooner
+	// would slow down changes to proxies.
 	maxSkips = 128
 	maxScan  = 2048
 )
@@ -65,7 +67,7 @@ func preferred(a, b slot) bool {
 
 func slotOf(p *proxy) slot { return slot{p.load(), p.LatencyMillis, p} }
 
-// tally adds p (n = 1) to, or removes it (n = -1) from, the counter or index for its current state.
+// tally adds p to the counter or index for its current state if n is 1, and removes p from it if n is -1.
 func (c *class) tally(p *proxy, n int) {
 	c.members += n
 	switch {
@@ -73,7 +75,7 @@ func (c *class) tally(p *proxy, n int) {
 		c.unhealthy += n
 	case p.Draining:
 		c.draining += n
-	case p.aside.index > 0:
+	case p.setAside.index > 0:
 		c.unusable += n
 	case p.coolingDown(AllTargets):
 		c.suspended += n
@@ -124,7 +126,7 @@ func (e *Engine) class(selector map[string]string, perTarget bool, target string
 		c.used = f.uses
 		return c
 	}
-	for n := 0; n < 2 && len(f.classes)-f.waitedClasses >= maxClasses; n++ { // evict up to two, since many classes can lose their waiters at once
+	for n := 0; n < 2 && len(f.classes)-f.waitedClasses >= maxClasses; n++ { // evict up to two, to shrink back after many classes lost their waiters at once
 		f.evictClass()
 	}
 	c := &class{
@@ -157,8 +159,8 @@ func (f *fleet) matching(selector map[string]string) func(yield func(*proxy) boo
 	}
 }
 
-// rarest returns the proxies that have the selector's least common attribute. It fails if the
-// index covers no entry of the selector.
+// rarest returns the proxies that have the selector's least common attribute. ok is false if no entry of the
+// selector can be looked up in fleet.byAttribute.
 func (f *fleet) rarest(s map[string]string) (proxies map[*proxy]struct{}, ok bool) {
 	for k, v := range s {
 		have := f.byAttribute[attribute{k, v}]
@@ -190,7 +192,7 @@ func (e *Engine) noMatch(w *waiter, now instant) *NoMatchError {
 	c := w.class
 	cooling := e.coolingIn(c, w.req.Target)
 	sidelined, next := w.sidelined(now)
-	none := &NoMatchError{
+	noMatch := &NoMatchError{
 		Considered: c.members, Unhealthy: c.unhealthy, Draining: c.draining, Unusable: c.unusable,
 		InCooldown: cooling + sidelined + c.suspended,
 		// The remaining free proxies have too few slots for an exclusive or batch request.
@@ -206,8 +208,8 @@ func (e *Engine) noMatch(w *waiter, now instant) *NoMatchError {
 	if c.suspended > 0 {
 		ends = append(ends, e.target(AllTargets).firstEnd(c, now))
 	}
-	none.RetryAfter = retryAfter(none, ends)
-	return none
+	noMatch.RetryAfter = retryAfter(noMatch, ends)
+	return noMatch
 }
 
 // coolingIn counts the proxies of c that would be free without their cooldown for target.
@@ -229,19 +231,19 @@ func (e *Engine) coolingIn(c *class, target string) int {
 }
 
 const (
-	// retryFree is the suggested retry delay when proxies are at capacity, and retryUsable when they are
+	// Suggested retry delays: retryFree if the matching proxies are at capacity, and retryUsable if they are
 	// unavailable.
 	retryFree   = time.Second
 	retryUsable = 5 * time.Second
 )
 
-func retryAfter(none *NoMatchError, cooldownEnds []time.Duration) time.Duration {
+func retryAfter(noMatch *NoMatchError, cooldownEnds []time.Duration) time.Duration {
 	switch {
-	case none.AtCapacity > 0:
+	case noMatch.AtCapacity > 0:
 		return retryFree
-	case none.InCooldown > 0:
+	case noMatch.InCooldown > 0:
 		return slices.Min(cooldownEnds)
-	case none.Considered > 0:
+	case noMatch.Considered > 0:
 		return retryUsable
 	}
 	return 0

@@ -19,17 +19,20 @@ const (
 
 // client is the state of one requester, identified by the name of its token.
 type client struct {
-	// active counts the client's active leases, and claimed those that its waiting requests ask for.
+	// active counts the client's active leases, and claimed counts the leases that its waiting requests ask
+	// for.
 	active, claimed int
 	waiting         int
 	sessions        int
 	keys            map[string]*keyedGrant
-	// keyedLeases counts the leases stored under its idempotency keys, including those still waited for.
+	// keyedLeases counts the leases stored under the client's idempotency keys, including the leases that its
+	// waiting requests ask for.
 	keyedLeases int
-	// ended lists its ended leases that still accept reports, oldest first.
+	// ended lists the client's ended leases that still accept reports, oldest first.
 	ended list.List
-	// grantScore is log2 of the client's exponentially decaying grant count, used for fair queuing. It is
-	// normalized to engine time 0, so scores stay comparable and change only on a grant.
+	// grantScore is used for fair queuing: a client with a lower score is served first. It is log2 of the
+	// client's grant count, in which each grant decays with grantHalfLife. The score is normalized to engine
+	// time 0, so it changes only on a grant, and the scores of different clients can be compared at any time.
 	grantScore float64
 	// sidelined holds the proxies that the client recently reported as unreachable.
 	sidelined map[*proxy]*sideline
@@ -77,7 +80,7 @@ type keyedGrant struct {
 	replayed bool
 	records  []*record
 	moved    string
-	// forgetAt is set when its last lease has ended.
+	// forgetAt is when the key expires. It is set once the last lease under the key has ended.
 	forgetAt instant
 	alarm    alarm
 }
@@ -103,8 +106,8 @@ func (e *Engine) replay(c *client, req *Request) (*Grant, error) {
 	return g, nil
 }
 
-// remember stores the result of a request under its idempotency key, if it has one.
-func (e *Engine) remember(req *Request, records []*record, moved string) {
+// storeKeyedGrant stores the result of a request under its idempotency key, if it has one.
+func (e *Engine) storeKeyedGrant(req *Request, records []*record, moved string) {
 	if req.Key == "" {
 		return
 	}
@@ -162,15 +165,15 @@ func (k *keyedGrant) change() Change {
 	return Change{Kind: kindKey, Key: keyOf(k.client, k.key), Value: b}
 }
 
-func readKeyedGrant(f *decoder) *keyedGrant {
-	k := &keyedGrant{client: f.text(), key: f.text(), fingerprint: f.text(), moved: f.text(), forgetAt: f.instant()}
+func readKeyedGrant(d *decoder) *keyedGrant {
+	k := &keyedGrant{client: d.text(), key: d.text(), fingerprint: d.text(), moved: d.text(), forgetAt: d.instant()}
 	k.alarm.handler = k
-	for range f.count() {
-		id := f.text()
-		k.records = append(k.records, readRecord(id, f))
+	for range d.count() {
+		id := d.text()
+		k.records = append(k.records, readRecord(id, d))
 	}
 	if len(k.records) == 0 {
-		f.fail()
+		d.fail()
 	}
 	return k
 }

@@ -13,12 +13,13 @@ import (
 type instant = time.Duration
 
 const (
-	// never precedes every instant, and -never follows every instant.
+	// never stands for an event that has not happened. It is earlier than every valid instant, and -never is
+	// later.
 	never instant = math.MinInt64 / 2
 	// saveEvery is how often an idle engine journals its time. It bounds how much a crash can extend a lease.
 	saveEvery = 5 * time.Second
-	// firstSave is the delay before the first save. It doubles up to saveEvery, so that time advances even in a
-	// crash loop.
+	// firstSave is the delay before the first save. The delay doubles up to saveEvery. It starts short so that
+	// the journaled time advances even in a crash loop.
 	firstSave = 100 * time.Millisecond
 	// heldCheckInterval is how often the journal is checked for a takeover, so that waiting requests fail
 	// promptly.
@@ -140,7 +141,7 @@ func (e *Engine) runAlarms() {
 		if len(e.alarms) > 0 && e.synced {
 			next = min(next, e.alarms[0].at)
 		}
-		timer := e.Clock.NewTimer(next - now) // under the lock, which tests hold while they advance the clock
+		timer := e.Clock.NewTimer(next - now) // created under the lock, so that a test cannot advance the fake clock in between
 		e.unlock()
 		select {
 		case <-timer.C():

@@ -33,8 +33,8 @@ func appendText(b []byte, s string) []byte {
 
 func appendNumber(b []byte, n int64) []byte { return binary.AppendVarint(b, n) }
 
-func appendFlag(b []byte, f bool) []byte {
-	if f {
+func appendFlag(b []byte, d bool) []byte {
+	if d {
 		return append(b, 1)
 	}
 	return append(b, 0)
@@ -57,98 +57,98 @@ type decoder struct {
 }
 
 func newDecoder(value []byte, known map[string]*proxySnapshot) *decoder {
-	f := &decoder{buf: value, snapshots: known}
-	if v := f.number(); f.err == nil && v != formatVersion {
-		f.err = fmt.Errorf("record format is %d, expected %d; it may have been written by a newer version", v, formatVersion)
+	d := &decoder{buf: value, snapshots: known}
+	if v := d.number(); d.err == nil && v != formatVersion {
+		d.err = fmt.Errorf("record format is %d, expected %d; it may have been written by a newer version", v, formatVersion)
 	}
-	return f
+	return d
 }
 
 func newValue() []byte { return appendNumber(make([]byte, 0, 192), formatVersion) }
 
-func (f *decoder) text() string { return string(f.bytes()) }
+func (d *decoder) text() string { return string(d.bytes()) }
 
-func (f *decoder) bytes() []byte {
-	n, size := binary.Uvarint(f.buf)
-	if f.err != nil || size <= 0 || n > uint64(len(f.buf)) || size+int(n) > len(f.buf) { // #nosec G115 -- lengths
-		f.fail()
+func (d *decoder) bytes() []byte {
+	n, size := binary.Uvarint(d.buf)
+	if d.err != nil || size <= 0 || n > uint64(len(d.buf)) || size+int(n) > len(d.buf) { // #nosec G115 -- lengths
+		d.fail()
 		return nil
 	}
 	end := size + int(n) // #nosec G115 -- bounded by the length
-	b := f.buf[size:end]
-	f.buf = f.buf[end:]
+	b := d.buf[size:end]
+	d.buf = d.buf[end:]
 	return b
 }
 
-func (f *decoder) number() int64 {
-	n, size := binary.Varint(f.buf)
-	if f.err != nil || size <= 0 {
-		f.fail()
+func (d *decoder) number() int64 {
+	n, size := binary.Varint(d.buf)
+	if d.err != nil || size <= 0 {
+		d.fail()
 		return 0
 	}
-	f.buf = f.buf[size:]
+	d.buf = d.buf[size:]
 	return n
 }
 
 // instant reads an engine time, and rejects values that could overflow in arithmetic.
-func (f *decoder) instant() instant {
-	m := instant(f.number())
+func (d *decoder) instant() instant {
+	m := instant(d.number())
 	if m < never || m > -never {
-		f.fail()
+		d.fail()
 		return 0
 	}
 	return m
 }
 
 // counter reads a non-negative number that fits an int32.
-func (f *decoder) counter() int {
-	n := f.number()
+func (d *decoder) counter() int {
+	n := d.number()
 	if n < 0 || n > math.MaxInt32 {
-		f.fail()
+		d.fail()
 		return 0
 	}
 	return int(n)
 }
 
-func (f *decoder) flag() bool {
-	if f.err != nil || len(f.buf) == 0 {
-		f.fail()
+func (d *decoder) flag() bool {
+	if d.err != nil || len(d.buf) == 0 {
+		d.fail()
 		return false
 	}
-	set := f.buf[0] == 1
-	f.buf = f.buf[1:]
+	set := d.buf[0] == 1
+	d.buf = d.buf[1:]
 	return set
 }
 
 // count reads the length of a list whose elements take at least one byte each.
-func (f *decoder) count() int {
-	n := f.number()
-	if n < 0 || n > int64(len(f.buf)) {
-		f.fail()
+func (d *decoder) count() int {
+	n := d.number()
+	if n < 0 || n > int64(len(d.buf)) {
+		d.fail()
 		return 0
 	}
 	return int(n)
 }
 
-func (f *decoder) texts() []string {
+func (d *decoder) texts() []string {
 	var texts []string
-	for range f.count() {
-		texts = append(texts, f.text())
+	for range d.count() {
+		texts = append(texts, d.text())
 	}
 	return texts
 }
 
-func (f *decoder) fail() {
-	if f.err == nil {
-		f.err = errTruncated
+func (d *decoder) fail() {
+	if d.err == nil {
+		d.err = errTruncated
 	}
-	f.buf = nil
+	d.buf = nil
 }
 
 // end returns the first error, or an error if unread bytes remain.
-func (f *decoder) end() error {
-	if f.err == nil && len(f.buf) > 0 {
-		return fmt.Errorf("record has %d trailing bytes", len(f.buf))
+func (d *decoder) end() error {
+	if d.err == nil && len(d.buf) > 0 {
+		return fmt.Errorf("record has %d trailing bytes", len(d.buf))
 	}
-	return f.err
+	return d.err
 }

@@ -12,9 +12,9 @@ import (
 const (
 	// busyGroupSize is the group size that indicates heavy concurrent load.
 	busyGroupSize = 32
-	// fullGroupSize is the group size to wait for under heavy load, because each write takes CPU time from
-	// requests. A group is written earlier if no change joins it for gatherFactor times the duration of the
-	// last commit, or after maxGather.
+	// fullGroupSize is the number of changes to wait for under heavy load. Fewer, larger writes leave more CPU
+	// time for requests. A smaller group is written after maxGather, or once no change has joined it for
+	// gatherFactor times the duration of the last commit.
 	fullGroupSize = 96
 	gatherFactor  = 2
 	maxGather     = 5 * time.Millisecond
@@ -24,7 +24,7 @@ const (
 // being written share the next.
 type commitGroup struct {
 	changes []Change
-	// inline backs changes at first, which saves an allocation for most groups under light load.
+	// inline is the initial backing array of changes. It saves an allocation for most groups under light load.
 	inline [4]Change
 	// filled is closed when the group reaches fullGroupSize.
 	filled chan struct{}
@@ -48,8 +48,8 @@ func (e *Engine) stage(c Change) {
 	}
 }
 
-// unlock unlocks e and signals commitGroups if changes are staged. While a commit is in progress, its writer
-// sends the signal when it unlocks.
+// unlock unlocks e and wakes the commitGroups goroutine if changes are staged. During a commit it sends no
+// signal, because the committing goroutine calls unlock again afterwards.
 func (e *Engine) unlock() {
 	if len(e.open.changes) > 0 && e.committing == nil {
 		select {
@@ -104,8 +104,9 @@ func (e *Engine) barrier() *commitGroup {
 	return e.committing
 }
 
-// awaitDurable waits until g is committed. With a nil group no commit confirms leadership, so it checks that
-// the journal is still held: otherwise another process may have written, and the result may be stale.
+// awaitDurable waits until g is committed. If g is nil, there is no commit to prove that this process is still
+// the leader, so awaitDurable checks Journal.Held instead. Without that check, another process might have
+// written to the journal, and the caller's result would be stale.
 func (e *Engine) awaitDurable(g *commitGroup) error {
 	var err error
 	if g == nil {

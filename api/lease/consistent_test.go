@@ -89,7 +89,7 @@ func (c *checker) proxies() {
 		if p.available() {
 			available++
 		}
-		if p.aside.index > 0 {
+		if p.setAside.index > 0 {
 			c.wantAlarms++
 		}
 		if p.unconfirmed != nil {
@@ -170,7 +170,7 @@ func (c *checker) classes() {
 				want.unhealthy++
 			case p.Draining:
 				want.draining++
-			case p.aside.index > 0:
+			case p.setAside.index > 0:
 				want.unusable++
 			case !p.available():
 				want.suspended++

@@ -12,15 +12,15 @@ const (
 	maxBan = 24 * time.Hour
 	// banJitter spreads the trials of proxies that were banned together.
 	banJitter = 0.2
-	// strikeRetention is how long consecutive bans are remembered after their cooldown if no trial resolves
-	// them.
+	// strikeRetention is how long the count of consecutive bans is remembered after the cooldown has elapsed,
+	// if no trial resolves the ban.
 	strikeRetention = 24 * time.Hour
 	// maxCooldowns is the limit per proxy. It is needed because clients may report arbitrary targets.
 	maxCooldowns = 1000
 )
 
-// cooldown prevents a proxy from being leased for a target. A ban's entry outlives its deadline, until a trial
-// succeeds or strikeRetention elapses.
+// cooldown prevents a proxy from being leased for a target. After a ban, the entry remains beyond its deadline,
+// until a trial lease succeeds or strikeRetention elapses. Its strikes field counts the consecutive bans.
 type cooldown struct {
 	proxy  *proxy
 	target string
@@ -38,7 +38,7 @@ type cooldown struct {
 	alarm alarm
 }
 
-// Rest cools a proxy down for at least d, for one target or for AllTargets.
+// Rest starts or extends a cooldown of at least d on a proxy, for one target or for AllTargets.
 func (e *Engine) Rest(_ context.Context, uid, target string, d time.Duration) (Cooldown, error) {
 	now, err := e.begin()
 	if err != nil {
@@ -56,7 +56,7 @@ func (e *Engine) Rest(_ context.Context, uid, target string, d time.Duration) (C
 	return result, err
 }
 
-// Clear ends the cooldown of a proxy for a target, or all of its cooldowns.
+// Clear ends the cooldown of a proxy for a target, or all of its cooldowns if target is nil.
 func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 	now, err := e.begin()
 	if err != nil {
@@ -122,8 +122,9 @@ func (e *Engine) newCooldown(p *proxy, target string) *cooldown {
 	return c
 }
 
-// evictsBefore orders cooldowns for eviction: earliest end first, then active bans, and AllTargets
-// last.
+// evictsBefore reports whether c is evicted before o. The cooldown for AllTargets is evicted last, and bans
+// that currently block leases just before it. Otherwise, the cooldown whose alarm is due first is evicted
+// first.
 func (c *cooldown) evictsBefore(o *cooldown) bool {
 	if c.target == AllTargets || o.target == AllTargets {
 		return o.target == AllTargets
@@ -134,7 +135,8 @@ func (c *cooldown) evictsBefore(o *cooldown) bool {
 	return c.alarm.at < o.alarm.at
 }
 
-// ban starts a ban cooldown. It escalates an existing ban only if r was granted after that ban began.
+// ban starts or escalates a ban of p for target, as reported on lease r. The report is ignored if r was granted
+// before the current ban began.
 func (e *Engine) ban(p *proxy, r *record, target string, now instant) {
 	c := p.cooldowns[target]
 	switch {
@@ -167,20 +169,21 @@ func (e *Engine) coolDownUntil(p *proxy, c *cooldown, until, now instant) {
 		e.setBlocking(c, true)
 	})
 	t.addDeadline(c)
-	e.feed.note(p)
+	e.feed.recordChange(p)
 	e.schedule(&c.alarm, until)
 	e.stage(c.change())
 	e.unreserve(p, now)
 	e.rebind(p, func(target string) bool { return target == c.target || c.target == AllTargets }, now)
 }
 
-// setBlocking must be called inside Engine.updateProxy.
+// setBlocking sets c.blocking and updates the target's set of proxies in cooldown. Call it only inside
+// Engine.updateProxy.
 func (e *Engine) setBlocking(c *cooldown, blocking bool) {
 	if c.blocking == blocking {
 		return
 	}
 	c.blocking = blocking
-	e.feed.note(c.proxy)
+	e.feed.recordChange(c.proxy)
 	if c.proxy.available() {
 		e.target(c.target).setCooling(c.proxy, blocking)
 	}
@@ -210,7 +213,7 @@ func (e *Engine) clear(p *proxy, c *cooldown) {
 func (e *Engine) forgetCooldown(c *cooldown) {
 	delete(c.proxy.cooldowns, c.target)
 	e.unschedule(&c.alarm)
-	e.feed.note(c.proxy)
+	e.feed.recordChange(c.proxy)
 	t := e.target(c.target)
 	t.removeDeadline(c)
 	e.stage(Change{Kind: kindCooldown, Key: cooldownKey(c.proxy.UID, c.target)})
@@ -231,10 +234,10 @@ func (c *cooldown) change() Change {
 	return Change{Kind: kindCooldown, Key: cooldownKey(c.proxy.UID, c.target), Value: b}
 }
 
-func readCooldown(f *decoder) (Candidate, *cooldown) {
-	of := readSnapshot(f).Candidate
-	c := &cooldown{target: f.text(), result: Result(f.text()), since: f.instant(), until: f.instant()}
-	c.strikes, c.trial = f.counter(), f.text()
+func readCooldown(d *decoder) (Candidate, *cooldown) {
+	candidate := readSnapshot(d).Candidate
+	c := &cooldown{target: d.text(), result: Result(d.text()), since: d.instant(), until: d.instant()}
+	c.strikes, c.trial = d.counter(), d.text()
 	c.alarm.handler = c
-	return of, c
+	return candidate, c
 }

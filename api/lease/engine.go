@@ -67,7 +67,7 @@ type Engine struct {
 
 	mu  sync.Mutex
 	err error
-	// started is the clock reading at which engine time was base.
+	// started and base relate engine time to the clock: engine time was base when the clock read started.
 	started   time.Time
 	base      instant
 	alarms    alarms
@@ -82,7 +82,7 @@ type Engine struct {
 	// synced is set by the first Sync, when the fleet becomes known.
 	synced bool
 	fleet  fleet
-	// savedCooldowns is indexed by the proxy's Key.
+	// savedCooldowns holds the cooldowns that a recreated proxy can inherit, by Candidate.Key.
 	savedCooldowns recent.Map[string, *savedCooldowns]
 
 	// leases holds the active and recently ended leases by ID.
@@ -96,11 +96,11 @@ type Engine struct {
 	queue   queueCounters
 	notices notices
 
-	// rotations holds the name at which each target continues with StrategyRotate.
+	// rotations holds, for StrategyRotate, the proxy name at which each target's next selection starts.
 	rotations recent.Map[rotationKey, string]
-	// reserved counts the gateways' leases on each proxy that has any.
-	reserved map[*proxy]int
-	feed     feed
+	// gatewayLeases counts the reservations (see Request.Reservation) on each proxy that has any.
+	gatewayLeases map[*proxy]int
+	feed          feed
 }
 
 // Open restores an Engine from a journal. The engine grants nothing until the first Sync. It takes ownership of
@@ -111,7 +111,7 @@ func Open(ctx context.Context, j Journal, o Options) (*Engine, error) {
 		stopped: make(chan struct{}), wake: make(chan struct{}, 1), commitSignal: make(chan struct{}, 1),
 		open: newGroup(), fleet: newFleet(),
 		leases: map[string]*record{}, clients: map[string]*client{}, sessions: map[sessionID]*session{}, targets: map[string]*target{},
-		notices: newNotices(), rotations: recent.Map[rotationKey, string]{Limit: maxRotations}, reserved: map[*proxy]int{},
+		notices: newNotices(), rotations: recent.Map[rotationKey, string]{Limit: maxRotations}, gatewayLeases: map[*proxy]int{},
 	}
 	e.savedCooldowns.Limit = maxSavedCooldowns
 	e.feed.reset()

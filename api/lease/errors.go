@@ -51,7 +51,8 @@ type NoMatchError struct {
 	Unusable int
 	// RetryAfter is the suggested delay before a retry, or 0 if no change is expected.
 	RetryAfter time.Duration
-	// SessionProxy is the Key of the session's proxy, if the binding caused the refusal.
+	// SessionProxy is the Key of the proxy that the request's session is bound to. It is set only if that
+	// binding caused the refusal.
 	SessionProxy string
 }
 

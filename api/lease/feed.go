@@ -13,29 +13,34 @@ import (
 	"example.com/fairlead/internal/pkg/reservation"
 )
 
-// feedLength is how many changes the feed retains at least. A reader further behind gets a snapshot.
+// feedLength is the minimum number of changes that the feed retains. A reader that is further behind gets a
+// full snapshot.
 const feedLength = 8192
 
 const (
 	// readerIdle is how long after its last poll a reader counts as stopped.
 	readerIdle = 10 * time.Second
 	maxReaders = 1024
-	// maxRejections is how many reports on a rotating proxy can arrive between two polls.
+	// maxRejections is how many reports are stored per rotating proxy. If more arrive between two polls, a
+	// gateway misses the oldest.
 	maxRejections = 32
 )
 
-// feed lists the proxies whose state changed, for gateways. It is not journaled: each engine has
-// its own epoch.
+// feed is the log of proxy changes that gateways poll; a gateway is a reader of the feed. The feed is not
+// journaled. Each engine starts a new epoch instead, and a reader with a cursor from another epoch gets a full
+// snapshot.
 type feed struct {
 	epoch string
-	// log holds the UIDs of the changes from position start on.
+	// log holds the UID of the proxy for each change. start is the feed position of log[0].
 	start int
 	log   []string
-	// pulse counts the changes of any kind, including those of demand.
+	// pulse counts every event that wakes the readers: the changes in log, and also changes in the waiting
+	// requests.
 	pulse int
-	// changed is closed at the next pulse. It is nil while no reader waits.
+	// changed is closed when pulse is next incremented. It is nil while no reader waits.
 	changed chan struct{}
-	// readers holds the last poll of each gateway. polled is like changed, for the next poll.
+	// readers holds the last poll of each gateway. polled is closed at the next poll by any gateway, and is nil
+	// while AwaitGateways does not wait for one.
 	readers map[string]reader
 	polled  chan struct{}
 }
@@ -45,7 +50,7 @@ type reader struct {
 	seen     instant
 }
 
-// Feed returns the changes since a cursor. If there are none, it waits for one until ctx is done.
+// Feed returns the changes since poll.Since. If there are none, it waits for one until ctx is done.
 func (e *Engine) Feed(ctx context.Context, poll reservation.Poll) (reservation.Update, error) {
 	now, err := e.begin()
 	if err != nil {
@@ -72,8 +77,9 @@ func (e *Engine) Feed(ctx context.Context, poll reservation.Poll) (reservation.U
 	return e.update(since), nil
 }
 
-// AwaitGateways returns once every gateway has applied the changes so far, so that a cooldown is in
-// effect when its caller is answered. Gateways that still lag when ctx expires count as stopped.
+// AwaitGateways waits until every gateway has applied all changes made so far. The API uses it to make a
+// cooldown take effect before it responds. A gateway that still lags at the deadline of ctx is treated as
+// stopped, and is not waited for until it polls again.
 func (e *Engine) AwaitGateways(ctx context.Context) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -175,8 +181,8 @@ func (f *feed) cursor() reservation.Cursor {
 	return reservation.Cursor{Epoch: f.epoch, Position: f.start + len(f.log), Pulse: f.pulse}
 }
 
-// note records that the state of p changed.
-func (f *feed) note(p *proxy) {
+// recordChange records that the state of p changed.
+func (f *feed) recordChange(p *proxy) {
 	if len(f.log) >= 2*feedLength {
 		f.start, f.log = f.start+feedLength, slices.Delete(f.log, 0, feedLength)
 	}
@@ -184,15 +190,15 @@ func (f *feed) note(p *proxy) {
 	f.wake()
 }
 
-// reject publishes a report on a rotating proxy.
-func (f *feed) reject(p *proxy, r *record, rep Report) {
+// publishRejection passes a ban or rate limit that was reported on a rotating proxy to the gateways.
+func (f *feed) publishRejection(p *proxy, r *record, rep Report) {
 	exit := reservation.SessionID(r.id, r.client, sessionName(r.session), r.exit)
 	latest := p.rejections[max(0, len(p.rejections)+1-maxRejections):]
 	p.rejections = append(slices.Clip(latest), reservation.Rejection{ID: rand.Text(), Target: rep.Target, Exit: exit, Banned: rep.Result == ResultBanned})
-	f.note(p)
+	f.recordChange(p)
 }
 
-// reset makes every reader take a snapshot.
+// reset starts a new epoch, so that every reader gets a full snapshot.
 func (f *feed) reset() {
 	f.epoch = rand.Text()
 	f.wake()

@@ -11,18 +11,19 @@ import (
 // fleet holds the proxies and their indexes.
 type fleet struct {
 	proxies map[string]*proxy
-	// byKey holds the confirmed proxies that have an address.
+	// byKey holds the proxies that have an address, by Candidate.Key. It excludes those known only from the
+	// journal.
 	byKey map[string]*proxy
 	// byAttribute indexes the proxies by attribute name and value.
 	byAttribute map[attribute]map[*proxy]struct{}
-	// placeholders counts the proxies that accept any value of an attribute.
+	// placeholders counts, for each attribute name, the proxies that accept any value of it.
 	placeholders map[string]int
 	classes      map[string]*class
 	// waitedClasses counts the classes that have waiters.
 	waitedClasses int
 	// uses is a logical clock for evicting the least recently used class.
 	uses uint64
-	// turns is the highest turn of any proxy.
+	// turns is the counter from which proxy.turn is assigned.
 	turns uint64
 	// available counts the proxies for which proxy.available is true.
 	available int
@@ -53,13 +54,15 @@ type proxy struct {
 	exclusive bool
 	// unconfirmed is set while the proxy is known only from the journal.
 	unconfirmed *unconfirmed
-	// aside is scheduled while Engine.SetAside excludes the proxy.
-	aside alarm
+	// setAside is scheduled for as long as Engine.SetAside excludes the proxy, and fires when the exclusion
+	// ends.
+	setAside alarm
 	// cooldowns is indexed by target.
 	cooldowns map[string]*cooldown
 	// bans holds the times of the latest reported bans, at most Bans.Count.
 	bans []instant
-	// rejections are the latest reports on a rotating proxy. The slice is never modified.
+	// rejections are the latest bans and rate limits reported on a rotating proxy. Feed updates share the
+	// slice, so it is replaced and never modified in place.
 	rejections []reservation.Rejection
 	// classes lists the classes that the proxy belongs to.
 	classes []*class
@@ -72,7 +75,7 @@ func (p *proxy) load() int { return len(p.leases) + len(p.reserved) }
 func (p *proxy) full() bool { return p.exclusive || p.load() >= p.MaxLeases }
 
 func (p *proxy) available() bool {
-	return p.Healthy && !p.Draining && p.aside.index == 0 && !p.coolingDown(AllTargets)
+	return p.Healthy && !p.Draining && p.setAside.index == 0 && !p.coolingDown(AllTargets)
 }
 
 // coolingDown reports whether a cooldown or trial prevents leasing p for target.
@@ -105,11 +108,12 @@ func (c Candidate) matches(s map[string]string) bool {
 
 func newProxy(c Candidate) *proxy {
 	p := &proxy{Candidate: c, leases: map[*record]struct{}{}, cooldowns: map[string]*cooldown{}}
-	p.aside.handler = p
+	p.setAside.handler = p
 	return p
 }
 
-// add inserts p into the indexes and links it to the matching classes. Engine.updateProxy updates their counts.
+// add inserts p into the fleet's indexes and links it to the matching classes. Call it inside
+// Engine.updateProxy, which updates the counts of those classes.
 func (f *fleet) add(p *proxy) {
 	f.proxies[p.UID] = p
 	for _, name := range p.Placeholders {
@@ -129,7 +133,8 @@ func (f *fleet) add(p *proxy) {
 	}
 }
 
-// remove deletes p from the indexes and unlinks its classes, which must no longer count it.
+// remove deletes p from the fleet's indexes and unlinks it from its classes. Call it inside Engine.updateProxy,
+// which has already taken p out of the counts of those classes.
 func (f *fleet) remove(p *proxy) {
 	delete(f.proxies, p.UID)
 	for _, name := range p.Placeholders {
@@ -168,7 +173,7 @@ func (e *Engine) availabilityChanged(p *proxy) {
 		n = 1
 	}
 	e.fleet.available += n
-	e.feed.note(p)
+	e.feed.recordChange(p)
 	for name, c := range p.cooldowns {
 		if c.blocking {
 			e.target(name).setCooling(p, n > 0)

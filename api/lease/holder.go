@@ -5,26 +5,27 @@ import (
 	"time"
 )
 
-// Holder reports whether the caller may read or change the leases of a client.
+// Holder is an authorization check. It reports whether the caller may read or change the leases of the named
+// client.
 type Holder func(client string) bool
 
-// authorized returns a lease that the caller may access. Another client's lease is indistinguishable from an
-// unknown one.
-func (e *Engine) authorized(id string, may Holder) (*record, error) {
+// authorized returns the lease with the given ID if the caller may access it. A forbidden lease yields
+// ErrUnknown, like one that does not exist.
+func (e *Engine) authorized(id string, mayAccess Holder) (*record, error) {
 	r := e.leases[id]
-	if r == nil || !may(r.client) {
+	if r == nil || !mayAccess(r.client) {
 		return nil, ErrUnknown
 	}
 	return r, nil
 }
 
 // Release ends a lease. Releasing an unknown or already released lease is not an error.
-func (e *Engine) Release(_ context.Context, id string, may Holder) error {
+func (e *Engine) Release(_ context.Context, id string, mayAccess Holder) error {
 	now, err := e.beginWithoutFleet()
 	if err != nil {
 		return err
 	}
-	if r, err := e.authorized(id, may); err == nil {
+	if r, err := e.authorized(id, mayAccess); err == nil {
 		e.release(r, now)
 	}
 	return e.finish()
@@ -33,7 +34,7 @@ func (e *Engine) Release(_ context.Context, id string, may Holder) error {
 // release deletes r at once, since a released lease accepts no reports.
 func (e *Engine) release(r *record, now instant) {
 	if r.ended != nil {
-		e.forget(r)
+		e.deleteRecord(r)
 		return
 	}
 	e.drop(r, now)
@@ -42,29 +43,30 @@ func (e *Engine) release(r *record, now instant) {
 	}
 }
 
-// drop ends and deletes the active lease r. The caller must offer the freed slot.
+// drop ends and deletes the active lease r. The caller must pass the proxy to Engine.offer, so that a waiting
+// request gets the freed slot.
 func (e *Engine) drop(r *record, now instant) {
 	e.deactivate(r, now)
 	r.ended = ErrUnknown
-	e.forget(r)
+	e.deleteRecord(r)
 }
 
 // Renew extends an active lease to ttl from now, or to its own TTL if ttl is 0. It never shortens a lease. An
 // ended lease cannot be renewed, because its slot may have been granted again.
-func (e *Engine) Renew(_ context.Context, id string, may Holder, ttl time.Duration) (Renewal, error) {
+func (e *Engine) Renew(_ context.Context, id string, mayAccess Holder, ttl time.Duration) (Renewal, error) {
 	now, err := e.beginWithoutFleet()
 	if err != nil {
 		return Renewal{}, err
 	}
-	renewal, err := e.renew(id, may, ttl, now)
+	renewal, err := e.renew(id, mayAccess, ttl, now)
 	if commitErr := e.finish(); commitErr != nil {
 		return Renewal{}, commitErr
 	}
 	return renewal, err
 }
 
-func (e *Engine) renew(id string, may Holder, ttl time.Duration, now instant) (Renewal, error) {
-	r, err := e.authorized(id, may)
+func (e *Engine) renew(id string, mayAccess Holder, ttl time.Duration, now instant) (Renewal, error) {
+	r, err := e.authorized(id, mayAccess)
 	if err != nil {
 		return Renewal{}, err
 	}

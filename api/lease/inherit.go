@@ -5,18 +5,20 @@ import (
 	"time"
 )
 
-// maxSavedCooldowns matches the size of the largest list pool.
+// maxSavedCooldowns limits the number of proxies whose cooldowns are saved. It matches the largest proxy list
+// that a ProxyPool can import.
 const maxSavedCooldowns = 20_000
 
-// savedCooldowns holds the cooldowns of a proxy for its successor: a proxy with the same name and address but
-// another UID, as after a restore. A target bans the address, not the object. It is not journaled.
+// savedCooldowns holds the cooldowns of a proxy for its successor. A successor is a proxy with the same name
+// and address but another UID, for example after a restore from backup. It inherits the cooldowns because a
+// target bans an address, not a Kubernetes object. Saved cooldowns are not journaled.
 type savedCooldowns struct {
 	proxy     Candidate
 	cooldowns []cooldown
 }
 
-// ResumeBan starts a cooldown of at least d that counts as the last of strikes consecutive bans, so that a
-// trial follows it.
+// ResumeBan restores a ban: it starts a cooldown of at least d, with strikes as the count of consecutive bans.
+// As with any ban, a trial lease follows the cooldown.
 func (e *Engine) ResumeBan(_ context.Context, uid, target string, d time.Duration, strikes int) (Cooldown, error) {
 	now, err := e.begin()
 	if err != nil {
@@ -36,48 +38,51 @@ func (e *Engine) saveCooldowns(p *proxy) {
 	if len(p.cooldowns) == 0 {
 		return
 	}
-	l := &savedCooldowns{proxy: p.Candidate}
+	saved := &savedCooldowns{proxy: p.Candidate}
 	for _, c := range p.cooldowns {
-		l.cooldowns = append(l.cooldowns, cooldown{target: c.target, result: c.result, since: c.since, until: c.until, strikes: c.strikes})
+		saved.cooldowns = append(saved.cooldowns, cooldown{target: c.target, result: c.result, since: c.since, until: c.until, strikes: c.strikes})
 	}
-	e.savedCooldowns.Set(p.Key, l)
+	e.savedCooldowns.Set(p.Key, saved)
 }
 
-// inherit gives p the cooldowns of its predecessor, once p has an address.
+// inherit indexes p by name and gives it the cooldowns that were saved for it; see savedCooldowns. It does
+// nothing until p has an address.
 func (e *Engine) inherit(p *proxy, now instant) {
 	if p.Host == "" {
 		return
 	}
 	e.fleet.byKey[p.Key] = p
-	l, _ := e.savedCooldowns.Get(p.Key)
-	if l == nil {
+	saved, _ := e.savedCooldowns.Get(p.Key)
+	if saved == nil {
 		return
 	}
 	e.savedCooldowns.Set(p.Key, nil)
-	if l.proxy.UID == p.UID || !p.sameAddress(l.proxy) {
+	if saved.proxy.UID == p.UID || !p.sameAddress(saved.proxy) {
 		return
 	}
-	for i := range l.cooldowns {
-		if c := &l.cooldowns[i]; c.until > now || c.strikes > 0 && now < c.until+strikeRetention {
+	for i := range saved.cooldowns {
+		if c := &saved.cooldowns[i]; c.until > now || c.strikes > 0 && now < c.until+strikeRetention {
 			e.mergeCooldown(p, c, now)
 		}
 	}
 }
 
-// mergeCooldown makes the cooldown of p for a target at least as severe as like.
-func (e *Engine) mergeCooldown(p *proxy, like *cooldown, now instant) *cooldown {
-	c := p.cooldowns[like.target]
+// mergeCooldown merges other into the cooldown of p for the same target. The result has the later deadline and
+// the higher number of strikes.
+func (e *Engine) mergeCooldown(p *proxy, other *cooldown, now instant) *cooldown {
+	c := p.cooldowns[other.target]
 	if c == nil {
-		c = e.newCooldown(p, like.target)
+		c = e.newCooldown(p, other.target)
 	}
-	if like.strikes >= c.strikes {
-		c.result, c.since, c.strikes = like.result, like.since, like.strikes
+	if other.strikes >= c.strikes {
+		c.result, c.since, c.strikes = other.result, other.since, other.strikes
 	}
-	e.coolDownUntil(p, c, max(c.until, like.until, now), now)
+	e.coolDownUntil(p, c, max(c.until, other.until, now), now)
 	return c
 }
 
-// current returns the proxy that c describes or its successor, or nil if neither has c's address.
+// current returns the proxy that c describes, or its successor (see savedCooldowns). It returns nil if neither
+// has the address of c.
 func (f *fleet) current(c Candidate) *proxy {
 	p := f.proxies[c.UID]
 	if next := f.byKey[c.Key]; next != nil && (p == nil || p.unconfirmed != nil) && next.sameAddress(c) {

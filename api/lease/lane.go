@@ -7,7 +7,8 @@ import (
 	"github.com/tidwall/btree"
 )
 
-// lanes groups waiters by everything, except the target, that decides whether they can take a slot.
+// lanes groups waiters by laneKey. Apart from the target, the key holds everything that decides whether a
+// waiter can take a slot.
 type lanes map[laneKey]*lane
 
 type laneKey struct {
@@ -18,8 +19,8 @@ type laneKey struct {
 	minCount int
 }
 
-// lane holds waiters that differ only in age and target. Each target is served in FIFO order. A proxy goes to
-// the oldest waiter whose target it is not cooling down for.
+// lane holds waiters that differ only in age and target. The waiters for one target are served in FIFO order.
+// Across targets, a proxy goes to the oldest waiter, skipping the targets for which the proxy is in cooldown.
 type lane struct {
 	byTarget map[string]*waiters
 	// fronts holds the oldest waiter of each target.
@@ -95,14 +96,14 @@ func (a *lane) nextFor(p *proxy) (next *waiter) {
 		if w.fits(p) {
 			next = w
 		}
-		return p.coolingDown(w.req.Target) // any other obstacle applies to the whole lane
+		return p.coolingDown(w.req.Target) // only a cooldown depends on the target, so stop on any other result
 	})
 	return next
 }
 
 func anyTarget(string) bool { return true }
 
-// inOrder returns the waiters for the wanted targets, oldest first.
+// inOrder returns the waiters whose target satisfies wanted, oldest first.
 func (all lanes) inOrder(wanted func(target string) bool) []*waiter {
 	var found []*waiter
 	for _, a := range all {

@@ -6,6 +6,14 @@
 // group, unlocks, and waits until that group is durable (commit.go). If a commit fails, memory is ahead of the
 // journal, so the engine stops and a new one must be opened. Deadlines use engine time, which advances only
 // while an engine serves (clock.go).
+//
+// The package uses these terms:
+//   - A target is a host that clients crawl.
+//   - A slot is a proxy's capacity for one lease.
+//   - A batch is a request for several leases.
+//   - A strike is one of the consecutive bans of a proxy by a target.
+//   - A trial is the first lease after a ban's cooldown. Its report decides whether the ban is over.
+//   - A gateway is Fairlead's forward proxy. The leases that it holds are called reservations.
 package lease
 
 import (
@@ -44,7 +52,8 @@ type Candidate struct {
 	Managed bool
 	// Rotating proxies use a different exit address for each connection, so reports cause no cooldown.
 	Rotating bool
-	// Placeholders are the attribute names for which the proxy's login accepts any value.
+	// Placeholders names the attributes that are filled into the proxy's credentials, such as a country. The
+	// proxy matches any requested value of them.
 	Placeholders []string
 }
 
@@ -69,8 +78,8 @@ type Request struct {
 	Quota  Quota
 	// Exclusive leases do not share their proxy with any other lease.
 	Exclusive bool
-	// Session, if set, selects the proxy that the client last got under that name. A session request gets one
-	// lease regardless of Count.
+	// Session, if set, selects the proxy that the client was last granted under the same session name. A
+	// session request gets one lease regardless of Count.
 	Session string
 	// Count is the number of leases requested; 0 means 1. The request is all or nothing, unless AtLeast sets a
 	// lower minimum.
@@ -85,9 +94,11 @@ type Request struct {
 	Strategy Strategy
 	// Schemes, if not empty, lists the proxy schemes that the client can use.
 	Schemes []string
-	// Reservation marks a gateway's lease, which it reuses for other targets and releases on demand.
+	// Reservation marks a lease for a gateway. The gateway reuses the lease for any target, and releases it
+	// when other requests are waiting for the proxy.
 	Reservation bool
-	// From is the Key of the preferred proxy. The following ones are tried in name order.
+	// From, if set, is the Key of the proxy to try first. The other proxies are then tried in name order,
+	// wrapping around.
 	From string
 	// Only, if set, is the UID of the one proxy to consider.
 	Only string
@@ -99,8 +110,8 @@ type Request struct {
 // lowest latency, then the first name.
 type Strategy string
 
-// StrategyRotate takes the proxies in turn for each target. Without a target, it prefers the least
-// recently leased proxy.
+// StrategyRotate selects the proxies round-robin, separately for each target. Without a target, it prefers the
+// least recently leased proxy.
 const StrategyRotate Strategy = "rotate"
 
 // AllTargets is the target of a cooldown that applies to every request. Only Engine.Rest and
@@ -135,7 +146,8 @@ type Lease struct {
 	Client  string
 	Target  string
 	Session string
-	// Exit numbers the exit addresses that the session has had on a rotating proxy.
+	// Exit identifies the session's exit address on a rotating proxy. It starts at 0 and increases whenever a
+	// report moves the session to a new exit address.
 	Exit int
 	// Exclusive means that the proxy has no other lease.
 	Exclusive bool
@@ -144,7 +156,8 @@ type Lease struct {
 	// Proxy is the proxy as it was at the time of the grant.
 	Proxy Candidate
 	TTL   time.Duration
-	// GrantedAt is the wall-clock time of the granting process. It is for display only.
+	// GrantedAt is the time of the grant, by the wall clock of the process that granted it. It is for display
+	// only.
 	GrantedAt time.Time
 	// ExpiresAt is the current wall-clock estimate of the expiry. The TTL elapses only while an engine serves,
 	// so downtime postpones it.

@@ -7,8 +7,8 @@ import (
 	"slices"
 )
 
-// load restores the state of e from its journal. The proxies that the records refer to are unconfirmed, and
-// cannot be leased until Sync or Put supplies their current state.
+// load restores the state of e from its journal. The proxies that the records refer to are marked as
+// unconfirmed: they cannot be leased until Sync or Put supplies their current state.
 func (e *Engine) load(ctx context.Context) error {
 	l := loader{engine: e, snapshots: map[string]*proxySnapshot{}}
 	if err := e.journal.Load(ctx, l.add); err != nil {
@@ -37,34 +37,35 @@ func (l *loader) read(c Change) error {
 	if c.Kind == kindTime {
 		return e.loadTime(c.Value)
 	}
-	f := newDecoder(c.Value, l.snapshots)
+	d := newDecoder(c.Value, l.snapshots)
 	switch c.Kind {
 	case kindLease:
-		r := readRecord(c.Key, f)
+		r := readRecord(c.Key, d)
 		e.leases[r.id] = r
 	case kindSession:
-		s := readSession(f)
+		s := readSession(d)
 		e.sessions[s.id] = s
 	case kindCooldown:
-		of, cd := readCooldown(f)
-		p := e.journaledProxy(of)
+		candidate, cd := readCooldown(d)
+		p := e.journaledProxy(candidate)
 		cd.proxy = p
 		p.cooldowns[cd.target] = cd
 	case kindBans:
-		of, bans, err := readBans(f)
-		e.journaledProxy(of).bans = bans
+		candidate, bans, err := readBans(d)
+		e.journaledProxy(candidate).bans = bans
 		return err
 	case kindKey:
-		l.keys = append(l.keys, readKeyedGrant(f))
+		l.keys = append(l.keys, readKeyedGrant(d))
 	case kindBudget:
-		e.target(c.Key).budget = readBudget(f)
+		e.target(c.Key).budget = readBudget(d)
 	default:
 		return fmt.Errorf("unknown record kind; it may have been written by a newer version")
 	}
-	return f.end()
+	return d.end()
 }
 
-// journaledProxy finds or creates the unconfirmed proxy for c, using the newest version seen.
+// journaledProxy finds or creates the unconfirmed proxy that c describes. If records hold different versions of
+// the proxy, the highest Version wins.
 func (e *Engine) journaledProxy(c Candidate) *proxy {
 	p := e.fleet.proxies[c.UID]
 	if p == nil {

@@ -3,10 +3,10 @@ package lease
 import "context"
 
 // Lookup returns an active or recently expired lease, and whether it is active.
-func (e *Engine) Lookup(_ context.Context, id string, may Holder) (l Lease, active bool, err error) {
+func (e *Engine) Lookup(_ context.Context, id string, mayAccess Holder) (l Lease, active bool, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	r, err := e.authorized(id, may)
+	r, err := e.authorized(id, mayAccess)
 	if err != nil {
 		return Lease{}, false, err
 	}
@@ -23,8 +23,8 @@ func (e *Engine) SessionTarget(client, name string) string {
 	return ""
 }
 
-// ActiveCooldowns returns, by proxy UID and in any order, the cooldowns that prevent leases now.
-// A ban that only awaits its trial does not.
+// ActiveCooldowns returns the cooldowns that currently prevent leases, by proxy UID and in no particular order.
+// It omits a ban whose cooldown has elapsed and whose trial has not started.
 func (e *Engine) ActiveCooldowns(_ context.Context) (map[string][]Cooldown, error) {
 	if _, err := e.begin(); err != nil {
 		return nil, err

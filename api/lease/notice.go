@@ -20,10 +20,10 @@ func (n *notices) add(notice Notice) {
 
 func (n *notices) forget(uid string) { delete(n.byUID, uid) }
 
-// Noticed returns a channel that receives a value when Notices has new entries.
+// Noticed returns a channel that receives a value whenever there are new notices to collect with Notices.
 func (e *Engine) Noticed() <-chan struct{} { return e.notices.ready }
 
-// Notices returns and clears the pending notices, which are the latest of each proxy.
+// Notices returns and clears the pending notices. Only the latest notice of each proxy is returned.
 func (e *Engine) Notices() []Notice {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -86,13 +86,13 @@ func (p *proxy) bansChange() Change {
 }
 
 // readBans decodes a record of ban times and the proxy that they belong to.
-func readBans(f *decoder) (of Candidate, bans []instant, err error) {
-	of = readSnapshot(f).Candidate
-	for range f.count() {
-		bans = append(bans, f.instant())
+func readBans(d *decoder) (candidate Candidate, bans []instant, err error) {
+	candidate = readSnapshot(d).Candidate
+	for range d.count() {
+		bans = append(bans, d.instant())
 	}
-	if err := f.end(); err != nil {
-		return of, nil, fmt.Errorf("bans of %s: %w", of.Key, err)
+	if err := d.end(); err != nil {
+		return candidate, nil, fmt.Errorf("bans of %s: %w", candidate.Key, err)
 	}
-	return of, bans, nil
+	return candidate, bans, nil
 }

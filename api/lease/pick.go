@@ -16,8 +16,8 @@ const schemesKey = "\x00schemes"
 // onlyKey is the selector entry that holds Request.Only.
 const onlyKey = "\x00only"
 
-// maxRotations bounds the rotations that are remembered. A forgotten one restarts with the least
-// recently leased proxy.
+// maxRotations limits the size of Engine.rotations. An evicted rotation restarts with the least recently leased
+// proxy.
 const maxRotations = 1 << 14
 
 // rotationKey identifies the rotation of one target through the proxies of one selector.
@@ -54,18 +54,19 @@ func (e *Engine) pick(w *waiter) *proxy {
 		best, _ = e.class(w.class.selector, true, w.req.Target).pick(w, 1)
 	}
 	if best != nil && perTarget {
-		e.rotations.Set(key, best.Key+"\x00") // the least string after the name
+		e.rotations.Set(key, best.Key+"\x00") // the smallest string that sorts after this name
 	}
 	return best
 }
 
-// pick gives up after skipping limit proxies that are cooling down for the target.
+// pick returns the first free proxy of c that w can use, or nil, and the number of proxies that it skipped
+// because they are in cooldown for the target. It gives up once that number reaches limit.
 func (c *class) pick(w *waiter, limit int) (best *proxy, skipped int) {
 	rotate := w.req.Strategy == StrategyRotate
 	visit := func(s slot) bool {
 		switch {
 		case w.req.Exclusive && s.load > 0:
-			return rotate // in the default order, no idle proxy follows a busy one
+			return rotate // the default order is by load, so no idle proxy can follow
 		case s.proxy.coolingDown(w.req.Target):
 			skipped++
 			return skipped < limit
@@ -107,8 +108,8 @@ func (c *class) rotation() *btree.BTreeG[slot] {
 	return c.byTurn
 }
 
-// index orders the free proxies. Indexes are built on first use, so that classes without
-// rotating requests do not pay for them.
+// index builds an index of the free proxies in the given order. Indexes are built on first use, so that only
+// the classes that need one pay for maintaining it.
 func (c *class) index(less func(a, b slot) bool) *btree.BTreeG[slot] {
 	index := btree.NewBTreeGOptions(less, btree.Options{NoLocks: true})
 	for _, s := range c.free.Items() {

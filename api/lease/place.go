@@ -2,7 +2,7 @@ package lease
 
 import "context"
 
-// Place is a journal's storage location with leader election: a file, or a database that several replicas
+// Place is the store that holds a journal and elects its writer: a file, or a database that several replicas
 // share.
 type Place interface {
 	// Lead blocks until this process is the journal's only writer, or ctx is done. It fails if the storage is

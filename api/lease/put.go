@@ -32,7 +32,7 @@ func (e *Engine) Sync(candidates []Candidate) {
 		}
 	}
 	select {
-	case e.wake <- struct{}{}: // engine time is running now
+	case e.wake <- struct{}{}: // make runAlarms recompute its timer, because engine time now advances
 	default:
 	}
 }
@@ -66,17 +66,18 @@ func (e *Engine) SetAside(uids []string, d time.Duration) {
 	now := e.fireDueAlarms()
 	for _, uid := range uids {
 		if p := e.fleet.proxies[uid]; p != nil {
-			e.updateProxy(p, func() { e.schedule(&p.aside, now+d) })
+			e.updateProxy(p, func() { e.schedule(&p.setAside, now+d) })
 			e.reconsider(p, now)
 		}
 	}
 }
 
-// fire ends a SetAside. The classes counted p as unusable because its alarm was scheduled, so the alarm is
-// restored first and then cleared inside updateProxy.
+// fire ends the exclusion that SetAside started. The alarm has just been removed from the heap, but the classes
+// still count p as set aside. fire therefore schedules the alarm again and removes it inside updateProxy, which
+// corrects those counts.
 func (p *proxy) fire(e *Engine, now instant) {
-	e.schedule(&p.aside, now)
-	e.updateProxy(p, func() { e.unschedule(&p.aside) })
+	e.schedule(&p.setAside, now)
+	e.updateProxy(p, func() { e.unschedule(&p.setAside) })
 	e.offer(p, now)
 }
 
@@ -85,10 +86,11 @@ func (e *Engine) put(c Candidate, now instant) {
 	switch {
 	case p == nil:
 	case c.Version != 0 && c.Version < p.Version:
-		p.unconfirmed.noteView(c)
+		p.unconfirmed.storeView(c)
 		return
 	case c.Host == "":
-		// The proxy is unusable, but retains its bans because it may get the same address back.
+		// The proxy has lost its address and is unusable. It retains its bans, because it may get the same
+		// address back.
 		e.endLeases(p, now)
 		c.Scheme, c.Host, c.Port, c.Healthy = p.Scheme, p.Host, p.Port, false
 	case !p.sameAddress(c):
@@ -107,7 +109,7 @@ func (e *Engine) put(c Candidate, now instant) {
 		e.fleet.add(p)
 	})
 	e.inherit(p, now)
-	e.feed.note(p)
+	e.feed.recordChange(p)
 	if !p.available() || c.restricts(was) {
 		e.reconsider(p, now)
 	}
@@ -118,7 +120,7 @@ func (e *Engine) put(c Candidate, now instant) {
 	e.offer(p, now)
 }
 
-// restricts reports whether a request that fit the previous candidate, was, may no longer fit c.
+// restricts reports whether the update from was to c may exclude a request that the proxy could serve before.
 func (c Candidate) restricts(was Candidate) bool {
 	return c.MaxLeases < was.MaxLeases || !maps.Equal(was.Attributes, c.Attributes) || !slices.Equal(was.Placeholders, c.Placeholders)
 }
@@ -140,14 +142,14 @@ func (e *Engine) removeProxy(p *proxy, now instant) {
 		p.bans = nil
 		e.stage(p.bansChange())
 	}
-	e.unschedule(&p.aside)
+	e.unschedule(&p.setAside)
 	e.confirm(p)
 	e.updateProxy(p, func() { e.fleet.remove(p) })
 	if e.fleet.byKey[p.Key] == p {
 		delete(e.fleet.byKey, p.Key)
 	}
 	e.notices.forget(p.UID)
-	e.feed.note(p)
+	e.feed.recordChange(p)
 	e.reconsider(p, now)
 }
 

@@ -9,19 +9,19 @@ type queueCounters struct {
 // waitQueue holds the requests that wait in one class, or for one proxy.
 type waitQueue struct {
 	singles, batches lanes
-	// reserving is the only batch that may hold slots while it waits for more. Two such batches could block
-	// each other.
+	// reserving is the only batch in the queue that may hold slots while it waits for more. Two such batches
+	// could deadlock, each holding slots that the other needs.
 	reserving *waiter
 }
 
-func (l *waitQueue) empty() bool { return len(l.singles)+len(l.batches) == 0 }
+func (q *waitQueue) empty() bool { return len(q.singles)+len(q.batches) == 0 }
 
 // lanesOf returns the lanes that w belongs in: those for batches or for single leases.
-func (l *waitQueue) lanesOf(w *waiter) *lanes {
+func (q *waitQueue) lanesOf(w *waiter) *lanes {
 	if w.count > 1 {
-		return &l.batches
+		return &q.batches
 	}
-	return &l.singles
+	return &q.singles
 }
 
 // enqueue queues w, or refuses it if a waiting limit is reached. It does neither if the wait has already
@@ -53,7 +53,7 @@ func (e *Engine) enqueue(w *waiter, now instant) {
 	e.schedule(&w.alarm, until)
 	e.joinQueue(w)
 	if w.count > 1 {
-		e.reserveFor(w.class.waiting, now)
+		e.startReserving(w.class.waiting, now)
 	}
 }
 
@@ -113,8 +113,8 @@ func (e *Engine) refuseAll(why error) {
 	}
 }
 
-func (e *Engine) refuseQueue(l *waitQueue, why error) {
-	for _, w := range append(l.singles.inOrder(anyTarget), l.batches.inOrder(anyTarget)...) {
+func (e *Engine) refuseQueue(q *waitQueue, why error) {
+	for _, w := range append(q.singles.inOrder(anyTarget), q.batches.inOrder(anyTarget)...) {
 		e.refuse(w, why)
 	}
 }

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// reportableFor is how long an ended lease that was not released still accepts reports. Reports tend to be
-	// late exactly when something went wrong.
+	// reportableFor is how long a lease still accepts reports after it has ended, unless it was released. The
+	// failures that are worth reporting also tend to delay the report.
 	reportableFor = 10 * time.Minute
 	// maxTargets limits the targets for which one lease may report a ban or rate limit.
 	maxTargets = 64
@@ -23,7 +23,7 @@ type record struct {
 	session   string
 	exclusive bool
 	trial     bool
-	// reservation and exit are Request.Reservation and Lease.Exit. They are not journaled.
+	// reservation is the value of Request.Reservation, and exit the value of Lease.Exit. Neither is journaled.
 	reservation bool
 	exit        int
 	// proxy is the proxy as it was at the time of the grant.
@@ -32,7 +32,7 @@ type record struct {
 	granted   instant
 	grantedAt time.Time
 	expires   instant
-	// ended is the reason the lease ended, or nil while it is active. element is then its entry in
+	// ended is the reason the lease ended, or nil while it is active. element is the ended lease's entry in
 	// client.ended.
 	ended   error
 	element *list.Element
@@ -60,8 +60,8 @@ func (r *record) older(o *record) int {
 
 func (e *Engine) leaseView(r *record) Lease { return r.lease(r.ttl, e.wallTime(r.expires)) }
 
-// lease returns the public view of r. The fields that a renewal changes are passed in, so that it can be called
-// without the lock.
+// lease returns the public view of r. The caller passes in the fields that a renewal changes, so that this
+// method can be called without the lock.
 func (r *record) lease(ttl time.Duration, expiresAt time.Time) Lease {
 	return Lease{
 		ID: r.id, Client: r.client, Target: r.target, Session: sessionName(r.session), Exit: r.exit, Exclusive: r.exclusive, Trial: r.trial,
@@ -99,7 +99,7 @@ func (e *Engine) createLease(p *proxy, req *Request, now instant) *record {
 // fire expires an active lease, or deletes the record of an ended one.
 func (r *record) fire(e *Engine, now instant) {
 	if r.ended != nil {
-		e.forget(r)
+		e.deleteRecord(r)
 		return
 	}
 	p := e.fleet.proxies[r.proxy.UID]
@@ -109,8 +109,8 @@ func (r *record) fire(e *Engine, now instant) {
 	}
 }
 
-// end ends r but retains the record for reportableFor, so that its client can learn the reason and still
-// report. The caller must offer the freed slot.
+// end ends r but retains the record for reportableFor, so that its client can learn the reason and still send
+// reports. The caller must pass the proxy to Engine.offer, so that a waiting request gets the freed slot.
 func (e *Engine) end(r *record, why error, now instant) {
 	e.deactivate(r, now)
 	r.ended = why
@@ -119,7 +119,7 @@ func (e *Engine) end(r *record, why error, now instant) {
 	c := e.client(r.client)
 	for r.element = c.ended.PushBack(r); c.ended.Len() > maxEnded; {
 		oldest, _ := c.ended.Front().Value.(*record)
-		e.forget(oldest)
+		e.deleteRecord(oldest)
 	}
 }
 
@@ -144,7 +144,7 @@ func (e *Engine) deactivate(r *record, now instant) {
 	e.keyLeaseEnded(r, now)
 }
 
-func (e *Engine) forget(r *record) {
+func (e *Engine) deleteRecord(r *record) {
 	e.unschedule(&r.alarm)
 	if r.element != nil {
 		e.client(r.client).ended.Remove(r.element)
@@ -172,17 +172,17 @@ func (r *record) append(b []byte) []byte {
 	return append(b, r.proxy.encoded...)
 }
 
-func readRecord(id string, f *decoder) *record {
-	r := &record{id: id, client: f.text(), target: f.text(), session: f.text(), key: f.text(), exclusive: f.flag(), trial: f.flag()}
-	r.ttl, r.granted = f.instant(), f.instant()
-	r.grantedAt, r.expires = time.UnixMilli(f.number()), f.instant()
-	if why := f.number(); why >= 0 && why < int64(len(endReasons)) {
+func readRecord(id string, d *decoder) *record {
+	r := &record{id: id, client: d.text(), target: d.text(), session: d.text(), key: d.text(), exclusive: d.flag(), trial: d.flag()}
+	r.ttl, r.granted = d.instant(), d.instant()
+	r.grantedAt, r.expires = time.UnixMilli(d.number()), d.instant()
+	if why := d.number(); why >= 0 && why < int64(len(endReasons)) {
 		r.ended = endReasons[why]
 	} else {
-		f.fail()
+		d.fail()
 	}
-	r.alarm.at, r.alarm.handler = f.instant(), r
-	r.reported = f.texts()
-	r.proxy = readSnapshot(f)
+	r.alarm.at, r.alarm.handler = d.instant(), r
+	r.reported = d.texts()
+	r.proxy = readSnapshot(d)
 	return r
 }

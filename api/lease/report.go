@@ -5,39 +5,39 @@ import (
 	"slices"
 )
 
-// Report records the result of using a lease, for the report's target, else the lease's, else for
-// leases without a target. A recently expired lease still accepts reports. A report has no effect
-// if the proxy is gone, and causes no cooldown if the proxy is rotating.
-func (e *Engine) Report(_ context.Context, id string, may Holder, rep Report) error {
+// Report records the result of using a lease. It applies to rep.Target, which defaults to the lease's target.
+// If both are empty, it applies to requests without a target. A recently expired lease still accepts reports. A
+// report has no effect if the proxy is gone, and causes no cooldown if the proxy is rotating.
+func (e *Engine) Report(_ context.Context, id string, mayAccess Holder, rep Report) error {
 	now, err := e.begin()
 	if err != nil {
 		return err
 	}
-	err = e.report(id, may, rep, now)
+	err = e.report(id, mayAccess, rep, now)
 	if commitErr := e.finish(); commitErr != nil {
 		return commitErr
 	}
 	return err
 }
 
-func (e *Engine) report(id string, may Holder, rep Report, now instant) error {
-	r, err := e.authorized(id, may)
+func (e *Engine) report(id string, mayAccess Holder, rep Report, now instant) error {
+	r, err := e.authorized(id, mayAccess)
 	if err != nil {
 		return err
 	}
 	if rep.Target == "" {
 		rep.Target = r.target
 	}
-	first, err := e.noteTarget(r, rep)
+	first, err := e.recordTarget(r, rep)
 	if p := e.fleet.proxies[r.proxy.UID]; err == nil && p != nil && p.sameAddress(r.proxy.Candidate) {
 		e.reportOn(p, r, rep, first || r.reservation && !p.banned(rep.Target), now)
 	}
 	return err
 }
 
-// noteTarget reports whether rep is the first negative report of r on its target. A reservation
-// serves any number of targets, so they are not recorded.
-func (e *Engine) noteTarget(r *record, rep Report) (first bool, err error) {
+// recordTarget adds the target of a ban or rate limit to r.reported, and reports whether the target is new. It
+// records nothing for a gateway's reservation, which serves any number of targets.
+func (e *Engine) recordTarget(r *record, rep Report) (first bool, err error) {
 	switch {
 	case r.reservation, rep.Result == ResultOK, rep.Result == ResultUnreachable, slices.Contains(r.reported, rep.Target):
 		return false, nil
@@ -57,7 +57,7 @@ func (e *Engine) reportOn(p *proxy, r *record, rep Report, first bool, now insta
 	case rep.Result == ResultUnreachable:
 		e.sideline(p, e.client(r.client), now)
 	case p.Rotating:
-		e.feed.reject(p, r, rep)
+		e.feed.publishRejection(p, r, rep)
 		e.nextExit(p, r, rep.Target, now)
 	case rep.Result == ResultRateLimited:
 		if rep.RetryAfter <= 0 {

@@ -8,15 +8,16 @@ import (
 )
 
 const (
-	// reclaimWait is how long a request that did not ask to wait is queued nevertheless, if
-	// gateways have reserved the capacity that it needs. They release it on demand.
+	// reclaimWait is how long a request without Request.Wait is queued if gateways hold the capacity that it
+	// needs. Gateways release their reservations when they see a waiting request.
 	reclaimWait = 1500 * time.Millisecond
-	// maxWanted and maxWantedTargets bound the work of one feed update.
+	// These limits bound the work of Engine.wanted for one feed update: maxWanted limits the proxies that it
+	// lists, and maxWantedTargets the targets that it counts per lane.
 	maxWanted        = 256
 	maxWantedTargets = 32
 )
 
-// SyncReservations applies a gateway's renewals, releases and session move, and returns the
+// SyncReservations applies a gateway's renewals, releases and optional session move. It returns the IDs of the
 // reservations that could not be renewed. A released reservation still accepts reports.
 func (e *Engine) SyncReservations(_ context.Context, client string, sync reservation.Sync) (lost []string, err error) {
 	now, err := e.beginWithoutFleet()
@@ -28,7 +29,7 @@ func (e *Engine) SyncReservations(_ context.Context, client string, sync reserva
 		if _, err := e.renew(id, own, 0, now); err != nil {
 			lost = append(lost, id)
 		} else {
-			e.markReservation(e.leases[id]) // the mark is not journaled
+			e.markReservation(e.leases[id]) // restore the mark after a restart, because it is not journaled
 		}
 	}
 	if sync.Move != nil {
@@ -50,11 +51,11 @@ func (e *Engine) move(m reservation.Move, own Holder, now instant) {
 	}
 }
 
-// markReservation counts an active lease as a gateway's.
+// markReservation marks an active lease as a gateway's reservation.
 func (e *Engine) markReservation(r *record) {
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil && !r.reservation {
 		r.reservation = true
-		e.reserved[p]++
+		e.gatewayLeases[p]++
 		if e.queue.waiting > 0 {
 			e.feed.wake()
 		}
@@ -62,14 +63,15 @@ func (e *Engine) markReservation(r *record) {
 }
 
 func (e *Engine) unmarkReservation(p *proxy) {
-	if e.reserved[p]--; e.reserved[p] <= 0 {
-		delete(e.reserved, p)
+	if e.gatewayLeases[p]--; e.gatewayLeases[p] <= 0 {
+		delete(e.gatewayLeases, p)
 	}
 }
 
-// demandChanged wakes the gateways, which release reservations while requests wait for them.
+// demandChanged wakes the gateways after the waiting requests changed, so that they can release the
+// reservations that those requests need.
 func (e *Engine) demandChanged() {
-	if len(e.reserved) > 0 {
+	if len(e.gatewayLeases) > 0 {
 		e.feed.wake()
 	}
 }
@@ -85,7 +87,7 @@ func (e *Engine) mayWait(w *waiter) bool {
 
 // reclaimable reports whether a gateway could release capacity that w can use.
 func (e *Engine) reclaimable(w *waiter) bool {
-	for p := range e.reserved {
+	for p := range e.gatewayLeases {
 		if (w.bound == nil || w.bound == p) && w.wants(p) && p.matches(w.req.Selector) {
 			return true
 		}
@@ -98,13 +100,14 @@ func (w *waiter) wants(p *proxy) bool {
 	return p.available() && !p.coolingDown(w.req.Target) && !w.client.avoids(p)
 }
 
-// wanted counts the requests that wait for each proxy with reservations.
+// wanted returns, by proxy UID, the number of requests that wait for a proxy on which gateways hold
+// reservations.
 func (e *Engine) wanted() map[string]int {
 	if e.queue.waiting == 0 {
 		return nil
 	}
 	wanted := map[string]int{}
-	for p := range e.reserved {
+	for p := range e.gatewayLeases {
 		n := p.waiting.wanting(p)
 		for _, c := range p.classes {
 			if !c.perTarget {
@@ -121,8 +124,8 @@ func (e *Engine) wanted() map[string]int {
 	return wanted
 }
 
-func (l *waitQueue) wanting(p *proxy) (n int) {
-	for _, all := range [...]lanes{l.singles, l.batches} {
+func (q *waitQueue) wanting(p *proxy) (n int) {
+	for _, all := range [...]lanes{q.singles, q.batches} {
 		for _, a := range all {
 			targets := 0
 			a.fronts.Scan(func(w *waiter) bool {

@@ -8,8 +8,9 @@ import (
 // targetSeparator joins a session's name and a target. The API rejects control characters in names.
 const targetSeparator = "\x00"
 
-// sessionID identifies a binding. A session that moved for one target has a second binding, whose
-// name includes that target, so that its other targets keep their proxy.
+// sessionID identifies the binding of a session to a proxy. A session normally has one binding. If it has to
+// change proxy for one target only, it gets an additional binding whose name includes that target, so that its
+// other targets stay on the original proxy.
 type sessionID struct{ client, name string }
 
 // session binds a client's session name to a proxy.
@@ -17,14 +18,15 @@ type session struct {
 	id sessionID
 	// proxy is the proxy as it was when bound. A proxy with another address counts as another proxy.
 	proxy *proxySnapshot
-	// exit numbers the exit addresses that the session has had on a rotating proxy.
+	// exit identifies the session's exit address on a rotating proxy; see Lease.Exit.
 	exit int
 	// leases counts the active leases.
 	leases int
 	// idleUntil is when the binding expires, if it has no leases.
 	idleUntil instant
 	alarm     alarm
-	// latest is the most recent lease, and moved a move that the next grant reports. Neither is journaled.
+	// latest is the most recent lease. moved is the reason for a move that the next grant must report in
+	// Grant.Moved. Neither is journaled.
 	latest *record
 	moved  string
 }
@@ -54,7 +56,7 @@ func (e *Engine) ReportSession(_ context.Context, client, name string, rep Repor
 	return r.proxy.Candidate, e.finish()
 }
 
-// sessionName returns the name that the client gave to a binding.
+// sessionName returns the client's name for a session: the binding's name without the target suffix.
 func sessionName(binding string) string {
 	name, _, _ := strings.Cut(binding, targetSeparator)
 	return name
@@ -68,8 +70,8 @@ func (e *Engine) binding(client, name, target string) *session {
 	return e.sessions[sessionID{client, name}]
 }
 
-// sessionProxy returns the proxy that the session of req is bound to, or else why the session must
-// move. Both are empty for a new session.
+// sessionProxy returns the proxy that the session of req is bound to. If that proxy cannot serve req, it
+// returns nil and the reason that the session must move. For a new session it returns nil and "".
 func (e *Engine) sessionProxy(req *Request) (p *proxy, moved string) {
 	s := e.binding(req.Client, req.Session, req.Target)
 	if s == nil {
@@ -81,7 +83,7 @@ func (e *Engine) sessionProxy(req *Request) (p *proxy, moved string) {
 	return p, moved
 }
 
-// boundProxy returns the proxy of s, or else why it can serve no target.
+// boundProxy returns the proxy of s. If that proxy is unusable for every target, it returns nil and the reason.
 func (e *Engine) boundProxy(s *session) (p *proxy, moved string) {
 	p = e.fleet.current(s.proxy.Candidate)
 	switch {
@@ -97,8 +99,8 @@ func (e *Engine) boundProxy(s *session) (p *proxy, moved string) {
 	return p, ""
 }
 
-// bindingName returns the binding to update when a session uses p for a target. While the
-// session's own proxy can serve other targets, a move concerns this target alone.
+// bindingName returns the name of the binding to update when a session uses p for a target. If the session's
+// current proxy is not p but can still serve other targets, the name is that of a binding for this target only.
 func (e *Engine) bindingName(client, name, target string, p *proxy) string {
 	if name == "" {
 		return ""
@@ -113,7 +115,8 @@ func (e *Engine) bindingName(client, name, target string, p *proxy) string {
 	return s.id.name
 }
 
-// bind binds the session of r, if it has one, to p. It returns a move that is still to be reported.
+// bind binds the session of r, if it has one, to p. It returns and clears the reason for an earlier move that
+// no grant has reported yet.
 func (e *Engine) bind(p *proxy, r *record) (moved string) {
 	if r.session == "" {
 		return ""
@@ -124,8 +127,8 @@ func (e *Engine) bind(p *proxy, r *record) (moved string) {
 	s.leases++
 	moved = s.moved
 	s.proxy, s.idleUntil, s.latest, s.moved = p.currentSnapshot(), 0, r, ""
-	if whole := e.sessions[sessionID{r.client, sessionName(r.session)}]; whole != nil {
-		whole.latest = r
+	if primary := e.sessions[sessionID{r.client, sessionName(r.session)}]; primary != nil {
+		primary.latest = r
 	}
 	e.stage(s.change())
 	return moved
@@ -158,8 +161,8 @@ func (e *Engine) moveSession(id sessionID, p *proxy, now instant) *session {
 	return s
 }
 
-// nextExit gives the session of r another exit address of a rotating proxy, for one target.
-// Further reports on the same exit change nothing.
+// nextExit moves the session of r to another exit address of the rotating proxy p, for one target. It does
+// nothing if the session has already left the exit address that r used.
 func (e *Engine) nextExit(p *proxy, r *record, target string, now instant) {
 	name := sessionName(r.session)
 	if s := e.binding(r.client, name, target); s == nil || s.exit != r.exit {
@@ -175,7 +178,7 @@ func (e *Engine) nextExit(p *proxy, r *record, target string, now instant) {
 func (e *Engine) unbind(r *record) {
 	s := e.sessions[sessionID{r.client, r.session}]
 	switch {
-	case r.session == "" || s == nil || s.proxy != r.proxy: // it has moved since
+	case r.session == "" || s == nil || s.proxy != r.proxy: // no session, or it has moved since r was granted
 	case r.before.bound != nil:
 		s.proxy, s.latest = r.before.bound, nil
 		e.stage(s.change())
@@ -212,16 +215,16 @@ func (s *session) key() string { return keyOf(s.id.client, s.id.name) }
 func (s *session) change() Change {
 	b := appendText(appendText(newValue(), s.id.client), s.id.name)
 	b = appendNumber(append(b, s.proxy.encoded...), int64(s.idleUntil))
-	if s.exit > 0 { // optional, so that other records keep their released format
+	if s.exit > 0 { // omitted when 0, so that such records stay in the format of earlier releases
 		b = appendNumber(b, int64(s.exit))
 	}
 	return Change{Kind: kindSession, Key: s.key(), Value: b}
 }
 
-func readSession(f *decoder) *session {
-	s := &session{id: sessionID{f.text(), f.text()}, proxy: readSnapshot(f), idleUntil: f.instant()}
-	if len(f.buf) > 0 {
-		s.exit = f.counter()
+func readSession(d *decoder) *session {
+	s := &session{id: sessionID{d.text(), d.text()}, proxy: readSnapshot(d), idleUntil: d.instant()}
+	if len(d.buf) > 0 {
+		s.exit = d.counter()
 	}
 	s.alarm.handler = s
 	return s

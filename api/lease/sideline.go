@@ -8,7 +8,8 @@ import (
 // sidelineFor is how long a client is not offered a proxy that it could not reach.
 const sidelineFor = 15 * time.Second
 
-// sideline hides one proxy from one client. It is too short-lived to be worth journaling.
+// sideline temporarily hides a proxy from one client, which reported it as unreachable. It is too short-lived
+// to be worth journaling.
 type sideline struct {
 	client *client
 	proxy  *proxy
@@ -16,10 +17,10 @@ type sideline struct {
 }
 
 // ProxyOf returns the proxy of an active or recently expired lease, as it was when granted.
-func (e *Engine) ProxyOf(_ context.Context, id string, may Holder) (Candidate, error) {
+func (e *Engine) ProxyOf(_ context.Context, id string, mayAccess Holder) (Candidate, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	r, err := e.authorized(id, may)
+	r, err := e.authorized(id, mayAccess)
 	if err != nil {
 		return Candidate{}, err
 	}
@@ -44,8 +45,8 @@ func (s *sideline) fire(e *Engine, now instant) {
 
 func (c *client) avoids(p *proxy) bool { return c.sidelined[p] != nil }
 
-// sidelined counts the free proxies that only a sideline hides from w, and returns the time until
-// the first of them comes back.
+// sidelined counts the proxies that w could use if they were not sidelined for its client, and returns the time
+// until the first of those sidelines ends.
 func (w *waiter) sidelined(now instant) (n int, next time.Duration) {
 	next = sidelineFor
 	for p, s := range w.client.sidelined {

@@ -22,23 +22,23 @@ func (p *proxy) currentSnapshot() *proxySnapshot {
 }
 
 // readSnapshot decodes a snapshot. Identical encodings share one value.
-func readSnapshot(f *decoder) *proxySnapshot {
-	all := f.buf
-	c := decoder{buf: f.bytes()}
-	if l := f.snapshots[string(c.buf)]; l != nil {
-		return l
+func readSnapshot(d *decoder) *proxySnapshot {
+	all := d.buf
+	c := decoder{buf: d.bytes()}
+	if s := d.snapshots[string(c.buf)]; s != nil {
+		return s
 	}
 	name := string(c.buf)
-	l := &proxySnapshot{Candidate: readCandidate(&c)}
+	s := &proxySnapshot{Candidate: readCandidate(&c)}
 	if c.end() != nil {
-		f.fail()
-		return l
+		d.fail()
+		return s
 	}
-	l.encoded = all[:len(all)-len(f.buf)]
-	if f.snapshots != nil {
-		f.snapshots[name] = l
+	s.encoded = all[:len(all)-len(d.buf)]
+	if d.snapshots != nil {
+		d.snapshots[name] = s
 	}
-	return l
+	return s
 }
 
 // appendCandidate encodes the fields of c that a client sees, and their version.
@@ -52,14 +52,14 @@ func appendCandidate(b []byte, c *Candidate) []byte {
 	return b
 }
 
-func readCandidate(f *decoder) Candidate {
-	c := Candidate{Key: f.text(), UID: f.text(), Version: f.number(), Scheme: f.text(), Host: f.text()}
-	c.Port = int32(f.number()) // #nosec G115 -- encoded from this type
-	if n := f.count(); n > 0 {
+func readCandidate(d *decoder) Candidate {
+	c := Candidate{Key: d.text(), UID: d.text(), Version: d.number(), Scheme: d.text(), Host: d.text()}
+	c.Port = int32(d.number()) // #nosec G115 -- encoded from this type
+	if n := d.count(); n > 0 {
 		c.Attributes = make(map[string]string, n)
 		for range n {
-			k := f.text()
-			c.Attributes[k] = f.text()
+			k := d.text()
+			c.Attributes[k] = d.text()
 		}
 	}
 	return c

@@ -14,7 +14,7 @@ func (e *Engine) beginTrial(p *proxy, r *record) {
 	e.stage(c.change())
 }
 
-// endTrial allows another trial if r was the trial lease and ended without a verdict.
+// endTrial allows another trial if r was the trial lease and ended without a report that resolved the ban.
 func (e *Engine) endTrial(p *proxy, r *record) {
 	c := p.cooldowns[r.target]
 	if c == nil || c.trial != r.id {
@@ -39,8 +39,8 @@ func (e *Engine) updateTrialBlock(p *proxy, target string) {
 	}
 }
 
-// passTrial lifts a ban after a successful report from a trial lease granted since that ban, even if the lease
-// has ended. A cooldown that was extended in the meantime continues as a rate limit.
+// passTrial lifts a ban when a trial lease reports success. The lease must have been granted after the ban
+// began, but may have ended. If the cooldown was extended during the trial, it continues as a rate limit.
 func (e *Engine) passTrial(p *proxy, r *record, target string, now instant) {
 	c := p.cooldowns[target]
 	if c == nil || c.strikes == 0 || !r.trial || r.target != target || r.granted <= c.since {

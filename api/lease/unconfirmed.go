@@ -6,44 +6,45 @@ import "time"
 // of the fleet may be stale.
 const staleViewGrace = 30 * time.Second
 
-// unconfirmed tracks a proxy that was loaded from the journal and that no current view of the fleet has
-// confirmed. The proxy gets no new leases, but retains its leases and cooldowns.
+// unconfirmed tracks a proxy that was loaded from the journal, until Sync or Put supplies an up-to-date
+// Candidate for it. Meanwhile the proxy gets no new leases, but retains its leases and cooldowns.
 type unconfirmed struct {
 	proxy *proxy
-	// view is the latest Candidate received, if any. Its version is older than the journal's.
+	// view is the latest Candidate received, if any. It was not applied, because its Version is older than the
+	// journal's.
 	view  *Candidate
 	alarm alarm
 }
 
 func newUnconfirmed(p *proxy) *unconfirmed {
-	d := &unconfirmed{proxy: p}
-	d.alarm.handler = d
-	return d
+	u := &unconfirmed{proxy: p}
+	u.alarm.handler = u
+	return u
 }
 
-// noteView stores an outdated view. It does nothing on a nil receiver, since a confirmed proxy has no use for
-// one.
-func (d *unconfirmed) noteView(c Candidate) {
-	if d != nil {
-		d.view = &c
+// storeView stores an outdated Candidate for the end of the grace period. It does nothing on a nil receiver,
+// that is, for a confirmed proxy.
+func (u *unconfirmed) storeView(c Candidate) {
+	if u != nil {
+		u.view = &c
 	}
 }
 
-func (e *Engine) beginGrace(d *unconfirmed, now instant) {
-	if d.alarm.index == 0 {
-		e.schedule(&d.alarm, now+staleViewGrace)
+func (e *Engine) beginGrace(u *unconfirmed, now instant) {
+	if u.alarm.index == 0 {
+		e.schedule(&u.alarm, now+staleViewGrace)
 	}
 }
 
-// fire ends the grace period. No cache lags that long, so it accepts the view, or removes the proxy if there is
-// none.
-func (d *unconfirmed) fire(e *Engine, now instant) {
-	if d.view == nil {
-		e.removeProxy(d.proxy, now)
+// fire ends the grace period. No cache lags for that long, so the caller's view is now trusted: fire applies
+// the stored Candidate, or removes the proxy if none was received.
+func (u *unconfirmed) fire(e *Engine, now instant) {
+	if u.view == nil {
+		e.removeProxy(u.proxy, now)
 		return
 	}
-	d.proxy.Version = 0
-	e.put(*d.view, now)
+	u.proxy.Version = 0
+	e.put(*u.view, now)
 }
 
 // confirm clears the unconfirmed state of p.

@@ -14,17 +14,18 @@ func (e *Engine) Undo(_ context.Context, req Request, g Grant) error {
 	return e.finish()
 }
 
-// undoCanceled reverts the grant of a canceled request. It returns why, unless the commit fails.
-func (e *Engine) undoCanceled(w *waiter, why error) error {
+// undoCanceled reverts the grant of a canceled request. It returns cause, or the error of the commit if that
+// fails.
+func (e *Engine) undoCanceled(w *waiter, cause error) error {
 	now, err := e.begin()
 	if err != nil {
-		return why
+		return cause
 	}
 	e.undo(w.req, w.grant, now)
 	if err := e.finish(); err != nil {
 		return err
 	}
-	return why
+	return cause
 }
 
 func (e *Engine) undo(req *Request, g Grant, now instant) {

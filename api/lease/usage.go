@@ -12,8 +12,9 @@ type Usage struct {
 	Waiting int
 }
 
-// UsageBy groups the proxies by the value of an attribute. A waiting request counts for the group
-// that its selector names, even an empty one, and otherwise for every group that it matches.
+// UsageBy groups the proxies by the value of an attribute. If a waiting request's selector sets that attribute,
+// the request counts for that group, even if the group has no proxies. Otherwise it counts for every group that
+// has a matching proxy.
 func (e *Engine) UsageBy(attribute string) map[string]Usage {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -65,9 +66,9 @@ func (f *fleet) groupsOf(selector map[string]string, attribute string) map[strin
 	return names
 }
 
-func (l *waitQueue) demand() int {
+func (q *waitQueue) demand() int {
 	n := 0
-	for _, all := range []lanes{l.singles, l.batches} {
+	for _, all := range []lanes{q.singles, q.batches} {
 		for _, a := range all {
 			for _, waiters := range a.byTarget {
 				for _, w := range waiters.Items() {

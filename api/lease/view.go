@@ -9,11 +9,11 @@ import (
 )
 
 // List returns the active leases that the caller may access, oldest first.
-func (e *Engine) List(_ context.Context, may Holder) ([]Lease, error) {
+func (e *Engine) List(_ context.Context, mayAccess Holder) ([]Lease, error) {
 	if _, err := e.begin(); err != nil {
 		return nil, err
 	}
-	all := e.listEntries(may)
+	all := e.listEntries(mayAccess)
 	if err := e.finish(); err != nil {
 		return nil, err
 	}
@@ -34,10 +34,10 @@ type listEntry struct {
 }
 
 // listEntries returns the active leases that the caller may access.
-func (e *Engine) listEntries(may Holder) []listEntry {
+func (e *Engine) listEntries(mayAccess Holder) []listEntry {
 	n := 0
 	for name, c := range e.clients {
-		if may(name) {
+		if mayAccess(name) {
 			n += c.active
 		}
 	}
@@ -46,7 +46,7 @@ func (e *Engine) listEntries(may Holder) []listEntry {
 		if len(all) == n {
 			break
 		}
-		if r.ended == nil && may(r.client) {
+		if r.ended == nil && mayAccess(r.client) {
 			all = append(all, listEntry{r, r.ttl, begin.Add(r.expires)})
 		}
 	}

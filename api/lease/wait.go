@@ -3,8 +3,8 @@ package lease
 import "time"
 
 const (
-	// waitMargin is how long before the end of its wait a request is refused, so that a late grant can still
-	// reach the client.
+	// waitMargin is how long before the end of its wait a request is refused. The margin leaves time for a
+	// last-moment grant to reach the client.
 	waitMargin = 100 * time.Millisecond
 	// ageStep is the waiting time that raises a request's priority by one, which prevents starvation.
 	ageStep = 10 * time.Second
@@ -32,9 +32,9 @@ type waiter struct {
 	queue *waitQueue
 	alarm alarm
 
-	// done is set once grant or err holds the result; ready, which only queued requests have, is then closed.
-	// The result is returned only after barrier is durable. That includes refusals, which may rest on
-	// uncommitted state.
+	// done is set, and ready is closed, once grant or err holds the result. Only queued requests have a ready
+	// channel. Acquire returns the result only after the commit group in barrier is durable. That applies to
+	// refusals too, because they may depend on uncommitted state.
 	done    bool
 	barrier *commitGroup
 	ready   chan struct{}
@@ -110,13 +110,13 @@ func (e *Engine) nextFor(p *proxy, now instant) *waiter {
 	return best
 }
 
-func (l *waitQueue) nextFor(p *proxy, best *waiter, now instant) *waiter {
-	for _, a := range l.singles {
+func (q *waitQueue) nextFor(p *proxy, best *waiter, now instant) *waiter {
+	for _, a := range q.singles {
 		if w := a.nextFor(p); w != nil && w.before(best, now) {
 			best = w
 		}
 	}
-	if w := l.reserving; w != nil && w.fits(p) && w.before(best, now) {
+	if w := q.reserving; w != nil && w.fits(p) && w.before(best, now) {
 		best = w
 	}
 	return best
@@ -138,7 +138,7 @@ func (w *waiter) before(o *waiter, now instant) bool {
 
 func (w *waiter) rank(now instant) int { return w.req.Priority + int((now-w.since)/ageStep) }
 
-// assign gives w a slot of p, as a reservation if w is a batch.
+// assign gives w a slot of p. A batch only reserves the slot, until it has enough of them.
 func (e *Engine) assign(w *waiter, p *proxy, now instant) {
 	if w.count > 1 {
 		e.reserve(w, p)
@@ -167,8 +167,8 @@ func (e *Engine) grantQueued(w *waiter, p *proxy, now instant) {
 	e.grant(w, []*proxy{p}, now)
 }
 
-// rebind requeues the session requests that wait for p with a wanted target, because their session may have to
-// move.
+// rebind requeues the session requests that wait for p and whose target satisfies wanted, because their
+// sessions may have to move to another proxy.
 func (e *Engine) rebind(p *proxy, wanted func(target string) bool, now instant) {
 	for _, w := range p.waiting.singles.inOrder(wanted) {
 		e.requeue(w, now)

@@ -31,7 +31,7 @@ Reports are accepted until the lease is released, or for 10 minutes after it exp
   fairlead lease report --session cart-1 banned --target shop.example`,
 		Args: cli.Needs(2, "missing lease ID and result: fairlead lease report LEASE {ok|rate_limited|banned|unreachable}"+listHint,
 			"missing result: fairlead lease report LEASE {ok|rate_limited|banned|unreachable}"),
-		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+		RunE: c.runE(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 			if !slices.Contains(results, args[1]) {
 				return fmt.Errorf("invalid result %q; use one of %v", args[1], results)
 			}
@@ -64,7 +64,7 @@ func (c *connection) renewCommand() *cobra.Command {
 		Example: `  fairlead lease renew ABC
   fairlead lease renew ABC --ttl 1h`,
 		Args: cli.Needs(1, "missing lease ID: fairlead lease renew LEASE"+listHint),
-		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+		RunE: c.runE(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed(flagTTL) {
 				if err := wholeSeconds(flagTTL, ttl, time.Second); err != nil {
 					return err
@@ -74,7 +74,7 @@ func (c *connection) renewCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "lease %s expires %s%s\n", args[0], in(time.Until(r.ExpiresAt)), condition(r))
+			_, err = fmt.Fprintf(cmd.OutOrStdout(), "lease %s expires %s%s\n", args[0], fromNow(time.Until(r.ExpiresAt)), proxyWarning(r))
 			return err
 		}),
 	}
@@ -82,8 +82,8 @@ func (c *connection) renewCommand() *cobra.Command {
 	return cmd
 }
 
-// condition returns a message suffix for a draining or unhealthy proxy, or "".
-func condition(r client.Renewal) string {
+// proxyWarning returns a message suffix for a draining or unhealthy proxy, or "".
+func proxyWarning(r client.Renewal) string {
 	switch {
 	case r.ProxyDraining:
 		return "; its proxy is about to be replaced"
@@ -99,7 +99,7 @@ func (c *connection) releaseCommand() *cobra.Command {
 		Short:   "Release leases; expired or unknown ones are ignored",
 		Example: `  fairlead lease release ABC`,
 		Args:    cli.Needs(0, "missing lease ID: fairlead lease release LEASE"+listHint),
-		RunE: c.runs(func(ctx context.Context, api *client.Client, _ *cobra.Command, args []string) error {
+		RunE: c.runE(func(ctx context.Context, api *client.Client, _ *cobra.Command, args []string) error {
 			for _, id := range args {
 				if err := api.Release(ctx, id); err != nil {
 					return err

@@ -16,7 +16,7 @@ func (c *connection) clearCommand() *cobra.Command {
 		Short:   "End the bans and rate limits of all proxies for a target",
 		Example: `  fairlead lease clear-cooldowns shop.example`,
 		Args:    cli.Needs(1, "missing target: fairlead lease clear-cooldowns TARGET"),
-		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+		RunE: c.runE(func(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
 			n, err := api.ClearCooldowns(ctx, args[0])
 			if err == nil {
 				_, err = fmt.Fprintf(cmd.OutOrStdout(), "cooldowns cleared for %s: %d\n", args[0], n)

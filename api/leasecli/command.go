@@ -27,28 +27,28 @@ type connection struct {
 	progress progress
 }
 
-// runs is like Connection.Runs, but also prints progress and suggests --wait when no proxy is free.
-func (c *connection) runs(a cli.Action) func(*cobra.Command, []string) error {
+// runE is like Connection.Runs, but also prints progress and suggests --wait when no proxy is free.
+func (c *connection) runE(a cli.Action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		c.progress.print, c.Retrying = cmd.PrintErrln, c.progress.retrying
 		err := c.Runs(a)(cmd, args)
-		var none *client.NoMatch
-		if errors.As(err, &none) && none.Considered > 0 {
+		var noMatch *client.NoMatch
+		if errors.As(err, &noMatch) && noMatch.Considered > 0 {
 			return fmt.Errorf("%w; pass --wait 30s to wait for a proxy", err)
 		}
 		return err
 	}
 }
 
-// acquires is like runs, for a command that sends the lease request r. It validates r, and retries an
+// runEWithRequest is like runE, for a command that sends the lease request r. It validates r, and retries an
 // unreachable API for at least r.Wait.
-func (c *connection) acquires(r *client.Request, a cli.Action) func(*cobra.Command, []string) error {
+func (c *connection) runEWithRequest(r *client.Request, a cli.Action) func(*cobra.Command, []string) error {
 	return func(cmd *cobra.Command, args []string) error {
 		if err := checkRequest(r); err != nil {
 			return err
 		}
 		c.Patience = max(c.Patience, r.Wait)
-		return c.runs(a)(cmd, args)
+		return c.runE(a)(cmd, args)
 	}
 }
 

@@ -33,8 +33,8 @@ func (c *connection) environment(base []string, l *client.Lease) []string {
 	return env
 }
 
-// proxyURL uses socks5h for a SOCKS proxy. With socks5, curl and Python resolve target names
-// locally, which leaks DNS queries and yields addresses for the wrong region.
+// proxyURL returns the URL of p, with the scheme socks5h for a SOCKS proxy. With socks5, curl and Python
+// resolve target names locally, which leaks DNS queries and yields addresses for the wrong region.
 func proxyURL(p client.Proxy) string {
 	u := p.URL()
 	if u.Scheme == "socks5" {
@@ -44,7 +44,8 @@ func proxyURL(p client.Proxy) string {
 }
 
 // fromTerminal reports whether s probably came from the keyboard. The terminal sends such a signal to the child
-// too, so forwarding it would deliver it twice. The same signal sent only to this process is indistinguishable.
+// too, so forwarding it would deliver it twice. A SIGINT or SIGQUIT that was sent only to this process while it
+// is in the foreground looks the same, and is not forwarded either.
 func fromTerminal(s os.Signal) bool {
 	if s != syscall.SIGINT && s != syscall.SIGQUIT {
 		return false

@@ -28,7 +28,8 @@ const (
 	codeSignal        = 128
 )
 
-// Ended carries the exit code of a command that failed. The cause has already been printed.
+// Ended is the error of `lease exec` when its command fails. It carries the exit code; the cause has already
+// been printed.
 type Ended struct{ Code int }
 
 func (e *Ended) Error() string { return fmt.Sprintf("the command exited with code %d", e.Code) }
@@ -55,7 +56,7 @@ the command keeps running.`,
   fairlead lease exec --target shop.example --selector region=eu --wait 5m -- python3 crawl.py
   fairlead lease exec -- sh -c 'fetch-all || fairlead lease report "$FAIRLEAD_LEASE" banned'`,
 		Args: cli.Needs(0, "missing command: fairlead lease exec [flags] -- COMMAND [ARGUMENT...]"),
-		RunE: c.acquires(&e.request, e.run),
+		RunE: c.runEWithRequest(&e.request, e.run),
 	}
 	cmd.Flags().SetInterspersed(false) // flags after the command name belong to the command
 	addRequestFlags(cmd.Flags(), &e.request, execWait)
@@ -114,7 +115,7 @@ func supervise(ctx context.Context, child *exec.Cmd, lease *client.Lease, warn f
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- child.Wait() }()
-	over := lease.Done()
+	leaseDone := lease.Done()
 	for {
 		select {
 		case err := <-ended:
@@ -123,9 +124,9 @@ func supervise(ctx context.Context, child *exec.Cmd, lease *client.Lease, warn f
 			if !fromTerminal(s) {
 				_ = child.Process.Signal(s) // the child may have exited
 			}
-		case <-over:
+		case <-leaseDone:
 			warn("fairlead: the lease was lost, but the command keeps running:", lease.Err())
-			over = nil
+			leaseDone = nil
 		}
 	}
 }

@@ -37,7 +37,7 @@ or "exec" instead. The url and json output formats include the proxy's credentia
   fairlead lease get --count 10 --at-least 4 -o url
   curl -x "$(fairlead lease get --ttl 1m -o url)" https://shop.example/`,
 		Args: cobra.NoArgs,
-		RunE: c.acquires(&g.request, g.run),
+		RunE: c.runEWithRequest(&g.request, g.run),
 	}
 	f := cmd.Flags()
 	addRequestFlags(f, &g.request, 0)
@@ -96,7 +96,7 @@ func (g *getOptions) print(w io.Writer, grants []client.Grant) error {
 	for _, l := range grants {
 		address := l.Proxy.URL()
 		address.User = nil
-		t.Row(l.LeaseID, l.Proxy.Namespace+"/"+l.Proxy.Name, address.String(), in(time.Until(l.ExpiresAt)))
+		t.Row(l.LeaseID, l.Proxy.Namespace+"/"+l.Proxy.Name, address.String(), fromNow(time.Until(l.ExpiresAt)))
 	}
 	return t.Flush()
 }

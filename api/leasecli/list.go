@@ -19,7 +19,7 @@ func (c *connection) listCommand() *cobra.Command {
 		Example: `  fairlead lease ls
   fairlead lease ls -o json`,
 		Args: cobra.NoArgs,
-		RunE: c.runs(func(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
+		RunE: c.runE(func(ctx context.Context, api *client.Client, cmd *cobra.Command, _ []string) error {
 			if err := o.Check(cli.Text, cli.JSON); err != nil {
 				return err
 			}
@@ -32,7 +32,7 @@ func (c *connection) listCommand() *cobra.Command {
 			}
 			t := cli.NewTable(cmd.OutOrStdout(), "LEASE", "PROXY", "CLIENT", "TARGET", "AGE", "EXPIRES")
 			for _, l := range leases {
-				t.Row(l.LeaseID, l.Proxy.Namespace+"/"+l.Proxy.Name, l.Client, l.Target, rounded(time.Since(l.GrantedAt)), in(time.Until(l.ExpiresAt)))
+				t.Row(l.LeaseID, l.Proxy.Namespace+"/"+l.Proxy.Name, l.Client, l.Target, rounded(time.Since(l.GrantedAt)), fromNow(time.Until(l.ExpiresAt)))
 			}
 			return t.Flush()
 		}),

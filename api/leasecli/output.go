@@ -15,7 +15,8 @@ type list[T any] struct {
 	Count  int `json:"count"`
 }
 
-// in formats a time from now. A negative d, which clock skew can cause, is shown as 0s.
-func in(d time.Duration) string { return "in " + rounded(d) }
+// fromNow formats d as a time from now, such as "in 5s". A negative d, which clock skew can cause, is shown as
+// 0s.
+func fromNow(d time.Duration) string { return "in " + rounded(d) }
 
 func rounded(d time.Duration) string { return max(0, d).Round(time.Second).String() }

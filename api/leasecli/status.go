@@ -157,14 +157,14 @@ func (r proxyReport) print(w io.Writer) error {
 		t.Row("LEASE", "CLIENT", "TARGET", "SESSION", "AGE", "EXPIRES")
 	}
 	for _, l := range r.Leases {
-		t.Row(l.LeaseID, l.Client, l.Target, l.Session, rounded(time.Since(l.GrantedAt)), in(time.Until(l.ExpiresAt)))
+		t.Row(l.LeaseID, l.Client, l.Target, l.Session, rounded(time.Since(l.GrantedAt)), fromNow(time.Until(l.ExpiresAt)))
 	}
 	if len(r.Cooldowns) > 0 {
 		t.Row()
 		t.Row("COOLDOWN", "CAUSE", "BANS", "ENDS")
 	}
 	for _, c := range r.Cooldowns {
-		ends := in(time.Until(c.Until))
+		ends := fromNow(time.Until(c.Until))
 		if c.Strikes > 0 && c.Until.Before(time.Now()) {
 			ends = "after a successful trial"
 		}
@@ -173,7 +173,7 @@ func (r proxyReport) print(w io.Writer) error {
 	return t.Flush()
 }
 
-// cooldowns names the cooldown that ends last, and counts the others.
+// cooldowns formats the COOLDOWNS cell: the cooldown that ends last, and the number of others.
 func cooldowns(p client.ProxyStatus) string {
 	if len(p.ActiveCooldowns) == 0 {
 		return ""
@@ -202,7 +202,8 @@ func latency(p client.ProxyStatus) string {
 
 func load(p client.ProxyStatus) string { return fmt.Sprintf("%d/%d", p.ActiveLeases, p.MaxLeases) }
 
-// printable keeps text from proxies and vendor lists from controlling the terminal.
+// printable replaces control characters with spaces, because text from proxies and vendor lists is untrusted
+// and could manipulate the terminal.
 func printable(text string) string {
 	return strings.Join(strings.FieldsFunc(text, unicode.IsControl), " ")
 }

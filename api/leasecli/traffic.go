@@ -132,7 +132,7 @@ func showSite(ctx context.Context, api *client.Client, w io.Writer, output cli.O
 	for _, p := range site.Proxies {
 		failure, ends := p.Failure, ""
 		if c := p.Cooldown; c != nil {
-			failure, ends = cmp.Or(failure, string(c.Result)), in(time.Until(c.Until))
+			failure, ends = cmp.Or(failure, string(c.Result)), fromNow(time.Until(c.Until))
 		}
 		t.Row(countRow(p.TrafficCounts, p.Proxy, p.ExitIP, failure, clockTime(p.FailingSince), ends)...)
 	}
@@ -141,7 +141,8 @@ func showSite(ctx context.Context, api *client.Client, w io.Writer, output cli.O
 	return flushWithPeriod(t, site.TrafficPeriod)
 }
 
-// addRemainder shows what the rows leave out. blanks fills the columns between the name and the counts.
+// addRemainder adds a row for the traffic that no listed row accounts for, and a note on the number of hidden
+// rows. blanks fills the columns between the name and the counts.
 func addRemainder(t cli.Table, other client.TrafficCounts, hidden int, blanks ...string) {
 	if other != (client.TrafficCounts{}) {
 		t.Row(countRow(other, append([]string{"(other)"}, blanks...)...)...)

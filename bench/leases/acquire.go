@@ -11,7 +11,7 @@ import (
 // acquire sends a random lease request and checks the response.
 func (c *crawler) acquire(ctx context.Context) *violation {
 	body, key := c.newRequest()
-	q := acquisition(body, key)
+	q := acquireRequest(body, key)
 	var r reply
 	if key == "" {
 		r = c.send(ctx, q)
@@ -21,7 +21,7 @@ func (c *crawler) acquire(ctx context.Context) *violation {
 	return c.checkAcquire(body, key, r)
 }
 
-func acquisition(body acquireBody, key string) request {
+func acquireRequest(body acquireBody, key string) request {
 	return request{method: http.MethodPost, path: "/v1/leases", body: body, key: key, wait: secondsOf(body.WaitSeconds)}
 }
 
@@ -65,7 +65,8 @@ func (c *crawler) newRequest() (body acquireBody, key string) {
 	return body, key
 }
 
-// ttl returns a TTL in seconds that is either short enough to expire or long enough to survive a failover.
+// ttl returns a random TTL in seconds: either short enough to expire during the run, or long enough to survive
+// a failover.
 func (c *crawler) ttl() int {
 	if c.dice.Chance(25) {
 		return 2 + c.dice.Below(5)
@@ -131,7 +132,7 @@ func (c *crawler) checkGranted(body acquireBody, key string, r reply) *violation
 }
 
 // checkSession verifies that a session stays on its proxy.
-func (c *crawler) checkSession(body acquireBody, l leaseAnswer, r reply) *violation {
+func (c *crawler) checkSession(body acquireBody, l leaseResponse, r reply) *violation {
 	if body.Session == "" {
 		return nil
 	}
@@ -146,13 +147,13 @@ func (c *crawler) checkSession(body acquireBody, l leaseAnswer, r reply) *violat
 	return violated(sessionLost, "%s of %s moved from %s to %s with reason %q: %s", body.Session, c.name, was, l.Proxy.Name, l.SessionMoved, r)
 }
 
-// repeat resends a request with a used idempotency key, and expects the same leases.
+// repeat resends an earlier request with its idempotency key, and expects the same leases.
 func (c *crawler) repeat(ctx context.Context) *violation {
 	if len(c.keys) == 0 {
 		return nil
 	}
 	k := c.keys[c.dice.Below(len(c.keys))]
-	r := c.retry(ctx, acquisition(k.body, k.key))
+	r := c.retry(ctx, acquireRequest(k.body, k.key))
 	if !r.known() {
 		return nil
 	}

@@ -28,7 +28,7 @@ func (c *crawler) audit(ctx context.Context) *violation {
 
 // checkList compares the API's list of the crawler's leases with its own records.
 func (c *crawler) checkList(ctx context.Context, r reply) *violation {
-	var all listAnswer
+	var all listResponse
 	if err := r.decode(&all); err != nil || !r.is(http.StatusOK) {
 		return violated(otherViolation, "listing leases returned %s", r)
 	}
@@ -53,8 +53,8 @@ func (c *crawler) checkList(ctx context.Context, r reply) *violation {
 	return nil
 }
 
-// checkUnknownLease checks a listed lease that the crawler does not hold. An unanswered request must account
-// for it, and the lease is then released.
+// checkUnknownLease checks a listed lease that the crawler may not know about. Such a lease is valid only if a
+// request whose response was lost could have created it. In that case the lease is released.
 func (c *crawler) checkUnknownLease(ctx context.Context, id string, r reply) *violation {
 	if c.held[id] != nil {
 		return nil
@@ -79,7 +79,7 @@ func (c *crawler) checkUnknownLease(ctx context.Context, id string, r reply) *vi
 func (c *crawler) auditSessions(ctx context.Context) *violation {
 	for _, name := range slices.Sorted(maps.Keys(c.sessions)) {
 		body := acquireBody{Selector: map[string]string{attrPool: poolLoad}, TTLSeconds: c.ttl(), Session: name}
-		if v := c.checkAcquire(body, "", c.send(ctx, acquisition(body, ""))); v != nil && ctx.Err() == nil {
+		if v := c.checkAcquire(body, "", c.send(ctx, acquireRequest(body, ""))); v != nil && ctx.Err() == nil {
 			return v
 		}
 		c.count("audited sessions", 1)

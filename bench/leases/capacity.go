@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// checkCapacity finds a proxy that exceeded its capacity or shared an exclusive lease. It counts a lease only
-// while it certainly existed.
+// checkCapacity returns a violation if a proxy exceeded its capacity, or had another lease beside an exclusive
+// one. It counts a lease only for the interval in which the lease certainly existed.
 func checkCapacity(grants []*grant, capacity map[string]int) *violation {
 	byProxy := map[string][]*grant{}
 	for _, g := range grants {

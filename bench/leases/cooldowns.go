@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// checkCooldowns finds a lease that was granted during a cooldown or a trial, or after a ban without being a
-// trial.
+// checkCooldowns returns a violation if a lease was granted during a cooldown or during a trial, or if a lease
+// after a ban was not marked as a trial.
 func checkCooldowns(grants []*grant, cooldowns []*cooldown, clearances []*clearance) *violation {
 	pairs := byPair(cooldowns, clearances)
 	for _, g := range grants {
@@ -39,8 +39,8 @@ func byPair(cooldowns []*cooldown, clearances []*clearance) map[pair]*pairHistor
 	return pairs
 }
 
-// due returns the cooldowns of a proxy that certainly existed throughout a span.
-func (l *ledger) due(proxy string, within span) (all []*cooldown) {
+// certainCooldowns returns the cooldowns of a proxy that certainly existed throughout a span.
+func (l *ledger) certainCooldowns(proxy string, within span) (all []*cooldown) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for key, p := range byPair(l.cooldowns, l.clearances) {
@@ -78,8 +78,8 @@ func (p *pairHistory) check() *violation {
 	return p.checkTrials()
 }
 
-// certain reports whether r certainly started a cooldown. A ban may be ignored if the reporting lease predates
-// another ban.
+// certain reports whether r certainly started a cooldown. That is not so if r got no response, or if r is a ban
+// whose reporting lease may predate another ban, because the API ignores such a report.
 func (p *pairHistory) certain(r *cooldown) bool {
 	if r.got == never {
 		return false

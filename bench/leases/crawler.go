@@ -26,8 +26,8 @@ type crawler struct {
 	keys     []usedKey
 	// inDoubt holds the unanswered requests that may have been granted.
 	inDoubt []inDoubtRequest
-	// released maps each lease that is no longer held to the time at which its release was acknowledged, or to
-	// never.
+	// released maps each lease that is no longer held to the time at which its release was acknowledged. The
+	// value is the constant never if there was no acknowledgment.
 	released map[string]time.Duration
 	// audits receives audit requests. The crawler calls Done after a successful audit.
 	audits chan *sync.WaitGroup
@@ -115,7 +115,8 @@ func (c *crawler) dropExpired() {
 	c.inDoubt = slices.DeleteFunc(c.inDoubt, func(l inDoubtRequest) bool { return l.until <= now })
 }
 
-// drop stops tracking a lease as held. acknowledged is when its release was acknowledged, or never.
+// drop stops tracking a lease as held. acknowledged is when its release was acknowledged, or the constant
+// never.
 func (c *crawler) drop(id string, acknowledged time.Duration) {
 	delete(c.held, id)
 	c.released[id] = acknowledged
@@ -151,7 +152,7 @@ func (c *crawler) renewal(g *grant) request {
 func (c *crawler) checkRenewal(g *grant, r reply) *violation {
 	switch {
 	case r.is(http.StatusOK):
-		var renewed leaseAnswer
+		var renewed leaseResponse
 		if err := r.decode(&renewed); err != nil || renewed.LeaseID != g.id {
 			return violated(otherViolation, "renewing %s returned %s", g, r)
 		}
@@ -207,7 +208,7 @@ var reports = []struct {
 	{12, reportBody{Result: "banned"}, firstBan * 8 / 10}, // bans have 20% jitter
 }
 
-// firstBan is the API's --cooldown.
+// firstBan is the cooldown after a first ban, which the run sets with the API's --cooldown flag.
 const firstBan = 5 * time.Second
 
 func (c *crawler) reportOne(ctx context.Context) *violation {
@@ -221,17 +222,17 @@ func (c *crawler) reportOne(ctx context.Context) *violation {
 		body.Target = c.target()
 		key.target = body.Target
 	}
-	noted := &span{}
+	entry := &span{}
 	switch {
 	case body.Result != "ok":
-		noted = &c.ledger.addCooldown(cooldown{pair: key, duration: kind.duration, ban: body.Result == "banned", leased: g.sent}).span
+		entry = &c.ledger.addCooldown(cooldown{pair: key, duration: kind.duration, ban: body.Result == "banned", leased: g.sent}).span
 	case g.trial:
-		noted = &c.ledger.addClearance(key).span
+		entry = &c.ledger.addClearance(key).span
 	}
 	r := c.send(ctx, request{method: http.MethodPost, path: "/v1/leases/" + g.id + "/report", body: body})
 	switch {
 	case r.is(http.StatusNoContent):
-		c.ledger.answered(noted, r)
+		c.ledger.answered(entry, r)
 		return nil
 	case r.refused("unknown_lease"):
 		return c.lost(g, "a report on the lease was rejected", r)

@@ -149,7 +149,7 @@ func TestARequestThatIsNotAnsweredMayHaveBeenGranted(t *testing.T) {
 	c, _ := newTestCrawler(t, nil)
 	c.sessions["s"] = "p"
 	body := acquireBody{Session: "s", Count: 3, TTLSeconds: 10}
-	if v := c.checkAcquire(body, "", c.send(t.Context(), acquisition(body, ""))); v != nil {
+	if v := c.checkAcquire(body, "", c.send(t.Context(), acquireRequest(body, ""))); v != nil {
 		t.Fatal(v)
 	}
 	if len(c.inDoubt) != 1 || c.inDoubt[0].leases != 3 || c.inDoubt[0].until < outageSlack {

@@ -48,8 +48,8 @@ func capacities() map[string]int {
 	return all
 }
 
-// createFleet creates the proxies, including a set of recorded proxies for each era. They are External, and
-// since nothing probes them, createFleet marks them Ready itself.
+// createFleet creates the proxies, including a separate set for the recorders in each era (see eraFaults). All
+// proxies are External. Nothing probes them, so createFleet marks them Ready itself.
 func createFleet(ctx context.Context, config *rest.Config, eras int) error {
 	scheme, err := kube.Scheme()
 	if err != nil {

@@ -33,8 +33,8 @@ func violated(v verdict, format string, args ...any) *violation {
 // never is the time of an event that has not happened. It is later than any other time.
 const never = time.Duration(1<<63 - 1)
 
-// span is the interval in which a request took effect, as seen by its client. got is never while the outcome is
-// unknown.
+// span is the interval from sending a request to receiving its response; the request took effect somewhere
+// within it. While the outcome is unknown, got is the constant never.
 type span struct{ sent, got time.Duration }
 
 // before reports whether s ended before o began.
@@ -54,7 +54,7 @@ type grant struct {
 	exclusive, trial bool
 	// until is the expiry by the client's clock, which is never later than the real expiry.
 	until time.Duration
-	// released is when the client started to release the lease, or never.
+	// released is when the client started to release the lease, or the constant never.
 	released time.Duration
 }
 
@@ -192,8 +192,8 @@ func (l *ledger) check(capacity map[string]int) *violation {
 	return nil
 }
 
-// prune drops the leases that had ended by the given time. Any request that was sent before then must have
-// timed out.
+// prune drops the leases that had ended by the given time. The caller must choose a time so early that every
+// request sent before it has finished or timed out.
 func (l *ledger) prune(at time.Duration) {
 	kept := l.grants[:0]
 	for _, g := range l.grants {

@@ -142,10 +142,10 @@ func TestACooldownThatMustBeToldIs(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			l := newLedger(nil)
 			l.cooldowns, l.clearances = []*cooldown{tt.cooldown}, tt.clearances
-			if got := l.due("p", tt.within); len(got) != tt.want {
+			if got := l.certainCooldowns("p", tt.within); len(got) != tt.want {
 				t.Errorf("%d cooldowns are due, want %d", len(got), tt.want)
 			}
-			if got := l.due("another", tt.within); len(got) != 0 {
+			if got := l.certainCooldowns("another", tt.within); len(got) != 0 {
 				t.Errorf("%d cooldowns of another proxy are due", len(got))
 			}
 		})

@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// eraFaults is the number of faults in an era, after which the recorders move to fresh proxies. Each fault
-	// leaves operations with unknown outcomes, and the search grows exponentially with them.
+	// eraFaults is the number of faults per era. After each era, the recorders move to fresh proxies. Each
+	// fault leaves operations with unknown outcomes, and the cost of the linearizability check grows
+	// exponentially with their number on one proxy.
 	eraFaults = 5
 	// eraProxies is the number of recorded proxies in an era, and recorders the number of clients that use
 	// them.
@@ -27,8 +28,8 @@ const (
 	checkTimeout = 2 * time.Minute
 )
 
-// record is the history of all recorded operations. It is safe for concurrent use.
-type record struct {
+// history holds the operations of all recorders. It is safe for concurrent use.
+type history struct {
 	mu  sync.Mutex
 	era int
 	ops []porcupine.Operation
@@ -36,9 +37,9 @@ type record struct {
 	ids map[string][]string
 }
 
-func newRecord() *record { return &record{ids: map[string][]string{}} }
+func newHistory() *history { return &history{ids: map[string][]string{}} }
 
-func (h *record) add(client int, i input, o output, s span) {
+func (h *history) add(client int, i input, o output, s span) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.ops = append(h.ops, porcupine.Operation{ClientId: client, Input: i, Output: o, Call: int64(s.sent), Return: int64(s.got)})
@@ -49,14 +50,14 @@ func (h *record) add(client int, i input, o output, s span) {
 	}
 }
 
-func (h *record) currentEra() int {
+func (h *history) currentEra() int {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.era
 }
 
 // anyID returns one of a proxy's latest lease IDs, or "" if it has none.
-func (h *record) anyID(proxy string, d *dice.Dice) string {
+func (h *history) anyID(proxy string, d *dice.Dice) string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	ids := h.ids[proxy]
@@ -67,15 +68,15 @@ func (h *record) anyID(proxy string, d *dice.Dice) string {
 }
 
 // nextEra moves the recorders to the next set of proxies.
-func (h *record) nextEra() {
+func (h *history) nextEra() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.era++
 }
 
-// check verifies that each proxy's history is linearizable, and writes an HTML view of one that is not into
-// dir. undecided counts the proxies whose check timed out.
-func (h *record) check(dir string, within time.Duration) (operations, undecided int, v *violation) {
+// check verifies that each proxy's history is linearizable. For a history that is not, it writes an HTML
+// visualization into dir. undecided counts the proxies whose check timed out.
+func (h *history) check(dir string, within time.Duration) (operations, undecided int, v *violation) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for _, ops := range partition(h.ops) {
@@ -120,10 +121,10 @@ var operations = []struct {
 // work performs and records random operations until ctx is done.
 func (c *recorder) work(ctx context.Context) *violation {
 	for sleep(ctx, c.dice.Between(5*time.Millisecond, 60*time.Millisecond)) == nil {
-		i := input{proxy: recordedProxy(c.record.currentEra(), c.dice.Below(eraProxies))}
+		i := input{proxy: recordedProxy(c.history.currentEra(), c.dice.Below(eraProxies))}
 		i.op = operations[c.dice.Side(len(operations), func(i int) int { return operations[i].weight })].op
 		if i.op == opRelease || i.op == opRenew {
-			if i.id = c.record.anyID(i.proxy, c.dice); i.id == "" {
+			if i.id = c.history.anyID(i.proxy, c.dice); i.id == "" {
 				continue
 			}
 		}
@@ -135,7 +136,7 @@ func (c *recorder) work(ctx context.Context) *violation {
 		case r.noEffect, o.unknown && (i.op == opRenew || i.op == opList):
 			continue // the operation cannot have changed the state
 		}
-		c.record.add(c.number, i, o, r.span)
+		c.history.add(c.number, i, o, r.span)
 	}
 	return nil
 }
@@ -143,7 +144,7 @@ func (c *recorder) work(ctx context.Context) *violation {
 func (c *recorder) request(i input) request {
 	switch i.op {
 	case opAcquire:
-		return acquisition(acquireBody{Selector: map[string]string{attrOnly: i.proxy}, TTLSeconds: longTTL}, "")
+		return acquireRequest(acquireBody{Selector: map[string]string{attrOnly: i.proxy}, TTLSeconds: longTTL}, "")
 	case opRelease:
 		return request{method: http.MethodDelete, path: "/v1/leases/" + i.id}
 	case opRenew:
@@ -159,7 +160,7 @@ func outcome(i input, r reply) (output, *violation) {
 	}
 	switch i.op {
 	case opAcquire:
-		var one leaseAnswer
+		var one leaseResponse
 		if r.is(http.StatusCreated) && r.decode(&one) == nil && one.Proxy.Name == i.proxy {
 			return output{id: one.LeaseID}, nil
 		}
@@ -168,7 +169,7 @@ func outcome(i input, r reply) (output, *violation) {
 			return listedOf(i.proxy, r)
 		}
 	}
-	for _, a := range plainAnswers {
+	for _, a := range plainResponses {
 		if a.op == i.op && a.status == r.status && a.code == r.code {
 			return output{alive: a.alive}, nil
 		}
@@ -176,8 +177,8 @@ func outcome(i input, r reply) (output, *violation) {
 	return output{}, violated(otherViolation, "%s of %s returned %s", i.op, i.proxy, r)
 }
 
-// plainAnswers lists the expected responses whose body the model does not need.
-var plainAnswers = []struct {
+// plainResponses lists the expected responses whose body the model does not need.
+var plainResponses = []struct {
 	op     opKind
 	status int
 	code   string
@@ -190,7 +191,7 @@ var plainAnswers = []struct {
 }
 
 func listedOf(proxy string, r reply) (o output, v *violation) {
-	var all listAnswer
+	var all listResponse
 	if err := r.decode(&all); err != nil {
 		return o, violated(otherViolation, "listing leases returned %s", r)
 	}

@@ -56,7 +56,7 @@ func TestAnOrderOfTheOperationsIsFoundWhereThereIsOne(t *testing.T) {
 		{"an unanswered release that was undone", []timedOp{at(0, 1)(acquired("a")), at(2, 3)(lost(released("a"))), at(4, 5)(listedAs("")), at(6, 7)(renewed("a"))}, notLinearizable},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			h := newRecord()
+			h := newHistory()
 			for i, op := range tt.ops {
 				h.add(i, op.input, op.output, span{op.sent, op.got})
 			}
@@ -69,7 +69,7 @@ func TestAnOrderOfTheOperationsIsFoundWhereThereIsOne(t *testing.T) {
 }
 
 func TestASearchForAnOrderThatTakesTooLongBreaksNoPromise(t *testing.T) {
-	h := newRecord()
+	h := newHistory()
 	for i := range 60 { // each may have taken effect at any time, or not at all
 		in, out := lost(acquired(""))
 		if i%2 == 1 {
@@ -87,7 +87,7 @@ func TestASearchForAnOrderThatTakesTooLongBreaksNoPromise(t *testing.T) {
 }
 
 func TestProxiesAreOrderedEachByItself(t *testing.T) {
-	h := newRecord()
+	h := newHistory()
 	for i, proxy := range []string{"a", "b", "a"} {
 		h.add(i, input{proxy, opList, ""}, output{}, span{0, ms})
 	}

@@ -76,7 +76,7 @@ func runInTempDir(ctx context.Context, o options) (*result, error) {
 	}
 	_, _ = fmt.Fprintf(o.out, "chaos-lease: repeat this run with make chaos-lease N=%d M=%d SEED=%d\n", o.kills, o.rounds, o.seed)
 	got, err = runAll(ctx, o)
-	if what := got.slow(o.serving, o.failover); err == nil && len(what) > 0 {
+	if what := got.exceededLimits(o.serving, o.failover); err == nil && len(what) > 0 {
 		err = errors.New(strings.Join(what, ", and "))
 	}
 	if err != nil {

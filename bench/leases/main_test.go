@@ -51,14 +51,14 @@ func TestTheLastLine(t *testing.T) {
 
 func TestWhatTookTooLongIsNamed(t *testing.T) {
 	r := result{serving: times(time.Second, 3*time.Second), failover: times(4 * time.Second)}
-	if got := r.slow(2*time.Second, 5*time.Second); len(got) != 1 || !strings.Contains(got[0], "serving again took longer than 2s 1 times") {
+	if got := r.exceededLimits(2*time.Second, 5*time.Second); len(got) != 1 || !strings.Contains(got[0], "serving again took longer than 2s 1 times") {
 		t.Errorf("reported %q", got)
 	}
-	if got := r.slow(3*time.Second, 5*time.Second); len(got) != 0 {
+	if got := r.exceededLimits(3*time.Second, 5*time.Second); len(got) != 0 {
 		t.Errorf("reported %q, although all were within the limits", got)
 	}
 	r.serving[1].stalled = 1500 * ms
-	if got := r.slow(2*time.Second, 5*time.Second); len(got) != 0 {
+	if got := r.exceededLimits(2*time.Second, 5*time.Second); len(got) != 0 {
 		t.Errorf("reported %q, although the host stalled", got)
 	}
 }

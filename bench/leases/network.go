@@ -23,8 +23,8 @@ type network struct {
 // subnets is the number of subnets to try, starting at one derived from the pid.
 const subnets = 250
 
-// makeNetwork creates the bridge and gives the host an address on it.
-func makeNetwork(ctx context.Context) (*network, error) {
+// createNetwork creates the bridge and gives the host an address on it.
+func createNetwork(ctx context.Context) (*network, error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("network partitions require root: run as root, or pass -blows 0")
 	}
@@ -42,7 +42,7 @@ func makeNetwork(ctx context.Context) (*network, error) {
 			return nil, errors.New("no subnet of 10.253.0.0/16 is free: remove the conflicting routes")
 		}
 	}
-	err := all(ctx, [][]string{
+	err := runIPCommands(ctx, [][]string{
 		{"link", "add", n.name, "type", "bridge"},
 		{"addr", "add", n.host() + "/24", "dev", n.name},
 		{"link", "set", n.name, "up"},
@@ -72,7 +72,7 @@ func (n *network) prefix(i int) []string {
 func (n *network) add(ctx context.Context) (int, error) {
 	n.namespaces++
 	name := n.namespaceName(n.namespaces)
-	return n.namespaces, all(ctx, [][]string{
+	return n.namespaces, runIPCommands(ctx, [][]string{
 		{"netns", "add", name},
 		{"-n", name, "link", "set", "lo", "up"},
 		{"link", "add", name, "type", "veth", "peer", "name", "eth0", "netns", name},
@@ -85,11 +85,11 @@ func (n *network) add(ctx context.Context) (int, error) {
 
 // cut drops all traffic to and from the ith namespace until heal is called.
 func (n *network) cut(ctx context.Context, i int) error {
-	return all(ctx, [][]string{{"link", "set", n.namespaceName(i), "down"}})
+	return runIPCommands(ctx, [][]string{{"link", "set", n.namespaceName(i), "down"}})
 }
 
 func (n *network) heal(ctx context.Context, i int) error {
-	return all(ctx, [][]string{{"link", "set", n.namespaceName(i), "up"}})
+	return runIPCommands(ctx, [][]string{{"link", "set", n.namespaceName(i), "up"}})
 }
 
 // remove deletes the links, the namespaces and the bridge. It continues after errors.
@@ -105,7 +105,7 @@ func (n *network) remove(ctx context.Context) error {
 	return errors.Join(append(errs, bridge)...)
 }
 
-func all(ctx context.Context, commands [][]string) error {
+func runIPCommands(ctx context.Context, commands [][]string) error {
 	for _, args := range commands {
 		if _, err := ip(ctx, args...); err != nil {
 			return err

@@ -31,7 +31,7 @@ func reaches(t *testing.T, n *network, space int, l net.Listener) bool {
 
 func TestNodeANamespaceThatIsCutOffReachesNobody(t *testing.T) {
 	localtest.Alone(t) // other tests check the host for leaked links
-	n, err := makeNetwork(t.Context())
+	n, err := createNetwork(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,11 +39,11 @@ func (o *operator) work(ctx context.Context) *violation {
 
 func (o *operator) startCooldown(ctx context.Context, key pair) *violation {
 	seconds := 1 + o.dice.Below(5)
-	noted := o.ledger.addCooldown(cooldown{pair: key, duration: secondsOf(seconds)})
+	entry := o.ledger.addCooldown(cooldown{pair: key, duration: secondsOf(seconds)})
 	r := o.send(ctx, request{method: http.MethodPost, path: cooldownsPath(key.proxy), body: cooldownBody{key.target, seconds}})
 	switch {
 	case r.is(http.StatusCreated):
-		o.ledger.answered(&noted.span, r)
+		o.ledger.answered(&entry.span, r)
 	case r.known():
 		return violated(otherViolation, "starting a cooldown of %s returned %s", key, r)
 	}
@@ -51,11 +51,11 @@ func (o *operator) startCooldown(ctx context.Context, key pair) *violation {
 }
 
 func (o *operator) clear(ctx context.Context, key pair) *violation {
-	noted := o.ledger.addClearance(key)
+	entry := o.ledger.addClearance(key)
 	r := o.send(ctx, request{method: http.MethodDelete, path: cooldownsPath(key.proxy) + "?target=" + url.QueryEscape(key.target)})
 	switch {
 	case r.is(http.StatusNoContent):
-		o.ledger.answered(&noted.span, r)
+		o.ledger.answered(&entry.span, r)
 	case r.known():
 		return violated(otherViolation, "clearing the cooldown of %s returned %s", key, r)
 	}
@@ -74,7 +74,7 @@ func (o *operator) audit(ctx context.Context) *violation {
 		if ctx.Err() != nil {
 			return nil
 		}
-		var listed cooldownsAnswer
+		var listed cooldownsResponse
 		if err := r.decode(&listed); err != nil || !r.is(http.StatusOK) {
 			return violated(otherViolation, "reading proxy %s returned %s", proxy, r)
 		}
@@ -82,7 +82,7 @@ func (o *operator) audit(ctx context.Context) *violation {
 		for _, c := range listed.Cooldowns {
 			cooling[c.Target], banned[c.Target] = true, c.Strikes > 0
 		}
-		for _, due := range o.ledger.due(proxy, r.span) {
+		for _, due := range o.ledger.certainCooldowns(proxy, r.span) {
 			if !cooling[due.pair.target] || due.ban && !banned[due.pair.target] {
 				return violated(cooldownLost, "the cooldown is not listed: %s\n  %s", due, r)
 			}

@@ -17,7 +17,8 @@ const (
 	startTimeout = time.Minute
 )
 
-// phase tests one lease store. It holds the replicas and the clients that load them.
+// phase is the part of a run that tests one lease store: the file or PostgreSQL. It holds the API replicas and
+// the clients that generate the load.
 type phase struct {
 	*run
 
@@ -25,13 +26,13 @@ type phase struct {
 	replicas []*replica
 	urls     []string
 	ledger   *ledger
-	record   *record
+	history  *history
 	crawlers []*crawler
 	auditor  *operator
 }
 
 func (r *run) newPhase(name string, replicas []*replica) *phase {
-	p := &phase{run: r, name: name, replicas: replicas, ledger: newLedger(r.now), record: newRecord()}
+	p := &phase{run: r, name: name, replicas: replicas, ledger: newLedger(r.now), history: newHistory()}
 	for _, replica := range replicas {
 		p.urls = append(p.urls, replica.url)
 	}
@@ -69,7 +70,7 @@ func (p *phase) execute(ctx context.Context, faults int, inject func(context.Con
 	if err := p.underLoad(ctx, faults, inject); err != nil {
 		return err
 	}
-	operations, undecided, v := p.record.check(p.dir, checkTimeout)
+	operations, undecided, v := p.history.check(p.dir, checkTimeout)
 	switch {
 	case v != nil:
 		return p.fail(v)
@@ -113,7 +114,7 @@ func (p *phase) underLoad(ctx context.Context, faults int, inject func(context.C
 			return err
 		}
 		if n%eraFaults == eraFaults-1 {
-			p.record.nextEra()
+			p.history.nextEra()
 		}
 	}
 	return nil
@@ -149,7 +150,7 @@ func (p *phase) audit(ctx context.Context) error {
 // that response.
 func (p *phase) waitServing(ctx context.Context, url string) (time.Duration, error) {
 	c := p.newCaller(nameProber)
-	q := acquisition(acquireBody{Selector: map[string]string{attrOnly: probeProxy}, TTLSeconds: 1}, "")
+	q := acquireRequest(acquireBody{Selector: map[string]string{attrOnly: probeProxy}, TTLSeconds: 1}, "")
 	for began := p.now(); ; {
 		// A short timeout keeps the measurement precise. It grows so that a slow machine eventually succeeds.
 		q.timeout = max(500*time.Millisecond, (p.now()-began)/8)

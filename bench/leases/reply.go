@@ -12,7 +12,7 @@ import (
 
 // reply is the outcome of a request.
 type reply struct {
-	span // got is never if the outcome is unknown
+	span // span.got is the constant never if the outcome is unknown
 
 	// status is 0 if there was no response.
 	status   int
@@ -27,8 +27,8 @@ type reply struct {
 	err error
 }
 
-// errorAnswer is the body of every error response.
-type errorAnswer struct {
+// errorResponse is the body of every error response.
+type errorResponse struct {
 	Error   string `json:"error"`
 	Message string `json:"message"`
 }
@@ -39,7 +39,7 @@ func answered(s span, status int, header http.Header, body []byte) reply {
 	if status < http.StatusBadRequest {
 		return r
 	}
-	var why errorAnswer
+	var why errorResponse
 	if err := json.Unmarshal(body, &why); err != nil || why.Error == "" {
 		r.err = fmt.Errorf("status %d without an error code: %q", status, body)
 		r.got = never
@@ -107,7 +107,7 @@ type (
 		WaitSeconds int               `json:"waitSeconds,omitempty"`
 		Priority    int               `json:"priority,omitempty"`
 	}
-	leaseAnswer struct {
+	leaseResponse struct {
 		LeaseID string `json:"leaseID"`
 		Proxy   struct {
 			Name string `json:"name"`
@@ -117,8 +117,8 @@ type (
 		Trial        bool   `json:"trial"`
 		SessionMoved string `json:"sessionMoved"`
 	}
-	listAnswer struct {
-		Leases []leaseAnswer `json:"leases"`
+	listResponse struct {
+		Leases []leaseResponse `json:"leases"`
 	}
 	renewBody struct {
 		TTLSeconds int `json:"ttlSeconds,omitempty"`
@@ -132,7 +132,7 @@ type (
 		Target  string `json:"target"`
 		Seconds int    `json:"seconds"`
 	}
-	cooldownsAnswer struct {
+	cooldownsResponse struct {
 		Cooldowns []struct {
 			Target  string `json:"target"`
 			Result  string `json:"result"`
@@ -148,13 +148,13 @@ func (b acquireBody) bounds() (least, most int) {
 }
 
 // leases decodes a 201 response, which holds either one lease or a batch.
-func (r reply) leases(body acquireBody) ([]leaseAnswer, error) {
+func (r reply) leases(body acquireBody) ([]leaseResponse, error) {
 	if body.Count > 0 {
-		var all listAnswer
+		var all listResponse
 		err := r.decode(&all)
 		return all.Leases, err
 	}
-	one := make([]leaseAnswer, 1)
+	one := make([]leaseResponse, 1)
 	err := r.decode(&one[0])
 	return one, err
 }

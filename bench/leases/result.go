@@ -24,7 +24,7 @@ type result struct {
 // sample is a measured duration.
 type sample struct {
 	took time.Duration
-	// stalled is the part of it during which the host stalled.
+	// stalled is the part of took during which the host was stalled; see stallMonitor.
 	stalled time.Duration
 }
 
@@ -68,21 +68,21 @@ func (r *result) String() string {
 	return b.String()
 }
 
-// slow describes the recovery limits that were exceeded.
-func (r *result) slow(serving, failover time.Duration) (what []string) {
+// exceededLimits describes the recovery limits that were exceeded.
+func (r *result) exceededLimits(serving, failover time.Duration) (what []string) {
 	for _, m := range []struct {
 		name  string
 		times []sample
 		bound time.Duration
 	}{{"serving again", r.serving, serving}, {"failover", r.failover, failover}} {
-		if n := over(m.times, m.bound); n > 0 {
+		if n := countOver(m.times, m.bound); n > 0 {
 			what = append(what, fmt.Sprintf("%s took longer than %s %d times", m.name, m.bound, n))
 		}
 	}
 	return what
 }
 
-func over(times []sample, bound time.Duration) (n int) {
+func countOver(times []sample, bound time.Duration) (n int) {
 	for _, t := range times {
 		if t.took-t.stalled > bound {
 			n++

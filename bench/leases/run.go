@@ -17,7 +17,8 @@ type options struct {
 	// kills is the number of kills of the single process, and rounds the number of rounds of leaderFaults.
 	kills, rounds int
 	seed          uint64
-	// serving and failover are the recovery limits.
+	// serving is the maximum recovery time after a kill of the single process, and failover the maximum after a
+	// leader fault.
 	serving, failover time.Duration
 	// dir is an empty directory for state and logs.
 	dir string
@@ -142,7 +143,7 @@ func (r *run) newReplica(name, host string, port int, leases ...string) *replica
 	}
 }
 
-// measure returns the sample for an interval.
+// measure returns the duration of an interval, and how much of it the host was stalled.
 func (r *run) measure(from, to time.Duration) sample {
 	return sample{to - from, r.stalls.stalled(span{from, to})}
 }
@@ -174,12 +175,12 @@ func (r *run) printf(format string, args ...any) {
 func (r *run) summarize() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var words []string
+	var parts []string
 	for _, k := range slices.Sorted(maps.Keys(r.counts)) {
-		words = append(words, fmt.Sprintf("%s %d", k, r.counts[k]))
+		parts = append(parts, fmt.Sprintf("%s %d", k, r.counts[k]))
 	}
-	if len(words) > 0 {
-		r.printf("checked: %s", strings.Join(words, ", "))
+	if len(parts) > 0 {
+		r.printf("checked: %s", strings.Join(parts, ", "))
 	}
 	if len(r.result.serving) > 0 {
 		r.printf("serving again: %s", distribution(r.result.serving))

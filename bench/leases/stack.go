@@ -18,12 +18,12 @@ import (
 // stopTimeout is how long the servers may take to stop.
 const stopTimeout = time.Minute
 
-// stack holds the replicas' dependencies: an API server with the fleet and, for the PostgreSQL phase, a network
-// and a database. No faults are injected into the servers.
+// stack holds the servers that the replicas depend on: a Kubernetes API server with the Proxy objects and, for
+// the PostgreSQL phase, a network and a database. No faults are injected into these servers.
 type stack struct {
 	dir                string
 	kubeconfig, tokens string
-	// ports are for the API server, etcd, the replicas and the database, in that order.
+	// ports are for the Kubernetes API server, etcd, the replicas and the database, in that order.
 	ports   *ports.Reservation
 	group   *child.Group
 	network *network
@@ -51,7 +51,7 @@ func (s *stack) start(ctx context.Context, o options) (err error) {
 	}
 	address := ""
 	if o.rounds > 0 {
-		if s.network, err = makeNetwork(ctx); err != nil {
+		if s.network, err = createNetwork(ctx); err != nil {
 			return err
 		}
 		address = s.network.host()
@@ -71,7 +71,7 @@ func (s *stack) start(ctx context.Context, o options) (err error) {
 	return errors.Join(kube.WriteKubeconfig(s.kubeconfig, controlplane.Admin), writeTokens(s.tokens, crawlers))
 }
 
-// eras returns how many sets of recorded proxies the longer phase needs.
+// eras returns the number of eras (see eraFaults) in the longer phase.
 func eras(o options) int { return max(o.kills, o.rounds*len(leaderFaults))/eraFaults + 1 }
 
 // startPostgres starts the database and returns the path of a file that holds its connection string.

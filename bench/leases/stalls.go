@@ -51,14 +51,14 @@ func (p *stallMonitor) run(ctx context.Context) error {
 	}
 }
 
-// observe records the part of a write that exceeded stallThreshold.
-func (p *stallMonitor) observe(beat span) {
-	if beat.got-beat.sent <= stallThreshold {
+// observe records a stall if a write took longer than stallThreshold. Only the excess counts.
+func (p *stallMonitor) observe(write span) {
+	if write.got-write.sent <= stallThreshold {
 		return
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.stalls = append(p.stalls, span{beat.sent + stallThreshold, beat.got})
+	p.stalls = append(p.stalls, span{write.sent + stallThreshold, write.got})
 }
 
 // stalled returns the total duration of the stalls within s.

@@ -22,7 +22,7 @@ func (a *API) acquire(w http.ResponseWriter, r *http.Request) (int, any, error) 
 	if err != nil {
 		return 0, nil, err
 	}
-	known, err := a.remember(r.Header.Get("Idempotency-Key"), string(text))
+	known, err := a.claimKey(r.Header.Get("Idempotency-Key"), string(text))
 	if err != nil {
 		return 0, nil, err
 	}
@@ -33,7 +33,7 @@ func (a *API) acquire(w http.ResponseWriter, r *http.Request) (int, any, error) 
 		w.Header().Set("Idempotency-Replayed", "true")
 	}
 	if known.leases == nil {
-		a.forget(r.Header.Get("Idempotency-Key"))
+		a.releaseKey(r.Header.Get("Idempotency-Key"))
 		return a.noMatch(w, b)
 	}
 	responses := []map[string]any{}
@@ -46,30 +46,31 @@ func (a *API) acquire(w http.ResponseWriter, r *http.Request) (int, any, error) 
 	return http.StatusCreated, map[string]any{"leases": responses, "count": len(responses)}, nil
 }
 
-// remember finds or creates the entry for an idempotency key. It rejects a key that is reused or in use.
-func (a *API) remember(key, body string) (*remembered, error) {
+// claimKey finds or creates the entry for an idempotency key. It rejects a key that was used for another
+// request, or whose request is still waiting.
+func (a *API) claimKey(key, body string) (*keyEntry, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	known := a.keys[key]
 	switch {
 	case known == nil || key == "":
-		known = &remembered{body: body, waiting: true}
+		known = &keyEntry{body: body, waiting: true}
 		a.keys[key] = known
 	case known.body != body:
-		return nil, &problem{http.StatusUnprocessableEntity, "key_reused", "the key was used for another request"}
+		return nil, &apiError{http.StatusUnprocessableEntity, "key_reused", "the key was used for another request"}
 	case known.waiting:
-		return nil, &problem{http.StatusConflict, "key_in_use", "a request with the same key is still waiting"}
+		return nil, &apiError{http.StatusConflict, "key_in_use", "a request with the same key is still waiting"}
 	}
 	return known, nil
 }
 
-// forget frees the idempotency key of a refused request.
-func (a *API) forget(key string) { a.Edit(func() { delete(a.keys, key) }) }
+// releaseKey frees the idempotency key of a refused request.
+func (a *API) releaseKey(key string) { a.Edit(func() { delete(a.keys, key) }) }
 
 // wait returns leases, or nil if the wait times out or the client disconnects.
 func (a *API) wait(r *http.Request, b acquireBody) []*lease {
-	over := time.NewTimer(time.Duration(b.WaitSeconds) * time.Second)
-	defer over.Stop()
+	timeout := time.NewTimer(time.Duration(b.WaitSeconds) * time.Second)
+	defer timeout.Stop()
 	for {
 		a.mu.Lock()
 		leases, changed := a.grant(b), a.changed
@@ -79,7 +80,7 @@ func (a *API) wait(r *http.Request, b acquireBody) []*lease {
 		}
 		select {
 		case <-changed:
-		case <-over.C:
+		case <-timeout.C:
 			return nil
 		case <-r.Context().Done():
 			return nil

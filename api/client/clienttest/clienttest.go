@@ -47,17 +47,19 @@ type API struct {
 	Token string
 	// MaxTTL is the default and maximum TTL, in seconds.
 	MaxTTL int64
-	// Instead, if set, sees each request first and returns true if it has responded.
+	// Instead, if set, intercepts each request before the fake handles it. It returns true if it has written
+	// the response.
 	Instead func(w http.ResponseWriter, r *http.Request) bool
-	// Lose, if it returns true, drops the connection after the request has taken effect.
+	// Lose, if set, simulates a lost response. When it returns true, the connection is dropped after the
+	// request has taken effect.
 	Lose func(r *http.Request) bool
 
-	mu      sync.Mutex
-	proxies []*Proxy
-	leases  map[string]*lease
-	keys    map[string]*remembered
-	asked   []Asked
-	granted int
+	mu       sync.Mutex
+	proxies  []*Proxy
+	leases   map[string]*lease
+	keys     map[string]*keyEntry
+	requests []Asked
+	granted  int
 	// changed is closed when a proxy may have become free.
 	changed chan struct{}
 }
@@ -72,7 +74,7 @@ type lease struct {
 	gone    bool
 }
 
-type remembered struct {
+type keyEntry struct {
 	body    string
 	leases  []*lease
 	waiting bool
@@ -80,7 +82,7 @@ type remembered struct {
 
 // New returns an API that leases the given proxies.
 func New(proxies ...*Proxy) *API {
-	return &API{MaxTTL: 3600, proxies: proxies, leases: map[string]*lease{}, keys: map[string]*remembered{}, changed: make(chan struct{})}
+	return &API{MaxTTL: 3600, proxies: proxies, leases: map[string]*lease{}, keys: map[string]*keyEntry{}, changed: make(chan struct{})}
 }
 
 // Edit runs edit under the API's lock, to change proxies or fields while it serves.
@@ -99,7 +101,7 @@ func (a *API) Proxies() []*Proxy { return a.proxies }
 func (a *API) Asked(prefix string) []Asked {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(a.asked), func(q Asked) bool {
+	return slices.DeleteFunc(slices.Clone(a.requests), func(q Asked) bool {
 		return !strings.HasPrefix(q.Method+" "+q.Path, prefix)
 	})
 }
@@ -197,8 +199,8 @@ func writeJSON(w http.ResponseWriter, code int, body any) {
 }
 
 // Refuse writes an error response in the API's format.
-func Refuse(w http.ResponseWriter, code int, word, message string) {
-	writeJSON(w, code, map[string]any{"error": word, "message": message, "requestID": "request-1"})
+func Refuse(w http.ResponseWriter, code int, errorCode, message string) {
+	writeJSON(w, code, map[string]any{"error": errorCode, "message": message, "requestID": "request-1"})
 }
 
 // Forget removes a lease as if it had been released.

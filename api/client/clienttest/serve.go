@@ -37,21 +37,21 @@ type reportBody struct {
 	RetryAfterSeconds *int64 `json:"retryAfterSeconds"`
 }
 
-// problem is an API error response.
-type problem struct {
+// apiError is an API error response.
+type apiError struct {
 	status        int
 	code, message string
 }
 
-func (p *problem) Error() string { return p.code + ": " + p.message }
+func (p *apiError) Error() string { return p.code + ": " + p.message }
 
-func badRequest(word, message string) error { return &problem{http.StatusBadRequest, word, message} }
+func badRequest(code, message string) error { return &apiError{http.StatusBadRequest, code, message} }
 
 // ServeHTTP records and handles one request.
 func (a *API) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	a.mu.Lock()
-	a.asked = append(a.asked, Asked{r.Method, r.URL.Path, r.Header.Get("Idempotency-Key"), r.Header.Get("Authorization"), string(body)})
+	a.requests = append(a.requests, Asked{r.Method, r.URL.Path, r.Header.Get("Idempotency-Key"), r.Header.Get("Authorization"), string(body)})
 	instead, token := a.Instead, a.Token
 	a.mu.Unlock()
 	r.Body = io.NopCloser(bytes.NewReader(body))
@@ -90,7 +90,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, do operation) {
 	if a.Lose != nil && a.Lose(r) {
 		panic(http.ErrAbortHandler)
 	}
-	var refused *problem
+	var refused *apiError
 	switch {
 	case errors.As(err, &refused):
 		Refuse(w, refused.status, refused.code, refused.message)
@@ -104,7 +104,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, do operation) {
 // decode parses a JSON body as strictly as the real API.
 func decode(r *http.Request, into any) error {
 	if r.Header.Get("Content-Type") != "application/json" {
-		return &problem{http.StatusUnsupportedMediaType, "unsupported_media_type", "send JSON"}
+		return &apiError{http.StatusUnsupportedMediaType, "unsupported_media_type", "send JSON"}
 	}
 	d := json.NewDecoder(r.Body)
 	d.DisallowUnknownFields()
@@ -114,10 +114,10 @@ func decode(r *http.Request, into any) error {
 	return nil
 }
 
-var goodKey = regexp.MustCompile(`^[!-~]{1,255}$`)
+var validKey = regexp.MustCompile(`^[!-~]{1,255}$`)
 
 func (a *API) check(b acquireBody, r *http.Request) error {
-	if key, given := r.Header["Idempotency-Key"]; given && !goodKey.MatchString(key[0]) {
+	if key, given := r.Header["Idempotency-Key"]; given && !validKey.MatchString(key[0]) {
 		return badRequest("invalid_body", "the key must be printable")
 	}
 	if b.TTLSeconds != nil && !within(*b.TTLSeconds, 1, a.MaxTTL) {
@@ -172,11 +172,11 @@ func (a *API) find(id string) (*lease, error) {
 	l := a.leases[id]
 	switch {
 	case l == nil:
-		return nil, &problem{http.StatusNotFound, "unknown_lease", "there is no lease " + id}
+		return nil, &apiError{http.StatusNotFound, "unknown_lease", "there is no lease " + id}
 	case l.gone || l.proxy.Gone:
-		return nil, &problem{http.StatusGone, "proxy_gone", "the proxy is gone"}
+		return nil, &apiError{http.StatusGone, "proxy_gone", "the proxy is gone"}
 	case !l.active():
-		return nil, &problem{http.StatusGone, "lease_expired", "the lease has expired"}
+		return nil, &apiError{http.StatusGone, "lease_expired", "the lease has expired"}
 	}
 	return l, nil
 }
@@ -222,7 +222,7 @@ func (a *API) report(_ http.ResponseWriter, r *http.Request) (int, any, error) {
 	defer a.mu.Unlock()
 	id := r.PathValue("id")
 	if _, known := a.leases[id]; !known { // an expired lease still accepts reports
-		return 0, nil, &problem{http.StatusNotFound, "unknown_lease", "there is no lease " + id}
+		return 0, nil, &apiError{http.StatusNotFound, "unknown_lease", "there is no lease " + id}
 	}
 	return http.StatusNoContent, nil, nil
 }

@@ -51,16 +51,17 @@ func (j *journal) compacted(c *compaction) {
 	j.snapshotBytes = c.written
 }
 
-// postpone retries a failed compaction after the log has grown by an eighth of sizes.log.
+// postpone schedules the retry of a failed compaction for when the log has grown by another eighth of
+// sizes.log.
 func (j *journal) postpone() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.compactAt = j.headBytes + j.sizes.log/8
 }
 
-// compaction merges the snapshot and log of a generation, which are no longer written, into the next
-// generation's snapshot. It uses short transactions, because commits continue meanwhile and an open reader
-// prevents the reuse of the pages that they free.
+// compaction merges the snapshot and the log of one generation into the snapshot of the next. Both sources are
+// no longer written to. Commits continue meanwhile, so a compaction uses short transactions: an open read
+// transaction prevents bbolt from reusing the pages that commits free.
 type compaction struct {
 	db         *bbolt.DB
 	checkFile  func() error
@@ -158,7 +159,7 @@ func (c *compaction) finish() error {
 	})
 }
 
-// pack packs entries into values of about limit bytes.
+// pack groups entries into bbolt values of about limit bytes each.
 type pack struct {
 	limit  int
 	values [][]byte

@@ -19,8 +19,8 @@ const (
 	initialMmapSize = 256 << 20
 	// minFileSize is the size of the smallest valid bbolt file.
 	minFileSize = 4 * 4096
-	// ballast is the size of the test write that must succeed before the journal is loaded.
-	ballast = 64 << 10
+	// testWriteSize is the size of the test write that must succeed before the journal is loaded.
+	testWriteSize = 64 << 10
 )
 
 // openFile locks the file and opens it for writing.
@@ -69,8 +69,9 @@ func syncDirectory(dir string) error {
 	return errors.Join(f.Sync(), f.Close())
 }
 
-// inspect verifies the whole file read-only, and returns an error if it is corrupt. It must run before the file
-// is opened for writing: bbolt then scans it in its own goroutine, where corruption would crash the process.
+// inspect opens the file read-only and returns an error if any part of it is corrupt. It must run before the
+// file is opened for writing, because bbolt then scans the file in a goroutine of its own, where a panic cannot
+// be recovered and would crash the process.
 func inspect(path string) (err error) {
 	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() < minFileSize {
 		return explain(path, errors.Join(err, berrors.ErrInvalid))
@@ -108,12 +109,12 @@ func inspect(path string) (err error) {
 // checkWritable writes and deletes a test value.
 func checkWritable(db *bbolt.DB) error {
 	err := db.Update(func(tx *bbolt.Tx) error {
-		return tx.Bucket(metaBucket).Put(ballastKey, make([]byte, ballast))
+		return tx.Bucket(metaBucket).Put(testWriteKey, make([]byte, testWriteSize))
 	})
 	if err != nil {
 		return err
 	}
-	return db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(metaBucket).Delete(ballastKey) })
+	return db.Update(func(tx *bbolt.Tx) error { return tx.Bucket(metaBucket).Delete(testWriteKey) })
 }
 
 // freeSpace returns the bytes available in the file's free pages and on its file system.

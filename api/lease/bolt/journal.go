@@ -140,8 +140,9 @@ func (j *journal) fail(err error) error {
 	return err
 }
 
-// headLog returns the bucket for the next commit. When the log is large enough it switches to the next one;
-// committed wakes the compactor once that commit is on disk.
+// headLog returns the log bucket for the next commit. When the current log is large enough to compact, it
+// switches to the log of the next generation. The committed method wakes the compactor once the first commit to
+// the new log is on disk.
 func (j *journal) headLog() ([]byte, error) {
 	if err := errors.Join(j.usable(), j.checkFile()); err != nil {
 		return nil, err

@@ -14,7 +14,7 @@ var (
 	metaBucket    = []byte("meta")
 	formatKey     = []byte("format")
 	generationKey = []byte("generation")
-	ballastKey    = []byte("ballast")
+	testWriteKey  = []byte("ballast")
 )
 
 const format = "fairlead-leases/1"
@@ -23,7 +23,7 @@ const format = "fairlead-leases/1"
 type sizes struct {
 	// log is the minimum size of a log before it is compacted.
 	log int64
-	// value is the size at which a snapshot value is closed.
+	// value is the size at which a compaction stops adding records to a snapshot value and starts the next.
 	value int
 	// tx is how much one compaction transaction writes. Commits block meanwhile.
 	tx int

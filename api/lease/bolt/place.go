@@ -37,8 +37,8 @@ func New(path string, log *slog.Logger) *Place {
 	return &Place{path: path, log: log, sizes: defaultSizes}
 }
 
-// Lead implements lease.Place. If another process has the file open, it fails once so that the caller can log
-// the cause. The next call waits.
+// Lead implements lease.Place. If another process has the file open, Lead returns an error once, so that the
+// caller can log the cause. The next call blocks until the file is free.
 func (p *Place) Lead(ctx context.Context) (lease.Journal, error) {
 	for attempt := 1; ; attempt++ {
 		if err := ctx.Err(); err != nil {

@@ -70,7 +70,8 @@ type state struct {
 	engine *lease.Engine
 	// why is the reason that there is no engine.
 	why error
-	// leads is true if the missing engine is this process's own, because it is loading or has shut down.
+	// leads is true if there is no engine because this process is loading it or has shut down. Requests are
+	// then not directed to another leader.
 	leads bool
 }
 
@@ -122,8 +123,8 @@ func (d *Desk) Remove(uid string) {
 	}
 }
 
-// Synced declares that every existing proxy has been Put. The engine then drops the state of any other proxy,
-// and grants nothing until this call.
+// Synced declares that Put has been called for every existing proxy. The engine grants nothing before this
+// call. After it, the engine drops the state of any other proxy.
 func (d *Desk) Synced() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -201,7 +202,7 @@ func (d *Desk) serve(ctx context.Context) (lasted time.Duration, err error) {
 	return time.Since(start), err
 }
 
-// open passes the budgets and the fleet to e and publishes it to requests.
+// open passes the budgets and the fleet to e, and then makes e available through Desk.Engine.
 func (d *Desk) open(e *lease.Engine) {
 	d.mu.Lock()
 	d.engine = e
@@ -220,7 +221,7 @@ func (d *Desk) open(e *lease.Engine) {
 	}
 }
 
-// close withdraws the engine from new requests. Requests that already hold it fail once it stops.
+// close stops Desk.Engine from returning the engine. Requests that already have it fail once it stops.
 func (d *Desk) close(why error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -15,8 +15,8 @@ const leaderPollInterval = 500 * time.Millisecond
 var ErrMoved = errors.New("another replica is now the leader")
 
 // Follow blocks while the process at url may still be the leader. It returns ErrMoved when another process
-// leads, lease.ErrStopped when this process shuts down, or the error of ctx. An unknown leader does not end the
-// wait, because the store may be unreachable from this replica only.
+// becomes the leader, lease.ErrStopped when this process shuts down, or the error of ctx. It keeps waiting
+// while no leader is known, because the lease store may be unreachable from this replica only.
 func (d *Desk) Follow(ctx context.Context, url string) error {
 	ticker := time.NewTicker(leaderPollInterval)
 	defer ticker.Stop()

@@ -10,8 +10,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// takeRow claims the leader row if it has expired or is frozen, and returns its previous contents.
-// PostgreSQL rechecks the expiry after waiting for a concurrent writer.
+// takeRow claims the leader row if it has expired, or if it still has the epoch and expiry in $4 and $5 (see
+// candidate.frozen). It returns the new epoch, or 0 if the row was not claimed, followed by the row's previous
+// contents. PostgreSQL rechecks the condition after waiting for a concurrent writer.
 const takeRow = `
 WITH taken AS (
 	UPDATE leader SET epoch = epoch + 1, holder = $1, url = $2, expires_at = clock_timestamp() + $3
@@ -20,14 +21,15 @@ WITH taken AS (
 )
 SELECT coalesce((SELECT epoch FROM taken), 0), epoch, expires_at, url, expires_at - clock_timestamp() FROM leader`
 
-// terminateExpired terminates an expired leader's sessions. A partially sent statement holds the row
-// lock, and no timeout in PostgreSQL 15 releases it.
+// terminateExpired terminates the database sessions of an expired leader. A statement that the leader sent only
+// partially can hold the row lock, and no timeout in PostgreSQL 15 releases it.
 const terminateExpired = `
 SELECT pg_terminate_backend(pid) FROM pg_stat_activity, leader
 WHERE application_name = '` + applicationPrefix + `' || holder AND datname = current_database() AND expires_at < clock_timestamp()`
 
-// recreateRow recreates a deleted leader row. It blocks elections for one lease, because the previous leader
-// may still be active, and uses the time in microseconds as an epoch higher than any before.
+// recreateRow recreates a deleted leader row. The new row blocks elections for one Options.LeaderLease, because
+// the previous leader may still be active. Its epoch is the current time in microseconds, which is higher than
+// any earlier epoch.
 const recreateRow = `
 INSERT INTO leader (epoch, holder, url, expires_at)
 VALUES (extract(epoch FROM clock_timestamp()) * 1000000, '', '', clock_timestamp() + $1) ON CONFLICT DO NOTHING`
@@ -51,8 +53,8 @@ type candidate struct {
 // time at which the statement was sent.
 func (c *candidate) take(ctx context.Context) (epoch int64, sent time.Time, err error) {
 	epoch, sent, err = c.try(ctx)
-	var refused *pgconn.PgError
-	if !errors.As(err, &refused) || refused.Code != lockNotAvailable {
+	var pgErr *pgconn.PgError
+	if !errors.As(err, &pgErr) || pgErr.Code != lockNotAvailable {
 		return epoch, sent, err
 	}
 	if err := c.terminateExpired(ctx); err != nil {
@@ -90,8 +92,8 @@ func (c *candidate) try(ctx context.Context) (taken int64, sent time.Time, err e
 	return taken, sent, nil
 }
 
-// frozen identifies the row if it has not changed for frozenAfter. Otherwise it returns epoch -1,
-// which matches no row.
+// frozen returns the epoch and expiry of the leader row if the row has not changed for Options.frozenAfter,
+// which lets takeRow claim it. Otherwise it returns epoch -1, which matches no row.
 func (c *candidate) frozen() (epoch int64, expiresAt time.Time) {
 	if c.last.since.IsZero() || c.place.options.Clock.Since(c.last.since) < c.place.options.frozenAfter() {
 		return -1, time.Time{}

@@ -7,9 +7,9 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// commit writes a batch if this replica holds the leader row. $4 to $6 are kinds, keys and values;
-// a null value deletes. Deletions are looked up per key, because a join planned for a small table
-// may scan all of it.
+// commit writes a batch of changes if this replica holds the leader row. $4 to $6 are the arrays of kinds, keys
+// and values; a null value deletes the record. Each deletion is a separate key lookup, because a join that was
+// planned while the table was small may scan the whole table.
 const commit = `
 WITH mine AS (` + renewRow + `), changes AS (
 	SELECT kind, key, value FROM unnest($4::smallint[], $5::bytea[], $6::bytea[]) AS c(kind, key, value)

@@ -15,7 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// applicationPrefix, followed by the holder, is a session's application_name.
+// applicationPrefix, followed by Place.holder, is a session's application_name.
 const applicationPrefix = "fairlead-lease/"
 
 // databaseLabel names the database and its flag in error messages.
@@ -71,7 +71,8 @@ func sessionSettings(o Options) map[string]string {
 		"tcp_keepalives_interval":             milliseconds(o.keepAlive()),
 		"tcp_keepalives_count":                strconv.Itoa(keepAliveCount),
 		"tcp_user_timeout":                    milliseconds(o.keepAlive() * (keepAliveCount + 1)),
-		// Plans are cached, so one chosen for small tables must not scan them once they grow.
+		// Query plans are cached, so a plan chosen while the tables are small must still use the index after
+		// they grow.
 		"enable_seqscan":    "off",
 		"enable_bitmapscan": "off",
 		"jit":               "off",
@@ -83,7 +84,7 @@ func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseco
 func (p *Place) connect(ctx context.Context) (*pgx.Conn, error) {
 	conn, err := pgx.ConnectConfig(ctx, p.config)
 	if err != nil {
-		return nil, fmt.Errorf("connect to %s: %w: check that the server runs, and the connection string", databaseLabel, reason(err))
+		return nil, fmt.Errorf("connect to %s: %w: check that the server runs, and the connection string", databaseLabel, connectCause(err))
 	}
 	ctx, cancel := context.WithTimeout(ctx, p.options.LeaderLease)
 	defer cancel()
@@ -94,9 +95,9 @@ func (p *Place) connect(ctx context.Context) (*pgx.Conn, error) {
 	return conn, nil
 }
 
-// reason strips pgx's connection string prefix from err and merges the duplicate errors of
-// attempts with and without TLS.
-func reason(err error) error {
+// connectCause strips pgx's connection string prefix from err and merges the duplicate errors of attempts with
+// and without TLS.
+func connectCause(err error) error {
 	var failed *pgconn.ConnectError
 	if errors.As(err, &failed) {
 		err = failed.Unwrap()
@@ -114,7 +115,8 @@ func reason(err error) error {
 	return errors.Join(different...)
 }
 
-// disconnect closes a session. If the server is unreachable, its keepalives close it.
+// disconnect closes a session. If the server is unreachable, it closes the session itself once its TCP
+// keepalives fail.
 func disconnect(conn *pgx.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()

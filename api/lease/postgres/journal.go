@@ -20,7 +20,8 @@ var (
 
 const (
 	ownRow = ` epoch = $1 AND holder = $2`
-	// renewRow also locks the row until the statement ends, which fences the writes in that statement.
+	// renewRow extends the leader lease. It also locks the leader row until the statement ends, so no other
+	// replica can take over before the statement's other writes are committed.
 	renewRow   = `UPDATE leader SET expires_at = clock_timestamp() + $3 WHERE` + ownRow + ` AND expires_at > clock_timestamp() RETURNING epoch`
 	releaseRow = `UPDATE leader SET expires_at = 'epoch' WHERE` + ownRow
 )
@@ -67,14 +68,14 @@ func (j *Journal) Close() error {
 	j.session.Lock()
 	defer j.session.Unlock()
 	j.mu.Lock()
-	ended := j.failure
+	prior := j.failure
 	j.failure = ErrClosed
 	j.mu.Unlock()
-	if errors.Is(ended, ErrClosed) {
+	if errors.Is(prior, ErrClosed) {
 		return nil
 	}
 	defer func() { disconnect(j.conn) }()
-	if errors.Is(ended, ErrDeposed) {
+	if errors.Is(prior, ErrDeposed) {
 		return nil
 	}
 	if err := j.releaseRow(); err != nil {
@@ -117,9 +118,9 @@ func (j *Journal) keepRenewing(ctx context.Context) {
 	}
 }
 
-// execFenced runs a statement that includes renewRow and takes its arguments first. The statement returns no
-// row if this replica has lost the leader row, which yields ErrDeposed. Any error fails the journal
-// permanently.
+// execFenced runs a statement that includes renewRow. It supplies $1 to $3 for renewRow, followed by more. If
+// this replica has lost the leader row, the statement returns no row and execFenced returns ErrDeposed. Any
+// error fails the journal permanently.
 func (j *Journal) execFenced(ctx context.Context, statement string, more ...any) error {
 	var sent time.Time
 	err := j.call(ctx, func(ctx context.Context) error {
@@ -148,10 +149,10 @@ func (j *Journal) call(ctx context.Context, f func(context.Context) error) error
 	j.session.Lock()
 	defer j.session.Unlock()
 	j.mu.Lock()
-	ended := j.failure
+	prior := j.failure
 	j.mu.Unlock()
-	if ended != nil {
-		return ended
+	if prior != nil {
+		return prior
 	}
 	ctx, cancel := context.WithTimeout(ctx, j.place.options.LeaderLease)
 	defer cancel()

@@ -50,22 +50,23 @@ type Options struct {
 // renewEvery is the interval at which an idle leader renews its row.
 func (o Options) renewEvery() time.Duration { return o.LeaderLease / 4 }
 
-// keepAlive is the TCP keepalive interval, which detects a dead peer after about one lease.
+// keepAlive is the TCP keepalive interval. It is chosen so that detecting a dead peer takes about as long as
+// LeaderLease.
 func (o Options) keepAlive() time.Duration { return max(o.LeaderLease/2, time.Second) }
 
 // drift is the margin by which a leader steps down early, in case its clock runs slower than the
 // database's.
 func (o Options) drift() time.Duration { return o.LeaderLease / 20 }
 
-// frozenAfter is how long, by the candidate's clock, an unchanged row blocks an election. It
-// covers a database clock that was set back.
+// frozenAfter is how long a candidate must see the leader row unchanged, by its own clock, before it claims a
+// row that has not expired. Without this limit, setting the database's clock back would block elections.
 func (o Options) frozenAfter() time.Duration { return 2 * o.LeaderLease }
 
 // Place is a lease.Place in PostgreSQL. One replica at a time writes the journal.
 type Place struct {
 	config  *pgx.ConnConfig
 	options Options
-	// holder is unique to this process.
+	// holder identifies this process in the leader row. It is random.
 	holder string
 
 	mu     sync.Mutex
@@ -98,8 +99,8 @@ func New(o Options) (*Place, error) {
 	return p, err
 }
 
-// Leader returns the URL of the leader that Lead last saw, or "" if that lease has expired or
-// belongs to this replica.
+// Leader returns the URL of the leader that Lead last saw, or "" if that leader's lease has expired or the URL
+// is this replica's own.
 func (p *Place) Leader() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()

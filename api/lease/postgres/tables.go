@@ -10,9 +10,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// tables creates all tables in one transaction, so if the leader table exists, all do. Keys are arbitrary
-// bytes. The schema comes from the search path.
-const tables = `
+// createTablesSQL creates all tables in one transaction, so if the leader table exists, all do. Keys are
+// arbitrary bytes. The schema comes from the search path.
+const createTablesSQL = `
 CREATE TABLE IF NOT EXISTS state (
 	kind  smallint NOT NULL,
 	key   bytea NOT NULL,
@@ -28,9 +28,9 @@ CREATE TABLE IF NOT EXISTS leader (
 );
 INSERT INTO leader (epoch, holder, url, expires_at) VALUES (0, '', '', 'epoch') ON CONFLICT DO NOTHING;`
 
-// existing checks for the schema and tables, because IF NOT EXISTS requires the CREATE privilege
-// even for existing objects.
-const existing = `SELECT to_regnamespace($1) IS NOT NULL, to_regclass($1 || '.leader') IS NOT NULL`
+// checkTablesSQL reports whether the schema and the tables exist. The check is needed because IF NOT EXISTS
+// requires the CREATE privilege even for existing objects.
+const checkTablesSQL = `SELECT to_regnamespace($1) IS NOT NULL, to_regclass($1 || '.leader') IS NOT NULL`
 
 // createRaceCodes are the SQLSTATEs with which IF NOT EXISTS fails when another session creates the same
 // object: unique_violation in a catalog, duplicate_schema, duplicate_table, duplicate_object, and
@@ -47,8 +47,8 @@ func (p *Place) ensureTables(ctx context.Context, conn *pgx.Conn) error {
 	var err error
 	for range createTries {
 		err = p.createTables(ctx, conn)
-		var refused *pgconn.PgError
-		if !errors.As(err, &refused) || !slices.Contains(createRaceCodes, refused.Code) {
+		var pgErr *pgconn.PgError
+		if !errors.As(err, &pgErr) || !slices.Contains(createRaceCodes, pgErr.Code) {
 			break
 		}
 	}
@@ -61,15 +61,15 @@ func (p *Place) ensureTables(ctx context.Context, conn *pgx.Conn) error {
 func (p *Place) createTables(ctx context.Context, conn *pgx.Conn) error {
 	schema := pgx.Identifier{p.options.schema}.Sanitize()
 	var hasSchema, hasTables bool
-	if err := conn.QueryRow(ctx, existing, schema).Scan(&hasSchema, &hasTables); err != nil {
+	if err := conn.QueryRow(ctx, checkTablesSQL, schema).Scan(&hasSchema, &hasTables); err != nil {
 		return err
 	}
 	if hasTables {
 		return nil
 	}
-	statements := tables
+	statements := createTablesSQL
 	if !hasSchema {
-		statements = "CREATE SCHEMA IF NOT EXISTS " + schema + ";" + tables
+		statements = "CREATE SCHEMA IF NOT EXISTS " + schema + ";" + createTablesSQL
 	}
 	// Multiple statements without arguments run as one transaction.
 	_, err := conn.Exec(ctx, statements)

@@ -97,7 +97,7 @@ func (p *Place) Leads() int {
 	return p.leads
 }
 
-// journal is one term of a leader.
+// journal is the lease.Journal of one leadership term.
 type journal struct{ place *Place }
 
 func (j *journal) Load(_ context.Context, each func(lease.Change) error) error {
