@@ -44,13 +44,14 @@ func call(t *testing.T, fn func(context.Context, wire.InstanceInput) (wire.Insta
 	return callAfter(t, fn, wire.InstanceInput{Entry: e, Patience: time.Minute}, time.Time{})
 }
 
-// callAfter runs one attempt of an activity whose attempts have failed since failing, unless that is zero.
-func callAfter(t *testing.T, fn func(context.Context, wire.InstanceInput) (wire.Instance, error), in wire.InstanceInput, failing time.Time) (seen wire.Instance, err error) {
+// callAfter runs one attempt of an activity. If failingSince is not zero, earlier attempts have been failing
+// since that time.
+func callAfter(t *testing.T, fn func(context.Context, wire.InstanceInput) (wire.Instance, error), in wire.InstanceInput, failingSince time.Time) (seen wire.Instance, err error) {
 	t.Helper()
 	var suite testsuite.WorkflowTestSuite
 	env := suite.NewTestActivityEnvironment()
-	if !failing.IsZero() {
-		env.SetHeartbeatDetails(failing)
+	if !failingSince.IsZero() {
+		env.SetHeartbeatDetails(failingSince)
 	}
 	activity := func(ctx context.Context, in wire.InstanceInput) error {
 		seen, err = fn(ctx, in)
@@ -173,7 +174,7 @@ func TestPollsTellWhatFailsForLong(t *testing.T) {
 				_, err := callAfter(t, poll, wire.InstanceInput{Quiet: tt.quiet, Patience: time.Minute}, tt.failing)
 				var failing *outcome.Failing
 				if reported := errors.As(err, &failing); reported != tt.reported || (err != nil && !reported) != tt.retried {
-					t.Errorf("%s: %v; want told %v, retried %v", what, err, tt.reported, tt.retried)
+					t.Errorf("%s: %v; want reported %v, retried %v", what, err, tt.reported, tt.retried)
 				}
 			}
 		})

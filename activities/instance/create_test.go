@@ -42,8 +42,8 @@ func (uploader) Create(_ context.Context, req provider.Request) (provider.Instan
 	return provider.Instance{Hash: req.Hash}, nil
 }
 
-// planned returns a Proxy that is about to be created. Its hash includes an ignored
-// field, as in release 0.1.0.
+// planned returns activities for a Proxy whose instance is about to be created, the status record of that
+// instance, and the input for Create. The hash includes a field that the provider ignores, as in release 0.1.0.
 func planned(t *testing.T) (*Activities, *crawl.InstanceRecord, wire.InstanceInput) {
 	p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{UID: "u1"}, Spec: crawl.ProxySpec{GCP: &crawl.GCPSettings{Spot: true}}}
 	hash, err := provider.Hash("u1", &p.Spec, nil, nil)

@@ -47,7 +47,7 @@ func TestClaim(t *testing.T) {
 		a.Cluster = "former"
 		defer func() { a.Cluster = "" }()
 		if given := claim(t, ref).ClusterID; given != "former" || own == "" || own == given {
-			t.Errorf("clusters %q by itself and %q as given", own, given)
+			t.Errorf("cluster ID = %q by default and %q with --cluster-id", own, given)
 		}
 	})
 	t.Run("an object that is already being deleted gets no finalizer", func(t *testing.T) {

@@ -53,10 +53,10 @@ func TestEvents(t *testing.T) {
 	draining := statusWith(crawl.PhaseDraining, yes, wire.ReasonDraining, "the spec changed", at, verdict(yes, "Healthy", ""))
 	replacing := statusWith(crawl.PhaseReplacing, no, wire.ReasonReplacing, "the spec changed", messageHash("changed"), verdict(yes, "Healthy", ""))
 	quota := statusWith(crawl.PhaseWaiting, no, wire.ReasonQuota, "no capacity in zone-a")
-	const bans, again, gone = "127.64.0.1 was banned: 5 reports within 10m0s", "the provider gave 127.64.0.1 again", "the provider gives the same address again"
+	const bans, again, sameAddress = "127.64.0.1 was banned: 5 reports within 10m0s", "the provider gave 127.64.0.1 again", "the provider gives the same address again"
 	banned := statusWith(crawl.PhaseDraining, yes, wire.ReasonBanned, bans, at, verdict(yes, "Healthy", ""))
 	bannedReplacing := statusWith(crawl.PhaseReplacing, no, wire.ReasonBanned, bans)
-	same := statusWith(crawl.PhaseReady, yes, wire.ReasonSameAddress, gone, at, verdict(yes, "Healthy", ""))
+	same := statusWith(crawl.PhaseReady, yes, wire.ReasonSameAddress, sameAddress, at, verdict(yes, "Healthy", ""))
 	external := crawl.ProxyStatus{Phase: crawl.PhaseProvisioning, Conditions: []metav1.Condition{
 		{Type: crawl.ConditionProvisioned, Status: yes, Reason: wire.ReasonExternal},
 	}}
@@ -126,7 +126,7 @@ func TestEvents(t *testing.T) {
 		{"the banned instance is deleted", banned, bannedReplacing, nil},
 		{"an unhealthy banned instance is replaced without a drain", unhealthy, bannedReplacing, []events.Event{warning("Banned", "ban limit reached: "+bans)}},
 		{"the next one has the same address", creating, statusWith(crawl.PhaseReplacing, no, wire.ReasonBanned, again), []events.Event{warning("Banned", "ban limit reached: "+again)}},
-		{"the same address is finally accepted", up, same, []events.Event{warning("SameAddress", "the proxy remains in service: "+gone), normal("Healthy", "health check passed")}},
+		{"the same address is finally accepted", up, same, []events.Event{warning("SameAddress", "the proxy remains in service: "+sameAddress), normal("Healthy", "health check passed")}},
 		{"the same address is reported once", same, same, nil},
 		{"an External proxy was banned", external, statusWith(crawl.PhaseProvisioning, yes, wire.ReasonBanned, bans, func(s *crawl.ProxyStatus) { s.Instances = nil }), []events.Event{
 			warning("Banned", "ban limit reached: "+bans),

@@ -25,12 +25,12 @@ func (onePlace) Places(context.Context, string, *crawl.ProxySpec) ([]string, err
 	return []string{"zone-a"}, nil
 }
 
-// file is a providers file with one provider.
-type file struct{}
+// fakeProviders is a providers file with one provider.
+type fakeProviders struct{}
 
-func (file) Config(name string) string { return "config of " + name }
+func (fakeProviders) Config(name string) string { return "config of " + name }
 
-func (file) Get(name string) (provider.Provider, error) {
+func (fakeProviders) Get(name string) (provider.Provider, error) {
 	if name != "known" {
 		return nil, errors.New("unknown provider: the file has known")
 	}
@@ -40,7 +40,7 @@ func (file) Get(name string) (provider.Provider, error) {
 func newActivities(t *testing.T) (*object.Activities, string) {
 	t.Helper()
 	c := localtest.Client(t, localtest.ControlPlane(t))
-	return &object.Activities{Client: c, Providers: file{}}, localtest.Namespace(t, c, "object")
+	return &object.Activities{Client: c, Providers: fakeProviders{}}, localtest.Namespace(t, c, "object")
 }
 
 func create(t *testing.T, a *object.Activities, p *crawl.Proxy) wire.ProxyRef {

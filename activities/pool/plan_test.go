@@ -14,7 +14,8 @@ import (
 	"example.com/fairlead/internal/pkg/proxylist"
 )
 
-// managed builds a snapshot whose members' names describe their state.
+// managed builds the snapshot of a Managed pool. members is a space-separated list of member names. Each name
+// consists of hyphen-separated states, such as "old-retired-busy".
 func managed(replicas, surge, unavailable int32, members string) *snapshot {
 	s := &snapshot{now: time.Unix(1e9, 0), usage: map[string]usage{}, pool: &crawl.ProxyPool{Spec: crawl.ProxyPoolSpec{
 		Replicas: &replicas, MaxSurge: new(intstr.FromInt32(surge)), MaxUnavailable: new(intstr.FromInt32(unavailable)),

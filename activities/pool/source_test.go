@@ -82,7 +82,8 @@ func subscribe(t *testing.T) *subscription {
 	return s
 }
 
-// reconcile lets a worker load the list after some time, and makes the members match it.
+// reconcile advances the clock by after, has the vendor serve body, and lets worker load the list. It then
+// replaces the members with those of the list.
 func (s *subscription) reconcile(worker *Activities, after time.Duration, body string) error {
 	s.clock.SetTime(s.clock.Now().Add(after))
 	s.body.Store(&body)
@@ -108,7 +109,7 @@ func TestOnlyACompleteDownloadChangesThePool(t *testing.T) {
 	for name, tt := range map[string]struct {
 		body      string
 		restarted bool
-		// accepted is the first of ten downloads that is applied, or 0.
+		// accepted is the number of the first of ten downloads that is applied, or 0 if none is.
 		accepted int
 	}{
 		"cut in the second line":      {full[:49], false, 0},
@@ -145,25 +146,25 @@ func TestWorkersDoNotOverwriteEachOthersDownloads(t *testing.T) {
 	s := subscribe(t)
 	a, b, x, y := &Activities{Options: s.options}, &Activities{Options: s.options}, vendorList(1000, 1), vendorList(2000, 1)
 	for i, step := range []struct {
-		worker   *Activities
-		after    time.Duration
-		body     string
-		wantPort int32
-		passesOn bool
+		worker    *Activities
+		after     time.Duration
+		body      string
+		wantPort  int32
+		handsOver bool
 	}{
 		{a, 0, x, 1000, false},
 		{b, 5 * time.Minute, y, 2000, false},
 		{a, 0, x, 2000, true},
 		{b, 0, x, 2000, false},
 		{a, 5 * time.Minute, x, 1000, false},
-		{b, 0, y, 1000, true}, // b's download replaced the same content, but an earlier download of it
+		{b, 0, y, 1000, true}, // The status has the same content as when b downloaded, but from a newer download, so b must hand over.
 	} {
 		err := s.reconcile(step.worker, step.after, step.body)
-		if port := s.members[0].Spec.Endpoint.Port; port != step.wantPort || errors.Is(err, errSuperseded) != step.passesOn {
+		if port := s.members[0].Spec.Endpoint.Port; port != step.wantPort || errors.Is(err, errSuperseded) != step.handsOver {
 			t.Errorf("step %d: port %d, error %v; want %+v", i, port, err, step)
 		}
 	}
-	for range maxHandovers { // a is gone
+	for range maxHandovers { // Worker a has stopped, so b eventually downloads the list itself.
 		_ = s.reconcile(b, handoverDelay, vendorList(3000, 1))
 	}
 	if port := s.members[0].Spec.Endpoint.Port; port != 3000 {

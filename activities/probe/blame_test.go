@@ -57,7 +57,7 @@ func startMicrosocks(t *testing.T) probe.Endpoint {
 	return e
 }
 
-// diagnose probes once, as an Engine does.
+// diagnose probes target once, as an Engine does, and checks the verdict.
 func diagnose(t *testing.T, target probe.Target, want probe.Verdict) {
 	t.Helper()
 	r := probe.New(probe.Options{}).Probe(t.Context(), target)
@@ -148,7 +148,8 @@ func TestCachedResponseDoesNotPass(t *testing.T) {
 	diagnose(t, targetFor(t, endpoint(t, proxy), up), probe.Dead)
 }
 
-// runEngine probes through each proxy in real time. All of them start out healthy.
+// runEngine runs an engine that probes u through each proxy in real time. All proxies start out healthy. await
+// waits until each proxy has the given health and verdict, such as "true healthy".
 func runEngine(t *testing.T, u string, onOutage func(probe.Outage), proxies ...string) (await func(...string)) {
 	f := &fleet{}
 	for i, proxy := range proxies {

@@ -16,11 +16,11 @@ import (
 func TestNewTargetIsProbedAtOnce(t *testing.T) {
 	f := &fleet{targets: []probe.Target{target("a")}, results: map[string]probe.Result{"a": good}}
 	run(t, f, func(t *testing.T) {
-		told := []probe.Transition{{
+		wantReports := []probe.Transition{{
 			UID: "a", Incarnation: 1, Namespace: "crawl", Name: "a", Verdict: probe.Healthy, Healthy: true,
 			Latency: 40 * time.Millisecond, ExitIP: "192.0.2.1", At: time.Now(),
 		}}
-		if diff := cmp.Diff(told, f.reported); diff != "" {
+		if diff := cmp.Diff(wantReports, f.reported); diff != "" {
 			t.Error(diff)
 		}
 		f.set(func() { f.targets[0] = target("a", published(true)) })
@@ -53,7 +53,7 @@ func TestFlips(t *testing.T) {
 		after(15*time.Second + 59*time.Second)
 		want(t, f, "two failures are below the threshold")
 		after(time.Second)
-		want(t, f, "three are", probe.Dead)
+		want(t, f, "three failures reach the threshold", probe.Dead)
 		f.set(func() {
 			f.targets[0], f.results["a"] = target("a", published(false)), probe.Result{Verdict: probe.Blocked}
 		})
@@ -88,7 +88,7 @@ func TestReportThatFailsIsMadeAgain(t *testing.T) {
 	f := &fleet{targets: []probe.Target{target("a")}, results: map[string]probe.Result{"a": good}, reportErr: errors.New("no Temporal")}
 	run(t, f, func(t *testing.T) {
 		after(29 * time.Second)
-		want(t, f, "nobody listens")
+		want(t, f, "the report fails")
 		f.set(func() { f.reportErr = nil })
 		after(time.Second)
 		want(t, f, "with the next probe", probe.Healthy)
@@ -186,20 +186,20 @@ func TestUniqueExit(t *testing.T) {
 	run(t, f, func(t *testing.T) {
 		f.set(func() { f.targets = append(f.targets, target("b", unique)) })
 		after(time.Second)
-		want(t, f, "the second one by this address", probe.WrongExit)
+		want(t, f, "the second proxy has the same exit address", probe.WrongExit)
 		f.set(func() {
 			f.targets[0] = target("a", unique, published(true))
 			f.targets[1] = target("b", unique, published(false))
 		})
 		after(time.Minute)
-		want(t, f, "the first one keeps it")
+		want(t, f, "the first proxy stays healthy")
 		f.set(func() { f.targets = f.targets[1:] })
 		for range 30 {
 			if after(time.Second); len(f.verdicts()) > 0 {
 				break
 			}
 		}
-		want(t, f, "its successor has it", probe.Healthy)
+		want(t, f, "the exit address is unique again", probe.Healthy)
 	})
 }
 

@@ -110,8 +110,8 @@ func milliseconds(ms int) *metav1.Duration {
 	return &metav1.Duration{Duration: time.Duration(ms) * time.Millisecond}
 }
 
-// startSOCKS runs a SOCKS5 proxy (RFC 1928, 1929) that requires password and connects only to the port allowed.
-func startSOCKS(t *testing.T, password, allowed string) probe.Endpoint {
+// startSOCKS runs a SOCKS5 proxy (RFC 1928, 1929) that requires password and connects only to allowedPort.
+func startSOCKS(t *testing.T, password, allowedPort string) probe.Endpoint {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
@@ -126,7 +126,7 @@ func startSOCKS(t *testing.T, password, allowed string) probe.Endpoint {
 			}
 			go func() {
 				defer func() { _ = conn.Close() }()
-				if err := serveSOCKS(conn, password, allowed); err != nil && !errors.Is(err, io.EOF) {
+				if err := serveSOCKS(conn, password, allowedPort); err != nil && !errors.Is(err, io.EOF) {
 					t.Logf("socks: %v", err)
 				}
 			}()
@@ -135,7 +135,7 @@ func startSOCKS(t *testing.T, password, allowed string) probe.Endpoint {
 	return endpoint(t, "socks5://"+l.Addr().String())
 }
 
-func serveSOCKS(conn net.Conn, password, allowed string) error {
+func serveSOCKS(conn net.Conn, password, allowedPort string) error {
 	methods, err := readSOCKS(conn, 1)
 	if err != nil {
 		return err
@@ -166,7 +166,7 @@ func serveSOCKS(conn net.Conn, password, allowed string) error {
 		return err
 	}
 	port := strconv.Itoa(int(request[8])<<8 | int(request[9]))
-	if port != allowed {
+	if port != allowedPort {
 		_, err := conn.Write([]byte{5, 2, 0, 1, 0, 0, 0, 0, 0, 0}) // not allowed by ruleset
 		return err
 	}

@@ -100,7 +100,7 @@ func TestTargetOfNothing(t *testing.T) {
 		"it is being deleted": func(p *crawl.Proxy) { p.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)} },
 	} {
 		if _, ok := probe.TargetOf(managed(edit), probe.Secrets{}, defaultURL); ok {
-			t.Errorf("%s, and it is probed all the same", name)
+			t.Errorf("%s: TargetOf returned a target, want none", name)
 		}
 	}
 }

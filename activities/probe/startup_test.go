@@ -15,7 +15,7 @@ func TestOnlyManagedProxiesGetTimeToBoot(t *testing.T) {
 			now = now.Add(startupEvery)
 		}
 		if s.health != want {
-			t.Errorf("external=%v: opinion is %+v after three startup failures, want %+v", external, s.health, want)
+			t.Errorf("external=%v: health is %+v after three startup failures, want %+v", external, s.health, want)
 		}
 	}
 }

@@ -7,7 +7,7 @@ import (
 
 func TestDetailsWorthTelling(t *testing.T) {
 	const ms = time.Millisecond
-	told := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	reportedAt := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	healthy := func(latency time.Duration) Result {
 		return Result{Verdict: Healthy, Latency: latency, ExitIP: "192.0.2.1"}
 	}
@@ -38,10 +38,10 @@ func TestDetailsWorthTelling(t *testing.T) {
 			if tt.before.Verdict.OK() && !tt.now.Verdict.OK() {
 				target.Check.FailureThreshold = 2
 			}
-			s := newState(target, told, 0)
-			s.record(tt.before, told)
-			s.reported(s.transition(), told)
-			now := told.Add(tt.after)
+			s := newState(target, reportedAt, 0)
+			s.record(tt.before, reportedAt)
+			s.reported(s.transition(), reportedAt)
+			now := reportedAt.Add(tt.after)
 			s.record(tt.now, now)
 			if got := s.pendingChange(now); got != tt.want {
 				t.Errorf("got %v, want %v", got, tt.want)

@@ -54,7 +54,7 @@ func TestProviderHealth(t *testing.T) {
 	b := &backend{targets: []provider.TargetStatus{{Name: "host-a", Ready: true, Reason: "Ready"}, {Name: "host-b", Reason: "Unreachable", Message: "no route"}}}
 	at := now
 	p := &Provider{
-		Name: "ph-" + ns, Type: "kvm", Provider: b, Cache: within{live, ns}, Live: live, Workflows: &fakeWorkflows{},
+		Name: "ph-" + ns, Type: "kvm", Provider: b, Cache: namespacedReader{live, ns}, Live: live, Workflows: &fakeWorkflows{},
 		Orphans: DefaultOrphans(), Metrics: newMetrics(t), Log: localtest.Quiet(), Now: func() time.Time { return at },
 	}
 	sweep := func(t *testing.T) (*crawl.ProviderHealth, wire.Sweep, error) {
@@ -167,7 +167,7 @@ func TestProviderHealth(t *testing.T) {
 	})
 	t.Run("it is pruned once its provider is known to be removed", func(t *testing.T) {
 		file := &fakeProviders{uncertain: true}
-		o := &Objects{Cache: within{live, ns}, Live: live, Workflows: &fakeWorkflows{}, Providers: file, Log: localtest.Quiet()}
+		o := &Objects{Cache: namespacedReader{live, ns}, Live: live, Workflows: &fakeWorkflows{}, Providers: file, Log: localtest.Quiet()}
 		if r, err := o.Sweep(t.Context()); err != nil || len(r.Pruned) > 0 {
 			t.Errorf("with an unreadable file: pruned %v, error %v", r.Pruned, err)
 		}

@@ -11,15 +11,17 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-type reclaiming struct {
+type fakeReclaimer struct {
 	*backend
 	leftovers []provider.Leftover
 	reclaimed []string
 }
 
-func (r *reclaiming) Leftovers(context.Context) ([]provider.Leftover, error) { return r.leftovers, nil }
+func (r *fakeReclaimer) Leftovers(context.Context) ([]provider.Leftover, error) {
+	return r.leftovers, nil
+}
 
-func (r *reclaiming) Reclaim(_ context.Context, id provider.ID) error {
+func (r *fakeReclaimer) Reclaim(_ context.Context, id provider.ID) error {
 	r.reclaimed = append(r.reclaimed, id.Name)
 	return nil
 }
@@ -27,8 +29,8 @@ func (r *reclaiming) Reclaim(_ context.Context, id provider.ID) error {
 func TestOnlyOldLeftoversWithoutAProxyAreReclaimed(t *testing.T) {
 	for mode, want := range map[Mode][]string{Delete: {"proxy-leaked-1", "proxy-leaked-2"}, Report: nil, Off: nil} {
 		p, b, _ := inMemory(t, aPair("waiting", noInstance), aPair("elsewhere", noInstance))
-		p.Cache = within{p.Cache, "unwatched"} // as if another installation managed them
-		r := &reclaiming{backend: b, leftovers: []provider.Leftover{{ID: provider.ID{Name: "proxy-new"}, CreatedAt: now}}}
+		p.Cache = namespacedReader{p.Cache, "unwatched"} // as if another installation managed them
+		r := &fakeReclaimer{backend: b, leftovers: []provider.Leftover{{ID: provider.ID{Name: "proxy-new"}, CreatedAt: now}}}
 		for _, name := range []string{"proxy-waiting", provider.InstanceName("uid-elsewhere"), "proxy-leaked-1", "proxy-leaked-2", "proxy-over-budget"} {
 			r.leftovers = append(r.leftovers, provider.Leftover{ID: provider.ID{Name: name}, CreatedAt: now.Add(-time.Hour)})
 		}

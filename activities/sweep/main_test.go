@@ -32,13 +32,13 @@ func apiServer(t *testing.T) (live client.WithWatch, namespace string) {
 	return live, localtest.Namespace(t, live, "sweep")
 }
 
-// within restricts lists of Proxies to one namespace, as if the cluster had no other.
-type within struct {
+// namespacedReader restricts lists of Proxies to one namespace, as if the cluster had no other.
+type namespacedReader struct {
 	client.Reader
 	namespace string
 }
 
-func (w within) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+func (w namespacedReader) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	return w.Reader.List(ctx, list, append(options, client.InNamespace(w.namespace))...)
 }
 
@@ -46,8 +46,8 @@ func (w within) List(ctx context.Context, list client.ObjectList, options ...cli
 type fakeWorkflows struct {
 	mu      sync.Mutex
 	signals []string
-	open    map[string]bool // by name
-	running map[string]bool // by id, as listed
+	open    map[string]bool // results of Running, by Proxy name
+	running map[string]bool // result of ListRunning, by workflow ID
 	fail    error
 }
 

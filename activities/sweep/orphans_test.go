@@ -16,11 +16,11 @@ func TestSuspects(t *testing.T) {
 	stray := func(name string, changes ...change) pair { return aPair(name, append(changes, noProxy)...) }
 	a := wire.Suspect{Place: "host-a", Name: "proxy-a", Incarnation: 3, UID: "uid-a"}
 	tests := map[string]struct {
-		pairs []pair
-		mode  Mode
-		ours  []string // namespaces
-		want  []wire.Suspect
-		kill  int
+		pairs      []pair
+		mode       Mode
+		namespaces []string // the watched namespaces
+		want       []wire.Suspect
+		kill       int
 	}{
 		"an instance with its object":           {pairs: []pair{aPair("a")}, kill: 5},
 		"an instance without":                   {pairs: []pair{stray("a")}, want: []wire.Suspect{a}, kill: 5},
@@ -33,15 +33,15 @@ func TestSuspects(t *testing.T) {
 		"an object that has another provider":   {pairs: []pair{aPair("a", editProxy(func(p *crawl.Proxy) { p.Spec.Provider = "gcp" }))}, kill: 5},
 		"an object of the same name":            {pairs: []pair{aPair("a", editProxy(func(p *crawl.Proxy) { p.UID = "other" }))}, want: []wire.Suspect{a}, kill: 5},
 		"reporting has no budget":               {pairs: []pair{stray("a")}, mode: Report, want: []wire.Suspect{a}},
-		"one in a watched namespace":            {pairs: []pair{stray("a")}, ours: []string{"others", "crawlers"}, want: []wire.Suspect{a}, kill: 5},
-		"one in an unwatched namespace":         {pairs: []pair{stray("a")}, ours: []string{"others"}, kill: 5},
+		"one in a watched namespace":            {pairs: []pair{stray("a")}, namespaces: []string{"others", "crawlers"}, want: []wire.Suspect{a}, kill: 5},
+		"one in an unwatched namespace":         {pairs: []pair{stray("a")}, namespaces: []string{"others"}, kill: 5},
 		"mode off has no suspects":              {pairs: []pair{stray("a")}, mode: Off},
 		"the order does not depend on the list": {pairs: []pair{stray("b"), stray("a")}, want: []wire.Suspect{a, {Place: "host-a", Name: "proxy-b", Incarnation: 3, UID: "uid-b"}}, kill: 5},
 	}
 	for name, tt := range tests {
 		t.Run(name, func(t *testing.T) {
 			p := &Provider{Name: "kvm", Orphans: DefaultOrphans(), Log: localtest.Quiet()}
-			p.Orphans.Namespaces = tt.ours
+			p.Orphans.Namespaces = tt.namespaces
 			if tt.mode != "" {
 				p.Orphans.Mode = tt.mode
 			}

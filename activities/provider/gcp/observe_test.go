@@ -25,7 +25,7 @@ func (c *cloud) addOwned(zone, uid, status string) {
 func TestStatusesMapToStates(t *testing.T) {
 	t.Parallel()
 	c := newCloud(t)
-	c.Observe(nil) // One status is not in the discovery document.
+	c.Observe(nil) // Turn off validation, because ADDED_LATER is not in the discovery document.
 	for status, want := range map[string]provider.State{
 		"STAGING": provider.Provisioning, "RUNNING": provider.Provisioning, // without an address
 		"TERMINATED": provider.Stopped, "SUSPENDED": provider.Stopped, "ADDED_LATER": provider.Stopped,
@@ -110,8 +110,8 @@ func TestCheckNamesTheProblem(t *testing.T) {
 	expect(p, "Unreachable")
 }
 
-// The variable is the first source of Application Default Credentials, and the
-// library tries no other source when it is set.
+// GOOGLE_APPLICATION_CREDENTIALS is the first source of Application Default Credentials, and the library tries
+// no other source when it is set.
 func TestApplicationDefaultCredentialsFromTheEnvironment(t *testing.T) {
 	c := newCloud(t)
 	t.Setenv("GOOGLE_APPLICATION_CREDENTIALS", c.CredentialsFile)

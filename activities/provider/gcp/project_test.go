@@ -52,7 +52,8 @@ func (p project) harness() providertest.Harness {
 			return h.Serves(provider.Instance{ID: id}) && get(id.Name).GetLabelFingerprint() == before
 		}
 	}
-	// Only the names that the suite uses are read, and deleted afterwards.
+	// Read only the instance names that the contract suite uses, because the cleanup deletes every instance
+	// that Left returns.
 	h.Left = func() (names []string) {
 		for uid := range strings.FieldsSeq("a theirs heard silent ours-0 ours-1 ours-2") {
 			if name := provider.InstanceName(uid); get(name) != nil {

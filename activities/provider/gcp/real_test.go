@@ -15,7 +15,8 @@ var (
 	realZone    = flag.String("zone", "us-central1-a", "zone of the instances")
 )
 
-// TestRealProject is `make test-gcp`. It uses Application Default Credentials.
+// TestRealProject runs the contract suite against a real project, with Application Default Credentials. Run it
+// with `make test-gcp`.
 func TestRealProject(t *testing.T) {
 	if *realProject == "" {
 		t.Fatal("run make test-gcp PROJECT=<project ID>")

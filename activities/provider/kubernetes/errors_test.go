@@ -57,7 +57,7 @@ func TestRefusalsHaveTheirClass(t *testing.T) {
 		eventually.Until(t, "the missing account refuses", func() bool {
 			req := fresh.request("young")
 			_, err := fresh.open(providertest.Cluster).Create(t.Context(), req)
-			if err == nil { // the admission plugin had not seen it yet
+			if err == nil { // The admission plugin has not seen the deletion of the account yet.
 				if err := fresh.client.Delete(t.Context(), fresh.pod(req.ID), client.GracePeriodSeconds(0)); err != nil {
 					t.Fatal(err)
 				}
@@ -85,7 +85,7 @@ func TestRefusalsHaveTheirClass(t *testing.T) {
 		eventually.Until(t, "the quota with unknown usage refuses", func() bool {
 			req := full.request("unknown")
 			_, err := full.open(providertest.Cluster).Create(t.Context(), req)
-			if err == nil { // the admission plugin had not seen it yet
+			if err == nil { // The admission plugin has not seen the quota yet.
 				if err := full.client.Delete(t.Context(), full.pod(req.ID), client.GracePeriodSeconds(0)); err != nil {
 					t.Fatal(err)
 				}
@@ -100,7 +100,7 @@ func TestRefusalsHaveTheirClass(t *testing.T) {
 		eventually.Until(t, "the quota refuses", func() bool {
 			req := full.request("quota")
 			_, err := full.open(providertest.Cluster).Create(t.Context(), req)
-			if err == nil { // the admission plugin had not seen it yet
+			if err == nil { // The admission plugin has not seen the quota's usage yet.
 				if err := full.client.Delete(t.Context(), full.pod(req.ID), client.GracePeriodSeconds(0)); err != nil {
 					t.Fatal(err)
 				}

@@ -111,7 +111,7 @@ func getThrough(t *testing.T, inst provider.Instance, user *url.Userinfo, target
 	return resp.StatusCode, string(body)
 }
 
-func TestNodePodProxiesAndSaysNothingOfItself(t *testing.T) {
+func TestNodePodAddsNoProxyHeaders(t *testing.T) {
 	cluster, namespace, p := nodeBackend(t)
 	inst := run(t, p, providertest.Harness{Place: namespace}.Request(providertest.Cluster, "a"))
 	want := inst.Host + " via= for= auth="
@@ -119,11 +119,11 @@ func TestNodePodProxiesAndSaysNothingOfItself(t *testing.T) {
 		t.Errorf("through the pod the target answered %d %q, want %q", status, body, want)
 	}
 	if status, _ := getThrough(t, inst, nil, "http://127.0.0.1:3128/"); status != http.StatusForbidden {
-		t.Errorf("of its own loopback address the pod answered %d", status)
+		t.Errorf("a request for the pod's loopback address returned %d, want 403", status)
 	}
 }
 
-func TestNodePodAsksForCredentials(t *testing.T) {
+func TestNodePodRequiresLogin(t *testing.T) {
 	cluster, namespace, p := nodeBackend(t)
 	req := providertest.Harness{Place: namespace}.Request(providertest.Cluster, "a")
 	req.Spec.Port = 8888
@@ -150,7 +150,7 @@ func TestNodePodAsksForCredentials(t *testing.T) {
 	}
 }
 
-func TestNodePodWithoutItsImageSaysSo(t *testing.T) {
+func TestNodePodReportsMissingImage(t *testing.T) {
 	_, namespace, p := nodeBackend(t)
 	req := providertest.Harness{Place: namespace}.Request(providertest.Cluster, "a")
 	req.Spec.Kubernetes = &crawl.KubernetesSettings{Image: "localhost:1/none:none"}

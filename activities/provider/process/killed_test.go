@@ -43,11 +43,12 @@ func runCall(call providertest.Call, stateDir, network, request string) int {
 	return 0
 }
 
-// firstKill is shorter than any step of a call, so that successive kills hit each step.
+// firstKill is the delay before the first kill. It is shorter than any step of a call, so that successive kills
+// hit each step.
 const firstKill = time.Millisecond
 
-// killAfter returns the delay before the kill with this number. It grows by a quarter each time, so a slow
-// machine needs only a few more kills.
+// killAfter returns how long to wait before the kill, for the given step. The delay grows by a quarter with
+// each step, so a slow machine needs only a few more kills.
 func killAfter(steps int) time.Duration {
 	after := firstKill
 	for range steps {

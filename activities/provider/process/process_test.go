@@ -67,8 +67,8 @@ func newBackend(t *testing.T) *backend {
 	return b
 }
 
-// reserveNetwork returns a subnet that no concurrent test uses, in any process.
-// Equal instance names would get equal addresses in a shared one.
+// reserveNetwork returns a subnet that no concurrent test uses, in any process. Tests that shared a subnet
+// would collide, because equal UIDs get equal addresses.
 func reserveNetwork(t *testing.T) string {
 	for range 256 {
 		network := fmt.Sprintf("127.63.%d.0/24", lastNetwork.Add(1)%256)
@@ -184,7 +184,7 @@ func TestContract(t *testing.T) {
 				rebooted(&b.options)
 			},
 			Foreign: b.foreign,
-			Silence: b.silence,
+			Silence: b.corruptRecord,
 			Kill:    b.killIn,
 			Left:    b.left,
 		}
@@ -201,8 +201,9 @@ func (b *backend) foreign(t *testing.T, id provider.ID) (unchanged func() bool) 
 	return func() bool { return cmp.Equal(made, get(t, p, req)) && listens(made) }
 }
 
-// silence corrupts the record of an instance, so that its owner is unknown.
-func (b *backend) silence(t *testing.T, id provider.ID) (target string, repair func()) {
+// corruptRecord implements Harness.Silence. It corrupts the record of an instance, so that its owner is
+// unknown.
+func (b *backend) corruptRecord(t *testing.T, id provider.ID) (target string, repair func()) {
 	t.Helper()
 	path := filepath.Join(b.options.StateDir, id.Name, "instance.json")
 	record, err := os.ReadFile(path)

@@ -29,7 +29,8 @@ func TestAnInstanceStaysInTheStateDirectoryItWasMadeIn(t *testing.T) {
 	}
 }
 
-// While a state directory is unavailable, the contents of its path say nothing about its instances.
+// While a state directory is unavailable, its instances must not be reported as missing, whatever is at its
+// path.
 func TestAStateDirectoryThatIsAwayIsNotEmpty(t *testing.T) {
 	for name, meanwhile := range map[string]func(t *testing.T, b *backend, dir string){
 		"nothing":               func(*testing.T, *backend, string) {},

@@ -99,8 +99,8 @@ func get(t *testing.T, c *http.Client, address string) (int, string) {
 	return resp.StatusCode, string(body)
 }
 
-// caller responds with the client's IP address.
-var caller = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+// echoClientIP responds with the client's IP address.
+var echoClientIP = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 	host, _, _ := net.SplitHostPort(r.RemoteAddr)
 	_, _ = io.WriteString(w, host)
 })
@@ -108,8 +108,8 @@ var caller = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 func TestTargetsSeeTheExitAddress(t *testing.T) {
 	p := start(t, forward.Options{DialFrom: exitAddress})
 	for name, target := range map[string]*httptest.Server{
-		"http":                  httptest.NewServer(caller),
-		"https through CONNECT": httptest.NewTLSServer(caller),
+		"http":                  httptest.NewServer(echoClientIP),
+		"https through CONNECT": httptest.NewTLSServer(echoClientIP),
 	} {
 		t.Run(name, func(t *testing.T) {
 			defer target.Close()
@@ -162,9 +162,9 @@ func TestOnlyTheClientsOwnHeadersArePassedOn(t *testing.T) {
 }
 
 func TestCredentialsAreAskedFor(t *testing.T) {
-	target := httptest.NewServer(caller)
+	target := httptest.NewServer(echoClientIP)
 	defer target.Close()
-	secure := httptest.NewTLSServer(caller)
+	secure := httptest.NewTLSServer(echoClientIP)
 	defer secure.Close()
 	file := filepath.Join(t.TempDir(), "auth")
 	if err := os.WriteFile(file, []byte("crawler:p:w é\n"), 0o600); err != nil {
@@ -268,11 +268,11 @@ func listen(t *testing.T, serve func(*net.TCPConn)) string {
 
 const established = "HTTP/1.1 200 Connection established\r\n\r\n"
 
-// open establishes a tunnel. It sends early in the same write as the CONNECT request.
-func open(t *testing.T, p *running, target, early string) *net.TCPConn {
+// openTunnel establishes a tunnel to target. It sends earlyData in the same write as the CONNECT request.
+func openTunnel(t *testing.T, p *running, target, earlyData string) *net.TCPConn {
 	t.Helper()
 	conn := dial(t, p.address)
-	if _, err := fmt.Fprintf(conn, "CONNECT %s HTTP/1.1\r\nHost: %s\r\n\r\n%s", target, target, early); err != nil {
+	if _, err := fmt.Fprintf(conn, "CONNECT %s HTTP/1.1\r\nHost: %s\r\n\r\n%s", target, target, earlyData); err != nil {
 		t.Fatal(err)
 	}
 	head := make([]byte, len(established))
@@ -287,7 +287,7 @@ func TestTunnelPassesOnTheEndOfOneDirection(t *testing.T) {
 		all, _ := io.ReadAll(c) // returns only when the client's EOF arrives
 		_, _ = fmt.Fprintf(c, "got %s", all)
 	})
-	conn := open(t, start(t, forward.Options{}), target, "early ")
+	conn := openTunnel(t, start(t, forward.Options{}), target, "early ")
 	if _, err := io.WriteString(conn, "late"); err != nil {
 		t.Fatal(err)
 	}
@@ -305,7 +305,7 @@ func TestTunnelOfAFailedTargetEnds(t *testing.T) {
 		_ = c.SetLinger(0) // closing resets the connection
 		_, _ = io.ReadFull(c, make([]byte, 1))
 	})
-	conn := open(t, start(t, forward.Options{}), target, "x")
+	conn := openTunnel(t, start(t, forward.Options{}), target, "x")
 	if _, err := io.ReadAll(conn); errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Error("the client's side stays open")
 	}
@@ -314,12 +314,12 @@ func TestTunnelOfAFailedTargetEnds(t *testing.T) {
 func TestStopEndsWhatIsUnderWayAfterTheGrace(t *testing.T) {
 	target := listen(t, func(c *net.TCPConn) { _, _ = io.ReadAll(c) })
 	p := start(t, forward.Options{StopGrace: 20 * time.Millisecond})
-	conn := open(t, p, target, "")
+	conn := openTunnel(t, p, target, "")
 	p.stop()
 	if err := <-p.done; err != nil {
 		t.Errorf("the proxy ended with %v", err)
 	}
-	p.done <- nil // for the cleanup
+	p.done <- nil // The cleanup function also receives from done.
 	if _, err := io.ReadAll(conn); errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Error("the tunnel outlives the proxy")
 	}
@@ -330,7 +330,7 @@ func TestStopLetsARequestFinish(t *testing.T) {
 	target := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		close(arrived)
 		<-finish
-		caller(w, r)
+		echoClientIP(w, r)
 	}))
 	defer target.Close()
 	p := start(t, forward.Options{StopGrace: time.Minute})
