@@ -1,5 +1,9 @@
-// Package addon implements the Temporal activities for Addon objects, the periodic sweep and
-// the drift watcher. Activities perform side effects; the workflow decides what runs next.
+// Package addon implements the Temporal activities for Addon objects, the periodic sweep and the drift watcher.
+// Activities perform side effects; the workflow decides what runs next.
+//
+// An add-on's state is too large for its status, so it is stored in Secrets as three kinds of "set": a render
+// (the desired objects and hooks), a plan (the changes that a sync would make) and an inventory (the objects
+// that the add-on owns). The status and the workflow refer to sets by digest. See package setstore.
 package addon
 
 import (
@@ -22,10 +26,10 @@ import (
 // Activities holds the activities for Addon objects. Their RBAC rules are separate, in
 // deploy/rbac/rendimiento-addons.yaml, so that a cluster without add-ons need not grant them.
 type Activities struct {
-	// Client uses the component's own identity and must be uncached: a cache may lag behind a workflow's
-	// writes.
+	// Client uses Fairlead's own identity, not the add-on service account. It must be uncached, because a cache
+	// may lag behind a workflow's writes.
 	Client client.Client
-	// Look renders and plans add-ons, using the add-on identity.
+	// Look renders and plans add-ons. It reads the cluster as the add-on service account.
 	Look *look.Looker
 	// Store holds the renders, plans and inventories.
 	Store kept.Store
@@ -39,8 +43,8 @@ type Activities struct {
 	Now    func() time.Time
 }
 
-// get reads the Addon that ref names. found is false if it does not exist or has another UID; in the second
-// case o is still set.
+// get reads the Addon that ref names. found is false if the Addon does not exist, or if it was recreated with
+// another UID. In the second case, o is the recreated Addon.
 func (a *Activities) get(ctx context.Context, ref wire.AddonRef) (o *addons.Addon, found bool, err error) {
 	o = &addons.Addon{}
 	err = a.Client.Get(ctx, types.NamespacedName{Name: ref.Name}, o)

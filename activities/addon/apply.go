@@ -24,7 +24,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Apply applies one part of a plan. It is idempotent: objects that an earlier attempt wrote count as done.
+// Apply applies one part of a plan: the early objects (CRDs and the Namespace), the remaining ones, or all of
+// them. After the last part it prunes, stores the inventory and checks health. It is idempotent: objects that
+// an earlier attempt wrote count as done.
 func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.AddonApplied, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()
@@ -55,7 +57,8 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	return out, a.finishApply(ctx, w, done, before, &out)
 }
 
-// prune deletes the objects that the plan prunes, except those that pods of the previous render need.
+// prune deletes the objects that the plan prunes. It postpones the deletion of ConfigMaps and Secrets that pods
+// of the previous render may still use; see look.Retire.
 func (a *Activities) prune(ctx context.Context, applier *apply.Applier, w *loadedPlan) error {
 	if sets := w.addon.Status.Sets; w.Counts.Prune > 0 && sets != nil && w.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
 		previous, err := a.Store.Render(ctx, w.addon.Name, setstore.Digest(sets.Render))
@@ -108,8 +111,9 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 	return w, nil
 }
 
-// checkCurrentPlan returns an error unless hash is the plan of the sync in the status. They differ if the
-// status was edited, or if the workflow was reset to an earlier step, whose approval is already spent.
+// checkCurrentPlan returns an error unless hash equals status.sync.planHash, the plan of the sync in progress.
+// The hashes differ if the status was edited, or if the workflow was reset to a step of an earlier sync, whose
+// approval has already been used.
 func checkCurrentPlan(o *addons.Addon, hash string) error {
 	switch s := o.Status.Sync; {
 	case s == nil:
@@ -129,8 +133,8 @@ func classifyLost(err error) error {
 	return err
 }
 
-// part returns the objects to apply in the given part, and those that the earlier part applied. The early part
-// has the chart's CRDs and the add-on's Namespace.
+// part returns the objects to apply in the given part of a sync, and those that the preceding part has applied.
+// The early part consists of the CRDs from the chart's crds folder and the add-on's Namespace.
 func (w *loadedPlan) part(which string) (objects, before []manifest.Object) {
 	if which == wire.PartAll {
 		return w.set.Objects, nil
@@ -201,8 +205,8 @@ func (a *Activities) finishApply(ctx context.Context, w *loadedPlan, done []appl
 	return nil
 }
 
-// withStatus returns the objects whose health must be read. It omits those that the plan just
-// created and whose kind has no status.
+// needingHealthCheck returns the inventory without the objects that are known to be healthy: those that the
+// plan has just created and whose kind has no status.
 func (w *loadedPlan) withStatus(inventory kept.Inventory) kept.Inventory {
 	healthy := map[manifest.ID]bool{}
 	for _, i := range w.Items {

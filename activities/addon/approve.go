@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// defaultRequester is recorded for an unidentified client of the Temporal server.
+// defaultRequester is recorded as the approver if the Temporal client that requested the sync is unknown.
 const defaultRequester = "temporal"
 
 // AskForSync approves the pending plan. The approval is stored on the Addon, so it outlives the workflow that
@@ -37,7 +37,7 @@ func (a *Activities) AskForSync(ctx context.Context, in wire.SyncInput) error {
 }
 
 // requester returns the identity of the Temporal client that requested a sync from this activity's workflow. It
-// returns "" unless the history names exactly one.
+// returns "" if the workflow's history has no such request, or has requests from several clients.
 func requester(ctx context.Context) string {
 	if !activity.IsActivity(ctx) {
 		return ""

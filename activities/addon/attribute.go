@@ -12,7 +12,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// describeTimeout is ample for a cached commit, which the render has just read.
+// describeTimeout bounds the lookup of a commit's author and subject. It can be short, because the render has
+// just fetched the commit into the git cache.
 const describeTimeout = 2 * time.Second
 
 var commitID = regexp.MustCompile(`^[0-9a-f]{40}$`)
@@ -22,7 +23,8 @@ type commitDescriber interface {
 	DescribeCommit(ctx context.Context, a *addons.Addon, commit string) (git.Summary, error)
 }
 
-// attribute adds the purpose and the commit to the history entry of the sync that now ends.
+// attributeSync records the cause of the sync that has just ended in the last history entry of now, the new
+// status. The cause is either a purpose (uninstall, rollback or heal) or a commit with its author and subject.
 func (a *Activities) attribute(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
 	e := &now.History[len(now.History)-1]
 	if e.Purpose = purposeOf(old, now, e); e.Purpose != "" {
@@ -55,8 +57,9 @@ func purposeOf(old, now *addons.AddonStatus, e *addons.HistoryEntry) addons.Sync
 	return ""
 }
 
-// causingCommit returns the commit that caused a sync: the source's or else the definition's, whichever has not
-// been applied before. It returns "" if neither is new, as when a version range resolves to a new chart.
+// causingCommit returns the commit that caused a sync: revision, if it is a commit that no earlier sync
+// applied, or else the commit that last changed the Addon's definition in git, if that one is new. It returns
+// "" if neither is new, as when a version range resolves to a new chart.
 func causingCommit(o *addons.Addon, old *addons.AddonStatus, revision string) string {
 	applied := func(is func(addons.HistoryEntry) bool) bool {
 		return slices.ContainsFunc(old.History, func(e addons.HistoryEntry) bool { return e.Outcome == addons.OutcomeSucceeded && is(e) })

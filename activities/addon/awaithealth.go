@@ -18,12 +18,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// messageAfter is the time after a sync from which a new health message is reported even if the health status
-// is unchanged.
+// messageDelay is how long after a sync only changes of the health status are reported. Later, a change of the
+// health message is reported too.
 const messageAfter = 15 * time.Second
 
-// AwaitHealth checks the applied objects once. It returns their health if that differs from the
-// published one, and otherwise an *outcome.NotYet whose delay grows with the age of the sync.
+// AwaitHealth checks the applied objects once. It returns their health if that differs from in.Told, the health
+// that was last published. Otherwise it returns an *outcome.NotYet, whose retry delay grows with the time since
+// the sync.
 func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
 	o, err := a.polled(ctx, in)
 	if err != nil {
@@ -49,7 +50,8 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 	return now, err
 }
 
-// polled returns the cached Addon if it shows the sync that the poll follows, or else the live one.
+// getForPoll reads the Addon for AwaitHealth. Polls are frequent right after a sync, so it returns the cached
+// Addon if the cache already shows that sync as finished. Otherwise it reads from the API server.
 func (a *Activities) polled(ctx context.Context, in wire.AddonSettleInput) (*addons.Addon, error) {
 	o := &addons.Addon{}
 	err := a.Look.Neighbours.Cache.Get(ctx, client.ObjectKey{Name: in.Addon.Name}, o)
@@ -63,14 +65,16 @@ func (a *Activities) justSynced(o *addons.Addon) bool {
 	return o.Status.LastSynced != nil && a.Now().Sub(o.Status.LastSynced.Time) < messageAfter
 }
 
-// hasStatus is the cheap check of a rollout. It returns false on an error, which the full check reports.
+// hasHealthStatus reports whether the objects still have the given health status, using the cheap check of
+// Looker.Progress. It returns false on an error, so that the caller runs the full check and reports the error.
 func (a *Activities) hasStatus(ctx context.Context, inventory kept.Inventory, status string) bool {
 	now, err := a.Look.Progress(ctx, inventory)
 	return err == nil && string(now) == status
 }
 
-// healthChange returns the masked health and whether differs is true for it. It reads the secrets to mask only
-// if the unmasked health differs.
+// healthChange checks the health of the inventory. If differs returns true for the result, it returns that
+// result with secrets masked. To save requests, it reads the add-on's secrets only if the unmasked result
+// differs.
 func (a *Activities) healthChange(ctx context.Context, o *addons.Addon, inventory kept.Inventory, differs func(wire.AddonHealth) bool) (now wire.AddonHealth, changed bool, err error) {
 	raw, err := a.Look.RawHealth(ctx, inventory)
 	if err != nil {
@@ -87,8 +91,8 @@ func (a *Activities) healthChange(ctx context.Context, o *addons.Addon, inventor
 	return now, differs(now), nil
 }
 
-// secretsOf returns the mask for an add-on's values and applied render. With outcome.ErrLost,
-// the mask covers only the values.
+// secretsOf returns a mask for the secrets in an add-on's values and applied render. If the render is lost, it
+// returns outcome.ErrLost together with a mask for the values only.
 func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask, error) {
 	values, err := a.Look.Sources.Secrets(ctx, o)
 	if err != nil || o.Status.Sets == nil || o.Status.Sets.Render == "" {
@@ -98,7 +102,8 @@ func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask,
 	return look.Mask(applied.Set, values), classifyLost(err)
 }
 
-// masked returns err without the add-on's secrets, or the error from reading them.
+// maskError returns err with the add-on's secrets masked. If the secrets cannot be read, it returns that error
+// instead.
 func (a *Activities) masked(ctx context.Context, o *addons.Addon, err error) error {
 	secrets, readErr := a.secretsOf(ctx, o)
 	if readErr != nil {

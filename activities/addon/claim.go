@@ -15,8 +15,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Claim reads the current state of an Addon. It first adds the finalizer, so that nothing is applied for an
-// Addon that could disappear. An Addon that is already being deleted gets no finalizer.
+// Claim reads the state of an Addon that its workflow needs at the start of a reconcile. It first adds the
+// finalizer, so that the Addon cannot disappear while its objects are applied. An Addon that is already being
+// deleted gets no finalizer.
 func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonClaim, error) {
 	var claim wire.AddonClaim
 	o, found, err := a.get(ctx, ref)
@@ -90,8 +91,9 @@ func missingInventory(o *addons.Addon) string {
 		"or remove the annotation %s to leave the objects in the cluster", o.Status.ObjectsTotal, addons.AnnotationUninstall)
 }
 
-// uninstallHooks returns the hooks that an uninstall of o runs, or the problem that prevents it. A lost render
-// may have had hooks, and only the user can decide to skip them.
+// uninstallHooks returns the hooks that an uninstall of o runs, or a message that explains why the uninstall
+// cannot start. A lost render blocks the uninstall: it may have had delete hooks, and only the user can decide
+// to skip them.
 func (a *Activities) uninstallHooks(ctx context.Context, o *addons.Addon) (list []wire.AddonHook, problem string, err error) {
 	if !o.Uninstalls() || o.Spec.SkipHooks || o.Status.Sets == nil || o.Status.Sets.Render == "" {
 		return nil, "", nil

@@ -5,22 +5,23 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// sweepable reports whether a sweep should check a. The other add-ons are suspended, being deleted or already
-// being reconciled.
+// sweepable reports whether a sweep should check a. Sweeps skip add-ons that are suspended, being deleted,
+// being reconciled or Pending.
 func sweepable(a *addons.Addon) bool {
 	if !a.DeletionTimestamp.IsZero() || a.Suspended() {
 		return false
 	}
 	switch a.Status.Phase {
 	case addons.PhaseSyncing, addons.PhaseUninstalling, // in progress
-		addons.PhasePending, "": // awaits its first reconcile, or dependencies whose changes signal it
+		addons.PhasePending, "": // a signal will come: on creation, or when a dependency changes
 		return false
 	}
 	return true
 }
 
-// mayRecover reports whether the failed add-on a is worth retrying early, given a successful render: either no
-// sync had started, or the content differs from the one that failed.
+// mayRecover reports whether a failed add-on that now renders successfully should be retried before its backoff
+// ends. That is the case if it failed before a sync started, or if the rendered content differs from that of
+// the failed sync.
 func mayRecover(a *addons.Addon, observed *look.Look) bool {
 	return a.Status.Sync == nil || a.Status.Sync.Hash != observed.Render.Content
 }
@@ -59,13 +60,14 @@ func summarizeStatus(s *addons.AddonStatus) statusSummary {
 	return g
 }
 
-// contentChanged reports whether a Synced add-on renders other content than was applied, even if no object
-// needs a write. In other phases, the plan hash reveals the change.
+// contentChanged reports whether the content hash of a Synced add-on differs from the applied one. This can
+// happen although no object needs a write. In other phases, the plan hash reveals the change.
 func contentChanged(s *addons.AddonStatus, hash string) bool {
 	return s.Phase == addons.PhaseSynced && s.AppliedHash != hash
 }
 
-// warningChanged reports whether a synced add-on gained its first warning or lost its last.
+// warningChanged reports whether a warning appeared on a Synced add-on, or disappeared from it. It ignores
+// changes of the warning's text.
 func warningChanged(s *addons.AddonStatus, warning string) bool {
 	return s.Phase == addons.PhaseSynced && (s.Warning != "") != (warning != "")
 }

@@ -14,7 +14,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// compose builds the status that replaces old. It also returns the data that it read from the set store.
+// composeStatus builds the status that replaces old. The returned statusLists has the sets that the new status
+// refers to, and the warning Events for its plan.
 func (a *Activities) compose(ctx context.Context, old *addons.AddonStatus, in wire.AddonPublishInput) (addons.AddonStatus, *statusLists, error) {
 	s := toStatus(in.Status)
 	s.HookRuns = appendRuns(old.HookRuns, in.Ran)

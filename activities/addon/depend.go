@@ -75,8 +75,9 @@ func (n dependencyGraph) waitMessage() string {
 	return "waits for " + strings.Join(parts, "; ")
 }
 
-// stateOf describes an add-on that is not ready. The descriptions are coarse because its dependents' statuses
-// are not rewritten when it moves between such states.
+// stateOf describes an add-on that is not ready, for the status message of its dependents. The description is
+// deliberately coarse: dependents are not reconciled when the add-on moves from one unready phase to another,
+// so a more precise one would become stale.
 func stateOf(o *addons.Addon) string {
 	switch {
 	case o == nil:

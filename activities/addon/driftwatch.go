@@ -27,16 +27,16 @@ import (
 )
 
 const (
-	// driftDebounce gathers the changes of one kubectl command into one check.
+	// driftDebounce delays a check, so that one check covers all changes of a kubectl command.
 	driftDebounce = 300 * time.Millisecond
 	// driftPoll is how often the Addon cache is read for new kinds and finished syncs.
 	driftPoll    = 500 * time.Millisecond
 	driftWorkers = 4
 )
 
-// DriftWatcher watches the objects of all add-ons and signals a workflow when they differ from
-// its stored render. It confirms drift with a dry run first, so status updates and other
-// controllers' fields add no workflow history. Running several is safe.
+// DriftWatcher watches the objects of all add-ons, and signals an add-on's workflow when its objects differ
+// from its stored render. It confirms drift with a dry run first, so that status updates and changes to other
+// controllers' fields add nothing to the workflow's history. Several DriftWatchers can run at once.
 type DriftWatcher struct {
 	// Cache holds the Addons; Live reads them from the API server.
 	Cache, Live client.Reader
@@ -51,7 +51,7 @@ type DriftWatcher struct {
 	// queue holds add-on names. It is nil until Run.
 	queue   workqueue.TypedDelayingInterface[string]
 	retries workqueue.TypedRateLimiter[string]
-	// suspects are the objects to check, by add-on.
+	// suspects holds the IDs of the objects that may have drifted, by add-on name.
 	suspects map[string]sets.Set[string]
 }
 
@@ -87,7 +87,9 @@ type cachedInventory struct {
 	objects map[schema.GroupKind][]string
 }
 
-// follow watches the kinds in all inventories, and checks the objects of newly watched kinds.
+// updateWatches makes kinds watch exactly the kinds in the add-ons' inventories. When a watch becomes ready, it
+// schedules a check of that kind's objects, whose earlier changes went unreported. before is the result of the
+// previous call.
 func (w *DriftWatcher) follow(ctx context.Context, kinds *watch.Kinds, before inventories) inventories {
 	var all addons.AddonList
 	if err := w.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
@@ -115,7 +117,7 @@ func (w *DriftWatcher) inventory(ctx context.Context, a *addons.Addon, cached ca
 	}
 	owned, err := w.Look.Store.Inventory(ctx, a.Name, setstore.Digest(a.Status.Sets.Inventory))
 	if err != nil && !setstore.IsLost(err) {
-		return cached // the next poll retries; the workflow reports a lost inventory
+		return cached // the next poll retries; a lost inventory is cached as empty instead
 	}
 	out := cachedInventory{a.Status.Sets.Inventory, map[schema.GroupKind][]string{}}
 	for _, o := range owned {
@@ -124,7 +126,7 @@ func (w *DriftWatcher) inventory(ctx context.Context, a *addons.Addon, cached ca
 	return out
 }
 
-// suspect schedules a check of objects.
+// scheduleCheck schedules a drift check of the add-on's given objects after a delay.
 func (w *DriftWatcher) suspect(addon string, after time.Duration, objects ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -138,8 +140,8 @@ func (w *DriftWatcher) suspect(addon string, after time.Duration, objects ...str
 	w.queue.AddAfter(addon, after)
 }
 
-// due removes and returns the suspects of an add-on. Those that are backing off are returned as
-// delayed, and scheduled again.
+// takeDue removes the add-on's objects from w.suspects, and returns those that can be checked now. Objects that
+// are in backoff after repeated repairs are returned as delayed, and are scheduled again.
 func (w *DriftWatcher) due(addon string) (objects, delayed []string) {
 	w.mu.Lock()
 	all := w.suspects[addon].UnsortedList()
@@ -173,7 +175,8 @@ func (w *DriftWatcher) work(ctx context.Context) {
 	}
 }
 
-// check signals the add-on's workflow if any of objects has drifted, or any of delayed was rotated.
+// check signals the add-on's workflow if one of objects has drifted. The delayed objects are in backoff, and
+// are checked only for rotated values.
 func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed []string) error {
 	if len(objects)+len(delayed) == 0 {
 		return nil
@@ -181,7 +184,8 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed 
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	a := &addons.Addon{}
-	// Repeat the check with a live read: the changes may come from a sync that the cache does not show yet.
+	// Read the cache first, because it is cheap, and then the API server: the changes may come from a sync that
+	// the cache does not show yet.
 	for _, reader := range []client.Reader{w.Cache, w.Live} {
 		*a = addons.Addon{}
 		if err := reader.Get(ctx, client.ObjectKey{Name: name}, a); err != nil {
@@ -201,8 +205,8 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed 
 	return w.compare(ctx, a, objects)
 }
 
-// reportRotation signals a rotated value in objects that are backing off. Until it is stored, the
-// cluster has the only copy.
+// reportRotation signals the workflow, despite the backoff, if a delayed object has a rotated value such as a
+// new password (see Looker.Rotated). Until the workflow stores that value, the cluster has the only copy.
 func (w *DriftWatcher) reportRotation(ctx context.Context, a *addons.Addon, delayed []string) error {
 	if len(delayed) == 0 {
 		return nil
@@ -234,9 +238,10 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 	return nil
 }
 
-// checkPlan requests a reconcile if changes to objects have outdated the pending plan.
+// checkPlan plans the add-on again after objects changed, and requests a reconcile if the pending plan is
+// outdated.
 func (w *DriftWatcher) checkPlan(ctx context.Context, a *addons.Addon, objects []string) error {
-	for _, object := range objects { // a whole plan is expensive, so busy objects always back off
+	for _, object := range objects { // planning is expensive, so count it toward the backoff
 		w.backoff.Repaired(object, w.Look.Now())
 	}
 	observed, err := w.Look.Look(ctx, a)
@@ -257,7 +262,8 @@ func (w *DriftWatcher) report(ctx context.Context, a *addons.Addon, changed []pl
 	if err := w.Signal(ctx, drift); err != nil {
 		return err
 	}
-	// Accepting a rotated value is not a repair. If the check fails, the backoff applies.
+	// The workflow accepts a rotated value instead of reverting it, so a rotation does not count toward the
+	// backoff. If Rotated fails, the change counts as a repair.
 	if rotated, _ := w.Look.Rotated(ctx, a, selector(drift.Objects)); rotated {
 		return nil
 	}

@@ -15,12 +15,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// exporter is implemented by sources that can describe a release in Helm's terms.
+// exporter is implemented by look.Sources that can convert an applied render to a Helm release record.
 type exporter interface {
 	Export(ctx context.Context, a *addons.Addon, applied kept.Render) (*release.Release, error)
 }
 
-// EjectToHelm writes Helm's record of the applied release. It is idempotent.
+// EjectToHelm writes a Helm release record for the applied render, so that Helm can manage the release from now
+// on. It is idempotent.
 func (a *Activities) EjectToHelm(ctx context.Context, ref wire.AddonRef) error {
 	_, stop := startHeartbeat(ctx)
 	defer stop()

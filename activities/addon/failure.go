@@ -25,9 +25,9 @@ import (
 const (
 	// maxFailure bounds a failure message in a workflow history, in bytes.
 	maxFailure = 2 << 10
-	// maxServerErrorAttempts is how many attempts, about 30 seconds' worth, may get a transient error response
-	// before the sync fails. It covers an API server that is starting, or a webhook that the add-on itself
-	// installs.
+	// maxServerErrorAttempts is the number of attempts after which transient error responses from the API
+	// server fail the sync. The attempts take about 30 seconds, which allows for an API server that is
+	// starting, or for a webhook that the add-on itself installs.
 	maxServerErrorAttempts = 6
 )
 
@@ -37,7 +37,7 @@ type permanent struct{ error }
 func (p permanent) Is(target error) bool { return target == outcome.ErrPermanent }
 func (p permanent) Unwrap() error        { return p.error }
 
-// classify truncates err for a workflow history, and marks it permanent if it needs a change by the user.
+// classify truncates err for a workflow history, and marks it permanent if only the user can fix its cause.
 func classify(err error) error {
 	var objectErrs plan.Errors
 	isPermanent := errors.Is(err, plan.ErrEmpty) || errors.Is(err, look.ErrNoInventory) ||
@@ -51,15 +51,16 @@ func classify(err error) error {
 
 // failure is the classified error of an apply or removal.
 type failure struct {
-	// moved describes the objects that changed since planning, and failed describes a persistent failure. A
-	// retry resolves neither.
+	// moved describes the objects that changed since the plan was computed, and failed describes a persistent
+	// failure. Retrying the activity resolves neither.
 	moved, failed string
-	// retry is a transient error that is unrelated to the add-on.
+	// retry is a transient error, which the activity returns so that Temporal retries it.
 	retry error
 }
 
-// failureOf classifies the error of the given attempt. Persistent error responses become a failure that the
-// user sees. An unreachable API server is always retried, since no status could be written anyway.
+// failureOf classifies the error of an apply or removal. Transient error responses from the API server are
+// retried until attempt reaches maxServerErrorAttempts, and then become a failure that the user sees. An
+// unreachable API server is retried indefinitely, since no status could be written anyway.
 func failureOf(err error, secrets mask.Mask, attempt int) failure {
 	var out failure
 	var moved *apply.MovedError
@@ -96,7 +97,7 @@ func allTransient(objectErrs plan.Errors) bool {
 	return true
 }
 
-// allAnswered reports whether every error is a response from the API server.
+// allAPIResponses reports whether every error is a response from the API server, as opposed to a network error.
 func allAnswered(objectErrs plan.Errors) bool {
 	for _, one := range objectErrs {
 		if status := apierrors.APIStatus(nil); !errors.As(one, &status) {
@@ -126,8 +127,8 @@ func isTransient(err error) bool {
 		utilnet.IsConnectionReset(err) || utilnet.IsProbableEOF(err) || utilnet.IsHTTP2ConnectionLost(err)
 }
 
-// neverAccepted recognizes faults of the object that the API server reports as internal errors:
-// it is too large for etcd, or does not fit the schema.
+// isObjectFault reports whether message describes a permanent fault of the object, although the API server
+// returns it as an internal error: the object is too large for etcd, or does not fit the schema.
 func neverAccepted(message string) bool {
 	return slices.ContainsFunc([]string{
 		"request is too large", "message larger than max", "failed to create typed patch object", "to proper version",

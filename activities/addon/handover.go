@@ -11,9 +11,12 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// wake signals the add-ons that the new status of o affects. Those that wait for its objects are signalled when
-// a sync ends or o becomes blocked. If o is blocked by another add-on, it is signalled too, because that add-on
-// may have released the objects since o was planned.
+// signalAffected signals the add-ons that the new status of o may unblock. ended is true if a sync of o has
+// just ended.
+//
+// When a sync ends or o becomes blocked, it signals the add-ons that wait to take over objects from o. If o is
+// newly blocked by objects of another add-on, it also signals o itself, because the other add-on may have
+// released those objects since o was planned.
 func (a *Activities) wake(ctx context.Context, o *addons.Addon, old *addons.AddonStatus, ended bool) {
 	// The plan hash is not compared, because it may differ at each reconcile.
 	same := old.Phase == addons.PhaseBlocked && old.ObservedGeneration == o.Status.ObservedGeneration && old.Revision == o.Status.Revision
@@ -37,8 +40,9 @@ func (a *Activities) wake(ctx context.Context, o *addons.Addon, old *addons.Addo
 	}
 }
 
-// wakeDependents wakes the add-ons that may wait for this one to apply a commit. Its readiness
-// may have changed too briefly for the starter to notice.
+// signalDependents signals the dependents of o after o has applied new content, because they may be waiting for
+// o to apply the same commit. The starter signals them when the readiness of o changes, but it can miss a brief
+// change.
 func (a *Activities) wakeDependents(ctx context.Context, o *addons.Addon, old *addons.AddonStatus) {
 	if !old.Adopted || old.AppliedHash == o.Status.AppliedHash {
 		return
@@ -74,8 +78,8 @@ func (a *Activities) wakeWaiting(ctx context.Context, name string) error {
 	return nil
 }
 
-// resumePrunes wakes the add-ons that may have postponed a prune because of a broken add-on:
-// they have a warning, and more objects in their inventory than in their render.
+// resumePrunes signals the add-ons that may have postponed a prune, in case a broken add-on takes over the
+// object. They are recognized by having a warning, and more objects in their inventory than in their render.
 func (a *Activities) resumePrunes(ctx context.Context) {
 	var all addons.AddonList
 	err := a.Look.Neighbours.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy)

@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// maxSummary bounds the list of healed objects, in bytes.
+// maxSummary bounds a list of healed objects or of dependents, in bytes.
 const maxSummary = 512
 
 // Heal restores drifted objects from the stored render, without contacting the source. It
@@ -48,8 +48,8 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 
 func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift) (wire.AddonHealed, error) {
 	restored, summary := a.restore(ctx, o, d)
-	// An earlier attempt may have recreated objects without recording their UIDs, and a pending plan
-	// is outdated by any write.
+	// Request a full reconcile if an object was not restored, after a retry (the earlier attempt may have
+	// recreated objects without recording their UIDs), or if a plan is pending (any write outdates it).
 	out := wire.AddonHealed{Reconcile: restored < len(d.Changed) || d.Plan.Err() != nil || attempt(ctx) > 1 || hasPendingPlan(o)}
 	if d.Followed != nil {
 		render, err := a.Store.PutRender(ctx, o.Name, *d.Followed)
@@ -70,8 +70,8 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift) (
 	return out, err
 }
 
-// restore writes the restorable objects and records their UIDs in d.Inventory. An object that
-// fails holds up no other; the reconcile that follows retries it and reports the error.
+// restore writes the restorable objects and records their UIDs in d.Inventory. It continues past an object that
+// fails; the reconcile that follows retries that object and reports the error.
 func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.Drift) (restored int, summary string) {
 	items := map[manifest.ID]plan.Item{}
 	for _, item := range restorable(addon, d) {
@@ -94,7 +94,7 @@ func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.D
 }
 
 // healsAutomatically reports whether drift in a is corrected without approval. That includes an add-on that is
-// in Error or waits for a decision, as long as its last sync completed.
+// in Error or has a plan awaiting approval, as long as its last sync completed.
 func healsAutomatically(a *addons.Addon) bool {
 	return look.Settled(a) && !a.Spec.ManualSync && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError || hasPendingPlan(a))
 }
@@ -109,15 +109,17 @@ func selector(names []string) func(manifest.ID) bool {
 	return func(id manifest.ID) bool { return set.HasAny(wire.AllObjects, id.String()) }
 }
 
-// restorable returns the drifted items that are the add-on's own and need no decision.
+// restorable returns the drifted items that can be restored without approval: those that belong to this add-on,
+// are not blocked, and are not part of a pending plan.
 func restorable(a *addons.Addon, d *look.Drift) []plan.Item {
 	return slices.DeleteFunc(slices.Clone(d.Changed), func(item plan.Item) bool {
 		return item.Blocked != "" || item.Approval != "" || item.Adopts || plan.IsAddon(item.Owner) || inPendingPlan(a, item.ID)
 	})
 }
 
-// inPendingPlan reports whether a waiting plan may change the object. Someone may be making that
-// change by hand, such as deleting an object with an immutable field.
+// inPendingPlan reports whether a plan that is blocked or awaits approval may change the object. Such an object
+// is not healed, because a user may be making the planned change by hand, for example by deleting an object
+// with an immutable field.
 func inPendingPlan(a *addons.Addon, id manifest.ID) bool {
 	p := a.Status.Plan
 	if !hasPendingPlan(a) || p == nil || look.Held(a) { // after a rollback, the applied render is the desired state

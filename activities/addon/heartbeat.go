@@ -12,7 +12,7 @@ import (
 )
 
 // PulseEvery is the heartbeat interval of the add-on activities. It is short because an activity learns of its
-// cancellation only from a heartbeat response, and a user waits for that.
+// cancellation only from a heartbeat response, and a user may be waiting for the activity to stop.
 const PulseEvery = 2 * time.Second
 
 // maxProgress bounds the progress message in a heartbeat, in bytes.

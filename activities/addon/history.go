@@ -15,7 +15,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// resume restores the release history that an earlier Addon of the same name left behind.
+// resumeHistory copies into the status of a new Addon the release history that was saved for an earlier Addon
+// of the same name, provided that the release is still installed.
 func (a *Activities) resume(ctx context.Context, o *addons.Addon) error {
 	if o.Status.Adopted || o.Status.Sync != nil || hasInventory(&o.Status) {
 		return nil
@@ -38,7 +39,7 @@ func (a *Activities) resume(ctx context.Context, o *addons.Addon) error {
 
 func hasInventory(s *addons.AddonStatus) bool { return s.Sets != nil && s.Sets.Inventory != "" }
 
-// stillInstalled reports whether a history still describes the cluster: some of its objects
+// stillInstalled reports whether the saved release history s still describes the cluster: some of its objects
 // exist, and Helm has not taken the release over.
 func (a *Activities) stillInstalled(ctx context.Context, o *addons.Addon, s *addons.AddonStatus) (bool, error) {
 	inventory, err := a.Store.Inventory(ctx, o.Name, setstore.Digest(s.Sets.Inventory))
@@ -54,7 +55,7 @@ func (a *Activities) stillInstalled(ctx context.Context, o *addons.Addon, s *add
 	remains := true
 	for _, owned := range inventory {
 		if owned.ID.Kind == "Namespace" || manifest.IsDefinition(owned.ID.GroupKind) {
-			continue // these outlast any removal
+			continue // these survive an uninstall, so they prove nothing
 		}
 		live, err := a.Look.Metadata(ctx, owned.ID)
 		if remains = live.UID != ""; remains || err != nil {
@@ -69,12 +70,13 @@ func (a *Activities) takenByHelm(ctx context.Context, o *addons.Addon, s *addons
 		return false, nil
 	}
 	last, err := a.Look.Cluster.HelmRelease(ctx, o.Spec.Namespace, o.Release())
-	// LastSynced has whole seconds, and an adoption may follow Helm's deployment within one.
+	// Compare whole seconds. LastSynced is truncated, so an adoption in the same second as Helm's deployment
+	// would otherwise appear to precede it.
 	return last != nil && last.Info != nil && last.Info.LastDeployed.Unix() > s.LastSynced.Unix(), err
 }
 
-// saveHistory stores the release history if the new status changes it. A sync in progress is stored when it
-// ends, or when its Addon is deleted.
+// saveHistory stores the release history if the new status changes it. It stores nothing while a sync is in
+// progress; the history is saved when the sync ends, or when the Addon is deleted.
 func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) error {
 	if !hasInventory(now) || now.Phase == addons.PhaseSyncing || now.Phase == addons.PhaseUninstalling {
 		return nil
@@ -92,7 +94,8 @@ func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now 
 	return a.Store.PutStatus(ctx, o, now)
 }
 
-// releases returns status.releases for the new status, given the old one.
+// releases returns status.releases for the new status, given the old one. Beyond MaxReleases it drops the
+// oldest record, but never the only healthy one, which is the target of an automatic rollback.
 func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.ReleaseRecord {
 	all := old.ReleaseHistory()
 	if next, ok := finishedRelease(old, now, in); ok {
@@ -131,7 +134,8 @@ func finishedRelease(old, now *addons.AddonStatus, in wire.AddonPublishInput) (r
 	return r, r.Description != ""
 }
 
-// describe names the sync of this content, or returns "" if it only corrects drift.
+// describeSync returns the release description, such as "install" or "rollback to 2", for a sync of the content
+// with the given hash. It returns "" if the sync only corrects drift.
 func describe(old *addons.AddonStatus, hash string) string {
 	if sync := old.Sync; sync != nil && sync.Hash == hash {
 		switch sync.Lifecycle {
@@ -150,8 +154,8 @@ func describe(old *addons.AddonStatus, hash string) string {
 	return ""
 }
 
-// appendRelease assigns next its revision number and appends it. A retry replaces the record of the failed
-// attempt instead.
+// appendRelease assigns next its revision number and appends it to all. If next is a retry of the last record,
+// which failed, it replaces that record instead.
 func appendRelease(all []addons.ReleaseRecord, next addons.ReleaseRecord) []addons.ReleaseRecord {
 	if len(all) == 0 {
 		next.Number = max(next.Number, 1)
@@ -167,7 +171,7 @@ func appendRelease(all []addons.ReleaseRecord, next addons.ReleaseRecord) []addo
 	return append(all, next)
 }
 
-// endRollbackRequest removes the annotation of a rollback that has finished.
+// endRollbackRequest removes the annotation that requested a rollback, once that rollback has succeeded.
 func (a *Activities) endRollbackRequest(ctx context.Context, o *addons.Addon, in wire.AddonPublishInput) error {
 	number, requested := o.RollbackRequest()
 	finished := in.Ended != nil && in.Ended.Outcome == wire.OutcomeSucceeded && in.Render != "" && in.Status.Sync == nil

@@ -13,16 +13,18 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// statusLists fills in the lists of a status from the set store.
+// statusLists fills in the lists of a status (objects, hooks and plan items) from the set store. The workflow
+// carries only the digests of the sets.
 type statusLists struct {
 	store kept.Store
 	addon string
 	old   *addons.AddonStatus
 	// versions holds each object's API version, which an inventory does not record.
 	versions map[manifest.ID]string
-	// needed are the sets that must not be evicted.
+	// needed are the sets that the new status refers to, which must not be evicted.
 	needed []setstore.Digest
-	// warnings are the Events for a plan that the old status did not have.
+	// warnings are the Events for Secrets that the plan regenerates. There are none if the old status had the
+	// same plan.
 	warnings []events.Event
 	// lastRender caches the render with the digest lastDigest.
 	lastRender kept.Render
@@ -70,7 +72,7 @@ func (l *statusLists) reuseOld(s *addons.AddonStatus) {
 	}
 }
 
-// fillHooks lists the hooks of render d. Without that render, the old list is retained.
+// fillHooks lists the hooks of render d. If d is empty or not in the store, the old list is retained.
 func (l *statusLists) fillHooks(ctx context.Context, s *addons.AddonStatus, d setstore.Digest) error {
 	s.Hooks = l.old.Hooks
 	if d == "" {
@@ -78,7 +80,7 @@ func (l *statusLists) fillHooks(ctx context.Context, s *addons.AddonStatus, d se
 	}
 	r, err := l.render(ctx, d)
 	switch {
-	case setstore.IsLost(err): // a reconcile with nothing to do stores nothing
+	case setstore.IsLost(err): // a reconcile with nothing to do does not store its render
 		return nil
 	case err != nil:
 		return err

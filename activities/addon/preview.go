@@ -44,7 +44,8 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	return out, err
 }
 
-// awaitDependencies wakes and names the dependencies that must apply the same commit first.
+// awaitDependencies signals the dependencies of o that must apply the latest commit before o does. It returns a
+// status message that names the first of them, or "" if there are none.
 func (a *Activities) awaitDependencies(ctx context.Context, o *addons.Addon) (string, error) {
 	behind, err := a.Look.Neighbours.Behind(ctx, o)
 	if len(behind) == 0 {

@@ -16,8 +16,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Publish writes an Addon's status. The sequence number fences the write, because a lost reply can repeat the
-// activity and a newer status may exist. Lists come from the set store and the previous status.
+// Publish writes an Addon's status. The write is fenced by the sequence number: Temporal may repeat the
+// activity after a lost reply, when a newer status already exists. The status's lists are not part of the
+// input, and are filled in from the set store and the previous status.
 func (a *Activities) Publish(ctx context.Context, in wire.AddonPublishInput) error {
 	o, found, err := a.get(ctx, in.Addon)
 	if err != nil {
@@ -56,20 +57,21 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	// Only the attempt that stores a status records its Events.
 	a.Events.Tell(o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
 	a.wake(ctx, o, old, in.Ended != nil)
-	// Eviction scans the Secrets of all add-ons, so skip it until a sync has superseded some sets.
+	// Eviction makes the API server scan the Secrets of all add-ons, so skip it unless a finished sync may have
+	// superseded some sets. A first install supersedes none.
 	installed := in.Status.Phase == wire.AddonSynced && !old.Adopted
 	if fromStatus(old).Sets == in.Status.Sets || in.Status.Phase == wire.AddonSyncing || installed {
 		return nil
 	}
 	if err := a.Store.Evict(ctx, in.Addon.Name, sets.needed); err != nil {
-		// A later change evicts the remaining sets.
+		// The next status that changes the sets evicts again.
 		a.Log.WarnContext(ctx, "failed to evict old sets of an add-on", slog.String("addon", in.Addon.Name), slog.Any("error", err))
 	}
 	return nil
 }
 
-// checkSequence reports whether the status is already stored, or returns outcome.ErrSuperseded if it must not
-// be written.
+// checkSequence reports whether the status in the input is already stored. It returns outcome.ErrSuperseded if
+// that status must not be written.
 func checkSequence(o *addons.Addon, in wire.AddonPublishInput) (done bool, err error) {
 	switch sequence := in.Status.Sequence; {
 	case o.Status.Sequence > sequence:
@@ -84,8 +86,9 @@ func checkSequence(o *addons.Addon, in wire.AddonPublishInput) (done bool, err e
 	return false, nil
 }
 
-// racesWithApproval reports whether spec.syncRequest was raised after the claim that s is based on, and s has
-// another plan than the user saw. Publishing s would make the request approve that unseen plan.
+// racesWithApproval reports whether a user raised spec.syncRequest while s was being computed, and s has a
+// different plan than the stored one, which the user saw. Publishing s would make the request approve a plan
+// that was never reviewed.
 func racesWithApproval(o *addons.Addon, s wire.AddonStatus) bool {
 	return s.ObservedGeneration != o.Generation && o.Spec.SyncRequest > s.AppliedSyncRequest &&
 		s.PlanHash != "" && s.PlanHash != hashOf(&o.Status)

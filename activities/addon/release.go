@@ -16,8 +16,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// Release removes the finalizer. Before that it stores the release history, or deletes it after an uninstall or
-// eject. It is idempotent.
+// Release removes the finalizer of an Addon that is being deleted. It first saves the release history, or
+// deletes the history if the add-on was uninstalled or ejected. It is idempotent.
 func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) error {
 	o, found, err := a.get(ctx, in.Addon)
 	if err != nil || !found {
@@ -41,8 +41,8 @@ func (a *Activities) Release(ctx context.Context, in wire.AddonReleaseInput) err
 	return a.removeFinalizer(ctx, o, event)
 }
 
-// dropHistory first removes the annotations of a finished uninstall or eject, which would make a
-// later claim look for the deleted render.
+// dropHistory deletes the release history and the sets of o. It first removes the uninstall and eject
+// annotations; otherwise a later Claim would look for the deleted render.
 func (a *Activities) dropHistory(ctx context.Context, o *addons.Addon) error {
 	if o.Uninstalls() || o.Ejects() {
 		err := a.patch(ctx, o, "finish the removal of", func() {
@@ -56,7 +56,8 @@ func (a *Activities) dropHistory(ctx context.Context, o *addons.Addon) error {
 	return a.Store.Drop(ctx, o.Name)
 }
 
-// keepHistory stores the history for the next Addon of this name, unless its inventory is lost.
+// keepHistory saves the release history for the next Addon of this name. Without a readable inventory, it
+// deletes the history and the sets instead.
 func (a *Activities) keepHistory(ctx context.Context, o *addons.Addon) error {
 	if !hasInventory(&o.Status) {
 		return a.Store.Drop(ctx, o.Name)

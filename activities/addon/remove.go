@@ -95,8 +95,9 @@ func (a *Activities) startedHooks(ctx context.Context, o *addons.Addon) ([]manif
 	return all, nil
 }
 
-// removalFailure converts the error of a removal into the activity's result. An object that changed meanwhile
-// causes a retry, which is safe because a removal's plan is not reviewed.
+// removalFailure converts the error of a removal into the activity's result. If an object changed since the
+// removal was planned, the activity is retried and plans again. That is safe because a removal's plan needs no
+// approval.
 func removalFailure(ctx context.Context, out wire.AddonRemoved, err error, secrets mask.Mask) (wire.AddonRemoved, error) {
 	e := failureOf(err, secrets, attempt(ctx))
 	if out.Failed = e.failed; out.Failed == "" && e.moved != "" {

@@ -17,8 +17,9 @@ import (
 	"example.com/fairlead/internal/pkg/origin"
 )
 
-// addFinalizer adds the finalizer and records o as its own origin. A restored Addon first waits for the rest of
-// its backup: without it, a sync would be an install with hooks and new passwords.
+// addFinalizer adds the finalizer, and records the UID of o in its origin annotation, by which a copy restored
+// from a backup is recognized later. If o is such a copy, it first waits for the rest of the backup; otherwise
+// the next sync would be a fresh install, which runs hooks and generates new passwords.
 func (a *Activities) addFinalizer(ctx context.Context, o *addons.Addon) error {
 	finalized := slices.Contains(o.Finalizers, addons.Finalizer)
 	if finalized && origin.Of(o).UID == o.UID {
@@ -36,7 +37,7 @@ func (a *Activities) addFinalizer(ctx context.Context, o *addons.Addon) error {
 	if err := a.Store.AdoptRestoredKey(ctx); err != nil {
 		return err
 	}
-	// The optimistic lock keeps a concurrent deletion from getting a finalizer.
+	// The patch has an optimistic lock, so it fails if the Addon's deletion began in the meantime.
 	return a.patch(ctx, o, "add the finalizer to", func() {
 		if origin.Set(o, o.UID, ""); !finalized {
 			o.Finalizers = append(o.Finalizers, addons.Finalizer)
@@ -44,10 +45,11 @@ func (a *Activities) addFinalizer(ctx context.Context, o *addons.Addon) error {
 	})
 }
 
-// restoredWith returns the object whose restore brought o into the cluster: o itself, or the
-// GitSync that has just created it. It returns nil if there is none.
+// restoredWith returns the object that was restored from a backup and brought o into the cluster: o itself, or
+// the GitSync that has just created o. It returns nil if neither was restored.
 func (a *Activities) restoredWith(ctx context.Context, o *addons.Addon) (metav1.Object, error) {
-	// The backup of an earlier release has the finalizer, but no origin.
+	// An Addon from a backup of an earlier Fairlead version has no origin annotation. It is recognized by
+	// having the finalizer but no status.
 	if o.Annotations[origin.Annotation] == "" && o.Status.Sequence == 0 && slices.Contains(o.Finalizers, addons.Finalizer) {
 		if err := a.patch(ctx, o, "record the origin of", func() { origin.Set(o, origin.UnknownUID, "") }); err != nil {
 			return nil, err
@@ -68,15 +70,16 @@ func (a *Activities) restoredWith(ctx context.Context, o *addons.Addon) (metav1.
 		return &g, nil
 	}
 	if patch := client.MergeFrom(g.DeepCopy()); origin.Set(&g, g.UID, "") {
-		// Best effort: the RBAC rules of earlier releases forbid it, and the next Addon tries again.
+		// Best effort: the RBAC rules of earlier Fairlead versions forbid this patch, and it is tried again for
+		// the GitSync's next Addon.
 		_ = a.Client.Patch(ctx, &g, patch, kube.FieldOwner)
 	}
 	return nil, nil
 }
 
 // awaitRestore returns an *outcome.NotYet while a part of o's backup is missing and may still arrive. When the
-// wait ends, it resumes the release history even if no object arrived, so that generated passwords are
-// retained.
+// wait expires, it resumes the release history even if the add-on's objects are still missing, so that
+// generated passwords are retained.
 func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored metav1.Object) error {
 	status, found := o.Status, hasInventory(&o.Status)
 	if !found {
@@ -105,8 +108,8 @@ func (a *Activities) awaitRestore(ctx context.Context, o *addons.Addon, restored
 	return nil
 }
 
-// missingPart describes the first stored set or object of a release that does not exist, or
-// returns "".
+// missingPart describes the first stored set or live object of a release that is missing. It returns "" if the
+// release is complete.
 func (a *Activities) missingPart(ctx context.Context, addon string, sets *addons.Sets) (string, error) {
 	inventory, err := a.Store.Inventory(ctx, addon, setstore.Digest(sets.Inventory))
 	if err == nil && sets.Render != "" {

@@ -11,7 +11,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// toStatus converts w to an API status. The lists are empty, because w does not carry them.
+// toStatus converts the workflow's status to an API status. The lists are left empty, because the workflow does
+// not carry them.
 func toStatus(w wire.AddonStatus) addons.AddonStatus {
 	s := addons.AddonStatus{
 		Phase:              addons.Phase(w.Phase),

@@ -44,7 +44,8 @@ func statusEvents(old, now *addons.AddonStatus, in wire.AddonPublishInput) []eve
 	if !isRetry(old, now, in.Ended) {
 		out = append(out, phaseEvents(old, now, in.Ended)...)
 	}
-	// A later check of the same content can add a warning, and only the text tells warnings apart.
+	// Compare the text: a later reconcile of the same content can add a warning, and warnings have no other
+	// identity.
 	if now.Warning != "" && now.Warning != old.Warning {
 		out = append(out, events.Warning(eventWarning, now.Warning))
 	}
@@ -56,8 +57,8 @@ func regeneratedEvent(i plan.Item) events.Event {
 		strings.Join(i.Regenerated, ", "), i.ID))
 }
 
-// syncEndEvents returns the Events for the end of a sync. A failure is left to the Event of the phase that
-// follows.
+// syncEndEvents returns the Events for the end of a sync. It returns none for a failed sync, which phaseEvents
+// reports with the phase that follows.
 func syncEndEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
 	switch {
 	case end == nil:
@@ -108,8 +109,9 @@ func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.
 	return nil
 }
 
-// isRetry reports whether now only reflects a retry: an uninstall that resumes after an error, or a repeated
-// failure. The workflow reports the end of a sync only for a failure that differs from the previous one.
+// isRetry reports whether the new status only reflects a retry, which needs no phase Event: an uninstall
+// resumes after an error, or a sync fails again as before. In the second case end is nil, because the workflow
+// reports the end of a failed sync only if the failure differs from the previous one.
 func isRetry(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) bool {
 	switch {
 	case now.Phase == addons.PhaseUninstalling:

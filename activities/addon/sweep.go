@@ -21,7 +21,7 @@ import (
 const (
 	// checkTimeout bounds the check of one add-on, so that it cannot use up the whole sweep's time.
 	checkTimeout = 2 * time.Minute
-	// maxProblem bounds the text in a result, in bytes.
+	// maxProblem bounds the error message in a sweep's result, in bytes.
 	maxProblem = 500
 )
 
@@ -31,7 +31,7 @@ type Workflows interface {
 	AddonChanged(ctx context.Context, ref wire.AddonRef) error
 	// AddonMoved signals that the add-on's source or values changed, so that a failed add-on retries at once.
 	AddonMoved(ctx context.Context, ref wire.AddonRef) error
-	// AddonRunning reports whether the workflow is running. Unlike the list, it is never stale.
+	// AddonRunning reports whether the workflow is running. Unlike ListAddonsRunning, it is never stale.
 	AddonRunning(ctx context.Context, ref wire.AddonRef) (bool, error)
 	// ListAddonsRunning returns the IDs of the running workflows. The result may be stale.
 	ListAddonsRunning(ctx context.Context) (map[string]bool, error)
@@ -131,8 +131,8 @@ func (s *Sweep) visit(ctx context.Context, a *addons.Addon, listed bool) (starte
 	return false, true, problem
 }
 
-// signalFor returns the signal to send to the workflow of a after a check, or nil, and the error to report for
-// the sweep.
+// signalFor decides what follows the check of a. It returns the function that signals the add-on's workflow, or
+// nil if no signal is needed, and the error to include in the sweep's result.
 func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) (signal func(context.Context, wire.AddonRef) error, problem error) {
 	if a.Status.Phase != addons.PhaseError {
 		if checkErr == nil && !differs(a, observed) {
@@ -143,7 +143,7 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) 
 	switch { // the status already reports the error
 	case checkErr == nil && mayRecover(a, observed):
 		return s.Workflows.AddonMoved, nil
-	case a.Status.NextTry == nil: // a dependency cycle: breaking it signals only adjacent add-ons
+	case a.Status.NextTry == nil: // a dependency cycle; when it is broken, only direct dependents are signalled
 		return s.Workflows.AddonChanged, nil
 	}
 	return nil, nil

@@ -20,14 +20,16 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// mayHoldValues excludes the Secrets that come in thousands: sets, Helm's records and pool logins.
+// mayHoldValues is the label selector of the watches. It excludes the Secrets that can number in the thousands
+// and hold no values: stored sets, Helm's release records and the credentials of proxy pools.
 const mayHoldValues = setstore.NotStored + ",owner!=helm,!" + crawl.LabelPool
 
 // ValuesWatcher triggers a reconcile when a Secret or ConfigMap that an Addon refers to changes.
 // It reads only metadata. Changes that it misses are found by the next sweep.
 type ValuesWatcher struct {
 	Metadata metadata.Interface
-	// Namespace is the system namespace. It is the only one watched if the others are forbidden.
+	// Namespace is Fairlead's system namespace. If RBAC forbids watching all namespaces, only this one is
+	// watched.
 	Namespace string
 	// Cache holds the Addons.
 	Cache     client.Reader
@@ -54,7 +56,8 @@ func (w *ValuesWatcher) Run(ctx context.Context) {
 	running.Wait()
 }
 
-// onlyIdentity drops labels and annotations, which can hold a copy of the data.
+// onlyIdentity is an informer transform that retains only an object's namespace, name and resourceVersion.
+// Annotations such as last-applied-configuration can hold a copy of a Secret's data.
 func onlyIdentity(object any) (any, error) {
 	if o, ok := object.(*metav1.PartialObjectMetadata); ok {
 		o.ObjectMeta = metav1.ObjectMeta{Namespace: o.Namespace, Name: o.Name, ResourceVersion: o.ResourceVersion}

@@ -16,8 +16,8 @@ import (
 
 const (
 	verifyEvery = time.Second
-	// stableFor is how long workloads must stay healthy. A container without a readiness probe
-	// is ready between its crashes.
+	// stableFor is how long workloads must stay healthy for an upgrade to pass. A single check is not enough,
+	// because a crashing container without a readiness probe is ready between its crashes.
 	stableFor = 15 * time.Second
 )
 

@@ -44,7 +44,8 @@ type Done struct {
 	UID types.UID
 	// Written is false if the object was already in the planned state.
 	Written bool
-	// Warns is set if the write found a warning that the plan lacks, or skipped a failed object.
+	// Warns is set if the object has a warning that the plan does not show, or was skipped because of
+	// plan.Item.Failed.
 	Warns bool
 }
 
@@ -134,7 +135,7 @@ func (a *Applier) applyItem(ctx context.Context, rechecks *plan.Rechecks, item p
 		return Done{ID: item.ID, UID: item.UID, Warns: item.Failed != ""}, nil
 	}
 	if body := rechecks.Creation(item); body != nil {
-		// A failure is diagnosed by the checked write below.
+		// Fast path for a new object. If the write fails, checkAndWrite finds out why.
 		if uid, err := a.write(ctx, rechecks.Request, item, body); err == nil {
 			a.report("%s: %s", item.Action, item.ID)
 			return Done{ID: item.ID, UID: uid, Written: true}, nil
@@ -174,14 +175,15 @@ func isDone(item plan.Item) bool {
 	return item.Action == plan.Unchanged && !item.Unmarked && item.Blocked == ""
 }
 
-// matchesPlan reports whether fresh is the planned action or its remainder: an object that is to be replaced
-// may already have been deleted.
+// matchesPlan reports whether fresh, the replanned item, is still covered by the reviewed one. It is if the
+// change is the same, is already complete, or is a replacement whose deletion has already happened.
 func matchesPlan(planned, fresh plan.Item) bool {
 	return fresh.Hash == planned.Hash || fresh.Action == plan.Unchanged ||
 		planned.Action == plan.Replace && fresh.Action == plan.Create
 }
 
-// write writes body. It fails with a conflict if the object changed since fresh was planned.
+// write writes body, the object of the replanned item fresh. It fails with a conflict if the live object
+// changed since fresh was planned.
 func (a *Applier) write(ctx context.Context, r plan.Request, fresh plan.Item, body *unstructured.Unstructured) (types.UID, error) {
 	resource, err := a.resource(fresh.ID, fresh.Version)
 	if err != nil {
@@ -213,8 +215,8 @@ func (a *Applier) write(ctx context.Context, r plan.Request, fresh plan.Item, bo
 	return written.GetUID(), nil
 }
 
-// put applies body. A new shared object is created instead, which fails if another add-on has created it
-// meanwhile.
+// put writes body with server-side apply. A shared object that does not exist yet is written with Create
+// instead, so that the write fails if another add-on has created it in the meantime.
 func put(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item, body *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	if fresh.Shared && fresh.Action == plan.Create {
 		return resource.Create(ctx, body, metav1.CreateOptions{FieldManager: addons.FieldManager})

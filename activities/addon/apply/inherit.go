@@ -18,8 +18,9 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// inherit transfers the fields of former managers to the add-on, so that the apply removes the unrendered ones
-// and solely owns the rest. It returns the resourceVersion for the apply.
+// inheritFields transfers the fields of the object's former managers (see plan.Former) to the add-on's field
+// manager. The apply that follows then removes those that are not rendered, and becomes the sole owner of the
+// rest. inheritFields returns the resourceVersion for that apply.
 func (a *Applier) inherit(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item) (string, error) {
 	live, err := resource.Get(ctx, fresh.ID.Name, metav1.GetOptions{})
 	if err != nil {
@@ -31,8 +32,9 @@ func (a *Applier) inherit(ctx context.Context, resource dynamic.ResourceInterfac
 	return takeFields(ctx, resource, live, plan.Former)
 }
 
-// rewrite creates or updates a whole object. It then records the written fields as applied, so
-// that a later server-side apply can remove them.
+// rewrite creates or updates a whole object, for changes that server-side apply cannot express. It then moves
+// the written fields to the add-on's Apply entry in managedFields, so that a later server-side apply can remove
+// them.
 func rewrite(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item, body *unstructured.Unstructured) (_ types.UID, err error) {
 	if body.GetResourceVersion() == "" {
 		body, err = resource.Create(ctx, body, metav1.CreateOptions{FieldManager: addons.FieldManager})

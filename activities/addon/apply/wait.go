@@ -24,7 +24,8 @@ const (
 	pollInterval = 250 * time.Millisecond
 	// servedTimeout is how long the API server may take to serve a new kind.
 	servedTimeout = time.Minute
-	// minDeletionWait gives an object time for one check even if others used up the shared deadline.
+	// minDeletionWait is the minimum wait for one deletion, so that the object is checked even if others have
+	// used up the stage's deadline.
 	minDeletionWait = time.Second
 )
 
@@ -141,7 +142,7 @@ func (a *Applier) remove(ctx context.Context, resource dynamic.ResourceInterface
 	return err
 }
 
-// waitDeleted waits until the deadline for the object's deletion, and reports the finalizers that block it.
+// waitDeleted waits for the object's deletion until the deadline, and reports the finalizers that block it.
 func (a *Applier) waitDeleted(ctx context.Context, resource dynamic.ResourceInterface, id manifest.ID, uid types.UID, deadline time.Time) error {
 	var blockers []string
 	reported := false

@@ -30,12 +30,12 @@ type Owned struct {
 	Ends bool
 }
 
-// Check returns the health of the least healthy object. Its message comes from the object's
-// controller, so it may be long and contain secrets: see Brief. An object whose API or permission
-// is lacking is Unknown, never Missing. An API server outage is an error, not bad health.
+// Check returns the health of the least healthy object. The message comes from the object's controller, so it
+// may be long and contain secrets; see Brief. An object is Unknown, not Missing, if its API is unavailable or
+// reading it is forbidden. An API server outage is returned as an error.
 //
-// reader must not be a cache. mapper is queried once per kind; if it predates a change of the
-// served versions, those kinds are Unknown.
+// reader must not be a cache. mapper is queried once per kind. If it returns a version that is no longer
+// served, the objects of that kind are Unknown.
 func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.Health, error) {
 	sum, err := summarize(ctx, reader, mapper, objects)
 	if err != nil {
@@ -83,7 +83,7 @@ type finding struct {
 
 	id    manifest.ID
 	index int
-	// selector selects the object's pods. It is nil for other objects than workloads.
+	// selector selects the object's pods. It is nil unless the object is a workload.
 	selector map[string]any
 }
 

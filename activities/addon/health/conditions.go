@@ -9,8 +9,9 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// normalizeStatus returns a copy of live whose observedGeneration and conditions have the conventional types or
-// are removed. kstatus fails on other types, such as the string observedGeneration of Argo Rollouts.
+// normalizeStatus returns a copy of live in which observedGeneration and the conditions have their conventional
+// types. Values that cannot be converted are removed. kstatus fails on other types, such as the string
+// observedGeneration of Argo Rollouts.
 func normalizeStatus(live *unstructured.Unstructured) *unstructured.Unstructured {
 	object := maps.Clone(live.Object)
 	delete(object, "status")

@@ -25,8 +25,8 @@ func selectorOf(live *unstructured.Unstructured) map[string]any {
 	return selector
 }
 
-// podProblem explains why a workload's pods are not running, which the workload's status does not. It is best
-// effort, and returns "" on any error.
+// podProblem explains why a workload's pods are not running, since the workload's own status does not give the
+// cause. It is best effort, and returns "" on any error.
 func podProblem(ctx context.Context, reader client.Reader, f finding) string {
 	var of metav1.LabelSelector
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(f.selector, &of); err != nil {

@@ -15,13 +15,14 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// kind is the REST mapping of a kind, or the error from resolving it.
+// kindMapping is the REST mapping of a kind, or the error from resolving it.
 type kind struct {
 	mapping *meta.RESTMapping
 	err     error
 }
 
-// mapKinds resolves each kind once, because mappers repeat discovery at each query for an unserved kind.
+// mapKinds resolves each kind only once, because a mapper may repeat API discovery every time it is asked for a
+// kind that is not served.
 func mapKinds(mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kind {
 	kinds := map[schema.GroupKind]kind{}
 	for _, o := range objects {
@@ -68,8 +69,8 @@ func read(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind
 	return &unstructured.Unstructured{Object: object}, err
 }
 
-// readErrorVerdict converts a read error into a verdict. It returns err if that is not specific to the object
-// or its kind.
+// readErrorVerdict converts the error from reading an object into a verdict. An error that is not specific to
+// the object or its kind, such as an API server outage, is returned instead.
 func readErrorVerdict(k kind, o Owned, err error) (Verdict, error) {
 	switch {
 	case meta.IsNoMatchError(err), isNotServed(err):

@@ -20,10 +20,11 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// minJobTTL is the minimum TTL of a hook Job until its result is recorded.
+// minJobTTL is the minimum ttlSecondsAfterFinished with which a hook Job is created, so that the cluster does
+// not delete the Job before its result is recorded. restoreTTL then sets the rendered value.
 const minJobTTL = time.Hour
 
-// maxName bounds the name of a Job or Pod, and maxBase its generateName prefix.
+// maxName bounds the name of a Job or Pod, and maxBase the part of that name that comes from generateName.
 const maxName, maxBase = 63, 55
 
 // maxRun bounds a run ID, in bytes.

@@ -37,7 +37,8 @@ func (r *Runner) Failed(ctx context.Context, failed Ran, before []Ran) error {
 	return errors.Join(failures...)
 }
 
-// finish deletes this run's object if h has the policy, and otherwise restores its TTL.
+// finish deletes this run's object if h has the given delete policy. Otherwise it restores the TTL that was
+// extended to minJobTTL. A CRD is never deleted.
 func (r *Runner) finish(ctx context.Context, h Ran, policy manifest.DeletePolicy) error {
 	o, err := h.object()
 	if err != nil {

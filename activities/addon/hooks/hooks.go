@@ -25,7 +25,7 @@ type Runner struct {
 	Addon string
 }
 
-// Logs returns the end of a container's log, at most last bytes.
+// Logs returns the end of a container's log. last is the maximum number of bytes.
 type Logs func(ctx context.Context, namespace, pod, container string, last int64) (string, error)
 
 // FailedError reports that a hook failed or timed out. Retrying the call does not help.
@@ -43,9 +43,10 @@ func (e *FailedError) Error() string { return "hook " + e.ID.String() + " " + e.
 type Ran struct {
 	manifest.Hook
 
-	// Run is unique per sync, event and hook.
+	// Run is the ID of the execution, which is unique per sync, event and hook. It is stored in an annotation,
+	// by which a retry recognizes the object that it created.
 	Run string
-	// Began is the start of the timeout; zero means now.
+	// Began is the time from which the timeout counts; zero means now.
 	Began time.Time
 }
 

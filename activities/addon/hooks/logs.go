@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// maxOutput and maxOutputs bound the log bytes stored per container and per hook.
+	// maxOutput bounds the log bytes stored per container, and maxOutputs those stored per hook.
 	maxOutput, maxOutputs = 4 << 10, 16 << 10
-	// maxRead bounds the bytes read per container. The first maxSecret bytes of a truncated log are
-	// dropped, because a partial secret cannot be masked.
+	// maxRead bounds the bytes read per container. If that cuts off the start of a log, another maxSecret bytes
+	// are dropped, because the cut may have split a secret, which then cannot be masked.
 	maxRead, maxSecret = 64 << 10, 8 << 10
 	// maxLines bounds the lines requested per container.
 	maxLines = 16 << 10
@@ -35,7 +35,7 @@ func PodLogs(c typed.PodsGetter) Logs {
 	}
 }
 
-// tail returns the end of r, at most last bytes.
+// tail returns the end of r. last is the maximum number of bytes.
 func tail(r io.Reader, last int64) (string, error) {
 	kept, block := []byte{}, make([]byte, 32<<10)
 	for {

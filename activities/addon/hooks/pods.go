@@ -30,7 +30,8 @@ func (r *Runner) pods(ctx context.Context, o *unstructured.Unstructured) ([]core
 	return list.Items, err
 }
 
-// watchPods reports to r.Stuck until stop is called.
+// watchPods polls the pods of o in the background until stop is called, and passes the reasons why they are not
+// running to r.Stuck.
 func (r *Runner) watchPods(ctx context.Context, o *unstructured.Unstructured) (stop func()) {
 	if r.Stuck == nil {
 		return func() {}

@@ -12,7 +12,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Stop deletes the unfinished Jobs and Pods of h, except those of spared runs. It is idempotent.
+// Stop deletes the unfinished Jobs and Pods that runs of h have created, except those for whose run ID spared
+// returns true. It is idempotent.
 func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run string) bool) error {
 	if !runsToCompletion(h.Unstructured) {
 		return nil

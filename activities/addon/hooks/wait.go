@@ -140,7 +140,8 @@ func jobEnded(live *unstructured.Unstructured) (done bool, message string, err e
 	return false, fmt.Sprintf("pods: %d active, %d succeeded, %d failed", s.Active, s.Succeeded, s.Failed), nil
 }
 
-// until calls seen with each state of o, or nil once deleted, until seen returns true or fails.
+// watchUntil calls check with each state of o, or with nil once o is deleted, until check returns true or an
+// error.
 func (r *Runner) until(ctx context.Context, o *unstructured.Unstructured, seen func(*unstructured.Unstructured) (bool, error)) error {
 	live, err := r.live(ctx, o)
 	if err != nil {
@@ -170,7 +171,8 @@ func (r *Runner) until(ctx context.Context, o *unstructured.Unstructured, seen f
 	return err
 }
 
-// watch lists and watches o. It calls stop on Forbidden, which the reflector would retry forever.
+// watch returns a ListerWatcher for o alone. It calls stop on a Forbidden error, which client-go's reflector
+// would otherwise retry forever.
 func (r *Runner) watch(o *unstructured.Unstructured, stop context.CancelCauseFunc) toolscache.ListerWatcher {
 	list := func() *unstructured.UnstructuredList {
 		l := &unstructured.UnstructuredList{}

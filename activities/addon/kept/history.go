@@ -15,8 +15,8 @@ type history struct {
 	Status  addons.AddonStatus `json:"status"`
 }
 
-// PutStatus stores the part of a status that describes the release, for the next Addon of that
-// name. Approvals, and whatever describes a reconcile of this Addon, are left out.
+// PutStatus stores the part of a status that describes the release, so that a later Addon with the same name
+// can resume it. Approvals and the state of the current reconcile are left out.
 func (s Store) PutStatus(ctx context.Context, a *addons.Addon, from *addons.AddonStatus) error {
 	from = from.DeepCopy()
 	status := addons.AddonStatus{
@@ -45,7 +45,8 @@ func (s Store) Status(ctx context.Context, a *addons.Addon) (status addons.Addon
 	if err != nil {
 		return status, false, err
 	}
-	// Without a readable history, running objects go through the adoption gate, which is safe.
+	// A history that cannot be decoded counts as absent. That is safe: running objects are then adopted, and an
+	// adoption that would change them is blocked.
 	var h history
 	ok = json.Unmarshal(data, &h) == nil && h.Release == releaseOf(a) && h.Status.Sets != nil && h.Status.Sets.Inventory != ""
 	return h.Status, ok, nil

@@ -1,4 +1,5 @@
-// Package kept defines and serializes the stored renders, plans and inventories of add-ons.
+// Package kept defines the data that is stored for each add-on (its renders, plans, inventories and release
+// history) and serializes it for package setstore.
 package kept
 
 import (
@@ -23,8 +24,8 @@ type Render struct {
 	Version, Digest string
 	// Content is a hash that identifies the desired objects and hooks.
 	Content string
-	// Input is the digest of a chart's render inputs, or identifies the folder. Answers are the results of the
-	// templates' lookups.
+	// Input is the digest of a chart's render inputs; for a folder of manifests, it identifies the folder.
+	// Answers are the results of the chart's calls to Helm's lookup function.
 	Input   render.Digest
 	Answers []render.Answer
 	// Set is ready to apply: its objects have their namespaces and the add-on's label.
@@ -35,10 +36,11 @@ type Render struct {
 	Own Own
 	// Warnings concern the render as a whole, such as a patch that matches nothing.
 	Warnings []string
-	// Unpatched is the encoded output of the chart before the options of the spec. It is nil if Set
-	// differs from that output only in ownership marks.
+	// Unpatched is the chart's encoded output before the Addon's spec, such as its patches, modified it. It is
+	// nil if Set differs from that output only in ownership labels and annotations.
 	Unpatched []byte
-	// Followed are the fields of Set that were taken from the cluster.
+	// Followed are the fields of Set whose values were copied from the live objects, because `helm upgrade`
+	// would preserve them. See source.Sources.Follow.
 	Followed []render.Field
 	// Uncertain names the random values that could not be carried over from the previous render.
 	Uncertain string
@@ -54,8 +56,8 @@ type Release struct {
 	Adopts int `json:"adopts,omitempty"`
 }
 
-// Own records what a release's first render saw of the release itself. Later renders of the
-// release see the same, so that applying it cannot change its output.
+// Own records what the templates saw of the release's own objects and APIs when the release was first rendered.
+// Later renders of the release are given the same view, so that applying the release cannot change its output.
 type Own struct {
 	Lookups []OwnLookup `json:"lookups,omitempty"`
 	// APIs reports, for each API that the release defines, whether the cluster served it.

@@ -19,9 +19,10 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// helmRelease is what Helm's records add to an adoption. It is zero if there are none.
+// helmRelease holds the findings from the records of a Helm release that is being adopted. It is zero if there
+// are no records.
 type helmRelease struct {
-	// unfinished describes the last revision if Helm did not deploy it.
+	// unfinished is a message if the last revision's status is not "deployed", such as after a failed upgrade.
 	unfinished string
 	// extra are the release's live objects that the add-on does not render.
 	extra kept.Inventory
@@ -30,8 +31,8 @@ type helmRelease struct {
 // unsynced reports whether a has no release history, not even an unfinished sync.
 func unsynced(a *addons.Addon) bool { return !a.Status.Adopted && a.Status.Sync == nil }
 
-// helmRelease reads the records of the release that a first sync adopts, back to the last
-// deployed one: a failed upgrade leaves objects of both revisions.
+// helmRelease reads the records of the Helm release that a first sync adopts. It reads from the newest revision
+// back to the last deployed one, because a failed upgrade leaves objects of both.
 func (l *Looker) helmRelease(ctx context.Context, a *addons.Addon, render kept.Render) (out helmRelease, err error) {
 	if !unsynced(a) || render.Release.Adopts == 0 {
 		return out, nil
@@ -91,7 +92,8 @@ func (l *Looker) Metadata(ctx context.Context, id manifest.ID) (metav1.ObjectMet
 	return live.ObjectMeta, nil
 }
 
-// report adds the unfinished revision and the unrendered objects to the adoption gate.
+// report adds the findings to out. An unfinished revision and objects that would be pruned go into out.Adopts,
+// which blocks the sync unless spec.allowAdoptChanges is set. Objects that are retained go into out.Warning.
 func (h helmRelease) report(out *Look) {
 	var pruned, retained []string
 	for _, item := range out.Plan.Items {
@@ -126,7 +128,8 @@ func labelled(item plan.Item) bool {
 	return item.UID != "" && !item.Shared && !item.Adopts && !plan.IsAddon(item.Owner)
 }
 
-// running reports whether a rendered object that an uninstall would delete has a matching item.
+// running reports whether matches is true for the plan item of any rendered object. It ignores objects that
+// survive an uninstall, because they do not show that the add-on is installed.
 func running(l *Look, matches func(plan.Item) bool) bool {
 	found := map[manifest.ID]bool{}
 	for _, item := range l.Plan.Items {
@@ -137,7 +140,8 @@ func running(l *Look, matches func(plan.Item) bool) bool {
 	})
 }
 
-// adoptLabelled sends the labelled objects through the adoption gate.
+// adoptLabelled marks the existing objects with the add-on's label as adopted, so that changing them requires
+// spec.allowAdoptChanges.
 func adoptLabelled(p *plan.Plan) {
 	for i, item := range p.Items {
 		if labelled(item) && item.Action != plan.Prune && item.Action != plan.Keep {

@@ -13,7 +13,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// sourceTimeout bounds how long a rollback waits for the source, which it does not need.
+// sourceTimeout bounds the render in sourceChanged, so that an unavailable source cannot hold up a rollback.
 const sourceTimeout = 15 * time.Second
 
 // Held reports whether a finished rollback pins the add-on to a release older than its source.
@@ -22,8 +22,8 @@ func Held(a *addons.Addon) bool {
 	return a.Status.Rollback != nil && a.Status.Sync == nil && !requested
 }
 
-// desired renders the source, or reads the release that a rollback restores. It sets
-// out.Rollback and out.Held.
+// desired returns the render that the cluster should match: that of the source or, during a rollback, the
+// stored render of the target revision. It sets out.Rollback and out.Held.
 func (l *Looker) desired(ctx context.Context, a *addons.Addon, before *stored, out *Look) (source.Rendered, error) {
 	s := &a.Status
 	if number, requested := a.RollbackRequest(); requested {
@@ -55,7 +55,8 @@ func remediating(s *addons.AddonStatus) bool {
 	return s.Rollback != nil && s.Rollback.Automatic && s.Sync != nil && s.Sync.RollbackTo == s.Rollback.Revision
 }
 
-// sourceChanged reports whether new content supersedes an automatic rollback that is stuck.
+// sourceChanged reports whether the source has new content, which supersedes an automatic rollback that is
+// stuck. It returns false while the rollback is still syncing.
 func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *stored) bool {
 	if a.Status.Phase == addons.PhaseSyncing {
 		return false
@@ -66,7 +67,7 @@ func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *sto
 	return err == nil && rendered.Content != a.Status.Rollback.SourceHash
 }
 
-// restore reads the stored render of a revision.
+// rollbackRender reads the stored render of the revision that a rollback restores.
 func (l *Looker) restore(ctx context.Context, a *addons.Addon, before *stored, to addons.RollbackStatus) (source.Rendered, error) {
 	const remedy = "`fairlead addon releases` lists the revisions; remove the annotation " + addons.AnnotationRollbackTo + " to cancel"
 	record, ok := a.Status.FindRelease(to.Revision)
@@ -80,8 +81,8 @@ func (l *Looker) restore(ctx context.Context, a *addons.Addon, before *stored, t
 	if err != nil {
 		return source.Rendered{}, err
 	}
-	// Helm never rolls back the crds folder. An automatic rollback, which is not reviewed, leaves
-	// templated CRDs alone too.
+	// Marking a CRD as Shared leaves the live one unchanged. Helm never rolls back the crds folder. An
+	// automatic rollback, which is not reviewed, does not roll back templated CRDs either.
 	for i, o := range render.Set.Objects {
 		if o.CRD || to.Automatic && manifest.IsDefinition(o.GroupVersionKind().GroupKind()) {
 			render.Set.Objects[i].Shared = true
@@ -99,8 +100,8 @@ func interrupted(s *addons.AddonStatus) bool {
 	return s.Adopted && s.Sync != nil && s.Sync.Hash != s.AppliedHash && (s.Sync.Lifecycle == Upgrade || s.Sync.Lifecycle == Rollback)
 }
 
-// asSourceSees returns a shallow copy of a with the release state that Helm would see: failed
-// upgrades and rollbacks count as revisions, and an interrupted one is the latest release.
+// withHelmState returns a shallow copy of a whose status has the release state that Helm would see, for
+// rendering: failed upgrades and rollbacks count as revisions, and an interrupted one is the latest release.
 func asSourceSees(a *addons.Addon) *addons.Addon {
 	view := *a
 	s := &view.Status
@@ -113,8 +114,8 @@ func asSourceSees(a *addons.Addon) *addons.Addon {
 	return &view
 }
 
-// dropSuperseded hides the render that an interrupted sync has replaced, so that a return to its
-// content is rendered as a new upgrade.
+// dropSuperseded removes the applied render from the reusable renders if an interrupted sync has partly
+// replaced it. If the source returns to that content, it is then rendered as a new upgrade.
 func (s *stored) dropSuperseded(a *addons.Addon) {
 	if !interrupted(&a.Status) || s.applied.Content != a.Status.AppliedHash {
 		return

@@ -13,7 +13,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Drift compares some objects of the applied render with the cluster.
+// Drift is the result of comparing selected objects of the applied render with the cluster.
 type Drift struct {
 	// Request and Plan cover only those objects, and prune nothing.
 	Request plan.Request
@@ -24,14 +24,15 @@ type Drift struct {
 	Inventory kept.Inventory
 	Revision  string
 	Secrets   mask.Mask
-	// Followed replaces the applied render if it is not nil. See FollowDrift.
+	// Followed, if not nil, is the applied render updated with live values, and must be stored in its place.
+	// See FollowDrift.
 	Followed *kept.Render
 
 	applied kept.Render
 }
 
-// Settled reports whether the last sync of a completed and its render is still the desired
-// state of the cluster.
+// Settled reports whether a is idle with a stored render to compare against: its last sync completed, no other
+// is in progress, and it is neither suspended nor being deleted.
 func Settled(a *addons.Addon) bool {
 	s := &a.Status
 	return s.Adopted && s.Sync == nil && s.Sets != nil && s.Sets.Render != "" && !a.Suspended() && a.DeletionTimestamp.IsZero()
@@ -47,8 +48,9 @@ func (l *Looker) Drift(ctx context.Context, a *addons.Addon, selected func(manif
 	return l.drift(ctx, a, applied, selected)
 }
 
-// FollowDrift returns d, unless restoring it would revert values that `helm upgrade` preserves.
-// It then compares all objects with a render that has those values.
+// FollowDrift checks whether correcting the drift d would revert live values that `helm upgrade` preserves,
+// such as a rotated password. If so, it updates the render with those values and returns a new Drift that
+// covers all objects and has Followed set. Otherwise it returns d.
 func (l *Looker) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift) (*Drift, error) {
 	rendered := source.Rendered{Render: d.applied}
 	if moved, err := l.follow(ctx, a, &rendered, d.Plan); !moved {

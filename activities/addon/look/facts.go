@@ -19,7 +19,7 @@ const (
 	massPrune = 3
 )
 
-// Facts summarizes a plan for the decision whether to apply it.
+// Facts summarizes a plan, so that the workflow can decide whether to apply it.
 type Facts struct {
 	// Writes is how many objects a sync would write or delete.
 	Writes int

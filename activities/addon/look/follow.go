@@ -11,13 +11,15 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// follower is implemented by Sources whose renders can follow the cluster. See source.Sources.Follow.
+// follower is implemented by Sources that can update a render with values from the live objects. See
+// source.Sources.Follow.
 type follower interface {
 	Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error)
 }
 
-// Rotated reports whether a selected object of a Settled add-on has a new value that its chart
-// reads back with lookup. It renders only if such an object differs from the stored render.
+// Rotated reports whether a selected object of a Settled add-on has a new live value, such as a changed
+// password, that the chart reads back with Helm's lookup function. It renders the chart only if such an object
+// differs from the stored render.
 func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(manifest.ID) bool) (bool, error) {
 	sources, ok := l.Sources.(follower)
 	if !ok {
@@ -37,8 +39,8 @@ func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(man
 	return moved, err
 }
 
-// follow replaces made.Render if p would revert values that `helm upgrade` preserves, and reports
-// whether it did. The caller must then plan again.
+// follow checks whether p would revert live values that `helm upgrade` preserves. If so, it updates
+// rendered.Render with those values and returns true, and the caller must plan again.
 func (l *Looker) follow(ctx context.Context, a *addons.Addon, rendered *source.Rendered, p *plan.Plan) (bool, error) {
 	var changed []manifest.ID
 	for _, item := range p.Items {

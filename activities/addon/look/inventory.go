@@ -39,7 +39,8 @@ func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, p
 	return err
 }
 
-// applyPending is false for an unfinished sync that has only hooks left.
+// applyPending reports whether the sync still has to apply the objects. It is false if there is nothing to do,
+// or if an unfinished sync has only hooks left.
 func applyPending(a *addons.Addon, l *Look) bool {
 	return l.Writes > 0 || l.Blocked != "" || l.ToDo() && a.Status.Sync == nil
 }
@@ -74,8 +75,9 @@ func inService(inventory kept.Inventory) (objects []health.Owned) {
 	return objects
 }
 
-// union returns previous plus the objects that p may write. An object that is yet to be adopted gets no UID,
-// because the next plan would then treat it as already owned.
+// pendingInventory returns the inventory to store before p is applied: previous plus the objects that p may
+// write. An object that is yet to be adopted gets no UID, because the next plan would otherwise treat it as
+// already owned.
 func union(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, o := range previous {
@@ -95,7 +97,7 @@ func union(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 	return sorted(all)
 }
 
-// exact returns the inventory for a plan that has nothing left to write.
+// exactInventory returns the inventory for a plan that has nothing left to write.
 func exact(p *plan.Plan) kept.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, item := range p.Items {

@@ -11,13 +11,15 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// The lifecycles of a sync, named as in Helm. A sync with None runs no hooks.
+// A lifecycle is the kind of a sync, and selects its hooks. The names are Helm's. A sync with None, such as a
+// drift correction or an adoption, runs no hooks.
 const (
 	None     = ""
 	Install  = "install"
 	Upgrade  = "upgrade"
 	Rollback = "rollback"
-	// Prune only deletes objects whose approved prune waited for a rollout.
+	// Prune is a sync that only deletes the objects whose approved prune was postponed until a rollout
+	// finished.
 	Prune = "prune"
 )
 
@@ -34,7 +36,8 @@ type Step struct {
 	Event manifest.Event
 }
 
-// lifecycle selects the hooks of a sync of content. An unfinished sync keeps its lifecycle.
+// lifecycle returns the lifecycle for a sync of the given content hash. An unfinished sync of the same content
+// keeps its lifecycle.
 func lifecycle(a *addons.Addon, content string) string {
 	s := &a.Status
 	switch {
@@ -60,7 +63,8 @@ func firstLifecycle(a *addons.Addon) string {
 	return Install
 }
 
-// lifecycle treats a move to another release name or namespace as an install, as in Helm.
+// lifecycle is like the function lifecycle, but treats a move to another release name or namespace as an
+// install, as Helm does.
 func (s *stored) lifecycle(a *addons.Addon, next kept.Render) string {
 	out := lifecycle(a, next.Content)
 	resumed := a.Status.Sync != nil && a.Status.Sync.Hash == next.Content

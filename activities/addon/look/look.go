@@ -49,12 +49,13 @@ type Look struct {
 
 	// Previous is the digest of the inventory that the plan is based on.
 	Previous setstore.Digest
-	// Inherited, if set, is that inventory. It comes from Helm's records and is not stored yet.
+	// Inherited, if set, is the inventory that Previous identifies. It was built from the records of an adopted
+	// Helm release, and is not stored yet.
 	Inherited kept.Inventory
-	// Inventory is the inventory to store. If a sync has work to do, it has both the previous objects and the
-	// planned ones. Otherwise it is exact.
+	// Inventory is the inventory to store. While the sync has objects to apply, it lists both the previous
+	// objects and the planned ones. Otherwise it lists exactly the objects that the add-on owns.
 	Inventory kept.Inventory
-	// InventoryDigest may equal Previous. It is empty if the add-on has no inventory.
+	// InventoryDigest identifies Inventory, and may equal Previous. It is empty if the add-on has no inventory.
 	InventoryDigest setstore.Digest
 
 	// Lifecycle is the kind of sync that is needed, and Hooks are the hooks that it runs.
@@ -63,9 +64,10 @@ type Look struct {
 	// Health covers the applied objects. It is zero if nothing has been applied.
 	Health addons.Health
 
-	// Rollback is set if Render is a stored release that replaces the source.
+	// Rollback is set during a rollback. Render is then a stored revision instead of the source's output.
 	Rollback addons.RollbackStatus
-	// Held is true if the source still has the content that was rolled back.
+	// Held is true if the source still has the content that was rolled back, which must not be applied again
+	// automatically.
 	Held bool
 	// Risk explains why the plan needs approval even without manualSync.
 	Risk string
@@ -105,8 +107,8 @@ func (l *Looker) Planner() plan.Planner {
 	return plan.Planner{Client: l.Cluster.Dynamic, Mapper: l.Cluster.Mapper, Hash: l.Store.Hash}
 }
 
-// Request builds the request for an add-on. Planning and applying must both use it, so that the reviewed plan
-// is the one that is applied.
+// Request builds the plan.Request for an add-on. Planning and applying must both use it, so that the reviewed
+// plan is the one that is applied.
 func (l *Looker) Request(a *addons.Addon, render kept.Render, previous kept.Inventory, secrets [][]byte) plan.Request {
 	return plan.Request{
 		Addon: a.Name, Set: render.Set, Previous: previous, Secrets: secrets, Others: l.Neighbours.Of(a),
@@ -116,15 +118,16 @@ func (l *Looker) Request(a *addons.Addon, render kept.Render, previous kept.Inve
 	}
 }
 
-// lastSync returns a string that distinguishes the last sync from earlier ones. Its timestamp has a resolution
-// of one second.
+// lastSync returns a string that distinguishes the last sync from earlier ones, for plan.Request.After. The
+// time alone is not enough, because it has a resolution of one second.
 func lastSync(a *addons.Addon) string {
 	s := &a.Status
 	if s.LastSynced == nil {
 		return ""
 	}
 	last := s.LastSynced.UTC().Format(time.RFC3339) + " " + s.AppliedHash
-	// An upgrade and its rollback can finish within the second of the sync before them.
+	// An upgrade and its rollback can both finish in the same second as the preceding sync, and leave the same
+	// hash. The revision number tells the two states apart.
 	if n := len(s.Releases); s.Rollback != nil && n > 0 {
 		last += fmt.Sprintf(" %d", s.Releases[n-1].Number)
 	}

@@ -27,7 +27,8 @@ func (l *Looker) NamespaceLost(ctx context.Context, a *addons.Addon, p *plan.Pla
 	return recreated || live.UID == "" || live.CreationTimestamp.After(a.Status.LastSynced.Time), nil
 }
 
-// emptied reports whether p recreates the namespace or objects in it, and finds none there.
+// emptied reports whether p recreates the namespace or previously applied objects in it, and none of the
+// add-on's own objects still exists there.
 func emptied(namespace manifest.ID, p *plan.Plan, inventory kept.Inventory) bool {
 	applied := map[manifest.ID]bool{}
 	for _, o := range inventory {

@@ -9,7 +9,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// planning holds the state of one call of Look. Its methods are the steps, in order.
+// planning holds the state of one call of Looker.Look, which runs the methods below in order.
 type planning struct {
 	*Looker
 	addon    *addons.Addon
@@ -19,7 +19,8 @@ type planning struct {
 	out      *Look
 }
 
-// inherit starts the inventory of an adoption with the objects that only Helm's records list.
+// inherit prepares the adoption of a Helm release. The release's objects that the add-on does not render become
+// the previous inventory, so that the plan can prune them.
 func (p *planning) inherit(ctx context.Context) (err error) {
 	if p.helm, err = p.helmRelease(ctx, p.addon, p.rendered.Render); err != nil || p.helm.extra == nil {
 		return err
@@ -47,7 +48,8 @@ func (p *planning) plan(ctx context.Context) error {
 	return p.planAs(ctx, lifecycle)
 }
 
-// reconsider plans again if the live objects call for another lifecycle.
+// reconsider plans again if the live objects contradict the lifecycle that the status implies. For example, an
+// install finds the add-on already running, an adoption finds nothing to adopt, or the namespace was deleted.
 func (p *planning) reconsider(ctx context.Context) error {
 	a, out := p.addon, p.out
 	switch {
@@ -70,8 +72,8 @@ func (p *planning) reconsider(ctx context.Context) error {
 	return p.planAs(ctx, Install)
 }
 
-// awaitRollout postpones the prune of retired objects until the add-on is healthy and has
-// nothing else to do.
+// awaitRollout postpones the prune of retired objects (see Retire) until the add-on is healthy and has nothing
+// else to do.
 func (p *planning) awaitRollout(ctx context.Context) error {
 	ids := retired(p.before.inventory)
 	if p.out.Lifecycle == None && prunesOnly(p.out.Plan, ids) {
@@ -85,7 +87,8 @@ func (p *planning) awaitRollout(ctx context.Context) error {
 	return nil
 }
 
-// summarize derives the gates, warnings, inventory and health from the plan.
+// summarize completes the result from the plan: the reasons to block it or require approval, the warnings, the
+// inventory and the health.
 func (p *planning) summarize(ctx context.Context) (err error) {
 	a, before, out := p.addon, p.before, p.out
 	if out.RenderDigest, err = p.knownDigest(a, before, p.rendered); err != nil {
@@ -108,7 +111,7 @@ func (p *planning) summarize(ctx context.Context) (err error) {
 	return p.setInventory(ctx, a, out, before.inventory, secrets)
 }
 
-// planAs sets the render, lifecycle, hooks and plan of the result.
+// planAs plans the sync with the given lifecycle, and sets the render, lifecycle, hooks and plan in p.out.
 func (p *planning) planAs(ctx context.Context, lifecycle string) (err error) {
 	a, out := p.addon, p.out
 	out.Render, out.Lifecycle = p.rendered.Render, lifecycle

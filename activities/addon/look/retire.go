@@ -91,7 +91,7 @@ func prunesOnly(p *plan.Plan, ids map[manifest.ID]bool) bool {
 	})
 }
 
-// postpone turns the prunes of ids into retentions.
+// postpone changes the action of the given objects from Prune to Keep.
 func postpone(p *plan.Plan, ids map[manifest.ID]bool) {
 	for i := range p.Items {
 		if item := &p.Items[i]; item.Action == plan.Prune && ids[item.ID] {

@@ -17,8 +17,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// downgrade describes a version range that now resolves to a lower version although it still
-// allows the applied one, which means that the downgrade was not requested.
+// downgrade returns a message if the chart's version range now resolves to a lower version, although the range
+// still allows the applied one. The user did not request such a downgrade, so it needs approval.
 func downgrade(a *addons.Addon, applied kept.Render, l *Look) string {
 	helm, next := a.Spec.Source.Helm, l.Render
 	if helm == nil || l.Rollback.Revision > 0 || strings.TrimSuffix(applied.Revision, applied.Version) != strings.TrimSuffix(next.Revision, next.Version) {
@@ -48,8 +48,9 @@ func abandonedSecrets(applied kept.Render, l *Look) string {
 	return fmt.Sprintf("changing the release from %s/%s to %s/%s deletes %s", from.Namespace, from.Name, to.Namespace, to.Name, joinLimited(secrets, ", ", maxSummary))
 }
 
-// revertedSecrets describes the values that a requested rollback replaces in Secrets that the chart
-// reads back. No source has them, and a database may accept only the current one.
+// revertedSecrets returns a message if a manual rollback would replace values in Secrets that the chart reads
+// back with lookup. The current values are not in the source, and a database may accept no others, so the
+// rollback needs approval.
 func revertedSecrets(applied kept.Render, l *Look) string {
 	if l.Rollback.Revision == 0 || l.Rollback.Automatic {
 		return ""
@@ -73,7 +74,8 @@ func revertedSecrets(applied kept.Render, l *Look) string {
 	return "the rollback replaces the current value of key " + joinLimited(keys, ", ", maxSummary)
 }
 
-// missingDependencies warns of the dependencies of a running add-on that were deleted.
+// missingDependencies returns a warning that names the dependencies of a that are deleted or being deleted, or
+// "".
 func (l *Looker) missingDependencies(ctx context.Context, a *addons.Addon) (string, error) {
 	var missing []string
 	for _, d := range a.Spec.DependsOn {

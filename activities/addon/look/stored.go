@@ -23,7 +23,8 @@ type stored struct {
 	plan       kept.Plan
 	planDigest setstore.Digest
 
-	// renders are the planned render and the applied one, where they exist.
+	// renders are the planned render and the applied one, where they exist; digests has their digests in the
+	// same order.
 	renders []kept.Render
 	digests []setstore.Digest
 	// applied is the render in status.sets.render; zero if there is none.

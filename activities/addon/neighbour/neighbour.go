@@ -1,4 +1,5 @@
-// Package neighbour resolves ownership of objects that move between add-ons.
+// Package neighbour answers an add-on's questions about the other add-ons: which of them owns an object that
+// moves between add-ons, and which of them wait for each other.
 package neighbour
 
 import (
@@ -41,7 +42,8 @@ type setKey struct {
 	kind  setstore.Kind
 }
 
-// cachedSummary is the summary of the set with a digest. Sets are immutable, so it cannot become stale.
+// cachedSummary is the summary of the set that digest identifies. Sets are immutable, so the summary is valid
+// as long as the digest matches.
 type cachedSummary struct {
 	digest  setstore.Digest
 	summary setSummary
@@ -59,7 +61,8 @@ type setSummary struct {
 	owners map[string]bool
 }
 
-// maxSummaries bounds the cache, which also has entries for deleted add-ons.
+// maxSummaries is the size at which the cache is cleared. Entries for deleted add-ons are not removed
+// otherwise.
 const maxSummaries = 1 << 14
 
 // Waiting returns the add-ons that are blocked by objects that addon owns.
@@ -104,7 +107,8 @@ func (d *Directory) all(ctx context.Context) ([]addons.Addon, error) {
 	return list.Items, nil
 }
 
-// get reads an Addon live. It returns nil if the Addon is deleted or released.
+// get reads an Addon from the API server. It returns nil if the Addon does not exist, or if it is being deleted
+// and Fairlead has already removed its finalizer.
 func (d *Directory) get(ctx context.Context, name string) (*addons.Addon, error) {
 	a := &addons.Addon{}
 	err := d.Live.Get(ctx, client.ObjectKey{Name: name}, a)

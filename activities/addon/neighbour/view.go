@@ -33,12 +33,13 @@ const (
 	maxPostponement = time.Hour
 )
 
-// Of returns the other add-ons as seen from a.
+// Of returns the plan.Others for planning a. It caches what it reads, so use it for one plan or sync only.
 func (d *Directory) Of(a *addons.Addon) plan.Others {
 	return &view{d: d, a: a, rendered: map[rendering]desiredObjects{}, left: renderBudget}
 }
 
-// view caches the Directory for one plan or sync of one add-on.
+// view implements plan.Others for one plan or sync of the add-on a. In this file, b is one of the other
+// add-ons.
 type view struct {
 	d *Directory
 	a *addons.Addon
@@ -50,7 +51,7 @@ type view struct {
 	left time.Duration
 }
 
-// rendering identifies one generation of an add-on.
+// renderKey identifies one generation of an add-on.
 type rendering struct {
 	name       string
 	generation int64
@@ -58,14 +59,16 @@ type rendering struct {
 
 func renderingOf(b *addons.Addon) rendering { return rendering{b.Name, b.Generation} }
 
-// desiredObjects holds the objects that an add-on renders, and the error if they are not known for certain.
+// desiredObjects holds the objects that an add-on renders. If the render failed and the add-on is worth waiting
+// for, renderErr is set and the objects may be incomplete.
 type desiredObjects struct {
 	has     map[manifest.ID]bool
 	unknown error
 }
 
-// Holds implements plan.Others, using the other add-on's applied render and pending plan. An add-on that never
-// synced still holds the objects with its label, because it may have been recreated.
+// Holds implements plan.Others, using the other add-on's applied render and pending plan. An add-on that has
+// never synced still holds the objects with its label, because it may be a recreated Addon that is about to
+// resume them.
 func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid types.UID) (plan.Hold, error) {
 	other, err := v.d.get(ctx, addon)
 	if err != nil {
@@ -97,8 +100,9 @@ func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid type
 	return plan.Left, nil
 }
 
-// releasesObjects reports whether a releases the objects missing from its pending plan without
-// approval. Waiting for that plan would deadlock two add-ons that swap objects.
+// releasesObjects reports whether the pending plan of a will be applied without approval. If so, the objects
+// that the plan no longer has count as handed over already: waiting until the plan is applied would deadlock
+// two add-ons that swap objects.
 func releasesObjects(a *addons.Addon) bool {
 	if a.Spec.ManualSync || a.Suspended() || !a.DeletionTimestamp.IsZero() || a.Status.ObservedGeneration != a.Generation {
 		return false
@@ -141,7 +145,8 @@ func takenBy(b *addons.Addon) plan.Taking {
 	return plan.Taking{Note: fmt.Sprintf("the add-on %s takes it over", b.Name)}
 }
 
-// findTaker renders the given add-ons and reports which of them renders the object.
+// findTaker renders the given add-ons and reports which of them renders the object. If none does but a render
+// failed, the result has Doubt set.
 func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.ID) (plan.Taking, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -166,8 +171,9 @@ func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.I
 	return doubt, nil
 }
 
-// all returns one live list plus the current cache. A stale cache must not cause a deletion,
-// and a live list per object would be too slow.
+// all returns the Addons from a live list, which is read once per view, followed by those in the cache, so an
+// Addon usually appears twice. The cache alone could be stale and cause a wrong deletion, and a live list for
+// each object would be too slow.
 func (v *view) all(ctx context.Context) ([]addons.Addon, error) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -182,7 +188,8 @@ func (v *view) all(ctx context.Context) ([]addons.Addon, error) {
 	return slices.Concat(v.liveList.Items, now), err
 }
 
-// trustedPlan returns the objects in b's pending plan; ok is false if b must be rendered instead.
+// trustedPlan returns the objects in b's pending plan, which are none if b has no such plan. ok is false if b's
+// status may not reflect its source, so that b must be rendered instead.
 func (v *view) trustedPlan(ctx context.Context, b *addons.Addon) (planned setSummary, ok bool, err error) {
 	if !statusCurrent(b) || sameBranch(v.a, b) {
 		return setSummary{}, false, nil
@@ -191,8 +198,8 @@ func (v *view) trustedPlan(ctx context.Context, b *addons.Addon) (planned setSum
 	return planned, ok || !hasPendingPlan(b), err
 }
 
-// render renders the add-ons that are not cached. Each gets a share of the budget, so that one
-// unresponsive repository cannot use it up.
+// render renders the given add-ons into v.rendered, except those that are there already. Each gets a share of
+// the time budget, so that one unresponsive repository cannot use it up. The caller must hold v.mu.
 func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 	fresh := map[rendering]*addons.Addon{}
 	for _, b := range all {
@@ -244,8 +251,9 @@ func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duratio
 	return desiredObjects{has: planned.has, unknown: unknown}, err
 }
 
-// mayWant reports whether b, which cannot be rendered, changed recently enough to be waited
-// for. An uninstall waits only until b has been reconciled.
+// worthWaitingFor reports whether a deletion should wait for b, which cannot be rendered. It should if b
+// changed recently, because the change may move an object to b. An uninstall waits only until b has been
+// reconciled.
 func (v *view) mayWant(b *addons.Addon) bool {
 	deleted := v.a.DeletionTimestamp
 	switch {
@@ -289,7 +297,6 @@ func statusCurrent(b *addons.Addon) bool {
 	return observed(b) && b.Status.Phase != addons.PhaseError && b.Status.Phase != addons.PhaseSuspended && !b.Suspended()
 }
 
-// hasPendingPlan reports whether b has a pending plan.
 func hasPendingPlan(b *addons.Addon) bool { return b.Status.Sets != nil && b.Status.Sets.Plan != "" }
 
 // sameBranch reports whether one commit could change both add-ons.
@@ -302,7 +309,8 @@ func sameBranch(a, b *addons.Addon) bool {
 	return p == q || p == "" || q == "" // HEAD may be any branch
 }
 
-// repository returns the last path element, which all spellings of a repository share.
+// repository returns the last element of the repository's path, which is the same in all of its URLs, such as
+// those for HTTPS and SSH.
 func repository(s *addons.GitSource) string {
 	return strings.ToLower(path.Base(strings.TrimSuffix(strings.TrimRight(s.Repo, "/"), ".git")))
 }

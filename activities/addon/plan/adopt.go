@@ -22,23 +22,24 @@ var formerManagers = []string{
 	"argocd-controller", "argocd-application-controller", "kustomize-controller", "helm-controller",
 }
 
-// Former reports whether e belongs to a tool from which add-ons adopt objects. The add-on takes over its
-// fields, so those that are not rendered are removed.
+// Former reports whether e belongs to a former manager: a tool, such as Helm or kubectl, from which add-ons
+// adopt objects. On adoption the add-on takes over that manager's fields, and those that it does not render are
+// removed.
 func Former(e metav1.ManagedFieldsEntry) bool {
 	return e.Subresource == "" && slices.Contains(formerManagers, e.Manager)
 }
 
-// adopts reports whether t exists and this plan makes it the add-on's for the first time.
+// adopts reports whether t exists and this plan makes the add-on its owner for the first time.
 func (s *session) adopts(t *target) bool {
 	return t.live != nil && !t.Shared && t.live.GetLabels()[addons.LabelAddon] != s.Addon && !s.owned[t.live.GetUID()]
 }
 
-// migrate removes the fields that only former managers own from result, which comes from a dry run. Most are
-// defaults, which the API server restores. If one is immutable, the former managers retain all their fields and
-// t.migrates is false.
+// migrate predicts the adoption of t. It takes result, the outcome of a dry-run apply, and removes the fields
+// that only former managers own. Most of them are defaults, which the API server sets again. If the removal is
+// invalid, as for an immutable field, the former managers retain all their fields and t.migrates is false.
 //
-// The outcome is written as an update. Taking over the fields and then applying would delete a map that is
-// rendered empty, along with its defaults.
+// The object is then written with an update. Taking over the fields and applying instead would delete a map
+// that is rendered empty, along with its defaults.
 func (s *session) migrate(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	t.migrates = true
 	theirs := fieldsOf(result, Former)
@@ -108,14 +109,14 @@ func isElement(element any, e fieldpath.PathElement) bool {
 	return true
 }
 
-// toolLabels returns the previous owner's labels that do not count as changes when t is adopted, unless they
-// are rendered.
+// toolLabels returns the labels that the previous owner, Helm or Argo CD, put on an object that is being
+// adopted. They are left out of the comparison, so that they do not count as changes.
 func (s *session) toolLabels(t *target) []pointer {
 	if !s.adopts(t) {
 		return nil
 	}
 	var out []pointer
-	if s.Chart && !t.CRD { // every object of a chart gets this mark, whoever created it
+	if s.Chart && !t.CRD { // Helm sets this label on every object, so the live one may lack it
 		out = append(out, pointer{"metadata", "labels", manifest.ManagedBy})
 	}
 	for label, tool := range map[string]string{

@@ -13,8 +13,8 @@ import (
 // serverMetadata are the metadata fields that the API server writes.
 var serverMetadata = []string{"managedFields", "resourceVersion", "generation", "uid", "creationTimestamp", "selfLink"}
 
-// normalize returns a copy of object for comparison, without status, server metadata, ownership marks and
-// ignored fields.
+// normalize returns a copy of object for comparison. It omits the status, the metadata that the API server
+// writes, the ownership labels and annotations, and the ignored fields.
 func normalize(object map[string]any, ignored []pointer) map[string]any {
 	out := runtime.DeepCopyJSON(object)
 	delete(out, "status")

@@ -17,8 +17,9 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// narrowing returns the reason why a change to a CRD needs approval: it drops fields or versions
-// while custom resources exist. The API server discards dropped fields at the next write.
+// crdApprovalReason returns a message if a change to a CRD needs approval, because it drops fields or versions
+// while custom resources exist. The API server discards dropped fields at each object's next write. For other
+// kinds it returns "".
 func (s *session) narrowing(ctx context.Context, t *target, planned map[string]any) (string, error) {
 	if !manifest.IsDefinition(t.id.GroupKind) {
 		return "", nil
@@ -37,7 +38,7 @@ func (s *session) narrowing(ctx context.Context, t *target, planned map[string]a
 	if len(dropped) == 0 || len(served) == 0 {
 		return "", nil
 	}
-	// A failing conversion webhook hides the custom resources, so an error counts as "they exist".
+	// If the list fails, as with a broken conversion webhook, assume that custom resources exist.
 	resource := schema.GroupVersionResource{Group: before.Spec.Group, Version: served[0].Name, Resource: before.Spec.Names.Plural}
 	if list, err := s.Client.Resource(resource).List(ctx, metav1.ListOptions{Limit: 1}); err == nil && len(list.Items) == 0 {
 		return "", nil
@@ -82,8 +83,8 @@ func droppedFrom(version apiextensions.CustomResourceDefinitionVersion, after []
 	return droppedFields("field "+version.Name+" ", version.Schema.OpenAPIV3Schema, after[i].Schema.OpenAPIV3Schema)
 }
 
-// droppedFields lists the fields below path that before stores and after does not. A nil schema
-// stands for a value that is stored without one.
+// droppedFields lists the fields below path that the schema before stores and the schema after does not. A nil
+// schema accepts any value.
 func droppedFields(path string, before, after *apiextensions.JSONSchemaProps) []string {
 	switch {
 	case before == nil || after == nil:
@@ -123,7 +124,8 @@ func elementSchema(s *apiextensions.JSONSchemaProps) *apiextensions.JSONSchemaPr
 	return nil
 }
 
-// implicitField reports whether every object has the field, declared or not.
+// implicitField reports whether name is a top-level field that every object has, whether or not its schema
+// declares it. At the top level, path is only a message prefix, which ends with a space.
 func implicitField(path, name string) bool {
 	return strings.HasSuffix(path, " ") && slices.Contains([]string{"apiVersion", "kind", "metadata"}, name)
 }

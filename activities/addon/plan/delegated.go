@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// autoscalers are read in the version that every supported cluster serves.
+// autoscalers is the HorizontalPodAutoscaler resource, in the version that every supported cluster serves.
 var autoscalers = schema.GroupVersionResource{Group: "autoscaling", Version: "v2", Resource: "horizontalpodautoscalers"}
 
 // pageSize is the number of objects per list request.
@@ -63,7 +63,7 @@ func injected(annotations map[string]string) bool {
 }
 
 // autoscaled returns the objects whose replicas are controlled by an autoscaler in the set or in the cluster.
-// It lists autoscalers only in namespaces where a target may be rescaled.
+// It lists live autoscalers only in the namespaces where the apply may change an object's replicas.
 func (s *session) autoscaled(ctx context.Context) (map[manifest.ID]bool, error) {
 	out := maps.Clone(s.index.scaled)
 	namespaces := map[string]bool{}

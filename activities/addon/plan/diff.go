@@ -11,8 +11,8 @@ import (
 // MaxDiff bounds the diff of one object, in bytes.
 const MaxDiff = 64 << 10
 
-// diff returns a unified diff of an object, with secrets masked. A side is nil if the object does not exist on
-// it.
+// diff returns a unified diff of an object, with secrets masked. live is nil for a creation, and planned is nil
+// for a deletion.
 func (s *session) diff(id manifest.ID, live, planned map[string]any) string {
 	live, planned = s.mask.objects(id.GroupKind, live, planned)
 	whole := udiff.Unified("live", "planned", toYAML(live), toYAML(planned))

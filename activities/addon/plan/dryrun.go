@@ -18,7 +18,8 @@ const maxAttempts = 5
 
 var errBusy = errors.New("repeated dry-run conflicts; another controller keeps changing the object")
 
-// forecast is the predicted state of an object after it is applied.
+// forecast is the predicted state of an object after it is applied. unverified and immutable become the Item
+// fields of the same names.
 type forecast struct {
 	planned    map[string]any
 	unverified string
@@ -28,7 +29,8 @@ type forecast struct {
 }
 
 // simulate predicts the result of applying t with a dry run. If a dry run is not possible, the forecast is
-// based on the render and marked unverified.
+// based on the render and marked unverified. caveat is set if the object's CRD changes in the same plan; see
+// session.item.
 func (s *session) simulate(ctx context.Context, t *target, caveat string) (forecast, error) {
 	desired := t.Object.Object
 	if t.unservedReason != "" {
@@ -38,7 +40,7 @@ func (s *session) simulate(ctx context.Context, t *target, caveat string) (forec
 	if t.live == nil && s.index.absent[namespace] {
 		return forecast{planned: desired, unverified: namespace.String() + " is created by the same plan"}, nil
 	}
-	t.strict = caveat != "" // the CRD in this plan may declare what is unknown now
+	t.strict = caveat != "" // the new CRD may declare the fields that are unknown now
 	result, err := s.dryRun(ctx, t)
 	if ctx.Err() != nil {
 		return forecast{}, ctx.Err()
@@ -101,7 +103,8 @@ func (s *session) dryRun(ctx context.Context, t *target) (*unstructured.Unstruct
 	return nil, errBusy
 }
 
-// outdated reports whether the outcome of a dry run shows that t.live must be read.
+// outdated reports whether the outcome of a dry run shows that t.live is stale or was never read, so that the
+// object must be read and the dry run repeated.
 func (t *target) outdated(result *unstructured.Unstructured, err error) bool {
 	appeared := t.live == nil && (apierrors.IsAlreadyExists(err) || err == nil && result.GetResourceVersion() != "")
 	return appeared || apierrors.IsConflict(err) || err != nil && t.unread
@@ -114,7 +117,8 @@ func (s *session) dryWrite(ctx context.Context, t *target) (*unstructured.Unstru
 	for s.tolerate(t, err) {
 		result, err = s.dryApply(ctx, t)
 	}
-	// Dropping a duplicate is itself an invalid change to an immutable list.
+	// Fall back to Helm's merge unless the error is about immutable fields. With duplicate list entries, try it
+	// anyway: the dry run dropped the duplicates, which is itself a change to an immutable list.
 	if t.live != nil && apierrors.IsInvalid(err) && (len(immutableFields(err)) == 0 || len(t.duplicates()) > 0) {
 		return s.mergeLikeHelm(ctx, t, err)
 	}
@@ -135,9 +139,9 @@ func (s *session) dryApply(ctx context.Context, t *target) (*unstructured.Unstru
 	return t.resource.Apply(ctx, t.id.Name, body, metav1.ApplyOptions{FieldManager: addons.FieldManager, Force: true, DryRun: []string{metav1.DryRunAll}})
 }
 
-// body returns the apply request for t, with preconditions on the UID and resource version of t.live. Ignored
-// fields get their live values: omitting them would remove those that the add-on once set, and the API server
-// would restore its defaults.
+// body returns the apply request for t, with preconditions on the UID and resourceVersion of t.live. Ignored
+// fields are set to their live values. They cannot be omitted, because server-side apply would then remove
+// those that the add-on set earlier, and they would revert to their defaults.
 func (s *session) body(t *target) *unstructured.Unstructured {
 	out := t.DeepCopy()
 	t.dropIgnored(out)

@@ -8,7 +8,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// Err reports the items that are Failed as an Errors, or returns nil.
+// Err returns an Errors with one entry for each item that has Failed set, or nil if there is none.
 func (p *Plan) Err() error {
 	var all Errors
 	for _, item := range p.Items {
@@ -22,9 +22,9 @@ func (p *Plan) Err() error {
 	return all
 }
 
-// itemOrFailure plans one object. If the cluster also rejects the object as it was last applied, this change is
-// not at fault, and the object is skipped so that it does not block the others. Any other error fails the plan,
-// so that no part of a broken change is applied.
+// itemOrFailure plans one object. If the cluster rejects the object, and also rejects the version that was last
+// applied, the new render is not the cause. The object is then skipped, with Item.Failed set, so that it does
+// not block the others. Any other error fails the plan, so that no part of a broken change is applied.
 func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (item Item, err error) {
 	if err = t.unmapped; err == nil {
 		if item, err = s.item(ctx, t, caveat); !isRefusal(err) || !s.refusedBefore(ctx, t) {
@@ -45,7 +45,7 @@ func (s *session) wasApplied(t *target) bool {
 	return (rendered || s.Applied) && s.previous[t.id].UID != ""
 }
 
-// stillRendered reports whether t has the API version that was applied.
+// sameAPIVersion reports whether t has the API version with which it was last applied.
 func (s *session) stillRendered(t *target) bool {
 	return s.Applied || s.before[t.id].GetAPIVersion() == t.GetAPIVersion()
 }

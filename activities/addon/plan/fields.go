@@ -63,7 +63,8 @@ func abandonedFields(live *unstructured.Unstructured, desired map[string]any) []
 	return out
 }
 
-// exclusiveFields returns the fields of a in which b has no share, parents first.
+// exclusiveFields returns the paths in a for which b has neither the path itself nor anything below it. Parents
+// come before their children.
 func exclusiveFields(a, b *fieldpath.Set) []fieldpath.Path {
 	var out []fieldpath.Path
 	for path := range a.All() {
@@ -75,7 +76,7 @@ func exclusiveFields(a, b *fieldpath.Set) []fieldpath.Path {
 	return out
 }
 
-// pathsOf lists the members of s. Set.All panics if a loop ends early.
+// pathsOf lists the members of s. Use it for loops that may end early, which make Set.All panic.
 func pathsOf(s *fieldpath.Set) (paths []fieldpath.Path) {
 	s.Iterate(func(path fieldpath.Path) { paths = append(paths, path.Copy()) })
 	return paths
@@ -100,13 +101,14 @@ func plainPointer(path fieldpath.Path) (pointer, bool) {
 	return out, true
 }
 
-// foreign returns the fields of live that other managers own, apart from its status.
+// foreignFields returns the fields of live that other managers own, apart from its status.
 func foreign(live *unstructured.Unstructured) *fieldpath.Set {
 	return fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return !ours(e) && e.Subresource != "status" })
 }
 
-// changedBy names a field that the planned object reverts, and the manager that changed it. It returns "" if
-// fields were only removed, which leaves no trace of the manager.
+// changedBy describes one field that the plan reverts and the manager that changed it, as "PATH changed by
+// MANAGER". It returns "" if the drift consists only of removed fields, because managedFields does not record
+// who removed a field.
 func changedBy(live, planned *unstructured.Unstructured) string {
 	for _, e := range live.GetManagedFields() {
 		if e.Manager == addons.FieldManager {

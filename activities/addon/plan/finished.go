@@ -1,6 +1,6 @@
 package plan
 
-// content returns Item.Content for t.
+// content returns Item.Content for t: a hash of its manifest if it is a Job with a TTL, and otherwise "".
 func (s *session) content(t *target) string {
 	if t.id.GroupKind != jobKind {
 		return ""

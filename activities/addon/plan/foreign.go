@@ -15,15 +15,15 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// This file covers fields that other managers own and the source does not set. Server-side apply
-// leaves all of them in place.
+// This file handles foreign fields: those that other managers own and the source does not set. Server-side
+// apply leaves all of them in place.
 
-// openMaps are maps with independent keys. Removing one from the source must not remove the keys of other
-// managers.
+// openMaps names the maps whose keys are independent of each other. If the source drops such a map, the keys
+// that other managers added to it must remain.
 var openMaps = []string{"metadata", "labels", "annotations", "data", "binaryData"}
 
-// unrendered returns the outermost paths in fields that t does not render or ignore. Lists and
-// openMaps are reported entry by entry.
+// unrendered returns the outermost paths in fields that t neither renders nor ignores. For a list or one of
+// openMaps, it returns the individual entries instead of the whole collection.
 func (s *session) unrendered(t *target, fields *fieldpath.Set) []fieldpath.Path {
 	outermost := fieldpath.NewSet()
 	for path := range fields.All() {
@@ -68,8 +68,8 @@ func (s *session) ignores(t *target, path fieldpath.Path) bool {
 	})
 }
 
-// dropped returns the fields that the applied render had and the source no longer has, but that
-// an apply would leave because someone else also set them. Helm removes these too.
+// dropped returns the fields that the applied render had and the source no longer has, but that server-side
+// apply would leave in place because another manager also owns them. The plan removes them, as Helm would.
 func (s *session) dropped(t *target) *fieldpath.Set {
 	out := fieldpath.NewSet()
 	before, ok := s.before[t.id]
@@ -101,8 +101,9 @@ func decodeFields(encoded string) *fieldpath.Set {
 
 var listIndex = regexp.MustCompile(`\[[^\]]*\]`)
 
-// displacing returns the foreign fields that took the place of a rendered field in an object that
-// the API server reports as invalid, such as an env value where the source has valueFrom.
+// displacingFields returns the foreign fields that took the place of a rendered field and so caused the error
+// invalid. An example is an env entry that was edited to have value where the source has valueFrom: the API
+// server rejects an entry with both.
 func (s *session) displacing(t *target, invalid error) []fieldpath.Path {
 	status := apierrors.APIStatus(nil)
 	if !errors.As(invalid, &status) || status.Status().Details == nil {
@@ -121,7 +122,7 @@ func (s *session) displacing(t *target, invalid error) []fieldpath.Path {
 	})
 }
 
-// notAdditions are annotations that kubectl writes itself, which do not count as manual additions.
+// kubectlAnnotations are annotations that kubectl writes itself, which do not count as manual additions.
 var notAdditions = []string{lastApplied, "kubectl.kubernetes.io/restartedAt", "kubernetes.io/change-cause"}
 
 // addedByHand returns a warning about the fields of planned that were added with kubectl, or "".
@@ -145,7 +146,7 @@ func (s *session) addedByHand(t *target, planned map[string]any) string {
 	return "added with kubectl and not in the source: " + text.Head(s.mask.Leaf(strings.Join(added, ", ")), maxReason, "…")
 }
 
-// selectorOf formats the key of a list entry as selects expects it.
+// selectorOf formats the key of a list entry as a selector, such as [name="web"], for the function selects.
 func selectorOf(entry any, keys listKeys) string {
 	parts := make([]string, len(keys))
 	for i, name := range keys {

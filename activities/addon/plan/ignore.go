@@ -61,8 +61,9 @@ func (s *session) rules(t *target) []pointer {
 	return out
 }
 
-// byKey replaces each index in p by the key of that entry of rendered, if Kubernetes has a key
-// for the list. It returns false if the entry is new, and so has no live value to preserve.
+// resolveIndexes replaces each list index in p with the key of the entry that has this index in rendered, such
+// as [name="web"], so that p finds the same entry in a live list with another order. Indexes into lists without
+// merge keys are left alone. It returns false if there is no live value to preserve, as for a new entry.
 func (s *session) byKey(t *target, p pointer, rendered map[string]any) (pointer, bool) {
 	if t.live == nil || !slices.ContainsFunc(p, isIndex) {
 		return p, true
@@ -82,7 +83,7 @@ func (s *session) byKey(t *target, p pointer, rendered map[string]any) (pointer,
 		p[i] = selectorOf(entry, keys)
 		_, moved := p[:i+1].get(rendered)
 		if _, exists := p[:i+1].get(t.live.Object); !exists || moved != isRendered {
-			return p, !exists && s.Applied && i == len(p)-1 // someone removed an ignored entry
+			return p, !exists && s.Applied && i == len(p)-1 // true if an ignored entry was deleted from the live object
 		}
 		fields = fieldsBelow(fields, entry)
 	}
@@ -110,8 +111,8 @@ func fieldsBelow(list *fieldpath.Set, entry any) *fieldpath.Set {
 	return fieldpath.NewSet()
 }
 
-// movedRules returns a warning for each ignored index that names another entry than it did in the
-// applied render.
+// movedRules returns a warning for each ignoreDifferences pointer whose list index now selects a different
+// entry than it did in the applied render.
 func (s *session) movedRules(t *target) []string {
 	before, ok := s.before[t.id]
 	if !ok {

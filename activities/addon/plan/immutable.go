@@ -37,7 +37,8 @@ func unchangeable(c metav1.StatusCause) bool {
 	case metav1.CauseTypeForbidden:
 		return immutableMessage.MatchString(c.Message)
 	case metav1.CauseTypeFieldValueInvalid:
-		// The text before the last colon quotes the value, which must not match.
+		// Match only the text after the last colon. The text before it quotes the field's value, which may
+		// contain the same words.
 		return immutableMessage.MatchString(c.Message[strings.LastIndex(c.Message, ": ")+1:])
 	}
 	return false

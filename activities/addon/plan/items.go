@@ -133,7 +133,8 @@ func firstChange(changes []change) string {
 	return changes[0].Path + " changed"
 }
 
-// regenerated lists the random keys of a Secret whose live value would be overwritten.
+// regenerated lists the keys of a Secret that the chart generates at random and whose live value the plan would
+// overwrite.
 func regenerated(t *target, changes []change) []string {
 	var keys []string
 	for _, c := range changes {

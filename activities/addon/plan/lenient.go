@@ -10,9 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// Helm 3 creates and patches objects, so the API server drops unknown fields and nulls and
-// accepts duplicate list keys. Server-side apply rejects all three. Only the server knows the
-// schema, and it reports these flaws as text.
+// Helm 3 creates and patches objects, so the API server drops unknown fields and nulls, and accepts duplicate
+// list keys. Server-side apply rejects all three, and charts that work with Helm would fail. Only the API
+// server knows the schema, so these patterns extract the flaws from its error messages.
 var (
 	flawPattern     = regexp.MustCompile(`(?m)(?:\): |^\s+)(\..*): (?:field not declared in schema|duplicate entries for key (\[.*\]))$`)
 	nullPattern     = regexp.MustCompile(`(\S+) in body must be of type [\w,]+: "null"`)
@@ -32,8 +32,9 @@ type flaw struct {
 	null      bool
 }
 
-// tolerate records the flaws that err reports and returns whether any is new. Unknown fields
-// remain errors in folders, as they are for kubectl.
+// tolerate records in t.flaws the flaws that err reports, so that the next dry run works around them, and
+// returns whether any is new. Unknown fields are tolerated only in charts; in a folder of manifests they remain
+// errors, as they are for kubectl.
 func (s *session) tolerate(t *target, err error) bool {
 	if err == nil || t.strict || len(t.flaws) >= maxFlaws {
 		return false
@@ -99,7 +100,8 @@ func (t *target) duplicates() []flaw {
 	return slices.DeleteFunc(slices.Clone(t.flaws), func(f flaw) bool { return f.duplicate == "" })
 }
 
-// dropDuplicates leaves the last entry for each key of the flawed list.
+// dropDuplicates removes the duplicates from the flawed list in body. Of the entries with the same key, the
+// last one remains.
 func (f flaw) dropDuplicates(body map[string]any) {
 	visit(body, f.path, func(parent map[string]any, field string) {
 		list, _ := parent[field].([]any)

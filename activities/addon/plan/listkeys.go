@@ -39,8 +39,8 @@ func (k listKeys) without(list, other []any) []any {
 	return slices.DeleteFunc(slices.Clone(list), func(entry any) bool { return k.contains(other, entry) })
 }
 
-// resembles reports whether live is desired with an edited key: it has the same name, or all
-// of its other fields.
+// resembles reports whether the list entry live may be the entry desired after an edit of its key: the two have
+// the same name, or live has all of desired's non-key fields.
 func (k listKeys) resembles(live, desired any) bool {
 	have, _ := live.(map[string]any)
 	want, _ := desired.(map[string]any)

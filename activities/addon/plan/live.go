@@ -36,20 +36,22 @@ type target struct {
 	id       manifest.ID
 	resource dynamic.ResourceInterface // nil if the cluster does not serve its kind yet
 	live     *unstructured.Unstructured
-	// unservedReason is the reason why resource is nil.
+	// unservedReason is set if resource is nil, and names the CRD or APIService in the set that adds the kind.
 	unservedReason string
 	// migrates is set if the plan removes the field ownership of former managers.
 	migrates bool
-	// flaws are the mistakes in the manifest that are tolerated, unless strict is set.
+	// flaws are the tolerated mistakes in the manifest. If strict is set, none are tolerated.
 	flaws  []flaw
 	strict bool
 	// rewrite is the whole object to create or update if server-side apply cannot be used.
 	rewrite *unstructured.Unstructured
-	// drops are the fields to remove from other managers, or nil.
+	// drops are the fields to remove although other managers own them, or nil. See session.dropped.
 	drops *fieldpath.Set
-	// unread is set while the object is assumed not to exist; its dry run shows if it does.
+	// unread is set if reading the object was skipped because it probably does not exist. Its dry run reveals
+	// whether it does.
 	unread bool
-	// unmapped is set if the object was applied and its kind is no longer served.
+	// mappingErr is the REST mapper's error for an object that was applied earlier and whose kind is no longer
+	// served.
 	unmapped error
 }
 
@@ -176,8 +178,9 @@ func (s *session) find(ctx context.Context, i int) error {
 	return err
 }
 
-// probablyNew reports whether reading t can wait for its dry run: this is a first install, and
-// nothing else in the plan depends on a live object of its kind.
+// probablyNew reports whether reading t can be skipped, to save a request. That is the case in the first
+// install of a chart, for kinds whose live state no other part of the plan needs. The dry run reveals an object
+// that exists after all.
 func (s *session) probablyNew(t *target) bool {
 	return s.Chart && !s.Adopt && len(s.Previous) == 0 && t.id.Group == "" && slices.Contains([]string{"ConfigMap", "Service", "ServiceAccount"}, t.id.Kind)
 }

@@ -45,7 +45,8 @@ func (m masker) objects(kind schema.GroupKind, live, planned map[string]any) (be
 	return before, after
 }
 
-// restoreName shows the name and namespace of a masked object, unless its ID is masked too.
+// restoreName puts the original name and namespace back into a masked object, unless the object's ID itself
+// contains a secret.
 func (m masker) restoreName(masked, original map[string]any) {
 	id := manifest.IDOf(&unstructured.Unstructured{Object: original})
 	if masked != nil && id.Name != "" && m.Leaf(id.String()) == id.String() {
@@ -179,8 +180,8 @@ func nameOf(element any, i int) string {
 	return strconv.Itoa(i)
 }
 
-// leaves masks two scalars. A value that is replaced by a secret is masked too, since it was probably a secret
-// as well.
+// leaves masks the live and planned values of a scalar field. If the planned value is a secret, the live one is
+// masked too, since it was probably a secret as well.
 func (m masker) leaves(live, planned any) (before, after any) {
 	before, liveHidden := m.leafValue(live)
 	after, plannedHidden := m.leafValue(planned)

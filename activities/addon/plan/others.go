@@ -12,7 +12,7 @@ import (
 
 // Others answers questions about the other add-ons that share objects with this one.
 type Others interface {
-	// Holds returns the claim that addon has on an object that carries its label.
+	// Holds reports whether addon, whose label the object carries, still owns the object.
 	Holds(ctx context.Context, addon string, id manifest.ID, uid types.UID) (Hold, error)
 	// Takes reports whether another add-on takes over an object that this add-on would delete.
 	Takes(ctx context.Context, id manifest.ID) (Taking, error)
@@ -49,7 +49,7 @@ func OwnerOf(addon string) string { return ownedBy + addon }
 // IsAddon reports whether an Item.Owner names an add-on.
 func IsAddon(owner string) bool { return strings.HasPrefix(owner, ownedBy) }
 
-// hold returns the claim on t of the add-on that label names.
+// hold asks s.Others whether the add-on named by label, the value of t's add-on label, still owns t.
 func (s *session) hold(ctx context.Context, label string, t *target) (Hold, error) {
 	if s.Others == nil {
 		return Held, nil

@@ -22,8 +22,8 @@ const (
 	lastApplied   = "kubectl.kubernetes.io/last-applied-configuration"
 )
 
-// Ownership marks identify an object's owner and never count as changes. The managed-by and instance labels are
-// not marks, because charts set them themselves.
+// Ownership marks are the labels and annotations that identify an object's owner. They never count as changes.
+// The managed-by and instance labels are not among them, because charts set those themselves.
 var (
 	markLabels = []string{
 		addons.LabelAddon, fluxKustomize + "name", fluxKustomize + "namespace", fluxHelm + "name", fluxHelm + "namespace",
@@ -33,7 +33,8 @@ var (
 	}
 )
 
-// checkOwnership records in item who owns t.live, and whether the ownership or anything else blocks the action.
+// checkOwnership records in item who owns t.live, whether the plan adopts it, and any reason why the action is
+// blocked.
 func (s *session) checkOwnership(ctx context.Context, item *Item, t *target) error {
 	label := t.live.GetLabels()[addons.LabelAddon]
 	item.Unmarked = s.unmarked(t)
@@ -60,8 +61,9 @@ func (s *session) checkOwnership(ctx context.Context, item *Item, t *target) err
 	return nil
 }
 
-// shareCRD leaves a CRD from a chart's crds folder alone if another add-on installed it, as
-// Helm does. It stays shared after that add-on is deleted, because taking over could downgrade it.
+// shareCRD marks a CRD from a chart's crds folder as Shared if another add-on installed it. The CRD is then
+// left unchanged, as Helm would leave it. It stays shared after the other add-on is deleted, because taking it
+// over could downgrade it.
 func (s *session) shareCRD(ctx context.Context, t *target) error {
 	if !t.CRD || t.Shared || t.live == nil {
 		return nil

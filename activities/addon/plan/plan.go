@@ -1,5 +1,5 @@
-// Package plan compares rendered objects with the cluster using server-side dry runs. It
-// writes nothing.
+// Package plan compares rendered objects with the cluster using server-side dry runs. It writes nothing. In
+// this package, "the set" is the render that is being planned, Request.Set.
 package plan
 
 import (
@@ -66,15 +66,16 @@ type Item struct {
 	Foreign bool `json:"foreign,omitempty"`
 	// Shared is set if the object only has to exist, regardless of its owner.
 	Shared bool `json:"shared,omitempty"`
-	// Adopts is set if the object exists and this plan makes it the add-on's.
+	// Adopts is set if the object exists and this plan makes the add-on its owner.
 	Adopts bool `json:"adopts,omitempty"`
-	// Content is a hash of a Job with ttlSecondsAfterFinished. It is empty for all other objects.
+	// Content is a hash of the manifest of a Job with ttlSecondsAfterFinished, by which the Job is recognized
+	// as finished after the cluster deletes it. It is empty for all other objects.
 	Content string `json:"content,omitempty"`
-	// Migrates is set if the plan assumes that the add-on takes over the fields of Former managers before it
-	// applies the object.
+	// Migrates is set if the add-on must take over the fields of the object's former managers before it applies
+	// the object. See Former.
 	Migrates bool `json:"migrates,omitempty"`
-	// Unmarked is set if the live object lacks the add-on's label. The label does not count as a change, but
-	// must still be written.
+	// Unmarked is set if the live object lacks the add-on's label or its Helm release annotations. These do not
+	// count as changes, but must still be written.
 	Unmarked bool `json:"unmarked,omitempty"`
 	// Warning describes tolerated mistakes in the manifest, such as unknown fields.
 	Warning string `json:"warning,omitempty"`
@@ -86,16 +87,17 @@ type Item struct {
 	Rewrites bool `json:"rewrites,omitempty"`
 	// Approval is the reason why the action must wait for approval, if there is one.
 	Approval string `json:"approval,omitempty"`
-	// Failed is the error of an Unchanged object that is skipped, because the cluster refused it
-	// before this change too. See Plan.Err.
+	// Failed is set, with the action Unchanged, if the object is skipped because the cluster also rejects the
+	// version that was last applied. It holds the error. See Plan.Err.
 	Failed string `json:"failed,omitempty"`
 	// After lists objects to prune before this one is written, because they conflict with it.
 	After []manifest.ID `json:"after,omitempty"`
-	// Drops holds, as managed fields, what is removed although other managers own it.
+	// Drops lists the fields that are removed although other managers own them, in the FieldsV1 format of
+	// managedFields.
 	Drops string `json:"drops,omitempty"`
 }
 
-// Warnings returns everything a reviewer should be warned of, or "" if there is nothing.
+// Warnings returns Warning together with a note about Regenerated keys, or "" if there is neither.
 func (i Item) Warnings() string {
 	if len(i.Regenerated) == 0 {
 		return i.Warning
@@ -130,11 +132,13 @@ func (c Counts) Changes() int { return c.Create + c.Update + c.Replace + c.Prune
 type Owned struct {
 	ID  manifest.ID `json:"id"`
 	UID types.UID   `json:"uid"`
-	// Content is the applied Item.Content. A missing Job that has it is considered finished.
+	// Content is the Item.Content that was applied. If it is set and the Job no longer exists, the Job is
+	// considered finished.
 	Content string `json:"content,omitempty"`
 	// New is set until the object is first written.
 	New bool `json:"new,omitempty"`
-	// Retired marks an object whose prune was approved and waits for a rollout.
+	// Retired marks an object whose approved prune is postponed until a rollout finishes, because old pods may
+	// still use it.
 	Retired bool `json:"retired,omitempty"`
 }
 
@@ -164,8 +168,8 @@ type Request struct {
 	// Others is consulted for objects with another add-on's label, and before a prune. If it is nil, the label
 	// decides ownership and no object is taken over.
 	Others Others
-	// After identifies the last sync. It enters the plan hash, so that a spent approval does not cover the same
-	// changes after a later sync.
+	// After identifies the last sync. It is part of the plan hash, so that an approval that has been used does
+	// not also approve the same changes after a later sync.
 	After string
 	// Secrets are values to mask in addition to those of the Secrets in Set.
 	Secrets [][]byte
@@ -173,7 +177,7 @@ type Request struct {
 
 // Planner compares sets with a cluster.
 type Planner struct {
-	// Client acts as the add-on identity.
+	// Client impersonates the add-on service account.
 	Client dynamic.Interface
 	Mapper meta.RESTMapper
 	// Hash must be keyed, so that secret values cannot be brute-forced from a plan.

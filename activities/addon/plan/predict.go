@@ -6,8 +6,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// predict estimates the result of applying t without the API server. It knows no defaults, and
-// takes the entries of each list from the render.
+// predict estimates the result of applying t without the API server. It does not add defaults, and each list
+// gets exactly the entries of the render.
 func (s *session) predict(t *target) map[string]any {
 	desired := s.body(t).Object
 	if t.id.GroupKind == secretKind {
@@ -50,8 +50,8 @@ func overlay(base, top any) any {
 	return top
 }
 
-// counterpart returns a copy of the entry of list that has the name of entry or, without a name,
-// all of its fields. It returns nil if there is none.
+// counterpart returns a copy of the element of list that corresponds to entry: the first one that has the same
+// name, or all of entry's fields. It returns nil if there is none.
 func counterpart(list []any, entry any) any {
 	for _, live := range list {
 		if _, isMap := live.(map[string]any); isMap && listKeys(nil).resembles(live, entry) {

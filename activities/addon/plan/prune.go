@@ -26,8 +26,8 @@ type leftover struct {
 	taken Taking
 }
 
-// findLeftovers reads the inventory objects that are not in the set. An object that the set has under another
-// API group is not a leftover, even if its former group is unavailable.
+// findLeftovers reads the inventory objects that are not in the set. An object that the set renders under
+// another API group is recognized by its UID and is not a leftover, even if its former group is unavailable.
 func (s *session) findLeftovers(ctx context.Context) error {
 	rendered := s.uids()
 	var ids []manifest.ID

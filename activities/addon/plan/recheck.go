@@ -48,9 +48,9 @@ func (c *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *un
 	return Item{ID: planned.ID, Action: Unchanged}, nil, nil
 }
 
-// Creation returns the body for an item that only needs to be created, or nil if Item must check
-// it first. The body has a resourceVersion that no object has, so applying it fails with a conflict
-// if the object has appeared since the plan.
+// Creation returns the body for a planned creation that can be written without replanning. Otherwise it returns
+// nil, and the caller must use Rechecks.Item. The body has a resourceVersion that no object has, so applying it
+// fails with a conflict if the object was created after the plan.
 func (c *Rechecks) Creation(planned Item) *unstructured.Unstructured {
 	t := c.session.index.first[planned.ID]
 	if t == nil || planned.Action != Create || planned.Shared || planned.Unverified+planned.Warning != "" || !scheme.Scheme.Recognizes(t.GroupVersionKind()) {
@@ -61,16 +61,16 @@ func (c *Rechecks) Creation(planned Item) *unstructured.Unstructured {
 	return body
 }
 
-// remember saves a live Secret for Hidden. It does not save a mask, because each mask holds all of the set's
-// secrets in several encodings.
+// remember saves a live Secret, so that Hidden can mask its values. Saving a mask for each Secret instead would
+// take too much memory, because a mask holds all of the set's secrets in several encodings.
 func (c *Rechecks) remember(id manifest.ID, live *unstructured.Unstructured) {
 	if id.GroupKind == secretKind && live != nil {
 		c.secrets.Store(id, live)
 	}
 }
 
-// Hidden masks the secrets in err, an error from writing or deleting an object that was passed to Item. A
-// webhook may quote the object's live values, which are not in the render.
+// Hidden returns err with secrets masked. err comes from writing or deleting an object that was passed to Item.
+// The mask includes the object's live values, which are not in the render but which a webhook may quote.
 func (c *Rechecks) Hidden(id manifest.ID, err error) error {
 	s := *c.session
 	if live, ok := c.secrets.Load(id); ok {
@@ -123,7 +123,7 @@ func (s *session) replanLeftover(ctx context.Context, l *leftover) (Item, error)
 	return Item{ID: l.ID, Action: Unchanged}, nil
 }
 
-// payload returns the object to send for a fresh item.
+// payload returns the object to send to the API server for the replanned item fresh.
 func (s *session) payload(t *target, fresh Item) *unstructured.Unstructured {
 	switch {
 	case t.rewrite != nil:

@@ -19,8 +19,10 @@ import (
 // This file covers changes that server-side apply cannot express. They are planned and written
 // as a whole object, in target.rewrite.
 
-// amend corrects the result of a dry-run apply. It removes t.drops and list entries whose key was
-// edited, which apply would leave next to the restored entry, and restores duplicate entries.
+// amend corrects the result of a dry-run apply where server-side apply falls short. It removes t.drops, removes
+// stray list entries, which an apply would leave next to the restored ones, and restores the manifest's
+// duplicate entries. If any of this is needed, it sets t.rewrite and returns the result of a dry run of that
+// object.
 func (s *session) amend(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	strays, duplicates := s.strays(t, true), t.duplicates()
 	if dropped := t.drop(result); !dropped && len(strays)+len(duplicates) == 0 {
@@ -51,9 +53,10 @@ func (t *target) drop(object *unstructured.Unstructured) (found bool) {
 	return found
 }
 
-// mergeLikeHelm retries an invalid apply as a strategic merge. That clears the other members of
-// a union, such as the defaulted rollingUpdate of a Deployment that switches to Recreate, and
-// removes fields that the manifest sets to null. If it does not help, it returns invalid.
+// mergeLikeHelm retries an apply that failed with the error invalid as a strategic merge, which is what Helm
+// uses. A merge clears the other members of a union, such as the defaulted rollingUpdate of a Deployment that
+// switches to Recreate, and removes fields that the manifest sets to null. If the merge is rejected too, it
+// returns the original error.
 func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (*unstructured.Unstructured, error) {
 	current, desired := t.live.DeepCopy(), s.body(t)
 	fillNullMetadata(desired)
@@ -84,7 +87,8 @@ func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (
 	return result, err
 }
 
-// fillNullMetadata makes null labels and annotations empty, as Helm does. A merge would delete them.
+// fillNullMetadata sets labels and annotations whose value is null to the empty string, as Helm does. A merge
+// would delete them.
 func fillNullMetadata(o *unstructured.Unstructured) {
 	for _, field := range []string{"labels", "annotations"} {
 		value, _ := pointer{"metadata", field}.get(o.Object)
@@ -134,7 +138,8 @@ func (t *target) dryUpdate(ctx context.Context, next *unstructured.Unstructured)
 	return result, err
 }
 
-// stray is another manager's list entry that took the place of an entry of the applied render.
+// stray is a list entry that took the place of an applied entry when another manager edited the entry's key,
+// such as a port number. original is the rendered entry.
 type stray struct {
 	path     fieldpath.Path
 	keys     listKeys
@@ -154,8 +159,8 @@ func (s stray) remove(object map[string]any) {
 	removeAt(object, s.path)
 }
 
-// strays finds the stray entries of t. With similar set, they must resemble the missing entry,
-// which protects injected sidecars and the like.
+// strays finds the stray entries of t. If similar is set, an entry counts only if it resembles the missing one,
+// so that unrelated entries, such as injected sidecars, are not removed.
 func (s *session) strays(t *target, similar bool) []stray {
 	if !s.Applied || t.live == nil {
 		return nil

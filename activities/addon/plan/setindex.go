@@ -83,8 +83,8 @@ func serves(definition *unstructured.Unstructured, version string) bool {
 	})
 }
 
-// missingReference returns the object that text reports as not found, if the plan creates that object. text is
-// the API server's error for the object about.
+// missingReference checks whether text, the API server's error for the object about, says that another object
+// was not found. It returns that other object if the same plan creates it.
 func (c setIndex) missingReference(text string, about manifest.ID) (manifest.ID, bool) {
 	if !strings.Contains(text, "not found") && !strings.Contains(text, " was found") {
 		return manifest.ID{}, false

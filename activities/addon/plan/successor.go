@@ -18,12 +18,13 @@ import (
 
 const quotaExceeded = "exceeded quota"
 
-// replacement dry-runs the object that would replace t.live. Validation and admission come before
-// the check for an existing name, so AlreadyExists means that the successor is acceptable.
+// planReplacement dry-runs the creation of the object that would replace t.live. The API server runs validation
+// and admission before it checks for an existing name, so AlreadyExists means that the new object is
+// acceptable.
 func (s *session) replacement(ctx context.Context, t *target, immutable []string, caveat string) (forecast, error) {
 	f := forecast{planned: s.predict(t), immutable: immutable, unverified: caveat}
 	if holdsData(t.id.GroupKind) || !s.ReplaceAllowed {
-		return f, nil // nothing is deleted
+		return f, nil // the item will be blocked, so no dry run is needed
 	}
 	body := s.body(t)
 	body.SetUID("")
@@ -42,8 +43,9 @@ func (s *session) replacement(ctx context.Context, t *target, immutable []string
 	return f, nil
 }
 
-// succession plans an object that is blocked by objects which the source no longer has. refusal
-// is the result of its dry run, and may be nil: dry runs do not detect every address conflict.
+// planAfterBlockers plans an object that can be written only after blockers, which the source no longer has,
+// are pruned. refusal is the error of the object's dry run. It may be nil, because dry runs do not detect every
+// address conflict.
 func (s *session) succession(ctx context.Context, t *target, blockers []*leftover, refusal error) (forecast, error) {
 	f := forecast{planned: s.predict(t)}
 	probe := *t
@@ -75,15 +77,17 @@ func (s *session) blockers(t *target, refusal error) []*leftover {
 	})
 }
 
-// blames reports whether the API server refused an object because of another: the message names
-// it, as for a second default PriorityClass or a duplicate Ingress host, or they share a quota.
+// refusedBecauseOf reports whether the object other caused the API server to reject the object refused. Either
+// the error names other, as for a second default PriorityClass or a duplicate Ingress host, or both count
+// against an exceeded quota.
 func blames(refusal error, other, refused manifest.ID) bool {
 	if refusal == nil {
 		return false
 	}
 	message := refusal.Error()
 	if strings.Contains(message, quotaExceeded) {
-		// Only a quota on the number of objects is certain to be freed.
+		// Deleting other is certain to free enough only for a quota on the number of objects. Pods and claims
+		// also count against quotas on their size.
 		return other.Namespace == refused.Namespace && other.Kind != "Pod" && other.GroupKind != claimKind
 	}
 	return other.Name != refused.Name && strings.Contains(message, "already") && words(message)[other.Name]

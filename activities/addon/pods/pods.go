@@ -32,7 +32,7 @@ func waits(pod *corev1.Pod) string {
 			return message
 		}
 		switch w := c.State.Waiting; {
-		case w == nil, w.Reason == "PodInitializing": // the init containers have the cause
+		case w == nil, w.Reason == "PodInitializing": // an init container's status has the cause
 		case c.LastTerminationState.Terminated != nil: // the message only gives the back-off delay
 			return fmt.Sprintf("container %s waits: %s", c.Name, w.Reason)
 		default:

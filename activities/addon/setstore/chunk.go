@@ -36,7 +36,8 @@ const (
 	MaxBytes = 64 << 20
 )
 
-// set is the stored, compressed form of a set.
+// set is a set in its stored form: compressed and, if it is sensitive, encrypted. It is split into chunks of
+// one Secret each.
 type set struct {
 	addon  string
 	kind   Kind

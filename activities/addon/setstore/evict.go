@@ -16,10 +16,12 @@ import (
 )
 
 const (
-	// keepSets and keepBytes (compressed) are how much Evict retains per add-on.
+	// keepSets and keepBytes bound the number and the compressed size of the sets that Evict retains per
+	// add-on.
 	keepSets  = 10
 	keepBytes = 4 << 20
-	// grace protects a set whose Put is in progress, or whose digest is not in a status yet.
+	// gracePeriod is the minimum age of an evicted set. It protects a set whose Put is in progress, or whose
+	// digest is not in a status yet.
 	grace = 10 * time.Minute
 )
 
@@ -98,7 +100,7 @@ func (s *Store) list(ctx context.Context, addon string) ([]*listedSet, error) {
 
 func (l *listedSet) add(chunk metav1.ObjectMeta) {
 	l.chunks = append(l.chunks, chunk)
-	// Malformed annotations were edited, and are ignored.
+	// An annotation is malformed only if it was edited, and is then ignored.
 	if bytes, err := strconv.Atoi(chunk.Annotations[annotationBytes]); err == nil {
 		l.bytes = max(l.bytes, bytes)
 	}
@@ -115,8 +117,8 @@ func number(chunk metav1.ObjectMeta) int {
 	return n
 }
 
-// evictable returns the sets to delete. Protected sets count against the limits first, and the newest of the
-// others fill the remainder.
+// evictable returns the sets to delete. The sets in keep and those within gracePeriod are always retained, and
+// count against the limits first. The newest of the others are retained as far as the limits allow.
 func evictable(sets []*listedSet, keep []Digest, now time.Time) []*listedSet {
 	slices.SortFunc(sets, func(a, b *listedSet) int {
 		return cmp.Or(b.used.Compare(a.used), cmp.Compare(a.digest, b.digest))

@@ -61,7 +61,7 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 	return plain, nil
 }
 
-// first reads chunk 0 and returns it with the number of chunks.
+// firstChunk reads chunk 0 and returns it with the number of chunks.
 func (s *Store) first(ctx context.Context, d Digest) (chunk *corev1.Secret, n int, err error) {
 	chunk, err = s.read(ctx, d, 0)
 	if apierrors.IsNotFound(err) {

@@ -29,7 +29,8 @@ const (
 	keyBytes = 32
 )
 
-// ensureKey returns the key that all processes use: the first Create wins.
+// ensureKey returns the key in the Secret, and creates the Secret if it is missing. If several processes race,
+// the first Create wins and all of them use that key.
 func ensureKey(ctx context.Context, o Options) ([]byte, error) {
 	name := client.ObjectKey{Namespace: o.Namespace, Name: KeySecret}
 	var s corev1.Secret
@@ -68,8 +69,9 @@ func createKey(ctx context.Context, o Options) error {
 	return nil
 }
 
-// KeepKey recreates a deleted key Secret with the key in use, before another process generates
-// a new one. A different key is an error until a stored set is found to match it.
+// KeepKey recreates a deleted key Secret with the key in use, before another process generates a new one. If
+// the Secret holds a different key, it returns an error until the store switches to that key, which happens
+// when a stored set is found to match it.
 func (s *Store) KeepKey(ctx context.Context) error {
 	o, key := s.Options, s.keys.Load().root
 	o.Random = bytes.NewReader(key)
@@ -98,7 +100,7 @@ func (s *Store) verify(ctx context.Context, d Digest, addon string, kind Kind, d
 	return ok, nil
 }
 
-// keys holds the key in the Secret and one derived key for each purpose.
+// keys holds root, the key from the Secret, and the keys derived from it: set for Digest, and value for Hash.
 type keys struct{ root, set, value []byte }
 
 func derive(key []byte) (*keys, error) {

@@ -121,7 +121,8 @@ func (s *Store) remove(ctx context.Context, chunk *metav1.ObjectMeta, conditions
 	return s.Client.Delete(ctx, o, conditions...)
 }
 
-// ifUnchanged returns the preconditions that a chunk was neither touched nor recreated since it was read.
+// ifUnchanged returns preconditions that make a deletion fail if the chunk was updated or recreated since it
+// was read.
 func ifUnchanged(chunk *metav1.ObjectMeta) client.Preconditions {
 	return client.Preconditions{UID: &chunk.UID, ResourceVersion: &chunk.ResourceVersion}
 }

@@ -10,9 +10,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// AdoptRestoredKey switches to the key in the Secret if a stored set matches that key. Call it
-// before an add-on stores its first set: reading a restored set also switches keys, which would
-// make the sets that were stored until then unreadable.
+// AdoptRestoredKey switches to the key in the Secret if a stored set matches that key, which means that both
+// were restored from a backup. Call it before an add-on stores its first set. Otherwise the switch happens
+// later, when a restored set is read, and the sets stored with the old key become unreadable.
 func (s *Store) AdoptRestoredKey(ctx context.Context) error {
 	var secret corev1.Secret
 	if err := s.Client.Get(ctx, client.ObjectKey{Namespace: s.Namespace, Name: KeySecret}, &secret); err != nil {

@@ -21,7 +21,8 @@ const (
 	nonceBytes   = 12
 )
 
-// sensitiveField is in a render that holds decrypted or substituted secrets. See manifest.Set.
+// sensitiveField is the JSON key that marks a render with decrypted or substituted secrets. See
+// manifest.Set.Sensitive.
 var sensitiveField = []byte(`"sensitive":[`)
 
 // seal encrypts packed, the compressed form of data, if data is sensitive. The nonce is derived

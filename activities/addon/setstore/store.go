@@ -1,5 +1,5 @@
-// Package setstore stores content-addressed blobs in Secrets. It holds the renders, plans and
-// inventories, which are too large or too sensitive for a status or a workflow history.
+// Package setstore stores content-addressed blobs, called sets, in Secrets. A set is an add-on's render, plan
+// or inventory, which is too large or too sensitive for a status or a workflow history.
 package setstore
 
 import (
@@ -46,8 +46,8 @@ type Digest string
 
 // Options configures a Store.
 type Options struct {
-	// Client uses the component's own identity and must be uncached: an informer would hold every set in
-	// memory, and a Get could miss a preceding Put.
+	// Client uses Fairlead's own identity, not the add-on service account. It must be uncached: an informer
+	// would hold every set in memory, and a Get could miss a preceding Put.
 	Client client.Client
 	// Namespace holds the Secrets.
 	Namespace string
@@ -65,9 +65,9 @@ type Store struct {
 
 	// keys is replaced when a restored key is found.
 	keys *atomic.Pointer[keys]
-	// recent holds the compressed sets that this process stored last.
+	// recent caches the single-chunk sets that this process stored within CacheFor.
 	recent *cache.Expiring
-	// packers pools *gzip.Writer values: each takes over a megabyte, while most sets take a few kilobytes.
+	// gzipWriters pools *gzip.Writer values: each takes over a megabyte, while most sets take a few kilobytes.
 	packers *sync.Pool
 }
 

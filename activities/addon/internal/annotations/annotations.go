@@ -30,7 +30,7 @@ const (
 	helmKeep = "helm.sh/resource-policy"
 )
 
-// gitOpsKey matches the annotations that direct Argo CD, Flux or Flux 1.
+// gitOpsKey matches the keys of the annotations that control Argo CD, Flux or Flux 1.
 var gitOpsKey = regexp.MustCompile(`^((argocd\.argoproj\.io|(kustomize\.toolkit\.)?fluxcd\.io|flux\.weave\.works)/|helm\.toolkit\.fluxcd\.io/driftDetection$)`)
 
 // supported lists the Argo CD and Flux annotations that need no warning, with their accepted
@@ -118,10 +118,11 @@ func WarnInChart(o manifest.Object) manifest.Object {
 func unsupported(o manifest.Object) []string {
 	var out []string
 	h, isHook := hookOf(o)
-	// Sync hooks run after all objects, even if their wave is earlier.
+	// Sync waves are supported only for ordering hooks. A Sync hook with a negative wave is not supported
+	// either, because Sync hooks always run after the regular objects.
 	ordered := isHook && (h.Weight >= 0 || !has(o, argoHook, "Sync"))
 	keys := slices.Collect(maps.Keys(o.GetAnnotations()))
-	if has(o, flux+"force", "enabled") { // it may be a label
+	if has(o, flux+"force", "enabled") { // Flux also accepts this setting as a label
 		keys = append(keys, flux+"force")
 	}
 	slices.Sort(keys)

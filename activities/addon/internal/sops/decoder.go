@@ -35,7 +35,8 @@ var (
 	}
 	placeholders = map[string]string{"int": "0", "float": "0", "bool": "False", "time": "1970-01-01T00:00:00Z", typeComment: ""}
 
-	// publicPaths identify an object, so masking them would garble every message.
+	// publicPaths are the fields that identify an object. Their values are not treated as secrets even if they
+	// were encrypted, because masking them would garble every message.
 	publicPaths = []string{"apiVersion:", "kind:", "metadata:name:", "metadata:namespace:"}
 )
 
@@ -144,7 +145,8 @@ func (d *decoder) comment(path []string, text string) string {
 	return text
 }
 
-// open decrypts one ENC[…] value, which is bound to its context.
+// open decrypts one ENC[…] value. context is its AES-GCM additional data: the value's path or, for the MAC,
+// the file's modification time.
 func (d *decoder) open(text, context string) (plain, kind string, ok bool) {
 	m := valueForm.FindStringSubmatch(text)
 	if m == nil {
@@ -167,7 +169,7 @@ func (d *decoder) open(text, context string) (plain, kind string, ok bool) {
 	return string(out), kind, err == nil
 }
 
-// verify compares the MAC of the values since begin with the recorded one.
+// verify compares the MAC of the values read since the last call of begin with the MAC in the file's metadata.
 func (d *decoder) verify() error {
 	want, _, ok := d.open(d.meta["mac"], d.meta["lastmodified"])
 	if !d.redact && (!ok || want != fmt.Sprintf("%X", d.mac.Sum(nil))) {

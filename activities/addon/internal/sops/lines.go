@@ -14,14 +14,15 @@ const (
 
 const tripleQuote = `"""`
 
-// line is a line of such a file. Its text is prefix followed by value.
+// line is a line of a dotenv or INI file. Its text is prefix followed by value. entry is false for comments,
+// section headers and blank lines.
 type line struct {
 	prefix, value string
 	path          []string
 	entry         bool
 }
 
-// lines decrypts a dotenv or INI file in place, which preserves the layout that sops gave it.
+// lines decrypts a dotenv or INI file line by line, which preserves the layout that sops gave it.
 func (d *decoder) lines(data []byte, format lineFormat) ([]byte, error) {
 	content, meta := format.parse(strings.ReplaceAll(string(data), "\r\n", "\n"))
 	if err := d.begin(meta); err != nil {

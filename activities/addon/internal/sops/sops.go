@@ -16,7 +16,8 @@ const Placeholder = "<secret>"
 
 var (
 	identityForm = regexp.MustCompile(`(?m)^\s*AGE-SECRET-KEY-[-0-9A-Z]+`)
-	// The MAC entry distinguishes an encrypted file from one that merely quotes ciphertext.
+	// The markers match the metadata that sops adds to each format. They distinguish an encrypted file from one
+	// that merely quotes ciphertext.
 	treeMarker   = regexp.MustCompile(`(?m)^sops:|^\s*\{[\s\S]*"sops"\s*:\s*\{`)
 	dotenvMarker = regexp.MustCompile(`(?m)^sops_mac=ENC\[`)
 	iniMarker    = regexp.MustCompile(`(?m)^\[sops\]\r?$`)
@@ -36,7 +37,7 @@ type Keys []age.Identity
 // ParseKeys reads the identities in text, such as the output of age-keygen.
 func ParseKeys(text []byte) (Keys, error) {
 	keys, err := age.ParseIdentities(bytes.NewReader(bytes.Join(KeyTexts(text), []byte("\n"))))
-	if err != nil { // it may quote a key
+	if err != nil { // not wrapped, because it may quote a key
 		return nil, errors.New("found no valid age identity (AGE-SECRET-KEY-…); PGP and cloud keys are not supported")
 	}
 	return keys, nil

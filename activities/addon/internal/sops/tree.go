@@ -51,7 +51,7 @@ func (d *decoder) documents(data []byte) ([]*yaml.Node, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		// Without the key, an object whose kind is encrypted cannot be represented.
+		// Redact has no key, so it skips an object whose kind is encrypted: a placeholder is not a valid kind.
 		_, kind := find(document.Content[0], "kind")
 		if d.redact && kind != nil && valueForm.MatchString(kind.Value) {
 			continue
@@ -71,7 +71,7 @@ func (d *decoder) document(document *yaml.Node) error {
 	root, meta := document.Content[0], metadata{}
 	if i, section := find(root, "sops"); section != nil {
 		meta.add("", section)
-		if i > 0 { // a trailing comment is parsed as that of the sops key
+		if i > 0 { // the parser attaches the content's last comment to the sops key
 			root.Content[i-2].FootComment += root.Content[i].HeadComment
 		}
 		root.Content = slices.Delete(root.Content, i, i+2)
@@ -169,7 +169,7 @@ func (d *decoder) scalar(node *yaml.Node, at []string) error {
 	if err != nil || kind == "" {
 		return err
 	}
-	// The MAC does not cover types, so a typed value must parse as one.
+	// The MAC does not cover a value's type, so check that the plaintext parses as that type.
 	value, err := typed(plain, kind)
 	var out yaml.Node
 	if err != nil || out.Encode(value) != nil {
@@ -229,11 +229,11 @@ func emitYAML(documents []*yaml.Node) ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// appendJSON preserves the order of keys.
+// appendJSON appends node to out as JSON. Unlike json.Marshal of a map, it preserves the order of keys.
 func appendJSON(out []byte, node *yaml.Node) []byte {
 	if node.Kind == yaml.ScalarNode {
 		var value any
-		_ = node.Decode(&value) // it is JSON, or was encoded by scalar
+		_ = node.Decode(&value) // cannot fail: the node was parsed from JSON or set by decoder.scalar
 		text, _ := json.Marshal(value)
 		return append(out, text...)
 	}

@@ -1,5 +1,5 @@
-// Package standin recognizes text that git stores in place of a file's real content: SOPS
-// ciphertext and Git LFS pointers. Applying it would overwrite real data.
+// Package standin recognizes stand-ins: text that git stores in place of a file's real content, namely SOPS
+// ciphertext and Git LFS pointers. Applying a stand-in would overwrite real data.
 package standin
 
 import (
@@ -17,7 +17,7 @@ type Kind struct {
 	problem string
 }
 
-// The kinds.
+// The kinds of stand-in.
 var (
 	SOPS = Kind{
 		regexp.MustCompile(`ENC\[AES256_GCM,`),

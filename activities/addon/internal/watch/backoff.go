@@ -7,9 +7,10 @@ import (
 )
 
 const (
-	// freeRepairs is how often in a row an object is repaired without delay.
+	// freeRepairs is the number of consecutive repairs of an object that are not delayed.
 	freeRepairs = 5
-	// resetAfter is how long a repair must hold for the count to start over.
+	// resetAfter is how long an object must need no repair, after its delay has ended, for its count to be
+	// reset.
 	resetAfter = 30 * time.Second
 
 	firstDelay = 10 * time.Second

@@ -38,8 +38,9 @@ type informer struct {
 	synced bool
 }
 
-// Follow starts and stops watches so that exactly kinds are watched. It returns the kinds
-// whose watch became ready since the last call: earlier changes to them were not reported.
+// Follow starts and stops watches so that exactly the given kinds are watched. It returns the kinds whose watch
+// became ready since the last call. The caller should check their objects, because changes before that point
+// were not reported.
 func (k *Kinds) Follow(ctx context.Context, kinds sets.Set[schema.GroupKind]) (ready []schema.GroupKind) {
 	next := map[schema.GroupVersionResource]*informer{}
 	for kind := range kinds {
@@ -114,8 +115,8 @@ func dropBulk(object any) (any, error) {
 	return object, nil
 }
 
-// edited filters out status updates, as far as metadata reveals them. For kinds without a
-// generation, every write counts.
+// edited reports whether an update may have changed more than the object's status, judging by its metadata. For
+// kinds without a generation, every write counts.
 func edited(old, now metav1.Object) bool {
 	if now.GetGeneration() == 0 {
 		return old.GetResourceVersion() != now.GetResourceVersion()
