@@ -37,7 +37,7 @@ func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.A
 	objects, before := w.part(in.Part)
 	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: report}
 	done, err := applier.Apply(ctx, w.request, &w.Plan.Plan, objects)
-	out := wire.AddonApplied{Written: written(done), Defined: w.changesCRDs(objects)}
+	out := wire.AddonApplied{Written: countWritten(done), Defined: w.changesCRDs(objects)}
 	out.Replan = slices.ContainsFunc(done, func(d apply.Done) bool { return d.Warns })
 	if out.Defined {
 		a.Look.Cluster.Refresh()
@@ -169,7 +169,7 @@ func (w *loadedPlan) changesCRDs(objects []manifest.Object) bool {
 	return false
 }
 
-func written(done []apply.Done) int {
+func countWritten(done []apply.Done) int {
 	n := 0
 	for _, d := range done {
 		if d.Written {
@@ -197,7 +197,7 @@ func (a *Activities) finishApply(ctx context.Context, w *loadedPlan, done []appl
 	if err != nil {
 		return err
 	}
-	state, err := a.Look.Health(ctx, w.withStatus(inventory), w.secrets)
+	state, err := a.Look.Health(ctx, w.needingHealthCheck(inventory), w.secrets)
 	if err != nil {
 		return err
 	}
@@ -207,7 +207,7 @@ func (a *Activities) finishApply(ctx context.Context, w *loadedPlan, done []appl
 
 // needingHealthCheck returns the inventory without the objects that are known to be healthy: those that the
 // plan has just created and whose kind has no status.
-func (w *loadedPlan) withStatus(inventory kept.Inventory) kept.Inventory {
+func (w *loadedPlan) needingHealthCheck(inventory kept.Inventory) kept.Inventory {
 	healthy := map[manifest.ID]bool{}
 	for _, i := range w.Items {
 		healthy[i.ID] = i.Action == plan.Create && health.Static(i.ID.GroupKind)

@@ -25,7 +25,7 @@ type commitDescriber interface {
 
 // attributeSync records the cause of the sync that has just ended in the last history entry of now, the new
 // status. The cause is either a purpose (uninstall, rollback or heal) or a commit with its author and subject.
-func (a *Activities) attribute(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
+func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
 	e := &now.History[len(now.History)-1]
 	if e.Purpose = purposeOf(old, now, e); e.Purpose != "" {
 		return

@@ -20,13 +20,13 @@ import (
 
 // messageDelay is how long after a sync only changes of the health status are reported. Later, a change of the
 // health message is reported too.
-const messageAfter = 15 * time.Second
+const messageDelay = 15 * time.Second
 
 // AwaitHealth checks the applied objects once. It returns their health if that differs from in.Told, the health
 // that was last published. Otherwise it returns an *outcome.NotYet, whose retry delay grows with the time since
 // the sync.
 func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
-	o, err := a.polled(ctx, in)
+	o, err := a.getForPoll(ctx, in)
 	if err != nil {
 		return wire.AddonHealth{}, err
 	}
@@ -36,11 +36,11 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 	}
 	since := a.Now().Sub(cmp.Or(o.Status.LastSynced, &o.CreationTimestamp).Time)
 	unchanged := &outcome.NotYet{After: min(max(since, time.Second), time.Minute), What: o.Name + " is still " + in.Told.Status}
-	if since < messageAfter && a.hasStatus(ctx, inventory, in.Told.Status) {
+	if since < messageDelay && a.hasHealthStatus(ctx, inventory, in.Told.Status) {
 		return wire.AddonHealth{}, unchanged
 	}
 	// The first attempt runs right after a status write, so it ignores a change of the message alone.
-	withMessage := since >= messageAfter && attempt(ctx) > 1
+	withMessage := since >= messageDelay && attempt(ctx) > 1
 	now, changed, err := a.healthChange(ctx, o, inventory, func(now wire.AddonHealth) bool {
 		return now.Status != in.Told.Status || withMessage && now.Message != in.Told.Message
 	})
@@ -52,7 +52,7 @@ func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) 
 
 // getForPoll reads the Addon for AwaitHealth. Polls are frequent right after a sync, so it returns the cached
 // Addon if the cache already shows that sync as finished. Otherwise it reads from the API server.
-func (a *Activities) polled(ctx context.Context, in wire.AddonSettleInput) (*addons.Addon, error) {
+func (a *Activities) getForPoll(ctx context.Context, in wire.AddonSettleInput) (*addons.Addon, error) {
 	o := &addons.Addon{}
 	err := a.Look.Neighbours.Cache.Get(ctx, client.ObjectKey{Name: in.Addon.Name}, o)
 	if err == nil && string(o.UID) == in.Addon.UID && look.Settled(o) && o.Status.Sets.Inventory == in.Inventory && a.justSynced(o) {
@@ -62,12 +62,12 @@ func (a *Activities) polled(ctx context.Context, in wire.AddonSettleInput) (*add
 }
 
 func (a *Activities) justSynced(o *addons.Addon) bool {
-	return o.Status.LastSynced != nil && a.Now().Sub(o.Status.LastSynced.Time) < messageAfter
+	return o.Status.LastSynced != nil && a.Now().Sub(o.Status.LastSynced.Time) < messageDelay
 }
 
 // hasHealthStatus reports whether the objects still have the given health status, using the cheap check of
 // Looker.Progress. It returns false on an error, so that the caller runs the full check and reports the error.
-func (a *Activities) hasStatus(ctx context.Context, inventory kept.Inventory, status string) bool {
+func (a *Activities) hasHealthStatus(ctx context.Context, inventory kept.Inventory, status string) bool {
 	now, err := a.Look.Progress(ctx, inventory)
 	return err == nil && string(now) == status
 }
@@ -78,7 +78,7 @@ func (a *Activities) hasStatus(ctx context.Context, inventory kept.Inventory, st
 func (a *Activities) healthChange(ctx context.Context, o *addons.Addon, inventory kept.Inventory, differs func(wire.AddonHealth) bool) (now wire.AddonHealth, changed bool, err error) {
 	raw, err := a.Look.RawHealth(ctx, inventory)
 	if err != nil {
-		return now, false, a.masked(ctx, o, err)
+		return now, false, a.maskError(ctx, o, err)
 	}
 	if !differs(healthOf(health.Brief(raw, mask.Mask{}.Leaf))) {
 		return now, false, nil
@@ -104,7 +104,7 @@ func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask,
 
 // maskError returns err with the add-on's secrets masked. If the secrets cannot be read, it returns that error
 // instead.
-func (a *Activities) masked(ctx context.Context, o *addons.Addon, err error) error {
+func (a *Activities) maskError(ctx context.Context, o *addons.Addon, err error) error {
 	secrets, readErr := a.secretsOf(ctx, o)
 	if readErr != nil {
 		return readErr

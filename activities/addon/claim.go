@@ -34,7 +34,7 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 			return wire.AddonClaim{}, err
 		}
 	}
-	if err := a.resume(ctx, o); err != nil {
+	if err := a.resumeHistory(ctx, o); err != nil {
 		return wire.AddonClaim{}, err
 	}
 	claim.Generation = o.Generation

@@ -16,10 +16,10 @@ import (
 
 // composeStatus builds the status that replaces old. The returned statusLists has the sets that the new status
 // refers to, and the warning Events for its plan.
-func (a *Activities) compose(ctx context.Context, old *addons.AddonStatus, in wire.AddonPublishInput) (addons.AddonStatus, *statusLists, error) {
+func (a *Activities) composeStatus(ctx context.Context, old *addons.AddonStatus, in wire.AddonPublishInput) (addons.AddonStatus, *statusLists, error) {
 	s := toStatus(in.Status)
 	s.HookRuns = appendRuns(old.HookRuns, in.Ran)
-	s.History = appendEnd(old.History, in.Ended)
+	s.History = appendHistory(old.History, in.Ended)
 	s.Releases = releases(old, &s, in)
 	s.Conditions = slices.Clone(old.Conditions)
 	setReady(&s, metav1.NewTime(a.Now()))

@@ -67,17 +67,17 @@ func (w *DriftWatcher) Run(ctx context.Context) {
 		workers.Go(func() { w.work(ctx) })
 	}
 	kinds := &watch.Kinds{Client: w.Look.Cluster.Metadata, Mapper: w.Look.Cluster.Mapper, Changed: func(addon string, id manifest.ID) {
-		w.suspect(addon, driftDebounce, id.String())
+		w.scheduleCheck(addon, driftDebounce, id.String())
 	}}
 	var known inventories
-	wait.UntilWithContext(ctx, func(ctx context.Context) { known = w.follow(ctx, kinds, known) }, driftPoll)
+	wait.UntilWithContext(ctx, func(ctx context.Context) { known = w.updateWatches(ctx, kinds, known) }, driftPoll)
 	w.queue.ShutDown()
 	kinds.Wait()
 	workers.Wait()
 }
 
 // Check schedules a comparison of all objects of an add-on with its stored render.
-func (w *DriftWatcher) Check(addon string) { w.suspect(addon, 0, wire.AllObjects) }
+func (w *DriftWatcher) Check(addon string) { w.scheduleCheck(addon, 0, wire.AllObjects) }
 
 // inventories caches the inventory of each add-on, by name.
 type inventories map[string]cachedInventory
@@ -90,7 +90,7 @@ type cachedInventory struct {
 // updateWatches makes kinds watch exactly the kinds in the add-ons' inventories. When a watch becomes ready, it
 // schedules a check of that kind's objects, whose earlier changes went unreported. before is the result of the
 // previous call.
-func (w *DriftWatcher) follow(ctx context.Context, kinds *watch.Kinds, before inventories) inventories {
+func (w *DriftWatcher) updateWatches(ctx context.Context, kinds *watch.Kinds, before inventories) inventories {
 	var all addons.AddonList
 	if err := w.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
 		return before // the cache is starting or stopping
@@ -105,7 +105,7 @@ func (w *DriftWatcher) follow(ctx context.Context, kinds *watch.Kinds, before in
 	}
 	for _, kind := range kinds.Follow(ctx, wanted) {
 		for name, inventory := range now {
-			w.suspect(name, driftDebounce, inventory.objects[kind]...)
+			w.scheduleCheck(name, driftDebounce, inventory.objects[kind]...)
 		}
 	}
 	return now
@@ -127,7 +127,7 @@ func (w *DriftWatcher) inventory(ctx context.Context, a *addons.Addon, cached ca
 }
 
 // scheduleCheck schedules a drift check of the add-on's given objects after a delay.
-func (w *DriftWatcher) suspect(addon string, after time.Duration, objects ...string) {
+func (w *DriftWatcher) scheduleCheck(addon string, after time.Duration, objects ...string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.queue == nil || addon == "" || len(objects) == 0 {
@@ -142,14 +142,14 @@ func (w *DriftWatcher) suspect(addon string, after time.Duration, objects ...str
 
 // takeDue removes the add-on's objects from w.suspects, and returns those that can be checked now. Objects that
 // are in backoff after repeated repairs are returned as delayed, and are scheduled again.
-func (w *DriftWatcher) due(addon string) (objects, delayed []string) {
+func (w *DriftWatcher) takeDue(addon string) (objects, delayed []string) {
 	w.mu.Lock()
 	all := w.suspects[addon].UnsortedList()
 	delete(w.suspects, addon)
 	w.mu.Unlock()
 	for _, object := range all {
 		if delay := w.backoff.Wait(object, w.Look.Now()); delay > 0 {
-			w.suspect(addon, delay, object)
+			w.scheduleCheck(addon, delay, object)
 			delayed = append(delayed, object)
 		} else {
 			objects = append(objects, object)
@@ -164,10 +164,10 @@ func (w *DriftWatcher) work(ctx context.Context) {
 		if stopped {
 			return
 		}
-		objects, delayed := w.due(name)
+		objects, delayed := w.takeDue(name)
 		if err := w.check(ctx, name, objects, delayed); err != nil && ctx.Err() == nil {
 			w.Log.WarnContext(ctx, "drift check failed; retrying", "addon", name, "error", err)
-			w.suspect(name, w.retries.When(name), slices.Concat(objects, delayed)...)
+			w.scheduleCheck(name, w.retries.When(name), slices.Concat(objects, delayed)...)
 		} else {
 			w.retries.Forget(name)
 		}
@@ -192,7 +192,7 @@ func (w *DriftWatcher) check(ctx context.Context, name string, objects, delayed 
 			return client.IgnoreNotFound(err)
 		}
 		if a.Status.Phase == addons.PhaseSyncing {
-			w.suspect(name, driftPoll, slices.Concat(objects, delayed)...)
+			w.scheduleCheck(name, driftPoll, slices.Concat(objects, delayed)...)
 			return nil
 		}
 	}

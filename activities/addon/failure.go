@@ -69,7 +69,7 @@ func failureOf(err error, secrets mask.Mask, attempt int) failure {
 	}
 	var objectErrs plan.Errors
 	switch {
-	case errors.As(err, &objectErrs) && (!allTransient(objectErrs) || attempt >= maxServerErrorAttempts && allAnswered(objectErrs)):
+	case errors.As(err, &objectErrs) && (!allTransient(objectErrs) || attempt >= maxServerErrorAttempts && allAPIResponses(objectErrs)):
 		out.failed = safeText(secrets, joinErrors(objectErrs))
 	case out.moved != "":
 	case objectErrs != nil || isTransient(err):
@@ -98,7 +98,7 @@ func allTransient(objectErrs plan.Errors) bool {
 }
 
 // allAPIResponses reports whether every error is a response from the API server, as opposed to a network error.
-func allAnswered(objectErrs plan.Errors) bool {
+func allAPIResponses(objectErrs plan.Errors) bool {
 	for _, one := range objectErrs {
 		if status := apierrors.APIStatus(nil); !errors.As(one, &status) {
 			return false
@@ -117,7 +117,7 @@ func isTransient(err error) bool {
 		return true
 	case errors.As(err, &status):
 		code := status.Status().Code
-		if neverAccepted(status.Status().Message) {
+		if isObjectFault(status.Status().Message) {
 			return false
 		}
 		return code >= http.StatusInternalServerError || code == http.StatusTooManyRequests || code == http.StatusUnauthorized ||
@@ -129,7 +129,7 @@ func isTransient(err error) bool {
 
 // isObjectFault reports whether message describes a permanent fault of the object, although the API server
 // returns it as an internal error: the object is too large for etcd, or does not fit the schema.
-func neverAccepted(message string) bool {
+func isObjectFault(message string) bool {
 	return slices.ContainsFunc([]string{
 		"request is too large", "message larger than max", "failed to create typed patch object", "to proper version",
 	}, func(fault string) bool { return strings.Contains(message, fault) })

@@ -17,18 +17,18 @@ import (
 // When a sync ends or o becomes blocked, it signals the add-ons that wait to take over objects from o. If o is
 // newly blocked by objects of another add-on, it also signals o itself, because the other add-on may have
 // released those objects since o was planned.
-func (a *Activities) wake(ctx context.Context, o *addons.Addon, old *addons.AddonStatus, ended bool) {
+func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *addons.AddonStatus, ended bool) {
 	// The plan hash is not compared, because it may differ at each reconcile.
-	same := old.Phase == addons.PhaseBlocked && old.ObservedGeneration == o.Status.ObservedGeneration && old.Revision == o.Status.Revision
-	begins := o.Status.Phase == addons.PhaseBlocked && !same
+	alreadyBlocked := old.Phase == addons.PhaseBlocked && old.ObservedGeneration == o.Status.ObservedGeneration && old.Revision == o.Status.Revision
+	newlyBlocked := o.Status.Phase == addons.PhaseBlocked && !alreadyBlocked
 	if old.Phase == addons.PhaseError && o.Status.Phase != addons.PhaseError {
 		a.resumePrunes(ctx)
 	}
-	a.wakeDependents(ctx, o, old)
-	if ended || begins {
+	a.signalDependents(ctx, o, old)
+	if ended || newlyBlocked {
 		a.handOver(ctx, o.Name)
 	}
-	if !begins {
+	if !newlyBlocked {
 		return
 	}
 	waits, err := a.Look.Neighbours.Waits(ctx, o)
@@ -43,7 +43,7 @@ func (a *Activities) wake(ctx context.Context, o *addons.Addon, old *addons.Addo
 // signalDependents signals the dependents of o after o has applied new content, because they may be waiting for
 // o to apply the same commit. The starter signals them when the readiness of o changes, but it can miss a brief
 // change.
-func (a *Activities) wakeDependents(ctx context.Context, o *addons.Addon, old *addons.AddonStatus) {
+func (a *Activities) signalDependents(ctx context.Context, o *addons.Addon, old *addons.AddonStatus) {
 	if !old.Adopted || old.AppliedHash == o.Status.AppliedHash {
 		return
 	}
@@ -59,13 +59,13 @@ func (a *Activities) wakeDependents(ctx context.Context, o *addons.Addon, old *a
 // handOver signals the add-ons that wait for objects that the named add-on may have released. The next sweep
 // covers any signal that fails.
 func (a *Activities) handOver(ctx context.Context, name string) {
-	if err := a.wakeWaiting(ctx, name); err != nil {
+	if err := a.signalWaiting(ctx, name); err != nil {
 		a.Log.WarnContext(ctx, "failed to signal add-ons that wait for a handover; the next sweep retries",
 			slog.String("addon", name), slog.Any("error", err))
 	}
 }
 
-func (a *Activities) wakeWaiting(ctx context.Context, name string) error {
+func (a *Activities) signalWaiting(ctx context.Context, name string) error {
 	waiting, err := a.Look.Neighbours.Waiting(ctx, name)
 	if err != nil {
 		return fmt.Errorf("find the add-ons that wait for objects of %s: %w", name, err)

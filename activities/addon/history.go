@@ -17,7 +17,7 @@ import (
 
 // resumeHistory copies into the status of a new Addon the release history that was saved for an earlier Addon
 // of the same name, provided that the release is still installed.
-func (a *Activities) resume(ctx context.Context, o *addons.Addon) error {
+func (a *Activities) resumeHistory(ctx context.Context, o *addons.Addon) error {
 	if o.Status.Adopted || o.Status.Sync != nil || hasInventory(&o.Status) {
 		return nil
 	}
@@ -81,14 +81,14 @@ func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now 
 	if !hasInventory(now) || now.Phase == addons.PhaseSyncing || now.Phase == addons.PhaseUninstalling {
 		return nil
 	}
-	essence := func(s *addons.AddonStatus) addons.AddonStatus {
+	releaseFields := func(s *addons.AddonStatus) addons.AddonStatus {
 		out := addons.AddonStatus{Releases: s.Releases, Rollback: s.Rollback, Sync: s.Sync}
 		if s.Sets != nil {
 			out.Sets = &addons.Sets{Render: s.Sets.Render, Inventory: s.Sets.Inventory}
 		}
 		return out
 	}
-	if old.Phase != addons.PhaseSyncing && equality.Semantic.DeepEqual(essence(old), essence(now)) {
+	if old.Phase != addons.PhaseSyncing && equality.Semantic.DeepEqual(releaseFields(old), releaseFields(now)) {
 		return nil
 	}
 	return a.Store.PutStatus(ctx, o, now)
@@ -125,10 +125,10 @@ func finishedRelease(old, now *addons.AddonStatus, in wire.AddonPublishInput) (r
 	r = addons.ReleaseRecord{Revision: in.Ended.Revision, Outcome: addons.Outcome(in.Ended.Outcome), At: toTime(in.Ended.At), Render: in.Render}
 	switch r.Outcome {
 	case addons.OutcomeSucceeded:
-		r.Number, r.Hash, r.Description = now.ReleaseRevision, now.AppliedHash, describe(old, now.AppliedHash)
+		r.Number, r.Hash, r.Description = now.ReleaseRevision, now.AppliedHash, describeSync(old, now.AppliedHash)
 	case addons.OutcomeFailed:
 		if old.Sync != nil && old.Sync.Hash != "" {
-			r.Hash, r.Description = old.Sync.Hash, describe(old, old.Sync.Hash)
+			r.Hash, r.Description = old.Sync.Hash, describeSync(old, old.Sync.Hash)
 		}
 	}
 	return r, r.Description != ""
@@ -136,7 +136,7 @@ func finishedRelease(old, now *addons.AddonStatus, in wire.AddonPublishInput) (r
 
 // describeSync returns the release description, such as "install" or "rollback to 2", for a sync of the content
 // with the given hash. It returns "" if the sync only corrects drift.
-func describe(old *addons.AddonStatus, hash string) string {
+func describeSync(old *addons.AddonStatus, hash string) string {
 	if sync := old.Sync; sync != nil && sync.Hash == hash {
 		switch sync.Lifecycle {
 		case wire.LifecycleRollback:

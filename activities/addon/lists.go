@@ -132,7 +132,7 @@ func (l *statusLists) fillPlan(ctx context.Context, s *addons.AddonStatus, d set
 		}
 		ref, action := RefOf(i.ID, i.Version), addons.Action(i.Action)
 		s.Plan.Items = append(s.Plan.Items, addons.PlanItem{ObjectRef: ref, Action: action, Unverified: i.Unverified, Warning: i.Warnings()})
-		if len(i.Regenerated) > 0 && p.Hash != hashOf(l.old) {
+		if len(i.Regenerated) > 0 && p.Hash != planHashOf(l.old) {
 			l.warnings = append(l.warnings, regeneratedEvent(i))
 		}
 		if action == addons.ActionReplace {

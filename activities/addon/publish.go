@@ -39,12 +39,12 @@ func (a *Activities) Publish(ctx context.Context, in wire.AddonPublishInput) err
 
 func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.AddonPublishInput) error {
 	old := o.Status.DeepCopy() // the update overwrites o with the response
-	status, sets, err := a.compose(ctx, old, in)
+	status, sets, err := a.composeStatus(ctx, old, in)
 	if err != nil {
 		return err
 	}
 	if in.Ended != nil {
-		a.attribute(ctx, o, old, &status)
+		a.attributeSync(ctx, o, old, &status)
 	}
 	// Save the history first: a retry returns early once the status is stored.
 	if err := a.saveHistory(ctx, o, old, &status); err != nil {
@@ -56,7 +56,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	}
 	// Only the attempt that stores a status records its Events.
 	a.Events.Tell(o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
-	a.wake(ctx, o, old, in.Ended != nil)
+	a.signalAffected(ctx, o, old, in.Ended != nil)
 	// Eviction makes the API server scan the Secrets of all add-ons, so skip it unless a finished sync may have
 	// superseded some sets. A first install supersedes none.
 	installed := in.Status.Phase == wire.AddonSynced && !old.Adopted
@@ -91,7 +91,7 @@ func checkSequence(o *addons.Addon, in wire.AddonPublishInput) (done bool, err e
 // that was never reviewed.
 func racesWithApproval(o *addons.Addon, s wire.AddonStatus) bool {
 	return s.ObservedGeneration != o.Generation && o.Spec.SyncRequest > s.AppliedSyncRequest &&
-		s.PlanHash != "" && s.PlanHash != hashOf(&o.Status)
+		s.PlanHash != "" && s.PlanHash != planHashOf(&o.Status)
 }
 
 func (a *Activities) write(ctx context.Context, o *addons.Addon, ref wire.AddonRef) error {
@@ -122,8 +122,8 @@ func appendRuns(old []addons.HookRun, ran []wire.AddonHookRun) []addons.HookRun 
 	return out
 }
 
-// appendEnd returns the sync history with an entry for end, unless end is nil.
-func appendEnd(old []addons.HistoryEntry, end *wire.AddonSyncEnd) []addons.HistoryEntry {
+// appendHistory returns the sync history with an entry for end, unless end is nil.
+func appendHistory(old []addons.HistoryEntry, end *wire.AddonSyncEnd) []addons.HistoryEntry {
 	if end == nil {
 		return old
 	}

@@ -70,10 +70,10 @@ func syncEndEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []event
 	case end.Outcome != string(addons.OutcomeSucceeded):
 		return nil
 	}
-	return succeeded(old, now, end)
+	return successEvents(old, now, end)
 }
 
-func succeeded(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
+func successEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
 	sync := cmp.Or(old.Sync, &addons.SyncProgress{})
 	switch {
 	case sync.RollbackTo > 0 && now.Rollback != nil:
@@ -94,7 +94,7 @@ func phaseEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.
 			return []events.Event{events.Normal(reason, text.Joined("the cluster matches the source", now.Revision))}
 		}
 	case addons.PhaseOutOfSync:
-		if entered || hashOf(old) != hashOf(now) {
+		if entered || planHashOf(old) != planHashOf(now) {
 			return []events.Event{events.Normal(reason, text.Joined(describeCounts(now.Plan), now.Message))}
 		}
 	case addons.PhaseBlocked, addons.PhaseError:
@@ -135,7 +135,7 @@ func sameInputs(old, now *addons.AddonStatus) bool {
 	return old.ObservedInputs == now.ObservedInputs && old.Revision == now.Revision
 }
 
-func hashOf(s *addons.AddonStatus) string {
+func planHashOf(s *addons.AddonStatus) string {
 	if s.Plan == nil {
 		return ""
 	}

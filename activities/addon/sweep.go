@@ -143,7 +143,7 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) 
 	switch { // the status already reports the error
 	case checkErr == nil && mayRecover(a, observed):
 		return s.Workflows.AddonMoved, nil
-	case a.Status.NextTry == nil: // a dependency cycle; when it is broken, only direct dependents are signalled
+	case a.Status.NextTry == nil: // a dependency cycle; when it is broken, only adjacent add-ons are signalled
 		return s.Workflows.AddonChanged, nil
 	}
 	return nil, nil

@@ -202,7 +202,7 @@ func (a *Applier) write(ctx context.Context, r plan.Request, fresh plan.Item, bo
 		return rewrite(ctx, resource, fresh, body)
 	}
 	if fresh.Migrates {
-		version, err := a.inherit(ctx, resource, fresh)
+		version, err := a.inheritFields(ctx, resource, fresh)
 		if err != nil {
 			return "", err
 		}

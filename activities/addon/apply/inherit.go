@@ -21,7 +21,7 @@ import (
 // inheritFields transfers the fields of the object's former managers (see plan.Former) to the add-on's field
 // manager. The apply that follows then removes those that are not rendered, and becomes the sole owner of the
 // rest. inheritFields returns the resourceVersion for that apply.
-func (a *Applier) inherit(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item) (string, error) {
+func (a *Applier) inheritFields(ctx context.Context, resource dynamic.ResourceInterface, fresh plan.Item) (string, error) {
 	live, err := resource.Get(ctx, fresh.ID.Name, metav1.GetOptions{})
 	if err != nil {
 		return "", err

@@ -29,8 +29,8 @@ const (
 	maxPartial = 500
 )
 
-// apis is an immutable snapshot of API discovery.
-type apis struct {
+// apiSnapshot is an immutable snapshot of API discovery.
+type apiSnapshot struct {
 	render.Capabilities
 
 	mapper meta.RESTMapper
@@ -44,7 +44,7 @@ type discoveryCache struct {
 	now    func() time.Time
 	// lock guards last and is held during discovery. It is a channel so that waiting can be cancelled.
 	lock chan struct{}
-	last *apis
+	last *apiSnapshot
 }
 
 func newDiscoveryCache(c *discovery.DiscoveryClient, now func() time.Time) *discoveryCache {
@@ -59,7 +59,7 @@ func (s *discoveryCache) invalidate() {
 }
 
 // get returns discovery data no older than age. Concurrent callers share one discovery.
-func (s *discoveryCache) get(ctx context.Context, age time.Duration) (*apis, error) {
+func (s *discoveryCache) get(ctx context.Context, age time.Duration) (*apiSnapshot, error) {
 	select {
 	case s.lock <- struct{}{}:
 		defer func() { <-s.lock }()
@@ -78,11 +78,11 @@ func (s *discoveryCache) get(ctx context.Context, age time.Duration) (*apis, err
 }
 
 // cached returns the last discovery data, whatever its age.
-func (s *discoveryCache) cached(ctx context.Context) (*apis, error) {
+func (s *discoveryCache) cached(ctx context.Context) (*apiSnapshot, error) {
 	return s.get(ctx, math.MaxInt64)
 }
 
-func (s *discoveryCache) discover(ctx context.Context) (*apis, error) {
+func (s *discoveryCache) discover(ctx context.Context) (*apiSnapshot, error) {
 	version, err := s.client.ServerVersionWithContext(ctx)
 	if err != nil {
 		return nil, err
@@ -93,7 +93,7 @@ func (s *discoveryCache) discover(ctx context.Context) (*apis, error) {
 	if err != nil && !errors.As(err, &failed) {
 		return nil, err
 	}
-	return &apis{
+	return &apiSnapshot{
 		Capabilities: render.Capabilities{KubeVersion: version.GitVersion, APIVersions: apiVersions(groups, resources)},
 		mapper:       restmapper.NewDiscoveryRESTMapper(grouped(groups, resources)),
 		failed:       failed.Groups, at: at,
@@ -136,7 +136,7 @@ func grouped(groups []*metav1.APIGroup, resources []*metav1.APIResourceList) []*
 }
 
 // partial describes the groups whose discovery failed, or returns "".
-func (a *apis) partial() string {
+func (a *apiSnapshot) partial() string {
 	if len(a.failed) == 0 {
 		return ""
 	}
@@ -149,7 +149,7 @@ func (a *apis) partial() string {
 }
 
 // failure returns the discovery error for a group, or nil.
-func (a *apis) failure(group string) error {
+func (a *apiSnapshot) failure(group string) error {
 	failed := map[schema.GroupVersion]error{}
 	for gv, err := range a.failed {
 		if gv.Group == group {

@@ -62,11 +62,11 @@ func Static(kind schema.GroupKind) bool {
 func summarize(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (*summary, error) {
 	kinds := mapKinds(mapper, objects)
 	var sum summary
-	g, each := errgroup.WithContext(ctx)
+	g, groupCtx := errgroup.WithContext(ctx)
 	g.SetLimit(parallelReads)
 	for i, o := range objects {
 		g.Go(func() error {
-			v, live, err := checkObject(each, reader, kinds[o.GroupKind], o)
+			v, live, err := checkObject(groupCtx, reader, kinds[o.GroupKind], o)
 			if err != nil {
 				return fmt.Errorf("check the health of %s: %w", o.ID, err)
 			}

@@ -16,26 +16,26 @@ import (
 )
 
 // kindMapping is the REST mapping of a kind, or the error from resolving it.
-type kind struct {
+type kindMapping struct {
 	mapping *meta.RESTMapping
 	err     error
 }
 
 // mapKinds resolves each kind only once, because a mapper may repeat API discovery every time it is asked for a
 // kind that is not served.
-func mapKinds(mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kind {
-	kinds := map[schema.GroupKind]kind{}
+func mapKinds(mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kindMapping {
+	kinds := map[schema.GroupKind]kindMapping{}
 	for _, o := range objects {
 		if _, ok := kinds[o.GroupKind]; !ok {
 			mapping, err := mapper.RESTMapping(o.GroupKind)
-			kinds[o.GroupKind] = kind{mapping, err}
+			kinds[o.GroupKind] = kindMapping{mapping, err}
 		}
 	}
 	return kinds
 }
 
 // checkObject reads one object and assesses it. The returned object is nil if it is missing or unreadable.
-func checkObject(ctx context.Context, reader client.Reader, k kind, o Owned) (Verdict, *unstructured.Unstructured, error) {
+func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Owned) (Verdict, *unstructured.Unstructured, error) {
 	if k.err != nil {
 		v, err := readErrorVerdict(k, o, k.err)
 		return v, nil, err
@@ -71,7 +71,7 @@ func read(ctx context.Context, reader client.Reader, gvk schema.GroupVersionKind
 
 // readErrorVerdict converts the error from reading an object into a verdict. An error that is not specific to
 // the object or its kind, such as an API server outage, is returned instead.
-func readErrorVerdict(k kind, o Owned, err error) (Verdict, error) {
+func readErrorVerdict(k kindMapping, o Owned, err error) (Verdict, error) {
 	switch {
 	case meta.IsNoMatchError(err), isNotServed(err):
 		return Verdict{addons.HealthUnknown, "its API is not served: " + o.GroupKind.String()}, nil
@@ -109,7 +109,7 @@ func isNotServed(err error) bool {
 // does.
 func isExtensionGroup(group string) bool { return !scheme.Scheme.IsGroupRegistered(group) }
 
-func permission(k kind, o Owned) string {
+func permission(k kindMapping, o Owned) string {
 	what := o.GroupKind.String()
 	if k.mapping != nil {
 		what = k.mapping.Resource.GroupResource().String()

@@ -37,15 +37,15 @@ func PodLogs(c typed.PodsGetter) Logs {
 
 // tail returns the end of r. last is the maximum number of bytes.
 func tail(r io.Reader, last int64) (string, error) {
-	kept, block := []byte{}, make([]byte, 32<<10)
+	buf, block := []byte{}, make([]byte, 32<<10)
 	for {
 		n, err := r.Read(block)
-		if kept = append(kept, block[:n]...); int64(len(kept)) > last {
-			kept = kept[int64(len(kept))-last:]
+		if buf = append(buf, block[:n]...); int64(len(buf)) > last {
+			buf = buf[int64(len(buf))-last:]
 		}
 		switch {
 		case err == io.EOF:
-			return strings.ToValidUTF8(string(kept), "�"), nil
+			return strings.ToValidUTF8(string(buf), "�"), nil
 		case err != nil:
 			return "", err
 		}

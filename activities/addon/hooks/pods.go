@@ -56,7 +56,7 @@ func (r *Runner) reportStuck(ctx context.Context, o *unstructured.Unstructured) 
 
 // stuck returns a message suffix that explains why the pods of o are pending.
 func (r *Runner) stuck(ctx context.Context, o *unstructured.Unstructured) string {
-	return r.ofPods(ctx, o, pods.Waiting)
+	return r.explainPods(ctx, o, pods.Waiting)
 }
 
 // failureCause returns a message suffix that explains why the pods of a Job failed.
@@ -64,10 +64,10 @@ func (r *Runner) failureCause(ctx context.Context, o *unstructured.Unstructured)
 	if !isJob(o) {
 		return ""
 	}
-	return r.ofPods(ctx, o, pods.Failure)
+	return r.explainPods(ctx, o, pods.Failure)
 }
 
-func (r *Runner) ofPods(ctx context.Context, o *unstructured.Unstructured, explain func([]corev1.Pod) string) string {
+func (r *Runner) explainPods(ctx context.Context, o *unstructured.Unstructured, explain func([]corev1.Pod) string) string {
 	all, err := r.pods(ctx, o)
 	if message := explain(all); err == nil && message != "" {
 		return "; " + message

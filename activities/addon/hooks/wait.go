@@ -55,7 +55,7 @@ func (r *Runner) wait(ctx context.Context, o *unstructured.Unstructured, began t
 		}
 		return done, err
 	}
-	err := r.until(bounded, o, check)
+	err := r.watchUntil(bounded, o, check)
 	if bounded.Err() != nil && ctx.Err() == nil {
 		err = r.checkAfterTimeout(ctx, o, check, err, timeout)
 	}
@@ -142,28 +142,28 @@ func jobEnded(live *unstructured.Unstructured) (done bool, message string, err e
 
 // watchUntil calls check with each state of o, or with nil once o is deleted, until check returns true or an
 // error.
-func (r *Runner) until(ctx context.Context, o *unstructured.Unstructured, seen func(*unstructured.Unstructured) (bool, error)) error {
+func (r *Runner) watchUntil(ctx context.Context, o *unstructured.Unstructured, check func(*unstructured.Unstructured) (bool, error)) error {
 	live, err := r.live(ctx, o)
 	if err != nil {
 		return err
 	}
-	if done, err := seen(live); done || err != nil {
+	if done, err := check(live); done || err != nil {
 		return err
 	}
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	none := func(store toolscache.Store) (bool, error) {
+	checkAbsent := func(store toolscache.Store) (bool, error) {
 		if len(store.List()) > 0 {
 			return false, nil
 		}
-		return seen(nil)
+		return check(nil)
 	}
-	_, err = watchtools.UntilWithSync(ctx, r.watch(o, stop), &unstructured.Unstructured{}, none, func(e watch.Event) (bool, error) {
+	_, err = watchtools.UntilWithSync(ctx, r.watch(o, stop), &unstructured.Unstructured{}, checkAbsent, func(e watch.Event) (bool, error) {
 		live, ok := e.Object.(*unstructured.Unstructured)
 		if !ok || e.Type == watch.Deleted {
 			live = nil
 		}
-		return seen(live)
+		return check(live)
 	})
 	if err != nil && ctx.Err() != nil {
 		return context.Cause(ctx)
@@ -203,7 +203,7 @@ func (r *Runner) waitDeleted(ctx context.Context, o *unstructured.Unstructured) 
 	bounded, cancel := context.WithTimeout(ctx, deletionTimeout)
 	defer cancel()
 	finalizers := o.GetFinalizers()
-	err := r.until(bounded, o, func(live *unstructured.Unstructured) (bool, error) {
+	err := r.watchUntil(bounded, o, func(live *unstructured.Unstructured) (bool, error) {
 		if live == nil || live.GetUID() != o.GetUID() {
 			return true, nil
 		}

@@ -28,13 +28,13 @@ func (l *Looker) desired(ctx context.Context, a *addons.Addon, before *stored, o
 	s := &a.Status
 	if number, requested := a.RollbackRequest(); requested {
 		out.Rollback = addons.RollbackStatus{Revision: number, SourceHash: sourceHash(s)}
-		return l.restore(ctx, a, before, out.Rollback)
+		return l.rollbackRender(ctx, a, before, out.Rollback)
 	}
 	if remediating(s) && !l.sourceChanged(ctx, a, before) {
 		out.Rollback = *s.Rollback
-		return l.restore(ctx, a, before, out.Rollback)
+		return l.rollbackRender(ctx, a, before, out.Rollback)
 	}
-	rendered, err := l.Sources.Render(ctx, asSourceSees(a), before.renders...)
+	rendered, err := l.Sources.Render(ctx, withHelmState(a), before.renders...)
 	out.Held = s.Rollback != nil && s.Rollback.SourceHash == rendered.Content && rendered.Content != s.AppliedHash
 	return rendered, err
 }
@@ -63,12 +63,12 @@ func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *sto
 	}
 	ctx, cancel := context.WithTimeout(ctx, sourceTimeout)
 	defer cancel()
-	rendered, err := l.Sources.Render(ctx, asSourceSees(a), before.renders...)
+	rendered, err := l.Sources.Render(ctx, withHelmState(a), before.renders...)
 	return err == nil && rendered.Content != a.Status.Rollback.SourceHash
 }
 
 // rollbackRender reads the stored render of the revision that a rollback restores.
-func (l *Looker) restore(ctx context.Context, a *addons.Addon, before *stored, to addons.RollbackStatus) (source.Rendered, error) {
+func (l *Looker) rollbackRender(ctx context.Context, a *addons.Addon, before *stored, to addons.RollbackStatus) (source.Rendered, error) {
 	const remedy = "`fairlead addon releases` lists the revisions; remove the annotation " + addons.AnnotationRollbackTo + " to cancel"
 	record, ok := a.Status.FindRelease(to.Revision)
 	if !ok {
@@ -102,7 +102,7 @@ func interrupted(s *addons.AddonStatus) bool {
 
 // withHelmState returns a shallow copy of a whose status has the release state that Helm would see, for
 // rendering: failed upgrades and rollbacks count as revisions, and an interrupted one is the latest release.
-func asSourceSees(a *addons.Addon) *addons.Addon {
+func withHelmState(a *addons.Addon) *addons.Addon {
 	view := *a
 	s := &view.Status
 	if n := len(s.Releases); n > 0 && s.ReleaseRevision > 0 {

@@ -53,7 +53,7 @@ func (l *Looker) Drift(ctx context.Context, a *addons.Addon, selected func(manif
 // covers all objects and has Followed set. Otherwise it returns d.
 func (l *Looker) FollowDrift(ctx context.Context, a *addons.Addon, d *Drift) (*Drift, error) {
 	rendered := source.Rendered{Render: d.applied}
-	if moved, err := l.follow(ctx, a, &rendered, d.Plan); !moved {
+	if updated, err := l.follow(ctx, a, &rendered, d.Plan); !updated {
 		return d, err
 	}
 	d, err := l.drift(ctx, a, rendered.Render, func(manifest.ID) bool { return true })

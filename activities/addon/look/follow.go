@@ -35,8 +35,8 @@ func (l *Looker) Rotated(ctx context.Context, a *addons.Addon, selected func(man
 			ids = append(ids, o.ID())
 		}
 	}
-	_, moved, err := sources.Follow(ctx, a, applied, ids)
-	return moved, err
+	_, updated, err := sources.Follow(ctx, a, applied, ids)
+	return updated, err
 }
 
 // follow checks whether p would revert live values that `helm upgrade` preserves. If so, it updates
@@ -52,9 +52,9 @@ func (l *Looker) follow(ctx context.Context, a *addons.Addon, rendered *source.R
 	if !ok || len(changed) == 0 || !a.Status.Adopted {
 		return false, nil
 	}
-	followed, moved, err := sources.Follow(ctx, a, rendered.Render, changed)
-	if moved {
+	followed, updated, err := sources.Follow(ctx, a, rendered.Render, changed)
+	if updated {
 		rendered.Render, rendered.Known = followed, -1
 	}
-	return moved, err
+	return updated, err
 }

@@ -20,9 +20,9 @@ import (
 func (l *Looker) setInventory(ctx context.Context, a *addons.Addon, out *Look, previous kept.Inventory, secrets mask.Mask) error {
 	applied := previous
 	if applyPending(a, out) {
-		out.Inventory = union(previous, out.Plan)
+		out.Inventory = pendingInventory(previous, out.Plan)
 	} else {
-		out.Inventory = exact(out.Plan)
+		out.Inventory = exactInventory(out.Plan)
 		applied = out.Inventory
 	}
 	var err error
@@ -78,7 +78,7 @@ func inService(inventory kept.Inventory) (objects []health.Owned) {
 // pendingInventory returns the inventory to store before p is applied: previous plus the objects that p may
 // write. An object that is yet to be adopted gets no UID, because the next plan would otherwise treat it as
 // already owned.
-func union(previous kept.Inventory, p *plan.Plan) kept.Inventory {
+func pendingInventory(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, o := range previous {
 		all[o.ID] = o
@@ -98,7 +98,7 @@ func union(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 }
 
 // exactInventory returns the inventory for a plan that has nothing left to write.
-func exact(p *plan.Plan) kept.Inventory {
+func exactInventory(p *plan.Plan) kept.Inventory {
 	all := map[manifest.ID]plan.Owned{}
 	for _, item := range p.Items {
 		if item.Action == plan.Unchanged || item.Action == plan.Keep && !item.Foreign {

@@ -51,8 +51,8 @@ type cachedSummary struct {
 
 // setSummary holds the ownership information of a plan, a render or an inventory.
 type setSummary struct {
-	// has are the objects that the add-on owns once the set is applied.
-	has map[manifest.ID]bool
+	// owns holds the objects that the add-on owns once the set is applied.
+	owns map[manifest.ID]bool
 	// shares are the objects that only have to exist, and that any add-on may own.
 	shares map[manifest.ID]bool
 	// uids are the UIDs in an inventory.
@@ -176,13 +176,13 @@ type reader func(ctx context.Context, addon string, digest setstore.Digest) (set
 
 func (d *Directory) fromPlan(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	p, err := d.Store.Plan(ctx, addon, digest)
-	e := setSummary{has: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, owners: map[string]bool{}}
+	e := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, owners: map[string]bool{}}
 	for _, item := range p.Items {
 		switch {
 		case item.Shared:
 			e.shares[item.ID] = true
 		case item.Action != plan.Prune && item.Action != plan.Keep:
-			e.has[item.ID] = true
+			e.owns[item.ID] = true
 		}
 		if item.Blocked != "" && item.Owner != "" {
 			e.owners[item.Owner] = true
@@ -206,12 +206,12 @@ func (d *Directory) fromInventory(ctx context.Context, addon string, digest sets
 }
 
 func summarizeSet(set manifest.Set) setSummary {
-	e := setSummary{has: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}}
+	e := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}}
 	for _, o := range set.Objects {
 		if o.Shared {
 			e.shares[o.ID()] = true
 		} else {
-			e.has[o.ID()] = true
+			e.owns[o.ID()] = true
 		}
 	}
 	return e

@@ -35,7 +35,7 @@ const (
 
 // Of returns the plan.Others for planning a. It caches what it reads, so use it for one plan or sync only.
 func (d *Directory) Of(a *addons.Addon) plan.Others {
-	return &view{d: d, a: a, rendered: map[rendering]desiredObjects{}, left: renderBudget}
+	return &view{d: d, a: a, rendered: map[renderKey]desiredObjects{}, budgetLeft: renderBudget}
 }
 
 // view implements plan.Others for one plan or sync of the add-on a. In this file, b is one of the other
@@ -45,25 +45,25 @@ type view struct {
 	a *addons.Addon
 
 	mu       sync.Mutex
-	rendered map[rendering]desiredObjects
+	rendered map[renderKey]desiredObjects
 	liveList *addons.AddonList
-	// left is the remaining render budget.
-	left time.Duration
+	// budgetLeft is the remaining render budget.
+	budgetLeft time.Duration
 }
 
 // renderKey identifies one generation of an add-on.
-type rendering struct {
+type renderKey struct {
 	name       string
 	generation int64
 }
 
-func renderingOf(b *addons.Addon) rendering { return rendering{b.Name, b.Generation} }
+func renderKeyOf(b *addons.Addon) renderKey { return renderKey{b.Name, b.Generation} }
 
 // desiredObjects holds the objects that an add-on renders. If the render failed and the add-on is worth waiting
 // for, renderErr is set and the objects may be incomplete.
 type desiredObjects struct {
-	has     map[manifest.ID]bool
-	unknown error
+	has       map[manifest.ID]bool
+	renderErr error
 }
 
 // Holds implements plan.Others, using the other add-on's applied render and pending plan. An add-on that has
@@ -87,7 +87,7 @@ func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid type
 		return plan.Held, err
 	case planned.shares[id], applied.shares[id]:
 		return plan.HandedOver, nil
-	case !ok, planned.has[id], applied.has[id] && (!pending || !releasesObjects(other)):
+	case !ok, planned.owns[id], applied.owns[id] && (!pending || !releasesObjects(other)):
 		return plan.Held, nil
 	}
 	had, _, err := v.d.inventory(ctx, other)
@@ -134,7 +134,7 @@ func (v *view) Takes(ctx context.Context, id manifest.ID) (plan.Taking, error) {
 			return plan.Taking{}, err
 		case !trusted:
 			toRender = append(toRender, b)
-		case planned.has[id]:
+		case planned.owns[id]:
 			return takenBy(b), nil
 		}
 	}
@@ -155,17 +155,17 @@ func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.I
 	}
 	var doubt plan.Taking
 	for _, b := range all {
-		w := v.rendered[renderingOf(b)]
+		w := v.rendered[renderKeyOf(b)]
 		if w.has[id] {
 			return takenBy(b), nil
 		}
-		if errors.Is(w.unknown, context.DeadlineExceeded) {
+		if errors.Is(w.renderErr, context.DeadlineExceeded) {
 			note := fmt.Sprintf("waiting for add-on %s to render, in case it takes over the object", b.Name)
 			doubt = cmp.Or(doubt, plan.Taking{Doubt: true, Slow: true, Note: note})
-		} else if w.unknown != nil {
+		} else if w.renderErr != nil {
 			doubt.Doubt, doubt.Slow = true, false
 			doubt.Note = fmt.Sprintf("the add-on %s may take it over, and cannot be rendered (fix, suspend or delete that add-on): %s",
-				b.Name, text.Head(w.unknown.Error(), maxReason, "…"))
+				b.Name, text.Head(w.renderErr.Error(), maxReason, "…"))
 		}
 	}
 	return doubt, nil
@@ -201,32 +201,32 @@ func (v *view) trustedPlan(ctx context.Context, b *addons.Addon) (planned setSum
 // render renders the given add-ons into v.rendered, except those that are there already. Each gets a share of
 // the time budget, so that one unresponsive repository cannot use it up. The caller must hold v.mu.
 func (v *view) render(ctx context.Context, all []*addons.Addon) error {
-	fresh := map[rendering]*addons.Addon{}
+	fresh := map[renderKey]*addons.Addon{}
 	for _, b := range all {
-		key := renderingOf(b)
+		key := renderKeyOf(b)
 		if _, known := v.rendered[key]; !known && fresh[key] == nil { // the live copy comes first, and has the latest edits
 			fresh[key] = b
 		}
 	}
-	share := v.left / time.Duration(1+len(fresh)/parallelRenders)
+	share := v.budgetLeft / time.Duration(1+len(fresh)/parallelRenders)
 	began := time.Now()
-	made := map[rendering]*desiredObjects{}
+	results := map[renderKey]*desiredObjects{}
 	var group errgroup.Group
 	group.SetLimit(parallelRenders)
 	for key, b := range fresh {
 		w := &desiredObjects{}
-		made[key] = w
+		results[key] = w
 		group.Go(func() (err error) {
 			*w, err = v.desired(ctx, b, share)
 			return err
 		})
 	}
 	err := group.Wait()
-	v.left -= time.Since(began)
+	v.budgetLeft -= time.Since(began)
 	if err != nil {
 		return err
 	}
-	for key, w := range made {
+	for key, w := range results {
 		v.rendered[key] = *w
 	}
 	return nil
@@ -236,25 +236,25 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duration) (desiredObjects, error) {
 	bounded, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	r, unknown := v.d.Sources.Render(bounded, b.DeepCopy()) // b may belong to the cache
+	r, renderErr := v.d.Sources.Render(bounded, b.DeepCopy()) // b may belong to the cache
 	switch {
 	case ctx.Err() != nil:
 		return desiredObjects{}, ctx.Err()
-	case unknown == nil:
-		return desiredObjects{has: summarizeSet(r.Set).has}, nil
-	case b.Suspended() || !v.mayWant(b):
-		unknown = nil
+	case renderErr == nil:
+		return desiredObjects{has: summarizeSet(r.Set).owns}, nil
+	case b.Suspended() || !v.worthWaitingFor(b):
+		renderErr = nil
 	case bounded.Err() != nil:
-		unknown = bounded.Err()
+		renderErr = bounded.Err()
 	}
 	planned, _, err := v.d.planned(ctx, b)
-	return desiredObjects{has: planned.has, unknown: unknown}, err
+	return desiredObjects{has: planned.owns, renderErr: renderErr}, err
 }
 
 // worthWaitingFor reports whether a deletion should wait for b, which cannot be rendered. It should if b
 // changed recently, because the change may move an object to b. An uninstall waits only until b has been
 // reconciled.
-func (v *view) mayWant(b *addons.Addon) bool {
+func (v *view) worthWaitingFor(b *addons.Addon) bool {
 	deleted := v.a.DeletionTimestamp
 	switch {
 	case deleted != nil:

@@ -116,7 +116,7 @@ func (s *session) toolLabels(t *target) []pointer {
 		return nil
 	}
 	var out []pointer
-	if s.Chart && !t.CRD { // Helm sets this label on every object, so the live one may lack it
+	if s.Chart && !t.CRD { // the render adds this label to every object, whichever tool created it
 		out = append(out, pointer{"metadata", "labels", manifest.ManagedBy})
 	}
 	for label, tool := range map[string]string{

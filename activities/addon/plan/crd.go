@@ -20,7 +20,7 @@ import (
 // crdApprovalReason returns a message if a change to a CRD needs approval, because it drops fields or versions
 // while custom resources exist. The API server discards dropped fields at each object's next write. For other
 // kinds it returns "".
-func (s *session) narrowing(ctx context.Context, t *target, planned map[string]any) (string, error) {
+func (s *session) crdApprovalReason(ctx context.Context, t *target, planned map[string]any) (string, error) {
 	if !manifest.IsDefinition(t.id.GroupKind) {
 		return "", nil
 	}

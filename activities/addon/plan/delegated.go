@@ -99,7 +99,7 @@ func (p Planner) listAutoscalers(ctx context.Context, namespace string, out map[
 			return err
 		}
 		for i := range list.Items {
-			noteScaled(out, &list.Items[i])
+			recordScaleTarget(out, &list.Items[i])
 		}
 		if page.Continue = list.GetContinue(); page.Continue == "" {
 			return nil
@@ -107,7 +107,7 @@ func (p Planner) listAutoscalers(ctx context.Context, namespace string, out map[
 	}
 }
 
-func noteScaled(out map[manifest.ID]bool, autoscaler *unstructured.Unstructured) {
+func recordScaleTarget(out map[manifest.ID]bool, autoscaler *unstructured.Unstructured) {
 	ref, _, _ := unstructured.NestedStringMap(autoscaler.Object, "spec", "scaleTargetRef")
 	version, err := schema.ParseGroupVersion(ref["apiVersion"])
 	if err != nil {

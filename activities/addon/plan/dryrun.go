@@ -46,7 +46,7 @@ func (s *session) simulate(ctx context.Context, t *target, caveat string) (forec
 		return forecast{}, ctx.Err()
 	}
 	if blockers := s.blockers(t, err); len(blockers) > 0 {
-		return s.succession(ctx, t, blockers, err)
+		return s.planAfterBlockers(ctx, t, blockers, err)
 	}
 	return s.interpret(ctx, t, result, err, caveat)
 }
@@ -60,7 +60,7 @@ func (s *session) interpret(ctx context.Context, t *target, result *unstructured
 	case err == nil:
 		return forecast{planned: result.Object, unverified: caveat}, nil
 	case t.live != nil && len(fields) > 0:
-		return s.replacement(ctx, t, fields, caveat)
+		return s.planReplacement(ctx, t, fields, caveat)
 	case reason != "":
 		return forecast{planned: s.predict(t), unverified: reason}, nil
 	}

@@ -77,8 +77,8 @@ func collectErrors(ctx context.Context, ids []manifest.ID, errs []error, m maske
 
 // shortError truncates an object's error, because the API server can quote whole pods.
 func shortError(s string) string {
-	return text.Head(unquoted.ReplaceAllString(s, "expected a string, got $1: quote it"), 4<<10, "… (cut)")
+	return text.Head(unquotedPattern.ReplaceAllString(s, "expected a string, got $1: quote it"), 4<<10, "… (cut)")
 }
 
-// unquoted matches the API server's error for a number or boolean in a string field.
-var unquoted = regexp.MustCompile(`expected string, got &value\.valueUnstructured\{Value:([^}]*)\}`)
+// unquotedPattern matches the API server's error for a number or boolean in a string field.
+var unquotedPattern = regexp.MustCompile(`expected string, got &value\.valueUnstructured\{Value:([^}]*)\}`)

@@ -26,7 +26,7 @@ func (p *Plan) Err() error {
 // applied, the new render is not the cause. The object is then skipped, with Item.Failed set, so that it does
 // not block the others. Any other error fails the plan, so that no part of a broken change is applied.
 func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (item Item, err error) {
-	if err = t.unmapped; err == nil {
+	if err = t.mappingErr; err == nil {
 		if item, err = s.item(ctx, t, caveat); !isRefusal(err) || !s.refusedBefore(ctx, t) {
 			return item, err
 		}
@@ -46,7 +46,7 @@ func (s *session) wasApplied(t *target) bool {
 }
 
 // sameAPIVersion reports whether t has the API version with which it was last applied.
-func (s *session) stillRendered(t *target) bool {
+func (s *session) sameAPIVersion(t *target) bool {
 	return s.Applied || s.before[t.id].GetAPIVersion() == t.GetAPIVersion()
 }
 

@@ -102,7 +102,7 @@ func plainPointer(path fieldpath.Path) (pointer, bool) {
 }
 
 // foreignFields returns the fields of live that other managers own, apart from its status.
-func foreign(live *unstructured.Unstructured) *fieldpath.Set {
+func foreignFields(live *unstructured.Unstructured) *fieldpath.Set {
 	return fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return !ours(e) && e.Subresource != "status" })
 }
 

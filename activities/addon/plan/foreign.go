@@ -104,12 +104,12 @@ var listIndex = regexp.MustCompile(`\[[^\]]*\]`)
 // displacingFields returns the foreign fields that took the place of a rendered field and so caused the error
 // invalid. An example is an env entry that was edited to have value where the source has valueFrom: the API
 // server rejects an entry with both.
-func (s *session) displacing(t *target, invalid error) []fieldpath.Path {
+func (s *session) displacingFields(t *target, invalid error) []fieldpath.Path {
 	status := apierrors.APIStatus(nil)
 	if !errors.As(invalid, &status) || status.Status().Details == nil {
 		return nil
 	}
-	return slices.DeleteFunc(s.unrendered(t, foreign(t.live)), func(path fieldpath.Path) bool {
+	return slices.DeleteFunc(s.unrendered(t, foreignFields(t.live)), func(path fieldpath.Path) bool {
 		parent := path[:len(path)-1]
 		where := listIndex.ReplaceAllString(parent.String(), "")
 		blamed := slices.ContainsFunc(status.Status().Details.Causes, func(c metav1.StatusCause) bool {
@@ -123,7 +123,7 @@ func (s *session) displacing(t *target, invalid error) []fieldpath.Path {
 }
 
 // kubectlAnnotations are annotations that kubectl writes itself, which do not count as manual additions.
-var notAdditions = []string{lastApplied, "kubectl.kubernetes.io/restartedAt", "kubernetes.io/change-cause"}
+var kubectlAnnotations = []string{lastApplied, "kubectl.kubernetes.io/restartedAt", "kubernetes.io/change-cause"}
 
 // addedByHand returns a warning about the fields of planned that were added with kubectl, or "".
 func (s *session) addedByHand(t *target, planned map[string]any) string {
@@ -135,7 +135,7 @@ func (s *session) addedByHand(t *target, planned map[string]any) string {
 	})
 	var added []string
 	for _, path := range s.unrendered(t, edits) {
-		if name := path[len(path)-1].FieldName; name == nil || !slices.Contains(notAdditions, *name) {
+		if name := path[len(path)-1].FieldName; name == nil || !slices.Contains(kubectlAnnotations, *name) {
 			added = append(added, path.String())
 		}
 	}

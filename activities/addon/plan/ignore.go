@@ -42,7 +42,7 @@ func matches(i addons.IgnoredDifference, id manifest.ID) bool {
 func (s *session) ignored(t *target) []pointer {
 	var out []pointer
 	for _, p := range append(s.rules(t), s.delegatedFields(t)...) {
-		if p, ok := s.byKey(t, p, t.Object.Object); ok {
+		if p, ok := s.resolveIndexes(t, p, t.Object.Object); ok {
 			out = append(out, p)
 		}
 	}
@@ -64,7 +64,7 @@ func (s *session) rules(t *target) []pointer {
 // resolveIndexes replaces each list index in p with the key of the entry that has this index in rendered, such
 // as [name="web"], so that p finds the same entry in a live list with another order. Indexes into lists without
 // merge keys are left alone. It returns false if there is no live value to preserve, as for a new entry.
-func (s *session) byKey(t *target, p pointer, rendered map[string]any) (pointer, bool) {
+func (s *session) resolveIndexes(t *target, p pointer, rendered map[string]any) (pointer, bool) {
 	if t.live == nil || !slices.ContainsFunc(p, isIndex) {
 		return p, true
 	}
@@ -120,8 +120,8 @@ func (s *session) movedRules(t *target) []string {
 	}
 	var out []string
 	for _, p := range s.rules(t) {
-		was, preserved := s.byKey(t, p, before.Object)
-		if now, _ := s.byKey(t, p, t.Object.Object); preserved && !reflect.DeepEqual(was, now) {
+		was, preserved := s.resolveIndexes(t, p, before.Object)
+		if now, _ := s.resolveIndexes(t, p, t.Object.Object); preserved && !reflect.DeepEqual(was, now) {
 			out = append(out, fmt.Sprintf("ignoreDifferences pointer %s now names another list entry, so %s is no longer preserved", p, was))
 		}
 	}

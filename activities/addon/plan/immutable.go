@@ -23,7 +23,7 @@ func immutableFields(err error) []string {
 	}
 	var fields []string
 	for _, c := range status.Status().Details.Causes {
-		if !unchangeable(c) {
+		if !isImmutableCause(c) {
 			return nil
 		}
 		fields = append(fields, c.Field)
@@ -32,7 +32,7 @@ func immutableFields(err error) []string {
 	return slices.Compact(fields)
 }
 
-func unchangeable(c metav1.StatusCause) bool {
+func isImmutableCause(c metav1.StatusCause) bool {
 	switch c.Type {
 	case metav1.CauseTypeForbidden:
 		return immutableMessage.MatchString(c.Message)

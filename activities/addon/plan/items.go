@@ -79,7 +79,7 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 		} else {
 			item.Regenerated = regenerated(t, changes)
 		}
-		if item.Approval, err = s.narrowing(ctx, t, f.planned); err != nil {
+		if item.Approval, err = s.crdApprovalReason(ctx, t, f.planned); err != nil {
 			return Item{}, err
 		}
 	}

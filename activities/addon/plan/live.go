@@ -52,7 +52,7 @@ type target struct {
 	unread bool
 	// mappingErr is the REST mapper's error for an object that was applied earlier and whose kind is no longer
 	// served.
-	unmapped error
+	mappingErr error
 }
 
 // session holds the state that all objects of one planning run share.
@@ -172,8 +172,8 @@ func (s *session) find(ctx context.Context, i int) error {
 	}
 	t.unread = s.probablyNew(t)
 	err := s.locate(ctx, t)
-	if t.resource == nil && s.wasApplied(t) && s.stillRendered(t) && (meta.IsNoMatchError(err) || errors.As(err, new(*discovery.ErrGroupDiscoveryFailed))) {
-		t.unmapped, err = err, nil
+	if t.resource == nil && s.wasApplied(t) && s.sameAPIVersion(t) && (meta.IsNoMatchError(err) || errors.As(err, new(*discovery.ErrGroupDiscoveryFailed))) {
+		t.mappingErr, err = err, nil
 	}
 	return err
 }

@@ -41,13 +41,13 @@ const (
 	Left
 )
 
-const ownedBy = "the add-on "
+const addonOwnerPrefix = "the add-on "
 
 // OwnerOf returns the value of Item.Owner for an object that addon owns.
-func OwnerOf(addon string) string { return ownedBy + addon }
+func OwnerOf(addon string) string { return addonOwnerPrefix + addon }
 
 // IsAddon reports whether an Item.Owner names an add-on.
-func IsAddon(owner string) bool { return strings.HasPrefix(owner, ownedBy) }
+func IsAddon(owner string) bool { return strings.HasPrefix(owner, addonOwnerPrefix) }
 
 // hold asks s.Others whether the add-on named by label, the value of t's add-on label, still owns t.
 func (s *session) hold(ctx context.Context, label string, t *target) (Hold, error) {

@@ -89,7 +89,7 @@ func (s *session) unmarked(t *target) bool {
 func (s *session) blockReason(item *Item, t *target) string {
 	switch {
 	case t.live.GetDeletionTimestamp() != nil:
-		return "it is being deleted" + waitsFor(t.live)
+		return "it is being deleted" + describeFinalizers(t.live)
 	case item.Action != Replace:
 		return ""
 	case holdsData(t.id.GroupKind):
@@ -100,7 +100,7 @@ func (s *session) blockReason(item *Item, t *target) string {
 	return ""
 }
 
-func waitsFor(live *unstructured.Unstructured) string {
+func describeFinalizers(live *unstructured.Unstructured) string {
 	if len(live.GetFinalizers()) == 0 {
 		return ""
 	}

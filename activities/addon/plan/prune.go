@@ -77,7 +77,7 @@ func (s *session) prune() []Item {
 	var out []Item
 	for _, l := range s.leftovers {
 		if l.live != nil && !rendered[l.live.GetUID()] {
-			out = append(out, s.pruned(l))
+			out = append(out, s.leftoverItem(l))
 		}
 	}
 	return out
@@ -94,7 +94,7 @@ func (s *session) uids() map[types.UID]bool {
 	return out
 }
 
-func (s *session) pruned(l *leftover) Item {
+func (s *session) leftoverItem(l *leftover) Item {
 	item := Item{ID: l.ID, Version: l.version, UID: l.live.GetUID(), ResourceVersion: l.live.GetResourceVersion(), Action: Prune}
 	if item.Note = s.disownReason(l); item.Note != "" {
 		item.Action, item.Foreign = Keep, true

@@ -64,7 +64,7 @@ func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (
 		entry.remove(current.Object)
 	}
 	t.drop(current)
-	for _, path := range append(exclusiveFields(appliedFields(t.live), foreign(t.live)), s.displacing(t, invalid)...) {
+	for _, path := range append(exclusiveFields(appliedFields(t.live), foreignFields(t.live)), s.displacingFields(t, invalid)...) {
 		if valueAt(desired.Object, path) == nil {
 			removeAt(current.Object, path)
 		}
@@ -167,7 +167,7 @@ func (s *session) strays(t *target, similar bool) []stray {
 	}
 	var out []stray
 	body := sync.OnceValue(func() map[string]any { return s.body(t).Object })
-	for path := range foreign(t.live).All() {
+	for path := range foreignFields(t.live).All() {
 		list, key := path[:len(path)-1], path[len(path)-1].Key
 		if key == nil || valueAt(body(), path) != nil {
 			continue

@@ -40,7 +40,7 @@ func newSetIndex(targets []*target) setIndex {
 			version, _, _ := unstructured.NestedString(t.Object.Object, "spec", "version")
 			c.kinds[group+"/"+version] = t.id
 		case t.id.GroupKind == autoscalerKind:
-			noteScaled(c.scaled, t.Unstructured)
+			recordScaleTarget(c.scaled, t.Unstructured)
 		}
 	}
 	return c

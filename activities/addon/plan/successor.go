@@ -21,7 +21,7 @@ const quotaExceeded = "exceeded quota"
 // planReplacement dry-runs the creation of the object that would replace t.live. The API server runs validation
 // and admission before it checks for an existing name, so AlreadyExists means that the new object is
 // acceptable.
-func (s *session) replacement(ctx context.Context, t *target, immutable []string, caveat string) (forecast, error) {
+func (s *session) planReplacement(ctx context.Context, t *target, immutable []string, caveat string) (forecast, error) {
 	f := forecast{planned: s.predict(t), immutable: immutable, unverified: caveat}
 	if holdsData(t.id.GroupKind) || !s.ReplaceAllowed {
 		return f, nil // the item will be blocked, so no dry run is needed
@@ -46,12 +46,12 @@ func (s *session) replacement(ctx context.Context, t *target, immutable []string
 // planAfterBlockers plans an object that can be written only after blockers, which the source no longer has,
 // are pruned. refusal is the error of the object's dry run. It may be nil, because dry runs do not detect every
 // address conflict.
-func (s *session) succession(ctx context.Context, t *target, blockers []*leftover, refusal error) (forecast, error) {
+func (s *session) planAfterBlockers(ctx context.Context, t *target, blockers []*leftover, refusal error) (forecast, error) {
 	f := forecast{planned: s.predict(t)}
 	probe := *t
 	probe.Unstructured = t.DeepCopy()
 	for _, l := range blockers {
-		if item := s.pruned(l); item.Action != Prune {
+		if item := s.leftoverItem(l); item.Action != Prune {
 			return forecast{}, fmt.Errorf("it conflicts with %s, which is retained (%s): delete that object first", l.ID, item.Note)
 		}
 		f.after = append(f.after, l.ID)
@@ -73,14 +73,14 @@ func (s *session) blockers(t *target, refusal error) []*leftover {
 		if l.live == nil || l.ID.GroupKind != t.id.GroupKind {
 			return true
 		}
-		return !releaseAddresses(t.DeepCopy(), l.live) && !blames(refusal, l.ID, t.id)
+		return !releaseAddresses(t.DeepCopy(), l.live) && !refusedBecauseOf(refusal, l.ID, t.id)
 	})
 }
 
 // refusedBecauseOf reports whether the object other caused the API server to reject the object refused. Either
 // the error names other, as for a second default PriorityClass or a duplicate Ingress host, or both count
 // against an exceeded quota.
-func blames(refusal error, other, refused manifest.ID) bool {
+func refusedBecauseOf(refusal error, other, refused manifest.ID) bool {
 	if refusal == nil {
 		return false
 	}

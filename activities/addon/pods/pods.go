@@ -12,10 +12,10 @@ import (
 )
 
 // Waiting explains the first pod that is not running, or returns "".
-func Waiting(all []corev1.Pod) string { return first(all, waits) }
+func Waiting(all []corev1.Pod) string { return first(all, waitingReason) }
 
 // Failure explains the first failed pod, or returns "".
-func Failure(all []corev1.Pod) string { return first(all, failed) }
+func Failure(all []corev1.Pod) string { return first(all, failureReason) }
 
 func first(all []corev1.Pod, explain func(*corev1.Pod) string) string {
 	for i := range all {
@@ -26,7 +26,7 @@ func first(all []corev1.Pod, explain func(*corev1.Pod) string) string {
 	return ""
 }
 
-func waits(pod *corev1.Pod) string {
+func waitingReason(pod *corev1.Pod) string {
 	for _, c := range containers(pod) {
 		if message := crashed(c); message != "" && !c.Ready {
 			return message
@@ -47,7 +47,7 @@ func waits(pod *corev1.Pod) string {
 	return ""
 }
 
-func failed(pod *corev1.Pod) string {
+func failureReason(pod *corev1.Pod) string {
 	for _, c := range containers(pod) {
 		if message := crashed(c); message != "" {
 			return message

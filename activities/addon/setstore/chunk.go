@@ -75,13 +75,13 @@ func (s *Store) compress(data []byte) ([]byte, error) {
 		return nil, fmt.Errorf("%w: %d MiB uncompressed, but the limit is %d MiB", ErrTooLarge, len(data)>>20, MaxBytes>>20)
 	}
 	var out bytes.Buffer
-	w, ok := s.packers.Get().(*gzip.Writer)
+	w, ok := s.gzipWriters.Get().(*gzip.Writer)
 	if !ok {
 		w = gzip.NewWriter(nil)
 	}
 	defer func() {
 		w.Reset(nil) // so that the pool does not retain the output
-		s.packers.Put(w)
+		s.gzipWriters.Put(w)
 	}()
 	w.Reset(&out)
 	if _, err := w.Write(data); err != nil {

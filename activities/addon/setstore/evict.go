@@ -22,7 +22,7 @@ const (
 	keepBytes = 4 << 20
 	// gracePeriod is the minimum age of an evicted set. It protects a set whose Put is in progress, or whose
 	// digest is not in a status yet.
-	grace = 10 * time.Minute
+	gracePeriod = 10 * time.Minute
 )
 
 // Evict deletes an add-on's oldest sets beyond 10 sets or 4 MiB, and the chunks of interrupted Puts. It retains
@@ -93,7 +93,7 @@ func (s *Store) list(ctx context.Context, addon string) ([]*listedSet, error) {
 		byDigest[d].add(chunk)
 	}
 	for _, each := range sets {
-		slices.SortFunc(each.chunks, func(a, b metav1.ObjectMeta) int { return cmp.Compare(number(a), number(b)) })
+		slices.SortFunc(each.chunks, func(a, b metav1.ObjectMeta) int { return cmp.Compare(chunkIndex(a), chunkIndex(b)) })
 	}
 	return sets, nil
 }
@@ -109,7 +109,7 @@ func (l *listedSet) add(chunk metav1.ObjectMeta) {
 	}
 }
 
-func number(chunk metav1.ObjectMeta) int {
+func chunkIndex(chunk metav1.ObjectMeta) int {
 	n, err := strconv.Atoi(chunk.Labels[labelChunk])
 	if err != nil {
 		return maxChunks
@@ -123,24 +123,24 @@ func evictable(sets []*listedSet, keep []Digest, now time.Time) []*listedSet {
 	slices.SortFunc(sets, func(a, b *listedSet) int {
 		return cmp.Or(b.used.Compare(a.used), cmp.Compare(a.digest, b.digest))
 	})
-	var free, doomed []*listedSet
+	var candidates, evicted []*listedSet
 	count, bytes := 0, 0
 	for _, each := range sets {
 		switch {
-		case slices.Contains(keep, each.digest), now.Sub(each.used) < grace:
+		case slices.Contains(keep, each.digest), now.Sub(each.used) < gracePeriod:
 			count, bytes = count+1, bytes+each.bytes
 		case !each.complete():
-			doomed = append(doomed, each)
+			evicted = append(evicted, each)
 		default:
-			free = append(free, each)
+			candidates = append(candidates, each)
 		}
 	}
-	for i, each := range free {
+	for i, each := range candidates {
 		if count, bytes = count+1, bytes+each.bytes; count > keepSets || bytes > keepBytes {
-			return append(doomed, free[i:]...)
+			return append(evicted, candidates[i:]...)
 		}
 	}
-	return doomed
+	return evicted
 }
 
 // evict deletes the chunks of a set, chunk 0 first. It stops if the set was used since it was listed.

@@ -33,7 +33,7 @@ func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 
 // get bypasses the cache.
 func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]byte, error) {
-	first, n, err := s.first(ctx, d)
+	first, n, err := s.firstChunk(ctx, d)
 	if err != nil {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 }
 
 // firstChunk reads chunk 0 and returns it with the number of chunks.
-func (s *Store) first(ctx context.Context, d Digest) (chunk *corev1.Secret, n int, err error) {
+func (s *Store) firstChunk(ctx context.Context, d Digest) (chunk *corev1.Secret, n int, err error) {
 	chunk, err = s.read(ctx, d, 0)
 	if apierrors.IsNotFound(err) {
 		return nil, 0, fmt.Errorf("read Secret %s/%s: %w: it was never stored, or was evicted", s.Namespace, chunkName(d, 0), ErrNotFound)

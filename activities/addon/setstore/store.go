@@ -68,7 +68,7 @@ type Store struct {
 	// recent caches the single-chunk sets that this process stored within CacheFor.
 	recent *cache.Expiring
 	// gzipWriters pools *gzip.Writer values: each takes over a megabyte, while most sets take a few kilobytes.
-	packers *sync.Pool
+	gzipWriters *sync.Pool
 }
 
 // Open returns a Store that uses the namespace's key, which it generates on first use.
@@ -81,7 +81,7 @@ func Open(ctx context.Context, o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the store of add-on sets: %w", err)
 	}
-	s := &Store{Options: o, keys: &atomic.Pointer[keys]{}, recent: cache.NewExpiring(), packers: &sync.Pool{}}
+	s := &Store{Options: o, keys: &atomic.Pointer[keys]{}, recent: cache.NewExpiring(), gzipWriters: &sync.Pool{}}
 	s.keys.Store(derived)
 	return s, nil
 }
