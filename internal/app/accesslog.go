@@ -12,7 +12,7 @@ func addAccessLogFlag(f *pflag.FlagSet, path *string) {
 	f.StringVar(path, "access-log", "", "`file` to append a JSON line to for each use of a proxy, or - for standard output")
 }
 
-// closingAfter closes log, which may be nil, once serve has returned.
+// closingAfter wraps serve so that log, which may be nil, is closed when serve returns.
 func closingAfter(serve anyReplica, log *accesslog.Log) anyReplica {
 	return func(ctx context.Context) error {
 		defer log.Close()

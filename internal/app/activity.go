@@ -82,8 +82,8 @@ func (p *runner) addTimeline() error {
 	return nil
 }
 
-// record subscribes the recorder to a kind once the kind can be listed. It logs no errors, because the kind's
-// controller reports them.
+// record returns a runnable that subscribes the recorder to a kind's informer, retrying until the kind can be
+// listed. It logs no errors, because the kind's controller reports them.
 func (p *runner) record(recorder *timeline.Recorder, kind client.Object, list client.ObjectList) manager.RunnableFunc {
 	options := &client.ListOptions{Limit: 1}
 	if len(p.manager.namespaces) > 0 {

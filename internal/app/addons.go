@@ -41,7 +41,8 @@ type addonSettings struct {
 	cacheDir string
 	// remoteHosts are the hosts that kustomizations may fetch from.
 	remoteHosts []string
-	// workerURL is the worker that reads live objects for the API. If it is empty, the API reads them itself.
+	// workerURL is the URL of a worker that reads live objects for the API. If it is empty, the API reads them
+	// itself.
 	workerURL string
 }
 
@@ -69,7 +70,7 @@ func (s *addonSettings) addRemoteHostsFlag(f *pflag.FlagSet) {
 	f.StringSliceVar(&s.remoteHosts, "allow-remote-hosts", nil, "`hosts` from which kustomizations may fetch bases and files, such as github.com or *.example.com")
 }
 
-// addSystemFlag registers a flag that must be equal on all components.
+// addSystemFlag registers --system-namespace, which must have the same value on all components.
 func (s *addonSettings) addSystemFlag(f *pflag.FlagSet) {
 	f.StringVar(&s.system, flagSystem, s.system, "`namespace` for stored renders, the activity timeline, the Secrets and ConfigMaps that Addons reference, and the add-on service account")
 }
@@ -83,7 +84,8 @@ func (s *addonSettings) identity() string {
 	return fmt.Sprintf("system:serviceaccount:%s:%s", s.system, addons.ServiceAccount)
 }
 
-// remedy is the advice when the add-on namespace or RBAC rules are missing.
+// remedy is the advice in the error that is returned when the system namespace or the add-on RBAC rules are
+// missing.
 const remedy = "kubectl apply -f deploy/rbac, or disable add-ons with --only " + onlyProxies
 
 // addonOptions builds the worker's add-on activities and adds their watchers to the manager.
@@ -124,7 +126,8 @@ func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	})); err != nil {
 		return nil, fmt.Errorf("add the drift watcher: %w", err)
 	}
-	// The add-on identity may watch Secrets and ConfigMaps on every installation.
+	// Watch as the add-on service account, which is allowed to watch Secrets and ConfigMaps in every
+	// installation.
 	values := &addon.ValuesWatcher{Metadata: c.Metadata, Namespace: s.system, Cache: p.mgr.GetClient(), Workflows: workflows, Log: p.log}
 	if err := p.mgr.Add(anyReplica(func(ctx context.Context) error {
 		values.Run(ctx)
@@ -143,7 +146,8 @@ func (p *runner) addonOptions(ctx context.Context, workflows *starter.Signaller)
 	}, nil
 }
 
-// cacheSetsFor covers the steps of one sync, and is short enough to notice a deleted Secret.
+// cacheSetsFor is how long the set store caches what it has read. It is long enough for the steps of one sync,
+// and short enough to notice a deleted Secret.
 const cacheSetsFor = 30 * time.Second
 
 // sweepConcurrency is the number of add-ons that a sweep checks in parallel.
@@ -199,9 +203,10 @@ func checkSystemNamespace(ctx context.Context, live client.Reader, name string) 
 	return nil // other errors are ignored: using a namespace needs no permission to read it
 }
 
-// checkIdentity verifies that the client as may impersonate identity, by sending a SelfSubjectReview.
-func checkIdentity(ctx context.Context, as client.Client, identity string) error {
-	err := as.Create(ctx, &authenticationv1.SelfSubjectReview{})
+// checkIdentity verifies that this process is allowed to impersonate identity, by sending a SelfSubjectReview
+// through the impersonating client.
+func checkIdentity(ctx context.Context, impersonating client.Client, identity string) error {
+	err := impersonating.Create(ctx, &authenticationv1.SelfSubjectReview{})
 	switch {
 	case apierrors.IsForbidden(err):
 		return fmt.Errorf("start the add-on controller: this process is not allowed to impersonate %s (--%s): %s: %w", identity, flagSystem, remedy, err)

@@ -114,12 +114,13 @@ func (p *runner) addAPI(context.Context) error {
 	return nil
 }
 
-// newAPI completes o with the options that need no manager, and creates the API and its desk.
+// newAPI fills in the options that do not depend on the controller-runtime manager. It creates the API and the
+// desk, which runs the lease engine on the lease store.
 func (p *runner) newAPI(o server.Options) (api *server.API, d *desk.Desk, err error) {
 	if err := p.api.check(); err != nil {
 		return nil, nil, err
 	}
-	place, err := p.api.leases.place(p.log)
+	store, err := p.api.leases.openStore(p.log)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -127,7 +128,7 @@ func (p *runner) newAPI(o server.Options) (api *server.API, d *desk.Desk, err er
 		return nil, nil, err
 	}
 	o.Desk = desk.New(desk.Options{
-		Place:  place,
+		Place:  store,
 		Engine: lease.Options{Ban: p.api.cooldown, SessionIdle: p.api.sessionIdle},
 		Notify: func(ctx context.Context, n lease.Notice) error { return api.Notify(ctx, n) },
 		Log:    p.log,

@@ -54,8 +54,9 @@ func (p *runner) cacheAddons(ctx context.Context) error {
 	return nil
 }
 
-// addonSets is the set store for the HTTP API. It is opened for each request, because its
-// namespace may be created, or its key restored, after this process has started.
+// addonSets gives the HTTP API access to the set store, which holds the add-ons' renders and plans. The store
+// is opened for each request, because its namespace may be created, or its key restored, after this process has
+// started.
 type addonSets struct {
 	client    client.Client
 	namespace string

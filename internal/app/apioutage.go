@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/api/server"
 )
 
-// serveJournal renews and releases the leases in the journal until ctx is canceled. It stands in
-// for the API while Kubernetes is unavailable at startup, when no manager can be created.
+// serveJournal serves a reduced API, which only renews and releases the leases in the lease store, until ctx is
+// canceled. It is used while Kubernetes is unavailable at startup, when no manager can be created.
 func (p *runner) serveJournal(ctx context.Context) error {
 	api, d, err := p.newAPI(server.Options{Secrets: p.live})
 	if err != nil {
@@ -27,7 +27,7 @@ func (p *runner) serveJournal(ctx context.Context) error {
 		secure = &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{certificate}}
 	}
 	var delay time.Duration
-	if p.api.leases.postgresFile != "" { // a replica with a warm cache is the better leader
+	if p.api.leases.postgresFile != "" { // let a replica that has already cached the Proxies become the leader first
 		delay = 2 * p.api.leases.leaderLease
 	}
 	group, ctx := errgroup.WithContext(ctx)

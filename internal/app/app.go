@@ -45,8 +45,8 @@ type settings struct {
 	console ConsoleSettings
 	// onPolling, if set, is called once the worker serves all its queues.
 	onPolling func()
-	// standIn, if set, runs until the Kubernetes API is available for the first time.
-	standIn func(*runner, context.Context) error
+	// duringOutage, if set, runs at startup until the Kubernetes API is available for the first time.
+	duringOutage func(*runner, context.Context) error
 }
 
 func defaultSettings() settings {
@@ -81,7 +81,7 @@ func (s *settings) addLeaseFlags(f *pflag.FlagSet) {
 type runner struct {
 	settings
 	mgr manager.Manager
-	// live bypasses the cache.
+	// live is a client that bypasses the cache.
 	live      client.Client
 	clusterID string
 	// metrics is the Prometheus registry of this process.

@@ -8,16 +8,16 @@ import (
 )
 
 const (
-	apiTimeout    = 5 * time.Second
-	firstAPIPause = 500 * time.Millisecond
-	maxAPIPause   = 15 * time.Second
+	apiTimeout        = 5 * time.Second
+	initialAPIBackoff = 500 * time.Millisecond
+	maxAPIBackoff     = 15 * time.Second
 	// clusterPoll is the time between checks for a restored cluster ID.
 	clusterPoll = 3 * time.Second
 )
 
-// connect reads the cluster ID. While the Kubernetes API is unavailable, it runs p.standIn.
+// connect waits for the Kubernetes API and returns the cluster ID. It runs p.duringOutage while it waits.
 func (p *runner) connect(ctx context.Context) (id string, err error) {
-	if p.standIn == nil {
+	if p.duringOutage == nil {
 		return p.awaitCluster(ctx)
 	}
 	if id, err = p.readClusterID(ctx); err == nil {
@@ -28,7 +28,7 @@ func (p *runner) connect(ctx context.Context) (id string, err error) {
 	stopped := make(chan error, 1)
 	go func() {
 		defer end()
-		stopped <- p.standIn(p, outage)
+		stopped <- p.duringOutage(p, outage)
 	}()
 	id, err = p.awaitCluster(outage)
 	end()
@@ -37,7 +37,7 @@ func (p *runner) connect(ctx context.Context) (id string, err error) {
 
 // awaitCluster returns the cluster ID, retrying until the API server is available.
 func (p *runner) awaitCluster(ctx context.Context) (string, error) {
-	for pause := firstAPIPause; ; pause = min(2*pause, maxAPIPause) {
+	for pause := initialAPIBackoff; ; pause = min(2*pause, maxAPIBackoff) {
 		id, err := p.readClusterID(ctx)
 		if err == nil {
 			return id, nil

@@ -32,7 +32,7 @@ type Environment struct {
 	APIURL, APITokenFile string
 	// Console configures the web console.
 	Console ConsoleSettings
-	// OnReady is called once, when the API serves and the worker polls.
+	// OnReady is called once, when the API can grant leases and the worker is polling its task queues.
 	OnReady func()
 }
 
@@ -85,7 +85,7 @@ func (c *Combined) Run(ctx context.Context, env Environment) error {
 		}
 	}
 	s.api.onReady, s.onPolling = ready, ready
-	// The starter follows the worker so that it reuses the worker's provider registry.
+	// The starter is added after the worker so that it reuses the worker's provider registry.
 	return c.withGateway(ctx, env, func(ctx context.Context) error {
 		return run(ctx, s, (*runner).addWorker, (*runner).addStarter, (*runner).addAPI)
 	})

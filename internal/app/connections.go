@@ -27,7 +27,7 @@ type connections struct {
 	kubeconfig        string
 	temporalAddress   string
 	temporalNamespace string
-	// ignoreEnv disregards TEMPORAL_*, whose credentials are not meant for a local dev server.
+	// ignoreEnv ignores the TEMPORAL_* variables, whose credentials are not meant for a local dev server.
 	ignoreEnv bool
 }
 
@@ -53,12 +53,14 @@ func dial(ctx context.Context, o conn.Options) (temporalclient.Client, error) {
 	return conn.Dial(ctx, o)
 }
 
-// dialLazily is for components that keep serving while Temporal is unavailable.
+// dialLazily returns a client that connects on first use. It is for components that keep serving while Temporal
+// is unavailable.
 func dialLazily(_ context.Context, o conn.Options) (temporalclient.Client, error) {
 	return conn.Lazy(o)
 }
 
-// open starts tracing and sets the instrumented clients in s. The returned function closes them.
+// open starts tracing, connects to Temporal, and stores the traced Kubernetes configuration and the Temporal
+// client in s. The returned function closes the client and stops tracing.
 func (c *connections) open(ctx context.Context, s *settings, connect dialler) (func(), error) {
 	options, err := c.temporal()
 	if err != nil {

@@ -71,7 +71,8 @@ func (g *Gateway) Run(ctx context.Context) error {
 	}
 	slog.Info("gateway is listening", "address", l.Addr())
 	health, metrics := http.NewServeMux(), http.NewServeMux()
-	// Readiness ignores the API: a 503 with the reason helps more than a refused connection.
+	// Readiness does not depend on the API: during an API outage, a 503 that gives the reason helps clients
+	// more than a refused connection.
 	for _, route := range []string{"GET /healthz", "GET /readyz"} {
 		health.HandleFunc(route, func(w http.ResponseWriter, _ *http.Request) { _, _ = fmt.Fprintln(w, "ok") })
 	}
@@ -83,14 +84,16 @@ func (g *Gateway) Run(ctx context.Context) error {
 	return group.Wait()
 }
 
-// GatewayAddress returns the address that the gateway listens on, once OnReady is called.
+// GatewayAddress returns the address that the gateway listens on. It is valid once Environment.OnReady has been
+// called.
 func (c *Combined) GatewayAddress() string { return c.gateway.address }
 
-// GatewayCA returns the certificate file that clients with the option intercept must trust.
+// GatewayCA returns the path of the CA certificate that clients must trust when they use the "intercept"
+// option.
 func (c *Combined) GatewayCA() string { return c.gateway.files.caCert }
 
-// withGateway runs the gateway beside components. The gateway stops first, because it needs
-// the API to release its leases.
+// withGateway runs the gateway and the components function concurrently. At shutdown the gateway stops first,
+// because it needs the API to release its leases.
 func (c *Combined) withGateway(ctx context.Context, env Environment, components func(context.Context) error) error {
 	g := &c.gateway
 	g.options.APIURL, g.options.ShutdownGrace = env.APIURL, time.Second
@@ -114,10 +117,10 @@ func (c *Combined) withGateway(ctx context.Context, env Environment, components 
 	}
 	g.address = l.Addr().String()
 	ctx, stopGateway := context.WithCancel(ctx)
-	rest, stopRest := context.WithCancel(context.WithoutCancel(ctx))
+	componentsCtx, stopComponents := context.WithCancel(context.WithoutCancel(ctx))
 	var group errgroup.Group
-	group.Go(func() error { defer stopRest(); return proxy.Serve(ctx, l) })
-	group.Go(func() error { defer stopGateway(); return components(rest) })
+	group.Go(func() error { defer stopComponents(); return proxy.Serve(ctx, l) })
+	group.Go(func() error { defer stopGateway(); return components(componentsCtx) })
 	return group.Wait()
 }
 
@@ -147,8 +150,8 @@ func (s *gatewaySettings) check() error {
 	return s.files.load(&s.options)
 }
 
-// open creates the gateway and listens on its address, or else on the first free fallback.
-// The caller closes options.AccessLog, also after an error.
+// open creates the gateway and listens on its address or, if that fails, on the first fallback address that is
+// free. The caller must close s.options.AccessLog, even if open returns an error.
 func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gateway.Gateway, net.Listener, error) {
 	registry, err := processMetrics()
 	if err != nil {
@@ -168,7 +171,7 @@ func (s *gatewaySettings) open(ctx context.Context, fallback ...string) (*gatewa
 	}
 	for _, address := range append([]string{s.address}, fallback...) {
 		var l net.Listener
-		// Idle timeouts make TCP keep-alive unnecessary, and it costs four system calls a connection.
+		// Idle timeouts make TCP keep-alive unnecessary, and it costs four system calls per connection.
 		if l, err = (&net.ListenConfig{KeepAlive: -1}).Listen(ctx, "tcp", address); err == nil {
 			return proxy, l, nil
 		}

@@ -34,7 +34,8 @@ func (s *gatewayFiles) addFlags(f *pflag.FlagSet) {
 	f.StringVar(&s.clients, "gateway-clients", "", "`file` that maps source networks to a token and options, for clients that send no login")
 }
 
-// defaultCA selects the CA in a state directory, and creates it if necessary, unless one is configured.
+// defaultCA selects the CA files in stateDir, creating them if they do not exist. It does nothing if a CA is
+// already configured.
 func (s *gatewayFiles) defaultCA(stateDir string) error {
 	if s.caCert != "" {
 		return nil

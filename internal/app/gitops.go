@@ -30,11 +30,11 @@ import (
 // ConsoleSettings configures the web console and its catalog.
 type ConsoleSettings struct {
 	CatalogFile, TemporalUI string
-	// LoginCode, if set, signs one browser in with LoginToken.
+	// LoginCode, if set, is a one-time code with which a browser signs in to the console using LoginToken.
 	LoginCode, LoginToken string
 
 	oidc signin.Settings
-	// signIn is set by openTokens, if oidc configures it.
+	// signIn is the single sign-on client, or nil if OIDC is not configured. openTokens sets it.
 	signIn *signin.Client
 }
 
@@ -62,7 +62,8 @@ func (p *runner) withConsole(api http.Handler) (http.Handler, error) {
 	})
 }
 
-// gitSyncQueue shares the add-ons' git reader, so that a commit is fetched once.
+// gitSyncQueue returns the task queue for GitSyncs. It shares the add-ons' git reader, so that a commit is
+// fetched only once.
 func (p *runner) gitSyncQueue(addons *worker.AddonOptions) worker.Queue {
 	sources, _ := addons.Activities.Look.Sources.(*source.Sources) // addonOptions always sets this type
 	return worker.Queue{Name: wire.QueueGitSync, Register: func(r sdkworker.Registry, recorder *events.Recorder) {
@@ -80,7 +81,7 @@ func (p *runner) gitSource(reader *git.Reader) *checkout.Source {
 	return &checkout.Source{Git: reader, Secrets: p.live, Namespace: p.addons.system, BaseURL: p.addons.gitBaseURL}
 }
 
-// temporaryGitReader caches in a directory that is created on first use and removed at exit.
+// temporaryGitReader returns a git reader whose cache directory is created on first use and removed at exit.
 func (p *runner) temporaryGitReader() *git.Reader {
 	dir := filepath.Join(os.TempDir(), "fairlead-git-"+rand.Text())
 	// Add fails only once the manager is stopping, when there is nothing to remove.

@@ -25,7 +25,7 @@ const (
 
 // leaseSettings select the lease store.
 type leaseSettings struct {
-	// file is the journal of a single replica.
+	// file is the path of the local lease store, which only a single replica can use.
 	file string
 	// postgresFile holds the connection string of a shared database. Replicas reach each other at
 	// their advertiseURL.
@@ -65,7 +65,7 @@ func (s *leaseSettings) check() error {
 // checkAdvertised rejects URLs that other replicas cannot connect to.
 func checkAdvertised(text string) error {
 	const hint = "pass the URL at which the other replicas reach this one, such as http://10.0.0.7:8090"
-	if strings.Contains(text, "@") { // not quoted: it may be a password
+	if strings.Contains(text, "@") { // do not quote the URL: it may contain a password
 		return fmt.Errorf("--%s must not contain credentials: %s", flagAdvertiseURL, hint)
 	}
 	u, err := url.Parse(text)
@@ -95,8 +95,8 @@ func validPort(u *url.URL) bool {
 	return err == nil && n > 0
 }
 
-// place returns the configured lease store.
-func (s *leaseSettings) place(log *slog.Logger) (lease.Place, error) {
+// openStore returns the configured lease store.
+func (s *leaseSettings) openStore(log *slog.Logger) (lease.Place, error) {
 	if err := s.check(); err != nil {
 		return nil, err
 	}
@@ -107,9 +107,9 @@ func (s *leaseSettings) place(log *slog.Logger) (lease.Place, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the connection string (--%s): %w", flagLeasesPostgres, err)
 	}
-	place, err := postgres.New(postgres.Options{DSN: strings.TrimSpace(string(dsn)), URL: strings.TrimSuffix(s.advertiseURL, "/"), LeaderLease: s.leaderLease})
+	store, err := postgres.New(postgres.Options{DSN: strings.TrimSpace(string(dsn)), URL: strings.TrimSuffix(s.advertiseURL, "/"), LeaderLease: s.leaderLease})
 	if err != nil {
 		return nil, fmt.Errorf("--%s %s: %w", flagLeasesPostgres, s.postgresFile, err)
 	}
-	return place, nil
+	return store, nil
 }

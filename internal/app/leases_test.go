@@ -34,7 +34,7 @@ func TestLeaseFlagsSayWhatIsWrong(t *testing.T) {
 		"an invalid connection string":     {leaseSettings{postgresFile: odd, advertiseURL: "http://10.0.0.7:8090"}, "--leases-postgres " + odd},
 	} {
 		t.Run(name, func(t *testing.T) {
-			place, err := tt.settings.place(slog.New(slog.DiscardHandler))
+			place, err := tt.settings.openStore(slog.New(slog.DiscardHandler))
 			switch {
 			case tt.wantErr == "" && (err != nil || place == nil):
 				t.Errorf("%v", err)

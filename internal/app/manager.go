@@ -80,8 +80,8 @@ func (s *managerSettings) managesProxies() bool {
 	return len(s.only) == 0 || slices.Contains(s.only, onlyProxies)
 }
 
-// managesAddons reports whether the add-on controller runs. Addons are cluster-scoped, so a
-// namespaced installation manages them only on request.
+// managesAddons reports whether the add-on controller runs. Addons are cluster-scoped, so an installation with
+// --namespace manages them only if --only names them.
 func (s *managerSettings) managesAddons() bool {
 	return len(s.only) == 0 && len(s.namespaces) == 0 || slices.Contains(s.only, onlyAddons)
 }
@@ -169,8 +169,8 @@ func (s *managerSettings) addElectionNamespaceFlag(f *pflag.FlagSet) {
 	f.StringVar(&s.electionNamespace, flagElectionNamespace, "", "`namespace` of the leader election Lease (default: the pod's namespace, or \"default\")")
 }
 
-// newManager creates the manager. To save memory, its cache holds only labeled Secrets and drops
-// managedFields.
+// newManager creates the manager. To save memory, its cache drops managedFields and holds only the Secrets that
+// have the cloud-init label.
 func newManager(ctx context.Context, s settings, scheme *runtime.Scheme, live client.Reader) (manager.Manager, error) {
 	byObject := starter.CacheByObject()
 	byObject[&corev1.Secret{}] = cache.ByObject{Label: labels.SelectorFromSet(labels.Set{crawl.LabelCloudInit: "true"})}
@@ -203,8 +203,8 @@ func newManager(ctx context.Context, s settings, scheme *runtime.Scheme, live cl
 // podNamespaceFile is mounted with the service account token.
 const podNamespaceFile = "/var/run/secrets/kubernetes.io/serviceaccount/namespace"
 
-// findElectionNamespace resolves the namespace and checks that it exists, because an election in a
-// missing namespace retries forever.
+// findElectionNamespace returns the namespace for election Leases: given, or else the pod's namespace, or else
+// "default". It checks that the namespace exists, because an election in a missing namespace retries forever.
 func findElectionNamespace(ctx context.Context, given, podFile string, live client.Reader) (string, error) {
 	name := given
 	if name == "" {
@@ -246,8 +246,8 @@ func addHealth(mgr manager.Manager, kinds []client.Object) error {
 	)
 }
 
-// temporalReady checks readiness with a namespaced call, because Temporal Cloud denies CheckHealth
-// to API keys.
+// temporalReady returns a readiness check for Temporal. It calls DescribeNamespace, because Temporal Cloud does
+// not allow API keys to call CheckHealth.
 func temporalReady(c temporalclient.Client, namespace string) healthz.Checker {
 	return func(r *http.Request) error {
 		ctx, cancel := context.WithTimeout(r.Context(), readyTimeout)

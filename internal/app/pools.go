@@ -30,7 +30,7 @@ func (p *runner) managePools(work *worker.Options) error {
 	if p.leases.URL != "" {
 		var err error
 		if o.API, err = apiclient.New(apiclient.Options{URL: p.leases.URL, TokenFile: p.leases.TokenFile, Patience: -1}); err != nil {
-			return cmp.Or(p.leases.Check(), err) // Check names the flag
+			return cmp.Or(p.leases.Check(), err) // prefer the error from Check, which names the flag
 		}
 	}
 	work.Queues = append(work.Queues, worker.PoolQueue(o))
@@ -45,7 +45,8 @@ func addImportFlag(f *pflag.FlagSet, namespace *string) {
 	f.StringVar(namespace, "import-namespace", "", "`namespace` that the console proposes for an imported pool (default: the first --namespace, or default)")
 }
 
-// servedPools returns nil if this process does not manage proxies.
+// servedPools returns the dependencies of the API's pool routes, or nil if this process does not manage
+// proxies.
 func (p *runner) servedPools(importNamespace string) *server.Pools {
 	if !p.manager.managesProxies() {
 		return nil
@@ -54,7 +55,7 @@ func (p *runner) servedPools(importNamespace string) *server.Pools {
 	return &server.Pools{Client: p.live, Namespaces: p.manager.namespaces, ImportNamespace: proposed}
 }
 
-// servePools gives the API the pools, and runs their autoscaler.
+// servePools returns a runnable that feeds the cached ProxyPools to the API and runs the pool autoscaler.
 func (p *runner) servePools(api *server.API) anyReplica {
 	return p.withPools(func(ctx context.Context) error {
 		if err := api.WatchPools(ctx, p.mgr.GetCache()); err != nil && ctx.Err() == nil {
@@ -65,8 +66,8 @@ func (p *runner) servePools(api *server.API) anyReplica {
 	})
 }
 
-// withPools calls run once ProxyPools can be listed. A watch on a missing CRD, or one without
-// permission, would stop the other controllers.
+// withPools wraps run so that it starts only once ProxyPools can be listed. A watch on a missing CRD, or one
+// without permission, would stop the other controllers.
 func (p *runner) withPools(run anyReplica) anyReplica {
 	options := &client.ListOptions{Limit: 1}
 	if len(p.manager.namespaces) > 0 {

@@ -19,8 +19,8 @@ import (
 	"example.com/fairlead/worker"
 )
 
-// These are shorter than the usual 15 s, 10 s and 2 s because nothing is probed during a
-// failover, and losing the Lease only restarts the prober, not the process.
+// Leader election timings for the prober. They are shorter than the usual 15 s, 10 s and 2 s because nothing is
+// probed during a failover, and losing the Lease only restarts the prober, not the process.
 const (
 	proberLeaseDuration = 10 * time.Second
 	proberRenewDeadline = 7 * time.Second
@@ -58,7 +58,7 @@ func (p *runner) proberLock(ctx context.Context) (resourcelock.Interface, error)
 		return nil, err
 	}
 	config := rest.CopyConfig(p.rest)
-	config.Timeout = proberRenewDeadline / 2 // one hung request must not cost the Lease
+	config.Timeout = proberRenewDeadline / 2 // a single hung request must not cause the Lease to be lost
 	leases, err := coordination.NewForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("create the client for the prober's Lease: %w", err)

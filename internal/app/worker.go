@@ -43,7 +43,8 @@ func (p *runner) addWorker(ctx context.Context) error {
 	return nil
 }
 
-// runWorker waits for Temporal, while the prober is already running, and then polls for tasks.
+// runWorker waits until Temporal is available and then polls for tasks. The prober runs independently and does
+// not wait.
 func (p *runner) runWorker(ctx context.Context, work worker.Options) error {
 	check, err := dial(ctx, p.temporalOptions)
 	if err != nil {

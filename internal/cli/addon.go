@@ -41,8 +41,8 @@ func addonCommand() *cobra.Command {
 	return cmd
 }
 
-// rendering holds the flags of `fairlead addon render`, which renders a definition or a chart.
-type rendering struct {
+// renderOptions holds the flags of `fairlead addon render`, which renders a definition or a chart.
+type renderOptions struct {
 	file, repo, cacheDir      string
 	chart, release, namespace string
 	values                    []string
@@ -53,7 +53,7 @@ type rendering struct {
 }
 
 func renderCommand() *cobra.Command {
-	var r rendering
+	var r renderOptions
 	cmd := &cobra.Command{
 		Use:   "render -f FILE | --" + flagChart + " DIR|TGZ --" + flagRelease + " NAME",
 		Short: "Render an add-on definition or a chart locally",
@@ -90,7 +90,7 @@ Secrets and ConfigMaps in the cluster are skipped with a warning.`,
 	return cmd
 }
 
-func (r *rendering) addFlags(f *pflag.FlagSet) {
+func (r *renderOptions) addFlags(f *pflag.FlagSet) {
 	f.StringVarP(&r.file, flagFilename, "f", "", "`file` that defines an add-on")
 	f.StringVar(&r.repo, flagRepo, "", "`directory` of the git repository to read the folder from (default: git.repo, or the definition's own repository)")
 	f.StringVar(&r.cacheDir, flagCacheDir, "", "cache `directory` for downloaded charts (default: fairlead/charts in your cache directory)")
@@ -107,7 +107,7 @@ func (r *rendering) addFlags(f *pflag.FlagSet) {
 }
 
 // check rejects missing flags, and flags that do not apply to the chosen kind of input.
-func (r *rendering) check(f *pflag.FlagSet) error {
+func (r *renderOptions) check(f *pflag.FlagSet) error {
 	if r.file != "" {
 		for _, name := range []string{flagChart, flagRelease, flagNamespace, flagValues} {
 			if f.Changed(name) {
@@ -130,7 +130,7 @@ func (r *rendering) check(f *pflag.FlagSet) error {
 	return nil
 }
 
-func (r *rendering) runChart(ctx context.Context, out io.Writer) error {
+func (r *renderOptions) runChart(ctx context.Context, out io.Writer) error {
 	source, err := render.Open(r.chart)
 	if err != nil {
 		return fmt.Errorf("--%s: %w", flagChart, err)
@@ -147,7 +147,7 @@ func (r *rendering) runChart(ctx context.Context, out io.Writer) error {
 	return err
 }
 
-func (r *rendering) request() (render.Request, error) {
+func (r *renderOptions) request() (render.Request, error) {
 	caps, err := render.Offline(r.kubeVersion, r.apiVersions)
 	if err != nil {
 		return render.Request{}, fmt.Errorf("--%s: %w", flagKubeVersion, err)

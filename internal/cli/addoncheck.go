@@ -12,7 +12,7 @@ import (
 )
 
 func checkCommand() *cobra.Command {
-	var r rendering
+	var r renderOptions
 	var check checker.Check
 	cmd := &cobra.Command{
 		Use:   "check DIR [--against REF]",
@@ -39,7 +39,7 @@ Secrets are masked, and values that differ in every render are left out.`,
 			}
 			defer cleanup()
 			if check.Dir, check.Renderer = args[0], renderer; check.Repo == "" {
-				check.Repo, _ = workingCopyOf(filepath.Join(check.Dir, "file")) // charts need no working copy
+				check.Repo, _ = workingCopyOf(filepath.Join(check.Dir, "file")) // not an error: add-ons from a chart repository need no working copy
 			}
 			return check.Run(cmd.Context(), cmd.OutOrStdout())
 		},

@@ -14,7 +14,7 @@ import (
 
 // repository returns the files of the repository that holds the add-on's folder: a working copy with its
 // uncommitted changes, or else a commit.
-func (r *rendering) repository(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
+func (r *renderOptions) repository(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
 	dir := r.repo
 	switch {
 	case dir != "" && !isWorkingCopy(dir):
@@ -42,11 +42,11 @@ func (r *rendering) repository(ctx context.Context, source *addons.GitSource, re
 }
 
 // namedRepository returns the files of git.repo at git.revision.
-func (r *rendering) namedRepository(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
+func (r *renderOptions) namedRepository(ctx context.Context, source *addons.GitSource, reader *git.Reader, warn warner) (fs.FS, error) {
 	if !filepath.IsAbs(source.Repo) && !strings.Contains(source.Repo, "://") {
 		return nil, fmt.Errorf("git.repo %s is not fetched here: pass --%s, the directory of a working copy of it", source.Repo, flagRepo)
 	}
-	withoutCredentials("git", source.CredentialsSecretRef, warn)
+	warnCredentialsSkipped("git", source.CredentialsSecretRef, warn)
 	files, err := filesAtRevision(ctx, reader, source.Repo, source.Revision)
 	if err != nil {
 		return nil, fmt.Errorf("git.repo cannot be read (if you have a working copy of it, pass --%s): %w", flagRepo, err)

@@ -48,7 +48,7 @@ func (s *sourceFlags) offline(cacheDir string, caps render.Capabilities) (_ *sou
 		return nil, nil, err
 	}
 	if cacheDir == "" {
-		cache, _ := os.UserCacheDir() // without one, charts are cached for this run only
+		cache, _ := os.UserCacheDir() // without a user cache directory, charts are cached for this run only
 		cacheDir = filepath.Join(cmp.Or(cache, temporary), "fairlead", "charts")
 	}
 	return &source.Offline{
@@ -57,7 +57,7 @@ func (s *sourceFlags) offline(cacheDir string, caps render.Capabilities) (_ *sou
 	}, func() { _ = os.RemoveAll(temporary) }, nil
 }
 
-func (r *rendering) runDefinition(ctx context.Context, out, errs io.Writer) error {
+func (r *renderOptions) runDefinition(ctx context.Context, out, errs io.Writer) error {
 	text, err := os.ReadFile(r.file)
 	if err != nil {
 		return fmt.Errorf("-f: %w", err)
@@ -78,7 +78,7 @@ func (r *rendering) runDefinition(ctx context.Context, out, errs io.Writer) erro
 // warner prints a warning about something that the rendered output omits.
 type warner func(format string, args ...any)
 
-func (r *rendering) renderAddon(ctx context.Context, a *addons.Addon, warn warner) (string, error) {
+func (r *renderOptions) renderAddon(ctx context.Context, a *addons.Addon, warn warner) (string, error) {
 	caps, err := render.Offline(r.kubeVersion, r.apiVersions)
 	if err != nil {
 		return "", fmt.Errorf("--%s: %w", flagKubeVersion, err)
@@ -102,13 +102,13 @@ func (r *rendering) renderAddon(ctx context.Context, a *addons.Addon, warn warne
 		warn("%s", warning)
 	}
 	if from := a.Spec.Source.Helm; from != nil {
-		withoutCredentials("helm", from.CredentialsSecretRef, warn)
+		warnCredentialsSkipped("helm", from.CredentialsSecretRef, warn)
 	}
 	text, printErr := output.Text(r.withHooks)
 	return text, errors.Join(err, printErr)
 }
 
-func withoutCredentials(field string, ref *addons.SecretRef, warn warner) {
+func warnCredentialsSkipped(field string, ref *addons.SecretRef, warn warner) {
 	if ref != nil {
 		warn("%s.credentialsSecretRef: Secret %s is skipped: rendering without a cluster; trying without credentials", field, ref.Name)
 	}

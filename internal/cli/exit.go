@@ -8,9 +8,9 @@ import (
 	"example.com/fairlead/api/leasecli"
 )
 
-// failed prints err and returns the exit code. The exit code of a command run by
-// `lease exec` is passed through without a message.
-func failed(w io.Writer, err error) int {
+// reportError prints err and returns the exit code. The exit code of a command run by `lease exec` is passed
+// through without a message.
+func reportError(w io.Writer, err error) int {
 	var ended *leasecli.Ended
 	if errors.As(err, &ended) {
 		return ended.Code

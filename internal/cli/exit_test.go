@@ -20,7 +20,7 @@ func TestACommandUnderALeaseGivesItsCode(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var says strings.Builder
-			if code := failed(&says, test.err); code != test.code || says.String() != test.says {
+			if code := reportError(&says, test.err); code != test.code || says.String() != test.says {
 				t.Errorf("code %d, %q", code, says.String())
 			}
 		})

@@ -24,7 +24,7 @@ import (
 // Run executes the command named by the process's arguments and returns its exit code.
 func Run(ctx context.Context, version string) int {
 	if err := NewCommand(version).ExecuteContext(ctx); err != nil {
-		return failed(os.Stderr, err)
+		return reportError(os.Stderr, err)
 	}
 	return 0
 }

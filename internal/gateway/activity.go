@@ -8,11 +8,12 @@ import (
 	"k8s.io/utils/clock"
 )
 
-// phase is what an opaque tunnel appears to be doing.
+// phase is what a tunnel appears to be doing. The gateway cannot decrypt the tunnel, so this is an inference.
 type phase int
 
 const (
-	// unsure covers a tunnel without a request, and one whose only reply may not be the response.
+	// unsure means that the tunnel has carried no request, or that the server's only reply may not be the
+	// response.
 	unsure phase = iota
 	awaiting
 	answered
@@ -35,11 +36,11 @@ const (
 	maxSettings = 96
 )
 
-// activity infers from the direction and size of traffic whether a tunnel waits for a response.
+// activity infers from the direction and size of traffic whether a tunnel is waiting for a response.
 //
-// The side that sent last is not enough. After a client's first request, a TLS 1.3 server sends
-// session tickets and an HTTP/2 server its settings, possibly long before the response. And HTTP/2
-// clients acknowledge data after the response.
+// It is not enough to know which side sent last. After a client's first request, a TLS 1.3 server sends session
+// tickets and an HTTP/2 server sends its settings, possibly long before the response. HTTP/2 clients also
+// acknowledge data after the response.
 type activity struct {
 	clock clock.PassiveClock
 	// pinned tunnels never count as idle.
@@ -161,8 +162,9 @@ func (a *activity) handshake(kind byte, size int) {
 	}
 }
 
-// possibleTicket handles the first two records after a handshake without tickets. Two of the same
-// size are OpenSSL's tickets. A single one may be a ticket or a short response.
+// possibleTicket handles the first two small records after a TLS 1.3 handshake that included no session
+// tickets. Two records of the same size are taken to be OpenSSL's tickets. A single one may be a ticket or a
+// short response.
 func (a *activity) possibleTicket(size int) {
 	switch a.ticketsDone = a.previous > 0; {
 	case !a.ticketsDone:
@@ -175,7 +177,8 @@ func (a *activity) possibleTicket(size int) {
 	}
 }
 
-// isGreeting matches the first small record of a server that may speak HTTP/2.
+// isGreeting reports whether a record is probably the SETTINGS frame with which an HTTP/2 server starts: the
+// server's first small record, if the client offered HTTP/2. It returns true at most once.
 func (a *activity) isGreeting(size int) bool {
 	greeting := a.offersH2 && !a.greeted && size <= maxSettings
 	a.greeted = a.greeted || greeting

@@ -18,18 +18,20 @@ import (
 )
 
 const (
-	// searched is how much of a decoded body the ban rules see.
-	searched = 64 << 10
-	// maxEncoded covers a whole Zstandard block, which cannot be decoded in part.
+	// maxSearched is how many bytes of a decoded body the ban rules are matched against.
+	maxSearched = 64 << 10
+	// maxEncoded is how many bytes of an encoded body are read. It covers a whole Zstandard block, which cannot
+	// be decoded in part.
 	maxEncoded = 132 << 10
 	// maxWindow is the largest Zstandard window that RFC 9659 allows in HTTP.
 	maxWindow = 8 << 20
-	// A body is searched as far as it arrives within these times, so that streams still flow.
+	// These limit the wait for the start of a body. Only the bytes that arrive in time are searched, so that
+	// streaming responses are not held up.
 	waitKnownLength   = 10 * time.Second
 	waitUnknownLength = 2 * time.Second
 )
 
-// matchBan returns the number, from 1, of the first ban rule that a response matches, or 0.
+// matchBan returns the 1-based number of the first ban rule that a response matches, or 0 if none matches.
 func matchBan(r *response) int {
 	var text []byte
 	read := false
@@ -55,7 +57,7 @@ func decodedStart(r *response) []byte {
 	if strings.HasPrefix(r.head.Get("Content-Type"), "text/event-stream") {
 		return nil
 	}
-	limit, wait, encodings := searched, waitKnownLength, strings.ToLower(r.head.Get("Content-Encoding"))
+	limit, wait, encodings := maxSearched, waitKnownLength, strings.ToLower(r.head.Get("Content-Encoding"))
 	if encodings != "" {
 		limit = maxEncoded
 	}
@@ -66,7 +68,7 @@ func decodedStart(r *response) []byte {
 	for _, encoding := range slices.Backward(strings.Split(encodings, ",")) {
 		text = decode(strings.TrimSpace(encoding), text)
 	}
-	return text[:min(len(text), searched)]
+	return text[:min(len(text), maxSearched)]
 }
 
 // decode returns as much as it can decode, since data is usually the start of a longer body.
@@ -92,6 +94,6 @@ func decode(encoding string, data []byte) []byte {
 	if decoder == nil || err != nil {
 		return data
 	}
-	text, _ := io.ReadAll(io.LimitReader(decoder, searched))
+	text, _ := io.ReadAll(io.LimitReader(decoder, maxSearched))
 	return text
 }

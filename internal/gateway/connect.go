@@ -13,7 +13,8 @@ import (
 
 const (
 	established = "HTTP/1.1 200 Connection established\r\n"
-	// maxAlert is the size of a TLS record that closes or pings a connection, which needs no slot.
+	// maxAlert is the largest TLS record that is assumed to only close or ping a connection. A parked tunnel
+	// may send such a record without a slot.
 	maxAlert = 39
 )
 
@@ -69,8 +70,9 @@ func (f *failover) openTunnel(ctx context.Context) (*upstream.Conn, error) {
 	return nil, f.err
 }
 
-// relay sends a reply, and then copies bytes in both directions until the tunnel ends. It takes
-// over s and conn. If evictable is true, the tunnel makes way for other requests while it is idle.
+// relay sends reply to the client, and then copies bytes in both directions until the tunnel ends. It takes
+// ownership of s and conn. If evictable is true, the broker may take the slot for another request while the
+// tunnel is idle.
 func (f *failover) relay(ctx context.Context, s *slots.Slot, conn *upstream.Conn, reply []byte, evictable bool) {
 	p := f.peer
 	m := &monitor{ctx: ctx, peer: p, upstream: conn.TCP, activity: activity{clock: p.options.Clock, last: p.options.Clock.Now(), pinned: !evictable}}
@@ -91,8 +93,8 @@ func (f *failover) relay(ctx context.Context, s *slots.Slot, conn *upstream.Conn
 	t.Run()
 }
 
-// monitor connects a tunnel with the broker. It closes the TCP connections directly, because
-// closing a TLS connection can block.
+// monitor reports a tunnel's activity to the broker and lets the broker close the tunnel. It closes the TCP
+// connections directly, because closing a TLS connection can block.
 type monitor struct {
 	activity
 	peer     *peer
@@ -102,7 +104,8 @@ type monitor struct {
 	usage    tunnelUsage
 }
 
-// Writing implements tunnel.Monitor. It delays data on a parked tunnel until that has a slot again.
+// Writing implements tunnel.Monitor. If the tunnel is parked (see slots.Hold), it blocks until the tunnel has a
+// slot again.
 func (m *monitor) Writing(toTarget bool, data []byte) {
 	m.activity.Writing(toTarget, data)
 	m.usage.transfer(toTarget, len(data))

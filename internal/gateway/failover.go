@@ -17,7 +17,7 @@ import (
 // maxAttempts is how many proxies a request may try.
 const maxAttempts = 4
 
-// proxyError is a failure at or beyond a proxy.
+// proxyError is a failure of a proxy, or of the proxy's connection to the target.
 type proxyError struct {
 	proxy string
 	err   error
@@ -31,7 +31,7 @@ type attempt struct {
 	slots.Use
 	// detour is true if a session's request uses a proxy that the session is not bound to.
 	detour bool
-	// nextExit is true if it tries the session's next exit address on a rotating proxy.
+	// nextExit is true if the attempt uses the session's next exit address on a rotating proxy.
 	nextExit bool
 }
 
@@ -42,31 +42,32 @@ type failover struct {
 	attempts int
 	latest   attempt
 	tried    []string
-	// stay makes the next attempt reuse the same rotating proxy. tryExit makes it use the session's next exit
-	// address.
-	stay, tryExit bool
+	// sameProxy makes the next attempt reuse the same rotating proxy. tryExit makes it use the session's next
+	// exit address.
+	sameProxy, tryExit bool
 	// suspects are the slots that failed in a way that the target may have caused. forbidden are those that got
 	// a 403.
 	suspects, forbidden []*slots.Slot
-	// moved is why the session has another proxy, and cause why the latest attempt was given up.
+	// moved is the reason that the session was moved to another proxy, for the Fairlead-Session-Moved header.
+	// cause is the reason that the latest attempt was abandoned.
 	moved, cause string
 	err          error
 }
 
-// next returns another attempt. The caller must put its slot back. A session is rebound only once
-// another proxy has succeeded, so a broken URL moves no session.
+// next gets a slot for another attempt. The caller must return the slot with Put. A session is rebound only
+// after another proxy has succeeded (see served), so a request for a broken URL does not move the session.
 func (f *failover) next(ctx context.Context, hurry bool) (attempt, error) {
 	r := f.slotRequest()
 	r.Hurry = hurry
 	var a attempt
 	var err error
-	if f.attempts > 0 && !f.stay {
+	if f.attempts > 0 && !f.sameProxy {
 		other := r
 		other.Session, other.Exclude, a.detour = "", slices.Clone(f.tried), r.Session != ""
 		a.Use, err = f.slots.Get(ctx, other)
 	}
 	// Another connection to a rotating proxy is as good as another proxy.
-	if f.attempts == 0 || f.stay || errors.Is(err, slots.ErrNoOther) && f.latest.Proxy.Rotating {
+	if f.attempts == 0 || f.sameProxy || errors.Is(err, slots.ErrNoOther) && f.latest.Proxy.Rotating {
 		a = attempt{nextExit: f.tryExit}
 		a.Use, err = f.slots.Get(ctx, r)
 	}
@@ -77,7 +78,7 @@ func (f *failover) next(ctx context.Context, hurry bool) (attempt, error) {
 		f.moved = a.Moved
 	}
 	f.attempts++
-	f.latest, f.stay, f.tryExit = a, false, false
+	f.latest, f.sameProxy, f.tryExit = a, false, false
 	return a, nil
 }
 
@@ -86,7 +87,8 @@ func (f *failover) slotRequest() slots.Request {
 	return slots.Request{Token: l.token, Selection: l.selection, Session: l.session, Host: f.target.host, Client: f.peer}
 }
 
-// giveUp excludes the proxy of a from further attempts. cause is the reason for moving a session.
+// giveUp excludes the attempt's proxy from further attempts. cause is the reason to report if the session
+// moves.
 func (f *failover) giveUp(a attempt, cause string) {
 	f.tried, f.cause = append(f.tried, a.Proxy.UID), cause
 }
@@ -120,7 +122,8 @@ func (f *failover) failure(err error) error {
 	return fmt.Errorf("%w; no other attempt: %s", f.err, err.Error())
 }
 
-// served records that an attempt reached the target, which is evidence against the earlier ones.
+// served records that an attempt reached the target, which shows that the proxies of earlier attempts were at
+// fault. If the attempt was a detour, it moves the session to the new proxy.
 func (f *failover) served(ctx context.Context, a attempt) {
 	f.slots.Served(a.Slot, f.target.host, f.suspects)
 	for _, s := range f.forbidden {
@@ -139,7 +142,8 @@ func (f *failover) report(ctx context.Context, s *slots.Slot, r client.Report) {
 	f.slots.Report(ctx, s, r)
 }
 
-// route returns the way to the proxy of a, with the placeholders of its login filled.
+// route returns the upstream route through the attempt's proxy, with the placeholders in the proxy's
+// credentials filled in.
 func (f *failover) route(a attempt) upstream.Route {
 	r := upstream.Route{Endpoint: a.Endpoint}
 	if !a.Proxy.Rotating {
@@ -158,7 +162,7 @@ func (f *failover) route(a attempt) upstream.Route {
 	return r
 }
 
-// appendOrigin appends the headers that name the proxy of a.
+// appendOrigin appends the Fairlead-* response headers that identify the attempt's proxy and lease.
 func (f *failover) appendOrigin(b []byte, a attempt) []byte {
 	b = append(http1.AppendField(b, headerProxy, a.Proxy.Name), headerLease+": "...)
 	b = append(append(append(append(b, a.ID...), reservation.HandleSeparator...), f.target.host...), "\r\n"...)

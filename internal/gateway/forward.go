@@ -22,8 +22,8 @@ const (
 	// hedgeAfter is how long a repeatable request waits for a response before it also tries another
 	// proxy. A hung proxy and a slow target look the same, so the first attempt continues.
 	hedgeAfter = 15 * time.Second
-	// pollAlone is how often a waiting request checks its client, and pollHedged how long it waits
-	// for each of several attempts.
+	// pollAlone is how often a request with one pending attempt checks whether its client has disconnected.
+	// With several pending attempts, it waits pollHedged for each in turn.
 	pollAlone  = time.Second
 	pollHedged = 25 * time.Millisecond
 )
@@ -43,8 +43,8 @@ type exchange struct {
 	// progress is when the request was first sent or its upload last advanced, in Unix nanoseconds.
 	progress atomic.Int64
 
-	// more is true if another attempt should start.
-	more bool
+	// needsAttempt is true if another attempt should start.
+	needsAttempt bool
 	// pending holds the attempts that await a response.
 	pending []*response
 	// final is the response to pass on, and fallback the one to use if no attempt does better.
@@ -53,7 +53,7 @@ type exchange struct {
 
 // forward serves a request other than CONNECT, and reports whether the connection can carry another.
 func (p *peer) forward(ctx context.Context, t target) bool {
-	x := &exchange{failover: failover{peer: p, target: t}, more: true}
+	x := &exchange{failover: failover{peer: p, target: t}, needsAttempt: true}
 	x.upgrade = p.request.Lists("upgrade") && strings.EqualFold(p.request.Get("Upgrade"), "websocket")
 	defer x.cleanUp()
 	err := x.readBody(ctx)
@@ -79,7 +79,7 @@ func (x *exchange) readBody(ctx context.Context) error {
 		return err
 	}
 	if strings.EqualFold(x.request.Get("Expect"), "100-continue") && !x.request.Old {
-		_, _ = io.WriteString(x.conn, "HTTP/1.1 100 Continue\r\n\r\n") // the read below fails too
+		_, _ = io.WriteString(x.conn, "HTTP/1.1 100 Continue\r\n\r\n") // if this write fails, so does the read below
 	}
 	body := x.conn.Body(&x.request)
 	if x.request.Length == http1.Chunked || x.request.Length > maxReplay {
@@ -105,8 +105,8 @@ func (x *exchange) repeatable() bool {
 func (x *exchange) run(ctx context.Context) error {
 	var noSlot error
 	for x.final == nil {
-		if x.more && x.attempts < maxAttempts {
-			x.more, noSlot = false, nil
+		if x.needsAttempt && x.attempts < maxAttempts {
+			x.needsAttempt, noSlot = false, nil
 			if a, err := x.next(ctx, len(x.pending) > 0); err == nil {
 				x.send(ctx, &response{attempt: a}, true)
 			} else {
@@ -141,7 +141,7 @@ func (x *exchange) await(ctx context.Context) error {
 			return errIdle
 		case x.repeatable() && x.attempts < maxAttempts && waited > min(hedgeAfter, x.options.IdleTimeout/3)<<(len(x.pending)-1):
 			x.giveUp(x.pending[len(x.pending)-1].attempt, client.MovedUnhealthy)
-			x.more = true
+			x.needsAttempt = true
 			return nil
 		}
 	}
@@ -156,7 +156,7 @@ func (x *exchange) poll(ctx context.Context, timeout time.Duration) bool {
 			continue
 		}
 		if x.pending = slices.Delete(x.pending, i, i+1); err != nil {
-			x.broke(ctx, r, err)
+			x.connectionFailed(ctx, r, err)
 			return true
 		}
 		for _, hung := range x.pending[:i] {
@@ -168,14 +168,14 @@ func (x *exchange) poll(ctx context.Context, timeout time.Duration) bool {
 	return false
 }
 
-// broke handles a connection that failed after the request may have been sent.
-func (x *exchange) broke(ctx context.Context, r *response, err error) {
+// connectionFailed handles a connection that failed after the request may have been sent.
+func (x *exchange) connectionFailed(ctx context.Context, r *response, err error) {
 	x.closeUpstream(r)
-	if r.reused && x.repeatable() { // the peer closed an idle connection, which is no one's fault
+	if r.reused && x.repeatable() { // the other side closed an idle pooled connection; retry without blaming the proxy
 		x.send(ctx, r, false)
 		return
 	}
-	x.more = x.failRequest(ctx, r, err) && x.repeatable()
+	x.needsAttempt = x.failRequest(ctx, r, err) && x.repeatable()
 	x.finish(r)
 }
 

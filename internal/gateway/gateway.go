@@ -49,13 +49,13 @@ type Options struct {
 	Authority *authority.Authority
 	// TargetRoots verifies targets. Nil uses the system's roots.
 	TargetRoots *x509.CertPool
-	// Networks holds the logins of clients that send none.
+	// Networks holds the logins, by source address, for clients that send no credentials.
 	Networks Networks
 	// Statistics sends traffic counts to the API.
 	Statistics bool
 	// AccessLog, if set, gets a line for each attempt and tunnel.
 	AccessLog *accesslog.Log
-	// Clock measures the age of leases and the silence of tunnels.
+	// Clock measures the age of leases and the idle time of tunnels.
 	Clock   clock.PassiveClock
 	Metrics prometheus.Registerer
 	Log     *slog.Logger
@@ -117,7 +117,8 @@ func (g *Gateway) Serve(ctx context.Context, l net.Listener) error {
 	return err
 }
 
-// accept leaves the connections beyond MaxConnections in the kernel's accept queue.
+// accept serves connections from l until ctx is canceled. Connections beyond MaxConnections wait in the
+// kernel's accept queue.
 func (g *Gateway) accept(ctx, work context.Context, l net.Listener) error {
 	open := make(chan struct{}, g.options.MaxConnections)
 	for {

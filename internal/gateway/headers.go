@@ -14,8 +14,8 @@ const (
 	headerError = "Fairlead-Error"
 )
 
-// dropped holds, by length, the fields that concern one connection, would reveal the client's
-// address, or would impersonate the gateway.
+// dropped lists the header fields that are not forwarded, indexed by the length of the name. They are
+// hop-by-hop, would reveal the client's address, or would impersonate the gateway.
 var dropped = func() (byLength [32][]string) {
 	for _, name := range []string{
 		"Connection", "Keep-Alive", "TE", "Transfer-Encoding", "Upgrade", "Expect",
@@ -59,7 +59,7 @@ func appendUpgrade(b []byte, h *http1.Head) []byte {
 	return http1.AppendField(append(b, "Connection: Upgrade\r\n"...), "Upgrade", h.Get("Upgrade"))
 }
 
-// endHead announces whether the client's connection remains open, and ends a response head.
+// endHead appends a Connection header if one is needed, and the empty line that ends a response head.
 func (p *peer) endHead(b []byte, closing bool) []byte {
 	switch {
 	case closing:

@@ -41,8 +41,9 @@ func (p *peer) intercept(ctx context.Context, t target, reply []byte) {
 	}
 }
 
-// certificate returns the certificate of the intercepted target. A client that resolved the name
-// itself, as SOCKS clients do, reveals it only here.
+// certificate returns a certificate for the intercepted target. If the target is an IP address, the TLS server
+// name becomes its host: a client that resolves names itself, as SOCKS clients do, reveals the name only in the
+// handshake.
 func (p *peer) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	t := p.intercepted
 	if name, err := hostname.Normalize(hello.ServerName); err == nil && name != "" && net.ParseIP(t.host) != nil {

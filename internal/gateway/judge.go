@@ -14,8 +14,8 @@ import (
 )
 
 const (
-	// A response that is set aside is buffered, which frees its slot, if it fits in maxSetAside bytes and
-	// arrives within setAsideWait.
+	// A response that is set aside as the fallback is buffered if it fits in maxSetAside bytes and arrives
+	// within setAsideWait. Buffering frees its slot for other requests.
 	maxSetAside  = 64 << 10
 	setAsideWait = time.Second
 	// lastProxyCooldown replaces the default cooldown for a rate limit on the last available proxy.
@@ -30,15 +30,16 @@ var (
 	proxyStatuses = []int{http.StatusPaymentRequired, http.StatusForbidden, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout}
 )
 
-// judge decides whether a response is passed on or the request is retried, and reports it.
+// judge decides whether to pass a response on to the client or to retry the request, and reports bans and rate
+// limits to the API.
 func (x *exchange) judge(ctx context.Context, r *response) {
 	status := r.head.Status
 	r.latency = time.Since(r.started)
 	r.rule = matchBan(r)
 	switch r.result = resultOf(r); {
 	case status == http.StatusProxyAuthRequired:
-		// The client would take a 407 for a rejection of its own token.
-		x.more = x.failRequest(ctx, r, errProxyLogin) && (x.repeatable() || !r.tunneled && x.stream == nil)
+		// Never pass on a 407: the client would take it as a rejection of its own token.
+		x.needsAttempt = x.failRequest(ctx, r, errProxyLogin) && (x.repeatable() || !r.tunneled && x.stream == nil)
 		x.finish(r)
 	case r.rule > 0:
 		x.options.Log.InfoContext(ctx, "a response matches a ban rule", "target", x.target.host, "rule", r.rule, "proxy", r.Proxy.Name)
@@ -46,7 +47,7 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 	case status == http.StatusTooManyRequests:
 		x.rateLimited(ctx, r)
 	case status == http.StatusForbidden && x.login.intercept:
-		x.forbid(r)
+		x.handleForbidden(r)
 	case !r.tunneled && fromProxy(&r.head):
 		x.setAside(r, x.failRequest(ctx, r, fmt.Errorf("HTTP %d", status)))
 	default:
@@ -55,7 +56,7 @@ func (x *exchange) judge(ctx context.Context, r *response) {
 }
 
 func (x *exchange) accept(ctx context.Context, r *response) {
-	if r.head.Status >= http.StatusInternalServerError { // an outage proves nothing about a 403
+	if r.head.Status >= http.StatusInternalServerError { // a 5xx does not show that an earlier 403 was a ban
 		x.forbidden = nil
 	}
 	x.final = r
@@ -68,7 +69,8 @@ func (x *exchange) accept(ctx context.Context, r *response) {
 func (x *exchange) rateLimited(ctx context.Context, r *response) {
 	retry := x.login.intercept || len(r.Bans) > 0 || r.Proxy.Rotating
 	wait := client.RetryAfter(&http.Response{Header: http.Header{"Retry-After": {r.head.Get("Retry-After")}, "Date": {r.head.Get("Date")}}})
-	// Retries can cool a whole pool down at once, for longer than clients wait by default.
+	// Retries can put every proxy of a pool into cooldown at once, for longer than clients wait by default.
+	// Shorten the cooldown of the last one.
 	if wait == 0 && retry && x.slots.IsLast(x.slotRequest(), r.Slot) {
 		wait = min(lastProxyCooldown, x.options.Wait/2)
 	}
@@ -79,28 +81,30 @@ func (x *exchange) rateLimited(ctx context.Context, r *response) {
 func (x *exchange) rejected(ctx context.Context, r *response, report client.Report, retry bool) {
 	x.report(ctx, r.Slot, report)
 	x.giveUp(r.attempt, client.MovedCooldown)
-	x.stay, r.poolable = r.Proxy.Rotating, r.poolable && !r.Proxy.Rotating
+	x.sameProxy, r.poolable = r.Proxy.Rotating, r.poolable && !r.Proxy.Rotating
 	x.setAside(r, retry)
 }
 
-// forbid handles a 403. It counts as a ban only if the request then succeeds from another exit address.
-func (x *exchange) forbid(r *response) {
+// handleForbidden handles a 403. It counts as a ban only if the request then succeeds from another exit
+// address.
+func (x *exchange) handleForbidden(r *response) {
 	x.giveUp(r.attempt, client.MovedCooldown)
-	x.stay = r.Proxy.Rotating
-	x.tryExit = x.stay && x.login.session != "" && !r.detour
+	x.sameProxy = r.Proxy.Rotating
+	x.tryExit = x.sameProxy && x.login.session != "" && !r.detour
 	x.forbidden = append(x.forbidden, r.Slot)
-	x.setAside(r, !r.nextExit) // a report advances a session by one exit only
+	x.setAside(r, !r.nextExit) // stop after trying the next exit, because a report advances a session by only one exit
 }
 
-// setAside retries the request if that is allowed, and retains r in case no attempt does better.
+// setAside schedules another attempt if retry is true and the request is repeatable. It stores r as the
+// fallback response, unless there already is a fallback that came from the target.
 func (x *exchange) setAside(r *response, retry bool) {
-	x.more = retry && x.repeatable()
+	x.needsAttempt = retry && x.repeatable()
 	if x.fallback != nil && (x.fallback.tunneled || !fromProxy(&x.fallback.head)) {
 		x.finish(r)
 		return
 	}
 	x.finish(x.fallback)
-	if x.fallback = r; !x.more {
+	if x.fallback = r; !x.needsAttempt {
 		return
 	}
 	if r.body.Peek(maxSetAside, setAsideWait); r.body.Complete() {

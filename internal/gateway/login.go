@@ -50,7 +50,8 @@ func (p *peer) authenticate() (err error) {
 	return err
 }
 
-// loginOf falls back to the login of the client's network if there is no token.
+// loginOf parses a client's user name and token. Without a token, it falls back to the login configured for the
+// client's network.
 func (p *peer) loginOf(user, token string) (*login, error) {
 	if token == "" {
 		if l := p.options.Networks.find(p.tcp.RemoteAddr()); l != nil {
@@ -82,7 +83,8 @@ func parseLogin(user, token string) (*login, error) {
 			return nil, errOptions
 		}
 	}
-	// A pool without proxies is found, for its metrics and autoscaling, only by its exact name.
+	// Send a single pool as an exact match. That is the only way for the API to attribute demand to a pool that
+	// has no proxies, for its metrics and autoscaling.
 	if pools := terms.AnyOf["pool"]; len(pools) == 1 {
 		terms.Exact = map[string]string{"pool": pools[0]}
 		delete(terms.AnyOf, "pool")
@@ -91,7 +93,7 @@ func parseLogin(user, token string) (*login, error) {
 	return l, nil
 }
 
-// addOption reports whether an option is valid.
+// addOption applies one option from the user name to l or terms, and reports whether the option is valid.
 func (l *login) addOption(terms *selector.Terms, option string) bool {
 	name, value, _ := strings.Cut(option, "=")
 	name, excluded := strings.CutSuffix(name, "!")
@@ -113,7 +115,8 @@ func (l *login) addOption(terms *selector.Terms, option string) bool {
 	return true
 }
 
-// withValues adds the alternatives in value, and value itself: an attribute may contain the separator.
+// withValues adds the |-separated alternatives in value to lists[name]. It also adds value as a whole, because
+// an attribute's value may itself contain "|".
 func withValues(lists map[string][]string, name, value string) map[string][]string {
 	if lists == nil {
 		lists = map[string][]string{}

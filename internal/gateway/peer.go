@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// tlsHandshake is the first byte of a TLS connection, and socks4 that of the old protocol.
+	// tlsHandshake is the first byte of a TLS connection, and socks4 is the first byte of a SOCKS4 request.
 	tlsHandshake = 0x16
 	socks4       = 4
 	// lingerFor is how long the rest of an unread request is discarded. Closing at once would reset
@@ -34,7 +34,7 @@ type peer struct {
 	// unread is true if the client may still be sending a request.
 	unread bool
 
-	// login is cached with the header that it came from.
+	// login is the parsed form of authorization, the latest Proxy-Authorization header.
 	login         *login
 	authorization string
 	// intercepted is the target of all requests inside an intercepted tunnel.
@@ -142,7 +142,7 @@ func (p *peer) Gone() bool {
 	return err != nil && !errors.Is(err, os.ErrDeadlineExceeded)
 }
 
-// abort resets the connection, so that the client cannot mistake its end for that of a response.
+// abort resets the connection, so that the client cannot mistake the close for the normal end of a response.
 func (p *peer) abort() {
 	_ = p.tcp.SetLinger(0)
 	_ = p.tcp.Close()

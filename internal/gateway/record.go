@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/internal/pkg/traffic"
 )
 
-// tunnelUnit is the number of bytes after which an open tunnel adds to the statistics.
+// tunnelUnit is the granularity, in bytes, at which an open tunnel adds its traffic to the statistics.
 const tunnelUnit = 256 << 10
 
 // usage is one request or tunnel through one proxy, for the statistics and the access log.
@@ -79,7 +79,7 @@ type tunnelUsage struct {
 	slot     *slots.Slot
 }
 
-// transfer may be called concurrently.
+// transfer counts n bytes, and adds each completed tunnelUnit to the statistics. It may be called concurrently.
 func (t *tunnelUsage) transfer(toTarget bool, n int) {
 	var e traffic.Event
 	total, field := &t.received, &e.Received

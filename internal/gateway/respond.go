@@ -38,7 +38,8 @@ func (x *exchange) respond(ctx context.Context, r *response) bool {
 	return err == nil && !closing
 }
 
-// appendFraming preserves the length that a response to HEAD, or a 304, announces.
+// appendFraming appends the framing field of a response. For a response without a body, such as a 304 or a
+// response to HEAD, it preserves the original Content-Length.
 func (x *exchange) appendFraming(b []byte, h *http1.Head, length int64) []byte {
 	if !h.Bodyless(x.request.Method) {
 		return http1.AppendFraming(b, length)

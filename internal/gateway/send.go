@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/gateway/upstream"
 )
 
-// uploadGrace is how long a complete response waits for the end of the upload to be noticed.
+// uploadGrace is how long to wait for the upload goroutine to report its result once the response is complete.
 const uploadGrace = 100 * time.Millisecond
 
 // response is an attempt with its connection, and what has arrived on it.
@@ -39,7 +39,7 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	r.started = time.Now()
 	route, err := x.connectFor(ctx, r, mayReuse)
 	if err != nil {
-		x.more = x.failRequest(ctx, r, err) && !x.Gone()
+		x.needsAttempt = x.failRequest(ctx, r, err) && !x.Gone()
 		x.finish(r)
 		return
 	}
@@ -49,7 +49,7 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 		x.startUpload(r, x.scratch)
 		x.scratch = nil
 	} else if _, err := r.conn.Write(append(x.scratch, x.body...)); err != nil && r.reused {
-		x.broke(ctx, r, err)
+		x.connectionFailed(ctx, r, err)
 		return
 	}
 	// After a failed write, the read finds either an early response or the error.
@@ -58,7 +58,8 @@ func (x *exchange) send(ctx context.Context, r *response, mayReuse bool) {
 	x.pending = append(x.pending, r)
 }
 
-// connectFor sets r.conn.
+// connectFor sets r.conn to a pooled or new connection through the attempt's proxy, and returns the route that
+// it uses.
 func (x *exchange) connectFor(ctx context.Context, r *response, mayReuse bool) (route upstream.Route, err error) {
 	route = x.route(r.attempt)
 	proxyOnly, mustTunnel := route, x.target.secure || route.Scheme == "socks5"
@@ -78,7 +79,7 @@ func (x *exchange) connectFor(ctx context.Context, r *response, mayReuse bool) (
 	}
 	r.conn, err = x.pool.Dial(ctx, &r.Proxy, route)
 	if _, refused := errors.AsType[*upstream.RefusedError](err); refused && !mustTunnel {
-		route, r.tunneled = proxyOnly, false // the proxy may allow CONNECT to port 443 alone
+		route, r.tunneled = proxyOnly, false // the proxy may allow CONNECT only to port 443, so try a plain request
 		r.conn, err = x.pool.Dial(ctx, &r.Proxy, route)
 	}
 	return route, err
@@ -169,7 +170,7 @@ func (x *exchange) startUpload(r *response, head []byte) {
 	}()
 }
 
-// errorRecorder tells write errors from read errors.
+// errorRecorder records whether the last write failed, to distinguish write errors from read errors.
 type errorRecorder struct {
 	io.Writer
 	failed bool
@@ -201,7 +202,8 @@ func (x *exchange) awaitUpload(timeout time.Duration) {
 	}
 }
 
-// stopUpload waits for the upload, whose upstream connection is closed by now.
+// stopUpload waits for the upload goroutine to exit, and closes the client's connection if that takes longer
+// than lingerFor. The upstream connection must already be closed.
 func (x *exchange) stopUpload() {
 	if x.awaitUpload(lingerFor); x.upload != nil {
 		_ = x.tcp.Close()

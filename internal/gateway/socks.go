@@ -27,7 +27,7 @@ func (p *peer) serveSOCKS(ctx context.Context) {
 		return
 	}
 	if err := p.socksConnect(ctx, address); err != nil && !errors.Is(err, context.Canceled) {
-		// A reply cannot carry the reason.
+		// Log the reason, because a SOCKS reply carries only a code.
 		p.options.Log.InfoContext(ctx, "SOCKS request failed", "error", err)
 		_, _ = p.conn.Write(socksReply(socksCode(err, p.refusalOf(err))))
 	}
@@ -67,7 +67,7 @@ func (p *peer) socksLogin(ctx context.Context) bool {
 		_, writeErr := p.conn.Write([]byte{socks.Version, method})
 		return err == nil && writeErr == nil
 	}
-	_, _ = p.conn.Write([]byte{socks.Version, socks.PasswordLogin}) // the reads fail too
+	_, _ = p.conn.Write([]byte{socks.Version, socks.PasswordLogin}) // if this write fails, so do the reads below
 	user, userErr := p.readVersioned()
 	token, tokenErr := socks.ReadText(p.conn)
 	if userErr != nil || tokenErr != nil {
@@ -93,7 +93,8 @@ func (p *peer) readVersioned() (string, error) {
 	return socks.ReadText(p.conn)
 }
 
-// socksReply names no bound address, which CONNECT clients do not use.
+// socksReply returns a SOCKS5 reply with the given code. Its bound address is zero, because CONNECT clients do
+// not use it.
 func socksReply(code byte) []byte { return []byte{socks.Version, code, 0, 1, 0, 0, 0, 0, 0, 0} }
 
 func socksCode(err error, reason *slots.Refusal) byte {

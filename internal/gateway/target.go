@@ -45,14 +45,15 @@ func parseTarget(h *http1.Head, tunnel *target) (target, error) {
 }
 
 func tunnelTarget(address string) (target, error) {
-	t := target{authority: strings.Clone(address)} // a tunnel would otherwise retain its request's head
+	t := target{authority: strings.Clone(address)} // copy, or the tunnel would keep the whole request head in memory
 	if _, port, _ := net.SplitHostPort(address); port == "" {
 		return t, errNotProxied
 	}
 	return t, t.normalize()
 }
 
-// splitURL leaves the path as it is, since sites accept escapes that net/url rejects.
+// splitURL splits an absolute URL into a target. It does not parse the path, because sites accept escapes that
+// net/url rejects.
 func splitURL(text string) (t target, ok bool) {
 	scheme, rest, _ := strings.Cut(text, "://")
 	switch strings.ToLower(scheme) {
@@ -81,7 +82,7 @@ func (t *target) normalize() (err error) {
 	if t.host == "" {
 		return errNotProxied
 	}
-	t.host = strings.Clone(t.host) // as a key in the broker's tables, a substring would retain the request's head
+	t.host = strings.Clone(t.host) // copy, or a key in the broker's tables would keep the whole request head in memory
 	return nil
 }
 

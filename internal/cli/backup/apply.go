@@ -26,11 +26,11 @@ import (
 // annotationUnfinished marks an Addon that is paused until all statuses are restored.
 const annotationUnfinished = "fairlead.example.com/restore-unfinished"
 
-// conflictBackoff outlasts the burst of writes that a worker makes to a new object.
+// conflictBackoff retries for longer than the burst of writes that a worker makes to a new object.
 var conflictBackoff = wait.Backoff{Steps: 12, Duration: 10 * time.Millisecond, Factor: 1.7, Jitter: 0.2}
 
-// apply executes the plan while workers run. Every write leaves a state that is safe for any
-// length of time, and that a new plan continues from.
+// apply executes the plan. Workers may be running and the restore may be interrupted, so every write leaves the
+// cluster in a state that is safe indefinitely and from which a second run can continue.
 func (p *plan) apply(ctx context.Context, c client.Client) error {
 	takesOver := p.liveID != p.ClusterID || p.takeover.ClusterID != "" && p.takeover.Finished.IsZero()
 	if takesOver {
@@ -61,8 +61,8 @@ func (p *plan) createNamespaces(ctx context.Context, c client.Client) error {
 
 func (p *plan) writeObjects(ctx context.Context, c client.Client) error {
 	// An interrupted run may have created an object without its status.
-	begun := slices.DeleteFunc(slices.Clone(p.retain), func(o *object) bool { return !p.restored(p.live[idOf(o)]) })
-	all := slices.Concat(p.replace, p.create, begun)
+	alreadyCreated := slices.DeleteFunc(slices.Clone(p.retain), func(o *object) bool { return !p.restored(p.live[idOf(o)]) })
+	all := slices.Concat(p.replace, p.create, alreadyCreated)
 	for _, kind := range restoreOrder {
 		err := each(ctx, ofKind(all, kind), func(ctx context.Context, o *object) error {
 			if err := p.write(ctx, c, o); err != nil {
@@ -100,8 +100,8 @@ func (p *plan) write(ctx context.Context, c client.Client, o *object) error {
 	return restoreStatus(ctx, c, o, live)
 }
 
-// create deletes the existing object first if replace is set: the key Secret is immutable. A
-// worker may recreate it in between.
+// create creates o. If replace is set, it deletes the existing object first instead of updating it, because the
+// set store's key Secret is immutable. It retries if a worker recreates the object between the two calls.
 func create(ctx context.Context, c client.Client, o *object, replace bool) error {
 	return retry.OnError(conflictBackoff, func(err error) bool { return replace && apierrors.IsAlreadyExists(err) }, func() error {
 		if replace {
@@ -126,7 +126,7 @@ func (p *plan) prepare(o *object) *object {
 	annotations := map[string]string{}
 	maps.Copy(annotations, o.GetAnnotations())
 	annotations[annotationRestored] = p.id
-	delete(annotations, origin.Annotation) // the order of this restore makes waiting unnecessary
+	delete(annotations, origin.Annotation) // this annotation makes workers wait for related objects, which restoreOrder creates first
 	if o.GroupVersionKind() == kindAddon && annotations[addons.AnnotationPaused] != "true" {
 		annotations[addons.AnnotationPaused], annotations[annotationUnfinished] = "true", "true"
 	}
@@ -140,7 +140,8 @@ func (p *plan) prepare(o *object) *object {
 	return out
 }
 
-// restoreStatus writes the status of o to live, unless a worker has written a better one.
+// restoreStatus copies the status of the saved object o to live, unless lacksStatus reports that live already
+// has a usable status.
 func restoreStatus(ctx context.Context, c client.Client, o, live *object) error {
 	status, ok := o.DeepCopy().Object["status"].(map[string]any)
 	if !ok {
@@ -169,8 +170,9 @@ func lacksStatus(live, o *object) bool {
 	if live.GetAnnotations()[annotationUnfinished] != "" {
 		return true
 	}
-	// A live Proxy without instances lacks its status only while it is still marked as a copy. A worker that
-	// finds the instance gone drops it from the status and resets the origin.
+	// If the saved Proxy has instances and the live one has none, restore the status only while the live Proxy
+	// is still marked as a copy (origin.IsCopy). Otherwise a worker has found that the instance no longer
+	// exists, removed it from the status and reset the origin.
 	return live.Object["status"] == nil || hasInstances(o) && !hasInstances(live) && origin.IsCopy(live) && stringAt(live, "status", "instanceUID") == ""
 }
 

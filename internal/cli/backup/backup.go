@@ -128,7 +128,7 @@ func (o *backupOptions) run(cmd *cobra.Command, path string) error {
 	if len(recipients) > 0 {
 		protection = "It holds secrets and is encrypted."
 	}
-	say(cmd, "Wrote %s from %s, cluster ID %s:\n  %s; cooldowns: %s\n%s\nIt does not include the add-ons' own objects or volumes, or Fairlead's Helm values and API tokens.",
+	printLine(cmd, "Wrote %s from %s, cluster ID %s:\n  %s; cooldowns: %s\n%s\nIt does not include the add-ons' own objects or volumes, or Fairlead's Helm values and API tokens.",
 		path, host, f.ClusterID, count(f.Objects), cooldowns, protection)
 	return nil
 }
@@ -143,7 +143,7 @@ func (o *backupOptions) check(path string) (recipients []age.Recipient, err erro
 	}
 	for _, key := range o.recipients {
 		parsed, err := age.ParseRecipients(strings.NewReader(key))
-		if err != nil { // not quoted: it may be a private key
+		if err != nil { // do not quote the value: it may be a private key
 			return nil, fmt.Errorf("--%s is not an age public key; it starts with age1, and `age-keygen -y KEYFILE` prints it", flagRecipient)
 		}
 		recipients = append(recipients, parsed...)
@@ -151,7 +151,8 @@ func (o *backupOptions) check(path string) (recipients []age.Recipient, err erro
 	return recipients, nil
 }
 
-// say prints a line. A closed pipe must not interrupt a restore.
-func say(cmd *cobra.Command, format string, args ...any) {
+// printLine prints a line to standard output. It ignores errors, because a closed pipe must not interrupt a
+// restore.
+func printLine(cmd *cobra.Command, format string, args ...any) {
 	_, _ = fmt.Fprintf(cmd.OutOrStdout(), format+"\n", args...)
 }

@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// addressWait is how long the API may take to see the address of the next restored proxy.
+	// addressWait is how long a restore waits without progress for the API to report the addresses of restored
+	// proxies.
 	addressWait = time.Minute
 	addressPoll = 250 * time.Millisecond
 )
@@ -42,7 +43,7 @@ func readCooldowns(ctx context.Context, api *client.Client, f *file) ([]proxyCoo
 			defer mu.Unlock()
 			all = append(all, proxyCooldowns{p.Namespace, p.Name, details.Host, details.Port, details.Cooldowns})
 		}
-		if refusal, ok := errors.AsType[*client.Error](err); ok && refusal.Code == "unknown_proxy" { // deleted since the list
+		if apiErr, ok := errors.AsType[*client.Error](err); ok && apiErr.Code == "unknown_proxy" { // deleted after it was listed
 			return nil
 		}
 		return err
@@ -53,8 +54,8 @@ func readCooldowns(ctx context.Context, api *client.Client, f *file) ([]proxyCoo
 	return all, nil
 }
 
-// restoreCooldowns starts the cooldowns of each proxy once the API knows its address, and returns
-// how many proxies have another address now.
+// restoreCooldowns starts the cooldowns of each proxy once the API knows its address. It skips the proxies
+// whose address has changed since the backup, and returns their number.
 func restoreCooldowns(ctx context.Context, api *client.Client, pending []proxyCooldowns) (moved int, err error) {
 	for deadline := time.Now().Add(addressWait); len(pending) > 0; {
 		same, waiting, err := splitByAddress(ctx, api, pending)
@@ -76,7 +77,8 @@ func restoreCooldowns(ctx context.Context, api *client.Client, pending []proxyCo
 	return moved, nil
 }
 
-// splitByAddress returns the proxies that have their previous address, and those that have none.
+// splitByAddress returns the proxies that still have their saved address, and those that have no address yet.
+// Proxies with a different address are in neither list.
 func splitByAddress(ctx context.Context, api *client.Client, all []proxyCooldowns) (same, waiting []proxyCooldowns, err error) {
 	proxies, err := api.Proxies(ctx)
 	live := map[id]client.ProxyStatus{}
@@ -94,7 +96,8 @@ func splitByAddress(ctx context.Context, api *client.Client, all []proxyCooldown
 	return same, waiting, err
 }
 
-// start skips expired cooldowns, except bans, which still require a trial.
+// start restores the proxy's cooldowns. It skips expired ones, except for bans, because a proxy must pass a
+// trial lease after a ban expires.
 func (p proxyCooldowns) start(ctx context.Context, api *client.Client) (err error) {
 	for _, c := range p.Cooldowns {
 		if c.Strikes > 0 || time.Now().Before(c.Until) {

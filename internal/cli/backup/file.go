@@ -53,7 +53,7 @@ type header struct {
 
 type object = unstructured.Unstructured
 
-// proxyCooldowns apply only while the proxy has this address.
+// proxyCooldowns holds the cooldowns of one proxy. They apply only while the proxy has the same Host and Port.
 type proxyCooldowns struct {
 	Namespace string            `json:"namespace"`
 	Name      string            `json:"name"`
@@ -68,7 +68,7 @@ func (f *file) write(path string, recipients []age.Recipient) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.Remove(tmp.Name()) }() // fails after the rename
+	defer func() { _ = os.Remove(tmp.Name()) }() // fails harmlessly after a successful rename
 	if err := errors.Join(f.encode(tmp, recipients), tmp.Sync(), tmp.Close()); err != nil {
 		return err
 	}

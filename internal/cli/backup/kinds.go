@@ -36,8 +36,9 @@ var (
 	kindAddon     = addons.GroupVersion.WithKind("Addon")
 	kindGitSync   = addons.GroupVersion.WithKind("GitSync")
 
-	// ownKinds has members before their pool, and Addons before their GitSync. In the reverse
-	// order, workers would create the missing objects.
+	// ownKinds are Fairlead's kinds in restore order: Proxies before their pool, and Addons before their
+	// GitSync. In the reverse order, workers would create new Proxies and Addons in place of those not yet
+	// restored.
 	ownKinds     = []schema.GroupVersionKind{kindProxy, kindPool, kindAddon, kindGitSync}
 	restoreOrder = slices.Concat([]schema.GroupVersionKind{kindSecret, kindConfigMap}, ownKinds)
 )
@@ -52,7 +53,7 @@ func idOf(o *object) id { return id{o.GroupVersionKind(), o.GetNamespace(), o.Ge
 
 func (i id) String() string { return i.kind.Kind + " " + path.Join(i.namespace, i.name) }
 
-// list returns all objects of a kind in a namespace, or in all if it is empty.
+// list returns all objects of a kind in namespace, or in all namespaces if namespace is empty.
 func list(ctx context.Context, c client.Reader, kind schema.GroupVersionKind, namespace string) ([]*object, error) {
 	var all []*object
 	for options := (&client.ListOptions{Namespace: namespace, Limit: pageSize}); ; {
@@ -87,8 +88,8 @@ func listOwn(ctx context.Context, c client.Reader) (all []*object, missing []sch
 	return all, missing, nil
 }
 
-// listData returns the Secrets and ConfigMaps in the namespaces of ids. Listing is faster than a
-// request for each login of a long proxy list.
+// listData returns the Secrets and ConfigMaps in the namespaces of ids. Listing is faster than getting each
+// object, because a long proxy list may have one credentials Secret per proxy.
 func listData(ctx context.Context, c client.Reader, ids []id) (map[id]*object, error) {
 	found, listed := map[id]*object{}, map[id]bool{}
 	for _, scope := range ids {
@@ -107,8 +108,8 @@ func listData(ctx context.Context, c client.Reader, ids []id) (map[id]*object, e
 	return found, nil
 }
 
-// references returns the Secrets and ConfigMaps that the specs of objects name. It matches field
-// names, so that a new reference in a CRD cannot be forgotten here.
+// references returns the Secrets and ConfigMaps that the specs of objects refer to. It matches any field whose
+// name ends in SecretRef or ConfigMapRef, so that a reference added to a CRD needs no change here.
 func references(objects []*object, system string) map[id]bool {
 	found := map[id]bool{}
 	for _, o := range objects {

@@ -71,8 +71,8 @@ func TestPlanInTheSameCluster(t *testing.T) {
 		}
 		p.addOwn(slices.DeleteFunc(live, func(o *object) bool { return o.GroupVersionKind() == kindSecret }))
 		p.compare()
-		got := fmt.Sprintln(p, p.warnings, p.refusal())
-		if !strings.Contains(got, tc.want) || strings.Contains(got, "Undo") || len(p.cooldowns()) != tc.cooldowns || (p.refusal() != nil) != tc.refused {
+		got := fmt.Sprintln(p, p.warnings, p.conflictError())
+		if !strings.Contains(got, tc.want) || strings.Contains(got, "Undo") || len(p.cooldowns()) != tc.cooldowns || (p.conflictError() != nil) != tc.refused {
 			t.Errorf("%s: cooldowns for %s, and\n%swant %+v", name, proxyCount(len(p.cooldowns())), got, tc)
 		}
 	}

@@ -78,7 +78,7 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	say(cmd, "Restoring %s, a backup of cluster %s from %s, into %s:", path, f.ClusterID, f.Created.Format(time.RFC3339), host)
+	printLine(cmd, "Restoring %s, a backup of cluster %s from %s, into %s:", path, f.ClusterID, f.Created.Format(time.RFC3339), host)
 	question := questionStopped
 	if o.newInstances {
 		if f.ClusterID, _, err = kube.ClusterID(ctx, c); err != nil {
@@ -91,7 +91,7 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 	if err != nil {
 		return err
 	}
-	if err := p.refusal(); err != nil {
+	if err := p.conflictError(); err != nil {
 		return err
 	}
 	o.announce(cmd, p)
@@ -102,9 +102,9 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 		return fmt.Errorf("%w; run the command again to continue", err)
 	}
 	if written := slices.Concat(p.create, p.replace); len(written) > 0 {
-		say(cmd, "Restored %s. Follow them with: kubectl get proxypools,proxies,addons,gitsyncs --all-namespaces", count(written))
+		printLine(cmd, "Restored %s. Follow them with: kubectl get proxypools,proxies,addons,gitsyncs --all-namespaces", count(written))
 	} else {
-		say(cmd, "No objects were created or replaced.")
+		printLine(cmd, "No objects were created or replaced.")
 	}
 	return o.restoreCooldowns(cmd, p)
 }
@@ -112,7 +112,7 @@ func (o *restoreOptions) restore(cmd *cobra.Command, path string) error {
 // announce prints the plan and its warnings. An unusable API is only a warning, because the
 // objects can be restored without it.
 func (o *restoreOptions) announce(cmd *cobra.Command, p *plan) {
-	say(cmd, "%s", p)
+	printLine(cmd, "%s", p)
 	if len(p.cooldowns()) > 0 {
 		err := o.withAPI(cmd, func(ctx context.Context, api *apiclient.Client) error {
 			_, err := api.Proxies(ctx)
@@ -129,13 +129,13 @@ func (o *restoreOptions) announce(cmd *cobra.Command, p *plan) {
 
 func (o *restoreOptions) restoreCooldowns(cmd *cobra.Command, p *plan) error {
 	if p.Cooldowns == nil {
-		say(cmd, "The backup has no cooldowns, so banned proxies will be offered again.")
+		printLine(cmd, "The backup has no cooldowns, so banned proxies will be offered again.")
 	}
 	pending := p.cooldowns()
 	if len(pending) == 0 {
 		return nil
 	}
-	say(cmd, "Waiting for the API to report the address of %s with cooldowns (timeout: %s without progress).", proxyCount(len(pending)), addressWait)
+	printLine(cmd, "Waiting for the API to report the address of %s with cooldowns (timeout: %s without progress).", proxyCount(len(pending)), addressWait)
 	var moved int
 	err := o.withAPI(cmd, func(ctx context.Context, api *apiclient.Client) (err error) {
 		moved, err = restoreCooldowns(ctx, api, pending)
@@ -145,11 +145,11 @@ func (o *restoreOptions) restoreCooldowns(cmd *cobra.Command, p *plan) error {
 		return fmt.Errorf("the cooldowns were not restored: %w\nAll objects are in place. Fix the cause and run the command again", err)
 	}
 	if moved > 0 {
-		say(cmd, "Skipped cooldowns for %s whose address has changed.", proxyCount(moved))
+		printLine(cmd, "Skipped cooldowns for %s whose address has changed.", proxyCount(moved))
 	}
 	if n := len(pending) - moved; n > 0 {
 		// The address may come from the restored status, before a worker has checked the instance.
-		say(cmd, "Restored cooldowns for %s. A proxy whose instance turns out to be gone gets a new address and loses them.", proxyCount(n))
+		printLine(cmd, "Restored cooldowns for %s. A proxy whose instance turns out to be gone gets a new address and loses them.", proxyCount(n))
 	}
 	return nil
 }
@@ -178,7 +178,8 @@ func (o *restoreOptions) read(path string) (*file, error) {
 	return f, nil
 }
 
-// dropUnusedKey removes a key without stored sets. Workers accept a key only if a set proves it.
+// dropUnusedKey removes the set store's key from a backup that has no stored sets. Workers accept a restored
+// key only if they can verify a stored set with it.
 func (f *file) dropUnusedKey() {
 	isKey := func(o *object) bool { return secretType(o) == storeType && o.GetName() == setstore.KeySecret }
 	if !slices.ContainsFunc(f.Objects, func(o *object) bool { return secretType(o) == storeType && !isKey(o) }) {
@@ -186,7 +187,8 @@ func (f *file) dropUnusedKey() {
 	}
 }
 
-// dropInstances removes the fields that link the Managed proxies to their instances.
+// dropInstances removes the fields that link the Managed proxies to their instances, and drops their cooldowns.
+// Managed pool members are removed entirely, because their pool creates new ones.
 func (f *file) dropInstances() {
 	dropped := map[id]bool{}
 	f.Objects = slices.DeleteFunc(f.Objects, func(o *object) bool {
@@ -201,7 +203,8 @@ func (f *file) dropInstances() {
 	f.Cooldowns = slices.DeleteFunc(f.Cooldowns, func(p proxyCooldowns) bool { return dropped[id{kindProxy, p.Namespace, p.Name}] })
 }
 
-// takeOver completes a restore by another tool.
+// takeOver sets the cluster ID, so that workers adopt the instances of Proxies that another tool, such as
+// Velero, has restored.
 func (o *restoreOptions) takeOver(cmd *cobra.Command) error {
 	ctx := cmd.Context()
 	c, host, err := o.cluster()
@@ -223,22 +226,23 @@ func (o *restoreOptions) takeOver(cmd *cobra.Command) error {
 	if n := byCluster[current]; n > 0 && current != o.clusterID {
 		return fmt.Errorf("the instances of %s have the current cluster ID %s, and would be abandoned; delete those Proxies first", proxyCount(n), current)
 	}
-	say(cmd, "Setting the cluster ID of %s to %s, which %d of its Proxies name.", host, o.clusterID, byCluster[o.clusterID])
+	printLine(cmd, "Setting the cluster ID of %s to %s, which %d of its Proxies name.", host, o.clusterID, byCluster[o.clusterID])
 	if proceed, err := o.confirm(cmd, questionStopped); !proceed {
 		return err
 	}
 	if err := kube.TakeOver(ctx, c, o.clusterID, time.Now()); err != nil {
 		return err
 	}
-	say(cmd, "Workers adopt the instances within seconds.")
+	printLine(cmd, "Workers adopt the instances within seconds.")
 	return nil
 }
 
-// confirm reports whether to write. A refusal is an error, and a dry run is not.
+// confirm reports whether the restore may proceed, prompting the user if necessary. It returns false and no
+// error for a dry run, and an error if the user declines.
 func (o *restoreOptions) confirm(cmd *cobra.Command, question string) (bool, error) {
 	switch in, ok := cmd.InOrStdin().(*os.File); {
 	case o.dryRun:
-		say(cmd, "Dry run: nothing was written.")
+		printLine(cmd, "Dry run: nothing was written.")
 		return false, nil
 	case o.yes:
 		return true, nil

@@ -77,7 +77,8 @@ type savedSecrets struct {
 	objects []*object
 }
 
-// Get never returns NotFound, on which the store would create a key.
+// Get returns a Secret from the backup. A missing Secret is not reported as NotFound, because the store would
+// then try to create a new key.
 func (s savedSecrets) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
 	for _, o := range s.objects {
 		if idOf(o) == (id{kindSecret, key.Namespace, key.Name}) {

@@ -97,7 +97,7 @@ func textOf(object map[string]any) string {
 	if object == nil {
 		return ""
 	}
-	text, _ := yaml.Marshal(object) // it was decoded from YAML
+	text, _ := yaml.Marshal(object) // cannot fail: object was decoded from YAML
 	return string(text)
 }
 
@@ -140,7 +140,7 @@ func hideRandomItems(before any, now []any, again any) {
 	}
 }
 
-// hideSecret leaves only whether each value of a Secret changes.
+// hideSecret masks the values in both versions of a Secret, so that the diff shows only which keys change.
 func hideSecret(before, after map[string]any) {
 	for _, field := range []string{"data", "stringData"} {
 		was, _ := before[field].(map[string]any)

@@ -21,7 +21,7 @@ import (
 
 // Check is one run of the command.
 type Check struct {
-	// Dir holds the definitions. Repo is the working copy that has their folders, or empty.
+	// Dir holds the definitions. Repo is the working copy that contains the add-ons' source folders, or empty.
 	Dir, Repo string
 	Recursive bool
 	// Against is the git revision to compare with, or empty.
@@ -105,8 +105,8 @@ func (c *Check) committed(ctx context.Context) (*tree, error) {
 	return c.newTree(definitions, files), nil
 }
 
-// revision returns the files of a commit in the working copy's repository. A branch may exist only
-// in the remote, as it does in CI.
+// revision returns the files of a commit in the working copy's repository. It also tries origin/<name>, because
+// in CI a branch often exists only in the remote.
 func (c *Check) revision(ctx context.Context, name string) (fs.FS, error) {
 	top, err := filepath.Abs(c.Repo)
 	if err != nil {
@@ -139,7 +139,7 @@ func (c *Check) report(b *strings.Builder, t *tree) (failed int) {
 			line("ok", "%s: %d objects", file, n)
 		default:
 			failed++
-			// A syntax error begins each line with the path within the folder.
+			// Each line of a syntax error starts with a path relative to c.Dir. Show the full path instead.
 			text := strings.ReplaceAll("\n"+a.Err.Error(), "\n"+a.Path+":", "\n"+file+":")
 			if !strings.HasPrefix(text, "\n"+file+":") {
 				text = file + ": " + text[1:]

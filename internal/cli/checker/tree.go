@@ -18,7 +18,7 @@ import (
 
 var shortRepo = regexp.MustCompile(`^[\w.-]+/[\w.-]+$`)
 
-// tree is the definitions in the working copy or in a commit.
+// tree holds the definitions of either the working copy or a commit.
 type tree struct {
 	*Check
 	files  fs.FS
@@ -52,7 +52,8 @@ func (t *tree) find(name string) *addon {
 	return nil
 }
 
-// render renders every valid definition, and again if it reads a ConfigMap that an add-on deploys.
+// render renders every valid definition. A definition that reads a ConfigMap deployed by an add-on is rendered
+// a second time, with that ConfigMap available.
 func (t *tree) render(ctx context.Context) {
 	valid := slices.DeleteFunc(slices.Clone(t.addons), func(a *addon) bool { return a.Err != nil })
 	var configMaps []manifest.Object
@@ -92,7 +93,8 @@ func (t *tree) renderOne(ctx context.Context, a *addon) (source.Output, error) {
 	if err != nil {
 		return output, err
 	}
-	// Argo CD's hooks may repeat or lack a name, and are still among the objects.
+	// Exclude hooks from the check: Argo CD's hooks are still among the objects, and may be duplicated or
+	// unnamed.
 	return output, manifest.Check(manifest.Set{Objects: slices.DeleteFunc(slices.Clone(output.Set.Objects), func(o manifest.Object) bool {
 		return o.GetAnnotations()["argocd.argoproj.io/hook"]+o.GetAnnotations()["helm.sh/hook"] != ""
 	})})
@@ -120,7 +122,8 @@ func (t *tree) repository(ctx context.Context, from *addons.GitSource) (fs.FS, e
 	return t.Renderer.Git.Files(ctx, url, commit, nil)
 }
 
-// checkTogether finds the problems that no single definition shows.
+// checkTogether finds the problems that involve several definitions: dependency cycles, missing dependencies,
+// and objects that two add-ons both deploy.
 func (t *tree) checkTogether() {
 	owners := map[string]string{}
 	for _, a := range t.addons {
@@ -149,7 +152,8 @@ func (a *addon) warn(format string, args ...any) {
 	a.output.Warnings = append(a.output.Warnings, fmt.Sprintf(format, args...))
 }
 
-// cycle extends a chain of dependencies back to its first add-on, or returns nil.
+// cycle follows dependsOn from the last add-on in chain, and returns the extended chain if it leads back to the
+// first. Otherwise it returns nil.
 func (t *tree) cycle(chain []string, seen map[string]bool) []string {
 	last := t.find(chain[len(chain)-1])
 	if last == nil || last.Definition == nil || seen[last.Name] {

@@ -57,7 +57,7 @@ type object struct {
 
 func (o object) ref() ref { return ref{o.GetKind(), o.GetNamespace(), o.GetName()} }
 
-// appRef identifies an app, in its tool's usual namespace if it names none.
+// appRef returns the ref of an app. If o has no namespace, it assumes the usual namespace for that kind of app.
 func (o object) appRef() ref {
 	r := o.ref()
 	if r.namespace == "" {
@@ -70,8 +70,9 @@ func (o object) group() string { return o.GroupVersionKind().Group }
 
 func (o object) isApp() bool { return o.group() != "" && appGroups[o.GetKind()] == o.group() }
 
-// isMachinery reports whether o is an Argo CD or Flux object that add-on definitions replace.
-func (o object) isMachinery() bool {
+// isGitOpsObject reports whether o is an Argo CD or Flux app or source. Add-on definitions replace these
+// objects.
+func (o object) isGitOpsObject() bool {
 	return o.isApp() || o.group() == groupSource || o.group() == groupArtifacts
 }
 
@@ -83,14 +84,15 @@ func (o object) text(fields ...string) string {
 // app is a unit that Argo CD, Flux or Helm deploys.
 type app struct {
 	ref
-	// object has the variables of its owner substituted; raw does not.
+	// object is the app's manifest with its parent's variables substituted. raw is the manifest before
+	// substitution.
 	object, raw object
 	parent      *app
 	children    []*app
-	// deploys and deployers hold every direct relation, including the cycles and multiple parents that parent
-	// and children cannot represent.
+	// deploys lists the apps that this app deploys directly, and deployers the apps that deploy it. Unlike
+	// parent and children, they can represent cycles and multiple parents.
 	deploys, deployers []*app
-	// cluster names the destination if the input covers several.
+	// cluster names the destination cluster, if the input covers several clusters.
 	cluster string
 	// contents are the objects that the app is known to deploy, before substitution.
 	contents []object
@@ -105,14 +107,15 @@ type app struct {
 	// mergedInto is the HelmRelease whose add-on includes this Kustomization's folder.
 	mergedInto *app
 	needs      []ref
-	// release is the Helm release whose records the hand-over deletes.
+	// release is the Helm release whose records the hand-over script deletes.
 	release ref
 	// credentials are the Secrets to copy into Fairlead's namespace.
 	credentials []ref
 
 	// selected marks an app to import. abandoned marks one that is in the files but is not deployed.
 	selected, abandoned bool
-	// skipped says why the app needs no add-on; problems say why it cannot have one.
+	// skipped explains why the app needs no add-on. problems explain why it cannot be imported. notes are
+	// warnings for the report.
 	skipped         string
 	problems, notes []string
 }
@@ -123,9 +126,9 @@ type addon struct {
 	values map[string]any
 	// private holds the values that belong in a Secret instead of the definition.
 	private map[string]any
-	// checkout has the files of the git source, if they are available.
+	// checkout has the files of the git source. It is nil if they are not available.
 	checkout *checkout
-	// chart is set if the source includes a Helm chart, and mayBeChart if that is unknown.
+	// chart is set if the source includes a Helm chart. mayBeChart is set if the type of the source is unknown.
 	chart, mayBeChart bool
 	// contents are the add-on's objects. They are complete only if inspected is set.
 	contents  []object
@@ -175,8 +178,8 @@ func (a *app) imported() bool {
 	return a.selected && len(a.problems) == 0 && len(a.addons) > 0
 }
 
-// decode reads the spec of o. It refuses the app for every field that is neither in spec nor under
-// one of the harmless paths, so that no setting is dropped unnoticed.
+// decode unmarshals the spec of o into spec. Every unknown field is recorded as a problem that prevents the
+// import, so that no setting is dropped unnoticed. The fields listed in harmless are exempt.
 func (a *app) decode(o object, spec any, harmless ...string) {
 	prefix := ""
 	if o.Unstructured != a.object.Unstructured {

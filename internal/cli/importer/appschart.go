@@ -16,8 +16,9 @@ import (
 // appsChart is the Argo project's chart that renders Applications from its values.
 const appsChart = "argocd-apps"
 
-// appsFromValues returns the apps that the argocd-apps chart would render for d, as its chart or
-// as a dependency. This common bootstrap would otherwise need a download.
+// appsFromValues returns the apps that the argocd-apps chart would render, if d uses that chart directly or as
+// a dependency. It derives them from d's values, so that this common way of bootstrapping Argo CD can be
+// imported without downloading the chart.
 func appsFromValues(d *addon) (apps []object) {
 	values, key, uses := appsValues(d)
 	if !uses {
@@ -41,7 +42,8 @@ func appsFromValues(d *addon) (apps []object) {
 	return apps
 }
 
-// appsValues returns d's values, and the key under which argocd-apps reads them.
+// appsValues returns d's merged values and reports whether d uses the argocd-apps chart. If the chart is a
+// dependency, key is the top-level key of its values.
 func appsValues(d *addon) (values map[string]any, key string, uses bool) {
 	read := func(name string, into any) {
 		if d.checkout != nil {
@@ -73,7 +75,8 @@ func appsValues(d *addon) (values map[string]any, key string, uses bool) {
 	return render.Merge(values, d.values), key, uses
 }
 
-// byName accepts the map of chart version 2 and the list of version 1.
+// byName indexes the app specs in value by name. Version 2 of the argocd-apps chart takes them as a map, and
+// version 1 as a list.
 func byName(value any) map[string]map[string]any {
 	specs := map[string]map[string]any{}
 	add := func(key string, item any) {

@@ -26,7 +26,7 @@ type argoHelm struct {
 	APIVersions             []string           `json:"apiVersions"`
 }
 
-// repositoryChart sets a source that is in a Helm repository or a registry.
+// repositoryChart sets the add-on's source to a chart in a Helm repository or an OCI registry.
 func (c *sourceConverter) repositoryChart() {
 	s := c.source
 	repo, chart := strings.TrimSuffix(s.RepoURL, "/"), s.Chart

@@ -120,7 +120,7 @@ func (c *sourceConverter) sourceType(dir location) string {
 	return c.app.object.text("status", "sourceType")
 }
 
-// readOverrides applies the files with which a folder overrides the settings of its Application.
+// readOverrides applies the .argocd-source*.yaml files in dir, which override the settings of the Application.
 func (c *sourceConverter) readOverrides(dir location) {
 	for _, name := range []string{".argocd-source.yaml", ".argocd-source-" + c.app.name + ".yaml"} {
 		file := dir.join(name)
@@ -149,8 +149,8 @@ func (c *sourceConverter) argoRepository(s argoSource) repository {
 	return r
 }
 
-// argoCredentials returns the Secret that Argo CD uses for a repository: its own, or else the
-// credential template with the longest matching prefix.
+// argoCredentials returns the Secret that Argo CD uses for a repository: the repository's own Secret, or else
+// the credential template with the longest matching URL prefix.
 func (c *sourceConverter) argoCredentials(url string) (best ref) {
 	if c.live == nil {
 		return ref{}
@@ -234,7 +234,8 @@ func parseImage(text string) (image addons.Image) {
 	return image
 }
 
-// expandEnv replaces the variables of Argo CD's build environment. As there, others become empty.
+// expandEnv replaces the variables of Argo CD's build environment. Unknown variables become empty, as they do
+// in Argo CD.
 func (c *sourceConverter) expandEnv(text string) string {
 	known := map[string]string{
 		"$": "$", "ARGOCD_APP_NAME": c.app.name, "ARGOCD_APP_NAMESPACE": c.spec.Destination.Namespace, "ARGOCD_APP_PROJECT_NAME": c.spec.Project,
@@ -263,7 +264,7 @@ func (c *sourceConverter) expandAll(m map[string]string) map[string]string {
 // merged applies the spec of overrides to source as a JSON merge patch.
 func merged(a *app, source argoSource, overrides object) (out argoSource) {
 	var fields map[string]any
-	text, _ := json.Marshal(source) // it was decoded from JSON
+	text, _ := json.Marshal(source) // cannot fail: source was decoded from JSON
 	_ = json.Unmarshal(text, &fields)
 	patch, _ := overrides.Object["spec"].(map[string]any)
 	overrides.Object["spec"] = render.Merge(fields, patch)

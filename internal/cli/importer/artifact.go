@@ -50,7 +50,8 @@ func (im *importer) artifact(a *app, artifact ref, folder string) (repository, b
 	return repository{}, false
 }
 
-// generators returns the ArtifactGenerators of a namespace, the nearest to a first.
+// generators returns the ArtifactGenerators of a namespace. Those whose files are nearest to the app's file
+// come first.
 func (im *importer) generators(a *app, namespace string) []object {
 	var all []object
 	if im.live != nil {
@@ -66,8 +67,8 @@ func (im *importer) generators(a *app, namespace string) []object {
 	})
 }
 
-// commonOrigin returns the folder, as @alias/path, that corresponds to the top of the artifact in
-// every copy. It is empty if the copies rearrange or filter files.
+// commonOrigin returns the source folder, as @alias/path, that all the copy operations map to the root of the
+// artifact. It returns "" if they rearrange or filter files.
 func commonOrigin(copies []artifactCopy) (origin string) {
 	for _, c := range copies {
 		from, to := strings.TrimSuffix(strings.TrimSuffix(c.From, "**"), "/"), strings.TrimPrefix(c.To, "@artifact")

@@ -106,7 +106,8 @@ func canonical(url string) string {
 type repository struct {
 	url, revision string
 	credentials   ref
-	// top is where the app's paths start. Its checkout is nil if the files are not available.
+	// top is the directory that the app's paths are relative to. Its checkout is nil if the files are not
+	// available.
 	top location
 }
 
@@ -134,7 +135,7 @@ func (im *importer) gitSource(a *app, r repository, folder string) *addons.GitSo
 		a.refuse("the git revision %q is a version range; name a tag, branch or commit", source.Revision)
 	}
 	c := r.top.in
-	if c != nil && !c.shows(source.Revision) {
+	if c != nil && !c.mayBeAt(source.Revision) {
 		a.note("read from the checkout, although it deploys revision %s", source.Revision)
 	}
 	if c != nil && im.holdsOutput(c) {
@@ -151,18 +152,20 @@ func (im *importer) gitSource(a *app, r repository, folder string) *addons.GitSo
 	return source
 }
 
-// shows reports whether the checked-out files may be those of a revision.
-func (c *checkout) shows(revision string) bool {
+// mayBeAt reports whether the checkout may be at revision. It returns true if either the revision or the
+// checkout's HEAD is unknown.
+func (c *checkout) mayBeAt(revision string) bool {
 	return revision == "" || len(c.head) == 0 || slices.Contains(c.head, revision)
 }
 
-// holdsOutput reports whether the definitions will be committed to c. Output outside any working
-// copy is assumed to be moved into the only checkout.
+// holdsOutput reports whether the definitions will be committed to c. If --out is outside any working copy and
+// c is the only checkout, it assumes that the user will move them there.
 func (im *importer) holdsOutput(c *checkout) bool {
 	return im.outputCopy == c.dir || im.outputCopy == "" && len(im.checkouts) == 1
 }
 
-// copyCredentials returns a reference to the copy of a Secret that the hand-over creates.
+// copyCredentials records that the hand-over script must copy secret into Fairlead's namespace, and returns a
+// reference to the copy.
 func (a *app) copyCredentials(secret ref) *addons.SecretRef {
 	if secret.name == "" {
 		return nil

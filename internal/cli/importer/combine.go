@@ -15,8 +15,8 @@ import (
 // generatedName matches the hash that a kustomize generator appends.
 var generatedName = regexp.MustCompile(`-[245-9bcdfghkmt]{10}$`)
 
-// attachToParent gives a HelmRelease's add-on what the Kustomization that deploys it contributed:
-// variables, generated values and, if possible, the rest of the folder.
+// attachToParent completes d, the add-on of HelmRelease a, with what the parent Kustomization contributes:
+// variables, generated values and, if the two can be merged, the other objects in its folder.
 func (im *importer) attachToParent(a *app, d *addon, spec helmReleaseSpec) {
 	d.setValues(spec)
 	parent := a.parent
@@ -35,7 +35,7 @@ func (im *importer) attachToParent(a *app, d *addon, spec helmReleaseSpec) {
 		d.Spec.ReplacePolicy, d.Spec.Omit = folder.Spec.ReplacePolicy, folder.Spec.Omit
 		a.notes, a.credentials = append(a.notes, parent.notes...), append(a.credentials, parent.credentials...)
 		parent.mergedInto, parent.addons = a, nil
-	case generated && compatible: // the folder only supplies values; its own add-on applies it
+	case generated && compatible: // include the folder only for its generated values; the Kustomization's own add-on applies its objects
 		d.include(folder)
 		d.Spec.Omit, a.credentials = []addons.PatchTarget{{}}, append(a.credentials, parent.credentials...)
 	case generated:
@@ -58,7 +58,7 @@ func canMerge(a *app, d, folder *addon) bool {
 		(parent.variables == nil || parent.variables.appliesTo(a.raw))
 }
 
-// include adds the folder of another add-on to a chart.
+// include adds the git folder of the add-on folder to d, which is a chart's add-on.
 func (d *addon) include(folder *addon) {
 	if git := *folder.Spec.Source.Git; d.Spec.Source.Git == nil {
 		d.Spec.Source.Git = &git
@@ -68,7 +68,8 @@ func (d *addon) include(folder *addon) {
 	d.Spec.Kustomize, d.Spec.Substitute, d.Spec.Decryption = folder.Spec.Kustomize, folder.Spec.Substitute, folder.Spec.Decryption
 }
 
-// unhashValuesFrom removes the hashes from the names of generated values, which change with them.
+// unhashValuesFrom strips kustomize's content hash from the names of generated ConfigMaps and Secrets in
+// valuesFrom, because the hash changes whenever the values do. It reports whether it stripped any.
 func (d *addon) unhashValuesFrom(a *app) (generated bool) {
 	for _, from := range d.Spec.ValuesFrom {
 		values := cmp.Or(from.SecretRef, from.ConfigMapRef)
@@ -80,7 +81,8 @@ func (d *addon) unhashValuesFrom(a *app) (generated bool) {
 	return generated
 }
 
-// restoreVariables puts the references to variables back into the values and patches.
+// restoreVariables undoes Flux's substitution: it puts the ${VARIABLE} references back into the values and
+// patches.
 func (im *importer) restoreVariables(a *app, d *addon) {
 	v, raw := a.parent.variables, a.raw
 	if v == nil || !v.appliesTo(raw) && d.Spec.Substitute == nil {
@@ -94,7 +96,7 @@ func (im *importer) restoreVariables(a *app, d *addon) {
 		raw = object{Unstructured: raw.DeepCopy()}
 		r := newReversal(secrets, func(name string) string { return "${" + name + "}" }, "$", "$$")
 		for _, field := range []string{"values", "postRenderers", "commonMetadata"} {
-			r.in(raw, "spec", field)
+			r.rewriteField(raw, "spec", field)
 		}
 	}
 	var spec helmReleaseSpec
@@ -105,7 +107,7 @@ func (im *importer) restoreVariables(a *app, d *addon) {
 		d.Spec.Substitute = v.spec
 	}
 	if im.live == nil {
-		d.Spec.Images = images // the add-on does not substitute in them
+		d.Spec.Images = images // keep the substituted images, because an add-on does not substitute variables in spec.images
 	} else if text := fmt.Sprint(d.Spec.Images); variable.MatchString(text) {
 		a.refuse("an image in postRenderers has a value from a Secret")
 	}
@@ -126,8 +128,8 @@ func (a *app) refuseCiphertext() {
 	}
 }
 
-// trim removes from an app's add-ons the objects that definitions replace, and drops an add-on that
-// has no others.
+// trim removes the Argo CD and Flux objects (see isGitOpsObject) from an app's add-ons, and drops any add-on
+// that has no other objects.
 func (a *app) trim() {
 	if len(a.addons) == 0 {
 		return
@@ -136,7 +138,7 @@ func (a *app) trim() {
 		a.folder = a.addons[0]
 	}
 	a.addons = slices.DeleteFunc(a.addons, func(d *addon) bool {
-		for _, target := range machineryOf(d, a.kind) {
+		for _, target := range gitOpsTargets(d, a.kind) {
 			if d.chart && !d.hasFolder() {
 				d.Spec.Patches = append(d.Spec.Patches, addons.Patch{Target: &target, Patch: deletePatch})
 			} else {
@@ -144,9 +146,9 @@ func (a *app) trim() {
 			}
 		}
 		if k := d.Spec.Kustomize; k != nil {
-			k.Patches = slices.DeleteFunc(slices.Clone(k.Patches), patchesMachinery)
+			k.Patches = slices.DeleteFunc(slices.Clone(k.Patches), patchesGitOpsObjects)
 		}
-		return d.inspected && !slices.ContainsFunc(d.contents, func(o object) bool { return !o.isMachinery() })
+		return d.inspected && !slices.ContainsFunc(d.contents, func(o object) bool { return !o.isGitOpsObject() })
 	})
 	switch {
 	case len(a.addons) > 0:
@@ -157,8 +159,8 @@ func (a *app) trim() {
 	}
 }
 
-// patchesMachinery reports whether a patch affects only objects that the add-on omits.
-func patchesMachinery(p addons.Patch) bool {
+// patchesGitOpsObjects reports whether a patch targets only Flux objects, which the add-on omits.
+func patchesGitOpsObjects(p addons.Patch) bool {
 	return p.Target != nil && (slices.Contains([]string{groupHelm, groupKustomize, groupSource}, p.Target.Group) || p.Target.Kind == kindHelmRelease)
 }
 
@@ -169,14 +171,14 @@ func (d *addon) hasFolder() bool {
 	return git != nil && (git.Manifests != "" || d.Spec.Source.Helm != nil && git.Path != "")
 }
 
-// machineryOf selects the apps and sources among an add-on's objects. If they are not all known,
-// it selects those that the kind of app usually deploys.
-func machineryOf(d *addon, kind string) (targets []addons.PatchTarget) {
+// gitOpsTargets returns selectors for the Argo CD and Flux apps and sources among an add-on's objects. If the
+// objects could not be inspected, it selects those that this kind of app usually deploys.
+func gitOpsTargets(d *addon, kind string) (targets []addons.PatchTarget) {
 	argo := addons.PatchTarget{Group: groupArgo, Kind: "Application|ApplicationSet"}
 	for _, o := range d.contents {
 		if o.group() == groupArgo && o.isApp() {
 			targets = appendNew(targets, argo)
-		} else if o.isMachinery() {
+		} else if o.isGitOpsObject() {
 			targets = appendNew(targets, addons.PatchTarget{Group: o.group()})
 		}
 	}

@@ -14,7 +14,8 @@ func (im *importer) linkDeployers() {
 			}
 		}
 	}
-	// An Application that was found beside its parent gets that parent, for sync waves and selection.
+	// A root Application that another Application deploys becomes that Application's child, so that sync waves
+	// and selection by name apply to it.
 	im.roots = slices.DeleteFunc(im.roots, func(a *app) bool {
 		i := slices.IndexFunc(a.deployers, func(d *app) bool { return d.kind == kindApplication && !slices.Contains(a.tree(), d) })
 		if i < 0 || appGroups[a.kind] != groupArgo {
@@ -26,7 +27,7 @@ func (im *importer) linkDeployers() {
 	})
 }
 
-// deployedBy returns a test for the apps that a deploys directly.
+// deployedBy returns a predicate that reports whether app a directly deploys a given app.
 func (im *importer) deployedBy(a *app) func(*app) bool {
 	if im.live != nil {
 		return func(b *app) bool { return deploys(a, b) }
@@ -42,8 +43,8 @@ func (im *importer) deployedBy(a *app) func(*app) bool {
 	}
 }
 
-// reach returns a and every app that it deploys, directly or not.
-func (a *app) reach() []*app {
+// reachable returns a and every app that it deploys, directly or indirectly.
+func (a *app) reachable() []*app {
 	all := []*app{a}
 	for i := 0; i < len(all); i++ {
 		for _, next := range all[i].deploys {

@@ -25,14 +25,14 @@ type importer struct {
 	// remarks are printed before the report.
 	remarks []string
 
-	// With -f: the files, and the places that the arguments name.
+	// Set with -f: the checkouts, their scanned files, and the paths that the -f arguments name.
 	checkouts []*checkout
 	scan      scan
 	wanted    []location
 
-	// Without -f: the cluster.
+	// live holds the objects read from the cluster. It is nil with -f.
 	live *live
-	// indexes are those of the user's Helm repositories, by URL.
+	// indexes caches the index of each of the user's Helm repositories, by URL.
 	indexes map[string]index
 }
 
@@ -78,7 +78,7 @@ func (im *importer) expand(ctx context.Context, roots []*app) {
 				if !raw.isApp() {
 					continue
 				}
-				// A bootstrap app deploys itself.
+				// Skip apps that were already seen, because a bootstrap app deploys itself.
 				if o := im.substituted(raw); !seen[o.appRef().String()] {
 					seen[o.appRef().String()] = true
 					next = append(next, newApp(o, raw, a))
@@ -139,8 +139,9 @@ func (im *importer) argoClusters() (all []appset.Cluster) {
 	return all
 }
 
-// find returns an object that a refers to, before substitution. It prefers what a's own tree
-// deploys, then other apps of its cluster, then the nearest file.
+// find returns the object that app a refers to as want, before variable substitution. Without a cluster, it
+// searches the objects that a's own tree deploys, then those of the other apps in the same cluster, and then
+// the scanned files, nearest first.
 func (im *importer) find(a *app, want ref) (object, bool) {
 	if im.live != nil {
 		o, found := im.live.objects[want]
@@ -164,7 +165,8 @@ func (im *importer) find(a *app, want ref) (object, bool) {
 	return slices.MaxFunc(files, func(x, y object) int { return from.nearness(x.file) - from.nearness(y.file) }), true
 }
 
-// matches allows for a namespace that a kustomization or a variable has yet to set.
+// matches reports whether r refers to o. An object without a namespace matches any namespace, because a
+// kustomization may set it later. Variables in o's name and namespace are substituted first.
 func (r ref) matches(o object) bool {
 	if o.GetKind() != r.kind || o.GetName() != r.name && !variable.MatchString(o.GetName()) {
 		return false

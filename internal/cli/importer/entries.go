@@ -75,7 +75,7 @@ func (im *importer) entryFiles() []location {
 	return slices.Compact(files)
 }
 
-// readEntry returns a stand-in app whose contents are the entry's objects.
+// readEntry returns a placeholder app whose contents are the entry's objects.
 func (im *importer) readEntry(ctx context.Context, file location) *app {
 	holder := &app{ref: ref{kind: kindFile, name: file.path}, object: object{file: file}, read: map[location]bool{file: true}}
 	isChart := path.Base(file.path) == chartFile
@@ -123,7 +123,8 @@ func (im *importer) expandEntry(ctx context.Context, file location) *entry {
 	return e
 }
 
-// includeUnbuilt reads the apps of a broken kustomization unmodified, if -f names their files.
+// includeUnbuilt is the fallback for a kustomization that does not build. It adds the kustomization's apps to
+// holder as they appear in their files, but only from files that -f names.
 func (im *importer) includeUnbuilt(holder *app) {
 	file := holder.object.file
 	holder.notes = nil
@@ -135,8 +136,8 @@ func (im *importer) includeUnbuilt(holder *app) {
 	}
 }
 
-// isAbandoned reports whether e is an app that was commented out or never enabled: it lies among
-// the apps that another entry deploys. Importing it would install new software.
+// isAbandoned reports whether e is an app that was commented out or never enabled. The sign of that is that its
+// file is next to the files of apps that another entry deploys. Importing it would install new software.
 func (im *importer) isAbandoned(e *entry, entries []*entry) bool {
 	if slices.ContainsFunc(im.wanted, func(w location) bool { return w == e.file || w == e.file.dir() && w.path != "." }) {
 		return false

@@ -120,7 +120,9 @@ func (im *importer) ociChart(a *app, o object, namespace string) *addons.HelmSou
 	return helm
 }
 
-// keepVersionMetadata preserves what Flux appends to a chart's version, which charts put in labels.
+// keepVersionMetadata preserves the build metadata ("+...") that Flux appends to a chart's version, because
+// charts put the version in labels. what describes that metadata in the note that is added if the deployed
+// version is unknown.
 func (a *app) keepVersionMetadata(helm *addons.HelmSource, what string) {
 	deployed := a.deployedVersion()
 	if deployed == "" {

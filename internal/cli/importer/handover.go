@@ -10,7 +10,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// resources are fully qualified, because other operators also define these kinds.
+// resources maps app kinds to kubectl resource names. The names are fully qualified, because other operators
+// define kinds with the same names.
 var resources = map[string]string{
 	kindApplication:    "applications." + groupArgo,
 	kindApplicationSet: "applicationsets." + groupArgo,
@@ -39,7 +40,7 @@ func (h *handover) script() string {
 		return ""
 	}
 	h.cluster = h.apps[first].cluster
-	h.apps = withAncestors(h.apps) // a parent may deploy to another cluster than its children
+	h.apps = withAncestors(h.apps) // a parent may be in a different cluster from its children
 	section := func(title string, commands []string) {
 		if len(commands) > 0 {
 			h.lines = append(append(h.lines, "# "+title), commands...)
@@ -55,8 +56,8 @@ func (h *handover) script() string {
 // moves reports whether this hand-over imports a.
 func (h *handover) moves(a *app) bool { return a.imported() && a.cluster == h.cluster }
 
-// affects reports whether a is imported, or deploys an imported app directly or not.
-func (h *handover) affects(a *app) bool { return slices.ContainsFunc(a.reach(), h.moves) }
+// affects reports whether app a is imported, or directly or indirectly deploys an imported app.
+func (h *handover) affects(a *app) bool { return slices.ContainsFunc(a.reachable(), h.moves) }
 
 func (h *handover) secrets() (commands []string) {
 	for _, a := range h.apps {
@@ -79,7 +80,8 @@ func (h *handover) secrets() (commands []string) {
 // credentialsName is the name of a Secret's copy in Fairlead's namespace.
 func credentialsName(secret ref) string { return secret.namespace + "-" + secret.name }
 
-// pauses stops every imported app and its ancestors, which would otherwise undo the pause.
+// pauses returns the commands that pause every imported app and its ancestors, which would otherwise undo the
+// pause.
 func (h *handover) pauses() (commands []string) {
 	if slices.ContainsFunc(h.apps, func(a *app) bool { return a.kind == kindApplication && h.affects(a) }) {
 		commands = append(commands, comment("Pausing an Application discards its syncPolicy.automated (prune, selfHeal). To be able to go back, save it first."))
@@ -113,17 +115,18 @@ func (h *handover) hasUnseenParent(a *app) bool {
 		!slices.ContainsFunc(h.apps, func(other *app) bool { return other.ref == bootstrap })
 }
 
-// ignoreSyncPolicy returns a patch that lets the set's Applications be paused one by one.
+// ignoreSyncPolicy returns a patch that stops an ApplicationSet from reverting changes to the syncPolicy of its
+// Applications, so that they can be paused one by one.
 func ignoreSyncPolicy(set object) string {
 	const field = "ignoreApplicationDifferences"
 	rules, _, _ := unstructured.NestedSlice(set.Object, "spec", field)
 	rules = append(rules, map[string][]string{"jsonPointers": {"/spec/syncPolicy"}})
-	text, _ := json.Marshal(map[string]map[string][]any{"spec": {field: rules}}) // it was decoded from JSON
+	text, _ := json.Marshal(map[string]map[string][]any{"spec": {field: rules}}) // cannot fail: the rules were decoded from JSON
 	return string(text)
 }
 
-// removals deletes the apps that are handed over, parents first. Each command disables the cascade
-// itself, so that it is safe even if the pause was skipped or undone.
+// removals returns the commands that delete the handed-over apps, parents first. Each command disables
+// cascading deletion itself, so that it is safe even if the pause was skipped or undone.
 func (h *handover) removals() (commands []string) {
 	if slices.ContainsFunc(h.apps, h.hasUnseenParent) {
 		commands = append(commands, retained(bootstrap, "it is not in the files and may deploy more, such as Flux itself"))
@@ -134,7 +137,7 @@ func (h *handover) removals() (commands []string) {
 			commands = append(commands, h.leftRunning(a)...)
 		case a.parent != nil && a.parent.kind == kindApplicationSet && !h.handedOver(a.parent):
 			commands = append(commands, comment("%s stays paused, because %s would create it again.", a, a.parent))
-		case slices.ContainsFunc(a.reach()[1:], h.remains):
+		case slices.ContainsFunc(a.reachable()[1:], h.remains):
 			commands = append(commands, retained(a.ref, "it also deploys apps that were not imported"))
 		case h.remains(a):
 			commands = append(commands, retained(a.ref, "its own objects were not imported"))
@@ -162,7 +165,7 @@ func (h *handover) leftRunning(a *app) []string {
 
 // handedOver reports whether app a can be deleted: neither it nor any app below it has objects that the
 // hand-over leaves behind.
-func (h *handover) handedOver(a *app) bool { return !slices.ContainsFunc(a.reach(), h.remains) }
+func (h *handover) handedOver(a *app) bool { return !slices.ContainsFunc(a.reachable(), h.remains) }
 
 // remains reports whether a has objects of its own that this hand-over does not import.
 func (h *handover) remains(a *app) bool {
@@ -173,7 +176,7 @@ func (h *handover) removal(a *app) string {
 	remove := h.kubectl(a.namespace, "delete", resources[a.kind], a.name)
 	records := h.kubectl(a.release.namespace, "delete", "secret", "-l", "owner=helm,name="+a.release.name)
 	switch a.kind {
-	case kindApplication: // the resources finalizer deletes the objects
+	case kindApplication: // remove the resources finalizer, which would delete the app's objects
 		return h.patch(a.ref, `{"metadata":{"finalizers":null}}`) + " && " + remove
 	case kindApplicationSet: // with deletionOrder: Reverse, the controller deletes even orphaned Applications
 		return h.patch(a.ref, `{"metadata":{"finalizers":null},"spec":{"strategy":null}}`) + " && " + remove + " --cascade=orphan"
@@ -185,7 +188,8 @@ func (h *handover) removal(a *app) string {
 	return records
 }
 
-// suspend uses the one field manager whose changes Flux does not revert.
+// suspend returns the command that suspends a Flux object. It uses the only field manager whose changes Flux
+// does not revert.
 func (h *handover) suspend(r ref) string {
 	return h.patch(r, `{"spec":{"suspend":true}}`) + " --field-manager=flux-client-side-apply"
 }

@@ -116,7 +116,7 @@ func (im *importer) convertHelmRelease(a *app) {
 func (d *addon) setValues(spec helmReleaseSpec) {
 	d.values, d.Spec.Patches, d.Spec.Images = spec.Values, nil, nil
 	add := func(patch any, target *addons.PatchTarget) {
-		text, _ := yaml.Marshal(patch) // it was decoded from JSON
+		text, _ := yaml.Marshal(patch) // cannot fail: patch was decoded from JSON
 		d.Spec.Patches = append(d.Spec.Patches, addons.Patch{Patch: string(text), Target: target})
 	}
 	for _, renderer := range spec.PostRenderers {

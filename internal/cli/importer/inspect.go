@@ -21,8 +21,8 @@ var sopsMAC = regexp.MustCompile(`mac"?\s*[:=]\s*["']?ENC\[`)
 
 var remoteResource = regexp.MustCompile(`^(?:git::)?(?:[a-z+]+://(?:[^/@]*@)?([^/:]+)|[\w.-]+@([\w.-]+):|(github\.com)[/:])`)
 
-// inspect renders an add-on of a without the network, variables or keys, to learn which objects
-// and apps it deploys. What only the network provides is left out.
+// inspect renders d, an add-on of app a, to learn which objects and apps it deploys. It uses no network,
+// variables or decryption keys, so remote resources and charts are left out.
 func (im *importer) inspect(ctx context.Context, a *app, d *addon) {
 	if d.checkout == nil {
 		d.contents = appsFromValues(d)
@@ -58,25 +58,28 @@ func (im *importer) inspectionFailed(a *app, d *addon, err error, incomplete boo
 	case hidesApps:
 		a.refuse("the apps in %s cannot be read: %v", dir.path, err)
 	case errors.Is(err, source.ErrNoNetwork) || incomplete:
-	case d.chart && a.kind != kindFile: // it may only lack the cluster's APIs
+	case d.chart && a.kind != kindFile: // the chart may fail only because the cluster's APIs are unknown
 		a.note("it does not render without a cluster: %v", err)
 	default:
 		a.refuse("%v", err)
 	}
 }
 
-// localFiles is a checkout that records what is read, and hides the remote parts of kustomizations.
+// localFiles is an fs.FS over a checkout. It records which files are read, and removes remote resources and
+// Helm charts from kustomizations.
 type localFiles struct {
 	*checkout
 	read       map[location]bool
 	incomplete bool
 	hosts      []string
-	// encrypted is set if SOPS encrypted a file. withoutAge names one that no age key decrypts.
+	// encrypted is set if a file that was read is encrypted with SOPS. withoutAge names such a file that has no
+	// age recipient.
 	encrypted  bool
 	withoutAge string
 }
 
-// report adds the notes, refusals and decryption settings that the files read so far call for.
+// report updates the app and its add-on from the files read so far: it adds notes, problems and decryption
+// settings.
 func (f *localFiles) report(a *app, d *addon) {
 	if len(f.hosts) > 0 {
 		a.note("the worker needs --allow-remote-hosts=%s", strings.Join(f.hosts, ","))

@@ -151,8 +151,8 @@ type sourceAccess struct {
 	Provider      string   `json:"provider"`
 }
 
-// source reads the spec of a source, whose shared fields are in access. It returns the Secret with
-// its credentials.
+// source decodes the spec of a Flux source into spec. access must point to the sourceAccess within spec. It
+// returns the Secret that holds the source's credentials.
 func (a *app) source(o object, namespace string, spec any, access *sourceAccess, harmless ...string) ref {
 	a.decode(o, spec, append(harmless, "interval", "timeout", "suspend", "accessFrom", "verify", "proxySecretRef", "serviceAccountName", "insecure")...)
 	fields, _ := o.Object["spec"].(map[string]any)
@@ -174,7 +174,9 @@ func (im *importer) fluxRepository(a *app, source ref, folder string) (repositor
 	}
 	o, found := im.find(a, source)
 	if from := a.root().object.file; !found && from.in != nil && (source.name == fluxSystem || source.kind == kindGitRepository) {
-		// The bootstrap source is usually not in the repository. As an artifact, it may be a subfolder.
+		// The bootstrap GitRepository is usually not in the files, so assume that it is this checkout. The
+		// source may also be an artifact built from a subfolder, so try each directory on the way to the root
+		// app's file.
 		for dir := (location{from.in, "."}); dir.contains(from); dir = dir.join(strings.Split(strings.TrimPrefix(from.path, dir.path+"/"), "/")[0]) {
 			if dir.join("./"+folder).exists() && (source.name == fluxSystem || path.Clean("./"+folder) != ".") {
 				im.remarks = appendNew(im.remarks, source.String()+" is not in the files, and is taken to be "+path.Join(from.in.dir, dir.path))

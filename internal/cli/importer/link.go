@@ -29,8 +29,8 @@ func label(text string) string {
 	return name
 }
 
-// assignNames gives each add-on of a cluster its app's name, qualified as far as necessary. Names
-// do not depend on which apps are selected.
+// assignNames names each add-on of a cluster after its app, adding the namespace and a number where necessary
+// to make the name unique. Names do not depend on which apps are selected.
 func assignNames(apps []*app) {
 	type owned struct {
 		*addon
@@ -124,7 +124,7 @@ func (a *app) wave() int {
 	return wave
 }
 
-// addonsOf returns the add-ons that replace a dependency of a.
+// addonsOf returns the names of the add-ons that replace needed, a dependency of app a, and its descendants.
 func (a *app) addonsOf(needed *app) (names []string) {
 	for _, part := range needed.tree() {
 		if part.cluster != a.cluster {

@@ -89,7 +89,8 @@ func (l *live) read(ctx context.Context) (apps []*app, err error) {
 	return apps, err
 }
 
-// list returns nothing for a kind that the cluster does not have.
+// list returns the objects of a kind in all namespaces. A kind that is not installed in the cluster yields no
+// objects and no error.
 func (l *live) list(ctx context.Context, kind schema.GroupKind, options ...client.ListOption) (all []object, err error) {
 	var list unstructured.UnstructuredList
 	mapping, err := l.Mapper.RESTMapping(kind)
@@ -143,7 +144,7 @@ func inventory(o object) (contents []object) {
 		Resources []struct{ Namespace, Name, Group, Kind string }
 		Inventory struct{ Entries []struct{ ID string } }
 	}
-	text, _ := json.Marshal(o.Object["status"]) // it was decoded from JSON
+	text, _ := json.Marshal(o.Object["status"]) // cannot fail: the status was decoded from JSON
 	_ = json.Unmarshal(text, &status)
 	for _, r := range status.Resources {
 		add(r.Namespace, r.Name, r.Group, r.Kind)
@@ -156,7 +157,8 @@ func inventory(o object) (contents []object) {
 	return contents
 }
 
-// deploys reports whether parent created child, by the marks that Argo CD and Flux leave.
+// deploys reports whether parent deploys child, according to owner references, the tracking labels and
+// annotations of Argo CD and Flux, or the parent's inventory.
 func deploys(parent, child *app) bool {
 	labels := child.object.GetLabels()
 	switch parent.kind {
@@ -177,14 +179,15 @@ func deploys(parent, child *app) bool {
 	return slices.ContainsFunc(parent.contents, func(o object) bool { return o.ref() == child.ref })
 }
 
-// hideSecretVariables marks the secrets that the parent substituted into a, where the add-on cannot
-// substitute them again. The app is refused if its definition would hold one.
+// hideSecretVariables replaces the secret values that the parent substituted into app a with the unresolved
+// marker, in the fields where an add-on cannot substitute them again. format later refuses the app if its
+// definition contains the marker.
 func (a *app) hideSecretVariables() {
 	if a.parent == nil || a.kind == kindHelmRelease || !a.parent.variables.appliesTo(a.object) {
 		return
 	}
 	r := newReversal(a.parent.variables.secrets(a), func(name string) string { return unresolved + name + "." })
 	for _, path := range [][]string{{"postBuild", "substitute"}, {"patches"}, {"images"}, {"commonMetadata"}, {"source", "helm"}, {"sources"}} {
-		r.in(a.object, append([]string{"spec"}, path...)...)
+		r.rewriteField(a.object, append([]string{"spec"}, path...)...)
 	}
 }

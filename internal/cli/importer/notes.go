@@ -7,7 +7,8 @@ import (
 
 const (
 	groupFluxOperator = "fluxcd.controlplane.io"
-	// minSharedNote is the number of apps from which the report prints their common note only once.
+	// minSharedNote is how many apps must have the same note for the report to print it once instead of per
+	// app.
 	minSharedNote = 5
 )
 

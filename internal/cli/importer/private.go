@@ -12,7 +12,8 @@ import (
 	"example.com/fairlead/activities/addon/mask"
 )
 
-// minEmbedded is the length from which a value counts as secret if a Secret merely contains it.
+// minEmbedded is the minimum length for substring matches. A shorter value counts as secret only if it equals a
+// Secret's value.
 const minEmbedded = 4
 
 var (
@@ -22,7 +23,7 @@ var (
 	secretText   = regexp.MustCompile(`://[^/\s:@]*:[^/\s@]+@|PRIVATE KEY-----|(?i:(password|passwd|secret|token)"?\s*[=:]\s*\S)`)
 )
 
-// classifier tells secret chart values from others. When in doubt, a value is secret.
+// classifier separates secret chart values from public ones. When in doubt, it treats a value as secret.
 type classifier struct {
 	// secrets holds the data of the release's Secrets, and public the text of its other objects.
 	secrets []string
@@ -39,7 +40,7 @@ func classifierFor(record *release.Release) (c classifier, err error) {
 	}
 	objects, err := manifest.ParseHelm(record.Name, text)
 	if err != nil {
-		return c, fmt.Errorf("the manifest of revision %d cannot be parsed", record.Version) // the cause may quote a Secret
+		return c, fmt.Errorf("the manifest of revision %d cannot be parsed", record.Version) // omit the cause, which may quote a Secret
 	}
 	var public strings.Builder
 	for _, o := range objects {
@@ -59,8 +60,8 @@ func classifierFor(record *release.Release) (c classifier, err error) {
 	return c, nil
 }
 
-// split divides values so that merging both parts restores them. A list cannot be merged, so one
-// secret makes all of it private.
+// split divides values into a public and a private part, which yield the original when merged. Lists cannot be
+// merged, so a list with one secret item is private as a whole.
 func (c classifier) split(values map[string]any) (public, private map[string]any) {
 	public, private = map[string]any{}, map[string]any{}
 	for key, value := range values {
@@ -69,7 +70,7 @@ func (c classifier) split(values map[string]any) (public, private map[string]any
 		case !c.isSecret(key, value):
 			public[key] = value
 		case !isMap && c.substitutes && variable.MatchString(fmt.Sprint(value)):
-			public[key] = value // a list whose secrets are evidently supplied by variables
+			public[key] = value // a list with variable references stays public: the variables presumably supply its secrets
 		case !isMap && c.substitutes:
 			private[key] = newReversal(nil, nil, "$$", "$").value(value)
 		case !isMap:
@@ -104,7 +105,7 @@ func (c classifier) isSecret(key string, value any) bool {
 				return true
 			}
 		}
-		name, _ := v["name"].(string) // an environment variable
+		name, _ := v["name"].(string) // v may be an environment variable: {name, value}
 		return c.isSecret(name, v["value"]) || c.isSecret(key, v["value"])
 	case float64:
 		return c.isSecretText(key, fmt.Sprintf("%.0f", v))

@@ -12,12 +12,12 @@ import (
 
 var placeholder = regexp.MustCompile(`\{\{.*?\}\}`)
 
-// recognize finds the URL by which apps refer to a checkout that was cloned from elsewhere, such
-// as a mirror or a fork: the one for which most of their paths exist in it.
+// recognize guesses the URL by which apps refer to checkout c when none of c's remotes match, as with a mirror
+// or a fork. It picks the URL with the most referenced paths that exist in c.
 func (im *importer) recognize(c *checkout, objects []object) {
 	votes := map[string]int{}
 	for _, o := range objects {
-		for _, use := range im.uses(o) {
+		for _, use := range im.pathRefs(o) {
 			if c.is(use.url) {
 				return
 			}
@@ -34,36 +34,36 @@ func (im *importer) recognize(c *checkout, objects []object) {
 	im.remarks = append(im.remarks, fmt.Sprintf("%s is taken to be a checkout of %s", c.dir, urlPrefix.ReplaceAllString(url, "")))
 }
 
-// use is a path, or a pattern of paths, in a repository.
-type use struct{ url, path string }
+// pathRef is a path, or a glob pattern, that an app refers to in a repository.
+type pathRef struct{ url, path string }
 
-func (im *importer) uses(o object) []use {
+func (im *importer) pathRefs(o object) []pathRef {
 	if o.GetKind() != kindKustomization {
-		return append(argoUses(o.Object["spec"]), valuesUses(o)...)
+		return append(argoPathRefs(o.Object["spec"]), valuesPathRefs(o)...)
 	}
-	var all []use
+	var all []pathRef
 	for _, source := range im.scan.objects {
 		if source.GetKind() == kindGitRepository && source.GetName() == o.text("spec", "sourceRef", "name") {
-			all = append(all, use{source.text("spec", "url"), o.text("spec", "path")})
+			all = append(all, pathRef{source.text("spec", "url"), o.text("spec", "path")})
 		}
 	}
 	return all
 }
 
-// argoUses finds the sources and git generators at any depth.
-func argoUses(value any) (all []use) {
+// argoPathRefs returns the paths named by Argo CD sources and git generators at any depth of value.
+func argoPathRefs(value any) (all []pathRef) {
 	switch v := value.(type) {
 	case []any:
 		for _, item := range v {
-			all = append(all, argoUses(item)...)
+			all = append(all, argoPathRefs(item)...)
 		}
 	case map[string]any:
 		for _, item := range v {
-			all = append(all, argoUses(item)...)
+			all = append(all, argoPathRefs(item)...)
 		}
 		if url, ok := v["repoURL"].(string); ok {
 			for _, name := range pathsOf(v) {
-				all = append(all, use{url, name})
+				all = append(all, pathRef{url, name})
 			}
 		}
 	}
@@ -85,15 +85,15 @@ func pathsOf(source map[string]any) (all []string) {
 	return all
 }
 
-// valuesUses finds the values files that one source of an Application reads from another.
-func valuesUses(o object) (all []use) {
+// valuesPathRefs returns the values files that one source of an Application reads from another.
+func valuesPathRefs(o object) (all []pathRef) {
 	var spec argoSpec
 	(&app{}).decode(o, &spec)
 	for _, source := range spec.Sources {
 		for _, file := range source.Helm.ValueFiles {
 			for _, other := range spec.Sources {
 				if name, ok := strings.CutPrefix(file, "$"+other.Ref+"/"); ok {
-					all = append(all, use{other.RepoURL, name})
+					all = append(all, pathRef{other.RepoURL, name})
 				}
 			}
 		}

@@ -20,7 +20,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// helmReleases converts the releases that belong to none of the apps.
+// helmReleases converts the Helm releases in the cluster that none of the apps manages.
 func (im *importer) helmReleases(ctx context.Context, apps []*app) (all []*app, err error) {
 	var secrets metav1.PartialObjectMetadataList
 	secrets.APIVersion, secrets.Kind = "v1", "SecretList"
@@ -89,14 +89,14 @@ func (im *importer) chartSource(a *app, c *chart.Metadata) addons.AddonSource {
 		a.refuse("Helm does not record where %s %s is from; pass --%s %s=URL, or run helm repo add", c.Name, c.Version, flagChartRepo, c.Name)
 	}
 	if url = strings.TrimSuffix(url, "/"); strings.HasPrefix(url, "oci://") && path.Base(url) == c.Name {
-		url = strings.TrimSuffix(url, "/"+c.Name) // as given to helm install
+		url = strings.TrimSuffix(url, "/"+c.Name) // helm install takes an OCI URL that includes the chart name
 	}
 	return addons.AddonSource{Helm: &addons.HelmSource{Repo: url, Chart: c.Name, Version: c.Version}}
 }
 
 // localChart refers to a chart in the working copy that will hold the definitions.
 func (im *importer) localChart(a *app, dir string) addons.AddonSource {
-	absolute, _ := filepath.Abs(dir) // a failure shows as a missing chart
+	absolute, _ := filepath.Abs(dir) // on failure, the check below reports a missing chart
 	relative, err := filepath.Rel(im.outputCopy, absolute)
 	if _, missing := os.Stat(filepath.Join(absolute, chartFile)); missing != nil || err != nil || !filepath.IsLocal(relative) {
 		a.refuse("--%s: %s must be a URL, or an unpacked chart in the git working copy that contains --%s", flagChartRepo, dir, flagOut)
@@ -123,7 +123,8 @@ type index struct{ Entries map[string][]indexEntry }
 
 type indexEntry struct{ Version, Description string }
 
-// loadIndexes skips files that are missing or damaged: the user can still name the repository.
+// loadIndexes reads the cached indexes of the user's Helm repositories. It skips missing or damaged files,
+// because the user can still name the repository with --chart-repo.
 func loadIndexes() map[string]index {
 	read := func(name string, into any) {
 		text, _ := os.ReadFile(name) // #nosec G304 G703 -- the user's Helm configuration

@@ -102,7 +102,7 @@ func (o *options) named(r ref) bool { return len(o.names) == 0 || slices.Contain
 
 func (r ref) is(name string) bool { return name == r.name || name == r.namespace+"/"+r.name }
 
-// byCluster groups apps by their output directory. Each of several clusters gets a subdirectory.
+// byCluster groups apps by their output directory. If there are several clusters, each gets a subdirectory.
 func (im *importer) byCluster(apps []*app) map[string][]*app {
 	selected := map[string]bool{}
 	for _, a := range apps {
@@ -133,7 +133,7 @@ func finish(dir string, apps []*app) {
 	defined := definedIn(dir)
 	for _, a := range apps {
 		a.notePrivate()
-		a.format() // to learn which apps others can depend on
+		a.format() // the first pass finds invalid definitions, which other add-ons must not depend on
 		a.checkFiles(dir, defined)
 	}
 	shareNamespaces(apps)
@@ -181,8 +181,8 @@ func summarize(b *strings.Builder, apps []*app) map[string]int {
 	return counts
 }
 
-// summary returns no state for a Kustomization that is reported with its HelmRelease. It leaves
-// out the shared notes.
+// summary returns the app's state and its line in the report, without the shared notes. The state is empty for
+// a Kustomization that is reported with its HelmRelease.
 func (a *app) summary(shared map[string]int) (state, line string) {
 	line = a.String()
 	if a.parent != nil && a.parent.mergedInto == a {

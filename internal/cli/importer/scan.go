@@ -20,7 +20,7 @@ import (
 
 const (
 	chartFile = "Chart.yaml"
-	// maxScanned bounds a file that is searched for apps, in bytes.
+	// maxScanned is the size in bytes of the largest file that is searched for apps.
 	maxScanned = 32 << 20
 )
 
@@ -37,7 +37,8 @@ type scan struct {
 	includes map[location][]location
 	// charts are the Chart.yaml files of the charts that may render apps.
 	charts []location
-	// appFiles mention an app; unreadable holds the errors of those that cannot be parsed.
+	// appFiles are the files that appear to define an app. unreadable holds the errors of those that cannot be
+	// parsed.
 	appFiles   []location
 	unreadable map[location]error
 	// noDigests is set if Flux is configured not to add digests to chart versions.
@@ -176,7 +177,8 @@ func (s *scan) addIncludes(file location, text []byte) {
 	}
 }
 
-// outermost returns the kustomizations that include file and that no other includes, or else file.
+// outermost returns the top-level kustomizations that include file, directly or indirectly. If no kustomization
+// includes file, it returns file itself.
 func (s *scan) outermost(file location, seen map[location]bool) (all []location) {
 	if seen[file] {
 		return nil

@@ -16,7 +16,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// unresolved stands in for a variable whose value is secret or unknown. No definition may hold it.
+// unresolved is the marker that is substituted, followed by the variable's name, for a variable whose value is
+// secret or unknown. A definition that contains the marker is refused.
 const unresolved = "fairlead0unresolved0"
 
 var (
@@ -29,11 +30,12 @@ type variables struct {
 	im    *importer
 	owner *app
 	spec  *addons.Substitute
-	// resolving breaks the cycle when the Kustomization deploys its own variables.
+	// resolving prevents infinite recursion when the Kustomization itself deploys the source of its variables.
 	resolving bool
 }
 
-// substituted returns an object as its owner applies it.
+// substituted returns o with its owner's variables substituted. Objects from the cluster are already
+// substituted.
 func (im *importer) substituted(o object) object {
 	if o.owner == nil || im.live != nil {
 		return o
@@ -47,7 +49,8 @@ func (v *variables) appliesTo(o object) bool {
 	return v != nil && o.GetLabels()[key] != "disabled" && o.GetAnnotations()[key] != "disabled"
 }
 
-// apply substitutes the text of o, as Flux does. If that fails, it returns o: the worker reports it.
+// apply substitutes the variables in the YAML text of o, as Flux does. If that fails, it returns o unchanged,
+// and the worker reports the error when it renders the add-on.
 func (v *variables) apply(o object) object {
 	if !v.appliesTo(o) || v.resolving {
 		return o
@@ -134,9 +137,9 @@ type reversal struct {
 	embedded *strings.Replacer
 }
 
-// newReversal replaces each secret with what mark returns for its name. The pairs in also are
-// further replacements.
-func newReversal(secrets map[string]string, mark func(name string) string, also ...string) reversal {
+// newReversal returns a reversal that replaces each secret value with mark(name). extraPairs are additional
+// old, new pairs, as for strings.NewReplacer.
+func newReversal(secrets map[string]string, mark func(name string) string, extraPairs ...string) reversal {
 	r := reversal{whole: map[string]string{}}
 	var pairs []string
 	longestFirst := func(a, b string) int { return cmp.Or(len(secrets[b])-len(secrets[a]), strings.Compare(a, b)) }
@@ -146,14 +149,14 @@ func newReversal(secrets map[string]string, mark func(name string) string, also 
 			pairs = append(pairs, secrets[name], mark(name))
 		}
 	}
-	r.embedded = strings.NewReplacer(append(pairs, also...)...)
+	r.embedded = strings.NewReplacer(append(pairs, extraPairs...)...)
 	return r
 }
 
-// in rewrites the field of o at path.
-func (r reversal) in(o object, path ...string) {
+// rewriteField applies the reversal to the field of o at path.
+func (r reversal) rewriteField(o object, path ...string) {
 	if value, found, _ := unstructured.NestedFieldNoCopy(o.Object, path...); found {
-		_ = unstructured.SetNestedField(o.Object, r.value(value), path...) // the path exists
+		_ = unstructured.SetNestedField(o.Object, r.value(value), path...) // cannot fail: the path exists
 	}
 }
 

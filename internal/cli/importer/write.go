@@ -23,7 +23,7 @@ import (
 
 const valuesKey = "values.yaml"
 
-// format sets the text of each of a's definitions, and refuses a if one is invalid.
+// format sets the text of each of the app's definitions, and refuses the app if one is invalid.
 func (a *app) format() {
 	for _, d := range a.addons {
 		text, err := d.marshal()
@@ -88,8 +88,8 @@ func gitFieldsOf(git *addons.GitSource) *gitFields {
 
 func (d *addon) privateName() string { return d.Name + "-imported-values" }
 
-// checkFiles refuses a if one of its definitions would replace or duplicate another in dir.
-// Importing again is allowed: a file that an earlier import wrote for the same app is retained.
+// checkFiles refuses the app if one of its definitions would replace or duplicate another in dir. Importing
+// again is allowed: a file that an earlier import wrote for the same app is retained.
 func (a *app) checkFiles(dir string, defined map[string]string) {
 	for _, d := range a.addons {
 		d.file = filepath.Join(dir, d.Name+".yaml")
@@ -112,7 +112,7 @@ func (a *app) checkFiles(dir string, defined map[string]string) {
 // definedIn maps the names of the add-ons that dir already defines to their files.
 func definedIn(dir string) map[string]string {
 	defined := map[string]string{}
-	entries, _ := os.ReadDir(dir) // writing reports a directory that cannot be used
+	entries, _ := os.ReadDir(dir) // an unusable directory is reported later, when the definitions are written
 	for _, entry := range entries {
 		file := filepath.Join(dir, entry.Name())
 		if extension := filepath.Ext(file); extension != ".yaml" && extension != ".yml" {

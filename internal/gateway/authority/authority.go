@@ -21,17 +21,17 @@ import (
 )
 
 const (
-	// maxLeaves bounds the cache, which holds up to twice as many.
+	// maxLeaves is the Limit of the certificate cache. A recent.Map holds up to twice its Limit.
 	maxLeaves    = 1024
 	leafLifetime = 7 * 24 * time.Hour
 	caLifetime   = 10 * 365 * 24 * time.Hour
 	// backdate allows for clients whose clocks are behind.
 	backdate = time.Hour
-	// maxCommonName is the limit of X.509.
+	// maxCommonName is the X.509 limit on the length of a common name.
 	maxCommonName = 64
 )
 
-// Authority is safe for concurrent use.
+// Authority issues and caches certificates signed by a CA. It is safe for concurrent use.
 type Authority struct {
 	ca tls.Certificate
 	// key is shared by all leaves, since generating one per host adds cost and no protection.

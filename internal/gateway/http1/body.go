@@ -14,7 +14,7 @@ import (
 
 const (
 	bufferSize = 32 << 10
-	// chunkHeader fits the size of a buffer, as four hexadecimal digits and a line end.
+	// chunkHeader is the space reserved for a chunk's size line: four hexadecimal digits and CRLF.
 	chunkHeader = 6
 	minRead     = 512
 )
@@ -51,12 +51,13 @@ func (c *Conn) Body(h *Head) Body {
 // Complete reports whether the whole body has been read from the connection.
 func (b *Body) Complete() bool { return errors.Is(b.err, io.EOF) }
 
-// Peek returns up to limit bytes that arrive within a time, without consuming them.
+// Peek returns up to limit bytes of the body without consuming them. It stops waiting for more data once within
+// has elapsed.
 func (b *Body) Peek(limit int, within time.Duration) []byte {
 	for deadline := time.Now().Add(within); b.err == nil && len(b.peeked) < limit; {
 		if _, err := b.conn.Await(time.Until(deadline)); errors.Is(err, os.ErrDeadlineExceeded) {
 			break
-		} else if err != nil && !errors.Is(err, io.EOF) { // a reset is reported only once
+		} else if err != nil && !errors.Is(err, io.EOF) { // store the error, because the kernel reports a reset only once
 			b.err = err
 			break
 		}
@@ -79,7 +80,8 @@ func (b *Body) Read(p []byte) (n int, err error) {
 	return n, b.err
 }
 
-// read blocks only until it has some data.
+// read fills p with the data that is available, blocking only until there is some. It stores any error in
+// b.err.
 func (b *Body) read(p []byte) (n int) {
 	for b.err == nil && n < len(p) && (n == 0 || b.ready()) {
 		if b.left == 0 {
@@ -145,7 +147,7 @@ func (b *Body) nextChunk() error {
 		return err
 	}
 	var trailer Head
-	_ = trailer.parseFields(text, false) // it fails only if strict
+	_ = trailer.parseFields(text, false) // cannot fail when strict is false
 	b.Trailer = trailer.Fields
 	return io.EOF
 }
@@ -156,7 +158,7 @@ func (b *Body) Send(dst io.Writer, head []byte, chunked bool, progress func(int)
 	buffer, _ := buffers.Get().(*[bufferSize]byte)
 	defer buffers.Put(buffer)
 	out := buffer[:0]
-	// The head shares a write with the body only if that does not delay it.
+	// Send the head in the same write as the body only if body data is ready, so that the head is not delayed.
 	if len(head) < bufferSize-minRead && (b.err != nil || len(b.peeked) > 0 || b.conn.Buffered()) {
 		out = append(out, head...)
 	} else if _, err := dst.Write(head); err != nil {
@@ -174,7 +176,8 @@ func (b *Body) Send(dst io.Writer, head []byte, chunked bool, progress func(int)
 	}
 }
 
-// appendPiece reads into the free capacity of out.
+// appendPiece reads the next piece of the body into the free capacity of out, with chunk framing if chunked is
+// true.
 func (b *Body) appendPiece(out []byte, chunked bool, progress func(int)) ([]byte, error) {
 	if !chunked {
 		n, err := b.Read(out[len(out):cap(out)])

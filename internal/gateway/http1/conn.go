@@ -31,7 +31,7 @@ func NewConn(c net.Conn, idle time.Duration) *Conn {
 	return conn
 }
 
-// source is the unbuffered side of a Conn.
+// source reads from a Conn's underlying connection, setting the deadline before each read.
 type source struct{ *Conn }
 
 func (s source) Read(p []byte) (int, error) {
@@ -50,7 +50,7 @@ func (c *Conn) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// ReadUntil makes all reads end at a deadline. The zero time restores the idle timeout.
+// ReadUntil sets a fixed deadline for all further reads. The zero time restores the idle timeout.
 func (c *Conn) ReadUntil(deadline time.Time) { c.until = deadline }
 
 // Await returns the next byte without consuming it. After a timeout, the connection remains usable.

@@ -33,7 +33,7 @@ var (
 // Field is a header field.
 type Field struct{ Name, Value string }
 
-// Is reports whether the field has a name, in any letter case.
+// Is reports whether the field has the given name, ignoring case.
 func (f Field) Is(name string) bool {
 	return len(f.Name) == len(name) && strings.EqualFold(f.Name, name)
 }
@@ -55,7 +55,7 @@ type Head struct {
 	connection string
 }
 
-// Get returns the value of the first field with a name.
+// Get returns the value of the first field with the given name, or "".
 func (h *Head) Get(name string) string {
 	for _, f := range h.Fields {
 		if f.Is(name) {
@@ -65,7 +65,7 @@ func (h *Head) Get(name string) string {
 	return ""
 }
 
-// Lists reports whether the Connection header has a token.
+// Lists reports whether the Connection header contains token.
 func (h *Head) Lists(token string) bool {
 	return h.connection != "" && httpguts.HeaderValuesContainsToken([]string{h.connection}, token)
 }
@@ -81,7 +81,8 @@ func AppendStatus(b []byte, status int, reason string) []byte {
 	return append(append(append(b, ' '), reason...), "\r\n"...)
 }
 
-// AppendFraming appends the field that announces a body's length, if one does.
+// AppendFraming appends the Content-Length or Transfer-Encoding field for a body's length. It appends nothing
+// for UntilClose.
 func AppendFraming(b []byte, length int64) []byte {
 	switch length {
 	case UntilClose:
@@ -165,7 +166,8 @@ func (h *Head) frame(otherwise int64) (err error) {
 			h.connection = join(h.connection, f.Value)
 		}
 	}
-	// A message with both framings may be an attempt to smuggle another one behind it.
+	// Close after a message with both Content-Length and Transfer-Encoding, which may be a request smuggling
+	// attempt.
 	h.Close = h.Lists("close") || h.Old && !h.Lists("keep-alive") || lengths != "" && encodings != ""
 	h.Length, err = bodyLength(lengths, encodings, otherwise)
 	return err

@@ -15,8 +15,8 @@ const (
 	checkEvery = time.Second
 	// forgetAfter is how long an account without slots outlives its last request.
 	forgetAfter = 30 * time.Second
-	// maxOutage is how long a tunnel continues while its slot cannot be renewed. The API's own
-	// downtime does not count toward the TTL.
+	// maxOutage is how long a tunnel may continue while its slot cannot be renewed. It can exceed the TTL,
+	// because the API does not count its own downtime toward a lease's TTL.
 	maxOutage  = time.Minute
 	retryPause = 250 * time.Millisecond
 )
@@ -26,7 +26,8 @@ type account struct {
 	token, name string
 	quota       int
 	slots       map[*Slot]struct{}
-	// ordering counts the orders in flight, and queued, by host, those that wait at the API.
+	// ordering counts the orders (API calls that acquire a slot) in flight. queued counts, by host, those that
+	// are waiting at the API for capacity.
 	ordering int
 	queued   map[string]int
 	// released lists the slots whose release the API has not confirmed.
@@ -43,7 +44,8 @@ func (b *Broker) Login(ctx context.Context, token string) error {
 	return err
 }
 
-// login requires b.mu, and unlocks it while it waits.
+// login returns the account of a token, waiting for the feed's first snapshot if necessary. It requires b.mu,
+// and unlocks it while it waits.
 func (b *Broker) login(ctx context.Context, token string) (*account, error) {
 	if a := b.accounts[token]; a != nil && b.fleet.known {
 		return a, nil
@@ -104,7 +106,7 @@ func (a *account) pendingReleases() []string {
 	return slices.Clone(a.released[:min(len(a.released), reservation.MaxIDs)])
 }
 
-// maintain renews and releases the slots of a, until a is unused or the broker stops.
+// maintain renews and releases the account's slots, until the account is unused or the broker stops.
 func (b *Broker) maintain(a *account) {
 	ticker := time.NewTicker(sweepEvery)
 	defer ticker.Stop()
@@ -129,7 +131,8 @@ func (b *Broker) maintain(a *account) {
 	}
 }
 
-// sweep releases the unused slots of a, and returns those to renew.
+// sweep releases the account's unused slots and returns those to renew. active is false once the account has
+// been removed.
 func (b *Broker) sweep(a *account) (renew []*Slot, active bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -142,11 +145,12 @@ func (b *Broker) sweep(a *account) (renew []*Slot, active bool) {
 			renew = append(renew, s)
 		}
 	}
-	b.relieve(now)
+	b.freeForAPIWaiters(now)
 	return renew, b.accounts[a.token] == a
 }
 
-// sweepSlot reports whether s is due for renewal.
+// sweepSlot releases s if it is idle and no longer worth holding, or drops it if it has gone too long without a
+// renewal. Otherwise it reports whether s is due for renewal.
 func (b *Broker) sweepSlot(s *Slot, now time.Time) (due bool) {
 	switch {
 	case !s.busy && (!b.reusable(s, now) || now.Sub(s.idleSince) > keepIdle && !b.outage()):
@@ -159,7 +163,7 @@ func (b *Broker) sweepSlot(s *Slot, now time.Time) (due bool) {
 	return false
 }
 
-// sync sends the renewals and pending releases of a, if there are any or force is true.
+// sync sends the account's renewals and pending releases to the API, if there are any or force is true.
 func (b *Broker) sync(ctx context.Context, a *account, renew []*Slot, force bool) (sent bool, err error) {
 	b.mu.Lock()
 	message, now := reservation.Sync{Release: a.pendingReleases()}, b.options.Clock.Now()
@@ -174,7 +178,7 @@ func (b *Broker) sync(ctx context.Context, a *account, renew []*Slot, force bool
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err != nil {
-		b.failed(a, err)
+		b.handleAPIError(a, err)
 		return true, err
 	}
 	a.quota, a.released = synced.Quota, a.released[len(message.Release):]
@@ -186,8 +190,9 @@ func (b *Broker) sync(ctx context.Context, a *account, renew []*Slot, force bool
 	return true, nil
 }
 
-// failed handles an error of a call with the token of a. A revoked token loses its slots.
-func (b *Broker) failed(a *account, err error) {
+// handleAPIError handles the error of an API call made with the account's token. If the token has been revoked,
+// it removes the account and drops its slots.
+func (b *Broker) handleAPIError(a *account, err error) {
 	if r := b.refusal(err); r != ErrLogin && r.Code != "forbidden" {
 		return
 	}

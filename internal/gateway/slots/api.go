@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/pkg/traffic"
 )
 
-// apiTimeout exceeds the time for which the API holds a feed request.
+// apiTimeout is longer than the time for which the API holds a long poll of the feed.
 const apiTimeout = 10 * time.Second
 
 // Refusal is an error that the gateway reports to its client.
@@ -117,7 +117,7 @@ func refusalOf(status int, body []byte) error {
 	case r.Error == codeNoMatch, r.Error == codeQuota, r.Error == codeBudget, r.Error == "credentials_unavailable":
 		return &Refusal{
 			Status: http.StatusServiceUnavailable, Code: r.Error, RetryAfter: time.Duration(r.RetryAfterSeconds) * time.Second, Final: r.Final,
-			Message: strings.Replace(r.Message, " or set waitSeconds", "", 1), // gateway clients cannot set it
+			Message: strings.Replace(r.Message, " or set waitSeconds", "", 1), // gateway clients cannot set waitSeconds
 		}
 	}
 	return fmt.Errorf("the API returned HTTP %d: %s", status, r.Message)

@@ -1,9 +1,10 @@
 // Package slots hands out the capacity of proxies to the gateway's requests.
 //
-// A slot is a lease that carries one request or tunnel at a time, so maxLeases and quotas bound
-// concurrency across all gateway replicas. The broker follows the API's feed of proxies and
-// cooldowns, selects a proxy locally, and reuses an idle slot on it. It calls the API only for
-// more capacity, and for every request that counts against a budget or decides a trial.
+// A slot is a lease that carries one request or tunnel at a time, so maxLeases and quotas bound concurrency
+// across all gateway replicas. The broker follows the API's feed of proxies and cooldowns, selects a proxy
+// locally, and reuses an idle slot on it. It sends the API an order (a request for a new slot) only when it
+// needs more capacity, and for every request that counts against a target's budget or is a trial, which tests a
+// proxy after a ban.
 package slots
 
 import (
@@ -22,7 +23,8 @@ import (
 const (
 	// maxRemembered bounds each table that has an entry per host or session.
 	maxRemembered = 1 << 13
-	// outagePause is how long after a failed API call the broker prefers the slots that it has.
+	// outagePause is how long after a failed API call the broker prefers its existing slots to ordering new
+	// ones.
 	outagePause = time.Second
 )
 
@@ -42,7 +44,7 @@ type Options struct {
 	Log     *slog.Logger
 }
 
-// Broker is safe for concurrent use.
+// Broker acquires slots from the API and assigns them to requests. It is safe for concurrent use.
 type Broker struct {
 	options Options
 	api     *api
@@ -64,8 +66,8 @@ type Broker struct {
 	tunnels map[*Slot]struct{}
 	// parked holds the tunnels without a slot, by proxy UID.
 	parked map[string]map[*Hold]struct{}
-	// owed is how many slots to free for the requests that wait at the API.
-	owed        int
+	// slotsToFree is how many slots the broker should release for the requests that are waiting at the API.
+	slotsToFree int
 	outageUntil time.Time
 }
 
@@ -79,7 +81,7 @@ func New(o Options) (*Broker, error) {
 	}, err
 }
 
-// Start enables the broker. stop releases every slot; call it after the last Put.
+// Start starts the broker's background tasks. stop releases every slot; call it after the last Put.
 func (b *Broker) Start(ctx context.Context) (stop func()) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	b.ctx = ctx
@@ -99,7 +101,8 @@ func (b *Broker) Start(ctx context.Context) (stop func()) {
 	}
 }
 
-// refusal converts an error of an API call, and notes an outage. It requires b.mu.
+// refusal converts the error of an API call to a Refusal. Any error other than a refusal by the API marks the
+// start of an outage. It requires b.mu.
 func (b *Broker) refusal(err error) *Refusal {
 	if r, ok := errors.AsType[*Refusal](err); ok {
 		return r

@@ -2,30 +2,32 @@ package slots
 
 import "time"
 
-// A pause within a response looks like its end. The more tunnels appear idle, the likelier it is that the
-// quietest one really is idle. A tunnel may therefore be closed after being silent for quietShare divided by
-// the number of idle tunnels, clamped to minQuiet and maxQuiet.
+// An idle tunnel cannot be distinguished from one that is pausing within a response. But the more tunnels
+// appear idle, the likelier it is that the quietest one really is. A tunnel may therefore be closed once it has
+// been silent for quietShare divided by the number of idle tunnels, clamped between minQuiet and maxQuiet.
 const (
 	quietShare = 10 * time.Second
 	minQuiet   = 250 * time.Millisecond
 	maxQuiet   = 2 * time.Second
-	// unsureQuiet applies to a tunnel that may not have carried a response yet.
+	// unsureQuiet is the silence required before evicting a tunnel that may not have carried a response yet.
 	unsureQuiet = 5 * time.Second
-	// parkQuiet is short, because a tunnel that was parked too early only waits for a slot.
+	// parkQuiet is the silence required before parking a tunnel. It is short, because parking too early only
+	// makes the tunnel wait for a slot.
 	parkQuiet = 20 * time.Millisecond
 )
 
 // The methods below require b.mu.
 
-// relieve frees capacity for the requests that wait at the API.
-func (b *Broker) relieve(now time.Time) {
+// freeForAPIWaiters releases idle slots and evicts idle tunnels on the proxies that requests are waiting for at
+// the API.
+func (b *Broker) freeForAPIWaiters(now time.Time) {
 	for _, p := range b.fleet.wanted {
 		for len(p.idle) > 0 {
 			b.release(p.idle[0])
-			b.owed--
+			b.slotsToFree--
 		}
 	}
-	for ; b.owed > 0; b.owed-- {
+	for ; b.slotsToFree > 0; b.slotsToFree-- {
 		victim := b.idlest(func(s *Slot) bool { return s.proxy.wanted }, now)
 		if victim == nil {
 			return
@@ -34,8 +36,8 @@ func (b *Broker) relieve(now time.Time) {
 	}
 }
 
-// evictFor frees the slot of one idle tunnel that w could use, and reports whether it did. While w
-// waits at the API, relieve does that instead.
+// evictFor frees the slot of one idle tunnel that w could use, and reports whether it did. It does nothing
+// while w's order is queued at the API, because freeForAPIWaiters handles that case.
 func (b *Broker) evictFor(w *waiter, now time.Time) bool {
 	if len(b.tunnels) == 0 || w.order == queued || time.Now().Before(w.evictAfter) {
 		return false
@@ -55,8 +57,8 @@ func (b *Broker) evictFor(w *waiter, now time.Time) bool {
 	return victim != nil
 }
 
-// evict parks the tunnel of s on a Managed proxy. On others it closes the tunnel, because vendors
-// limit open connections.
+// evict frees slot s by parking its tunnel if the proxy is Managed. On other proxies it closes the tunnel,
+// because vendors limit open connections.
 func (b *Broker) evict(s *Slot, now time.Time) {
 	if s.proxy.Managed {
 		s.hold.park(now)

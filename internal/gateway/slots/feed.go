@@ -8,10 +8,11 @@ import (
 	"example.com/fairlead/internal/pkg/reservation"
 )
 
-// minPoll limits the rate of feed requests while the state changes all the time.
+// minPoll is the minimum interval between feed requests, which limits their rate when the state changes
+// constantly.
 const minPoll = 5 * time.Millisecond
 
-// followFeed starts the feed unless it runs, and returns b.synced. It requires b.mu.
+// followFeed starts polling the feed if that is not already running, and returns b.synced. It requires b.mu.
 func (b *Broker) followFeed() <-chan struct{} {
 	if b.synced == nil {
 		b.synced = make(chan struct{})
@@ -20,8 +21,8 @@ func (b *Broker) followFeed() <-chan struct{} {
 	return b.synced
 }
 
-// poll applies updates while any account exists. The gateway has no token of its own, and every
-// token sees the same feed.
+// poll applies the feed's updates for as long as any account exists. It uses any account's token, because the
+// gateway has none of its own and every token sees the same feed.
 func (b *Broker) poll() {
 	poll := reservation.Poll{Reader: rand.Text()}
 	for a := b.feedAccount(); a != nil; a = b.feedAccount() {
@@ -29,7 +30,7 @@ func (b *Broker) poll() {
 		update, err := post[reservation.Update](b.ctx, b.api, a.token, reservation.PathFeed, poll)
 		b.mu.Lock()
 		if err != nil {
-			b.failed(a, err)
+			b.handleAPIError(a, err)
 			pause = retryPause
 		} else {
 			poll.Since = update.Cursor
@@ -42,7 +43,7 @@ func (b *Broker) poll() {
 	}
 }
 
-// feedAccount returns any account. Without one, it marks the feed as stopped.
+// feedAccount returns an arbitrary account. If there is none, it marks the feed as stopped and returns nil.
 func (b *Broker) feedAccount() *account {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -60,18 +61,18 @@ func (b *Broker) apply(u reservation.Update) {
 	}
 	for _, uid := range u.Removed {
 		if p := f.remove(uid); p != nil {
-			b.doubt(p)
+			b.markDoubtful(p)
 			b.closeTunnels(p)
 		}
 	}
 	for _, state := range u.Proxies {
 		b.update(state)
 	}
-	b.owed = f.setWanted(u.Wanted)
+	b.slotsToFree = f.setWanted(u.Wanted)
 	for _, a := range b.accounts {
-		b.owed -= len(a.released)
+		b.slotsToFree -= len(a.released)
 	}
-	b.relieve(b.options.Clock.Now())
+	b.freeForAPIWaiters(b.options.Clock.Now())
 	if !f.known {
 		f.known = true
 		close(b.synced)
@@ -81,7 +82,7 @@ func (b *Broker) apply(u reservation.Update) {
 func (b *Broker) update(state reservation.Proxy) {
 	p := b.fleet.find(state)
 	if p.Address != state.Address || p.Rotating != state.Rotating || p.MaxLeases > state.MaxLeases {
-		b.doubt(p)
+		b.markDoubtful(p)
 	}
 	for _, r := range state.Rejections {
 		if !slices.Contains(p.Rejections, r) {
@@ -108,9 +109,9 @@ func (s *Slot) exit(session string) string {
 	return reservation.SessionID(s.ID, s.Client, session, s.Exit)
 }
 
-// doubt ends the reuse of the slots on p, and has the next renewal check those in use. The feed
-// alone cannot tell that a slot is lost, because a grant may be newer than an update.
-func (b *Broker) doubt(p *proxy) {
+// markDoubtful stops the reuse of the slots on p, and makes the next renewal check whether those in use are
+// still valid. The feed alone cannot show that a slot is lost, because a grant may be newer than a feed update.
+func (b *Broker) markDoubtful(p *proxy) {
 	for s := range p.slots {
 		s.retired, s.doubtful = true, true
 	}

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/internal/pkg/selector"
 )
 
-// maxRings bounds the selectors whose proxies are cached.
+// maxRings limits the number of selectors whose matching proxies (see fleet.ring) are cached.
 const maxRings = 128
 
 // fleet is the broker's copy of the API's state, with what the gateway has observed itself.
@@ -25,9 +25,10 @@ type fleet struct {
 	// sorted holds all proxies in name order, or is nil if it must be rebuilt.
 	sorted []*proxy
 	rings  recent.Map[string, []*proxy]
-	// turns holds the proxy that each host used last. The empty host stands for new hosts.
+	// turns holds the proxy that each selector and host used last, for round-robin rotation. Hosts without an
+	// entry share the entry with an empty host.
 	turns recent.Map[turnKey, *proxy]
-	// avoided holds until when a proxy is a last resort for a host.
+	// avoided holds, for a proxy and a host, the time until which the proxy is used only as a last resort.
 	avoided recent.Map[avoidKey, time.Time]
 }
 
@@ -48,9 +49,11 @@ type proxy struct {
 	ordering int
 	// wanted is true while requests wait for this proxy at the API.
 	wanted bool
-	// fullUntil is set when other clients have the remaining capacity.
+	// fullUntil is the time until which the proxy is assumed to be full, because other clients hold its
+	// remaining capacity.
 	fullUntil time.Time
-	// avoidUntil applies to all hosts, and avoidHostsUntil is the latest entry in fleet.avoided.
+	// avoidUntil is the time until which the proxy is a last resort for all hosts. avoidHostsUntil is the
+	// latest of its times in fleet.avoided.
 	avoidUntil, avoidHostsUntil time.Time
 	// strikes counts the consecutive requests that failed here and succeeded elsewhere.
 	strikes int
@@ -91,7 +94,8 @@ func (f *fleet) remove(uid string) *proxy {
 	return p
 }
 
-// setTargets stores the target policies of a snapshot, and returns the UIDs that it lacks.
+// setTargets stores the target policies of snapshot u. It returns the UIDs of the known proxies that are
+// missing from the snapshot.
 func (f *fleet) setTargets(u reservation.Update) (missing []string) {
 	f.bans, f.budgeted = u.Bans, map[string]bool{}
 	for _, target := range u.Budgeted {
@@ -104,7 +108,8 @@ func (f *fleet) setTargets(u reservation.Update) (missing []string) {
 	return slices.Collect(maps.Keys(absent))
 }
 
-// setWanted marks the proxies that requests wait for. It returns a lower bound on those requests.
+// setWanted marks the proxies that requests are waiting for at the API. It returns a lower bound on the number
+// of those requests.
 func (f *fleet) setWanted(waiting map[string]int) (requests int) {
 	for _, p := range f.wanted {
 		p.wanted = false
@@ -136,8 +141,8 @@ func (f *fleet) ring(s *Selection) []*proxy {
 	return ring
 }
 
-// turn returns the index in ring at which the rotation of a host continues. New hosts share a
-// rotation, so that a crawl of one page per host is spread too.
+// turn returns the index in ring at which a host's round-robin rotation continues. Hosts seen for the first
+// time share one rotation, so that a crawl of one page per host is also spread across the proxies.
 func (f *fleet) turn(ring []*proxy, key turnKey) (index int, isNew bool) {
 	last, known := f.turns.Get(key)
 	if !known {

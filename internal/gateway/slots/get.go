@@ -56,7 +56,7 @@ type Request struct {
 // Use is one use of a slot.
 type Use struct {
 	*Slot
-	// Moved is why the session has another proxy than before, or empty.
+	// Moved is the reason that the session was moved to another proxy, or empty if it was not.
 	Moved string
 	// Bans are the ban rules of the target.
 	Bans []reservation.BanRule
@@ -178,13 +178,13 @@ func (b *Broker) advance(w *waiter, now time.Time) {
 		b.freeCapacity(w.account, p)
 		b.order(w, p, false)
 	default:
-		b.lackSlot(w, usable, mayOrder, now)
+		b.handleNoSlot(w, usable, mayOrder, now)
 	}
 }
 
-// lackSlot handles a request for which the broker sees neither an idle slot nor capacity. usable
-// is true if a proxy could serve it but for its capacity.
-func (b *Broker) lackSlot(w *waiter, usable, mayOrder bool, now time.Time) {
+// handleNoSlot handles a request for which the broker sees neither an idle slot nor free capacity. usable is
+// true if some proxy could serve the request if it had capacity.
+func (b *Broker) handleNoSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 	if w.order == notOrdered && (w.Hurry && usable || b.isOutOfProxies(w)) {
 		b.deliver(w, nil, ErrNoOther)
 		return
@@ -193,14 +193,16 @@ func (b *Broker) lackSlot(w *waiter, usable, mayOrder bool, now time.Time) {
 		b.advance(w, now)
 		return
 	}
-	// One of the gateway's own slots is often free before the API could respond.
+	// If usable proxies are merely busy, wait for firstPoll before ordering: one of the gateway's own slots
+	// often becomes free before the API could respond.
 	if expects := usable || w.refused != nil; mayOrder && (w.polled || w.refused != nil || !usable) {
 		b.freeCapacity(w.account, nil)
 		b.order(w, nil, expects && len(w.Exclude) == 0)
 	}
 }
 
-// takesAny is false while w expects a prompt grant on the next proxy in its rotation.
+// takesAny reports whether w accepts any suitable slot. It is false while w expects a prompt grant on the next
+// proxy in its rotation.
 func (w *waiter) takesAny(now time.Time) bool {
 	return w.order != ordered || now.Sub(w.orderedAt) > slowOrder
 }

@@ -33,7 +33,8 @@ type Hold struct {
 	slot *Slot
 }
 
-// Attach gives a slot that r obtained to a tunnel. The caller must call Release instead of Put.
+// Attach gives slot s, which was obtained with r, to a tunnel. The caller must call Hold.Release instead of
+// Put.
 func (b *Broker) Attach(r Request, s *Slot, t Tunnel) *Hold {
 	h := &Hold{broker: b, tunnel: t, session: r.Session, request: Request{Token: r.Token, Selection: r.Selection, Host: r.Host, only: s.Proxy.UID}}
 	h.attach(s)
@@ -117,7 +118,8 @@ func (h *Hold) close(abort bool) {
 	}
 }
 
-// closeTunnels closes the tunnels on p to hosts that banned it, and the parked ones that could not resume.
+// closeTunnels closes the tunnels through p whose target has banned p, and the parked tunnels that could not
+// resume because p is unavailable or cooling down.
 func (b *Broker) closeTunnels(p *proxy) {
 	for s := range p.slots {
 		if s.hold != nil && p.Cooldowns[s.hold.request.Host] == reservation.Banned {

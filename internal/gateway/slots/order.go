@@ -13,9 +13,9 @@ type orderState int
 
 const (
 	notOrdered orderState = iota
-	// ordered expects a prompt response.
+	// ordered means that an order is in flight and a prompt response is expected.
 	ordered
-	// queued waits at the API for up to a second.
+	// queued means that the order waits at the API for capacity, for up to a second.
 	queued
 )
 
@@ -72,7 +72,7 @@ func (b *Broker) countOrder(w *waiter, p *proxy, n int) {
 	}
 }
 
-// refused fails w if waiting cannot help, and otherwise schedules its next step.
+// refused handles a refused order. It fails w if waiting cannot help, and otherwise schedules w's next step.
 func (b *Broker) refused(w *waiter, r *Refusal, waited bool) {
 	if w.finished {
 		return

@@ -38,7 +38,8 @@ func (b *Broker) boundProxy(w *waiter) *proxy {
 	return b.fleet.proxies[w.only]
 }
 
-// consider is pick for one proxy.
+// consider checks one proxy for pick, and has the same results: an idle slot, or else p if a new slot can be
+// ordered on it, and whether p is usable at all.
 func (b *Broker) consider(w *waiter, p *proxy, mayOrder bool, now time.Time) (*Slot, *proxy, bool) {
 	if !b.suits(w, p, now) {
 		return nil, nil, false
@@ -75,8 +76,8 @@ func (b *Broker) accepts(w *waiter, s *Slot, now time.Time) bool {
 	return w.owns(s) && b.suits(w, s.proxy, now) && b.mayReuse(w, s.proxy) && w.selects(s.proxy) && w.takesAny(now)
 }
 
-// isOutOfProxies reports whether w is restricted to proxies of which none could serve it, not even
-// as a last resort.
+// isOutOfProxies reports whether w's exclusions, or its restriction to one proxy, leave no proxy that could
+// serve it, even as a last resort.
 func (b *Broker) isOutOfProxies(w *waiter) bool {
 	return (len(w.Exclude) > 0 || w.only != "") && !slices.ContainsFunc(b.fleet.ring(w.Selection), w.allows)
 }
@@ -85,7 +86,8 @@ func (b *Broker) suits(w *waiter, p *proxy, now time.Time) bool {
 	return w.allows(p) && !b.fleet.avoids(p, w.Host, now)
 }
 
-// mayReuse is false if the API must grant each request: for a budget, or for a trial.
+// mayReuse reports whether w may reuse a slot on p. It is false if the API must grant each request, because the
+// target has a budget or the proxy has a cooldown or a trial due.
 func (b *Broker) mayReuse(w *waiter, p *proxy) bool {
 	return !b.fleet.budgeted[w.Host] && p.Cooldowns[w.Host] == ""
 }

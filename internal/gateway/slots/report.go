@@ -10,11 +10,12 @@ import (
 )
 
 const (
-	// feedLag is how long a reported proxy is avoided by concurrent requests, until the feed has the cooldown.
+	// feedLag is how long a reported proxy is avoided locally, to cover the time until the feed delivers its
+	// cooldown.
 	feedLag = 500 * time.Millisecond
 	// suspectFor is how long a proxy is a last resort after it failed where another succeeded.
 	suspectFor = 30 * time.Second
-	// maxStrikes such failures in a row make it a last resort for all hosts.
+	// maxStrikes is how many such failures in a row make a proxy a last resort for all hosts.
 	maxStrikes = 3
 	// unreachableFor matches the time for which the API hides an unreachable proxy.
 	unreachableFor = 15 * time.Second
@@ -29,7 +30,8 @@ type reportBody struct {
 	RetryAfterSeconds int64         `json:"retryAfterSeconds,omitempty"`
 }
 
-// Report sends a report on s and waits for it, so that it applies to the client's next request.
+// Report sends a report on s to the API. It waits for the response, so that the report is in effect for the
+// client's next request.
 func (b *Broker) Report(ctx context.Context, s *Slot, r client.Report) {
 	if !b.anticipate(s, r) {
 		return
@@ -59,8 +61,8 @@ func (b *Broker) anticipate(s *Slot, r client.Report) bool {
 	return true
 }
 
-// Served records that s served host after the suspects had failed to. That is evidence against
-// them, but only enough to prefer other proxies: withdrawing a proxy is left to the prober.
+// Served records that s served host after the suspects had failed to do so. The suspects' proxies then become a
+// last resort for that host. They are not reported to the API: withdrawing a proxy is left to the prober.
 func (b *Broker) Served(s *Slot, host string, suspects []*Slot) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -76,7 +78,7 @@ func (b *Broker) Served(s *Slot, host string, suspects []*Slot) {
 	}
 }
 
-// IsLast reports whether no proxy but that of s could serve r.
+// IsLast reports whether the proxy of s is the only one that could serve r.
 func (b *Broker) IsLast(r Request, s *Slot) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

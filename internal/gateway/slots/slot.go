@@ -10,15 +10,16 @@ import (
 const (
 	// keepIdle is how long an unused slot holds its capacity if no one else wants it.
 	keepIdle = 2 * time.Second
-	// maxAge bounds the reuse of a slot, and so how late a changed login takes effect.
+	// maxAge is how long a slot may be reused. It also bounds the delay before changed proxy credentials take
+	// effect.
 	maxAge = 30 * time.Second
 	// briefAge replaces maxAge for sessions, which another replica may move, and for tokens with
 	// a quota, which another replica may need.
 	briefAge = time.Second
 	// contendedAge replaces maxAge while requests wait for the proxy at the API.
 	contendedAge = 250 * time.Millisecond
-	// quotaUses bounds the reuse of a slot by a token at its quota, which can reach another proxy
-	// only by giving up a slot.
+	// quotaUses is how many times a token at its quota may use one slot. Such a token can rotate to another
+	// proxy only by releasing a slot.
 	quotaUses = 4
 	// maxOffers bounds the waiters that are considered for a free slot. The others poll.
 	maxOffers = 128
@@ -38,7 +39,8 @@ type Slot struct {
 	granted, renewed, idleSince time.Time
 	uses                        int
 	busy                        bool
-	// retired slots are released after their current use. doubtful ones may be lost.
+	// A retired slot is released after its current use. A doubtful slot may no longer be valid, and is renewed
+	// at the next sweep to find out.
 	retired, doubtful bool
 	// hold is set while the slot carries a tunnel.
 	hold *Hold
@@ -51,7 +53,7 @@ type bindingKey struct {
 	selector, session, host string
 }
 
-// binding caches the API's choice for a bindingKey.
+// binding caches the proxy and exit that the API chose for a bindingKey.
 type binding struct {
 	key   bindingKey
 	proxy *proxy
@@ -130,7 +132,7 @@ func (s *Slot) maxAge() time.Duration {
 	return maxAge
 }
 
-// release ends s in the background. The API still accepts reports on it.
+// release drops s and releases its lease in the background. The API still accepts reports on a released lease.
 func (b *Broker) release(s *Slot) {
 	if !b.drop(s) {
 		return
@@ -149,7 +151,7 @@ func (b *Broker) lose(s *Slot) {
 	}
 }
 
-// drop reports whether s was still held.
+// drop removes s from its account and proxy, and reports whether it was still held.
 func (b *Broker) drop(s *Slot) bool {
 	if _, held := s.account.slots[s]; !held {
 		return false

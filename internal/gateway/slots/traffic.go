@@ -46,7 +46,7 @@ func (b *Broker) takeBatches() (batches []batch) {
 	return batches
 }
 
-// sendBatches returns the batches to retry.
+// sendBatches sends the batches in order, and returns those that must be retried.
 func (b *Broker) sendBatches(ctx context.Context, batches []batch) []batch {
 	for i, next := range batches {
 		token := b.anyToken()

@@ -103,7 +103,8 @@ func (p *Pool) open(ctx context.Context, c *Conn) error {
 	return nil
 }
 
-// dial blames the proxy unless the gateway's resolver or resources failed.
+// dial opens a TCP connection to a proxy. A failure is an UnreachableError, unless it was caused by DNS,
+// cancellation or the gateway's own resource limits.
 func dial(ctx context.Context, address string) (*net.TCPConn, error) {
 	// Idle timeouts make TCP keep-alive unnecessary, and it costs four system calls.
 	conn, err := (&net.Dialer{Timeout: dialTimeout, KeepAlive: -1}).DialContext(ctx, "tcp", address)

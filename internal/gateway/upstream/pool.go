@@ -19,7 +19,7 @@ const (
 	keepIdle        = 30 * time.Second
 	maxIdle         = 2048
 	maxIdlePerProxy = 256
-	// maxRoots bounds the parsed CA bundles.
+	// maxRoots limits the cache of parsed CA bundles.
 	maxRoots = 64
 )
 
@@ -41,7 +41,7 @@ type Pool struct {
 	roots   recent.Map[string, *x509.CertPool]
 }
 
-// connections are those of one proxy.
+// connections holds the connections to one proxy.
 type connections struct {
 	open map[*Conn]struct{}
 	// idle has the most recently used connection last.
@@ -101,8 +101,9 @@ func (p *Pool) surplus(proxy *reservation.Proxy) *Conn {
 	return nil
 }
 
-// Reuse returns an idle connection, or nil. The peer may close one at any time, so the caller
-// must be able to repeat its request unless check is true.
+// Reuse returns an idle connection with route r, or nil. If check is true, it first verifies that the peer has
+// not closed the connection. Otherwise it may skip that check, and the caller must be able to repeat its
+// request.
 func (p *Pool) Reuse(uid string, r *Route, check bool) *Conn {
 	for {
 		c := p.takeIdle(uid, r)

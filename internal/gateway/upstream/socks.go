@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/internal/gateway/socks"
 )
 
-// socks performs the client's side of RFC 1928 and RFC 1929. It tells a failed login from a
-// failed connection to the target, which golang.org/x/net/proxy does not.
+// socks performs the client's side of RFC 1928 and RFC 1929. Unlike golang.org/x/net/proxy, it distinguishes a
+// failed login from a failed connection to the target.
 func (c *Conn) socks() error {
 	if err := c.socksLogin(); err != nil {
 		return UnreachableError{fmt.Errorf("SOCKS login: %w", err)}

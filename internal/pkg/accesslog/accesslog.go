@@ -16,10 +16,10 @@ import (
 )
 
 const (
-	// queued is how many entries may await a slow disk before further ones are dropped.
-	queued = 8192
-	// maxWrite is the size beyond which no line is added to a write. Writes end at line breaks, so
-	// several processes can append to one file.
+	// queueSize is how many entries may wait for a slow disk before further ones are dropped.
+	queueSize = 8192
+	// maxWrite is the buffer size at which lines are flushed. Every write ends at a line break, so several
+	// processes can append to one file.
 	maxWrite = 64 << 10
 )
 
@@ -27,7 +27,7 @@ const (
 type Entry struct {
 	// Event is request or tunnel for a gateway, and acquire, renew, release or report for a lease.
 	Event string `json:"event"`
-	// Start and End enclose the use. For acquire and renew, End is when the lease will expire.
+	// Start and End are when the use began and ended. For acquire and renew, End is when the lease will expire.
 	Start Time `json:"start"`
 	End   Time `json:"end"`
 	// Client is the token's name, and Remote the address that it connected from.
@@ -73,7 +73,7 @@ func Open(path string, log *slog.Logger) (*Log, error) {
 		return nil, nil
 	}
 	l := &Log{
-		path: path, log: log, entries: make(chan Entry, queued),
+		path: path, log: log, entries: make(chan Entry, queueSize),
 		stop: make(chan struct{}), stopped: make(chan struct{}), warning: rate.Sometimes{Interval: time.Minute},
 	}
 	if err := l.reopen(); err != nil {
@@ -83,7 +83,8 @@ func Open(path string, log *slog.Logger) (*Log, error) {
 	return l, nil
 }
 
-// Write never blocks. If the file cannot keep up, it drops the entry and logs a warning.
+// Write queues an entry and never blocks. If the file cannot keep up, the entry is dropped and a warning is
+// logged.
 func (l *Log) Write(e Entry) {
 	select {
 	case l.entries <- e:
@@ -139,7 +140,7 @@ func (l *Log) flush(lines *bytes.Buffer) {
 	}
 }
 
-// reopen opens the file unless the path still names the open one.
+// reopen opens the file at l.path, unless that is the file that is already open.
 func (l *Log) reopen() error {
 	if l.path == "-" {
 		l.file = os.Stdout

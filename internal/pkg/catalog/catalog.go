@@ -60,8 +60,8 @@ type Field struct {
 	Description string `json:"description,omitempty" yaml:"description"`
 }
 
-// Load returns the entries of file, if one is named, followed by the built-in entries whose IDs
-// it does not use.
+// Load returns the entries in file, followed by the built-in entries that file does not override by ID. If file
+// is empty, it returns only the built-in entries.
 func Load(file string) ([]Entry, error) {
 	entries, err := parse(builtin)
 	if err != nil || file == "" {
@@ -112,7 +112,8 @@ func parse(data []byte) (entries []Entry, err error) {
 	}
 }
 
-// explain adds the invisible characters that commonly cause a YAML error.
+// explain adds a hint to a YAML error if data contains a tab or a no-break space, which commonly cause such
+// errors.
 func explain(data []byte, err error) error {
 	if i := bytes.IndexAny(data, "\t\u00a0"); i >= 0 {
 		return fmt.Errorf("%w (line %d has a tab or a no-break space; use plain spaces)", err, 1+bytes.Count(data[:i], []byte("\n")))
@@ -136,7 +137,7 @@ func (e *Entry) complete() error {
 			return fmt.Errorf("field %q needs a dotted key and a type of string, number or boolean", f.Key)
 		}
 		if node, err := f.node(string(f.Default)); err == nil && f.Default != "" {
-			f.Default = Scalar(node.Value) // spells yes and True as true
+			f.Default = Scalar(node.Value) // normalize booleans, so that yes and True become true
 		}
 	}
 	text, err := e.Definition(e.ID, Install{})

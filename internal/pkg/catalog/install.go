@@ -63,8 +63,8 @@ type file struct {
 	ManualSync      bool       `yaml:"manualSync,omitempty"`
 }
 
-// Definition returns the text of a definition file. It checks the fields and values; the caller
-// validates the whole.
+// Definition returns the text of a definition file for this entry and form. It validates only the form's fields
+// and values; the caller must validate the resulting definition.
 func (e *Entry) Definition(name string, in Install) (string, error) {
 	values, err := e.values(in)
 	if err != nil {
@@ -93,7 +93,8 @@ func (e *Entry) Definition(name string, in Install) (string, error) {
 	return text.String(), err
 }
 
-// values adds the fields to the user's YAML nodes, which preserves comments and spelling.
+// values merges the form's fields into the user's values YAML. It works on YAML nodes, to preserve the user's
+// comments and formatting.
 func (e *Entry) values(in Install) (*yaml.Node, error) {
 	values, err := parseValues(in.ValuesYAML)
 	if err != nil {
@@ -139,7 +140,7 @@ func parseValues(text string) (*yaml.Node, error) {
 	}
 }
 
-// decimal excludes leading zeros, which YAML reads as octal.
+// decimal matches a number without leading zeros, which YAML would read as octal.
 var decimal = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?$`)
 
 func (f Field) node(text string) (*yaml.Node, error) {

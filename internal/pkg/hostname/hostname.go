@@ -63,7 +63,7 @@ func splitPort(text string) (name string, address netip.Addr, ok bool) {
 	return name, netip.Addr{}, true
 }
 
-// parseAddress rejects zones, which are meaningful on one machine only.
+// parseAddress parses an IP address. It rejects IPv6 zones, which are meaningful only on one machine.
 func parseAddress(text string) (netip.Addr, bool) {
 	address, err := netip.ParseAddr(text)
 	return address, err == nil && address.Zone() == ""
@@ -95,7 +95,7 @@ func asciiName(name string) (string, bool) {
 			return "", false
 		}
 	}
-	// A name that ends in a number is a malformed address.
+	// A name whose last label is a number is a malformed IP address.
 	_, err := strconv.ParseUint(labels[len(labels)-1], 10, 64)
 	return name, len(name) <= maxName && err != nil
 }

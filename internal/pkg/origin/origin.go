@@ -18,7 +18,7 @@ import (
 const (
 	// Annotation holds an Origin as JSON.
 	Annotation = crawl.AnnotationOrigin
-	// AnnotationSkipWait "true" ends the Wait of a restored object.
+	// AnnotationSkipWait, when set to "true", stops a restored object from waiting for the rest of its backup.
 	AnnotationSkipWait = "fairlead.example.com/skip-restore-wait"
 	// Wait is how long after its creation a restored object waits for the rest of its backup.
 	Wait = 10 * time.Minute
@@ -33,7 +33,7 @@ type Origin struct {
 	// Name includes the namespace, if there is one.
 	Name string    `json:"name"`
 	UID  types.UID `json:"uid"`
-	// Cluster is the ID on the instances of a Proxy. It is empty for other kinds.
+	// Cluster is the cluster ID that a Proxy's instances are tagged with. It is empty for other kinds.
 	Cluster string `json:"cluster,omitempty"`
 }
 
@@ -61,21 +61,21 @@ func Set(o metav1.Object, uid types.UID, cluster string) bool {
 	return true
 }
 
-// IsCopy reports whether o was restored from another object of its name.
+// IsCopy reports whether o was restored from an earlier object with the same name.
 func IsCopy(o metav1.Object) bool {
 	uid := Of(o).UID
 	return uid != "" && uid != o.GetUID()
 }
 
-// MayWait reports whether o, if it is a copy, still waits for the rest of its backup.
+// MayWait reports whether o, assuming that it is a restored copy, should still wait for the rest of its backup.
 func MayWait(o metav1.Object, now time.Time) bool {
 	return o.GetAnnotations()[AnnotationSkipWait] != "true" && now.Before(WaitEnd(o))
 }
 
-// WaitEnd returns the end of the Wait of o.
+// WaitEnd returns the time at which o stops waiting for the rest of its backup.
 func WaitEnd(o metav1.Object) time.Time { return o.GetCreationTimestamp().Add(Wait) }
 
-// WaitRemedy is the end of a status message about a Wait.
+// WaitRemedy returns text for the end of a status message, which says when the wait ends and how to skip it.
 func WaitRemedy(o metav1.Object) string {
 	return "the wait ends at " + WaitEnd(o).UTC().Format(time.TimeOnly) + " UTC, or with the annotation " + AnnotationSkipWait + "=true"
 }

@@ -1,4 +1,4 @@
-// Package placeholder fills in the login of a rotating endpoint, such as
+// Package placeholder fills in the placeholders in the credentials of a rotating proxy, such as the user name
 // "bob-country-{country}-session-{session}".
 package placeholder
 
@@ -12,11 +12,13 @@ import (
 	"strings"
 )
 
-// Session is the name of the placeholder that keeps one exit address.
+// Session is the name of the placeholder that selects an exit address: connections with the same value share
+// one.
 const Session = "session"
 
 const (
-	// sessionBytes gives eight characters, the only length that all common vendors accept.
+	// sessionBytes yields a session ID of eight hexadecimal characters, the only length that all common vendors
+	// accept.
 	sessionBytes = 4
 	maxValue     = 64
 )

@@ -29,8 +29,8 @@ import (
 // maxNameLength is the limit in the ProxyPool CRD.
 const maxNameLength = 50
 
-// AnnotationBy holds "<revision> <caller>" on a ProxyPool: who replaces the list that has this
-// status.list.revision. It does not apply to any later revision.
+// AnnotationBy records on a ProxyPool who replaced its list, as "<revision> <caller>". The revision is the
+// status.list.revision of the list being replaced, so the annotation does not apply to later replacements.
 const AnnotationBy = "crawl.example.com/list-replaced-by"
 
 const (
@@ -43,7 +43,8 @@ type RefusedError string
 
 func (e RefusedError) Error() string { return string(e) }
 
-// Import is one import. Settings with a zero value retain the pool's, except for Format.
+// Import holds the settings of one import. A setting with a zero value leaves the existing pool's setting
+// unchanged, except for Format.
 type Import struct {
 	Namespace, Name          string
 	Scheme, Format, ProbeURL string
@@ -84,7 +85,8 @@ func Fit(data []byte) ([]byte, error) {
 	var compressed bytes.Buffer
 	w := gzip.NewWriter(&compressed)
 	_, err := w.Write(data)
-	// A list is decompressed only once, so one that starts with gzip's magic number cannot shrink.
+	// A list is decompressed only once when it is read, so one that is already gzipped cannot be compressed
+	// again.
 	if err = errors.Join(err, w.Close()); err == nil && (compressed.Len() > corev1.MaxSecretSize || bytes.HasPrefix(data, compressed.Bytes()[:2])) {
 		err = errors.New("the list exceeds a Secret's 1 MiB even when compressed; split it, or use list.url")
 	}
@@ -129,7 +131,7 @@ func (i *Import) CheckRotating(rotating bool) error {
 	return RefusedError(i.placeholder + "; " + i.RotatingRemedy)
 }
 
-// Store writes the list that Read accepted, and the pool. A dry run only has Kubernetes validate both.
+// Store writes the pool and the list that Read accepted. With dryRun, Kubernetes only validates them.
 func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Stored, error) {
 	// The pool is validated first, so that a rejected one leaves the Secret unchanged.
 	pool, result, err := i.writePool(ctx, client.NewDryRunClient(c))
@@ -152,7 +154,7 @@ func (i *Import) Store(ctx context.Context, c client.Client, dryRun bool) (Store
 		}
 		annotated = i.Who != "" && pool.Status.List != nil && !bytes.Equal(secret.Data[ref.Key], i.data)
 		secret.Data[ref.Key] = i.data
-		if annotated { // before the Secret is written, so that the pool cannot load the list first
+		if annotated { // annotate before writing the Secret, so that the pool cannot load the new list first
 			return i.annotate(ctx, c, new(pool.Status.List.Revision+" "+i.Who))
 		}
 		return nil
@@ -184,7 +186,8 @@ func (i *Import) writePool(ctx context.Context, c client.Client) (*crawl.ProxyPo
 			return errNoListSecret
 		}
 		pool.Spec.List.Scheme = cmp.Or(crawl.Scheme(i.Scheme), pool.Spec.List.Scheme)
-		// Unlike the other settings, the format describes this file, which has been checked with it.
+		// Always overwrite the format, unlike the other settings: it describes this list, which was parsed with
+		// it.
 		pool.Spec.List.Format = i.Format
 		t := &pool.Spec.Template.Spec
 		t.MaxLeases, t.Attributes = cmp.Or(i.MaxLeases, t.MaxLeases), labels.Merge(t.Attributes, i.Attributes)

@@ -14,16 +14,16 @@ import (
 const (
 	// LabelVerdicts marks the Secret that holds a pool's Verdicts.
 	LabelVerdicts = "probe.crawl.example.com/verdicts"
-	// Passed is the verdict on a healthy member. Any other is the reason of a failure.
+	// Passed is the verdict on a healthy member. Any other verdict is the reason for the probe's failure.
 	Passed = "Healthy"
 
-	// idLength is the part of a UID that identifies a member. 20,000 of them take 260 KB.
+	// idLength is how many trailing characters of a UID identify a member. 20,000 such IDs take 260 KB.
 	idLength = 12
 )
 
-// Verdicts are the probe results of a pool's bulk members whose status has none yet. They make
-// a member leasable long before its workflow runs, at one write per pool instead of per member.
-// They are stored in a Secret only because every component already watches labelled Secrets.
+// Verdicts hold the probe results of a pool's bulk members (see Proxy.Bulk) whose status has no result yet.
+// They make a member leasable long before its workflow runs, with one write per pool instead of one per member.
+// They are stored in a Secret only because every component already watches labeled Secrets.
 type Verdicts map[string]string
 
 // VerdictsName returns the name of the Secret that holds the Verdicts of a pool.
@@ -67,7 +67,8 @@ func (v Verdicts) Of(p *crawl.Proxy) string { return v[idOf(p)] }
 // Set records a verdict on p.
 func (v Verdicts) Set(p *crawl.Proxy, verdict string) { v[idOf(p)] = verdict }
 
-// Apply returns p, or a shallow copy with the status that its workflow is going to write.
+// Apply returns a shallow copy of p with the status that its workflow will write for the verdict. If no verdict
+// applies, it returns p itself.
 func (v Verdicts) Apply(p *crawl.Proxy) *crawl.Proxy {
 	verdict := v.Of(p)
 	if verdict == "" || !AwaitsVerdict(p) {

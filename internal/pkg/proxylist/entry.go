@@ -26,7 +26,8 @@ var (
 	rangeSuffix  = regexp.MustCompile(`:\d+(-\d+)/?$`)
 	// escapeBraces lets url.Parse accept login placeholders such as {session}.
 	escapeBraces = strings.NewReplacer("{", "%7B", "}", "%7D")
-	// The last label is not numeric, which excludes malformed IPv4 addresses.
+	// hostName matches a DNS name. Its last label must contain a letter, which excludes malformed IPv4
+	// addresses.
 	hostName = regexp.MustCompile(`^([a-z0-9_-]{1,63}\.)*[a-z0-9_-]*[a-z][a-z0-9_-]*$`)
 )
 
@@ -87,7 +88,8 @@ func parseURL(text string) (item, bool) {
 	e, err := parseAddress(u.Host + lastPort)
 	e.Scheme, e.Username = u.Scheme, u.User.Username()
 	e.Password, _ = u.User.Password()
-	// scheme://host:port@user:1234 is a valid URL too.
+	// scheme://host:port@user:1234 also parses as a URL. Reject this reading if the user looks more like a host
+	// than the host does.
 	other, otherErr := newItem(e.Username, e.Password)
 	return e, err == nil && (otherErr != nil || hostRank(other.Host) <= hostRank(e.Host))
 }
@@ -100,7 +102,7 @@ func parseWithProtocolField(text string) (item, error) {
 		if !isProtocol(split[0]) {
 			continue
 		}
-		// In http:password@host:port, the protocol's name is the user.
+		// Require both a user and a password, or neither: in http:password@host:port, "http" is the user name.
 		if e, err := parseBare(split[1]); err == nil && (e.Username == "") == (e.Password == "") {
 			e.Scheme = split[0]
 			return e, nil
@@ -109,8 +111,9 @@ func parseWithProtocolField(text string) (item, error) {
 	return parseBare(text)
 }
 
-// parseBare tries each field order and picks the one whose host has the highest hostRank. Between single-label
-// names, the more common order wins. Any other tie is errAmbiguous.
+// parseBare parses an entry without a scheme. It tries each field order and picks the one whose host has the
+// highest hostRank. If the tied hosts are single-label names, the more common order wins. Any other tie is
+// errAmbiguous.
 func parseBare(text string) (item, error) {
 	best, err := parseAddressFirst(text)
 	tied := false

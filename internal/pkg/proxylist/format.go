@@ -51,7 +51,8 @@ func parseFormat(text, defaultScheme string) (*format, error) {
 	return f, nil
 }
 
-// classify makes the other fields attributes, unless one may be a misspelled password.
+// classify treats the fields other than the address, scheme and login as attributes. It returns an error if one
+// of them may be a misspelled password field.
 func (f *format) classify() error {
 	for i, name := range f.names {
 		switch k := f.kinds[i]; {
@@ -110,7 +111,8 @@ func (f *format) parseLine(line string, withheld func(*table, int)) (item, error
 	return e, err
 }
 
-// split accepts any CSV separator, because a spreadsheet's choice depends on the locale.
+// split splits a CSV line into cells. It accepts any common separator, because a spreadsheet's choice depends
+// on the locale.
 func (f *format) split(line string) row {
 	for _, separator := range ",;\t|" {
 		if cells := splitCells(line, separator); len(cells) > max(f.host, f.port, 1) || len(cells) == len(f.names) {
@@ -122,7 +124,8 @@ func (f *format) split(line string) row {
 	return splitCells(line, ',')
 }
 
-// restrict ignores the unrecognized columns of t, except those that f names.
+// restrict marks the unrecognized and confidential columns of t as ignored. Unrecognized columns that f names
+// become attributes instead.
 func (f *format) restrict(t *table) {
 	for i, k := range t.kinds {
 		if k == unrecognized && slices.Contains(f.names, t.names[i]) {

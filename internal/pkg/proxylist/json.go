@@ -12,7 +12,8 @@ import (
 	"strings"
 )
 
-// jsonStart excludes lines such as "[::1]:80" and "{session}:password@host:80".
+// jsonStart matches the start of a JSON list, but not lines such as "[::1]:80" and
+// "{session}:password@host:80".
 var jsonStart = regexp.MustCompile(`^\s*(\[\s*(["{\[\]]|$)|\{\s*["}])`)
 
 // plainKey matches the keys that messages may quote. Others may be data, such as an entry with its login.
@@ -27,7 +28,7 @@ func (p *parser) parseJSON(text string) error {
 		var document any
 		if err := d.Decode(&document); errors.Is(err, io.EOF) {
 			break
-		} else if err != nil { // the error may quote the input
+		} else if err != nil { // do not wrap the error, which may quote the input
 			return errors.New("the list is not valid JSON; it may be cut off")
 		}
 		p.walk(document, Entry{})
@@ -35,7 +36,7 @@ func (p *parser) parseJSON(text string) error {
 	return nil
 }
 
-// walk finds the entries in value. outer has the scheme and login that enclosing objects state.
+// walk adds the entries found in value. outer holds the scheme and login inherited from enclosing objects.
 func (p *parser) walk(value any, outer Entry) {
 	add := func(e item, err error) {
 		e.Scheme = cmp.Or(e.Scheme, outer.Scheme)
@@ -132,7 +133,8 @@ func quoteKeys(keys []string) []string {
 	return quoted
 }
 
-// nestedCell also reads the code of a GeoIP record's country: {"country": {"iso_code": "NL"}}.
+// nestedCell is like cellOf, but also reads the country code of a GeoIP record: {"country": {"iso_code":
+// "NL"}}.
 func nestedCell(key string, value any) string {
 	if country, ok := value.(map[string]any); ok && key == "country" {
 		return cmp.Or(cellOf(country["iso_code"]), cellOf(country["code"]))

@@ -34,7 +34,8 @@ func splitItems(line string) []string {
 				valid, qualified = valid+1, qualified+min(1, hostRank(e.Host))
 			}
 		}
-		// Beside a qualified host, "alice:1234" is a login.
+		// If exactly one part has a qualified host, a part such as "alice:1234" is its login and not a second
+		// entry.
 		if _, err := parseItem(line); valid > 1 && qualified != 1 || err != nil && valid == len(parts) && valid == 1 {
 			return parts
 		}
@@ -64,7 +65,7 @@ func parseLine(line string) (item, error) {
 	return e, err
 }
 
-// suggestFormat replaces errExtraFields by an error with a format that fits cells.
+// suggestFormat replaces errExtraFields with an error that suggests a format for these cells.
 func suggestFormat(err error, cells []string, host string) error {
 	at := slices.IndexFunc(cells, func(cell string) bool { return strings.Contains(strings.ToLower(cell), host) })
 	if !errors.Is(err, errExtraFields) || at < 0 {
@@ -149,7 +150,8 @@ func takeAddress(cells []string) (best item, rest []string, found bool) {
 	return best, rest, found
 }
 
-// hostAndPort accepts a scheme, a login or the same port in the host's cell.
+// hostAndPort parses an address from separate host and port cells. The host's cell may also contain a scheme, a
+// login or a repeated port.
 func hostAndPort(host, port string) (item, error) {
 	e, err := newItem(host, port)
 	if !errors.Is(err, errHost) {

@@ -57,10 +57,10 @@ type List struct {
 	// Invalid counts the lines that could not be parsed, and Errors describes the first 20.
 	Invalid int
 	Errors  []string
-	// Withheld has the numbers, from 1, of the columns that did not become attributes because
-	// they may hold a credential.
+	// Withheld lists the 1-based numbers of the columns that did not become attributes because they may hold a
+	// credential.
 	Withheld []int
-	// WithheldKeys has the same for JSON, as quoted keys.
+	// WithheldKeys is like Withheld for a JSON list, and holds quoted keys.
 	WithheldKeys []string
 }
 
@@ -162,7 +162,7 @@ func (p *parser) parseLines(text string) {
 
 func (p *parser) parse(line string) {
 	if p.format != nil {
-		// Only a header has no digit, since an entry has a port.
+		// Skip leading lines without a digit. They must be headers, because every entry has a port.
 		if strings.ContainsAny(line, "0123456789") || len(p.seen) > 0 {
 			p.add(p.parseText(line))
 		}

@@ -13,7 +13,7 @@ import (
 const (
 	// maxAttributeBytes is the longest value that a lease selector can match.
 	maxAttributeBytes = 253
-	// maxCodeBytes is the length of a value, such as a country code, that is too short for a password.
+	// maxCodeBytes is the length up to which a value, such as a country code, is too short to be a password.
 	maxCodeBytes = 3
 )
 
@@ -97,7 +97,8 @@ func (r row) cell(i int) string {
 	return r[i]
 }
 
-// parseRow calls withheld for each column that does not become an attribute although it has a value.
+// parseRow parses one row into an entry. It calls withheld for each non-empty column that does not become an
+// attribute because it may hold a credential.
 func (t *table) parseRow(r row, withheld func(t *table, column int)) (item, error) {
 	if r == nil {
 		return item{}, errors.New("a quoted cell does not end on this line")
@@ -206,8 +207,9 @@ func isFlag(value string) bool {
 	return slices.Contains([]string{"true", "false", "yes", "no"}, strings.ToLower(value))
 }
 
-// attributes are visible to every API client. An unrecognized column therefore becomes one only
-// if the login is known to be elsewhere.
+// attributes returns the row's remaining columns as attributes. Attributes are visible to every API client, so
+// an unrecognized column becomes one only if the login is known to be elsewhere or the value cannot be a
+// credential.
 func (t *table) attributes(r row, password string, loginKnown bool, withheld func(*table, int)) (map[string]string, error) {
 	attributes := map[string]string{}
 	for i, name := range t.names {

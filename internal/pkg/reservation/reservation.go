@@ -28,7 +28,8 @@ type Order struct {
 	selector.Terms
 	Target  string `json:"target"`
 	Session string `json:"session,omitempty"`
-	// From is the namespace/name of the preferred proxy. The following ones are tried in name order.
+	// From is the namespace/name of the preferred proxy. If it cannot be granted, the proxies after it are
+	// tried in name order.
 	From string `json:"from,omitempty"`
 	// Only restricts the order to the proxy with this UID.
 	Only string `json:"only,omitempty"`
@@ -49,10 +50,10 @@ type Grant struct {
 	Endpoint Endpoint `json:"endpoint"`
 	// ExitIP is the address that the latest probe saw. A rotating proxy has none.
 	ExitIP string `json:"exitIP,omitempty"`
-	// Exit numbers the exit addresses that the session has had on a rotating proxy.
+	// Exit is the sequence number of the session's current exit address on a rotating proxy.
 	Exit         int    `json:"exit,omitempty"`
 	SessionMoved string `json:"sessionMoved,omitempty"`
-	// Trial decides whether a ban is over, and serves only one request.
+	// Trial marks a reservation that tests whether a ban is over. It serves only one request.
 	Trial bool `json:"trial,omitempty"`
 }
 
@@ -108,7 +109,7 @@ type Cursor struct {
 
 // Poll requests the changes since a cursor, and confirms that the reader has applied those before it.
 type Poll struct {
-	// Reader is a random name of the gateway.
+	// Reader is a random ID of the polling gateway.
 	Reader string `json:"reader"`
 	Since  Cursor `json:"since"`
 }
@@ -123,7 +124,7 @@ type Update struct {
 	// Budgeted lists the targets for which every request needs its own grant.
 	Budgeted []string             `json:"budgeted,omitempty"`
 	Bans     map[string][]BanRule `json:"bans,omitempty"`
-	// Wanted counts, by proxy UID, the requests that wait for capacity that gateways have reserved.
+	// Wanted counts, by proxy UID, the requests that are waiting for capacity held by gateways' reservations.
 	Wanted map[string]int `json:"wanted,omitempty"`
 }
 
@@ -159,7 +160,7 @@ type Rejection struct {
 // Cooldown is the state of a proxy for one target.
 type Cooldown string
 
-// The states. A target without an entry has no cooldown.
+// The cooldown states. A target without an entry has no cooldown.
 const (
 	Cooling Cooldown = "cooling"
 	Banned  Cooldown = "banned"

@@ -10,9 +10,9 @@ import (
 	"example.com/fairlead/internal/pkg/placeholder"
 )
 
-// A Selector maps attribute names to required values. Terms other than exact matches are stored
-// under names with a control character, which the API rejects in attribute names. So one map
-// identifies a selection, and can be used as a cache key.
+// A Selector maps attribute names to required values. AnyOf and NoneOf terms are stored under the attribute
+// name prefixed with a control character, which the API rejects in real attribute names. A single map thus
+// describes a whole selection, and can serve as a cache key.
 type Selector = map[string]string
 
 const (
@@ -57,8 +57,9 @@ func Matches(s Selector, attributes map[string]string, placeholders []string) bo
 	return true
 }
 
-// MatchesEntry is Matches for one entry of a selector. A placeholder provides any valid value,
-// but cannot exclude one: the vendor would choose.
+// MatchesEntry is Matches for one entry of a selector. A proxy whose login has a placeholder for the attribute
+// matches any value that is valid in a placeholder. It does not match NoneOf unless it also has the attribute,
+// because the vendor might choose an excluded value.
 func MatchesEntry(name, value string, attributes map[string]string, placeholders []string) bool {
 	if Exact(name) {
 		have, ok := attributes[name]
@@ -81,8 +82,8 @@ func matchesList(name, value string, attributes map[string]string, placeholders 
 	return listed || fillable
 }
 
-// Values returns the placeholder values of a proxy that t selected. The session ID decides among
-// several values, so that a session keeps its choice.
+// Values returns the values for the placeholders of a proxy that t selected. If AnyOf allows several values, a
+// hash of the session ID picks one, so that a session always gets the same value.
 func (t Terms) Values(attributes map[string]string, sessionID string) map[string]string {
 	values := map[string]string{}
 	maps.Copy(values, attributes)

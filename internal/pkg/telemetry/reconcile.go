@@ -48,7 +48,8 @@ type signalTracing struct {
 	interceptor.WorkflowInboundInterceptor
 	tracer interceptor.Tracer
 	signal interceptor.TracerSpan
-	// continueAsNew bypasses the SDK's interceptor, which would record it as a failure.
+	// continueAsNew holds the workflow's continue-as-new error. runTracing returns it directly, because the
+	// SDK's interceptor would record it as a failure.
 	continueAsNew error
 }
 

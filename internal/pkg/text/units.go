@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// Bytes formats a size with a decimal unit, in which proxy vendors bill.
+// Bytes formats a size in decimal units (kB, MB), which is how proxy vendors bill.
 func Bytes(n int64) string {
 	size, units := float64(n), []string{"B", "kB", "MB", "GB", "TB", "PB"}
 	for size >= 999.5 && len(units) > 1 {

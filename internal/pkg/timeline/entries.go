@@ -17,8 +17,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// direct stands for a user who bypassed Fairlead's API. Only the cluster's audit log has the name.
-const direct = "Kubernetes API"
+// directUser is the Who of a change made directly through Kubernetes instead of Fairlead's API. Only the
+// cluster's audit log has the user's name.
+const directUser = "Kubernetes API"
 
 // Syncs returns the entries for an Addon's status.history, oldest first.
 func Syncs(a *addons.Addon) []api.Activity {
@@ -62,7 +63,7 @@ func updated(before, after client.Object, now time.Time) []api.Activity {
 
 // deleted returns the entries to store when an object is gone.
 func deleted(o client.Object, now time.Time) []api.Activity {
-	e := api.Activity{Time: now, Action: api.ActionRemoval, Namespace: o.GetNamespace(), Name: o.GetName(), Who: direct}
+	e := api.Activity{Time: now, Action: api.ActionRemoval, Namespace: o.GetNamespace(), Name: o.GetName(), Who: directUser}
 	switch o := o.(type) {
 	case *addons.Addon:
 		if o.DeletionTimestamp != nil { // the removal was recorded when it began
@@ -90,10 +91,11 @@ func addonChanges(old, a *addons.Addon, now time.Time) []api.Activity {
 	return entries
 }
 
-// addonRemoval must see the Addon when its deletion begins: the annotations that select an
-// uninstall or an eject are removed before the finalizer.
+// addonRemoval returns the entry for the deletion of an Addon. It must be given the Addon as it was when the
+// deletion began, because the annotations that select an uninstall or an eject are removed before the finalizer
+// is.
 func addonRemoval(a *addons.Addon, at time.Time) api.Activity {
-	e := api.Activity{Time: at, Action: api.ActionRemoval, Kind: "Addon", Name: a.Name, Who: cmp.Or(a.Annotations[remove.AnnotationBy], direct)}
+	e := api.Activity{Time: at, Action: api.ActionRemoval, Kind: "Addon", Name: a.Name, Who: cmp.Or(a.Annotations[remove.AnnotationBy], directUser)}
 	switch {
 	case a.Uninstalls():
 		e.Message = "uninstall requested"
@@ -118,7 +120,7 @@ func failureWithoutSync(old, a *addons.Addon, now time.Time) []api.Activity {
 		return nil
 	}
 	last := lastSync(a)
-	retried := was == addons.PhaseSyncing && is == addons.PhaseError // a repeated failure is in the history only once
+	retried := was == addons.PhaseSyncing && is == addons.PhaseError // the history records a repeated failure only once
 	if last.Outcome == api.SyncFailed && (retried || last != lastSync(old)) {
 		return nil
 	}
@@ -136,7 +138,7 @@ func lastSync(a *addons.Addon) api.Activity {
 // the approver's name is verified.
 func planApproval(old, a *addons.Addon, now time.Time) []api.Activity {
 	was, is := lastApproval(old, now), lastApproval(a, now)
-	resumed := is.Time.Before(a.CreationTimestamp.Time) && a.Status.Sync == nil // from an earlier Addon's history
+	resumed := is.Time.Before(a.CreationTimestamp.Time) && a.Status.Sync == nil // the approval is from the history of an earlier Addon with this name
 	if is.Who == "" || resumed || is.Who == was.Who && is.PlanHash == was.PlanHash {
 		return nil
 	}
@@ -163,7 +165,7 @@ func removalApproval(old, g *addons.GitSync, now time.Time) []api.Activity {
 	}
 	who, ok := strings.CutPrefix(g.Annotations[addons.AnnotationApprovedBy], pending.Hash+" ")
 	if !ok {
-		who = direct
+		who = directUser
 	}
 	return []api.Activity{{
 		Time: now, Action: api.ActionApproval, Kind: "GitSync", Name: g.Name, Who: who,
@@ -182,7 +184,7 @@ func replacement(p *crawl.Proxy, now time.Time) api.Activity {
 	}
 	request := p.Annotations[crawl.AnnotationReplace]
 	if request != "" && request != p.Status.ObservedReplace && !strings.HasPrefix(request, wire.BansPrefix) && !strings.HasPrefix(request, wire.MaxAgePrefix) {
-		e.Who = cmp.Or(strings.TrimPrefix(replace.Requester(p), "API client "), direct)
+		e.Who = cmp.Or(strings.TrimPrefix(replace.Requester(p), "API client "), directUser)
 	}
 	return e
 }

@@ -15,7 +15,7 @@ import (
 
 const defaultLimit, maxLimit = 100, 1000
 
-// The values of the filters action and kind.
+// The valid values of the query parameters "action" and "kind".
 var (
 	Actions = []string{api.ActionSync, api.ActionApproval, api.ActionRollback, api.ActionHeal, api.ActionRemoval, api.ActionReplacement, api.ActionScale, api.ActionImport, api.ActionNotification}
 	Kinds   = []string{"Addon", "GitSync", "Proxy", "ProxyPool", "Provider"}
@@ -45,8 +45,9 @@ func ParseFilter(query url.Values, now time.Time) (Filter, error) {
 	return f, nil
 }
 
-// Page sorts the matching entries by time, and drops duplicates. Entries of the same second keep
-// their order, so all should be newest first. It modifies the slice but not the entries.
+// Page returns the requested page of the entries that match f, newest first and without duplicates. Entries
+// with the same time keep their order, so the argument should already be newest first. Page modifies the slice
+// but not the entries.
 func (f Filter) Page(all []*api.Activity) api.ActivityPage {
 	all = slices.DeleteFunc(all, func(e *api.Activity) bool { return !f.matchesObject(e) || !f.matchesTime(e) || !f.matchesText(e) })
 	slices.SortStableFunc(all, func(a, b *api.Activity) int { return b.Time.Compare(a.Time) })
@@ -91,7 +92,7 @@ func (f *Filter) set(key, value string, now time.Time) (err error) {
 	return err
 }
 
-// matchesObject counts a pool's members as part of the pool.
+// matchesObject applies the action, kind and name filters. A filter on a pool also matches the pool's members.
 func (f Filter) matchesObject(e *api.Activity) bool {
 	is := func(kind, name string) bool {
 		return (f.kind == "" || f.kind == kind) && (f.name == "" || f.name == name)

@@ -19,9 +19,10 @@ func ScaledBy(p *crawl.ProxyPool, replicas int32, who string) string {
 	return fmt.Sprintf("%d %d %s", p.Generation+1, replicas, who)
 }
 
-// poolChanges ignores autoscaling and the downloads of list.url, which no person requests.
+// poolChanges returns the entry for a pool that was scaled or had its list replaced. It ignores autoscaling and
+// downloads of list.url, because no user requested them.
 func poolChanges(old, p *crawl.ProxyPool, now time.Time) []api.Activity {
-	e := api.Activity{Time: now, Kind: "ProxyPool", Namespace: p.Namespace, Name: p.Name, Who: direct}
+	e := api.Activity{Time: now, Kind: "ProxyPool", Namespace: p.Namespace, Name: p.Name, Who: directUser}
 	var who string
 	var credited bool
 	switch from := listRevision(old); {

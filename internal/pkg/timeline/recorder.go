@@ -40,8 +40,9 @@ type Recorder struct {
 	unsaved []api.Activity
 }
 
-// OnAdd records no creation, so that an import does not flood the timeline. It catches up on an
-// Addon whose deletion began while no Recorder ran.
+// OnAdd implements toolscache.ResourceEventHandler. It does not record creations, so that an import does not
+// flood the timeline. It only records the removal of an Addon whose deletion began while no Recorder was
+// running.
 func (r *Recorder) OnAdd(o any, _ bool) {
 	if a, ok := o.(*addons.Addon); ok && a.DeletionTimestamp != nil {
 		r.add([]api.Activity{addonRemoval(a, a.DeletionTimestamp.UTC())})
@@ -104,7 +105,7 @@ func (r *Recorder) Flush(ctx context.Context) error {
 	return nil
 }
 
-// now has the resolution of the times in a status.
+// now returns the current time in whole seconds, the resolution of the times in a status.
 func (r *Recorder) now() time.Time { return r.Now().UTC().Truncate(time.Second) }
 
 func (r *Recorder) add(entries []api.Activity) {

@@ -1,7 +1,7 @@
 // Package timeline records and queries what happened to add-ons and proxies.
 //
-// An Addon's recent syncs are already in its status, so they are copied to the Store only when they
-// leave it. Other entries come from watching the objects. No reconcile waits for the timeline.
+// An Addon's recent syncs are already in its status.history, so they are copied to the Store only when they are
+// dropped from there. Other entries come from watching the objects. No reconcile waits for the timeline.
 package timeline
 
 import (
@@ -41,8 +41,8 @@ const (
 	appendBatch = 100
 )
 
-// Store is a ring of ConfigMaps: when all are full, the oldest is overwritten. Several processes
-// may append at once.
+// Store holds the timeline in a ring of ConfigMaps, called segments. When all are full, the oldest is
+// overwritten. Several processes may append at once.
 type Store struct {
 	// Client must bypass the cache.
 	Client          client.Client

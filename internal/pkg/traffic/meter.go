@@ -4,7 +4,7 @@ import "sync"
 
 // These bound a Meter between two calls of Take. Traffic beyond them is not attributed to a site.
 const (
-	// meterHosts does not apply to bans and rate limits.
+	// meterHosts is the limit on distinct hosts. Events that are bans or rate limits are exempt.
 	meterHosts   = 2000
 	meterSamples = 20_000
 )

@@ -8,8 +8,8 @@ import (
 	"example.com/fairlead/api/client"
 )
 
-// window is a period with the steps at which it is recorded, in seconds. It starts at a multiple
-// of coarse, so that sums agree between series of both resolutions.
+// window is a reporting period with its length and two bucket sizes, fine and coarse, all in seconds. It starts
+// at a multiple of coarse, so that series of both resolutions have the same sums.
 type window struct {
 	name                 client.Window
 	length, fine, coarse int64
@@ -29,7 +29,7 @@ func (w window) step(fine bool) int64 {
 	return w.coarse
 }
 
-// series holds, for each window, the steps that had traffic in ascending order.
+// series holds, for each window, the buckets that had traffic, oldest first.
 type series [len(windows)][]bucket
 
 type bucket struct {
@@ -44,7 +44,7 @@ func (s *series) add(now time.Time, fine bool, c *counts) {
 		// If the clock goes back, the latest bucket continues.
 		if start := now.Unix() / step * step; len(buckets) == 0 || buckets[len(buckets)-1].start < start {
 			buckets = slices.Delete(buckets, 0, len(buckets)-len(s.since(i, w.start(now))))
-			if len(buckets) == cap(buckets) { // append would overshoot the largest size
+			if len(buckets) == cap(buckets) { // grow manually, because append could allocate more than a window ever needs
 				buckets = append(make([]bucket, 0, min(2*len(buckets)+1, int((w.length+w.coarse)/step))), buckets...)
 			}
 			buckets = append(buckets, bucket{start: start})
@@ -81,7 +81,8 @@ func newTable[K comparable](keep, limit int, fine bool) table[K] {
 	return table[K]{keep: keep, limit: limit, fine: fine, entries: map[K]*entry{}}
 }
 
-// add reports whether it evicted other keys.
+// add counts c for key and returns the key's entry. evicted reports whether other keys were evicted to make
+// space.
 func (t *table[K]) add(key K, now time.Time, c *counts) (e *entry, evicted bool) {
 	if e = t.entries[key]; e == nil {
 		if evicted = len(t.entries) >= t.limit; evicted {
@@ -95,7 +96,7 @@ func (t *table[K]) add(key K, now time.Time, c *counts) (e *entry, evicted bool)
 	return e, evicted
 }
 
-// evict retains failing entries first.
+// evict shrinks the table to t.keep entries. It prefers to retain failing entries, and then the heaviest.
 func (t *table[K]) evict() {
 	type ranked struct {
 		key             K

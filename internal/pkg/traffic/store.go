@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/internal/pkg/recent"
 )
 
-// rememberedBatches is how many batch IDs are remembered at least, to ignore retries.
+// rememberedBatches is the minimum number of recent batch IDs that are remembered in order to ignore retries.
 const rememberedBatches = 4096
 
 // Store holds the traffic of the last day. It is safe for concurrent use.
@@ -28,8 +28,8 @@ type Store struct {
 	aged    time.Time
 }
 
-// NewStore returns an empty Store. poolOf returns the namespace/name of a proxy's pool, or "". The
-// traffic of a proxy that it does not know counts only toward the site and the total.
+// NewStore returns an empty Store. poolOf returns the namespace/name of a proxy's pool, or "" if it has none,
+// and whether the proxy is known. An unknown proxy's traffic counts only toward the site and the total.
 func NewStore(now time.Time, poolOf func(proxy string) (pool string, known bool)) *Store {
 	return &Store{
 		created: now, aged: now, poolOf: poolOf, batches: recent.Map[string, struct{}]{Limit: rememberedBatches},
@@ -161,7 +161,8 @@ func (s *Store) Site(host string, w client.Window, now time.Time) client.SiteDet
 	return site
 }
 
-// FailingSince returns the start of a proxy's failures for a host, however long ago, or zero.
+// FailingSince returns when a proxy's current run of failures for a host began, regardless of any window. It
+// returns the zero time if the proxy is not failing.
 func (s *Store) FailingSince(key Key) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -189,7 +190,7 @@ func (s *Store) period(name client.Window, now time.Time) period {
 	return p
 }
 
-// buckets accepts a nil entry.
+// buckets returns the buckets of e that are within the period. e may be nil.
 func (p period) buckets(e *entry) []bucket {
 	if e == nil {
 		return nil

@@ -10,19 +10,22 @@ import (
 )
 
 const (
-	// PathBatch is where a gateway PUTs a Batch, followed by its ID. Repeating an ID has no effect.
+	// PathBatch is the path prefix to which a gateway PUTs a Batch. The batch's ID follows it. Repeating an ID
+	// has no effect.
 	PathBatch = "/v1/gateway/traffic/"
-	// HeaderCounted marks the lease reports of a gateway, whose batches already count them.
+	// HeaderCounted marks a gateway's lease reports, so that the API does not count requests that the gateway's
+	// batches already include.
 	HeaderCounted = "X-Fairlead-Counted"
 )
 
-// banGracePeriod is how long after a ban a new tunnel is no evidence that the ban is over.
+// banGracePeriod is how long after a ban a successful tunnel does not yet count as evidence that the ban is
+// over.
 const banGracePeriod = time.Minute
 
 // Result is the outcome of one use of a proxy.
 type Result string
 
-// The results. client.TrafficCounts defines them.
+// The possible results. See client.TrafficCounts for their meanings.
 const (
 	OK           Result = "ok"
 	Banned       Result = "banned"
@@ -55,7 +58,8 @@ type Key struct {
 
 // Batch is part of a gateway's traffic.
 type Batch struct {
-	// Now is the gateway's clock in Unix nanoseconds, against which the samples' times are read.
+	// Now is the gateway's clock in Unix nanoseconds. The receiver uses it to correct the samples' times for
+	// clock skew.
 	Now     int64    `json:"now"`
 	Samples []Sample `json:"samples"`
 }
@@ -147,13 +151,14 @@ func (c *counts) add(o *counts) {
 	c.Received += o.Received
 }
 
-// weight ranks what is worth tracking. Rejections weigh most, since operators search for them.
+// weight is the importance of c when a table decides which keys to retain. Bans and rate limits weigh most,
+// because operators search for them.
 func (c *counts) weight() int64 {
 	const rejection = 10
 	return int64(c.OK) + int64(c.HTTPErrors) + int64(c.Failed) + int64(c.Tunnels) + int64(c.TunnelsFailed) + rejection*(int64(c.Banned)+int64(c.RateLimited))
 }
 
-// sum adds up counts over periods that could overflow them.
+// sum accumulates counts in 64-bit fields, because a long period could overflow 32 bits.
 type sum struct {
 	client.TrafficCounts
 	timed   int64
@@ -193,8 +198,9 @@ type streak struct {
 	Failure      Result `json:"failure,omitempty"`
 }
 
-// merge accepts updates in any order, since batches and reports overtake each other. An open
-// tunnel ends a streak of failed connections at once, and one of bans after banGracePeriod.
+// merge combines o into s. Updates may arrive in any order, because batches and reports can overtake each
+// other. A successful tunnel ends a streak of failed connections at once, and a streak of bans only after
+// banGracePeriod.
 func (s *streak) merge(o streak) {
 	s.LastSuccess, s.LastTunnel = max(s.LastSuccess, o.LastSuccess), max(s.LastTunnel, o.LastTunnel)
 	if s.FailingSince == 0 && o.FailingSince == 0 {
@@ -216,7 +222,7 @@ func (s *streak) merge(o streak) {
 	}
 }
 
-// shifted returns s on a clock that is ahead by offset, and no later than now.
+// shifted returns s with offset added to its times, which are capped at now.
 func (s streak) shifted(offset, now int64) streak {
 	for _, at := range [...]*int64{&s.LastSuccess, &s.LastTunnel, &s.FailingSince, &s.LastFailure} {
 		if *at != 0 {

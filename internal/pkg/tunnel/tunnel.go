@@ -16,8 +16,8 @@ import (
 const (
 	// halfClosedIdle caps the idle timeout once one side has finished sending.
 	halfClosedIdle = time.Minute
-	// A direction waits for data with a small buffer, and borrows a large one until the data
-	// pauses for burstGap. Most tunnels are idle most of the time.
+	// Each direction waits for data with a small buffer, and switches to a pooled large one until the data
+	// pauses for burstGap. This saves memory, because most tunnels are idle most of the time.
 	smallBuffer = 2 << 10
 	largeBuffer = 128 << 10
 	burstGap    = 20 * time.Millisecond
@@ -51,7 +51,8 @@ type Monitor interface {
 	Abort()
 }
 
-// New returns a tunnel that closes after idle without traffic. early is what the client has sent already.
+// New returns a tunnel that closes after it has had no traffic for the duration idle. early holds the bytes
+// that were already read from the client.
 func New(client, target net.Conn, early []byte, idle time.Duration) *Tunnel {
 	t := &Tunnel{client: client, target: target, early: early}
 	t.idle.Store(int64(idle))
@@ -59,8 +60,8 @@ func New(client, target net.Conn, early []byte, idle time.Duration) *Tunnel {
 	return t
 }
 
-// Accept takes over the connection of a CONNECT request and responds with 200 and w's
-// headers. The tunnel closes after idle without traffic. On error, Accept closes target.
+// Accept takes over the connection of a CONNECT request and responds with 200 and w's headers. The tunnel
+// closes after it has had no traffic for the duration idle. On error, Accept closes target.
 func Accept(w http.ResponseWriter, target net.Conn, idle time.Duration) (*Tunnel, error) {
 	response := bytes.NewBufferString("HTTP/1.1 200 Connection established\r\n")
 	_ = w.Header().Write(response) // writing to a buffer cannot fail
@@ -98,7 +99,7 @@ func (t *Tunnel) Run() {
 func (t *Tunnel) relay(dst, src net.Conn, count Counter) {
 	buffer := make([]byte, smallBuffer)
 	var err error
-	// A deadline may pass while the other direction is busy, which is not idleness.
+	// The read deadline may pass while the other direction is busy. The tunnel is not idle then, so continue.
 	for err == nil || errors.Is(err, os.ErrDeadlineExceeded) && time.Now().Before(t.deadline()) {
 		var n int
 		if n, err = t.copyOnce(dst, src, buffer, t.deadline(), count); err == nil && n == len(buffer) {
@@ -111,7 +112,8 @@ func (t *Tunnel) relay(dst, src net.Conn, count Counter) {
 	t.end(dst, err)
 }
 
-// end passes on the end of one direction.
+// end handles the end of one direction. It half-closes dst if this is the first direction to end and err is
+// EOF. Otherwise it closes the tunnel.
 func (t *Tunnel) end(dst net.Conn, err error) {
 	half, ok := dst.(interface{ CloseWrite() error })
 	if t.ended.Swap(true) || !errors.Is(err, io.EOF) || !ok || half.CloseWrite() != nil {
@@ -119,7 +121,7 @@ func (t *Tunnel) end(dst net.Conn, err error) {
 		return
 	}
 	t.idle.Store(min(t.idle.Load(), int64(halfClosedIdle)))
-	_ = dst.SetReadDeadline(t.deadline()) // the other direction may be waiting
+	_ = dst.SetReadDeadline(t.deadline()) // apply the shorter timeout to the other direction's pending read
 }
 
 func (t *Tunnel) burst(dst, src net.Conn, count Counter) error {

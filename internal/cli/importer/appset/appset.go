@@ -1,5 +1,5 @@
-// Package appset expands an Argo CD ApplicationSet into Applications, as its controller does.
-// It supports the generators that need no service: list, git, clusters, matrix and merge.
+// Package appset expands an Argo CD ApplicationSet into Applications, as its controller does. It supports the
+// generators that need no external service: list, git, clusters, matrix and merge.
 package appset
 
 import (
@@ -70,7 +70,8 @@ func Expand(set *unstructured.Unstructured, in Inputs) ([]*unstructured.Unstruct
 	return apps, nil
 }
 
-// ownTemplate returns the non-empty fields of a generator's template, which override the set's.
+// ownTemplate returns the non-empty fields of a generator's template, which override the ApplicationSet's
+// template.
 func ownTemplate(generator map[string]any) map[string]any {
 	for kind := range generator {
 		if template, found, _ := unstructured.NestedMap(generator, kind, "template"); found {

@@ -40,7 +40,7 @@ type combination struct {
 	MergeKeys  []string         `json:"mergeKeys"`
 }
 
-// generate returns the parameter sets of a generator that its selector matches.
+// generate runs a generator and returns its parameter sets, filtered by its selector.
 func (e *expansion) generate(raw map[string]any) (all []params, err error) {
 	var g generator
 	if err := convert(raw, &g); err != nil {
@@ -92,8 +92,9 @@ func flat(p params) labels.Set {
 	return set
 }
 
-// shaped flattens p unless the set uses Go templates.
-func (e *expansion) shaped(p params) params {
+// forTemplate returns p in the form that the template expects: nested for Go templates, and otherwise flattened
+// to dotted keys.
+func (e *expansion) forTemplate(p params) params {
 	if e.GoTemplate {
 		return p
 	}
@@ -113,7 +114,7 @@ func (e *expansion) withValues(p params, values map[string]string) (_ params, er
 			return nil, fmt.Errorf("values.%s: %w", key, err)
 		}
 	}
-	maps.Copy(p, e.shaped(params{"values": rendered}))
+	maps.Copy(p, e.forTemplate(params{"values": rendered}))
 	return p, nil
 }
 
@@ -124,7 +125,7 @@ func (e *expansion) list(g *listGenerator) ([]params, error) {
 	}
 	var all []params
 	for _, element := range g.Elements {
-		all = append(all, e.shaped(element))
+		all = append(all, e.forTemplate(element))
 	}
 	return append(all, more...), nil
 }
@@ -151,7 +152,7 @@ func (e *expansion) clusters(g *clusterGenerator) ([]params, error) {
 			return nil, err
 		}
 		p["metadata"] = metadata
-		p, err := e.withValues(e.shaped(p), g.Values)
+		p, err := e.withValues(e.forTemplate(p), g.Values)
 		if err != nil {
 			return nil, err
 		}
@@ -186,8 +187,9 @@ func (e *expansion) matrix(g *combination) ([]params, error) {
 	return all, nil
 }
 
-// interpolate renders a generator with the parameters of the preceding one. Its values may also
-// refer to its own parameters, so one that cannot be rendered yet is left for withValues.
+// interpolate renders a matrix's second generator with the parameters p of the first. An entry in the
+// generator's "values" may also refer to the generator's own parameters, so an entry that cannot be rendered
+// yet is left for withValues.
 func (e *expansion) interpolate(raw map[string]any, p params) (map[string]any, error) {
 	strict := *e
 	strict.GoTemplateOptions = []string{"missingkey=error"}

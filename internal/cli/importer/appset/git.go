@@ -95,7 +95,7 @@ func (e *expansion) fileParams(g *gitGenerator, files fs.FS, name string) ([]par
 	}
 	for i, content := range contents {
 		contents[i] = params{}
-		maps.Copy(contents[i], e.shaped(content))
+		maps.Copy(contents[i], e.forTemplate(content))
 		maps.Copy(contents[i], e.pathParams(g, path.Dir(name), path.Base(name)))
 	}
 	return contents, nil
@@ -111,14 +111,14 @@ func (e *expansion) pathParams(g *gitGenerator, dir, file string) params {
 	if e.GoTemplate {
 		p["path"], p["segments"] = dir, segments
 	} else {
-		out = e.shaped(out)
+		out = e.forTemplate(out)
 		out["path"] = dir
 		for i, segment := range segments {
 			out[fmt.Sprintf("path[%d]", i)] = segment
 		}
 	}
 	if g.PathParamPrefix != "" {
-		return e.shaped(params{g.PathParamPrefix: out})
+		return e.forTemplate(params{g.PathParamPrefix: out})
 	}
 	return out
 }
