@@ -41,7 +41,7 @@ func TestAProxyWithoutUsableCredentialsIsPassedOver(t *testing.T) {
 		"a name with colon": secretNamed("broken", func(s *corev1.Secret) { s.Data["username"] = []byte("c4nary:x") }),
 	} {
 		t.Run(name, func(t *testing.T) {
-			objects := []client.Object{proxy("a", withAuthSecret("broken")), proxy("b", secured), authSecret()}
+			objects := []client.Object{proxy("a", withAuthSecret("broken")), proxy("b", withCredentials), authSecret()}
 			if broken != nil {
 				objects = append(objects, broken)
 			}
@@ -93,7 +93,7 @@ func TestAProxyWithoutUsableCredentialsIsPassedOver(t *testing.T) {
 // TestAnInstanceThatAsksForFormerCredentialsIsPassedOver checks that a lease never carries a password that the
 // instance does not accept yet.
 func TestAnInstanceThatAsksForFormerCredentialsIsPassedOver(t *testing.T) {
-	w := newWorld(t, proxy("a", secured), authSecret())
+	w := newWorld(t, proxy("a", withCredentials), authSecret())
 	w.lease(`{}`)
 	rotated := authSecret()
 	if err := w.cluster.Get(t.Context(), client.ObjectKeyFromObject(rotated), rotated); err != nil {
@@ -143,7 +143,7 @@ func TestASecretThatManyProxiesLostIsReadOnce(t *testing.T) {
 }
 
 func TestCredentialsThatCannotBeReadNowAreNoReasonToSayNoMatch(t *testing.T) {
-	w := newWorld(t, proxy("a", secured), proxy("b", secured), authSecret())
+	w := newWorld(t, proxy("a", withCredentials), proxy("b", withCredentials), authSecret())
 	w.options.Secrets = &countingReader{Reader: w.cluster, err: errors.New("the API server is away")}
 	w.build()
 	r := w.do(http.MethodPost, "/v1/leases", `{}`)

@@ -162,15 +162,15 @@ func TestFewPlansAreReadAtATime(t *testing.T) {
 	w, s := withAddons(t, addon("demo", pendingPlan))
 	s.plan, s.reading = fullPlan(), make(chan chan struct{})
 	answers := make(chan int, 2)
-	var under []chan struct{}
+	var inFlight []chan struct{}
 	for range 2 {
 		go func() { answers <- w.do(http.MethodGet, "/v1/addons/demo/plan", "").code }()
-		under = append(under, <-s.reading)
+		inFlight = append(inFlight, <-s.reading)
 	}
 	if r := w.do(http.MethodGet, "/v1/addons/demo/plan", ""); r.code != 503 || r.field(t, "error") != "busy" || r.header.Get("Retry-After") != "1" {
 		t.Errorf("a third: %d %s", r.code, r.text)
 	}
-	for _, done := range under {
+	for _, done := range inFlight {
 		close(done)
 		if code := <-answers; code != http.StatusOK {
 			t.Errorf("an earlier download: %d", code)

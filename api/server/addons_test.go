@@ -116,15 +116,15 @@ func TestAddonsAreListedByName(t *testing.T) {
 		Count int
 	}
 	r.into(t, &got)
-	var said []string
+	var summaries []string
 	for _, a := range got.Addons {
-		said = append(said, fmt.Sprintf("%s %s %q %v %t %t %t", a.Name, a.Phase, a.Health, a.Plan["hash"], a.Suspended, a.Deleting, a.Uninstalling))
+		summaries = append(summaries, fmt.Sprintf("%s %s %q %v %t %t %t", a.Name, a.Phase, a.Health, a.Plan["hash"], a.Suspended, a.Deleting, a.Uninstalling))
 	}
 	want := []string{
 		`a Synced "Progressing"  true false false`, `b OutOfSync "Progressing" ` + planHash + ` false false false`,
 		`c Synced "Progressing"  false true true`, `d Pending ""  false false false`,
 	}
-	if diff := cmp.Diff(want, said); diff != "" || got.Count != 4 {
+	if diff := cmp.Diff(want, summaries); diff != "" || got.Count != 4 {
 		t.Errorf("%d (-want +got):\n%s", got.Count, diff)
 	}
 	for _, large := range []string{"preview", "digest", "objects", "values"} {
@@ -193,9 +193,9 @@ func TestAnAddonIsToldWhole(t *testing.T) {
 func TestNamesThatNoAddonCanHave(t *testing.T) {
 	w, _ := withAddons(t, addon("demo"))
 	for _, name := range []string{"none", "%2e%2e", "De%20mo", "demo%2Fplan", "%00", "%ff", strings.Repeat("x", 300), "demo%0aX"} {
-		for _, ask := range []struct{ method, path string }{{"GET", ""}, {"GET", "/plan"}, {"POST", "/sync"}, {"DELETE", ""}} {
-			if r := w.do(ask.method, "/v1/addons/"+name+ask.path, ""); r.code != 404 || r.field(t, "error") != "unknown_addon" {
-				t.Errorf("%s %s%s: %d %.300s", ask.method, name, ask.path, r.code, r.text)
+		for _, route := range []struct{ method, path string }{{"GET", ""}, {"GET", "/plan"}, {"POST", "/sync"}, {"DELETE", ""}} {
+			if r := w.do(route.method, "/v1/addons/"+name+route.path, ""); r.code != 404 || r.field(t, "error") != "unknown_addon" {
+				t.Errorf("%s %s%s: %d %.300s", route.method, name, route.path, r.code, r.text)
 			}
 		}
 	}
@@ -265,12 +265,12 @@ func TestAddonsThatCannotBeServed(t *testing.T) {
 			w, _ := withAddons(t)
 			w.options.Addons = test.addons(w.cluster)
 			w.build()
-			for _, ask := range []struct{ method, path string }{
+			for _, route := range []struct{ method, path string }{
 				{"GET", "/v1/addons"}, {"GET", "/v1/addons/demo"}, {"GET", "/v1/addons/demo/plan"}, {"POST", "/v1/addons/demo/sync"}, {"DELETE", "/v1/addons/demo"},
 			} {
-				r := w.do(ask.method, ask.path, "")
+				r := w.do(route.method, route.path, "")
 				if message, _ := r.field(t, "message").(string); r.code != 503 || r.field(t, "error") != test.errCode || !strings.Contains(message, test.wantMsg) || strings.Contains(r.text, "10.0.0.1") {
-					t.Errorf("%s %s: %d %s", ask.method, ask.path, r.code, r.text)
+					t.Errorf("%s %s: %d %s", route.method, route.path, r.code, r.text)
 				}
 			}
 		})

@@ -17,23 +17,24 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// live is a world on a real API server, for tests that depend on its validation and storage.
-type live struct {
+// liveWorld is a world backed by a real Kubernetes API server, for tests that depend on its validation and
+// storage.
+type liveWorld struct {
 	*world
 	sets *sets
 }
 
-func newLive(t *testing.T) live {
+func newLiveWorld(t *testing.T) liveWorld {
 	t.Helper()
 	w, s := withAddons(t)
 	w.cluster = localtest.Client(t, localtest.ControlPlane(t))
 	w.options.Addons = &server.Addons{Cache: w.cluster, Objects: w.cluster, Sets: s}
 	w.build()
-	return live{w, s}
+	return liveWorld{w, s}
 }
 
 // create creates an Addon with its status, and deletes it when the test ends.
-func (l live) create(t *testing.T, a *addons.Addon) *addons.Addon {
+func (l liveWorld) create(t *testing.T, a *addons.Addon) *addons.Addon {
 	t.Helper()
 	status := a.Status
 	a.UID, a.Generation = "", 0
@@ -57,7 +58,7 @@ func (l live) create(t *testing.T, a *addons.Addon) *addons.Addon {
 	return a
 }
 
-func (l live) read(t *testing.T, name string) *addons.Addon {
+func (l liveWorld) read(t *testing.T, name string) *addons.Addon {
 	t.Helper()
 	var a addons.Addon
 	if err := l.cluster.Get(t.Context(), client.ObjectKey{Name: name}, &a); err != nil {
@@ -69,12 +70,12 @@ func (l live) read(t *testing.T, name string) *addons.Addon {
 func withFinalizer(a *addons.Addon) { a.Finalizers = []string{addons.Finalizer} }
 
 func TestSync(t *testing.T) {
-	l := newLive(t)
-	ask := func(name, body string) reply { return l.do(http.MethodPost, "/v1/addons/"+name+"/sync", body) }
+	l := newLiveWorld(t)
+	send := func(name, body string) reply { return l.do(http.MethodPost, "/v1/addons/"+name+"/sync", body) }
 	demo := l.create(t, addon("demo", pendingPlan))
 
 	t.Run("the signed approval is stored before the response", func(t *testing.T) {
-		r := ask("demo", "")
+		r := send("demo", "")
 		a := l.read(t, "demo")
 		want := map[string]any{"plan": planHash, "generation": float64(a.Generation), "workflowID": "addon/demo/" + string(demo.UID)}
 		if diff := cmp.Diff(want, r.object(t)); diff != "" || r.code != http.StatusAccepted {
@@ -90,7 +91,7 @@ func TestSync(t *testing.T) {
 		var all sync.WaitGroup
 		for _, body := range []string{"", "{}", `{"plan":""}`, `{"plan":"` + planHash + `"}`} {
 			all.Go(func() {
-				if r := ask("demo", body); r.code != http.StatusAccepted {
+				if r := send("demo", body); r.code != http.StatusAccepted {
 					t.Errorf("%s: %d %s", body, r.code, r.text)
 				}
 			})
@@ -102,8 +103,8 @@ func TestSync(t *testing.T) {
 	})
 	l.create(t, addon("synced"))
 	l.create(t, addon("halted", pendingPlan, func(a *addons.Addon) { a.Spec.Suspend = true }))
-	going := l.create(t, addon("going", pendingPlan, withFinalizer))
-	if err := l.cluster.Delete(t.Context(), going); err != nil {
+	deleting := l.create(t, addon("going", pendingPlan, withFinalizer))
+	if err := l.cluster.Delete(t.Context(), deleting); err != nil {
 		t.Fatal(err)
 	}
 	for name, test := range map[string]struct {
@@ -122,7 +123,7 @@ func TestSync(t *testing.T) {
 		"a body that is not an object": {"demo", `[]`, 400, "invalid_body", "must be a JSON object"},
 	} {
 		t.Run(name+" is refused", func(t *testing.T) {
-			r := ask(test.addon, test.body)
+			r := send(test.addon, test.body)
 			if message, _ := r.field(t, "message").(string); r.code != test.code || r.field(t, "error") != test.errCode || !strings.Contains(message, test.wantMsg) {
 				t.Errorf("%d %s, want %d %s", r.code, r.text, test.code, test.errCode)
 			}
@@ -136,8 +137,8 @@ func TestSync(t *testing.T) {
 }
 
 func TestDeleteAddon(t *testing.T) {
-	l := newLive(t)
-	ask := func(name, query string) reply { return l.do(http.MethodDelete, "/v1/addons/"+name+query, "") }
+	l := newLiveWorld(t)
+	send := func(name, query string) reply { return l.do(http.MethodDelete, "/v1/addons/"+name+query, "") }
 	for query, uninstall := range map[string]bool{"": false, "?uninstall=false": false, "?uninstall=true": true} {
 		t.Run("with "+query, func(t *testing.T) {
 			name := "plain" + strings.Map(func(r rune) rune {
@@ -149,7 +150,7 @@ func TestDeleteAddon(t *testing.T) {
 			a := l.create(t, addon(name, withFinalizer))
 			want := map[string]any{"name": name, "uninstall": uninstall, "objectsTotal": 1.0, "uid": string(a.UID)}
 			for range 2 {
-				r := ask(name, query)
+				r := send(name, query)
 				if diff := cmp.Diff(want, r.object(t)); diff != "" || r.code != http.StatusAccepted {
 					t.Errorf("%d (-want +got):\n%s", r.code, diff)
 				}
@@ -157,7 +158,7 @@ func TestDeleteAddon(t *testing.T) {
 			if a = l.read(t, name); a.DeletionTimestamp.IsZero() || a.Uninstalls() != uninstall {
 				t.Errorf("deleting since %s, uninstalls: %t", a.DeletionTimestamp, a.Uninstalls())
 			}
-			r := ask(name, map[bool]string{true: "", false: "?uninstall=true"}[uninstall])
+			r := send(name, map[bool]string{true: "", false: "?uninstall=true"}[uninstall])
 			if r.code != 409 || r.field(t, "error") != "being_deleted" || !strings.Contains(r.text, map[bool]string{true: "remove the annotation", false: "its objects are retained"}[uninstall]) {
 				t.Errorf("with the opposite uninstall value: %d %s", r.code, r.text)
 			}
@@ -179,7 +180,7 @@ func TestDeleteAddon(t *testing.T) {
 		"an unknown parameter":     {"ours", "?unistall=true", 400, "invalid_query", "unistall"},
 	} {
 		t.Run(name+" is refused", func(t *testing.T) {
-			r := ask(test.addon, test.query)
+			r := send(test.addon, test.query)
 			if message, _ := r.field(t, "message").(string); r.code != test.code || r.field(t, "error") != test.errCode || !strings.Contains(message, test.wantMsg) {
 				t.Errorf("%d %s, want %d %s", r.code, r.text, test.code, test.errCode)
 			}

@@ -18,7 +18,7 @@ import (
 // withTokens returns a world with one token per name. A token's scope is its name without trailing digits.
 func withTokens(t *testing.T, names ...string) (w *world, path string, as map[string]func(*http.Request)) {
 	t.Helper()
-	w = newWorld(t, proxy("demo", secured), authSecret())
+	w = newWorld(t, proxy("demo", withCredentials), authSecret())
 	path = filepath.Join(t.TempDir(), "tokens.yaml")
 	as = map[string]func(*http.Request){}
 	var entries []string
@@ -102,7 +102,7 @@ func TestWhoGuessesTokensIsSlowedDown(t *testing.T) {
 	from := func(address string, edits ...func(*http.Request)) reply {
 		return w.do(http.MethodGet, "/v1/proxies", "", append(edits, func(r *http.Request) { r.RemoteAddr = address })...)
 	}
-	spend := func(address string) {
+	exhaustLimit := func(address string) {
 		t.Helper()
 		for i := range 20 {
 			if r := from(address, withBearer("guess")); r.code != http.StatusUnauthorized {
@@ -110,7 +110,7 @@ func TestWhoGuessesTokensIsSlowedDown(t *testing.T) {
 			}
 		}
 	}
-	spend("203.0.113.7:1000")
+	exhaustLimit("203.0.113.7:1000")
 	for _, same := range []string{"203.0.113.7:1000", "203.0.113.7:2000", "[::ffff:203.0.113.7]:1000"} {
 		if r := from(same); r.code != http.StatusTooManyRequests || r.field(t, "error") != "too_many_failures" || r.header.Get("Retry-After") != "3" {
 			t.Errorf("%s: %d %v %s", same, r.code, r.header, r.text)
@@ -126,7 +126,7 @@ func TestWhoGuessesTokensIsSlowedDown(t *testing.T) {
 	if r := from("203.0.113.7:1000"); r.code != http.StatusUnauthorized {
 		t.Errorf("3 s later: %d", r.code)
 	}
-	spend("[2001:db8:1:2::1]:1000")
+	exhaustLimit("[2001:db8:1:2::1]:1000")
 	if r := from("[2001:db8:1:2:ffff::2]:1000"); r.code != http.StatusTooManyRequests {
 		t.Errorf("another address of the same network: %d", r.code)
 	}
@@ -136,7 +136,7 @@ func TestWhoGuessesTokensIsSlowedDown(t *testing.T) {
 }
 
 func TestATokenHasAQuota(t *testing.T) {
-	w := newWorld(t, proxy("demo", func(p *crawl.Proxy) { p.Spec.MaxLeases = 10 }), proxy("other", single, region("us")))
+	w := newWorld(t, proxy("demo", func(p *crawl.Proxy) { p.Spec.MaxLeases = 10 }), proxy("other", withOneLease, region("us")))
 	path := filepath.Join(t.TempDir(), "tokens.yaml")
 	bounded, hash := server.NewToken()
 	free, freeHash := server.NewToken()
@@ -161,7 +161,7 @@ func TestATokenHasAQuota(t *testing.T) {
 	refused(w.acquire(`{}`, withBearer(bounded)))
 	w.lease(`{}`, withBearer(free))
 	w.lease(`{}`, withBearer(free))
-	if text := w.do(http.MethodGet, "/metrics", "", withBearer(free)).text; !contains(text, `lease_requests_total{outcome="quota"} 3`) {
+	if text := w.do(http.MethodGet, "/metrics", "", withBearer(free)).text; !containsLine(text, `lease_requests_total{outcome="quota"} 3`) {
 		t.Errorf("refusals are not counted:\n%s", text)
 	}
 }

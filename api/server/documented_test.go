@@ -44,7 +44,7 @@ func wantDocumented(t testing.TB, r *http.Request, body string, got reply) {
 	if err != nil { // an undocumented route; other tests check its 404
 		return
 	}
-	asked := &openapi3filter.RequestValidationInput{
+	request := &openapi3filter.RequestValidationInput{
 		Request: r, PathParams: parameters, Route: route,
 		Options: &openapi3filter.Options{
 			AuthenticationFunc:    openapi3filter.NoopAuthenticationFunc,
@@ -53,17 +53,17 @@ func wantDocumented(t testing.TB, r *http.Request, body string, got reply) {
 	}
 	if got.code < http.StatusMultipleChoices {
 		r.Body = io.NopCloser(strings.NewReader(body))
-		if err := openapi3filter.ValidateRequest(t.Context(), asked); err != nil {
+		if err := openapi3filter.ValidateRequest(t.Context(), request); err != nil {
 			t.Errorf("%s %s was granted, but is not documented: %v", r.Method, r.URL, err)
 		}
 	}
 	if r.Method == http.MethodHead {
 		return
 	}
-	answered := &openapi3filter.ResponseValidationInput{
-		RequestValidationInput: asked, Status: got.code, Header: got.header, Body: io.NopCloser(strings.NewReader(got.text)), Options: asked.Options,
+	response := &openapi3filter.ResponseValidationInput{
+		RequestValidationInput: request, Status: got.code, Header: got.header, Body: io.NopCloser(strings.NewReader(got.text)), Options: request.Options,
 	}
-	if err := openapi3filter.ValidateResponse(t.Context(), answered); err != nil {
+	if err := openapi3filter.ValidateResponse(t.Context(), response); err != nil {
 		t.Errorf("%s %s: the answer %d %.300s is not documented: %v", r.Method, r.URL, got.code, got.text, err)
 	}
 }

@@ -10,7 +10,8 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// observingDesk records what readers of the fleet could see during each update of the desk.
+// observingDesk is a fake candidateSink. During each call it records the phases that a reader of the fleet
+// would see, or "blocked" if the fleet is locked.
 type observingDesk struct {
 	fleet *fleet
 	seen  []crawl.Phase

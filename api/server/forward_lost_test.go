@@ -12,19 +12,19 @@ import (
 )
 
 // frozenLeader accepts requests and never responds, like a stopped process.
-func frozenLeader(t *testing.T) (leader *httptest.Server, asked <-chan *http.Request) {
+func frozenLeader(t *testing.T) (leader *httptest.Server, received <-chan *http.Request) {
 	t.Helper()
-	requests, over := make(chan *http.Request, 1), make(chan struct{})
+	requests, testDone := make(chan *http.Request, 1), make(chan struct{})
 	leader = httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		_, _ = io.Copy(io.Discard, r.Body)
 		requests <- r
 		select {
 		case <-r.Context().Done():
-		case <-over:
+		case <-testDone:
 		}
 	}))
 	t.Cleanup(leader.Close)
-	t.Cleanup(func() { close(over) })
+	t.Cleanup(func() { close(testDone) })
 	return leader, requests
 }
 
@@ -41,7 +41,7 @@ func TestAForwardEndsWithItsLeader(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			leader, asked := frozenLeader(t)
+			leader, received := frozenLeader(t)
 			w, s := follower(t, leader.URL, nil)
 			stop := desktest.Start(t, w.options.Desk)
 			replies := make(chan reply, 1)
@@ -49,7 +49,7 @@ func TestAForwardEndsWithItsLeader(t *testing.T) {
 			go func() {
 				replies <- w.send(s, tt.method, tt.path, strings.NewReader(tt.body), func(r *http.Request) { r.Header.Set("Content-Type", "application/json") })
 			}()
-			<-asked
+			<-received
 			tt.change(w, stop)
 			r := awaitReply(t, replies)
 			if r.code != http.StatusServiceUnavailable || r.field(t, "error") != tt.errCode || r.header.Get("Retry-After") != "1" {
@@ -63,13 +63,13 @@ func TestAForwardEndsWithItsLeader(t *testing.T) {
 }
 
 func TestAForwardKeepsItsKey(t *testing.T) {
-	leader, asked := frozenLeader(t)
+	leader, received := frozenLeader(t)
 	w, s := follower(t, leader.URL, nil)
 	replies := make(chan reply, 1)
 	go func() {
 		replies <- w.send(s, "POST", "/v1/leases", strings.NewReader(`{}`), withKey("k"), func(r *http.Request) { r.Header.Set("Connection", "Idempotency-Key") })
 	}()
-	if got := (<-asked).Header.Get("Idempotency-Key"); got != "k" {
+	if got := (<-received).Header.Get("Idempotency-Key"); got != "k" {
 		t.Errorf("the leader got the key %q", got)
 	}
 	w.place.Take("http://127.0.0.1:1")

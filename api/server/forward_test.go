@@ -20,7 +20,7 @@ import (
 // follower returns a replica that forwards to the leader at the given URL.
 func follower(t *testing.T, leader string, tokens *server.Tokens) (*world, *httptest.Server) {
 	t.Helper()
-	w := newIdleWorld(t, proxy("demo", secured), authSecret())
+	w := newIdleWorld(t, proxy("demo", withCredentials), authSecret())
 	w.place.Take(leader)
 	w.options.Tokens = tokens
 	w.build()
@@ -35,12 +35,12 @@ func TestTheLeaderAnswersForAll(t *testing.T) {
 	defer leader.Close()
 	f, s := follower(t, leader.URL, w.openTokens(path))
 	asJSON := func(r *http.Request) { r.Header.Set("Content-Type", "application/json") }
-	ask := func(method, path, body string, edits ...func(*http.Request)) reply {
+	send := func(method, path, body string, edits ...func(*http.Request)) reply {
 		t.Helper()
 		return f.overHTTP(s, method, path, strings.NewReader(body), append(edits, asJSON)...)
 	}
 
-	r := ask("POST", "/v1/leases", `{"target":"shop.example"}`, as["crawler"], func(r *http.Request) { r.Header.Set("X-Request-Id", "job-7") })
+	r := send("POST", "/v1/leases", `{"target":"shop.example"}`, as["crawler"], func(r *http.Request) { r.Header.Set("X-Request-Id", "job-7") })
 	p, _ := r.field(t, "proxy").(map[string]any)
 	if r.code != http.StatusCreated || p["password"] != "c4nary" {
 		t.Fatalf("%d %s", r.code, r.text)
@@ -74,7 +74,7 @@ func TestTheLeaderAnswersForAll(t *testing.T) {
 		if edit == nil {
 			edit = func(*http.Request) {}
 		}
-		if r := ask(tt.method, tt.path, tt.body, edit); r.code != tt.code {
+		if r := send(tt.method, tt.path, tt.body, edit); r.code != tt.code {
 			t.Errorf("%s %s by %s: %d %s, want %d", tt.method, tt.path, tt.who, r.code, r.text, tt.code)
 		}
 	}
@@ -99,7 +99,7 @@ func TestTheLeaderAnswersForAll(t *testing.T) {
 		}
 	})
 	t.Run("an unreachable leader yields no_leader", func(t *testing.T) {
-		if r := ask("POST", "/v1/leases", `{}`, as["crawler"]); r.code != http.StatusServiceUnavailable || r.field(t, "error") != "no_leader" || r.header.Get("Retry-After") != "1" {
+		if r := send("POST", "/v1/leases", `{}`, as["crawler"]); r.code != http.StatusServiceUnavailable || r.field(t, "error") != "no_leader" || r.header.Get("Retry-After") != "1" {
 			t.Errorf("%d %v %s", r.code, r.header, r.text)
 		}
 	})
@@ -138,13 +138,13 @@ func (l *lostLeader) serve(t *testing.T) string {
 			if err != nil {
 				return
 			}
-			go l.talk(conn)
+			go l.serveConn(conn)
 		}
 	}()
 	return "http://" + listener.Addr().String()
 }
 
-func (l *lostLeader) talk(conn net.Conn) {
+func (l *lostLeader) serveConn(conn net.Conn) {
 	defer func() { _ = conn.Close() }()
 	reader := bufio.NewReader(conn)
 	for {
@@ -186,17 +186,17 @@ func TestAForwardedRequestIsSentOnce(t *testing.T) {
 		t.Run(tt.method+" "+tt.path, func(t *testing.T) {
 			leader := &lostLeader{}
 			w, s := follower(t, leader.serve(t), nil)
-			ask := func() reply {
+			send := func() reply {
 				var body io.Reader
 				if tt.body != "" {
 					body = strings.NewReader(tt.body)
 				}
 				return w.send(s, tt.method, tt.path, body, withKey("k"), func(r *http.Request) { r.Header.Set("Content-Type", "application/json") })
 			}
-			if r := ask(); r.code != http.StatusNoContent {
+			if r := send(); r.code != http.StatusNoContent {
 				t.Fatalf("the first: %d %s", r.code, r.text)
 			}
-			if r := ask(); r.code != http.StatusServiceUnavailable || r.field(t, "error") != "leader_lost" || r.header.Get("Retry-After") == "" {
+			if r := send(); r.code != http.StatusServiceUnavailable || r.field(t, "error") != "leader_lost" || r.header.Get("Retry-After") == "" {
 				t.Errorf("%d %v %s", r.code, r.header, r.text)
 			}
 			want := []string{tt.method + " " + tt.path, tt.method + " " + tt.path}
@@ -208,7 +208,7 @@ func TestAForwardedRequestIsSentOnce(t *testing.T) {
 }
 
 func TestAForwardedRequestWaits(t *testing.T) {
-	w := newWorld(t, proxy("demo", single))
+	w := newWorld(t, proxy("demo", withOneLease))
 	leader := httptest.NewServer(w.handler)
 	defer leader.Close()
 	f, s := follower(t, leader.URL, nil)

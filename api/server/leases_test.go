@@ -15,7 +15,7 @@ import (
 
 func TestAcquire(t *testing.T) {
 	t.Run("the answer has what a client needs to connect", func(t *testing.T) {
-		w := newWorld(t, proxy("demo", secured), authSecret())
+		w := newWorld(t, proxy("demo", withCredentials), authSecret())
 		r := w.do(http.MethodPost, "/v1/leases", `{"selector":{"region":"eu"},"ttlSeconds":90,"target":"Shop.Example"}`)
 		var got map[string]any
 		r.into(t, &got)
@@ -145,7 +145,7 @@ func TestReport(t *testing.T) {
 }
 
 func TestListLeases(t *testing.T) {
-	w := newWorld(t, proxy("demo", secured), authSecret())
+	w := newWorld(t, proxy("demo", withCredentials), authSecret())
 	id := w.lease(`{"target":"shop.example","ttlSeconds":60}`)
 	var got map[string]any
 	r := w.do(http.MethodGet, "/v1/leases", "")

@@ -18,7 +18,7 @@ func withKey(key string) func(*http.Request) {
 	return func(r *http.Request) { r.Header.Set("Idempotency-Key", key) }
 }
 
-func single(p *crawl.Proxy) { p.Spec.MaxLeases = 1 }
+func withOneLease(p *crawl.Proxy) { p.Spec.MaxLeases = 1 }
 
 // acquire requests a lease and returns the response.
 func (w *world) acquire(body string, edits ...func(*http.Request)) reply {
@@ -49,7 +49,7 @@ func (w *world) startWaiting(body string, edits ...func(*http.Request)) <-chan r
 }
 
 func TestSeveralLeasesAtOnce(t *testing.T) {
-	w := newWorld(t, proxy("a", single, secured), proxy("b", single), authSecret())
+	w := newWorld(t, proxy("a", withOneLease, withCredentials), proxy("b", withOneLease), authSecret())
 	r := w.acquire(`{"count":3}`)
 	if r.code != http.StatusConflict || w.active() != 0 {
 		t.Errorf("more than there are: %d %s", r.code, r.text)
@@ -93,7 +93,7 @@ func TestASessionComesBackToItsProxy(t *testing.T) {
 
 func TestARequestWaits(t *testing.T) {
 	t.Run("until a proxy is free", func(t *testing.T) {
-		w := newWorld(t, proxy("demo", single))
+		w := newWorld(t, proxy("demo", withOneLease))
 		id := w.lease(`{}`)
 		replies := w.startWaiting(`{"waitSeconds":60}`)
 		w.do(http.MethodDelete, "/v1/leases/"+id, "")
@@ -102,7 +102,7 @@ func TestARequestWaits(t *testing.T) {
 		}
 	})
 	t.Run("until waitSeconds has passed", func(t *testing.T) {
-		w := newWorld(t, proxy("demo", single))
+		w := newWorld(t, proxy("demo", withOneLease))
 		w.lease(`{}`)
 		replies := w.startWaiting(`{"waitSeconds":10}`)
 		w.advance(10 * time.Second)
@@ -111,7 +111,7 @@ func TestARequestWaits(t *testing.T) {
 		}
 	})
 	t.Run("until its client disconnects", func(t *testing.T) {
-		w := newWorld(t, proxy("demo", single))
+		w := newWorld(t, proxy("demo", withOneLease))
 		id := w.lease(`{}`)
 		ctx, cancel := context.WithCancel(t.Context())
 		replies := w.startWaiting(`{"waitSeconds":60}`, func(r *http.Request) { *r = *r.WithContext(ctx) })
@@ -121,12 +121,12 @@ func TestARequestWaits(t *testing.T) {
 		if n := w.active(); n != 0 {
 			t.Errorf("%d leases were granted to a disconnected client", n)
 		}
-		if text := w.do(http.MethodGet, "/metrics", "").text; !contains(text, `lease_requests_total{outcome="cancelled"} 1`) {
+		if text := w.do(http.MethodGet, "/metrics", "").text; !containsLine(text, `lease_requests_total{outcome="cancelled"} 1`) {
 			t.Errorf("it is not counted:\n%s", text)
 		}
 	})
 	t.Run("after skipping a proxy with unusable credentials", func(t *testing.T) {
-		w := newWorld(t, proxy("demo", single, withAuthSecret("lost")), proxy("open", single, region("us")))
+		w := newWorld(t, proxy("demo", withOneLease, withAuthSecret("lost")), proxy("open", withOneLease, region("us")))
 		id := w.lease(`{"selector":{"region":"us"}}`)
 		replies := w.startWaiting(`{"waitSeconds":10}`)
 		w.do(http.MethodDelete, "/v1/leases/"+id, "")
@@ -135,7 +135,7 @@ func TestARequestWaits(t *testing.T) {
 		}
 	})
 	t.Run("until the process ends", func(t *testing.T) {
-		w := newWorld(t, proxy("demo", single))
+		w := newWorld(t, proxy("demo", withOneLease))
 		w.lease(`{}`)
 		replies := w.startWaiting(`{"waitSeconds":60}`)
 		w.stop()
@@ -149,7 +149,7 @@ func TestARequestWaits(t *testing.T) {
 }
 
 func TestARequestWithAKey(t *testing.T) {
-	w := newWorld(t, proxy("demo", single, secured), authSecret())
+	w := newWorld(t, proxy("demo", withOneLease, withCredentials), authSecret())
 	first := w.acquire(`{"ttlSeconds":60}`, withKey("k"))
 	again := w.acquire(` {"ttlSeconds": 60} `, withKey("k"))
 	if diff := cmp.Diff(first.object(t), again.object(t)); diff != "" || again.code != http.StatusCreated {

@@ -13,10 +13,10 @@ import (
 // without a body against the OpenAPI document.
 func (w *world) overHTTP(s *httptest.Server, method, path string, body io.Reader, edits ...func(*http.Request)) reply {
 	w.t.Helper()
-	var asked *http.Request
-	got := w.send(s, method, path, body, append(edits, func(r *http.Request) { asked = r })...)
-	if body == nil { // a body has already been consumed
-		wantDocumented(w.t, asked, "", got)
+	var sent *http.Request
+	got := w.send(s, method, path, body, append(edits, func(r *http.Request) { sent = r })...)
+	if body == nil { // a request with a body cannot be validated, because sending it consumed the body
+		wantDocumented(w.t, sent, "", got)
 	}
 	return got
 }

@@ -91,7 +91,7 @@ func schemaOf(d document, schema map[string]any) []string {
 
 // TestOpenAPIHasEveryField compares the schemas with responses that together use every field.
 func TestOpenAPIHasEveryField(t *testing.T) {
-	w := newWorld(t, proxy("demo", secured, func(p *crawl.Proxy) { p.Status.Conditions[0].Message = "slow" }), proxy("other", secured, region("us")), proxy("full", region("asia"), func(p *crawl.Proxy) { p.Spec.MaxLeases = 1 }), authSecret())
+	w := newWorld(t, proxy("demo", withCredentials, func(p *crawl.Proxy) { p.Status.Conditions[0].Message = "slow" }), proxy("other", withCredentials, region("us")), proxy("full", region("asia"), func(p *crawl.Proxy) { p.Spec.MaxLeases = 1 }), authSecret())
 	d, _ := openAPI(t, w)
 	acquire := func(body string) map[string]any { return w.do(http.MethodPost, "/v1/leases", body).object(t) }
 	acquire(`{"selector":{"region":"asia"}}`)

@@ -19,7 +19,8 @@ import (
 	"example.com/fairlead/internal/pkg/timeline"
 )
 
-// TestPoolRoutes leaves the scale subresource, which the fake client lacks, to test/e2e.
+// TestPoolRoutes does not cover the scale subresource, which the fake client lacks. The tests in test/e2e cover
+// it.
 func TestPoolRoutes(t *testing.T) {
 	w, _, as := withTokens(t, "crawler", "read", "operator")
 	named := func(name string) metav1.ObjectMeta { return metav1.ObjectMeta{Namespace: "crawl", Name: name} }

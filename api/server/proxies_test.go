@@ -10,7 +10,7 @@ import (
 )
 
 func TestListProxies(t *testing.T) {
-	w := newWorld(t, proxy("b"), proxy("a", secured), proxy("sick", unhealthy), proxy("far", region("us")), authSecret())
+	w := newWorld(t, proxy("b"), proxy("a", withCredentials), proxy("sick", unhealthy), proxy("far", region("us")), authSecret())
 	w.lease(`{"selector":{"region":"us"}}`)
 	for query, want := range map[string][]string{
 		"":                                     {"a", "b", "far", "sick"},

@@ -43,14 +43,14 @@ func TestReplace(t *testing.T) {
 		}
 		return p.Annotations[crawl.AnnotationReplace]
 	}
-	ask := func(name, body string) reply {
+	send := func(name, body string) reply {
 		return w.do(http.MethodPost, "/v1/proxies/"+ns+"/"+name+"/replace", body)
 	}
 	managed := crawl.ProxySpec{Provider: "process"}
 	demo := create(t, "demo", managed)
 
 	t.Run("the request is stored before the response", func(t *testing.T) {
-		r := ask("demo", "")
+		r := send("demo", "")
 		value, _ := r.field(t, "replace").(string)
 		if r.code != http.StatusAccepted || !regexp.MustCompile(`^\d{8}T\d{6}Z-[a-z2-7]{8}$`).MatchString(value) {
 			t.Fatalf("%d %s", r.code, r.text)
@@ -62,14 +62,14 @@ func TestReplace(t *testing.T) {
 	})
 	t.Run("the annotation has the reason and is unique", func(t *testing.T) {
 		before := annotation(t, demo)
-		r := ask("demo", `{"reason": "banned everywhere, é"}`)
+		r := send("demo", `{"reason": "banned everywhere, é"}`)
 		if got := annotation(t, demo); r.code != http.StatusAccepted || got == before || !strings.HasSuffix(got, "Z-"+got[17:25]+" banned everywhere, é") {
 			t.Errorf("%d, annotation %q after %q", r.code, got, before)
 		}
 	})
 	create(t, "external", crawl.ProxySpec{Mode: crawl.ModeExternal, Endpoint: &crawl.Endpoint{Host: "127.0.0.1"}})
-	going := create(t, "going", managed, crawl.Finalizer)
-	if err := c.Delete(t.Context(), going); err != nil {
+	deleting := create(t, "going", managed, crawl.Finalizer)
+	if err := c.Delete(t.Context(), deleting); err != nil {
 		t.Fatal(err)
 	}
 	for name, tt := range map[string]struct {
@@ -87,25 +87,25 @@ func TestReplace(t *testing.T) {
 		"an unknown field":         {"demo", `{"why": "a"}`, 400, "invalid_body"},
 	} {
 		t.Run(name+" is refused", func(t *testing.T) {
-			if r := ask(tt.proxy, tt.body); r.code != tt.code || r.field(t, "error") != tt.errCode {
+			if r := send(tt.proxy, tt.body); r.code != tt.code || r.field(t, "error") != tt.errCode {
 				t.Errorf("%d %s, want %d %s", r.code, r.text, tt.code, tt.errCode)
 			}
 		})
 	}
 	t.Run("the limit is reported in bytes", func(t *testing.T) {
-		if r := ask("demo", `{"reason": "`+strings.Repeat("é", 116)+`"}`); r.field(t, "message") != "reason has 232 bytes, at most 230 are allowed" {
+		if r := send("demo", `{"reason": "`+strings.Repeat("é", 116)+`"}`); r.field(t, "message") != "reason has 232 bytes, at most 230 are allowed" {
 			t.Errorf("%d %s", r.code, r.text)
 		}
 	})
 	t.Run("the longest request appears unhashed in the status", func(t *testing.T) {
-		if r := ask("demo", `{"reason": "`+strings.Repeat("é", 115)+`"}`); r.code != http.StatusAccepted || r.field(t, "replace") != annotation(t, demo) {
+		if r := send("demo", `{"reason": "`+strings.Repeat("é", 115)+`"}`); r.code != http.StatusAccepted || r.field(t, "replace") != annotation(t, demo) {
 			t.Fatalf("%d %s", r.code, r.text)
 		}
 		if got := demo.ReplaceAsked(); got != demo.Annotations[crawl.AnnotationReplace] {
 			t.Errorf("status.observedReplace will be %q", got)
 		}
 	})
-	if got := annotation(t, going); got != "" {
+	if got := annotation(t, deleting); got != "" {
 		t.Errorf("a proxy being deleted was annotated: %q", got)
 	}
 }

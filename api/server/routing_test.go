@@ -121,7 +121,7 @@ func TestExternalProxiesTakeVendorPasswords(t *testing.T) {
 	for _, password := range []string{"", "pw_country-de_session-" + strings.Repeat("x", 300)} {
 		secret := authSecret()
 		secret.Data["password"] = []byte(password)
-		w := newWorld(t, proxy("a", secured, withScheme(crawl.SchemeHTTP)), secret)
+		w := newWorld(t, proxy("a", withCredentials, withScheme(crawl.SchemeHTTP)), secret)
 		w.do(http.MethodPost, "/v1/leases", `{}`).wantText(t, 201, `"username":"robot","password":"`+password+`"`)
 	}
 }

@@ -30,7 +30,7 @@ func (panickingReader) Get(context.Context, client.ObjectKey, client.Object, ...
 }
 
 func TestPanicIsA500WithItsRequestID(t *testing.T) {
-	w := newWorld(t, proxy("demo", secured))
+	w := newWorld(t, proxy("demo", withCredentials))
 	w.options.Secrets = panickingReader{w.cluster}
 	w.build()
 	r := w.do(http.MethodPost, "/v1/leases", `{}`)
@@ -96,33 +96,33 @@ func TestReadyzSaysThatTheLeaseFileIsOpenElsewhere(t *testing.T) {
 
 func TestReadyz(t *testing.T) {
 	w := newIdleWorld(t)
-	says := func(code int, message string) {
+	wantReadyz := func(code int, message string) {
 		t.Helper()
 		if r := w.do(http.MethodGet, "/readyz", ""); r.code != code || !strings.Contains(r.text, message) {
 			t.Errorf("%d %s, want %d with %q", r.code, r.text, code, message)
 		}
 	}
-	unfilled, err := server.New(server.Options{Desk: w.options.Desk, Secrets: w.cluster, Objects: w.cluster, Workflows: &signalRecorder{}, Log: w.options.Log})
+	unsynced, err := server.New(server.Options{Desk: w.options.Desk, Secrets: w.cluster, Objects: w.cluster, Workflows: &signalRecorder{}, Log: w.options.Log})
 	if err != nil {
 		t.Fatal(err)
 	}
-	filled := w.handler
-	w.handler = unfilled
-	says(http.StatusServiceUnavailable, "object cache has not synced")
-	w.handler = filled
-	says(http.StatusServiceUnavailable, "no API replica is the leader")
+	synced := w.handler
+	w.handler = unsynced
+	wantReadyz(http.StatusServiceUnavailable, "object cache has not synced")
+	w.handler = synced
+	wantReadyz(http.StatusServiceUnavailable, "no API replica is the leader")
 	w.place.Take("http://127.0.0.1:1")
-	says(http.StatusOK, "ready") // a follower is ready because it forwards
+	wantReadyz(http.StatusOK, "ready") // a follower is ready because it forwards
 	w.place.GiveBack()
 	w.place.Fail(errors.New("the disk at /var/leases is full"))
 	stop := desktest.Start(t, w.options.Desk)
 	eventually.Until(t, "the failure is logged", func() bool { return w.logs("the disk at /var/leases is full") })
-	says(http.StatusServiceUnavailable, "lease store unavailable: see the API log")
+	wantReadyz(http.StatusServiceUnavailable, "lease store unavailable: see the API log")
 	w.place.Fail(nil)
 	<-w.options.Desk.Opened()
-	says(http.StatusOK, "ready")
+	wantReadyz(http.StatusOK, "ready")
 	stop()
-	says(http.StatusServiceUnavailable, "lease store unavailable")
+	wantReadyz(http.StatusServiceUnavailable, "lease store unavailable")
 	if r := w.do(http.MethodGet, "/healthz", ""); r.code != http.StatusOK {
 		t.Errorf("healthz: %d", r.code)
 	}
@@ -220,7 +220,7 @@ func TestServeLetsRequestsFinish(t *testing.T) {
 func TestARequestWaitsLongerThanTheServerDoes(t *testing.T) {
 	t.Parallel()
 	const timeout = 5 * time.Second
-	w := newWorld(t, proxy("demo", single))
+	w := newWorld(t, proxy("demo", withOneLease))
 	leader := httptest.NewUnstartedServer(w.handler)
 	leader.Config.ReadTimeout, leader.Config.WriteTimeout = timeout, timeout
 	leader.Start()
@@ -230,13 +230,13 @@ func TestARequestWaitsLongerThanTheServerDoes(t *testing.T) {
 	s.Config.ReadTimeout, s.Config.WriteTimeout = timeout, timeout
 	s.Start()
 	defer s.Close()
-	for name, asked := range map[string]*httptest.Server{"the leader": leader, "another replica": s} {
+	for name, replica := range map[string]*httptest.Server{"the leader": leader, "another replica": s} {
 		t.Run(name, func(t *testing.T) {
 			id := w.lease(`{}`)
 			replies := make(chan reply, 1)
 			begun := time.Now()
 			go func() {
-				replies <- w.send(asked, http.MethodPost, "/v1/leases", strings.NewReader(`{"waitSeconds":60,"ttlSeconds":1}`), func(r *http.Request) { r.Header.Set("Content-Type", "application/json") })
+				replies <- w.send(replica, http.MethodPost, "/v1/leases", strings.NewReader(`{"waitSeconds":60,"ttlSeconds":1}`), func(r *http.Request) { r.Header.Set("Content-Type", "application/json") })
 			}()
 			eventually.Until(t, "the timeouts have passed", func() bool { return time.Since(begun) > timeout+time.Second })
 			w.do(http.MethodDelete, "/v1/leases/"+id, "")

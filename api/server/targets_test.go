@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-func contains(text, line string) bool { return strings.Contains(text, line+"\n") }
+func containsLine(text, line string) bool { return strings.Contains(text, line+"\n") }
 
 func targetsFile(t *testing.T, content string) string {
 	t.Helper()

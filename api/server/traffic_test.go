@@ -91,7 +91,7 @@ func TestListsShowAndFilterByCooldowns(t *testing.T) {
 	if r := w.do(http.MethodGet, "/v1/proxies?limit=0&phase=Unhealthy", ""); !strings.Contains(r.text, summary) {
 		t.Errorf("got %s, want %s", r.text, summary)
 	}
-	w.advance(11 * time.Minute) // the ban only awaits its trial
+	w.advance(11 * time.Minute) // the ban's cooldown has ended, and only its trial lease is pending
 	check("cooldown=true", "b:*")
 }
 
@@ -124,7 +124,7 @@ func TestTrafficRoutesRejectBadRequests(t *testing.T) {
 }
 
 func TestAccessLogCoversTheTimeOfALease(t *testing.T) {
-	w, path := newWorld(t, proxy("demo", secured), authSecret()), filepath.Join(t.TempDir(), "access.log")
+	w, path := newWorld(t, proxy("demo", withCredentials), authSecret()), filepath.Join(t.TempDir(), "access.log")
 	log, err := accesslog.Open(path, w.options.Log)
 	if err != nil {
 		t.Fatal(err)

@@ -148,16 +148,16 @@ func (w *world) do(method, path, body string, edits ...func(*http.Request)) repl
 		edit(r)
 	}
 	recorder := httptest.NewRecorder()
-	asked := r.Clone(w.t.Context())
+	sent := r.Clone(w.t.Context())
 	w.handler.ServeHTTP(recorder, r)
-	answer := recorder.Result()
-	text, err := io.ReadAll(answer.Body)
+	resp := recorder.Result()
+	text, err := io.ReadAll(resp.Body)
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	got := reply{answer.StatusCode, answer.Header, string(text)}
+	got := reply{resp.StatusCode, resp.Header, string(text)}
 	if !w.skipOpenAPI {
-		wantDocumented(w.t, asked, body, got)
+		wantDocumented(w.t, sent, body, got)
 	}
 	return got
 }
@@ -214,7 +214,7 @@ func unhealthy(p *crawl.Proxy) {
 // storedVersion is the resourceVersion that the fake client gives its initial objects.
 const storedVersion = "999"
 
-func secured(p *crawl.Proxy) { withAuthSecret("proxy-auth")(p) }
+func withCredentials(p *crawl.Proxy) { withAuthSecret("proxy-auth")(p) }
 
 func authSecret() *corev1.Secret {
 	return &corev1.Secret{

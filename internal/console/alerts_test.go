@@ -23,8 +23,9 @@ import (
 
 const allClear = "Nothing needs attention"
 
-// stubbedSite is the console on cluster. The API answers the paths in replies with that JSON, and every
-// other path but /v1/whoami with an empty object.
+// stubbedSite returns a console that reads from cluster and calls a stub API. The stub responds to each path in
+// replies with the given JSON, passes /v1/whoami to the real API, and responds to any other path with an empty
+// object.
 func stubbedSite(t *testing.T, cluster client.Reader, replies map[string]string) site {
 	backend := newSite(t)
 	h, err := console.New(console.Options{Cluster: cluster, Log: slog.New(slog.DiscardHandler), API: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -79,7 +80,7 @@ func TestOverviewShowsAlerts(t *testing.T) {
 	}
 }
 
-// unavailableCluster counts its failed lists.
+// unavailableCluster is a client.Reader whose List always fails. It counts the calls.
 type unavailableCluster struct {
 	client.Reader
 	lists int

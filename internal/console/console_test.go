@@ -33,7 +33,8 @@ const markup = `"><i>x</i>`
 
 var planHash = strings.Repeat("a", 52)
 
-// site is the console on the real API. Each scope has a token of the same name.
+// site is the console in front of the real API. For each scope, the API accepts a token whose value is the
+// scope's name. site also serves as a stub of server.Teller and server.Sets.
 type site struct{ http.Handler }
 
 func (site) Lease(context.Context, wire.ProxyRef) error { return nil }

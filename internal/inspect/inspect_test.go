@@ -49,7 +49,7 @@ func (w world) parse(text string, args ...any) *unstructured.Unstructured {
 	return o
 }
 
-// create stores an object with its status, as no controller runs here.
+// create creates an object and also writes its status, because no controllers run in the test cluster.
 func (w world) create(text string, args ...any) *unstructured.Unstructured {
 	w.t.Helper()
 	o := w.parse(text, args...)
@@ -62,8 +62,9 @@ func (w world) create(text string, args ...any) *unstructured.Unstructured {
 	return o
 }
 
-// crashing installs an add-on whose pod crashes. Each "c4nary" is a secret from another origin.
-func (w world) crashing() (store kept.Store) {
+// installCrashingAddon installs an add-on whose pod crashes. Each value that starts with "c4nary" is a secret
+// from a different source, and must be masked.
+func (w world) installCrashingAddon() (store kept.Store) {
 	const spec = `{containers: [{name: app, image: app, args: [c4nary-values, c4nary-rendered, c4nary-rotated, c4nary-decrypted, visible]}]}`
 	const workload = `selector: {matchLabels: {app: web}}, template: {metadata: {labels: {app: web}}, spec: ` + spec + `}`
 	secret := w.create(`{apiVersion: v1, kind: Secret, stringData: {password: c4nary-rotated, pin: "12"},
@@ -105,7 +106,7 @@ func TestTheAPISeesMaskedObjectsThroughAWorker(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	w := world{t, c, localtest.Namespace(t, c, "inspect")}
 	w.create(`{apiVersion: v1, kind: ServiceAccount, metadata: {name: default}}`)
-	store := w.crashing()
+	store := w.installCrashingAddon()
 	worker := httptest.NewServer(inspect.New(inspect.Options{
 		Addons: c, Cluster: c, Mapper: c.RESTMapper(), OpenStore: func(context.Context) (kept.Store, error) { return store, nil },
 		Values: func(context.Context, *addons.Addon) ([][]byte, error) { return [][]byte{[]byte("c4nary-values")}, nil },

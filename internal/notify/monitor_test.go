@@ -19,7 +19,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// world runs a Monitor. Like Temporal, it ignores a delivery whose ID it has seen.
+// world is the test fixture: a Monitor on a fake cluster. Like Temporal, its Start function ignores a delivery
+// whose ID it has already seen.
 type world struct {
 	t                          *testing.T
 	monitor                    *Monitor
@@ -64,8 +65,9 @@ func (w *world) restart() {
 	}
 }
 
-// notifies stores o unless it is nil, checks twice, and compares the new notifications.
-func (w *world) notifies(o client.Object, want ...string) {
+// wantNotifications updates o in the cluster unless it is nil, runs two checks, and compares the new
+// notifications with want.
+func (w *world) wantNotifications(o client.Object, want ...string) {
 	w.t.Helper()
 	if o != nil {
 		if err := w.cluster.Update(w.t.Context(), o); err != nil {
@@ -110,17 +112,17 @@ func TestAnAddonNotifiesOncePerStateChange(t *testing.T) {
 		{addons.AddonStatus{Phase: addons.PhaseError}, []string{"Sync failed" + page}},
 	} {
 		a.Status = step.status
-		w.notifies(a, step.want...)
+		w.wantNotifications(a, step.want...)
 		w.restart()
-		w.notifies(nil)
+		w.wantNotifications(nil)
 	}
 	if err := w.cluster.Delete(t.Context(), a); err != nil {
 		t.Fatal(err)
 	}
 	w.listErr = errors.New("unavailable")
-	w.notifies(nil)
+	w.wantNotifications(nil)
 	w.listErr = nil
-	w.notifies(nil, "Sync recovered"+page)
+	w.wantNotifications(nil, "Sync recovered"+page)
 	if got := w.sent[len(w.sent)-1].Notification.Message; got != "the Addon was deleted" {
 		t.Errorf("the recovery's message is %q", got)
 	}
@@ -133,14 +135,14 @@ func TestOutagesNeitherLoseNorRepeatANotification(t *testing.T) {
 	h := &crawl.ProviderHealth{ObjectMeta: named, Status: crawl.ProviderHealthStatus{Ready: metav1.ConditionFalse}}
 	w := newWorld(t, h)
 	w.startErr = errors.New("Temporal is unavailable")
-	w.notifies(nil)
+	w.wantNotifications(nil)
 	w.startErr, w.saveErr = nil, errors.New("etcd is unavailable")
-	w.notifies(nil, "Provider down https://console/providers")
+	w.wantNotifications(nil, "Provider down https://console/providers")
 	w.saveErr = nil
 	w.restart()
-	w.notifies(nil)
+	w.wantNotifications(nil)
 	h.Status.Ready = metav1.ConditionTrue
-	w.notifies(h, "Provider recovered https://console/providers")
+	w.wantNotifications(h, "Provider recovered https://console/providers")
 }
 
 func ready(status metav1.ConditionStatus, reason string) []metav1.Condition {
@@ -151,21 +153,21 @@ func TestAPoolMayReplaceAMemberBeforeItCountsAsStalled(t *testing.T) {
 	p := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "eu"}}
 	w := newWorld(t, p)
 	p.Status = crawl.ProxyPoolStatus{ReadyReplicas: 2, Conditions: ready(metav1.ConditionFalse, crawl.ReasonProxiesFailing)}
-	w.notifies(p)
+	w.wantNotifications(p)
 	w.now = w.now.Add(failingMembersGrace)
-	w.notifies(nil, "Pool stalled https://console/pools/crawl/eu")
+	w.wantNotifications(nil, "Pool stalled https://console/pools/crawl/eu")
 	p.Status.Conditions = ready(metav1.ConditionFalse, "Progressing")
-	w.notifies(p)
+	w.wantNotifications(p)
 	p.Status.Conditions = ready(metav1.ConditionTrue, "Ready")
-	w.notifies(p, "Pool recovered https://console/pools/crawl/eu")
+	w.wantNotifications(p, "Pool recovered https://console/pools/crawl/eu")
 	p.Status.Conditions = ready(metav1.ConditionFalse, "RolloutStalled")
-	w.notifies(p, "Pool stalled https://console/pools/crawl/eu")
+	w.wantNotifications(p, "Pool stalled https://console/pools/crawl/eu")
 }
 
 func TestAGitSyncNotifiesOfFailuresAndMassRemovals(t *testing.T) {
 	g := &addons.GitSync{ObjectMeta: named, Status: addons.GitSyncStatus{Conditions: ready(metav1.ConditionFalse, "FetchFailed")}}
 	w := newWorld(t, g)
-	w.notifies(nil, "Git sync failing https://console/git")
+	w.wantNotifications(nil, "Git sync failing https://console/git")
 	g.Status = addons.GitSyncStatus{Conditions: ready(metav1.ConditionFalse, "RemovalNeedsApproval"), PendingRemoval: &addons.PendingRemoval{Hash: "1"}}
-	w.notifies(g, "Git sync recovered https://console/git", "Approval needed https://console/git")
+	w.wantNotifications(g, "Git sync recovered https://console/git", "Approval needed https://console/git")
 }

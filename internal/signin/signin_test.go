@@ -31,8 +31,8 @@ func TestSignIn(t *testing.T) {
 		"groups grant scopes":                   w.groupsGrantScopes,
 		"refusals give no session":              w.refusals,
 		"a state is used once":                  w.replays,
-		"a session ends":                        w.sessionEnds,
-		"approvals and commits name the person": w.namesThePerson,
+		"a session ends":                        w.sessionExpiry,
+		"approvals and commits name the person": w.attributesChanges,
 		"tokens work without the provider":      w.tokensKeepWorking,
 	} {
 		t.Run(name, test)
@@ -89,7 +89,8 @@ func (w *world) refusals(t *testing.T) {
 	for name, test := range map[string]struct {
 		account string
 		flags   []string
-		// replace edits the authorization request, and ahead is how long the person takes.
+		// replace is a regular expression and its replacement, applied to the authorization URL. ahead is the
+		// time that passes before the callback.
 		replace [2]string
 		ahead   time.Duration
 		status  int
@@ -155,7 +156,7 @@ func (w *world) replays(t *testing.T) {
 	}
 }
 
-func (w *world) sessionEnds(t *testing.T) {
+func (w *world) sessionExpiry(t *testing.T) {
 	r, b := w.replica(t), newBrowser(t)
 	b.signIn(r, "ada")
 	b.wantSignedOut(w.replica(t, "--oidc-group=developers=operator"))
@@ -166,7 +167,7 @@ func (w *world) sessionEnds(t *testing.T) {
 	b.wantSignedOut(r)
 }
 
-func (w *world) namesThePerson(t *testing.T) {
+func (w *world) attributesChanges(t *testing.T) {
 	const text = "name: web\nnamespace: web\nhelm: {repo: 'https://charts.example', chart: web, version: 1.0.0}\n"
 	repo, plan := gittest.New(t, map[string]string{"addons/web.yaml": text}), strings.Repeat("a", 52)
 	d, err := definition.Parse("web.yaml", []byte(text))

@@ -35,10 +35,11 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// consoleURL is never dialled: a browser hands its requests to a replica in this process.
+// consoleURL is never dialed: the test browser passes its requests directly to a replica in this process.
 const consoleURL = "https://console.example"
 
-// world is npm's oidc-provider and a Kubernetes API server.
+// world is the test fixture: an OpenID Connect provider (the npm package oidc-provider) and a Kubernetes API
+// server.
 type world struct {
 	issuer string
 	client client.Client
@@ -72,7 +73,7 @@ func (w *world) flags(t *testing.T) []string {
 // replica is the console and the API of one process.
 type replica struct {
 	http.Handler
-	// ahead is added to its clock.
+	// ahead is the offset of the replica's clock from real time.
 	ahead time.Duration
 }
 
@@ -84,7 +85,8 @@ func (*replica) Signer(context.Context) (func([]byte) string, error) {
 
 func (*replica) Plan(context.Context, *addons.Addon) (server.Plan, error) { return server.Plan{}, nil }
 
-// replica accepts the API token "robot", unless a flag is --tokens=.
+// replica returns a new replica with the given extra flags. It accepts the API token "robot", unless the flags
+// include --tokens= with an empty value.
 func (w *world) replica(t *testing.T, flags ...string) *replica {
 	r, log := &replica{}, localtest.Quiet()
 	var settings signin.Settings
@@ -110,7 +112,7 @@ func (w *world) replica(t *testing.T, flags ...string) *replica {
 	return r
 }
 
-// browser has the cookies of the console.
+// browser simulates a web browser by keeping the console's cookies between requests.
 type browser struct {
 	t   *testing.T
 	jar *cookiejar.Jar
@@ -135,7 +137,7 @@ func (b *browser) do(r *replica, request string) *httptest.ResponseRecorder {
 	return reply
 }
 
-// start returns the authorization request for an account.
+// start begins a sign-in as account, and returns the provider's authorization URL.
 func (b *browser) start(r *replica, account string) string {
 	b.t.Helper()
 	reply := b.do(r, "GET /login/start?next=/catalog")
@@ -167,7 +169,7 @@ func (b *browser) signIn(r *replica, account string) *httptest.ResponseRecorder 
 	return b.do(r, b.authorize(b.start(r, account)))
 }
 
-// clone copies the cookies that the callback receives.
+// clone returns a new browser with a copy of the cookies that b would send to the callback.
 func (b *browser) clone() *browser {
 	callback, err := url.Parse(consoleURL + signin.CallbackPath)
 	must(b.t, err)

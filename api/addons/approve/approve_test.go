@@ -210,15 +210,15 @@ func TestAsk(t *testing.T) {
 	})
 }
 
-// racingClient runs first, a concurrent write, just before its first patch.
+// racingClient simulates a concurrent write by calling beforePatch once, just before its next patch.
 type racingClient struct {
 	client.Client
-	first func()
+	beforePatch func()
 }
 
 func (o *racingClient) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
-	if first := o.first; first != nil {
-		o.first = nil
+	if first := o.beforePatch; first != nil {
+		o.beforePatch = nil
 		first()
 	}
 	return o.Client.Patch(ctx, obj, patch, opts...)
@@ -227,11 +227,11 @@ func (o *racingClient) Patch(ctx context.Context, obj client.Object, patch clien
 func TestAPlanThatMovesMeanwhileIsNotApproved(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	a := createAddon(t, c, "racing", planA)
-	racing := &racingClient{Client: c, first: func() { setPlan(t, c, a, planB) }}
+	racing := &racingClient{Client: c, beforePatch: func() { setPlan(t, c, a, planB) }}
 	if _, err := approve.Ask(t.Context(), racing, "racing", "", approve.Request{Plan: planA}); !errors.Is(err, approve.ErrOther) {
 		t.Errorf("error: %v", err)
 	}
-	racing.first = func() {
+	racing.beforePatch = func() {
 		edit(t, c, a, "someone", func(a *addons.Addon) { a.Labels = map[string]string{"example.com/other": "kept"} })
 	}
 	got, err := approve.Ask(t.Context(), racing, "racing", "", approve.Request{Who: "alice"})

@@ -151,7 +151,8 @@ func TestDefinitionsAreReadAsTheyAreWritten(t *testing.T) {
 	}
 }
 
-// TestEveryFieldOfTheSpecIsInADefinition fails when a new spec field is missing from the definition full.
+// TestEveryFieldOfTheSpecIsInADefinition fails when a field is added to AddonSpec but not to the fixture named
+// full.
 func TestEveryFieldOfTheSpecIsInADefinition(t *testing.T) {
 	d, err := definition.Parse("full.yaml", []byte(full))
 	if err != nil {
@@ -184,13 +185,13 @@ func TestAddonSharesNothingWithItsDefinition(t *testing.T) {
 func wantAccepted(t *testing.T, d *definition.Definition) {
 	t.Helper()
 	a := d.Addon()
-	if err := store(t, a); err != nil {
+	if err := createAndDelete(t, a); err != nil {
 		t.Errorf("the API server refuses it: %v", err)
 	}
 }
 
-// store creates an Addon and deletes it again, so that its name can be reused.
-func store(t *testing.T, a *addons.Addon) error {
+// createAndDelete creates an Addon and deletes it again, so that its name can be reused.
+func createAndDelete(t *testing.T, a *addons.Addon) error {
 	t.Helper()
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	if git := a.Spec.Source.Git; git != nil && git.Repo == "" {

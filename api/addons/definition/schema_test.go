@@ -26,7 +26,7 @@ func TestWhatTheSchemaRefusesIsRefused(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		text string
-		// object applies the same mistake as text to a valid Addon.
+		// object introduces into a valid Addon the same mistake that text contains.
 		object  func(*addons.Addon)
 		wantErr string
 		// serverErr is the expected API server message, if the CRD has a custom one.
@@ -92,7 +92,7 @@ func TestWhatTheSchemaRefusesIsRefused(t *testing.T) {
 			}
 			a := valid.Addon()
 			test.object(a)
-			if err := store(t, a); !apierrors.IsInvalid(err) || !strings.Contains(err.Error(), test.serverErr) {
+			if err := createAndDelete(t, a); !apierrors.IsInvalid(err) || !strings.Contains(err.Error(), test.serverErr) {
 				t.Errorf("the API server gave %v, want a refusal that says %q", err, test.serverErr)
 			}
 		})

@@ -50,8 +50,8 @@ func create(t *testing.T, c client.Client, o client.Object) error {
 	}
 	t.Cleanup(func() {
 		ctx := context.WithoutCancel(t.Context())
-		free := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))
-		if err := errors.Join(c.Patch(ctx, o, free), c.Delete(ctx, o)); err != nil {
+		removeFinalizers := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"finalizers":null}}`))
+		if err := errors.Join(c.Patch(ctx, o, removeFinalizers), c.Delete(ctx, o)); err != nil {
 			t.Errorf("delete %s: %v", o.GetName(), err)
 		}
 	})

@@ -32,8 +32,8 @@ func addonCRD(t *testing.T) *apiextensionsv1.CustomResourceDefinition {
 	return crd
 }
 
-// publish writes a status to the API server and returns the stored version.
-func publish(t *testing.T, status addons.AddonStatus) addons.AddonStatus {
+// storeStatus writes a status to the API server and returns the stored version.
+func storeStatus(t *testing.T, status addons.AddonStatus) addons.AddonStatus {
 	t.Helper()
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	a := addon("large")
@@ -46,7 +46,7 @@ func publish(t *testing.T, status addons.AddonStatus) addons.AddonStatus {
 	return a.Status
 }
 
-func bytesOf(t *testing.T, status addons.AddonStatus) int {
+func jsonSize(t *testing.T, status addons.AddonStatus) int {
 	t.Helper()
 	data, err := json.Marshal(status)
 	if err != nil {
@@ -67,10 +67,10 @@ func TestStatusFilledToTheLimitsOfTheSchemaIsCutToItsSize(t *testing.T) {
 			if err := json.Unmarshal(data, &status); err != nil {
 				t.Fatal(err)
 			}
-			before := bytesOf(t, status)
+			before := jsonSize(t, status)
 			status.Fit()
-			stored := publish(t, status)
-			if got := bytesOf(t, stored); got >= addons.MaxStatusBytes {
+			stored := storeStatus(t, status)
+			if got := jsonSize(t, stored); got >= addons.MaxStatusBytes {
 				t.Errorf("it takes %d bytes, from %d", got, before)
 			}
 			if len(stored.Objects) < 15 || len(stored.Preview.Items) < 15 || len(stored.History) < 5 {
@@ -80,7 +80,8 @@ func TestStatusFilledToTheLimitsOfTheSchemaIsCutToItsSize(t *testing.T) {
 	}
 }
 
-// largestValue returns the largest value that schema allows. Free-form strings repeat text.
+// largestValue returns the largest value that schema allows. Strings without a pattern are filled by repeating
+// text.
 func largestValue(t *testing.T, path string, schema apiextensionsv1.JSONSchemaProps, text string) any {
 	t.Helper()
 	switch {
@@ -143,9 +144,9 @@ func TestStatusOfALargeChartIsCutToWhatHelps(t *testing.T) {
 	}
 	status.HookRuns[1999].Message, status.History[1999].Message = long, long
 	status.Fit()
-	got := publish(t, status)
+	got := storeStatus(t, status)
 
-	if n := bytesOf(t, got); n >= addons.MaxStatusBytes {
+	if n := jsonSize(t, got); n >= addons.MaxStatusBytes {
 		t.Errorf("it takes %d bytes", n)
 	}
 	counts := map[string]int{

@@ -16,15 +16,15 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// racingClient runs first, a concurrent write, just before its first patch.
+// racingClient simulates a concurrent write by calling beforePatch once, just before its next patch.
 type racingClient struct {
 	client.Client
-	first func(ctx context.Context, c client.Client) error
+	beforePatch func(ctx context.Context, c client.Client) error
 }
 
 func (o *racingClient) Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error {
-	if first := o.first; first != nil {
-		o.first = nil
+	if first := o.beforePatch; first != nil {
+		o.beforePatch = nil
 		if err := first(ctx, o.Client); err != nil {
 			return err
 		}
@@ -32,7 +32,7 @@ func (o *racingClient) Patch(ctx context.Context, obj client.Object, patch clien
 	return o.Client.Patch(ctx, obj, patch, opts...)
 }
 
-func stored(t *testing.T) (client.Client, *crawl.Proxy) {
+func newClientWithProxy(t *testing.T) (client.Client, *crawl.Proxy) {
 	t.Helper()
 	scheme, err := kube.Scheme()
 	if err != nil {
@@ -65,14 +65,14 @@ func annotate(key, value string) func(context.Context, client.Client) error {
 }
 
 func TestWriteMeetsTheObjectThatWasRead(t *testing.T) {
-	c, p := stored(t)
+	c, p := newClientWithProxy(t)
 	if err := replace.Write(t.Context(), c, p, "first"); err != nil {
 		t.Fatal(err)
 	}
 	if got := read(t, c); got.Annotations[crawl.AnnotationReplace] != "first" || got.ResourceVersion != p.ResourceVersion {
 		t.Errorf("stored %v at version %s, returned version %s", got.Annotations, got.ResourceVersion, p.ResourceVersion)
 	}
-	racing := &racingClient{Client: c, first: annotate(crawl.AnnotationReplace, "by hand")}
+	racing := &racingClient{Client: c, beforePatch: annotate(crawl.AnnotationReplace, "by hand")}
 	if err := replace.Write(t.Context(), racing, p, "second"); !apierrors.IsConflict(err) {
 		t.Errorf("after a concurrent request: %v", err)
 	}
@@ -82,8 +82,8 @@ func TestWriteMeetsTheObjectThatWasRead(t *testing.T) {
 }
 
 func TestAskLooksAgainAfterAnotherWrite(t *testing.T) {
-	c, _ := stored(t)
-	racing := &racingClient{Client: c, first: annotate("example.com/other", "kept")}
+	c, _ := newClientWithProxy(t)
+	racing := &racingClient{Client: c, beforePatch: annotate("example.com/other", "kept")}
 	key := client.ObjectKey{Namespace: "crawlers", Name: "demo"}
 	p, err := replace.Ask(t.Context(), racing, key, "u1", "first")
 	if err != nil || p.Annotations[crawl.AnnotationReplace] != "first" {

@@ -58,7 +58,8 @@ func checkSuspendEdit(t *testing.T, text []byte, suspend bool) {
 	}
 }
 
-// changedBytes returns after without the lines at its start and the bytes at its end that it shares with before.
+// changedBytes returns the part of after that differs from before. It strips their common leading lines and
+// common trailing bytes.
 func changedBytes(before, after []byte) []byte {
 	for line := range bytes.Lines(before) {
 		if !bytes.HasPrefix(after, line) {

@@ -20,8 +20,9 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// TestAnObjectWithALargerStatusIsStillEdited upgrades from a CRD without size limits, like the previous
-// operator's, and checks that an oversized object can still be edited.
+// TestAnObjectWithALargerStatusIsStillEdited stores an oversized object under a CRD without size limits, like
+// that of the operator that Fairlead replaces. It then upgrades the CRD and checks that the object can still be
+// edited.
 func TestAnObjectWithALargerStatusIsStillEdited(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	c := localtest.Client(t, config)
