@@ -55,26 +55,26 @@ linters:
           msg: "the wall clock differs on replay: use workflow.Now, workflow.Sleep or workflow.NewTimer"
         - pattern: .
           pkg: ^(math/rand|math/rand/v2|crypto/rand)$
-          msg: "randomness differs on replay: let an activity or workflow.SideEffect draw it"
+          msg: "randomness differs on replay: use an activity or workflow.SideEffect"
         - pattern: .
           pkg: ^os(/.*)?$
-          msg: "files, variables and processes differ on replay: let an activity look at them"
+          msg: "files, environment variables and processes differ on replay: access them in an activity"
         - pattern: ^workflow\.(MutableSideEffect|ExecuteLocalActivity)$
           pkg: ^go\.temporal\.io/sdk/workflow$
-          msg: "it makes histories that nobody can read on replay: use an activity"
+          msg: "this call records opaque markers, which make replay hard to debug: use an activity"
         # These apply to library code.
         - pattern: ^fmt\.Print(f|ln)?$
           pkg: ^fmt$
-          msg: "standard output belongs to main and the local stack: return it or log it"
+          msg: "only main and the local stack may write to standard output: return or log the text"
         - pattern: ^log\.(Fatal|Panic)(f|ln)?$
           pkg: ^log$
-          msg: "it ends the process past every defer: return an error, main decides"
+          msg: "library code must not exit or panic: return an error to main"
 
     depguard:
       rules:
         # A strict list allows only the packages that it names. Entries are prefixes,
         # unless they end with $.
-        workflows-only-decide:
+        workflows:
           list-mode: strict
           files: ["**/workflows/**", "!$test"]
           allow:
@@ -94,104 +94,104 @@ linters:
             - strings$
             - time$ # for its types; forbidigo rejects reading the clock
           deny:
-            - {pkg: example.com/fairlead/activities, desc: "a workflow names activities by their words in temporal/wire"}
-            - {pkg: example.com/fairlead/api, desc: "what reaches a history is a struct of temporal/wire"}
-            - {pkg: k8s.io, desc: "a workflow looks at nothing: activities read and write the cluster"}
-            - {pkg: sigs.k8s.io, desc: "a workflow looks at nothing: activities read and write the cluster"}
-            - {pkg: math/rand, desc: "randomness differs on replay"}
-            - {pkg: os, desc: "files, variables and processes differ on replay"}
-            - {pkg: net, desc: "the network differs on replay"}
-            - {pkg: sync, desc: "a workflow is one coroutine at a time: use workflow.Channel, workflow.Go"}
-            - {pkg: context, desc: "workflow.Context takes its place"}
-        activities-know-no-callers:
+            - {pkg: example.com/fairlead/activities, desc: "workflows call activities by the names declared in temporal/wire"}
+            - {pkg: example.com/fairlead/api, desc: "types stored in workflow histories belong in temporal/wire"}
+            - {pkg: k8s.io, desc: "workflows must not access Kubernetes: use an activity"}
+            - {pkg: sigs.k8s.io, desc: "workflows must not access Kubernetes: use an activity"}
+            - {pkg: math/rand, desc: "randomness differs on replay: use an activity or workflow.SideEffect"}
+            - {pkg: os, desc: "files, environment variables and processes differ on replay: access them in an activity"}
+            - {pkg: net, desc: "network calls differ on replay: use an activity"}
+            - {pkg: sync, desc: "native synchronization blocks the workflow scheduler: use workflow.Channel and workflow.Go"}
+            - {pkg: context, desc: "use workflow.Context"}
+        activities:
           list-mode: lax
           files: ["**/activities/**", "!$test"]
           deny:
-            - {pkg: example.com/fairlead/workflows, desc: "workflows call activities, never the other way"}
-            - {pkg: example.com/fairlead/starter, desc: "the starter is above the activities"}
-            - {pkg: example.com/fairlead/worker, desc: "the worker registers activities, they do not know it"}
-            - {pkg: example.com/fairlead/api/server, desc: "activities ask the api over HTTP, like everybody"}
-            - {pkg: example.com/fairlead/api/lease, desc: "leases belong to the api; ask it over HTTP"}
-        activities-are-siblings:
+            - {pkg: example.com/fairlead/workflows, desc: "workflows call activities, not the reverse"}
+            - {pkg: example.com/fairlead/starter, desc: "activities must not depend on the starter"}
+            - {pkg: example.com/fairlead/worker, desc: "the worker registers activities, so they must not depend on it"}
+            - {pkg: example.com/fairlead/api/server, desc: "activities call the API over HTTP"}
+            - {pkg: example.com/fairlead/api/lease, desc: "the API owns the leases: call it over HTTP"}
+        independent-activities:
           list-mode: lax
           files: ["**/activities/drain/**", "**/activities/instance/**", "**/activities/object/**", "**/activities/probe/**", "**/activities/sweep/**", "!$test"]
           deny:
-            - {pkg: example.com/fairlead/activities/drain, desc: "what activities share is in activities/desired and activities/outcome"}
-            - {pkg: example.com/fairlead/activities/instance, desc: "what activities share is in activities/desired and activities/outcome"}
-            - {pkg: example.com/fairlead/activities/object, desc: "what activities share is in activities/desired and activities/outcome"}
-            - {pkg: example.com/fairlead/activities/probe, desc: "what activities share is in activities/desired and activities/outcome"}
-            - {pkg: example.com/fairlead/activities/sweep, desc: "what activities share is in activities/desired and activities/outcome"}
-        addon-engine-knows-no-temporal:
+            - {pkg: example.com/fairlead/activities/drain, desc: "move shared code to activities/desired or activities/outcome"}
+            - {pkg: example.com/fairlead/activities/instance, desc: "move shared code to activities/desired or activities/outcome"}
+            - {pkg: example.com/fairlead/activities/object, desc: "move shared code to activities/desired or activities/outcome"}
+            - {pkg: example.com/fairlead/activities/probe, desc: "move shared code to activities/desired or activities/outcome"}
+            - {pkg: example.com/fairlead/activities/sweep, desc: "move shared code to activities/desired or activities/outcome"}
+        addon-libraries:
           list-mode: lax
           files: ["**/activities/addon/*/**", "**/activities/git/**", "!$test"]
           deny:
-            - {pkg: go.temporal.io, desc: "these are libraries: activities are made of them above"}
-            - {pkg: example.com/fairlead/temporal, desc: "these are libraries: activities are made of them above"}
-        manifests-are-light:
+            - {pkg: go.temporal.io, desc: "these libraries must not depend on Temporal: wrap them in an activity"}
+            - {pkg: example.com/fairlead/temporal, desc: "these libraries must not depend on Temporal: wrap them in an activity"}
+        addon-manifest:
           list-mode: lax
           files: ["**/activities/addon/manifest/**", "!$test"]
           deny:
-            - {pkg: helm.sh, desc: "what all parts of the engine share needs no Helm: activities/addon/render has it"}
-            - {pkg: sigs.k8s.io/kustomize, desc: "what all parts of the engine share needs no kustomize: activities/addon/folder has it"}
-            - {pkg: k8s.io/client-go, desc: "what all parts of the engine share knows no cluster"}
-        providers-know-no-temporal:
+            - {pkg: helm.sh, desc: "the whole add-on engine imports manifest: use Helm in activities/addon/render"}
+            - {pkg: sigs.k8s.io/kustomize, desc: "the whole add-on engine imports manifest: use kustomize in activities/addon/folder"}
+            - {pkg: k8s.io/client-go, desc: "the whole add-on engine imports manifest, so it must not access a cluster"}
+        providers:
           list-mode: lax
           files: ["**/activities/provider/**", "!$test"]
           deny:
-            - {pkg: go.temporal.io, desc: "a provider is a library: activities/instance makes activities of it"}
-            - {pkg: example.com/fairlead/temporal, desc: "a provider is a library: activities/instance makes activities of it"}
-        server-reads-cache-and-leases:
+            - {pkg: go.temporal.io, desc: "providers must not depend on Temporal: activities/instance wraps them in activities"}
+            - {pkg: example.com/fairlead/temporal, desc: "providers must not depend on Temporal: activities/instance wraps them in activities"}
+        api-server:
           list-mode: lax
           files: ["**/api/server/**", "!$test"]
           deny:
-            - {pkg: example.com/fairlead/activities, desc: "declare an interface in api/server, main hands the part over"}
-            - {pkg: example.com/fairlead/workflows, desc: "a request never waits for a workflow"}
-            - {pkg: go.temporal.io, desc: "serving needs no Temporal: declare an interface, main hands the part over"}
-        leases-need-nothing:
+            - {pkg: example.com/fairlead/activities, desc: "declare an interface in api/server, and inject the implementation from internal/app"}
+            - {pkg: example.com/fairlead/workflows, desc: "HTTP requests must not wait for a workflow"}
+            - {pkg: go.temporal.io, desc: "the API must work without Temporal: declare an interface, and inject the implementation from internal/app"}
+        lease-packages:
           list-mode: lax
           files: ["**/api/lease/**", "!$test"]
           deny:
-            - {pkg: k8s.io/client-go, desc: "leases are granted without the Kubernetes API"}
-            - {pkg: sigs.k8s.io/controller-runtime, desc: "leases are granted without the Kubernetes API"}
-            - {pkg: github.com/go-chi, desc: "the engine knows no HTTP: api/server does"}
-            - {pkg: go.temporal.io, desc: "leases are granted without Temporal"}
-            - {pkg: example.com/fairlead/activities, desc: "the engine is below its callers"}
-            - {pkg: example.com/fairlead/api/server, desc: "the engine is below its callers"}
-            - {pkg: example.com/fairlead/temporal, desc: "the engine tells notices: api/server knows whom"}
-        engine-is-alone:
+            - {pkg: k8s.io/client-go, desc: "leasing must work without the Kubernetes API"}
+            - {pkg: sigs.k8s.io/controller-runtime, desc: "leasing must work without the Kubernetes API"}
+            - {pkg: github.com/go-chi, desc: "HTTP handling belongs in api/server"}
+            - {pkg: go.temporal.io, desc: "leasing must work without Temporal"}
+            - {pkg: example.com/fairlead/activities, desc: "the lease engine must not depend on its callers"}
+            - {pkg: example.com/fairlead/api/server, desc: "the lease engine must not depend on its callers"}
+            - {pkg: example.com/fairlead/temporal, desc: "the lease engine only emits notices: api/server delivers them"}
+        lease-engine:
           list-mode: lax
           files: ["**/api/lease/*.go", "!$test"]
           deny:
-            - {pkg: net/http, desc: "the engine knows no HTTP: api/server does"}
-            - {pkg: database/sql, desc: "the engine knows a lease.Journal: a package of its own keeps it"}
-            - {pkg: github.com/jackc/pgx, desc: "the engine knows a lease.Journal: api/lease/postgres keeps it"}
-            - {pkg: go.etcd.io/bbolt, desc: "the engine knows a lease.Journal: api/lease/bolt keeps it"}
-            - {pkg: example.com/fairlead/api/lease/, desc: "the engine is below its journals and its desk"}
-        journals-need-only-the-engine:
+            - {pkg: net/http, desc: "HTTP handling belongs in api/server"}
+            - {pkg: database/sql, desc: "the engine uses lease.Journal: implement storage in a separate package"}
+            - {pkg: github.com/jackc/pgx, desc: "the engine uses lease.Journal: PostgreSQL code belongs in api/lease/postgres"}
+            - {pkg: go.etcd.io/bbolt, desc: "the engine uses lease.Journal: bbolt code belongs in api/lease/bolt"}
+            - {pkg: example.com/fairlead/api/lease/, desc: "api/lease must not import its subpackages, which depend on it"}
+        lease-journals:
           list-mode: lax
           files: ["**/api/lease/bolt/**", "**/api/lease/postgres/**", "!$test"]
           allow:
             - example.com/fairlead/api/lease$
           deny:
-            - {pkg: example.com/fairlead, desc: "a journal keeps what the engine says, whatever that means"}
-            - {pkg: net/http, desc: "api/server answers requests"}
-        desk-needs-only-the-engine:
+            - {pkg: example.com/fairlead, desc: "a journal only stores the engine's records, so it may import only api/lease"}
+            - {pkg: net/http, desc: "HTTP handling belongs in api/server"}
+        lease-desk:
           list-mode: lax
           files: ["**/api/lease/desk/**", "!$test"]
           deny:
-            - {pkg: net/http, desc: "the desk hands engines out: api/server answers requests"}
-            - {pkg: example.com/fairlead/api/crawl, desc: "the desk knows candidates: api/server makes them of objects"}
-            - {pkg: example.com/fairlead/api/lease/bolt, desc: "the desk takes a lease.Place: main hands it over"}
-            - {pkg: example.com/fairlead/api/lease/postgres, desc: "the desk takes a lease.Place: main hands it over"}
-        client-is-light:
+            - {pkg: net/http, desc: "HTTP handling belongs in api/server"}
+            - {pkg: example.com/fairlead/api/crawl, desc: "use lease.Candidate: api/server converts Proxy objects to candidates"}
+            - {pkg: example.com/fairlead/api/lease/bolt, desc: "use the lease.Place interface: internal/app injects the implementation"}
+            - {pkg: example.com/fairlead/api/lease/postgres, desc: "use the lease.Place interface: internal/app injects the implementation"}
+        api-client:
           list-mode: strict
           files: ["**/api/client/*.go", "!$test"]
           allow:
             - $gostd
           deny:
-            - {pkg: example.com/fairlead, desc: "a crawler imports the client alone: it speaks HTTP, like everybody"}
-            - {pkg: k8s.io, desc: "whoever uses the client would have to take it too"}
-        commands-speak-http:
+            - {pkg: example.com/fairlead, desc: "crawlers import the client, so it must not depend on the rest of Fairlead"}
+            - {pkg: k8s.io, desc: "every user of the client would inherit this dependency"}
+        api-commands:
           list-mode: lax
           files: ["**/api/addoncli/**", "**/api/cli/**", "**/api/leasecli/**", "!$test"]
           allow:
@@ -199,48 +199,48 @@ linters:
             - example.com/fairlead/api/client$
             - example.com/fairlead/internal/pkg/text$
           deny:
-            - {pkg: example.com/fairlead, desc: "the commands ask the api over HTTP, with api/client"}
-        wire-is-the-bottom:
+            - {pkg: example.com/fairlead, desc: "these commands call the API over HTTP: use api/client"}
+        temporal-wire:
           list-mode: strict
           files: ["**/temporal/wire/**", "!$test"]
           allow:
             - $gostd
             - go.temporal.io/sdk/temporal$
           deny:
-            - {pkg: example.com/fairlead, desc: "a history must not change with another package: copy what it needs"}
-        connection-is-low:
+            - {pkg: example.com/fairlead, desc: "a change in another package must not alter workflow histories: copy the type into temporal/wire"}
+        temporal-conn:
           list-mode: lax
           files: ["**/temporal/conn/**", "!$test"]
           deny:
-            - {pkg: example.com/fairlead/activities, desc: "the connection carries classes of errors, whoever has them"}
-            - {pkg: example.com/fairlead/api, desc: "the connection knows no objects"}
-            - {pkg: example.com/fairlead/workflows, desc: "the connection is below the workflows"}
-        shared-by-activities:
+            - {pkg: example.com/fairlead/activities, desc: "temporal/conn converts error classes without importing the packages that define them"}
+            - {pkg: example.com/fairlead/api, desc: "temporal/conn must not depend on API packages"}
+            - {pkg: example.com/fairlead/workflows, desc: "temporal/conn must not depend on workflows"}
+        activity-helpers:
           list-mode: lax
           files: ["**/activities/desired/**", "**/activities/outcome/**", "!$test"]
           deny:
-            - {pkg: go.temporal.io, desc: "what activities share is no activity"}
-        starter-only-wakes:
+            - {pkg: go.temporal.io, desc: "helpers shared by activities must not depend on Temporal"}
+        starter:
           list-mode: lax
           files: ["**/starter/**", "!$test"]
           deny:
-            - {pkg: example.com/fairlead/activities, desc: "the starter decides and does nothing: it wakes workflows"}
-            - {pkg: example.com/fairlead/worker, desc: "starter and worker run apart"}
-        product-knows-no-tools:
+            - {pkg: example.com/fairlead/activities, desc: "the starter only signals workflows: side effects belong in activities"}
+            - {pkg: example.com/fairlead/worker, desc: "the starter and the worker run as separate processes"}
+        production-code:
           list-mode: lax
           files: ["**/activities/**", "**/api/**", "**/internal/**", "**/starter/**", "**/temporal/conn/**", "**/temporal/wire/**", "**/worker/**", "**/workflows/**", "!**/internal/dev/**", "!**/sopstest/**", "!$test"]
           allow:
             - example.com/fairlead/deploy/local/ports$ # names the process that holds a port
           deny:
-            - {pkg: example.com/fairlead/bench, desc: "the benchmarks know the product from outside"}
-            - {pkg: example.com/fairlead/deploy, desc: "the local stack is for people and tests"}
-            - {pkg: example.com/fairlead/activities/provider/process/forward/forwardtest, desc: "only tests need it"}
-            - {pkg: example.com/fairlead/activities/provider/providertest, desc: "only tests need it"}
-            - {pkg: example.com/fairlead/api/client/clienttest, desc: "only tests need it"}
-            - {pkg: example.com/fairlead/api/lease/desk/desktest, desc: "only tests need it"}
-            - {pkg: example.com/fairlead/temporal/historytest, desc: "only tests need it"}
-            - {pkg: example.com/fairlead/activities/addon/internal/sops/sopstest, desc: "only tests need it"}
-        definitions-are-only-read:
+            - {pkg: example.com/fairlead/bench, desc: "production code must not import benchmarks"}
+            - {pkg: example.com/fairlead/deploy, desc: "deploy is only for fairlead dev and tests"}
+            - {pkg: example.com/fairlead/activities/provider/process/forward/forwardtest, desc: "only tests may import this package"}
+            - {pkg: example.com/fairlead/activities/provider/providertest, desc: "only tests may import this package"}
+            - {pkg: example.com/fairlead/api/client/clienttest, desc: "only tests may import this package"}
+            - {pkg: example.com/fairlead/api/lease/desk/desktest, desc: "only tests may import this package"}
+            - {pkg: example.com/fairlead/temporal/historytest, desc: "only tests may import this package"}
+            - {pkg: example.com/fairlead/activities/addon/internal/sops/sopstest, desc: "only tests may import this package"}
+        addon-definitions:
           list-mode: strict
           files: ["**/api/addons/definition/**", "!$test"]
           allow:
@@ -250,8 +250,8 @@ linters:
             - sigs.k8s.io/yaml
             - example.com/fairlead/api/addons/v1alpha1
           deny:
-            - {pkg: example.com/fairlead/activities, desc: "a definition is a file: who fetches and renders comes later"}
-        types-are-only-types:
+            - {pkg: example.com/fairlead/activities, desc: "this package only handles definition files: fetching and rendering belong in activities"}
+        api-types:
           list-mode: strict
           files: ["**/api/addons/v1alpha1/*.go", "**/api/crawl/v1alpha1/*.go", "!$test"]
           allow:
@@ -259,22 +259,22 @@ linters:
             - k8s.io/apimachinery
             - k8s.io/api/core/v1$
           deny:
-            - {pkg: sigs.k8s.io/controller-runtime, desc: "whoever uses the types would have to take it too"}
-            - {pkg: k8s.io/client-go, desc: "whoever uses the types would have to take it too"}
-        app-is-below-the-commands:
+            - {pkg: sigs.k8s.io/controller-runtime, desc: "every user of the API types would inherit this dependency"}
+            - {pkg: k8s.io/client-go, desc: "every user of the API types would inherit this dependency"}
+        app:
           list-mode: lax
           files: ["**/internal/app/**", "!$test"]
           deny:
-            - {pkg: example.com/fairlead/internal/cli, desc: "imports go from cli to dev to app"}
-            - {pkg: example.com/fairlead/internal/dev, desc: "imports go from cli to dev to app"}
-        no-second-way:
+            - {pkg: example.com/fairlead/internal/cli, desc: "internal/cli and internal/dev import internal/app, not the reverse"}
+            - {pkg: example.com/fairlead/internal/dev, desc: "internal/cli and internal/dev import internal/app, not the reverse"}
+        superseded-packages:
           list-mode: lax
           files: [$all]
           deny:
-            - {pkg: github.com/pkg/errors, desc: "errors and fmt wrap"}
-            - {pkg: github.com/stretchr/testify, desc: "tests compare with go-cmp"}
-            - {pkg: io/ioutil, desc: "io and os have it"}
-            - {pkg: "math/rand$", desc: "math/rand/v2"}
+            - {pkg: github.com/pkg/errors, desc: "use errors and fmt.Errorf"}
+            - {pkg: github.com/stretchr/testify, desc: "use go-cmp"}
+            - {pkg: io/ioutil, desc: "deprecated: use io and os"}
+            - {pkg: "math/rand$", desc: "use math/rand/v2"}
 
   exclusions:
     # Skip generated code.
