@@ -28,8 +28,8 @@ func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 const system = "fairlead-system"
 
-// account returns credentials for a service account of deploy/rbac. It uses a token, as a pod does, because an
-// impersonated user cannot impersonate again.
+// account returns credentials for a service account of deploy/rbac. It uses a token, as a pod does, and not
+// impersonation: the tests impersonate from this account, and impersonation cannot be nested.
 func account(t *testing.T, name string) *rest.Config {
 	t.Helper()
 	config := localtest.ControlPlane(t)

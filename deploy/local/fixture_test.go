@@ -45,7 +45,7 @@ func options(t *testing.T) local.Options {
 	return o
 }
 
-// progress logs with the time since the start.
+// progress returns a Progress function that logs each message with the elapsed time.
 func progress(t *testing.T) func(string) {
 	began := time.Now()
 	var mu sync.Mutex
@@ -134,9 +134,9 @@ func startInSubprocess(t *testing.T, o local.Options) (kill func()) {
 	}
 }
 
-// nothingRuns fails the test when a child is recorded, or any process has the
-// state directory in its command line.
-func nothingRuns(t *testing.T, stateDir string) {
+// checkNothingRuns fails the test if a child's process record remains, or if any process has the state
+// directory in its command line.
+func checkNothingRuns(t *testing.T, stateDir string) {
 	t.Helper()
 	if records, _ := filepath.Glob(filepath.Join(stateDir, "run", "*.json")); len(records) > 0 {
 		t.Errorf("records of children are left: %v", records)

@@ -43,7 +43,7 @@ func (e *AlreadyRunningError) Error() string {
 }
 
 // lock takes an exclusive lock on a state directory, held until the returned file is closed. It rejects a
-// non-empty directory that has no lock file, so that Clean never deletes unrelated files.
+// non-empty directory that has no lock file, so that Options.Clean never deletes unrelated files.
 func lock(dir string, me owner) (*os.File, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create the state directory: %w", err)

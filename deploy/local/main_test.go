@@ -29,15 +29,15 @@ func TestMain(m *testing.M) {
 // is up.
 func subprocessEnv(o local.Options, ready string) []string {
 	o.Progress = nil
-	text, err := json.Marshal(wireOptions{o.StateDir, o.BinDir, o.Ports, o.Node, o.NodeSubnet})
+	text, err := json.Marshal(subprocessOptions{o.StateDir, o.BinDir, o.Ports, o.Node, o.NodeSubnet})
 	if err != nil {
 		panic(err)
 	}
 	return []string{envOptions + "=" + string(text), envReady + "=" + ready}
 }
 
-// wireOptions holds the options that are passed to the subprocess.
-type wireOptions struct {
+// subprocessOptions holds the options that are passed to the subprocess.
+type subprocessOptions struct {
 	StateDir, BinDir string
 	Ports            local.Ports
 	Node             bool
@@ -46,7 +46,7 @@ type wireOptions struct {
 
 // runStack runs a stack until it is killed.
 func runStack(text string) error {
-	var w wireOptions
+	var w subprocessOptions
 	if err := json.Unmarshal([]byte(text), &w); err != nil {
 		return err
 	}

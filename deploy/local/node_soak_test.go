@@ -29,7 +29,7 @@ func TestSoakNodePodComesBackAfterEverythingWasKilled(t *testing.T) {
 	s := start(t, o)
 	proxiesThroughPod(t, s)
 	stop(t, s)
-	nothingRuns(t, o.StateDir)
+	checkNothingRuns(t, o.StateDir)
 	if diff := cmp.Diff(before, hostSnapshot(t)); diff != "" {
 		t.Errorf("the machine is not as before (-before +after):\n%s", diff)
 	}

@@ -50,7 +50,7 @@ func TestNodePodProxiesARequestAndNothingIsLeft(t *testing.T) {
 	createSquid(t, s.RESTConfig)
 	proxiesThroughPod(t, s)
 	stop(t, s)
-	nothingRuns(t, o.StateDir)
+	checkNothingRuns(t, o.StateDir)
 	if diff := cmp.Diff(before, hostSnapshot(t)); diff != "" {
 		t.Errorf("the machine is not as before (-before +after):\n%s", diff)
 	}

@@ -106,13 +106,13 @@ func (o *Options) check() error {
 		needed = append(needed, temporal.ProgramIn(o.BinDir))
 	}
 	errs := []error{controlplane.CheckPrograms(o.BinDir, needed...)}
-	user := map[string]string{}
+	flagOf := map[string]string{}
 	for _, l := range o.listeners() {
-		if other, used := user[l.address]; used {
+		if other, used := flagOf[l.address]; used {
 			errs = append(errs, fmt.Errorf("address %s is given twice: choose another port with %s or %s", l.address, other, l.flag))
 			continue
 		}
-		user[l.address] = l.flag
+		flagOf[l.address] = l.flag
 		errs = append(errs, ports.Check(l.address, l.flag))
 	}
 	return errors.Join(errs...)
@@ -134,7 +134,8 @@ func (o *Options) listeners() []listener {
 	return all
 }
 
-// listensOn reports whether the stack uses the port at value, which points to a field of o.Ports.
+// listensOn reports whether the stack listens on a port of the host. value identifies the port, and must point
+// to a field of o.Ports.
 func (o *Options) listensOn(value *int) bool {
 	switch value {
 	case &o.Ports.Kubernetes, &o.Ports.Etcd:

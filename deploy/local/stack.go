@@ -43,7 +43,7 @@ type Stack struct {
 	RESTConfig *rest.Config
 	// Kubeconfig is the path of the equivalent kubeconfig file.
 	Kubeconfig string
-	// TemporalAddress of the gRPC frontend.
+	// TemporalAddress is the host:port of Temporal's gRPC frontend.
 	TemporalAddress string
 	// UIAddress is the URL of Temporal's Web UI; empty with an existing Temporal.
 	UIAddress string

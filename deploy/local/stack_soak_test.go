@@ -26,7 +26,7 @@ func TestSoakObjectsSurviveRestarts(t *testing.T) {
 	}
 	t.Run("stop and start", func(t *testing.T) {
 		stop(t, s)
-		nothingRuns(t, o.StateDir)
+		checkNothingRuns(t, o.StateDir)
 		s = start(t, o)
 		survived(t)
 	})

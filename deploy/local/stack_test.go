@@ -32,7 +32,7 @@ func TestStack(t *testing.T) {
 	t.Run("rejects a second start", func(t *testing.T) { checkSecondStart(t, o) })
 	t.Run("reports a dead server", func(t *testing.T) { checkServerExit(t, s, o) })
 	stop(t, s)
-	nothingRuns(t, o.StateDir)
+	checkNothingRuns(t, o.StateDir)
 	t.Run("retains the state if BeforeClean fails", func(t *testing.T) { checkFailedClean(t, o) })
 }
 
@@ -123,7 +123,7 @@ func TestTakenAddressFailsTheStartAndLeavesNothing(t *testing.T) {
 			if !errors.As(err, &taken) || taken.Flag != flag || taken.Holder == nil || taken.Holder.PID != os.Getpid() {
 				t.Errorf("start with a taken address gave %v", err)
 			}
-			nothingRuns(t, o.StateDir)
+			checkNothingRuns(t, o.StateDir)
 		})
 	}
 }
@@ -135,7 +135,7 @@ func TestAddressGivenTwiceNamesBothFlags(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "--echo-port or --http-address") {
 		t.Errorf("start gave %v", err)
 	}
-	nothingRuns(t, o.StateDir)
+	checkNothingRuns(t, o.StateDir)
 }
 
 func TestForeignDirectoryIsRefused(t *testing.T) {

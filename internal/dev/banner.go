@@ -91,7 +91,7 @@ func quote(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// absolute returns path unchanged if it cannot be resolved.
+// absolute returns the absolute form of path, or path itself if that fails.
 func absolute(path string) string {
 	if abs, err := filepath.Abs(path); err == nil {
 		return abs
@@ -99,7 +99,8 @@ func absolute(path string) string {
 	return path
 }
 
-// relative shortens a path below the working directory.
+// relative returns path relative to the working directory if it is inside that directory, and unchanged
+// otherwise.
 func relative(path string) string {
 	wd, err := os.Getwd()
 	if err != nil {

@@ -118,7 +118,8 @@ func runDev(ctx context.Context, o devOptions, out io.Writer) error {
 	return errors.Join(err, stack.Stop(stop))
 }
 
-// serverFinder defaults --bin-dir to the directory that `make install` or `make dev` compiles into.
+// serverFinder returns the Finder that locates the server binaries. If --bin-dir is not set, it uses the
+// directory that `make install` or `make dev` compiles them into.
 func (o devOptions) serverFinder(out io.Writer) (servers.Finder, error) {
 	dir := o.BinDir
 	if dir == "" {

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/internal/dev/kvmhost"
 )
 
-// generatedMark ends the lines of the providers file that each start rewrites.
+// generatedMark is the suffix of the lines in the providers file that are rewritten at each start.
 const generatedMark = " # rewritten by fairlead dev\n"
 
 var (

@@ -29,8 +29,8 @@ const (
 	envScript = "CHILD_TEST_SCRIPT"
 )
 
-// stubborn ignores SIGTERM, and prints "deaf" once it does.
-const stubborn = `trap '' TERM; echo deaf; while :; do sleep 0.05; done`
+// ignoreSIGTERM is a script that ignores SIGTERM. It prints "deaf" once its trap is set.
+const ignoreSIGTERM = `trap '' TERM; echo deaf; while :; do sleep 0.05; done`
 
 func TestMain(m *testing.M) {
 	if dir := os.Getenv(envDir); dir != "" {
@@ -143,7 +143,7 @@ func TestStopEndsTheLastStartedFirst(t *testing.T) {
 func TestStubbornChildIsKilledAfterItsGrace(t *testing.T) {
 	dir := t.TempDir()
 	g := newGroup(t, dir)
-	spec := shell("stubborn", stubborn)
+	spec := shell("stubborn", ignoreSIGTERM)
 	spec.Grace = 200 * time.Millisecond
 	p := start(t, g, spec)
 	waitForLog(t, dir, "stubborn", "deaf")
@@ -182,7 +182,7 @@ func TestChildEndsWithItsKilledParent(t *testing.T) {
 
 func TestLeftoverThatIgnoredTheEndOfItsParentIsEnded(t *testing.T) {
 	dir := t.TempDir()
-	pid := killParent(t, dir, stubborn, "deaf")
+	pid := killParent(t, dir, ignoreSIGTERM, "deaf")
 	if !alive(pid) {
 		t.Fatal("the leftover is gone already; the test proves nothing")
 	}

@@ -61,10 +61,10 @@ func terminateAll(ctx context.Context, alive []record) error {
 			return err
 		}
 	}
-	soft, cancel := context.WithTimeout(ctx, failedGrace)
+	graceCtx, cancel := context.WithTimeout(ctx, failedGrace)
 	defer cancel()
 	for _, rec := range alive {
-		if rec.waitExited(soft) == nil {
+		if rec.waitExited(graceCtx) == nil {
 			continue
 		}
 		if err := signalGroup(rec.PID, syscall.SIGKILL); err != nil {

@@ -13,7 +13,7 @@ func TestSoakFailedGroupStopsQuickly(t *testing.T) {
 	g := newGroup(t, dir)
 	for i := range 6 { // stopping these in sequence would take 12 s, and the default grace period 20 s
 		name := fmt.Sprint("stubborn-", i)
-		start(t, g, shell(name, stubborn))
+		start(t, g, shell(name, ignoreSIGTERM))
 		waitForLog(t, dir, name, "deaf")
 	}
 	start(t, g, shell("frail", "exit 3"))

@@ -28,8 +28,8 @@ type Options struct {
 	Dir string
 	// BinDir contains the executables.
 	BinDir string
-	// Address that kube-apiserver listens on; default 127.0.0.1. etcd always
-	// listens on 127.0.0.1.
+	// Address is the IP address that kube-apiserver listens on; default 127.0.0.1. etcd always listens on
+	// 127.0.0.1.
 	Address string
 	// Port of kube-apiserver.
 	Port int

@@ -63,9 +63,9 @@ func Serve(ctx context.Context, l net.Listener, others ...Beside) error {
 		return fmt.Errorf("serve the echo target on %s: %w", l.Addr(), err)
 	case <-ctx.Done():
 	}
-	soft, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
+	shutdownCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownTimeout)
 	defer cancel()
-	if err := server.Shutdown(soft); err != nil {
+	if err := server.Shutdown(shutdownCtx); err != nil {
 		return errors.Join(fmt.Errorf("stop the echo target on %s: %w", l.Addr(), err), server.Close())
 	}
 	return nil

@@ -32,7 +32,7 @@ var errNoMain = errors.New("the package's TestMain must call localtest.Main")
 // environment holds the components that have been started so far.
 type environment struct {
 	mu    sync.Mutex
-	dir   string // empty unless Main runs
+	dir   string // set by Main; empty if TestMain does not call it
 	stops []func(context.Context) error
 
 	controlPlane lazy[*controlplane.ControlPlane]

@@ -79,12 +79,12 @@ func Alone(t testing.TB) {
 
 // lockNodes takes the lock shared by test binaries that run nodes. It locks an existing directory, so that no
 // lock file is left behind.
-func lockNodes(how int) (unlock func() error, err error) {
+func lockNodes(mode int) (unlock func() error, err error) {
 	dir, err := os.Open(os.TempDir())
 	if err != nil {
 		return nil, fmt.Errorf("take the test node lock: %w", err)
 	}
-	if err := unix.Flock(int(dir.Fd()), how); err != nil {
+	if err := unix.Flock(int(dir.Fd()), mode); err != nil {
 		return nil, errors.Join(fmt.Errorf("take the test node lock: %w", err), dir.Close())
 	}
 	return dir.Close, nil

@@ -8,16 +8,18 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// inside calls f on a thread in the node's network namespace. The thread stays locked, so it exits with the
-// goroutine and runs no other code. The main thread is avoided: it cannot exit, and it represents the process
-// in /proc.
-func (n *Node) inside(f func() error) error {
+// inNetwork calls f on an OS thread that has entered the node's network namespace. The goroutine never unlocks
+// that thread, so the thread exits with it and runs no other code.
+//
+// The main thread must not be used: it cannot exit, and /proc reports its namespace for the whole process. A
+// goroutine that lands on the main thread holds it and retries, which forces the retry onto another thread.
+func (n *Node) inNetwork(f func() error) error {
 	ended := make(chan error, 1)
 	go func() {
 		runtime.LockOSThread()
 		if unix.Gettid() == unix.Getpid() {
 			defer runtime.UnlockOSThread()
-			ended <- n.inside(f)
+			ended <- n.inNetwork(f)
 			return
 		}
 		ns, err := os.Open(n.namespaceFile())

@@ -4,4 +4,4 @@ package node
 
 import "errors"
 
-func (*Node) inside(func() error) error { return errors.New("network namespaces require Linux") }
+func (*Node) inNetwork(func() error) error { return errors.New("network namespaces require Linux") }

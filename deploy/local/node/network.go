@@ -38,7 +38,7 @@ func (n *Node) Prefix() []string { return []string{"nsenter", "--net=" + n.names
 // network namespace, whichever thread uses it.
 func (n *Node) Listen(port int) (net.Listener, error) {
 	var l net.Listener
-	err := n.inside(func() error {
+	err := n.inNetwork(func() error {
 		var err error
 		l, err = net.Listen("tcp", net.JoinHostPort(n.Address(), strconv.Itoa(port)))
 		return err
@@ -85,7 +85,7 @@ func (n *Node) makeNetwork(ctx context.Context) error {
 			return err
 		}
 	}
-	err := n.inside(func() error {
+	err := n.inNetwork(func() error {
 		return os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0o600) // applies to that namespace only
 	})
 	if err != nil {

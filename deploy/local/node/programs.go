@@ -60,12 +60,12 @@ func (n *Node) writeFiles(s settings, paths ...string) error {
 	return nil
 }
 
-// privateDirs are paths that are hard-coded in the node's programs. In the node's mount namespace they are bind
-// mounts of its state directory, so that the node neither sees nor changes the host's copies.
+// privateDirs are paths that are hard-coded in the node's programs. In the node's mount namespace they are
+// bind-mounted from the state directory, so that the node neither sees nor changes the host's copies.
 var privateDirs = []string{"/run/containerd", "/var/lib/kubelet", "/var/lib/cni", "/var/log/containers"}
 
-// bindMountScript bind-mounts private directories and then runs a command. Its arguments are ROOT DIR... --
-// COMMAND.
+// bindMountScript takes the arguments "ROOT DIR... -- COMMAND". It bind-mounts ROOT/DIR onto each DIR and then
+// runs COMMAND.
 const bindMountScript = `
 set -e
 private=$1
@@ -146,7 +146,7 @@ func (n *Node) startKubelet(group *child.Group, c *controlplane.ControlPlane) er
 	if err != nil {
 		return err
 	}
-	// Pods use this file. The cluster has no DNS service.
+	// kubelet gives this resolv.conf to pods. It is a placeholder, because the cluster has no DNS service.
 	if err := os.WriteFile(filepath.Join(n.dir, "resolv.conf"), []byte("nameserver 127.0.0.1\n"), 0o600); err != nil {
 		return fmt.Errorf("write resolv.conf of pods: %w", err)
 	}

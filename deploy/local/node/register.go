@@ -9,16 +9,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// shareDir holds the saved host state and one file per running node. The last node to stop restores the host
-// state. A reboot clears both the directory and the changes to the host.
-const shareDir = "/run/fairlead"
+// sharedDir is shared by all nodes on this host. It holds the saved host state and one file per running node.
+// The last node to stop restores the host state. A reboot clears both the directory and the changes to the
+// host.
+const sharedDir = "/run/fairlead"
 
 var (
-	hostStateFile = filepath.Join(shareDir, "machine.json")
-	nodesDir      = filepath.Join(shareDir, "nodes")
+	hostStateFile = filepath.Join(sharedDir, "machine.json")
+	nodesDir      = filepath.Join(sharedDir, "nodes")
 )
 
-// register records the node in shareDir and creates its network. Both happen under one lock, so a registered
+// register records the node in sharedDir and creates its network. Both happen under one lock, so a registered
 // node without a network must have crashed.
 func (n *Node) register(makeNetwork func() error) error {
 	return locked(func() error {
@@ -58,7 +59,7 @@ func (n *Node) unregister(removeNetwork func() error) error {
 		if err := restoreHostState(); err != nil {
 			return err
 		}
-		if err := os.RemoveAll(shareDir); err != nil {
+		if err := os.RemoveAll(sharedDir); err != nil {
 			return fmt.Errorf("delete the saved host settings: %w", err)
 		}
 		return nil
@@ -83,7 +84,7 @@ func (n *Node) others() ([]string, error) {
 
 // locked calls f under a host-wide lock. It locks an existing directory, so that no lock file is left behind.
 func locked(f func() error) error {
-	dir, err := os.Open(filepath.Dir(shareDir))
+	dir, err := os.Open(filepath.Dir(sharedDir))
 	if err != nil {
 		return fmt.Errorf("lock the machine's nodes: %w", err)
 	}

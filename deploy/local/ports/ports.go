@@ -81,8 +81,8 @@ func findHolder(address string) (*holder.Holder, error) {
 	return holder.Find(a.AddrPort().String())
 }
 
-// The range lies below the kernel's ephemeral ports, so that an outgoing connection cannot take a port between
-// its reservation and its use.
+// Reserve picks ports from this range. It lies below the kernel's ephemeral ports, so that an outgoing
+// connection cannot take a port between its reservation and its use.
 const (
 	firstFree = 20000
 	lastFree  = 32000
@@ -92,8 +92,8 @@ const (
 type Reservation struct {
 	// Ports were free when they were reserved.
 	Ports []int
-	// locks are raw file descriptors: the garbage collector would close an unreferenced net.Listener, which
-	// would release the port.
+	// locks holds one socket per port; see lockPort. They are raw file descriptors because the garbage
+	// collector would close an unreferenced net.Listener, and so end the reservation.
 	locks []int
 }
 
@@ -149,7 +149,7 @@ func (r *Reservation) Release() {
 // lockPort returns a descriptor that reserves a port, or -1 if the port is already reserved. The lock is an
 // abstract unix socket, which is released when its process exits and leaves no file.
 func lockPort(port int) (int, error) {
-	syscall.ForkLock.RLock() // SOCK_CLOEXEC is not portable
+	syscall.ForkLock.RLock() // blocks forks until CloseOnExec, because SOCK_CLOEXEC is not portable
 	defer syscall.ForkLock.RUnlock()
 	fd, err := unix.Socket(unix.AF_UNIX, unix.SOCK_STREAM, 0)
 	if err != nil {

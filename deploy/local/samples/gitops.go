@@ -18,11 +18,11 @@ import (
 	"github.com/go-git/go-git/v5/storage/filesystem"
 )
 
-// Names in Samples.Dir.
+// Names of files and directories in Samples.Dir.
 const (
 	// GitOpsRepository is a bare repository for add-on definitions.
 	GitOpsRepository = "gitops.git"
-	// CatalogFile offers the sample chart.
+	// CatalogFile is an add-on catalog that lists the sample chart.
 	CatalogFile = "catalog.yaml"
 )
 
@@ -47,7 +47,8 @@ func (s Samples) writeGitOps() error {
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	// An interrupted start must not leave a repository without a commit.
+	// Create the repository under a temporary name, so that an interrupted start cannot leave one without a
+	// commit.
 	partial := dir + ".partial"
 	if err := errors.Join(os.RemoveAll(partial), initGitOps(partial)); err != nil {
 		return err

@@ -23,7 +23,7 @@ import (
 const (
 	// Project is the only project that exists.
 	Project = "fairlead-dev"
-	// Image is an image that exists.
+	// Image is a boot image that the emulator accepts.
 	Image = "projects/ubuntu-os-cloud/global/images/family/ubuntu-2404-lts-amd64"
 	// Stockout is the operation error of a zone without capacity.
 	Stockout = "ZONE_RESOURCE_POOL_EXHAUSTED"
@@ -70,8 +70,8 @@ type Fault struct {
 	Reason string
 	// LoseReply executes the request and closes the connection without replying.
 	LoseReply bool
-	// Delay and Hold keep the operation pending, with no visible effect, for a
-	// duration and until a channel is closed.
+	// Delay and Hold keep the operation pending, with no visible effect: first until Hold is closed, if it is
+	// set, and then for Delay.
 	Delay time.Duration
 	Hold  <-chan struct{}
 	// OperationError fails the operation with this code, for example Stockout.

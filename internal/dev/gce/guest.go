@@ -53,7 +53,8 @@ func (e *Emulator) boot(vm *instance) *errorDetail {
 	return nil
 }
 
-// startGuest serves a proxy on both addresses. Its requests come from exit.
+// startGuest serves the VM's proxy on the IP addresses exit and internal, which may be equal. The proxy's
+// outgoing connections use exit as their source address.
 func (e *Emulator) startGuest(vm *instance, exit, internal string) error {
 	userData, port := cmp.Or(vm.metadata()["user-data"], vm.metadata()["startup-script"]), "3128"
 	if match := portLine.FindStringSubmatch(userData); match != nil {
@@ -77,7 +78,8 @@ func (vm *instance) powerOff() {
 	}
 }
 
-// reserved returns the unused static address ip of the zone's region, or nil.
+// reserved returns the static address with the given IP, if it is unused and in the zone's region. Otherwise it
+// returns nil.
 func (e *Emulator) reserved(ip, zone string) *address {
 	for _, a := range e.addresses {
 		if a.Address == ip && a.Status == "RESERVED" && strings.HasPrefix(zone, path.Base(a.Region)+"-") {
@@ -95,7 +97,8 @@ func loopbackAddress() string {
 	return net.IPv4(127, b[0]|128, b[1], b[2]%254+1).String()
 }
 
-// forwardProxy dials from ip, which confines it to targets on this machine.
+// forwardProxy returns a proxy whose outgoing connections use ip as their source address. That is a loopback
+// address, so the proxy can reach only targets on this machine.
 func forwardProxy(ip string) http.Handler {
 	dialer := &net.Dialer{Timeout: 15 * time.Second, LocalAddr: &net.TCPAddr{IP: net.ParseIP(ip)}}
 	proxy := goproxy.NewProxyHttpServer()

@@ -44,7 +44,7 @@ type operationError struct {
 type effect struct {
 	// begin is optional and runs when the operation leaves PENDING.
 	begin func() *errorDetail
-	// finish runs last, unless a fault is injected.
+	// finish completes the operation. It is skipped if begin fails or Fault.OperationError is set.
 	finish func() *errorDetail
 	// undo is optional and reverts begin if the operation fails afterwards.
 	undo func()
@@ -165,7 +165,7 @@ func missing(link string) *errorDetail {
 	return &errorDetail{Code: "RESOURCE_NOT_FOUND", Message: describe(link, "was not found")}
 }
 
-// timestamp uses Pacific time, as Compute Engine does.
+// timestamp returns the current time in Compute Engine's format, which uses Pacific time.
 func timestamp() string {
 	return time.Now().In(time.FixedZone("", -8*60*60)).Format("2006-01-02T15:04:05.000-07:00")
 }

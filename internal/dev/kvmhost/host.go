@@ -57,7 +57,7 @@ var packages = map[string]string{
 
 // Host is a running libvirt host.
 type Host struct {
-	// Dir holds the host's persistent state. Its lib directory is /var/lib/libvirt.
+	// Dir holds the host's persistent state. The host sees Dir/lib as /var/lib/libvirt.
 	Dir string
 	// Settings describe the host to the kvm provider.
 	Settings Settings
@@ -65,7 +65,7 @@ type Host struct {
 	subnet      int
 	reservation io.Closer
 	cmd         *exec.Cmd
-	power       io.Closer
+	stdin       io.Closer // closing it makes the host script exit
 }
 
 // Settings is an entry of kvm.hosts in the providers file.
@@ -97,8 +97,8 @@ func CheckRequirements() error {
 	return nil
 }
 
-// Start boots the host whose state is in dir, an absolute path. ctx bounds only
-// the start. The host stops with this process at the latest.
+// Start boots the host whose state is in dir, an absolute path. ctx bounds only the start. The host runs until
+// Stop is called or this process exits.
 func Start(ctx context.Context, dir string) (*Host, error) {
 	if err := CheckRequirements(); err != nil {
 		return nil, err
@@ -144,8 +144,8 @@ func (h *Host) Run(ctx context.Context, script string) (string, error) {
 	return string(out), nil
 }
 
-// reserveSubnet derives the subnet from Dir, so the address survives a restart. An
-// abstract socket serves as a lock that is released with this process.
+// reserveSubnet reserves a free subnet. The search starts from a hash of Dir, so the host normally keeps its
+// address across restarts. The lock is an abstract unix socket, which is released when this process exits.
 func (h *Host) reserveSubnet() (err error) {
 	first := int(crc32.ChecksumIEEE([]byte(h.Dir)) % subnets)
 	for i := range subnets {
@@ -167,8 +167,8 @@ func (h *Host) boot(ctx context.Context) error {
 	const enter = `exec unshare --net --uts --mount-proc --pid --kill-child bash -c "$FAIRLEAD_HOST_SCRIPT" host.sh "$@" 3</proc/self/ns/net`
 	cmd := exec.Command("sh", "-c", enter, "sh", h.Dir, strconv.Itoa(h.subnet)) // #nosec G204 -- an embedded script
 	cmd.Env = append(os.Environ(), "FAIRLEAD_HOST_SCRIPT="+hostScript)
-	cmd.Stderr, cmd.SysProcAttr = log, &syscall.SysProcAttr{Setpgid: true} // Ctrl-C must not reach it.
-	if h.power, err = cmd.StdinPipe(); err != nil {
+	cmd.Stderr, cmd.SysProcAttr = log, &syscall.SysProcAttr{Setpgid: true} // Keeps the terminal's Ctrl-C from reaching the host.
+	if h.stdin, err = cmd.StdinPipe(); err != nil {
 		return err
 	}
 	stdout, err := cmd.StdoutPipe()
@@ -191,7 +191,7 @@ func (h *Host) boot(ctx context.Context) error {
 }
 
 func (h *Host) powerOff() {
-	_ = h.power.Close()
+	_ = h.stdin.Close()
 	_ = h.cmd.Wait() // However it exits, its namespaces are gone.
 }
 

@@ -80,7 +80,8 @@ func build(ctx context.Context, script, file string) error {
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, tail(out))
 	}
-	// If builds race, the first one wins: its digest may already be in use.
+	// Link does not overwrite, so the first of several concurrent builds wins. Its image must not be replaced,
+	// because its digest may already be in use.
 	if err := os.Link(filepath.Join(work, "image.qcow2"), file); !os.IsExist(err) {
 		return err
 	}

@@ -15,7 +15,8 @@ var condaPackages = []string{"kubernetes-server=1.34.3", "kubernetes-client=1.34
 
 // condaClient returns the path of a conda client, or "".
 func condaClient() string {
-	// Shell integration defines the clients as functions, and exports their paths.
+	// With shell integration the clients are shell functions and may not be on PATH. Their paths are then in
+	// MAMBA_EXE and CONDA_EXE.
 	for _, name := range []string{"micromamba", "mamba", "conda", os.Getenv("MAMBA_EXE"), os.Getenv("CONDA_EXE")} {
 		if path := locate("", name); path != "" {
 			return path
@@ -43,7 +44,8 @@ func (f Finder) installConda(ctx context.Context, packages []string) (string, er
 	if err := os.MkdirAll(filepath.Dir(prefix), 0o750); err != nil {
 		return "", err
 	}
-	// The servers are relocatable, so a rename makes interrupted and concurrent installs safe.
+	// Install into a temporary directory and rename it, so that interrupted and concurrent installs are safe.
+	// The server binaries still work after being moved.
 	work, err := os.MkdirTemp(filepath.Dir(prefix), "partial-")
 	if err != nil {
 		return "", err

@@ -82,7 +82,8 @@ type source struct {
 	Packages []string `json:"packages,omitempty"`
 }
 
-// recorded returns the zero source for a state directory that holds no server data.
+// recorded returns the source of the servers that created the state directory, or the zero value if the
+// directory holds no server data yet.
 func (f Finder) recorded() (source, error) {
 	if !exists(filepath.Join(f.StateDir, "etcd")) && !exists(filepath.Join(f.StateDir, "temporal")) {
 		return source{}, nil
@@ -178,9 +179,11 @@ func (f Finder) check(dir string) error {
 	return fmt.Errorf("%v not found in %s", missing, dir)
 }
 
-// link collects the servers of dir (or PATH), kubectl and the node images in StateDir/bin.
+// link fills StateDir/bin with symlinks to the servers and kubectl in dir (or on PATH if dir is empty), and to
+// the node images. It returns the path of StateDir/bin.
 func (f Finder) link(dir string) (string, error) {
-	// Remove the old links first: the user may have added their directory to PATH.
+	// Remove the old links before looking for the servers. If the user has added StateDir/bin to PATH, the
+	// search would otherwise find the links themselves.
 	bin := filepath.Join(f.StateDir, "bin")
 	if err := errors.Join(os.RemoveAll(bin), os.Mkdir(bin, 0o750), f.check(dir)); err != nil {
 		return "", err
@@ -204,7 +207,7 @@ func (f Finder) run(ctx context.Context, program string, args ...string) error {
 	return nil
 }
 
-// locate returns the path of an executable in dir, or on PATH if dir is empty, or "".
+// locate returns the path of an executable in dir, or on PATH if dir is empty. It returns "" if there is none.
 func locate(dir, name string) string {
 	path, err := exec.LookPath(filepath.Join(dir, name))
 	if err != nil {

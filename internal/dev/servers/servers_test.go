@@ -14,11 +14,11 @@ import (
 
 func TestStateStaysWithItsServers(t *testing.T) {
 	f, path := newFinder(t)
-	provide(t, path, f.programs(temporal.CLI)...)
+	writeFakePrograms(t, path, f.programs(temporal.CLI)...)
 	wantServersFrom(t, f, path)
-	provide(t, f.StateDir, "etcd")
+	writeFakePrograms(t, f.StateDir, "etcd")
 
-	provide(t, f.BinDir, f.programs(temporal.Program)...)
+	writeFakePrograms(t, f.BinDir, f.programs(temporal.Program)...)
 	t.Setenv("PATH", filepath.Join(f.StateDir, "bin")+":"+path)
 	wantServersFrom(t, f, path)
 
@@ -26,16 +26,16 @@ func TestStateStaysWithItsServers(t *testing.T) {
 	wantError(t, f, "not found on PATH")
 	f.BinDirOnly = true
 	wantError(t, f, "omit --bin-dir")
-	provide(t, f.StateDir, recordFile)
+	writeFakePrograms(t, f.StateDir, recordFile)
 	wantError(t, f, "servers.json is corrupt")
 }
 
 func TestReleasedStateRequiresCompiledServers(t *testing.T) {
 	f, path := newFinder(t)
-	provide(t, f.StateDir, "etcd")
-	provide(t, path, f.programs(temporal.CLI)...)
+	writeFakePrograms(t, f.StateDir, "etcd")
+	writeFakePrograms(t, path, f.programs(temporal.CLI)...)
 	wantError(t, f, "not found in "+f.BinDir)
-	provide(t, f.BinDir, f.programs(temporal.Program)...)
+	writeFakePrograms(t, f.BinDir, f.programs(temporal.Program)...)
 	wantServersFrom(t, f, f.BinDir)
 }
 
@@ -43,15 +43,16 @@ func TestCompilingIsTheLastResort(t *testing.T) {
 	f, path := newFinder(t)
 	wantError(t, f, "install micromamba")
 	f.BuildScript = filepath.Join(path, "build.sh")
-	provide(t, path, "build.sh")
+	writeFakePrograms(t, path, "build.sh")
 	wantError(t, f, "build.sh: exit status 3")
-	provide(t, path, "conda")
+	writeFakePrograms(t, path, "conda")
 	wantError(t, f, "conda: exit status 3")
-	provide(t, path, f.programs(temporal.CLI)...)
+	writeFakePrograms(t, path, f.programs(temporal.CLI)...)
 	wantServersFrom(t, f, path)
 }
 
-// newFinder also returns the only directory on PATH, which is empty.
+// newFinder returns a Finder with empty directories. It also sets PATH to one empty directory, and returns that
+// directory.
 func newFinder(t *testing.T) (Finder, string) {
 	path := t.TempDir()
 	t.Setenv("PATH", path)
@@ -61,8 +62,8 @@ func newFinder(t *testing.T) (Finder, string) {
 	return Finder{StateDir: t.TempDir(), BinDir: t.TempDir(), Kubernetes: true, Temporal: true, Out: io.Discard}, path
 }
 
-// provide creates executables that exit with status 3.
-func provide(t *testing.T, dir string, names ...string) {
+// writeFakePrograms creates executables that exit with status 3.
+func writeFakePrograms(t *testing.T, dir string, names ...string) {
 	t.Helper()
 	for _, name := range names {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte("#!/bin/sh\nexit 3\n"), 0o700); err != nil {
