@@ -7,8 +7,8 @@ import (
 	historypb "go.temporal.io/api/history/v1"
 )
 
-// actionsOf counts the billable Actions of a whole run, by the published rules
-// (docs.temporal.io/cloud/actions). Heartbeats, queries, rejected updates and a Schedule's own cost leave no
+// actionsOf counts the Actions (Temporal Cloud's billing unit) of a whole run, by the rules at
+// docs.temporal.io/cloud/actions. Heartbeats, queries, rejected updates and a Schedule's own cost leave no
 // event, so they are not counted.
 func actionsOf(run []*historypb.HistoryEvent) int {
 	n := 0

@@ -135,22 +135,22 @@ func (w *world) emptyNamespace(namespace string) {
 
 func addonRef(a *addons.Addon) wire.AddonRef { return wire.AddonRef{Name: a.Name, UID: string(a.UID)} }
 
-// firstEpisode summarizes the add-ons' first syncs from their workflow histories.
-type firstEpisode struct {
+// firstSyncStats summarizes the add-ons' first syncs from their workflow histories.
+type firstSyncStats struct {
 	// activities is the highest number of activities in any first run.
 	activities int
 	// largest is the size in bytes of the largest event in any run.
 	largest int
 }
 
-func (f *addonFleet) firstEpisodes(tb testing.TB) firstEpisode {
+func (f *addonFleet) readFirstSyncStats(tb testing.TB) firstSyncStats {
 	tb.Helper()
-	var out firstEpisode
+	var out firstSyncStats
 	for _, a := range f.objects {
 		id := wire.AddonID(addonRef(a))
 		first, err := firstMark(f.ctx, f.temporal, id)
 		f.must("find the first run of a workflow", err)
-		events, err := since(f.ctx, f.temporal, id, first)
+		events, err := historySince(f.ctx, f.temporal, id, first)
 		f.must("read the history of a workflow", err)
 		activities, over := 0, false
 		for _, e := range events {

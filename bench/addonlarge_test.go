@@ -23,7 +23,7 @@ func BenchmarkAddonLarge(b *testing.B) {
 		large := f.addon(f.namespace+"-large", "large")
 		took := f.sync(large)
 		peak, resident := f.memory.MiB(), f.memory.residentMiB()
-		episodes := f.firstEpisodes(b)
+		stats := f.readFirstSyncStats(b)
 		f.must("read an Addon", f.client.Get(f.ctx, client.ObjectKeyFromObject(large), large))
 		status, err := json.Marshal(large.Status)
 		f.must("encode a status", err)
@@ -33,12 +33,12 @@ func BenchmarkAddonLarge(b *testing.B) {
 
 		b.ReportMetric(0, "ns/op") // would include the checks
 		b.ReportMetric(took.Seconds(), "seconds")
-		b.ReportMetric(float64(episodes.largest), "largest-event-bytes")
+		b.ReportMetric(float64(stats.largest), "largest-event-bytes")
 		b.ReportMetric(float64(len(status)), "status-bytes")
 		b.ReportMetric(peak, "MiB")
 		b.ReportMetric(resident, "MiB-sum")
-		if episodes.largest > maxEvent || len(status) >= maxStatus {
-			b.Errorf("the largest event has %d bytes and the status %d; the limits are %d and %d", episodes.largest, len(status), maxEvent, maxStatus)
+		if stats.largest > maxEvent || len(status) >= maxStatus {
+			b.Errorf("the largest event has %d bytes and the status %d; the limits are %d and %d", stats.largest, len(status), maxEvent, maxStatus)
 		}
 	}
 }

@@ -69,8 +69,8 @@ func firstSyncs(b *testing.B, n int) (*addonFleet, time.Duration) {
 	b.ReportMetric(f.memory.MiB(), "MiB")
 	b.ReportMetric(f.memory.residentMiB(), "MiB-sum")
 	b.ReportMetric(float64(after.sum(isRequest)-before.sum(isRequest))/float64(n), "requests/addon")
-	episodes := f.firstEpisodes(b)
-	b.ReportMetric(float64(episodes.activities), "activities/episode")
-	b.ReportMetric(float64(episodes.largest), "largest-event-bytes")
+	stats := f.readFirstSyncStats(b)
+	b.ReportMetric(float64(stats.activities), "activities/episode")
+	b.ReportMetric(float64(stats.largest), "largest-event-bytes")
 	return f, took
 }

@@ -87,7 +87,8 @@ func isWrite(labels string) bool {
 		!has(labels, "dry_run", "All") && !has(labels, "group", "coordination.k8s.io", "authentication.k8s.io", "authorization.k8s.io")
 }
 
-// isRequest excludes long-running requests and Leases.
+// isRequest reports whether a label set counts as an ordinary request. Long-running requests and those for
+// Leases do not.
 func isRequest(labels string) bool {
 	return !has(labels, "verb", "WATCH", "CONNECT") && !has(labels, "group", "coordination.k8s.io")
 }

@@ -28,7 +28,8 @@ const (
 	indexAddons   = 10
 )
 
-// roleCharts resolves several charts of one repository concurrently.
+// roleCharts makes the test binary, run as a child process, resolve several charts of one repository
+// concurrently.
 const roleCharts = "bench-charts"
 
 // resolvedCharts is the JSON that a roleCharts process prints.

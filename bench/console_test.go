@@ -110,7 +110,8 @@ func BenchmarkTrafficDay(b *testing.B) {
 	runtime.KeepAlive(store)
 }
 
-// crawlEvent returns one request to each of many hosts, and then one to busySite for each proxy.
+// crawlEvent returns the ith request of a simulated crawl. The first -console-hosts requests each go to a
+// different host. The rest go to busySite, which bans one in ten.
 func crawlEvent(i int, proxy string, now time.Time) traffic.Event {
 	e := traffic.Event{Key: traffic.Key{Host: benchHost(i), Proxy: proxy}, At: now, Result: traffic.OK, Latency: time.Millisecond, Received: pageSize}
 	if i >= *consoleHosts {
@@ -121,7 +122,8 @@ func crawlEvent(i int, proxy string, now time.Time) traffic.Event {
 	return e
 }
 
-// sendTraffic sends n events as a gateway does, in batches that are small enough to name every host.
+// sendTraffic sends n events to the API as a gateway does. The batches are small enough that traffic.Meter
+// reports each host individually.
 func (w *world) sendTraffic(api string, n int, event func(int) traffic.Event) {
 	var meter traffic.Meter
 	for i := range n {

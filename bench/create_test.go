@@ -22,7 +22,7 @@ import (
 const (
 	// waitTimeout bounds waits for a condition. It is generous, to allow for a busy machine.
 	waitTimeout = 2 * time.Minute
-	// batch is the number of Proxies that each side creates between cleanups.
+	// batch is the number of Proxies that Fairlead and the bare reconciler each handle between cleanups.
 	batch = 20
 )
 

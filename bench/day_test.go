@@ -30,8 +30,8 @@ const (
 var fleetProviders = []string{"one", "two", "three"}
 
 // BenchmarkFleetDay counts the Temporal Actions that 100 idle proxies on 3 providers cost per day. It samples a
-// few runs of each Schedule and multiplies their mean cost by the runs per day. Actions of the proxies' own
-// workflows and heartbeats in that period are extrapolated too.
+// few runs of each Schedule and multiplies their mean cost by the runs per day. Heartbeats and the Actions of
+// the proxies' own workflows are counted during the sampling, and also scaled to a day.
 func BenchmarkFleetDay(b *testing.B) {
 	w := newWorld(b)
 	heartbeats := w.countHeartbeats()
@@ -56,7 +56,7 @@ func BenchmarkFleetDay(b *testing.B) {
 		}
 		own := 0
 		for i, p := range f.proxies {
-			events, err := since(w.ctx, w.temporal, wire.ProxyID(ref.Of(p)), before[i])
+			events, err := historySince(w.ctx, w.temporal, wire.ProxyID(ref.Of(p)), before[i])
 			w.must("read a history", err)
 			own += actionsOf(events)
 		}
@@ -144,7 +144,7 @@ func (f *fleet) flip() float64 {
 		eventually.Within(f.tb, "the verdict is published", waitTimeout, func() bool { return f.get(p).Status.IsTrue(crawl.ConditionReady) == healthy })
 		eventually.Within(f.tb, "the workflow parks", waitTimeout, func() bool { return f.isParked(ref.Of(p)) })
 	}
-	events, err := since(f.ctx, f.temporal, id, from)
+	events, err := historySince(f.ctx, f.temporal, id, from)
 	f.must("read a history", err)
 	return float64(actionsOf(events)) / 2
 }
@@ -159,7 +159,7 @@ func (f *fleet) lifecycle() float64 {
 	eventually.Within(f.tb, "the workflow ends", waitTimeout, func() bool { return f.completed(ref.Of(p)) })
 	from, err := firstMark(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)))
 	f.must("describe a workflow", err)
-	events, err := since(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)), from)
+	events, err := historySince(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)), from)
 	f.must("read a history", err)
 	return float64(actionsOf(events))
 }

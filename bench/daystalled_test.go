@@ -45,10 +45,10 @@ const (
 
 var stalledSample = flag.Int("stalled-sample", 12, "number of proxies that BenchmarkStalledDay runs; their actions are scaled to 100")
 
-// BenchmarkStalledDay counts the Actions of a day on which 100 VMs on 3 providers get a new
-// login, no replacement becomes Ready, and latencies are noisy. The workflows and activities
-// are real. The day's probe reports come from the engine on a fake clock, and the waits between
-// the attempts of an activity are skipped.
+// BenchmarkStalledDay counts the Temporal Actions of a day with a stalled rollout: the credentials of 100 VMs
+// on 3 providers are rotated, no replacement becomes Ready, and latencies are noisy. The workflows and
+// activities are real. The day's probe reports come from the probe engine on a fake clock, and the delays
+// between activity retries are skipped.
 func BenchmarkStalledDay(b *testing.B) {
 	w, clock := newWorld(b), &skippingClock{}
 	heartbeats := w.countHeartbeats(clock)
@@ -126,7 +126,8 @@ func (f *fleet) poll(what string, done func() bool) {
 	eventually.Within(f.tb, what, 5*waitTimeout, func() bool { <-pace; return done() })
 }
 
-// signalHealth reports on the current instance of p, and waits until the status has the report.
+// signalHealth signals a health report about the current instance of p, and waits until the status shows that
+// report.
 func (f *fleet) signalHealth(p *crawl.Proxy, h wire.Health) error {
 	p = f.get(p)
 	h.Incarnation, h.ProbedAt = p.Status.Current().Incarnation, time.Unix(p.Status.Sequence, 0)
@@ -139,7 +140,7 @@ func (f *fleet) signalHealth(p *crawl.Proxy, h wire.Health) error {
 	return nil
 }
 
-// awaitStall reports whether p is waiting for its turn. Otherwise it has a new instance.
+// awaitStall waits until p either is queued for replacement (true) or has a new instance (false).
 func (f *fleet) awaitStall(p *crawl.Proxy) (waiting bool) {
 	f.poll("the rollout stalls", func() bool {
 		now := f.get(p).Status
@@ -165,7 +166,7 @@ func (f *fleet) waitOutDay(p *crawl.Proxy, clock *skippingClock, reports []probe
 // record the attempts of a canceled activity.
 func (f *fleet) actionsExceptAttempts(before []mark) (n int) {
 	for i, p := range f.proxies {
-		events, err := since(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)), before[i])
+		events, err := historySince(f.ctx, f.temporal, wire.ProxyID(ref.Of(p)), before[i])
 		f.must("read a history", err)
 		for _, e := range events {
 			if e.GetEventType() != enumspb.EVENT_TYPE_ACTIVITY_TASK_STARTED {
@@ -187,8 +188,9 @@ func (f *fleet) sweepActions() float64 {
 	return total
 }
 
-// noisyDay returns the reports on n healthy proxies in a day that starts at the Unix epoch. Every
-// five minutes, a latency moves to a random level from 50 ms to 2 s; samples vary by half of it.
+// noisyDay returns the probe reports for each of n healthy proxies, over a day that starts at the Unix epoch.
+// Every five minutes, a proxy's latency moves to a random level between 50 ms and 2 s. Each sample is within
+// 50% of that level.
 func noisyDay(ctx context.Context, n int) [][]probe.Transition {
 	ctx, cancel := context.WithCancel(ctx)
 	clock, reports := clocktesting.NewFakeClock(time.Unix(0, 0)), make([][]probe.Transition, n)
@@ -229,16 +231,16 @@ func noisyDay(ctx context.Context, n int) [][]probe.Transition {
 	return reports
 }
 
-// skippingClock counts the activity attempts of Proxy workflows, and skips the delays between
-// the attempts to get a replacement turn.
+// skippingClock is a Temporal interceptor that counts the activity attempts of Proxy workflows. It also skips
+// the retry delays of wire.ActivityTurn, with which a Proxy waits for its turn to be replaced.
 type skippingClock struct {
 	interceptor.InterceptorBase
 	attempts atomic.Int64
 	waits    sync.Map // *turnWait by workflow ID
 }
 
-// turnWait is the simulated time of one workflow. Each denied attempt sends its delay, and is
-// then told whether the retry comes before the next signal.
+// turnWait holds the simulated time of one workflow. Each denied attempt of wire.ActivityTurn sends its retry
+// delay on delays. It then receives from retry whether that delay ends before the next health signal is due.
 type turnWait struct {
 	now    time.Duration
 	delays chan time.Duration

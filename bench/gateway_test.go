@@ -28,13 +28,13 @@ type load struct {
 	clients int
 	// open creates a client's connection before the clock starts. It may be nil.
 	open func(front) (*frontConn, error)
-	// op is one unit of work. Its connection is nil without open.
+	// op performs one unit of work. Its connection argument is nil if open is nil.
 	op func(front, *frontConn) error
 }
 
-// BenchmarkGateway compares the gateway with other round-robin fronts for the same three upstream
-// proxies. The gateway leases from a real API with a journal on disk. The other fronts do not
-// authenticate, cache or log. Each part starts its own fronts and can run alone.
+// BenchmarkGateway compares the gateway with other fronts: forward proxies that rotate over the same three
+// upstream proxies. The gateway leases from a real API with a journal on disk. The other fronts do not
+// authenticate, cache or log. Each sub-benchmark starts its own fronts and can run alone.
 func BenchmarkGateway(b *testing.B) {
 	rig := newGatewayRig(newWorld(b))
 	for _, hosts := range []int{1, 5000} {
@@ -61,7 +61,7 @@ func BenchmarkGateway(b *testing.B) {
 	b.Run("memory/hosts", func(b *testing.B) { rig.in(b).visitHosts(b) })
 }
 
-// measureStatistics compares the gateway with one that counts no traffic.
+// measureStatistics compares the gateway's rate with traffic statistics on and off.
 func (r gatewayRig) measureStatistics(b *testing.B) {
 	for _, hosts := range []int{1, *gatewayHosts} {
 		var turn atomic.Int64
@@ -117,7 +117,7 @@ func (r gatewayRig) compare(b *testing.B, l load, fronts ...front) {
 	b.ReportMetric(0, "ns/op")
 }
 
-// round loads one front. Any failed operation is an error.
+// round applies the load to one front for -gateway-round. Any failed operation is an error.
 func (l load) round(f front) (ops int64, elapsed time.Duration, err error) {
 	conns := make([]*frontConn, l.clients)
 	for i := 0; l.open != nil && i < l.clients; i++ {

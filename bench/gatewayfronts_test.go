@@ -21,15 +21,15 @@ import (
 	"example.com/fairlead/internal/cli"
 )
 
-// roleGateway is `fairlead gateway` under the CPU profiler.
+// roleGateway makes the test binary run `fairlead gateway` under the CPU profiler.
 const roleGateway = "bench-gateway"
 
-// gatewayRig is what the parts of BenchmarkGateway share: a pool of upstream proxies and the API.
+// gatewayRig holds what the sub-benchmarks of BenchmarkGateway share: a pool of upstream proxies and the API.
 type gatewayRig struct {
 	*world
 	api       string
 	upstreams []string
-	// targetCA is the file that verifies the HTTPS site behind the upstreams.
+	// targetCA is the path of the CA certificate for the HTTPS site that the upstreams serve.
 	targetCA string
 }
 
@@ -152,7 +152,8 @@ func (r gatewayRig) writeFile(name, text string) (path string) {
 	return path
 }
 
-// runProfiledGateway takes the profile's path and the arguments of fairlead.
+// runProfiledGateway implements roleGateway. args holds the profile's path, followed by the arguments for
+// fairlead.
 func runProfiledGateway(ctx context.Context, args []string) error {
 	file, err := os.Create(args[0]) // #nosec G703 -- chosen by the benchmark's user
 	if err != nil {

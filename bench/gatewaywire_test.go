@@ -37,7 +37,7 @@ type front struct {
 	roots *x509.CertPool
 }
 
-// frontConn is a minimal HTTP client, which leaves the CPU to the front under test.
+// frontConn is an HTTP client connection. It is minimal so that the front under test gets most of the CPU.
 type frontConn struct {
 	net.Conn
 	reader *bufio.Reader
@@ -125,7 +125,7 @@ func (c *frontConn) download() error {
 	return err
 }
 
-// startUpstream runs a minimal proxy that is also every target.
+// startUpstream runs a minimal proxy that answers every request itself instead of forwarding it.
 func (w *world) startUpstream(site tls.Certificate) (address string) {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	w.must("start an upstream", err)
@@ -149,7 +149,7 @@ func serveUpstream(conn net.Conn, config *tls.Config) {
 	reader := bufio.NewReader(conn)
 	for req, err := http.ReadRequest(reader); err == nil; req, err = http.ReadRequest(reader) {
 		if req.Method != http.MethodConnect {
-			_, _ = conn.Write(pageResponse) // The next read fails too.
+			_, _ = conn.Write(pageResponse) // If this write fails, so does the next read.
 			continue
 		}
 		_, _ = io.WriteString(conn, "HTTP/1.1 200 OK\r\n\r\n")

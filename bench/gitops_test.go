@@ -143,7 +143,8 @@ func (w *world) awaitObject(o client.Object, done func() bool) {
 	})
 }
 
-// consoleRequest returns status 0 and the error text if there is no response.
+// consoleRequest sends a request with the benchmarks' webhook token. If there is no response, it returns status
+// 0 and the error text.
 func consoleRequest(method, url string) (status int, body string) {
 	req, err := http.NewRequest(method, url, nil)
 	if err != nil {

@@ -37,8 +37,8 @@ func markOf(ctx context.Context, c temporalclient.Client, id string) (mark, erro
 	return mark{run: info.GetExecution().GetRunId(), events: info.GetHistoryLength()}, nil
 }
 
-// since returns a workflow's events after m, following Continue-As-New.
-func since(ctx context.Context, c temporalclient.Client, id string, m mark) ([]*historypb.HistoryEvent, error) {
+// historySince returns a workflow's events after m, following Continue-As-New.
+func historySince(ctx context.Context, c temporalclient.Client, id string, m mark) ([]*historypb.HistoryEvent, error) {
 	var all []*historypb.HistoryEvent
 	for run := m.run; run != ""; {
 		events, err := history(ctx, c, id, run)
@@ -73,8 +73,8 @@ func history(ctx context.Context, c temporalclient.Client, id, run string) ([]*h
 	return events, nil
 }
 
-// parkedEvents is the history length of a run that has only started to wait: the start event and one workflow
-// task. Temporal may delay that task by a second in a continued run.
+// parkedEvents is the history length of a parked (idle) run that has just begun: the start event and the three
+// events of one workflow task. Temporal may delay that task by a second in a continued run.
 const parkedEvents = 4
 
 // isParked reports whether a Proxy's workflow is idle, with no pending task or activity.

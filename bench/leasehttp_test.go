@@ -67,7 +67,7 @@ func BenchmarkLeaseHTTP(b *testing.B) {
 	b.ReportMetric(millis(fsyncTime(b)), "ms-fsync")
 }
 
-// serveLeases serves the API on External proxies and a bbolt journal.
+// serveLeases runs the API server with seeded External proxies and a bbolt journal.
 func (w *world) serveLeases(b *testing.B) (url, token string) {
 	b.Helper()
 	f := &fleet{world: w, port: 3128}

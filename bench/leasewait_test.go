@@ -119,7 +119,8 @@ func (w *waiters) lease(ctx context.Context, client int) error {
 func (w *waiters) granted(uid string, client int) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	// Count grants during ramp-up too: the engine makes up for a client's early lead later.
+	// Count grants during ramp-up too. The engine later compensates for a client's early lead, so omitting them
+	// would skew the totals.
 	w.grants[client]++
 	if at, ok := w.released[uid]; ok && w.ready {
 		w.woken = append(w.woken, time.Since(at))

@@ -14,7 +14,7 @@ var (
 	parkedSize = flag.Int("parked", 10_000, "number of parked proxies in BenchmarkParked10000")
 	sweepSize  = flag.Int("instances", 1000, "how many instances BenchmarkSweep1000 sweeps")
 	samples    = flag.Int("samples", 200, "how many creations BenchmarkCreateLatency measures on each side")
-	restTime   = flag.Duration("rest", 150*time.Second, "idle time before BenchmarkParked10000 reads the worker's memory")
+	idleTime   = flag.Duration("rest", 150*time.Second, "idle time before BenchmarkParked10000 reads the worker's memory")
 	weekSize   = flag.Float64("weeks", 1, "how many weeks BenchmarkProxyWeek simulates")
 	addonSize  = flag.Int("addons", 1000, "number of add-ons in BenchmarkAddonSync1000")
 )

@@ -135,9 +135,9 @@ func (f *fleet) firstReady(name string) {
 // periodic garbage collection and a round of probes.
 func (f *fleet) settle(when string, worker *running) (cores float64) {
 	f.tb.Helper()
-	f.tb.Logf("%s: idling for %s", when, *restTime)
+	f.tb.Logf("%s: idling for %s", when, *idleTime)
 	start, before := time.Now(), f.cpuTime(worker)
-	time.Sleep(*restTime)
+	time.Sleep(*idleTime)
 	return float64(f.cpuTime(worker)-before) / float64(time.Since(start))
 }
 
@@ -154,7 +154,7 @@ func (f *fleet) eventsSince(before []mark) eventCounts {
 		if err != nil || now == before[i] {
 			return err
 		}
-		events, err := since(f.ctx, f.temporal, id, before[i])
+		events, err := historySince(f.ctx, f.temporal, id, before[i])
 		for _, e := range events {
 			n.add(e)
 		}
@@ -194,7 +194,7 @@ func (f *fleet) wakeSome() {
 			now, err := markOf(f.ctx, f.temporal, id)
 			return err == nil && now.run != before[i].run && f.isParked(ref.Of(f.proxies[i]))
 		})
-		events, err := since(f.ctx, f.temporal, id, before[i])
+		events, err := historySince(f.ctx, f.temporal, id, before[i])
 		for _, e := range events {
 			if name := e.GetActivityTaskScheduledEventAttributes().GetActivityType().GetName(); name != "" && name != wire.ActivityClaim {
 				f.tb.Errorf("a woken workflow ran %s: its seeded state differs from that of a real run", name)

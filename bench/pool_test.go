@@ -64,8 +64,8 @@ func (w *world) importList(name string, list []string, flags ...string) string {
 	return string(out)
 }
 
-// stubUpstream is a proxy that is its own target, which leaves the CPU to the front under
-// test. It returns 1 KiB per request, and 1 MiB for each byte that it receives in a tunnel.
+// stubUpstream starts a proxy that answers every request itself, so that it uses little CPU. It returns 1 KiB
+// per request, and 1 MiB for each byte that it receives in a tunnel.
 func (w *world) stubUpstream() (address string) {
 	data := make([]byte, 1<<20)
 	s := httptest.NewServer(http.HandlerFunc(func(rw http.ResponseWriter, r *http.Request) {

@@ -34,9 +34,11 @@ const (
 	bulkTimeout = 30 * time.Minute
 )
 
-// BenchmarkPoolImport5000 times an import until the API can lease every proxy, beside a bare
-// client that only writes the same objects. A managed Proxy and an Addon are created when a third
-// of the proxies is leasable, and again while the members' workflows catch up.
+// BenchmarkPoolImport5000 times an import until the API can lease every proxy. The baseline is a bare client
+// that only writes the same objects.
+//
+// To show that the import does not starve other work, it also times a new managed Proxy and a new Addon: once
+// when a third of the proxies are leasable, and again while the workflows of the pool's members catch up.
 func BenchmarkPoolImport5000(b *testing.B) {
 	for b.Loop() {
 		w := newWorld(b)
@@ -115,7 +117,8 @@ func (w *world) bulkList(upstream string) (list []string) {
 	return list
 }
 
-// awaitLeasable reads the pool's capacity from the API's metrics, which is cheaper than a list.
+// awaitLeasable waits until n proxies are leasable. It reads the pool's capacity from the API's metrics, which
+// is cheaper than listing the proxies.
 func (w *world) awaitLeasable(api string, n int) {
 	ticker := time.NewTicker(500 * time.Millisecond)
 	defer ticker.Stop()

@@ -31,7 +31,8 @@ import (
 
 var probeSize = flag.Int("probe.proxies", 5000, "proxies in BenchmarkProbeSchedule")
 
-// BenchmarkProbeTargetDown stops the probe target of 500 proxies for twice their failure threshold.
+// BenchmarkProbeTargetDown checks that none of 500 proxies is marked unhealthy when their probe target is down.
+// The outage lasts for twice as many probes as the failure threshold.
 func BenchmarkProbeTargetDown(b *testing.B) {
 	const size, interval = 500, 2 * time.Second
 	for b.Loop() {
@@ -131,7 +132,7 @@ func (w *world) timeWithdrawal(interval time.Duration, temporalDown bool) time.D
 		})
 	}
 	awaitLendable(true)
-	if temporalDown { // the server is shared, so cut off the only worker instead
+	if temporalDown { // other benchmarks share the Temporal server, so restart the worker with an unreachable address instead of stopping it
 		w.must("stop the worker", first.stop())
 		launch("worker", releasedAddress(), workerFlags...)
 	}

@@ -24,7 +24,7 @@ const (
 	sweepInterval = time.Minute
 	// resyncInterval is controller-runtime's default cache resync period.
 	resyncInterval = 10 * time.Hour
-	// resyncQuick is the resync period used here. client-go requires at least one second.
+	// resyncQuick is the resync period that the benchmark really uses. client-go requires at least one second.
 	resyncQuick = 1200 * time.Millisecond
 	// providerCheckInterval is how often the worker compares the Proxies with the providers file.
 	providerCheckInterval = 10 * time.Minute
@@ -44,7 +44,7 @@ func BenchmarkProxyWeek(b *testing.B) {
 		probes, reported := idle.probe(span, steady(), idle.report)
 		idle.checkProviders(int(span / providerCheckInterval))
 		idle.resync(int32(span/resyncInterval) + 1)
-		events, err := since(w.ctx, w.temporal, id, before)
+		events, err := historySince(w.ctx, w.temporal, id, before)
 		w.must("read the history", err)
 		_, spikes := idle.probe(span, spiky(), discardReport)
 
@@ -60,7 +60,7 @@ func BenchmarkProxyWeek(b *testing.B) {
 	// Check that a signal does appear in the history. Otherwise a count of zero would prove nothing.
 	w.must("signal the workflow", idle.signaller.Changed(w.ctx, ref.Of(idle.proxy)))
 	eventually.Within(w.tb, "a signal shows in the history", waitTimeout, func() bool {
-		events, err := since(w.ctx, w.temporal, id, before)
+		events, err := historySince(w.ctx, w.temporal, id, before)
 		w.must("read the history", err)
 		return len(events) > 0
 	})
@@ -111,7 +111,7 @@ func (i *idle) checkProviders(n int) {
 }
 
 // latency generates a probe's latency from the latency published in the Proxy's status.
-type latency func(told time.Duration) time.Duration
+type latency func(published time.Duration) time.Duration
 
 // steady returns latencies within 20 ms of the published one.
 func steady() latency {

@@ -23,8 +23,8 @@ import (
 // jobDuration is long enough for the worker to be killed while a hook runs.
 const jobDuration = 200 * time.Millisecond
 
-// cluster stands in for the missing controllers and nodes: it completes Jobs and marks Deployments available.
-// It also records every Job that is created.
+// cluster simulates the controllers and nodes that the test cluster lacks: it completes Jobs and marks
+// Deployments available. It also records every Job that is created.
 type cluster struct {
 	client client.WithWatch
 	stop   func(error)

@@ -20,8 +20,8 @@ type killPoint struct {
 	after bool
 }
 
-// gate is a slot's reverse proxy to the API server. It hides the Addons of other slots, counts writes, and
-// kills the worker at the kill point.
+// gate is the reverse proxy between a slot's worker or starter and the API server. It hides the Addons of other
+// slots. The worker's gate also counts writes, and kills the worker at the kill point.
 type gate struct {
 	slot     string
 	upstream http.RoundTripper
@@ -68,13 +68,13 @@ func (g *gate) filterAddons(r *http.Request) {
 
 // RoundTrip forwards a request. At the kill point, it kills the worker before or after forwarding.
 func (g *gate) RoundTrip(r *http.Request) (*http.Response, error) {
-	now, after := g.count(r)
-	if now && !after {
+	kill, after := g.count(r)
+	if kill && !after {
 		g.killWorker()
 		return nil, errKilled
 	}
 	reply, err := g.upstream.RoundTrip(r)
-	if now {
+	if kill {
 		if err == nil {
 			_ = reply.Body.Close() // the response is discarded
 		}
@@ -87,20 +87,20 @@ func (g *gate) RoundTrip(r *http.Request) (*http.Response, error) {
 // count records a write. It reports whether to kill the worker at this request, and whether to forward the
 // request first.
 func (g *gate) count(r *http.Request) (now, after bool) {
-	what := writeOf(r)
+	write := writeOf(r)
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if what == "" || g.kill == nil {
+	if write == "" || g.kill == nil {
 		return false, false
 	}
-	g.writes = append(g.writes, what)
+	g.writes = append(g.writes, write)
 	if !g.killedAt.IsZero() && g.recovery == 0 {
 		g.recovery = g.now().Sub(g.killedAt)
 	}
 	if g.killedWrite != "" || len(g.writes) != g.point.step {
 		return false, false
 	}
-	g.killedWrite = what
+	g.killedWrite = write
 	return true, g.point.after
 }
 
@@ -112,10 +112,10 @@ func (g *gate) killWorker() {
 }
 
 // arm resets the gate for a new lifecycle.
-func (g *gate) arm(b killPoint) {
+func (g *gate) arm(point killPoint) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	g.point, g.writes, g.killedWrite, g.killedAt, g.recovery = b, nil, "", time.Time{}, 0
+	g.point, g.writes, g.killedWrite, g.killedAt, g.recovery = point, nil, "", time.Time{}, 0
 }
 
 // gateStats is what a gate observed during one lifecycle.
@@ -138,8 +138,8 @@ var verbs = map[string]string{
 	http.MethodPost: "create", http.MethodPut: "update", http.MethodPatch: "patch", http.MethodDelete: "delete",
 }
 
-// writeOf describes a write request, such as "create secrets". It returns "" for reads, dry runs, reviews and
-// Events. Events are excluded because they are sent asynchronously.
+// writeOf describes a write request, such as "create secrets". It returns "" for reads, dry runs, access and
+// token reviews, and Events. Events are excluded because they are sent asynchronously.
 func writeOf(r *http.Request) string {
 	verb, resource := verbs[r.Method], resourceOf(r.URL.Path)
 	switch {
@@ -154,7 +154,7 @@ func writeOf(r *http.Request) string {
 // resourceOf returns the resource and any subresource of an API path.
 func resourceOf(path string) string {
 	parts := strings.Split(strings.Trim(path, "/"), "/")
-	start := 2 // api/v1
+	start := 2 // skip "api/v1", or "apis/GROUP/VERSION"
 	if parts[0] == "apis" {
 		start = 3
 	}

@@ -39,27 +39,27 @@ type lifecycle struct {
 }
 
 // runLifecycle runs one lifecycle and kills the worker at the given point.
-func (s *slot) runLifecycle(ctx context.Context, number int, b killPoint) error {
+func (s *slot) runLifecycle(ctx context.Context, number int, point killPoint) error {
 	l := &lifecycle{slot: s, name: fmt.Sprintf("addon-%04d", number), version: firstVersion}
-	s.gate.arm(b)
+	s.gate.arm(point)
 	err := l.runSteps(ctx)
 	t := s.gate.stats()
-	s.count(b, t)
+	s.count(point, t)
 	if v := new(violation); errors.As(err, &v) {
-		v.what = fmt.Sprintf("%s in %s, killed %s: %s", l.name, s.name, b.describe(t.killedWrite), v.what)
+		v.what = fmt.Sprintf("%s in %s, killed %s: %s", l.name, s.name, point.describe(t.killedWrite), v.what)
 		s.fail(v)
 	}
 	return err
 }
 
-func (b killPoint) describe(what string) string {
+func (point killPoint) describe(what string) string {
 	switch {
 	case what == "":
 		return "never"
-	case b.after:
-		return fmt.Sprintf("after write %d (%s)", b.step, what)
+	case point.after:
+		return fmt.Sprintf("after write %d (%s)", point.step, what)
 	}
-	return fmt.Sprintf("before write %d (%s)", b.step, what)
+	return fmt.Sprintf("before write %d (%s)", point.step, what)
 }
 
 func (l *lifecycle) runSteps(ctx context.Context) error {

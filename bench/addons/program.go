@@ -15,12 +15,12 @@ import (
 	"example.com/fairlead/bench/internal/dice"
 )
 
-// program supervises one Fairlead component, and restarts it after a kill as Kubernetes would.
+// program supervises one Fairlead component. Like Kubernetes, it restarts the component after a kill.
 type program struct {
 	name    string
 	command []string
 	log     string
-	// pauses draws the delay before each restart.
+	// pauses is the random source for the delay before each restart.
 	pauses *dice.Dice
 	// onExit is called if the process exits without being killed.
 	onExit func(error)
@@ -67,14 +67,14 @@ func (p *program) run(ctx context.Context) error {
 	if err := cmd.Start(); err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
-	gone := make(chan struct{})
+	exited := make(chan struct{})
 	p.mu.Lock()
-	p.process, p.exited, p.killed = cmd.Process, gone, false
+	p.process, p.exited, p.killed = cmd.Process, exited, false
 	p.mu.Unlock()
 	err = cmd.Wait()
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	close(gone)
+	close(exited)
 	p.process = nil
 	if p.killed {
 		return nil
@@ -85,13 +85,13 @@ func (p *program) run(ctx context.Context) error {
 // kill sends SIGKILL to the process and waits for it to exit.
 func (p *program) kill() {
 	p.mu.Lock()
-	process, gone := p.process, p.exited
+	process, exited := p.process, p.exited
 	p.killed = true
 	if process != nil {
 		_ = process.Kill() // run reports a process that has already exited
 	}
 	p.mu.Unlock()
 	if process != nil {
-		<-gone
+		<-exited
 	}
 }

@@ -41,7 +41,7 @@ type run struct {
 	start   time.Time
 	log     *slog.Logger
 	canary  string
-	secrets [][]byte // encodings of the canary
+	secrets [][]byte // encodings of canary, the secret value that must not leak
 	stack   *stack
 	client  client.WithWatch
 	kinds   discovery.DiscoveryInterface
@@ -51,7 +51,7 @@ type run struct {
 
 	mu           sync.Mutex
 	result       *result
-	killsByWrite map[string]int // by write, such as "create secrets"
+	killsByWrite map[string]int // keyed by the write's description, such as "create secrets"
 }
 
 // runAll runs the lifecycles and stops at the first violation.
@@ -185,13 +185,13 @@ func drawKillPoints(seed uint64, writes, n int) (points []killPoint) {
 }
 
 // count adds a finished lifecycle to the result.
-func (r *run) count(b killPoint, t gateStats) {
+func (r *run) count(point killPoint, t gateStats) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.result.lifecycles++
 	if t.killedWrite != "" {
 		r.result.kills++
-		r.result.steps[b.step] = true
+		r.result.steps[point.step] = true
 		r.killsByWrite[t.killedWrite]++
 	}
 	if r.result.lifecycles%10 == 0 {
@@ -216,7 +216,7 @@ func (r *run) printf(format string, args ...any) {
 	_, _ = fmt.Fprintf(r.out, "%6.1fs  %s\n", time.Since(r.start).Seconds(), fmt.Sprintf(format, args...))
 }
 
-// summarize prints the number of kills by write.
+// summarize prints how often the worker was killed at each kind of write.
 func (r *run) summarize() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -24,8 +24,8 @@ import (
 // portsUsed is the number of ports that port edits choose from.
 const portsUsed = 10
 
-// momentTimeout is how long a step waits for its precondition before it runs anyway.
-const momentTimeout = 10 * time.Second
+// preconditionTimeout is how long a step waits for its precondition before it runs anyway.
+const preconditionTimeout = 10 * time.Second
 
 // actor runs the script of one Proxy object.
 type actor struct {
@@ -77,7 +77,7 @@ func (a *actor) later(ctx context.Context, after time.Duration, undo func() erro
 func editSpec(spec *crawl.ProxySpec, lifecycle int, st step) {
 	switch st.do {
 	case actEditPort:
-		if spec.GCP != nil { // A VM with custom user data would still listen on the old port.
+		if spec.GCP != nil { // Edit the disk instead: a VM with custom user data would still listen on the old port.
 			spec.GCP.DiskSizeGB = max(spec.GCP.DiskSizeGB, 10) + 1
 			return
 		}
@@ -165,8 +165,8 @@ func (a *actor) killProcess(reboot bool) error {
 func authSecret(lifecycle int) string { return fmt.Sprintf("auth-%04d", lifecycle) }
 func initSecret(lifecycle int) string { return fmt.Sprintf("init-%04d", lifecycle) }
 
-// writeSecrets writes new content to both Secrets. It includes the canary, which must never appear anywhere
-// else.
+// writeSecrets writes new content to the lifecycle's auth and cloud-init Secrets. The content includes the
+// canary, a marker that must never appear outside these Secrets.
 func (a *actor) writeSecrets(ctx context.Context, roll uint64) error {
 	edition := strconv.FormatUint(roll, 36)
 	for name, data := range map[string]map[string]string{

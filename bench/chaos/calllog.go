@@ -20,7 +20,7 @@ import (
 type call struct {
 	At       time.Time `json:"at"`
 	Instance string    `json:"instance"`
-	// Who identifies the object's script: "12.1" is the first object of lifecycle 12.
+	// Who is the script ID of the instance's Proxy: "12.1" is the first object of lifecycle 12.
 	Who    string `json:"who,omitempty"`
 	Method method `json:"method"`
 	N      int    `json:"n"`
@@ -29,7 +29,7 @@ type call struct {
 	Delay time.Duration `json:"delay,omitempty"`
 	// Note is the later outcome of a call that is already logged.
 	Note string `json:"note,omitempty"`
-	// Wrong describes a violation that the worker observed.
+	// Wrong describes a violated invariant that the worker observed.
 	Wrong string `json:"wrong,omitempty"`
 	// Unchecked is the status.instances entry of a Create that the worker could not verify because the API
 	// server was down. The observer verifies it later.
@@ -39,8 +39,8 @@ type call struct {
 // isFollowUp reports whether c adds information to a call that is already logged.
 func (c call) isFollowUp() bool { return c.Note != "" || c.Wrong != "" || c.Unchecked != nil }
 
-// fired reports whether c is the line that shows its fault taking effect. For a late landing, a crash or a
-// halted instance, that is the follow-up line.
+// fired reports whether this line shows its fault taking effect. faultLandsLate, faultCrash and faultHalted
+// take effect in the follow-up line that has a Note; other faults do so in the call's first line.
 func (c call) fired() bool {
 	hasNote := c.Note != ""
 	late := c.Fault == faultLandsLate || c.Fault == faultCrash || c.Fault == faultHalted
@@ -49,10 +49,10 @@ func (c call) fired() bool {
 
 // callLog numbers and records the provider calls of each instance.
 type callLog struct {
-	mu     sync.Mutex
-	file   *os.File
-	counts map[string]int
-	who    map[string]string // by instance
+	mu        sync.Mutex
+	file      *os.File
+	counts    map[string]int
+	scriptIDs map[string]string // by instance name
 }
 
 // openCallLog opens the log at path for appending, and restores the counts from it.
@@ -61,7 +61,7 @@ func openCallLog(path string) (*callLog, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open the call log: %w", err)
 	}
-	l := &callLog{file: file, counts: map[string]int{}, who: map[string]string{}}
+	l := &callLog{file: file, counts: map[string]int{}, scriptIDs: map[string]string{}}
 	calls, _, err := readCalls(file)
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
@@ -74,12 +74,13 @@ func openCallLog(path string) (*callLog, error) {
 	return l, nil
 }
 
-// count sets c.N, and c.Who if it is empty.
+// count sets c.N to the number of earlier calls of the same method for the instance. If c.Who is empty, it
+// is copied from the instance's previous call.
 func (l *callLog) count(c *call) {
 	if c.Who == "" {
-		c.Who = l.who[c.Instance]
+		c.Who = l.scriptIDs[c.Instance]
 	}
-	l.who[c.Instance] = c.Who
+	l.scriptIDs[c.Instance] = c.Who
 	key := c.Instance + "/" + string(c.Method)
 	c.N = l.counts[key]
 	l.counts[key]++
@@ -183,8 +184,8 @@ func (o *observer) recordCall(c call) {
 	if c.fired() {
 		o.faults[c.Fault]++
 	}
-	if at := c.At.Add(c.Delay); c.Method == methodCreate && c.Fault == faultLandsLate && !c.isFollowUp() && at.After(o.landing) {
-		o.landing = at
+	if at := c.At.Add(c.Delay); c.Method == methodCreate && c.Fault == faultLandsLate && !c.isFollowUp() && at.After(o.lastCreateDue) {
+		o.lastCreateDue = at
 	}
 	if c.Unchecked != nil {
 		o.unchecked = append(o.unchecked, c)
@@ -201,14 +202,14 @@ func (o *observer) recordCall(c call) {
 	}
 }
 
-// awaitLandings waits until every delayed Create has landed or died with its worker, so that the final check
-// sees any instance that it leaked.
-func (o *observer) awaitLandings(ctx context.Context) error {
+// awaitDelayedCreates waits until every Create that faultLandsLate delayed has run, or was lost with its
+// worker. The final check then sees any instance that such a call leaked.
+func (o *observer) awaitDelayedCreates(ctx context.Context) error {
 	o.mu.Lock()
-	remaining := time.Until(o.landing.Add(landingSlack))
+	remaining := time.Until(o.lastCreateDue.Add(delayedCreateSlack))
 	o.mu.Unlock()
 	return sleep(ctx, max(0, remaining))
 }
 
-// landingSlack allows for the duration of the call and the delay in reading the log.
-const landingSlack = 3 * time.Second
+// delayedCreateSlack allows for the duration of a delayed Create and the delay in reading the call log.
+const delayedCreateSlack = 3 * time.Second

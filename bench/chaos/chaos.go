@@ -75,7 +75,7 @@ func (r result) String() string {
 type run struct {
 	options
 	canary    string
-	secrets   [][]byte // encodings of the canary
+	secrets   [][]byte // encodings of canary, the secret value that must not leak
 	role      roleSettings
 	stack     *stack
 	live      client.WithWatch
@@ -88,7 +88,7 @@ type run struct {
 
 	slots, exports chan struct{}
 	admission      sync.Mutex
-	settled        sync.WaitGroup // lifecycles that have ended or are waiting for idle
+	settled        sync.WaitGroup // done when every lifecycle has ended or is waiting for the idle check
 	idle           chan struct{}  // closed once the idle check has passed
 	target         net.Listener   // probe target
 
@@ -156,11 +156,11 @@ func (r *run) fail(v *violation) {
 	r.stop(v)
 }
 
-// allFaultsThreshold is the number of lifecycles from which every fault must fire.
+// allFaultsThreshold is the smallest run, in lifecycles, in which every fault is required to fire.
 const allFaultsThreshold = 100
 
-// checkFaultCoverage reports the faults that never fired and so were not tested. That fails a run of at least
-// allFaultsThreshold lifecycles.
+// checkFaultCoverage reports the faults that never fired and so were not tested. They fail a run of at least
+// allFaultsThreshold lifecycles; a shorter run only prints them.
 func (r *run) checkFaultCoverage() error {
 	var missing []string
 	for _, f := range allFaults {

@@ -30,7 +30,7 @@ var cloudFaults = map[string]gce.Fault{
 	cloudLostReply: {LoseReply: true},
 	cloudRateLimit: {Status: http.StatusForbidden, Reason: "rateLimitExceeded"},
 	cloudSlow:      {Delay: 5 * time.Second},
-	// Later than attemptUntil, so only the pending operation keeps the ledger entry.
+	// The delay outlasts attemptUntil, so only the pending operation keeps the entry in status.instances.
 	cloudLate:     {LoseReply: true, Delay: 100 * time.Second},
 	cloudStockout: {OperationError: gce.Stockout},
 	cloudError:    {OperationError: "INTERNAL_ERROR"},
@@ -71,7 +71,7 @@ func (r *run) startCloud(ctx context.Context, name, dir string) (*gce.Emulator, 
 	return cloud, nil
 }
 
-// cloudSpec gives every third lifecycle a static address.
+// cloudSpec returns the GCP settings of a lifecycle's Proxy. Every third lifecycle uses a static address.
 func cloudSpec(lifecycle int) *crawl.GCPSettings {
 	spec := &crawl.GCPSettings{
 		Zones:       []string{"europe-west1-b", "europe-west1-c", "europe-west4-a", "us-east1-b", "us-east1-c"},
@@ -116,7 +116,7 @@ func (o *observer) instancesOf(prov string) ([]instance, error) {
 		all = append(all, instance{
 			provider: prov, name: vm.Name, place: gce.Project + "/" + vm.Zone, incarnation: incarnation,
 			namespace: vm.Labels["fairlead-namespace"], object: vm.Metadata["fairlead-proxy"], uid: vm.Labels["fairlead-uid"],
-			lifeFile: fmt.Sprintf("%s/%s/%s/%d", prov, vm.Zone, vm.Name, incarnation),
+			lockFile: fmt.Sprintf("%s/%s/%s/%d", prov, vm.Zone, vm.Name, incarnation),
 		})
 	}
 	return all, nil
@@ -161,8 +161,8 @@ func (o *observer) cloudResources(part string) (links []string) {
 	return slices.DeleteFunc(links, func(link string) bool { return !strings.Contains(link, part) })
 }
 
-// countCloud adds the running VMs to left. It fails while an operation could still
-// create something, and if a deleted Proxy left anything behind.
+// countCloud adds the running VMs to left.processes. It returns an error if an unfinished operation could still
+// create a resource, or if a deleted Proxy left one behind.
 func (o *observer) countCloud(left inventory) error {
 	if pending := o.cloudResources("/operations/"); len(pending) > 0 {
 		return fmt.Errorf("operations are unfinished: %v", pending)
@@ -178,7 +178,7 @@ func (o *observer) countCloud(left inventory) error {
 	defer o.mu.Unlock()
 	for name, s := range o.byInstance {
 		if links := o.cloudResources(name); s.deleted && !s.abandoned && len(links) > 0 {
-			return fmt.Errorf("proxy %s (%s) left %v", s.ref, s.who, links)
+			return fmt.Errorf("proxy %s (%s) left %v", s.ref, s.scriptID, links)
 		}
 	}
 	return nil

@@ -117,8 +117,8 @@ func (r *run) endedByItself(ctx context.Context, ref wire.ProxyRef) (runID, how 
 	if err != nil || desc.Status == enumspb.WORKFLOW_EXECUTION_STATUS_RUNNING {
 		return "", "", err
 	}
-	// An action is recorded before it is performed. Reading the record after the status therefore covers every
-	// action that could have caused that status.
+	// The script records an action before it performs it. Because the record is read after the workflow's
+	// status, it includes every action that could have caused that status.
 	s, _ := r.observer.find(ref.UID)
 	if desc.Status == enumspb.WORKFLOW_EXECUTION_STATUS_TERMINATED && s.disturbed[actTerminate] ||
 		desc.Status == enumspb.WORKFLOW_EXECUTION_STATUS_CANCELED && s.disturbed[actCancel] {

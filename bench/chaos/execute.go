@@ -74,7 +74,7 @@ func (r *run) runScripts(ctx context.Context, scripts []script) error {
 	if err := context.Cause(ctx); err != nil {
 		return err
 	}
-	if err := r.observer.awaitLandings(ctx); err != nil {
+	if err := r.observer.awaitDelayedCreates(ctx); err != nil {
 		return err
 	}
 	return r.checkIdle(ctx)

@@ -25,11 +25,12 @@ const (
 	faultIgnored   fault = "accepted but ignored"
 	faultPartial   fault = "partial list"
 	faultStale     fault = "stale list"
-	// faultHalted is never drawn: the provider reports it after a simulated reboot.
+	// faultHalted is not injected. It is logged when the provider reports a halted instance after a simulated
+	// reboot.
 	faultHalted fault = "halted by a reboot"
 )
 
-// allFaults must each fire in a long run; see checkFaultCoverage.
+// allFaults lists the faults that must fire in a long run; see checkFaultCoverage.
 var allFaults = []fault{
 	faultCrash, faultReplyLost, faultLandsLate, faultSlow, faultBusy, faultQuota, faultPermanent, faultRefused,
 	faultNotFound, faultIgnored, faultPartial, faultStale, faultHalted,
@@ -50,18 +51,20 @@ const (
 // so that convergence can be checked.
 var faultyCalls = map[method]int{methodCreate: 6, methodGet: 40, methodDelete: 10, methodDisown: 3, methodList: 1 << 30}
 
-// lostAttempts are the faults that leave the outcome of a Create unknown, which holds its entry in
-// status.instances for 90 seconds. A lifecycle draws at most one, or it would spend most of its time waiting.
+// lostAttempts are the faults that leave the outcome of a Create unknown. The instance's entry then stays in
+// status.instances for 90 seconds. A lifecycle gets at most one of these faults, or it would spend most of its
+// time waiting.
 var lostAttempts = []weighted[fault]{{20, faultReplyLost}, {24, faultLandsLate}, {12, faultBusy}, {12, faultRefused}, {3, faultCrash}}
 
-// forcedFaults are assigned in turn to the first Create of the first lifecycles, so that rare faults also fire
-// in a short run.
+// forcedFaults are assigned round-robin to the first Create of each of the first forcedLifecycles lifecycles,
+// so that rare faults also fire in a short run.
 var forcedFaults = []fault{faultReplyLost, faultLandsLate, faultBusy, faultRefused, faultCrash, faultQuota, faultPermanent}
 
 const forcedLifecycles = 35
 
-// lostAttempt selects the object and the Create call of a lifecycle that gets a lost attempt or a forced fault.
-func lostAttempt(seed uint64, lifecycle string) (who string, n int, f fault) {
+// lostAttempt picks a fault from forcedFaults or lostAttempts for a lifecycle, or faultNone. The fault applies
+// to the nth Create call, counted from 0, of the object with the returned script ID.
+func lostAttempt(seed uint64, lifecycle string) (scriptID string, n int, f fault) {
 	if n, err := strconv.Atoi(lifecycle); err == nil && n <= forcedLifecycles {
 		return lifecycle + ".1", 0, forcedFaults[n%len(forcedFaults)]
 	}
@@ -69,8 +72,8 @@ func lostAttempt(seed uint64, lifecycle string) (who string, n int, f fault) {
 	if !d.Chance(45) {
 		return "", 0, faultNone
 	}
-	who = lifecycle + draw(d, []weighted[string]{{80, ".1"}, {20, ".2"}})
-	return who, draw(d, []weighted[int]{{60, 0}, {25, 1}, {15, 2}}), draw(d, lostAttempts)
+	scriptID = lifecycle + draw(d, []weighted[string]{{80, ".1"}, {20, ".2"}})
+	return scriptID, draw(d, []weighted[int]{{60, 0}, {25, 1}, {15, 2}}), draw(d, lostAttempts)
 }
 
 var otherFaults = map[method][]weighted[fault]{
@@ -81,31 +84,31 @@ var otherFaults = map[method][]weighted[fault]{
 	methodList:   {{70, faultNone}, {15, faultPartial}, {15, faultStale}},
 }
 
-// faultOf returns the fault for the nth call of a method, counted from 0, by the object who.
-func faultOf(seed uint64, who string, m method, n int) fault {
+// faultOf returns the fault for the nth call of a method, counted from 0, for the object with this script ID.
+func faultOf(seed uint64, scriptID string, m method, n int) fault {
 	if n >= faultyCalls[m] {
 		return faultNone
 	}
 	if m == methodCreate {
-		lifecycle, _, _ := strings.Cut(who, ".")
-		if object, at, f := lostAttempt(seed, lifecycle); object == who && at == n {
+		lifecycle, _, _ := strings.Cut(scriptID, ".")
+		if object, at, f := lostAttempt(seed, lifecycle); object == scriptID && at == n {
 			return f
 		}
 	}
-	f := drawFault(seed, who, m, n)
-	if f == faultNotFound && drawFault(seed, who, m, n-1) == faultNotFound {
-		return faultNone // Fairlead rightly trusts two consecutive not-found results
+	f := drawFault(seed, scriptID, m, n)
+	if f == faultNotFound && drawFault(seed, scriptID, m, n-1) == faultNotFound {
+		return faultNone // never twice in a row: Fairlead rightly trusts two consecutive not-found results
 	}
 	return f
 }
 
-func drawFault(seed uint64, who string, m method, n int) fault {
-	return draw(dice.New(seed, "fault", who, m, n), otherFaults[m])
+func drawFault(seed uint64, scriptID string, m method, n int) fault {
+	return draw(dice.New(seed, "fault", scriptID, m, n), otherFaults[m])
 }
 
 // delayOf returns the delay of a slow or late call.
-func delayOf(seed uint64, who string, m method, n int) time.Duration {
-	d := dice.New(seed, "delay", who, m, n)
+func delayOf(seed uint64, scriptID string, m method, n int) time.Duration {
+	d := dice.New(seed, "delay", scriptID, m, n)
 	if m == methodCreate && d.Chance(40) {
 		return d.Between(5*time.Second, 55*time.Second)
 	}

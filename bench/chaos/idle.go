@@ -27,7 +27,7 @@ func (r *run) checkIdle(ctx context.Context) error {
 	return err
 }
 
-// compareAll compares the objects with the directories and the processes.
+// compareAll compares the Proxy objects with the instances and proxy processes that exist.
 func (o *observer) compareAll() error {
 	left := inventory{dirs: map[string]int{}, processes: map[string]int{}}
 	for prov := range o.stateDirs {
@@ -58,7 +58,8 @@ func (o *observer) compareAll() error {
 // errUnready is wrapped if the only problem is that some proxies are not Ready.
 var errUnready = errors.New("not all proxies are Ready")
 
-// inventory counts the existing directories and processes, by instance name.
+// inventory counts the existing instance directories and proxy processes, by instance name. With -gcp, it
+// counts VMs as directories and running VMs as processes.
 type inventory struct {
 	dirs, processes map[string]int
 	// notListening names the instances whose process is not listening.
@@ -79,12 +80,12 @@ func (o *observer) match(left inventory) error {
 		case s.deleted:
 			want = 0
 		case !upToDate(s.latest):
-			unready = append(unready, fmt.Errorf("proxy %s (%s) is not Ready: %s", s.ref, s.who, brief(s.latest)))
+			unready = append(unready, fmt.Errorf("proxy %s (%s) is not Ready: %s", s.ref, s.scriptID, brief(s.latest)))
 		case slices.Contains(left.notListening, name):
-			errs = append(errs, fmt.Errorf("the process of proxy %s (%s) does not listen", s.ref, s.who))
+			errs = append(errs, fmt.Errorf("the process of proxy %s (%s) does not listen", s.ref, s.scriptID))
 		}
 		if dirs != want || processes != want {
-			errs = append(errs, fmt.Errorf("proxy %s (%s), %s, has %d directories and %d processes, want %d", s.ref, s.who, brief(s.latest), dirs, processes, want))
+			errs = append(errs, fmt.Errorf("proxy %s (%s), %s, has %d directories and %d processes, want %d", s.ref, s.scriptID, brief(s.latest), dirs, processes, want))
 		}
 	}
 	if len(left.dirs)+len(left.processes) > 0 {

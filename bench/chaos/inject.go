@@ -14,8 +14,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// attributeWho is the Proxy attribute that passes the script ID to the injector; see call.Who.
-const attributeWho = "chaos"
+// attributeScriptID is the Proxy attribute that passes the script ID to the injector; see call.Who.
+const attributeScriptID = "chaos"
 
 // injectedPermanent is the message of an injected permanent error.
 const injectedPermanent = "injected: not allowed"
@@ -31,7 +31,7 @@ type injector struct {
 	calls *callLog
 	// live is an uncached client.
 	live client.Reader
-	// margin is the minimum time between a late landing and the attempt's deadline.
+	// margin is how long before the attempt's deadline a delayed call must start.
 	margin time.Duration
 
 	mu   sync.Mutex
@@ -100,7 +100,7 @@ func (p *injector) later(ctx context.Context, c call, do func(context.Context) e
 
 // Create calls the provider's Create with fault injection.
 func (p *injector) Create(ctx context.Context, req provider.Request) (provider.Instance, error) {
-	c, err := p.begin(ctx, call{Instance: req.Name, Who: req.Spec.Attributes[attributeWho], Method: methodCreate})
+	c, err := p.begin(ctx, call{Instance: req.Name, Who: req.Spec.Attributes[attributeScriptID], Method: methodCreate})
 	if err != nil {
 		return provider.Instance{}, err
 	}
@@ -175,7 +175,7 @@ func (p *injector) Delete(ctx context.Context, id provider.ID) error {
 		return err
 	}
 	switch _, retains := provider.As[provider.Retainer](p); {
-	case retains: // A Retainer reports success only after releasing its resources.
+	case retains: // Inject neither fault below: a Retainer reports success only after releasing its resources.
 	case c.Fault == faultIgnored:
 		return nil
 	case c.Fault == faultLandsLate:

@@ -60,18 +60,18 @@ func newInjector(t *testing.T, live client.Reader) (*injector, *backend) {
 func objectWithFirstFault(t *testing.T, f fault) string {
 	t.Helper()
 	for i := range 10_000 {
-		if who := fmt.Sprintf("%d.1", i); faultOf(1, who, methodCreate, 0) == f {
-			return who
+		if scriptID := fmt.Sprintf("%d.1", i); faultOf(1, scriptID, methodCreate, 0) == f {
+			return scriptID
 		}
 	}
 	t.Fatalf("no first Create has the fault: %s", f)
 	return ""
 }
 
-func requestOf(who string) provider.Request {
+func requestOf(scriptID string) provider.Request {
 	return provider.Request{
 		ID: provider.ID{Place: "/state", Name: "proxy-a"}, Owner: provider.Owner{Namespace: "chaos", Name: "c", UID: "u"}, Incarnation: 3,
-		Spec: crawl.ProxySpec{Attributes: map[string]string{attributeWho: who}},
+		Spec: crawl.ProxySpec{Attributes: map[string]string{attributeScriptID: scriptID}},
 	}
 }
 

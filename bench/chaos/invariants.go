@@ -33,8 +33,9 @@ type violation struct {
 
 func (v *violation) Error() string { return string(v.verdict) + ": " + v.what }
 
-// observe checks a version of an object, which may be slightly stale, against the previous one. An entry never
-// returns to the ledger, so an instance that exists after its entry was removed has leaked.
+// observe checks a version of an object, which may be slightly stale, against the previous one. An entry that
+// is removed from status.instances (the ledger) is never added again, so an instance that outlives its entry
+// has leaked.
 func (o *observer) observe(p *crawl.Proxy) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -112,8 +113,8 @@ func entryOf(s *crawl.ProxyStatus, e crawl.InstanceRecord) *crawl.InstanceRecord
 	return nil
 }
 
-// inLedger reads an object and looks up e in its ledger. It describes the problem if the object or the entry is
-// missing, unless skip-cleanup is set. It returns an error if the API server is unavailable.
+// inLedger reads a Proxy and looks up e in its status.instances. If the Proxy or the entry is missing, problem
+// says so, unless skip-cleanup is set. err is set if the API server is unavailable.
 func inLedger(ctx context.Context, live client.Reader, ref wire.ProxyRef, e crawl.InstanceRecord) (found *crawl.InstanceRecord, problem string, err error) {
 	var p crawl.Proxy
 	err = live.Get(ctx, types.NamespacedName{Namespace: ref.Namespace, Name: ref.Name}, &p)

@@ -32,7 +32,7 @@ func (b proxyBuilder) ledger(incarnations ...int64) proxyBuilder {
 	return b
 }
 
-func (b proxyBuilder) free() proxyBuilder {
+func (b proxyBuilder) withoutFinalizer() proxyBuilder {
 	b.Finalizers = nil
 	return b
 }
@@ -70,17 +70,17 @@ func TestPromises(t *testing.T) {
 		{name: "an entry is removed with its instance", seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2)}},
 		{name: "an entry is removed before its instance", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2)}, want: []verdict{leaked}},
 		{name: "an entry is removed once its successor exists", onDisk: 2, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2).ledger(2)}},
-		{name: "the finalizer is removed last", seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2), newProxy(2).free()}, gone: true},
-		{name: "the finalizer is removed before the instance", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(1).ledger(1).free()}, want: []verdict{leaked}},
+		{name: "the finalizer is removed last", seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(2), newProxy(2).withoutFinalizer()}, gone: true},
+		{name: "the finalizer is removed before the instance", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(1).ledger(1).withoutFinalizer()}, want: []verdict{leaked}},
 		{name: "the object is deleted before the instance", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1)}, gone: true, want: []verdict{leaked}},
-		{name: "an abandoned instance may stay", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(1).ledger(1).skipCleanup(), newProxy(2).skipCleanup().free()}, gone: true},
+		{name: "an abandoned instance may stay", onDisk: 1, seen: []proxyBuilder{newProxy(1).ledger(1), newProxy(1).ledger(1).skipCleanup(), newProxy(2).skipCleanup().withoutFinalizer()}, gone: true},
 		{name: "the sequence decreases", seen: []proxyBuilder{newProxy(2), newProxy(1)}, want: []verdict{broken}},
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			o, got := newTestObserver(t, nil)
 			if tt.onDisk > 0 {
-				writeInstance(t, o.stateDirs["red"], instance{name: provider.InstanceName(uid), uid: uid, incarnation: tt.onDisk, lifeFile: "life-x"})
+				writeInstance(t, o.stateDirs["red"], instance{name: provider.InstanceName(uid), uid: uid, incarnation: tt.onDisk, lockFile: "life-x"})
 			}
 			for _, b := range tt.seen {
 				o.observe(b.at(o))
@@ -97,7 +97,7 @@ func TestPromises(t *testing.T) {
 
 func TestAnObjectThatIsMissingFromTheListIsGone(t *testing.T) {
 	o, got := newTestObserver(t, nil)
-	writeInstance(t, o.stateDirs["red"], instance{name: provider.InstanceName(uid), uid: uid, incarnation: 1, lifeFile: "life-x"})
+	writeInstance(t, o.stateDirs["red"], instance{name: provider.InstanceName(uid), uid: uid, incarnation: 1, lockFile: "life-x"})
 	o.observe(newProxy(1).ledger(1).Proxy)
 	o.relist(nil)
 	if s, found := o.find(uid); !found || !s.deleted {

@@ -23,9 +23,10 @@ type instance struct {
 	object      string
 	uid         string
 	incarnation int64
-	// lifeFile is the base name of the lock file, which is unique to the instance.
-	lifeFile string
-	// place is the state directory and its identity, as in status.instances.
+	// lockFile is the base name of the instance's lock file, and identifies the instance. A VM has no lock file
+	// and gets a synthetic name.
+	lockFile string
+	// place has the format of the place in status.instances: "STATEDIR#IDENTITY", or "PROJECT/ZONE" for a VM.
 	place string
 }
 
@@ -50,7 +51,7 @@ func readInstance(prov, stateDir, name string) (i instance, found bool) {
 		return i, false
 	}
 	i.namespace, i.object, i.uid = record.Owner.Namespace, record.Owner.Name, record.Owner.UID
-	i.incarnation, i.lifeFile = record.Incarnation, record.LifeFile
+	i.incarnation, i.lockFile = record.Incarnation, record.LifeFile
 	identity, _ := os.ReadFile(filepath.Join(stateDir, ".identity")) // #nosec G304 -- if the file is missing, the place matches no ledger entry
 	i.place = stateDir + "#" + strings.TrimSpace(string(identity))
 	return i, true
@@ -80,22 +81,22 @@ func readInstances(prov, stateDir string) ([]instance, error) {
 // exists reports whether this instance, not just one of the same name, is still on disk.
 func (i instance) exists() bool {
 	now, found := readInstance(i.provider, filepath.Dir(i.dir), i.name)
-	return found && now.lifeFile == i.lifeFile
+	return found && now.lockFile == i.lockFile
 }
 
 func (i instance) String() string {
-	return fmt.Sprintf("instance %s of provider %s, incarnation %d (%s)", i.name, i.provider, i.incarnation, i.lifeFile)
+	return fmt.Sprintf("instance %s of provider %s, incarnation %d (%s)", i.name, i.provider, i.incarnation, i.lockFile)
 }
 
 // proxyProcess is a running proxy according to the kernel, whether or not its directory still exists.
 type proxyProcess struct {
 	pid       int
-	lifeFile  string // the path on its command line
+	lockFile  string // the path on its command line
 	listening bool
 }
 
 // name returns the name of the instance that the process was started for.
-func (p proxyProcess) name() string { return filepath.Base(filepath.Dir(p.lifeFile)) }
+func (p proxyProcess) name() string { return filepath.Base(filepath.Dir(p.lockFile)) }
 
 // fakeReboot replaces the boot ID in the process's lock file, as if the process had started before a reboot. It
 // returns false if the file no longer exists.
@@ -104,15 +105,15 @@ func (p proxyProcess) fakeReboot() bool {
 	if err != nil {
 		return false
 	}
-	note, err := os.ReadFile(p.lifeFile)
+	note, err := os.ReadFile(p.lockFile)
 	if err != nil {
 		return false
 	}
 	former := bytes.ReplaceAll(note, bytes.TrimSpace(boot), []byte("a-former-boot"))
-	return os.WriteFile(p.lifeFile, former, 0o600) == nil // #nosec G703 -- a file of this run
+	return os.WriteFile(p.lockFile, former, 0o600) == nil // #nosec G703 -- a file of this run
 }
 
-// Offsets of the lock file's bytes that a proxy process locks.
+// Offsets in the lock file. A proxy process locks aliveByte while it runs, and listeningByte while it listens.
 const (
 	aliveByte     = "0"
 	listeningByte = "1"
@@ -126,15 +127,15 @@ func readProcesses(owner int) ([]proxyProcess, error) {
 	}
 	var all []proxyProcess
 	for pid, listening := range parseLocks(data) {
-		if path, ok := lifeFileOf(pid, owner); ok {
-			all = append(all, proxyProcess{pid: pid, lifeFile: path, listening: listening})
+		if path, ok := lockFileOf(pid, owner); ok {
+			all = append(all, proxyProcess{pid: pid, lockFile: path, listening: listening})
 		}
 	}
 	return all, nil
 }
 
-// parseLocks maps the pid of each process that locks aliveByte to whether it also locks listeningByte. text is
-// the content of /proc/locks.
+// parseLocks parses the content of /proc/locks. The result has a key for each pid that locks aliveByte; the
+// value is true if that process also locks listeningByte.
 func parseLocks(text []byte) map[int]bool {
 	alive, listening := map[int]bool{}, map[int]bool{}
 	lines := bufio.NewScanner(bytes.NewReader(text))
@@ -172,8 +173,8 @@ func parseLock(line string) (pid int, first, last string) {
 	return pid, f[6], f[7]
 }
 
-// lifeFileOf returns the --lock-file argument of a process, if it is a proxy of this run.
-func lifeFileOf(pid, owner int) (string, bool) {
+// lockFileOf returns the --lock-file argument of a process, if it is a proxy of this run.
+func lockFileOf(pid, owner int) (string, bool) {
 	data, err := os.ReadFile("/proc/" + strconv.Itoa(pid) + "/cmdline")
 	if err != nil {
 		return "", false

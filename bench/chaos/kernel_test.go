@@ -38,8 +38,8 @@ func writeInstance(t *testing.T, stateDir string, i instance) {
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	record := fmt.Sprintf(`{"owner":{"Namespace":%q,"Name":%q,"UID":%q},"incarnation":%d,"lifeFile":%q}`, i.namespace, i.object, i.uid, i.incarnation, i.lifeFile)
-	for path, content := range map[string]string{"instance.json": record, i.lifeFile: "", "../.identity": "here\n"} {
+	record := fmt.Sprintf(`{"owner":{"Namespace":%q,"Name":%q,"UID":%q},"incarnation":%d,"lifeFile":%q}`, i.namespace, i.object, i.uid, i.incarnation, i.lockFile)
+	for path, content := range map[string]string{"instance.json": record, i.lockFile: "", "../.identity": "here\n"} {
 		if err := os.WriteFile(filepath.Join(dir, path), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -48,9 +48,9 @@ func writeInstance(t *testing.T, stateDir string, i instance) {
 
 func TestReadInstances(t *testing.T) {
 	dir := t.TempDir()
-	want := instance{provider: "red", name: "proxy-a", dir: filepath.Join(dir, "proxy-a"), namespace: "chaos", object: "c-1", uid: "u", incarnation: 3, lifeFile: "life-x", place: dir + "#here"}
+	want := instance{provider: "red", name: "proxy-a", dir: filepath.Join(dir, "proxy-a"), namespace: "chaos", object: "c-1", uid: "u", incarnation: 3, lockFile: "life-x", place: dir + "#here"}
 	writeInstance(t, dir, want)
-	writeInstance(t, dir, instance{name: ".gone-proxy-b", lifeFile: "life-y"})
+	writeInstance(t, dir, instance{name: ".gone-proxy-b", lockFile: "life-y"})
 	got, err := readInstances("red", dir)
 	if err != nil {
 		t.Fatal(err)
@@ -62,7 +62,7 @@ func TestReadInstances(t *testing.T) {
 		t.Error("an unchanged instance is reported as missing")
 	}
 	other := want
-	other.lifeFile = "life-z"
+	other.lockFile = "life-z"
 	writeInstance(t, dir, other)
 	if want.exists() {
 		t.Error("another instance of the same name is mistaken for the first one")
@@ -74,12 +74,12 @@ func TestReadProcesses(t *testing.T) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	lifeFile := filepath.Join(dir, "life-x")
-	if err := os.WriteFile(lifeFile, nil, 0o600); err != nil {
+	lockFile := filepath.Join(dir, "life-x")
+	if err := os.WriteFile(lockFile, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	owner := os.Getpid()
-	cmd := exec.Command(os.Args[0], roleProxy, strconv.Itoa(owner), "--listen="+net.JoinHostPort("127.0.0.1", "0"), "--lock-file="+lifeFile)
+	cmd := exec.Command(os.Args[0], roleProxy, strconv.Itoa(owner), "--listen="+net.JoinHostPort("127.0.0.1", "0"), "--lock-file="+lockFile)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func TestReadProcesses(t *testing.T) {
 		}
 		return all
 	}
-	want := []proxyProcess{{pid: cmd.Process.Pid, lifeFile: lifeFile, listening: true}}
+	want := []proxyProcess{{pid: cmd.Process.Pid, lockFile: lockFile, listening: true}}
 	eventually(t, "the proxy listens", func() bool { return cmp.Equal(want, read(owner), cmp.AllowUnexported(proxyProcess{})) })
 	if !want[0].fakeReboot() {
 		t.Error("cannot rewrite the boot ID")
@@ -107,7 +107,7 @@ func TestReadProcesses(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if s, err := life.Look(lifeFile); err != nil || s.PID != 0 || s.BootID == "" || s.BootID == boot {
+	if s, err := life.Look(lockFile); err != nil || s.PID != 0 || s.BootID == "" || s.BootID == boot {
 		t.Errorf("after a simulated reboot the lock file shows %+v, %v", s, err)
 	}
 	eventually(t, "the proxy is gone", func() bool { return len(read(owner)) == 0 })

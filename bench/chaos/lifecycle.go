@@ -50,8 +50,8 @@ func (r *run) lifecycle(ctx context.Context, s script) error {
 	return nil
 }
 
-// admit creates one object at a time, and only while Fairlead keeps up. Acting on objects that it has not
-// reconciled yet would test nothing.
+// admit creates the script's ith object. Objects are created one at a time, and only while Fairlead keeps up,
+// because acting on objects that it has not reconciled yet would test nothing.
 func (r *run) admit(ctx context.Context, s script, i int) (*actor, error) {
 	r.admission.Lock()
 	defer r.admission.Unlock()
@@ -68,12 +68,12 @@ func (r *run) admit(ctx context.Context, s script, i int) (*actor, error) {
 // newActor creates the script's ith object and its Secrets.
 func (r *run) newActor(ctx context.Context, s script, i int) (*actor, error) {
 	l := s.objects[i]
-	who := fmt.Sprintf("%d.%d", s.lifecycle, i+1)
+	scriptID := fmt.Sprintf("%d.%d", s.lifecycle, i+1)
 	p := &crawl.Proxy{
 		ObjectMeta: metav1.ObjectMeta{Namespace: kubeNamespace, Name: fmt.Sprintf("c-%04d", s.lifecycle)},
 		Spec: crawl.ProxySpec{
 			Mode: crawl.ModeManaged, Provider: providerNames[s.lifecycle%len(providerNames)], Port: crawl.DefaultPort,
-			Attributes:  map[string]string{attributeWho: who},
+			Attributes:  map[string]string{attributeScriptID: scriptID},
 			Replacement: &crawl.Replacement{DrainTimeout: &metav1.Duration{Duration: l.drain}},
 			HealthCheck: &crawl.HealthCheck{Interval: &metav1.Duration{Duration: time.Second}, FailureThreshold: 2},
 		},
@@ -91,7 +91,7 @@ func (r *run) newActor(ctx context.Context, s script, i int) (*actor, error) {
 	if err := a.writeSecrets(ctx, uint64(i)); err != nil { // #nosec G115 -- a small index
 		return nil, err
 	}
-	err := retry(ctx, "create Proxy "+p.Name, func(ctx context.Context) error { return r.create(ctx, p, who) })
+	err := retry(ctx, "create Proxy "+p.Name, func(ctx context.Context) error { return r.create(ctx, p, scriptID) })
 	if err != nil {
 		return nil, err
 	}
@@ -101,12 +101,12 @@ func (r *run) newActor(ctx context.Context, s script, i int) (*actor, error) {
 }
 
 // create creates the object, or adopts one that an earlier call created before its response was lost.
-func (r *run) create(ctx context.Context, p *crawl.Proxy, who string) error {
+func (r *run) create(ctx context.Context, p *crawl.Proxy, scriptID string) error {
 	made := p.DeepCopy()
 	err := r.live.Create(ctx, made)
 	if apierrors.IsAlreadyExists(err) {
 		found := r.live.Get(ctx, client.ObjectKeyFromObject(p), made)
-		if found != nil || made.Spec.Attributes[attributeWho] != who {
+		if found != nil || made.Spec.Attributes[attributeScriptID] != scriptID {
 			return errors.Join(err, found)
 		}
 		err = nil
@@ -119,7 +119,7 @@ func (r *run) create(ctx context.Context, p *crawl.Proxy, who string) error {
 
 func (a *actor) runSteps(ctx context.Context, l objectScript) error {
 	for _, st := range l.steps {
-		a.awaitMoment(ctx, st.once)
+		a.awaitPrecondition(ctx, st.once)
 		if err := sleep(ctx, st.after); err != nil {
 			return err
 		}
@@ -130,9 +130,9 @@ func (a *actor) runSteps(ctx context.Context, l objectScript) error {
 	return nil
 }
 
-// awaitMoment waits for a step's precondition, for at most momentTimeout.
-func (a *actor) awaitMoment(ctx context.Context, m moment) {
-	limited, stop := context.WithTimeout(ctx, momentTimeout)
+// awaitPrecondition waits for a step's precondition, for at most preconditionTimeout.
+func (a *actor) awaitPrecondition(ctx context.Context, m precondition) {
+	limited, stop := context.WithTimeout(ctx, preconditionTimeout)
 	defer stop()
 	_ = a.observer.await(limited, a.ref.UID, func(s *subject) bool {
 		switch m {
@@ -167,7 +167,7 @@ func (a *actor) end(ctx context.Context, l objectScript) error {
 			return err
 		}
 	}
-	if err := a.within(ctx, deleteLimit, "the object is not deleted", func(s *subject) bool { return s.deleted }); err != nil {
+	if err := a.awaitOrFail(ctx, deleteLimit, "the object is not deleted", func(s *subject) bool { return s.deleted }); err != nil {
 		return err
 	}
 	if err := errors.Join(a.undos.Wait(), a.awaitEnded(ctx)); err != nil {
@@ -184,7 +184,7 @@ func (a *actor) converge(ctx context.Context, untilIdle bool) error {
 	nudges.Go(func() { a.nudge(nudging) })
 	defer nudges.Wait()
 	defer stop()
-	err := a.within(ctx, convergeLimit, "the proxy is not Ready", func(s *subject) bool { return upToDate(s.latest) })
+	err := a.awaitOrFail(ctx, convergeLimit, "the proxy is not Ready", func(s *subject) bool { return upToDate(s.latest) })
 	if err == nil && untilIdle {
 		a.settled.Done()
 		err = wait(ctx, a.idle)
@@ -200,15 +200,15 @@ func (a *actor) nudge(ctx context.Context) {
 	}
 }
 
-// needsOperator reports whether p hit an injected permanent error or spent its
-// creation budget. It must recover from everything else without help.
+// needsOperator reports whether p hit an injected permanent error or exhausted its creation budget. Fairlead
+// must recover from every other fault without help.
 func needsOperator(p *crawl.Proxy) bool {
 	c := provisioned(p)
 	return c.Reason == wire.ReasonBudget || c.Reason == wire.ReasonPermanent && strings.Contains(c.Message, injectedPermanent)
 }
 
-// within fails the run if the object does not satisfy wanted within limit.
-func (a *actor) within(ctx context.Context, limit time.Duration, what string, wanted func(*subject) bool) error {
+// awaitOrFail waits until the object satisfies wanted, and fails the run if that takes longer than limit.
+func (a *actor) awaitOrFail(ctx context.Context, limit time.Duration, what string, wanted func(*subject) bool) error {
 	limited, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	err := a.observer.await(limited, a.ref.UID, wanted)

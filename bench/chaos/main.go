@@ -30,7 +30,7 @@ func main() {
 // errViolation is the error of a run whose violations have already been printed.
 var errViolation = errors.New("an invariant was violated")
 
-// command returns the exit code. The last line that it prints is the result.
+// command runs the program and returns its exit code. The last line that it prints is the result.
 func command(ctx context.Context, args []string, out io.Writer) int {
 	o := options{out: out}
 	f := flag.NewFlagSet("chaos", flag.ExitOnError)
@@ -66,7 +66,7 @@ func command(ctx context.Context, args []string, out io.Writer) int {
 	return 0
 }
 
-// runInTempDir runs in a temporary directory, which it retains for debugging if the run fails.
+// runInTempDir calls runAll with a temporary directory, which it retains for debugging if the run fails.
 func runInTempDir(ctx context.Context, o options) (got result, err error) {
 	if o.dir, err = os.MkdirTemp("", "fairlead-chaos-"); err != nil {
 		return got, fmt.Errorf("create the run's directory: %w", err)

@@ -19,8 +19,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// observer checks the invariants by watching objects, state directories and processes directly. It uses
-// "ledger" for a Proxy's status.instances.
+// observer checks the invariants by watching objects, state directories and processes directly. In this
+// package, "ledger" means a Proxy's status.instances.
 type observer struct {
 	namespace string
 	stateDirs map[string]string        // by provider
@@ -38,15 +38,15 @@ type observer struct {
 	faults        map[fault]int
 	// unchecked holds the Creates that still have to be checked against the ledger.
 	unchecked []call
-	// landing is when the last delayed Create is due.
-	landing time.Time
-	changed chan struct{} // closed and replaced on every change
+	// lastCreateDue is when the last delayed Create is due to run.
+	lastCreateDue time.Time
+	changed       chan struct{} // closed and replaced on every change
 }
 
 // subject is one object under observation.
 type subject struct {
-	ref wire.ProxyRef
-	who string
+	ref      wire.ProxyRef
+	scriptID string
 	// latest is the last observed version of the object.
 	latest  *crawl.Proxy
 	deleted bool
@@ -159,7 +159,7 @@ func (o *observer) subject(p *crawl.Proxy) *subject {
 	if !ok {
 		s = &subject{
 			ref:      ref.Of(p),
-			who:      p.Spec.Attributes[attributeWho],
+			scriptID: p.Spec.Attributes[attributeScriptID],
 			latest:   p,
 			entries:  map[crawl.InstanceRecord]bool{},
 			verified: map[string]bool{},

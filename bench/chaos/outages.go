@@ -36,42 +36,42 @@ var laterOutages = []weighted[outage]{{50, killWorker}, {18, killStarter}, {18, 
 // nthOutage draws the nth outage, counted from 0.
 func nthOutage(seed uint64, n int) scheduledOutage {
 	d := dice.New(seed, "blow", n)
-	b := scheduledOutage{duration: d.Between(0, 3*time.Second)}
+	o := scheduledOutage{duration: d.Between(0, 3*time.Second)}
 	if n < len(firstOutages) {
-		b.after, b.outage = d.Between(3*time.Second, 7*time.Second), firstOutages[n]
+		o.after, o.outage = d.Between(3*time.Second, 7*time.Second), firstOutages[n]
 	} else {
-		b.after, b.outage = d.Between(10*time.Second, 35*time.Second), draw(d, laterOutages)
+		o.after, o.outage = d.Between(10*time.Second, 35*time.Second), draw(d, laterOutages)
 	}
-	return b
+	return o
 }
 
 // injectOutages injects firstOutages, and then further outages until all lifecycles have started.
 func (r *run) injectOutages(ctx context.Context) error {
 	for n := 0; ; n++ {
-		b := nthOutage(r.seed, n)
-		if sleep(ctx, b.after) != nil || n >= len(firstOutages) && r.progress.counted(lifecyclesStarted) == r.lifecycles {
+		o := nthOutage(r.seed, n)
+		if sleep(ctx, o.after) != nil || n >= len(firstOutages) && r.progress.counted(lifecyclesStarted) == r.lifecycles {
 			return nil
 		}
-		r.progress.event(string(b.outage))
-		r.progress.printf("%s", b.outage)
-		if err := r.injectOutage(ctx, b); err != nil && ctx.Err() == nil {
-			return fmt.Errorf("%s: %w", b.outage, err)
+		r.progress.event(string(o.outage))
+		r.progress.printf("%s", o.outage)
+		if err := r.injectOutage(ctx, o); err != nil && ctx.Err() == nil {
+			return fmt.Errorf("%s: %w", o.outage, err)
 		}
 	}
 }
 
-func (r *run) injectOutage(ctx context.Context, b scheduledOutage) error {
-	switch b.outage {
+func (r *run) injectOutage(ctx context.Context, o scheduledOutage) error {
+	switch o.outage {
 	case killWorker:
 		r.worker.kill()
 	case killStarter:
 		r.starter.kill()
 	case secondStarter:
-		return r.runSecondStarter(ctx, 5*b.duration)
+		return r.runSecondStarter(ctx, 5*o.duration)
 	case killAPIServer:
-		return r.stack.api.crash(ctx, b.duration)
+		return r.stack.api.crash(ctx, o.duration)
 	case killTemporal:
-		return r.stack.temporal.crash(ctx, b.duration)
+		return r.stack.temporal.crash(ctx, o.duration)
 	}
 	return nil
 }

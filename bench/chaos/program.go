@@ -16,12 +16,12 @@ import (
 	"example.com/fairlead/bench/internal/dice"
 )
 
-// program supervises one child process, and restarts it whenever it exits as Kubernetes would.
+// program supervises one child process. Like Kubernetes, it restarts the process whenever it exits.
 type program struct {
 	role     string
 	settings string // file path
 	log      string // file path
-	// pauses draws the delay before each restart.
+	// pauses is the random source for the delay before each restart.
 	pauses *dice.Dice
 
 	mu      sync.Mutex

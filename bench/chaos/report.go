@@ -40,8 +40,8 @@ func (r *run) report(ctx context.Context, scripts []script) {
 func (r *run) reportSubject(ctx context.Context, s subject, scripts []script) {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
-	_, _ = fmt.Fprintf(r.out, "Proxy %s, UID %s, script %s\n", s.ref, s.ref.UID, s.who)
-	lifecycle, _, _ := strings.Cut(s.who, ".")
+	_, _ = fmt.Fprintf(r.out, "Proxy %s, UID %s, script %s\n", s.ref, s.ref.UID, s.scriptID)
+	lifecycle, _, _ := strings.Cut(s.scriptID, ".")
 	if n, err := strconv.Atoi(lifecycle); err == nil && n > 0 && n <= len(scripts) {
 		_, _ = fmt.Fprintf(r.out, "--- script\n%s", scripts[n-1])
 	}

@@ -39,7 +39,7 @@ func (o *observer) scanInstances(ctx context.Context) error {
 			return err
 		}
 		for _, i := range all {
-			now[i.lifeFile] = i
+			now[i.lockFile] = i
 		}
 	}
 	o.findDuplicateVMs(now)
@@ -68,7 +68,7 @@ func (o *observer) compare(now map[string]instance) (unverified []instance) {
 		}
 	}
 	for f, i := range o.instances {
-		if s := o.subjects[i.uid]; s != nil && now[f].lifeFile == "" {
+		if s := o.subjects[i.uid]; s != nil && now[f].lockFile == "" {
 			o.logf(s, "disk    deleted %s", i)
 		}
 	}
@@ -76,8 +76,9 @@ func (o *observer) compare(now map[string]instance) (unverified []instance) {
 	return unverified
 }
 
-// verify checks that an instance is in its object's ledger. It reads the object between two reads of the
-// instance, so an instance found by both existed when the object was read.
+// verify checks that an instance is in its object's ledger. If the entry is missing, it reads the instance
+// again before reporting a leak: only an instance seen both before and after the object was read is known to
+// have existed at that moment.
 func (o *observer) verify(ctx context.Context, i instance) {
 	_, problem, err := inLedger(ctx, o.live, wire.ProxyRef{Namespace: i.namespace, Name: i.object, UID: i.uid}, i.entry())
 	if err != nil {
@@ -91,7 +92,7 @@ func (o *observer) verify(ctx context.Context, i instance) {
 	case problem != "" && o.stillExists(i):
 		o.fail(&violation{leaked, i.uid, "found " + i.String() + ", but " + problem})
 	case problem == "" && s != nil:
-		s.verified[i.lifeFile] = true
+		s.verified[i.lockFile] = true
 	}
 }
 
@@ -158,7 +159,7 @@ func (o *observer) confirm(name string, before []proxyProcess) error {
 	var both []proxyProcess
 	for _, p := range again {
 		for _, b := range before {
-			if p.pid == b.pid && p.lifeFile == b.lifeFile {
+			if p.pid == b.pid && p.lockFile == b.lockFile {
 				both = append(both, p)
 			}
 		}
@@ -181,7 +182,7 @@ func (o *observer) findOrphans(all []proxyProcess) {
 	now := map[int]time.Time{}
 	for _, p := range all {
 		s := o.byInstance[p.name()]
-		if _, err := os.Stat(p.lifeFile); err == nil || s != nil && s.abandoned {
+		if _, err := os.Stat(p.lockFile); err == nil || s != nil && s.abandoned {
 			continue
 		}
 		since, known := o.orphanedSince[p.pid]
@@ -190,7 +191,7 @@ func (o *observer) findOrphans(all []proxyProcess) {
 		}
 		now[p.pid] = since
 		if time.Since(since) > orphanGrace && s != nil {
-			o.fail(&violation{leaked, s.ref.UID, fmt.Sprintf("process %d is running without a directory (%s)", p.pid, filepath.Base(p.lifeFile))})
+			o.fail(&violation{leaked, s.ref.UID, fmt.Sprintf("process %d is running without a directory (%s)", p.pid, filepath.Base(p.lockFile))})
 		}
 	}
 	o.orphanedSince = now

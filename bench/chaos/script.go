@@ -34,23 +34,23 @@ var actions = []weighted[action]{
 	{10, actTerminate}, {7, actCancel}, {10, actReset},
 }
 
-// moment is the precondition of a step.
-type moment string
+// precondition is the state of the Proxy that a step waits for.
+type precondition string
 
 const (
-	// atOnce interrupts the work that the previous step started.
-	atOnce       moment = "at once"
-	onceReady    moment = "once it is Ready"
-	onceCreating moment = "once an attempt to create it may be running"
+	// atOnce does not wait, so the step interrupts the work that the previous step started.
+	atOnce       precondition = "at once"
+	onceReady    precondition = "once it is Ready"
+	onceCreating precondition = "once an attempt to create it may be running"
 )
 
-var moments = []weighted[moment]{{45, onceReady}, {40, atOnce}, {15, onceCreating}}
+var preconditions = []weighted[precondition]{{45, onceReady}, {40, atOnce}, {15, onceCreating}}
 
 // step is one line of a script.
 type step struct {
-	// once is awaited first, for at most momentTimeout.
-	once moment
-	// after is an additional delay.
+	// once is the precondition, which is awaited for at most preconditionTimeout.
+	once precondition
+	// after is the delay between the precondition and the action.
 	after time.Duration
 	do    action
 	// duration is how long a temporary action lasts.
@@ -120,7 +120,7 @@ func newObjectScript(d *dice.Dice, last bool) objectScript {
 }
 
 func newStep(d *dice.Dice) step {
-	s := step{do: draw(d, actions), duration: d.Between(200*time.Millisecond, 3*time.Second), roll: d.Next(), once: draw(d, moments)}
+	s := step{do: draw(d, actions), duration: d.Between(200*time.Millisecond, 3*time.Second), roll: d.Next(), once: draw(d, preconditions)}
 	if s.do == actReboot {
 		s.once = onceReady // a reboot has no effect unless the proxy is running
 	}

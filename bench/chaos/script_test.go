@@ -72,7 +72,7 @@ func TestFaults(t *testing.T) {
 	}
 	for _, f := range allFaults {
 		if f == faultHalted {
-			continue // no call draws it
+			continue // it is only observed, never injected
 		}
 		if drawn[f] == 0 {
 			t.Errorf("fault never drawn: %s", f)

@@ -8,6 +8,6 @@ type weighted[T any] struct {
 	value  T
 }
 
-func draw[T any](d *dice.Dice, sides []weighted[T]) T {
-	return sides[d.Side(len(sides), func(i int) int { return sides[i].weight })].value
+func draw[T any](d *dice.Dice, choices []weighted[T]) T {
+	return choices[d.Side(len(choices), func(i int) int { return choices[i].weight })].value
 }

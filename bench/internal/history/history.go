@@ -20,8 +20,8 @@ import (
 // maxEvent is the size limit of a history event, in bytes.
 const maxEvent = 64 << 10
 
-// Runs returns the run IDs of a workflow. Temporal's list is eventually consistent: Runs fails if the newest
-// run is missing, and the caller should check that it has every run named by Links.
+// Runs returns the run IDs of a workflow. Temporal's list is eventually consistent, so Runs fails if the newest
+// run is missing. To detect other gaps, check that the result includes every run that Links returns.
 func Runs(ctx context.Context, c client.Client, namespace, id string) (map[string]bool, error) {
 	desc, err := c.DescribeWorkflow(ctx, id, "")
 	var notFound *serviceerror.NotFound
@@ -63,7 +63,7 @@ func Links(e *historypb.HistoryEvent) []string {
 }
 
 // Problem describes an event that is too large or contains one of secrets, and returns "" otherwise. Payloads
-// are plain JSON, in which byte slices are base64; see Disguises.
+// are JSON, which encodes byte slices as base64, so secrets should come from Disguises.
 func Problem(e *historypb.HistoryEvent, secrets [][]byte) string {
 	data, err := proto.Marshal(e)
 	if err != nil {
