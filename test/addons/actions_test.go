@@ -19,7 +19,7 @@ import (
 
 var versions = []string{"1.0.0", "2.0.0"}
 
-// extras is the number of ConfigMaps of which each upgrade renders one.
+// extras is the number of ConfigMap names that upgrades rotate through. Each release renders only one of them.
 const extras = 3
 
 // settings are the inputs of a release that the actions vary.
@@ -27,7 +27,7 @@ type settings struct {
 	version string
 	// serial changes with every upgrade, and decides which optional fields and objects exist.
 	serial int
-	// fails is the hook event that fails, if any.
+	// fails names the hook event whose Job fails, or is empty.
 	fails   string
 	patched bool
 }
@@ -46,21 +46,21 @@ type action struct {
 	do       func(*sequence)
 }
 
-func in(states ...releaseState) func(*sequence) bool {
+func inState(states ...releaseState) func(*sequence) bool {
 	return func(s *sequence) bool { return slices.Contains(states, s.state) }
 }
 
 var actions = []action{
-	{"upgrade", in(synced, failed, rolledBack), func(s *sequence) { s.apply(s.next()) }},
-	{"failed hook", in(synced, rolledBack), (*sequence).failHook},
-	{"revert", in(failed), func(s *sequence) { s.apply(s.good) }},
+	{"upgrade", inState(synced, failed, rolledBack), func(s *sequence) { s.apply(s.next()) }},
+	{"failed hook", inState(synced, rolledBack), (*sequence).failHook},
+	{"revert", inState(failed), func(s *sequence) { s.apply(s.good) }},
 	{"rollback", func(s *sequence) bool { return len(s.targets()) > 0 }, (*sequence).rollBack},
-	{"rotate the password", in(synced), (*sequence).rotate},
-	{"hand edit", in(synced, rolledBack), (*sequence).editByHand},
-	{"delete the Secret", in(synced, rolledBack), (*sequence).deleteSecret},
-	{"patch", in(synced), (*sequence).togglePatch},
-	{"delete and restore the Addon", in(synced, rolledBack), (*sequence).restoreAddon},
-	{"source down or up", in(synced), (*sequence).toggleSource},
+	{"rotate the password", inState(synced), (*sequence).rotate},
+	{"hand edit", inState(synced, rolledBack), (*sequence).editByHand},
+	{"delete the Secret", inState(synced, rolledBack), (*sequence).deleteSecret},
+	{"patch", inState(synced), (*sequence).togglePatch},
+	{"delete and restore the Addon", inState(synced, rolledBack), (*sequence).restoreAddon},
+	{"source down or up", inState(synced), (*sequence).toggleSource},
 }
 
 const servicePatch = `[{"op":"add","path":"/spec/sessionAffinity","value":"ClientIP"}]`
@@ -101,7 +101,8 @@ func (s *sequence) next() settings {
 
 func (s *sequence) apply(v settings) {
 	if s.state == failed && s.wanted.fails == "post-upgrade" {
-		// Helm upgrades from its last deployed revision, and would leak what the failed one added.
+		// Helm upgrades from its last deployed revision, so it would leak the objects that the failed revision
+		// added. Roll it back first.
 		s.helm.run("helm", "rollback", s.chart, fmt.Sprint(s.helmRevision-1), "--no-hooks", "--history-max=0")
 		s.helmRevision++
 		for i := range extras {
@@ -147,7 +148,7 @@ func (s *sequence) helmUpgrade(v settings, flags ...string) {
 	s.helmRevision++
 }
 
-// record notes that Fairlead's latest release equals Helm's.
+// record maps Fairlead's latest release to Helm's current revision.
 func (s *sequence) record(status addons.AddonStatus) {
 	s.revisions[status.Releases[len(status.Releases)-1].Number] = s.helmRevision
 }
@@ -158,7 +159,7 @@ func (s *sequence) failHook() {
 	s.apply(v)
 }
 
-// targets returns the releases to which a rollback would change something.
+// targets returns the successful releases other than the current one, which are the possible rollback targets.
 func (s *sequence) targets() []int32 {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(s.revisions)), func(n int32) bool { return s.revisions[n] == s.helmRevision })
 }
@@ -167,7 +168,8 @@ func (s *sequence) rollBack() {
 	targets := s.targets()
 	target := targets[s.random.IntN(len(targets))]
 	if s.state == failed && s.wanted.fails == "pre-upgrade" {
-		// Helm rolls back from its newest revision, even if nothing of it was applied.
+		// Helm computes a rollback from its newest revision, even if that revision was never applied. Delete
+		// its record.
 		s.helm.delete(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: s.helm.name, Name: fmt.Sprintf("sh.helm.release.v1.%s.v%d", s.chart, s.helmRevision)}})
 		s.helmRevision--
 	}
@@ -191,7 +193,8 @@ func (e env) rollBack(release int32) addons.AddonStatus {
 		case s.Releases[len(s.Releases)-1].Number > last:
 			return s.Sync == nil && a.Annotations[addons.AnnotationRollbackTo] == ""
 		case s.Phase != addons.PhaseOutOfSync || s.Plan.Hash == approved:
-		// A concurrent test's add-on that is slow to render postpones a prune, which changes the plan or stops the sync.
+		// Fairlead postpones a prune while another add-on, here one of a concurrent test, is slow to render.
+		// That changes the plan or stops the sync, so refresh and approve again.
 		case strings.Contains(s.Warning, "is not deleted yet"):
 			e.must(e.client.Patch(e.Context(), a, mergePatch(`{"metadata":{"annotations":{%q:%q}}}`, addons.AnnotationRefresh, a.ResourceVersion)))
 		case approved == "" || strings.Contains(s.History[len(s.History)-1].Message, "would now be kept"):
@@ -204,7 +207,8 @@ func (e env) rollBack(release int32) addons.AddonStatus {
 	})
 }
 
-// rotate changes the password by hand. Helm needs an upgrade to update what derives from it.
+// rotate changes the password by hand on both sides. Helm needs an upgrade to update the fields derived from
+// it; Fairlead must do so by itself.
 func (s *sequence) rotate() {
 	for _, side := range []env{s.ours, s.helm} {
 		side.must(side.client.Patch(side.Context(), s.secretIn(side), mergePatch(`{"stringData":{%q:"rotated-%d"}}`, s.key, s.helmRevision)))

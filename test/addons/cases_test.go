@@ -34,7 +34,7 @@ func runCases(t *testing.T, e env) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			scenario(e.in(t, name))
+			scenario(e.subtest(t, name))
 		})
 	}
 }
@@ -51,7 +51,7 @@ func runDisruptiveCases(t *testing.T, e env) {
 		"sops-ciphertext-applied":           rejectsSOPSCiphertext,
 	} {
 		t.Run(name, func(t *testing.T) {
-			e := e.in(t, name)
+			e := e.subtest(t, name)
 			scenario(e)
 			e.remove(false)
 		})
@@ -60,7 +60,8 @@ func runDisruptiveCases(t *testing.T, e env) {
 
 func (e env) input(name string) string { return filepath.Join("testdata/cases", e.name, name) }
 
-// serveCase publishes all charts of the case, which must be named c, and selects version 1.0.0.
+// serveCase publishes the given chart folders of the case in one repository, and returns a spec for version
+// 1.0.0. Every chart must be named "c".
 func (e env) serveCase(charts ...string) (addons.AddonSpec, *httptest.Server) {
 	dir := e.TempDir()
 	for _, chart := range charts {
@@ -80,7 +81,8 @@ func (e env) caseChart() addons.AddonSpec {
 // caseFolder returns a repository with the case's first commit.
 func (e env) caseFolder() addons.AddonSpec { return e.repository("../cases/" + e.name + "/commit1") }
 
-// push commits a folder of the case over the repository, and requires the resulting phase.
+// push copies a folder of the case into the repository, commits it, and checks that the add-on reaches phase
+// want.
 func (e env) push(spec addons.AddonSpec, commit string, want addons.Phase) addons.AddonStatus {
 	e.Helper()
 	files, err := os.ReadDir(e.input(commit))
@@ -114,7 +116,8 @@ func (e env) approve(s addons.AddonStatus) addons.AddonStatus {
 	return e.edit(fmt.Sprintf(`{"spec":{"approve":%q}}`, s.Plan.Hash), addons.PhaseSynced)
 }
 
-// awaitField waits for a live field. An empty value means absent.
+// awaitField waits until a field of a live object, named as in snapshot, equals want. An empty want means
+// absent.
 func (e env) awaitField(field, want string) {
 	e.Helper()
 	eventually.Sees(e, field+" is "+want, timeout, func() (bool, string) {

@@ -25,14 +25,14 @@ func (e env) editConfigMap() {
 	e.tamper(&corev1.ConfigMap{}, "a", `[{"op":"replace","path":"/data/a","value":"edited"}]`)
 }
 
-// awaitHeals waits until the history has the install and n heals.
+// awaitHeals waits until status.history has the install and n heals (drift corrections).
 func (e env) awaitHeals(n int) addons.AddonStatus {
 	e.Helper()
 	return e.await(fmt.Sprint("heal ", n), func(s addons.AddonStatus) bool { return len(s.History) == 1+n })
 }
 
-// has checks fields of the namespace's objects. An empty value means absent.
-func (e env) has(want snapshot) {
+// wantFields checks the given fields of the live objects in the namespace. An empty value means absent.
+func (e env) wantFields(want snapshot) {
 	e.Helper()
 	live, got := e.snapshot(nil), snapshot{}
 	for field := range want {
@@ -48,7 +48,8 @@ func healsDrift(e env) {
 	e.must(e.client.Delete(e.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: e.name, Name: "b"}}))
 	e.awaitHeals(1)
 
-	// From here on no reconcile succeeds, so a late signal cannot repair the object before the watch.
+	// From here on every reconcile fails. The next repair therefore comes from the drift watch, and not from a
+	// reconcile that a late signal started.
 	e.edit(`{"spec":{"source":{"helm":{"version":"2.0.0"}}}}`, addons.PhaseError)
 	e.editConfigMap()
 	s := e.awaitHeals(2)
@@ -56,7 +57,7 @@ func healsDrift(e env) {
 	if s.Phase != addons.PhaseError {
 		e.Errorf("healing hid the source's failure: phase %s", s.Phase)
 	}
-	e.has(snapshot{"ConfigMap a .data.a": "b", "ConfigMap b .data.a": "b"})
+	e.wantFields(snapshot{"ConfigMap a .data.a": "b", "ConfigMap b .data.a": "b"})
 	e.remove(true)
 	e.equal("after the uninstall", snapshot{}, e.versions(nil))
 }
@@ -90,7 +91,8 @@ func backsOffFromConflict(e env) {
 		e.editConfigMap()
 		e.awaitHeals(i + 1)
 	}
-	// A stall resets the count of repairs, so the rival continues until it is reported.
+	// A pause on a busy machine resets Fairlead's count of repairs, so keep editing until the conflict is
+	// reported.
 	eventually.Within(e, "the conflict is reported", timeout, func() bool {
 		e.editConfigMap()
 		return e.warned("FieldConflict", ".data.a changed by rival")
@@ -102,7 +104,7 @@ func reportsDriftWhenManual(e env) {
 	e.edit(`{"spec":{"manualSync":true}}`, addons.PhaseSynced)
 	e.editConfigMap()
 	e.await("drift is reported", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseOutOfSync })
-	e.has(snapshot{"ConfigMap a .data.a": "edited"})
+	e.wantFields(snapshot{"ConfigMap a .data.a": "edited"})
 	e.tamper(&corev1.ConfigMap{}, "a", `[{"op":"replace","path":"/data/a","value":"b"}]`)
 	e.await("the plan is withdrawn", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseSynced })
 }

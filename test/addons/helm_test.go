@@ -27,13 +27,15 @@ import (
 type snapshot map[string]string
 
 var (
-	// bookkeeping is written by the API server, or by Fairlead to recognize its objects.
+	// bookkeeping matches the fields that the API server writes, and the labels and annotations by which
+	// Fairlead recognizes its objects. Snapshots omit them.
 	bookkeeping = regexp.MustCompile(` \.(status|metadata\.(managedFields|creationTimestamp|resourceVersion|(labels|annotations)\.rendimiento\.ai/.*))$`)
-	// jobGeneration counts the write that restores the TTL of a hook Job.
+	// jobGeneration matches a Job's generation, which snapshots omit: Fairlead increments it when it restores
+	// the TTL of a hook Job.
 	jobGeneration = regexp.MustCompile(`^Job \S+ \.metadata\.generation$`)
-	// allocated values are drawn by the API server.
+	// allocated matches the fields whose values the API server chooses.
 	allocated = regexp.MustCompile(`(uid|clusterIP|clusterIPs\.\d|nodePort)$`)
-	// retained kinds survive an uninstall by Fairlead but not by Helm.
+	// retained matches the kinds that Fairlead's uninstall retains and Helm's deletes.
 	retained = regexp.MustCompile(`^(CustomResourceDefinition|Namespace|PersistentVolume|PersistentVolumeClaim|StorageClass) `)
 )
 
@@ -42,7 +44,7 @@ var (
 // uses the values in the chart's upgrade.yaml, if any. mine selects cluster-scoped objects.
 func (e env) matchesHelm(chart string, mine func(client.Object) bool) {
 	spec, _ := e.serve(chart)
-	spec.Adopt = true // with nothing to adopt, it must be an install
+	spec.Adopt = true // if there is nothing to adopt, the first sync must be a normal install
 	values, err := fs.ReadFile(os.DirFS(chart), "upgrade.yaml")
 	if errors.Is(err, fs.ErrNotExist) {
 		values, err = []byte("global: {upgraded: true}"), nil
@@ -96,7 +98,7 @@ func (e env) matchesHelm(chart string, mine func(client.Object) bool) {
 	e.equal("upgrade after adoption", helm[1].since(helm[0], random), adopted[1].since(adopted[0], random))
 }
 
-// since replaces each random value by whether it changed after the install.
+// since returns a copy of s in which each random field says only whether it has changed since the install.
 func (s snapshot) since(install snapshot, random func(string) bool) snapshot {
 	out := maps.Clone(s)
 	for field, value := range s {
@@ -143,7 +145,7 @@ func (s snapshot) add(field string, value any) {
 	if bookkeeping.MatchString(field) || jobGeneration.MatchString(field) {
 		return
 	}
-	if strings.HasSuffix(field, ".openAPIV3Schema") { // megabytes in real charts
+	if strings.HasSuffix(field, ".openAPIV3Schema") { // hashed, because real charts have megabytes of schema
 		value = fmt.Sprintf("%x", sha256.Sum256(fmt.Append(nil, value)))
 	}
 	switch v := value.(type) {

@@ -16,7 +16,8 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// importedChart has a generated password, a given one, and a checksum of both in its pods.
+// importedChart has a generated password, a password from its values, and a checksum of both in its pod
+// template.
 var importedChart = map[string]string{
 	"Chart.yaml": "{apiVersion: v2, name: store, version: 1.0.0}",
 	"templates/all.yaml": `{{- $generated := randAlphaNum 16 -}}
@@ -39,7 +40,8 @@ spec:
 `,
 }
 
-// importedApps are what Flux and Argo CD hold for the releases flux and argo, after substitution.
+// importedApps are the Flux and Argo CD objects that define the releases "flux" and "argo". Flux's variables
+// are already substituted, as they are in a cluster.
 const importedApps = `
 {apiVersion: v1, kind: Secret, metadata: {name: variables}, stringData: {DOMAIN: canary.example}}
 ---
@@ -71,8 +73,8 @@ spec:
   syncPolicy: {automated: {selfHeal: true}}
 `
 
-// importsRunningApps imports Helm releases, a HelmRelease and an Application from the cluster, and
-// runs the printed hand-over commands around one commit.
+// importsRunningApps imports Helm releases, a HelmRelease and an Application from the cluster. It runs the
+// hand-over commands that the import prints: some before it commits the definitions, and the rest afterwards.
 func importsRunningApps(o operator) {
 	dir := o.TempDir()
 	write := func(name, text string) string {
@@ -153,5 +155,5 @@ func importsRunningApps(o operator) {
 	if diff := cmp.Diff(before, state()); diff != "" {
 		o.Errorf("the hand-over changed objects (-before +after):\n%s", diff)
 	}
-	o.is("old records", shell("kubectl -n "+o.name+" get -o name applications,kustomizations,helmreleases; kubectl -n "+o.name+" get -o name secrets -l owner=helm"), "")
+	o.wantEqual("old records", shell("kubectl -n "+o.name+" get -o name applications,kustomizations,helmreleases; kubectl -n "+o.name+" get -o name secrets -l owner=helm"), "")
 }

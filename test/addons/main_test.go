@@ -42,11 +42,12 @@ func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 func TestAddons(t *testing.T) {
 	e := newEnv(t)
 	e.start(localtest.Fairlead(t))
-	// These break their source, which would make concurrent uninstalls wait for them.
+	// These scenarios run one at a time because they break their add-on's source. The uninstalls of concurrent
+	// scenarios would wait until that add-on renders again.
 	for name, scenario := range map[string]func(env){
 		"drift": healsDrift, "argo-flux-keep": retainsAnnotatedObjects, "chart-in-git": rendersChartInGit, "postponed-prune": resumesPostponedPrunes,
 	} {
-		t.Run(name, func(t *testing.T) { scenario(e.in(t, "s-"+name)) })
+		t.Run(name, func(t *testing.T) { scenario(e.subtest(t, "s-"+name)) })
 	}
 	runDisruptiveCases(t, e)
 	runCases(t, e)
@@ -59,18 +60,19 @@ func TestAddons(t *testing.T) {
 	for name, scenario := range scenarios {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			scenario(e.in(t, "s-"+name))
+			scenario(e.subtest(t, "s-"+name))
 		})
 	}
 	t.Run("sequences", func(t *testing.T) {
 		t.Parallel()
-		e.in(t, "sequences").runSequences("testdata/charts/shop", gateSeeds)
+		e.subtest(t, "sequences").runSequences("testdata/charts/shop", gateSeeds)
 	})
-	// TestSoakChartsMatchHelm covers every chart in testdata and every kind.
+	// The gate compares only these charts with Helm. TestSoakChartsMatchHelm covers every chart in testdata and
+	// every kind.
 	for _, name := range []string{"adopt-empty-map", "is-upgrade", "lookup-flip-flop"} {
 		t.Run("helm-"+name, func(t *testing.T) {
 			t.Parallel()
-			e.in(t, name).matchesHelm("testdata/charts/"+name, nil)
+			e.subtest(t, name).matchesHelm("testdata/charts/"+name, nil)
 		})
 	}
 }
@@ -82,9 +84,9 @@ type env struct {
 	config           *rest.Config
 	kubeconfig, home string
 	flags            []string
-	// kinds are those that snapshots list. Nil means every kind, which is slow.
+	// kinds limits the kinds that snapshots include. Nil means every kind, which is slow.
 	kinds []schema.GroupVersionKind
-	// name is that of the test's add-on, release and namespace.
+	// name is the name of the test's add-on, release and namespace.
 	name string
 }
 
@@ -124,8 +126,8 @@ func (e env) start(binary string) (stop func()) {
 	return stop
 }
 
-// in returns the env of a subtest, with a namespace of its own.
-func (e env) in(t *testing.T, name string) env {
+// subtest returns the env of a subtest, with a namespace of its own.
+func (e env) subtest(t *testing.T, name string) env {
 	e.T, e.name, e.home = t, name, t.TempDir()
 	e.must(client.IgnoreAlreadyExists(e.client.Create(t.Context(), &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: name}})))
 	return e
@@ -197,7 +199,7 @@ func (e env) create(spec addons.AddonSpec) *addons.Addon {
 	return a
 }
 
-// edit merge-patches the add-on and requires the resulting phase.
+// edit merge-patches the add-on, waits for the reconcile, and checks that the phase is want.
 func (e env) edit(patch string, want addons.Phase) addons.AddonStatus {
 	e.Helper()
 	a := e.addon()
@@ -237,7 +239,7 @@ func (e env) await(what string, ok func(addons.AddonStatus) bool) (s addons.Addo
 	return s
 }
 
-// remove deletes the add-on, with or without its objects.
+// remove deletes the Addon. If uninstall is true, its objects are deleted too.
 func (e env) remove(uninstall bool) {
 	e.Helper()
 	a := e.addon()
@@ -266,9 +268,9 @@ func (e env) warned(reason, message string) bool {
 	return slices.ContainsFunc(all.Items, func(event corev1.Event) bool { return strings.Contains(event.Message, message) })
 }
 
-// completeJobs stands in for a node: it marks the namespace's Jobs as succeeded. The returned
-// function lists those created since its last call. It completes them first, so that no status
-// write is still in flight when the caller compares resource versions.
+// completeJobs stands in for a node: it marks the namespace's Jobs as succeeded. The returned function lists
+// the Jobs created since its last call. That function first completes any pending Jobs, so that no status write
+// is still in flight when the caller compares resource versions.
 func (e env) completeJobs() (created func() string) {
 	var mu sync.Mutex
 	var names []string

@@ -27,7 +27,8 @@ func summarizesCleanAdoption(e env) {
 	e.contains(e.install(spec).History[0].Message, "adopt 2 objects, 0 changed")
 }
 
-// sharesCRDs installs two charts that ship one CRD. Helm skips a CRD that exists.
+// sharesCRDs installs two add-ons whose charts ship the same CRD. Like Helm, the second must skip the existing
+// CRD.
 func sharesCRDs(e env) {
 	spec, _ := e.serve("testdata/charts/shared-crd")
 	e.install(spec)
@@ -40,7 +41,7 @@ func sharesCRDs(e env) {
 	}
 	want := state()
 
-	second := e.in(e.T, e.name+"-second")
+	second := e.subtest(e.T, e.name+"-second")
 	spec.Patches = []addons.Patch{{Patch: "{kind: CustomResourceDefinition, metadata: {name: routes.shared-crd.example.com}, spec: {names: {shortNames: [old]}}}"}}
 	second.install(spec)
 	e.refresh(addons.PhaseSynced)
@@ -51,7 +52,8 @@ func sharesCRDs(e env) {
 	}
 }
 
-// resumesPostponedPrunes relies on sweeps being off: only the broken add-on can wake the other.
+// resumesPostponedPrunes checks that a prune, postponed because another add-on fails to render, resumes when
+// that add-on is deleted or suspended. Sweeps are off, so only a signal from the broken add-on can resume it.
 func resumesPostponedPrunes(e env) {
 	spec, _ := e.serve("testdata/charts/drift")
 	e.install(spec)
@@ -60,20 +62,20 @@ func resumesPostponedPrunes(e env) {
 		"deleted":   func(broken env) { broken.delete(broken.addon()) },
 		"suspended": func(broken env) { broken.edit(`{"spec":{"suspend":true}}`, addons.PhaseSuspended) },
 	} {
-		broken := e.in(e.T, "broken-"+remedy)
+		broken := e.subtest(e.T, "broken-"+remedy)
 		broken.reconciled(broken.create(spec), addons.PhaseError)
 		s := e.edit(`{"spec":{"patches":[{"patch":"{kind: ConfigMap, metadata: {name: b}, $patch: delete}"}]}}`, addons.PhaseSynced)
 		e.contains(s.Warning, "b is not deleted yet", broken.name)
-		e.has(snapshot{"ConfigMap b .data.a": "b"})
+		e.wantFields(snapshot{"ConfigMap b .data.a": "b"})
 
 		unblock(broken)
 		e.await("the prune resumes once the blocker is "+remedy, func(s addons.AddonStatus) bool { return s.ObjectsTotal == 1 })
-		e.has(snapshot{"ConfigMap a .data.a": "b", "ConfigMap b .data.a": ""})
+		e.wantFields(snapshot{"ConfigMap a .data.a": "b", "ConfigMap b .data.a": ""})
 		e.edit(`{"spec":{"patches":null}}`, addons.PhaseSynced)
 	}
 }
 
-// undecided is a neighbour that may want every object.
+// undecided is a plan.Others that cannot tell whether another add-on claims an object.
 type undecided struct {
 	plan.Others
 	slow bool
@@ -83,7 +85,8 @@ func (u undecided) Takes(context.Context, manifest.ID) (plan.Taking, error) {
 	return plan.Taking{Note: "undecided", Doubt: true, Slow: u.slow}, nil
 }
 
-// Activities retry a deadline error. TestSoakUninstallWaitsForASlowNeighbour has the real timeout.
+// An uninstall that waits for another add-on's slow render must return context.DeadlineExceeded, because
+// activities retry that error. TestSoakUninstallWaitsForASlowNeighbour tests this with the real timeout.
 func TestUninstallIsRetryableOnlyIfTheNeighbourIsSlow(t *testing.T) {
 	live := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "web", Name: "a", UID: "1"}}
 	owned := plan.Owned{ID: manifest.ID{GroupKind: schema.GroupKind{Kind: "ConfigMap"}, Namespace: "web", Name: "a"}, UID: "1"}

@@ -33,7 +33,7 @@ func rendersFluxLayout(e env) {
 	spec.Decryption = &addons.Decryption{SecretRef: addons.DataRef{Name: "age", Namespace: e.name}}
 	spec.Substitute = &addons.Substitute{From: []addons.VariablesSource{{SecretRef: &addons.DataRef{Name: "variables", Namespace: e.name}}}}
 	e.install(spec)
-	e.has(snapshot{"ConfigMap note .data.note": domain, "ConfigMap site .data.host": "www." + domain, "ConfigMap db .data.PASSWORD": password})
+	e.wantFields(snapshot{"ConfigMap note .data.note": domain, "ConfigMap site .data.host": "www." + domain, "ConfigMap db .data.PASSWORD": password})
 
 	e.kubectl("patch", "configmap", "db", "-p", `{"data":{"PASSWORD":"drifted"}}`)
 	e.awaitField("ConfigMap db .data.PASSWORD", password)
@@ -47,7 +47,7 @@ func rendersFluxLayout(e env) {
 		e.Errorf("the plan shows a secret, or lacks the change: %s", status)
 	}
 	e.approve(waiting)
-	e.has(snapshot{"ConfigMap db .data.PASSWORD": "c4nary-rotated"})
+	e.wantFields(snapshot{"ConfigMap db .data.PASSWORD": "c4nary-rotated"})
 
 	e.edit(fmt.Sprintf(`{"spec":{"manualSync":false,"adopt":true,"allowAdoptChanges":true,"namespaceMetadata":{"labels":{"tier":%q}}}}`, e.name), addons.PhaseSynced)
 	out, _ := e.kubectlOutput("get", "namespace", "--selector=tier="+e.name, "--output=name")

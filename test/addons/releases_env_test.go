@@ -75,7 +75,8 @@ func (o operator) chart(name, values string) addons.AddonSpec {
 	return spec
 }
 
-// field returns a field of a live object such as "Secret.v1.", or "absent".
+// field returns a field of a live object, or "absent". kind has the form Kind.version.group, as in
+// "Secret.v1.".
 func (o operator) field(kind, name string, path ...string) string {
 	o.Helper()
 	gvk, _ := schema.ParseKindArg(kind)
@@ -96,7 +97,7 @@ func (o operator) version(kind, name string) string {
 
 func (o operator) app() string { return o.field("ConfigMap.v1.", "app", "data", "v") }
 
-func (o operator) is(what, got, want string) {
+func (o operator) wantEqual(what, got, want string) {
 	o.Helper()
 	if got != want {
 		o.Errorf("%s: got %q, want %q", what, got, want)
@@ -108,22 +109,24 @@ func (o operator) values(values string, want addons.Phase) addons.AddonStatus {
 	return o.edit(fmt.Sprintf(`{"spec":{"values":%q}}`, values), want)
 }
 
-// awaitHeld waits until a rollback has finished and the way back to the source is planned.
-func (o operator) awaitHeld() addons.AddonStatus {
+// awaitRolledBack waits until a rollback has finished and Fairlead has planned the sync that would return to
+// the source.
+func (o operator) awaitRolledBack() addons.AddonStatus {
 	o.Helper()
 	return o.await("the add-on is rolled back", func(s addons.AddonStatus) bool {
 		return s.Rollback != nil && s.Sync == nil && s.Phase == addons.PhaseOutOfSync && s.Plan.Hash != ""
 	})
 }
 
-// awaitDeleted waits for the deletion that create schedules, so that no Addon outlives its worker.
+// awaitDeleted waits until the cleanup that env.create registered has deleted the Addon, so that no Addon
+// outlives its worker.
 func (o operator) awaitDeleted() {
 	eventually.Within(o, "the Addon is deleted", timeout, func() bool {
 		return o.client.Get(context.Background(), client.ObjectKey{Name: o.name}, o.addon()) != nil
 	})
 }
 
-// finishJobs stands in for a node until the test ends.
+// finishJobs stands in for a node until the test ends: it calls finishJob for every new Job in the namespace.
 func (o operator) finishJobs() {
 	var running sync.WaitGroup
 	o.Cleanup(running.Wait)

@@ -15,8 +15,8 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// survivesRevertsInGit removes a definition without and with an uninstall, reverts each commit,
-// and finally ejects the add-on.
+// survivesRevertsInGit removes an add-on's definition from git twice, first without and then with an uninstall,
+// and reverts each commit. Finally it ejects the add-on to Helm. No step may change the add-on's objects.
 func survivesRevertsInGit(o operator) {
 	dir := o.repository("reverted").Source.Git.Repo
 	git := func(args ...string) {
@@ -33,7 +33,7 @@ func survivesRevertsInGit(o operator) {
 	until := func(what string, ok func() bool) {
 		o.Helper()
 		git("push", remote, "HEAD")
-		eventually.Within(o, what, timeout, func() bool { // branches are cached for a few seconds
+		eventually.Within(o, what, timeout, func() bool { // keep refreshing: branch heads are cached for a few seconds
 			refresh := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:"%d"}}}`, addons.AnnotationRefresh, time.Now().Unix()/2)
 			o.must(o.client.Patch(o.Context(), sync, client.RawPatch(types.MergePatchType, refresh)))
 			return ok()
@@ -51,16 +51,16 @@ func survivesRevertsInGit(o operator) {
 	phase("absent")
 	git("revert", "--no-edit", "HEAD")
 	phase("Synced")
-	o.is("after reverting a removal", versions(), before)
+	o.wantEqual("after reverting a removal", versions(), before)
 
 	git("rm", file)
 	git("commit", "-m", "Uninstall it\n\nFairlead-Uninstall: "+o.name)
 	until("the pre-delete hook runs", func() bool { return o.version("Pod.v1.", "backup") != "absent" })
 	git("revert", "--no-edit", "HEAD")
 	phase("Synced")
-	o.is("after reverting an uninstall", versions(), before)
+	o.wantEqual("after reverting an uninstall", versions(), before)
 
 	o.cli("eject")
 	o.run("helm", "status", o.name)
-	o.is("after an eject", versions(), before)
+	o.wantEqual("after an eject", versions(), before)
 }

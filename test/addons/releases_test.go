@@ -29,13 +29,14 @@ func TestReleases(t *testing.T) {
 			if parallel {
 				t.Parallel()
 			}
-			o := operator{e.in(t, "r-"+name), api}
+			o := operator{e.subtest(t, "r-"+name), api}
 			t.Cleanup(o.awaitDeleted)
 			o.finishJobs()
 			scenario(o)
 		})
 	}
-	// A stopped repository would make the prunes of other scenarios wait.
+	// This scenario runs alone because it stops its chart repository. The prunes of concurrent scenarios would
+	// wait until its add-on renders again.
 	run("rollback", false, rollsBackWithoutSource)
 	run("import", false, importsRunningApps) // before the parallel scenarios, because it adds CRDs
 	for name, scenario := range map[string]func(operator){
@@ -59,10 +60,10 @@ func resumesRecreatedAddon(o operator) {
 	before := versions()
 	o.remove(false)
 	again := o.install(spec)
-	o.is("resource versions", versions(), before)
-	o.is("hooks", hookRuns(again), hookRuns(first))
-	o.is("releases", releases(o.setValues("v: b")), "1 install Succeeded, 2 upgrade Succeeded")
-	o.is("stored Secrets after an uninstall", fmt.Sprint(o.uninstalledSecrets()), "0")
+	o.wantEqual("resource versions", versions(), before)
+	o.wantEqual("hooks", hookRuns(again), hookRuns(first))
+	o.wantEqual("releases", releases(o.setValues("v: b")), "1 install Succeeded, 2 upgrade Succeeded")
+	o.wantEqual("stored Secrets after an uninstall", fmt.Sprint(o.uninstalledSecrets()), "0")
 }
 
 func (o operator) uninstalledSecrets() (n int) {
@@ -83,9 +84,9 @@ func gatesLabelledObjects(o operator) {
 	o.delete(&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "fairlead-system", Name: "addon-history-" + o.name}})
 	o.contains(o.reconciled(o.create(spec), addons.PhaseBlocked).Message, "adoption would change Secret")
 	s := o.edit(`{"spec":{"ignoreDifferences":[{"kind":"Secret","jsonPointers":["/data"]}]}}`, addons.PhaseSynced)
-	o.is("hooks", hookRuns(s), "")
-	o.is("the claim", o.version("PersistentVolumeClaim.v1.", "data"), claim)
-	o.is("the password", o.field("Secret.v1.", "plain", "data"), password)
+	o.wantEqual("hooks", hookRuns(s), "")
+	o.wantEqual("the claim", o.version("PersistentVolumeClaim.v1.", "data"), claim)
+	o.wantEqual("the password", o.field("Secret.v1.", "plain", "data"), password)
 }
 
 func ejectsToHelm(o operator) {
@@ -94,15 +95,15 @@ func ejectsToHelm(o operator) {
 	secrets := func() string { return o.version("Secret.v1.", "key") + o.field("Secret.v1.", "db", "data") }
 	before, web := secrets(), o.version("Deployment.v1.apps", "web")
 	o.contains(o.cli("eject"), "now belongs to Helm")
-	o.is("the Deployment after the eject", o.version("Deployment.v1.apps", "web"), web)
+	o.wantEqual("the Deployment after the eject", o.version("Deployment.v1.apps", "web"), web)
 	o.run("helm", "upgrade", "--install", o.name, chart, "--reuse-values", "--set", "v=b")
-	o.is("Secrets", secrets(), before)
+	o.wantEqual("Secrets", secrets(), before)
 	o.contains(o.field("Deployment.v1.apps", "web", "spec"), "example.test/w:b")
-	o.is("Helm's record", o.field("Secret.v1.", "sh.helm.release.v1."+o.name+".v2", "metadata", "labels", "status"), "deployed")
+	o.wantEqual("Helm's record", o.field("Secret.v1.", "sh.helm.release.v1."+o.name+".v2", "metadata", "labels", "status"), "deployed")
 	o.run("helm", "rollback", o.name, "1")
 	o.contains(o.field("Deployment.v1.apps", "web", "spec"), "example.test/w:a")
 	o.run("helm", "uninstall", o.name)
-	o.is("the Deployment after helm uninstall", o.version("Deployment.v1.apps", "web"), "absent")
+	o.wantEqual("the Deployment after helm uninstall", o.version("Deployment.v1.apps", "web"), "absent")
 }
 
 func blocksFailedHelmRelease(o operator) {
@@ -112,7 +113,7 @@ func blocksFailedHelmRelease(o operator) {
 	spec.Adopt = true
 	o.contains(o.reconciled(o.create(spec), addons.PhaseBlocked).Message, "revision 1 of Helm release "+o.name+" is failed")
 	s := o.edit(`{"spec":{"allowAdoptChanges":true,"values":"v: good"}}`, addons.PhaseSynced)
-	o.is("hooks", hookRuns(s), "post-upgrade:succeeded")
+	o.wantEqual("hooks", hookRuns(s), "post-upgrade:succeeded")
 }
 
 func adoptsHelmOrphans(o operator) {
@@ -124,7 +125,7 @@ func adoptsHelmOrphans(o operator) {
 	s := o.edit(`{"spec":{"prune":false}}`, addons.PhaseSynced)
 	o.contains(fmt.Sprint(s.Objects), "Deployment")
 	o.remove(true)
-	o.is("the Deployment after an uninstall", o.version("Deployment.v1.apps", "web"), "absent")
+	o.wantEqual("the Deployment after an uninstall", o.version("Deployment.v1.apps", "web"), "absent")
 }
 
 func reinstallsDeletedNamespace(o operator) {
@@ -132,7 +133,7 @@ func reinstallsDeletedNamespace(o operator) {
 	spec.CreateNamespace = true
 	o.install(spec)
 	password := o.field("Secret.v1.", "db", "data")
-	// No controller finalizes namespaces here.
+	// No namespace controller runs, so empty and finalize the namespace by hand.
 	o.run("kubectl", "delete", "namespace", o.name, "--wait=false")
 	o.run("kubectl", "--namespace", o.name, "delete", "secrets,configmaps,jobs", "--all")
 	namespace := &corev1.Namespace{}
@@ -140,8 +141,8 @@ func reinstallsDeletedNamespace(o operator) {
 	namespace.Spec.Finalizers = nil
 	o.must(o.client.SubResource("finalize").Update(o.Context(), namespace))
 	s := o.refresh(addons.PhaseSynced)
-	o.is("hooks", hookRuns(s), "pre-install:succeeded post-install:succeeded pre-install:succeeded post-install:succeeded")
-	o.is("the password", o.field("Secret.v1.", "db", "data"), password)
+	o.wantEqual("hooks", hookRuns(s), "pre-install:succeeded post-install:succeeded pre-install:succeeded post-install:succeeded")
+	o.wantEqual("the password", o.field("Secret.v1.", "db", "data"), password)
 	o.contains(o.field("Secret.v1.", "key", "data"), "v:")
 }
 
@@ -150,11 +151,11 @@ func keepsObjectThatBecomesHook(o operator) {
 	o.install(spec)
 	o.push(spec, "templates/conf.yaml", "{apiVersion: v1, kind: Secret, metadata: {name: conf, annotations: {helm.sh/hook: pre-upgrade}}}")
 	s := o.awaitUpgrade(2)
-	o.is("health", string(s.Health.Status), "Healthy")
+	o.wantEqual("health", string(s.Health.Status), "Healthy")
 	o.contains(o.field("Secret.v1.", "conf", "metadata", "annotations"), "pre-upgrade")
 }
 
-// push commits one file and points the add-on at the commit, which bypasses the cache of branches.
+// push commits one file and pins the add-on to that commit, which bypasses the cache of branch heads.
 func (o operator) push(spec addons.AddonSpec, file, content string) {
 	dir := spec.Source.Git.Repo
 	o.must(os.WriteFile(filepath.Join(dir, file), []byte(content), 0o600))
@@ -185,12 +186,12 @@ func followsValuesFrom(o operator) {
 	o.install(spec)
 	values.Data["values.yaml"] = "v: b"
 	o.must(o.client.Update(o.Context(), values))
-	o.awaitUpgrade(2) // sweeps are off
-	o.is("the value", o.app(), "b")
+	o.awaitUpgrade(2) // sweeps are off, so a watch must notice the change
+	o.wantEqual("the value", o.app(), "b")
 	own.Data["values.yaml"] = []byte("v: from-the-secret")
 	o.must(o.client.Update(o.Context(), own))
 	o.awaitUpgrade(3)
-	o.is("the value", o.app(), "from-the-secret")
+	o.wantEqual("the value", o.app(), "from-the-secret")
 
 	// The old value stays masked while it is live, and in the plan of a rollback that restores it.
 	o.edit(`{"spec":{"manualSync":true}}`, addons.PhaseSynced)
@@ -210,7 +211,7 @@ func followsValuesFrom(o operator) {
 const addonKind = "Addon.v1alpha1.rendimiento.ai"
 
 func ordersAndNamesDependents(db operator) {
-	web := operator{db.in(db.T, db.name+"-web"), db.apiURL}
+	web := operator{db.subtest(db.T, db.name+"-web"), db.apiURL}
 	db.Cleanup(web.awaitDeleted)
 	spec := db.repository("becomes-hook")
 	db.install(spec)
@@ -221,7 +222,7 @@ func ordersAndNamesDependents(db operator) {
 	first := db.TempDir()
 	db.run("git", "clone", spec.Source.Git.Repo, first)
 
-	// Only the dependent hears of a commit that breaks its dependency.
+	// Commit a change that breaks only the dependency, db. Only the dependent, web, is refreshed.
 	broken := fmt.Sprintf(`{apiVersion: v1, kind: ConfigMap, metadata: {name: {{ ternary "NOT_VALID" "app" (eq .Release.Name %q) }}}, data: {v: a}}`, db.name)
 	db.must(os.WriteFile(filepath.Join(spec.Source.Git.Repo, "templates/app.yaml"), []byte(broken), 0o600))
 	db.commit(spec.Source.Git.Repo)
@@ -230,7 +231,7 @@ func ordersAndNamesDependents(db operator) {
 		return db.field(addonKind, db.name, "status", "phase") == "Error" || web.app() != "absent"
 	})
 	web.await("the dependent waits", func(s addons.AddonStatus) bool { return s.Phase == addons.PhasePending })
-	web.is("the dependent's new object", web.app(), "absent")
+	web.wantEqual("the dependent's new object", web.app(), "absent")
 
 	web.pinHead(first)
 	db.contains(db.cli("uninstall", "--yes"), "these add-ons depend on it: "+web.name)

@@ -16,7 +16,7 @@ import (
 // TestSoakRemediationSurvivesWorkerKills kills the worker while it waits for the upgrade to
 // become healthy, and again during the rollback's first hook.
 func TestSoakRemediationSurvivesWorkerKills(t *testing.T) {
-	o := operator{env: newEnv(t).in(t, "r-killed")}
+	o := operator{env: newEnv(t).subtest(t, "r-killed")}
 	start := func(args ...string) (kill func()) {
 		cmd := exec.Command(localtest.Fairlead(t), append(args, o.flags...)...)
 		cmd.Stderr = t.Output()
@@ -53,10 +53,10 @@ func TestSoakRemediationSurvivesWorkerKills(t *testing.T) {
 	finish("pre-rollback")
 	finish("post-rollback")
 
-	s := o.awaitHeld()
-	o.is("the value", o.app(), "a")
-	o.is("the interrupted hook's UID", o.field("Job.v1.batch", "pre-rollback", "metadata", "uid"), hook)
-	o.is("hooks", hookRuns(s), "post-upgrade:succeeded pre-rollback:succeeded post-rollback:succeeded")
-	o.is("releases", releases(s), "1 install Succeeded, 2 upgrade Failed, 3 rollback to 1 Succeeded")
+	s := o.awaitRolledBack()
+	o.wantEqual("the value", o.app(), "a")
+	o.wantEqual("the interrupted hook's UID", o.field("Job.v1.batch", "pre-rollback", "metadata", "uid"), hook)
+	o.wantEqual("hooks", hookRuns(s), "post-upgrade:succeeded pre-rollback:succeeded post-rollback:succeeded")
+	o.wantEqual("releases", releases(s), "1 install Succeeded, 2 upgrade Failed, 3 rollback to 1 Succeeded")
 	o.remove(true)
 }

@@ -21,11 +21,11 @@ func rollsBackWithoutSource(o operator) {
 	out, err := o.try("rollback", o.name, "--to-revision", "7")
 	o.contains(fmt.Sprint(out, err), "has no revision", "exit status 1")
 	o.contains(o.cli("rollback", "--to-revision", "1", "--dry-run"), "-  v: b", "+  v: a", "pre-rollback")
-	o.is("after a dry run", o.app()+" "+releases(o.refresh(addons.PhaseSynced)), "b 1 install Succeeded, 2 upgrade Succeeded")
+	o.wantEqual("after a dry run", o.app()+" "+releases(o.refresh(addons.PhaseSynced)), "b 1 install Succeeded, 2 upgrade Succeeded")
 
 	o.contains(o.cli("rollback", "--to-revision", "1"), "+  v: a", "is rolled back to revision 1")
-	s := o.awaitHeld()
-	o.is("hooks", hookRuns(s), "post-upgrade:succeeded pre-rollback:succeeded post-rollback:succeeded")
+	s := o.awaitRolledBack()
+	o.wantEqual("hooks", hookRuns(s), "post-upgrade:succeeded pre-rollback:succeeded post-rollback:succeeded")
 	o.contains(o.refresh(addons.PhaseOutOfSync).Message, "rolled back to revision 1")
 	o.contains(o.cli("releases"), "rollback to 1")
 	o.run("kubectl", "--namespace", o.name, "patch", "configmap", "app", "-p", `{"data":{"v":"drift"}}`)
@@ -33,17 +33,17 @@ func rollsBackWithoutSource(o operator) {
 
 	o.remove(false)
 	o.reconciled(o.create(withValues(spec, "v: b")), addons.PhaseOutOfSync)
-	o.is("after the Addon returns", o.app(), "a")
+	o.wantEqual("after the Addon returns", o.app(), "a")
 	o.cli("sync", "--wait")
-	o.is("after a sync", o.app(), "b")
+	o.wantEqual("after a sync", o.app(), "b")
 
 	repository.Close()
 	o.edit(`{"spec":{"source":{"helm":{"version":"9.0.0"}}}}`, addons.PhaseError)
 	o.cli("rollback", "--to-revision", "3")
 	s = o.await("the outage is reported again", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseError })
 	o.contains(s.Message, "rolled back to revision 3")
-	o.is("without a source", o.app(), "a")
-	o.is("releases", releases(s), "1 install Succeeded, 2 upgrade Succeeded, 3 rollback to 1 Succeeded, 4 upgrade Succeeded, 5 rollback to 3 Succeeded")
+	o.wantEqual("without a source", o.app(), "a")
+	o.wantEqual("releases", releases(s), "1 install Succeeded, 2 upgrade Succeeded, 3 rollback to 1 Succeeded, 4 upgrade Succeeded, 5 rollback to 3 Succeeded")
 }
 
 func withValues(spec addons.AddonSpec, values string) addons.AddonSpec {
@@ -60,8 +60,8 @@ func rollsBackFolder(o operator) {
 	set("b")
 	o.awaitUpgrade(2)
 	o.cli("rollback", "--to-revision", "1")
-	o.awaitHeld()
-	o.is("the newer object", o.app(), "absent")
+	o.awaitRolledBack()
+	o.wantEqual("the newer object", o.app(), "absent")
 	o.contains(o.field("Deployment.v1.apps", "web", "spec"), "example.test/web:1")
 	set("c")
 	if s := o.awaitUpgrade(4); s.Rollback != nil || o.app() != "c" {
@@ -76,16 +76,16 @@ func remediatesFailedHook(o operator) {
 	o.cli("sync", "--wait")
 	o.values("v: fail\ncrd: true", addons.PhaseOutOfSync)
 	o.cli("sync")
-	s := o.awaitHeld()
+	s := o.awaitRolledBack()
 	o.contains(s.Message, "rolled back to revision 1 after the upgrade failed", "post-upgrade")
-	o.is("the value", o.app(), "a")
-	o.is("the CRD", o.field("CustomResourceDefinition.v1.apiextensions.k8s.io", "things."+o.name+".example.test", "metadata", "annotations", "v"), "fail")
+	o.wantEqual("the value", o.app(), "a")
+	o.wantEqual("the CRD", o.field("CustomResourceDefinition.v1.apiextensions.k8s.io", "things."+o.name+".example.test", "metadata", "annotations", "v"), "fail")
 
 	s = o.edit(`{"spec":{"manualSync":false}}`, addons.PhaseOutOfSync)
-	o.is("hooks", hookRuns(s), "post-upgrade:failed pre-rollback:succeeded post-rollback:succeeded")
+	o.wantEqual("hooks", hookRuns(s), "post-upgrade:failed pre-rollback:succeeded post-rollback:succeeded")
 	s = o.setValues("v: b\ncrd: true")
-	o.is("releases", releases(s), "1 install Succeeded, 2 upgrade Failed, 3 rollback to 1 Succeeded, 4 upgrade Succeeded")
-	o.is(".Release.Revision", fmt.Sprint(s.ReleaseRevision), "4")
+	o.wantEqual("releases", releases(s), "1 install Succeeded, 2 upgrade Failed, 3 rollback to 1 Succeeded, 4 upgrade Succeeded")
+	o.wantEqual(".Release.Revision", fmt.Sprint(s.ReleaseRevision), "4")
 }
 
 func remediatesUnhealthyUpgrade(o operator) {
@@ -93,8 +93,8 @@ func remediatesUnhealthyUpgrade(o operator) {
 	spec.Remediation = &addons.Remediation{Rollback: true, Timeout: "1s"}
 	o.install(spec)
 	o.values("v: unhealthy", addons.PhaseOutOfSync)
-	o.contains(o.awaitHeld().Rollback.Reason, "not healthy within 1s", "Deployment "+o.name+"/web")
-	o.is("the cluster", o.app()+" "+o.version("Deployment.v1.apps", "web"), "a absent")
+	o.contains(o.awaitRolledBack().Rollback.Reason, "not healthy within 1s", "Deployment "+o.name+"/web")
+	o.wantEqual("the cluster", o.app()+" "+o.version("Deployment.v1.apps", "web"), "a absent")
 	s := o.setValues("v: a")
 	if s.Rollback != nil || len(s.Releases) != 3 {
 		o.Errorf("after the source caught up: rollback %+v, releases %s", s.Rollback, releases(s))
@@ -106,10 +106,10 @@ func revertsWithHooks(o operator) {
 	password := o.field("Secret.v1.", "db", "data")
 	o.values("v: fail", addons.PhaseError)
 	s := o.setValues("v: good")
-	o.is("the hook's ConfigMap", o.field("ConfigMap.v1.", "conf", "data", "v"), "good")
-	o.is("the failed upgrade's object", o.version("ConfigMap.v1.", "extra"), "absent")
-	o.is("the password", o.field("Secret.v1.", "db", "data"), password)
-	o.is("releases", fmt.Sprint(releases(s), "; ", s.ReleaseRevision), "1 install Succeeded, 2 upgrade Failed, 3 upgrade Succeeded; 3")
+	o.wantEqual("the hook's ConfigMap", o.field("ConfigMap.v1.", "conf", "data", "v"), "good")
+	o.wantEqual("the failed upgrade's object", o.version("ConfigMap.v1.", "extra"), "absent")
+	o.wantEqual("the password", o.field("Secret.v1.", "db", "data"), password)
+	o.wantEqual("releases", fmt.Sprint(releases(s), "; ", s.ReleaseRevision), "1 install Succeeded, 2 upgrade Failed, 3 upgrade Succeeded; 3")
 	if last := s.History[len(s.History)-1].Message; strings.Contains(last, "healed") {
 		o.Errorf("the history says %q", last)
 	}
@@ -123,7 +123,7 @@ func prunesAfterRollout(o operator) {
 	o.await("the plan waits", func(s addons.AddonStatus) bool { return s.Phase == addons.PhaseOutOfSync })
 	o.cli("sync", "--wait")
 	o.refresh(addons.PhaseSynced)
-	o.is("the old ConfigMap during the rollout", o.field("ConfigMap.v1.", old, "data", "v"), "1")
+	o.wantEqual("the old ConfigMap during the rollout", o.field("ConfigMap.v1.", old, "data", "v"), "1")
 
 	o.run("kubectl", "--namespace", o.name, "patch", "deployment", "web", "--subresource=status", "-p", `{"status":{"observedGeneration":2,
 		"replicas":1,"updatedReplicas":1,"readyReplicas":1,"availableReplicas":1,
@@ -131,12 +131,13 @@ func prunesAfterRollout(o operator) {
 	s := o.await("the old ConfigMap is pruned without another approval", func(s addons.AddonStatus) bool {
 		return s.Phase == addons.PhaseSynced && s.ObjectsTotal == 2
 	})
-	o.is("the old ConfigMap after the rollout", o.version("ConfigMap.v1.", old), "absent")
-	o.is("releases", releases(s), "1 install Succeeded, 2 upgrade Succeeded")
+	o.wantEqual("the old ConfigMap after the rollout", o.version("ConfigMap.v1.", old), "absent")
+	o.wantEqual("releases", releases(s), "1 install Succeeded, 2 upgrade Succeeded")
 }
 
 func gatesRangeDowngrade(o operator) {
-	// Two URLs stand for one repository before and after a version is withdrawn: indexes are cached.
+	// Simulate one repository before and after a version is withdrawn. That takes two URLs, because the worker
+	// caches each URL's index.
 	dir := o.TempDir()
 	for folder, versions := range map[string][]string{"before": {"1.0.0", "1.5.0"}, "after": {"1.0.0"}} {
 		o.must(os.Mkdir(filepath.Join(dir, folder), 0o700))
@@ -150,9 +151,9 @@ func gatesRangeDowngrade(o operator) {
 	o.install(addons.AddonSpec{Source: addons.AddonSource{Helm: &addons.HelmSource{Repo: server.URL + "/before", Chart: "c", Version: "^1.0.0"}}})
 	s := o.edit(fmt.Sprintf(`{"spec":{"source":{"helm":{"repo":%q}}}}`, server.URL+"/after"), addons.PhaseOutOfSync)
 	o.contains(s.Plan.Risk, "now resolves to 1.0.0, which downgrades 1.5.0")
-	o.is("while it waits", o.app(), "1.5")
+	o.wantEqual("while it waits", o.app(), "1.5")
 	o.edit(`{"spec":{"source":{"helm":{"version":"~1.0.0"}}}}`, addons.PhaseSynced)
-	o.is("after an explicit downgrade", o.app(), "1")
+	o.wantEqual("after an explicit downgrade", o.app(), "1")
 }
 
 func gatesRenamedRelease(o operator) {
@@ -160,5 +161,5 @@ func gatesRenamedRelease(o operator) {
 	s := o.edit(`{"spec":{"releaseName":"other"}}`, addons.PhaseOutOfSync)
 	o.contains(s.Message, "deletes Secret "+o.name+"/"+o.name+"-key")
 	o.cli("sync", "--wait")
-	o.is("the old Secret after approval", o.version("Secret.v1.", o.name+"-key"), "absent")
+	o.wantEqual("the old Secret after approval", o.version("Secret.v1.", o.name+"-key"), "absent")
 }

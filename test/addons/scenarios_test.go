@@ -54,7 +54,7 @@ func healsSwappedUnionMembers(e env) {
 		{"op":"replace","path":"/spec/template/spec/containers/0/livenessProbe","value":{"httpGet":{"port":80}}},
 		{"op":"add","path":"/spec/template/spec/containers/0/workingDir","value":"/added"}]`)
 	e.awaitHeals(1)
-	e.has(snapshot{
+	e.wantFields(snapshot{
 		container + "0.env.0.value": "", container + "0.env.0.valueFrom.secretKeyRef.key": "k", container + "0.workingDir": "/added",
 		container + "0.livenessProbe.httpGet.port": "", container + "0.livenessProbe.tcpSocket.port": "80",
 	})
@@ -68,7 +68,7 @@ func returnsToCachedVersion(e env) {
 	repository.Close()
 	e.setVersion("3.0.0", addons.PhaseError) // expires the cached index
 	e.setVersion("1.0.0", addons.PhaseSynced)
-	e.has(snapshot{container + "0.image": "example.test/w:1"})
+	e.wantFields(snapshot{container + "0.image": "example.test/w:1"})
 }
 
 func skipsRefusedObject(e env) {
@@ -98,7 +98,7 @@ func removesDroppedHotfix(e env) {
 	e.kubectl("set", "env", "deploy/web", "AUTH_DISABLED=true", "OTHER=1")
 	e.push(spec, "commit2", addons.PhaseSynced)
 	e.push(spec, "commit3", addons.PhaseSynced)
-	e.has(snapshot{container + "0.image": "web:2", container + "0.env.0.name": "OTHER", container + "0.env.1.name": ""})
+	e.wantFields(snapshot{container + "0.image": "web:2", container + "0.env.0.name": "OTHER", container + "0.env.1.name": ""})
 	e.resyncWritesNothing(nil)
 }
 
@@ -111,7 +111,7 @@ func warnsOfUnmatchedRule(e env) {
 	if s := e.refresh(addons.PhaseSynced); s.Warning != "" {
 		e.Errorf("warning: %s", s.Warning)
 	}
-	e.has(snapshot{"Deployment web .spec.replicas": "3"})
+	e.wantFields(snapshot{"Deployment web .spec.replicas": "3"})
 }
 
 func ignoresEntriesByKey(e env) {
@@ -121,10 +121,10 @@ func ignoresEntriesByKey(e env) {
 	e.kubectl("set", "image", "deploy/web", "web=web:7")
 	e.kubectl("patch", "deploy/web", "--type=json", "-p", `[{"op":"add","path":"/spec/template/spec/containers/0","value":{"name":"mesh","image":"mesh:1"}}]`)
 	e.refresh(addons.PhaseSynced)
-	e.has(snapshot{container + "0.image": "mesh:1", container + "1.image": "web:7"})
+	e.wantFields(snapshot{container + "0.image": "mesh:1", container + "1.image": "web:7"})
 	e.kubectl("patch", "deploy/web", "--type=json", "-p", `[{"op":"remove","path":"/spec/template/spec/containers/0"}]`)
 	e.push(spec, "commit2", addons.PhaseSynced)
-	e.has(snapshot{container + "0.name": "proxy", container + "0.image": "proxy:1"})
+	e.wantFields(snapshot{container + "0.name": "proxy", container + "0.image": "proxy:1"})
 	e.awaitEvent("SyncWarning", "now names another list entry")
 }
 
@@ -151,7 +151,7 @@ func deletesBlockerFirst(e env) {
 	e.install(spec)
 	e.contains(e.edit(`{"spec":{"prune":false,"values":"name: new"}}`, addons.PhaseError).Message, "conflicts with Service nodeport-rename/old")
 	e.edit(`{"spec":{"prune":true}}`, addons.PhaseSynced)
-	e.has(snapshot{"Service new .spec.ports.0.nodePort": "30777", "Service old .kind": ""})
+	e.wantFields(snapshot{"Service new .spec.ports.0.nodePort": "30777", "Service old .kind": ""})
 }
 
 func dryRunsReplacement(e env) {
@@ -178,7 +178,7 @@ func followsRotatedPassword(e env) {
 		before := s.Sets.Render
 		e.kubectl("patch", "secret/db", "-p", fmt.Sprintf(`{"stringData":{"v":%q}}`, to))
 		s = e.await("the render follows", func(s addons.AddonStatus) bool { return s.Sets.Render != before && s.Phase != addons.PhaseSyncing })
-		e.has(snapshot{password: encoded(to)})
+		e.wantFields(snapshot{password: encoded(to)})
 	}
 	rotate := func(to string) {
 		follow(to)
@@ -193,7 +193,7 @@ func followsRotatedPassword(e env) {
 		e.Error("rotations were counted as repairs")
 	}
 	s = e.edit(`{"spec":{"patches":[{"target":{"kind":"ConfigMap"},"patch":"data: {patched: 'yes'}"}]}}`, addons.PhaseSynced)
-	e.has(snapshot{password: encoded("second"), "ConfigMap app .data.patched": "yes"})
+	e.wantFields(snapshot{password: encoded("second"), "ConfigMap app .data.patched": "yes"})
 	s = e.setValues("v: upgraded")
 	follow("third")
 	s = e.edit(fmt.Sprintf(`{"metadata":{"annotations":{%q:"1"}}}`, addons.AnnotationRollbackTo), addons.PhaseOutOfSync)
@@ -201,7 +201,7 @@ func followsRotatedPassword(e env) {
 	e.edit(fmt.Sprintf(`{"metadata":{"annotations":{%q:null}},"spec":{"manualSync":true}}`, addons.AnnotationRollbackTo), addons.PhaseSynced)
 	e.kubectl("delete", "secret/db")
 	e.approve(e.edit(`{"spec":{"values":"v: without the Secret"}}`, addons.PhaseOutOfSync))
-	e.has(snapshot{password: encoded("third")})
+	e.wantFields(snapshot{password: encoded("third")})
 	e.edit(`{"spec":{"manualSync":false}}`, addons.PhaseSynced)
 
 	repository.Close()
@@ -217,11 +217,11 @@ func holdsPruneBesideUnreadFiles(e env) {
 	e.commit(dir)
 	s := e.refresh(addons.PhaseOutOfSync)
 	e.contains(s.Message, "files that are not read: b.YAML")
-	e.kubectl("delete", "configmap/a") // a waiting plan does not stop healing
+	e.kubectl("delete", "configmap/a") // drift is still corrected while a plan awaits approval
 	e.awaitHeals(1)
-	e.has(snapshot{"ConfigMap a .data.v": "1", "ConfigMap b .data.v": "1"})
+	e.wantFields(snapshot{"ConfigMap a .data.v": "1", "ConfigMap b .data.v": "1"})
 	e.approve(e.refresh(addons.PhaseOutOfSync))
-	e.has(snapshot{"ConfigMap b .data.v": ""})
+	e.wantFields(snapshot{"ConfigMap b .data.v": ""})
 }
 
 func leavesInstallOnlyField(e env) {
@@ -240,7 +240,7 @@ func leavesInstallOnlyField(e env) {
 func prunesBrokenAPI(e env) {
 	spec := e.caseFolder()
 	e.install(spec)
-	chart := e.in(e.T, "beside-broken-api")
+	chart := e.subtest(e.T, "beside-broken-api")
 	other, _ := chart.serve("testdata/charts/shop")
 	other.Values = "extraObjects: [{apiVersion: v1, kind: ConfigMap, metadata: {name: extra}}]"
 	chart.install(other)
@@ -249,7 +249,7 @@ func prunesBrokenAPI(e env) {
 	chart.setValues(other.Values[:len(other.Values)-1] + `, {apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: bs.broken.test},
   spec: {group: broken.test, scope: Cluster, names: {kind: B, plural: bs}, versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}]}}]`)
 	chart.setValues("")
-	chart.has(snapshot{"ConfigMap extra .kind": ""})
+	chart.wantFields(snapshot{"ConfigMap extra .kind": ""})
 
 	e.must(os.Remove(filepath.Join(spec.Source.Git.Repo, "api.yaml")))
 	e.commit(spec.Source.Git.Repo)
@@ -263,19 +263,19 @@ func statesHelmVersion(e env) {
 	spec, _ := e.serve(e.input("version-check"))
 	e.contains(e.edit(fmt.Sprintf(`{"spec":{"source":{"helm":{"repo":%q}}}}`, spec.Source.Helm.Repo), addons.PhaseError).Message, "set spec.helmVersion")
 	e.edit(`{"spec":{"helmVersion":"4.0.1"}}`, addons.PhaseSynced)
-	e.has(snapshot{"ConfigMap app .data.v": "v4.0.1"})
+	e.wantFields(snapshot{"ConfigMap app .data.v": "v4.0.1"})
 }
 
 func rejectsLFSPointer(e env) {
 	spec := e.caseFolder()
 	e.install(spec)
 	e.contains(e.push(spec, "commit2", addons.PhaseError).Message, "geo.dat is a Git LFS pointer")
-	e.has(snapshot{"ConfigMap geo .data.geo.dat": "real data\n"})
+	e.wantFields(snapshot{"ConfigMap geo .data.geo.dat": "real data\n"})
 }
 
 func rejectsSOPSCiphertext(e env) {
 	spec := e.caseFolder()
 	e.install(spec)
 	e.contains(e.push(spec, "commit2", addons.PhaseError).Message, "db.env is encrypted with SOPS")
-	e.has(snapshot{"Secret db .data.PASSWORD": encoded("example")})
+	e.wantFields(snapshot{"Secret db .data.PASSWORD": encoded("example")})
 }

@@ -32,14 +32,14 @@ const (
 	parallelSequences  = 8
 )
 
-// gateSeeds together perform every action.
+// gateSeeds are the seeds that `make test` runs. Together their sequences include every action.
 var gateSeeds = []uint64{5, 9, 16}
 
 // profile tells the actions how to configure a chart. The release is named after the chart.
 type profile struct {
-	// values is a format for the extra objects and the pod labels.
+	// values is a format string for the chart's values. Its arguments are the extra objects and the pod labels.
 	values string
-	// secret holds the generated password under key.
+	// secret and key name the Secret and the key that hold the generated password.
 	secret, key string
 }
 
@@ -60,16 +60,16 @@ type sequence struct {
 	// fetched are the chart versions that the worker has cached.
 	fetched []string
 
-	// wanted is the spec, and good the last one that was applied.
+	// wanted holds the settings in the Addon's spec, and good the last settings that were applied successfully.
 	wanted, good settings
 	state        releaseState
 	// revisions maps Fairlead's successful releases to Helm's. Helm has extra revisions where it
 	// needs an upgrade for something that Fairlead does by itself.
 	revisions    map[int32]int
 	helmRevision int
-	// pairs holds the correspondence of random values, in both directions.
+	// pairs maps each random value on Fairlead's side to its counterpart on Helm's side, and the reverse.
 	pairs map[string]string
-	// recreated holds the UID fields that only one side had reason to change.
+	// recreated holds the UID fields of objects that were recreated on only one side. They are not compared.
 	recreated map[string]bool
 }
 
@@ -90,7 +90,7 @@ func (e env) runSequences(chart string, seeds []uint64) {
 		group.Go(func() error {
 			e.Run(fmt.Sprint(seed), func(t *testing.T) {
 				s := &sequence{
-					ours: e.in(t, fmt.Sprintf("seq-%s-%d-ours", name, seed)), helm: e.in(t, fmt.Sprintf("seq-%s-%d-helm", name, seed)),
+					ours: e.subtest(t, fmt.Sprintf("seq-%s-%d-ours", name, seed)), helm: e.subtest(t, fmt.Sprintf("seq-%s-%d-helm", name, seed)),
 					profile: profiles[name], chart: name, archives: archives, jobs: jobs,
 					random:    rand.New(rand.NewPCG(seed, 0)),
 					revisions: map[int32]int{}, pairs: map[string]string{}, recreated: map[string]bool{},
@@ -129,9 +129,11 @@ func (s *sequence) run() {
 }
 
 var (
-	// generated fields may differ between the two sides, but must change at the same steps.
+	// generated matches the fields whose values may differ between the two sides, but must change at the same
+	// steps.
 	generated = regexp.MustCompile(`^Secret \S+ \.data\.|checksum/password$|(uid|clusterIP|clusterIPs\.\d)$`)
-	// incomparable fields count writes, or hash a second draw of a random value.
+	// incomparable matches the fields that are not compared: Jobs, whose runs jobRunner records; generations,
+	// which count writes; and checksums of a random value that the chart generates a second time.
 	incomparable = regexp.MustCompile(`^Job |\.metadata\.generation$|checksum/secret$`)
 )
 
@@ -156,7 +158,8 @@ func (s *sequence) compare(step string) {
 	}
 }
 
-// pair records that two values of a field correspond. It returns false if either has another partner.
+// pair records that two values of a field correspond. It returns false if either is already paired with a
+// different value.
 func pair(pairs map[string]string, field, ours, theirs string) bool {
 	a, b := field+" ours "+ours, field+" helm "+theirs
 	if pairs[a] == "" && pairs[b] == "" {
@@ -175,7 +178,7 @@ func (s *sequence) comparable(side env) snapshot {
 	return out
 }
 
-// jobRunner stands in for a node: it finishes hook Jobs, with a failure if their name says so.
+// jobRunner stands in for a node. It fails the hook Jobs whose names end in "-fails", and completes the others.
 type jobRunner struct {
 	mu  sync.Mutex
 	ran map[string][]string

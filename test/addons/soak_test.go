@@ -27,7 +27,7 @@ func TestSoakChartsMatchHelm(t *testing.T) {
 	e.start(localtest.Fairlead(t))
 	for _, chart := range e.charts(cmp.Or(os.Getenv("CHARTS"), "testdata/charts")) {
 		t.Run(filepath.Base(chart), func(t *testing.T) {
-			e := e.in(t, filepath.Base(chart))
+			e := e.subtest(t, filepath.Base(chart))
 			existing := sets.New[types.UID]()
 			for _, o := range e.objects(func(client.Object) bool { return true }) {
 				existing.Insert(o.GetUID())
@@ -37,8 +37,8 @@ func TestSoakChartsMatchHelm(t *testing.T) {
 	}
 }
 
-// TestSoakSequencesMatchHelm runs 200 sequences of operator actions on a small chart. With $CHARTS,
-// it runs 6 on each chart folder there instead; see profiles for the charts that it can configure.
+// TestSoakSequencesMatchHelm runs 200 sequences of operator actions on a small chart. If $CHARTS is set, it
+// runs 6 sequences on each chart in that directory instead. Each chart needs an entry in profiles.
 func TestSoakSequencesMatchHelm(t *testing.T) {
 	e := newEnv(t)
 	e.start(localtest.Fairlead(t))
@@ -51,11 +51,12 @@ func TestSoakSequencesMatchHelm(t *testing.T) {
 		seeds[i] = uint64(i)
 	}
 	for _, chart := range charts {
-		t.Run(filepath.Base(chart), func(t *testing.T) { e.in(t, "sequences").runSequences(chart, seeds) })
+		t.Run(filepath.Base(chart), func(t *testing.T) { e.subtest(t, "sequences").runSequences(chart, seeds) })
 	}
 }
 
-// TestSoakCompatAddonsAreNotTouched hands add-ons from each released binary to this one.
+// TestSoakCompatAddonsAreNotTouched installs add-ons with each released binary, and checks that the current
+// binary takes them over without changing their objects.
 func TestSoakCompatAddonsAreNotTouched(t *testing.T) {
 	for _, release := range []string{"34f633d", "775fbc1"} {
 		t.Run(release, func(t *testing.T) { checkUpgradeFrom(t, release) })
@@ -67,7 +68,7 @@ func checkUpgradeFrom(t *testing.T, release string) {
 	stop := root.start(localtest.Program(t, "fairlead-"+release))
 	all, before, hooks := map[string]env{}, map[string]snapshot{}, map[string]int{}
 	for _, name := range []string{"is-upgrade", "random-secret", "second-look-restart", "lookup-flip-flop", "final-newline", "argo-hooks"} {
-		e := root.in(t, "old-"+release+"-"+name)
+		e := root.subtest(t, "old-"+release+"-"+name)
 		if name == "argo-hooks" {
 			e.completeJobs()
 			hooks[name] = len(e.install(e.repository(name)).HookRuns)
@@ -80,7 +81,7 @@ func checkUpgradeFrom(t *testing.T, release string) {
 	stop()
 	root.start(localtest.Fairlead(t))
 	for name, e := range all {
-		e.refresh(addons.PhaseSynced) // ends the run of the old plan version
+		e.refresh(addons.PhaseSynced) // ends the workflow run that the released binary started
 		if s := e.refresh(addons.PhaseSynced); len(s.History) != 1 || len(s.HookRuns) != hooks[name] {
 			t.Errorf("%s: history %v, hooks %v", name, s.History, s.HookRuns)
 		}
@@ -90,15 +91,15 @@ func checkUpgradeFrom(t *testing.T, release string) {
 		e := all[name]
 		value := e.snapshot(nil)[field]
 		e.setValues("tag: next")
-		e.has(snapshot{field: value})
+		e.wantFields(snapshot{field: value})
 	}
-	for _, e := range all { // the next release must not see add-ons of this version
+	for _, e := range all { // the next subtest's older binary must not see Addons that the current one wrote
 		e.remove(false)
 	}
 }
 
 func TestSoakUninstallWaitsForASlowNeighbour(t *testing.T) {
-	e := newEnv(t).in(t, "leaving")
+	e := newEnv(t).subtest(t, "leaving")
 	e.start(localtest.Fairlead(t))
 	e.install(e.repository("web"))
 	var requests atomic.Int32
@@ -109,10 +110,10 @@ func TestSoakUninstallWaitsForASlowNeighbour(t *testing.T) {
 	t.Cleanup(registry.Close)
 	source := &addons.HelmSource{Repo: "oci://" + registry.Listener.Addr().String(), Chart: "slow", Version: "1.0.0"}
 	e.edit(`{"metadata":{"annotations":{"rendimiento.ai/uninstall":"true"}}}`, addons.PhaseSynced)
-	slow := e.in(t, "slow").create(addons.AddonSpec{Source: addons.AddonSource{Helm: source}})
+	slow := e.subtest(t, "slow").create(addons.AddonSpec{Source: addons.AddonSource{Helm: source}})
 	e.must(e.client.Delete(t.Context(), e.addon()))
 
-	// One request is the neighbour's own, and each attempt of the uninstall adds one.
+	// The add-on "slow" makes one request itself, and each attempt of the uninstall adds one.
 	s := e.await("the uninstall is retried", func(addons.AddonStatus) bool { return requests.Load() >= 3 })
 	if s.Phase != addons.PhaseUninstalling || len(s.History) != 1 {
 		t.Errorf("phase %s, history %v", s.Phase, s.History)

@@ -21,7 +21,7 @@ func (e env) contains(message string, parts ...string) {
 func mapsArgoHooks(e env) {
 	jobs := e.completeJobs()
 	e.contains(e.install(e.repository("argo-hooks")).Warning, "argocd.argoproj.io/sync-options: Replace=true is not supported")
-	e.has(snapshot{"Job migrate .kind": "", "ConfigMap a .data.a": "b"})
+	e.wantFields(snapshot{"Job migrate .kind": "", "ConfigMap a .data.a": "b"})
 	installed := jobs()
 	e.remove(true)
 	e.equal("Jobs", snapshot{"install": "migrate", "uninstall": "helm-uninstall wipe-data"}, snapshot{"install": installed, "uninstall": jobs()})
@@ -37,7 +37,7 @@ func retainsAnnotatedObjects(e env) {
 	e.contains(e.edit(`{"spec":{"source":{"git":{"revision":"second"}}}}`, addons.PhaseSynced).Message, "1 object matches")
 	e.contains(e.edit(`{"spec":{"values":"a: 1"}}`, addons.PhaseError).Message, "require a Helm chart")
 	e.remove(true)
-	e.has(snapshot{"ConfigMap a .data.a": "", "ConfigMap argo .data.a": "b", "ConfigMap flux .data.a": "b"})
+	e.wantFields(snapshot{"ConfigMap a .data.a": "", "ConfigMap argo .data.a": "b", "ConfigMap flux .data.a": "b"})
 }
 
 func rendersChartInGit(e env) {
@@ -57,7 +57,7 @@ func rendersChartInGit(e env) {
 	spec.Values, spec.SkipSchemaValidation = "note: two", true
 	spec.Patches = []addons.Patch{{Patch: "{kind: ConfigMap, metadata: {name: a}, data: {a: patched}}"}}
 	e.contains(e.install(spec).Warning, "argocd.argoproj.io/hook is ignored in a chart")
-	e.has(snapshot{"ConfigMap note .data.note": "two", "ConfigMap a .data.a": "patched", "ConfigMap b .data.a": "b"})
+	e.wantFields(snapshot{"ConfigMap note .data.note": "two", "ConfigMap a .data.a": "patched", "ConfigMap b .data.a": "b"})
 	e.contains(e.edit(`{"spec":{"skipSchemaValidation":false,"values":"note: three"}}`, addons.PhaseError).Message, "absent")
 }
 
@@ -85,5 +85,5 @@ func keepsPasswordsOfRecreatedAddon(e env) {
 	want := snapshot{password: e.snapshot(nil)[password]}
 	e.remove(false)
 	e.install(spec)
-	e.has(want)
+	e.wantFields(want)
 }

@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// receivers has a signed webhook at /json and a Slack one at /slack.
+// receivers records the notifications sent to two test endpoints: a signed JSON webhook and a Slack webhook.
 type receivers struct {
 	mu sync.Mutex
 	// down makes every request fail.
@@ -25,7 +25,7 @@ type receivers struct {
 	bodies []string
 }
 
-// startWithReceivers starts the stack with notifications.
+// startWithReceivers starts the stack with notifications enabled, and returns their receivers.
 func (s *stack) startWithReceivers() *receivers {
 	r := &receivers{}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {

@@ -19,8 +19,8 @@ import (
 
 const chainLength = 5
 
-// TestADependencyWakesWhomItConcerns uses a long sweep interval, so only a dependency's signal can wake its
-// dependents.
+// TestADependencyWakesWhomItConcerns checks that a change to an add-on triggers a reconcile of its dependents.
+// The sweep interval is long, so only the dependency's signal can trigger it.
 func TestADependencyWakesWhomItConcerns(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
@@ -37,7 +37,7 @@ func TestADependencyWakesWhomItConcerns(t *testing.T) {
 		c := c.with(t)
 		c.await("all are Synced", func() bool { return c.ready() == chainLength })
 		var versions []int
-		for i := range chainLength { // each is written once, so the versions give the order
+		for i := range chainLength { // each ConfigMap is written once, so the resource versions give the order
 			version, err := strconv.Atoi(c.page(i).ResourceVersion)
 			c.must(err)
 			versions = append(versions, version)

@@ -130,7 +130,7 @@ func (c *addonGroup) newAddon(i int) *addons.Addon {
 	}
 }
 
-// drift edits every ConfigMap in the cluster.
+// drift edits the live ConfigMap of every add-on in the group.
 func (c *addonGroup) drift() {
 	c.t.Helper()
 	theirs := client.RawPatch("application/merge-patch+json", []byte(`{"data":{"page":"theirs"}}`))
@@ -172,8 +172,8 @@ func (c *addonGroup) list() []addons.Addon {
 	return out
 }
 
-// awaitSynced waits until every add-on is Ready with the given page value. Each history must have exactly syncs
-// entries, all successful.
+// awaitSynced waits until every add-on is Ready with the given page value. syncs is the exact number of
+// entries, all successful, that each status.history must have.
 func (c *addonGroup) awaitSynced(page string, syncs int) {
 	c.t.Helper()
 	eventually.Sees(c.t, "all have page "+page, 3*time.Minute, func() (bool, string) {

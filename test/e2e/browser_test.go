@@ -52,7 +52,7 @@ func browse[T any](b *browser, action chromedp.Action[T]) T {
 	return result
 }
 
-// text returns the visible text of the page, or why there is none.
+// text returns the visible text of the page, or the error message if the page cannot be read.
 func (b *browser) text() string {
 	ctx, cancel := context.WithTimeout(b.ctx, 20*time.Second)
 	defer cancel()
@@ -103,8 +103,8 @@ func (b *browser) value(name string) string {
 	return browse(b, chromedp.Evaluate[string](fmt.Sprintf(`document.getElementsByName(%q)[0].value`, name)))
 }
 
-// see opens a page, awaits the words and saves a screenshot.
-func (b *browser) see(page, picture string, words ...string) {
+// capture opens a page, waits until it shows all words, and saves a screenshot.
+func (b *browser) capture(page, picture string, words ...string) {
 	b.t.Helper()
 	b.open(page, words...)
 	b.screenshot(picture)

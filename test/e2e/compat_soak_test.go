@@ -16,11 +16,11 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// contents prints the identity and data of each object of a list.
+// contents is a kubectl output format that prints the name, UID and data of each object in a list.
 const contents = `jsonpath={range .items[*]}{.metadata.name} {.metadata.uid} {.data}{"\n"}{end}`
 
-// TestSoakCompatUpgrade opens the proxies, add-ons and leases of each release with the current
-// binary. `make compat` builds the releases and runs this test.
+// TestSoakCompatUpgrade creates proxies, add-ons and leases with each released binary, and checks that the
+// current binary takes them over unchanged. `make compat` builds the releases and runs this test.
 func TestSoakCompatUpgrade(t *testing.T) {
 	for _, release := range []string{"34f633d", "775fbc1"} {
 		t.Run(release, func(t *testing.T) { upgradeFrom(t, release) })
@@ -43,7 +43,8 @@ func upgradeFrom(t *testing.T, release string) {
 	s.program = program
 	s.start()
 	s.checkLeaseState(leases)
-	// The first edit resumes the release's workflow run, and the second one its successor.
+	// Edit twice. The first edit is handled by the workflow run that the released binary started, and the
+	// second by the run that follows it.
 	for _, value := range []string{"true", "false"} {
 		s.patchAndReconcile(objects[0], `{"spec":{"attributes":{"edited":"`+value+`"}}}`)
 		for _, addon := range objects[1:] {
@@ -54,7 +55,7 @@ func upgradeFrom(t *testing.T, release string) {
 		t.Errorf("the upgrade changed state (-before +after):\n%s", diff)
 	}
 
-	// Restoring the generated password requires the render that the release stored.
+	// Restoring the generated password requires the render that the released binary stored.
 	password := func() string {
 		return s.kubectl("get", "secret", "generated", "--ignore-not-found", "-o", "jsonpath={.data.password}")
 	}

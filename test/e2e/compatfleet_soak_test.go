@@ -16,7 +16,8 @@ import (
 	"example.com/fairlead/internal/gitops/gittest"
 )
 
-// TestSoakCompatUpgradeOfPoolsVMsAndGitSync covers the kinds that 775fbc1 introduced.
+// TestSoakCompatUpgradeOfPoolsVMsAndGitSync is the upgrade test for the features that release 775fbc1
+// introduced.
 func TestSoakCompatUpgradeOfPoolsVMsAndGitSync(t *testing.T) {
 	s := newStack(t)
 	cloud := s.useExternalEmulator()
@@ -39,7 +40,8 @@ func TestSoakCompatUpgradeOfPoolsVMsAndGitSync(t *testing.T) {
 
 	s.program = program
 	s.start()
-	// The first edit resumes the release's workflow run, and the second one its successor.
+	// Edit twice. The first edit is handled by the workflow run that the released binary started, and the
+	// second by the run that follows it.
 	for _, n := range []string{"2", "3"} {
 		s.patchAndReconcile("proxypool/managed", `{"spec":{"maxSurge":`+n+`}}`)
 		s.patchAndReconcile("proxypool/vendor", `{"spec":{"list":{"refreshInterval":"`+n+`h"}}}`)
@@ -57,7 +59,7 @@ func TestSoakCompatUpgradeOfPoolsVMsAndGitSync(t *testing.T) {
 		t.Errorf("the upgrade changed state (-before +after):\n%s", diff)
 	}
 
-	// The new binary still manages what the release created.
+	// The current binary still manages the objects that the released one created.
 	s.syncCommit(repo, map[string]string{"folder/rules.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: renamed}}\n"})
 	s.kubectl("wait", "--for=delete", "--timeout=2m", "configmap/rules")
 	s.kubectl("delete", "proxypools", "--all", "--timeout=3m")
@@ -67,8 +69,8 @@ func TestSoakCompatUpgradeOfPoolsVMsAndGitSync(t *testing.T) {
 	}
 }
 
-// useExternalEmulator gives the stack a Compute Engine project that outlives a restart, unlike
-// that of --gcp-emulator.
+// useExternalEmulator gives the stack a Compute Engine emulator that runs in the test process. Unlike the one
+// from --gcp-emulator, it keeps its VMs when the stack restarts.
 func (s *stack) useExternalEmulator() *gce.Emulator {
 	dir := s.t.TempDir()
 	cloud, err := gce.Start(dir)

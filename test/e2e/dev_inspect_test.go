@@ -30,7 +30,7 @@ func (s *stack) client() client.WithWatch {
 	return s.kube
 }
 
-// proxy reads a Proxy of namespace default. A missing one has no name.
+// proxy reads a Proxy in the default namespace. If it does not exist, the result has an empty name.
 func (s *stack) proxy(name string) *crawl.Proxy {
 	s.t.Helper()
 	var p crawl.Proxy

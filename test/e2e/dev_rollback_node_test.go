@@ -37,8 +37,8 @@ func TestNodeRollsBackACrashingUpgrade(t *testing.T) {
 	s.stop()
 }
 
-// findCrashInConsole goes from the add-on's page to the failing container: first after the rollback
-// has deleted its pod, and then after an upgrade that is not rolled back.
+// findCrashInConsole navigates from the add-on's page to the crashing container. It does so twice: after the
+// rollback has deleted the pod, and after an upgrade that is not rolled back.
 func findCrashInConsole(s *stack) {
 	b := newBrowser(s.t)
 	b.open(s.loginLink(), "crasher")

@@ -83,7 +83,8 @@ func TestKillAtAnyMoment(t *testing.T) {
 	s.checkLeaseState(before)
 }
 
-// killDuringCreation creates the Proxy "victim".
+// killDuringCreation creates the Proxy "victim", and kills and restarts the stack while its instance is being
+// created.
 func (s *stack) killDuringCreation() {
 	w := s.watchProxies()
 	s.createObject(`{apiVersion: crawl.example.com/v1alpha1, kind: Proxy, metadata: {name: victim, namespace: default},
@@ -94,7 +95,8 @@ func (s *stack) killDuringCreation() {
 	s.killAndRecover()
 }
 
-// killAndRecover expects the Proxy "victim" to have exactly one working instance after a restart.
+// killAndRecover kills and restarts the stack, and checks that the Proxy "victim" then has exactly one working
+// instance.
 func (s *stack) killAndRecover() {
 	s.t.Helper()
 	s.kill()
@@ -126,7 +128,7 @@ func TestProxyLifecycles(t *testing.T) {
 	deleteNamespaceWithProxies(t, s)
 	replaceLeasedProxy(t, s, 2*time.Minute)
 	followRemedies(t, s)
-	s.stop() // before the cleanup deletes instances that the worker would recreate
+	s.stop() // stop first, or the worker would recreate the instances that the cleanup deletes
 }
 
 func deleteNamespaceWithProxies(t *testing.T, s *stack) {

@@ -114,7 +114,8 @@ func TestSoakFleetOfAnotherClusterIsAdopted(t *testing.T) {
 	s.stop()
 }
 
-// The limit is shorter than the worker's polling interval, so only the API's signal can meet it.
+// The 12 s limit is shorter than the worker's polling interval, so the test passes only if the API signals the
+// release of the last lease.
 func TestSoakDrainEndsWithTheLastLease(t *testing.T) {
 	s := newStack(t)
 	s.start()
@@ -154,12 +155,12 @@ func TestSoakTemporalUIShowsTheHistory(t *testing.T) {
 	s.start()
 	s.kubectl("apply", "-f", s.example("proxy-process.yaml"))
 	s.kubectl("wait", "--for=condition=Ready", "proxy/demo", "--timeout=60s")
-	s.readHistory(t)
+	s.checkTemporalUI(t)
 }
 
-// readHistory opens the workflow list, and the run that created demo, in a browser. It saves screenshots to
-// $FAIRLEAD_SCREENSHOTS if that is set.
-func (s *stack) readHistory(t *testing.T) {
+// checkTemporalUI opens two pages of the Temporal UI in a browser: the workflow list, and the run that created
+// the Proxy "demo". It saves screenshots to $FAIRLEAD_SCREENSHOTS if that is set.
+func (s *stack) checkTemporalUI(t *testing.T) {
 	dir := os.Getenv("FAIRLEAD_SCREENSHOTS")
 	if dir == "" {
 		dir = t.TempDir()
@@ -172,7 +173,7 @@ func (s *stack) readHistory(t *testing.T) {
 	id := "proxy/default/demo/" + uid
 	page := s.ui + "/namespaces/default/workflows"
 	b := newBrowser(t)
-	b.see(page, filepath.Join(dir, "workflows.png"), id)
-	b.see(page+"/"+url.PathEscape(id)+"/"+s.firstRun(uid)+"/history", filepath.Join(dir, "history.png"),
+	b.capture(page, filepath.Join(dir, "workflows.png"), id)
+	b.capture(page+"/"+url.PathEscape(id)+"/"+s.firstRun(uid)+"/history", filepath.Join(dir, "history.png"),
 		wire.ActivityClaim, wire.ActivityPublish, wire.ActivityCreate, "Continued As New")
 }

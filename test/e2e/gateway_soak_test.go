@@ -88,7 +88,7 @@ func TestSoakKilledGatewayReleasesItsCapacity(t *testing.T) {
 	t.Cleanup(func() { _ = gateway.Wait() }) // It reports the kill.
 	awaitStatus(t, "http://"+proxy.Host, http.StatusBadRequest)
 
-	// Responses that never end fill the proxy.
+	// Responses that never end use up the proxy's capacity.
 	site := s.serveSites(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_ = http.NewResponseController(w).Flush()
 		<-r.Context().Done()

@@ -57,7 +57,8 @@ func (s *stack) serveSites(h http.Handler) (urls []string) {
 	return urls
 }
 
-// gatewayURL reads the address from the banner, since another stack may have the default port.
+// gatewayURL returns the gateway's URL with credentials for user. It reads the address from the banner, because
+// another stack may have taken the default port.
 func (s *stack) gatewayURL(user string) *url.URL {
 	banner := regexp.MustCompile(`gateway +http://(\S+)`).FindStringSubmatch(s.out.String())
 	token, err := os.ReadFile(filepath.Join(s.dir, "operator.token"))
@@ -67,7 +68,8 @@ func (s *stack) gatewayURL(user string) *url.URL {
 	return &url.URL{Scheme: "http", Host: banner[1], User: url.UserPassword(user, strings.TrimSpace(string(token)))}
 }
 
-// crawl runs a client with only the proxy variables set, and returns the words that it prints.
+// crawl runs a client through the gateway, with little more than the proxy variables in its environment. It
+// returns the client's output, split at white space.
 func (s *stack) crawl(user, program string, args ...string) []string {
 	proxy := s.gatewayURL(user).String()
 	var stderr strings.Builder
@@ -118,7 +120,7 @@ func (s *stack) browseThrough(proxy *url.URL, sites []string) (pages []string) {
 	if err != nil {
 		s.t.Fatalf("start Chromium: %v", err)
 	}
-	for _, site := range slices.Backward(sites) { // HTTPS first, so that the challenge is to a CONNECT
+	for _, site := range slices.Backward(sites) { // HTTPS first, so that a CONNECT request gets the authentication challenge
 		var text string
 		if err = chromedp.Do(ctx, chromedp.Navigate(site)); err == nil {
 			text, err = chromedp.Run(ctx, chromedp.Text("body"))

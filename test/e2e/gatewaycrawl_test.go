@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// crawlSize scales the crawls. All proxies but one must be enough for the pages.
+// crawlSize scales the crawls. One proxy may be banned, so (proxies-1)*pagesPerAddress must be at least pages.
 type crawlSize struct{ proxies, pages, pagesPerAddress int }
 
 func TestRealCrawlsFinish(t *testing.T) {
@@ -65,8 +65,8 @@ func checkRealCrawls(t *testing.T, size crawlSize) {
 	s.managePoolsInConsole(b, size.proxies)
 }
 
-// startCrawlStack starts a stack that trusts w and has a ban rule for blockPageHost, with a
-// pool named demo that has the default capacity.
+// startCrawlStack starts a stack that trusts the certificate of w and has a ban rule for blockPageHost. It also
+// creates the pool "demo", whose proxies have the default maxLeases.
 func startCrawlStack(t *testing.T, w *web, proxies int) *stack {
 	dir := t.TempDir()
 	write(t, dir, map[string]string{"targets.yaml": `targets:

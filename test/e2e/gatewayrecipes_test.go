@@ -31,9 +31,10 @@ func recipe(t *testing.T, text string) string {
 	return ""
 }
 
-// scrapyProject is the user's side of a crawl.
+// scrapyProject is the Scrapy configuration that a user would write.
 type scrapyProject struct {
-	// proxy is $PROXY in the documented command, and settings are added to settings.py.
+	// proxy is the value of $PROXY in the documented command. settings is Python code that is appended to the
+	// project's settings.
 	proxy, settings string
 }
 

@@ -17,15 +17,16 @@ import (
 	"k8s.io/client-go/util/cert"
 )
 
-// web serves HTTPS sites on the loopback addresses 127.0.21.1 to 127.0.21.254. The gateway
-// tracks bans per host, so each scenario takes its own.
+// web serves HTTPS sites on the loopback addresses 127.0.21.1 to 127.0.21.254. The gateway tracks bans per
+// host, so each scenario uses its own address.
 type web struct {
 	certificate tls.Certificate
 	caFile      string
 	used        int
 }
 
-// blockPageHost is the one host of a web that is known in advance, for the targets file.
+// blockPageHost is the host of the site that serves block pages. It is fixed because the targets file must name
+// it before the site starts.
 const blockPageHost = "127.0.21.254"
 
 func newWeb(t *testing.T) *web {
@@ -47,7 +48,7 @@ func newWeb(t *testing.T) *web {
 	return &web{certificate: certificate, caFile: filepath.Join(dir, "ca.crt")}
 }
 
-// serve returns the URL of h on a new host.
+// serve serves h on the next unused host and returns its URL.
 func (w *web) serve(t *testing.T, h http.Handler) string {
 	w.used++
 	return w.serveOn(t, fmt.Sprint("127.0.21.", w.used), h)
@@ -74,7 +75,7 @@ type shop struct {
 	limit int
 	// banned is an address that is refused from the start.
 	banned string
-	// blockPage refuses with status 200 instead of 403.
+	// blockPage makes the site refuse with status 200 and an "Access denied" page, instead of 403.
 	blockPage bool
 
 	mu       sync.Mutex

@@ -129,7 +129,8 @@ func TestSoakGitea(t *testing.T) {
 	workflowFollowsGitSync(t, s)
 }
 
-// workflowFollowsGitSync checks that a terminated workflow restarts, and ends with its object.
+// workflowFollowsGitSync checks that a GitSync's workflow is restarted after it is terminated, and completes
+// when the GitSync is deleted.
 func workflowFollowsGitSync(t *testing.T, s *stack) {
 	temporal := s.temporal()
 	id := "gitsync/gitea/" + s.kubectl("get", "gitsync", "gitea", "-o", "jsonpath={.metadata.uid}")

@@ -33,8 +33,9 @@ func (s *stack) createObject(format string, args ...any) {
 	}
 }
 
-// pushPredecessorDefinitions pushes two definitions of the engine that Fairlead replaces, with
-// only the chart URL changed. Umami's ConfigMap already exists, and differs.
+// pushPredecessorDefinitions pushes two add-on definitions written for the add-on engine that Fairlead
+// replaces, with only the chart URL changed. It first creates Umami's ConfigMap with different content, so that
+// add-on has to adopt it.
 func pushPredecessorDefinitions(t *testing.T, s *stack, repo *gittest.Repo) {
 	archive := rendertest.Pack(t, "longhorn", map[string]string{
 		"Chart.yaml":             "{apiVersion: v2, name: longhorn, version: 1.10.2}",
@@ -93,7 +94,8 @@ func editFromTheCommandLine(t *testing.T, s *stack, repo *gittest.Repo) {
 	prints("committed the removal", "uninstall", "umami", "--keep-objects", "--yes")
 }
 
-// pollsAddNoHistory waits for a run that has polled git, and checks that this recorded nothing.
+// pollsAddNoHistory waits until an idle GitSync workflow has polled git several times, and checks that the
+// polls added no history events.
 func pollsAddNoHistory(t *testing.T, s *stack) {
 	var g addons.GitSync
 	if err := s.client().Get(t.Context(), client.ObjectKey{Name: "local"}, &g); err != nil {

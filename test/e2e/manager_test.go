@@ -35,7 +35,7 @@ func TestOnlyTheNamespacesThatWereNamedAreLookedAt(t *testing.T) {
 	live := localtest.Client(t, config)
 	started := map[string]func() bool{}
 	var names []string
-	for _, which := range []string{"theirs", "ours"} { // ours is last, so theirs would have started before it
+	for _, which := range []string{"theirs", "ours"} { // "theirs" is created first, so its workflow would be the first to start
 		ns := localtest.Namespace(t, live, which)
 		p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "p"}, Spec: crawl.ProxySpec{Provider: "local"}}
 		if err := live.Create(t.Context(), p); err != nil {

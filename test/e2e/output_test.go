@@ -15,7 +15,7 @@ type output struct {
 	mu    sync.Mutex
 	text  bytes.Buffer
 	once  sync.Once
-	ready chan struct{} // closed by the last line of the banner of `fairlead dev`
+	ready chan struct{} // closed once `fairlead dev` has printed the last line of its banner
 }
 
 func (o *output) Write(p []byte) (int, error) {

@@ -30,7 +30,8 @@ func (s *stack) checkPoolEdit() {
 	}
 }
 
-// checkPoolBulkImport imports a list that is long enough for its workflows to be deferred.
+// checkPoolBulkImport imports a list that is long enough to count as a bulk import, in which the members'
+// workflows start later.
 func (s *stack) checkPoolBulkImport() {
 	address, list := s.members("demo", "{.status.ip}:{.status.port}")[0], "password:dead:127.0.0.1:1\n"
 	for i := range 33 {
@@ -80,7 +81,8 @@ func (s *stack) checkPoolAutoscale() {
 	s.awaitPool("auto", "Ready ready=0 updated=0 draining=0")
 }
 
-// awaitRun waits for one run of a workflow type whose summaries contain all of parts.
+// awaitRun waits for a run of workflowType whose history summaries, as shown in the Temporal UI, contain all of
+// parts.
 func (s *stack) awaitRun(workflowType string, parts ...string) {
 	temporal := s.temporal()
 	eventually.Sees(s.t, fmt.Sprintf("one run says %q", parts), poolTimeout, func() (bool, string) {
@@ -88,12 +90,12 @@ func (s *stack) awaitRun(workflowType string, parts ...string) {
 		var all string
 		for _, run := range runs.GetExecutions() {
 			h, _ := historytest.Read(s.t.Context(), temporal, run.GetExecution().GetWorkflowId(), run.GetExecution().GetRunId())
-			story := strings.Join(historytest.Summaries(h), "\n")
-			if !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(story, part) }) {
-				s.t.Log("summaries of the run:\n" + story)
+			summaries := strings.Join(historytest.Summaries(h), "\n")
+			if !slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(summaries, part) }) {
+				s.t.Log("summaries of the run:\n" + summaries)
 				return true, ""
 			}
-			all += story + "\n\n"
+			all += summaries + "\n\n"
 		}
 		return false, fmt.Sprint(all, err)
 	})

@@ -7,7 +7,8 @@ import (
 	"testing"
 )
 
-// relay forwards TCP connections until cut closes them and the listener.
+// relay forwards TCP connections to a target. Its cut method closes the listener and all connections, to
+// simulate an outage.
 type relay struct {
 	net.Listener
 	mu     sync.Mutex

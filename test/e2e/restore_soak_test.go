@@ -41,7 +41,8 @@ func TestSoakRestore(t *testing.T) {
 	w.export(old, "histories", "-n", "fairlead-system", "secrets", "--field-selector", "metadata.name!=addon-sets-key")
 	old.stop()
 
-	// In the first order, the GitSync creates the Addon, so its copy cannot be restored.
+	// "owners first" has no step "addons": the restored GitSync creates the Addon, so the exported Addon cannot
+	// be restored.
 	for name, order := range map[string]string{
 		"owners first":              "values gitsync pools proxies logins histories key app staging id",
 		"members first with status": "logins proxies status addons status staging pools gitsync histories key values app id",
@@ -61,7 +62,8 @@ func (w *site) run(s *stack, script string) {
 	}
 }
 
-// restoreInOrder starts on a copy of the old lease store, and lets the worker act after each step.
+// restoreInOrder restores the installation into a new cluster with kubectl, in the order of steps, and lets the
+// worker react after each step. The cluster starts with a copy of the old lease store.
 func (w *site) restoreInOrder(t *testing.T, old *stack, steps []string) {
 	s := w.newCluster(t)
 	s.start() // creates the state directory
@@ -79,7 +81,7 @@ func (w *site) restoreInOrder(t *testing.T, old *stack, steps []string) {
 		case "staging":
 			w.checkWrongCluster(s)
 		case "sweeps":
-			time.Sleep(15 * time.Second) // nothing marks the deletion that must not happen
+			time.Sleep(15 * time.Second) // give the sweeps time to delete an instance wrongly; there is no event to wait for
 		default:
 			s.kubectl("apply", "-f", filepath.Join(w.dir, step+".json"))
 			awaitReaction(s, step)
@@ -92,7 +94,8 @@ func (w *site) restoreInOrder(t *testing.T, old *stack, steps []string) {
 	}
 }
 
-// awaitReaction waits until the worker, and the garbage collector, have acted on the objects.
+// awaitReaction waits until the worker and the garbage collector have acted on the objects that a step
+// restored.
 func awaitReaction(s *stack, step string) {
 	query := map[string][]string{
 		"gitsync": {"addons", "{.status.phase}"}, "addons": {"addons", "{.status.phase}"}, "pools": {"proxypools", "{.status.selector}"},
@@ -113,7 +116,8 @@ func awaitReaction(s *stack, step string) {
 	})
 }
 
-// restoreStatuses ignores failures, as Velero does: an object may be gone, or have a newer status.
+// restoreStatuses patches the exported statuses back onto the objects. Like Velero, it ignores individual
+// failures: an object may be gone, or have a newer status.
 func (w *site) restoreStatuses(s *stack, name string) {
 	data, _ := os.ReadFile(filepath.Join(w.dir, name+".json"))
 	var list unstructured.UnstructuredList
@@ -132,7 +136,8 @@ func (w *site) restoreStatuses(s *stack, name string) {
 	}
 }
 
-// checkWrongCluster verifies that the Managed proxies name the original cluster and are not leased.
+// checkWrongCluster verifies that the Managed proxies wait with reason WrongCluster, name the original
+// cluster's ID in their message, and cannot be leased.
 func (w *site) checkWrongCluster(s *stack) {
 	eventually.Sees(s.t, "4 Proxies wait in WrongCluster", restoreTimeout, func() (bool, string) {
 		var list crawl.ProxyList
@@ -211,7 +216,7 @@ func (w *site) copyToStaging(t *testing.T) {
 		t.Error("the plan does not announce the install")
 	}
 	original := w.clusterID
-	w.clusterID = "" // the Proxies are their own origin
+	w.clusterID = "" // tells settled that these Proxies have new instances, not restored ones
 	defer func() { w.clusterID = original }()
 	if got := w.settled(s); got.Password != w.state.Password || len(got.Processes) != 2*len(w.state.Processes) {
 		t.Errorf("the copy is %+v, want the same password and instances of its own", got)

@@ -12,17 +12,17 @@ func TestBackupAndRestoreAsPrinted(t *testing.T) {
 	if out := w.runDocumented(old, "fairlead backup"); !strings.Contains(out, "holds secrets") || strings.Contains(out, "warning") {
 		t.Errorf("the backup printed %s", out)
 	}
-	w.refuses(old, "fairlead backup fairlead.backup", "pass --force")
-	w.prints(old, "FAIRLEAD_TOKEN_FILE=missing fairlead backup partial", "cooldowns: not saved")
-	w.prints(old, "fairlead restore --yes fairlead.backup", "No objects were created")
+	w.wantFailure(old, "fairlead backup fairlead.backup", "pass --force")
+	w.wantOutput(old, "FAIRLEAD_TOKEN_FILE=missing fairlead backup partial", "cooldowns: not saved")
+	w.wantOutput(old, "fairlead restore --yes fairlead.backup", "No objects were created")
 	old.stop()
 
 	s := w.newCluster(t)
 	s.start()
-	w.refuses(s, "head -c -1 fairlead.backup > cut; fairlead restore --yes cut", "truncated or damaged")
-	w.refuses(s, "fairlead restore fairlead.backup", "pass --yes")
+	w.wantFailure(s, "head -c -1 fairlead.backup > cut; fairlead restore --yes cut", "truncated or damaged")
+	w.wantFailure(s, "fairlead restore fairlead.backup", "pass --yes")
 	s.createObject(`{apiVersion: v1, kind: Secret, metadata: {namespace: default, name: gcp-demo-login}, stringData: {password: other}}`)
-	w.refuses(s, "fairlead restore --yes fairlead.backup", "Secret default/gcp-demo-login differs from the backup in data.password")
+	w.wantFailure(s, "fairlead restore --yes fairlead.backup", "Secret default/gcp-demo-login differs from the backup in data.password")
 	s.kubectl("delete", "secret", "gcp-demo-login")
 	if out := s.kubectl("get", "proxies,addons", "-o", "name") + s.kubectl("get", "namespace", "kube-system", "-o", "jsonpath={.metadata.annotations}"); out != "" {
 		t.Fatalf("a refused restore wrote %s", out)
@@ -30,9 +30,9 @@ func TestBackupAndRestoreAsPrinted(t *testing.T) {
 
 	s.kubectl("apply", "-f", filepath.Join(w.dir, "app.json"))
 	const dryRun = "fairlead restore --dry-run fairlead.backup"
-	w.prints(s, "echo a-stale-token-of-the-old-installation > stale; FAIRLEAD_TOKEN_FILE=stale "+dryRun, "the cooldowns cannot be restored")
+	w.wantOutput(s, "echo a-stale-token-of-the-old-installation > stale; FAIRLEAD_TOKEN_FILE=stale "+dryRun, "the cooldowns cannot be restored")
 	s.kubectl("patch", "-n", "db", "secret/password", "-p", `{"stringData":{"password":"new"}}`)
-	w.prints(s, dryRun, "Secret db/password of Addon db differs from the backup in data.password")
+	w.wantOutput(s, dryRun, "Secret db/password of Addon db differs from the backup in data.password")
 	s.kubectl("delete", "-n", "db", "secret/password") // the documented remedy
 	if out := w.runDocumented(s, "--dry-run"); !strings.Contains(out, "Restored cooldowns for 1 proxy.") || strings.Contains(out, "warning") {
 		t.Errorf("the restore printed %s", out)
@@ -41,8 +41,8 @@ func TestBackupAndRestoreAsPrinted(t *testing.T) {
 	w.checkRestored(s)
 }
 
-// prints runs a command that must succeed and print text.
-func (w *site) prints(s *stack, script, text string) {
+// wantOutput runs a command that must succeed and print text.
+func (w *site) wantOutput(s *stack, script, text string) {
 	s.t.Helper()
 	if out, err := w.shell(s, script).CombinedOutput(); err != nil || !strings.Contains(string(out), text) {
 		s.t.Errorf("%s: %v\n%s\nwant success with %q", script, err, out, text)

@@ -38,7 +38,7 @@ const (
 	sessionRequest = `{"selector":{"pool":"demo"},"session":"cart"}`
 )
 
-// site is what outlives a cluster: the instances, the repositories and the backups.
+// site holds everything that survives the loss of a cluster: the instances, the repositories and the backups.
 type site struct {
 	t *testing.T
 	// dir is the operator's working directory, and holds the process instances.
@@ -51,17 +51,17 @@ type site struct {
 	sessionProxy string
 }
 
-// installation is what a restore must not change.
+// installation is the state that a restore must not change.
 type installation struct {
-	// Proxies has the address and the ledger of each Proxy.
+	// Proxies maps each Proxy's name to its address and status.instances.
 	Proxies        map[string]string
 	Processes, VMs []string
 	Password       string
 	Revisions      int
 }
 
-// newSite returns a running installation with a managed pool, a list pool, a VM with a ban, and a
-// chart from git that has a random password and an install hook.
+// newSite returns a site and its running stack. The stack has a managed pool, a list pool, a VM that a target
+// has banned, and an add-on from git whose chart has a random password and an install hook.
 func newSite(t *testing.T) (*site, *stack) {
 	w := &site{t: t, dir: t.TempDir()}
 	var err error
@@ -114,8 +114,8 @@ valuesFrom: [{configMapRef: {name: db-values}}]
 `, charts.URL)}).Remote
 }
 
-// newCluster returns a stack that has not started, with an empty cluster and an empty Temporal
-// namespace. It would delete an orphan within seconds.
+// newCluster returns a stack that has not started, with an empty cluster and an empty Temporal namespace. Its
+// sweeps delete orphaned instances within seconds, which exposes a restore that loses track of one.
 func (w *site) newCluster(t *testing.T) *stack {
 	s := newStack(t)
 	temporal, namespace := localtest.Temporal(t)
@@ -132,7 +132,7 @@ func (w *site) write(name string, data []byte) string {
 	return path
 }
 
-// export saves objects as NAME.json. It removes only the resourceVersion, as every tool must.
+// export saves objects as NAME.json. It removes only the resourceVersion, which any backup tool has to remove.
 func (w *site) export(s *stack, name string, args ...string) {
 	lines := strings.Split(s.kubectl(append([]string{"get", "-o", "json"}, args...)...), "\n")
 	lines = slices.DeleteFunc(lines, func(line string) bool {
@@ -172,7 +172,8 @@ func (w *site) settled(s *stack) installation {
 	return state
 }
 
-// instances includes process IDs and the number of inserts, so a replacement changes the result.
+// instances lists the proxy processes and the cloud resources. The result includes process IDs and the number
+// of VM inserts, so it changes if an instance is replaced.
 func (w *site) instances() (processes, vms []string) {
 	return (&stack{t: w.t, dir: w.dir}).processes(), append(w.cloud.Resources(), fmt.Sprint("inserts: ", w.cloud.Calls()["instances.insert"]))
 }
@@ -213,7 +214,8 @@ func (w *site) shell(s *stack, script string) *exec.Cmd {
 	return cmd
 }
 
-// runDocumented runs the first code block of docs/backup.md that contains text, and answers y.
+// runDocumented runs the first code block of docs/backup.md that contains text, and answers its prompt with
+// "y".
 func (w *site) runDocumented(s *stack, text string) string {
 	s.t.Helper()
 	page, _ := os.ReadFile("docs/backup.md")
@@ -231,7 +233,7 @@ func (w *site) runDocumented(s *stack, text string) string {
 	return string(out)
 }
 
-// terminalWith returns a terminal on which input was typed.
+// terminalWith returns a pseudoterminal from which input can be read, as if a user had typed it.
 func terminalWith(t *testing.T, input string) *os.File {
 	t.Helper()
 	open := func(path string) *os.File {
@@ -254,8 +256,8 @@ func terminalWith(t *testing.T, input string) *os.File {
 	return terminal
 }
 
-// refuses runs a command that must fail with text.
-func (w *site) refuses(s *stack, script, text string) {
+// wantFailure runs a command that must fail with text.
+func (w *site) wantFailure(s *stack, script, text string) {
 	s.t.Helper()
 	if out, err := w.shell(s, script).CombinedOutput(); err == nil || !strings.Contains(string(out), text) {
 		s.t.Errorf("%s: %v\n%s\nwant a failure with %q", script, err, out, text)

@@ -26,7 +26,7 @@ func TestPartsWaitForWhatTheyNeed(t *testing.T) {
 			dependencies := []struct{ name, listen, target string }{
 				{"Temporal", free[1], temporal}, {"the Kubernetes API", free[0], server.Host},
 			}
-			if name == "worker" { // it starts probing before Temporal is available
+			if name == "worker" { // the worker waits for Kubernetes first, so that it can probe without Temporal
 				slices.Reverse(dependencies)
 			}
 			for _, d := range dependencies {

@@ -43,8 +43,8 @@ func (s *stack) hostOf(site string) string {
 	return u.Hostname()
 }
 
-// checkStatistics compares `fairlead sites` and the access log with the site's log. A crawl
-// without interception has one tunnel per request, and no visible requests.
+// checkStatistics compares `fairlead sites` and the access log with the site's own counts. Without interception
+// the gateway cannot see responses, so it counts each request as one tunnel and none as refused.
 func (s *stack) checkStatistics(host string, site *shop, intercepted bool) {
 	want := site.log()
 	for address, n := range want {
@@ -90,7 +90,7 @@ func (s *stack) accessLog(host string) map[string]served {
 	return log
 }
 
-// findBannedProxy goes from the overview to the proxy that site has banned.
+// findBannedProxy navigates in the console from the overview to the proxy that site has banned.
 func (s *stack) findBannedProxy(b *browser, host string, site *shop) {
 	name := s.members("demo", "{.metadata.name}")[slices.Index(s.members("demo", "{.status.ip}"), site.banned)]
 	b.open(s.loginLink(), "Proxies that need attention", name, "Banned: ", "Success rate")
@@ -122,7 +122,7 @@ func (s *stack) findBannedProxy(b *browser, host string, site *shop) {
 	}
 }
 
-// managePoolsInConsole scales the pool demo, and imports its proxies as a vendor's.
+// managePoolsInConsole scales the pool "demo", and imports its proxies as if they were a vendor's list.
 func (s *stack) managePoolsInConsole(b *browser, proxies int) {
 	b.open(s.http+"/pools/default/demo", "Requests and tunnels", "Scale the pool")
 	b.checkLayout("pool-traffic")

@@ -26,7 +26,7 @@ func TestSoakNodeKVMExampleSurvivesAHostReboot(t *testing.T) {
 		t.Errorf("incarnation %s runs after the reboot, want %s", got, before)
 	}
 
-	for _, want := range []int{4, 0} { // the definition, two volumes and the NVRAM
+	for _, want := range []int{4, 0} { // 4 files before the deletion: the domain definition, two volumes and the NVRAM
 		var files []string
 		for _, dir := range []string{"etc/qemu", "lib/images", "lib/qemu/nvram"} {
 			matches, _ := filepath.Glob(filepath.Join(s.dir, "kvm", dir, "proxy-*"))

@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// runGCPExample requires a stack with --gcp-emulator.
+// runGCPExample creates, replaces and deletes the example VM. The stack must run with --gcp-emulator.
 func runGCPExample(t *testing.T, s *stack) {
 	builders := provider.NamesOnly(process.Type, kubernetes.Type)
 	builders[gcp.Type] = gcp.Builder(s.kubectl("get", "namespace", "kube-system", "--output=jsonpath={.metadata.uid}"))

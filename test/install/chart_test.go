@@ -60,7 +60,8 @@ func TestChartRejectsInvalidValues(t *testing.T) {
 	}
 }
 
-// deploy/rbac/role.yaml is generated from markers in the code, while the chart's roles are not.
+// deploy/rbac/role.yaml is generated from markers in the code, but the chart's roles are not, so they can fall
+// behind.
 func TestChartGrantsEveryDeclaredPermission(t *testing.T) {
 	t.Parallel()
 	granted := permissions(t, render(t))

@@ -62,7 +62,7 @@ func TestNodeHelmInstallAndUpgrade(t *testing.T) {
 	r.checkPermissions()
 }
 
-// release is the chart in namespace egress of the one-node cluster.
+// release is a Helm release of the chart, in the namespace "egress" of the single-node cluster.
 type release struct {
 	t          *testing.T
 	kubeconfig string
@@ -98,8 +98,8 @@ func newRelease(t *testing.T) *release {
 	return r
 }
 
-// temporalImage stands in for the official image, whose entrypoint is also the CLI. It includes
-// the dynamic loader, which a position-independent build of the CLI needs.
+// temporalImage builds a substitute for Temporal's official image, with the Temporal CLI as its entrypoint too.
+// It includes the dynamic loader, which a position-independent build of the CLI needs.
 func temporalImage(t *testing.T) string {
 	loaders, err := filepath.Glob("/lib*/ld-linux-*")
 	check(t, err)

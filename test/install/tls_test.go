@@ -32,10 +32,10 @@ func TestAPIRequiresDiscoveryTokenAndReloadsItsCertificate(t *testing.T) {
 	awaitOK(t, renewed.client(), api.readyURL)
 }
 
-// certificate is self-signed, and valid for both servers and clients.
+// certificate is a self-signed certificate that is valid for both servers and clients.
 type certificate struct {
 	dir string
-	// config presents the certificate and requires it of the peer.
+	// config presents this certificate, and requires the peer to present the same one.
 	config *tls.Config
 }
 
