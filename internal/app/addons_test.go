@@ -29,7 +29,7 @@ func TestAnInstallationWithoutWhatAddOnsNeedIsToldTheRemedy(t *testing.T) {
 	}
 	namespace := localtest.Namespace(t, live, "system")
 	if err := checkSystemNamespace(t.Context(), live, namespace); err != nil {
-		t.Errorf("a namespace that is there: %v", err)
+		t.Errorf("an existing namespace: %v", err)
 	}
 
 	s := addonSettings{system: namespace}
@@ -88,7 +88,7 @@ func TestTheCacheIsOfOneProcess(t *testing.T) {
 	}
 	again, err := lockCache(dir)
 	if err != nil {
-		t.Fatalf("after the first has ended: %v", err)
+		t.Fatalf("lock after the first was released: %v", err)
 	}
 	if err := again.Close(); err != nil {
 		t.Error(err)
@@ -98,6 +98,6 @@ func TestTheCacheIsOfOneProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := lockCache(file); err == nil {
-		t.Error("a file is locked as a directory")
+		t.Error("lockCache accepted a regular file")
 	}
 }

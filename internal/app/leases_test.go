@@ -13,8 +13,8 @@ import (
 
 func TestLeaseFlagsSayWhatIsWrong(t *testing.T) {
 	dir := t.TempDir()
-	dsn, odd := filepath.Join(dir, "postgres"), filepath.Join(dir, "odd")
-	for path, text := range map[string]string{dsn: "host=127.0.0.1 dbname=fairlead password=c4nary\n", odd: "postgres://%zz:c4nary@"} {
+	dsn, invalidDSN := filepath.Join(dir, "postgres"), filepath.Join(dir, "odd")
+	for path, text := range map[string]string{dsn: "host=127.0.0.1 dbname=fairlead password=c4nary\n", invalidDSN: "postgres://%zz:c4nary@"} {
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}
@@ -31,12 +31,12 @@ func TestLeaseFlagsSayWhatIsWrong(t *testing.T) {
 		"a URL without a scheme":           {leaseSettings{postgresFile: dsn, advertiseURL: "10.0.0.7:8090"}, `--advertise-url is "10.0.0.7:8090"`},
 		"a URL with an unsupported scheme": {leaseSettings{postgresFile: dsn, advertiseURL: "tcp://10.0.0.7:8090"}, "--advertise-url"},
 		"a file that is missing":           {leaseSettings{postgresFile: filepath.Join(dir, "none"), advertiseURL: "http://10.0.0.7:8090"}, "--leases-postgres"},
-		"an invalid connection string":     {leaseSettings{postgresFile: odd, advertiseURL: "http://10.0.0.7:8090"}, "--leases-postgres " + odd},
+		"an invalid connection string":     {leaseSettings{postgresFile: invalidDSN, advertiseURL: "http://10.0.0.7:8090"}, "--leases-postgres " + invalidDSN},
 	} {
 		t.Run(name, func(t *testing.T) {
-			place, err := tt.settings.openStore(slog.New(slog.DiscardHandler))
+			store, err := tt.settings.openStore(slog.New(slog.DiscardHandler))
 			switch {
-			case tt.wantErr == "" && (err != nil || place == nil):
+			case tt.wantErr == "" && (err != nil || store == nil):
 				t.Errorf("%v", err)
 			case tt.wantErr != "" && (err == nil || !strings.Contains(err.Error(), tt.wantErr)):
 				t.Errorf("got %v, want an error with %q", err, tt.wantErr)

@@ -11,17 +11,17 @@ import (
 
 func TestACommandUnderALeaseGivesItsCode(t *testing.T) {
 	for name, test := range map[string]struct {
-		err  error
-		code int
-		says string
+		err    error
+		code   int
+		output string
 	}{
 		"the command's own": {fmt.Errorf("exec: %w", &leasecli.Ended{Code: 42}), 42, ""},
 		"anything else":     {errors.New("no proxy"), 1, "fairlead: no proxy\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			var says strings.Builder
-			if code := reportError(&says, test.err); code != test.code || says.String() != test.says {
-				t.Errorf("code %d, %q", code, says.String())
+			var output strings.Builder
+			if code := reportError(&output, test.err); code != test.code || output.String() != test.output {
+				t.Errorf("code %d, %q", code, output.String())
 			}
 		})
 	}

@@ -11,7 +11,7 @@ import (
 func TestBadTargetHidesNoProxyAndMovesNoSession(t *testing.T) {
 	for name, refusal := range map[string]string{"close": "", "407": page(407, ""), "502": page(502, "")} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			w := newTestEnv(t)
 			for _, name := range []string{"a", "b"} {
 				w.add(name, serveRaw(t, func(r rawRequest) string {
 					if !strings.HasPrefix(r.head, "CONNECT bad.test") {
@@ -36,7 +36,7 @@ func TestBadTargetHidesNoProxyAndMovesNoSession(t *testing.T) {
 }
 
 func TestUnresolvableProxyIsNotBlamed(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.add("a", "http://bad..name:1", 10) // the resolver rejects it without a query
 	w.expect(anyProxy, shop, "502 upstream_failed", "502 upstream_failed")
 }
@@ -44,7 +44,7 @@ func TestUnresolvableProxyIsNotBlamed(t *testing.T) {
 func TestHungProxyIsPassedOver(t *testing.T) {
 	for _, method := range []string{http.MethodGet, http.MethodConnect} {
 		t.Run(method, func(t *testing.T) {
-			w := newWorld(t, func(o *Options) { o.IdleTimeout = 12 * time.Second })
+			w := newTestEnv(t, func(o *Options) { o.IdleTimeout = 12 * time.Second })
 			w.add("a", serveRaw(t, always("")), 10)
 			w.stub("b", 10)
 			target := map[string]string{http.MethodGet: shop, http.MethodConnect: "shop.example:443"}[method]
@@ -58,7 +58,7 @@ func TestHungProxyIsPassedOver(t *testing.T) {
 }
 
 func TestSlowResponseSurvivesItsHedge(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.IdleTimeout = 15 * time.Second })
+	w := newTestEnv(t, func(o *Options) { o.IdleTimeout = 15 * time.Second })
 	hedged := make(chan struct{})
 	w.add("a", serveRaw(t, func(rawRequest) string { <-hedged; return page(200, "a") }), 10)
 	w.add("b", serveRaw(t, func(rawRequest) string { close(hedged); return "" }), 10)
@@ -66,7 +66,7 @@ func TestSlowResponseSurvivesItsHedge(t *testing.T) {
 }
 
 func TestVendorHeadersAndReasonsPass(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.add("a", serveRaw(t, func(r rawRequest) string {
 		if !strings.Contains(r.head, "\r\nX-Vendor-Country: de\r\n") {
 			return "HTTP/1.1 402 Traffic limit reached\r\nX-Vendor-Error: plan used up\r\n\r\ntop up your account"

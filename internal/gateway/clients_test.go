@@ -16,7 +16,7 @@ import (
 )
 
 func TestMessagesPassAsSent(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.add("a", serveRaw(t, func(r rawRequest) string {
 		return strings.Replace(page(200, r.head), "\r\n", "\r\nset-cookie: a=\x01b\r\nbroken line\r\n", 1)
 	}), 10)
@@ -34,7 +34,7 @@ func TestMessagesPassAsSent(t *testing.T) {
 }
 
 func TestCutBodyNeverLooksComplete(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.add("a", serveRaw(t, func(r rawRequest) string {
 		_, _ = io.WriteString(r.conn, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\npart\r\n")
 		_ = r.conn.Close()
@@ -49,7 +49,7 @@ func TestCutBodyNeverLooksComplete(t *testing.T) {
 }
 
 func TestConnectionClosedByTheProxyIsReplaced(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.add("a", serveRaw(t, func(r rawRequest) string {
 		_, _ = io.WriteString(r.conn, page(200, "a"))
 		_ = r.conn.Close()
@@ -59,7 +59,7 @@ func TestConnectionClosedByTheProxyIsReplaced(t *testing.T) {
 }
 
 func TestSOCKSClientsLogIn(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.add("a", tunnelTo(t, serve(t, echo).Listener.Addr().String(), "127.0.0.1", new(atomic.Int32)), 10)
 	for login, works := range map[string]bool{"name=a:crawler-token@": true, "name=b:crawler-token@": false, "any:wrong@": false, "": false} {
 		out, _ := exec.CommandContext(t.Context(), "curl", "-sS", "--noproxy", "", "-x", "socks5h://"+login+w.address, "-d", "hello", shop).CombinedOutput()
@@ -70,7 +70,7 @@ func TestSOCKSClientsLogIn(t *testing.T) {
 }
 
 func TestWebSocketUpgradesWithoutConnect(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	target := serveRaw(t, func(r rawRequest) string {
 		if strings.Contains(r.head, "Upgrade: websocket") {
 			return "HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n"
@@ -88,7 +88,7 @@ func TestWebSocketUpgradesWithoutConnect(t *testing.T) {
 func TestListenerServesTLS(t *testing.T) {
 	identity := httptest.NewTLSServer(nil)
 	t.Cleanup(identity.Close)
-	w := newWorld(t, func(o *Options) { o.TLS = &tls.Config{Certificates: identity.TLS.Certificates} })
+	w := newTestEnv(t, func(o *Options) { o.TLS = &tls.Config{Certificates: identity.TLS.Certificates} })
 	w.stub("a", 10)
 	c := identity.Client()
 	c.Transport.(*http.Transport).Proxy = http.ProxyURL(must(url.Parse("https://" + anyProxy + "@" + w.address)))
@@ -101,7 +101,7 @@ func TestMappedNetworksNeedNoLogin(t *testing.T) {
 - {cidr: 127.0.1.0/24, token: crawler-token, options: name=a}
 - {cidr: 127.0.1.2/32, tokenFile: `+writeFile(t, "token", "crawler-token\n")+`, options: name=b}
 `)))
-	w := newWorld(t, func(o *Options) { o.Networks = networks })
+	w := newTestEnv(t, func(o *Options) { o.Networks = networks })
 	w.stub("a", 10)
 	w.stub("b", 10)
 	for source, want := range map[string]string{"127.0.1.1": "200 ns/a", "127.0.1.2": "200 ns/b", "127.0.0.1": "407  unauthorized"} {

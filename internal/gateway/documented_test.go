@@ -35,7 +35,8 @@ func TestTheDocsListEveryErrorCode(t *testing.T) {
 	}
 }
 
-// gatewayCodes returns the Code of each Refusal literal, and the API's codes that select one.
+// gatewayCodes returns the Code of each Refusal literal in the gateway's source, and the API error codes that
+// the gateway passes on in a Refusal.
 func gatewayCodes(t *testing.T) map[string]bool {
 	files, codes, constants := parseSources(t, "*.go", "slots/*.go"), map[string]bool{}, map[string]ast.Expr{}
 	inspect(files, func(spec *ast.ValueSpec) {

@@ -25,15 +25,16 @@ import (
 	"example.com/fairlead/internal/gateway/authority"
 )
 
-// site is an HTTPS site behind the proxies a, b and c, whose addresses it sees.
+// site is an HTTPS site that is reached through the proxies a, b and c. It identifies the proxy by its source
+// address.
 type site struct {
-	*world
+	*testEnv
 	server  *httptest.Server
 	trust   *tls.Config
 	tunnels atomic.Int32
 }
 
-// secureShop is a name in the certificate of httptest.
+// secureShop uses a host name that httptest's certificate is valid for.
 const secureShop = "https://example.com/"
 
 func newSite(t *testing.T, targetsFile string, h func(w http.ResponseWriter, r *http.Request, proxy string)) *site {
@@ -47,7 +48,7 @@ func newSite(t *testing.T, targetsFile string, h func(w http.ResponseWriter, r *
 	cert, key := filepath.Join(t.TempDir(), "ca.crt"), filepath.Join(t.TempDir(), "ca.key")
 	check(authority.Ensure(cert, key))
 	s.trust.RootCAs.AppendCertsFromPEM(must(os.ReadFile(cert)))
-	s.world = newWorldWith(t, targetsFile, func(o *Options) {
+	s.testEnv = newTestEnvWith(t, targetsFile, func(o *Options) {
 		o.Authority, o.TargetRoots = must(authority.Load(cert, key)), x509.NewCertPool()
 		o.TargetRoots.AddCert(s.server.Certificate())
 	})
@@ -57,7 +58,7 @@ func newSite(t *testing.T, targetsFile string, h func(w http.ResponseWriter, r *
 	return s
 }
 
-// client trusts only the gateway's CA.
+// client returns an HTTP client that uses the gateway and trusts only the gateway's CA.
 func (s *site) client(scheme, user string) *http.Client {
 	proxy := &url.URL{Scheme: scheme, Host: s.address, User: url.UserPassword(user, "crawler-token")}
 	transport := &http.Transport{Proxy: http.ProxyURL(proxy), TLSClientConfig: s.trust, DisableCompression: true}
@@ -93,7 +94,7 @@ func TestInterceptedRequestsRotateOverReusedConnections(t *testing.T) {
 }
 
 func TestInterceptionRequiresACA(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	for login, want := range map[string]string{"intercept:crawler-token": "400 invalid_options", "intercept:wrong": "407 unauthorized"} {
 		got, _ := w.do(login, http.MethodConnect, "shop.example:443", "\r\n")
 		equal(t, login, got, want)

@@ -27,7 +27,7 @@ import (
 func ignoreNotice(context.Context, engine.Notice) error { return nil }
 
 func TestLoginSelectsProxies(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	for _, name := range []string{"a", "b", "c"} {
 		w.stub(name, 10)
 	}
@@ -52,12 +52,12 @@ func TestLoginSelectsProxies(t *testing.T) {
 }
 
 func TestUnreachableAPIIsReported(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.APIURL, o.Wait = "http://"+porttest.Address(t), 3*time.Second })
+	w := newTestEnv(t, func(o *Options) { o.APIURL, o.Wait = "http://"+porttest.Address(t), 3*time.Second })
 	w.expect(anyProxy, shop, "503 api_unavailable")
 }
 
 func TestBanCanBeReportedAfterTheResponse(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.stub("a", 10)
 	w.stub("b", 10)
 	header := w.expect(anyProxy, shop, "a")
@@ -68,7 +68,7 @@ func TestBanCanBeReportedAfterTheResponse(t *testing.T) {
 }
 
 func TestRateLimitStartsCooldown(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.add("a", serve(t, func(rw http.ResponseWriter, _ *http.Request) {
 		rw.Header().Set("Retry-After", "7200")
 		rw.WriteHeader(http.StatusTooManyRequests)
@@ -82,7 +82,7 @@ func TestRateLimitStartsCooldown(t *testing.T) {
 }
 
 func TestTunnelsHoldCapacityAndQuota(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.stub("a", 2)
 	_, first := w.send(oneLease, http.MethodConnect, "shop.example:443", "\r\n")
 	w.expectAfterWait(oneLease, shop, "503 quota_exceeded")
@@ -97,7 +97,7 @@ func TestTunnelsHoldCapacityAndQuota(t *testing.T) {
 }
 
 func TestAbandonedRequestLeavesTheQueue(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.Wait = time.Hour })
+	w := newTestEnv(t, func(o *Options) { o.Wait = time.Hour })
 	w.stub("a", 1)
 	must(w.api.Acquire(t.Context(), client.Request{})).Detach()
 	conn := w.write(anyProxy, http.MethodGet, shop, "\r\n")
@@ -107,7 +107,7 @@ func TestAbandonedRequestLeavesTheQueue(t *testing.T) {
 }
 
 func TestTunnelEndsWithItsLease(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.IdleTimeout = time.Hour })
+	w := newTestEnv(t, func(o *Options) { o.IdleTimeout = time.Hour })
 	p := w.stub("a", 1)
 	resp, _ := w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
 	w.proxies.handler.OnDelete(p)
@@ -117,7 +117,7 @@ func TestTunnelEndsWithItsLease(t *testing.T) {
 }
 
 func TestBudgetCountsEveryRequestAcrossReplicas(t *testing.T) {
-	w := newWorldWith(t, "targets: [{target: shop.example, perProxyPerMinute: 20}]", func(o *Options) { o.Wait = 20 * time.Second })
+	w := newTestEnvWith(t, "targets: [{target: shop.example, perProxyPerMinute: 20}]", func(o *Options) { o.Wait = 20 * time.Second })
 	w.stub("a", 100)
 	w.expect(anyProxy, "http://other.example/", "a") // leaves an idle lease
 	second := w.replica(func(*Options) {})
@@ -129,7 +129,7 @@ func TestBudgetCountsEveryRequestAcrossReplicas(t *testing.T) {
 }
 
 func TestEachHostRotatesWithoutCallingTheAPI(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	names := []string{"a", "b", "c", "d"}
 	for _, name := range names {
 		w.stub(name, 10)
@@ -149,7 +149,7 @@ func TestEachHostRotatesWithoutCallingTheAPI(t *testing.T) {
 }
 
 func TestDrainingProxyLosesItsIdleLeases(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	a := w.stub("a", 100).DeepCopy()
 	w.stub("b", 100)
 	w.expect(anyProxy, shop, "a", "b")
@@ -162,7 +162,7 @@ func TestDrainingProxyLosesItsIdleLeases(t *testing.T) {
 }
 
 func TestReplicasAndDirectClientsShareCapacity(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.Clock = clock.RealClock{} })
+	w := newTestEnv(t, func(o *Options) { o.Clock = clock.RealClock{} })
 	var inFlight atomic.Int32
 	use := func() {
 		defer inFlight.Add(-1)
@@ -174,7 +174,7 @@ func TestReplicasAndDirectClientsShareCapacity(t *testing.T) {
 	w.add("a", serve(t, func(http.ResponseWriter, *http.Request) { use() }).URL, 2)
 	var clients sync.WaitGroup
 	var served atomic.Bool
-	for _, gateway := range []*world{w, w.replica(func(*Options) {})} {
+	for _, gateway := range []*testEnv{w, w.replica(func(*Options) {})} {
 		for _, login := range []string{anyProxy, anyProxy, anyProxy, oneLease, "session=s:crawler-token"} {
 			clients.Go(func() {
 				for i := 0; i < 10 || !served.Load(); i++ {
@@ -193,14 +193,14 @@ func TestReplicasAndDirectClientsShareCapacity(t *testing.T) {
 }
 
 func TestIdleLeaseMakesWayForADirectClient(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.stub("a", 1)
 	w.expect(anyProxy, shop, "a")
 	check(must(w.api.Acquire(t.Context(), client.Request{Exclusive: true, Wait: time.Minute})).Close(t.Context()))
 }
 
 func TestTokenAtItsQuotaStillRotates(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.stub("a", 10)
 	w.stub("b", 10)
 	served := map[string]int{}
@@ -214,7 +214,7 @@ func TestTokenAtItsQuotaStillRotates(t *testing.T) {
 }
 
 func TestUnmatchedSelectorNamesTheValuesThatExist(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.Wait = time.Hour })
+	w := newTestEnv(t, func(o *Options) { o.Wait = time.Hour })
 	w.stub("a", 10)
 	w.stub("b", 10)
 	for options, want := range map[string]string{"name=c": "values of name: a, b", "country=de": "attributes: name, pool"} {
@@ -226,7 +226,7 @@ func TestUnmatchedSelectorNamesTheValuesThatExist(t *testing.T) {
 }
 
 func TestReportAppliesToTheHostOfItsResponse(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.stub("a", 1)
 	first := w.expect(anyProxy, shop, "a").Get(headerLease)
 	second := w.expect(anyProxy, "http://Other.example:8080/", "a").Get(headerLease)
@@ -238,7 +238,7 @@ func TestReportAppliesToTheHostOfItsResponse(t *testing.T) {
 }
 
 func TestSessionMovesOnlyForTheHostThatBannedIt(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.stub("a", 10)
 	w.stub("b", 10)
 	const cart, other = "session=cart:crawler-token", "http://other.example/"

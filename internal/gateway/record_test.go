@@ -21,7 +21,7 @@ import (
 func TestStatisticsAndAccessLogOfTwoGateways(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "access.log")
 	log := must(accesslog.Open(path, slog.New(slog.DiscardHandler)))
-	w := newWorld(t, func(o *Options) { o.Statistics, o.AccessLog = true, log })
+	w := newTestEnv(t, func(o *Options) { o.Statistics, o.AccessLog = true, log })
 	const tunnelBytes = 2*tunnelUnit + 7
 	w.add("a", "http://user:c4nary@"+serve(t, func(rw http.ResponseWriter, r *http.Request) {
 		switch {

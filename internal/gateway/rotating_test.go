@@ -15,14 +15,14 @@ import (
 )
 
 // addRotating registers a rotating endpoint with a user name.
-func (w *world) addRotating(user string, reply func(rawRequest) string) {
+func (w *testEnv) addRotating(user string, reply func(rawRequest) string) {
 	u := must(url.Parse(serveRaw(w.t, reply)))
 	u.User = url.UserPassword(user, "secret")
 	w.add("vendor", u.String(), 1, func(p *crawl.Proxy) { p.Spec.Rotating = true })
 }
 
 func TestRotatingEndpointGetsAConnectionPerRequestOrSession(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.addRotating("bob", func(r rawRequest) string {
 		if strings.Contains(r.head, "/busy") || r.connection == 3 {
 			return page(429, "")
@@ -39,7 +39,7 @@ func TestRotatingEndpointGetsAConnectionPerRequestOrSession(t *testing.T) {
 }
 
 func TestPlaceholdersAreFilledFromOptions(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.addRotating("bob-country-{country}-session-{session}", func(r rawRequest) string { return page(200, r.login()) })
 	login := func(options, token string) string {
 		got, _ := w.do(options+":"+token, http.MethodGet, shop, "\r\n")
@@ -68,7 +68,7 @@ func TestPlaceholdersAreFilledFromOptions(t *testing.T) {
 }
 
 func TestReportOnARotatingProxyAppliesAtOnce(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.addRotating("bob-session-{session}", func(r rawRequest) string {
 		return "HTTP/1.1 200 OK\r\nX-Login: " + r.login() + "\r\nContent-Length: 0\r\n\r\n"
 	})
@@ -88,7 +88,7 @@ func TestReportOnARotatingProxyAppliesAtOnce(t *testing.T) {
 func TestBannedSessionGetsAnotherExitForThatHost(t *testing.T) {
 	for _, status := range []int{403, 429} {
 		t.Run(strconv.Itoa(status), func(t *testing.T) {
-			w := newWorld(t)
+			w := newTestEnv(t)
 			var banned atomic.Value
 			w.addRotating("bob-session-{session}", func(r rawRequest) string {
 				if strings.Contains(r.head, "GET "+shop) && banned.Load() == r.login() {

@@ -24,15 +24,15 @@ import (
 )
 
 func TestIdleTunnelMakesWayButAWaitingOneDoesNot(t *testing.T) {
-	for name, acquire := range map[string]func(*world){
-		"request": func(w *world) { w.expect(anyProxy, "https://shop.example/", "502 bad_certificate") },
-		"session": func(w *world) { w.expect("session=s:crawler-token", "https://shop.example/", "502 bad_certificate") },
-		"lease": func(w *world) {
+	for name, acquire := range map[string]func(*testEnv){
+		"request": func(w *testEnv) { w.expect(anyProxy, "https://shop.example/", "502 bad_certificate") },
+		"session": func(w *testEnv) { w.expect("session=s:crawler-token", "https://shop.example/", "502 bad_certificate") },
+		"lease": func(w *testEnv) {
 			check(must(w.api.Acquire(w.t.Context(), client.Request{Wait: time.Minute})).Close(w.t.Context()))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			w := newTestEnv(t)
 			arrived, respond := make(chan struct{}), make(chan struct{})
 			site := httptest.NewTLSServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 				if r.URL.Path == "/slow" {
@@ -56,7 +56,7 @@ func TestIdleTunnelMakesWayButAWaitingOneDoesNot(t *testing.T) {
 
 			var served atomic.Bool
 			go func() { defer served.Store(true); acquire(w) }()
-			w.passUntil("the waiting client is served", served.Load)
+			w.advanceClockUntil("the waiting client is served", served.Load)
 			if _, err := idle.ReadByte(); !errors.Is(err, io.EOF) {
 				t.Errorf("the idle tunnel ended with %v", err)
 			}
@@ -67,7 +67,7 @@ func TestIdleTunnelMakesWayButAWaitingOneDoesNot(t *testing.T) {
 }
 
 func TestIdleTunnelsOnAManagedProxyShareOneLease(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	var inFlight atomic.Int32
 	target := serve(t, func(http.ResponseWriter, *http.Request) {
 		defer inFlight.Add(-1)
@@ -103,7 +103,7 @@ func TestIdleTunnelsOnAManagedProxyShareOneLease(t *testing.T) {
 }
 
 func TestBanClosesOnlyTheTunnelsToItsHost(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.add("a", serveRaw(t, always("HTTP/1.1 200 OK\r\n\r\n")), 10)
 	resp, reported := w.send(anyProxy, http.MethodConnect, "shop.example:443", "\r\n")
 	_, same := w.send(oneLease, http.MethodConnect, "shop.example:443", "\r\n")

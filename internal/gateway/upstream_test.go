@@ -53,7 +53,7 @@ func TestEverySchemeCarriesHTTPAndTLS(t *testing.T) {
 	defer secureTarget.Close()
 	trust := &tls.Config{RootCAs: x509.NewCertPool()}
 	trust.RootCAs.AddCert(secureProxy.Certificate())
-	w := newWorld(t)
+	w := newTestEnv(t)
 	check(w.secrets.Create(t.Context(), &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "ns", Name: "ca", Labels: map[string]string{crawl.LabelCloudInit: "true"}},
 		Data:       map[string][]byte{"ca.crt": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secureProxy.Certificate().Raw})},
@@ -117,7 +117,7 @@ func TestFailover(t *testing.T) {
 		"rejected SOCKS login":      {wrongSOCKSLogin, "POST", shop, withBody, "body"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			w := newTestEnv(t)
 			w.add("a", tt.broken(t), 10)
 			w.add("b", serve(t, echo).URL, 10)
 			if got, _ := w.do(anyProxy, tt.method, tt.target, tt.rest); got != tt.want {
@@ -129,7 +129,7 @@ func TestFailover(t *testing.T) {
 }
 
 func TestDeadProxyIsReportedAndNeverBypassed(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	w.add("a", "http://"+porttest.Address(t), 10)
 	target := serve(t, func(http.ResponseWriter, *http.Request) { t.Error("the target was contacted directly") })
 	w.expect(anyProxy, target.URL, "502 upstream_failed")
@@ -137,7 +137,7 @@ func TestDeadProxyIsReportedAndNeverBypassed(t *testing.T) {
 }
 
 func TestUpstreamSeesNeitherTokenNorClientAddress(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	upstream := serve(t, func(rw http.ResponseWriter, r *http.Request) {
 		rw.Header().Set(headerProxy, "forged")
 		_, _ = rw.Write(must(httputil.DumpRequest(r, true)))
@@ -171,7 +171,7 @@ func TestUpstreamSeesNeitherTokenNorClientAddress(t *testing.T) {
 }
 
 func TestBodiesStreamAndStallsAreCut(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.IdleTimeout = 10 * time.Second })
+	w := newTestEnv(t, func(o *Options) { o.IdleTimeout = 10 * time.Second })
 	w.add("a", serve(t, func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/silent" {
 			_, _ = io.WriteString(rw, "start")
@@ -189,7 +189,7 @@ func TestBodiesStreamAndStallsAreCut(t *testing.T) {
 }
 
 func TestHeadersAndConnectionsAreBounded(t *testing.T) {
-	w := newWorld(t, func(o *Options) { o.MaxConnections, o.IdleTimeout = 1, 10*time.Second })
+	w := newTestEnv(t, func(o *Options) { o.MaxConnections, o.IdleTimeout = 1, 10*time.Second })
 	w.stub("a", 10)
 	if got, _ := w.do(anyProxy, http.MethodGet, shop, "Cookie: "+strings.Repeat("x", http1.MaxHead)+"\r\n\r\n"); got != "431 invalid_request" {
 		t.Errorf("oversized headers got %q", got)

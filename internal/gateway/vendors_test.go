@@ -15,7 +15,7 @@ import (
 type rawRequest struct {
 	head string
 	conn net.Conn
-	// connection numbers the proxy's connections from 1.
+	// connection is the number of the proxy connection that carried the request, starting at 1.
 	connection int
 }
 
@@ -69,7 +69,8 @@ func page(status int, body string) string {
 	return text.String()
 }
 
-// tunnelTo returns a proxy that connects every tunnel to one address from a source address.
+// tunnelTo starts a proxy that connects every tunnel to address, dialing from the IP address source, and counts
+// them in tunnels. It returns the proxy's URL.
 func tunnelTo(t *testing.T, address, source string, tunnels *atomic.Int32) string {
 	return serveRaw(t, func(r rawRequest) string {
 		tunnels.Add(1)

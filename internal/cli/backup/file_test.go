@@ -61,7 +61,7 @@ func TestADamagedFileIsRefusedOrUnchanged(t *testing.T) {
 			}
 			flipped := bytes.Clone(data)
 			flipped[i] ^= 1 << (i % 8)
-			accepts(flipped) // the gzip header has unused bits
+			accepts(flipped) // may be accepted, because the gzip header has unused bits, but must not be misread
 		}
 	}
 }

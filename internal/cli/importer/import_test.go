@@ -71,7 +71,7 @@ func (r repo) try(args ...string) (string, error) {
 	return strings.ReplaceAll(out.String(), dir, "CHECKOUT"), err
 }
 
-// imports returns the report, followed by the definitions.
+// imports runs an import that must succeed, and returns its report followed by the definitions that it wrote.
 func (r repo) imports(args ...string) string {
 	r.Helper()
 	out, err := r.try(args...)
@@ -97,8 +97,9 @@ func (r repo) run(program string, args ...string) string {
 	return string(out)
 }
 
-// renders compares the objects of a definition with YAML text, apart from Flux's ownership labels.
-func (r repo) renders(file, text string) {
+// expectRender checks that the definition in file renders the objects in the YAML text, ignoring Flux's
+// ownership labels.
+func (r repo) expectRender(file, text string) {
 	r.Helper()
 	d, err := definition.Parse(file, []byte(read(r.T, file)))
 	r.must(err)
@@ -147,8 +148,8 @@ func TestFluxAppsRenderAsFluxBuildsThem(t *testing.T) {
 	flux := localtest.Program(t, "flux")
 	r := golden(t, "flux")
 	r.write("db.yaml", strings.NewReplacer("{name: db}", "{name: db, namespace: flux-system}").Replace(read(t, "apps/db/ks.yaml")))
-	r.renders("out/db.yaml", r.run(flux, "build", "kustomization", "db", "--dry-run", "--path=apps/db/app", "--kustomization-file=db.yaml"))
-	r.renders("out/second.yaml", `{apiVersion: v1, kind: Pod, metadata: {name: second, namespace: flux-system, labels: {team: tools}},
+	r.expectRender("out/db.yaml", r.run(flux, "build", "kustomization", "db", "--dry-run", "--path=apps/db/app", "--kustomization-file=db.yaml"))
+	r.expectRender("out/second.yaml", `{apiVersion: v1, kind: Pod, metadata: {name: second, namespace: flux-system, labels: {team: tools}},
  spec: {containers: [{name: app, image: "app:v2"}]}}`)
 }
 
@@ -156,7 +157,7 @@ func TestArgoAppsRenderAsHelmAndKustomizeDo(t *testing.T) {
 	helm, kustomize := localtest.Program(t, "helm"), localtest.Program(t, "kustomize")
 	r := golden(t, "argo")
 	r.write("inline.yaml", "{b: inline, c: inline}")
-	r.renders("out/example-web.yaml", r.run(helm, "template", "example.web", "charts/web", "-n", "web",
+	r.expectRender("out/example-web.yaml", r.run(helm, "template", "example.web", "charts/web", "-n", "web",
 		"-f", "env/web.yaml", "-f", "inline.yaml", "--set", `c=example.web\,2`, "--set-string", "d=1"))
 
 	// Argo CD edits the kustomization with these commands.
@@ -166,7 +167,7 @@ func TestArgoAppsRenderAsHelmAndKustomizeDo(t *testing.T) {
 		r.run(kustomize, strings.Fields("edit "+edit)...)
 	}
 	r.must(os.Chdir(".."))
-	r.renders("out/api.yaml", r.run(kustomize, "build", "edited"))
+	r.expectRender("out/api.yaml", r.run(kustomize, "build", "edited"))
 }
 
 const plainApp = `

@@ -21,8 +21,8 @@ type replay struct {
 func (r replay) Read(p []byte) (int, error)    { return r.data.Read(p) }
 func (replay) SetReadDeadline(time.Time) error { return nil }
 
-// FuzzRequestFraming requires the body that net/http reads, wherever both accept a request, and
-// that the relayed form of the body decodes to the same bytes.
+// FuzzRequestFraming checks that, for any request that both parsers accept, the relayed body decodes to the
+// same bytes that net/http reads from the original.
 func FuzzRequestFraming(f *testing.F) {
 	for _, rest := range []string{
 		"\r\n", "Content-Length: 4\r\n\r\nbodyGET", "Content-Length: 9\r\n\r\nshort", "Content-Length: 1\r\nContent-Length: 1\r\n\r\nab",

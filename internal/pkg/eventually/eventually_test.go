@@ -12,13 +12,13 @@ import (
 // failing is a testing.TB that records its failure message.
 type failing struct {
 	testing.TB
-	why string
+	message string
 }
 
 func (*failing) Helper() {}
 
 func (f *failing) Fatalf(format string, args ...any) {
-	f.why = fmt.Sprintf(format, args...)
+	f.message = fmt.Sprintf(format, args...)
 	runtime.Goexit()
 }
 
@@ -30,14 +30,14 @@ func failureOf(wait func(testing.TB)) string {
 		wait(f)
 	}()
 	<-ended
-	return f.why
+	return f.message
 }
 
 func TestWhatComesToBeIsWaitedFor(t *testing.T) {
 	polls := 0
 	third := func() bool { polls++; return polls == 3 }
-	if why := failureOf(func(tb testing.TB) { eventually.Until(tb, "the third poll", third) }); why != "" || polls != 3 {
-		t.Errorf("failed after %d polls: %q", polls, why)
+	if message := failureOf(func(tb testing.TB) { eventually.Until(tb, "the third poll", third) }); message != "" || polls != 3 {
+		t.Errorf("failed after %d polls: %q", polls, message)
 	}
 }
 
@@ -51,8 +51,8 @@ func TestWhatDoesNotComeToBeFailsTheTest(t *testing.T) {
 			eventually.Sees(tb, "peace", within, func() (bool, string) { return false, "war" })
 		},
 	} {
-		if why := failureOf(wait); why != want {
-			t.Errorf("got failure %q, want %q", why, want)
+		if message := failureOf(wait); message != want {
+			t.Errorf("got failure %q, want %q", message, want)
 		}
 	}
 }

@@ -33,10 +33,10 @@ func TestAHostHasOneSpelling(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			got, err := Normalize(tt.text)
 			if err != nil || got != tt.want {
-				t.Fatalf("%q is %q (%v), want %q", tt.text, got, err, tt.want)
+				t.Fatalf("Normalize(%q) = %q, %v; want %q", tt.text, got, err, tt.want)
 			}
 			if again, err := Normalize(got); again != got || err != nil {
-				t.Errorf("and %q is %q (%v)", got, again, err)
+				t.Errorf("not idempotent: Normalize(%q) = %q, %v", got, again, err)
 			}
 		})
 	}
@@ -51,7 +51,7 @@ func TestWhatIsNoHostIsRefused(t *testing.T) {
 		strings.Repeat("a", 64) + ".example", strings.Repeat("a.", 127), strings.Repeat("ü", 100) + ".example",
 	} {
 		if got, err := Normalize(text); err == nil {
-			t.Errorf("%q is taken for the host %q", text, got)
+			t.Errorf("Normalize(%q) = %q, want an error", text, got)
 		}
 	}
 }
@@ -66,7 +66,7 @@ func FuzzHosts(f *testing.F) {
 			return
 		}
 		if again, err := Normalize(host); again != host || err != nil {
-			t.Errorf("%q is %q, and that is %q (%v)", text, host, again, err)
+			t.Errorf("%q normalizes to %q, which normalizes to %q (%v)", text, host, again, err)
 		}
 	})
 }

@@ -71,7 +71,7 @@ func FuzzErrorsOmitPassword(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, before, after string) {
 		const password = "zq7hunter2xv"
-		// Messages name JSON keys, so the marker is not a password where it may be part of one.
+		// Messages may quote JSON keys, so skip inputs in which the password could be part of a key.
 		if strings.Contains(before, "{") && strings.Contains(after, ":") {
 			return
 		}

@@ -104,7 +104,8 @@ type Synced struct {
 type Cursor struct {
 	Epoch    string `json:"epoch,omitempty"`
 	Position int    `json:"position,omitempty"`
-	Pulse    int    `json:"pulse,omitempty"`
+	// Pulse counts the feed's changes of any kind, including changes in demand, which do not advance Position.
+	Pulse int `json:"pulse,omitempty"`
 }
 
 // Poll requests the changes since a cursor, and confirms that the reader has applied those before it.

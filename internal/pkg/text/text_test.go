@@ -10,9 +10,9 @@ import (
 
 func TestHead(t *testing.T) {
 	for name, c := range map[string]struct {
-		in   string
-		most int
-		want string
+		in    string
+		limit int
+		want  string
 	}{
 		"short enough":              {"abc", 3, "abc"},
 		"too long":                  {"abcd", 3, "abc (cut)"},
@@ -20,7 +20,7 @@ func TestHead(t *testing.T) {
 		"nothing":                   {"", 0, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := text.Head(c.in, c.most, " (cut)"); got != c.want {
+			if got := text.Head(c.in, c.limit, " (cut)"); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
@@ -29,9 +29,9 @@ func TestHead(t *testing.T) {
 
 func TestMiddle(t *testing.T) {
 	for name, c := range map[string]struct {
-		in   string
-		most int
-		want string
+		in    string
+		limit int
+		want  string
 	}{
 		"short enough":                        {"abc", 3, "abc"},
 		"too long":                            {"abcdefghijkl", 9, "ab … kl"},
@@ -39,7 +39,7 @@ func TestMiddle(t *testing.T) {
 		"a limit below the length of the gap": {"abcdef", 4, "abcd"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := text.Middle(c.in, c.most); got != c.want {
+			if got := text.Middle(c.in, c.limit); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
@@ -47,10 +47,10 @@ func TestMiddle(t *testing.T) {
 }
 
 func TestMiddleIsBoundedInBytes(t *testing.T) {
-	for most := range 64 {
-		got := text.Middle(strings.Repeat("漢ü", 40), most)
-		if len(got) > most || !utf8.ValidString(got) {
-			t.Errorf("at most %d bytes: %d are %q", most, len(got), got)
+	for limit := range 64 {
+		got := text.Middle(strings.Repeat("漢ü", 40), limit)
+		if len(got) > limit || !utf8.ValidString(got) {
+			t.Errorf("limit %d: got %d bytes: %q", limit, len(got), got)
 		}
 	}
 }

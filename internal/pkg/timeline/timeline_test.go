@@ -27,15 +27,15 @@ import (
 
 var now = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-type world struct {
+type testEnv struct {
 	*timeline.Recorder
 	t        *testing.T
 	requests int
 	outage   error
 }
 
-func newWorld(t *testing.T) *world {
-	w := &world{t: t}
+func newTestEnv(t *testing.T) *testEnv {
+	w := &testEnv{t: t}
 	c := fake.NewClientBuilder().WithInterceptorFuncs(interceptor.Funcs{List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
 		w.requests++
 		return errors.Join(w.outage, c.List(ctx, list, opts...))
@@ -44,8 +44,8 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-// page flushes, and returns the matching entries in brief.
-func (w *world) page(query string) (lines []string) {
+// page flushes the recorder and returns a one-line summary of each entry that matches query.
+func (w *testEnv) page(query string) (lines []string) {
 	w.t.Helper()
 	flushErr := w.Flush(w.t.Context())
 	stored, err := w.Store.Entries(w.t.Context())
@@ -60,14 +60,14 @@ func (w *world) page(query string) (lines []string) {
 	return lines
 }
 
-func (w *world) want(query string, want ...string) {
+func (w *testEnv) want(query string, want ...string) {
 	w.t.Helper()
 	if diff := cmp.Diff(want, w.page(query)); diff != "" {
 		w.t.Errorf("?%s (-want +got):\n%s", query, diff)
 	}
 }
 
-func (w *world) update(a *addons.Addon, change func(*addons.AddonStatus)) {
+func (w *testEnv) update(a *addons.Addon, change func(*addons.AddonStatus)) {
 	before := a.DeepCopy()
 	change(&a.Status)
 	w.OnUpdate(before, a.DeepCopy())
@@ -88,7 +88,7 @@ func member(name string) *crawl.Proxy {
 }
 
 func TestAFirstSyncAndAnImportMakeNoRequest(t *testing.T) {
-	w, a := newWorld(t), web()
+	w, a := newTestEnv(t), web()
 	w.OnAdd(a, false)
 	w.update(a, func(s *addons.AddonStatus) { s.Sync = &addons.SyncProgress{ID: "1"} })
 	w.update(a, synced(0, addons.HistoryEntry{}))
@@ -103,7 +103,7 @@ func TestAFirstSyncAndAnImportMakeNoRequest(t *testing.T) {
 }
 
 func TestSyncsOutliveTheStatusAndTheAddon(t *testing.T) {
-	w, a := newWorld(t), web()
+	w, a := newTestEnv(t), web()
 	w.update(a, synced(30*time.Hour, addons.HistoryEntry{Author: "Ana", Subject: "Add web", Message: "installed"}))
 	for n := range 10 {
 		w.update(a, synced(time.Duration(20-n)*time.Hour, addons.HistoryEntry{Purpose: addons.PurposeHeal, Message: fmt.Sprint(n)}))
@@ -114,11 +114,11 @@ func TestSyncsOutliveTheStatusAndTheAddon(t *testing.T) {
 	before := a.DeepCopy()
 	a.DeletionTimestamp = new(metav1.NewTime(now))
 	w.OnUpdate(before, a)
-	w.OnAdd(a, true) // as after a restart
+	w.OnAdd(a, true) // simulates a restart during the deletion
 	delete(a.Annotations, addons.AnnotationUninstall)
 	w.OnDelete(a)
 	w.want("limit=2", `removal /web by "bo": uninstall requested`, `heal /web by "": 9`)
-	w.OnDelete(a) // as after resuming the history
+	w.OnDelete(a) // simulates a recreated Addon that resumed the same history
 	w.want("action=Heal&since=13h&until=2026-03-01T00:00:00Z", `heal /web by "": 8`, `heal /web by "": 7`)
 	w.want("offset=11", `sync /web by "Ana": installed`)
 	w.want("who=ANA&q=add+WEB&since=2d&kind=addon&name=web", `sync /web by "Ana": installed`)
@@ -126,13 +126,13 @@ func TestSyncsOutliveTheStatusAndTheAddon(t *testing.T) {
 }
 
 func TestAnApprovalIsRecordedOnce(t *testing.T) {
-	w, a := newWorld(t), web()
+	w, a := newTestEnv(t), web()
 	for range 2 {
 		w.update(a, func(s *addons.AddonStatus) { s.Sync = &addons.SyncProgress{Who: "ana", PlanHash: "p1"} })
 	}
 	w.update(a, synced(0, addons.HistoryEntry{Who: "ana", PlanHash: "p1"}))
 	w.update(a, synced(0, addons.HistoryEntry{Purpose: addons.PurposeHeal}))
-	w.update(a, synced(0, addons.HistoryEntry{Who: "bo", PlanHash: "p2"})) // without a status in between
+	w.update(a, synced(0, addons.HistoryEntry{Who: "bo", PlanHash: "p2"})) // no in-progress status is observed for this approval
 	resumed := web()
 	resumed.CreationTimestamp = metav1.NewTime(now)
 	w.update(resumed, synced(time.Hour, addons.HistoryEntry{Who: "cy", PlanHash: "p0"}))
@@ -140,7 +140,7 @@ func TestAnApprovalIsRecordedOnce(t *testing.T) {
 }
 
 func TestAReplacementNamesItsCause(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	for _, request := range []string{"max-age/1", "bans/1", "1"} {
 		p := member(request[:1])
 		p.Annotations[crawl.AnnotationReplace] = request
@@ -154,7 +154,7 @@ func TestAReplacementNamesItsCause(t *testing.T) {
 }
 
 func TestAFailureWithoutAHistoryEntryIsRecordedOnce(t *testing.T) {
-	w, a := newWorld(t), web()
+	w, a := newTestEnv(t), web()
 	enter := func(phase addons.Phase, message string, ended ...addons.HistoryEntry) {
 		w.update(a, func(s *addons.AddonStatus) {
 			s.Phase, s.Message, s.History = phase, message, append(s.History, ended...)
@@ -171,7 +171,7 @@ func TestAFailureWithoutAHistoryEntryIsRecordedOnce(t *testing.T) {
 }
 
 func TestAPoolChangeNamesOnlyItsOwnCaller(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	p := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Name: "eu", Annotations: map[string]string{}}, Spec: crawl.ProxyPoolSpec{Replicas: new(int32(3))}}
 	scale := func(size int32, who string) {
 		before := p.DeepCopy()
@@ -204,7 +204,7 @@ func TestAPoolChangeNamesOnlyItsOwnCaller(t *testing.T) {
 }
 
 func TestAMassRemovalIsOneEntryAndSurvivesAnOutage(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	for n := range 5000 {
 		p := member(fmt.Sprint(n))
 		p.Annotations[crawl.AnnotationRetiredAt] = "earlier"
@@ -219,7 +219,7 @@ func TestAMassRemovalIsOneEntryAndSurvivesAnOutage(t *testing.T) {
 }
 
 func TestAFullStoreOverwritesItsOldestSegment(t *testing.T) {
-	w := newWorld(t)
+	w := newTestEnv(t)
 	const total = 40 // each fills a segment
 	for n := range total {
 		if err := w.Store.Append(t.Context(), api.Activity{Time: now, Count: n, Message: strings.Repeat("a", 512<<10)}); err != nil {

@@ -48,8 +48,8 @@ const (
 	shop     = "http://shop.example/"
 )
 
-// world is a gateway in front of the real API and lease engine. The gateway's clock is frozen.
-type world struct {
+// testEnv is a gateway in front of the real API and lease engine. The gateway's clock is frozen.
+type testEnv struct {
 	t       *testing.T
 	gateway *Gateway
 	address string
@@ -64,13 +64,15 @@ type world struct {
 	calls atomic.Int32
 }
 
-func newWorld(t *testing.T, edits ...func(*Options)) *world { return newWorldWith(t, "", edits...) }
+func newTestEnv(t *testing.T, edits ...func(*Options)) *testEnv {
+	return newTestEnvWith(t, "", edits...)
+}
 
-// newWorldWith gives the API a targets file.
-func newWorldWith(t *testing.T, targetsFile string, edits ...func(*Options)) *world {
+// newTestEnvWith is like newTestEnv, and gives the API a targets file with the content targetsFile.
+func newTestEnvWith(t *testing.T, targetsFile string, edits ...func(*Options)) *testEnv {
 	t.Parallel()
 	log := slog.New(slog.DiscardHandler)
-	w := &world{t: t, secrets: fake.NewFakeClient(), clock: clocktesting.NewFakeClock(time.Now()), metrics: prometheus.NewRegistry()}
+	w := &testEnv{t: t, secrets: fake.NewFakeClient(), clock: clocktesting.NewFakeClock(time.Now()), metrics: prometheus.NewRegistry()}
 	tokens := filepath.Join(t.TempDir(), "tokens.yaml")
 	check(os.WriteFile(tokens, fmt.Appendf(nil, `tokens:
 - {name: crawler, sha256: "%x", scopes: [crawler]}
@@ -107,7 +109,7 @@ func newWorldWith(t *testing.T, targetsFile string, edits ...func(*Options)) *wo
 	return w
 }
 
-func (w *world) start(o Options) {
+func (w *testEnv) start(o Options) {
 	g, l := must(New(o)), must(net.Listen("tcp", "127.0.0.1:0"))
 	w.gateway, w.address = g, l.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -117,8 +119,8 @@ func (w *world) start(o Options) {
 	w.t.Cleanup(w.stop)
 }
 
-// add registers a Ready proxy with the attribute name.
-func (w *world) add(name, proxyURL string, maxLeases int32, edits ...func(*crawl.Proxy)) *crawl.Proxy {
+// add registers a Ready proxy whose "name" attribute equals its name.
+func (w *testEnv) add(name, proxyURL string, maxLeases int32, edits ...func(*crawl.Proxy)) *crawl.Proxy {
 	u := must(url.Parse(proxyURL))
 	port := int32(must(strconv.Atoi(u.Port())))
 	p := &crawl.Proxy{
@@ -146,12 +148,12 @@ func (w *world) add(name, proxyURL string, maxLeases int32, edits ...func(*crawl
 }
 
 // stub registers a proxy that responds to everything with its name, and accepts CONNECT.
-func (w *world) stub(name string, maxLeases int32) *crawl.Proxy {
+func (w *testEnv) stub(name string, maxLeases int32) *crawl.Proxy {
 	return w.add(name, serve(w.t, func(rw http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(rw, name) }).URL, maxLeases)
 }
 
 // write sends a request on a new connection. rest holds further headers, a blank line and the body.
-func (w *world) write(login, method, target, rest string) net.Conn {
+func (w *testEnv) write(login, method, target, rest string) net.Conn {
 	conn := must(net.Dial("tcp", w.address))
 	w.t.Cleanup(func() { _ = conn.Close() })
 	check(conn.SetDeadline(time.Now().Add(time.Minute)))
@@ -160,13 +162,13 @@ func (w *world) write(login, method, target, rest string) net.Conn {
 	return conn
 }
 
-func (w *world) send(login, method, target, rest string) (*http.Response, net.Conn) {
+func (w *testEnv) send(login, method, target, rest string) (*http.Response, net.Conn) {
 	conn := w.write(login, method, target, rest)
 	return must(http.ReadResponse(bufio.NewReader(conn), nil)), conn
 }
 
 // do returns the body of a 200 response, or else the status and the gateway's error code.
-func (w *world) do(login, method, target, rest string) (string, http.Header) {
+func (w *testEnv) do(login, method, target, rest string) (string, http.Header) {
 	resp, conn := w.send(login, method, target, rest)
 	defer func() { _ = conn.Close() }()
 	if resp.StatusCode != http.StatusOK || method == http.MethodConnect {
@@ -176,7 +178,7 @@ func (w *world) do(login, method, target, rest string) (string, http.Header) {
 }
 
 // expect sends one GET for each wanted result, and returns the last response's header.
-func (w *world) expect(login, target string, wanted ...string) (header http.Header) {
+func (w *testEnv) expect(login, target string, wanted ...string) (header http.Header) {
 	w.t.Helper()
 	for i, want := range wanted {
 		var got string
@@ -187,9 +189,9 @@ func (w *world) expect(login, target string, wanted ...string) (header http.Head
 	return header
 }
 
-// expectAfterWait checks the response to a request that waits for a lease in vain. It uses a second
-// gateway with a short wait, and repeats the request if that expired before the API first replied.
-func (w *world) expectAfterWait(login, target, want string) {
+// expectAfterWait checks the response to a request that times out while waiting for a lease. It uses a second
+// gateway with a short wait, and repeats the request if the wait expired before the API's first reply.
+func (w *testEnv) expectAfterWait(login, target, want string) {
 	w.t.Helper()
 	second := w.replica(func(o *Options) { o.Wait = time.Second })
 	var got string
@@ -205,8 +207,8 @@ func (w *world) expectAfterWait(login, target, want string) {
 }
 
 // replica starts another gateway on the same API.
-func (w *world) replica(edit func(*Options)) *world {
-	second, o := &world{t: w.t}, w.gateway.options
+func (w *testEnv) replica(edit func(*Options)) *testEnv {
+	second, o := &testEnv{t: w.t}, w.gateway.options
 	o.Metrics = prometheus.NewRegistry()
 	edit(&o)
 	second.start(o)
@@ -214,12 +216,12 @@ func (w *world) replica(edit func(*Options)) *world {
 }
 
 // queued counts the requests that wait at the API.
-func (w *world) queued() int {
+func (w *testEnv) queued() int {
 	_, n := must(w.desk.Engine()).Totals()
 	return n
 }
 
-func (w *world) gauge(name string) float64 {
+func (w *testEnv) gauge(name string) float64 {
 	for _, family := range must(w.metrics.Gather()) {
 		if family.GetName() == name {
 			return family.GetMetric()[0].GetGauge().GetValue()
@@ -228,8 +230,8 @@ func (w *world) gauge(name string) float64 {
 	panic("no metric " + name)
 }
 
-// passUntil advances the gateway's clock until a condition holds.
-func (w *world) passUntil(what string, holds func() bool) {
+// advanceClockUntil advances the gateway's clock until a condition holds.
+func (w *testEnv) advanceClockUntil(what string, holds func() bool) {
 	w.t.Helper()
 	eventually.Until(w.t, what, func() bool {
 		w.clock.Step(time.Second)
@@ -238,13 +240,13 @@ func (w *world) passUntil(what string, holds func() bool) {
 }
 
 // awaitLeases lets idle leases expire until n are left.
-func (w *world) awaitLeases(n int) {
+func (w *testEnv) awaitLeases(n int) {
 	w.t.Helper()
-	w.passUntil(fmt.Sprint(n, " active leases"), func() bool { return len(must(w.api.List(w.t.Context()))) == n })
+	w.advanceClockUntil(fmt.Sprint(n, " active leases"), func() bool { return len(must(w.api.List(w.t.Context()))) == n })
 }
 
 // cooldowns lists the cooldowns of proxies as "proxy target result".
-func (w *world) cooldowns(names ...string) (found []string) {
+func (w *testEnv) cooldowns(names ...string) (found []string) {
 	for _, name := range names {
 		for _, c := range must(w.api.ProxyDetails(w.t.Context(), "ns", name)).Cooldowns {
 			found = append(found, fmt.Sprint(name, " ", c.Target, " ", c.Result))
