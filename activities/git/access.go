@@ -21,7 +21,7 @@ type Access struct {
 // tlsFiles are additional trust anchors and a client certificate, in PEM.
 type tlsFiles struct{ ca, cert, key string }
 
-// AccessFromSecret reads the data of a credentials Secret. It takes Flux's key names, and "token".
+// AccessFromSecret reads the data of a credentials Secret. It accepts the keys that Flux uses, and "token".
 func AccessFromSecret(data map[string][]byte) (Access, error) {
 	// Secrets created from files usually end in a newline.
 	get := func(key string) string { return strings.TrimRight(string(data[key]), "\r\n") }
@@ -60,7 +60,8 @@ func (Access) String() string { return "git access" }
 // GoString keeps secrets out of %#v.
 func (Access) GoString() string { return "git.Access{…}" }
 
-// transport returns the HTTP transport that uses files.
+// transport returns an HTTP transport that uses the given CA and client certificate, or r.HTTP if there are
+// none.
 func (r *Reader) transport(files tlsFiles) (http.RoundTripper, error) {
 	if files == (tlsFiles{}) {
 		return r.HTTP, nil

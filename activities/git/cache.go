@@ -22,9 +22,9 @@ import (
 
 // Prefixes of the directories in Dir.
 const (
-	// publicPrefix marks a clone that was fetched anonymously. It outlives the process.
+	// publicPrefix marks a clone that was fetched anonymously. It is reused after a restart.
 	publicPrefix = "open-"
-	// privatePrefix marks a clone that was fetched with credentials.
+	// privatePrefix marks a clone that was fetched with credentials. It is deleted after a restart.
 	privatePrefix = "closed-"
 )
 
@@ -32,17 +32,18 @@ var cloneName = regexp.MustCompile(`^(` + publicPrefix + `|` + privatePrefix + `
 
 // slot holds the current clone of one repository for one set of credentials.
 type slot struct {
-	// fetching is a semaphore. Readers of cached commits do not acquire it.
+	// fetching is a semaphore that allows one fetch at a time. Reading a cached commit does not acquire it.
 	fetching chan struct{}
 	clone    atomic.Pointer[clone]
-	// oversized is the last history that exceeded a limit, so that each add-on of a sync does not
-	// download it again. The semaphore guards both fields.
+	// oversized is the last history request that exceeded a size limit, and oversizedErr is its error. They are
+	// cached so that each add-on of a GitSync does not download that history again. The fetching semaphore
+	// guards both.
 	oversized    request
 	oversizedErr error
 }
 
-// fetched returns the files of a commit, and fetches the objects that the cache lacks.
-func (r *Reader) fetched(ctx context.Context, at location, want request, c *Credentials) (*tree, error) {
+// fetchTree returns the files of a commit, fetching the objects that the cache lacks.
+func (r *Reader) fetchTree(ctx context.Context, at location, want request, c *Credentials) (*tree, error) {
 	if err := r.cleanOnce(); err != nil {
 		return nil, err
 	}
@@ -59,7 +60,8 @@ func (r *Reader) fetched(ctx context.Context, at location, want request, c *Cred
 	})
 }
 
-// cleanOnce removes what an earlier process left and this one cannot use.
+// cleanOnce removes the private clones and unfinished downloads of earlier processes, the first time that it
+// succeeds. Private clones cannot be reused, because their names depend on a per-process key.
 func (r *Reader) cleanOnce() error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -85,9 +87,9 @@ func (r *Reader) cleanOnce() error {
 	return nil
 }
 
-// cacheKey covers the credentials, so that a caller cannot read what only another caller's
-// credentials could fetch, and is keyed so that it leaks nothing. A GitHub App's token is not part
-// of it, because it changes every hour.
+// cacheKey returns the cache key of a repository. The key includes the credentials, so that a caller cannot
+// read what only another caller's credentials could fetch. It is an HMAC, so that directory names reveal
+// nothing about them. A GitHub App's token is not included, because it changes every hour.
 func (r *Reader) cacheKey(at location) string {
 	url, a := at.url.String(), at.access
 	if a == (Access{}) {
@@ -123,7 +125,8 @@ func (r *Reader) hold(c *clone) (release func()) {
 	}
 }
 
-// checkout returns a commit of a held clone, which stays held while the result is reachable.
+// checkout returns the files of a commit in c, which the caller must hold. It protects c from eviction until
+// the result is garbage-collected.
 func (r *Reader) checkout(c *clone, at location, want request) (*tree, error) {
 	files, err := r.filesOf(c.objects, at, want.commit.String())
 	if err != nil {
@@ -133,7 +136,8 @@ func (r *Reader) checkout(c *clone, at location, want request) (*tree, error) {
 	return files, r.cacheDir().Use(filepath.Base(c.dir))
 }
 
-// update extends the repository's clone, or replaces it.
+// update fetches the requested commit into the repository's clone. It starts a new clone if the current one is
+// too large or an incremental fetch fails.
 func (r *Reader) update(ctx context.Context, at location, want request, c *Credentials) (*tree, error) {
 	key := r.cacheKey(at)
 	s := r.slot(key)
@@ -143,7 +147,7 @@ func (r *Reader) update(ctx context.Context, at location, want request, c *Crede
 	case <-ctx.Done():
 		return nil, context.Cause(ctx)
 	}
-	current, release := r.usable(s, key)
+	current, release := r.holdClone(s, key)
 	defer release()
 	if current.has(want) {
 		return r.checkout(current, at, want)
@@ -164,10 +168,11 @@ func (r *Reader) update(ctx context.Context, at location, want request, c *Crede
 	return files, err
 }
 
-// usable returns the slot's clone, held. If there is none, or it is damaged, the result is empty.
-func (r *Reader) usable(s *slot, key string) (c *clone, release func()) {
+// holdClone returns the slot's clone, protected from eviction until release is called. If there is no clone, or
+// it is damaged, it returns an empty one.
+func (r *Reader) holdClone(s *slot, key string) (c *clone, release func()) {
 	if s.clone.Load() == nil {
-		s.clone.Store(r.stored(key))
+		s.clone.Store(r.loadClone(key))
 	}
 	if c = s.clone.Load(); c != nil {
 		if release = r.hold(c); c.intact() {
@@ -175,25 +180,25 @@ func (r *Reader) usable(s *slot, key string) (c *clone, release func()) {
 		}
 		release()
 		s.clone.Store(nil)
-		_ = os.RemoveAll(c.dir) // eviction tries again
+		_ = os.RemoveAll(c.dir) // if this fails, eviction removes it later
 	}
 	return r.emptyClone(key), func() {}
 }
 
-// stored returns the most recently used clone that an earlier process left, or nil.
-func (r *Reader) stored(key string) *clone {
-	room := r.cacheDir()
-	room.Owns = func(name string) bool { return strings.HasPrefix(name, key) && cloneName.MatchString(name) }
-	entries, _ := room.List() // without a list, the repository is fetched again
+// loadClone opens the most recently used clone that an earlier process left on disk, or returns nil.
+func (r *Reader) loadClone(key string) *clone {
+	cache := r.cacheDir()
+	cache.Owns = func(name string) bool { return strings.HasPrefix(name, key) && cloneName.MatchString(name) }
+	entries, _ := cache.List() // if listing fails, the repository is fetched again
 	for _, e := range slices.Backward(entries) {
-		if !room.Owns(e.Name) {
+		if !cache.Owns(e.Name) {
 			continue
 		}
 		dir := filepath.Join(r.Dir, e.Name)
 		if c, err := openClone(dir); err == nil {
 			return c
 		}
-		_ = os.RemoveAll(dir) // eviction tries again
+		_ = os.RemoveAll(dir) // if this fails, eviction removes it later
 	}
 	return nil
 }
@@ -210,7 +215,7 @@ func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at location, 
 	if err != nil {
 		return nil, fetch.Temporary("create a git cache entry: %w", err)
 	}
-	defer func() { _ = os.RemoveAll(incoming) }() // eviction tries again
+	defer func() { _ = os.RemoveAll(incoming) }() // if this fails, eviction removes it later
 	if err := r.fetchInto(ctx, incoming, base, at, want, c); err != nil {
 		return nil, err
 	}
@@ -219,7 +224,7 @@ func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at location, 
 			return nil, err
 		}
 	}
-	next, err := base.with(incoming, want)
+	next, err := base.withPack(incoming, want)
 	if err != nil {
 		return nil, fetch.Temporary("add a pack to the git cache: %w", err)
 	}
@@ -232,7 +237,7 @@ func (r *Reader) extend(ctx context.Context, s *slot, base *clone, at location, 
 
 // evict deletes the least recently used clones until the cache fits.
 func (r *Reader) evict() error {
-	r.mu.Lock() // no clone becomes held meanwhile
+	r.mu.Lock() // prevents hold from acquiring a clone while it is being deleted
 	defer r.mu.Unlock()
 	err := r.cacheDir().Make(func(name string) bool { return r.held[name] > 0 })
 	maps.DeleteFunc(r.slots, func(_ string, s *slot) bool {

@@ -32,11 +32,12 @@ type clone struct {
 	dir     string
 	objects *objects
 	commits map[plumbing.Hash]commitNode
-	// files are the packs and their indexes, as they were when they were verified.
+	// files describes the packs and their indexes at the time they were verified, so that intact can detect
+	// changes.
 	files []fs.FileInfo
-	// answered is the last request that was fetched. Repeating it is pointless: a server with shallow history
-	// has no more ancestors to send.
-	answered request
+	// lastFetched is the last request that was fetched. It counts as satisfied even if ancestors are missing,
+	// because a server whose own history is shallow has no more to send.
+	lastFetched request
 }
 
 type commitNode struct {
@@ -54,23 +55,25 @@ func openClone(dir string) (*clone, error) {
 		return nil, errors.New("a pack or its index is missing")
 	}
 	for _, f := range c.files {
-		if err := checkSum(filepath.Join(dir, packDir, f.Name())); err != nil {
+		if err := verifyChecksum(filepath.Join(dir, packDir, f.Name())); err != nil {
 			return nil, err
 		}
 	}
 	return c, c.readCommits(dir)
 }
 
-// with moves the pack in the repository at incoming, if it has one, into the clone.
-func (c *clone) with(incoming string, answered request) (*clone, error) {
-	next := &clone{dir: c.dir, objects: newObjects(c.dir), commits: map[plumbing.Hash]commitNode{}, answered: answered}
+// withPack moves the pack of the repository at incoming, if it has one, into the clone's directory, and returns
+// the new snapshot.
+func (c *clone) withPack(incoming string, fetched request) (*clone, error) {
+	next := &clone{dir: c.dir, objects: newObjects(c.dir), commits: map[plumbing.Hash]commitNode{}, lastFetched: fetched}
 	maps.Copy(next.commits, c.commits)
 	from, to := filepath.Join(incoming, packDir), filepath.Join(c.dir, packDir)
 	entries, err := os.ReadDir(from)
 	if err := errors.Join(err, next.readCommits(incoming), os.MkdirAll(to, 0o700)); err != nil {
 		return nil, err
 	}
-	// The index sorts first. That matters, because readers expect one for each pack that they see.
+	// ReadDir returns the .idx file before the .pack file. The order matters: concurrent readers expect every
+	// pack that they see to have an index.
 	for _, e := range entries {
 		if err := os.Rename(filepath.Join(from, e.Name()), filepath.Join(to, e.Name())); err != nil {
 			return nil, err
@@ -109,7 +112,7 @@ func (c *clone) isEmpty() bool { return len(c.commits) == 0 }
 
 // has reports whether the clone can answer a request without a fetch.
 func (c *clone) has(want request) bool {
-	if _, found := c.commits[want.commit]; !found || want == c.answered {
+	if _, found := c.commits[want.commit]; !found || want == c.lastFetched {
 		return found
 	}
 	seen, generation := map[plumbing.Hash]bool{}, []plumbing.Hash{want.commit}
@@ -137,8 +140,9 @@ func (c *clone) intact() bool {
 	})
 }
 
-// outgrown reports whether to start a new clone, which is how obsolete objects leave the cache.
-// A repository that exceeds the capacity on its own may still double in size.
+// outgrown reports whether the clone has so many packs or bytes that a new one should replace it. That is the
+// only way in which obsolete objects leave the cache. A repository that exceeds the capacity on its own may
+// grow to twice its largest pack, so that it is not cloned again on every fetch.
 func (c *clone) outgrown(capacity int64) bool {
 	var total, largest int64
 	for _, f := range c.files {
@@ -147,7 +151,8 @@ func (c *clone) outgrown(capacity int64) bool {
 	return len(c.files) >= 2*maxPacks || total > max(capacity, 2*largest)
 }
 
-// frontier describes the clone to a server: its newest heads, and the commits that lack a parent.
+// frontier returns the "have" and "shallow" lists of a fetch: the clone's newest heads, and the commits with a
+// parent that the clone lacks.
 func (c *clone) frontier() (heads, shallow []plumbing.Hash) {
 	missing := func(id plumbing.Hash) bool {
 		_, found := c.commits[id]

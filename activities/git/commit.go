@@ -111,7 +111,8 @@ func (b builder) tree(old plumbing.Hash, files map[string][]byte) (plumbing.Hash
 	return b.add(&object.Tree{Entries: entries})
 }
 
-// update applies the changes below an entry. The empty path is the entry itself.
+// update applies changes to the tree entry e. below maps paths relative to e to their new content; the empty
+// path is e itself.
 func (b builder) update(e *object.TreeEntry, below map[string][]byte) (err error) {
 	content, isFile := below[""]
 	mode := filemode.Dir
@@ -131,7 +132,7 @@ func (b builder) update(e *object.TreeEntry, below map[string][]byte) (err error
 	default:
 		blob := &plumbing.MemoryObject{}
 		blob.SetType(plumbing.BlobObject)
-		_, _ = blob.Write(content) // in memory
+		_, _ = blob.Write(content) // writing to memory cannot fail
 		e.Hash, err = b.added.SetEncodedObject(blob)
 	}
 	return err

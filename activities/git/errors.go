@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// Every error of a Reader has one of these classes, except errors of the caller's context and errors from
+// Every error that a Reader returns wraps one of these, unless it comes from the caller's context or from
 // reading the files of a commit.
 var (
 	ErrPermanent = fetch.ErrPermanent

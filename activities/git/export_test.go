@@ -18,6 +18,6 @@ func (r *Reader) Held() int {
 // Measure checks a pack against the size limits.
 func (r *Reader) Measure(ctx context.Context, pack io.ReadSeeker) error {
 	r.once.Do(r.prepare)
-	_, err := r.measure(ctx, pack)
+	_, err := r.checkSizes(ctx, pack)
 	return err
 }

@@ -54,7 +54,7 @@ func (r *Reader) appToken(ctx context.Context, a Access) (string, error) {
 	token, err := app.Token(ctx)
 	r.mu.Lock()
 	if r.apps[a] = app; err != nil {
-		delete(r.apps, a) // an App that was installed again has another installation ID
+		delete(r.apps, a) // a reinstalled App has a new installation ID, so look it up again
 	}
 	r.mu.Unlock()
 	var refused *ghinstallation.HTTPError
@@ -98,13 +98,13 @@ func (r *Reader) installation(ctx context.Context, a Access) (*ghinstallation.Tr
 	return ghinstallation.NewFromAppsTransport(asApp, id), nil
 }
 
-// findInstallation returns 0 if the App is not installed on the account.
+// findInstallation returns the ID of the App's installation on an account, or 0 if there is none.
 func findInstallation(ctx context.Context, asApp *ghinstallation.AppsTransport, account string) (int64, error) {
 	req, err := http.NewRequestWithContext(ctx, http.MethodGet, asApp.BaseURL+account+"/installation", nil)
 	if err != nil {
 		return 0, fetch.Permanent("find the GitHub App installation: %w", err)
 	}
-	resp, err := asApp.RoundTrip(req) // no redirects: the request carries the App's signature
+	resp, err := asApp.RoundTrip(req) // follow no redirects, because the request carries the App's signed token
 	if err != nil {
 		return 0, fetch.Temporary("find the GitHub App installation: %w", err)
 	}

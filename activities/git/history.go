@@ -38,10 +38,10 @@ type Summary struct {
 	Time            time.Time
 }
 
-// Removal is how a file came to be absent from the tip.
+// Removal describes how a file was deleted from the branch.
 type Removal struct {
-	// Commits lack the file although one of their parents has it: the commit that deleted it, and
-	// the merges that brought that commit to the branch. The newest is first.
+	// Commits lack the file although one of their parents has it. They are the commit that deleted the file and
+	// the merges that brought that commit to the branch, newest first.
 	Commits []Revision
 
 	files  *tree // keeps the pack in the cache
@@ -58,8 +58,9 @@ func (p *Repo) Describe(ctx context.Context, commit string) (Summary, error) {
 	return Summary{h.tip.Author.Name, strings.TrimSpace(subject), h.tip.Author.When}, nil
 }
 
-// IsAncestor reports whether ancestor is commit or among its last 200 generations. It fetches
-// history in steps, since the answer is usually near. History that is too large counts as unrelated.
+// IsAncestor reports whether ancestor is commit or among its last 200 generations. It fetches history at
+// increasing depths, because the ancestor is usually recent. It returns false if the history exceeds a size
+// limit.
 func (p *Repo) IsAncestor(ctx context.Context, ancestor, commit string) (bool, error) {
 	if ancestor == commit || !commitForm.MatchString(ancestor) {
 		return ancestor == commit, nil
@@ -148,7 +149,7 @@ func (h *History) Log(file string, limit int) ([]Revision, error) {
 		if err != nil {
 			return nil, err
 		}
-		parent, same, err := h.follow(c, file, blob)
+		parent, same, err := h.parentToFollow(c, file, blob)
 		if err != nil {
 			return nil, err
 		}
@@ -166,7 +167,8 @@ func (h *History) Log(file string, limit int) ([]Revision, error) {
 	return log, nil
 }
 
-// Removal has no commits if the tip has the file, or if it was deleted before the history begins.
+// Removal finds the commits that deleted a file. The result has no commits if the tip has the file, or if it
+// was deleted before the history begins.
 func (h *History) Removal(file string) (Removal, error) {
 	r := Removal{files: h.files}
 	if h.tip == nil {
@@ -188,7 +190,7 @@ func (h *History) Removal(file string) (Removal, error) {
 	return r, nil
 }
 
-// Coexisted reports whether another file was present just before the removal.
+// Coexisted reports whether the file named other existed alongside the removed file, just before its removal.
 func (r Removal) Coexisted(other string) bool {
 	defer runtime.KeepAlive(r.files)
 	return slices.ContainsFunc(r.before, func(c *object.Commit) bool {
@@ -217,8 +219,9 @@ func (h *History) partitionParents(c *object.Commit, file string) (with []*objec
 	return with, without, nil
 }
 
-// follow returns the first parent of c in which the file is the same blob, or else the first parent.
-func (h *History) follow(c *object.Commit, file string, blob plumbing.Hash) (parent *object.Commit, same bool, err error) {
+// parentToFollow returns the first parent of c in which the file has the given blob, or else the first parent.
+// same is true if c did not change the file.
+func (h *History) parentToFollow(c *object.Commit, file string, blob plumbing.Hash) (parent *object.Commit, same bool, err error) {
 	for _, id := range c.ParentHashes {
 		p := h.commits[id]
 		if p == nil {
@@ -234,7 +237,7 @@ func (h *History) follow(c *object.Commit, file string, blob plumbing.Hash) (par
 	return parent, parent == nil && blob.IsZero(), nil
 }
 
-// blobAt returns the zero hash if the commit has no such file.
+// blobAt returns the hash of a file in a commit, or the zero hash if there is no such file.
 func blobAt(c *object.Commit, file string) (plumbing.Hash, error) {
 	root, err := c.Tree()
 	if err != nil {

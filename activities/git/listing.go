@@ -18,7 +18,8 @@ type listing struct {
 	requested time.Time
 }
 
-// resolve follows the precedence of gitrevisions(7). The commit is empty if there is no such name.
+// resolve looks a name up with the precedence of gitrevisions(7). The result's Commit is empty if there is no
+// such name.
 func (l listing) resolve(name string) Resolved {
 	var r Resolved
 	tag, branch := "refs/tags/"+name, "refs/heads/"+name
@@ -35,8 +36,9 @@ func (l listing) resolve(name string) Resolved {
 	return r
 }
 
-// find resolves a name. One that the cached listing lacks may have been pushed since.
-func (r *Reader) find(ctx context.Context, at location, name string, c *Credentials) (Resolved, error) {
+// resolveName resolves a branch or tag. If the cached listing lacks the name, it queries the server again,
+// because the name may have been pushed since.
+func (r *Reader) resolveName(ctx context.Context, at location, name string, c *Credentials) (Resolved, error) {
 	if at.url == nil {
 		names, err := localNames(at.path)
 		return listing{names: names}.resolve(name), classify(err)
@@ -79,7 +81,7 @@ func (r *Reader) cachedListing(key string) listing {
 	return r.last[key]
 }
 
-// cacheListing also drops the expired listings.
+// cacheListing stores a listing unless a newer one is cached, and drops the expired listings.
 func (r *Reader) cacheListing(key string, now listing) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -15,7 +15,7 @@ const schemeSSH = "ssh"
 type location struct {
 	path string
 	url  *url.URL
-	// sshPath is the argument of the remote command.
+	// sshPath is the repository path that is passed to the git command on an SSH server.
 	sshPath string
 	access  Access
 }
@@ -31,8 +31,8 @@ var ownerAndName = regexp.MustCompile(`^[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+$`)
 
 var scpForm = regexp.MustCompile(`^([A-Za-z0-9_.-]+)@([A-Za-z0-9_.-]+):([^-].*)$`)
 
-// parse rejects locations that could leak a secret. Errors do not quote a URL, which may
-// contain a password.
+// parse parses a repository's URL or path, and rejects one that could leak a secret. Errors do not quote the
+// URL, which may contain a password.
 func parse(repo string, c *Credentials) (location, error) {
 	if path, ok := strings.CutPrefix(repo, "file://"); ok || filepath.IsAbs(repo) {
 		if !filepath.IsAbs(path) {

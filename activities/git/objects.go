@@ -10,8 +10,8 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/storer"
 )
 
-// objects lets all readers of a clone share its pack indexes. Only the two methods below are safe
-// for concurrent use.
+// objects is an object store that lets all readers of a clone share its pack indexes. Only EncodedObject and
+// EncodedObjectSize are safe for concurrent use.
 type objects struct {
 	storer.EncodedObjectStorer
 
@@ -22,8 +22,8 @@ type objects struct {
 
 func newObjects(dir string) *objects { return &objects{EncodedObjectStorer: store(dir)} }
 
-// EncodedObject returns an object in memory, because go-git reads large ones lazily through shared
-// state. Their size was limited when they were fetched.
+// EncodedObject returns an object that is fully loaded into memory. go-git would read a large one lazily
+// through shared state, after the lock is released. Object sizes were limited when they were fetched.
 func (o *objects) EncodedObject(kind plumbing.ObjectType, id plumbing.Hash) (plumbing.EncodedObject, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -41,7 +41,8 @@ func (o *objects) EncodedObject(kind plumbing.ObjectType, id plumbing.Hash) (plu
 	return loaded, errors.Join(err, content.Close())
 }
 
-// EncodedObjectSize avoids go-git's method of that name, which first looks for a loose object.
+// EncodedObjectSize returns the size of an object. It bypasses go-git's method of the same name, which first
+// looks for a loose object although a clone has only packs.
 func (o *objects) EncodedObjectSize(id plumbing.Hash) (int64, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -52,7 +52,7 @@ func localStore(path string) (*filesystem.Storage, error) {
 		filesystem.Options{LargeObjectThreshold: largeObject}), nil
 }
 
-// packContents is what measure finds in a pack.
+// packContents summarizes a pack, as scanned by checkSizes.
 type packContents struct {
 	count uint32
 	// bases are the objects that deltas refer to by ID. A thin pack does not contain them.
@@ -74,7 +74,7 @@ func (r *Reader) receivePack(ctx context.Context, dir string, base *clone, from 
 	if err := r.download(pack, from); err != nil {
 		return err
 	}
-	contents, err := r.measure(ctx, pack)
+	contents, err := r.checkSizes(ctx, pack)
 	if err != nil {
 		return fmt.Errorf("pack: %w", err)
 	}
@@ -85,7 +85,7 @@ func (r *Reader) receivePack(ctx context.Context, dir string, base *clone, from 
 	if err := base.fixThinPack(pack, &contents); err != nil {
 		return fmt.Errorf("complete the thin pack: %w", err)
 	}
-	name, distinct, err := index(dir, pack)
+	name, distinct, err := writeIndex(dir, pack)
 	if err != nil {
 		return err
 	}
@@ -103,11 +103,11 @@ func (r *Reader) download(pack *os.File, from io.Reader) error {
 	if err != nil {
 		return fmt.Errorf("receive the pack: %w", err)
 	}
-	return checkSum(pack.Name())
+	return verifyChecksum(pack.Name())
 }
 
-// checkSum compares a pack or an index with the checksum at its end.
-func checkSum(path string) error {
+// verifyChecksum compares a pack or an index with the checksum at its end.
+func verifyChecksum(path string) error {
 	file, err := os.Open(path) // #nosec G304 -- it is in Dir
 	if err != nil {
 		return fetch.Temporary("read a pack: %w", err)
@@ -127,9 +127,9 @@ func checkSum(path string) error {
 	return nil
 }
 
-// measure checks the declared sizes of a pack's objects before any is built, because a few bytes
-// of delta can expand to gigabytes.
-func (r *Reader) measure(ctx context.Context, pack io.ReadSeeker) (contents packContents, err error) {
+// checkSizes checks the declared sizes of a pack's objects before any is built, because a few bytes of delta
+// can expand to gigabytes.
+func (r *Reader) checkSizes(ctx context.Context, pack io.ReadSeeker) (contents packContents, err error) {
 	if _, err := pack.Seek(0, io.SeekStart); err != nil {
 		return contents, fetch.Temporary("read the pack: %w", err)
 	}
@@ -197,8 +197,9 @@ func (b *deltaHeader) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// index writes the index of a pack, and returns the pack's name and its number of distinct objects.
-func index(dir string, pack io.ReadSeeker) (name string, distinct int64, err error) {
+// writeIndex writes the index of a pack, and returns the path that the pack must be renamed to and its number
+// of distinct objects.
+func writeIndex(dir string, pack io.ReadSeeker) (name string, distinct int64, err error) {
 	if _, err := pack.Seek(0, io.SeekStart); err != nil {
 		return "", 0, err
 	}

@@ -100,8 +100,8 @@ func pushLocal(path string, update *packp.Command, objects *memory.Storage) erro
 	return swapReference(store, update)
 }
 
-// swapReference follows git's lock file protocol, which go-git does not, so that it is safe
-// beside a concurrent git push.
+// swapReference updates a branch if it is still at update.Old. It takes git's .lock file, which go-git does
+// not, so it is safe during a concurrent git push.
 func swapReference(store *filesystem.Storage, update *packp.Command) (err error) {
 	dir, name := store.Filesystem(), update.Name.String()
 	lock, err := dir.OpenFile(name+".lock", os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)

@@ -123,8 +123,8 @@ func (r *Reader) fetchInto(ctx context.Context, dir string, base *clone, at loca
 	return err
 }
 
-// uploadRequest is a shallow fetch on top of base. If the server does not serve arbitrary commits
-// and this one is not a tip, it is a fetch of the full history.
+// uploadRequest builds the request for a shallow fetch on top of base. If the commit is not a tip and the
+// server does not serve arbitrary commits, it requests the full history instead.
 func uploadRequest(refs *packp.AdvRefs, base *clone, want request) (*packp.UploadPackRequest, error) {
 	req := packp.NewUploadPackRequestFromCapabilities(refs.Capabilities)
 	req.Wants, req.Depth = []plumbing.Hash{want.commit}, packp.DepthCommits(1+want.ancestors)
@@ -172,7 +172,8 @@ func allTips(refs *packp.AdvRefs) []plumbing.Hash {
 	return all
 }
 
-// demux extracts the data channel of a multiplexed reply. Messages go to progress, if not nil.
+// demux extracts the data channel of a multiplexed reply. The server's messages are written to progress, unless
+// that is nil.
 func demux(r io.Reader, caps *capability.List, progress sideband.Progress) io.Reader {
 	var d *sideband.Demuxer
 	switch {

@@ -63,7 +63,7 @@ func (p *Repo) Lookup(ctx context.Context, name string) (Resolved, error) {
 		return Resolved{Commit: id}, nil
 	}
 	name = cmp.Or(name, "HEAD")
-	found, err := p.reader.find(ctx, p.at, name, p.credentials)
+	found, err := p.reader.resolveName(ctx, p.at, name, p.credentials)
 	switch {
 	case err != nil:
 		return Resolved{}, fmt.Errorf("list the branches of %s: %w", p.at, err)
@@ -127,13 +127,15 @@ func (p *Repo) references(ctx context.Context) (names map[string]string, head pl
 	if all, err := s.refs.AllReferences(); err == nil && all[plumbing.HEAD] != nil {
 		head = all[plumbing.HEAD].Target()
 	}
-	// An Addon that is woken for this commit must not resolve its revision from an older listing.
+	// Cache this listing. Otherwise an Addon that is reconciled because of this commit could resolve its
+	// revision from an older one.
 	names = namesOf(s.refs)
 	p.reader.cacheListing(p.reader.cacheKey(p.at), listing{names, requested})
 	return names, head, nil
 }
 
-// tree returns the files of a commit, in a store that also holds that many generations of ancestors.
+// tree returns the files of a commit. The result's store also holds the given number of generations of
+// ancestors.
 func (p *Repo) tree(ctx context.Context, commit string, ancestors int) (*tree, error) {
 	at := p.at
 	if !commitForm.MatchString(commit) {
@@ -142,7 +144,7 @@ func (p *Repo) tree(ctx context.Context, commit string, ancestors int) (*tree, e
 	if at.url == nil {
 		return p.reader.local(at, commit)
 	}
-	files, err := p.reader.fetched(ctx, at, request{plumbing.NewHash(commit), ancestors}, p.credentials)
+	files, err := p.reader.fetchTree(ctx, at, request{plumbing.NewHash(commit), ancestors}, p.credentials)
 	if err != nil {
 		return nil, fmt.Errorf("fetch commit %s of %s: %w", commit, at, err)
 	}

@@ -14,13 +14,14 @@ import (
 )
 
 func init() {
-	// go-git hides multi_ack and thin-pack by default. Azure DevOps refuses clients without the
-	// first, and without the second git sends a shallow client the whole tree of each commit.
+	// go-git disables the multi_ack and thin-pack capabilities by default. Enable them: Azure DevOps rejects
+	// clients without multi_ack, and without thin-pack, git sends a shallow client the whole tree of each
+	// commit.
 	transport.UnsupportedCapabilities = nil
 }
 
-// session is one conversation with upload-pack or receive-pack on a server. Only the function
-// for the requested service may be called.
+// session is a connection to a server's upload-pack or receive-pack service. Call upload only for the former,
+// and receive only for the latter.
 type session struct {
 	refs    *packp.AdvRefs
 	upload  func(context.Context, *packp.UploadPackRequest) (*packp.UploadPackResponse, error)
@@ -57,7 +58,7 @@ func authMethods(c Credentials) []transport.AuthMethod {
 }
 
 func (r *Reader) connectHTTP(ctx context.Context, at location, auth transport.AuthMethod, service string) (*session, error) {
-	endpoint, err := transport.NewEndpoint(strings.TrimRight(at.url.String(), "/")) // git http-backend refuses //
+	endpoint, err := transport.NewEndpoint(strings.TrimRight(at.url.String(), "/")) // git http-backend rejects a path with a double slash
 	if err != nil {
 		return nil, err
 	}

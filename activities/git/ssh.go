@@ -20,8 +20,8 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// connectSSH does not use go-git's SSH transport, whose handshake cannot be canceled or timed
-// out, and which reads the process's ~/.ssh/config.
+// connectSSH starts a git service over SSH. It does not use go-git's SSH transport, whose handshake cannot be
+// canceled or timed out, and which reads the process's ~/.ssh/config.
 func (r *Reader) connectSSH(ctx context.Context, at location, service string) (*session, error) {
 	address := net.JoinHostPort(at.url.Hostname(), cmp.Or(at.url.Port(), "22"))
 	config, err := r.sshConfig(at, address)
@@ -66,7 +66,7 @@ func (r *Reader) sshConfig(at location, address string) (*ssh.ClientConfig, erro
 	if err := r.cleanOnce(); err != nil {
 		return nil, err
 	}
-	// The known_hosts parser only reads files.
+	// The known_hosts parser accepts only file names, so write a temporary file.
 	file, err := os.CreateTemp(r.Dir, "known_hosts-")
 	if err != nil {
 		return nil, err

@@ -30,7 +30,7 @@ func (c *clone) fixThinPack(pack *os.File, contents *packContents) error {
 	for id := range contents.bases {
 		base, err := c.objects.EncodedObject(plumbing.AnyObject, id)
 		if errors.Is(err, plumbing.ErrObjectNotFound) {
-			continue // it is in the pack, or indexing fails
+			continue // the base must be in the pack itself; if it is not, indexing fails later
 		}
 		if err != nil {
 			return err
@@ -67,7 +67,7 @@ func appendObject(out *bufio.Writer, compressor *zlib.Writer, o plumbing.Encoded
 	return errors.Join(err, compressor.Close(), content.Close())
 }
 
-// appendChecksum ends the pack at its current position.
+// appendChecksum writes the pack's trailing checksum at the file's current position.
 func appendChecksum(pack *os.File) error {
 	end, err := pack.Seek(0, io.SeekCurrent)
 	if err != nil {

@@ -21,7 +21,8 @@ import (
 
 const parallelWrites = 8
 
-// conflictBackoff outlasts the burst of status writes of an Addon's workflow.
+// conflictBackoff retries for longer than the burst of status writes that an Addon's workflow makes, each of
+// which can cause a conflict.
 var conflictBackoff = wait.Backoff{Steps: 9, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.1}
 
 // apply executes the plan and records the outcome in it. A failed write holds back only the
@@ -31,7 +32,7 @@ func (a *Activities) apply(ctx context.Context, p *plan) {
 		if err := a.stopUninstall(ctx, addon); client.IgnoreNotFound(err) != nil {
 			p.reason, p.err = reasonApplyFailed, fmt.Errorf("stop the uninstall of Addon %s: %w", addon.Name, err)
 		} else {
-			p.spared = append(p.spared, addon.Name)
+			p.reverted = append(p.reverted, addon.Name)
 		}
 	}
 	graph, failed := p.dependencies(), map[string]bool{}
@@ -47,7 +48,8 @@ func (a *Activities) apply(ctx context.Context, p *plan) {
 	}
 }
 
-// writeAll adds the writes that will be retried to failed.
+// writeAll performs writes concurrently and records their outcomes in p. It adds to failed the Addons whose
+// write failed and will be retried; a definition that the API server rejects is recorded as invalid instead.
 func (a *Activities) writeAll(ctx context.Context, p *plan, writes []write, failed map[string]bool) {
 	errs := make([]error, len(writes))
 	var writers errgroup.Group
@@ -71,7 +73,8 @@ func (a *Activities) writeAll(ctx context.Context, p *plan, writes []write, fail
 	}
 }
 
-// stopUninstall makes the deletion of an Addon whose file is back retain the remaining objects.
+// stopUninstall removes the uninstall annotation from an Addon that is being deleted, so that its remaining
+// objects are retained. It is called when the Addon's definition file has been restored.
 func (a *Activities) stopUninstall(ctx context.Context, addon *addons.Addon) error {
 	return a.withLatest(ctx, addon, func(live *addons.Addon) error {
 		delete(live.Annotations, addons.AnnotationUninstall)
@@ -90,15 +93,16 @@ func (a *Activities) write(ctx context.Context, p *plan, w write) error {
 	})
 }
 
-// remove makes the uninstall annotation match the commit, whatever it was, and deletes exactly
-// that version of the Addon.
+// remove deletes an Addon. It first sets or clears the uninstall annotation as the commit requests, overriding
+// any existing value. The deletion is conditional on the resourceVersion, so the annotation cannot change in
+// between.
 func (a *Activities) remove(ctx context.Context, r removal) error {
 	return a.withLatest(ctx, r.addon, func(live *addons.Addon) error {
 		delete(live.Annotations, addons.AnnotationUninstall)
 		if r.uninstalls() {
 			metav1.SetMetaDataAnnotation(&live.ObjectMeta, addons.AnnotationUninstall, "true")
 		}
-		metav1.SetMetaDataAnnotation(&live.ObjectMeta, remove.AnnotationBy, fitLine(r.author))
+		metav1.SetMetaDataAnnotation(&live.ObjectMeta, remove.AnnotationBy, truncateLine(r.author))
 		if err := a.client.Update(ctx, live, kube.FieldOwner); err != nil {
 			return err
 		}
@@ -106,7 +110,8 @@ func (a *Activities) remove(ctx context.Context, r removal) error {
 	})
 }
 
-// withLatest retries change on conflicts, unless the Addon's origin changed since it was planned.
+// withLatest calls change with the latest version of an Addon, and retries on conflicts. It fails if the
+// Addon's UID, owning GitSync or source annotation changed since the plan was made.
 func (a *Activities) withLatest(ctx context.Context, planned *addons.Addon, change func(*addons.Addon) error) error {
 	origin := func(a *addons.Addon) [4]string {
 		return [4]string{string(a.UID), a.Labels[addons.LabelGitOps], a.Labels[addons.LabelGitSync], a.Annotations[addons.AnnotationSource]}

@@ -13,7 +13,7 @@ import (
 )
 
 func (a *Activities) recordChanges(p *plan, r wire.GitSyncReport) {
-	a.Events.Tell(p.sync, events.Normal("AddonsChanged", fmt.Sprintf("commit %.7s by %s (%s): %s", p.tip.Commit, fitLine(p.commit.Author), fitLine(p.commit.Subject), r.Changes())))
+	a.Events.Tell(p.sync, events.Normal("AddonsChanged", fmt.Sprintf("commit %.7s by %s (%s): %s", p.tip.Commit, truncateLine(p.commit.Author), truncateLine(p.commit.Subject), r.Changes())))
 	for _, removal := range p.removals {
 		if name := removal.addon.Name; removal.intent == intentUnclear && slices.Contains(p.removed, name) {
 			a.Events.Tell(p.sync, events.Warning("UninstallUnclear", "the objects of "+name+" are retained: the squashed commit lists later commits "+

@@ -9,17 +9,19 @@ import (
 	"example.com/fairlead/activities/git"
 )
 
-// followPrefix marks an annotationPin that records the content at a branch or tag, and pins nothing.
+// followPrefix starts the value of annotationPin when the source names its own branch or tag. The value then
+// only records that revision's content, and does not pin a commit.
 const followPrefix = "follows:"
 
-// completeSource pins a source in the GitSync's own repository, or follows the revision it names.
+// completeSource fills in a git source that is in the GitSync's own repository. It pins the source to a commit,
+// or follows the revision if the source names one.
 func (p *plan) completeSource(ctx context.Context, w *write) error {
 	source, own := w.spec.Source.Git, p.sync.Spec.Repo
 	if source != nil && source.Repo != own && p.source.SameRepository(source.Repo, own) {
 		source.Repo = own
 		if p.sync.Spec.Branch != "" {
-			// A differently spelled URL without a revision means the default branch, which may not be the
-			// GitSync's branch.
+			// With a differently spelled URL, an empty revision means the repository's default branch, which
+			// may not be the GitSync's branch.
 			source.Revision = cmp.Or(source.Revision, "HEAD")
 		}
 	}
@@ -29,8 +31,9 @@ func (p *plan) completeSource(ctx context.Context, w *write) error {
 	return p.follow(ctx, w)
 }
 
-// follow records what a branch or tag contains. A change of that annotation wakes the Addon's
-// workflow, which would otherwise not notice the push until the next sweep.
+// follow records the content of the source's branch or tag in w.pin, which becomes annotationPin. A change of
+// that annotation triggers a reconcile of the Addon, which would otherwise not notice the push until the next
+// sweep.
 func (p *plan) follow(ctx context.Context, w *write) error {
 	revision := w.spec.Source.Git.Revision
 	commit, err := p.resolve(ctx, revision)
@@ -38,7 +41,7 @@ func (p *plan) follow(ctx context.Context, w *write) error {
 		return err
 	}
 	content := commit
-	if commit == p.tip.Commit { // a commit that changes other folders then wakes nothing
+	if commit == p.tip.Commit { // use the folder's digest, so that a commit to other folders triggers no reconcile
 		atTip := write{file: w.file, name: w.name, spec: *w.spec.DeepCopy()}
 		atTip.spec.Source.Git.Revision = ""
 		err = p.pin(ctx, &atTip)
@@ -48,7 +51,8 @@ func (p *plan) follow(ctx context.Context, w *write) error {
 	return err
 }
 
-// resolve returns "" for an unknown revision, which the Addon reports.
+// resolve returns the commit of a revision. It returns "" for an unknown revision, which the Addon's own status
+// will report.
 func (p *plan) resolve(ctx context.Context, revision string) (string, error) {
 	if commit, known := p.revisions[revision]; known {
 		return commit, nil

@@ -24,7 +24,7 @@ import (
 const (
 	// retryInterval caps the poll interval after a failure.
 	retryInterval = 30 * time.Second
-	// deletionInterval caps it while a definition waits for its previous Addon to be deleted.
+	// deletionInterval caps the poll interval while a definition waits for its previous Addon to be deleted.
 	deletionInterval = 5 * time.Second
 	heartbeatEvery   = 10 * time.Second
 	cachedDigests    = 10_000
@@ -47,8 +47,8 @@ func New(c client.Client, source *checkout.Source) *Activities {
 	return &Activities{client: c, source: source, digests: lru.New(cachedDigests), plans: lru.New(cachedPlans)}
 }
 
-// Sync is Fetch and Apply in one activity, for runs that predate plan versions. A git failure or
-// a bad definition is reported in the status, not returned.
+// Sync runs Fetch and Apply as one activity, for workflow runs that were started by a release without those
+// two. A git failure or an invalid definition is reported in the status, not returned.
 func (a *Activities) Sync(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyncResult, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	g, err := a.get(ctx, ref)
@@ -62,9 +62,9 @@ func (a *Activities) Sync(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyn
 	return result, a.publish(ctx, g, status)
 }
 
-// AwaitChange completes when a sync has something to write. Until then each attempt is one poll
-// and fails with outcome.NotYet. The first attempt only schedules the second, after delay. A
-// delay of zero selects the one that follows a failure.
+// AwaitChange polls git through activity retries, and completes when a sync has something to write. Until then,
+// each attempt polls once and fails with outcome.NotYet. The first attempt does not poll; it only schedules the
+// second after delay. A delay of zero selects the interval that is used after a failure.
 func (a *Activities) AwaitChange(ctx context.Context, ref wire.GitSyncRef, delay time.Duration) error {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	g, err := a.get(ctx, ref)
@@ -81,7 +81,7 @@ func (a *Activities) AwaitChange(ctx context.Context, ref wire.GitSyncRef, delay
 	return &outcome.NotYet{After: cmp.Or(delay, min(g.PollInterval(), retryInterval)), What: "no change in git"}
 }
 
-// get returns nil if the GitSync is deleted.
+// get returns the GitSync, or nil if it no longer exists, has another UID, or is being deleted.
 func (a *Activities) get(ctx context.Context, ref wire.GitSyncRef) (*addons.GitSync, error) {
 	var g addons.GitSync
 	if err := a.client.Get(ctx, client.ObjectKey{Name: ref.Name}, &g); err != nil || string(g.UID) != ref.UID || g.Released() {

@@ -21,8 +21,8 @@ func (p *plan) dependencies() dependencies {
 	return d
 }
 
-// waves groups writes so that an Addon follows its dependencies. A written dependency is not
-// Ready until it has synced, so the dependent then waits by itself.
+// waves groups writes so that an Addon is written after its dependencies. The sync need not wait between waves:
+// an updated dependency is not Ready until it has synced, and the dependent Addon waits for that.
 func (d dependencies) waves(writes []write) (waves [][]write) {
 	depths, byDepth := map[string]int{}, map[int][]write{}
 	for _, w := range writes {
@@ -35,7 +35,7 @@ func (d dependencies) waves(writes []write) (waves [][]write) {
 	return waves
 }
 
-// depth returns the length of the longest chain below name. A cycle counts once.
+// depth returns the length of the longest dependency chain that starts at name. It follows a cycle only once.
 func (d dependencies) depth(name string, known map[string]int) int {
 	depth, ok := known[name]
 	if ok {

@@ -17,7 +17,9 @@ import (
 // annotationPin records, as digest@commit, the content that a folder had at its pinned commit.
 const annotationPin = "rendimiento.ai/pin"
 
-// pin completes a source that is a folder of the GitSync's own repository.
+// pin fills in the repository, credentials and revision of a source in the GitSync's own repository. A source
+// without a revision is pinned to the tip, or stays at its previous commit if its content has not changed
+// since.
 func (p *plan) pin(ctx context.Context, w *write) error {
 	source := w.spec.Source.Git
 	if source == nil || source.Repo != "" && source.Repo != p.sync.Spec.Repo {
@@ -63,11 +65,11 @@ func (p *plan) onBranch(ctx context.Context, commit string) (bool, error) {
 	return p.tip.Repo.IsAncestor(ctx, commit, p.tip.Commit)
 }
 
-// digest identifies what the repository contributes to an add-on. If that cannot be determined it
-// is the commit, so the pin follows the branch and the Addon reports any error.
+// digest returns a hash of the repository content that an add-on renders. If that cannot be computed, it
+// returns the tip's commit ID, so that the pin moves with every commit and the Addon reports any error.
 func (p *plan) digest(ctx context.Context, spec *addons.AddonSpec) string {
 	from := spec.Source.Git
-	// Strings and booleans cannot fail.
+	// Marshalling strings and booleans cannot fail.
 	options, _ := json.Marshal([]any{from.Path, from.Manifests, spec.Source.Helm != nil, spec.ValuesFiles, spec.Directory, spec.Kustomize, spec.Decryption})
 	key := fmt.Sprintf("%s:%x", p.tip.Commit, sha256.Sum256(options))
 	cached, _ := p.digests.Get(key)

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/internal/gitops/checkout"
 )
 
-// plan is the difference between a commit and the cluster, and after apply also the result.
+// plan holds the changes that make the cluster match a commit. After apply, it also holds their outcome.
 type plan struct {
 	sync     *addons.GitSync
 	source   *checkout.Source
@@ -28,7 +28,8 @@ type plan struct {
 	// revisions caches the commits of branches and tags.
 	revisions map[string]string
 	digests   *lru.Cache
-	// history and fastForward fetch from git on first use.
+	// history returns the tip's recent history. fastForward reports whether the last synced commit is an
+	// ancestor of the tip. Both fetch from git on first use.
 	history     func() (*git.History, error)
 	fastForward func() (bool, error)
 	// elsewhere searches the whole commit for unread definitions, on first use.
@@ -38,22 +39,23 @@ type plan struct {
 	removals []removal
 	pending  *addons.PendingRemoval
 	invalid  []addons.InvalidFile
-	// retained and unread list the definitions that the sync did not read. Those in retained still have an
-	// Addon.
+	// retained and unread list the definitions that are in the repository but that the sync does not read, such
+	// as those in an excluded folder. Those in retained have an existing Addon, which is not removed.
 	retained, unread []addons.InvalidFile
 	// deleting lists the definitions that wait for their previous Addon to be deleted.
 	deleting []string
-	// reverts are those Addons whose uninstall has to be stopped.
+	// reverts are the Addons that are being uninstalled although their definition has been restored. Their
+	// uninstall must be stopped.
 	reverts []*addons.Addon
 
-	// applied, removed and spared name the writes, removals and reverts that succeeded.
-	applied, removed, spared []string
+	// applied, removed and reverted name the writes, removals and reverts that succeeded.
+	applied, removed, reverted []string
 	// reason and err describe a failure of the whole sync.
 	reason string
 	err    error
 }
 
-// write creates an Addon, or updates current.
+// write is a planned create or update of an Addon. current is nil for a create.
 type write struct {
 	file    string
 	current *addons.Addon
@@ -62,7 +64,8 @@ type write struct {
 	pin     string
 }
 
-// plan writes nothing. A plan with an incomplete view of git or the cluster has no steps.
+// plan compares the tip of the branch with the cluster, without writing anything. If git or the cluster cannot
+// be read completely, the plan has an error and no changes.
 func (a *Activities) plan(ctx context.Context, g *addons.GitSync) *plan {
 	p := &plan{sync: g, source: a.source, digests: a.digests}
 	p.existing, p.syncs, p.revisions = map[string]*addons.Addon{}, map[string]*addons.GitSync{}, map[string]string{}
@@ -101,7 +104,7 @@ func (p *plan) compare(ctx context.Context) (err error) {
 	p.history = sync.OnceValues(func() (*git.History, error) {
 		h, err := p.tip.Repo.History(ctx, p.tip.Commit)
 		if large := new(git.TooLargeError); errors.As(err, &large) {
-			return &git.History{}, nil // without history, pins move and nothing is uninstalled
+			return &git.History{}, nil // without history, pins move to the tip and no uninstall trailer is found
 		}
 		return h, err
 	})
@@ -128,7 +131,8 @@ func (p *plan) compare(ctx context.Context) (err error) {
 	return err
 }
 
-// addonOf returns the add-on that a skipped file concerns. The name in an invalid file may be lost.
+// addonOf returns the name of the add-on that a skipped file defines. An invalid file may have no readable
+// name, so it prefers the Addon that was created from that file.
 func (p *plan) addonOf(f *checkout.File) string {
 	for name, a := range p.existing {
 		if file, _ := a.DefinedIn(); f.Err != nil && file == f.Path && p.owns(a) {
@@ -138,7 +142,7 @@ func (p *plan) addonOf(f *checkout.File) string {
 	return f.Name
 }
 
-// admit returns the reason why a file must be skipped.
+// admit returns the reason why a file must be skipped, or nil.
 func (p *plan) admit(f *checkout.File, current *addons.Addon) error {
 	if f.Err != nil {
 		return f.Err
@@ -167,7 +171,7 @@ func (p *plan) planWrite(ctx context.Context, f *checkout.File, current *addons.
 	}
 	if current != nil {
 		want := p.merge(w, current)
-		// A new commit alone must not write the Addon, because every write wakes its workflow.
+		// Do not update the Addon if only the commit changed, because every write triggers a reconcile.
 		if file, _ := current.DefinedIn(); file == f.Path && p.owns(current) &&
 			current.Annotations[annotationPin] == w.pin && equality.Semantic.DeepEqual(want.Spec, current.Spec) {
 			return nil
@@ -189,7 +193,7 @@ func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	metav1.SetMetaDataLabel(&a.ObjectMeta, addons.LabelGitOps, "true")
 	metav1.SetMetaDataLabel(&a.ObjectMeta, addons.LabelGitSync, p.sync.Name)
 	metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationSource, w.file+"@"+p.tip.Commit)
-	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = fitLine(p.commit.Author), fitLine(p.commit.Subject)
+	a.Annotations[addons.AnnotationCommitAuthor], a.Annotations[addons.AnnotationCommitSubject] = truncateLine(p.commit.Author), truncateLine(p.commit.Subject)
 	if a.Annotations[annotationPin] = w.pin; w.pin == "" {
 		delete(a.Annotations, annotationPin)
 	}

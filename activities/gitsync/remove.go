@@ -10,10 +10,11 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// maxRemovalPercent of a GitSync's Addons may be removed at once without approval.
+// maxRemovalPercent is the share of a GitSync's Addons that one sync may remove without approval. Removing a
+// single Addon never needs approval.
 const maxRemovalPercent = 30
 
-// removal deletes an Addon whose definition is gone.
+// removal is the planned deletion of an Addon whose definition was deleted.
 type removal struct {
 	addon  *addons.Addon
 	intent intent
@@ -50,8 +51,8 @@ func (p *plan) planRemovals() error {
 	return nil
 }
 
-// planRemoval removes an Addon if its definition has left the repository. since is the last
-// complete sync.
+// planRemoval plans the removal of an Addon if its definition is no longer in the repository. since is the
+// commit of the last complete sync.
 func (p *plan) planRemoval(a *addons.Addon, since string) error {
 	file, _ := a.DefinedIn()
 	if p.tip.Find(a.Name, file) != nil {
@@ -63,7 +64,7 @@ func (p *plan) planRemoval(a *addons.Addon, since string) error {
 	}
 	r := removal{addon: a, author: p.commit.Author}
 	var original git.Removal
-	for i, file := range append([]string{file}, p.skippedBefore(a.Name)...) {
+	for i, file := range append([]string{file}, p.previouslySkipped(a.Name)...) {
 		deleted, err := h.Removal(file)
 		if err != nil {
 			return err
@@ -84,9 +85,9 @@ func (p *plan) planRemoval(a *addons.Addon, since string) error {
 	return nil
 }
 
-// skippedBefore returns the files that the last sync retained an Addon for. Its definition may have
-// moved to one of them.
-func (p *plan) skippedBefore(name string) (files []string) {
+// previouslySkipped returns the files that the last sync skipped and attributed to the named Addon. The Addon's
+// definition may have moved to one of them before it was deleted.
+func (p *plan) previouslySkipped(name string) (files []string) {
 	for _, f := range p.sync.Status.Invalid {
 		if f.Addon == name {
 			files = append(files, f.File)
@@ -95,8 +96,9 @@ func (p *plan) skippedBefore(name string) (files []string) {
 	return files
 }
 
-// readIntent looks for the trailer in the commits that deleted a file. They must be newer than the
-// Addon's definition or than since: a force push can uncover the uninstall of an earlier installation.
+// readIntent looks for the uninstall trailer in the commits that deleted a file. A commit counts only if it is
+// newer than the commit that defined the Addon, or newer than the commit since. Otherwise a force push could
+// expose the uninstall commit of an earlier installation.
 func (p *plan) readIntent(r *removal, h *git.History, deleted git.Removal, since string) {
 	_, defined := r.addon.DefinedIn()
 	for _, c := range deleted.Commits {

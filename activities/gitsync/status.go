@@ -27,7 +27,7 @@ const (
 const (
 	maxInvalid = 100
 	maxMessage = 2048
-	// maxLine bounds a commit's author and subject.
+	// maxLine limits the length in bytes of a commit's author and subject.
 	maxLine = 200
 )
 
@@ -52,7 +52,7 @@ func (p *plan) status(now time.Time) addons.GitSyncStatus {
 		s.Commit, s.SyncedAt = p.tip.Commit, &metav1.Time{Time: now}
 	}
 	s.Branch, s.Definitions, s.PendingRemoval = p.tip.Branch, len(p.tip.Files)-len(p.invalid), p.pending
-	s.Invalid, s.Unread = fitFiles(p.skipped()), fitFiles(p.unread)
+	s.Invalid, s.Unread = truncateFiles(p.skipped()), truncateFiles(p.unread)
 	return s
 }
 
@@ -74,7 +74,7 @@ func (p *plan) ready() metav1.Condition {
 			c.Message += fmt.Sprintf("; status.unread lists %d: %s", len(p.unread), p.unread[0].Message)
 		}
 	}
-	c.Message = fit(c.Message)
+	c.Message = truncateMessage(c.Message)
 	return c
 }
 
@@ -91,13 +91,15 @@ func (p *plan) pollAfter() time.Duration {
 	}
 }
 
-func fit(s string) string { return text.Head(strings.ToValidUTF8(s, "?"), maxMessage, "…") }
+func truncateMessage(s string) string {
+	return text.Head(strings.ToValidUTF8(s, "?"), maxMessage, "…")
+}
 
-func fitLine(s string) string { return text.Head(strings.ToValidUTF8(s, "?"), maxLine, "…") }
+func truncateLine(s string) string { return text.Head(strings.ToValidUTF8(s, "?"), maxLine, "…") }
 
-func fitFiles(files []addons.InvalidFile) (fitted []addons.InvalidFile) {
+func truncateFiles(files []addons.InvalidFile) (fitted []addons.InvalidFile) {
 	for _, f := range files[:min(len(files), maxInvalid)] {
-		fitted = append(fitted, addons.InvalidFile{File: fit(f.File), Message: fit(f.Message), Addon: fitLine(f.Addon)})
+		fitted = append(fitted, addons.InvalidFile{File: truncateMessage(f.File), Message: truncateMessage(f.Message), Addon: truncateLine(f.Addon)})
 	}
 	return fitted
 }

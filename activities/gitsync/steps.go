@@ -16,17 +16,17 @@ const (
 	// planValidFor is how long Apply may use the plan of Fetch instead of fetching again.
 	planValidFor = 5 * time.Second
 	cachedPlans  = 8
-	// maxNames bounds each list of names in the history.
+	// maxNames limits each list of Addon names in a report, which is stored in the workflow history.
 	maxNames = 100
 )
 
-type fetched struct {
+type cachedPlan struct {
 	plan *plan
 	at   time.Time
 }
 
-// Fetch reads the tip of the branch and returns the changes that it calls for. If there are none,
-// it writes the status. A git failure is reported there, and also fails the activity.
+// Fetch reads the tip of the branch and returns the changes that it requires. If there are none, it writes the
+// GitSync's status. A git failure is reported in the status, and also fails the activity.
 func (a *Activities) Fetch(ctx context.Context, ref wire.GitSyncRef) (wire.GitSyncReport, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	g, err := a.get(ctx, ref)
@@ -37,7 +37,7 @@ func (a *Activities) Fetch(ctx context.Context, ref wire.GitSyncRef) (wire.GitSy
 	if !p.hasWork() {
 		return a.finish(ctx, p)
 	}
-	a.plans.Add(ref, fetched{p, time.Now()})
+	a.plans.Add(ref, cachedPlan{p, time.Now()})
 	r := wire.GitSyncReport{Commit: p.tip.Commit, Pending: true}
 	p.describe(&r, func(string) bool { return true })
 	return r, nil
@@ -53,7 +53,7 @@ func (a *Activities) Apply(ctx context.Context, ref wire.GitSyncRef, commit stri
 	}
 	cached, _ := a.plans.Get(ref)
 	a.plans.Remove(ref)
-	f, ok := cached.(fetched)
+	f, ok := cached.(cachedPlan)
 	if !ok || f.plan.tip.Commit != commit || f.plan.sync.ResourceVersion != g.ResourceVersion || time.Since(f.at) > planValidFor {
 		f.plan = a.plan(ctx, g)
 	}
@@ -65,7 +65,7 @@ func (a *Activities) Apply(ctx context.Context, ref wire.GitSyncRef, commit stri
 func (a *Activities) finish(ctx context.Context, p *plan) (wire.GitSyncReport, error) {
 	status, ready := p.status(time.Now()), p.ready()
 	r := wire.GitSyncReport{Commit: status.Commit, Reason: ready.Reason, Message: ready.Message, PollAfter: p.pollAfter()}
-	done := union(union(p.applied, p.removed), p.spared)
+	done := union(union(p.applied, p.removed), p.reverted)
 	p.describe(&r, func(name string) bool {
 		_, found := slices.BinarySearch(done, name)
 		return found
@@ -86,7 +86,7 @@ func (a *Activities) finish(ctx context.Context, p *plan) (wire.GitSyncReport, e
 	return r, &outcome.Failing{Since: status.Conditions[0].LastTransitionTime.Time, Err: errors.New(message)}
 }
 
-// describe adds the planned changes to the included Addons.
+// describe lists in r the planned changes to the Addons for which include returns true.
 func (p *plan) describe(r *wire.GitSyncReport, include func(name string) bool) {
 	add := func(list *wire.Names, name string) {
 		if !include(name) {

@@ -8,12 +8,13 @@ import (
 	"example.com/fairlead/internal/gitops/checkout"
 )
 
-// intent is what a commit message says about an add-on's objects.
+// intent is what a commit message requests for the objects of a removed add-on.
 type intent int
 
 const (
 	intentRetain intent = iota
-	// intentUnclear is a trailer in a squashed message that later commits may have withdrawn.
+	// intentUnclear means that a squashed message has the uninstall trailer, but also lists later commits that
+	// may have withdrawn it.
 	intentUnclear
 	intentUninstall
 )
@@ -31,7 +32,8 @@ var (
 	revertLine   = regexp.MustCompile(`^\s*(Revert|Reapply) "`)
 )
 
-// intentOf accepts the trailer on any line, because squash merges move and indent it.
+// intentOf returns the intent of a commit message for the named add-on. It accepts the uninstall trailer on any
+// line, because squash merges move and indent it.
 func intentOf(message, name string) intent {
 	lines, found := strings.Split(strings.ReplaceAll(message, "\r\n", "\n"), "\n"), intentRetain
 	for i, line := range lines {
@@ -47,17 +49,19 @@ func intentOf(message, name string) intent {
 	return found
 }
 
-// mayBeWithdrawn reports whether a message lists enough commits after the one with the trailer.
+// mayBeWithdrawn reports whether a squashed message lists at least undoCommits commits after the one that had
+// the trailer. trailer is an index in lines.
 func mayBeWithdrawn(lines []string, trailer int) bool {
 	above, below := lines[:trailer], lines[trailer+1:]
 	switch {
 	case count(lines, squashHeader) > 0:
-		indented := strings.HasPrefix(lines[trailer], " ") // otherwise the person who squashed added it
+		indented := strings.HasPrefix(lines[trailer], " ") // an unindented trailer was added by the author of the squash
 		return indented && count(above, squashHeader)-1 >= undoCommits
 	case count(above, squashBullet) > 0:
 		return count(below, squashBullet) >= undoCommits
 	}
-	// The messages are joined without markers, if at all, and in either order.
+	// There are no markers above the trailer. The message may still join several messages, in either order, so
+	// look for other signs of later commits.
 	return count(below, squashBullet) >= undoCommits || paragraphs(lines[trailer:]) >= undoCommits || count(lines[1:], revertLine) > 0
 }
 

@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/internal/gitops/checkout"
 )
 
-// misplaced returns the definition of an Addon that is still in the repository although the sync
-// did not read it, or nil.
+// misplaced returns the definition of the Addon in r if it is still in the repository, in a file that the sync
+// does not read. It returns nil if the definition was really deleted.
 func (p *plan) misplaced(r removal, history git.Removal) (*checkout.Unread, error) {
 	file, _ := r.addon.DefinedIn()
 	_, err := fs.Lstat(p.tip.FS, file)
@@ -36,7 +36,7 @@ func (p *plan) misplaced(r removal, history git.Removal) (*checkout.Unread, erro
 	return &all[i], nil
 }
 
-// retain reports a misplaced definition, whose Addon is left as it is.
+// retain records a misplaced definition for the status. Its Addon is neither updated nor removed.
 func (p *plan) retain(u *checkout.Unread) {
 	p.retained = append(p.retained, addons.InvalidFile{
 		File: u.Path, Addon: u.Name,
@@ -44,7 +44,8 @@ func (p *plan) retain(u *checkout.Unread) {
 	})
 }
 
-// listUnread reports the other definitions in the folder that no GitSync reads.
+// listUnread records the definitions in the folder that no GitSync reads, other than those already in
+// p.retained.
 func (p *plan) listUnread() {
 	for _, u := range p.tip.Unread {
 		if !p.readByOther(u.Path) && !slices.ContainsFunc(p.retained, func(f addons.InvalidFile) bool { return f.File == u.Path }) {

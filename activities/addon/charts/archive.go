@@ -69,7 +69,8 @@ func open(file *os.File, digest string) (*Archive, error) {
 	return &Archive{Digest: digest, Size: info.Size(), file: file}, nil
 }
 
-// eachURL tries the URL and its mirrors in order. If all fail, it prefers a temporary error.
+// eachURL calls try with r.URL and then each mirror, and returns the first success. If all fail, it returns the
+// first temporary error, so that the caller retries, or else the first error.
 func eachURL(r Resolved, try func(*url.URL) (string, error)) (string, error) {
 	var worst error
 	for _, raw := range append([]string{r.URL}, r.Mirrors...) {

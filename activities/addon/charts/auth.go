@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// registryClient is oras's auth client with this package's error classes.
+// registryClient wraps the ORAS auth client and classifies its errors as temporary or permanent.
 type registryClient struct{ auth.Client }
 
 // registryClient returns a client for the registry at home. It carries the session's
@@ -34,7 +34,7 @@ func (c *registryClient) Do(req *http.Request) (*http.Response, error) {
 	var refused *errcode.ErrorResponse
 	var network *url.Error
 	switch {
-	case errors.As(err, &refused): // its text quotes the response body
+	case errors.As(err, &refused): // replace the error, because its text quotes the response body
 		return nil, statusError(refused.URL, refused.StatusCode)
 	case errors.Is(err, auth.ErrBasicCredentialNotFound):
 		return nil, statusError(req.URL, http.StatusUnauthorized)
@@ -43,11 +43,11 @@ func (c *registryClient) Do(req *http.Request) (*http.Response, error) {
 	case err != nil:
 		return nil, withURL(req.URL, orPermanent(err))
 	}
-	return checked(req.Context(), resp)
+	return checkResponse(req.Context(), resp)
 }
 
-// registryTransport checks the token service URL that a registry names, so that credentials
-// never leave this machine unencrypted.
+// registryTransport validates the URL of every request, including that of the token service that a registry
+// names, and refuses to send credentials unencrypted except to loopback.
 type registryTransport struct{ next http.RoundTripper }
 
 func (t registryTransport) RoundTrip(req *http.Request) (*http.Response, error) {

@@ -23,7 +23,7 @@ import (
 type Source struct {
 	// Repo is https://… or http://… for a classic repository, oci://… for a registry.
 	Repo string
-	// Chart is its name in the repository; in a registry it follows the path of Repo.
+	// Chart is the chart's name. In an OCI registry, it is appended to the path of Repo.
 	Chart string
 	// Version is an exact version, with or without a leading v, or a Helm range. Empty selects the
 	// latest stable version.
@@ -59,18 +59,19 @@ type Fetcher struct {
 	Now    func() time.Time
 	Limits Limits
 
-	once    sync.Once
-	files   *store
-	flights fetch.Flights[request, string]
-	tables  fetch.Flights[string, map[string]*block]
+	once       sync.Once
+	files      *store
+	flights    fetch.Flights[request, string]
+	tocFlights fetch.Flights[string, map[string]*block]
 
-	// responses caches a cachedResponse per request, and tocs the table of contents per index digest.
+	// responses caches a cachedResponse per request. tocs caches each index's table of contents, by index
+	// digest.
 	responses, tocs *lru.Cache
 	// layers caches the chart layer of each OCI manifest, by manifest digest.
 	layers *lru.Cache
 	// parsed caches each wholeIndex by digest.
-	parsed *lru.Cache
-	parses fetch.Flights[string, wholeIndex]
+	parsed       *lru.Cache
+	parseFlights fetch.Flights[string, wholeIndex]
 }
 
 // Limits bound the resources of a Fetcher. Zero fields default to DefaultLimits.
@@ -113,7 +114,7 @@ func NewTransport() *http.Transport {
 	}
 }
 
-// chartName excludes path traversal.
+// chartName matches valid chart names. It admits no "..", which prevents path traversal.
 var chartName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*)*$`)
 
 // Resolve selects a chart version. It downloads the archive only if the index has no digest.
@@ -162,8 +163,8 @@ func (f *Fetcher) prepare() {
 	}
 	f.Limits = f.Limits.orDefault()
 	f.files = &store{dir: f.Dir, max: f.Limits.CacheBytes, now: f.Now}
-	f.responses, f.tocs = lru.New(maxCachedURLs), lru.New(maxTables)
-	f.layers, f.parsed = lru.New(maxCachedURLs), lru.New(maxTables)
+	f.responses, f.tocs = lru.New(maxCachedURLs), lru.New(maxCachedIndexes)
+	f.layers, f.parsed = lru.New(maxCachedURLs), lru.New(maxCachedIndexes)
 }
 
 func (l Limits) orDefault() Limits {
@@ -182,7 +183,7 @@ func (l Limits) orDefault() Limits {
 type request struct {
 	url   string
 	creds Credentials
-	// origin is the scope of creds.
+	// origin is the only origin that may receive creds.
 	origin fetch.Origin
 	// digest is the expected digest, if known.
 	digest string
@@ -211,6 +212,6 @@ func (f *Fetcher) transport(ca string) http.RoundTripper {
 	roots.AppendCertsFromPEM([]byte(ca)) // Credentials.Check has validated it
 	t := base.Clone()
 	t.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
-	t.DisableKeepAlives = true // the transport is not reused
+	t.DisableKeepAlives = true // the transport serves one session, so idle connections would leak
 	return t
 }

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// resolveClassic looks a chart up in the index of a repository.
+// resolveClassic looks a chart up in the index.yaml of an HTTP repository.
 func (f *Fetcher) resolveClassic(ctx context.Context, repo *url.URL, src Source, creds *Credentials) (Resolved, error) {
 	s := f.sessionFor(repo, creds)
 	index := *repo
@@ -32,13 +32,13 @@ func (f *Fetcher) resolveClassic(ctx context.Context, repo *url.URL, src Source,
 		return Resolved{}, withURL(&index, err)
 	}
 	if r.Digest == "" {
-		err = f.digestOf(ctx, s, &r)
+		err = f.computeDigest(ctx, s, &r)
 	}
 	return r, err
 }
 
 func (f *Fetcher) find(ctx context.Context, s *session, index *url.URL, src Source) (release, error) {
-	known, err := f.indexed(ctx, s, index, src.Chart)
+	known, err := f.indexedReleases(ctx, s, index, src.Chart)
 	if err != nil {
 		return release{}, err
 	}
@@ -56,10 +56,10 @@ func (f *Fetcher) find(ctx context.Context, s *session, index *url.URL, src Sour
 	return known[i], nil
 }
 
-// indexed returns the releases of a chart in the current index.
-func (f *Fetcher) indexed(ctx context.Context, s *session, index *url.URL, chart string) (_ []release, err error) {
+// indexedReleases returns the releases of a chart in the current index.
+func (f *Fetcher) indexedReleases(ctx context.Context, s *session, index *url.URL, chart string) (_ []release, err error) {
 	for range 2 {
-		digest, err := f.document(ctx, s, index, f.Limits.IndexBytes, encodingGzip)
+		digest, err := f.fetchDocument(ctx, s, index, f.Limits.IndexBytes, encodingGzip)
 		if err != nil {
 			return nil, err
 		}
@@ -86,8 +86,8 @@ func (f *Fetcher) read(ctx context.Context, index *os.File, digest, chart string
 	if err != nil {
 		return nil, fetch.Temporary("read the index: %w", err)
 	}
-	known, err := f.tables.Join(ctx, digest, f.Limits.Total, func(context.Context) (map[string]*block, error) {
-		return f.contents(digest)
+	known, err := f.tocFlights.Join(ctx, digest, f.Limits.Total, func(context.Context) (map[string]*block, error) {
+		return f.tableOfContents(digest)
 	})
 	if errors.Is(err, errFlow) {
 		return flowReleases(index, info.Size(), chart, f.Limits.VersionBytes)
@@ -138,14 +138,14 @@ func resolveURL(repo *url.URL, raw string) (string, error) {
 	return ref.String(), checkURL(ref)
 }
 
-// digestOf determines a digest that the index omits.
-func (f *Fetcher) digestOf(ctx context.Context, s *session, r *Resolved) (err error) {
+// computeDigest sets r.Digest when the index omits it, by downloading the archive or reading its OCI manifest.
+func (f *Fetcher) computeDigest(ctx context.Context, s *session, r *Resolved) (err error) {
 	r.Digest, err = eachURL(*r, func(u *url.URL) (string, error) {
 		if u.Scheme == schemeOCI {
 			layer, err := f.layer(ctx, s, u, "")
 			return layer.Digest.String(), err
 		}
-		return f.document(ctx, s, u, f.Limits.ArchiveBytes, encodingNone)
+		return f.fetchDocument(ctx, s, u, f.Limits.ArchiveBytes, encodingNone)
 	})
 	return err
 }

@@ -15,7 +15,7 @@ const versionBytes = 1 << 20
 
 func releasesOf(index, chart string) ([]release, error) {
 	content := strings.NewReader(index)
-	known, err := contents(content)
+	known, err := splitIndex(content)
 	if errors.Is(err, errFlow) {
 		return flowReleases(content, content.Size(), chart, versionBytes)
 	}
@@ -187,7 +187,7 @@ func TestCutReadsNoMoreThanTheChart(t *testing.T) {
 	for i := range 1000 {
 		fmt.Fprintf(&index, "  chart-%03d:\n  - version: 1.0.%d\n    urls: [a.tgz]\n  - version: 1.0.0\n", i, i)
 	}
-	known, err := contents(strings.NewReader(index.String()))
+	known, err := splitIndex(strings.NewReader(index.String()))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -19,15 +19,16 @@ const (
 // maxCachedURLs bounds the number of cached URLs.
 const maxCachedURLs = 1024
 
-// cachedResponse is the last response from a URL. It is not persisted, because its key has credentials.
+// cachedResponse is the last response from a URL. It is held only in memory, because its cache key contains
+// credentials.
 type cachedResponse struct {
 	digest, etag, modified string
 	validated              time.Time
 }
 
-// document caches the current content of u and returns its digest. It revalidates at most once per
+// fetchDocument caches the current content of u and returns its digest. It revalidates at most once per
 // Limits.Fresh.
-func (f *Fetcher) document(ctx context.Context, s *session, u *url.URL, limit int64, encoding string) (string, error) {
+func (f *Fetcher) fetchDocument(ctx context.Context, s *session, u *url.URL, limit int64, encoding string) (string, error) {
 	key := s.key(u)
 	return f.flights.Join(ctx, key, f.Limits.Total, func(ctx context.Context) (string, error) {
 		last := f.lastResponse(key)
@@ -43,7 +44,7 @@ func (f *Fetcher) document(ctx context.Context, s *session, u *url.URL, limit in
 	})
 }
 
-// lastResponse returns the zero value if the file was evicted.
+// lastResponse returns the cached response for key, or the zero value if there is none or its file was evicted.
 func (f *Fetcher) lastResponse(key request) cachedResponse {
 	cached, _ := f.responses.Get(key)
 	if last, ok := cached.(cachedResponse); ok && f.files.has(last.digest) {
@@ -52,8 +53,9 @@ func (f *Fetcher) lastResponse(key request) cachedResponse {
 	return cachedResponse{}
 }
 
-// expireIfOlder expires a document that was last validated before the given time, and reports whether it did. A
-// missing version may have been published since.
+// expireIfOlder forces the revalidation of a document that was last validated before the given time, and
+// reports whether it did. It is called when a version is missing from a cached index, because the version may
+// have been published since.
 func (f *Fetcher) expireIfOlder(key request, before time.Time) bool {
 	last := f.lastResponse(key)
 	if last.digest == "" || !last.validated.Before(before) {
@@ -89,7 +91,7 @@ func (f *Fetcher) revalidate(ctx context.Context, s *session, u *url.URL, limit 
 	case resp.StatusCode != http.StatusOK:
 		return cachedResponse{}, statusError(u, resp.StatusCode)
 	}
-	content, err := decoded(resp, encoding)
+	content, err := decodeBody(resp, encoding)
 	if err != nil {
 		return cachedResponse{}, err
 	}
@@ -100,8 +102,8 @@ func (f *Fetcher) revalidate(ctx context.Context, s *session, u *url.URL, limit 
 	return cachedResponse{digest: digest, etag: resp.Header.Get("ETag"), modified: resp.Header.Get("Last-Modified"), validated: requested}, nil
 }
 
-// decoded decompresses a response. The caller must limit how much it reads.
-func decoded(resp *http.Response, requested string) (io.Reader, error) {
+// decodeBody returns the decompressed body of a response. The caller must limit how much it reads.
+func decodeBody(resp *http.Response, requested string) (io.Reader, error) {
 	if requested == encodingNone {
 		return resp.Body, nil // some servers label every .tgz as gzip-encoded
 	}

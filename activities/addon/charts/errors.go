@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// Every error of a Fetcher has one of these classes, except errors of the caller's context.
+// Every error that a Fetcher returns wraps one of these, unless it comes from the caller's context.
 var (
 	ErrPermanent = fetch.ErrPermanent
 	ErrTemporary = fetch.ErrTemporary
@@ -17,7 +17,7 @@ var (
 
 // Error is a failure to fetch one URL.
 type Error struct {
-	// URL has no query: it may hold secrets.
+	// URL omits the query, which may hold secrets.
 	URL string
 	// Status is the HTTP status that caused the error, or 0.
 	Status int
@@ -39,10 +39,10 @@ func withURL(u *url.URL, err error) error {
 }
 
 func statusError(u *url.URL, status int) error {
-	return &Error{URL: fetch.Shown(u), Status: status, err: statusProblem(status)}
+	return &Error{URL: fetch.Shown(u), Status: status, err: statusCause(status)}
 }
 
-func statusProblem(status int) error {
+func statusCause(status int) error {
 	text := fmt.Sprintf("%d %s", status, http.StatusText(status))
 	switch {
 	case status == http.StatusUnauthorized:

@@ -16,10 +16,11 @@ const maxWholeIndex = 32 << 20
 // wholeIndex holds the releases of every chart in an index. It is nil for an invalid index.
 type wholeIndex map[string][]release
 
-// parseWhole reads an index that the streaming scanner rejected with Helm's YAML parser, which
-// also handles anchors and explicit keys. If that fails too, it returns scanErr.
+// parseWhole is the fallback for an index that the streaming scanner rejected with scanErr. It loads the whole
+// index with Helm's YAML parser, which also handles anchors and explicit keys. If that fails too, it returns
+// scanErr.
 func (f *Fetcher) parseWhole(ctx context.Context, digest, chart string, scanErr error) ([]release, error) {
-	index, err := f.parses.Join(ctx, digest, f.Limits.Total, func(context.Context) (wholeIndex, error) {
+	index, err := f.parseFlights.Join(ctx, digest, f.Limits.Total, func(context.Context) (wholeIndex, error) {
 		if cached, ok := f.parsed.Get(digest); ok {
 			return cached.(wholeIndex), nil
 		}

@@ -48,8 +48,8 @@ func wholeReleases(index io.Reader, chart string) ([]release, error) {
 
 // jsonReleases streams a JSON index. An unclassified error means that the index is not JSON.
 func jsonReleases(index io.Reader, chart string, limit int64) ([]release, error) {
-	j := jsonIndex{bounded: &bounded{r: index, limit: limit}}
-	j.dec = json.NewDecoder(j.bounded)
+	j := jsonIndex{reader: &boundedReader{r: index, limit: limit}}
+	j.dec = json.NewDecoder(j.reader)
 	var found []release
 	var hasEntries, hasChart bool
 	err := j.object(func(name string) error {
@@ -83,18 +83,18 @@ func jsonReleases(index io.Reader, chart string, limit int64) ([]release, error)
 	return found, nil
 }
 
-// jsonIndex buffers at most one chart version.
+// jsonIndex decodes a JSON index as a stream, buffering at most one chart version.
 type jsonIndex struct {
-	dec     *json.Decoder
-	bounded *bounded
+	dec    *json.Decoder
+	reader *boundedReader
 }
 
 func (j *jsonIndex) token() (json.Token, error) {
-	j.bounded.used = 0
+	j.reader.used = 0
 	return j.dec.Token()
 }
 
-// object reads an object or null. each is called per member and must consume its value.
+// object reads a JSON object or null. It calls each for every member, and each must consume the member's value.
 func (j *jsonIndex) object(each func(name string) error) error {
 	begin, err := j.token()
 	if begin == nil || err != nil {
@@ -116,7 +116,7 @@ func (j *jsonIndex) object(each func(name string) error) error {
 	return err
 }
 
-// releases reads a list or null.
+// releases reads a JSON array of releases, or null.
 func (j *jsonIndex) releases() ([]release, error) {
 	begin, err := j.token()
 	if begin == nil || err != nil {
@@ -127,7 +127,7 @@ func (j *jsonIndex) releases() ([]release, error) {
 	}
 	var found []release
 	for j.dec.More() {
-		j.bounded.used = 0
+		j.reader.used = 0
 		var one release
 		if err := j.dec.Decode(&one); err != nil {
 			return nil, err
@@ -156,13 +156,13 @@ func (j *jsonIndex) skip() error {
 	}
 }
 
-// bounded fails after reading more than limit bytes since used was reset.
-type bounded struct {
+// boundedReader fails once more than limit bytes have been read. Setting used to 0 restarts the count.
+type boundedReader struct {
 	r           io.Reader
 	used, limit int64
 }
 
-func (b *bounded) Read(p []byte) (int, error) {
+func (b *boundedReader) Read(p []byte) (int, error) {
 	if b.used > b.limit {
 		return 0, fetch.Permanent("one value of the index is larger than %d MiB", b.limit>>20)
 	}

@@ -25,7 +25,7 @@ type input struct {
 
 func newInput(r io.Reader) input { return input{r: r, buf: make([]byte, lookAhead), line: 1} }
 
-// fill buffers n bytes and reports whether they are available.
+// fill tries to buffer at least n unread bytes, and reports whether it succeeded.
 func (in *input) fill(n int) bool {
 	for in.end-in.pos < n && !in.eof {
 		if in.pos > 0 {
@@ -104,8 +104,8 @@ func (in *input) breakAt(n int) int {
 
 func (in *input) isBreak() bool { return in.breakAt(0) > 0 }
 
-// lineBreak moves over a line break, if there is one.
-func (in *input) lineBreak() bool {
+// skipLineBreak consumes a line break, and reports whether there was one.
+func (in *input) skipLineBreak() bool {
 	n := in.breakAt(0)
 	if n == 0 {
 		return false
@@ -126,8 +126,8 @@ func (in *input) blankAt(n int) bool {
 	return c == ' ' || c == '\t' || c == 0 || in.breakAt(n) > 0
 }
 
-// restOfLine moves to the line break.
-func (in *input) restOfLine() {
+// skipRestOfLine advances to the next line break without consuming it.
+func (in *input) skipRestOfLine() {
 	for !in.ended() && !in.isBreak() {
 		n := 1
 		for in.pos+n < in.end && !mayBreak[in.buf[in.pos+n]] {
@@ -137,10 +137,10 @@ func (in *input) restOfLine() {
 	}
 }
 
-// mayBreak has the first bytes of line breaks.
+// mayBreak marks the bytes that can start a line break.
 var mayBreak = [256]bool{'\n': true, '\r': true, 0xc2: true, 0xe2: true}
 
-// isDocumentMarker must be called at the start of a line.
+// isDocumentMarker reports whether "---" or "..." comes next. Call it only at the start of a line.
 func (in *input) isDocumentMarker() bool {
 	return (in.has("---") || in.has("...")) && in.blankAt(3)
 }

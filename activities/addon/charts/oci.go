@@ -134,7 +134,7 @@ func (f *Fetcher) layer(ctx context.Context, s *session, ref *url.URL, pin strin
 	if isNotFound(err) || errors.Is(err, ErrTemporary) {
 		return ocispec.Descriptor{}, err
 	}
-	// Other failures fall through to GET: some registries answer HEAD without a digest.
+	// After any other failure of HEAD, continue with GET: some registries answer HEAD without a digest.
 	cached, _ := f.layers.Get(head.Digest)
 	layer, ok := cached.(ocispec.Descriptor)
 	if !ok {

@@ -63,7 +63,8 @@ func (f *Fetcher) record(r Resolved) {
 	}
 }
 
-// recall finds the cached archive of an exact version, whether or not it was pinned back then.
+// recall finds the cached archive of an exact version. A pinned source also matches a resolution that was
+// recorded without a pin, if the digests agree.
 func (f *Fetcher) recall(src Source) (Resolved, bool) {
 	if _, err := semver.StrictNewVersion(strings.TrimPrefix(src.Version, "v")); err != nil {
 		return Resolved{}, false
@@ -72,7 +73,7 @@ func (f *Fetcher) recall(src Source) (Resolved, bool) {
 	unpinned.Pin = ""
 	for _, key := range []Source{src, unpinned} {
 		var r resolution
-		data, _ := os.ReadFile(f.resolutionFile(key)) // a missing or torn file does not parse
+		data, _ := os.ReadFile(f.resolutionFile(key)) // a missing or partly written file fails to parse below
 		if json.Unmarshal(data, &r) == nil && (key == src || r.Digest == src.Pin) && sha256Digest.MatchString(r.Digest) && f.files.has(r.Digest) {
 			return Resolved{Source: src, Version: r.Version, Digest: r.Digest}, true
 		}

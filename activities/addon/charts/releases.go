@@ -26,7 +26,7 @@ func releases(index io.ReaderAt, known map[string]*block, chart string, limit in
 		return nil, errNoChart
 	case b.duplicateLine > 0:
 		return nil, errorAt(b.duplicateLine, "chart %q is defined twice", chart)
-	case b.whole:
+	case b.inline:
 		return parse(index, b.section, true, limit)
 	}
 	sections, err := b.versions(index)
@@ -44,8 +44,8 @@ func releases(index io.ReaderAt, known map[string]*block, chart string, limit in
 	return all, nil
 }
 
-// parse decodes a list of releases. If whole is set, the section starts with the chart's name.
-func parse(index io.ReaderAt, part section, whole bool, limit int64) ([]release, error) {
+// parse decodes the releases in a section. If withName is set, the section starts with the chart's name.
+func parse(index io.ReaderAt, part section, withName bool, limit int64) ([]release, error) {
 	size := part.end - part.start
 	if size > limit {
 		return nil, errorAt(part.line, "this version's index entry has %d MiB, more than %d", size>>20, limit>>20)
@@ -57,7 +57,7 @@ func parse(index io.ReaderAt, part section, whole bool, limit int64) ([]release,
 	var list []release
 	named := map[string][]release{}
 	into := any(&list)
-	if whole {
+	if withName {
 		into = &named
 	}
 	if err := yaml.Unmarshal(text, into); err != nil {
@@ -69,16 +69,17 @@ func parse(index io.ReaderAt, part section, whole bool, limit int64) ([]release,
 	return list, nil
 }
 
-// lineOf finds the line in an error of the YAML parser.
-var lineOf = regexp.MustCompile(`(?s)line (\d+): (.*)`)
+// errorLine extracts the line number and the message from an error of the YAML parser.
+var errorLine = regexp.MustCompile(`(?s)line (\d+): (.*)`)
 
-// yamlError converts line numbers in a section that starts at line first to those of the index.
+// yamlError converts the parser's error for a section, which starts at line first, to an error whose line
+// number is relative to the whole index.
 func yamlError(err error, first int) error {
 	text := strings.TrimPrefix(err.Error(), "yaml: ")
 	if strings.HasPrefix(text, "unknown anchor") {
 		return errorAt(first, "the chart refers to an anchor elsewhere in the index, which is not supported: %s", text)
 	}
-	if found := lineOf.FindStringSubmatch(text); found != nil {
+	if found := errorLine.FindStringSubmatch(text); found != nil {
 		if n, err := strconv.Atoi(found[1]); err == nil {
 			return errorAt(first+n-1, "%s", found[2])
 		}

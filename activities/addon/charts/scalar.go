@@ -1,14 +1,14 @@
 package charts
 
-// quoted skips a scalar in quotes, which may have lines of any indentation.
-func (s *scanner) quoted(quote byte) error {
+// skipQuoted consumes a quoted scalar, whose lines may have any indentation.
+func (s *scanner) skipQuoted(quote byte) error {
 	line := s.line
 	s.take()
 	for !s.ended() {
 		switch c := s.peek(); {
 		case c == '\\' && quote == '"':
 			s.take()
-			if !s.lineBreak() {
+			if !s.skipLineBreak() {
 				s.take()
 			}
 		case c == quote && quote == '\'' && s.at(1) == '\'':
@@ -17,14 +17,14 @@ func (s *scanner) quoted(quote byte) error {
 		case c == quote:
 			s.take()
 			return nil
-		case !s.lineBreak():
+		case !s.skipLineBreak():
 			s.take()
 		}
 	}
 	return errorAt(line, "a quote is never closed")
 }
 
-// take consumes one byte of a potential key.
+// take consumes one byte and appends it to s.text, in case the scalar turns out to be a key.
 func (s *scanner) take() {
 	if len(s.text) < maxKey {
 		s.text = append(s.text, s.peek())
@@ -32,8 +32,8 @@ func (s *scanner) take() {
 	s.skip(1)
 }
 
-// plainLine reads an unquoted scalar up to a line break, colon or comment.
-func (s *scanner) plainLine() {
+// readPlainLine reads an unquoted scalar up to a line break, colon or comment.
+func (s *scanner) readPlainLine() {
 	for afterBlank := false; !s.ended() && !s.isBreak(); s.take() {
 		c := s.peek()
 		if c == ':' && s.blankAt(1) || c == '#' && afterBlank {
@@ -43,18 +43,18 @@ func (s *scanner) plainLine() {
 	}
 }
 
-// plainRest skips the continuation lines of an unquoted scalar.
-func (s *scanner) plainRest() error {
+// skipPlainRest skips the continuation lines of an unquoted scalar.
+func (s *scanner) skipPlainRest() error {
 	for s.peek() != '#' {
 		for isSpace(s.peek()) || s.isBreak() {
-			if !s.lineBreak() {
+			if !s.skipLineBreak() {
 				s.skip(1)
 			}
 		}
 		if s.plainEnds() {
 			return nil
 		}
-		s.plainLine()
+		s.readPlainLine()
 		if s.isColon() {
 			return errorAt(s.line, "unexpected key inside a scalar; check its indentation")
 		}
@@ -67,10 +67,11 @@ func (s *scanner) plainEnds() bool {
 	return s.ended() || s.column <= s.parent || s.peek() == '#' || s.column == 0 && s.isDocumentMarker()
 }
 
-// blockScalar skips text after | or >, which ends where the indentation does.
-func (s *scanner) blockScalar() {
-	s.restOfLine()
-	for s.lineBreak() {
+// skipBlockScalar skips a | or > scalar, which ends at the first line that is not indented more than its
+// parent.
+func (s *scanner) skipBlockScalar() {
+	s.skipRestOfLine()
+	for s.skipLineBreak() {
 		for s.peek() == ' ' {
 			s.skip(1)
 		}
@@ -80,29 +81,30 @@ func (s *scanner) blockScalar() {
 		if s.column <= max(s.parent, 0) {
 			return
 		}
-		s.restOfLine()
+		s.skipRestOfLine()
 	}
 }
 
-// flow skips a collection in flow style, which may have lines of any indentation.
-func (s *scanner) flow() error {
+// skipFlow skips a collection in flow style, whose lines may have any indentation.
+func (s *scanner) skipFlow() error {
 	line, depth := s.line, 0
-	// Quotes and comments mean something only where a token can start.
+	// start is true where a token can start. Only there does a quote open a string; a # opens a comment there
+	// or after whitespace.
 	start, afterBlank := true, true
 	for !s.ended() {
 		c := s.peek()
 		switch {
-		case s.lineBreak():
+		case s.skipLineBreak():
 			afterBlank = true
 		case c == '#' && (start || afterBlank):
-			s.restOfLine()
+			s.skipRestOfLine()
 			start = true
 		case isAny(c, "\"'") && start:
-			if err := s.quoted(c); err != nil {
+			if err := s.skipQuoted(c); err != nil {
 				return err
 			}
 		case isAny(c, "&!*") && start:
-			s.flowProperty()
+			s.skipFlowProperty()
 		default:
 			start, afterBlank = s.startsAfter(c, start), isSpace(c)
 			s.skip(1)
@@ -135,7 +137,7 @@ func nesting(c byte) int {
 	return 0
 }
 
-func (s *scanner) flowProperty() {
+func (s *scanner) skipFlowProperty() {
 	for s.skip(1); !s.blankAt(0) && s.peek() != ',' && nesting(s.peek()) == 0; {
 		s.skip(1)
 	}

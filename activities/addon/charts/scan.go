@@ -9,7 +9,7 @@ import (
 type kind int
 
 const (
-	// endOfFile is returned repeatedly.
+	// endOfFile is returned by every call once the input has ended.
 	endOfFile kind = iota
 	// key is a key of a block mapping, with its colon.
 	key
@@ -31,9 +31,9 @@ type mark struct {
 	// line counts from 1, column from 0; start is the offset of the line in bytes.
 	line, column int
 	start        int64
-	// text is a key as it is written, with quotes. It is valid until the next mark.
+	// text is the key as written, including any quotes. It is valid until the next mark is read.
 	text []byte
-	// value is the first byte after the colon of a key on its line, or 0.
+	// value is the first byte of a key's value, or 0 if the value does not start on the key's line.
 	value byte
 }
 
@@ -44,9 +44,9 @@ type scanner struct {
 
 	// parent is the column of the innermost key or dash.
 	parent int
-	// opened is the line of the key whose value is still to come, or 0.
-	opened int
-	text   []byte
+	// keyLine is the line of the most recent key, or 0.
+	keyLine int
+	text    []byte
 }
 
 func newScanner(r io.Reader) *scanner {
@@ -61,7 +61,7 @@ func newScanner(r io.Reader) *scanner {
 // next returns the next mark.
 func (s *scanner) next() (mark, error) {
 	for {
-		s.blank()
+		s.skipBlank()
 		if s.ended() {
 			return mark{kind: endOfFile, line: s.line, start: s.offset}, s.err
 		}
@@ -75,15 +75,15 @@ func (s *scanner) next() (mark, error) {
 	}
 }
 
-// blank moves to the next token, over spaces, line breaks and comments.
-func (s *scanner) blank() {
+// skipBlank moves to the next token, over spaces, line breaks and comments.
+func (s *scanner) skipBlank() {
 	for !s.ended() {
 		switch c := s.peek(); {
 		case isSpace(c):
 			s.skip(1)
 		case c == '#':
-			s.restOfLine()
-		case !s.lineBreak():
+			s.skipRestOfLine()
+		case !s.skipLineBreak():
 			return
 		}
 	}
@@ -102,7 +102,7 @@ func (s *scanner) token(m *mark) (bool, error) {
 	}
 	switch c := s.peek(); {
 	case c == '%' && m.column == 0:
-		s.restOfLine() // a directive
+		s.skipRestOfLine() // a directive
 		return false, nil
 	case c == '-' && s.blankAt(1):
 		return true, s.item(m)
@@ -113,7 +113,7 @@ func (s *scanner) token(m *mark) (bool, error) {
 }
 
 func (s *scanner) item(m *mark) error {
-	if s.opened == m.line {
+	if s.keyLine == m.line {
 		return errorAt(m.line, "a list begins on the line of its key")
 	}
 	m.kind = dash
@@ -124,16 +124,16 @@ func (s *scanner) item(m *mark) error {
 
 // node reads a scalar or a collection, which may turn out to be a key.
 func (s *scanner) node(m *mark) (bool, error) {
-	s.properties()
+	s.skipProperties()
 	c := s.peek()
 	switch {
 	case s.blankAt(0) || c == '#':
 		return false, nil // the anchored or tagged node starts on a later line
 	case isAny(c, "|>"):
-		s.blockScalar()
+		s.skipBlockScalar()
 		return false, nil
 	}
-	if err := s.oneLine(c); err != nil {
+	if err := s.readKeyCandidate(c); err != nil {
 		return false, err
 	}
 	switch {
@@ -145,21 +145,22 @@ func (s *scanner) node(m *mark) (bool, error) {
 	case s.parent < 0:
 		return false, errorAt(m.line, "there is text where a mapping is expected")
 	case !isAny(c, "\"'{["):
-		return false, s.plainRest()
+		return false, s.skipPlainRest()
 	}
 	return false, nil
 }
 
-// oneLine reads a potential key. Quoted and flow-style nodes are read to their end.
-func (s *scanner) oneLine(c byte) error {
+// readKeyCandidate reads a node that may be a key: the first line of an unquoted scalar, or all of a quoted or
+// flow-style node.
+func (s *scanner) readKeyCandidate(c byte) error {
 	s.text = s.text[:0]
 	switch {
 	case isAny(c, "\"'"):
-		return s.quoted(c)
+		return s.skipQuoted(c)
 	case isAny(c, "{["):
-		return s.flow()
+		return s.skipFlow()
 	}
-	s.plainLine()
+	s.readPlainLine()
 	return nil
 }
 
@@ -176,11 +177,11 @@ func (s *scanner) keyMark(m *mark) error {
 	if s.line != m.line {
 		return errorAt(m.line, "a key has more than one line")
 	}
-	if s.opened == m.line {
+	if s.keyLine == m.line {
 		return errorAt(m.line, "a key follows another key on its line")
 	}
 	m.kind, m.text = key, bytes.TrimRight(s.text, " \t")
-	s.parent, s.opened = m.column, m.line
+	s.parent, s.keyLine = m.column, m.line
 	for s.peek() != ':' {
 		s.skip(1)
 	}
@@ -194,8 +195,8 @@ func (s *scanner) keyMark(m *mark) error {
 	return nil
 }
 
-// properties skips anchors and tags before a node.
-func (s *scanner) properties() {
+// skipProperties skips anchors and tags before a node.
+func (s *scanner) skipProperties() {
 	for isAny(s.peek(), "&!") {
 		for !s.blankAt(0) {
 			s.skip(1)

@@ -21,8 +21,9 @@ type session struct {
 	creds  Credentials
 }
 
-// redirect drops credentials permanently after the first cross-origin hop, which could redirect back
-// to any path. net/http would forward them to subdomains and other ports.
+// redirect is the client's CheckRedirect function. After the first cross-origin hop it drops the credentials
+// for the rest of the chain, because the other origin could redirect back to any path. By default, net/http
+// would forward them to subdomains and other ports.
 func (s *session) redirect(req *http.Request, via []*http.Request) error {
 	if len(via) >= maxRedirects {
 		return fetch.Permanent("the server redirects more than %d times", maxRedirects)
@@ -57,19 +58,20 @@ func (s *session) get(ctx context.Context, u *url.URL, header http.Header) (*htt
 	if err != nil {
 		return nil, withURL(req.URL, classifyTransportError(req.Context(), err))
 	}
-	return checked(ctx, resp)
+	return checkResponse(ctx, resp)
 }
 
-// checked converts a status of 400 or above to an error, and classifies the body's read errors.
-func checked(ctx context.Context, resp *http.Response) (*http.Response, error) {
+// checkResponse converts a status of 400 or above to an error, and classifies the body's read errors.
+func checkResponse(ctx context.Context, resp *http.Response) (*http.Response, error) {
 	if resp.StatusCode >= http.StatusBadRequest {
 		return nil, errors.Join(statusError(resp.Request.URL, resp.StatusCode), resp.Body.Close())
 	}
-	resp.Body = &body{ReadCloser: resp.Body, ctx: ctx, url: resp.Request.URL}
+	resp.Body = &classifyingBody{ReadCloser: resp.Body, ctx: ctx, url: resp.Request.URL}
 	return resp, nil
 }
 
-// classifyTransportError classifies a net/http error.
+// classifyTransportError marks a net/http error as temporary, unless it is already classified. If ctx has
+// ended, it reports the context's cause instead.
 func classifyTransportError(ctx context.Context, err error) error {
 	if cause := context.Cause(ctx); cause != nil {
 		return fetch.Temporary("%w", cause)
@@ -80,15 +82,15 @@ func classifyTransportError(ctx context.Context, err error) error {
 	return fetch.Temporary("%w", err)
 }
 
-// body adds a class and the URL to read errors.
-type body struct {
+// classifyingBody is a response body whose read errors are classified and name the URL.
+type classifyingBody struct {
 	io.ReadCloser
 
-	ctx context.Context // the request's
+	ctx context.Context // the request's context
 	url *url.URL
 }
 
-func (b *body) Read(p []byte) (int, error) {
+func (b *classifyingBody) Read(p []byte) (int, error) {
 	n, err := b.ReadCloser.Read(p)
 	if err != nil && !errors.Is(err, io.EOF) {
 		return n, withURL(b.url, classifyTransportError(b.ctx, err))

@@ -42,7 +42,7 @@ func (s *store) put(r io.Reader, limit int64, want string) (digest string, err e
 	if err != nil {
 		return "", fetch.Temporary("write to the chart cache: %w", err)
 	}
-	if digest, err = fill(file, r, limit); err == nil {
+	if digest, err = writeAndHash(file, r, limit); err == nil {
 		err = s.commit(file.Name(), digest, want)
 	}
 	if err != nil {
@@ -51,8 +51,8 @@ func (s *store) put(r io.Reader, limit int64, want string) (digest string, err e
 	return digest, s.evict(digest)
 }
 
-// fill writes the file and closes it.
-func fill(file *os.File, r io.Reader, limit int64) (digest string, err error) {
+// writeAndHash copies at most limit bytes from r to file, closes the file, and returns the content's digest.
+func writeAndHash(file *os.File, r io.Reader, limit int64) (digest string, err error) {
 	sum := sha256.New()
 	err = copyBounded(io.MultiWriter(file, sum), r, limit)
 	if closed := file.Close(); err == nil && closed != nil {
@@ -100,7 +100,8 @@ func (s *store) open(digest string) (*os.File, error) {
 	return file, nil
 }
 
-// verify deletes a corrupt file and rewinds a valid one.
+// verify checks file against digest. It deletes a corrupt file and returns errNotStored; it rewinds a valid
+// file and marks it as recently used.
 func (s *store) verify(file *os.File, digest string) error {
 	sum := sha256.New()
 	if _, err := io.Copy(sum, file); err != nil {
@@ -125,7 +126,7 @@ func (s *store) touch(digest string) error {
 	return s.cacheDir().Use(strings.TrimPrefix(digest, sha256Prefix))
 }
 
-// evict trims the cache, sparing keep.
+// evict trims the cache to its capacity, but never removes the file with digest keep.
 func (s *store) evict(keep string) error {
 	return s.cacheDir().Make(func(name string) bool { return sha256Prefix+name == keep })
 }

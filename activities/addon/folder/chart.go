@@ -100,7 +100,8 @@ func (c ChartFiles) Missing() ([]Dependency, error) {
 	return missing, nil
 }
 
-// pinnedBy reports whether a lock entry satisfies d. The lock has the URL of a repository alias.
+// pinnedBy reports whether a Chart.lock entry satisfies d. If d names its repository by an alias, the
+// repositories are not compared, because the lock records the URL instead.
 func (d Dependency) pinnedBy(lock Dependency) bool {
 	sameRepository := d.Repository == lock.Repository || !strings.Contains(d.Repository, "://")
 	return d.Name == lock.Name && sameRepository && (d.Version == "" || chartutil.IsCompatibleRange(d.Version, lock.Version))

@@ -21,7 +21,7 @@ import (
 const (
 	// maxEntries bounds the files and folders that a recursive read lists.
 	maxEntries = 10 * maxReads
-	// skipMarker excludes a file in Argo CD.
+	// skipMarker is the text that makes Argo CD skip a file that contains it.
 	skipMarker = "+argocd:skip-file-rendering"
 	// fluxIgnores are the YAML files that Flux leaves out of every source.
 	fluxIgnores = ".github/ .circleci/ .travis.yml .gitlab-ci.yml appveyor.yml .drone.yml cloudbuild.yaml codeship-services.yml " +
@@ -30,9 +30,9 @@ const (
 
 var errJsonnet = errors.New("files in Jsonnet are not supported; commit their output")
 
-// directory reads the selected YAML and JSON files, as Argo CD does.
-func directory(t *tree, dir string, d *addons.Directory) (result Result, err error) {
-	selected, err := selection(dir, d)
+// readDirectory reads the selected YAML and JSON files, as Argo CD does.
+func readDirectory(t *tree, dir string, d *addons.Directory) (result Result, err error) {
+	selected, err := pathFilter(dir, d)
 	if err != nil {
 		return result, err
 	}
@@ -77,7 +77,7 @@ func isJsonnet(name string) bool { return path.Ext(name) == ".jsonnet" }
 // generatedResources lists the resources of the kustomization that Flux generates for dir: the
 // YAML files at any depth, and the subfolders that have a kustomization.
 func generatedResources(t *tree, dir string, d *addons.Directory) (resources []string, err error) {
-	selected, err := selection(dir, cmp.Or(d, &addons.Directory{}))
+	selected, err := pathFilter(dir, cmp.Or(d, &addons.Directory{}))
 	if err != nil {
 		return nil, err
 	}
@@ -98,7 +98,8 @@ func generatedResources(t *tree, dir string, d *addons.Directory) (resources []s
 	return resources, err
 }
 
-// sourceIgnores reports whether Flux's defaults or a .sourceignore above name exclude it.
+// sourceIgnores reports whether name is excluded by Flux's default patterns or by a .sourceignore file in one
+// of its parent folders.
 func (t *tree) sourceIgnores(name string, isDir bool) (bool, error) {
 	var patterns []gitignore.Pattern
 	for pattern := range strings.FieldsSeq(fluxIgnores) {
@@ -119,8 +120,8 @@ func (t *tree) sourceIgnores(name string, isDir bool) (bool, error) {
 	return gitignore.NewMatcher(patterns).Match(parts, isDir), nil
 }
 
-// selection returns a filter for the paths below dir.
-func selection(dir string, d *addons.Directory) (func(name string) bool, error) {
+// pathFilter returns a function that applies d.Include and d.Exclude to the paths below dir.
+func pathFilter(dir string, d *addons.Directory) (func(name string) bool, error) {
 	var include, exclude []glob.Glob
 	for i, pattern := range slices.Concat(d.Include, d.Exclude) {
 		compiled, err := glob.Compile(pattern)

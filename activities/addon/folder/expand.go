@@ -14,14 +14,15 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// expander prepares a build. It visits the kustomizations in kustomize's order, and rewrites
-// those with overrides, remote paths or charts so that they name only files on the disk.
-// It leaves malformed kustomizations for the build to report.
+// expander prepares a build. It visits the kustomizations in kustomize's order, and rewrites those that have
+// overrides, remote paths or Helm charts so that they refer only to files in the buildFS. It skips malformed
+// kustomizations, which the build reports later.
 type expander struct {
 	Options
-	disk         *disk
+	fsys         *buildFS
 	repositories map[remoteBase]*tree
-	// parents are the kustomizations being visited, and visits counts all of them.
+	// parents is the stack of kustomizations being visited, for detecting cycles. visits counts all visits so
+	// far.
 	parents []string
 	visits  int
 }
@@ -32,7 +33,7 @@ type location struct {
 	dir string
 }
 
-// root expands the kustomization in the folder that is built. An empty file generates one.
+// root expands the top-level kustomization, the given file in dir. If file is "", it generates a kustomization.
 func (e *expander) root(t *tree, dir, file string) error {
 	at := location{t, dir}
 	if e.Kustomize == nil {
@@ -53,7 +54,8 @@ func (e *expander) root(t *tree, dir, file string) error {
 	return e.expand(at, file, &k, "", nil)
 }
 
-// visit expands the kustomization at a location, if there is one. Its charts default to namespace.
+// visit expands the kustomization at a location, if there is one. namespace is the default namespace of its
+// Helm charts.
 func (e *expander) visit(at location, namespace string) error {
 	file, k := at.kustomization()
 	if e.visits++; k == nil || e.visits > maxBuilds || slices.Contains(e.parents, at.absolute(file)) {
@@ -66,7 +68,8 @@ func (e *expander) visit(at location, namespace string) error {
 	return e.expand(at, file, k, namespace, original)
 }
 
-// expand records k as the next version of file, unless it still equals original.
+// expand resolves the resources, remote files and charts of k, and appends the result to the buildFS's versions
+// of file. It appends nil if the result equals original.
 func (e *expander) expand(at location, file string, k *types.Kustomization, namespace string, original []byte) error {
 	name := at.absolute(file)
 	e.parents = append(e.parents, name)
@@ -90,7 +93,7 @@ func (e *expander) expand(at location, file string, k *types.Kustomization, name
 	if bytes.Equal(text, original) {
 		text = nil
 	}
-	e.disk.versions[name] = append(e.disk.versions[name], text)
+	e.fsys.versions[name] = append(e.fsys.versions[name], text)
 	return err
 }
 
@@ -116,22 +119,23 @@ func (e *expander) resource(at location, file string, entry *string, namespace s
 	return nil
 }
 
-// add puts a file on the disk, and returns its path relative to at.
+// add stores a downloaded or generated file in the buildFS, and returns its path relative to the location at.
 func (e *expander) add(at location, name string, data []byte) (string, error) {
 	if at.reads, at.bytes = at.reads+1, at.bytes+len(data); at.reads > maxReads || at.bytes > maxBytes {
 		return "", fmt.Errorf("%s exceeds the size limit: a folder may read %d files and %d MiB, split it", name, maxReads, maxBytes>>20)
 	}
-	if err := e.disk.check(name, data); err != nil {
+	if err := e.fsys.check(name, data); err != nil {
 		return "", err
 	}
-	target := path.Join(remoteMount, "file"+strconv.Itoa(len(e.disk.added)), name)
-	e.disk.added[target] = data
+	target := path.Join(remoteMount, "file"+strconv.Itoa(len(e.fsys.added)), name)
+	e.fsys.added[target] = data
 	return e.grant(at, target), nil
 }
 
-// grant admits an absolute path, and returns it relative to at, as kustomize requires of bases.
+// grant allows kustomizations to refer to the absolute path target. It returns the path relative to the
+// location at, because kustomize requires bases to be relative.
 func (e *expander) grant(at location, target string) string {
-	e.disk.granted[target] = true
+	e.fsys.granted[target] = true
 	return strings.Repeat("../", strings.Count(at.absolute("."), "/")) + strings.TrimPrefix(target, "/")
 }
 

@@ -17,7 +17,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// argoSource starts the names of the files that hold Argo CD's parameter overrides.
+// argoSource is the name prefix of the files that hold Argo CD's parameter overrides.
 const argoSource = ".argocd-source"
 
 // ErrEmpty means that a folder has no objects. An empty render must not prune an add-on.
@@ -38,7 +38,8 @@ type Result struct {
 // Options extend a render. The zero value reads only plain files in the repository.
 type Options struct {
 	Directory *addons.Directory
-	// Kustomize is applied except for CommonMetadata, which follows substitution.
+	// Kustomize overrides the folder's kustomization. Its CommonMetadata is ignored here, because the caller
+	// applies it after variable substitution.
 	Kustomize *addons.Kustomize
 	// Secrets are redacted from errors.
 	Secrets [][]byte
@@ -123,9 +124,9 @@ func objectsIn(t *tree, dir string, o Options) (Result, error) {
 	case o.Kustomize != nil:
 		return kustomize(t, dir, "", o)
 	case o.Directory != nil:
-		return directory(t, dir, o.Directory)
+		return readDirectory(t, dir, o.Directory)
 	}
-	return plain(t, dir, names)
+	return readPlain(t, dir, names)
 }
 
 func isKustomization(name string) bool {

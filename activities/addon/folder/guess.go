@@ -29,7 +29,7 @@ func (t *tree) secretsInPatch(patch map[string]any, dir string) [][]byte {
 	return all
 }
 
-// leaves returns the strings and numbers in value, except those under places.
+// leaves returns the strings and numbers in value, except those under one of publicFields.
 func leaves(value any) [][]byte {
 	var all [][]byte
 	switch value := value.(type) {
@@ -84,5 +84,5 @@ func valueAfterKey(text string) [][]byte {
 	return [][]byte{[]byte(value)}
 }
 
-// minGuessLength excludes YAML punctuation.
+// minGuessLength is the minimum length of a guessed secret. Shorter fragments are usually YAML punctuation.
 const minGuessLength = 3

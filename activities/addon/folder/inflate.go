@@ -23,8 +23,8 @@ import (
 type Helm interface {
 	// Pull downloads a chart.
 	Pull(ctx context.Context, repo, name, version string) (ChartFiles, error)
-	// Template returns the objects and hooks of `helm template` with the given values files. It
-	// takes only the flags from options.
+	// Template returns the objects and hooks that `helm template` would print for the given values files. It
+	// takes the release name and other flags from options, but not the values.
 	Template(ctx context.Context, chart ChartFiles, values [][]byte, options types.HelmChart) ([]manifest.Object, error)
 }
 
@@ -62,7 +62,7 @@ func (e *expander) inflate(at location, home string, chart types.HelmChart) (fil
 	}
 	var text []byte
 	for _, o := range objects {
-		// The mark exempts a chart's objects from the kustomization's namespace.
+		// This annotation stops kustomize from applying the kustomization's namespace to the chart's objects.
 		document, err := yaml.Marshal(o.WithMetadata(nil, map[string]string{konfig.HelmGeneratedAnnotation: "true"}).Object)
 		if err != nil {
 			return "", err
@@ -72,7 +72,8 @@ func (e *expander) inflate(at location, home string, chart types.HelmChart) (fil
 	return e.add(at, path.Base(chart.Name)+".yaml", text)
 }
 
-// chartFiles prefers a copy in the chart home, as kustomize does.
+// chartFiles returns the files of a chart. Like kustomize, it uses a copy in the chartHome folder if there is
+// one, and pulls the chart otherwise.
 func (e *expander) chartFiles(at location, home string, chart types.HelmChart) (ChartFiles, error) {
 	if chart.Name == "" {
 		return nil, errors.New("name is missing")

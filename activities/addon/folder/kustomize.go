@@ -13,33 +13,33 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// building serializes kustomize runs, because its merge schema is global.
-var building = make(chan struct{}, 1)
+// kustomizeLock serializes kustomize runs, because kustomize's OpenAPI schema is global.
+var kustomizeLock = make(chan struct{}, 1)
 
 // kustomize renders dir as `kustomize build` does. If file is empty, it generates a kustomization.
 func kustomize(t *tree, dir, file string, o Options) (Result, error) {
-	disk := &disk{
+	fsys := &buildFS{
 		FileSystem: filesys.MakeFsInMemory(), trees: []*tree{t},
 		added: map[string][]byte{}, granted: map[string]bool{}, versions: map[string][][]byte{},
 	}
-	// Downloads and charts come first, so that a slow host does not block other builds.
-	e := expander{disk: disk, Options: o, repositories: map[remoteBase]*tree{}}
+	// Download files and render charts before taking the lock, so that a slow host does not block other builds.
+	e := expander{fsys: fsys, Options: o, repositories: map[remoteBase]*tree{}}
 	if err := e.root(t, dir, file); err != nil {
 		return Result{}, err
 	}
 	select {
-	case building <- struct{}{}:
-		defer func() { <-building }()
+	case kustomizeLock <- struct{}{}:
+		defer func() { <-kustomizeLock }()
 	case <-t.ctx.Done():
 		return Result{}, t.ctx.Err()
 	}
-	defer disk.resetSchema()
-	text, err := build(disk, path.Join(mount, dir))
+	defer fsys.resetSchema()
+	text, err := build(fsys, path.Join(mount, dir))
 	switch {
 	case t.ctx.Err() != nil:
 		return Result{}, t.ctx.Err()
-	case disk.refusal != nil:
-		return Result{}, disk.refusal
+	case fsys.refusal != nil:
+		return Result{}, fsys.refusal
 	case err != nil:
 		return Result{}, fmt.Errorf("kustomize: %w", relativePathError{err})
 	}
@@ -50,8 +50,8 @@ func kustomize(t *tree, dir, file string, o Options) (Result, error) {
 	return Result{Objects: objects, Text: text}, nil
 }
 
-// build runs kustomize, which panics on some inputs, such as an empty file in crds.
-func build(disk *disk, dir string) (text []byte, err error) {
+// build runs kustomize. It recovers from the panics that some inputs cause, such as an empty file in crds.
+func build(fsys *buildFS, dir string) (text []byte, err error) {
 	defer func() {
 		if panicked := recover(); panicked != nil {
 			text, err = nil, fmt.Errorf("it panicked: %v", panicked)
@@ -59,9 +59,9 @@ func build(disk *disk, dir string) (text []byte, err error) {
 	}()
 	options := krusty.MakeDefaultOptions()
 	options.Reorder = krusty.ReorderOptionUnspecified     // the CLI's default
-	options.LoadRestrictions = types.LoadRestrictionsNone // disk confines the build
+	options.LoadRestrictions = types.LoadRestrictionsNone // buildFS confines the build
 	var resources resmap.ResMap
-	if resources, err = krusty.MakeKustomizer(options).Run(disk, dir); err != nil {
+	if resources, err = krusty.MakeKustomizer(options).Run(fsys, dir); err != nil {
 		return nil, err
 	}
 	return resources.AsYaml()

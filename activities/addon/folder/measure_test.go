@@ -6,20 +6,20 @@ import (
 )
 
 func TestMeasureCountsWhatAliasesAddOnly(t *testing.T) {
-	d := &disk{}
+	d := &buildFS{}
 	half := "a: &a x\nb: *a\nc: [" + strings.Repeat("1,", maxCopies/2) + "1]\n"
 	for range 3 {
-		if err := d.measure([]byte(half)); err != nil {
+		if err := d.checkAliases([]byte(half)); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := d.measure([]byte("a: &a [" + strings.Repeat("1,", maxCopies/2) + "1]\nb: [*a, *a]\n")); err == nil {
+	if err := d.checkAliases([]byte("a: &a [" + strings.Repeat("1,", maxCopies/2) + "1]\nb: [*a, *a]\n")); err == nil {
 		t.Error("two aliases of half the limit were accepted")
 	}
-	if err := (&disk{}).measure([]byte("x: &x [*x]\n")); err == nil {
+	if err := (&buildFS{}).checkAliases([]byte("x: &x [*x]\n")); err == nil {
 		t.Error("a recursive alias was accepted")
 	}
-	if err := (&disk{}).measure([]byte("if [ a ] && [ * ]: {")); err != nil {
+	if err := (&buildFS{}).checkAliases([]byte("if [ a ] && [ * ]: {")); err != nil {
 		t.Errorf("a file that is not YAML was rejected: %v", err)
 	}
 }

@@ -14,8 +14,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// override edits a kustomization in place, as Flux and Argo CD do. Wrapping it in an overlay
-// would apply both namespaces and both prefixes.
+// override applies the add-on's kustomize settings to k in place, as Flux and Argo CD do. Wrapping k in an
+// overlay instead would apply the namespace and name prefix of both.
 func override(k *types.Kustomization, with *addons.Kustomize, at location) {
 	k.Namespace = cmp.Or(with.Namespace, k.Namespace)
 	k.NamePrefix = cmp.Or(with.NamePrefix, k.NamePrefix)
@@ -53,7 +53,7 @@ func union(base, over map[string]string) map[string]string {
 	return base
 }
 
-// withImage replaces the whole entry of the same name, as Flux 2.8 does.
+// withImage adds image to images. An existing entry of the same name is replaced entirely, as in Flux 2.8.
 func withImage(images []types.Image, image addons.Image) []types.Image {
 	i := slices.IndexFunc(images, func(old types.Image) bool { return old.Name == image.Name })
 	if i < 0 {

@@ -85,11 +85,12 @@ func Omit(objects []manifest.Object, targets []addons.PatchTarget) ([]manifest.O
 	return objects, nil
 }
 
-// editAll lets edit replace the objects and hooks in a copy of set. It drops those left nil.
+// editAll copies set and calls edit with pointers to the copy's objects and hooks. It then drops those whose
+// Unstructured was set to nil.
 func editAll(ctx context.Context, set manifest.Set, edit func([]*manifest.Object) error) (manifest.Set, error) {
 	select {
-	case building <- struct{}{}:
-		defer func() { <-building }()
+	case kustomizeLock <- struct{}{}:
+		defer func() { <-kustomizeLock }()
 	case <-ctx.Done():
 		return set, ctx.Err()
 	}
@@ -198,7 +199,8 @@ func patchResource(target *resource.Resource, o manifest.Object, document any) e
 		if err != nil {
 			return err
 		}
-		// In a kustomize build every object has annotations, so patches add one without creating the map.
+		// In a kustomize build every object has annotations, so JSON patches add one without first creating the
+		// map. Make sure that the map exists here too.
 		if err := target.PipeE(kyaml.SetAnnotation(placeholder, "")); err != nil {
 			return err
 		}

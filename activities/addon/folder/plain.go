@@ -12,11 +12,12 @@ import (
 	"example.com/fairlead/activities/git"
 )
 
-// maxIgnored bounds the search for ignored files. The folder in which the search stops is reported as ignored.
+// maxIgnored limits the number of entries that the search for ignored manifests visits. The folder in which the
+// search stops is reported as ignored.
 const maxIgnored = 1_000
 
-// plain reads a folder's YAML files. Like kubectl, it includes names that start with . or _.
-func plain(t *tree, dir string, names []string) (Result, error) {
+// readPlain reads a folder's top-level YAML files. Like kubectl, it includes names that start with . or _.
+func readPlain(t *tree, dir string, names []string) (Result, error) {
 	var result Result
 	for _, name := range names {
 		file := path.Join(dir, name)
@@ -95,7 +96,8 @@ func ignoredBelow(t *tree, dir string) ([]string, error) {
 	return ignored, errors.Join(err, t.ctx.Err())
 }
 
-// ignoredFolder returns the folder to report for an entry below dir, or "".
+// ignoredFolder returns the folder to report as ignored because of an entry below dir, or "". last is true if
+// the search stops at this entry.
 func (t *tree) ignoredFolder(dir, name string, entry fs.DirEntry, last bool) string {
 	if parent := path.Dir(name); parent != dir && (last || !entry.IsDir() && mayBeManifest(name)) {
 		return parent

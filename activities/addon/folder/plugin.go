@@ -11,13 +11,13 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// pluginEntry checks a plugin configuration, given inline or as a file name.
-func (in inspector) pluginEntry(entry string) error {
+// checkPluginEntry checks a plugin configuration, given inline or as a file name.
+func (in inspector) checkPluginEntry(entry string) error {
 	if strings.ContainsAny(entry, ":\n") {
-		if err := in.local(entry); err != nil {
+		if err := in.requireLocal(entry); err != nil {
 			return err
 		}
-		return in.pluginFile("inline configuration", []byte(entry))
+		return in.checkPluginFile("inline configuration", []byte(entry))
 	}
 	if path.IsAbs(entry) {
 		return fmt.Errorf("%s: %w", entry, errOutside)
@@ -34,11 +34,11 @@ func (in inspector) pluginEntry(entry string) error {
 	if err != nil {
 		return err
 	}
-	return in.pluginFile(entry, data)
+	return in.checkPluginFile(entry, data)
 }
 
-func (in inspector) pluginFile(name string, data []byte) error {
-	if err := in.disk.measure(data); err != nil {
+func (in inspector) checkPluginFile(name string, data []byte) error {
+	if err := in.fsys.checkAliases(data); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	documents, err := manifest.Values(name, data)
@@ -46,22 +46,22 @@ func (in inspector) pluginFile(name string, data []byte) error {
 		return err
 	}
 	for _, document := range documents {
-		if err := in.plugin(document); err != nil {
+		if err := in.checkPlugin(document); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// plugin accepts only built-in plugins that read nothing outside the repository.
-func (in inspector) plugin(value any) error {
+// checkPlugin accepts only built-in plugins that read nothing outside the repository.
+func (in inspector) checkPlugin(value any) error {
 	fields, ok := value.(map[string]any)
 	if !ok {
 		return errors.New("not a plugin configuration")
 	}
 	if items, isList := fields["items"].([]any); isList {
 		for _, item := range items {
-			if err := in.plugin(item); err != nil {
+			if err := in.checkPlugin(item); err != nil {
 				return err
 			}
 		}
@@ -74,5 +74,5 @@ func (in inspector) plugin(value any) error {
 	if fields["kind"] == "HelmChartInflationGenerator" {
 		return errChart
 	}
-	return in.paths(fields)
+	return in.checkPaths(fields)
 }

@@ -21,7 +21,8 @@ import (
 // maxRepositories bounds the remote repositories of one build.
 const maxRepositories = 20
 
-// Remote fetches what kustomizations name by URL. It decides which hosts are allowed.
+// Remote fetches the files and repositories that kustomizations refer to by URL. It decides which hosts are
+// allowed.
 type Remote interface {
 	// File downloads at most limit bytes.
 	File(ctx context.Context, url string, limit int64) ([]byte, error)
@@ -35,10 +36,11 @@ type remoteBase struct{ url, revision string }
 var (
 	// gitURL splits a remote path into its host and the rest.
 	gitURL = regexp.MustCompile(`(?i)^((?:https?|ssh)://[^/]+/|[a-z][a-z0-9-]*@[^:/]+[:/]|github\.com[/:])(.+)$`)
-	// surelyGit matches the URLs that need not be tried as a file first.
+	// surelyGit matches URLs that can only be git repositories, and so need not be tried as a file first.
 	surelyGit = regexp.MustCompile(`[^:]//|\.git($|[/?])|/_git/|[?&](ref|version)=`)
-	// repositoryEnd are the ways to find the end of the repository's path, in kustomize's order.
-	repositoryEnd = []*regexp.Regexp{
+	// repositoryPatterns split a URL path into the repository and the folder within it. They are in the order
+	// in which kustomize tries them.
+	repositoryPatterns = []*regexp.Regexp{
 		regexp.MustCompile(`^(.*?_git/[^/]+)(.*)$`),
 		regexp.MustCompile(`^(.*?)//(.*)$`),
 		regexp.MustCompile(`^(.*?\.git)($|/.*)`),
@@ -46,8 +48,9 @@ var (
 	}
 )
 
-// fetchResource replaces a remote entry with its path on the disk. Like kustomize, it tries an
-// HTTP URL as a file and then as a repository. It returns the location of a base, and zero for a file.
+// fetchResource fetches a remote resource and replaces *entry with its path in the buildFS. Like kustomize, it
+// tries an HTTP URL first as a file and then as a repository. It returns the location of a remote base, or the
+// zero location for a file.
 func (e *expander) fetchResource(at location, entry *string) (location, error) {
 	base, dir, isGit := parseRemoteBase(*entry)
 	if !isURL(*entry) && !isGit {
@@ -83,7 +86,7 @@ func (e *expander) tryAsFile(at location, entry *string, onlyFile bool) (done bo
 	return true, err
 }
 
-// parseRemoteBase splits kustomize's URL of a folder in a git repository.
+// parseRemoteBase splits a kustomize git URL into the repository with its revision, and the folder.
 func parseRemoteBase(entry string) (base remoteBase, dir string, ok bool) {
 	address, query, _ := strings.Cut(strings.TrimPrefix(entry, "git::"), "?")
 	parameters, _ := url.ParseQuery(query) // kustomize ignores a malformed query too
@@ -97,7 +100,7 @@ func parseRemoteBase(entry string) (base remoteBase, dir string, ok bool) {
 	} else if !strings.Contains(host, "://") {
 		host = host[:len(host)-1] + ":"
 	}
-	for _, form := range repositoryEnd {
+	for _, form := range repositoryPatterns {
 		if parts := form.FindStringSubmatch(m[2]); parts != nil {
 			return remoteBase{host + parts[1], cmp.Or(parameters.Get("ref"), parameters.Get("version"))}, path.Clean(strings.TrimLeft(parts[2], "/")), true
 		}
@@ -120,7 +123,7 @@ func (e *expander) clone(at location, base remoteBase) (*tree, error) {
 	}
 	t := newTree(at.ctx, files)
 	t.mount, t.usage = remoteMount+"/git"+strconv.Itoa(len(e.repositories)), at.usage
-	e.repositories[base], e.disk.trees = t, append(e.disk.trees, t)
+	e.repositories[base], e.fsys.trees = t, append(e.fsys.trees, t)
 	return t, nil
 }
 

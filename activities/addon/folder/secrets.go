@@ -67,7 +67,7 @@ func (t *tree) secretsOfMap(fields map[string]any, dir string) [][]byte {
 	case "Secret":
 		all = append(all, valuesOf(fields)...)
 	case "SecretGenerator": // in the configuration of a plugin
-		all = append(all, t.generated(fields, dir)...)
+		all = append(all, t.generatorSecrets(fields, dir)...)
 	}
 	if target, _ := fields["target"].(map[string]any); target["kind"] == "Secret" {
 		all = append(all, t.secretsInPatch(fields, dir)...)
@@ -75,7 +75,7 @@ func (t *tree) secretsOfMap(fields map[string]any, dir string) [][]byte {
 	for name, content := range fields {
 		if generators, ok := content.([]any); ok && strings.EqualFold(name, "secretGenerator") {
 			for _, generator := range generators {
-				all = append(all, t.generated(generator, dir)...)
+				all = append(all, t.generatorSecrets(generator, dir)...)
 			}
 		}
 		all = append(all, t.secretsOf(content, dir)...)
@@ -93,8 +93,8 @@ func valuesOf(secret map[string]any) [][]byte {
 	return mask.SecretsOf(o)
 }
 
-// generated returns the values of a Secret generator's literals and files.
-func (t *tree) generated(generator any, dir string) [][]byte {
+// generatorSecrets returns the values of a Secret generator's literals and files.
+func (t *tree) generatorSecrets(generator any, dir string) [][]byte {
 	fields, _ := generator.(map[string]any)
 	var all [][]byte
 	for _, literal := range stringsOf(fields["literals"]) {

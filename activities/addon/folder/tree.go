@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Limits of one render. Repeated reads count again, because kustomize holds each copy.
+// Limits of one render. A file counts each time it is read, because kustomize holds each copy in memory.
 const (
 	maxReads = 5_000
 	maxBytes = 16 << 20
@@ -21,7 +21,7 @@ var errOutside = errors.New("it is outside of the repository")
 
 // tree reads a repository for one render. It enforces the limits and confines symlinks.
 type tree struct {
-	ctx   context.Context // kustomize's file system interface takes none
+	ctx   context.Context // stored, because kustomize's file system methods take no context
 	files fs.FS
 	// mount is where kustomize sees the tree.
 	mount   string
@@ -32,7 +32,7 @@ type tree struct {
 	*usage
 }
 
-// usage is shared by all trees of a render.
+// usage counts the files and bytes read. All trees of a render share one.
 type usage struct{ reads, bytes int }
 
 func newTree(ctx context.Context, files fs.FS) *tree {
@@ -124,12 +124,13 @@ func (t *tree) load(name string) ([]byte, error) {
 	return data, nil
 }
 
-// fatalError stops a build. After other errors, kustomize tries the file as a folder.
+// fatalError marks a read error that must stop the build. After any other error, kustomize retries the path as
+// a folder.
 type fatalError struct{ error }
 
 func (e fatalError) Unwrap() error { return e.error }
 
-// peek is file without a charge to the limits, for a file that the build reads again.
+// peek reads a file without counting it against the limits. Use it for a file that the build will read again.
 func (t *tree) peek(name string) ([]byte, error) {
 	data, err := t.file(name)
 	if err == nil {

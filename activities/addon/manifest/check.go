@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Check rejects duplicate and unnamed objects in a placed set. Hooks are exempt, because each run
-// recreates them.
+// Check rejects duplicate and unnamed objects in a set whose namespaces Place has resolved. Hooks are exempt,
+// because each run recreates them.
 func Check(set Set) error {
 	var all []error
 	first := make(map[ID]Object, len(set.Objects))

@@ -7,9 +7,9 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// duplicateKey reports the first duplicate key in doc. It uses yaml/v3, which preserves line numbers
-// and merge keys; sure is false if that cannot parse doc.
-func duplicateKey(doc document) (sure bool, duplicate error) {
+// duplicateKey returns an error for the first duplicate key in doc. It uses yaml/v3, which preserves line
+// numbers and merge keys. parsed is false if yaml/v3 cannot parse doc, in which case nothing was checked.
+func duplicateKey(doc document) (parsed bool, duplicate error) {
 	var root yaml.Node
 	if err := yaml.Unmarshal(doc.text, &root); err != nil {
 		return false, nil
@@ -25,7 +25,7 @@ func duplicateIn(node *yaml.Node, firstLine int) error {
 			if key.Kind != yaml.ScalarNode || key.Tag == "!!merge" {
 				continue
 			}
-			name, line := nameOf(key), firstLine+key.Line-1
+			name, line := normalizeKey(key), firstLine+key.Line-1
 			if before, twice := seen[name]; twice {
 				return fmt.Errorf("line %d: key %q is already set in line %d", line, name, before)
 			}
@@ -40,8 +40,8 @@ func duplicateIn(node *yaml.Node, firstLine int) error {
 	return nil
 }
 
-// nameOf normalizes a key as decode does: yes, on and true are equal.
-func nameOf(key *yaml.Node) string {
+// normalizeKey returns a key as decode would: for example, yes, on and true are the same key.
+func normalizeKey(key *yaml.Node) string {
 	var value any
 	if key.Style != 0 || yaml2.Unmarshal([]byte(key.Value), &value) != nil {
 		return key.Value

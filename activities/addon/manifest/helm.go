@@ -5,19 +5,19 @@ import (
 	"strings"
 )
 
-// The ownership marks that Helm puts on the objects of a release.
+// The annotations and the label with which Helm marks the objects that a release owns.
 const (
 	HelmReleaseName      = "meta.helm.sh/release-name"
 	HelmReleaseNamespace = "meta.helm.sh/release-namespace"
 	ManagedBy            = "app.kubernetes.io/managed-by"
 )
 
-// ParseHelm is Parse for chart output, read as Helm's Kubernetes client reads it: the last
-// line ends in a newline, which matters inside a block scalar, and the last of two equal keys
-// wins. Object.Warning reports such a key.
+// ParseHelm is like Parse, but reads chart output as Helm's Kubernetes client does. The last line always ends
+// in a newline, which matters inside a block scalar. If a key is duplicated, the last value wins, and
+// Object.Warning reports the key.
 func ParseHelm(source, content string) ([]Object, error) {
 	file := reader{source: source}
-	if err := each(source, []byte(strings.TrimSuffix(content, "\n")+"\n"), file.decodeLenient, file.add); err != nil {
+	if err := eachDocument(source, []byte(strings.TrimSuffix(content, "\n")+"\n"), file.decodeLenient, file.add); err != nil {
 		return nil, err
 	}
 	return file.objects, nil
@@ -40,7 +40,7 @@ func (r *reader) decodeLenient(doc document, budget *int) (any, error) {
 	return toJSONValue(value, budget)
 }
 
-// WithHelmMarks returns a copy of o that carries the ownership marks of a Helm release.
+// WithHelmMarks returns a copy of o with the ownership label and annotations of a Helm release.
 func (o Object) WithHelmMarks(release, namespace string) Object {
 	return o.withMetadata("labels", ManagedBy, "Helm").
 		withMetadata("annotations", HelmReleaseName, release).

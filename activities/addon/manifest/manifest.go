@@ -9,14 +9,15 @@ type Set struct {
 	Objects []Object
 	// Hooks are in execution order. For a chart, that is by weight, name and kind.
 	Hooks []Hook
-	// Skipped are manifests of a folder that annotations exclude from Objects. They are still
-	// in the source, so a live object of the same name is not pruned.
+	// Skipped are the objects in a folder that an annotation excludes from Objects. They are still in the
+	// source, so a live object with the same ID is not pruned.
 	Skipped []ID
-	// Sensitive are the decrypted, substituted and valuesFrom secrets in the set. They are stored
-	// with it, so that they stay masked when their source has changed or is unavailable.
+	// Sensitive are the secret values in the set that came from decryption, substitution or valuesFrom. They
+	// are stored with the set, so that they can still be masked after their source has changed or become
+	// unavailable.
 	Sensitive [][]byte
-	// Inflated caches the output of a kustomization's helmCharts by a digest of their inputs, so
-	// that their random values stay the same.
+	// Inflated caches the rendered output of a kustomization's helmCharts, keyed by a digest of their inputs,
+	// so that randomly generated values do not change between renders.
 	Inflated map[string]string
 }
 
@@ -28,13 +29,15 @@ type Object struct {
 	Source string
 	// CRD marks objects from a chart's crds folder, which Helm installs first.
 	CRD bool
-	// Folder marks objects of a folder beside a chart. They are not part of the Helm release.
+	// Folder marks objects that come from the manifest folder of an add-on that also has a chart. They are not
+	// part of the Helm release.
 	Folder bool
 	// Shared objects are created if missing and never updated.
 	Shared bool
 	// Warning describes a tolerated mistake in the manifest, such as a duplicate key.
 	Warning string
-	// Generated lists, comma-separated, the keys of a Secret that an upgrade drew at random.
+	// Generated is a comma-separated list of the Secret's keys whose values were randomly generated during an
+	// upgrade.
 	Generated string
 }
 

@@ -8,7 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// separator matches as in Helm, even in "---apiVersion: v1", which real charts produce.
+// separator matches a document separator. As in Helm, it also matches in "---apiVersion: v1", which real charts
+// produce.
 var separator = regexp.MustCompile(`(?m)^---[ \t]*`)
 
 var byteOrderMark = []byte("\xef\xbb\xbf")
@@ -18,7 +19,7 @@ var byteOrderMark = []byte("\xef\xbb\xbf")
 // may have only a generateName; see Check.
 func Parse(source string, data []byte) ([]Object, error) {
 	file := reader{source: source}
-	if err := each(source, data, decode, file.add); err != nil {
+	if err := eachDocument(source, data, decode, file.add); err != nil {
 		return nil, err
 	}
 	return file.objects, nil
@@ -27,15 +28,15 @@ func Parse(source string, data []byte) ([]Object, error) {
 // Values is Parse for documents that need not be Kubernetes objects.
 func Values(source string, data []byte) ([]any, error) {
 	var values []any
-	err := each(source, data, decode, func(value any) error {
+	err := eachDocument(source, data, decode, func(value any) error {
 		values = append(values, value)
 		return nil
 	})
 	return values, err
 }
 
-// each calls visit with every non-empty document.
-func each(source string, data []byte, read func(document, *int) (any, error), visit func(value any) error) error {
+// eachDocument decodes the documents in data with read, and calls visit with every non-empty one.
+func eachDocument(source string, data []byte, read func(document, *int) (any, error), visit func(value any) error) error {
 	budget := maxValues
 	for i, doc := range split(data) {
 		value, err := read(doc, &budget)

@@ -23,8 +23,8 @@ type Placed struct {
 	Unknown []ID
 }
 
-// Place returns a copy of set with namespaces resolved as Helm and kubectl do: it is defaulted on
-// namespaced objects and cleared on cluster-scoped ones.
+// Place returns a copy of set with namespaces resolved as Helm and kubectl do: a namespaced object without a
+// namespace gets the default, and a cluster-scoped object has its namespace cleared.
 func Place(set Set, to Placement) Placed {
 	scope := to.Scope.withDefinitions(set.Objects)
 	var placed Placed
@@ -42,14 +42,14 @@ func Place(set Set, to Placement) Placed {
 		}
 		return o
 	}
-	placed.Set = set.each(place)
+	placed.Set = set.mapObjects(place)
 	return placed
 }
 
 // Label returns set with a label on its objects and hooks. Pod templates are not labelled,
 // because that would restart adopted workloads.
 func Label(set Set, name, value string) Set {
-	return set.each(func(o Object) Object { return o.withMetadata("labels", name, value) })
+	return set.mapObjects(func(o Object) Object { return o.withMetadata("labels", name, value) })
 }
 
 // WithMetadata returns a copy of o with additional labels and annotations.
@@ -74,7 +74,8 @@ func (o Object) withMetadata(field, name, value string) Object {
 	})
 }
 
-// WithNamespace prepends a Shared Namespace with the given Source, unless set defines it.
+// WithNamespace prepends a Namespace object, marked Shared and with the given Source, unless set already has a
+// Namespace of that name.
 func WithNamespace(set Set, name, source string) Set {
 	namespace := Object{
 		Unstructured: &unstructured.Unstructured{Object: map[string]any{
@@ -91,8 +92,8 @@ func WithNamespace(set Set, name, source string) Set {
 	return set
 }
 
-// each returns a copy of s with change applied to every object and hook.
-func (s Set) each(change func(Object) Object) Set {
+// mapObjects returns a copy of s with change applied to every object and hook.
+func (s Set) mapObjects(change func(Object) Object) Set {
 	changed := s
 	changed.Objects, changed.Hooks = nil, nil
 	for _, o := range s.Objects {

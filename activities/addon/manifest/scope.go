@@ -5,7 +5,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// Scope reports whether a kind is namespaced, if the kind is known.
+// Scope reports whether a kind is namespaced. known is false if the kind is not recognized.
 type Scope func(gvk schema.GroupVersionKind) (namespaced, known bool)
 
 // withDefinitions extends scope with the CRDs in objects.

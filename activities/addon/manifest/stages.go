@@ -8,7 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// installOrder is Helm's releaseutil.InstallOrder without the List kinds. Helm ignores the group.
+// installOrder is Helm's releaseutil.InstallOrder without the List kinds. As in Helm, kinds match regardless of
+// their API group.
 var installOrder = []string{
 	"PriorityClass",
 	"Namespace",
@@ -85,7 +86,7 @@ func isThirdParty(group string) bool {
 	return strings.Contains(group, ".") && !strings.HasSuffix(group, ".k8s.io")
 }
 
-// stage is the sort key of Stages.
+// stage is the key by which Stages sorts and groups objects.
 type stage struct {
 	rank int
 	kind string

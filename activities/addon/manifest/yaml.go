@@ -14,11 +14,12 @@ import (
 	kjson "sigs.k8s.io/json"
 )
 
-// maxValues bounds a file after alias expansion.
+// maxValues limits the number of values in a file after alias expansion.
 const maxValues = 1_000_000
 
-// decode returns the same values as sigs.k8s.io/yaml, or nil for an empty document. That library
-// would lose line numbers, keys that collide as strings, and text after a document end marker.
+// decode parses one document into the same values as sigs.k8s.io/yaml, or nil if it is empty. That library is
+// not used because it loses line numbers, and silently drops keys that collide as strings and text after a
+// document end marker.
 func decode(doc document, budget *int) (any, error) {
 	value, err := decodeYAML(doc.text)
 	if err != nil {
@@ -38,8 +39,9 @@ func decode(doc document, budget *int) (any, error) {
 func decodeYAML(text []byte) (any, error) {
 	value, err := decodeOne(text, true)
 	if typed := (*yaml.TypeError)(nil); errors.As(err, &typed) {
-		// Strict decoding also refuses a key that overrides a merged one.
-		if sure, dup := duplicateKey(document{text: text}); sure && dup == nil {
+		// Strict decoding also rejects a key that overrides one from a merge key (<<), which is valid. Decode
+		// leniently if there is no real duplicate.
+		if parsed, dup := duplicateKey(document{text: text}); parsed && dup == nil {
 			return decodeOne(text, false)
 		}
 	}
@@ -75,8 +77,8 @@ func atLine(doc document, err error) error {
 		return dup
 	}
 	padded := append(bytes.Repeat([]byte("\n"), doc.line-1), doc.text...)
-	if _, moved := decodeYAML(padded); moved != nil {
-		return moved
+	if _, relocated := decodeYAML(padded); relocated != nil {
+		return relocated
 	}
 	return err
 }

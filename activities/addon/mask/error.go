@@ -24,7 +24,7 @@ func (m Mask) Error(err error, shorten func(string) string) error {
 	if text == err.Error() && !m.containsSecret(err) {
 		return err
 	}
-	return masked{text: text, err: err}
+	return maskedError{text: text, err: err}
 }
 
 func maskedStatus(err error, status apierrors.APIStatus, redact func(string) string) error {
@@ -69,11 +69,12 @@ func (m Mask) containsSecret(err error) bool {
 	return false
 }
 
-// masked matches err in errors.Is without exposing it through Unwrap.
-type masked struct {
+// maskedError has a redacted message. errors.Is still matches the original error, but there is no Unwrap
+// method, which would expose its text.
+type maskedError struct {
 	text string
 	err  error
 }
 
-func (e masked) Error() string        { return e.text }
-func (e masked) Is(target error) bool { return errors.Is(e.err, target) }
+func (e maskedError) Error() string        { return e.text }
+func (e maskedError) Is(target error) bool { return errors.Is(e.err, target) }

@@ -17,21 +17,21 @@ const (
 	// Masked replaces a secret.
 	Masked = "<secret>"
 
-	// longSecret is the minimum length for masking inside a word.
+	// longSecret is the length in bytes from which a secret is masked even inside a word.
 	longSecret = 8
-	// shortSecret is the minimum length for masking in objects other than Secrets.
+	// shortSecret is the length in bytes from which a secret is masked in objects other than Secrets.
 	shortSecret = 4
-	// fileSecret is the length above which a secret's encoded forms are not computed.
+	// fileSecret is the length in bytes above which a secret's encoded forms are not computed.
 	fileSecret = 8 << 10
 )
 
 // Mask redacts a set of secrets. The zero value redacts nothing.
 type Mask struct {
 	long  *strings.Replacer
-	short []string // words, the longest first
-	// names are object references that stay readable, the longest first.
+	short []string // secrets that are masked only as whole words, longest first
+	// names are references to objects, longest first. They are not masked, even if they contain a secret.
 	names []string
-	// private are the long secrets that are masked even where they overlap one of names.
+	// private replaces the long secrets that are masked even inside one of names.
 	private *strings.Replacer
 }
 
@@ -67,7 +67,7 @@ func (m Mask) redact(text string, filter func(word string) bool) string {
 	if m.private != nil {
 		text = m.private.Replace(text)
 	}
-	return outside(text, m.names, func(text string) string {
+	return redactOutside(text, m.names, func(text string) string {
 		text = m.replaceLong(text)
 		for _, word := range m.short {
 			if filter(word) {
@@ -121,8 +121,9 @@ func lines(secret []byte) []string {
 	return out
 }
 
-// base64Forms encodes secret at each of the three alignments, without the characters that depend on
-// adjacent bytes.
+// base64Forms returns the texts by which secret can be recognized inside a longer base64 string. It encodes
+// secret at each of the three byte alignments, and drops the characters that depend on adjacent bytes. It also
+// returns the padded encodings of secret alone.
 func base64Forms(secret []byte) []string {
 	var out []string
 	for before := range 3 {

@@ -36,7 +36,8 @@ func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	}
 	slices.SortFunc(names, longestFirst)
 	m.names = slices.Compact(names)
-	// A template may put a real secret into a name, so long values that name nothing stay masked.
+	// A template may put a real secret into an object's name. A long secret is therefore masked even inside a
+	// reference, unless it equals one of the public names.
 	public := publicWords(objects)
 	m.private = New(slices.DeleteFunc(secrets, func(s []byte) bool { return public[string(bytes.TrimSpace(s))] })).long
 	return m
@@ -65,15 +66,15 @@ func references(id manifest.ID) []string {
 	return out
 }
 
-// outside applies redact to the parts of text between the occurrences of names.
-func outside(text string, names []string, redact func(string) string) string {
+// redactOutside applies redact to the parts of text between the occurrences of names.
+func redactOutside(text string, names []string, redact func(string) string) string {
 	for i, name := range names {
 		if !strings.Contains(text, name) {
 			continue
 		}
 		parts := strings.Split(text, name)
 		for j, part := range parts {
-			parts[j] = outside(part, names[i+1:], redact)
+			parts[j] = redactOutside(part, names[i+1:], redact)
 		}
 		return strings.Join(parts, name)
 	}

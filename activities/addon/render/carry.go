@@ -9,12 +9,12 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Uncertain returns the random paths whose stored value Keep cannot be trusted to carry over to a
-// render of other inputs. samples are at least two renders of those inputs, and Keep would modify
-// the first. More samples can only shorten the result.
+// Uncertain returns the paths, among those with random values, at which it is not safe for Keep to copy the
+// stored value into a render with changed inputs. samples are at least two renders of the new inputs; the first
+// is the one that Keep would modify. More samples can only shorten the result.
 //
-// A value is uncertain if its fixed part changed, if its list has no keys and changed in length,
-// or if it is new and may be derived from a value that is carried over.
+// A path is uncertain if the non-random part of its value changed, if it addresses a list by position and the
+// list's length changed, or if it is new and its value may be derived from a value that is copied.
 func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path {
 	old := objectsByKey(stored)
 	var fresh []map[objectKey]manifest.Object
@@ -23,37 +23,38 @@ func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path
 	}
 	var carried []string
 	for _, p := range paths {
-		if _, ok := p.in(old); ok {
-			carried = append(carried, p.text(fresh[0]))
+		if _, ok := p.valueIn(old); ok {
+			carried = append(carried, p.textIn(fresh[0]))
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(paths), func(p Path) bool {
-		if _, ok := p.in(old); !ok {
-			return !mayDerive(p.text(fresh[0]), carried)
+		if _, ok := p.valueIn(old); !ok {
+			return !mayDerive(p.textIn(fresh[0]), carried)
 		}
 		var texts []string
 		for _, objects := range fresh {
-			texts = append(texts, maskVolatile(p.text(objects)))
+			texts = append(texts, maskVolatile(p.textIn(objects)))
 		}
-		return !p.shifted(old, fresh[0]) && fits(maskVolatile(p.text(old)), texts)
+		return !p.shifted(old, fresh[0]) && matchesSamples(maskVolatile(p.textIn(old)), texts)
 	})
 }
 
-// IsDigest reports whether the value at p in set contains a hash. Comparing renders cannot show
-// which inputs it depends on.
-func IsDigest(set manifest.Set, p Path) bool { return digest.MatchString(p.text(objectsByKey(set))) }
+// IsDigest reports whether the value at p in set contains a hash. Comparing renders cannot show which inputs a
+// hash depends on.
+func IsDigest(set manifest.Set, p Path) bool { return digest.MatchString(p.textIn(objectsByKey(set))) }
 
-// IsToken reports whether a and b both have a single word of the same length at p.
+// IsToken reports whether the values at p in a and b are both single words of the same length, as two random
+// tokens would be.
 func IsToken(a, b manifest.Set, p Path) bool {
-	_, inA := p.in(objectsByKey(a))
-	first, second := p.text(objectsByKey(a)), p.text(objectsByKey(b))
+	_, inA := p.valueIn(objectsByKey(a))
+	first, second := p.textIn(objectsByKey(a)), p.textIn(objectsByKey(b))
 	return inA && len(first) == len(second) && word.FindString(first+second) == first+second
 }
 
-// SameButTime reports whether a and b differ at p only in timestamps, which two quick renders
-// may agree on.
+// SameButTime reports whether the values at p in a and b are equal apart from timestamps. Comparing two renders
+// made in quick succession may not reveal a timestamp as variable.
 func SameButTime(a, b manifest.Set, p Path) bool {
-	return timestamp.ReplaceAllString(p.text(objectsByKey(a)), "") == timestamp.ReplaceAllString(p.text(objectsByKey(b)), "")
+	return timestamp.ReplaceAllString(p.textIn(objectsByKey(a)), "") == timestamp.ReplaceAllString(p.textIn(objectsByKey(b)), "")
 }
 
 func mayDerive(text string, from []string) bool {
@@ -63,8 +64,8 @@ func mayDerive(text string, from []string) bool {
 	})
 }
 
-// in returns the value at p.
-func (p Path) in(objects map[objectKey]manifest.Object) (any, bool) {
+// valueIn returns the value at p, and whether it exists.
+func (p Path) valueIn(objects map[objectKey]manifest.Object) (any, bool) {
 	o, ok := objects[objectKey{hook: p.Hook, id: p.Object, nth: p.Nth}]
 	if !ok {
 		return nil, false
@@ -72,27 +73,27 @@ func (p Path) in(objects map[objectKey]manifest.Object) (any, bool) {
 	return find(o.Object, p.Fields)
 }
 
-// text returns the value at p as decoded text.
-func (p Path) text(objects map[objectKey]manifest.Object) string {
-	value, _ := p.in(objects)
+// textIn returns the value at p as text, with base64 decoded.
+func (p Path) textIn(objects map[objectKey]manifest.Object) string {
+	value, _ := p.valueIn(objects)
 	text, isText := value.(string)
 	if !isText {
 		data, _ := json.Marshal(value) // objects came from JSON
-		return decoded(string(data))
+		return expandBase64(string(data))
 	}
 	if data, err := base64.StdEncoding.DecodeString(text); err == nil && p.Object.Kind == "Secret" && p.Fields[0] == "data" {
 		text = string(data)
 	}
-	return decoded(text)
+	return expandBase64(text)
 }
 
-// shifted reports whether p addresses a list by position, and the list's length differs.
+// shifted reports whether p addresses an item by its position in a list whose length differs between a and b.
 func (p Path) shifted(a, b map[objectKey]manifest.Object) bool {
 	for i, field := range p.Fields {
 		parent := p
 		parent.Fields = p.Fields[:i]
-		inA, _ := parent.in(a)
-		inB, _ := parent.in(b)
+		inA, _ := parent.valueIn(a)
+		inB, _ := parent.valueIn(b)
 		listA, _ := inA.([]any)
 		if listB, _ := inB.([]any); len(listA) != len(listB) && !strings.Contains(field, "=") {
 			return true

@@ -25,8 +25,8 @@ func (s *Source) parse() (*chart.Chart, error) {
 	if t := c.Metadata.Type; t != "" && t != "application" {
 		return nil, fmt.Errorf("chart %s is of type %s, which cannot be installed: use a chart that depends on it", c.Name(), t)
 	}
-	// Helm also requires disabled dependencies.
-	return c, s.missing(c, c.Metadata.Dependencies)
+	// Like Helm, require even the disabled dependencies to be present.
+	return c, s.checkDependencies(c, c.Metadata.Dependencies)
 }
 
 // sortSubcharts makes the order of CRDs deterministic; Helm loads subcharts in random order.
@@ -39,22 +39,22 @@ func sortSubcharts(c *chart.Chart) {
 	}
 }
 
-// missingBelow checks enabled dependencies at every depth. Helm checks only the first level.
-func (s *Source) missingBelow(c *chart.Chart) error {
-	if err := s.missing(c, c.Metadata.Dependencies); err != nil {
+// checkDependenciesDeep checks enabled dependencies at every depth. Helm checks only the first level.
+func (s *Source) checkDependenciesDeep(c *chart.Chart) error {
+	if err := s.checkDependencies(c, c.Metadata.Dependencies); err != nil {
 		return err
 	}
 	for _, sub := range c.Dependencies() {
-		if err := s.missingBelow(sub); err != nil {
+		if err := s.checkDependenciesDeep(sub); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// missing reports dependencies that are absent or have the wrong version. Helm accepts a wrong
+// checkDependencies returns an error if a dependency is absent or has the wrong version. Helm accepts a wrong
 // version, but then ignores the dependency's settings.
-func (s *Source) missing(c *chart.Chart, wanted []*chart.Dependency) error {
+func (s *Source) checkDependencies(c *chart.Chart, wanted []*chart.Dependency) error {
 	var names []string
 	for _, d := range wanted {
 		if d != nil && !slices.ContainsFunc(c.Dependencies(), func(have *chart.Chart) bool { return satisfies(have, d) }) {

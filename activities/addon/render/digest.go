@@ -8,13 +8,13 @@ import (
 
 // Digest identifies the inputs of a render.
 type Digest struct {
-	// Content covers the chart, values, release name, namespace and stated Helm version.
+	// Content covers the chart, values, release name, namespace and Request.HelmVersion, if set.
 	Content string
 	// Cluster covers the Kubernetes version and the API list.
 	Cluster string
 }
 
-// Digest hashes the request and chart with Request.Hash, because values may contain secrets.
+// Digest hashes the request and the chart. It uses the keyed Request.Hash, because values may contain secrets.
 func (r Request) Digest(source *Source) (Digest, error) { return r.DigestOf(source.Digest()) }
 
 // DigestOf is like Digest, but takes the chart's Source.Digest.

@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Field is the value of a path in the cluster.
+// Field is a path in an object and the value at that path, such as the value found in the cluster.
 type Field struct {
 	Path Path `json:"path"`
 	// Value is empty if the field is absent.
@@ -47,7 +47,8 @@ func FieldAt(set manifest.Set, p Path) (Field, bool) {
 	return Field{Path: p, Value: encode(value)}, true
 }
 
-// WithFields returns a copy of set in which the fields that it has are replaced or removed.
+// WithFields returns a copy of set with each of fields set to its value, or removed if the value is empty. It
+// ignores fields that set does not have.
 func WithFields(set manifest.Set, fields []Field) manifest.Set {
 	set.Objects = slices.Clone(set.Objects)
 	for _, f := range fields {

@@ -11,7 +11,7 @@ import (
 // helm4Function matches the error for a template function that Helm 4 added.
 var helm4Function = regexp.MustCompile(`function "(mustTo(?:Yaml|Toml|Duration)|duration(?:Seconds|Milliseconds|Microseconds|Nanoseconds|Minutes|Hours|Days|Weeks|RoundTo|TruncateTo))" not defined`)
 
-// explainHelmVersion adds the cause to a template error that comes from Helm's version.
+// explainHelmVersion adds a hint to a template error that may be caused by the Helm version.
 func explainHelmVersion(err error, c *chart.Chart, req Request) error {
 	if m := helm4Function.FindStringSubmatch(err.Error()); m != nil {
 		return fmt.Errorf("%w: %s needs Helm 4, and Fairlead renders with the engine of Helm %s; use a chart version that supports Helm 3", err, m[1], helmVersion)

@@ -11,22 +11,25 @@ import (
 	"strings"
 )
 
-// maxTrials bounds the renders spent on finding the integers that may stay exact.
+// maxTrials limits the extra renders spent on finding which integers can be passed to the chart as integers.
 const maxTrials = 16
 
 // floatDigits is how many decimal digits a float64 preserves.
 const floatDigits = 15
 
 var (
-	// misprinted matches an integer formatted with a float verb.
-	misprinted = regexp.MustCompile(`%![eEfFgG]\(int64=`)
-	// misprintedFloat matches the reverse, which is Helm's output for printf "%d".
+	// misprintedInt matches fmt's output for an integer formatted with a float verb.
+	misprintedInt = regexp.MustCompile(`%![eEfFgG]\(int64=`)
+	// misprintedFloat matches fmt's output for a float formatted with %d, which is what Helm renders for printf
+	// "%d".
 	misprintedFloat = regexp.MustCompile(`%!d\(float64=([^)]*)\)`)
 	inexactNumber   = regexp.MustCompile(`\d(\.\d+)?e\+\d+|\d{16,}`)
 )
 
-// renderExactly renders the chart, leaving an integer exact only if that changes nothing in Helm's output but
-// the integer's formatting. Helm parses all numbers as floats, and some charts test for that type.
+// renderExactly renders the chart with the integers in its values kept exact where that is safe. Helm parses
+// all numbers as floats, which prints large integers with an exponent, but some charts rely on the float type.
+// An integer therefore stays exact only if that changes nothing in Helm's output except how the integer is
+// formatted.
 func renderExactly(ctx context.Context, source *Source, req Request) (*Result, error) {
 	exact, err := renderWith(ctx, source, req)
 	integers := integersIn(req.Values)
@@ -52,7 +55,7 @@ func needsFloats(result *Result, err error) bool {
 	if err != nil {
 		return strings.Contains(err.Error(), "incompatible types for comparison")
 	}
-	return slices.ContainsFunc(result.texts(), misprinted.MatchString)
+	return slices.ContainsFunc(result.texts(), misprintedInt.MatchString)
 }
 
 // integersIn returns the distinct integers of values, sorted.
@@ -64,13 +67,13 @@ func integersIn(values map[string]any) []string {
 		case int64, json.Number:
 			found[fmt.Sprint(v)] = true
 		}
-		return each(v, visit)
+		return mapElements(v, visit)
 	}
 	_, _ = visit(values) // visit cannot fail
 	return slices.Sorted(maps.Keys(found))
 }
 
-// trial compares renders that have some exact integers with Helm's.
+// trial compares renders in which some integers are exact with Helm's render, in which all numbers are floats.
 type trial struct {
 	source *Source
 	req    Request
@@ -131,16 +134,17 @@ func equalIgnoringNumberFormat(result *Result, samples []*Result) bool {
 		}
 	}
 	for i, text := range texts {
-		if !slices.Contains(theirs[i], "") && !fits(normalizeNumbers(text), theirs[i]) {
+		if !slices.Contains(theirs[i], "") && !matchesSamples(normalizeNumbers(text), theirs[i]) {
 			return false
 		}
 	}
 	return true
 }
 
-// normalizeNumbers writes all numbers alike, and blanks the checksums that their spelling changes.
+// normalizeNumbers rewrites the numbers in text in one format. It also blanks checksums, which change with the
+// format of the numbers that they cover.
 func normalizeNumbers(text string) string {
-	text = digest.ReplaceAllString(decoded(text), "<digest>")
+	text = digest.ReplaceAllString(expandBase64(text), "<digest>")
 	return maskVolatile(inexactNumber.ReplaceAllStringFunc(misprintedFloat.ReplaceAllString(text, "$1"), func(number string) string {
 		if f, err := strconv.ParseFloat(number, 64); err == nil && number[0] != '0' {
 			number = strconv.FormatFloat(f, 'f', -1, 64)

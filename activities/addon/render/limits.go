@@ -18,7 +18,7 @@ const (
 	maxArchive = 64 << 20
 	// maxFiles bounds the files of a chart and its subcharts.
 	maxFiles = 20_000
-	// maxNested bounds nested archives. Helm has no limit, and an archive can contain itself.
+	// maxNested limits the nesting depth of archives. Helm has no limit, and an archive can contain itself.
 	maxNested = 8
 )
 
@@ -69,7 +69,8 @@ func checkFiles(files []*loader.BufferedFile) error {
 	return nil
 }
 
-// walk charges an archive's files to the budget. Helm's loader reports malformed archives.
+// walk counts an archive's files against the budget. It ignores a malformed archive, which Helm's loader
+// reports later.
 func (b *budget) walk(data []byte, depth int) error {
 	if depth > maxNested {
 		return fmt.Errorf("%w: archives are nested more than %d deep", ErrTooLarge, maxNested)
@@ -78,7 +79,7 @@ func (b *budget) walk(data []byte, depth int) error {
 	if err != nil {
 		return nil
 	}
-	// Headers count too: an archive may be made of nothing else.
+	// Limit the whole stream, not just the file contents: an archive may consist entirely of tar headers.
 	stream := &io.LimitedReader{R: unzipped, N: 2 * loader.MaxDecompressedChartSize}
 	for files := tar.NewReader(stream); ; {
 		header, err := files.Next()
@@ -103,12 +104,12 @@ func (b *budget) enter(files io.Reader, header *tar.Header, depth int) error {
 	}
 	nested, err := io.ReadAll(io.LimitReader(files, header.Size))
 	if err != nil {
-		return nil // as in walk
+		return nil // Helm's loader reports a malformed archive
 	}
 	return b.walk(nested, depth+1)
 }
 
-// isSubchart reports whether Helm unpacks the file.
+// isSubchart reports whether name is a packaged subchart, which Helm unpacks.
 func isSubchart(name string) bool {
 	return path.Ext(name) == ".tgz" && path.Base(path.Dir(path.Clean(name))) == "charts"
 }

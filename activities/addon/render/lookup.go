@@ -33,7 +33,8 @@ type Answer struct {
 	Digest string
 }
 
-// Ask repeats a lookup. A result that differs from the stored Answer means a stale render.
+// Ask performs a lookup and returns its Answer. If that differs from the Answer stored with a render, the
+// render is stale.
 func (r Request) Ask(ctx context.Context, q Question) (Answer, error) {
 	_, answer, err := r.ask(ctx, q)
 	return answer, err
@@ -115,35 +116,36 @@ func withoutVolatileMetadata(object map[string]any) map[string]any {
 // GetClientFor implements engine.ClientProvider. It reports every kind as namespaced, so that Helm
 // always passes the namespace.
 func (r *recorder) GetClientFor(apiVersion, kind string) (dynamic.NamespaceableResourceInterface, bool, error) {
-	return lookupClient{recorder: r, about: Question{APIVersion: apiVersion, Kind: kind}}, true, nil
+	return lookupClient{recorder: r, question: Question{APIVersion: apiVersion, Kind: kind}}, true, nil
 }
 
-// lookupClient has the three methods that Helm's engine calls; the others are nil.
+// lookupClient implements the three methods that Helm's engine calls. The embedded interface is nil, so any
+// other method panics.
 type lookupClient struct {
 	dynamic.NamespaceableResourceInterface
 
 	recorder *recorder
-	about    Question
+	question Question
 }
 
 func (c lookupClient) Namespace(namespace string) dynamic.ResourceInterface {
-	c.about.Namespace = namespace
+	c.question.Namespace = namespace
 	return c
 }
 
 func (c lookupClient) Get(_ context.Context, name string, _ metav1.GetOptions, _ ...string) (*unstructured.Unstructured, error) {
-	c.about.Name = name
-	return c.recorder.ask(c.about)
+	c.question.Name = name
+	return c.recorder.ask(c.question)
 }
 
 func (c lookupClient) List(context.Context, metav1.ListOptions) (*unstructured.UnstructuredList, error) {
-	object, err := c.recorder.ask(c.about)
+	object, err := c.recorder.ask(c.question)
 	if err != nil {
 		return nil, err
 	}
 	items, err := object.ToList()
 	if err != nil {
-		return nil, fmt.Errorf("look up %s %s: %w", c.about.APIVersion, c.about.Kind, err)
+		return nil, fmt.Errorf("look up %s %s: %w", c.question.APIVersion, c.question.Kind, err)
 	}
 	return items, nil
 }

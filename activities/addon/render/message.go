@@ -5,7 +5,8 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// maxMessage bounds an error; a recursive include lists a thousand templates.
+// maxMessage limits the length of an error message in bytes. The error for a recursive include lists a thousand
+// templates.
 const maxMessage = 4096
 
 // redactError redacts err and truncates its middle, which preserves the operation and the cause.

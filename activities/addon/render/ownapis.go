@@ -7,8 +7,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// ownAPIs are what the API server will serve once the crds folder is installed. CRDs among the
-// templates become visible with the next upgrade, as in Helm.
+// ownAPIs returns the APIs that the API server will serve once the chart's crds folder is installed. As in
+// Helm, CRDs defined in templates are not included, and become visible to the chart only at the next upgrade.
 func ownAPIs(c *chart.Chart) []string {
 	var apis []string
 	for _, file := range c.CRDObjects() {

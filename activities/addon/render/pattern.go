@@ -12,8 +12,8 @@ import (
 	"unicode/utf8"
 )
 
-// MaxSamples is how many renders of one input are compared, at most, to tell random characters
-// from fixed ones. Even a random digit agrees in all of them only once in a billion times.
+// MaxSamples is the maximum number of renders of one input that are compared to tell random characters from
+// fixed ones. The chance that a random digit is the same in all of them is one in a billion.
 const MaxSamples = 10
 
 var (
@@ -21,39 +21,40 @@ var (
 	largeNumber = regexp.MustCompile(`\d{7}|\de\+\d\d`)
 	pemBlock    = regexp.MustCompile(`-----BEGIN ([A-Z ]+)-----[^-]*-----END [A-Z ]+-----`)
 	word        = regexp.MustCompile(`[\pL\d]{3,}`)
-	// digest matches a hash, which hides what it was computed from.
+	// digest matches a hexadecimal or bcrypt hash.
 	digest = regexp.MustCompile(`\b[0-9a-f]{32,}\b|\$2[aby]\$`)
-	// timestamp matches the usual formats of `now`, whose leading digits only look fixed.
+	// timestamp matches the usual output formats of the template function `now`. Timestamps need their own
+	// pattern because their leading digits agree across samples, and so would be taken for fixed text.
 	timestamp = regexp.MustCompile(`20\d\d[-/.]?\d\d[-/.]?\d\d[T _-]?\d\d[:.-]?\d\d[:.-]?\d\d(\.\d+)?( ?[+-]\d{4} \w+( m=\+[\d.]+)?)?` +
 		`|20\d\d-\d\d-\d\d|\b20\d\d[01]\d[0-3]\d\b|\b1[5-9]\d{8}(\d{3}){0,3}\b|\b(Mon|Tue|Wed|Thu|Fri|Sat|Sun)[\w ,-]+\d\d:\d\d:\d\d`)
 )
 
-// fits reports whether text could be the output of the template that produced samples: it has
-// their fixed characters, and differs only where they differ from each other.
-func fits(text string, samples []string) bool {
+// matchesSamples reports whether text could be output of the template that produced samples: text must equal
+// the samples at every position where they agree with each other.
+func matchesSamples(text string, samples []string) bool {
 	lines := strings.Split(text, "\n")
 	columns := make([][]string, len(lines))
 	for _, sample := range samples {
 		theirs := strings.Split(sample, "\n")
 		if len(theirs) != len(lines) {
-			return fitsLine(text, samples)
+			return lineMatches(text, samples)
 		}
 		for i, line := range theirs {
 			columns[i] = append(columns[i], line)
 		}
 	}
 	for i, line := range lines {
-		if !fitsLine(line, columns[i]) {
+		if !lineMatches(line, columns[i]) {
 			return false
 		}
 	}
 	return true
 }
 
-func fitsLine(line string, samples []string) bool {
+func lineMatches(line string, samples []string) bool {
 	first := samples[0]
 	if slices.ContainsFunc(samples, func(s string) bool { return len(s) != len(first) }) {
-		return fitsLoosely(line, samples)
+		return lineMatchesLoosely(line, samples)
 	}
 	if len(line) != len(first) {
 		return false
@@ -66,8 +67,9 @@ func fitsLine(line string, samples []string) bool {
 	return true
 }
 
-// fitsLoosely compares with samples of varying length by their common prefix, suffix and words.
-func fitsLoosely(line string, samples []string) bool {
+// lineMatchesLoosely handles samples that vary in length. It reports whether line has the prefix, suffix and
+// words that all samples share.
+func lineMatchesLoosely(line string, samples []string) bool {
 	prefix, suffix, words := samples[0], samples[0], word.FindAllString(samples[0], -1)
 	for _, s := range samples {
 		for !strings.HasPrefix(s, prefix) {
@@ -82,20 +84,21 @@ func fitsLoosely(line string, samples []string) bool {
 		!slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(line, w) })
 }
 
-// decoded returns text with base64 replaced by the text that it encodes. Short tokens stay, as a
-// random one may decode by chance.
-func decoded(text string) string {
+// expandBase64 replaces each base64 token in text with the text that it encodes. It leaves a short token alone
+// unless that encodes a large number, because a short random string may decode by chance.
+func expandBase64(text string) string {
 	return base64Token.ReplaceAllStringFunc(text, func(token string) string {
 		data, err := base64.StdEncoding.DecodeString(token)
 		binary := !utf8.Valid(data) || strings.ContainsFunc(string(data), func(r rune) bool { return !unicode.IsPrint(r) && !unicode.IsSpace(r) })
 		if err != nil || binary || len(token) < 24 && !largeNumber.Match(data) {
 			return token
 		}
-		return decoded(string(data))
+		return expandBase64(string(data))
 	})
 }
 
-// maskVolatile replaces keys, certificates and timestamps by their fixed parts.
+// maskVolatile replaces PEM keys, certificates and timestamps with placeholders that are the same in every
+// render. A certificate's placeholder includes its subject, DNS names and IP addresses.
 func maskVolatile(text string) string {
 	text = pemBlock.ReplaceAllStringFunc(text, func(encoded string) string {
 		if block, _ := pem.Decode([]byte(encoded)); block != nil {

@@ -28,8 +28,9 @@ type Path struct {
 
 func (p Path) String() string { return p.Object.String() + " ." + strings.Join(p.Fields, ".") }
 
-// Random returns the paths that differ between two renders of the same input. A string differs as a
-// whole, and so does a map or list with different keys.
+// Random returns the paths that differ between two renders of the same input. A path ends at a scalar, or at a
+// map or list whose keys differ between the renders. If an object is in only one of the renders, the error
+// wraps ErrRandomName.
 func Random(a, b manifest.Set) ([]Path, error) {
 	first, second := objectsByKey(a), objectsByKey(b)
 	for _, pair := range [][2]map[objectKey]manifest.Object{{first, second}, {second, first}} {
@@ -46,18 +47,18 @@ func Random(a, b manifest.Set) ([]Path, error) {
 	return paths, nil
 }
 
-// Keep returns a copy of fresh with the values of stored at the paths that exist in both.
-// If the two were rendered from different inputs, check the paths with Uncertain first.
+// Keep returns a copy of fresh in which the value at each of paths is taken from stored, if both sets have that
+// path. If the two were rendered from different inputs, check the paths with Uncertain first.
 func Keep(stored, fresh manifest.Set, paths []Path) manifest.Set {
 	before := objectsByKey(stored)
-	kept := fresh
-	kept.Objects, kept.Hooks = slices.Clone(fresh.Objects), slices.Clone(fresh.Hooks)
+	out := fresh
+	out.Objects, out.Hooks = slices.Clone(fresh.Objects), slices.Clone(fresh.Hooks)
 	byKey := map[objectKey][]Path{}
 	for _, p := range paths {
 		at := objectKey{hook: p.Hook, id: p.Object, nth: p.Nth}
 		byKey[at] = append(byKey[at], p)
 	}
-	visit(kept, func(at objectKey, o *manifest.Object) {
+	visit(out, func(at objectKey, o *manifest.Object) {
 		old, ok := before[at]
 		if !ok || len(byKey[at]) == 0 {
 			return
@@ -73,7 +74,7 @@ func Keep(stored, fresh manifest.Set, paths []Path) manifest.Set {
 			}
 		}
 	})
-	return kept
+	return out
 }
 
 // objectKey identifies an object within a set, where hooks may share an ID.

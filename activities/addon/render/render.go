@@ -1,11 +1,11 @@
-// Package render renders a Helm chart to the same bytes as Helm 3.22 and parses the objects
-// and hooks. Everything a chart can learn about the cluster comes from the Request.
+// Package render renders a Helm chart to the same bytes as Helm 3.22 and parses the objects and hooks.
+// Everything a chart can learn about the cluster comes from the Request.
 //
 // It differs from Helm in these cases:
 //   - A schema reference to another file or host is an error.
 //   - A dependency that is missing or has the wrong version is an error at any depth.
 //   - Undeclared subcharts are ordered by name rather than randomly.
-//   - Large integers in values stay exact where only their spelling changes; see Values.
+//   - Large integers in values stay exact, if that changes only how they are printed; see Values.
 package render
 
 import (
@@ -79,7 +79,7 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 	if err := chartutil.ProcessDependenciesWithMerge(c, values); err != nil {
 		return nil, fmt.Errorf("dependencies of chart %s: %w", c.Name(), err)
 	}
-	if err := source.missingBelow(c); err != nil {
+	if err := source.checkDependenciesDeep(c); err != nil {
 		return nil, err
 	}
 	top, err := templateContext(c, values, req)
@@ -91,7 +91,7 @@ func renderWith(ctx context.Context, source *Source, req Request) (*Result, erro
 	if err != nil {
 		return nil, fmt.Errorf("chart %s: %w", c.Name(), explainHelmVersion(err, c, req))
 	}
-	result, err := sorted(c, files)
+	result, err := newResult(c, files)
 	if err != nil {
 		return nil, err
 	}
@@ -140,11 +140,11 @@ func execute(c *chart.Chart, top chartutil.Values, r *recorder) (map[string]stri
 	return engine.RenderWithClientProvider(c, top, r)
 }
 
-// notesFile is not a manifest, in any folder.
+// notesFile is the name suffix of Helm's usage notes. Such a file is not a manifest, whichever folder it is in.
 const notesFile = "NOTES.txt"
 
-// sorted splits the rendered files into documents, in Helm's order.
-func sorted(c *chart.Chart, files map[string]string) (*Result, error) {
+// newResult splits the rendered files into documents, in Helm's order.
+func newResult(c *chart.Chart, files map[string]string) (*Result, error) {
 	for name := range files {
 		if strings.HasSuffix(name, notesFile) {
 			delete(files, name)

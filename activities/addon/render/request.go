@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	// helmVersion is .Capabilities.HelmVersion.
+	// helmVersion is the version that charts see as .Capabilities.HelmVersion.
 	helmVersion = "v3.22.1"
 	// helmKubeVersion is that Helm version's default Kubernetes version.
 	helmKubeVersion = "v1.37.0"
@@ -32,11 +32,12 @@ type Request struct {
 	Values map[string]any
 	Capabilities
 
-	// Lookup implements the lookup template function. Nil finds nothing.
+	// Lookup implements the lookup template function. If it is nil, every lookup finds nothing.
 	Lookup Lookup
-	// OwnAPIs adds the APIs of the chart's crds folder, like `helm install` but not `helm template`.
+	// OwnAPIs adds the APIs defined in the chart's crds folder to APIVersions. `helm install` does this; `helm
+	// template` does not.
 	OwnAPIs bool
-	// Hash must be keyed, because its input may contain secrets. Digest and Lookup require it.
+	// Hash must be a keyed hash, because its input may contain secrets. Digest and Lookup require it.
 	Hash func([]byte) string
 	// Secrets are redacted from errors.
 	Secrets [][]byte
@@ -62,7 +63,8 @@ func Offline(kubeVersion string, apiVersions []string) (Capabilities, error) {
 	return Capabilities{KubeVersion: v.Version, APIVersions: append(known[:len(known):len(known)], apiVersions...)}, nil
 }
 
-// forHelm converts c. It preserves the distribution's version suffix, which charts test for.
+// forHelm converts c to Helm's type. It preserves the distribution's version suffix, such as +k3s1, which
+// charts test for.
 func (c Capabilities) forHelm() (*chartutil.Capabilities, error) {
 	v, err := chartutil.ParseKubeVersion(c.KubeVersion)
 	if err != nil {

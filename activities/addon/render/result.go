@@ -28,7 +28,8 @@ type document struct {
 	source, text string
 }
 
-// Text returns the output of `helm template --include-crds`. withHooks includes test hooks.
+// Text returns the output of `helm template --include-crds`. If withHooks is true, it appends all hooks,
+// including tests.
 func (r *Result) Text(withHooks bool) string {
 	var b strings.Builder
 	for _, d := range slices.Concat(r.crds, r.documents) {

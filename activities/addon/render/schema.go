@@ -10,13 +10,13 @@ import (
 	"helm.sh/helm/v3/pkg/chart"
 )
 
-// schemaFile is a placeholder; the validator requires a URL.
+// schemaFile is a placeholder URL for the chart's schema, because the validator requires one.
 const schemaFile = "file:///values.schema.json"
 
 var errRemote = errors.New("a schema that refers to another file or host is not followed: inline the $ref")
 
-// validate checks values against the schemas of the chart and its subcharts. Helm's validator would
-// follow references to the network and the disk.
+// validate checks values against the schemas of the chart and its subcharts. Helm's own validator is not used,
+// because it follows $ref to the network and the disk.
 func validate(c *chart.Chart, values map[string]any) error {
 	var errs []error
 	if c.Schema != nil {

@@ -54,8 +54,8 @@ func hooksOf(all []*release.Hook, withTests bool) ([]manifest.Hook, error) {
 	})
 	var hooks []manifest.Hook
 	for _, h := range inOrder {
-		events := slices.DeleteFunc(convert[manifest.Event](h.Events), func(e manifest.Event) bool { return !slices.Contains(events, e) })
-		if len(events) == 0 && !withTests {
+		hookEvents := slices.DeleteFunc(convert[manifest.Event](h.Events), func(e manifest.Event) bool { return !slices.Contains(supportedEvents, e) })
+		if len(hookEvents) == 0 && !withTests {
 			continue
 		}
 		objects, err := manifest.ParseHelm(h.Path, h.Manifest)
@@ -64,21 +64,22 @@ func hooksOf(all []*release.Hook, withTests bool) ([]manifest.Hook, error) {
 		}
 		for _, o := range objects { // several, if the hook is a List
 			hooks = append(hooks, manifest.Hook{
-				Object: o, Events: events, Weight: h.Weight, DeletePolicies: policiesOf(h), LogPolicies: convert[manifest.LogPolicy](h.OutputLogPolicies),
+				Object: o, Events: hookEvents, Weight: h.Weight, DeletePolicies: policiesOf(h), LogPolicies: convert[manifest.LogPolicy](h.OutputLogPolicies),
 			})
 		}
 	}
 	return hooks, nil
 }
 
-// events are the supported hook events.
-var events = []manifest.Event{
+// supportedEvents are the events for which hooks run.
+var supportedEvents = []manifest.Event{
 	manifest.PreInstall, manifest.PostInstall, manifest.PreUpgrade,
 	manifest.PostUpgrade, manifest.PreDelete, manifest.PostDelete,
 	manifest.PreRollback, manifest.PostRollback,
 }
 
-// policiesOf preserves unknown policies, which suppress the default as they do in Helm.
+// policiesOf returns the delete policies of h, or the default if it has none. As in Helm, an unknown policy is
+// preserved, and so suppresses the default.
 func policiesOf(h *release.Hook) []manifest.DeletePolicy {
 	if len(h.DeletePolicies) == 0 {
 		return []manifest.DeletePolicy{manifest.BeforeHookCreation}

@@ -18,7 +18,7 @@ import (
 type Source struct {
 	files  []*loader.BufferedFile
 	digest string
-	// dir is empty for an archive.
+	// dir is the directory that the chart was loaded from, or "" for an archive.
 	dir string
 }
 

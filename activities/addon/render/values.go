@@ -12,14 +12,15 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// exactFrom is the smallest integer that Helm prints with an exponent: 1e+06.
-const exactFrom = 1_000_000
+// minExactInteger is the smallest integer that Helm prints with an exponent: 1e+06.
+const minExactInteger = 1_000_000
 
-// errTooLarge does not quote the number, which may be secret.
-var errTooLarge = errors.New("a number is out of range: put it in quotes")
+// errNumberRange does not quote the number, which may be secret.
+var errNumberRange = errors.New("a number is out of range: put it in quotes")
 
-// Values parses chart values. Numbers are floats, as in Helm, except that integers from 1,000,000 up
-// stay exact. Chart uses floats where a template behaves differently. The error may quote text.
+// Values parses chart values. Numbers become floats, as in Helm, except that integers with a magnitude of
+// 1,000,000 or more stay exact. Chart converts those to floats too if a template behaves differently with
+// integers. The error may quote the input, including secrets.
 func Values(text []byte) (map[string]any, error) {
 	values := map[string]any{}
 	useNumber := func(d *json.Decoder) *json.Decoder {
@@ -67,10 +68,10 @@ func Merge(base, over map[string]any) map[string]any {
 func convertNumbers(v any) (any, error) {
 	n, ok := v.(json.Number)
 	if !ok {
-		return each(v, convertNumbers)
+		return mapElements(v, convertNumbers)
 	}
 	i, err := strconv.ParseInt(n.String(), 10, 64)
-	if err == nil && (i >= exactFrom || i <= -exactFrom) {
+	if err == nil && (i >= minExactInteger || i <= -minExactInteger) {
 		return i, nil
 	}
 	if err != nil && !strings.ContainsAny(n.String(), ".eE") {
@@ -90,11 +91,11 @@ func asFloats(values map[string]any, exact []string) (map[string]any, error) {
 			}
 			float, err := json.Number(fmt.Sprint(v)).Float64()
 			if err != nil {
-				return nil, errTooLarge
+				return nil, errNumberRange
 			}
 			return float, nil
 		}
-		return each(v, convert)
+		return mapElements(v, convert)
 	}
 	floats, err := convert(values)
 	if err != nil {
@@ -104,8 +105,9 @@ func asFloats(values map[string]any, exact []string) (map[string]any, error) {
 	return m, nil
 }
 
-// each maps f over the elements of a map or list, and returns other values unchanged.
-func each(v any, f func(any) (any, error)) (any, error) {
+// mapElements returns a copy of a map or list with f applied to each element. It returns other values
+// unchanged.
+func mapElements(v any, f func(any) (any, error)) (any, error) {
 	var err error
 	switch in := v.(type) {
 	case map[string]any:

@@ -10,8 +10,9 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// definedAPIs reports, for each API that set defines, whether it is among served. The keys are
-// those of .Capabilities.APIVersions; group/version/* stands for the kinds of an APIService.
+// definedAPIs returns the APIs that the CRDs and APIServices in set define, each mapped to whether it is in
+// served. Keys have the format of .Capabilities.APIVersions. The key group/version/* stands for all kinds of an
+// APIService.
 func definedAPIs(set manifest.Set, served []string) map[string]bool {
 	out := map[string]bool{}
 	for _, o := range set.Objects {
@@ -37,7 +38,9 @@ func definedAPIs(set manifest.Set, served []string) map[string]bool {
 	return out
 }
 
-// visibleAPIs returns served, with the release's own APIs as its first render saw them.
+// visibleAPIs returns the API list to show to a chart. It is served, except that an API that the release itself
+// defines is listed only if it was visible to the release's first render, as recorded in own. Installing a
+// chart's CRDs therefore does not change how the chart renders.
 func visibleAPIs(served []string, own map[string]bool) []string {
 	out := slices.DeleteFunc(slices.Clone(served), func(api string) bool {
 		_, defined := own[api]

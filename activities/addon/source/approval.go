@@ -15,7 +15,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Approvals returns the reasons why p, a plan for r, must wait for approval. They hold no secrets.
+// Approvals returns the reasons why p, a plan for r, must wait for approval. Secrets in them are masked.
 func (r Rendered) Approvals(p *plan.Plan) []string {
 	var reasons []string
 	for _, item := range p.Items {
@@ -39,8 +39,8 @@ func (r Rendered) Approvals(p *plan.Plan) []string {
 	return reasons
 }
 
-// unavailableAPIs returns the unavailable APIServices that explain in.partial. If there are none, the outage
-// may be over, so it repeats discovery and updates the inputs.
+// unavailableAPIs returns the unavailable APIServices, if API discovery was incomplete (in.partial is set). If
+// all are available, the outage may be over, so it repeats discovery and updates in.
 func (s *Sources) unavailableAPIs(ctx context.Context, in *inputs) ([]any, error) {
 	if in.partial == "" {
 		return nil, nil
@@ -58,8 +58,9 @@ func (s *Sources) unavailableAPIs(ctx context.Context, in *inputs) ([]any, error
 	return services, err
 }
 
-// dependsOn reports whether the chart or its values mention the API group of one of services. The add-on's own
-// APIServices do not count, because the fix may be to remove one.
+// dependsOn reports whether the chart or its values mention the API group of one of the given APIServices. The
+// add-on's own APIServices do not count, because the pending change may be the one that removes a broken
+// APIService.
 func (r *rendering) dependsOn(services []any) bool {
 	return slices.ContainsFunc(services, func(item any) bool {
 		service, _ := item.(map[string]any)

@@ -23,13 +23,13 @@ import (
 type Package struct {
 	Archive []byte
 
-	// content identifies the chart's files.
+	// content is a digest that identifies the chart's files.
 	content string
 	// revision, version and digest are reported in the status.
 	revision, version, digest string
 }
 
-// FetchChart downloads the chart that in names, or reads it from the cache.
+// FetchChart downloads the chart of a Helm source, or reads it from the cache.
 func FetchChart(ctx context.Context, fetcher *charts.Fetcher, in *addons.HelmSource, c *fetch.Credentials) (Package, error) {
 	if fetcher == nil {
 		return Package{}, fmt.Errorf("fetch chart %s: %w", in.Chart, ErrNoNetwork)
@@ -54,8 +54,8 @@ func FetchChart(ctx context.Context, fetcher *charts.Fetcher, in *addons.HelmSou
 	}, err
 }
 
-// checkVersion catches a version that was raised without its digest. The cache is keyed by
-// digest and would return the old chart.
+// checkVersion rejects an archive whose chart version is not want. This catches a spec whose version was
+// changed without updating its pinned digest: the cache is keyed by digest, and would return the old chart.
 func checkVersion(archive []byte, want string) error {
 	got, err := render.ArchiveVersion(archive)
 	if err == nil && strings.TrimPrefix(got, "v") != strings.TrimPrefix(want, "v") {
@@ -81,7 +81,7 @@ func pack(ctx context.Context, fetcher *charts.Fetcher, files folder.ChartFiles)
 	}
 	for _, d := range missing {
 		if !strings.Contains(d.Repository, "://") {
-			continue // a local alias of Helm's; the render reports it if it is really missing
+			continue // not a URL, such as a `helm repo add` alias; the render reports it if it is missing
 		}
 		sub, err := FetchChart(ctx, fetcher, &addons.HelmSource{Repo: d.Repository, Chart: d.Name, Version: d.Version}, nil)
 		if err != nil {
@@ -93,21 +93,23 @@ func pack(ctx context.Context, fetcher *charts.Fetcher, files folder.ChartFiles)
 	return Package{Archive: archive, content: files.Digest()}, err
 }
 
-// rendering is a chart and the add-on it is rendered for.
+// rendering holds the state for rendering one add-on's chart.
 type rendering struct {
 	*Sources
 	addon *addons.Addon
-	*product
+	*pipelineOutput
 	req render.Request
-	// input identifies the release: chart, values, release name and namespace.
+	// input is a digest of the chart, values, release name and namespace. It identifies the release.
 	input string
-	// additions identifies what the spec adds to the chart's output besides patches. It is usually empty.
+	// additions is a hash of the folder's objects, spec.images and spec.namespaceMetadata, or "" if there are
+	// none.
 	additions string
-	// stored answers lookups of own objects that are missing. See upgradeStored.
+	// stored are the release's last known Secrets and ConfigMaps. Lookups fall back to them if they are missing
+	// from the cluster. See upgradeStored.
 	stored []manifest.Object
 }
 
-func (s *Sources) chartRelease(ctx context.Context, a *addons.Addon, in *inputs, p *product, known []kept.Render) (Rendered, error) {
+func (s *Sources) chartRelease(ctx context.Context, a *addons.Addon, in *inputs, p *pipelineOutput, known []kept.Render) (Rendered, error) {
 	unavailable, err := s.unavailableAPIs(ctx, in)
 	if err != nil {
 		return Rendered{}, err
@@ -123,13 +125,13 @@ func (s *Sources) chartRelease(ctx context.Context, a *addons.Addon, in *inputs,
 	return out, err
 }
 
-func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *product) (*rendering, error) {
+func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *pipelineOutput) (*rendering, error) {
 	req := render.Request{
 		Release: a.Release(), Namespace: a.Spec.Namespace, Values: p.values, Capabilities: in.capabilities, HelmVersion: a.Spec.HelmVersion,
 		OwnAPIs: a.Spec.CRDs != addons.CRDsSkip, SkipSchemaValidation: a.Spec.SkipSchemaValidation, Hash: s.Hash, Secrets: in.secrets,
 	}
 	input, err := req.DigestOf(p.chart.content)
-	r := &rendering{Sources: s, addon: a, product: p, req: req, input: input.Content}
+	r := &rendering{Sources: s, addon: a, pipelineOutput: p, req: req, input: input.Content}
 	if err == nil && (len(p.folder.Objects)+len(p.spec.Images) > 0 || p.spec.NamespaceMetadata != nil) {
 		var id []byte
 		id, err = json.Marshal([]any{p.folder.Objects, p.spec.Images, p.spec.NamespaceMetadata})
@@ -138,13 +140,15 @@ func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *product) (*render
 	return r, err
 }
 
-// renderOnce renders the chart as a release. base is an earlier render of that release, or zero.
+// renderOnce renders the chart as the given release revision. base is an earlier render of that release, or the
+// zero value.
 func (r *rendering) renderOnce(ctx context.Context, release kept.Release, base kept.Render) (kept.Render, error) {
 	out, _, err := r.execute(ctx, release, r.newView(base))
 	return out, err
 }
 
-// execute runs the templates. It also returns their output before the options of the spec.
+// execute runs the templates. It returns the finished render, and the chart's raw output before the spec's
+// options were applied.
 func (r *rendering) execute(ctx context.Context, release kept.Release, view *view) (kept.Render, manifest.Set, error) {
 	req := r.req
 	req.Revision, req.Upgrade = release.Revision, release.Upgrade
@@ -166,7 +170,8 @@ func (r *rendering) execute(ctx context.Context, release kept.Release, view *vie
 	return out, output, err
 }
 
-// digest identifies the release and the cluster's APIs, apart from those the release defines.
+// digest hashes the release's inputs and the cluster's APIs. APIs that the release itself defines are taken
+// from own, so that installing them does not change the digest.
 func (r *rendering) digest(own kept.Own) (render.Digest, error) {
 	req := r.req
 	req.APIVersions = visibleAPIs(req.APIVersions, own.APIs)

@@ -43,7 +43,7 @@ func (s *Sources) export(ctx context.Context, a *addons.Addon, in *inputs, appli
 	}
 	var text strings.Builder
 	for _, o := range applied.Set.Objects {
-		if o.CRD || o.Folder || o.Source == createdNamespace { // `helm uninstall` would delete them
+		if o.CRD || o.Folder || o.Source == createdNamespace { // not part of the release, so `helm uninstall` must not delete them
 			continue
 		}
 		body, err := yaml.Marshal(o.Object)
@@ -66,15 +66,15 @@ func helmHooks(all []manifest.Hook) ([]*release.Hook, error) {
 		}
 		out = append(out, &release.Hook{
 			Name: h.GetName(), Kind: h.GetKind(), Path: h.Source, Manifest: string(body), Weight: h.Weight,
-			Events:            retyped[release.HookEvent](h.Events),
-			DeletePolicies:    retyped[release.HookDeletePolicy](h.DeletePolicies),
-			OutputLogPolicies: retyped[release.HookOutputLogPolicy](h.LogPolicies),
+			Events:            convertStrings[release.HookEvent](h.Events),
+			DeletePolicies:    convertStrings[release.HookDeletePolicy](h.DeletePolicies),
+			OutputLogPolicies: convertStrings[release.HookOutputLogPolicy](h.LogPolicies),
 		})
 	}
 	return out, nil
 }
 
-func retyped[To, From ~string](in []From) []To {
+func convertStrings[To, From ~string](in []From) []To {
 	out := slices.Grow([]To(nil), len(in))
 	for _, s := range in {
 		out = append(out, To(s))

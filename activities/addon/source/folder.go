@@ -51,8 +51,9 @@ func open(ctx context.Context, reader *git.Reader, url, revision string, access 
 	return c, err
 }
 
-// manifests completes the render of a kustomization or a folder of plain manifests.
-func (s *Sources) manifests(ctx context.Context, a *addons.Addon, p *product, c checkout, known []kept.Render) (Rendered, error) {
+// renderFolder completes the render of an add-on without a chart: a kustomization or a folder of plain
+// manifests.
+func (s *Sources) renderFolder(ctx context.Context, a *addons.Addon, p *pipelineOutput, c checkout, known []kept.Render) (Rendered, error) {
 	from := a.Spec.Source.Git
 	all, warnings, err := s.prepare(ctx, a, p, manifest.Set{})
 	if err != nil {
@@ -61,15 +62,15 @@ func (s *Sources) manifests(ctx context.Context, a *addons.Addon, p *product, c 
 	if o, kind, found := standin.Find(all); found {
 		return Rendered{}, fmt.Errorf("%s: %w", o.ID(), kind.Err("a value in "+o.Source+" or spec.patches"))
 	}
-	// The content is hashed before hooks are split off, as in Fairlead 0.1.0: a different hash
-	// for the same files would run upgrade hooks.
+	// Hash the content before splitting off the hooks, as Fairlead 0.1.0 did. A different hash for the same
+	// files would run upgrade hooks.
 	encoded, err := manifest.Encode(all)
 	if err != nil {
 		return Rendered{}, err
 	}
 	r := Rendered{Render: kept.Render{
 		Revision: c.commit, Version: c.commit, Digest: c.commit, Content: s.Hash(encoded),
-		Set: p.annotate(annotations.Split(all.Objects)), Warnings: append(warnings, annotations.Unsupported(all.Objects)...),
+		Set: p.withStoredFields(annotations.Split(all.Objects)), Warnings: append(warnings, annotations.Unsupported(all.Objects)...),
 		Input: render.Digest{Content: s.Hash(fmt.Appendf(nil, "folder %q of %q at %q beside %q", from.Path, c.url, from.Revision, p.folder.Ignored))},
 	}}
 	// A commit that changes only other folders keeps the stored render and its revision.

@@ -17,17 +17,20 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// chartTimeout bounds the wait for a chart that is not cached, so that healing stays prompt.
+// chartTimeout limits the wait for a chart that is not cached, so that a slow repository does not delay drift
+// correction.
 const chartTimeout = 5 * time.Second
 
 var errOtherRelease = errors.New("the spec describes another release")
 
-// Follow returns k updated with the live values that `helm upgrade` would not revert: those that the chart
-// reads back with lookup, and those that it sets only on install. Values that the chart derives from them are
-// updated too. It returns false if there are none.
+// Follow adopts the live changes that `helm upgrade` would not revert, so that drift correction does not revert
+// them either. These are changes to values that the chart reads back with lookup, or that it sets only on
+// install. Follow checks the objects in changed, and returns k updated with such values and with any that the
+// chart derives from them. It returns false if there are none.
 //
 // If the release cannot be rendered, Follow provisionally accepts the live data of the Secrets that the chart
-// looks up: a reverted password is lost, whereas a wrong value is healed later.
+// looks up. That is the safer mistake: a password that is wrongly reverted is lost, whereas a value that is
+// wrongly accepted is corrected later.
 func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error) {
 	drift, err := s.drift(ctx, a, k, changed)
 	if err != nil || len(drift) == 0 {
@@ -40,20 +43,21 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 		out, err = r.follow(ctx, k, drift, applied)
 	}
 	if err != nil { // if k is not applied yet, its differences from the cluster are pending changes, not drift
-		out = provisional(k, slices.DeleteFunc(drift, func(f render.Field) bool { return !applied || !isLookedUpData(k, f) }))
+		out = acceptProvisionally(k, slices.DeleteFunc(drift, func(f render.Field) bool { return !applied || !isLookedUpData(k, f) }))
 	}
 	if reflect.DeepEqual(out.Set, k.Set) || ctx.Err() != nil {
 		return k, false, ctx.Err()
 	}
-	if k.Unpatched == nil && r != nil && r.unmodified(k) { // the output can no longer be recovered from Set
-		output, _, _ := r.outputOf(k) // only decoding fails
+	if k.Unpatched == nil && r != nil && r.unmodified(k) { // Set is about to differ from the chart's output, so store that output
+		output, _, _ := r.outputOf(k) // fails only when decoding Unpatched, which is nil
 		out.Unpatched, err = manifest.Encode(output)
 		return out, err == nil, err
 	}
 	return out, true, nil
 }
 
-// drift reads the changed objects that a chart could treat differently in an upgrade.
+// drift returns the drifted fields of those changed objects that the chart could render differently in an
+// upgrade: the objects that it looks up, or any object if k is an applied install.
 func (s *Sources) drift(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) ([]render.Field, error) {
 	applied := a.Status.AppliedHash == k.Content
 	installed := applied && k.Release.Revision > 0 && !k.Release.Upgrade
@@ -78,7 +82,7 @@ func LookedUp(k kept.Render, id manifest.ID) bool {
 	return slices.ContainsFunc(k.Answers, func(a render.Answer) bool { return selects(a.Question, id) })
 }
 
-// sawVersion reports whether the templates of k saw live as it is now.
+// sawVersion reports whether the templates of k looked up this same resourceVersion of live.
 func sawVersion(k kept.Render, live *unstructured.Unstructured) bool {
 	return slices.ContainsFunc(k.Own.Lookups, func(l kept.OwnLookup) bool {
 		return slices.ContainsFunc(l.Objects, func(o *unstructured.Unstructured) bool {
@@ -91,14 +95,14 @@ func isLookedUpData(k kept.Render, f render.Field) bool {
 	return f.Path.Object.Kind == "Secret" && len(f.Path.Fields) == 2 && f.Path.Fields[0] == "data" && f.Value != nil && LookedUp(k, f.Path.Object)
 }
 
-// provisional accepts live field values without checking them. It clears the input digest, so that the next
-// render checks them.
-func provisional(k kept.Render, fields []render.Field) kept.Render {
-	k.Set, k.Followed, k.Input.Cluster = render.WithFields(k.Set, fields), merged(k.Followed, fields), ""
+// acceptProvisionally sets fields in k to their live values without checking that the chart would preserve
+// them. It clears k.Input.Cluster, which forces a new render that does check them.
+func acceptProvisionally(k kept.Render, fields []render.Field) kept.Render {
+	k.Set, k.Followed, k.Input.Cluster = render.WithFields(k.Set, fields), mergeFields(k.Followed, fields), ""
 	return k
 }
 
-func merged(old, now []render.Field) []render.Field {
+func mergeFields(old, now []render.Field) []render.Field {
 	return append(slices.DeleteFunc(slices.Clone(old), func(f render.Field) bool {
 		return slices.ContainsFunc(now, func(g render.Field) bool { return f.Path.String() == g.Path.String() })
 	}), now...)
@@ -117,34 +121,35 @@ func (s *Sources) renderingOf(ctx context.Context, a *addons.Addon, k kept.Rende
 		return nil, err
 	}
 	r, err := s.newRendering(a, in, p)
-	if err == nil && r.content() != k.Content {
+	if err == nil && r.contentHash() != k.Content {
 		return nil, errOtherRelease
 	}
 	return r, err
 }
 
-// reapplyFollowed carries the live values that the release's previous render accepted over to k.
+// reapplyFollowed applies to k the live values that Follow adopted in the release's previous render, if the
+// chart still preserves them.
 func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields []render.Field) (_ kept.Render, err error) {
 	if k.Followed = nil; len(fields) == 0 {
 		return k, nil
 	}
 	if k.Unpatched == nil {
-		output, _, _ := r.outputOf(k) // only decoding fails
+		output, _, _ := r.outputOf(k) // fails only when decoding Unpatched, which is nil
 		if k.Unpatched, err = manifest.Encode(output); err != nil {
 			return k, err
 		}
 	}
 	out, err := r.follow(ctx, k, fields, true)
 	if err != nil {
-		return provisional(k, fields), ctx.Err()
+		return acceptProvisionally(k, fields), ctx.Err()
 	}
 	return out, nil
 }
 
-// follow updates k with the live fields that a `helm upgrade` would leave unchanged. If k is applied, it also
-// accepts the fields that the upgrade would omit.
+// follow updates k with the live fields that a `helm upgrade` would leave unchanged. If applied is true, it
+// also accepts the fields that the upgrade would not render at all.
 func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.Field, applied bool) (kept.Render, error) {
-	// A removed field is not shown to the chart, which would generate a new value or fail.
+	// Do not show the chart that a field was removed, because it would generate a new value or fail.
 	present := slices.DeleteFunc(slices.Clone(fields), func(f render.Field) bool { return f.Value == nil })
 	next, _, err := r.asUpgrade(ctx, k, render.WithFields(k.Set, present))
 	if err != nil {
@@ -164,14 +169,14 @@ func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.F
 			return k, err
 		}
 	}
-	derived := without(differences(renders[0], renders[1]), differences(renders[1], renders[2]))
+	derived := withoutPaths(differences(renders[0], renders[1]), differences(renders[1], renders[2]))
 	derived = slices.DeleteFunc(derived, func(p render.Path) bool { return render.SameButTime(renders[0], renders[1], p) })
-	k.Set, k.Followed = render.WithFields(render.Keep(renders[1], followed, derived), accepted), merged(k.Followed, accepted)
+	k.Set, k.Followed = render.WithFields(render.Keep(renders[1], followed, derived), accepted), mergeFields(k.Followed, accepted)
 	return k, nil
 }
 
-// asUpgrade renders what `helm upgrade` would apply over k if the cluster held objects. It returns
-// the set after the spec's options, and the chart's output.
+// asUpgrade renders what `helm upgrade` would apply over k if the cluster held the given objects. It returns
+// the set with the spec's options applied, and the chart's raw output.
 func (r *rendering) asUpgrade(ctx context.Context, k kept.Render, objects manifest.Set) (set, output manifest.Set, err error) {
 	v := r.newView(k)
 	v.assumed = objects.Objects

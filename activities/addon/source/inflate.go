@@ -22,8 +22,8 @@ type inflater struct {
 	*pipeline
 	renderer Renderer
 	hash     func([]byte) string
-	// known are earlier outputs by the digest of their inputs. Reusing one preserves its random
-	// values; a new render on every reconcile would rotate passwords.
+	// known holds the outputs of earlier renders, by the digest of their inputs. Reusing one preserves its
+	// random values; a new render on every reconcile would rotate passwords.
 	known map[string]string
 }
 
@@ -88,7 +88,7 @@ func (h *inflater) request(values [][]byte, options types.HelmChart) (render.Req
 	}
 	for i, text := range values {
 		file, err := render.HelmValues(text)
-		if err != nil { // it may quote a secret
+		if err != nil { // the error may quote a secret
 			return req, fmt.Errorf("values file %d is not a map of values: correct the YAML text", i+1)
 		}
 		req.Values = render.Merge(req.Values, file)

@@ -30,7 +30,8 @@ const (
 	createOrSkip = "create it, or set optional: true"
 )
 
-// inputs are what the spec of an add-on refers to in the cluster.
+// inputs holds the data that a render reads from the cluster: the Secrets and ConfigMaps that the spec refers
+// to, and the cluster's capabilities.
 type inputs struct {
 	texts        []valuesText
 	variables    map[string]variable
@@ -51,7 +52,7 @@ type inputs struct {
 
 // valuesText is a values file or an entry of spec.valuesFrom.
 type valuesText struct {
-	// from names the text in messages.
+	// from describes the text's origin, for messages.
 	from string
 	text []byte
 
@@ -80,14 +81,16 @@ func isMissing(err error) bool {
 	return errors.As(err, &missing)
 }
 
-// dataReader returns the entries of a Secret or ConfigMap, and its name for messages. If the
-// object does not exist, the error is a missingError with the remedy.
+// dataReader returns a description of a Secret or ConfigMap for messages, and its entries. If the object does
+// not exist, the error is a missingError with the given remedy.
 type dataReader func(ctx context.Context, kind string, ref addons.DataRef, remedy string) (what string, data map[string][]byte, err error)
 
-// read reads everything that exists. Its error is a missingError only if there is no other.
+// read loads the Secrets and ConfigMaps that a refers to. It continues after an error, so the returned inputs
+// are never nil and hold every secret that could be read. It returns a missingError only if no other error
+// occurred.
 func (s *Sources) read(ctx context.Context, a *addons.Addon) (*inputs, error) {
 	in := &inputs{}
-	return in, mostSevere(s.readCredentials(ctx, a, in), in.read(ctx, &a.Spec, s.data))
+	return in, mostSevere(s.readCredentials(ctx, a, in), in.read(ctx, &a.Spec, s.readData))
 }
 
 // mostSevere returns the first error that is not a missingError, or else the first error.
@@ -133,7 +136,8 @@ func (in *inputs) readValues(ctx context.Context, index int, from addons.ValuesS
 	if err == nil && !found {
 		err = &missingError{fmt.Sprintf("%s has no key %s", what, t.ref.Key), createOrSkip}
 	}
-	// An object with a namespace may still turn up in the add-on's folder.
+	// A missing object is tolerated if its reference has a namespace, because the add-on's own folder may
+	// define it.
 	if tolerated := t.ref.Optional || t.ref.Namespace != "" || in.skip != nil; err != nil && (!tolerated || !isMissing(err)) {
 		return err
 	}
@@ -201,8 +205,9 @@ func (in *inputs) addKeys(texts ...[]byte) error {
 	return err
 }
 
-// data is a dataReader. It reads other namespaces with the permissions of add-ons.
-func (s *Sources) data(ctx context.Context, kind string, ref addons.DataRef, remedy string) (what string, data map[string][]byte, err error) {
+// readData implements dataReader. If ref names a namespace, the object is read with the permissions that
+// add-ons are applied with, not with Fairlead's own.
+func (s *Sources) readData(ctx context.Context, kind string, ref addons.DataRef, remedy string) (what string, data map[string][]byte, err error) {
 	key := client.ObjectKey{Namespace: cmp.Or(ref.Namespace, s.Namespace), Name: ref.Name}
 	what = kind + " " + key.String()
 	object := &unstructured.Unstructured{}
@@ -244,7 +249,7 @@ func (s *Sources) readLogin(ctx context.Context, ref *addons.SecretRef, parse fu
 	if ref == nil {
 		return nil
 	}
-	what, data, err := s.data(ctx, kindSecret, addons.DataRef{Name: ref.Name}, "create it with the keys username and password, or token")
+	what, data, err := s.readData(ctx, kindSecret, addons.DataRef{Name: ref.Name}, "create it with the keys username and password, or token")
 	if err != nil {
 		return fmt.Errorf("credentialsSecretRef: %w", err)
 	}

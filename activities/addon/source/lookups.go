@@ -15,14 +15,15 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// view answers the lookups of one render. Other owners' objects are read live; the add-on's
-// own objects appear as the release's first render saw them.
+// view serves the lookup calls of one render. Objects that do not belong to the add-on are read from the
+// cluster. The add-on's own objects appear as the release's first render saw them, so that applying a render
+// does not change the next one.
 type view struct {
 	*rendering
 	base    kept.Render
 	own     map[manifest.ID]bool
 	results map[render.Question]map[string]any
-	// assumed, if set, are the add-on's objects as lookups see them, on top of their live state.
+	// assumed, if set, simulates the add-on's objects: lookups see them merged over their live state.
 	assumed []manifest.Object
 }
 
@@ -51,7 +52,7 @@ func (v *view) lookup(ctx context.Context, q render.Question) (map[string]any, e
 	case i >= 0:
 		own = v.base.Own.Lookups[i].Objects
 	case v.base.Release.Revision > 0 && !v.base.Release.Upgrade:
-		own = nil // an install precedes its objects
+		own = nil // the objects did not exist yet when the release was installed
 	default:
 		own = v.addStored(q, own)
 	}
@@ -59,7 +60,7 @@ func (v *view) lookup(ctx context.Context, q render.Question) (map[string]any, e
 	return v.results[q], nil
 }
 
-// assume returns the add-on's objects that q selects, with their assumed fields.
+// assume merges the assumed objects that q selects into live, and appends those that live lacks.
 func (v *view) assume(q render.Question, live []*unstructured.Unstructured) []*unstructured.Unstructured {
 	for _, o := range v.assumed {
 		if !selects(q, o.ID()) {
@@ -79,7 +80,8 @@ func selects(q render.Question, id manifest.ID) bool {
 		(q.Name == "" || q.Name == id.Name) && (q.Namespace == "" || id.Namespace == "" || q.Namespace == id.Namespace)
 }
 
-// record stores in out what its templates looked up: own objects in full, others as a digest.
+// record stores the results of the templates' lookups in out: the add-on's own objects in full, and all others
+// as a digest.
 func (v *view) record(ctx context.Context, out *kept.Render, asked []render.Answer) error {
 	v.own = idsOf(out.Set)
 	for _, a := range asked {
@@ -95,7 +97,7 @@ func (v *view) record(ctx context.Context, out *kept.Render, asked []render.Answ
 	return nil
 }
 
-// unchanged reports whether the other owners' objects that base looked up are still the same.
+// unchanged reports whether the objects that v.base looked up, other than the add-on's own, are still the same.
 func (v *view) unchanged(ctx context.Context) (bool, error) {
 	for _, before := range v.base.Answers {
 		live, err := v.Cluster.Lookup(ctx, before.Question)
@@ -109,7 +111,7 @@ func (v *view) unchanged(ctx context.Context) (bool, error) {
 	return true, nil
 }
 
-// answer digests the part of a lookup result that is not the add-on's own.
+// answer returns the digest of a lookup result without the add-on's own objects.
 func (v *view) answer(ctx context.Context, q render.Question, result map[string]any) (render.Answer, error) {
 	_, others := v.partition(q, result)
 	req := v.req
@@ -128,7 +130,8 @@ func (v *view) partition(q render.Question, result map[string]any) (own, others 
 		o := &unstructured.Unstructured{Object: fields}
 		labelled := o.GetLabels()[addons.LabelAddon] == v.addon.Name
 		if labelled && v.addon.Status.ReleaseRevision == 0 && o.GetAnnotations()[manifest.HelmReleaseName] == "" {
-			// Fairlead 0.1.0 wrote no Helm marks. A chart that checks them would drop the object.
+			// Fairlead 0.1.0 did not set Helm's ownership annotations. Add them, or a chart that checks for
+			// them would stop rendering the object.
 			o = manifest.Object{Unstructured: o}.WithHelmMarks(v.req.Release, v.req.Namespace).Unstructured
 		}
 		if labelled || v.own[manifest.IDOf(o)] {

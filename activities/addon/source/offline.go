@@ -36,24 +36,26 @@ type Offline struct {
 	RemoteHosts []string
 	// Capabilities default to Helm's.
 	Capabilities render.Capabilities
-	// Objects are the Secrets and ConfigMaps that specs refer to. A reference without a namespace
-	// matches in any. A missing object is skipped with a warning.
+	// Objects are the Secrets and ConfigMaps that specs refer to. A reference without a namespace matches an
+	// object in any namespace. A missing object is skipped with a warning.
 	Objects []manifest.Object
 	// AgeKeys are age identities for spec.decryption. Without any key, encrypted values become
 	// placeholders.
 	AgeKeys []byte
 	// ShowSecrets leaves decrypted values, and values from the Secrets in Objects, unmasked.
 	ShowSecrets bool
-	// Lenient makes invalid objects a warning if a chart's output is printed as it is.
+	// Lenient reports invalid objects as a warning instead of an error, provided that the chart's output is
+	// printed unmodified.
 	Lenient bool
 }
 
-// Output is an offline render. It has no ownership marks, and a folder's hooks are among the objects.
+// Output is an offline render. Its objects have no ownership labels or annotations, and a folder's hooks are in
+// Set.Objects rather than Set.Hooks.
 type Output struct {
 	Set      manifest.Set
 	Warnings []string
 
-	// verbatim returns the output of Helm or kustomize, if Set is nothing else.
+	// verbatim returns the exact text that Helm or kustomize printed. It is nil if Set was modified afterwards.
 	verbatim func(withHooks bool) string
 }
 
@@ -77,13 +79,13 @@ func (o Output) Text(withHooks bool) (string, error) {
 	return b.String(), nil
 }
 
-// Render renders a. repository holds the files of its git source, if it has one. The warnings are
-// returned with an error too.
+// Render renders the add-on. repository holds the files of its git source, if it has one. Output.Warnings is
+// set even if Render returns an error.
 func (o *Offline) Render(ctx context.Context, a *addons.Addon, repository fs.FS) (Output, error) {
 	in := &inputs{capabilities: o.Capabilities}
 	p := &pipeline{
-		product: product{spec: a.Spec}, in: in, repository: repository, fetcher: o.Charts,
-		remote: remote{hosts: o.RemoteHosts, git: o.Git}, helm: &inflater{renderer: inProcess{}, hash: unkeyed},
+		pipelineOutput: pipelineOutput{spec: a.Spec}, in: in, repository: repository, fetcher: o.Charts,
+		remote: remote{hosts: o.RemoteHosts, git: o.Git}, helm: &inflater{renderer: inProcess{}, hash: unkeyedHash},
 	}
 	in.skip = func(field, kind, name string) {
 		p.warn("%s: %s %s is skipped: rendering without a cluster", field, kind, name)
@@ -130,7 +132,7 @@ func (o *Offline) render(ctx context.Context, a *addons.Addon, p *pipeline) (out
 	} else if p.folder.Text != nil {
 		out.verbatim = func(bool) string { return string(p.folder.Text) }
 	}
-	err = out.finish(ctx, &p.product)
+	err = out.finish(ctx, &p.pipelineOutput)
 	return out, err
 }
 
@@ -150,11 +152,11 @@ func (o *Offline) read(ctx context.Context, a *addons.Addon, in *inputs) (err er
 			return fmt.Errorf("read the age keys: %w", err)
 		}
 	}
-	return in.read(ctx, &a.Spec, o.data)
+	return in.read(ctx, &a.Spec, o.readData)
 }
 
-// data is a dataReader.
-func (o *Offline) data(_ context.Context, kind string, ref addons.DataRef, remedy string) (string, map[string][]byte, error) {
+// readData implements dataReader with o.Objects.
+func (o *Offline) readData(_ context.Context, kind string, ref addons.DataRef, remedy string) (string, map[string][]byte, error) {
 	what := kind + " " + ref.Name
 	for _, object := range o.Objects {
 		if object.GetKind() == kind && object.GetName() == ref.Name && cmp.Or(ref.Namespace, object.GetNamespace()) == object.GetNamespace() {
@@ -165,7 +167,7 @@ func (o *Offline) data(_ context.Context, kind string, ref addons.DataRef, remed
 }
 
 // finish adds the folder and applies the patches.
-func (o *Output) finish(ctx context.Context, p *product) (err error) {
+func (o *Output) finish(ctx context.Context, p *pipelineOutput) (err error) {
 	if o.Set = p.combine(o.Set); len(p.spec.Patches)+len(p.spec.Images) > 0 || p.spec.NamespaceMetadata != nil {
 		o.verbatim = nil
 	}
@@ -183,7 +185,8 @@ func (o *Output) finish(ctx context.Context, p *product) (err error) {
 	return nil
 }
 
-// maskSecrets masks secrets, and all values of Secrets, because short ones cannot be recognized.
+// maskSecrets masks the given secrets everywhere. It also masks every value in a Secret, because short secrets
+// cannot be recognized by their text.
 func (o *Output) maskSecrets(secrets mask.Mask) {
 	o.verbatim = nil
 	for _, object := range objectsAndHooks(o.Set) {
@@ -222,13 +225,13 @@ func maskLeaves(value any, secrets mask.Mask) any {
 	return value
 }
 
-// builtInScope knows the kinds of Kubernetes itself.
+// builtInScope is a manifest.Scope for the built-in Kubernetes kinds.
 func builtInScope(k schema.GroupVersionKind) (namespaced, known bool) {
 	return openapi.IsNamespaceScoped(kyaml.TypeMeta{APIVersion: k.GroupVersion().String(), Kind: k.Kind})
 }
 
-// unkeyed hashes for a render that is not stored.
-func unkeyed(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
+// unkeyedHash is plain SHA-256. It needs no key, because an offline render is not stored.
+func unkeyedHash(data []byte) string { return fmt.Sprintf("%x", sha256.Sum256(data)) }
 
 // inProcess is a Renderer that returns only the set.
 type inProcess struct{}

@@ -42,11 +42,11 @@ func withCRDs(set manifest.Set, policy addons.CRDPolicy, selected func(manifest.
 	return set
 }
 
-// content identifies the desired state, independent of the cluster. A change runs upgrade
-// hooks, so the formula must stay stable for existing add-ons.
-func (r *rendering) content() string { return r.contentWith(&r.spec, r.additions) }
+// contentHash returns the hash that identifies the desired state, independent of the cluster. A change in the
+// hash runs upgrade hooks, so the formula must stay stable for existing add-ons.
+func (r *rendering) contentHash() string { return r.contentHashWith(&r.spec, r.additions) }
 
-func (r *rendering) contentWith(spec *addons.AddonSpec, additions string) string {
+func (r *rendering) contentHashWith(spec *addons.AddonSpec, additions string) string {
 	id := fmt.Appendf(nil, "chart %s createNamespace=%t skipHooks=%t", r.input, spec.CreateNamespace, spec.SkipHooks)
 	if len(spec.Patches) > 0 {
 		patches, _ := json.Marshal(spec.Patches) // strings cannot fail
@@ -58,24 +58,25 @@ func (r *rendering) contentWith(spec *addons.AddonSpec, additions string) string
 	return r.Hash(append(id, additions...))
 }
 
-// unmodified reports whether no option changed or removed an object of k.
+// unmodified reports whether k was rendered without any option that changes or removes the chart's objects.
 func (r *rendering) unmodified(k kept.Render) bool {
-	return k.Content == r.contentWith(&addons.AddonSpec{}, "") || k.Content == r.contentWith(&addons.AddonSpec{CreateNamespace: true}, "")
+	return k.Content == r.contentHashWith(&addons.AddonSpec{}, "") || k.Content == r.contentHashWith(&addons.AddonSpec{CreateNamespace: true}, "")
 }
 
-// finish fills out with the chart's output after the options of the spec.
+// finish applies the spec's options to the chart's output, and stores the result in out.
 func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifest.Set) (err error) {
-	out.Content, out.Unpatched = r.content(), nil
-	// Patches may address stringData, which Set has folded into data.
+	out.Content, out.Unpatched = r.contentHash(), nil
+	// Store the raw output if it cannot be recovered from out.Set: if an option changed it, or if it has
+	// stringData, which out.Set folds into data and which later patches may address.
 	if !r.unmodified(*out) || slices.ContainsFunc(objectsAndHooks(output), func(o manifest.Object) bool { return o.Object["stringData"] != nil }) {
 		if out.Unpatched, err = manifest.Encode(output); err != nil {
 			return err
 		}
 	}
-	if out.Set, out.Warnings, err = r.prepare(ctx, r.addon, r.product, output); err != nil {
+	if out.Set, out.Warnings, err = r.prepare(ctx, r.addon, r.pipelineOutput, output); err != nil {
 		return err
 	}
-	r.assign(out)
+	r.markOwnership(out)
 	out.Set = withCRDs(out.Set, r.addon.Spec.CRDs, func(o manifest.Object) bool { return o.CRD })
 	if err := r.checkStandIns(out.Set); err != nil {
 		return err
@@ -83,24 +84,25 @@ func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifes
 	return manifest.Check(out.Set)
 }
 
-// assign gives the chart's objects Helm's marks, and interprets the annotations of the folder's.
-func (r *rendering) assign(out *kept.Render) {
-	var chart, beside []manifest.Object
+// markOwnership adds Helm's ownership label and annotations to the chart's objects. For objects from the
+// folder, it interprets their hook and skip annotations instead.
+func (r *rendering) markOwnership(out *kept.Render) {
+	var chart, fromFolder []manifest.Object
 	for _, o := range out.Set.Objects {
 		switch {
 		case o.Folder:
-			beside = append(beside, o)
-		case o.CRD, o.Shared, o.Source == createdNamespace: // Helm marks neither the crds folder nor --create-namespace
+			fromFolder = append(fromFolder, o)
+		case o.CRD, o.Shared, o.Source == createdNamespace: // Helm does not mark objects from the crds folder or --create-namespace
 			chart = append(chart, o)
 		default:
 			chart = append(chart, o.WithHelmMarks(out.Release.Name, out.Release.Namespace))
 		}
 	}
-	split := annotations.Split(beside)
-	out.Set = r.annotate(manifest.Set{
+	split := annotations.Split(fromFolder)
+	out.Set = r.withStoredFields(manifest.Set{
 		Objects: append(chart, split.Objects...), Hooks: append(out.Set.Hooks, split.Hooks...), Skipped: slices.Concat(out.Set.Skipped, split.Skipped),
 	})
-	out.Warnings = append(out.Warnings, annotations.Unsupported(beside)...)
+	out.Warnings = append(out.Warnings, annotations.Unsupported(fromFolder)...)
 }
 
 // checkStandIns rejects SOPS ciphertext and Git LFS pointers that reached an object.
@@ -110,14 +112,14 @@ func (r *rendering) checkStandIns(set manifest.Set) error {
 		return nil
 	}
 	origin := "a value in spec.values, valuesFrom or patches"
-	if files, _ := render.FilesMatching(r.chart.Archive, kind.Pattern); len(files) > 0 { // the chart has just been rendered
+	if files, _ := render.FilesMatching(r.chart.Archive, kind.Pattern); len(files) > 0 { // cannot fail: the chart has just been rendered
 		origin = strings.Join(files[:min(len(files), 5)], " or ")
 	}
 	return fmt.Errorf("%s in %s: %w", o.ID(), o.Source, kind.Err(origin))
 }
 
-// outputOf returns the chart's output that k was built from. exact is false if an earlier version
-// of Fairlead stored only its patched form.
+// outputOf returns the chart's raw output that k was built from. exact is false if an earlier version of
+// Fairlead stored only the patched form.
 func (r *rendering) outputOf(k kept.Render) (_ manifest.Set, exact bool, err error) {
 	if k.Unpatched != nil {
 		set, err := manifest.Decode(k.Unpatched)
@@ -154,8 +156,8 @@ func removeMetadata(o manifest.Object, field string, keys ...string) {
 	}
 }
 
-// withStringData returns stored with Secret keys moved back to stringData where shape has them
-// there, so that paths in the two sets correspond.
+// withStringData returns stored with Secret keys copied from data to stringData wherever shape has them in
+// stringData, so that the same paths address them in both sets.
 func withStringData(stored, shape manifest.Set) manifest.Set {
 	plain := map[manifest.ID]map[string]any{}
 	for _, o := range objectsAndHooks(shape) {
@@ -182,11 +184,12 @@ func withStringData(stored, shape manifest.Set) manifest.Set {
 	return stored
 }
 
-// repatch applies the current options to the stored output of base. It returns false if that
-// output is lost or the options fail on it; a new render then reports any error.
+// repatch applies the spec's current options to the chart output stored in base, without running the templates.
+// It returns false if that output was not stored or the options fail on it. The caller then renders again,
+// which reports any error.
 func (r *rendering) repatch(ctx context.Context, base kept.Render) (kept.Render, bool, error) {
 	out := base
-	if len(r.folder.Objects) > 0 { // the folder is that of the current commit
+	if len(r.folder.Objects) > 0 { // the folder's objects come from the current commit, so report that revision
 		out.Revision, out.Version, out.Digest = r.chart.revision, r.chart.version, r.chart.digest
 	}
 	output, exact, err := r.outputOf(base)

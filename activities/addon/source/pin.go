@@ -12,11 +12,12 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Content returns bytes that change whenever a change in repository can change what spec renders
-// to. It runs the pipeline up to the build, without a cluster, keys or the network, so it fails
-// for a kustomization with remote resources or helmCharts.
+// Content returns a fingerprint of the files in repository that spec renders: it changes whenever a commit
+// could change the rendered objects. It runs the pipeline up to the build, without a cluster, decryption keys
+// or the network, so it fails for a kustomization with remote resources or helmCharts.
 //
-// Pins are derived from it, so the result for an existing spec must stay the same.
+// A GitSync derives the Addon's pinned commit from it, so the result for an existing spec must stay the same
+// across releases.
 func Content(ctx context.Context, spec *addons.AddonSpec, repository fs.FS) (content []byte, _ error) {
 	chartDir, dir, err := layout(spec.Source, repository)
 	if err != nil {
@@ -30,7 +31,7 @@ func Content(ctx context.Context, spec *addons.AddonSpec, repository fs.FS) (con
 		content = []byte(chart.Digest())
 	}
 	if dir != "" {
-		p := pipeline{product: product{spec: *spec}, in: &inputs{}, repository: repository}
+		p := pipeline{pipelineOutput: pipelineOutput{spec: *spec}, in: &inputs{}, repository: repository}
 		p.redact = func(_ string, ciphertext []byte) { content = append(content, ciphertext...) }
 		if err := p.build(ctx, dir); err != nil {
 			return nil, err

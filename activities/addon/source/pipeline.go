@@ -22,10 +22,10 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// pipeline runs the stages that the worker, the git pin and offline renders share: fetch,
-// decrypt, build and substitute. The caller renders the chart, and then calls product.patch.
+// pipeline runs the stages that Sources.Render, Offline.Render and Content share: fetch, decrypt, build and
+// substitute. The caller then renders the chart, and calls pipelineOutput.patch.
 type pipeline struct {
-	product
+	pipelineOutput
 
 	in *inputs
 	// repository is nil without source.git.
@@ -40,22 +40,22 @@ type pipeline struct {
 	substituted int
 }
 
-// product is the output of a pipeline.
-type product struct {
-	// spec is the add-on's, with variables substituted.
+// pipelineOutput is the result of running a pipeline.
+type pipelineOutput struct {
+	// spec is the add-on's spec, with variables substituted.
 	spec addons.AddonSpec
-	// chart is nil for a folder of manifests alone.
+	// chart is nil if the add-on has only a folder of manifests.
 	chart  *Package
 	values map[string]any
-	// folder has no objects for a chart alone. Its Text is nil once they were modified.
+	// folder is empty if the add-on has only a chart. folder.Text is set to nil when the objects are modified.
 	folder   folder.Result
 	warnings []string
-	// sensitive and inflated become the fields of manifest.Set.
+	// sensitive and inflated become Sensitive and Inflated of the manifest.Set.
 	sensitive [][]byte
 	inflated  map[string]string
 }
 
-// run adds the secrets that it finds to p.in.secrets.
+// run executes the stages for the named add-on. It adds the secrets that it finds to p.in.secrets.
 func (p *pipeline) run(ctx context.Context, name string) error {
 	chartDir, dir, err := layout(p.spec.Source, p.repository)
 	if err != nil {
@@ -77,7 +77,7 @@ func (p *pipeline) run(ctx context.Context, name string) error {
 	return p.selectObjects()
 }
 
-// layout returns the folders of the chart and of the manifests in the repository, or "".
+// layout returns the repository folders that hold the chart and the manifests. Each is "" if there is none.
 func layout(from addons.AddonSource, repository fs.FS) (chart, manifests string, err error) {
 	switch git := from.Git; {
 	case git == nil && from.Helm == nil:
@@ -130,7 +130,7 @@ func (p *pipeline) packChart(ctx context.Context, dir string) (Package, error) {
 	return pack(ctx, p.fetcher, files)
 }
 
-// withVersionMetadata repackages a chart with other build metadata in its version.
+// withVersionMetadata repackages a chart with the build metadata of its version (the part after +) replaced.
 func withVersionMetadata(chart Package, metadata string) (Package, error) {
 	unpacked, err := render.Archive(chart.Archive)
 	if err != nil {
@@ -171,7 +171,7 @@ func (p *pipeline) decrypt(name string, data []byte) (plain []byte, secrets [][]
 	return file.Data, maskable(file.Secrets), nil
 }
 
-// addSecrets masks secrets in this render's errors, and wherever its objects are shown later.
+// addSecrets registers secrets to be masked in this render's errors, and wherever its objects are shown later.
 func (p *pipeline) addSecrets(secrets ...[]byte) {
 	p.sensitive = append(p.sensitive, secrets...)
 	p.in.secrets = append(p.in.secrets, maskable(secrets)...)
@@ -225,7 +225,7 @@ func (p *pipeline) selectObjects() (err error) {
 	return nil
 }
 
-func (p *product) warn(format string, args ...any) {
+func (p *pipelineOutput) warn(format string, args ...any) {
 	if message := fmt.Sprintf(format, args...); !slices.Contains(p.warnings, message) {
 		p.warnings = append(p.warnings, message)
 	}
@@ -233,7 +233,7 @@ func (p *product) warn(format string, args ...any) {
 
 // combine returns a chart's output, which may be empty, with the folder's objects and the
 // namespace that the add-on manages.
-func (p *product) combine(set manifest.Set) manifest.Set {
+func (p *pipelineOutput) combine(set manifest.Set) manifest.Set {
 	set.Objects = slices.Clone(set.Objects)
 	for _, o := range p.folder.Objects {
 		o.Folder = p.chart != nil
@@ -253,8 +253,9 @@ func (p *product) combine(set manifest.Set) manifest.Set {
 	return set
 }
 
-// patch is the last stage. Patches may select by namespace, so set must be placed.
-func (p *product) patch(ctx context.Context, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
+// patch applies spec.patches and spec.images, as the last stage. Patches may select by namespace, so pass set
+// through manifest.Place first.
+func (p *pipelineOutput) patch(ctx context.Context, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
 	if set, warnings, err = folder.Patch(ctx, set, p.spec.Patches); err != nil {
 		return set, nil, err
 	}
@@ -262,8 +263,8 @@ func (p *product) patch(ctx context.Context, set manifest.Set) (_ manifest.Set, 
 	return set, warnings, err
 }
 
-// annotate returns set with the data that is stored along with its objects.
-func (p *product) annotate(set manifest.Set) manifest.Set {
+// withStoredFields returns set with its Sensitive and Inflated fields filled in.
+func (p *pipelineOutput) withStoredFields(set manifest.Set) manifest.Set {
 	set.Sensitive, set.Inflated = slices.CompactFunc(slices.SortedFunc(slices.Values(maskable(p.sensitive)), bytes.Compare), bytes.Equal), p.inflated
 	return set
 }

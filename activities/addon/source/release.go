@@ -27,16 +27,17 @@ type helmStorage interface {
 type helmRecord struct {
 	revision int
 	set      manifest.Set
-	// same is true if Helm deployed the chart version and values that the add-on asks for.
-	same bool
+	// sameInputs is true if Helm deployed the chart version and values that the add-on specifies.
+	sameInputs bool
 }
 
 func (r *rendering) release(revision int, upgrade bool) kept.Release {
 	return kept.Release{Name: r.req.Release, Namespace: r.req.Namespace, Revision: revision, Upgrade: upgrade}
 }
 
-// firstRender is nextRelease with current API discovery. What a release sees of its own APIs is
-// permanent, so it must not come from an outdated cache.
+// firstRender calls nextRelease, and calls it again if refreshing API discovery changes which of the release's
+// own APIs are served. All later renders reuse the first render's view of those APIs, so it must not come from
+// an outdated cache.
 func (r *rendering) firstRender(ctx context.Context, known []kept.Render, record helmRecord) (kept.Render, error) {
 	out, err := r.nextRelease(ctx, known, record)
 	cache, cached := r.Cluster.(interface{ Refresh() })
@@ -52,11 +53,12 @@ func (r *rendering) firstRender(ctx context.Context, known []kept.Render, record
 	return r.nextRelease(ctx, known, record)
 }
 
-// nextRelease renders a chart and values that have no stored render.
+// nextRelease renders a chart and values for which there is no stored render. It decides between adopting a
+// Helm release, installing and upgrading.
 func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record helmRecord) (kept.Render, error) {
 	status := &r.addon.Status
 	switch {
-	case record.same: // adoption reproduces Helm's last revision, including its random values
+	case record.sameInputs: // adoption reproduces Helm's last revision, including its random values
 		base := kept.Render{Release: r.release(record.revision, record.revision > 1), Set: record.set}
 		base.Release.Adopts = record.revision
 		if !base.Release.Upgrade {
@@ -67,16 +69,16 @@ func (r *rendering) nextRelease(ctx context.Context, known []kept.Render, record
 		next := r.release(record.revision+1, true)
 		next.Adopts = record.revision
 		return r.upgrade(ctx, next)
-	case !status.Adopted || slices.ContainsFunc(known, r.renames):
+	case !status.Adopted || slices.ContainsFunc(known, r.appliedUnderOtherName):
 		return r.install(ctx)
-	case status.AppliedHash == r.content(): // the stored render was lost; an install would reset passwords
+	case status.AppliedHash == r.contentHash(): // the stored render was lost; an install would reset passwords
 		return r.upgradeStored(ctx, r.release(max(int(status.ReleaseRevision), 1), true), known)
 	}
 	return r.upgradeStored(ctx, r.release(max(int(status.ReleaseRevision), 1)+1, true), known)
 }
 
-// renames reports whether k was applied under another release name or namespace.
-func (r *rendering) renames(k kept.Render) bool {
+// appliedUnderOtherName reports whether k was applied under another release name or namespace.
+func (r *rendering) appliedUnderOtherName(k kept.Render) bool {
 	return k.Content == r.addon.Status.AppliedHash && k.Release.Revision > 0 &&
 		(k.Release.Name != r.req.Release || k.Release.Namespace != r.req.Namespace)
 }
@@ -95,7 +97,8 @@ func (r *rendering) install(ctx context.Context) (kept.Render, error) {
 	return r.upgrade(ctx, r.release(2, true))
 }
 
-// upgrade renders a release over a running one and finds the Secret values it regenerates.
+// upgrade renders the next revision of a running release, and marks the Secret keys whose values it
+// regenerates.
 func (r *rendering) upgrade(ctx context.Context, next kept.Release) (kept.Render, error) {
 	out, err := r.renderOnce(ctx, next, kept.Render{})
 	if err != nil || !slices.ContainsFunc(out.Set.Objects, isSecret) {
@@ -122,9 +125,9 @@ func (r *rendering) helmRecord(ctx context.Context) (helmRecord, error) {
 	}
 	set = manifest.SecretData(set)
 	if running, err := r.running(ctx, set.Objects); !running || err != nil {
-		return helmRecord{}, err // the record outlived its objects
+		return helmRecord{}, err // Helm's record remains, but its objects are gone
 	}
-	return helmRecord{revision: last.Version, set: set, same: r.deployedBy(last)}, nil
+	return helmRecord{revision: last.Version, set: set, sameInputs: r.deployedBy(last)}, nil
 }
 
 // deployedBy reports whether last has the wanted chart version and values.

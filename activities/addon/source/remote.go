@@ -22,9 +22,10 @@ const maxRedirects = 10
 type remote struct {
 	hosts []string
 	git   *git.Reader
-	// access holds the credentials of the add-on's repository at own. Only that origin gets them.
-	own    string
-	access git.Access
+	// ownRepo is the URL of the add-on's own repository, and access holds its credentials. They are sent only
+	// to the origin of ownRepo.
+	ownRepo string
+	access  git.Access
 }
 
 // File implements folder.Remote. A redirect must lead to an allowed host too.
@@ -84,14 +85,14 @@ func (r remote) Repository(ctx context.Context, address, revision string) (fs.FS
 		return nil, fmt.Errorf("fetch %s: %w", fetch.Shown(u), ErrNoNetwork)
 	}
 	var access git.Access
-	if fetch.OriginOf(u) == fetch.OriginOf(repositoryURL(r.own)) {
+	if fetch.OriginOf(u) == fetch.OriginOf(repositoryURL(r.ownRepo)) {
 		access = r.access
 	}
 	c, err := open(ctx, r.git, address, revision, access)
 	return c.files, err
 }
 
-// repositoryURL parses a URL or user@host:path. An invalid address has no host.
+// repositoryURL parses a URL or user@host:path. For an invalid address it returns a URL without a host.
 func repositoryURL(address string) *url.URL {
 	if !strings.Contains(address, "://") {
 		address = "ssh://" + strings.Replace(address, ":", "/", 1)

@@ -14,15 +14,15 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// rerender renders the release of base once more, preserving its revision and random values. A value
-// counts as random if two renders disagree on it. If one cannot be preserved with certainty, none
-// is, because values may depend on each other, and the render is marked Uncertain.
+// rerender renders the release of base again, preserving its revision and random values. A value counts as
+// random if two renders disagree on it. Random values may depend on each other, so if any of them cannot be
+// preserved with certainty, all are regenerated and the render is marked Uncertain.
 func (r *rendering) rerender(ctx context.Context, base kept.Render) (kept.Render, error) {
 	out, first, err := r.execute(ctx, cmp.Or(base.Release, r.release(1, false)), r.newView(base))
 	if err != nil || reflect.DeepEqual(out.Set, base.Set) {
 		return out, err
 	}
-	if err := nextSecond(ctx); err != nil { // so that timestamps differ too
+	if err := waitForNextSecond(ctx); err != nil { // so that timestamps differ between samples and count as random
 		return out, err
 	}
 	stored, _, err := r.outputOf(base)
@@ -43,7 +43,7 @@ func (r *rendering) rerender(ctx context.Context, base kept.Render) (kept.Render
 	return r.reapplyFollowed(ctx, out, base.Followed)
 }
 
-func nextSecond(ctx context.Context) error {
+func waitForNextSecond(ctx context.Context) error {
 	select {
 	case <-time.After(time.Until(time.Now().Truncate(time.Second).Add(time.Second))):
 		return nil
@@ -52,7 +52,7 @@ func nextSecond(ctx context.Context) error {
 	}
 }
 
-// carrier moves the random values of a stored output to a new one.
+// carrier copies the random values of a stored chart output into a new one.
 type carrier struct {
 	*rendering
 	base    kept.Render
@@ -61,7 +61,8 @@ type carrier struct {
 	samples []manifest.Set
 }
 
-// carry returns the new output and its random paths, and sets out.Uncertain.
+// carry returns the new output with the stored random values, and the paths of those values. If they cannot be
+// preserved, it sets c.out.Uncertain.
 func (c *carrier) carry(ctx context.Context) (manifest.Set, []render.Path, error) {
 	if err := c.sample(ctx); err != nil {
 		return manifest.Set{}, nil, err
@@ -79,13 +80,14 @@ func (c *carrier) carry(ctx context.Context) (manifest.Set, []render.Path, error
 	if len(suspects) == 0 {
 		return c.withChecksums(render.Keep(c.stored, fresh, random), random), random, nil
 	}
-	// Values that the chart reads back from the cluster need no carrying over.
+	// A value that the chart reads back from the cluster with lookup is safe to preserve, so it is not
+	// uncertain.
 	upgraded, stable := c.readBack(ctx, random)
-	if suspects = without(suspects, stable); len(suspects) == 0 {
+	if suspects = withoutPaths(suspects, stable); len(suspects) == 0 {
 		fresh = c.withChecksums(render.Keep(c.stored, fresh, random), random)
 	}
 	c.out.Uncertain = describePaths(suspects)
-	return render.Keep(upgraded, fresh, stable), without(random, stable), nil
+	return render.Keep(upgraded, fresh, stable), withoutPaths(random, stable), nil
 }
 
 func (c *carrier) sample(ctx context.Context) error {
@@ -101,7 +103,8 @@ func (c *carrier) sample(ctx context.Context) error {
 func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]render.Path, error) {
 	sameLookups := slices.Equal(c.base.Answers, c.out.Answers)
 	uncertain := func() []render.Path {
-		// The API list changes often, and a plain password does not depend on it.
+		// If the lookups are unchanged, only the cluster's version or API list changed. That happens often, and
+		// a plain random token such as a password does not depend on it.
 		return slices.DeleteFunc(render.Uncertain(c.stored, c.samples, random), func(p render.Path) bool {
 			return sameLookups && render.IsToken(c.stored, c.samples[0], p)
 		})
@@ -113,7 +116,7 @@ func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]r
 		}
 		suspects = uncertain()
 	}
-	for _, p := range without(random, suspects) {
+	for _, p := range withoutPaths(random, suspects) {
 		if !sameLookups && !p.Hook && !isAnnotation(p) && render.IsDigest(c.samples[0], p) {
 			suspects = append(suspects, p)
 		}
@@ -123,10 +126,10 @@ func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]r
 
 func isAnnotation(p render.Path) bool { return slices.Contains(p.Fields, "annotations") }
 
-// withChecksums updates the checksum annotations in carried if its configuration differs from the stored one,
-// so that pods restart as they would after `helm upgrade`.
+// withChecksums gives carried the new render's checksum annotations if its Secrets or ConfigMaps differ from
+// the stored ones, so that pods restart as they would after `helm upgrade`.
 func (c *carrier) withChecksums(carried manifest.Set, random []render.Path) manifest.Set {
-	if reflect.DeepEqual(configuration(c.stored), configuration(carried)) {
+	if reflect.DeepEqual(configData(c.stored), configData(carried)) {
 		return carried
 	}
 	return render.Keep(c.samples[0], carried, slices.DeleteFunc(slices.Clone(random), func(p render.Path) bool {
@@ -134,7 +137,7 @@ func (c *carrier) withChecksums(carried manifest.Set, random []render.Path) mani
 	}))
 }
 
-func configuration(set manifest.Set) map[manifest.ID]any {
+func configData(set manifest.Set) map[manifest.ID]any {
 	out := map[manifest.ID]any{}
 	for _, o := range manifest.SecretData(set).Objects {
 		if isSecret(o) || o.GetKind() == "ConfigMap" {
@@ -148,21 +151,21 @@ func configuration(set manifest.Set) map[manifest.ID]any {
 // values the chart reads back instead of regenerating. It returns no paths if the upgrade fails to render.
 func (c *carrier) readBack(ctx context.Context, random []render.Path) (manifest.Set, []render.Path) {
 	_, first, err := c.asUpgrade(ctx, c.base, c.base.Set)
-	if err != nil || nextSecond(ctx) != nil {
+	if err != nil || waitForNextSecond(ctx) != nil {
 		return manifest.Set{}, nil
 	}
 	_, second, err := c.asUpgrade(ctx, c.base, c.base.Set)
 	if err != nil {
 		return manifest.Set{}, nil
 	}
-	return first, slices.DeleteFunc(without(random, differences(first, second)), func(p render.Path) bool {
+	return first, slices.DeleteFunc(withoutPaths(random, differences(first, second)), func(p render.Path) bool {
 		f, _ := render.FieldAt(first, p)
 		return p.Hook || f.Value == nil
 	})
 }
 
-// without returns the paths that overlap none of others.
-func without(paths, others []render.Path) []render.Path {
+// withoutPaths returns the paths that neither equal, contain nor lie below any of others.
+func withoutPaths(paths, others []render.Path) []render.Path {
 	return slices.DeleteFunc(slices.Clone(paths), func(p render.Path) bool {
 		return slices.ContainsFunc(others, func(q render.Path) bool {
 			n := min(len(p.Fields), len(q.Fields))
@@ -171,7 +174,7 @@ func without(paths, others []render.Path) []render.Path {
 	})
 }
 
-// differences returns where the objects that both sets have differ.
+// differences returns the paths at which a and b differ, ignoring objects that are in only one of them.
 func differences(a, b manifest.Set) []render.Path {
 	common := func(set, other manifest.Set) manifest.Set {
 		ids := idsOf(other)
@@ -202,8 +205,9 @@ func (r *rendering) randomPaths(ctx context.Context, first, base kept.Render) ([
 	return render.Random(first.Set, second.Set)
 }
 
-// alignNames renames the randomly named objects of two renders to their counterparts in stored,
-// or else to their names in first.
+// alignNames makes randomly named objects comparable, in place. Each gets the name of its counterpart in
+// stored, in both first and second. If stored has no counterpart, the object in second gets its name from
+// first.
 func alignNames(first, second, stored manifest.Set) {
 	old, other := unmatched(stored, first), unmatched(second, first)
 	for key, objects := range unmatched(first, second) {

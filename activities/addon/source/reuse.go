@@ -10,18 +10,20 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// reuse returns the stored render of the release while it is current. Otherwise it applies changed
-// options to that render, renders the same release again, or renders the next release.
+// reuse returns the release's stored render if it is still current. Otherwise it does the least work that is
+// needed: it applies changed options to the stored render, renders the same revision again, or renders the next
+// revision.
 func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, error) {
 	record, err := r.helmRecord(ctx)
 	if err != nil {
 		return Rendered{}, err
 	}
-	if i := r.legacy(known); i >= 0 {
+	if i := r.legacyIndex(known); i >= 0 {
 		return Rendered{Render: known[i], Known: i}, nil
 	}
 	out, err := r.choose(ctx, known, record)
-	// The applied render is last. Only a release that is running has random values to lose.
+	// Report regenerated values only if this release is already applied, because otherwise there are none to
+	// lose. The applied render is last in known.
 	if last := len(known) - 1; out.Known != last && last >= 0 && r.applied(known[last]) && known[last].Input.Content == r.input {
 		out.Regenerates = out.Uncertain
 	}
@@ -35,11 +37,11 @@ func (r *rendering) choose(ctx context.Context, known []kept.Render, record helm
 		if !r.sameRelease(k, record) {
 			continue
 		}
-		current, err := r.current(ctx, k)
-		if current && k.Content == r.content() || err != nil {
+		current, err := r.isCurrent(ctx, k)
+		if current && k.Content == r.contentHash() || err != nil {
 			return Rendered{Render: k, Known: i}, err
 		}
-		if base == nil || base.Uncertain != "" { // an unapproved render must not pass on its random values
+		if base == nil || base.Uncertain != "" { // prefer a render whose random values are not awaiting approval
 			base, unchanged = &known[i], current
 		}
 	}
@@ -63,11 +65,12 @@ func (r *rendering) update(ctx context.Context, base kept.Render, sameInputs boo
 	return r.rerender(ctx, base)
 }
 
-// legacy returns the index of the current render if Fairlead 0.1.0 applied it, or -1. It has no
-// record of its own lookups, so it stays the desired state until the spec or chart changes.
-func (r *rendering) legacy(known []kept.Render) int {
+// legacyIndex returns the index in known of a render that Fairlead 0.1.0 applied and that still matches the
+// spec, or -1. Such a render did not record its lookups of the add-on's own objects, so it cannot be checked
+// for staleness. It remains the desired state until the spec or chart changes.
+func (r *rendering) legacyIndex(known []kept.Render) int {
 	for i, k := range slices.Backward(known) { // the applied render is last
-		if k.Release.Revision == 0 && k.Content == r.content() && r.applied(k) {
+		if k.Release.Revision == 0 && k.Content == r.contentHash() && r.applied(k) {
 			return i
 		}
 	}
@@ -80,14 +83,15 @@ func (r *rendering) applied(k kept.Render) bool {
 	return k.Content != "" && (s.AppliedHash == k.Content || s.Sync != nil && s.Sync.Hash == k.Content)
 }
 
-// sameRelease reports whether k is a render of the wanted release. One that is only planned is
-// discarded if Helm has changed the release that it would adopt.
+// sameRelease reports whether k is a render of the wanted release. A render that has not been applied does not
+// count if it would adopt a Helm release whose revision has changed since.
 func (r *rendering) sameRelease(k kept.Render, record helmRecord) bool {
 	return k.Input.Content == r.input && (r.applied(k) || k.Release.Revision > 0 && (r.addon.Status.Adopted || k.Release.Adopts == record.revision))
 }
 
-// current reports whether the chart would see what it saw for k, apart from its own objects.
-func (r *rendering) current(ctx context.Context, k kept.Render) (bool, error) {
+// isCurrent reports whether the cluster's APIs and the looked-up objects are the same as when k was rendered.
+// The add-on's own objects and APIs are ignored.
+func (r *rendering) isCurrent(ctx context.Context, k kept.Render) (bool, error) {
 	input, err := r.digest(k.Own)
 	if err != nil || k.Input != input {
 		return false, err

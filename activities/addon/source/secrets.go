@@ -55,7 +55,7 @@ func leaves(v any, add func(string)) {
 		add(strconv.FormatFloat(v, 'f', -1, 64))
 	case int64:
 		add(strconv.FormatInt(v, 10))
-		add(fmt.Sprint(float64(v))) // as printed by a chart that needs floats
+		add(fmt.Sprint(float64(v))) // as printed when the chart is rendered with floats only
 	case json.Number:
 		add(v.String())
 	}

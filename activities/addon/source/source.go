@@ -48,7 +48,7 @@ type Sources struct {
 	// RemoteHosts are the hosts from which kustomizations may fetch bases and files: name,
 	// name:port, *.domain, or * for all.
 	RemoteHosts []string
-	// Hash must be keyed, because its input may contain secrets.
+	// Hash must be a keyed hash, because its input may contain secrets.
 	Hash func([]byte) string
 }
 
@@ -77,10 +77,11 @@ type Rendered struct {
 	Partial string
 	// Unread lists the parts of a folder that may hold manifests and were not read.
 	Unread string
-	// Regenerates is Render.Uncertain until the render has been applied.
+	// Regenerates names the random values of the running release that applying this render would regenerate. It
+	// is a copy of Render.Uncertain, and is empty once the render has been applied.
 	Regenerates string
-	// Known is the index of the stored render that was reused, or -1. An unchanged folder keeps the commit of
-	// that render, because later commits changed only other files.
+	// Known is the index, among the known renders passed to Sources.Render, of the one that was reused, or -1.
+	// A reused render of a folder retains its original commit, because later commits changed only other files.
 	Known int
 }
 
@@ -121,13 +122,13 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	if in.capabilities, in.partial, err = s.Cluster.Capabilities(ctx); err != nil {
 		return r, err
 	}
-	p, c, err := s.produce(ctx, a, in, nil, known)
+	p, c, err := s.runPipeline(ctx, a, in, nil, known)
 	switch {
 	case err != nil:
 	case p.chart != nil:
 		r, err = s.chartRelease(ctx, a, in, p, known)
 	default:
-		r, err = s.manifests(ctx, a, p, c, known)
+		r, err = s.renderFolder(ctx, a, p, c, known)
 	}
 	if err != nil && c.commit != "" {
 		return r, fmt.Errorf("commit %s: %w", c.commit, err)
@@ -141,32 +142,34 @@ func (s *Sources) render(ctx context.Context, a *addons.Addon, in *inputs, known
 	return r, nil
 }
 
-// produce runs the pipeline. chart, if set, stands in for source.helm.
-func (s *Sources) produce(ctx context.Context, a *addons.Addon, in *inputs, chart *Package, known []kept.Render) (_ *product, c checkout, err error) {
+// runPipeline checks out the git source, if any, and runs the pipeline. If chart is set, it is used instead of
+// fetching source.helm.
+func (s *Sources) runPipeline(ctx context.Context, a *addons.Addon, in *inputs, chart *Package, known []kept.Render) (_ *pipelineOutput, c checkout, err error) {
 	if from := a.Spec.Source.Git; from != nil {
 		if c, err = s.checkout(ctx, from, in.access); err != nil {
 			return nil, checkout{}, err
 		}
 	}
 	p := &pipeline{
-		product: product{spec: a.Spec, chart: chart}, in: in, repository: c.files, fetcher: s.Charts,
-		remote: remote{hosts: s.RemoteHosts, git: s.Git, own: c.url, access: in.access},
+		pipelineOutput: pipelineOutput{spec: a.Spec, chart: chart}, in: in, repository: c.files, fetcher: s.Charts,
+		remote: remote{hosts: s.RemoteHosts, git: s.Git, ownRepo: c.url, access: in.access},
 		helm:   &inflater{renderer: s.Renderer, hash: s.Hash, known: map[string]string{}},
 	}
 	if c.warning != "" {
 		p.warn("%s", c.warning)
 	}
-	for _, k := range known { // the applied render is last, and wins
+	for _, k := range known { // the applied render is last, so its entries take precedence
 		maps.Copy(p.helm.known, k.Set.Inflated)
 	}
 	if err = p.run(ctx, a.Name); err == nil && p.chart != nil && a.Spec.Source.Helm == nil {
 		p.chart.revision, p.chart.version, p.chart.digest = c.commit, c.commit, c.commit
 	}
-	return &p.product, c, err
+	return &p.pipelineOutput, c, err
 }
 
-// reproduce runs the pipeline for the chart of k, even if a range or branch has moved on.
-func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k kept.Render) (_ *product, err error) {
+// reproduce runs the pipeline for the exact chart version of k, even if the spec's version range or branch now
+// resolves to a newer one.
+func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k kept.Render) (_ *pipelineOutput, err error) {
 	if in.capabilities, _, err = s.Cluster.Capabilities(ctx); err != nil {
 		return nil, err
 	}
@@ -180,7 +183,7 @@ func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k 
 	} else if from.Git != nil {
 		from.Git.Revision = k.Version
 	}
-	p, _, err := s.produce(ctx, a, in, cached, []kept.Render{k})
+	p, _, err := s.runPipeline(ctx, a, in, cached, []kept.Render{k})
 	if err == nil && p.chart == nil {
 		err = fetch.Permanent("it is not a Helm chart")
 	}
@@ -189,7 +192,7 @@ func (s *Sources) reproduce(ctx context.Context, a *addons.Addon, in *inputs, k 
 
 // prepare combines a chart's output with the folder, applies the spec's options, and labels the
 // objects.
-func (s *Sources) prepare(ctx context.Context, a *addons.Addon, p *product, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
+func (s *Sources) prepare(ctx context.Context, a *addons.Addon, p *pipelineOutput, set manifest.Set) (_ manifest.Set, warnings []string, err error) {
 	if set = p.combine(set); a.Spec.SkipHooks {
 		set.Hooks = nil
 	}

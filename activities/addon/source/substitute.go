@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// substituteKey disables substitution in an object, as a label or an annotation.
+	// substituteKey is the label or annotation that turns off substitution for an object when its value is
+	// "disabled".
 	substituteKey = "kustomize.toolkit.fluxcd.io/substitute"
 	// maxSubstituted bounds the bytes that variables add to a render.
 	maxSubstituted = 16 << 20
@@ -24,7 +25,8 @@ const (
 
 var (
 	variableName = regexp.MustCompile(`^[_A-Za-z][_A-Za-z0-9]*$`)
-	// fluxVariable matches what is probably meant for Flux. By convention its variables are upper case.
+	// fluxVariable matches a ${NAME} that is probably intended for Flux's substitution, where names are upper
+	// case by convention.
 	fluxVariable = regexp.MustCompile(`(?:^|[^$])(\$\{[A-Z][_A-Z0-9]*)(?::?[=-][^}]*)?\}`)
 )
 
@@ -128,7 +130,8 @@ func (p *pipeline) evaluate(text string, strict bool) (out string, err error) {
 	return out, err
 }
 
-// warnOfVariables reports the first variable that is applied literally.
+// warnOfVariables warns about the first ${NAME} in the folder's objects that will be applied without
+// substitution.
 func (p *pipeline) warnOfVariables() {
 	for _, o := range p.folder.Objects {
 		if substitutionDisabled(o) || manifest.IsDefinition(o.ID().GroupKind) || isSecret(o) {
@@ -141,7 +144,8 @@ func (p *pipeline) warnOfVariables() {
 	}
 }
 
-// findVariable skips commands and multi-line strings, which are usually scripts.
+// findVariable returns the first match of fluxVariable in value, without its closing brace, or "". It skips
+// commands and multi-line strings, which are usually shell scripts.
 func findVariable(value any) string {
 	var children []any
 	switch v := value.(type) {

@@ -29,8 +29,8 @@ const maxValuesFiles = 16 << 20
 // generatedSuffix matches the hash that kustomize appends to a generated name.
 var generatedSuffix = regexp.MustCompile(`-[245-9bcdfghkmt]{10}$`)
 
-// mergeValues sets p.values. In rising precedence, it merges valuesFiles, valuesFrom, values,
-// the valuesFrom that have a target path, and parameters.
+// mergeValues sets p.values. From lowest to highest precedence, it merges valuesFiles, valuesFrom, values, the
+// valuesFrom entries that have a targetPath, and parameters.
 func (p *pipeline) mergeValues(ctx context.Context) error {
 	spec := &p.spec
 	if p.chart == nil {
@@ -114,8 +114,8 @@ func chartFile(archive []byte, name string) ([]byte, error) {
 	return data, nil
 }
 
-// valuesFrom resolves the entries of spec.valuesFrom. The folder's own objects take precedence,
-// because the cluster has them only after the sync.
+// valuesFrom resolves the entries of spec.valuesFrom. A Secret or ConfigMap in the add-on's folder takes
+// precedence over the cluster's copy, which is not updated until the sync.
 func (p *pipeline) valuesFrom() (texts []valuesText, _ error) {
 	for _, t := range p.in.texts {
 		if o, own := p.ownObject(t); own {
@@ -173,7 +173,8 @@ func dataOf(o manifest.Object) map[string][]byte {
 	return data
 }
 
-// mergeTexts returns an error that does not quote texts, which may be secret.
+// mergeTexts merges texts and the inline spec.values in the order that mergeValues describes. Its errors do not
+// quote texts, which may be secret.
 func mergeTexts(texts []valuesText, inline string) (map[string]any, error) {
 	merged := map[string]any{}
 	for _, t := range texts {
@@ -202,7 +203,8 @@ func mergeTexts(texts []valuesText, inline string) (map[string]any, error) {
 	return merged, nil
 }
 
-// unquote removes the quotes that, in Flux, make a value a string.
+// unquote removes the quotes around a value, and reports whether there were any. As in Flux, a quoted value is
+// always a string.
 func unquote(value string) (_ string, quoted bool) {
 	if len(value) >= 2 && value[0] == value[len(value)-1] && strings.Contains(`"'`, value[:1]) {
 		return strings.Trim(value, `"'`), true
@@ -210,13 +212,13 @@ func unquote(value string) (_ string, quoted bool) {
 	return value, false
 }
 
-// bareComma matches an escape sequence or a comma.
-var bareComma = regexp.MustCompile(`(?s)\\.|,`)
+// escapeOrComma matches an escape sequence or an unescaped comma.
+var escapeOrComma = regexp.MustCompile(`(?s)\\.|,`)
 
-// setValue is helm --set for one value. As in Argo CD, a comma separates only inside braces.
+// setValue sets one value as `helm --set` does. As in Argo CD, commas are literal unless the value is a {list}.
 func setValue(values map[string]any, name, value string, asString bool) error {
 	if !strings.HasPrefix(value, "{") || !strings.HasSuffix(value, "}") {
-		value = bareComma.ReplaceAllStringFunc(value, func(s string) string { return `\` + strings.TrimPrefix(s, `\`) })
+		value = escapeOrComma.ReplaceAllStringFunc(value, func(s string) string { return `\` + strings.TrimPrefix(s, `\`) })
 	}
 	if asString {
 		return strvals.ParseIntoString(name+"="+value, values)

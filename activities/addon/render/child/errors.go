@@ -18,11 +18,11 @@ var (
 	ErrEnded = errors.New("the renderer exited unexpectedly")
 )
 
-// classes are the sentinel errors that are preserved across the pipe. A reply identifies one by its index.
-var classes = []error{nil, render.ErrPanic, render.ErrMissing, render.ErrTooLarge}
+// errorClasses are the sentinel errors that are preserved across the pipe. A reply identifies one by its index.
+var errorClasses = []error{nil, render.ErrPanic, render.ErrMissing, render.ErrTooLarge}
 
 func classOf(err error) int {
-	for i, class := range classes {
+	for i, class := range errorClasses {
 		if i > 0 && errors.Is(err, class) {
 			return i
 		}
@@ -41,8 +41,8 @@ func (e remoteError) Unwrap() error { return e.class }
 
 // errorOf returns the error in a reply.
 func errorOf(r *reply) error {
-	if r.Class < 0 || r.Class >= len(classes) {
+	if r.Class < 0 || r.Class >= len(errorClasses) {
 		return remoteError{text: r.Error}
 	}
-	return remoteError{text: r.Error, class: classes[r.Class]}
+	return remoteError{text: r.Error, class: errorClasses[r.Class]}
 }

@@ -8,7 +8,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// exchange is one render by a child.
+// exchange holds the parent's state for one render in a child process.
 type exchange struct {
 	process *process
 	req     render.Request

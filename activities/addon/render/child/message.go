@@ -29,7 +29,7 @@ type message struct {
 	Question *render.Question `json:"question,omitempty"`
 	Reply    *reply           `json:"reply,omitempty"`
 
-	// Body is the archive of a request, or the set of a reply.
+	// Body is the chart archive in a request, or the encoded manifest.Set in a reply.
 	Body []byte `json:"-"`
 }
 
@@ -60,7 +60,7 @@ type answer struct {
 type reply struct {
 	// Asked lists the lookups that the rendered set depends on.
 	Asked []render.Question `json:"asked,omitempty"`
-	// Error is empty on success. Class is the error's index in classes.
+	// Error is empty on success. Class is the error's index in errorClasses.
 	Error string `json:"error,omitempty"`
 	Class int    `json:"class"`
 }

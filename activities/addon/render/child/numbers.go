@@ -8,11 +8,11 @@ import (
 	"strings"
 )
 
-// typedMap holds values or an object, and preserves the types of its numbers through JSON: templates
-// distinguish the float 1 from the integer 1.
+// typedMap holds chart values or a looked-up object, and preserves the types of its numbers through JSON.
+// Templates distinguish the float 1 from the integer 1.
 type typedMap map[string]any
 
-// MarshalJSON gives every float an exponent.
+// MarshalJSON writes every float with an exponent, so that UnmarshalJSON can tell it from an integer.
 func (e typedMap) MarshalJSON() ([]byte, error) {
 	return json.Marshal(markFloats(map[string]any(e)))
 }
@@ -29,7 +29,7 @@ func (e *typedMap) UnmarshalJSON(data []byte) error {
 	if err != nil {
 		return err
 	}
-	m, _ := v.(map[string]any) // null is nil
+	m, _ := v.(map[string]any) // JSON null becomes a nil map
 	*e = m
 	return nil
 }

@@ -27,7 +27,8 @@ type process struct {
 	expiry  *time.Timer // set while it is idle
 }
 
-// start starts a child, with a soft memory limit for its garbage collector below maxMemory.
+// start starts a child process. Its GOMEMLIMIT is three quarters of maxMemory, so that it collects garbage
+// before it would be killed.
 func start(command []string, maxMemory int64) (*process, error) {
 	p := &process{cmd: exec.Command(command[0], command[1:]...), done: make(chan struct{})} // #nosec G204 -- what the Renderer was given
 	in, stdin, err := os.Pipe()
@@ -80,7 +81,8 @@ func (p *process) exited() bool {
 	}
 }
 
-// awaitExit reports whether the process exits within exitTimeout. Its pipes close before it exits.
+// awaitExit reports whether the process exits within exitTimeout. The wait is needed because a child's pipes
+// close before it has exited.
 func (p *process) awaitExit() bool {
 	select {
 	case <-p.done:
@@ -108,7 +110,8 @@ func (p *process) exitError() error {
 	return fmt.Errorf("%w (%s)", ErrEnded, p.cmd.ProcessState)
 }
 
-// prefixBuffer retains the start of its input. It is never displayed, because it may contain secrets.
+// prefixBuffer retains the first maxPrefix bytes written to it. Its content is never displayed, because it may
+// contain secrets.
 type prefixBuffer struct{ data bytes.Buffer }
 
 const maxPrefix = 4 << 10

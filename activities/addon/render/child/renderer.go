@@ -18,8 +18,8 @@ const (
 	defaultMaxMemory = 512 << 20
 	defaultIdle      = 30 * time.Second
 	defaultRenders   = 200
-	// parallel is the number of concurrent renders. Each uses one core.
-	parallel = 2
+	// maxParallel is the number of concurrent renders. Each uses one core.
+	maxParallel = 2
 )
 
 // Renderer renders charts in child processes, which it starts on demand and reuses. Requests are sent through
@@ -58,7 +58,7 @@ func (r *Renderer) Chart(
 }
 
 func (r *Renderer) render(ctx context.Context, archive []byte, req render.Request) (manifest.Set, []render.Answer, error) {
-	r.once.Do(func() { r.slots = make(chan struct{}, parallel) })
+	r.once.Do(func() { r.slots = make(chan struct{}, maxParallel) })
 	select {
 	case r.slots <- struct{}{}:
 	case <-ctx.Done():

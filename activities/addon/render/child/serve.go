@@ -16,8 +16,9 @@ import (
 // enough that infinite recursion reaches it before the memory limit.
 const maxStack = 32 << 20
 
-// Serve handles a Renderer's requests, and returns when in is closed, even during a render. It must have its
-// process to itself: it limits the stack size and disables the standard logger, to which Helm writes values.
+// Serve handles a Renderer's requests, and returns when in is closed, even during a render. Run it only in a
+// dedicated process, because it changes global state: it limits the stack size and disables the standard
+// logger, to which Helm writes chart values.
 func Serve(in io.Reader, out io.Writer) error {
 	debug.SetMaxStack(maxStack)
 	log.SetOutput(io.Discard)
@@ -66,7 +67,7 @@ func (s *server) render(r request, archive []byte) ([]byte, []render.Question, e
 		Release: r.Release, Namespace: r.Namespace, Values: r.Values, OwnAPIs: r.OwnAPIs, Secrets: r.Secrets, AllHooks: r.AllHooks,
 		Revision: r.Revision, Upgrade: r.Upgrade, SkipSchemaValidation: r.SkipSchemaValidation, HelmVersion: r.HelmVersion,
 		Capabilities: render.Capabilities{KubeVersion: r.KubeVersion, APIVersions: r.APIVersions},
-		Hash:         func([]byte) string { return "" }, // the key stays with the parent
+		Hash:         func([]byte) string { return "" }, // the parent holds the hash key and computes the digests
 	}
 	if r.Lookup {
 		req.Lookup = s.lookup

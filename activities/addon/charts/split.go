@@ -11,10 +11,10 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// maxCharts bounds the cached table of contents of an index.
+// maxCharts limits the number of charts in an index, which bounds the size of its cached table of contents.
 const maxCharts = 20_000
 
-// errFlow means that an index cannot be split by lines.
+// errFlow means that an index is JSON or flow-style YAML, and so cannot be split by lines.
 var errFlow = errors.New("the index is in flow style")
 
 // section is a range of whole lines in an index.
@@ -27,8 +27,8 @@ type section struct {
 type block struct {
 	section
 
-	// whole is set when the versions begin on the line of the key: in flow style.
-	whole bool
+	// inline is set when the chart's versions start on the same line as its name, as in a flow-style list.
+	inline bool
 	// duplicateLine is the line of a duplicate definition, or 0.
 	duplicateLine int
 }
@@ -37,13 +37,14 @@ func errorAt(line int, format string, args ...any) error {
 	return fetch.Permanent("line %d: %w", line, fmt.Errorf(format, args...))
 }
 
-// contents locates the block of each chart. It returns errFlow for JSON or flow-style YAML.
-func contents(index io.Reader) (map[string]*block, error) {
+// splitIndex returns the table of contents of an index: each chart's block, by chart name. It returns errFlow
+// for JSON or flow-style YAML.
+func splitIndex(index io.Reader) (map[string]*block, error) {
 	s := newScanner(index)
 	if s.has("\xff\xfe") || s.has("\xfe\xff") {
 		return nil, errorAt(1, "the index is not in UTF-8")
 	}
-	c := splitter{top: -1, names: -1, blocks: map[string]*block{}}
+	c := splitter{topColumn: -1, nameColumn: -1, blocks: map[string]*block{}}
 	for {
 		m, err := s.next()
 		if err != nil {
@@ -58,11 +59,11 @@ func contents(index io.Reader) (map[string]*block, error) {
 
 // splitter splits an index into blocks.
 type splitter struct {
-	// top and names are the columns of top-level keys and chart names, or -1 if unknown.
-	top, names int
-	// entries is true while the scanner is inside the top-level "entries" key.
-	entries, hasEntries bool
-	blocks              map[string]*block
+	// topColumn and nameColumn are the columns of top-level keys and chart names, or -1 if unknown.
+	topColumn, nameColumn int
+	// inEntries is true while the scanner is inside the top-level "entries" key.
+	inEntries, hasEntries bool
+	blocks                map[string]*block
 	// open is the block that has not ended yet.
 	open *block
 }
@@ -71,7 +72,7 @@ type splitter struct {
 func (c *splitter) consume(m mark) (done bool, err error) {
 	switch m.kind {
 	case documentStart:
-		if c.top < 0 {
+		if c.topColumn < 0 {
 			return false, nil
 		}
 		return true, c.end(m)
@@ -87,23 +88,23 @@ func (c *splitter) consume(m mark) (done bool, err error) {
 }
 
 func (c *splitter) key(m mark) error {
-	if c.top < 0 {
-		c.top = m.column
+	if c.topColumn < 0 {
+		c.topColumn = m.column
 	}
 	switch {
-	case m.column < c.top:
+	case m.column < c.topColumn:
 		return errorAt(m.line, "the key is indented less than the keys before it")
-	case m.column == c.top:
+	case m.column == c.topColumn:
 		return c.topKey(m)
-	case !c.entries:
+	case !c.inEntries:
 		return nil
-	case c.names < 0:
-		c.names = m.column
+	case c.nameColumn < 0:
+		c.nameColumn = m.column
 	}
 	switch {
-	case m.column < c.names:
+	case m.column < c.nameColumn:
 		return errorAt(m.line, "the key is indented less than the chart names before it")
-	case m.column == c.names:
+	case m.column == c.nameColumn:
 		return c.chartKey(m)
 	}
 	return nil
@@ -111,8 +112,8 @@ func (c *splitter) key(m mark) error {
 
 func (c *splitter) topKey(m mark) error {
 	c.closeBlock(m)
-	c.entries = keyText(m.text) == "entries"
-	if !c.entries {
+	c.inEntries = keyText(m.text) == "entries"
+	if !c.inEntries {
 		return nil
 	}
 	if c.hasEntries {
@@ -143,16 +144,16 @@ func (c *splitter) chartKey(m mark) error {
 	case len(c.blocks) == maxCharts:
 		return errorAt(m.line, "the index has more than %d charts", maxCharts)
 	}
-	c.open = &block{section: section{start: m.start, line: m.line}, whole: m.value != 0}
+	c.open = &block{section: section{start: m.start, line: m.line}, inline: m.value != 0}
 	c.blocks[name] = c.open
 	return nil
 }
 
 func (c *splitter) dash(m mark) error {
 	switch {
-	case c.top < 0 || m.column < c.top:
+	case c.topColumn < 0 || m.column < c.topColumn:
 		return errorAt(m.line, "there is a list where a mapping is expected")
-	case c.entries && (c.names < 0 || m.column < c.names):
+	case c.inEntries && (c.nameColumn < 0 || m.column < c.nameColumn):
 		return errorAt(m.line, "there is a list where chart names are expected")
 	}
 	return nil

@@ -9,18 +9,18 @@ import (
 )
 
 const (
-	// maxCopies bounds the values that YAML aliases add to a build.
+	// maxCopies limits the number of values that expanding YAML aliases may add to a build.
 	maxCopies = 200_000
 	// tooLarge exceeds the value count of any acceptable file.
 	tooLarge = 2 * (maxBytes + maxCopies)
 )
 
-// measure rejects excessive or recursive aliases, which kustomize would expand without limit.
-func (d *disk) measure(data []byte) error {
+// checkAliases rejects excessive or recursive YAML aliases, which kustomize would expand without limit.
+func (d *buildFS) checkAliases(data []byte) error {
 	if !bytes.ContainsRune(data, '&') || !bytes.ContainsRune(data, '*') {
 		return nil
 	}
-	// Use kustomize's reader, so that both parse the file alike.
+	// Use kustomize's own reader, so that this check parses the file exactly as the build will.
 	nodes, err := (&kio.ByteReader{Reader: bytes.NewReader(data), OmitReaderAnnotations: true}).Read()
 	if err != nil {
 		return nil //nolint:nilerr // kustomize reports the error if the file must be YAML

@@ -11,16 +11,16 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// upgradeStored is upgrade with lookups that fall back to the release's stored Secrets and
-// ConfigMaps. Without them, a chart would replace the password of a Secret that was deleted and
-// not healed yet.
+// upgradeStored is like upgrade, but lookups fall back to the release's stored Secrets and ConfigMaps.
+// Otherwise a chart would generate a new password for a Secret that was deleted and has not been restored yet.
 func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known []kept.Render) (kept.Render, error) {
 	r.stored = r.lastKnown(known)
 	out, err := r.upgrade(ctx, next)
 	if err != nil {
 		return out, err
 	}
-	// A chart that omits an object because it exists must see that it is missing.
+	// Some charts omit an object if it already exists. If the chart omitted one that it saw only as a stored
+	// copy, render again without that copy, so that the object is recreated.
 	rendered, seen, count := idsOf(out.Set), lookedUpObjects(out), len(r.stored)
 	r.stored = slices.DeleteFunc(r.stored, func(o manifest.Object) bool {
 		return !rendered[o.ID()] && slices.ContainsFunc(seen, func(s manifest.Object) bool { return s.ID() == o.ID() && s.GetUID() == "" })
@@ -31,8 +31,9 @@ func (r *rendering) upgradeStored(ctx context.Context, next kept.Release, known 
 	return r.upgrade(ctx, next)
 }
 
-// lastKnown returns the latest stored state of the release's Secrets and ConfigMaps. A pending
-// render, which precedes the applied one in known, contributes only what it saw in the cluster.
+// lastKnown returns the latest stored state of the release's Secrets and ConfigMaps. In known, a pending render
+// comes before the applied one. A pending render contributes only the objects that it looked up in the cluster,
+// because its own objects were never applied.
 func (r *rendering) lastKnown(known []kept.Render) []manifest.Object {
 	var out []manifest.Object
 	found := map[manifest.ID]bool{}
@@ -64,7 +65,8 @@ func lookedUpObjects(k kept.Render) []manifest.Object {
 	return out
 }
 
-// addStored adds to live the stored objects that q selects and the cluster lacks, and missing keys.
+// addStored completes live with the stored objects that q selects. It appends those that the cluster lacks, and
+// adds missing data keys to the others.
 func (r *rendering) addStored(q render.Question, live []*unstructured.Unstructured) []*unstructured.Unstructured {
 	for _, o := range r.stored {
 		if !selects(q, o.ID()) {

@@ -12,40 +12,44 @@ import (
 	"example.com/fairlead/activities/addon/internal/standin"
 )
 
-// kustomize sees the repository at mount, and remote content below remoteMount. Neither is /, so
-// that escapes can be detected.
+// kustomize sees the repository at mount, and remote content below remoteMount. Neither is /, so a path that
+// escapes with ".." can be detected.
 const (
 	mount       = "/repository"
 	remoteMount = "/remote"
 )
 
-// disk exposes the repository to kustomize and inspects each kustomization first. Writes go to the
-// embedded in-memory file system.
-type disk struct {
+// buildFS is the file system that kustomize builds from. It exposes the repository, and inspects each
+// kustomization before kustomize reads it. Writes go to the embedded in-memory file system.
+type buildFS struct {
 	filesys.FileSystem
 
 	// trees are the repository and then the remote repositories.
 	trees []*tree
 	// added are the downloaded and generated files, by absolute path.
 	added map[string][]byte
-	// granted are the absolute paths outside of their own tree that kustomizations may name.
+	// granted are the absolute paths of remote and generated content. A kustomization may refer to them
+	// although they are outside its own tree.
 	granted map[string]bool
-	// versions has an entry for each use of a kustomization, in build order: its rewritten text,
-	// or nil. A base can differ between uses, because its charts inherit a namespace.
+	// versions maps the path of a kustomization to one entry for each time the build uses it, in build order.
+	// An entry is the rewritten text, or nil if the file is unchanged. The text of a base can differ between
+	// uses, because its charts inherit the namespace of the including kustomization.
 	versions map[string][][]byte
-	// refusal fails every later call, because kustomize falls back to git after a file error.
+	// refusal is the first rejection. Every later call fails with it, because after a file error kustomize
+	// would try the path as a git URL.
 	refusal error
 	builds  int
 	copies  int
-	// schema is set if a kustomization has a custom OpenAPI schema.
-	schema bool
+	// customSchema is set if a kustomization has a custom OpenAPI schema.
+	customSchema bool
 }
 
-// maxBuilds bounds the uses of kustomizations in a build, which can grow exponentially.
+// maxBuilds limits how many kustomizations one build reads, counting repeats. Bases that include each other
+// several times make that number grow exponentially.
 const maxBuilds = 300
 
-// inside converts a kustomize path to a path in one of the trees.
-func (d *disk) inside(name string) (*tree, string, error) {
+// locate converts a kustomize path to a tree and a path within it.
+func (d *buildFS) locate(name string) (*tree, string, error) {
 	if d.refusal != nil {
 		return nil, "", d.refusal
 	}
@@ -57,7 +61,7 @@ func (d *disk) inside(name string) (*tree, string, error) {
 	return nil, "", d.refuse(fmt.Errorf("%s: %w", name, errOutside))
 }
 
-func (d *disk) refuse(err error) error {
+func (d *buildFS) refuse(err error) error {
 	if d.refusal == nil {
 		d.refusal = err
 	}
@@ -65,11 +69,11 @@ func (d *disk) refuse(err error) error {
 }
 
 // CleanedAbs resolves a path to a folder and a file name.
-func (d *disk) CleanedAbs(name string) (filesys.ConfirmedDir, string, error) {
+func (d *buildFS) CleanedAbs(name string) (filesys.ConfirmedDir, string, error) {
 	if _, ok := d.added[name]; ok {
 		return filesys.ConfirmedDir(path.Dir(name)), path.Base(name), nil
 	}
-	t, rel, err := d.inside(name)
+	t, rel, err := d.locate(name)
 	if err != nil {
 		return "", "", err
 	}
@@ -83,7 +87,7 @@ func (d *disk) CleanedAbs(name string) (filesys.ConfirmedDir, string, error) {
 	return filesys.ConfirmedDir(path.Join(t.mount, path.Dir(at))), path.Base(at), nil
 }
 
-func (d *disk) refuseFatal(err error) error {
+func (d *buildFS) refuseFatal(err error) error {
 	if errors.Is(err, errOutside) || errors.As(err, &fatalError{}) {
 		return d.refuse(err)
 	}
@@ -92,11 +96,11 @@ func (d *disk) refuseFatal(err error) error {
 
 // ReadFile reads and checks a file. kustomize requests a symlinked kustomization by the link's name, so it is
 // still recognized as one.
-func (d *disk) ReadFile(name string) ([]byte, error) {
+func (d *buildFS) ReadFile(name string) ([]byte, error) {
 	if data, ok := d.added[name]; ok {
 		return data, nil
 	}
-	t, rel, err := d.inside(name)
+	t, rel, err := d.locate(name)
 	if err != nil {
 		return nil, err
 	}
@@ -116,7 +120,7 @@ func (d *disk) ReadFile(name string) ([]byte, error) {
 }
 
 // content returns the next rewritten version of a kustomization, or else the file.
-func (d *disk) content(t *tree, rel string) ([]byte, error) {
+func (d *buildFS) content(t *tree, rel string) ([]byte, error) {
 	name := path.Join(t.mount, rel)
 	if versions := d.versions[name]; len(versions) > 0 {
 		if d.versions[name] = versions[1:]; versions[0] != nil {
@@ -126,31 +130,32 @@ func (d *disk) content(t *tree, rel string) ([]byte, error) {
 	return t.file(rel)
 }
 
-func (d *disk) check(name string, data []byte) error {
+func (d *buildFS) check(name string, data []byte) error {
 	if err := standin.CheckFile(name, data); err != nil {
 		return err
 	}
-	if err := d.measure(data); err != nil {
+	if err := d.checkAliases(data); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }
 
 // IsDir reports whether name is a folder.
-func (d *disk) IsDir(name string) bool {
+func (d *buildFS) IsDir(name string) bool {
 	_, file, err := d.CleanedAbs(name)
 	return err == nil && file == ""
 }
 
 // Exists reports whether name exists.
-func (d *disk) Exists(name string) bool {
+func (d *buildFS) Exists(name string) bool {
 	_, _, err := d.CleanedAbs(name)
 	return err == nil
 }
 
-// resetSchema resets kustomize's global schema, which would leak into the next build.
-func (d *disk) resetSchema() {
-	if d.schema {
+// resetSchema resets kustomize's global OpenAPI schema if this build changed it. It would otherwise leak into
+// the next build.
+func (d *buildFS) resetSchema() {
+	if d.customSchema {
 		openapi.ResetOpenAPI()
 	}
 }

@@ -8,7 +8,8 @@ import (
 
 const schemeOCI = "oci"
 
-// parseURL rejects URLs with credentials. Its errors do not quote raw, which may have a password.
+// parseURL parses and validates a repository or archive URL, and rejects one with credentials. Its errors do
+// not quote raw, which may contain a password.
 func parseURL(raw string) (*url.URL, error) {
 	u, err := url.Parse(raw)
 	if err != nil {

@@ -1,0 +1,29 @@
+package charts
+
+import "errors"
+
+// maxCachedIndexes bounds the number of indexes cached in memory.
+const maxCachedIndexes = 16
+
+// tableOfContents returns the block of each chart in an index. The map is cached, so callers must not modify
+// it.
+func (f *Fetcher) tableOfContents(digest string) (blocks map[string]*block, err error) {
+	if cached, ok := f.tocs.Get(digest); ok {
+		return cached.(map[string]*block), nil
+	}
+	// Open the file again instead of using the caller's: this call is shared by concurrent callers, and the
+	// first may be cancelled and close its file.
+	file, err := f.files.open(digest)
+	if errors.Is(err, errNotStored) {
+		return nil, errThrashing
+	}
+	if err != nil {
+		return nil, err
+	}
+	blocks, err = splitIndex(file)
+	if err = errors.Join(err, file.Close()); err != nil {
+		return nil, err
+	}
+	f.tocs.Add(digest, blocks)
+	return blocks, nil
+}
