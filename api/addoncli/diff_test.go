@@ -15,15 +15,15 @@ import (
 func TestDiffFailsIfThePhasePreventsAComparison(t *testing.T) {
 	for _, phase := range []addons.Phase{addons.PhaseSuspended, addons.PhaseError, addons.PhasePending} {
 		s := newShell(t, addon("demo"))
-		s.now, s.then = true, append(s.then, func(*addons.Addon) {}, func(a *addons.Addon) { a.Status.Phase = phase })
+		s.editAtOnce, s.statusEdits = true, append(s.statusEdits, func(*addons.Addon) {}, func(a *addons.Addon) { a.Status.Phase = phase })
 		for _, format := range []string{"text", "json"} { // the phase changes during the first diff
-			s.fails("cannot compare add-on demo with the cluster: the add-on is "+string(phase), "diff", "demo", "-o", format)
+			s.mustFail("cannot compare add-on demo with the cluster: the add-on is "+string(phase), "diff", "demo", "-o", format)
 		}
 	}
 }
 
-// refreshAnswers returns a shell whose API has a Synced add-on and a fixed reply to refreshes.
-func refreshAnswers(t *testing.T, status int, body string) *shell {
+// shellWithRefreshReply returns a shell whose API has a Synced add-on and a fixed reply to refreshes.
+func shellWithRefreshReply(t *testing.T, status int, body string) *shell {
 	s := newShell(t)
 	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -44,15 +44,15 @@ func refreshAnswers(t *testing.T, status int, body string) *shell {
 }
 
 func TestDiffWarnsIfTheTokenCannotRefresh(t *testing.T) {
-	s := refreshAnswers(t, http.StatusForbidden, `{"error":"forbidden"}`)
-	if s.prints("diff", "demo"); !strings.Contains(s.err.String(), "may be out of date") {
+	s := shellWithRefreshReply(t, http.StatusForbidden, `{"error":"forbidden"}`)
+	if s.mustRun("diff", "demo"); !strings.Contains(s.err.String(), "may be out of date") {
 		t.Errorf("stderr is %q", &s.err)
 	}
 }
 
 func TestDiffFailsIfNoWorkerReconciles(t *testing.T) {
-	s := refreshAnswers(t, http.StatusOK, `{"current":false}`)
-	s.fails("the reconcile timed out", "diff", "demo")
+	s := shellWithRefreshReply(t, http.StatusOK, `{"current":false}`)
+	s.mustFail("the reconcile timed out", "diff", "demo")
 	if s.out.Len() > 0 {
 		t.Errorf("printed %q", &s.out)
 	}
@@ -60,10 +60,10 @@ func TestDiffFailsIfNoWorkerReconciles(t *testing.T) {
 
 func TestDiffReportsTheSyncThatItTriggered(t *testing.T) {
 	s := newShell(t, addon("demo"))
-	s.now, s.then = true, append(s.then, func(*addons.Addon) {}, func(a *addons.Addon) {
+	s.editAtOnce, s.statusEdits = true, append(s.statusEdits, func(*addons.Addon) {}, func(a *addons.Addon) {
 		a.Status.History = []addons.HistoryEntry{{Message: "healed: update ConfigMap a"}}
 	})
-	s.prints("diff", "demo")
+	s.mustRun("diff", "demo")
 	if got, want := s.err.String(), "a sync just finished: healed: update ConfigMap a\n"; got != want {
 		t.Errorf("stderr is %q, want %q", got, want)
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 func TestAddonsAreListed(t *testing.T) {
-	s := newShell(t, addon("demo", waiting), addon("a", func(a *addons.Addon) {
+	s := newShell(t, addon("demo", withPendingPlan), addon("a", func(a *addons.Addon) {
 		a.DeletionTimestamp, a.Finalizers = &metav1.Time{Time: start}, []string{addons.Finalizer}
 		a.Status.Message = "two\nlines, \x1b[31mred\x1b[0m " + strings.Repeat("x", 100) + ": no such host"
 	}), addon("web", func(a *addons.Addon) {
@@ -27,14 +27,14 @@ a      Deleting    storage     storage-1.2.3   Healthy   -                      
 demo   OutOfSync   storage     storage-1.2.3   Healthy   1 to create, 1 to prune   2 changes wait
 web    Synced      storage     storage-1.2.3   Progressing   -   all is well; pod web-1 is not scheduled
 `
-	if diff := cmp.Diff(strings.Fields(want), strings.Fields(s.prints("list"))); diff != "" {
+	if diff := cmp.Diff(strings.Fields(want), strings.Fields(s.mustRun("list"))); diff != "" {
 		t.Errorf("%s\n(-want +got):\n%s", s.out.String(), diff)
 	}
 	var got struct {
 		Addons []struct{ Name string }
 		Count  int
 	}
-	if err := json.Unmarshal([]byte(s.prints("ls", "-o", "json")), &got); err != nil || got.Count != 3 || got.Addons[1].Name != "demo" {
+	if err := json.Unmarshal([]byte(s.mustRun("ls", "-o", "json")), &got); err != nil || got.Count != 3 || got.Addons[1].Name != "demo" {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -63,39 +63,39 @@ update Deployment.apps storage/ui
  same
 
 approve it with: fairlead addon sync demo --plan ` + planHash + "\n"
-	s := newShell(t, addon("demo", waiting))
+	s := newShell(t, addon("demo", withPendingPlan))
 	s.plan = somePlan()
-	if diff := cmp.Diff(plain, s.prints("diff", "demo")); diff != "" {
+	if diff := cmp.Diff(plain, s.mustRun("diff", "demo")); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	s.terminal = true
-	coloured := s.prints("diff", "demo")
+	coloured := s.mustRun("diff", "demo")
 	for _, line := range []string{"\x1b[1mupdate Deployment.apps storage/ui\x1b[0m", "\x1b[1m--- live\x1b[0m", "\x1b[36m@@ -1 +1 @@\x1b[0m", "\x1b[31m-replicas: 1\x1b[0m", "\x1b[32m+replicas: 2\x1b[0m", " same"} {
 		if !strings.Contains(coloured, "\n"+line+"\n") {
 			t.Errorf("on a terminal it has no %q:\n%q", line, coloured)
 		}
 	}
 	t.Setenv("NO_COLOR", "1")
-	if diff := cmp.Diff(plain, s.prints("diff", "demo")); diff != "" {
+	if diff := cmp.Diff(plain, s.mustRun("diff", "demo")); diff != "" {
 		t.Errorf("without colours (-want +got):\n%s", diff)
 	}
 	var got struct {
 		Hash  string
 		Items []struct{ Action, Diff string }
 	}
-	if err := json.Unmarshal([]byte(s.prints("diff", "demo", "-o", "json")), &got); err != nil || got.Hash != planHash || got.Items[0].Diff != somePlan().Items[0].Diff {
+	if err := json.Unmarshal([]byte(s.mustRun("diff", "demo", "-o", "json")), &got); err != nil || got.Hash != planHash || got.Items[0].Diff != somePlan().Items[0].Diff {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
 
 func TestDiffOfWhatIsInSync(t *testing.T) {
 	s := newShell(t, addon("demo"))
-	if got := s.prints("diff", "demo"); got != "no pending plan: add-on demo is Synced: all is well\n" {
-		t.Errorf("it prints %q", got)
+	if got := s.mustRun("diff", "demo"); got != "no pending plan: add-on demo is Synced: all is well\n" {
+		t.Errorf("stdout is %q", got)
 	}
-	s.fails("no_plan", "diff", "demo", "-o", "json")
+	s.mustFail("no_plan", "diff", "demo", "-o", "json")
 	s = newShell(t, addon("demo", progressing))
-	if got := s.prints("diff", "demo"); got != "no pending plan: add-on demo is Synced: all is well; Progressing: pod web-1 waits for its image\n" {
+	if got := s.mustRun("diff", "demo"); got != "no pending plan: add-on demo is Synced: all is well; Progressing: pod web-1 waits for its image\n" {
 		t.Errorf("for an unhealthy add-on it prints %q", got)
 	}
 }
@@ -118,13 +118,13 @@ func TestHistoryHasTheNewestFirst(t *testing.T) {
 2026-03-01 13:00:00Z   storage-1.2.2   0123456789ab…   anna                   Succeeded   3 created
 2026-03-01 12:00:00Z   storage-1.2.1   0123456789ab…   -                      Succeeded   3 created
 `
-	if diff := cmp.Diff(want, s.prints("history", "demo")); diff != "" {
+	if diff := cmp.Diff(want, s.mustRun("history", "demo")); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 	var got struct {
 		History []struct{ Revision, PlanHash string }
 	}
-	if err := json.Unmarshal([]byte(s.prints("history", "demo", "-o", "json")), &got); err != nil || got.History[0].Revision != "storage-1.2.3" || got.History[0].PlanHash != planHash {
+	if err := json.Unmarshal([]byte(s.mustRun("history", "demo", "-o", "json")), &got); err != nil || got.History[0].Revision != "storage-1.2.3" || got.History[0].PlanHash != planHash {
 		t.Errorf("%+v, %v", got, err)
 	}
 }
@@ -136,8 +136,8 @@ func TestWhatCannotBeMeantIsRefused(t *testing.T) {
 	}
 	t.Cleanup(free.Release)
 	closed := fmt.Sprintf("http://127.0.0.1:%d", free.Ports[0])
-	s := newShell(t, addon("demo", waiting))
-	for says, args := range map[string][]string{
+	s := newShell(t, addon("demo", withPendingPlan))
+	for want, args := range map[string][]string{
 		"use one of text, json":                          {"list", "-o", "yaml"},
 		"name the add-on: fairlead addon diff NAME;":     {"diff"},
 		`"x"; usage: addon history NAME`:                 {"history", "demo", "x"},
@@ -148,6 +148,6 @@ func TestWhatCannotBeMeantIsRefused(t *testing.T) {
 		"cannot prompt for confirmation; pass --yes":     {"uninstall", "demo"},
 		"nothing listens at " + closed:                   {"list", "--api-url", closed},
 	} {
-		s.fails(says, args...)
+		s.mustFail(want, args...)
 	}
 }

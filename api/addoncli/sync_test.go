@@ -19,39 +19,39 @@ func TestSyncApprovesThePlanWhoseHashItPrints(t *testing.T) {
 		"a hash prefix": {"--plan", planHash[:8]}, "a hash as history prints it": {"--plan", planHash[:12] + "…"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newShell(t, addon("demo", waiting))
-			if got := s.prints(append([]string{"sync", "demo"}, args...)...); got != approvedOutput {
-				t.Errorf("it prints %q", got)
+			s := newShell(t, addon("demo", withPendingPlan))
+			if got := s.mustRun(append([]string{"sync", "demo"}, args...)...); got != approvedOutput {
+				t.Errorf("stdout is %q", got)
 			}
-			if diff := cmp.Diff([]string{`POST /v1/addons/demo/sync {"plan":"` + planHash + `"}`}, s.asked); diff != "" {
+			if diff := cmp.Diff([]string{`POST /v1/addons/demo/sync {"plan":"` + planHash + `"}`}, s.mutations); diff != "" {
 				t.Errorf("asked (-want +got):\n%s", diff)
 			}
 		})
 	}
 	t.Run("refuses a different plan", func(t *testing.T) {
-		s := newShell(t, addon("demo", waiting))
+		s := newShell(t, addon("demo", withPendingPlan))
 		for _, other := range []string{strings.Repeat("a", len(planHash)), "aaaaaaaaaaaa", planHash[1:10]} {
-			s.fails("the pending plan is "+planHash, "sync", "demo", "--plan", other)
+			s.mustFail("the pending plan is "+planHash, "sync", "demo", "--plan", other)
 		}
-		s.fails("the pending plan is "+planHash, "sync", "demo", "--plan", planHash[:7])
-		if len(s.asked) != 1 { // only a full hash is sent to the API
-			t.Errorf("asked %v", s.asked)
+		s.mustFail("the pending plan is "+planHash, "sync", "demo", "--plan", planHash[:7])
+		if len(s.mutations) != 1 { // only a full hash is sent to the API
+			t.Errorf("asked %v", s.mutations)
 		}
 	})
 	t.Run("fails without a pending plan", func(t *testing.T) {
 		s := newShell(t, addon("demo"))
-		s.fails("add-on demo has no pending plan: it is Synced: all is well", "sync", "demo", "--plan", planHash[:12])
+		s.mustFail("add-on demo has no pending plan: it is Synced: all is well", "sync", "demo", "--plan", planHash[:12])
 	})
 	t.Run("does nothing if in sync", func(t *testing.T) {
 		s := newShell(t, addon("demo"))
-		if got := s.prints("sync", "demo", "--wait"); got != "add-on demo is already in sync\n" || len(s.asked) > 0 {
-			t.Errorf("it prints %q, and asked %v", got, s.asked)
+		if got := s.mustRun("sync", "demo", "--wait"); got != "add-on demo is already in sync\n" || len(s.mutations) > 0 {
+			t.Errorf("stdout is %q, and asked %v", got, s.mutations)
 		}
 	})
 	t.Run("does nothing if in sync but unhealthy", func(t *testing.T) {
 		s := newShell(t, addon("demo", progressing))
-		if got := s.prints("sync", "demo", "--wait"); got != "add-on demo is already in sync; Progressing: pod web-1 waits for its image\n" {
-			t.Errorf("it prints %q", got)
+		if got := s.mustRun("sync", "demo", "--wait"); got != "add-on demo is already in sync; Progressing: pod web-1 waits for its image\n" {
+			t.Errorf("stdout is %q", got)
 		}
 	})
 }
@@ -79,9 +79,9 @@ func becomes(phase addons.Phase, message string, edits ...func(*addons.Addon)) f
 // unobserved makes the status describe an earlier generation.
 func unobserved(a *addons.Addon) { a.Status.ObservedGeneration = 1 }
 
-func done(a *addons.Addon) { a.Status.Plan = nil }
+func withoutPlan(a *addons.Addon) { a.Status.Plan = nil }
 
-func ended(outcome addons.Outcome, message string) func(*addons.Addon) {
+func syncEnded(outcome addons.Outcome, message string) func(*addons.Addon) {
 	return func(a *addons.Addon) {
 		a.Status.History = append(a.Status.History, addons.HistoryEntry{PlanHash: planHash, At: metav1.NewTime(start), Outcome: outcome, Message: message})
 	}
@@ -98,20 +98,20 @@ func TestWaitFollowsTheSync(t *testing.T) {
 		"until it succeeds": {
 			then: []func(*addons.Addon){
 				becomes(addons.PhaseSyncing, "1 of 2 objects"), becomes(addons.PhaseSyncing, "1 of 2 objects"), becomes(addons.PhaseSyncing, "hook check runs"),
-				becomes(addons.PhaseSynced, "done", done, ended(addons.OutcomeSucceeded, "")),
+				becomes(addons.PhaseSynced, "done", withoutPlan, syncEnded(addons.OutcomeSucceeded, "")),
 			},
 			stderr: "Syncing: 1 of 2 objects\nSyncing: hook check runs\nSynced: done\n",
 		},
 		"ignoring an outdated status": {
-			then:   []func(*addons.Addon){becomes(addons.PhaseError, "of yesterday", unobserved), becomes(addons.PhaseSynced, "done", done)},
+			then:   []func(*addons.Addon){becomes(addons.PhaseError, "of yesterday", unobserved), becomes(addons.PhaseSynced, "done", withoutPlan)},
 			stderr: "Synced: done\n",
 		},
 		"ignoring the status from before the approval": {
-			then:   []func(*addons.Addon){becomes(addons.PhaseOutOfSync, "2 changes wait"), becomes(addons.PhaseSyncing, "on"), becomes(addons.PhaseSynced, "done", done, progressing)},
+			then:   []func(*addons.Addon){becomes(addons.PhaseOutOfSync, "2 changes wait"), becomes(addons.PhaseSyncing, "on"), becomes(addons.PhaseSynced, "done", withoutPlan, progressing)},
 			stderr: "Syncing: on\nSynced: done; Progressing: pod web-1 waits for its image\n",
 		},
 		"while it waits for dependencies": {
-			then:   []func(*addons.Addon){becomes(addons.PhasePending, "waits for base"), becomes(addons.PhaseSynced, "done", done)},
+			then:   []func(*addons.Addon){becomes(addons.PhasePending, "waits for base"), becomes(addons.PhaseSynced, "done", withoutPlan)},
 			stderr: "Pending: waits for base\nSynced: done\n",
 		},
 		"until it fails": {
@@ -120,7 +120,7 @@ func TestWaitFollowsTheSync(t *testing.T) {
 			fails:  "add-on demo is Error: hook check failed",
 		},
 		"until it stops": {
-			then:   []func(*addons.Addon){becomes(addons.PhaseSyncing, "on"), becomes(addons.PhaseOutOfSync, "look again", ended(addons.OutcomeStopped, "Deployment ui moved"))},
+			then:   []func(*addons.Addon){becomes(addons.PhaseSyncing, "on"), becomes(addons.PhaseOutOfSync, "look again", syncEnded(addons.OutcomeStopped, "Deployment ui moved"))},
 			stderr: "Syncing: on\nOutOfSync: look again\n",
 			fails:  "the sync of add-on demo stopped: Deployment ui moved",
 		},
@@ -146,12 +146,12 @@ func TestWaitFollowsTheSync(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newShell(t, addon("demo", waiting, ended(addons.OutcomeStopped, "of yesterday")))
-			s.then = test.then
+			s := newShell(t, addon("demo", withPendingPlan, syncEnded(addons.OutcomeStopped, "of yesterday")))
+			s.statusEdits = test.then
 			if test.fails == "" {
-				s.prints("sync", "demo", "--wait")
+				s.mustRun("sync", "demo", "--wait")
 			} else {
-				s.fails(test.fails, "sync", "demo", "--wait")
+				s.mustFail(test.fails, "sync", "demo", "--wait")
 			}
 			if diff := cmp.Diff(approvedOutput, s.out.String()); diff != "" {
 				t.Errorf("printed (-want +got):\n%s", diff)
@@ -162,8 +162,8 @@ func TestWaitFollowsTheSync(t *testing.T) {
 		})
 	}
 	t.Run("until the timeout", func(t *testing.T) {
-		s := newShell(t, addon("demo", waiting))
-		s.fails("the sync did not finish within 20ms and is still running; see fairlead addon history demo", "sync", "demo", "--wait", "--timeout", "20ms")
+		s := newShell(t, addon("demo", withPendingPlan))
+		s.mustFail("the sync did not finish within 20ms and is still running; see fairlead addon history demo", "sync", "demo", "--wait", "--timeout", "20ms")
 	})
 }
 
@@ -205,7 +205,7 @@ func TestUninstall(t *testing.T) {
 			if diff := cmp.Diff(test.prints, s.out.String()); diff != "" {
 				t.Errorf("printed (-want +got):\n%s", diff)
 			}
-			if got := strings.Join(s.asked, ", "); got != test.request {
+			if got := strings.Join(s.mutations, ", "); got != test.request {
 				t.Errorf("asked %q, want %q", got, test.request)
 			}
 		})
@@ -215,6 +215,6 @@ func TestUninstall(t *testing.T) {
 			a.Labels = map[string]string{addons.LabelGitOps: "true"}
 			a.Annotations = map[string]string{addons.AnnotationSource: "addons/demo.yaml@1234"}
 		}))
-		s.fails("addons/demo.yaml@1234", "uninstall", "demo", "--yes")
+		s.mustFail("addons/demo.yaml@1234", "uninstall", "demo", "--yes")
 	})
 }

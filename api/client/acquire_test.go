@@ -21,11 +21,11 @@ import (
 func TestARequestIsSentAsItIsMeant(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
-		l := must(connected(t, api).Acquire(t.Context(), client.Request{
+		l := must(newClient(t, api).Acquire(t.Context(), client.Request{
 			Selector: map[string]string{"region": "local"}, Target: "shop.example", TTL: 90*time.Second + 1, Exclusive: true,
 			Session: "s", Wait: 1500 * time.Millisecond, Priority: 3, IdempotencyKey: "mine",
 		}))(t)
-		defer closed(t, l)
+		defer mustClose(t, l)
 		asked := api.Asked("POST /v1/leases")
 		want := []map[string]any{{
 			"selector": map[string]any{"region": "local"}, "target": "shop.example", "ttlSeconds": 91.0, "exclusive": true,
@@ -78,8 +78,8 @@ func TestALostReplyCostsNoLease(t *testing.T) {
 		bubble(t, name, func(t *testing.T) {
 			api := clienttest.New(proxyNamed("a"), proxyNamed("b"))
 			want := injectFault(api)
-			l := must(connected(t, api).Acquire(t.Context(), client.Request{TTL: time.Minute}))(t)
-			defer closed(t, l)
+			l := must(newClient(t, api).Acquire(t.Context(), client.Request{TTL: time.Minute}))(t)
+			defer mustClose(t, l)
 			keys := map[string]bool{}
 			asked := api.Asked("POST /v1/leases")
 			for _, q := range asked {
@@ -101,8 +101,8 @@ func TestALostReplyCostsNoLease(t *testing.T) {
 func TestAKeyThatAnotherUsesIsTold(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
-		c := connected(t, api)
-		defer closed(t, must(c.Acquire(t.Context(), client.Request{}))(t))
+		c := newClient(t, api)
+		defer mustClose(t, must(c.Acquire(t.Context(), client.Request{}))(t))
 		ctx, cancel := context.WithCancel(t.Context())
 		var other sync.WaitGroup
 		other.Go(func() { _, _ = c.Acquire(ctx, client.Request{IdempotencyKey: "mine", Wait: time.Minute}) })
@@ -129,7 +129,7 @@ func TestTheAPISaysWhenToComeBack(t *testing.T) {
 			}
 			return false
 		}
-		must(connected(t, api).List(t.Context()))(t)
+		must(newClient(t, api).List(t.Context()))(t)
 		if n := len(api.Asked("GET")); n != 2 {
 			t.Errorf("asked %d times", n)
 		}
@@ -144,7 +144,7 @@ func TestPatienceEnds(t *testing.T) {
 			return true
 		}
 		began := time.Now()
-		patient := func(o *client.Options) {
+		withRetryTimeout := func(o *client.Options) {
 			o.Patience = 20 * time.Second
 			o.Retrying = func(err error, _ time.Duration, until time.Time) {
 				if !errors.Is(err, client.ErrUnavailable) || until.Sub(began) != o.Patience {
@@ -152,14 +152,14 @@ func TestPatienceEnds(t *testing.T) {
 				}
 			}
 		}
-		_, err := connected(t, api, patient).Acquire(t.Context(), client.Request{})
+		_, err := newClient(t, api, withRetryTimeout).Acquire(t.Context(), client.Request{})
 		if took := time.Since(began); !errors.Is(err, client.ErrUnavailable) || took != 20*time.Second {
 			t.Errorf("after %s: %v", took, err)
 		}
 		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 		defer cancel()
 		began = time.Now()
-		_, err = connected(t, api).Acquire(ctx, client.Request{})
+		_, err = newClient(t, api).Acquire(ctx, client.Request{})
 		if !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, client.ErrUnavailable) || time.Since(began) != 3*time.Second {
 			t.Errorf("after %s: %v", time.Since(began), err)
 		}
@@ -169,8 +169,8 @@ func TestPatienceEnds(t *testing.T) {
 func TestNoMatchHasTheCounts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
-		c := connected(t, api)
-		defer closed(t, must(c.Acquire(t.Context(), client.Request{}))(t))
+		c := newClient(t, api)
+		defer mustClose(t, must(c.Acquire(t.Context(), client.Request{}))(t))
 		_, err := c.Acquire(t.Context(), client.Request{})
 		var none *client.NoMatch
 		var refusal *client.Error
@@ -187,7 +187,7 @@ func TestNoMatchHasTheCounts(t *testing.T) {
 func TestManyLeases(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"), proxyNamed("b"), proxyNamed("c"))
-		c := connected(t, api)
+		c := newClient(t, api)
 		leases := must(c.AcquireMany(t.Context(), client.Request{}, 2, 0))(t)
 		leases = append(leases, must(c.AcquireMany(t.Context(), client.Request{}, 2, 1))(t)...)
 		if diff := cmp.Diff([]map[string]any{{"count": 2.0}, {"count": 2.0, "atLeast": 1.0}}, bodies(t, api.Asked("POST /v1/leases"))); diff != "" || len(leases) != 3 {
@@ -201,7 +201,7 @@ func TestManyLeases(t *testing.T) {
 			t.Error("a count of 0 was accepted")
 		}
 		for _, l := range leases {
-			closed(t, l)
+			mustClose(t, l)
 		}
 		if diff := cmp.Diff([]string{}, api.Active()); diff != "" {
 			t.Errorf("active leases (-want +got):\n%s", diff)
@@ -213,7 +213,7 @@ func TestTheTokenFileIsReadForEachRequest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		file := filepath.Join(t.TempDir(), "token")
-		c := connected(t, api, func(o *client.Options) { o.TokenFile = file })
+		c := newClient(t, api, func(o *client.Options) { o.TokenFile = file })
 		if _, err := c.List(t.Context()); !errors.Is(err, os.ErrNotExist) {
 			t.Errorf("without the file: %v", err)
 		}
@@ -229,9 +229,9 @@ func TestTheTokenFileIsReadForEachRequest(t *testing.T) {
 
 func TestListHasNoCredentials(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := connected(t, clienttest.New(proxyNamed("a")))
+		c := newClient(t, clienttest.New(proxyNamed("a")))
 		l := must(c.Acquire(t.Context(), client.Request{Target: "shop.example"}))(t)
-		defer closed(t, l)
+		defer mustClose(t, l)
 		list := must(c.List(t.Context()))(t)
 		if len(list) != 1 || list[0].LeaseID != l.ID() || list[0].Target != "shop.example" || list[0].Client != "tester" || list[0].Proxy.Password != "" {
 			t.Errorf("listed %+v", list)

@@ -14,13 +14,13 @@ import (
 	"example.com/fairlead/api/client/clienttest"
 )
 
-// answering returns a client of a server with a fixed handler, and the server's request count.
-func answering(t *testing.T, answer http.HandlerFunc) (*client.Client, *atomic.Int32) {
+// clientWithHandler returns a client of a server with a fixed handler, and the server's request count.
+func clientWithHandler(t *testing.T, handler http.HandlerFunc) (*client.Client, *atomic.Int32) {
 	t.Helper()
 	asked := new(atomic.Int32)
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked.Add(1)
-		answer(w, r)
+		handler(w, r)
 	}))
 	t.Cleanup(s.Close)
 	c, err := client.New(client.Options{URL: s.URL, Patience: time.Minute})
@@ -32,7 +32,7 @@ func answering(t *testing.T, answer http.HandlerFunc) (*client.Client, *atomic.I
 
 func TestRefusalsOfAddonsCanBeAskedFor(t *testing.T) {
 	for code, want := range map[string]error{"unknown_addon": client.ErrUnknownAddon, "no_plan": client.ErrNoPlan, "other_plan": client.ErrOtherPlan} {
-		c, _ := answering(t, func(w http.ResponseWriter, _ *http.Request) { clienttest.Refuse(w, http.StatusConflict, code, "why") })
+		c, _ := clientWithHandler(t, func(w http.ResponseWriter, _ *http.Request) { clienttest.Refuse(w, http.StatusConflict, code, "why") })
 		if _, err := c.Sync(t.Context(), "demo", "hash"); !errors.Is(err, want) {
 			t.Errorf("%s: %v", code, err)
 		}
@@ -40,7 +40,7 @@ func TestRefusalsOfAddonsCanBeAskedFor(t *testing.T) {
 }
 
 func TestAnAPIWithoutAddonsIsAskedOnce(t *testing.T) {
-	c, asked := answering(t, func(w http.ResponseWriter, _ *http.Request) {
+	c, asked := clientWithHandler(t, func(w http.ResponseWriter, _ *http.Request) {
 		clienttest.Refuse(w, http.StatusServiceUnavailable, "no_addons", "it was started without them")
 	})
 	if _, err := c.Addons(t.Context()); err == nil || asked.Load() != 1 {
@@ -50,7 +50,7 @@ func TestAnAPIWithoutAddonsIsAskedOnce(t *testing.T) {
 
 func TestASyncIsAskedForAgainWithTheSamePlan(t *testing.T) {
 	var first atomic.Bool
-	c, asked := answering(t, func(w http.ResponseWriter, _ *http.Request) {
+	c, asked := clientWithHandler(t, func(w http.ResponseWriter, _ *http.Request) {
 		if first.CompareAndSwap(false, true) {
 			clienttest.Refuse(w, http.StatusServiceUnavailable, "unavailable", "a moment")
 			return
@@ -65,7 +65,7 @@ func TestASyncIsAskedForAgainWithTheSamePlan(t *testing.T) {
 
 func TestNamesAreEscaped(t *testing.T) {
 	var asked string
-	c, _ := answering(t, func(w http.ResponseWriter, r *http.Request) {
+	c, _ := clientWithHandler(t, func(w http.ResponseWriter, r *http.Request) {
 		asked = r.Method + " " + r.RequestURI
 		_, _ = w.Write([]byte(`{}`))
 	})

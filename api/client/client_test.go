@@ -33,8 +33,8 @@ func bubble(t *testing.T, name string, test func(t *testing.T)) {
 	t.Run(name, func(t *testing.T) { synctest.Test(t, test) })
 }
 
-// connected returns a client of api with a fixed jitter of 0.5.
-func connected(t *testing.T, api *clienttest.API, edit ...func(*client.Options)) *client.Client {
+// newClient returns a client of api with a fixed jitter of 0.5.
+func newClient(t *testing.T, api *clienttest.API, edit ...func(*client.Options)) *client.Client {
 	t.Helper()
 	o := client.Options{URL: "http://api.test", HTTPClient: api.Client(t), Jitter: func() float64 { return 0.5 }}
 	for _, e := range edit {
@@ -54,19 +54,19 @@ func must[T any](v T, err error) func(*testing.T) T {
 	}
 }
 
-func closed(t *testing.T, l *client.Lease) {
+func mustClose(t *testing.T, l *client.Lease) {
 	t.Helper()
 	if err := l.Close(context.WithoutCancel(t.Context())); err != nil {
 		t.Error(err)
 	}
 }
 
-// closedAfter closes l after d. The test's cleanup waits for it.
-func closedAfter(t *testing.T, d time.Duration, l *client.Lease) {
+// closeAfter closes l after d. The test's cleanup waits for it.
+func closeAfter(t *testing.T, d time.Duration, l *client.Lease) {
 	var done sync.WaitGroup
 	done.Go(func() {
 		time.Sleep(d)
-		closed(t, l)
+		mustClose(t, l)
 	})
 	t.Cleanup(done.Wait)
 }
@@ -121,7 +121,7 @@ func TestErrorsTellTheirClass(t *testing.T) {
 				clienttest.Refuse(w, test.status, code, "what and what to do")
 				return true
 			}
-			c := connected(t, api, func(o *client.Options) { o.Patience = -1 })
+			c := newClient(t, api, func(o *client.Options) { o.Patience = -1 })
 			_, err := c.Renew(t.Context(), "x", 0)
 			var refusal *client.Error
 			if !errors.Is(err, test.class) || !errors.As(err, &refusal) {
@@ -145,7 +145,7 @@ func TestWhatIsNoAPIIsTold(t *testing.T) {
 			w.WriteHeader(http.StatusTeapot)
 			return true
 		}
-		_, err := connected(t, api).List(t.Context())
+		_, err := newClient(t, api).List(t.Context())
 		if err == nil || !strings.Contains(err.Error(), "not a Fairlead API response: HTTP 418") {
 			t.Errorf("error = %v", err)
 		}
@@ -159,7 +159,7 @@ func TestATokenGoesNowhereElse(t *testing.T) {
 			http.Redirect(w, r, "http://elsewhere.test/v1/leases", http.StatusTemporaryRedirect)
 			return true
 		}
-		c := connected(t, api, func(o *client.Options) { o.Token = "secret" })
+		c := newClient(t, api, func(o *client.Options) { o.Token = "secret" })
 		if _, err := c.List(t.Context()); err == nil || len(api.Asked("")) != 1 {
 			t.Errorf("error = %v, asked %v", err, api.Asked(""))
 		}
@@ -168,8 +168,8 @@ func TestATokenGoesNowhereElse(t *testing.T) {
 
 func TestNothingThatIsPrintedHasCredentials(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := must(connected(t, clienttest.New(proxyNamed("a"))).Acquire(t.Context(), client.Request{}))(t)
-		defer closed(t, l)
+		l := must(newClient(t, clienttest.New(proxyNamed("a"))).Acquire(t.Context(), client.Request{}))(t)
+		defer mustClose(t, l)
 		if got := l.Proxy().URL().String(); got != "http://crawler:c4nary@127.0.0.1:3128" {
 			t.Errorf("URL = %s", got)
 		}

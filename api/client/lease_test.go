@@ -18,10 +18,10 @@ import (
 
 const ttl = 30 * time.Second
 
-// down drops every connection while is returns true.
-func down(is func() bool) func(http.ResponseWriter, *http.Request) bool {
+// dropConnections returns a hook for API.Instead that drops every connection while isDown returns true.
+func dropConnections(isDown func() bool) func(http.ResponseWriter, *http.Request) bool {
 	return func(http.ResponseWriter, *http.Request) bool {
-		if is() {
+		if isDown() {
 			panic(http.ErrAbortHandler)
 		}
 		return false
@@ -31,7 +31,7 @@ func down(is func() bool) func(http.ResponseWriter, *http.Request) bool {
 func TestALeaseIsRenewedAtAThirdOfItsTTL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
-		l := must(connected(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
+		l := must(newClient(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
 		time.Sleep(10 * ttl)
 		if n := len(api.Asked("POST /v1/leases/lease-001/renew")); n < 30 || n > 34 || l.Err() != nil {
 			t.Errorf("%d renewals, %v", n, l.Err())
@@ -39,7 +39,7 @@ func TestALeaseIsRenewedAtAThirdOfItsTTL(t *testing.T) {
 		if left := time.Until(l.ExpiresAt()); left < ttl/2 || left > ttl-2*time.Second {
 			t.Errorf("the lease has %s left", left)
 		}
-		closed(t, l)
+		mustClose(t, l)
 		n := len(api.Asked("POST"))
 		time.Sleep(ttl)
 		if len(api.Asked("POST")) != n {
@@ -52,12 +52,12 @@ func TestRenewalsThatFailAreTriedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		began := time.Now()
-		api.Instead = down(func() bool { // for almost the whole TTL
+		api.Instead = dropConnections(func() bool { // for almost the whole TTL
 			since := time.Since(began)
 			return since > time.Second && since < 26*time.Second
 		})
-		l := must(connected(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
-		defer closed(t, l)
+		l := must(newClient(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
+		defer mustClose(t, l)
 		time.Sleep(10 * ttl)
 		if l.Err() != nil || len(api.Active()) != 1 {
 			t.Errorf("the lease ended: %v", l.Err())
@@ -77,8 +77,8 @@ func TestARenewalThatHangsIsNotTheLast(t *testing.T) {
 			}
 			return false
 		}
-		l := must(connected(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
-		defer closed(t, l)
+		l := must(newClient(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
+		defer mustClose(t, l)
 		time.Sleep(3 * ttl)
 		if l.Err() != nil {
 			t.Errorf("the lease ended: %v", l.Err())
@@ -89,7 +89,7 @@ func TestARenewalThatHangsIsNotTheLast(t *testing.T) {
 // The client must give up the lease before the API can grant the proxy to another client.
 func TestALeaseEndsByTheClientsOwnClock(t *testing.T) {
 	for name, broken := range map[string]func(http.ResponseWriter, *http.Request) bool{
-		"the API is gone": down(func() bool { return true }),
+		"the API is gone": dropConnections(func() bool { return true }),
 		"the API hangs": func(_ http.ResponseWriter, r *http.Request) bool {
 			<-r.Context().Done()
 			return true
@@ -101,7 +101,7 @@ func TestALeaseEndsByTheClientsOwnClock(t *testing.T) {
 	} {
 		bubble(t, name, func(t *testing.T) {
 			api := clienttest.New(proxyNamed("a"))
-			c := connected(t, api, func(o *client.Options) { o.Patience = -1 })
+			c := newClient(t, api, func(o *client.Options) { o.Patience = -1 })
 			began := time.Now()
 			l := must(c.Acquire(t.Context(), client.Request{TTL: ttl}))(t)
 			api.Edit(func() {
@@ -121,7 +121,7 @@ func TestALeaseEndsByTheClientsOwnClock(t *testing.T) {
 			if len(api.Active()) != 1 {
 				t.Error("the API ended it before the client")
 			}
-			closed(t, l)
+			mustClose(t, l)
 			if len(api.Active()) != 0 || !errors.Is(l.Err(), client.ErrExpired) {
 				t.Errorf("after Close: %v, %v", api.Active(), l.Err())
 			}
@@ -141,8 +141,8 @@ func TestALeaseEndsWhenTheAPISaysSo(t *testing.T) {
 		bubble(t, name, func(t *testing.T) {
 			p := proxyNamed("a")
 			api := clienttest.New(p)
-			l := must(connected(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
-			defer closed(t, l)
+			l := must(newClient(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
+			defer mustClose(t, l)
 			began := time.Now()
 			test.end(api, p)
 			<-l.Done()
@@ -157,8 +157,8 @@ func TestALeaseTellsHowItsProxyIs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := proxyNamed("a")
 		api := clienttest.New(p)
-		l := must(connected(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
-		defer closed(t, l)
+		l := must(newClient(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
+		defer mustClose(t, l)
 		if !l.ProxyHealthy() || l.ProxyDraining() {
 			t.Errorf("at first: healthy %v, draining %v", l.ProxyHealthy(), l.ProxyDraining())
 		}
@@ -174,11 +174,11 @@ func TestALeaseTellsHowItsProxyIs(t *testing.T) {
 func TestALeaseThatWasWaitedForIsRenewedAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
-		c := connected(t, api)
+		c := newClient(t, api)
 		first := must(c.Acquire(t.Context(), client.Request{}))(t)
-		closedAfter(t, 50*time.Second, first)
+		closeAfter(t, 50*time.Second, first)
 		l := must(c.Acquire(t.Context(), client.Request{TTL: 20 * time.Second, Wait: time.Minute}))(t)
-		defer closed(t, l)
+		defer mustClose(t, l)
 		if n := len(api.Asked("POST /v1/leases/lease-002/renew")); n != 1 {
 			t.Errorf("%d renewals", n)
 		}
@@ -192,16 +192,16 @@ func TestTheSameKeyGetsTheSameLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"), proxyNamed("b"))
 		r := client.Request{TTL: ttl, IdempotencyKey: "job-1"}
-		first := must(connected(t, api).Acquire(t.Context(), r))(t)
+		first := must(newClient(t, api).Acquire(t.Context(), r))(t)
 		first.Detach() // as if its process had exited
 		time.Sleep(25 * time.Second)
-		second := must(connected(t, api).Acquire(t.Context(), r))(t)
+		second := must(newClient(t, api).Acquire(t.Context(), r))(t)
 		if left := time.Until(second.ExpiresAt()); second.ID() != first.ID() || left != 28*time.Second {
 			t.Errorf("lease %s has %s left", second.ID(), left)
 		}
 		second.Detach()
 		time.Sleep(ttl + time.Second)
-		if _, err := connected(t, api).Acquire(t.Context(), r); !errors.Is(err, client.ErrExpired) {
+		if _, err := newClient(t, api).Acquire(t.Context(), r); !errors.Is(err, client.ErrExpired) {
 			t.Errorf("an expired lease: %v", err)
 		}
 	})
@@ -210,8 +210,8 @@ func TestTheSameKeyGetsTheSameLease(t *testing.T) {
 func TestRenewChangesTheTTL(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
-		l := must(connected(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
-		defer closed(t, l)
+		l := must(newClient(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
+		defer mustClose(t, l)
 		must(l.Renew(t.Context(), 10*ttl))(t)
 		if left := time.Until(l.ExpiresAt()); left != 10*ttl-2*time.Second {
 			t.Errorf("after a longer one: %s", left)
@@ -226,28 +226,28 @@ func TestRenewChangesTheTTL(t *testing.T) {
 func TestCloseMayBeCalledByEverybody(t *testing.T) {
 	bubble(t, "at the same time and again", func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
-		l := must(connected(t, api).Acquire(t.Context(), client.Request{}))(t)
+		l := must(newClient(t, api).Acquire(t.Context(), client.Request{}))(t)
 		var all sync.WaitGroup
 		for range 8 {
-			all.Go(func() { closed(t, l) })
+			all.Go(func() { mustClose(t, l) })
 		}
 		all.Wait()
-		closed(t, l)
+		mustClose(t, l)
 		if n := len(api.Asked("DELETE")); n != 1 || !errors.Is(l.Err(), client.ErrReleased) {
 			t.Errorf("%d releases, %v", n, l.Err())
 		}
 	})
 	bubble(t, "after one that failed", func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
-		l := must(connected(t, api).Acquire(t.Context(), client.Request{}))(t)
-		api.Edit(func() { api.Instead = down(func() bool { return true }) })
+		l := must(newClient(t, api).Acquire(t.Context(), client.Request{}))(t)
+		api.Edit(func() { api.Instead = dropConnections(func() bool { return true }) })
 		ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()
 		if err := l.Close(ctx); !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("the API is gone: %v", err)
 		}
 		api.Edit(func() { api.Instead = nil })
-		closed(t, l)
+		mustClose(t, l)
 		if diff := cmp.Diff([]string{}, api.Active()); diff != "" {
 			t.Errorf("active leases (-want +got):\n%s", diff)
 		}
@@ -257,7 +257,7 @@ func TestCloseMayBeCalledByEverybody(t *testing.T) {
 func TestDetachLeavesTheLease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
-		l := must(connected(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
+		l := must(newClient(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)
 		l.Detach()
 		time.Sleep(ttl - time.Second)
 		if len(api.Active()) != 1 || len(api.Asked("POST /v1/leases/")) != 0 || !errors.Is(l.Err(), client.ErrReleased) {

@@ -16,7 +16,8 @@ import (
 	"example.com/fairlead/api/client/clienttest"
 )
 
-// crawl is a lease whose proxy is a handler that responds for every host.
+// crawl is a test fixture: a lease, and an HTTP client that sends requests through it. The proxy is an
+// in-memory handler that responds for every host.
 type crawl struct {
 	t     *testing.T
 	api   *clienttest.API
@@ -24,13 +25,13 @@ type crawl struct {
 	http  *http.Client
 }
 
-func newCrawl(t *testing.T, p *clienttest.Proxy, target string, answer http.HandlerFunc, edit ...func(*client.Options)) *crawl {
+func newCrawl(t *testing.T, p *clienttest.Proxy, target string, handler http.HandlerFunc, edit ...func(*client.Options)) *crawl {
 	t.Helper()
 	c := &crawl{t: t, api: clienttest.New(p)}
-	c.lease = must(connected(t, c.api, edit...).Acquire(t.Context(), client.Request{Target: target}))(t)
+	c.lease = must(newClient(t, c.api, edit...).Acquire(t.Context(), client.Request{Target: target}))(t)
 	base := &http.Transport{DialContext: func(context.Context, string, string) (net.Conn, error) {
 		here, there := net.Pipe()
-		go func() { _ = http.Serve(&oneConnListener{conn: there}, answer) }()
+		go func() { _ = http.Serve(&oneConnListener{conn: there}, handler) }()
 		return here, nil
 	}}
 	c.http = &http.Client{Transport: c.lease.Transport(base)}
@@ -63,13 +64,13 @@ func (c *crawl) get(addresses ...string) {
 // reported closes the lease and returns the bodies of its reports.
 func (c *crawl) reported() []map[string]any {
 	c.t.Helper()
-	closed(c.t, c.lease)
+	mustClose(c.t, c.lease)
 	c.http.CloseIdleConnections()
 	return bodies(c.t, c.api.Asked("POST /v1/leases/lease-001/report"))
 }
 
-// byHost chooses the response by the first label of the host name.
-func byHost(w http.ResponseWriter, r *http.Request) {
+// respondByHost chooses the response by the first label of the host name.
+func respondByHost(w http.ResponseWriter, r *http.Request) {
 	switch name, _, _ := strings.Cut(r.Host, "."); strings.ToLower(name) {
 	case "banned":
 		w.WriteHeader(http.StatusForbidden)
@@ -133,7 +134,7 @@ func TestATransportReports(t *testing.T) {
 			if p == nil {
 				p = proxyNamed("a")
 			}
-			c := newCrawl(t, p, test.target, byHost)
+			c := newCrawl(t, p, test.target, respondByHost)
 			c.get(test.get...)
 			if diff := cmp.Diff(test.want, c.reported()); diff != "" {
 				t.Errorf("reported (-want +got):\n%s", diff)
@@ -146,7 +147,7 @@ func TestATrialIsDecidedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		trial := proxyNamed("a")
 		trial.Trial = true
-		c := newCrawl(t, trial, "", byHost)
+		c := newCrawl(t, trial, "", respondByHost)
 		c.get("http://fine.test/")
 		time.Sleep(time.Minute)
 		c.get("http://fine.test/")
@@ -158,7 +159,7 @@ func TestATrialIsDecidedOnce(t *testing.T) {
 
 func TestALaterBanIsReportedAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newCrawl(t, proxyNamed("a"), "", byHost)
+		c := newCrawl(t, proxyNamed("a"), "", respondByHost)
 		c.get("http://banned.test/")
 		time.Sleep(time.Minute)
 		c.get("http://banned.test/")
@@ -211,7 +212,7 @@ func TestCloseWaitsForReports(t *testing.T) {
 		"until its context ends": {takes: time.Hour, within: 5 * time.Second},
 	} {
 		bubble(t, name, func(t *testing.T) {
-			c := newCrawl(t, proxyNamed("a"), "", byHost)
+			c := newCrawl(t, proxyNamed("a"), "", respondByHost)
 			done := false
 			c.api.Edit(func() {
 				c.api.Instead = func(_ http.ResponseWriter, r *http.Request) bool {
@@ -252,7 +253,7 @@ func TestClassifyMayBeReplaced(t *testing.T) {
 				return ""
 			}
 		}
-		c := newCrawl(t, proxyNamed("a"), "", byHost, captcha)
+		c := newCrawl(t, proxyNamed("a"), "", respondByHost, captcha)
 		c.get("http://banned.test/", "http://fine.test/captcha")
 		if diff := cmp.Diff([]map[string]any{{"result": "banned", "target": "fine.test"}}, c.reported()); diff != "" {
 			t.Errorf("reported (-want +got):\n%s", diff)

@@ -30,8 +30,8 @@ func TestAProxyThatIsReachedByTLS(t *testing.T) {
 		_, _ = io.WriteString(w, user+" "+password+" "+r.URL.String())
 	}))
 	defer proxy.Close()
-	l := must(connected(t, clienttest.New(proxyAt("https", proxy.Listener.Addr()))).Acquire(t.Context(), client.Request{}))(t)
-	defer closed(t, l)
+	l := must(newClient(t, clienttest.New(proxyAt("https", proxy.Listener.Addr()))).Acquire(t.Context(), client.Request{}))(t)
+	defer mustClose(t, l)
 	through := &http.Client{Transport: l.Transport(proxy.Client().Transport.(*http.Transport))}
 	if _, body := get(t, through, "http://shop.example/"); body != "crawler p:w é http://shop.example/" {
 		t.Errorf("the proxy saw %q", body)
@@ -52,12 +52,12 @@ func TestASocksProxy(t *testing.T) {
 		defer func() { _ = conn.Close() }()
 		asked = serveSocks(t, conn, target.Listener.Addr().String())
 	})
-	l := must(connected(t, clienttest.New(proxyAt("socks5", socks.Addr()))).Acquire(t.Context(), client.Request{}))(t)
+	l := must(newClient(t, clienttest.New(proxyAt("socks5", socks.Addr()))).Acquire(t.Context(), client.Request{}))(t)
 	through := &http.Client{Transport: l.Transport(nil)}
 	if status, _ := get(t, through, "http://shop.example/"); status != http.StatusOK {
 		t.Errorf("the target answered %d", status)
 	}
-	closed(t, l) // also closes the idle connection
+	mustClose(t, l) // also closes the idle connection
 	_ = socks.Close()
 	serving.Wait()
 	if asked != "crawler p:w é shop.example:80" {

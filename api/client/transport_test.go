@@ -76,7 +76,7 @@ func TestRequestsGoThroughTheProxy(t *testing.T) {
 	for name, target := range map[string]*httptest.Server{"http": plain, "https": secure} {
 		t.Run(name, func(t *testing.T) {
 			api := clienttest.New(proxy)
-			l := must(connected(t, api).Acquire(t.Context(), client.Request{}))(t)
+			l := must(newClient(t, api).Acquire(t.Context(), client.Request{}))(t)
 			base := target.Client().Transport.(*http.Transport)
 			through := &http.Client{Transport: l.Transport(base)}
 			defer through.CloseIdleConnections()
@@ -86,7 +86,7 @@ func TestRequestsGoThroughTheProxy(t *testing.T) {
 			if base.Proxy != nil {
 				t.Error("the base transport was modified")
 			}
-			closed(t, l)
+			mustClose(t, l)
 			if _, err := through.Get(target.URL); !errors.Is(err, client.ErrReleased) {
 				t.Errorf("after Close: %v", err)
 			}
@@ -103,13 +103,13 @@ func TestAProxyThatRefusesTheCredentialsIsNoBan(t *testing.T) {
 	target := httptest.NewServer(echoClientIP)
 	defer target.Close()
 	api := clienttest.New(proxy)
-	l := must(connected(t, api).Acquire(t.Context(), client.Request{}))(t)
+	l := must(newClient(t, api).Acquire(t.Context(), client.Request{}))(t)
 	through := &http.Client{Transport: l.Transport(nil)}
 	defer through.CloseIdleConnections()
 	if status, _ := get(t, through, target.URL); status != http.StatusProxyAuthRequired {
 		t.Errorf("the proxy answered %d", status)
 	}
-	closed(t, l)
+	mustClose(t, l)
 	if asked := api.Asked("POST /v1/leases/lease-001/report"); len(asked) != 0 {
 		t.Errorf("reported %v", asked)
 	}
@@ -117,21 +117,21 @@ func TestAProxyThatRefusesTheCredentialsIsNoBan(t *testing.T) {
 
 func TestNoRequestIsSentAfterTheLease(t *testing.T) {
 	api := clienttest.New(proxyNamed("a"))
-	l := must(connected(t, api).Acquire(t.Context(), client.Request{}))(t)
-	closed(t, l)
-	body := &closing{Reader: strings.NewReader("x")}
+	l := must(newClient(t, api).Acquire(t.Context(), client.Request{}))(t)
+	mustClose(t, l)
+	body := &trackedBody{Reader: strings.NewReader("x")}
 	req := must(http.NewRequest(http.MethodPost, "http://shop.example/", body))(t)
 	if _, err := l.Transport(nil).RoundTrip(req); !errors.Is(err, client.ErrReleased) || !body.closed {
 		t.Errorf("error %v, body closed %v", err, body.closed)
 	}
 }
 
-type closing struct {
+type trackedBody struct {
 	io.Reader
 	closed bool
 }
 
-func (c *closing) Close() error { c.closed = true; return nil }
+func (c *trackedBody) Close() error { c.closed = true; return nil }
 
 func TestClassify(t *testing.T) {
 	want := map[int]client.Result{200: client.OK, 304: client.OK, 401: "", 403: client.Banned, 404: "", 407: "", 429: client.RateLimited, 503: ""}

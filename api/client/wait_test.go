@@ -17,7 +17,7 @@ import (
 func TestALongWaitIsMadeOfSeveralRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
-		c := connected(t, api)
+		c := newClient(t, api)
 		first := must(c.Acquire(t.Context(), client.Request{}))(t)
 		began := time.Now()
 		_, err := c.Acquire(t.Context(), client.Request{Wait: 150 * time.Second})
@@ -26,14 +26,14 @@ func TestALongWaitIsMadeOfSeveralRequests(t *testing.T) {
 			t.Errorf("after %s: %v", took, err)
 		}
 		for _, body := range bodies(t, api.Asked("POST /v1/leases"))[1:] {
-			if _, renewal := body["waitSeconds"]; renewal && body["waitSeconds"] != 50.0 {
+			if _, waits := body["waitSeconds"]; waits && body["waitSeconds"] != 50.0 {
 				t.Errorf("asked to wait %v", body["waitSeconds"])
 			}
 		}
-		closedAfter(t, 100*time.Second, first)
+		closeAfter(t, 100*time.Second, first)
 		began = time.Now()
 		l := must(c.Acquire(t.Context(), client.Request{Wait: 150 * time.Second}))(t)
-		defer closed(t, l)
+		defer mustClose(t, l)
 		if took := time.Since(began); took < 100*time.Second || took > 101*time.Second {
 			t.Errorf("granted after %s", took)
 		}
@@ -52,11 +52,11 @@ func TestABudgetIsWaitedFor(t *testing.T) {
 			clienttest.Refuse(w, http.StatusTooManyRequests, "budget_exceeded", "it is spent")
 			return true
 		}
-		c := connected(t, api)
+		c := newClient(t, api)
 		if _, err := c.Acquire(t.Context(), client.Request{Wait: 5 * time.Second}); !errors.Is(err, client.ErrBudget) {
 			t.Errorf("a wait that is too short: %v", err)
 		}
-		closed(t, must(c.Acquire(t.Context(), client.Request{Wait: 20 * time.Second}))(t))
+		mustClose(t, must(c.Acquire(t.Context(), client.Request{Wait: 20 * time.Second}))(t))
 		if time.Now().Before(until) {
 			t.Error("it was granted too soon")
 		}
@@ -66,7 +66,7 @@ func TestABudgetIsWaitedFor(t *testing.T) {
 func TestWhoStopsAskingHasNoLease(t *testing.T) {
 	bubble(t, "a waiting request is canceled immediately", func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
-		c := connected(t, api)
+		c := newClient(t, api)
 		first := must(c.Acquire(t.Context(), client.Request{}))(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(10*time.Second, cancel)
@@ -76,7 +76,7 @@ func TestWhoStopsAskingHasNoLease(t *testing.T) {
 			t.Errorf("after %s: %v", time.Since(began), err)
 		}
 		synctest.Wait()
-		closed(t, first)
+		mustClose(t, first)
 		if diff := cmp.Diff([]string{}, api.Active()); diff != "" {
 			t.Errorf("active leases (-want +got):\n%s", diff)
 		}
@@ -91,7 +91,7 @@ func TestWhoStopsAskingHasNoLease(t *testing.T) {
 			}
 			return false
 		}
-		if _, err := connected(t, api).Acquire(ctx, client.Request{Wait: time.Minute}); !errors.Is(err, context.Canceled) {
+		if _, err := newClient(t, api).Acquire(ctx, client.Request{Wait: time.Minute}); !errors.Is(err, context.Canceled) {
 			t.Errorf("error = %v", err)
 		}
 		if len(api.Asked("DELETE /v1/leases/lease-001")) != 1 {
@@ -114,7 +114,7 @@ func TestWhoStopsAskingHasNoLease(t *testing.T) {
 			_, _ = w.Write([]byte(`{"leaseID":"lease-001","ttlSeconds":60,"proxy":{}}`))
 			return true
 		}
-		if _, err := connected(t, api).Acquire(ctx, client.Request{Wait: time.Minute}); !errors.Is(err, context.Canceled) {
+		if _, err := newClient(t, api).Acquire(ctx, client.Request{Wait: time.Minute}); !errors.Is(err, context.Canceled) {
 			t.Errorf("error = %v", err)
 		}
 		if len(api.Asked("DELETE /v1/leases/lease-001")) != 1 {
@@ -125,7 +125,7 @@ func TestWhoStopsAskingHasNoLease(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
-		if _, err := connected(t, api).Acquire(ctx, client.Request{}); !errors.Is(err, context.Canceled) || len(api.Asked("")) != 0 {
+		if _, err := newClient(t, api).Acquire(ctx, client.Request{}); !errors.Is(err, context.Canceled) || len(api.Asked("")) != 0 {
 			t.Errorf("error = %v, asked %v", err, api.Asked(""))
 		}
 	})

@@ -13,8 +13,8 @@ import (
 
 // The number of a client's ended leases that still accept reports is limited.
 func TestSoakEndedLeases(t *testing.T) {
-	w := newWorld(t, candidate("a", maxLeases(1_000_000)))
-	other := w.acquire(by("other"), ttl(100*time.Millisecond))
+	w := newFixture(t, candidate("a", maxLeases(1_000_000)))
+	other := w.acquire(byClient("other"), ttl(100*time.Millisecond))
 	var early []lease.Lease
 	for n := range 10 {
 		early = append(early, w.acquire(ttl(time.Duration(n+1)*100*time.Millisecond)))
@@ -29,21 +29,21 @@ func TestSoakEndedLeases(t *testing.T) {
 			t.Errorf("renew of %s: %v, want %v", l.ID, err, want)
 		}
 	}
-	w.pass(2 * time.Second)
+	w.advance(2 * time.Second)
 	wantRenewError(early[0], lease.ErrExpired)
 	w.restart(0)
-	w.pass(10 * time.Second)
+	w.advance(10 * time.Second)
 	wantRenewError(early[0], lease.ErrUnknown)
 	wantRenewError(early[1], lease.ErrUnknown)
 	wantRenewError(early[2], lease.ErrExpired)
 	wantRenewError(other, lease.ErrExpired)
-	w.same("inconsistencies", []string(nil), w.Inconsistencies())
-	w.same("kept", 100_001, len(w.journal.of('l')))
+	w.assertEqual("inconsistencies", []string(nil), w.Inconsistencies())
+	w.assertEqual("kept", 100_001, len(w.journal.recordsOf('l')))
 }
 
 // The number of leases stored under one client's idempotency keys is limited.
 func TestSoakTooManyKeys(t *testing.T) {
-	w := newWorld(t, candidate("a", maxLeases(1_000_000)))
+	w := newFixture(t, candidate("a", maxLeases(1_000_000)))
 	for n := range 999 {
 		w.grant(keyed(fmt.Sprint(n), "body"), count(100, 0))
 	}
@@ -51,10 +51,10 @@ func TestSoakTooManyKeys(t *testing.T) {
 	w.refusedWith(lease.ErrTooManyKeys, keyed("too many", "body"), count(100, 1))
 	w.grant(keyed("others", "body"), count(99, 0))
 	w.refusedWith(lease.ErrTooManyKeys, keyed("one more", "body"))
-	w.same("a known one", true, w.grant(keyed("7", "body"), count(100, 0)).Repeated)
-	w.grant(keyed("one more", "body"), by("other"))
+	w.assertEqual("a known one", true, w.grant(keyed("7", "body"), count(100, 0)).Repeated)
+	w.grant(keyed("one more", "body"), byClient("other"))
 	w.grant()
 	w.restart(0)
 	w.refusedWith(lease.ErrTooManyKeys, keyed("one more", "body"))
-	w.same("inconsistencies", []string(nil), w.Inconsistencies())
+	w.assertEqual("inconsistencies", []string(nil), w.Inconsistencies())
 }

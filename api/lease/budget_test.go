@@ -12,81 +12,82 @@ func perMinute(n float64) []lease.Budget {
 	return []lease.Budget{{Target: "shop", PerProxyPerMinute: n}}
 }
 
-// spent fails the test unless the budget of shop is exhausted for d.
-func (w *world) spent(d time.Duration, edit ...func(*lease.Request)) {
+// assertBudgetExhausted fails the test unless a request for the target "shop" gets a BudgetError with a
+// RetryAfter of d.
+func (w *fixture) assertBudgetExhausted(d time.Duration, edit ...func(*lease.Request)) {
 	w.t.Helper()
 	err := refusal[*lease.BudgetError](w, append([]func(*lease.Request){target("shop")}, edit...)...)
-	w.same("refusal", lease.BudgetError{Target: "shop", RetryAfter: d}, *err)
+	w.assertEqual("refusal", lease.BudgetError{Target: "shop", RetryAfter: d}, *err)
 }
 
 func TestBudget(t *testing.T) {
-	newWithBudget := func(t *testing.T, n float64, fleet ...lease.Candidate) *world {
-		w := newWorld(t, fleet...)
+	newWithBudget := func(t *testing.T, n float64, fleet ...lease.Candidate) *fixture {
+		w := newFixture(t, fleet...)
 		w.SetBudgets(perMinute(n))
 		return w
 	}
 	t.Run("limits the grants per minute and usable proxy", func(t *testing.T) {
 		w := newWithBudget(t, 2, candidate("a"), candidate("b"), candidate("c", unhealthy), candidate("d", draining))
-		w.pass(500 * time.Millisecond)
+		w.advance(500 * time.Millisecond)
 		for range 4 {
 			w.release(w.acquire(target("shop")).ID)
 		}
-		w.spent(60500 * time.Millisecond) // until the bucket of the first grant has left the window
+		w.assertBudgetExhausted(60500 * time.Millisecond) // until the bucket of the first grant has left the window
 		w.acquire(target("other"))
-		w.pass(60 * time.Second)
-		w.spent(time.Second) // half a second, raised to the minimum of one
-		w.pass(500 * time.Millisecond)
+		w.advance(60 * time.Second)
+		w.assertBudgetExhausted(time.Second) // half a second, raised to the minimum of one
+		w.advance(500 * time.Millisecond)
 		w.acquire(target("shop"))
 	})
 	t.Run("shrinks when a proxy is banned", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"), candidate("b"))
-		w.banned(w.acquire(target("shop")))
+		w.reportBan(w.acquire(target("shop")))
 		w.acquire(target("shop"))
 		w.acquire(target("shop"))
-		w.spent(61 * time.Second)
+		w.assertBudgetExhausted(61 * time.Second)
 	})
 	t.Run("yields to NoMatchError if no proxy is usable", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"))
-		w.banned(w.acquire(target("shop")))
-		w.same("refusal", lease.NoMatchError{Considered: 1, InCooldown: 1, RetryAfter: 10 * time.Minute}, w.refused(target("shop")))
+		w.reportBan(w.acquire(target("shop")))
+		w.assertEqual("refusal", lease.NoMatchError{Considered: 1, InCooldown: 1, RetryAfter: 10 * time.Minute}, w.refused(target("shop")))
 	})
 	t.Run("below one per minute spaces the grants out", func(t *testing.T) {
 		w := newWithBudget(t, 0.25, candidate("a"), candidate("b"))
 		w.acquire(target("shop"))
-		w.spent(2 * time.Minute)
-		w.pass(119 * time.Second)
-		w.spent(time.Second)
-		w.pass(time.Second)
+		w.assertBudgetExhausted(2 * time.Minute)
+		w.advance(119 * time.Second)
+		w.assertBudgetExhausted(time.Second)
+		w.advance(time.Second)
 		w.acquire(target("shop"))
 
 		w = newWithBudget(t, 1.0/(24*60), candidate("a"))
 		w.acquire(target("shop"))
-		w.spent(24 * time.Hour)
+		w.assertBudgetExhausted(24 * time.Hour)
 	})
 	t.Run("is rounded down", func(t *testing.T) {
 		w := newWithBudget(t, 1.5, candidate("a"))
 		w.acquire(target("shop"))
-		w.spent(61 * time.Second)
+		w.assertBudgetExhausted(61 * time.Second)
 	})
 	t.Run("of zero grants nothing", func(t *testing.T) {
-		newWithBudget(t, 0, candidate("a")).spent(time.Minute)
+		newWithBudget(t, 0, candidate("a")).assertBudgetExhausted(time.Minute)
 	})
 	t.Run("limits a batch, down to AtLeast", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"))
-		w.spent(time.Minute, count(4, 0))
-		w.same("granted", 3, len(w.grant(target("shop"), count(4, 2)).Leases))
-		w.spent(61*time.Second, count(4, 1))
+		w.assertBudgetExhausted(time.Minute, count(4, 0))
+		w.assertEqual("granted", 3, len(w.grant(target("shop"), count(4, 2)).Leases))
+		w.assertBudgetExhausted(61*time.Second, count(4, 1))
 	})
 	t.Run("reports when enough of it is available again", func(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"))
 		for range 3 {
 			w.acquire(target("shop"))
-			w.pass(10 * time.Second)
+			w.advance(10 * time.Second)
 		}
-		w.spent(31 * time.Second)
-		w.spent(41*time.Second, count(2, 0))
+		w.assertBudgetExhausted(31 * time.Second)
+		w.assertBudgetExhausted(41*time.Second, count(2, 0))
 		w.SetBudgets(perMinute(2))
-		w.spent(41 * time.Second)
+		w.assertBudgetExhausted(41 * time.Second)
 	})
 	t.Run("refuses a waiting request once exhausted", func(t *testing.T) {
 		w := newWithBudget(t, 2, candidate("a", maxLeases(2)))
@@ -96,7 +97,7 @@ func TestBudget(t *testing.T) {
 		w.release(l.ID)
 		w.release(first.granted().Leases[0].ID)
 		w.release(second.granted().Leases[0].ID)
-		third.end()
+		third.awaitResult()
 		var spent *lease.BudgetError
 		if !asError(third.err, &spent) {
 			t.Errorf("error %v", third.err)
@@ -107,7 +108,7 @@ func TestBudget(t *testing.T) {
 		w := newWithBudget(t, 3, candidate("a"))
 		w.acquire(target("shop"))
 		w.SetBudgets(perMinute(1))
-		w.spent(61 * time.Second)
+		w.assertBudgetExhausted(61 * time.Second)
 		w.SetBudgets(nil)
 		w.acquire(target("shop"))
 		w.SetBudgets(perMinute(1))
@@ -119,19 +120,19 @@ func TestBudget(t *testing.T) {
 		w.restart(time.Hour)
 		w.acquire(target("shop"))
 		w.SetBudgets(perMinute(2))
-		w.spent(61 * time.Second)
+		w.assertBudgetExhausted(61 * time.Second)
 	})
 }
 
 // The test requests leases at random intervals and checks every one-minute window.
 func TestBudgetHoldsInEachMinute(t *testing.T) {
-	w := newWorld(t, candidate("a"), candidate("b"))
+	w := newFixture(t, candidate("a"), candidate("b"))
 	w.SetBudgets(perMinute(2.6))
 	const limit = 5
 	r := rand.New(rand.NewPCG(1, 1)) // #nosec G404 -- a test that can be repeated
 	var granted []time.Time
 	for range 3000 {
-		w.pass(time.Duration(r.IntN(3000)) * time.Millisecond)
+		w.advance(time.Duration(r.IntN(3000)) * time.Millisecond)
 		if r.IntN(500) == 0 {
 			w.restart(0)
 			w.SetBudgets(perMinute(2.6))

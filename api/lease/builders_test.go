@@ -15,8 +15,10 @@ func request(edit ...func(*lease.Request)) lease.Request {
 	return r
 }
 
-func target(t string) func(*lease.Request)         { return func(r *lease.Request) { r.Target = t } }
-func by(client string) func(*lease.Request)        { return func(r *lease.Request) { r.Client = client } }
+func target(t string) func(*lease.Request) { return func(r *lease.Request) { r.Target = t } }
+func byClient(client string) func(*lease.Request) {
+	return func(r *lease.Request) { r.Client = client }
+}
 func session(name string) func(*lease.Request)     { return func(r *lease.Request) { r.Session = name } }
 func waiting(d time.Duration) func(*lease.Request) { return func(r *lease.Request) { r.Wait = d } }
 func priority(n int) func(*lease.Request)          { return func(r *lease.Request) { r.Priority = n } }
@@ -33,8 +35,8 @@ func keyed(key, fingerprint string) func(*lease.Request) {
 	return func(r *lease.Request) { r.Key, r.Fingerprint = key, fingerprint }
 }
 
-// keysOf returns the names of the granted proxies.
-func keysOf(g lease.Grant) []string {
+// proxyNames returns the names of the granted proxies, without the namespace.
+func proxyNames(g lease.Grant) []string {
 	var names []string
 	for _, l := range g.Leases {
 		names = append(names, l.Proxy.Key[len("crawl/"):])

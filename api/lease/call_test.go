@@ -11,7 +11,7 @@ import (
 
 // call is an Acquire running in the background.
 type call struct {
-	w      *world
+	w      *fixture
 	cancel context.CancelFunc
 	done   chan struct{}
 	grant  lease.Grant
@@ -19,14 +19,14 @@ type call struct {
 }
 
 // wait starts a request that must wait, and returns once it is queued.
-func (w *world) wait(edit ...func(*lease.Request)) *call {
+func (w *fixture) wait(edit ...func(*lease.Request)) *call {
 	w.t.Helper()
 	_, before := w.Totals()
 	c := w.start(append([]func(*lease.Request){waiting(time.Minute)}, edit...)...)
 	eventually.Until(w.t, "the request waits", func() bool {
 		select {
 		case <-c.done:
-			w.t.Fatalf("the request was not queued: granted %v, error %v", keysOf(c.grant), c.err)
+			w.t.Fatalf("the request was not queued: granted %v, error %v", proxyNames(c.grant), c.err)
 		default:
 		}
 		_, now := w.Totals()
@@ -35,7 +35,7 @@ func (w *world) wait(edit ...func(*lease.Request)) *call {
 	return c
 }
 
-func (w *world) start(edit ...func(*lease.Request)) *call {
+func (w *fixture) start(edit ...func(*lease.Request)) *call {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	c := &call{w: w, cancel: cancel, done: make(chan struct{})}
 	e, req := w.Engine, request(edit...)
@@ -47,7 +47,7 @@ func (w *world) start(edit ...func(*lease.Request)) *call {
 	return c
 }
 
-func (c *call) end() {
+func (c *call) awaitResult() {
 	c.w.t.Helper()
 	eventually.Until(c.w.t, "the request has its answer", func() bool {
 		select {
@@ -62,7 +62,7 @@ func (c *call) end() {
 // granted waits for the grant, and fails the test if the request is refused.
 func (c *call) granted() lease.Grant {
 	c.w.t.Helper()
-	c.end()
+	c.awaitResult()
 	if c.err != nil {
 		c.w.t.Fatalf("the waiting request was refused: %v", c.err)
 	}
@@ -71,18 +71,18 @@ func (c *call) granted() lease.Grant {
 
 func (c *call) refused(want error) {
 	c.w.t.Helper()
-	c.end()
+	c.awaitResult()
 	if !errors.Is(c.err, want) {
-		c.w.t.Fatalf("granted %v, error %v; want %v", keysOf(c.grant), c.err, want)
+		c.w.t.Fatalf("granted %v, error %v; want %v", proxyNames(c.grant), c.err, want)
 	}
 }
 
-// waits fails the test if the request has already returned.
-func (c *call) waits() {
+// assertWaiting fails the test if the request has already returned.
+func (c *call) assertWaiting() {
 	c.w.t.Helper()
 	select {
 	case <-c.done:
-		c.w.t.Fatalf("the request has returned: granted %v, error %v", keysOf(c.grant), c.err)
+		c.w.t.Fatalf("the request has returned: granted %v, error %v", proxyNames(c.grant), c.err)
 	default:
 	}
 }

@@ -14,7 +14,7 @@ func numbered(n int) func(*lease.Request) {
 }
 
 // startMany queues n requests, each with a different selector that matches nothing.
-func (w *world) startMany(n int) (last *call) {
+func (w *fixture) startMany(n int) (last *call) {
 	w.t.Helper()
 	for i := range n {
 		last = w.start(numbered(i), waiting(time.Minute))
@@ -32,7 +32,7 @@ func TestManySelectors(t *testing.T) {
 		for n := range 140 {
 			fleet = append(fleet, candidate(fmt.Sprint("p", n), maxLeases(1)))
 		}
-		w := newWorld(t, fleet...)
+		w := newFixture(t, fleet...)
 		w.startMany(260)
 		for _, c := range fleet {
 			_, err := w.Rest(t.Context(), c.UID, "shop", time.Hour)
@@ -40,13 +40,13 @@ func TestManySelectors(t *testing.T) {
 		}
 		single := w.wait(inRegion("eu"), target("shop"))
 		batch := w.wait(inRegion("eu"), target("shop"), count(2, 0))
-		w.same("inconsistencies", []string(nil), w.Inconsistencies())
+		w.assertEqual("inconsistencies", []string(nil), w.Inconsistencies())
 		shop := "shop"
 		for _, c := range fleet[:3] {
 			w.must(w.Clear(t.Context(), c.UID, &shop))
 		}
 		single.granted()
-		w.same("granted", 2, len(batch.granted().Leases))
+		w.assertEqual("granted", 2, len(batch.granted().Leases))
 		for uid, n := range w.Loads() {
 			if n > 1 {
 				t.Errorf("%s has %d leases of 1", uid, n)
@@ -54,23 +54,23 @@ func TestManySelectors(t *testing.T) {
 		}
 	})
 	t.Run("at most 1,024 may have waiters", func(t *testing.T) {
-		w := newWorld(t, candidate("a", maxLeases(1)))
+		w := newFixture(t, candidate("a", maxLeases(1)))
 		last := w.startMany(1024)
 		want := lease.QuotaError{What: "selectors with waiting requests", Limit: 1024, Shared: true}
-		w.same("refusal", want, *refusal[*lease.QuotaError](w, numbered(1024), waiting(time.Minute)))
+		w.assertEqual("refusal", want, *refusal[*lease.QuotaError](w, numbered(1024), waiting(time.Minute)))
 		w.refused(numbered(1024)) // the limit applies only to requests that wait
 		w.wait(numbered(1000))
 		held := w.acquire(session("s"), ttl(time.Hour))
 		bound := w.wait(session("s"))
 		w.Put(candidate("a", unhealthy)) // the session must move, but no further class may have waiters
-		bound.end()
+		bound.awaitResult()
 		if got := (*lease.QuotaError)(nil); !asError(bound.err, &got) || !got.Shared {
 			t.Errorf("a session that had to move: %v", bound.err)
 		}
 		w.release(held.ID)
-		w.same("inconsistencies", []string(nil), w.Inconsistencies())
+		w.assertEqual("inconsistencies", []string(nil), w.Inconsistencies())
 		last.cancel()
-		last.end()
+		last.awaitResult()
 		w.wait(numbered(1024))
 	})
 }
@@ -83,28 +83,28 @@ func TestAttributesChange(t *testing.T) {
 		return func(r *lease.Request) { r.Selector = map[string]string{"kind": kind} }
 	}
 	t.Run("a waiting session request that no longer matches is refused and blocks no other", func(t *testing.T) {
-		w := newWorld(t, candidate("a", maxLeases(1), attributes("eu", "home")))
+		w := newFixture(t, candidate("a", maxLeases(1), attributes("eu", "home")))
 		held := w.acquire(session("s"), ttl(time.Hour))
 		first, second := w.wait(session("s"), inRegion("eu")), w.wait(session("s"), ofKind("home"))
 		w.Put(candidate("a", maxLeases(1), attributes("us", "home")))
-		first.end()
+		first.awaitResult()
 		none := (*lease.NoMatchError)(nil)
 		if !asError(first.err, &none) {
 			t.Fatalf("error %v", first.err)
 		}
-		w.same("refusal", lease.NoMatchError{SessionProxy: "crawl/a"}, *none)
-		second.waits()
+		w.assertEqual("refusal", lease.NoMatchError{SessionProxy: "crawl/a"}, *none)
+		second.assertWaiting()
 		w.release(held.ID)
 		second.granted()
 	})
 	t.Run("a batch releases a slot that no longer matches", func(t *testing.T) {
-		w := newWorld(t, candidate("a", maxLeases(1)))
+		w := newFixture(t, candidate("a", maxLeases(1)))
 		batch := w.wait(inRegion("eu"), count(2, 0))
 		w.Put(candidate("a", maxLeases(1), region("us")))
 		w.Put(candidate("b", maxLeases(1)))
-		batch.waits()
+		batch.assertWaiting()
 		w.acquire(inRegion("us"))
 		w.Put(candidate("c", maxLeases(1)))
-		w.same("granted", []string{"b", "c"}, keysOf(batch.granted()))
+		w.assertEqual("granted", []string{"b", "c"}, proxyNames(batch.granted()))
 	})
 }

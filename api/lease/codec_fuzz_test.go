@@ -32,11 +32,11 @@ func samples() []Change {
 		id: "l", client: "c", target: "shop", session: "s", key: "k", trial: true, proxy: p.currentSnapshot(), ttl: time.Minute,
 		granted: 1, expires: time.Minute, reported: []string{"api"}, alarm: alarm{at: time.Minute},
 	}
-	over := *r
-	over.id, over.ended = "over", ErrProxyGone
+	ended := *r
+	ended.id, ended.ended = "over", ErrProxyGone
 	b := &budget{second: 3, last: 3 * time.Second}
 	return []Change{
-		r.change(), over.change(), p.bansChange(),
+		r.change(), ended.change(), p.bansChange(),
 		(&session{id: sessionID{"c", "s"}, proxy: p.currentSnapshot()}).change(),
 		(&cooldown{proxy: p, target: "shop", result: ResultBanned, until: time.Hour, strikes: 2, trial: "l"}).change(),
 		(&keyedGrant{client: "c", key: "k", fingerprint: "f", records: []*record{r}}).change(),

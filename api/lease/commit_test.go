@@ -14,47 +14,47 @@ import (
 
 // With commits blocked, every operation that observed uncommitted state must wait.
 func TestNothingIsToldBeforeItIsKept(t *testing.T) {
-	asks := map[string]func(w *world, held lease.Lease) error{
-		"acquire": func(w *world, _ lease.Lease) error { return acquireOnly(w) },
-		"a refusal": func(w *world, _ lease.Lease) error {
+	operations := map[string]func(w *fixture, held lease.Lease) error{
+		"acquire": func(w *fixture, _ lease.Lease) error { return acquireOnly(w) },
+		"a refusal": func(w *fixture, _ lease.Lease) error {
 			var none *lease.NoMatchError
 			if err := acquireOnly(w, exclusive); !errors.As(err, &none) {
 				return fmt.Errorf("no refusal: %w", err)
 			}
 			return nil
 		},
-		"release": func(w *world, held lease.Lease) error { return w.Release(context.Background(), held.ID, anyClient) },
-		"a release of an unknown lease": func(w *world, _ lease.Lease) error {
+		"release": func(w *fixture, held lease.Lease) error { return w.Release(context.Background(), held.ID, anyClient) },
+		"a release of an unknown lease": func(w *fixture, _ lease.Lease) error {
 			return w.Release(context.Background(), "no-such-lease", anyClient)
 		},
-		"renew": func(w *world, held lease.Lease) error { _, err := w.renew(held, 0); return err },
-		"report": func(w *world, held lease.Lease) error {
+		"renew": func(w *fixture, held lease.Lease) error { _, err := w.renew(held, 0); return err },
+		"report": func(w *fixture, held lease.Lease) error {
 			return w.Report(context.Background(), held.ID, anyClient, lease.Report{Result: lease.ResultOK})
 		},
-		"rest": func(w *world, _ lease.Lease) error {
+		"rest": func(w *fixture, _ lease.Lease) error {
 			_, err := w.Rest(context.Background(), "uid-a", "", time.Minute)
 			return err
 		},
-		"clear":  func(w *world, _ lease.Lease) error { return w.Clear(context.Background(), "uid-a", nil) },
-		"list":   func(w *world, _ lease.Lease) error { _, err := w.List(context.Background(), anyClient); return err },
-		"facts":  func(w *world, _ lease.Lease) error { _, err := w.Facts(context.Background(), "uid-a"); return err },
-		"counts": func(w *world, _ lease.Lease) error { _, err := w.Counts(context.Background()); return err },
-		"a renewal of an unknown lease": func(w *world, _ lease.Lease) error {
+		"clear":  func(w *fixture, _ lease.Lease) error { return w.Clear(context.Background(), "uid-a", nil) },
+		"list":   func(w *fixture, _ lease.Lease) error { _, err := w.List(context.Background(), anyClient); return err },
+		"facts":  func(w *fixture, _ lease.Lease) error { _, err := w.Facts(context.Background(), "uid-a"); return err },
+		"counts": func(w *fixture, _ lease.Lease) error { _, err := w.Counts(context.Background()); return err },
+		"a renewal of an unknown lease": func(w *fixture, _ lease.Lease) error {
 			if _, err := w.renew(lease.Lease{ID: "x"}, 0); !errors.Is(err, lease.ErrUnknown) {
 				return err
 			}
 			return nil
 		},
 	}
-	for name, ask := range asks {
+	for name, operation := range operations {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, candidate("a"))
+			w := newFixture(t, candidate("a"))
 			held := w.acquire()
 			unblock := w.journal.block()
 			inFlight := w.start(target("under way"))
 			eventually.Until(t, "a commit is pending", func() bool { n, _ := w.Totals(); return n == 2 })
 			result := make(chan error, 1)
-			go func() { result <- ask(w, held) }()
+			go func() { result <- operation(w, held) }()
 			assertBlocked(t, result)
 			unblock()
 			if err := <-result; err != nil {
@@ -63,14 +63,14 @@ func TestNothingIsToldBeforeItIsKept(t *testing.T) {
 			inFlight.granted()
 		})
 		t.Run(name+" fails when the commit fails", func(t *testing.T) {
-			w := newWorld(t, candidate("a"))
+			w := newFixture(t, candidate("a"))
 			held := w.acquire()
 			unblock := w.journal.block()
 			inFlight := w.start(target("under way"))
 			eventually.Until(t, "a commit is pending", func() bool { n, _ := w.Totals(); return n == 2 })
 			result := make(chan error, 1)
-			go func() { result <- ask(w, held) }()
-			w.journal.failing(errDisk, false)
+			go func() { result <- operation(w, held) }()
+			w.journal.failCommits(errDisk, false)
 			unblock()
 			if err := <-result; !errors.Is(err, lease.ErrUnavailable) {
 				t.Errorf("error %v", err)
@@ -78,17 +78,17 @@ func TestNothingIsToldBeforeItIsKept(t *testing.T) {
 			inFlight.refused(lease.ErrUnavailable)
 		})
 		t.Run(name+" fails when the journal was taken over", func(t *testing.T) {
-			w := newWorld(t, candidate("a"))
+			w := newFixture(t, candidate("a"))
 			held := w.acquire()
-			w.journal.take()
-			if err := ask(w, held); !errors.Is(err, lease.ErrUnavailable) {
+			w.journal.takeOver()
+			if err := operation(w, held); !errors.Is(err, lease.ErrUnavailable) {
 				t.Errorf("error %v", err)
 			}
 		})
 	}
 }
 
-func acquireOnly(w *world, edit ...func(*lease.Request)) error {
+func acquireOnly(w *fixture, edit ...func(*lease.Request)) error {
 	_, err := w.Acquire(context.Background(), request(edit...))
 	return err
 }
@@ -105,10 +105,10 @@ func assertBlocked(t *testing.T, result chan error) {
 
 func TestFailedCommit(t *testing.T) {
 	t.Run("stops the engine and fails pending requests", func(t *testing.T) {
-		w := newWorld(t, candidate("a", maxLeases(1)))
+		w := newFixture(t, candidate("a", maxLeases(1)))
 		kept := w.acquire()
 		waiter := w.wait()
-		w.journal.failing(errDisk, false)
+		w.journal.failCommits(errDisk, false)
 		if err := w.Release(t.Context(), kept.ID, anyClient); !errors.Is(err, lease.ErrUnavailable) || !errors.Is(err, errDisk) {
 			t.Errorf("release: %v", err)
 		}
@@ -119,33 +119,34 @@ func TestFailedCommit(t *testing.T) {
 		}
 		w.refusedWith(lease.ErrUnavailable)
 		w.restart(0)
-		w.same("list", []string{kept.ID}, idsOf(w.list()))
+		w.assertEqual("list", []string{kept.ID}, idsOf(w.list()))
 		w.refused()
 	})
 	t.Run("loses no acknowledged lease, and grants nothing twice", func(t *testing.T) {
 		for _, inDoubt := range []bool{false, true} {
-			w := newWorld(t, candidate("a", maxLeases(60)))
-			acked := w.storm(errDisk, inDoubt)
+			w := newFixture(t, candidate("a", maxLeases(60)))
+			acked := w.acquireUntilFailure(errDisk, inDoubt)
 			w.restart(0)
 			now := map[string]bool{}
 			for _, l := range w.list() {
 				now[l.ID] = true
 			}
 			for _, l := range acked {
-				if !now[l.ID] && (!inDoubt || l.ID != "lease-1") { // storm released lease-1, and that commit may have been applied
+				if !now[l.ID] && (!inDoubt || l.ID != "lease-1") { // lease-1 was released, and that commit may have been applied
 					t.Errorf("in doubt %v: %s was acknowledged and is lost", inDoubt, l.ID)
 				}
 			}
 			if !inDoubt && len(now) != len(acked) {
 				t.Errorf("in doubt %v: %d leases are stored, %d were acknowledged", inDoubt, len(now), len(acked))
 			}
-			w.same("inconsistencies", []string(nil), w.Inconsistencies())
+			w.assertEqual("inconsistencies", []string(nil), w.Inconsistencies())
 		}
 	})
 }
 
-// storm runs many concurrent requests, makes the journal fail partway, and returns the acknowledged leases.
-func (w *world) storm(fail error, inDoubt bool) []lease.Lease {
+// acquireUntilFailure runs many concurrent requests, makes the journal fail partway, and returns the
+// acknowledged leases.
+func (w *fixture) acquireUntilFailure(fail error, inDoubt bool) []lease.Lease {
 	var mu sync.Mutex
 	var acked []lease.Lease
 	var all sync.WaitGroup
@@ -158,7 +159,7 @@ func (w *world) storm(fail error, inDoubt bool) []lease.Lease {
 				acked = append(acked, g.Leases...)
 			}
 			if len(acked) == 20 {
-				w.journal.failing(fail, inDoubt)
+				w.journal.failCommits(fail, inDoubt)
 			}
 		})
 	}
@@ -175,11 +176,11 @@ func (w *world) storm(fail error, inDoubt bool) []lease.Lease {
 }
 
 func TestTakenOver(t *testing.T) {
-	w := newWorld(t, candidate("a", maxLeases(1)))
+	w := newFixture(t, candidate("a", maxLeases(1)))
 	w.acquire()
 	waiter := w.wait()
-	w.journal.take()
-	w.pass(time.Second) // Held is checked once a second
+	w.journal.takeOver()
+	w.advance(time.Second) // Held is checked once a second
 	waiter.refused(lease.ErrUnavailable)
 	<-w.Done()
 	if err := w.Err(); !errors.Is(err, errTaken) {
@@ -188,7 +189,7 @@ func TestTakenOver(t *testing.T) {
 }
 
 func TestClose(t *testing.T) {
-	w := newWorld(t, candidate("a"))
+	w := newFixture(t, candidate("a"))
 	unblock := w.journal.block()
 	inFlight := w.start()
 	eventually.Until(t, "a commit is pending", func() bool { n, _ := w.Totals(); return n == 1 })
@@ -202,7 +203,7 @@ func TestClose(t *testing.T) {
 		t.Errorf("the engine ended with %v", err)
 	}
 	w.restart(0)
-	w.same("list", []string{l.ID}, idsOf(w.list()))
+	w.assertEqual("list", []string{l.ID}, idsOf(w.list()))
 }
 
 func TestOpen(t *testing.T) {
@@ -212,7 +213,7 @@ func TestOpen(t *testing.T) {
 		"that is truncated":  {Kind: 'c', Key: "k", Value: []byte{2, 1}},
 	} {
 		t.Run("refuses a change "+name, func(t *testing.T) {
-			m := newMemory(map[memoryKey]lease.Change{{c.Kind, c.Key}: c})
+			m := newMemoryJournal(map[memoryKey]lease.Change{{c.Kind, c.Key}: c})
 			_, err := lease.Open(t.Context(), m, lease.Options{})
 			if err == nil {
 				t.Fatal("it opened")

@@ -31,12 +31,12 @@ func (c *checker) key(what string, k *keyedGrant) {
 	if k.waiting > 0 {
 		return
 	}
-	over := true
+	allEnded := true
 	for _, r := range k.records {
-		over = over && (r.ended != nil || c.Engine.leases[r.id] != r)
+		allEnded = allEnded && (r.ended != nil || c.Engine.leases[r.id] != r)
 	}
 	switch {
-	case over:
+	case allEnded:
 		c.wantAlarm("key "+what, &k.alarm, k.forgetAt)
 	case k.alarm.index > 0 || k.forgetAt > 0:
 		c.errorf("key %s expires before its leases", what)
@@ -44,13 +44,13 @@ func (c *checker) key(what string, k *keyedGrant) {
 }
 
 func (c *checker) clients() {
-	type sums struct{ active, claimed, waiting, sessions, kept, ended int }
+	type sums struct{ active, claimed, waiting, sessions, keyedLeases, ended int }
 	want, got := map[string]sums{}, map[string]sums{}
 	for name, cl := range c.Engine.clients {
 		got[name] = sums{cl.active, cl.claimed, cl.waiting, cl.sessions, cl.keyedLeases, cl.ended.Len()}
 		var s sums
 		for _, k := range cl.keys {
-			s.kept += len(k.records) + k.waiting
+			s.keyedLeases += len(k.records) + k.waiting
 		}
 		want[name] = s
 	}

@@ -225,7 +225,7 @@ func (c *checker) picks(cl *class, free []slot, target string) {
 }
 
 func (c *checker) alarmsComplete() {
-	c.wantAlarms++ // the timeSaver's
+	c.wantAlarms++ // for Engine.timeSaver
 	for _, client := range c.Engine.clients {
 		c.wantAlarms += len(client.sidelined)
 	}

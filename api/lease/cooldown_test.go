@@ -10,11 +10,11 @@ import (
 )
 
 // assertCooldown fails the test unless the only proxy of w is unavailable for a target for exactly d.
-func assertCooldown(w *world, d time.Duration, name string) {
+func assertCooldown(w *fixture, d time.Duration, name string) {
 	w.t.Helper()
-	w.pass(d - time.Nanosecond)
+	w.advance(d - time.Nanosecond)
 	w.refused(target(name))
-	w.pass(time.Nanosecond)
+	w.advance(time.Nanosecond)
 	w.release(w.acquire(target(name)).ID)
 }
 
@@ -23,78 +23,78 @@ func TestRateLimit(t *testing.T) {
 		return lease.Report{Result: lease.ResultRateLimited, RetryAfter: retry}
 	}
 	t.Run("lasts 30 seconds, or as long as the target says", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		l := w.acquire(target("shop"), ttl(time.Hour))
 		w.report(l, limited(0))
 		want := []lease.Cooldown{{Target: "shop", Result: lease.ResultRateLimited, Until: start.Add(30 * time.Second)}}
-		w.same("cooldowns", want, w.facts("a").Cooldowns)
+		w.assertEqual("cooldowns", want, w.facts("a").Cooldowns)
 		assertCooldown(w, 30*time.Second, "shop")
 		w.report(l, limited(7*time.Second))
 		assertCooldown(w, 7*time.Second, "shop")
-		w.same("cooldowns", 0, len(w.facts("a").Cooldowns))
+		w.assertEqual("cooldowns", 0, len(w.facts("a").Cooldowns))
 	})
 	t.Run("that is shorter does not end a longer one", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		l := w.acquire(target("shop"))
 		w.report(l, limited(50*time.Second))
 		w.report(l, limited(time.Second))
 		assertCooldown(w, 50*time.Second, "shop")
 	})
 	t.Run("needs no trial", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		w.report(w.acquire(target("shop")), limited(0))
-		w.pass(30 * time.Second)
+		w.advance(30 * time.Second)
 		for _, l := range w.grant(target("shop"), count(2, 0)).Leases {
-			w.same("trial", false, l.Trial)
+			w.assertEqual("trial", false, l.Trial)
 		}
 	})
 	t.Run("of a banned proxy keeps its strikes", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		l := w.acquire(target("shop"))
-		w.banned(l)
+		w.reportBan(l)
 		w.report(l, limited(time.Hour))
 		want := []lease.Cooldown{{Target: "shop", Result: lease.ResultBanned, Until: start.Add(time.Hour), Strikes: 1}}
-		w.same("cooldowns", want, w.facts("a").Cooldowns)
+		w.assertEqual("cooldowns", want, w.facts("a").Cooldowns)
 	})
 }
 
 func TestBan(t *testing.T) {
 	t.Run("lasts ten minutes, twice as long each time, a day at most", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		want := 10 * time.Minute
 		for strike := 1; strike <= 10; strike++ {
 			l := w.acquire(target("shop"))
-			w.banned(l)
+			w.reportBan(l)
 			w.release(l.ID)
-			w.same("strikes", strike, w.facts("a").Cooldowns[0].Strikes)
+			w.assertEqual("strikes", strike, w.facts("a").Cooldowns[0].Strikes)
 			assertCooldown(w, want, "shop")
 			want = min(2*want, 24*time.Hour)
 		}
 	})
 	t.Run("has a jitter of up to 20 percent", func(t *testing.T) {
 		for jitter, want := range map[float64]time.Duration{-1: 4 * time.Minute, 0.5: 5*time.Minute + 30*time.Second} {
-			w := newWorldWith(t, lease.Options{Jitter: func() float64 { return jitter }, Ban: 5 * time.Minute}, candidate("a"))
-			w.banned(w.acquire(target("shop")))
+			w := newFixtureWith(t, lease.Options{Jitter: func() float64 { return jitter }, Ban: 5 * time.Minute}, candidate("a"))
+			w.reportBan(w.acquire(target("shop")))
 			assertCooldown(w, want, "shop")
 		}
 	})
 	t.Run("is not extended by reports from earlier leases", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		early := w.grant(target("shop"), count(3, 0), ttl(time.Hour)).Leases
 		for _, l := range early[:2] {
-			w.banned(l)
-			w.pass(time.Minute)
+			w.reportBan(l)
+			w.advance(time.Minute)
 		}
 		assertCooldown(w, 8*time.Minute, "shop")
-		w.banned(early[2]) // a late report from before the ban
+		w.reportBan(early[2]) // a late report from before the ban
 		w.release(w.acquire(target("shop")).ID)
-		w.same("strikes", 1, w.facts("a").Cooldowns[0].Strikes)
+		w.assertEqual("strikes", 1, w.facts("a").Cooldowns[0].Strikes)
 	})
 	t.Run("follows a rate limit at once", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		l := w.acquire(target("shop"))
 		w.report(l, lease.Report{Result: lease.ResultRateLimited, RetryAfter: 2 * time.Second})
-		w.banned(l)
+		w.reportBan(l)
 		assertCooldown(w, 10*time.Minute, "shop")
 	})
 }
@@ -112,30 +112,30 @@ func TestReport(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			w := newWorld(t, candidate("a"))
+			w := newFixture(t, candidate("a"))
 			w.report(w.acquire(target(tt.leaseTarget)), lease.Report{Result: tt.result, Target: tt.report})
 			w.acquire(target(tt.allowed))
 			w.refused(target(tt.blocked))
 		})
 	}
 	t.Run("ok starts no cooldown", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		w.report(w.acquire(), lease.Report{Result: lease.ResultOK})
 		w.acquire()
 	})
 	t.Run("a late one counts for ten minutes", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		l := w.acquire(target("shop"))
-		w.pass(11*time.Minute - time.Nanosecond)
-		w.banned(l)
+		w.advance(11*time.Minute - time.Nanosecond)
+		w.reportBan(l)
 		w.refused(target("shop"))
-		w.pass(time.Nanosecond)
+		w.advance(time.Nanosecond)
 		if err := w.Report(t.Context(), l.ID, anyClient, lease.Report{Result: lease.ResultOK}); !errors.Is(err, lease.ErrUnknown) {
 			t.Errorf("report: %v", err)
 		}
 	})
 	t.Run("another client's report is rejected", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		l := w.acquire()
 		err := w.Report(t.Context(), l.ID, func(c string) bool { return c != "crawler" }, lease.Report{Result: lease.ResultBanned})
 		if !errors.Is(err, lease.ErrUnknown) {
@@ -144,7 +144,7 @@ func TestReport(t *testing.T) {
 		w.acquire()
 	})
 	t.Run("a lease may report failures for 64 targets", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		l := w.acquire()
 		for n := range 64 {
 			w.report(l, lease.Report{Result: lease.ResultBanned, Target: fmt.Sprint(n)})
@@ -161,15 +161,15 @@ func TestReport(t *testing.T) {
 }
 
 func TestOperator(t *testing.T) {
-	w := newWorld(t, candidate("a"))
+	w := newFixture(t, candidate("a"))
 	got, err := w.Rest(t.Context(), "uid-a", "shop", time.Hour)
 	w.must(err)
 	want := lease.Cooldown{Target: "shop", Result: lease.ResultRateLimited, Until: start.Add(time.Hour)}
-	w.same("cooldown", want, got)
+	w.assertEqual("cooldown", want, got)
 	_, err = w.Rest(t.Context(), "uid-a", "", 2*time.Hour)
 	w.must(err)
 	w.restart(0)
-	w.same("cooldowns", []lease.Cooldown{want, {Result: lease.ResultRateLimited, Until: start.Add(2 * time.Hour)}}, w.facts("a").Cooldowns)
+	w.assertEqual("cooldowns", []lease.Cooldown{want, {Result: lease.ResultRateLimited, Until: start.Add(2 * time.Hour)}}, w.facts("a").Cooldowns)
 	shop, other := "shop", "other"
 	w.must(w.Clear(t.Context(), "uid-a", &other))
 	w.refused(target("shop"))
@@ -180,5 +180,5 @@ func TestOperator(t *testing.T) {
 	w.must(w.Clear(t.Context(), "uid-a", nil))
 	w.acquire()
 	w.restart(0)
-	w.same("cooldowns", 0, len(w.facts("a").Cooldowns))
+	w.assertEqual("cooldowns", 0, len(w.facts("a").Cooldowns))
 }

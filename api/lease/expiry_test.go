@@ -9,15 +9,15 @@ import (
 )
 
 func TestExpiry(t *testing.T) {
-	w := newWorld(t, candidate("a", maxLeases(1)))
+	w := newFixture(t, candidate("a", maxLeases(1)))
 	l := w.acquire()
-	w.pass(time.Minute - time.Nanosecond)
+	w.advance(time.Minute - time.Nanosecond)
 	w.refused()
-	w.pass(time.Nanosecond)
+	w.advance(time.Nanosecond)
 	counts, err := w.Counts(t.Context())
 	w.must(err)
-	w.same("counts", map[string]int{}, counts)
-	w.same("list", []lease.Lease{}, w.list())
+	w.assertEqual("counts", map[string]int{}, counts)
+	w.assertEqual("list", []lease.Lease{}, w.list())
 	if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrExpired) {
 		t.Errorf("renew: %v", err)
 	}
@@ -26,17 +26,17 @@ func TestExpiry(t *testing.T) {
 		if _, err := w.renew(l, time.Hour); !errors.Is(err, lease.ErrExpired) {
 			t.Errorf("renew: %v", err)
 		}
-		w.same("active", []string{"lease-2"}, idsOf(w.list()))
+		w.assertEqual("active", []string{"lease-2"}, idsOf(w.list()))
 		w.release(l.ID)
 		w.refused()
 	})
 	t.Run("an expired lease is unknown after ten minutes", func(t *testing.T) {
 		l := w.list()[0]
-		w.pass(11*time.Minute - time.Nanosecond)
+		w.advance(11*time.Minute - time.Nanosecond)
 		if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrExpired) {
 			t.Errorf("renew: %v", err)
 		}
-		w.pass(time.Nanosecond)
+		w.advance(time.Nanosecond)
 		if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrUnknown) {
 			t.Errorf("renew: %v", err)
 		}
@@ -44,7 +44,7 @@ func TestExpiry(t *testing.T) {
 }
 
 func TestRenew(t *testing.T) {
-	w := newWorld(t, candidate("a"))
+	w := newFixture(t, candidate("a"))
 	l := w.acquire()
 	steps := []struct{ after, ttl, lasts, wantTTL time.Duration }{
 		{50 * time.Second, 0, time.Minute, time.Minute},
@@ -55,12 +55,12 @@ func TestRenew(t *testing.T) {
 		{90 * time.Second, time.Minute, time.Minute, time.Minute},
 	}
 	for _, s := range steps {
-		w.pass(s.after)
+		w.advance(s.after)
 		got, err := w.renew(l, s.ttl)
 		w.must(err)
 		want := lease.Renewal{Lease: l, Healthy: true}
 		want.Lease.ExpiresAt, want.Lease.TTL = w.clock.Now().Add(s.lasts), s.wantTTL
-		w.same("renewal by "+s.ttl.String(), want, got)
+		w.assertEqual("renewal by "+s.ttl.String(), want, got)
 	}
 	t.Run("an unhealthy proxy keeps its leases and says so", func(t *testing.T) {
 		w.Put(candidate("a", unhealthy))
@@ -85,7 +85,7 @@ func TestRenew(t *testing.T) {
 }
 
 func TestRelease(t *testing.T) {
-	w := newWorld(t, candidate("a", maxLeases(1)))
+	w := newFixture(t, candidate("a", maxLeases(1)))
 	l := w.acquire()
 	w.must(w.Release(t.Context(), l.ID, func(c string) bool { return c != "crawler" }))
 	w.refused() // another client's release has no effect
@@ -101,15 +101,15 @@ func TestRelease(t *testing.T) {
 }
 
 func TestList(t *testing.T) {
-	w := newWorld(t, candidate("a"))
-	w.same("none", []lease.Lease{}, w.list())
+	w := newFixture(t, candidate("a"))
+	w.assertEqual("none", []lease.Lease{}, w.list())
 	first := w.acquire()
-	w.pass(time.Second)
-	second := w.acquire(target("shop"), by("other"))
-	w.same("list", []lease.Lease{first, second}, w.list())
+	w.advance(time.Second)
+	second := w.acquire(target("shop"), byClient("other"))
+	w.assertEqual("list", []lease.Lease{first, second}, w.list())
 	others, err := w.List(t.Context(), func(client string) bool { return client == "other" })
 	w.must(err)
-	w.same("another's list", []lease.Lease{second}, others)
+	w.assertEqual("another's list", []lease.Lease{second}, others)
 	w.release(first.ID)
-	w.same("list", []lease.Lease{second}, w.list())
+	w.assertEqual("list", []lease.Lease{second}, w.list())
 }

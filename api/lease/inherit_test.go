@@ -14,51 +14,51 @@ func TestCooldownsAndSessionsFollowARestoredProxy(t *testing.T) {
 	}
 	inSession := func(r *lease.Request) { r.Session, r.Target = "cart", "shop.test" }
 	forBanner := func(r *lease.Request) { r.Target = "banner.test" }
-	for name, lose := range map[string]func(*world){
-		"deleted":                  func(w *world) { w.Remove("old") },
-		"journal, at once":         func(w *world) { w.crash(0); w.sync() },
-		"journal, after the grace": func(w *world) { w.crash(0); w.sync(); w.pass(time.Minute); w.list() },
+	for name, lose := range map[string]func(*fixture){
+		"deleted":                  func(w *fixture) { w.Remove("old") },
+		"journal, at once":         func(w *fixture) { w.crash(0); w.sync() },
+		"journal, after the grace": func(w *fixture) { w.crash(0); w.sync(); w.advance(time.Minute); w.list() },
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, at("a", "old", "10.0.0.1"))
+			w := newFixture(t, at("a", "old", "10.0.0.1"))
 			w.release(w.acquire(inSession).ID)
-			w.banned(w.acquire(forBanner))
+			w.reportBan(w.acquire(forBanner))
 			lose(w)
 			w.Put(at("a", "new", ""))
 			w.Put(at("a", "new", "10.0.0.1"))
 			w.Put(at("b", "other", "10.0.0.2"))
 			g := w.grant(inSession)
-			w.same("the session's proxy and move", []string{"new", ""}, []string{g.Leases[0].Proxy.UID, g.Moved})
+			w.assertEqual("the session's proxy and move", []string{"new", ""}, []string{g.Leases[0].Proxy.UID, g.Moved})
 
 			w.Remove("other")
 			w.restart(0)
-			w.same("proxies in cooldown", 1, w.refused(forBanner).InCooldown)
-			w.pass(lease.DefaultBan)
-			w.same("a trial follows", true, w.acquire(forBanner).Trial)
+			w.assertEqual("proxies in cooldown", 1, w.refused(forBanner).InCooldown)
+			w.advance(lease.DefaultBan)
+			w.assertEqual("a trial follows", true, w.acquire(forBanner).Trial)
 		})
 	}
 	t.Run("another address", func(t *testing.T) {
-		w := newWorld(t, at("a", "old", "10.0.0.1"))
-		w.banned(w.acquire(forBanner))
+		w := newFixture(t, at("a", "old", "10.0.0.1"))
+		w.reportBan(w.acquire(forBanner))
 		w.Remove("old")
 		w.Put(at("a", "new", "10.0.0.9"))
-		w.same("a trial", false, w.acquire(forBanner).Trial)
+		w.assertEqual("a trial", false, w.acquire(forBanner).Trial)
 	})
 }
 
 func TestLeasesAreRenewedAndReleasedBeforeTheFleetIsKnown(t *testing.T) {
-	w := newWorld(t, lease.Candidate{Key: "ns/a", UID: "a", Host: "10.0.0.1", MaxLeases: 2, Healthy: true})
+	w := newFixture(t, lease.Candidate{Key: "ns/a", UID: "a", Host: "10.0.0.1", MaxLeases: 2, Healthy: true})
 	held, released := w.acquire(), w.acquire()
 	w.crash(time.Hour)
 	renewal, err := w.renew(held, time.Hour)
 	w.must(err)
-	w.same("healthy", true, renewal.Healthy)
+	w.assertEqual("healthy", true, renewal.Healthy)
 	w.release(released.ID)
 	if _, err := w.Acquire(t.Context(), request()); !errors.Is(err, lease.ErrFleetUnknown) {
 		t.Errorf("acquire: %v, want ErrFleetUnknown", err)
 	}
 	w.restart(0)
-	w.pass(59 * time.Minute)
+	w.advance(59 * time.Minute)
 	if all := w.list(); len(all) != 1 || all[0].ID != held.ID {
 		t.Errorf("leases are %+v, want only %s", all, held.ID)
 	}

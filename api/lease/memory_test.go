@@ -15,8 +15,8 @@ var errDisk = errors.New("no space left on device")
 // errTaken is the error of a journal that another process has taken over.
 var errTaken = errors.New("another process leads")
 
-// memory is a lease.Journal in a map, with fault injection.
-type memory struct {
+// memoryJournal is a lease.Journal in a map, with fault injection.
+type memoryJournal struct {
 	mu      sync.Mutex
 	records map[memoryKey]lease.Change
 	commits int
@@ -34,8 +34,8 @@ type memoryKey struct {
 	key  string
 }
 
-func newMemory(records map[memoryKey]lease.Change) *memory {
-	m := &memory{records: maps.Clone(records), gate: make(chan struct{})}
+func newMemoryJournal(records map[memoryKey]lease.Change) *memoryJournal {
+	m := &memoryJournal{records: maps.Clone(records), gate: make(chan struct{})}
 	if m.records == nil {
 		m.records = map[memoryKey]lease.Change{}
 	}
@@ -44,7 +44,7 @@ func newMemory(records map[memoryKey]lease.Change) *memory {
 }
 
 // Load implements lease.Journal.
-func (m *memory) Load(_ context.Context, each func(lease.Change) error) error {
+func (m *memoryJournal) Load(_ context.Context, each func(lease.Change) error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, c := range m.records {
@@ -56,7 +56,7 @@ func (m *memory) Load(_ context.Context, each func(lease.Change) error) error {
 }
 
 // Commit implements lease.Journal.
-func (m *memory) Commit(_ context.Context, changes []lease.Change) error {
+func (m *memoryJournal) Commit(_ context.Context, changes []lease.Change) error {
 	m.mu.Lock()
 	gate := m.gate
 	m.mu.Unlock()
@@ -84,7 +84,7 @@ func (m *memory) Commit(_ context.Context, changes []lease.Change) error {
 }
 
 // Held implements lease.Journal.
-func (m *memory) Held() error {
+func (m *memoryJournal) Held() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.closed {
@@ -94,22 +94,22 @@ func (m *memory) Held() error {
 }
 
 // Close implements lease.Journal.
-func (m *memory) Close() error {
+func (m *memoryJournal) Close() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.closed = true
 	return nil
 }
 
-// failing makes every later Commit return err. With inDoubt, the changes are still applied.
-func (m *memory) failing(err error, inDoubt bool) {
+// failCommits makes every later Commit return err. With inDoubt, the changes are still applied.
+func (m *memoryJournal) failCommits(err error, inDoubt bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.fail, m.inDoubt = err, inDoubt
 }
 
-// take simulates a takeover by another process, and returns the records that it would load.
-func (m *memory) take() map[memoryKey]lease.Change {
+// takeOver simulates a takeover by another process, and returns the records that it would load.
+func (m *memoryJournal) takeOver() map[memoryKey]lease.Change {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.lost = errTaken
@@ -117,7 +117,7 @@ func (m *memory) take() map[memoryKey]lease.Change {
 }
 
 // block blocks every Commit until release is called.
-func (m *memory) block() (release func()) {
+func (m *memoryJournal) block() (release func()) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	gate := make(chan struct{})
@@ -125,8 +125,8 @@ func (m *memory) block() (release func()) {
 	return sync.OnceFunc(func() { close(gate) })
 }
 
-// of returns the stored records of a kind.
-func (m *memory) of(kind lease.Kind) []lease.Change {
+// recordsOf returns the stored records of a kind.
+func (m *memoryJournal) recordsOf(kind lease.Kind) []lease.Change {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var all []lease.Change

@@ -26,9 +26,9 @@ func TestRandomLives(t *testing.T) {
 	}
 }
 
-// simulation is a world driven by random events.
+// simulation is a fixture driven by random events.
 type simulation struct {
-	*world
+	*fixture
 	rand *rand.Rand
 	log  []string
 	// calls are the waiting requests, and held is every lease granted so far.
@@ -43,73 +43,73 @@ type simulation struct {
 }
 
 func newSimulation(t *testing.T, seed uint64) *simulation {
-	l := &simulation{rand: rand.New(rand.NewPCG(seed, 1)), loads: map[string]int{}, past: map[string]lease.Candidate{}, selectors: 3} // #nosec G404 -- a test that can be repeated
-	size := 2 + l.rand.IntN(6)
+	sim := &simulation{rand: rand.New(rand.NewPCG(seed, 1)), loads: map[string]int{}, past: map[string]lease.Candidate{}, selectors: 3} // #nosec G404 -- a test that can be repeated
+	size := 2 + sim.rand.IntN(6)
 	if seed%8 == 7 {
-		size, l.selectors = 150, 600 // more than maxSkips and maxClasses
+		size, sim.selectors = 150, 600 // more than maxSkips and maxClasses
 	}
 	var fleet []lease.Candidate
 	for n := range size {
-		fleet = append(fleet, candidate(fmt.Sprintf("p%02d", n), l.randomize, version(1)))
+		fleet = append(fleet, candidate(fmt.Sprintf("p%02d", n), sim.randomize, version(1)))
 	}
-	o := lease.Options{Jitter: func() float64 { return 2*l.rand.Float64() - 1 }}
-	l.world = newWorldWith(t, o, fleet...)
-	return l
+	o := lease.Options{Jitter: func() float64 { return 2*sim.rand.Float64() - 1 }}
+	sim.fixture = newFixtureWith(t, o, fleet...)
+	return sim
 }
 
-func (l *simulation) chance(percent int) bool { return l.rand.IntN(100) < percent }
+func (sim *simulation) chance(percent int) bool { return sim.rand.IntN(100) < percent }
 
-func oneOf[T any](l *simulation, all ...T) T { return all[l.rand.IntN(len(all))] }
+func oneOf[T any](sim *simulation, all ...T) T { return all[sim.rand.IntN(len(all))] }
 
-func (l *simulation) randomize(c *lease.Candidate) {
-	c.MaxLeases = 1 + l.rand.IntN(3)
-	c.LatencyMillis = oneOf[int64](l, 5, 10, 50)
-	c.Attributes = map[string]string{"region": oneOf(l, "eu", "us")}
-	c.Healthy, c.Draining = !l.chance(15), l.chance(10)
-	if l.chance(50) {
+func (sim *simulation) randomize(c *lease.Candidate) {
+	c.MaxLeases = 1 + sim.rand.IntN(3)
+	c.LatencyMillis = oneOf[int64](sim, 5, 10, 50)
+	c.Attributes = map[string]string{"region": oneOf(sim, "eu", "us")}
+	c.Healthy, c.Draining = !sim.chance(15), sim.chance(10)
+	if sim.chance(50) {
 		c.Bans = lease.BanLimit{Count: 2, Window: time.Hour}
 	}
 }
 
-func (l *simulation) run(steps int) {
+func (sim *simulation) run(steps int) {
 	total := 0
 	for _, d := range actions {
 		total += d.weight
 	}
 	for range steps {
-		n := l.rand.IntN(total)
+		n := sim.rand.IntN(total)
 		for _, d := range actions {
 			if n -= d.weight; n < 0 {
-				l.log = append(l.log, d.name)
-				d.do(l)
+				sim.log = append(sim.log, d.name)
+				d.do(sim)
 				break
 			}
 		}
-		l.check()
+		sim.check()
 	}
 }
 
-func (l *simulation) check() {
-	l.t.Helper()
-	wrong := l.Inconsistencies()
-	loads := l.Loads()
-	for _, c := range l.fleet {
-		if n := loads[c.UID]; n > c.MaxLeases && n > l.loads[c.UID] {
+func (sim *simulation) check() {
+	sim.t.Helper()
+	wrong := sim.Inconsistencies()
+	loads := sim.Loads()
+	for _, c := range sim.fleet {
+		if n := loads[c.UID]; n > c.MaxLeases && n > sim.loads[c.UID] {
 			wrong = append(wrong, fmt.Sprintf("%s has %d leases of %d", c.UID, n, c.MaxLeases))
 		}
 	}
-	l.loads = loads
-	l.calls = slices.DeleteFunc(l.calls, l.collect)
+	sim.loads = loads
+	sim.calls = slices.DeleteFunc(sim.calls, sim.collect)
 	if len(wrong) > 0 {
-		l.t.Fatalf("after %d steps, the last of which were %q: %s", len(l.log), l.log[max(0, len(l.log)-4):], wrong)
+		sim.t.Fatalf("after %d steps, the last of which were %q: %s", len(sim.log), sim.log[max(0, len(sim.log)-4):], wrong)
 	}
 }
 
 // collect records the leases of c if it has returned.
-func (l *simulation) collect(c *call) (done bool) {
+func (sim *simulation) collect(c *call) (done bool) {
 	select {
 	case <-c.done:
-		l.held = append(l.held, c.grant.Leases...)
+		sim.held = append(sim.held, c.grant.Leases...)
 		return true
 	default:
 		return false

@@ -17,7 +17,7 @@ import (
 // ever have more holders than slots.
 func TestManyAtOnce(t *testing.T) {
 	const proxies, slots, clients, enough = 8, 2, 24, 2000
-	journal := newMemory(nil)
+	journal := newMemoryJournal(nil)
 	e, err := lease.Open(t.Context(), journal, lease.Options{Ban: 20 * time.Millisecond, SessionIdle: 50 * time.Millisecond})
 	if err != nil {
 		t.Fatal(err)
@@ -102,7 +102,7 @@ func (h *holders) add(leases []lease.Lease, n int) {
 func (h *holders) useLease(ctx context.Context, e *lease.Engine, r *rand.Rand, client string) {
 	acquireCtx, cancel := context.WithTimeout(ctx, time.Duration(1+r.IntN(20))*time.Millisecond)
 	defer cancel()
-	req := request(by(client), waiting(time.Duration(r.IntN(30))*time.Millisecond), target([]string{"", "shop"}[r.IntN(2)]), ttl(time.Minute))
+	req := request(byClient(client), waiting(time.Duration(r.IntN(30))*time.Millisecond), target([]string{"", "shop"}[r.IntN(2)]), ttl(time.Minute))
 	switch r.IntN(5) {
 	case 0:
 		req.Count, req.AtLeast = 2, r.IntN(3)

@@ -7,18 +7,18 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// banAndWaitForTrial bans the only proxy of w for shop, and advances the clock past the cooldown.
-func banAndWaitForTrial(w *world) {
+// banAndWaitForTrial bans the only proxy of w for the target "shop", and advances the clock past the cooldown.
+func banAndWaitForTrial(w *fixture) {
 	w.t.Helper()
 	l := w.acquire(target("shop"))
-	w.banned(l)
+	w.reportBan(l)
 	w.release(l.ID)
-	w.pass(lease.DefaultBan)
+	w.advance(lease.DefaultBan)
 }
 
 func TestTrial(t *testing.T) {
-	newTrial := func(t *testing.T) *world {
-		w := newWorld(t, candidate("a"))
+	newTrial := func(t *testing.T) *fixture {
+		w := newFixture(t, candidate("a"))
 		banAndWaitForTrial(w)
 		return w
 	}
@@ -27,24 +27,24 @@ func TestTrial(t *testing.T) {
 		if l := w.acquire(target("shop")); !l.Trial {
 			t.Error("the first lease after a ban is not a trial")
 		}
-		w.same("refusal", lease.NoMatchError{Considered: 1, InCooldown: 1, RetryAfter: 5 * time.Second}, w.refused(target("shop")))
+		w.assertEqual("refusal", lease.NoMatchError{Considered: 1, InCooldown: 1, RetryAfter: 5 * time.Second}, w.refused(target("shop")))
 		if l := w.acquire(target("other")); l.Trial {
 			t.Error("a lease for another target is a trial")
 		}
-		w.same("trial", true, w.facts("a").Cooldowns[0].Trial)
+		w.assertEqual("trial", true, w.facts("a").Cooldowns[0].Trial)
 	})
 	t.Run("ok of the trial clears the ban", func(t *testing.T) {
 		w := newTrial(t)
 		w.report(w.acquire(target("shop")), lease.Report{Result: lease.ResultOK})
-		w.same("cooldowns", 0, len(w.facts("a").Cooldowns))
+		w.assertEqual("cooldowns", 0, len(w.facts("a").Cooldowns))
 		if w.acquire(target("shop")).Trial {
 			t.Error("a lease is a trial without a ban")
 		}
-		w.banned(w.acquire(target("shop")))
-		w.same("strikes", 1, w.facts("a").Cooldowns[0].Strikes)
+		w.reportBan(w.acquire(target("shop")))
+		w.assertEqual("strikes", 1, w.facts("a").Cooldowns[0].Strikes)
 	})
 	t.Run("ok of any other lease clears nothing", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
+		w := newFixture(t, candidate("a"))
 		before, other := w.acquire(target("shop"), ttl(time.Hour)), w.acquire(target("other"), ttl(time.Hour))
 		banAndWaitForTrial(w)
 		w.report(before, lease.Report{Result: lease.ResultOK})
@@ -58,7 +58,7 @@ func TestTrial(t *testing.T) {
 		w := newTrial(t)
 		w.release(w.acquire(target("shop")).ID)
 		silent := w.acquire(target("shop"))
-		w.pass(time.Minute)
+		w.advance(time.Minute)
 		if next := w.acquire(target("shop")); !silent.Trial || !next.Trial {
 			t.Errorf("trials: %v, then %v", silent.Trial, next.Trial)
 		}
@@ -71,22 +71,22 @@ func TestTrial(t *testing.T) {
 	t.Run("ok after a later ban clears nothing", func(t *testing.T) {
 		w := newTrial(t)
 		trial := w.acquire(target("shop"))
-		w.banned(trial)
+		w.reportBan(trial)
 		w.report(trial, lease.Report{Result: lease.ResultOK})
 		w.refused(target("shop"))
-		w.same("strikes", 2, w.facts("a").Cooldowns[0].Strikes)
+		w.assertEqual("strikes", 2, w.facts("a").Cooldowns[0].Strikes)
 	})
-	limited := func(w *world, l lease.Lease) {
+	limited := func(w *fixture, l lease.Lease) {
 		w.report(l, lease.Report{Result: lease.ResultRateLimited, Target: "shop", RetryAfter: time.Minute})
 	}
 	t.Run("a rate limit during the trial allows no second trial", func(t *testing.T) {
 		w := newTrial(t)
 		other, trial := w.acquire(ttl(time.Hour)), w.acquire(target("shop"), ttl(time.Hour))
 		limited(w, other)
-		w.pass(time.Minute)
+		w.advance(time.Minute)
 		w.refused(target("shop"))
 		w.report(trial, lease.Report{Result: lease.ResultOK})
-		w.same("trial", false, w.acquire(target("shop")).Trial)
+		w.assertEqual("trial", false, w.acquire(target("shop")).Trial)
 	})
 	t.Run("a ban reported by another lease ends the trial", func(t *testing.T) {
 		w := newTrial(t)
@@ -94,8 +94,8 @@ func TestTrial(t *testing.T) {
 		w.report(other, lease.Report{Result: lease.ResultBanned, Target: "shop"})
 		w.report(trial, lease.Report{Result: lease.ResultOK})
 		w.refused(target("shop"))
-		w.pass(2 * lease.DefaultBan)
-		w.same("trial", true, w.acquire(target("shop")).Trial)
+		w.advance(2 * lease.DefaultBan)
+		w.assertEqual("trial", true, w.acquire(target("shop")).Trial)
 	})
 	t.Run("ok during a rate limit clears the ban, and leaves the limit", func(t *testing.T) {
 		w := newTrial(t)
@@ -103,27 +103,27 @@ func TestTrial(t *testing.T) {
 		limited(w, trial)
 		w.report(trial, lease.Report{Result: lease.ResultOK})
 		want := []lease.Cooldown{{Target: "shop", Result: lease.ResultRateLimited, Until: w.clock.Now().Add(time.Minute)}}
-		w.same("cooldowns", want, w.facts("a").Cooldowns)
+		w.assertEqual("cooldowns", want, w.facts("a").Cooldowns)
 		w.restart(0)
 		w.refused(target("shop"))
-		w.pass(time.Minute)
-		w.same("trial", false, w.acquire(target("shop")).Trial)
+		w.advance(time.Minute)
+		w.assertEqual("trial", false, w.acquire(target("shop")).Trial)
 	})
 	t.Run("a request waiting for the end of a ban gets the trial", func(t *testing.T) {
-		w := newWorld(t, candidate("a"))
-		w.banned(w.acquire(target("shop")))
-		w.pass(lease.DefaultBan - time.Second)
+		w := newFixture(t, candidate("a"))
+		w.reportBan(w.acquire(target("shop")))
+		w.advance(lease.DefaultBan - time.Second)
 		first, second := w.wait(target("shop")), w.wait(target("shop"))
-		w.pass(time.Second)
+		w.advance(time.Second)
 		l := first.granted().Leases[0]
-		second.waits()
+		second.assertWaiting()
 		w.report(l, lease.Report{Result: lease.ResultOK})
 		second.granted()
 	})
 	t.Run("a batch gets one trial of a proxy, not many", func(t *testing.T) {
 		w := newTrial(t)
 		g := w.grant(target("shop"), count(3, 1))
-		w.same("granted", []string{"a"}, keysOf(g))
+		w.assertEqual("granted", []string{"a"}, proxyNames(g))
 		w.refused(target("shop"))
 	})
 	t.Run("a slot that a batch reserves counts as the trial", func(t *testing.T) {
@@ -133,14 +133,14 @@ func TestTrial(t *testing.T) {
 		w.acquire(target("other"))
 		w.Put(candidate("b", host("10.0.0.2")))
 		for _, l := range batch.granted().Leases {
-			w.same("trial of "+l.Proxy.Key, l.Proxy.Key == "crawl/a", l.Trial)
+			w.assertEqual("trial of "+l.Proxy.Key, l.Proxy.Key == "crawl/a", l.Trial)
 		}
 	})
 	t.Run("a batch that gives up lets another one try", func(t *testing.T) {
 		w := newTrial(t)
 		batch := w.wait(target("shop"), count(2, 0))
 		batch.cancel()
-		batch.end()
+		batch.awaitResult()
 		w.acquire(target("shop"))
 	})
 	t.Run("a trial survives a restart", func(t *testing.T) {
@@ -153,9 +153,9 @@ func TestTrial(t *testing.T) {
 	})
 	t.Run("strikes expire after a day without a trial", func(t *testing.T) {
 		w := newTrial(t)
-		w.pass(24*time.Hour - time.Nanosecond)
-		w.same("strikes", 1, w.facts("a").Cooldowns[0].Strikes)
-		w.pass(time.Nanosecond)
-		w.same("cooldowns", 0, len(w.facts("a").Cooldowns))
+		w.advance(24*time.Hour - time.Nanosecond)
+		w.assertEqual("strikes", 1, w.facts("a").Cooldowns[0].Strikes)
+		w.advance(time.Nanosecond)
+		w.assertEqual("cooldowns", 0, len(w.facts("a").Cooldowns))
 	})
 }

@@ -11,54 +11,54 @@ import (
 // The test opens an engine with a stale view of the fleet.
 func TestOlderView(t *testing.T) {
 	older, newer := candidate("a", version(1)), candidate("a", version(2), host("10.0.0.2"))
-	// newEngine leases the newer version of a, bans it for shop, and crashes.
-	newEngine := func(t *testing.T) (*world, lease.Lease) {
-		w := newWorld(t, older)
+	// newEngine leases the newer version of proxy "a", bans it for the target "shop", and simulates a crash.
+	newEngine := func(t *testing.T) (*fixture, lease.Lease) {
+		w := newFixture(t, older)
 		w.Put(newer)
 		l := w.acquire(target("shop"))
-		w.banned(l)
+		w.reportBan(l)
 		w.list()
 		w.crash(0)
 		return w, l
 	}
-	keeps := func(w *world, l lease.Lease) {
+	assertRetained := func(w *fixture, l lease.Lease) {
 		w.t.Helper()
-		w.same("list", []string{l.ID}, idsOf(w.list()))
+		w.assertEqual("list", []string{l.ID}, idsOf(w.list()))
 		renewal, err := w.renew(l, time.Minute)
 		w.must(err)
-		w.same("healthy", false, renewal.Healthy)
-		w.same("refusal", lease.NoMatchError{Considered: 1, Unhealthy: 1, RetryAfter: 5 * time.Second}, w.refused())
-		w.same("cooldowns", 1, len(w.facts("a").Cooldowns))
-		w.same("inconsistencies", []string(nil), w.Inconsistencies())
+		w.assertEqual("healthy", false, renewal.Healthy)
+		w.assertEqual("refusal", lease.NoMatchError{Considered: 1, Unhealthy: 1, RetryAfter: 5 * time.Second}, w.refused())
+		w.assertEqual("cooldowns", 1, len(w.facts("a").Cooldowns))
+		w.assertEqual("inconsistencies", []string(nil), w.Inconsistencies())
 	}
 	for name, view := range map[string][]lease.Candidate{"the former address": {older}, "no such proxy": {}} {
 		t.Run(name+" ends no lease, and gets no new one", func(t *testing.T) {
 			w, l := newEngine(t)
 			w.sync(view...)
-			keeps(w, l)
-			w.pass(30*time.Second - 1)
+			assertRetained(w, l)
+			w.advance(30*time.Second - 1)
 			w.sync(view...)
-			keeps(w, l)
+			assertRetained(w, l)
 			w.crash(0)
 			w.sync(view...)
-			keeps(w, l)
+			assertRetained(w, l)
 			w.Put(newer)
-			w.pass(30 * time.Second)
-			w.same("list", []string{l.ID}, idsOf(w.list()))
-			w.same("granted", "10.0.0.2", w.acquire().Proxy.Host)
+			w.advance(30 * time.Second)
+			w.assertEqual("list", []string{l.ID}, idsOf(w.list()))
+			w.assertEqual("granted", "10.0.0.2", w.acquire().Proxy.Host)
 			w.refused(target("shop"))
 		})
 		t.Run(name+" is accepted after the grace period", func(t *testing.T) {
 			w, l := newEngine(t)
 			w.sync(view...)
-			w.pass(30 * time.Second)
+			w.advance(30 * time.Second)
 			if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrProxyGone) {
 				t.Errorf("renew: %v", err)
 			}
 			if len(view) > 0 {
-				w.same("granted", "10.0.0.1", w.acquire(target("shop")).Proxy.Host)
+				w.assertEqual("granted", "10.0.0.1", w.acquire(target("shop")).Proxy.Host)
 			}
-			w.same("inconsistencies", []string(nil), w.Inconsistencies())
+			w.assertEqual("inconsistencies", []string(nil), w.Inconsistencies())
 		})
 		t.Run(name+" does not delay an explicit removal", func(t *testing.T) {
 			w, l := newEngine(t)
@@ -67,32 +67,32 @@ func TestOlderView(t *testing.T) {
 			if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrProxyGone) {
 				t.Errorf("renew: %v", err)
 			}
-			w.same("inconsistencies", []string(nil), w.Inconsistencies())
+			w.assertEqual("inconsistencies", []string(nil), w.Inconsistencies())
 		})
 	}
 	t.Run("is ignored if a newer version is known", func(t *testing.T) {
-		w := newWorld(t, newer)
+		w := newFixture(t, newer)
 		l := w.acquire()
 		w.Put(older)
 		w.sync(older)
-		w.same("list", []string{l.ID}, idsOf(w.list()))
-		w.same("granted", "10.0.0.2", w.acquire().Proxy.Host)
+		w.assertEqual("list", []string{l.ID}, idsOf(w.list()))
+		w.assertEqual("granted", "10.0.0.2", w.acquire().Proxy.Host)
 		w.Put(candidate("a", host("10.0.0.3"))) // version 0 is never considered stale
-		w.same("list", []lease.Lease{}, w.list())
+		w.assertEqual("list", []lease.Lease{}, w.list())
 	})
 }
 
 // A proxy has no address while its instance is being replaced.
 func TestNoAddress(t *testing.T) {
-	newReplaced := func(t *testing.T) *world {
-		w := newWorld(t, candidate("a", banLimit(2, time.Hour)))
+	newReplaced := func(t *testing.T) *fixture {
+		w := newFixture(t, candidate("a", banLimit(2, time.Hour)))
 		l := w.acquire(target("shop"))
-		w.banned(l)
+		w.reportBan(l)
 		w.Put(candidate("a", banLimit(2, time.Hour), host(""), func(c *lease.Candidate) { c.Port = 0 }))
 		if _, err := w.renew(l, 0); !errors.Is(err, lease.ErrProxyGone) {
 			t.Errorf("renew: %v", err)
 		}
-		w.same("refusal", lease.NoMatchError{Considered: 1, Unhealthy: 1, RetryAfter: 5 * time.Second}, w.refused())
+		w.assertEqual("refusal", lease.NoMatchError{Considered: 1, Unhealthy: 1, RetryAfter: 5 * time.Second}, w.refused())
 		return w
 	}
 	for name, restart := range map[string]bool{"": false, ", also after a restart": true} {
@@ -104,7 +104,7 @@ func TestNoAddress(t *testing.T) {
 			w.Put(candidate("a", banLimit(2, time.Hour)))
 			w.refused(target("shop"))
 			w.acquire()
-			w.same("bans", 1, w.facts("a").Bans)
+			w.assertEqual("bans", 1, w.facts("a").Bans)
 		})
 		t.Run("another address is not"+name, func(t *testing.T) {
 			w := newReplaced(t)
@@ -113,7 +113,7 @@ func TestNoAddress(t *testing.T) {
 			}
 			w.Put(candidate("a", banLimit(2, time.Hour), host("10.0.0.2")))
 			w.acquire(target("shop"))
-			w.same("bans", 0, w.facts("a").Bans)
+			w.assertEqual("bans", 0, w.facts("a").Bans)
 		})
 	}
 }

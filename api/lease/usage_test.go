@@ -7,11 +7,11 @@ import (
 )
 
 func TestUsageCountsDemandPerGroup(t *testing.T) {
-	w := newWorld(t, candidate("a"), candidate("b", draining))
+	w := newFixture(t, candidate("a"), candidate("b", draining))
 	w.acquire(exclusive)
 	w.wait()
 	w.wait(inRegion("us"), count(3, 1))
-	w.same("usage", map[string]lease.Usage{
+	w.assertEqual("usage", map[string]lease.Usage{
 		"eu": {Active: 1, Capacity: 10, Used: 10, Waiting: 1},
 		"us": {Waiting: 3},
 	}, w.UsageBy("region"))

@@ -10,14 +10,14 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// newFull returns a world with a single slot, and the lease that holds it.
-func newFull(t *testing.T) (*world, lease.Lease) {
-	w := newWorld(t, candidate("a", maxLeases(1)))
-	return w, w.acquire(by("first"), ttl(time.Hour))
+// newFull returns a fixture with a single slot, and the lease that holds it.
+func newFull(t *testing.T) (*fixture, lease.Lease) {
+	w := newFixture(t, candidate("a", maxLeases(1)))
+	return w, w.acquire(byClient("first"), ttl(time.Hour))
 }
 
 // serve frees the only slot repeatedly, and returns the names of the calls in the order served.
-func serve(w *world, l lease.Lease, calls map[string]*call) []string {
+func serve(w *fixture, l lease.Lease, calls map[string]*call) []string {
 	w.t.Helper()
 	var order []string
 	for len(calls) > 0 {
@@ -43,65 +43,65 @@ func TestWait(t *testing.T) {
 	t.Run("a freed slot goes to the waiting request, not to a new one", func(t *testing.T) {
 		w, l := newFull(t)
 		c := w.wait()
-		w.pass(3 * time.Second)
+		w.advance(3 * time.Second)
 		w.release(l.ID)
 		w.refused()
 		g := c.granted()
-		w.same("waited", 3*time.Second, g.Waited)
-		w.same("ends", start.Add(63*time.Second), g.Leases[0].ExpiresAt)
+		w.assertEqual("waited", 3*time.Second, g.Waited)
+		w.assertEqual("ends", start.Add(63*time.Second), g.Leases[0].ExpiresAt)
 	})
 	t.Run("so does the slot of an expired lease or a new proxy", func(t *testing.T) {
-		w := newWorld(t, candidate("a", maxLeases(1)))
+		w := newFixture(t, candidate("a", maxLeases(1)))
 		w.acquire(ttl(10 * time.Second))
 		first, second := w.wait(), w.wait()
-		w.pass(10 * time.Second)
+		w.advance(10 * time.Second)
 		first.granted()
-		second.waits()
+		second.assertWaiting()
 		w.Put(candidate("b", maxLeases(1)))
-		w.same("second", []string{"b"}, keysOf(second.granted()))
+		w.assertEqual("second", []string{"b"}, proxyNames(second.granted()))
 	})
 	t.Run("a request that times out gets the current counts", func(t *testing.T) {
 		w, _ := newFull(t)
 		c := w.wait(waiting(20 * time.Second))
-		w.pass(20*time.Second - 101*time.Millisecond)
-		c.waits()
+		w.advance(20*time.Second - 101*time.Millisecond)
+		c.assertWaiting()
 		w.Put(candidate("b", unhealthy))
-		w.pass(time.Millisecond) // the wait ends waitMargin early
-		c.end()
+		w.advance(time.Millisecond) // the wait ends waitMargin early
+		c.awaitResult()
 		var none *lease.NoMatchError
 		if !asError(c.err, &none) {
 			t.Fatalf("error %v", c.err)
 		}
-		w.same("refusal", lease.NoMatchError{Considered: 2, AtCapacity: 1, Unhealthy: 1, RetryAfter: time.Second}, *none)
+		w.assertEqual("refusal", lease.NoMatchError{Considered: 2, AtCapacity: 1, Unhealthy: 1, RetryAfter: time.Second}, *none)
 	})
 	t.Run("a request that matches no proxy keeps waiting", func(t *testing.T) {
 		w, l := newFull(t)
 		other := w.wait(inRegion("us"))
 		w.release(l.ID)
 		w.acquire()
-		other.waits()
+		other.assertWaiting()
 	})
 	t.Run("a canceled request takes no slot", func(t *testing.T) {
 		w, l := newFull(t)
-		gone, there := w.wait(), w.wait()
-		gone.cancel()
-		gone.refused(context.Canceled)
+		canceled, remaining := w.wait(), w.wait()
+		canceled.cancel()
+		canceled.refused(context.Canceled)
 		w.release(l.ID)
-		there.granted()
+		remaining.granted()
 	})
 	t.Run("a request canceled during its grant takes no slot", func(t *testing.T) {
 		w, l := newFull(t)
-		gone, there := w.wait(by("gone")), w.wait(by("there"))
+		canceled, remaining := w.wait(byClient("gone")), w.wait(byClient("there"))
 		unblock := w.journal.block()
 		released := make(chan error, 1)
 		go func() { released <- w.Release(t.Context(), l.ID, anyClient) }()
 		eventually.Until(t, "the slot is handed over", func() bool { _, n := w.Totals(); return n == 1 })
-		gone.cancel() // granted, but not yet acknowledged
+		canceled.cancel() // granted, but not yet acknowledged
 		unblock()
-		gone.refused(context.Canceled)
-		there.granted()
+		canceled.refused(context.Canceled)
+		remaining.granted()
 		w.must(<-released)
-		w.same("list", 1, len(w.list()))
+		w.assertEqual("list", 1, len(w.list()))
 	})
 	t.Run("waiting requests fail when the engine closes", func(t *testing.T) {
 		w, _ := newFull(t)
@@ -122,52 +122,52 @@ func TestWaitOrder(t *testing.T) {
 		for n := range 5 {
 			calls[fmt.Sprint(n)] = w.wait(target(fmt.Sprint(n)))
 		}
-		w.same("order", []string{"0", "1", "2", "3", "4"}, serve(w, l, calls))
+		w.assertEqual("order", []string{"0", "1", "2", "3", "4"}, serve(w, l, calls))
 	})
 	t.Run("the highest priority goes first, and grows by one in ten seconds", func(t *testing.T) {
 		w, l := newFull(t)
-		calls := map[string]*call{"old 0": w.wait(by("a"))}
-		w.pass(9999 * time.Millisecond)
-		calls["0"] = w.wait(by("b"))
-		calls["1"] = w.wait(by("c"), priority(1))
-		calls["9"] = w.wait(by("d"), priority(9))
-		w.same("order", []string{"9", "1", "old 0", "0"}, serve(w, l, calls))
+		calls := map[string]*call{"old 0": w.wait(byClient("a"))}
+		w.advance(9999 * time.Millisecond)
+		calls["0"] = w.wait(byClient("b"))
+		calls["1"] = w.wait(byClient("c"), priority(1))
+		calls["9"] = w.wait(byClient("d"), priority(9))
+		w.assertEqual("order", []string{"9", "1", "old 0", "0"}, serve(w, l, calls))
 
 		w, l = newFull(t)
-		calls = map[string]*call{"old 0": w.wait(by("a"))}
-		w.pass(10 * time.Second)
-		calls["1"] = w.wait(by("c"), priority(1))
-		calls["2"] = w.wait(by("c"), priority(2))
-		w.same("order", []string{"2", "old 0", "1"}, serve(w, l, calls))
+		calls = map[string]*call{"old 0": w.wait(byClient("a"))}
+		w.advance(10 * time.Second)
+		calls["1"] = w.wait(byClient("c"), priority(1))
+		calls["2"] = w.wait(byClient("c"), priority(2))
+		w.assertEqual("order", []string{"2", "old 0", "1"}, serve(w, l, calls))
 	})
 	t.Run("the client with the fewest recent grants goes before the oldest", func(t *testing.T) {
 		w, l := newFull(t)
 		calls := map[string]*call{}
 		for n := range 3 {
-			calls[fmt.Sprint("greedy ", n)] = w.wait(by("greedy"))
+			calls[fmt.Sprint("greedy ", n)] = w.wait(byClient("greedy"))
 		}
 		for n := range 3 {
-			calls[fmt.Sprint("modest ", n)] = w.wait(by("modest"))
+			calls[fmt.Sprint("modest ", n)] = w.wait(byClient("modest"))
 		}
 		want := []string{"greedy 0", "modest 0", "greedy 1", "modest 1", "greedy 2", "modest 2"}
-		w.same("order", want, serve(w, l, calls))
+		w.assertEqual("order", want, serve(w, l, calls))
 	})
 	t.Run("grants are forgotten with time", func(t *testing.T) {
-		w := newWorld(t, candidate("a", maxLeases(1)))
+		w := newFixture(t, candidate("a", maxLeases(1)))
 		for range 4 {
-			w.release(w.acquire(by("long ago")).ID)
+			w.release(w.acquire(byClient("long ago")).ID)
 		}
-		w.pass(2 * time.Minute) // four half-lives: a quarter of a grant is left
-		l := w.acquire(by("lately"), ttl(time.Hour))
-		calls := map[string]*call{"lately": w.wait(by("lately")), "long ago": w.wait(by("long ago"))}
-		w.same("order", []string{"long ago", "lately"}, serve(w, l, calls))
+		w.advance(2 * time.Minute) // four half-lives: a quarter of a grant is left
+		l := w.acquire(byClient("lately"), ttl(time.Hour))
+		calls := map[string]*call{"lately": w.wait(byClient("lately")), "long ago": w.wait(byClient("long ago"))}
+		w.assertEqual("order", []string{"long ago", "lately"}, serve(w, l, calls))
 	})
 	t.Run("an exclusive request gets a proxy that is empty", func(t *testing.T) {
-		w := newWorld(t, candidate("a", maxLeases(2)))
+		w := newFixture(t, candidate("a", maxLeases(2)))
 		first, second := w.acquire(), w.acquire()
 		c := w.wait(exclusive)
 		w.release(first.ID)
-		c.waits()
+		c.assertWaiting()
 		w.release(second.ID)
 		c.granted()
 		w.refused()
@@ -181,16 +181,16 @@ func TestWaitOrder(t *testing.T) {
 		other := w.wait(target("other"))
 		w.release(l.ID)
 		w.release(other.granted().Leases[0].ID)
-		blocked.waits()
+		blocked.assertWaiting()
 		w.must(w.Clear(t.Context(), "uid-a", nil))
 		blocked.granted()
 	})
 	t.Run("equal clients get equal shares", func(t *testing.T) {
-		w := newWorld(t, candidate("a", maxLeases(1)))
-		l := w.acquire(by("first"))
+		w := newFixture(t, candidate("a", maxLeases(1)))
+		l := w.acquire(byClient("first"))
 		calls := map[string]*call{}
 		for n := range 50 {
-			calls[fmt.Sprint(n)] = w.wait(by(fmt.Sprint("client ", n%5)))
+			calls[fmt.Sprint(n)] = w.wait(byClient(fmt.Sprint("client ", n%5)))
 		}
 		got := map[string]int{}
 		for _, name := range serve(w, l, calls)[:25] {

@@ -58,7 +58,7 @@ func newShell(t *testing.T) *shell {
 	t.Chdir(t.TempDir())
 	t.Setenv(leasecli.EnvURL, s.url)
 	t.Setenv(leasecli.EnvTokenFile, "")
-	s.token(".fairlead/operator.token", "secret")
+	s.writeToken(".fairlead/operator.token", "secret")
 	return s
 }
 
@@ -69,7 +69,7 @@ func proxyNamed(name string) *clienttest.Proxy {
 	}
 }
 
-func (s *shell) token(file, token string) {
+func (s *shell) writeToken(file, token string) {
 	s.t.Helper()
 	if err := os.MkdirAll(filepath.Dir(file), 0o700); err != nil {
 		s.t.Fatal(err)
@@ -91,8 +91,8 @@ func (s *shell) run(args ...string) error {
 	return cmd.ExecuteContext(context.WithoutCancel(s.t.Context()))
 }
 
-// prints runs a command that must succeed, and returns its standard output.
-func (s *shell) prints(args ...string) string {
+// mustRun runs a command that must succeed, and returns its standard output.
+func (s *shell) mustRun(args ...string) string {
 	s.t.Helper()
 	s.out.b.Reset()
 	if err := s.run(args...); err != nil {
@@ -101,7 +101,7 @@ func (s *shell) prints(args ...string) string {
 	return s.out.String()
 }
 
-func (s *shell) active(want ...string) {
+func (s *shell) assertActive(want ...string) {
 	s.t.Helper()
 	if diff := cmp.Diff(append([]string{}, want...), s.api.Active()); diff != "" {
 		s.t.Errorf("active leases (-want +got):\n%s", diff)
@@ -124,7 +124,7 @@ func TestGetPrints(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t)
-			got := seconds.ReplaceAllString(s.prints(append([]string{"get"}, test.args...)...), "m…")
+			got := seconds.ReplaceAllString(s.mustRun(append([]string{"get"}, test.args...)...), "m…")
 			if diff := cmp.Diff(test.want, got); diff != "" {
 				t.Errorf("(-want +got):\n%s", diff)
 			}
@@ -142,7 +142,7 @@ func TestGetPrintsJSONAsTheAPIDoes(t *testing.T) {
 		TTLSeconds int
 		Proxy      struct{ Name, Password string }
 	}
-	if err := json.Unmarshal([]byte(s.prints("get", "--selector", "region=local,name=b", "--ttl", "90s", "-o", "json")), &one); err != nil {
+	if err := json.Unmarshal([]byte(s.mustRun("get", "--selector", "region=local,name=b", "--ttl", "90s", "-o", "json")), &one); err != nil {
 		t.Fatal(err)
 	}
 	if one.LeaseID != "lease-001" || one.TTLSeconds != 90 || one.Proxy.Name != "b" || one.Proxy.Password != "c4nary" {
@@ -152,7 +152,7 @@ func TestGetPrintsJSONAsTheAPIDoes(t *testing.T) {
 		Count  int
 		Leases []struct{ LeaseID string }
 	}
-	if err := json.Unmarshal([]byte(s.prints("get", "--count", "1", "-o", "json")), &many); err != nil {
+	if err := json.Unmarshal([]byte(s.mustRun("get", "--count", "1", "-o", "json")), &many); err != nil {
 		t.Fatal(err)
 	}
 	if many.Count != 1 || many.Leases[0].LeaseID != "lease-002" {
@@ -162,7 +162,7 @@ func TestGetPrintsJSONAsTheAPIDoes(t *testing.T) {
 
 func TestGetAsksForWhatTheFlagsSay(t *testing.T) {
 	s := newShell(t)
-	s.prints("get", "--target", "shop.example", "--ttl", "10m", "--wait", "5s", "--session", "s", "--exclusive", "--priority", "2")
+	s.mustRun("get", "--target", "shop.example", "--ttl", "10m", "--wait", "5s", "--session", "s", "--exclusive", "--priority", "2")
 	var got map[string]any
 	if err := json.Unmarshal([]byte(s.api.Asked("POST /v1/leases")[0].Body), &got); err != nil {
 		t.Fatal(err)
@@ -175,9 +175,9 @@ func TestGetAsksForWhatTheFlagsSay(t *testing.T) {
 
 func TestLeasesAreListed(t *testing.T) {
 	s := newShell(t)
-	s.prints("get", "--target", "shop.example", "--ttl", "1h")
-	s.prints("get", "--ttl", "1h")
-	lines := strings.Split(strings.TrimSpace(s.prints("ls")), "\n")
+	s.mustRun("get", "--target", "shop.example", "--ttl", "1h")
+	s.mustRun("get", "--ttl", "1h")
+	lines := strings.Split(strings.TrimSpace(s.mustRun("ls")), "\n")
 	var got [][]string
 	for _, line := range lines {
 		got = append(got, strings.Fields(line)[:4])
@@ -187,30 +187,30 @@ func TestLeasesAreListed(t *testing.T) {
 		t.Errorf("%s\n(-want +got):\n%s", strings.Join(lines, "\n"), diff)
 	}
 	var listed struct{ Count int }
-	if err := json.Unmarshal([]byte(s.prints("ls", "-o", "json")), &listed); err != nil || listed.Count != 2 {
+	if err := json.Unmarshal([]byte(s.mustRun("ls", "-o", "json")), &listed); err != nil || listed.Count != 2 {
 		t.Errorf("as JSON: %+v, %v", listed, err)
 	}
 }
 
 func TestALeaseIsRenewedReportedOnAndReleased(t *testing.T) {
 	s := newShell(t)
-	s.prints("get", "--ttl", "1m")
-	if got := s.prints("renew", "lease-001", "--ttl", "10m"); !regexp.MustCompile(`^lease lease-001 expires in (10m0s|9m5\ds)\n$`).MatchString(got) {
+	s.mustRun("get", "--ttl", "1m")
+	if got := s.mustRun("renew", "lease-001", "--ttl", "10m"); !regexp.MustCompile(`^lease lease-001 expires in (10m0s|9m5\ds)\n$`).MatchString(got) {
 		t.Errorf("renew prints %q", got)
 	}
-	s.prints("report", "lease-001", "rate_limited", "--retry-after", "2m", "--target", "shop.example")
+	s.mustRun("report", "lease-001", "rate_limited", "--retry-after", "2m", "--target", "shop.example")
 	want := `{"result":"rate_limited","target":"shop.example","retryAfterSeconds":120}`
 	if got := s.api.Asked("POST /v1/leases/lease-001/report")[0].Body; got != want {
 		t.Errorf("reported %s", got)
 	}
-	s.active("lease-001")
-	s.prints("release", "lease-001", "lease-007")
-	s.active()
+	s.assertActive("lease-001")
+	s.mustRun("release", "lease-001", "lease-007")
+	s.assertActive()
 }
 
 func TestWhatCannotBeMeantIsRefused(t *testing.T) {
 	s := newShell(t)
-	for says, args := range map[string][]string{
+	for wantMessage, args := range map[string][]string{
 		"use one of text, json, url":                                        {"get", "-o", "yaml"},
 		"use one of text, json":                                             {"ls", "-o", "url"},
 		"use one of [ok rate_limited":                                       {"report", "x", "fine"},
@@ -234,8 +234,8 @@ func TestWhatCannotBeMeantIsRefused(t *testing.T) {
 		`unexpected argument "y"; usage: lease renew LEASE`:                 {"renew", "x", "y"},
 		"use a URL such as http:":                                           {"ls", "--api-url", "127.0.0.1:8090"},
 	} {
-		if err := s.run(args...); err == nil || !strings.Contains(err.Error(), says) {
-			t.Errorf("%v: %v, want %q", args, err, says)
+		if err := s.run(args...); err == nil || !strings.Contains(err.Error(), wantMessage) {
+			t.Errorf("%v: %v, want %q", args, err, wantMessage)
 		}
 	}
 	if asked := s.api.Asked(""); len(asked) != 0 {
@@ -246,36 +246,36 @@ func TestWhatCannotBeMeantIsRefused(t *testing.T) {
 func TestErrorsNameTheRemedy(t *testing.T) {
 	closed := "http://" + porttest.Address(t)
 	for name, test := range map[string]struct {
-		arrange func(*shell)
-		args    []string
-		says    string
+		arrange     func(*shell)
+		args        []string
+		wantMessage string
 	}{
 		"connection refused": {
-			args: []string{"ls", "--api-url", closed},
-			says: "nothing listens at " + closed + "; start `fairlead dev` or `fairlead api`, or set --api-url",
+			args:        []string{"ls", "--api-url", closed},
+			wantMessage: "nothing listens at " + closed + "; start `fairlead dev` or `fairlead api`, or set --api-url",
 		},
 		"no token": {
-			arrange: func(s *shell) { _ = os.RemoveAll(".fairlead") },
-			args:    []string{"ls"},
-			says:    "requires a token; set --token-file (`fairlead dev` writes one to .fairlead/operator.token)",
+			arrange:     func(s *shell) { _ = os.RemoveAll(".fairlead") },
+			args:        []string{"ls"},
+			wantMessage: "requires a token; set --token-file (`fairlead dev` writes one to .fairlead/operator.token)",
 		},
 		"an outdated token": {
-			arrange: func(s *shell) { s.token("former", "former") },
-			args:    []string{"ls", "--token-file", "former"},
-			says:    "rejected the token in former; check --token-file",
+			arrange:     func(s *shell) { s.writeToken("former", "former") },
+			args:        []string{"ls", "--token-file", "former"},
+			wantMessage: "rejected the token in former; check --token-file",
 		},
 		"no such file": {
-			args: []string{"ls", "--token-file", "missing"},
-			says: "no such file or directory; check --token-file",
+			args:        []string{"ls", "--token-file", "missing"},
+			wantMessage: "no such file or directory; check --token-file",
 		},
 		"all proxies are busy": {
-			arrange: func(s *shell) { s.prints("get", "--count", "2") },
-			args:    []string{"get"},
-			says:    "--wait 30s",
+			arrange:     func(s *shell) { s.mustRun("get", "--count", "2") },
+			args:        []string{"get"},
+			wantMessage: "--wait 30s",
 		},
 		"an unknown lease": {
-			args: []string{"renew", "lease-007"},
-			says: "unknown_lease",
+			args:        []string{"renew", "lease-007"},
+			wantMessage: "unknown_lease",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -283,8 +283,8 @@ func TestErrorsNameTheRemedy(t *testing.T) {
 			if test.arrange != nil {
 				test.arrange(s)
 			}
-			if err := s.run(test.args...); err == nil || !strings.Contains(err.Error(), test.says) {
-				t.Errorf("error = %v, want %q", err, test.says)
+			if err := s.run(test.args...); err == nil || !strings.Contains(err.Error(), test.wantMessage) {
+				t.Errorf("error = %v, want %q", err, test.wantMessage)
 			}
 		})
 	}
@@ -292,8 +292,8 @@ func TestErrorsNameTheRemedy(t *testing.T) {
 
 func TestTheEnvironmentNamesTheTokenFile(t *testing.T) {
 	s := newShell(t)
-	s.token("elsewhere/token", "secret")
-	s.token(".fairlead/operator.token", "another")
+	s.writeToken("elsewhere/token", "secret")
+	s.writeToken(".fairlead/operator.token", "another")
 	t.Setenv(leasecli.EnvTokenFile, "elsewhere/token")
-	s.prints("ls")
+	s.mustRun("ls")
 }

@@ -17,8 +17,8 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// lines returns the lines of printed that set one of the variables.
-func lines(printed string, variables ...string) []string {
+// envLines returns the lines of printed that set one of the variables.
+func envLines(printed string, variables ...string) []string {
 	var found []string
 	for line := range strings.Lines(printed) {
 		for _, v := range variables {
@@ -41,12 +41,12 @@ func TestACommandHasTheProxyInItsEnvironment(t *testing.T) {
 		t.Run(scheme, func(t *testing.T) {
 			s := newShell(t)
 			s.api.Edit(func() { s.api.Proxies()[0].Scheme = scheme })
-			printed := s.prints("exec", "--", "sh", "-c", "env | sort")
+			printed := s.mustRun("exec", "--", "sh", "-c", "env | sort")
 			var want []string
 			for _, v := range variables {
 				want = append(want, v+"="+strings.Replace(scheme, "socks5", "socks5h", 1)+proxy)
 			}
-			if diff := cmp.Diff(want, lines(printed, "ALL_PROXY", "HTTPS_PROXY", "HTTP_PROXY", "all_proxy", "http_proxy", "https_proxy")); diff != "" {
+			if diff := cmp.Diff(want, envLines(printed, "ALL_PROXY", "HTTPS_PROXY", "HTTP_PROXY", "all_proxy", "http_proxy", "https_proxy")); diff != "" {
 				t.Errorf("proxies (-want +got):\n%s", diff)
 			}
 			here, err := os.Getwd()
@@ -57,28 +57,28 @@ func TestACommandHasTheProxyInItsEnvironment(t *testing.T) {
 				"FAIRLEAD_API_URL=" + s.url, "FAIRLEAD_LEASE=lease-001",
 				"FAIRLEAD_TOKEN_FILE=" + filepath.Join(here, ".fairlead/operator.token"), "NO_PROXY=internal.test",
 			}
-			if diff := cmp.Diff(want, lines(printed, "FAIRLEAD_API_URL", "FAIRLEAD_LEASE", "FAIRLEAD_TOKEN_FILE", "NO_PROXY")); diff != "" {
+			if diff := cmp.Diff(want, envLines(printed, "FAIRLEAD_API_URL", "FAIRLEAD_LEASE", "FAIRLEAD_TOKEN_FILE", "NO_PROXY")); diff != "" {
 				t.Errorf("others (-want +got):\n%s", diff)
 			}
-			s.active()
+			s.assertActive()
 		})
 	}
 }
 
 func TestACommandEndsAsItWants(t *testing.T) {
 	for name, test := range map[string]struct {
-		command []string
-		code    int
-		says    string
-		leases  int
+		command    []string
+		code       int
+		wantStderr string
+		leases     int
 	}{
 		"successfully":                         {command: []string{"true"}, leases: 1},
 		"with a code":                          {command: []string{"sh", "-c", "exit 42"}, code: 42, leases: 1},
 		"by a signal":                          {command: []string{"sh", "-c", "kill -9 $$"}, code: 137, leases: 1},
 		"flags after the command belong to it": {command: []string{"sh", "-c", `test "$1" = --ttl`, "x", "--ttl"}, leases: 1},
-		"not found":                            {command: []string{"no-such-command"}, code: 127, says: "run no-such-command: "},
-		"not executable":                       {command: []string{"./data"}, code: 126, says: "run ./data: "},
-		"not a program":                        {command: []string{"./broken"}, code: 127, says: "run ./broken: ", leases: 1},
+		"not found":                            {command: []string{"no-such-command"}, code: 127, wantStderr: "run no-such-command: "},
+		"not executable":                       {command: []string{"./data"}, code: 126, wantStderr: "run ./data: "},
+		"not a program":                        {command: []string{"./broken"}, code: 127, wantStderr: "run ./broken: ", leases: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t)
@@ -95,13 +95,13 @@ func TestACommandEndsAsItWants(t *testing.T) {
 			} else if err != nil {
 				t.Fatal(err)
 			}
-			if code != test.code || !strings.Contains(s.err.String(), test.says) {
-				t.Errorf("code %d, want %d; it says %q", code, test.code, s.err.String())
+			if code != test.code || !strings.Contains(s.err.String(), test.wantStderr) {
+				t.Errorf("code %d, want %d; stderr is %q", code, test.code, s.err.String())
 			}
 			if n := len(s.api.Asked("POST /v1/leases")); n != test.leases {
 				t.Errorf("%d leases were asked for", n)
 			}
-			s.active()
+			s.assertActive()
 		})
 	}
 }
@@ -120,22 +120,22 @@ func TestSignalsArePassedOn(t *testing.T) {
 	if err := <-ended; !errors.As(err, &code) || code.Code != 7 {
 		t.Errorf("the command ended with %v", err)
 	}
-	s.active()
+	s.assertActive()
 }
 
 // untilDone is a script that waits for a file named done, and then prints "on".
 const untilDone = "until [ -e done ]; do sleep 0.05; done; echo on"
 
-// done creates the file that untilDone waits for.
-func (s *shell) done() {
+// createDoneFile creates the file that untilDone waits for.
+func (s *shell) createDoneFile() {
 	s.t.Helper()
 	if err := os.WriteFile("done", nil, 0o600); err != nil {
 		s.t.Fatal(err)
 	}
 }
 
-// meanwhile runs a command that must succeed, and calls do once cond is true.
-func (s *shell) meanwhile(what string, cond func() bool, do func(), command ...string) {
+// runAndTrigger runs a command that must succeed. While it runs, do is called once cond is true.
+func (s *shell) runAndTrigger(what string, cond func() bool, do func(), command ...string) {
 	s.t.Helper()
 	ended := make(chan error, 1)
 	go func() { ended <- s.run(command...) }()
@@ -149,11 +149,11 @@ func (s *shell) meanwhile(what string, cond func() bool, do func(), command ...s
 func TestALeaseIsRenewedWhileTheCommandRuns(t *testing.T) {
 	s := newShell(t)
 	renewed := func() bool { return len(s.api.Asked("POST /v1/leases/lease-001/renew")) > 0 }
-	s.meanwhile("a renewal", renewed, s.done, "exec", "--ttl", "15s", "--", "sh", "-c", untilDone)
+	s.runAndTrigger("a renewal", renewed, s.createDoneFile, "exec", "--ttl", "15s", "--", "sh", "-c", untilDone)
 	if s.err.String() != "" {
-		t.Errorf("it says %q", s.err.String())
+		t.Errorf("stderr is %q", s.err.String())
 	}
-	s.active()
+	s.assertActive()
 }
 
 func TestACommandOutlivesItsLease(t *testing.T) {
@@ -168,17 +168,17 @@ func TestACommandOutlivesItsLease(t *testing.T) {
 	warned := func() bool {
 		return strings.Contains(s.err.String(), "the lease was lost, but the command keeps running: ") && strings.Contains(s.err.String(), "the proxy was deleted")
 	}
-	s.meanwhile("the lost lease is reported", warned, s.done, "exec", "--ttl", "10s", "--", "sh", "-c", untilDone)
+	s.runAndTrigger("the lost lease is reported", warned, s.createDoneFile, "exec", "--ttl", "10s", "--", "sh", "-c", untilDone)
 	if got := s.out.String(); got != "on\n" {
-		t.Errorf("it prints %q", got)
+		t.Errorf("stdout is %q", got)
 	}
 }
 
 func TestExecWaitsForAProxy(t *testing.T) {
 	s := newShell(t)
-	s.prints("get", "--count", "2")
+	s.mustRun("get", "--count", "2")
 	time.AfterFunc(100*time.Millisecond, func() { s.api.Forget("lease-002") })
-	if got := s.prints("exec", "--", "sh", "-c", `echo "$FAIRLEAD_LEASE"`); got != "lease-003\n" {
-		t.Errorf("it prints %q", got)
+	if got := s.mustRun("exec", "--", "sh", "-c", `echo "$FAIRLEAD_LEASE"`); got != "lease-003\n" {
+		t.Errorf("stdout is %q", got)
 	}
 }

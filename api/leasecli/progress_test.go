@@ -25,7 +25,7 @@ func TestAnOutageIsOutlasted(t *testing.T) {
 			s.retryTimeout = test.retryTimeout
 			address := porttest.Address(t)
 			t.Setenv("FAIRLEAD_API_URL", "http://"+address)
-			s.meanwhile("the outage is reported", func() bool { return s.err.String() != "" }, func() {
+			s.runAndTrigger("the outage is reported", func() bool { return s.err.String() != "" }, func() {
 				l, err := net.Listen("tcp", address)
 				if err != nil {
 					t.Fatal(err)
@@ -34,27 +34,27 @@ func TestAnOutageIsOutlasted(t *testing.T) {
 				server.Start()
 				t.Cleanup(server.Close)
 			}, test.args...)
-			says := regexp.MustCompile(`^fairlead: the API at http://127.0.0.1:\d+ is unavailable; retrying until \d\d:\d\d:\d\d: .*connection refused\n$`)
-			if !says.MatchString(s.err.String()) {
-				t.Errorf("it says %q", s.err.String())
+			wantStderr := regexp.MustCompile(`^fairlead: the API at http://127.0.0.1:\d+ is unavailable; retrying until \d\d:\d\d:\d\d: .*connection refused\n$`)
+			if !wantStderr.MatchString(s.err.String()) {
+				t.Errorf("stderr is %q", s.err.String())
 			}
-			s.active("lease-001")
+			s.assertActive("lease-001")
 		})
 	}
 }
 
 func TestAWaitIsTold(t *testing.T) {
-	const says = "fairlead: waiting up to 30s for a proxy ...\n"
+	const wantStderr = "fairlead: waiting up to 30s for a proxy ...\n"
 	for name, args := range map[string][]string{
 		"of get":  {"get", "--wait", "30s"},
 		"of exec": {"exec", "true"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t)
-			s.prints("get", "--count", "2")
-			s.meanwhile("the wait is reported", func() bool { return s.err.String() != "" }, func() { s.api.Forget("lease-002") }, args...)
-			if got := s.err.String(); got != says {
-				t.Errorf("it says %q, want %q", got, says)
+			s.mustRun("get", "--count", "2")
+			s.runAndTrigger("the wait is reported", func() bool { return s.err.String() != "" }, func() { s.api.Forget("lease-002") }, args...)
+			if got := s.err.String(); got != wantStderr {
+				t.Errorf("stderr is %q, want %q", got, wantStderr)
 			}
 		})
 	}
@@ -77,9 +77,9 @@ func TestASessionThatMovedIsTold(t *testing.T) {
 				_, _ = w.Write([]byte(grant))
 				return true
 			}
-			s.prints(args...)
+			s.mustRun(args...)
 			if got := s.err.String(); !strings.Contains(got, "session keep moved to default/b: draining\n") {
-				t.Errorf("it says %q", got)
+				t.Errorf("stderr is %q", got)
 			}
 		})
 	}

@@ -13,16 +13,16 @@ import (
 
 // fakeAPI serves a fixed response for each method and path, and counts the requests.
 type fakeAPI struct {
-	replies map[string]string // "POST /v1/leases": "201 {...}"
+	replies map[string]string // for example, "POST /v1/leases": "201 {...}"
 
-	mu    sync.Mutex
-	asked map[string]int
+	mu       sync.Mutex
+	requests map[string]int
 }
 
 func (a *fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	what := r.Method + " " + r.URL.Path
 	a.mu.Lock()
-	a.asked[what]++
+	a.requests[what]++
 	a.mu.Unlock()
 	status, body := 0, ""
 	if _, err := fmt.Sscanf(a.replies[what], "%d", &status); err != nil {
@@ -41,7 +41,7 @@ func (a *fakeAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 // newTestCrawler returns a crawler that talks to a fakeAPI.
 func newTestCrawler(t *testing.T, replies map[string]string) (*crawler, *fakeAPI) {
 	t.Helper()
-	api := &fakeAPI{replies: replies, asked: map[string]int{}}
+	api := &fakeAPI{replies: replies, requests: map[string]int{}}
 	server := httptest.NewServer(api)
 	t.Cleanup(server.Close)
 	r := &run{options: options{seed: 1, out: io.Discard}, start: time.Now(), counts: map[string]int{}}
@@ -116,7 +116,7 @@ func TestAnAuditFindsWhatIsNotAsItWasPromised(t *testing.T) {
 			api.mu.Lock()
 			defer api.mu.Unlock()
 			for what := range tt.replies {
-				if tt.want == "" && api.asked[what] == 0 {
+				if tt.want == "" && api.requests[what] == 0 {
 					t.Errorf("%s was not asked", what)
 				}
 			}

@@ -64,7 +64,7 @@ func TestNoProxyHasMoreLeasesAtATimeThanItMay(t *testing.T) {
 	}
 }
 
-// aCooldown returns a cooldown that was sent at 100 ms, acknowledged at 110 ms, and lasts until at least 200
+// aCooldown returns a cooldown that was sent at 100 ms and acknowledged at 110 ms. It lasts until at least 200
 // ms.
 func aCooldown() *cooldown {
 	return &cooldown{span: span{100 * ms, 110 * ms}, pair: pair{"p", "t"}, duration: 100 * ms, leased: 90 * ms}

@@ -17,7 +17,7 @@ import (
 )
 
 // reaches reports whether a namespace can connect to the host.
-func reaches(t *testing.T, n *network, space int, l net.Listener) bool {
+func reaches(t *testing.T, n *network, namespace int, l net.Listener) bool {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
@@ -25,7 +25,7 @@ func reaches(t *testing.T, n *network, space int, l net.Listener) bool {
 	if err != nil {
 		t.Fatal(err)
 	}
-	line := slices.Concat(n.prefix(space), []string{"bash", "-c", "exec 3<>/dev/tcp/" + host + "/" + port})
+	line := slices.Concat(n.prefix(namespace), []string{"bash", "-c", "exec 3<>/dev/tcp/" + host + "/" + port})
 	return exec.CommandContext(ctx, line[0], line[1:]...).Run() == nil
 }
 
@@ -46,28 +46,28 @@ func TestNodeANamespaceThatIsCutOffReachesNobody(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = l.Close() }()
-	var spaces []int
+	var namespaces []int
 	for range 2 {
-		space, err := n.add(t.Context())
+		namespace, err := n.add(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		spaces = append(spaces, space)
+		namespaces = append(namespaces, namespace)
 	}
 	connects := func(i int, when string) {
 		t.Helper()
-		eventually.Until(t, fmt.Sprintf("%s, namespace %d reaches this machine", when, i+1), func() bool { return reaches(t, n, spaces[i], l) })
+		eventually.Until(t, fmt.Sprintf("%s, namespace %d reaches this machine", when, i+1), func() bool { return reaches(t, n, namespaces[i], l) })
 	}
 	connects(0, "at first")
 	connects(1, "at first")
-	if err := n.cut(t.Context(), spaces[0]); err != nil {
+	if err := n.cut(t.Context(), namespaces[0]); err != nil {
 		t.Fatal(err)
 	}
-	if reaches(t, n, spaces[0], l) {
+	if reaches(t, n, namespaces[0], l) {
 		t.Error("the first namespace reaches this machine though it is cut off")
 	}
 	connects(1, "once the first is cut off")
-	if err := n.heal(t.Context(), spaces[0]); err != nil {
+	if err := n.heal(t.Context(), namespaces[0]); err != nil {
 		t.Fatal(err)
 	}
 	connects(0, "once the partition is healed")

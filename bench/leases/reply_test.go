@@ -30,7 +30,7 @@ func TestWhatBecameOfARequest(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			r := answered(span{ms, 2 * ms}, tt.status, nil, []byte(tt.body))
 			if r.known() != tt.known || r.noEffect != tt.noEffect || r.inDoubt() != tt.inDoubt {
-				t.Errorf("known %t, void %t, doubt %t, want %t, %t, %t", r.known(), r.noEffect, r.inDoubt(), tt.known, tt.noEffect, tt.inDoubt)
+				t.Errorf("known %t, noEffect %t, inDoubt %t, want %t, %t, %t", r.known(), r.noEffect, r.inDoubt(), tt.known, tt.noEffect, tt.inDoubt)
 			}
 			if (r.got == never) != tt.inDoubt {
 				t.Errorf("it was over at %s", seconds(r.got))

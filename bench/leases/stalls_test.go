@@ -8,8 +8,8 @@ import (
 
 func TestOnlyWhereThePulseMissedTheMachineStoodStill(t *testing.T) {
 	p := newStallMonitor(nil, "")
-	for _, beat := range []span{{0, 5 * ms}, {100 * ms, 200 * ms}, {1000 * ms, 1600 * ms}} {
-		p.observe(beat)
+	for _, write := range []span{{0, 5 * ms}, {100 * ms, 200 * ms}, {1000 * ms, 1600 * ms}} {
+		p.observe(write)
 	}
 	for _, tt := range []struct {
 		name   string

@@ -20,7 +20,7 @@ func BenchmarkCommit(b *testing.B) {
 			before := cpuTime(b)
 			for b.Loop() {
 				for i := range group {
-					// The number of live records with 256 clients.
+					// 512 is the number of live records with 256 clients.
 					group[i] = lease.Change{Kind: 1, Key: fmt.Sprintf("lease-%020d", n%512), Value: leaseBytes}
 					n++
 				}

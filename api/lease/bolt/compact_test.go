@@ -14,7 +14,7 @@ import (
 
 // The test simulates a crash after each transaction by opening a copy of the file.
 func TestACrashAnywhereInACompactionLosesNothing(t *testing.T) {
-	j := mustOpen(t, newPlace(newFile(t), tiny))
+	j := mustOpen(t, newPlace(newFile(t), tinySizes))
 	h := newHistory()
 	commit := func() {
 		t.Helper()
@@ -64,7 +64,7 @@ func checkRecovery(t *testing.T, db *bbolt.DB, when string, h *history) {
 		}))
 		must(t, j.Close())
 
-		place := newPlace(path, tiny)
+		place := newPlace(path, tinySizes)
 		led := mustLead(t, place)
 		wantState(t, led, h.state)
 		for range 20 {

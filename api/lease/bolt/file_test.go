@@ -33,35 +33,35 @@ func TestWhatIsNoLeaseFileIsRefused(t *testing.T) {
 			return b.Put(sequenceKey(1), change(bytes.Clone(b.Get(sequenceKey(1)))))
 		})
 	}
-	const alien, broken = "is not a lease file of this version: move it away", "restore it from a backup, or move it away"
+	const notLeaseFile, corruptFile = "is not a lease file of this version: move it away", "restore it from a backup, or move it away"
 	for _, c := range []struct {
 		name string
 		// damage corrupts a file that has commits.
 		damage func(t *testing.T, path string)
 		want   []string
 	}{
-		{"a text", write([]byte(`{"leases": []}`)), []string{alien, "invalid database"}},
-		{"an empty file", write(nil), []string{alien}},
-		{"a long text", write([]byte(strings.Repeat("lease\n", 10_000))), []string{alien, "invalid database"}},
-		{"the first page", func(t *testing.T, path string) { must(t, os.Truncate(path, 5000)) }, []string{alien, "invalid database"}},
-		{"zeros", write(make([]byte, 64<<10)), []string{alien, "invalid database"}},
-		{"another program's file", edit(func(tx *bbolt.Tx) error { return tx.DeleteBucket(metaBucket) }), []string{alien, format}},
+		{"a text", write([]byte(`{"leases": []}`)), []string{notLeaseFile, "invalid database"}},
+		{"an empty file", write(nil), []string{notLeaseFile}},
+		{"a long text", write([]byte(strings.Repeat("lease\n", 10_000))), []string{notLeaseFile, "invalid database"}},
+		{"the first page", func(t *testing.T, path string) { must(t, os.Truncate(path, 5000)) }, []string{notLeaseFile, "invalid database"}},
+		{"zeros", write(make([]byte, 64<<10)), []string{notLeaseFile, "invalid database"}},
+		{"another program's file", edit(func(tx *bbolt.Tx) error { return tx.DeleteBucket(metaBucket) }), []string{notLeaseFile, format}},
 		{"another format", edit(func(tx *bbolt.Tx) error {
 			return tx.Bucket(metaBucket).Put(formatKey, []byte("fairlead-leases/0"))
-		}), []string{alien, format}},
+		}), []string{notLeaseFile, format}},
 		{"no generation", edit(func(tx *bbolt.Tx) error { return tx.Bucket(metaBucket).Delete(generationKey) }),
-			[]string{broken, "meta/generation"}},
-		{"a value truncated", inLog(func(v []byte) []byte { return v[:3] }), []string{broken, "log-1/0000000000000001", "truncated"}},
+			[]string{corruptFile, "meta/generation"}},
+		{"a value truncated", inLog(func(v []byte) []byte { return v[:3] }), []string{corruptFile, "log-1/0000000000000001", "truncated"}},
 		{"a value of another version", inLog(func(v []byte) []byte { v[0]++; return v }),
-			[]string{broken, "log-1/0000000000000001", "version 2"}},
-		{"a changed value", inLog(func(v []byte) []byte { v[20]++; return v }), []string{broken, "log-1/0000000000000001", "checksum"}},
-		{"the first half", func(t *testing.T, path string) { must(t, os.Truncate(path, 30_000)) }, []string{broken, "truncated"}},
+			[]string{corruptFile, "log-1/0000000000000001", "version 2"}},
+		{"a changed value", inLog(func(v []byte) []byte { v[20]++; return v }), []string{corruptFile, "log-1/0000000000000001", "checksum"}},
+		{"the first half", func(t *testing.T, path string) { must(t, os.Truncate(path, 30_000)) }, []string{corruptFile, "truncated"}},
 		{"pages of another file", func(t *testing.T, path string) {
 			f, err := os.OpenFile(path, os.O_WRONLY, 0)
 			must(t, err)
 			_, err = f.WriteAt(bytes.Repeat([]byte{0xa5}, 200_000), 2*int64(os.Getpagesize()))
 			must(t, errors.Join(err, f.Close()))
-		}, []string{broken}},
+		}, []string{corruptFile}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			path := newFile(t)
@@ -125,7 +125,7 @@ func TestNothingIsLeftBesideTheFile(t *testing.T) {
 }
 
 func TestADamagedValueEndsTheJournal(t *testing.T) {
-	place := newPlace(newFile(t), tiny)
+	place := newPlace(newFile(t), tinySizes)
 	j := mustOpen(t, place)
 	h := newHistory()
 	must(t, h.next(t.Context(), j))

@@ -156,9 +156,9 @@ func (d *disk) grow(size string) {
 // fill uses up the disk until only left bytes are free.
 func (d *disk) fill(left int64) {
 	d.t.Helper()
-	var is syscall.Statfs_t
-	must(d.t, syscall.Statfs(d.dir, &is))
-	must(d.t, os.WriteFile(filepath.Join(d.dir, "filler"), make([]byte, int64(is.Bavail)*is.Bsize-left), 0o600))
+	var stat syscall.Statfs_t
+	must(d.t, syscall.Statfs(d.dir, &stat))
+	must(d.t, os.WriteFile(filepath.Join(d.dir, "filler"), make([]byte, int64(stat.Bavail)*stat.Bsize-left), 0o600))
 }
 
 func (d *disk) free() {

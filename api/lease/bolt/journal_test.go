@@ -13,7 +13,7 @@ func TestCommitsAreLoadedAgain(t *testing.T) {
 	set := func(key, value string) lease.Change {
 		return lease.Change{Kind: 1, Key: key, Value: []byte(value)}
 	}
-	gone := func(key string) lease.Change { return lease.Change{Kind: 1, Key: key} }
+	del := func(key string) lease.Change { return lease.Change{Kind: 1, Key: key} }
 	for _, c := range []struct {
 		name   string
 		groups [][]lease.Change
@@ -24,12 +24,12 @@ func TestCommitsAreLoadedAgain(t *testing.T) {
 		{"one", [][]lease.Change{{set("a", "1")}}, state{"1/a": "1"}},
 		{"the last of a group", [][]lease.Change{{set("a", "1"), set("a", "2")}}, state{"1/a": "2"}},
 		{"the last group", [][]lease.Change{{set("a", "1")}, {set("a", "2")}}, state{"1/a": "2"}},
-		{"deleted in its group", [][]lease.Change{{set("a", "1"), gone("a")}}, state{}},
-		{"deleted later", [][]lease.Change{{set("a", "1"), set("b", "1")}, {gone("a")}}, state{"1/b": "1"}},
-		{"deleted and set again", [][]lease.Change{{set("a", "1"), gone("a"), set("a", "2")}}, state{"1/a": "2"}},
-		{"deleted and set again later", [][]lease.Change{{set("a", "1")}, {gone("a")}, {set("a", "2")}}, state{"1/a": "2"}},
-		{"deleted though never set", [][]lease.Change{{gone("a")}}, state{}},
-		{"kinds have separate keys", [][]lease.Change{{set("a", "1"), {Kind: 2, Key: "a", Value: []byte("2")}}, {gone("a")}}, state{"2/a": "2"}},
+		{"deleted in its group", [][]lease.Change{{set("a", "1"), del("a")}}, state{}},
+		{"deleted later", [][]lease.Change{{set("a", "1"), set("b", "1")}, {del("a")}}, state{"1/b": "1"}},
+		{"deleted and set again", [][]lease.Change{{set("a", "1"), del("a"), set("a", "2")}}, state{"1/a": "2"}},
+		{"deleted and set again later", [][]lease.Change{{set("a", "1")}, {del("a")}, {set("a", "2")}}, state{"1/a": "2"}},
+		{"deleted though never set", [][]lease.Change{{del("a")}}, state{}},
+		{"kinds have separate keys", [][]lease.Change{{set("a", "1"), {Kind: 2, Key: "a", Value: []byte("2")}}, {del("a")}}, state{"2/a": "2"}},
 		{"an empty value is not a deletion", [][]lease.Change{{set("a", ""), set("", "x")}}, state{"1/a": "", "1/": "x"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

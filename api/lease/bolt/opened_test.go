@@ -14,11 +14,11 @@ func TestAFileThatIsNotInItsPlaceIsNotHeld(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		take func(t *testing.T, path string)
-		// left returns the state that is expected at the path.
-		left func(*history) state
+		// wantAtPath returns the state that is expected at the path afterwards.
+		wantAtPath func(*history) state
 	}{
-		{"moved away", func(t *testing.T, path string) { must(t, os.Rename(path, path+".old")) }, nothing},
-		{"removed", func(t *testing.T, path string) { must(t, os.Remove(path)) }, nothing},
+		{"moved away", func(t *testing.T, path string) { must(t, os.Rename(path, path+".old")) }, emptyState},
+		{"removed", func(t *testing.T, path string) { must(t, os.Remove(path)) }, emptyState},
 		{"replaced by a copy", func(t *testing.T, path string) {
 			copied, err := os.ReadFile(path)
 			must(t, err)
@@ -44,7 +44,7 @@ func TestAFileThatIsNotInItsPlaceIsNotHeld(t *testing.T) {
 					t.Errorf("Commit: %v, want it to say that the file was %s", err, what)
 				}
 			}
-			wantState(t, another, c.left(before))
+			wantState(t, another, c.wantAtPath(before))
 		})
 		t.Run(c.name+" is detected by Held", func(t *testing.T) {
 			place, j, _ := taken(t)
@@ -78,4 +78,4 @@ func TestAFileThatIsCutShortIsNotWritten(t *testing.T) {
 	}
 }
 
-func nothing(*history) state { return state{} }
+func emptyState(*history) state { return state{} }

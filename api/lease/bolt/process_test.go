@@ -18,13 +18,13 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-// childMark is the environment variable that makes the test binary run child.
-const childMark = "FAIRLEAD_TEST_CHILD"
+// childEnv is the environment variable that makes the test binary run runChild.
+const childEnv = "FAIRLEAD_TEST_CHILD"
 
-// child continues the history in the lease file of its working directory, and prints the number of each
-// committed group until its standard input is closed.
-func child() error {
-	j, err := newPlace(fileName, tiny).Lead(context.Background())
+// runChild opens the lease file in its working directory and commits the groups that follow the last stored
+// one. It prints the number of each committed group, until its standard input is closed.
+func runChild() error {
+	j, err := newPlace(fileName, tinySizes).Lead(context.Background())
 	if err != nil {
 		return err
 	}
@@ -56,7 +56,7 @@ func child() error {
 	return err
 }
 
-// process is a running child.
+// process is a child process that runs runChild.
 type process struct {
 	*exec.Cmd
 	in  io.WriteCloser
@@ -68,7 +68,7 @@ func startProcess(t *testing.T, path string) *process {
 	program, err := os.Executable()
 	must(t, err)
 	p := &process{Cmd: exec.CommandContext(t.Context(), program)}
-	p.Env, p.Dir = append(os.Environ(), childMark+"=1"), filepath.Dir(path)
+	p.Env, p.Dir = append(os.Environ(), childEnv+"=1"), filepath.Dir(path)
 	p.Stderr = os.Stderr
 	p.in, err = p.StdinPipe()
 	must(t, err)
@@ -92,7 +92,7 @@ func (p *process) committed(t *testing.T, n int) (last int) {
 
 func TestAKilledProcessLosesNothingThatItCommitted(t *testing.T) {
 	path := newFile(t)
-	place := newPlace(path, tiny)
+	place := newPlace(path, tinySizes)
 	h := newHistory()
 	compacting := 0
 	random := rand.New(rand.NewPCG(1, 1))
@@ -102,7 +102,7 @@ func TestAKilledProcessLosesNothingThatItCommitted(t *testing.T) {
 		must(t, p.Process.Kill())
 		last := p.committed(t, 1<<30)
 		_ = p.Wait()
-		if unfinished(t, path) {
+		if hasPartialSnapshot(t, path) {
 			compacting++
 		}
 
@@ -124,8 +124,8 @@ func TestAKilledProcessLosesNothingThatItCommitted(t *testing.T) {
 	t.Logf("%d groups, %d kills during a compaction", h.n, compacting)
 }
 
-// unfinished reports whether the file holds a partial snapshot.
-func unfinished(t *testing.T, path string) bool {
+// hasPartialSnapshot reports whether the file holds the snapshot of an unfinished compaction.
+func hasPartialSnapshot(t *testing.T, path string) bool {
 	t.Helper()
 	db, err := openFile(path)
 	must(t, err)
@@ -145,13 +145,13 @@ func TestTheFileIsWaitedFor(t *testing.T) {
 	t.Run("until the context ends", func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
-		_, err := newPlace(path, tiny).Lead(ctx)
+		_, err := newPlace(path, tinySizes).Lead(ctx)
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), path) {
 			t.Errorf("Lead: %v, want the end of the context and the file", err)
 		}
 	})
 	t.Run("with one error, until the other process closes it", func(t *testing.T) {
-		place := newPlace(path, tiny)
+		place := newPlace(path, tinySizes)
 		if _, err := place.Lead(t.Context()); err == nil || !strings.Contains(err.Error(), path) || !strings.Contains(err.Error(), "another fairlead api has the lease file open") {
 			t.Fatalf("Lead: %v, want the file and who has it", err)
 		}

@@ -31,8 +31,8 @@ func candidate(name string, edits ...func(*lease.Candidate)) lease.Candidate {
 
 func draining(c *lease.Candidate) { c.Draining = true }
 
-// world is a Desk on an in-memory Place.
-type world struct {
+// fixture is a Desk on an in-memory Place.
+type fixture struct {
 	*desk.Desk
 	t       *testing.T
 	place   *desktest.Place
@@ -40,21 +40,21 @@ type world struct {
 	notices *notifyRecorder
 }
 
-func newWorld(t *testing.T) *world {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	w := &world{t: t, place: desktest.NewPlace(), log: &desktest.Log{}, notices: &notifyRecorder{}}
+	w := &fixture{t: t, place: desktest.NewPlace(), log: &desktest.Log{}, notices: &notifyRecorder{}}
 	w.Desk = w.newDesk()
 	return w
 }
 
 // leads reports whether the desk has an open engine.
-func (w *world) leads() bool {
+func (w *fixture) leads() bool {
 	_, err := w.Engine()
 	return err == nil
 }
 
 // newDesk returns a Desk on the same Place, as another process would have.
-func (w *world) newDesk() *desk.Desk {
+func (w *fixture) newDesk() *desk.Desk {
 	return desk.New(desk.Options{Place: w.place, Notify: w.notices.notify, Log: slog.New(slog.NewTextHandler(w.log, nil))})
 }
 
@@ -77,7 +77,7 @@ func (d *notifyRecorder) notify(_ context.Context, n lease.Notice) error {
 	return nil
 }
 
-func (d *notifyRecorder) failing(err error) {
+func (d *notifyRecorder) failWith(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fail = err
@@ -124,7 +124,7 @@ func acquire(t *testing.T, d *desk.Desk, r lease.Request) lease.Lease {
 }
 
 func TestNothingIsLentBeforeTheFleetIsKnown(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	desktest.Run(t, w.Desk)
 	w.Put(candidate("a"))
 	if _, err := mustEngine(t, w.Desk).Acquire(t.Context(), lease.Request{TTL: time.Minute}); !errors.Is(err, lease.ErrUnavailable) {
@@ -137,7 +137,7 @@ func TestNothingIsLentBeforeTheFleetIsKnown(t *testing.T) {
 func TestTheFleetIsKept(t *testing.T) {
 	for name, before := range map[string]bool{"set before the engine opens": true, "set afterwards": false} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			w := newFixture(t)
 			configure := func() {
 				w.Put(candidate("a"))
 				w.Put(candidate("gone"))
@@ -164,7 +164,7 @@ func TestTheFleetIsKept(t *testing.T) {
 }
 
 func TestAnotherEngineGoesOn(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.Put(candidate("a"))
 	w.Synced()
 	desktest.Run(t, w.Desk)
@@ -198,7 +198,7 @@ func TestAnotherEngineGoesOn(t *testing.T) {
 }
 
 func TestWhoDoesNotLeadSaysWhoDoes(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.place.Take("http://127.0.0.1:1")
 	w.Synced()
 	desktest.Run(t, w.Desk)
@@ -225,7 +225,7 @@ func TestWhoDoesNotLeadSaysWhoDoes(t *testing.T) {
 }
 
 func TestWhoWaitsIsToldThatItStops(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.Synced()
 	stop := desktest.Run(t, w.Desk)
 	e := mustEngine(t, w.Desk)

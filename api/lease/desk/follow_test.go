@@ -13,15 +13,15 @@ import (
 
 func TestWhoFollowsHearsThatAnotherLeads(t *testing.T) {
 	for name, tt := range map[string]struct {
-		change func(*world, func())
+		change func(*fixture, func())
 		want   error
 	}{
-		"another URL":        {func(w *world, _ func()) { w.place.Take("http://other.test") }, desk.ErrMoved},
-		"this process":       {func(w *world, _ func()) { w.place.GiveBack() }, desk.ErrMoved},
-		"this process stops": {func(_ *world, stop func()) { stop() }, lease.ErrStopped},
+		"another URL":        {func(w *fixture, _ func()) { w.place.Take("http://other.test") }, desk.ErrMoved},
+		"this process":       {func(w *fixture, _ func()) { w.place.GiveBack() }, desk.ErrMoved},
+		"this process stops": {func(_ *fixture, stop func()) { stop() }, lease.ErrStopped},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			w := newFixture(t)
 			w.place.Take("http://leader.test")
 			stop := desktest.Start(t, w.Desk)
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -35,7 +35,7 @@ func TestWhoFollowsHearsThatAnotherLeads(t *testing.T) {
 		})
 	}
 	t.Run("an unknown leader does not end it", func(t *testing.T) {
-		w := newWorld(t) // the desk is not running, so there is no leader
+		w := newFixture(t) // the desk is not running, so there is no leader
 		ctx, cancel := context.WithTimeout(t.Context(), 1200*time.Millisecond)
 		defer cancel()
 		if err := w.Follow(ctx, "http://leader.test"); !errors.Is(err, context.DeadlineExceeded) {

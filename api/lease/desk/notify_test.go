@@ -12,11 +12,11 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-func limited(c *lease.Candidate) { c.Bans = lease.BanLimit{Count: 1, Window: time.Hour} }
+func withBanLimit(c *lease.Candidate) { c.Bans = lease.BanLimit{Count: 1, Window: time.Hour} }
 
 func TestNoticesAreTold(t *testing.T) {
-	w := newWorld(t)
-	w.Put(candidate("a", limited))
+	w := newFixture(t)
+	w.Put(candidate("a", withBanLimit))
 	w.Synced()
 	desktest.Run(t, w.Desk)
 	l := acquire(t, w.Desk, lease.Request{})
@@ -24,7 +24,7 @@ func TestNoticesAreTold(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.notices.await(t, "crawl/a banned=true")
-	w.Put(candidate("a", limited, draining))
+	w.Put(candidate("a", withBanLimit, draining))
 	if err := mustEngine(t, w.Desk).Release(t.Context(), l.ID, anyClient); err != nil {
 		t.Fatal(err)
 	}
@@ -35,10 +35,10 @@ func TestNoticesAreTold(t *testing.T) {
 func TestFailedNoticesAreRetried(t *testing.T) { synctest.Test(t, failedNoticesAreRetried) }
 
 func failedNoticesAreRetried(t *testing.T) {
-	w := newWorld(t)
-	w.notices.failing(errors.New("Temporal is away"))
-	w.Put(candidate("a", limited))
-	w.Put(candidate("deleted", limited))
+	w := newFixture(t)
+	w.notices.failWith(errors.New("Temporal is away"))
+	w.Put(candidate("a", withBanLimit))
+	w.Put(candidate("deleted", withBanLimit))
 	w.Synced()
 	desktest.Run(t, w.Desk)
 	for range 2 {
@@ -55,6 +55,6 @@ func failedNoticesAreRetried(t *testing.T) {
 	}
 	synctest.Wait()
 	w.Remove("uid-deleted")
-	w.notices.failing(nil)
+	w.notices.failWith(nil)
 	w.notices.await(t, "crawl/a banned=true")
 }

@@ -36,8 +36,8 @@ func fill(t testing.TB, j lease.Journal, count int) {
 
 func TestAmongHundredThousandThingsNoneIsReadInVain(t *testing.T) {
 	dsn := postgrestest.Database(t)
-	admin := administrator(t, dsn)
-	j := leading(t, dsn)
+	admin := adminConn(t, dsn)
+	j := mustLead(t, dsn)
 	// Statistics and query plans from the small table must not cause scans later.
 	mustCommit(t, j, put("first", ""))
 	execute(t, admin, "ANALYZE fairlead_leases.state")
@@ -89,7 +89,7 @@ func rowsRead(t *testing.T, admin *pgx.Conn) (n int) {
 
 func BenchmarkCommit(b *testing.B) {
 	server := postgrestest.Start(b, local.Options{Fsync: true})
-	j := leading(b, server.DSN("postgres"))
+	j := mustLead(b, server.DSN("postgres"))
 	fill(b, j, 100_000)
 	for _, size := range []int{1, 16, 64} {
 		b.Run(fmt.Sprintf("changes=%d", size), func(b *testing.B) {

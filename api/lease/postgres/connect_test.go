@@ -12,7 +12,7 @@ import (
 
 func TestConnectionThatCannotBeNamesTheFlagAndNoPassword(t *testing.T) {
 	const canary = "c4n4ry"
-	config := administrator(t, postgrestest.Database(t)).Config()
+	config := adminConn(t, postgrestest.Database(t)).Config()
 	server := net.JoinHostPort(config.Host, itoa(config.Port))
 	tests := []struct{ name, dsn, want string }{
 		{"empty", " \n", "not valid"},
@@ -53,9 +53,9 @@ func leadOnce(ctx context.Context, dsn string) error {
 
 func TestSessionsHaveTheNameOfTheirHolder(t *testing.T) {
 	dsn := postgrestest.Database(t)
-	leading(t, dsn)
+	mustLead(t, dsn)
 	var sessions int
-	err := administrator(t, dsn).QueryRow(t.Context(),
+	err := adminConn(t, dsn).QueryRow(t.Context(),
 		"SELECT count(*) FROM pg_stat_activity JOIN fairlead_leases.leader ON application_name = 'fairlead-lease/' || holder").Scan(&sessions)
 	if err != nil || sessions != 1 {
 		t.Errorf("%d sessions have the name of the leader, %v", sessions, err)

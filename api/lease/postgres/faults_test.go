@@ -30,9 +30,10 @@ func itoa(port uint16) string { return strconv.Itoa(int(port)) }
 type replica struct {
 	cmd *exec.Cmd
 	out *bufio.Scanner
-	// last is the latest acknowledged commit and why the replica's error, according to the output read so far.
-	last int
-	why  string
+	// last is the latest acknowledged commit, and failure is the replica's error. Both reflect the output read
+	// so far.
+	last    int
+	failure string
 }
 
 func startReplica(t *testing.T, dsn string) *replica {
@@ -61,7 +62,7 @@ func (r *replica) read() bool {
 	if text, found := strings.CutPrefix(r.out.Text(), "kept "); found {
 		r.last, _ = strconv.Atoi(text)
 	} else {
-		r.why = r.out.Text()
+		r.failure = r.out.Text()
 	}
 	return true
 }
@@ -70,17 +71,17 @@ func (r *replica) read() bool {
 func (r *replica) waitCommits(t *testing.T, n int) {
 	t.Helper()
 	for range n {
-		if !r.read() || r.why != "" {
-			t.Fatalf("the replica ended: %s", r.why)
+		if !r.read() || r.failure != "" {
+			t.Fatalf("the replica ended: %s", r.failure)
 		}
 	}
 }
 
 // drain reads the output until the replica exits.
-func (r *replica) drain() (last int, why string) {
+func (r *replica) drain() (last int, failure string) {
 	for r.read() {
 	}
-	return r.last, r.why
+	return r.last, r.failure
 }
 
 func (r *replica) signal(t *testing.T, s syscall.Signal) {
@@ -112,10 +113,10 @@ func TestKilledLeaderIsFollowed(t *testing.T) {
 	dsn := postgrestest.Database(t)
 	r := startReplica(t, dsn)
 	r.waitCommits(t, 100)
-	results := candidates(t.Context(), t, longLease, dsn, 2)
+	results := startCandidates(t.Context(), t, longLease, dsn, 2)
 	r.waitCommits(t, 100)
 	r.signal(t, syscall.SIGKILL)
-	e := next(t, results)
+	e := nextLeader(t, results)
 	last, _ := r.drain()
 	checkStored(t, stored(t, e.j), last)
 }
@@ -126,15 +127,15 @@ func TestStoppedLeaderIsFollowedAndKeepsNothingAfterwards(t *testing.T) {
 	for range 3 {
 		r := startReplica(t, dsn)
 		r.waitCommits(t, 100)
-		results := candidates(t.Context(), t, longLease, dsn, 2)
+		results := startCandidates(t.Context(), t, longLease, dsn, 2)
 		r.waitCommits(t, 100)
 		r.signal(t, syscall.SIGSTOP)
-		e := next(t, results)
+		e := nextLeader(t, results)
 		before := stored(t, e.j)
 		r.signal(t, syscall.SIGCONT)
-		last, why := r.drain()
-		if !strings.Contains(why, postgres.ErrDeposed.Error()) && !strings.Contains(why, "timeout") {
-			t.Errorf("the old leader said %q", why)
+		last, failure := r.drain()
+		if !strings.Contains(failure, postgres.ErrDeposed.Error()) && !strings.Contains(failure, "timeout") {
+			t.Errorf("the old leader said %q", failure)
 		}
 		checkStored(t, before, last)
 		if diff := cmp.Diff(before, stored(t, e.j)); diff != "" {
@@ -143,7 +144,7 @@ func TestStoppedLeaderIsFollowedAndKeepsNothingAfterwards(t *testing.T) {
 		if err := e.j.Close(); err != nil {
 			t.Fatal(err)
 		}
-		follower := next(t, results)
+		follower := nextLeader(t, results)
 		for key := range before {
 			mustCommit(t, follower.j, deletion(strings.TrimPrefix(key, "1 ")))
 		}
@@ -156,9 +157,9 @@ func TestStoppedLeaderIsFollowedAndKeepsNothingAfterwards(t *testing.T) {
 func TestLeaderWithoutItsSessionKeepsNothing(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	j := leading(t, dsn)
+	j := mustLead(t, dsn)
 	mustCommit(t, j, put("a", "1"))
-	endSessions(t, dsn)
+	terminateSessions(t, dsn)
 	if err := j.Commit(t.Context(), []lease.Change{put("b", "1")}); err == nil {
 		t.Error("a commit succeeded without a session")
 	}
@@ -168,7 +169,7 @@ func TestLeaderWithoutItsSessionKeepsNothing(t *testing.T) {
 	if err := j.Close(); err != nil {
 		t.Error(err)
 	}
-	next := leading(t, dsn)
+	next := mustLead(t, dsn)
 	if diff := cmp.Diff(map[string]string{"1 a": "1"}, stored(t, next)); diff != "" {
 		t.Errorf("stored (-want +got):\n%s", diff)
 	}
@@ -178,8 +179,8 @@ func TestIdleLeaderNoticesThatItsSessionEnded(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	clock := clocktesting.NewFakeClock(time.Now())
-	j := idle(t, dsn, clock)
-	endSessions(t, dsn)
+	j := idleLeader(t, dsn, clock)
+	terminateSessions(t, dsn)
 	clock.Step(longLease / 2) // less than the leader lease
 	eventually.Until(t, "it notices", func() bool { return j.Held() != nil })
 }
@@ -187,9 +188,9 @@ func TestIdleLeaderNoticesThatItsSessionEnded(t *testing.T) {
 func TestDeposedLeaderKeepsNothing(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	j := leading(t, dsn)
+	j := mustLead(t, dsn)
 	mustCommit(t, j, put("a", "1"))
-	admin := administrator(t, dsn)
+	admin := adminConn(t, dsn)
 	for name, steal := range map[string]string{
 		"another epoch":    "UPDATE fairlead_leases.leader SET epoch = epoch + 1",
 		"another holder":   "UPDATE fairlead_leases.leader SET holder = 'another'",
@@ -199,7 +200,7 @@ func TestDeposedLeaderKeepsNothing(t *testing.T) {
 			if err := j.Close(); err != nil {
 				t.Fatal(err)
 			}
-			j = leading(t, dsn)
+			j = mustLead(t, dsn)
 			execute(t, admin, steal)
 			if err := j.Commit(t.Context(), []lease.Change{put("a", "2"), deletion("a"), put("b", "1")}); !errors.Is(err, postgres.ErrDeposed) {
 				t.Errorf("commit gave %v", err)
@@ -208,7 +209,7 @@ func TestDeposedLeaderKeepsNothing(t *testing.T) {
 				t.Errorf("held gave %v", err)
 			}
 			execute(t, admin, "UPDATE fairlead_leases.leader SET expires_at = 'epoch'")
-			if diff := cmp.Diff(map[string]string{"1 a": "1"}, stored(t, leading(t, dsn))); diff != "" {
+			if diff := cmp.Diff(map[string]string{"1 a": "1"}, stored(t, mustLead(t, dsn))); diff != "" {
 				t.Errorf("stored (-want +got):\n%s", diff)
 			}
 		})
@@ -217,7 +218,7 @@ func TestDeposedLeaderKeepsNothing(t *testing.T) {
 
 func TestTransactionThatNobodyEndsIsEnded(t *testing.T) {
 	t.Parallel()
-	conn := lostSession(t, postgrestest.Database(t))
+	conn := frozenSession(t, postgrestest.Database(t))
 	execute(t, conn, "BEGIN")
 	execute(t, conn, writeRow)
 	eventually.Until(t, "the server ends the session", func() bool {
@@ -230,19 +231,19 @@ func TestTransactionThatNobodyEndsIsEnded(t *testing.T) {
 func TestStatementThatWasNotSentCompletelyBlocksNobody(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	holdStatement(t, lostSession(t, dsn))
-	e := next(t, candidates(t.Context(), t, shortLease, dsn, 2))
+	holdStatement(t, frozenSession(t, dsn))
+	e := nextLeader(t, startCandidates(t.Context(), t, shortLease, dsn, 2))
 	if diff := cmp.Diff(map[string]string{"1 a": "1"}, stored(t, e.j)); diff != "" {
 		t.Errorf("stored (-want +got):\n%s", diff)
 	}
 }
 
-// lostSession returns a session that looks like that of a leader that has frozen.
-func lostSession(t *testing.T, dsn string) *pgx.Conn {
+// frozenSession returns a database session that looks like the session of a frozen leader.
+func frozenSession(t *testing.T, dsn string) *pgx.Conn {
 	t.Helper()
 	place := newPlace(t, shortLease, postgres.Options{DSN: dsn})
-	mustCommit(t, leadingAt(t, place), put("a", "1"))
-	endSessions(t, dsn)
+	mustCommit(t, mustLeadPlace(t, place), put("a", "1"))
+	terminateSessions(t, dsn)
 	conn, err := postgres.Connect(place, t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -251,9 +252,9 @@ func lostSession(t *testing.T, dsn string) *pgx.Conn {
 	return conn
 }
 
-func endSessions(t *testing.T, dsn string) {
+func terminateSessions(t *testing.T, dsn string) {
 	t.Helper()
-	execute(t, administrator(t, dsn), "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'fairlead-lease/%' AND datname = current_database()")
+	execute(t, adminConn(t, dsn), "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE application_name LIKE 'fairlead-lease/%' AND datname = current_database()")
 }
 
 const writeRow = "UPDATE fairlead_leases.leader SET expires_at = clock_timestamp() + interval '1 hour'"
@@ -283,11 +284,11 @@ func holdStatement(t *testing.T, conn *pgx.Conn) {
 func TestClockSetBackKeepsNobodyWaiting(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	if err := leading(t, dsn).Close(); err != nil {
+	if err := mustLead(t, dsn).Close(); err != nil {
 		t.Fatal(err)
 	}
-	// This is the row that a leader killed just before the clock change would leave.
-	execute(t, administrator(t, dsn), "UPDATE fairlead_leases.leader SET holder = 'killed', expires_at = clock_timestamp() + interval '1 hour'")
+	// A leader that was killed just before the database's clock was set back would leave this row.
+	execute(t, adminConn(t, dsn), "UPDATE fairlead_leases.leader SET holder = 'killed', expires_at = clock_timestamp() + interval '1 hour'")
 	clock := clocktesting.NewFakeClock(time.Now())
 	place, results := newPlace(t, longLease, postgres.Options{DSN: dsn, Clock: clock}), make(chan elected, 1)
 	go func() {
@@ -300,7 +301,7 @@ func TestClockSetBackKeepsNobodyWaiting(t *testing.T) {
 		}
 		return len(results) > 0
 	})
-	mustCommit(t, next(t, results).j, put("a", "1"))
+	mustCommit(t, nextLeader(t, results).j, put("a", "1"))
 }
 
 func TestKilledServerHasWhatWasAcknowledged(t *testing.T) {
@@ -310,13 +311,13 @@ func TestKilledServerHasWhatWasAcknowledged(t *testing.T) {
 	r := startReplica(t, dsn)
 	r.waitCommits(t, 200)
 	server.Kill(t)
-	last, why := r.drain()
-	if why == "" {
+	last, failure := r.drain()
+	if failure == "" {
 		t.Error("the leader did not say that it failed")
 	}
 	if j, err := newPlace(t, longLease, postgres.Options{DSN: dsn}).Lead(t.Context()); err == nil {
 		t.Errorf("%v leads without a server", j)
 	}
 	server.Start(t)
-	checkStored(t, stored(t, leading(t, dsn)), last)
+	checkStored(t, stored(t, mustLead(t, dsn)), last)
 }

@@ -38,14 +38,14 @@ func TestNextLeaderFindsWhatWasKept(t *testing.T) {
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			dsn := postgrestest.Database(t)
-			j := leading(t, dsn)
+			j := mustLead(t, dsn)
 			for _, group := range tt.groups {
 				mustCommit(t, j, group...)
 			}
 			if err := j.Close(); err != nil {
 				t.Fatal(err)
 			}
-			if diff := cmp.Diff(tt.want, stored(t, leading(t, dsn))); diff != "" {
+			if diff := cmp.Diff(tt.want, stored(t, mustLead(t, dsn))); diff != "" {
 				t.Errorf("stored (-want +got):\n%s", diff)
 			}
 		})
@@ -54,7 +54,7 @@ func TestNextLeaderFindsWhatWasKept(t *testing.T) {
 
 func TestLoadReadsEveryPage(t *testing.T) {
 	t.Parallel()
-	j := leading(t, postgrestest.Database(t))
+	j := mustLead(t, postgrestest.Database(t))
 	const count = 25_000
 	var group []lease.Change
 	for i := range count {
@@ -68,7 +68,7 @@ func TestLoadReadsEveryPage(t *testing.T) {
 
 func TestLoadEndsWithTheErrorOfItsCaller(t *testing.T) {
 	t.Parallel()
-	j := leading(t, postgrestest.Database(t))
+	j := mustLead(t, postgrestest.Database(t))
 	mustCommit(t, j, put("a", "1"), put("b", "1"))
 	enough, calls := errors.New("enough"), 0
 	err := j.Load(t.Context(), func(lease.Change) error { calls++; return enough })
@@ -79,7 +79,7 @@ func TestLoadEndsWithTheErrorOfItsCaller(t *testing.T) {
 
 func TestClosedJournalKeepsNothing(t *testing.T) {
 	t.Parallel()
-	j := leading(t, postgrestest.Database(t))
+	j := mustLead(t, postgrestest.Database(t))
 	for range 2 {
 		if err := j.Close(); err != nil {
 			t.Fatal(err)
@@ -97,8 +97,8 @@ func TestIdleLeaderStaysLeader(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	clock := clocktesting.NewFakeClock(time.Now())
-	j := idle(t, dsn, clock)
-	admin := administrator(t, dsn)
+	j := idleLeader(t, dsn, clock)
+	admin := adminConn(t, dsn)
 	expires := func() (at time.Time) {
 		t.Helper()
 		if err := admin.QueryRow(t.Context(), "SELECT expires_at FROM fairlead_leases.leader WHERE epoch = 1").Scan(&at); err != nil {
@@ -117,10 +117,10 @@ func TestIdleLeaderStaysLeader(t *testing.T) {
 	mustCommit(t, j, put("a", "1"))
 }
 
-// idle returns the journal of a new leader once it is waiting on clock for its next renewal.
-func idle(t *testing.T, dsn string, clock *clocktesting.FakeClock) lease.Journal {
+// idleLeader returns the journal of a new leader once it is waiting on clock for its next renewal.
+func idleLeader(t *testing.T, dsn string, clock *clocktesting.FakeClock) lease.Journal {
 	t.Helper()
-	j := leadingAt(t, newPlace(t, longLease, postgres.Options{DSN: dsn, Clock: clock}))
+	j := mustLeadPlace(t, newPlace(t, longLease, postgres.Options{DSN: dsn, Clock: clock}))
 	eventually.Until(t, "the leader idles", clock.HasWaiters)
 	return j
 }
@@ -128,8 +128,8 @@ func idle(t *testing.T, dsn string, clock *clocktesting.FakeClock) lease.Journal
 func TestLeaderWithoutItsDatabaseSaysSo(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	j := leadingAt(t, newPlace(t, shortLease, postgres.Options{DSN: dsn}))
-	admin := administrator(t, dsn)
+	j := mustLeadPlace(t, newPlace(t, shortLease, postgres.Options{DSN: dsn}))
+	admin := adminConn(t, dsn)
 	tx, err := admin.Begin(t.Context())
 	if err != nil {
 		t.Fatal(err)
@@ -150,8 +150,8 @@ func TestSilenceIsMeasuredFromBeforeTheLastRenewalWasSent(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	clock := clocktesting.NewFakeClock(time.Now())
-	j := idle(t, dsn, clock)
-	admin := administrator(t, dsn)
+	j := idleLeader(t, dsn, clock)
+	admin := adminConn(t, dsn)
 	execute(t, admin, "BEGIN")
 	execute(t, admin, "SELECT FROM fairlead_leases.leader FOR UPDATE")
 	clock.Step(longLease * 9 / 10) // a renewal is now blocked on the row lock
@@ -169,8 +169,8 @@ func TestSilenceIsMeasuredFromBeforeTheLastRenewalWasSent(t *testing.T) {
 func TestCommitThatIsNotWaitedForEndsTheJournal(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	j := leadingAt(t, newPlace(t, shortLease, postgres.Options{DSN: dsn}))
-	admin := administrator(t, dsn)
+	j := mustLeadPlace(t, newPlace(t, shortLease, postgres.Options{DSN: dsn}))
+	admin := adminConn(t, dsn)
 	execute(t, admin, "BEGIN")
 	execute(t, admin, "SELECT FROM fairlead_leases.leader FOR UPDATE")
 	if err := j.Commit(t.Context(), []lease.Change{put("a", "1")}); err == nil {
@@ -183,7 +183,7 @@ func TestCommitThatIsNotWaitedForEndsTheJournal(t *testing.T) {
 	if err := j.Close(); err != nil {
 		t.Error(err)
 	}
-	if diff := cmp.Diff(map[string]string{}, stored(t, leading(t, dsn))); diff != "" {
+	if diff := cmp.Diff(map[string]string{}, stored(t, mustLead(t, dsn))); diff != "" {
 		t.Errorf("stored (-want +got):\n%s", diff)
 	}
 }

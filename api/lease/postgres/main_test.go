@@ -32,14 +32,14 @@ const (
 
 func TestMain(m *testing.M) {
 	if dsn := os.Getenv(envLead); dsn != "" {
-		_, _ = fmt.Fprintln(os.Stdout, "error", lead(dsn))
+		_, _ = fmt.Fprintln(os.Stdout, "error", runReplica(dsn))
 		os.Exit(1)
 	}
 	os.Exit(postgrestest.Main(m))
 }
 
-// lead commits in a loop and prints each acknowledged commit, until one fails.
-func lead(dsn string) error {
+// runReplica becomes the leader, commits in a loop and prints each acknowledged commit, until one fails.
+func runReplica(dsn string) error {
 	ctx := context.Background()
 	place, err := postgres.NewFor(shortLease, postgres.Options{DSN: dsn, URL: url})
 	if err != nil {
@@ -72,13 +72,13 @@ func newPlace(t testing.TB, timeToLive time.Duration, o postgres.Options) *postg
 	return place
 }
 
-// leading returns the journal of a new replica once it is the leader.
-func leading(t testing.TB, dsn string) lease.Journal {
+// mustLead returns the journal of a new replica once it is the leader.
+func mustLead(t testing.TB, dsn string) lease.Journal {
 	t.Helper()
-	return leadingAt(t, newPlace(t, longLease, postgres.Options{DSN: dsn}))
+	return mustLeadPlace(t, newPlace(t, longLease, postgres.Options{DSN: dsn}))
 }
 
-func leadingAt(t testing.TB, place *postgres.Place) lease.Journal {
+func mustLeadPlace(t testing.TB, place *postgres.Place) lease.Journal {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), electionTimeout)
 	defer cancel()
@@ -121,8 +121,8 @@ func stored(t testing.TB, j lease.Journal) map[string]string {
 	return got
 }
 
-// administrator returns a session that belongs to no Place.
-func administrator(t testing.TB, dsn string) *pgx.Conn {
+// adminConn returns a database session that belongs to no Place.
+func adminConn(t testing.TB, dsn string) *pgx.Conn {
 	t.Helper()
 	conn, err := pgx.Connect(t.Context(), dsn)
 	if err != nil {

@@ -20,14 +20,14 @@ func TestLeadershipPassesThroughPgBouncer(t *testing.T) {
 	direct := postgrestest.Database(t)
 	pooled := startPgBouncer(t, direct)
 	for _, key := range []string{"first", "second"} { // the second leader reuses a server connection
-		j := leading(t, pooled)
+		j := mustLead(t, pooled)
 		mustCommit(t, j, put(key, "value"))
 		if err := j.Close(); err != nil {
 			t.Fatal(err)
 		}
 	}
 	want := map[string]string{"1 first": "value", "1 second": "value"}
-	if diff := cmp.Diff(want, stored(t, leading(t, direct))); diff != "" {
+	if diff := cmp.Diff(want, stored(t, mustLead(t, direct))); diff != "" {
 		t.Error(diff)
 	}
 }
@@ -40,7 +40,7 @@ func startPgBouncer(t *testing.T, dsn string) string {
 		t.Fatal(err)
 	}
 	t.Cleanup(free.Release)
-	server := administrator(t, dsn).Config()
+	server := adminConn(t, dsn).Config()
 	config := fmt.Sprintf(`[databases]
 pooled = host=%s port=%d dbname=%s user=%s password='%s'
 [pgbouncer]

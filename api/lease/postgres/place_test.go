@@ -23,8 +23,8 @@ type elected struct {
 	err   error
 }
 
-// candidates starts count replicas that compete for leadership until ctx is done.
-func candidates(ctx context.Context, t *testing.T, timeToLive time.Duration, dsn string, count int) <-chan elected {
+// startCandidates starts count replicas that compete for leadership until ctx is done.
+func startCandidates(ctx context.Context, t *testing.T, timeToLive time.Duration, dsn string, count int) <-chan elected {
 	t.Helper()
 	results := make(chan elected, count)
 	for range count {
@@ -37,8 +37,8 @@ func candidates(ctx context.Context, t *testing.T, timeToLive time.Duration, dsn
 	return results
 }
 
-// next waits for the next candidate to become the leader.
-func next(t *testing.T, results <-chan elected) elected {
+// nextLeader waits for the next candidate to become the leader.
+func nextLeader(t *testing.T, results <-chan elected) elected {
 	t.Helper()
 	began := time.Now()
 	select {
@@ -69,7 +69,7 @@ func TestOneOfManyLeadsOnAnEmptyDatabase(t *testing.T) {
 				results <- elected{place, j, err}
 			}()
 		}
-		first := next(t, results)
+		first := nextLeader(t, results)
 		for range 2 {
 			clock.Step(time.Second)
 			eventually.Until(t, "every replica has polled the leader row", func() bool {
@@ -91,9 +91,9 @@ func TestReplicasTakeTurnsAndLoseNothing(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	want := map[string]string{}
-	results := candidates(t.Context(), t, longLease, dsn, 3)
+	results := startCandidates(t.Context(), t, longLease, dsn, 3)
 	for _, name := range []string{"a", "b", "c"} {
-		e := next(t, results)
+		e := nextLeader(t, results)
 		if diff := cmp.Diff(want, stored(t, e.j)); diff != "" {
 			t.Errorf("leader %s found (-want +got):\n%s", name, diff)
 		}
@@ -108,11 +108,11 @@ func TestReplicasTakeTurnsAndLoseNothing(t *testing.T) {
 func TestGracefulLeaderKeepsNobodyWaiting(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	if err := leading(t, dsn).Close(); err != nil {
+	if err := mustLead(t, dsn).Close(); err != nil {
 		t.Fatal(err)
 	}
 	var free bool
-	err := administrator(t, dsn).QueryRow(t.Context(), "SELECT expires_at = 'epoch' FROM fairlead_leases.leader").Scan(&free)
+	err := adminConn(t, dsn).QueryRow(t.Context(), "SELECT expires_at = 'epoch' FROM fairlead_leases.leader").Scan(&free)
 	if err != nil || !free {
 		t.Errorf("the leader lease was not released, %v", err)
 	}
@@ -122,7 +122,7 @@ func TestCandidateKnowsTheLeader(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	place := newPlace(t, longLease, postgres.Options{DSN: dsn, URL: "http://first.test"})
-	first := leadingAt(t, place)
+	first := mustLeadPlace(t, place)
 	if got := place.Leader(); got != "" {
 		t.Errorf("the leader knows another one, %s", got)
 	}
@@ -154,7 +154,7 @@ func TestCandidateKnowsTheLeader(t *testing.T) {
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
-	next(t, results)
+	nextLeader(t, results)
 	if got := waiting.Leader(); got != "" {
 		t.Errorf("the new leader knows another one, %s", got)
 	}
@@ -163,7 +163,7 @@ func TestCandidateKnowsTheLeader(t *testing.T) {
 func TestRestartedReplicaIsNotItsOwnLeader(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	leading(t, dsn) // the same URL, before the restart
+	mustLead(t, dsn) // the process before the restart, which has the same URL
 	polled := make(chan struct{}, 1)
 	jitter := func() float64 {
 		select {
@@ -187,12 +187,12 @@ func TestRestartedReplicaIsNotItsOwnLeader(t *testing.T) {
 func TestSamePlaceLeadsAgain(t *testing.T) {
 	t.Parallel()
 	place := newPlace(t, longLease, postgres.Options{DSN: postgrestest.Database(t)})
-	first := leadingAt(t, place)
+	first := mustLeadPlace(t, place)
 	mustCommit(t, first, put("a", "1"))
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
-	second := leadingAt(t, place)
+	second := mustLeadPlace(t, place)
 	if diff := cmp.Diff(map[string]string{"1 a": "1"}, stored(t, second)); diff != "" {
 		t.Errorf("stored (-want +got):\n%s", diff)
 	}
@@ -201,7 +201,7 @@ func TestSamePlaceLeadsAgain(t *testing.T) {
 func TestDeletedLeadersRowIsPutBack(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	admin := administrator(t, dsn)
+	admin := adminConn(t, dsn)
 	epoch := func() (n int64) {
 		t.Helper()
 		if err := admin.QueryRow(t.Context(), "SELECT epoch FROM fairlead_leases.leader").Scan(&n); err != nil {
@@ -209,12 +209,12 @@ func TestDeletedLeadersRowIsPutBack(t *testing.T) {
 		}
 		return n
 	}
-	first := leadingAt(t, newPlace(t, shortLease, postgres.Options{DSN: dsn}))
+	first := mustLeadPlace(t, newPlace(t, shortLease, postgres.Options{DSN: dsn}))
 	mustCommit(t, first, put("a", "1"))
 	before := epoch()
 	execute(t, admin, "DELETE FROM fairlead_leases.leader")
 	for _, who := range []string{"a leader", "a restart"} {
-		second := next(t, candidates(t.Context(), t, shortLease, dsn, 1)).j
+		second := nextLeader(t, startCandidates(t.Context(), t, shortLease, dsn, 1)).j
 		if err := first.Held(); err == nil {
 			t.Error("there are two leaders")
 		}
@@ -240,12 +240,12 @@ func TestDeletedLeadersRowIsPutBack(t *testing.T) {
 func TestTwoSchemasAreTwoPlaces(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	mustCommit(t, leading(t, dsn), put("a", "1"))
+	mustCommit(t, mustLead(t, dsn), put("a", "1"))
 	other, err := postgres.NewIn(`An "odd" one`, postgres.Options{DSN: dsn, URL: url})
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(map[string]string{}, stored(t, leadingAt(t, other))); diff != "" {
+	if diff := cmp.Diff(map[string]string{}, stored(t, mustLeadPlace(t, other))); diff != "" {
 		t.Errorf("the other schema has (-want +got):\n%s", diff)
 	}
 }
@@ -253,12 +253,12 @@ func TestTwoSchemasAreTwoPlaces(t *testing.T) {
 func TestRoleNeedsNoRightToMakeWhatIsThere(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
-	first := leading(t, dsn)
+	first := mustLead(t, dsn)
 	mustCommit(t, first, put("a", "1"))
 	if err := first.Close(); err != nil {
 		t.Fatal(err)
 	}
-	admin := administrator(t, dsn)
+	admin := adminConn(t, dsn)
 	execute(t, admin, "CREATE ROLE limited LOGIN PASSWORD 'limited'")
 	t.Cleanup(func() {
 		for _, statement := range []string{"DROP OWNED BY limited", "DROP ROLE limited"} {
@@ -271,5 +271,5 @@ func TestRoleNeedsNoRightToMakeWhatIsThere(t *testing.T) {
 	execute(t, admin, "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA fairlead_leases TO limited")
 	config := admin.Config()
 	limited := "host=" + config.Host + " port=" + itoa(config.Port) + " dbname=" + config.Database + " user=limited password=limited sslmode=disable"
-	mustCommit(t, leading(t, limited), deletion("a"), put("b", "1"))
+	mustCommit(t, mustLead(t, limited), deletion("a"), put("b", "1"))
 }

@@ -43,14 +43,14 @@ type shell struct {
 	out, err bytes.Buffer
 
 	mu sync.Mutex
-	// then holds status edits, one of which is applied before each GET. They start after the first mutating
-	// request, or immediately if now is set.
-	then []func(*addons.Addon)
-	now  bool
+	// statusEdits simulates the workflow: the next edit is applied to the Addon before each GET. The edits
+	// start after the first mutating request, or immediately if editAtOnce is set.
+	statusEdits []func(*addons.Addon)
+	editAtOnce  bool
 	// reconcileWait is how long a command waits for an edit to be reconciled.
 	reconcileWait time.Duration
-	// asked records the mutating requests.
-	asked []string
+	// mutations records the mutating requests.
+	mutations []string
 }
 
 // Plan implements server.Sets.
@@ -71,13 +71,13 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	log := localtest.Quiet()
 	api, err := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: s.cluster, Objects: s.cluster, Log: log,
-		Workflows: noWorkflows{}, Addons: &server.Addons{Cache: reconciled{s.cluster}, Objects: s.cluster, Sets: s},
+		Workflows: noWorkflows{}, Addons: &server.Addons{Cache: reconciledReader{s.cluster}, Objects: s.cluster, Sets: s},
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 	h := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		s.before(r)
+		s.beforeRequest(r)
 		api.ServeHTTP(w, r)
 	}))
 	t.Cleanup(h.Close)
@@ -89,10 +89,10 @@ func newShell(t *testing.T, objects ...client.Object) *shell {
 	return s
 }
 
-// reconciled stands in for a workflow that observes every refresh at once.
-type reconciled struct{ client.Reader }
+// reconciledReader makes every Addon look as if its workflow had already handled the latest refresh.
+type reconciledReader struct{ client.Reader }
 
-func (r reconciled) Get(ctx context.Context, key client.ObjectKey, o client.Object, _ ...client.GetOption) error {
+func (r reconciledReader) Get(ctx context.Context, key client.ObjectKey, o client.Object, _ ...client.GetOption) error {
 	err := r.Reader.Get(ctx, key, o)
 	if a, ok := o.(*addons.Addon); ok {
 		a.Status.ObservedInputs = a.Inputs(nil)
@@ -104,8 +104,8 @@ type noWorkflows struct{}
 
 func (noWorkflows) Lease(context.Context, wire.ProxyRef) error { return nil }
 
-// before records a mutating request, or applies the next status edit.
-func (s *shell) before(r *http.Request) {
+// beforeRequest records a mutating request, or applies the next status edit.
+func (s *shell) beforeRequest(r *http.Request) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if strings.HasSuffix(r.URL.Path, "/refresh") {
@@ -114,10 +114,10 @@ func (s *shell) before(r *http.Request) {
 	if r.Method != http.MethodGet {
 		body, _ := io.ReadAll(r.Body)
 		r.Body = io.NopCloser(bytes.NewReader(body))
-		s.asked = append(s.asked, strings.TrimSpace(r.Method+" "+r.URL.RequestURI()+" "+string(body)))
+		s.mutations = append(s.mutations, strings.TrimSpace(r.Method+" "+r.URL.RequestURI()+" "+string(body)))
 		return
 	}
-	if len(s.asked) == 0 && !s.now || len(s.then) == 0 {
+	if len(s.mutations) == 0 && !s.editAtOnce || len(s.statusEdits) == 0 {
 		return
 	}
 	var a addons.Addon
@@ -126,8 +126,8 @@ func (s *shell) before(r *http.Request) {
 		return
 	}
 	a.Status.ObservedGeneration = a.Generation
-	s.then[0](&a)
-	s.then = s.then[1:]
+	s.statusEdits[0](&a)
+	s.statusEdits = s.statusEdits[1:]
 	if err := s.cluster.Update(r.Context(), &a); err != nil {
 		s.t.Error(err)
 	}
@@ -147,8 +147,8 @@ func (s *shell) run(args ...string) error {
 	return cmd.ExecuteContext(context.WithoutCancel(s.t.Context()))
 }
 
-// prints runs a command that must succeed, and returns its standard output.
-func (s *shell) prints(args ...string) string {
+// mustRun runs a command that must succeed, and returns its standard output.
+func (s *shell) mustRun(args ...string) string {
 	s.t.Helper()
 	if err := s.run(args...); err != nil {
 		s.t.Fatalf("%v: %v", args, err)
@@ -156,11 +156,11 @@ func (s *shell) prints(args ...string) string {
 	return s.out.String()
 }
 
-// fails runs a command that must fail with an error containing says.
-func (s *shell) fails(says string, args ...string) {
+// mustFail runs a command that must fail with an error containing want.
+func (s *shell) mustFail(want string, args ...string) {
 	s.t.Helper()
-	if err := s.run(args...); err == nil || !strings.Contains(err.Error(), says) {
-		s.t.Errorf("%v: %v, want %q", args, err, says)
+	if err := s.run(args...); err == nil || !strings.Contains(err.Error(), want) {
+		s.t.Errorf("%v: %v, want %q", args, err, want)
 	}
 }
 
@@ -181,7 +181,7 @@ func addon(name string, edits ...func(*addons.Addon)) *addons.Addon {
 	return a
 }
 
-func waiting(a *addons.Addon) {
+func withPendingPlan(a *addons.Addon) {
 	a.Status.Phase, a.Status.Message = addons.PhaseOutOfSync, "2 changes wait"
 	a.Status.Plan = &addons.Plan{Hash: planHash, Create: 1, Prune: 1}
 	a.Status.Sets = &addons.Sets{Plan: "digest"}

@@ -17,8 +17,8 @@ import (
 
 // The test binary doubles as the second process that opens the file.
 func TestMain(m *testing.M) {
-	if os.Getenv(childMark) != "" {
-		if err := child(); err != nil {
+	if os.Getenv(childEnv) != "" {
+		if err := runChild(); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -27,8 +27,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// tiny causes frequent compactions of many steps each.
-var tiny = sizes{log: 1 << 10, value: 60, tx: 300}
+// tinySizes causes frequent compactions of many steps each.
+var tinySizes = sizes{log: 1 << 10, value: 60, tx: 300}
 
 func newPlace(path string, s sizes) *Place {
 	p := New(path, slog.New(slog.DiscardHandler))
@@ -56,7 +56,7 @@ func mustLead(t testing.TB, p *Place) lease.Journal {
 	return j
 }
 
-// mustOpen is mustLead without a compactor.
+// mustOpen is like mustLead, but does not start the compactor.
 func mustOpen(t testing.TB, p *Place) *journal {
 	t.Helper()
 	j, err := p.open()
