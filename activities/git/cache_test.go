@@ -24,8 +24,8 @@ func cacheEntries(t *testing.T, r *git.Reader) (names []string) {
 	return names
 }
 
-// reads checks the content of the file a.
-func reads(t *testing.T, files fs.FS, want string) {
+// wantContent checks that the file named "a" has the content want.
+func wantContent(t *testing.T, files fs.FS, want string) {
 	t.Helper()
 	if got, err := fs.ReadFile(files, "a"); err != nil || string(got) != want {
 		t.Errorf("a has %q, want %q; error %v", got, want, err)
@@ -53,14 +53,14 @@ func TestOnlyUnusedClonesAreEvicted(t *testing.T) {
 	}
 	files := cloneAs("first")
 	cloneAs("second")
-	reads(t, files, "1")
+	wantContent(t, files, "1")
 
 	awaitUnused(t, reader)
 	cloneAs("third")
 	if names := cacheEntries(t, reader); len(names) != 1 {
 		t.Errorf("the cache has %v, want only the last clone", names)
 	}
-	reads(t, cloneAs("first"), "1")
+	wantContent(t, cloneAs("first"), "1")
 }
 
 func TestRestart(t *testing.T) {
@@ -79,7 +79,7 @@ func TestRestart(t *testing.T) {
 	after := &git.Reader{Dir: before.Dir, HTTP: before.HTTP}
 	files, err := after.Files(t.Context(), s.repoURL(), commit, nil)
 	must(t, err)
-	reads(t, files, "1")
+	wantContent(t, files, "1")
 	if n := s.packs.Load() - sent; n != 0 {
 		t.Errorf("%d packs were sent for a public clone, want none", n)
 	}
@@ -116,7 +116,7 @@ func TestDamageHeals(t *testing.T) {
 			sent := s.packs.Load()
 			files, err := reader.Files(t.Context(), s.repoURL(), commit, nil)
 			must(t, err)
-			reads(t, files, "1")
+			wantContent(t, files, "1")
 			if n := s.packs.Load() - sent; n != 1 {
 				t.Errorf("%d packs were sent, want 1", n)
 			}
@@ -139,5 +139,5 @@ func TestCommitThatComesLater(t *testing.T) {
 	r.git("branch", "later", hidden)
 	files, err := reader.Files(t.Context(), s.repoURL(), hidden, nil)
 	must(t, err)
-	reads(t, files, "1")
+	wantContent(t, files, "1")
 }

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/internal/gitops/gittest"
 )
 
-// noise returns lines that compress to at least size bytes.
+// noise returns random lines that are still at least size bytes long after compression.
 func noise(seed byte, size int) string {
 	var lines strings.Builder
 	random := rand.New(rand.NewChaCha8([32]byte{seed}))

@@ -107,8 +107,9 @@ func serveSSH(t *testing.T, r *gittest.Repo) (string, secret) {
 		secret{"identity": identity, "known_hosts": fmt.Appendf(nil, "[127.0.0.1]:%d %s", l.Addr().(*net.TCPAddr).Port, hostPublic)}
 }
 
-// serveGitHubApp issues tokens that need renewal at once. account is where
-// the App is installed, such as orgs/acme.
+// serveGitHubApp returns a function that serves a repository and a fake GitHub API, whose tokens expire
+// immediately. account is where the App is installed, such as orgs/acme. selector holds the Secret keys that
+// select the installation.
 func serveGitHubApp(account string, selector secret) func(*testing.T, *gittest.Repo) (string, secret) {
 	return func(t *testing.T, r *gittest.Repo) (string, secret) {
 		key, err := rsa.GenerateKey(rand.Reader, 2048)

@@ -24,14 +24,14 @@ import (
 	"example.com/fairlead/starter"
 )
 
-// replica is one API process. These tests share the sync's API server, and check that the sync
-// understands what the API commits.
+// replica is one replica of Fairlead's HTTP API. It shares the Kubernetes API server with the sync, so that
+// these tests can check that the sync understands what the HTTP API commits.
 type replica struct {
 	*client.Client
 	handler http.Handler
 }
 
-func (w *world) api() replica {
+func (w *fixture) api() replica {
 	log := localtest.Quiet()
 	api, err := server.New(server.Options{
 		Desk: desk.New(desk.Options{Place: desktest.NewPlace(), Log: log}), Secrets: w.client, Objects: w.client, Workflows: &starter.Signaller{}, Log: log,
@@ -56,7 +56,7 @@ func (r replica) post(path, body string, header ...string) int {
 }
 
 func TestEachEditIsOneCommit(t *testing.T) {
-	w := newWorld(t, files{"README.md": "x"})
+	w := newFixture(t, files{"README.md": "x"})
 	api, ctx := w.api(), t.Context()
 	text := "# " + strings.Repeat("long ", 20_000) + "\n\n" + chart("a")
 	first, err := api.PutAddon(ctx, "a", client.AddonPut{YAML: text})
@@ -78,11 +78,11 @@ func TestEachEditIsOneCommit(t *testing.T) {
 	equal(t, back.Definition, first.Definition)
 
 	w.sync("Synced")
-	w.hold("a")
+	w.addFinalizer("a")
 	_, err = api.DeleteAddon(ctx, "a", true)
 	w.must(err)
 	w.sync("Synced")
-	equal(t, w.fate("a"), "uninstalled")
+	equal(t, w.deletionState("a"), "uninstalled")
 	equal(t, w.Pull().Git("log", "--format=%an: %s"), `anonymous: addons: uninstall a (by anonymous via fairlead)
 anonymous: addons: roll back a (by anonymous via fairlead)
 anonymous: addons: suspend a (by anonymous via fairlead)
@@ -91,7 +91,7 @@ test: Initial commit`)
 }
 
 func TestReplicasLoseNoConcurrentEdit(t *testing.T) {
-	w := newWorld(t, files{"README.md": "x"})
+	w := newFixture(t, files{"README.md": "x"})
 	names := []string{"cloudnative-pg", "hajimari", "longhorn"}
 	var all sync.WaitGroup
 	for _, name := range names {
@@ -109,7 +109,7 @@ func TestReplicasLoseNoConcurrentEdit(t *testing.T) {
 func TestFilesFromWindowsCanBeEdited(t *testing.T) {
 	crlf := strings.NewReplacer("\n", "\r\n").Replace
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(crlf(chart("a")), ""), "\x00") + "\x00"
-	w := newWorld(t, files{"addons/a.yaml": utf16})
+	w := newFixture(t, files{"addons/a.yaml": utf16})
 	api := w.api()
 	current, err := api.Definition(t.Context(), "a")
 	w.must(err)
@@ -120,7 +120,7 @@ func TestFilesFromWindowsCanBeEdited(t *testing.T) {
 }
 
 func TestAmbiguousEditsAreRefused(t *testing.T) {
-	w := newWorld(t, files{"addons/a.yaml": chart("a"), "addons/copy.yaml": chart("a")})
+	w := newFixture(t, files{"addons/a.yaml": chart("a"), "addons/copy.yaml": chart("a")})
 	api, commit := w.api(), w.sync("InvalidDefinitions").Commit
 	_, err := api.DeleteAddon(t.Context(), "a", true)
 	contains(t, fmt.Sprint(err), "duplicate_definition: addons/copy.yaml")
@@ -133,7 +133,7 @@ func TestAmbiguousEditsAreRefused(t *testing.T) {
 }
 
 func TestRejectedUninstallChangesNothing(t *testing.T) {
-	w := newWorld(t, files{"addons/a.yaml": chart("a")})
+	w := newFixture(t, files{"addons/a.yaml": chart("a")})
 	status, before := w.sync("Synced"), w.addon("a")
 	w.RejectPushes()
 	_, err := w.api().DeleteAddon(t.Context(), "a", true)
@@ -144,7 +144,7 @@ func TestRejectedUninstallChangesNothing(t *testing.T) {
 
 func TestWebhooksAreAuthenticated(t *testing.T) {
 	const token = "s3cret"
-	w := newWorld(t, files{"addons/a.yaml": chart("a")})
+	w := newFixture(t, files{"addons/a.yaml": chart("a")})
 	w.must(w.client.Create(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: w.object.Name}, StringData: files{"token": token + "\n"}}))
 	w.patch(w.object, `{"spec":{"webhookSecretRef":{"name":"`+w.object.Name+`"}}}`)
 	sign := func(body string) string {

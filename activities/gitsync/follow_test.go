@@ -14,7 +14,7 @@ func folderAt(name, fields string) string {
 }
 
 func TestPushWakesAddonsThatFollowABranch(t *testing.T) {
-	w := newWorld(t, files{"addons/main.yaml": folderAt("main", ", revision: main"), "addons/next.yaml": folderAt("next", ", revision: next"), "web/cm.yaml": configMap("a")})
+	w := newFixture(t, files{"addons/main.yaml": folderAt("main", ", revision: main"), "addons/next.yaml": folderAt("next", ", revision: next"), "web/cm.yaml": configMap("a")})
 	w.sync("Synced")
 	woken := func(push func()) (names []string) {
 		before := map[string]string{"main": w.addon("main").Inputs(nil), "next": w.addon("next").Inputs(nil)}
@@ -39,7 +39,7 @@ func TestPushWakesAddonsThatFollowABranch(t *testing.T) {
 }
 
 func TestOtherSpellingOfTheRepositoryGetsItsCredentials(t *testing.T) {
-	w := newWorld(t, files{"web/cm.yaml": configMap("a")})
+	w := newFixture(t, files{"web/cm.yaml": configMap("a")})
 	w.must(w.client.Create(t.Context(), &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "spelling"}, StringData: files{"token": "x"}}))
 	w.patch(w.object, `{"spec":{"repo":"`+w.server.URL+`/","credentialsSecretRef":{"name":"spelling"}}}`)
 	commit := w.Push("Add", files{"addons/same.yaml": folderAt("same", ", repo: '"+w.server.URL+"'"), "addons/fork.yaml": folderAt("fork", ", repo: '"+w.server.URL+"/fork'")})
@@ -55,7 +55,7 @@ func TestOtherSpellingOfTheRepositoryGetsItsCredentials(t *testing.T) {
 }
 
 func TestSameRepository(t *testing.T) {
-	source := newWorld(t, nil).source
+	source := newFixture(t, nil).source
 	source.BaseURL = "https://github.com"
 	for pair, want := range map[[2]string]bool{
 		{"https://github.com/a/b.git", "https://github.com/a/b"}:       true,

@@ -18,8 +18,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// creating returns activities that fail to create one Addon, and the order of their attempts.
-func (w *world) creating(failing string) (*gitsync.Activities, *[]string) {
+// failingCreate returns activities that fail to create the named Addon, and a list that records each create
+// attempt in order.
+func (w *fixture) failingCreate(failing string) (*gitsync.Activities, *[]string) {
 	var mu sync.Mutex
 	var order []string
 	c := interceptor.NewClient(localtest.Client(w.t, localtest.ControlPlane(w.t)), interceptor.Funcs{
@@ -37,17 +38,17 @@ func (w *world) creating(failing string) (*gitsync.Activities, *[]string) {
 }
 
 func TestDependenciesAreWrittenFirstAndFailuresReportTheRest(t *testing.T) {
-	w := newWorld(t, files{
+	w := newFixture(t, files{
 		"addons/a.yaml": chart("a") + "dependsOn: [{name: b}]\n", "addons/b.yaml": chart("b") + "dependsOn: [{name: c}]\n",
 		"addons/c.yaml": chart("c"), "addons/other.yaml": chart("other"),
 	})
-	broken, _ := w.creating("c")
+	broken, _ := w.failingCreate("c")
 	_, err := w.run(broken)
 	contains(t, fmt.Sprint(err), "ApplyFailed: done: create other; failed: apply addons/c.yaml: connection reset")
 	w.must(w.client.Get(t.Context(), client.ObjectKeyFromObject(w.object), w.object))
 	equal(t, fmt.Sprintf("%q %v", w.object.Status.Commit, w.object.Status.Applied), `"" [other]`)
 
-	working, order := w.creating("")
+	working, order := w.failingCreate("")
 	report, err := w.run(working)
 	w.must(err)
 	equal(t, *order, []string{"c", "b", "a"})
@@ -56,19 +57,19 @@ func TestDependenciesAreWrittenFirstAndFailuresReportTheRest(t *testing.T) {
 }
 
 func TestRevertStopsAnUninstall(t *testing.T) {
-	w := newWorld(t, files{"addons/a.yaml": chart("a"), "addons/.gitkeep": "\n"})
+	w := newFixture(t, files{"addons/a.yaml": chart("a"), "addons/.gitkeep": "\n"})
 	w.sync("Synced")
-	w.hold("a")
+	w.addFinalizer("a")
 	w.Push("Remove\n\nFairlead-Uninstall: a", files{"addons/a.yaml": ""})
 	w.sync("Synced")
-	equal(t, w.fate("a"), "uninstalled")
+	equal(t, w.deletionState("a"), "uninstalled")
 	w.Push("Revert", files{"addons/a.yaml": chart("a")})
 	w.sync("WaitingForDeletion")
-	equal(t, w.fate("a"), "released")
+	equal(t, w.deletionState("a"), "released")
 }
 
 func TestFailuresFailTheActivityAndRecordOneEvent(t *testing.T) {
-	w := newWorld(t, files{"addons/a.yaml": chart("a")})
+	w := newFixture(t, files{"addons/a.yaml": chart("a")})
 	a := gitsync.New(w.client, w.source)
 	a.Events = events.NewRecorder(w.client, localtest.Quiet())
 	// Runs of the released workflow still call Sync.

@@ -11,7 +11,7 @@ import (
 )
 
 func TestOnlyChangedDefinitionsAreWritten(t *testing.T) {
-	w := newWorld(t, files{"addons/a.yaml": chart("a"), "addons/b.yml": chart("b") + "valuesFrom: [{secretRef: {name: b}}]\ndependsOn: []\n---\n", "addons/README.md": "x"})
+	w := newFixture(t, files{"addons/a.yaml": chart("a"), "addons/b.yml": chart("b") + "valuesFrom: [{secretRef: {name: b}}]\ndependsOn: []\n---\n", "addons/README.md": "x"})
 	equal(t, w.sync("Synced").Applied, []string{"a", "b"})
 	w.patch(w.addon("a"), `{"metadata":{"annotations":{"rendimiento.ai/paused":"true"}},"spec":{"syncRequest":3,"approve":"`+strings.Repeat("a", 52)+`"}}`)
 	a, b := w.addon("a"), w.addon("b")
@@ -32,7 +32,7 @@ func TestOnlyChangedDefinitionsAreWritten(t *testing.T) {
 }
 
 func TestPinMovesOnlyWithTheRender(t *testing.T) {
-	w := newWorld(t, files{
+	w := newFixture(t, files{
 		"addons/web.yaml": "name: web\nnamespace: web\ngit: {path: web}\n", "web/kustomization.yaml": "resources: [../base]\n",
 		"base/kustomization.yaml": "resources: [cm.yaml]\n", "base/cm.yaml": configMap("a"),
 		"addons/chart.yaml": "name: chart\nnamespace: web\ngit: {path: chart}\n",
@@ -57,7 +57,7 @@ func TestPinMovesOnlyWithTheRender(t *testing.T) {
 }
 
 func TestIncompleteViewDeletesNothing(t *testing.T) {
-	w := newWorld(t, files{"addons/storage.yaml": chart("a")})
+	w := newFixture(t, files{"addons/storage.yaml": chart("a")})
 	w.sync("Synced")
 	before := w.addon("a")
 
@@ -73,7 +73,7 @@ func TestIncompleteViewDeletesNothing(t *testing.T) {
 }
 
 func TestAddonsOfOthersAreNotTouched(t *testing.T) {
-	w := newWorld(t, files{"addons/a.yaml": chart("a") + "prune: true\n", "addons/b.yaml": chart("b")})
+	w := newFixture(t, files{"addons/a.yaml": chart("a") + "prune: true\n", "addons/b.yaml": chart("b")})
 	d, err := definition.Parse("a.yaml", []byte(chart("a")))
 	w.must(err)
 	w.must(w.client.Create(t.Context(), d.Addon()))
@@ -97,31 +97,31 @@ func TestOnlyTheRemovingCommitUninstalls(t *testing.T) {
 	remove, restore := files{"addons/a.yaml": ""}, files{"addons/a.yaml": chart("a")}
 	for name, test := range map[string]struct {
 		want string
-		act  func(w *world)
+		act  func(w *fixture)
 	}{
-		"plain removal of an annotated Addon": {"released", func(w *world) {
+		"plain removal of an annotated Addon": {"released", func(w *fixture) {
 			w.patch(w.addon("a"), `{"metadata":{"annotations":{"rendimiento.ai/uninstall":"true"}}}`)
 			w.Push("Remove", remove)
 		}},
-		"trailer for another add-on": {"released", func(w *world) { w.Push(uninstall+"b", remove) }},
-		"trailer below the tip":      {"uninstalled", func(w *world) { w.Push(uninstall, remove); w.Push("Later", nil) }},
-		"reverted uninstall":         {"released", func(w *world) { w.Push(uninstall, remove); w.Push("Revert", restore); w.Push("Remove", remove) }},
-		"renamed file":               {"managed", func(w *world) { w.Push(uninstall, files{"addons/a.yaml": "", "addons/b.yaml": chart("a")}) }},
-		"merged branch": {"uninstalled", func(w *world) {
+		"trailer for another add-on": {"released", func(w *fixture) { w.Push(uninstall+"b", remove) }},
+		"trailer below the tip":      {"uninstalled", func(w *fixture) { w.Push(uninstall, remove); w.Push("Later", nil) }},
+		"reverted uninstall":         {"released", func(w *fixture) { w.Push(uninstall, remove); w.Push("Revert", restore); w.Push("Remove", remove) }},
+		"renamed file":               {"managed", func(w *fixture) { w.Push(uninstall, files{"addons/a.yaml": "", "addons/b.yaml": chart("a")}) }},
+		"merged branch": {"uninstalled", func(w *fixture) {
 			w.Git("switch", "-c", "topic")
 			w.Push(uninstall, remove)
 			w.Git("switch", "main")
 			w.Git("merge", "--no-ff", "--no-edit", "topic")
 			w.Git("push", "origin", "HEAD")
 		}},
-		"trailer in the merge commit": {"uninstalled", func(w *world) {
+		"trailer in the merge commit": {"uninstalled", func(w *fixture) {
 			w.Git("switch", "-c", "topic")
 			w.Push("Remove", remove)
 			w.Git("switch", "main")
 			w.Git("merge", "--no-ff", "--message", uninstall, "topic")
 			w.Push("Later", nil)
 		}},
-		"trailer in a later merge": {"released", func(w *world) {
+		"trailer in a later merge": {"released", func(w *fixture) {
 			w.Push("Remove", remove)
 			w.Git("switch", "-c", "topic")
 			w.Push("Docs", files{"README.md": "x"})
@@ -129,7 +129,7 @@ func TestOnlyTheRemovingCommitUninstalls(t *testing.T) {
 			w.Git("merge", "--no-ff", "--message", uninstall, "topic")
 			w.Push("Later", nil)
 		}},
-		"squashed uninstall": {"uninstalled", func(w *world) {
+		"squashed uninstall": {"uninstalled", func(w *fixture) {
 			w.squash(func() {
 				w.Push("Remove", remove)
 				w.Push("Restore", restore)
@@ -137,47 +137,47 @@ func TestOnlyTheRemovingCommitUninstalls(t *testing.T) {
 				w.Push("Docs", nil)
 			})
 		}},
-		"squashed and withdrawn": {"released", func(w *world) {
+		"squashed and withdrawn": {"released", func(w *fixture) {
 			w.squash(func() { w.Push(uninstall, remove); w.Push("Restore", restore); w.Push("Remove", remove) })
 		}},
-		"force push back to an earlier uninstall": {"released", func(w *world) {
+		"force push back to an earlier uninstall": {"released", func(w *fixture) {
 			w.patch(w.addon("a"), `{"metadata":{"finalizers":null}}`)
 			earlier := w.Push(uninstall, remove)
 			w.sync("Synced")
 			w.Push("Install again", restore)
 			w.sync("Synced")
-			w.hold("a")
+			w.addFinalizer("a")
 			w.Git("push", "--force", "origin", earlier+":main")
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, files{"addons/a.yaml": chart("a"), "addons/README.md": "x"})
+			w := newFixture(t, files{"addons/a.yaml": chart("a"), "addons/README.md": "x"})
 			w.sync("Synced")
-			w.hold("a")
+			w.addFinalizer("a")
 			test.act(w)
 			w.sync("Synced")
-			equal(t, w.fate("a"), test.want)
+			equal(t, w.deletionState("a"), test.want)
 		})
 	}
 }
 
 func TestMassRemovalWaitsForApproval(t *testing.T) {
-	w := newWorld(t, files{"addons/a.yaml": chart("a"), "addons/b.yaml": chart("b"), "addons/c.yaml": chart("c"), "addons/d.yaml": chart("d")})
+	w := newFixture(t, files{"addons/a.yaml": chart("a"), "addons/b.yaml": chart("b"), "addons/c.yaml": chart("c"), "addons/d.yaml": chart("d")})
 	w.sync("Synced")
-	w.hold("a")
-	w.hold("b")
+	w.addFinalizer("a")
+	w.addFinalizer("b")
 	w.Push("Remove\n\nFairlead-Uninstall: a", files{"addons/a.yaml": "", "addons/b.yaml": ""})
 	w.patch(w.object, `{"spec":{"approveRemoval":"`+w.sync("RemovalNeedsApproval").PendingRemoval.Hash+`"}}`)
 
 	// The approval does not extend to a larger removal.
 	w.Push("Remove more", files{"addons/c.yaml": ""})
 	pending := w.sync("RemovalNeedsApproval").PendingRemoval
-	equal(t, w.fate("a"), "managed")
+	equal(t, w.deletionState("a"), "managed")
 	api := w.api()
 	equal(t, api.post("/v1/gitsyncs/"+w.object.Name+"/sync", `{"approveRemoval":"stale"}`), 409)
 	equal(t, api.post("/v1/gitsyncs/"+w.object.Name+"/sync", `{"approveRemoval":"`+pending.Hash+`"}`), 202)
 	equal(t, w.sync("Synced").Removed, []string{"a", "b", "c"})
-	equal(t, []string{w.fate("a"), w.fate("b"), w.fate("d")}, []string{"uninstalled", "released", "managed"})
+	equal(t, []string{w.deletionState("a"), w.deletionState("b"), w.deletionState("d")}, []string{"uninstalled", "released", "managed"})
 
 	w.Push("Install again", files{"addons/a.yaml": chart("a")})
 	w.sync("WaitingForDeletion")

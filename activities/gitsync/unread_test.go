@@ -9,7 +9,7 @@ import (
 )
 
 func TestRecursiveReadsNestedDefinitions(t *testing.T) {
-	w := newWorld(t, files{
+	w := newFixture(t, files{
 		"addons/a.yaml": chart("a"), "addons/team/db/addon.yaml": chart("b"), "addons/team/db/cm.yaml": configMap("a"),
 		"addons/team/db/values.yaml": "name: db\nnamespace: db\n", "addons/team/db/kustomization.yaml": "namespace: db\nresources: [cm.yaml]\n",
 	})
@@ -40,15 +40,15 @@ func TestRecursiveReadsNestedDefinitions(t *testing.T) {
 
 func TestDefinitionThatIsNotReadIsNotDeleted(t *testing.T) {
 	const uninstall = "Tidy\n\nFairlead-Uninstall: a"
-	w := newWorld(t, files{"addons/a.yaml": chart("a"), "addons/README.md": "x", "staging/a.yaml": chart("a"), "empty/README.md": "x"})
+	w := newFixture(t, files{"addons/a.yaml": chart("a"), "addons/README.md": "x", "staging/a.yaml": chart("a"), "empty/README.md": "x"})
 	w.sync("Synced")
-	w.hold("a")
+	w.addFinalizer("a")
 	retained := func(file, reason string) {
 		t.Helper()
 		equal(t, w.sync("InvalidDefinitions").Invalid, []addons.InvalidFile{{
 			File: file, Addon: "a", Message: file + " is not read: " + reason + ". Addon a is retained until this file is read or deleted",
 		}})
-		equal(t, w.fate("a"), "managed")
+		equal(t, w.deletionState("a"), "managed")
 	}
 	w.patch(w.object, `{"spec":{"path":"empty"}}`)
 	retained("addons/a.yaml", "it is outside the folder empty")
@@ -67,15 +67,16 @@ func TestDefinitionThatIsNotReadIsNotDeleted(t *testing.T) {
 		from = to[0]
 	}
 
-	// The definition for staging was there all along, so it does not retain the Addon.
+	// staging/a.yaml existed alongside the original, so it is a separate definition and does not retain the
+	// Addon.
 	w.Push(uninstall, files{from: ""})
 	w.sync("Synced")
-	equal(t, w.fate("a"), "uninstalled")
+	equal(t, w.deletionState("a"), "uninstalled")
 	equal(t, w.addon("a").Annotations["rendimiento.ai/removed-by"], "test")
 }
 
 func TestDefinitionMovesToAnotherGitSync(t *testing.T) {
-	w := newWorld(t, files{"addons/a.yaml": chart("a"), "addons/README.md": "x"})
+	w := newFixture(t, files{"addons/a.yaml": chart("a"), "addons/README.md": "x"})
 	w.sync("Synced")
 	other := &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: "team"}, Spec: addons.GitSyncSpec{Repo: w.server.URL + "/", Path: "addons/team"}}
 	w.must(w.client.Create(t.Context(), other))

@@ -14,7 +14,7 @@ import (
 
 const pullToken = "pull-token"
 
-// tokenService makes s issue pull tokens, for the right password only if wantsPassword is set.
+// tokenService makes s issue pull tokens. If wantsPassword is set, it requires the correct password.
 func tokenService(t *testing.T, s *site, wantsPassword bool) *site {
 	t.Helper()
 	s.handle = func(w http.ResponseWriter, r *http.Request) bool {
@@ -40,7 +40,8 @@ func requireAuth(authorization, challenge string) func(http.ResponseWriter, *htt
 	}
 }
 
-// routeHosts makes f dial the named site for name.example, so that it is not treated as loopback.
+// routeHosts makes f connect to sites[name] for the host name.example. A site's own address is on loopback,
+// which gets special treatment.
 func routeHosts(t *testing.T, f *Fetcher, sites map[string]*site) {
 	t.Helper()
 	transport := f.Transport.(*http.Transport)
@@ -99,9 +100,9 @@ func TestRegistryWantsAPassword(t *testing.T) {
 	_, _, err := get(t.Context(), f, s.ociSource(""), &creds)
 	must(t, err)
 	_, err = f.Resolve(t.Context(), s.ociSource(""), nil)
-	fails(t, err, ErrPermanent, "401", "credentialsSecretRef")
+	wantError(t, err, ErrPermanent, "401", "credentialsSecretRef")
 	_, err = f.Resolve(t.Context(), s.ociSource("1.0.0"), &Credentials{Username: "me", Password: secret + "x"})
-	fails(t, err, ErrPermanent, "401")
+	wantError(t, err, ErrPermanent, "401")
 }
 
 func TestRegistryTakesAToken(t *testing.T) {
@@ -129,7 +130,7 @@ func TestPasswordGoesToNoOtherRealm(t *testing.T) {
 			f, _ := newFetcher(t)
 			routeHosts(t, f, map[string]*site{"registry": s, "desk": d, "thief": thief})
 			_, err := f.Resolve(t.Context(), Source{Repo: "oci://registry.example/team", Chart: "shop", Version: "1.0.0"}, creds)
-			fails(t, err, ErrPermanent, tt.want)
+			wantError(t, err, ErrPermanent, tt.want)
 			for _, r := range thief.received {
 				if r.Header.Get("Authorization") != "" {
 					t.Error("the redirect target got the password")
@@ -139,7 +140,7 @@ func TestPasswordGoesToNoOtherRealm(t *testing.T) {
 	}
 }
 
-// TestBlobsElsewhere redirects blob downloads to a separate storage host, which must get no credentials.
+// The registry redirects blob downloads to a separate storage host, which must get no credentials.
 func TestBlobsElsewhere(t *testing.T) {
 	packed := chart(t, "shop", "1.0.0")
 	for _, tt := range []struct {
@@ -169,7 +170,7 @@ func TestBlobsElsewhere(t *testing.T) {
 				t.Fatal(err)
 			}
 			if tt.fails {
-				fails(t, err, ErrPermanent, "https://storage.example/blob?…: 401")
+				wantError(t, err, ErrPermanent, "https://storage.example/blob?…: 401")
 			}
 			if len(storage.received) == 0 || len(storage.requests("/token")) > 0 {
 				t.Errorf("the storage got %d requests", len(storage.received))

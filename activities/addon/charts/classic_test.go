@@ -15,7 +15,7 @@ import (
 
 func TestVersionsOfARepository(t *testing.T) {
 	s := newSite(t)
-	s.shop(t, "1.2.0", "v1.10.0", "1.9.0", "2.0.0-rc.1", "1.9.0+b2")
+	s.serveShop(t, "1.2.0", "v1.10.0", "1.9.0", "2.0.0-rc.1", "1.9.0+b2")
 	f, _ := newFetcher(t)
 	for _, tt := range []struct {
 		name, version, want string
@@ -54,15 +54,15 @@ func TestVersionsOfARepository(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := f.Resolve(t.Context(), s.source(tt.version), nil)
-			fails(t, err, ErrPermanent, tt.want, s.URL+"/charts/index.yaml")
+			wantError(t, err, ErrPermanent, tt.want, s.URL+"/charts/index.yaml")
 		})
 	}
 }
 
 func TestIndexIsAskedForOnce(t *testing.T) {
 	s := newSite(t)
-	s.shop(t, "1.0.0")
-	const asking = 10
+	s.serveShop(t, "1.0.0")
+	const callers = 10
 	arrived := make(chan struct{})
 	s.handle = func(http.ResponseWriter, *http.Request) bool {
 		<-arrived
@@ -70,14 +70,14 @@ func TestIndexIsAskedForOnce(t *testing.T) {
 	}
 	f, clock := newFetcher(t)
 	var all sync.WaitGroup
-	for range asking {
+	for range callers {
 		all.Go(func() {
 			if _, err := f.Resolve(t.Context(), s.source(""), nil); err != nil {
 				t.Error(err)
 			}
 		})
 	}
-	eventually.Until(t, "all callers wait for one response", waiting(f, asking))
+	eventually.Until(t, "all callers wait for one response", waiting(f, callers))
 	close(arrived)
 	all.Wait()
 	if n := len(s.requests("/charts/index.yaml")); n != 1 {
@@ -95,13 +95,13 @@ func TestIndexIsAskedForOnce(t *testing.T) {
 		clock.advance(time.Second)
 		etag := strconv.Quote(digest(s.files["/charts/index.yaml"]))
 		_, err := f.Resolve(t.Context(), s.source("9.9.9"), nil)
-		fails(t, err, ErrPermanent, `no version matches "9.9.9"`)
-		asked := s.requests("/charts/index.yaml")
-		if len(asked) != 2 || asked[1].Header.Get("If-None-Match") != etag {
-			t.Errorf("%d requests, the last with %v", len(asked), asked[len(asked)-1].Header)
+		wantError(t, err, ErrPermanent, `no version matches "9.9.9"`)
+		requests := s.requests("/charts/index.yaml")
+		if len(requests) != 2 || requests[1].Header.Get("If-None-Match") != etag {
+			t.Errorf("%d requests, the last with %v", len(requests), requests[len(requests)-1].Header)
 		}
 		clock.advance(time.Second)
-		s.shop(t, "1.0.0", "1.0.1")
+		s.serveShop(t, "1.0.0", "1.0.1")
 		got, err := f.Resolve(t.Context(), s.source("1.0.1"), nil)
 		must(t, err)
 		if got.Version != "1.0.1" {
@@ -113,14 +113,14 @@ func TestIndexIsAskedForOnce(t *testing.T) {
 		etag := strconv.Quote(digest(s.files["/charts/index.yaml"]))
 		_, err := f.Resolve(t.Context(), s.source(""), nil)
 		must(t, err)
-		asked := s.requests("/charts/index.yaml")
-		if last := len(asked) - 1; last != 3 || asked[last].Header.Get("If-None-Match") != etag {
-			t.Errorf("%d requests, the last with %v", len(asked), asked[last].Header)
+		requests := s.requests("/charts/index.yaml")
+		if last := len(requests) - 1; last != 3 || requests[last].Header.Get("If-None-Match") != etag {
+			t.Errorf("%d requests, the last with %v", len(requests), requests[last].Header)
 		}
 	})
 	t.Run("a changed index is used", func(t *testing.T) {
 		clock.advance(time.Minute)
-		s.shop(t, "1.0.0", "1.1.0")
+		s.serveShop(t, "1.0.0", "1.1.0")
 		got, err := f.Resolve(t.Context(), s.source(""), nil)
 		must(t, err)
 		if got.Version != "1.1.0" {
@@ -131,9 +131,9 @@ func TestIndexIsAskedForOnce(t *testing.T) {
 		before := len(s.requests("/charts/index.yaml"))
 		_, err := f.Resolve(t.Context(), s.source(""), &Credentials{Token: secret})
 		must(t, err)
-		asked := s.requests("/charts/index.yaml")[before:]
-		if len(asked) != 1 || asked[0].Header.Get("If-None-Match") != "" {
-			t.Errorf("%d requests, want one without conditions", len(asked))
+		requests := s.requests("/charts/index.yaml")[before:]
+		if len(requests) != 1 || requests[0].Header.Get("If-None-Match") != "" {
+			t.Errorf("%d requests, want one without conditions", len(requests))
 		}
 	})
 }
@@ -165,7 +165,7 @@ func TestDigests(t *testing.T) {
 	s.put("/charts/shop.tgz", packed)
 	t.Run("with an algorithm prefix", func(t *testing.T) {
 		f, _ := newFetcher(t)
-		s.shopAt("sha256:"+strings.ToUpper(digest(packed)[7:]), "shop.tgz")
+		s.serveShopIndex("sha256:"+strings.ToUpper(digest(packed)[7:]), "shop.tgz")
 		_, content, err := get(t.Context(), f, s.source(""), nil)
 		if err != nil || string(content) != string(packed) {
 			t.Errorf("error %v", err)
@@ -173,7 +173,7 @@ func TestDigests(t *testing.T) {
 	})
 	t.Run("a missing digest is computed from the download", func(t *testing.T) {
 		f, _ := newFetcher(t)
-		s.shopAt("", "gone.tgz", "shop.tgz")
+		s.serveShopIndex("", "gone.tgz", "shop.tgz")
 		got, content, err := get(t.Context(), f, s.source(""), nil)
 		if err != nil || got.Digest != digest(packed) || string(content) != string(packed) {
 			t.Errorf("digest %s, error %v", got.Digest, err)
@@ -182,7 +182,7 @@ func TestDigests(t *testing.T) {
 	t.Run("a computed digest ignores Content-Encoding", func(t *testing.T) {
 		other := newSite(t)
 		other.put("/charts/shop.tgz", packed)
-		other.shopAt("", "shop.tgz")
+		other.serveShopIndex("", "shop.tgz")
 		other.handle = func(w http.ResponseWriter, r *http.Request) bool {
 			if strings.HasSuffix(r.URL.Path, ".tgz") {
 				w.Header().Set("Content-Encoding", "gzip") // as Apache does with AddEncoding
@@ -197,22 +197,22 @@ func TestDigests(t *testing.T) {
 	})
 	t.Run("a mismatch is rejected", func(t *testing.T) {
 		f, _ := newFetcher(t)
-		s.shopAt(digest([]byte("else")), "shop.tgz")
+		s.serveShopIndex(digest([]byte("else")), "shop.tgz")
 		_, _, err := get(t.Context(), f, s.source(""), nil)
-		fails(t, err, ErrPermanent, s.URL+"/charts/shop.tgz", digest(packed), digest([]byte("else")))
+		wantError(t, err, ErrPermanent, s.URL+"/charts/shop.tgz", digest(packed), digest([]byte("else")))
 		if files, err := f.files.cacheDir().List(); err != nil || len(files) != 1 {
 			t.Errorf("the cache has %d files, error %v; want only the index", len(files), err)
 		}
 	})
 	t.Run("a malformed digest is rejected", func(t *testing.T) {
 		f, _ := newFetcher(t)
-		s.shopAt("md5:1234", "shop.tgz")
+		s.serveShopIndex("md5:1234", "shop.tgz")
 		_, err := f.Resolve(t.Context(), s.source(""), nil)
-		fails(t, err, ErrPermanent, "not a SHA-256")
+		wantError(t, err, ErrPermanent, "not a SHA-256")
 	})
 	t.Run("a mirror is used if the first URL fails", func(t *testing.T) {
 		f, _ := newFetcher(t)
-		s.shopAt(digest(packed), "gone.tgz", s.URL+"/charts/shop.tgz")
+		s.serveShopIndex(digest(packed), "gone.tgz", s.URL+"/charts/shop.tgz")
 		_, content, err := get(t.Context(), f, s.source(""), nil)
 		if err != nil || string(content) != string(packed) {
 			t.Errorf("error %v", err)

@@ -18,7 +18,7 @@ func requireSecret(w http.ResponseWriter, r *http.Request) bool {
 
 func TestCredentialsOpenARepository(t *testing.T) {
 	s := newTLSSite(t)
-	s.shop(t, "1.0.0")
+	s.serveShop(t, "1.0.0")
 	s.handle = requireSecret
 	f, _ := newFetcher(t, s)
 	for _, tt := range []struct {
@@ -36,15 +36,15 @@ func TestCredentialsOpenARepository(t *testing.T) {
 	}
 	t.Run("anonymous access fails after an authenticated one", func(t *testing.T) {
 		_, err := f.Resolve(t.Context(), s.source(""), nil)
-		fails(t, err, ErrPermanent, s.URL+"/charts/index.yaml", "401", "credentialsSecretRef")
+		wantError(t, err, ErrPermanent, s.URL+"/charts/index.yaml", "401", "credentialsSecretRef")
 	})
 	t.Run("wrong credentials fail", func(t *testing.T) {
 		_, err := f.Resolve(t.Context(), s.source(""), &Credentials{Username: secret, Password: "wrong"})
-		fails(t, err, ErrPermanent, "401")
+		wantError(t, err, ErrPermanent, "401")
 	})
 	t.Run("a line break is rejected", func(t *testing.T) {
 		_, err := f.Resolve(t.Context(), s.source(""), &Credentials{Token: secret + "\n"})
-		fails(t, err, ErrPermanent, "line break")
+		wantError(t, err, ErrPermanent, "line break")
 	})
 }
 
@@ -52,18 +52,18 @@ func TestCredentialsStayAtTheirOrigin(t *testing.T) {
 	creds := &Credentials{Username: "me", Password: secret}
 	for _, tt := range []struct {
 		name string
-		// lead moves the archive to the other site.
-		lead func(repo, other *site, packed []byte)
+		// relocate makes the repository point to the other site for the archive.
+		relocate func(repo, other *site, packed []byte)
 	}{
 		{"when the index has a URL elsewhere", func(repo, other *site, packed []byte) {
-			repo.shopAt(digest(packed), other.URL+"/shop.tgz")
+			repo.serveShopIndex(digest(packed), other.URL+"/shop.tgz")
 		}},
 		{"when the archive is redirected", func(repo, other *site, packed []byte) {
-			repo.shopAt(digest(packed), "shop.tgz")
+			repo.serveShopIndex(digest(packed), "shop.tgz")
 			repo.handle = redirectFrom("/charts/shop.tgz", other.URL+"/shop.tgz")
 		}},
 		{"when the index is redirected", func(repo, other *site, packed []byte) {
-			repo.shopAt(digest(packed), other.URL+"/shop.tgz")
+			repo.serveShopIndex(digest(packed), other.URL+"/shop.tgz")
 			other.put("/index.yaml", repo.files["/charts/index.yaml"])
 			repo.handle = redirectFrom("/charts/index.yaml", other.URL+"/index.yaml")
 		}},
@@ -72,7 +72,7 @@ func TestCredentialsStayAtTheirOrigin(t *testing.T) {
 			repo, other := newSite(t), newSite(t) // same host, another port
 			packed := chart(t, "shop", "1.0.0")
 			other.put("/shop.tgz", packed)
-			tt.lead(repo, other, packed)
+			tt.relocate(repo, other, packed)
 			f, _ := newFetcher(t)
 			src := Source{Repo: repo.URL + "/charts?token=" + secret, Chart: "shop"}
 			_, content, err := get(t.Context(), f, src, creds)
@@ -98,14 +98,14 @@ func TestCredentialsStayAtTheirOrigin(t *testing.T) {
 		other.handle = redirectFrom("/", repo.URL+"/private")
 		f, _ := newFetcher(t)
 		_, err := f.Resolve(t.Context(), repo.source(""), creds)
-		fails(t, err, ErrPermanent, repo.URL+"/private: 404")
+		wantError(t, err, ErrPermanent, repo.URL+"/private: 404")
 		if r := repo.requests("/private")[0]; r.Header.Get("Authorization") != "" {
 			t.Error("the path that the other origin chose got credentials")
 		}
 	})
 	t.Run("a same-origin redirect keeps them", func(t *testing.T) {
 		repo := newSite(t)
-		repo.shop(t, "1.0.0")
+		repo.serveShop(t, "1.0.0")
 		repo.put("/new/index.yaml", repo.files["/charts/index.yaml"])
 		repo.handle = redirectFrom("/charts/index.yaml", "/new/index.yaml")
 		f, _ := newFetcher(t)
@@ -131,10 +131,10 @@ func TestCredentialsAreNotSentInPlainText(t *testing.T) {
 	f, _ := newFetcher(t)
 	src := Source{Repo: "http://charts.example.com/x", Chart: "shop", Version: "1.0.0"}
 	_, err := f.Resolve(t.Context(), src, &Credentials{Token: secret})
-	fails(t, err, ErrPermanent, "over https only")
+	wantError(t, err, ErrPermanent, "over https only")
 	r := Resolved{Source: src, Digest: digest(nil), URL: src.Repo + "/shop.tgz"}
 	_, err = f.Fetch(t.Context(), r, &Credentials{Username: "me", Password: secret})
-	fails(t, err, ErrPermanent, "over https only")
+	wantError(t, err, ErrPermanent, "over https only")
 }
 
 func TestSourcesThatAreRefused(t *testing.T) {
@@ -152,13 +152,13 @@ func TestSourcesThatAreRefused(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := f.Resolve(t.Context(), Source{Repo: tt.repo, Chart: tt.chart, Version: "1.0.0"}, nil)
-			fails(t, err, ErrPermanent, tt.want)
+			wantError(t, err, ErrPermanent, tt.want)
 		})
 	}
 	t.Run("with a user in the URL of an archive", func(t *testing.T) {
 		s := newSite(t)
-		s.shopAt("", "https://me:"+secret+"@charts.example.com/shop.tgz")
+		s.serveShopIndex("", "https://me:"+secret+"@charts.example.com/shop.tgz")
 		_, err := f.Resolve(t.Context(), s.source(""), nil)
-		fails(t, err, ErrPermanent, s.URL+"/charts/index.yaml", "user name or password")
+		wantError(t, err, ErrPermanent, s.URL+"/charts/index.yaml", "user name or password")
 	})
 }

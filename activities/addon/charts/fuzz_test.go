@@ -21,10 +21,10 @@ func FuzzCut(f *testing.F) {
 	} {
 		f.Add(seed)
 	}
-	f.Fuzz(compareCut)
+	f.Fuzz(compareWithParser)
 }
 
-// fragments mostly combine to valid YAML, and sometimes to an index.
+// fragments are pieces of YAML. Random sequences of them are often valid YAML, and sometimes a valid index.
 var fragments = strings.Split("entries:| web:|  web:|a:|  a:|    b: |version: 1|urls: [u]|\n|\n|\n|\n  |\n    |\n  - |\n    - |- |\"|'|{|}|[|]|,|: |:|#| #| |  |\\|>-|\r\n|text|x: y|---|..."+
 	"|\u2028|\t|~|''|\"\"|\nentries:\n  web:\n  - |\nentries:\n web:\n - version: 1\n  |!!str ", "|")
 
@@ -33,7 +33,7 @@ func assemble(picks []byte) string {
 	for _, pick := range picks {
 		fragment := fragments[int(pick)%len(fragments)]
 		if fragment == ">-" && pick > 128 {
-			fragment = "|" // cannot be listed above, where it is the separator
+			fragment = "|" // "|" cannot be listed in fragments, where it is the separator
 		}
 		index.WriteString(fragment)
 	}
@@ -43,7 +43,7 @@ func assemble(picks []byte) string {
 // FuzzCutFragments is FuzzCut with inputs assembled from fragments, which are more often indexes.
 func FuzzCutFragments(f *testing.F) {
 	f.Add([]byte("\x00\x08\x02\x0d\x06"))
-	f.Fuzz(func(t *testing.T, picks []byte) { compareCut(t, assemble(picks)) })
+	f.Fuzz(func(t *testing.T, picks []byte) { compareWithParser(t, assemble(picks)) })
 }
 
 // TestCutAgreesWithParser is a short, deterministic run of FuzzCutFragments.
@@ -56,21 +56,21 @@ func TestCutAgreesWithParser(t *testing.T) {
 		if found, err := wholeReleases(strings.NewReader(index), "web"); err == nil && len(found) > 0 {
 			charts++
 		}
-		compareCut(t, index)
+		compareWithParser(t, index)
 	}
 	if charts < 500 {
 		t.Errorf("only %d indexes were well-formed and had the chart", charts)
 	}
 }
 
-func compareCut(t *testing.T, index string) {
-	want, refused := wholeReleases(strings.NewReader(index), "web")
+func compareWithParser(t *testing.T, index string) {
+	want, parseErr := wholeReleases(strings.NewReader(index), "web")
 	got, err := releasesOf(index, "web")
-	if refused != nil && !errors.Is(refused, errNoChart) || isUnsupported(index, err) {
+	if parseErr != nil && !errors.Is(parseErr, errNoChart) || isUnsupported(index, err) {
 		return
 	}
-	if (err != nil) != (refused != nil) {
-		t.Fatalf("%q\ncut: %v %v; parsed: %v %v", index, got, err, want, refused)
+	if (err != nil) != (parseErr != nil) {
+		t.Fatalf("%q\ncut: %v %v; parsed: %v %v", index, got, err, want, parseErr)
 	}
 	if diff := cmp.Diff(want, got, cmpopts.EquateEmpty()); diff != "" {
 		t.Errorf("-parsed +cut:\n%s", diff)

@@ -37,7 +37,7 @@ func TestStatusSaysWhetherToRetry(t *testing.T) {
 			src := s.source("")
 			src.Repo += "?token=" + secret
 			_, err := f.Resolve(t.Context(), src, nil)
-			fails(t, err, tt.class, tt.want, s.URL+"/charts/index.yaml?…", fmt.Sprint(tt.status))
+			wantError(t, err, tt.class, tt.want, s.URL+"/charts/index.yaml?…", fmt.Sprint(tt.status))
 			var known *Error
 			if !errors.As(err, &known) || known.Status != tt.status {
 				t.Errorf("the status is not in %#v", known)
@@ -79,7 +79,7 @@ func truncated(w http.ResponseWriter, _ *http.Request) bool {
 	return true
 }
 
-// shortGzip ends within the gzip header.
+// shortGzip sends a response that ends inside the gzip header.
 func shortGzip(w http.ResponseWriter, r *http.Request) bool {
 	w.Header().Set("Content-Encoding", "gzip")
 	w.Header().Set("Content-Length", "100")
@@ -119,7 +119,7 @@ func TestHostileServers(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			s := newSite(t)
-			s.shop(t, "1.0.0")
+			s.serveShop(t, "1.0.0")
 			s.handle = func(w http.ResponseWriter, r *http.Request) bool {
 				return strings.HasSuffix(r.URL.Path, tt.path) && tt.answer(w, r)
 			}
@@ -129,7 +129,7 @@ func TestHostileServers(t *testing.T) {
 				f.Limits.Silence = 200 * time.Millisecond
 			}
 			_, _, err := get(t.Context(), f, s.source(""), nil)
-			fails(t, err, tt.class, tt.want, s.URL+"/charts/")
+			wantError(t, err, tt.class, tt.want, s.URL+"/charts/")
 			if files, err := f.files.cacheDir().List(); err != nil || len(files) > 1 {
 				t.Errorf("%d files are left, error %v", len(files), err)
 			}
@@ -140,7 +140,7 @@ func TestHostileServers(t *testing.T) {
 		s.handle = redirectFrom("/charts/index.yaml", plain.URL+"/")
 		f, _ := newFetcher(t, s)
 		_, err := f.Resolve(t.Context(), s.source(""), nil)
-		fails(t, err, ErrPermanent, "redirects from https to http")
+		wantError(t, err, ErrPermanent, "redirects from https to http")
 		if len(plain.received) > 0 {
 			t.Error("the redirect was followed")
 		}
@@ -152,11 +152,11 @@ func TestHostileServers(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 		defer cancel()
 		_, err := f.Resolve(ctx, s.source(""), nil)
-		fails(t, err, context.DeadlineExceeded)
+		wantError(t, err, context.DeadlineExceeded)
 	})
 	t.Run("a gzip-encoded index", func(t *testing.T) {
 		s := newSite(t)
-		s.shop(t, "1.0.0")
+		s.serveShop(t, "1.0.0")
 		s.handle = func(w http.ResponseWriter, r *http.Request) bool {
 			if !strings.HasSuffix(r.URL.Path, "index.yaml") || r.Header.Get("Accept-Encoding") != "gzip" {
 				return false

@@ -45,7 +45,7 @@ func describe(mediaType string, content []byte) ocispec.Descriptor {
 	return ocispec.Descriptor{MediaType: mediaType, Digest: godigest.FromBytes(content), Size: int64(len(content))}
 }
 
-// push uploads as Helm does, with media types of the caller's choice.
+// push uploads a chart as Helm does, but with the given media types.
 func (s *site) push(t *testing.T, path, tag, configType, layerType string, layer []byte) {
 	t.Helper()
 	repo, err := remote.NewRepository(s.host() + "/" + path)
@@ -111,7 +111,7 @@ func TestVersionsOfARegistry(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, err := f.Resolve(t.Context(), s.ociSource(tt.version), nil)
-			fails(t, err, ErrPermanent, tt.want, s.host())
+			wantError(t, err, ErrPermanent, tt.want, s.host())
 		})
 	}
 }
@@ -148,7 +148,7 @@ func TestChartsThatARegistryShouldNotHave(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			_, _, err := get(t.Context(), f, s.ociSource(tt.version), nil)
-			fails(t, err, ErrPermanent, tt.want, s.host()+"/team/shop:"+tt.version)
+			wantError(t, err, ErrPermanent, tt.want, s.host()+"/team/shop:"+tt.version)
 		})
 	}
 	t.Run("the legacy layer type is accepted", func(t *testing.T) {
@@ -164,14 +164,14 @@ func TestIndexThatRefersToARegistry(t *testing.T) {
 	packed := chart(t, "shop", "1.0.0")
 	for _, indexed := range []string{digest(packed), ""} {
 		t.Run("with the digest "+indexed, func(t *testing.T) {
-			s.shopAt(indexed, "oci://"+r.host()+"/team/shop:1.0.0")
+			s.serveShopIndex(indexed, "oci://"+r.host()+"/team/shop:1.0.0")
 			f, _ := newFetcher(t)
 			got, content, err := get(t.Context(), f, s.source(""), &Credentials{Token: secret})
 			if err != nil || got.Digest != digest(packed) || string(content) != string(packed) {
 				t.Errorf("digest %s, error %v", got.Digest, err)
 			}
-			for _, asked := range r.received {
-				if strings.Contains(asked.Header.Get("Authorization"), secret) {
+			for _, req := range r.received {
+				if strings.Contains(req.Header.Get("Authorization"), secret) {
 					t.Error("the registry got the credentials of the repository")
 				}
 			}

@@ -19,7 +19,7 @@ func TestTagsArePolledWithHEAD(t *testing.T) {
 	}
 	s.push(t, "team/shop", "1.0.0", chartConfig, chartLayer, chart(t, "shop", "7.7.7"))
 	_, err := f.Resolve(t.Context(), src, trust)
-	fails(t, err, ErrPermanent, "source.helm.digest")
+	wantError(t, err, ErrPermanent, "source.helm.digest")
 	var methods []string
 	for _, r := range s.requests("/v2/team/shop/manifests/1.0.0") {
 		methods = append(methods, r.Method)

@@ -91,8 +91,8 @@ func chart(t *testing.T, name, version string) []byte {
 
 func digest(content []byte) string { return fmt.Sprintf("sha256:%x", sha256.Sum256(content)) }
 
-// shop serves versions of the chart shop and their index at /charts.
-func (s *site) shop(t *testing.T, versions ...string) {
+// serveShop serves the given versions of the chart "shop", and their index, at /charts.
+func (s *site) serveShop(t *testing.T, versions ...string) {
 	t.Helper()
 	index := strings.Builder{}
 	index.WriteString("apiVersion: v1\nentries:\n  shop:\n")
@@ -104,8 +104,8 @@ func (s *site) shop(t *testing.T, versions ...string) {
 	s.put("/charts/index.yaml", []byte(index.String()))
 }
 
-// shopAt serves an index that has one version of shop, at these URLs.
-func (s *site) shopAt(digest string, urls ...string) {
+// serveShopIndex serves an index with one version of the chart "shop", with the given digest and URLs.
+func (s *site) serveShopIndex(digest string, urls ...string) {
 	index := "entries:\n  shop:\n  - version: 1.0.0\n    digest: '" + digest + "'\n    urls:\n"
 	for _, u := range urls {
 		index += "    - " + u + "\n"
@@ -177,8 +177,8 @@ func must(t *testing.T, err error) {
 	}
 }
 
-// fails checks that err has the class, contains each of words, and does not contain the secret.
-func fails(t *testing.T, err, class error, words ...string) {
+// wantError checks that err wraps class, contains each of words, and does not contain the secret.
+func wantError(t *testing.T, err, class error, words ...string) {
 	t.Helper()
 	if !errors.Is(err, class) {
 		t.Errorf("error %v; want a %v", err, class)

@@ -18,7 +18,7 @@ import (
 
 func TestArchiveComesFromTheCache(t *testing.T) {
 	s := newSite(t)
-	s.shop(t, "1.0.0")
+	s.serveShop(t, "1.0.0")
 	f, _ := newFetcher(t)
 	r, _, err := get(t.Context(), f, s.source(""), nil)
 	must(t, err)
@@ -59,13 +59,13 @@ func TestArchiveComesFromTheCache(t *testing.T) {
 	})
 	t.Run("a digest is required", func(t *testing.T) {
 		_, err := f.Fetch(t.Context(), Resolved{Source: s.source(""), Digest: "../../etc/passwd"}, nil)
-		fails(t, err, ErrPermanent, "no digest")
+		wantError(t, err, ErrPermanent, "no digest")
 	})
 }
 
 func TestCallersShareADownload(t *testing.T) {
 	s := newSite(t)
-	s.shop(t, "1.0.0")
+	s.serveShop(t, "1.0.0")
 	f, _ := newFetcher(t)
 	r, err := f.Resolve(t.Context(), s.source(""), nil)
 	must(t, err)
@@ -74,7 +74,7 @@ func TestCallersShareADownload(t *testing.T) {
 		<-arrived
 		return false
 	}
-	cancelable, leave := context.WithCancel(t.Context())
+	cancelable, cancel := context.WithCancel(t.Context())
 	var all sync.WaitGroup
 	fetch := func(ctx context.Context, want error) {
 		a, err := f.Fetch(ctx, r, nil)
@@ -91,7 +91,7 @@ func TestCallersShareADownload(t *testing.T) {
 		all.Go(func() { fetch(t.Context(), nil) })
 	}
 	eventually.Until(t, "all wait", waiting(f, 5))
-	leave() // canceling the first caller must not cancel the download
+	cancel() // canceling the first caller must not cancel the download
 	eventually.Until(t, "the first caller has left", waiting(f, 4))
 	close(arrived)
 	all.Wait()
@@ -102,17 +102,17 @@ func TestCallersShareADownload(t *testing.T) {
 
 func TestDownloadEndsWithItsLastCaller(t *testing.T) {
 	s := newSite(t)
-	s.shop(t, "1.0.0")
+	s.serveShop(t, "1.0.0")
 	f, _ := newFetcher(t)
 	r, err := f.Resolve(t.Context(), s.source(""), nil)
 	must(t, err)
-	ctx, leave := context.WithCancel(t.Context())
+	ctx, cancel := context.WithCancel(t.Context())
 	s.handle = func(w http.ResponseWriter, r *http.Request) bool {
-		leave()
+		cancel()
 		return stall(w, r)
 	}
 	_, err = f.Fetch(ctx, r, nil)
-	fails(t, err, context.Canceled)
+	wantError(t, err, context.Canceled)
 	f.flights.Wait()
 	if files, err := f.files.cacheDir().List(); err != nil || len(files) != 1 {
 		t.Errorf("%d files are left, error %v; want only the index", len(files), err)

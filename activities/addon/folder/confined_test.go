@@ -121,7 +121,7 @@ func TestKustomizationIsConfinedToTheRepository(t *testing.T) {
 		"a broken file in place of git":           {kustomization: "resources: ['https:/x.yaml']", more: repository{"app/https:/x.yaml": "{"}, want: fetched},
 		"a base of itself":                        {kustomization: "resources: [../app]", want: "cycle detected"},
 		"a cycle of bases":                        {kustomization: "resources: [../b]", more: repository{"b/kustomization.yaml": "resources: [../app]"}, want: "cycle detected"},
-		"exponentially many bases":                {kustomization: "resources: [../l0]", more: doubling(12), want: "the build has more than 300 kustomizations"},
+		"exponentially many bases":                {kustomization: "resources: [../l0]", more: exponentialOverlays(12), want: "the build has more than 300 kustomizations"},
 		"an alias bomb in a resource":             {kustomization: "resources: [bomb.yaml]", more: repository{"app/bomb.yaml": configMap("a") + bomb(9)}, want: "app/bomb.yaml: its YAML aliases expand to more than 200000 values"},
 		"an alias bomb in a patch":                {kustomization: "resources: [x.yaml]\npatches:\n- patch: |\n    " + strings.ReplaceAll(configMap("x")+bomb(9), "\n", "\n    "), want: "its YAML aliases expand to more than 200000 values"},
 		"an alias bomb in a plugin":               {kustomization: "generators: [g.yaml]", more: repository{"app/g.yaml": fmt.Sprintf(plugin, "ConfigMapGenerator", bomb(9))}, want: "its YAML aliases expand to more than 200000 values"},
@@ -148,8 +148,8 @@ func TestKustomizationIsConfinedToTheRepository(t *testing.T) {
 	o.checkUntouched(t)
 }
 
-// doubling returns n levels of two overlays each, so that the one object at the bottom is built 2^n times.
-func doubling(n int) repository {
+// exponentialOverlays returns n levels of two overlays each, so that the one object at the bottom is built 2^n times.
+func exponentialOverlays(n int) repository {
 	levels := repository{fmt.Sprintf("l%d/kustomization.yaml", n): "resources: [x.yaml]", fmt.Sprintf("l%d/x.yaml", n): configMap("x")}
 	for i := range n {
 		levels[fmt.Sprintf("l%d/kustomization.yaml", i)] = "resources: [a, b]"

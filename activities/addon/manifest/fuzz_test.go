@@ -8,7 +8,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// FuzzDecodeIsWhatKubectlReads compares one document with what Helm and kubectl read.
+// FuzzDecodeIsWhatKubectlReads checks that decode returns the same value as sigs.k8s.io/yaml, which Helm and
+// kubectl use.
 func FuzzDecodeIsWhatKubectlReads(f *testing.F) {
 	for _, seed := range []string{
 		head, "a: 0644\nb: on\nc: 1e3\nd: -0.0\n", "a: &a {b: 1}\nc: {<<: *a, d: 2}", "{1: a, 1.5: b, true: c}",

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-func storable() Set {
+func fullSet() Set {
 	object := Object{
 		Unstructured: &unstructured.Unstructured{Object: configMap(map[string]any{
 			"exact": []any{int64(1<<53 + 1), int64(math.MinInt64), 1.5, 1e21, "<&>\u2028", nil, true}, "empty": map[string]any{},
@@ -33,9 +33,9 @@ func storable() Set {
 	}
 }
 
-// The round trip test would not notice the loss of a field that storable leaves unset.
+// The round-trip test would not notice the loss of a field that fullSet leaves unset.
 func TestStorableHasAllFields(t *testing.T) {
-	set := storable()
+	set := fullSet()
 	for _, whole := range []any{set, set.Objects[0], set.Hooks[0]} {
 		v := reflect.ValueOf(whole)
 		for i := range v.NumField() {
@@ -47,7 +47,7 @@ func TestStorableHasAllFields(t *testing.T) {
 }
 
 func TestDecodeGivesBackWhatWasEncoded(t *testing.T) {
-	for name, set := range map[string]Set{"a set": storable(), "an empty set": {}} {
+	for name, set := range map[string]Set{"a set": fullSet(), "an empty set": {}} {
 		t.Run(name, func(t *testing.T) {
 			data, err := Encode(set)
 			if err != nil {

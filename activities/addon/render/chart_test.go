@@ -28,7 +28,7 @@ func TestSaysWhatIsWrongWithAChart(t *testing.T) {
 	}
 	for name, c := range cases {
 		t.Run(name, func(t *testing.T) {
-			_, err := chartOf(t, c.chart, func(r *render.Request) {
+			_, err := renderChart(t, c.chart, func(r *render.Request) {
 				if c.values != "" {
 					r.Values = exactValues(t, c.values)
 				}
@@ -52,7 +52,7 @@ func TestSaysWhatIsWrongWithAChart(t *testing.T) {
 }
 
 func TestRefusesAReleaseNameThatHelmRefuses(t *testing.T) {
-	_, err := chartOf(t, "plain", func(r *render.Request) { r.Release = "Not_A_Name" })
+	_, err := renderChart(t, "plain", func(r *render.Request) { r.Release = "Not_A_Name" })
 	if err == nil || !strings.Contains(err.Error(), "Not_A_Name") {
 		t.Errorf("got error %v, want one that names the release", err)
 	}
@@ -60,7 +60,7 @@ func TestRefusesAReleaseNameThatHelmRefuses(t *testing.T) {
 
 func TestAChartSeesItsOwnAPIsOnlyWhenAsked(t *testing.T) {
 	for own, want := range map[bool]string{false: `widgets: "false false"`, true: `widgets: "true true"`} {
-		result, err := chartOf(t, "capable", func(r *render.Request) { r.OwnAPIs = own })
+		result, err := renderChart(t, "capable", func(r *render.Request) { r.OwnAPIs = own })
 		if err != nil {
 			t.Fatal(err)
 		}

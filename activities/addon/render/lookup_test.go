@@ -44,7 +44,7 @@ func newCluster(password string) *cluster {
 
 func TestTemplatesLookUpWhatTheCallerAnswers(t *testing.T) {
 	c := newCluster("c2VjcmV0")
-	result, err := chartOf(t, "looks", func(r *render.Request) { r.Lookup, r.Hash = c.lookup, hash })
+	result, err := renderChart(t, "looks", func(r *render.Request) { r.Lookup, r.Hash = c.lookup, hash })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -68,7 +68,7 @@ func TestTemplatesLookUpWhatTheCallerAnswers(t *testing.T) {
 
 func TestAnswersTellContentsApart(t *testing.T) {
 	digest := func(password, prefix string) string {
-		result, err := chartOf(t, "looks", func(r *render.Request) {
+		result, err := renderChart(t, "looks", func(r *render.Request) {
 			r.Lookup, r.Hash = newCluster(password).lookup, func(b []byte) string { return prefix + hash(b) }
 		})
 		if err != nil {
@@ -91,7 +91,7 @@ func TestAnswersTellContentsApart(t *testing.T) {
 func TestWhoAsksAgainIsToldWhetherAnAnswerMoved(t *testing.T) {
 	c := newCluster("YQ==")
 	req := render.Request{Lookup: c.lookup, Hash: hash}
-	result, err := chartOf(t, "looks", func(r *render.Request) { r.Lookup, r.Hash = c.lookup, hash })
+	result, err := renderChart(t, "looks", func(r *render.Request) { r.Lookup, r.Hash = c.lookup, hash })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -133,7 +133,7 @@ func TestAnswersAreTheSameWhenTheirBookkeepingMoves(t *testing.T) {
 		for _, item := range c.objects[nodes]["items"].([]any) {
 			item.(map[string]any)["metadata"] = metadata()
 		}
-		result, err := chartOf(t, "looks", func(r *render.Request) { r.Lookup, r.Hash = c.lookup, hash })
+		result, err := renderChart(t, "looks", func(r *render.Request) { r.Lookup, r.Hash = c.lookup, hash })
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -154,7 +154,7 @@ func TestAnswersAreTheSameWhenTheirBookkeepingMoves(t *testing.T) {
 }
 
 func TestLookupNeedsAHash(t *testing.T) {
-	_, err := chartOf(t, "looks", func(r *render.Request) { r.Lookup = newCluster("YQ==").lookup })
+	_, err := renderChart(t, "looks", func(r *render.Request) { r.Lookup = newCluster("YQ==").lookup })
 	if err == nil || !strings.Contains(err.Error(), "Hash") {
 		t.Errorf("got error %v, want one that asks for a Hash", err)
 	}
@@ -162,7 +162,7 @@ func TestLookupNeedsAHash(t *testing.T) {
 
 func TestALookupThatFailsFailsTheRender(t *testing.T) {
 	c := &cluster{err: errors.New("forbidden")}
-	_, err := chartOf(t, "looks", func(r *render.Request) { r.Lookup, r.Hash = c.lookup, hash })
+	_, err := renderChart(t, "looks", func(r *render.Request) { r.Lookup, r.Hash = c.lookup, hash })
 	if err == nil || !strings.Contains(err.Error(), "trade/known") || !strings.Contains(err.Error(), "forbidden") {
 		t.Errorf("got error %v, want one that names the object and the reason", err)
 	}

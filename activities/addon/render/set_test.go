@@ -12,8 +12,8 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-// chartOf renders a chart in testdata.
-func chartOf(t testing.TB, chart string, change func(*render.Request)) (*render.Result, error) {
+// renderChart renders a chart in testdata. change, if not nil, modifies the request first.
+func renderChart(t testing.TB, chart string, change func(*render.Request)) (*render.Result, error) {
 	t.Helper()
 	source, err := render.Open(chartDir(chart))
 	if err != nil {
@@ -31,7 +31,7 @@ func chartOf(t testing.TB, chart string, change func(*render.Request)) (*render.
 
 func setOf(t testing.TB, chart string, change func(*render.Request)) manifest.Set {
 	t.Helper()
-	result, err := chartOf(t, chart, change)
+	result, err := renderChart(t, chart, change)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,7 +25,7 @@ func exactValues(t *testing.T, name string) map[string]any {
 	return values
 }
 
-func with(values map[string]any) func(*render.Request) {
+func withValues(values map[string]any) func(*render.Request) {
 	return func(r *render.Request) { r.Values = values }
 }
 
@@ -67,7 +67,7 @@ func TestValuesAreNotChanged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	setOf(t, "parent", with(values))
+	setOf(t, "parent", withValues(values))
 	after, err := json.Marshal(values)
 	if err != nil {
 		t.Fatal(err)
@@ -142,7 +142,7 @@ func TestRendersOfOneSourceDoNotMeet(t *testing.T) {
 func TestUndeclaredSubchartsHaveOneOrder(t *testing.T) {
 	var first string
 	for range 10 {
-		result, err := chartOf(t, "undeclared", nil)
+		result, err := renderChart(t, "undeclared", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -158,7 +158,7 @@ func TestUndeclaredSubchartsHaveOneOrder(t *testing.T) {
 // dataOf returns the data of the chart's only ConfigMap.
 func dataOf(t *testing.T, chart string, values map[string]any) map[string]string {
 	t.Helper()
-	objects := setOf(t, chart, with(values)).Objects
+	objects := setOf(t, chart, withValues(values)).Objects
 	if len(objects) != 1 {
 		t.Fatalf("chart %s makes %d objects", chart, len(objects))
 	}
@@ -173,7 +173,7 @@ func dataOf(t *testing.T, chart string, values map[string]any) map[string]string
 // Dropping the value instead would install something that the user did not specify.
 func TestANumberThatNoFloatHoldsIsRefused(t *testing.T) {
 	digits := strings.Repeat("7", 310)
-	_, err := chartOf(t, "formats", with(map[string]any{"count": int64(1_000_000), "big": json.Number(digits)}))
+	_, err := renderChart(t, "formats", withValues(map[string]any{"count": int64(1_000_000), "big": json.Number(digits)}))
 	if err == nil || !strings.Contains(err.Error(), "put it in quotes") {
 		t.Fatalf("got error %v, want one that says what to do", err)
 	}

@@ -11,7 +11,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-func applied(a *addons.Addon, r source.Rendered) *addons.Addon {
+func markApplied(a *addons.Addon, r source.Rendered) *addons.Addon {
 	a.Status = addons.AddonStatus{Adopted: true, AppliedHash: r.Content, ReleaseRevision: 1}
 	return a
 }
@@ -41,22 +41,22 @@ stringData:
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t)
+			w := newFixture(t)
 			w.charts.serve(t, "1.0.0", head+tt.fields)
 			host := w.configMap("host", "v", "old")
-			first := w.rendered(withLookup(w, ""))
+			first := w.mustRender(withLookup(w, ""))
 			host.Data["v"] = "new"
 			w.must(w.admin.Update(t.Context(), host))
-			a := applied(withLookup(w, ""), first)
-			second := w.rendered(a, first.Render)
+			a := markApplied(withLookup(w, ""), first)
+			second := w.mustRender(a, first.Render)
 			carried := value(t, first, "Secret trade/s", "data", "v") == value(t, second, "Secret trade/s", "data", "v")
 			if (second.Regenerates != "") != tt.uncertain || carried == tt.uncertain {
 				t.Errorf("carried over: %t, regenerates %q", carried, second.Regenerates)
 			}
-			if pending := w.rendered(a, second.Render, first.Render); pending.Known != 0 || pending.Regenerates != second.Regenerates {
+			if pending := w.mustRender(a, second.Render, first.Render); pending.Known != 0 || pending.Regenerates != second.Regenerates {
 				t.Errorf("while pending: render %d, regenerates %q", pending.Known, pending.Regenerates)
 			}
-			if done := w.rendered(a, second.Render); done.Regenerates != "" {
+			if done := w.mustRender(a, second.Render); done.Regenerates != "" {
 				t.Errorf("once applied, it regenerates %q", done.Regenerates)
 			}
 		})
@@ -64,7 +64,7 @@ stringData:
 }
 
 func TestAPasswordThatIsReadBackSurvivesInANewString(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", `{{ $password := dig "data" "password" (randAlphaNum 12 | b64enc) (lookup "v1" "Secret" "trade" "s") | b64dec }}
 apiVersion: v1
 kind: Secret
@@ -73,10 +73,10 @@ stringData:
   password: {{ $password }}
   url: {{ $password }}@{{ (lookup "v1" "ConfigMap" .Values.from "host").data.v }}`)
 	host := w.configMap("host", "v", "old")
-	first := w.rendered(withLookup(w, ""))
+	first := w.mustRender(withLookup(w, ""))
 	host.Data["v"] = "new"
 	w.must(w.admin.Update(t.Context(), host))
-	second := w.rendered(applied(withLookup(w, ""), first), first.Render)
+	second := w.mustRender(markApplied(withLookup(w, ""), first), first.Render)
 	before, after := first.Set.Objects[0].Object["data"].(map[string]any), second.Set.Objects[0].Object["data"].(map[string]any)
 	// Twelve characters encode without padding, so the encodings concatenate.
 	want := map[string]any{"password": before["password"], "url": before["password"].(string) + "QG5ldw=="}
@@ -86,7 +86,7 @@ stringData:
 }
 
 func TestPatchesNeedNoNewRender(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", `
 apiVersion: v1
 kind: Secret
@@ -97,8 +97,8 @@ apiVersion: v1
 kind: Pod
 metadata: {name: p}
 spec: {containers: [{name: c, args: [--token, {{ randAlpha 8 }}]}]}`)
-	first := w.rendered(w.shop())
-	patched := w.rendered(w.shop(func(s *addons.AddonSpec) {
+	first := w.mustRender(w.shop())
+	patched := w.mustRender(w.shop(func(s *addons.AddonSpec) {
 		s.Patches = []addons.Patch{
 			{Target: &addons.PatchTarget{Kind: "Secret"}, Patch: `[{op: replace, path: /stringData/password, value: set}]`},
 			{Target: &addons.PatchTarget{Kind: "Pod"}, Patch: `[{op: add, path: /spec/containers/0/args/0, value: --verbose}]`},
@@ -107,7 +107,7 @@ spec: {containers: [{name: c, args: [--token, {{ randAlpha 8 }}]}]}`)
 	if got := value(t, patched, "Secret trade/s", "data", "password"); got != "c2V0" {
 		t.Errorf("the patched password is %v", got)
 	}
-	if diff := cmp.Diff(first.Set, w.rendered(w.shop(), patched.Render).Set); diff != "" || w.renders.n != 1 {
+	if diff := cmp.Diff(first.Set, w.mustRender(w.shop(), patched.Render).Set); diff != "" || w.renders.n != 1 {
 		t.Errorf("%d renders; after removing the patches (-want +got):\n%s", w.renders.n, diff)
 	}
 }
@@ -115,21 +115,21 @@ spec: {containers: [{name: c, args: [--token, {{ randAlpha 8 }}]}]}`)
 func TestStandInsInAChartAreRejected(t *testing.T) {
 	const secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\ndata: {v: {{ .Values.v | default (.Files.Get \"geo.dat\") | b64enc }} }"
 	pointer := "version https://git-lfs.github.com/spec/v1\noid sha256:" + strings.Repeat("0", 64) + "\nsize 10\n"
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serveFiles(t, "1.0.0", map[string]string{"templates/s.yaml": secret, "geo.dat": pointer})
-	w.failsPermanently(w.shop(), "shop/geo.dat is a Git LFS pointer")
-	w.failsPermanently(w.shop(func(s *addons.AddonSpec) { s.Values = "v: ENC[AES256_GCM,data:AA==,type:str]" }), "spec.values", "SOPS")
-	w.rendered(w.shop(func(s *addons.AddonSpec) { s.Values = "v: the pointer is not used" }))
+	w.wantPermanentError(w.shop(), "shop/geo.dat is a Git LFS pointer")
+	w.wantPermanentError(w.shop(func(s *addons.AddonSpec) { s.Values = "v: ENC[AES256_GCM,data:AA==,type:str]" }), "spec.values", "SOPS")
+	w.mustRender(w.shop(func(s *addons.AddonSpec) { s.Values = "v: the pointer is not used" }))
 }
 
 func TestSkippedCRDsAreNeitherAppliedNorPruned(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serveFiles(t, "1.0.0", map[string]string{
 		"crds/a.yaml":      "{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: as.example.com}}",
 		"templates/a.yaml": "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}",
 	})
-	created := w.rendered(w.shop(func(s *addons.AddonSpec) { s.CRDs = addons.CRDsCreate }))
-	skipped := w.rendered(w.shop(func(s *addons.AddonSpec) { s.CRDs = addons.CRDsSkip }), created.Render)
+	created := w.mustRender(w.shop(func(s *addons.AddonSpec) { s.CRDs = addons.CRDsCreate }))
+	skipped := w.mustRender(w.shop(func(s *addons.AddonSpec) { s.CRDs = addons.CRDsSkip }), created.Render)
 	crd := created.Set.Objects[0]
 	if !crd.Shared || len(skipped.Set.Objects) != 1 || !cmp.Equal(skipped.Set.Skipped, []manifest.ID{crd.ID()}) {
 		t.Errorf("create-only: %t; objects %v, skipped %v", crd.Shared, ids(skipped.Set), skipped.Set.Skipped)

@@ -24,7 +24,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata: {name: before, annotations: {helm.sh/hook: pre-install}}
 `
-	scattered = `
+	mixedNamespaces = `
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: role, namespace: wrong}
@@ -40,8 +40,8 @@ metadata: {name: gizmo}
 )
 
 func TestWhatIsRenderedIsPlacedAndLabelled(t *testing.T) {
-	w := newWorld(t)
-	w.charts.serve(t, "1.0.0", plain, hook, scattered)
+	w := newFixture(t)
+	w.charts.serve(t, "1.0.0", plain, hook, mixedNamespaces)
 	for name, c := range map[string]struct {
 		edit  func(*addons.AddonSpec)
 		want  []string
@@ -52,7 +52,7 @@ func TestWhatIsRenderedIsPlacedAndLabelled(t *testing.T) {
 		"without hooks":      {func(s *addons.AddonSpec) { s.SkipHooks = true }, nil, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
-			r := w.rendered(w.shop(c.edit))
+			r := w.mustRender(w.shop(c.edit))
 			want := append(c.want, "ConfigMap trade/plain", "ConfigMap default/elsewhere", "ClusterRole.rbac.authorization.k8s.io role", "Gizmo.unknown.example.com gizmo")
 			if diff := cmp.Diff(want, ids(r.Set)); diff != "" {
 				t.Errorf("objects (-want +got):\n%s", diff)
@@ -77,13 +77,13 @@ func TestWhatIsRenderedIsPlacedAndLabelled(t *testing.T) {
 }
 
 func TestTheReleaseIsCalledAsTheSpecSays(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", plain)
 	for want, edit := range map[string]func(*addons.AddonSpec){
 		"shop":  func(*addons.AddonSpec) {},
 		"other": func(s *addons.AddonSpec) { s.ReleaseName = "other" },
 	} {
-		r := w.rendered(w.shop(edit))
+		r := w.mustRender(w.shop(edit))
 		if diff := cmp.Diff(map[string]any{"release": want, "namespace": "trade"}, value(t, r, "ConfigMap trade/plain", "data")); diff != "" {
 			t.Errorf("(-want +got):\n%s", diff)
 		}
@@ -91,7 +91,7 @@ func TestTheReleaseIsCalledAsTheSpecSays(t *testing.T) {
 }
 
 func TestAChartHasTheKindsOfItsOwnDefinitions(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serveFiles(t, "1.0.0", map[string]string{
 		"crds/own.yaml": `
 apiVersion: apiextensions.k8s.io/v1
@@ -112,44 +112,44 @@ metadata: {name: own}
 `,
 	})
 	want := []string{"CustomResourceDefinition.apiextensions.k8s.io owns.shop.example.com", "Own.shop.example.com trade/own"}
-	if diff := cmp.Diff(want, ids(w.rendered(w.shop()).Set)); diff != "" {
+	if diff := cmp.Diff(want, ids(w.mustRender(w.shop()).Set)); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 
 func TestAnObjectThatIsRenderedTwiceIsAnError(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", plain, plain)
-	w.fails(w.shop(), "chart shop", w.charts.URL, "trade/plain")
+	w.wantError(w.shop(), "chart shop", w.charts.URL, "trade/plain")
 }
 
 func TestAPrivateRepositoryGetsItsCredentials(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", plain)
 	w.charts.password = canary
 	named := w.shop(func(s *addons.AddonSpec) { s.Source.Helm.CredentialsSecretRef = &addons.SecretRef{Name: "login"} })
 
-	w.failsPermanently(w.shop(), "401")
-	w.fails(named, "Secret "+w.Namespace+"/login", "create it")
+	w.wantPermanentError(w.shop(), "401")
+	w.wantError(named, "Secret "+w.Namespace+"/login", "create it")
 	w.secret("login", "unrelated", "x")
-	w.fails(named, "Secret "+w.Namespace+"/login", "username and password, or token")
+	w.wantError(named, "Secret "+w.Namespace+"/login", "username and password, or token")
 	login := map[string]string{"username": "robot\n", "password": canary + "\n"}
 	for key, text := range login {
 		w.patchSecret("login", key, text)
 	}
-	r := w.rendered(named)
+	r := w.mustRender(named)
 	if !strings.Contains(joined(r.Secrets), canary) {
 		t.Error("the password is not masked")
 	}
 	w.patchSecret("login", "password", canary+"-of-yesterday")
-	w.failsPermanently(named, "401")
+	w.wantPermanentError(named, "401")
 }
 
 func TestAnUnknownAPIIsTold(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", plain)
 	w.Cluster = partialDiscovery{w.cluster}
-	if r := w.rendered(w.shop()); r.Partial != "part is missing" {
+	if r := w.mustRender(w.shop()); r.Partial != "part is missing" {
 		t.Errorf("Partial = %q", r.Partial)
 	}
 }
@@ -163,14 +163,14 @@ func (p partialDiscovery) Capabilities(ctx context.Context) (render.Capabilities
 }
 
 func TestASpecWithoutASourceIsAnError(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	a := w.shop()
 	a.Spec.Source.Helm = nil
-	w.fails(a, "add-on shop", "spec.source.helm")
+	w.wantError(a, "add-on shop", "spec.source.helm")
 }
 
 func TestErrorsAreBounded(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", `{{ fail (repeat 100000 "x") }}`)
-	w.fails(w.shop(), "execution error")
+	w.wantError(w.shop(), "execution error")
 }

@@ -46,8 +46,8 @@ func configMapText(name, data string) string {
 	return "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: " + name + "}\ndata: " + data + "\n"
 }
 
-// defined parses a definition of the add-on shop in the namespace trade.
-func defined(t *testing.T, text string) *addons.Addon {
+// parseAddon returns the add-on "shop" in the namespace "trade", with the rest of its definition given in text.
+func parseAddon(t *testing.T, text string) *addons.Addon {
 	t.Helper()
 	d, err := definition.Parse("shop.yaml", []byte("name: shop\nnamespace: trade\n"+text))
 	if err != nil {
@@ -60,8 +60,8 @@ func newOffline(t *testing.T) *source.Offline {
 	return &source.Offline{Charts: &charts.Fetcher{Dir: t.TempDir()}, Git: &git.Reader{Dir: t.TempDir()}, RemoteHosts: []string{"127.0.0.1"}}
 }
 
-// tool returns the objects that a program prints in the repository.
-func (r *repo) tool(program string, args ...string) []manifest.Object {
+// runTool runs a program in the repository and parses the objects that it prints.
+func (r *repo) runTool(program string, args ...string) []manifest.Object {
 	r.t.Helper()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(r.t.Context(), localtest.Program(r.t, program), args...)
@@ -75,8 +75,8 @@ func (r *repo) tool(program string, args ...string) []manifest.Object {
 	return objects
 }
 
-// served returns the repository's URL on loopback.
-func (r *repo) served() string {
+// serve serves the repository over HTTP on loopback, and returns its URL.
+func (r *repo) serve() string {
 	server := httptest.NewServer(&cgi.Handler{
 		Path: filepath.Join(r.git("--exec-path"), "git-http-backend"), Env: []string{"GIT_PROJECT_ROOT=" + r.dir, "GIT_HTTP_EXPORT_ALL=1"},
 	})
@@ -86,7 +86,7 @@ func (r *repo) served() string {
 
 func (r *repo) offline(o *source.Offline, text string) source.Output {
 	r.t.Helper()
-	out, err := o.Render(r.t.Context(), defined(r.t, text), os.DirFS(r.dir))
+	out, err := o.Render(r.t.Context(), parseAddon(r.t, text), os.DirFS(r.dir))
 	if err != nil {
 		r.t.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func TestFoldersMatchFluxBuild(t *testing.T) {
 			for i, o := range got.Set.Objects {
 				got.Set.Objects[i] = o.WithMetadata(map[string]string{"kustomize.toolkit.fluxcd.io/name": "shop", "kustomize.toolkit.fluxcd.io/namespace": "flux-system"}, nil)
 			}
-			sameObjects(t, r.tool("flux", "build", "kustomization", "shop", "--dry-run", "--path=app", "--kustomization-file=ks.yaml", "--ignore-paths=.sops.yaml"), got.Set.Objects)
+			sameObjects(t, r.runTool("flux", "build", "kustomization", "shop", "--dry-run", "--path=app", "--kustomization-file=ks.yaml", "--ignore-paths=.sops.yaml"), got.Set.Objects)
 		})
 	}
 }
@@ -151,7 +151,7 @@ func TestHelmChartsAndRemoteResourcesMatchKustomizeBuild(t *testing.T) {
 	base.git("tag", "v1")
 	base.commit(map[string]string{"deploy/base/web.yaml": configMapText("later", "{}")})
 	r.commit(map[string]string{
-		"app/kustomization.yaml": "namespace: outer\nresources: [../inner, " + site.URL + "/release/remote.yaml, '" + base.served() + "//deploy/app?ref=v1']\n" +
+		"app/kustomization.yaml": "namespace: outer\nresources: [../inner, " + site.URL + "/release/remote.yaml, '" + base.serve() + "//deploy/app?ref=v1']\n" +
 			"patches: [{path: " + site.URL + "/patch.yaml}]\nconfigMapGenerator: [{name: file, files: [" + site.URL + "/patch.yaml]}]\n" +
 			"helmCharts: [{name: shop, repo: '" + site.URL + "', version: 1.2.0, releaseName: pulled, namespace: own, valuesInline: {a: inline, big: 2000000}}]\n",
 		"inner/kustomization.yaml": `helmGlobals: {chartHome: ../charts}
@@ -167,7 +167,7 @@ helmCharts:
 		"charts/mine/templates/hooks.yaml": "{{ range list \"test\" \"pre-install\" }}\n---\napiVersion: v1\nkind: Pod\nmetadata:\n  name: {{ $.Release.Name }}-{{ . }}\n  annotations: {helm.sh/hook: {{ . }}}\n{{ end }}",
 	})
 	got := r.offline(newOffline(t), "git: {path: app}\n")
-	sameObjects(t, r.tool("kustomize", "build", "--enable-helm", "--load-restrictor=LoadRestrictionsNone", "app"), got.Set.Objects)
+	sameObjects(t, r.runTool("kustomize", "build", "--enable-helm", "--load-restrictor=LoadRestrictionsNone", "app"), got.Set.Objects)
 }
 
 func TestValuesMatchHelmTemplate(t *testing.T) {
@@ -180,7 +180,7 @@ func TestValuesMatchHelmTemplate(t *testing.T) {
 	if err := os.Symlink("../gone.md", filepath.Join(r.dir, "extra/README.md")); err != nil {
 		t.Fatal(err)
 	}
-	want := r.tool("helm", "template", "shop", "chart", "-n", "trade", "-f", "chart/prod.yaml", "-f", "env/eu.yaml", "-f", "inline.yaml",
+	want := r.runTool("helm", "template", "shop", "chart", "-n", "trade", "-f", "chart/prod.yaml", "-f", "env/eu.yaml", "-f", "inline.yaml",
 		"--set", `d=1,hosts[1]=three,text=a\,b,items={a,b},dotted\.key=true`, "--set-string", "tag=1")
 	if err := os.Symlink("../gone.md", filepath.Join(r.dir, "chart/README.md")); err != nil {
 		t.Fatal(err)
@@ -205,7 +205,7 @@ func TestArgoKustomizeOptionsMatchKustomizeBuild(t *testing.T) {
 	})
 	got := r.offline(newOffline(t), "git: {path: app}\nimages: [{name: nginx, newName: mirror/nginx, digest: 'sha256:0'}]\n"+
 		"kustomize: {nameSuffix: -z, replicas: [{name: web, count: 0}], commonLabels: {a: new}, commonAnnotations: {c: d}, labels: {e: f}}\n")
-	sameObjects(t, r.tool("kustomize", "build", "--load-restrictor=LoadRestrictionsNone", "want"), got.Set.Objects)
+	sameObjects(t, r.runTool("kustomize", "build", "--load-restrictor=LoadRestrictionsNone", "want"), got.Set.Objects)
 }
 
 func TestDirectorySelectsFiles(t *testing.T) {
@@ -234,7 +234,7 @@ func TestUnsupportedInputIsRefusedByName(t *testing.T) {
 	redirect := httptest.NewServer(http.RedirectHandler(other.URL+"/a.yaml", http.StatusFound))
 	t.Cleanup(redirect.Close)
 	base.commit(map[string]string{"up/kustomization.yaml": "resources: [../../../repository/plain/a.yaml]", "absolute/kustomization.yaml": "resources: [/repository/plain/a.yaml]"})
-	served := base.served()
+	served := base.serve()
 	r.commit(map[string]string{
 		"plain/a.yaml": configMapText("a", "{a: '${A}'}"), "jsonnet/a.jsonnet": "{}", "chart/Chart.yaml": chartYAML,
 		"url/kustomization.yaml": "resources: [" + other.URL + "/a.yaml]", "redirect/kustomization.yaml": "resources: [" + redirect.URL + "/a.yaml]",
@@ -257,7 +257,7 @@ func TestUnsupportedInputIsRefusedByName(t *testing.T) {
 		"git: {path: plain, manifests: url}":                             "requires a Helm chart",
 		"git: {path: chart}\nvaluesFiles: [prod.yaml]":                   "prod.yaml does not exist",
 	} {
-		if _, err := o.Render(t.Context(), defined(t, text), os.DirFS(r.dir)); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := o.Render(t.Context(), parseAddon(t, text), os.DirFS(r.dir)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", text, err, want)
 		}
 	}

@@ -78,7 +78,7 @@ data: {color: blue}
 `
 
 func TestAFolderIsRenderedFromItsCommit(t *testing.T) {
-	w, r := newWorld(t), newRepo(t)
+	w, r := newFixture(t), newRepo(t)
 	commit := r.commit(map[string]string{
 		"base/settings.yaml": settings, "base/kustomization.yaml": "resources: [settings.yaml]",
 		"shop/kustomization.yaml": "namePrefix: my-\nresources: [../base]",
@@ -93,7 +93,7 @@ func TestAFolderIsRenderedFromItsCommit(t *testing.T) {
 		"files of a folder": {"plain", []string{"Namespace trade", "ConfigMap trade/settings"}, "not read, as the folder has no kustomization: plain/deeper"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := w.rendered(r.addon(c.path, func(s *addons.AddonSpec) { s.CreateNamespace = true }))
+			got := w.mustRender(r.addon(c.path, func(s *addons.AddonSpec) { s.CreateNamespace = true }))
 			if diff := cmp.Diff(c.want, ids(got.Set)); diff != "" {
 				t.Errorf("objects (-want +got):\n%s", diff)
 			}
@@ -113,9 +113,9 @@ func TestAFolderIsRenderedFromItsCommit(t *testing.T) {
 }
 
 func TestTheCommitToldIsTheOneThatChangedTheFolder(t *testing.T) {
-	w, r := newWorld(t), newRepo(t)
+	w, r := newFixture(t), newRepo(t)
 	r.commit(map[string]string{"shop/settings.yaml": settings})
-	first := w.rendered(r.addon("shop"))
+	first := w.mustRender(r.addon("shop"))
 	for _, step := range []struct {
 		what  string
 		files map[string]string
@@ -135,7 +135,7 @@ func TestTheCommitToldIsTheOneThatChangedTheFolder(t *testing.T) {
 				step.edit(&a.Spec)
 			}
 			want := first.Render
-			got := w.rendered(a, want)
+			got := w.mustRender(a, want)
 			if step.moves {
 				want = got.Render
 				want.Revision, want.Version, want.Digest = commit, commit, commit
@@ -149,18 +149,18 @@ func TestTheCommitToldIsTheOneThatChangedTheFolder(t *testing.T) {
 }
 
 func TestARepositoryWithoutHostIsBelowTheBase(t *testing.T) {
-	w, r := newWorld(t), newRepo(t)
+	w, r := newFixture(t), newRepo(t)
 	r.commit(map[string]string{"settings.yaml": settings})
 	a := r.addon(".", func(s *addons.AddonSpec) { s.Source.Git.Repo = "owner/name" })
-	w.failsPermanently(a, "owner/name", "https://")
+	w.wantPermanentError(a, "owner/name", "https://")
 	w.GitBase = "file://" + strings.TrimSuffix(r.dir, "/owner/name") + "/"
-	if got := w.rendered(a); len(got.Set.Objects) != 1 {
+	if got := w.mustRender(a); len(got.Set.Objects) != 1 {
 		t.Errorf("got %v", ids(got.Set))
 	}
 }
 
 func TestAFolderThatCannotBeRenderedIsNamed(t *testing.T) {
-	w, r := newWorld(t), newRepo(t)
+	w, r := newFixture(t), newRepo(t)
 	r.commit(map[string]string{
 		"empty/README": "nothing",
 		"bad/secret.yaml": "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\nstringData: {password: " + canary + "}\n---\n" +
@@ -169,13 +169,13 @@ func TestAFolderThatCannotBeRenderedIsNamed(t *testing.T) {
 	for path, words := range map[string][]string{
 		"none": {"folder none of " + r.dir, "no such folder"}, "empty": {"folder empty of " + r.dir, "no objects"}, "bad": {"folder bad of " + r.dir},
 	} {
-		t.Run(path, func(t *testing.T) { w.fails(r.addon(path), words...) })
+		t.Run(path, func(t *testing.T) { w.wantError(r.addon(path), words...) })
 	}
-	w.failsPermanently(r.addon("bad", func(s *addons.AddonSpec) { s.Source.Git.Revision = "gone" }), "gone")
+	w.wantPermanentError(r.addon("bad", func(s *addons.AddonSpec) { s.Source.Git.Revision = "gone" }), "gone")
 }
 
 func TestAPrivateGitRepositoryGetsItsCredentials(t *testing.T) {
-	w, r := newWorld(t), newRepo(t)
+	w, r := newFixture(t), newRepo(t)
 	r.commit(map[string]string{"shop/settings.yaml": settings})
 	backend := &cgi.Handler{
 		Path: filepath.Join(r.git("--exec-path"), "git-http-backend"),
@@ -191,11 +191,11 @@ func TestAPrivateGitRepositoryGetsItsCredentials(t *testing.T) {
 	}))
 	t.Cleanup(server.Close)
 	private := r.addon("shop", func(s *addons.AddonSpec) { s.Source.Git.Repo = server.URL + "/.git" })
-	w.failsPermanently(private, server.URL)
+	w.wantPermanentError(private, server.URL)
 
 	w.secret("token", "token", canary)
 	private.Spec.Source.Git.CredentialsSecretRef = &addons.SecretRef{Name: "token"}
-	if got := w.rendered(private); len(got.Set.Objects) != 1 || !strings.Contains(joined(got.Secrets), canary) {
+	if got := w.mustRender(private); len(got.Set.Objects) != 1 || !strings.Contains(joined(got.Secrets), canary) {
 		t.Errorf("got %v, and %d secrets", ids(got.Set), len(got.Secrets))
 	}
 }

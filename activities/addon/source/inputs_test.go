@@ -33,11 +33,11 @@ func fromConfigMap(name string, optional ...bool) addons.ValuesSource {
 	return addons.ValuesSource{ConfigMapRef: &addons.ValuesRef{Name: name, Key: key, Optional: len(optional) > 0}}
 }
 
-func (w *world) withValues(values string, from ...addons.ValuesSource) *addons.Addon {
+func (w *fixture) withValues(values string, from ...addons.ValuesSource) *addons.Addon {
 	return w.shop(func(s *addons.AddonSpec) { s.Values, s.ValuesFrom = values, from })
 }
 
-func (w *world) patchSecret(name, key, text string) {
+func (w *fixture) patchSecret(name, key, text string) {
 	w.t.Helper()
 	var o corev1.Secret
 	w.must(w.admin.Get(w.t.Context(), client.ObjectKey{Namespace: w.Namespace, Name: name}, &o))
@@ -48,27 +48,27 @@ func (w *world) patchSecret(name, key, text string) {
 func joined(secrets [][]byte) string { return string(bytes.Join(secrets, []byte("\n"))) }
 
 func TestALaterValueGoesOverAnEarlierOne(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", printValues)
 	w.configMap("first", key, "{a: first, deep: {a: first, b: first, c: first}, list: [1, 2]}")
 	w.secret("second", key, "{a: second, deep: {b: second, c: second}, list: [3], big: 9007199254740993}")
 	w.configMap("empty", key, "")
 	a := w.withValues("{deep: {c: spec}, own: true}", fromConfigMap("first"), fromSecret("none", true), fromSecret("second"), fromConfigMap("empty"))
 	const want = `{"a":"second","big":9007199254740993,"deep":{"a":"first","b":"second","c":"spec"},"list":[3],"own":true}`
-	r := w.rendered(a)
+	r := w.mustRender(a)
 	if got := value(t, r, "ConfigMap trade/told", "data", "values"); got != want {
 		t.Errorf("the values are %v, want %v", got, want)
 	}
 
 	before := r.Render
 	w.patchSecret("second", key, "a: third")
-	if r = w.rendered(a, before); r.Known != -1 || r.Content == before.Content {
+	if r = w.mustRender(a, before); r.Known != -1 || r.Content == before.Content {
 		t.Error("another Secret gives the same render")
 	}
 }
 
 func TestWhatIsMissingHasItsNameAndRemedy(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", printValues)
 	w.secret("there", "other", canary)
 	w.configMap("there", "other", "x")
@@ -83,8 +83,8 @@ func TestWhatIsMissingHasItsNameAndRemedy(t *testing.T) {
 		"a key of a ConfigMap": {fromConfigMap, "there", []string{"ConfigMap " + w.Namespace + "/there", "no key values.yaml", "optional: true"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w.fails(w.withValues("", c.from(c.in)), c.words...)
-			w.rendered(w.withValues("", c.from(c.in, true)))
+			w.wantError(w.withValues("", c.from(c.in)), c.words...)
+			w.mustRender(w.withValues("", c.from(c.in, true)))
 		})
 	}
 }
@@ -101,16 +101,16 @@ func TestErrorsNeverQuoteASecret(t *testing.T) {
 		"a template that uses it as an index":  {"password: " + canary, `{{ index .Values.password .Values.password }}`, []string{"chart shop", "index"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			w := newFixture(t)
 			w.charts.serve(t, "1.0.0", c.template)
 			w.secret("bad", key, c.text)
-			w.fails(w.withValues("", fromSecret("bad")), c.words...)
+			w.wantError(w.withValues("", fromSecret("bad")), c.words...)
 		})
 	}
 }
 
 func TestSecretsAreTheValuesOfSecretsOnly(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", printValues)
 	w.secret("values", key, "deep: [{password: hunter22, pin: 1234, code: 12345678, on: true, tiny: abc, quoted: 'it''s me'}]\nsection:\n  of: x\n")
 	w.configMap("values", key, "open: everybody")
@@ -120,7 +120,7 @@ func TestSecretsAreTheValuesOfSecretsOnly(t *testing.T) {
 		"hunter22", "it's me", "of: x",
 	}
 	for name, secrets := range map[string]func() ([][]byte, error){
-		"from Render":  func() ([][]byte, error) { return w.rendered(a).Secrets, nil },
+		"from Render":  func() ([][]byte, error) { return w.mustRender(a).Secrets, nil },
 		"from Secrets": func() ([][]byte, error) { return w.Secrets(t.Context(), a) },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -136,7 +136,7 @@ func TestSecretsAreTheValuesOfSecretsOnly(t *testing.T) {
 }
 
 func TestSecretsAreAllThatIsThere(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.secret("bad", key, "password: "+canary+"\n- no map")
 	a := w.withValues("", fromSecret("none"), fromSecret("bad"))
 	a.Spec.Source.Helm.CredentialsSecretRef = &addons.SecretRef{Name: "none"}
@@ -147,13 +147,13 @@ func TestSecretsAreAllThatIsThere(t *testing.T) {
 }
 
 func TestWhatMayNotBeReadIsNotTakenForMissing(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", printValues)
 	nobody, err := cluster.Open(localtest.ControlPlane(t), "nobody-at-all")
 	w.must(err)
 	w.Client = nobody.Client
 	a := w.withValues("", fromSecret("none", true))
-	w.fails(a, "Secret "+w.Namespace+"/none", "forbidden")
+	w.wantError(a, "Secret "+w.Namespace+"/none", "forbidden")
 	if _, err := w.Secrets(t.Context(), a); err == nil {
 		t.Error("Secrets returned no error for an unreadable Secret")
 	}

@@ -33,15 +33,15 @@ func encryptedFiles(t *testing.T, key sopstest.Key) map[string]string {
 }
 
 func TestDecryptedValuesAreAppliedAndStayMasked(t *testing.T) {
-	w, r, key := newWorld(t), newRepo(t), sopstest.NewKey(t)
+	w, r, key := newFixture(t), newRepo(t), sopstest.NewKey(t)
 	files := encryptedFiles(t, key)
 	r.commit(files)
 	text := "git: {repo: " + r.dir + ", path: chart, manifests: app}\nvaluesFiles: [values.yaml]\n"
-	w.failsPermanently(defined(t, text), "app/secret.yaml is encrypted with SOPS: set decryption")
-	a := defined(t, text+decryption)
-	w.fails(a, "spec.decryption.secretRef: Secret "+w.Namespace+"/age does not exist")
+	w.wantPermanentError(parseAddon(t, text), "app/secret.yaml is encrypted with SOPS: set decryption")
+	a := parseAddon(t, text+decryption)
+	w.wantError(a, "spec.decryption.secretRef: Secret "+w.Namespace+"/age does not exist")
 	w.secret("age", "age.agekey", key.Identity)
-	got := w.rendered(a)
+	got := w.mustRender(a)
 	encode := func(s string) any { return base64.StdEncoding.EncodeToString([]byte(s)) }
 	if diff := cmp.Diff([]any{encode(canary + "-env"), encode(canary + "-manifest"), canary + "-settings", `{"token":"` + canary + `-values"}`}, []any{
 		value(t, got, "Secret trade/env", "data", "PASSWORD"), value(t, got, "Secret trade/db", "data", "a"),
@@ -58,13 +58,13 @@ func TestDecryptedValuesAreAppliedAndStayMasked(t *testing.T) {
 		t.Errorf("the stored render masks only %q", shown)
 	}
 	r.commit(map[string]string{"values.yaml": key.Encrypt(t, "a.yaml", "token: rotated-token\n")})
-	if next := w.rendered(a, got.Render); mask.New(next.Secrets).Leaf(canary+"-values") != mask.Masked {
+	if next := w.mustRender(a, got.Render); mask.New(next.Secrets).Leaf(canary+"-values") != mask.Masked {
 		t.Error("the replaced value is not masked")
 	}
 	r.commit(map[string]string{"values.yaml": files["values.yaml"], "chart/templates/a.yaml": "{{ fail .Values.token }}"})
-	w.fails(a, "<secret>")
+	w.wantError(a, "<secret>")
 	r.commit(map[string]string{"app/secret.yaml": strings.Replace(files["app/secret.yaml"], "name: db", "name: other", 1)})
-	w.failsPermanently(a, "decrypt app/secret.yaml with SOPS: MAC mismatch")
+	w.wantPermanentError(a, "decrypt app/secret.yaml with SOPS: MAC mismatch")
 }
 
 func TestOfflineRenderPrintsSecretsOnlyOnRequest(t *testing.T) {
@@ -88,7 +88,7 @@ func TestOfflineRenderPrintsSecretsOnlyOnRequest(t *testing.T) {
 }
 
 func TestFolderBesideAChartIsNotPartOfTheRelease(t *testing.T) {
-	w, r := newWorld(t), newRepo(t)
+	w, r := newFixture(t), newRepo(t)
 	w.charts.serve(t, "1.0.0", echoValues, configMapText("random", "{a: {{ randAlpha 20 }}}"))
 	other := localtest.Namespace(t, w.admin, "flux")
 	w.create("{apiVersion: v1, kind: Secret, metadata: {name: vars, namespace: " + other + "}, stringData: {DOMAIN: " + canary + ", PORT: '1', password: 'a,b'}}")
@@ -97,7 +97,7 @@ func TestFolderBesideAChartIsNotPartOfTheRelease(t *testing.T) {
 		"app/a.yaml":             configMapText("beside", "{host: 'www.${DOMAIN}'}"), "app/values.yaml": "generated: ${PORT}\nport: 0\n",
 		"app/release.yaml": "{apiVersion: helm.toolkit.fluxcd.io/v2, kind: HelmRelease, metadata: {name: shop}}",
 	})
-	a := defined(t, fmt.Sprintf(`helm: {repo: %q, chart: shop, version: 1.0.0, versionMetadata: 0123abc}
+	a := parseAddon(t, fmt.Sprintf(`helm: {repo: %q, chart: shop, version: 1.0.0, versionMetadata: 0123abc}
 git: {repo: %s, path: app}
 omit: [{kind: HelmRelease}, {name: "values-.*"}]
 namespaceMetadata: {labels: {tier: web}}
@@ -105,7 +105,7 @@ substitute: {values: {PORT: "8080"}, from: [{secretRef: {name: vars, namespace: 
 valuesFrom: [{configMapRef: {name: values, namespace: trade}}, {secretRef: {name: vars, namespace: %[3]s, key: password}, targetPath: auth.password}]
 values: {port: "${PORT}", auth: {password: inline}}
 `, w.charts.URL, r.dir, other))
-	first := w.rendered(a)
+	first := w.mustRender(a)
 	if diff := cmp.Diff([]any{
 		[]string{"Namespace trade", "ConfigMap trade/shop", "ConfigMap trade/random", "ConfigMap trade/beside"}, "web", false, "www." + canary, nil, "1.0.0+0123abc",
 		`{"auth":{"password":"a,b"},"generated":8080,"port":8080}`, [][]byte{[]byte(canary)},
@@ -116,13 +116,13 @@ values: {port: "${PORT}", auth: {password: inline}}
 	}); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)
 	}
-	if again := w.rendered(a, first.Render); again.Known != 0 {
+	if again := w.mustRender(a, first.Render); again.Known != 0 {
 		t.Error("the stored render is not reused")
 	}
 
 	r.commit(map[string]string{"app/a.yaml": configMapText("beside", "{host: changed}")})
 	renders := w.renders.n
-	second := w.rendered(a, first.Render)
+	second := w.mustRender(a, first.Render)
 	if w.renders.n != renders || second.Content == first.Content || value(t, second, "ConfigMap trade/beside", "data", "host") != "changed" {
 		t.Errorf("a change of the folder took %d renders of the chart, or was missed", w.renders.n-renders)
 	}
@@ -134,27 +134,27 @@ values: {port: "${PORT}", auth: {password: inline}}
 }
 
 func TestHelmChartsKeepRandomValuesUntilTheirInputsChange(t *testing.T) {
-	w, r := newWorld(t), newRepo(t)
+	w, r := newFixture(t), newRepo(t)
 	r.commit(map[string]string{
 		"app/kustomization.yaml": "resources: [a.yaml]\nhelmCharts: [{name: mine}]\n", "app/a.yaml": configMapText("a", "{}"),
 		"app/charts/mine/Chart.yaml": chartYAML, "app/charts/mine/templates/a.yaml": configMapText("random", "{a: {{ randAlpha 20 }}}"),
 	})
-	a := defined(t, "git: {repo: "+r.dir+", path: app}\n")
-	first := w.rendered(a)
+	a := parseAddon(t, "git: {repo: "+r.dir+", path: app}\n")
+	first := w.mustRender(a)
 	random := func(r source.Rendered) any { return value(t, r, "ConfigMap trade/random", "data", "a") }
 	r.commit(map[string]string{"app/a.yaml": configMapText("a", "{b: c}")})
-	second := w.rendered(a, first.Render)
-	if random(second) != random(first) || second.Content == first.Content || w.rendered(a, second.Render).Known != 0 {
+	second := w.mustRender(a, first.Render)
+	if random(second) != random(first) || second.Content == first.Content || w.mustRender(a, second.Render).Known != 0 {
 		t.Error("an unrelated change regenerated the value, or was missed")
 	}
 	r.commit(map[string]string{"app/charts/mine/values.yaml": "a: b\n"})
-	if random(w.rendered(a, second.Render)) == random(first) {
+	if random(w.mustRender(a, second.Render)) == random(first) {
 		t.Error("new values did not render the chart again")
 	}
 }
 
 func TestIgnoredOverridesAreWarnings(t *testing.T) {
-	w, r := newWorld(t), newRepo(t)
+	w, r := newFixture(t), newRepo(t)
 	r.commit(map[string]string{
 		"web/a.yaml": configMapText("a", "{v: 'app.${CLUSTER_DOMAIN}'}"), "script/a.yaml": configMapText("a", `{v: "#!/bin/sh\necho ${HOME}"}`),
 		"api/Chart.yaml": chartYAML, "api/templates/a.yaml": echoValues, "api/.argocd-source-shop.yaml": "helm: {}",
@@ -166,20 +166,20 @@ func TestIgnoredOverridesAreWarnings(t *testing.T) {
 		"script}":                            "",
 		"api}":                               "api/.argocd-source-shop.yaml is not applied: move its overrides to parameters, valuesFiles or kustomize, and delete it",
 	} {
-		if got := w.rendered(defined(t, "git: {repo: "+r.dir+", path: "+text)).Warning; got != want {
+		if got := w.mustRender(parseAddon(t, "git: {repo: "+r.dir+", path: "+text)).Warning; got != want {
 			t.Errorf("%s: the warning is %q, want %q", text, got, want)
 		}
 	}
 }
 
 func TestAmbiguousRevisionIsAWarning(t *testing.T) {
-	w, r := newWorld(t), newRepo(t)
+	w, r := newFixture(t), newRepo(t)
 	r.commit(map[string]string{"app/a.yaml": configMapText("a", "{}")})
 	r.git("tag", "v1")
 	r.git("branch", "v1")
 	r.git("symbolic-ref", "HEAD", "refs/heads/v1")
 	r.commit(map[string]string{"app/b.yaml": configMapText("b", "{}")})
-	got := w.rendered(defined(t, "git: {repo: "+r.dir+", path: app, revision: v1}"))
+	got := w.mustRender(parseAddon(t, "git: {repo: "+r.dir+", path: app, revision: v1}"))
 	if len(got.Set.Objects) != 1 || !strings.Contains(got.Warning, "both a tag and a branch") {
 		t.Errorf("rendered %v with the warning %q", ids(got.Set), got.Warning)
 	}
@@ -190,7 +190,7 @@ func TestContentChangesOnlyWithTheFilesOfTheAddon(t *testing.T) {
 	r.commit(encryptedFiles(t, key))
 	content := func(text string) []byte {
 		t.Helper()
-		out, err := source.Content(t.Context(), &defined(t, text).Spec, os.DirFS(r.dir))
+		out, err := source.Content(t.Context(), &parseAddon(t, text).Spec, os.DirFS(r.dir))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -24,27 +24,27 @@ data:
   answer: {{ (lookup "v1" "ConfigMap" .Values.from "answer").data | toJson | quote }}
 `
 
-const drawn = "ConfigMap trade/drawn"
+const randomConfigMapID = "ConfigMap trade/drawn"
 
 func data(t *testing.T, r source.Rendered, key string) any {
 	t.Helper()
-	return value(t, r, drawn, "data", key)
+	return value(t, r, randomConfigMapID, "data", key)
 }
 
-func withLookup(w *world, values string) *addons.Addon {
+func withLookup(w *fixture, values string) *addons.Addon {
 	return w.shop(func(s *addons.AddonSpec) { s.Values = "from: " + w.Namespace + "\n" + values })
 }
 
 func TestAKnownRenderIsTakenAsItIs(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
-	first := w.rendered(withLookup(w, ""))
+	first := w.mustRender(withLookup(w, ""))
 	if first.Known != -1 || first.Revision != "shop-1.2.3" || first.Version != "1.2.3" || !strings.HasPrefix(first.Digest, "sha256:") {
 		t.Errorf("the first render is %d of the known ones, %s %s %s", first.Known, first.Revision, first.Version, first.Digest)
 	}
 	other := first.Render
 	other.Content, other.Input.Content = "other", "other"
-	again := w.rendered(withLookup(w, ""), other, first.Render)
+	again := w.mustRender(withLookup(w, ""), other, first.Render)
 	if again.Known != 1 || w.renders.n != 1 {
 		t.Errorf("it is %d of the known ones, want 1, after %d renders, want 1", again.Known, w.renders.n)
 	}
@@ -54,22 +54,22 @@ func TestAKnownRenderIsTakenAsItIs(t *testing.T) {
 }
 
 func TestOtherValuesAreAnotherRender(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
-	first := w.rendered(withLookup(w, ""))
-	second := w.rendered(withLookup(w, "color: green"), first.Render)
+	first := w.mustRender(withLookup(w, ""))
+	second := w.mustRender(withLookup(w, "color: green"), first.Render)
 	if second.Known != -1 || w.renders.n != 2 || second.Content == first.Content {
 		t.Errorf("known %d, %d renders, content %s after %s", second.Known, w.renders.n, second.Content, first.Content)
 	}
 	if data(t, second, "color") != "green" || data(t, second, "password") == data(t, first, "password") {
-		t.Errorf("got %v", value(t, second, drawn, "data"))
+		t.Errorf("got %v", value(t, second, randomConfigMapID, "data"))
 	}
 }
 
 func TestAMovedAPIListKeepsWhatIsRandom(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
-	first := w.rendered(withLookup(w, ""))
+	first := w.mustRender(withLookup(w, ""))
 	w.create(`
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -84,7 +84,7 @@ spec:
 	eventually.Until(t, "the chart sees the new kind", func() bool {
 		w.cluster.Refresh()
 		w.renders.n = 0
-		second = w.rendered(withLookup(w, ""), first.Render)
+		second = w.mustRender(withLookup(w, ""), first.Render)
 		return data(t, second, "apis") == "true"
 	})
 	if data(t, second, "password") != data(t, first, "password") {
@@ -93,54 +93,54 @@ spec:
 	if second.Known != -1 || w.renders.n != 2 || second.Content != first.Content || second.Input == first.Input {
 		t.Errorf("known %d, %d renders, content %s after %s", second.Known, w.renders.n, second.Content, first.Content)
 	}
-	if third := w.rendered(withLookup(w, ""), second.Render); third.Known != 0 || w.renders.n != 2 {
+	if third := w.mustRender(withLookup(w, ""), second.Render); third.Known != 0 || w.renders.n != 2 {
 		t.Errorf("then it is rendered again: known %d, %d renders", third.Known, w.renders.n)
 	}
 }
 
 func TestAnotherAnswerKeepsWhatIsRandom(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
 	answer := w.configMap("answer", "is", "one")
-	first := w.rendered(withLookup(w, ""))
+	first := w.mustRender(withLookup(w, ""))
 	if data(t, first, "answer") != `{"is":"one"}` {
 		t.Fatalf("the lookup returned %v", data(t, first, "answer"))
 	}
 	answer.Labels = map[string]string{"some": "label"}
 	answer.Data["is"] = "two"
 	w.must(w.admin.Update(t.Context(), answer))
-	second := w.rendered(withLookup(w, ""), first.Render)
+	second := w.mustRender(withLookup(w, ""), first.Render)
 	if data(t, second, "answer") != `{"is":"two"}` || data(t, second, "password") != data(t, first, "password") {
-		t.Errorf("got %v after %v", value(t, second, drawn, "data"), value(t, first, drawn, "data"))
+		t.Errorf("got %v after %v", value(t, second, randomConfigMapID, "data"), value(t, first, randomConfigMapID, "data"))
 	}
 	if second.Known != -1 || second.Content != first.Content {
 		t.Errorf("known %d, content %s after %s", second.Known, second.Content, first.Content)
 	}
-	if third := w.rendered(withLookup(w, ""), second.Render); third.Known != 0 {
+	if third := w.mustRender(withLookup(w, ""), second.Render); third.Known != 0 {
 		t.Error("an unchanged lookup caused a render")
 	}
 }
 
 func TestATimeStaysWhenTheClusterMoves(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", `
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: drawn}
 data: {at: {{ now | unixEpoch | quote }}}
 `)
-	known := w.rendered(w.shop()).Render
+	known := w.mustRender(w.shop()).Render
 	w.must(unstructured.SetNestedField(known.Set.Objects[0].Object, "1767323045", "data", "at"))
 	known.Input.Cluster = "another"
-	if got := data(t, w.rendered(w.shop(), known), "at"); got != "1767323045" {
+	if got := data(t, w.mustRender(w.shop(), known), "at"); got != "1767323045" {
 		t.Errorf("the timestamp changed to %v", got)
 	}
 }
 
 func TestWhatTheSpecAddsIsPartOfTheContent(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
-	first := w.rendered(withLookup(w, ""))
+	first := w.mustRender(withLookup(w, ""))
 	for name, edit := range map[string]func(*addons.AddonSpec){
 		"createNamespace": func(s *addons.AddonSpec) { s.CreateNamespace = true },
 		"skipHooks":       func(s *addons.AddonSpec) { s.SkipHooks = true },
@@ -148,7 +148,7 @@ func TestWhatTheSpecAddsIsPartOfTheContent(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := withLookup(w, "")
 			edit(&a.Spec)
-			second := w.rendered(a, first.Render)
+			second := w.mustRender(a, first.Render)
 			if second.Known != -1 || second.Content == first.Content {
 				t.Error("the stored render was reused")
 			}
@@ -160,25 +160,25 @@ func TestWhatTheSpecAddsIsPartOfTheContent(t *testing.T) {
 }
 
 func TestRandomNamesSurviveAClusterChange(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", `
 apiVersion: v1
 kind: ConfigMap
 metadata: {name: {{ randAlpha 8 | lower | quote }}}
 `)
-	first := w.rendered(w.shop())
-	if again := w.rendered(w.shop(), first.Render); again.Known != 0 {
+	first := w.mustRender(w.shop())
+	if again := w.mustRender(w.shop(), first.Render); again.Known != 0 {
 		t.Error("the stored render was not reused")
 	}
 	moved := first.Render
 	moved.Input.Cluster = "another"
-	if diff := cmp.Diff(first.Set, w.rendered(w.shop(), moved).Set); diff != "" {
+	if diff := cmp.Diff(first.Set, w.mustRender(w.shop(), moved).Set); diff != "" {
 		t.Errorf("(-first +again):\n%s", diff)
 	}
 }
 
 func TestOwnObjectsKeepTheirFirstLookupResult(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", `
 apiVersion: v1
 kind: ConfigMap
@@ -189,16 +189,16 @@ data:
 	a := w.shop(func(s *addons.AddonSpec) { s.Namespace = w.Namespace })
 	a.Status = addons.AddonStatus{Adopted: true, ReleaseRevision: 4}
 	own := w.configMap("own", "is", "before")
-	first := w.rendered(a)
+	first := w.mustRender(a)
 	a.Status.ReleaseRevision, a.Status.AppliedHash = 5, first.Content
 	own.Data["is"] = "after"
 	w.must(w.admin.Update(t.Context(), own))
-	if w.rendered(a, first.Render).Known != 0 {
+	if w.mustRender(a, first.Render).Known != 0 {
 		t.Error("a change to the add-on's own object caused a render")
 	}
 	w.configMap("theirs", "is", "foreign")
 	const want = "revision 5 before foreign"
-	if got := value(t, w.rendered(a, first.Render), "ConfigMap "+w.Namespace+"/own", "data", "seen"); got != want {
+	if got := value(t, w.mustRender(a, first.Render), "ConfigMap "+w.Namespace+"/own", "data", "seen"); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

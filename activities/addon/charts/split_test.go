@@ -10,7 +10,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 )
 
-// versionBytes is enough for every index of these tests.
+// versionBytes is the Limits.VersionBytes of these tests.
 const versionBytes = 1 << 20
 
 func releasesOf(index, chart string) ([]release, error) {

@@ -35,8 +35,8 @@ func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 // canary is a secret value that must not appear in errors.
 const canary = "c4nary-in-a-coal-mine"
 
-// world holds a real API server and a chart repository.
-type world struct {
+// fixture is a Sources that uses a real API server and a test chart repository.
+type fixture struct {
 	*source.Sources
 
 	t       *testing.T
@@ -46,10 +46,10 @@ type world struct {
 	renders *countingRenderer
 }
 
-func newWorld(t *testing.T) *world {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	config := localtest.ControlPlane(t)
-	w := &world{t: t, admin: localtest.Client(t, config), renders: &countingRenderer{Renderer: rendertest.InProcess{}}, charts: newSite(t)}
+	w := &fixture{t: t, admin: localtest.Client(t, config), renders: &countingRenderer{Renderer: rendertest.InProcess{}}, charts: newSite(t)}
 	var err error
 	w.cluster, err = cluster.Open(config, "")
 	w.must(err)
@@ -121,7 +121,7 @@ func (s *site) serveFiles(t *testing.T, version string, files map[string]string)
 }
 
 // shop returns an add-on for the chart "shop".
-func (w *world) shop(edits ...func(*addons.AddonSpec)) *addons.Addon {
+func (w *fixture) shop(edits ...func(*addons.AddonSpec)) *addons.Addon {
 	a := &addons.Addon{}
 	a.Name = "shop"
 	a.Spec.Namespace = "trade"
@@ -132,28 +132,28 @@ func (w *world) shop(edits ...func(*addons.AddonSpec)) *addons.Addon {
 	return a
 }
 
-func (w *world) rendered(a *addons.Addon, known ...kept.Render) source.Rendered {
+func (w *fixture) mustRender(a *addons.Addon, known ...kept.Render) source.Rendered {
 	w.t.Helper()
 	r, err := w.Render(w.t.Context(), a, known...)
 	w.must(err)
 	return r
 }
 
-// fails checks that rendering a fails with an error that contains each of words and no secret.
-func (w *world) fails(a *addons.Addon, words ...string) {
+// wantError checks that rendering the add-on fails with an error that contains each of words and no secret.
+func (w *fixture) wantError(a *addons.Addon, words ...string) {
 	w.t.Helper()
 	_ = w.renderError(a, words)
 }
 
-// failsPermanently is like fails, and also requires fetch.ErrPermanent.
-func (w *world) failsPermanently(a *addons.Addon, words ...string) {
+// wantPermanentError is like wantError, and also requires fetch.ErrPermanent.
+func (w *fixture) wantPermanentError(a *addons.Addon, words ...string) {
 	w.t.Helper()
 	if err := w.renderError(a, words); !errors.Is(err, fetch.ErrPermanent) {
 		w.t.Errorf("it is not permanent: %v", err)
 	}
 }
 
-func (w *world) renderError(a *addons.Addon, words []string) error {
+func (w *fixture) renderError(a *addons.Addon, words []string) error {
 	w.t.Helper()
 	_, err := w.Render(w.t.Context(), a)
 	if err == nil {
@@ -171,14 +171,14 @@ func (w *world) renderError(a *addons.Addon, words []string) error {
 }
 
 // secret creates a Secret in the system namespace.
-func (w *world) secret(name, key, text string) {
+func (w *fixture) secret(name, key, text string) {
 	w.t.Helper()
 	o := &corev1.Secret{StringData: map[string]string{key: text}}
 	o.Namespace, o.Name = w.Namespace, name
 	w.must(w.admin.Create(w.t.Context(), o))
 }
 
-func (w *world) configMap(name, key, text string) *corev1.ConfigMap {
+func (w *fixture) configMap(name, key, text string) *corev1.ConfigMap {
 	w.t.Helper()
 	o := &corev1.ConfigMap{Data: map[string]string{key: text}}
 	o.Namespace, o.Name = w.Namespace, name
@@ -187,7 +187,7 @@ func (w *world) configMap(name, key, text string) *corev1.ConfigMap {
 }
 
 // create creates the object in text, and deletes it when the test ends.
-func (w *world) create(text string) *unstructured.Unstructured {
+func (w *fixture) create(text string) *unstructured.Unstructured {
 	w.t.Helper()
 	o := &unstructured.Unstructured{}
 	w.must(yaml.Unmarshal([]byte(text), o))
@@ -224,7 +224,7 @@ func ids(set manifest.Set) []string {
 	return all
 }
 
-func (w *world) must(err error) {
+func (w *fixture) must(err error) {
 	w.t.Helper()
 	if err != nil {
 		w.t.Fatal(err)

@@ -10,7 +10,7 @@ import (
 )
 
 func TestAnUpgradeReadsMissingValuesFromTheStoredRender(t *testing.T) {
-	w := newWorld(t)
+	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", `{{ $ns := .Values.from }}
 {{ range list "Secret" "ConfigMap" }}
 ---
@@ -23,13 +23,13 @@ data: {v: {{ $.Values.set | default (dig "data" "v" (randAlphaNum 12 | b64enc) (
 ---
 {apiVersion: v1, kind: Secret, metadata: {name: once, namespace: {{ $ns }}}}
 {{ end }}`)
-	ns := w.configMap("s", "other", "key").Namespace // exists, but without v
+	ns := w.configMap("s", "other", "key").Namespace // the ConfigMap exists, but lacks the key v
 	with := func(values string) *addons.Addon {
 		return w.shop(func(s *addons.AddonSpec) { s.Values = "{from: " + ns + ", " + values + "}" })
 	}
-	first := w.rendered(with("step: 1"))
-	pending := w.rendered(applied(with("set: bmV3"), first), first.Render)
-	second := w.rendered(applied(with("step: 2"), first), pending.Render, first.Render)
+	first := w.mustRender(with("step: 1"))
+	pending := w.mustRender(markApplied(with("set: bmV3"), first), first.Render)
+	second := w.mustRender(markApplied(with("step: 2"), first), pending.Render, first.Render)
 	for _, id := range []string{"Secret " + ns + "/s", "ConfigMap " + ns + "/s"} {
 		if got, want := value(t, second, id, "data", "v"), value(t, first, id, "data", "v"); got != want {
 			t.Errorf("%s has %v, want %v", id, got, want)
@@ -39,12 +39,12 @@ data: {v: {{ $.Values.set | default (dig "data" "v" (randAlphaNum 12 | b64enc) (
 		t.Errorf("the Secret that is rendered only while missing is not among %v", ids(second.Set))
 	}
 
-	// A rotation that only a pending render has seen outlives the Secret.
+	// A rotated value that only a pending render has looked up survives the deletion of the Secret.
 	live := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "s", Labels: first.Set.Objects[0].GetLabels()}, StringData: map[string]string{"v": "rotated"}}
 	w.must(w.admin.Create(t.Context(), live))
-	pending = w.rendered(applied(with("step: 3"), first), first.Render)
+	pending = w.mustRender(markApplied(with("step: 3"), first), first.Render)
 	w.must(w.admin.Delete(t.Context(), live))
-	last := w.rendered(applied(with("step: 4"), first), pending.Render, first.Render)
+	last := w.mustRender(markApplied(with("step: 4"), first), pending.Render, first.Render)
 	if got := value(t, last, "Secret "+ns+"/s", "data", "v"); got != "cm90YXRlZA==" {
 		t.Errorf("after a rotation, the Secret has %v", got)
 	}

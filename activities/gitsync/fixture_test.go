@@ -26,11 +26,11 @@ func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
 type files = map[string]string
 
-var worlds atomic.Int32
+var fixtureCount atomic.Int32
 
-// world is a GitSync on a real API server and git http-backend. Addons are cluster-scoped, so
-// tests run one after another.
-type world struct {
+// fixture is a GitSync on a real API server, with a repository served by git http-backend. Addons are
+// cluster-scoped, so tests that use it cannot run in parallel.
+type fixture struct {
 	*gittest.Repo
 	t      *testing.T
 	client client.Client
@@ -39,11 +39,11 @@ type world struct {
 	object *addons.GitSync
 }
 
-func newWorld(t *testing.T, initial files) *world {
-	w := &world{t: t, Repo: gittest.New(t, initial), client: localtest.Client(t, localtest.ControlPlane(t))}
+func newFixture(t *testing.T, initial files) *fixture {
+	w := &fixture{t: t, Repo: gittest.New(t, initial), client: localtest.Client(t, localtest.ControlPlane(t))}
 	w.server = w.Serve()
 	w.source = &checkout.Source{Git: &git.Reader{Dir: t.TempDir()}, Secrets: w.client, Namespace: "default"}
-	w.object = &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("sync", worlds.Add(1))}, Spec: addons.GitSyncSpec{Repo: w.server.URL}}
+	w.object = &addons.GitSync{ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("sync", fixtureCount.Add(1))}, Spec: addons.GitSyncSpec{Repo: w.server.URL}}
 	var left addons.AddonList
 	w.must(w.client.List(t.Context(), &left))
 	for _, a := range left.Items {
@@ -56,7 +56,7 @@ func newWorld(t *testing.T, initial files) *world {
 }
 
 // sync runs the activities as a new worker would, and checks the reason of the Ready condition.
-func (w *world) sync(reason string) addons.GitSyncStatus {
+func (w *fixture) sync(reason string) addons.GitSyncStatus {
 	w.t.Helper()
 	if _, err := w.run(gitsync.New(w.client, w.source)); err != nil && !strings.HasPrefix(err.Error(), reason+": ") {
 		w.t.Fatal(err)
@@ -70,7 +70,7 @@ func (w *world) sync(reason string) addons.GitSyncStatus {
 }
 
 // run calls the activities as the workflow does.
-func (w *world) run(a *gitsync.Activities) (wire.GitSyncReport, error) {
+func (w *fixture) run(a *gitsync.Activities) (wire.GitSyncReport, error) {
 	ref := wire.GitSyncRef{Name: w.object.Name, UID: string(w.object.UID)}
 	report, err := a.Fetch(w.t.Context(), ref)
 	if err != nil || !report.Pending {
@@ -79,19 +79,19 @@ func (w *world) run(a *gitsync.Activities) (wire.GitSyncReport, error) {
 	return a.Apply(w.t.Context(), ref, report.Commit)
 }
 
-func (w *world) addon(name string) *addons.Addon {
+func (w *fixture) addon(name string) *addons.Addon {
 	w.t.Helper()
 	var a addons.Addon
 	w.must(w.client.Get(w.t.Context(), client.ObjectKey{Name: name}, &a))
 	return &a
 }
 
-// hold adds the finalizer, so that a deleted Addon can be inspected.
-func (w *world) hold(name string) {
+// addFinalizer adds the finalizer to an Addon, so that it can be inspected after it is deleted.
+func (w *fixture) addFinalizer(name string) {
 	w.patch(w.addon(name), `{"metadata":{"finalizers":["`+addons.Finalizer+`"]}}`)
 }
 
-func (w *world) fate(name string) string {
+func (w *fixture) deletionState(name string) string {
 	w.t.Helper()
 	switch a := w.addon(name); {
 	case a.DeletionTimestamp.IsZero():
@@ -102,8 +102,9 @@ func (w *world) fate(name string) string {
 	return "released"
 }
 
-// squash pushes the commits that act makes as one, with git's default message.
-func (w *world) squash(act func()) {
+// squash calls act on a topic branch, then squash-merges its commits into main with git's default message and
+// pushes the result.
+func (w *fixture) squash(act func()) {
 	w.Git("switch", "-c", "topic")
 	act()
 	w.Git("switch", "main")
@@ -112,12 +113,12 @@ func (w *world) squash(act func()) {
 	w.Git("push", "origin", "HEAD")
 }
 
-func (w *world) patch(o client.Object, patch string) {
+func (w *fixture) patch(o client.Object, patch string) {
 	w.t.Helper()
 	w.must(w.client.Patch(w.t.Context(), o, client.RawPatch(types.MergePatchType, []byte(patch))))
 }
 
-func (w *world) must(err error) {
+func (w *fixture) must(err error) {
 	w.t.Helper()
 	if err != nil {
 		w.t.Fatal(err)

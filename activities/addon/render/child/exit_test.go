@@ -115,7 +115,7 @@ func TestServeEndsWithItsInputWhateverItRenders(t *testing.T) {
 	}
 }
 
-// tap sends each write to a channel.
+// tap is a writer that sends a copy of each message written to it to a channel.
 type tap chan []byte
 
 func (t tap) Write(b []byte) (int, error) {
