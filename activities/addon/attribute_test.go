@@ -9,7 +9,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-func TestASyncIsAttributedToTheCommitThatIsNew(t *testing.T) {
+func TestSyncIsAttributedToTheNewCommit(t *testing.T) {
 	first, second := strings.Repeat("1", 40), strings.Repeat("2", 40)
 	installed := addons.HistoryEntry{Outcome: addons.OutcomeSucceeded, Revision: first, Commit: first}
 	failed := addons.HistoryEntry{Outcome: addons.OutcomeFailed, Revision: second, Commit: second}

@@ -20,9 +20,9 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-func TestAwaitHealthReturnsWhenItIsAnother(t *testing.T) {
+func TestAwaitHealthReturnsWhenHealthChanges(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, operator)
-	_, done := w.synced()
+	_, done := w.syncOnce()
 	if done.Health.Status != "Progressing" {
 		t.Fatalf("applied %+v", done)
 	}
@@ -42,10 +42,10 @@ func TestAwaitHealthReturnsWhenItIsAnother(t *testing.T) {
 }
 
 // A changed message is reported once, after a delay, and with secrets masked.
-func TestAwaitHealthTellsOtherWordsAfterAWhile(t *testing.T) {
+func TestAwaitHealthReportsNewMessageAfterDelay(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, operator)
 	w.source.secrets = [][]byte{[]byte(canary)}
-	_, done := w.synced()
+	_, done := w.syncOnce()
 	live := w.live(operator)
 	live.Object["status"] = map[string]any{"observedGeneration": live.GetGeneration(), "conditions": []any{map[string]any{
 		"type": "ReplicaFailure", "status": "True", "reason": "FailedCreate", "message": "no quota for " + canary,

@@ -18,18 +18,18 @@ metadata: {name: s, namespace: NS}
 stringData: {password: ` + canary + `}
 `
 
-func TestSecretsAreNowhereButInTheRender(t *testing.T) {
+func TestSecretsAppearOnlyInTheRender(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{Prune: true}, secret, configMap("a", "blue-"+canary))
 	p := w.preview()
 	stored, err := w.Store.Plan(t.Context(), w.ref.Name, setstore.Digest(p.Plan))
 	w.must(err)
 	w.assertNoSecret(stored)
-	w.synced()
-	w.source.all = []string{configMap("a", "red-"+canary)}
+	w.syncOnce()
+	w.source.manifests = []string{configMap("a", "red-"+canary)}
 	w.source.secrets = [][]byte{[]byte(canary)}
 	p = w.preview()
 	w.patch(configMap("a", ""), `{"data":{"color":"`+canary+`"}}`)
-	w.begin(p)
+	w.beginSync(p)
 	if done := w.apply(p, wire.PartAll); done.Moved == "" {
 		t.Errorf("applied %+v", done)
 	}
@@ -44,9 +44,9 @@ func TestSecretsAreNotInFailures(t *testing.T) {
 	w.assertNoSecret(err.Error())
 	// The object fails only when it is written, because no dry run is possible before its namespace exists.
 	home := "apiVersion: v1\nkind: Namespace\nmetadata: {name: NS-new}\n"
-	w.source.all = []string{home, strings.ReplaceAll(secret, "NS", "NS-new"), strings.ReplaceAll(w.source.all[1], "NS", "NS-new")}
+	w.source.manifests = []string{home, strings.ReplaceAll(secret, "NS", "NS-new"), strings.ReplaceAll(w.source.manifests[1], "NS", "NS-new")}
 	p := w.preview()
-	w.begin(p)
+	w.beginSync(p)
 	done := w.apply(p, wire.PartAll)
 	text, err := json.Marshal(done)
 	w.must(err)

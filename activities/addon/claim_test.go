@@ -121,7 +121,7 @@ func TestDependencies(t *testing.T) {
 	claimed("waits for %db, which is being deleted")
 }
 
-func TestACircleIsAProblemOfThoseInIt(t *testing.T) {
+func TestDependencyCycleIsReportedOnlyToItsMembers(t *testing.T) {
 	o := newAddonFixture(t)
 	a, b := o.create("a", "b", "d"), o.create("b", "c")
 	c, d := o.create("c", "missing", "a"), o.create("d", "b")
@@ -143,7 +143,7 @@ func TestHooksOfAnUninstall(t *testing.T) {
 		t.Helper()
 		ref := o.create(name)
 		o.claim(ref)
-		render := o.rendered(ref, "", hooks)
+		render := o.putRender(ref, "", hooks)
 		o.publish(wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{Sequence: 1, Phase: "Synced", Sets: wire.AddonSets{Render: render}}})
 		o.edit(ref, func(a *addons.Addon) {
 			metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationUninstall, "true")
@@ -167,7 +167,7 @@ func TestHooksOfAnUninstall(t *testing.T) {
 	})
 	t.Run("a lost render blocks the uninstall", func(t *testing.T) {
 		ref, render := uninstalling(t, "lost", nil, func(*addons.Addon) {})
-		o.lose(render)
+		o.loseSet(render)
 		if c := o.claim(ref); c.Hooks != nil || !strings.Contains(c.Problem, "remove the annotation rendimiento.ai/uninstall") {
 			t.Fatalf("the problem is %q", c.Problem)
 		}
@@ -178,7 +178,7 @@ func TestHooksOfAnUninstall(t *testing.T) {
 	})
 	t.Run("skipHooks needs no render", func(t *testing.T) {
 		ref, render := uninstalling(t, "skipped", some, func(a *addons.Addon) { a.Spec.SkipHooks = true })
-		o.lose(render)
+		o.loseSet(render)
 		if c := o.claim(ref); c.Hooks != nil {
 			t.Errorf("hooks: %v", c.Hooks)
 		}

@@ -26,7 +26,7 @@ import (
 func TestOnlyDriftSignalsTheWorkflow(t *testing.T) {
 	const service = "{apiVersion: v1, kind: Service, metadata: {name: web, namespace: NS}, spec: {clusterIP: None}}"
 	w := newWorld(t, addons.AddonSpec{}, service, configMap("first", "blue"), configMap("second", "blue"))
-	w.synced()
+	w.syncOnce()
 	w.status(func(s *addons.AddonStatus) { s.Phase = addons.PhaseSynced })
 	var signalled sync.Map
 	watcher := &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Look: w.Look, Log: localtest.Quiet()}
@@ -54,28 +54,29 @@ func TestOnlyDriftSignalsTheWorkflow(t *testing.T) {
 	}
 }
 
-// readsBack is a source that looks up its ConfigMaps, and follows them once rotated is set.
-type readsBack struct {
-	*texts
+// lookupSource is a fake source whose chart reads its ConfigMaps back with lookup. Once rotated is set, it
+// reports any change to them as a rotated value.
+type lookupSource struct {
+	*fakeSource
 	rotated atomic.Bool
 }
 
-func (s *readsBack) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error) {
-	out, err := s.texts.Render(ctx, a, known...)
+func (s *lookupSource) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error) {
+	out, err := s.fakeSource.Render(ctx, a, known...)
 	out.Answers = []render.Answer{{Question: render.Question{APIVersion: "v1", Kind: "ConfigMap"}}}
 	return out, err
 }
 
-func (s *readsBack) Follow(_ context.Context, _ *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error) {
+func (s *lookupSource) Follow(_ context.Context, _ *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error) {
 	return k, len(changed) > 0 && s.rotated.Load(), nil
 }
 
 func TestARotationIsSignalledDuringABackoff(t *testing.T) {
 	object := configMap("first", "blue")
 	w := newWorld(t, addons.AddonSpec{}, object)
-	chart, now := &readsBack{texts: w.source}, time.Now()
-	w.Look.Sources, w.Look.Now = chart, func() time.Time { return now } // a backoff never ends
-	w.synced()
+	chart, now := &lookupSource{fakeSource: w.source}, time.Now()
+	w.Look.Sources, w.Look.Now = chart, func() time.Time { return now } // frozen, so that a backoff never expires
+	w.syncOnce()
 	w.status(func(s *addons.AddonStatus) { s.Phase = addons.PhaseSynced })
 	var repairs, rotations atomic.Int32
 	watcher := &addon.DriftWatcher{Cache: w.admin, Live: w.admin, Look: w.Look, Log: localtest.Quiet()}
@@ -101,7 +102,7 @@ func TestARotationIsSignalledDuringABackoff(t *testing.T) {
 		return false
 	})
 	chart.rotated.Store(true)
-	for i := range int32(2) { // the last Check can cause one signal
+	for i := range int32(2) { // twice, because the last Check above may cause the first signal
 		w.patch(object, fmt.Sprintf(`{"data":{"color":"rotated-%d"}}`, i))
 		eventually.Until(t, "the rotation is signalled", func() bool { return rotations.Load() > i })
 	}

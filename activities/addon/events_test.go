@@ -24,7 +24,7 @@ func TestEventsAreWritten(t *testing.T) {
 	publish := func(in wire.AddonPublishInput) {
 		t.Helper()
 		in.Addon = ref
-		for range 2 { // as after a lost reply
+		for range 2 { // Temporal repeats an activity after a lost reply
 			o.publish(in)
 		}
 	}
@@ -50,7 +50,7 @@ func TestEventsAreWritten(t *testing.T) {
 		Count                 int32
 	}
 	var got []recorded
-	for _, e := range list.Items { // sorted by name, which ends in the time
+	for _, e := range list.Items { // in time order: an Event's name ends with its timestamp
 		if string(e.InvolvedObject.UID) == ref.UID {
 			got = append(got, recorded{e.Type, e.Reason, e.Message, e.Count})
 		}

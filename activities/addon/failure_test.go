@@ -39,14 +39,14 @@ func objectErrors(errs ...error) plan.Errors {
 	return out
 }
 
-func TestEndOf(t *testing.T) {
+func TestFailureOf(t *testing.T) {
 	secrets := mask.New([][]byte{[]byte("c4nary")})
 	moved := errMoved.Error()
 	for name, c := range map[string]struct {
-		err     error
-		want    [2]string // moved, failed
-		again   bool
-		attempt int
+		err       error
+		want      [2]string // moved, failed
+		wantRetry bool
+		attempt   int
 	}{
 		"an object that is refused":                  {objectErrors(errInvalid), [2]string{"", "Pod a: the color <secret> is no color"}, false, 1},
 		"an API server that is down":                 {objectErrors(fmt.Errorf("dry run: %w", errDown)), [2]string{}, true, 1},
@@ -66,14 +66,14 @@ func TestEndOf(t *testing.T) {
 			if diff := cmp.Diff(c.want, [2]string{got.moved, got.failed}); diff != "" {
 				t.Errorf("moved and failed (-want +got):\n%s", diff)
 			}
-			if (got.retry != nil) != c.again {
+			if (got.retry != nil) != c.wantRetry {
 				t.Errorf("retry error: %v", got.retry)
 			}
 		})
 	}
 }
 
-func TestOutage(t *testing.T) {
+func TestIsTransient(t *testing.T) {
 	pods := schema.GroupResource{Resource: "pods"}
 	for name, c := range map[string]struct {
 		err  error
@@ -101,7 +101,7 @@ func TestOutage(t *testing.T) {
 	}
 }
 
-func TestJudged(t *testing.T) {
+func TestClassify(t *testing.T) {
 	for name, c := range map[string]struct {
 		err       error
 		permanent bool

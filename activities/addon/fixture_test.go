@@ -28,7 +28,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// addonFixture tests the activities that read and write Addons. It does not render or plan.
+// addonFixture runs the activities that read and write Addons against a real API server. It cannot render or
+// plan; tests store the sets that they need.
 type addonFixture struct {
 	*addon.Activities
 	*testing.T
@@ -51,7 +52,7 @@ func newAddonFixture(t *testing.T) *addonFixture {
 	store := kept.Store{Store: sets}
 	return &addonFixture{
 		Activities: &addon.Activities{
-			Client: c, Store: store, System: system, Workflows: &workflows{}, Log: localtest.Quiet(), Now: now.Now,
+			Client: c, Store: store, System: system, Workflows: &fakeWorkflows{}, Log: localtest.Quiet(), Now: now.Now,
 			Look: &look.Looker{Neighbours: &neighbour.Directory{Live: c, Cache: c, Store: store}},
 		},
 		T: t, now: now,
@@ -114,8 +115,8 @@ func (o *addonFixture) publish(in wire.AddonPublishInput) {
 	o.must(o.Publish(o.Context(), in))
 }
 
-// rendered stores a render with the given YAML objects and one Job for each hook, and returns its digest.
-func (o *addonFixture) rendered(ref wire.AddonRef, objects string, hooks map[string]manifest.Event) string {
+// putRender stores a render with the given YAML objects and one Job for each hook, and returns its digest.
+func (o *addonFixture) putRender(ref wire.AddonRef, objects string, hooks map[string]manifest.Event) string {
 	o.Helper()
 	r := kept.Render{Revision: "demo-1.0.0", Content: "content"}
 	var err error
@@ -137,8 +138,8 @@ func (o *addonFixture) rendered(ref wire.AddonRef, objects string, hooks map[str
 	return string(d)
 }
 
-// inventory stores an inventory of count ConfigMaps with long names, and returns its digest.
-func (o *addonFixture) inventory(ref wire.AddonRef, count int) string {
+// putInventory stores an inventory of count ConfigMaps with long names, and returns its digest.
+func (o *addonFixture) putInventory(ref wire.AddonRef, count int) string {
 	o.Helper()
 	var all kept.Inventory
 	for i := range count {
@@ -152,8 +153,8 @@ func (o *addonFixture) inventory(ref wire.AddonRef, count int) string {
 	return string(d)
 }
 
-// planned stores a plan and returns its digest.
-func (o *addonFixture) planned(ref wire.AddonRef, render string, items ...plan.Item) string {
+// putPlan stores a plan and returns its digest.
+func (o *addonFixture) putPlan(ref wire.AddonRef, render string, items ...plan.Item) string {
 	o.Helper()
 	p := kept.Plan{Plan: plan.Plan{Hash: "plan", Items: items}, Render: setstore.Digest(render)}
 	d, err := o.Store.PutPlan(o.Context(), ref.Name, p)
@@ -161,8 +162,8 @@ func (o *addonFixture) planned(ref wire.AddonRef, render string, items ...plan.I
 	return string(d)
 }
 
-// lose deletes a set.
-func (o *addonFixture) lose(digest string) {
+// loseSet deletes the first chunk of a set, so that reading the set fails with setstore.ErrNotFound.
+func (o *addonFixture) loseSet(digest string) {
 	o.Helper()
 	first := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: o.System, Name: "addon-set-" + digest + "-0"}}
 	o.must(o.Client.Delete(o.Context(), first))

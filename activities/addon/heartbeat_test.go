@@ -25,7 +25,8 @@ func TestHeartbeatCarriesTheLatestProgress(t *testing.T) {
 			markReceived()
 		}
 	})
-	// The SDK throttles heartbeats and drops the pending one on success, so the activity waits.
+	// The activity waits for the heartbeat to arrive, because the SDK throttles heartbeats and drops a pending
+	// one when the activity succeeds.
 	env.RegisterActivityWithOptions(func(ctx context.Context) error {
 		report, stop := heartbeatEvery(ctx, 100*time.Millisecond)
 		defer stop()

@@ -82,7 +82,7 @@ func (w *world) run(p wire.AddonPreview, text, event, run, status string) wire.A
 func TestSyncWithHooks(t *testing.T) {
 	pre, post := job("before", "pre-install"), job("after", "post-install,post-upgrade")
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"), pre, post, job("never", "pre-upgrade"))
-	w.account()
+	w.createDefaultAccount()
 	p := w.preview()
 	want := []wire.AddonHook{
 		{Event: "pre-install", Kind: "Job", Name: "before", Works: true},
@@ -91,7 +91,7 @@ func TestSyncWithHooks(t *testing.T) {
 	if diff := cmp.Diff(want, p.Hooks); diff != "" {
 		t.Fatalf("hooks (-want +got):\n%s", diff)
 	}
-	w.begin(p)
+	w.beginSync(p)
 	if early := w.apply(p, wire.PartEarly); early.Written != 0 {
 		t.Errorf("early %+v", early)
 	}
@@ -102,11 +102,11 @@ func TestSyncWithHooks(t *testing.T) {
 	if w.live(pre) != nil {
 		t.Error("the hook that succeeded is still there")
 	}
-	w.end(p, w.apply(p, wire.PartRest))
+	w.endSync(p, w.apply(p, wire.PartRest))
 	if again := w.preview(); len(again.Hooks) != 0 || again.Plan != "" {
 		t.Errorf("the next preview is %+v", again)
 	}
-	w.source.all[0] = configMap("a", "red")
+	w.source.manifests[0] = configMap("a", "red")
 	if next := w.preview(); next.Lifecycle != "upgrade" || len(next.Hooks) != 2 || next.Hooks[0].Name != "never" {
 		t.Errorf("the preview of an upgrade is %+v", next)
 	}
@@ -116,13 +116,13 @@ func TestSyncWithHooks(t *testing.T) {
 	}
 }
 
-func TestFailedHookTellsWhyAndNoSecret(t *testing.T) {
+func TestFailedHookReportsMaskedCause(t *testing.T) {
 	pre := job("before", "pre-install")
 	w := newWorld(t, addons.AddonSpec{}, pre)
-	w.account()
+	w.createDefaultAccount()
 	w.source.secrets = [][]byte{[]byte(canary)}
 	p := w.preview()
-	w.begin(p)
+	w.beginSync(p)
 	got := w.run(p, pre, "pre-install", "1", failed)
 	if !strings.Contains(got.Failed, "BackoffLimitExceeded: it said <secret>") {
 		t.Errorf("the hook ended with %+v", got)
@@ -133,19 +133,19 @@ func TestFailedHookTellsWhyAndNoSecret(t *testing.T) {
 	}
 }
 
-func TestWhatWasNeverWrittenIsNotMissing(t *testing.T) {
+func TestUnappliedObjectIsNotMissing(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"), job("before", "pre-install"))
-	w.begin(w.preview()) // as if the hook then failed
+	w.beginSync(w.preview()) // as if the hook then failed
 	if again := w.preview(); again.Health.Status != "" {
 		t.Errorf("before anything is applied, its health is %+v", again.Health)
 	}
 }
 
-func TestWhatWasWrittenAndDeletedIsMissing(t *testing.T) {
+func TestDeletedObjectIsMissing(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"), configMap("b", "blue"))
-	w.synced()
+	w.syncOnce()
 	w.must(w.admin.Delete(t.Context(), w.live(configMap("a", ""))))
-	w.begin(w.preview()) // as if the repair then failed
+	w.beginSync(w.preview()) // as if the repair then failed
 	if again := w.preview(); again.Health.Status != "Missing" {
 		t.Errorf("its health is %+v", again.Health)
 	}
@@ -159,10 +159,10 @@ metadata: {name: check, namespace: NS, annotations: {helm.sh/hook: pre-install}}
 spec: {restartPolicy: Never, containers: [{name: main, image: example/none}]}
 `
 	w := newWorld(t, addons.AddonSpec{}, pod)
-	w.account()
+	w.createDefaultAccount()
 	w.Events = events.NewRecorder(w.admin, localtest.Quiet())
 	p := w.preview()
-	w.begin(p)
+	w.beginSync(p)
 	ended := make(chan error, 1)
 	go func() {
 		_, err := w.RunHook(t.Context(), wire.AddonHookInput{Addon: w.ref, Render: p.Render, Event: "pre-install", Run: "1", Timeout: 2 * time.Minute})
@@ -179,7 +179,7 @@ spec: {restartPolicy: Never, containers: [{name: main, image: example/none}]}
 	w.Events.Close(t.Context())
 }
 
-func TestHooksOfAnotherLifeAreSuperseded(t *testing.T) {
+func TestHookOfAnotherLifecycleIsSuperseded(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, job("bye", "pre-delete"))
 	_, err := w.RunHook(t.Context(), wire.AddonHookInput{Addon: w.ref, Event: "pre-delete", Run: "1", Timeout: time.Minute})
 	if !errors.Is(err, outcome.ErrSuperseded) {
@@ -192,8 +192,9 @@ func TestHooksOfAnotherLifeAreSuperseded(t *testing.T) {
 	}
 }
 
-// account creates the default ServiceAccount, which pods need and no controller creates here.
-func (w *world) account() {
+// createDefaultAccount creates the default ServiceAccount. Pods need it, and the test cluster has no controller
+// that creates it.
+func (w *world) createDefaultAccount() {
 	w.t.Helper()
 	a := &corev1.ServiceAccount{ObjectMeta: metav1.ObjectMeta{Namespace: w.ns, Name: "default"}}
 	w.must(w.admin.Create(context.WithoutCancel(w.t.Context()), a))

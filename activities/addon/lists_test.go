@@ -27,11 +27,11 @@ func deployment(name string) addons.ObjectRef {
 	return addons.ObjectRef{Group: "apps", Version: "v1", Kind: "Deployment", Namespace: "default", Name: name}
 }
 
-func TestAPlanIsShown(t *testing.T) {
+func TestStatusListsThePlan(t *testing.T) {
 	o := newAddonFixture(t)
 	ref := o.create("planned")
-	render := o.rendered(ref, "", map[string]manifest.Event{"migrate": manifest.PreUpgrade, "hello": manifest.PostInstall})
-	digest := o.planned(ref, render,
+	render := o.putRender(ref, "", map[string]manifest.Event{"migrate": manifest.PreUpgrade, "hello": manifest.PostInstall})
+	digest := o.putPlan(ref, render,
 		item(plan.Create, "new", "+new", "its namespace is new"), item(plan.Update, "old", "-a\n+b", ""), item(plan.Replace, "fixed", "-c\n+d", ""),
 		item(plan.Prune, "gone", "", ""), item(plan.Unchanged, "same", "", ""), item(plan.Keep, "kept", "", ""))
 	status := wire.AddonStatus{
@@ -68,8 +68,8 @@ func TestAPlanIsShown(t *testing.T) {
 	}
 
 	// Unchanged sets are not read again, so their lists survive the loss of the sets.
-	o.lose(digest)
-	o.lose(render)
+	o.loseSet(digest)
+	o.loseSet(render)
 	in.Status.Sequence = 2
 	o.publish(in)
 	if diff := cmp.Diff(want, shown()); diff != "" {
@@ -77,12 +77,12 @@ func TestAPlanIsShown(t *testing.T) {
 	}
 }
 
-func TestALostPlanIsTold(t *testing.T) {
+func TestStatusReportsALostPlan(t *testing.T) {
 	o := newAddonFixture(t)
 	ref := o.create("lost")
-	render := o.rendered(ref, "", nil)
-	digest := o.planned(ref, render, item(plan.Create, "new", "+new", ""))
-	o.lose(digest)
+	render := o.putRender(ref, "", nil)
+	digest := o.putPlan(ref, render, item(plan.Create, "new", "+new", ""))
+	o.loseSet(digest)
 	in := wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{
 		Sequence: 1, Phase: "OutOfSync", Message: "wants approval", PlanHash: "plan", Counts: wire.AddonCounts{Create: 1}, Sets: wire.AddonSets{Plan: digest},
 	}}
@@ -99,7 +99,7 @@ func TestALostPlanIsTold(t *testing.T) {
 	if diff := cmp.Diff(in.Status, o.claim(ref).Stored); diff != "" {
 		t.Errorf("status (-published +claimed):\n%s", diff)
 	}
-	if again := o.planned(ref, render, item(plan.Create, "new", "+new", "")); again != digest {
+	if again := o.putPlan(ref, render, item(plan.Create, "new", "+new", "")); again != digest {
 		t.Fatal("the same plan has another digest")
 	}
 	in.Status.Sequence = 2
@@ -109,10 +109,10 @@ func TestALostPlanIsTold(t *testing.T) {
 	}
 }
 
-func TestObjectsAreShown(t *testing.T) {
+func TestStatusListsTheObjects(t *testing.T) {
 	o := newAddonFixture(t)
 	ref := o.create("objects")
-	render := o.rendered(ref, "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web, namespace: default}\n", nil)
+	render := o.putRender(ref, "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: web, namespace: default}\n", nil)
 	var one plan.Owned
 	one.ID = item(plan.Create, "web", "", "").ID
 	d, err := o.Store.PutInventory(t.Context(), ref.Name, kept.Inventory{one})
@@ -128,7 +128,7 @@ func TestObjectsAreShown(t *testing.T) {
 	if diff := cmp.Diff([]addons.ObjectRef{deployment("web")}, s.Objects); diff != "" || s.ObjectsTotal != 1 {
 		t.Errorf("%d objects (-want +got):\n%s", s.ObjectsTotal, diff)
 	}
-	s = publish(2, o.inventory(ref, 2000))
+	s = publish(2, o.putInventory(ref, 2000))
 	if s.ObjectsTotal != 2000 || len(s.Objects) < 100 || len(s.Objects) > 500 {
 		t.Errorf("%d of %d objects are shown", len(s.Objects), s.ObjectsTotal)
 	}
@@ -137,7 +137,7 @@ func TestObjectsAreShown(t *testing.T) {
 	}
 }
 
-func TestAStatusIsSmall(t *testing.T) {
+func TestStatusSizeIsBounded(t *testing.T) {
 	o := newAddonFixture(t)
 	ref := o.create("large")
 	var items []plan.Item
@@ -148,9 +148,9 @@ func TestAStatusIsSmall(t *testing.T) {
 		hooks[fmt.Sprint(strings.Repeat("h", 200), i)] = manifest.PreInstall
 		in.Ran = append(in.Ran, wire.AddonHookRun{Event: "pre-install", Kind: "Job", Name: "hook", Failed: true, Message: strings.Repeat("\x01", 4000), At: o.Now()})
 	}
-	in.Render = o.rendered(ref, "", hooks)
+	in.Render = o.putRender(ref, "", hooks)
 	in.Status.Message = strings.Repeat("&", 60<<10)
-	in.Status.Sets = wire.AddonSets{Plan: o.planned(ref, in.Render, items...), Inventory: o.inventory(ref, 2000)}
+	in.Status.Sets = wire.AddonSets{Plan: o.putPlan(ref, in.Render, items...), Inventory: o.putInventory(ref, 2000)}
 	o.publish(in)
 	s := o.read(ref).Status
 	if size := len(asJSON(t, s)); size > addons.MaxStatusBytes || size > 256<<10 {
@@ -162,15 +162,15 @@ func TestAStatusIsSmall(t *testing.T) {
 	o.publish(in)
 }
 
-func TestOldSetsGoWhenOthersCome(t *testing.T) {
+func TestPublishEvictsOldSetsWhenSetsChange(t *testing.T) {
 	o := newAddonFixture(t)
 	ref := o.create("evicted")
-	applied, planned := o.rendered(ref, "", map[string]manifest.Event{"a": manifest.PreInstall}), o.rendered(ref, "", nil)
-	sets := wire.AddonSets{Render: applied, Plan: o.planned(ref, planned), Inventory: o.inventory(ref, 1)}
+	applied, planned := o.putRender(ref, "", map[string]manifest.Event{"a": manifest.PreInstall}), o.putRender(ref, "", nil)
+	sets := wire.AddonSets{Render: applied, Plan: o.putPlan(ref, planned), Inventory: o.putInventory(ref, 1)}
 	var old []string
 	for i := range 15 {
 		o.now.SetTime(o.Now().Add(time.Minute))
-		old = append(old, o.inventory(ref, i+2))
+		old = append(old, o.putInventory(ref, i+2))
 	}
 	o.now.SetTime(o.Now().Add(time.Hour))
 	left := func() (left int) {
@@ -186,7 +186,7 @@ func TestOldSetsGoWhenOthersCome(t *testing.T) {
 		t.Errorf("%d of 15 old sets are left by a status of the same sets", got)
 	}
 	o.publish(wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{Sequence: 2, Phase: "OutOfSync", Sets: sets}})
-	if got := left(); got != 6 { // ten sets in total
+	if got := left(); got != 6 { // the limit is ten sets, and the status refers to four
 		t.Errorf("%d old sets are left, want 6", got)
 	}
 	for _, render := range []string{applied, planned} {

@@ -121,7 +121,7 @@ func TestPublish(t *testing.T) {
 	})
 }
 
-func TestPublishKeepsThePlanThatARequestSaw(t *testing.T) {
+func TestPublishKeepsThePlanOfASyncRequest(t *testing.T) {
 	o := newAddonFixture(t)
 	ref := o.create("asked")
 	status := func(sequence, generation int64, plan string) wire.AddonPublishInput {
@@ -143,18 +143,18 @@ func TestPublishKeepsThePlanThatARequestSaw(t *testing.T) {
 	if got := o.read(ref).Status.Plan.Hash; got != "seen" {
 		t.Errorf("the status shows plan %s", got)
 	}
-	o.publish(status(3, asked.Generation, "other")) // this status is based on a claim made after the request
+	o.publish(status(3, asked.Generation, "other")) // this status was computed after the sync request
 }
 
-// An add-on that becomes blocked by another is signalled, because the other may have released the object since
-// planning.
-func TestWhoBeginsToWaitForAnotherOneLooksAgain(t *testing.T) {
+// An add-on that becomes blocked by another add-on is signalled to reconcile again, because the other one may
+// have released the object since the plan was computed.
+func TestAddonNewlyBlockedByAnotherIsSignalled(t *testing.T) {
 	o := newAddonFixture(t)
-	ref, woken := o.create("blocked"), o.Workflows.(*workflows)
+	ref, woken := o.create("blocked"), o.Workflows.(*fakeWorkflows)
 	held := func(owner string) string {
 		item := plan.Item{Action: plan.Update, Owner: owner, Blocked: "it is held"}
 		item.ID.Kind, item.ID.Namespace, item.ID.Name = "ConfigMap", "default", "a"
-		return o.planned(ref, "", item)
+		return o.putPlan(ref, "", item)
 	}
 	byHelm, byAddon, byOther := held("Helm release web"), held(plan.OwnerOf("other")), held(plan.OwnerOf("third"))
 	for i, c := range []struct {
@@ -175,8 +175,8 @@ func TestWhoBeginsToWaitForAnotherOneLooksAgain(t *testing.T) {
 	}
 }
 
-// A concurrent Publish succeeds if and only if its status was stored, and it is stored once.
-func TestPublishesAtOnce(t *testing.T) {
+// Each concurrent Publish succeeds if and only if its status was stored, and no status is stored twice.
+func TestConcurrentPublishes(t *testing.T) {
 	o := newAddonFixture(t)
 	race := func(t *testing.T, ref wire.AddonRef, statuses []wire.AddonStatus) []error {
 		t.Helper()
@@ -239,7 +239,7 @@ func TestPublishesAtOnce(t *testing.T) {
 
 var errConflict = apierrors.NewConflict(addons.GroupVersion.WithResource("addons").GroupResource(), "", nil)
 
-func TestReady(t *testing.T) {
+func TestReadyCondition(t *testing.T) {
 	o := newAddonFixture(t)
 	ref := o.create("ready")
 	start := o.Now()
@@ -270,7 +270,7 @@ func TestReady(t *testing.T) {
 func TestNoSecretIsPublished(t *testing.T) {
 	o := newAddonFixture(t)
 	ref := o.create("secretive")
-	render := o.rendered(ref, "apiVersion: v1\nkind: Secret\nmetadata: {name: s, namespace: default}\nstringData: {password: "+canary+"}\n", map[string]manifest.Event{"hook": manifest.PreInstall})
+	render := o.putRender(ref, "apiVersion: v1\nkind: Secret\nmetadata: {name: s, namespace: default}\nstringData: {password: "+canary+"}\n", map[string]manifest.Event{"hook": manifest.PreInstall})
 	o.publish(wire.AddonPublishInput{Addon: ref, Render: render, Status: wire.AddonStatus{Sequence: 1, Phase: "Synced", Sets: wire.AddonSets{Render: render}}})
 	a := o.read(ref)
 	if len(a.Status.Hooks) != 1 {

@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// failingClient fails every patch after the first left patches.
+// failingClient lets the number of patches in left succeed, and fails all later ones.
 type failingClient struct {
 	client.Client
 	left int
@@ -38,11 +38,12 @@ func TestRelease(t *testing.T) {
 	uninstall := func(a *addons.Addon) {
 		metav1.SetMetaDataAnnotation(&a.ObjectMeta, addons.AnnotationUninstall, "true")
 	}
-	// held creates an add-on with the finalizer and a render.
-	held := func(name string) (wire.AddonRef, string) {
+	// claimed creates an add-on with the finalizer and a stored render, and returns it with the render's
+	// digest.
+	claimed := func(name string) (wire.AddonRef, string) {
 		ref := o.create(name)
 		o.claim(ref)
-		render := o.rendered(ref, "", map[string]manifest.Event{"bye": manifest.PreDelete})
+		render := o.putRender(ref, "", map[string]manifest.Event{"bye": manifest.PreDelete})
 		o.publish(wire.AddonPublishInput{Addon: ref, Status: wire.AddonStatus{Sequence: 1, Phase: "Synced", Sets: wire.AddonSets{Render: render}}})
 		return ref, render
 	}
@@ -56,7 +57,7 @@ func TestRelease(t *testing.T) {
 	}
 
 	t.Run("an object that is not being deleted keeps its finalizer and its sets", func(t *testing.T) {
-		ref, render := held("kept")
+		ref, render := claimed("kept")
 		if err := release(ref); !errors.Is(err, outcome.ErrSuperseded) {
 			t.Errorf("error = %v, want outcome.ErrSuperseded", err)
 		}
@@ -65,8 +66,8 @@ func TestRelease(t *testing.T) {
 		}
 	})
 	t.Run("an uninstall deletes the sets, and Release is idempotent", func(t *testing.T) {
-		ref, render := held("deleted")
-		others, other := held("other")
+		ref, render := claimed("deleted")
+		others, other := claimed("other")
 		o.edit(ref, uninstall)
 		o.delete(ref)
 		for range 2 {
@@ -77,7 +78,7 @@ func TestRelease(t *testing.T) {
 		}
 	})
 	t.Run("another object of that name keeps its sets", func(t *testing.T) {
-		ref, render := held("again")
+		ref, render := claimed("again")
 		ref.UID = "former"
 		o.must(release(ref))
 		if gone(ref) || !has(ref, render) {
@@ -85,7 +86,7 @@ func TestRelease(t *testing.T) {
 		}
 	})
 	t.Run("others' finalizers stay", func(t *testing.T) {
-		ref, _ := held("shared")
+		ref, _ := claimed("shared")
 		o.edit(ref, func(a *addons.Addon) { a.Finalizers = append(a.Finalizers, "example.com/other") })
 		o.delete(ref)
 		o.must(release(ref))
@@ -95,7 +96,7 @@ func TestRelease(t *testing.T) {
 	})
 	t.Run("an interrupted uninstall resumes at the next claim", func(t *testing.T) {
 		for patches := range 2 {
-			ref, _ := held([]string{"broken-early", "broken-late"}[patches])
+			ref, _ := claimed([]string{"broken-early", "broken-late"}[patches])
 			o.edit(ref, uninstall)
 			o.delete(ref)
 			whole := o.Client

@@ -45,7 +45,8 @@ func (w *world) remove() wire.AddonRemoved {
 	return got
 }
 
-// operate simulates an operator: while its Deployment exists, it removes the finalizer from the deleted object.
+// operate simulates an operator. Once the object in text is being deleted, it removes the object's finalizer,
+// but only if the operator's Deployment still exists.
 func (w *world) operate(ctx context.Context, text string) {
 	for ctx.Err() == nil {
 		o := w.live(text)
@@ -74,8 +75,8 @@ apiVersion: v1
 kind: ConfigMap
 metadata: {name: precious, namespace: NS, annotations: {helm.sh/resource-policy: keep}}
 `
-	w.source.all = []string{w.definition("Gizmo"), gadget, operator, claim, policy, configMap("moved", "red"), configMap("a", "blue")}
-	w.synced()
+	w.source.manifests = []string{w.definition("Gizmo"), gadget, operator, claim, policy, configMap("moved", "red"), configMap("a", "blue")}
+	w.syncOnce()
 	w.patch(configMap("moved", ""), `{"metadata":{"labels":{"`+addons.LabelAddon+`":"other"}}}`)
 	w.uninstall()
 	ctx, stop := context.WithCancel(t.Context())
@@ -110,9 +111,9 @@ metadata: {name: precious, namespace: NS, annotations: {helm.sh/resource-policy:
 	}
 }
 
-func TestRemovalIsForAddonsThatAreUninstalled(t *testing.T) {
+func TestRemovalRequiresTheUninstallAnnotation(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
-	w.synced()
+	w.syncOnce()
 	w.must(w.admin.Delete(t.Context(), w.object()))
 	_, err := w.RemoveObjects(t.Context(), wire.AddonRemoveInput{Addon: w.ref, Inventory: w.object().Status.Sets.Inventory})
 	if !errors.Is(err, outcome.ErrSuperseded) || w.live(configMap("a", "")) == nil {
@@ -121,9 +122,9 @@ func TestRemovalIsForAddonsThatAreUninstalled(t *testing.T) {
 }
 
 // The other add-on is new and cannot be rendered, so it is unknown whether it takes over the object.
-func TestRemovalForgetsNothingThatMayBeTakenOver(t *testing.T) {
+func TestRemovalWaitsForAPossibleTakeover(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
-	w.synced()
+	w.syncOnce()
 	other := &addons.Addon{Spec: w.object().Spec}
 	other.Name = w.ns + "-other"
 	w.source.broken = other.Name
@@ -146,21 +147,21 @@ func TestRemovalForgetsNothingThatMayBeTakenOver(t *testing.T) {
 func TestRemovalStopsHooksThatHang(t *testing.T) {
 	first, ended, next, last := job("first", "pre-install"), job("ended", "pre-install"), job("next", "pre-upgrade"), job("last", "pre-delete")
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"), first, ended, last)
-	w.account()
+	w.createDefaultAccount()
 	p := w.preview()
-	w.begin(p)
-	w.hang(p, first, "pre-install", 0, "1/pre-install/0/0")
-	w.hang(p, ended, "pre-install", 1, "1/pre-install/1/0")
+	w.beginSync(p)
+	w.abandonHook(p, first, "pre-install", 0, "1/pre-install/0/0")
+	w.abandonHook(p, ended, "pre-install", 1, "1/pre-install/1/0")
 	w.finish(ended, "1/pre-install/1/0", failed)
-	w.end(p, w.apply(p, wire.PartAll))
-	w.source.all = []string{configMap("a", "red"), next, last}
+	w.endSync(p, w.apply(p, wire.PartAll))
+	w.source.manifests = []string{configMap("a", "red"), next, last}
 	p = w.preview()
-	w.begin(p)
-	w.hang(p, next, "pre-upgrade", 0, "1/pre-upgrade/0/0")
+	w.beginSync(p)
+	w.abandonHook(p, next, "pre-upgrade", 0, "1/pre-upgrade/0/0")
 	w.uninstall()
 	w.status(func(s *addons.AddonStatus) { s.Sync = &addons.SyncProgress{ID: "2", Lifecycle: wire.LifecycleDelete} })
 	render := wire.AddonPreview{Render: w.object().Status.Sets.Render}
-	w.hang(render, last, "pre-delete", 0, "2/pre-delete/0/0")
+	w.abandonHook(render, last, "pre-delete", 0, "2/pre-delete/0/0")
 	for range 2 {
 		w.remove()
 		for text, stays := range map[string]bool{first: false, ended: true, next: false, last: true} {
@@ -174,11 +175,11 @@ func TestRemovalStopsHooksThatHang(t *testing.T) {
 func TestRemovalWithoutTheRenderStopsNoHook(t *testing.T) {
 	hook := job("first", "pre-install")
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"), hook)
-	w.account()
+	w.createDefaultAccount()
 	p := w.preview()
-	w.begin(p)
-	w.hang(p, hook, "pre-install", 0, "1/pre-install/0/0")
-	w.end(p, w.apply(p, wire.PartAll))
+	w.beginSync(p)
+	w.abandonHook(p, hook, "pre-install", 0, "1/pre-install/0/0")
+	w.endSync(p, w.apply(p, wire.PartAll))
 	w.status(func(s *addons.AddonStatus) { s.Sets.Render = strings.Repeat("0", len(s.Sets.Render)) })
 	w.uninstall()
 	if got := w.remove(); got != (wire.AddonRemoved{Deleted: 1}) || w.live(hook) == nil {
@@ -186,8 +187,8 @@ func TestRemovalWithoutTheRenderStopsNoHook(t *testing.T) {
 	}
 }
 
-// hang starts a hook and abandons it once its Job exists.
-func (w *world) hang(p wire.AddonPreview, text, event string, number int, run string) {
+// abandonHook starts a hook and cancels the activity once the Job exists, which leaves the Job unfinished.
+func (w *world) abandonHook(p wire.AddonPreview, text, event string, number int, run string) {
 	w.t.Helper()
 	ctx, giveUp := context.WithCancel(w.t.Context())
 	ended := make(chan error, 1)

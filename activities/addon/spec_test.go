@@ -10,7 +10,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-const once = `
+const jobWithTTL = `
 apiVersion: batch/v1
 kind: Job
 metadata: {name: once, namespace: NS}
@@ -23,9 +23,9 @@ spec:
 func TestReplacePolicy(t *testing.T) {
 	for policy, blocked := range map[addons.ReplacePolicy]bool{addons.ReplaceNever: true, addons.ReplaceOnApproval: false} {
 		t.Run(string(policy), func(t *testing.T) {
-			w := newWorld(t, addons.AddonSpec{ReplacePolicy: policy}, once)
-			w.synced()
-			w.source.all = []string{strings.Replace(once, "once:1", "once:2", 1)}
+			w := newWorld(t, addons.AddonSpec{ReplacePolicy: policy}, jobWithTTL)
+			w.syncOnce()
+			w.source.manifests = []string{strings.Replace(jobWithTTL, "once:1", "once:2", 1)}
 			if p := w.preview(); p.Counts.Replace != 1 || (p.Blocked != "") != blocked {
 				t.Errorf("preview %+v", p)
 			}
@@ -37,7 +37,7 @@ func TestIgnoredDifferences(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{IgnoreDifferences: []addons.IgnoredDifference{
 		{Kind: "ConfigMap", Name: "a", JSONPointers: []string{"/data/color"}},
 	}}, configMap("a", "blue"), configMap("b", "blue"))
-	w.synced()
+	w.syncOnce()
 	w.patch(configMap("a", ""), `{"data":{"color":"red"}}`)
 	w.patch(configMap("b", ""), `{"data":{"color":"red"}}`)
 	if p := w.preview(); p.Summary != "update ConfigMap "+w.ns+"/b" {
@@ -45,14 +45,14 @@ func TestIgnoredDifferences(t *testing.T) {
 	}
 }
 
-func TestAJobThatRemovedItselfIsNotRunAgain(t *testing.T) {
-	w := newWorld(t, addons.AddonSpec{}, once)
-	w.synced()
-	w.must(w.admin.Delete(t.Context(), w.live(once), client.PropagationPolicy(metav1.DeletePropagationBackground)))
+func TestJobDeletedAfterItsTTLIsNotRunAgain(t *testing.T) {
+	w := newWorld(t, addons.AddonSpec{}, jobWithTTL)
+	w.syncOnce()
+	w.must(w.admin.Delete(t.Context(), w.live(jobWithTTL), client.PropagationPolicy(metav1.DeletePropagationBackground)))
 	if p := w.preview(); p.Writes != 0 || p.Health.Status != "Healthy" || p.Inventory != "" {
 		t.Errorf("when it is gone, the preview is %+v", p)
 	}
-	w.source.all = []string{strings.Replace(once, "once:1", "once:2", 1)}
+	w.source.manifests = []string{strings.Replace(jobWithTTL, "once:1", "once:2", 1)}
 	if p := w.preview(); p.Counts.Create != 1 || p.Health.Status != "Healthy" {
 		t.Errorf("with other content, the preview is %+v", p)
 	}

@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-func TestChanges(t *testing.T) {
+func TestStatusEvents(t *testing.T) {
 	in := func(phase addons.Phase, message string, more ...func(*addons.AddonStatus)) addons.AddonStatus {
 		s := addons.AddonStatus{Phase: phase, Message: message, Revision: "demo-1.0.0", AppliedHash: "h1", Adopted: true}
 		for _, change := range more {
@@ -107,7 +107,7 @@ func TestChanges(t *testing.T) {
 	}
 }
 
-func TestFarewell(t *testing.T) {
+func TestRemovalEvent(t *testing.T) {
 	for name, tt := range map[string]struct {
 		uninstalled bool
 		kept        string

@@ -35,7 +35,7 @@ func push(t *testing.T, dir, name, content string) {
 	}
 }
 
-func TestAPushWakesTheAddonsWhoseFoldersItChanges(t *testing.T) {
+func TestSweepSignalsAddonsWhoseFolderChanged(t *testing.T) {
 	l, namespace := looker(t, nil)
 	l.Sources.(*source.Sources).Git = &git.Reader{Dir: t.TempDir()}
 	repo := t.TempDir()

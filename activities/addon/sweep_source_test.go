@@ -49,14 +49,14 @@ func newRepository(t *testing.T, versions ...string) *repository {
 
 func (r *repository) ServeHTTP(w http.ResponseWriter, in *http.Request) {
 	r.mu.Lock()
-	content, is := r.files[in.URL.Path]
+	content, found := r.files[in.URL.Path]
 	how := "whole"
 	if in.Header.Get("If-None-Match") != "" {
 		how = "if changed"
 	}
 	r.requests = append(r.requests, strings.TrimPrefix(in.URL.Path, "/")+" "+how)
 	r.mu.Unlock()
-	if !is {
+	if !found {
 		http.NotFound(w, in)
 		return
 	}
@@ -133,7 +133,7 @@ func recordObserved(t *testing.T, l *look.Looker, a *addons.Addon) {
 	}
 }
 
-func TestASweepAsksARepositoryOnceForAllThatShareIt(t *testing.T) {
+func TestSweepFetchesASharedRepositoryIndexOnce(t *testing.T) {
 	shop := newRepository(t, "1.0.0")
 	now := time.Now() // frozen, so that cached downloads stay fresh however long a step takes
 	l, namespace := looker(t, func() time.Time { return now })

@@ -25,24 +25,24 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// workflows is a fake that records which workflows were signalled.
-type workflows struct {
-	mu     sync.Mutex
-	woken  []string
-	moved  []string
-	open   map[string]bool // by name
-	listed map[string]bool // by id
-	fail   error
+// fakeWorkflows implements addon.Workflows, and records which add-ons were signalled.
+type fakeWorkflows struct {
+	mu      sync.Mutex
+	woken   []string
+	moved   []string
+	running map[string]bool // AddonRunning's answers, by add-on name
+	listed  map[string]bool // ListAddonsRunning's result, by workflow ID
+	fail    error
 }
 
-func (w *workflows) AddonMoved(_ context.Context, ref wire.AddonRef) error {
+func (w *fakeWorkflows) AddonMoved(_ context.Context, ref wire.AddonRef) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.moved = append(w.moved, ref.Name)
 	return nil
 }
 
-func (w *workflows) AddonChanged(_ context.Context, ref wire.AddonRef) error {
+func (w *fakeWorkflows) AddonChanged(_ context.Context, ref wire.AddonRef) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.fail == nil {
@@ -51,16 +51,16 @@ func (w *workflows) AddonChanged(_ context.Context, ref wire.AddonRef) error {
 	return w.fail
 }
 
-func (w *workflows) AddonRunning(_ context.Context, ref wire.AddonRef) (bool, error) {
-	return w.open[ref.Name], nil
+func (w *fakeWorkflows) AddonRunning(_ context.Context, ref wire.AddonRef) (bool, error) {
+	return w.running[ref.Name], nil
 }
 
-func (w *workflows) ListAddonsRunning(context.Context) (map[string]bool, error) {
+func (w *fakeWorkflows) ListAddonsRunning(context.Context) (map[string]bool, error) {
 	return w.listed, nil
 }
 
-// drain returns the names of the add-ons that were signalled since the last call.
-func (w *workflows) drain() []string {
+// drain returns the names of the add-ons that were passed to AddonChanged since the last call.
+func (w *fakeWorkflows) drain() []string {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	woken := w.woken
@@ -69,19 +69,20 @@ func (w *workflows) drain() []string {
 	return woken
 }
 
-// fakeLooker returns a result by add-on name. The default is observed().
+// fakeLooker returns the result or error that is configured for an add-on's name, or else observed(). It
+// records the names in checked.
 type fakeLooker struct {
-	mu     sync.Mutex
-	at     []string
-	fail   map[string]error
-	others map[string]*look.Look
+	mu      sync.Mutex
+	checked []string
+	fail    map[string]error
+	results map[string]*look.Look
 }
 
 func (l *fakeLooker) Look(_ context.Context, a *addons.Addon) (*look.Look, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.at = append(l.at, a.Name)
-	if other, ok := l.others[a.Name]; ok {
+	l.checked = append(l.checked, a.Name)
+	if other, ok := l.results[a.Name]; ok {
 		return other, nil
 	}
 	return observed(), l.fail[a.Name]
@@ -116,12 +117,12 @@ func syncedAddon(name string, change ...func(*addons.Addon)) *addons.Addon {
 	return a
 }
 
-func in(p addons.Phase) func(*addons.Addon) {
+func inPhase(p addons.Phase) func(*addons.Addon) {
 	return func(a *addons.Addon) { a.Status.Phase = p }
 }
 
-// retried puts an add-on into Error with a scheduled retry.
-func retried(a *addons.Addon) {
+// retryScheduled puts an add-on into Error with a scheduled retry.
+func retryScheduled(a *addons.Addon) {
 	a.Status.Phase, a.Status.NextTry = addons.PhaseError, &metav1.Time{Time: metav1.Now().Add(time.Minute)}
 }
 
@@ -129,13 +130,13 @@ func retried(a *addons.Addon) {
 func midSync(a *addons.Addon) { a.Status.Sync = &addons.SyncProgress{ID: "s", Hash: "c1"} }
 
 // sweepOf returns a Sweep over objects. Their workflows are listed as running, except those named in idle.
-func sweepOf(t *testing.T, l addon.Looker, objects []*addons.Addon, idle ...string) (*addon.Sweep, *workflows) {
+func sweepOf(t *testing.T, l addon.Looker, objects []*addons.Addon, idle ...string) (*addon.Sweep, *fakeWorkflows) {
 	t.Helper()
 	scheme, err := kube.Scheme()
 	if err != nil {
 		t.Fatal(err)
 	}
-	w := &workflows{listed: map[string]bool{}}
+	w := &fakeWorkflows{listed: map[string]bool{}}
 	cluster := fake.NewClientBuilder().WithScheme(scheme)
 	for _, a := range objects {
 		cluster.WithObjects(a)
@@ -143,8 +144,8 @@ func sweepOf(t *testing.T, l addon.Looker, objects []*addons.Addon, idle ...stri
 			w.listed[wire.AddonID(wire.AddonRef{Name: a.Name, UID: string(a.UID)})] = true
 		}
 	}
-	kept := func(context.Context) error { return nil }
-	return &addon.Sweep{Client: cluster.Build(), Look: l, Workflows: w, KeepKey: kept, Parallel: 8, Log: localtest.Quiet()}, w
+	keepKey := func(context.Context) error { return nil }
+	return &addon.Sweep{Client: cluster.Build(), Look: l, Workflows: w, KeepKey: keepKey, Parallel: 8, Log: localtest.Quiet()}, w
 }
 
 func run(t *testing.T, s *addon.Sweep) wire.AddonSweepResult {
@@ -156,26 +157,26 @@ func run(t *testing.T, s *addon.Sweep) wire.AddonSweepResult {
 	return r
 }
 
-func TestASweepLooksAtThoseThatItMayHaveNewsFor(t *testing.T) {
+func TestSweepChecksOnlySweepableAddons(t *testing.T) {
 	deleted := func(a *addons.Addon) { a.DeletionTimestamp = &metav1.Time{Time: metav1.Now().Time} }
 	l := &fakeLooker{}
 	s, w := sweepOf(t, l, []*addons.Addon{
-		syncedAddon("synced"), syncedAddon("out-of-sync", in(addons.PhaseOutOfSync)), syncedAddon("blocked", in(addons.PhaseBlocked)),
-		syncedAddon("syncing", in(addons.PhaseSyncing)), syncedAddon("uninstalling", in(addons.PhaseUninstalling), deleted),
-		syncedAddon("error", retried, midSync), syncedAddon("pending", in(addons.PhasePending)), syncedAddon("new", in("")),
+		syncedAddon("synced"), syncedAddon("out-of-sync", inPhase(addons.PhaseOutOfSync)), syncedAddon("blocked", inPhase(addons.PhaseBlocked)),
+		syncedAddon("syncing", inPhase(addons.PhaseSyncing)), syncedAddon("uninstalling", inPhase(addons.PhaseUninstalling), deleted),
+		syncedAddon("error", retryScheduled, midSync), syncedAddon("pending", inPhase(addons.PhasePending)), syncedAddon("new", inPhase("")),
 		syncedAddon("deleted", deleted),
 		syncedAddon("suspended", func(a *addons.Addon) { a.Spec.Suspend = true }),
 		syncedAddon("paused", func(a *addons.Addon) { a.Annotations = map[string]string{addons.AnnotationPaused: "true"} }),
-		syncedAddon("idle"), syncedAddon("just-begun", in("")), syncedAddon("just-parked"),
+		syncedAddon("idle"), syncedAddon("just-begun", inPhase("")), syncedAddon("just-parked"),
 		syncedAddon("released", deleted, func(a *addons.Addon) { a.Finalizers = []string{"example.com/hold"} }),
 	}, "idle", "just-begun", "just-parked", "released")
-	w.open = map[string]bool{"just-begun": true, "just-parked": true}
+	w.running = map[string]bool{"just-begun": true, "just-parked": true}
 	got := run(t, s)
 	if diff := cmp.Diff(wire.AddonSweepResult{Addons: 15, Started: 1, Woken: 1}, got); diff != "" {
 		t.Errorf("the result (-want +got):\n%s", diff)
 	}
-	slices.Sort(l.at)
-	if diff := cmp.Diff([]string{"blocked", "error", "just-parked", "out-of-sync", "synced"}, l.at); diff != "" {
+	slices.Sort(l.checked)
+	if diff := cmp.Diff([]string{"blocked", "error", "just-parked", "out-of-sync", "synced"}, l.checked); diff != "" {
 		t.Errorf("checked (-want +got):\n%s", diff)
 	}
 	// The add-on named "blocked" is signalled because it is no longer blocked.
@@ -184,7 +185,7 @@ func TestASweepLooksAtThoseThatItMayHaveNewsFor(t *testing.T) {
 	}
 }
 
-func TestASweepWakesThoseThatDiffer(t *testing.T) {
+func TestSweepSignalsAddonsWhoseStatusIsOutdated(t *testing.T) {
 	toDo := func(l *look.Look) { l.Writes = 1 }
 	blocked := func(l *look.Look) { l.Blocked = "it is Helm's" }
 	warned := func(l *look.Look) { l.Warning = "ConfigMap a is not deleted yet" }
@@ -210,12 +211,12 @@ func TestASweepWakesThoseThatDiffer(t *testing.T) {
 		"other content waits with its plan":    {status: planned, observed: observed(toDo, func(l *look.Look) { l.Render.Content = "c2" })},
 		"health moved":                         {observed: observed(func(l *look.Look) { l.Health.Status = addons.HealthDegraded }), woken: true},
 		"an object has another owner now":      {status: planned, observed: observed(toDo, blocked), woken: true},
-		"it is still blocked":                  {status: func(a *addons.Addon) { planned(a); in(addons.PhaseBlocked)(a) }, observed: observed(toDo, blocked)},
+		"it is still blocked":                  {status: func(a *addons.Addon) { planned(a); inPhase(addons.PhaseBlocked)(a) }, observed: observed(toDo, blocked)},
 		"it still waits for its adoption": {
-			status:   func(a *addons.Addon) { planned(a); in(addons.PhaseBlocked)(a) },
+			status:   func(a *addons.Addon) { planned(a); inPhase(addons.PhaseBlocked)(a) },
 			observed: observed(toDo, func(l *look.Look) { l.Adopts = "it changes one" }),
 		},
-		"nothing blocks it any more": {status: func(a *addons.Addon) { planned(a); in(addons.PhaseBlocked)(a) }, observed: observed(toDo), woken: true},
+		"nothing blocks it any more": {status: func(a *addons.Addon) { planned(a); inPhase(addons.PhaseBlocked)(a) }, observed: observed(toDo), woken: true},
 		"a revision longer than a status holds": {
 			status: func(a *addons.Addon) {
 				a.Status.Revision = strings.Repeat("r", 1000)
@@ -229,7 +230,7 @@ func TestASweepWakesThoseThatDiffer(t *testing.T) {
 			if test.status != nil {
 				test.status(a)
 			}
-			s, w := sweepOf(t, &fakeLooker{others: map[string]*look.Look{"web": test.observed}}, []*addons.Addon{a})
+			s, w := sweepOf(t, &fakeLooker{results: map[string]*look.Look{"web": test.observed}}, []*addons.Addon{a})
 			got := run(t, s)
 			if woken := len(w.drain()) == 1; woken != test.woken || got.Woken == 1 != test.woken {
 				t.Errorf("woken: %v, result %+v, want woken: %v", woken, got, test.woken)
@@ -238,10 +239,10 @@ func TestASweepWakesThoseThatDiffer(t *testing.T) {
 	}
 }
 
-func TestOneThatCannotBeLookedAtIsWokenAndKeepsNoOtherFromIt(t *testing.T) {
+func TestFailedCheckSignalsTheAddonAndSweepContinues(t *testing.T) {
 	l := &fakeLooker{
-		fail:   map[string]error{"a": errors.New("its repository is https://user:secret@charts.example.com"), "b": errors.New("no")},
-		others: map[string]*look.Look{"d": observed(func(l *look.Look) { l.Writes = 1 })},
+		fail:    map[string]error{"a": errors.New("its repository is https://user:secret@charts.example.com"), "b": errors.New("no")},
+		results: map[string]*look.Look{"d": observed(func(l *look.Look) { l.Writes = 1 })},
 	}
 	s, w := sweepOf(t, l, []*addons.Addon{syncedAddon("a"), syncedAddon("b"), syncedAddon("c"), syncedAddon("d")})
 	s.Parallel = 1
@@ -255,28 +256,28 @@ func TestOneThatCannotBeLookedAtIsWokenAndKeepsNoOtherFromIt(t *testing.T) {
 	}
 }
 
-func TestASweepWakesWhatDependsOnItself(t *testing.T) {
-	inCycle := in(addons.PhaseError) // no retry is scheduled
+func TestSweepSignalsAddonsInADependencyCycle(t *testing.T) {
+	inCycle := inPhase(addons.PhaseError) // no retry is scheduled
 	l := &fakeLooker{fail: map[string]error{"d": errors.New("no")}}
-	s, w := sweepOf(t, l, []*addons.Addon{syncedAddon("a", retried, midSync), syncedAddon("b", inCycle, midSync), syncedAddon("c"), syncedAddon("d", inCycle)})
+	s, w := sweepOf(t, l, []*addons.Addon{syncedAddon("a", retryScheduled, midSync), syncedAddon("b", inCycle, midSync), syncedAddon("c"), syncedAddon("d", inCycle)})
 	got := run(t, s)
 	if diff := cmp.Diff([]string{"b", "d"}, w.drain()); diff != "" || got.Problem != "" {
 		t.Errorf("problem %q, woken (-want +got):\n%s", got.Problem, diff)
 	}
 }
 
-func TestASweepHasFailuresTriedAgainThatMayGoWellNow(t *testing.T) {
+func TestSweepRetriesFailedAddonsThatMayRecover(t *testing.T) {
 	l := &fakeLooker{
 		fail: map[string]error{"unseen": errors.New("the chart has no version 9"), "begun-unseen": errors.New("file x, line 3")},
-		others: map[string]*look.Look{
+		results: map[string]*look.Look{
 			"committed": observed(func(l *look.Look) { l.Render.Content = "c2" }),
 			"reworded":  observed(func(l *look.Look) { l.Render.Revision, l.Render.Digest = "web-1.0.1", "sha256:2" }),
 			"half-done": observed(func(l *look.Look) { l.Writes = 2 }),
 		},
 	}
 	s, w := sweepOf(t, l, []*addons.Addon{
-		syncedAddon("seen-again", retried), syncedAddon("unseen", retried), syncedAddon("begun-unseen", retried, midSync),
-		syncedAddon("committed", retried, midSync), syncedAddon("reworded", retried, midSync), syncedAddon("half-done", retried, midSync),
+		syncedAddon("seen-again", retryScheduled), syncedAddon("unseen", retryScheduled), syncedAddon("begun-unseen", retryScheduled, midSync),
+		syncedAddon("committed", retryScheduled, midSync), syncedAddon("reworded", retryScheduled, midSync), syncedAddon("half-done", retryScheduled, midSync),
 	})
 	got := run(t, s)
 	slices.Sort(w.moved)
@@ -289,7 +290,7 @@ func TestASweepHasFailuresTriedAgainThatMayGoWellNow(t *testing.T) {
 	}
 }
 
-func TestASweepKeepsTheKey(t *testing.T) {
+func TestSweepReportsKeepKeyError(t *testing.T) {
 	s, _ := sweepOf(t, &fakeLooker{}, []*addons.Addon{syncedAddon("a")})
 	s.KeepKey = func(context.Context) error { return errors.New("it has another key") }
 	if diff := cmp.Diff(wire.AddonSweepResult{Addons: 1, Problem: "it has another key"}, run(t, s)); diff != "" {
@@ -297,7 +298,7 @@ func TestASweepKeepsTheKey(t *testing.T) {
 	}
 }
 
-func TestASweepThatIsEndedWakesNobody(t *testing.T) {
+func TestCancelledSweepSendsNoSignal(t *testing.T) {
 	s, w := sweepOf(t, &fakeLooker{fail: map[string]error{"a": context.Canceled}}, []*addons.Addon{syncedAddon("a")})
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -314,7 +315,7 @@ func (i uncancellableReader) List(ctx context.Context, list client.ObjectList, o
 	return i.Reader.List(context.WithoutCancel(ctx), list, options...)
 }
 
-func TestWhatTemporalRefusesIsAProblem(t *testing.T) {
+func TestSweepReportsAFailedSignal(t *testing.T) {
 	s, w := sweepOf(t, &fakeLooker{}, []*addons.Addon{syncedAddon("a")}, "a")
 	w.fail = errors.New("not now")
 	if got := run(t, s); got.Started != 0 || !strings.Contains(got.Problem, "not now") {

@@ -26,12 +26,12 @@ func TestFirstSyncAndAResyncThatWritesNothing(t *testing.T) {
 	if diff := cmp.Diff(want, p); diff != "" || p.Plan == "" || p.PlanHash == "" || p.Inventory == "" {
 		t.Fatalf("preview (-want +got):\n%s", diff)
 	}
-	w.begin(p)
+	w.beginSync(p)
 	done := w.apply(p, wire.PartAll)
 	if diff := cmp.Diff(wire.AddonApplied{Inventory: done.Inventory, Written: 2, Health: wire.AddonHealth{Status: "Healthy"}}, done); diff != "" {
 		t.Errorf("applied (-want +got):\n%s", diff)
 	}
-	w.end(p, done)
+	w.endSync(p, done)
 	w.writes.Store(0)
 	again := w.preview()
 	want = wire.AddonPreview{
@@ -49,18 +49,18 @@ func TestFirstSyncAndAResyncThatWritesNothing(t *testing.T) {
 func TestApplyTwiceWritesOnce(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
 	p := w.preview()
-	w.begin(p)
+	w.beginSync(p)
 	first, second := w.apply(p, wire.PartAll), w.apply(p, wire.PartAll)
 	if first.Written != 1 || second.Written != 0 || first.Inventory != second.Inventory {
 		t.Errorf("first %+v, second %+v", first, second)
 	}
 }
 
-func TestPruneDeletesWhatTheSourceHasNoMore(t *testing.T) {
+func TestPruneDeletesObjectsRemovedFromTheSource(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{Prune: true}, configMap("a", "blue"), configMap("b", "red"))
-	w.synced()
-	w.source.all = w.source.all[:1]
-	p, done := w.synced()
+	w.syncOnce()
+	w.source.manifests = w.source.manifests[:1]
+	p, done := w.syncOnce()
 	if p.Counts.Prune != 1 || done.Deleted != 1 || w.live(configMap("b", "")) != nil || w.live(configMap("a", "")) == nil {
 		t.Errorf("preview %+v, applied %+v", p, done)
 	}
@@ -69,10 +69,10 @@ func TestPruneDeletesWhatTheSourceHasNoMore(t *testing.T) {
 	}
 }
 
-func TestWhatAnotherAddonTookIsNotDeleted(t *testing.T) {
+func TestObjectTakenByAnotherAddonIsNotDeleted(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{Prune: true}, configMap("a", "blue"), configMap("b", "red"))
-	w.synced()
-	w.source.all = w.source.all[:1]
+	w.syncOnce()
+	w.source.manifests = w.source.manifests[:1]
 	w.patch(configMap("b", ""), `{"metadata":{"labels":{"`+addons.LabelAddon+`":"other"}}}`)
 	p := w.preview()
 	if p.Writes != 0 || p.Inventory == "" {
@@ -85,30 +85,30 @@ func TestWhatAnotherAddonTookIsNotDeleted(t *testing.T) {
 	}
 }
 
-func TestCrashAfterTheUnionOrphansNothing(t *testing.T) {
+func TestCrashDuringASyncOrphansNoObject(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{Prune: true}, configMap("a", "blue"))
-	w.synced()
-	w.source.all = append(w.source.all, configMap("b", "red"))
+	w.syncOnce()
+	w.source.manifests = append(w.source.manifests, configMap("b", "red"))
 	p := w.preview()
-	w.begin(p)
+	w.beginSync(p)
 	w.apply(p, wire.PartAll) // the result is lost, as in a crash
-	w.source.all = w.source.all[:1]
-	p, done := w.synced()
+	w.source.manifests = w.source.manifests[:1]
+	p, done := w.syncOnce()
 	if done.Deleted != 1 || w.live(configMap("b", "")) != nil {
 		t.Errorf("preview %+v, applied %+v", p, done)
 	}
 }
 
-func TestCrashInAnAdoptionLeavesItOne(t *testing.T) {
+func TestInterruptedAdoptionIsPlannedAsAnAdoption(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{Adopt: true}, configMap("a", "blue"))
-	w.make(configMap("a", "green"))
+	w.create(configMap("a", "green"))
 	before := w.preview()
 	want := "adoption would change ConfigMap " + w.ns + "/a: set allowAdoptChanges, or change the values until nothing differs; " +
 		"fields that no value can set, such as a random password, go into ignoreDifferences"
 	if before.Adopts != want || before.Lifecycle != "" {
 		t.Errorf("preview %+v", before)
 	}
-	w.begin(before)
+	w.beginSync(before)
 	if after := w.preview(); after.Adopts != before.Adopts || after.PlanHash != before.PlanHash {
 		t.Errorf("after a crash %+v", after)
 	}
@@ -121,11 +121,11 @@ func TestIgnoreDifferencesKeepsARandomPassword(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{
 		Adopt: true, IgnoreDifferences: []addons.IgnoredDifference{{Kind: "Secret", JSONPointers: []string{"/data/password"}}},
 	}, login("ZHJhd24="))
-	w.make(login("YmVmb3Jl"))
-	if p, _ := w.synced(); p.Adopts != "" {
+	w.create(login("YmVmb3Jl"))
+	if p, _ := w.syncOnce(); p.Adopts != "" {
 		t.Errorf("taking over: preview %+v", p)
 	}
-	w.source.all[0] = login("YW5ldw==")
+	w.source.manifests[0] = login("YW5ldw==")
 	if p := w.preview(); p.Writes != 0 {
 		t.Errorf("after an edit: preview %+v", p)
 	}
@@ -134,9 +134,9 @@ func TestIgnoreDifferencesKeepsARandomPassword(t *testing.T) {
 	}
 }
 
-func TestBlockedSaysWhoAndWhatToDo(t *testing.T) {
+func TestBlockedMessageNamesOwnerAndRemedy(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
-	w.make(configMap("a", "blue"))
+	w.create(configMap("a", "blue"))
 	w.patch(configMap("a", ""), `{"metadata":{"annotations":{"meta.helm.sh/release-name":"old","meta.helm.sh/release-namespace":"x"}}}`)
 	want := "ConfigMap " + w.ns + "/a: it belongs to the Helm release x/old: set adopt to take it over"
 	if p := w.preview(); p.Blocked != want || p.Plan == "" {
@@ -146,21 +146,21 @@ func TestBlockedSaysWhoAndWhatToDo(t *testing.T) {
 
 func TestPartialDiscoveryBlocksPruning(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{Prune: true}, configMap("a", "blue"), configMap("b", "red"))
-	w.synced()
-	w.source.all, w.source.partial = w.source.all[:1], "API discovery failed for x.test/v1"
+	w.syncOnce()
+	w.source.manifests, w.source.partial = w.source.manifests[:1], "API discovery failed for x.test/v1"
 	if p := w.preview(); !strings.Contains(p.Blocked, "x.test/v1") || !strings.Contains(p.Blocked, "/b") {
 		t.Errorf("preview %+v", p)
 	}
 }
 
-func TestWhatMovedIsNotWritten(t *testing.T) {
+func TestObjectChangedAfterPlanningIsNotWritten(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
-	w.synced()
-	w.source.all = []string{configMap("a", "red")}
+	w.syncOnce()
+	w.source.manifests = []string{configMap("a", "red")}
 	p := w.preview()
 	w.patch(configMap("a", ""), `{"data":{"color":"black"}}`)
 	w.writes.Store(0)
-	w.begin(p)
+	w.beginSync(p)
 	done := w.apply(p, wire.PartAll)
 	if !strings.Contains(done.Moved, "ConfigMap "+w.ns+"/a") || done.Failed != "" || done.Inventory != "" || w.writes.Load() != 0 {
 		t.Errorf("applied %+v with %d writes", done, w.writes.Load())
@@ -170,20 +170,20 @@ func TestWhatMovedIsNotWritten(t *testing.T) {
 	}
 }
 
-func TestDefinitionsComeBeforeWhatTheyDefine(t *testing.T) {
+func TestCRDsAreAppliedBeforeCustomResources(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, "", "")
-	w.source.all = []string{w.definition("Gadget"), w.gadget("Gadget", "g")}
+	w.source.manifests = []string{w.definition("Gadget"), w.gadget("Gadget", "g")}
 	p := w.preview()
 	if p.Counts.Create != 2 || p.Counts.Unverified != 1 {
 		t.Fatalf("preview %+v", p)
 	}
-	w.begin(p)
+	w.beginSync(p)
 	early := w.apply(p, wire.PartEarly)
 	if !early.Defined || early.Written != 1 || early.Inventory != "" {
 		t.Fatalf("early %+v", early)
 	}
 	rest := w.apply(p, wire.PartRest)
-	w.end(p, rest)
+	w.endSync(p, rest)
 	if rest.Written != 1 || w.live(w.gadget("Gadget", "g")) == nil {
 		t.Errorf("rest %+v", rest)
 	}
@@ -200,10 +200,10 @@ func TestPreviewOfAnOlderGenerationIsSuperseded(t *testing.T) {
 	}
 }
 
-func TestASuspendedAddOnIsNotWorkedOn(t *testing.T) {
+func TestActivitiesOfASuspendedAddonAreSuperseded(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
 	p := w.preview()
-	w.begin(p)
+	w.beginSync(p)
 	w.spec(func(s *addons.AddonSpec) { s.Suspend = true })
 	for name, work := range map[string]func() error{
 		"preview": func() error {
@@ -248,18 +248,18 @@ func TestLostSets(t *testing.T) {
 
 func TestEmptyRenderPrunesNothing(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{Prune: true}, configMap("a", "blue"))
-	w.synced()
-	w.source.all = nil
+	w.syncOnce()
+	w.source.manifests = nil
 	_, err := w.Preview(t.Context(), wire.AddonPreviewInput{Addon: w.ref, Generation: w.object().Generation})
 	if !errors.Is(err, outcome.ErrPermanent) || !strings.Contains(err.Error(), "renders no object") {
 		t.Errorf("the error is %v", err)
 	}
 }
 
-func TestAnotherRenderOfTheSameObjectsIsKept(t *testing.T) {
+func TestNewRenderOfUnchangedObjectsIsStored(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{}, configMap("a", "blue"))
-	first, _ := w.synced()
-	w.source.all = append(w.source.all, "# a comment\n")
+	first, _ := w.syncOnce()
+	w.source.manifests = append(w.source.manifests, "# a comment\n")
 	w.spec(func(s *addons.AddonSpec) { s.SkipHooks = true })
 	second := w.preview()
 	if second.Render == first.Render || second.Hash == first.Hash || second.Plan != "" || second.Writes != 0 {
@@ -270,11 +270,11 @@ func TestAnotherRenderOfTheSameObjectsIsKept(t *testing.T) {
 	}
 }
 
-func TestPlanThatWaitsIsStoredOnce(t *testing.T) {
+func TestPendingPlanIsStoredOnce(t *testing.T) {
 	w := newWorld(t, addons.AddonSpec{ManualSync: true}, configMap("a", "blue"))
 	first := w.preview()
 	w.status(func(s *addons.AddonStatus) { s.Sets.Plan, s.Sets.Inventory = first.Plan, first.Inventory })
-	second := w.preview() // based on a different inventory
+	second := w.preview() // its plan is based on the inventory that the first one stored
 	if second.PlanHash != first.PlanHash || second.Inventory != first.Inventory {
 		t.Fatalf("first %+v, second %+v", first, second)
 	}

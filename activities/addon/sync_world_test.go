@@ -35,7 +35,8 @@ import (
 // canary is a secret value that must never leak from Secrets and values.
 const canary = "c4nary-in-a-cage"
 
-// world is an add-on on a real API server, with a fake source.
+// world is the test fixture: one Addon on a real API server, with a fake source. Tests call the activities in
+// the order in which the workflow would.
 type world struct {
 	*addon.Activities
 
@@ -43,7 +44,7 @@ type world struct {
 	admin  client.Client
 	ns     string
 	ref    wire.AddonRef
-	source *texts
+	source *fakeSource
 	// writes counts write requests, excluding dry runs.
 	writes *atomic.Int64
 }
@@ -55,18 +56,18 @@ func newWorld(t *testing.T, spec addons.AddonSpec, rendered ...string) *world {
 	config.QPS, config.WarningHandler = -1, rest.NoWarnings{}
 	w.admin = localtest.Client(t, config)
 	w.ns = localtest.Namespace(t, w.admin, "sync")
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return &counter{next, w.writes} })
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return &writeCounter{next, w.writes} })
 	component := localtest.Client(t, config)
 	sets, err := setstore.Open(t.Context(), setstore.Options{Client: component, Namespace: w.ns, Clock: clock.RealClock{}, Random: rand.Reader})
 	w.must(err)
-	there, err := cluster.Open(config, "")
+	addonCluster, err := cluster.Open(config, "")
 	w.must(err)
-	w.source = &texts{ns: w.ns, all: rendered}
+	w.source = &fakeSource{ns: w.ns, manifests: rendered}
 	store := kept.Store{Store: sets}
 	w.Activities = &addon.Activities{
 		Client: component, Store: store, System: w.ns, Now: time.Now,
 		Look: &look.Looker{
-			Sources: w.source, Cluster: there, Store: store, Now: time.Now,
+			Sources: w.source, Cluster: addonCluster, Store: store, Now: time.Now,
 			Neighbours: &neighbour.Directory{Live: component, Cache: component, Store: store, Sources: w.source},
 		},
 	}
@@ -75,7 +76,7 @@ func newWorld(t *testing.T, spec addons.AddonSpec, rendered ...string) *world {
 	}
 	spec.Source = addons.AddonSource{Git: &addons.GitSource{Repo: "https://git.test/shop", Path: "shop"}}
 	o := &addons.Addon{Spec: spec}
-	o.Name = w.ns // cluster-scoped, so unique to this test
+	o.Name = w.ns // Addons are cluster-scoped, so the name must be unique
 	o.Finalizers = []string{addons.Finalizer}
 	w.must(w.admin.Create(t.Context(), o))
 	w.ref = wire.AddonRef{Name: o.Name, UID: string(o.UID)}
@@ -93,33 +94,33 @@ func (w *world) release() {
 	}
 }
 
-// counter counts write requests, excluding dry runs.
-type counter struct {
+// writeCounter counts write requests, excluding dry runs.
+type writeCounter struct {
 	http.RoundTripper
 
 	writes *atomic.Int64
 }
 
-func (c *counter) RoundTrip(r *http.Request) (*http.Response, error) {
+func (c *writeCounter) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Method != http.MethodGet && r.URL.Query().Get("dryRun") == "" {
 		c.writes.Add(1)
 	}
 	return c.RoundTripper.RoundTrip(r)
 }
 
-// texts is a fake source that renders fixed manifests. NS stands for the test's namespace.
-type texts struct {
+// fakeSource renders fixed manifests. NS stands for the test's namespace.
+type fakeSource struct {
 	addon, ns string
-	all       []string
+	manifests []string
 	secrets   [][]byte
 	partial   string
 	// broken names another add-on, whose render fails.
 	broken string
 }
 
-func (s *texts) Secrets(context.Context, *addons.Addon) ([][]byte, error) { return s.secrets, nil }
+func (s *fakeSource) Secrets(context.Context, *addons.Addon) ([][]byte, error) { return s.secrets, nil }
 
-func (s *texts) Render(_ context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error) {
+func (s *fakeSource) Render(_ context.Context, a *addons.Addon, known ...kept.Render) (source.Rendered, error) {
 	switch a.Name {
 	case s.addon:
 	case s.broken:
@@ -127,7 +128,7 @@ func (s *texts) Render(_ context.Context, a *addons.Addon, known ...kept.Render)
 	default:
 		return source.Rendered{}, nil // another test's add-on
 	}
-	sum := sha256.Sum256([]byte(strings.Join(s.all, "\n---\n")))
+	sum := sha256.Sum256([]byte(strings.Join(s.manifests, "\n---\n")))
 	out := source.Rendered{Secrets: s.secrets, Partial: s.partial, Known: -1}
 	out.Content, out.Revision = hex.EncodeToString(sum[:8]), "shop-1.0.0"
 	for i, k := range known {
@@ -136,7 +137,7 @@ func (s *texts) Render(_ context.Context, a *addons.Addon, known ...kept.Render)
 			return out, nil
 		}
 	}
-	for _, text := range s.all {
+	for _, text := range s.manifests {
 		objects, err := manifest.Parse("shop/templates/all.yaml", []byte(strings.ReplaceAll(text, "NS", s.ns)))
 		if err != nil {
 			return source.Rendered{}, err
@@ -148,7 +149,7 @@ func (s *texts) Render(_ context.Context, a *addons.Addon, known ...kept.Render)
 	return out, nil
 }
 
-func (s *texts) add(set *manifest.Set, o manifest.Object) {
+func (s *fakeSource) add(set *manifest.Set, o manifest.Object) {
 	labels := o.GetLabels()
 	if labels == nil {
 		labels = map[string]string{}
@@ -204,8 +205,8 @@ func (w *world) preview() wire.AddonPreview {
 	return p
 }
 
-// begin publishes that p is about to be applied.
-func (w *world) begin(p wire.AddonPreview) {
+// beginSync writes the status that the workflow publishes before it applies p.
+func (w *world) beginSync(p wire.AddonPreview) {
 	w.t.Helper()
 	w.status(func(s *addons.AddonStatus) {
 		s.Sets.Plan, s.Sets.Inventory = p.Plan, p.Inventory
@@ -221,8 +222,8 @@ func (w *world) apply(p wire.AddonPreview, part string) wire.AddonApplied {
 	return done
 }
 
-// end publishes that p is applied.
-func (w *world) end(p wire.AddonPreview, done wire.AddonApplied) {
+// endSync writes the status that the workflow publishes after it has applied p.
+func (w *world) endSync(p wire.AddonPreview, done wire.AddonApplied) {
 	w.t.Helper()
 	if done.Moved != "" || done.Failed != "" || done.Inventory == "" {
 		w.t.Fatalf("the sync ended with %+v", done)
@@ -233,13 +234,13 @@ func (w *world) end(p wire.AddonPreview, done wire.AddonApplied) {
 	})
 }
 
-// synced runs a complete sync without hooks.
-func (w *world) synced() (wire.AddonPreview, wire.AddonApplied) {
+// syncOnce runs a complete sync without hooks.
+func (w *world) syncOnce() (wire.AddonPreview, wire.AddonApplied) {
 	w.t.Helper()
 	p := w.preview()
-	w.begin(p)
+	w.beginSync(p)
 	done := w.apply(p, wire.PartAll)
-	w.end(p, done)
+	w.endSync(p, done)
 	return p, done
 }
 
@@ -268,8 +269,8 @@ func (w *world) live(text string) *unstructured.Unstructured {
 	return o
 }
 
-// make creates an object as another field manager.
-func (w *world) make(text string) {
+// create creates an object as another field manager.
+func (w *world) create(text string) {
 	w.t.Helper()
 	objects, err := manifest.Parse("test.yaml", []byte(strings.ReplaceAll(text, "NS", w.ns)))
 	w.must(err)

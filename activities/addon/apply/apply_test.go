@@ -22,15 +22,15 @@ import (
 func TestApply(t *testing.T) {
 	t.Run("writes what differs, and nothing the second time", func(t *testing.T) {
 		w := newWorld(t, blue, other)
-		if diff := cmp.Diff(map[string]bool{"settings": true, "other": true}, written(w.synced())); diff != "" {
+		if diff := cmp.Diff(map[string]bool{"settings": true, "other": true}, written(w.syncOnce())); diff != "" {
 			t.Errorf("first: %s", diff)
 		}
 		w.render(green, other)
-		if diff := cmp.Diff(map[string]bool{"settings": true}, written(w.synced())); diff != "" {
+		if diff := cmp.Diff(map[string]bool{"settings": true}, written(w.syncOnce())); diff != "" {
 			t.Errorf("changed: %s", diff)
 		}
 		version := w.live(green).GetResourceVersion()
-		if diff := cmp.Diff(map[string]bool{}, written(w.synced())); diff != "" || w.live(green).GetResourceVersion() != version {
+		if diff := cmp.Diff(map[string]bool{}, written(w.syncOnce())); diff != "" || w.live(green).GetResourceVersion() != version {
 			t.Errorf("unchanged: %s", diff)
 		}
 	})
@@ -47,7 +47,7 @@ func TestApply(t *testing.T) {
 	})
 	t.Run("a changed object is reported and not written", func(t *testing.T) {
 		w := newWorld(t, blue, other)
-		w.synced()
+		w.syncOnce()
 		w.render(green, other)
 		p := w.plan()
 		w.patch(blue, `{"data":{"color":"red"}}`)
@@ -81,16 +81,16 @@ func TestApply(t *testing.T) {
 		}
 	})
 	t.Run("a kind is used when it is served", func(t *testing.T) {
-		w := newWorld(t, widgetKind, widget)
-		t.Cleanup(func() { w.must(client.IgnoreNotFound(w.c.Delete(context.Background(), newWorldObject(w, widgetKind)))) })
-		w.synced()
+		w := newWorld(t, widgetCRD, widget)
+		t.Cleanup(func() { w.must(client.IgnoreNotFound(w.c.Delete(context.Background(), newWorldObject(w, widgetCRD)))) })
+		w.syncOnce()
 		if w.live(widget) == nil {
 			t.Error("there is no widget")
 		}
 	})
 	t.Run("a kind that discovery does not name yet is waited for", func(t *testing.T) {
 		gadgets := strings.NewReplacer("widget", "gadget", "Widget", "Gadget")
-		kind, gadget := gadgets.Replace(widgetKind), gadgets.Replace(widget)
+		kind, gadget := gadgets.Replace(widgetCRD), gadgets.Replace(widget)
 		w := newWorld(t, kind, gadget)
 		t.Cleanup(func() { w.must(client.IgnoreNotFound(w.c.Delete(context.Background(), newWorldObject(w, kind)))) })
 		p := w.plan()
@@ -168,7 +168,7 @@ spec:
 			return texts
 		}
 		w.render(all("blue")...)
-		w.synced()
+		w.syncOnce()
 		w.render(all("green")...)
 		return w, w.plan()
 	}
@@ -214,7 +214,7 @@ spec:
 }
 
 const (
-	widgetKind = `
+	widgetCRD = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: widgets.apply.example.com}

@@ -18,16 +18,16 @@ import (
 func TestPrune(t *testing.T) {
 	t.Run("an object that is no longer rendered is deleted", func(t *testing.T) {
 		w := newWorld(t, blue, other)
-		w.synced()
+		w.syncOnce()
 		w.render(other)
-		w.synced()
+		w.syncOnce()
 		if w.live(blue) != nil || w.live(other) == nil {
 			t.Errorf("settings %v, other %v", w.live(blue), w.live(other))
 		}
 	})
 	t.Run("an object recreated after planning is retained", func(t *testing.T) {
 		w := newWorld(t, blue, other)
-		w.synced()
+		w.syncOnce()
 		w.render(other)
 		p := w.plan()
 		w.delete(blue)
@@ -39,7 +39,7 @@ func TestPrune(t *testing.T) {
 	})
 	t.Run("a blocking finalizer is reported", func(t *testing.T) {
 		w := newWorld(t, blue, other)
-		w.synced()
+		w.syncOnce()
 		w.patch(blue, `{"metadata":{"finalizers":["example.com/wait"]}}`)
 		w.render(other)
 		progress := make(chan string, 100)
@@ -60,11 +60,11 @@ func TestPrune(t *testing.T) {
 	})
 }
 
-func TestPruneOfAKindThatGoesMeanwhile(t *testing.T) {
+func TestPruneSucceedsIfTheCRDIsDeletedAfterPlanning(t *testing.T) {
 	gadget := strings.NewReplacer("widget", "gadget", "Widget", "Gadget")
-	kind, one := gadget.Replace(widgetKind), gadget.Replace(widget)
+	kind, one := gadget.Replace(widgetCRD), gadget.Replace(widget)
 	w := newWorld(t, kind, one, other)
-	w.synced()
+	w.syncOnce()
 	w.render(other)
 	p := w.plan()
 	id := newWorldObject(w, one).GroupVersionKind().GroupKind()
@@ -78,12 +78,12 @@ func TestPruneOfAKindThatGoesMeanwhile(t *testing.T) {
 	w.must(err)
 }
 
-func TestWhatKeepsAnObjectIsNamed(t *testing.T) {
+func TestDeletionTimeoutNamesTheFinalizers(t *testing.T) {
 	w := newWorld(t, blue, other)
-	w.synced()
+	w.syncOnce()
 	w.patch(blue, `{"metadata":{"finalizers":["example.com/wait"]}}`)
 	w.render(other)
-	w.GoneWithin = 10 * time.Second // the finalizers must be read within this time
+	w.GoneWithin = 10 * time.Second // long enough to read the finalizers on a slow machine
 	_, err := w.sync(w.plan())
 	if err == nil || !strings.Contains(err.Error(), "ConfigMap "+w.ns+`/settings: still terminating after 10s, blocked by finalizers ["example.com/wait"]`) {
 		t.Errorf("error %v", err)
@@ -102,7 +102,7 @@ spec:
 	newer := strings.Replace(job, "once:1", "once:2", 1)
 	t.Run("requires replacePolicy", func(t *testing.T) {
 		w := newWorld(t, job)
-		w.synced()
+		w.syncOnce()
 		w.render(newer)
 		_, err := w.sync(w.plan())
 		if err == nil || !strings.Contains(err.Error(), "replacePolicy") {
@@ -111,23 +111,23 @@ spec:
 	})
 	t.Run("deletes and recreates the object", func(t *testing.T) {
 		w := newWorld(t, job)
-		w.synced()
+		w.syncOnce()
 		before := w.live(job).GetUID()
 		w.render(newer)
 		w.ReplaceAllowed = true
-		w.synced()
+		w.syncOnce()
 		if live := w.live(job); live == nil || live.GetUID() == before || !strings.Contains(imageOf(live), "once:2") {
 			t.Errorf("live %v", live)
 		}
 	})
 	t.Run("leaves the pods of a StatefulSet to the next one", func(t *testing.T) {
 		w := newWorld(t, database)
-		w.synced()
+		w.syncOnce()
 		before := w.live(database).GetUID()
 		w.render(strings.Replace(database, "storage: 1Gi", "storage: 2Gi", 1))
 		w.ReplaceAllowed = true
-		// The orphan finalizer asks the garbage collector to release the pods. None runs here, so the test
-		// removes it.
+		// The orphan finalizer asks the garbage collector to release the pods. The test cluster has no garbage
+		// collector, so the test removes the finalizer itself.
 		orphans := false
 		w.Progress = func(message string) {
 			if strings.Contains(message, metav1.FinalizerOrphanDependents) {
@@ -135,14 +135,14 @@ spec:
 				w.patch(database, `{"metadata":{"finalizers":null}}`)
 			}
 		}
-		w.synced()
+		w.syncOnce()
 		if live := w.live(database); !orphans || live == nil || live.GetUID() == before {
 			t.Errorf("pods orphaned: %v; live %v", orphans, live)
 		}
 	})
 	t.Run("resumes after the deletion", func(t *testing.T) {
 		w := newWorld(t, job)
-		w.synced()
+		w.syncOnce()
 		w.render(newer)
 		w.ReplaceAllowed = true
 		p := w.plan()
@@ -202,7 +202,7 @@ func TestAdopt(t *testing.T) {
 			t.Error("Helm holds fields still")
 		}
 	}
-	if n := len(written(w.synced())); n != 0 {
+	if n := len(written(w.syncOnce())); n != 0 {
 		t.Errorf("%d are written the second time", n)
 	}
 }

@@ -23,7 +23,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// world is a namespace on a real API server, with an add-on's request for it.
+// world is the test fixture: a namespace on a real API server, with an Applier and an add-on's plan.Request.
 type world struct {
 	*apply.Applier
 	plan.Request
@@ -94,8 +94,8 @@ func (w *world) sync(p *plan.Plan) ([]apply.Done, error) {
 	return done, err
 }
 
-// synced plans and syncs.
-func (w *world) synced() []apply.Done {
+// syncOnce plans and syncs, and fails the test on an error.
+func (w *world) syncOnce() []apply.Done {
 	w.t.Helper()
 	done, err := w.sync(w.plan())
 	w.must(err)

@@ -22,7 +22,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-func TestTheAPIServerSeesTheIdentity(t *testing.T) {
+func TestOpenImpersonatesTheIdentity(t *testing.T) {
 	w := newWorld(t)
 	const identity = "system:serviceaccount:fairlead-system:rendimiento-addons"
 	as, err := cluster.Open(w.config, identity)
@@ -50,17 +50,17 @@ func TestTheAPIServerSeesTheIdentity(t *testing.T) {
 	}
 }
 
-func TestWithoutAnIdentityNobodyElseActs(t *testing.T) {
+func TestOpenWithoutIdentityDoesNotImpersonate(t *testing.T) {
 	w := newWorld(t)
-	var mine, its authentication.SelfSubjectReview
-	w.must(w.admin.Create(t.Context(), &mine))
-	w.must(w.Client.Create(t.Context(), &its))
-	if diff := cmp.Diff(mine.Status.UserInfo.Username, its.Status.UserInfo.Username); diff != "" {
+	var want, got authentication.SelfSubjectReview
+	w.must(w.admin.Create(t.Context(), &want))
+	w.must(w.Client.Create(t.Context(), &got))
+	if diff := cmp.Diff(want.Status.UserInfo.Username, got.Status.UserInfo.Username); diff != "" {
 		t.Errorf("(-own +got):\n%s", diff)
 	}
 }
 
-func TestChartsAreToldWhatHelmTellsThem(t *testing.T) {
+func TestCapabilitiesMatchHelm(t *testing.T) {
 	w := newWorld(t)
 	caps, partial, err := w.Capabilities(t.Context())
 	if err != nil || partial != "" {

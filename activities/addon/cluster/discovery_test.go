@@ -17,7 +17,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-func TestTheAPIListIsAskedForOnceInHalfAMinute(t *testing.T) {
+func TestDiscoveryIsCachedFor30Seconds(t *testing.T) {
 	w := newWorld(t)
 	discover := func() {
 		if _, _, err := w.Capabilities(t.Context()); err != nil {
@@ -36,8 +36,8 @@ func TestTheAPIListIsAskedForOnceInHalfAMinute(t *testing.T) {
 			}
 			all.Wait()
 		}, 1},
-		{"29 s", func() { w.forward(29 * time.Second) }, 1},
-		{"30 s", func() { w.forward(time.Second) }, 2},
+		{"29 s", func() { w.advance(29 * time.Second) }, 1},
+		{"30 s", func() { w.advance(time.Second) }, 2},
 		{"Refresh", w.Refresh, 3},
 		{"a reset of the mapper", w.Mapper.Reset, 4},
 	} {
@@ -49,7 +49,7 @@ func TestTheAPIListIsAskedForOnceInHalfAMinute(t *testing.T) {
 	}
 }
 
-func TestWhoWaitsForTheAPIListMayGiveUp(t *testing.T) {
+func TestDiscoveryCanBeCancelled(t *testing.T) {
 	w := newWorld(t)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
@@ -61,7 +61,7 @@ func TestWhoWaitsForTheAPIListMayGiveUp(t *testing.T) {
 	}
 }
 
-func TestUnknownKindsAreLookedForAgain(t *testing.T) {
+func TestUnknownKindTriggersRateLimitedDiscovery(t *testing.T) {
 	w := newWorld(t)
 	kind := schema.GroupKind{Group: "cluster.example.com", Kind: "Lookedfor"}
 	for range 1000 {
@@ -74,7 +74,7 @@ func TestUnknownKindsAreLookedForAgain(t *testing.T) {
 	}
 	w.define("Lookedfor")
 	eventually.Until(t, "the kind is found", func() bool {
-		w.forward(5 * time.Second)
+		w.advance(5 * time.Second)
 		mapping, err := w.Mapper.RESTMapping(kind, "v1")
 		return err == nil && mapping.Resource.Resource == "lookedfors"
 	})
@@ -99,9 +99,9 @@ func TestAResetFindsANewKindAtOnce(t *testing.T) {
 	}
 }
 
-func TestAGroupThatCannotBeAskedForIsNotTakenForMissing(t *testing.T) {
+func TestFailedGroupDiscoveryIsNotReportedAsNoMatch(t *testing.T) {
 	w := newWorld(t)
-	service := w.make(`
+	service := w.create(`
 apiVersion: apiregistration.k8s.io/v1
 kind: APIService
 metadata: {name: v1.broken.example.com}

@@ -25,16 +25,16 @@ func TestLookupReadsWhatHelmWould(t *testing.T) {
 		q    render.Question
 		want []string
 	}{
-		"an object":                           {ask("v1", "ConfigMap", ns, "blue"), []string{"blue"}},
-		"a list":                              {ask("v1", "ConfigMap", ns, ""), []string{"blue", "green"}},
-		"an empty list":                       {ask("apps/v1", "Deployment", ns, ""), []string{}},
-		"a cluster-scoped object":             {ask("v1", "Namespace", "", ns), []string{ns}},
-		"whose namespace is ignored":          {ask("v1", "Namespace", "default", ns), []string{ns}},
-		"an object that does not exist":       {ask("v1", "ConfigMap", ns, "red"), nil},
-		"a namespaced object, and none given": {ask("v1", "ConfigMap", "", "blue"), nil},
-		"a kind that is not served":           {ask("v1", "Gizmo", ns, "blue"), nil},
-		"a group that is not served":          {ask("none.example.com/v1", "ConfigMap", ns, ""), nil},
-		"a version that is not served":        {ask("apps/v1beta1", "Deployment", ns, ""), nil},
+		"an object":                           {question("v1", "ConfigMap", ns, "blue"), []string{"blue"}},
+		"a list":                              {question("v1", "ConfigMap", ns, ""), []string{"blue", "green"}},
+		"an empty list":                       {question("apps/v1", "Deployment", ns, ""), []string{}},
+		"a cluster-scoped object":             {question("v1", "Namespace", "", ns), []string{ns}},
+		"whose namespace is ignored":          {question("v1", "Namespace", "default", ns), []string{ns}},
+		"an object that does not exist":       {question("v1", "ConfigMap", ns, "red"), nil},
+		"a namespaced object, and none given": {question("v1", "ConfigMap", "", "blue"), nil},
+		"a kind that is not served":           {question("v1", "Gizmo", ns, "blue"), nil},
+		"a group that is not served":          {question("none.example.com/v1", "ConfigMap", ns, ""), nil},
+		"a version that is not served":        {question("apps/v1beta1", "Deployment", ns, ""), nil},
 	} {
 		t.Run(name, func(t *testing.T) {
 			found, err := w.Lookup(t.Context(), c.q)
@@ -62,7 +62,7 @@ func TestLookupReadsAsTheIdentity(t *testing.T) {
 	}
 }
 
-func TestScopeIsThatOfTheVersionThatIsServed(t *testing.T) {
+func TestScopeKnowsOnlyServedVersions(t *testing.T) {
 	w := newWorld(t)
 	for name, c := range map[string]struct {
 		kind              schema.GroupVersionKind
@@ -81,7 +81,7 @@ func TestScopeIsThatOfTheVersionThatIsServed(t *testing.T) {
 	}
 }
 
-func ask(apiVersion, kind, namespace, name string) render.Question {
+func question(apiVersion, kind, namespace, name string) render.Question {
 	return render.Question{APIVersion: apiVersion, Kind: kind, Namespace: namespace, Name: name}
 }
 

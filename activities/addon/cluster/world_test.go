@@ -20,7 +20,7 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// world is a real API server and a Cluster with a fake clock.
+// world is the test fixture: a Cluster with a fake clock, connected to a real API server.
 type world struct {
 	*cluster.Cluster
 
@@ -46,7 +46,7 @@ func newWorld(t *testing.T) *world {
 	return w
 }
 
-func (w *world) forward(d time.Duration) { w.now.Add(int64(d)) }
+func (w *world) advance(d time.Duration) { w.now.Add(int64(d)) }
 
 type counter struct {
 	http.RoundTripper
@@ -61,8 +61,8 @@ func (c *counter) RoundTrip(r *http.Request) (*http.Response, error) {
 	return c.RoundTripper.RoundTrip(r)
 }
 
-// make creates an object, and deletes it when the test ends.
-func (w *world) make(text string) *unstructured.Unstructured {
+// create creates an object, and deletes it when the test ends.
+func (w *world) create(text string) *unstructured.Unstructured {
 	w.t.Helper()
 	o := &unstructured.Unstructured{}
 	w.must(yaml.Unmarshal([]byte(text), o))
@@ -79,7 +79,7 @@ func (w *world) make(text string) *unstructured.Unstructured {
 func (w *world) define(kind string) {
 	w.t.Helper()
 	plural := strings.ToLower(kind) + "s"
-	w.make(`
+	w.create(`
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: ` + plural + `.cluster.example.com}

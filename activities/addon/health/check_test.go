@@ -22,10 +22,10 @@ import (
 func TestSummary(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	config, service, data, deploy := w.make(settings), w.make(balancer), w.make(claim), w.make(web+oneOfTwo)
+	config, service, data, deploy := w.createYAML(settings), w.createYAML(balancer), w.createYAML(claim), w.createYAML(web+oneOfTwo)
 	gone := config
 	gone.Name = "gone"
-	late := w.make(strings.ReplaceAll(web, "web", "late") + `
+	late := w.createYAML(strings.ReplaceAll(web, "web", "late") + `
 status: {observedGeneration: 1, replicas: 2, updatedReplicas: 2, unavailableReplicas: 2, conditions: [
   {type: Progressing, status: "False", reason: ProgressDeadlineExceeded, message: ReplicaSet "late-5d4" has timed out progressing.}]}
 `)
@@ -62,12 +62,12 @@ status: {observedGeneration: 1, replicas: 2, updatedReplicas: 2, unavailableRepl
 	}
 }
 
-func TestWhatPodsWaitForIsTold(t *testing.T) {
+func TestMessageExplainsWaitingPods(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.make("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}\n")
+	w.createYAML("apiVersion: v1\nkind: ServiceAccount\nmetadata: {name: default}\n")
 	pod := func(name, app, status string) {
-		w.make("apiVersion: v1\nkind: Pod\nmetadata: {name: " + name + ", labels: {app: " + app + "}}\nspec: {containers: [{name: main, image: example/none}]}\nstatus: " + status)
+		w.createYAML("apiVersion: v1\nkind: Pod\nmetadata: {name: " + name + ", labels: {app: " + app + "}}\nspec: {containers: [{name: main, image: example/none}]}\nstatus: " + status)
 	}
 	pod("other", "other", `{phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: too large}]}`)
 	pod("web-1", "web", `{phase: Running, containerStatuses: [{name: main, image: i, imageID: i, ready: true, restartCount: 0, state: {running: {}}}]}`)
@@ -76,17 +76,17 @@ func TestWhatPodsWaitForIsTold(t *testing.T) {
 		Status:  addons.HealthProgressing,
 		Message: "Deployment " + w.namespace + "/web: 1 of 2 replicas are available; container main waits: ErrImagePull: example/none: not found",
 	}
-	if diff := cmp.Diff(want, w.check(w.make(web+oneOfTwo))); diff != "" {
+	if diff := cmp.Diff(want, w.check(w.createYAML(web+oneOfTwo))); diff != "" {
 		t.Errorf("health (-want +got):\n%s", diff)
 	}
 }
 
-func TestAnObjectThatWasMadeAgainIsMissing(t *testing.T) {
+func TestRecreatedObjectIsMissing(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	applied := w.make(settings)
+	applied := w.createYAML(settings)
 	w.remove(applied, "v1")
-	again := w.make(settings)
+	again := w.createYAML(settings)
 
 	want := addons.Health{
 		Status:  addons.HealthMissing,
@@ -101,10 +101,10 @@ func TestAnObjectThatWasMadeAgainIsMissing(t *testing.T) {
 	}
 }
 
-func TestAMessageIsShort(t *testing.T) {
+func TestBriefBoundsTheMessage(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	deploy := w.make(web + `
+	deploy := w.createYAML(web + `
 status: {observedGeneration: 1, conditions: [{type: ReplicaFailure, status: "True", reason: FailedCreate, message: "first\n\u001b[31mthird ` + strings.Repeat("ä", 5000) + `"}]}
 `)
 	got := health.Brief(w.check(deploy), strings.Clone).Message
@@ -113,7 +113,7 @@ status: {observedGeneration: 1, conditions: [{type: ReplicaFailure, status: "Tru
 	}
 }
 
-func TestASecretIsHiddenBeforeAMessageIsCut(t *testing.T) {
+func TestBriefMasksSecretsBeforeTruncating(t *testing.T) {
 	t.Parallel()
 	mask := func(s string) string { return strings.ReplaceAll(s, "c4nary", "***") }
 	for before := range 700 {
@@ -153,7 +153,7 @@ func (w *responseRecorder) Write(p []byte) (int, error) {
 func TestTheContentOfSecretsIsNotRead(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	secret := w.make("apiVersion: v1\nkind: Secret\nmetadata: {name: key, finalizers: [example.com/hold]}\nstringData: {password: hunter2}\n")
+	secret := w.createYAML("apiVersion: v1\nkind: Secret\nmetadata: {name: key, finalizers: [example.com/hold]}\nstringData: {password: hunter2}\n")
 	seen := &responseRecorder{}
 	recorded := w.client(func(c *rest.Config) {
 		c.Wrap(func(rt http.RoundTripper) http.RoundTripper { seen.RoundTripper = rt; return seen })
@@ -175,15 +175,15 @@ func TestTheContentOfSecretsIsNotRead(t *testing.T) {
 	}
 }
 
-func TestAnOutageIsNoHealth(t *testing.T) {
+func TestAPIServerOutageIsAnError(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	config := w.make(settings)
+	config := w.createYAML(settings)
 
-	away := w.client(func(c *rest.Config) {
+	unreachable := w.client(func(c *rest.Config) {
 		c.Wrap(func(http.RoundTripper) http.RoundTripper { return refusing{} })
 	})
-	_, err := health.Check(t.Context(), away, w.mapper(), []health.Owned{config})
+	_, err := health.Check(t.Context(), unreachable, w.mapper(), []health.Owned{config})
 	if !errors.Is(err, errRefused) || !strings.Contains(err.Error(), config.String()) {
 		t.Errorf("without an API server: %v, want an error that names the object", err)
 	}

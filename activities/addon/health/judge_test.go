@@ -57,7 +57,7 @@ func judge(t *testing.T, cases []judgeCase) {
 	}
 }
 
-func TestClusterParts(t *testing.T) {
+func TestNonWorkloadKinds(t *testing.T) {
 	t.Parallel()
 	const claim = "apiVersion: v1\nkind: PersistentVolumeClaim\nmetadata: {name: data}\n"
 	const service = "apiVersion: v1\nkind: Service\nmetadata: {name: web}\n"

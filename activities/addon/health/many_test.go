@@ -20,32 +20,33 @@ import (
 )
 
 const (
-	many       = 500
-	largeBytes = 40 << 10
-	// fewBytes is far more than 8 objects need, and far less than all of them.
-	fewBytes = 8 << 20
+	objectCount = 500
+	largeBytes  = 40 << 10
+	// maxHeapGrowth is far more than the 8 objects that are read at once need, and far less than the size of
+	// all objects.
+	maxHeapGrowth = 8 << 20
 )
 
 // requestCounter counts requests, in total and in flight.
 type requestCounter struct {
 	http.RoundTripper
 
-	now, most, all atomic.Int64
+	inFlight, maxInFlight, total atomic.Int64
 }
 
 func (f *requestCounter) RoundTrip(req *http.Request) (*http.Response, error) {
-	defer f.now.Add(-1)
-	f.all.Add(1)
-	for n := f.now.Add(1); ; {
-		most := f.most.Load()
-		if n <= most || f.most.CompareAndSwap(most, n) {
+	defer f.inFlight.Add(-1)
+	f.total.Add(1)
+	for n := f.inFlight.Add(1); ; {
+		most := f.maxInFlight.Load()
+		if n <= most || f.maxInFlight.CompareAndSwap(most, n) {
 			return f.RoundTripper.RoundTrip(req)
 		}
 	}
 }
 
 // Not parallel, because it measures the process's memory.
-func TestSoakManyObjectsTakeLittle(t *testing.T) {
+func TestSoakCheckBoundsRequestsAndMemory(t *testing.T) {
 	w := newWorld(t)
 	objects := w.makeMany()
 	f := &requestCounter{}
@@ -55,29 +56,29 @@ func TestSoakManyObjectsTakeLittle(t *testing.T) {
 	mapper := w.mapper()
 	w.checkAs(c, mapper, objects[0]) // warm up discovery, which is not measured
 
-	f.all.Store(0)
+	f.total.Store(0)
 	base := heapBytes()
 	heap := &peak{}
 	began := time.Now()
 	got := w.checkAs(reader{c, heap.sample}, mapper, objects...)
 	t.Logf("%d objects of %d KiB: %s, %d requests, at most %d at a time, %d KiB of heap at most",
-		many, largeBytes>>10, time.Since(began).Round(time.Millisecond), f.all.Load(), f.most.Load(), (heap.bytes-base)>>10)
+		objectCount, largeBytes>>10, time.Since(began).Round(time.Millisecond), f.total.Load(), f.maxInFlight.Load(), (heap.bytes-base)>>10)
 
-	want := addons.Health{Status: addons.HealthProgressing, Message: fmt.Sprintf("Deployment %s/web-0: 1 of 2 replicas are available; and %d more", w.namespace, many-1)}
+	want := addons.Health{Status: addons.HealthProgressing, Message: fmt.Sprintf("Deployment %s/web-0: 1 of 2 replicas are available; and %d more", w.namespace, objectCount-1)}
 	if got != want {
 		t.Errorf("health = %+v, want %+v", got, want)
 	}
-	if all, most := f.all.Load(), f.most.Load(); all != many+1 || most > 8 || most < 2 {
+	if all, most := f.total.Load(), f.maxInFlight.Load(); all != objectCount+1 || most > 8 || most < 2 {
 		t.Errorf("%d requests, %d at a time; want one for each object, one for the pods of the worst, and up to 8 at a time", all, most)
 	}
-	if took := heap.bytes - base; took > fewBytes {
-		t.Errorf("heap grew by %d bytes, want at most %d of %d in all", took, fewBytes, many*largeBytes)
+	if took := heap.bytes - base; took > maxHeapGrowth {
+		t.Errorf("heap grew by %d bytes, want at most %d of %d in all", took, maxHeapGrowth, objectCount*largeBytes)
 	}
 }
 
 func (w *world) makeMany() []health.Owned {
 	w.t.Helper()
-	objects := make([]health.Owned, many)
+	objects := make([]health.Owned, objectCount)
 	large := strings.Repeat("x", largeBytes)
 	var g errgroup.Group
 	g.SetLimit(8)

@@ -19,10 +19,10 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-func TestAnAPIThatDisappears(t *testing.T) {
+func TestObjectOfADeletedCRDIsUnknown(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	definition := w.make(`
+	definition := w.createYAML(`
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata: {name: boats.health.example.com}
@@ -75,7 +75,7 @@ spec:
 	}
 }
 
-func TestAnAPIWhoseServerIsAway(t *testing.T) {
+func TestObjectOfAnUnavailableAPIServiceIsUnknown(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
 	service := object(t, `
@@ -92,29 +92,30 @@ spec: {group: away.example.com, version: v1, groupPriorityMinimum: 100, versionP
 	}
 
 	star := health.Owned{ID: manifest.ID{GroupKind: schema.GroupKind{Group: "away.example.com", Kind: "Star"}, Namespace: w.namespace, Name: "one"}}
-	config := w.make(settings)
+	config := w.createYAML(settings)
 	want := addons.Health{Status: addons.HealthUnknown, Message: "Star " + w.namespace + "/one: its API is not served: Star.away.example.com"}
 	if diff := cmp.Diff(want, w.check(star, config)); diff != "" {
 		t.Errorf("health by what discovery finds (-want +got):\n%s", diff)
 	}
 
-	knew := meta.NewDefaultRESTMapper([]schema.GroupVersion{{Group: star.Group, Version: "v1"}, {Version: "v1"}})
-	knew.Add(star.WithVersion("v1"), meta.RESTScopeNamespace)
-	knew.Add(config.WithVersion("v1"), meta.RESTScopeNamespace)
-	c, err := client.New(w.config, client.Options{Mapper: knew})
+	staleMapper := meta.NewDefaultRESTMapper([]schema.GroupVersion{{Group: star.Group, Version: "v1"}, {Version: "v1"}})
+	staleMapper.Add(star.WithVersion("v1"), meta.RESTScopeNamespace)
+	staleMapper.Add(config.WithVersion("v1"), meta.RESTScopeNamespace)
+	c, err := client.New(w.config, client.Options{Mapper: staleMapper})
 	w.must(err)
-	// The API server registers the group's handler independently of the APIService's status.
+	// Poll, because the API server may register the group's handler later than it updates the APIService's
+	// status.
 	eventually.Sees(t, "a stale mapper reports the API as unavailable", time.Minute, func() (bool, string) {
-		got := w.checkAs(c, knew, star, config)
+		got := w.checkAs(c, staleMapper, star, config)
 		return got.Status == addons.HealthUnknown && strings.HasPrefix(got.Message, "Star "+w.namespace+"/one: its API is unavailable: "), got.Message
 	})
 }
 
-func TestAMissingRightIsNamed(t *testing.T) {
+func TestMissingPermissionIsNamed(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	secret := w.make("apiVersion: v1\nkind: Secret\nmetadata: {name: key}\n")
-	deploy := w.make(web)
+	secret := w.createYAML("apiVersion: v1\nkind: Secret\nmetadata: {name: key}\n")
+	deploy := w.createYAML(web)
 	namespace := &unstructured.Unstructured{}
 	namespace.SetKind("Namespace")
 	namespace.SetName(w.namespace)

@@ -19,7 +19,8 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// world is a namespace of a real API server. There are no controllers: tests write statuses.
+// world is the test fixture: a namespace on a real API server. No controllers run, so tests write the statuses
+// themselves.
 type world struct {
 	client.Client
 
@@ -46,8 +47,8 @@ func (w *world) mapper() meta.RESTMapper {
 	return m
 }
 
-// make creates an object, including its status.
-func (w *world) make(text string) health.Owned {
+// createYAML creates the object in text, including its status.
+func (w *world) createYAML(text string) health.Owned {
 	w.t.Helper()
 	o := object(w.t, text)
 	if o.GetNamespace() == "" {

@@ -36,7 +36,7 @@ func (b *noListClient) Watch(context.Context, client.ObjectList, ...client.ListO
 	return nil, b.why
 }
 
-// noReadClient also fails to get them.
+// noReadClient is a noListClient whose Get fails too.
 type noReadClient struct{ noListClient }
 
 func (d *noReadClient) Get(context.Context, client.ObjectKey, client.Object, ...client.GetOption) error {
@@ -80,7 +80,7 @@ func TestOutage(t *testing.T) {
 	})
 }
 
-func TestOddHooks(t *testing.T) {
+func TestHookEdgeCases(t *testing.T) {
 	t.Parallel()
 	t.Run("a Job whose TTL is null has none", func(t *testing.T) {
 		w := newWorld(t)
@@ -99,7 +99,7 @@ func TestOddHooks(t *testing.T) {
 			spec, _ := h.Object.Object["spec"].(map[string]any)
 			spec["suspend"] = true
 		})
-		w.failed(w.run(h, "1", 10*time.Second), "timed out after 10s", "suspended")
+		w.wantFailure(w.run(h, "1", 10*time.Second), "timed out after 10s", "suspended")
 	})
 	t.Run("a resumed run recreates a deleted hook", func(t *testing.T) {
 		w := newWorld(t)

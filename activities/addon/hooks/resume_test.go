@@ -74,7 +74,7 @@ func TestResume(t *testing.T) {
 		w := newWorld(t)
 		h := w.job("migrate", policies(manifest.HookSucceeded))
 		w.must(w.Client.Create(t.Context(), h.DeepCopy()))
-		w.failed(w.run(h, "1", time.Minute), "it exists already", "before-hook-creation")
+		w.wantFailure(w.run(h, "1", time.Minute), "it exists already", "before-hook-creation")
 		if w.live(h) == nil {
 			t.Error("it was deleted")
 		}
@@ -85,7 +85,7 @@ func TestResume(t *testing.T) {
 		theirs := h.DeepCopy()
 		theirs.SetLabels(map[string]string{addons.LabelAddon: "bakery"})
 		w.must(w.Client.Create(t.Context(), theirs))
-		w.failed(w.run(h, "1", time.Minute), "belongs to add-on bakery")
+		w.wantFailure(w.run(h, "1", time.Minute), "belongs to add-on bakery")
 		if w.live(h) == nil {
 			t.Error("it was deleted")
 		}
@@ -126,9 +126,9 @@ func ran(run string, all ...manifest.Hook) []hooks.Ran {
 	return done
 }
 
-func TestTidy(t *testing.T) {
-	// done runs one hook for each list of policies.
-	done := func(w *world, all ...[]manifest.DeletePolicy) []manifest.Hook {
+func TestDeletePolicies(t *testing.T) {
+	// runHooks runs one hook for each list of policies. The hooks are named a, b and so on.
+	runHooks := func(w *world, all ...[]manifest.DeletePolicy) []manifest.Hook {
 		var ran []manifest.Hook
 		for i, p := range all {
 			h := w.hook("{apiVersion: v1, kind: ConfigMap, metadata: {name: "+string(rune('a'+i))+"}}", policies(p...))
@@ -138,7 +138,7 @@ func TestTidy(t *testing.T) {
 		}
 		return ran
 	}
-	stays := func(w *world, ran []manifest.Hook) string {
+	remaining := func(w *world, ran []manifest.Hook) string {
 		var left string
 		for _, h := range ran {
 			if w.live(h) != nil {
@@ -154,38 +154,38 @@ func TestTidy(t *testing.T) {
 
 	t.Run("nothing is deleted before all hooks have run", func(t *testing.T) {
 		w := newWorld(t)
-		if left := stays(w, done(w, succeeded, always)); left != "ab" {
+		if left := remaining(w, runHooks(w, succeeded, always)); left != "ab" {
 			t.Errorf("remaining: %q", left)
 		}
 	})
 	t.Run("success deletes the hooks with hook-succeeded", func(t *testing.T) {
 		w := newWorld(t)
-		all := done(w, succeeded, failed, always, before)
+		all := runHooks(w, succeeded, failed, always, before)
 		for range 2 {
 			w.must(w.Succeeded(t.Context(), ran("1", all...)))
 		}
-		if left := stays(w, all); left != "bd" {
+		if left := remaining(w, all); left != "bd" {
 			t.Errorf("remaining: %q", left)
 		}
 	})
 	t.Run("a failure applies hook-failed to the hook and hook-succeeded to earlier ones", func(t *testing.T) {
 		w := newWorld(t)
-		all := done(w, succeeded, failed, before, always)
+		all := runHooks(w, succeeded, failed, before, always)
 		w.must(w.Failed(t.Context(), ran("1", all...)[3], ran("1", all[:3]...)))
-		if left := stays(w, all); left != "bc" {
+		if left := remaining(w, all); left != "bc" {
 			t.Errorf("remaining: %q", left)
 		}
-		all = done(w, succeeded)
+		all = runHooks(w, succeeded)
 		w.must(w.Failed(t.Context(), ran("1", all...)[0], nil))
-		if left := stays(w, all); left != "a" {
+		if left := remaining(w, all); left != "a" {
 			t.Errorf("remaining after the failure of a hook-succeeded hook: %q", left)
 		}
 	})
 	t.Run("another run's object is retained", func(t *testing.T) {
 		w := newWorld(t)
-		all := done(w, succeeded)
+		all := runHooks(w, succeeded)
 		w.must(w.Succeeded(t.Context(), ran("another", all...)))
-		if left := stays(w, all); left != "a" {
+		if left := remaining(w, all); left != "a" {
 			t.Errorf("remaining: %q", left)
 		}
 	})

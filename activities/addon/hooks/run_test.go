@@ -62,7 +62,7 @@ func TestRun(t *testing.T) {
 		h := w.job("migrate")
 		r := w.start(h, "1")
 		w.status(h, failed)
-		w.failed(r, "Job.batch "+w.namespace+"/migrate", "BackoffLimitExceeded: Job has reached the specified backoff limit")
+		w.wantFailure(r, "Job.batch "+w.namespace+"/migrate", "BackoffLimitExceeded: Job has reached the specified backoff limit")
 	})
 	t.Run("a failed Job names the failed container", func(t *testing.T) {
 		w := newWorld(t)
@@ -73,7 +73,7 @@ func TestRun(t *testing.T) {
 		w.must(w.Client.Create(t.Context(), pod.Unstructured))
 		w.status(pod, `{phase: Failed, containerStatuses: [{name: main, image: i, imageID: i, ready: false, restartCount: 0, state: {terminated: {exitCode: 3}}}]}`)
 		w.status(h, failed)
-		w.failed(r, "BackoffLimitExceeded", "container main exited with code 3")
+		w.wantFailure(r, "BackoffLimitExceeded", "container main exited with code 3")
 	})
 	t.Run("a Pod is waited for", func(t *testing.T) {
 		w := newWorld(t)
@@ -89,7 +89,7 @@ func TestRun(t *testing.T) {
 		h := w.pod("check")
 		r := w.start(h, "1")
 		w.status(h, `{phase: Failed, containerStatuses: [{name: main, image: i, imageID: i, ready: false, restartCount: 0, state: {terminated: {exitCode: 3}}}]}`)
-		w.failed(r, "Pod "+w.namespace+"/check", "container main exited with code 3")
+		w.wantFailure(r, "Pod "+w.namespace+"/check", "container main exited with code 3")
 	})
 	t.Run("other kinds succeed once created", func(t *testing.T) {
 		w := newWorld(t)
@@ -107,7 +107,7 @@ func TestRun(t *testing.T) {
 		r := w.run(h, "1", 10*time.Second)
 		eventually.Until(t, "the pod is there", func() bool { return w.live(h) != nil })
 		w.status(h, `{phase: Pending, containerStatuses: [{name: main, image: i, imageID: "", ready: false, restartCount: 0, state: {waiting: {reason: ImagePullBackOff, message: no such image}}}]}`)
-		w.failed(r, "timed out after 10s", "container main waits: ImagePullBackOff: no such image")
+		w.wantFailure(r, "timed out after 10s", "container main waits: ImagePullBackOff: no such image")
 	})
 	t.Run("a stuck pod is reported before the timeout", func(t *testing.T) {
 		t.Parallel()
@@ -131,13 +131,13 @@ func TestRun(t *testing.T) {
 		h := w.job("migrate")
 		r := w.start(h, "1")
 		w.must(w.Client.Delete(t.Context(), w.live(h), client.PropagationPolicy(metav1.DeletePropagationBackground)))
-		w.failed(r, "was deleted before it finished")
+		w.wantFailure(r, "was deleted before it finished")
 	})
 	t.Run("one that the API server refuses fails, and shows no secret", func(t *testing.T) {
 		w := newWorld(t)
 		h := w.hook("{apiVersion: v1, kind: Service, metadata: {name: wrong}, spec: {type: c4nary, ports: [{port: 80}]}}")
 		r := w.run(h, "1", time.Minute)
-		w.failed(r, "was refused", "***")
+		w.wantFailure(r, "was refused", "***")
 		if strings.Contains(r.err.Error(), "c4nary") {
 			t.Errorf("error %v", r.err)
 		}
@@ -180,7 +180,7 @@ func TestOutput(t *testing.T) {
 		h := w.pod("check", logged(manifest.LogFailed))
 		r := w.start(h, "1")
 		w.status(h, `{phase: Failed}`)
-		w.failed(r)
+		w.wantFailure(r)
 		var f *hooks.FailedError
 		if !errors.As(r.err, &f) || !strings.Contains(f.Output, "printed by main") {
 			t.Errorf("the error has no output: %+v", f)
@@ -207,7 +207,7 @@ func TestOutput(t *testing.T) {
 	})
 	t.Run("has no part of a secret, wherever it is cut", func(t *testing.T) {
 		secret := strings.Repeat("c4nary", 900)
-		const maxTold = 10_000
+		const maxOutputBytes = 10_000
 		for _, more := range []int{0, 1000, 70_000} {
 			w := newWorld(t)
 			w.Mask = func(s string) string { return strings.ReplaceAll(s, secret, "***") }
@@ -220,7 +220,7 @@ func TestOutput(t *testing.T) {
 			w.status(h, `{phase: Succeeded}`)
 			output, err := r.result()
 			w.must(err)
-			if strings.Contains(output, "4") || more > maxTold && !strings.HasSuffix(output, "xxx\n") {
+			if strings.Contains(output, "4") || more > maxOutputBytes && !strings.HasSuffix(output, "xxx\n") {
 				t.Errorf("with %d bytes behind them: %.100q", more, output)
 			}
 		}
@@ -248,8 +248,8 @@ spec:
 `, change...)
 }
 
-// failed asserts that the run ends with a FailedError that contains the given substrings.
-func (w *world) failed(r *running, words ...string) {
+// wantFailure asserts that the run ends with a FailedError that contains the given substrings.
+func (w *world) wantFailure(r *running, words ...string) {
 	w.t.Helper()
 	_, err := r.result()
 	var f *hooks.FailedError

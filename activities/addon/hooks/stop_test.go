@@ -17,7 +17,7 @@ func TestStop(t *testing.T) {
 	of := func(addon string) func(*manifest.Hook) {
 		return func(h *manifest.Hook) { h.SetLabels(map[string]string{addons.LabelAddon: addon}) }
 	}
-	madeBy := func(run string) func(*manifest.Hook) {
+	createdBy := func(run string) func(*manifest.Hook) {
 		return func(h *manifest.Hook) { h.SetAnnotations(map[string]string{addons.AnnotationHookRun: run}) }
 	}
 	mine := of(w.Addon)
@@ -27,22 +27,22 @@ kind: Pod
 metadata: {name: check}
 spec: {restartPolicy: Never, containers: [{name: main, image: example/none}]}
 `, mine)
-	hangs, succeeds, fails, goesOn := w.job("hangs", mine), w.job("succeeds", mine), w.job("fails", mine), w.job("goes-on", mine)
+	hangs, succeeds, fails, spared := w.job("hangs", mine), w.job("succeeds", mine), w.job("fails", mine), w.job("goes-on", mine)
 	for _, h := range []manifest.Hook{hangs, succeeds, fails, pod} {
 		w.start(h, "1")
 	}
-	w.start(goesOn, "2")
+	w.start(spared, "2")
 	w.status(succeeds, completed)
 	w.status(fails, failed)
 	settings := w.hook("{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}}", mine)
 	_, err := w.run(settings, "1", time.Minute).result()
 	w.must(err)
-	theirs, somebodys := w.job("theirs", of("bakery"), madeBy("1")), w.job("somebodys", mine)
+	theirs, notFromARun := w.job("theirs", of("bakery"), createdBy("1")), w.job("somebodys", mine)
 	w.must(w.Client.Create(t.Context(), theirs.DeepCopy()))
-	w.must(w.Client.Create(t.Context(), somebodys.DeepCopy()))
+	w.must(w.Client.Create(t.Context(), notFromARun.DeepCopy()))
 
 	all := map[*manifest.Hook]bool{ // whether the object is retained
-		&hangs: false, &pod: false, &succeeds: true, &fails: true, &goesOn: true, &settings: true, &theirs: true, &somebodys: true,
+		&hangs: false, &pod: false, &succeeds: true, &fails: true, &spared: true, &settings: true, &theirs: true, &notFromARun: true,
 	}
 	for range 2 {
 		for h := range all {
@@ -56,7 +56,7 @@ spec: {restartPolicy: Never, containers: [{name: main, image: example/none}]}
 	}
 }
 
-func TestStopFindsWhatARunHasNamed(t *testing.T) {
+func TestStopFindsHooksWithGenerateName(t *testing.T) {
 	w := newWorld(t)
 	named := w.job("migrate", func(h *manifest.Hook) {
 		h.SetLabels(map[string]string{addons.LabelAddon: w.Addon})

@@ -23,7 +23,8 @@ import (
 
 func TestMain(m *testing.M) { os.Exit(localtest.Main(m)) }
 
-// world is a namespace in which hooks run. There is no node, so tests set the statuses of Jobs.
+// world is the test fixture: a namespace in which hooks run. There is no node, so tests set the statuses of
+// Jobs and Pods themselves.
 type world struct {
 	*hooks.Runner
 
@@ -103,7 +104,7 @@ func (w *world) must(err error) {
 	}
 }
 
-// running is a call of Run.
+// running is a call of Run in another goroutine.
 type running struct {
 	output string
 	err    error

@@ -42,16 +42,16 @@ func TestFacts(t *testing.T) {
 	for name, c := range map[string]struct {
 		items    []plan.Item
 		previous kept.Inventory
-		made     source.Rendered
+		rendered source.Rendered
 		want     Facts
 	}{
 		"nothing to do": {
 			items: append(items(plan.Unchanged, 'a', 2), items(plan.Keep, 'c', 1)...),
 		},
 		"an undecided prune is a warning": {
-			items: []plan.Item{{ID: id("Secret", "s"), Action: plan.Keep, Undecided: true, Note: "the add-on b may take it over"}},
-			made:  source.Rendered{Warning: "not read: a"},
-			want:  Facts{Warning: "Secret shop/s is not deleted yet: the add-on b may take it over; not read: a"},
+			items:    []plan.Item{{ID: id("Secret", "s"), Action: plan.Keep, Undecided: true, Note: "the add-on b may take it over"}},
+			rendered: source.Rendered{Warning: "not read: a"},
+			want:     Facts{Warning: "Secret shop/s is not deleted yet: the add-on b may take it over; not read: a"},
 		},
 		"objects without the label are written": {
 			items: []plan.Item{{ID: id("Secret", "s"), Action: plan.Unchanged, Unmarked: true}},
@@ -84,12 +84,12 @@ func TestFacts(t *testing.T) {
 			},
 		},
 		"a secret in a warning": {
-			made: source.Rendered{Warning: "it has c4nary-c4nary", Partial: "x is unknown"},
-			want: Facts{Warning: "it has <secret>; x is unknown"},
+			rendered: source.Rendered{Warning: "it has c4nary-c4nary", Partial: "x is unknown"},
+			want:     Facts{Warning: "it has <secret>; x is unknown"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := factsOf(&plan.Plan{Items: c.items}, c.previous, c.made, mask.New([][]byte{[]byte("c4nary-c4nary")}))
+			got := factsOf(&plan.Plan{Items: c.items}, c.previous, c.rendered, mask.New([][]byte{[]byte("c4nary-c4nary")}))
 			if diff := cmp.Diff(c.want, got); diff != "" {
 				t.Errorf("facts (-want +got):\n%s", diff)
 			}

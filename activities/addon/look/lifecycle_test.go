@@ -46,7 +46,7 @@ func TestLifecycle(t *testing.T) {
 	}
 }
 
-func TestMoreHooksThanASyncMayRun(t *testing.T) {
+func TestTooManyHooksIsAnError(t *testing.T) {
 	var set manifest.Set
 	for range MaxHooks + 1 {
 		set.Hooks = append(set.Hooks, manifest.Hook{

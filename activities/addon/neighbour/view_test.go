@@ -24,13 +24,13 @@ import (
 
 // fixedSource renders the same objects for every add-on, and counts the renders.
 type fixedSource struct {
-	text  string
-	fail  error
-	times int
+	text    string
+	fail    error
+	renders int
 }
 
 func (s *fixedSource) Render(context.Context, *addons.Addon, ...kept.Render) (out source.Rendered, err error) {
-	s.times++
+	s.renders++
 	out.Set.Objects, err = manifest.Parse("all.yaml", []byte(s.text))
 	return out, errors.Join(err, s.fail)
 }
@@ -71,8 +71,9 @@ func othersOf(t *testing.T, me *addons.Addon, s neighbour.Sources, others ...*ad
 	return d.Of(me)
 }
 
-// The other add-on's source has the object. It is rendered only if its status may be outdated.
-func TestWhoTakesOver(t *testing.T) {
+// In each case, the other add-on's source has the object. Takes finds that out only if it renders that add-on,
+// which it should do only if the add-on's status may be outdated.
+func TestTakesRendersAddonsWithOutdatedStatus(t *testing.T) {
 	inError := func(a *addons.Addon) { a.Status.Phase = addons.PhaseError }
 	suspended := func(a *addons.Addon) { a.Spec.Suspend, a.Status.Phase = true, addons.PhaseSuspended }
 	edited := func(a *addons.Addon) { a.Generation = 3 }
@@ -117,8 +118,8 @@ func TestWhoTakesOver(t *testing.T) {
 					t.Errorf("%+v, %v; want %+v", got, err, want)
 				}
 			}
-			if s.times > 1 {
-				t.Errorf("rendered %d times for one plan", s.times)
+			if s.renders > 1 {
+				t.Errorf("rendered %d times for one plan", s.renders)
 			}
 		})
 	}
@@ -130,7 +131,7 @@ func TestWhoTakesOver(t *testing.T) {
 	})
 }
 
-// inErrorFor makes an add-on one that has been in Error for d.
+// inErrorFor returns a change that puts an add-on in Error, where it has been for the duration d.
 func inErrorFor(d time.Duration) func(*addons.Addon) {
 	return func(a *addons.Addon) {
 		a.Status.Phase = addons.PhaseError
@@ -138,8 +139,9 @@ func inErrorFor(d time.Duration) func(*addons.Addon) {
 	}
 }
 
-// The other add-on cannot be rendered.
-func TestNobodyKnowsWhatAnAddonWants(t *testing.T) {
+// In each case, the other add-on cannot be rendered. The deletion should wait only if that add-on changed
+// recently.
+func TestTakesWhenAnAddonCannotBeRendered(t *testing.T) {
 	edited := func(a *addons.Addon) { a.Generation = 3 }
 	elsewhere := func(a *addons.Addon) { a.Spec.Source.Git.Repo = "https://git.test/other" }
 	editedAgo := func(ago time.Duration) func(*addons.Addon) {
@@ -199,7 +201,7 @@ func (s *hangingSource) Render(ctx context.Context, a *addons.Addon, _ ...kept.R
 	return source.Rendered{}, ctx.Err()
 }
 
-func TestWhatAnotherAddonHas(t *testing.T) {
+func TestHolds(t *testing.T) {
 	released := func(a *addons.Addon) {
 		now := metav1.Now()
 		a.DeletionTimestamp, a.Finalizers = &now, []string{"example.com/other"}
@@ -221,7 +223,7 @@ func TestWhatAnotherAddonHas(t *testing.T) {
 	}
 }
 
-func TestSilentRepositoriesHoldNobodyUpForLong(t *testing.T) {
+func TestUnresponsiveRepositoriesStayWithinRenderBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		inError := inErrorFor(2 * time.Hour)
 		all := []*addons.Addon{addonOf("web", "main", inError)}

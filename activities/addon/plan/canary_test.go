@@ -77,7 +77,7 @@ func TestNoSecretInPlans(t *testing.T) {
 	r.Previous = []plan.Owned{{ID: gone.ID(), UID: c.uid(gone.Unstructured)}}
 	r.Secrets = [][]byte{[]byte(valuesCanary)}
 	r.Set.Hooks = []manifest.Hook{{Object: r.Set.Objects[2], Events: []manifest.Event{manifest.PreInstall}}}
-	p := c.must(r)
+	p := c.mustPlan(r)
 	if want := (plan.Counts{Create: 2, Update: 2, Prune: 1}); p.Counts != want {
 		t.Fatalf("counts are %+v, want %+v", p.Counts, want)
 	}

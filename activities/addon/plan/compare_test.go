@@ -6,7 +6,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestNormal(t *testing.T) {
+func TestNormalize(t *testing.T) {
 	type object = map[string]any
 	got := normalize(object{
 		"kind": "Thing",

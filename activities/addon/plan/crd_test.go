@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-func TestFieldsThatASchemaStopsStoring(t *testing.T) {
+func TestDroppedFields(t *testing.T) {
 	const (
 		ab   = "{type: object, properties: {a: {type: string}, b: {type: string}}}"
 		a    = "{type: object, properties: {a: {type: string}}}"

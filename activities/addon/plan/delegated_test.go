@@ -103,7 +103,7 @@ func TestNoDrift(t *testing.T) {
 			c.apply(r)
 			c.apply(c.rendered(test.live...))
 			c.patch(r.Set.Objects[0].Unstructured, strings.ReplaceAll(test.patch, "CA", bundle(t)))
-			if p := c.must(r); p.Counts.Changes() != 0 {
+			if p := c.mustPlan(r); p.Counts.Changes() != 0 {
 				t.Errorf("it is planned as %+v", p.Items)
 			}
 		})
@@ -115,7 +115,7 @@ func TestDriftWithoutAutoscaler(t *testing.T) {
 	r := c.rendered(deployment)
 	c.apply(r)
 	c.patch(r.Set.Objects[0].Unstructured, `{"spec":{"replicas":5}}`)
-	if i := c.only(r); i.Action != plan.Update {
+	if i := c.onlyItem(r); i.Action != plan.Update {
 		t.Errorf("it is planned as %+v", i)
 	}
 }
@@ -136,18 +136,18 @@ func TestInjectedBundle(t *testing.T) {
 	c.update(live)
 
 	t.Run("where none is rendered", func(t *testing.T) {
-		if i := c.only(c.rendered(rendered)); i.Action != plan.Unchanged {
+		if i := c.onlyItem(c.rendered(rendered)); i.Action != plan.Unchanged {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
 	t.Run("where another is rendered", func(t *testing.T) {
 		r := c.rendered(strings.Replace(injectedWebhook, "CA", "Cg==", 1))
-		if i := c.only(r); i.Action != plan.Unchanged {
+		if i := c.onlyItem(r); i.Action != plan.Unchanged {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
 	t.Run("but a change beside it is one", func(t *testing.T) {
-		if i := c.only(c.rendered(strings.Replace(rendered, "nobody: has", "nobody: had", 1))); i.Action != plan.Update {
+		if i := c.onlyItem(c.rendered(strings.Replace(rendered, "nobody: has", "nobody: had", 1))); i.Action != plan.Update {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
@@ -161,13 +161,13 @@ func TestIgnoredField(t *testing.T) {
 	r.Ignore = []addons.IgnoredDifference{{Kind: "ConfigMap", Name: "settings", JSONPointers: []string{"/data/color"}}}
 
 	t.Run("is no change", func(t *testing.T) {
-		if i := c.only(r); i.Action != plan.Unchanged {
+		if i := c.onlyItem(r); i.Action != plan.Unchanged {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
 	t.Run("keeps its live value when the rest is written", func(t *testing.T) {
 		r.Set = c.rendered(strings.Replace(configMap, "small", "large", 1)).Set
-		item := c.only(r)
+		item := c.onlyItem(r)
 		_, body, err := c.Rechecks(r).Item(t.Context(), item)
 		if err != nil {
 			t.Fatal(err)
@@ -181,7 +181,7 @@ func TestIgnoredField(t *testing.T) {
 	t.Run("of another object is a change", func(t *testing.T) {
 		r := c.rendered(configMap)
 		r.Ignore = []addons.IgnoredDifference{{Kind: "ConfigMap", Name: "others", JSONPointers: []string{"/data/color"}}}
-		if i := c.only(r); i.Action != plan.Update {
+		if i := c.onlyItem(r); i.Action != plan.Update {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
@@ -190,7 +190,7 @@ func TestIgnoredField(t *testing.T) {
 		c.apply(c.rendered(configMap))
 		r := c.rendered(strings.Replace(configMap, "color: blue, size: small", "size: large", 1))
 		r.Ignore = []addons.IgnoredDifference{{Kind: "ConfigMap", JSONPointers: []string{"/data/color"}}}
-		_, body, err := c.Rechecks(r).Item(t.Context(), c.only(r))
+		_, body, err := c.Rechecks(r).Item(t.Context(), c.onlyItem(r))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -126,7 +126,7 @@ func TestUnverifiedUpdate(t *testing.T) {
 
 	t.Run("a custom resource has a field of the next definition", func(t *testing.T) {
 		r := c.rendered(grown, strings.Replace(named("evolving", widget), "small", "small, color: red", 1))
-		i := itemOf(t, c.must(r), "one")
+		i := itemOf(t, c.mustPlan(r), "one")
 		if i.Action != plan.Update || !strings.Contains(i.Unverified, "evolvings.plan.example.com changes in the same plan") || !strings.Contains(i.Diff, "+  color: red") {
 			t.Errorf("it is planned as %+v", i)
 		}

@@ -7,7 +7,7 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 )
 
-func TestAJobThatIsGone(t *testing.T) {
+func TestDeletedJob(t *testing.T) {
 	ending := strings.Replace(job, "spec:", "spec:\n  ttlSecondsAfterFinished: 60", 1)
 	for name, test := range map[string]struct {
 		applied, rendered string
@@ -21,12 +21,12 @@ func TestAJobThatIsGone(t *testing.T) {
 			c := newCluster(t)
 			r := c.rendered(test.applied)
 			c.apply(r)
-			before := c.only(r)
+			before := c.onlyItem(r)
 			r.Previous = []plan.Owned{{ID: before.ID, UID: before.UID, Content: before.Content}}
 			c.delete(r.Set.Objects[0].Unstructured)
 
 			r.Set = c.rendered(test.rendered).Set
-			i := c.only(r)
+			i := c.onlyItem(r)
 			if i.Action != test.want || (i.Hash == before.Hash) != (test.want == plan.Unchanged) {
 				t.Errorf("it is planned as %+v, was %+v; want %s", i, before, test.want)
 			}

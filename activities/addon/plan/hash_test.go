@@ -8,12 +8,13 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// TestHash changes something between two plans. The hash must differ exactly if the planned change does.
+// TestHash makes one change between two plans. Their hashes must differ if and only if the planned change
+// differs.
 func TestHash(t *testing.T) {
 	const widened = `{"spec":{"replicas":2,"selector":{"matchLabels":{"app":"web"}}}}`
 	tests := map[string]struct {
-		move func(c *cluster, r *plan.Request)
-		same bool
+		change func(c *cluster, r *plan.Request)
+		same   bool
 	}{
 		"nothing moved": {func(*cluster, *plan.Request) {}, true},
 		"its status": {func(c *cluster, r *plan.Request) {
@@ -32,7 +33,7 @@ func TestHash(t *testing.T) {
 			c.patch(r.Set.Objects[0].Unstructured, `{"spec":{"minReadySeconds":5}}`)
 		}, true},
 		"the rendered value of an ignored field": {func(c *cluster, r *plan.Request) {
-			set(c, r, "minReadySeconds: 1", "minReadySeconds: 2")
+			editRender(c, r, "minReadySeconds: 1", "minReadySeconds: 2")
 		}, true},
 		"the field that would be changed": {func(c *cluster, r *plan.Request) {
 			c.patch(r.Set.Objects[0].Unstructured, `{"spec":{"replicas":9}}`)
@@ -44,7 +45,7 @@ func TestHash(t *testing.T) {
 			r.After = "2026-01-02T03:04:05Z"
 		}, false},
 		"what is desired": {func(c *cluster, r *plan.Request) {
-			set(c, r, "replicas: 3", "replicas: 4")
+			editRender(c, r, "replicas: 3", "replicas: 4")
 		}, false},
 		"it was deleted and recreated": {func(c *cluster, r *plan.Request) {
 			c.delete(r.Set.Objects[0].Unstructured)
@@ -60,13 +61,13 @@ func TestHash(t *testing.T) {
 			c.apply(c.rendered(hashed))
 			r := c.rendered(hashed)
 			r.Ignore = []addons.IgnoredDifference{{Group: "apps", Kind: "Deployment", JSONPointers: []string{"/spec/minReadySeconds"}}}
-			set(c, &r, "replicas: 2", "replicas: 3")
-			first := c.must(r)
+			editRender(c, &r, "replicas: 2", "replicas: 3")
+			first := c.mustPlan(r)
 			if first.Counts != (plan.Counts{Update: 1}) {
 				t.Fatalf("counts are %+v, want one update", first.Counts)
 			}
-			test.move(c, &r)
-			if second := c.must(r); (second.Hash == first.Hash) != test.same {
+			test.change(c, &r)
+			if second := c.mustPlan(r); (second.Hash == first.Hash) != test.same {
 				t.Errorf("the hash stays the same: %v, want %v\nbefore: %+v\nafter: %+v", second.Hash == first.Hash, test.same, first.Items, second.Items)
 			}
 		})
@@ -76,8 +77,8 @@ func TestHash(t *testing.T) {
 // hashed is the Deployment that the cases of TestHash modify.
 var hashed = strings.Replace(deployment, "replicas: 2", "replicas: 2\n  minReadySeconds: 1\n  revisionHistoryLimit: 3", 1)
 
-// set replaces text in the render of r's only object.
-func set(c *cluster, r *plan.Request, from, to string) {
+// editRender replaces text in the render of r's only object.
+func editRender(c *cluster, r *plan.Request, from, to string) {
 	text := hashed
 	if strings.HasPrefix(from, "replicas: 3") || strings.HasPrefix(from, "minReady") {
 		text = strings.Replace(text, "replicas: 2", "replicas: 3", 1)
@@ -91,22 +92,22 @@ func set(c *cluster, r *plan.Request, from, to string) {
 func TestHashOfCreate(t *testing.T) {
 	c := newCluster(t)
 	service := "apiVersion: v1\nkind: Service\nmetadata: {name: web, namespace: NS}\nspec: {ports: [{port: 80}]}\n"
-	first, second := c.must(c.rendered(service)), c.must(c.rendered(service))
+	first, second := c.mustPlan(c.rendered(service)), c.mustPlan(c.rendered(service))
 	if first.Hash != second.Hash {
 		t.Error("the server-assigned address is in the hash")
 	}
-	if other := c.must(c.rendered(strings.Replace(service, "80", "81", 1))); other.Hash == first.Hash {
+	if other := c.mustPlan(c.rendered(strings.Replace(service, "80", "81", 1))); other.Hash == first.Hash {
 		t.Error("the desired port is not in the hash")
 	}
 }
 
 func TestHashOfPlan(t *testing.T) {
 	c := newCluster(t)
-	there, back := c.must(c.rendered(configMap, deployment)), c.must(c.rendered(deployment, configMap))
+	there, back := c.mustPlan(c.rendered(configMap, deployment)), c.mustPlan(c.rendered(deployment, configMap))
 	if there.Hash != back.Hash {
 		t.Error("the order of rendering is in the hash")
 	}
-	if one := c.must(c.rendered(configMap)); one.Hash == there.Hash {
+	if one := c.mustPlan(c.rendered(configMap)); one.Hash == there.Hash {
 		t.Error("the Deployment is not in the hash")
 	}
 }

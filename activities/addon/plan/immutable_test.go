@@ -148,7 +148,7 @@ func TestReplace(t *testing.T) {
 			}
 			r := c.rendered(strings.ReplaceAll(test.text, test.from, test.to))
 			r.ReplaceAllowed = true
-			i := c.only(r)
+			i := c.onlyItem(r)
 			if i.Action != plan.Replace || !strings.Contains(i.Diff, test.diff) || (i.Blocked == "") != (test.blocked == "") || !strings.Contains(i.Blocked, test.blocked) {
 				t.Errorf("it is planned as %+v\nwant a replacement with %q, blocked %q", i, test.diff, test.blocked)
 			}
@@ -156,14 +156,14 @@ func TestReplace(t *testing.T) {
 				t.Errorf("the fields differ (-want +got):\n%s", diff)
 			}
 			r.ReplaceAllowed = false
-			if i := c.only(r); i.Action != plan.Replace || i.Blocked == "" {
+			if i := c.onlyItem(r); i.Action != plan.Replace || i.Blocked == "" {
 				t.Errorf("where nothing may be replaced, it is planned as %+v", i)
 			}
 		})
 	}
 }
 
-func TestInvalidIsNoReplacement(t *testing.T) {
+func TestInvalidObjectIsNotReplaced(t *testing.T) {
 	c := newCluster(t)
 	c.apply(c.rendered(deployment))
 	wrong := strings.NewReplacer("app: web", "app: other", "replicas: 2", "replicas: -2").Replace(deployment)

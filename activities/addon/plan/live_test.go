@@ -12,10 +12,10 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// partial is a mapper whose discovery failed for a group.
-type partial struct{ meta.RESTMapper }
+// failingMapper is a RESTMapper whose discovery failed for every group.
+type failingMapper struct{ meta.RESTMapper }
 
-func (partial) RESTMapping(kind schema.GroupKind, _ ...string) (*meta.RESTMapping, error) {
+func (failingMapper) RESTMapping(kind schema.GroupKind, _ ...string) (*meta.RESTMapping, error) {
 	return nil, &discovery.ErrGroupDiscoveryFailed{Groups: map[schema.GroupVersion]error{{Group: kind.Group, Version: "v1"}: errBusy}}
 }
 
@@ -26,11 +26,11 @@ func TestPartialDiscovery(t *testing.T) {
 	tests := map[string]Request{
 		"for a rendered object":        {Set: manifest.Set{Objects: []manifest.Object{thing}}},
 		"for a leftover":               {Previous: []Owned{{ID: thing.ID(), UID: "u"}}},
-		"although the set has the CRD": {Set: manifest.Set{Objects: []manifest.Object{thing, defines("example.com", "Thing")}}},
+		"although the set has the CRD": {Set: manifest.Set{Objects: []manifest.Object{thing, crdFor("example.com", "Thing")}}},
 	}
 	for name, r := range tests {
 		t.Run(name, func(t *testing.T) {
-			_, err := Planner{Mapper: partial{}}.Plan(t.Context(), r)
+			_, err := Planner{Mapper: failingMapper{}}.Plan(t.Context(), r)
 			if err == nil || !strings.Contains(err.Error(), "Thing.example.com shop/a: API discovery is incomplete") {
 				t.Errorf("the error is %v", err)
 			}
@@ -38,7 +38,7 @@ func TestPartialDiscovery(t *testing.T) {
 	}
 }
 
-func defines(group, kind string) manifest.Object {
+func crdFor(group, kind string) manifest.Object {
 	return manifest.Object{Unstructured: &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition", "metadata": map[string]any{"name": "things"},
 		"spec": map[string]any{"group": group, "names": map[string]any{"kind": kind}},
@@ -51,7 +51,7 @@ func TestProvides(t *testing.T) {
 		"spec": map[string]any{"group": "metrics", "version": "v1"},
 	}}}
 	var targets []*target
-	for _, o := range []manifest.Object{defines("example.com", "Thing"), service} {
+	for _, o := range []manifest.Object{crdFor("example.com", "Thing"), service} {
 		targets = append(targets, &target{Object: o, id: o.ID()})
 	}
 	c := newSetIndex(targets)

@@ -36,7 +36,7 @@ func TestTakingOverFromAnotherAddon(t *testing.T) {
 	} {
 		r := c.rendered(strings.Replace(configMap, "blue", "red", 1))
 		r.Others = others{hold: hold}
-		i := c.only(r)
+		i := c.onlyItem(r)
 		if i.Action != plan.Update || i.Owner != plan.OwnerOf("other") || (i.Blocked != "") != want.blocked || i.Adopts != want.adopts || !i.Unmarked {
 			t.Errorf("hold %v: it is planned as %+v", hold, i)
 		}
@@ -48,21 +48,22 @@ func TestTakingOverFromAnotherAddon(t *testing.T) {
 	}
 }
 
-// The other add-on may also appear after the plan was computed.
-func TestPruneLeavesWhatAnotherAddonTakes(t *testing.T) {
+// The takeover is checked when planning and again just before the deletion, because the other add-on may appear
+// in between.
+func TestPruneRetainsObjectThatAnotherAddonTakesOver(t *testing.T) {
 	c := newCluster(t)
 	old := c.rendered(configMap)
 	c.apply(old)
 	o := old.Set.Objects[0]
 	r := c.rendered(deployment)
 	r.Prune, r.Previous = true, []plan.Owned{{ID: o.ID(), UID: c.uid(o.Unstructured)}}
-	planned := itemOf(t, c.must(r), o.GetName())
+	planned := itemOf(t, c.mustPlan(r), o.GetName())
 	if planned.Action != plan.Prune {
 		t.Fatalf("with nobody who takes it, it is planned as %+v", planned)
 	}
 	r.Others = others{takes: plan.Taking{Note: "the add-on other takes it over"}}
 	fresh, _, err := c.Rechecks(r).Item(t.Context(), planned)
-	for name, i := range map[string]plan.Item{"planned": itemOf(t, c.must(r), o.GetName()), "just before it is deleted": fresh} {
+	for name, i := range map[string]plan.Item{"planned": itemOf(t, c.mustPlan(r), o.GetName()), "just before it is deleted": fresh} {
 		if i.Action != plan.Keep || i.Foreign || i.Note != "the add-on other takes it over" || i.Hash == planned.Hash || err != nil {
 			t.Errorf("%s: %+v, %v", name, i, err)
 		}

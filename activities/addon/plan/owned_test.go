@@ -11,8 +11,8 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 )
 
-// An inventory that lost its UIDs could prune an object that someone else recreated.
-func TestAnInventoryComesBackFromJSON(t *testing.T) {
+// The UIDs must survive storage. Without them, a prune could delete an object that someone else recreated.
+func TestInventoryRoundTripsThroughJSON(t *testing.T) {
 	inventory := []plan.Owned{{
 		ID:  manifest.ID{GroupKind: schema.GroupKind{Group: "apps", Kind: "Deployment"}, Namespace: "shop", Name: "web"},
 		UID: "1",

@@ -13,7 +13,7 @@ import (
 
 func TestOwners(t *testing.T) {
 	tests := map[string]struct {
-		marks   string // of the live object
+		marks   string // the live object's labels and annotations
 		owner   string
 		tool    bool // spec.adopt allows the takeover
 		blocked bool
@@ -54,7 +54,7 @@ func TestOwners(t *testing.T) {
 			for adopt, blocked := range map[bool]bool{false: test.blocked, true: test.blocked && !test.tool} {
 				r := c.rendered(configMap)
 				r.Adopt = adopt
-				i := c.only(r)
+				i := c.onlyItem(r)
 				if i.Action != plan.Unchanged || i.Diff != "" {
 					t.Errorf("the marks are a change: %+v", i)
 				}
@@ -72,12 +72,12 @@ func TestAdoption(t *testing.T) {
 	c.applyAs("another", o.Unstructured)
 
 	t.Run("an object that nobody marked is adopted", func(t *testing.T) {
-		if i := c.only(c.rendered(configMap)); !i.Adopts || !i.Unmarked || i.Action != plan.Unchanged {
+		if i := c.onlyItem(c.rendered(configMap)); !i.Adopts || !i.Unmarked || i.Action != plan.Unchanged {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
 	t.Run("its changes are shown", func(t *testing.T) {
-		i := c.only(c.rendered(strings.Replace(configMap, "blue", "red", 1)))
+		i := c.onlyItem(c.rendered(strings.Replace(configMap, "blue", "red", 1)))
 		if !i.Adopts || i.Action != plan.Update || strings.Contains(i.Diff, addons.LabelAddon) {
 			t.Errorf("it is planned as %+v", i)
 		}
@@ -85,13 +85,13 @@ func TestAdoption(t *testing.T) {
 	t.Run("one of the inventory is ours, though its label is gone", func(t *testing.T) {
 		r := c.rendered(configMap)
 		r.Previous = []plan.Owned{{ID: o.ID(), UID: c.uid(o.Unstructured)}}
-		if i := c.only(r); i.Adopts || !i.Unmarked {
+		if i := c.onlyItem(r); i.Adopts || !i.Unmarked {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
 	t.Run("one with our label is ours", func(t *testing.T) {
 		c.patch(o.Unstructured, `{"metadata":{"labels":{"rendimiento.ai/addon":"shop"}}}`)
-		if i := c.only(c.rendered(configMap)); i.Adopts || i.Unmarked {
+		if i := c.onlyItem(c.rendered(configMap)); i.Adopts || i.Unmarked {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
@@ -104,7 +104,7 @@ func TestBeingDeleted(t *testing.T) {
 	o := r.Set.Objects[0].Unstructured
 	c.patch(o, `{"metadata":{"finalizers":["example.com/wait"]}}`)
 	c.delete(o)
-	if i := c.only(r); !strings.Contains(i.Blocked, "being deleted, and waits for example.com/wait") {
+	if i := c.onlyItem(r); !strings.Contains(i.Blocked, "being deleted, and waits for example.com/wait") {
 		t.Errorf("it is planned as %+v", i)
 	}
 	c.patch(o, `{"metadata":{"finalizers":null}}`)
@@ -152,7 +152,7 @@ spec:
 			}
 			r := c.rendered(deployment)
 			r.Adopt = true
-			i := c.only(r)
+			i := c.onlyItem(r)
 			if i.Action != test.action || !i.Adopts || i.Blocked != "" {
 				t.Errorf("it is planned as %+v", i)
 			}
@@ -167,7 +167,7 @@ spec:
 
 // Fields that the API server defaulted for an object's creator are not changes, whether or not they can be
 // migrated.
-func TestAdoptionOfWhatTheServerMade(t *testing.T) {
+func TestAdoptionIgnoresServerDefaults(t *testing.T) {
 	tests := map[string]struct {
 		text, more string
 		migrates   bool
@@ -194,7 +194,7 @@ func TestAdoptionOfWhatTheServerMade(t *testing.T) {
 			if o.GetNamespace() == "" {
 				t.Cleanup(func() { c.delete(o.Unstructured) })
 			}
-			if i := c.only(c.rendered(test.text)); i.Action != plan.Unchanged || !i.Adopts || i.Migrates != test.migrates {
+			if i := c.onlyItem(c.rendered(test.text)); i.Action != plan.Unchanged || !i.Adopts || i.Migrates != test.migrates {
 				t.Errorf("it is planned as %+v", i)
 			}
 		})
@@ -203,7 +203,7 @@ func TestAdoptionOfWhatTheServerMade(t *testing.T) {
 
 // createNamespace leaves an existing namespace unchanged, whatever its owner, like `helm install
 // --create-namespace`.
-func TestNamespaceThatIsOnlyToBeThere(t *testing.T) {
+func TestCreateNamespaceLeavesExistingNamespaceUnchanged(t *testing.T) {
 	for name, marks := range map[string]string{
 		"by nobody in particular": `{"labels":{"pod-security.kubernetes.io/enforce":"privileged"}}`,
 		"by another add-on":       `{"labels":{"rendimiento.ai/addon":"other"}}`,
@@ -216,7 +216,7 @@ func TestNamespaceThatIsOnlyToBeThere(t *testing.T) {
 			c.patch(namespace.Unstructured, `{"metadata":`+marks+`}`)
 			set := manifest.WithNamespace(manifest.Set{}, namespace.GetName(), "spec.createNamespace")
 			r := plan.Request{Addon: addon, Set: manifest.Label(set, addons.LabelAddon, addon)}
-			i := c.only(r)
+			i := c.onlyItem(r)
 			if i.Action != plan.Unchanged || i.Blocked != "" || i.Unmarked || i.Adopts || i.Migrates {
 				t.Errorf("it is planned as %+v", i)
 			}

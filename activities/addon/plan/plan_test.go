@@ -49,12 +49,12 @@ func newCluster(t *testing.T) *cluster {
 	return &cluster{
 		t: t, ns: localtest.Namespace(t, localtest.Client(t, config), "plan"),
 		Planner: plan.Planner{
-			Client: client, Mapper: newMapper(t), Hash: keyed,
+			Client: client, Mapper: newMapper(t), Hash: keyedHash,
 		},
 	}
 }
 
-func keyed(text []byte) string {
+func keyedHash(text []byte) string {
 	h := hmac.New(sha256.New, []byte("the key of the test"))
 	h.Write(text)
 	return hex.EncodeToString(h.Sum(nil))
@@ -163,8 +163,8 @@ func (c *cluster) live(o *unstructured.Unstructured) *unstructured.Unstructured 
 
 func (c *cluster) uid(o *unstructured.Unstructured) types.UID { return c.live(o).GetUID() }
 
-// must plans r and fails the test on an error.
-func (c *cluster) must(r plan.Request) *plan.Plan {
+// mustPlan plans r and fails the test on an error.
+func (c *cluster) mustPlan(r plan.Request) *plan.Plan {
 	c.t.Helper()
 	p, err := c.Plan(c.t.Context(), r)
 	if err != nil {
@@ -173,10 +173,10 @@ func (c *cluster) must(r plan.Request) *plan.Plan {
 	return p
 }
 
-// only plans r and returns its only item.
-func (c *cluster) only(r plan.Request) plan.Item {
+// onlyItem plans r and returns its only item.
+func (c *cluster) onlyItem(r plan.Request) plan.Item {
 	c.t.Helper()
-	p := c.must(r)
+	p := c.mustPlan(r)
 	if len(p.Items) != 1 {
 		c.t.Fatalf("the plan has %d items, want 1: %+v", len(p.Items), p.Items)
 	}
@@ -209,7 +209,7 @@ func TestPlan(t *testing.T) {
 	c := newCluster(t)
 
 	t.Run("what does not exist is created, and counted", func(t *testing.T) {
-		p := c.must(c.rendered(configMap, deployment))
+		p := c.mustPlan(c.rendered(configMap, deployment))
 		want := plan.Counts{Create: 2}
 		if p.Counts != want {
 			t.Errorf("counts are %+v, want %+v", p.Counts, want)
@@ -223,7 +223,7 @@ func TestPlan(t *testing.T) {
 	c.apply(r)
 
 	t.Run("what was applied is unchanged, whatever the API server added", func(t *testing.T) {
-		p := c.must(r)
+		p := c.mustPlan(r)
 		want := plan.Counts{Unchanged: 2}
 		if p.Counts != want {
 			t.Errorf("counts are %+v, want %+v: %+v", p.Counts, want, p.Items)
@@ -231,7 +231,7 @@ func TestPlan(t *testing.T) {
 	})
 
 	t.Run("a changed field is an update with a diff of it", func(t *testing.T) {
-		i := c.only(c.rendered(strings.Replace(configMap, "blue", "red", 1)))
+		i := c.onlyItem(c.rendered(strings.Replace(configMap, "blue", "red", 1)))
 		if i.Action != plan.Update || !strings.Contains(i.Diff, "-  color: blue\n+  color: red\n") {
 			t.Errorf("it is planned as %+v", i)
 		}
@@ -241,14 +241,14 @@ func TestPlan(t *testing.T) {
 	})
 
 	t.Run("a field that is no longer rendered is removed", func(t *testing.T) {
-		i := c.only(c.rendered(strings.Replace(configMap, ", size: small", "", 1)))
+		i := c.onlyItem(c.rendered(strings.Replace(configMap, ", size: small", "", 1)))
 		if i.Action != plan.Update || !strings.Contains(i.Diff, "-  size: small\n") {
 			t.Errorf("it is planned as %+v", i)
 		}
 	})
 
 	t.Run("a plan is the same after it was stored", func(t *testing.T) {
-		want := c.must(c.rendered(strings.Replace(configMap, "blue", "red", 1)))
+		want := c.mustPlan(c.rendered(strings.Replace(configMap, "blue", "red", 1)))
 		text, err := json.Marshal(want)
 		if err != nil {
 			t.Fatal(err)
@@ -264,7 +264,7 @@ func TestPlan(t *testing.T) {
 
 	t.Run("the cluster is not written to", func(t *testing.T) {
 		before := c.live(r.Set.Objects[0].Unstructured).GetResourceVersion()
-		c.must(c.rendered(strings.Replace(configMap, "blue", "red", 1)))
+		c.mustPlan(c.rendered(strings.Replace(configMap, "blue", "red", 1)))
 		if after := c.live(r.Set.Objects[0].Unstructured).GetResourceVersion(); after != before {
 			t.Errorf("resourceVersion went from %s to %s", before, after)
 		}

@@ -86,7 +86,7 @@ func TestPrune(t *testing.T) {
 			if test.change != nil {
 				test.change(c, &r, o)
 			}
-			p := c.must(r)
+			p := c.mustPlan(r)
 			if test.action == "" {
 				if len(p.Items) != 1 {
 					t.Errorf("it is planned: %+v", p.Items)
@@ -104,7 +104,7 @@ func TestPrune(t *testing.T) {
 	}
 }
 
-func TestPruneNothingOfAnEmptySet(t *testing.T) {
+func TestEmptySetPrunesNothing(t *testing.T) {
 	c := newCluster(t)
 	_, err := c.Plan(t.Context(), plan.Request{Addon: addon, Prune: true, Previous: []plan.Owned{{ID: c.object(configMap).ID(), UID: "u"}}})
 	if !errors.Is(err, plan.ErrEmpty) {
@@ -140,11 +140,11 @@ type: Normal
 	}{
 		"that is served still":                               {uid, all},
 		"that is served still, and the inventory has no UID": {"", all},
-		"whose former group fails discovery":                 {uid, without{all, former.Group}},
+		"whose former group fails discovery":                 {uid, mapperWithout{all, former.Group}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.Mapper, r.Previous = test.mapper, []plan.Owned{{ID: former, UID: test.known}}
-			i := c.only(r)
+			i := c.onlyItem(r)
 			if i.ID.Group != "events.k8s.io" || i.Action == plan.Create || i.UID != uid {
 				t.Errorf("it is planned as %+v", i)
 			}
@@ -152,14 +152,14 @@ type: Normal
 	}
 }
 
-// without is a mapper whose discovery failed for a group.
-type without struct {
+// mapperWithout is a RESTMapper whose discovery failed for one group.
+type mapperWithout struct {
 	meta.RESTMapper
 
 	group string
 }
 
-func (w without) RESTMapping(kind schema.GroupKind, versions ...string) (*meta.RESTMapping, error) {
+func (w mapperWithout) RESTMapping(kind schema.GroupKind, versions ...string) (*meta.RESTMapping, error) {
 	if kind.Group == w.group {
 		failed := map[schema.GroupVersion]error{{Group: w.group, Version: "v1"}: errors.New("no answer")}
 		return nil, &discovery.ErrGroupDiscoveryFailed{Groups: failed}

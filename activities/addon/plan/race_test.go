@@ -15,23 +15,23 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-// transport calls at before each request, and its result afterwards.
+// transport calls before ahead of each request, and calls the returned function once the response has arrived.
 type transport struct {
 	http.RoundTripper
-	at func(*http.Request) (done func())
+	before func(*http.Request) (done func())
 }
 
 func (t transport) RoundTrip(r *http.Request) (*http.Response, error) {
-	defer t.at(r)()
+	defer t.before(r)()
 	return t.RoundTripper.RoundTrip(r)
 }
 
-// watched returns a copy of c's planner that calls at for each request.
-func (c *cluster) watched(at func(*http.Request) func()) plan.Planner {
+// intercepted returns a copy of c's planner whose requests go through a transport with the given function.
+func (c *cluster) intercepted(before func(*http.Request) func()) plan.Planner {
 	c.t.Helper()
 	config := localtest.ControlPlane(c.t)
 	config.QPS = -1
-	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return transport{next, at} })
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return transport{next, before} })
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
 		c.t.Fatal(err)
@@ -41,12 +41,12 @@ func (c *cluster) watched(at func(*http.Request) func()) plan.Planner {
 	return p
 }
 
-func nothing() {}
+func noop() {}
 
-func TestMovedBetweenReadAndDryRun(t *testing.T) {
+func TestObjectChangedBetweenReadAndDryRun(t *testing.T) {
 	tests := map[string]struct {
-		move func(c *cluster, r plan.Request)
-		want plan.Action
+		change func(c *cluster, r plan.Request)
+		want   plan.Action
 	}{
 		"recreated":                      {func(c *cluster, r plan.Request) { c.delete(r.Set.Objects[0].Unstructured); c.apply(r) }, plan.Unchanged},
 		"deleted":                        {func(c *cluster, r plan.Request) { c.delete(r.Set.Objects[0].Unstructured) }, plan.Create},
@@ -59,11 +59,11 @@ func TestMovedBetweenReadAndDryRun(t *testing.T) {
 			r := c.rendered(configMap)
 			c.apply(r)
 			var once sync.Once
-			p, err := c.watched(func(request *http.Request) func() {
+			p, err := c.intercepted(func(request *http.Request) func() {
 				if request.Method == http.MethodPatch {
-					once.Do(func() { test.move(c, r) })
+					once.Do(func() { test.change(c, r) })
 				}
-				return nothing
+				return noop
 			}).Plan(t.Context(), r)
 			if err != nil {
 				t.Fatal(err)
@@ -82,11 +82,11 @@ func TestMovedBetweenReadAndDryRun(t *testing.T) {
 		c := newCluster(t)
 		r := c.rendered(configMap)
 		var once sync.Once
-		p, err := c.watched(func(request *http.Request) func() {
+		p, err := c.intercepted(func(request *http.Request) func() {
 			if request.Method == http.MethodPatch {
 				once.Do(func() { c.apply(r) })
 			}
-			return nothing
+			return noop
 		}).Plan(t.Context(), r)
 		if err != nil {
 			t.Fatal(err)
@@ -101,17 +101,17 @@ func TestMovedBetweenReadAndDryRun(t *testing.T) {
 		r := c.rendered(configMap)
 		c.apply(r)
 		var n atomic.Int32
-		_, err := c.watched(func(request *http.Request) func() {
+		_, err := c.intercepted(func(request *http.Request) func() {
 			if request.Method == http.MethodPatch {
 				c.recolor(r, fmt.Sprint("color-", n.Add(1)))
 			}
-			return nothing
+			return noop
 		}).Plan(t.Context(), r)
 		wantErrors(t, err, map[string]string{"settings": "keeps changing"})
 	})
 }
 
-func TestRequests(t *testing.T) {
+func TestRequestCountAndConcurrencyAreBounded(t *testing.T) {
 	c := newCluster(t)
 	const objects = 60
 	var texts []string
@@ -121,7 +121,7 @@ func TestRequests(t *testing.T) {
 	r := c.rendered(texts...)
 	var mu sync.Mutex
 	var now, most, all int
-	p, err := c.watched(func(*http.Request) func() {
+	p, err := c.intercepted(func(*http.Request) func() {
 		mu.Lock()
 		defer mu.Unlock()
 		now, all = now+1, all+1
@@ -148,11 +148,11 @@ func TestRequests(t *testing.T) {
 func TestCancel(t *testing.T) {
 	c := newCluster(t)
 	ctx, cancel := context.WithCancel(t.Context())
-	_, err := c.watched(func(request *http.Request) func() {
+	_, err := c.intercepted(func(request *http.Request) func() {
 		if request.Method == http.MethodPatch {
 			cancel()
 		}
-		return nothing
+		return noop
 	}).Plan(ctx, c.rendered(configMap, deployment))
 	if !errors.Is(err, context.Canceled) {
 		t.Errorf("the error is %v, want that of the context", err)

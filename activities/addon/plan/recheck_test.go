@@ -12,18 +12,18 @@ import (
 
 func TestRecheck(t *testing.T) {
 	tests := map[string]struct {
-		move   func(c *cluster, r plan.Request)
+		change func(c *cluster, r plan.Request)
 		same   bool
 		action plan.Action
 	}{
-		"nothing moved":     {move: func(*cluster, plan.Request) {}, same: true, action: plan.Update},
-		"what would change": {move: func(c *cluster, r plan.Request) { c.recolor(r, "green") }, action: plan.Update},
-		"it is as planned":  {move: func(c *cluster, r plan.Request) { c.recolor(r, "red") }, action: plan.Unchanged},
-		"it was deleted":    {move: func(c *cluster, r plan.Request) { c.delete(r.Set.Objects[0].Unstructured) }, action: plan.Create},
-		"an unrelated annotation": {move: func(c *cluster, r plan.Request) {
+		"nothing moved":     {change: func(*cluster, plan.Request) {}, same: true, action: plan.Update},
+		"what would change": {change: func(c *cluster, r plan.Request) { c.recolor(r, "green") }, action: plan.Update},
+		"it is as planned":  {change: func(c *cluster, r plan.Request) { c.recolor(r, "red") }, action: plan.Unchanged},
+		"it was deleted":    {change: func(c *cluster, r plan.Request) { c.delete(r.Set.Objects[0].Unstructured) }, action: plan.Create},
+		"an unrelated annotation": {change: func(c *cluster, r plan.Request) {
 			c.patch(r.Set.Objects[0].Unstructured, `{"metadata":{"annotations":{"a":"b"}}}`)
 		}, same: true, action: plan.Update},
-		"another add-on took it": {move: func(c *cluster, r plan.Request) {
+		"another add-on took it": {change: func(c *cluster, r plan.Request) {
 			c.patch(r.Set.Objects[0].Unstructured, `{"metadata":{"labels":{"rendimiento.ai/addon":"other"}}}`)
 		}, same: true, action: plan.Update},
 	}
@@ -32,8 +32,8 @@ func TestRecheck(t *testing.T) {
 			c := newCluster(t)
 			c.apply(c.rendered(configMap))
 			r := c.rendered(strings.Replace(configMap, "blue", "red", 1))
-			planned := c.only(r)
-			test.move(c, r)
+			planned := c.onlyItem(r)
+			test.change(c, r)
 			fresh, body, err := c.Rechecks(r).Item(t.Context(), planned)
 			if err != nil {
 				t.Fatal(err)
@@ -56,7 +56,7 @@ func TestRecheckOfPrune(t *testing.T) {
 	r := c.rendered(deployment)
 	r.Prune = true
 	r.Previous = []plan.Owned{{ID: o.ID(), UID: c.uid(o.Unstructured)}}
-	planned := itemOf(t, c.must(r), "settings")
+	planned := itemOf(t, c.mustPlan(r), "settings")
 	again := func() plan.Item {
 		fresh, body, err := c.Rechecks(r).Item(t.Context(), planned)
 		if err != nil || body != nil {
@@ -92,7 +92,7 @@ func TestLargeDiff(t *testing.T) {
 	for i := range 5000 {
 		fmt.Fprintf(&lines, "  key-%d: an ordinary value of the object\n", i)
 	}
-	i := c.only(c.rendered("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: large, namespace: NS}\ndata:\n" + lines.String()))
+	i := c.onlyItem(c.rendered("apiVersion: v1\nkind: ConfigMap\nmetadata: {name: large, namespace: NS}\ndata:\n" + lines.String()))
 	if len(i.Diff) < plan.MaxDiff || len(i.Diff) > plan.MaxDiff+100 || !strings.HasSuffix(i.Diff, "left out\n") {
 		t.Errorf("the diff has %d bytes, and ends with %q", len(i.Diff), i.Diff[max(0, len(i.Diff)-60):])
 	}
@@ -100,27 +100,27 @@ func TestLargeDiff(t *testing.T) {
 
 func TestRecheckOfACreation(t *testing.T) {
 	tests := map[string]struct {
-		move   func(c *cluster, r plan.Request)
+		change func(c *cluster, r plan.Request)
 		same   bool
 		action plan.Action
 		dry    int32
 	}{
-		"nothing moved, and the write itself comes next": {move: func(*cluster, plan.Request) {}, same: true, action: plan.Create},
-		"it was created with other content":              {move: func(c *cluster, r plan.Request) { c.apply(r); c.recolor(r, "green") }, action: plan.Update, dry: 1},
-		"it was made":                                    {move: func(c *cluster, r plan.Request) { c.apply(r) }, action: plan.Unchanged, dry: 1},
+		"nothing moved, and the write itself comes next": {change: func(*cluster, plan.Request) {}, same: true, action: plan.Create},
+		"it was created with other content":              {change: func(c *cluster, r plan.Request) { c.apply(r); c.recolor(r, "green") }, action: plan.Update, dry: 1},
+		"it was made":                                    {change: func(c *cluster, r plan.Request) { c.apply(r) }, action: plan.Unchanged, dry: 1},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t)
 			r := c.rendered(configMap)
-			planned := c.only(r)
-			test.move(c, r)
+			planned := c.onlyItem(r)
+			test.change(c, r)
 			var dry atomic.Int32
-			fresh, body, err := c.watched(func(request *http.Request) func() {
+			fresh, body, err := c.intercepted(func(request *http.Request) func() {
 				if request.Method == http.MethodPatch {
 					dry.Add(1)
 				}
-				return nothing
+				return noop
 			}).Rechecks(r).Item(t.Context(), planned)
 			if err != nil {
 				t.Fatal(err)

@@ -16,7 +16,7 @@ func TestAFirstInstallFindsObjectsThatExist(t *testing.T) {
 		"{apiVersion: v1, kind: ConfigMap, metadata: {name: fixed, namespace: NS}, data: {v: new}, immutable: true}",
 		"{apiVersion: v1, kind: ConfigMap, metadata: {name: added, namespace: NS}}")
 	r.Chart = true
-	if got, want := c.must(r).Counts, (plan.Counts{Create: 1, Update: 1, Replace: 1, Blocked: 1}); got != want {
+	if got, want := c.mustPlan(r).Counts, (plan.Counts{Create: 1, Update: 1, Replace: 1, Blocked: 1}); got != want {
 		t.Errorf("counts are %+v, want %+v", got, want)
 	}
 }

@@ -11,9 +11,9 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// TestExcuse covers responses that the test API server cannot produce: webhooks with side effects exist only in
-// clusters upgraded from old versions.
-func TestExcuse(t *testing.T) {
+// TestUnverifiedReason covers responses that the test API server cannot produce: webhooks with side effects
+// exist only in clusters upgraded from old versions.
+func TestUnverifiedReason(t *testing.T) {
 	absent := manifest.ID{GroupKind: secretKind, Namespace: "shop", Name: "keys"}
 	about := manifest.ID{GroupKind: schema.GroupKind{Kind: "Pod"}, Namespace: "shop", Name: "web"}
 	tests := map[string]struct {

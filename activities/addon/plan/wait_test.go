@@ -33,7 +33,7 @@ func eventually(t *testing.T, done func() bool) {
 func eventuallyPlanned(c *cluster, r plan.Request, name string) (p *plan.Plan) {
 	c.t.Helper()
 	eventually(c.t, func() bool {
-		p = c.must(r)
+		p = c.mustPlan(r)
 		return itemOf(c.t, p, name).Unverified != ""
 	})
 	return p

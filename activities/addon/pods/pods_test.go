@@ -10,45 +10,45 @@ import (
 	"example.com/fairlead/activities/addon/pods"
 )
 
-func TestWords(t *testing.T) {
+func TestWaitingAndFailureMessages(t *testing.T) {
 	const (
 		running     = `{phase: Running, containerStatuses: [{name: main, state: {running: {}}}]}`
 		unscheduled = `{phase: Pending, conditions: [{type: PodScheduled, status: "False", reason: Unschedulable, message: no nodes available}]}`
 	)
 	for name, c := range map[string]struct {
-		statuses                []string
-		waitingReason, failures string
+		statuses          []string
+		waiting, failures string
 	}{
 		"none":            {},
 		"one that runs":   {statuses: []string{running}},
-		"no node for one": {statuses: []string{running, unscheduled}, waitingReason: "a pod is not scheduled: Unschedulable: no nodes available"},
+		"no node for one": {statuses: []string{running, unscheduled}, waiting: "a pod is not scheduled: Unschedulable: no nodes available"},
 		"no image": {
-			statuses:      []string{`{containerStatuses: [{name: main, state: {waiting: {reason: ErrImagePull, message: not found}}}]}`},
-			waitingReason: "container main waits: ErrImagePull: not found",
+			statuses: []string{`{containerStatuses: [{name: main, state: {waiting: {reason: ErrImagePull, message: not found}}}]}`},
+			waiting:  "container main waits: ErrImagePull: not found",
 		},
 		"one that crashes again and again": {
-			statuses:      []string{`{containerStatuses: [{name: main, state: {waiting: {reason: CrashLoopBackOff, message: back-off 10s}}, lastState: {terminated: {exitCode: 3}}}]}`},
-			waitingReason: "container main exited with code 3", failures: "container main exited with code 3",
+			statuses: []string{`{containerStatuses: [{name: main, state: {waiting: {reason: CrashLoopBackOff, message: back-off 10s}}, lastState: {terminated: {exitCode: 3}}}]}`},
+			waiting:  "container main exited with code 3", failures: "container main exited with code 3",
 		},
 		"one that keeps exiting with code 0": {
-			statuses:      []string{`{containerStatuses: [{name: main, state: {waiting: {reason: CrashLoopBackOff, message: back-off 10s}}, lastState: {terminated: {exitCode: 0}}}]}`},
-			waitingReason: "container main waits: CrashLoopBackOff",
+			statuses: []string{`{containerStatuses: [{name: main, state: {waiting: {reason: CrashLoopBackOff, message: back-off 10s}}, lastState: {terminated: {exitCode: 0}}}]}`},
+			waiting:  "container main waits: CrashLoopBackOff",
 		},
 		"one that is about to run again": {
-			statuses:      []string{`{containerStatuses: [{name: main, state: {terminated: {exitCode: 3}}}]}`},
-			waitingReason: "container main exited with code 3", failures: "container main exited with code 3",
+			statuses: []string{`{containerStatuses: [{name: main, state: {terminated: {exitCode: 3}}}]}`},
+			waiting:  "container main exited with code 3", failures: "container main exited with code 3",
 		},
 		"one that restarted and is not ready": {
-			statuses:      []string{`{containerStatuses: [{name: main, state: {running: {}}, lastState: {terminated: {exitCode: 3}}}]}`},
-			waitingReason: "container main exited with code 3", failures: "container main exited with code 3",
+			statuses: []string{`{containerStatuses: [{name: main, state: {running: {}}, lastState: {terminated: {exitCode: 3}}}]}`},
+			waiting:  "container main exited with code 3", failures: "container main exited with code 3",
 		},
 		"one that works again": {
 			statuses: []string{`{containerStatuses: [{name: main, ready: true, state: {running: {}}, lastState: {terminated: {exitCode: 3}}}]}`},
 			failures: "container main exited with code 3",
 		},
 		"an init container": {
-			statuses:      []string{`{initContainerStatuses: [{name: first, state: {terminated: {exitCode: 1}}}], containerStatuses: [{name: main, state: {waiting: {reason: PodInitializing}}}]}`},
-			waitingReason: "container first exited with code 1", failures: "container first exited with code 1",
+			statuses: []string{`{initContainerStatuses: [{name: first, state: {terminated: {exitCode: 1}}}], containerStatuses: [{name: main, state: {waiting: {reason: PodInitializing}}}]}`},
+			waiting:  "container first exited with code 1", failures: "container first exited with code 1",
 		},
 		"one that was evicted": {statuses: []string{`{phase: Failed, reason: Evicted, message: the node was low on memory}`}, failures: "the node was low on memory"},
 	} {
@@ -61,8 +61,8 @@ func TestWords(t *testing.T) {
 				}
 				all = append(all, pod)
 			}
-			if got := pods.Waiting(all); got != c.waitingReason {
-				t.Errorf("waiting: %q, want %q", got, c.waitingReason)
+			if got := pods.Waiting(all); got != c.waiting {
+				t.Errorf("waiting: %q, want %q", got, c.waiting)
 			}
 			if got := pods.Failure(all); got != c.failures {
 				t.Errorf("failure: %q, want %q", got, c.failures)

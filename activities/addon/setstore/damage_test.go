@@ -29,7 +29,7 @@ func (f *fixture) replace(s corev1.Secret, edit func(s *corev1.Secret)) {
 	}
 }
 
-func bomb(t *testing.T) []byte {
+func gzipBomb(t *testing.T) []byte {
 	t.Helper()
 	var out bytes.Buffer
 	w := gzip.NewWriter(&out)
@@ -44,38 +44,38 @@ func bomb(t *testing.T) []byte {
 	return out.Bytes()
 }
 
-func TestDamageIsToldAndMended(t *testing.T) {
+func TestDamageIsReportedAndRepairedByPut(t *testing.T) {
 	large, small := random(t, 2<<20), []byte("kind: ConfigMap\n")
 	flip := func(s *corev1.Secret) { s.Data["set.gz"][len(s.Data["set.gz"])/2] ^= 1 }
 	for name, test := range map[string]struct {
 		data []byte
 		// chunk is the index of the chunk to edit.
-		chunk int
-		edit  func(s *corev1.Secret)
-		says  string
+		chunk       int
+		edit        func(s *corev1.Secret)
+		wantMessage string
 	}{
-		"the only chunk is altered":  {data: small, edit: flip, says: "-0 was altered"},
-		"the first chunk is altered": {data: large, edit: flip, says: "-0 to 2 was altered"},
-		"the last chunk is altered":  {data: large, chunk: 2, edit: flip, says: "-0 to 2 was altered"},
-		"a chunk is empty":           {data: large, chunk: 1, edit: func(s *corev1.Secret) { s.Data = nil }, says: "-0 to 2 was altered"},
-		"it counts no chunks":        {data: large, edit: label("chunks", "0"), says: "sets.rendimiento.ai/chunks"},
-		"it counts fewer chunks":     {data: large, edit: label("chunks", "2"), says: "-0 to 1 was altered"},
-		"it counts more chunks":      {data: large, edit: label("chunks", "4"), says: "-3 is missing"},
-		"it counts endless chunks":   {data: large, edit: label("chunks", "999999999"), says: "sets.rendimiento.ai/chunks"},
-		"it is given to another":     {data: small, edit: label("addon", "db"), says: "-0 was altered"},
-		"it is called another kind":  {data: small, edit: label("kind", "plan"), says: "-0 was altered"},
-		"another set is in it":       {data: small, edit: func(s *corev1.Secret) { s.Data["set.gz"] = packed(t, "kind: Secret\n") }, says: "-0 was altered"},
-		"it expands to any size":     {data: small, edit: func(s *corev1.Secret) { s.Data["set.gz"] = bomb(t) }, says: "it expands to more than 64 MiB"},
+		"the only chunk is altered":  {data: small, edit: flip, wantMessage: "-0 was altered"},
+		"the first chunk is altered": {data: large, edit: flip, wantMessage: "-0 to 2 was altered"},
+		"the last chunk is altered":  {data: large, chunk: 2, edit: flip, wantMessage: "-0 to 2 was altered"},
+		"a chunk is empty":           {data: large, chunk: 1, edit: func(s *corev1.Secret) { s.Data = nil }, wantMessage: "-0 to 2 was altered"},
+		"it counts no chunks":        {data: large, edit: label("chunks", "0"), wantMessage: "sets.rendimiento.ai/chunks"},
+		"it counts fewer chunks":     {data: large, edit: label("chunks", "2"), wantMessage: "-0 to 1 was altered"},
+		"it counts more chunks":      {data: large, edit: label("chunks", "4"), wantMessage: "-3 is missing"},
+		"it counts endless chunks":   {data: large, edit: label("chunks", "999999999"), wantMessage: "sets.rendimiento.ai/chunks"},
+		"it is given to another":     {data: small, edit: label("addon", "db"), wantMessage: "-0 was altered"},
+		"it is called another kind":  {data: small, edit: label("kind", "plan"), wantMessage: "-0 was altered"},
+		"another set is in it":       {data: small, edit: func(s *corev1.Secret) { s.Data["set.gz"] = packed(t, "kind: Secret\n") }, wantMessage: "-0 was altered"},
+		"it expands to any size":     {data: small, edit: func(s *corev1.Secret) { s.Data["set.gz"] = gzipBomb(t) }, wantMessage: "it expands to more than 64 MiB"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := newStore(t)
 			d := f.put(web, setstore.Render, test.data)
 			f.replace(f.chunks()[test.chunk], test.edit)
-			f.damaged(d, test.says)
+			f.wantDamaged(d, test.wantMessage)
 			if again := f.put(web, setstore.Render, test.data); again != d {
 				t.Errorf("it is %s, and then %s", d, again)
 			}
-			f.has(d, test.data)
+			f.wantSet(d, test.data)
 		})
 	}
 }
@@ -97,14 +97,14 @@ func packed(t *testing.T, text string) []byte {
 	return out.Bytes()
 }
 
-// damaged asserts that reading d fails with ErrDamaged, and that the message has the cause and the remedy.
-func (f *fixture) damaged(d setstore.Digest, says string) {
+// wantDamaged asserts that reading d fails with ErrDamaged, and that the message has the cause and the remedy.
+func (f *fixture) wantDamaged(d setstore.Digest, wantMessage string) {
 	f.Helper()
 	_, err := f.get(d)
 	if !errors.Is(err, setstore.ErrDamaged) {
 		f.Fatalf("it is read with %v", err)
 	}
-	for _, want := range []string{says, f.store.Namespace, "restore it (kubectl get secret -n " + f.store.Namespace + " -l sets.rendimiento.ai/digest=" + string(d) + ")"} {
+	for _, want := range []string{wantMessage, f.store.Namespace, "restore it (kubectl get secret -n " + f.store.Namespace + " -l sets.rendimiento.ai/digest=" + string(d) + ")"} {
 		if !strings.Contains(err.Error(), want) {
 			f.Errorf("the error is %v, want one that says %q", err, want)
 		}
@@ -119,12 +119,12 @@ func TestAMissingChunkIsNamed(t *testing.T) {
 	if err := f.client.Delete(t.Context(), &middle); err != nil {
 		t.Fatal(err)
 	}
-	f.damaged(d, "Secret "+f.store.Namespace+"/"+middle.Name+" is missing")
+	f.wantDamaged(d, "Secret "+f.store.Namespace+"/"+middle.Name+" is missing")
 	f.put(web, setstore.Render, data)
-	f.has(d, data)
+	f.wantSet(d, data)
 }
 
-func TestWhatWasNeverStoredIsNotFound(t *testing.T) {
+func TestUnknownDigestIsNotFound(t *testing.T) {
 	f := newStore(t)
 	other := newStore(t).put(web, setstore.Render, nil)
 	for _, d := range []setstore.Digest{"", "x", "../../secrets/other", other, other + "0", setstore.Digest(strings.Repeat("z", 52))} {
@@ -134,7 +134,7 @@ func TestWhatWasNeverStoredIsNotFound(t *testing.T) {
 	}
 }
 
-func TestAPutThatIsKilledLeavesNoSet(t *testing.T) {
+func TestChunksOfAnInterruptedPutAreEvicted(t *testing.T) {
 	errKilled := errors.New("killed")
 	data := random(t, 2<<20)
 	for written := range 3 {
@@ -161,7 +161,7 @@ func TestAPutThatIsKilledLeavesNoSet(t *testing.T) {
 		if n := len(f.chunks()); n != garbage {
 			t.Errorf("of %d Secrets that were just written, %d are left", garbage, n)
 		}
-		f.later(time.Hour)
+		f.advance(time.Hour)
 		f.evict()
 		if n := len(f.chunks()); n != 0 {
 			t.Errorf("of %d Secrets of no set, %d are left", garbage, n)
@@ -169,7 +169,7 @@ func TestAPutThatIsKilledLeavesNoSet(t *testing.T) {
 	}
 }
 
-func TestAPutGoesOnWhereOneWasKilled(t *testing.T) {
+func TestPutReusesChunksOfAnInterruptedPut(t *testing.T) {
 	f := newStore(t)
 	data := random(t, 2<<20)
 	d := f.put(web, setstore.Render, data)
@@ -182,7 +182,7 @@ func TestAPutGoesOnWhereOneWasKilled(t *testing.T) {
 	}
 	before := f.chunks()
 	f.put(web, setstore.Render, data)
-	f.has(d, data)
+	f.wantSet(d, data)
 	if after := f.chunks(); after[1].UID != before[0].UID || after[2].UID != before[1].UID {
 		t.Error("the chunks that were there are written again")
 	}

@@ -21,19 +21,19 @@ func (f *fixture) evict(keep ...setstore.Digest) {
 	}
 }
 
-// puts stores n sets of the given size, one second apart.
-func (f *fixture) puts(n, bytes int) []setstore.Digest {
+// putSets stores n sets of the given size, one second apart.
+func (f *fixture) putSets(n, bytes int) []setstore.Digest {
 	f.Helper()
 	var all []setstore.Digest
 	for range n {
 		all = append(all, f.put(web, setstore.Plan, random(f.T, bytes)))
-		f.later(time.Second)
+		f.advance(time.Second)
 	}
 	return all
 }
 
-// left returns the indexes of the sets that still exist.
-func (f *fixture) left(sets []setstore.Digest) (there []int) {
+// remaining returns the indexes of the sets that still exist.
+func (f *fixture) remaining(sets []setstore.Digest) (there []int) {
 	f.Helper()
 	for i, d := range sets {
 		_, err := f.get(d)
@@ -47,7 +47,7 @@ func (f *fixture) left(sets []setstore.Digest) (there []int) {
 	return there
 }
 
-func TestEvictLeavesTheNewestAndTheKept(t *testing.T) {
+func TestEvictRetainsNewestAndProtectedSets(t *testing.T) {
 	const chunk = 900<<10 - 1000
 	for name, test := range map[string]struct {
 		sets, bytes int
@@ -64,17 +64,17 @@ func TestEvictLeavesTheNewestAndTheKept(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newStore(t)
 			others := f.put("db", setstore.Plan, []byte("of another add-on"))
-			sets := f.puts(test.sets, test.bytes)
+			sets := f.putSets(test.sets, test.bytes)
 			var keep []setstore.Digest
 			for _, i := range test.keep {
 				keep = append(keep, sets[i])
 			}
-			f.later(time.Hour)
+			f.advance(time.Hour)
 			f.evict(keep...)
-			if diff := cmp.Diff(test.want, f.left(sets)); diff != "" {
+			if diff := cmp.Diff(test.want, f.remaining(sets)); diff != "" {
 				t.Errorf("other sets are left (- wanted, + there):\n%s", diff)
 			}
-			f.has(others, []byte("of another add-on"))
+			f.wantSet(others, []byte("of another add-on"))
 			if test.bytes < chunk && len(f.chunks()) != len(test.want)+1 {
 				t.Errorf("%d Secrets are left", len(f.chunks()))
 			}
@@ -82,33 +82,33 @@ func TestEvictLeavesTheNewestAndTheKept(t *testing.T) {
 	}
 }
 
-func TestEvictLeavesWhatWasStoredJustNow(t *testing.T) {
+func TestEvictRetainsRecentlyStoredSets(t *testing.T) {
 	f := newStore(t)
 	again := []byte("stored long ago, and again")
 	d := f.put(web, setstore.Plan, again)
-	old := f.puts(11, 100)
-	f.later(time.Hour)
-	young := f.puts(12, 100)
+	old := f.putSets(11, 100)
+	f.advance(time.Hour)
+	young := f.putSets(12, 100)
 	f.put(web, setstore.Plan, again)
 	f.evict()
-	if n := len(f.left(young)); n != 12 {
+	if n := len(f.remaining(young)); n != 12 {
 		t.Errorf("of the 12 that were just stored, %d are left", n)
 	}
-	f.has(d, again)
-	if there := f.left(old); there != nil {
+	f.wantSet(d, again)
+	if there := f.remaining(old); there != nil {
 		t.Errorf("of those of an hour ago, %v are left", there)
 	}
 }
 
 // A set may be stored again while another process is evicting it.
-func TestASetThatIsStoredWhileItIsEvictedIsThere(t *testing.T) {
+func TestSetStoredDuringItsEvictionSurvives(t *testing.T) {
 	data := random(t, 2<<20)
 	for nth := range 3 {
 		t.Run(fmt.Sprint("before deletion ", nth), func(t *testing.T) {
 			f := newStore(t)
 			d := f.put(web, setstore.Render, data)
-			f.puts(11, 100)
-			f.later(time.Hour)
+			f.putSets(11, 100)
+			f.advance(time.Hour)
 			deletions := 0
 			racing := f.open(interceptor.NewClient(f.client, interceptor.Funcs{
 				Delete: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.DeleteOption) error {
@@ -125,12 +125,12 @@ func TestASetThatIsStoredWhileItIsEvictedIsThere(t *testing.T) {
 			if deletions <= nth {
 				t.Fatalf("only %d Secrets were deleted", deletions)
 			}
-			f.has(d, data)
+			f.wantSet(d, data)
 		})
 	}
 }
 
-func TestDropLeavesNothingOfAnAddOn(t *testing.T) {
+func TestDropDeletesAllSetsOfAnAddon(t *testing.T) {
 	f := newStore(t)
 	others := f.put("db", setstore.Render, []byte("of another add-on"))
 	d := f.put(web, setstore.Render, random(t, 2<<20))
@@ -146,5 +146,5 @@ func TestDropLeavesNothingOfAnAddOn(t *testing.T) {
 	if n := len(f.chunks()); n != 1 {
 		t.Errorf("%d Secrets are left, want that of the other", n)
 	}
-	f.has(others, []byte("of another add-on"))
+	f.wantSet(others, []byte("of another add-on"))
 }

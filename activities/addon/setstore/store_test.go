@@ -37,8 +37,8 @@ type fixture struct {
 	store  *setstore.Store
 	clock  *clocktesting.FakePassiveClock
 	mu     sync.Mutex
-	// of records the add-on and kind of each stored set.
-	of map[setstore.Digest]owner
+	// owners records the add-on and kind of each stored set.
+	owners map[setstore.Digest]owner
 }
 
 type owner struct {
@@ -48,7 +48,7 @@ type owner struct {
 
 func newStore(t *testing.T) *fixture {
 	t.Helper()
-	f := &fixture{T: t, client: localtest.Client(t, localtest.ControlPlane(t)), clock: clocktesting.NewFakePassiveClock(time.Now()), of: map[setstore.Digest]owner{}}
+	f := &fixture{T: t, client: localtest.Client(t, localtest.ControlPlane(t)), clock: clocktesting.NewFakePassiveClock(time.Now()), owners: map[setstore.Digest]owner{}}
 	f.store = f.open(f.client, localtest.Namespace(t, f.client, "sets"))
 	return f
 }
@@ -70,21 +70,21 @@ func (f *fixture) put(addon string, kind setstore.Kind, data []byte) setstore.Di
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.of[d] = owner{addon, kind}
+	f.owners[d] = owner{addon, kind}
 	return d
 }
 
 func (f *fixture) get(d setstore.Digest) ([]byte, error) {
 	f.mu.Lock()
-	of := f.of[d]
+	of := f.owners[d]
 	f.mu.Unlock()
 	return f.store.Get(f.Context(), of.addon, of.kind, d)
 }
 
-func (f *fixture) later(d time.Duration) { f.clock.SetTime(f.clock.Now().Add(d)) }
+func (f *fixture) advance(d time.Duration) { f.clock.SetTime(f.clock.Now().Add(d)) }
 
-// has asserts that the set d contains data.
-func (f *fixture) has(d setstore.Digest, data []byte) {
+// wantSet asserts that the set d contains data.
+func (f *fixture) wantSet(d setstore.Digest, data []byte) {
 	f.Helper()
 	got, err := f.get(d)
 	if err != nil || !bytes.Equal(got, data) {
@@ -126,7 +126,7 @@ func TestASetIsReadAsItWasStored(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := newStore(t)
 			d := f.put(web, setstore.Render, test.data)
-			f.has(d, test.data)
+			f.wantSet(d, test.data)
 			chunks := f.chunks()
 			if len(chunks) != test.chunks {
 				t.Errorf("it is in %d Secrets, want %d", len(chunks), test.chunks)
@@ -138,12 +138,12 @@ func TestASetIsReadAsItWasStored(t *testing.T) {
 			}
 			// Another process can read the set.
 			f.store = f.open(f.client, f.store.Namespace)
-			f.has(d, test.data)
+			f.wantSet(d, test.data)
 		})
 	}
 }
 
-func TestWhatIsTooLargeIsRefused(t *testing.T) {
+func TestOversizedSetIsRejected(t *testing.T) {
 	f := newStore(t)
 	for name, data := range map[string][]byte{"plain": make([]byte, setstore.MaxBytes+1), "gzipped": random(t, 30<<20)} {
 		if _, err := f.store.Put(t.Context(), web, setstore.Render, data); !errors.Is(err, setstore.ErrTooLarge) || !strings.Contains(err.Error(), "add-on web") {
@@ -178,11 +178,11 @@ func TestTheSameSetIsStoredOnce(t *testing.T) {
 		if other == first {
 			t.Errorf("%s is taken for the same", what)
 		}
-		f.has(other, data)
+		f.wantSet(other, data)
 	}
 }
 
-func TestASetIsReadAsWhatItIsOnly(t *testing.T) {
+func TestGetRejectsAnotherAddonOrKind(t *testing.T) {
 	f := newStore(t)
 	d := f.put(web, setstore.Plan, random(t, 10))
 	for _, other := range []owner{{"db", setstore.Plan}, {web, setstore.Inventory}} {
@@ -215,7 +215,7 @@ func TestProcessesThatStartTogetherHaveOneKey(t *testing.T) {
 	}
 }
 
-func TestPutsAtOnce(t *testing.T) {
+func TestConcurrentPuts(t *testing.T) {
 	f := newStore(t)
 	data := random(t, 2<<20)
 	var all sync.WaitGroup
@@ -229,13 +229,13 @@ func TestPutsAtOnce(t *testing.T) {
 		})
 	}
 	all.Wait()
-	f.has(f.put(web, setstore.Render, data), data)
+	f.wantSet(f.put(web, setstore.Render, data), data)
 	if n := len(f.chunks()); n != 3+6 {
 		t.Errorf("there are %d Secrets, want 3 and 6", n)
 	}
 }
 
-func TestAKeyIsPutBackByWhoeverKnowsIt(t *testing.T) {
+func TestKeepKeyRestoresADeletedKey(t *testing.T) {
 	f := newStore(t)
 	digest := f.put(web, setstore.Render, []byte("a"))
 	key := &corev1.Secret{}
@@ -272,7 +272,7 @@ func TestAKeyIsPutBackByWhoeverKnowsIt(t *testing.T) {
 	}
 }
 
-func TestASpoiltKeyIsTold(t *testing.T) {
+func TestOpenRejectsAMalformedKey(t *testing.T) {
 	f := newStore(t)
 	key := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: f.store.Namespace, Name: setstore.KeySecret}}
 	if err := f.client.Delete(t.Context(), key); err != nil {
@@ -288,7 +288,7 @@ func TestASpoiltKeyIsTold(t *testing.T) {
 	}
 }
 
-func TestWhatIsSecretIsInTheDataOnly(t *testing.T) {
+func TestMetadataAndHashesRevealNoSecret(t *testing.T) {
 	f := newStore(t)
 	const canary = "canary-7f3a9b"
 	d := f.put(web, setstore.Plan, []byte(canary))
