@@ -70,8 +70,9 @@ generate: ## generate deepcopy functions, CRDs, RBAC and docs/reference from the
 override PKG := $(value PKG)
 override RUN := $(value RUN)
 export PKG RUN
-test: ## set the machine up, then run lint and the deterministic tests; STAGES, PKG and RUN select
-	@deploy/tools/test.sh $(or $(STAGES),lint test race devserver node)
+# The devserver stage compiles Temporal, which the prebuilt servers otherwise make unnecessary.
+test: ## set the machine up, then run lint and the deterministic tests; STAGES, PKG and RUN select; FROM_SOURCE=1 compiles the newest servers
+	@deploy/tools/test.sh $(or $(STAGES),lint test race $(if $(CI)$(FROM_SOURCE),devserver) node)
 
 test-unit: ## run the Go tests that do not require root
 	@deploy/tools/test.sh test race
@@ -81,8 +82,9 @@ test-gcp: ## run the provider tests in the real GCP project PROJECT; this create
 	$(if $(PROJECT),,$(error set PROJECT to a GCP project ID))
 	go test -tags gcp -count=1 -timeout 4h -v -run TestRealProject ./activities/provider/gcp -args -project=$(PROJECT) -zone=$(ZONE)
 
-soak: ## run the slow, random and timed tests; STAGES, PKG and RUN select
-	@deploy/tools/test.sh $(or $(STAGES),compat soak soak-devserver soak-node race-all fuzz chaos chaos-gcp chaos-lease chaos-addon)
+soak compat: export FROM_SOURCE = 1
+soak: ## run the slow, random and timed tests on the newest servers; STAGES, PKG and RUN select
+	@deploy/tools/test.sh $(or $(STAGES),compat soak devserver soak-devserver node soak-node race-all fuzz chaos chaos-gcp chaos-lease chaos-addon)
 
 compat: ## check the Go API and an upgrade against each release
 	@deploy/tools/test.sh compat

@@ -10,6 +10,9 @@ export PATH=$PATH:/usr/sbin:/sbin
 # digest: prints a short hash of standard input.
 digest() { sha256sum | cut -c1-16; }
 
+# conda_client: prints the path of a client for conda-forge, and fails if there is none.
+conda_client() { command -v micromamba mamba conda "${MAMBA_EXE:-}" "${CONDA_EXE:-}" | sed -n 1p | grep .; }
+
 # lock_cache: serialises writers until the script exits, and creates the scratch directory $work.
 lock_cache() {
   [ -z "${cache_locked:-}" ] || return 0

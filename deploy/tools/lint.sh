@@ -1,11 +1,17 @@
 #!/bin/bash
-# lint.sh: runs the static checks.
+# lint.sh: runs the static checks of the main module. lint.sh DIR runs golangci-lint on the module in DIR instead.
 set -euo pipefail
 . "$(dirname "$0")/common.sh"
 # The analysers spend much of their time in the garbage collector at its default setting.
 export GOGC=${GOGC:-300} GOMEMLIMIT=${GOMEMLIMIT:-8GiB}
 
-"$here/build.sh" golangci-lint workflowcheck
+# The prebuilt golangci-lint cannot read the packages of a Go release newer than its own.
+if conda_client > /dev/null && [[ $(go env GOVERSION) == go1.26* ]]; then
+  "$here/setup.sh" prebuilt-lint
+else
+  "$here/build.sh" golangci-lint
+fi
+"$here/build.sh" workflowcheck
 "$here/setup.sh" lint
 failed=()
 
@@ -60,8 +66,11 @@ test_names() {
     END { exit bad }' {} +
 }
 
+if [ $# -gt 0 ]; then
+  in_module "$1"
+  exit
+fi
 check 'the module' in_module .
-check 'temporal/devserver' in_module temporal/devserver
 check 'determinism of workflows/' workflows
 check 'GitHub workflows' github_workflows
 check 'shell scripts' scripts

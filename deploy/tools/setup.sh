@@ -59,11 +59,11 @@ install_debian() (
 
 # install_conda PACKAGES PROVIDES
 install_conda() {
-  local client prefix
+  local client prefix name
   prefix=$cache/conda-$(digest <<< "$1")
   [ -e "$prefix/.complete" ] || lock_cache
   if [ ! -e "$prefix/.complete" ]; then
-    if ! client=$(command -v micromamba mamba conda "${MAMBA_EXE:-}" "${CONDA_EXE:-}" | sed -n 1p); then
+    if ! client=$(conda_client); then
       echo "Some tests require $1 from conda-forge: install micromamba, mamba or conda."
       return
     fi
@@ -74,7 +74,7 @@ install_conda() {
   fi
   case $2 in
     */) link_into_bin "$prefix/bin" "${2%/}" ;;
-    *) link_into_bin "$prefix/bin/$2" "$2" ;;
+    *) for name in ${2//,/ }; do link_into_bin "$prefix/bin/$name" "$name"; done ;;
   esac
 }
 

@@ -2,12 +2,17 @@
 # test.sh STAGE...: sets the machine up, runs the stages, and reports where the time went.
 # A failing stage does not stop the others. CONTRIBUTING.md describes the stages.
 # PKG and RUN are regular expressions that select Go packages and tests.
+# The servers come from conda-forge, unless FROM_SOURCE is set or there is no conda client.
 set -uo pipefail
 . "$(dirname "$0")/common.sh"
 cd "$root" || exit 1
-export FAIRLEAD_BINARY=$bin/fairlead
 reports=$bin/test-reports
 links=$cache/links
+# Prebuilt servers get their own directory. They are older than the compiled ones in .bin, and could
+# not open the state that `fairlead dev` created with those.
+prebuilt=
+if [ -z "${FROM_SOURCE:-}" ] && conda_client > /dev/null; then prebuilt=1 bin=$bin/prebuilt; fi
+export BIN=$bin FAIRLEAD_BIN=$bin FAIRLEAD_BINARY=$bin/fairlead
 
 # These run under the race detector instead of in the test stage. They are concurrent, and
 # import neither client-go nor Temporal, which would have to be compiled a second time.
@@ -29,14 +34,17 @@ concurrent_node_packages='activities/provider/kubernetes
 activities/provider/kvm
 test/install'
 
+# Packages are installed while fairlead compiles.
 stage_setup() {
-  "$here/setup.sh" "${setup_for[@]}" && "$here/build.sh" $("$here/build.sh" --list | grep -vxE 'apidiff|temporal-server') && run_make build
+  local tools=(gotestsum helm)
+  [ -n "$prebuilt" ] || tools+=(etcd kube-{apiserver,controller-manager,scheduler,proxy} kubectl kubelet temporal-devserver)
+  "$here/setup.sh" "${setup_for[@]}" ${prebuilt:+prebuilt} >&2 | run_make build && "$here/build.sh" "${tools[@]}"
 }
 stage_lint() { "$here/lint.sh"; }
 # Most tests wait for servers, so run more at once than there are cores.
 stage_test() { untagged | grep -vxF "$race_packages" | go_test -p "${JOBS:-$(($(nproc) + 1))}" -parallel 4; }
 stage_race() { CGO_ENABLED=1 go_test -race -parallel 4 <<< "$race_packages"; }
-stage_devserver() (cd temporal/devserver && go_test <<< '...')
+stage_devserver() ("$here/lint.sh" temporal/devserver && cd temporal/devserver && go_test <<< '...')
 stage_node() {
   local code=0
   deploy/images/build.sh || return
@@ -78,7 +86,7 @@ stage_compat() {
   containing TestSoakCompat | go_test -tags soak -run '^TestSoakCompat' && return $code
 }
 
-run_make() { make --no-print-directory -s "$@"; }
+run_make() { make --no-print-directory -s BIN="$bin" "$@"; }
 
 # list_packages FLAG...: prints the directories of the packages that have tests.
 list_packages() {

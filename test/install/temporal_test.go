@@ -75,7 +75,8 @@ func TestRunsWithoutTheOperatorService(t *testing.T) {
 func startEmptyTemporal(t *testing.T) (*daemon, string) {
 	t.Helper()
 	port := porttest.Port(t)
-	return startDaemon(t, "temporal", nil, localtest.Program(t, "temporal-devserver"), "--headless", "--ip=127.0.0.1", "--port", port), loopback(port)
+	return startDaemon(t, "temporal", nil, localtest.Program(t, "temporal"), "server", "start-dev", "--headless", "--ip=127.0.0.1", "--port", port,
+		"--dynamic-config-value=frontend.enableServerVersionCheck=false"), loopback(port)
 }
 
 func awaitWorkflow(t *testing.T, address, query string) {

@@ -61,7 +61,7 @@ func deleteSchedules(address, namespace string) {
 }
 
 func (e *environment) startTemporal(bin string) (*temporalServer, error) {
-	if err := controlplane.CheckPrograms(bin, temporal.Program); err != nil {
+	if err := controlplane.CheckPrograms(bin, temporal.ProgramIn(bin)); err != nil {
 		return nil, err
 	}
 	free, err := ports.Reserve(1)

@@ -23,6 +23,7 @@ func (o Options) cliCommand() []string {
 		filepath.Join(o.BinDir, CLI), "server", "start-dev",
 		"--sqlite-pragma=journal_mode=WAL", "--sqlite-pragma=synchronous=NORMAL",
 		"--dynamic-config-value=frontend.enableServerVersionCheck=false",
+		"--dynamic-config-value=frontend.namespaceRPS.visibility=1000",
 	}
 	// The default of 20 polls a second delays each task by up to 50 ms.
 	for _, queue := range []string{"transfer", "timer", "visibility", "outbound"} {
