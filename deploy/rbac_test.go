@@ -65,7 +65,7 @@ func awaitRoles(t *testing.T, c client.Client) {
 
 const addonAccount = "system:serviceaccount:" + system + ":rendimiento-addons"
 
-func TestTheWorkerActsAsTheAddOnAccountAndAsNobodyElse(t *testing.T) {
+func TestWorkerCanImpersonateOnlyTheAddonAccount(t *testing.T) {
 	worker := account(t, "fairlead")
 	elsewhere := localtest.Namespace(t, localtest.Client(t, localtest.ControlPlane(t)), "elsewhere")
 	for name, test := range map[string]struct {
@@ -95,7 +95,7 @@ func TestTheWorkerActsAsTheAddOnAccountAndAsNobodyElse(t *testing.T) {
 	}
 }
 
-func TestOnlyTheAddOnAccountHasAllRights(t *testing.T) {
+func TestOnlyAddonAccountIsClusterAdmin(t *testing.T) {
 	worker := account(t, "fairlead")
 	addonWorker := rest.CopyConfig(worker)
 	addonWorker.Impersonate.UserName = addonAccount
@@ -151,7 +151,7 @@ func TestTheWorkerManagesAddons(t *testing.T) {
 }
 
 // The add-on engine performs these operations with the worker's own permissions, without impersonation.
-func TestTheWorkerHasWhatAddOnsNeedBesideTheirObjects(t *testing.T) {
+func TestWorkerCanStoreSetsAndReadValues(t *testing.T) {
 	live := localtest.Client(t, localtest.ControlPlane(t))
 	worker := localtest.Client(t, account(t, "fairlead"))
 	sets, err := setstore.Open(t.Context(), setstore.Options{Client: worker, Namespace: system, Clock: clock.RealClock{}, Random: rand.Reader})

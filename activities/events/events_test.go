@@ -55,7 +55,7 @@ func object(t *testing.T, c client.Client) *corev1.ConfigMap {
 	return o
 }
 
-func TestWhatIsTold(t *testing.T) {
+func TestEventsAreAggregatedAndTruncated(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	o := object(t, c)
 	r := events.NewRecorder(c, localtest.Quiet())
@@ -72,7 +72,7 @@ func TestWhatIsTold(t *testing.T) {
 }
 
 // Events are rate-limited per reason, so flapping must not suppress other reasons.
-func TestAnObjectThatFlapsIsStillSeenToBeDeleted(t *testing.T) {
+func TestFlappingDoesNotSuppressTheDeletedEvent(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	o := object(t, c)
 	r := events.NewRecorder(c, localtest.Quiet())
@@ -86,7 +86,7 @@ func TestAnObjectThatFlapsIsStillSeenToBeDeleted(t *testing.T) {
 	}
 }
 
-func TestNobodyIsTold(_ *testing.T) {
+func TestNilRecorderDoesNotPanic(_ *testing.T) {
 	var r *events.Recorder
 	r.Tell(&corev1.ConfigMap{}, events.Normal("Created", "it is up"))
 }
@@ -107,7 +107,7 @@ func (m hangingClient) Create(ctx context.Context, _ client.Object, _ ...client.
 	return context.Cause(ctx)
 }
 
-func TestAnEventThatIsNotTakenHoldsUpNothing(t *testing.T) {
+func TestHungEventWriteDoesNotBlockCallers(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	hanging := hangingClient{Client: c, called: make(chan struct{}), end: t.Context().Done()}
 	r := events.NewRecorder(hanging, localtest.Quiet())

@@ -118,7 +118,7 @@ func TestFlights(t *testing.T) {
 	})
 }
 
-func TestListenerGivesUpOnSilence(t *testing.T) {
+func TestListenerIdleTimeout(t *testing.T) {
 	for _, tt := range []struct {
 		name, sent string
 		silence    time.Duration
@@ -148,7 +148,7 @@ func TestListenerGivesUpOnSilence(t *testing.T) {
 	}
 }
 
-func TestRoom(t *testing.T) {
+func TestCacheEviction(t *testing.T) {
 	now := time.Now()
 	room := fetch.Room{
 		Dir: t.TempDir(), Max: 10,

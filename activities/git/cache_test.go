@@ -63,7 +63,7 @@ func TestOnlyUnusedClonesAreEvicted(t *testing.T) {
 	wantContent(t, cloneAs("first"), "1")
 }
 
-func TestRestart(t *testing.T) {
+func TestRestartReusesOnlyPublicClones(t *testing.T) {
 	r := newRepo(t)
 	commit := r.commit(map[string]string{"a": "1"})
 	s := r.serve(false)
@@ -89,7 +89,7 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-func TestDamageHeals(t *testing.T) {
+func TestDamagedCloneIsFetchedAgain(t *testing.T) {
 	r := newRepo(t)
 	commit := r.commit(map[string]string{"a": "1"})
 	s := r.serve(false)
@@ -124,7 +124,7 @@ func TestDamageHeals(t *testing.T) {
 	}
 }
 
-func TestCommitThatComesLater(t *testing.T) {
+func TestMissingCommitIsNotCached(t *testing.T) {
 	r := newRepo(t)
 	r.commit(map[string]string{"a": "1"})
 	hidden := r.git("commit-tree", "-m", "hidden", r.git("rev-parse", "HEAD^{tree}"))

@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/activities/git"
 )
 
-func TestErrorsSayWhetherToRetry(t *testing.T) {
+func TestErrorClassification(t *testing.T) {
 	for _, tt := range []struct {
 		status int
 		class  error

@@ -60,7 +60,7 @@ func TestResolve(t *testing.T) {
 	}
 }
 
-func TestOddNames(t *testing.T) {
+func TestResolveUnusualRefs(t *testing.T) {
 	r := newRepo(t)
 	first := r.commit(map[string]string{"a": "1"})
 	r.git("branch", "dependabot/npm/@types/node-1")
@@ -84,7 +84,7 @@ func TestOddNames(t *testing.T) {
 	}
 }
 
-func TestFilesAreReadAtTheSameTime(t *testing.T) {
+func TestConcurrentFileReads(t *testing.T) {
 	r := newRepo(t)
 	files := map[string]string{}
 	for n := range 50 {
@@ -168,7 +168,7 @@ func TestFiles(t *testing.T) {
 	})
 }
 
-func TestRefused(t *testing.T) {
+func TestInvalidLocationsAreRejected(t *testing.T) {
 	tests := []struct {
 		name, repo string
 		with       *git.Credentials

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestListings(t *testing.T) {
+func TestReferenceListingCache(t *testing.T) {
 	r := newRepo(t)
 	first := r.commit(map[string]string{"a": "1"})
 	s := r.serve(false)

@@ -49,7 +49,7 @@ func delta(t *testing.T, size uint64) []byte {
 	return object(t, typeRefDelta, uint64(len(content)), content)
 }
 
-func TestPacksAreMeasured(t *testing.T) {
+func TestPackSizeLimits(t *testing.T) {
 	small := object(t, typeBlob, 4, []byte("blob"))
 	for _, tt := range []struct {
 		name string

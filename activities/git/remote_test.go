@@ -65,7 +65,7 @@ func TestCredentials(t *testing.T) {
 	})
 }
 
-func TestKept(t *testing.T) {
+func TestFetchAndCache(t *testing.T) {
 	r := newRepo(t)
 	first := r.commit(map[string]string{"a": "1"})
 	second := r.commit(map[string]string{"a": "2"})

@@ -13,7 +13,7 @@ func folderAt(name, fields string) string {
 	return "name: " + name + "\nnamespace: web\ngit: {path: web" + fields + "}\n"
 }
 
-func TestPushWakesAddonsThatFollowABranch(t *testing.T) {
+func TestPushUpdatesAddonsThatFollowABranch(t *testing.T) {
 	w := newFixture(t, files{"addons/main.yaml": folderAt("main", ", revision: main"), "addons/next.yaml": folderAt("next", ", revision: next"), "web/cm.yaml": configMap("a")})
 	w.sync("Synced")
 	woken := func(push func()) (names []string) {

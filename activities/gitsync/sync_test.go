@@ -56,7 +56,7 @@ func TestPinMovesOnlyWithTheRender(t *testing.T) {
 	equal(t, pins(), []string{base, w.Git("rev-parse", "HEAD")})
 }
 
-func TestIncompleteViewDeletesNothing(t *testing.T) {
+func TestUnreadableRepoDeletesNothing(t *testing.T) {
 	w := newFixture(t, files{"addons/storage.yaml": chart("a")})
 	w.sync("Synced")
 	before := w.addon("a")
@@ -72,7 +72,7 @@ func TestIncompleteViewDeletesNothing(t *testing.T) {
 	equal(t, w.addon("a"), before)
 }
 
-func TestAddonsOfOthersAreNotTouched(t *testing.T) {
+func TestUnownedAddonsAreNotModified(t *testing.T) {
 	w := newFixture(t, files{"addons/a.yaml": chart("a") + "prune: true\n", "addons/b.yaml": chart("b")})
 	d, err := definition.Parse("a.yaml", []byte(chart("a")))
 	w.must(err)

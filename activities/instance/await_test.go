@@ -118,7 +118,7 @@ func TestSettle(t *testing.T) {
 	}
 }
 
-func TestPermanentFailuresOfALookOrADeleteAreRetried(t *testing.T) {
+func TestPermanentGetAndDeleteErrorsAreRetried(t *testing.T) {
 	a := &Activities{Provider: &scriptedProvider{answers: []getResult{{err: fmt.Errorf("forbidden: %w", provider.ErrPermanent)}}}}
 	for name, fn := range map[string]func(context.Context, wire.InstanceInput) (wire.Instance, error){"get": a.Get, "vanish": a.Vanish, "delete": a.Delete} {
 		t.Run(name, func(t *testing.T) {
@@ -130,7 +130,7 @@ func TestPermanentFailuresOfALookOrADeleteAreRetried(t *testing.T) {
 }
 
 // Permission to write one Proxy's status must not allow deleting another Proxy's instance.
-func TestAnEntryOfAnotherProxyReachesNothing(t *testing.T) {
+func TestEntryOfAnotherProxyCausesNoProviderCall(t *testing.T) {
 	p := &scriptedProvider{answers: []getResult{{state: provider.Running}}}
 	a := &Activities{Provider: p}
 	others := wire.InstanceInput{Proxy: wire.ProxyRef{UID: "u2"}, Entry: wire.Entry{Name: provider.InstanceName("u1")}}
@@ -145,7 +145,7 @@ func TestAnEntryOfAnotherProxyReachesNothing(t *testing.T) {
 	}
 }
 
-func TestPollsTellWhatFailsForLong(t *testing.T) {
+func TestPollsReportPersistentFailures(t *testing.T) {
 	refused := getResult{err: fmt.Errorf("dial tcp 10.0.0.1:443: connection refused: %w", provider.ErrTransient)}
 	up := getResult{state: provider.Provisioning}
 	long, short := time.Now().Add(-2*time.Minute), time.Now().Add(-10*time.Second)
@@ -181,7 +181,7 @@ func TestPollsTellWhatFailsForLong(t *testing.T) {
 	}
 }
 
-func TestAWaitWithoutPatienceReturnsWhatItSees(t *testing.T) {
+func TestWaitReturnsCurrentStateAfterItsTimeout(t *testing.T) {
 	p := &scriptedProvider{answers: []getResult{{state: provider.Provisioning}}}
 	a := &Activities{Provider: p}
 	p.message = "ImagePullBackOff: no such image"

@@ -143,7 +143,7 @@ func TestEvents(t *testing.T) {
 	}
 }
 
-func TestFarewell(t *testing.T) {
+func TestReleaseEvent(t *testing.T) {
 	gone := events.Normal("Deleted", "all instances were deleted")
 	if diff := cmp.Diff(gone, releaseEvent(nil)); diff != "" {
 		t.Errorf("with an empty ledger (-want +got):\n%s", diff)

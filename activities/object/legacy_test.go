@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-func TestAnObjectOfAnotherOperator(t *testing.T) {
+func TestLegacyProxyIsAdoptedAndReleased(t *testing.T) {
 	a, ns := newActivities(t)
 	const legacy = "proxies.example.com/cleanup"
 	a.LegacyFinalizer = legacy

@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// TestWords checks the constants that package wire duplicates from packages it must not import.
-func TestWords(t *testing.T) {
+// TestWireConstantsMatchTheirOriginals checks the constants that package wire duplicates from packages it must not import.
+func TestWireConstantsMatchTheirOriginals(t *testing.T) {
 	pairs := [][2]string{
 		{wire.PhasePending, string(crawl.PhasePending)},
 		{wire.PhaseProvisioning, string(crawl.PhaseProvisioning)},

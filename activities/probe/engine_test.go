@@ -47,7 +47,7 @@ func TestRestartSpreadsProbes(t *testing.T) {
 	})
 }
 
-func TestFlips(t *testing.T) {
+func TestHealthTransitions(t *testing.T) {
 	f := &fleet{targets: []probe.Target{target("a", published(true))}, results: map[string]probe.Result{"a": dead}}
 	run(t, f, func(t *testing.T) {
 		after(15*time.Second + 59*time.Second)
@@ -84,7 +84,7 @@ func TestNewProxyMayStartLate(t *testing.T) {
 	})
 }
 
-func TestReportThatFailsIsMadeAgain(t *testing.T) {
+func TestFailedReportIsRetried(t *testing.T) {
 	f := &fleet{targets: []probe.Target{target("a")}, results: map[string]probe.Result{"a": good}, reportErr: errors.New("no Temporal")}
 	run(t, f, func(t *testing.T) {
 		after(29 * time.Second)
@@ -95,7 +95,7 @@ func TestReportThatFailsIsMadeAgain(t *testing.T) {
 	})
 }
 
-func TestVerdictIsToldAgainWhileTheObjectTellsOtherwise(t *testing.T) {
+func TestVerdictIsResentWhileTheStatusDisagrees(t *testing.T) {
 	f := &fleet{targets: []probe.Target{target("a")}, results: map[string]probe.Result{"a": good}}
 	run(t, f, func(t *testing.T) {
 		f.set(func() {})
@@ -112,7 +112,7 @@ func TestVerdictIsToldAgainWhileTheObjectTellsOtherwise(t *testing.T) {
 	})
 }
 
-func TestStateEndsWithItsTarget(t *testing.T) {
+func TestStateIsDiscardedWithItsTarget(t *testing.T) {
 	for name, change := range map[string]func(f *fleet){
 		"a replacement starts without a verdict": func(f *fleet) { f.targets[0].Incarnation = 2 },
 		"an edited endpoint is another proxy":    func(f *fleet) { f.targets[0].Proxy.Host = "10.0.0.2" },
@@ -157,7 +157,7 @@ func TestStateEndsWithItsTarget(t *testing.T) {
 	})
 }
 
-func TestLatencyIsToldOnceASecond(t *testing.T) {
+func TestLatencyReportsAreLimitedToOnePerSecond(t *testing.T) {
 	f := &fleet{results: map[string]probe.Result{}}
 	for _, uid := range []string{"a", "b", "c"} {
 		f.targets = append(f.targets, target(uid))
@@ -203,7 +203,7 @@ func TestUniqueExit(t *testing.T) {
 	})
 }
 
-func TestProbesAtATimeAreBounded(t *testing.T) {
+func TestConcurrentProbesAreBounded(t *testing.T) {
 	f := &fleet{probes: map[string]int{}}
 	for range 40 {
 		f.targets = append(f.targets, target(string(rune('A'+len(f.targets)))))

@@ -94,7 +94,7 @@ func TestTargetOf(t *testing.T) {
 	}
 }
 
-func TestTargetOfNothing(t *testing.T) {
+func TestTargetOfSkipsProxiesThatCannotBeProbed(t *testing.T) {
 	for name, edit := range map[string]func(*crawl.Proxy){
 		"no address yet":      func(p *crawl.Proxy) { p.Status.IP = "" },
 		"it is being deleted": func(p *crawl.Proxy) { p.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)} },
@@ -105,7 +105,7 @@ func TestTargetOfNothing(t *testing.T) {
 	}
 }
 
-func TestProblemsAreFoundInsteadOfProbing(t *testing.T) {
+func TestInvalidSettingsAreReportedWithoutProbing(t *testing.T) {
 	check := func(h crawl.HealthCheck) func(*crawl.Proxy) { return func(p *crawl.Proxy) { p.Spec.HealthCheck = &h } }
 	tests := []struct {
 		name    string

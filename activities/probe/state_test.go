@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-func TestDetailsWorthTelling(t *testing.T) {
+func TestWhichDetailChangesAreReported(t *testing.T) {
 	const ms = time.Millisecond
 	reportedAt := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	healthy := func(latency time.Duration) Result {

@@ -65,7 +65,7 @@ providers:
     type: kubernetes
 `
 
-func TestLoadKnowsWhatTheFileNames(t *testing.T) {
+func TestLoadRegistersTheProvidersInTheFile(t *testing.T) {
 	r, err := Load(providersFile(t, twoProviders), builders(), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
@@ -92,7 +92,7 @@ func TestLoadKnowsWhatTheFileNames(t *testing.T) {
 	}
 }
 
-func TestNamesNeedNoSettings(t *testing.T) {
+func TestNamesOnlyIgnoresSettings(t *testing.T) {
 	path := providersFile(t, "providers: [{name: far, type: kubernetes, kubernetes: {kubeconfig: /not/on/this/machine}}]")
 	r, err := Load(path, NamesOnly("process", "kubernetes"), slog.New(slog.DiscardHandler))
 	if err != nil {
@@ -103,7 +103,7 @@ func TestNamesNeedNoSettings(t *testing.T) {
 	}
 }
 
-func TestLoadRefuses(t *testing.T) {
+func TestLoadRejectsInvalidFiles(t *testing.T) {
 	for name, test := range map[string]struct{ content, says string }{
 		"an empty file":               {"", `no list "providers"`},
 		"invalid YAML":                {"providers: [", "yaml"},

@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-func TestIdle(t *testing.T) {
+func TestWithoutWorkflow(t *testing.T) {
 	tests := map[string]struct {
 		proxy   pair
 		running bool
@@ -49,7 +49,7 @@ func TestIdle(t *testing.T) {
 	}
 }
 
-func TestObjectsAreLookedAtAgainBeforeTheyAreStarted(t *testing.T) {
+func TestStartAllRechecksEachProxy(t *testing.T) {
 	live, ns := apiServer(t)
 	for _, name := range []string{"idle", "behind", "again"} {
 		p := &crawl.Proxy{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: name}, Spec: crawl.ProxySpec{Provider: "local"}}

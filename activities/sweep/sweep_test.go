@@ -107,7 +107,7 @@ func TestSweep(t *testing.T) {
 	})
 }
 
-func TestAgedInstancesAreAskedToGo(t *testing.T) {
+func TestReplaceExpired(t *testing.T) {
 	live, ns := apiServer(t)
 	create := func(t *testing.T, name string, changes ...func(*crawl.Proxy)) *crawl.Proxy {
 		t.Helper()

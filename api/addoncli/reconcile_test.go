@@ -8,7 +8,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-func TestAnEditIsLookedAtFirst(t *testing.T) {
+func TestCommandsWaitForTheReconcile(t *testing.T) {
 	edited := func(t *testing.T, then ...func(*addons.Addon)) *shell {
 		s := newShell(t, addon("demo", unobserved))
 		s.plan, s.statusEdits, s.editAtOnce = somePlan(), then, true

@@ -88,7 +88,7 @@ approve it with: fairlead addon sync demo --plan ` + planHash + "\n"
 	}
 }
 
-func TestDiffOfWhatIsInSync(t *testing.T) {
+func TestDiffOfASyncedAddon(t *testing.T) {
 	s := newShell(t, addon("demo"))
 	if got := s.mustRun("diff", "demo"); got != "no pending plan: add-on demo is Synced: all is well\n" {
 		t.Errorf("stdout is %q", got)
@@ -129,7 +129,7 @@ func TestHistoryHasTheNewestFirst(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeMeantIsRefused(t *testing.T) {
+func TestInvalidArgumentsAreRejected(t *testing.T) {
 	free, err := ports.Reserve(1)
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,7 @@ import (
 	"example.com/fairlead/api/client/clienttest"
 )
 
-func TestARequestIsSentAsItIsMeant(t *testing.T) {
+func TestAcquireSendsTheRequestFields(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		l := must(newClient(t, api).Acquire(t.Context(), client.Request{
@@ -41,7 +41,7 @@ func TestARequestIsSentAsItIsMeant(t *testing.T) {
 	})
 }
 
-func TestALostReplyCostsNoLease(t *testing.T) {
+func TestRetriedAcquireLeaksNoLease(t *testing.T) {
 	for name, injectFault := range map[string]func(*clienttest.API) int32{
 		"the broken attempt is still waiting on the server": func(api *clienttest.API) int32 {
 			var n atomic.Int32
@@ -98,7 +98,7 @@ func TestALostReplyCostsNoLease(t *testing.T) {
 	}
 }
 
-func TestAKeyThatAnotherUsesIsTold(t *testing.T) {
+func TestKeyInUseFailsWithoutRetry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		c := newClient(t, api)
@@ -117,7 +117,7 @@ func TestAKeyThatAnotherUsesIsTold(t *testing.T) {
 	})
 }
 
-func TestTheAPISaysWhenToComeBack(t *testing.T) {
+func TestRetriesHonorRetryAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New()
 		began := time.Now()
@@ -136,7 +136,7 @@ func TestTheAPISaysWhenToComeBack(t *testing.T) {
 	})
 }
 
-func TestPatienceEnds(t *testing.T) {
+func TestRetriesStopAtTheTimeout(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New()
 		api.Instead = func(w http.ResponseWriter, _ *http.Request) bool {
@@ -184,7 +184,7 @@ func TestNoMatchHasTheCounts(t *testing.T) {
 	})
 }
 
-func TestManyLeases(t *testing.T) {
+func TestAcquireMany(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"), proxyNamed("b"), proxyNamed("c"))
 		c := newClient(t, api)

@@ -30,7 +30,7 @@ func clientWithHandler(t *testing.T, handler http.HandlerFunc) (*client.Client, 
 	return c, asked
 }
 
-func TestRefusalsOfAddonsCanBeAskedFor(t *testing.T) {
+func TestAddonErrorsMatchSentinels(t *testing.T) {
 	for code, want := range map[string]error{"unknown_addon": client.ErrUnknownAddon, "no_plan": client.ErrNoPlan, "other_plan": client.ErrOtherPlan} {
 		c, _ := clientWithHandler(t, func(w http.ResponseWriter, _ *http.Request) { clienttest.Refuse(w, http.StatusConflict, code, "why") })
 		if _, err := c.Sync(t.Context(), "demo", "hash"); !errors.Is(err, want) {
@@ -39,7 +39,7 @@ func TestRefusalsOfAddonsCanBeAskedFor(t *testing.T) {
 	}
 }
 
-func TestAnAPIWithoutAddonsIsAskedOnce(t *testing.T) {
+func TestNoAddonsErrorIsNotRetried(t *testing.T) {
 	c, asked := clientWithHandler(t, func(w http.ResponseWriter, _ *http.Request) {
 		clienttest.Refuse(w, http.StatusServiceUnavailable, "no_addons", "it was started without them")
 	})
@@ -48,7 +48,7 @@ func TestAnAPIWithoutAddonsIsAskedOnce(t *testing.T) {
 	}
 }
 
-func TestASyncIsAskedForAgainWithTheSamePlan(t *testing.T) {
+func TestSyncIsRetried(t *testing.T) {
 	var first atomic.Bool
 	c, asked := clientWithHandler(t, func(w http.ResponseWriter, _ *http.Request) {
 		if first.CompareAndSwap(false, true) {

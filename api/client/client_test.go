@@ -84,7 +84,7 @@ func bodies(t *testing.T, asked []clienttest.Asked) []map[string]any {
 	return all
 }
 
-func TestNewRefusesWhatCannotWork(t *testing.T) {
+func TestNewRejectsInvalidOptions(t *testing.T) {
 	for name, o := range map[string]client.Options{
 		"no URL":         {},
 		"no scheme":      {URL: "127.0.0.1:8090"},
@@ -97,7 +97,7 @@ func TestNewRefusesWhatCannotWork(t *testing.T) {
 	}
 }
 
-func TestErrorsTellTheirClass(t *testing.T) {
+func TestErrorsMatchSentinels(t *testing.T) {
 	for code, test := range map[string]struct {
 		status int
 		class  error
@@ -138,7 +138,7 @@ func TestErrorsTellTheirClass(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoAPIIsTold(t *testing.T) {
+func TestNonAPIResponseIsReported(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New()
 		api.Instead = func(w http.ResponseWriter, _ *http.Request) bool {
@@ -152,7 +152,7 @@ func TestWhatIsNoAPIIsTold(t *testing.T) {
 	})
 }
 
-func TestATokenGoesNowhereElse(t *testing.T) {
+func TestRedirectsAreNotFollowed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New()
 		api.Instead = func(w http.ResponseWriter, r *http.Request) bool {
@@ -166,7 +166,7 @@ func TestATokenGoesNowhereElse(t *testing.T) {
 	})
 }
 
-func TestNothingThatIsPrintedHasCredentials(t *testing.T) {
+func TestFormattingOmitsCredentials(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := must(newClient(t, clienttest.New(proxyNamed("a"))).Acquire(t.Context(), client.Request{}))(t)
 		defer mustClose(t, l)

@@ -101,7 +101,7 @@ func Example() {
 	// no proxy has these attributes
 }
 
-func TestTheCodeOfTheDocumentIsThisCode(t *testing.T) {
+func TestDocsMatchTheExample(t *testing.T) {
 	document := string(must(os.ReadFile("../../docs/crawlers.md"))(t))
 	code := string(must(os.ReadFile("example_test.go"))(t))
 	blocks := strings.Split(document, "```go\n")[1:]

@@ -48,7 +48,7 @@ func TestALeaseIsRenewedAtAThirdOfItsTTL(t *testing.T) {
 	})
 }
 
-func TestRenewalsThatFailAreTriedAgain(t *testing.T) {
+func TestFailedRenewalsAreRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		began := time.Now()
@@ -65,7 +65,7 @@ func TestRenewalsThatFailAreTriedAgain(t *testing.T) {
 	})
 }
 
-func TestARenewalThatHangsIsNotTheLast(t *testing.T) {
+func TestHungRenewalIsRetried(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		renewals := 0
@@ -87,7 +87,7 @@ func TestARenewalThatHangsIsNotTheLast(t *testing.T) {
 }
 
 // The client must give up the lease before the API can grant the proxy to another client.
-func TestALeaseEndsByTheClientsOwnClock(t *testing.T) {
+func TestLeaseExpiresLocallyFirst(t *testing.T) {
 	for name, broken := range map[string]func(http.ResponseWriter, *http.Request) bool{
 		"the API is gone": dropConnections(func() bool { return true }),
 		"the API hangs": func(_ http.ResponseWriter, r *http.Request) bool {
@@ -129,7 +129,7 @@ func TestALeaseEndsByTheClientsOwnClock(t *testing.T) {
 	}
 }
 
-func TestALeaseEndsWhenTheAPISaysSo(t *testing.T) {
+func TestRejectedRenewalEndsTheLease(t *testing.T) {
 	for name, test := range map[string]struct {
 		end  func(*clienttest.API, *clienttest.Proxy)
 		want error
@@ -153,7 +153,7 @@ func TestALeaseEndsWhenTheAPISaysSo(t *testing.T) {
 	}
 }
 
-func TestALeaseTellsHowItsProxyIs(t *testing.T) {
+func TestRenewalsUpdateTheProxyState(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := proxyNamed("a")
 		api := clienttest.New(p)
@@ -171,7 +171,7 @@ func TestALeaseTellsHowItsProxyIs(t *testing.T) {
 }
 
 // After a wait, only the API knows when the lease started.
-func TestALeaseThatWasWaitedForIsRenewedAtOnce(t *testing.T) {
+func TestLeaseIsRenewedRightAfterALongWait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		c := newClient(t, api)
@@ -223,7 +223,7 @@ func TestRenewChangesTheTTL(t *testing.T) {
 	})
 }
 
-func TestCloseMayBeCalledByEverybody(t *testing.T) {
+func TestCloseIsIdempotent(t *testing.T) {
 	bubble(t, "at the same time and again", func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		l := must(newClient(t, api).Acquire(t.Context(), client.Request{}))(t)
@@ -254,7 +254,7 @@ func TestCloseMayBeCalledByEverybody(t *testing.T) {
 	})
 }
 
-func TestDetachLeavesTheLease(t *testing.T) {
+func TestDetachDoesNotRelease(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		l := must(newClient(t, api).Acquire(t.Context(), client.Request{TTL: ttl}))(t)

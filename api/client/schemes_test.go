@@ -23,7 +23,7 @@ func proxyAt(scheme string, at net.Addr) *clienttest.Proxy {
 	return &clienttest.Proxy{Namespace: "crawl", Name: "a", Scheme: scheme, Host: a.IP.String(), Port: a.Port, Username: "crawler", Password: "p:w é"}
 }
 
-func TestAProxyThatIsReachedByTLS(t *testing.T) {
+func TestHTTPSProxy(t *testing.T) {
 	proxy := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		asked := http.Request{Header: http.Header{"Authorization": r.Header["Proxy-Authorization"]}}
 		user, password, _ := asked.BasicAuth()

@@ -97,7 +97,7 @@ func TestRequestsGoThroughTheProxy(t *testing.T) {
 	}
 }
 
-func TestAProxyThatRefusesTheCredentialsIsNoBan(t *testing.T) {
+func TestProxyAuthFailureIsNotReported(t *testing.T) {
 	proxy := forwardProxy(t)
 	proxy.Password = "former"
 	target := httptest.NewServer(echoClientIP)
@@ -115,7 +115,7 @@ func TestAProxyThatRefusesTheCredentialsIsNoBan(t *testing.T) {
 	}
 }
 
-func TestNoRequestIsSentAfterTheLease(t *testing.T) {
+func TestTransportFailsAfterClose(t *testing.T) {
 	api := clienttest.New(proxyNamed("a"))
 	l := must(newClient(t, api).Acquire(t.Context(), client.Request{}))(t)
 	mustClose(t, l)

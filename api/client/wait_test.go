@@ -40,7 +40,7 @@ func TestALongWaitIsMadeOfSeveralRequests(t *testing.T) {
 	})
 }
 
-func TestABudgetIsWaitedFor(t *testing.T) {
+func TestAcquireWaitsForTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		until := time.Now().Add(8 * time.Second)
@@ -63,7 +63,7 @@ func TestABudgetIsWaitedFor(t *testing.T) {
 	})
 }
 
-func TestWhoStopsAskingHasNoLease(t *testing.T) {
+func TestCanceledAcquireLeaksNoLease(t *testing.T) {
 	bubble(t, "a waiting request is canceled immediately", func(t *testing.T) {
 		api := clienttest.New(proxyNamed("a"))
 		c := newClient(t, api)

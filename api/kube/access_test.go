@@ -17,7 +17,7 @@ contexts: [{name: x, context: {cluster: c}}]
 current-context: x
 `
 
-func TestNoAccessHasALimitOfItsOwn(t *testing.T) {
+func TestClientRateLimitIsDisabled(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "kubeconfig")
 	if err := os.WriteFile(file, []byte(content), 0o600); err != nil {
 		t.Fatal(err)

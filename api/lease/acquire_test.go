@@ -148,7 +148,7 @@ func TestSetAside(t *testing.T) {
 }
 
 // More than maxSkips proxies are in cooldown, so the pick uses a per-target class.
-func TestManyRest(t *testing.T) {
+func TestAcquireWithManyProxiesInCooldown(t *testing.T) {
 	var fleet []lease.Candidate
 	for n := range 200 {
 		fleet = append(fleet, candidate(string(rune('a'+n/26))+string(rune('a'+n%26)), latency(int64(n))))
@@ -164,7 +164,7 @@ func TestManyRest(t *testing.T) {
 }
 
 // More than maxScan proxies are in cooldown, so the refusal counts them with a per-target class.
-func TestAllOfManyRest(t *testing.T) {
+func TestRefusalWithManyProxiesInCooldown(t *testing.T) {
 	var fleet []lease.Candidate
 	for n := range 2100 {
 		fleet = append(fleet, candidate(fmt.Sprint(n)))

@@ -164,7 +164,7 @@ func TestBatchWaits(t *testing.T) {
 }
 
 // A class with waiters survives while more than maxClasses other selectors are used.
-func TestManyPools(t *testing.T) {
+func TestClassWithWaitersIsNotEvicted(t *testing.T) {
 	w := newFixture(t, candidate("a", maxLeases(1)))
 	l := w.acquire(inRegion("eu"), ttl(time.Hour))
 	c := w.wait(inRegion("eu"))

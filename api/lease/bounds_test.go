@@ -9,7 +9,7 @@ import (
 )
 
 // The number of cooldowns that reports can create on one proxy is limited.
-func TestCooldownsOfOneProxy(t *testing.T) {
+func TestCooldownLimitPerProxy(t *testing.T) {
 	coolDown := func(w *fixture, n int) {
 		w.t.Helper()
 		_, err := w.Rest(w.t.Context(), "uid-a", fmt.Sprint("host", n), time.Duration(n)*time.Minute)

@@ -45,7 +45,7 @@ func samples() []Change {
 	}
 }
 
-func TestSamplesAreRead(t *testing.T) {
+func TestEveryRecordKindLoads(t *testing.T) {
 	e, err := Open(t.Context(), staticJournal(samples()), Options{})
 	if err != nil {
 		t.Fatal(err)

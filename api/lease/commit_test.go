@@ -13,7 +13,7 @@ import (
 )
 
 // With commits blocked, every operation that observed uncommitted state must wait.
-func TestNothingIsToldBeforeItIsKept(t *testing.T) {
+func TestOperationsWaitForTheCommit(t *testing.T) {
 	operations := map[string]func(w *fixture, held lease.Lease) error{
 		"acquire": func(w *fixture, _ lease.Lease) error { return acquireOnly(w) },
 		"a refusal": func(w *fixture, _ lease.Lease) error {
@@ -175,7 +175,7 @@ func (w *fixture) acquireUntilFailure(fail error, inDoubt bool) []lease.Lease {
 	return acked
 }
 
-func TestTakenOver(t *testing.T) {
+func TestTakeoverStopsTheEngine(t *testing.T) {
 	w := newFixture(t, candidate("a", maxLeases(1)))
 	w.acquire()
 	waiter := w.wait()

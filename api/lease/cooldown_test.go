@@ -160,7 +160,7 @@ func TestReport(t *testing.T) {
 	})
 }
 
-func TestOperator(t *testing.T) {
+func TestManualCooldowns(t *testing.T) {
 	w := newFixture(t, candidate("a"))
 	got, err := w.Rest(t.Context(), "uid-a", "shop", time.Hour)
 	w.must(err)

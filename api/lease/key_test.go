@@ -99,7 +99,7 @@ func TestKey(t *testing.T) {
 	})
 }
 
-func TestKeyOfWhoWentAway(t *testing.T) {
+func TestKeyOfACanceledRequest(t *testing.T) {
 	k := keyed("k", "body")
 	t.Run("is free again", func(t *testing.T) {
 		w := newFixture(t, candidate("a", maxLeases(1)))

@@ -128,7 +128,7 @@ func TestBannedNotice(t *testing.T) {
 	})
 }
 
-func TestNoticed(t *testing.T) {
+func TestNoticedSignalsANewNotice(t *testing.T) {
 	ready := func(w *fixture) bool {
 		select {
 		case <-w.Noticed():

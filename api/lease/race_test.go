@@ -15,7 +15,7 @@ import (
 
 // The test acquires, waits, cancels, reports and changes the fleet concurrently on the real clock. No proxy may
 // ever have more holders than slots.
-func TestManyAtOnce(t *testing.T) {
+func TestConcurrentClientsNeverExceedCapacity(t *testing.T) {
 	const proxies, slots, clients, enough = 8, 2, 24, 2000
 	journal := newMemoryJournal(nil)
 	e, err := lease.Open(t.Context(), journal, lease.Options{Ban: 20 * time.Millisecond, SessionIdle: 50 * time.Millisecond})

@@ -9,7 +9,7 @@ import (
 )
 
 // The test opens an engine with a stale view of the fleet.
-func TestOlderView(t *testing.T) {
+func TestStaleFleetView(t *testing.T) {
 	older, newer := candidate("a", version(1)), candidate("a", version(2), host("10.0.0.2"))
 	// newEngine leases the newer version of proxy "a", bans it for the target "shop", and simulates a crash.
 	newEngine := func(t *testing.T) (*fixture, lease.Lease) {

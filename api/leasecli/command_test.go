@@ -160,7 +160,7 @@ func TestGetPrintsJSONAsTheAPIDoes(t *testing.T) {
 	}
 }
 
-func TestGetAsksForWhatTheFlagsSay(t *testing.T) {
+func TestGetSendsItsFlags(t *testing.T) {
 	s := newShell(t)
 	s.mustRun("get", "--target", "shop.example", "--ttl", "10m", "--wait", "5s", "--session", "s", "--exclusive", "--priority", "2")
 	var got map[string]any
@@ -208,7 +208,7 @@ func TestALeaseIsRenewedReportedOnAndReleased(t *testing.T) {
 	s.assertActive()
 }
 
-func TestWhatCannotBeMeantIsRefused(t *testing.T) {
+func TestInvalidArgumentsAreRejected(t *testing.T) {
 	s := newShell(t)
 	for wantMessage, args := range map[string][]string{
 		"use one of text, json, url":                                        {"get", "-o", "yaml"},

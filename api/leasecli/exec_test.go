@@ -65,7 +65,7 @@ func TestACommandHasTheProxyInItsEnvironment(t *testing.T) {
 	}
 }
 
-func TestACommandEndsAsItWants(t *testing.T) {
+func TestExecReturnsTheExitCode(t *testing.T) {
 	for name, test := range map[string]struct {
 		command    []string
 		code       int
@@ -106,7 +106,7 @@ func TestACommandEndsAsItWants(t *testing.T) {
 	}
 }
 
-func TestSignalsArePassedOn(t *testing.T) {
+func TestExecForwardsSignals(t *testing.T) {
 	s := newShell(t)
 	ended := make(chan error, 1)
 	go func() {

@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
-func TestAnOutageIsOutlasted(t *testing.T) {
+func TestCommandsRetryDuringAnOutage(t *testing.T) {
 	for name, test := range map[string]struct {
 		retryTimeout time.Duration
 		args         []string
@@ -43,7 +43,7 @@ func TestAnOutageIsOutlasted(t *testing.T) {
 	}
 }
 
-func TestAWaitIsTold(t *testing.T) {
+func TestWaitingMessageIsPrinted(t *testing.T) {
 	const wantStderr = "fairlead: waiting up to 30s for a proxy ...\n"
 	for name, args := range map[string][]string{
 		"of get":  {"get", "--wait", "30s"},
@@ -60,7 +60,7 @@ func TestAWaitIsTold(t *testing.T) {
 	}
 }
 
-func TestASessionThatMovedIsTold(t *testing.T) {
+func TestSessionMoveIsPrinted(t *testing.T) {
 	const grant = `{"leaseID":"lease-007","ttlSeconds":60,"session":"keep","sessionMoved":"draining","expiresAt":"2036-01-01T00:00:00Z",` +
 		`"proxy":{"namespace":"default","name":"b","scheme":"http","host":"127.64.0.7","port":3128}}`
 	for name, args := range map[string][]string{

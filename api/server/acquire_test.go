@@ -32,7 +32,7 @@ func secretNamed(name string, edit func(*corev1.Secret)) *corev1.Secret {
 	return s
 }
 
-func TestAProxyWithoutUsableCredentialsIsPassedOver(t *testing.T) {
+func TestProxyWithUnusableCredentialsIsSkipped(t *testing.T) {
 	for name, broken := range map[string]*corev1.Secret{
 		"no Secret":         nil,
 		"no label":          secretNamed("broken", func(s *corev1.Secret) { s.Labels = nil }),
@@ -90,9 +90,9 @@ func TestAProxyWithoutUsableCredentialsIsPassedOver(t *testing.T) {
 	}
 }
 
-// TestAnInstanceThatAsksForFormerCredentialsIsPassedOver checks that a lease never carries a password that the
+// TestInstanceWithOutdatedCredentialsIsSkipped checks that a lease never carries a password that the
 // instance does not accept yet.
-func TestAnInstanceThatAsksForFormerCredentialsIsPassedOver(t *testing.T) {
+func TestInstanceWithOutdatedCredentialsIsSkipped(t *testing.T) {
 	w := newWorld(t, proxy("a", withCredentials), authSecret())
 	w.lease(`{}`)
 	rotated := authSecret()
@@ -127,7 +127,7 @@ func (c *countingReader) Get(ctx context.Context, key client.ObjectKey, o client
 	return c.Reader.Get(ctx, key, o, opts...)
 }
 
-func TestASecretThatManyProxiesLostIsReadOnce(t *testing.T) {
+func TestMissingSharedSecretIsReadOnce(t *testing.T) {
 	var objects []client.Object
 	for i := range 20 {
 		objects = append(objects, proxy(fmt.Sprintf("p%d", i), withAuthSecret("lost")))
@@ -142,7 +142,7 @@ func TestASecretThatManyProxiesLostIsReadOnce(t *testing.T) {
 	}
 }
 
-func TestCredentialsThatCannotBeReadNowAreNoReasonToSayNoMatch(t *testing.T) {
+func TestSecretReadErrorIs503InsteadOfNoMatch(t *testing.T) {
 	w := newWorld(t, proxy("a", withCredentials), proxy("b", withCredentials), authSecret())
 	w.options.Secrets = &countingReader{Reader: w.cluster, err: errors.New("the API server is away")}
 	w.build()
@@ -158,7 +158,7 @@ func TestCredentialsThatCannotBeReadNowAreNoReasonToSayNoMatch(t *testing.T) {
 	}
 }
 
-func TestAFleetThatChangesWhileItIsLent(t *testing.T) {
+func TestAcquireWhileProxiesAreAddedAndDeleted(t *testing.T) {
 	many := func(p *crawl.Proxy) { p.Spec.MaxLeases = 10000 }
 	a, b := proxy("a", many), proxy("b", many)
 	w := newWorld(t, a, b)
@@ -188,7 +188,7 @@ func TestAFleetThatChangesWhileItIsLent(t *testing.T) {
 	<-ended
 }
 
-func TestAFieldThatIsNullIsLeftOut(t *testing.T) {
+func TestNullFieldsAreTreatedAsOmitted(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	w.skipOpenAPI = true // the OpenAPI document does not allow null
 	if r := w.acquire(`{"selector":null,"ttlSeconds":null,"target":null,"session":null,"count":null,"waitSeconds":null}`); r.code != http.StatusCreated {

@@ -36,7 +36,7 @@ func fullPlan() server.Plan {
 	}
 }
 
-func TestAPlanIsToldWhole(t *testing.T) {
+func TestGetPlanReturnsEveryField(t *testing.T) {
 	w, s := withAddons(t, addon("demo", pendingPlan))
 	s.plan = fullPlan()
 	r := w.do(http.MethodGet, "/v1/addons/demo/plan", "")
@@ -81,7 +81,7 @@ func TestAPlanIsToldWhole(t *testing.T) {
 	}
 }
 
-func TestAPlanWithoutItemsIsJSONToo(t *testing.T) {
+func TestEmptyPlanHasEmptyJSONArrays(t *testing.T) {
 	w, s := withAddons(t, addon("demo", pendingPlan))
 	s.plan = server.Plan{Hash: planHash}
 	r := w.do(http.MethodGet, "/v1/addons/demo/plan?format=json", "")
@@ -90,7 +90,7 @@ func TestAPlanWithoutItemsIsJSONToo(t *testing.T) {
 	}
 }
 
-func TestAPlanForPeople(t *testing.T) {
+func TestGetPlanAsText(t *testing.T) {
 	w, s := withAddons(t, addon("demo", pendingPlan))
 	s.plan = fullPlan()
 	r := w.do(http.MethodGet, "/v1/addons/demo/plan?format=text", "")
@@ -103,8 +103,8 @@ func TestAPlanForPeople(t *testing.T) {
 	}
 }
 
-// TestWhatThereIsToDoAboutAPlan checks the next step on the last line of a text plan.
-func TestWhatThereIsToDoAboutAPlan(t *testing.T) {
+// TestTextPlanEndsWithTheNextStep checks the next step on the last line of a text plan.
+func TestTextPlanEndsWithTheNextStep(t *testing.T) {
 	for phase, want := range map[addons.Phase]string{
 		addons.PhaseOutOfSync: "approve it with: fairlead addon sync demo --plan " + planHash,
 		addons.PhaseBlocked:   "the add-on is Blocked; approving the plan does not unblock it",
@@ -123,7 +123,7 @@ func TestWhatThereIsToDoAboutAPlan(t *testing.T) {
 	}
 }
 
-func TestPlansThatCannotBeTold(t *testing.T) {
+func TestGetPlanErrors(t *testing.T) {
 	for name, test := range map[string]struct {
 		edit    func(*addons.Addon)
 		set     func(*sets)
@@ -158,7 +158,7 @@ func TestPlansThatCannotBeTold(t *testing.T) {
 	}
 }
 
-func TestFewPlansAreReadAtATime(t *testing.T) {
+func TestConcurrentPlanDownloadsAreLimited(t *testing.T) {
 	w, s := withAddons(t, addon("demo", pendingPlan))
 	s.plan, s.reading = fullPlan(), make(chan chan struct{})
 	answers := make(chan int, 2)

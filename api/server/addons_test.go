@@ -161,7 +161,7 @@ func TestRollbackAndEjectAreRefusedWithTheCause(t *testing.T) {
 	}
 }
 
-func TestAnAddonIsToldWhole(t *testing.T) {
+func TestGetAddonReturnsEveryField(t *testing.T) {
 	w, _ := withAddons(t, addon("demo", fullStatus, func(a *addons.Addon) {
 		a.Annotations[addons.AnnotationRollbackTo] = "1"
 		a.Status.Rollback, a.Status.Plan = &addons.RollbackStatus{Revision: 1}, &addons.Plan{Risk: "a downgrade"}
@@ -190,7 +190,7 @@ func TestAnAddonIsToldWhole(t *testing.T) {
 	}
 }
 
-func TestNamesThatNoAddonCanHave(t *testing.T) {
+func TestUnknownOrInvalidAddonNamesAre404(t *testing.T) {
 	w, _ := withAddons(t, addon("demo"))
 	for _, name := range []string{"none", "%2e%2e", "De%20mo", "demo%2Fplan", "%00", "%ff", strings.Repeat("x", 300), "demo%0aX"} {
 		for _, route := range []struct{ method, path string }{{"GET", ""}, {"GET", "/plan"}, {"POST", "/sync"}, {"DELETE", ""}} {
@@ -201,7 +201,7 @@ func TestNamesThatNoAddonCanHave(t *testing.T) {
 	}
 }
 
-func TestWhoMaySeeAndChangeAddons(t *testing.T) {
+func TestAddonRoutesEnforceScopes(t *testing.T) {
 	w, _, as := withTokens(t, "crawler", "operator", "read")
 	if err := w.cluster.Create(t.Context(), addon("demo", pendingPlan)); err != nil {
 		t.Fatal(err)
@@ -246,7 +246,7 @@ func (f failingClient) List(context.Context, client.ObjectList, ...client.ListOp
 	return f.err
 }
 
-func TestAddonsThatCannotBeServed(t *testing.T) {
+func TestAddonRoutesAre503WhenUnavailable(t *testing.T) {
 	noKind := &meta.NoKindMatchError{GroupKind: schema.GroupKind{Group: "rendimiento.ai", Kind: "Addon"}}
 	refused := errors.New("connection refused by 10.0.0.1")
 	for name, test := range map[string]struct {

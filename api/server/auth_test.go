@@ -53,7 +53,7 @@ func writeTokens(t *testing.T, path string, entries ...string) {
 	}
 }
 
-func TestWhoMayDoWhat(t *testing.T) {
+func TestRoutesEnforceScopes(t *testing.T) {
 	w, _, as := withTokens(t, "crawler1", "crawler2", "operator", "read")
 	plain, _ := server.NewToken()
 	as["a stranger"], as["nobody"] = withBearer(plain), func(*http.Request) {}
@@ -97,7 +97,7 @@ func TestWhoMayDoWhat(t *testing.T) {
 	}
 }
 
-func TestWhoGuessesTokensIsSlowedDown(t *testing.T) {
+func TestFailedAuthenticationsAreRateLimited(t *testing.T) {
 	w, _, as := withTokens(t, "operator")
 	from := func(address string, edits ...func(*http.Request)) reply {
 		return w.do(http.MethodGet, "/v1/proxies", "", append(edits, func(r *http.Request) { r.RemoteAddr = address })...)
@@ -135,7 +135,7 @@ func TestWhoGuessesTokensIsSlowedDown(t *testing.T) {
 	}
 }
 
-func TestATokenHasAQuota(t *testing.T) {
+func TestTokenQuotaIsEnforced(t *testing.T) {
 	w := newWorld(t, proxy("demo", func(p *crawl.Proxy) { p.Spec.MaxLeases = 10 }), proxy("other", withOneLease, region("us")))
 	path := filepath.Join(t.TempDir(), "tokens.yaml")
 	bounded, hash := server.NewToken()
@@ -166,7 +166,7 @@ func TestATokenHasAQuota(t *testing.T) {
 	}
 }
 
-func TestUnauthorizedSaysHow(t *testing.T) {
+func TestUnauthorizedSetsWWWAuthenticate(t *testing.T) {
 	w, _, _ := withTokens(t, "operator")
 	r := w.do(http.MethodGet, "/v1/proxies", "")
 	if got := r.header.Get("WWW-Authenticate"); got != `Bearer realm="fairlead"` {
@@ -174,7 +174,7 @@ func TestUnauthorizedSaysHow(t *testing.T) {
 	}
 }
 
-func TestTokensFileIsReadAgain(t *testing.T) {
+func TestTokensFileIsReloaded(t *testing.T) {
 	w, path, as := withTokens(t, "operator")
 	code := func(who func(*http.Request)) int { return w.do(http.MethodGet, "/v1/proxies", "", who).code }
 	// A change takes effect after one second. The modification time is advanced explicitly, because two writes

@@ -10,7 +10,7 @@ import (
 
 const cooldownsPath = "/v1/proxies/crawl/demo/cooldowns"
 
-func TestAnOperatorRestsAProxy(t *testing.T) {
+func TestOperatorStartsACooldown(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	r := w.do(http.MethodPost, cooldownsPath, `{"target":"Shop.Example","seconds":60}`)
 	want := map[string]any{"target": "shop.example", "result": "rate_limited", "until": "2026-03-01T12:01:00Z", "strikes": 0.0, "trial": false}
@@ -29,7 +29,7 @@ func TestAnOperatorRestsAProxy(t *testing.T) {
 	w.lease(`{"target":"shop.example"}`)
 }
 
-func TestAnOperatorEndsCooldowns(t *testing.T) {
+func TestOperatorClearsCooldowns(t *testing.T) {
 	for name, tt := range map[string]struct {
 		query string
 		left  []any
@@ -59,7 +59,7 @@ func TestAnOperatorEndsCooldowns(t *testing.T) {
 	}
 }
 
-func TestABanEndsInATrial(t *testing.T) {
+func TestBanEndsAfterASuccessfulTrialLease(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	report := func(id, result string) {
 		t.Helper()
@@ -81,7 +81,7 @@ func TestABanEndsInATrial(t *testing.T) {
 	w.lease(`{"target":"shop.example"}`)
 }
 
-func TestARateLimitLastsAsLongAsTheTargetSays(t *testing.T) {
+func TestRateLimitCooldownHonorsRetryAfter(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	id := w.lease(`{"target":"shop.example"}`)
 	w.do(http.MethodPost, "/v1/leases/"+id+"/report", `{"result":"rate_limited","retryAfterSeconds":120}`)

@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/api/lease"
 )
 
-func TestAQuotaThatAllShareIsNotRaised(t *testing.T) {
+func TestSharedLimitErrorDoesNotSuggestRaisingAQuota(t *testing.T) {
 	err := &lease.QuotaError{What: "selectors with waiting requests", Limit: 7, Shared: true}
 	w := httptest.NewRecorder()
 	r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, leasesPath, http.NoBody)

@@ -34,7 +34,7 @@ func (d *observingDesk) observe() {
 	}
 }
 
-func TestNoReaderSeesWhatTheDeskWasNotToldYet(t *testing.T) {
+func TestFleetBlocksReadersWhileUpdatingTheDesk(t *testing.T) {
 	d := &observingDesk{}
 	d.fleet = newFleet(d)
 	draining := &crawl.Proxy{
@@ -58,7 +58,7 @@ func TestNoReaderSeesWhatTheDeskWasNotToldYet(t *testing.T) {
 	}
 }
 
-func TestACandidateIsAsNewAsItsStatus(t *testing.T) {
+func TestCandidateVersionIsTheStatusSequence(t *testing.T) {
 	p := &crawl.Proxy{Status: crawl.ProxyStatus{Sequence: 7}}
 	if got := candidateOf(p).Version; got != 7 {
 		t.Errorf("version %d, want the sequence of the status, 7", got)

@@ -28,7 +28,7 @@ func frozenLeader(t *testing.T) (leader *httptest.Server, received <-chan *http.
 	return leader, requests
 }
 
-func TestAForwardEndsWithItsLeader(t *testing.T) {
+func TestForwardedRequestFailsWhenTheLeaderIsLost(t *testing.T) {
 	for name, tt := range map[string]struct {
 		method, path, body string
 		change             func(w *world, stop func())
@@ -62,7 +62,7 @@ func TestAForwardEndsWithItsLeader(t *testing.T) {
 	}
 }
 
-func TestAForwardKeepsItsKey(t *testing.T) {
+func TestForwardingPreservesTheIdempotencyKey(t *testing.T) {
 	leader, received := frozenLeader(t)
 	w, s := follower(t, leader.URL, nil)
 	replies := make(chan reply, 1)

@@ -29,7 +29,7 @@ func follower(t *testing.T, leader string, tokens *server.Tokens) (*world, *http
 	return w, s
 }
 
-func TestTheLeaderAnswersForAll(t *testing.T) {
+func TestFollowerForwardsToTheLeader(t *testing.T) {
 	w, path, as := withTokens(t, "crawler", "operator")
 	leader := httptest.NewServer(w.handler)
 	defer leader.Close()
@@ -105,7 +105,7 @@ func TestTheLeaderAnswersForAll(t *testing.T) {
 	})
 }
 
-func TestWhatWasForwardedIsNotForwardedAgain(t *testing.T) {
+func TestRequestIsForwardedAtMostOnce(t *testing.T) {
 	w, s := follower(t, "http://127.0.0.1:1", nil)
 	w.place.GiveBack()
 	w.place.Take(s.URL) // the leader's URL is this replica's, but it is not the leader
@@ -207,7 +207,7 @@ func TestAForwardedRequestIsSentOnce(t *testing.T) {
 	}
 }
 
-func TestAForwardedRequestWaits(t *testing.T) {
+func TestForwardedRequestCanLongPoll(t *testing.T) {
 	w := newWorld(t, proxy("demo", withOneLease))
 	leader := httptest.NewServer(w.handler)
 	defer leader.Close()
@@ -224,7 +224,7 @@ func TestAForwardedRequestWaits(t *testing.T) {
 	}
 }
 
-func TestNobodyLeads(t *testing.T) {
+func TestLeaseRoutesAre503WithoutALeader(t *testing.T) {
 	w := newIdleWorld(t, proxy("demo"))
 	for _, path := range []string{"/v1/leases", "/v1/proxies", "/v1/proxies/crawl/demo"} {
 		if r := w.do("GET", path, ""); r.code != http.StatusServiceUnavailable || r.field(t, "error") != "no_leader" || r.header.Get("Retry-After") != "1" {

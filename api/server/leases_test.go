@@ -62,7 +62,7 @@ func TestAcquire(t *testing.T) {
 	})
 }
 
-func TestLeaseEnds(t *testing.T) {
+func TestEndedLeaseCannotBeRenewed(t *testing.T) {
 	tests := []struct {
 		name    string
 		end     func(w *world, id string)

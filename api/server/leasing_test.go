@@ -48,7 +48,7 @@ func (w *world) startWaiting(body string, edits ...func(*http.Request)) <-chan r
 	return replies
 }
 
-func TestSeveralLeasesAtOnce(t *testing.T) {
+func TestAcquireBatch(t *testing.T) {
 	w := newWorld(t, proxy("a", withOneLease, withCredentials), proxy("b", withOneLease), authSecret())
 	r := w.acquire(`{"count":3}`)
 	if r.code != http.StatusConflict || w.active() != 0 {
@@ -74,7 +74,7 @@ func TestSeveralLeasesAtOnce(t *testing.T) {
 	}
 }
 
-func TestASessionComesBackToItsProxy(t *testing.T) {
+func TestSessionSticksToItsProxy(t *testing.T) {
 	w := newWorld(t, proxy("a"), proxy("b"))
 	name := func(r reply) any {
 		t.Helper()
@@ -91,7 +91,7 @@ func TestASessionComesBackToItsProxy(t *testing.T) {
 	}
 }
 
-func TestARequestWaits(t *testing.T) {
+func TestAcquireWaits(t *testing.T) {
 	t.Run("until a proxy is free", func(t *testing.T) {
 		w := newWorld(t, proxy("demo", withOneLease))
 		id := w.lease(`{}`)
@@ -148,7 +148,7 @@ func TestARequestWaits(t *testing.T) {
 	})
 }
 
-func TestARequestWithAKey(t *testing.T) {
+func TestAcquireWithIdempotencyKey(t *testing.T) {
 	w := newWorld(t, proxy("demo", withOneLease, withCredentials), authSecret())
 	first := w.acquire(`{"ttlSeconds":60}`, withKey("k"))
 	again := w.acquire(` {"ttlSeconds": 60} `, withKey("k"))
@@ -175,7 +175,7 @@ func TestARequestWithAKey(t *testing.T) {
 	}
 }
 
-func TestAKeyKnowsItsRequestHoweverItIsWritten(t *testing.T) {
+func TestIdempotencyKeyMatchesEquivalentBodies(t *testing.T) {
 	for _, tt := range []struct {
 		name, first, again string
 		code               int
@@ -197,7 +197,7 @@ func TestAKeyKnowsItsRequestHoweverItIsWritten(t *testing.T) {
 	}
 }
 
-func TestAKeyIsNotSpentOnAProxyThatIsLocked(t *testing.T) {
+func TestIdempotencyKeyIsNotBoundToASkippedProxy(t *testing.T) {
 	w := newWorld(t, proxy("a", withAuthSecret("lost")), proxy("b"))
 	first := w.acquire(`{}`, withKey("k"))
 	p, _ := first.field(t, "proxy").(map[string]any)
@@ -212,7 +212,7 @@ func TestAKeyIsNotSpentOnAProxyThatIsLocked(t *testing.T) {
 	}
 }
 
-func TestABudgetIsKept(t *testing.T) {
+func TestTargetBudgetIsEnforced(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	w.budgets(t, "targets: [{target: shop.example, perProxyPerMinute: 1}]")
 	w.lease(`{"target":"SHOP.example.:443"}`)

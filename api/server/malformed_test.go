@@ -9,8 +9,8 @@ import (
 	"testing"
 )
 
-// TestOddRequests checks that malformed requests get a JSON error with the right code.
-func TestOddRequests(t *testing.T) {
+// TestMalformedRequests checks that malformed requests get a JSON error with the right code.
+func TestMalformedRequests(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	s := httptest.NewServer(w.handler)
 	defer s.Close()
@@ -71,7 +71,7 @@ func (b *slowBody) Read(p []byte) (int, error) {
 	return 0, io.ErrUnexpectedEOF
 }
 
-func TestABodyThatIsAnnouncedTakesNoMemoryYet(t *testing.T) {
+func TestLargeContentLengthIsNotPreallocated(t *testing.T) {
 	w := newWorld(t)
 	for _, announced := range []int64{1, 4096, 60000, -1} {
 		body := &slowBody{}
@@ -85,7 +85,7 @@ func TestABodyThatIsAnnouncedTakesNoMemoryYet(t *testing.T) {
 	}
 }
 
-func TestRenewNeedsNoBodyInWhateverForm(t *testing.T) {
+func TestRenewAcceptsAnyEmptyBody(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	s := httptest.NewServer(w.handler)
 	defer s.Close()
@@ -97,7 +97,7 @@ func TestRenewNeedsNoBodyInWhateverForm(t *testing.T) {
 	}
 }
 
-func TestEscapesInThePathMeanTheSame(t *testing.T) {
+func TestPathParametersAreUnescapedOnce(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	if r := w.do(http.MethodGet, "/v1/proxies/cra%77l/de%6Do", ""); r.code != http.StatusOK {
 		t.Errorf("%d %s", r.code, r.text)

@@ -66,7 +66,7 @@ func TestHeadIsGetWithoutBody(t *testing.T) {
 	}
 }
 
-func TestOtherMethods(t *testing.T) {
+func TestUnsupportedMethods(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	for _, tt := range []struct {
 		method, path string

@@ -30,7 +30,7 @@ func draining(p *crawl.Proxy) {
 	}
 }
 
-func TestADrainingProxyIsNotLent(t *testing.T) {
+func TestDrainingProxyGetsNoNewLeases(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	id := w.lease(`{}`)
 	w.edit("demo", draining)
@@ -111,7 +111,7 @@ func (d *signalRecorder) awaitSignals(t *testing.T, want ...string) {
 	}
 }
 
-func TestAProxyThatIsBannedTooOftenIsTold(t *testing.T) {
+func TestReachingTheBanLimitSignalsTheWorkflow(t *testing.T) {
 	d := &signalRecorder{}
 	w := withSignals(t, d, proxy("demo", func(p *crawl.Proxy) {
 		p.Spec.Replacement = &crawl.Replacement{Bans: &crawl.BanLimit{Count: 2}}
@@ -140,7 +140,7 @@ func TestAProxyThatIsBannedTooOftenIsTold(t *testing.T) {
 	d.awaitSignals(t, "crawl/demo/uid-demo")
 }
 
-func TestTheLastLeaseOfADrainingProxyIsTold(t *testing.T) {
+func TestEndOfLastLeaseSignalsADrainingProxy(t *testing.T) {
 	release := func(w *world, id string) { w.do(http.MethodDelete, "/v1/leases/"+id, "") }
 	t.Run("when it is released", func(t *testing.T) {
 		d := &signalRecorder{}

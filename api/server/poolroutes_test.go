@@ -83,7 +83,7 @@ func TestPoolRoutes(t *testing.T) {
 	}
 }
 
-func TestScalingNamesTheCallerWhereTheAPIMayPatch(t *testing.T) {
+func TestScalingRecordsTheCallerIfPatchIsAllowed(t *testing.T) {
 	w, _, as := withTokens(t, "operator")
 	pool := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Namespace: "crawl", Name: "eu", Generation: 4}, Spec: crawl.ProxyPoolSpec{Replicas: new(int32(3))}}
 	pools, subresource := fake.NewClientBuilder().WithScheme(w.cluster.Scheme()).WithObjects(pool).Build(), ""

@@ -58,7 +58,7 @@ func TestGetProxy(t *testing.T) {
 	}
 }
 
-func TestProxiesAreNotShownWithoutTheirLeases(t *testing.T) {
+func TestProxyRoutesAre503WhenTheLeaseStoreFails(t *testing.T) {
 	w := newWorld(t, proxy("demo"))
 	w.place.Fail(errors.New("the disk is full"))
 	for _, path := range []string{"/v1/proxies", "/v1/proxies/crawl/demo"} {

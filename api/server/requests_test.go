@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestRefusals(t *testing.T) {
+func TestInvalidRequestsAreRejected(t *testing.T) {
 	large := `{"target":"` + strings.Repeat("x", 64<<10) + `"}`
 	tests := []struct {
 		name               string

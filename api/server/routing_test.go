@@ -117,7 +117,7 @@ func TestProbeResultOverridesAStaleStatus(t *testing.T) {
 		`"phase":"Unhealthy","reason":"Dead","message":"connection refused","healthy":false,"lendable":false`)
 }
 
-func TestExternalProxiesTakeVendorPasswords(t *testing.T) {
+func TestExternalProxiesAcceptEmptyAndLongPasswords(t *testing.T) {
 	for _, password := range []string{"", "pw_country-de_session-" + strings.Repeat("x", 300)} {
 		secret := authSecret()
 		secret.Data["password"] = []byte(password)

@@ -45,7 +45,7 @@ func TestPanicIsA500WithItsRequestID(t *testing.T) {
 	}
 }
 
-func TestLogTellsNothingSecret(t *testing.T) {
+func TestRequestLogContainsNoSecrets(t *testing.T) {
 	w, _, as := withTokens(t, "crawler")
 	var token string
 	keep := func(r *http.Request) {
@@ -68,7 +68,7 @@ func TestLogTellsNothingSecret(t *testing.T) {
 	}
 }
 
-func TestReadyzSaysThatTheLeaseFileIsOpenElsewhere(t *testing.T) {
+func TestReadyzReportsALockedLeaseFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "leases.db")
 	other, err := bolt.New(path, slog.New(slog.DiscardHandler)).Lead(t.Context())
 	if err != nil {
@@ -150,7 +150,7 @@ func TestMetrics(t *testing.T) {
 	}
 }
 
-func TestNewNeedsItsParts(t *testing.T) {
+func TestNewRejectsInvalidOptions(t *testing.T) {
 	complete := newWorld(t).options
 	for name, invalidate := range map[string]func(*server.Options){
 		"no desk":                         func(o *server.Options) { o.Desk = nil },
@@ -168,7 +168,7 @@ func TestNewNeedsItsParts(t *testing.T) {
 	}
 }
 
-func TestServeLetsRequestsFinish(t *testing.T) {
+func TestServeDrainsInFlightRequests(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -215,9 +215,9 @@ func TestServeLetsRequestsFinish(t *testing.T) {
 	}
 }
 
-// TestARequestWaitsLongerThanTheServerDoes checks that the server's timeouts, which are meant for slow clients,
+// TestLongPollOutlastsServerTimeouts checks that the server's timeouts, which are meant for slow clients,
 // do not cut off a long poll.
-func TestARequestWaitsLongerThanTheServerDoes(t *testing.T) {
+func TestLongPollOutlastsServerTimeouts(t *testing.T) {
 	t.Parallel()
 	const timeout = 5 * time.Second
 	w := newWorld(t, proxy("demo", withOneLease))
@@ -248,7 +248,7 @@ func TestARequestWaitsLongerThanTheServerDoes(t *testing.T) {
 	}
 }
 
-func TestServeAnswersBigHeadersItself(t *testing.T) {
+func TestServeRejectsOversizedHeaders(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

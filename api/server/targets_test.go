@@ -79,7 +79,7 @@ func TestTargetsFile(t *testing.T) {
 	})
 }
 
-func TestTargetsFileIsReadAgain(t *testing.T) {
+func TestTargetsFileIsReloaded(t *testing.T) {
 	w := newIdleWorld(t)
 	path := targetsFile(t, "targets: [{target: Shop.Example, perProxyPerMinute: 1.5}]")
 	targets, err := server.OpenTargets(path, w.options.Log, clock.RealClock{})

@@ -123,7 +123,7 @@ func TestTrafficRoutesRejectBadRequests(t *testing.T) {
 	}
 }
 
-func TestAccessLogCoversTheTimeOfALease(t *testing.T) {
+func TestAccessLogRecordsTheLeaseLifecycle(t *testing.T) {
 	w, path := newWorld(t, proxy("demo", withCredentials), authSecret()), filepath.Join(t.TempDir(), "access.log")
 	log, err := accesslog.Open(path, w.options.Log)
 	if err != nil {

@@ -94,7 +94,7 @@ func TestAHookThatFailedRunsOnceMore(t *testing.T) {
 	}
 }
 
-func TestAHistoryTellsOfEachSyncOnce(t *testing.T) {
+func TestHistoryListsEachSyncOnce(t *testing.T) {
 	install := addons.HistoryEntry{Outcome: addons.OutcomeSucceeded, Message: "6 to create"}
 	healed := addons.HistoryEntry{Outcome: addons.OutcomeSucceeded, Message: "healed: 1 to update"}
 	failed := addons.HistoryEntry{Outcome: addons.OutcomeFailed, Message: "it failed"}

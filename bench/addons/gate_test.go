@@ -61,7 +61,7 @@ func send(t *testing.T, method, at string) int {
 	return reply.StatusCode
 }
 
-func TestABlowFallsAtItsWrite(t *testing.T) {
+func TestKillAtTheKillPoint(t *testing.T) {
 	const first, second, third = "/api/v1/namespaces/a/configmaps/x", "/api/v1/namespaces/a/secrets", "/apis/apps/v1/namespaces/a/deployments/y/status"
 	for _, tt := range []struct {
 		name        string
@@ -111,7 +111,7 @@ func TestASlotSeesItsOwnAddons(t *testing.T) {
 	}
 }
 
-func TestWhatIsAWrite(t *testing.T) {
+func TestWriteOf(t *testing.T) {
 	for _, tt := range []struct{ method, at, want string }{
 		{http.MethodGet, "/api/v1/namespaces/a/secrets/b", ""},
 		{http.MethodPatch, "/api/v1/namespaces/a", "patch namespaces"},

@@ -36,7 +36,7 @@ func TestAProgramThatWasKilledIsStartedAgain(t *testing.T) {
 	p.wait()
 }
 
-func TestAProgramThatEndsByItselfIsTold(t *testing.T) {
+func TestUnexpectedExitIsReported(t *testing.T) {
 	exited := make(chan error, 1)
 	p := newProgram(t, "exit 3")
 	p.onExit = func(err error) { exited <- err }

@@ -9,7 +9,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 )
 
-func TestBlowsFallBeforeAndAfterEachWrite(t *testing.T) {
+func TestKillPointsSurroundEachWrite(t *testing.T) {
 	all := drawKillPoints(7, 3, 0)
 	times := map[killPoint]int{}
 	for _, b := range all {
@@ -27,7 +27,7 @@ func TestBlowsFallBeforeAndAfterEachWrite(t *testing.T) {
 	}
 }
 
-func TestTheLastLine(t *testing.T) {
+func TestResultLine(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		result result
@@ -52,7 +52,7 @@ func TestTheLastLine(t *testing.T) {
 	}
 }
 
-func TestARunThatFailsDoesNotLookLikeOneThatPasses(t *testing.T) {
+func TestSetupFailureShowsInExitCodeAndResult(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	var out bytes.Buffer
 	code := command(t.Context(), []string{"-bin-dir", t.TempDir()}, &out)
@@ -61,7 +61,7 @@ func TestARunThatFailsDoesNotLookLikeOneThatPasses(t *testing.T) {
 	}
 }
 
-func TestArgumentsThatAskForNothingAreRefused(t *testing.T) {
+func TestInvalidArgumentsAreRejected(t *testing.T) {
 	for _, args := range [][]string{{"-lives", "-1"}, {"-slots", "0"}, {"7"}} {
 		var out bytes.Buffer
 		if code := command(t.Context(), args, &out); code != 2 || out.Len() == 0 {

@@ -11,7 +11,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-func TestTheNextWorkerCountsOn(t *testing.T) {
+func TestCallNumbersPersist(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "calls.log")
 	begin := func(l *callLog, c call) call {
 		t.Helper()
@@ -70,7 +70,7 @@ func TestALineThatIsBeingWrittenIsReadLater(t *testing.T) {
 	}
 }
 
-func TestAFaultCountsOnceItWasMet(t *testing.T) {
+func TestFaultIsCountedWhenFired(t *testing.T) {
 	for name, tt := range map[string]struct {
 		calls []call
 		want  map[fault]int

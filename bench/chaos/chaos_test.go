@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-func TestTheLastLine(t *testing.T) {
+func TestResultLine(t *testing.T) {
 	for _, tt := range []struct {
 		verdicts []verdict
 		want     string
@@ -25,7 +25,7 @@ func TestTheLastLine(t *testing.T) {
 	}
 }
 
-func TestARunThatFailsDoesNotLookLikeOneThatPasses(t *testing.T) {
+func TestSetupFailureShowsInExitCodeAndResult(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	var out bytes.Buffer
 	code := command(t.Context(), []string{"-lifecycles", "1", "-bin-dir", t.TempDir()}, &out)

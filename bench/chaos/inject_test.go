@@ -119,7 +119,7 @@ func TestALostAttemptLandsWithinItsDeadline(t *testing.T) {
 	}
 }
 
-func TestACreateIsHeldToTheLedger(t *testing.T) {
+func TestCreateChecksTheLedger(t *testing.T) {
 	deadline := time.Now().Add(time.Minute)
 	until := metav1.NewTime(deadline.Add(30 * time.Second))
 	short := metav1.NewTime(deadline.Add(-time.Second))
@@ -167,7 +167,7 @@ func (down) Get(context.Context, client.ObjectKey, client.Object, ...client.GetO
 	return errors.New("connection refused")
 }
 
-func TestACreateThatNobodyCouldHoldToTheLedgerIsLogged(t *testing.T) {
+func TestCreateDuringAPIOutageIsLoggedAsUnchecked(t *testing.T) {
 	p, b := newInjector(t, down{})
 	if _, err := p.Create(t.Context(), requestOf(objectWithFirstFault(t, faultNone))); err != nil || len(b.creates) != 1 {
 		t.Fatalf("Create returned %v after %d backend calls", err, len(b.creates))

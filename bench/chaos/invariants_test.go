@@ -57,7 +57,7 @@ func (b proxyBuilder) at(o *observer) *crawl.Proxy {
 	return p
 }
 
-func TestPromises(t *testing.T) {
+func TestObserve(t *testing.T) {
 	tests := []struct {
 		name string
 		// onDisk is the incarnation whose directory exists, or 0 for none.
@@ -95,7 +95,7 @@ func TestPromises(t *testing.T) {
 	}
 }
 
-func TestAnObjectThatIsMissingFromTheListIsGone(t *testing.T) {
+func TestRelistMarksMissingObjectsDeleted(t *testing.T) {
 	o, got := newTestObserver(t, nil)
 	writeInstance(t, o.stateDirs["red"], instance{name: provider.InstanceName(uid), uid: uid, incarnation: 1, lockFile: "life-x"})
 	o.observe(newProxy(1).ledger(1).Proxy)
@@ -108,7 +108,7 @@ func TestAnObjectThatIsMissingFromTheListIsGone(t *testing.T) {
 	}
 }
 
-func TestAProxyThatIsNotReadyIsNoLeak(t *testing.T) {
+func TestUnreadyProxyIsNotALeak(t *testing.T) {
 	name := provider.InstanceName(uid)
 	o, _ := newTestObserver(t, nil)
 	o.observe(newProxy(3).ledger(1).Proxy)
@@ -123,7 +123,7 @@ func TestAProxyThatIsNotReadyIsNoLeak(t *testing.T) {
 	}
 }
 
-func TestACreateWhileTheAPIServerWasDownIsHeldToTheLedgerLater(t *testing.T) {
+func TestUncheckedCreateIsVerifiedAfterTheOutage(t *testing.T) {
 	unchecked := func(o *observer) call {
 		e := newProxy(1).ledger(2).at(o).Status.Instances[0]
 		return call{Instance: e.Name, Method: methodCreate, Unchecked: &e}

@@ -20,7 +20,7 @@ func TestAScriptIsDrawnFromTheSeedAlone(t *testing.T) {
 	}
 }
 
-func TestEverythingIsDrawnNowAndThen(t *testing.T) {
+func TestAllActionsAndEndingsOccur(t *testing.T) {
 	acted, ended := map[action]int{}, map[ending]int{}
 	for i := range many {
 		for _, l := range newScript(1, i).objects {
@@ -97,7 +97,7 @@ func TestDelaysStayWithinAnAttempt(t *testing.T) {
 	}
 }
 
-func TestTheFirstBlowsFallInEveryRun(t *testing.T) {
+func TestFirstOutagesAlwaysOccur(t *testing.T) {
 	for seed := range uint64(20) {
 		for n, want := range firstOutages {
 			if got := nthOutage(seed, n); got.outage != want || got.after <= 0 || got.after > 10*time.Second {
@@ -108,7 +108,7 @@ func TestTheFirstBlowsFallInEveryRun(t *testing.T) {
 }
 
 // An object that gets a forced fault must exist until it has an instance, or the fault might not fire.
-func TestSureFaultsAreMet(t *testing.T) {
+func TestForcedFaultsFire(t *testing.T) {
 	for seed := range uint64(50) {
 		fired := map[fault]bool{}
 		for lifecycle := 1; lifecycle <= len(forcedFaults); lifecycle++ {

@@ -67,7 +67,7 @@ const (
 	noneListed  = `200 {"leases": []}`
 )
 
-func TestAnAuditFindsWhatIsNotAsItWasPromised(t *testing.T) {
+func TestAuditFindsViolations(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
 		prepare func(*crawler)
@@ -124,7 +124,7 @@ func TestAnAuditFindsWhatIsNotAsItWasPromised(t *testing.T) {
 	}
 }
 
-func TestARepeatedKeyGetsWhatItHasGot(t *testing.T) {
+func TestRepeatedKeyMustReturnTheSameLeases(t *testing.T) {
 	const got = `201 {"leaseID": "a", "proxy": {"name": "p"}}`
 	for _, tt := range []struct {
 		name, key, answer string
@@ -160,7 +160,7 @@ func TestARequestThatIsNotAnsweredMayHaveBeenGranted(t *testing.T) {
 	}
 }
 
-func TestABatchHasAsManyLeasesAsItAskedFor(t *testing.T) {
+func TestBatchSizeIsChecked(t *testing.T) {
 	const two = `{"leases": [{"leaseID": "a", "proxy": {"name": "p"}}, {"leaseID": "b", "proxy": {"name": "p"}}]}`
 	for _, tt := range []struct {
 		name           string

@@ -37,7 +37,7 @@ func verdictOf(v *violation) verdict {
 	return v.verdict
 }
 
-func TestNoProxyHasMoreLeasesAtATimeThanItMay(t *testing.T) {
+func TestCheckCapacity(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		grants []*grant
@@ -86,7 +86,7 @@ func clearedAt(sent, got time.Duration) []*clearance {
 	return []*clearance{{span{sent * ms, got * ms}, pair{"p", "t"}}}
 }
 
-func TestNoPairIsLentWhileItRests(t *testing.T) {
+func TestCheckCooldowns(t *testing.T) {
 	otherTarget := leased("p", 120, 130, 400)
 	otherTarget.pair.target = "other"
 	olderBan := aBan()
@@ -125,7 +125,7 @@ func TestNoPairIsLentWhileItRests(t *testing.T) {
 	}
 }
 
-func TestACooldownThatMustBeToldIs(t *testing.T) {
+func TestCertainCooldowns(t *testing.T) {
 	for _, tt := range []struct {
 		name       string
 		cooldown   *cooldown
@@ -152,7 +152,7 @@ func TestACooldownThatMustBeToldIs(t *testing.T) {
 	}
 }
 
-func TestALedgerFindsWhatItWasTold(t *testing.T) {
+func TestLedgerChecksAndPrunesGrants(t *testing.T) {
 	now := 0 * ms
 	l := newLedger(func() time.Duration { return now })
 	one, two := leased("one", 0, 10, 100), leased("one", 50, 60, 200)

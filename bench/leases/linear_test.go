@@ -32,7 +32,7 @@ func at(sent, got time.Duration) func(input, output) timedOp {
 	}
 }
 
-func TestAnOrderOfTheOperationsIsFoundWhereThereIsOne(t *testing.T) {
+func TestLinearizabilityCheck(t *testing.T) {
 	for _, tt := range []struct {
 		name string
 		ops  []timedOp
@@ -68,7 +68,7 @@ func TestAnOrderOfTheOperationsIsFoundWhereThereIsOne(t *testing.T) {
 	}
 }
 
-func TestASearchForAnOrderThatTakesTooLongBreaksNoPromise(t *testing.T) {
+func TestCheckTimeoutIsNotAViolation(t *testing.T) {
 	h := newHistory()
 	for i := range 60 { // each may have taken effect at any time, or not at all
 		in, out := lost(acquired(""))
@@ -86,7 +86,7 @@ func TestASearchForAnOrderThatTakesTooLongBreaksNoPromise(t *testing.T) {
 	}
 }
 
-func TestProxiesAreOrderedEachByItself(t *testing.T) {
+func TestHistoryIsPartitionedByProxy(t *testing.T) {
 	h := newHistory()
 	for i, proxy := range []string{"a", "b", "a"} {
 		h.add(i, input{proxy, opList, ""}, output{}, span{0, ms})
@@ -101,7 +101,7 @@ func TestProxiesAreOrderedEachByItself(t *testing.T) {
 	}
 }
 
-func TestAnAnswerIsRecordedAsWhatItSays(t *testing.T) {
+func TestReplyIsConvertedToModelOutput(t *testing.T) {
 	answer := func(status int, body string) reply { return answered(span{0, ms}, status, nil, []byte(body)) }
 	const both = `{"leases": [{"leaseID": "a", "proxy": {"name": "p"}}, {"leaseID": "b", "proxy": {"name": "q"}}]}`
 	const twice = `{"leases": [{"leaseID": "a", "proxy": {"name": "p"}}, {"leaseID": "b", "proxy": {"name": "p"}}]}`

@@ -14,7 +14,7 @@ func times(all ...time.Duration) (measured []sample) {
 	return measured
 }
 
-func TestTheLastLine(t *testing.T) {
+func TestResultString(t *testing.T) {
 	for _, tt := range []struct {
 		name   string
 		result result
@@ -49,7 +49,7 @@ func TestTheLastLine(t *testing.T) {
 	}
 }
 
-func TestWhatTookTooLongIsNamed(t *testing.T) {
+func TestExceededLimits(t *testing.T) {
 	r := result{serving: times(time.Second, 3*time.Second), failover: times(4 * time.Second)}
 	if got := r.exceededLimits(2*time.Second, 5*time.Second); len(got) != 1 || !strings.Contains(got[0], "serving again took longer than 2s 1 times") {
 		t.Errorf("reported %q", got)
@@ -70,7 +70,7 @@ func TestADistributionSortsItsTimes(t *testing.T) {
 	}
 }
 
-func TestARunThatFailsDoesNotLookLikeOneThatPasses(t *testing.T) {
+func TestFailedRunIsReportedAsFailed(t *testing.T) {
 	t.Setenv("TMPDIR", t.TempDir())
 	var out bytes.Buffer
 	code := command(t.Context(), []string{"-kills", "1", "-blows", "0", "-bin-dir", t.TempDir()}, &out)
@@ -80,7 +80,7 @@ func TestARunThatFailsDoesNotLookLikeOneThatPasses(t *testing.T) {
 	}
 }
 
-func TestArgumentsThatAskForNothingAreRefused(t *testing.T) {
+func TestInvalidArgumentsAreRejected(t *testing.T) {
 	for _, args := range [][]string{{"-kills", "0", "-blows", "0"}, {"-kills", "-1"}, {"7"}} {
 		var out bytes.Buffer
 		if code := command(t.Context(), args, &out); code != 2 || out.Len() == 0 {
@@ -89,7 +89,7 @@ func TestArgumentsThatAskForNothingAreRefused(t *testing.T) {
 	}
 }
 
-func TestEveryRoundHasEveryBlow(t *testing.T) {
+func TestEveryRoundHasEveryFault(t *testing.T) {
 	orders := map[string]bool{}
 	for round := range 30 {
 		seen, order := map[fault]bool{}, ""

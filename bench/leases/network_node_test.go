@@ -29,7 +29,7 @@ func reaches(t *testing.T, n *network, namespace int, l net.Listener) bool {
 	return exec.CommandContext(ctx, line[0], line[1:]...).Run() == nil
 }
 
-func TestNodeANamespaceThatIsCutOffReachesNobody(t *testing.T) {
+func TestNodePartitionIsolatesOneNamespace(t *testing.T) {
 	localtest.Alone(t) // other tests check the host for leaked links
 	n, err := createNetwork(t.Context())
 	if err != nil {

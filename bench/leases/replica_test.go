@@ -45,7 +45,7 @@ func TestAReplicaIsKilledAndStartedAgain(t *testing.T) {
 	}
 }
 
-func TestAReplicaThatEndsByItselfIsTold(t *testing.T) {
+func TestUnexpectedReplicaExitIsReported(t *testing.T) {
 	_, ended := testReplica(t, "false")
 	select {
 	case err := <-ended:
@@ -57,7 +57,7 @@ func TestAReplicaThatEndsByItselfIsTold(t *testing.T) {
 	}
 }
 
-func TestAReplicaThatIsHaltedStandsStillUntilItGoesOn(t *testing.T) {
+func TestReplicaIsPausedAndResumed(t *testing.T) {
 	r, _ := testReplica(t, "sh", "-c", "while :; do :; done")
 	if err := r.pause(t.Context()); err != nil {
 		t.Fatal(err)

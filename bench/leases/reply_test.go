@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/deploy/local/ports/porttest"
 )
 
-func TestWhatBecameOfARequest(t *testing.T) {
+func TestReplyClassifiesTheOutcome(t *testing.T) {
 	for _, tt := range []struct {
 		name                     string
 		status                   int
@@ -44,14 +44,14 @@ func testCaller(urls ...string) *caller {
 	return newCaller(func() time.Duration { return time.Since(start) }, "token", urls, dice.New(1))
 }
 
-func TestARequestThatReachedNobodyWasNotDone(t *testing.T) {
+func TestDialErrorMeansNoEffect(t *testing.T) {
 	r := testCaller("http://"+porttest.Address(t)).send(t.Context(), request{method: http.MethodPost, path: "/", body: renewBody{}})
 	if r.known() || !r.noEffect || r.inDoubt() {
 		t.Errorf("got %s, want one that was not sent", r)
 	}
 }
 
-func TestAConnectionThatBreaksLeavesADoubt(t *testing.T) {
+func TestBrokenConnectionMeansUnknownOutcome(t *testing.T) {
 	var asked atomic.Int32
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
 		asked.Add(1)
@@ -64,7 +64,7 @@ func TestAConnectionThatBreaksLeavesADoubt(t *testing.T) {
 	}
 }
 
-func TestInsistingGoesOnToAnotherReplica(t *testing.T) {
+func TestRetryUsesAnotherReplica(t *testing.T) {
 	down := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }))
 	defer down.Close()
 	up := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusNoContent) }))
@@ -85,7 +85,7 @@ func TestInsistingGoesOnToAnotherReplica(t *testing.T) {
 	}
 }
 
-func TestInsistingEndsWithItsContext(t *testing.T) {
+func TestRetryStopsWithItsContext(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if r := testCaller("http://"+porttest.Address(t)).retry(ctx, request{method: http.MethodGet, path: "/"}); r.known() {

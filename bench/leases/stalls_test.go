@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-func TestOnlyWhereThePulseMissedTheMachineStoodStill(t *testing.T) {
+func TestStalledCountsOnlySlowWrites(t *testing.T) {
 	p := newStallMonitor(nil, "")
 	for _, write := range []span{{0, 5 * ms}, {100 * ms, 200 * ms}, {1000 * ms, 1600 * ms}} {
 		p.observe(write)
@@ -31,7 +31,7 @@ func TestOnlyWhereThePulseMissedTheMachineStoodStill(t *testing.T) {
 	}
 }
 
-func TestThePulseEndsWithItsContext(t *testing.T) {
+func TestStallMonitorStopsWithItsContext(t *testing.T) {
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*stallProbeEvery)
 	defer cancel()

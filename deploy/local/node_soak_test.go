@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/deploy/local/localtest"
 )
 
-func TestSoakNodePodComesBackAfterEverythingWasKilled(t *testing.T) {
+func TestSoakNodePodRecoversAfterTheStackIsKilled(t *testing.T) {
 	localtest.Alone(t)
 	before := hostSnapshot(t)
 	o := options(t)

@@ -20,7 +20,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-func TestAnInstallationWithoutWhatAddOnsNeedIsToldTheRemedy(t *testing.T) {
+func TestMissingAddonPrerequisitesNameTheRemedy(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
 	if err := checkSystemNamespace(t.Context(), live, "nowhere"); err == nil ||
@@ -74,7 +74,7 @@ func asAccount(t *testing.T, live client.Client, config *rest.Config, namespace,
 	return localtest.AsServiceAccount(t, live, config, account)
 }
 
-func TestTheCacheIsOfOneProcess(t *testing.T) {
+func TestCacheLockIsExclusive(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "new", "cache")
 	first, err := lockCache(dir)
 	if err != nil {

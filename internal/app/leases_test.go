@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-func TestLeaseFlagsSayWhatIsWrong(t *testing.T) {
+func TestLeaseStoreFlagErrors(t *testing.T) {
 	dir := t.TempDir()
 	dsn, invalidDSN := filepath.Join(dir, "postgres"), filepath.Join(dir, "odd")
 	for path, text := range map[string]string{dsn: "host=127.0.0.1 dbname=fairlead password=c4nary\n", invalidDSN: "postgres://%zz:c4nary@"} {
@@ -47,7 +47,7 @@ func TestLeaseFlagsSayWhatIsWrong(t *testing.T) {
 	}
 }
 
-func TestTheAdvertisedURLCanBeReached(t *testing.T) {
+func TestAdvertiseURLValidation(t *testing.T) {
 	for text, wantErr := range map[string]string{
 		"http://10.0.0.7:8090":        "",
 		"https://api-0.fairlead/base": "",
@@ -81,7 +81,7 @@ func TestTheAdvertisedURLCanBeReached(t *testing.T) {
 	}
 }
 
-func TestLeasesAreKeptInOnePlace(t *testing.T) {
+func TestLeaseStoresAreExclusive(t *testing.T) {
 	const both = "--leases and --leases-postgres are mutually exclusive"
 	for name, tt := range map[string]struct {
 		args    []string
@@ -106,7 +106,7 @@ func TestLeasesAreKeptInOnePlace(t *testing.T) {
 	}
 }
 
-func TestLendingFlagsSayWhatIsWrong(t *testing.T) {
+func TestLeasePolicyFlagErrors(t *testing.T) {
 	for flag, invalidate := range map[string]func(*apiSettings){
 		"--cooldown":      func(s *apiSettings) { s.cooldown = 0 },
 		"--session-idle":  func(s *apiSettings) { s.sessionIdle = -time.Second },

@@ -35,7 +35,7 @@ func TestElectionNamespace(t *testing.T) {
 	}
 }
 
-func TestAddressOfMetricsOrHealthThatCannotBeServedNamesItsFlag(t *testing.T) {
+func TestInvalidManagerSettingsNameTheirFlag(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-func TestTheCacheDoesNotHoldWhoseTheFieldsAre(t *testing.T) {
+func TestCacheDropsManagedFields(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	live := localtest.Client(t, config)
 	scheme, err := kube.Scheme()

@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/api/leasecli"
 )
 
-func TestACommandUnderALeaseGivesItsCode(t *testing.T) {
+func TestLeaseExecExitCodePassesThrough(t *testing.T) {
 	for name, test := range map[string]struct {
 		err    error
 		code   int

@@ -131,7 +131,7 @@ func TestAccess(t *testing.T) {
 	}
 }
 
-func TestLoginSetsAStrictCookieAndStaysOnTheSite(t *testing.T) {
+func TestLoginSetsASecureCookieAndRedirectsLocally(t *testing.T) {
 	s := newSite(t)
 	for next, want := range map[string]string{"/addons?q=a": "/addons?q=a", "//other.example": "/", `/a/../\other.example`: "/", "https://other.example": "/"} {
 		h := s.do("", "POST /login token=read&next="+url.QueryEscape(next), "Origin", "https://example.com").Header()
@@ -141,7 +141,7 @@ func TestLoginSetsAStrictCookieAndStaysOnTheSite(t *testing.T) {
 	}
 }
 
-func TestPagesShowTextAndNoSecret(t *testing.T) {
+func TestPagesEscapeMarkupAndHideSecrets(t *testing.T) {
 	s := newSite(t)
 	for path, want := range map[string]string{
 		"/": "&lt;i&gt;", "/addons?q=" + markup: "&lt;i&gt;", "/addons/web": "diff is truncated", "/git": "Approve the removal",

@@ -7,7 +7,7 @@ import (
 	"example.com/fairlead/deploy/local"
 )
 
-func TestDevSaysWhereCommandsFindTheAPI(t *testing.T) {
+func TestBannerExportsNonDefaultEnv(t *testing.T) {
 	here := t.TempDir()
 	t.Chdir(here)
 	const indent = "\n                   export "

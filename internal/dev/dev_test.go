@@ -2,7 +2,7 @@ package dev
 
 import "testing"
 
-func TestDialled(t *testing.T) {
+func TestDialAddress(t *testing.T) {
 	for address, want := range map[string]string{
 		"127.0.0.1:8090": "127.0.0.1:8090", "api.example:80": "api.example:80", ":8090": "localhost:8090",
 		"0.0.0.0:8090": "localhost:8090", "[::]:8090": "localhost:8090", "nonsense": "nonsense",

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestBadTargetHidesNoProxyAndMovesNoSession(t *testing.T) {
+func TestBadTargetAffectsNoProxyOrSession(t *testing.T) {
 	for name, refusal := range map[string]string{"close": "", "407": page(407, ""), "502": page(502, "")} {
 		t.Run(name, func(t *testing.T) {
 			w := newTestEnv(t)
@@ -41,7 +41,7 @@ func TestUnresolvableProxyIsNotBlamed(t *testing.T) {
 	w.expect(anyProxy, shop, "502 upstream_failed", "502 upstream_failed")
 }
 
-func TestHungProxyIsPassedOver(t *testing.T) {
+func TestHungProxyIsSkipped(t *testing.T) {
 	for _, method := range []string{http.MethodGet, http.MethodConnect} {
 		t.Run(method, func(t *testing.T) {
 			w := newTestEnv(t, func(o *Options) { o.IdleTimeout = 12 * time.Second })

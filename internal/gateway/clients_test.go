@@ -33,7 +33,7 @@ func TestMessagesPassAsSent(t *testing.T) {
 	}
 }
 
-func TestCutBodyNeverLooksComplete(t *testing.T) {
+func TestTruncatedBodyIsAnError(t *testing.T) {
 	w := newTestEnv(t)
 	w.add("a", serveRaw(t, func(r rawRequest) string {
 		_, _ = io.WriteString(r.conn, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\npart\r\n")

@@ -192,7 +192,7 @@ func TestReplicasAndDirectClientsShareCapacity(t *testing.T) {
 	clients.Wait()
 }
 
-func TestIdleLeaseMakesWayForADirectClient(t *testing.T) {
+func TestIdleLeaseIsFreedForADirectClient(t *testing.T) {
 	w := newTestEnv(t)
 	w.stub("a", 1)
 	w.expect(anyProxy, shop, "a")

@@ -23,7 +23,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-func TestIdleTunnelMakesWayButAWaitingOneDoesNot(t *testing.T) {
+func TestIdleTunnelIsEvictedButAWaitingOneIsNot(t *testing.T) {
 	for name, acquire := range map[string]func(*testEnv){
 		"request": func(w *testEnv) { w.expect(anyProxy, "https://shop.example/", "502 bad_certificate") },
 		"session": func(w *testEnv) { w.expect("session=s:crawler-token", "https://shop.example/", "502 bad_certificate") },

@@ -170,7 +170,7 @@ func TestUpstreamSeesNeitherTokenNorClientAddress(t *testing.T) {
 	}
 }
 
-func TestBodiesStreamAndStallsAreCut(t *testing.T) {
+func TestBodiesStreamAndStallsTimeOut(t *testing.T) {
 	w := newTestEnv(t, func(o *Options) { o.IdleTimeout = 10 * time.Second })
 	w.add("a", serve(t, func(rw http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/silent" {

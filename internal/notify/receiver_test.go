@@ -62,7 +62,7 @@ func TestInvalidReceiversAreRejectedWithoutQuotingThem(t *testing.T) {
 	}
 }
 
-func TestOnlyA2xxAnswerIsADelivery(t *testing.T) {
+func TestOnlyA2xxResponseCountsAsDelivered(t *testing.T) {
 	status := make(chan int, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		code := <-status

@@ -59,7 +59,7 @@ func routeHosts(t *testing.T, f *Fetcher, sites map[string]*site) {
 	}
 }
 
-func TestRegistryWantsAToken(t *testing.T) {
+func TestRegistryTokenAuth(t *testing.T) {
 	for _, tt := range []struct {
 		name          string
 		wantsPassword bool
@@ -91,7 +91,7 @@ func TestRegistryWantsAToken(t *testing.T) {
 	}
 }
 
-func TestRegistryWantsAPassword(t *testing.T) {
+func TestRegistryBasicAuth(t *testing.T) {
 	s := newRegistry(t, newSite(t))
 	s.pushShop(t, "1.0.0")
 	creds := Credentials{Username: "me", Password: secret}
@@ -105,7 +105,7 @@ func TestRegistryWantsAPassword(t *testing.T) {
 	wantError(t, err, ErrPermanent, "401")
 }
 
-func TestRegistryTakesAToken(t *testing.T) {
+func TestRegistryStaticBearerToken(t *testing.T) {
 	s := newRegistry(t, newSite(t))
 	s.pushShop(t, "1.0.0")
 	s.intercept(requireAuth("Bearer "+secret, `Bearer realm="http://127.0.0.1:1/"`))
@@ -114,7 +114,7 @@ func TestRegistryTakesAToken(t *testing.T) {
 	must(t, err)
 }
 
-func TestPasswordGoesToNoOtherRealm(t *testing.T) {
+func TestPasswordIsNotSentToUnsafeRealms(t *testing.T) {
 	creds := &Credentials{Username: "me", Password: secret}
 	for _, tt := range []struct{ name, realm, want string }{
 		{"plain HTTP", "http://desk.example/token", "uses http but registry was contacted over https"},
@@ -141,7 +141,7 @@ func TestPasswordGoesToNoOtherRealm(t *testing.T) {
 }
 
 // The registry redirects blob downloads to a separate storage host, which must get no credentials.
-func TestBlobsElsewhere(t *testing.T) {
+func TestBlobRedirectGetsNoCredentials(t *testing.T) {
 	packed := chart(t, "shop", "1.0.0")
 	for _, tt := range []struct {
 		name  string

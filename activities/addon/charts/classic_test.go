@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-func TestVersionsOfARepository(t *testing.T) {
+func TestRepositoryVersionSelection(t *testing.T) {
 	s := newSite(t)
 	s.serveShop(t, "1.2.0", "v1.10.0", "1.9.0", "2.0.0-rc.1", "1.9.0+b2")
 	f, _ := newFetcher(t)
@@ -59,7 +59,7 @@ func TestVersionsOfARepository(t *testing.T) {
 	}
 }
 
-func TestIndexIsAskedForOnce(t *testing.T) {
+func TestIndexIsCachedAndRevalidated(t *testing.T) {
 	s := newSite(t)
 	s.serveShop(t, "1.0.0")
 	const callers = 10
@@ -138,7 +138,7 @@ func TestIndexIsAskedForOnce(t *testing.T) {
 	})
 }
 
-func TestURLsOfAnIndex(t *testing.T) {
+func TestResolveURL(t *testing.T) {
 	for _, tt := range []struct {
 		name, repo, url, want string
 	}{

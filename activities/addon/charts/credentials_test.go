@@ -16,7 +16,7 @@ func requireSecret(w http.ResponseWriter, r *http.Request) bool {
 	return true
 }
 
-func TestCredentialsOpenARepository(t *testing.T) {
+func TestRepositoryAuthentication(t *testing.T) {
 	s := newTLSSite(t)
 	s.serveShop(t, "1.0.0")
 	s.handle = requireSecret
@@ -137,7 +137,7 @@ func TestCredentialsAreNotSentInPlainText(t *testing.T) {
 	wantError(t, err, ErrPermanent, "over https only")
 }
 
-func TestSourcesThatAreRefused(t *testing.T) {
+func TestInvalidSourcesAreRejected(t *testing.T) {
 	f, _ := newFetcher(t)
 	for _, tt := range []struct{ name, repo, chart, want string }{
 		{"with a user in the URL", "https://me:" + secret + "@charts.example.com", "shop", "charts.example.com has a user name or password in it"},

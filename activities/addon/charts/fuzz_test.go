@@ -46,8 +46,8 @@ func FuzzCutFragments(f *testing.F) {
 	f.Fuzz(func(t *testing.T, picks []byte) { compareWithParser(t, assemble(picks)) })
 }
 
-// TestCutAgreesWithParser is a short, deterministic run of FuzzCutFragments.
-func TestCutAgreesWithParser(t *testing.T) {
+// TestScannerAgreesWithParser is a short, deterministic run of FuzzCutFragments.
+func TestScannerAgreesWithParser(t *testing.T) {
 	random, charts := rand.NewChaCha8([32]byte{}), 0
 	for range 10_000 {
 		picks := make([]byte, 2+random.Uint64()%8)

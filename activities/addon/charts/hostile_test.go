@@ -12,7 +12,7 @@ import (
 	"time"
 )
 
-func TestStatusSaysWhetherToRetry(t *testing.T) {
+func TestHTTPStatusClassification(t *testing.T) {
 	for _, tt := range []struct {
 		status int
 		class  error

@@ -73,7 +73,7 @@ func (s *site) ociSource(version string) Source {
 	return Source{Repo: "oci://" + s.host() + "/team", Chart: "shop", Version: version}
 }
 
-func TestVersionsOfARegistry(t *testing.T) {
+func TestRegistryVersionSelection(t *testing.T) {
 	s := newRegistry(t, newSite(t))
 	s.pushShop(t, "1.2.0", "v1.10.0", "1.9.0+b2", "2.0.0-rc.1")
 	s.push(t, "team/shop", "latest", chartConfig, chartLayer, chart(t, "shop", "7.7.7"))
@@ -116,7 +116,7 @@ func TestVersionsOfARegistry(t *testing.T) {
 	}
 }
 
-func TestChartsThatARegistryShouldNotHave(t *testing.T) {
+func TestInvalidOCIArtifactsAreRejected(t *testing.T) {
 	s := newRegistry(t, newSite(t))
 	packed := chart(t, "shop", "1.0.0")
 	s.push(t, "team/shop", "1.0.0", ocispec.MediaTypeImageConfig, ocispec.MediaTypeImageLayer, packed)

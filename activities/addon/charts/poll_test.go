@@ -29,7 +29,7 @@ func TestTagsArePolledWithHEAD(t *testing.T) {
 	}
 }
 
-func TestIndexesThatOnlyAFullParserReads(t *testing.T) {
+func TestFallbackToFullYAMLParser(t *testing.T) {
 	for name, entries := range map[string]string{
 		"anchor":       "  other:\n  - {version: 1.0.0, urls: &urls [shop.tgz]}\n  shop:\n  - {version: 1.0.0, urls: *urls}\n",
 		"explicit key": "  ? shop\n  : - {version: 1.0.0, urls: [shop.tgz]}\n",

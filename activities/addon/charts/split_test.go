@@ -52,7 +52,7 @@ entries:
 generated: "2026-01-02T03:04:05Z"
 `
 
-func TestReleasesOfAnIndex(t *testing.T) {
+func TestIndexSyntaxVariants(t *testing.T) {
 	for _, tt := range []struct {
 		name, index string
 	}{
@@ -181,7 +181,7 @@ func TestMalformedIndex(t *testing.T) {
 	}
 }
 
-func TestCutReadsNoMoreThanTheChart(t *testing.T) {
+func TestSplitIndexLocatesEachVersion(t *testing.T) {
 	var index strings.Builder
 	index.WriteString("entries:\n")
 	for i := range 1000 {

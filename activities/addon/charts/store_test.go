@@ -100,7 +100,7 @@ func TestCallersShareADownload(t *testing.T) {
 	}
 }
 
-func TestDownloadEndsWithItsLastCaller(t *testing.T) {
+func TestLastCallerCancelsDownload(t *testing.T) {
 	s := newSite(t)
 	s.serveShop(t, "1.0.0")
 	f, _ := newFetcher(t)

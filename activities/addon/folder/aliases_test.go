@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestMeasureCountsWhatAliasesAddOnly(t *testing.T) {
+func TestAliasLimitCountsOnlyExpansion(t *testing.T) {
 	d := &buildFS{}
 	half := "a: &a x\nb: *a\nc: [" + strings.Repeat("1,", maxCopies/2) + "1]\n"
 	for range 3 {

@@ -18,7 +18,7 @@ func secret(data string) string {
 }
 
 // Errors are stored in the status, so they must not contain the values of a repository's Secrets.
-func TestErrorsDoNotTellSecrets(t *testing.T) {
+func TestErrorsDoNotLeakSecrets(t *testing.T) {
 	for name, files := range map[string]repository{
 		"a Secret with invalid YAML": {"app/a.yaml": secret("stringData:\n  password: !!int " + canary)},
 		"a base64 Secret with invalid YAML": {

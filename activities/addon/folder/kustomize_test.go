@@ -79,7 +79,7 @@ spec: {big: 9007199254740993, float: 1.50, list: [{name: a}, {name: b}], text: "
 `,
 }
 
-func TestKustomizationIsBuiltAsTheCommandBuildsIt(t *testing.T) {
+func TestBuildMatchesKubectlKustomize(t *testing.T) {
 	for name, files := range map[string]repository{
 		"a base": {
 			"app/kustomization.yaml": "resources: [../base]\n",
@@ -191,7 +191,7 @@ func kubectl(t *testing.T, dir string) string {
 	return string(out)
 }
 
-func TestSchemaOfOneBuildIsNotOfTheNext(t *testing.T) {
+func TestCustomSchemaDoesNotLeak(t *testing.T) {
 	without := base.with(customSchema)
 	without["app/kustomization.yaml"] = "resources: [../base]\npatches: [{path: patch.yaml}]\n"
 	render := func(files repository) string {

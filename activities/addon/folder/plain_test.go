@@ -26,7 +26,7 @@ func describeObjects(result folder.Result) []string {
 	return all
 }
 
-func TestPlainFolderIsReadInTheOrderOfItsNames(t *testing.T) {
+func TestPlainFolderIsReadInNameOrder(t *testing.T) {
 	dir := repository{
 		"app/b.yml":              configMap("b"),
 		"app/a.yaml":             configMap("a2") + "---\n" + configMap("a1"),
@@ -61,7 +61,7 @@ func TestPlainFolderIsReadInTheOrderOfItsNames(t *testing.T) {
 	}
 }
 
-func TestRootOfTheRepositoryIsAFolder(t *testing.T) {
+func TestRenderRepositoryRoot(t *testing.T) {
 	files := fstest.MapFS{"a.yaml": {Data: []byte(configMap("a"))}}
 	for _, dir := range []string{"", ".", "./"} {
 		got, err := folder.Render(t.Context(), files, dir)
@@ -74,7 +74,7 @@ func TestRootOfTheRepositoryIsAFolder(t *testing.T) {
 	}
 }
 
-func TestRenderSaysWhatIsWrongWithAFolder(t *testing.T) {
+func TestRenderErrorMessages(t *testing.T) {
 	for name, tt := range map[string]struct {
 		files repository
 		dir   string
@@ -104,14 +104,14 @@ func TestRenderSaysWhatIsWrongWithAFolder(t *testing.T) {
 	}
 }
 
-func TestEmptyFolderIsToldApart(t *testing.T) {
+func TestEmptyFolderReturnsErrEmpty(t *testing.T) {
 	_, err := folder.Render(t.Context(), fstest.MapFS{"app/a.txt": {}}, "app")
 	if !errors.Is(err, folder.ErrEmpty) {
 		t.Errorf("the error is %v", err)
 	}
 }
 
-func TestRenderEndsWithItsContext(t *testing.T) {
+func TestRenderHonorsCancellation(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	for name, files := range map[string]fstest.MapFS{

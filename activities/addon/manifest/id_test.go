@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-func TestAnIDComesBackFromJSON(t *testing.T) {
+func TestIDRoundTripsThroughJSON(t *testing.T) {
 	for want, id := range map[string]ID{
 		`{"group":"apps","kind":"Deployment","namespace":"shop","name":"web"}`: {
 			GroupKind: schema.GroupKind{Group: "apps", Kind: "Deployment"}, Namespace: "shop", Name: "web",
@@ -29,7 +29,7 @@ func TestAnIDComesBackFromJSON(t *testing.T) {
 	}
 }
 
-func TestOnlyCustomResourceDefinitionsAreDefinitions(t *testing.T) {
+func TestIsDefinitionMatchesOnlyCRDs(t *testing.T) {
 	for gk, want := range map[schema.GroupKind]bool{
 		{Group: "apiextensions.k8s.io", Kind: "CustomResourceDefinition"}: true,
 		{Group: "example.com", Kind: "CustomResourceDefinition"}:          false,

@@ -74,7 +74,7 @@ func TestParseSplitsDocuments(t *testing.T) {
 	}
 }
 
-func TestParseKeepsValues(t *testing.T) {
+func TestParseConvertsValues(t *testing.T) {
 	for text, want := range map[string]any{
 		"1000000":               int64(1000000),
 		"9007199254740993":      int64(1<<53 + 1),
@@ -120,7 +120,7 @@ func TestParseKeepsValues(t *testing.T) {
 	}
 }
 
-func TestParseReplacesListsByTheirItems(t *testing.T) {
+func TestParseFlattensLists(t *testing.T) {
 	item := "- {apiVersion: v1, kind: ConfigMap, metadata: {name: a}}\n"
 	one := []map[string]any{configMap(nil)}
 	for name, tt := range map[string]struct {
@@ -148,7 +148,7 @@ func TestParseReplacesListsByTheirItems(t *testing.T) {
 	}
 }
 
-func TestParseSaysWhatIsWrongAndWhere(t *testing.T) {
+func TestParseErrorsNameCauseAndLine(t *testing.T) {
 	nested := "{apiVersion: v1, kind: List, items: []}"
 	for range maxListDepth + 1 {
 		nested = fmt.Sprintf("{apiVersion: v1, kind: List, items: [%s]}", nested)
@@ -204,7 +204,7 @@ func bomb(n int) string {
 	return text.String()
 }
 
-func TestParseAcceptsNamesThatTheServerMakes(t *testing.T) {
+func TestParseAcceptsGenerateName(t *testing.T) {
 	objects, err := Parse("hook.yaml", []byte("apiVersion: batch/v1\nkind: Job\nmetadata: {generateName: a-}\n"))
 	if err != nil {
 		t.Fatal(err)

@@ -27,7 +27,7 @@ func cluster(gvk schema.GroupVersionKind) (namespaced, known bool) {
 const widgets = `{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: widgets.example.com},
   spec: {group: example.com, scope: Namespaced, names: {kind: Widget}}}`
 
-func TestPlaceGivesObjectsTheirNamespaces(t *testing.T) {
+func TestPlaceResolvesNamespaces(t *testing.T) {
 	for name, tt := range map[string]struct {
 		objects []string
 		want    []string
@@ -116,7 +116,7 @@ func TestLabelIsOnObjectsAndHooksOnly(t *testing.T) {
 	}
 }
 
-func TestWithNamespaceAddsTheMissing(t *testing.T) {
+func TestWithNamespaceAddsOnlyIfMissing(t *testing.T) {
 	for name, tt := range map[string]struct {
 		object string
 		want   []string
@@ -135,7 +135,7 @@ func TestWithNamespaceAddsTheMissing(t *testing.T) {
 	}
 }
 
-func TestCheckNamesWhatIsTwice(t *testing.T) {
+func TestCheckRejectsDuplicateAndUnnamedObjects(t *testing.T) {
 	for name, tt := range map[string]struct {
 		objects []string
 		want    string

@@ -25,7 +25,7 @@ func stageIDs(stages [][]Object) [][]string {
 	return all
 }
 
-func TestStagesInstallWhatOthersNeedFirst(t *testing.T) {
+func TestStagesAreInInstallOrder(t *testing.T) {
 	objects := ofKinds(t,
 		"example.com/v1", "Widget", "apps/v1", "Deployment", "v1", "Service", "example.com/v1", "Gadget", "v1", "ConfigMap",
 		"apiextensions.k8s.io/v1", "CustomResourceDefinition", "v1", "ConfigMap", "v1", "Namespace", "scheduling.k8s.io/v1", "PriorityClass")
@@ -65,7 +65,7 @@ func TestUninstallStagesDeleteCustomResourcesBeforeTheirOperator(t *testing.T) {
 	}
 }
 
-func TestInstallOrderIsHelms(t *testing.T) {
+func TestInstallOrderMatchesHelm(t *testing.T) {
 	var helms []string
 	for _, kind := range releaseutil.InstallOrder {
 		if _, isList, _ := itemsOf(map[string]any{"kind": kind, "items": nil}); !isList {

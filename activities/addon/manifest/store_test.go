@@ -34,7 +34,7 @@ func fullSet() Set {
 }
 
 // The round-trip test would not notice the loss of a field that fullSet leaves unset.
-func TestStorableHasAllFields(t *testing.T) {
+func TestFullSetHasAllFields(t *testing.T) {
 	set := fullSet()
 	for _, whole := range []any{set, set.Objects[0], set.Hooks[0]} {
 		v := reflect.ValueOf(whole)
@@ -46,7 +46,7 @@ func TestStorableHasAllFields(t *testing.T) {
 	}
 }
 
-func TestDecodeGivesBackWhatWasEncoded(t *testing.T) {
+func TestEncodeDecodeRoundTrip(t *testing.T) {
 	for name, set := range map[string]Set{"a set": fullSet(), "an empty set": {}} {
 		t.Run(name, func(t *testing.T) {
 			data, err := Encode(set)
@@ -65,7 +65,7 @@ func TestDecodeGivesBackWhatWasEncoded(t *testing.T) {
 }
 
 // The set store is content-addressed, so a change to the encoding changes the key of every set.
-func TestEncodeWritesTheSameBytes(t *testing.T) {
+func TestEncodingIsStable(t *testing.T) {
 	objects, err := Parse("f", []byte("kind: A\nmetadata: {name: a}\napiVersion: v1\nb: <1>\na: 9007199254740993\n"))
 	if err != nil {
 		t.Fatal(err)
@@ -82,7 +82,7 @@ func TestEncodeWritesTheSameBytes(t *testing.T) {
 	}
 }
 
-func TestDecodeRefusesWhatIsNoSet(t *testing.T) {
+func TestDecodeRejectsInvalidData(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                            "decode a rendered set: unexpected end of JSON input",
 		`{"objects":[{}]}`:            "decode object 1 of a rendered set: it has no apiVersion",

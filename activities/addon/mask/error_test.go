@@ -49,7 +49,7 @@ func TestErrorHidesSecrets(t *testing.T) {
 	}
 }
 
-func TestErrorKeepsWhatHasNoSecrets(t *testing.T) {
+func TestErrorWithoutSecretsIsUnchanged(t *testing.T) {
 	err := fmt.Errorf("read: %w", &fs.PathError{Op: "open", Path: "a", Err: fs.ErrNotExist})
 	got := New([][]byte{[]byte(canary)}).Error(err, strings.TrimSpace)
 	if path := (*fs.PathError)(nil); !errors.As(got, &path) {

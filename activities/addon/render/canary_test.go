@@ -12,7 +12,7 @@ import (
 )
 
 // Errors are stored in the status, so they must not contain secret values.
-func TestErrorsDoNotTellSecrets(t *testing.T) {
+func TestErrorsDoNotLeakSecrets(t *testing.T) {
 	const canary = "canary-of-the-values"
 	for name, c := range map[string]struct{ template, schema, contains string }{
 		"a template that fails with it": {template: `{{ fail (printf "cannot take %s" .Values.password) }}`, contains: "cannot take <secret>"},

@@ -9,7 +9,7 @@ import (
 	"example.com/fairlead/activities/addon/render"
 )
 
-func TestSaysWhatIsWrongWithAChart(t *testing.T) {
+func TestInvalidChartErrorMessages(t *testing.T) {
 	cases := map[string]struct {
 		chart    string
 		values   string
@@ -51,14 +51,14 @@ func TestSaysWhatIsWrongWithAChart(t *testing.T) {
 	}
 }
 
-func TestRefusesAReleaseNameThatHelmRefuses(t *testing.T) {
+func TestInvalidReleaseNameIsRejected(t *testing.T) {
 	_, err := renderChart(t, "plain", func(r *render.Request) { r.Release = "Not_A_Name" })
 	if err == nil || !strings.Contains(err.Error(), "Not_A_Name") {
 		t.Errorf("got error %v, want one that names the release", err)
 	}
 }
 
-func TestAChartSeesItsOwnAPIsOnlyWhenAsked(t *testing.T) {
+func TestOwnAPIsAddsTheChartsCRDs(t *testing.T) {
 	for own, want := range map[bool]string{false: `widgets: "false false"`, true: `widgets: "true true"`} {
 		result, err := renderChart(t, "capable", func(r *render.Request) { r.OwnAPIs = own })
 		if err != nil {
@@ -74,7 +74,7 @@ func TestAChartSeesItsOwnAPIsOnlyWhenAsked(t *testing.T) {
 	}
 }
 
-func TestAClustersCapabilitiesReplaceHelms(t *testing.T) {
+func TestCapabilitiesOverrideHelmDefaults(t *testing.T) {
 	data := dataOfCapable(t, render.Capabilities{KubeVersion: "v1.36.1+k3s1", APIVersions: []string{"v1", "example.com/v1"}})
 	for key, want := range map[string]string{
 		"version": "v1.36.1+k3s1 v1.36.1+k3s1 v1.36.1+k3s1",
@@ -100,7 +100,7 @@ func dataOfCapable(t *testing.T, caps render.Capabilities) map[string]string {
 	return data
 }
 
-func TestDigestTellsInputsApart(t *testing.T) {
+func TestDigestChangesWithInputs(t *testing.T) {
 	source, err := render.Open(chartDir("plain"))
 	if err != nil {
 		t.Fatal(err)

@@ -147,7 +147,7 @@ func (c templateCall) compare(t *testing.T, path string) {
 }
 
 // The starter chart of `helm create` uses the features that most charts use.
-func TestSameBytesAsHelmForItsOwnChart(t *testing.T) {
+func TestSameBytesAsHelmForStarterChart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "demo")
 	if _, err := helm(t, "create", path); err != nil {
 		t.Fatal(err)

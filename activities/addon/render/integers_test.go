@@ -26,7 +26,7 @@ func configOf(t *testing.T, template, values string) any {
 	return set.Objects[0].Object["data"].(map[string]any)["v"]
 }
 
-func TestSettingsThatAreTestedForFloatsAreNotLost(t *testing.T) {
+func TestFloatTypeCheckDropsNoSetting(t *testing.T) {
 	values, err := render.Values([]byte("settings: {batch: 999999, buffer: 1000000}"))
 	if err != nil {
 		t.Fatal(err)
@@ -37,7 +37,7 @@ func TestSettingsThatAreTestedForFloatsAreNotLost(t *testing.T) {
 	}
 }
 
-func TestIntegersStayExactOnlyWhereJustTheirSpellingChanges(t *testing.T) {
+func TestIntegersStayExactOnlyIfJustFormattingChanges(t *testing.T) {
 	const ifFloat = `{{ if kindIs "float64" .Values.a }}{{ int64 .Values.a }}{{ end }}`
 	for name, tt := range map[string]struct{ template, want string }{
 		"printed":                  {`v: "{{ .Values.a }}"`, "1000000"},

@@ -59,7 +59,7 @@ func TestArchivesAreBounded(t *testing.T) {
 	}
 }
 
-func TestArchivesThatAreNone(t *testing.T) {
+func TestInvalidArchivesAreRejected(t *testing.T) {
 	whole := pack(t, entriesOf(t, "plain")...)
 	for name, data := range map[string][]byte{
 		"empty":             nil,

@@ -42,7 +42,7 @@ func newCluster(password string) *cluster {
 	}}
 }
 
-func TestTemplatesLookUpWhatTheCallerAnswers(t *testing.T) {
+func TestLookupsAreServedAndRecorded(t *testing.T) {
 	c := newCluster("c2VjcmV0")
 	result, err := renderChart(t, "looks", func(r *render.Request) { r.Lookup, r.Hash = c.lookup, hash })
 	if err != nil {
@@ -66,7 +66,7 @@ func TestTemplatesLookUpWhatTheCallerAnswers(t *testing.T) {
 	}
 }
 
-func TestAnswersTellContentsApart(t *testing.T) {
+func TestAnswerDigestChangesWithContent(t *testing.T) {
 	digest := func(password, prefix string) string {
 		result, err := renderChart(t, "looks", func(r *render.Request) {
 			r.Lookup, r.Hash = newCluster(password).lookup, func(b []byte) string { return prefix + hash(b) }
@@ -88,7 +88,7 @@ func TestAnswersTellContentsApart(t *testing.T) {
 	}
 }
 
-func TestWhoAsksAgainIsToldWhetherAnAnswerMoved(t *testing.T) {
+func TestAskDetectsChangedLookupResults(t *testing.T) {
 	c := newCluster("YQ==")
 	req := render.Request{Lookup: c.lookup, Hash: hash}
 	result, err := renderChart(t, "looks", func(r *render.Request) { r.Lookup, r.Hash = c.lookup, hash })
@@ -122,7 +122,7 @@ func TestWhoAsksAgainIsToldWhetherAnAnswerMoved(t *testing.T) {
 	}
 }
 
-func TestAnswersAreTheSameWhenTheirBookkeepingMoves(t *testing.T) {
+func TestAnswerDigestIgnoresVolatileMetadata(t *testing.T) {
 	digests := func(version, uid string) []string {
 		c := newCluster("YQ==")
 		metadata := func() map[string]any {
@@ -160,7 +160,7 @@ func TestLookupNeedsAHash(t *testing.T) {
 	}
 }
 
-func TestALookupThatFailsFailsTheRender(t *testing.T) {
+func TestLookupErrorFailsTheRender(t *testing.T) {
 	c := &cluster{err: errors.New("forbidden")}
 	_, err := renderChart(t, "looks", func(r *render.Request) { r.Lookup, r.Hash = c.lookup, hash })
 	if err == nil || !strings.Contains(err.Error(), "trade/known") || !strings.Contains(err.Error(), "forbidden") {

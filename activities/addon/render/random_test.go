@@ -37,7 +37,7 @@ func TestRandomValuesAreFound(t *testing.T) {
 	}
 }
 
-func TestRandomValuesAreKeptWhenTheClusterMoves(t *testing.T) {
+func TestKeepPreservesRandomValuesAcrossClusterChange(t *testing.T) {
 	upgraded := func(r *render.Request) {
 		var err error
 		if r.Capabilities, err = render.Offline("v1.38.0", []string{"example.com/v1"}); err != nil {
@@ -70,7 +70,7 @@ func TestRandomValuesAreKeptWhenTheClusterMoves(t *testing.T) {
 	}
 }
 
-func TestKeepLeavesWhatIsNew(t *testing.T) {
+func TestKeepLeavesNewObjectsUnchanged(t *testing.T) {
 	a, b := setOf(t, "random", nil), setOf(t, "random", nil)
 	random, err := render.Random(a, b)
 	if err != nil {
@@ -112,7 +112,7 @@ func TestAnObjectWithRandomFieldsIsKeptAsAWhole(t *testing.T) {
 	}
 }
 
-func TestARandomNameNamesItsTemplate(t *testing.T) {
+func TestRandomNameErrorNamesTheTemplate(t *testing.T) {
 	_, err := render.Random(setOf(t, "random-name", nil), setOf(t, "random-name", nil))
 	if !errors.Is(err, render.ErrRandomName) || !strings.Contains(err.Error(), "random-name/templates/job.yaml") {
 		t.Errorf("got error %v, want one that names the template", err)

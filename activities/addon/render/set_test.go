@@ -54,7 +54,7 @@ func objectsOf(set manifest.Set) []string {
 	return lines
 }
 
-func TestObjectsAreInTheOrderOfAnInstall(t *testing.T) {
+func TestObjectsAreInInstallOrder(t *testing.T) {
 	want := []string{
 		"Namespace extra from plain/templates/order.yaml",
 		"ServiceAccount web from plain/templates/order.yaml",
@@ -82,7 +82,7 @@ func TestTheCRDsFolderComesFirst(t *testing.T) {
 	}
 }
 
-func TestHooksAreInTheOrderInWhichHelmRunsThem(t *testing.T) {
+func TestHooksAreInHelmExecutionOrder(t *testing.T) {
 	type hook struct {
 		ID       string
 		Events   []manifest.Event
@@ -120,7 +120,7 @@ func TestHooksAreInTheOrderInWhichHelmRunsThem(t *testing.T) {
 	}
 }
 
-func TestARenderEndsWithItsContext(t *testing.T) {
+func TestRenderHonorsContextDeadline(t *testing.T) {
 	source, err := render.Open(chartDir("endless"))
 	if err != nil {
 		t.Fatal(err)

@@ -43,7 +43,7 @@ func TestValuesHaveExactIntegers(t *testing.T) {
 	}
 }
 
-func TestTemplatesPrintIntegersAsTheyAreGiven(t *testing.T) {
+func TestTemplatesPrintLargeIntegersExactly(t *testing.T) {
 	data := dataOf(t, "numbers", exactValues(t, "numbers"))
 	if data["plain"] != "9007199254740993" || data["int"] != "9007199254740993" {
 		t.Errorf("2^53+1 is %q, as an int64 %q", data["plain"], data["int"])
@@ -61,7 +61,7 @@ func TestChartsThatNeedFloatsGetThem(t *testing.T) {
 	}
 }
 
-func TestValuesAreNotChanged(t *testing.T) {
+func TestRenderDoesNotModifyValues(t *testing.T) {
 	values := exactValues(t, "parent")
 	before, err := json.Marshal(values)
 	if err != nil {
@@ -77,7 +77,7 @@ func TestValuesAreNotChanged(t *testing.T) {
 	}
 }
 
-func TestASourceRendersTheSameAgain(t *testing.T) {
+func TestRenderDoesNotModifySource(t *testing.T) {
 	source, err := render.Open(chartDir("parent"))
 	if err != nil {
 		t.Fatal(err)
@@ -103,7 +103,7 @@ func TestASourceRendersTheSameAgain(t *testing.T) {
 	}
 }
 
-func TestRendersOfOneSourceDoNotMeet(t *testing.T) {
+func TestConcurrentRendersAreIndependent(t *testing.T) {
 	source, err := render.Open(chartDir("parent"))
 	if err != nil {
 		t.Fatal(err)
@@ -139,7 +139,7 @@ func TestRendersOfOneSourceDoNotMeet(t *testing.T) {
 	}
 }
 
-func TestUndeclaredSubchartsHaveOneOrder(t *testing.T) {
+func TestUndeclaredSubchartOrderIsDeterministic(t *testing.T) {
 	var first string
 	for range 10 {
 		result, err := renderChart(t, "undeclared", nil)
@@ -171,7 +171,7 @@ func dataOf(t *testing.T, chart string, values map[string]any) map[string]string
 }
 
 // Dropping the value instead would install something that the user did not specify.
-func TestANumberThatNoFloatHoldsIsRefused(t *testing.T) {
+func TestNumberBeyondFloatRangeIsRejected(t *testing.T) {
 	digits := strings.Repeat("7", 310)
 	_, err := renderChart(t, "formats", withValues(map[string]any{"count": int64(1_000_000), "big": json.Number(digits)}))
 	if err == nil || !strings.Contains(err.Error(), "put it in quotes") {

@@ -16,7 +16,7 @@ func markApplied(a *addons.Addon, r source.Rendered) *addons.Addon {
 	return a
 }
 
-func TestARandomValueIsCarriedOverOnlyWithCertainty(t *testing.T) {
+func TestRandomValueIsPreservedOnlyIfSafe(t *testing.T) {
 	const head = `{{ $host := (lookup "v1" "ConfigMap" .Values.from "host").data.v }}{{ $r := randAlphaNum 12 }}
 apiVersion: v1
 kind: Secret
@@ -63,7 +63,7 @@ stringData:
 	}
 }
 
-func TestAPasswordThatIsReadBackSurvivesInANewString(t *testing.T) {
+func TestLookedUpPasswordSurvivesInDerivedValue(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", `{{ $password := dig "data" "password" (randAlphaNum 12 | b64enc) (lookup "v1" "Secret" "trade" "s") | b64dec }}
 apiVersion: v1
@@ -112,7 +112,7 @@ spec: {containers: [{name: c, args: [--token, {{ randAlpha 8 }}]}]}`)
 	}
 }
 
-func TestStandInsInAChartAreRejected(t *testing.T) {
+func TestLFSAndSOPSDataAreRejected(t *testing.T) {
 	const secret = "apiVersion: v1\nkind: Secret\nmetadata: {name: s}\ndata: {v: {{ .Values.v | default (.Files.Get \"geo.dat\") | b64enc }} }"
 	pointer := "version https://git-lfs.github.com/spec/v1\noid sha256:" + strings.Repeat("0", 64) + "\nsize 10\n"
 	w := newFixture(t)

@@ -39,7 +39,7 @@ metadata: {name: gizmo}
 `
 )
 
-func TestWhatIsRenderedIsPlacedAndLabelled(t *testing.T) {
+func TestObjectsGetNamespaceAndLabel(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", plain, hook, mixedNamespaces)
 	for name, c := range map[string]struct {
@@ -76,7 +76,7 @@ func TestWhatIsRenderedIsPlacedAndLabelled(t *testing.T) {
 	}
 }
 
-func TestTheReleaseIsCalledAsTheSpecSays(t *testing.T) {
+func TestReleaseNameComesFromSpec(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", plain)
 	for want, edit := range map[string]func(*addons.AddonSpec){
@@ -90,7 +90,7 @@ func TestTheReleaseIsCalledAsTheSpecSays(t *testing.T) {
 	}
 }
 
-func TestAChartHasTheKindsOfItsOwnDefinitions(t *testing.T) {
+func TestChartSeesItsOwnCRDs(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serveFiles(t, "1.0.0", map[string]string{
 		"crds/own.yaml": `
@@ -145,7 +145,7 @@ func TestAPrivateRepositoryGetsItsCredentials(t *testing.T) {
 	w.wantPermanentError(named, "401")
 }
 
-func TestAnUnknownAPIIsTold(t *testing.T) {
+func TestPartialDiscoveryIsReported(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", plain)
 	w.Cluster = partialDiscovery{w.cluster}

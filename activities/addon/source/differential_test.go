@@ -228,7 +228,7 @@ func TestDirectorySelectsFiles(t *testing.T) {
 	}
 }
 
-func TestUnsupportedInputIsRefusedByName(t *testing.T) {
+func TestUnsupportedInputErrorMessages(t *testing.T) {
 	r, base, other := newRepo(t), newRepo(t), newSite(t)
 	other.files["/a.yaml"] = []byte(configMapText("a", "{}"))
 	redirect := httptest.NewServer(http.RedirectHandler(other.URL+"/a.yaml", http.StatusFound))

@@ -112,7 +112,7 @@ func TestAFolderIsRenderedFromItsCommit(t *testing.T) {
 	}
 }
 
-func TestTheCommitToldIsTheOneThatChangedTheFolder(t *testing.T) {
+func TestRevisionChangesOnlyWithTheFolder(t *testing.T) {
 	w, r := newFixture(t), newRepo(t)
 	r.commit(map[string]string{"shop/settings.yaml": settings})
 	first := w.mustRender(r.addon("shop"))
@@ -148,7 +148,7 @@ func TestTheCommitToldIsTheOneThatChangedTheFolder(t *testing.T) {
 	}
 }
 
-func TestARepositoryWithoutHostIsBelowTheBase(t *testing.T) {
+func TestOwnerAndNameResolveAgainstGitBase(t *testing.T) {
 	w, r := newFixture(t), newRepo(t)
 	r.commit(map[string]string{"settings.yaml": settings})
 	a := r.addon(".", func(s *addons.AddonSpec) { s.Source.Git.Repo = "owner/name" })
@@ -159,7 +159,7 @@ func TestARepositoryWithoutHostIsBelowTheBase(t *testing.T) {
 	}
 }
 
-func TestAFolderThatCannotBeRenderedIsNamed(t *testing.T) {
+func TestRenderErrorNamesTheFolder(t *testing.T) {
 	w, r := newFixture(t), newRepo(t)
 	r.commit(map[string]string{
 		"empty/README": "nothing",

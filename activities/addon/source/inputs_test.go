@@ -47,7 +47,7 @@ func (w *fixture) patchSecret(name, key, text string) {
 
 func joined(secrets [][]byte) string { return string(bytes.Join(secrets, []byte("\n"))) }
 
-func TestALaterValueGoesOverAnEarlierOne(t *testing.T) {
+func TestLaterValuesOverrideEarlierOnes(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", printValues)
 	w.configMap("first", key, "{a: first, deep: {a: first, b: first, c: first}, list: [1, 2]}")
@@ -67,7 +67,7 @@ func TestALaterValueGoesOverAnEarlierOne(t *testing.T) {
 	}
 }
 
-func TestWhatIsMissingHasItsNameAndRemedy(t *testing.T) {
+func TestMissingValuesErrorHasNameAndRemedy(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", printValues)
 	w.secret("there", "other", canary)
@@ -109,7 +109,7 @@ func TestErrorsNeverQuoteASecret(t *testing.T) {
 	}
 }
 
-func TestSecretsAreTheValuesOfSecretsOnly(t *testing.T) {
+func TestOnlySecretValuesAreMasked(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", printValues)
 	w.secret("values", key, "deep: [{password: hunter22, pin: 1234, code: 12345678, on: true, tiny: abc, quoted: 'it''s me'}]\nsection:\n  of: x\n")
@@ -135,7 +135,7 @@ func TestSecretsAreTheValuesOfSecretsOnly(t *testing.T) {
 	}
 }
 
-func TestSecretsAreAllThatIsThere(t *testing.T) {
+func TestSecretsSkipsMissingObjects(t *testing.T) {
 	w := newFixture(t)
 	w.secret("bad", key, "password: "+canary+"\n- no map")
 	a := w.withValues("", fromSecret("none"), fromSecret("bad"))
@@ -146,7 +146,7 @@ func TestSecretsAreAllThatIsThere(t *testing.T) {
 	}
 }
 
-func TestWhatMayNotBeReadIsNotTakenForMissing(t *testing.T) {
+func TestForbiddenIsNotTreatedAsMissing(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.0.0", printValues)
 	nobody, err := cluster.Open(localtest.ControlPlane(t), "nobody-at-all")

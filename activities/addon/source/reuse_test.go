@@ -35,7 +35,7 @@ func withLookup(w *fixture, values string) *addons.Addon {
 	return w.shop(func(s *addons.AddonSpec) { s.Values = "from: " + w.Namespace + "\n" + values })
 }
 
-func TestAKnownRenderIsTakenAsItIs(t *testing.T) {
+func TestStoredRenderIsReused(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
 	first := w.mustRender(withLookup(w, ""))
@@ -53,7 +53,7 @@ func TestAKnownRenderIsTakenAsItIs(t *testing.T) {
 	}
 }
 
-func TestOtherValuesAreAnotherRender(t *testing.T) {
+func TestChangedValuesCauseNewRender(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
 	first := w.mustRender(withLookup(w, ""))
@@ -66,7 +66,7 @@ func TestOtherValuesAreAnotherRender(t *testing.T) {
 	}
 }
 
-func TestAMovedAPIListKeepsWhatIsRandom(t *testing.T) {
+func TestAPIChangePreservesRandomValues(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
 	first := w.mustRender(withLookup(w, ""))
@@ -98,7 +98,7 @@ spec:
 	}
 }
 
-func TestAnotherAnswerKeepsWhatIsRandom(t *testing.T) {
+func TestLookupChangePreservesRandomValues(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
 	answer := w.configMap("answer", "is", "one")
@@ -121,7 +121,7 @@ func TestAnotherAnswerKeepsWhatIsRandom(t *testing.T) {
 	}
 }
 
-func TestATimeStaysWhenTheClusterMoves(t *testing.T) {
+func TestTimestampSurvivesClusterChange(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", `
 apiVersion: v1
@@ -137,7 +137,7 @@ data: {at: {{ now | unixEpoch | quote }}}
 	}
 }
 
-func TestWhatTheSpecAddsIsPartOfTheContent(t *testing.T) {
+func TestSpecOptionsChangeContentHash(t *testing.T) {
 	w := newFixture(t)
 	w.charts.serve(t, "1.2.3", random)
 	first := w.mustRender(withLookup(w, ""))

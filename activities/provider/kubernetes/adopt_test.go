@@ -23,7 +23,7 @@ func (b *backend) legacy(name, uid string) {
 	}
 }
 
-func TestAPodOfTheOperatorBeforeIsAdopted(t *testing.T) {
+func TestLegacyPodIsAdopted(t *testing.T) {
 	b := newBackend(t)
 	p, req := b.open(providertest.Cluster), b.request("a")
 	b.legacy(req.Name, "a")
@@ -69,7 +69,7 @@ func TestADisownedPodIsNotAdoptedAgain(t *testing.T) {
 	}
 }
 
-func TestAPodOfTheOperatorBeforeIsDeleted(t *testing.T) {
+func TestLegacyPodIsDeleted(t *testing.T) {
 	b := newBackend(t)
 	p, req := b.open(providertest.Cluster), b.request("a")
 	b.legacy(req.Name, "a")
@@ -81,7 +81,7 @@ func TestAPodOfTheOperatorBeforeIsDeleted(t *testing.T) {
 	}
 }
 
-func TestAPodWithAnothersUIDIsNotAdopted(t *testing.T) {
+func TestPodWithAnotherUIDIsNotAdopted(t *testing.T) {
 	b := newBackend(t)
 	p, req := b.open(providertest.Cluster), b.request("a")
 	b.legacy(req.Name, "b") // The name does not derive from this UID.

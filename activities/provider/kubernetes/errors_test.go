@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-func TestRefusalsHaveTheirClass(t *testing.T) {
+func TestAPIErrorsAreClassified(t *testing.T) {
 	b := newBackend(t)
 	t.Run("an invalid node selector is permanent", func(t *testing.T) {
 		req := b.request("invalid")

@@ -51,7 +51,7 @@ func TestStateFollowsThePod(t *testing.T) {
 	}
 }
 
-func TestAPodThatIsBeingDeletedIsStillThere(t *testing.T) {
+func TestTerminatingPodHasStateUnknown(t *testing.T) {
 	b := newBackend(t)
 	req := b.request("a")
 	b.create(req)

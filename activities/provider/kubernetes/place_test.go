@@ -47,7 +47,7 @@ func TestContractInAnotherCluster(t *testing.T) {
 	})
 }
 
-func TestAnInstanceOfAnotherClusterIsNotGone(t *testing.T) {
+func TestPlaceInAnotherClusterIsAnError(t *testing.T) {
 	b := newBackend(t)
 	p := b.openRemote("pods", providertest.Cluster)
 	var ns corev1.Namespace
@@ -67,7 +67,7 @@ func TestAnInstanceOfAnotherClusterIsNotGone(t *testing.T) {
 	}
 }
 
-func TestProvidersOfOneNamespaceListTheirOwn(t *testing.T) {
+func TestProvidersListOnlyTheirOwnPods(t *testing.T) {
 	b := newBackend(t)
 	one, other := b.openRemote("one", providertest.Cluster), b.openRemote("other", providertest.Cluster)
 	req := b.request("a")

@@ -65,7 +65,7 @@ func TestCredentialsAreInTheSecretOnlyAndHashed(t *testing.T) {
 }
 
 // The garbage collector may delete the previous pod's Secret while Create replaces it.
-func TestAFormerSecretThatVanishesMeanwhileIsReplaced(t *testing.T) {
+func TestStaleSecretDeletedConcurrentlyIsReplaced(t *testing.T) {
 	remove := func(ctx context.Context, c client.Client, o client.Object) {
 		secret := &corev1.Secret{}
 		secret.Namespace, secret.Name = o.GetNamespace(), o.GetName()

@@ -33,7 +33,7 @@ func network(cidr string) func(*process.Options) {
 	return func(o *process.Options) { o.Network = cidr }
 }
 
-func TestADeadProcessIsStoppedAndStaysSo(t *testing.T) {
+func TestDeadProcessIsNotRestarted(t *testing.T) {
 	b := newBackend(t)
 	p, req := b.open(), b.request("a")
 	create(t, p, req)
@@ -51,7 +51,7 @@ func TestADeadProcessIsStoppedAndStaysSo(t *testing.T) {
 	}
 }
 
-func TestAProcessOfAFormerBootIsHaltedAndStartedAtItsAddress(t *testing.T) {
+func TestHaltedInstanceRestartsAtTheSameAddress(t *testing.T) {
 	b := newBackend(t)
 	req := b.request("a")
 	before := create(t, b.open(), req)
@@ -90,7 +90,7 @@ func TestAHaltedInstanceWhoseAddressIsTakenWaits(t *testing.T) {
 }
 
 // Each case reproduces the files that Create or Delete leaves when it is killed at one point.
-func TestCreateConvergesFromAnyMoment(t *testing.T) {
+func TestCreateRecoversFromAnyCrash(t *testing.T) {
 	for name, interrupt := range map[string]func(t *testing.T, b *backend){
 		"while the directory was being created": func(t *testing.T, b *backend) {
 			if err := os.Rename(b.glob("proxy-*")[0], filepath.Join(b.options.StateDir, ".new-1")); err != nil {
@@ -152,7 +152,7 @@ func TestAnInstanceThatWasNotStartedIsStopped(t *testing.T) {
 	}
 }
 
-func TestDeleteEndsAProcessWhateverIsLeftOfItsDirectory(t *testing.T) {
+func TestDeleteStopsAProcessWithADamagedRecord(t *testing.T) {
 	for name, damage := range map[string]func(string) error{
 		"the record is gone":       os.Remove,
 		"the record is truncated":  func(path string) error { return os.Truncate(path, 10) },
@@ -184,7 +184,7 @@ func TestDeleteEndsAProcessWhateverIsLeftOfItsDirectory(t *testing.T) {
 	}
 }
 
-func TestDeleteAllEndsTheProcessesOfAllClusters(t *testing.T) {
+func TestDeleteAllStopsProcessesOfAllClusters(t *testing.T) {
 	b := newBackend(t)
 	create(t, b.open(), b.request("a"))
 	create(t, b.open(), b.request("b"))

@@ -51,7 +51,7 @@ func TestAProcessThatCannotServeIsAnErrorAndLeavesNothing(t *testing.T) {
 	}
 }
 
-func TestATakenAddressIsPassedOver(t *testing.T) {
+func TestAddressInUseIsSkipped(t *testing.T) {
 	b := newBackend(t)
 	small := network("127.64.8.0/30") // two addresses
 	probe := create(t, b.open(small), b.request("a"))
@@ -94,7 +94,7 @@ func TestNoMoreInstancesThanAllowed(t *testing.T) {
 	}
 }
 
-func TestCheckFindsWhatIsMissing(t *testing.T) {
+func TestCheckNamesTheProblem(t *testing.T) {
 	b := newBackend(t)
 	file := filepath.Join(t.TempDir(), "file")
 	if err := os.WriteFile(file, nil, 0o600); err != nil {
@@ -110,7 +110,7 @@ func TestCheckFindsWhatIsMissing(t *testing.T) {
 	}
 }
 
-func TestAFullDiskIsAQuota(t *testing.T) {
+func TestFullDiskIsAQuotaError(t *testing.T) {
 	b := newBackend(t)
 	var p *process.Provider
 	var req provider.Request
@@ -159,7 +159,7 @@ func TestAReplacementHasAnotherAddress(t *testing.T) {
 	}
 }
 
-func TestCreatedAtIsTheClocks(t *testing.T) {
+func TestCreatedAtUsesTheClock(t *testing.T) {
 	at := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	b := newBackend(t)
 	p := b.open(func(o *process.Options) { o.Now = func() time.Time { return at } })

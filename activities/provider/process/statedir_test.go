@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/activities/provider/process"
 )
 
-func TestAnInstanceStaysInTheStateDirectoryItWasMadeIn(t *testing.T) {
+func TestInstanceStaysInItsOriginalStateDirectory(t *testing.T) {
 	b := newBackend(t)
 	made, req := b.open(), b.request("a")
 	inst := create(t, made, req)
@@ -31,7 +31,7 @@ func TestAnInstanceStaysInTheStateDirectoryItWasMadeIn(t *testing.T) {
 
 // While a state directory is unavailable, its instances must not be reported as missing, whatever is at its
 // path.
-func TestAStateDirectoryThatIsAwayIsNotEmpty(t *testing.T) {
+func TestUnavailableStateDirectoryIsAnError(t *testing.T) {
 	for name, meanwhile := range map[string]func(t *testing.T, b *backend, dir string){
 		"nothing":               func(*testing.T, *backend, string) {},
 		"an empty directory":    func(t *testing.T, _ *backend, dir string) { must(t, os.Mkdir(dir, 0o700)) },
@@ -72,7 +72,7 @@ func TestAStateDirectoryThatIsAwayIsNotEmpty(t *testing.T) {
 }
 
 // A new state directory lists no instances, and is a different place than its predecessor at the same path.
-func TestAListIsOfOnePlace(t *testing.T) {
+func TestNewStateDirectoryIsANewPlace(t *testing.T) {
 	b := newBackend(t)
 	old := b.request("a")
 	create(t, b.open(), old)
@@ -90,7 +90,7 @@ func TestAListIsOfOnePlace(t *testing.T) {
 }
 
 // This test follows the remedy that the error for a missing state directory gives.
-func TestInstancesThatAreGoneForGoodCanBeForgotten(t *testing.T) {
+func TestRestoredIdentityConfirmsInstancesAreGone(t *testing.T) {
 	b := newBackend(t)
 	p, req := b.open(), b.request("a")
 	create(t, p, req)
@@ -105,7 +105,7 @@ func TestInstancesThatAreGoneForGoodCanBeForgotten(t *testing.T) {
 }
 
 // Offering a different place would cause every instance to be replaced.
-func TestNoOtherPlaceIsOfferedWhileTheDirectoryIsAway(t *testing.T) {
+func TestPlacesFailsWhileTheDirectoryIsUnavailable(t *testing.T) {
 	b := newBackend(t)
 	dir, away := b.options.StateDir, b.options.StateDir+".away"
 	place := b.request("a").Place
@@ -133,7 +133,7 @@ func TestNoOtherPlaceIsOfferedWhileTheDirectoryIsAway(t *testing.T) {
 }
 
 // DeleteAll must succeed on a state directory that was emptied externally.
-func TestWhatIsLeftOfADirectoryCanBeEnded(t *testing.T) {
+func TestDeleteAllOnAnEmptiedDirectory(t *testing.T) {
 	b := newBackend(t)
 	b.request("a") // creates the state directory
 	must(t, os.RemoveAll(b.options.StateDir))

@@ -224,7 +224,7 @@ func (o *racingClient) Patch(ctx context.Context, obj client.Object, patch clien
 	return o.Client.Patch(ctx, obj, patch, opts...)
 }
 
-func TestAPlanThatMovesMeanwhileIsNotApproved(t *testing.T) {
+func TestPlanChangedConcurrentlyIsNotApproved(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	a := createAddon(t, c, "racing", planA)
 	racing := &racingClient{Client: c, beforePatch: func() { setPlan(t, c, a, planB) }}
@@ -312,7 +312,7 @@ func TestApprover(t *testing.T) {
 	}
 }
 
-func TestALongNameIsCut(t *testing.T) {
+func TestLongApproverNameIsTruncated(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	a := createAddon(t, c, "long-name", planA)
 	got, err := approve.Ask(t.Context(), c, a.Name, "", approve.Request{Who: strings.Repeat("ä", 1000), Sign: signerWith("right")})

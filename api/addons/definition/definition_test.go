@@ -91,7 +91,7 @@ const chart = "helm: {repo: 'https://charts.example.com', chart: web, version: 1
 
 func git(field string) string { return base + "git: {path: web, " + field + "}\n" }
 
-func TestDefinitionsAreReadAsTheyAreWritten(t *testing.T) {
+func TestParseValidDefinitions(t *testing.T) {
 	for name, test := range map[string]struct {
 		text string
 		want addons.AddonSpec
@@ -151,9 +151,9 @@ func TestDefinitionsAreReadAsTheyAreWritten(t *testing.T) {
 	}
 }
 
-// TestEveryFieldOfTheSpecIsInADefinition fails when a field is added to AddonSpec but not to the fixture named
+// TestFullFixtureSetsEverySpecField fails when a field is added to AddonSpec but not to the fixture named
 // full.
-func TestEveryFieldOfTheSpecIsInADefinition(t *testing.T) {
+func TestFullFixtureSetsEverySpecField(t *testing.T) {
 	d, err := definition.Parse("full.yaml", []byte(full))
 	if err != nil {
 		t.Fatal(err)
@@ -170,7 +170,7 @@ func TestEveryFieldOfTheSpecIsInADefinition(t *testing.T) {
 	}
 }
 
-func TestAddonSharesNothingWithItsDefinition(t *testing.T) {
+func TestAddonIsADeepCopyOfItsDefinition(t *testing.T) {
 	d, err := definition.Parse("umami.yaml", []byte(umami))
 	if err != nil {
 		t.Fatal(err)
@@ -206,7 +206,7 @@ func createAndDelete(t *testing.T, a *addons.Addon) error {
 	return nil
 }
 
-func TestLinesOfAllProblemsAreTold(t *testing.T) {
+func TestParseReportsEveryErrorWithItsLine(t *testing.T) {
 	_, err := definition.Parse("addons/web.yaml", []byte(`---
 # a comment
 name: Web

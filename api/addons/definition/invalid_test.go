@@ -7,7 +7,7 @@ import (
 	"example.com/fairlead/api/addons/definition"
 )
 
-func TestFilesThatAreNoDefinitionAreRefused(t *testing.T) {
+func TestParseRejectsMalformedFiles(t *testing.T) {
 	for name, test := range map[string]struct{ text, wantErr string }{
 		"nothing":                            {text: "", wantErr: "web.yaml: the file is empty"},
 		"comments alone":                     {text: "# later\n", wantErr: "the file is empty"},

@@ -10,8 +10,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// TestWhatTheSchemaRefusesIsRefused checks that Parse and the API server both reject each invalid input.
-func TestWhatTheSchemaRefusesIsRefused(t *testing.T) {
+// TestParseRejectsWhatTheCRDRejects checks that Parse and the API server both reject each invalid input.
+func TestParseRejectsWhatTheCRDRejects(t *testing.T) {
 	long := func(n int) string { return strings.Repeat("a", n) }
 	helm := func(s addons.HelmSource) func(*addons.Addon) {
 		return func(a *addons.Addon) { a.Spec.Source.Helm = &s }

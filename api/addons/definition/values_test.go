@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/api/addons/definition"
 )
 
-func TestValuesKeepWhatTheySay(t *testing.T) {
+func TestParsePreservesValues(t *testing.T) {
 	for name, test := range map[string]struct{ text, want string }{
 		"no values":                          {text: "", want: ""},
 		"an empty map":                       {text: "values: {}", want: ""},

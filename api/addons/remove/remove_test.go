@@ -102,7 +102,7 @@ const (
 	edit       = `{"spec":{"title":"edited"}}`
 )
 
-func TestAnAddonIsDeletedAsWasAsked(t *testing.T) {
+func TestDeletionUsesTheRequestedUninstallSetting(t *testing.T) {
 	for name, test := range map[string]struct {
 		edits     []func(*addons.Addon)
 		uninstall bool
@@ -133,7 +133,7 @@ func TestAnAddonIsDeletedAsWasAsked(t *testing.T) {
 	}
 }
 
-func TestADeletionIsNotTurnedIntoAnother(t *testing.T) {
+func TestDeletionInProgressKeepsItsUninstallSetting(t *testing.T) {
 	for name, first := range map[string]bool{"that keeps the objects": false, "that removes them": true} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t)
@@ -149,7 +149,7 @@ func TestADeletionIsNotTurnedIntoAnother(t *testing.T) {
 	}
 }
 
-func TestWhatCannotBeDeleted(t *testing.T) {
+func TestAskRejectsGitManagedAndMissingAddons(t *testing.T) {
 	c := newCluster(t, func(a *addons.Addon) {
 		a.Labels = map[string]string{addons.LabelGitOps: "true"}
 		a.Annotations = map[string]string{addons.AnnotationSource: "addons/demo.yaml@1234"}
@@ -167,7 +167,7 @@ func TestWhatCannotBeDeleted(t *testing.T) {
 	}
 }
 
-func TestAMarkDoesNotOutliveADeletionThatFailed(t *testing.T) {
+func TestFailedDeletionRemovesItsUninstallAnnotation(t *testing.T) {
 	broken := errors.New("connection refused")
 	for name, test := range map[string]struct {
 		edits       []func(*addons.Addon)
@@ -198,7 +198,7 @@ func TestAMarkDoesNotOutliveADeletionThatFailed(t *testing.T) {
 	})
 }
 
-func TestADeletionWhoseAnswerWasLost(t *testing.T) {
+func TestDeletionWithALostResponse(t *testing.T) {
 	lost := errors.New("unexpected EOF")
 	t.Run("retains the annotation", func(t *testing.T) {
 		c := newCluster(t)
@@ -227,7 +227,7 @@ func TestADeletionWhoseAnswerWasLost(t *testing.T) {
 	})
 }
 
-func TestTheAddonIsNotTheOneThatTookItsName(t *testing.T) {
+func TestRecreatedAddonIsNotDeleted(t *testing.T) {
 	c := newCluster(t, func(a *addons.Addon) { a.Finalizers = nil })
 	c.beforeDelete = func() {
 		if err := c.Client.Delete(t.Context(), c.read()); err != nil {
@@ -244,9 +244,9 @@ func TestTheAddonIsNotTheOneThatTookItsName(t *testing.T) {
 	c.wantState(false, false)
 }
 
-// TestTwoWhoDisagree races two deletions with opposite uninstall settings. Exactly one must succeed, and its
+// TestConcurrentDeletionsWithOppositeSettings races two deletions with opposite uninstall settings. Exactly one must succeed, and its
 // setting must apply.
-func TestTwoWhoDisagree(t *testing.T) {
+func TestConcurrentDeletionsWithOppositeSettings(t *testing.T) {
 	for range 10 {
 		c := newCluster(t)
 		errs := map[bool]error{}

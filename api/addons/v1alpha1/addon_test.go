@@ -9,7 +9,7 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-func TestBrakes(t *testing.T) {
+func TestSuspendedAndUninstalls(t *testing.T) {
 	for name, test := range map[string]struct {
 		addon                 addons.Addon
 		suspended, uninstalls bool
@@ -36,7 +36,7 @@ func annotated(key, value string) addons.Addon {
 	return addons.Addon{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{key: value}}}
 }
 
-func TestWhatIsNotSaid(t *testing.T) {
+func TestReleaseNameAndHookTimeoutDefaults(t *testing.T) {
 	a := addons.Addon{ObjectMeta: metav1.ObjectMeta{Name: "longhorn"}}
 	if got := a.Release(); got != "longhorn" {
 		t.Errorf("the release is %q", got)

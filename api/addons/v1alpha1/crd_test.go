@@ -58,7 +58,7 @@ func create(t *testing.T, c client.Client, o client.Object) error {
 	return nil
 }
 
-func TestObjectsAreKeptAsTheyWereWritten(t *testing.T) {
+func TestObjectsRoundTripThroughTheAPIServer(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	for _, file := range []string{"reference.yaml", "full.yaml"} {
 		for _, o := range read(t, file) {
@@ -115,7 +115,7 @@ func defaulted(o *unstructured.Unstructured) map[string]any {
 	return want
 }
 
-func TestContradictionsAreRefused(t *testing.T) {
+func TestCRDRejectsInvalidSpecs(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	const chart = `source: {helm: {repo: "https://charts.example.com", chart: web, version: 1.0.0}}`
 	helm := func(repo, version string) string {
@@ -191,7 +191,7 @@ func TestContradictionsAreRefused(t *testing.T) {
 	}
 }
 
-func TestStatusOfAnOlderWriterIsRefused(t *testing.T) {
+func TestCRDRejectsALowerStatusSequence(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	a := addon("fenced")
 	if err := create(t, c, a); err != nil {

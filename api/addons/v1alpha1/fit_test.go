@@ -55,7 +55,7 @@ func jsonSize(t *testing.T, status addons.AddonStatus) int {
 	return len(data)
 }
 
-func TestStatusFilledToTheLimitsOfTheSchemaIsCutToItsSize(t *testing.T) {
+func TestFitTruncatesTheLargestValidStatus(t *testing.T) {
 	schema := addonCRD(t).Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["status"]
 	for name, text := range map[string]string{"plain": "a", "control": "\x01", "markup": "<", "wide": "😀", "lines": "\n"} {
 		t.Run(name, func(t *testing.T) {
@@ -122,7 +122,7 @@ func largestValue(t *testing.T, path string, schema apiextensionsv1.JSONSchemaPr
 	return true
 }
 
-func TestStatusOfALargeChartIsCutToWhatHelps(t *testing.T) {
+func TestFitTruncatesTheStatusOfALargeChart(t *testing.T) {
 	long := strings.Repeat("It went wrong: \"é\" is not <b>.\n", 1000)
 	status := addons.AddonStatus{
 		Message: long, Revision: long, ObjectsTotal: 2000,
@@ -180,7 +180,7 @@ func TestStatusOfALargeChartIsCutToWhatHelps(t *testing.T) {
 	}
 }
 
-func TestStatusThatFitsStaysAsItIs(t *testing.T) {
+func TestFitLeavesASmallStatusUnchanged(t *testing.T) {
 	status := addons.AddonStatus{Message: strings.Repeat("é", 500), Preview: &addons.Preview{}, Plan: &addons.Plan{}}
 	for i := range 20 {
 		ref := addons.ObjectRef{Version: "v1", Kind: "ConfigMap", Namespace: "web", Name: fmt.Sprint("web-", i)}
@@ -195,7 +195,7 @@ func TestStatusThatFitsStaysAsItIs(t *testing.T) {
 	}
 }
 
-func TestTextIsCutBetweenCharacters(t *testing.T) {
+func TestFitTruncatesAtRuneBoundaries(t *testing.T) {
 	for _, text := range []string{"é", "😀", "a\xff", "\u2028", "a\x00\"", "\b\f\x7f"} {
 		status := addons.AddonStatus{Revision: strings.Repeat(text, 1000)}
 		status.Fit()

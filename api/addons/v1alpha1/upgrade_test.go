@@ -20,10 +20,10 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-// TestAnObjectWithALargerStatusIsStillEdited stores an oversized object under a CRD without size limits, like
+// TestOversizedObjectIsEditableAfterCRDUpgrade stores an oversized object under a CRD without size limits, like
 // that of the operator that Fairlead replaces. It then upgrades the CRD and checks that the object can still be
 // edited.
-func TestAnObjectWithALargerStatusIsStillEdited(t *testing.T) {
+func TestOversizedObjectIsEditableAfterCRDUpgrade(t *testing.T) {
 	config := localtest.ControlPlane(t)
 	c := localtest.Client(t, config)
 	crd := addonCRD(t)

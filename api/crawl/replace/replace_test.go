@@ -64,7 +64,7 @@ func annotate(key, value string) func(context.Context, client.Client) error {
 	}
 }
 
-func TestWriteMeetsTheObjectThatWasRead(t *testing.T) {
+func TestWriteConflictsWithAConcurrentRequest(t *testing.T) {
 	c, p := newClientWithProxy(t)
 	if err := replace.Write(t.Context(), c, p, "first"); err != nil {
 		t.Fatal(err)
@@ -81,7 +81,7 @@ func TestWriteMeetsTheObjectThatWasRead(t *testing.T) {
 	}
 }
 
-func TestAskLooksAgainAfterAnotherWrite(t *testing.T) {
+func TestAskRetriesAfterAConflict(t *testing.T) {
 	c, _ := newClientWithProxy(t)
 	racing := &racingClient{Client: c, beforePatch: annotate("example.com/other", "kept")}
 	key := client.ObjectKey{Namespace: "crawlers", Name: "demo"}
@@ -97,8 +97,8 @@ func TestAskLooksAgainAfterAnotherWrite(t *testing.T) {
 	}
 }
 
-// TestLimit checks that package wire and the API type have the same MaxReplaceValue.
-func TestLimit(t *testing.T) {
+// TestMaxReplaceValueMatchesWire checks that package wire and the API type have the same MaxReplaceValue.
+func TestMaxReplaceValueMatchesWire(t *testing.T) {
 	if wire.MaxReplaceValue != crawl.MaxReplaceValue {
 		t.Errorf("wire says %d, the API type %d", wire.MaxReplaceValue, crawl.MaxReplaceValue)
 	}

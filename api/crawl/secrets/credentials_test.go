@@ -59,7 +59,7 @@ func TestForProxy(t *testing.T) {
 	}
 }
 
-func TestASecretThatIsNotThereNamesTheLabel(t *testing.T) {
+func TestMissingSecretErrorNamesTheLabel(t *testing.T) {
 	p := &crawl.Proxy{Spec: crawl.ProxySpec{AuthSecretRef: &crawl.LocalSecretRef{Name: "auth"}}}
 	_, err := secrets.ForProxy(t.Context(), fake.NewClientBuilder().Build(), p)
 	if err == nil || !strings.Contains(err.Error(), `crawl.example.com/cloud-init: "true"`) {

@@ -48,7 +48,7 @@ func TestReplacePending(t *testing.T) {
 	}
 }
 
-func TestBrakes(t *testing.T) {
+func TestPausedAndSkipsCleanup(t *testing.T) {
 	for value, want := range map[string]bool{"true": true, "false": false, "": false, "yes": false} {
 		if p := annotated(crawl.AnnotationPaused, value); p.Paused() != want || p.SkipsCleanup() {
 			t.Errorf("paused %q: %v, skips cleanup: %v", value, p.Paused(), p.SkipsCleanup())

@@ -47,7 +47,7 @@ func FuzzValue(f *testing.F) {
 	})
 }
 
-func TestAGoneThingIsNotAnEmptyOne(t *testing.T) {
+func TestDeletionDiffersFromEmptyValue(t *testing.T) {
 	value := appendChange(startValue(nil), 1, "empty", []byte{})
 	value = appendChange(value, lease.Kind(1), "gone", nil)
 	body, err := unseal(seal(value))

@@ -15,7 +15,7 @@ import (
 )
 
 // An unusable file is left unchanged, and the error names the remedy.
-func TestWhatIsNoLeaseFileIsRefused(t *testing.T) {
+func TestInvalidFileIsRejected(t *testing.T) {
 	edit := func(change func(tx *bbolt.Tx) error) func(*testing.T, string) {
 		return func(t *testing.T, path string) {
 			db, err := openFile(path)
@@ -91,7 +91,7 @@ func TestWhatIsNoLeaseFileIsRefused(t *testing.T) {
 	}
 }
 
-func TestWhereThereCanBeNoFile(t *testing.T) {
+func TestUnusablePathIsRejected(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		path func(dir string) string
@@ -114,7 +114,7 @@ func TestWhereThereCanBeNoFile(t *testing.T) {
 	}
 }
 
-func TestNothingIsLeftBesideTheFile(t *testing.T) {
+func TestNoTemporaryFilesRemain(t *testing.T) {
 	path := newFile(t)
 	must(t, mustLead(t, newPlace(path, defaultSizes)).Close())
 	entries, err := os.ReadDir(filepath.Dir(path))
@@ -124,7 +124,7 @@ func TestNothingIsLeftBesideTheFile(t *testing.T) {
 	}
 }
 
-func TestADamagedValueEndsTheJournal(t *testing.T) {
+func TestCorruptValueFailsTheJournal(t *testing.T) {
 	place := newPlace(newFile(t), tinySizes)
 	j := mustOpen(t, place)
 	h := newHistory()

@@ -45,7 +45,7 @@ func TestNodeAFullDiskLosesNothing(t *testing.T) {
 	wantState(t, mustLead(t, place), want)
 }
 
-func TestNodeAFullDiskIsToldBeforeAnythingIsLoaded(t *testing.T) {
+func TestNodeLeadFailsOnAFullDisk(t *testing.T) {
 	disk := newDisk(t, "2m")
 	disk.fill(0)
 	place := newPlace(disk.path, defaultSizes)
@@ -65,7 +65,7 @@ func TestNodeAFullDiskIsToldBeforeAnythingIsLoaded(t *testing.T) {
 	wantState(t, j, h.state)
 }
 
-func TestNodeACompactionWithoutRoomIsTriedAgain(t *testing.T) {
+func TestNodeCompactionIsRetriedAfterAFullDisk(t *testing.T) {
 	disk := newDisk(t, "16m")
 	logged := &logLines{lines: make(chan string, 1000)}
 	place := New(disk.path, slog.New(slog.NewTextHandler(logged, nil)))
@@ -111,7 +111,7 @@ func TestNodeACompactionWithoutRoomIsTriedAgain(t *testing.T) {
 	wantState(t, mustLead(t, place), want)
 }
 
-func TestNodeACompactionLeavesRoomForCommits(t *testing.T) {
+func TestNodeCompactionLeavesSpaceForCommits(t *testing.T) {
 	disk := newDisk(t, "16m")
 	j := mustOpen(t, newPlace(disk.path, sizes{log: 1 << 20, value: 4 << 10, tx: 512 << 10}))
 	for n := range 200 {

@@ -45,7 +45,7 @@ func TestCommitsAreLoadedAgain(t *testing.T) {
 	}
 }
 
-func TestALargeGroupIsKept(t *testing.T) {
+func TestLargeGroupIsStored(t *testing.T) {
 	place := newPlace(newFile(t), defaultSizes)
 	j := mustLead(t, place)
 	want := state{}
@@ -59,7 +59,7 @@ func TestALargeGroupIsKept(t *testing.T) {
 	wantState(t, mustLead(t, place), want)
 }
 
-func TestTheLoadedBytesAreNotTheFiles(t *testing.T) {
+func TestLoadReturnsCopiesOfValues(t *testing.T) {
 	place := newPlace(newFile(t), defaultSizes)
 	j := mustLead(t, place)
 	h := newHistory()
@@ -96,7 +96,7 @@ func TestLoadStops(t *testing.T) {
 	})
 }
 
-func TestAClosedJournalIsOfNoUse(t *testing.T) {
+func TestClosedJournalRejectsCalls(t *testing.T) {
 	path := newFile(t)
 	j := mustLead(t, newPlace(path, defaultSizes))
 	must(t, j.Held())

@@ -10,7 +10,7 @@ import (
 )
 
 // A lock on a file that is no longer at its path does not exclude other processes.
-func TestAFileThatIsNotInItsPlaceIsNotHeld(t *testing.T) {
+func TestMovedOrReplacedFileIsDetected(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		take func(t *testing.T, path string)
@@ -58,7 +58,7 @@ func TestAFileThatIsNotInItsPlaceIsNotHeld(t *testing.T) {
 }
 
 // Without the check, bbolt would read past the end of the mapping and crash the test process.
-func TestAFileThatIsCutShortIsNotWritten(t *testing.T) {
+func TestTruncatedFileIsNotWritten(t *testing.T) {
 	for _, left := range []int64{0, 2 * 4096} {
 		t.Run(fmt.Sprint("to ", left, " bytes"), func(t *testing.T) {
 			j, h := mustOpen(t, newPlace(newFile(t), defaultSizes)), newHistory()

@@ -134,7 +134,7 @@ func hasPartialSnapshot(t *testing.T, path string) bool {
 	return strings.Count(names, "snapshot-") > 1
 }
 
-func TestTheFileIsWaitedFor(t *testing.T) {
+func TestLeadWaitsForTheFileLock(t *testing.T) {
 	t.Parallel()
 	path := newFile(t)
 	p := startProcess(t, path)

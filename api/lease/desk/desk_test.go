@@ -123,7 +123,7 @@ func acquire(t *testing.T, d *desk.Desk, r lease.Request) lease.Lease {
 	return g.Leases[0]
 }
 
-func TestNothingIsLentBeforeTheFleetIsKnown(t *testing.T) {
+func TestNothingIsGrantedBeforeTheFleetIsKnown(t *testing.T) {
 	w := newFixture(t)
 	desktest.Run(t, w.Desk)
 	w.Put(candidate("a"))
@@ -134,7 +134,7 @@ func TestNothingIsLentBeforeTheFleetIsKnown(t *testing.T) {
 	acquire(t, w.Desk, lease.Request{})
 }
 
-func TestTheFleetIsKept(t *testing.T) {
+func TestFleetAndBudgetsReachTheEngine(t *testing.T) {
 	for name, before := range map[string]bool{"set before the engine opens": true, "set afterwards": false} {
 		t.Run(name, func(t *testing.T) {
 			w := newFixture(t)
@@ -163,7 +163,7 @@ func TestTheFleetIsKept(t *testing.T) {
 	}
 }
 
-func TestAnotherEngineGoesOn(t *testing.T) {
+func TestFailedEngineIsReplaced(t *testing.T) {
 	w := newFixture(t)
 	w.Put(candidate("a"))
 	w.Synced()
@@ -197,7 +197,7 @@ func TestAnotherEngineGoesOn(t *testing.T) {
 	}
 }
 
-func TestWhoDoesNotLeadSaysWhoDoes(t *testing.T) {
+func TestFollowerReportsTheLeader(t *testing.T) {
 	w := newFixture(t)
 	w.place.Take("http://127.0.0.1:1")
 	w.Synced()
@@ -224,7 +224,7 @@ func TestWhoDoesNotLeadSaysWhoDoes(t *testing.T) {
 	})
 }
 
-func TestWhoWaitsIsToldThatItStops(t *testing.T) {
+func TestShutdownFailsWaitingRequests(t *testing.T) {
 	w := newFixture(t)
 	w.Synced()
 	stop := desktest.Run(t, w.Desk)

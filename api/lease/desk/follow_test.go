@@ -11,7 +11,7 @@ import (
 	"example.com/fairlead/api/lease/desk/desktest"
 )
 
-func TestWhoFollowsHearsThatAnotherLeads(t *testing.T) {
+func TestFollowReturnsOnLeaderChangeOrShutdown(t *testing.T) {
 	for name, tt := range map[string]struct {
 		change func(*fixture, func())
 		want   error

@@ -14,7 +14,7 @@ import (
 
 func withBanLimit(c *lease.Candidate) { c.Bans = lease.BanLimit{Count: 1, Window: time.Hour} }
 
-func TestNoticesAreTold(t *testing.T) {
+func TestNoticesAreDelivered(t *testing.T) {
 	w := newFixture(t)
 	w.Put(candidate("a", withBanLimit))
 	w.Synced()

@@ -34,7 +34,7 @@ func fill(t testing.TB, j lease.Journal, count int) {
 	}
 }
 
-func TestAmongHundredThousandThingsNoneIsReadInVain(t *testing.T) {
+func TestCommitsDoNotScanALargeTable(t *testing.T) {
 	dsn := postgrestest.Database(t)
 	admin := adminConn(t, dsn)
 	j := mustLead(t, dsn)

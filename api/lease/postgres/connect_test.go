@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/deploy/local/postgres/postgrestest"
 )
 
-func TestConnectionThatCannotBeNamesTheFlagAndNoPassword(t *testing.T) {
+func TestConnectErrorNamesTheFlagAndOmitsThePassword(t *testing.T) {
 	const canary = "c4n4ry"
 	config := adminConn(t, postgrestest.Database(t)).Config()
 	server := net.JoinHostPort(config.Host, itoa(config.Port))

@@ -108,7 +108,7 @@ func checkStored(t *testing.T, got map[string]string, last int) {
 	}
 }
 
-func TestKilledLeaderIsFollowed(t *testing.T) {
+func TestKilledLeaderIsReplaced(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	r := startReplica(t, dsn)
@@ -121,7 +121,7 @@ func TestKilledLeaderIsFollowed(t *testing.T) {
 	checkStored(t, stored(t, e.j), last)
 }
 
-func TestStoppedLeaderIsFollowedAndKeepsNothingAfterwards(t *testing.T) {
+func TestPausedLeaderIsReplacedAndCannotCommit(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	for range 3 {
@@ -154,7 +154,7 @@ func TestStoppedLeaderIsFollowedAndKeepsNothingAfterwards(t *testing.T) {
 	}
 }
 
-func TestLeaderWithoutItsSessionKeepsNothing(t *testing.T) {
+func TestLeaderWithoutItsSessionCannotCommit(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	j := mustLead(t, dsn)
@@ -185,7 +185,7 @@ func TestIdleLeaderNoticesThatItsSessionEnded(t *testing.T) {
 	eventually.Until(t, "it notices", func() bool { return j.Held() != nil })
 }
 
-func TestDeposedLeaderKeepsNothing(t *testing.T) {
+func TestDeposedLeaderCannotCommit(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	j := mustLead(t, dsn)
@@ -216,7 +216,7 @@ func TestDeposedLeaderKeepsNothing(t *testing.T) {
 	}
 }
 
-func TestTransactionThatNobodyEndsIsEnded(t *testing.T) {
+func TestIdleTransactionIsTerminated(t *testing.T) {
 	t.Parallel()
 	conn := frozenSession(t, postgrestest.Database(t))
 	execute(t, conn, "BEGIN")
@@ -228,7 +228,7 @@ func TestTransactionThatNobodyEndsIsEnded(t *testing.T) {
 	})
 }
 
-func TestStatementThatWasNotSentCompletelyBlocksNobody(t *testing.T) {
+func TestPartialStatementDoesNotBlockTheElection(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	holdStatement(t, frozenSession(t, dsn))
@@ -281,7 +281,7 @@ func holdStatement(t *testing.T, conn *pgx.Conn) {
 	}
 }
 
-func TestClockSetBackKeepsNobodyWaiting(t *testing.T) {
+func TestElectionSurvivesClockSetBack(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	if err := mustLead(t, dsn).Close(); err != nil {
@@ -304,7 +304,7 @@ func TestClockSetBackKeepsNobodyWaiting(t *testing.T) {
 	mustCommit(t, nextLeader(t, results).j, put("a", "1"))
 }
 
-func TestKilledServerHasWhatWasAcknowledged(t *testing.T) {
+func TestCommitsSurviveAServerCrash(t *testing.T) {
 	t.Parallel()
 	server := postgrestest.Start(t, local.Options{})
 	dsn := server.DSN("postgres")

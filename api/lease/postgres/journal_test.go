@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-func TestNextLeaderFindsWhatWasKept(t *testing.T) {
+func TestNextLeaderLoadsAllCommits(t *testing.T) {
 	t.Parallel()
 	long, odd := strings.Repeat("k", 1024), "\x00'\xff\"\n"
 	tests := []struct {
@@ -66,7 +66,7 @@ func TestLoadReadsEveryPage(t *testing.T) {
 	}
 }
 
-func TestLoadEndsWithTheErrorOfItsCaller(t *testing.T) {
+func TestLoadStopsOnACallbackError(t *testing.T) {
 	t.Parallel()
 	j := mustLead(t, postgrestest.Database(t))
 	mustCommit(t, j, put("a", "1"), put("b", "1"))
@@ -77,7 +77,7 @@ func TestLoadEndsWithTheErrorOfItsCaller(t *testing.T) {
 	}
 }
 
-func TestClosedJournalKeepsNothing(t *testing.T) {
+func TestClosedJournalCannotCommit(t *testing.T) {
 	t.Parallel()
 	j := mustLead(t, postgrestest.Database(t))
 	for range 2 {
@@ -125,7 +125,7 @@ func idleLeader(t *testing.T, dsn string, clock *clocktesting.FakeClock) lease.J
 	return j
 }
 
-func TestLeaderWithoutItsDatabaseSaysSo(t *testing.T) {
+func TestHeldFailsWhenRenewalsBlock(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	j := mustLeadPlace(t, newPlace(t, shortLease, postgres.Options{DSN: dsn}))
@@ -146,7 +146,7 @@ func TestLeaderWithoutItsDatabaseSaysSo(t *testing.T) {
 	}
 }
 
-func TestSilenceIsMeasuredFromBeforeTheLastRenewalWasSent(t *testing.T) {
+func TestLeaderLeaseCountsFromWhenTheRenewalWasSent(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	clock := clocktesting.NewFakeClock(time.Now())
@@ -166,7 +166,7 @@ func TestSilenceIsMeasuredFromBeforeTheLastRenewalWasSent(t *testing.T) {
 	eventually.Until(t, "the renewal counts from when it was sent", func() bool { return j.Held() == nil })
 }
 
-func TestCommitThatIsNotWaitedForEndsTheJournal(t *testing.T) {
+func TestCommitTimeoutFailsTheJournal(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	j := mustLeadPlace(t, newPlace(t, shortLease, postgres.Options{DSN: dsn}))

@@ -55,7 +55,7 @@ func nextLeader(t *testing.T, results <-chan elected) elected {
 	}
 }
 
-func TestOneOfManyLeadsOnAnEmptyDatabase(t *testing.T) {
+func TestEmptyDatabaseElectsOneLeader(t *testing.T) {
 	t.Parallel()
 	for range 3 {
 		dsn := postgrestest.Database(t)
@@ -105,7 +105,7 @@ func TestReplicasTakeTurnsAndLoseNothing(t *testing.T) {
 	}
 }
 
-func TestGracefulLeaderKeepsNobodyWaiting(t *testing.T) {
+func TestCloseReleasesTheLeaderLease(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	if err := mustLead(t, dsn).Close(); err != nil {
@@ -198,7 +198,7 @@ func TestSamePlaceLeadsAgain(t *testing.T) {
 	}
 }
 
-func TestDeletedLeadersRowIsPutBack(t *testing.T) {
+func TestDeletedRowIsRecreated(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	admin := adminConn(t, dsn)
@@ -237,7 +237,7 @@ func TestDeletedLeadersRowIsPutBack(t *testing.T) {
 	}
 }
 
-func TestTwoSchemasAreTwoPlaces(t *testing.T) {
+func TestSchemasAreIndependent(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	mustCommit(t, mustLead(t, dsn), put("a", "1"))
@@ -250,7 +250,7 @@ func TestTwoSchemasAreTwoPlaces(t *testing.T) {
 	}
 }
 
-func TestRoleNeedsNoRightToMakeWhatIsThere(t *testing.T) {
+func TestExistingTablesNeedNoCreateGrant(t *testing.T) {
 	t.Parallel()
 	dsn := postgrestest.Database(t)
 	first := mustLead(t, dsn)

@@ -18,7 +18,7 @@ func drawn(d *dice.Dice) []any {
 	return all
 }
 
-func TestASeedAndAPathDrawTheSameAgain(t *testing.T) {
+func TestSameSeedAndPathRepeat(t *testing.T) {
 	first := drawn(dice.New(7, "a", 1))
 	if diff := cmp.Diff(first, drawn(dice.New(7, "a", 1))); diff != "" {
 		t.Errorf("the same seed and path draw something else (-first +second):\n%s", diff)
@@ -30,7 +30,7 @@ func TestASeedAndAPathDrawTheSameAgain(t *testing.T) {
 	}
 }
 
-func TestWhatIsDrawnIsWithinItsBounds(t *testing.T) {
+func TestDrawsAreWithinBounds(t *testing.T) {
 	d := dice.New(1)
 	seen := map[time.Duration]bool{}
 	for range 1000 {
@@ -48,7 +48,7 @@ func TestWhatIsDrawnIsWithinItsBounds(t *testing.T) {
 	}
 }
 
-func TestASideComesUpAsOftenAsItsWeightSays(t *testing.T) {
+func TestSideFollowsTheWeights(t *testing.T) {
 	d := dice.New(1)
 	weights := []int{1, 0, 3}
 	var counts [3]int

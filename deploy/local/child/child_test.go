@@ -75,7 +75,7 @@ func start(t *testing.T, g *child.Group, spec child.Spec) *child.Process {
 	return p
 }
 
-func TestUnexpectedEndFailsTheGroupWithTheLastLines(t *testing.T) {
+func TestUnexpectedExitFailsTheGroupWithLogTail(t *testing.T) {
 	dir := t.TempDir()
 	g := newGroup(t, dir)
 	start(t, g, shell("steady", "exec sleep 1000"))
@@ -96,7 +96,7 @@ func TestUnexpectedEndFailsTheGroupWithTheLastLines(t *testing.T) {
 	}
 }
 
-func TestEndQuotesWhatAPersonReads(t *testing.T) {
+func TestLogTailIsHumanReadable(t *testing.T) {
 	tests := []struct{ name, script, want string }{
 		{"JSON of etcd", `echo '{"level":"fatal","ts":"2026","caller":"main.go:1","msg":"no disk","error":"full"}'`, "fatal: no disk: full"},
 		{"JSON without an error", `echo '{"time":"2026","level":"INFO","msg":"up","port":1}'`, "info: up"},
@@ -116,7 +116,7 @@ func TestEndQuotesWhatAPersonReads(t *testing.T) {
 	}
 }
 
-func TestStopEndsTheLastStartedFirst(t *testing.T) {
+func TestStopUsesReverseStartOrder(t *testing.T) {
 	dir := t.TempDir()
 	g := newGroup(t, dir)
 	order := filepath.Join(dir, "order")
@@ -140,7 +140,7 @@ func TestStopEndsTheLastStartedFirst(t *testing.T) {
 	}
 }
 
-func TestStubbornChildIsKilledAfterItsGrace(t *testing.T) {
+func TestChildIsKilledAfterGracePeriod(t *testing.T) {
 	dir := t.TempDir()
 	g := newGroup(t, dir)
 	spec := shell("stubborn", ignoreSIGTERM)
@@ -155,7 +155,7 @@ func TestStubbornChildIsKilledAfterItsGrace(t *testing.T) {
 	}
 }
 
-func TestChildOutlivesTheThreadThatAskedForIt(t *testing.T) {
+func TestChildOutlivesTheCallingThread(t *testing.T) {
 	g := newGroup(t, t.TempDir())
 	asked := make(chan *child.Process)
 	go func() {
@@ -175,12 +175,12 @@ func TestChildOutlivesTheThreadThatAskedForIt(t *testing.T) {
 	}
 }
 
-func TestChildEndsWithItsKilledParent(t *testing.T) {
+func TestChildExitsWhenParentIsKilled(t *testing.T) {
 	pid := killParent(t, t.TempDir(), "echo up; exec sleep 1000", "up")
 	eventually.Until(t, "it ends", func() bool { return !alive(pid) })
 }
 
-func TestLeftoverThatIgnoredTheEndOfItsParentIsEnded(t *testing.T) {
+func TestLeftoverThatIgnoresSIGTERMIsKilled(t *testing.T) {
 	dir := t.TempDir()
 	pid := killParent(t, dir, ignoreSIGTERM, "deaf")
 	if !alive(pid) {

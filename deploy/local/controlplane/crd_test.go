@@ -32,7 +32,7 @@ func TestProxyIsStoredWithItsDefaults(t *testing.T) {
 	}
 }
 
-func TestContradictionsAreRefused(t *testing.T) {
+func TestConflictingFieldsAreRejected(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	tests := []struct {
 		name string
@@ -82,7 +82,7 @@ func TestContradictionsAreRefused(t *testing.T) {
 	}
 }
 
-func TestStatusOfAnOlderWriterIsRefused(t *testing.T) {
+func TestStaleStatusSequenceIsRejected(t *testing.T) {
 	c := localtest.Client(t, localtest.ControlPlane(t))
 	p := proxy("fenced", v1alpha1.ProxySpec{Provider: "process"})
 	if err := c.Create(t.Context(), p); err != nil {

@@ -97,7 +97,7 @@ func TestCertificates(t *testing.T) {
 	}
 }
 
-func TestNewAuthorityReplacesWhatTheOldOneSigned(t *testing.T) {
+func TestNewAuthorityReissuesLeafCertificates(t *testing.T) {
 	dir := t.TempDir()
 	o := Options{}.withDefaults()
 	if err := ensurePKI(dir, o, epoch); err != nil {
@@ -168,7 +168,7 @@ func TestEtcdDoesNotTrustTheClusterAuthority(t *testing.T) {
 	}
 }
 
-func TestAPIServerAnswersToTheServiceAddress(t *testing.T) {
+func TestFirstServiceIP(t *testing.T) {
 	got := Options{ServiceCIDR: "10.96.7.0/24"}.firstServiceIP()
 	if want := net.IPv4(10, 96, 7, 1); !got.Equal(want) {
 		t.Errorf("first address is %v, want %v", got, want)

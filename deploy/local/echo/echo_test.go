@@ -55,7 +55,7 @@ func get(t *testing.T, source, url string) string {
 	return string(body)
 }
 
-func TestAnswersTheAddressOfTheConnection(t *testing.T) {
+func TestRespondsWithTheClientAddress(t *testing.T) {
 	url := serve(t)
 	for _, source := range []string{"127.0.0.1", "127.64.0.9"} {
 		for _, path := range []string{"/", "/any/path?q=1"} {
@@ -79,7 +79,7 @@ func TestJSONShowsHeaders(t *testing.T) {
 	}
 }
 
-func TestAPathBesideItIsAnotherHandlers(t *testing.T) {
+func TestExtraHandlerServesItsPrefix(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 	"example.com/fairlead/deploy/local/node"
 )
 
-func TestNodeThatLeavesTakesNothingFromItsNeighbour(t *testing.T) {
+func TestNodeCloseDoesNotAffectOtherNodes(t *testing.T) {
 	running := localtest.Node(t)
 	neighbour, err := node.Open(t.Context(), node.Options{Dir: t.TempDir(), BinDir: localtest.Dir(t), Subnet: 99})
 	if err != nil {

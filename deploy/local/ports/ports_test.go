@@ -63,7 +63,7 @@ func TestFreeAddressPasses(t *testing.T) {
 	}
 }
 
-func TestAddressOfAnotherMachineIsNoTakenOne(t *testing.T) {
+func TestNonLocalAddressIsNotATakenError(t *testing.T) {
 	err := ports.Check("192.0.2.1:80", "--listen")
 	var taken *ports.TakenError
 	if err == nil || errors.As(err, &taken) || !strings.Contains(err.Error(), "--listen") {

@@ -123,7 +123,7 @@ func TestTheChartExampleIsFetchedAndRendered(t *testing.T) {
 	}
 }
 
-func TestTheChartIsTheSameEachTime(t *testing.T) {
+func TestChartDigestIsReproducible(t *testing.T) {
 	s := writeSamples(t)
 	_, before := chartOf(t, addon(t, s, "addon-chart.yaml"))
 	if err := s.Write(); err != nil {
@@ -161,7 +161,7 @@ func TestTheFolderExampleIsReadFromItsRepository(t *testing.T) {
 	}
 }
 
-func TestACommitToTheRepositoryStays(t *testing.T) {
+func TestWriteRetainsUserCommits(t *testing.T) {
 	s := writeSamples(t)
 	before, objects := rendered(t, s)
 	repository := filepath.Join(s.Dir, "repository")

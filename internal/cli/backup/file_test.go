@@ -27,7 +27,7 @@ func parse(t *testing.T, documents ...string) (objects []*object) {
 	return objects
 }
 
-func TestADamagedFileIsRefusedOrUnchanged(t *testing.T) {
+func TestDamagedFileIsNeverMisread(t *testing.T) {
 	key, err := age.GenerateX25519Identity()
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func TestADamagedFileIsRefusedOrUnchanged(t *testing.T) {
 	}
 }
 
-func TestOtherFilesNameTheCause(t *testing.T) {
+func TestInvalidFileErrors(t *testing.T) {
 	gzipped := func(text string) string {
 		var b bytes.Buffer
 		w := gzip.NewWriter(&b)

@@ -12,7 +12,7 @@ import (
 
 // These tests cover the choice of a source. test/e2e runs real servers from conda-forge.
 
-func TestStateStaysWithItsServers(t *testing.T) {
+func TestStateReusesServerSource(t *testing.T) {
 	f, path := newFinder(t)
 	writeFakePrograms(t, path, f.programs(temporal.CLI)...)
 	wantServersFrom(t, f, path)

@@ -33,7 +33,7 @@ func failureOf(wait func(testing.TB)) string {
 	return f.message
 }
 
-func TestWhatComesToBeIsWaitedFor(t *testing.T) {
+func TestUntilPollsUntilTrue(t *testing.T) {
 	polls := 0
 	third := func() bool { polls++; return polls == 3 }
 	if message := failureOf(func(tb testing.TB) { eventually.Until(tb, "the third poll", third) }); message != "" || polls != 3 {
@@ -41,7 +41,7 @@ func TestWhatComesToBeIsWaitedFor(t *testing.T) {
 	}
 }
 
-func TestWhatDoesNotComeToBeFailsTheTest(t *testing.T) {
+func TestTimeoutFailsTheTest(t *testing.T) {
 	const within = time.Millisecond
 	for want, wait := range map[string]func(testing.TB){
 		"not within 1ms: peace": func(tb testing.TB) {

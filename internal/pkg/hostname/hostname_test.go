@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestAHostHasOneSpelling(t *testing.T) {
+func TestNormalize(t *testing.T) {
 	label := strings.Repeat("a", 63)
 	long := label + "." + label + "." + label + "." + label[:61]
 	for _, tt := range []struct {
@@ -42,7 +42,7 @@ func TestAHostHasOneSpelling(t *testing.T) {
 	}
 }
 
-func TestWhatIsNoHostIsRefused(t *testing.T) {
+func TestInvalidHostsAreRejected(t *testing.T) {
 	for _, text := range []string{
 		"https://shop.example/", "//shop.example", "shop.example/cart", "a/b", "a b", " shop.example", "user@shop.example", "shop.example?a",
 		"*.shop.example", "a..b", ".", "..", ".example", "shop.example..", ":443", "shop.example:", "shop.example:https", "shop.example:65536",

@@ -26,7 +26,7 @@ func cluster(t *testing.T, objects ...client.Object) *fake.ClientBuilder {
 	return fake.NewClientBuilder().WithScheme(scheme).WithObjects(objects...)
 }
 
-func TestARefusalDoesNotClaimAWrite(t *testing.T) {
+func TestRefusalIsNotReportedAsAWriteError(t *testing.T) {
 	i := poolimport.Import{Namespace: "crawl", Name: "demo"}
 	_, err := i.Store(t.Context(), cluster(t, &crawl.ProxyPool{ObjectMeta: demo}).Build(), true)
 	if want := "the pool exists and does not read its list from a Secret; choose another name"; err == nil || err.Error() != want {
@@ -34,7 +34,7 @@ func TestARefusalDoesNotClaimAWrite(t *testing.T) {
 	}
 }
 
-func TestOnlyAChangedListNamesItsImporter(t *testing.T) {
+func TestImporterIsRecordedOnlyForAChangedList(t *testing.T) {
 	for name, test := range map[string]struct {
 		list, want string
 		dryRun     bool

@@ -170,7 +170,7 @@ func TestAFailureWithoutAHistoryEntryIsRecordedOnce(t *testing.T) {
 	w.want("q=failed", `sync /web by "": owned by Helm`, `sync /web by "": no such version`)
 }
 
-func TestAPoolChangeNamesOnlyItsOwnCaller(t *testing.T) {
+func TestPoolChangesAreAttributedToTheirCaller(t *testing.T) {
 	w := newTestEnv(t)
 	p := &crawl.ProxyPool{ObjectMeta: metav1.ObjectMeta{Name: "eu", Annotations: map[string]string{}}, Spec: crawl.ProxyPoolSpec{Replicas: new(int32(3))}}
 	scale := func(size int32, who string) {

@@ -58,7 +58,7 @@ func renderInProcess(ctx context.Context, archive []byte, req render.Request) (m
 	return set, result.Answers, digest, err
 }
 
-func TestRendersAsThisProcessDoes(t *testing.T) {
+func TestChildMatchesInProcessRender(t *testing.T) {
 	r := newRenderer(t, nil)
 	compare := func(t *testing.T, archive []byte, req render.Request) {
 		t.Helper()
@@ -138,7 +138,7 @@ func parsed(t *testing.T, file string, parse func([]byte) (map[string]any, error
 	return values
 }
 
-func TestTemplatesLookUpWhatTheCallerAnswers(t *testing.T) {
+func TestLookupsAreForwardedToTheParent(t *testing.T) {
 	r := newRenderer(t, nil)
 	lookup := func(_ context.Context, q render.Question) (map[string]any, error) {
 		switch q {
@@ -162,7 +162,7 @@ func TestTemplatesLookUpWhatTheCallerAnswers(t *testing.T) {
 	}
 }
 
-func TestAChartThatIsRenderedTwiceHasTheAnswersOfTheSecond(t *testing.T) {
+func TestAnswersComeFromTheFinalRender(t *testing.T) {
 	r := newRenderer(t, nil)
 	node := func(n int64) map[string]any { return map[string]any{"kind": "Node", "n": n} }
 	asked := int64(0)
@@ -190,7 +190,7 @@ func TestAChartThatIsRenderedTwiceHasTheAnswersOfTheSecond(t *testing.T) {
 	}
 }
 
-func TestALookupThatFailsFailsTheRenderAlone(t *testing.T) {
+func TestLookupErrorDoesNotStopTheChild(t *testing.T) {
 	r := newRenderer(t, nil)
 	_, _, _, err := r.Chart(t.Context(), testChart(t, "looks"), request(t, func(req *render.Request) {
 		req.Lookup = func(context.Context, render.Question) (map[string]any, error) { return nil, errors.New("forbidden") }

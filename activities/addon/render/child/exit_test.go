@@ -46,7 +46,7 @@ func startBlockedRender(ctx context.Context, t *testing.T, r *child.Renderer) bl
 	return a
 }
 
-func TestAKilledChildCostsItsRenderOnly(t *testing.T) {
+func TestKilledChildFailsOnlyItsRender(t *testing.T) {
 	r := newRenderer(t, nil)
 	a := startBlockedRender(t.Context(), t, r)
 	<-a.asked
@@ -62,7 +62,7 @@ func TestAKilledChildCostsItsRenderOnly(t *testing.T) {
 	}
 }
 
-func TestAChildThatWasKilledIdleIsNotAsked(t *testing.T) {
+func TestDeadIdleChildIsNotReused(t *testing.T) {
 	r := newRenderer(t, nil)
 	for range 3 {
 		if _, _, _, err := r.Chart(t.Context(), chartOf(t, configMap), request(t, nil)); err != nil {
@@ -76,7 +76,7 @@ func TestAChildThatWasKilledIdleIsNotAsked(t *testing.T) {
 	}
 }
 
-func TestTheEndOfTheCallerEndsTheChild(t *testing.T) {
+func TestCancellationStopsTheChild(t *testing.T) {
 	r := newRenderer(t, nil)
 	ctx, cancel := context.WithCancelCause(t.Context())
 	a := startBlockedRender(ctx, t, r)
@@ -91,7 +91,7 @@ func TestTheEndOfTheCallerEndsTheChild(t *testing.T) {
 	}
 }
 
-func TestServeEndsWithItsInputWhateverItRenders(t *testing.T) {
+func TestServeReturnsOnEOFDuringRender(t *testing.T) {
 	in, feed := io.Pipe()
 	served := make(chan error, 1)
 	asks := make(chan []byte, 1)
@@ -129,7 +129,7 @@ func lengths(head, body int) []byte {
 	return []byte{byte(head >> 24), byte(head >> 16), byte(head >> 8), byte(head), byte(body >> 24), byte(body >> 16), byte(body >> 8), byte(body)}
 }
 
-func TestAProgramThatIsNoRendererIsAnError(t *testing.T) {
+func TestInvalidChildCommandIsAnError(t *testing.T) {
 	for name, command := range map[string][]string{
 		"missing":               {"/no/such/program"},
 		"exits at once":         {"/bin/true"},
@@ -148,7 +148,7 @@ func TestAProgramThatIsNoRendererIsAnError(t *testing.T) {
 	}
 }
 
-func TestSecretsAreOnlyInPipes(t *testing.T) {
+func TestSecretsStayOutOfArgsEnvAndStderr(t *testing.T) {
 	const canary = "canary-of-the-values"
 	t.Setenv("OF_THE_PARENT", canary)
 	log := t.TempDir() + "/stderr"

@@ -14,7 +14,7 @@ import (
 	"example.com/fairlead/internal/pkg/eventually"
 )
 
-func TestManyRendersTakeFewChildrenAndLeaveNothing(t *testing.T) {
+func TestChildrenAreReusedAndNotLeaked(t *testing.T) {
 	before := openFiles(t)
 	r := newRenderer(t, func(r *child.Renderer) { r.Renders, r.Idle = 100, 5*time.Second })
 	archive, req := chartOf(t, configMap), request(t, nil)
@@ -50,7 +50,7 @@ func TestManyRendersTakeFewChildrenAndLeaveNothing(t *testing.T) {
 	})
 }
 
-func TestAChildThatHasGrownIsReplaced(t *testing.T) {
+func TestHighMemoryChildIsReplaced(t *testing.T) {
 	large := chartOf(t, `{{ $d := dict }}{{ range $i := until 500 }}{{ $_ := set $d (toString $i) (repeat 100000 "x") }}{{ end }}`+configMap)
 	render := func(maxMemory int64) {
 		t.Helper()

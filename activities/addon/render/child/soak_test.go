@@ -12,7 +12,7 @@ import (
 	"example.com/fairlead/activities/addon/render/child"
 )
 
-func TestSoakAChartThatEndsItsRendererFailsAlone(t *testing.T) {
+func TestSoakRunawayChartFailsOnlyItsRender(t *testing.T) {
 	const canary = "canary-of-the-values"
 	loops := func(r *child.Renderer) { r.Timeout = 2 * time.Second }
 	for name, c := range map[string]struct {

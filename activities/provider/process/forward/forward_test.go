@@ -161,7 +161,7 @@ func TestOnlyTheClientsOwnHeadersArePassedOn(t *testing.T) {
 	}
 }
 
-func TestCredentialsAreAskedFor(t *testing.T) {
+func TestCredentialsAreRequired(t *testing.T) {
 	target := httptest.NewServer(echoClientIP)
 	defer target.Close()
 	secure := httptest.NewTLSServer(echoClientIP)
@@ -195,7 +195,7 @@ func TestCredentialsAreAskedFor(t *testing.T) {
 	}
 }
 
-func TestUselessRequestsAreToldWhy(t *testing.T) {
+func TestErrorResponsesGiveTheCause(t *testing.T) {
 	closed := porttest.Address(t)
 	p := start(t, forward.Options{DialFrom: exitAddress})
 	for name, test := range map[string]struct {
@@ -282,7 +282,7 @@ func openTunnel(t *testing.T, p *running, target, earlyData string) *net.TCPConn
 	return conn
 }
 
-func TestTunnelPassesOnTheEndOfOneDirection(t *testing.T) {
+func TestTunnelForwardsHalfClose(t *testing.T) {
 	target := listen(t, func(c *net.TCPConn) {
 		all, _ := io.ReadAll(c) // returns only when the client's EOF arrives
 		_, _ = fmt.Fprintf(c, "got %s", all)
@@ -311,7 +311,7 @@ func TestTunnelOfAFailedTargetEnds(t *testing.T) {
 	}
 }
 
-func TestStopEndsWhatIsUnderWayAfterTheGrace(t *testing.T) {
+func TestStopClosesTunnelsAfterGracePeriod(t *testing.T) {
 	target := listen(t, func(c *net.TCPConn) { _, _ = io.ReadAll(c) })
 	p := start(t, forward.Options{StopGrace: 20 * time.Millisecond})
 	conn := openTunnel(t, p, target, "")
@@ -346,7 +346,7 @@ func TestStopLetsARequestFinish(t *testing.T) {
 }
 
 // An exiting process releases its sockets shortly after its locks, so its successor must wait for the address.
-func TestAnAddressThatIsFreedIsTaken(t *testing.T) {
+func TestRunWaitsForAnAddressInUse(t *testing.T) {
 	former, err := net.Listen("tcp", porttest.Address(t))
 	if err != nil {
 		t.Fatal(err)
@@ -362,7 +362,7 @@ func TestAnAddressThatIsFreedIsTaken(t *testing.T) {
 	}
 }
 
-func TestRunRefuses(t *testing.T) {
+func TestRunRejectsInvalidOptions(t *testing.T) {
 	taken := dialable(t)
 	noColon := filepath.Join(t.TempDir(), "auth")
 	if err := os.WriteFile(noColon, []byte("canary"), 0o600); err != nil {

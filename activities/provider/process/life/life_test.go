@@ -100,7 +100,7 @@ func readSigns(t *testing.T, path string) life.Signs {
 	return s
 }
 
-func TestSignsFollowTheProcess(t *testing.T) {
+func TestLookReportsProcessState(t *testing.T) {
 	path := lockFile(t)
 	if s := readSigns(t, path); s != (life.Signs{}) {
 		t.Errorf("before any process: signs = %+v", s)
@@ -131,7 +131,7 @@ func TestSignsFollowTheProcess(t *testing.T) {
 	}
 }
 
-func TestOnlyOneProcessLives(t *testing.T) {
+func TestOnlyOneProcessHoldsTheLock(t *testing.T) {
 	path := lockFile(t)
 	first := start(t, path)
 	first.readLine(t)
@@ -143,7 +143,7 @@ func TestOnlyOneProcessLives(t *testing.T) {
 	}
 }
 
-func TestSeizedFileLetsNobodyBegin(t *testing.T) {
+func TestBeginFailsOnASeizedFile(t *testing.T) {
 	path := lockFile(t)
 	release, err := life.Seize(path)
 	if err != nil {
@@ -163,7 +163,7 @@ func TestSeizedFileLetsNobodyBegin(t *testing.T) {
 	}
 }
 
-func TestNoFileNoLife(t *testing.T) {
+func TestMissingLockFileIsAnError(t *testing.T) {
 	path := lockFile(t)
 	if err := os.Remove(path); err != nil {
 		t.Fatal(err)
