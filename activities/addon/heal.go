@@ -24,8 +24,10 @@ const maxSummary = 512
 // Heal restores drifted objects from the stored render, without contacting the source. It
 // runs no hooks, deletes nothing, and leaves anything that needs a decision to a full reconcile.
 func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHealed, error) {
-	_, stop := startHeartbeat(ctx)
+	report, stop := startHeartbeat(ctx)
 	defer stop()
+	interrupted := lastProgress(ctx)
+	report(interrupted)
 	o, err := a.getActive(ctx, in.Addon)
 	if err != nil {
 		return wire.AddonHealed{}, err
@@ -43,21 +45,32 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 	if lost, err := a.Look.NamespaceLost(ctx, o, d.Plan, d.Inventory); lost || err != nil {
 		return wire.AddonHealed{Reconcile: true}, err
 	}
-	return a.heal(ctx, o, d)
+	// Record the repairs before making them. If the worker dies afterwards, the retry finds no drift, and
+	// has no other way to report them for the sync history.
+	if planned := describeRepairs(restorable(o, d)); planned != "" {
+		report(planned)
+		recordProgress(ctx, planned)
+	}
+	return a.heal(ctx, o, d, interrupted)
 }
 
-func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift) (wire.AddonHealed, error) {
-	restored, summary := a.restore(ctx, o, d)
+// heal makes the repairs. interrupted describes those that an earlier attempt had started, if any.
+func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, interrupted string) (wire.AddonHealed, error) {
+	restored := a.restore(ctx, o, d)
+	summary := describeRepairs(restored)
+	if len(d.Changed) == 0 {
+		summary = interrupted
+	}
 	// Request a full reconcile if an object was not restored, after a retry (the earlier attempt may have
 	// recreated objects without recording their UIDs), or if a plan is pending (any write outdates it).
-	out := wire.AddonHealed{Reconcile: restored < len(d.Changed) || d.Plan.Err() != nil || attempt(ctx) > 1 || hasPendingPlan(o)}
+	out := wire.AddonHealed{Reconcile: len(restored) < len(d.Changed) || d.Plan.Err() != nil || attempt(ctx) > 1 || hasPendingPlan(o)}
 	if d.Followed != nil {
 		render, err := a.Store.PutRender(ctx, o.Name, *d.Followed)
 		if err != nil {
 			return out, err
 		}
 		out.Render, out.Reconcile = string(render), true
-	} else if restored == 0 {
+	} else if summary == "" {
 		return out, ctx.Err()
 	}
 	inventory, err := a.Store.PutInventory(ctx, o.Name, d.Inventory)
@@ -72,25 +85,23 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift) (
 
 // restore writes the restorable objects and records their UIDs in d.Inventory. It continues past an object that
 // fails; the reconcile that follows retries that object and reports the error.
-func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.Drift) (restored int, summary string) {
+func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.Drift) (restored []plan.Item) {
 	items := map[manifest.ID]plan.Item{}
 	for _, item := range restorable(addon, d) {
 		items[item.ID] = item
 	}
 	objects := slices.DeleteFunc(slices.Clone(d.Request.Set.Objects), func(o manifest.Object) bool { return items[o.ID()].Action == "" })
 	applier := &apply.Applier{Planner: a.Look.Planner()}
-	var repairs []string
 	for _, stage := range manifest.Stages(objects) {
 		done, _ := applier.Apply(ctx, d.Request, d.Plan, stage)
 		for _, one := range done {
-			repairs = append(repairs, describeDrift(items[one.ID]))
+			restored = append(restored, items[one.ID])
 			if i := slices.IndexFunc(d.Inventory, func(o plan.Owned) bool { return o.ID == one.ID }); i >= 0 {
 				d.Inventory[i].UID = one.UID
 			}
 		}
 	}
-	slices.Sort(repairs)
-	return len(repairs), text.Head(strings.Join(repairs, ", "), maxSummary, "…")
+	return restored
 }
 
 // healsAutomatically reports whether drift in a is corrected without approval. That includes an add-on that is
@@ -129,9 +140,18 @@ func inPendingPlan(a *addons.Addon, id manifest.ID) bool {
 	return truncated || slices.ContainsFunc(p.Items, func(i addons.PlanItem) bool { return idOf(i.ObjectRef) == id })
 }
 
+func describeRepairs(items []plan.Item) string {
+	var repairs []string
+	for _, item := range items {
+		repairs = append(repairs, describeDrift(item))
+	}
+	slices.Sort(repairs)
+	return text.Head(strings.Join(repairs, ", "), maxSummary, "…")
+}
+
 func describeDrift(item plan.Item) string {
 	if item.Action == plan.Create {
 		return "create " + item.ID.String() + " (deleted)"
 	}
-	return fmt.Sprintf("update %s (%s)", item.ID, cmp.Or(item.Drift, "ownership marks changed"))
+	return fmt.Sprintf("update %s (%s)", item.ID, cmp.Or(item.Drift, "ownership labels or annotations changed"))
 }

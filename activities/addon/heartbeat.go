@@ -31,6 +31,21 @@ func heartbeatEvery(ctx context.Context, every time.Duration) (report func(strin
 	return report, heartbeat.StartWithDetails(ctx, every, last.Load)
 }
 
+// recordProgress sends a heartbeat now, unless the SDK throttles it because another was sent recently.
+func recordProgress(ctx context.Context, progress string) {
+	if activity.IsActivity(ctx) {
+		activity.RecordHeartbeat(ctx, progress)
+	}
+}
+
+// lastProgress returns the progress in the last heartbeat of an earlier attempt, or "".
+func lastProgress(ctx context.Context) (progress string) {
+	if activity.IsActivity(ctx) {
+		_ = activity.GetHeartbeatDetails(ctx, &progress) // fails if there was no heartbeat
+	}
+	return progress
+}
+
 // attempt returns the activity's attempt number, starting at 1.
 func attempt(ctx context.Context) int {
 	if !activity.IsActivity(ctx) {

@@ -45,6 +45,9 @@ func (s *slot) runLifecycle(ctx context.Context, number int, point killPoint) er
 	err := l.runSteps(ctx)
 	t := s.gate.stats()
 	s.count(point, t)
+	if ctx.Err() != nil { // the run was stopped, so err may be the violation of another lifecycle
+		return context.Cause(ctx)
+	}
 	if v := new(violation); errors.As(err, &v) {
 		v.what = fmt.Sprintf("%s in %s, killed %s: %s", l.name, s.name, point.describe(t.killedWrite), v.what)
 		s.fail(v)
