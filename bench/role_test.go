@@ -61,7 +61,7 @@ func runRole(args []string) (code int, isRole bool) {
 	return 0, true
 }
 
-// runFleet implements roleFleet. Its arguments are the port to listen on (on all interfaces), a lock file that
+// runFleet implements roleFleet. Its arguments are the port to listen on, a lock file that
 // signals readiness, and the state directories of the seeded instances.
 func runFleet(ctx context.Context, args []string) error {
 	if len(args) < 2 {
@@ -84,7 +84,8 @@ func runFleet(ctx context.Context, args []string) error {
 			locks = append(locks, l)
 		}
 	}
-	err := forward.Run(ctx, forward.Options{Listen: "0.0.0.0:" + args[0], LockFile: args[1], Out: os.Stderr})
+	// Only the wildcard address covers the whole of 127.0.0.0/8.
+	err := forward.Run(ctx, forward.Options{Listen: "0.0.0.0:" + args[0], LoopbackClients: true, LockFile: args[1], Out: os.Stderr})
 	for _, l := range locks {
 		err = errors.Join(err, l.End())
 	}

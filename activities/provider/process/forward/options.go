@@ -14,6 +14,8 @@ import (
 type Options struct {
 	// Listen is the host and port to serve on.
 	Listen string
+	// LoopbackClients closes connections that do not come from a loopback address. It has no flag.
+	LoopbackClients bool
 	// DialFrom is the local IP address of all outgoing connections; empty lets the
 	// system choose.
 	DialFrom string

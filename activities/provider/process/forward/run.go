@@ -61,11 +61,21 @@ func run(ctx context.Context, o Options, listening func() error) error {
 		MaxHeaderBytes:    maxHeaderBytes,
 		ErrorLog:          errorLog,
 	}
+	if o.LoopbackClients {
+		server.ConnState = closeRemote
+	}
 	if err := p.serve(ctx, server, listener, o.StopGrace); err != nil {
 		return fmt.Errorf("serve on %s: %w", o.Listen, err)
 	}
 	log.Info("proxy stopped")
 	return nil
+}
+
+// closeRemote closes a new connection from another machine before its request is read.
+func closeRemote(conn net.Conn, state http.ConnState) {
+	if peer, ok := conn.RemoteAddr().(*net.TCPAddr); ok && state == http.StateNew && !peer.IP.IsLoopback() {
+		_ = conn.Close()
+	}
 }
 
 // serve returns once ctx is canceled and all requests and tunnels have ended.
