@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// binEnv overrides the directory of executables, by default the module's .bin.
+	// binEnv overrides the directory that Dir returns.
 	binEnv = "FAIRLEAD_BIN"
 
 	stopTimeout = time.Minute
@@ -68,7 +68,8 @@ func Main(m *testing.M) int {
 	return code
 }
 
-// Dir returns the directory of server executables: $FAIRLEAD_BIN, or the module's .bin.
+// Dir returns the directory of server executables: $FAIRLEAD_BIN if it is set, and otherwise the module's
+// .bin/prebuilt or, if that does not exist, .bin.
 func Dir(t testing.TB) string {
 	t.Helper()
 	if dir := os.Getenv(binEnv); dir != "" {
@@ -79,12 +80,20 @@ func Dir(t testing.TB) string {
 		t.Fatalf("find the programs: %v", err)
 	}
 	for ; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		if _, err := os.Stat(filepath.Join(dir, "go.mod")); err == nil {
+		if exists(filepath.Join(dir, "go.mod")) {
+			if prebuilt := filepath.Join(dir, ".bin", "prebuilt"); exists(prebuilt) {
+				return prebuilt
+			}
 			return filepath.Join(dir, ".bin")
 		}
 	}
 	t.Fatalf("no go.mod above the working directory: set %s to the directory of the programs", binEnv)
 	return ""
+}
+
+func exists(path string) bool {
+	_, err := os.Stat(path)
+	return err == nil
 }
 
 // newGroup returns a process group that Main stops, and the path of its state directory.
