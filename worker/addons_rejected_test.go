@@ -27,7 +27,7 @@ func TestPermanentlyRejectedObjects(t *testing.T) {
 		"a ConfigMap that is too large": {configMapManifest("shop", large), `ConfigMap NS/shop: dry run: ConfigMap "shop" is invalid: []: Too long`},
 		"a custom resource that is too large": {
 			strings.NewReplacer("loss.example.com", "hostile.example.com", "text: a", "text: "+large).Replace(gadgets + gadget),
-			"Gadget.hostile.example.com NS/one: create it: etcdserver: request is too large",
+			"Gadget.hostile.example.com NS/one: apply the object: etcdserver: request is too large",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -157,7 +157,7 @@ func TestLiveSecretValueIsMaskedInWebhookError(t *testing.T) {
 	})
 	w.wake(o)
 	now := w.await(o, "refused", failing(""))
-	want := "Secret " + o.Name + `/login: update it: admission webhook "` + webhookName + `" denied the request: it must stay <secret>`
+	want := "Secret " + o.Name + `/login: apply the object: admission webhook "` + webhookName + `" denied the request: it must stay <secret>`
 	if diff := cmp.Diff(want, now.Status.Message); diff != "" {
 		t.Errorf("message (-want +got):\n%s", diff)
 	}

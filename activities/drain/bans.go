@@ -19,7 +19,7 @@ func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Ban
 	case proxy.Bans == nil:
 		return wire.Bans{}, notYet("the API at --%s does not count bans: it is older than this worker", FlagURL)
 	case at != in.Address:
-		return wire.Bans{}, notYet("the API has Proxy %s at %s:%d, not yet at %s:%d", in.Proxy, at.Host, at.Port, in.Address.Host, in.Address.Port)
+		return wire.Bans{}, notYet("the API still reports Proxy %s at %s:%d; waiting for %s:%d", in.Proxy, at.Host, at.Port, in.Address.Host, in.Address.Port)
 	}
 	return wire.Bans{Count: *proxy.Bans, Targets: proxy.banTargets()}, nil
 }

@@ -25,8 +25,8 @@ func TestCountBans(t *testing.T) {
 	}{
 		{name: "the address was banned", code: 200, body: `{"phase":"Ready","host":"10.0.0.1","port":3128,"activeLeases":2,"bans":7}`, bans: 7},
 		{name: "the address was not banned", code: 200, body: `{"host":"10.0.0.1","port":3128,"activeLeases":0,"bans":0}`},
-		{name: "bans of another host are ignored", code: 200, body: `{"host":"10.0.0.2","port":3128,"activeLeases":0,"bans":7}`, after: pollInterval, wantMessage: "at 10.0.0.2:3128, not yet at 10.0.0.1:3128"},
-		{name: "bans of another port are ignored", code: 200, body: `{"host":"10.0.0.1","port":3129,"activeLeases":0,"bans":7}`, after: pollInterval, wantMessage: "at 10.0.0.1:3129, not yet at 10.0.0.1:3128"},
+		{name: "bans of another host are ignored", code: 200, body: `{"host":"10.0.0.2","port":3128,"activeLeases":0,"bans":7}`, after: pollInterval, wantMessage: "at 10.0.0.2:3128; waiting for 10.0.0.1:3128"},
+		{name: "bans of another port are ignored", code: 200, body: `{"host":"10.0.0.1","port":3129,"activeLeases":0,"bans":7}`, after: pollInterval, wantMessage: "at 10.0.0.1:3129; waiting for 10.0.0.1:3128"},
 		{name: "an unknown proxy has none", code: 404, body: `{"error":"unknown_proxy"}`},
 		{name: "an API without ban counts is retried", code: 200, body: `{"host":"10.0.0.1","port":3128,"activeLeases":0}`, after: pollInterval, wantMessage: "older than this worker"},
 		{name: "a response from another service is retried", code: 200, body: `{"bans":7}`, after: pollInterval, wantMessage: "--api-url is not a Fairlead API"},

@@ -106,7 +106,7 @@ func (a *Activities) write(ctx context.Context, m member) error {
 		stored.Spec = m.proxy.Spec
 		delete(stored.Annotations, crawl.AnnotationRetiredAt)
 	}); err != nil {
-		return fmt.Errorf("write a member: %w", err)
+		return fmt.Errorf("create or update a pool member: %w", err)
 	}
 	return nil
 }

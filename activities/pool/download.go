@@ -116,7 +116,7 @@ func (g *guard) confirm(d *download, members int, now time.Time) error {
 	switch {
 	case d.openEnded && g.accepted == nil && now.Sub(g.heldSince) < suspectShrinkDelay:
 		return fmt.Errorf("the list shrank from %d to %d entries and may be cut off, since it has neither a length nor a final line break; "+
-			"it is applied if it stays so for an hour", members, size)
+			"it will be applied if its size is unchanged for an hour", members, size)
 	case !repeated:
 		return fmt.Errorf("the list has %d entries for %d members and may be incomplete; it is applied if the next download confirms it", size, members)
 	}

@@ -54,7 +54,7 @@ func (t *transport) RoundTrip(req *http.Request) (*http.Response, error) {
 		if req.Body != nil {
 			_ = req.Body.Close()
 		}
-		return nil, fmt.Errorf("no request through %s: %w", t.lease, err)
+		return nil, fmt.Errorf("cannot send a request through %s: %w", t.lease, err)
 	}
 	resp, err := t.base.RoundTrip(req)
 	if err == nil {

@@ -145,7 +145,7 @@ func (e *Engine) Close() error {
 	e.mu.Unlock()
 	e.running.Wait()
 	if err := e.journal.Close(); err != nil {
-		return fmt.Errorf("close the journal of leases: %w", err)
+		return fmt.Errorf("close the lease journal: %w", err)
 	}
 	return nil
 }

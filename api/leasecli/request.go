@@ -28,7 +28,7 @@ func addRequestFlags(f *pflag.FlagSet, r *client.Request, wait time.Duration) {
 	f.DurationVar(&r.TTL, flagTTL, 5*time.Minute, "`duration` of the lease")
 	f.DurationVar(&r.Wait, flagWait, wait, "maximum `duration` to wait for a free proxy")
 	f.StringVar(&r.Session, "session", "", "sticky session `name`; leases of one session use the same proxy")
-	f.StringVar((*string)(&r.Strategy), "strategy", "", "selection `strategy`: rotate picks the least recently leased proxy (default: fewest leases, then lowest latency)")
+	f.StringVar((*string)(&r.Strategy), "strategy", "", "selection `strategy`: rotate uses the proxies in turn, per target (default: fewest leases, then lowest latency)")
 	f.StringSliceVar(&r.Schemes, "schemes", nil, "acceptable proxy `schemes`: http, https, socks5 (default: all)")
 	f.BoolVar(&r.Exclusive, "exclusive", false, "do not share the proxy with other leases")
 	f.IntVar(&r.Priority, "priority", 0, "`priority` while waiting, from 0 to 9; higher is served first")

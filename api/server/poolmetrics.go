@@ -14,7 +14,7 @@ var (
 	poolActiveDesc      = poolDesc("leases_active", "Active leases on the proxies of a pool.")
 	poolCapacityDesc    = poolDesc("lease_capacity", "Sum of maxLeases over the proxies of a pool that can be leased.")
 	poolUtilizationDesc = poolDesc("lease_utilization", "Fraction of a pool's lease capacity in use, from 0 to 1.")
-	poolWaitersDesc     = poolDesc("lease_waiters", "Leases that waiting requests want from a pool.")
+	poolWaitersDesc     = poolDesc("lease_waiters", "Number of leases requested from a pool by waiting requests.")
 )
 
 func poolDesc(name, help string) *prometheus.Desc {

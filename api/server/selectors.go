@@ -76,7 +76,7 @@ func (i *attributeValues) add(attributes map[string]string, placeholders []strin
 		i.addValue(name, value)
 	}
 	for _, name := range placeholders {
-		i.addValue(name, "(any value of letters and digits, but no exclusion)")
+		i.addValue(name, "(any alphanumeric value; cannot be excluded)")
 	}
 }
 

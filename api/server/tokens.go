@@ -94,7 +94,7 @@ func OpenTokensWithDiscovery(path, discoveryToken string, log *slog.Logger, c cl
 	t.file.parse = func(data []byte) ([]entry, error) {
 		entries, err := readTokens(data)
 		if err == nil && len(entries) == 0 {
-			err = errors.New("the file lists no tokens: restart the API to apply this")
+			err = errors.New("the file lists no tokens: restart the API to remove all tokens")
 		}
 		return entries, err
 	}

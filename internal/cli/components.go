@@ -34,8 +34,9 @@ func starterCommand() *cobra.Command {
 	cmd.Use, cmd.Short = "starter", "Watch objects and signal their workflows"
 	cmd.Long = `Watches Fairlead's objects and the Secrets they reference, and signals the workflow
 of each object that changes. It also manages the Temporal Schedules for sweeps: one
-per provider in the providers file, and one for add-ons. Its only write to Kubernetes
-is the Lease for --leader-elect.`
+per provider in the providers file, and one for add-ons. It writes no Proxy or Addon;
+it only stores the activity timeline, the state of notifications and the Lease for
+--leader-elect.`
 	cmd.Example = `  fairlead starter --providers providers.yaml --temporal-address temporal:7233
   fairlead starter --kubeconfig ~/.kube/config --temporal-address 127.0.0.1:7233
   fairlead starter --leader-elect --leader-election-namespace fairlead-system

@@ -179,7 +179,7 @@ func (m *Monitor) load(ctx context.Context) error {
 	}
 	var s state
 	if err := json.Unmarshal([]byte(cmp.Or(stored.Data[stateKey], "{}")), &s); err != nil {
-		return fmt.Errorf("it is damaged; delete it: %w", err)
+		return fmt.Errorf("invalid content; delete the ConfigMap: %w", err)
 	}
 	m.state, m.stored, m.last = &s, stored, map[subject]string{}
 	for _, a := range s.Alerts {

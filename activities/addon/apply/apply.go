@@ -164,7 +164,7 @@ func (a *Applier) checkAndWrite(ctx context.Context, rechecks *plan.Rechecks, it
 			a.report("%s: %s", fresh.Action, item.ID)
 			return Done{ID: item.ID, UID: uid, Written: true, Warns: fresh.Warning != item.Warning}, nil
 		case !apierrors.IsConflict(err) && !apierrors.IsAlreadyExists(err):
-			return Done{}, fmt.Errorf("%s it: %w", fresh.Action, rechecks.Hidden(item.ID, err))
+			return Done{}, fmt.Errorf("apply the object: %w", rechecks.Hidden(item.ID, err))
 		}
 	}
 	return Done{}, errBusy

@@ -85,7 +85,7 @@ func (a *Applier) prune(ctx context.Context, rechecks *plan.Rechecks, item plan.
 		case err == nil:
 			return nil
 		case !apierrors.IsConflict(err):
-			return fmt.Errorf("delete it: %w", rechecks.Hidden(item.ID, err))
+			return fmt.Errorf("delete the object: %w", rechecks.Hidden(item.ID, err))
 		}
 	}
 	return errBusy

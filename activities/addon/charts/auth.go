@@ -52,7 +52,7 @@ type registryTransport struct{ next http.RoundTripper }
 
 func (t registryTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err := checkURL(req.URL); err != nil {
-		return nil, fmt.Errorf("the realm of the registry: %w", err)
+		return nil, fmt.Errorf("invalid registry token service URL: %w", err)
 	}
 	if req.Header.Get("Authorization") != "" && req.URL.Scheme != fetch.SchemeHTTPS && !fetch.IsLoopback(req.URL.Hostname()) {
 		return nil, fetch.Permanent("refusing to send credentials to %s, which is not https", fetch.Shown(req.URL))

@@ -120,7 +120,7 @@ func TestPasswordIsNotSentToUnsafeRealms(t *testing.T) {
 		{"plain HTTP", "http://desk.example/token", "uses http but registry was contacted over https"},
 		{"plain HTTP on loopback", "http://127.0.0.1/token", "uses http"},
 		{"password in the URL", "https://me:" + secret + "@desk.example/token", "user name or password"},
-		{"empty", "", "the realm of the registry"},
+		{"empty", "", "invalid registry token service URL"},
 		{"redirect to another host", "https://desk.example/token", "https://thief.example/: 404"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -48,7 +48,7 @@ func releases(index io.ReaderAt, known map[string]*block, chart string, limit in
 func parse(index io.ReaderAt, part section, withName bool, limit int64) ([]release, error) {
 	size := part.end - part.start
 	if size > limit {
-		return nil, errorAt(part.line, "this version's index entry has %d MiB, more than %d", size>>20, limit>>20)
+		return nil, errorAt(part.line, "this version's index entry is %d MiB; the limit is %d MiB", size>>20, limit>>20)
 	}
 	text := make([]byte, size)
 	if _, err := index.ReadAt(text, part.start); err != nil {

@@ -45,7 +45,7 @@ type inspector struct {
 // chartFields are the fields that make kustomize run Helm. Field names are case-insensitive.
 var chartFields = []string{"helmCharts", "helmChartInflationGenerator"}
 
-var errChart = errors.New("charts are not inflated in this form: list them under helmCharts, or make each an add-on")
+var errChart = errors.New("this way of including a Helm chart is not supported: list it under helmCharts, or make it an add-on")
 
 // pluginFields are the fields that name generators, transformers and validators.
 var pluginFields = []string{"generators", "transformers", "validators"}

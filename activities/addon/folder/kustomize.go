@@ -54,7 +54,7 @@ func kustomize(t *tree, dir, file string, o Options) (Result, error) {
 func build(fsys *buildFS, dir string) (text []byte, err error) {
 	defer func() {
 		if panicked := recover(); panicked != nil {
-			text, err = nil, fmt.Errorf("it panicked: %v", panicked)
+			text, err = nil, fmt.Errorf("panic: %v", panicked)
 		}
 	}()
 	options := krusty.MakeDefaultOptions()

@@ -16,7 +16,7 @@ import (
 var ErrEmpty = errors.New("the source renders no object: nothing is pruned; delete the add-on to remove its objects")
 
 // ErrStale is returned for an object whose CRD exists but is not in API discovery yet. It is transient.
-var ErrStale = errors.New("the cluster has its CustomResourceDefinition, and does not serve its kind yet; retrying discovery")
+var ErrStale = errors.New("its CRD exists, but is not in API discovery yet; retrying discovery")
 
 // ObjectError is the reason why one object cannot be planned. Secrets are masked in its message and in the
 // errors that it wraps.

@@ -212,7 +212,7 @@ func (t *target) read(ctx context.Context) error {
 		t.live = nil
 		return nil
 	case err != nil:
-		return fmt.Errorf("read it: %w", err)
+		return fmt.Errorf("read the live object: %w", err)
 	}
 	t.live = live
 	t.Shared = t.Shared || annotations.Paused(live) && !annotations.Paused(t)

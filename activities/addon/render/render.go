@@ -48,7 +48,7 @@ func Chart(ctx context.Context, source *Source, req Request) (*Result, error) {
 	case o := <-done:
 		return o.result, o.err
 	case <-ctx.Done():
-		return nil, fmt.Errorf("render the chart for release %s: it takes too long: %w", req.Release, context.Cause(ctx))
+		return nil, fmt.Errorf("render the chart for release %s: interrupted: %w", req.Release, context.Cause(ctx))
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 // Errors that the store returns.
 var (
 	// ErrNotFound means that a set was never completely stored, or was evicted.
-	ErrNotFound = errors.New("there is no such set")
+	ErrNotFound = errors.New("stored set not found")
 	// ErrDamaged means that a stored set is incomplete or does not match its digest.
 	ErrDamaged = errors.New("the stored set is damaged")
 	// ErrTooLarge means that a set exceeds the size limit.

@@ -75,7 +75,7 @@ func (h *inflater) Template(ctx context.Context, files folder.ChartFiles, values
 
 func (h *inflater) request(values [][]byte, options types.HelmChart) (render.Request, error) {
 	if strings.Contains(options.NameTemplate, "{{") {
-		return render.Request{}, errors.New("a nameTemplate with actions is not supported: set releaseName")
+		return render.Request{}, errors.New("a nameTemplate that contains {{ }} is not supported: set releaseName")
 	}
 	req := render.Request{
 		Release: cmp.Or(options.NameTemplate, options.ReleaseName, "release-name"), Namespace: cmp.Or(options.Namespace, "default"),
@@ -89,7 +89,7 @@ func (h *inflater) request(values [][]byte, options types.HelmChart) (render.Req
 	for i, text := range values {
 		file, err := render.HelmValues(text)
 		if err != nil { // the error may quote a secret
-			return req, fmt.Errorf("values file %d is not a map of values: correct the YAML text", i+1)
+			return req, fmt.Errorf("values file %d is not a valid YAML map", i+1)
 		}
 		req.Values = render.Merge(req.Values, file)
 	}

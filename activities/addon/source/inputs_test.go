@@ -94,8 +94,8 @@ func TestErrorsNeverQuoteASecret(t *testing.T) {
 		text, template string
 		words          []string
 	}{
-		"invalid YAML":                         {canary + ": [", printValues, []string{"/bad, key values.yaml", "correct"}},
-		"values that are not a map":            {"- " + canary, printValues, []string{"/bad, key values.yaml", "correct"}},
+		"invalid YAML":                         {canary + ": [", printValues, []string{"/bad, key values.yaml", "not a valid YAML map"}},
+		"values that are not a map":            {"- " + canary, printValues, []string{"/bad, key values.yaml", "not a valid YAML map"}},
 		"a template that quotes it":            {"deep: [{password: " + canary + "}]", `{{ fail (first .Values.deep).password }}`, []string{"chart shop", "execution error"}},
 		"a template that outputs invalid YAML": {"password: " + canary, "a: {{ .Values.password }}: b", []string{"chart shop", "YAML"}},
 		"a template that uses it as an index":  {"password: " + canary, `{{ index .Values.password .Values.password }}`, []string{"chart shop", "index"}},

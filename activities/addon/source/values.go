@@ -183,7 +183,7 @@ func mergeTexts(texts []valuesText, inline string) (map[string]any, error) {
 		}
 		values, err := render.Values(t.text)
 		if err != nil {
-			return nil, fmt.Errorf("%s is not a map of values: correct the YAML text", t.from)
+			return nil, fmt.Errorf("%s is not a valid YAML map", t.from)
 		}
 		merged = render.Merge(merged, values)
 	}

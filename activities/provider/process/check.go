@@ -71,7 +71,7 @@ func (p *Provider) checkStateDir(context.Context) error {
 
 func (p *Provider) checkProgram(context.Context) error {
 	if _, err := exec.LookPath(p.command[0]); err != nil {
-		return fmt.Errorf("the proxy program: %w", err)
+		return fmt.Errorf("find the proxy program: %w", err)
 	}
 	return nil
 }

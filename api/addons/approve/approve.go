@@ -91,7 +91,7 @@ func choose(a *addons.Addon, uid, requested string) (string, error) {
 		state := strings.TrimSuffix(string(cmp.Or(a.Status.Phase, addons.PhasePending))+": "+a.Status.Message, ": ")
 		return "", fmt.Errorf("%w: it is %s%s", ErrNothing, state, Remedy(a))
 	case requested != "" && requested != pending:
-		return "", fmt.Errorf("%w: it is %s, not %s: review it with `fairlead addon diff %s` and approve that plan", ErrOther, pending, requested, a.Name)
+		return "", fmt.Errorf("%w: the pending plan is %s, not %s: review it with `fairlead addon diff %s` and approve that plan", ErrOther, pending, requested, a.Name)
 	}
 	return pending, nil
 }

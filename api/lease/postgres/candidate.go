@@ -80,7 +80,7 @@ func (c *candidate) try(ctx context.Context) (taken int64, sent time.Time, err e
 	case errors.Is(err, pgx.ErrNoRows):
 		return 0, sent, c.recreateRow(ctx)
 	case err != nil:
-		return 0, sent, fmt.Errorf("take the leader's row: %w", err)
+		return 0, sent, fmt.Errorf("claim the leader row: %w", err)
 	}
 	if taken == 0 {
 		now := c.place.options.Clock.Now()

@@ -86,7 +86,7 @@ add-ons' own objects or volumes.`,
 	f := cmd.Flags()
 	o.addFlags(f)
 	f.StringVar(&o.system, "system-namespace", "fairlead-system", "`namespace` that Fairlead is installed in")
-	f.StringVar(&o.clusterID, flagClusterID, "", "the workers' --cluster-id, if they have one and are older than this command (default: the `ID` in use)")
+	f.StringVar(&o.clusterID, flagClusterID, "", "cluster `ID` to record; needed only if older workers run with --cluster-id (default: the ID in use)")
 	f.StringArrayVar(&o.recipients, flagRecipient, nil, "encrypt the file to this age public `key`; may be repeated")
 	f.BoolVar(&o.force, "force", false, "overwrite FILE if it exists")
 	return cmd

@@ -226,7 +226,7 @@ func (o *restoreOptions) takeOver(cmd *cobra.Command) error {
 	if n := byCluster[current]; n > 0 && current != o.clusterID {
 		return fmt.Errorf("the instances of %s have the current cluster ID %s, and would be abandoned; delete those Proxies first", proxyCount(n), current)
 	}
-	printLine(cmd, "Setting the cluster ID of %s to %s, which %d of its Proxies name.", host, o.clusterID, byCluster[o.clusterID])
+	printLine(cmd, "Setting the cluster ID of %s to %s (recorded on %d of its Proxies).", host, o.clusterID, byCluster[o.clusterID])
 	if proceed, err := o.confirm(cmd, questionStopped); !proceed {
 		return err
 	}

@@ -177,7 +177,7 @@ func (c *sourceConverter) directory() {
 		c.app.refuse("Jsonnet is not supported")
 	}
 	if dir := (location{c.addon.checkout, c.addon.Spec.Source.Git.Path}); hasKustomization(dir) || dir.join(chartFile).exists() {
-		c.app.refuse("it reads %s as plain files, although that has a kustomization or a chart", dir.path)
+		c.app.refuse("it reads %s as plain manifests, but that folder contains a kustomization or a chart", dir.path)
 	}
 	c.addon.Spec.Directory = &addons.Directory{Recurse: s.Recurse, Include: nonEmpty(s.Include), Exclude: nonEmpty(s.Exclude)}
 }

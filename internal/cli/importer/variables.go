@@ -114,7 +114,7 @@ func (v *variables) secrets(a *app) map[string]string {
 		o, found := v.im.find(v.owner, source)
 		if !found {
 			if source.kind == kindSecret && !from.Optional {
-				a.refuse("%s is missing, so the values that came from it cannot be told from others", source)
+				a.refuse("%s is missing, so secret values cannot be identified", source)
 			}
 			continue
 		}

@@ -73,7 +73,7 @@ file. Invalid lines are reported and skipped.`,
 	f.StringVar(&i.ProbeURL, "probe-url", "", "`URL` to probe through the proxies (default: the worker's --default-probe-url)")
 	f.StringToStringVar(&i.Attributes, "attribute", nil, "`key=value` attribute for every proxy; repeatable")
 	f.Int32Var(&i.MaxLeases, "max-leases", 0, "`number` of concurrent leases per proxy (default 10)")
-	f.BoolVar(&rotating, "rotating", false, "each connection has another exit address; logins may hold {session} and {country}")
+	f.BoolVar(&rotating, "rotating", false, "each connection gets a different exit address; credentials may contain {session} and {country}")
 	f.BoolVar(&i.dryRun, "dry-run", false, "only parse the list; do not contact the cluster")
 	f.DurationVar(&i.timeout, "timeout", 10*time.Minute, "`time` to wait for the proxies; 0 does not wait")
 	return cmd

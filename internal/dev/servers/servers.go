@@ -130,7 +130,7 @@ func (f Finder) provide(ctx context.Context, from source) (string, error) {
 		}
 		return f.BinDir, f.check(f.BinDir)
 	case f.BinDirOnly:
-		return "", errors.New("omit --bin-dir")
+		return "", errors.New("omit --bin-dir, which selects a different source")
 	case from.Kind == fromPath:
 		return f.link("")
 	}

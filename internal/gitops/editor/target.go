@@ -41,7 +41,7 @@ func (e *Editor) locate(ctx context.Context, r gitops.Request) (*target, error) 
 		return nil, err
 	}
 	if err == nil && a.Labels[addons.LabelGitOps] != "true" {
-		return nil, fmt.Errorf("add-on %s is %w: change it with kubectl, or label it %s=true to hand it over", r.Name, gitops.ErrNotInGit, addons.LabelGitOps)
+		return nil, fmt.Errorf("add-on %s is %w: change it with kubectl, or label it %s=true to let a GitSync manage it", r.Name, gitops.ErrNotInGit, addons.LabelGitOps)
 	}
 	t := &target{name: r.Name}
 	t.synced, _ = a.DefinedIn()
