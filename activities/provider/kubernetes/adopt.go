@@ -12,14 +12,14 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// legacyUID is the label with which the legacy operator marked its pods.
-const legacyUID = "proxy-operator-uid"
+// labelLegacyUID is the label with which the legacy operator marked its pods.
+const labelLegacyUID = "proxy-operator-uid"
 
-// adoptable reports whether the legacy operator created o. The name must also derive from the label's UID,
-// which rules out unrelated pods.
+// adoptable reports whether o was created by the legacy operator and has not been adopted yet. The name of o
+// must derive from the UID in the legacy label, which rules out unrelated pods.
 func adoptable(o client.Object) bool {
 	l := o.GetLabels()
-	return l[legacyUID] != "" && l[labelUID] == "" && o.GetName() == provider.InstanceName(l[legacyUID])
+	return l[labelLegacyUID] != "" && l[labelUID] == "" && o.GetName() == provider.InstanceName(l[labelLegacyUID])
 }
 
 // adopt labels a legacy pod as the instance of req. The spec that the pod was created from is unknown.

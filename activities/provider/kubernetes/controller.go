@@ -12,10 +12,12 @@ import (
 	"example.com/fairlead/api/kube"
 )
 
-// controller returns the pod's controller reference, without which kubectl drain
-// requires --force. The controller is the Proxy where possible. The garbage
-// collector would delete a pod whose owner is in another namespace or cluster, so
-// such a pod references the kube-system Namespace, which cannot be deleted.
+// controller returns the pod's controller reference, without which kubectl drain requires --force. A pod in its
+// Proxy's cluster and namespace references the Proxy.
+//
+// The garbage collector would delete a pod whose owner is in another namespace or cluster. Such a pod
+// references the kube-system Namespace instead, which cannot be deleted. If reading that Namespace is
+// forbidden, the pod has no controller.
 func (p *Provider) controller(ctx context.Context, req provider.Request) ([]metav1.OwnerReference, error) {
 	if req.Place == req.Owner.Namespace {
 		return []metav1.OwnerReference{{

@@ -65,7 +65,7 @@ func (p *Provider) existing(ctx context.Context, req provider.Request) (*corev1.
 		}
 		return nil, err
 	}
-	if adoptable(&pod) && pod.Labels[legacyUID] == req.Owner.UID {
+	if adoptable(&pod) && pod.Labels[labelLegacyUID] == req.Owner.UID {
 		return &pod, p.adopt(ctx, req, &pod)
 	}
 	if !p.owned(&pod) || pod.Labels[labelUID] != req.Owner.UID {
@@ -93,8 +93,9 @@ func (p *Provider) ensureUsers(ctx context.Context, req provider.Request, pod *c
 	return p.client.Create(ctx, s, kube.FieldOwner)
 }
 
-// deleteStaleUsers deletes the Secret of a previous pod, which the garbage collector may delete concurrently.
-// If the Secret belongs to pod, it is retained and current is true.
+// deleteStaleUsers deletes the Secret that a previous pod left behind. The garbage collector may be deleting it
+// too, so a missing Secret is not an error. If pod itself owns the Secret, the Secret is retained and current
+// is true.
 func (p *Provider) deleteStaleUsers(ctx context.Context, req provider.Request, pod *corev1.Pod) (current bool, err error) {
 	var stored corev1.Secret
 	err = p.client.Get(ctx, key(req.ID), &stored)

@@ -10,7 +10,8 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// Delete starts deleting the pod and its Secret. It ignores objects of the same name that have another owner.
+// Delete starts deleting the pod and its Secret. It ignores an object of the same name that neither belongs to
+// this cluster nor was created by the legacy operator.
 func (p *Provider) Delete(ctx context.Context, id provider.ID) error {
 	if _, err := p.locate(ctx, id); err != nil {
 		return err
@@ -35,7 +36,7 @@ func (p *Provider) deleteOwned(ctx context.Context, id provider.ID, o client.Obj
 	case !p.owned(o) && !adoptable(o):
 		return nil
 	}
-	// Delete even a terminating object: an interrupted request may have marked an unscheduled pod for deletion,
-	// and no kubelet would finish it.
+	// Repeat the deletion even if the object is terminating. An interrupted request may have marked an
+	// unscheduled pod for deletion without removing it, and such a pod has no kubelet to remove it.
 	return client.IgnoreNotFound(p.client.Delete(ctx, o, withUID(o.GetUID())))
 }

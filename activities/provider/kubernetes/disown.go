@@ -38,7 +38,7 @@ func (p *Provider) unlabel(ctx context.Context, id provider.ID, o client.Object)
 	if !ok {
 		return nil
 	}
-	for _, label := range []string{labelManaged, labelUID, labelClusterID, labelProvider, legacyUID} {
+	for _, label := range []string{labelManaged, labelUID, labelClusterID, labelProvider, labelLegacyUID} {
 		delete(o.GetLabels(), label)
 	}
 	if metav1.GetControllerOf(o) != nil { // Otherwise the pod is garbage collected with its Proxy.

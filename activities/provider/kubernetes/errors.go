@@ -12,13 +12,13 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// quotaRefusal identifies the 403 of a ResourceQuota, which has no reason code.
-const quotaRefusal = "exceeded quota"
+// quotaDenial identifies the 403 of a ResourceQuota, which has no reason code.
+const quotaDenial = "exceeded quota"
 
-// transientRefusal matches the 403s that clear by themselves: a new namespace has
+// transientDenial matches the 403s that clear by themselves: a new namespace has
 // no ServiceAccount yet, an admission plugin is starting, or a new ResourceQuota
 // has no status yet.
-var transientRefusal = regexp.MustCompile(`error looking up service account|not yet ready|status unknown for quota`)
+var transientDenial = regexp.MustCompile(`error looking up service account|not yet ready|status unknown for quota`)
 
 // classify wraps an API server error with its error class.
 func classify(operation string, id provider.ID, err error) error {
@@ -26,11 +26,12 @@ func classify(operation string, id provider.ID, err error) error {
 	switch {
 	case errors.Is(err, provider.ErrPermanent), errors.Is(err, provider.ErrTransient):
 		return fmt.Errorf("%s pod %s/%s: %w", operation, id.Place, id.Name, err)
-	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), quotaRefusal):
+	case apierrors.IsForbidden(err) && strings.Contains(err.Error(), quotaDenial):
 		class = provider.ErrQuotaExceeded
-	case apierrors.IsForbidden(err) && transientRefusal.MatchString(err.Error()):
+	case apierrors.IsForbidden(err) && transientDenial.MatchString(err.Error()):
 	case apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
-		// The Proxy is being deleted with its namespace, and must not be marked as permanently failed.
+		// Transient: the Proxy is usually being deleted with this namespace, and must not be marked as
+		// permanently failed.
 	case apierrors.IsForbidden(err), apierrors.IsInvalid(err), apierrors.IsBadRequest(err):
 		class = provider.ErrPermanent
 	}

@@ -14,7 +14,8 @@ import (
 // pageSize is the number of pods per list request.
 const pageSize = 500
 
-// Get returns an instance. It returns ErrNotFound for a pod that this cluster does not own.
+// Get returns an instance. It returns ErrNotFound for a pod that this cluster does not own, unless the legacy
+// operator created the pod.
 func (p *Provider) Get(ctx context.Context, id provider.ID) (provider.Instance, error) {
 	suffix, err := p.locate(ctx, id)
 	if err != nil {

@@ -22,8 +22,9 @@ const identityTimeout = 5 * time.Second
 // clusterSeparator separates the namespace from the cluster UID in a place.
 const clusterSeparator = "@"
 
-// cluster is the cluster that runs the pods. A foreign cluster, which is not the one that holds the Proxies, is
-// identified by the UID of its kube-system namespace. The UID is read once.
+// cluster is the cluster that runs the pods. It is foreign if kubernetes.kubeconfig is set; otherwise it is the
+// cluster that holds the Proxies. A foreign cluster is identified by the UID of its kube-system namespace,
+// which is cached after the first successful read.
 type cluster struct {
 	client  client.Client
 	foreign bool
@@ -58,8 +59,8 @@ func (p *Provider) Places(ctx context.Context, namespace string, _ *crawl.ProxyS
 	return []string{cmp.Or(p.settings.Namespace, namespace) + suffix}, nil
 }
 
-// locate validates id and returns the cluster's place suffix. It fails if id was created in a different
-// cluster, where a lookup here would wrongly report it as gone.
+// locate validates id and returns the cluster's place suffix. It fails if the instance was created in a
+// different cluster, because a lookup in this cluster would wrongly report the instance as deleted.
 func (p *Provider) locate(ctx context.Context, id provider.ID) (suffix string, err error) {
 	for _, part := range []struct{ what, value string }{{"name", id.Name}, {"namespace", key(id).Namespace}} {
 		if problems := validation.IsDNS1123Label(part.value); len(problems) > 0 {

@@ -22,7 +22,7 @@ const (
 	annotationConf = "crawl.example.com/squid.conf"
 )
 
-const stopSeconds = 3
+const terminationGraceSeconds = 3
 
 // pod builds the pod for req. The pod mounts squid.conf from its own annotation,
 // so that pod and configuration are created atomically.
@@ -45,7 +45,7 @@ func (p *Provider) pod(req provider.Request) (*corev1.Pod, error) {
 		ObjectMeta: p.objectMeta(req),
 		Spec: corev1.PodSpec{
 			RestartPolicy:                 corev1.RestartPolicyAlways,
-			TerminationGracePeriodSeconds: ptr.To[int64](stopSeconds),
+			TerminationGracePeriodSeconds: ptr.To[int64](terminationGraceSeconds),
 			AutomountServiceAccountToken:  ptr.To(false),
 			EnableServiceLinks:            ptr.To(false),
 			NodeSelector:                  settings.NodeSelector,
