@@ -13,7 +13,8 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// pendingCheck is a health check in progress. A host has at most one.
+// pendingCheck is a health check in progress. A host has at most one. Once a caller has timed out waiting for
+// the check, abandoned is set and later callers fail without waiting.
 type pendingCheck struct {
 	abandoned atomic.Bool
 	done      chan struct{}

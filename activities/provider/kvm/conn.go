@@ -137,7 +137,7 @@ func (c *conn) keepalive(client *ssh.Client) {
 type framedConn struct {
 	net.Conn
 	reader    *bufio.Reader
-	remaining int // bytes of the current packet
+	remaining int // unread bytes of the current packet
 	fail      func(error)
 	calls     *callLog
 }

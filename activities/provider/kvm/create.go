@@ -57,8 +57,8 @@ func (b *backend) create(s *session, req provider.Request) (provider.Instance, e
 	if !d.active() {
 		return b.boot(s, req, d)
 	}
-	// If libvirtd dies during a start, the domain stays paused. If the start is only
-	// slow, the resume waits for it and fails, and the retry finds the domain running.
+	// The domain is paused, which is permanent if libvirtd died while starting it. If the start is merely slow,
+	// DomainResume waits for it and then fails. The retry then finds the domain running.
 	if err := s.DomainResume(d.Domain); err != nil {
 		return provider.Instance{}, d.explainLock(err)
 	}

@@ -50,7 +50,7 @@ func (b *backend) Disown(ctx context.Context, id provider.ID) error {
 
 func (b *backend) delete(s *session, name string) error {
 	d, err := s.lookup(name)
-	if code(err) == libvirt.ErrNoDomain { // It may have been undefined by hand.
+	if code(err) == libvirt.ErrNoDomain { // A domain that was undefined by hand leaves its volumes behind.
 		return s.deleteVolumes(s.host.Pool, name)
 	}
 	if err != nil || !b.owns(d) {
@@ -58,7 +58,7 @@ func (b *backend) delete(s *session, name string) error {
 	}
 	const everything = libvirt.DomainUndefineNvram | libvirt.DomainUndefineManagedSave | libvirt.DomainUndefineSnapshotsMetadata
 	return s.steps(
-		func() error { return ignore(d.explainLock(s.DomainDestroy(d.Domain)), libvirt.ErrOperationInvalid) }, // not running
+		func() error { return ignore(d.explainLock(s.DomainDestroy(d.Domain)), libvirt.ErrOperationInvalid) }, // The error means that the domain is not running.
 		func() error { return s.deleteVolumes(d.Pool, name) },
 		func() error { return s.DomainUndefineFlags(d.Domain, everything) },
 	)

@@ -104,8 +104,8 @@ func (d domain) definition(h *host, spec crawl.KVMSettings, poolDir string) (str
 	}
 	if spec.Firmware != "bios" {
 		def.OS.Firmware = "efi"
-		// Without enrolled keys, Secure Boot is off. Also requiring secure-boot=no would exclude the
-		// ordinary firmware on some hosts, and select one for confidential VMs.
+		// Secure Boot is off if no keys are enrolled. Do not add secure-boot=no: on some hosts it excludes the
+		// ordinary firmware, and libvirt then selects a firmware for confidential VMs.
 		def.OS.FirmwareInfo = &libvirtxml.DomainOSFirmwareInfo{Features: []libvirtxml.DomainOSFirmwareFeature{{Name: "enrolled-keys", Enabled: "no"}}}
 	}
 	return def.Marshal()

@@ -11,12 +11,12 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// hostFull matches the errors of a host without memory or disk space, which
+// hostFullPattern matches the errors of a host without memory or disk space, which
 // libvirt passes on as text.
-var hostFull = regexp.MustCompile(`Cannot allocate memory|No space left on device|Not enough free space`)
+var hostFullPattern = regexp.MustCompile(`Cannot allocate memory|No space left on device|Not enough free space`)
 
-// invalidRequest lists the codes of errors that only a change of settings fixes.
-var invalidRequest = []libvirt.ErrorNumber{
+// permanentCodes lists the codes of errors that only a change of settings fixes.
+var permanentCodes = []libvirt.ErrorNumber{
 	libvirt.ErrNoNetwork, libvirt.ErrNoStoragePool, libvirt.ErrConfigUnsupported, libvirt.ErrXMLError, libvirt.ErrInvalidArg,
 }
 
@@ -34,10 +34,10 @@ func (h *host) wrap(err error) error {
 	switch {
 	case err == nil:
 		return nil
-	case errors.Is(err, class(err)):
+	case errors.Is(err, errorClass(err)):
 		return fmt.Errorf("host %s: %w", h.Name, err)
 	}
-	return fmt.Errorf("host %s: %w: %w", h.Name, err, class(err))
+	return fmt.Errorf("host %s: %w: %w", h.Name, err, errorClass(err))
 }
 
 // explainLock adds the remedy to a job lock timeout, and drops the libvirt error code so that session.retry
@@ -50,11 +50,11 @@ func (d domain) explainLock(err error) error {
 	return fmt.Errorf("libvirt has locked the domain (%s); if it has no QEMU process, remove /run/libvirt/qemu/%s.xml on the host and restart libvirtd", err.Error(), d.Name)
 }
 
-func class(err error) error {
+func errorClass(err error) error {
 	switch {
-	case code(err) != libvirt.ErrOk && hostFull.MatchString(err.Error()):
+	case code(err) != libvirt.ErrOk && hostFullPattern.MatchString(err.Error()):
 		return provider.ErrQuotaExceeded
-	case slices.Contains(invalidRequest, code(err)):
+	case slices.Contains(permanentCodes, code(err)):
 		return provider.ErrPermanent
 	}
 	return provider.Class(err)

@@ -36,16 +36,16 @@ type host struct {
 	// defining makes the capacity check and the definition of a domain atomic.
 	defining *semaphore.Weighted
 
-	dialing *semaphore.Weighted // guards the next three fields
-	conn    *conn
-	keys    [sha256.Size]byte
-	idle    *time.Timer
+	dialing    *semaphore.Weighted // guards the next three fields
+	conn       *conn
+	keysDigest [sha256.Size]byte
+	idle       *time.Timer
 
 	checkMu sync.Mutex
 	check   *pendingCheck
 
-	// down and domains are the last observed reachability and number of domains. They are used only for
-	// placement.
+	// down is true if the last dial or health check failed. domains is the last known number of proxy domains.
+	// Both are used only to order the hosts in Places.
 	down    atomic.Bool
 	domains atomic.Int64
 }
@@ -149,7 +149,7 @@ func (h *host) connect(ctx context.Context) (*conn, error) {
 	key, _ := os.ReadFile(h.KeyFile) // dial reports unreadable files.
 	known, _ := os.ReadFile(h.KnownHostsFile)
 	keys := sha256.Sum256(append(key, known...))
-	if h.conn != nil && h.conn.open.Err() == nil && h.keys == keys && h.idle.Reset(idleTimeout) {
+	if h.conn != nil && h.conn.open.Err() == nil && h.keysDigest == keys && h.idle.Reset(idleTimeout) {
 		return h.conn, nil
 	}
 	c, err := h.dial(ctx)
@@ -157,7 +157,7 @@ func (h *host) connect(ctx context.Context) (*conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	h.conn, h.keys, h.idle = c, keys, time.AfterFunc(idleTimeout, func() { c.close(errClosed) })
+	h.conn, h.keysDigest, h.idle = c, keys, time.AfterFunc(idleTimeout, func() { c.close(errClosed) })
 	return c, nil
 }
 
@@ -174,12 +174,12 @@ func (s *session) steps(steps ...func() error) error {
 	return nil
 }
 
-// retry repeats f for about three seconds while libvirt rejects it. libvirt uses
-// generic error codes when another client is working on the same domain or pool.
+// retry repeats f for about three seconds while it fails with a transient libvirt error. A conflict with
+// another client on the same domain or pool has only a generic error code, so every transient error is retried.
 func (s *session) retry(f func() error) error {
 	for pause := 100 * time.Millisecond; ; pause *= 2 {
 		err := f()
-		if code(err) == libvirt.ErrOk || pause > 2*time.Second || !errors.Is(class(err), provider.ErrTransient) {
+		if code(err) == libvirt.ErrOk || pause > 2*time.Second || !errors.Is(errorClass(err), provider.ErrTransient) {
 			return err
 		}
 		select {

@@ -130,12 +130,12 @@ func testRefusals(t *testing.T, l lab) {
 	must(t, err)
 	before := len(l.left())
 	for network, want := range map[string]struct {
-		class error
-		text  string
+		errorClass error
+		text       string
 	}{"default": {provider.ErrQuotaExceeded, "capacity"}, "bridged": {provider.ErrPermanent, "open proxy"}, "typo": {provider.ErrPermanent, "typo"}} {
 		req := l.request("second")
 		req.Spec.KVM.Network = network
-		if _, err := p.Create(t.Context(), req); !errors.Is(err, want.class) || !strings.Contains(err.Error(), want.text) || len(l.left()) != before {
+		if _, err := p.Create(t.Context(), req); !errors.Is(err, want.errorClass) || !strings.Contains(err.Error(), want.text) || len(l.left()) != before {
 			t.Errorf("Create on %s = %v, leaving %v", network, err, l.left())
 		}
 	}

@@ -1,9 +1,8 @@
-// Package kvm runs proxies as libvirt domains. It reaches each host's libvirt
-// socket through SSH and needs no shell or file access on the host.
+// Package kvm runs proxies as libvirt domains. It reaches each host's libvirt socket through SSH and needs no
+// shell or file access on the host.
 //
-// A domain is defined before its volumes are created and undefined after they are
-// deleted. An interrupted call therefore always leaves a domain whose metadata
-// names its owner.
+// A domain is defined before its volumes are created and undefined after they are deleted. If an interrupted
+// call leaves such volumes behind, it therefore also leaves a domain whose metadata names their owner.
 package kvm
 
 import (

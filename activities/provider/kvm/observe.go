@@ -109,7 +109,7 @@ func (s *session) observe(d domain) (provider.Instance, error) {
 		Owner:       provider.Owner{Namespace: d.Namespace, Name: d.Proxy, UID: d.UID, ClusterID: d.ClusterID},
 		Incarnation: d.Incarnation, Hash: d.Hash, CreatedAt: d.Created,
 	}
-	if inst.State, inst.Message = translate(libvirt.DomainState(state), why); inst.State != provider.Running {
+	if inst.State, inst.Message = instanceState(libvirt.DomainState(state), why); inst.State != provider.Running {
 		return inst, nil
 	}
 	if inst.Host, err = s.address(d); inst.Host == "" {
@@ -120,7 +120,7 @@ func (s *session) observe(d domain) (provider.Instance, error) {
 	return inst, nil
 }
 
-func translate(state libvirt.DomainState, why int32) (provider.State, string) {
+func instanceState(state libvirt.DomainState, why int32) (provider.State, string) {
 	switch state {
 	case libvirt.DomainRunning, libvirt.DomainBlocked:
 		return provider.Running, ""
@@ -132,7 +132,7 @@ func translate(state libvirt.DomainState, why int32) (provider.State, string) {
 		}
 		return provider.Unknown, "the domain is paused; check that the storage pool has free space"
 	case libvirt.DomainShutoff:
-		// The reason is unknown after a host reboot and before the first start.
+		// libvirt reports DomainShutoffUnknown after a host reboot and before the first start.
 		switch libvirt.DomainShutoffReason(why) {
 		case libvirt.DomainShutoffUnknown, libvirt.DomainShutoffSaved, libvirt.DomainShutoffFailed, libvirt.DomainShutoffDaemon:
 			return provider.Halted, "the domain is defined but has not been started"
@@ -146,7 +146,8 @@ func (s *session) address(d domain) (string, error) {
 	for _, source := range []uint32{
 		uint32(libvirt.DomainInterfaceAddressesSrcLease), uint32(libvirt.DomainInterfaceAddressesSrcArp), uint32(libvirt.DomainInterfaceAddressesSrcAgent),
 	} {
-		// libvirt returns an error for an unavailable source, such as a missing agent.
+		// A libvirt error means that this source is unavailable, for example without a guest agent. Try the
+		// next one.
 		interfaces, err := s.DomainInterfaceAddresses(d.Domain, source, 0)
 		if err != nil && code(err) == libvirt.ErrOk {
 			return "", err
