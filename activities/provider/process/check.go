@@ -30,7 +30,7 @@ func (p *Provider) Check(ctx context.Context) []provider.TargetStatus {
 	status := provider.TargetStatus{Name: targetName, Ready: true, Reason: reasonReady, Details: map[string]string{
 		"stateDir": p.stateDir, "network": p.network.String(),
 	}}
-	if names, err := p.names(); err == nil {
+	if names, err := p.instanceNames(); err == nil {
 		status.Details["instances"] = strconv.Itoa(len(names))
 	}
 	for _, check := range []struct {

@@ -22,15 +22,15 @@ const (
 	startTimeout = 10 * time.Second
 	// stopGrace is how long a process may take to exit after SIGTERM. Its connections get half of that to
 	// finish.
-	stopGrace = 2 * time.Second
-	pollEvery = 5 * time.Millisecond
+	stopGrace    = 2 * time.Second
+	pollInterval = 5 * time.Millisecond
 )
 
 // child is a process that has been started and is not listening yet.
 type child struct {
 	dir      string
 	lockPath string
-	exited   <-chan string // receives the exit status; nil if another program started the process
+	exited   <-chan string // receives the exit status; nil once it was received, or if an earlier call started the process
 }
 
 // start runs the process of r and waits until it listens.
@@ -63,14 +63,15 @@ func (p *Provider) start(ctx context.Context, dir string, r *record) error {
 	err = c.waitListening(ctx)
 	if err != nil { // Kill it even after the deadline, or it would run untracked.
 		_ = cmd.Process.Kill() // It may have exited already.
-		end, cancel := context.WithTimeout(context.WithoutCancel(ctx), startTimeout)
+		waitCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), startTimeout)
 		defer cancel()
-		c.waitExit(end)
+		c.waitExit(waitCtx)
 	}
 	return err
 }
 
-// spawn starts the process in its own session, without this program's environment, which may hold secrets.
+// spawn starts the process in its own session. The process inherits only PATH, because the rest of the
+// environment may hold secrets.
 func (p *Provider) spawn(dir string, r *record) (*exec.Cmd, error) {
 	log, err := os.OpenFile(filepath.Join(dir, logFile), os.O_WRONLY|os.O_CREATE|os.O_TRUNC|os.O_APPEND, 0o600) // #nosec G304 -- a path of the state directory
 	if err != nil {
@@ -106,7 +107,7 @@ func (p *Provider) spawn(dir string, r *record) (*exec.Cmd, error) {
 func (c *child) waitListening(ctx context.Context) error {
 	timeout := time.NewTimer(startTimeout)
 	defer timeout.Stop()
-	tick := time.NewTicker(pollEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	for {
 		s, err := life.Look(c.lockPath)
@@ -116,17 +117,17 @@ func (c *child) waitListening(ctx context.Context) error {
 		case s.Listening:
 			return nil
 		case s.PID == 0 && c.exited == nil:
-			return c.diedError("the process exited before listening")
+			return c.startError("the process exited before listening")
 		}
 		select {
-		case how := <-c.exited:
+		case status := <-c.exited:
 			c.exited = nil
 			if s, lookErr := life.Look(c.lockPath); lookErr == nil && s.PID != 0 {
 				continue // Another process is running this instance.
 			}
-			return c.diedError("the process exited immediately (" + how + ")")
+			return c.startError("the process exited immediately (" + status + ")")
 		case <-timeout.C:
-			return c.diedError("the process is not listening after " + startTimeout.String())
+			return c.startError("the process is not listening after " + startTimeout.String())
 		case <-ctx.Done():
 			return fmt.Errorf("the process is not listening yet: %w: %w", ctx.Err(), provider.ErrTransient)
 		case <-tick.C:
@@ -145,7 +146,7 @@ func (c *child) waitExit(ctx context.Context) {
 	}
 }
 
-func (c *child) diedError(what string) error {
+func (c *child) startError(what string) error {
 	return fmt.Errorf("%s; last log line: %s: %w", what, lastLine(filepath.Join(c.dir, logFile)), provider.ErrTransient)
 }
 

@@ -11,9 +11,10 @@ import (
 	"example.com/fairlead/activities/provider"
 )
 
-// Create starts the process of req and returns once it listens. An existing instance is returned as it is, or
-// as Stopped if its process died; one from before a reboot is restarted at the same address. A new instance
-// that fails to start is removed.
+// Create starts the process of req and returns once it listens. A new instance that fails to start is removed.
+//
+// If the instance already exists and its process has exited, Create returns it as Stopped. If the machine has
+// rebooted since the process started, Create restarts the process at the same address.
 func (p *Provider) Create(ctx context.Context, req provider.Request) (provider.Instance, error) {
 	p, err := p.forPlace(req.Place)
 	if err != nil {
@@ -38,7 +39,7 @@ func (p *Provider) Create(ctx context.Context, req provider.Request) (provider.I
 			return provider.Instance{}, err
 		}
 	case errors.Is(err, errDamaged):
-		return damaged(req.ID, err), nil
+		return damagedInstance(req.ID, err), nil
 	case err != nil:
 		return provider.Instance{}, err
 	case r.Owner.UID != req.Owner.UID || r.Owner.ClusterID != p.clusterID:
@@ -90,7 +91,7 @@ func (p *Provider) checkCapacity() error {
 	if p.maxInstances == 0 {
 		return nil
 	}
-	names, err := p.names()
+	names, err := p.instanceNames()
 	if err != nil {
 		return err
 	}
@@ -103,7 +104,7 @@ func (p *Provider) checkCapacity() error {
 
 // ensureRunning starts the process if it has never run or was halted by a reboot, and returns the instance.
 func (p *Provider) ensureRunning(ctx context.Context, id provider.ID, dir string, r *record) (provider.Instance, error) {
-	v, err := p.readState(dir, r)
+	state, err := p.readState(dir, r)
 	if errors.Is(err, os.ErrNotExist) { // The lock file was removed externally.
 		return p.instance(id, dir, r, dead), nil
 	}
@@ -111,9 +112,9 @@ func (p *Provider) ensureRunning(ctx context.Context, id provider.ID, dir string
 		return provider.Instance{}, err
 	}
 	lifePath := filepath.Join(dir, r.LifeFile)
-	switch v {
+	switch state {
 	case listening, dead:
-		return p.instance(id, dir, r, v), nil
+		return p.instance(id, dir, r, state), nil
 	case starting: // An earlier call was killed while it waited for the process.
 		err = (&child{dir: dir, lockPath: lifePath}).waitListening(ctx)
 	case halted:

@@ -19,22 +19,22 @@ func (p *Provider) Delete(ctx context.Context, id provider.ID) error {
 	return p.remove(ctx, id, func(o provider.Owner) bool { return o.ClusterID == p.clusterID })
 }
 
-// DeleteAll stops every instance in the state directory, including disowned ones and those of other clusters.
-// Call it before removing the directory.
+// DeleteAll deletes every instance in the state directory, including those of other clusters, and stops the
+// processes of disowned instances. Call it before removing the directory.
 func (p *Provider) DeleteAll(ctx context.Context) error {
 	if _, err := os.Stat(p.stateDir); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	stateID, err := readMarker(p.stateDir)
-	if errors.Is(err, os.ErrNotExist) { // Any identity will do, since everything is deleted.
-		if err = p.create(); err == nil {
-			stateID, err = readMarker(p.stateDir)
+	stateID, err := readDirIdentity(p.stateDir)
+	if errors.Is(err, os.ErrNotExist) { // remove requires an identity, so create one. Its value does not matter.
+		if err = p.createStateDir(); err == nil {
+			stateID, err = readDirIdentity(p.stateDir)
 		}
 	}
 	if err != nil {
 		return err
 	}
-	names, err := p.names()
+	names, err := p.instanceNames()
 	if err != nil {
 		return err
 	}
@@ -132,9 +132,9 @@ func (p *Provider) removeUnstarted(dir, lifePath string) error {
 // stopProcess stops the process that holds the lock file at path, with SIGTERM and then SIGKILL. No process can
 // start on that file until release is called.
 func stopProcess(ctx context.Context, path string) (release func() error, err error) {
-	soft, cancel := context.WithTimeout(ctx, stopGrace)
+	graceCtx, cancel := context.WithTimeout(ctx, stopGrace)
 	defer cancel()
-	release, err = signalUntilGone(soft, path, syscall.SIGTERM)
+	release, err = signalUntilGone(graceCtx, path, syscall.SIGTERM)
 	if err == nil || ctx.Err() != nil || !errors.Is(err, life.ErrAlive) {
 		return release, err
 	}
@@ -144,7 +144,7 @@ func stopProcess(ctx context.Context, path string) (release func() error, err er
 // signalUntilGone sends sig once to each process that holds the lock file. It returns when it has locked the
 // file itself with life.Seize.
 func signalUntilGone(ctx context.Context, path string, sig os.Signal) (release func() error, err error) {
-	tick := time.NewTicker(pollEvery)
+	tick := time.NewTicker(pollInterval)
 	defer tick.Stop()
 	lastSignaled := 0
 	for {
@@ -164,7 +164,7 @@ func signalUntilGone(ctx context.Context, path string, sig os.Signal) (release f
 }
 
 // signalHolder signals the process that holds the lock file, unless its PID equals lastSignaled. It returns the
-// PID that has now been signaled last.
+// PID that it signaled, or lastSignaled if it signaled none.
 func signalHolder(path string, sig os.Signal, lastSignaled int) (int, error) {
 	s, err := life.Look(path)
 	if err != nil || s.PID == 0 || s.PID == lastSignaled {

@@ -19,7 +19,7 @@ const (
 	starting                       // running, but not listening yet
 	listening                      // serving
 	dead                           // exited since the last boot
-	halted                         // stopped by a reboot
+	halted                         // not running, and last started before the current boot
 )
 
 // Get returns an instance. It returns ErrNotFound for an instance of another cluster.
@@ -44,14 +44,14 @@ func (p *Provider) Get(_ context.Context, id provider.ID) (provider.Instance, er
 
 // List returns all instances of this cluster. A damaged record makes the listing incomplete.
 func (p *Provider) List(context.Context) (provider.Listing, error) {
-	stateID, err := readMarker(p.stateDir)
-	if errors.Is(err, os.ErrNotExist) { // This directory has no instances; those of a previous one have a different place.
+	stateID, err := readDirIdentity(p.stateDir)
+	if errors.Is(err, os.ErrNotExist) { // A directory without an identity has no instances.
 		return provider.Listing{}, nil
 	}
 	if err != nil {
 		return provider.Listing{}, err
 	}
-	names, err := p.names()
+	names, err := p.instanceNames()
 	if err != nil {
 		return provider.Listing{}, err
 	}
@@ -76,15 +76,15 @@ func (p *Provider) List(context.Context) (provider.Listing, error) {
 func (p *Provider) observe(id provider.ID, dir string) (provider.Instance, error) {
 	r, err := readRecord(dir)
 	if errors.Is(err, errDamaged) {
-		return damaged(id, err), nil
+		return damagedInstance(id, err), nil
 	}
 	if err != nil {
 		return provider.Instance{}, err
 	}
-	v, err := p.readState(dir, r)
+	state, err := p.readState(dir, r)
 	switch {
 	case err == nil:
-		return p.instance(id, dir, r, v), nil
+		return p.instance(id, dir, r, state), nil
 	case !errors.Is(err, os.ErrNotExist):
 		return provider.Instance{}, err
 	}
@@ -120,12 +120,12 @@ func (p *Provider) readState(dir string, r *record) (processState, error) {
 	return dead, nil
 }
 
-func (p *Provider) instance(id provider.ID, dir string, r *record, v processState) provider.Instance {
+func (p *Provider) instance(id provider.ID, dir string, r *record, state processState) provider.Instance {
 	inst := provider.Instance{
 		ID: id, ProviderID: "processes/" + id.Name,
 		Owner: r.Owner, Incarnation: r.Incarnation, Hash: r.Hash, CreatedAt: r.CreatedAt,
 	}
-	switch v {
+	switch state {
 	case listening:
 		inst.State, inst.Host, inst.Port = provider.Running, r.Address.String(), r.Port
 	case starting:
@@ -141,7 +141,7 @@ func (p *Provider) instance(id provider.ID, dir string, r *record, v processStat
 	return inst
 }
 
-// damaged returns a Stopped instance for a directory whose record is unreadable.
-func damaged(id provider.ID, err error) provider.Instance {
+// damagedInstance returns a Stopped instance, without an owner, for a directory whose record is damaged.
+func damagedInstance(id provider.ID, err error) provider.Instance {
 	return provider.Instance{ID: id, ProviderID: "processes/" + id.Name, State: provider.Stopped, Message: err.Error()}
 }

@@ -26,8 +26,8 @@ const (
 
 // Prefixes of the temporary directories of instances that are being created or removed.
 const (
-	newPrefix  = ".new-"
-	gonePrefix = ".gone-"
+	newPrefix     = ".new-"
+	removedPrefix = ".gone-"
 )
 
 // record is the stored state of an instance. It has no PID, which could be reused; package life gets the PID
@@ -49,18 +49,18 @@ func (r *record) addrPort() netip.AddrPort {
 	return netip.AddrPortFrom(r.Address, uint16(r.Port)) // #nosec G115 -- a TCP port
 }
 
-// legalName keeps an instance name from escaping the state directory or colliding with its own files.
-var legalName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
+// validName keeps an instance name from escaping the state directory or colliding with a file such as .lock.
+var validName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
 // dir validates an instance's name and returns its directory.
 func (p *Provider) dir(id provider.ID) (string, error) {
-	if !legalName.MatchString(id.Name) {
+	if !validName.MatchString(id.Name) {
 		return "", fmt.Errorf("instance name %q is not a DNS label: %w", id.Name, provider.ErrPermanent)
 	}
 	return filepath.Join(p.stateDir, id.Name), nil
 }
 
-// errDamaged is wrapped by errors about a record that cannot be read or trusted.
+// errDamaged means that an instance's directory exists, but its record is missing, malformed or incomplete.
 var errDamaged = errors.New("damaged instance record")
 
 // readRecord returns ErrNotFound when there is no directory.
@@ -92,7 +92,7 @@ func (p *Provider) writeDir(dir string, r *record, auth string) error {
 	if err != nil {
 		return diskError("create the directory of an instance", err)
 	}
-	if err := fill(tmp, r, auth); err != nil {
+	if err := writeInstanceFiles(tmp, r, auth); err != nil {
 		return errors.Join(err, os.RemoveAll(tmp))
 	}
 	if err := os.Rename(tmp, dir); err != nil {
@@ -101,7 +101,7 @@ func (p *Provider) writeDir(dir string, r *record, auth string) error {
 	return nil
 }
 
-func fill(dir string, r *record, auth string) error {
+func writeInstanceFiles(dir string, r *record, auth string) error {
 	data, err := json.MarshalIndent(r, "", "  ")
 	if err != nil {
 		return fmt.Errorf("write the record of an instance: %w", err)
@@ -130,7 +130,7 @@ func writeSynced(path, content string) error {
 
 // removeDir renames a directory before deleting it, so that the instance disappears atomically.
 func (p *Provider) removeDir(dir string) error {
-	gone := filepath.Join(p.stateDir, gonePrefix+filepath.Base(dir)+"-"+rand.Text())
+	gone := filepath.Join(p.stateDir, removedPrefix+filepath.Base(dir)+"-"+rand.Text())
 	if err := os.Rename(dir, gone); err != nil {
 		return diskError("remove the directory of an instance", err)
 	}
@@ -140,10 +140,10 @@ func (p *Provider) removeDir(dir string) error {
 	return nil
 }
 
-// removeTempDirs removes the temporary directories of interrupted calls. The caller holds lockAddresses, so
-// none is being filled.
+// removeTempDirs removes the temporary directories of interrupted calls. The caller must hold lockAddresses, so
+// that no other call is writing a new instance's directory.
 func (p *Provider) removeTempDirs() error {
-	for _, prefix := range []string{newPrefix, gonePrefix} {
+	for _, prefix := range []string{newPrefix, removedPrefix} {
 		left, err := filepath.Glob(filepath.Join(p.stateDir, prefix+"*"))
 		if err != nil {
 			return fmt.Errorf("list leftovers of %s: %w", p.stateDir, err)
@@ -157,8 +157,8 @@ func (p *Provider) removeTempDirs() error {
 	return nil
 }
 
-// names lists the names of the instance directories.
-func (p *Provider) names() ([]string, error) {
+// instanceNames lists the names of the instance directories.
+func (p *Provider) instanceNames() ([]string, error) {
 	entries, err := os.ReadDir(p.stateDir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil, nil
@@ -175,9 +175,10 @@ func (p *Provider) names() ([]string, error) {
 	return names, nil
 }
 
-// addressOwners maps each assigned address to its instance, of any cluster.
+// addressOwners maps each assigned address to the name of its instance. It includes the instances of other
+// clusters, but not disowned ones.
 func (p *Provider) addressOwners() (map[netip.Addr]string, error) {
-	names, err := p.names()
+	names, err := p.instanceNames()
 	if err != nil {
 		return nil, err
 	}

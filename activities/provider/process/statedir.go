@@ -13,9 +13,9 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// markerFile holds the identity of a state directory. A different directory at the same path, such as the mount
+// identityFile holds the identity of a state directory. A different directory at the same path, such as the mount
 // point of an unmounted disk, is a different place.
-const markerFile = ".identity"
+const identityFile = ".identity"
 
 // identityCopySuffix names a file next to the state directory that holds a copy of its identity. The copy keeps
 // an unavailable directory, such as an unmounted disk, from being mistaken for a new one.
@@ -33,8 +33,9 @@ func (p *Provider) Places(context.Context, string, *crawl.ProxySpec) ([]string, 
 	return []string{p.stateDir + idSeparator + id}, nil
 }
 
-// forPlace returns a copy of p that uses the state directory of place, because instances stay where they were
-// created. A missing or replaced directory is an error, and is never treated as empty.
+// forPlace returns a copy of p that uses the state directory named in place. That directory differs from the
+// configured one if process.stateDir has changed since the instance was created. A missing or replaced
+// directory is an error, and is never treated as empty.
 func (p *Provider) forPlace(place string) (*Provider, error) {
 	i := strings.LastIndex(place, idSeparator)
 	if i < 0 || !filepath.IsAbs(place) || place[:i] != filepath.Clean(place[:i]) {
@@ -47,7 +48,7 @@ func (p *Provider) forPlace(place string) (*Provider, error) {
 
 // checkIdentity returns an error unless the state directory still has the identity p.stateID.
 func (p *Provider) checkIdentity() error {
-	id, err := readMarker(p.stateDir)
+	id, err := readDirIdentity(p.stateDir)
 	if err == nil && id == p.stateID {
 		return nil
 	}
@@ -56,10 +57,11 @@ func (p *Provider) checkIdentity() error {
 		what = "cannot be read: " + err.Error()
 	}
 	return fmt.Errorf("the state directory %s with identity %s %s; its proxies may still be running. Restore the directory or, if they no longer exist, write that identity into %s: %w",
-		p.stateDir, p.stateID, what, filepath.Join(p.stateDir, markerFile), provider.ErrTransient)
+		p.stateDir, p.stateID, what, filepath.Join(p.stateDir, identityFile), provider.ErrTransient)
 }
 
-// confirmAbsent returns notFound, unless the state directory has since been replaced or become unavailable.
+// confirmAbsent checks that an instance is really missing. It fails if the state directory has been replaced or
+// is unavailable. Otherwise it returns notFound, which may be nil.
 func (p *Provider) confirmAbsent(notFound error) error {
 	if err := p.checkIdentity(); err != nil {
 		return err
@@ -70,7 +72,7 @@ func (p *Provider) confirmAbsent(notFound error) error {
 // ensureStateDir returns the identity of the state directory, creating both if necessary.
 func (p *Provider) ensureStateDir() (id string, err error) {
 	known, copyErr := readIdentity(p.identityCopyPath())
-	switch id, err = readMarker(p.stateDir); {
+	switch id, err = readDirIdentity(p.stateDir); {
 	case err == nil:
 		if copyErr != nil || known != id { // The copy is missing, or the directory was replaced with another state directory.
 			p.saveIdentityCopy(id)
@@ -82,10 +84,10 @@ func (p *Provider) ensureStateDir() (id string, err error) {
 		return "", fmt.Errorf("the state directory %s with identity %s is unavailable. Restore it or, if its proxies no longer exist, remove %s: %w",
 			p.stateDir, known, p.identityCopyPath(), provider.ErrTransient)
 	}
-	if err := p.create(); err != nil {
+	if err := p.createStateDir(); err != nil {
 		return "", err
 	}
-	if id, err = readMarker(p.stateDir); err == nil {
+	if id, err = readDirIdentity(p.stateDir); err == nil {
 		p.saveIdentityCopy(id)
 	}
 	return id, err
@@ -104,8 +106,8 @@ func (p *Provider) saveIdentityCopy(id string) {
 	}
 }
 
-// create creates the state directory and its identity.
-func (p *Provider) create() error {
+// createStateDir creates the state directory and its identity.
+func (p *Provider) createStateDir() error {
 	if err := os.MkdirAll(p.stateDir, 0o700); err != nil {
 		return diskError("create the state directory", err)
 	}
@@ -114,7 +116,7 @@ func (p *Provider) create() error {
 	if err := writeSynced(tmp, strings.ToLower(rand.Text()[:12])+"\n"); err != nil {
 		return diskError("write the identity of the state directory", err)
 	}
-	err := os.Link(tmp, filepath.Join(p.stateDir, markerFile))
+	err := os.Link(tmp, filepath.Join(p.stateDir, identityFile))
 	if err != nil && !errors.Is(err, os.ErrExist) {
 		return errors.Join(diskError("write the identity of the state directory", err), os.Remove(tmp))
 	}
@@ -124,9 +126,11 @@ func (p *Provider) create() error {
 	return nil
 }
 
-// readMarker returns the identity of dir. The error wraps os.ErrNotExist if the directory or its identity is
+// readDirIdentity returns the identity of dir. The error wraps os.ErrNotExist if the directory or its identity is
 // missing.
-func readMarker(dir string) (string, error) { return readIdentity(filepath.Join(dir, markerFile)) }
+func readDirIdentity(dir string) (string, error) {
+	return readIdentity(filepath.Join(dir, identityFile))
+}
 
 func readIdentity(path string) (string, error) {
 	data, err := os.ReadFile(path) // #nosec G304 -- in the state directory, or beside it

@@ -15,7 +15,7 @@ const dialTimeout = 15 * time.Second
 // dialer makes all outgoing connections.
 type dialer struct {
 	net.Dialer
-	from netip.Addr // invalid when the system chooses
+	from netip.Addr // source address; the zero value lets the system choose
 }
 
 func newDialer(from string) (*dialer, error) {
@@ -35,15 +35,15 @@ func newDialer(from string) (*dialer, error) {
 // dial connects to a target. Its errors are returned to clients.
 func (d *dialer) dial(ctx context.Context, network, target string) (net.Conn, error) {
 	conn, err := d.DialContext(ctx, network, target)
-	if err != nil && d.outOfReach(err) {
+	if err != nil && d.isRemoteTarget(err) {
 		return nil, fmt.Errorf("%s cannot be reached from the loopback address %s: this proxy reaches targets on its own machine only (%w)",
 			target, d.from, err)
 	}
 	return conn, err
 }
 
-// outOfReach reports whether err means that the target is on another machine. The kernel does not route packets
+// isRemoteTarget reports whether err means that the target is on another machine. The kernel does not route packets
 // with a loopback source address to other machines.
-func (d *dialer) outOfReach(err error) bool {
+func (d *dialer) isRemoteTarget(err error) bool {
 	return d.from.IsLoopback() && (errors.Is(err, syscall.EINVAL) || errors.Is(err, syscall.ENETUNREACH))
 }

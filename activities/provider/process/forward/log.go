@@ -9,18 +9,18 @@ const logFull = "the log is full; further messages are dropped until the proxy r
 
 // boundedWriter drops output beyond a limit, because a proxy can run for months and its log is never rotated.
 type boundedWriter struct {
-	mu   sync.Mutex
-	to   io.Writer
-	left int
+	mu        sync.Mutex
+	to        io.Writer
+	remaining int
 }
 
 func (w *boundedWriter) Write(p []byte) (int, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.left <= 0 {
+	if w.remaining <= 0 {
 		return len(p), nil
 	}
-	if w.left -= len(p); w.left > 0 {
+	if w.remaining -= len(p); w.remaining > 0 {
 		return w.to.Write(p)
 	}
 	if _, err := io.WriteString(w.to, logFull); err != nil {

@@ -47,7 +47,7 @@ func (o *Options) AddFlags(fs *pflag.FlagSet) {
 	fs.DurationVar(&o.StopGrace, flagStopGrace, time.Second, "`time` for which requests and tunnels may continue after SIGTERM")
 }
 
-// Args returns the command-line flags that reproduce o.
+// Args returns the command-line flags that reproduce o, except for LoopbackClients and Out.
 func (o *Options) Args() []string {
 	args := []string{"--" + flagListen + "=" + o.Listen}
 	for _, f := range []struct{ name, value string }{

@@ -20,12 +20,12 @@ const (
 	// maxLogBytes bounds what one proxy writes into its log.
 	maxLogBytes = 1 << 20
 	// addressTimeout is how long to wait for an exiting process to release the address.
-	addressTimeout = 2 * time.Second
-	addressPause   = 20 * time.Millisecond
+	addressTimeout       = 2 * time.Second
+	addressRetryInterval = 20 * time.Millisecond
 )
 
-// Run serves until ctx is canceled, then gives open requests and tunnels StopGrace to finish.
-// The lock file shows the process as alive before it listens.
+// Run serves until ctx is canceled, then gives open requests and tunnels StopGrace to finish. If LockFile is
+// set, Run locks it before binding the socket, and marks the process as listening afterwards.
 func Run(ctx context.Context, o Options) error {
 	if o.LockFile == "" {
 		return run(ctx, o, func() error { return nil })
@@ -39,7 +39,7 @@ func Run(ctx context.Context, o Options) error {
 
 // run calls listening once the socket is bound.
 func run(ctx context.Context, o Options, listening func() error) error {
-	log := slog.New(slog.NewTextHandler(&boundedWriter{to: o.Out, left: maxLogBytes}, nil))
+	log := slog.New(slog.NewTextHandler(&boundedWriter{to: o.Out, remaining: maxLogBytes}, nil))
 	errorLog := slog.NewLogLogger(log.Handler(), slog.LevelWarn)
 	p, err := newProxy(o, errorLog)
 	if err != nil {
@@ -78,7 +78,8 @@ func closeRemote(conn net.Conn, state http.ConnState) {
 	}
 }
 
-// serve returns once ctx is canceled and all requests and tunnels have ended.
+// serve serves until ctx is canceled. It then waits up to grace for requests and tunnels to finish, and closes
+// the remaining ones.
 func (p *proxy) serve(ctx context.Context, server *http.Server, listener net.Listener, grace time.Duration) error {
 	stopped := make(chan error, 1)
 	go func() {
@@ -110,7 +111,7 @@ func listen(ctx context.Context, address string) (net.Listener, error) {
 		select {
 		case <-ctx.Done():
 			return nil, err
-		case <-time.After(addressPause):
+		case <-time.After(addressRetryInterval):
 		}
 	}
 }

@@ -9,8 +9,8 @@ import (
 	"example.com/fairlead/internal/pkg/tunnel"
 )
 
-// tunnelIdle closes a tunnel without traffic in either direction.
-const tunnelIdle = 5 * time.Minute
+// tunnelIdleTimeout closes a tunnel without traffic in either direction.
+const tunnelIdleTimeout = 5 * time.Minute
 
 // connect serves a CONNECT request.
 func (p *proxy) connect(w http.ResponseWriter, r *http.Request) {
@@ -23,7 +23,7 @@ func (p *proxy) connect(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, fmt.Sprintf("cannot connect to %s: %v", r.Host, err), http.StatusBadGateway)
 		return
 	}
-	if t, err := tunnel.Accept(w, target, tunnelIdle); err == nil {
+	if t, err := tunnel.Accept(w, target, tunnelIdleTimeout); err == nil {
 		p.tunnels.Go(t, func() {})
 	}
 }

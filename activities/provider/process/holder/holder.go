@@ -31,10 +31,10 @@ func Find(address string) (*Holder, error) {
 	}
 	want = netip.AddrPortFrom(want.Addr().Unmap(), want.Port())
 	inodes := map[string]bool{}
-	// /proc/net describes the program's main thread, which may be in a different network namespace than the
-	// caller.
+	// Use /proc/thread-self, because /proc/net describes the main thread, which may be in a different network
+	// namespace than the calling thread.
 	for _, table := range []string{"/proc/thread-self/net/tcp", "/proc/thread-self/net/tcp6"} {
-		if err := listening(table, want, inodes); err != nil {
+		if err := collectListeners(table, want, inodes); err != nil {
 			return nil, err
 		}
 	}
@@ -44,9 +44,9 @@ func Find(address string) (*Holder, error) {
 	return ownerOf(inodes)
 }
 
-// listening adds to inodes the listening sockets in table that conflict with want. A socket conflicts if the
-// ports are equal, and the addresses are equal or either one is a wildcard.
-func listening(table string, want netip.AddrPort, inodes map[string]bool) error {
+// collectListeners adds to inodes the listening sockets in table that conflict with want. A socket conflicts if
+// the ports are equal, and the addresses are equal or either one is a wildcard.
+func collectListeners(table string, want netip.AddrPort, inodes map[string]bool) error {
 	f, err := os.Open(table) // #nosec G304 -- one of two constant paths
 	if os.IsNotExist(err) {
 		return nil // IPv6 is disabled.

@@ -16,7 +16,7 @@ import (
 	"example.com/fairlead/activities/provider/process/internal/ofd"
 )
 
-// ErrAlive means that a running process holds the lock file.
+// ErrAlive means that the lock file is held by a running process or by a caller of Seize.
 var ErrAlive = errors.New("a process holds the lock file")
 
 // Offsets of the locked bytes. A lock may lie beyond the end of the file.
@@ -53,8 +53,8 @@ func (l *Life) begin(path string) error {
 	if err := l.lock(aliveByte); err != nil {
 		return fmt.Errorf("lock %s: %w", path, err)
 	}
-	// The file may have been removed between opening and locking it. Removal requires the lock, so the result
-	// of this check stays valid.
+	// The file may have been removed between opening and locking it. It cannot be removed after this check,
+	// because the provider calls Seize before it removes a lock file.
 	if err := sameFile(l.file, path); err != nil {
 		return err
 	}
@@ -148,9 +148,9 @@ func Look(path string) (Signs, error) {
 	if err != nil {
 		return Signs{}, fmt.Errorf("read lock file: %w", err)
 	}
-	var n startRecord
-	if json.Unmarshal(data, &n) == nil { // The process may have been killed while writing.
-		s.BootID, s.Started = n.BootID, n.Started
+	var record startRecord
+	if json.Unmarshal(data, &record) == nil { // Ignore an invalid record: the process may have been killed while writing it.
+		s.BootID, s.Started = record.BootID, record.Started
 	}
 	return s, nil
 }
@@ -164,7 +164,7 @@ func holder(f *os.File, at int64) (int, error) {
 	switch {
 	case lock.Type == unix.F_UNLCK:
 		return 0, nil
-	case lock.Pid == -1: // Seize holds the lock, so no process is running.
+	case lock.Pid == -1: // An open file description lock has no PID. Only Seize takes one, so no process is running.
 		return 0, nil
 	case lock.Pid == 0:
 		return 0, fmt.Errorf("%s is locked by a process of another pid namespace", f.Name())

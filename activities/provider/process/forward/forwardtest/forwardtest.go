@@ -48,8 +48,8 @@ func Run(ctx context.Context, args []string) error {
 	return forward.Run(ctx, o)
 }
 
-// ownerPause is the interval at which the owner is checked.
-const ownerPause = 2 * time.Second
+// ownerPollInterval is the interval at which the owner is checked.
+const ownerPollInterval = 2 * time.Second
 
 // FollowOwner exits this program soon after the process with the given PID exits. Otherwise proxies would
 // outlive the test that started them.
@@ -59,7 +59,7 @@ func FollowOwner(pid string) error {
 		return fmt.Errorf("the owner's pid: %w", err)
 	}
 	go func() {
-		for range time.Tick(ownerPause) {
+		for range time.Tick(ownerPollInterval) {
 			if errors.Is(syscall.Kill(owner, 0), syscall.ESRCH) {
 				os.Exit(1)
 			}
