@@ -32,8 +32,8 @@ func testDelete(t *testing.T, h Harness) {
 	}
 }
 
-// testLateCreate checks that a Create that lands after Get returned ErrNotFound yields an instance that can be
-// found and deleted.
+// testLateCreate covers a Create that takes effect after Get has returned ErrNotFound. It must still be
+// possible to find and delete the instance.
 func testLateCreate(t *testing.T, h Harness) {
 	req, late := h.Request(Cluster, "a"), h.New(Cluster)
 	p := h.New(Cluster)

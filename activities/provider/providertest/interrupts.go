@@ -91,8 +91,8 @@ func testKilledCreate(t *testing.T, h Harness) {
 	h.create(t, h.New(Cluster), req)
 	wantResources := len(h.Left())
 	remove(t, h.New(Cluster), req.ID)
-	for steps, ended := 0, false; !ended; steps++ {
-		ended = h.Kill(t, Create, req, steps)
+	for steps, finished := 0, false; !finished; steps++ {
+		finished = h.Kill(t, Create, req, steps)
 		p := h.New(Cluster)
 		eventually.Until(t, "the next create succeeds", func() bool { // The killed call's process may still be starting.
 			_, err := p.Create(t.Context(), req)
@@ -117,8 +117,8 @@ func testKilledCreate(t *testing.T, h Harness) {
 
 func testKilledCreateDeleted(t *testing.T, h Harness) {
 	req := h.requestWithLogin()
-	for steps, ended := 0, false; !ended; steps++ {
-		ended = h.Kill(t, Create, req, steps)
+	for steps, finished := 0, false; !finished; steps++ {
+		finished = h.Kill(t, Create, req, steps)
 		remove(t, h.New(Cluster), req.ID)
 		h.awaitEmpty(t, steps)
 	}
@@ -126,9 +126,9 @@ func testKilledCreateDeleted(t *testing.T, h Harness) {
 
 func testKilledDelete(t *testing.T, h Harness) {
 	req := h.requestWithLogin()
-	for steps, ended := 0, false; !ended; steps++ {
+	for steps, finished := 0, false; !finished; steps++ {
 		h.create(t, h.New(Cluster), req)
-		ended = h.Kill(t, Delete, req, steps)
+		finished = h.Kill(t, Delete, req, steps)
 		remove(t, h.New(Cluster), req.ID)
 		h.awaitEmpty(t, steps)
 	}

@@ -36,14 +36,15 @@ type Harness struct {
 	HasNoHalt string
 	// Foreign creates an unrelated resource under the instance's name. The returned function reports whether
 	// that resource is unchanged.
-	Foreign func(t *testing.T, id provider.ID) (there func() bool)
+	Foreign func(t *testing.T, id provider.ID) (unchanged func() bool)
 	// Silence hides the instance from List until the returned function is called. It also returns the target
 	// that List must report as incomplete. If Silence is nil, HasNoSilence must give the reason.
-	Silence      func(t *testing.T, id provider.ID) (target string, speak func())
+	Silence      func(t *testing.T, id provider.ID) (target string, restore func())
 	HasNoSilence string
-	// Kill runs the call for req and stops it after the given number of steps, as if the caller had crashed. It
-	// reports whether the call finished within those steps.
-	Kill func(t *testing.T, call Call, req provider.Request, steps int) (ended bool)
+	// Kill runs the call for req and stops it after the given number of steps, as if the caller had crashed.
+	// The harness defines what a step is, for example an interval of time. Kill reports whether the call
+	// finished first; the tests increase steps from zero until it does.
+	Kill func(t *testing.T, call Call, req provider.Request, steps int) (finished bool)
 	// Left lists all instance resources on the backend, without using the provider.
 	Left func() []string
 }

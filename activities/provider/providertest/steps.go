@@ -32,8 +32,8 @@ func (h Harness) create(t *testing.T, p provider.Provider, req provider.Request)
 	return inst
 }
 
-// testOverdueCreate checks that Create does nothing after its deadline, when no ledger would record the
-// instance.
+// testOverdueCreate checks that Create does nothing after its deadline. By then the workflow may have stopped
+// tracking the instance, which would leak.
 func testOverdueCreate(t *testing.T, h Harness) {
 	ctx, cancel := context.WithDeadline(t.Context(), time.Now().Add(-time.Millisecond))
 	defer cancel()
