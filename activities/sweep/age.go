@@ -25,7 +25,8 @@ const (
 	// ageJitter is the largest fraction of maxAge by which an instance expires early, so that instances created
 	// together do not expire together.
 	ageJitter = 0.1
-	// maxReplacingFraction is the share of a provider's Proxies that may be replaced at once.
+	// maxReplacingFraction is the share of a provider's Proxies that may be replaced at once. The resulting
+	// limit is rounded down, but is at least one.
 	maxReplacingFraction = 0.1
 )
 
@@ -82,17 +83,18 @@ func (v view) replacementBudget() int {
 	return max(0, max(1, int(float64(total)*maxReplacingFraction))-busy)
 }
 
-// settled reports whether p does not count against the replacement budget, because it neither needs nor awaits
-// a new instance. A Proxy whose replacement failed still counts. Otherwise, while no instance can be created,
-// one batch after another would be replaced until the whole fleet is down. A paused Proxy is never replaced, so
-// it is settled.
+// settled reports whether p neither needs nor awaits a new instance. A paused Proxy is never replaced, so it is
+// settled. Every unsettled Proxy counts against the replacement budget.
+//
+// A Proxy whose replacement failed stays unsettled. Otherwise, while no instance can be created, one batch
+// after another would be replaced until the whole fleet is down.
 func settled(p *crawl.Proxy) bool {
 	switch {
 	case p.Paused():
 		return true
 	case p.ReplacePending():
 		return false
-	case p.Status.Phase == crawl.PhaseUnhealthy: // Unsettled only if it follows a maxAge replacement.
+	case p.Status.Phase == crawl.PhaseUnhealthy: // Unsettled only if the last handled replacement request was for maxAge.
 		return !strings.HasPrefix(p.Status.ObservedReplace, wire.MaxAgePrefix)
 	}
 	return p.Status.Phase == crawl.PhaseReady

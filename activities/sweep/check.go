@@ -30,7 +30,8 @@ func (c Checks) timeout() time.Duration {
 	return cmp.Or(c.Timeout, min(checkTimeout, c.Interval), checkTimeout)
 }
 
-// Monitor runs separate health checks, if configured, until ctx is done.
+// Monitor runs a health check every Checks.Interval until ctx is done. It does nothing unless Checks.Separate
+// is set. If the interval is zero, it clears the last result and returns.
 func (p *Provider) Monitor(ctx context.Context) {
 	if !p.Checks.Separate {
 		return
@@ -55,8 +56,8 @@ func (p *Provider) Monitor(ctx context.Context) {
 	}
 }
 
-// clearHealth removes the last result. An object with annotations is retained,
-// because they record replacement turns.
+// clearHealth removes the last result by deleting the ProviderHealth. If the object has annotations, only its
+// status is cleared, because an annotation records which Proxies have a replacement turn.
 func (p *Provider) clearHealth(ctx context.Context) error {
 	var h crawl.ProviderHealth
 	if err := p.Live.Get(ctx, client.ObjectKey{Name: provider.ObjectName(p.Name)}, &h); err != nil || h.Labels[labelManagedBy] != managedBy {

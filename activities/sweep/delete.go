@@ -17,12 +17,12 @@ import (
 const (
 	// pageSize is the number of objects per list request.
 	pageSize = 500
-	// deleteTimeout limits the provider's Delete call, which ignores cancellation so that it is not interrupted
-	// halfway.
+	// deleteTimeout limits the deletion of one orphan. That call is detached from the activity's cancellation,
+	// so that it is not interrupted halfway. The same timeout limits reclaim as a whole.
 	deleteTimeout = 30 * time.Second
 )
 
-// DeleteOrphan deletes a confirmed orphan after verifying, with live reads, that it still is one. If any check
+// DeleteOrphan deletes a confirmed orphan, after repeating the orphan checks with live reads. If any check
 // fails or cannot be made, the instance is retained.
 func (p *Provider) DeleteOrphan(ctx context.Context, in wire.OrphanInput) (wire.OrphanOutcome, error) {
 	inst, reason, err := p.recheckOrphan(ctx, in.Suspect)
@@ -47,8 +47,8 @@ func (p *Provider) DeleteOrphan(ctx context.Context, in wire.OrphanInput) (wire.
 	return wire.OrphanOutcome{Deleted: true}, nil
 }
 
-// recheckOrphan repeats every orphan check. The checks of the instance and of its workflow run last. A
-// non-empty reason explains why s must not be deleted.
+// recheckOrphan repeats every orphan check. A non-empty reason explains why s must not be deleted. The instance
+// and its workflow are checked last, so that those results are the most recent at the time of deletion.
 func (p *Provider) recheckOrphan(ctx context.Context, s wire.Suspect) (inst provider.Instance, reason string, err error) {
 	if reason, err := p.retentionReason(ctx); reason != "" || err != nil {
 		return inst, reason, err

@@ -26,9 +26,9 @@ func (v view) drifted() []wire.ProxyRef {
 	return refs
 }
 
-// matchesStatus reports whether inst is running at the address in p's status. It ignores the incarnation, which
-// can differ after a restore, because the workflow identifies an instance by place and name and would not act
-// on the difference.
+// matchesStatus reports whether inst is running at the address in p's status. The incarnation can differ after
+// a restore, but is not compared. The workflow identifies an instance by place and name, so it would not act on
+// that difference.
 func matchesStatus(p *crawl.Proxy, inst *provider.Instance) bool {
 	return inst.State == provider.Running &&
 		inst.Host == p.Status.IP && inst.Port == p.Status.Port

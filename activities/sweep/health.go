@@ -18,7 +18,8 @@ import (
 	"example.com/fairlead/temporal/conn"
 )
 
-// These limits keep a ProviderHealth below about 700 KiB.
+// These limits keep the text in a ProviderHealth status below 1 MiB. maxTargets and maxDetails are counts; the
+// others are lengths in bytes.
 const (
 	maxTargets = 256
 	maxName    = 253
@@ -73,9 +74,9 @@ func (p *Provider) publish(ctx context.Context, targets []provider.TargetStatus,
 
 // healthStatus builds the status for a check. A target keeps its previous transition time unless its readiness
 // changed.
-func healthStatus(previous crawl.ProviderHealthStatus, kind string, targets []provider.TargetStatus, at time.Time) crawl.ProviderHealthStatus {
+func healthStatus(previous crawl.ProviderHealthStatus, providerType string, targets []provider.TargetStatus, at time.Time) crawl.ProviderHealthStatus {
 	now := metav1.NewTime(at.Truncate(time.Second))
-	s := crawl.ProviderHealthStatus{Type: kind, LastCheckTime: &now, Ready: metav1.ConditionUnknown}
+	s := crawl.ProviderHealthStatus{Type: providerType, LastCheckTime: &now, Ready: metav1.ConditionUnknown}
 	up := 0
 	for _, t := range targets {
 		if t.Ready {
@@ -105,8 +106,8 @@ func limitTargets(targets []provider.TargetStatus) []provider.TargetStatus {
 	if len(targets) <= maxTargets {
 		return targets
 	}
-	worst := slices.SortedStableFunc(slices.Values(targets), func(a, b provider.TargetStatus) int { return boolOrder(a.Ready, b.Ready) })
-	return uniqueTargets(worst[:maxTargets])
+	notReadyFirst := slices.SortedStableFunc(slices.Values(targets), func(a, b provider.TargetStatus) int { return boolOrder(a.Ready, b.Ready) })
+	return uniqueTargets(notReadyFirst[:maxTargets])
 }
 
 func targetHealth(t provider.TargetStatus) crawl.TargetHealth {
@@ -136,8 +137,8 @@ func findTarget(targets []crawl.TargetHealth, name string) *crawl.TargetHealth {
 }
 
 // logTransitions logs the targets that failed or recovered since the last check.
-func (p *Provider) logTransitions(previous, now crawl.ProviderHealthStatus) {
-	for _, t := range now.Targets {
+func (p *Provider) logTransitions(previous, current crawl.ProviderHealthStatus) {
+	for _, t := range current.Targets {
 		was := findTarget(previous.Targets, t.Name)
 		log := p.Log.With("provider", p.Name, "target", t.Name, "reason", t.Reason)
 		switch {

@@ -48,9 +48,9 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 func (m *Metrics) recordCheck(name string, targets []provider.TargetStatus, took time.Duration, at time.Time) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := map[string]bool{}
+	current := map[string]bool{}
 	for _, t := range targets {
-		now[t.Name] = true
+		current[t.Name] = true
 		up := 0.0
 		if t.Ready {
 			up = 1
@@ -59,8 +59,8 @@ func (m *Metrics) recordCheck(name string, targets []provider.TargetStatus, took
 		m.duration.WithLabelValues(name, t.Name).Set(took.Seconds())
 		m.at.WithLabelValues(name, t.Name).Set(float64(at.UnixMilli()) / 1000)
 	}
-	m.drop(name, now)
-	m.targets[name] = now
+	m.drop(name, current)
+	m.targets[name] = current
 }
 
 // Forget drops the series of a provider that this worker no longer serves.

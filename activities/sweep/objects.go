@@ -56,8 +56,8 @@ func (o *Objects) Sweep(ctx context.Context) (wire.ObjectSweepResult, error) {
 	return result, errors.Join(err, pruneErr)
 }
 
-// withoutWorkflow returns the Proxies without a running workflow, except those that are released or that the
-// starter has deferred.
+// withoutWorkflow returns the Proxies without a running workflow. It omits Released Proxies, which need no
+// workflow, and Deferred ones, whose workflow only the starter may start.
 func withoutWorkflow(all []crawl.Proxy, running map[string]bool) []wire.ProxyRef {
 	var refs []wire.ProxyRef
 	for i := range all {

@@ -49,7 +49,7 @@ func (p *Provider) retentionReason(ctx context.Context) (string, error) {
 	if takeover.HoldsOrphans(p.now()) {
 		return "a restore is unfinished, or finished less than 24 hours ago", nil
 	}
-	if p.Cluster != "" && apierrors.IsForbidden(err) { // --cluster-id needs no access to kube-system
+	if p.Cluster != "" && apierrors.IsForbidden(err) { // With --cluster-id, access to kube-system is optional.
 		return "", nil
 	}
 	return "", client.IgnoreNotFound(err)

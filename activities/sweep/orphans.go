@@ -38,7 +38,8 @@ type Orphans struct {
 	// MinAge is the minimum age before an instance counts as orphaned. It is measured from the creation time
 	// that the provider reports.
 	MinAge time.Duration
-	// KillBudget is the maximum number of orphans that one sweep deletes.
+	// KillBudget is the maximum number of orphaned instances that one sweep deletes. The same limit applies
+	// separately to leaked resources, such as static addresses.
 	KillBudget int
 	// Namespaces are the watched namespaces; empty means all. Instances of other namespaces are ignored,
 	// because their Proxies are not visible.
@@ -70,12 +71,13 @@ func (o Orphans) inScope(namespace string) bool {
 }
 
 // oldEnough reports whether inst has reached MinAge. The Proxy of a younger instance may not be in the cache
-// yet.
+// yet. An instance with an unknown creation time is never old enough.
 func (o Orphans) oldEnough(inst provider.Instance, now time.Time) bool {
 	return !inst.CreatedAt.IsZero() && now.Sub(inst.CreatedAt) >= o.MinAge
 }
 
-// unowned returns the instances, in scope and old enough, whose recorded owner does not exist.
+// unowned returns the instances, in scope and old enough, whose recorded owner neither exists nor has been
+// restored from a backup.
 func (v view) unowned(o Orphans) []wire.Suspect {
 	alive := make(map[string]bool, len(v.proxies))
 	byName := make(map[client.ObjectKey]*crawl.Proxy, len(v.proxies))

@@ -1,6 +1,7 @@
-// Package sweep holds the periodic checks for provider health, instance drift, expired
-// and orphaned instances, and Proxies without a workflow. It deletes only orphans; for
-// everything else it signals the Proxy's workflow.
+// Package sweep holds the periodic checks for provider health, instance drift, expired and orphaned instances,
+// and Proxies without a workflow. On a backend it deletes only orphaned instances and leaked resources. Any
+// other change to an instance is left to the Proxy's workflow, which the sweep signals or triggers with an
+// annotation.
 package sweep
 
 import (
@@ -42,7 +43,7 @@ type Workflows interface {
 	Changed(ctx context.Context, ref wire.ProxyRef) error
 	// Running reports whether the workflow is running. Unlike ListRunning, it is never stale.
 	Running(ctx context.Context, ref wire.ProxyRef) (bool, error)
-	// ListRunning returns the IDs of all running workflows. It is eventually consistent.
+	// ListRunning returns the IDs of all running Proxy workflows. It is eventually consistent.
 	ListRunning(ctx context.Context) (map[string]bool, error)
 }
 
@@ -69,8 +70,9 @@ type Provider struct {
 }
 
 // Sweep lists the provider's instances once, signals drifted Proxies, requests the replacement of expired
-// instances and returns suspected orphans. It fails only if it cannot list the instances or the Proxies; other
-// errors go into the result's Problem.
+// instances and returns suspected orphans. It also offers a free replacement turn, deletes leaked resources and
+// records missing origins. It fails only if it cannot list the instances or the Proxies; other errors go into
+// the result's Problem.
 func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, error) {
 	ctx, span := p.startSpan(ctx, "gc.sweep")
 	defer span.End()
@@ -97,9 +99,9 @@ func (p *Provider) Sweep(ctx context.Context, _ wire.SweepInput) (wire.Sweep, er
 	return result, nil
 }
 
-// gather lists the instances and checks the provider concurrently. It reads the Proxies afterwards, so that the
-// owner of every listed instance was created before that read. healthErr is the error from storing the check's
-// result.
+// gather lists the instances and then the Proxies. In the opposite order, an instance created in between would
+// appear to have no owner. Unless Checks.Separate is set, the health check runs while the instances are listed.
+// healthErr is the error from storing its result.
 func (p *Provider) gather(ctx context.Context) (v view, healthErr, err error) {
 	v = view{provider: p.Name, now: p.now(), isConfigured: func(proxy *crawl.Proxy, place string) bool {
 		places, err := p.Provider.Places(ctx, proxy.Namespace, &proxy.Spec)

@@ -34,13 +34,14 @@ func (v view) managed() []*crawl.Proxy {
 	return own
 }
 
-// steady reports whether p is Ready or Unhealthy, with one of reasons on its Provisioned condition. Any other
-// Proxy is already being reconciled, or is paused or being deleted.
+// steady reports whether p is Ready or Unhealthy, is neither paused nor being deleted, and has one of reasons
+// on its Provisioned condition. The sweep checks only steady Proxies for drift and age, and leaves the others
+// to their workflows.
 func steady(p *crawl.Proxy, reasons ...string) bool {
-	up := p.Status.Condition(crawl.ConditionProvisioned)
+	provisioned := p.Status.Condition(crawl.ConditionProvisioned)
 	switch p.Status.Phase {
 	case crawl.PhaseReady, crawl.PhaseUnhealthy:
-		return p.DeletionTimestamp.IsZero() && !p.Paused() && up != nil && slices.Contains(reasons, up.Reason)
+		return p.DeletionTimestamp.IsZero() && !p.Paused() && provisioned != nil && slices.Contains(reasons, provisioned.Reason)
 	}
 	return false
 }
@@ -74,9 +75,9 @@ func (v view) incompleteError() error {
 // maybeUnlisted returns a function that reports whether a place may hold instances that are missing from the
 // listing.
 //
-// A listing names the targets that did not respond. For some providers a target is a place, such as a host; for
-// others one target covers all places. A place was listed completely only if every unresponsive target is known
-// to be a different place.
+// Listing.Incomplete names the targets that could not be listed. For some providers a target is a place, such
+// as a host; for others one target covers all places. A place therefore counts as fully listed only if each of
+// those targets is known to be some other place.
 func (v view) maybeUnlisted() func(place string) bool {
 	if len(v.listing.Incomplete) == 0 {
 		return func(string) bool { return false }
