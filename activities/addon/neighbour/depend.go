@@ -21,8 +21,8 @@ func (d *Directory) Dependents(ctx context.Context, name string) ([]*addons.Addo
 	return out, err
 }
 
-// Behind returns the dependencies of a that follow the same git branch as a, and have not yet applied that
-// branch's latest commit successfully.
+// Behind returns the dependencies of a that must sync before a does. A dependency counts if it follows the same
+// git branch as a, and either is not ready or has not applied what its source renders now.
 func (d *Directory) Behind(ctx context.Context, a *addons.Addon) ([]*addons.Addon, error) {
 	var out []*addons.Addon
 	for _, dependency := range a.Spec.DependsOn {

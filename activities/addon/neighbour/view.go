@@ -25,11 +25,12 @@ import (
 const (
 	// maxReason bounds an error quoted in a note, in bytes.
 	maxReason = 256
-	// renderBudget is the total time that one add-on spends rendering its neighbours.
+	// renderBudget is the total time that one plan or sync may spend rendering other add-ons.
 	renderBudget = 10 * time.Second
 	// parallelRenders is the number of concurrent renders.
 	parallelRenders = 16
-	// maxPostponement bounds how long a broken add-on can postpone the deletions of others.
+	// maxPostponement is how long deletions wait for an add-on that cannot be rendered. See
+	// view.worthWaitingFor.
 	maxPostponement = time.Hour
 )
 
@@ -68,7 +69,7 @@ type desiredObjects struct {
 
 // Holds implements plan.Others, using the other add-on's applied render and pending plan. An add-on that has
 // never synced still holds the objects with its label, because it may be a recreated Addon that is about to
-// resume them.
+// manage them again. An add-on whose applied render is lost holds them too.
 func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid types.UID) (plan.Hold, error) {
 	other, err := v.d.get(ctx, addon)
 	if err != nil {
@@ -114,9 +115,9 @@ func releasesObjects(a *addons.Addon) bool {
 	return false
 }
 
-// Takes implements plan.Others. It uses the other add-ons' pending plans, and renders those whose source may
-// have changed since their last reconcile. An object that moves between add-ons is therefore not pruned,
-// whichever syncs first.
+// Takes implements plan.Others. It looks for the object in the other add-ons' pending plans. If an add-on's
+// source may have changed since its last reconcile, Takes renders that add-on instead. An object that moves
+// between two add-ons is therefore not pruned, whichever add-on syncs first.
 func (v *view) Takes(ctx context.Context, id manifest.ID) (plan.Taking, error) {
 	all, err := v.all(ctx)
 	if err != nil {
@@ -188,8 +189,8 @@ func (v *view) all(ctx context.Context) ([]addons.Addon, error) {
 	return slices.Concat(v.liveList.Items, now), err
 }
 
-// trustedPlan returns the objects in b's pending plan, which are none if b has no such plan. ok is false if b's
-// status may not reflect its source, so that b must be rendered instead.
+// trustedPlan summarizes b's pending plan. The summary is empty if b has no pending plan. ok is false if b's
+// status may not reflect its source, or if the plan is lost. The caller must then render b instead.
 func (v *view) trustedPlan(ctx context.Context, b *addons.Addon) (planned setSummary, ok bool, err error) {
 	if !statusCurrent(b) || sameBranch(v.a, b) {
 		return setSummary{}, false, nil
@@ -232,7 +233,7 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 	return nil
 }
 
-// desired renders b. If that fails or times out, it falls back to b's last plan.
+// desired renders b. If that fails or times out, it falls back to b's pending plan, if there is one.
 func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duration) (desiredObjects, error) {
 	bounded, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
@@ -251,9 +252,13 @@ func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duratio
 	return desiredObjects{has: planned.owns, renderErr: renderErr}, err
 }
 
-// worthWaitingFor reports whether a deletion should wait for b, which cannot be rendered. It should if b
-// changed recently, because the change may move an object to b. An uninstall waits only until b has been
-// reconciled.
+// worthWaitingFor reports whether a deletion should wait for b, which cannot be rendered. A recent change to b
+// may be moving the object to b, so a prune waits:
+//   - until b's last edit has been reconciled, however long that takes;
+//   - for maxPostponement after that edit;
+//   - if b follows the same git branch, until b has not been ready for maxPostponement.
+//
+// An uninstall waits only until b has been reconciled, and for at most maxPostponement.
 func (v *view) worthWaitingFor(b *addons.Addon) bool {
 	deleted := v.a.DeletionTimestamp
 	switch {
@@ -315,7 +320,7 @@ func repository(s *addons.GitSource) string {
 	return strings.ToLower(path.Base(strings.TrimSuffix(strings.TrimRight(s.Repo, "/"), ".git")))
 }
 
-// branch returns the revision without its refs/ prefix, or "" for HEAD.
+// branch returns the revision without a prefix such as refs/heads/ or refs/tags/, or "" for HEAD.
 func branch(s *addons.GitSource) string {
 	if s.Revision == "HEAD" {
 		return ""

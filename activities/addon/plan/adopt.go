@@ -29,17 +29,19 @@ func Former(e metav1.ManagedFieldsEntry) bool {
 	return e.Subresource == "" && slices.Contains(formerManagers, e.Manager)
 }
 
-// adopts reports whether t exists and this plan makes the add-on its owner for the first time.
+// adopts reports whether t exists and the add-on would become its owner for the first time. Unlike Item.Adopts,
+// it is also true for a handover from another add-on.
 func (s *session) adopts(t *target) bool {
 	return t.live != nil && !t.Shared && t.live.GetLabels()[addons.LabelAddon] != s.Addon && !s.owned[t.live.GetUID()]
 }
 
 // migrate predicts the adoption of t. It takes result, the outcome of a dry-run apply, and removes the fields
-// that only former managers own. Most of them are defaults, which the API server sets again. If the removal is
-// invalid, as for an immutable field, the former managers retain all their fields and t.migrates is false.
+// that only former managers own. Most of these fields are defaults, which the API server sets again. If the
+// removal is invalid, as for an immutable field, the former managers retain all their fields and t.migrates is
+// false.
 //
-// The object is then written with an update. Taking over the fields and applying instead would delete a map
-// that is rendered empty, along with its defaults.
+// If any field is removed, migrate sets t.rewrite, so that the object is written with an update. Server-side
+// apply would delete a map that is rendered empty, along with its defaults.
 func (s *session) migrate(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	t.migrates = true
 	theirs := fieldsOf(result, Former)
@@ -109,8 +111,9 @@ func isElement(element any, e fieldpath.PathElement) bool {
 	return true
 }
 
-// toolLabels returns the labels that the previous owner, Helm or Argo CD, put on an object that is being
-// adopted. They are left out of the comparison, so that they do not count as changes.
+// toolLabels returns the managed-by and instance labels that change only because t is being adopted. Either the
+// previous owner, Helm or Argo CD, set them, or the render of a chart adds them. They are left out of the
+// comparison, so that they do not count as changes.
 func (s *session) toolLabels(t *target) []pointer {
 	if !s.adopts(t) {
 		return nil

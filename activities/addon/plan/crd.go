@@ -83,8 +83,8 @@ func droppedFrom(version apiextensions.CustomResourceDefinitionVersion, after []
 	return droppedFields("field "+version.Name+" ", version.Schema.OpenAPIV3Schema, after[i].Schema.OpenAPIV3Schema)
 }
 
-// droppedFields lists the fields below path that the schema before stores and the schema after does not. A nil
-// schema accepts any value.
+// droppedFields compares two schemas of the field at path. It lists the fields that the new schema no longer
+// stores, or whose type changes incompatibly. It returns nil if either schema is nil.
 func droppedFields(path string, before, after *apiextensions.JSONSchemaProps) []string {
 	switch {
 	case before == nil || after == nil:

@@ -75,7 +75,8 @@ func collectErrors(ctx context.Context, ids []manifest.ID, errs []error, m maske
 	return out
 }
 
-// shortError truncates an object's error, because the API server can quote whole pods.
+// shortError truncates an object's error, because the API server can quote whole pods. It also rewords the
+// error that unquotedPattern matches.
 func shortError(s string) string {
 	return text.Head(unquotedPattern.ReplaceAllString(s, "expected a string, got $1: quote it"), 4<<10, "… (cut)")
 }

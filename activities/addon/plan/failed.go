@@ -22,9 +22,10 @@ func (p *Plan) Err() error {
 	return all
 }
 
-// itemOrFailure plans one object. If the cluster rejects the object, and also rejects the version that was last
-// applied, the new render is not the cause. The object is then skipped, with Item.Failed set, so that it does
-// not block the others. Any other error fails the plan, so that no part of a broken change is applied.
+// itemOrFailure plans one object. It skips the object, with Item.Failed set, if the new render is not the cause
+// of a failure. That is the case if the cluster also rejects the manifest that was last applied, or no longer
+// serves the object's kind. A skipped object does not block the others. Any other error fails the plan, so that
+// no part of a broken change is applied.
 func (s *session) itemOrFailure(ctx context.Context, t *target, caveat string) (item Item, err error) {
 	if err = t.mappingErr; err == nil {
 		if item, err = s.item(ctx, t, caveat); !isRefusal(err) || !s.refusedBefore(ctx, t) {

@@ -101,9 +101,9 @@ func decodeFields(encoded string) *fieldpath.Set {
 
 var listIndex = regexp.MustCompile(`\[[^\]]*\]`)
 
-// displacingFields returns the foreign fields that took the place of a rendered field and so caused the error
-// invalid. An example is an env entry that was edited to have value where the source has valueFrom: the API
-// server rejects an entry with both.
+// displacingFields returns the foreign fields that took the place of a rendered field, and so made the dry run
+// fail. The argument invalid is that dry run's error. An example is an env entry that was edited to have
+// "value" where the source has "valueFrom": the API server rejects an entry with both.
 func (s *session) displacingFields(t *target, invalid error) []fieldpath.Path {
 	status := apierrors.APIStatus(nil)
 	if !errors.As(invalid, &status) || status.Status().Details == nil {
@@ -146,7 +146,7 @@ func (s *session) addedByHand(t *target, planned map[string]any) string {
 	return "added with kubectl and not in the source: " + text.Head(s.mask.Leaf(strings.Join(added, ", ")), maxReason, "…")
 }
 
-// selectorOf formats the key of a list entry as a selector, such as [name="web"], for the function selects.
+// selectorOf formats the key of a list entry as a selector, such as [name="web"]. See selects.
 func selectorOf(entry any, keys listKeys) string {
 	parts := make([]string, len(keys))
 	for i, name := range keys {

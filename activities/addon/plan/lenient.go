@@ -61,7 +61,8 @@ func flawsIn(message string) []flaw {
 	return all
 }
 
-// warning describes the tolerated mistakes in the manifest of t, and additions to its live object.
+// warning returns Item.Warning for t. It reports tolerated mistakes in the manifest, fields that were added
+// with kubectl, and ignoreDifferences pointers that now select another list entry.
 func (s *session) warning(t *target, f forecast) string {
 	all := s.movedRules(t)
 	if added := s.addedByHand(t, f.planned); added != "" {

@@ -36,7 +36,8 @@ type target struct {
 	id       manifest.ID
 	resource dynamic.ResourceInterface // nil if the cluster does not serve its kind yet
 	live     *unstructured.Unstructured
-	// unservedReason is set if resource is nil, and names the CRD or APIService in the set that adds the kind.
+	// unservedReason is set if the cluster does not serve the kind yet. It names the CRD or APIService in the
+	// set that adds the kind.
 	unservedReason string
 	// migrates is set if the plan removes the field ownership of former managers.
 	migrates bool
@@ -45,7 +46,8 @@ type target struct {
 	strict bool
 	// rewrite is the whole object to create or update if server-side apply cannot be used.
 	rewrite *unstructured.Unstructured
-	// drops are the fields to remove although other managers own them, or nil. See session.dropped.
+	// drops are the fields to remove although other managers own them. It is nil until they have been computed;
+	// see session.fieldsToDrop.
 	drops *fieldpath.Set
 	// unread is set if reading the object was skipped because it probably does not exist. Its dry run reveals
 	// whether it does.
@@ -110,8 +112,8 @@ func (p Planner) loadSession(ctx context.Context, r Request) (*session, error) {
 	return s, err
 }
 
-// checkDefinitions returns ErrStale for a target that was not read because discovery lacks its kind, although a
-// live CRD serves that kind. Such an object may exist.
+// checkDefinitions returns ErrStale if a target's kind is missing from API discovery although its live CRD
+// serves the kind. Such a target could not be read but may exist, so it must not be planned as a creation.
 func (s *session) checkDefinitions(ctx context.Context) error {
 	return s.each(ctx, func(_ context.Context, i int) error {
 		t := s.targets[i]

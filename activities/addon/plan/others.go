@@ -20,7 +20,7 @@ type Others interface {
 
 // Taking describes the takeover of an object by another add-on. It is zero if there is none.
 type Taking struct {
-	// Note names the add-on.
+	// Note is a message for Item.Note that names the other add-on.
 	Note string
 	// Doubt is set if the takeover is uncertain, because the other add-on's desired objects are not known yet.
 	Doubt bool
@@ -34,10 +34,11 @@ type Hold int
 const (
 	// Held means that the add-on owns the object.
 	Held Hold = iota
-	// HandedOver means that the add-on no longer renders the object, and retains it until another add-on takes
-	// it over.
+	// HandedOver means that another add-on may take the object over. The add-on either retains the object
+	// without rendering it any more, or only needs the object to exist.
 	HandedOver
-	// Left means that the add-on no longer exists, or never owned the object.
+	// Left means that the add-on no longer exists, or that it neither renders the object nor has it in its
+	// inventory.
 	Left
 )
 
@@ -49,7 +50,8 @@ func OwnerOf(addon string) string { return addonOwnerPrefix + addon }
 // IsAddon reports whether an Item.Owner names an add-on.
 func IsAddon(owner string) bool { return strings.HasPrefix(owner, addonOwnerPrefix) }
 
-// hold asks s.Others whether the add-on named by label, the value of t's add-on label, still owns t.
+// hold asks s.Others whether another add-on still owns t. label is that add-on's name, taken from the live
+// object's add-on label.
 func (s *session) hold(ctx context.Context, label string, t *target) (Hold, error) {
 	if s.Others == nil {
 		return Held, nil

@@ -61,9 +61,9 @@ func (s *session) checkOwnership(ctx context.Context, item *Item, t *target) err
 	return nil
 }
 
-// shareCRD marks a CRD from a chart's crds folder as Shared if another add-on installed it. The CRD is then
-// left unchanged, as Helm would leave it. It stays shared after the other add-on is deleted, because taking it
-// over could downgrade it.
+// shareCRD marks a CRD from a chart's crds folder as Shared if another add-on owns it. The CRD is then left
+// unchanged, as Helm would leave it. Once the CRD is in this add-on's inventory, it stays shared even if the
+// other add-on is deleted, because taking the CRD over could downgrade it.
 func (s *session) shareCRD(ctx context.Context, t *target) error {
 	if !t.CRD || t.Shared || t.live == nil {
 		return nil

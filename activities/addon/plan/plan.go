@@ -31,7 +31,7 @@ const (
 
 // Plan lists the actions of a sync, for storage and review. It contains no secrets.
 type Plan struct {
-	// Hash covers all items. An approval is bound to it.
+	// Hash covers all items and hooks, and Request.After. An approval is bound to it.
 	Hash   string `json:"hash"`
 	Items  []Item `json:"items"`
 	Hooks  []Hook `json:"hooks,omitempty"`
@@ -54,7 +54,8 @@ type Item struct {
 	Immutable []string `json:"immutable,omitempty"`
 	// Unverified is the reason why no dry run confirmed the item.
 	Unverified string `json:"unverified,omitempty"`
-	// Owner is the tool or add-on that owns the object according to its labels and annotations.
+	// Owner is the tool or other add-on that owns the object according to its labels and annotations. It is
+	// empty for a Shared object.
 	Owner string `json:"owner,omitempty"`
 	// Blocked is the reason why the action is not allowed.
 	Blocked string `json:"blocked,omitempty"`
@@ -66,7 +67,8 @@ type Item struct {
 	Foreign bool `json:"foreign,omitempty"`
 	// Shared is set if the object only has to exist, regardless of its owner.
 	Shared bool `json:"shared,omitempty"`
-	// Adopts is set if the object exists and this plan makes the add-on its owner.
+	// Adopts is set if the object exists and this plan makes the add-on its owner. It is not set for a handover
+	// from another add-on.
 	Adopts bool `json:"adopts,omitempty"`
 	// Content is a hash of the manifest of a Job with ttlSecondsAfterFinished, by which the Job is recognized
 	// as finished after the cluster deletes it. It is empty for all other objects.
@@ -77,7 +79,8 @@ type Item struct {
 	// Unmarked is set if the live object lacks the add-on's label or its Helm release annotations. These do not
 	// count as changes, but must still be written.
 	Unmarked bool `json:"unmarked,omitempty"`
-	// Warning describes tolerated mistakes in the manifest, such as unknown fields.
+	// Warning describes problems that do not fail the plan, such as unknown fields in the manifest, fields that
+	// were added with kubectl, or the error in Failed.
 	Warning string `json:"warning,omitempty"`
 	// Regenerated lists the keys of a Secret that get a new random value.
 	Regenerated []string `json:"regenerated,omitempty"`
@@ -87,8 +90,9 @@ type Item struct {
 	Rewrites bool `json:"rewrites,omitempty"`
 	// Approval is the reason why the action must wait for approval, if there is one.
 	Approval string `json:"approval,omitempty"`
-	// Failed is set, with the action Unchanged, if the object is skipped because the cluster also rejects the
-	// version that was last applied. It holds the error. See Plan.Err.
+	// Failed holds the error of an object that is skipped, with the action Unchanged. An object is skipped if
+	// the cluster also rejects the manifest that was last applied, or no longer serves the object's kind. See
+	// Plan.Err.
 	Failed string `json:"failed,omitempty"`
 	// After lists objects to prune before this one is written, because they conflict with it.
 	After []manifest.ID `json:"after,omitempty"`
@@ -125,7 +129,8 @@ type Counts struct {
 	Blocked    int `json:"blocked"`
 }
 
-// Changes is the number of objects that the plan would write or delete.
+// Changes is the number of objects that the plan would create, update, replace or prune. It excludes unchanged
+// objects that are written only because they are Unmarked.
 func (c Counts) Changes() int { return c.Create + c.Update + c.Replace + c.Prune }
 
 // Owned is an object of the add-on's inventory.
@@ -185,7 +190,7 @@ type Planner struct {
 }
 
 // Plan compares r with the live cluster. If some objects cannot be planned, it returns an Errors and no plan,
-// because a partial plan must not be approved.
+// because a partial plan must not be approved. Skipped objects are the exception; see Item.Failed.
 func (p Planner) Plan(ctx context.Context, r Request) (*Plan, error) {
 	s, err := p.loadSession(ctx, r)
 	if err != nil {

@@ -54,7 +54,7 @@ func (c *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *un
 func (c *Rechecks) Creation(planned Item) *unstructured.Unstructured {
 	t := c.session.index.first[planned.ID]
 	if t == nil || planned.Action != Create || planned.Shared || planned.Unverified+planned.Warning != "" || !scheme.Scheme.Recognizes(t.GroupVersionKind()) {
-		return nil // an aggregated API server may treat the resourceVersion differently
+		return nil // only built-in kinds qualify: an aggregated API server may treat the resourceVersion differently
 	}
 	body := c.session.body(t)
 	body.SetResourceVersion("1")
@@ -69,8 +69,8 @@ func (c *Rechecks) remember(id manifest.ID, live *unstructured.Unstructured) {
 	}
 }
 
-// Hidden returns err with secrets masked. err comes from writing or deleting an object that was passed to Item.
-// The mask includes the object's live values, which are not in the render but which a webhook may quote.
+// Hidden returns err with secrets masked. err comes from writing or deleting an object that was passed to
+// Rechecks.Item. If the object is a Secret, its live values are masked too, because a webhook may quote them.
 func (c *Rechecks) Hidden(id manifest.ID, err error) error {
 	s := *c.session
 	if live, ok := c.secrets.Load(id); ok {

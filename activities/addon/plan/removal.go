@@ -7,8 +7,8 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Removal plans an uninstall, which deletes the objects of r.Previous. It ignores r.Set. Plan cannot be used
-// for this, because it rejects an empty render.
+// Removal plans an uninstall, which deletes the objects of r.Previous. It ignores r.Set and r.Prune. Plan
+// cannot be used for this, because it rejects an empty render.
 func (p Planner) Removal(ctx context.Context, r Request) (*Plan, error) {
 	r.Set, r.Prune = manifest.Set{}, true
 	s := p.newSession(r)

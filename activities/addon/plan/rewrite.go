@@ -19,10 +19,12 @@ import (
 // This file covers changes that server-side apply cannot express. They are planned and written
 // as a whole object, in target.rewrite.
 
-// amend corrects the result of a dry-run apply where server-side apply falls short. It removes t.drops, removes
-// stray list entries, which an apply would leave next to the restored ones, and restores the manifest's
-// duplicate entries. If any of this is needed, it sets t.rewrite and returns the result of a dry run of that
-// object.
+// amend corrects the result of a dry-run apply where server-side apply falls short:
+//   - It removes t.drops.
+//   - It removes stray list entries, which an apply would leave next to the rendered entries.
+//   - It restores the manifest's duplicate list entries.
+//
+// If any of this is needed, amend sets t.rewrite and returns the result of a dry run of that object.
 func (s *session) amend(ctx context.Context, t *target, result *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	strays, duplicates := s.strays(t, true), t.duplicates()
 	if dropped := t.drop(result); !dropped && len(strays)+len(duplicates) == 0 {
@@ -53,10 +55,12 @@ func (t *target) drop(object *unstructured.Unstructured) (found bool) {
 	return found
 }
 
-// mergeLikeHelm retries an apply that failed with the error invalid as a strategic merge, which is what Helm
-// uses. A merge clears the other members of a union, such as the defaulted rollingUpdate of a Deployment that
-// switches to Recreate, and removes fields that the manifest sets to null. If the merge is rejected too, it
-// returns the original error.
+// mergeLikeHelm retries a rejected dry-run apply as a strategic merge, which is what Helm uses. A merge clears
+// the other members of a union, such as the defaulted rollingUpdate of a Deployment that switches to Recreate.
+// It also removes fields that the manifest sets to null.
+//
+// The argument invalid is the error of the apply. It is returned if the merge fails or its result is invalid
+// too.
 func (s *session) mergeLikeHelm(ctx context.Context, t *target, invalid error) (*unstructured.Unstructured, error) {
 	current, desired := t.live.DeepCopy(), s.body(t)
 	fillNullMetadata(desired)
@@ -159,8 +163,9 @@ func (s stray) remove(object map[string]any) {
 	removeAt(object, s.path)
 }
 
-// strays finds the stray entries of t. If similar is set, an entry counts only if it resembles the missing one,
-// so that unrelated entries, such as injected sidecars, are not removed.
+// strays finds the stray entries of t. It finds none unless Request.Applied is set. If similar is set, an entry
+// counts only if it resembles the missing one, so that unrelated entries, such as injected sidecars, are not
+// removed.
 func (s *session) strays(t *target, similar bool) []stray {
 	if !s.Applied || t.live == nil {
 		return nil

@@ -83,8 +83,8 @@ func serves(definition *unstructured.Unstructured, version string) bool {
 	})
 }
 
-// missingReference checks whether text, the API server's error for the object about, says that another object
-// was not found. It returns that other object if the same plan creates it.
+// missingReference checks whether an API server error, text, says that a referenced object was not found. It
+// returns the referenced object if the same plan creates it. The argument about identifies the rejected object.
 func (c setIndex) missingReference(text string, about manifest.ID) (manifest.ID, bool) {
 	if !strings.Contains(text, "not found") && !strings.Contains(text, " was found") {
 		return manifest.ID{}, false

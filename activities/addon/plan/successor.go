@@ -77,17 +77,17 @@ func (s *session) blockers(t *target, refusal error) []*leftover {
 	})
 }
 
-// refusedBecauseOf reports whether the object other caused the API server to reject the object refused. Either
-// the error names other, as for a second default PriorityClass or a duplicate Ingress host, or both count
-// against an exceeded quota.
+// refusedBecauseOf reports whether the API server rejected one object, refused, because of an existing object,
+// other. There are two cases. The error may name the existing object, as for a second default PriorityClass or
+// a duplicate Ingress host. Or both objects may count against an exceeded quota.
 func refusedBecauseOf(refusal error, other, refused manifest.ID) bool {
 	if refusal == nil {
 		return false
 	}
 	message := refusal.Error()
 	if strings.Contains(message, quotaExceeded) {
-		// Deleting other is certain to free enough only for a quota on the number of objects. Pods and claims
-		// also count against quotas on their size.
+		// Deleting the existing object frees enough of a quota on the number of objects. Pods and claims are
+		// excluded, because they also count against quotas on size, and the deletion may free too little.
 		return other.Namespace == refused.Namespace && other.Kind != "Pod" && other.GroupKind != claimKind
 	}
 	return other.Name != refused.Name && strings.Contains(message, "already") && words(message)[other.Name]

@@ -11,10 +11,12 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// Waiting explains the first pod that is not running, or returns "".
+// Waiting explains the first pod that is unschedulable or has a waiting or crashed container. It returns "" if
+// there is none.
 func Waiting(all []corev1.Pod) string { return first(all, waitingReason) }
 
-// Failure explains the first failed pod, or returns "".
+// Failure explains the first pod that has a failed container or a status message. It returns "" if there is
+// none.
 func Failure(all []corev1.Pod) string { return first(all, failureReason) }
 
 func first(all []corev1.Pod, explain func(*corev1.Pod) string) string {

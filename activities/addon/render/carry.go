@@ -9,12 +9,14 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// Uncertain returns the paths, among those with random values, at which it is not safe for Keep to copy the
-// stored value into a render with changed inputs. samples are at least two renders of the new inputs; the first
-// is the one that Keep would modify. More samples can only shorten the result.
+// Uncertain returns those of paths at which Keep cannot safely copy the stored value into a render with changed
+// inputs. paths locate the random values. samples are at least two renders of the new inputs; the first is the
+// one that Keep would modify. More samples can only shorten the result.
 //
-// A path is uncertain if the non-random part of its value changed, if it addresses a list by position and the
-// list's length changed, or if it is new and its value may be derived from a value that is copied.
+// A path is uncertain in these cases:
+//   - The non-random part of its value changed.
+//   - It addresses a list entry by position, and the list's length changed.
+//   - It is new, and its value may be derived from a value that Keep copies.
 func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path {
 	old := objectsByKey(stored)
 	var fresh []map[objectKey]manifest.Object
@@ -40,7 +42,7 @@ func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path
 }
 
 // IsDigest reports whether the value at p in set contains a hash. Comparing renders cannot show which inputs a
-// hash depends on.
+// hash depends on, so Uncertain does not detect a hash that is outdated.
 func IsDigest(set manifest.Set, p Path) bool { return digest.MatchString(p.textIn(objectsByKey(set))) }
 
 // IsToken reports whether the values at p in a and b are both single words of the same length, as two random
@@ -51,8 +53,8 @@ func IsToken(a, b manifest.Set, p Path) bool {
 	return inA && len(first) == len(second) && word.FindString(first+second) == first+second
 }
 
-// SameButTime reports whether the values at p in a and b are equal apart from timestamps. Comparing two renders
-// made in quick succession may not reveal a timestamp as variable.
+// SameButTime reports whether the values at p in a and b are equal apart from timestamps. It is needed because
+// Random misses a timestamp that is the same in two renders made in quick succession.
 func SameButTime(a, b manifest.Set, p Path) bool {
 	return timestamp.ReplaceAllString(p.textIn(objectsByKey(a)), "") == timestamp.ReplaceAllString(p.textIn(objectsByKey(b)), "")
 }

@@ -6,11 +6,12 @@ import (
 	"slices"
 )
 
-// Digest identifies the inputs of a render.
+// Digest identifies the main inputs of a render. It does not cover Request.Revision, Request.Upgrade or the
+// results of lookups.
 type Digest struct {
 	// Content covers the chart, values, release name, namespace and Request.HelmVersion, if set.
 	Content string
-	// Cluster covers the Kubernetes version and the API list.
+	// Cluster covers the Kubernetes version, the API list and Request.OwnAPIs.
 	Cluster string
 }
 

@@ -11,7 +11,8 @@ import (
 	"strings"
 )
 
-// maxTrials limits the extra renders spent on finding which integers can be passed to the chart as integers.
+// maxTrials is the number of integers that mostExact tests, with one render each. Any further integers become
+// floats.
 const maxTrials = 16
 
 // floatDigits is how many decimal digits a float64 preserves.

@@ -36,8 +36,8 @@ const (
 	MaxBytes = 64 << 20
 )
 
-// set is a set in its stored form: compressed and, if it is sensitive, encrypted. It is split into chunks of
-// one Secret each.
+// storedSet is a set in its stored form: compressed and, if it is sensitive, encrypted. It is split into chunks
+// of one Secret each.
 type set struct {
 	addon  string
 	kind   Kind

@@ -69,9 +69,10 @@ func createKey(ctx context.Context, o Options) error {
 	return nil
 }
 
-// KeepKey recreates a deleted key Secret with the key in use, before another process generates a new one. If
-// the Secret holds a different key, it returns an error until the store switches to that key, which happens
-// when a stored set is found to match it.
+// KeepKey recreates the key Secret from memory if it was deleted, so that no other process generates a new key.
+//
+// KeepKey returns an error if the Secret holds a key other than the one in memory. The error stops once the
+// store reads a set that matches the Secret's key, because the store then switches to that key.
 func (s *Store) KeepKey(ctx context.Context) error {
 	o, key := s.Options, s.keys.Load().root
 	o.Random = bytes.NewReader(key)
@@ -100,7 +101,7 @@ func (s *Store) verify(ctx context.Context, d Digest, addon string, kind Kind, d
 	return ok, nil
 }
 
-// keys holds root, the key from the Secret, and the keys derived from it: set for Digest, and value for Hash.
+// keys holds the key from the Secret (root), and the keys derived from it for Digest (set) and Hash (value).
 type keys struct{ root, set, value []byte }
 
 func derive(key []byte) (*keys, error) {

@@ -22,7 +22,8 @@ import (
 var (
 	// ErrNotFound means that a set was never completely stored, or was evicted.
 	ErrNotFound = errors.New("stored set not found")
-	// ErrDamaged means that a stored set is incomplete or does not match its digest.
+	// ErrDamaged means that a set was stored completely, but now lacks a chunk, cannot be decoded, or does not
+	// match its digest.
 	ErrDamaged = errors.New("the stored set is damaged")
 	// ErrTooLarge means that a set exceeds the size limit.
 	ErrTooLarge = errors.New("the set is too large")
@@ -54,8 +55,8 @@ type Options struct {
 	Clock     clock.PassiveClock
 	// Random is the source for generating the key.
 	Random io.Reader
-	// CacheFor is how long a set that this process stored is read from memory. Zero disables
-	// the cache.
+	// CacheFor is how long a set that this process stored is read from memory. Only sets that fit in one Secret
+	// are cached. Zero disables the cache.
 	CacheFor time.Duration
 }
 

@@ -59,8 +59,8 @@ func (e *exchange) answer(ctx context.Context, q render.Question) *answer {
 	return &answer{Object: object}
 }
 
-// result decodes the child's reply. It returns only the answers that the final render used: a chart that needs
-// floats is rendered twice, and repeats its lookups.
+// result decodes the child's reply. It returns only the answers that the returned set depends on. There may be
+// others, because a chart with large integers in its values is rendered several times.
 func (e *exchange) result() (manifest.Set, []render.Answer, error) {
 	if e.reply.Error != "" {
 		return manifest.Set{}, nil, errorOf(e.reply)

@@ -14,7 +14,8 @@ const memoryPollInterval = 25 * time.Millisecond
 
 var highWater = regexp.MustCompile(`VmHWM:\s+(\d+) kB`)
 
-// peak returns the process's peak resident memory in bytes, or 0 after it has exited.
+// peak returns the process's peak resident memory in bytes. It returns 0 after the process has exited, and on
+// systems without Linux's /proc.
 func (p *process) peak() int64 {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", p.cmd.Process.Pid))
 	if err != nil {

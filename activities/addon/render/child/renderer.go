@@ -29,7 +29,8 @@ type Renderer struct {
 	Command []string
 	// Timeout limits one render; default 1 minute.
 	Timeout time.Duration
-	// MaxMemory is the memory in bytes above which a child is killed; default 512 MiB.
+	// MaxMemory is the memory in bytes above which a child is killed; default 512 MiB. It is enforced only on
+	// Linux.
 	MaxMemory int64
 	// Idle is how long an unused child keeps running; default 30 seconds.
 	Idle time.Duration
