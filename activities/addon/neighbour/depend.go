@@ -37,11 +37,11 @@ func (d *Directory) Behind(ctx context.Context, a *addons.Addon) ([]*addons.Addo
 			out = append(out, b)
 			continue
 		}
-		now, err := d.Sources.Render(ctx, b)
+		rendered, err := d.Sources.Render(ctx, b)
 		if err != nil {
 			return nil, fmt.Errorf("dependency %s: %w", b.Name, err)
 		}
-		if now.Content != b.Status.AppliedHash {
+		if rendered.Content != b.Status.AppliedHash {
 			out = append(out, b)
 		}
 	}

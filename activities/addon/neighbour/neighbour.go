@@ -124,30 +124,30 @@ func (d *Directory) get(ctx context.Context, name string) (*addons.Addon, error)
 }
 
 // planned summarizes the pending plan of a. ok is false if there is none or it is lost.
-func (d *Directory) planned(ctx context.Context, a *addons.Addon) (e setSummary, ok bool, err error) {
+func (d *Directory) planned(ctx context.Context, a *addons.Addon) (summary setSummary, ok bool, err error) {
 	if !hasPendingPlan(a) {
 		return setSummary{}, false, nil
 	}
-	return d.summarize(ctx, a.Name, setstore.Plan, a.Status.Sets.Plan, d.fromPlan)
+	return d.summarize(ctx, a.Name, setstore.Plan, a.Status.Sets.Plan, d.summarizePlan)
 }
 
 // applied summarizes the last applied render of a.
-func (d *Directory) applied(ctx context.Context, a *addons.Addon) (e setSummary, ok bool, err error) {
+func (d *Directory) applied(ctx context.Context, a *addons.Addon) (summary setSummary, ok bool, err error) {
 	if !a.Status.Adopted || a.Status.Sets == nil || a.Status.Sets.Render == "" {
 		return setSummary{}, false, nil
 	}
-	return d.summarize(ctx, a.Name, setstore.Render, a.Status.Sets.Render, d.fromRender)
+	return d.summarize(ctx, a.Name, setstore.Render, a.Status.Sets.Render, d.summarizeRender)
 }
 
 // inventory summarizes the inventory in the status of a.
-func (d *Directory) inventory(ctx context.Context, a *addons.Addon) (e setSummary, ok bool, err error) {
+func (d *Directory) inventory(ctx context.Context, a *addons.Addon) (summary setSummary, ok bool, err error) {
 	if a.Status.Sets == nil || a.Status.Sets.Inventory == "" {
 		return setSummary{}, false, nil
 	}
-	return d.summarize(ctx, a.Name, setstore.Inventory, a.Status.Sets.Inventory, d.fromInventory)
+	return d.summarize(ctx, a.Name, setstore.Inventory, a.Status.Sets.Inventory, d.summarizeInventory)
 }
 
-func (d *Directory) summarize(ctx context.Context, addon string, kind setstore.Kind, stored string, read reader) (setSummary, bool, error) {
+func (d *Directory) summarize(ctx context.Context, addon string, kind setstore.Kind, stored string, read summaryReader) (setSummary, bool, error) {
 	key, digest := setKey{addon, kind}, setstore.Digest(stored)
 	d.mu.Lock()
 	last, known := d.summaries[key]
@@ -155,7 +155,7 @@ func (d *Directory) summarize(ctx context.Context, addon string, kind setstore.K
 	if known && last.digest == digest {
 		return last.summary, true, nil
 	}
-	e, err := read(ctx, addon, digest)
+	summary, err := read(ctx, addon, digest)
 	switch {
 	case setstore.IsLost(err):
 		return setSummary{}, false, nil
@@ -167,52 +167,52 @@ func (d *Directory) summarize(ctx context.Context, addon string, kind setstore.K
 	if d.summaries == nil || len(d.summaries) >= maxSummaries {
 		d.summaries = map[setKey]cachedSummary{}
 	}
-	d.summaries[key] = cachedSummary{digest, e}
-	return e, true, nil
+	d.summaries[key] = cachedSummary{digest, summary}
+	return summary, true, nil
 }
 
-// reader reads and summarizes one set of an add-on.
-type reader func(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error)
+// summaryReader reads and summarizes one set of an add-on.
+type summaryReader func(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error)
 
-func (d *Directory) fromPlan(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
+func (d *Directory) summarizePlan(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	p, err := d.Store.Plan(ctx, addon, digest)
-	e := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, owners: map[string]bool{}}
+	summary := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}, owners: map[string]bool{}}
 	for _, item := range p.Items {
 		switch {
 		case item.Shared:
-			e.shares[item.ID] = true
+			summary.shares[item.ID] = true
 		case item.Action != plan.Prune && item.Action != plan.Keep:
-			e.owns[item.ID] = true
+			summary.owns[item.ID] = true
 		}
 		if item.Blocked != "" && item.Owner != "" {
-			e.owners[item.Owner] = true
+			summary.owners[item.Owner] = true
 		}
 	}
-	return e, err
+	return summary, err
 }
 
-func (d *Directory) fromRender(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
+func (d *Directory) summarizeRender(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	r, err := d.Store.Render(ctx, addon, digest)
 	return summarizeSet(r.Set), err
 }
 
-func (d *Directory) fromInventory(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
+func (d *Directory) summarizeInventory(ctx context.Context, addon string, digest setstore.Digest) (setSummary, error) {
 	i, err := d.Store.Inventory(ctx, addon, digest)
-	e := setSummary{uids: map[manifest.ID]types.UID{}}
+	summary := setSummary{uids: map[manifest.ID]types.UID{}}
 	for _, o := range i {
-		e.uids[o.ID] = o.UID
+		summary.uids[o.ID] = o.UID
 	}
-	return e, err
+	return summary, err
 }
 
 func summarizeSet(set manifest.Set) setSummary {
-	e := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}}
+	summary := setSummary{owns: map[manifest.ID]bool{}, shares: map[manifest.ID]bool{}}
 	for _, o := range set.Objects {
 		if o.Shared {
-			e.shares[o.ID()] = true
+			summary.shares[o.ID()] = true
 		} else {
-			e.owns[o.ID()] = true
+			summary.owns[o.ID()] = true
 		}
 	}
-	return e
+	return summary
 }

@@ -91,11 +91,11 @@ func (v *view) Holds(ctx context.Context, addon string, id manifest.ID, uid type
 	case !ok, planned.owns[id], applied.owns[id] && (!pending || !releasesObjects(other)):
 		return plan.Held, nil
 	}
-	had, _, err := v.d.inventory(ctx, other)
+	inventory, _, err := v.d.inventory(ctx, other)
 	switch {
 	case err != nil:
 		return plan.Held, err
-	case had.uids[id] == uid:
+	case inventory.uids[id] == uid:
 		return plan.HandedOver, nil
 	}
 	return plan.Left, nil
@@ -156,17 +156,17 @@ func (v *view) findTaker(ctx context.Context, all []*addons.Addon, id manifest.I
 	}
 	var doubt plan.Taking
 	for _, b := range all {
-		w := v.rendered[renderKeyOf(b)]
-		if w.has[id] {
+		objects := v.rendered[renderKeyOf(b)]
+		if objects.has[id] {
 			return takenBy(b), nil
 		}
-		if errors.Is(w.renderErr, context.DeadlineExceeded) {
+		if errors.Is(objects.renderErr, context.DeadlineExceeded) {
 			note := fmt.Sprintf("waiting for add-on %s to render, in case it takes over the object", b.Name)
 			doubt = cmp.Or(doubt, plan.Taking{Doubt: true, Slow: true, Note: note})
-		} else if w.renderErr != nil {
+		} else if objects.renderErr != nil {
 			doubt.Doubt, doubt.Slow = true, false
 			doubt.Note = fmt.Sprintf("the add-on %s may take it over, and cannot be rendered (fix, suspend or delete that add-on): %s",
-				b.Name, text.Head(w.renderErr.Error(), maxReason, "…"))
+				b.Name, text.Head(objects.renderErr.Error(), maxReason, "…"))
 		}
 	}
 	return doubt, nil
@@ -185,8 +185,8 @@ func (v *view) all(ctx context.Context) ([]addons.Addon, error) {
 		}
 		v.liveList = list
 	}
-	now, err := v.d.all(ctx)
-	return slices.Concat(v.liveList.Items, now), err
+	cached, err := v.d.all(ctx)
+	return slices.Concat(v.liveList.Items, cached), err
 }
 
 // trustedPlan summarizes b's pending plan. The summary is empty if b has no pending plan. ok is false if b's
@@ -202,23 +202,23 @@ func (v *view) trustedPlan(ctx context.Context, b *addons.Addon) (planned setSum
 // render renders the given add-ons into v.rendered, except those that are there already. Each gets a share of
 // the time budget, so that one unresponsive repository cannot use it up. The caller must hold v.mu.
 func (v *view) render(ctx context.Context, all []*addons.Addon) error {
-	fresh := map[renderKey]*addons.Addon{}
+	missing := map[renderKey]*addons.Addon{}
 	for _, b := range all {
 		key := renderKeyOf(b)
-		if _, known := v.rendered[key]; !known && fresh[key] == nil { // the live copy comes first, and has the latest edits
-			fresh[key] = b
+		if _, known := v.rendered[key]; !known && missing[key] == nil { // the live copy comes first, and has the latest edits
+			missing[key] = b
 		}
 	}
-	share := v.budgetLeft / time.Duration(1+len(fresh)/parallelRenders)
+	share := v.budgetLeft / time.Duration(1+len(missing)/parallelRenders)
 	began := time.Now()
 	results := map[renderKey]*desiredObjects{}
 	var group errgroup.Group
 	group.SetLimit(parallelRenders)
-	for key, b := range fresh {
-		w := &desiredObjects{}
-		results[key] = w
+	for key, b := range missing {
+		objects := &desiredObjects{}
+		results[key] = objects
 		group.Go(func() (err error) {
-			*w, err = v.desired(ctx, b, share)
+			*objects, err = v.desired(ctx, b, share)
 			return err
 		})
 	}
@@ -227,8 +227,8 @@ func (v *view) render(ctx context.Context, all []*addons.Addon) error {
 	if err != nil {
 		return err
 	}
-	for key, w := range results {
-		v.rendered[key] = *w
+	for key, objects := range results {
+		v.rendered[key] = *objects
 	}
 	return nil
 }
@@ -256,7 +256,7 @@ func (v *view) desired(ctx context.Context, b *addons.Addon, within time.Duratio
 // may be moving the object to b, so a prune waits:
 //   - until b's last edit has been reconciled, however long that takes;
 //   - for maxPostponement after that edit;
-//   - if b follows the same git branch, until b has not been ready for maxPostponement.
+//   - if b follows the same git branch, for maxPostponement after b stopped being ready.
 //
 // An uninstall waits only until b has been reconciled, and for at most maxPostponement.
 func (v *view) worthWaitingFor(b *addons.Addon) bool {

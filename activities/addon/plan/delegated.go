@@ -19,7 +19,7 @@ var autoscalers = schema.GroupVersionResource{Group: "autoscaling", Version: "v2
 // pageSize is the number of objects per list request.
 const pageSize = 500
 
-var replicas = pointer{"spec", "replicas"}
+var replicasField = pointer{"spec", "replicas"}
 
 // injectors are annotations that ask another program to write a CA bundle.
 var injectors = []string{
@@ -35,7 +35,7 @@ var injectors = []string{
 func (s *session) delegatedFields(t *target) []pointer {
 	var out []pointer
 	if s.scaled[t.id] {
-		out = append(out, replicas)
+		out = append(out, replicasField)
 	}
 	content := t.Object.Object
 	if _, aggregated := content["aggregationRule"]; aggregated && t.id.GroupKind == clusterRoleKind {
@@ -86,9 +86,9 @@ func (t *target) rescales() bool {
 	if t.live == nil {
 		return false
 	}
-	_, rendered := replicas.get(t.Object.Object)
-	_, has := replicas.get(t.live.Object)
-	return rendered || has && ownedAt(t.live, replicas)
+	_, rendered := replicasField.get(t.Object.Object)
+	_, has := replicasField.get(t.live.Object)
+	return rendered || has && ownedAt(t.live, replicasField)
 }
 
 func (p Planner) listAutoscalers(ctx context.Context, namespace string, out map[manifest.ID]bool) error {

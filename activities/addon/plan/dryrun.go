@@ -144,7 +144,7 @@ func (s *session) dryApply(ctx context.Context, t *target) (*unstructured.Unstru
 // those that the add-on set earlier, and they would revert to their defaults.
 func (s *session) body(t *target) *unstructured.Unstructured {
 	out := t.DeepCopy()
-	t.dropIgnored(out)
+	t.dropFlawedFields(out)
 	for _, name := range []string{"managedFields", "resourceVersion", "uid", "generation", "selfLink", "creationTimestamp"} {
 		unstructured.RemoveNestedField(out.Object, "metadata", name)
 	}

@@ -13,10 +13,10 @@ import (
 
 // appliedFields returns the fields of live that the add-on field manager has applied.
 func appliedFields(live *unstructured.Unstructured) *fieldpath.Set {
-	return fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return ours(e) })
+	return fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return isAddonApply(e) })
 }
 
-func ours(e metav1.ManagedFieldsEntry) bool {
+func isAddonApply(e metav1.ManagedFieldsEntry) bool {
 	return e.Manager == addons.FieldManager && e.Operation == metav1.ManagedFieldsOperationApply && e.Subresource == ""
 }
 
@@ -49,7 +49,7 @@ func ownedAt(live *unstructured.Unstructured, p pointer) bool {
 // abandonedFields returns the fields of live that only the add-on field manager owns and that desired no longer
 // has. Server-side apply would remove them.
 func abandonedFields(live *unstructured.Unstructured, desired map[string]any) []pointer {
-	others := fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return !ours(e) })
+	others := fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return !isAddonApply(e) })
 	var out []pointer
 	for _, path := range exclusiveFields(appliedFields(live), others) {
 		p, ok := plainPointer(path)
@@ -68,7 +68,7 @@ func abandonedFields(live *unstructured.Unstructured, desired map[string]any) []
 func exclusiveFields(a, b *fieldpath.Set) []fieldpath.Path {
 	var out []fieldpath.Path
 	for path := range a.All() {
-		if !b.Has(path) && within(b, path).Empty() {
+		if !b.Has(path) && fieldsUnder(b, path).Empty() {
 			out = append(out, path.Copy())
 		}
 	}
@@ -82,7 +82,7 @@ func pathsOf(s *fieldpath.Set) (paths []fieldpath.Path) {
 	return paths
 }
 
-func within(s *fieldpath.Set, path fieldpath.Path) *fieldpath.Set {
+func fieldsUnder(s *fieldpath.Set, path fieldpath.Path) *fieldpath.Set {
 	for _, element := range path {
 		s = s.WithPrefix(element)
 	}
@@ -103,7 +103,7 @@ func plainPointer(path fieldpath.Path) (pointer, bool) {
 
 // foreignFields returns the fields of live that other managers own, apart from its status.
 func foreignFields(live *unstructured.Unstructured) *fieldpath.Set {
-	return fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return !ours(e) && e.Subresource != "status" })
+	return fieldsOf(live, func(e metav1.ManagedFieldsEntry) bool { return !isAddonApply(e) && e.Subresource != "status" })
 }
 
 // changedBy describes one field that the plan reverts and the manager that changed it, as "PATH changed by

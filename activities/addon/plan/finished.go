@@ -1,7 +1,7 @@
 package plan
 
-// content returns Item.Content for t: a hash of its manifest if it is a Job with a TTL, and otherwise "".
-func (s *session) content(t *target) string {
+// jobContent returns Item.Content for t: a hash of its manifest if it is a Job with a TTL, and otherwise "".
+func (s *session) jobContent(t *target) string {
 	if t.id.GroupKind != jobKind {
 		return ""
 	}

@@ -28,7 +28,7 @@ func (s *session) unrendered(t *target, fields *fieldpath.Set) []fieldpath.Path 
 	outermost := fieldpath.NewSet()
 	for path := range fields.All() {
 		for n := 1; n <= len(path); n++ {
-			if valueAt(t.Object.Object, path[:n]) == nil && !isCollection(path[:n], within(fields, path[:n])) {
+			if valueAt(t.Object.Object, path[:n]) == nil && !isCollection(path[:n], fieldsUnder(fields, path[:n])) {
 				outermost.Insert(path[:n].Copy())
 				break
 			}
@@ -68,15 +68,15 @@ func (s *session) ignores(t *target, path fieldpath.Path) bool {
 	})
 }
 
-// dropped returns the fields that the applied render had and the source no longer has, but that server-side
+// fieldsToDrop returns the fields that the applied render had and the source no longer has, but that server-side
 // apply would leave in place because another manager also owns them. The plan removes them, as Helm would.
-func (s *session) dropped(t *target) *fieldpath.Set {
+func (s *session) fieldsToDrop(t *target) *fieldpath.Set {
 	out := fieldpath.NewSet()
 	before, ok := s.before[t.id]
 	if !ok || t.live == nil || t.Shared {
 		return out
 	}
-	edits := fieldsOf(t.live, func(e metav1.ManagedFieldsEntry) bool { return !ours(e) && e.Subresource == "" })
+	edits := fieldsOf(t.live, func(e metav1.ManagedFieldsEntry) bool { return !isAddonApply(e) && e.Subresource == "" })
 	for _, path := range s.unrendered(t, edits) {
 		if valueAt(before.Object, path) != nil && path[0].String() != ".status" {
 			out.Insert(path)

@@ -18,7 +18,7 @@ import (
 func UnmatchedRules(rules []addons.IgnoredDifference, objects []manifest.Object) []string {
 	var out []string
 	for i, rule := range rules {
-		selected := func(o manifest.Object) bool { return matches(rule, o.ID()) }
+		selected := func(o manifest.Object) bool { return ruleMatches(rule, o.ID()) }
 		if slices.ContainsFunc(objects, selected) {
 			continue
 		}
@@ -32,7 +32,7 @@ func UnmatchedRules(rules []addons.IgnoredDifference, objects []manifest.Object)
 	return out
 }
 
-func matches(i addons.IgnoredDifference, id manifest.ID) bool {
+func ruleMatches(i addons.IgnoredDifference, id manifest.ID) bool {
 	same := func(want, have string) bool { return want == "*" || want == have }
 	return same(i.Group, id.Group) && same(i.Kind, id.Kind) &&
 		(i.Namespace == "" || same(i.Namespace, id.Namespace)) && (i.Name == "" || same(i.Name, id.Name))
@@ -41,7 +41,7 @@ func matches(i addons.IgnoredDifference, id manifest.ID) bool {
 // ignored returns the fields of t whose live values are preserved.
 func (s *session) ignored(t *target) []pointer {
 	var out []pointer
-	for _, p := range append(s.rules(t), s.delegatedFields(t)...) {
+	for _, p := range append(s.ignoreRulePointers(t), s.delegatedFields(t)...) {
 		if p, ok := s.resolveIndexes(t, p, t.Object.Object); ok {
 			out = append(out, p)
 		}
@@ -49,10 +49,10 @@ func (s *session) ignored(t *target) []pointer {
 	return out
 }
 
-func (s *session) rules(t *target) []pointer {
+func (s *session) ignoreRulePointers(t *target) []pointer {
 	var out []pointer
 	for _, i := range s.Ignore {
-		if matches(i, t.id) {
+		if ruleMatches(i, t.id) {
 			for _, text := range i.JSONPointers {
 				out = append(out, parsePointer(text))
 			}
@@ -119,7 +119,7 @@ func (s *session) movedRules(t *target) []string {
 		return nil
 	}
 	var out []string
-	for _, p := range s.rules(t) {
+	for _, p := range s.ignoreRulePointers(t) {
 		was, preserved := s.resolveIndexes(t, p, before.Object)
 		if now, _ := s.resolveIndexes(t, p, t.Object.Object); preserved && !reflect.DeepEqual(was, now) {
 			out = append(out, fmt.Sprintf("ignoreDifferences pointer %s now names another list entry, so %s is no longer preserved", p, was))

@@ -49,7 +49,7 @@ func (s *session) items(ctx context.Context) ([]Item, error) {
 // actually applied.
 func (s *session) item(ctx context.Context, t *target, caveat string) (Item, error) {
 	if t.drops == nil {
-		t.drops = s.dropped(t)
+		t.drops = s.fieldsToDrop(t)
 	}
 	f, err := s.simulate(ctx, t, caveat)
 	if err != nil {
@@ -57,7 +57,7 @@ func (s *session) item(ctx context.Context, t *target, caveat string) (Item, err
 	}
 	item := Item{
 		ID: t.id, Version: t.GroupVersionKind().Version,
-		Immutable: f.immutable, Unverified: f.unverified, Shared: t.Shared, Content: s.content(t),
+		Immutable: f.immutable, Unverified: f.unverified, Shared: t.Shared, Content: s.jobContent(t),
 		Warning: s.warning(t, f), Rewrites: t.rewrite != nil || len(t.duplicates()) > 0,
 		After: f.after, Drops: encodeFields(t.drops),
 	}

@@ -85,7 +85,7 @@ func (s *session) warning(t *target, f forecast) string {
 	return s.mask.Leaf(strings.Join(all, ", "))
 }
 
-func (t *target) dropIgnored(body *unstructured.Unstructured) {
+func (t *target) dropFlawedFields(body *unstructured.Unstructured) {
 	for _, f := range t.flaws {
 		if f.duplicate == "" {
 			visit(body.Object, f.path, func(parent map[string]any, field string) {

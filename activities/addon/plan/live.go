@@ -96,7 +96,7 @@ func (p Planner) loadSession(ctx context.Context, r Request) (*session, error) {
 		return nil, ErrEmpty
 	}
 	s := p.newSession(r)
-	if err := s.each(ctx, s.find); err != nil {
+	if err := s.each(ctx, s.loadTarget); err != nil {
 		return nil, err
 	}
 	if err := s.findLeftovers(ctx); err != nil {
@@ -118,7 +118,7 @@ func (s *session) checkDefinitions(ctx context.Context) error {
 	return s.each(ctx, func(_ context.Context, i int) error {
 		t := s.targets[i]
 		definition, ok := s.index.definition(t.id.GroupKind)
-		if t.unservedReason != "" && ok && serves(s.index.first[definition].live, t.GroupVersionKind().Version) {
+		if t.unservedReason != "" && ok && serves(s.index.byID[definition].live, t.GroupVersionKind().Version) {
 			return ErrStale
 		}
 		return nil
@@ -163,13 +163,13 @@ func inParallel(ctx context.Context, n int, f func(context.Context, int) error) 
 	return errs
 }
 
-// find reads the live object of target i.
-func (s *session) find(ctx context.Context, i int) error {
+// loadTarget reads the live object of target i.
+func (s *session) loadTarget(ctx context.Context, i int) error {
 	t := s.targets[i]
 	switch {
 	case t.id.Name == "":
 		return errNoName
-	case s.index.first[t.id] != t:
+	case s.index.byID[t.id] != t:
 		return errDuplicate
 	}
 	t.unread = s.probablyNew(t)

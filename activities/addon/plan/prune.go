@@ -32,7 +32,7 @@ func (s *session) findLeftovers(ctx context.Context) error {
 	rendered := s.uids()
 	var ids []manifest.ID
 	for _, o := range s.Previous {
-		if s.index.first[o.ID] == nil && !rendered[o.UID] {
+		if s.index.byID[o.ID] == nil && !rendered[o.UID] {
 			s.leftovers = append(s.leftovers, &leftover{Owned: o})
 			ids = append(ids, o.ID)
 		}
@@ -47,7 +47,7 @@ func (s *session) readLeftover(ctx context.Context, l *leftover) error {
 	mapping, err := s.Mapper.RESTMapping(l.ID.GroupKind)
 	switch {
 	case meta.IsNoMatchError(err):
-		if id, ok := s.index.definition(l.ID.GroupKind); ok && s.index.first[id].live != nil {
+		if id, ok := s.index.definition(l.ID.GroupKind); ok && s.index.byID[id].live != nil {
 			return ErrStale
 		}
 		return nil // removing a kind deletes its objects

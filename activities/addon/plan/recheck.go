@@ -31,18 +31,18 @@ func (p Planner) Rechecks(r Request) *Rechecks {
 //
 // body is the object to apply, with the UID and resourceVersion that fresh is based on. It is nil for objects
 // that are not in the set.
-func (c *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *unstructured.Unstructured, err error) {
-	s := *c.session // a copy, so that concurrent calls share no per-object state
-	if t := s.index.first[planned.ID]; t != nil {
+func (r *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *unstructured.Unstructured, err error) {
+	s := *r.session // a copy, so that concurrent calls share no per-object state
+	if t := s.index.byID[planned.ID]; t != nil {
 		t := *t
 		fresh, body, err = s.replan(ctx, &t, planned)
-		c.remember(t.id, t.live)
+		r.rememberSecret(t.id, t.live)
 		return fresh, body, err
 	}
 	if o, ok := s.previous[planned.ID]; ok {
 		l := &leftover{Owned: o}
 		fresh, err = s.replanLeftover(ctx, l)
-		c.remember(o.ID, l.live)
+		r.rememberSecret(o.ID, l.live)
 		return fresh, nil, err
 	}
 	return Item{ID: planned.ID, Action: Unchanged}, nil, nil
@@ -51,29 +51,29 @@ func (c *Rechecks) Item(ctx context.Context, planned Item) (fresh Item, body *un
 // Creation returns the body for a planned creation that can be written without replanning. Otherwise it returns
 // nil, and the caller must use Rechecks.Item. The body has a resourceVersion that no object has, so applying it
 // fails with a conflict if the object was created after the plan.
-func (c *Rechecks) Creation(planned Item) *unstructured.Unstructured {
-	t := c.session.index.first[planned.ID]
+func (r *Rechecks) Creation(planned Item) *unstructured.Unstructured {
+	t := r.session.index.byID[planned.ID]
 	if t == nil || planned.Action != Create || planned.Shared || planned.Unverified+planned.Warning != "" || !scheme.Scheme.Recognizes(t.GroupVersionKind()) {
 		return nil // only built-in kinds qualify: an aggregated API server may treat the resourceVersion differently
 	}
-	body := c.session.body(t)
+	body := r.session.body(t)
 	body.SetResourceVersion("1")
 	return body
 }
 
-// remember saves a live Secret, so that Hidden can mask its values. Saving a mask for each Secret instead would
+// rememberSecret saves a live Secret, so that Hidden can mask its values. Saving a mask for each Secret instead would
 // take too much memory, because a mask holds all of the set's secrets in several encodings.
-func (c *Rechecks) remember(id manifest.ID, live *unstructured.Unstructured) {
+func (r *Rechecks) rememberSecret(id manifest.ID, live *unstructured.Unstructured) {
 	if id.GroupKind == secretKind && live != nil {
-		c.secrets.Store(id, live)
+		r.secrets.Store(id, live)
 	}
 }
 
 // Hidden returns err with secrets masked. err comes from writing or deleting an object that was passed to
 // Rechecks.Item. If the object is a Secret, its live values are masked too, because a webhook may quote them.
-func (c *Rechecks) Hidden(id manifest.ID, err error) error {
-	s := *c.session
-	if live, ok := c.secrets.Load(id); ok {
+func (r *Rechecks) Hidden(id manifest.ID, err error) error {
+	s := *r.session
+	if live, ok := r.secrets.Load(id); ok {
 		s.targets = []*target{{live: live.(*unstructured.Unstructured)}}
 		s.updateMask()
 	}

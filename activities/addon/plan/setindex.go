@@ -13,7 +13,7 @@ import (
 
 // setIndex records how the objects of a set relate to each other.
 type setIndex struct {
-	first map[manifest.ID]*target
+	byID map[manifest.ID]*target
 	// kinds maps "Kind.group" to the CRD that defines it, and "group/version" to the APIService that serves it.
 	kinds map[string]manifest.ID
 	// absent are the objects that the plan creates.
@@ -23,42 +23,42 @@ type setIndex struct {
 }
 
 func newSetIndex(targets []*target) setIndex {
-	c := setIndex{
-		first: map[manifest.ID]*target{}, kinds: map[string]manifest.ID{},
+	idx := setIndex{
+		byID: map[manifest.ID]*target{}, kinds: map[string]manifest.ID{},
 		absent: map[manifest.ID]bool{}, scaled: map[manifest.ID]bool{},
 	}
 	for _, t := range targets {
-		if c.first[t.id] == nil {
-			c.first[t.id] = t
+		if idx.byID[t.id] == nil {
+			idx.byID[t.id] = t
 		}
 		group, _, _ := unstructured.NestedString(t.Object.Object, "spec", "group")
 		switch {
 		case manifest.IsDefinition(t.id.GroupKind):
 			kind, _, _ := unstructured.NestedString(t.Object.Object, "spec", "names", "kind")
-			c.kinds[kind+"."+group] = t.id
+			idx.kinds[kind+"."+group] = t.id
 		case t.id.GroupKind == apiServiceKind:
 			version, _, _ := unstructured.NestedString(t.Object.Object, "spec", "version")
-			c.kinds[group+"/"+version] = t.id
+			idx.kinds[group+"/"+version] = t.id
 		case t.id.GroupKind == autoscalerKind:
-			recordScaleTarget(c.scaled, t.Unstructured)
+			recordScaleTarget(idx.scaled, t.Unstructured)
 		}
 	}
-	return c
+	return idx
 }
 
 // markAbsent records the targets that do not exist.
-func (c setIndex) markAbsent(targets []*target) {
+func (idx setIndex) markAbsent(targets []*target) {
 	for _, t := range targets {
 		if t.live == nil {
-			c.absent[t.id] = true
+			idx.absent[t.id] = true
 		}
 	}
 }
 
 // provides returns a message naming the CRD or APIService in the set that adds kind k, or "".
-func (c setIndex) provides(k schema.GroupVersionKind) string {
+func (idx setIndex) provides(k schema.GroupVersionKind) string {
 	for _, key := range []string{k.Kind + "." + k.Group, k.GroupVersion().String()} {
-		if id, ok := c.kinds[key]; ok {
+		if id, ok := idx.kinds[key]; ok {
 			return id.String() + " is created by the same plan"
 		}
 	}
@@ -66,8 +66,8 @@ func (c setIndex) provides(k schema.GroupVersionKind) string {
 }
 
 // definition returns the CRD in the set that defines kind k.
-func (c setIndex) definition(k schema.GroupKind) (manifest.ID, bool) {
-	id, ok := c.kinds[k.String()]
+func (idx setIndex) definition(k schema.GroupKind) (manifest.ID, bool) {
+	id, ok := idx.kinds[k.String()]
 	return id, ok && k.Group != ""
 }
 
@@ -85,14 +85,14 @@ func serves(definition *unstructured.Unstructured, version string) bool {
 
 // missingReference checks whether an API server error, text, says that a referenced object was not found. It
 // returns the referenced object if the same plan creates it. The argument about identifies the rejected object.
-func (c setIndex) missingReference(text string, about manifest.ID) (manifest.ID, bool) {
+func (idx setIndex) missingReference(text string, about manifest.ID) (manifest.ID, bool) {
 	if !strings.Contains(text, "not found") && !strings.Contains(text, " was found") {
 		return manifest.ID{}, false
 	}
 	mentioned := words(text)
 	kinds := strings.ToLower(text)
 	var found []manifest.ID
-	for id := range c.absent {
+	for id := range idx.absent {
 		near := id.Namespace == "" || id.Namespace == about.Namespace
 		if id != about && near && mentioned[id.Name] && strings.Contains(kinds, strings.ToLower(id.Kind)) {
 			found = append(found, id)

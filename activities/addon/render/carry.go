@@ -43,7 +43,9 @@ func Uncertain(stored manifest.Set, samples []manifest.Set, paths []Path) []Path
 
 // IsDigest reports whether the value at p in set contains a hash. Comparing renders cannot show which inputs a
 // hash depends on, so Uncertain does not detect a hash that is outdated.
-func IsDigest(set manifest.Set, p Path) bool { return digest.MatchString(p.textIn(objectsByKey(set))) }
+func IsDigest(set manifest.Set, p Path) bool {
+	return hashPattern.MatchString(p.textIn(objectsByKey(set)))
+}
 
 // IsToken reports whether the values at p in a and b are both single words of the same length, as two random
 // tokens would be.
@@ -60,7 +62,7 @@ func SameButTime(a, b manifest.Set, p Path) bool {
 }
 
 func mayDerive(text string, from []string) bool {
-	opaque := digest.MatchString(text) || pemBlock.MatchString(text)
+	opaque := hashPattern.MatchString(text) || pemBlock.MatchString(text)
 	return slices.ContainsFunc(from, func(value string) bool {
 		return opaque || slices.ContainsFunc(word.FindAllString(maskVolatile(value), -1), func(w string) bool { return len(w) > 5 && strings.Contains(text, w) })
 	})

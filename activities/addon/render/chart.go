@@ -58,7 +58,7 @@ func (s *Source) checkDependencies(c *chart.Chart, wanted []*chart.Dependency) e
 	var names []string
 	for _, d := range wanted {
 		if d != nil && !slices.ContainsFunc(c.Dependencies(), func(have *chart.Chart) bool { return satisfies(have, d) }) {
-			names = append(names, strings.TrimSpace(d.Name+" "+pinned(c, d)))
+			names = append(names, strings.TrimSpace(d.Name+" "+lockedVersion(c, d)))
 		}
 	}
 	if len(names) == 0 {
@@ -68,8 +68,8 @@ func (s *Source) checkDependencies(c *chart.Chart, wanted []*chart.Dependency) e
 	return fmt.Errorf("chart %s: %w: %s: get them with `helm dependency build %s`", c.ChartFullPath(), ErrMissing, strings.Join(names, ", "), dir)
 }
 
-// pinned returns the version of d in Chart.lock, or else its constraint.
-func pinned(c *chart.Chart, d *chart.Dependency) string {
+// lockedVersion returns the version of d in Chart.lock, or else its constraint.
+func lockedVersion(c *chart.Chart, d *chart.Dependency) string {
 	if c.Lock == nil {
 		return d.Version
 	}

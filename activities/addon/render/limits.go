@@ -89,13 +89,13 @@ func (b *budget) walk(data []byte, depth int) error {
 		if err != nil {
 			return nil
 		}
-		if err := b.enter(files, header, depth); err != nil {
+		if err := b.spendEntry(files, header, depth); err != nil {
 			return err
 		}
 	}
 }
 
-func (b *budget) enter(files io.Reader, header *tar.Header, depth int) error {
+func (b *budget) spendEntry(files io.Reader, header *tar.Header, depth int) error {
 	if err := b.spend(header.Size); err != nil {
 		return err
 	}

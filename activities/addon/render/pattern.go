@@ -21,8 +21,8 @@ var (
 	largeNumber = regexp.MustCompile(`\d{7}|\de\+\d\d`)
 	pemBlock    = regexp.MustCompile(`-----BEGIN ([A-Z ]+)-----[^-]*-----END [A-Z ]+-----`)
 	word        = regexp.MustCompile(`[\pL\d]{3,}`)
-	// digest matches a hexadecimal or bcrypt hash.
-	digest = regexp.MustCompile(`\b[0-9a-f]{32,}\b|\$2[aby]\$`)
+	// hashPattern matches a hexadecimal or bcrypt hash.
+	hashPattern = regexp.MustCompile(`\b[0-9a-f]{32,}\b|\$2[aby]\$`)
 	// timestamp matches the usual output formats of the template function `now`. Timestamps need their own
 	// pattern because their leading digits agree across samples, and so would be taken for fixed text.
 	timestamp = regexp.MustCompile(`20\d\d[-/.]?\d\d[-/.]?\d\d[T _-]?\d\d[:.-]?\d\d[:.-]?\d\d(\.\d+)?( ?[+-]\d{4} \w+( m=\+[\d.]+)?)?` +

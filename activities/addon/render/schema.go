@@ -62,12 +62,12 @@ func validateOne(text []byte, values map[string]any) error {
 // schemaError drops the first line of a validation error, which names schemaFile.
 type schemaError struct{ error }
 
-func (m schemaError) Error() string {
-	_, fields, _ := strings.Cut(m.error.Error(), "\n")
+func (e schemaError) Error() string {
+	_, fields, _ := strings.Cut(e.error.Error(), "\n")
 	return strings.TrimSpace(fields)
 }
 
-func (m schemaError) Unwrap() error { return m.error }
+func (e schemaError) Unwrap() error { return e.error }
 
 type noLoader struct{}
 

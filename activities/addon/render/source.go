@@ -16,14 +16,14 @@ import (
 // Source holds a chart's files and is safe for concurrent use. Each render parses them again,
 // because Helm modifies the chart.
 type Source struct {
-	files  []*loader.BufferedFile
-	digest string
+	files       []*loader.BufferedFile
+	hashPattern string
 	// dir is the directory that the chart was loaded from, or "" for an archive.
 	dir string
 }
 
 // Digest identifies the content. For an archive it is the SHA-256 that repositories publish.
-func (s *Source) Digest() string { return s.digest }
+func (s *Source) Digest() string { return s.hashPattern }
 
 // Archive loads a packaged chart. Nested archives count towards Helm's size limits.
 func Archive(data []byte) (*Source, error) {
@@ -37,7 +37,7 @@ func Archive(data []byte) (*Source, error) {
 	if err != nil {
 		return nil, fmt.Errorf("unpack the chart: %w", err)
 	}
-	return &Source{files: files, digest: ArchiveDigest(data)}, nil
+	return &Source{files: files, hashPattern: ArchiveDigest(data)}, nil
 }
 
 // ArchiveDigest returns the Source.Digest of a packaged chart.
@@ -62,7 +62,7 @@ func Directory(dir string) (*Source, error) {
 	if err := checkFiles(s.files); err != nil {
 		return nil, fmt.Errorf("load the chart in %s: %w", dir, err)
 	}
-	s.digest = "sha256:" + hex.EncodeToString(h.Sum(nil))
+	s.hashPattern = "sha256:" + hex.EncodeToString(h.Sum(nil))
 	return s, nil
 }
 

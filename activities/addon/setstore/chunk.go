@@ -38,17 +38,17 @@ const (
 
 // storedSet is a set in its stored form: compressed and, if it is sensitive, encrypted. It is split into chunks
 // of one Secret each.
-type set struct {
+type storedSet struct {
 	addon  string
 	kind   Kind
 	digest Digest
-	gzip   []byte
+	packed []byte
 }
 
-func (s *set) chunks() int { return (len(s.gzip) + chunkBytes - 1) / chunkBytes }
+func (s *storedSet) chunks() int { return (len(s.packed) + chunkBytes - 1) / chunkBytes }
 
 // chunk builds the Secret for chunk i.
-func (s *set) chunk(namespace string, i int, now time.Time) *corev1.Secret {
+func (s *storedSet) chunk(namespace string, i int, now time.Time) *corev1.Secret {
 	immutable := true
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
@@ -59,12 +59,12 @@ func (s *set) chunk(namespace string, i int, now time.Time) *corev1.Secret {
 				labelChunk: strconv.Itoa(i), labelChunks: strconv.Itoa(s.chunks()),
 			},
 			Annotations: map[string]string{
-				annotationBytes: strconv.Itoa(len(s.gzip)), annotationUsed: now.UTC().Format(time.RFC3339Nano),
+				annotationBytes: strconv.Itoa(len(s.packed)), annotationUsed: now.UTC().Format(time.RFC3339Nano),
 			},
 		},
 		Type:      secretType,
 		Immutable: &immutable,
-		Data:      map[string][]byte{dataField: s.gzip[i*chunkBytes : min((i+1)*chunkBytes, len(s.gzip))]},
+		Data:      map[string][]byte{dataField: s.packed[i*chunkBytes : min((i+1)*chunkBytes, len(s.packed))]},
 	}
 }
 
@@ -96,8 +96,8 @@ func (s *Store) compress(data []byte) ([]byte, error) {
 	return out.Bytes(), nil
 }
 
-// expand decompresses data up to MaxBytes, because a small Secret can expand to any size.
-func expand(data []byte) ([]byte, error) {
+// decompress gunzips data. It fails above MaxBytes, because a small Secret can expand to any size.
+func decompress(data []byte) ([]byte, error) {
 	r, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return nil, fmt.Errorf("gunzip: %w", err)

@@ -21,12 +21,12 @@ func (s *Store) Get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 		return nil, fmt.Errorf("read set %q: %w: invalid digest", d, ErrNotFound)
 	}
 	cached, _ := s.recent.Get(d)
-	if own, ok := cached.(*set); ok && own.addon == addon && own.kind == kind {
-		packed, err := s.unseal(ctx, d, own.gzip)
+	if own, ok := cached.(*storedSet); ok && own.addon == addon && own.kind == kind {
+		packed, err := s.unseal(ctx, d, own.packed)
 		if err != nil {
 			return nil, err
 		}
-		return expand(packed)
+		return decompress(packed)
 	}
 	return s.get(ctx, addon, kind, d)
 }
@@ -37,7 +37,7 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 	if err != nil {
 		return nil, err
 	}
-	packed, err := s.join(ctx, d, first, n)
+	packed, err := s.readChunks(ctx, d, first, n)
 	if err != nil {
 		return nil, err
 	}
@@ -45,7 +45,7 @@ func (s *Store) get(ctx context.Context, addon string, kind Kind, d Digest) ([]b
 	if n > 1 {
 		where = fmt.Sprintf("one of the Secrets %s/%s to %d", s.Namespace, first.Name, n-1)
 	}
-	plain, err := expand(packed)
+	plain, err := decompress(packed)
 	if err != nil {
 		return nil, s.damaged(d, fmt.Sprintf("%s was altered: %v", where, err))
 	}
@@ -77,7 +77,7 @@ func (s *Store) firstChunk(ctx context.Context, d Digest) (chunk *corev1.Secret,
 	return chunk, n, nil
 }
 
-func (s *Store) join(ctx context.Context, d Digest, first *corev1.Secret, n int) ([]byte, error) {
+func (s *Store) readChunks(ctx context.Context, d Digest, first *corev1.Secret, n int) ([]byte, error) {
 	packed := first.Data[dataField]
 	for i := 1; i < n; i++ {
 		next, err := s.read(ctx, d, i)

@@ -28,7 +28,7 @@ func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (
 	if err == nil {
 		packed, err = s.seal(data, packed)
 	}
-	whole := &set{addon: addon, kind: kind, digest: s.Digest(addon, kind, data), gzip: packed}
+	whole := &storedSet{addon: addon, kind: kind, digest: s.Digest(addon, kind, data), packed: packed}
 	if err == nil {
 		err = s.put(ctx, whole)
 	}
@@ -41,7 +41,7 @@ func (s *Store) Put(ctx context.Context, addon string, kind Kind, data []byte) (
 	return whole.digest, nil
 }
 
-func (s *Store) put(ctx context.Context, whole *set) error {
+func (s *Store) put(ctx context.Context, whole *storedSet) error {
 	if whole.chunks() == 1 { // most sets are small and new, and take one request
 		if err := s.Client.Create(ctx, whole.chunk(s.Namespace, 0, s.Clock.Now()), kube.FieldOwner); err == nil {
 			return nil
@@ -52,7 +52,7 @@ func (s *Store) put(ctx context.Context, whole *set) error {
 	}
 	// Chunk 0 is written last and deleted first, so its presence means the set is complete.
 	for i := whole.chunks() - 1; i >= 0; i-- {
-		if err := s.ensure(ctx, whole.chunk(s.Namespace, i, s.Clock.Now())); err != nil {
+		if err := s.ensureChunk(ctx, whole.chunk(s.Namespace, i, s.Clock.Now())); err != nil {
 			return err
 		}
 	}
@@ -72,14 +72,14 @@ func (s *Store) reuse(ctx context.Context, addon string, kind Kind, d Digest) (s
 	return err == nil, err
 }
 
-// ensure stores a chunk. It tolerates leftovers of an interrupted Put, and a concurrent Put or Evict in another
+// ensureChunk stores a chunk. It tolerates leftovers of an interrupted Put, and a concurrent Put or Evict in another
 // process.
-func (s *Store) ensure(ctx context.Context, chunk *corev1.Secret) error {
+func (s *Store) ensureChunk(ctx context.Context, chunk *corev1.Secret) error {
 	var err error
 	for range maxTries {
 		err = s.Client.Create(ctx, chunk.DeepCopy(), kube.FieldOwner)
 		if apierrors.IsAlreadyExists(err) {
-			err = s.takeOver(ctx, chunk)
+			err = s.reuseOrDelete(ctx, chunk)
 		}
 		if !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
 			break
@@ -91,9 +91,9 @@ func (s *Store) ensure(ctx context.Context, chunk *corev1.Secret) error {
 	return nil
 }
 
-// takeOver reuses the existing chunk if it is identical, and otherwise deletes it. It returns NotFound if the
+// reuseOrDelete reuses the existing chunk if it is identical, and otherwise deletes it. It returns NotFound if the
 // chunk must be created again.
-func (s *Store) takeOver(ctx context.Context, chunk *corev1.Secret) error {
+func (s *Store) reuseOrDelete(ctx context.Context, chunk *corev1.Secret) error {
 	var existing corev1.Secret
 	if err := s.Client.Get(ctx, client.ObjectKeyFromObject(chunk), &existing); err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 // memoryPollInterval is the time between checks of a child's memory. A child can allocate 100 MiB in that time.
 const memoryPollInterval = 25 * time.Millisecond
 
-var highWater = regexp.MustCompile(`VmHWM:\s+(\d+) kB`)
+var peakMemoryPattern = regexp.MustCompile(`VmHWM:\s+(\d+) kB`)
 
 // peak returns the process's peak resident memory in bytes. It returns 0 after the process has exited, and on
 // systems without Linux's /proc.
@@ -21,7 +21,7 @@ func (p *process) peak() int64 {
 	if err != nil {
 		return 0
 	}
-	found := highWater.FindSubmatch(text)
+	found := peakMemoryPattern.FindSubmatch(text)
 	if found == nil {
 		return 0
 	}

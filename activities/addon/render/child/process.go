@@ -116,9 +116,9 @@ type prefixBuffer struct{ data bytes.Buffer }
 
 const maxPrefix = 4 << 10
 
-func (h *prefixBuffer) Write(data []byte) (int, error) {
-	h.data.Write(data[:min(len(data), maxPrefix-h.data.Len())])
+func (b *prefixBuffer) Write(data []byte) (int, error) {
+	b.data.Write(data[:min(len(data), maxPrefix-b.data.Len())])
 	return len(data), nil
 }
 
-func (h *prefixBuffer) has(text string) bool { return bytes.Contains(h.data.Bytes(), []byte(text)) }
+func (b *prefixBuffer) has(text string) bool { return bytes.Contains(b.data.Bytes(), []byte(text)) }
