@@ -10,9 +10,9 @@ import (
 	"example.com/fairlead/activities/addon/manifest"
 )
 
-// definedAPIs returns the APIs that the CRDs and APIServices in set define, each mapped to whether it is in
-// served. Keys have the format of .Capabilities.APIVersions. The key group/version/* stands for all kinds of an
-// APIService.
+// definedAPIs returns the APIs that the CRDs and APIServices in set define. Each maps to true if served lists
+// it. Keys have the format of .Capabilities.APIVersions. An APIService that is not served also gets the key
+// group/version/*, which stands for all of its kinds.
 func definedAPIs(set manifest.Set, served []string) map[string]bool {
 	out := map[string]bool{}
 	for _, o := range set.Objects {
@@ -38,8 +38,8 @@ func definedAPIs(set manifest.Set, served []string) map[string]bool {
 	return out
 }
 
-// visibleAPIs returns the API list to show to a chart. It is served, except that an API that the release itself
-// defines is listed only if it was visible to the release's first render, as recorded in own. Installing a
+// visibleAPIs returns the API list to show to a chart: served, adjusted for the APIs that the release itself
+// defines. Such an API is listed only if the release's first render saw it, as recorded in own. Installing a
 // chart's CRDs therefore does not change how the chart renders.
 func visibleAPIs(served []string, own map[string]bool) []string {
 	out := slices.DeleteFunc(slices.Clone(served), func(api string) bool {

@@ -99,11 +99,12 @@ type rendering struct {
 	addon *addons.Addon
 	*pipelineOutput
 	req render.Request
-	// input is a digest of the chart, values, release name and namespace. It identifies the release.
-	input string
-	// additions is a hash of the folder's objects, spec.images and spec.namespaceMetadata, or "" if there are
+	// inputDigest identifies the release. It is a digest of the chart, values, release name, namespace and
+	// spec.helmVersion.
+	inputDigest string
+	// additionsHash is a hash of the folder's objects, spec.images and spec.namespaceMetadata, or "" if there are
 	// none.
-	additions string
+	additionsHash string
 	// stored are the release's last known Secrets and ConfigMaps. Lookups fall back to them if they are missing
 	// from the cluster. See upgradeStored.
 	stored []manifest.Object
@@ -131,11 +132,11 @@ func (s *Sources) newRendering(a *addons.Addon, in *inputs, p *pipelineOutput) (
 		OwnAPIs: a.Spec.CRDs != addons.CRDsSkip, SkipSchemaValidation: a.Spec.SkipSchemaValidation, Hash: s.Hash, Secrets: in.secrets,
 	}
 	input, err := req.DigestOf(p.chart.content)
-	r := &rendering{Sources: s, addon: a, pipelineOutput: p, req: req, input: input.Content}
+	r := &rendering{Sources: s, addon: a, pipelineOutput: p, req: req, inputDigest: input.Content}
 	if err == nil && (len(p.folder.Objects)+len(p.spec.Images) > 0 || p.spec.NamespaceMetadata != nil) {
 		var id []byte
 		id, err = json.Marshal([]any{p.folder.Objects, p.spec.Images, p.spec.NamespaceMetadata})
-		r.additions = s.Hash(id)
+		r.additionsHash = s.Hash(id)
 	}
 	return r, err
 }
@@ -170,8 +171,8 @@ func (r *rendering) execute(ctx context.Context, release kept.Release, view *vie
 	return out, output, err
 }
 
-// digest hashes the release's inputs and the cluster's APIs. APIs that the release itself defines are taken
-// from own, so that installing them does not change the digest.
+// digest hashes the release's inputs, and the cluster's version and APIs. APIs that the release itself defines
+// are taken from own, so that installing them does not change the digest.
 func (r *rendering) digest(own kept.Own) (render.Digest, error) {
 	req := r.req
 	req.APIVersions = visibleAPIs(req.APIVersions, own.APIs)

@@ -19,8 +19,8 @@ import (
 // sourceHeader precedes each template's output in the manifest of a Helm release.
 const sourceHeader = "---\n# Source: "
 
-// Export returns the applied render as a Helm release, without a version or status. It fetches the
-// chart, because Helm needs it for --reuse-values. The result contains secrets.
+// Export returns the applied render as a Helm release. The caller must set its revision number and status.
+// Export fetches the chart, because Helm needs it for --reuse-values. The result contains secrets.
 func (s *Sources) Export(ctx context.Context, a *addons.Addon, applied kept.Render) (*release.Release, error) {
 	in, err := s.read(ctx, a)
 	if err == nil {

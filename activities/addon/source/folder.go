@@ -33,10 +33,10 @@ func (s *Sources) checkout(ctx context.Context, from *addons.GitSource, access g
 	if err != nil {
 		return checkout{}, err
 	}
-	return open(ctx, s.Git, url, from.Revision, access)
+	return openCheckout(ctx, s.Git, url, from.Revision, access)
 }
 
-func open(ctx context.Context, reader *git.Reader, url, revision string, access git.Access) (checkout, error) {
+func openCheckout(ctx context.Context, reader *git.Reader, url, revision string, access git.Access) (checkout, error) {
 	c := checkout{url: url}
 	repo, err := reader.Open(ctx, url, access)
 	if err != nil {

@@ -28,9 +28,9 @@ var errOtherRelease = errors.New("the spec describes another release")
 // install. Follow checks the objects in changed, and returns k updated with such values and with any that the
 // chart derives from them. It returns false if there are none.
 //
-// If the release cannot be rendered, Follow provisionally accepts the live data of the Secrets that the chart
-// looks up. That is the safer mistake: a password that is wrongly reverted is lost, whereas a value that is
-// wrongly accepted is corrected later.
+// If k is applied and the release cannot be rendered, Follow provisionally accepts the live data of the Secrets
+// that the chart looks up. That is the safer mistake: a password that is wrongly reverted is lost, whereas a
+// value that is wrongly accepted is corrected later.
 func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) (kept.Render, bool, error) {
 	drift, err := s.drift(ctx, a, k, changed)
 	if err != nil || len(drift) == 0 {
@@ -56,8 +56,10 @@ func (s *Sources) Follow(ctx context.Context, a *addons.Addon, k kept.Render, ch
 	return out, true, nil
 }
 
-// drift returns the drifted fields of those changed objects that the chart could render differently in an
-// upgrade: the objects that it looks up, or any object if k is an applied install.
+// drift returns the fields whose live values differ from k, for the objects in changed. It checks only objects
+// that an upgrade could render differently: those that the chart looks up, or all of them if k is an applied
+// install. It always skips the chart's crds folder. If k is not applied yet, it also skips objects that have
+// not changed since k looked them up.
 func (s *Sources) drift(ctx context.Context, a *addons.Addon, k kept.Render, changed []manifest.ID) ([]render.Field, error) {
 	applied := a.Status.AppliedHash == k.Content
 	installed := applied && k.Release.Revision > 0 && !k.Release.Upgrade
@@ -102,10 +104,10 @@ func acceptProvisionally(k kept.Render, fields []render.Field) kept.Render {
 	return k
 }
 
-func mergeFields(old, now []render.Field) []render.Field {
+func mergeFields(old, updated []render.Field) []render.Field {
 	return append(slices.DeleteFunc(slices.Clone(old), func(f render.Field) bool {
-		return slices.ContainsFunc(now, func(g render.Field) bool { return f.Path.String() == g.Path.String() })
-	}), now...)
+		return slices.ContainsFunc(updated, func(g render.Field) bool { return f.Path.String() == g.Path.String() })
+	}), updated...)
 }
 
 // renderingOf prepares to render the chart and values of k again, from the cache if possible.
@@ -127,8 +129,9 @@ func (s *Sources) renderingOf(ctx context.Context, a *addons.Addon, k kept.Rende
 	return r, err
 }
 
-// reapplyFollowed applies to k the live values that Follow adopted in the release's previous render, if the
-// chart still preserves them.
+// reapplyFollowed takes the live values that Follow adopted in the release's previous render, and sets in k
+// those that the chart still preserves. If the render that checks this fails, it accepts all of them
+// provisionally.
 func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields []render.Field) (_ kept.Render, err error) {
 	if k.Followed = nil; len(fields) == 0 {
 		return k, nil
@@ -146,8 +149,8 @@ func (r *rendering) reapplyFollowed(ctx context.Context, k kept.Render, fields [
 	return out, nil
 }
 
-// follow updates k with the live fields that a `helm upgrade` would leave unchanged. If applied is true, it
-// also accepts the fields that the upgrade would not render at all.
+// follow updates k with the live fields that a `helm upgrade` would leave unchanged. If applied is true, that
+// includes a field that the upgrade would omit, provided that it still renders the field's object.
 func (r *rendering) follow(ctx context.Context, k kept.Render, fields []render.Field, applied bool) (kept.Render, error) {
 	// Do not show the chart that a field was removed, because it would generate a new value or fail.
 	present := slices.DeleteFunc(slices.Clone(fields), func(f render.Field) bool { return f.Value == nil })

@@ -28,8 +28,8 @@ type inflater struct {
 }
 
 // Pull downloads a chart without credentials.
-func (h *inflater) Pull(ctx context.Context, repo, name, version string) (folder.ChartFiles, error) {
-	chart, err := FetchChart(ctx, h.fetcher, &addons.HelmSource{Repo: repo, Chart: name, Version: version}, nil)
+func (inf *inflater) Pull(ctx context.Context, repo, name, version string) (folder.ChartFiles, error) {
+	chart, err := FetchChart(ctx, inf.fetcher, &addons.HelmSource{Repo: repo, Chart: name, Version: version}, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -41,12 +41,12 @@ func (h *inflater) Pull(ctx context.Context, repo, name, version string) (folder
 }
 
 // Template renders a chart as `helm template` does, for the cluster's version and APIs.
-func (h *inflater) Template(ctx context.Context, files folder.ChartFiles, values [][]byte, options types.HelmChart) ([]manifest.Object, error) {
-	chart, err := pack(ctx, h.fetcher, files)
+func (inf *inflater) Template(ctx context.Context, files folder.ChartFiles, values [][]byte, options types.HelmChart) ([]manifest.Object, error) {
+	chart, err := pack(ctx, inf.fetcher, files)
 	if err != nil {
 		return nil, err
 	}
-	req, err := h.request(values, options)
+	req, err := inf.request(values, options)
 	if err != nil {
 		return nil, err
 	}
@@ -54,12 +54,12 @@ func (h *inflater) Template(ctx context.Context, files folder.ChartFiles, values
 	if err != nil {
 		return nil, err
 	}
-	key := h.hash(id)
-	if h.inflated == nil {
-		h.inflated = map[string]string{}
+	key := inf.hash(id)
+	if inf.inflated == nil {
+		inf.inflated = map[string]string{}
 	}
-	if h.inflated[key] = cmp.Or(h.inflated[key], h.known[key]); h.inflated[key] == "" {
-		set, _, _, err := h.renderer.Chart(ctx, chart.Archive, req)
+	if inf.inflated[key] = cmp.Or(inf.inflated[key], inf.known[key]); inf.inflated[key] == "" {
+		set, _, _, err := inf.renderer.Chart(ctx, chart.Archive, req)
 		if err != nil {
 			return nil, err
 		}
@@ -67,20 +67,20 @@ func (h *inflater) Template(ctx context.Context, files folder.ChartFiles, values
 		if err != nil {
 			return nil, err
 		}
-		h.inflated[key] = string(encoded)
+		inf.inflated[key] = string(encoded)
 	}
-	set, err := manifest.Decode([]byte(h.inflated[key]))
+	set, err := manifest.Decode([]byte(inf.inflated[key]))
 	return set.Objects, err
 }
 
-func (h *inflater) request(values [][]byte, options types.HelmChart) (render.Request, error) {
+func (inf *inflater) request(values [][]byte, options types.HelmChart) (render.Request, error) {
 	if strings.Contains(options.NameTemplate, "{{") {
 		return render.Request{}, errors.New("a nameTemplate that contains {{ }} is not supported: set releaseName")
 	}
 	req := render.Request{
 		Release: cmp.Or(options.NameTemplate, options.ReleaseName, "release-name"), Namespace: cmp.Or(options.Namespace, "default"),
-		Capabilities: h.in.capabilities, HelmVersion: h.spec.HelmVersion, SkipSchemaValidation: h.spec.SkipSchemaValidation,
-		AllHooks: true, Hash: h.hash, Secrets: h.in.secrets,
+		Capabilities: inf.in.capabilities, HelmVersion: inf.spec.HelmVersion, SkipSchemaValidation: inf.spec.SkipSchemaValidation,
+		AllHooks: true, Hash: inf.hash, Secrets: inf.in.secrets,
 	}
 	req.APIVersions = slices.Concat(req.APIVersions, options.ApiVersions)
 	if options.KubeVersion != "" {

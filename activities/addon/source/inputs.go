@@ -44,7 +44,8 @@ type inputs struct {
 	// secrets are the values to mask.
 	secrets [][]byte
 
-	// skip is set for offline renders. It is called for a missing object, which is then not an error.
+	// skip is set only for offline renders, where a missing object is not an error. It reports a missing source
+	// of values or variables.
 	skip func(field, kind, name string)
 	// incomplete is set if a source of variables was skipped.
 	incomplete bool
@@ -71,7 +72,8 @@ func (t valuesText) secrets() [][]byte {
 	return secretsIn(t.text)
 }
 
-// missingError reports an object or key that a spec refers to and that does not exist.
+// missingError reports an object or key that a spec refers to and that does not exist. It also reports unusable
+// content: an invalid variable name, age key or login.
 type missingError struct{ what, remedy string }
 
 func (e *missingError) Error() string { return e.what + ": " + e.remedy }
@@ -136,8 +138,8 @@ func (in *inputs) readValues(ctx context.Context, index int, from addons.ValuesS
 	if err == nil && !found {
 		err = &missingError{fmt.Sprintf("%s has no key %s", what, t.ref.Key), createOrSkip}
 	}
-	// A missing object is tolerated if its reference has a namespace, because the add-on's own folder may
-	// define it.
+	// If the reference has a namespace, the add-on's own folder may define the missing object.
+	// pipeline.valuesFrom checks that after the build, and reports the error otherwise.
 	if tolerated := t.ref.Optional || t.ref.Namespace != "" || in.skip != nil; err != nil && (!tolerated || !isMissing(err)) {
 		return err
 	}

@@ -82,9 +82,9 @@ func selects(q render.Question, id manifest.ID) bool {
 
 // record stores the results of the templates' lookups in out: the add-on's own objects in full, and all others
 // as a digest.
-func (v *view) record(ctx context.Context, out *kept.Render, asked []render.Answer) error {
+func (v *view) record(ctx context.Context, out *kept.Render, answers []render.Answer) error {
 	v.own = idsOf(out.Set)
-	for _, a := range asked {
+	for _, a := range answers {
 		q := a.Question
 		answer, err := v.answer(ctx, q, v.results[q])
 		if err != nil {

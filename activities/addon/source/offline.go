@@ -29,7 +29,7 @@ var ErrNoNetwork = errors.New("downloads are disabled")
 // Offline renders add-ons without a cluster, with the worker's pipeline. Templates run in this
 // process.
 type Offline struct {
-	// Charts downloads charts, and Git remote bases. Either may be nil.
+	// Charts downloads charts. Git fetches remote bases. Either may be nil.
 	Charts *charts.Fetcher
 	Git    *git.Reader
 	// RemoteHosts is like Sources.RemoteHosts.
@@ -37,7 +37,8 @@ type Offline struct {
 	// Capabilities default to Helm's.
 	Capabilities render.Capabilities
 	// Objects are the Secrets and ConfigMaps that specs refer to. A reference without a namespace matches an
-	// object in any namespace. A missing object is skipped with a warning.
+	// object in any namespace. A missing object is skipped, with a warning if it is a source of values or
+	// variables.
 	Objects []manifest.Object
 	// AgeKeys are age identities for spec.decryption. Without any key, encrypted values become
 	// placeholders.
@@ -166,7 +167,8 @@ func (o *Offline) readData(_ context.Context, kind string, ref addons.DataRef, r
 	return what, nil, &missingError{what + " does not exist", remedy}
 }
 
-// finish adds the folder and applies the patches.
+// finish adds the folder's objects to o.Set, and applies spec.namespaceMetadata, spec.patches and spec.images.
+// It rejects SOPS ciphertext and Git LFS pointers that reached an object.
 func (o *Output) finish(ctx context.Context, p *pipelineOutput) (err error) {
 	if o.Set = p.combine(o.Set); len(p.spec.Patches)+len(p.spec.Images) > 0 || p.spec.NamespaceMetadata != nil {
 		o.verbatim = nil

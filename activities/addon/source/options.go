@@ -44,10 +44,10 @@ func withCRDs(set manifest.Set, policy addons.CRDPolicy, selected func(manifest.
 
 // contentHash returns the hash that identifies the desired state, independent of the cluster. A change in the
 // hash runs upgrade hooks, so the formula must stay stable for existing add-ons.
-func (r *rendering) contentHash() string { return r.contentHashWith(&r.spec, r.additions) }
+func (r *rendering) contentHash() string { return r.contentHashWith(&r.spec, r.additionsHash) }
 
 func (r *rendering) contentHashWith(spec *addons.AddonSpec, additions string) string {
-	id := fmt.Appendf(nil, "chart %s createNamespace=%t skipHooks=%t", r.input, spec.CreateNamespace, spec.SkipHooks)
+	id := fmt.Appendf(nil, "chart %s createNamespace=%t skipHooks=%t", r.inputDigest, spec.CreateNamespace, spec.SkipHooks)
 	if len(spec.Patches) > 0 {
 		patches, _ := json.Marshal(spec.Patches) // strings cannot fail
 		id = append(id, patches...)
@@ -66,8 +66,9 @@ func (r *rendering) unmodified(k kept.Render) bool {
 // finish applies the spec's options to the chart's output, and stores the result in out.
 func (r *rendering) finish(ctx context.Context, out *kept.Render, output manifest.Set) (err error) {
 	out.Content, out.Unpatched = r.contentHash(), nil
-	// Store the raw output if it cannot be recovered from out.Set: if an option changed it, or if it has
-	// stringData, which out.Set folds into data and which later patches may address.
+	// Store the raw output if it cannot be recovered from out.Set. That is the case if an option changed it, or
+	// if it has stringData: out.Set folds stringData into data, but a later patch may address the original
+	// field.
 	if !r.unmodified(*out) || slices.ContainsFunc(objectsAndHooks(output), func(o manifest.Object) bool { return o.Object["stringData"] != nil }) {
 		if out.Unpatched, err = manifest.Encode(output); err != nil {
 			return err
@@ -156,8 +157,9 @@ func removeMetadata(o manifest.Object, field string, keys ...string) {
 	}
 }
 
-// withStringData returns stored with Secret keys copied from data to stringData wherever shape has them in
-// stringData, so that the same paths address them in both sets.
+// withStringData makes the Secrets in stored addressable by the same paths as those in shape. For each key that
+// shape has in stringData, it copies the value in stored from data to stringData. It does not modify its
+// arguments.
 func withStringData(stored, shape manifest.Set) manifest.Set {
 	plain := map[manifest.ID]map[string]any{}
 	for _, o := range objectsAndHooks(shape) {

@@ -12,12 +12,12 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Content returns a fingerprint of the files in repository that spec renders: it changes whenever a commit
-// could change the rendered objects. It runs the pipeline up to the build, without a cluster, decryption keys
-// or the network, so it fails for a kustomization with remote resources or helmCharts.
+// Content returns bytes for the caller to hash. They change whenever a commit to repository could change the
+// objects that spec renders. Content builds the folder without a cluster, decryption keys or the network, so it
+// fails for a kustomization with remote resources or helmCharts.
 //
-// A GitSync derives the Addon's pinned commit from it, so the result for an existing spec must stay the same
-// across releases.
+// A GitSync derives the Addon's pinned commit from these bytes, so the result for an existing spec must stay
+// the same across Fairlead releases.
 func Content(ctx context.Context, spec *addons.AddonSpec, repository fs.FS) (content []byte, _ error) {
 	chartDir, dir, err := layout(spec.Source, repository)
 	if err != nil {

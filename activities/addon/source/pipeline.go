@@ -22,8 +22,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// pipeline runs the stages that Sources.Render, Offline.Render and Content share: fetch, decrypt, build and
-// substitute. The caller then renders the chart, and calls pipelineOutput.patch.
+// pipeline runs the stages that Sources.Render and Offline.Render share: fetch, decrypt, build, substitute and
+// merge values. The caller then renders the chart, and calls pipelineOutput.patch. Content runs only the build.
 type pipeline struct {
 	pipelineOutput
 
@@ -34,7 +34,8 @@ type pipeline struct {
 	fetcher *charts.Fetcher
 	remote  folder.Remote
 	helm    *inflater
-	// redact is called for each encrypted file that has no key. If it is nil, a key is required.
+	// redact allows a run without any decryption key. It is then called for each encrypted file, whose values
+	// become placeholders. If redact is nil, a key is required.
 	redact func(name string, ciphertext []byte)
 	// substituted counts the bytes that variables have added.
 	substituted int
@@ -152,8 +153,9 @@ func withVersionMetadata(chart Package, metadata string) (Package, error) {
 	return chart, err
 }
 
-// decrypt returns the plaintext of a SOPS file, and any other file unchanged. Without
-// spec.decryption, a later stage rejects the ciphertext.
+// decrypt returns the plaintext of a SOPS file, or placeholders if there are no keys and p.redact is set. It
+// returns any other file unchanged, including a SopsSecret, which is decrypted in the cluster. Without
+// spec.decryption it decrypts nothing, and a later stage rejects the ciphertext.
 func (p *pipeline) decrypt(name string, data []byte) (plain []byte, secrets [][]byte, err error) {
 	if p.spec.Decryption == nil || !sops.IsEncrypted(data) || standin.CheckFile(name, data) == nil {
 		return data, nil, nil
@@ -231,8 +233,8 @@ func (p *pipelineOutput) warn(format string, args ...any) {
 	}
 }
 
-// combine returns a chart's output, which may be empty, with the folder's objects and the
-// namespace that the add-on manages.
+// combine adds the folder's objects to set, a chart's output that may be empty. If spec.namespaceMetadata is
+// set, it also ensures that set has the add-on's Namespace, with that metadata.
 func (p *pipelineOutput) combine(set manifest.Set) manifest.Set {
 	set.Objects = slices.Clone(set.Objects)
 	for _, o := range p.folder.Objects {

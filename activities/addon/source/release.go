@@ -27,7 +27,7 @@ type helmStorage interface {
 type helmRecord struct {
 	revision int
 	set      manifest.Set
-	// sameInputs is true if Helm deployed the chart version and values that the add-on specifies.
+	// clusterUnchanged is true if Helm deployed the chart version and values that the add-on specifies.
 	sameInputs bool
 }
 
@@ -35,9 +35,9 @@ func (r *rendering) release(revision int, upgrade bool) kept.Release {
 	return kept.Release{Name: r.req.Release, Namespace: r.req.Namespace, Revision: revision, Upgrade: upgrade}
 }
 
-// firstRender calls nextRelease, and calls it again if refreshing API discovery changes which of the release's
-// own APIs are served. All later renders reuse the first render's view of those APIs, so it must not come from
-// an outdated cache.
+// firstRender calls nextRelease. If the release defines APIs, it then refreshes API discovery, and renders
+// again if the cache was wrong about which of them are served. All later renders reuse the first render's view
+// of those APIs, so that view must be current.
 func (r *rendering) firstRender(ctx context.Context, known []kept.Render, record helmRecord) (kept.Render, error) {
 	out, err := r.nextRelease(ctx, known, record)
 	cache, cached := r.Cluster.(interface{ Refresh() })

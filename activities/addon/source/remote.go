@@ -88,7 +88,7 @@ func (r remote) Repository(ctx context.Context, address, revision string) (fs.FS
 	if fetch.OriginOf(u) == fetch.OriginOf(repositoryURL(r.ownRepo)) {
 		access = r.access
 	}
-	c, err := open(ctx, r.git, address, revision, access)
+	c, err := openCheckout(ctx, r.git, address, revision, access)
 	return c.files, err
 }
 

@@ -15,8 +15,9 @@ import (
 )
 
 // rerender renders the release of base again, preserving its revision and random values. A value counts as
-// random if two renders disagree on it. Random values may depend on each other, so if any of them cannot be
-// preserved with certainty, all are regenerated and the render is marked Uncertain.
+// random if two renders disagree on it. Random values may depend on each other, so if one cannot be preserved
+// with certainty, the render is marked Uncertain and all are regenerated. The exception is a value that the
+// chart reads back with lookup, which is preserved.
 func (r *rendering) rerender(ctx context.Context, base kept.Render) (kept.Render, error) {
 	out, first, err := r.execute(ctx, cmp.Or(base.Release, r.release(1, false)), r.newView(base))
 	if err != nil || reflect.DeepEqual(out.Set, base.Set) {
@@ -126,8 +127,9 @@ func (c *carrier) uncertainPaths(ctx context.Context, random []render.Path) ([]r
 
 func isAnnotation(p render.Path) bool { return slices.Contains(p.Fields, "annotations") }
 
-// withChecksums gives carried the new render's checksum annotations if its Secrets or ConfigMaps differ from
-// the stored ones, so that pods restart as they would after `helm upgrade`.
+// withChecksums returns carried, the new output with the stored random values. If its Secrets or ConfigMaps
+// differ from the stored ones, its checksum annotations are taken from the new render instead. Pods then
+// restart as they would after `helm upgrade`.
 func (c *carrier) withChecksums(carried manifest.Set, random []render.Path) manifest.Set {
 	if reflect.DeepEqual(configData(c.stored), configData(carried)) {
 		return carried
@@ -205,9 +207,9 @@ func (r *rendering) randomPaths(ctx context.Context, first, base kept.Render) ([
 	return render.Random(first.Set, second.Set)
 }
 
-// alignNames makes randomly named objects comparable, in place. Each gets the name of its counterpart in
-// stored, in both first and second. If stored has no counterpart, the object in second gets its name from
-// first.
+// alignNames renames randomly named objects in place, so that first and second can be compared. Objects are
+// paired by template, kind and order. Each pair takes the name of its counterpart in stored or, if there is
+// none, the name that it has in first.
 func alignNames(first, second, stored manifest.Set) {
 	old, other := unmatched(stored, first), unmatched(second, first)
 	for key, objects := range unmatched(first, second) {

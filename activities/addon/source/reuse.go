@@ -24,7 +24,7 @@ func (r *rendering) reuse(ctx context.Context, known []kept.Render) (Rendered, e
 	out, err := r.choose(ctx, known, record)
 	// Report regenerated values only if this release is already applied, because otherwise there are none to
 	// lose. The applied render is last in known.
-	if last := len(known) - 1; out.Known != last && last >= 0 && r.applied(known[last]) && known[last].Input.Content == r.input {
+	if last := len(known) - 1; out.Known != last && last >= 0 && r.applied(known[last]) && known[last].Input.Content == r.inputDigest {
 		out.Regenerates = out.Uncertain
 	}
 	return out, err
@@ -55,8 +55,8 @@ func (r *rendering) choose(ctx context.Context, known []kept.Render, record helm
 }
 
 // update brings a render of the wanted release up to date.
-func (r *rendering) update(ctx context.Context, base kept.Render, sameInputs bool) (kept.Render, error) {
-	if sameInputs {
+func (r *rendering) update(ctx context.Context, base kept.Render, clusterUnchanged bool) (kept.Render, error) {
+	if clusterUnchanged {
 		base.Uncertain = ""
 		if out, ok, err := r.repatch(ctx, base); ok || err != nil {
 			return out, err
@@ -83,14 +83,14 @@ func (r *rendering) applied(k kept.Render) bool {
 	return k.Content != "" && (s.AppliedHash == k.Content || s.Sync != nil && s.Sync.Hash == k.Content)
 }
 
-// sameRelease reports whether k is a render of the wanted release. A render that has not been applied does not
-// count if it would adopt a Helm release whose revision has changed since.
+// sameRelease reports whether k is a render of the wanted release. Until the add-on is adopted, an unapplied
+// render counts only if Helm's release is still at the revision that the render was made for.
 func (r *rendering) sameRelease(k kept.Render, record helmRecord) bool {
-	return k.Input.Content == r.input && (r.applied(k) || k.Release.Revision > 0 && (r.addon.Status.Adopted || k.Release.Adopts == record.revision))
+	return k.Input.Content == r.inputDigest && (r.applied(k) || k.Release.Revision > 0 && (r.addon.Status.Adopted || k.Release.Adopts == record.revision))
 }
 
-// isCurrent reports whether the cluster's APIs and the looked-up objects are the same as when k was rendered.
-// The add-on's own objects and APIs are ignored.
+// isCurrent reports whether the cluster's version, its APIs and the looked-up objects are the same as when k
+// was rendered. The add-on's own objects and APIs are ignored.
 func (r *rendering) isCurrent(ctx context.Context, k kept.Render) (bool, error) {
 	input, err := r.digest(k.Own)
 	if err != nil || k.Input != input {

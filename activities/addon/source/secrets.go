@@ -28,7 +28,7 @@ func secretsIn(text []byte) [][]byte {
 		}
 	}
 	if values, err := render.Values(text); err == nil {
-		leaves(values, add)
+		walkLeaves(values, add)
 	}
 	for line := range strings.Lines(string(text)) {
 		if line = strings.TrimSpace(line); !strings.HasSuffix(line, ":") { // skip a key without a value
@@ -38,16 +38,16 @@ func secretsIn(text []byte) [][]byte {
 	return all
 }
 
-// leaves calls add with each string and number in v.
-func leaves(v any, add func(string)) {
+// walkLeaves calls add with each string and number in v.
+func walkLeaves(v any, add func(string)) {
 	switch v := v.(type) {
 	case map[string]any:
 		for _, child := range v {
-			leaves(child, add)
+			walkLeaves(child, add)
 		}
 	case []any:
 		for _, child := range v {
-			leaves(child, add)
+			walkLeaves(child, add)
 		}
 	case string:
 		add(v)

@@ -92,9 +92,10 @@ func (r *Rendered) MaskReplaced(known []kept.Render) {
 	}
 }
 
-// Render renders the source of a. Random values in the known renders are preserved while the chart, values,
-// release name and namespace are unchanged. Errors have secrets redacted, and wrap fetch.ErrPermanent if the
-// source must be changed.
+// Render renders the source of a. known holds the add-on's stored renders, with the applied one last. Their
+// random values are preserved while the chart, values, release name, namespace and spec.helmVersion are
+// unchanged; Rendered.Regenerates reports when a change in the cluster prevents that. Errors have secrets
+// redacted, and wrap fetch.ErrPermanent if the source must be changed.
 func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Render) (Rendered, error) {
 	in, err := s.read(ctx, a)
 	if err == nil {
@@ -108,8 +109,8 @@ func (s *Sources) Render(ctx context.Context, a *addons.Addon, known ...kept.Ren
 	return Rendered{}, redactError(fmt.Errorf("%s: %w", describeSource(a), err), in.secrets)
 }
 
-// Secrets returns the values to mask from the objects that a refers to, without rendering. It skips missing
-// objects.
+// Secrets returns the values to mask from the objects that a refers to, without rendering. A missing or
+// unusable object is not an error.
 func (s *Sources) Secrets(ctx context.Context, a *addons.Addon) ([][]byte, error) {
 	in, err := s.read(ctx, a)
 	if err != nil && !isMissing(err) {

@@ -66,7 +66,8 @@ func (p *pipeline) substitute() (err error) {
 	return nil
 }
 
-// expandObject substitutes in the YAML text of o, as Flux does, so a variable may change a type.
+// expandObject substitutes variables in the YAML text of o, as Flux does. A field can therefore change type:
+// "replicas: ${N}" becomes a number.
 func (p *pipeline) expandObject(o manifest.Object) (manifest.Object, error) {
 	if substitutionDisabled(o) {
 		return o, nil
@@ -97,12 +98,12 @@ func (p *pipeline) expand(text string) (string, error) {
 	if len(p.in.variables) == 0 || !strings.Contains(text, "$") {
 		return text, nil
 	}
-	out, undefined := p.evaluate(text, true)
-	if undefined == nil || p.spec.Substitute.Strict && !p.in.incomplete {
-		return out, undefined
+	out, strictErr := p.evaluate(text, true)
+	if strictErr == nil || p.spec.Substitute.Strict && !p.in.incomplete {
+		return out, strictErr
 	}
 	out, err := p.evaluate(text, false)
-	if _, name, ok := strings.Cut(undefined.Error(), ": "); ok && err == nil {
+	if _, name, ok := strings.Cut(strictErr.Error(), ": "); ok && err == nil {
 		p.warn("variable %s is not defined and becomes empty; write $${…} to keep it", name)
 	}
 	return out, err
