@@ -24,7 +24,8 @@ import (
 const (
 	// publicPrefix marks a clone that was fetched anonymously. It is reused after a restart.
 	publicPrefix = "open-"
-	// privatePrefix marks a clone that was fetched with credentials. It is deleted after a restart.
+	// privatePrefix marks a clone that was fetched with credentials or a custom CA. It is deleted after a
+	// restart.
 	privatePrefix = "closed-"
 )
 

@@ -140,9 +140,9 @@ func (c *clone) intact() bool {
 	})
 }
 
-// outgrown reports whether the clone has so many packs or bytes that a new one should replace it. That is the
-// only way in which obsolete objects leave the cache. A repository that exceeds the capacity on its own may
-// grow to twice its largest pack, so that it is not cloned again on every fetch.
+// outgrown reports whether the clone has so many packs or bytes that a new one should replace it. Packs are
+// never pruned, so obsolete objects are freed only with the whole clone. A repository that exceeds the capacity
+// on its own may grow to twice its largest pack, so that it is not cloned again on every fetch.
 func (c *clone) outgrown(capacity int64) bool {
 	var total, largest int64
 	for _, f := range c.files {

@@ -19,7 +19,9 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// Errors of Commit. After either, the branch does not contain the change.
+// Errors of Commit. After ErrRejected, the branch does not contain the change. After ErrMoved it usually does
+// not, but it may: the push can succeed, lose its response and be followed by another commit. Read the branch
+// again before retrying.
 var (
 	ErrMoved    = errors.New("the branch has moved")
 	ErrRejected = errors.New("push rejected")
@@ -38,8 +40,8 @@ type Change struct {
 
 // Commit adds a commit on top of tip and returns its ID. It never overwrites other commits:
 // if the branch is no longer at tip, it returns ErrMoved.
-func (p *Repo) Commit(ctx context.Context, tip Tip, change Change) (string, error) {
-	base, err := p.tree(ctx, tip.Commit, 0)
+func (r *Repo) Commit(ctx context.Context, tip Tip, change Change) (string, error) {
+	base, err := r.tree(ctx, tip.Commit, 0)
 	if err != nil {
 		return "", err
 	}
@@ -49,7 +51,7 @@ func (p *Repo) Commit(ctx context.Context, tip Tip, change Change) (string, erro
 	if err != nil {
 		return "", err
 	}
-	now := p.reader.Now()
+	now := r.reader.Now()
 	author := object.Signature{Name: change.Author, Email: committerEmail, When: now}
 	if strings.Contains(change.Author, "@") {
 		author.Email = change.Author
@@ -61,8 +63,8 @@ func (p *Repo) Commit(ctx context.Context, tip Tip, change Change) (string, erro
 	if err != nil {
 		return "", err
 	}
-	if err := p.push(ctx, tip, commit, b.added); err != nil {
-		return "", fmt.Errorf("push to branch %s of %s: %w", tip.Branch, p.at, err)
+	if err := r.push(ctx, tip, commit, b.added); err != nil {
+		return "", fmt.Errorf("push to branch %s of %s: %w", tip.Branch, r.location, err)
 	}
 	return commit.String(), nil
 }

@@ -13,8 +13,8 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// Every error that a Reader returns wraps one of these, unless it comes from the caller's context or from
-// reading the files of a commit.
+// Every error that a Reader's methods return wraps one of these, unless it comes from the caller's context.
+// Errors from reading the files of a commit, and from Repo.Commit, may wrap neither.
 var (
 	ErrPermanent = fetch.ErrPermanent
 	ErrTemporary = fetch.ErrTemporary
@@ -38,9 +38,9 @@ func IsDenied(err error) bool {
 	return errors.Is(err, transport.ErrAuthenticationRequired) || errors.Is(err, transport.ErrAuthorizationFailed)
 }
 
-// remedies lists the permanent errors with advice for the user.
+// remedies pairs each go-git error that is permanent with advice for the user.
 var remedies = []struct {
-	of   error
+	err  error
 	help string
 }{
 	{transport.ErrAuthenticationRequired, "check credentialsSecretRef"},
@@ -60,8 +60,8 @@ func classify(err error) error {
 		return err
 	}
 	for _, r := range remedies {
-		if errors.Is(err, r.of) {
-			return fetch.Permanent("%w: %s", r.of, r.help) // omits the response body, which is untrusted
+		if errors.Is(err, r.err) {
+			return fetch.Permanent("%w: %s", r.err, r.help) // omits the response body, which is untrusted
 		}
 	}
 	if status := statusOf(err); status != 0 {

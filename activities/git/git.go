@@ -22,9 +22,9 @@ import (
 
 // Reader fetches commits, transferring only the objects that it has not cached.
 //
-// A repository is an https:// or ssh:// URL, user@host:path,
-// or an absolute path with or without file://. Plain http:// is allowed without credentials and
-// on loopback. A Reader is safe for concurrent use, and concurrent callers share one request.
+// A repository is an https:// or ssh:// URL, user@host:path, or an absolute path with or without file://. Plain
+// http:// is allowed too, but with credentials only on loopback. A Reader is safe for concurrent use, and
+// identical concurrent requests share one fetch.
 type Reader struct {
 	// Dir caches a shallow clone of each remote repository. Readers must not share it. Unrelated files in it are left alone.
 	Dir string
@@ -32,13 +32,14 @@ type Reader struct {
 	MaxPack int64
 	// MaxFile limits the size of any file or directory listing in bytes; default 100 MiB.
 	MaxFile int64
-	// MaxKept limits the cache in bytes, not counting clones in use; default 1 GiB. The least
-	// recently used clones are evicted first.
+	// MaxKept limits the cache in bytes; default 1 GiB. The least recently used clones are evicted first.
+	// Clones in use count toward the limit but are never evicted, so the cache can exceed it.
 	MaxKept int64
 	// Silence is the idle timeout of a connection, default 1 minute. Total is the timeout of
 	// a fetch, default 10 minutes.
 	Silence, Total time.Duration
-	// HTTP sends the requests; default http.DefaultTransport.
+	// HTTP sends the requests; default http.DefaultTransport. It is not used for an Access that has a CA or a
+	// client certificate.
 	HTTP http.RoundTripper
 	// Now is the clock; default time.Now.
 	Now func() time.Time
@@ -48,12 +49,12 @@ type Reader struct {
 	flights  fetch.Flights[string, *tree]
 	listings fetch.Flights[string, listing]
 
-	mu      sync.Mutex
-	last    map[string]listing
-	slots   map[string]*slot
-	held    map[string]int
-	apps    map[Access]*ghinstallation.Transport
-	cleaned bool
+	mu             sync.Mutex
+	cachedListings map[string]listing
+	slots          map[string]*slot
+	held           map[string]int
+	apps           map[Access]*ghinstallation.Transport
+	cleaned        bool
 }
 
 // Credentials are a user name and password, or a token. They are sent only to the repository's host.
@@ -84,7 +85,7 @@ func (r *Reader) Files(ctx context.Context, repo, commit string, c *Credentials)
 	return p.Files(ctx, commit)
 }
 
-func (r *Reader) local(at location, commit string) (*tree, error) {
+func (r *Reader) localTree(at location, commit string) (*tree, error) {
 	store, err := localStore(at.path)
 	if err != nil {
 		return nil, fmt.Errorf("open repository %s: %w", at, classify(err))
@@ -118,5 +119,5 @@ func (r *Reader) prepare() {
 		r.Now = time.Now
 	}
 	r.key, r.apps = newKey(), map[Access]*ghinstallation.Transport{}
-	r.last, r.slots, r.held = map[string]listing{}, map[string]*slot{}, map[string]int{}
+	r.cachedListings, r.slots, r.held = map[string]listing{}, map[string]*slot{}, map[string]int{}
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/go-git/go-git/v5/plumbing/object"
 )
 
-// historyDepth is how many generations of commits a History holds.
+// historyDepth is how many generations of ancestors a History holds in addition to its tip.
 const historyDepth = 200
 
 // History is the recent ancestry of a commit. It is not safe for concurrent use.
@@ -40,8 +40,8 @@ type Summary struct {
 
 // Removal describes how a file was deleted from the branch.
 type Removal struct {
-	// Commits lack the file although one of their parents has it. They are the commit that deleted the file and
-	// the merges that brought that commit to the branch, newest first.
+	// Commits lists the commit that deleted the file and the merges that brought the deletion to the branch,
+	// newest first. Each of them lacks the file and has a parent that contains it.
 	Commits []Revision
 
 	files  *tree // keeps the pack in the cache
@@ -49,8 +49,8 @@ type Removal struct {
 }
 
 // Describe returns the author and the first line of a commit's message.
-func (p *Repo) Describe(ctx context.Context, commit string) (Summary, error) {
-	h, err := p.history(ctx, commit, 0)
+func (r *Repo) Describe(ctx context.Context, commit string) (Summary, error) {
+	h, err := r.history(ctx, commit, 0)
 	if err != nil {
 		return Summary{}, err
 	}
@@ -58,15 +58,15 @@ func (p *Repo) Describe(ctx context.Context, commit string) (Summary, error) {
 	return Summary{h.tip.Author.Name, strings.TrimSpace(subject), h.tip.Author.When}, nil
 }
 
-// IsAncestor reports whether ancestor is commit or among its last 200 generations. It fetches history at
-// increasing depths, because the ancestor is usually recent. It returns false if the history exceeds a size
-// limit.
-func (p *Repo) IsAncestor(ctx context.Context, ancestor, commit string) (bool, error) {
+// IsAncestor reports whether ancestor is commit or one of its ancestors, looking back about 200 generations. It
+// fetches history at increasing depths, because the ancestor is usually recent. It returns false if a fetch
+// exceeds a size limit before the ancestor is found.
+func (r *Repo) IsAncestor(ctx context.Context, ancestor, commit string) (bool, error) {
 	if ancestor == commit || !commitForm.MatchString(ancestor) {
 		return ancestor == commit, nil
 	}
 	for _, depth := range []int{0, 2, 16, historyDepth} {
-		h, err := p.history(ctx, commit, depth)
+		h, err := r.history(ctx, commit, depth)
 		if errors.As(err, new(*TooLargeError)) {
 			break
 		}
@@ -83,18 +83,18 @@ func (p *Repo) IsAncestor(ctx context.Context, ancestor, commit string) (bool, e
 }
 
 // IsParent reports whether parent is a direct parent of commit. It needs no history fetch.
-func (p *Repo) IsParent(ctx context.Context, parent, commit string) (bool, error) {
-	h, err := p.history(ctx, commit, 0)
+func (r *Repo) IsParent(ctx context.Context, parent, commit string) (bool, error) {
+	h, err := r.history(ctx, commit, 0)
 	return err == nil && slices.Contains(h.tip.ParentHashes, plumbing.NewHash(parent)), err
 }
 
 // History fetches a commit with up to 200 generations of ancestors.
-func (p *Repo) History(ctx context.Context, commit string) (*History, error) {
-	return p.history(ctx, commit, historyDepth)
+func (r *Repo) History(ctx context.Context, commit string) (*History, error) {
+	return r.history(ctx, commit, historyDepth)
 }
 
-func (p *Repo) history(ctx context.Context, commit string, depth int) (*History, error) {
-	files, err := p.tree(ctx, commit, depth)
+func (r *Repo) history(ctx context.Context, commit string, depth int) (*History, error) {
+	files, err := r.tree(ctx, commit, depth)
 	if err != nil {
 		return nil, err
 	}
@@ -139,8 +139,9 @@ func (h *History) Reaches(commit, ancestor string) bool {
 	return false
 }
 
-// Log returns up to limit commits that changed a file, newest first. Like git log, it follows
-// the side of a merge that the content came from.
+// Log returns up to limit commits that changed a file, newest first. Like git log, it follows the side of a
+// merge that the content came from. If the file is older than the history, the oldest commit in the history
+// counts as adding it.
 func (h *History) Log(file string, limit int) ([]Revision, error) {
 	defer runtime.KeepAlive(h.files)
 	var log []Revision
@@ -223,15 +224,15 @@ func (h *History) partitionParents(c *object.Commit, file string) (with []*objec
 // same is true if c did not change the file.
 func (h *History) parentToFollow(c *object.Commit, file string, blob plumbing.Hash) (parent *object.Commit, same bool, err error) {
 	for _, id := range c.ParentHashes {
-		p := h.commits[id]
-		if p == nil {
+		candidate := h.commits[id]
+		if candidate == nil {
 			continue
 		}
-		if before, err := blobAt(p, file); err != nil || before == blob {
-			return p, true, err
+		if before, err := blobAt(candidate, file); err != nil || before == blob {
+			return candidate, true, err
 		}
 		if parent == nil {
-			parent = p
+			parent = candidate
 		}
 	}
 	return parent, parent == nil && blob.IsZero(), nil

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// listingTTL is how long a server's references are cached. It is short, so that a refresh after a
-// push sees that push.
+// listingTTL is how long a server's references are cached. It is short, because a branch can resolve to its
+// previous commit for this long after a push.
 const listingTTL = 3 * time.Second
 
 // listing maps the references of a repository to their targets. The commit of an annotated tag is
@@ -78,15 +78,15 @@ func (r *Reader) list(ctx context.Context, at location, c *Credentials, since ti
 func (r *Reader) cachedListing(key string) listing {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.last[key]
+	return r.cachedListings[key]
 }
 
 // cacheListing stores a listing unless a newer one is cached, and drops the expired listings.
 func (r *Reader) cacheListing(key string, now listing) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	maps.DeleteFunc(r.last, func(_ string, l listing) bool { return now.requested.Sub(l.requested) > listingTTL })
-	if !now.requested.Before(r.last[key].requested) {
-		r.last[key] = now
+	maps.DeleteFunc(r.cachedListings, func(_ string, l listing) bool { return now.requested.Sub(l.requested) > listingTTL })
+	if !now.requested.Before(r.cachedListings[key].requested) {
+		r.cachedListings[key] = now
 	}
 }

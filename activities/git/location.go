@@ -20,11 +20,11 @@ type location struct {
 	access  Access
 }
 
-func (p location) String() string {
-	if p.url != nil {
-		return fetch.Shown(p.url)
+func (l location) String() string {
+	if l.url != nil {
+		return fetch.Shown(l.url)
 	}
-	return p.path
+	return l.path
 }
 
 var ownerAndName = regexp.MustCompile(`^[A-Za-z0-9_.-]+/[A-Za-z0-9_.-]+$`)

@@ -55,7 +55,7 @@ func localStore(path string) (*filesystem.Storage, error) {
 // packContents summarizes a pack, as scanned by checkSizes.
 type packContents struct {
 	count uint32
-	// bases are the objects that deltas refer to by ID. A thin pack does not contain them.
+	// bases are the objects that deltas refer to by ID. A thin pack omits those that the client already has.
 	bases map[plumbing.Hash]bool
 }
 
@@ -191,10 +191,10 @@ func (r *Reader) inflatedSize(scanner *packfile.Scanner, header *packfile.Object
 // deltaHeader retains the first bytes written to it, enough for two varints.
 type deltaHeader []byte
 
-func (b *deltaHeader) Write(p []byte) (int, error) {
-	n := min(len(p), max(0, 2*binary.MaxVarintLen64-len(*b)))
-	*b = append(*b, p[:n]...)
-	return len(p), nil
+func (b *deltaHeader) Write(data []byte) (int, error) {
+	n := min(len(data), max(0, 2*binary.MaxVarintLen64-len(*b)))
+	*b = append(*b, data[:n]...)
+	return len(data), nil
 }
 
 // writeIndex writes the index of a pack, and returns the path that the pack must be renamed to and its number

@@ -21,18 +21,18 @@ import (
 	"github.com/go-git/go-git/v5/storage/memory"
 )
 
-func (p *Repo) push(ctx context.Context, tip Tip, commit plumbing.Hash, objects *memory.Storage) error {
+func (r *Repo) push(ctx context.Context, tip Tip, commit plumbing.Hash, objects *memory.Storage) error {
 	update := &packp.Command{Name: plumbing.NewBranchReferenceName(tip.Branch), Old: plumbing.NewHash(tip.Commit), New: commit}
-	if p.at.url == nil {
-		return pushLocal(p.at.path, update, objects)
+	if r.location.url == nil {
+		return pushLocal(r.location.path, update, objects)
 	}
-	err := p.pushRemote(ctx, update, objects)
+	err := r.pushRemote(ctx, update, objects)
 	if err == nil || errors.Is(err, ErrMoved) {
 		return err
 	}
 	// Servers report a conflicting push in many ways, and a response can be lost, so read the branch to learn
 	// the outcome.
-	now, tipErr := p.Tip(ctx, tip.Branch)
+	now, tipErr := r.Tip(ctx, tip.Branch)
 	switch {
 	case now.Commit == commit.String():
 		return nil
@@ -46,10 +46,10 @@ func (p *Repo) push(ctx context.Context, tip Tip, commit plumbing.Hash, objects 
 	return classify(err)
 }
 
-func (p *Repo) pushRemote(ctx context.Context, update *packp.Command, objects *memory.Storage) error {
+func (r *Repo) pushRemote(ctx context.Context, update *packp.Command, objects *memory.Storage) error {
 	ctx, cancel := context.WithCancel(ctx) // go-git does not close the response body
 	defer cancel()
-	s, err := p.reader.connect(ctx, p.at, p.credentials, transport.ReceivePackServiceName)
+	s, err := r.reader.connect(ctx, r.location, r.credentials, transport.ReceivePackServiceName)
 	if err != nil {
 		return err
 	}
@@ -129,10 +129,10 @@ func swapReference(store *filesystem.Storage, update *packp.Command) (err error)
 // serverMessages collects the start of what a server prints for the user, such as a hook's output.
 type serverMessages struct{ text []byte }
 
-func (m *serverMessages) Write(p []byte) (int, error) {
+func (m *serverMessages) Write(data []byte) (int, error) {
 	const limit = 1024
-	m.text = append(m.text, p[:min(len(p), limit-len(m.text))]...)
-	return len(p), nil
+	m.text = append(m.text, data[:min(len(data), limit-len(m.text))]...)
+	return len(data), nil
 }
 
 func (m *serverMessages) String() string {

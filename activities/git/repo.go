@@ -17,7 +17,7 @@ import (
 // because a GitHub App token expires.
 type Repo struct {
 	reader      *Reader
-	at          location
+	location    location
 	credentials *Credentials
 }
 
@@ -51,34 +51,34 @@ func (r *Reader) Open(ctx context.Context, repo string, access Access) (*Repo, e
 }
 
 // Resolve is Reader.Resolve for this repository.
-func (p *Repo) Resolve(ctx context.Context, name string) (string, error) {
-	found, err := p.Lookup(ctx, name)
+func (r *Repo) Resolve(ctx context.Context, name string) (string, error) {
+	found, err := r.Lookup(ctx, name)
 	return found.Commit, err
 }
 
 // Lookup is Resolve with a warning for an ambiguous name.
-func (p *Repo) Lookup(ctx context.Context, name string) (Resolved, error) {
+func (r *Repo) Lookup(ctx context.Context, name string) (Resolved, error) {
 	id := strings.ToLower(name)
 	if commitForm.MatchString(id) {
 		return Resolved{Commit: id}, nil
 	}
 	name = cmp.Or(name, "HEAD")
-	found, err := p.reader.resolveName(ctx, p.at, name, p.credentials)
+	found, err := r.reader.resolveName(ctx, r.location, name, r.credentials)
 	switch {
 	case err != nil:
-		return Resolved{}, fmt.Errorf("list the branches of %s: %w", p.at, err)
+		return Resolved{}, fmt.Errorf("list the branches of %s: %w", r.location, err)
 	case found.Commit != "":
 		return found, nil
 	case shortCommitForm.MatchString(id):
 		// Servers do not expand abbreviations, and one can become ambiguous later.
 		name += "; to select a commit, give all 40 digits of its ID (git rev-parse " + name + ")"
 	}
-	return Resolved{}, &NotFoundError{Repo: p.at.String(), What: "branch or tag " + name}
+	return Resolved{}, &NotFoundError{Repo: r.location.String(), What: "branch or tag " + name}
 }
 
 // Files is Reader.Files for this repository.
-func (p *Repo) Files(ctx context.Context, commit string) (fs.ReadLinkFS, error) {
-	files, err := p.tree(ctx, commit, 0)
+func (r *Repo) Files(ctx context.Context, commit string) (fs.ReadLinkFS, error) {
+	files, err := r.tree(ctx, commit, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -87,39 +87,39 @@ func (p *Repo) Files(ctx context.Context, commit string) (fs.ReadLinkFS, error) 
 
 // Tip returns the current tip of a branch, bypassing the cache. An empty name means the
 // default branch.
-func (p *Repo) Tip(ctx context.Context, branch string) (Tip, error) {
-	names, head, err := p.references(ctx)
+func (r *Repo) Tip(ctx context.Context, branch string) (Tip, error) {
+	names, head, err := r.references(ctx)
 	if err != nil {
-		return Tip{}, fmt.Errorf("list the branches of %s: %w", p.at, classify(err))
+		return Tip{}, fmt.Errorf("list the branches of %s: %w", r.location, classify(err))
 	}
 	if branch == "" {
 		branch = head.String()
 	}
 	if branch = strings.TrimPrefix(branch, "refs/heads/"); branch == "" {
-		return Tip{}, &NotFoundError{Repo: p.at.String(), What: "default branch; name a branch"}
+		return Tip{}, &NotFoundError{Repo: r.location.String(), What: "default branch; name a branch"}
 	}
 	commit := names["refs/heads/"+branch]
 	if commit == "" {
-		return Tip{}, &NotFoundError{Repo: p.at.String(), What: "branch " + branch}
+		return Tip{}, &NotFoundError{Repo: r.location.String(), What: "branch " + branch}
 	}
 	return Tip{branch, commit}, nil
 }
 
 // references returns the commit of each reference, and the target of HEAD if it has one.
-func (p *Repo) references(ctx context.Context) (names map[string]string, head plumbing.ReferenceName, err error) {
-	if p.at.url == nil {
-		store, err := localStore(p.at.path)
+func (r *Repo) references(ctx context.Context) (names map[string]string, head plumbing.ReferenceName, err error) {
+	if r.location.url == nil {
+		store, err := localStore(r.location.path)
 		if err != nil {
 			return nil, "", err
 		}
 		if ref, err := store.Reference(plumbing.HEAD); err == nil {
 			head = ref.Target()
 		}
-		names, err = localNames(p.at.path)
+		names, err = localNames(r.location.path)
 		return names, head, err
 	}
-	requested := p.reader.Now()
-	s, err := p.reader.connect(ctx, p.at, p.credentials, transport.UploadPackServiceName)
+	requested := r.reader.Now()
+	s, err := r.reader.connect(ctx, r.location, r.credentials, transport.UploadPackServiceName)
 	if err != nil {
 		return nil, "", err
 	}
@@ -130,21 +130,21 @@ func (p *Repo) references(ctx context.Context) (names map[string]string, head pl
 	// Cache this listing. Otherwise an Addon that is reconciled because of this commit could resolve its
 	// revision from an older one.
 	names = namesOf(s.refs)
-	p.reader.cacheListing(p.reader.cacheKey(p.at), listing{names, requested})
+	r.reader.cacheListing(r.reader.cacheKey(r.location), listing{names, requested})
 	return names, head, nil
 }
 
 // tree returns the files of a commit. The result's store also holds the given number of generations of
 // ancestors.
-func (p *Repo) tree(ctx context.Context, commit string, ancestors int) (*tree, error) {
-	at := p.at
+func (r *Repo) tree(ctx context.Context, commit string, ancestors int) (*tree, error) {
+	at := r.location
 	if !commitForm.MatchString(commit) {
 		return nil, fetch.Permanent("read %s: %q is not a full commit ID of 40 hexadecimal digits", at, commit)
 	}
 	if at.url == nil {
-		return p.reader.local(at, commit)
+		return r.reader.localTree(at, commit)
 	}
-	files, err := p.reader.fetchTree(ctx, at, request{plumbing.NewHash(commit), ancestors}, p.credentials)
+	files, err := r.reader.fetchTree(ctx, at, request{plumbing.NewHash(commit), ancestors}, r.credentials)
 	if err != nil {
 		return nil, fmt.Errorf("fetch commit %s of %s: %w", commit, at, err)
 	}

@@ -213,13 +213,14 @@ func (e *entry) list() ([]fs.DirEntry, error) {
 // entries returns the entries of t, sorted by name. It rejects trees that git itself would not create.
 func (e *entry) entries(t *object.Tree) ([]fs.DirEntry, error) {
 	list := make([]fs.DirEntry, len(t.Entries))
-	for i, of := range t.Entries {
-		if !fs.ValidPath(of.Name) || strings.Contains(of.Name, "/") || of.Name == "." || !isKnownMode(of.Mode) {
-			return nil, fmt.Errorf("directory %s of the commit has an entry %q of mode %s", e.name, of.Name, of.Mode)
+	for i, child := range t.Entries {
+		if !fs.ValidPath(child.Name) || strings.Contains(child.Name, "/") || child.Name == "." || !isKnownMode(child.Mode) {
+			return nil, fmt.Errorf("directory %s of the commit has an entry %q of mode %s", e.name, child.Name, child.Mode)
 		}
-		list[i] = &entry{tree: e.tree, name: of.Name, mode: of.Mode, hash: of.Hash}
+		list[i] = &entry{tree: e.tree, name: child.Name, mode: child.Mode, hash: child.Hash}
 	}
-	// Git sorts directories as if their names ended in a slash.
+	// Git sorts directories as if their names ended in a slash, so sort again: fs.ReadDirFS and find need plain
+	// name order.
 	slices.SortFunc(list, func(a, b fs.DirEntry) int { return strings.Compare(a.Name(), b.Name()) })
 	for i := 1; i < len(list); i++ {
 		if list[i-1].Name() == list[i].Name() {
