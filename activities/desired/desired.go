@@ -27,7 +27,7 @@ func (c Cluster) ID(ctx context.Context, r client.Reader) (string, error) {
 }
 
 // Request builds the provider request for p: it reads the Secrets of p and computes the hash. The caller must
-// set the place, the incarnation and the cluster ID.
+// set Place, Incarnation, InsertNumber and Owner.ClusterID.
 func Request(ctx context.Context, r client.Reader, p *crawl.Proxy) (provider.Request, error) {
 	userData, err := secrets.UserData(ctx, r, p)
 	if err != nil {

@@ -10,7 +10,8 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// RequestFor is like Request, but the hash omits the fields that prov ignores.
+// RequestFor is like Request, but removes the fields that prov ignores from the request and its hash. It
+// removes nothing if the current instance has the hash of all fields.
 func RequestFor(ctx context.Context, r client.Reader, p *crawl.Proxy, prov provider.Provider) (provider.Request, error) {
 	req, err := Request(ctx, r, p)
 	// Keep the hash of all fields if the current instance has it. Release 0.1.0 hashed all fields, and an

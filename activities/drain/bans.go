@@ -9,8 +9,8 @@ import (
 )
 
 // CountBans returns the number of ban reports for the proxy at in.Address, or zero if the API does not know the
-// proxy. It returns an *outcome.NotYet while the API is unavailable or has a different address for the proxy.
-// The caller limits the wait.
+// proxy. It returns an *outcome.NotYet while the API is unavailable, is too old to count bans, or has a
+// different address for the proxy. The caller limits the wait.
 func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Bans, error) {
 	proxy, known, err := a.query(ctx, in.Proxy)
 	switch at := (wire.Endpoint{Host: proxy.Host, Port: proxy.Port}); {
@@ -24,22 +24,22 @@ func (a *Activities) CountBans(ctx context.Context, in wire.BansInput) (wire.Ban
 	return wire.Bans{Count: *proxy.Bans, Targets: proxy.banTargets()}, nil
 }
 
-// maxTargets limits the list of banned targets, in bytes. The list goes into the replace annotation, which must
+// maxTargetListBytes limits the list of banned targets. The list goes into the replace annotation, which must
 // also hold the address and the count.
-const maxTargets = 120
+const maxTargetListBytes = 120
 
 // banTargets lists the targets for which the proxy is cooling down after a ban.
-func (a proxyResponse) banTargets() string {
+func (r proxyResponse) banTargets() string {
 	var targets []string
-	for _, c := range a.Cooldowns {
+	for _, c := range r.Cooldowns {
 		if c.Result == "banned" && c.Target != "" {
 			targets = append(targets, c.Target)
 		}
 	}
 	slices.Sort(targets)
 	list := strings.Join(targets, ", ")
-	if len(list) > maxTargets {
-		return strings.ToValidUTF8(list[:maxTargets], "") + "..."
+	if len(list) > maxTargetListBytes {
+		return strings.ToValidUTF8(list[:maxTargetListBytes], "") + "..."
 	}
 	return list
 }

@@ -33,8 +33,8 @@ const (
 type Options struct {
 	// URL is the API's base URL, such as http://fairlead-api:8090, or empty if there is no API.
 	URL string
-	// TokenFile holds the bearer token and is read for each request. It is empty if the API requires no
-	// authentication.
+	// TokenFile is the path of the bearer token, or "" if the API requires no authentication. The file is read
+	// for each request.
 	TokenFile string
 }
 
@@ -62,8 +62,9 @@ func New(o Options) *Activities {
 	}}
 }
 
-// AwaitDrained succeeds once the proxy has no active leases. Until then, and while the API is unavailable, it
-// returns an *outcome.NotYet; the caller limits the wait.
+// AwaitDrained succeeds once the API reports the proxy as draining with no active leases, or does not know the
+// proxy. Until then, and while the API is unavailable, it returns an *outcome.NotYet. The caller limits the
+// wait.
 func (a *Activities) AwaitDrained(ctx context.Context, in wire.DrainInput) error {
 	proxy, known, err := a.query(ctx, in.Proxy)
 	switch {

@@ -24,8 +24,8 @@ const component = "fairlead"
 
 const (
 	eventTimeout = 10 * time.Second
-	// maxEvent is the message limit of the events.k8s.io API, in bytes.
-	maxEvent = 1024
+	// maxMessageBytes is the message limit of the events.k8s.io API, in bytes.
+	maxMessageBytes = 1024
 )
 
 // Event is a Kubernetes Event to record.
@@ -70,18 +70,19 @@ func spamKey(e *corev1.Event) string {
 	return string(e.InvolvedObject.UID) + "/" + e.Reason
 }
 
-// Tell queues events for o, in order, and returns without waiting for the writes.
+// Tell queues events for o, in order, and returns without waiting for the writes. It truncates long messages.
+// Events are dropped if the queue is full or the rate limit is exceeded.
 func (r *Recorder) Tell(o client.Object, events ...Event) {
 	if r == nil {
 		return
 	}
 	for _, e := range events {
-		r.recorder.Event(o, e.Kind, e.Reason, strings.ToValidUTF8(text.Head(e.Message, maxEvent, ""), ""))
+		r.recorder.Event(o, e.Kind, e.Reason, strings.ToValidUTF8(text.Head(e.Message, maxMessageBytes, ""), ""))
 	}
 }
 
 // flushMarker is the object of a sentinel Event that Close queues and that is never written. When the sink
-// receives that Event, all earlier Events have been written.
+// receives that Event, all earlier Events have been written or dropped.
 var flushMarker = corev1.ObjectReference{Kind: "Flush"}
 
 // Close waits until the queued Events are written or ctx is done, and stops the Recorder.

@@ -22,7 +22,8 @@ func (a *Activities) recordChanges(p *plan, r wire.GitSyncReport) {
 	}
 }
 
-// recordReadiness records an Event when the reason changes, or a new commit is still not Ready.
+// recordReadiness records an Event when the reason of the Ready condition changes. It repeats a warning for
+// each new commit while the problem lasts.
 func (a *Activities) recordReadiness(g *addons.GitSync, before addons.GitSyncStatus) {
 	was, is := meta.FindStatusCondition(before.Conditions, addons.ConditionReady), meta.FindStatusCondition(g.Status.Conditions, addons.ConditionReady)
 	changed := was == nil || was.Reason != is.Reason

@@ -20,8 +20,9 @@ func (p *plan) completeSource(ctx context.Context, w *write) error {
 	if source != nil && source.Repo != own && p.source.SameRepository(source.Repo, own) {
 		source.Repo = own
 		if p.sync.Spec.Branch != "" {
-			// With a differently spelled URL, an empty revision means the repository's default branch, which
-			// may not be the GitSync's branch.
+			// The source spelled the URL differently, so its empty revision meant the repository's default
+			// branch. Set HEAD to preserve that. Otherwise it would be pinned to the GitSync's branch, which
+			// may be another one.
 			source.Revision = cmp.Or(source.Revision, "HEAD")
 		}
 	}

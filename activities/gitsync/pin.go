@@ -14,12 +14,13 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// annotationPin records, as digest@commit, the content that a folder had at its pinned commit.
+// annotationPin records, as digest@commit, the content that a folder had at its pinned commit. See followPrefix
+// for its other form.
 const annotationPin = "rendimiento.ai/pin"
 
 // pin fills in the repository, credentials and revision of a source in the GitSync's own repository. A source
-// without a revision is pinned to the tip, or stays at its previous commit if its content has not changed
-// since.
+// without a revision is pinned to the tip. It stays at its previous commit instead if its content is unchanged
+// and that commit is still on the branch.
 func (p *plan) pin(ctx context.Context, w *write) error {
 	source := w.spec.Source.Git
 	if source == nil || source.Repo != "" && source.Repo != p.sync.Spec.Repo {

@@ -32,8 +32,8 @@ type plan struct {
 	// ancestor of the tip. Both fetch from git on first use.
 	history     func() (*git.History, error)
 	fastForward func() (bool, error)
-	// elsewhere searches the whole commit for unread definitions, on first use.
-	elsewhere func() ([]checkout.Unread, error)
+	// findUnread searches the whole commit for unread definitions, on first use.
+	findUnread func() ([]checkout.Unread, error)
 
 	writes   []write
 	removals []removal
@@ -50,7 +50,8 @@ type plan struct {
 
 	// applied, removed and reverted name the writes, removals and reverts that succeeded.
 	applied, removed, reverted []string
-	// reason and err describe a failure of the whole sync.
+	// reason and err describe why the sync failed: planning failed, or a change did. If several changes failed,
+	// they describe the last one.
 	reason string
 	err    error
 }
@@ -100,11 +101,11 @@ func (p *plan) compare(ctx context.Context) (err error) {
 	if p.commit, err = p.tip.Repo.Describe(ctx, p.tip.Commit); err != nil {
 		return err
 	}
-	p.elsewhere = sync.OnceValues(p.tip.Elsewhere)
+	p.findUnread = sync.OnceValues(p.tip.Elsewhere)
 	p.history = sync.OnceValues(func() (*git.History, error) {
 		h, err := p.tip.Repo.History(ctx, p.tip.Commit)
 		if large := new(git.TooLargeError); errors.As(err, &large) {
-			return &git.History{}, nil // without history, pins move to the tip and no uninstall trailer is found
+			return &git.History{}, nil // without history, no uninstall trailer is found, so the objects of a removed Addon are retained
 		}
 		return h, err
 	})
@@ -185,8 +186,8 @@ func (p *plan) owns(a *addons.Addon) bool {
 	return a.Labels[addons.LabelGitOps] == "true" && a.Labels[addons.LabelGitSync] == p.sync.Name
 }
 
-// merge returns a copy of base with the definition applied. Approvals, and labels and
-// annotations written by others, are preserved.
+// merge returns a copy of base with the definition applied. It preserves spec.approve, spec.syncRequest, and
+// the labels and annotations that others wrote.
 func (p *plan) merge(w write, base *addons.Addon) *addons.Addon {
 	a := &addons.Addon{ObjectMeta: *base.ObjectMeta.DeepCopy(), Spec: *w.spec.DeepCopy()}
 	a.Name, a.Spec.Approve, a.Spec.SyncRequest = w.name, base.Spec.Approve, base.Spec.SyncRequest

@@ -51,8 +51,8 @@ func (p *plan) planRemovals() error {
 	return nil
 }
 
-// planRemoval plans the removal of an Addon if its definition is no longer in the repository. since is the
-// commit of the last complete sync.
+// planRemoval plans the removal of an Addon if its definition is no longer in the repository. since is the last
+// commit that was synced with no removal pending.
 func (p *plan) planRemoval(a *addons.Addon, since string) error {
 	file, _ := a.DefinedIn()
 	if p.tip.Find(a.Name, file) != nil {
@@ -96,9 +96,9 @@ func (p *plan) previouslySkipped(name string) (files []string) {
 	return files
 }
 
-// readIntent looks for the uninstall trailer in the commits that deleted a file. A commit counts only if it is
-// newer than the commit that defined the Addon, or newer than the commit since. Otherwise a force push could
-// expose the uninstall commit of an earlier installation.
+// readIntent looks for the uninstall trailer in the commits that deleted a file, and updates r. A commit counts
+// only if it descends from the commit that defined the Addon, or reached the branch after the last synced
+// commit (since). Otherwise a force push could expose the uninstall commit of an earlier installation.
 func (p *plan) readIntent(r *removal, h *git.History, deleted git.Removal, since string) {
 	_, defined := r.addon.DefinedIn()
 	for _, c := range deleted.Commits {

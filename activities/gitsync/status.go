@@ -39,7 +39,8 @@ func (p *plan) status(now time.Time) addons.GitSyncStatus {
 	if p.tip == nil {
 		return s
 	}
-	// After a partial failure, Applied and Removed already describe this commit, so do not reset them.
+	// A partial failure does not advance s.Commit. The retry must therefore not reset Applied and Removed,
+	// which list the changes that already succeeded.
 	resumed := slices.ContainsFunc(p.sync.Status.Conditions, func(c metav1.Condition) bool { return c.Reason == reasonApplyFailed })
 	if s.Commit != p.tip.Commit && !resumed {
 		s.Applied, s.Removed = nil, nil

@@ -43,8 +43,11 @@ func (a *Activities) Fetch(ctx context.Context, ref wire.GitSyncRef) (wire.GitSy
 	return r, nil
 }
 
-// Apply makes the changes and writes the status. If one fails, so does the activity, with a
-// message that also names those that succeeded.
+// Apply makes the changes and writes the status. It reuses the plan that Fetch made for commit if that is still
+// current. Otherwise it plans again from the tip, which may be a newer commit.
+//
+// If a change fails, so does the activity, with a message that also names the changes that succeeded. An
+// invalid definition is only reported in the status.
 func (a *Activities) Apply(ctx context.Context, ref wire.GitSyncRef, commit string) (wire.GitSyncReport, error) {
 	defer heartbeat.Start(ctx, heartbeatEvery)()
 	g, err := a.get(ctx, ref)

@@ -14,20 +14,21 @@ import (
 
 // misplaced returns the definition of the Addon in r if it is still in the repository, in a file that the sync
 // does not read. It returns nil if the definition was really deleted.
-func (p *plan) misplaced(r removal, history git.Removal) (*checkout.Unread, error) {
+func (p *plan) misplaced(r removal, deletion git.Removal) (*checkout.Unread, error) {
 	file, _ := r.addon.DefinedIn()
 	_, err := fs.Lstat(p.tip.FS, file)
 	present := fs.ValidPath(file) && !errors.Is(err, fs.ErrNotExist)
 	if present && !p.readByOther(file) && !slices.ContainsFunc(p.tip.Files, func(f checkout.File) bool { return f.Path == file }) {
 		return &checkout.Unread{Path: file, Name: r.addon.Name, Reason: cmp.Or(p.tip.Excludes(file), "it is not recognized as a definition")}, nil
 	}
-	all, err := p.elsewhere()
+	all, err := p.findUnread()
 	i := slices.IndexFunc(all, func(u checkout.Unread) bool {
 		if u.Name != r.addon.Name || p.readByOther(u.Path) {
 			return false
 		}
-		// A file that existed alongside the original is a separate definition, such as another cluster's.
-		separate := present || history.Coexisted(u.Path)
+		// A file that existed alongside the original is a separate definition, such as another cluster's. It
+		// prevents the removal only if it is under the GitSync's folder and no uninstall was requested.
+		separate := present || deletion.Coexisted(u.Path)
 		return !separate || p.tip.Contains(u.Path) && r.intent != intentUninstall
 	})
 	if i < 0 {
