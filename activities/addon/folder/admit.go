@@ -15,8 +15,8 @@ import (
 )
 
 // admit rejects unsupported features of a kustomization before kustomize can fetch or run them.
-func (d *buildFS) admit(t *tree, name string, data []byte) error {
-	if d.builds++; d.builds > maxBuilds {
+func (b *buildFS) admit(t *tree, name string, data []byte) error {
+	if b.builds++; b.builds > maxBuilds {
 		return fmt.Errorf("%s: the build has more than %d kustomizations", name, maxBuilds)
 	}
 	documents, err := manifest.Values(name, data)
@@ -26,7 +26,7 @@ func (d *buildFS) admit(t *tree, name string, data []byte) error {
 	if len(documents) > 1 {
 		return fmt.Errorf("%s: it has %d documents, but kustomize would read only the first", name, len(documents))
 	}
-	in := inspector{fsys: d, tree: t, dir: path.Dir(name)}
+	in := inspector{fsys: b, tree: t, dir: path.Dir(name)}
 	for _, document := range documents {
 		if err := in.checkKustomization(document); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
@@ -119,8 +119,9 @@ func (in inspector) checkField(name string, content any) error {
 // remotePath matches the paths that kustomize treats as git repositories.
 var remotePath = regexp.MustCompile(`(?i)^(git::|ssh://|https?://|file://|github\.com[/:]|[a-z][a-z0-9-]*@)`)
 
-// requireLocal rejects a path outside the kustomization's repository. A multi-line string is treated as inline
-// content.
+// requireLocal rejects a remote path, and a path that leaves the kustomization's repository unless it is in
+// buildFS.granted. name may also be inline content, such as a patch. A multi-line name is therefore accepted
+// even if it does not form a valid path in the repository.
 func (in inspector) requireLocal(name string) error {
 	switch clean := path.Clean(name); {
 	case isRemote(name):

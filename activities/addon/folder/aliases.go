@@ -9,14 +9,14 @@ import (
 )
 
 const (
-	// maxCopies limits the number of values that expanding YAML aliases may add to a build.
-	maxCopies = 200_000
+	// maxAliasValues limits the number of values that expanding YAML aliases may add to a build.
+	maxAliasValues = 200_000
 	// tooLarge exceeds the value count of any acceptable file.
-	tooLarge = 2 * (maxBytes + maxCopies)
+	tooLarge = 2 * (maxBytes + maxAliasValues)
 )
 
 // checkAliases rejects excessive or recursive YAML aliases, which kustomize would expand without limit.
-func (d *buildFS) checkAliases(data []byte) error {
+func (b *buildFS) checkAliases(data []byte) error {
 	if !bytes.ContainsRune(data, '&') || !bytes.ContainsRune(data, '*') {
 		return nil
 	}
@@ -27,9 +27,9 @@ func (d *buildFS) checkAliases(data []byte) error {
 	}
 	sizes := map[*yaml.Node]int{}
 	for _, node := range nodes {
-		d.copies += sizeOf(node.YNode(), sizes) - countLiteral(node.YNode())
-		if d.copies > maxCopies {
-			return fmt.Errorf("its YAML aliases expand to more than %d values", maxCopies)
+		b.aliasValues += sizeOf(node.YNode(), sizes) - countLiteral(node.YNode())
+		if b.aliasValues > maxAliasValues {
+			return fmt.Errorf("its YAML aliases expand to more than %d values", maxAliasValues)
 		}
 	}
 	return nil

@@ -37,9 +37,9 @@ type buildFS struct {
 	versions map[string][][]byte
 	// refusal is the first rejection. Every later call fails with it, because after a file error kustomize
 	// would try the path as a git URL.
-	refusal error
-	builds  int
-	copies  int
+	refusal     error
+	builds      int
+	aliasValues int
 	// customSchema is set if a kustomization has a custom OpenAPI schema.
 	customSchema bool
 }
@@ -49,113 +49,114 @@ type buildFS struct {
 const maxBuilds = 300
 
 // locate converts a kustomize path to a tree and a path within it.
-func (d *buildFS) locate(name string) (*tree, string, error) {
-	if d.refusal != nil {
-		return nil, "", d.refusal
+func (b *buildFS) locate(name string) (*tree, string, error) {
+	if b.refusal != nil {
+		return nil, "", b.refusal
 	}
-	for _, t := range d.trees {
+	for _, t := range b.trees {
 		if rel, ok := strings.CutPrefix(name+"/", t.mount+"/"); ok {
 			return t, path.Clean(rel), nil
 		}
 	}
-	return nil, "", d.refuse(fmt.Errorf("%s: %w", name, errOutside))
+	return nil, "", b.refuse(fmt.Errorf("%s: %w", name, errOutside))
 }
 
-func (d *buildFS) refuse(err error) error {
-	if d.refusal == nil {
-		d.refusal = err
+func (b *buildFS) refuse(err error) error {
+	if b.refusal == nil {
+		b.refusal = err
 	}
-	return d.refusal
+	return b.refusal
 }
 
 // CleanedAbs resolves a path to a folder and a file name.
-func (d *buildFS) CleanedAbs(name string) (filesys.ConfirmedDir, string, error) {
-	if _, ok := d.added[name]; ok {
+func (b *buildFS) CleanedAbs(name string) (filesys.ConfirmedDir, string, error) {
+	if _, ok := b.added[name]; ok {
 		return filesys.ConfirmedDir(path.Dir(name)), path.Base(name), nil
 	}
-	t, rel, err := d.locate(name)
+	t, rel, err := b.locate(name)
 	if err != nil {
 		return "", "", err
 	}
 	at, info, err := t.resolve(rel)
 	switch {
 	case err != nil:
-		return "", "", d.refuseFatal(err)
+		return "", "", b.refuseFatal(err)
 	case info.IsDir():
 		return filesys.ConfirmedDir(path.Join(t.mount, at)), "", nil
 	}
 	return filesys.ConfirmedDir(path.Join(t.mount, path.Dir(at))), path.Base(at), nil
 }
 
-func (d *buildFS) refuseFatal(err error) error {
+func (b *buildFS) refuseFatal(err error) error {
 	if errors.Is(err, errOutside) || errors.As(err, &fatalError{}) {
-		return d.refuse(err)
+		return b.refuse(err)
 	}
 	return err
 }
 
-// ReadFile reads and checks a file. kustomize requests a symlinked kustomization by the link's name, so it is
-// still recognized as one.
-func (d *buildFS) ReadFile(name string) ([]byte, error) {
-	if data, ok := d.added[name]; ok {
+// ReadFile reads and checks a file. It recognizes a kustomization by its file name. That also works for a
+// symlink, because kustomize requests the link and not its target.
+func (b *buildFS) ReadFile(name string) ([]byte, error) {
+	if data, ok := b.added[name]; ok {
 		return data, nil
 	}
-	t, rel, err := d.locate(name)
+	t, rel, err := b.locate(name)
 	if err != nil {
 		return nil, err
 	}
-	data, err := d.content(t, rel)
+	data, err := b.content(t, rel)
 	if err != nil {
-		return nil, d.refuseFatal(err)
+		return nil, b.refuseFatal(err)
 	}
-	if err := d.check(rel, data); err != nil {
-		return nil, d.refuse(err)
+	if err := b.check(rel, data); err != nil {
+		return nil, b.refuse(err)
 	}
 	if isKustomization(path.Base(rel)) {
-		if err := d.admit(t, rel, data); err != nil {
-			return nil, d.refuse(err)
+		if err := b.admit(t, rel, data); err != nil {
+			return nil, b.refuse(err)
 		}
 	}
 	return data, nil
 }
 
-// content returns the next rewritten version of a kustomization, or else the file.
-func (d *buildFS) content(t *tree, rel string) ([]byte, error) {
+// content returns the text of a file. For a kustomization it consumes the next entry in versions, and returns
+// that entry unless it is nil.
+func (b *buildFS) content(t *tree, rel string) ([]byte, error) {
 	name := path.Join(t.mount, rel)
-	if versions := d.versions[name]; len(versions) > 0 {
-		if d.versions[name] = versions[1:]; versions[0] != nil {
+	if versions := b.versions[name]; len(versions) > 0 {
+		if b.versions[name] = versions[1:]; versions[0] != nil {
 			return versions[0], nil
 		}
 	}
 	return t.file(rel)
 }
 
-func (d *buildFS) check(name string, data []byte) error {
+func (b *buildFS) check(name string, data []byte) error {
 	if err := standin.CheckFile(name, data); err != nil {
 		return err
 	}
-	if err := d.checkAliases(data); err != nil {
+	if err := b.checkAliases(data); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }
 
 // IsDir reports whether name is a folder.
-func (d *buildFS) IsDir(name string) bool {
-	_, file, err := d.CleanedAbs(name)
+func (b *buildFS) IsDir(name string) bool {
+	_, file, err := b.CleanedAbs(name)
 	return err == nil && file == ""
 }
 
 // Exists reports whether name exists.
-func (d *buildFS) Exists(name string) bool {
-	_, _, err := d.CleanedAbs(name)
+func (b *buildFS) Exists(name string) bool {
+	_, _, err := b.CleanedAbs(name)
 	return err == nil
 }
 
 // resetSchema resets kustomize's global OpenAPI schema if this build changed it. It would otherwise leak into
 // the next build.
-func (d *buildFS) resetSchema() {
-	if d.customSchema {
+func (b *buildFS) resetSchema() {
+	if b.customSchema {
 		openapi.ResetOpenAPI()
 	}
 }

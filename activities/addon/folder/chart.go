@@ -42,8 +42,8 @@ func IsChart(repository fs.FS, dir string) bool {
 	return err == nil && slices.Contains(names, "Chart.yaml") && !slices.ContainsFunc(names, isKustomization)
 }
 
-// Chart reads the chart in dir, without the files in .helmignore and with its file://
-// dependencies. Like Render, it reads nothing outside the repository.
+// Chart reads the chart in dir. It skips the files that .helmignore matches, and includes the dependencies that
+// have a file:// repository. Like Render, it reads nothing outside the repository.
 func Chart(ctx context.Context, repository fs.FS, dir string) (ChartFiles, error) {
 	files, err := newTree(ctx, repository).chart(path.Clean(dir), 0)
 	if err != nil {
@@ -78,8 +78,9 @@ func (c ChartFiles) Archive() ([]byte, error) {
 	return out.Bytes(), err
 }
 
-// Missing returns the declared dependencies that are not in the charts folder. Chart.lock only
-// pins their versions, so an outdated lock cannot install a dependency that was removed.
+// Missing returns the declared dependencies that are not in the charts folder. A matching entry in Chart.lock
+// pins a dependency's version. Other entries are ignored, so an outdated lock cannot install a dependency that
+// was removed.
 func (c ChartFiles) Missing() ([]Dependency, error) {
 	var declared, locked struct{ Dependencies []Dependency }
 	for _, name := range []string{"Chart.yaml", "requirements.yaml", "requirements.lock", "Chart.lock"} {

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	// maxEntries bounds the files and folders that a recursive read lists.
+	// maxEntries bounds the files and folders that one call of tree.walk visits.
 	maxEntries = 10 * maxReads
 	// skipMarker is the text that makes Argo CD skip a file that contains it.
 	skipMarker = "+argocd:skip-file-rendering"

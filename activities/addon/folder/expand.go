@@ -33,7 +33,8 @@ type location struct {
 	dir string
 }
 
-// root expands the top-level kustomization, the given file in dir. If file is "", it generates a kustomization.
+// root expands the top-level kustomization of a build. file is its name in dir. If file is "", root generates a
+// kustomization, which requires e.Kustomize to be set.
 func (e *expander) root(t *tree, dir, file string) error {
 	at := location{t, dir}
 	if e.Kustomize == nil {
@@ -139,21 +140,22 @@ func (e *expander) grant(at location, target string) string {
 	return strings.Repeat("../", strings.Count(at.absolute("."), "/")) + strings.TrimPrefix(target, "/")
 }
 
-func (s location) absolute(name string) string { return path.Join(s.mount, s.dir, name) }
+func (l location) absolute(name string) string { return path.Join(l.mount, l.dir, name) }
 
-// kustomization returns the name and content of the location's kustomization, or nil.
-func (s location) kustomization() (string, *types.Kustomization) {
+// kustomization returns the file name and content of the location's kustomization. The content is nil if there
+// is none, or if it cannot be read or parsed.
+func (l location) kustomization() (string, *types.Kustomization) {
 	for _, file := range konfig.RecognizedKustomizationFileNames() {
-		if k := new(types.Kustomization); s.parse(file, k) == nil {
+		if k := new(types.Kustomization); l.parse(file, k) == nil {
 			return file, k
 		}
 	}
 	return "", nil
 }
 
-func (s location) parse(file string, k *types.Kustomization) error {
-	name := path.Join(s.dir, file)
-	data, err := s.peek(name)
+func (l location) parse(file string, k *types.Kustomization) error {
+	name := path.Join(l.dir, file)
+	data, err := l.peek(name)
 	if err != nil {
 		return err
 	}

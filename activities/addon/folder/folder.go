@@ -26,7 +26,8 @@ var ErrEmpty = errors.New("it has no objects")
 // Result is a rendered folder.
 type Result struct {
 	Objects []manifest.Object
-	// Text is what kustomize build prints. It is nil if the folder has no kustomization.
+	// Text is what `kustomize build` prints. It is nil if kustomize did not run, because the folder has no
+	// kustomization and Options.Kustomize is nil.
 	Text []byte
 	// Ignored lists the files and subfolders that may hold manifests and were skipped for lack of a
 	// kustomization.
@@ -35,7 +36,8 @@ type Result struct {
 	Warnings []string
 }
 
-// Options extend a render. The zero value reads only plain files in the repository.
+// Options extend a render. With the zero value, nothing is decrypted, and remote resources and helmCharts are
+// rejected.
 type Options struct {
 	Directory *addons.Directory
 	// Kustomize overrides the folder's kustomization. Its CommonMetadata is ignored here, because the caller
@@ -43,7 +45,8 @@ type Options struct {
 	Kustomize *addons.Kustomize
 	// Secrets are redacted from errors.
 	Secrets [][]byte
-	// Decrypt returns the plaintext of a file and the secrets in it. It receives every file.
+	// Decrypt returns the plaintext of a file and the secrets in it. It receives every file that is read from
+	// the repository, encrypted or not. It does not receive remote files.
 	Decrypt func(name string, data []byte) (plain []byte, secrets [][]byte, err error)
 	// Remote fetches remote bases and files.
 	Remote Remote
@@ -51,11 +54,12 @@ type Options struct {
 	Helm Helm
 }
 
-// Render builds the kustomization in dir, a slash-separated path in repository. Without one, it
-// reads the folder's top-level YAML files in name order.
+// Render builds the kustomization in dir, a slash-separated path in repository. If dir has no kustomization,
+// Render reads its top-level YAML files in name order.
 //
-// The repository must not change during the call, and must implement fs.ReadLinkFS if it has
-// symlinks. Links that leave it are rejected. Errors redact secrets and the values of Secrets.
+// The repository must not change during the call, and must implement fs.ReadLinkFS if it has symlinks. Links
+// that leave it are rejected. In errors, the given secrets are redacted, and so are the values of any Secret in
+// the files that were read.
 func Render(ctx context.Context, repository fs.FS, dir string, secrets ...[]byte) (Result, error) {
 	return Build(ctx, repository, dir, Options{Secrets: secrets})
 }

@@ -70,6 +70,6 @@ func build(fsys *buildFS, dir string) (text []byte, err error) {
 // relativePathError strips the mount point from the paths in a kustomize error.
 type relativePathError struct{ error }
 
-func (r relativePathError) Error() string { return strings.ReplaceAll(r.error.Error(), mount+"/", "") }
+func (e relativePathError) Error() string { return strings.ReplaceAll(e.error.Error(), mount+"/", "") }
 
-func (r relativePathError) Unwrap() error { return r.error }
+func (e relativePathError) Unwrap() error { return e.error }

@@ -85,8 +85,8 @@ func Omit(objects []manifest.Object, targets []addons.PatchTarget) ([]manifest.O
 	return objects, nil
 }
 
-// editAll copies set and calls edit with pointers to the copy's objects and hooks. It then drops those whose
-// Unstructured was set to nil.
+// editAll copies set and, while holding kustomizeLock, calls edit with pointers to the copy's objects and
+// hooks. edit can delete one by setting its Unstructured to nil.
 func editAll(ctx context.Context, set manifest.Set, edit func([]*manifest.Object) error) (manifest.Set, error) {
 	select {
 	case kustomizeLock <- struct{}{}:

@@ -36,8 +36,8 @@ type remoteBase struct{ url, revision string }
 var (
 	// gitURL splits a remote path into its host and the rest.
 	gitURL = regexp.MustCompile(`(?i)^((?:https?|ssh)://[^/]+/|[a-z][a-z0-9-]*@[^:/]+[:/]|github\.com[/:])(.+)$`)
-	// surelyGit matches URLs that can only be git repositories, and so need not be tried as a file first.
-	surelyGit = regexp.MustCompile(`[^:]//|\.git($|[/?])|/_git/|[?&](ref|version)=`)
+	// gitOnlyURL matches the forms that mark a URL as a git repository, such as ".git", "//" and "?ref=".
+	gitOnlyURL = regexp.MustCompile(`[^:]//|\.git($|[/?])|/_git/|[?&](ref|version)=`)
 	// repositoryPatterns split a URL path into the repository and the folder within it. They are in the order
 	// in which kustomize tries them.
 	repositoryPatterns = []*regexp.Regexp{
@@ -48,15 +48,18 @@ var (
 	}
 )
 
-// fetchResource fetches a remote resource and replaces *entry with its path in the buildFS. Like kustomize, it
-// tries an HTTP URL first as a file and then as a repository. It returns the location of a remote base, or the
-// zero location for a file.
+// fetchResource fetches a remote resource and replaces *entry with its path in the buildFS. It returns the
+// location of a remote base, or the zero location for a file.
+//
+// Like kustomize, it tries an HTTP URL first as a file and then as a repository. A URL with a manifest's
+// extension, such as .yaml, is tried only as a file. Any other URL that matches gitOnlyURL is tried only as a
+// repository.
 func (e *expander) fetchResource(at location, entry *string) (location, error) {
 	base, dir, isGit := parseRemoteBase(*entry)
 	if !isURL(*entry) && !isGit {
 		return location{}, errors.New("a remote resource must be an HTTP, HTTPS or SSH URL")
 	}
-	if onlyFile := !isGit || mayBeManifest(urlPath(*entry)); isURL(*entry) && (onlyFile || !surelyGit.MatchString(*entry)) {
+	if onlyFile := !isGit || mayBeManifest(urlPath(*entry)); isURL(*entry) && (onlyFile || !gitOnlyURL.MatchString(*entry)) {
 		if done, err := e.tryAsFile(at, entry, onlyFile); done {
 			return location{}, err
 		}
@@ -72,7 +75,8 @@ func (e *expander) fetchResource(at location, entry *string) (location, error) {
 	return location{t, dir}, nil
 }
 
-// tryAsFile downloads entry. It returns false if entry should be tried as a repository instead.
+// tryAsFile downloads *entry and replaces it with the file's path in the buildFS. done is false if the caller
+// should try the URL as a repository instead.
 func (e *expander) tryAsFile(at location, entry *string, onlyFile bool) (done bool, err error) {
 	name := urlPath(*entry)
 	data, err := e.download(at, *entry)

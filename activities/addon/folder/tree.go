@@ -10,7 +10,8 @@ import (
 	"strings"
 )
 
-// Limits of one render. A file counts each time it is read, because kustomize holds each copy in memory.
+// maxReads and maxBytes limit one render. A file counts each time it is read, because kustomize holds each copy
+// in memory. maxLinks limits the symlinks that are followed to resolve one path.
 const (
 	maxReads = 5_000
 	maxBytes = 16 << 20
@@ -130,7 +131,8 @@ type fatalError struct{ error }
 
 func (e fatalError) Unwrap() error { return e.error }
 
-// peek reads a file without counting it against the limits. Use it for a file that the build will read again.
+// peek reads a file without adding it to the usage, so that a file that the build reads again counts only once.
+// It still fails if the file would exceed a limit.
 func (t *tree) peek(name string) ([]byte, error) {
 	data, err := t.file(name)
 	if err == nil {
