@@ -26,7 +26,8 @@ type Owned struct {
 
 	// UID is the object's UID when it was applied. If it is empty, any object with the name matches.
 	UID types.UID
-	// Ends is set for an object that the cluster deletes when it completes, such as a Job with a TTL.
+	// Ends is set for an object that the cluster deletes when it completes, such as a Job with a TTL. Such an
+	// object counts as healthy if it no longer exists.
 	Ends bool
 }
 
@@ -44,8 +45,8 @@ func Check(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, ob
 	return sum.health(podProblem(ctx, reader, sum.worst)), nil
 }
 
-// Progress is a cheaper Check for polls. It reads only the objects that can have a status, and
-// no pods.
+// Progress is a cheaper Check for polls. It reads no pods, and skips the objects of Static kinds, so it does
+// not notice if one of those is missing.
 func Progress(ctx context.Context, reader client.Reader, mapper meta.RESTMapper, objects []Owned) (addons.HealthStatus, error) {
 	sum, err := summarize(ctx, reader, mapper, slices.DeleteFunc(slices.Clone(objects), func(o Owned) bool { return Static(o.GroupKind) }))
 	if err != nil {

@@ -56,7 +56,7 @@ func statefulSet(live *unstructured.Unstructured) (Verdict, bool) {
 	if field(live, ".spec.updateStrategy.type") != "OnDelete" {
 		return scaledToZero(live)
 	}
-	return enough(number(live, ".status.readyReplicas", 0), number(live, ".spec.replicas", 1), "replicas are ready"), true
+	return replicaVerdict(number(live, ".status.readyReplicas", 0), number(live, ".spec.replicas", 1), "replicas are ready"), true
 }
 
 // daemonSet checks only availability under the OnDelete strategy, for which kstatus would wait until a user
@@ -66,10 +66,10 @@ func daemonSet(live *unstructured.Unstructured) (Verdict, bool) {
 	if field(live, ".spec.updateStrategy.type") != "OnDelete" || want < 0 {
 		return Verdict{}, false
 	}
-	return enough(number(live, ".status.numberAvailable", 0), want, "pods are available"), true
+	return replicaVerdict(number(live, ".status.numberAvailable", 0), want, "pods are available"), true
 }
 
-func enough(have, want int, what string) Verdict {
+func replicaVerdict(have, want int, what string) Verdict {
 	if have >= want {
 		return Verdict{Status: addons.HealthHealthy}
 	}

@@ -34,7 +34,8 @@ func mapKinds(mapper meta.RESTMapper, objects []Owned) map[schema.GroupKind]kind
 	return kinds
 }
 
-// checkObject reads one object and assesses it. The returned object is nil if it is missing or unreadable.
+// checkObject reads one object and assesses it. The returned object is nil if it is missing, unreadable, or was
+// recreated with another UID.
 func checkObject(ctx context.Context, reader client.Reader, k kindMapping, o Owned) (Verdict, *unstructured.Unstructured, error) {
 	if k.err != nil {
 		v, err := readErrorVerdict(k, o, k.err)
