@@ -21,18 +21,20 @@ import (
 )
 
 // minJobTTL is the minimum ttlSecondsAfterFinished with which a hook Job is created, so that the cluster does
-// not delete the Job before its result is recorded. restoreTTL then sets the rendered value.
+// not delete the Job before its result is recorded. Runner.finish restores the rendered TTL afterwards.
 const minJobTTL = time.Hour
 
-// maxName bounds the name of a Job or Pod, and maxBase the part of that name that comes from generateName.
-const maxName, maxBase = 63, 55
+// A hook with generateName is named by that prefix and a hash of the run ID. maxName bounds the whole name, as
+// Kubernetes requires for a Job, and maxNamePrefix bounds the prefix.
+const maxName, maxNamePrefix = 63, 55
 
-// maxRun bounds a run ID, in bytes.
-const maxRun = 512
+// maxRunID bounds a run ID, in bytes.
+const maxRunID = 512
 
 const ttlField = "ttlSecondsAfterFinished"
 
-// ensure returns this run's object, and creates it if needed.
+// ensure returns this run's object, and creates it if needed. An object with the same name that this run did
+// not create is deleted first; see deleteExisting.
 func (r *Runner) ensure(ctx context.Context, h Ran) (*unstructured.Unstructured, error) {
 	o, err := h.object()
 	if err != nil {
@@ -44,9 +46,9 @@ func (r *Runner) ensure(ctx context.Context, h Ran) (*unstructured.Unstructured,
 	}
 	switch {
 	case live == nil:
-	case !h.created(live):
+	case !h.isCreatorOf(live):
 		err, live = r.deleteExisting(ctx, h, live), nil
-	case live.GetDeletionTimestamp() != nil && !runsToCompletion(live): // terminating
+	case live.GetDeletionTimestamp() != nil && !runsToCompletion(live): // wait until it is deleted, then recreate it
 		err, live = r.waitDeleted(ctx, live), nil
 	}
 	if err != nil {
@@ -61,7 +63,7 @@ func (r *Runner) ensure(ctx context.Context, h Ran) (*unstructured.Unstructured,
 func (r *Runner) create(ctx context.Context, h Ran, o *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	err := r.Client.Create(ctx, o, client.FieldOwner(addons.FieldManager))
 	if apierrors.IsAlreadyExists(err) { // an earlier attempt may have succeeded
-		if live, readErr := r.live(ctx, o); readErr == nil && live != nil && h.created(live) {
+		if live, readErr := r.live(ctx, o); readErr == nil && live != nil && h.isCreatorOf(live) {
 			return live, nil
 		}
 	}
@@ -76,13 +78,13 @@ func (r *Runner) create(ctx context.Context, h Ran, o *unstructured.Unstructured
 
 // object returns the manifest for this run of h.
 func (h Ran) object() (*unstructured.Unstructured, error) {
-	if h.Run == "" || len(h.Run) > maxRun || !utf8.ValidString(h.Run) {
-		return nil, fmt.Errorf("hook %s: run ID %q is not a string of 1 to %d bytes", h.ID(), h.Run, maxRun)
+	if h.Run == "" || len(h.Run) > maxRunID || !utf8.ValidString(h.Run) {
+		return nil, fmt.Errorf("hook %s: run ID %q is not a string of 1 to %d bytes", h.ID(), h.Run, maxRunID)
 	}
 	o := h.DeepCopy()
 	if o.GetName() == "" { // a deterministic name makes retries idempotent
 		sum := sha256.Sum256([]byte(h.Run))
-		o.SetName(o.GetGenerateName()[:min(len(o.GetGenerateName()), maxBase)] + hex.EncodeToString(sum[:])[:maxName-maxBase])
+		o.SetName(o.GetGenerateName()[:min(len(o.GetGenerateName()), maxNamePrefix)] + hex.EncodeToString(sum[:])[:maxName-maxNamePrefix])
 	}
 	annotations := map[string]string{}
 	maps.Copy(annotations, o.GetAnnotations())
@@ -104,8 +106,8 @@ func ttlOf(o *unstructured.Unstructured) (int64, bool) {
 	return ttl, ok && isJob(o)
 }
 
-// created reports whether this run created live.
-func (h Ran) created(live *unstructured.Unstructured) bool {
+// isCreatorOf reports whether this run created live.
+func (h Ran) isCreatorOf(live *unstructured.Unstructured) bool {
 	return live.GetAnnotations()[addons.AnnotationHookRun] == h.Run
 }
 
@@ -123,7 +125,8 @@ func (r *Runner) live(ctx context.Context, o *unstructured.Unstructured) (*unstr
 	return live, nil
 }
 
-// deleteExisting deletes an existing object with the hook's name, if the delete policy allows it.
+// deleteExisting deletes an existing object with the hook's name. It returns a *FailedError instead if the
+// object is a CRD or belongs to another add-on, or if the hook lacks the before-hook-creation policy.
 func (r *Runner) deleteExisting(ctx context.Context, h Ran, live *unstructured.Unstructured) error {
 	owner := live.GetLabels()[addons.LabelAddon]
 	switch {

@@ -28,7 +28,8 @@ func (r *Runner) Succeeded(ctx context.Context, ran []Ran) error {
 	return errors.Join(failures...)
 }
 
-// Failed applies the delete policies of a failed hook and of the hooks that ran before it.
+// Failed applies the hook-failed policy to the failed hook, and the hook-succeeded policy to the hooks that ran
+// before it.
 func (r *Runner) Failed(ctx context.Context, failed Ran, before []Ran) error {
 	failures := []error{r.finish(ctx, failed, manifest.HookFailed)}
 	for _, h := range before {
@@ -46,7 +47,7 @@ func (r *Runner) finish(ctx context.Context, h Ran, policy manifest.DeletePolicy
 	}
 	live, err := r.live(ctx, o)
 	switch {
-	case err != nil || live == nil || !h.created(live):
+	case err != nil || live == nil || !h.isCreatorOf(live):
 		return err
 	case slices.Contains(h.DeletePolicies, policy) && !manifest.IsDefinition(live.GroupVersionKind().GroupKind()):
 		return r.remove(ctx, live)

@@ -14,7 +14,7 @@ import (
 
 // Runner runs hooks one at a time. An interrupted call can be retried, even by another process.
 type Runner struct {
-	// Client impersonates the add-on service account.
+	// Client impersonates the add-on service account, if one is configured.
 	Client client.WithWatch
 	Logs   Logs
 	// Mask redacts API server messages and pod output.

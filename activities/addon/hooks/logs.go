@@ -16,8 +16,9 @@ import (
 const (
 	// maxOutput bounds the log bytes stored per container, and maxOutputs those stored per hook.
 	maxOutput, maxOutputs = 4 << 10, 16 << 10
-	// maxRead bounds the bytes read per container. If that cuts off the start of a log, another maxSecret bytes
-	// are dropped, because the cut may have split a secret, which then cannot be masked.
+	// maxRead bounds the bytes read from the end of a container's log. If maxRead or maxLines cuts off the
+	// start of a log, the cut may split a secret, which then cannot be masked. The first maxSecret bytes after
+	// the cut are therefore dropped too.
 	maxRead, maxSecret = 64 << 10, 8 << 10
 	// maxLines bounds the lines requested per container.
 	maxLines = 16 << 10

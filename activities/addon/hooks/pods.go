@@ -54,7 +54,7 @@ func (r *Runner) reportStuck(ctx context.Context, o *unstructured.Unstructured) 
 	})
 }
 
-// stuck returns a message suffix that explains why the pods of o are pending.
+// stuck returns a message suffix that explains why the pods of o are not running, or "".
 func (r *Runner) stuck(ctx context.Context, o *unstructured.Unstructured) string {
 	return r.explainPods(ctx, o, pods.Waiting)
 }

@@ -12,8 +12,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// Stop deletes the unfinished Jobs and Pods that runs of h have created, except those for whose run ID spared
-// returns true. It is idempotent.
+// Stop deletes the unfinished Jobs and Pods that runs of h have created. It calls spared with the run ID of
+// each, and skips the object if the result is true. Stop is idempotent.
 func (r *Runner) Stop(ctx context.Context, h manifest.Hook, spared func(run string) bool) error {
 	if !runsToCompletion(h.Unstructured) {
 		return nil
@@ -43,8 +43,9 @@ func createdByAnyRun(h manifest.Hook, live *unstructured.Unstructured) bool {
 	return err == nil && o.GetName() == live.GetName()
 }
 
-// unfinished reports whether a Job or Pod is unfinished, even if it is terminating.
+// unfinished reports whether a Job or Pod has neither succeeded nor failed. One that is being deleted can still
+// be unfinished.
 func unfinished(live *unstructured.Unstructured) bool {
-	done, _, err := ended(live)
+	done, _, err := completion(live)
 	return !done && (err == nil || errors.Is(err, errGone))
 }

@@ -48,7 +48,7 @@ func (r *Runner) wait(ctx context.Context, o *unstructured.Unstructured, began t
 		if live == nil || live.GetUID() != o.GetUID() {
 			return false, errGone
 		}
-		done, message, err := ended(live)
+		done, message, err := completion(live)
 		if message != last && message != "" {
 			last = message
 			progress(message)
@@ -72,18 +72,18 @@ func (r *Runner) wait(ctx context.Context, o *unstructured.Unstructured, began t
 }
 
 // checkAfterTimeout reads o after the timeout, in case the watch missed its completion.
-func (r *Runner) checkAfterTimeout(ctx context.Context, o *unstructured.Unstructured, check func(*unstructured.Unstructured) (bool, error), waited error, timeout time.Duration) error {
+func (r *Runner) checkAfterTimeout(ctx context.Context, o *unstructured.Unstructured, check func(*unstructured.Unstructured) (bool, error), watchErr error, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, finalReadTimeout)
 	defer cancel()
 	live, err := r.live(ctx, o)
 	if err != nil {
-		return errors.Join(err, waited)
+		return errors.Join(err, watchErr)
 	}
 	done, err := check(live)
 	if done || err != nil {
 		return err
 	}
-	_, message, _ := ended(live)
+	_, message, _ := completion(live)
 	return &runFailure{fmt.Sprintf("timed out after %s: %s%s", timeout, message, r.stuck(ctx, o))}
 }
 
@@ -92,12 +92,14 @@ type runFailure struct{ message string }
 
 func (r *runFailure) Error() string { return r.message }
 
-// ended reports whether a Job or Pod has completed, with a progress message. A failure is a *runFailure.
-func ended(live *unstructured.Unstructured) (done bool, message string, err error) {
+// completion returns the state of a Job or Pod. done is true only if it has succeeded. The error is a
+// *runFailure if it has failed, and errGone if it is being deleted before it has finished. message describes
+// the progress of an unfinished object.
+func completion(live *unstructured.Unstructured) (done bool, message string, err error) {
 	if isPod(live) {
-		done, message, err = podEnded(live)
+		done, message, err = podCompletion(live)
 	} else {
-		done, message, err = jobEnded(live)
+		done, message, err = jobCompletion(live)
 	}
 	if !done && err == nil && live.GetDeletionTimestamp() != nil {
 		err = errGone
@@ -105,7 +107,7 @@ func ended(live *unstructured.Unstructured) (done bool, message string, err erro
 	return done, message, err
 }
 
-func podEnded(live *unstructured.Unstructured) (done bool, message string, err error) {
+func podCompletion(live *unstructured.Unstructured) (done bool, message string, err error) {
 	var pod corev1.Pod
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(live.Object, &pod); err != nil {
 		return false, "", err
@@ -119,7 +121,7 @@ func podEnded(live *unstructured.Unstructured) (done bool, message string, err e
 	return false, "pod is " + string(pod.Status.Phase), nil
 }
 
-func jobEnded(live *unstructured.Unstructured) (done bool, message string, err error) {
+func jobCompletion(live *unstructured.Unstructured) (done bool, message string, err error) {
 	var job batchv1.Job
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(live.Object, &job); err != nil {
 		return false, "", err
