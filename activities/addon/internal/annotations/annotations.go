@@ -50,7 +50,8 @@ var supported = map[string][]string{
 	flux + "namespace":       nil,
 }
 
-// Retained names the annotation that protects o from a prune or an uninstall, or returns "".
+// Retained describes the annotation that protects o from deletion, as in "helm.sh/resource-policy is keep", or
+// returns "". uninstall selects the kind of deletion: an uninstall if true, and otherwise a prune.
 func Retained(o metav1.Object, uninstall bool) string {
 	option := "Prune"
 	if uninstall {
@@ -72,8 +73,8 @@ func Paused(o metav1.Object) bool {
 	return has(o, fluxReconcile, "disabled") || has(o, fluxSSA, "Ignore")
 }
 
-// Split separates the manifests of a folder into regular objects, hooks, and objects that
-// must be neither applied nor pruned.
+// Split separates the manifests of a folder into regular objects, hooks, and skipped objects, which must be
+// neither applied nor pruned. Each hook is also listed in Skipped.
 func Split(objects []manifest.Object) manifest.Set {
 	var set manifest.Set
 	for _, o := range objects {
@@ -107,7 +108,8 @@ func Unsupported(objects []manifest.Object) []string {
 	return out
 }
 
-// WarnInChart adds a warning to a chart's regular object that Argo CD would treat as a hook.
+// WarnInChart adds a warning to o, a regular object of a chart, if it has Argo CD's hook annotation. That
+// annotation is ignored in a chart.
 func WarnInChart(o manifest.Object) manifest.Object {
 	if len(values(o, argoHook)) > 0 {
 		o.Warning = strings.TrimPrefix(o.Warning+", annotation "+argoHook+" is ignored in a chart (use "+helmHook+")", ", ")
@@ -118,8 +120,8 @@ func WarnInChart(o manifest.Object) manifest.Object {
 func unsupported(o manifest.Object) []string {
 	var out []string
 	h, isHook := hookOf(o)
-	// Sync waves are supported only for ordering hooks. A Sync hook with a negative wave is not supported
-	// either, because Sync hooks always run after the regular objects.
+	// A sync wave is supported only on a hook. The exception is a negative wave on a Sync hook: it asks to run
+	// before the regular objects are applied, but Sync hooks always run afterwards.
 	ordered := isHook && (h.Weight >= 0 || !has(o, argoHook, "Sync"))
 	keys := slices.Collect(maps.Keys(o.GetAnnotations()))
 	if has(o, flux+"force", "enabled") { // Flux also accepts this setting as a label

@@ -135,7 +135,8 @@ func (d *decoder) value(path []string, text string) (plain, kind string, err err
 	return plain, kind, nil
 }
 
-// comment decrypts a comment that belongs to path or to one of its parents.
+// comment decrypts a comment that belongs to path or to one of its parents. It returns text unchanged if it
+// cannot be decrypted.
 func (d *decoder) comment(path []string, text string) string {
 	for n := len(path); n >= 0; n-- {
 		if plain, _, ok := d.open(text, strings.Join(path[:n], ":")+":"); ok {

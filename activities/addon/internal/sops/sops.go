@@ -27,7 +27,8 @@ var (
 type File struct {
 	// Data is what `sops decrypt` prints.
 	Data []byte
-	// Secrets are the values that were encrypted.
+	// Secrets are the values that were encrypted, except comments and an object's apiVersion, kind, name and
+	// namespace.
 	Secrets [][]byte
 }
 
@@ -62,8 +63,8 @@ func (k Keys) Decrypt(name string, data []byte) (File, error) {
 	return (&decoder{keys: k}).file(name, data)
 }
 
-// Redact replaces each encrypted value with a placeholder of its type. It needs no key and
-// verifies nothing.
+// Redact replaces each encrypted value with a placeholder of its type. It omits the documents whose kind is
+// encrypted. It needs no key and verifies nothing.
 func Redact(name string, data []byte) ([]byte, error) {
 	file, err := (&decoder{redact: true}).file(name, data)
 	return file.Data, err

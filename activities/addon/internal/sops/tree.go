@@ -119,7 +119,7 @@ func (m metadata) add(name string, node *yaml.Node) {
 func (d *decoder) walk(node *yaml.Node, at []string) error {
 	d.comments(node, at)
 	switch node.Kind {
-	case yaml.AliasNode: // sops expands aliases when it encrypts
+	case yaml.AliasNode: // sops expands aliases when it encrypts, so this one was added later
 		return errMAC
 	case yaml.ScalarNode:
 		return d.scalar(node, at)

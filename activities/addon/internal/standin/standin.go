@@ -37,7 +37,7 @@ var hasSopsSecret = regexp.MustCompile(`kind"?:\s*["']?` + sopsSecret)
 // Err returns the permanent error for a file of this kind.
 func (k Kind) Err(file string) error { return fetch.Permanent("%s %s", file, k.problem) }
 
-// CheckFile rejects a file that is a stand-in.
+// CheckFile rejects a file that contains a stand-in. It accepts SOPS ciphertext if the file has a SopsSecret.
 func CheckFile(name string, data []byte) error {
 	switch {
 	case LFS.Pattern.Match(data):
@@ -48,7 +48,8 @@ func CheckFile(name string, data []byte) error {
 	return nil
 }
 
-// Find returns the first object or hook of set that holds a stand-in.
+// Find returns the first object or hook of set that holds a stand-in, as text or in base64. It skips
+// SopsSecrets and CRDs.
 func Find(set manifest.Set) (holder manifest.Object, kind Kind, found bool) {
 	objects := slices.Clone(set.Objects)
 	for _, h := range set.Hooks {

@@ -9,8 +9,8 @@ import (
 const (
 	// freeRepairs is the number of consecutive repairs of an object that are not delayed.
 	freeRepairs = 5
-	// resetAfter is how long an object must need no repair, after its delay has ended, for its count to be
-	// reset.
+	// resetAfter is the quiet period after which an object's repair count is reset. The period starts when the
+	// object's current delay ends.
 	resetAfter = 30 * time.Second
 
 	firstDelay = 10 * time.Second
