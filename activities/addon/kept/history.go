@@ -16,7 +16,7 @@ type history struct {
 }
 
 // PutStatus stores the part of a status that describes the release, so that a later Addon with the same name
-// can resume it. Approvals and the state of the current reconcile are left out.
+// can resume it. An unfinished sync is stored without its approval. An unfinished uninstall is left out.
 func (s Store) PutStatus(ctx context.Context, a *addons.Addon, from *addons.AddonStatus) error {
 	from = from.DeepCopy()
 	status := addons.AddonStatus{
@@ -38,8 +38,9 @@ func (s Store) PutStatus(ctx context.Context, a *addons.Addon, from *addons.Addo
 	return s.PutHistory(ctx, a.Name, data)
 }
 
-// Status returns the status that PutStatus stored. ok is false if there is none, or if it belongs to another
-// namespace or release name: resuming that history would prune the other release.
+// Status returns the status that PutStatus stored. ok is false if there is none, or if it has no inventory. It
+// is also false if the status belongs to another namespace or release name, because resuming that history would
+// prune the other release.
 func (s Store) Status(ctx context.Context, a *addons.Addon) (status addons.AddonStatus, ok bool, err error) {
 	data, err := s.History(ctx, a.Name)
 	if err != nil {

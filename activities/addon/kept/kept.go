@@ -36,8 +36,8 @@ type Render struct {
 	Own Own
 	// Warnings concern the render as a whole, such as a patch that matches nothing.
 	Warnings []string
-	// Unpatched is the chart's encoded output before the Addon's spec, such as its patches, modified it. It is
-	// nil if Set differs from that output only in ownership labels and annotations.
+	// Unpatched is the chart's encoded output, before options of the Addon such as patches modified it. It is
+	// nil if that output can be recovered from Set, and for a folder of manifests.
 	Unpatched []byte
 	// Followed are the fields of Set whose values were copied from the live objects, because `helm upgrade`
 	// would preserve them. See source.Sources.Follow.
