@@ -150,8 +150,8 @@ func adoptLabelled(p *plan.Plan) {
 	}
 }
 
-// adoptsNothing reports whether a first sync with spec.adopt finds nothing running. Objects
-// that survive an uninstall, such as CRDs, do not count unless the add-on has no others.
+// adoptsNothing reports whether a first sync with spec.adopt finds nothing running. If the plan creates any
+// object, existing objects that survive an uninstall, such as CRDs, do not count as running.
 func adoptsNothing(a *addons.Addon, l *Look) bool {
 	if a.Status.Adopted || l.Lifecycle != None {
 		return false

@@ -56,7 +56,7 @@ func remediating(s *addons.AddonStatus) bool {
 }
 
 // sourceChanged reports whether the source has new content, which supersedes an automatic rollback that is
-// stuck. It returns false while the rollback is still syncing.
+// stuck. It returns false while the rollback is still syncing, and if the source cannot be rendered.
 func (l *Looker) sourceChanged(ctx context.Context, a *addons.Addon, before *stored) bool {
 	if a.Status.Phase == addons.PhaseSyncing {
 		return false
@@ -100,8 +100,9 @@ func interrupted(s *addons.AddonStatus) bool {
 	return s.Adopted && s.Sync != nil && s.Sync.Hash != s.AppliedHash && (s.Sync.Lifecycle == Upgrade || s.Sync.Lifecycle == Rollback)
 }
 
-// withHelmState returns a shallow copy of a whose status has the release state that Helm would see, for
-// rendering: failed upgrades and rollbacks count as revisions, and an interrupted one is the latest release.
+// withHelmState returns a shallow copy of the Addon, for rendering. Its status has the release state that Helm
+// would see. Failed upgrades and rollbacks count as revisions. An interrupted upgrade or rollback counts as the
+// applied release.
 func withHelmState(a *addons.Addon) *addons.Addon {
 	view := *a
 	s := &view.Status
@@ -125,7 +126,8 @@ func (s *stored) dropSuperseded(a *addons.Addon) {
 	}
 }
 
-// renamed reports whether next has another release name or namespace than applied.
+// renamed reports whether next has another release name or namespace than applied. It is false unless both
+// renders have a Release.
 func renamed(applied, next kept.Render) bool {
 	a, b := applied.Release, next.Release
 	return a.Revision > 0 && b.Revision > 0 && (a.Name != b.Name || a.Namespace != b.Namespace)

@@ -23,13 +23,14 @@ const (
 type Facts struct {
 	// Writes is how many objects a sync would write or delete.
 	Writes int
-	// Summary lists the first of those objects.
+	// Summary lists those writes, as many as fit in maxSummary bytes.
 	Summary string
 	// Blocked explains why the plan must not be applied, with the remedy. It is empty otherwise.
 	Blocked string
 	// Adopts describes the changes that an adoption would make, if any.
 	Adopts string
-	// Mass is a message if the sync would delete a suspiciously large share of the objects.
+	// Mass is a message if the sync would delete most of the add-on's objects; see massDeletion. Like
+	// Look.Risk, it is a reason to require approval.
 	Mass string
 	// Warning describes problems that do not prevent the sync.
 	Warning string

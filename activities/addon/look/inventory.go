@@ -51,7 +51,8 @@ func (l *Looker) Health(ctx context.Context, inventory kept.Inventory, secrets m
 	return health.Brief(h, secrets.Leaf), secrets.Error(err, func(s string) string { return s })
 }
 
-// RawHealth is Health without masking. It is zero if no object has been written yet.
+// RawHealth is Health without masking. The result is zero if the inventory has entries, but all of them are New
+// or Retired. An empty inventory is healthy.
 func (l *Looker) RawHealth(ctx context.Context, inventory kept.Inventory) (addons.Health, error) {
 	objects := inService(inventory)
 	if len(objects) == 0 && len(inventory) > 0 {
@@ -65,7 +66,7 @@ func (l *Looker) Progress(ctx context.Context, inventory kept.Inventory) (addons
 	return health.Progress(ctx, l.Cluster.Client, l.Cluster.Mapper, inService(inventory))
 }
 
-// inService returns the objects whose health counts.
+// inService returns the objects whose health counts: those that have been written and are not retired.
 func inService(inventory kept.Inventory) (objects []health.Owned) {
 	for _, o := range inventory {
 		if !o.New && !o.Retired {
@@ -88,7 +89,7 @@ func pendingInventory(previous kept.Inventory, p *plan.Plan) kept.Inventory {
 		switch {
 		case item.Action == plan.Prune || item.Action == plan.Keep:
 		case !item.Adopts && item.Blocked == "":
-			// Content remains that of the applied object, not of the planned one.
+			// Keep the Content of the previous entry, because the planned manifest has not been applied yet.
 			all[item.ID] = plan.Owned{ID: item.ID, UID: item.UID, Content: o.Content, New: item.UID == "" && (o.New || !ok)}
 		case !ok:
 			all[item.ID] = plan.Owned{ID: item.ID, New: true}

@@ -37,7 +37,7 @@ type Step struct {
 }
 
 // lifecycle returns the lifecycle for a sync of the given content hash. An unfinished sync of the same content
-// keeps its lifecycle.
+// keeps its lifecycle, unless it is a rollback or a prune.
 func lifecycle(a *addons.Addon, content string) string {
 	s := &a.Status
 	switch {
@@ -63,9 +63,9 @@ func firstLifecycle(a *addons.Addon) string {
 	return Install
 }
 
-// lifecycle is like the function lifecycle, but treats a move to another release name or namespace as an
-// install, as Helm does.
-func (s *stored) lifecycle(a *addons.Addon, next kept.Render) string {
+// lifecycleFor returns the lifecycle for a sync of next. It differs from lifecycle in one case: a move to
+// another release name or namespace is an install, as in Helm.
+func (s *stored) lifecycleFor(a *addons.Addon, next kept.Render) string {
 	out := lifecycle(a, next.Content)
 	resumed := a.Status.Sync != nil && a.Status.Sync.Hash == next.Content
 	rerendered := s.applied.Input.Content == next.Input.Content && (a.Status.Sync == nil || a.Status.Sync.Lifecycle != Install)

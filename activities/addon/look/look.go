@@ -35,7 +35,8 @@ type Looker struct {
 	Now        func() time.Time
 }
 
-// Look is the observed state of an add-on. Only Render contains secrets.
+// Look is the observed state of an add-on. Render and Hooks hold unmasked manifests, and so may contain
+// secrets.
 type Look struct {
 	Render kept.Render
 	// RenderDigest identifies Render in the set store. It is empty if Render is not stored yet.

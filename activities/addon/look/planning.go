@@ -9,7 +9,8 @@ import (
 	addons "example.com/fairlead/api/addons/v1alpha1"
 )
 
-// planning holds the state of one call of Looker.Look, which runs the methods below in order.
+// planning holds the state of one call of Looker.Look. Its methods from inherit to summarize are the steps of
+// that call, in order.
 type planning struct {
 	*Looker
 	addon    *addons.Addon
@@ -32,7 +33,7 @@ func (p *planning) inherit(ctx context.Context) (err error) {
 
 // plan plans the sync with the lifecycle that the status implies.
 func (p *planning) plan(ctx context.Context) error {
-	lifecycle := p.before.lifecycle(p.addon, p.rendered.Render)
+	lifecycle := p.before.lifecycleFor(p.addon, p.rendered.Render)
 	switch {
 	case p.out.Rollback.Revision > 0:
 		lifecycle = Rollback
@@ -73,7 +74,7 @@ func (p *planning) reconsider(ctx context.Context) error {
 }
 
 // awaitRollout postpones the prune of retired objects (see Retire) until the add-on is healthy and has nothing
-// else to do.
+// else to do. At that point it sets the lifecycle to Prune.
 func (p *planning) awaitRollout(ctx context.Context) error {
 	ids := retired(p.before.inventory)
 	if p.out.Lifecycle == None && prunesOnly(p.out.Plan, ids) {

@@ -11,8 +11,8 @@ import (
 // retiredNote is the note of an item whose prune waits for a rollout.
 const retiredNote = "old pods may still use it; it is pruned once the add-on is healthy"
 
-// Retire postpones the prune of each ConfigMap and Secret that a workload of the previous render
-// refers to, if that workload is still rendered: its old pods need the object to restart.
+// Retire postpones the prune of the ConfigMaps and Secrets that the workloads in previous refer to, because old
+// pods cannot restart without them. It ignores a workload that p also prunes.
 func Retire(p *plan.Plan, previous manifest.Set) {
 	remains := map[manifest.ID]bool{}
 	for _, item := range p.Items {
@@ -47,9 +47,9 @@ func references(node any, found func(kind, name string)) {
 		for key, value := range node {
 			switch key {
 			case "configMap", "configMapRef", "configMapKeyRef":
-				names(value, func(name string) { found("ConfigMap", name) })
+				referencedNames(value, func(name string) { found("ConfigMap", name) })
 			case "secret", "secretRef", "secretKeyRef", "imagePullSecrets", "nodePublishSecretRef":
-				names(value, func(name string) { found("Secret", name) })
+				referencedNames(value, func(name string) { found("Secret", name) })
 			default:
 				references(value, found)
 			}
@@ -57,8 +57,8 @@ func references(node any, found func(kind, name string)) {
 	}
 }
 
-// names calls found with the name in a reference, or in each of a list of references.
-func names(node any, found func(string)) {
+// referencedNames calls found with the name in a reference, or in each of a list of references.
+func referencedNames(node any, found func(string)) {
 	list, ok := node.([]any)
 	if !ok {
 		list = []any{node}
@@ -84,7 +84,7 @@ func retired(inventory kept.Inventory) map[manifest.ID]bool {
 	return ids
 }
 
-// prunesOnly reports whether p writes nothing but prunes of ids, and at least one.
+// prunesOnly reports whether p prunes at least one of ids, and has no other writes.
 func prunesOnly(p *plan.Plan, ids map[manifest.ID]bool) bool {
 	return p.Counts.Prune > 0 && !slices.ContainsFunc(p.Items, func(item plan.Item) bool {
 		return writeVerb(item) != "" && (item.Action != plan.Prune || !ids[item.ID])

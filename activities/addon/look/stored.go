@@ -23,11 +23,11 @@ type stored struct {
 	plan       kept.Plan
 	planDigest setstore.Digest
 
-	// renders are the planned render and the applied one, where they exist; digests has their digests in the
-	// same order.
+	// renders are the planned render and the applied one, in that order; digests has their digests. A render is
+	// left out if it is lost, or if dropSuperseded removes it.
 	renders []kept.Render
 	digests []setstore.Digest
-	// applied is the render in status.sets.render; zero if there is none.
+	// applied is the render in status.sets.render. It is zero if there is none, or if it is lost.
 	applied kept.Render
 
 	inventory       kept.Inventory
