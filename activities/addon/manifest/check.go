@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// Check rejects duplicate and unnamed objects in a set whose namespaces Place has resolved. Hooks are exempt,
-// because each run recreates them.
+// Check rejects duplicate and unnamed objects. Hooks are exempt, because each run recreates them. Call Place
+// first, to resolve the set's namespaces.
 func Check(set Set) error {
 	var all []error
 	first := make(map[ID]Object, len(set.Objects))

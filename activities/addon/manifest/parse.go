@@ -25,7 +25,8 @@ func Parse(source string, data []byte) ([]Object, error) {
 	return file.objects, nil
 }
 
-// Values is Parse for documents that need not be Kubernetes objects.
+// Values decodes documents that need not be Kubernetes objects. Unlike Parse, it does not flatten lists. With
+// an error, it also returns the documents before the invalid one.
 func Values(source string, data []byte) ([]any, error) {
 	var values []any
 	err := eachDocument(source, data, decode, func(value any) error {

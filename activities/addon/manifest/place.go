@@ -17,9 +17,9 @@ type Placement struct {
 type Placed struct {
 	Set
 
-	// Foreign objects specify a namespace other than the add-on's.
+	// Foreign lists the objects that specify a namespace other than the add-on's.
 	Foreign []ID
-	// Unknown objects have a kind of unknown scope, and are unchanged.
+	// Unknown lists the objects whose kind the Scope does not recognize. Place leaves them unchanged.
 	Unknown []ID
 }
 

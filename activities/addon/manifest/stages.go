@@ -81,7 +81,8 @@ func UninstallStages(objects []Object) [][]Object {
 	return then
 }
 
-// isThirdParty reports whether an API group is outside the Kubernetes project.
+// isThirdParty reports whether an API group is not a Kubernetes one. Those have no dot, such as "apps", or end
+// in ".k8s.io".
 func isThirdParty(group string) bool {
 	return strings.Contains(group, ".") && !strings.HasSuffix(group, ".k8s.io")
 }

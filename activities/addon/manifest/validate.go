@@ -69,7 +69,8 @@ func stringField(object map[string]any, field string) (string, error) {
 	return s, nil
 }
 
-// checkStringMap requires a field to be a map of strings. The API server reads null as "".
+// checkStringMap requires a field to be a map of strings. A null value is accepted, because the API server
+// reads it as "".
 func checkStringMap(object map[string]any, field string) error {
 	value := object[field]
 	entries, ok := value.(map[string]any)

@@ -17,8 +17,11 @@ import (
 // maxValues limits the number of values in a file after alias expansion.
 const maxValues = 1_000_000
 
-// decode parses one document into the same values as sigs.k8s.io/yaml, or nil if it is empty. That library is
-// not used because it loses line numbers, and silently drops keys that collide as strings and text after a
+// decode parses one document, and returns nil if it is empty. budget is the number of values that the file may
+// still contain; see maxValues.
+//
+// The values are those that sigs.k8s.io/yaml would return. That library is not used, because it loses line
+// numbers. It also silently drops keys that collide as strings, such as 1 and "1", and any text after a
 // document end marker.
 func decode(doc document, budget *int) (any, error) {
 	value, err := decodeYAML(doc.text)
