@@ -9,8 +9,9 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// Error redacts err and the errors it wraps, and passes each message through shorten. The result
-// still works with errors.Is and the apierrors predicates.
+// Error redacts err and the errors it wraps, and passes each message through shorten. If err wraps a Kubernetes
+// API status, the result works with the apierrors predicates, but errors.Is no longer matches the other errors
+// that err wraps. For any other err, errors.Is still works.
 func (m Mask) Error(err error, shorten func(string) string) error {
 	if err == nil {
 		return nil
@@ -49,8 +50,8 @@ type maskedStatusError struct {
 	status error
 }
 
-func (t maskedStatusError) Error() string { return t.text }
-func (t maskedStatusError) Unwrap() error { return t.status }
+func (e maskedStatusError) Error() string { return e.text }
+func (e maskedStatusError) Unwrap() error { return e.status }
 
 // containsSecret reports whether any message in the tree of err contains a secret.
 func (m Mask) containsSecret(err error) bool {

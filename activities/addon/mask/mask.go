@@ -17,12 +17,12 @@ const (
 	// Masked replaces a secret.
 	Masked = "<secret>"
 
-	// longSecret is the length in bytes from which a secret is masked even inside a word.
-	longSecret = 8
-	// shortSecret is the length in bytes from which a secret is masked in objects other than Secrets.
-	shortSecret = 4
-	// fileSecret is the length in bytes above which a secret's encoded forms are not computed.
-	fileSecret = 8 << 10
+	// minLongSecret is the length in bytes from which a secret is masked even inside a word.
+	minLongSecret = 8
+	// minLeafSecret is the length in bytes from which Leaf masks a secret.
+	minLeafSecret = 4
+	// maxEncodedSecret is the length in bytes above which a secret's encoded forms are not computed.
+	maxEncodedSecret = 8 << 10
 )
 
 // Mask redacts a set of secrets. The zero value redacts nothing.
@@ -39,7 +39,7 @@ type Mask struct {
 func New(secrets [][]byte) Mask {
 	var pairs, short, long []string
 	for _, secret := range secrets {
-		if len(bytes.TrimSpace(secret)) >= longSecret {
+		if len(bytes.TrimSpace(secret)) >= minLongSecret {
 			long = append(long, forms(secret)...)
 		} else {
 			short = append(short, shortForms(secret)...)
@@ -85,10 +85,10 @@ func (m Mask) replaceLong(text string) string {
 	return m.long.Replace(text)
 }
 
-// Leaf redacts a value in an object other than a Secret. Short numbers and keywords stay visible, so
-// that a plan can be reviewed.
+// Leaf is like Text, for a value in an object other than a Secret. So that a plan can be reviewed, it does not
+// mask secrets of up to 3 bytes, integers of up to 7 bytes, or the words true, false, null and none.
 func (m Mask) Leaf(text string) string {
-	return m.redact(text, func(word string) bool { return len(word) >= shortSecret && !isCommonValue(word) })
+	return m.redact(text, func(word string) bool { return len(word) >= minLeafSecret && !isCommonValue(word) })
 }
 
 func isCommonValue(word string) bool {
@@ -96,9 +96,10 @@ func isCommonValue(word string) bool {
 	return err == nil || slices.Contains([]string{"true", "false", "null", "none"}, strings.ToLower(word))
 }
 
-// forms returns the literal, quoted, URL-encoded and base64 forms of a secret.
+// forms returns the literal, quoted, URL-encoded and base64 forms of a secret, and its lines that look like key
+// material. A secret longer than maxEncodedSecret gets no quoted or encoded forms.
 func forms(secret []byte) []string {
-	if len(secret) > fileSecret {
+	if len(secret) > maxEncodedSecret {
 		return append(lines(secret), string(secret))
 	}
 	out := lines(secret)
@@ -114,7 +115,7 @@ func forms(secret []byte) []string {
 func lines(secret []byte) []string {
 	var out []string
 	for line := range strings.Lines(string(secret)) {
-		if line = strings.TrimSpace(line); len(line) > 2*longSecret && !strings.ContainsRune(line, ' ') {
+		if line = strings.TrimSpace(line); len(line) > 2*minLongSecret && !strings.ContainsRune(line, ' ') {
 			out = append(out, line)
 		}
 	}

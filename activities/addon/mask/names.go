@@ -37,13 +37,13 @@ func ForSet(set manifest.Set, secrets [][]byte) Mask {
 	slices.SortFunc(names, longestFirst)
 	m.names = slices.Compact(names)
 	// A template may put a real secret into an object's name. A long secret is therefore masked even inside a
-	// reference, unless it equals one of the public names.
+	// reference, unless it equals one of the publicWords.
 	public := publicWords(objects)
 	m.private = New(slices.DeleteFunc(secrets, func(s []byte) bool { return public[string(bytes.TrimSpace(s))] })).long
 	return m
 }
 
-// publicWords returns the names of the add-on, its release, its charts and its objects.
+// publicWords returns the names of the add-on, its release, its charts, its objects and their namespaces.
 func publicWords(objects []manifest.Object) map[string]bool {
 	public := map[string]bool{}
 	for _, o := range objects {

@@ -23,7 +23,7 @@ func SecretsOf(object *unstructured.Unstructured) [][]byte {
 				out = append(out, decoded)
 			}
 			if field != "data" || base64.StdEncoding.EncodeToString(decoded) != text {
-				out = append(out, []byte(text)) // New derives the canonical base64 form, so only other text is added here
+				out = append(out, []byte(text)) // canonical base64 is skipped, because New derives it from decoded
 			}
 		}
 	}
