@@ -30,44 +30,44 @@ import (
 func (a *Activities) Apply(ctx context.Context, in wire.AddonApplyInput) (wire.AddonApplied, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()
-	w, err := a.loadPlan(ctx, in)
+	p, err := a.loadPlan(ctx, in)
 	if err != nil {
 		return wire.AddonApplied{}, err
 	}
-	objects, before := w.part(in.Part)
+	objects, before := p.part(in.Part)
 	applier := &apply.Applier{Planner: a.Look.Planner(), Progress: report}
-	done, err := applier.Apply(ctx, w.request, &w.Plan.Plan, objects)
-	out := wire.AddonApplied{Written: countWritten(done), Defined: w.changesCRDs(objects)}
+	done, err := applier.Apply(ctx, p.request, &p.Plan.Plan, objects)
+	out := wire.AddonApplied{Written: countWritten(done), Defined: p.changesCRDs(objects)}
 	out.Replan = slices.ContainsFunc(done, func(d apply.Done) bool { return d.Warns })
 	if out.Defined {
 		a.Look.Cluster.Refresh()
 	}
 	if err == nil && in.Part != wire.PartEarly {
-		err = a.prune(ctx, applier, w)
+		err = a.prune(ctx, applier, p)
 	}
 	switch {
 	case err != nil:
-		e := failureOf(err, w.secrets, attempt(ctx))
-		out.Moved, out.Failed = e.moved, e.failed
-		return out, e.retry
+		f := failureOf(err, p.secrets, attempt(ctx))
+		out.Moved, out.Failed = f.moved, f.failed
+		return out, f.retry
 	case in.Part == wire.PartEarly:
 		return out, nil
 	}
-	out.Deleted = w.Counts.Prune
-	return out, a.finishApply(ctx, w, done, before, &out)
+	out.Deleted = p.Counts.Prune
+	return out, a.finishApply(ctx, p, done, before, &out)
 }
 
 // prune deletes the objects that the plan prunes. It postpones the deletion of ConfigMaps and Secrets that pods
 // of the previous render may still use; see look.Retire.
-func (a *Activities) prune(ctx context.Context, applier *apply.Applier, w *loadedPlan) error {
-	if sets := w.addon.Status.Sets; w.Counts.Prune > 0 && sets != nil && w.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
-		previous, err := a.Store.Render(ctx, w.addon.Name, setstore.Digest(sets.Render))
+func (a *Activities) prune(ctx context.Context, applier *apply.Applier, p *loadedPlan) error {
+	if sets := p.addon.Status.Sets; p.Counts.Prune > 0 && sets != nil && p.addon.Status.Sync.Lifecycle != wire.LifecyclePrune {
+		previous, err := a.Store.Render(ctx, p.addon.Name, setstore.Digest(sets.Render))
 		if err != nil && !setstore.IsLost(err) {
 			return err
 		}
-		look.Retire(&w.Plan.Plan, previous.Set)
+		look.Retire(&p.Plan.Plan, previous.Set)
 	}
-	return applier.Prune(ctx, w.request, &w.Plan.Plan)
+	return applier.Prune(ctx, p.request, &p.Plan.Plan)
 }
 
 // loadedPlan is a stored plan together with the inputs needed to apply it.
@@ -85,18 +85,18 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 	if err != nil {
 		return nil, err
 	}
-	w := &loadedPlan{addon: o}
-	if w.Plan, err = a.Store.Plan(ctx, o.Name, setstore.Digest(in.Plan)); err != nil {
+	p := &loadedPlan{addon: o}
+	if p.Plan, err = a.Store.Plan(ctx, o.Name, setstore.Digest(in.Plan)); err != nil {
 		return nil, classifyLost(err)
 	}
-	if err := checkCurrentPlan(o, w.Hash); err != nil {
+	if err := checkCurrentPlan(o, p.Hash); err != nil {
 		return nil, err
 	}
-	render, err := a.Store.Render(ctx, o.Name, w.Render)
+	render, err := a.Store.Render(ctx, o.Name, p.Render)
 	if err != nil {
 		return nil, classifyLost(err)
 	}
-	previous, err := a.Look.Inventory(ctx, o.Name, w.Previous)
+	previous, err := a.Look.Inventory(ctx, o.Name, p.Previous)
 	if err != nil {
 		return nil, classify(err)
 	}
@@ -104,11 +104,11 @@ func (a *Activities) loadPlan(ctx context.Context, in wire.AddonApplyInput) (*lo
 	if err != nil {
 		return nil, err
 	}
-	w.set = render.Set
-	w.secrets = look.Mask(w.set, secrets)
-	w.request = a.Look.Request(o, render, previous, secrets)
-	w.request.ReplaceAllowed = w.request.ReplaceAllowed && in.Approved
-	return w, nil
+	p.set = render.Set
+	p.secrets = look.Mask(p.set, secrets)
+	p.request = a.Look.Request(o, render, previous, secrets)
+	p.request.ReplaceAllowed = p.request.ReplaceAllowed && in.Approved
+	return p, nil
 }
 
 // checkCurrentPlan returns an error unless hash equals status.sync.planHash, the plan of the sync in progress.
@@ -135,13 +135,13 @@ func classifyLost(err error) error {
 
 // part returns the objects to apply in the given part of a sync, and those that the preceding part has applied.
 // The early part consists of the CRDs from the chart's crds folder and the add-on's Namespace.
-func (w *loadedPlan) part(which string) (objects, before []manifest.Object) {
+func (p *loadedPlan) part(which string) (objects, before []manifest.Object) {
 	if which == wire.PartAll {
-		return w.set.Objects, nil
+		return p.set.Objects, nil
 	}
 	var early, rest []manifest.Object
-	for _, o := range w.set.Objects {
-		ownNamespace := o.GroupVersionKind().GroupKind() == (schema.GroupKind{Kind: "Namespace"}) && o.GetName() == w.addon.Spec.Namespace
+	for _, o := range p.set.Objects {
+		ownNamespace := o.GroupVersionKind().GroupKind() == (schema.GroupKind{Kind: "Namespace"}) && o.GetName() == p.addon.Spec.Namespace
 		if o.CRD || ownNamespace {
 			early = append(early, o)
 		} else {
@@ -156,9 +156,9 @@ func (w *loadedPlan) part(which string) (objects, before []manifest.Object) {
 
 // changesCRDs reports whether the plan changes a CRD among objects. It consults the plan instead of this
 // attempt's writes, because an earlier attempt may have written the CRD.
-func (w *loadedPlan) changesCRDs(objects []manifest.Object) bool {
+func (p *loadedPlan) changesCRDs(objects []manifest.Object) bool {
 	changes := map[manifest.ID]bool{}
-	for _, item := range w.Items {
+	for _, item := range p.Items {
 		changes[item.ID] = item.Action != plan.Unchanged
 	}
 	for _, o := range objects {
@@ -180,7 +180,7 @@ func countWritten(done []apply.Done) int {
 }
 
 // finishApply stores the inventory of a fully applied plan and checks the health of its objects.
-func (a *Activities) finishApply(ctx context.Context, w *loadedPlan, done []apply.Done, before []manifest.Object, out *wire.AddonApplied) error {
+func (a *Activities) finishApply(ctx context.Context, p *loadedPlan, done []apply.Done, before []manifest.Object, out *wire.AddonApplied) error {
 	uids := map[manifest.ID]types.UID{}
 	for _, d := range done {
 		uids[d.ID] = d.UID
@@ -188,16 +188,16 @@ func (a *Activities) finishApply(ctx context.Context, w *loadedPlan, done []appl
 	for _, o := range before {
 		uid, err := a.liveUID(ctx, o)
 		if err != nil {
-			return safeError(w.secrets, err)
+			return safeError(p.secrets, err)
 		}
 		uids[o.ID()] = uid
 	}
-	inventory := look.After(&w.Plan.Plan, uids)
-	d, err := a.Store.PutInventory(ctx, w.addon.Name, inventory)
+	inventory := look.After(&p.Plan.Plan, uids)
+	d, err := a.Store.PutInventory(ctx, p.addon.Name, inventory)
 	if err != nil {
 		return err
 	}
-	state, err := a.Look.Health(ctx, w.needingHealthCheck(inventory), w.secrets)
+	state, err := a.Look.Health(ctx, p.needingHealthCheck(inventory), p.secrets)
 	if err != nil {
 		return err
 	}
@@ -207,9 +207,9 @@ func (a *Activities) finishApply(ctx context.Context, w *loadedPlan, done []appl
 
 // needingHealthCheck returns the inventory without the objects that are known to be healthy: those that the
 // plan has just created and whose kind has no status.
-func (w *loadedPlan) needingHealthCheck(inventory kept.Inventory) kept.Inventory {
+func (p *loadedPlan) needingHealthCheck(inventory kept.Inventory) kept.Inventory {
 	healthy := map[manifest.ID]bool{}
-	for _, i := range w.Items {
+	for _, i := range p.Items {
 		healthy[i.ID] = i.Action == plan.Create && health.Static(i.ID.GroupKind)
 	}
 	return slices.DeleteFunc(slices.Clone(inventory), func(o plan.Owned) bool { return healthy[o.ID] })

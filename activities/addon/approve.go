@@ -37,7 +37,8 @@ func (a *Activities) AskForSync(ctx context.Context, in wire.SyncInput) error {
 }
 
 // requester returns the identity of the Temporal client that requested a sync from this activity's workflow. It
-// returns "" if the workflow's history has no such request, or has requests from several clients.
+// returns "" if the history of the current run cannot be read, has no such request, or has requests from
+// several clients.
 func requester(ctx context.Context) string {
 	if !activity.IsActivity(ctx) {
 		return ""

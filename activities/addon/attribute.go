@@ -23,8 +23,9 @@ type commitDescriber interface {
 	DescribeCommit(ctx context.Context, a *addons.Addon, commit string) (git.Summary, error)
 }
 
-// attributeSync records the cause of the sync that has just ended in the last history entry of now, the new
-// status. The cause is either a purpose (uninstall, rollback or heal) or a commit with its author and subject.
+// attributeSync records what caused the sync that has just ended. It writes the cause to the last history entry
+// of now, the new status. The cause is a purpose (uninstall, rollback or heal), a commit with its author and
+// subject, or empty if neither applies.
 func (a *Activities) attributeSync(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) {
 	e := &now.History[len(now.History)-1]
 	if e.Purpose = purposeOf(old, now, e); e.Purpose != "" {
@@ -57,9 +58,10 @@ func purposeOf(old, now *addons.AddonStatus, e *addons.HistoryEntry) addons.Sync
 	return ""
 }
 
-// causingCommit returns the commit that caused a sync: revision, if it is a commit that no earlier sync
-// applied, or else the commit that last changed the Addon's definition in git, if that one is new. It returns
-// "" if neither is new, as when a version range resolves to a new chart.
+// causingCommit returns the commit that caused a sync. There are two candidates: first revision, if it is a
+// commit ID, and then the commit that last changed the Addon's definition in git. A candidate is skipped if a
+// successful sync in old.History has already applied it. The result is "" if no candidate remains, as when a
+// version range resolves to a new chart.
 func causingCommit(o *addons.Addon, old *addons.AddonStatus, revision string) string {
 	applied := func(is func(addons.HistoryEntry) bool) bool {
 		return slices.ContainsFunc(old.History, func(e addons.HistoryEntry) bool { return e.Outcome == addons.OutcomeSucceeded && is(e) })

@@ -18,13 +18,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// messageDelay is how long after a sync only changes of the health status are reported. Later, a change of the
-// health message is reported too.
+// messageDelay is the period after a sync in which AwaitHealth ignores changes of the health message. Changes
+// of the health status are always reported.
 const messageDelay = 15 * time.Second
 
 // AwaitHealth checks the applied objects once. It returns their health if that differs from in.Told, the health
 // that was last published. Otherwise it returns an *outcome.NotYet, whose retry delay grows with the time since
-// the sync.
+// the sync. A change of the message alone counts only after messageDelay.
 func (a *Activities) AwaitHealth(ctx context.Context, in wire.AddonSettleInput) (wire.AddonHealth, error) {
 	o, err := a.getForPoll(ctx, in)
 	if err != nil {
@@ -72,9 +72,9 @@ func (a *Activities) hasHealthStatus(ctx context.Context, inventory kept.Invento
 	return err == nil && string(now) == status
 }
 
-// healthChange checks the health of the inventory. If differs returns true for the result, it returns that
-// result with secrets masked. To save requests, it reads the add-on's secrets only if the unmasked result
-// differs.
+// healthChange checks the health of the inventory. changed is the result of differs; if it is true, now is the
+// health with secrets masked. To save requests, healthChange first calls differs with the unmasked health, and
+// reads the add-on's secrets only if that call returns true.
 func (a *Activities) healthChange(ctx context.Context, o *addons.Addon, inventory kept.Inventory, differs func(wire.AddonHealth) bool) (now wire.AddonHealth, changed bool, err error) {
 	raw, err := a.Look.RawHealth(ctx, inventory)
 	if err != nil {
@@ -102,8 +102,8 @@ func (a *Activities) secretsOf(ctx context.Context, o *addons.Addon) (mask.Mask,
 	return look.Mask(applied.Set, values), classifyLost(err)
 }
 
-// maskError returns err with the add-on's secrets masked. If the secrets cannot be read, it returns that error
-// instead.
+// maskError returns err with the add-on's secrets masked. If the secrets cannot be read, it drops err and
+// returns the read error.
 func (a *Activities) maskError(ctx context.Context, o *addons.Addon, err error) error {
 	secrets, readErr := a.secretsOf(ctx, o)
 	if readErr != nil {

@@ -53,11 +53,11 @@ func (a *Activities) Claim(ctx context.Context, ref wire.AddonRef) (wire.AddonCl
 		err = a.claimDeletion(ctx, o, &claim)
 		return claim, err
 	}
-	needs, err := a.dependencies(ctx, o)
+	graph, err := a.dependencies(ctx, o)
 	if err != nil {
 		return wire.AddonClaim{}, err
 	}
-	claim.Inputs, claim.Waits, claim.Problem = o.Inputs(needs.ready()), needs.waitMessage(), needs.cycle()
+	claim.Inputs, claim.Waits, claim.Problem = o.Inputs(graph.ready()), graph.waitMessage(), graph.cycle()
 	return claim, nil
 }
 
@@ -76,7 +76,7 @@ func (a *Activities) claimDeletion(ctx context.Context, o *addons.Addon, claim *
 		names = append(names, d.Name)
 	}
 	slices.Sort(names)
-	claim.Dependents = text.Head(strings.Join(names, ", "), maxSummary, "…")
+	claim.Dependents = text.Head(strings.Join(names, ", "), maxSummaryBytes, "…")
 	claim.Hooks, claim.Problem, err = a.uninstallHooks(ctx, o)
 	return err
 }

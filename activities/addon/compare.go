@@ -47,17 +47,17 @@ type statusSummary struct {
 }
 
 func summarizeStatus(s *addons.AddonStatus) statusSummary {
-	g := statusSummary{revision: s.Revision}
+	summary := statusSummary{revision: s.Revision}
 	if s.Resolved != nil {
-		g.version, g.digest = s.Resolved.Version, s.Resolved.Digest
+		summary.version, summary.digest = s.Resolved.Version, s.Resolved.Digest
 	}
 	if s.Plan != nil {
-		g.plan = s.Plan.Hash
+		summary.plan = s.Plan.Hash
 	}
 	if s.Health != nil {
-		g.health = s.Health.Status
+		summary.health = s.Health.Status
 	}
-	return g
+	return summary
 }
 
 // contentChanged reports whether the content hash of a Synced add-on differs from the applied one. This can

@@ -13,8 +13,8 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// maxCycle bounds the description of a dependency cycle, in bytes.
-const maxCycle = 1 << 10
+// maxCycleBytes bounds the description of a dependency cycle.
+const maxCycleBytes = 1 << 10
 
 // dependencyGraph holds an add-on and its transitive dependencies, by name. A dependency that does not exist is
 // nil.
@@ -25,36 +25,36 @@ type dependencyGraph struct {
 
 // dependencies reads the transitive dependencies of o.
 func (a *Activities) dependencies(ctx context.Context, o *addons.Addon) (dependencyGraph, error) {
-	n := dependencyGraph{root: o, all: map[string]*addons.Addon{o.Name: o}}
+	g := dependencyGraph{root: o, all: map[string]*addons.Addon{o.Name: o}}
 	queue := []*addons.Addon{o}
 	for len(queue) > 0 {
 		next := queue[0]
 		queue = queue[1:]
 		for _, d := range next.Spec.DependsOn {
-			if _, known := n.all[d.Name]; known {
+			if _, known := g.all[d.Name]; known {
 				continue
 			}
 			read := &addons.Addon{}
 			err := a.Client.Get(ctx, client.ObjectKey{Name: d.Name}, read)
 			if apierrors.IsNotFound(err) {
-				n.all[d.Name] = nil
+				g.all[d.Name] = nil
 				continue
 			}
 			if err != nil {
 				return dependencyGraph{}, fmt.Errorf("read Addon %s, which %s depends on: %w", d.Name, next.Name, err)
 			}
-			n.all[d.Name] = read
+			g.all[d.Name] = read
 			queue = append(queue, read)
 		}
 	}
-	return n, nil
+	return g, nil
 }
 
 // ready returns the readiness of each direct dependency that exists.
-func (n dependencyGraph) ready() map[string]bool {
+func (g dependencyGraph) ready() map[string]bool {
 	ready := map[string]bool{}
-	for _, d := range n.root.Spec.DependsOn {
-		if other := n.all[d.Name]; other != nil {
+	for _, d := range g.root.Spec.DependsOn {
+		if other := g.all[d.Name]; other != nil {
 			ready[d.Name] = other.ReadyForDependents()
 		}
 	}
@@ -62,11 +62,11 @@ func (n dependencyGraph) ready() map[string]bool {
 }
 
 // waitMessage names the direct dependencies that are not ready, or returns "".
-func (n dependencyGraph) waitMessage() string {
+func (g dependencyGraph) waitMessage() string {
 	var parts []string
-	for _, d := range n.root.Spec.DependsOn {
-		if other := n.all[d.Name]; other == nil || !other.ReadyForDependents() {
-			parts = append(parts, d.Name+", which "+stateOf(other))
+	for _, d := range g.root.Spec.DependsOn {
+		if other := g.all[d.Name]; other == nil || !other.ReadyForDependents() {
+			parts = append(parts, d.Name+", which "+describeUnready(other))
 		}
 	}
 	if len(parts) == 0 {
@@ -75,10 +75,10 @@ func (n dependencyGraph) waitMessage() string {
 	return "waits for " + strings.Join(parts, "; ")
 }
 
-// stateOf describes an add-on that is not ready, for the status message of its dependents. The description is
+// describeUnready describes an add-on that is not ready, for the status message of its dependents. The description is
 // deliberately coarse: dependents are not reconciled when the add-on moves from one unready phase to another,
 // so a more precise one would become stale.
-func stateOf(o *addons.Addon) string {
+func describeUnready(o *addons.Addon) string {
 	switch {
 	case o == nil:
 		return "does not exist"
@@ -91,28 +91,28 @@ func stateOf(o *addons.Addon) string {
 }
 
 // cycle describes a dependency cycle through the root add-on, or returns "".
-func (n dependencyGraph) cycle() string {
-	path := n.pathToRoot(n.root, map[string]bool{})
+func (g dependencyGraph) cycle() string {
+	path := g.pathToRoot(g.root, map[string]bool{})
 	if path == nil {
 		return ""
 	}
 	slices.Reverse(path)
-	parts := strings.Join(append([]string{n.root.Name}, path...), " -> ")
-	return fmt.Sprintf("dependsOn has a cycle: %s; remove one dependency", text.Middle(parts, maxCycle))
+	parts := strings.Join(append([]string{g.root.Name}, path...), " -> ")
+	return fmt.Sprintf("dependsOn has a cycle: %s; remove one dependency", text.Middle(parts, maxCycleBytes))
 }
 
 // pathToRoot returns a dependency path that leads from the given add-on to the root, in reverse order, or nil.
-func (n dependencyGraph) pathToRoot(from *addons.Addon, seen map[string]bool) []string {
+func (g dependencyGraph) pathToRoot(from *addons.Addon, seen map[string]bool) []string {
 	for _, d := range from.Spec.DependsOn {
-		if d.Name == n.root.Name {
+		if d.Name == g.root.Name {
 			return []string{d.Name}
 		}
-		next := n.all[d.Name]
+		next := g.all[d.Name]
 		if next == nil || seen[d.Name] {
 			continue
 		}
 		seen[d.Name] = true
-		if path := n.pathToRoot(next, seen); path != nil {
+		if path := g.pathToRoot(next, seen); path != nil {
 			return append(path, d.Name)
 		}
 	}

@@ -41,7 +41,8 @@ type DriftWatcher struct {
 	// Cache holds the Addons; Live reads them from the API server.
 	Cache, Live client.Reader
 	Look        *look.Looker
-	// Signal sends the drifted objects to the add-on's workflow.
+	// Signal sends the drifted objects to the add-on's workflow. A signal without objects requests a full
+	// reconcile.
 	Signal func(context.Context, wire.AddonDrift) error
 	Events *events.Recorder
 	Log    *slog.Logger
@@ -76,7 +77,8 @@ func (w *DriftWatcher) Run(ctx context.Context) {
 	workers.Wait()
 }
 
-// Check schedules a comparison of all objects of an add-on with its stored render.
+// Check schedules a comparison of all objects of an add-on with its stored render. It does nothing until Run
+// has started.
 func (w *DriftWatcher) Check(addon string) { w.scheduleCheck(addon, 0, wire.AllObjects) }
 
 // inventories caches the inventory of each add-on, by name.
@@ -87,9 +89,9 @@ type cachedInventory struct {
 	objects map[schema.GroupKind][]string
 }
 
-// updateWatches makes kinds watch exactly the kinds in the add-ons' inventories. When a watch becomes ready, it
-// schedules a check of that kind's objects, whose earlier changes went unreported. before is the result of the
-// previous call.
+// updateWatches starts and stops watches, so that exactly the kinds in the add-ons' inventories are watched.
+// When a watch becomes ready, updateWatches schedules a check of all objects of that kind, because they may
+// have changed before the watch started. before is the result of the previous call.
 func (w *DriftWatcher) updateWatches(ctx context.Context, kinds *watch.Kinds, before inventories) inventories {
 	var all addons.AddonList
 	if err := w.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy); err != nil {
@@ -117,7 +119,7 @@ func (w *DriftWatcher) inventory(ctx context.Context, a *addons.Addon, cached ca
 	}
 	owned, err := w.Look.Store.Inventory(ctx, a.Name, setstore.Digest(a.Status.Sets.Inventory))
 	if err != nil && !setstore.IsLost(err) {
-		return cached // the next poll retries; a lost inventory is cached as empty instead
+		return cached // the next poll retries; a lost inventory is not retried, and is cached as empty below
 	}
 	out := cachedInventory{a.Status.Sets.Inventory, map[schema.GroupKind][]string{}}
 	for _, o := range owned {
@@ -211,7 +213,7 @@ func (w *DriftWatcher) reportRotation(ctx context.Context, a *addons.Addon, dela
 	if len(delayed) == 0 {
 		return nil
 	}
-	if rotated, err := w.Look.Rotated(ctx, a, selector(delayed)); !rotated || err != nil {
+	if rotated, err := w.Look.Rotated(ctx, a, objectMatcher(delayed)); !rotated || err != nil {
 		return err
 	}
 	return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a), Objects: delayed})
@@ -222,7 +224,7 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 	if waiting && !healsAutomatically(a) {
 		return w.checkPlan(ctx, a, objects)
 	}
-	d, err := w.Look.Drift(ctx, a, selector(objects))
+	d, err := w.Look.Drift(ctx, a, objectMatcher(objects))
 	switch {
 	case err != nil:
 		return err
@@ -232,7 +234,7 @@ func (w *DriftWatcher) compare(ctx context.Context, a *addons.Addon, objects []s
 		return errors.Join(w.report(ctx, a, d.Changed), w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)}))
 	case len(d.Changed) > 0:
 		return w.report(ctx, a, d.Changed)
-	case d.Plan.Err() != nil && a.Status.Phase == addons.PhaseSynced: // a full reconcile reports the failed object
+	case d.Plan.Err() != nil && a.Status.Phase == addons.PhaseSynced: // an object could not be planned; a full reconcile reports its error
 		return w.Signal(ctx, wire.AddonDrift{Addon: addonRef(a)})
 	}
 	return nil
@@ -264,7 +266,7 @@ func (w *DriftWatcher) report(ctx context.Context, a *addons.Addon, changed []pl
 	}
 	// The workflow accepts a rotated value instead of reverting it, so a rotation does not count toward the
 	// backoff. If Rotated fails, the change counts as a repair.
-	if rotated, _ := w.Look.Rotated(ctx, a, selector(drift.Objects)); rotated {
+	if rotated, _ := w.Look.Rotated(ctx, a, objectMatcher(drift.Objects)); rotated {
 		return nil
 	}
 	for _, item := range changed {

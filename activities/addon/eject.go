@@ -15,7 +15,7 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// exporter is implemented by look.Sources that can convert an applied render to a Helm release record.
+// exporter is an optional extension of look.Sources. It converts an applied render to a Helm release record.
 type exporter interface {
 	Export(ctx context.Context, a *addons.Addon, applied kept.Render) (*release.Release, error)
 }

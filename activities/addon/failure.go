@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// maxFailure bounds a failure message in a workflow history, in bytes.
-	maxFailure = 2 << 10
+	// maxFailureBytes bounds a failure message in a workflow history, in bytes.
+	maxFailureBytes = 2 << 10
 	// maxServerErrorAttempts is the number of attempts after which transient error responses from the API
 	// server fail the sync. The attempts take about 30 seconds, which allows for an API server that is
 	// starting, or for a webhook that the add-on itself installs.
@@ -52,15 +52,16 @@ func classify(err error) error {
 // failure is the classified error of an apply or removal.
 type failure struct {
 	// moved describes the objects that changed since the plan was computed, and failed describes a persistent
-	// failure. Retrying the activity resolves neither.
+	// failure. Retrying with the same plan resolves neither.
 	moved, failed string
 	// retry is a transient error, which the activity returns so that Temporal retries it.
 	retry error
 }
 
-// failureOf classifies the error of an apply or removal. Transient error responses from the API server are
-// retried until attempt reaches maxServerErrorAttempts, and then become a failure that the user sees. An
-// unreachable API server is retried indefinitely, since no status could be written anyway.
+// failureOf classifies the error of an apply or removal. If the API server answers for an object with a
+// transient error, the activity is retried until attempt reaches maxServerErrorAttempts. The error then becomes
+// a failure that the user sees. Network errors have no such limit, since no status could be written anyway.
+// They are retried until the activity times out.
 func failureOf(err error, secrets mask.Mask, attempt int) failure {
 	var out failure
 	var moved *apply.MovedError
@@ -137,10 +138,10 @@ func isObjectFault(message string) bool {
 
 // safeText masks secrets in s and truncates it for display.
 func safeText(secrets mask.Mask, s string) string {
-	return text.Head(secrets.Text(s), maxFailure, "… (cut)")
+	return text.Head(secrets.Text(s), maxFailureBytes, "… (cut)")
 }
 
 // safeError masks secrets in err and truncates it for a workflow history.
 func safeError(secrets mask.Mask, err error) error {
-	return secrets.Error(err, func(s string) string { return text.Head(s, maxFailure, "… (cut)") })
+	return secrets.Error(err, func(s string) string { return text.Head(s, maxFailureBytes, "… (cut)") })
 }

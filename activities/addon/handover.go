@@ -12,11 +12,12 @@ import (
 )
 
 // signalAffected signals the add-ons that the new status of o may unblock. ended is true if a sync of o has
-// just ended.
-//
-// When a sync ends or o becomes blocked, it signals the add-ons that wait to take over objects from o. If o is
-// newly blocked by objects of another add-on, it also signals o itself, because the other add-on may have
-// released those objects since o was planned.
+// just ended. It signals:
+//   - add-ons with a postponed prune, if o has left the Error phase;
+//   - the dependents of o, if o has applied new content;
+//   - add-ons that wait to take over objects from o, if a sync has ended or o is newly blocked;
+//   - o itself, if it is newly blocked by objects of another add-on. That add-on may have released the objects
+//     since o was planned.
 func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *addons.AddonStatus, ended bool) {
 	// The plan hash is not compared, because it may differ at each reconcile.
 	alreadyBlocked := old.Phase == addons.PhaseBlocked && old.ObservedGeneration == o.Status.ObservedGeneration && old.Revision == o.Status.Revision
@@ -41,8 +42,8 @@ func (a *Activities) signalAffected(ctx context.Context, o *addons.Addon, old *a
 }
 
 // signalDependents signals the dependents of o after o has applied new content, because they may be waiting for
-// o to apply the same commit. The starter signals them when the readiness of o changes, but it can miss a brief
-// change.
+// o to apply the same commit. The starter's signal is not enough. It is sent only when the readiness of o
+// changes, and the starter may not notice that o was briefly unready.
 func (a *Activities) signalDependents(ctx context.Context, o *addons.Addon, old *addons.AddonStatus) {
 	if !old.Adopted || old.AppliedHash == o.Status.AppliedHash {
 		return
@@ -78,8 +79,9 @@ func (a *Activities) signalWaiting(ctx context.Context, name string) error {
 	return nil
 }
 
-// resumePrunes signals the add-ons that may have postponed a prune, in case a broken add-on takes over the
-// object. They are recognized by having a warning, and more objects in their inventory than in their render.
+// resumePrunes signals the add-ons that may have postponed a prune. A prune is postponed while another add-on
+// fails to render, because that add-on might take over the object. An add-on with a postponed prune has a
+// warning, and more objects in its inventory than in its render.
 func (a *Activities) resumePrunes(ctx context.Context) {
 	var all addons.AddonList
 	err := a.Look.Neighbours.Cache.List(ctx, &all, client.UnsafeDisableDeepCopy)

@@ -18,11 +18,13 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// maxSummary bounds a list of healed objects or of dependents, in bytes.
-const maxSummary = 512
+// maxSummaryBytes bounds a list of healed objects or of dependents, in bytes.
+const maxSummaryBytes = 512
 
-// Heal restores drifted objects from the stored render, without contacting the source. It
-// runs no hooks, deletes nothing, and leaves anything that needs a decision to a full reconcile.
+// Heal restores drifted objects from the stored render, so it works while the source is unavailable. A rotated
+// value, such as a new password, is not reverted; Heal updates the stored render instead (see
+// Looker.FollowDrift). Heal runs no hooks and deletes nothing. Anything that needs a decision is left to a full
+// reconcile.
 func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHealed, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()
@@ -35,7 +37,7 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 	if !healsAutomatically(o) {
 		return wire.AddonHealed{Reconcile: true}, nil
 	}
-	d, err := a.Look.Drift(ctx, o, selector(in.Objects))
+	d, err := a.Look.Drift(ctx, o, objectMatcher(in.Objects))
 	if err == nil {
 		d, err = a.Look.FollowDrift(ctx, o, d)
 	}
@@ -45,8 +47,8 @@ func (a *Activities) Heal(ctx context.Context, in wire.AddonDrift) (wire.AddonHe
 	if lost, err := a.Look.NamespaceLost(ctx, o, d.Plan, d.Inventory); lost || err != nil {
 		return wire.AddonHealed{Reconcile: true}, err
 	}
-	// Record the repairs before making them. If the worker dies afterwards, the retry finds no drift, and
-	// has no other way to report them for the sync history.
+	// Record the repairs in a heartbeat before making them. If the worker dies after the writes, the retry
+	// finds no drift. It then reads the repairs from the heartbeat, so that they still reach the sync history.
 	if planned := describeRepairs(restorable(o, d)); planned != "" {
 		report(planned)
 		recordProgress(ctx, planned)
@@ -61,8 +63,10 @@ func (a *Activities) heal(ctx context.Context, o *addons.Addon, d *look.Drift, i
 	if len(d.Changed) == 0 {
 		summary = interrupted
 	}
-	// Request a full reconcile if an object was not restored, after a retry (the earlier attempt may have
-	// recreated objects without recording their UIDs), or if a plan is pending (any write outdates it).
+	// Request a full reconcile if:
+	//   - an object was not restored, or could not be planned;
+	//   - this is a retry, because the earlier attempt may have recreated objects without recording their UIDs;
+	//   - a plan is pending, because any write makes it outdated.
 	out := wire.AddonHealed{Reconcile: len(restored) < len(d.Changed) || d.Plan.Err() != nil || attempt(ctx) > 1 || hasPendingPlan(o)}
 	if d.Followed != nil {
 		render, err := a.Store.PutRender(ctx, o.Name, *d.Followed)
@@ -104,8 +108,9 @@ func (a *Activities) restore(ctx context.Context, addon *addons.Addon, d *look.D
 	return restored
 }
 
-// healsAutomatically reports whether drift in a is corrected without approval. That includes an add-on that is
-// in Error or has a plan awaiting approval, as long as its last sync completed.
+// healsAutomatically reports whether the add-on's drift is corrected without approval. Its last sync must have
+// completed, and spec.manualSync must be off. The add-on need not be Synced: it also heals in the phases Error,
+// Blocked and OutOfSync.
 func healsAutomatically(a *addons.Addon) bool {
 	return look.Settled(a) && !a.Spec.ManualSync && (a.Status.Phase == addons.PhaseSynced || a.Status.Phase == addons.PhaseError || hasPendingPlan(a))
 }
@@ -114,14 +119,14 @@ func hasPendingPlan(a *addons.Addon) bool {
 	return a.Status.Phase == addons.PhaseBlocked || a.Status.Phase == addons.PhaseOutOfSync
 }
 
-// selector matches the objects that a wire.AddonDrift names.
-func selector(names []string) func(manifest.ID) bool {
+// objectMatcher matches the objects that a wire.AddonDrift names.
+func objectMatcher(names []string) func(manifest.ID) bool {
 	set := sets.New(names...)
 	return func(id manifest.ID) bool { return set.HasAny(wire.AllObjects, id.String()) }
 }
 
-// restorable returns the drifted items that can be restored without approval: those that belong to this add-on,
-// are not blocked, and are not part of a pending plan.
+// restorable returns the drifted items that can be restored without approval. It excludes an item that is
+// blocked, needs approval, would be adopted, belongs to another add-on or is part of a pending plan.
 func restorable(a *addons.Addon, d *look.Drift) []plan.Item {
 	return slices.DeleteFunc(slices.Clone(d.Changed), func(item plan.Item) bool {
 		return item.Blocked != "" || item.Approval != "" || item.Adopts || plan.IsAddon(item.Owner) || inPendingPlan(a, item.ID)
@@ -146,7 +151,7 @@ func describeRepairs(items []plan.Item) string {
 		repairs = append(repairs, describeDrift(item))
 	}
 	slices.Sort(repairs)
-	return text.Head(strings.Join(repairs, ", "), maxSummary, "…")
+	return text.Head(strings.Join(repairs, ", "), maxSummaryBytes, "…")
 }
 
 func describeDrift(item plan.Item) string {

@@ -15,8 +15,8 @@ import (
 // cancellation only from a heartbeat response, and a user may be waiting for the activity to stop.
 const PulseEvery = 2 * time.Second
 
-// maxProgress bounds the progress message in a heartbeat, in bytes.
-const maxProgress = 512
+// maxProgressBytes bounds the progress message in a heartbeat, in bytes.
+const maxProgressBytes = 512
 
 // startHeartbeat sends heartbeats with the last message passed to report, until stop is called. It does nothing
 // outside an activity.
@@ -27,7 +27,7 @@ func startHeartbeat(ctx context.Context) (report func(string), stop func()) {
 func heartbeatEvery(ctx context.Context, every time.Duration) (report func(string), stop func()) {
 	var last atomic.Value
 	last.Store("")
-	report = func(progress string) { last.Store(text.Head(progress, maxProgress, "…")) }
+	report = func(progress string) { last.Store(text.Head(progress, maxProgressBytes, "…")) }
 	return report, heartbeat.StartWithDetails(ctx, every, last.Load)
 }
 

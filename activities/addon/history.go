@@ -40,7 +40,8 @@ func (a *Activities) resumeHistory(ctx context.Context, o *addons.Addon) error {
 func hasInventory(s *addons.AddonStatus) bool { return s.Sets != nil && s.Sets.Inventory != "" }
 
 // stillInstalled reports whether the saved release history s still describes the cluster: some of its objects
-// exist, and Helm has not taken the release over.
+// exist, and Helm has not taken the release over. Namespaces and CRDs do not count as evidence. If the
+// inventory has no other objects, they are assumed to exist.
 func (a *Activities) stillInstalled(ctx context.Context, o *addons.Addon, s *addons.AddonStatus) (bool, error) {
 	inventory, err := a.Store.Inventory(ctx, o.Name, setstore.Digest(s.Sets.Inventory))
 	if setstore.IsLost(err) {
@@ -75,8 +76,9 @@ func (a *Activities) takenByHelm(ctx context.Context, o *addons.Addon, s *addons
 	return last != nil && last.Info != nil && last.Info.LastDeployed.Unix() > s.LastSynced.Unix(), err
 }
 
-// saveHistory stores the release history if the new status changes it. It stores nothing while a sync is in
-// progress; the history is saved when the sync ends, or when the Addon is deleted.
+// saveHistory stores the release history if the new status changes it or ends the Syncing phase. It stores
+// nothing in the phases Syncing and Uninstalling. If the Addon is deleted during a sync, Release saves the
+// history.
 func (a *Activities) saveHistory(ctx context.Context, o *addons.Addon, old, now *addons.AddonStatus) error {
 	if !hasInventory(now) || now.Phase == addons.PhaseSyncing || now.Phase == addons.PhaseUninstalling {
 		return nil
@@ -117,7 +119,8 @@ func releases(old, now *addons.AddonStatus, in wire.AddonPublishInput) []addons.
 }
 
 // finishedRelease returns the release record of the sync that ends with this status update. Its Number is a
-// lower bound; see appendRelease. ok is false for a drift correction, which is not a revision.
+// lower bound; see appendRelease. ok is false if no sync ends, if the sync was stopped, or if it only corrected
+// drift.
 func finishedRelease(old, now *addons.AddonStatus, in wire.AddonPublishInput) (r addons.ReleaseRecord, ok bool) {
 	if in.Ended == nil || in.Render == "" {
 		return r, false
@@ -154,8 +157,8 @@ func describeSync(old *addons.AddonStatus, hash string) string {
 	return ""
 }
 
-// appendRelease assigns next its revision number and appends it to all. If next is a retry of the last record,
-// which failed, it replaces that record instead.
+// appendRelease assigns a revision number to next and appends it to all. A retry does not add a record: if the
+// last record is a failed attempt at the same sync, next replaces it.
 func appendRelease(all []addons.ReleaseRecord, next addons.ReleaseRecord) []addons.ReleaseRecord {
 	if len(all) == 0 {
 		next.Number = max(next.Number, 1)

@@ -31,7 +31,8 @@ type statusLists struct {
 	lastDigest setstore.Digest
 }
 
-// fill sets the lists of s. It reuses those of the old status if the sets are unchanged.
+// fill sets the lists of s. It reuses the old status's objects and plan items if the sets are unchanged and
+// none was missing.
 func (l *statusLists) fill(ctx context.Context, s *addons.AddonStatus, in wire.AddonPublishInput) error {
 	if err := l.fillHooks(ctx, s, setstore.Digest(in.Render)); err != nil {
 		return err
@@ -80,7 +81,7 @@ func (l *statusLists) fillHooks(ctx context.Context, s *addons.AddonStatus, d se
 	}
 	r, err := l.render(ctx, d)
 	switch {
-	case setstore.IsLost(err): // a reconcile with nothing to do does not store its render
+	case setstore.IsLost(err): // the old list still applies
 		return nil
 	case err != nil:
 		return err

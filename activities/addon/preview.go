@@ -36,7 +36,7 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	}
 	out := previewOf(observed)
 	if observed.ToDo() && observed.Lifecycle != look.None && observed.Rollback.Revision == 0 {
-		if out.Waits, err = a.awaitDependencies(ctx, o); err != nil {
+		if out.Waits, err = a.signalLaggingDependencies(ctx, o); err != nil {
 			return wire.AddonPreview{}, classify(err)
 		}
 	}
@@ -44,9 +44,9 @@ func (a *Activities) Preview(ctx context.Context, in wire.AddonPreviewInput) (wi
 	return out, err
 }
 
-// awaitDependencies signals the dependencies of o that must apply the latest commit before o does. It returns a
-// status message that names the first of them, or "" if there are none.
-func (a *Activities) awaitDependencies(ctx context.Context, o *addons.Addon) (string, error) {
+// signalLaggingDependencies signals the dependencies of o that must apply the latest commit before o does. It
+// returns a status message that names the first of them, or "" if there are none.
+func (a *Activities) signalLaggingDependencies(ctx context.Context, o *addons.Addon) (string, error) {
 	behind, err := a.Look.Neighbours.Behind(ctx, o)
 	if len(behind) == 0 {
 		return "", err

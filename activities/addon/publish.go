@@ -46,7 +46,7 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	if in.Ended != nil {
 		a.attributeSync(ctx, o, old, &status)
 	}
-	// Save the history first: a retry returns early once the status is stored.
+	// Save the history before the status. Once the status is stored, a retry of Publish skips this function.
 	if err := a.saveHistory(ctx, o, old, &status); err != nil {
 		return err
 	}
@@ -57,8 +57,8 @@ func (a *Activities) publish(ctx context.Context, o *addons.Addon, in wire.Addon
 	// Only the attempt that stores a status records its Events.
 	a.Events.Tell(o, append(sets.warnings, statusEvents(old, &o.Status, in)...)...)
 	a.signalAffected(ctx, o, old, in.Ended != nil)
-	// Eviction makes the API server scan the Secrets of all add-ons, so skip it unless a finished sync may have
-	// superseded some sets. A first install supersedes none.
+	// Eviction makes the API server scan the Secrets of all add-ons, so run it only if the status refers to
+	// different sets. Skip it during a sync, and after a first install, which supersedes no sets.
 	installed := in.Status.Phase == wire.AddonSynced && !old.Adopted
 	if fromStatus(old).Sets == in.Status.Sets || in.Status.Phase == wire.AddonSyncing || installed {
 		return nil
@@ -86,9 +86,9 @@ func checkSequence(o *addons.Addon, in wire.AddonPublishInput) (done bool, err e
 	return false, nil
 }
 
-// racesWithApproval reports whether a user raised spec.syncRequest while s was being computed, and s has a
-// different plan than the stored one, which the user saw. Publishing s would make the request approve a plan
-// that was never reviewed.
+// racesWithApproval reports whether publishing s could approve a plan that was never reviewed. A sync request
+// approves the plan in the status. The race occurs if a user raised spec.syncRequest while s was being
+// computed, and s would replace the plan that the user saw.
 func racesWithApproval(o *addons.Addon, s wire.AddonStatus) bool {
 	return s.ObservedGeneration != o.Generation && o.Spec.SyncRequest > s.AppliedSyncRequest &&
 		s.PlanHash != "" && s.PlanHash != planHashOf(&o.Status)

@@ -17,11 +17,12 @@ import (
 	"example.com/fairlead/temporal/wire"
 )
 
-// maxRetained bounds the list of retained objects, in bytes.
-const maxRetained = 1 << 10
+// maxRetainedBytes bounds the list of retained objects, in bytes.
+const maxRetainedBytes = 1 << 10
 
-// RemoveObjects deletes the objects of an add-on, custom resources first and then in Helm's order, and waits
-// for their deletion. It first stops the unfinished hooks of earlier syncs. It is idempotent.
+// RemoveObjects deletes the objects of an add-on and waits for their deletion. Custom resources are deleted
+// first, and then the rest in reverse install order. Before any deletion, it stops the unfinished hooks of
+// earlier syncs. It is idempotent.
 func (a *Activities) RemoveObjects(ctx context.Context, in wire.AddonRemoveInput) (wire.AddonRemoved, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()
@@ -99,11 +100,11 @@ func (a *Activities) startedHooks(ctx context.Context, o *addons.Addon) ([]manif
 // removal was planned, the activity is retried and plans again. That is safe because a removal's plan needs no
 // approval.
 func removalFailure(ctx context.Context, out wire.AddonRemoved, err error, secrets mask.Mask) (wire.AddonRemoved, error) {
-	e := failureOf(err, secrets, attempt(ctx))
-	if out.Failed = e.failed; out.Failed == "" && e.moved != "" {
-		return out, errors.New(e.moved)
+	f := failureOf(err, secrets, attempt(ctx))
+	if out.Failed = f.failed; out.Failed == "" && f.moved != "" {
+		return out, errors.New(f.moved)
 	}
-	return out, e.retry
+	return out, f.retry
 }
 
 // describeRetained lists the objects that p retains, with the reasons.
@@ -114,5 +115,5 @@ func describeRetained(p *plan.Plan) string {
 			all = append(all, item.ID.String()+" ("+item.Note+")")
 		}
 	}
-	return text.Head(strings.Join(all, ", "), maxRetained, "…")
+	return text.Head(strings.Join(all, ", "), maxRetainedBytes, "…")
 }

@@ -17,9 +17,11 @@ import (
 	"example.com/fairlead/internal/pkg/origin"
 )
 
-// addFinalizer adds the finalizer, and records the UID of o in its origin annotation, by which a copy restored
-// from a backup is recognized later. If o is such a copy, it first waits for the rest of the backup; otherwise
-// the next sync would be a fresh install, which runs hooks and generates new passwords.
+// addFinalizer adds the finalizer, and records the UID of o in the origin annotation. An Addon that is restored
+// from a backup gets a new UID, so the annotation identifies it as a copy.
+//
+// If o or its GitSync is such a copy, addFinalizer first waits for the rest of the backup. Otherwise the next
+// sync would be a fresh install, which runs hooks and generates new passwords.
 func (a *Activities) addFinalizer(ctx context.Context, o *addons.Addon) error {
 	finalized := slices.Contains(o.Finalizers, addons.Finalizer)
 	if finalized && origin.Of(o).UID == o.UID {
@@ -45,8 +47,9 @@ func (a *Activities) addFinalizer(ctx context.Context, o *addons.Addon) error {
 	})
 }
 
-// restoredWith returns the object that was restored from a backup and brought o into the cluster: o itself, or
-// the GitSync that has just created o. It returns nil if neither was restored.
+// restoredWith checks whether o comes from a backup. It returns o if o itself was restored, or the GitSync if a
+// restored GitSync has just created o. Otherwise it returns nil. It may patch the origin annotation of either
+// object.
 func (a *Activities) restoredWith(ctx context.Context, o *addons.Addon) (metav1.Object, error) {
 	// An Addon from a backup of an earlier Fairlead version has no origin annotation. It is recognized by
 	// having the finalizer but no status.

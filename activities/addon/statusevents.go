@@ -57,8 +57,8 @@ func regeneratedEvent(i plan.Item) events.Event {
 		strings.Join(i.Regenerated, ", "), i.ID))
 }
 
-// syncEndEvents returns the Events for the end of a sync. It returns none for a failed sync, which phaseEvents
-// reports with the phase that follows.
+// syncEndEvents returns the Events for the end of a sync. A failed sync gets an Event here only if it starts a
+// rollback. Otherwise phaseEvents reports the failure with the phase that follows.
 func syncEndEvents(old, now *addons.AddonStatus, end *wire.AddonSyncEnd) []events.Event {
 	switch {
 	case end == nil:
@@ -159,7 +159,8 @@ func describeCounts(p *addons.Plan) string {
 	return strings.Join(parts, ", ")
 }
 
-// healthEvents returns an Event when the add-on becomes healthy or unhealthy. Progressing is neither.
+// healthEvents returns an Event when the add-on becomes Healthy, Degraded or Missing. It returns none if the
+// add-on is Healthy at its first check.
 func healthEvents(old, now *addons.AddonStatus) []events.Event {
 	if now.Health == nil || old.Health != nil && old.Health.Status == now.Health.Status {
 		return nil

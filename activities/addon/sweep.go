@@ -21,8 +21,8 @@ import (
 const (
 	// checkTimeout bounds the check of one add-on, so that it cannot use up the whole sweep's time.
 	checkTimeout = 2 * time.Minute
-	// maxProblem bounds the error message in a sweep's result, in bytes.
-	maxProblem = 500
+	// maxProblemBytes bounds the error message in a sweep's result, in bytes.
+	maxProblemBytes = 500
 )
 
 // Workflows signals and queries the workflows of Addons.
@@ -51,8 +51,8 @@ type Sweep struct {
 	Workflows Workflows
 	// KeepKey restores the set store's key if it was deleted.
 	KeepKey func(context.Context) error
-	// CheckDrift, if set, is called for add-ons whose source cannot be rendered, so that they
-	// are still compared with their stored render.
+	// CheckDrift, if set, is called for an add-on that cannot be rendered or planned, so that its objects are
+	// still compared with its stored render.
 	CheckDrift func(addon string)
 	// Parallel is how many add-ons are checked concurrently.
 	Parallel int
@@ -90,7 +90,7 @@ func (s *Sweep) SweepAddons(ctx context.Context) (wire.AddonSweepResult, error) 
 	result := t.result
 	result.Addons = len(all.Items)
 	if err := t.problem(); err != nil && ctx.Err() == nil {
-		result.Problem = text.Head(conn.Scrub(err.Error()), maxProblem, "")
+		result.Problem = text.Head(conn.Scrub(err.Error()), maxProblemBytes, "")
 		s.Log.Warn("add-on sweep had errors; the next sweep retries", "error", err)
 	}
 	return result, ctx.Err()
@@ -140,10 +140,10 @@ func (s *Sweep) signalFor(a *addons.Addon, observed *look.Look, checkErr error) 
 		}
 		return s.Workflows.AddonChanged, checkErr
 	}
-	switch { // the status already reports the error
+	switch { // checkErr is not returned, because the status already reports an error
 	case checkErr == nil && mayRecover(a, observed):
 		return s.Workflows.AddonMoved, nil
-	case a.Status.NextTry == nil: // a dependency cycle; when it is broken, only adjacent add-ons are signalled
+	case a.Status.NextTry == nil: // a dependency cycle has no retry timer, and fixing it does not signal every add-on in it
 		return s.Workflows.AddonChanged, nil
 	}
 	return nil, nil

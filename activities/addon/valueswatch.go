@@ -20,16 +20,16 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// mayHoldValues is the label selector of the watches. It excludes the Secrets that can number in the thousands
+// valuesSelector is the label selector of the watches. It excludes the Secrets that can number in the thousands
 // and hold no values: stored sets, Helm's release records and the credentials of proxy pools.
-const mayHoldValues = setstore.NotStored + ",owner!=helm,!" + crawl.LabelPool
+const valuesSelector = setstore.NotStored + ",owner!=helm,!" + crawl.LabelPool
 
-// ValuesWatcher triggers a reconcile when a Secret or ConfigMap that an Addon refers to changes.
-// It reads only metadata. Changes that it misses are found by the next sweep.
+// ValuesWatcher triggers a reconcile when an add-on's values, variables or decryption key change in a Secret or
+// ConfigMap. It reads only metadata. The next sweep finds any change that it misses.
 type ValuesWatcher struct {
 	Metadata metadata.Interface
-	// Namespace is Fairlead's system namespace. If RBAC forbids watching all namespaces, only this one is
-	// watched.
+	// Namespace is Fairlead's system namespace, the default for references without a namespace. If RBAC forbids
+	// watching all namespaces, only this one is watched.
 	Namespace string
 	// Cache holds the Addons.
 	Cache     client.Reader
@@ -47,8 +47,8 @@ func (w *ValuesWatcher) Run(ctx context.Context) {
 			namespace = w.Namespace
 		}
 		informer := metadatainformer.NewFilteredMetadataInformer(w.Metadata, gvr, namespace, 0, nil,
-			func(o *metav1.ListOptions) { o.LabelSelector = mayHoldValues }).Informer()
-		// These fail only on an informer that has started or stopped.
+			func(o *metav1.ListOptions) { o.LabelSelector = valuesSelector }).Informer()
+		// SetTransform and AddEventHandler cannot fail before the informer has started.
 		_ = informer.SetTransform(onlyIdentity)
 		_, _ = informer.AddEventHandler(w.handler(ctx, resource))
 		running.Go(func() { informer.RunWithContext(ctx) })
@@ -102,7 +102,8 @@ func (w *ValuesWatcher) signal(ctx context.Context, secret bool, name cache.Obje
 	}
 }
 
-// refersTo reports whether spec reads the Secret or ConfigMap.
+// refersTo reports whether spec names the Secret or ConfigMap in valuesFrom, substitute.from or decryption. It
+// ignores the source's credentials.
 func (w *ValuesWatcher) refersTo(spec *addons.AddonSpec, secret bool, object cache.ObjectName) bool {
 	is := func(isSecret bool, namespace, name string) bool {
 		return isSecret == secret && object == cache.NewObjectName(cmp.Or(namespace, w.Namespace), name)

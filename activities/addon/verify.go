@@ -21,8 +21,9 @@ const (
 	stableFor = 15 * time.Second
 )
 
-// VerifyUpgrade waits until the objects are healthy, and returns their health. It returns an
-// unhealthy result only at the deadline.
+// VerifyUpgrade waits until the objects are healthy, and returns their health. If they include workloads, they
+// must stay healthy for stableFor, even if that extends past in.Deadline. An unhealthy result is returned only
+// once the deadline has passed.
 func (a *Activities) VerifyUpgrade(ctx context.Context, in wire.AddonVerifyInput) (wire.AddonHealth, error) {
 	report, stop := startHeartbeat(ctx)
 	defer stop()

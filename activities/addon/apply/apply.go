@@ -1,4 +1,4 @@
-// Package apply executes a plan, checking each object against it again just before the write.
+// Package apply executes a plan. It writes an object only if the change still matches the plan.
 package apply
 
 import (
@@ -24,7 +24,8 @@ import (
 const (
 	// parallel is the number of concurrent writes within a stage.
 	parallel = 8
-	// maxAttempts bounds how often an object is replanned after a write conflict.
+	// maxAttempts bounds the attempts to write or delete one object. After a conflict, the object is replanned
+	// and tried again.
 	maxAttempts = 10
 )
 
@@ -49,10 +50,12 @@ type Done struct {
 	Warns bool
 }
 
-// Apply creates, updates and replaces the objects in part, a subset of r's set. It follows Helm's order: stages
-// run in sequence, and the objects of a stage concurrently. Each object is replanned just before its write; if
-// the result differs from the reviewed plan, the error is a *MovedError. The completed objects are returned
-// even with an error.
+// Apply creates, updates and replaces the objects in part, a subset of r.Set. It follows Helm's order: stages
+// run in sequence, and the objects of a stage concurrently. The completed objects are returned even with an
+// error.
+//
+// An existing object is replanned just before its write. If the result differs from the reviewed plan, the
+// error wraps a *MovedError. Objects that the plan leaves unchanged are not checked again.
 func (a *Applier) Apply(ctx context.Context, r plan.Request, planned *plan.Plan, part []manifest.Object) ([]Done, error) {
 	items := map[manifest.ID]plan.Item{}
 	for _, item := range planned.Items {
@@ -61,7 +64,7 @@ func (a *Applier) Apply(ctx context.Context, r plan.Request, planned *plan.Plan,
 	rechecks := a.Rechecks(r)
 	var all []Done
 	for _, stage := range manifest.Stages(part) {
-		done, err := a.stage(ctx, rechecks, items, stage)
+		done, err := a.applyStage(ctx, rechecks, items, stage)
 		all = append(all, done...)
 		if err == nil {
 			err = a.waitForCRDs(ctx, stage)
@@ -73,11 +76,11 @@ func (a *Applier) Apply(ctx context.Context, r plan.Request, planned *plan.Plan,
 	return all, nil
 }
 
-// stage concurrently applies objects that do not depend on each other.
-func (a *Applier) stage(ctx context.Context, rechecks *plan.Rechecks, items map[manifest.ID]plan.Item, objects []manifest.Object) ([]Done, error) {
+// applyStage concurrently applies objects that do not depend on each other.
+func (a *Applier) applyStage(ctx context.Context, rechecks *plan.Rechecks, items map[manifest.ID]plan.Item, objects []manifest.Object) ([]Done, error) {
 	var mu sync.Mutex
 	var all []Done
-	err := each(ctx, objects, func(o manifest.Object) error {
+	err := forEachObject(ctx, objects, func(o manifest.Object) error {
 		item, ok := items[o.ID()]
 		if !ok {
 			return errNotPlanned
@@ -108,9 +111,9 @@ func (a *Applier) deleteBlockers(ctx context.Context, rechecks *plan.Rechecks, i
 	return a.Prune(ctx, rechecks.Request, blockers)
 }
 
-// each calls f for every object, with bounded concurrency. It continues after a failure, so that all errors are
+// forEachObject calls f for every object, with bounded concurrency. It continues after a failure, so that all errors are
 // reported together.
-func each(ctx context.Context, objects []manifest.Object, f func(manifest.Object) error) error {
+func forEachObject(ctx context.Context, objects []manifest.Object, f func(manifest.Object) error) error {
 	var mu sync.Mutex
 	var failed failures
 	var group errgroup.Group
@@ -135,7 +138,8 @@ func (a *Applier) applyItem(ctx context.Context, rechecks *plan.Rechecks, item p
 		return Done{ID: item.ID, UID: item.UID, Warns: item.Failed != ""}, nil
 	}
 	if body := rechecks.Creation(item); body != nil {
-		// Fast path for a new object. If the write fails, checkAndWrite finds out why.
+		// Fast path: create a new object without replanning it. The write fails if the object now exists. After
+		// any failure, checkAndWrite finds the cause.
 		if uid, err := a.write(ctx, rechecks.Request, item, body); err == nil {
 			a.report("%s: %s", item.Action, item.ID)
 			return Done{ID: item.ID, UID: uid, Written: true}, nil
@@ -175,8 +179,9 @@ func isDone(item plan.Item) bool {
 	return item.Action == plan.Unchanged && !item.Unmarked && item.Blocked == ""
 }
 
-// matchesPlan reports whether fresh, the replanned item, is still covered by the reviewed one. It is if the
-// change is the same, is already complete, or is a replacement whose deletion has already happened.
+// matchesPlan reports whether the reviewed item, planned, still covers the replanned item, fresh. It does if
+// the change is the same or is already complete. It also does for a half-finished replacement, whose old object
+// is already deleted.
 func matchesPlan(planned, fresh plan.Item) bool {
 	return fresh.Hash == planned.Hash || fresh.Action == plan.Unchanged ||
 		planned.Action == plan.Replace && fresh.Action == plan.Create

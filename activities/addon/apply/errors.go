@@ -51,7 +51,7 @@ func pastTense(a plan.Action) string {
 // changedError reports one object that changed after planning.
 type changedError struct{ planned, fresh plan.Item }
 
-func (m *changedError) Error() string { return difference(m.planned, m.fresh) }
+func (changed *changedError) Error() string { return difference(changed.planned, changed.fresh) }
 
 // failures collects the errors of several objects.
 type failures struct {
@@ -60,12 +60,12 @@ type failures struct {
 }
 
 func (f *failures) add(id manifest.ID, err error) {
-	var m *changedError
+	var changed *changedError
 	var one *plan.ObjectError
 	var several plan.Errors
 	switch {
-	case errors.As(err, &m):
-		f.changed = append(f.changed, m)
+	case errors.As(err, &changed):
+		f.changed = append(f.changed, changed)
 	case errors.As(err, &several):
 		f.other = append(f.other, several...)
 	case errors.As(err, &one):
@@ -84,8 +84,8 @@ func (f *failures) err(ctx context.Context) error {
 	var all []error
 	if len(f.changed) > 0 {
 		e := &MovedError{}
-		for _, m := range f.changed {
-			e.Items, e.planned = append(e.Items, m.fresh), append(e.planned, m.planned)
+		for _, changed := range f.changed {
+			e.Items, e.planned = append(e.Items, changed.fresh), append(e.planned, changed.planned)
 		}
 		all = append(all, e)
 	}

@@ -14,9 +14,9 @@ import (
 	"example.com/fairlead/activities/addon/plan"
 )
 
-// Prune deletes the objects that planned prunes: custom resources first, then the rest in reverse install
-// order. It waits for each stage's deletions before it starts the next. Each object is replanned just before
-// its deletion; those that changed are not deleted, and are reported in a *MovedError.
+// Prune deletes the objects whose planned action is plan.Prune: custom resources first, then the rest in
+// reverse install order. It waits for each stage's deletions before it starts the next. Each object is
+// replanned just before its deletion; those that changed are not deleted, and are reported in a *MovedError.
 func (a *Applier) Prune(ctx context.Context, r plan.Request, planned *plan.Plan) error {
 	items := map[manifest.ID]plan.Item{}
 	var objects []manifest.Object
@@ -37,12 +37,12 @@ func (a *Applier) Prune(ctx context.Context, r plan.Request, planned *plan.Plan)
 
 // pruneStage deletes all objects of a stage before it waits for any, because one may block another's deletion.
 func (a *Applier) pruneStage(ctx context.Context, rechecks *plan.Rechecks, items map[manifest.ID]plan.Item, stage []manifest.Object) error {
-	err := each(ctx, stage, func(o manifest.Object) error { return a.prune(ctx, rechecks, items[o.ID()]) })
+	err := forEachObject(ctx, stage, func(o manifest.Object) error { return a.prune(ctx, rechecks, items[o.ID()]) })
 	if err != nil {
 		return err
 	}
 	deadline := time.Now().Add(a.deletionTimeout())
-	return each(ctx, stage, func(o manifest.Object) error {
+	return forEachObject(ctx, stage, func(o manifest.Object) error {
 		item := items[o.ID()]
 		resource, err := a.resource(item.ID, item.Version)
 		switch {

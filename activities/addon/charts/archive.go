@@ -72,7 +72,7 @@ func open(file *os.File, digest string) (*Archive, error) {
 // eachURL calls try with r.URL and then each mirror, and returns the first success. If all fail, it returns the
 // first temporary error, so that the caller retries, or else the first error.
 func eachURL(r Resolved, try func(*url.URL) (string, error)) (string, error) {
-	var worst error
+	var reported error
 	for _, raw := range append([]string{r.URL}, r.Mirrors...) {
 		u, err := parseURL(raw)
 		if err != nil {
@@ -82,17 +82,17 @@ func eachURL(r Resolved, try func(*url.URL) (string, error)) (string, error) {
 		if err == nil {
 			return got, nil
 		}
-		if worst == nil || errors.Is(err, ErrTemporary) && !errors.Is(worst, ErrTemporary) {
-			worst = withURL(u, err)
+		if reported == nil || errors.Is(err, ErrTemporary) && !errors.Is(reported, ErrTemporary) {
+			reported = withURL(u, err)
 		}
 	}
 	if n := len(r.Mirrors); n > 0 {
-		return "", fmt.Errorf("%w (%d other URLs in the index also failed)", worst, n)
+		return "", fmt.Errorf("%w (%d other URLs in the index also failed)", reported, n)
 	}
-	return "", worst
+	return "", reported
 }
 
-// download verifies an archive against digest and caches it.
+// download downloads the archive at u, verifies it against digest and caches it.
 func (f *Fetcher) download(ctx context.Context, s *session, u *url.URL, digest string) (string, error) {
 	content, err := f.content(ctx, s, u, digest)
 	if err != nil {

@@ -15,15 +15,15 @@ import (
 // registryClient wraps the ORAS auth client and classifies its errors as temporary or permanent.
 type registryClient struct{ auth.Client }
 
-// registryClient returns a client for the registry at home. It carries the session's
-// credentials only if they belong to that origin: an index may point to any registry.
-func (s *session) registryClient(home *url.URL) *registryClient {
+// registryClient returns a client for the registry whose base URL is base. The client carries the session's
+// credentials only if they belong to that origin, because an index may point to any registry.
+func (s *session) registryClient(base *url.URL) *registryClient {
 	c := &registryClient{auth.Client{
 		Client: &http.Client{Transport: registryTransport{s.client.Transport}, CheckRedirect: s.redirect},
 		Cache:  auth.NewCache(),
 	}}
-	if fetch.OriginOf(home) == s.origin {
-		c.Credential = auth.StaticCredential(home.Host, auth.Credential{Username: s.creds.Username, Password: s.creds.Password, AccessToken: s.creds.Token})
+	if fetch.OriginOf(base) == s.origin {
+		c.Credential = auth.StaticCredential(base.Host, auth.Credential{Username: s.creds.Username, Password: s.creds.Password, AccessToken: s.creds.Token})
 	}
 	return c
 }

@@ -114,7 +114,7 @@ func NewTransport() *http.Transport {
 	}
 }
 
-// chartName matches valid chart names. It admits no "..", which prevents path traversal.
+// chartName matches valid chart names. No path segment can start with a dot, which prevents path traversal.
 var chartName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]*(/[A-Za-z0-9][A-Za-z0-9._-]*)*$`)
 
 // Resolve selects a chart version. It downloads the archive only if the index has no digest.

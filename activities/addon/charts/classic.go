@@ -19,9 +19,9 @@ func (f *Fetcher) resolveClassic(ctx context.Context, repo *url.URL, src Source,
 	index.RawPath = path.Join(index.RawPath, "index.yaml")
 	index.Path = path.Join(index.Path, "index.yaml")
 	began := f.Now()
-	chosen, err := f.find(ctx, s, &index, src)
+	chosen, err := f.findRelease(ctx, s, &index, src)
 	if errors.Is(err, ErrPermanent) && f.expireIfOlder(s.key(&index), began) {
-		chosen, err = f.find(ctx, s, &index, src)
+		chosen, err = f.findRelease(ctx, s, &index, src)
 	}
 	if err != nil {
 		return Resolved{}, withURL(&index, err)
@@ -37,7 +37,7 @@ func (f *Fetcher) resolveClassic(ctx context.Context, repo *url.URL, src Source,
 	return r, err
 }
 
-func (f *Fetcher) find(ctx context.Context, s *session, index *url.URL, src Source) (release, error) {
+func (f *Fetcher) findRelease(ctx context.Context, s *session, index *url.URL, src Source) (release, error) {
 	known, err := f.indexedReleases(ctx, s, index, src.Chart)
 	if err != nil {
 		return release{}, err
@@ -71,7 +71,7 @@ func (f *Fetcher) indexedReleases(ctx context.Context, s *session, index *url.UR
 		if err != nil {
 			return nil, err
 		}
-		known, err := f.read(ctx, file, digest, chart)
+		known, err := f.streamReleases(ctx, file, digest, chart)
 		if errors.Is(err, ErrPermanent) && !errors.Is(err, errNoChart) {
 			known, err = f.parseWhole(ctx, digest, chart, err)
 		}
@@ -80,8 +80,9 @@ func (f *Fetcher) indexedReleases(ctx context.Context, s *session, index *url.UR
 	return nil, errThrashing
 }
 
-// read parses one chart's part of the index, using the cached table of contents.
-func (f *Fetcher) read(ctx context.Context, index *os.File, digest, chart string) ([]release, error) {
+// streamReleases parses only one chart's part of the index. It finds that part with the cached table of
+// contents, or with flowReleases if the index is JSON or flow-style YAML.
+func (f *Fetcher) streamReleases(ctx context.Context, index *os.File, digest, chart string) ([]release, error) {
 	info, err := index.Stat()
 	if err != nil {
 		return nil, fetch.Temporary("read the index: %w", err)
@@ -122,7 +123,8 @@ func (r *Resolved) locate(repo *url.URL, chosen release) error {
 	return nil
 }
 
-// resolveURL follows Helm: a relative URL is below the repository and inherits its query.
+// resolveURL returns the absolute form of an archive URL from an index. As in Helm, a relative URL is resolved
+// against the repository's URL and takes its query from there.
 func resolveURL(repo *url.URL, raw string) (string, error) {
 	ref, err := url.Parse(raw)
 	if err != nil {

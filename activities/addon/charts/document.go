@@ -16,7 +16,7 @@ const (
 	encodingNone = "identity"
 )
 
-// maxCachedURLs bounds the number of cached URLs.
+// maxCachedURLs bounds the number of entries in Fetcher.responses and in Fetcher.layers.
 const maxCachedURLs = 1024
 
 // cachedResponse is the last response from a URL. It is held only in memory, because its cache key contains
@@ -26,8 +26,8 @@ type cachedResponse struct {
 	validated              time.Time
 }
 
-// fetchDocument caches the current content of u and returns its digest. It revalidates at most once per
-// Limits.Fresh.
+// fetchDocument caches the current content of u and returns its digest. A cached response is used without
+// revalidation for Limits.Fresh, unless expireIfOlder expires it.
 func (f *Fetcher) fetchDocument(ctx context.Context, s *session, u *url.URL, limit int64, encoding string) (string, error) {
 	key := s.key(u)
 	return f.flights.Join(ctx, key, f.Limits.Total, func(ctx context.Context) (string, error) {
@@ -53,9 +53,9 @@ func (f *Fetcher) lastResponse(key request) cachedResponse {
 	return cachedResponse{}
 }
 
-// expireIfOlder forces the revalidation of a document that was last validated before the given time, and
-// reports whether it did. It is called when a version is missing from a cached index, because the version may
-// have been published since.
+// expireIfOlder expires a cached document if its last validation was earlier than before, and reports whether
+// it did. The next fetch then revalidates the document. It is called when a lookup in a cached index fails
+// permanently, because a missing chart or version may have been published since.
 func (f *Fetcher) expireIfOlder(key request, before time.Time) bool {
 	last := f.lastResponse(key)
 	if last.digest == "" || !last.validated.Before(before) {

@@ -11,7 +11,8 @@ import (
 	"example.com/fairlead/activities/fetch"
 )
 
-// flowReleases reads a JSON index, or a flow-style YAML index of at most limit bytes.
+// flowReleases returns the releases of a chart from a JSON or flow-style YAML index. JSON is streamed, so limit
+// bounds each version's entry. YAML is parsed in memory, so limit bounds the whole index.
 func flowReleases(index io.ReaderAt, size int64, chart string, limit int64) ([]release, error) {
 	found, err := jsonReleases(io.NewSectionReader(index, 0, size), chart, limit)
 	if err == nil || errors.Is(err, ErrPermanent) {
@@ -46,7 +47,8 @@ func wholeReleases(index io.Reader, chart string) ([]release, error) {
 	return found, nil
 }
 
-// jsonReleases streams a JSON index. An unclassified error means that the index is not JSON.
+// jsonReleases streams a JSON index. An error that does not wrap ErrPermanent means that the index could not be
+// read as JSON.
 func jsonReleases(index io.Reader, chart string, limit int64) ([]release, error) {
 	j := jsonIndex{reader: &boundedReader{r: index, limit: limit}}
 	j.dec = json.NewDecoder(j.reader)
@@ -94,8 +96,9 @@ func (j *jsonIndex) token() (json.Token, error) {
 	return j.dec.Token()
 }
 
-// object reads a JSON object or null. It calls each for every member, and each must consume the member's value.
-func (j *jsonIndex) object(each func(name string) error) error {
+// object reads a JSON object or null. It calls visit with the name of every member, and visit must consume the
+// member's value.
+func (j *jsonIndex) object(visit func(name string) error) error {
 	begin, err := j.token()
 	if begin == nil || err != nil {
 		return err
@@ -108,7 +111,7 @@ func (j *jsonIndex) object(each func(name string) error) error {
 		if err != nil {
 			return err
 		}
-		if err := each(fmt.Sprint(name)); err != nil {
+		if err := visit(fmt.Sprint(name)); err != nil {
 			return err
 		}
 	}

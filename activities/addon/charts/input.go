@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// lookAhead is the size of the read buffer.
-const lookAhead = 64 << 10
+// bufferSize is the size of the read buffer, in bytes.
+const bufferSize = 64 << 10
 
 // input is a buffered reader that tracks its position.
 type input struct {
@@ -18,12 +18,13 @@ type input struct {
 	// err is the read error, other than EOF.
 	err error
 
-	// Offsets and columns count bytes, which equal characters within indentation.
+	// offset, lineStart and column count bytes, not characters. That is enough to compare indentation, which is
+	// ASCII.
 	offset, lineStart int64
 	line, column      int
 }
 
-func newInput(r io.Reader) input { return input{r: r, buf: make([]byte, lookAhead), line: 1} }
+func newInput(r io.Reader) input { return input{r: r, buf: make([]byte, bufferSize), line: 1} }
 
 // fill tries to buffer at least n unread bytes, and reports whether it succeeded.
 func (in *input) fill(n int) bool {

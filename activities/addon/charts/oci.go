@@ -115,11 +115,11 @@ func (f *Fetcher) repository(s *session, ref *url.URL) (*remote.Repository, erro
 	if err != nil {
 		return nil, fetch.Permanent("%w", err)
 	}
-	home := registryURL(ref, s.creds)
-	repo.PlainHTTP = home.Scheme == fetch.SchemeHTTP
+	base := registryURL(ref, s.creds)
+	repo.PlainHTTP = base.Scheme == fetch.SchemeHTTP
 	repo.ManifestMediaTypes = []string{ocispec.MediaTypeImageManifest}
 	repo.TagListMaxPages = maxTagPages
-	repo.Client = s.registryClient(home)
+	repo.Client = s.registryClient(base)
 	return repo, nil
 }
 

@@ -27,7 +27,7 @@ func releases(index io.ReaderAt, known map[string]*block, chart string, limit in
 	case b.duplicateLine > 0:
 		return nil, errorAt(b.duplicateLine, "chart %q is defined twice", chart)
 	case b.inline:
-		return parse(index, b.section, true, limit)
+		return parseSection(index, b.section, true, limit)
 	}
 	sections, err := b.versions(index)
 	if err != nil {
@@ -35,7 +35,7 @@ func releases(index io.ReaderAt, known map[string]*block, chart string, limit in
 	}
 	var all []release
 	for _, part := range sections {
-		some, err := parse(index, part, false, limit)
+		some, err := parseSection(index, part, false, limit)
 		if err != nil {
 			return nil, err
 		}
@@ -44,8 +44,8 @@ func releases(index io.ReaderAt, known map[string]*block, chart string, limit in
 	return all, nil
 }
 
-// parse decodes the releases in a section. If withName is set, the section starts with the chart's name.
-func parse(index io.ReaderAt, part section, withName bool, limit int64) ([]release, error) {
+// parseSection decodes the releases in a section. If withName is set, the section starts with the chart's name.
+func parseSection(index io.ReaderAt, part section, withName bool, limit int64) ([]release, error) {
 	size := part.end - part.start
 	if size > limit {
 		return nil, errorAt(part.line, "this version's index entry is %d MiB; the limit is %d MiB", size>>20, limit>>20)

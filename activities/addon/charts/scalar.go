@@ -32,7 +32,8 @@ func (s *scanner) take() {
 	s.skip(1)
 }
 
-// readPlainLine reads an unquoted scalar up to a line break, colon or comment.
+// readPlainLine reads an unquoted scalar up to a line break, a comment, or a colon that is followed by
+// whitespace.
 func (s *scanner) readPlainLine() {
 	for afterBlank := false; !s.ended() && !s.isBreak(); s.take() {
 		c := s.peek()
@@ -62,7 +63,8 @@ func (s *scanner) skipPlainRest() error {
 	return nil
 }
 
-// plainEnds reports whether the current line is outside the unquoted scalar.
+// plainEnds reports whether the unquoted scalar ended before the current line. The scanner must be at the
+// line's first non-blank byte.
 func (s *scanner) plainEnds() bool {
 	return s.ended() || s.column <= s.parent || s.peek() == '#' || s.column == 0 && s.isDocumentMarker()
 }
@@ -116,7 +118,7 @@ func (s *scanner) skipFlow() error {
 	return errorAt(line, "a bracket is never closed")
 }
 
-// startsAfter reports whether a token can start after the next byte, c.
+// startsAfter reports whether a token can start after the next byte, c. start is whether one can start at c.
 func (s *scanner) startsAfter(c byte, start bool) bool {
 	switch {
 	case isAny(c, "{}[],?"):

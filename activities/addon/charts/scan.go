@@ -9,7 +9,7 @@ import (
 type kind int
 
 const (
-	// endOfFile is returned by every call once the input has ended.
+	// endOfFile is the end of the input. Every later call of scanner.next returns it again.
 	endOfFile kind = iota
 	// key is a key of a block mapping, with its colon.
 	key
@@ -17,7 +17,7 @@ const (
 	dash
 	// collection is a top-level flow-style collection, which is skipped.
 	collection
-	// documentStart is ---, documentEnd is ...
+	// documentStart is the marker "---", and documentEnd is the marker "...".
 	documentStart
 	documentEnd
 )
@@ -42,7 +42,7 @@ type mark struct {
 type scanner struct {
 	input
 
-	// parent is the column of the innermost key or dash.
+	// parent is the column of the most recent key or dash, or -1 before the document's first.
 	parent int
 	// keyLine is the line of the most recent key, or 0.
 	keyLine int

@@ -33,7 +33,8 @@ func (s *store) path(digest string) string {
 	return filepath.Join(s.dir, strings.TrimPrefix(digest, sha256Prefix))
 }
 
-// put stores at most limit bytes and returns their digest, which must equal want if that is set.
+// put stores the content of r and returns its digest. It fails if the content is larger than limit bytes, or if
+// want is set and differs from the digest.
 func (s *store) put(r io.Reader, limit int64, want string) (digest string, err error) {
 	if err := os.MkdirAll(s.dir, 0o700); err != nil {
 		return "", fetch.Temporary("create the chart cache: %w", err)
@@ -51,7 +52,8 @@ func (s *store) put(r io.Reader, limit int64, want string) (digest string, err e
 	return digest, s.evict(digest)
 }
 
-// writeAndHash copies at most limit bytes from r to file, closes the file, and returns the content's digest.
+// writeAndHash copies r to file, closes the file, and returns the content's digest. It fails if the content is
+// larger than limit bytes.
 func writeAndHash(file *os.File, r io.Reader, limit int64) (digest string, err error) {
 	sum := sha256.New()
 	err = copyBounded(io.MultiWriter(file, sum), r, limit)

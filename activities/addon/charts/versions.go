@@ -16,8 +16,8 @@ var (
 	errNoVersion = errors.New("no version matches")
 )
 
-// pick returns the index of the version that Helm would choose: an exact match, with or without its
-// v, or else the highest in the range.
+// pick returns the index of the version that Helm would choose. It prefers an exact match, then a match that
+// ignores a leading "v", and then the highest version in the range want.
 func pick(versions []string, want string) (int, error) {
 	for _, same := range []func(a, b string) bool{sameText, sameIgnoringV} {
 		if i := slices.IndexFunc(versions, func(v string) bool { return want != "" && same(v, want) }); i >= 0 {

@@ -25,8 +25,8 @@ const (
 	discoveryTTL = 30 * time.Second
 	// minRefreshAge is how old the data must be before an unknown kind triggers another discovery.
 	minRefreshAge = 5 * time.Second
-	// maxPartial bounds the description of failed groups, in bytes.
-	maxPartial = 500
+	// maxPartialBytes bounds the description of failed groups, in bytes.
+	maxPartialBytes = 500
 )
 
 // apiSnapshot is an immutable snapshot of API discovery.
@@ -52,43 +52,43 @@ func newDiscoveryCache(c *discovery.DiscoveryClient, now func() time.Time) *disc
 }
 
 // invalidate clears the cache, including the result of a discovery in progress.
-func (s *discoveryCache) invalidate() {
-	s.lock <- struct{}{}
-	s.last = nil
-	<-s.lock
+func (c *discoveryCache) invalidate() {
+	c.lock <- struct{}{}
+	c.last = nil
+	<-c.lock
 }
 
 // get returns discovery data no older than age. Concurrent callers share one discovery.
-func (s *discoveryCache) get(ctx context.Context, age time.Duration) (*apiSnapshot, error) {
+func (c *discoveryCache) get(ctx context.Context, age time.Duration) (*apiSnapshot, error) {
 	select {
-	case s.lock <- struct{}{}:
-		defer func() { <-s.lock }()
+	case c.lock <- struct{}{}:
+		defer func() { <-c.lock }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	if s.last != nil && s.now().Sub(s.last.at) < age {
-		return s.last, nil
+	if c.last != nil && c.now().Sub(c.last.at) < age {
+		return c.last, nil
 	}
-	discovered, err := s.discover(ctx)
+	discovered, err := c.discover(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("discover the API server's version and kinds: %w", err)
 	}
-	s.last = discovered
+	c.last = discovered
 	return discovered, nil
 }
 
 // cached returns the last discovery data, whatever its age.
-func (s *discoveryCache) cached(ctx context.Context) (*apiSnapshot, error) {
-	return s.get(ctx, math.MaxInt64)
+func (c *discoveryCache) cached(ctx context.Context) (*apiSnapshot, error) {
+	return c.get(ctx, math.MaxInt64)
 }
 
-func (s *discoveryCache) discover(ctx context.Context) (*apiSnapshot, error) {
-	version, err := s.client.ServerVersionWithContext(ctx)
+func (c *discoveryCache) discover(ctx context.Context) (*apiSnapshot, error) {
+	version, err := c.client.ServerVersionWithContext(ctx)
 	if err != nil {
 		return nil, err
 	}
-	at := s.now()
-	groups, resources, err := s.client.ServerGroupsAndResourcesWithContext(ctx)
+	at := c.now()
+	groups, resources, err := c.client.ServerGroupsAndResourcesWithContext(ctx)
 	failed := &discovery.ErrGroupDiscoveryFailed{}
 	if err != nil && !errors.As(err, &failed) {
 		return nil, err
@@ -145,7 +145,7 @@ func (a *apiSnapshot) partial() string {
 		why = append(why, fmt.Sprintf("%s (%v)", gv, err))
 	}
 	slices.Sort(why)
-	return text.Head("API discovery failed for "+strings.Join(why, ", "), maxPartial, "…")
+	return text.Head("API discovery failed for "+strings.Join(why, ", "), maxPartialBytes, "…")
 }
 
 // failure returns the discovery error for a group, or nil.

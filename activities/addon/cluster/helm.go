@@ -19,10 +19,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// maxRelease bounds a decompressed Helm release record, in bytes.
-const maxRelease = 64 << 20
+// maxReleaseBytes bounds a decompressed Helm release record, in bytes.
+const maxReleaseBytes = 64 << 20
 
-// HelmRelease returns the newest record that Helm's Secret driver holds of a release, or nil.
+// HelmRelease returns the newest record of a Helm release, or nil if there is none. It reads only records that
+// are stored in Secrets, Helm's default.
 func (c *Cluster) HelmRelease(ctx context.Context, namespace, name string) (*release.Release, error) {
 	records, err := c.HelmReleases(ctx, namespace, name)
 	if len(records) == 0 {
@@ -48,7 +49,7 @@ func (c *Cluster) HelmReleases(ctx context.Context, namespace, name string) ([]*
 		record := &release.Release{}
 		content, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(secret.Data["release"])))
 		if err == nil {
-			err = json.NewDecoder(io.LimitReader(content, maxRelease)).Decode(record)
+			err = json.NewDecoder(io.LimitReader(content, maxReleaseBytes)).Decode(record)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("decode the Helm release in Secret %s/%s: %w", namespace, secret.Name, err)
@@ -63,9 +64,9 @@ func (c *Cluster) HelmReleases(ctx context.Context, namespace, name string) ([]*
 	return records, nil
 }
 
-// AddHelmRelease stores record as the newest revision of its release, raising its version if
-// necessary, and marks earlier ones as superseded. A record with the same description is not
-// stored twice.
+// AddHelmRelease stores record as the newest revision of its release, and raises record.Version if necessary.
+// It marks the previously deployed revision as superseded. It does nothing if the release already has a record
+// with the same description.
 func (c *Cluster) AddHelmRelease(record *release.Release) error {
 	store := storage.Init(driver.NewSecrets(c.core.Secrets(record.Namespace)))
 	existing, err := store.History(record.Name)

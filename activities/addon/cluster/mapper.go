@@ -42,10 +42,10 @@ func (m mapper) ResourceSingularizer(resource string) (string, error) {
 }
 
 // resolve runs query against the cached mapper. If nothing matches, it retries with recent discovery data.
-func resolve[T any](s *discoveryCache, group string, query func(meta.RESTMapper) (T, error)) (T, error) {
+func resolve[T any](cache *discoveryCache, group string, query func(meta.RESTMapper) (T, error)) (T, error) {
 	var none T
-	ctx := context.Background() // RESTMapper has no context; the discovery client has its own timeout
-	known, err := s.cached(ctx)
+	ctx := context.Background() // RESTMapper methods take no context, so this discovery cannot be cancelled
+	known, err := cache.cached(ctx)
 	if err != nil {
 		return none, err
 	}
@@ -53,7 +53,7 @@ func resolve[T any](s *discoveryCache, group string, query func(meta.RESTMapper)
 	if !meta.IsNoMatchError(err) {
 		return got, err
 	}
-	if known, err = s.get(ctx, minRefreshAge); err != nil {
+	if known, err = cache.get(ctx, minRefreshAge); err != nil {
 		return none, err
 	}
 	got, err = query(known.mapper)
