@@ -11,7 +11,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// Scheme returns a scheme with all API types that Fairlead reads and writes.
+// Scheme returns a scheme with the built-in Kubernetes types and Fairlead's own API types.
 func Scheme() (*runtime.Scheme, error) {
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{clientgoscheme.AddToScheme, crawl.AddToScheme, addons.AddToScheme} {

@@ -15,7 +15,7 @@ import (
 const (
 	// AnnotationTakeover on the kube-system namespace holds a Takeover as JSON.
 	AnnotationTakeover = "fairlead.example.com/takeover"
-	// orphanHold is how long after a restore the instances without a Proxy are retained. It gives the operator
+	// orphanHold is how long instances that have no Proxy are retained after a restore. It gives the operator
 	// time to notice that the backup was incomplete or outdated.
 	orphanHold = 24 * time.Hour
 )
@@ -51,7 +51,8 @@ func ClusterID(ctx context.Context, r client.Reader) (string, Takeover, error) {
 	return t.ClusterID, t, nil
 }
 
-// TakeOver records a Takeover that makes id this cluster's ID. Running workers adopt it within seconds.
+// TakeOver records a Takeover that makes id this cluster's ID. Pass a zero finished while the restore is in
+// progress. Running workers adopt the ID within seconds, unless they were started with --cluster-id.
 func TakeOver(ctx context.Context, c client.Client, id string, finished time.Time) error {
 	own, err := Identity(ctx, c)
 	if err != nil {

@@ -27,7 +27,7 @@ type Proxy struct {
 	Username   string            `json:"username,omitempty"`
 	Password   string            `json:"password,omitempty"` // #nosec G117 -- test data
 
-	// Trial marks its leases as trials.
+	// Trial makes every lease on this proxy a trial lease.
 	Trial bool `json:"-"`
 	// Unhealthy and Draining prevent new leases and appear in renewals.
 	Unhealthy bool `json:"-"`
@@ -138,8 +138,8 @@ func (a *API) wake() {
 	a.changed = make(chan struct{})
 }
 
-// Client returns an HTTP client that reaches the API in memory, whatever the URL. It works
-// inside a synctest bubble.
+// Client returns an HTTP client that reaches the API in memory. Use it with an http URL, whose host is ignored.
+// It works inside a synctest bubble.
 func (a *API) Client(tb testing.TB) *http.Client {
 	l := &pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 	server := &http.Server{Handler: a, ReadHeaderTimeout: time.Minute}

@@ -43,7 +43,7 @@ type apiError struct {
 	code, message string
 }
 
-func (p *apiError) Error() string { return p.code + ": " + p.message }
+func (e *apiError) Error() string { return e.code + ": " + e.message }
 
 func badRequest(code, message string) error { return &apiError{http.StatusBadRequest, code, message} }
 
@@ -101,7 +101,7 @@ func (a *API) serve(w http.ResponseWriter, r *http.Request, do operation) {
 	}
 }
 
-// decode parses a JSON body as strictly as the real API.
+// decode parses a JSON body. It requires the JSON content type and rejects unknown fields.
 func decode(r *http.Request, into any) error {
 	if r.Header.Get("Content-Type") != "application/json" {
 		return &apiError{http.StatusUnsupportedMediaType, "unsupported_media_type", "send JSON"}

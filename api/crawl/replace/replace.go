@@ -31,8 +31,9 @@ type Client interface {
 	Patch(ctx context.Context, obj client.Object, patch client.Patch, opts ...client.PatchOption) error
 }
 
-// Ask requests a replacement by setting the replace annotation to value, and returns the updated Proxy. If uid
-// is set, a Proxy with a different UID yields ErrGone.
+// Ask requests a replacement by setting the replace annotation to value, and returns the updated Proxy. It
+// writes nothing if the annotation already has that value. If uid is set, a Proxy with a different UID yields
+// ErrGone.
 func Ask(ctx context.Context, c Client, key client.ObjectKey, uid, value string) (*crawl.Proxy, error) {
 	return AskAs(ctx, c, key, uid, value, "")
 }
@@ -59,7 +60,8 @@ func AskAs(ctx context.Context, c Client, key client.ObjectKey, uid, value, requ
 	return &p, nil
 }
 
-// Write sets the annotation and updates p. It returns a conflict if p is stale.
+// Write sets the replace annotation to value and updates p. It returns a conflict if p is stale. Unlike Ask, it
+// does not check that p can be replaced.
 func Write(ctx context.Context, c Client, p *crawl.Proxy, value string) error {
 	return write(ctx, c, p, value, "")
 }

@@ -38,11 +38,11 @@ func ForProxy(ctx context.Context, r client.Reader, p *crawl.Proxy) (*Credential
 	if err != nil {
 		return nil, err
 	}
-	user, err := key(s, crawl.SecretKeyUsername, ErrCredentials)
+	user, err := valueOf(s, crawl.SecretKeyUsername, ErrCredentials)
 	if err != nil {
 		return nil, err
 	}
-	password, err := key(s, crawl.SecretKeyPassword, ErrCredentials)
+	password, err := valueOf(s, crawl.SecretKeyPassword, ErrCredentials)
 	// Vendors often issue an API key as the user name, with an empty password.
 	if _, present := s.Data[crawl.SecretKeyPassword]; err != nil && (!present || p.Spec.Mode != crawl.ModeExternal) {
 		return nil, err

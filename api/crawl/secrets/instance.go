@@ -14,8 +14,7 @@ import (
 	crawl "example.com/fairlead/api/crawl/v1alpha1"
 )
 
-// keySpecHash is the key, in the Secret that LoginCopy names, of the spec hash of the instance that accepts the
-// login.
+// keySpecHash is a key in the LoginCopy Secret. Its value identifies the instance that accepts the saved login.
 const keySpecHash = "specHash"
 
 // ForInstance returns the credentials that the running instance of p accepts, or nil if it requires none. They

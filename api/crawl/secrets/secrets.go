@@ -22,7 +22,7 @@ var ErrUnusable = errors.New("secret cannot be used")
 // ErrCredentials is the ErrUnusable for the Secret in authSecretRef.
 var ErrCredentials = fmt.Errorf("credentials of the proxy: %w", ErrUnusable)
 
-// CAKey is the key of the Secret that healthCheck.caSecretRef names.
+// CAKey is the key that holds the CA certificates in the healthCheck.caSecretRef Secret.
 const CAKey = "ca.crt"
 
 // Usable reports whether a Proxy may read a Secret with these labels.
@@ -37,16 +37,16 @@ func UserData(ctx context.Context, r client.Reader, p *crawl.Proxy) ([]byte, err
 	case c.SecretRef == nil:
 		return []byte(c.UserData), nil
 	}
-	return value(ctx, r, p.Namespace, c.SecretRef.Name, c.SecretRef.Key)
+	return readValue(ctx, r, p.Namespace, c.SecretRef.Name, c.SecretRef.Key)
 }
 
-// CA returns the PEM CA certificates for p's HTTPS probe targets, or nil to use the system roots.
+// CA returns the PEM CA certificates that p's probes trust, or nil to use the system roots.
 func CA(ctx context.Context, r client.Reader, p *crawl.Proxy) ([]byte, error) {
 	h := p.Spec.HealthCheck
 	if h == nil || h.CASecretRef == nil {
 		return nil, nil
 	}
-	return value(ctx, r, p.Namespace, h.CASecretRef.Name, CAKey)
+	return readValue(ctx, r, p.Namespace, h.CASecretRef.Name, CAKey)
 }
 
 // Versions returns the resourceVersion of each usable Secret that p references, by name, for Proxy.Inputs.
@@ -65,16 +65,16 @@ func Versions(ctx context.Context, r client.Reader, p *crawl.Proxy) (map[string]
 	return versions, nil
 }
 
-func value(ctx context.Context, r client.Reader, namespace, name, k string) ([]byte, error) {
+func readValue(ctx context.Context, r client.Reader, namespace, name, k string) ([]byte, error) {
 	s, err := read(ctx, r, namespace, name, ErrUnusable)
 	if err != nil {
 		return nil, err
 	}
-	return key(s, k, ErrUnusable)
+	return valueOf(s, k, ErrUnusable)
 }
 
-// read returns a Secret. If it is missing or lacks the label, the error wraps unusable.
-func read(ctx context.Context, r client.Reader, namespace, name string, unusable error) (*corev1.Secret, error) {
+// read returns a Secret. If the Secret is missing or lacks the label, the error wraps sentinel.
+func read(ctx context.Context, r client.Reader, namespace, name string, sentinel error) (*corev1.Secret, error) {
 	var s corev1.Secret
 	err := r.Get(ctx, types.NamespacedName{Namespace: namespace, Name: name}, &s)
 	switch {
@@ -83,18 +83,18 @@ func read(ctx context.Context, r client.Reader, namespace, name string, unusable
 	case err != nil || !Usable(s.Labels):
 		// Both cases share a message: the cache holds only labelled Secrets, so it cannot distinguish an
 		// unlabelled Secret from a missing one.
-		return nil, fmt.Errorf(`%w: Secret %s/%s does not exist or lacks the label %s: "true"`, unusable, namespace, name, crawl.LabelCloudInit)
+		return nil, fmt.Errorf(`%w: Secret %s/%s does not exist or lacks the label %s: "true"`, sentinel, namespace, name, crawl.LabelCloudInit)
 	}
 	return &s, nil
 }
 
-func key(s *corev1.Secret, k string, unusable error) ([]byte, error) {
+func valueOf(s *corev1.Secret, k string, sentinel error) ([]byte, error) {
 	v, ok := s.Data[k]
 	if !ok {
-		return nil, fmt.Errorf("%w: Secret %s/%s has no key %q", unusable, s.Namespace, s.Name, k)
+		return nil, fmt.Errorf("%w: Secret %s/%s has no key %q", sentinel, s.Namespace, s.Name, k)
 	}
 	if len(v) == 0 {
-		return nil, fmt.Errorf("%w: key %q of Secret %s/%s is empty", unusable, k, s.Namespace, s.Name)
+		return nil, fmt.Errorf("%w: key %q of Secret %s/%s is empty", sentinel, k, s.Namespace, s.Name)
 	}
 	return v, nil
 }

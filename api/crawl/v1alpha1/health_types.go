@@ -45,7 +45,7 @@ type HealthCheck struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) >= duration('1s') && duration(self) <= duration('24h')",message="healthCheck.interval must be between 1s and 24h and use the units h, m, s or ms (days are not supported)"
 	// +optional
 	Interval *metav1.Duration `json:"interval,omitempty"`
-	// timeout is the time limit of one probe, such as 10s. It must be between 100ms and 5m.
+	// timeout is the time limit for fetching each URL, such as 10s. It must be between 100ms and 5m.
 	// +kubebuilder:default="10s"
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
@@ -59,8 +59,8 @@ type HealthCheck struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) > duration('0s')",message="healthCheck.slowAfter must be positive and use the units h, m, s or ms (days are not supported)"
 	// +optional
 	SlowAfter *metav1.Duration `json:"slowAfter,omitempty"`
-	// startupGracePeriod is how long a new instance may leave probes unanswered before they count as failures.
-	// Defaults to 5m for virtual machines, and otherwise to 0s.
+	// startupGracePeriod is how long unanswered probes do not count as failures after a new instance gets its
+	// address. It ends early when a probe passes. Defaults to 5m for virtual machines, and otherwise to 0s.
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) <= duration('24h')",message="healthCheck.startupGracePeriod must be between 0s and 24h and use the units h, m, s or ms (days are not supported)"
@@ -78,8 +78,8 @@ type HealthCheck struct {
 	// +kubebuilder:validation:Maximum=100
 	// +optional
 	FailureThreshold int32 `json:"failureThreshold,omitempty"`
-	// caSecretRef names a Secret whose key ca.crt holds the CA certificates for HTTPS
-	// probe targets.
+	// caSecretRef names a Secret whose key ca.crt holds the CA certificates that verify HTTPS probe URLs and
+	// HTTPS proxies. The Secret must have the label crawl.example.com/cloud-init: "true".
 	// +optional
 	CASecretRef *LocalSecretRef `json:"caSecretRef,omitempty"`
 	// exit configures checks of the exit address, which is the IP address that targets see.
@@ -113,7 +113,8 @@ type Replacement struct {
 	// +kubebuilder:validation:XValidation:rule="self.matches('^[+]?([0-9.]+(h|m|[mnuµ]?s))+$|^0$') && duration(self) >= duration('1m')",message="replacement.maxAge must be at least 1m and use the units h, m, s or ms (days are not supported: write 7d as 168h)"
 	// +optional
 	MaxAge *metav1.Duration `json:"maxAge,omitempty"`
-	// drainTimeout is the maximum time that a replacement waits for active leases to end.
+	// drainTimeout is the maximum time to wait for active leases to end before an instance is replaced or a
+	// pool removes a member.
 	// +kubebuilder:default="5m"
 	// +kubebuilder:validation:Type=string
 	// +kubebuilder:validation:MaxLength=64

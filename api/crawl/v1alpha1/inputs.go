@@ -28,9 +28,9 @@ func (p *Proxy) SecretNames() []string {
 	return slices.Sorted(maps.Keys(names))
 }
 
-// Inputs hashes everything that triggers a reconcile: the generation, the deletion
-// state, Fairlead's annotations and the versions of the referenced Secrets.
-// secretVersions maps each labelled Secret's name to its resourceVersion.
+// Inputs hashes everything that triggers a reconcile: the generation, the deletion state, the crawl.example.com
+// annotations and the versions of the referenced Secrets. secretVersions maps each labelled Secret's name to
+// its resourceVersion.
 func (p *Proxy) Inputs(secretVersions map[string]string) string {
 	inputs := struct {
 		Generation  int64
@@ -64,8 +64,8 @@ func (p *Proxy) Inputs(secretVersions map[string]string) string {
 	return hex.EncodeToString(sum[:8])
 }
 
-// MaxReplaceValue is the maximum length of the replace annotation, in bytes. Package wire repeats the value for
-// workflows.
+// MaxReplaceValue is the length, in bytes, of the longest replace annotation that the status records verbatim.
+// The API does not write longer values. Package wire repeats the constant for workflows.
 const MaxReplaceValue = 256
 
 // ReplaceAsked returns the value of the replace annotation in the form that status.observedReplace records. A
@@ -91,8 +91,8 @@ func (p *Proxy) Paused() bool { return p.Annotations[AnnotationPaused] == "true"
 // SkipsCleanup reports whether deleting p abandons its instances instead of deleting them.
 func (p *Proxy) SkipsCleanup() bool { return p.Annotations[AnnotationSkipCleanup] == "true" }
 
-// Released reports whether p is being deleted and only other controllers' finalizers
-// remain.
+// Released reports whether p is being deleted and Fairlead has nothing left to clean up. A Foreign proxy is not
+// released even without Fairlead's finalizer, because its instance may still exist.
 func (p *Proxy) Released() bool {
 	return !p.DeletionTimestamp.IsZero() && !slices.Contains(p.Finalizers, Finalizer) && !p.Foreign()
 }
@@ -136,14 +136,14 @@ func (p *Proxy) Scheme() Scheme {
 	return SchemeHTTP
 }
 
-// Foreign reports whether the status was written by another operator rather than by Fairlead. Such a status has
-// a provider ID, but no sequence number and no instances.
+// Foreign reports whether the status was written by a controller other than Fairlead. Such a status has a
+// provider ID, but no sequence number and no instances.
 func (p *Proxy) Foreign() bool {
 	return p.Status.Sequence == 0 && len(p.Status.Instances) == 0 && p.Status.ProviderID != ""
 }
 
-// Current returns the newest entry of status.instances, which is the instance that clients use. It returns nil
-// for an External proxy and before the first instance is recorded.
+// Current returns the entry of status.instances with the highest incarnation, or nil if there are no entries.
+// The instance may not be running yet, or may be in the process of being deleted.
 func (s *ProxyStatus) Current() *InstanceRecord {
 	var newest *InstanceRecord
 	for i := range s.Instances {

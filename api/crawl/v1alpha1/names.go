@@ -13,8 +13,8 @@ const (
 	AnnotationReplace = "crawl.example.com/replace"
 )
 
-// AnnotationOrigin is written by Fairlead. It records the object's original identity, so that a copy restored
-// from a backup can be recognized, and the cluster that owns a Proxy's instances.
+// AnnotationOrigin is written by Fairlead. It records the object's original name and UID, so that a copy
+// restored from a backup can be recognized. On a Proxy, it also records the cluster that owns the instances.
 const AnnotationOrigin = "fairlead.example.com/origin"
 
 // LabelCloudInit set to "true" marks a Secret that a Proxy may read. Only labelled Secrets are watched for
@@ -36,7 +36,8 @@ const (
 
 // Reasons of the Ready condition for which replacing the instance would not help.
 const (
-	// ReasonNeverHealthy means that the instance has never passed a probe.
+	// ReasonNeverHealthy means that the instance has never passed a probe, and automatic replacement has
+	// stopped.
 	ReasonNeverHealthy = "NeverHealthy"
 	// ReasonNoAddress means that the instance got no address in time.
 	ReasonNoAddress = "NoAddress"

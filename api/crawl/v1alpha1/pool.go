@@ -33,8 +33,8 @@ func (p *Proxy) Retired() bool { return p.Annotations[AnnotationRetiredAt] != ""
 // Bulk reports whether p is an External member of a pool with a long proxy list. See LabelBulk.
 func (p *Proxy) Bulk() bool { return p.Labels[LabelBulk] == "true" && p.Spec.Mode == ModeExternal }
 
-// Deferred reports whether p is a bulk member whose workflow has not run yet. Only the starter
-// may start that workflow, because it limits how many start at a time.
+// Deferred reports whether p is a bulk member whose workflow has not written a status yet. Only the starter may
+// start that workflow, because the starter limits how many start at a time.
 func (p *Proxy) Deferred() bool { return p.Bulk() && p.Status.Sequence == 0 }
 
 // Released reports whether p is being deleted and only other controllers' finalizers remain.

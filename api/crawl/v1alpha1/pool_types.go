@@ -63,8 +63,8 @@ type ProxyPoolSpec struct {
 	// +optional
 	List *PoolListSource `json:"list,omitempty"`
 
-	// template describes the members. A change to the provider, port, login, user data or
-	// provider settings replaces Managed members in a rolling update. Other changes apply in place.
+	// template describes the members. A change to provider, port, authSecretRef, cloudInit, kubernetes, gcp or
+	// kvm replaces Managed members in a rolling update. Other changes apply in place.
 	// +kubebuilder:default={}
 	// +optional
 	Template ProxyTemplate `json:"template,omitzero"`
@@ -75,8 +75,8 @@ type ProxyPoolSpec struct {
 	// +optional
 	MaxSurge *intstr.IntOrString `json:"maxSurge,omitempty"`
 
-	// maxUnavailable is how far a rolling update may take the Ready proxies below replicas: a
-	// number, or a percentage that is rounded down. Defaults to 25%. At least 1 if maxSurge is 0.
+	// maxUnavailable is how many of the desired replicas may be unavailable during a rolling update: a number,
+	// or a percentage that is rounded down. Defaults to 25%. At least 1 if maxSurge is 0.
 	// +kubebuilder:validation:XValidation:rule="type(self) == int ? self >= 0 : self.matches('^(100|[0-9]{1,2})%$')",message="must be a non-negative number or a percentage such as 25%"
 	// +optional
 	MaxUnavailable *intstr.IntOrString `json:"maxUnavailable,omitempty"`
@@ -123,7 +123,8 @@ type PoolListSource struct {
 	// +optional
 	Scheme Scheme `json:"scheme,omitempty"`
 	// format names the fields of each entry in order, such as user:password:host:port or
-	// host,port,user,password,country. A hyphen skips a field. By default, it is detected.
+	// host,port,user,password,country. A hyphen in place of a name skips that field. By default, the format is
+	// detected.
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	Format string `json:"format,omitempty"`

@@ -30,8 +30,8 @@ type ProxyStatus struct {
 	// observedGeneration is the metadata.generation that was last reconciled.
 	// +optional
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
-	// observedInputs is a hash of the generation, deletion state, Fairlead annotations and
-	// Secret versions that were last reconciled.
+	// observedInputs is a hash of the generation, deletion state, crawl.example.com annotations and Secret
+	// versions that were last reconciled.
 	// +optional
 	ObservedInputs string `json:"observedInputs,omitempty"`
 	// sequence increases with each status update. An update with a lower value is
@@ -77,18 +77,19 @@ type ProxyStatus struct {
 	// was handled.
 	// +optional
 	ObservedReplace string `json:"observedReplace,omitempty"`
-	// recreations are the most recent times at which the instance stopped, disappeared or
-	// hung. After five in one hour, recreation is delayed.
+	// recreations are the most recent times at which the instance stopped, disappeared or hung. After more than
+	// five in one hour, recreation is delayed.
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=atomic
 	// +optional
 	Recreations []metav1.Time `json:"recreations,omitempty"`
-	// unprovenInstances counts the consecutive instances, including the current one, that
-	// have not passed a probe. Automatic replacement stops at two.
+	// unprovenInstances counts the consecutive instances, including the current one, that have not passed a
+	// probe. Automatic replacement stops at two. It stops at one in a pool that has no healthy member of the
+	// same revision.
 	// +optional
 	UnprovenInstances int32 `json:"unprovenInstances,omitempty"`
-	// messageHash identifies the content of the condition messages, independent of
-	// their wording.
+	// messageHash identifies the content of the Provisioned condition's message, independent of its wording. It
+	// is empty if there is no message, or if the message is an error that was passed on verbatim.
 	// +optional
 	MessageHash string `json:"messageHash,omitempty"`
 	// conditions are Provisioned, Healthy and Ready.
