@@ -8,8 +8,9 @@ import (
 	"time"
 )
 
-// Acquire leases matching proxies in the order of req.Strategy. If too few are free, it waits up
-// to req.Wait and then returns a *NoMatchError. A canceled request holds no slot.
+// Acquire leases matching proxies in the order of req.Strategy. If too few are free, it waits up to req.Wait
+// and then returns a *NoMatchError. An exhausted quota or budget yields a *QuotaError or *BudgetError. A
+// canceled request holds no slot.
 func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	if err := ctx.Err(); err != nil {
 		return Grant{}, fmt.Errorf("acquire a lease: %w", err)
@@ -40,8 +41,8 @@ func (e *Engine) Acquire(ctx context.Context, req Request) (Grant, error) {
 	return w.grant, w.err
 }
 
-// await releases the lock until w is granted or refused, and refuses w if ctx is done first. It returns with e
-// locked.
+// await waits until w is granted or refused, and refuses w if ctx is done first. The caller must hold the lock,
+// which is released during the wait.
 func (e *Engine) await(ctx context.Context, w *waiter) {
 	e.unlock()
 	select {

@@ -46,8 +46,8 @@ func (e *Engine) unreserveOne(w *waiter, p *proxy) {
 	})
 }
 
-// releaseSlots cancels the slot reservations of w and returns their proxies, which the caller must offer to
-// other waiters.
+// releaseSlots frees the slots that w has reserved and returns their proxies. The caller must pass the proxies
+// to serveWaitersOf, so that waiting requests get the slots.
 func (e *Engine) releaseSlots(w *waiter) []*proxy {
 	free := w.reserved
 	w.reserved = nil
@@ -57,7 +57,8 @@ func (e *Engine) releaseSlots(w *waiter) []*proxy {
 	return free
 }
 
-// grantReserved turns the reserved slots of w into leases, as far as the target's budget allows.
+// grantReserved turns the reserved slots of w into leases, as far as the target's budget allows. It refuses w
+// if the budget allows fewer than w.minCount.
 func (e *Engine) grantReserved(w *waiter, now instant) {
 	proxies := e.releaseSlots(w)
 	n := len(proxies)
@@ -71,12 +72,12 @@ func (e *Engine) grantReserved(w *waiter, now instant) {
 	} else {
 		e.grant(w, proxies[:n], now)
 	}
-	e.offerAll(proxies[n:], now)
+	e.serveWaitersOf(proxies[n:], now)
 }
 
-// unreserve cancels the slots that batches have reserved on p, because p may have become unavailable. The
+// unreserveProxy cancels the slots that batches have reserved on p, because p may have become unavailable. The
 // affected batches then try to reserve other slots.
-func (e *Engine) unreserve(p *proxy, now instant) {
+func (e *Engine) unreserveProxy(p *proxy, now instant) {
 	for _, w := range slices.Clone(p.reserved) {
 		if w.done {
 			continue
@@ -87,7 +88,7 @@ func (e *Engine) unreserve(p *proxy, now instant) {
 		}
 		e.fillReserving(w, now)
 	}
-	e.offer(p, now)
+	e.serveWaiters(p, now)
 }
 
 // overtake lets a queued batch finish ahead of the batch that is reserving slots (see waitQueue.reserving).
@@ -98,8 +99,8 @@ func (e *Engine) overtake(p *proxy, now instant) bool {
 		if c.perTarget || c.waiting.reserving == nil {
 			continue
 		}
-		for _, a := range c.waiting.batches {
-			if w := e.nextOvertaker(a, p); w != nil && e.tryBatch(w, now) {
+		for _, l := range c.waiting.batches {
+			if w := e.nextOvertaker(l, p); w != nil && e.tryBatch(w, now) {
 				return true
 			}
 		}
@@ -109,8 +110,8 @@ func (e *Engine) overtake(p *proxy, now instant) bool {
 
 // nextOvertaker returns the oldest batch in the lane that can use p and for which enough slots are free, or
 // nil.
-func (e *Engine) nextOvertaker(a *lane, p *proxy) (next *waiter) {
-	a.fronts.Scan(func(w *waiter) bool {
+func (e *Engine) nextOvertaker(l *lane, p *proxy) (next *waiter) {
+	l.fronts.Scan(func(w *waiter) bool {
 		switch {
 		case w == w.class.waiting.reserving || p.coolingDown(w.req.Target):
 			return true
@@ -118,8 +119,8 @@ func (e *Engine) nextOvertaker(a *lane, p *proxy) (next *waiter) {
 			next = w
 			return false
 		}
-		// Try the next target only if this one may have cooldowns. Otherwise no other target has more free
-		// slots.
+		// If this target has no cooldowns, w can already use every free slot, so a batch for another target
+		// would fail too.
 		return e.targets[w.req.Target] != nil
 	})
 	return next
@@ -159,8 +160,8 @@ func (e *Engine) startReserving(q *waitQueue, now instant) {
 		return
 	}
 	var next *waiter
-	for _, a := range q.batches {
-		if w, _ := a.fronts.Min(); w.before(next, now) {
+	for _, l := range q.batches {
+		if w, _ := l.fronts.Min(); w.before(next, now) {
 			next = w
 		}
 	}
@@ -186,9 +187,9 @@ func (e *Engine) endReserving(w *waiter, now instant) {
 	if next {
 		w.class.waiting.reserving = nil
 	}
-	e.offerAll(free, now)
+	e.serveWaitersOf(free, now)
 	if next {
 		e.startReserving(w.class.waiting, now)
-		e.offerAll(free, now) // other batches may overtake the new reserving batch for slots that it cannot use
+		e.serveWaitersOf(free, now) // other batches may overtake the new reserving batch for slots that it cannot use
 	}
 }

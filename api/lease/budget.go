@@ -7,24 +7,25 @@ import (
 
 const (
 	budgetWindow = time.Minute
-	// budgetSlots is the number of one-second buckets. There is one more than the window has seconds, because
+	// budgetBuckets is the number of one-second buckets. There is one more than the window has seconds, because
 	// the oldest bucket lies only partly within the window.
-	budgetSlots = int(budgetWindow/time.Second) + 1
+	budgetBuckets = int(budgetWindow/time.Second) + 1
 )
 
 // budget counts a target's grants in a sliding window of one minute.
 type budget struct {
 	// perProxyPerMinute is not journaled. After a load it is infinite until SetBudgets is called.
 	perProxyPerMinute float64
-	// slots is a ring buffer of grant counts, one per second. second is the engine time of the newest bucket,
-	// in seconds. total is the sum of slots, and last is the time of the latest grant.
-	slots  [budgetSlots]int
-	second int64
-	total  int
-	last   instant
+	// buckets is a ring buffer of grant counts, one per second. The field second is the engine time of the
+	// newest bucket, in seconds. total is the sum of the buckets, and last is the time of the latest grant.
+	buckets [budgetBuckets]int
+	second  int64
+	total   int
+	last    instant
 }
 
-// SetBudgets replaces all budgets. A target that still has a budget retains its usage.
+// SetBudgets replaces all budgets. A target that still has a budget retains its usage. Each call makes the feed
+// send every gateway a full snapshot, because only snapshots list the targets with budgets.
 func (e *Engine) SetBudgets(budgets []Budget) {
 	e.mu.Lock()
 	defer e.unlock()
@@ -45,7 +46,7 @@ func (e *Engine) SetBudgets(budgets []Budget) {
 	for name, t := range e.targets {
 		if t.budget != nil && !listed[name] {
 			t.budget = nil
-			e.stage(Change{Kind: kindBudget, Key: name})
+			e.stageChange(Change{Kind: kindBudget, Key: name})
 			e.dropIfUnused(t)
 		}
 	}
@@ -66,7 +67,8 @@ func (e *Engine) checkBudget(name string, n int, now instant) error {
 	return &BudgetError{Target: name, RetryAfter: max(after, time.Second)}
 }
 
-// delay returns the time until n more grants fit the budget, when the given number of proxies is usable.
+// delay returns the time until n more grants fit the budget, given the number of usable proxies. If the budget
+// is too small to ever allow n grants at once, it returns budgetWindow.
 func (b *budget) delay(n int, proxies float64, now instant) time.Duration {
 	b.advance(now)
 	limit := b.perProxyPerMinute * proxies
@@ -89,7 +91,7 @@ func (b *budget) advance(now instant) {
 			b.second = second
 			break
 		}
-		next := &b.slots[(b.second+1)%int64(budgetSlots)]
+		next := &b.buckets[(b.second+1)%int64(budgetBuckets)]
 		b.total -= *next
 		*next = 0
 	}
@@ -97,12 +99,12 @@ func (b *budget) advance(now instant) {
 
 // timeToFree returns the time until n grants have left the window.
 func (b *budget) timeToFree(n int, now instant) time.Duration {
-	for age := int64(budgetSlots) - 1; age >= 0; age-- {
+	for age := int64(budgetBuckets) - 1; age >= 0; age-- {
 		if second := b.second - age; second >= 0 {
-			n -= b.slots[second%int64(budgetSlots)]
+			n -= b.buckets[second%int64(budgetBuckets)]
 		}
 		if n <= 0 {
-			return time.Duration(b.second-age+int64(budgetSlots))*time.Second - now
+			return time.Duration(b.second-age+int64(budgetBuckets))*time.Second - now
 		}
 	}
 	return budgetWindow
@@ -116,10 +118,10 @@ func (e *Engine) spend(name string, now instant) (before instant) {
 	}
 	b := t.budget
 	b.advance(now)
-	b.slots[b.second%int64(budgetSlots)]++
+	b.buckets[b.second%int64(budgetBuckets)]++
 	b.total++
 	before, b.last = b.last, now
-	e.stage(b.change(name))
+	e.stageChange(b.change(name))
 	return before
 }
 
@@ -132,19 +134,19 @@ func (e *Engine) refund(r *record, now instant) {
 	b := t.budget
 	b.advance(now)
 	second := int64(r.granted / time.Second)
-	if slot := &b.slots[second%int64(budgetSlots)]; b.second-second < int64(budgetSlots) && *slot > 0 {
-		*slot--
+	if bucket := &b.buckets[second%int64(budgetBuckets)]; b.second-second < int64(budgetBuckets) && *bucket > 0 {
+		*bucket--
 		b.total--
 	}
 	if b.last == r.granted {
-		b.last = r.before.spent
+		b.last = r.undo.lastGrant
 	}
-	e.stage(b.change(r.target))
+	e.stageChange(b.change(r.target))
 }
 
 func (b *budget) change(name string) Change {
 	v := appendNumber(appendNumber(newValue(), b.second), int64(b.last))
-	for _, n := range b.slots {
+	for _, n := range b.buckets {
 		v = appendNumber(v, int64(n))
 	}
 	return Change{Kind: kindBudget, Key: name, Value: v}
@@ -152,9 +154,9 @@ func (b *budget) change(name string) Change {
 
 func readBudget(d *decoder) *budget {
 	b := &budget{perProxyPerMinute: math.Inf(1), second: int64(d.counter()), last: d.instant()}
-	for i := range b.slots {
-		b.slots[i] = d.counter()
-		b.total += b.slots[i]
+	for i := range b.buckets {
+		b.buckets[i] = d.counter()
+		b.total += b.buckets[i]
 	}
 	return b
 }

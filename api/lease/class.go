@@ -18,15 +18,15 @@ const (
 	// requests.
 	maxClasses       = 256
 	maxWaitedClasses = 1024
-	// A target gets its own class (see class.perTarget) once a selection has skipped maxSkips proxies in
-	// cooldown, or once counting its cooldowns would scan more than maxScan proxies. Creating the class sooner
-	// would slow down changes to proxies.
+	// A target gets its own class (see class.perTarget) in two cases: a selection has skipped maxSkips proxies
+	// in cooldown, or counting the target's cooldowns would scan more than maxScan proxies. The class is not
+	// created sooner, because each class slows down changes to its proxies.
 	maxSkips = 128
 	maxScan  = 2048
 )
 
-// class indexes the proxies that match a selector, in order of preference. Selection takes the first entry, so
-// it needs no scan of the fleet.
+// class indexes the proxies that match a selector, in order of preference. Selection takes the first usable
+// entry, so it needs no scan of the fleet.
 type class struct {
 	key      string
 	selector map[string]string
@@ -36,12 +36,13 @@ type class struct {
 	used      uint64
 
 	members, unhealthy, draining, unusable, full, cooling int
-	// suspended counts the members with a cooldown for AllTargets.
+	// suspended counts the members that are unavailable only because of a cooldown for AllTargets.
 	suspended int
 	// free holds the available proxies with spare capacity. Unless perTarget is set, they may still be in
 	// cooldown for a request's target.
 	free *btree.BTreeG[slot]
-	// byTurn and byName index the same proxies for StrategyRotate; nil until first used.
+	// byTurn and byName index the same proxies as free, by proxy.turn and by name. They serve StrategyRotate
+	// and Request.From, and are nil until first used.
 	byTurn, byName *btree.BTreeG[slot]
 	// waiting queues the requests with this selector. It is nil in a per-target class.
 	waiting *waitQueue
@@ -126,7 +127,7 @@ func (e *Engine) class(selector map[string]string, perTarget bool, target string
 		c.used = f.uses
 		return c
 	}
-	for n := 0; n < 2 && len(f.classes)-f.waitedClasses >= maxClasses; n++ { // evict up to two, to shrink back after many classes lost their waiters at once
+	for n := 0; n < 2 && len(f.classes)-f.waitedClasses >= maxClasses; n++ { // evict up to two: the count exceeds the limit if many classes lose their waiters at once
 		f.evictClass()
 	}
 	c := &class{
@@ -195,7 +196,8 @@ func (e *Engine) noMatch(w *waiter, now instant) *NoMatchError {
 	noMatch := &NoMatchError{
 		Considered: c.members, Unhealthy: c.unhealthy, Draining: c.draining, Unusable: c.unusable,
 		InCooldown: cooling + sidelined + c.suspended,
-		// The remaining free proxies have too few slots for an exclusive or batch request.
+		// The other free proxies count as at capacity: they have too few slots for this exclusive or batch
+		// request.
 		AtCapacity: c.full + c.free.Len() - cooling - sidelined,
 	}
 	var ends []time.Duration
@@ -203,10 +205,10 @@ func (e *Engine) noMatch(w *waiter, now instant) *NoMatchError {
 		ends = append(ends, next)
 	}
 	if cooling > 0 {
-		ends = append(ends, e.target(w.req.Target).firstEnd(c, now))
+		ends = append(ends, e.target(w.req.Target).timeToFirstDeadline(c, now))
 	}
 	if c.suspended > 0 {
-		ends = append(ends, e.target(AllTargets).firstEnd(c, now))
+		ends = append(ends, e.target(AllTargets).timeToFirstDeadline(c, now))
 	}
 	noMatch.RetryAfter = retryAfter(noMatch, ends)
 	return noMatch

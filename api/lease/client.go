@@ -76,7 +76,7 @@ type keyedGrant struct {
 	fingerprint string
 	// waiting is the number of leases requested while the request is queued, and 0 once it is granted.
 	waiting int
-	// replayed is set once a retry has received this result, which then cannot be undone.
+	// replayed is set once a retry has received this result. From then on, Undo leaves the grant in place.
 	replayed bool
 	records  []*record
 	moved    string
@@ -114,7 +114,7 @@ func (e *Engine) storeKeyedGrant(req *Request, records []*record, moved string) 
 	k := &keyedGrant{client: req.Client, key: req.Key, fingerprint: req.Fingerprint, records: records, moved: moved}
 	k.alarm.handler = k
 	e.client(req.Client).addKey(k)
-	e.stage(k.change())
+	e.stageChange(k.change())
 }
 
 // keyLeaseEnded schedules the expiry of r's idempotency key if r was the key's last active lease.
@@ -130,7 +130,7 @@ func (e *Engine) keyLeaseEnded(r *record, now instant) {
 	}
 	k.forgetAt = now + keyRetention
 	e.schedule(&k.alarm, k.forgetAt)
-	e.stage(k.change())
+	e.stageChange(k.change())
 }
 
 func (k *keyedGrant) fire(e *Engine, _ instant) { e.forgetKey(k) }
@@ -138,7 +138,7 @@ func (k *keyedGrant) fire(e *Engine, _ instant) { e.forgetKey(k) }
 func (e *Engine) forgetKey(k *keyedGrant) {
 	e.unschedule(&k.alarm)
 	e.client(k.client).dropKey(k)
-	e.stage(Change{Kind: kindKey, Key: keyOf(k.client, k.key)})
+	e.stageChange(Change{Kind: kindKey, Key: keyOf(k.client, k.key)})
 }
 
 // addKey stores k, replacing any entry with the same key.

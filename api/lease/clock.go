@@ -16,7 +16,8 @@ const (
 	// never stands for an event that has not happened. It is earlier than every valid instant, and -never is
 	// later.
 	never instant = math.MinInt64 / 2
-	// saveEvery is how often an idle engine journals its time. It bounds how much a crash can extend a lease.
+	// saveEvery is how often the engine journals its time, even when idle. A crash loses the time since the
+	// last save, so this also bounds how much a crash can extend a lease.
 	saveEvery = 5 * time.Second
 	// firstSave is the delay before the first save. The delay doubles up to saveEvery. It starts short so that
 	// the journaled time advances even in a crash loop.
@@ -166,7 +167,7 @@ func (s *timeSaver) begin(e *Engine) {
 }
 
 func (s *timeSaver) fire(e *Engine, now instant) {
-	e.stage(e.timeChange())
+	e.stageChange(e.timeChange())
 	s.after = min(2*s.after, saveEvery)
 	e.schedule(&s.alarm, now+s.after)
 }

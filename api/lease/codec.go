@@ -33,8 +33,8 @@ func appendText(b []byte, s string) []byte {
 
 func appendNumber(b []byte, n int64) []byte { return binary.AppendVarint(b, n) }
 
-func appendFlag(b []byte, d bool) []byte {
-	if d {
+func appendFlag(b []byte, set bool) []byte {
+	if set {
 		return append(b, 1)
 	}
 	return append(b, 0)

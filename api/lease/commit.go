@@ -12,9 +12,9 @@ import (
 const (
 	// busyGroupSize is the group size that indicates heavy concurrent load.
 	busyGroupSize = 32
-	// fullGroupSize is the number of changes to wait for under heavy load. Fewer, larger writes leave more CPU
-	// time for requests. A smaller group is written after maxGather, or once no change has joined it for
-	// gatherFactor times the duration of the last commit.
+	// Under heavy load, a group is written once it has fullGroupSize changes. Fewer, larger writes leave more
+	// CPU time for requests. A smaller group is written once maxGather has elapsed, or after a pause in which
+	// no change joined it. The pause is gatherFactor times the duration of the last commit.
 	fullGroupSize = 96
 	gatherFactor  = 2
 	maxGather     = 5 * time.Millisecond
@@ -40,8 +40,8 @@ func newGroup() *commitGroup {
 	return g
 }
 
-// stage adds c to the open group.
-func (e *Engine) stage(c Change) {
+// stageChange adds c to the open group, which the next commit writes to the journal.
+func (e *Engine) stageChange(c Change) {
 	g := e.open
 	if g.changes = append(g.changes, c); len(g.changes) == fullGroupSize {
 		close(g.filled)

@@ -18,7 +18,7 @@ func (c *checker) cooldowns() {
 				cooling[name]++
 			}
 			c.end(what, cd)
-			if cd.ends > 0 {
+			if cd.indexedUntil > 0 {
 				ends[name]++
 			}
 			c.trial(what, p, cd)
@@ -26,7 +26,7 @@ func (c *checker) cooldowns() {
 	}
 	for name, t := range c.targets {
 		c.equal("proxies in cooldown for "+name, cooling[name], len(t.cooling))
-		c.equal("ends of "+name, ends[name], t.ends.Len())
+		c.equal("ends of "+name, ends[name], t.deadlines.Len())
 		c.usable(t)
 		if known[name] == 0 && t.budget == nil {
 			c.errorf("target %q is unused but not deleted", name)
@@ -51,16 +51,16 @@ func (c *checker) usable(t *target) {
 
 func (c *checker) end(what string, cd *cooldown) {
 	if cd.until <= c.now {
-		c.equal(what+" has an end", instant(0), cd.ends)
+		c.equal(what+" has an end", instant(0), cd.indexedUntil)
 		c.wantAlarm(what, &cd.alarm, cd.until+strikeRetention)
 		if cd.strikes == 0 {
 			c.errorf("%s has elapsed but is not deleted", what)
 		}
 		return
 	}
-	c.equal(what+" ends", cd.until, cd.ends)
+	c.equal(what+" ends", cd.until, cd.indexedUntil)
 	c.wantAlarm(what, &cd.alarm, cd.until)
-	if got, ok := c.targets[cd.target].ends.Get(cd); !ok || got != cd {
+	if got, ok := c.targets[cd.target].deadlines.Get(cd); !ok || got != cd {
 		c.errorf("%s is not among the ends of its target", what)
 	}
 }

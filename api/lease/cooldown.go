@@ -12,8 +12,8 @@ const (
 	maxBan = 24 * time.Hour
 	// banJitter spreads the trials of proxies that were banned together.
 	banJitter = 0.2
-	// strikeRetention is how long the count of consecutive bans is remembered after the cooldown has elapsed,
-	// if no trial resolves the ban.
+	// strikeRetention is how long a ban's strikes are remembered after its cooldown has elapsed, unless a trial
+	// lifts the ban first.
 	strikeRetention = 24 * time.Hour
 	// maxCooldowns is the limit per proxy. It is needed because clients may report arbitrary targets.
 	maxCooldowns = 1000
@@ -25,7 +25,7 @@ type cooldown struct {
 	proxy  *proxy
 	target string
 	result Result
-	// since is the start of the latest ban. Ban reports from leases granted earlier add no strike.
+	// since is the start of the latest ban. A ban report adds no strike if its lease was granted before then.
 	since   instant
 	until   instant
 	strikes int
@@ -33,9 +33,10 @@ type cooldown struct {
 	trial string
 	// blocking is true while the proxy must not be leased for the target: before until, and during a trial.
 	blocking bool
-	// ends is the sort key in target.ends, or 0 if the cooldown is not in that index.
-	ends  instant
-	alarm alarm
+	// indexedUntil is the value of until under which the cooldown is sorted in target.deadlines. It is 0 once
+	// the cooldown has elapsed and left that index.
+	indexedUntil instant
+	alarm        alarm
 }
 
 // Rest starts or extends a cooldown of at least d on a proxy, for one target or for AllTargets.
@@ -68,10 +69,10 @@ func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 	} else {
 		for name, c := range p.cooldowns {
 			if target == nil || *target == name {
-				e.clear(p, c)
+				e.clearCooldown(p, c)
 			}
 		}
-		e.offer(p, now)
+		e.serveWaiters(p, now)
 	}
 	if commitErr := e.finish(); commitErr != nil {
 		return commitErr
@@ -79,7 +80,7 @@ func (e *Engine) Clear(_ context.Context, uid string, target *string) error {
 	return err
 }
 
-// ClearTarget ends the cooldowns of all proxies for a target, and returns their number.
+// ClearTarget ends the cooldowns of all proxies for a target, and returns how many it ended.
 func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err error) {
 	now, err := e.begin()
 	if err != nil {
@@ -87,8 +88,8 @@ func (e *Engine) ClearTarget(_ context.Context, target string) (cleared int, err
 	}
 	for _, p := range e.fleet.proxies {
 		if c := p.cooldowns[target]; c != nil {
-			e.clear(p, c)
-			e.offer(p, now)
+			e.clearCooldown(p, c)
+			e.serveWaiters(p, now)
 			cleared++
 		}
 	}
@@ -115,16 +116,16 @@ func (e *Engine) newCooldown(p *proxy, target string) *cooldown {
 				next = c
 			}
 		}
-		e.clear(p, next)
+		e.clearCooldown(p, next)
 	}
 	c := &cooldown{proxy: p, target: target}
 	c.alarm.handler = c
 	return c
 }
 
-// evictsBefore reports whether c is evicted before o. The cooldown for AllTargets is evicted last, and bans
-// that currently block leases just before it. Otherwise, the cooldown whose alarm is due first is evicted
-// first.
+// evictsBefore reports whether c is evicted before o. The eviction order is: cooldowns that are not blocking
+// bans, then blocking bans, then the cooldown for AllTargets. Within a group, the cooldown whose alarm is due
+// first is evicted first.
 func (c *cooldown) evictsBefore(o *cooldown) bool {
 	if c.target == AllTargets || o.target == AllTargets {
 		return o.target == AllTargets
@@ -171,9 +172,9 @@ func (e *Engine) coolDownUntil(p *proxy, c *cooldown, until, now instant) {
 	t.addDeadline(c)
 	e.feed.recordChange(p)
 	e.schedule(&c.alarm, until)
-	e.stage(c.change())
-	e.unreserve(p, now)
-	e.rebind(p, func(target string) bool { return target == c.target || c.target == AllTargets }, now)
+	e.stageChange(c.change())
+	e.unreserveProxy(p, now)
+	e.requeueSessions(p, func(target string) bool { return target == c.target || c.target == AllTargets }, now)
 }
 
 // setBlocking sets c.blocking and updates the target's set of proxies in cooldown. Call it only inside
@@ -192,16 +193,16 @@ func (e *Engine) setBlocking(c *cooldown, blocking bool) {
 // fire runs when the cooldown elapses and, for a ban, again when its strikes expire.
 func (c *cooldown) fire(e *Engine, now instant) {
 	if c.strikes == 0 || now >= c.until+strikeRetention {
-		e.clear(c.proxy, c)
+		e.clearCooldown(c.proxy, c)
 	} else {
 		e.target(c.target).removeDeadline(c)
 		e.updateProxy(c.proxy, func() { e.setBlocking(c, c.inTrial()) })
 		e.schedule(&c.alarm, c.until+strikeRetention)
 	}
-	e.offer(c.proxy, now)
+	e.serveWaiters(c.proxy, now)
 }
 
-func (e *Engine) clear(p *proxy, c *cooldown) {
+func (e *Engine) clearCooldown(p *proxy, c *cooldown) {
 	e.updateProxy(p, func() {
 		e.setBlocking(c, false)
 		delete(p.cooldowns, c.target)
@@ -209,14 +210,15 @@ func (e *Engine) clear(p *proxy, c *cooldown) {
 	e.forgetCooldown(c)
 }
 
-// forgetCooldown deletes c. The caller must already have removed it from the class and target counts.
+// forgetCooldown deletes c without updating the class and target counts. The caller must first have unblocked
+// c, or made its proxy unavailable, inside Engine.updateProxy.
 func (e *Engine) forgetCooldown(c *cooldown) {
 	delete(c.proxy.cooldowns, c.target)
 	e.unschedule(&c.alarm)
 	e.feed.recordChange(c.proxy)
 	t := e.target(c.target)
 	t.removeDeadline(c)
-	e.stage(Change{Kind: kindCooldown, Key: cooldownKey(c.proxy.UID, c.target)})
+	e.stageChange(Change{Kind: kindCooldown, Key: cooldownKey(c.proxy.UID, c.target)})
 	e.dropIfUnused(t)
 }
 

@@ -23,7 +23,8 @@ const (
 // Options configures an Engine. The zero value is valid.
 type Options struct {
 	Clock clock.Clock
-	// Ban is the cooldown after a target first bans a proxy. It doubles with each consecutive ban.
+	// Ban is the cooldown after a target first bans a proxy. It doubles with each consecutive ban, up to 24
+	// hours. Jitter then varies it by up to 20%.
 	Ban time.Duration
 	// SessionIdle is how long a session without leases remembers its proxy.
 	SessionIdle time.Duration
@@ -103,8 +104,8 @@ type Engine struct {
 	feed          feed
 }
 
-// Open restores an Engine from a journal. The engine grants nothing until the first Sync. It takes ownership of
-// j and closes it, even if Open fails.
+// Open restores an Engine from a journal. The engine grants nothing until the first Sync. Open takes ownership
+// of j: Engine.Close closes it, and so does Open if it fails.
 func Open(ctx context.Context, j Journal, o Options) (*Engine, error) {
 	e := &Engine{
 		Options: o.withDefaults(), journal: j,
@@ -172,8 +173,8 @@ func (e *Engine) begin() (now instant, err error) {
 	return now, err
 }
 
-// beginWithoutFleet is begin for operations on existing leases, which need only the journal.
-// Engine time stands still until the fleet is known, so no lease expires meanwhile.
+// beginWithoutFleet is like begin, but also succeeds before the first Sync. It is for operations on existing
+// leases, which need only the journal. Engine time stands still until that Sync, so no lease expires meanwhile.
 func (e *Engine) beginWithoutFleet() (now instant, err error) {
 	e.mu.Lock()
 	if err := e.err; err != nil {

@@ -8,11 +8,12 @@ import (
 
 // Errors for a lease that can no longer be used.
 var (
-	// ErrUnknown means that the lease never existed, was released, or ended too long ago.
+	// ErrUnknown means that the lease never existed, was released, or ended too long ago. It is also returned
+	// for a lease that the caller may not access.
 	ErrUnknown = errors.New("unknown lease")
 	// ErrExpired means that the lease was not renewed within its TTL.
 	ErrExpired = errors.New("lease expired")
-	// ErrProxyGone means that the lease's proxy was deleted or changed its address.
+	// ErrProxyGone means that the lease's proxy was deleted, or lost or changed its address.
 	ErrProxyGone = errors.New("the proxy of the lease is gone")
 )
 
@@ -49,7 +50,7 @@ type NoMatchError struct {
 	Draining   int
 	// Unusable counts the proxies excluded by Engine.SetAside.
 	Unusable int
-	// RetryAfter is the suggested delay before a retry, or 0 if no change is expected.
+	// RetryAfter is the suggested delay before a retry, or 0 if Considered is 0.
 	RetryAfter time.Duration
 	// SessionProxy is the Key of the proxy that the request's session is bound to. It is set only if that
 	// binding caused the refusal.
@@ -91,7 +92,8 @@ func (e *QuotaError) Error() string {
 // BudgetError means that a target's budget is exhausted.
 type BudgetError struct {
 	Target string
-	// RetryAfter is the time until the budget allows the request.
+	// RetryAfter is the time until the budget allows the request, and at least a second. It is a minute if the
+	// request is larger than the whole budget.
 	RetryAfter time.Duration
 }
 

@@ -39,8 +39,8 @@ type feed struct {
 	pulse int
 	// changed is closed when pulse is next incremented. It is nil while no reader waits.
 	changed chan struct{}
-	// readers holds the last poll of each gateway. polled is closed at the next poll by any gateway, and is nil
-	// while AwaitGateways does not wait for one.
+	// readers holds the last poll of each gateway. polled is closed at the next poll by any gateway.
+	// AwaitGateways creates that channel when it has to wait.
 	readers map[string]reader
 	polled  chan struct{}
 }
@@ -50,7 +50,8 @@ type reader struct {
 	seen     instant
 }
 
-// Feed returns the changes since poll.Since. If there are none, it waits for one until ctx is done.
+// Feed returns the changes since poll.Since. If there are none, it waits until there is one, the engine stops,
+// or ctx is done. While gateways hold reservations, a change in the waiting requests also ends the wait.
 func (e *Engine) Feed(ctx context.Context, poll reservation.Poll) (reservation.Update, error) {
 	now, err := e.begin()
 	if err != nil {

@@ -37,15 +37,15 @@ func (e *Engine) release(r *record, now instant) {
 		e.deleteRecord(r)
 		return
 	}
-	e.drop(r, now)
+	e.dropLease(r, now)
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil {
-		e.offer(p, now)
+		e.serveWaiters(p, now)
 	}
 }
 
-// drop ends and deletes the active lease r. The caller must pass the proxy to Engine.offer, so that a waiting
-// request gets the freed slot.
-func (e *Engine) drop(r *record, now instant) {
+// dropLease ends and deletes the active lease r. The caller must pass the proxy to Engine.serveWaiters, so that
+// a waiting request gets the freed slot.
+func (e *Engine) dropLease(r *record, now instant) {
 	e.deactivate(r, now)
 	r.ended = ErrUnknown
 	e.deleteRecord(r)
@@ -79,7 +79,7 @@ func (e *Engine) renew(id string, mayAccess Holder, ttl time.Duration, now insta
 	if until := now + ttl; until > r.expires {
 		r.ttl, r.expires = ttl, until
 		e.schedule(&r.alarm, until)
-		e.stage(r.change())
+		e.stageChange(r.change())
 	}
 	renewal := Renewal{Lease: e.leaseView(r)}
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil {

@@ -45,8 +45,8 @@ func (e *Engine) saveCooldowns(p *proxy) {
 	e.savedCooldowns.Set(p.Key, saved)
 }
 
-// inherit indexes p by name and gives it the cooldowns that were saved for it; see savedCooldowns. It does
-// nothing until p has an address.
+// inherit adds p to fleet.byKey. If p is the successor of another proxy (see savedCooldowns), it also gives p
+// that proxy's cooldowns. It does nothing until p has an address.
 func (e *Engine) inherit(p *proxy, now instant) {
 	if p.Host == "" {
 		return

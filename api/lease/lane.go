@@ -47,56 +47,56 @@ func (all *lanes) add(w *waiter) {
 	if *all == nil {
 		*all = lanes{}
 	}
-	a := (*all)[w.laneKey()]
-	if a == nil {
-		a = &lane{map[string]*waiters{}, newWaiters()}
-		(*all)[w.laneKey()] = a
+	l := (*all)[w.laneKey()]
+	if l == nil {
+		l = &lane{map[string]*waiters{}, newWaiters()}
+		(*all)[w.laneKey()] = l
 	}
-	queued := a.byTarget[w.req.Target]
+	queued := l.byTarget[w.req.Target]
 	if queued == nil {
 		queued = newWaiters()
-		a.byTarget[w.req.Target] = queued
+		l.byTarget[w.req.Target] = queued
 	}
 	front, _ := queued.Min()
 	queued.Set(w)
-	a.moveFront(front, queued)
+	l.moveFront(front, queued)
 }
 
 func (all *lanes) remove(w *waiter) {
-	a := (*all)[w.laneKey()]
-	queued := a.byTarget[w.req.Target]
+	l := (*all)[w.laneKey()]
+	queued := l.byTarget[w.req.Target]
 	front, _ := queued.Min()
 	queued.Delete(w)
-	a.moveFront(front, queued)
+	l.moveFront(front, queued)
 	if queued.Len() == 0 {
-		delete(a.byTarget, w.req.Target)
+		delete(l.byTarget, w.req.Target)
 	}
-	if len(a.byTarget) == 0 {
+	if len(l.byTarget) == 0 {
 		delete(*all, w.laneKey())
 	}
 }
 
 // moveFront updates fronts after a target's waiters changed. from is the target's previous front.
-func (a *lane) moveFront(from *waiter, queued *waiters) {
+func (l *lane) moveFront(from *waiter, queued *waiters) {
 	to, _ := queued.Min()
 	if from == to {
 		return
 	}
 	if from != nil {
-		a.fronts.Delete(from)
+		l.fronts.Delete(from)
 	}
 	if to != nil {
-		a.fronts.Set(to)
+		l.fronts.Set(to)
 	}
 }
 
 // nextFor returns the oldest waiter that can take a slot of p, or nil.
-func (a *lane) nextFor(p *proxy) (next *waiter) {
-	a.fronts.Scan(func(w *waiter) bool {
+func (l *lane) nextFor(p *proxy) (next *waiter) {
+	l.fronts.Scan(func(w *waiter) bool {
 		if w.fits(p) {
 			next = w
 		}
-		return p.coolingDown(w.req.Target) // only a cooldown depends on the target, so stop on any other result
+		return p.coolingDown(w.req.Target) // a waiter for another target can fit only if a cooldown excluded this one
 	})
 	return next
 }
@@ -106,8 +106,8 @@ func anyTarget(string) bool { return true }
 // inOrder returns the waiters whose target satisfies wanted, oldest first.
 func (all lanes) inOrder(wanted func(target string) bool) []*waiter {
 	var found []*waiter
-	for _, a := range all {
-		for target, queued := range a.byTarget {
+	for _, l := range all {
+		for target, queued := range l.byTarget {
 			if wanted(target) {
 				found = append(found, queued.Items()...)
 			}

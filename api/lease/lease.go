@@ -33,8 +33,9 @@ type Candidate struct {
 	Key string
 	// UID distinguishes proxies that have had the same name.
 	UID string
-	// Version increases with each address change. Because the caller's view may be stale, the engine ignores a
-	// version older than the one in memory or in the journal.
+	// Version orders the states of a proxy, and must increase at least with each address change. Because the
+	// caller's view may be stale, the engine ignores a version older than the one in memory or in the journal.
+	// Version 0 is always accepted.
 	Version    int64
 	Host       string
 	Port       int32
@@ -44,7 +45,7 @@ type Candidate struct {
 	MaxLeases int
 	// Healthy is required for new leases. An unhealthy proxy retains its existing ones.
 	Healthy bool
-	// Draining proxies are about to be replaced. They retain their leases but get no new ones.
+	// Draining proxies are about to be replaced or removed. They retain their leases but get no new ones.
 	Draining      bool
 	LatencyMillis int64
 	Bans          BanLimit
@@ -84,9 +85,11 @@ type Request struct {
 	// Count is the number of leases requested; 0 means 1. The request is all or nothing, unless AtLeast sets a
 	// lower minimum.
 	Count, AtLeast int
-	// Wait is how long the request may wait for proxies to become free.
+	// Wait is how long the request may wait for proxies to become free. Even with 0, a request may wait up to
+	// 1.5 seconds for a gateway to release a reservation.
 	Wait time.Duration
-	// Priority orders waiting requests, highest first. It ranges from 0 to MaxPriority.
+	// Priority orders waiting requests, highest first. It ranges from 0 to MaxPriority. A request gains one
+	// level for every 10 seconds that it waits.
 	Priority int
 	// Key, if set, makes the request idempotent. Fingerprint detects reuse of the key for a different request.
 	Key, Fingerprint string
@@ -114,8 +117,8 @@ type Strategy string
 // least recently leased proxy.
 const StrategyRotate Strategy = "rotate"
 
-// AllTargets is the target of a cooldown that applies to every request. Only Engine.Rest and
-// Engine.Clear accept it.
+// AllTargets is the target of a cooldown that applies to every request. Pass it only to the methods that start
+// or clear cooldowns directly, such as Engine.Rest. It is not valid in a Request or Report.
 const AllTargets = "*"
 
 // MaxPriority is the highest Request.Priority.
@@ -153,7 +156,8 @@ type Lease struct {
 	Exclusive bool
 	// Trial marks the single lease that tests whether a ban has been lifted.
 	Trial bool
-	// Proxy is the proxy as it was at the time of the grant.
+	// Proxy is the proxy as it was at the time of the grant. If the lease was loaded from the journal, only
+	// Key, UID, Version, Scheme, Host, Port and Attributes are set.
 	Proxy Candidate
 	TTL   time.Duration
 	// GrantedAt is the time of the grant, by the wall clock of the process that granted it. It is for display
@@ -167,9 +171,10 @@ type Lease struct {
 // Renewal is a renewed lease and the current state of its proxy.
 type Renewal struct {
 	Lease Lease
-	// Healthy is false while the proxy is withdrawn for not responding.
+	// Healthy is the proxy's current Candidate.Healthy. It is true until the first Sync.
 	Healthy bool
-	// Draining means that the proxy is about to be replaced, so the client should release the lease soon.
+	// Draining means that the proxy is about to be replaced or removed, so the client should release the lease
+	// soon.
 	Draining bool
 }
 
@@ -202,9 +207,10 @@ type Report struct {
 
 // Cooldown describes a period during which a proxy is not leased for a target.
 type Cooldown struct {
-	// Target is empty for leases without a target.
+	// Target is a host, AllTargets, or empty for leases without a target.
 	Target string
-	// Result is the cause. A ResultBanned cooldown is followed by a trial lease.
+	// Result is the cause. A ResultBanned cooldown is followed by a trial lease. A cooldown that Engine.Rest
+	// started has ResultRateLimited.
 	Result Result
 	// Until is the end of the cooldown; for a ban, the earliest time of the next trial.
 	Until time.Time
@@ -220,7 +226,8 @@ type Facts struct {
 	Active int
 	// Cooldowns has one entry per target.
 	Cooldowns []Cooldown
-	// Bans counts the bans reported for the proxy's address within its BanLimit.Window.
+	// Bans counts the bans reported for the proxy's address within its BanLimit.Window. Only the latest
+	// BanLimit.Count bans are stored, and none if the proxy has no limit.
 	Bans int
 }
 

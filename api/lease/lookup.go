@@ -2,7 +2,8 @@ package lease
 
 import "context"
 
-// Lookup returns an active or recently expired lease, and whether it is active.
+// Lookup returns a lease, and whether it is active. It also finds a lease that recently expired or lost its
+// proxy, but not one that was released.
 func (e *Engine) Lookup(_ context.Context, id string, mayAccess Holder) (l Lease, active bool, err error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -13,7 +14,8 @@ func (e *Engine) Lookup(_ context.Context, id string, mayAccess Holder) (l Lease
 	return e.leaseView(r), r.ended == nil, nil
 }
 
-// SessionTarget returns the target of the latest lease of a client's session, or "".
+// SessionTarget returns the target of the latest lease of a client's session. It returns "" if the session is
+// unknown or has had no lease since the engine was opened.
 func (e *Engine) SessionTarget(client, name string) string {
 	e.mu.Lock()
 	defer e.mu.Unlock()

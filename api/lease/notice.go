@@ -56,7 +56,7 @@ func (e *Engine) countBan(p *proxy, now instant) {
 	if n := len(p.bans) - p.Bans.Count; n > 0 {
 		p.bans = p.bans[n:]
 	}
-	e.stage(p.bansChange())
+	e.stageChange(p.bansChange())
 	e.noticeIfBanned(p, now)
 }
 

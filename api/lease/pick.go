@@ -87,7 +87,7 @@ func (c *class) pick(w *waiter, limit int) (best *proxy, skipped int) {
 	return best, skipped
 }
 
-// scanFrom visits the free proxies in name order, starting at a name and wrapping around.
+// scanFrom visits the free proxies in the order of Candidate.Key. It starts at name and wraps around.
 func (c *class) scanFrom(name string, visit func(slot) bool) {
 	if c.byName == nil {
 		c.byName = c.index(nameFirst)

@@ -6,7 +6,9 @@ import (
 	"time"
 )
 
-// Sync replaces the fleet with candidates. The first call starts engine time and enables grants.
+// Sync replaces the fleet with candidates. The first call starts engine time and enables grants. Because
+// candidates may be stale, an omitted proxy that is known only from the journal is removed only after
+// staleViewGrace.
 func (e *Engine) Sync(candidates []Candidate) {
 	e.mu.Lock()
 	defer e.unlock()
@@ -67,7 +69,7 @@ func (e *Engine) SetAside(uids []string, d time.Duration) {
 	for _, uid := range uids {
 		if p := e.fleet.proxies[uid]; p != nil {
 			e.updateProxy(p, func() { e.schedule(&p.setAside, now+d) })
-			e.reconsider(p, now)
+			e.reevaluateWaiters(p, now)
 		}
 	}
 }
@@ -78,7 +80,7 @@ func (e *Engine) SetAside(uids []string, d time.Duration) {
 func (p *proxy) fire(e *Engine, now instant) {
 	e.schedule(&p.setAside, now)
 	e.updateProxy(p, func() { e.unschedule(&p.setAside) })
-	e.offer(p, now)
+	e.serveWaiters(p, now)
 }
 
 func (e *Engine) put(c Candidate, now instant) {
@@ -111,13 +113,13 @@ func (e *Engine) put(c Candidate, now instant) {
 	e.inherit(p, now)
 	e.feed.recordChange(p)
 	if !p.available() || c.restricts(was) {
-		e.reconsider(p, now)
+		e.reevaluateWaiters(p, now)
 	}
 	if p.Draining != was.Draining || p.Bans != was.Bans {
 		e.noticeIfDrained(p)
 		e.noticeIfBanned(p, now)
 	}
-	e.offer(p, now)
+	e.serveWaiters(p, now)
 }
 
 // restricts reports whether the update from was to c may exclude a request that the proxy could serve before.
@@ -125,10 +127,10 @@ func (c Candidate) restricts(was Candidate) bool {
 	return c.MaxLeases < was.MaxLeases || !maps.Equal(was.Attributes, c.Attributes) || !slices.Equal(was.Placeholders, c.Placeholders)
 }
 
-// reconsider re-evaluates the batch reservations and session waiters that depend on p.
-func (e *Engine) reconsider(p *proxy, now instant) {
-	e.unreserve(p, now)
-	e.rebind(p, anyTarget, now)
+// reevaluateWaiters re-evaluates the batches that hold slots on p, and the session requests that wait for p.
+func (e *Engine) reevaluateWaiters(p *proxy, now instant) {
+	e.unreserveProxy(p, now)
+	e.requeueSessions(p, anyTarget, now)
 }
 
 // removeProxy ends the leases of p, deletes its cooldowns and bans, and removes it from the fleet.
@@ -140,7 +142,7 @@ func (e *Engine) removeProxy(p *proxy, now instant) {
 	}
 	if len(p.bans) > 0 {
 		p.bans = nil
-		e.stage(p.bansChange())
+		e.stageChange(p.bansChange())
 	}
 	e.unschedule(&p.setAside)
 	e.confirm(p)
@@ -150,7 +152,7 @@ func (e *Engine) removeProxy(p *proxy, now instant) {
 	}
 	e.notices.forget(p.UID)
 	e.feed.recordChange(p)
-	e.reconsider(p, now)
+	e.reevaluateWaiters(p, now)
 }
 
 // endLeases ends the leases of p, oldest first so that the order is deterministic.
@@ -161,6 +163,6 @@ func (e *Engine) endLeases(p *proxy, now instant) {
 	}
 	slices.SortFunc(leases, (*record).older)
 	for _, r := range leases {
-		e.end(r, ErrProxyGone, now)
+		e.endLease(r, ErrProxyGone, now)
 	}
 }

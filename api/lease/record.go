@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// reportableFor is how long a lease still accepts reports after it has ended, unless it was released. The
-	// failures that are worth reporting also tend to delay the report.
+	// reportableFor is how long a lease still accepts reports after it has ended, unless it was released. A
+	// client that is rate limited or timing out often reports only after its lease has expired.
 	reportableFor = 10 * time.Minute
 	// maxTargets limits the targets for which one lease may report a ban or rate limit.
 	maxTargets = 64
@@ -40,8 +40,8 @@ type record struct {
 	reported []string
 	// key is the request's idempotency key, if any.
 	key string
-	// before holds the state that Undo restores.
-	before undoState
+	// undo holds the state that Engine.Undo restores. It is not journaled.
+	undo undoState
 	// alarm fires at expiry, and again when the ended record is to be deleted.
 	alarm alarm
 }
@@ -50,8 +50,8 @@ type record struct {
 type undoState struct {
 	// bound is the session's previous proxy, or nil if the session was new.
 	bound *proxySnapshot
-	// spent is the time of the previous grant in the target's budget.
-	spent instant
+	// lastGrant is the time of the previous grant in the target's budget.
+	lastGrant instant
 }
 
 func (r *record) older(o *record) int {
@@ -90,9 +90,9 @@ func (e *Engine) createLease(p *proxy, req *Request, now instant) *record {
 	c := e.client(r.client)
 	c.active++
 	c.countGrant(now)
-	r.before.spent = e.spend(r.target, now)
+	r.undo.lastGrant = e.spend(r.target, now)
 	e.schedule(&r.alarm, r.expires)
-	e.stage(r.change())
+	e.stageChange(r.change())
 	return r
 }
 
@@ -103,19 +103,20 @@ func (r *record) fire(e *Engine, now instant) {
 		return
 	}
 	p := e.fleet.proxies[r.proxy.UID]
-	e.end(r, ErrExpired, r.expires)
+	e.endLease(r, ErrExpired, r.expires)
 	if p != nil {
-		e.offer(p, now)
+		e.serveWaiters(p, now)
 	}
 }
 
-// end ends r but retains the record for reportableFor, so that its client can learn the reason and still send
-// reports. The caller must pass the proxy to Engine.offer, so that a waiting request gets the freed slot.
-func (e *Engine) end(r *record, why error, now instant) {
+// endLease ends r but retains the record for reportableFor, so that its client can learn the reason and still
+// send reports. The caller must pass the proxy to Engine.serveWaiters, so that a waiting request gets the freed
+// slot.
+func (e *Engine) endLease(r *record, why error, now instant) {
 	e.deactivate(r, now)
 	r.ended = why
 	e.schedule(&r.alarm, now+reportableFor)
-	e.stage(r.change())
+	e.stageChange(r.change())
 	c := e.client(r.client)
 	for r.element = c.ended.PushBack(r); c.ended.Len() > maxEnded; {
 		oldest, _ := c.ended.Front().Value.(*record)
@@ -150,7 +151,7 @@ func (e *Engine) deleteRecord(r *record) {
 		e.client(r.client).ended.Remove(r.element)
 	}
 	delete(e.leases, r.id)
-	e.stage(Change{Kind: kindLease, Key: r.id})
+	e.stageChange(Change{Kind: kindLease, Key: r.id})
 }
 
 var endReasons = []error{nil, ErrExpired, ErrProxyGone, ErrUnknown}

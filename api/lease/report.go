@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// Report records the result of using a lease. It applies to rep.Target, which defaults to the lease's target.
-// If both are empty, it applies to requests without a target. A recently expired lease still accepts reports. A
-// report has no effect if the proxy is gone, and causes no cooldown if the proxy is rotating.
+// Report records the result of using a lease. The result applies to rep.Target, which defaults to the lease's
+// target. If both are empty, the result applies to requests without a target. A recently expired lease still
+// accepts reports. A report has no effect if the proxy is gone, and causes no cooldown if the proxy is
+// rotating.
 func (e *Engine) Report(_ context.Context, id string, mayAccess Holder, rep Report) error {
 	now, err := e.begin()
 	if err != nil {
@@ -45,12 +46,13 @@ func (e *Engine) recordTarget(r *record, rep Report) (first bool, err error) {
 		return false, ErrTooManyTargets
 	}
 	r.reported = append(r.reported, rep.Target)
-	e.stage(r.change())
+	e.stageChange(r.change())
 	return true, nil
 }
 
-// reportOn applies a report. A ban counts toward the proxy's BanLimit only if first is true.
-func (e *Engine) reportOn(p *proxy, r *record, rep Report, first bool, now instant) {
+// reportOn applies a report. A ban counts toward the proxy's BanLimit only if countsAsNew is true, so that
+// repeated reports of one ban are counted once.
+func (e *Engine) reportOn(p *proxy, r *record, rep Report, countsAsNew bool, now instant) {
 	switch {
 	case rep.Result == ResultOK:
 		e.passTrial(p, r, rep.Target, now)
@@ -65,7 +67,7 @@ func (e *Engine) reportOn(p *proxy, r *record, rep Report, first bool, now insta
 		}
 		e.coolDown(p, rep.Target, rep.RetryAfter, now)
 	case rep.Result == ResultBanned:
-		if first {
+		if countsAsNew {
 			e.countBan(p, now)
 		}
 		e.ban(p, r, rep.Target, now)
@@ -75,5 +77,5 @@ func (e *Engine) reportOn(p *proxy, r *record, rep Report, first bool, now insta
 // banned reports whether p has a ban for target whose cooldown has not elapsed.
 func (p *proxy) banned(target string) bool {
 	c := p.cooldowns[target]
-	return c != nil && c.strikes > 0 && c.ends > 0
+	return c != nil && c.strikes > 0 && c.indexedUntil > 0
 }

@@ -18,7 +18,8 @@ const (
 )
 
 // SyncReservations applies a gateway's renewals, releases and optional session move. It returns the IDs of the
-// reservations that could not be renewed. A released reservation still accepts reports.
+// reservations that could not be renewed. A release is handled like Expire, so the reservation still accepts
+// reports.
 func (e *Engine) SyncReservations(_ context.Context, client string, sync reservation.Sync) (lost []string, err error) {
 	now, err := e.beginWithoutFleet()
 	if err != nil {
@@ -76,8 +77,9 @@ func (e *Engine) demandChanged() {
 	}
 }
 
-// mayWait reports whether w may be queued. A request that did not ask to wait gets reclaimWait if a gateway
-// could release a reservation for it.
+// mayWait reports whether w may be queued. If w did not ask to wait but a gateway could release a reservation
+// for it, mayWait sets its wait to reclaimWait and exempts it from Quota.Waiting. That does not apply to a
+// gateway's own requests.
 func (e *Engine) mayWait(w *waiter) bool {
 	if req := w.req; req.Wait == 0 && !req.Reservation && e.reclaimable(w) {
 		req.Wait, req.Quota.Waiting = reclaimWait, 0
@@ -126,11 +128,11 @@ func (e *Engine) wanted() map[string]int {
 
 func (q *waitQueue) wanting(p *proxy) (n int) {
 	for _, all := range [...]lanes{q.singles, q.batches} {
-		for _, a := range all {
+		for _, l := range all {
 			targets := 0
-			a.fronts.Scan(func(w *waiter) bool {
+			l.fronts.Scan(func(w *waiter) bool {
 				if w.wants(p) {
-					n += a.byTarget[w.req.Target].Len()
+					n += l.byTarget[w.req.Target].Len()
 					targets++
 				}
 				return targets < maxWantedTargets

@@ -99,8 +99,9 @@ func (e *Engine) boundProxy(s *session) (p *proxy, moved string) {
 	return p, ""
 }
 
-// bindingName returns the name of the binding to update when a session uses p for a target. If the session's
-// current proxy is not p but can still serve other targets, the name is that of a binding for this target only.
+// bindingName returns the name of the binding to update when a session uses p for a target. If the session is
+// bound to another proxy that can still serve other targets, the result names a binding for this target only.
+// It returns "" for a request without a session.
 func (e *Engine) bindingName(client, name, target string, p *proxy) string {
 	if name == "" {
 		return ""
@@ -122,7 +123,7 @@ func (e *Engine) bind(p *proxy, r *record) (moved string) {
 		return ""
 	}
 	s := e.session(sessionID{r.client, r.session})
-	r.before.bound, r.exit = s.proxy, s.exit
+	r.undo.bound, r.exit = s.proxy, s.exit
 	e.unschedule(&s.alarm)
 	s.leases++
 	moved = s.moved
@@ -130,7 +131,7 @@ func (e *Engine) bind(p *proxy, r *record) (moved string) {
 	if primary := e.sessions[sessionID{r.client, sessionName(r.session)}]; primary != nil {
 		primary.latest = r
 	}
-	e.stage(s.change())
+	e.stageChange(s.change())
 	return moved
 }
 
@@ -157,7 +158,7 @@ func (e *Engine) moveSession(id sessionID, p *proxy, now instant) *session {
 		s.idleUntil = now + e.SessionIdle
 		e.schedule(&s.alarm, s.idleUntil)
 	}
-	e.stage(s.change())
+	e.stageChange(s.change())
 	return s
 }
 
@@ -170,18 +171,19 @@ func (e *Engine) nextExit(p *proxy, r *record, target string, now instant) {
 	}
 	if s := e.moveSession(sessionID{r.client, name + targetSeparator + target}, p, now); s != nil {
 		s.exit, s.moved = r.exit+1, MovedCooldown
-		e.stage(s.change())
+		e.stageChange(s.change())
 	}
 }
 
-// unbind restores the binding that the session had before r, which has ended.
+// unbind restores the binding that the session had before r was granted, or deletes the session if r created
+// it. The caller must have ended r first.
 func (e *Engine) unbind(r *record) {
 	s := e.sessions[sessionID{r.client, r.session}]
 	switch {
 	case r.session == "" || s == nil || s.proxy != r.proxy: // no session, or it has moved since r was granted
-	case r.before.bound != nil:
-		s.proxy, s.latest = r.before.bound, nil
-		e.stage(s.change())
+	case r.undo.bound != nil:
+		s.proxy, s.latest = r.undo.bound, nil
+		e.stageChange(s.change())
 	case s.leases == 0:
 		e.forgetSession(s)
 	}
@@ -198,7 +200,7 @@ func (e *Engine) sessionLeaseEnded(r *record, now instant) {
 	}
 	s.idleUntil = now + e.SessionIdle
 	e.schedule(&s.alarm, s.idleUntil)
-	e.stage(s.change())
+	e.stageChange(s.change())
 }
 
 func (s *session) fire(e *Engine, _ instant) { e.forgetSession(s) }
@@ -207,7 +209,7 @@ func (e *Engine) forgetSession(s *session) {
 	e.unschedule(&s.alarm)
 	delete(e.sessions, s.id)
 	e.client(s.id.client).sessions--
-	e.stage(Change{Kind: kindSession, Key: s.key()})
+	e.stageChange(Change{Kind: kindSession, Key: s.key()})
 }
 
 func (s *session) key() string { return keyOf(s.id.client, s.id.name) }

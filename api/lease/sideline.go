@@ -16,7 +16,7 @@ type sideline struct {
 	alarm  alarm
 }
 
-// ProxyOf returns the proxy of an active or recently expired lease, as it was when granted.
+// ProxyOf returns the proxy of a lease, as it was at the time of the grant. It finds the same leases as Lookup.
 func (e *Engine) ProxyOf(_ context.Context, id string, mayAccess Holder) (Candidate, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -35,18 +35,18 @@ func (e *Engine) sideline(p *proxy, c *client, now instant) {
 		c.sidelined[p] = s
 	}
 	e.schedule(&s.alarm, now+sidelineFor)
-	e.reconsider(p, now)
+	e.reevaluateWaiters(p, now)
 }
 
 func (s *sideline) fire(e *Engine, now instant) {
 	delete(s.client.sidelined, s.proxy)
-	e.offer(s.proxy, now)
+	e.serveWaiters(s.proxy, now)
 }
 
 func (c *client) avoids(p *proxy) bool { return c.sidelined[p] != nil }
 
-// sidelined counts the proxies that w could use if they were not sidelined for its client, and returns the time
-// until the first of those sidelines ends.
+// sidelined counts the proxies that w could use if they were not sidelined for its client. next is the time
+// until the first of them is usable again.
 func (w *waiter) sidelined(now instant) (n int, next time.Duration) {
 	next = sidelineFor
 	for p, s := range w.client.sidelined {

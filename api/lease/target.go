@@ -13,15 +13,15 @@ type target struct {
 	name string
 	// cooling holds the otherwise available proxies that are in cooldown for the target.
 	cooling map[*proxy]struct{}
-	// ends holds the cooldowns that have not elapsed, earliest deadline first.
-	ends   *btree.BTreeG[*cooldown]
-	budget *budget
+	// deadlines holds the cooldowns that have not elapsed, earliest deadline first.
+	deadlines *btree.BTreeG[*cooldown]
+	budget    *budget
 }
 
 func (e *Engine) target(name string) *target {
 	t := e.targets[name]
 	if t == nil {
-		t = &target{name: name, cooling: map[*proxy]struct{}{}, ends: btree.NewBTreeGOptions(endsFirst, btree.Options{NoLocks: true})}
+		t = &target{name: name, cooling: map[*proxy]struct{}{}, deadlines: btree.NewBTreeGOptions(earlierDeadline, btree.Options{NoLocks: true})}
 		e.targets[name] = t
 	}
 	return t
@@ -37,37 +37,38 @@ func (t *target) setCooling(p *proxy, cooling bool) {
 }
 
 func (e *Engine) dropIfUnused(t *target) {
-	if len(t.cooling) == 0 && t.ends.Len() == 0 && t.budget == nil {
+	if len(t.cooling) == 0 && t.deadlines.Len() == 0 && t.budget == nil {
 		delete(e.targets, t.name)
 	}
 }
 
-func endsFirst(a, b *cooldown) bool {
-	return cmp.Or(cmp.Compare(a.ends, b.ends), strings.Compare(a.proxy.UID, b.proxy.UID)) < 0
+func earlierDeadline(a, b *cooldown) bool {
+	return cmp.Or(cmp.Compare(a.indexedUntil, b.indexedUntil), strings.Compare(a.proxy.UID, b.proxy.UID)) < 0
 }
 
 func (t *target) addDeadline(c *cooldown) {
-	c.ends = c.until
-	t.ends.Set(c)
+	c.indexedUntil = c.until
+	t.deadlines.Set(c)
 }
 
 func (t *target) removeDeadline(c *cooldown) {
-	if c.ends > 0 {
-		t.ends.Delete(c)
-		c.ends = 0
+	if c.indexedUntil > 0 {
+		t.deadlines.Delete(c)
+		c.indexedUntil = 0
 	}
 }
 
-// firstEnd estimates the time until a proxy of c leaves its cooldown. It examines at most maxScan cooldowns.
-func (t *target) firstEnd(c *class, now instant) time.Duration {
+// timeToFirstDeadline estimates the time until a proxy of c leaves its cooldown for t. It examines at most
+// maxScan cooldowns.
+func (t *target) timeToFirstDeadline(c *class, now instant) time.Duration {
 	after := retryUsable // the default, for example while trials are in progress
 	scanned := 0
-	t.ends.Scan(func(cd *cooldown) bool {
+	t.deadlines.Scan(func(cd *cooldown) bool {
 		if !cd.proxy.available() && t.name != AllTargets || !cd.proxy.matches(c.selector) {
 			scanned++
 			return scanned < maxScan
 		}
-		after = cd.ends - now
+		after = cd.indexedUntil - now
 		return false
 	})
 	return after

@@ -11,7 +11,7 @@ func (e *Engine) beginTrial(p *proxy, r *record) {
 	}
 	r.trial, c.trial = true, r.id
 	e.setBlocking(c, true)
-	e.stage(c.change())
+	e.stageChange(c.change())
 }
 
 // endTrial allows another trial if r was the trial lease and ended without a report that resolved the ban.
@@ -22,7 +22,7 @@ func (e *Engine) endTrial(p *proxy, r *record) {
 	}
 	c.trial = ""
 	e.updateTrialBlock(p, r.target)
-	e.stage(c.change())
+	e.stageChange(c.change())
 }
 
 // inTrial reports whether a trial lease is active, or a batch has reserved a slot for one.
@@ -35,22 +35,23 @@ func (c *cooldown) inTrial() bool {
 // the cooldown is still running. Call it only inside Engine.updateProxy.
 func (e *Engine) updateTrialBlock(p *proxy, target string) {
 	if c := p.cooldowns[target]; c != nil {
-		e.setBlocking(c, c.ends > 0 || c.inTrial())
+		e.setBlocking(c, c.indexedUntil > 0 || c.inTrial())
 	}
 }
 
 // passTrial lifts a ban when a trial lease reports success. The lease must have been granted after the ban
-// began, but may have ended. If the cooldown was extended during the trial, it continues as a rate limit.
+// began, but need not be active. If the cooldown was extended during the trial, the cooldown continues as a
+// rate limit.
 func (e *Engine) passTrial(p *proxy, r *record, target string, now instant) {
 	c := p.cooldowns[target]
 	if c == nil || c.strikes == 0 || !r.trial || r.target != target || r.granted <= c.since {
 		return
 	}
 	if c.until <= now {
-		e.clear(p, c)
-		e.offer(p, now)
+		e.clearCooldown(p, c)
+		e.serveWaiters(p, now)
 		return
 	}
 	c.result, c.strikes, c.trial = ResultRateLimited, 0, ""
-	e.stage(c.change())
+	e.stageChange(c.change())
 }

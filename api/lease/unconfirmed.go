@@ -36,8 +36,8 @@ func (e *Engine) beginGrace(u *unconfirmed, now instant) {
 	}
 }
 
-// fire ends the grace period. No cache lags for that long, so the caller's view is now trusted: fire applies
-// the stored Candidate, or removes the proxy if none was received.
+// fire ends the grace period. By now the caller's cache should have caught up, so its view is trusted over the
+// journal. fire applies the stored Candidate, or removes the proxy if none was received.
 func (u *unconfirmed) fire(e *Engine, now instant) {
 	if u.view == nil {
 		e.removeProxy(u.proxy, now)

@@ -45,12 +45,12 @@ func (e *Engine) undo(req *Request, g Grant, now instant) {
 
 // undoLease reverts the effects of granting r.
 func (e *Engine) undoLease(r *record, now instant) {
-	e.drop(r, now)
+	e.dropLease(r, now)
 	e.unbind(r)
 	e.refund(r, now)
 	e.client(r.client).uncountGrant(r.granted)
 	if p := e.fleet.proxies[r.proxy.UID]; p != nil {
-		e.offer(p, now)
+		e.serveWaiters(p, now)
 	}
 }
 

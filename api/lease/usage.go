@@ -69,8 +69,8 @@ func (f *fleet) groupsOf(selector map[string]string, attribute string) map[strin
 func (q *waitQueue) demand() int {
 	n := 0
 	for _, all := range []lanes{q.singles, q.batches} {
-		for _, a := range all {
-			for _, waiters := range a.byTarget {
+		for _, l := range all {
+			for _, waiters := range l.byTarget {
 				for _, w := range waiters.Items() {
 					n += w.count
 				}

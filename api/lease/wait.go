@@ -4,7 +4,7 @@ import "time"
 
 const (
 	// waitMargin is how long before the end of its wait a request is refused. The margin leaves time for a
-	// last-moment grant to reach the client.
+	// last-moment grant to reach the client. For a short wait, it is reduced to a quarter of the wait.
 	waitMargin = 100 * time.Millisecond
 	// ageStep is the waiting time that raises a request's priority by one, which prevents starvation.
 	ageStep = 10 * time.Second
@@ -61,7 +61,7 @@ func (w *waiter) fits(p *proxy) bool {
 		!p.coolingDown(w.req.Target) && !w.client.avoids(p) && (!w.req.Exclusive || p.load() == 0)
 }
 
-// finishWaiter dequeues and wakes w, whose result is set.
+// finishWaiter dequeues and wakes w. The caller must first set w.grant or w.err.
 func (e *Engine) finishWaiter(w *waiter) {
 	e.dequeue(w)
 	w.done, w.barrier = true, e.barrier()
@@ -81,8 +81,8 @@ func (e *Engine) refuse(w *waiter, err error) {
 // fire refuses w when its wait times out.
 func (w *waiter) fire(e *Engine, now instant) { e.refuse(w, e.noMatchFor(w, now)) }
 
-// offer assigns the free slots of p to waiting requests.
-func (e *Engine) offer(p *proxy, now instant) {
+// serveWaiters assigns the free slots of p to waiting requests.
+func (e *Engine) serveWaiters(p *proxy, now instant) {
 	for e.err == nil && e.queue.waiting > 0 && p.available() && !p.full() {
 		if w := e.nextFor(p, now); w != nil {
 			e.assign(w, p, now)
@@ -92,14 +92,15 @@ func (e *Engine) offer(p *proxy, now instant) {
 	}
 }
 
-func (e *Engine) offerAll(proxies []*proxy, now instant) {
+func (e *Engine) serveWaitersOf(proxies []*proxy, now instant) {
 	for _, p := range proxies {
-		e.offer(p, now)
+		e.serveWaiters(p, now)
 	}
 }
 
 // nextFor returns the waiter that gets the next slot of p, or nil. Among those that fit, it prefers the highest
-// priority, then the client with the fewest recent grants, then the oldest.
+// priority (raised by ageStep), then the client with the fewest recent grants, then the oldest. Of the batches
+// in a queue, it considers only the reserving one.
 func (e *Engine) nextFor(p *proxy, now instant) *waiter {
 	best := p.waiting.nextFor(p, nil, now)
 	for _, c := range p.classes {
@@ -111,8 +112,8 @@ func (e *Engine) nextFor(p *proxy, now instant) *waiter {
 }
 
 func (q *waitQueue) nextFor(p *proxy, best *waiter, now instant) *waiter {
-	for _, a := range q.singles {
-		if w := a.nextFor(p); w != nil && w.before(best, now) {
+	for _, l := range q.singles {
+		if w := l.nextFor(p); w != nil && w.before(best, now) {
 			best = w
 		}
 	}
@@ -167,15 +168,15 @@ func (e *Engine) grantQueued(w *waiter, p *proxy, now instant) {
 	e.grant(w, []*proxy{p}, now)
 }
 
-// rebind requeues the session requests that wait for p and whose target satisfies wanted, because their
-// sessions may have to move to another proxy.
-func (e *Engine) rebind(p *proxy, wanted func(target string) bool, now instant) {
-	for _, w := range p.waiting.singles.inOrder(wanted) {
+// requeueSessions requeues the session requests that wait for p, because their sessions may have to move to
+// another proxy. The affected function selects the requests by target.
+func (e *Engine) requeueSessions(p *proxy, affected func(target string) bool, now instant) {
+	for _, w := range p.waiting.singles.inOrder(affected) {
 		e.requeue(w, now)
 	}
 }
 
-// requeue re-evaluates the queued request w from scratch, preserving its age.
+// requeue re-evaluates the queued session request w from scratch, preserving its age.
 func (e *Engine) requeue(w *waiter, now instant) {
 	e.leaveQueue(w)
 	w.bound, w.moved = e.sessionProxy(w.req)

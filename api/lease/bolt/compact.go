@@ -51,17 +51,16 @@ func (j *journal) compacted(c *compaction) {
 	j.snapshotBytes = c.written
 }
 
-// postpone schedules the retry of a failed compaction for when the log has grown by another eighth of
-// sizes.log.
+// postpone schedules a failed compaction to be retried once the head log has grown by an eighth of sizes.log.
 func (j *journal) postpone() {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.compactAt = j.headBytes + j.sizes.log/8
 }
 
-// compaction merges the snapshot and the log of one generation into the snapshot of the next. Both sources are
-// no longer written to. Commits continue meanwhile, so a compaction uses short transactions: an open read
-// transaction prevents bbolt from reusing the pages that commits free.
+// compaction merges the snapshot and the log of one generation into the snapshot of the next. Commits continue
+// meanwhile, but go to the next generation's log, so neither source changes. A compaction uses short
+// transactions, because an open read transaction prevents bbolt from reusing the pages that commits free.
 type compaction struct {
 	db         *bbolt.DB
 	checkFile  func() error

@@ -43,7 +43,7 @@ type journal struct {
 
 var _ lease.Journal = (*journal)(nil)
 
-// loadPosition reads the generation, the head and their sizes from the file.
+// loadPosition sets generation, head, headBytes and snapshotBytes from the file.
 func (j *journal) loadPosition() error {
 	return j.db.View(func(tx *bbolt.Tx) error {
 		var err error
@@ -140,9 +140,9 @@ func (j *journal) fail(err error) error {
 	return err
 }
 
-// headLog returns the log bucket for the next commit. When the current log is large enough to compact, it
-// switches to the log of the next generation. The committed method wakes the compactor once the first commit to
-// the new log is on disk.
+// headLog returns the log bucket for the next commit. When the current log is large enough to compact, headLog
+// switches to the log of the next generation. The compaction starts only once the first commit to the new log
+// is on disk; see journal.committed.
 func (j *journal) headLog() ([]byte, error) {
 	if err := errors.Join(j.usable(), j.checkFile()); err != nil {
 		return nil, err

@@ -7,9 +7,9 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// The file has a metadata bucket and, for generation g, a snapshot and a log of later commits. The state is
-// snapshot g, then log g, then log g+1 if it exists. Log g+1 exists while generation g is being compacted into
-// snapshot g+1, which is ignored until the generation becomes g+1.
+// The file has a metadata bucket and, for generation g, a snapshot and a log of later commits. To read the
+// state, apply snapshot g, then log g, then log g+1 if it exists. Log g+1 exists while generation g is being
+// compacted into snapshot g+1. That snapshot is ignored until the generation becomes g+1.
 var (
 	metaBucket    = []byte("meta")
 	formatKey     = []byte("format")
