@@ -38,16 +38,16 @@ If there is no plan and the comparison cannot be made, the command fails.`,
 		if err != nil {
 			return err
 		}
-		stale := refresh(ctx, api, before)
+		refreshErr := refresh(ctx, api, before)
 		err = c.printPlan(ctx, api, cmd, args[0], o == cli.JSON)
 		// A token without the operator scope cannot refresh, but may read the last result.
-		if err == nil && stale != nil || errors.Is(stale, client.ErrForbidden) {
-			cmd.PrintErrln("warning: this comparison may be out of date: " + sanitize(stale.Error()))
+		if err == nil && refreshErr != nil || errors.Is(refreshErr, client.ErrForbidden) {
+			cmd.PrintErrln("warning: this comparison may be out of date: " + sanitize(refreshErr.Error()))
 		}
 		if !errors.Is(err, client.ErrNoPlan) {
 			return err
 		}
-		now, unconfirmed := confirmSynced(ctx, api, before, stale)
+		now, unconfirmed := confirmSynced(ctx, api, before, refreshErr)
 		if unconfirmed != nil {
 			return fmt.Errorf("cannot compare add-on %s with the cluster: %w", args[0], unconfirmed)
 		}
@@ -62,8 +62,8 @@ If there is no plan and the comparison cannot be made, the command fails.`,
 	})
 }
 
-// printWarning prints the add-on's status.warning, unless the status message that was already printed contains
-// it.
+// printWarning prints the add-on's status.warning. Text output has already shown the status message, so the
+// warning is skipped there if that message contains it.
 func printWarning(cmd *cobra.Command, a client.AddonDetails, asJSON bool) {
 	if a.Warning != "" && (asJSON || !strings.Contains(a.Message, a.Warning)) {
 		cmd.PrintErrln("warning: " + sanitize(a.Warning))
@@ -108,17 +108,18 @@ func (c commands) writePlan(cmd *cobra.Command, text []byte) error {
 	return err
 }
 
-// confirmSynced reads the add-on again and returns an error unless it is known to be in sync now. before is its
-// state before the refresh, and stale is the error that refresh returned.
-func confirmSynced(ctx context.Context, api *client.Client, before client.AddonDetails, stale error) (client.AddonDetails, error) {
+// confirmSynced reads the add-on again, and returns an error unless its phase is Synced. before is the add-on
+// as it was before the refresh. If the refresh failed, the phase may be out of date, so confirmSynced normally
+// returns refreshErr.
+func confirmSynced(ctx context.Context, api *client.Client, before client.AddonDetails, refreshErr error) (client.AddonDetails, error) {
 	now, err := api.Addon(ctx, before.Name)
 	switch {
 	case err != nil:
 		return now, err
 	case now.Phase != phaseSynced || now.Deleting:
 		return now, errors.New("the add-on is " + describePhase(now.Addon))
-	case before.Phase != phaseSynced, errors.Is(stale, client.ErrForbidden): // the phase changed, which proves a reconcile, or the token may not refresh
+	case before.Phase != phaseSynced, errors.Is(refreshErr, client.ErrForbidden): // a new phase proves a reconcile; a read-only token has to accept the last result
 		return now, nil
 	}
-	return now, stale
+	return now, refreshErr
 }

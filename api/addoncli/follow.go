@@ -39,24 +39,24 @@ func latestSync(history []client.AddonSync) client.AddonSync {
 	return history[len(history)-1]
 }
 
-func (f *syncWatcher) follow(ctx context.Context, limit time.Duration) error {
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the sync did not finish within %s and is still running; see fairlead addon history %s", limit, f.name))
+func (w *syncWatcher) follow(ctx context.Context, limit time.Duration) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("the sync did not finish within %s and is still running; see fairlead addon history %s", limit, w.name))
 	defer cancel()
-	tick := time.NewTicker(f.poll)
+	tick := time.NewTicker(w.poll)
 	defer tick.Stop()
 	for {
-		a, err := f.api.Addon(ctx, f.name)
+		a, err := w.api.Addon(ctx, w.name)
 		if errors.Is(err, client.ErrUnknownAddon) {
-			return fmt.Errorf("add-on %s was deleted", f.name)
+			return fmt.Errorf("add-on %s was deleted", w.name)
 		}
 		if err != nil {
 			return err
 		}
-		if status := describePhase(a.Addon); status != f.lastPrinted && !f.isStale(a) {
-			f.lastPrinted = status
-			f.print(status)
+		if status := describePhase(a.Addon); status != w.lastPrinted && !w.isStale(a) {
+			w.lastPrinted = status
+			w.print(status)
 		}
-		if ended, err := f.ended(a); ended {
+		if ended, err := w.ended(a); ended {
 			return err
 		}
 		select {
@@ -68,46 +68,46 @@ func (f *syncWatcher) follow(ctx context.Context, limit time.Duration) error {
 }
 
 // isStale reports whether the status predates the approval.
-func (f *syncWatcher) isStale(a client.AddonDetails) bool {
-	return a.ObservedGeneration < f.approved.Generation ||
-		a.Phase == phaseOutOfSync && a.Plan.Hash == f.approved.Plan && latestSync(a.History) == f.last
+func (w *syncWatcher) isStale(a client.AddonDetails) bool {
+	return a.ObservedGeneration < w.approved.Generation ||
+		a.Phase == phaseOutOfSync && a.Plan.Hash == w.approved.Plan && latestSync(a.History) == w.last
 }
 
 // ended reports whether the sync has finished, and returns an error if it did not succeed.
-func (f *syncWatcher) ended(a client.AddonDetails) (bool, error) {
+func (w *syncWatcher) ended(a client.AddonDetails) (bool, error) {
 	switch {
-	case a.UID != f.uid:
-		return true, fmt.Errorf("add-on %s was deleted and recreated", f.name)
+	case a.UID != w.uid:
+		return true, fmt.Errorf("add-on %s was deleted and recreated", w.name)
 	case a.Deleting:
-		return true, fmt.Errorf("add-on %s is being deleted", f.name)
-	case f.isStale(a):
+		return true, fmt.Errorf("add-on %s is being deleted", w.name)
+	case w.isStale(a):
 		return false, nil
 	}
 	switch last := latestSync(a.History); {
-	case last == f.last || last.PlanHash != f.approved.Plan:
+	case last == w.last || last.PlanHash != w.approved.Plan:
 	case last.Outcome != client.SyncSucceeded:
-		return true, fmt.Errorf("the sync of add-on %s %s: %s", f.name, outcome(last.Outcome), sanitize(last.Message))
+		return true, fmt.Errorf("the sync of add-on %s %s: %s", w.name, describeOutcome(last.Outcome), sanitize(last.Message))
 	case a.Rollback != nil: // a rollback does not end in phase Synced
 		return true, nil
 	}
-	return f.endedInPhase(a)
+	return w.endedInPhase(a)
 }
 
-func (f *syncWatcher) endedInPhase(a client.AddonDetails) (bool, error) {
+func (w *syncWatcher) endedInPhase(a client.AddonDetails) (bool, error) {
 	switch a.Phase {
 	case phaseSynced:
 		return true, nil
 	case phaseError, phaseBlocked, phaseSuspended:
-		return true, fmt.Errorf("add-on %s is %s", f.name, describePhase(a.Addon))
+		return true, fmt.Errorf("add-on %s is %s", w.name, describePhase(a.Addon))
 	case phaseOutOfSync:
-		if a.Plan.Hash != f.approved.Plan {
-			return true, fmt.Errorf("add-on %s is %s: a different plan is pending, %s: review it with fairlead addon diff %s", f.name, describePhase(a.Addon), a.Plan.Hash, f.name)
+		if a.Plan.Hash != w.approved.Plan {
+			return true, fmt.Errorf("add-on %s is %s: a different plan is pending, %s: review it with fairlead addon diff %s", w.name, describePhase(a.Addon), a.Plan.Hash, w.name)
 		}
 	}
 	return false, nil
 }
 
-func outcome(o string) string {
+func describeOutcome(o string) string {
 	switch o {
 	case client.SyncFailed:
 		return "failed"

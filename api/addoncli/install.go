@@ -84,7 +84,7 @@ func (in *installOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	if in.file != "" {
 		in.put.YAML, err = readInput(cmd, in.file)
 	} else {
-		in.put.Catalog, err = &in.form, in.fill(cmd, args[0])
+		in.put.Catalog, err = &in.form, in.fillForm(cmd, args[0])
 	}
 	if err != nil {
 		return err
@@ -97,7 +97,7 @@ func (in *installOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	return printCommit(cmd, done, err)
 }
 
-func (in *installOptions) fill(cmd *cobra.Command, name string) (err error) {
+func (in *installOptions) fillForm(cmd *cobra.Command, name string) (err error) {
 	if in.form.ID == "" {
 		in.form.ID = name
 	}
@@ -118,8 +118,8 @@ func (in *installOptions) fill(cmd *cobra.Command, name string) (err error) {
 	return err
 }
 
-// readInput reads a file, or standard input for "-". It converts the UTF-16 that PowerShell
-// writes, and rejects other encodings, which JSON would silently corrupt.
+// readInput reads a file, or standard input for "-". It accepts UTF-8, and UTF-16 with a byte order mark, which
+// PowerShell writes. Other text is rejected, because encoding it as JSON would silently corrupt it.
 func readInput(cmd *cobra.Command, file string) (string, error) {
 	read := os.ReadFile
 	if file == "-" {

@@ -39,7 +39,7 @@ func (c commands) list() *cobra.Command {
 			if a.Uninstalling {
 				phase = "Uninstalling"
 			}
-			t.Row(cell(a.Name), phase, a.Namespace, cell(a.Revision), a.Health, changes(a.Plan), statusLine(a))
+			t.Row(cell(a.Name), phase, a.Namespace, cell(a.Revision), a.Health, summarizePlan(a.Plan), statusLine(a))
 		}
 		return t.Flush()
 	})

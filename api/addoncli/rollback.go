@@ -97,7 +97,7 @@ func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	}
 	before, err := r.review(ctx, api, cmd, name, current)
 	if err != nil || r.dryRun {
-		// A leftover request would pause the add-on's syncs.
+		// Cancel the rollback request, because it would keep the add-on from syncing its source.
 		return errors.Join(err, api.CancelRollback(context.WithoutCancel(ctx), name))
 	}
 	approved, err := api.Sync(ctx, name, before.Plan.Hash)
@@ -108,8 +108,8 @@ func (r *rollbackOptions) run(ctx context.Context, api *client.Client, cmd *cobr
 	if err := f.follow(ctx, r.timeout); err != nil {
 		return err
 	}
-	// Refresh the add-on, so that the next command sees the new pending plan, which would undo the rollback. An
-	// error is ignored, because the rollback has succeeded.
+	// After a rollback, the add-on gets a pending plan that would restore the source. Refresh now, so that the
+	// user's next command sees that plan. An error is ignored, because the rollback has succeeded.
 	_, _ = api.RefreshAddon(ctx, name)
 	_, err = fmt.Fprintf(cmd.OutOrStdout(), "add-on %s is rolled back to revision %d, and stays there until its source changes or someone syncs\n", name, r.revision)
 	return err
@@ -143,8 +143,8 @@ func (r *rollbackOptions) review(ctx context.Context, api *client.Client, cmd *c
 	return a, r.confirm(ctx, cmd, a)
 }
 
-// approvable reports whether the pending plan belongs to the requested rollback. That includes the plan of a
-// failed attempt at it.
+// approvable reports whether the pending plan belongs to the requested rollback. If an earlier attempt at the
+// same rollback failed, its plan can be approved again.
 func (r *rollbackOptions) approvable(a client.AddonDetails) bool {
 	failed := a.Phase == phaseError && a.Rollback != nil && a.Rollback.Revision == r.revision && a.Plan.Hash != ""
 	return a.RollbackRequest == r.revision && (a.Phase == phaseOutOfSync || failed)

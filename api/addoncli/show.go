@@ -10,7 +10,7 @@ import (
 	"example.com/fairlead/internal/pkg/text"
 )
 
-// maxCell is the maximum length of a table cell, in bytes.
+// maxCell is the length in bytes to which the function cell shortens text.
 const maxCell = 120
 
 const healthy = "Healthy"
@@ -30,8 +30,8 @@ func cell(s string) string {
 	return text.Middle(sanitize(strings.Join(strings.Fields(s), " ")), maxCell)
 }
 
-// changes summarizes the pending plan, or returns "" if there is none.
-func changes(c client.AddonCounts) string {
+// summarizePlan summarizes the pending plan, or returns "" if there is none.
+func summarizePlan(c client.AddonCounts) string {
 	if c.Hash == "" {
 		return ""
 	}

@@ -71,7 +71,7 @@ func (s *syncOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Co
 		return err
 	}
 	what := ""
-	if c := changes(before.Plan); approved.Plan == before.Plan.Hash {
+	if c := summarizePlan(before.Plan); approved.Plan == before.Plan.Hash {
 		what = " (" + c + ")"
 	}
 	if _, err := fmt.Fprintf(cmd.OutOrStdout(), "approved plan %s of add-on %s%s\n", approved.Plan, name, what); err != nil || !s.wait {

@@ -30,7 +30,7 @@ type uninstallOptions struct {
 }
 
 func (c commands) uninstall() *cobra.Command {
-	r := uninstallOptions{commands: c}
+	u := uninstallOptions{commands: c}
 	cmd := &cobra.Command{
 		Use:   "uninstall NAME",
 		Short: "Delete an add-on and its objects",
@@ -43,13 +43,13 @@ For an add-on defined in git, the removal is a commit.`,
   fairlead addon uninstall longhorn --` + flagYes,
 		Args: requireName("uninstall NAME"),
 	}
-	cmd.Flags().BoolVar(&r.keep, flagKeepObjects, false, "leave its objects in the cluster")
-	cmd.Flags().BoolVarP(&r.yes, flagYes, "y", false, "skip the confirmation prompt")
-	return c.withAPI(cmd, r.run)
+	cmd.Flags().BoolVar(&u.keep, flagKeepObjects, false, "leave its objects in the cluster")
+	cmd.Flags().BoolVarP(&u.yes, flagYes, "y", false, "skip the confirmation prompt")
+	return c.withAPI(cmd, u.run)
 }
 
-func (r *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
-	if !r.yes && !r.terminal(cmd.InOrStdin()) {
+func (u *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cobra.Command, args []string) error {
+	if !u.yes && !u.terminal(cmd.InOrStdin()) {
 		return fmt.Errorf("cannot prompt for confirmation; pass --%s", flagYes)
 	}
 	a, err := api.Addon(ctx, args[0])
@@ -57,19 +57,19 @@ func (r *uninstallOptions) run(ctx context.Context, api *client.Client, cmd *cob
 		return err
 	}
 	out := cmd.OutOrStdout()
-	if _, err := fmt.Fprintln(out, r.summary(a)+dependentsWarning(a)); err != nil {
+	if _, err := fmt.Fprintln(out, u.summary(a)+dependentsWarning(a)); err != nil {
 		return err
 	}
-	if !r.yes {
+	if !u.yes {
 		if err := requireConfirmation(ctx, cmd); err != nil {
 			return err
 		}
 	}
-	return r.remove(ctx, api, out, a.Name)
+	return u.remove(ctx, api, out, a.Name)
 }
 
-func (r *uninstallOptions) remove(ctx context.Context, api *client.Client, out io.Writer, name string) error {
-	removal, err := api.DeleteAddon(ctx, name, !r.keep)
+func (u *uninstallOptions) remove(ctx context.Context, api *client.Client, out io.Writer, name string) error {
+	removal, err := api.DeleteAddon(ctx, name, !u.keep)
 	switch {
 	case errors.Is(err, client.ErrUnknownAddon): // deleted concurrently
 		_, err = fmt.Fprintf(out, "add-on %s is gone\n", name)
@@ -84,9 +84,9 @@ func (r *uninstallOptions) remove(ctx context.Context, api *client.Client, out i
 }
 
 // summary describes which objects will be deleted and retained.
-func (r *uninstallOptions) summary(a client.AddonDetails) string {
+func (u *uninstallOptions) summary(a client.AddonDetails) string {
 	name := sanitize(a.Name)
-	if r.keep {
+	if u.keep {
 		return fmt.Sprintf("add-on %s will be deleted; its objects (%d) keep running unmanaged", name, a.ObjectsTotal)
 	}
 	retained := map[string]int{}
