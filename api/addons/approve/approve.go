@@ -25,7 +25,7 @@ var (
 	ErrDeleting = errors.New("the add-on is being deleted")
 	// ErrSuspended means that the Addon is suspended or paused.
 	ErrSuspended = errors.New("the add-on is suspended")
-	// ErrNothing means that no plan is waiting for approval.
+	// ErrNothing means that no plan is waiting for approval, or that the plan is blocked.
 	ErrNothing = errors.New("no plan is waiting for approval")
 	// ErrOther means that the pending plan differs from the requested one.
 	ErrOther = errors.New("a different plan is pending")
@@ -57,7 +57,7 @@ func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Ad
 		if err := c.Get(ctx, client.ObjectKey{Name: name}, &a); err != nil {
 			return err
 		}
-		plan, err := choose(&a, uid, r.Plan)
+		plan, err := planToApprove(&a, uid, r.Plan)
 		if err != nil || alreadyApproved(&a, plan, r) && !failed(&a) {
 			return err
 		}
@@ -72,8 +72,8 @@ func Ask(ctx context.Context, c Client, name, uid string, r Request) (*addons.Ad
 	return &a, nil
 }
 
-// choose returns the hash of the plan to approve.
-func choose(a *addons.Addon, uid, requested string) (string, error) {
+// planToApprove returns the hash of the plan to approve.
+func planToApprove(a *addons.Addon, uid, requested string) (string, error) {
 	pending := ""
 	if a.Status.Plan != nil {
 		pending = a.Status.Plan.Hash

@@ -49,8 +49,8 @@ func readRecord(a *addons.Addon) (rec record, ok bool) {
 	return rec, true
 }
 
-// sign returns the MAC of m. It covers the Addon's UID, so that an approval cannot be copied to another Addon
-// with the same plan.
+// sign returns the MAC of rec. The MAC also covers the Addon's UID, so that an approval cannot be copied to
+// another Addon with the same plan.
 func (rec record) sign(a *addons.Addon, sign func([]byte) string) string {
 	// A JSON list of strings is unambiguous, and cannot fail to marshal.
 	data, _ := json.Marshal([]string{signaturePurpose, string(a.UID), rec.Plan, rec.Who})
@@ -61,12 +61,12 @@ func (rec record) verified(a *addons.Addon, sign func([]byte) string) bool {
 	return rec.MAC != "" && hmac.Equal([]byte(rec.MAC), []byte(rec.sign(a, sign)))
 }
 
-// Approver returns the name of the person or client that approved the sync requested in a.Spec, and whether a
-// valid signature proves it. If no approved-by annotation applies, who is the field manager that wrote
-// spec.approve or spec.syncRequest.
+// Approver returns who approved the sync that a.Spec requests, and whether a valid signature proves it. The
+// name comes from the approved-by annotation, if that refers to spec.approve. Otherwise it is the field manager
+// that wrote spec.approve. If spec.syncRequest triggered the sync, the name is always that field's manager.
 func Approver(a *addons.Addon, sign func([]byte) string) (who string, verified bool) {
 	if bySyncRequest(a) {
-		return manager(a, "f:syncRequest"), false
+		return lastManager(a, "f:syncRequest"), false
 	}
 	if rec, ok := readRecord(a); ok {
 		return text.Head(rec.Who, maxWho, ""), rec.verified(a, sign)
@@ -74,7 +74,7 @@ func Approver(a *addons.Addon, sign func([]byte) string) (who string, verified b
 	if a.Spec.Approve == "" {
 		return "", false
 	}
-	return manager(a, "f:approve"), false
+	return lastManager(a, "f:approve"), false
 }
 
 // bySyncRequest reports whether spec.syncRequest triggered the sync. If so, the author of an older spec.approve
@@ -84,8 +84,8 @@ func bySyncRequest(a *addons.Addon) bool {
 	return a.Spec.SyncRequest > a.Status.AppliedSyncRequest && !approvesPending
 }
 
-// manager returns the field manager that most recently wrote a field of the spec, or "".
-func manager(a *addons.Addon, field string) string {
+// lastManager returns the field manager that most recently wrote a field of the spec, or "".
+func lastManager(a *addons.Addon, field string) string {
 	entries := slices.Clone(a.ManagedFields)
 	slices.SortStableFunc(entries, func(a, b metav1.ManagedFieldsEntry) int { return writtenAt(b).Compare(writtenAt(a)) })
 	for _, e := range entries {

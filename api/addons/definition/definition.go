@@ -51,19 +51,20 @@ var unsupportedFields = map[string]string{
 	"syncRequest":       "a sync is requested on the Addon object, not in git",
 }
 
-// Parse parses and validates a definition. The error lists every problem as file:line: cause.
+// Parse parses and validates a definition. The error lists the problems found, normally as file:line: cause.
+// Syntax is checked first, then field names and types, then values. Parse stops at the first stage that fails.
 func Parse(file string, data []byte) (*Definition, error) {
 	found := problems{file: file, lines: map[string]int{}}
-	doc, err := read(data)
+	doc, err := parseDocument(data)
 	if err != nil {
-		found.indentation(data)
+		found.checkIndentation(data)
 		return nil, errors.Join(found.err(), fmt.Errorf("%s: %w", file, err))
 	}
-	if found.unicodeSpaces(doc.node); len(found.found) > 0 {
+	if found.checkUnicodeSpaces(doc.node); len(found.items) > 0 {
 		return nil, found.err()
 	}
-	found.duplicates(doc.node)
-	found.shape(doc)
+	found.checkDuplicates(doc.node)
+	found.checkShape(doc)
 	if err := found.err(); err != nil {
 		return nil, err
 	}
@@ -79,6 +80,6 @@ func Parse(file string, data []byte) (*Definition, error) {
 		return nil, fmt.Errorf("%s: values: %w", file, err)
 	}
 	d := &Definition{Name: c.Name, Spec: c.AddonSpec}
-	found.rules(d)
+	found.checkRules(d)
 	return d, found.err()
 }

@@ -24,7 +24,7 @@ type document struct {
 	node  *yaml3.Node
 }
 
-func read(data []byte) (*document, error) {
+func parseDocument(data []byte) (*document, error) {
 	if len(data) > maxBytes {
 		return nil, fmt.Errorf("the file is larger than %d MiB", maxBytes>>20)
 	}

@@ -40,8 +40,8 @@ var (
 	parentDirForm   = regexp.MustCompile(`(^|/)[.][.](/|$)`)
 )
 
-// rules validates the field values of d.
-func (p *problems) rules(d *Definition) {
+// checkRules validates the field values of d.
+func (p *problems) checkRules(d *Definition) {
 	p.label("name", d.Name)
 	p.label("namespace", d.Spec.Namespace)
 	p.source(d)

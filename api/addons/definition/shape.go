@@ -18,7 +18,7 @@ import (
 type problems struct {
 	file  string
 	lines map[string]int // line numbers by field path, such as git.path or dependsOn[0].name
-	found []problem
+	items []problem
 }
 
 type problem struct {
@@ -33,39 +33,39 @@ func (p *problems) add(field, format string, args ...any) {
 		field = field[:max(strings.LastIndexAny(field, ".["), 0)]
 		line, known = p.lines[field]
 	}
-	p.found = append(p.found, problem{line, fmt.Sprintf(format, args...)})
+	p.items = append(p.items, problem{line, fmt.Sprintf(format, args...)})
 }
 
 // err joins all recorded errors in line order. It returns nil if there are none.
 func (p *problems) err() error {
-	slices.SortStableFunc(p.found, func(a, b problem) int { return a.line - b.line })
-	all := make([]error, 0, len(p.found))
-	for _, one := range p.found {
+	slices.SortStableFunc(p.items, func(a, b problem) int { return a.line - b.line })
+	all := make([]error, 0, len(p.items))
+	for _, one := range p.items {
 		all = append(all, fmt.Errorf("%s:%d: %s", p.file, one.line, one.text))
 	}
 	return errors.Join(all...)
 }
 
-// duplicates reports duplicate keys in every mapping, including chart values.
-func (p *problems) duplicates(node *yaml3.Node) {
+// checkDuplicates reports duplicate keys in every mapping, including chart values.
+func (p *problems) checkDuplicates(node *yaml3.Node) {
 	if node.Kind == yaml3.MappingNode {
 		seen := map[string]int{}
 		for i := 0; i < len(node.Content); i += 2 {
 			key := node.Content[i]
-			name := nameOf(key)
+			name := jsonKey(key)
 			if before, twice := seen[name]; twice {
-				p.found = append(p.found, problem{key.Line, fmt.Sprintf("%q is already set on line %d", name, before)})
+				p.items = append(p.items, problem{key.Line, fmt.Sprintf("%q is already set on line %d", name, before)})
 			}
 			seen[name] = key.Line
 		}
 	}
 	for _, child := range node.Content {
-		p.duplicates(child)
+		p.checkDuplicates(child)
 	}
 }
 
-// nameOf returns a key as it appears after conversion to JSON, where yes, on and true are the same key.
-func nameOf(key *yaml3.Node) string {
+// jsonKey returns a key as it appears after conversion to JSON, where yes, on and true are the same key.
+func jsonKey(key *yaml3.Node) string {
 	var value any
 	if key.Kind != yaml3.ScalarNode || key.Style != 0 || yaml2.Unmarshal([]byte(key.Value), &value) != nil || value == nil {
 		return key.Value
@@ -73,8 +73,8 @@ func nameOf(key *yaml3.Node) string {
 	return fmt.Sprint(value)
 }
 
-// shape reports unknown fields and values of the wrong type.
-func (p *problems) shape(doc *document) {
+// checkShape reports unknown fields and values of the wrong type.
+func (p *problems) checkShape(doc *document) {
 	p.lines[""] = doc.node.Line
 	if doc.value == nil {
 		p.add("", "the file is empty: a definition requires name, namespace, and helm or git")
@@ -169,7 +169,7 @@ func entry(node *yaml3.Node, name string) (key, value *yaml3.Node) {
 	in := resolveAlias(node)
 	if in.Kind == yaml3.MappingNode {
 		for i := 0; i+1 < len(in.Content); i += 2 {
-			if nameOf(in.Content[i]) == name {
+			if jsonKey(in.Content[i]) == name {
 				return in.Content[i], in.Content[i+1]
 			}
 		}

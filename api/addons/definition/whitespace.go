@@ -19,25 +19,25 @@ var (
 	unicodeSpaceInScalar = regexp.MustCompile(`^(-|[\w./-]+:)?` + unicodeSpace + `|` + unicodeSpace + `(#|$)`)
 )
 
-// indentation looks for invisible characters that can cause a YAML syntax error, and reports each line with a
-// tab in its indentation or a misplaced non-ASCII space.
-func (p *problems) indentation(data []byte) {
+// checkIndentation looks for invisible characters that can cause a YAML syntax error, and reports each line
+// with a tab in its indentation or a misplaced non-ASCII space.
+func (p *problems) checkIndentation(data []byte) {
 	for i, line := range strings.Split(string(data), "\n") {
 		switch {
 		case tabIndent.MatchString(line):
-			p.found = append(p.found, problem{i + 1, "tab in the indentation: YAML allows only spaces"})
+			p.items = append(p.items, problem{i + 1, "tab in the indentation: YAML allows only spaces"})
 		case unicodeSpaceInSyntax.MatchString(line):
-			p.found = append(p.found, problem{i + 1, unicodeSpaceMessage})
+			p.items = append(p.items, problem{i + 1, unicodeSpaceMessage})
 		}
 	}
 }
 
-// unicodeSpaces reports non-ASCII spaces that parse, but silently become part of a key or value.
-func (p *problems) unicodeSpaces(node *yaml3.Node) {
+// checkUnicodeSpaces reports non-ASCII spaces that parse, but silently become part of a key or value.
+func (p *problems) checkUnicodeSpaces(node *yaml3.Node) {
 	if node.Kind == yaml3.ScalarNode && node.Style == 0 && unicodeSpaceInScalar.MatchString(node.Value) {
-		p.found = append(p.found, problem{node.Line, unicodeSpaceMessage})
+		p.items = append(p.items, problem{node.Line, unicodeSpaceMessage})
 	}
 	for _, child := range node.Content {
-		p.unicodeSpaces(child)
+		p.checkUnicodeSpaces(child)
 	}
 }

@@ -38,8 +38,8 @@ var (
 // unmarkTimeout bounds the removal of the uninstall annotation after a failed deletion.
 const unmarkTimeout = 5 * time.Second
 
-// conflictBackoff retries for about 2 s. Setting the uninstall annotation makes the add-on's workflow write the
-// status, which causes conflicts, and the retries must outlast those writes.
+// conflictBackoff retries for about 2.5 s. The add-on's workflow reacts to the uninstall annotation with status
+// writes, each of which can cause a conflict. The retries must outlast those writes.
 func conflictBackoff() wait.Backoff {
 	return wait.Backoff{Steps: 9, Duration: 10 * time.Millisecond, Factor: 2, Jitter: 0.1}
 }
@@ -85,9 +85,10 @@ type removal struct {
 	requester string
 
 	addon addons.Addon
-	// marked is true if this removal may have set the uninstall annotation on the Addon with uid.
+	// marked is true if this removal may have set the uninstall annotation.
 	marked bool
-	uid    types.UID
+	// uid is the UID of the Addon when it was first read.
+	uid types.UID
 }
 
 // attempt reads, annotates and deletes the Addon. It returns a conflict if the Addon changes in between, which

@@ -91,13 +91,13 @@ type AddonSpec struct {
 	// source is the chart, the git folder, or both.
 	// +required
 	Source AddonSource `json:"source"`
-	// values are chart values as YAML text. Use valuesFrom for secrets. With source.git, the
-	// folder must contain a Chart.yaml.
+	// values are chart values as YAML text. Use valuesFrom for secrets. Values require a chart: either
+	// source.helm, or a git folder that contains a Chart.yaml.
 	// +kubebuilder:validation:MaxLength=524288
 	// +optional
 	Values string `json:"values,omitempty"`
-	// valuesFrom reads chart values from Secrets and ConfigMaps. Later entries override earlier
-	// ones, and values overrides them all.
+	// valuesFrom reads chart values from Secrets and ConfigMaps. Later entries override earlier ones. The
+	// values field overrides all entries except those with a targetPath.
 	// +kubebuilder:validation:MaxItems=16
 	// +listType=atomic
 	// +optional
@@ -160,8 +160,8 @@ type AddonSpec struct {
 	// +listType=atomic
 	// +optional
 	Omit []PatchTarget `json:"omit,omitempty"`
-	// substitute replaces ${VAR} references in the git folder's objects, and in values, valuesFiles and
-	// patches.
+	// substitute replaces ${VAR} references in the git folder's objects, in valuesFiles that are read from git,
+	// and in values, parameters, patches and images.
 	// +optional
 	Substitute *Substitute `json:"substitute,omitempty"`
 	// decryption decrypts files that SOPS encrypted with age.
@@ -196,7 +196,8 @@ type AddonSpec struct {
 	// +listType=atomic
 	// +optional
 	IgnoreDifferences []IgnoredDifference `json:"ignoreDifferences,omitempty"`
-	// dependsOn names add-ons that must be Synced and healthy before this one syncs.
+	// dependsOn names add-ons that must be Synced and healthy before this one syncs. A rollback or a deletion
+	// does not wait for them.
 	// +kubebuilder:validation:MaxItems=32
 	// +listType=map
 	// +listMapKey=name
@@ -207,7 +208,8 @@ type AddonSpec struct {
 	// +optional
 	Remediation *Remediation `json:"remediation,omitempty"`
 
-	// manualSync requires approval for every change, including drift correction.
+	// manualSync requires approval for every change, including drift correction. An automatic rollback needs no
+	// approval of its own.
 	// +optional
 	ManualSync bool `json:"manualSync,omitempty"`
 	// approve approves the plan with this hash (status.plan.hash) and no other.

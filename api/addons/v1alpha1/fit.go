@@ -29,7 +29,7 @@ const (
 	messageBytes     = 1 << 10
 	reasonBytes      = 512
 	whoBytes         = 253
-	// nameBytes exceeds every hash, digest and description that Fairlead writes.
+	// nameBytes is enough for a commit ID, a render digest or a release description.
 	nameBytes = 64
 
 	objectsBytes  = 80 << 10

@@ -20,7 +20,8 @@ const (
 	AnnotationCommitSubject = "rendimiento.ai/commit-subject"
 )
 
-// Reasons of a GitSync's Ready condition for failures that affect all of its Addons.
+// Reasons of a GitSync's Ready condition when the sync did not complete. With GitSyncApplyFailed, some Addons
+// may still have been updated.
 const (
 	GitSyncFetchFailed  = "FetchFailed"
 	GitSyncPathNotFound = "PathNotFound"
@@ -48,8 +49,9 @@ func (g *GitSync) PollInterval() time.Duration {
 	return g.Spec.Interval.Duration
 }
 
-// ProblemOf returns the error that prevents the named Addon from matching git, or "". It ignores errors that
-// affect only other add-ons.
+// ProblemOf returns the error that may prevent the named Addon from matching git, or "". A sync that did not
+// complete is a problem of every Addon. A skipped file or a pending removal is a problem only of the Addons
+// that it names.
 func (s *GitSyncStatus) ProblemOf(addon string) string {
 	ready := meta.FindStatusCondition(s.Conditions, ConditionReady)
 	if ready == nil {

@@ -117,11 +117,13 @@ type GitSyncStatus struct {
 	// +optional
 	Invalid []InvalidFile `json:"invalid,omitempty"`
 	// unread lists the first 100 definition files below path that the sync does not read, for example because
-	// they are in a subfolder and recursive is not set.
+	// they are in a subfolder and recursive is not set. If an Addon is retained because of such a file, the
+	// file is listed in invalid instead.
 	// +listType=atomic
 	// +optional
 	Unread []InvalidFile `json:"unread,omitempty"`
-	// pendingRemoval is a mass removal that is waiting for approval.
+	// pendingRemoval is a removal that is waiting for approval, because it would delete several Addons and more
+	// than 30% of those that this GitSync manages.
 	// +optional
 	PendingRemoval *PendingRemoval `json:"pendingRemoval,omitempty"`
 	// conditions holds the Ready condition.
@@ -135,7 +137,7 @@ type GitSyncStatus struct {
 type InvalidFile struct {
 	// file is the path in the repository.
 	File string `json:"file"`
-	// message gives the line and the cause.
+	// message gives the cause, and the line if it is known.
 	Message string `json:"message"`
 	// addon is the add-on that the file defines, as far as that can be determined.
 	// +optional

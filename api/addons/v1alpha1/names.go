@@ -2,8 +2,8 @@ package v1alpha1
 
 import "time"
 
-// Finalizer blocks the deletion of an Addon until its objects are uninstalled or, if so requested, left in
-// place.
+// Finalizer blocks the deletion of an Addon until its workflow has handled it. The add-on's objects are left in
+// place, unless an uninstall was requested.
 const Finalizer = "rendimiento.ai/addon"
 
 // FieldManager is the server-side apply field manager for the objects of add-ons.
@@ -14,7 +14,7 @@ const ServiceAccount = "rendimiento-addons"
 
 // Labels that Fairlead sets.
 const (
-	// LabelAddon holds the add-on's name on every applied object.
+	// LabelAddon on an applied object names the add-on that owns it.
 	LabelAddon = "rendimiento.ai/addon"
 	// LabelGitOps set to "true" marks an Addon that was created from a definition in git.
 	LabelGitOps = "rendimiento.ai/gitops"
@@ -30,11 +30,11 @@ const (
 	AnnotationApprovedBy = "rendimiento.ai/approved-by"
 	// AnnotationHookRun on a hook's object identifies the hook run that created it.
 	AnnotationHookRun = "rendimiento.ai/hook-run"
-	// AnnotationHookTTL on a hook's Job holds its original ttlSecondsAfterFinished, which is restored once the
-	// Job's outcome has been observed.
+	// AnnotationHookTTL holds the original ttlSecondsAfterFinished of a hook's Job. Fairlead extends a short
+	// TTL so that it can read the Job's outcome, and then restores the original.
 	AnnotationHookTTL = "rendimiento.ai/hook-ttl"
-	// AnnotationRefresh triggers an immediate reconcile, or retry, when its value changes. Any annotation in
-	// this group does so, but this one has no other effect.
+	// AnnotationRefresh triggers an immediate reconcile, or retry, when its value changes. A change of any
+	// rendimiento.ai annotation does so, but this one has no other effect.
 	AnnotationRefresh = "rendimiento.ai/refresh"
 	// AnnotationPaused set to "true" suspends all actions except deletion, like spec.suspend. A GitSync never
 	// changes it.

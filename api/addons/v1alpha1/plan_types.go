@@ -19,7 +19,8 @@ const (
 
 // Plan summarizes the changes that the next sync would make.
 type Plan struct {
-	// hash identifies the plan. Set spec.approve to it to approve the plan.
+	// hash identifies the plan. To approve the plan, copy the hash to spec.approve. The hash is empty while
+	// the add-on is Synced.
 	// +kubebuilder:validation:MaxLength=80
 	// +optional
 	Hash string `json:"hash,omitempty"`
@@ -45,7 +46,7 @@ type Plan struct {
 	// +kubebuilder:validation:MaxLength=1024
 	// +optional
 	Risk string `json:"risk,omitempty"`
-	// items lists the first 100 objects that would change.
+	// items lists up to 100 of the objects that would change.
 	// +kubebuilder:validation:MaxItems=100
 	// +listType=atomic
 	// +optional
@@ -84,7 +85,7 @@ type Preview struct {
 	// prune is the number of objects to delete.
 	// +optional
 	Prune int32 `json:"prune"`
-	// items lists the first 100 objects that would change.
+	// items lists up to 100 of the objects that would change.
 	// +kubebuilder:validation:MaxItems=100
 	// +listType=atomic
 	// +optional
@@ -169,11 +170,11 @@ type Outcome string
 const (
 	OutcomeSucceeded Outcome = "Succeeded"
 	OutcomeFailed    Outcome = "Failed"
-	// OutcomeStopped means that the sync stopped because the cluster no longer matched the reviewed plan.
+	// OutcomeStopped means that the sync stopped because objects changed after the plan was computed.
 	OutcomeStopped Outcome = "Stopped"
 )
 
-// SyncPurpose is the reason for a sync that does something other than apply a new revision of the source.
+// SyncPurpose marks a sync as a drift correction, a rollback or an uninstall.
 // +kubebuilder:validation:Enum=Heal;Rollback;Uninstall
 type SyncPurpose string
 

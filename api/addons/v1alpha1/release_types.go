@@ -9,8 +9,9 @@ import (
 
 // Annotations that act on an Addon's release. A GitSync preserves them.
 const (
-	// AnnotationRollbackTo requests a rollback to this number in status.releases. The rollback
-	// waits for approval of its plan, and the annotation is removed when it has finished.
+	// AnnotationRollbackTo requests a rollback to this number in status.releases. The rollback waits for
+	// approval of its plan. The annotation is removed when the rollback succeeds; until then, the add-on does
+	// not sync its source.
 	AnnotationRollbackTo = "rendimiento.ai/rollback-to"
 	// AnnotationEject set to "true" makes a deletion hand the release over to Helm.
 	AnnotationEject = "rendimiento.ai/eject"
@@ -51,8 +52,7 @@ type ReleaseRecord struct {
 	Render string `json:"render,omitempty"`
 }
 
-// RollbackStatus describes the rollback that is in effect. While it is, the add-on's objects differ from its
-// source.
+// RollbackStatus describes a rollback that makes the add-on's objects differ from its source.
 type RollbackStatus struct {
 	// revision is the number in status.releases that was restored.
 	// +required
@@ -71,8 +71,9 @@ type RollbackStatus struct {
 	Reason string `json:"reason,omitempty"`
 }
 
-// ReleaseHistory returns a copy of status.releases. For an add-on that last synced before
-// Fairlead recorded revisions, it returns the applied release.
+// ReleaseHistory returns a copy of status.releases. That list is empty if the add-on was last synced by a
+// Fairlead version that did not record revisions. ReleaseHistory then returns one record, for the applied
+// release.
 func (s *AddonStatus) ReleaseHistory() []ReleaseRecord {
 	if len(s.Releases) > 0 || !s.Adopted || s.Sets == nil || s.Sets.Render == "" || s.Sync != nil && s.Sync.Applied {
 		return slices.Clone(s.Releases)
@@ -109,8 +110,8 @@ func (s *AddonStatus) LastHealthy() int32 {
 	return 0
 }
 
-// RollbackRequest returns the revision in AnnotationRollbackTo, which is 0 if that is not a
-// number. requested is false without the annotation.
+// RollbackRequest returns the revision in AnnotationRollbackTo, and whether that annotation is present. The
+// revision is 0 if the annotation's value is not a number.
 func (a *Addon) RollbackRequest() (number int32, requested bool) {
 	text, requested := a.Annotations[AnnotationRollbackTo]
 	n, err := strconv.ParseInt(text, 10, 32)

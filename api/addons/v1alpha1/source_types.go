@@ -117,7 +117,7 @@ type ValuesSource struct {
 	TargetPath string `json:"targetPath,omitempty"`
 }
 
-// ValuesRef selects a key that holds values as YAML text.
+// ValuesRef selects a key that holds values as YAML text, or a single value if targetPath is set.
 type ValuesRef struct {
 	// name is the name of the Secret or ConfigMap.
 	// +kubebuilder:validation:MinLength=1

@@ -51,7 +51,8 @@ type AddonStatus struct {
 	// +optional
 	NextTry *metav1.Time `json:"nextTry,omitempty"`
 
-	// revision is the source revision: chart-version or a commit.
+	// revision is the source revision: chart-version or a commit. While a plan is pending, it is the revision
+	// that the plan would apply.
 	// +kubebuilder:validation:MaxLength=512
 	// +optional
 	Revision string `json:"revision,omitempty"`
@@ -71,7 +72,7 @@ type AddonStatus struct {
 	// +optional
 	Health *Health `json:"health,omitempty"`
 
-	// objects lists the first 500 applied objects.
+	// objects lists up to 500 of the applied objects.
 	// +kubebuilder:validation:MaxItems=500
 	// +listType=atomic
 	// +optional
@@ -94,13 +95,13 @@ type AddonStatus struct {
 	// +listType=atomic
 	// +optional
 	Hooks []HookRef `json:"hooks,omitempty"`
-	// hookRuns lists the last 20 finished hooks, oldest first.
+	// hookRuns lists up to 20 of the most recently finished hooks, oldest first.
 	// +kubebuilder:validation:MaxItems=20
 	// +listType=atomic
 	// +optional
 	HookRuns []HookRun `json:"hookRuns,omitempty"`
 
-	// adopted is true after the first completed sync.
+	// adopted is true after the first completed sync, whether or not that sync took over existing objects.
 	// +optional
 	Adopted bool `json:"adopted,omitempty"`
 	// appliedHash identifies the content of the last completed sync.
@@ -127,7 +128,8 @@ type AddonStatus struct {
 	// +listType=atomic
 	// +optional
 	Releases []ReleaseRecord `json:"releases,omitempty"`
-	// rollback is set from the start of a rollback until the source changes or is synced again.
+	// rollback is set when a rollback starts. It is cleared when the source changes or the add-on is synced
+	// again.
 	// +optional
 	Rollback *RollbackStatus `json:"rollback,omitempty"`
 	// conditions holds Ready, which is True when the add-on is Synced and Healthy.
