@@ -10,13 +10,13 @@ import (
 )
 
 const (
-	// maxWait is the API's limit for one request. Longer waits take several requests.
+	// maxWait is the longest wait that the API accepts in one request. Longer waits take several requests.
 	maxWait = 60 * time.Second
 	// waitGrace is added to the wait to form the request timeout.
 	waitGrace = 10 * time.Second
-	// cancelGrace is how long after it was sent a lease request stays open despite cancellation, so that an
-	// immediate grant can be received and released. A request that takes longer is queued on the server, which
-	// notices the disconnect and grants nothing.
+	// cancelGrace is the minimum time for which a lease request stays open, even if it is canceled. This lets
+	// the client receive an immediate grant and release it. A request that takes longer is queued on the
+	// server, which notices the disconnect and grants nothing.
 	cancelGrace = time.Second
 	// releaseTimeout is the timeout for releasing leases that the caller no longer wants.
 	releaseTimeout = 3 * time.Second
@@ -37,7 +37,8 @@ type Request struct {
 	Exclusive bool
 	// Session makes requests with the same name use the same proxy while it is usable.
 	Session string
-	// Wait is how long to wait for a free proxy. A retried request starts its wait again.
+	// Wait is how long to wait for a free proxy. Acquire can take longer if the API becomes unavailable,
+	// because a retried request starts its wait again.
 	Wait time.Duration
 	// Priority, from 0 to 9, orders waiting requests. Higher is served first.
 	Priority int
@@ -57,7 +58,8 @@ type Request struct {
 // lowest latency.
 type Strategy string
 
-// Rotate selects the proxies round-robin, separately for each target.
+// Rotate selects the proxies round-robin, separately for each target. Without a target, it prefers the least
+// recently leased proxy.
 const Rotate Strategy = "rotate"
 
 // wireRequest is the JSON form of a Request.
@@ -102,8 +104,8 @@ func (c *Client) AcquireMany(ctx context.Context, r Request, count, atLeast int)
 	return leases, nil
 }
 
-// wire returns the JSON form of r. A wait longer than maxWait is split into equal parts, one per request,
-// because requests that share an idempotency key must have identical bodies.
+// wire returns the JSON form of r. A wait longer than maxWait is split across several requests. The parts are
+// equal, because requests that share an idempotency key must have identical bodies.
 func (r Request) wire() wireRequest {
 	parts := max(1, (r.Wait+maxWait-1)/maxWait)
 	return wireRequest{
@@ -126,7 +128,7 @@ func (c *Client) acquire(ctx context.Context, r Request, body wireRequest) ([]*L
 	for i, g := range grants {
 		leases[i] = newLease(c, g, r.Target, resp.sent)
 	}
-	if err := c.confirm(ctx, leases, resp); err != nil {
+	if err := c.confirmExpiry(ctx, leases, resp); err != nil {
 		return nil, errors.Join(err, releaseAll(ctx, leases))
 	}
 	for _, l := range leases {
@@ -138,14 +140,14 @@ func (c *Client) acquire(ctx context.Context, r Request, body wireRequest) ([]*L
 // requestLeases repeats the request until it succeeds or the wait is over.
 func (c *Client) requestLeases(ctx context.Context, r Request, body wireRequest) (*reply, error) {
 	wait := time.Duration(body.WaitSeconds) * time.Second
-	k := call{method: http.MethodPost, path: "/v1/leases", body: body, key: r.IdempotencyKey, timeout: wait + waitGrace, cancelGrace: cancelGrace}
-	if k.key == "" {
-		k.key = rand.Text()
+	op := call{method: http.MethodPost, path: "/v1/leases", body: body, key: r.IdempotencyKey, timeout: wait + waitGrace, cancelGrace: cancelGrace}
+	if op.key == "" {
+		op.key = rand.Text()
 	}
 	until := time.Now().Add(r.Wait)
 	for {
 		started := time.Now()
-		resp, err := c.do(ctx, k)
+		resp, err := c.do(ctx, op)
 		if err == nil {
 			return resp, nil
 		}
@@ -203,9 +205,9 @@ func grantsOf(r *reply, many bool) ([]Grant, error) {
 	return grants, nil
 }
 
-// confirm renews the leases whose expiry the client cannot estimate, because the request waited for long or the
-// API replayed an earlier response.
-func (c *Client) confirm(ctx context.Context, leases []*Lease, resp *reply) error {
+// confirmExpiry renews new leases if the client cannot estimate their expiry. That is the case if the API replayed an
+// earlier response, or if the request took longer than the renewal interval. It fails if ctx is canceled.
+func (c *Client) confirmExpiry(ctx context.Context, leases []*Lease, resp *reply) error {
 	if ctx.Err() != nil {
 		return context.Cause(ctx)
 	}

@@ -38,7 +38,7 @@ type Activity struct {
 	Pool string `json:"pool,omitempty"`
 	// Receiver names the receiver of a notification.
 	Receiver string `json:"receiver,omitempty"`
-	// Who is the approver, the requester or the commit's author. It is empty for an automatic action.
+	// Who is the approver, the requester or the commit's author. It is empty if the action has none of these.
 	Who string `json:"who,omitempty"`
 	// Unverified marks an approval that was not made through the API.
 	Unverified bool   `json:"unverified,omitempty"`

@@ -28,8 +28,8 @@ type LiveObject struct {
 	// Pods lists the first 50 pods that the object owns, unhealthy ones first. PodsTotal counts all of them.
 	Pods      []Pod `json:"pods"`
 	PodsTotal int   `json:"podsTotal"`
-	// Events lists the Events of the object and of the objects that it owns, including deleted pods, newest
-	// first.
+	// Events lists the latest 50 Events, newest first. They are about the object or the objects that it owns,
+	// including deleted pods.
 	Events []Event `json:"events"`
 	// YAML is empty if the object cannot be read.
 	YAML string `json:"yaml"`

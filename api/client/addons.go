@@ -80,7 +80,8 @@ type AddonDetails struct {
 	Releases []AddonRelease `json:"releases"`
 	// Rollback is set from a rollback until the add-on's source changes or the add-on is synced again.
 	Rollback *AddonRollback `json:"rollback"`
-	// RollbackRequest is the revision of a rollback that was requested and has not finished.
+	// RollbackRequest is the revision of a requested rollback, or 0. It is set until the rollback succeeds or
+	// is canceled.
 	RollbackRequest int `json:"rollbackRequest"`
 	// Dependents names the add-ons that list this one in dependsOn.
 	Dependents []string `json:"dependents"`
@@ -99,7 +100,7 @@ type Object struct {
 const (
 	SyncSucceeded = "Succeeded"
 	SyncFailed    = "Failed"
-	// SyncStopped means that the cluster changed after the plan was reviewed.
+	// SyncStopped means that the sync stopped because objects changed after the plan was computed.
 	SyncStopped = "Stopped"
 )
 
@@ -232,8 +233,8 @@ func (c *Client) PlanText(ctx context.Context, name string) ([]byte, error) {
 	return r.body, nil
 }
 
-// Sync approves a plan of an add-on by its hash, or the pending plan if the hash is empty.
-// It is idempotent.
+// Sync approves the plan with the given hash, or the pending plan if the hash is empty. A call that names the
+// hash is safe to repeat. If the plan's sync has failed, approving it again retries the sync immediately.
 func (c *Client) Sync(ctx context.Context, name, plan string) (a Approval, err error) {
 	body := struct {
 		Plan string `json:"plan,omitempty"`

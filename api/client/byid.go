@@ -38,7 +38,7 @@ type wireReport struct {
 	RetryAfterSeconds int64  `json:"retryAfterSeconds,omitempty"`
 }
 
-// maxRetryAfter is the API's limit.
+// maxRetryAfter is the longest Report.RetryAfter that the API accepts.
 const maxRetryAfter = 24 * time.Hour
 
 func leasePath(id string) string { return "/v1/leases/" + url.PathEscape(id) }
@@ -58,8 +58,8 @@ func (c *Client) List(ctx context.Context) ([]Listed, error) {
 	return list.Leases, nil
 }
 
-// Renew extends a lease to ttl from now, or by its current TTL if ttl is 0. It never shortens a
-// lease. A Lease returned by Acquire renews itself.
+// Renew extends a lease so that it expires ttl from now. A ttl of 0 means the lease's current TTL. Renew never
+// shortens a lease. A Lease returned by Acquire renews itself.
 func (c *Client) Renew(ctx context.Context, id string, ttl time.Duration) (Renewal, error) {
 	renewal, _, err := c.renew(ctx, id, renewCall(id, ttl))
 	return renewal, err
@@ -73,11 +73,11 @@ func renewCall(id string, ttl time.Duration) call {
 	return call{method: http.MethodPost, path: leasePath(id) + "/renew", body: body}
 }
 
-// renew sends the renewal k. It also returns the send time, which is the earliest time at which the new TTL can
-// have started.
-func (c *Client) renew(ctx context.Context, id string, k call) (Renewal, time.Time, error) {
+// renew sends the renewal request op. It also returns the send time, which is the earliest time at which the
+// new TTL can have started.
+func (c *Client) renew(ctx context.Context, id string, op call) (Renewal, time.Time, error) {
 	var renewal Renewal
-	r, err := c.do(ctx, k)
+	r, err := c.do(ctx, op)
 	if err == nil {
 		err = r.decode(&renewal)
 	}
@@ -106,8 +106,8 @@ func (c *Client) ReportSession(ctx context.Context, session string, report Repor
 	return nil
 }
 
-// ClearCooldowns ends the cooldowns of all proxies for a target, and returns their number. It requires the
-// operator scope.
+// ClearCooldowns clears every proxy's cooldown for target, and returns the number of cooldowns cleared. It
+// requires the operator scope.
 func (c *Client) ClearCooldowns(ctx context.Context, target string) (int, error) {
 	var result struct {
 		Cleared int `json:"cleared"`

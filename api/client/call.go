@@ -18,7 +18,8 @@ const (
 	writeTimeout = 20 * time.Second
 	// maxResponseBytes limits a response body. It is far larger than a list of 100,000 leases.
 	maxResponseBytes = 256 << 20
-	// firstPause and maxPause bound the backoff.
+	// The backoff starts at firstPause and doubles up to maxPause. Jitter of ±50% and the response's
+	// Retry-After are applied after that limit.
 	firstPause = 100 * time.Millisecond
 	maxPause   = 5 * time.Second
 )
@@ -54,14 +55,14 @@ func (r *reply) decode(v any) error {
 	return nil
 }
 
-// do sends k, retrying transient errors within Options.Patience.
-func (c *Client) do(ctx context.Context, k call) (*reply, error) {
+// do sends op, retrying transient errors within Options.Patience.
+func (c *Client) do(ctx context.Context, op call) (*reply, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
 	}
 	sent, paused := time.Now(), time.Duration(0)
 	for attempt := 0; ; attempt++ {
-		r, err := c.attempt(ctx, k)
+		r, err := c.attempt(ctx, op)
 		if err == nil {
 			r.sent = sent
 			return r, nil
@@ -69,7 +70,7 @@ func (c *Client) do(ctx context.Context, k call) (*reply, error) {
 		if ctx.Err() != nil {
 			return nil, fmt.Errorf("%w; last: %w", context.Cause(ctx), err)
 		}
-		if k.once || !isTransient(err, attempt) {
+		if op.once || !isTransient(err, attempt) {
 			return nil, err
 		}
 		left := c.options.Patience - paused
@@ -87,8 +88,8 @@ func (c *Client) do(ctx context.Context, k call) (*reply, error) {
 }
 
 // doInto calls do and decodes the JSON response into v.
-func (c *Client) doInto(ctx context.Context, k call, v any) error {
-	r, err := c.do(ctx, k)
+func (c *Client) doInto(ctx context.Context, op call, v any) error {
+	r, err := c.do(ctx, op)
 	if err != nil {
 		return err
 	}
@@ -112,7 +113,8 @@ func isTransient(err error, attempt int) bool {
 	case http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return true
 	}
-	// An earlier attempt whose connection broke may still be waiting on the server.
+	// The key may be held by an earlier attempt of this call, whose connection broke. The server frees the key
+	// when it notices the disconnect, so a retry can succeed.
 	return apiErr.Code == codeKeyInUse && attempt > 0
 }
 
@@ -142,20 +144,20 @@ func sleep(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// attempt sends k once. A response is read in full even if ctx is canceled, because it may
-// contain a lease.
-func (c *Client) attempt(ctx context.Context, k call) (*reply, error) {
-	timeout := k.timeout
+// attempt sends op once. After the response headers have arrived, the body is read in full even if ctx is
+// canceled, because it may contain a lease.
+func (c *Client) attempt(ctx context.Context, op call) (*reply, error) {
+	timeout := op.timeout
 	if timeout == 0 {
 		timeout = defaultTimeout
 	}
 	attemptCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
 	defer cancel()
-	graceEnd := time.Now().Add(k.cancelGrace)
+	graceEnd := time.Now().Add(op.cancelGrace)
 	stop := context.AfterFunc(ctx, func() { time.AfterFunc(time.Until(graceEnd), cancel) })
 	defer stop()
 
-	req, err := c.request(attemptCtx, k)
+	req, err := c.request(attemptCtx, op)
 	if err != nil {
 		return nil, err
 	}
@@ -167,7 +169,7 @@ func (c *Client) attempt(ctx context.Context, k call) (*reply, error) {
 	defer func() { _ = resp.Body.Close() }()
 	body, err := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
 	if err != nil {
-		return nil, fmt.Errorf("%s %s: read the response: %w", k.method, req.URL, err)
+		return nil, fmt.Errorf("%s %s: read the response: %w", op.method, req.URL, err)
 	}
 	if resp.StatusCode < 200 || resp.StatusCode > 299 {
 		return nil, decodeError(resp.StatusCode, resp.Header, body)
@@ -175,24 +177,24 @@ func (c *Client) attempt(ctx context.Context, k call) (*reply, error) {
 	return &reply{header: resp.Header, body: body}, nil
 }
 
-func (c *Client) request(ctx context.Context, k call) (*http.Request, error) {
+func (c *Client) request(ctx context.Context, op call) (*http.Request, error) {
 	var content io.Reader = http.NoBody
-	if k.body != nil {
-		text, err := json.Marshal(k.body)
+	if op.body != nil {
+		text, err := json.Marshal(op.body)
 		if err != nil {
 			return nil, fmt.Errorf("write the request: %w", err)
 		}
 		content = bytes.NewReader(text)
 	}
-	req, err := http.NewRequestWithContext(ctx, k.method, c.base+k.path, content)
+	req, err := http.NewRequestWithContext(ctx, op.method, c.base+op.path, content)
 	if err != nil {
 		return nil, err
 	}
-	if k.body != nil {
+	if op.body != nil {
 		req.Header.Set("Content-Type", "application/json")
 	}
-	if k.key != "" {
-		req.Header.Set("Idempotency-Key", k.key)
+	if op.key != "" {
+		req.Header.Set("Idempotency-Key", op.key)
 	}
 	return req, c.authorize(req)
 }

@@ -121,9 +121,9 @@ func (c *Client) RefreshAddon(ctx context.Context, name string) (current bool, e
 
 // commit sends a request that changes a definition, and turns a conflict into a *ConflictError. Retries are
 // safe, because repeating a change that is already in git commits nothing.
-func (c *Client) commit(ctx context.Context, name string, k call) (done Commit, err error) {
-	k.timeout = gitTimeout
-	err = c.doInto(ctx, k, &done)
+func (c *Client) commit(ctx context.Context, name string, op call) (done Commit, err error) {
+	op.timeout = gitTimeout
+	err = c.doInto(ctx, op, &done)
 	if apiErr := new(Error); errors.As(err, &apiErr) && apiErr.Code == "conflict" {
 		current, _ := c.Definition(ctx, name)
 		err = &ConflictError{Current: current, apiErr: apiErr}

@@ -21,7 +21,8 @@ var (
 	ErrUnauthorized = errors.New("invalid token")
 	// ErrForbidden means that the token lacks the required scope.
 	ErrForbidden = errors.New("the token lacks the required scope")
-	// ErrQuota means that the client reached its limit of leases, sessions or waiting requests.
+	// ErrQuota means that the client reached its limit of leases, sessions or waiting requests, or that the
+	// server reached a limit shared by all clients.
 	ErrQuota = errors.New("client quota exceeded")
 	// ErrBudget means that the target's budget, its limit of leases per minute, is exhausted.
 	ErrBudget = errors.New("target budget exceeded")

@@ -90,6 +90,6 @@ type Renewal struct {
 	TTLSeconds int64     `json:"ttlSeconds"`
 	// ProxyHealthy is false while the proxy fails its health check.
 	ProxyHealthy bool `json:"proxyHealthy"`
-	// ProxyDraining means that the proxy is about to be replaced. Release the lease soon.
+	// ProxyDraining means that the proxy is about to be replaced or removed. Release the lease soon.
 	ProxyDraining bool `json:"proxyDraining"`
 }

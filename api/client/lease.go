@@ -72,8 +72,8 @@ func (l *Lease) ExpiresAt() time.Time { return l.snapshot().expiry }
 // ProxyHealthy reports whether the proxy was healthy at the last renewal.
 func (l *Lease) ProxyHealthy() bool { return l.snapshot().healthy }
 
-// ProxyDraining reports whether the proxy was draining at the last renewal. If so, release the
-// lease soon: the proxy is replaced when its drain timeout passes.
+// ProxyDraining reports whether the proxy was draining at the last renewal. If so, release the lease soon: the
+// proxy is replaced or removed when its drain timeout passes.
 func (l *Lease) ProxyDraining() bool { return l.snapshot().draining }
 
 // LogValue describes the lease without credentials.

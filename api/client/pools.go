@@ -37,8 +37,8 @@ type PoolList struct {
 	InvalidLines int32  `json:"invalidLines"`
 }
 
-// PoolImport creates or updates a pool from a proxy list. An omitted setting retains the pool's current value,
-// except for Format.
+// PoolImport creates or updates a pool from a proxy list. An omitted setting retains the pool's current value.
+// The exception is Format: if it is omitted, the format is detected again.
 type PoolImport struct {
 	// List is the text of the list. Alternatively, File is the content of a file, which may be
 	// UTF-16 or gzip-compressed. The request is limited to 2 MiB.
@@ -96,8 +96,8 @@ func (c *Client) Pools(ctx context.Context) ([]Pool, error) {
 
 // ScalePool sets the replicas of a pool. It requires the operator scope.
 func (c *Client) ScalePool(ctx context.Context, namespace, name string, replicas int32) (pool Pool, err error) {
-	k := call{method: http.MethodPut, path: poolPath(namespace, name) + "/scale", body: map[string]int32{"replicas": replicas}, timeout: writeTimeout}
-	if err := c.doInto(ctx, k, &pool); err != nil {
+	op := call{method: http.MethodPut, path: poolPath(namespace, name) + "/scale", body: map[string]int32{"replicas": replicas}, timeout: writeTimeout}
+	if err := c.doInto(ctx, op, &pool); err != nil {
 		return pool, fmt.Errorf("scale pool %s/%s: %w", namespace, name, err)
 	}
 	return pool, nil

@@ -42,7 +42,8 @@ type ProxyDetails struct {
 	ProxyStatus
 
 	Cooldowns []Cooldown `json:"cooldowns"`
-	// Bans counts the bans reported within the Proxy's spec.replacement.bans.window.
+	// Bans counts the bans reported within the Proxy's spec.replacement.bans.window. It is 0 if the Proxy has
+	// no ban limit.
 	Bans int `json:"bans"`
 }
 
@@ -61,7 +62,8 @@ type Cooldown struct {
 // Proxies lists all proxies, sorted by namespace and name.
 func (c *Client) Proxies(ctx context.Context) ([]ProxyStatus, error) { return c.listProxies(ctx, "") }
 
-// ProxiesCoolingDown lists the proxies that are cooling down for a host, or for anything if host is empty.
+// ProxiesCoolingDown lists the proxies that are cooling down for host. If host is empty, it lists the proxies
+// that have any active cooldown.
 func (c *Client) ProxiesCoolingDown(ctx context.Context, host string) ([]ProxyStatus, error) {
 	return c.listProxies(ctx, "?cooldown="+url.QueryEscape(cmp.Or(host, "true")))
 }

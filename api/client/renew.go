@@ -18,7 +18,7 @@ const (
 	maxMargin = 2 * time.Second
 )
 
-// localTTL returns ttl minus the safety margin; see maxMargin.
+// localTTL returns ttl minus a safety margin. The margin is a tenth of ttl, up to maxMargin.
 func localTTL(ttl time.Duration) time.Duration { return ttl - min(ttl/10, maxMargin) }
 
 // Renew extends the lease to ttl from now and uses ttl for later renewals; 0 keeps the current
@@ -30,8 +30,8 @@ func (l *Lease) Renew(ctx context.Context, ttl time.Duration) (Renewal, error) {
 	return l.renew(ctx, ttl, renewCall(l.ID(), ttl))
 }
 
-func (l *Lease) renew(ctx context.Context, ttl time.Duration, k call) (Renewal, error) {
-	renewal, sent, err := l.client.renew(ctx, l.ID(), k)
+func (l *Lease) renew(ctx context.Context, ttl time.Duration, op call) (Renewal, error) {
+	renewal, sent, err := l.client.renew(ctx, l.ID(), op)
 	if err != nil {
 		return Renewal{}, err
 	}
@@ -92,9 +92,9 @@ func (l *Lease) renewOnce() error {
 	s := l.snapshot()
 	ctx, cancel := context.WithDeadline(l.ctx, s.expiry)
 	defer cancel()
-	k := renewCall(l.ID(), s.ttl)
-	k.once, k.timeout = true, min(defaultTimeout, s.ttl/attemptsPerTTL)
-	_, err := l.renew(ctx, s.ttl, k)
+	op := renewCall(l.ID(), s.ttl)
+	op.once, op.timeout = true, min(defaultTimeout, s.ttl/attemptsPerTTL)
+	_, err := l.renew(ctx, s.ttl, op)
 	return err
 }
 

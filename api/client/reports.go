@@ -36,7 +36,7 @@ type reporter struct {
 type targetState struct {
 	result Result
 	at     time.Time
-	// running is set while a report is in progress. next, if set, is sent after it.
+	// running is set while a report is being sent. next is the latest report that arrived meanwhile, or nil.
 	running bool
 	next    *Report
 }
@@ -81,7 +81,7 @@ func (r *reporter) pruneTargets() {
 	}
 }
 
-// send sends report, then any that were queued meanwhile.
+// send sends report, and then each report that is queued in t.next, until none is left.
 func (r *reporter) send(t *targetState, report Report) {
 	for next := &report; next != nil; {
 		ctx, cancel := context.WithTimeout(r.ctx, reportTimeout)

@@ -30,7 +30,7 @@ func (c *Client) authorize(r *http.Request) error {
 	return nil
 }
 
-// readToken ignores a UTF-8 byte order mark and surrounding white space.
+// readToken returns the token in a file, without a UTF-8 byte order mark or surrounding white space.
 func readToken(path string) (string, error) {
 	data, err := os.ReadFile(filepath.Clean(path))
 	if err != nil {

@@ -22,7 +22,7 @@ const (
 // TrafficCounts sums the traffic of a period. A request that a gateway retries counts once for
 // each proxy that it tried.
 type TrafficCounts struct {
-	// Requests is the sum of the next five fields.
+	// Requests is the sum of Succeeded, Banned, RateLimited, HTTPErrors and Failed.
 	Requests int64 `json:"requests"`
 	// Succeeded counts responses with a status below 400 that match no ban rule.
 	Succeeded int64 `json:"succeeded"`
@@ -121,7 +121,8 @@ type SiteProxy struct {
 	// Failure is the kind of the latest failure since the last success: banned, rate_limited or failed.
 	Failure     string    `json:"failure,omitempty"`
 	LastSuccess time.Time `json:"lastSuccess,omitzero"`
-	// Cooldown is set while the proxy is not leased for the site.
+	// Cooldown is the proxy's active cooldown for this site, or nil. A cooldown for all targets is not
+	// included.
 	Cooldown *Cooldown `json:"cooldown,omitempty"`
 }
 
@@ -144,7 +145,7 @@ type SiteDetails struct {
 type SiteQuery struct {
 	// Window defaults to LastHour.
 	Window Window
-	// Search is text that the host, or the proxy's name, must contain.
+	// Search lists words that must all occur in a site's host, or in a proxy's name or exit IP.
 	Search string
 	// Limit defaults to 100.
 	Limit, Offset int

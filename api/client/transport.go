@@ -106,7 +106,8 @@ func (l *Lease) host() string {
 
 func normalizeHost(host string) string { return strings.TrimSuffix(strings.ToLower(host), ".") }
 
-// RetryAfter parses the Retry-After header. It returns 0 if that is absent or invalid.
+// RetryAfter returns the delay in the Retry-After header, up to 24 hours. It returns 0 if the header is absent
+// or invalid.
 func RetryAfter(resp *http.Response) time.Duration {
 	header := resp.Header.Get("Retry-After")
 	if n, err := strconv.Atoi(header); err == nil {
